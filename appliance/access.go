@@ -56,8 +56,8 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 		_, key, _ := r.BasicAuth()
 		return a.alerter.IsValidMetricsKey(key) || read(w, r)
 	}, metrics.Handler(a.statusMonitor)))
-	if a.releases.Updater != nil {
-		mux.Handle("/update", a.releases.Updater.UploadHandler(change))
+	if a.releaseManager.Updater != nil {
+		mux.Handle("/update", a.releaseManager.Updater.UploadHandler(change))
 	}
 }
 
@@ -65,7 +65,7 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 // password of this box's keeper. When the function returns false, it has already written an error
 // response.
 func (a *Appliance) keeperAuthCheck(required keeperAccessLevel) func(http.ResponseWriter, *http.Request) bool {
-	auth := dav.NewPasswordAuthenticator(a.accounts, account.DigestRealm, nil)
+	auth := dav.NewPasswordAuthenticator(a.authenticator, account.DigestRealm, nil)
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		who, err := auth.Authenticate(w.Header(), r)
 		if err != nil {
@@ -75,7 +75,7 @@ func (a *Appliance) keeperAuthCheck(required keeperAccessLevel) func(http.Respon
 			dav.WriteAuthError(w, i18n.ForRequest(r), err, "update.who")
 			return false
 		}
-		if me, ok := a.circle.Roster().Box(a.self.Key.BoxID()); !ok || me.Keeper != who {
+		if me, ok := a.circle.Roster().Box(a.boxIdentity.Key.BoxID()); !ok || me.KeeperID != who {
 			http.Error(w, i18n.ForRequest(r).Translate("update.keeper"), http.StatusForbidden)
 			return false
 		}
@@ -126,9 +126,9 @@ func (a *Appliance) webPortsToForward() (ports []int) {
 // passkeyConfig returns the configuration for passkey logins at the public name.
 func (a *Appliance) passkeyConfig() passkey.Config {
 	return passkey.Config{
-		Store: a.circle, Sessions: a.accounts, Passkeys: a.accounts.NewPasskeyAuthenticator(), LanguagePrefs: a.languagePrefs, Logger: a.log,
+		Store: a.circle, SessionVerifier: a.authenticator, PasskeyAuthenticator: a.authenticator.NewPasskeyAuthenticator(), LanguagePrefs: a.languagePrefs, Logger: a.log,
 		RelyingParty: func() (p account.RelyingParty, ok bool) {
-			for i, name := range a.gateway.Domain.HostNames() {
+			for i, name := range a.gateway.DomainManager.HostNames() {
 				if i == 0 {
 					p.Domain, p.DisplayName, ok = name, a.circle.Roster().Name(), true
 				}

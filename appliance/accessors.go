@@ -28,21 +28,21 @@ func (a *Appliance) Circle() *circle.Circle { return a.circle }
 // progress.
 func (a *Appliance) FirstBoot() *firstboot.Setup { return a.firstBoot }
 
-// Accounts returns the component that authenticates users.
-func (a *Appliance) Accounts() *account.Authenticator { return a.accounts }
+// Authenticator returns the component that authenticates users.
+func (a *Appliance) Authenticator() *account.Authenticator { return a.authenticator }
 
-// Rejoiner returns the component through which boxes that were removed from the circle rejoin it.
-func (a *Appliance) Rejoiner() *rejoin.Manager { return a.rejoiner }
+// RejoinManager returns the component through which boxes that were removed from the circle rejoin it.
+func (a *Appliance) RejoinManager() *rejoin.Manager { return a.rejoinManager }
 
-// Drills returns the component that runs the circle's fire drills, which are tests in which one
+// DrillRunner returns the component that runs the circle's fire drills, which are tests in which one
 // house pretends to be lost.
-func (a *Appliance) Drills() *drill.Runner { return a.drills }
+func (a *Appliance) DrillRunner() *drill.Runner { return a.drillRunner }
 
-// Node returns the Raft node, which runs this box's replicas.
-func (a *Appliance) Node() *raftnode.Node { return a.node }
+// RaftNode returns the Raft node, which runs this box's replicas.
+func (a *Appliance) RaftNode() *raftnode.Node { return a.raftNode }
 
 // Host returns the p2p host, which maintains the connections to the other boxes.
-func (a *Appliance) Host() *p2p.Host { return a.host }
+func (a *Appliance) Host() *p2p.Host { return a.p2pHost }
 
 // StatusMonitor returns the component that reports the health of the circle as this box sees it.
 func (a *Appliance) StatusMonitor() *monitor.Monitor { return a.statusMonitor }
@@ -50,14 +50,14 @@ func (a *Appliance) StatusMonitor() *monitor.Monitor { return a.statusMonitor }
 // Space returns an account's view of the named space. It returns [space.ErrNotFound] if the account
 // has no access to a space of that name.
 func (a *Appliance) Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error) {
-	return a.spaces.Space(ctx, account, name)
+	return a.spaceProvider.Space(ctx, account, name)
 }
 
 // Gateway returns the component that makes the box reachable under the circle's public name.
 func (a *Appliance) Gateway() *gateway.Gateway { return a.gateway }
 
 // Albums returns the albums and shared folders of the circle.
-func (a *Appliance) Albums() album.Albums { return a.spaces.Albums() }
+func (a *Appliance) Albums() album.Albums { return a.spaceProvider.Albums() }
 
 // Sites returns the websites of the circle.
-func (a *Appliance) Sites() site.Sites { return a.spaces.Sites() }
+func (a *Appliance) Sites() site.Sites { return a.spaceProvider.Sites() }

@@ -16,14 +16,14 @@ import (
 
 func (a *Appliance) newAlerter() *alert.Notifier {
 	return alert.New(alert.Config{
-		Box: a.self.ID, Vault: a.gateway.Vault, CircleLeader: a.gateway.CircleLeader, UserLanguage: a.languagePrefs.Preferred,
-		PublicURL: a.gateway.PublicURL, StateFile: filepath.Join(a.cfg.Dir, statedir.ReportedAlertsFile), Send: a.cfg.SendMail, BaseDelay: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
+		Box: a.boxIdentity.ID, Vault: a.gateway.Vault, CircleLeader: a.gateway.CircleLeader, UserLanguage: a.languagePrefs.PreferredTranslator,
+		PublicURL: a.gateway.PublicURL, StateFile: filepath.Join(a.cfg.Dir, statedir.ReportedAlertsFile), SendMail: a.cfg.SendMail, BaseDelay: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
 		ObserveStatus: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
-			return a.statusMonitor.Observe(ctx, maxAge)
+			return a.statusMonitor.ObserveFacts(ctx, maxAge)
 		},
 		LoadCircle: func() (c alert.CircleInfo, err error) {
-			err = a.node.ViewCircleState(func(v circlestate.View) error {
-				c = alert.ReadCircleInfo(v, a.self.ID)
+			err = a.raftNode.ViewCircleState(func(v circlestate.View) error {
+				c = alert.ReadCircleInfo(v, a.boxIdentity.ID)
 				return v.Err()
 			})
 			return c, err
@@ -31,8 +31,8 @@ func (a *Appliance) newAlerter() *alert.Notifier {
 	})
 }
 
-// Alerter returns the component that alerts users who do not look at the web UI.
-func (a *Appliance) Alerter() *alert.Notifier { return a.alerter }
+// AlertNotifier returns the component that alerts users who do not look at the web UI.
+func (a *Appliance) AlertNotifier() *alert.Notifier { return a.alerter }
 
 // userNotifications returns the notifications that a user's apps display.
 func (a *Appliance) userNotifications(r *http.Request, who ident.AccountID, login string) ([]status.Notification, error) {

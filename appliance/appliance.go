@@ -73,26 +73,26 @@ type Appliance struct {
 	*machine
 	storage
 
-	self          *identity.Identity
-	host          *p2p.Host
+	boxIdentity   *identity.Identity
+	p2pHost       *p2p.Host
 	peerTransport *transport.P2PNetwork
-	node          *raftnode.Node
-	spaces        spaceprovider.Provider
+	raftNode      *raftnode.Node
+	spaceProvider spaceprovider.Provider
 
-	accounts          *account.Authenticator
-	revocations       *revocation.Store
-	circle            *circle.Circle
-	handover          *handover.Manager // transfers the box to a new keeper; nil if the box has lost its key
-	rejoiner          *rejoin.Manager
-	staleRosterSyncer *staleroster.Syncer
-	restoreDetector   *restore.Detector
-	mergeCoordinator  *circlemerge.Coordinator
-	splitManager      *circlesplit.Manager
-	statusMonitor     *monitor.Monitor
-	drills            *drill.Runner
-	releases          *release.Manager
-	gateway           *gateway.Gateway // access from the internet under the circle's public name
-	hasPublicName     atomic.Bool      // remote access is set up, so the router may forward the web ports
+	authenticator      *account.Authenticator
+	sessionRevocations *revocation.Store
+	circle             *circle.Circle
+	handoverManager    *handover.Manager // transfers the box to a new keeper; nil if the box has lost its key
+	rejoinManager      *rejoin.Manager
+	staleRosterSyncer  *staleroster.Syncer
+	restoreDetector    *restore.Detector
+	mergeCoordinator   *circlemerge.Coordinator
+	splitManager       *circlesplit.Manager
+	statusMonitor      *monitor.Monitor
+	drillRunner        *drill.Runner
+	releaseManager     *release.Manager
+	gateway            *gateway.Gateway // access from the internet under the circle's public name
+	hasPublicName      atomic.Bool      // remote access is set up, so the router may forward the web ports
 
 	frontends
 }
@@ -102,7 +102,7 @@ type storage struct {
 	unlockStateDir     func()
 	repairedStateFiles []string // corrupt state files that were repaired at startup
 	raftLog            *raftlog.Log
-	chunks             *chunk.Store
+	chunkStore         *chunk.Store
 
 	hostStarted          bool            // host.Run has been started
 	nodeDependencyGroup  *errgroup.Group // runs the Raft log, host and transport, on which the node depends
@@ -164,14 +164,14 @@ func (a *Appliance) openStorage() (err error) {
 	if err != nil {
 		return err
 	}
-	a.chunks, err = chunk.Open(chunk.Config{
+	a.chunkStore, err = chunk.Open(chunk.Config{
 		Dir: filepath.Join(a.cfg.Dir, statedir.ChunksDir), Logger: a.log, FreeSpace: a.cfg.FreeSpace, MinFreeBytes: facts.DiskReserveBytes,
 	})
 	return err
 }
 
 func (a *Appliance) openIdentity() (err error) {
-	a.self, err = identity.Open(a.cfg.Dir, a.raftLog, a.chunks, &a.record, a.log)
+	a.boxIdentity, err = identity.Open(a.cfg.Dir, a.raftLog, a.chunkStore, &a.identityRecord, a.log)
 	return err
 }
 
@@ -214,38 +214,38 @@ func freeSpaceFunc(dir string) func() (int64, error) {
 // depends: the Raft log, the host and the transport.
 func (a *Appliance) openNetworkAndNode() (err error) {
 	hostConfig := p2p.Config{
-		Key: a.self.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, AddrBookDir: a.cfg.Dir,
-		MDNS: a.cfg.EnableLAN, EnablePortMapping: a.cfg.EnableLAN, ExtraTCPPorts: a.webPortsToForward(), WantsExtraTCPPorts: a.hasPublicName.Load, Logger: a.log,
-		DHTFallback: a.cfg.EnableLAN && isPublicDHTEnabled(a.cfg.Dir),
+		Key: a.boxIdentity.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, AddrBookDir: a.cfg.Dir,
+		EnableMDNS: a.cfg.EnableLAN, EnablePortMapping: a.cfg.EnableLAN, ExtraTCPPorts: a.webPortsToForward(), WantsExtraTCPPorts: a.hasPublicName.Load, Logger: a.log,
+		EnableDHTFallback: a.cfg.EnableLAN && isPublicDHTEnabled(a.cfg.Dir),
 	}
-	if a.self.IsKeyless {
-		hostConfig = p2p.Config{Key: a.self.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Logger: a.log}
+	if a.boxIdentity.IsKeyless {
+		hostConfig = p2p.Config{Key: a.boxIdentity.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Logger: a.log}
 	}
 	if a.cfg.OverrideP2PConfig != nil {
 		hostConfig = a.cfg.OverrideP2PConfig(hostConfig)
 	}
-	if a.host, err = p2p.New(hostConfig); err != nil {
+	if a.p2pHost, err = p2p.New(hostConfig); err != nil {
 		return permanentError{err}
 	}
-	if a.peerTransport, err = transport.New(transport.Config{Host: a.host, Logger: a.log}); err != nil {
+	if a.peerTransport, err = transport.New(transport.Config{Host: a.p2pHost, Logger: a.log}); err != nil {
 		return err
 	}
 	var ctx context.Context
 	ctx, a.stopNodeDependencies = context.WithCancel(context.Background())
 	a.nodeDependencyGroup = &errgroup.Group{}
 	a.nodeDependencyGroup.Go(func() error { return a.raftLog.Run(ctx) })
-	a.node, err = raftnode.Open(raftnode.Config{
-		Box: a.self.ID, Dir: a.cfg.Dir, RaftLog: a.raftLog, Chunks: a.chunks, Net: a.peerTransport,
-		Logger: a.log, SecondVoterDelay: a.cfg.PromoteAfter, FallbackPeers: a.self.KnownBoxes(), SalvageLog: a.salvageRaftLog, CircleTracesOnDisk: a.self.DataFound,
+	a.raftNode, err = raftnode.Open(raftnode.Config{
+		Box: a.boxIdentity.ID, Dir: a.cfg.Dir, RaftLog: a.raftLog, ChunkStore: a.chunkStore, Net: a.peerTransport,
+		Logger: a.log, SecondVoterDelay: a.cfg.PromoteAfter, FallbackPeers: a.boxIdentity.KnownBoxes(), SalvageLog: a.salvageRaftLog, CircleTracesOnDisk: a.boxIdentity.DataFound,
 		KeeperDiskReserveDivisor: keeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour,
 	})
 	if err != nil {
 		return err
 	}
-	a.spaces = spaceprovider.New(a.node, a.self.ID, a.chunks)
+	a.spaceProvider = spaceprovider.New(a.raftNode, a.boxIdentity.ID, a.chunkStore)
 	a.peerTransport.SetUploadLimit(a.uploadBandwidthLimit)
 	a.hostStarted = true
-	a.nodeDependencyGroup.Go(func() error { return a.host.Run(ctx) })
+	a.nodeDependencyGroup.Go(func() error { return a.p2pHost.Run(ctx) })
 	a.nodeDependencyGroup.Go(func() error { return a.peerTransport.Run(ctx) })
 	return nil
 }
@@ -253,8 +253,8 @@ func (a *Appliance) openNetworkAndNode() (err error) {
 // uploadBandwidthLimit returns the upload bandwidth that the keeper of this box currently allows, in bytes
 // per second. Zero means unlimited.
 func (a *Appliance) uploadBandwidthLimit(time.Time) (limit int64) {
-	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no limit
-		limit = v.BoxSettings(a.self.ID).UploadLimitAt(a.localTime())
+	_ = a.raftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no limit
+		limit = v.BoxSettings(a.boxIdentity.ID).UploadLimitAt(a.localTime())
 		return nil
 	})
 	return limit
@@ -262,28 +262,28 @@ func (a *Appliance) uploadBandwidthLimit(time.Time) (limit int64) {
 
 // openCircle opens the accounts and the component through which the circle is administered.
 func (a *Appliance) openCircle() (err error) {
-	a.releases = release.New(release.Config{Update: a.cfg.Update, Dir: a.cfg.Dir, CanaryPeriod: a.cfg.UpdateCanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, Logger: a.log})
+	a.releaseManager = release.New(release.Config{UpdaterConfig: a.cfg.UpdateConfig, Dir: a.cfg.Dir, CanaryPeriod: a.cfg.UpdateCanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, Logger: a.log})
 	hasher := account.NewHasher(a.cfg.PasswordHashCost)
-	a.revocations = revocation.Open(revocation.Config{Box: a.self.ID, RaftNode: a.node, File: filepath.Join(a.cfg.Dir, statedir.RevokedSessionsFile), Logger: a.log})
-	a.accounts, err = account.New(account.Config{
-		Key: a.self.Key, CircleState: a.node, Hasher: hasher, Revocations: a.revocations, KnownLoginAddrsFile: filepath.Join(a.cfg.Dir, statedir.LoginAddressHashesFile),
-		OnUserActivity: a.recordUserActivity, CircleTime: a.node.AgreedTime, Logger: a.log,
+	a.sessionRevocations = revocation.Open(revocation.Config{Box: a.boxIdentity.ID, RaftNode: a.raftNode, FilePath: filepath.Join(a.cfg.Dir, statedir.RevokedSessionsFile), Logger: a.log})
+	a.authenticator, err = account.New(account.Config{
+		Key: a.boxIdentity.Key, CircleState: a.raftNode, Hasher: hasher, Revocations: a.sessionRevocations, KnownLoginAddrsFile: filepath.Join(a.cfg.Dir, statedir.LoginAddressHashesFile),
+		OnUserActivity: a.recordUserActivity, CircleTime: a.raftNode.AgreedTime, Logger: a.log,
 	})
 	if err != nil {
 		return err
 	}
 	a.circle, err = circle.New(circle.Config{
-		Key: a.self.Key, Dir: a.cfg.Dir, RaftNode: a.node, Host: a.host,
-		Accounts: a.accounts, Hasher: hasher, Logger: a.log, NodeStatus: a.node.Status, ReleaseHooks: a.releases.Hooks(),
-		WasMember: a.self.DataFound == recovery.DiskHasCircle, FallbackMembers: a.record.Get().Members(), Now: a.node.AgreedTime,
+		Key: a.boxIdentity.Key, Dir: a.cfg.Dir, RaftNode: a.raftNode, Host: a.p2pHost,
+		Authenticator: a.authenticator, Hasher: hasher, Logger: a.log, NodeStatus: a.raftNode.Status, ReleaseHooks: a.releaseManager.Hooks(),
+		WasMember: a.boxIdentity.DataFound == recovery.DiskHasCircle, FallbackMembers: a.identityRecord.Get().Members(), Now: a.raftNode.AgreedTime,
 	})
 	return err
 }
 
 func (a *Appliance) openGateway() (err error) {
 	a.gateway, err = gateway.Open(gateway.Config{
-		Key: a.self.Key, Box: a.self.ID, Dir: a.cfg.Dir, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.HTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
-		Node: a.node, Host: a.host, Circle: a.circle, Sites: a.Sites(), OnPublicName: a.hasPublicName.Store, Logger: a.log,
+		Key: a.boxIdentity.Key, Box: a.boxIdentity.ID, Dir: a.cfg.Dir, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.HTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
+		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites(), OnPublicName: a.hasPublicName.Store, Logger: a.log,
 		UploadLimit: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
 	})
 	return err
@@ -292,28 +292,30 @@ func (a *Appliance) openGateway() (err error) {
 // openCircleServices opens the components that maintain and monitor the circle.
 func (a *Appliance) openCircleServices() (err error) {
 	a.openHandover()
-	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.node.CircleChanged, NetworkProblem: a.networkProblem}, a.circle.WasEverClaimed)
-	if !a.self.IsKeyless {
+	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.circle.WasEverClaimed)
+	if !a.boxIdentity.IsKeyless {
 		a.applyRelays()
 	}
-	a.rejoiner = rejoin.New(rejoin.Config{Key: a.self.Key, Dir: a.cfg.Dir, Host: a.host, RaftNode: a.node, SetPendingRoster: a.circle.SetPendingRoster, Admit: a.circle.Admit, SupportedFormatLevel: a.releases.GuaranteedFormatLevel, Logger: a.log})
+	a.rejoinManager = rejoin.New(rejoin.Config{Key: a.boxIdentity.Key, Dir: a.cfg.Dir, Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, ProposeAdmission: a.circle.AdmitBox, SupportedFormatLevel: a.releaseManager.GuaranteedFormatLevel, Logger: a.log})
 	a.openRestoreDetector()
-	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.host, Node: a.node, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
+	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
 	a.statusMonitor, err = monitor.New(monitor.Config{
-		Box: a.self.ID, RaftNode: a.node, LocalStatus: a.node.Status, FreeBytes: a.node.FreeBytesByBox, Quotas: a.node, LostFiles: a.node.BrokenFiles, PeerLinks: a.host.Links, Logger: a.log,
-		DHTStatus: a.host.DHTFallbackStatus, Relays: a.host.ActiveRentedRelays,
-		AnyBoxInternetReachable: a.host.HasPublicEntryPoint, Reachability: a.host.Reachability, PeerReachability: a.host.ReachabilityOf,
-		Disk:                 func() (facts.DiskSpace, error) { return monitor.ReadDiskSpace(a.cfg.Dir) },
-		Hardware:             func() facts.Hardware { return monitor.ReadHardware(a.cfg.MachineFS, canonicalPath(a.cfg.Dir)) },
-		Wifi:                 a.wifi.Status,
-		Now:                  a.localTime,
-		RejoinState:          a.rejoinStatus,
-		Departure:            a.exclusionStatus,
-		SecretsExposed:       a.gateway.IsSecretRotationDue,
-		Tickets:              a.circle.Inviter().Tickets,
-		PublicName:           a.gateway.PublicNameStatus,
-		NodeActivity:         a.node.Activity,
-		LANBoxes:             func() []ident.BoxID { return lanPeersOnOtherMachines(a.host.Links(), lan.CurrentInterfaces()) },
+		Box: a.boxIdentity.ID, RaftNode: a.raftNode, LocalStatus: a.raftNode.Status, FreeBytes: a.raftNode.FreeBytesByBox, QuotaSource: a.raftNode, LostFiles: a.raftNode.BrokenFiles, PeerLinks: a.p2pHost.LinkStatuses, Logger: a.log,
+		DHTStatus: a.p2pHost.DHTFallbackStatus, RentedRelays: a.p2pHost.ActiveRentedRelays,
+		AnyBoxInternetReachable: a.p2pHost.HasPublicEntryPoint, Reachability: a.p2pHost.Reachability, PeerReachability: a.p2pHost.ReachabilityOf,
+		DiskSpace:      func() (facts.DiskSpace, error) { return monitor.ReadDiskSpace(a.cfg.Dir) },
+		Hardware:       func() facts.Hardware { return monitor.ReadHardware(a.cfg.MachineFS, canonicalPath(a.cfg.Dir)) },
+		Wifi:           a.wifiController.Status,
+		Now:            a.localTime,
+		RejoinState:    a.rejoinStatus,
+		Departure:      a.exclusionStatus,
+		SecretsExposed: a.gateway.IsSecretRotationDue,
+		IssuedTickets:  a.circle.Inviter().Tickets,
+		PublicName:     a.gateway.PublicNameStatus,
+		NodeActivity:   a.raftNode.NextActivity,
+		LANBoxes: func() []ident.BoxID {
+			return lanPeersOnOtherMachines(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces())
+		},
 		CardSettingsProblems: a.sdCardProblems,
 		RepairedStateFiles:   a.repairedStateFiles,
 		HistoryFile:          filepath.Join(a.cfg.Dir, statedir.HouseLastSyncTimesFile),
@@ -322,24 +324,24 @@ func (a *Appliance) openCircleServices() (err error) {
 		return err
 	}
 	a.splitManager = a.newSplitManager()
-	a.drills = drill.New(drill.Config{
-		Box: a.self.ID, Dir: a.cfg.Dir, Network: a.host, RaftNode: a.node, Accounts: a.accounts,
-		OpenSpace: a.spaces.Space, StatusReporter: a.statusMonitor, Now: a.node.AgreedTime, Logger: a.log,
+	a.drillRunner = drill.New(drill.Config{
+		Box: a.boxIdentity.ID, Dir: a.cfg.Dir, Network: a.p2pHost, RaftNode: a.raftNode, Authenticator: a.authenticator,
+		OpenSpace: a.spaceProvider.Space, StatusReporter: a.statusMonitor, Now: a.raftNode.AgreedTime, Logger: a.log,
 	})
 	a.openMergeCoordinator()
-	a.releases.Connect(release.Box{
-		Node: a.node, Host: a.host, Circle: a.circle, Rejoiner: a.rejoiner, Status: a.statusMonitor, CheckServing: a.checkServing,
+	a.releaseManager.AttachComponents(release.BoxComponents{
+		RaftNode: a.raftNode, Host: a.p2pHost, Circle: a.circle, Rejoiner: a.rejoinManager, Status: a.statusMonitor, CheckServing: a.checkServing,
 		Identity: func() release.Identity {
 			b := a.BoxInfo()
-			return release.Identity{ID: b.ID, Name: b.Name, House: b.House, IsClaimed: b.IsClaimed, IsDegraded: !b.DegradedReason.IsZero()}
+			return release.Identity{ID: b.ID, BoxName: b.Name, HouseName: b.HouseName, IsClaimed: b.IsClaimed, IsDegraded: !b.DegradedReason.IsZero()}
 		},
 	})
-	return a.releases.CheckAtStartup()
+	return a.releaseManager.CheckAtStartup()
 }
 
 // networkProblem returns the local problem that stops this box from reaching any peer, if any.
 func (a *Appliance) networkProblem() firstboot.NetworkProblem {
-	return wifisetup.Diagnose(a.wifi, a.cfg.MachineFS, a.host.IsOffline(), a.cfg.OverrideP2PConfig != nil)
+	return wifisetup.Diagnose(a.wifiController, a.cfg.MachineFS, a.p2pHost.IsOffline(), a.cfg.OverrideP2PConfig != nil)
 }
 
 // openRestoreDetector opens the component that detects whether this box's data was restored from a
@@ -355,7 +357,7 @@ func (a *Appliance) openRestoreDetector() {
 			a.log.Warn("cannot process the restore marker on the card", "err", err)
 		}
 	}
-	a.restoreDetector = restore.Open(restore.Config{Box: a.self.ID, StateDir: a.cfg.Dir, RaftNode: a.node, Logger: a.log})
+	a.restoreDetector = restore.Open(restore.Config{Box: a.boxIdentity.ID, StateDir: a.cfg.Dir, RaftNode: a.raftNode, Logger: a.log})
 }
 
 // sdCardProblems returns the problems with the SD card, for the status report.
@@ -381,7 +383,7 @@ func canonicalPath(dir string) string {
 // ownRosterEntry returns the roster entry of this box, or the zero value if the box is in no
 // circle.
 func (a *Appliance) ownRosterEntry() roster.Box {
-	me, _ := a.circle.Roster().Box(a.self.ID)
+	me, _ := a.circle.Roster().Box(a.boxIdentity.ID)
 	return me
 }
 
@@ -392,22 +394,22 @@ func (a *Appliance) close() {
 		a.gateway.Close()
 	}
 	a.stopNodeDependencies()
-	if a.host != nil && !a.hostStarted {
-		a.host.Close() // the host never ran, but its ports must be released
+	if a.p2pHost != nil && !a.hostStarted {
+		a.p2pHost.Close() // the host never ran, but its ports must be released
 	}
 	if a.nodeDependencyGroup != nil {
 		if err := a.nodeDependencyGroup.Wait(); err != nil {
 			a.log.Error("box stopped with an error", "err", err)
 		}
 	}
-	if a.node != nil {
-		a.node.Close()
+	if a.raftNode != nil {
+		a.raftNode.Close()
 	}
 	if a.nodeDependencyGroup == nil && a.raftLog != nil {
 		a.raftLog.Close() // the log never ran, so it has nothing to flush
 	}
-	if a.chunks != nil {
-		if err := a.chunks.Close(); err != nil {
+	if a.chunkStore != nil {
+		if err := a.chunkStore.Close(); err != nil {
 			a.log.Warn("cannot close chunk store", "err", err)
 		}
 	}
@@ -417,13 +419,13 @@ func (a *Appliance) close() {
 // rejoinStatus tells the status monitor whether this box was removed from the circle, which removed
 // boxes want to rejoin, and whether the circle's history has diverged.
 func (a *Appliance) rejoinStatus() (removed *facts.Expulsion, rejoining []facts.RejoinRequest, diverged *facts.SplitBrain) {
-	if o := a.rejoiner.Removal(); o != nil {
-		removed = &facts.Expulsion{Since: o.RemovedAt, Box: o.Box, House: o.House, NeedsUpdate: o.IsReleaseTooOld}
+	if o := a.rejoinManager.Removal(); o != nil {
+		removed = &facts.Expulsion{Since: o.RemovedAt, ReadmitAtBoxName: o.ReportingBoxName, ReadmitAtHouseName: o.ReportingHouseName, NeedsUpdate: o.IsReleaseTooOld}
 	}
-	for _, r := range a.rejoiner.PendingRequests() {
-		rejoining = append(rejoining, facts.RejoinRequest{Box: r.Name, House: r.House, Since: r.Since, NeedsUpdate: r.IsReleaseTooOld})
+	for _, r := range a.rejoinManager.PendingRequests() {
+		rejoining = append(rejoining, facts.RejoinRequest{BoxName: r.Name, HouseName: r.HouseName, Since: r.Since, NeedsUpdate: r.IsReleaseTooOld})
 	}
-	if p := a.rejoiner.Fork(); p != nil {
+	if p := a.rejoinManager.Fork(); p != nil {
 		diverged = &facts.SplitBrain{Since: p.Since, ThisSideHouses: p.ThisSideHouses, OtherSideHouses: p.OtherSideHouses, ChosenHouse: p.ChosenHouse}
 	}
 	return removed, rejoining, diverged

@@ -72,7 +72,7 @@ func (b *testBox) stop(t testing.TB) {
 
 func (b *testBox) createCircle(t testing.TB) {
 	t.Helper()
-	err := b.Circle().Create(t.Context(), "Hens", circle.BoxLocation{House: "Mill Lane", Box: "hen"}, circle.UserDetails{Login: "anna", Password: testPassword})
+	err := b.Circle().Create(t.Context(), "Hens", circle.BoxLocation{HouseName: "Mill Lane", BoxName: "hen"}, circle.UserDetails{LoginName: "anna", Password: testPassword})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,7 +145,7 @@ func TestRestart_PreservesKeyCircleAndFiles(t *testing.T) {
 	before := b.BoxInfo()
 	b.stop(t)
 	restarted := startBox(t, dir)
-	if now := restarted.BoxInfo(); now.ID != before.ID || now.Circle != "Hens" || now.House != "Mill Lane" || now.Name != "hen" || now.ClaimCode != "" {
+	if now := restarted.BoxInfo(); now.ID != before.ID || now.CircleName != "Hens" || now.HouseName != "Mill Lane" || now.Name != "hen" || now.ClaimCode != "" {
 		t.Errorf("after a restart: %+v, was %+v", now, before)
 	}
 	if status, _, text := restarted.doRequest(t, "GET", "/dav/anna/eggs.txt", testPassword, nil); status != 200 || text != "three" {

@@ -14,13 +14,13 @@ import (
 func TestClockSync_SetsSlowClockFromPeer(t *testing.T) {
 	var set, ahead atomic.Pointer[time.Time]
 	behind := &clocksync.Clock{
-		Now: func() time.Time { return time.Now().Add(-7 * 24 * time.Hour) },
-		Set: func(to time.Time) error { set.Store(&to); return nil }, PollInterval: 50 * time.Millisecond,
+		Now:     func() time.Time { return time.Now().Add(-7 * 24 * time.Hour) },
+		SetTime: func(to time.Time) error { set.Store(&to); return nil }, PollInterval: 50 * time.Millisecond,
 	}
-	right := &clocksync.Clock{Set: func(to time.Time) error { ahead.Store(&to); return nil }, PollInterval: 50 * time.Millisecond}
-	hen := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10, func(c *Config) { c.Clock = right })
+	right := &clocksync.Clock{SetTime: func(to time.Time) error { ahead.Store(&to); return nil }, PollInterval: 50 * time.Millisecond}
+	hen := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10, func(c *Config) { c.ClockSync = right })
 	hen.createCircle(t)
-	oak := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10, func(c *Config) { c.Clock = behind })
+	oak := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10, func(c *Config) { c.ClockSync = behind })
 	oak.joinPreapproved(t, hen)
 	waitUntil(t, "the clock is set", func() bool { return set.Load() != nil })
 	if off := time.Since(*set.Load()); off < -time.Second || off > testTimeout {

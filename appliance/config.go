@@ -47,10 +47,10 @@ type Config struct {
 
 	AlertHour time.Duration // base unit of all delays before alerts are sent; see [alert.Config]
 
-	Wifi               *wifisetup.Hardware // nil if the machine has no Wi-Fi or other software manages it
-	Panel              screen.Panel        // screen and status light; the caller must close them
-	Update             *update.Config      // where the box installs releases; nil disables updates
-	Clock              *clocksync.Clock    // sets the time on a machine without a real-time clock; nil otherwise
+	WifiHardware       *wifisetup.Hardware // nil if the machine has no Wi-Fi or other software manages it
+	ScreenAndLight     screen.Panel        // screen and status light; the caller must close them
+	UpdateConfig       *update.Config      // where the box installs releases; nil disables updates
+	ClockSync          *clocksync.Clock    // sets the time on a machine without a real-time clock; nil otherwise
 	UpdateCanaryPeriod time.Duration       // how long a release must run well on a peer before this box installs it; 0 means [update.DefaultCanaryPeriod]
 
 	UpdatePollInterval time.Duration // time between checks of the peers' releases; 0 means 10 minutes

@@ -10,7 +10,7 @@ import (
 // the websites that the circle hosts. It also protects the frontends from those websites, which
 // could otherwise set cookies for the frontends or embed their responses.
 func (a *Appliance) withSiteIsolation(next http.Handler) http.Handler {
-	cookies := cookie.Filter{IsOwnHost: a.webServer.IsOwnHost, CircleFormatLevel: a.node.Level, TrustsPlainToken: a.acceptsLegacyCookie}
+	cookies := cookie.Filter{IsOwnHost: a.webServer.IsOwnHost, CircleFormatLevel: a.raftNode.Level, TrustsPlainToken: a.acceptsLegacyCookie}
 	return cookies.Middleware(a.siteGate.Middleware(denyEmbedding(next)))
 }
 
@@ -23,7 +23,7 @@ func (a *Appliance) withSiteIsolation(next http.Handler) http.Handler {
 // The exception is safe because it applies only while the circle hosts no website that could have
 // injected the cookie, and because such tokens expire within a month.
 func (a *Appliance) acceptsLegacyCookie(token string) bool {
-	if !a.accounts.IsFormatLevelOneToken(token) {
+	if !a.authenticator.IsFormatLevelOneToken(token) {
 		return false
 	}
 	sites, err := a.Sites().List()

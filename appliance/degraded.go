@@ -25,19 +25,19 @@ import (
 // can.
 func (a *Appliance) DegradedReason() degraded.Reason {
 	switch lacks := a.circle.IsStateMissing(); {
-	case a.self.IsKeyless && lacks:
+	case a.boxIdentity.IsKeyless && lacks:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeyOrCircleState}
-	case a.self.IsKeyless && len(a.circle.Roster().Members()) == 1:
+	case a.boxIdentity.IsKeyless && len(a.circle.Roster().ActiveBoxes()) == 1:
 		return degraded.Reason{Code: degraded.CodeNoBoxKeySoleBox}
-	case a.self.IsKeyless:
+	case a.boxIdentity.IsKeyless:
 		return degraded.Reason{Code: degraded.CodeNoBoxKey}
 	case !lacks:
 		return degraded.Reason{}
 	}
-	switch known := a.self.KnownBoxes(); {
+	switch known := a.boxIdentity.KnownBoxes(); {
 	case len(known) == 0:
 		return degraded.Reason{Code: degraded.CodeNoCircleStatePeersUnknown}
-	case slices.Equal(known, []ident.BoxID{a.self.ID}):
+	case slices.Equal(known, []ident.BoxID{a.boxIdentity.ID}):
 		return degraded.Reason{Code: degraded.CodeNoCircleStateSoleBox}
 	}
 	return degraded.Reason{Code: degraded.CodeNoCircleState}
@@ -47,7 +47,7 @@ func (a *Appliance) DegradedReason() degraded.Reason {
 // first.
 func (a *Appliance) waitForCircleState(ctx context.Context) bool {
 	for {
-		changed := a.node.CircleChanged()
+		changed := a.raftNode.CircleChanged()
 		if !a.circle.IsStateMissing() {
 			return true
 		}
@@ -121,9 +121,9 @@ func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 // cannot operate normally.
 func (m *machine) degradedPages() func(http.ResponseWriter, *http.Request, degraded.Reason) {
 	server := sync.OnceValues(func() (*web.DegradedServer, error) { // created on first use, because most boxes are never degraded
-		cfg := web.DegradedConfig{BoxName: m.record.Get().Name, BootsFromSDCard: m.cfg.BootDir != "", Logger: m.log}
-		if m.wifi != nil {
-			cfg.Wifi = m.wifi
+		cfg := web.DegradedConfig{BoxName: m.identityRecord.Get().Name, BootsFromSDCard: m.cfg.BootDir != "", Logger: m.log}
+		if m.wifiController != nil {
+			cfg.WifiController = m.wifiController
 		}
 		return web.NewDegradedServer(cfg)
 	})
@@ -154,7 +154,7 @@ func isReadOrLoginRequest(r *http.Request) bool {
 // waitForKeyFileChange returns [raftnode.ErrRestartRequired] when someone has replaced the key
 // file, or nil when ctx is done.
 func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
-	for !a.self.KeyFiles.HasChanged() {
+	for !a.boxIdentity.KeyFiles.HasChanged() {
 		select {
 		case <-ctx.Done():
 			return nil

@@ -50,10 +50,10 @@ func newUsedStateDir(t *testing.T) (dir string, id ident.BoxID) {
 	if status, _, text := b.doRequest(t, "PUT", "/dav/anna/letter.txt", testPassword, strings.NewReader(letterContent)); status != 201 {
 		t.Fatal(status, text)
 	}
-	waitUntil(t, "a plate", func() bool { return b.record.Get().Box != "" })
+	waitUntil(t, "a plate", func() bool { return b.identityRecord.Get().Box != "" })
 	b.stop(t)
 	removeFiles(t, dir, statedir.ControlSocket)
-	return dir, b.self.ID
+	return dir, b.boxIdentity.ID
 }
 
 func must(t *testing.T, err error) {
@@ -113,7 +113,7 @@ func TestOpen_TreatsBoxAsNewOnlyWithoutCircleData(t *testing.T) {
 			t.Fatalf("a new key beside %s: %v", name, err)
 		}
 		b := startBox(t, dir)
-		err := b.Circle().Create(t.Context(), "Foxes", circle.BoxLocation{House: "Den", Box: "fox"}, circle.UserDetails{Login: "fox", Password: testPassword})
+		err := b.Circle().Create(t.Context(), "Foxes", circle.BoxLocation{HouseName: "Den", BoxName: "fox"}, circle.UserDetails{LoginName: "fox", Password: testPassword})
 		if !errors.Is(err, circle.ErrInCircle) || b.BoxInfo().ClaimCode != "" || slices.Contains(b.advertisedMDNSLabels(), localname.UnclaimedBoxLabel) {
 			t.Errorf("with %s it is new: %v, %+v", name, err, b.BoxInfo())
 		}
@@ -135,19 +135,19 @@ func TestDegraded_WithoutCircleState(t *testing.T) {
 	withCard := func(c *Config) { c.BootDir = card }
 	must(t, os.WriteFile(filepath.Join(card, "redhen-reset.txt"), nil, 0o600))
 	b := startBox(t, dir, withFastRetry, withCard, func(c *Config) {
-		c.Wifi = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", os.ErrNotExist }}
+		c.WifiHardware = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", os.ErrNotExist }}
 	})
 	assertDegraded(t, dir, b.Addr(), degraded.CodeNoCircleStateSoleBox)
 	if s, light := b.currentPanel(t.Context()); light != panel.LEDError || s.ClaimCode.Value != "" || s.Title != "Mill Lane, hen" || !strings.Contains(s.StatusText, "lost its records") {
 		t.Errorf("screen: %q, %q, code %q, light %v", s.Title, s.StatusText, s.ClaimCode.Value, light)
 	}
-	if !slices.Contains(b.advertisedMDNSLabels(), "hen") || b.wifi.HotspotPassword() == "" {
+	if !slices.Contains(b.advertisedMDNSLabels(), "hen") || b.wifiController.HotspotPassword() == "" {
 		t.Errorf("it answers to %q, or its own Wi-Fi is open", b.advertisedMDNSLabels())
 	}
-	if b.node.CollectGarbage(t.Context()) == nil {
+	if b.raftNode.CollectGarbage(t.Context()) == nil {
 		t.Error("it takes the bytes of the files for garbage")
 	}
-	if !b.firstBoot.ImportedSettings().PasswordReset.Requested || b.releases.CheckHealth(t.Context()) == nil {
+	if !b.firstBoot.ImportedSettings().PasswordReset.Requested || b.releaseManager.CheckHealth(t.Context()) == nil {
 		t.Error("the card's wish is forgotten, or a release on trial would stay")
 	}
 	b.stop(t)
@@ -277,7 +277,7 @@ func TestServe_ShowsFallbackPageAfterFailedStart(t *testing.T) {
 			must(t, errors.Join(os.Rename(path, away), os.WriteFile(path, nil, 0o600)))
 			t.Cleanup(func() { must(t, errors.Join(os.Remove(path), os.Rename(away, path))) })
 			d := &fakeDisplay{make(chan *image.RGBA, 100), make(chan panel.LEDState, 100)}
-			s := serveInBackground(t, dir, func(c *Config) { c.Panel.Light = fakeLight{d} })
+			s := serveInBackground(t, dir, func(c *Config) { c.ScreenAndLight.Light = fakeLight{d} })
 			first := <-s
 			assertDegraded(t, dir, first.WebAddress, map[bool]degraded.Code{true: degraded.CodeStateDirUnusable, false: degraded.CodeStartFailed}[name == "."])
 			if light := <-d.lightStates; light != panel.LEDError {
@@ -333,11 +333,11 @@ func TestServe_ReturnsFatalErrors(t *testing.T) {
 	running, broken := startBox(t, t.TempDir()), t.TempDir()
 	must(t, os.WriteFile(filepath.Join(broken, statedir.ChunksDir), nil, 0o600))
 	for name, change := range map[string]func(*Config){
-		"on trial":              func(c *Config) { c.Dir, c.Update = broken, &update.Config{InstallTarget: onTrialSystem{}} },
+		"on trial":              func(c *Config) { c.Dir, c.UpdateConfig = broken, &update.Config{InstallTarget: onTrialSystem{}} },
 		"a second process":      func(c *Config) { c.Dir = running.cfg.Dir },
 		"the port of the pages": func(c *Config) { c.HTTPAddr = running.Addr() },
 		"the same, and stuck":   func(c *Config) { c.Dir, c.HTTPAddr = broken, running.Addr() },
-		"the port for boxes":    func(c *Config) { c.P2PPort = running.host.Port() },
+		"the port for boxes":    func(c *Config) { c.P2PPort = running.p2pHost.Port() },
 		"the port for visitors": func(c *Config) { c.HTTPSAddr = running.Addr() },
 	} {
 		cfg := testConfig(t.TempDir())
@@ -357,8 +357,8 @@ func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
 	cancel()
 	for _, restart := range []bool{false, true} {
 		b := startBox(t, t.TempDir())
-		b.node.Bootstrap(cancelledCtx, circlestate.CreateCircle{})
-		waitUntil(t, "a replica", func() bool { return b.node.ViewCircleState(func(circlestate.View) error { return nil }) == nil })
+		b.raftNode.Bootstrap(cancelledCtx, circlestate.CreateCircle{})
+		waitUntil(t, "a replica", func() bool { return b.raftNode.ViewCircleState(func(circlestate.View) error { return nil }) == nil })
 		if restart {
 			b.stop(t)
 			b = startBox(t, b.cfg.Dir)
@@ -371,7 +371,7 @@ func TestCreateCircle_CanRetryAfterInterruption(t *testing.T) {
 // keeper has.
 func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
 	cfg := testConfig(t.TempDir())
-	cfg.Wifi = &wifisetup.Hardware{}
+	cfg.WifiHardware = &wifisetup.Hardware{}
 	must(t, cfg.validate())
 	a := &fallbackServer{machine: newMachine(cfg)}
 	a.reason.Store(&degraded.Reason{Code: degraded.CodeStartFailed})
@@ -389,17 +389,17 @@ func TestDegraded_AcceptsWifiSettingsOnHotspot(t *testing.T) {
 			}
 		}
 	}
-	if got := a.wifi.KnownNetworks(); !slices.Equal(got, []string{hotspot.BoxIP}) {
+	if got := a.wifiController.KnownNetworks(); !slices.Equal(got, []string{hotspot.BoxIP}) {
 		t.Errorf("it joins %q", got)
 	}
 }
 
 func TestPanel_ShowsReleaseTooOld(t *testing.T) {
 	d, cfg := &fakeDisplay{lightStates: make(chan panel.LEDState, 100)}, testConfig(t.TempDir())
-	cfg.Panel.Light, cfg.Update = fakeLight{d}, &update.Config{InstallTarget: onTrialSystem{}}
+	cfg.ScreenAndLight.Light, cfg.UpdateConfig = fakeLight{d}, &update.Config{InstallTarget: onTrialSystem{}}
 	a, err := Open(cfg)
 	must(t, err)
-	a.releases.IsTooOld = true
+	a.releaseManager.IsTooOld = true
 	var wg sync.WaitGroup
 	wg.Go(func() { a.Run(t.Context()) })
 	t.Cleanup(wg.Wait)

@@ -12,12 +12,12 @@ import (
 // sdCardWriter returns the writer that makes SD cards for other boxes by copying the system image
 // from which this box has booted. It returns nil if the box does not run from an SD card.
 func (a *Appliance) sdCardWriter() apiserver.SDCardWriter {
-	card, ok := a.cfg.Update.SDCardInstallTarget()
+	card, ok := a.cfg.UpdateConfig.SDCardInstallTarget()
 	if !ok {
 		return nil
 	}
 	running := card.RunningSlot()
-	return flash.CardWriter{RootFS: a.cfg.MachineFS, System: flash.NewRunningSystem(a.cfg.Update.RunningRelease, running, card.BootDir, card.RootDevice(running), a.cfg.Dir)}
+	return flash.CardWriter{RootFS: a.cfg.MachineFS, RunningSystem: flash.NewRunningSystem(a.cfg.UpdateConfig.RunningRelease, running, card.BootDir, card.RootDevice(running), a.cfg.Dir)}
 }
 
 // dataDiskManager lets the box store its data on an external disk. The data moves to the disk

@@ -39,7 +39,7 @@ type fallbackServer struct {
 func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, locked bool, socket net.Listener) error {
 	f := &fallbackServer{machine: newMachine(s.cfg)}
 	f.reason.Store(&reason)
-	f.record.Set(identity.ReadRecord(s.cfg.Dir))
+	f.identityRecord.Set(identity.ReadRecord(s.cfg.Dir))
 	f.socketListener = socket
 	ctx, cancel := context.WithCancel(ctx)
 	var group errgroup.Group // a service that fails does not stop the others
@@ -75,11 +75,11 @@ func assumeKeeper() bool { return true }
 
 // services returns the services that let a keeper find the box and repair it.
 func (f *fallbackServer) services() []service {
-	labels := func() []string { return append(slices.Clone(f.record.Get().MDNSLabels), localname.AnyBoxLabel) }
+	labels := func() []string { return append(slices.Clone(f.identityRecord.Get().MDNSLabels), localname.AnyBoxLabel) }
 	list := []service{
-		{name: "Wi-Fi", run: f.wifi.Run},
-		{name: "Wi-Fi settings from USB", run: f.wifi.ImportFromUSB},
-		{name: "screen", run: f.presenter(f.screenState, neverChanges).Run},
+		{name: "Wi-Fi", run: f.wifiController.Run},
+		{name: "Wi-Fi settings from USB", run: f.wifiController.ImportFromUSB},
+		{name: "screen", run: f.screenPresenter(f.screenState, neverChanges).Run},
 		{name: "mDNS", run: func(ctx context.Context) error { return f.runMDNSResponder(ctx, labels, neverChanges) }},
 		{name: "reset by SD card", run: func(ctx context.Context) error { return f.handleSDCardResetRequest(ctx, f.DegradedReason) }},
 	}
@@ -112,7 +112,7 @@ func (f *fallbackServer) BoxInfo() api.BoxInfo {
 
 // screenState lists the addresses of the machine's interfaces, because there is no p2p host to ask.
 func (f *fallbackServer) screenState(context.Context) screen.State {
-	state := screen.State{Box: f.BoxInfo(), Translator: f.lastScreenTranslator(), LastKnownName: f.record.Get().Name}
+	state := screen.State{BoxInfo: f.BoxInfo(), Translator: f.lastScreenTranslator(), LastKnownName: f.identityRecord.Get().Name}
 	all, _ := net.InterfaceAddrs() // on error the screen shows no address
 	for _, addr := range all {
 		if p, err := netip.ParsePrefix(addr.String()); err == nil && p.Addr().IsGlobalUnicast() {

@@ -37,7 +37,7 @@ func floodListener(t *testing.T, addr string) {
 func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	b.createCircle(t)
-	if err := b.gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"}); err != nil {
+	if err := b.gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"}); err != nil {
 		t.Fatal(err)
 	}
 	r, err := relay.Open(relay.Config{
@@ -56,7 +56,7 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 	})
 	name, port := r.IDAndPort()
 	at := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.1"), uint16(port))
-	b.host.SetRentedRelays([]addrbook.RentedRelay{{Box: name, Addr: at}}, b.circle.EncodedRosterChain)
+	b.p2pHost.SetRentedRelays([]addrbook.RentedRelay{{Box: name, Addr: at}}, b.circle.EncodedRosterChain)
 	waitUntil(t, "the relay knows the name", func() bool { return r.ServesHost("hens.test") })
 	relayAddr, _ := r.VisitorAddr()
 	floodListener(t, relayAddr)
@@ -67,7 +67,7 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 		go b.gateway.HandleRelayFloodReport(ctx, name, pipeStream{far}) // ends when the stream does
 		return pipeStream{near}, nil
 	}
-	if err := ingress.SendFloodReport(t.Context(), openStream, b.self.ID, ingress.FloodReport{RefusedCount: 500}); err != nil {
+	if err := ingress.SendFloodReport(t.Context(), openStream, b.boxIdentity.ID, ingress.FloodReport{RefusedCount: 500}); err != nil {
 		t.Error(err)
 	}
 	lines, err := b.statusMonitor.EventLog(nil, 10)

@@ -23,14 +23,14 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 	}
 	simulateTrialBoot(t, card)
 	b, loader := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), slot.NewUEFILoader(card, layout.SlotB)
-	m := release.New(release.Config{Update: &update.Config{InstallTarget: update.SDCardInstallTarget{Loader: loader}}, Dir: t.TempDir(), Logger: b.log})
-	m.Connect(release.Box{Circle: b.circle, Host: b.host})
+	m := release.New(release.Config{UpdaterConfig: &update.Config{InstallTarget: update.SDCardInstallTarget{Loader: loader}}, Dir: t.TempDir(), Logger: b.log})
+	m.AttachComponents(release.BoxComponents{Circle: b.circle, Host: b.p2pHost})
 	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := m.Hooks().SupportedFormatLevel(cancelledCtx); !errors.Is(err, context.Canceled) || m.GuaranteedFormatLevel() != 1 {
 		t.Errorf("on trial: level %d, %v", m.GuaranteedFormatLevel(), err)
 	}
-	if err := loader.Confirm(); err != nil {
+	if err := loader.ConfirmRunningRelease(); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := m.Hooks().SupportedFormatLevel(cancelledCtx); got != layout.FormatLevel || m.GuaranteedFormatLevel() != layout.FormatLevel {
@@ -42,7 +42,7 @@ func TestFormatLevel_NotAdvertisedWhileOnTrial(t *testing.T) {
 // A box can join like any other if it was started without its boot loader, or if its SD card has
 // lost the boot loader's files.
 func TestFormatLevel_AdvertisedWhenSlotsUnreadable(t *testing.T) {
-	m := release.New(release.Config{Update: &update.Config{InstallTarget: unreadableSlotsSystem{}}, Dir: t.TempDir()})
+	m := release.New(release.Config{UpdaterConfig: &update.Config{InstallTarget: unreadableSlotsSystem{}}, Dir: t.TempDir()})
 	cancelledCtx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if got, err := m.Hooks().SupportedFormatLevel(cancelledCtx); got != layout.FormatLevel {
@@ -65,17 +65,17 @@ func (p pipeStream) Reset() error      { return p.Close() }
 func TestGift_DoesNotRefetchFailedRelease(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	giver := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
-	if _, err := giver.releases.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11))); err != nil {
+	if _, err := giver.releaseManager.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11))); err != nil {
 		t.Fatal(err)
 	}
 	giver.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	giver = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
-	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.releases.Updater.CurrentReleaseOffer(); return ok })
+	waitUntil(t, "the giver hands it on", func() bool { _, ok := giver.releaseManager.Updater.CurrentReleaseOffer(); return ok })
 	fetchRelease := func(b *testBox) error {
 		here, there := net.Pipe()
-		go giver.releases.Hooks().SendRelease(pipeStream{there}) // ends when the pipe does
-		return b.releases.Hooks().ReceiveRelease(t.Context(), pipeStream{here})
+		go giver.releaseManager.Hooks().SendRelease(pipeStream{there}) // ends when the pipe does
+		return b.releaseManager.Hooks().ReceiveRelease(t.Context(), pipeStream{here})
 	}
 	dir, card = t.TempDir(), newBootPartition(t)
 	gift := startBoxFromSlot(t, dir, card, layout.SlotA, 10)

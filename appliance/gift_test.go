@@ -58,7 +58,7 @@ func (b *testBox) acceptGift(t *testing.T, code string) (status int, location st
 func TestGift_FromCardToFirstLogin(t *testing.T) {
 	giver := startBox(t, t.TempDir())
 	giver.createCircle(t)
-	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{House: "Oak Street", Box: "oak"}, RecipientLogin: "gil", PreApproved: true})
+	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{HouseName: "Oak Street", BoxName: "oak"}, RecipientLogin: "gil", PreApproved: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestGift_FromCardToFirstLogin(t *testing.T) {
 			t.Fatalf("not in after minutes: %+v", gift.FirstBoot().State())
 		}
 		select {
-		case <-gift.Node().CircleChanged():
+		case <-gift.RaftNode().CircleChanged():
 		case <-time.After(time.Second):
 		}
 	}
@@ -88,7 +88,7 @@ func TestGift_FromCardToFirstLogin(t *testing.T) {
 	if gift.Circle().IsUnclaimedGift() || gift.FirstBoot().HasClaimCode() || gift.BoxInfo().ClaimCode != "" {
 		t.Error("the gift does not know that it was taken")
 	}
-	if _, _, err := giver.Accounts().Login(t.Context(), "gil", testPassword); err != nil {
+	if _, _, err := giver.Authenticator().Login(t.Context(), "gil", testPassword); err != nil {
 		t.Errorf("gil cannot log in at the giver's: %v", err)
 	}
 }

@@ -9,22 +9,22 @@ import (
 )
 
 // HandoverManager returns the component that transfers a box to a new keeper.
-func (a *Appliance) HandoverManager() *handover.Manager { return a.handover }
+func (a *Appliance) HandoverManager() *handover.Manager { return a.handoverManager }
 
 func (a *Appliance) openHandover() {
-	if a.self.IsKeyless { // a keyless box cannot sign anything or reach its peers
+	if a.boxIdentity.IsKeyless { // a keyless box cannot sign anything or reach its peers
 		return
 	}
-	a.handover = handover.New(handover.Config{
-		Key: a.self.Key, StateFile: filepath.Join(a.cfg.Dir, statedir.InheritanceWaitFile), RaftNode: a.node, Circle: a.circle, Accounts: a.accounts,
-		Now: a.node.AgreedTime, InheritanceDelay: a.cfg.InheritanceDelay, Logger: a.log,
+	a.handoverManager = handover.New(handover.Config{
+		Key: a.boxIdentity.Key, StateFile: filepath.Join(a.cfg.Dir, statedir.InheritanceWaitFile), RaftNode: a.raftNode, Circle: a.circle, Authenticator: a.authenticator,
+		Now: a.raftNode.AgreedTime, InheritanceDelay: a.cfg.InheritanceDelay, Logger: a.log,
 	})
 }
 
 // recordUserActivity tells the handover manager that a user has authenticated in person. That shows
 // that the user is alive, and so cancels any request to inherit their box.
 func (a *Appliance) recordUserActivity(id ident.AccountID) {
-	if a.handover != nil {
-		a.handover.RecordSignOfLife(id)
+	if a.handoverManager != nil {
+		a.handoverManager.RecordSignOfLife(id)
 	}
 }

@@ -69,14 +69,14 @@ type frontends struct {
 // before serveFrontends runs.
 func (a *Appliance) openFrontends() (err error) {
 	a.claimCode = newClaimCode()
-	if _, ok := a.cfg.Update.SDCardInstallTarget(); ok {
-		a.dataDisks = &dataDiskManager{Manager: &datadisk.Manager{RootFS: a.cfg.MachineFS, CardDataDir: layout.DataDir, StateDir: a.cfg.Dir}, updater: a.releases.Updater}
+	if _, ok := a.cfg.UpdateConfig.SDCardInstallTarget(); ok {
+		a.dataDisks = &dataDiskManager{Manager: &datadisk.Manager{RootFS: a.cfg.MachineFS, CardDataDir: layout.DataDir, StateDir: a.cfg.Dir}, updater: a.releaseManager.Updater}
 	}
-	a.hasDisplay = a.cfg.Panel.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
+	a.hasDisplay = a.cfg.ScreenAndLight.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
 	if a.socketListener, err = a.cfg.ListenSocket(a.cfg.Dir); err != nil {
 		return fmt.Errorf("open %s: %w", api.SocketName, err)
 	}
-	a.languagePrefs = langpref.New(a.spaces, time.Now)
+	a.languagePrefs = langpref.New(a.spaceProvider, time.Now)
 	a.alerter = a.newAlerter()
 	a.openSharedServices()
 	a.nextcloudHandler = a.newNextcloudHandler()
@@ -146,8 +146,8 @@ func cancelRequestsOnDone(ctx context.Context, h http.Handler) http.Handler {
 func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	davHandler := dav.NewHandler(dav.Config{
-		Auth:   dav.NewPasswordAuthenticator(a.accounts, account.DigestRealm, nil),
-		Spaces: a.spaces, Albums: a.Albums(), Sites: a.Sites(), LanguagePrefs: a.languagePrefs, Logger: a.log,
+		Auth:          dav.NewPasswordAuthenticator(a.authenticator, account.DigestRealm, nil),
+		SpaceProvider: a.spaceProvider, AlbumLister: a.Albums(), SiteLister: a.Sites(), LanguagePrefs: a.languagePrefs, Logger: a.log,
 	})
 	mux.Handle("/dav", davHandler)
 	mux.Handle("/dav/", davHandler)
@@ -181,7 +181,7 @@ func routeDAVDiscovery(davHandler, next http.Handler) http.Handler {
 // If a component hangs, the handler does not respond, and the supervisor that polls it restarts the
 // box.
 func (a *Appliance) handleHealthz(w http.ResponseWriter, r *http.Request) {
-	if _, err := a.node.Status(r.Context()); err != nil {
+	if _, err := a.raftNode.Status(r.Context()); err != nil {
 		return // the client has stopped waiting
 	}
 	io.WriteString(w, "ok\n")
@@ -199,7 +199,7 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 	replayCtx, cancel := context.WithTimeout(ctx, logReplayTimeout)
 	go func() { // ends at the timeout at the latest
 		defer cancel()
-		if err := a.node.WaitApplied(replayCtx); err != nil && ctx.Err() == nil {
+		if err := a.raftNode.WaitApplied(replayCtx); err != nil && ctx.Err() == nil {
 			a.log.Warn("serving requests before the raft log is fully applied", "err", err)
 		}
 	}()
@@ -219,12 +219,12 @@ func (a *Appliance) localAPIHandler() http.Handler { return apiserver.NewHandler
 func (a *Appliance) apiConfig() apiserver.Config {
 	cfg := apiserver.Config{
 		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
-		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, Domain: a.gateway, CircleSplitManager: a.splitManager, Handover: a.handover,
-		BoxInfo: a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoiner, Status: a.statusMonitor, Spaces: a.spaces, Maintenance: a.node, Drills: a.drills, Logger: a.log,
-		Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), VersionHint: a.releases.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
+		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, DomainManager: a.gateway, CircleSplitManager: a.splitManager, HandoverManager: a.handoverManager,
+		BoxInfo: a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor, SpaceProvider: a.spaceProvider, Maintenance: a.raftNode, DrillRunner: a.drillRunner, Logger: a.log,
+		Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), VersionHint: a.releaseManager.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
 	}
-	if a.releases.Updater != nil {
-		cfg.Updates = a.releases.Updater
+	if a.releaseManager.Updater != nil {
+		cfg.UpdateInstaller = a.releaseManager.Updater
 	}
 	if a.dataDisks != nil {
 		cfg.DataDisks = a.dataDisks
@@ -234,7 +234,7 @@ func (a *Appliance) apiConfig() apiserver.Config {
 
 // BoxInfo returns the identity, addresses and setup state of this box.
 func (a *Appliance) BoxInfo() api.BoxInfo {
-	b := api.BoxInfo{ID: a.self.ID, WebAddress: a.Addr(), PeerPort: a.host.Port(), Addresses: a.host.Addrs(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
+	b := api.BoxInfo{ID: a.boxIdentity.ID, WebAddress: a.Addr(), PeerPort: a.p2pHost.Port(), Addresses: a.p2pHost.Addrs(), MaxFormatLevel: layout.FormatLevel, DegradedReason: a.DegradedReason()}
 	if !b.DegradedReason.IsZero() {
 		return b
 	}
@@ -253,7 +253,7 @@ func (a *Appliance) BoxInfo() api.BoxInfo {
 	if !b.IsGift && !b.HasLeftCircle && b.FirstBoot.Phase != firstboot.StageAwaitingNewPassword {
 		b.ClaimCode = ""
 	}
-	b.IsClaimed, b.Circle, b.Name, b.House = r.IsActive(b.ID) || me.Status.IsLockedOut(), r.Name(), me.Name, h.Name
+	b.IsClaimed, b.CircleName, b.Name, b.HouseName = r.IsActive(b.ID) || me.Status.IsLockedOut(), r.Name(), me.Name, h.Name
 	return b
 }
 

@@ -22,9 +22,9 @@ const identityRefreshInterval = time.Hour
 // members of its circle.
 func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 	for {
-		changed := a.node.CircleChanged()
+		changed := a.raftNode.CircleChanged()
 		if r := a.circle.Roster(); r != nil {
-			if err := a.record.Write(a.cfg.Dir, a.self.Key, a.buildIdentityRecord(ctx, r)); err != nil {
+			if err := a.identityRecord.Write(a.cfg.Dir, a.boxIdentity.Key, a.buildIdentityRecord(ctx, r)); err != nil {
 				a.log.Warn("cannot write identity record", "err", err) // the disk may be full; the record is needed only after a failure
 			}
 		}
@@ -38,13 +38,13 @@ func (a *Appliance) maintainIdentityRecord(ctx context.Context) error {
 }
 
 func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) identity.Record {
-	me, _ := r.Box(a.self.ID)
+	me, _ := r.Box(a.boxIdentity.ID)
 	house, _ := r.House(me.House)
-	p := identity.Record{Box: a.self.ID, Name: identity.DisplayName(house.Name, me.Name), MDNSLabels: localname.LabelsFor(r).BoxLabels(a.self.ID)}
-	if a.cfg.Panel.Screen != nil {
+	p := identity.Record{Box: a.boxIdentity.ID, Name: identity.DisplayName(house.Name, me.Name), MDNSLabels: localname.LabelsFor(r).BoxLabels(a.boxIdentity.ID)}
+	if a.cfg.ScreenAndLight.Screen != nil {
 		p.ScreenLanguage = a.screenTranslator(ctx).Lang()
 	}
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		p.CircleMembers = append(p.CircleMembers, b.ID)
 	}
 	return p
@@ -53,9 +53,9 @@ func (a *Appliance) buildIdentityRecord(ctx context.Context, r *roster.State) id
 // reportKeyRepair records in the event log that the box key was repaired at startup, if it was. It
 // retries until the event is recorded or ctx is done.
 func (a *Appliance) reportKeyRepair(ctx context.Context) error {
-	key := fmt.Sprintf("%s %d", a.self.ID, time.Now().UnixMilli())
-	for a.self.WasKeyRepaired {
-		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, eventlog.KeyRepairEvent(key, info.Name, info.House)) == nil {
+	key := fmt.Sprintf("%s %d", a.boxIdentity.ID, time.Now().UnixMilli())
+	for a.boxIdentity.WasKeyRepaired {
+		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, eventlog.KeyRepairEvent(key, info.Name, info.HouseName)) == nil {
 			break
 		}
 		select {
@@ -71,7 +71,7 @@ func (a *Appliance) reportKeyRepair(ctx context.Context) error {
 // terminated, if that happened. It retries until the event is recorded or ctx is done.
 func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 	at, hung := layout.ReadHangMarker(a.cfg.MachineFS)
-	if !hung || !a.waitForCircleState(ctx) || a.node.WaitApplied(ctx) != nil {
+	if !hung || !a.waitForCircleState(ctx) || a.raftNode.WaitApplied(ctx) != nil {
 		return nil
 	}
 	a.log.Warn("redhen stopped responding and was restarted", "at", at)
@@ -81,7 +81,7 @@ func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 			return nil // an unclaimed box has no event log
 		}
 		key := fmt.Sprintf("%s %d", info.ID, at.Unix())
-		if a.statusMonitor.LogEvent(ctx, eventlog.HangEvent(key, info.Name, info.House)) == nil {
+		if a.statusMonitor.LogEvent(ctx, eventlog.HangEvent(key, info.Name, info.HouseName)) == nil {
 			return nil
 		}
 		select {

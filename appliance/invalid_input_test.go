@@ -53,7 +53,7 @@ func invalidValues(b *testBox) []string {
 	return []string{
 		"", "0", "-1", "9223372036854775807", "\x00\xff", strings.Repeat("9", 300),
 		strings.Repeat("ab", 8), strings.Repeat("ab", 32), catalog.NodeID{}.String(), catalog.NodeID{7}.String(),
-		catalog.WriteID{Box: b.self.Key.BoxID(), Incarnation: 1, Seq: 1 << 63}.String(),
+		catalog.WriteID{Box: b.boxIdentity.Key.BoxID(), Incarnation: 1, Seq: 1 << 63}.String(),
 		"12D3KooWK99VoVxNE7XzyBwXEzW7xhK7Gpv85r9F3V3fyKSUKPH5",
 	}
 }
@@ -91,9 +91,9 @@ func (w routeProber) send(route, value, body string, header ...string) *httptest
 func TestRoutes_InvalidInputNeverCauses500(t *testing.T) {
 	b := startBox(t, t.TempDir())
 	b.createCircle(t)
-	token, _, err := b.accounts.Login(t.Context(), "anna", testPassword)
+	token, _, err := b.authenticator.Login(t.Context(), "anna", testPassword)
 	if err == nil {
-		token, _, err = b.accounts.BindSessionToHost(token, "localhost")
+		token, _, err = b.authenticator.BindSessionToHost(token, "localhost")
 	}
 	if code, _, _ := b.doRequest(t, "PUT", "/dav/anna/a.txt", testPassword, strings.NewReader("a")); err != nil || code != http.StatusCreated {
 		t.Fatal(code, err)

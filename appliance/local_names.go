@@ -25,7 +25,7 @@ func (a *Appliance) allowedHostNames() (names []string) {
 	if host, err := os.Hostname(); err == nil {
 		names = append(names, host, host+".local")
 	}
-	names = append(names, a.gateway.Domain.HostNames()...)
+	names = append(names, a.gateway.DomainManager.HostNames()...)
 	return append(names, labels[min(1, len(labels)):]...)
 }
 
@@ -69,7 +69,7 @@ func (a *Appliance) advertisedMDNSLabels() []string {
 	}
 	labels := a.ownMDNSLabels()
 	if len(labels) == 0 {
-		labels = a.record.Get().MDNSLabels
+		labels = a.identityRecord.Get().MDNSLabels
 	}
 	return append(slices.Clone(labels), localname.AnyBoxLabel)
 }
@@ -90,8 +90,8 @@ type unclaimedBoxFinder struct {
 	lastQueryTime time.Time
 }
 
-// list returns the addresses of the unclaimed boxes.
-func (f *unclaimedBoxFinder) list(ctx context.Context) []netip.Addr {
+// listAddresses returns the addresses of the unclaimed boxes.
+func (f *unclaimedBoxFinder) listAddresses(ctx context.Context) []netip.Addr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now := f.now(); f.lastQueryTime.IsZero() || now.Sub(f.lastQueryTime).Abs() >= mdnsDiscoveryCacheTTL {
@@ -109,19 +109,19 @@ func (f *unclaimedBoxFinder) list(ctx context.Context) []netip.Addr {
 // currently owns the label is on the same local network.
 func (a *Appliance) ownMDNSLabels() []string {
 	all := localname.LabelsFor(a.circle.Roster())
-	labels := slices.Clone(all.BoxLabels(a.self.ID))
+	labels := slices.Clone(all.BoxLabels(a.boxIdentity.ID))
 	var formerLabels []string
-	_ = a.node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
+	_ = a.raftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no former names
 		for _, m := range v.CompletedMerges() {
-			if i := slices.IndexFunc(m.OldBoxNames, func(f circlestate.JoiningBoxPlan) bool { return f.Box == a.self.ID }); i >= 0 {
-				formerLabels = append(formerLabels, localname.DNSLabel(m.OldBoxNames[i].House), localname.DNSLabel(m.OldBoxNames[i].Name))
+			if i := slices.IndexFunc(m.OldBoxNames, func(f circlestate.JoiningBoxPlan) bool { return f.Box == a.boxIdentity.ID }); i >= 0 {
+				formerLabels = append(formerLabels, localname.DNSLabel(m.OldBoxNames[i].HouseName), localname.DNSLabel(m.OldBoxNames[i].Name))
 			}
 		}
 		return nil
 	})
 	for _, label := range formerLabels {
 		ownsLabel := func(box ident.BoxID) bool { return slices.Contains(all.BoxLabels(box), label) }
-		if label != "" && !slices.Contains(labels, label) && !slices.ContainsFunc(lanPeers(a.host.Links(), lan.CurrentInterfaces()), ownsLabel) {
+		if label != "" && !slices.Contains(labels, label) && !slices.ContainsFunc(lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()), ownsLabel) {
 			labels = append(labels, label)
 		}
 	}

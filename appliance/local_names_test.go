@@ -24,7 +24,7 @@ func TestUnclaimedBoxFinder_CachesAnswers(t *testing.T) {
 			return addrs, nil
 		}}
 		for range 20 {
-			if got := f.list(t.Context()); !slices.Equal(got, addrs) {
+			if got := f.listAddresses(t.Context()); !slices.Equal(got, addrs) {
 				t.Fatalf("%v", got)
 			}
 		}
@@ -33,7 +33,7 @@ func TestUnclaimedBoxFinder_CachesAnswers(t *testing.T) {
 		}
 		time.Sleep(mdnsDiscoveryCacheTTL)
 		addrs = nil
-		if got := f.list(t.Context()); len(got) != 0 || queries != 2 {
+		if got := f.listAddresses(t.Context()); len(got) != 0 || queries != 2 {
 			t.Errorf("later: %v, asked %d times", got, queries)
 		}
 	})

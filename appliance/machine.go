@@ -33,8 +33,8 @@ type machine struct {
 	socketListener     net.Listener          // serves the local API to clients on this machine
 	httpListener       net.Listener          // serves users; nil if HTTP is disabled
 	firstBoot          *firstboot.Setup      // applies the settings on the SD card
-	wifi               *wifisetup.Controller // nil if the box does not manage Wi-Fi
-	record             identity.RecordFile   // the names of the box, as last saved
+	wifiController     *wifisetup.Controller // nil if the box does not manage Wi-Fi
+	identityRecord     identity.RecordFile   // the names of the box, as last saved
 	hasDisplay         bool                  // a display is known to be connected to the screen output
 	memoryBudget       *budget.Budget        // shared by all requests
 	factoryResetSignal chan struct{}         // receives a value when a reset is ordered; has capacity 1
@@ -54,9 +54,9 @@ func (m *machine) openFirstBoot(cfg firstboot.Config, mayHaveKeeper func() bool)
 		cfg.BootPartition = bootconfig.DirVolume(m.cfg.BootDir)
 	}
 	m.firstBoot = firstboot.Open(cfg)
-	if m.cfg.Wifi != nil {
-		m.wifi = wifisetup.New(wifisetup.Config{
-			Hardware: *m.cfg.Wifi, MachineFS: m.cfg.MachineFS, FirstBoot: m.firstBoot,
+	if m.cfg.WifiHardware != nil {
+		m.wifiController = wifisetup.New(wifisetup.Config{
+			Hardware: *m.cfg.WifiHardware, MachineFS: m.cfg.MachineFS, FirstBoot: m.firstBoot,
 			MayHaveKeeper: mayHaveKeeper, CodelessClaimWindow: m.codelessClaimWindow, Logger: m.log,
 		})
 	}
@@ -169,10 +169,10 @@ func withRemoteAddr(ctx context.Context, c net.Conn) context.Context {
 // withCaptivePortal puts the captive portal of the setup hotspot in front of next, if the box manages
 // Wi-Fi.
 func (m *machine) withCaptivePortal(next http.Handler, mayHaveKeeper func() bool) http.Handler {
-	if m.wifi == nil {
+	if m.wifiController == nil {
 		return next
 	}
-	return wifiui.CaptivePortal(next, m.wifi.IsHotspotRequest, mayHaveKeeper)
+	return wifiui.CaptivePortal(next, m.wifiController.IsHotspotRequest, mayHaveKeeper)
 }
 
 // closeListeners releases the ports of the web UI and the local API.

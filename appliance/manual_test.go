@@ -55,11 +55,11 @@ func TestManual_FilesListsStateDirectory(t *testing.T) {
 	_, page, _ := strings.Cut(readFile(t, "docs/reference/files.md"), "\n## Contents of the state directory")
 	page, _, _ = strings.Cut(page, "\n## ")
 	circle, machine, _ := strings.Cut(page, "\n### Files that survive a reset")
-	for scope, section := range map[statedir.Scope]string{statedir.ScopeCircle: circle, statedir.ScopeMachine: machine} {
+	for scope, section := range map[statedir.ResetScope]string{statedir.ScopeCircle: circle, statedir.ScopeMachine: machine} {
 		var want []string
-		for _, k := range statedir.Kinds() {
-			if k.Scope == scope {
-				want = append(want, k.Pattern)
+		for _, k := range statedir.FileKinds() {
+			if k.ResetScope == scope {
+				want = append(want, k.PathPattern)
 			}
 		}
 		slices.Sort(want)

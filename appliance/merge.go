@@ -6,10 +6,10 @@ import (
 
 func (a *Appliance) openMergeCoordinator() {
 	a.mergeCoordinator = circlemerge.New(circlemerge.Config{
-		Key: a.self.Key, Node: a.node, Host: a.host, Circle: a.circle, Rejoin: a.rejoiner, Vault: a.gateway.Vault, Logger: a.log,
+		Key: a.boxIdentity.Key, RaftNode: a.raftNode, Host: a.p2pHost, Circle: a.circle, RejoinManager: a.rejoinManager, Vault: a.gateway.Vault, Logger: a.log,
 		HasRentedRelay: func() bool { return len(a.cfg.RentedRelays)+len(a.RentedRelays()) > 0 },
 		PublicName: func() string {
-			names := a.gateway.Domain.HostNames()
+			names := a.gateway.DomainManager.HostNames()
 			return append(names, "")[0]
 		},
 	})

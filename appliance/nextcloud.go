@@ -18,34 +18,34 @@ import (
 // sharedServices holds the services that the web UI and the Nextcloud frontend share. There is one
 // instance of each, so that its resource limits apply to the whole box.
 type sharedServices struct {
-	uploads    *upload.Manager
-	thumbnails *thumbnail.Generator
-	organizer  *organizer.Organizer
-	photos     *photos.Library
+	uploadManager      *upload.Manager
+	thumbnailGenerator *thumbnail.Generator
+	organizer          *organizer.Organizer
+	photoLibrary       *photos.Library
 }
 
 func (a *Appliance) openSharedServices() {
-	a.frontendServices = sharedServices{uploads: upload.NewManager(nil), thumbnails: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
+	a.frontendServices = sharedServices{uploadManager: upload.NewManager(nil), thumbnailGenerator: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
 	a.frontendServices.organizer.TempDir = a.cfg.Dir
 	a.frontendServices.organizer.OnConflict = func(ctx context.Context, who ident.AccountID, title string) {
-		if a.node.Partitioned() { // skip the event log while the circle is unreachable; the conflict copy of the file informs the user
+		if a.raftNode.Partitioned() { // skip the event log while the circle is unreachable; the conflict copy of the file informs the user
 			return
 		}
-		event := circlestate.FileEvent{Kind: circlestate.EditConflict, Owner: who, FileNames: []string{strings.ReplaceAll(title, "/", "-")}}
-		if _, err := a.node.ProposeCommand(ctx, circlestate.Command{LogEvent: event.ToEvent()}); err != nil {
+		event := circlestate.FileEvent{Kind: circlestate.EditConflict, OwnerID: who, FileNames: []string{strings.ReplaceAll(title, "/", "-")}}
+		if _, err := a.raftNode.ProposeCommand(ctx, circlestate.Command{LogEvent: event.ToEvent()}); err != nil {
 			a.log.Warn("cannot record conflict copy in the event log", "err", err)
 		}
 	}
-	a.frontendServices.photos = a.newPhotoLibrary()
+	a.frontendServices.photoLibrary = a.newPhotoLibrary()
 }
 
 // newNextcloudHandler returns the frontend that speaks the Nextcloud protocols, for the apps that
 // users already have.
 func (a *Appliance) newNextcloudHandler() *nextcloud.Frontend {
 	return nextcloud.New(nextcloud.Config{
-		Authenticator: backend.Authenticator{Accounts: a.accounts, Node: a.node, Spaces: a.spaces, RestoreToken: a.restoreDetector.RestoreToken},
-		AppPasswords:  a.circle, Notifications: a.userNotifications, PurgeTrash: a.purgeFromTrash,
-		Uploads: a.frontendServices.uploads, Thumbnails: a.frontendServices.thumbnails, Organizer: a.frontendServices.organizer, LanguagePrefs: a.languagePrefs, Now: a.localTime, Logger: a.log,
+		Authenticator: backend.Authenticator{AccountAuthenticator: a.authenticator, Node: a.raftNode, SpaceProvider: a.spaceProvider, RestoreToken: a.restoreDetector.RestoreToken},
+		AppPasswords:  a.circle, ListNotifications: a.userNotifications, PurgeTrash: a.purgeFromTrash,
+		UploadManager: a.frontendServices.uploadManager, ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Organizer: a.frontendServices.organizer, LanguagePrefs: a.languagePrefs, Now: a.localTime, Logger: a.log,
 	})
 }
 
@@ -55,9 +55,9 @@ func (a *Appliance) NextcloudHandler() *nextcloud.Frontend { return a.nextcloudH
 // purgeFromTrash permanently deletes an entry of a user's trash. Files that the user added to
 // albums stay in those albums.
 func (a *Appliance) purgeFromTrash(ctx context.Context, who nextcloud.User, node catalog.NodeID) error {
-	plan, err := a.spaces.Trash(a.localTime).Preview(ctx, who.ID, who.Login, node)
+	plan, err := a.spaceProvider.TrashPurger(a.localTime).Preview(ctx, who.ID, who.Login, node)
 	if err != nil {
 		return err
 	}
-	return a.spaces.Trash(a.localTime).Purge(ctx, plan, nil)
+	return a.spaceProvider.TrashPurger(a.localTime).Purge(ctx, plan, nil)
 }

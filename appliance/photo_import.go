@@ -23,14 +23,14 @@ const importMountDir = "/run/redhen/guest"
 // belong to the administrator.
 func (a *Appliance) openImporter() importui.Config {
 	var pages importui.Config
-	open := func(string) (jobs.Disk, error) { return nil, fs.ErrNotExist }
+	open := func(string) (jobs.RemovableDisk, error) { return nil, fs.ErrNotExist }
 	if a.dataDisks != nil {
-		removableDisks := &removable.Disks{Root: a.cfg.MachineFS, DeviceDir: "/dev", MountDir: importMountDir, IsInUse: a.isExcludedFromImport}
+		removableDisks := &removable.Disks{RootFS: a.cfg.MachineFS, DeviceDir: "/dev", MountDir: importMountDir, IsInUse: a.isExcludedFromImport}
 		pages.ListVolumes = removableDisks.List
-		open = func(id string) (jobs.Disk, error) { return removableDisks.Open(id) }
+		open = func(id string) (jobs.RemovableDisk, error) { return removableDisks.Open(id) }
 	}
 	a.importJobs = jobs.Open(jobs.Config{
-		StateFile: filepath.Join(a.cfg.Dir, statedir.PhotoImportJobsFile), OpenSpace: a.spaces.Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
+		StateFile: filepath.Join(a.cfg.Dir, statedir.PhotoImportJobsFile), OpenSpace: a.spaceProvider.Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
 	})
 	pages.Jobs = a.importJobs
 	return pages

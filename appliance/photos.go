@@ -14,13 +14,13 @@ const minFreeSpaceForThumbnails = 128 << 20
 // newPhotoLibrary returns the photo library of the box. If the box has lost its key, the library
 // neither stores thumbnails nor shares them with peers.
 func (a *Appliance) newPhotoLibrary() *photos.Library {
-	cfg := photos.Config{Generator: a.frontendServices.thumbnails, Now: a.localTime, Logger: a.log}
-	if !a.self.IsKeyless {
-		cfg.Dir, cfg.HasFreeSpace = filepath.Join(a.cfg.Dir, statedir.ThumbnailsDir), func() bool { return a.chunks.AvailableBytes() > minFreeSpaceForThumbnails }
-		cfg.SpaceLocator, cfg.Box, cfg.Net = a.spaces.Locator(), a.self.ID, a.peerTransport
+	cfg := photos.Config{ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime, Logger: a.log}
+	if !a.boxIdentity.IsKeyless {
+		cfg.Dir, cfg.HasFreeSpace = filepath.Join(a.cfg.Dir, statedir.ThumbnailsDir), func() bool { return a.chunkStore.AvailableBytes() > minFreeSpaceForThumbnails }
+		cfg.SpaceLocator, cfg.Box, cfg.Net = a.spaceProvider.SpaceLocator(), a.boxIdentity.ID, a.peerTransport
 	}
 	return photos.New(cfg)
 }
 
-// Photos returns the photo library of all spaces, which the web UI uses.
-func (a *Appliance) Photos() *photos.Library { return a.frontendServices.photos }
+// PhotoLibrary returns the photo library of all spaces, which the web UI uses.
+func (a *Appliance) PhotoLibrary() *photos.Library { return a.frontendServices.photoLibrary }

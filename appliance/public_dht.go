@@ -17,6 +17,6 @@ func (a *Appliance) SetPublicDHTEnabled(on bool) error {
 	if err := atomicfile.WriteSwitch(filepath.Join(a.cfg.Dir, statedir.PublicDHTSwitchFile), on); err != nil {
 		return err
 	}
-	a.host.SetDHTFallback(on && a.cfg.EnableLAN) // as at startup, the DHT is used only if EnableLAN is set too
+	a.p2pHost.SetDHTFallback(on && a.cfg.EnableLAN) // as at startup, the DHT is used only if EnableLAN is set too
 	return nil
 }

@@ -34,7 +34,7 @@ func (b *testBox) joinWithApproval(t *testing.T, inviter *testBox, place circle.
 	}
 	joinErr := make(chan error, 1)
 	go func() {
-		joinErr <- b.Circle().Join(t.Context(), ticket.Text(), place, circle.UserDetails{Login: login, Password: testPassword}, func(pair.JoinProgress) {})
+		joinErr <- b.Circle().Join(t.Context(), ticket.Text(), place, circle.UserDetails{LoginName: login, Password: testPassword}, func(pair.JoinProgress) {})
 	}()
 	desk := inviter.Circle().Inviter()
 	waitUntil(t, "a box asks to join", func() bool { return len(desk.PendingJoins()) == 1 })
@@ -79,10 +79,10 @@ func TestPublicListener_ServesCertWhilePartitioned(t *testing.T) {
 	hen, dir := startBox(t, t.TempDir()), t.TempDir()
 	hen.createCircle(t)
 	duck := startBox(t, dir, withHTTPS)
-	duck.joinWithApproval(t, hen, circle.BoxLocation{House: "Oak Street", Box: "duck"}, "bert")
+	duck.joinWithApproval(t, hen, circle.BoxLocation{HouseName: "Oak Street", BoxName: "duck"}, "bert")
 	// The certificate authority does not exist, so the box can serve only the certificate that the
 	// test stores.
-	err := hen.gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"})
+	err := hen.gateway.SetPublicName(t.Context(), domain.Settings{Domain: "hens.test", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func TestPublicListener_ServesCertWhilePartitioned(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	waitUntil(t, "the certificate comes to the other box", func() bool { return duck.gateway.Certs.HasValidCert("hens.test") })
+	waitUntil(t, "the certificate comes to the other box", func() bool { return duck.gateway.CertManager.HasValidCert("hens.test") })
 	duck.stop(t)
 	hen.stop(t)
 	duck = startBox(t, dir, withHTTPS)

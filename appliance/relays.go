@@ -49,5 +49,5 @@ func (a *Appliance) SetRentedRelays(relays []addrbook.RentedRelay) error {
 }
 
 func (a *Appliance) applyRelays() {
-	a.host.SetRentedRelays(slices.Concat(a.cfg.RentedRelays, a.RentedRelays()), a.circle.EncodedRosterChain)
+	a.p2pHost.SetRentedRelays(slices.Concat(a.cfg.RentedRelays, a.RentedRelays()), a.circle.EncodedRosterChain)
 }

@@ -25,7 +25,7 @@ func (a *Appliance) FactoryReset() error {
 	if !a.circle.HasRetired() && !a.circle.IsExcluded() && !a.circle.IsOnlyMember() {
 		return circle.ErrInCircle
 	}
-	if err := reset.Request(a.cfg.Dir, a.self.ID); err != nil {
+	if err := reset.Request(a.cfg.Dir, a.boxIdentity.ID); err != nil {
 		return err
 	}
 	a.signalReset()

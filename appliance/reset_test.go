@@ -39,7 +39,7 @@ func TestFactoryReset_RestartsAsUnclaimedBox(t *testing.T) {
 		t.Fatal("the box does not end")
 	}
 	restarted := startBox(t, dir)
-	if now := restarted.BoxInfo(); now.IsClaimed || now.Circle != "" || now.ID == old {
+	if now := restarted.BoxInfo(); now.IsClaimed || now.CircleName != "" || now.ID == old {
 		t.Errorf("not fresh: %+v", now)
 	}
 	restarted.createCircle(t)
@@ -56,7 +56,7 @@ func TestFinishPendingReset_DeletesOnlyCircleData(t *testing.T) {
 	}
 	b.stop(t)
 	data := bootconfig.FileStore(filepath.Join(dir, statedir.BootConfigFile))
-	retained := bootconfig.Settings{TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens-at-home", Wifi: []bootconfig.Wifi{{SSID: "Nest", Passphrase: "three brown hens"}}}
+	retained := bootconfig.Settings{TimeZone: "Europe/Berlin", WifiCountry: "DE", HotspotPassword: "hens-at-home", WifiNetworks: []bootconfig.WifiNetwork{{SSID: "Nest", Passphrase: "three brown hens"}}}
 	original := retained
 	original.CircleName, original.HouseName, original.KeeperLogin, original.PasswordReset.Requested = "Hens", "Mill Lane", "anna", true
 	if err := errors.Join(bootconfig.Save(data, original), atomicfile.Replace(filepath.Join(dir, statedir.PendingResetFile), []byte("everything of the old circle is removed\n")), os.RemoveAll(filepath.Join(dir, "shards"))); err != nil {

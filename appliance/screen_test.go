@@ -60,7 +60,7 @@ func decodeQR(t *testing.T, img *image.RGBA) string {
 func TestScreen_ShowsURLThenBoxName(t *testing.T) {
 	d := &fakeDisplay{make(chan *image.RGBA, 100), make(chan panel.LEDState, 100)}
 	cfg := testConfig(t.TempDir())
-	cfg.Panel = screen.Panel{Screen: d, Light: fakeLight{d}}
+	cfg.ScreenAndLight = screen.Panel{Screen: d, Light: fakeLight{d}}
 	cfg.MachineFS = pcMachineFS(true)
 	a, err := Open(cfg)
 	if err != nil {
@@ -118,13 +118,13 @@ func TestClaim_RequiresCodeOnlyWithDisplay(t *testing.T) {
 		"PC whose chip has no driver": {boardtest.NewFS("vm"), false},
 	} {
 		b := startBox(t, t.TempDir(), func(cfg *Config) {
-			cfg.Panel.Screen, cfg.MachineFS = &fakeDisplay{make(chan *image.RGBA, 100), nil}, c.machine
-			cfg.Wifi = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", os.ErrNotExist }}
+			cfg.ScreenAndLight.Screen, cfg.MachineFS = &fakeDisplay{make(chan *image.RGBA, 100), nil}, c.machine
+			cfg.WifiHardware = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", os.ErrNotExist }}
 		})
 		if _, _, text := b.doRequest(t, "GET", "/claim", "", nil); strings.Contains(text, "Code of the box") != c.requiresCode {
 			t.Errorf("%s: asks for the code: %t", name, !c.requiresCode)
 		}
-		if locked := b.wifi.HotspotPassword() != ""; locked != c.requiresCode {
+		if locked := b.wifiController.HotspotPassword() != ""; locked != c.requiresCode {
 			t.Errorf("%s: its network is locked: %t", name, locked)
 		}
 	}
@@ -154,5 +154,5 @@ func TestScreen_QRCodeReadableAtAllSizes(t *testing.T) {
 
 // currentPanel returns what the screen and the status light show.
 func (a *Appliance) currentPanel(ctx context.Context) (panel.ScreenContent, panel.LEDState) {
-	return a.presenter(a.screenState, nil).Content(ctx)
+	return a.screenPresenter(a.screenState, nil).Content(ctx)
 }

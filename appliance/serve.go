@@ -37,7 +37,7 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 	}
 	s := &supervisor{cfg: cfg, onStarted: started, stopFallback: func() {}}
 	defer func() { s.stopFallback() }()
-	if reason, crashedTwice := crashlog.In(cfg.Dir).Read(); crashedTwice && !s.isReleaseOnTrial() {
+	if reason, crashedTwice := crashlog.FileInDir(cfg.Dir).Read(); crashedTwice && !s.isReleaseOnTrial() {
 		s.retryDelay = maxBackoffFactor * cfg.RetryDelay // long enough for a user to read the error, and for handleSDCardResetRequest to act
 		if err := s.waitInFallback(ctx, degraded.Reason{Code: degraded.CodeStoppedUnexpectedly, Detail: reason}); err != nil {
 			return err
@@ -90,7 +90,7 @@ const (
 // runOnce opens the box and runs it until it stops. The returned code is [degraded.CodeStartFailed]
 // if the box could not be opened, and otherwise [degraded.CodeStoppedUnexpectedly].
 func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
-	crash := crashlog.In(s.cfg.Dir)
+	crash := crashlog.FileInDir(s.cfg.Dir)
 	if !s.isReleaseOnTrial() { // a new release that crashes is rolled back, and the previous one would take the recorded crash for its own
 		crash.StartRecording()
 	}
@@ -131,14 +131,14 @@ func (s *supervisor) isFatal(err error) bool {
 	if permanent || errors.Is(err, statedir.ErrInUse) || errors.Is(err, gateway.ErrListen) || errors.Is(err, update.ErrRestartRequired) {
 		return true
 	}
-	return s.isReleaseOnTrial() || s.cfg.Update == nil && errors.Is(err, release.ErrTooOld) && s.cfg.HTTPAddr == ""
+	return s.isReleaseOnTrial() || s.cfg.UpdateConfig == nil && errors.Is(err, release.ErrTooOld) && s.cfg.HTTPAddr == ""
 }
 
 func (s *supervisor) isReleaseOnTrial() bool {
-	if s.cfg.Update == nil {
+	if s.cfg.UpdateConfig == nil {
 		return false
 	}
-	trial, err := s.cfg.Update.InstallTarget.OnTrial()
+	trial, err := s.cfg.UpdateConfig.InstallTarget.OnTrial()
 	return trial && err == nil // an unreadable state counts as no trial; such a release cannot be confirmed either, so its trial period times out
 }
 

@@ -42,16 +42,16 @@ const (
 func (a *Appliance) services() []service {
 	const always = modeKeyless | modeUpdateOnly
 	list := []service{
-		{name: "Raft node", run: a.node.Run, modes: modeKeyless, outlivesRequests: true},
+		{name: "Raft node", run: a.raftNode.Run, modes: modeKeyless, outlivesRequests: true},
 		{name: "peer list", run: a.circle.SyncHostMembers, modes: modeUpdateOnly, outlivesRequests: true},
 		{name: "first boot", run: a.runFirstBoot, outlivesRequests: true},
-		{name: "Wi-Fi", run: a.wifi.Run, modes: always, outlivesRequests: true},
-		{name: "Wi-Fi settings from USB", run: a.wifi.ImportFromUSB, modes: modeKeyless, outlivesRequests: true},
-		{name: "session revocation", run: a.revocations.Run, outlivesRequests: true},
-		{name: "handover", run: a.handover.Run, outlivesRequests: true},
-		{name: "rejoin", run: a.rejoiner.Run, outlivesRequests: true},
+		{name: "Wi-Fi", run: a.wifiController.Run, modes: always, outlivesRequests: true},
+		{name: "Wi-Fi settings from USB", run: a.wifiController.ImportFromUSB, modes: modeKeyless, outlivesRequests: true},
+		{name: "session revocation", run: a.sessionRevocations.Run, outlivesRequests: true},
+		{name: "handover", run: a.handoverManager.Run, outlivesRequests: true},
+		{name: "rejoin", run: a.rejoinManager.Run, outlivesRequests: true},
 		{name: "roster sync", run: a.staleRosterSyncer.Run, outlivesRequests: true},
-		{name: "format level", run: a.releases.WatchFormatLevel, outlivesRequests: true},
+		{name: "format level", run: a.releaseManager.WatchFormatLevel, outlivesRequests: true},
 		{name: "retirement", run: a.circle.ResumeRetire},
 		{name: "invitations", run: a.circle.Inviter().Run},
 		{name: "circle split", run: a.splitManager.Run},
@@ -59,24 +59,26 @@ func (a *Appliance) services() []service {
 		{name: "restore detection", run: a.restoreDetector.Run},
 		{name: "status", run: a.statusMonitor.Run},
 		{name: "alerts", run: a.alerter.Run},
-		{name: "photos", run: a.frontendServices.photos.Run},
+		{name: "photos", run: a.frontendServices.photoLibrary.Run},
 		{name: "public name", run: a.gateway.Run},
-		{name: "update", run: a.releases.Run, modes: modeUpdateOnly},
-		{name: "updates from peers", run: a.releases.FetchFromPeers, modes: modeUpdateOnly},
+		{name: "update", run: a.releaseManager.Run, modes: modeUpdateOnly},
+		{name: "updates from peers", run: a.releaseManager.FetchFromPeers, modes: modeUpdateOnly},
 		{name: "identity record", run: a.maintainIdentityRecord},
 		{name: "key repair report", run: a.reportKeyRepair},
 		{name: "hang report", run: a.reportPreviousHang},
-		{name: "screen", run: a.presenter(a.screenState, a.node.CircleChanged).Run, modes: always},
+		{name: "screen", run: a.screenPresenter(a.screenState, a.raftNode.CircleChanged).Run, modes: always},
 		{name: "reset", run: a.waitForReset, modes: modeKeyless},
 		{name: "reset by SD card", modes: modeKeyless, run: func(ctx context.Context) error {
 			return a.handleSDCardResetRequest(ctx, a.DegradedReason)
 		}},
 		{name: "mDNS", modes: always, run: func(ctx context.Context) error {
-			return a.runMDNSResponder(ctx, a.advertisedMDNSLabels, a.node.CircleChanged)
+			return a.runMDNSResponder(ctx, a.advertisedMDNSLabels, a.raftNode.CircleChanged)
 		}},
 	}
-	if a.cfg.Clock != nil {
-		list = append(list, service{name: "clock", run: func(ctx context.Context) error { return a.cfg.Clock.Run(ctx, a.node, a.circle.IsClaimed, a.log) }})
+	if a.cfg.ClockSync != nil {
+		list = append(list, service{name: "clock", run: func(ctx context.Context) error {
+			return a.cfg.ClockSync.Run(ctx, a.raftNode, a.circle.IsClaimed, a.log)
+		}})
 	}
 	return list
 }
@@ -99,13 +101,13 @@ func (a *Appliance) Run(ctx context.Context) error {
 		return a.serveFrontends(ctx)
 	}}
 	switch {
-	case a.releases.IsTooOld:
+	case a.releaseManager.IsTooOld:
 		startServices(ctx, ctx, group, append(a.servicesIn(modeUpdateOnly), a.updateOnlyFrontends()...))
-	case a.self.IsKeyless:
+	case a.boxIdentity.IsKeyless:
 		startServices(ctx, requestsCtx, group, append(a.servicesIn(modeKeyless), frontends, service{name: "key file", run: a.waitForKeyFileChange}))
 	default:
 		startServices(ctx, requestsCtx, group, append(a.services(), frontends))
-		a.log.Info("box started", "box", a.self.ID, "port", a.host.Port())
+		a.log.Info("box started", "box", a.boxIdentity.ID, "port", a.p2pHost.Port())
 	}
 	return group.Wait()
 }
@@ -114,7 +116,7 @@ func (a *Appliance) Run(ctx context.Context) error {
 func (a *Appliance) updateOnlyFrontends() []service {
 	list := []service{a.httpService(a.socketListener, apiserver.UpdateOnlyHandler(a.localAPIHandler()))}
 	if a.httpListener != nil {
-		pages := docs.WithManual(updateonly.NewHandler(a.releases.Updater, a.keeperAuthCheck(keeperWriteAccess), a.log))
+		pages := docs.WithManual(updateonly.NewHandler(a.releaseManager.Updater, a.keeperAuthCheck(keeperWriteAccess), a.log))
 		list = append(list, a.httpService(a.httpListener, gateway.RejectInternetPlaintext(a.withCaptivePortal(pages, a.circle.WasEverClaimed))))
 	}
 	return list

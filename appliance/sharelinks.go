@@ -11,8 +11,8 @@ import (
 // newShareLinks creates the manager of the share links for people outside the circle.
 func (a *Appliance) newShareLinks() *sharelink.Manager {
 	return sharelink.New(sharelink.Config{
-		Node: a.node, Spaces: a.spaces, Secrets: a.gateway.Vault, Hasher: account.NewHasher(account.HashCost{}),
-		KnownPastTime: a.host.TimeLowerBound, RevocationsFile: filepath.Join(a.cfg.Dir, statedir.RevokedLinksFile), Logger: a.log,
+		CircleState: a.raftNode, SpaceOpener: a.spaceProvider, SecretStore: a.gateway.Vault, PasswordHasher: account.NewHasher(account.HashCost{}),
+		KnownPastTime: a.p2pHost.TimeLowerBound, RevocationsFile: filepath.Join(a.cfg.Dir, statedir.RevokedLinksFile), Logger: a.log,
 	})
 }
 

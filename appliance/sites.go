@@ -10,16 +10,16 @@ import (
 // newSiteGate creates the access control gate in front of the hosted sites.
 func (a *Appliance) newSiteGate() *access.Gate {
 	return access.New(access.Config{
-		Sites: a.Sites(), Server: a.gateway.Shaper.WrapSiteServer(a.newSiteServer()), TicketIssuer: a.accounts, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
-		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.gateway.Domain.HostNames, SiteForHost: a.gateway.SiteHosts.SiteNameForHost, SiteHosts: a.gateway.SiteHosts.HostsForSite,
+		Sites: a.Sites(), Server: a.gateway.Shaper.WrapSiteServer(a.newSiteServer()), TicketIssuer: a.authenticator, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
+		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.gateway.DomainManager.HostNames, SiteForHost: a.gateway.SiteHosts.SiteNameForHost, SiteHosts: a.gateway.SiteHosts.HostsForSite,
 	})
 }
 
 // newSiteServer returns the server for requests to hosted websites that have passed the access
 // check.
 func (a *Appliance) newSiteServer() site.Server {
-	houses := func() int { return len(a.circle.Roster().Houses()) }
-	return webxdc.New(webxdc.Config{Sites: a.Sites(), HouseCount: houses, Thumbnails: a.frontendServices.thumbnails, Now: a.localTime}, render.New(a.Sites()))
+	houses := func() int { return len(a.circle.Roster().ActiveHouses()) }
+	return webxdc.New(webxdc.Config{SiteOpener: a.Sites(), HouseCount: houses, ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime}, render.New(a.Sites()))
 }
 
 // SiteGate returns the access control gate of the hosted sites, or nil if HTTP is disabled.

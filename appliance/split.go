@@ -10,7 +10,7 @@ import (
 
 func (a *Appliance) newSplitManager() *circlesplit.Manager {
 	return circlesplit.New(circlesplit.Config{
-		Key: a.self.Key, RaftNode: a.node, Host: a.host, Circle: a.circle, StatusReporter: a.statusMonitor, SupportedFormatLevel: a.releases.GuaranteedFormatLevel, Now: a.node.AgreedTime, Logger: a.log,
+		Key: a.boxIdentity.Key, RaftNode: a.raftNode, Host: a.p2pHost, CircleLookup: a.circle, StatusReporter: a.statusMonitor, SupportedFormatLevel: a.releaseManager.GuaranteedFormatLevel, Now: a.raftNode.AgreedTime, Logger: a.log,
 	})
 }
 
@@ -20,7 +20,7 @@ func (a *Appliance) SplitManager() *circlesplit.Manager { return a.splitManager 
 // exclusionStatus tells the status monitor whether this box has split from the circle or was
 // reported stolen. It returns nil otherwise.
 func (a *Appliance) exclusionStatus() *facts.Departure {
-	self, _ := a.circle.LatestRoster().Box(a.self.ID)
+	self, _ := a.circle.LatestRoster().Box(a.boxIdentity.ID)
 	if !self.Status.IsLockedOut() {
 		return nil
 	}

@@ -21,7 +21,7 @@ func TestUpdate_UploadedByKeeper(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	b := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
 	b.createCircle(t)
-	bea := circle.UserDetails{Login: "bea", Password: testPassword}
+	bea := circle.UserDetails{LoginName: "bea", Password: testPassword}
 	me, err := b.Circle().Account("anna")
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ func TestUpdate_UploadedByKeeper(t *testing.T) {
 	simulateTrialBoot(t, card)
 	b = startBoxFromSlot(t, dir, card, layout.SlotB, 11)
 	b.waitForEvent(t, "Hen at Mill Lane was updated to release 0.2.")
-	if trial, err := b.releases.Updater.OnTrial(); err != nil || trial {
+	if trial, err := b.releaseManager.Updater.OnTrial(); err != nil || trial {
 		t.Errorf("the new slot is on trial %t, %v", trial, err)
 	}
 	b.stop(t)
@@ -56,7 +56,7 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	dir, card := t.TempDir(), newBootPartition(t)
 	hen := startBoxFromSlot(t, dir, card, layout.SlotA, 10)
 	file := updatetest.BuildUpdate(t, 11, updatetest.StampedExecutable(t, 11, []byte("redhen")))
-	if _, err := hen.releases.Updater.Install(t.Context(), bytes.NewReader(file)); err != nil {
+	if _, err := hen.releaseManager.Updater.Install(t.Context(), bytes.NewReader(file)); err != nil {
 		t.Fatal(err)
 	}
 	hen.waitForRestart(t)
@@ -65,23 +65,26 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 	hen.createCircle(t)
 	installed := func(c *Config) {
 		c.HTTPAddr, c.UpdateCanaryPeriod, c.UpdatePollInterval = "127.0.0.2:0", time.Millisecond, 50*time.Millisecond
-		c.Update.InstallTarget = selfupdate.NewReleaseDir(c.Dir, c.Update.RunningRelease.Number)
+		c.UpdateConfig.InstallTarget = selfupdate.NewReleaseDir(c.Dir, c.UpdateConfig.RunningRelease.ReleaseNumber)
 	}
 	oak := startBoxFromSlot(t, t.TempDir(), "", "", 10, installed)
-	if c := oak.newMaintenancePages(nil); c.Updater == nil || c.Disks != nil || oak.sdCardWriter() != nil {
+	if c := oak.newMaintenancePages(nil); c.Updater == nil || c.DataDiskSelector != nil || oak.sdCardWriter() != nil {
 		t.Errorf("its keeper is offered %+v", c)
 	}
-	if err := oak.releases.Updater.Postpone(time.Now().Add(time.Hour)); err != nil {
+	if err := oak.releaseManager.Updater.Postpone(time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	oak.joinPreapproved(t, hen)
-	waitUntil(t, "the friend knows where the first is", func() bool { return len(oak.host.AddrsOf(hen.host.Self())) > 0 })
-	if err := oak.releases.Updater.Postpone(time.Time{}); err != nil {
+	waitUntil(t, "the friend knows where the first is", func() bool { return len(oak.p2pHost.AddrsOf(hen.p2pHost.Self())) > 0 })
+	if err := oak.releaseManager.Updater.Postpone(time.Time{}); err != nil {
 		t.Fatal(err)
 	}
 	oak.waitForRestart(t)
 	oak = startBoxFromSlot(t, oak.cfg.Dir, "", "", 11, installed)
-	waitUntil(t, "it hands the release on", func() bool { o, _ := oak.releases.Updater.CurrentReleaseOffer(); return o.Size == int64(len(file)) })
+	waitUntil(t, "it hands the release on", func() bool {
+		o, _ := oak.releaseManager.Updater.CurrentReleaseOffer()
+		return o.Size == int64(len(file))
+	})
 	if _, err := selfupdate.ReadStamp(filepath.Join(oak.cfg.Dir, "programs", "redhen-11")); err != nil {
 		t.Error(err)
 	}

@@ -53,9 +53,9 @@ func startBoxFromSlot(t *testing.T, dir, card string, s layout.Slot, number uint
 	t.Helper()
 	cfg := testConfig(dir)
 	cfg.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)) // shown if the test fails
-	cfg.Update = &update.Config{
+	cfg.UpdateConfig = &update.Config{
 		InstallTarget:  update.SDCardInstallTarget{Loader: slot.NewUEFILoader(card, s), BootDir: card, RootDevice: func(layout.Slot) string { return filepath.Join(card, "root") }},
-		RunningRelease: layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: number, FormatLevel: layout.FormatLevel},
+		RunningRelease: layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: "0.1", ReleaseNumber: number, FormatLevel: layout.FormatLevel},
 		TrustedKeys:    updatetest.NewStamp(number).TrustedKeys, HealthCheckInterval: 20 * time.Millisecond,
 	}
 	for _, c := range options {
@@ -84,7 +84,7 @@ func simulateTrialBoot(t *testing.T, card string) {
 // buildUpdateFile returns a signed update file for the given release number.
 func buildUpdateFile(t *testing.T, number uint64) []byte {
 	t.Helper()
-	h := bundle.Header{Board: layout.AMD64, Release: "0.2", Number: number, Level: layout.FormatLevel, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "a", UEFISlotB: "b"}}
+	h := bundle.Header{Board: layout.AMD64, ReleaseName: "0.2", ReleaseNumber: number, MaxFormatLevel: layout.FormatLevel, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "a", UEFISlotB: "b"}}
 	for _, name := range []string{"boot/vmlinuz", "root"} {
 		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(name)), SHA256: sha256.Sum256([]byte(name))})
 	}
@@ -146,12 +146,12 @@ func TestUpdate_RollbackRecordedInEventLog(t *testing.T) {
 // that it reached before the update is not.
 func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	b := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
-	if err := b.releases.CheckHealth(t.Context()); err != nil {
+	if err := b.releaseManager.CheckHealth(t.Context()); err != nil {
 		t.Errorf("a fresh box: %v", err)
 	}
 	b.createCircle(t)
 	deadline := time.Now().Add(testTimeout)
-	for err := b.releases.CheckHealth(t.Context()); err != nil; err = b.releases.CheckHealth(t.Context()) {
+	for err := b.releaseManager.CheckHealth(t.Context()); err != nil; err = b.releaseManager.CheckHealth(t.Context()) {
 		if time.Now().After(deadline) {
 			t.Fatalf("a circle of one: %v", err)
 		}
@@ -160,7 +160,7 @@ func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(b.cfg.Dir, statedir.InstalledUpdateFile), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.releases.CheckHealth(t.Context()); !errors.Is(err, release.ErrPeersUnreachable) {
+	if err := b.releaseManager.CheckHealth(t.Context()); !errors.Is(err, release.ErrPeersUnreachable) {
 		t.Errorf("without its friend: %v, want ErrPeersUnreachable", err)
 	}
 	b.stop(t)
@@ -219,7 +219,7 @@ func (b *testBox) joinPreapproved(t *testing.T, inviter *testBox) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = b.Circle().Join(t.Context(), ticket.Text(), circle.BoxLocation{House: "Oak Street", Box: "oak"}, circle.UserDetails{Login: "ben", Password: testPassword}, func(pair.JoinProgress) {})
+	err = b.Circle().Join(t.Context(), ticket.Text(), circle.BoxLocation{HouseName: "Oak Street", BoxName: "oak"}, circle.UserDetails{LoginName: "ben", Password: testPassword}, func(pair.JoinProgress) {})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,31 +246,33 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	oakDir, oakCard := t.TempDir(), newBootPartition(t)
 	oak := startBoxFromSlot(t, oakDir, oakCard, layout.SlotA, 10, withFastUpdates)
 	oak.joinPreapproved(t, hen)
-	waitUntil(t, "the boxes are linked", func() bool { return len(hen.releases.ReachablePeers()) == 1 && len(oak.releases.ReachablePeers()) == 1 })
+	waitUntil(t, "the boxes are linked", func() bool {
+		return len(hen.releaseManager.ReachablePeers()) == 1 && len(oak.releaseManager.ReachablePeers()) == 1
+	})
 	// In this test a box gets a new port at each restart, so it must know the other box's address.
-	waitUntil(t, "the first knows where the friend is", func() bool { return len(hen.host.AddrsOf(oak.host.Self())) > 0 })
+	waitUntil(t, "the first knows where the friend is", func() bool { return len(hen.p2pHost.AddrsOf(oak.p2pHost.Self())) > 0 })
 
 	if err := oak.circle.SetUpdateLock(t.Context(), time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
 	waitUntil(t, "the first knows", func() bool {
-		return errors.Is(hen.releases.SetUpdateLock(t.Context(), true), circle.ErrOtherBoxUpdating)
+		return errors.Is(hen.releaseManager.SetUpdateLock(t.Context(), true), circle.ErrOtherBoxUpdating)
 	})
 	if status, _, text := hen.doRequest(t, "PUT", "/update", testPassword, bytes.NewReader(buildUpdateFile(t, 11))); status != 422 || !strings.Contains(text, "never are two at once") {
 		t.Fatalf("while another is being updated: %d %s", status, text)
 	}
-	if err := oak.releases.SetUpdateLock(t.Context(), false); err != nil {
+	if err := oak.releaseManager.SetUpdateLock(t.Context(), false); err != nil {
 		t.Fatal(err)
 	}
-	waitUntil(t, "the first knows that the turn is free", func() bool { return hen.releases.SetUpdateLock(t.Context(), true) == nil })
+	waitUntil(t, "the first knows that the turn is free", func() bool { return hen.releaseManager.SetUpdateLock(t.Context(), true) == nil })
 	if status, _, text := hen.doRequest(t, "PUT", "/update", testPassword, bytes.NewReader(buildUpdateFile(t, 11))); status != 200 {
 		t.Fatalf("the keeper of the first: %d %s", status, text)
 	}
 	hen.waitForRestart(t)
 	simulateTrialBoot(t, card)
 	hen = startBoxFromSlot(t, dir, card, layout.SlotB, 11, withFastUpdates)
-	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.releases.Updater.CurrentReleaseOffer(); return ok })
-	first, _ := hen.releases.Updater.CurrentReleaseOffer()
+	waitUntil(t, "the first hands it on", func() bool { _, ok := hen.releaseManager.Updater.CurrentReleaseOffer(); return ok })
+	first, _ := hen.releaseManager.Updater.CurrentReleaseOffer()
 	oak.waitForRestart(t)
 	if age := time.Since(time.UnixMilli(first.HealthySince)); age < 2*time.Second {
 		t.Errorf("the friend took it after %v", age)
@@ -278,8 +280,8 @@ func TestUpdate_SpreadsToPeer(t *testing.T) {
 	simulateTrialBoot(t, oakCard)
 	oak = startBoxFromSlot(t, oakDir, oakCard, layout.SlotB, 11, withFastUpdates)
 	oak.waitForEvent(t, "Oak at Oak Street was updated to release 0.2.")
-	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.releases.Updater.CurrentReleaseOffer(); return ok })
-	if second, _ := oak.releases.Updater.CurrentReleaseOffer(); second.HealthySince != first.HealthySince {
+	waitUntil(t, "the friend hands it on", func() bool { _, ok := oak.releaseManager.Updater.CurrentReleaseOffer(); return ok })
+	if second, _ := oak.releaseManager.Updater.CurrentReleaseOffer(); second.HealthySince != first.HealthySince {
 		t.Errorf("the friend counts from %d, the first from %d", second.HealthySince, first.HealthySince)
 	}
 	waitUntil(t, "the turn is given back", func() bool { w, err := oak.circle.BoxSettings(); return err == nil && w.UpdatingUntil == 0 })
@@ -293,18 +295,18 @@ func TestUpdate_OnlyOneBoxAtATime(t *testing.T) {
 	hen, oak := startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10), startBoxFromSlot(t, t.TempDir(), newBootPartition(t), layout.SlotA, 10)
 	hen.createCircle(t)
 	oak.joinPreapproved(t, hen)
-	if err := hen.releases.SetUpdateLock(t.Context(), true); err != nil {
+	if err := hen.releaseManager.SetUpdateLock(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	waitUntil(t, "the other knows", func() (knows bool) {
-		err := oak.node.ViewCircleState(func(v circlestate.View) error {
-			knows = v.IsOtherBoxUpdating(oak.host.Self(), time.Now().UnixMilli())
+		err := oak.raftNode.ViewCircleState(func(v circlestate.View) error {
+			knows = v.IsOtherBoxUpdating(oak.p2pHost.Self(), time.Now().UnixMilli())
 			return nil
 		})
 		return err == nil && knows
 	})
 	hen.stop(t)
-	_, err := oak.releases.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11)))
+	_, err := oak.releaseManager.Updater.Install(t.Context(), bytes.NewReader(buildUpdateFile(t, 11)))
 	if message := update.DescribeError(nil, err); !strings.Contains(message, "never are two at once") {
 		t.Errorf("while the other restarts: %q, %v", message, err)
 	}

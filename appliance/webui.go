@@ -33,15 +33,15 @@ import (
 // webConfig returns the dependencies of the pages that package web serves itself.
 func (a *Appliance) webConfig() web.Config {
 	cfg := web.Config{
-		BoxID: a.self.ID, Circle: a.circle, Accounts: a.circle, Invitations: a.circle, Settings: a.circle, Inviter: a.circle.Inviter(),
-		Sessions: a.accounts, Status: a.statusMonitor, Spaces: a.spaces, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway,
+		BoxID: a.boxIdentity.ID, Circle: a.circle, AccountService: a.circle, InvitationService: a.circle, SettingsService: a.circle, BoxInviter: a.circle.Inviter(),
+		SessionService: a.authenticator, Status: a.statusMonitor, SpaceOpener: a.spaceProvider, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway,
 		ClaimGuard:     web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
 		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode),
-		FirstBoot:      a.firstBoot, HostNames: a.allowedHostNames, RequiredImageText: a.releases.RequiredReleaseHint,
-		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.host.Links(), lan.CurrentInterfaces()) },
+		FirstBoot:      a.firstBoot, HostNames: a.allowedHostNames, RequiredImageText: a.releaseManager.RequiredReleaseHint,
+		NearbyBoxes: func() []ident.BoxID { return lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()) },
 		Now:         a.localTime, MonotonicNow: time.Now, Logger: a.log,
 	}
-	if a.self.IsKeyless {
+	if a.boxIdentity.IsKeyless {
 		cfg.ReadOnlyReason = a.DegradedReason
 	} else {
 		cfg.Shaper = a.gateway.Shaper
@@ -49,11 +49,11 @@ func (a *Appliance) webConfig() web.Config {
 	if a.dataDisks != nil {
 		cfg.DiskAdopter, cfg.BootsFromSDCard = a.dataDisks, true
 	}
-	if a.wifi != nil {
-		cfg.Wifi = a.wifi
+	if a.wifiController != nil {
+		cfg.WifiController = a.wifiController
 	}
 	if a.cfg.EnableLAN {
-		cfg.UnclaimedBoxes = (&unclaimedBoxFinder{queryMDNS: localname.Lookup, now: time.Now}).list
+		cfg.UnclaimedBoxes = (&unclaimedBoxFinder{queryMDNS: localname.Lookup, now: time.Now}).listAddresses
 	}
 	return cfg
 }
@@ -72,29 +72,29 @@ func (a *Appliance) openWebFeatures(claimGuard web.ClaimGuard) web.Features {
 func (a *Appliance) addUserPages(f *web.Features) {
 	shared, albums, sites := a.frontendServices, a.Albums(), a.Sites()
 	workingDomain := func() string { return domainui.WorkingStatus(a.gateway).Domain }
-	if !a.self.IsKeyless {
+	if !a.boxIdentity.IsKeyless {
 		a.shareLinks = a.newShareLinks()
 	}
 	a.siteGate = a.newSiteGate() // uses a.shareLinks
-	f.Files = filesui.New(filesui.Config{
-		Spaces: a.spaces, Accounts: a.circle, Status: a.statusMonitor, Trash: a.spaces.Trash(a.localTime), Albums: &albums, Sites: &sites,
-		MonotonicNow: time.Now, Thumbnails: shared.thumbnails, Uploads: shared.uploads,
+	f.FilePages = filesui.New(filesui.Config{
+		SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.spaceProvider.TrashPurger(a.localTime), Albums: &albums, Sites: &sites,
+		MonotonicNow: time.Now, ThumbnailGenerator: shared.thumbnailGenerator, UploadManager: shared.uploadManager,
 	})
-	f.Photos = &photosui.Pages{Library: shared.photos, Spaces: a.spaces, Files: f.Files, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
-	f.Albums = albumsui.New(f.Photos, time.Now)
-	f.Connect = &connectui.Pages{AppPasswords: a.circle, Accounts: a.circle, LoginFlows: a.accounts, Status: a.statusMonitor, PublicDomain: workingDomain}
-	f.Others = append(f.Others, (&calendarui.Pages{Spaces: a.spaces, Organizer: shared.organizer}).Routes(), siteloginui.Routes(a.siteGate))
-	if a.self.IsKeyless {
+	f.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: f.FilePages, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
+	f.AlbumPages = albumsui.New(f.PhotoPages, time.Now)
+	f.ConnectPages = &connectui.Pages{AppPasswords: a.circle, AccountFinder: a.circle, LoginFlows: a.authenticator, Status: a.statusMonitor, PublicDomain: workingDomain}
+	f.OtherRoutes = append(f.OtherRoutes, (&calendarui.Pages{SpaceOpener: a.spaceProvider, Organizer: shared.organizer}).Routes(), siteloginui.Routes(a.siteGate))
+	if a.boxIdentity.IsKeyless {
 		return
 	}
-	f.Sites = sitesui.New(
-		sitesui.Config{Sites: &sites, Hostnames: a.gateway.SiteHosts, Thumbnailer: shared.thumbnails},
-		sitesui.FrontendDeps{SiteAccessGate: a.siteGate, Files: f.Files, Spaces: a.spaces, BoxSettings: a.circle, WorkingDomain: workingDomain},
+	f.SitePages = sitesui.New(
+		sitesui.Config{Sites: &sites, HostnameManager: a.gateway.SiteHosts, Thumbnailer: shared.thumbnailGenerator},
+		sitesui.FrontendDeps{SiteAccessGate: a.siteGate, FilePages: f.FilePages, SpaceOpener: a.spaceProvider, BoxSettings: a.circle, WorkingDomain: workingDomain},
 	)
-	f.Others = append(f.Others,
-		(&importui.Pages{Config: a.openImporter(), Spaces: a.spaces, Users: a.circle, Status: a.statusMonitor}).Routes(),
-		(&linksui.Pages{Links: a.shareLinks, Albums: albums, OutdatedBoxes: f.Files.DescribeOutdatedBoxes, WorkingDomain: workingDomain}).Routes(),
-		guestui.New(a.shareLinks, shared.photos, a.gateway.Shaper).Routes(),
+	f.OtherRoutes = append(f.OtherRoutes,
+		(&importui.Pages{Config: a.openImporter(), Spaces: a.spaceProvider, Users: a.circle, Status: a.statusMonitor}).Routes(),
+		(&linksui.Pages{LinkManager: a.shareLinks, Albums: albums, OutdatedBoxes: f.FilePages.DescribeOutdatedBoxes, WorkingDomain: workingDomain}).Routes(),
+		guestui.New(a.shareLinks, shared.photoLibrary, a.gateway.Shaper).Routes(),
 	)
 }
 
@@ -104,38 +104,38 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 	maintenance := a.newMaintenancePages(claimGuard)
 	domain := &domainui.Pages{DomainManager: a.gateway, KeeperKeys: a.circle}
 	if a.cfg.EnableLAN {
-		domain.Registrar = a.gateway.Domain
+		domain.Registrar = a.gateway.DomainManager
 	}
-	f.Recovery = &recoveryui.Pages{LossManager: a.circle, Rejoin: a.rejoiner, Status: a.statusMonitor}
-	f.Eviction = &evictionui.Pages{Node: a.node, Status: a.statusMonitor, Files: f.Files}
-	f.Alerts = &alertui.Pages{Alerts: a.alerter, Accounts: a.circle}
-	if a.handover != nil {
-		codes := web.NewClaimPolicy("", 0, nil).WithAltCode(a.handover.CheckPresenceCode)
-		f.Handover = &handoverui.Pages{Handover: a.handover, CodeChecker: codes, CodeInTerminal: maintenance.Updater == nil}
+	f.RecoveryPages = &recoveryui.Pages{LossManager: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor}
+	f.EvictionPages = &evictionui.Pages{Node: a.raftNode, Status: a.statusMonitor, FilePages: f.FilePages}
+	f.AlertPages = &alertui.Pages{Notifier: a.alerter, AccountLister: a.circle}
+	if a.handoverManager != nil {
+		codes := web.NewClaimPolicy("", 0, nil).WithAltCode(a.handoverManager.CheckPresenceCode)
+		f.HandoverPages = &handoverui.Pages{HandoverManager: a.handoverManager, CodeChecker: codes, CodeInTerminal: maintenance.Updater == nil}
 	}
 	if a.splitManager != nil {
-		f.Split = &splitui.Pages{Splits: a.splitManager, Authenticator: a.accounts, FactoryReset: maintenance.FactoryReset}
+		f.SplitPages = &splitui.Pages{SplitManager: a.splitManager, Authenticator: a.authenticator, FactoryReset: maintenance.FactoryReset}
 	}
-	if !a.self.IsKeyless {
-		f.Merge = &mergeui.Pages{Coordinator: a.mergeCoordinator}
+	if !a.boxIdentity.IsKeyless {
+		f.MergePages = &mergeui.Pages{Coordinator: a.mergeCoordinator}
 	}
-	f.Others = append(f.Others, maintenance.Routes(), domain.Routes(),
-		(&giftui.Pages{Preparer: a.circle, Tickets: a.circle.Inviter(), Flasher: a.sdCardWriter(), DescribeRequiredImage: a.releases.RequiredReleaseHint}).Routes(),
-		(&quotaui.Pages{Circle: a.circle, Status: a.statusMonitor}).Routes(),
+	f.OtherRoutes = append(f.OtherRoutes, maintenance.Routes(), domain.Routes(),
+		(&giftui.Pages{Preparer: a.circle, TicketLister: a.circle.Inviter(), Flasher: a.sdCardWriter(), DescribeRequiredImage: a.releaseManager.RequiredReleaseHint}).Routes(),
+		(&quotaui.Pages{QuotaStore: a.circle, Status: a.statusMonitor}).Routes(),
 	)
 }
 
 // newMaintenancePages returns the pages for the maintenance of the circle and this box.
 func (a *Appliance) newMaintenancePages(claimGuard web.ClaimGuard) *maintenanceui.Pages {
 	p := &maintenanceui.Pages{
-		Drills: a.drills, Scrubber: a.node, Retirer: a.circle, ExternalPeers: a, NearbyBoxes: a.statusMonitor, BoxSettings: a.circle, Status: a.statusMonitor,
-		Resetter: a, RecordBackupRestore: a.restoreDetector.MarkRestored, ClaimGuard: claimGuard, Authenticator: a.accounts,
+		DrillRunner: a.drillRunner, Scrubber: a.raftNode, Retirer: a.circle, ExternalPeers: a, NearbyBoxes: a.statusMonitor, BoxSettings: a.circle, Status: a.statusMonitor,
+		FactoryResetter: a, RecordBackupRestore: a.restoreDetector.MarkRestored, ClaimGuard: claimGuard, Authenticator: a.authenticator,
 	}
-	if a.releases.Updater != nil {
-		p.Updater = a.releases.Updater
+	if a.releaseManager.Updater != nil {
+		p.Updater = a.releaseManager.Updater
 	}
 	if a.dataDisks != nil {
-		p.Disks = a.dataDisks
+		p.DataDiskSelector = a.dataDisks
 	}
 	return p
 }

@@ -64,13 +64,13 @@ func TestWifi_JoinsNetworkFromCard(t *testing.T) {
 		t.Fatal(err)
 	}
 	radio := &fakeRadio{joinedNetworks: make(chan string, 10), countryUpdates: make(chan string, 10)}
-	cfg.Wifi = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return radio, "wlan0", nil }}
+	cfg.WifiHardware = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return radio, "wlan0", nil }}
 	a, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if invalid := a.wifi.SetCountry("gb"); invalid != "" || a.wifi.Country() != "GB" {
-		t.Errorf("wrong %q, and the box is in %q", invalid, a.wifi.Country())
+	if invalid := a.wifiController.SetCountry("gb"); invalid != "" || a.wifiController.Country() != "GB" {
+		t.Errorf("wrong %q, and the box is in %q", invalid, a.wifiController.Country())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &testBox{a, cancel, make(chan error, 1)}
@@ -92,17 +92,17 @@ func TestWifi_JoinsNetworkFromCard(t *testing.T) {
 	default: // the country is set before the radio joins
 		t.Error("the radio does not hear where it is")
 	}
-	if got := a.wifi.Status(); got.JoinError != "" {
+	if got := a.wifiController.Status(); got.JoinError != "" {
 		t.Errorf("trouble: %s", got.JoinError)
 	}
 	cfg = testConfig(t.TempDir())
-	cfg.Wifi = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", fs.ErrNotExist }}
+	cfg.WifiHardware = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", fs.ErrNotExist }}
 	if a, err = Open(cfg); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel = context.WithCancel(t.Context())
 	cancel()
-	if err := a.Run(ctx); err != nil || a.wifi.Status() != (facts.Wifi{}) {
+	if err := a.Run(ctx); err != nil || a.wifiController.Status() != (facts.Wifi{}) {
 		t.Errorf("without a radio: %v", err)
 	}
 }

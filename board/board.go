@@ -38,17 +38,17 @@ func (k Kind) IsPi() bool { return k >= Pi3 && k <= OtherPi }
 
 // HardwareReport is a snapshot of a board's hardware and sensor readings.
 type HardwareReport struct {
-	Kind            Kind
+	BoardKind       Kind
 	Model           string // "Raspberry Pi 4 Model B Rev 1.4", "Dell Inc. OptiPlex 3050"
 	Serial          string // empty if the board has no serial number or only a placeholder
 	NumCPU          int
 	TotalMemory     int64         // total RAM, in bytes
 	AvailableMemory int64         // bytes of RAM still available to programs
 	Uptime          time.Duration // since the kernel started
-	Temperature     Temperature
+	CPUTemperature  Temperature
 	PowerSupply     PowerSupply
 	CPUThrottling   CPUThrottling
-	Clock           Clock
+	RTC             RealTimeClock
 	Disks           []disk.Disk
 }
 
@@ -74,16 +74,16 @@ type CPUThrottling struct {
 	ThermallyThrottled bool // throttled now because of heat
 }
 
-// Clock describes the real-time clock (RTC), which keeps time while the box is off.
-type Clock struct {
+// RealTimeClock describes the real-time clock (RTC), which keeps time while the box is off.
+type RealTimeClock struct {
 	RTCDriver         string    // name of the RTC's driver; empty if there is no RTC to survive a power cut
 	RTCTime           time.Time // the RTC's reading; zero if it cannot be read
-	RTCBattery        Battery
+	RTCBattery        RTCBattery
 	KernelClockSource string // the kernel's clock source, such as "arch_sys_counter"
 }
 
-// Battery is the RTC battery of a Raspberry Pi 5. A PC does not report its battery.
-type Battery struct {
+// RTCBattery is the RTC battery of a Raspberry Pi 5. A PC does not report its battery.
+type RTCBattery struct {
 	Known              bool
 	Microvolts         int64 // 0 if no battery is connected
 	ChargingMicrovolts int64 // charging voltage; 0 if the battery is not being charged
@@ -92,7 +92,7 @@ type Battery struct {
 // KeepsTimeWhileOff reports whether the real-time clock (RTC) keeps running while the box is off.
 // The parameter now is the system time. An RTC that is more than a minute behind it is assumed to
 // have stopped while the box was off because its battery is flat, as in many old PCs.
-func (c Clock) KeepsTimeWhileOff(now time.Time) bool {
+func (c RealTimeClock) KeepsTimeWhileOff(now time.Time) bool {
 	const maxLag = time.Minute
 	stopped := !c.RTCTime.IsZero() && now.Sub(c.RTCTime) > maxLag
 	return c.RTCDriver != "" && !stopped && (!c.RTCBattery.Known || c.RTCBattery.Microvolts >= 2_000_000)
@@ -104,9 +104,9 @@ func Read(fsys fs.FS) HardwareReport {
 	t := sysReader{fsys}
 	r := HardwareReport{
 		NumCPU: t.countCPUs(), TotalMemory: t.readMemInfo("MemTotal:"), AvailableMemory: t.readMemInfo("MemAvailable:"),
-		Temperature: t.readTemperature(), Clock: t.readClock(), Disks: disk.List(fsys),
+		CPUTemperature: t.readTemperature(), RTC: t.readClock(), Disks: disk.List(fsys),
 	}
-	r.Kind, r.Model, r.Serial = t.readModel()
+	r.BoardKind, r.Model, r.Serial = t.readModel()
 	r.PowerSupply, r.CPUThrottling = t.readPower()
 	if up, _, ok := strings.Cut(t.readText("proc/uptime"), " "); ok {
 		if s, err := strconv.ParseFloat(up, 64); err == nil && s >= 0 && s < 1e9 {

@@ -22,49 +22,49 @@ const (
 func wantReports() map[string]board.HardwareReport {
 	return map[string]board.HardwareReport{
 		"pi3": {
-			Kind: board.Pi3, Model: "Raspberry Pi 3 Model B Plus Rev 1.3", Serial: "00000000a1b2c3d4",
+			BoardKind: board.Pi3, Model: "Raspberry Pi 3 Model B Plus Rev 1.3", Serial: "00000000a1b2c3d4",
 			NumCPU: 4, TotalMemory: 948304 << 10, AvailableMemory: 611200 << 10, Uptime: fixtureUptime,
-			Temperature:   board.Temperature{Known: true, MilliCelsius: 61224, CriticalMilliCelsius: 110000},
-			PowerSupply:   board.PowerSupply{Known: true, UnderVoltage: true, HadUnderVoltage: true},
-			CPUThrottling: board.CPUThrottling{Known: true, Throttled: true, WasThrottled: true},
-			Clock:         board.Clock{KernelClockSource: armClockSource},
+			CPUTemperature: board.Temperature{Known: true, MilliCelsius: 61224, CriticalMilliCelsius: 110000},
+			PowerSupply:    board.PowerSupply{Known: true, UnderVoltage: true, HadUnderVoltage: true},
+			CPUThrottling:  board.CPUThrottling{Known: true, Throttled: true, WasThrottled: true},
+			RTC:            board.RealTimeClock{KernelClockSource: armClockSource},
 		},
 		"pi4": {
-			Kind: board.Pi4, Model: "Raspberry Pi 4 Model B Rev 1.4", Serial: "10000000e5f60718",
+			BoardKind: board.Pi4, Model: "Raspberry Pi 4 Model B Rev 1.4", Serial: "10000000e5f60718",
 			NumCPU: 4, TotalMemory: 3884360 << 10, AvailableMemory: 3311008 << 10, Uptime: fixtureUptime,
-			Temperature:   board.Temperature{Known: true, MilliCelsius: 44790, CriticalMilliCelsius: 110000},
-			PowerSupply:   board.PowerSupply{Known: true},
-			CPUThrottling: board.CPUThrottling{Known: true},
-			Clock:         board.Clock{KernelClockSource: armClockSource},
+			CPUTemperature: board.Temperature{Known: true, MilliCelsius: 44790, CriticalMilliCelsius: 110000},
+			PowerSupply:    board.PowerSupply{Known: true},
+			CPUThrottling:  board.CPUThrottling{Known: true},
+			RTC:            board.RealTimeClock{KernelClockSource: armClockSource},
 		},
 		"pi5": {
-			Kind: board.Pi5, Model: "Raspberry Pi 5 Model B Rev 1.0", Serial: "4f6b8a0c2e1d3b59",
+			BoardKind: board.Pi5, Model: "Raspberry Pi 5 Model B Rev 1.0", Serial: "4f6b8a0c2e1d3b59",
 			NumCPU: 4, TotalMemory: 8245936 << 10, AvailableMemory: 7690112 << 10, Uptime: fixtureUptime,
-			Temperature: board.Temperature{Known: true, MilliCelsius: 51250, CriticalMilliCelsius: 110000},
-			PowerSupply: board.PowerSupply{Known: true},
-			Clock: board.Clock{
+			CPUTemperature: board.Temperature{Known: true, MilliCelsius: 51250, CriticalMilliCelsius: 110000},
+			PowerSupply:    board.PowerSupply{Known: true},
+			RTC: board.RealTimeClock{
 				RTCDriver: "rpi-rtc soc@107c000000:rpi_rtc", RTCTime: time.Unix(1762340000, 0).UTC(), KernelClockSource: armClockSource,
-				RTCBattery: board.Battery{Known: true, Microvolts: 3070082},
+				RTCBattery: board.RTCBattery{Known: true, Microvolts: 3070082},
 			},
 		},
 		"zero2w": {
-			Kind: board.PiZero2W, Model: "Raspberry Pi Zero 2 W Rev 1.0", Serial: "0000000077665544",
+			BoardKind: board.PiZero2W, Model: "Raspberry Pi Zero 2 W Rev 1.0", Serial: "0000000077665544",
 			NumCPU: 4, TotalMemory: 423660 << 10, AvailableMemory: 228000 << 10, Uptime: fixtureUptime,
-			Temperature: board.Temperature{Known: true, MilliCelsius: 48312, CriticalMilliCelsius: 110000},
-			PowerSupply: board.PowerSupply{Known: true},
-			Clock:       board.Clock{KernelClockSource: armClockSource},
+			CPUTemperature: board.Temperature{Known: true, MilliCelsius: 48312, CriticalMilliCelsius: 110000},
+			PowerSupply:    board.PowerSupply{Known: true},
+			RTC:            board.RealTimeClock{KernelClockSource: armClockSource},
 		},
 		"pc": {
-			Kind: board.PC, Model: "Intel(R) Client Systems NUC7CJYH", Serial: "GEJY83500ABC",
+			BoardKind: board.PC, Model: "Intel(R) Client Systems NUC7CJYH", Serial: "GEJY83500ABC",
 			NumCPU: 2, TotalMemory: 7938412 << 10, AvailableMemory: 5120000 << 10, Uptime: fixtureUptime,
-			Temperature:   board.Temperature{Known: true, MilliCelsius: 57000},
-			CPUThrottling: board.CPUThrottling{Known: true, WasThrottled: true},
-			Clock:         board.Clock{RTCDriver: "rtc_cmos 00:02", RTCTime: time.Unix(1762340100, 0).UTC(), KernelClockSource: "tsc"},
+			CPUTemperature: board.Temperature{Known: true, MilliCelsius: 57000},
+			CPUThrottling:  board.CPUThrottling{Known: true, WasThrottled: true},
+			RTC:            board.RealTimeClock{RTCDriver: "rtc_cmos 00:02", RTCTime: time.Unix(1762340100, 0).UTC(), KernelClockSource: "tsc"},
 		},
 		"vm": {
-			Kind: board.VirtualMachine, Model: "QEMU Standard PC (i440FX + PIIX, 1996)",
+			BoardKind: board.VirtualMachine, Model: "QEMU Standard PC (i440FX + PIIX, 1996)",
 			NumCPU: 1, TotalMemory: 499712 << 10, AvailableMemory: 401408 << 10, Uptime: fixtureUptime,
-			Clock: board.Clock{RTCDriver: "rtc_cmos 00:00", RTCTime: time.Unix(1762340200, 0).UTC(), KernelClockSource: "tsc"},
+			RTC: board.RealTimeClock{RTCDriver: "rtc_cmos 00:00", RTCTime: time.Unix(1762340200, 0).UTC(), KernelClockSource: "tsc"},
 		},
 	}
 }
@@ -88,7 +88,7 @@ func TestRead(t *testing.T) {
 
 func TestClock_KeepsTimeWhileOff(t *testing.T) {
 	for name, want := range map[string]bool{"pi3": false, "pi4": false, "pi5": true, "pc": true} {
-		c := board.Read(boardtest.NewFS(name)).Clock
+		c := board.Read(boardtest.NewFS(name)).RTC
 		if c.KeepsTimeWhileOff(c.RTCTime.Add(time.Hour)) {
 			t.Errorf("%s: a chip that shows less than is known keeps the time", name)
 		}
@@ -98,7 +98,7 @@ func TestClock_KeepsTimeWhileOff(t *testing.T) {
 	}
 	m := boardtest.NewFS("pi5")
 	boardtest.SetFile(m, "sys/devices/platform/soc@107c000000/soc@107c000000:rpi_rtc/rtc/rtc0/battery_voltage", "0\n")
-	if c := board.Read(m).Clock; c.KeepsTimeWhileOff(c.RTCTime) || !c.RTCBattery.Known {
+	if c := board.Read(m).RTC; c.KeepsTimeWhileOff(c.RTCTime) || !c.RTCBattery.Known {
 		t.Errorf("without a battery: %+v", c)
 	}
 }
@@ -145,7 +145,7 @@ func TestRead_DetectsPiModel(t *testing.T) {
 	} {
 		m := boardtest.NewFS("pi4")
 		boardtest.SetFile(m, "proc/device-tree/compatible", compatible)
-		if got := board.Read(m).Kind; got != want {
+		if got := board.Read(m).BoardKind; got != want {
 			t.Errorf("%q: got %v, want %v", compatible, got, want)
 		}
 	}
@@ -157,7 +157,7 @@ func TestRead_DetectsPiModel(t *testing.T) {
 func TestRead_DetectsHypervisorFlag(t *testing.T) {
 	m := boardtest.NewFS("pc")
 	boardtest.SetFile(m, "proc/cpuinfo", "processor\t: 0\nflags\t\t: fpu hypervisor lahf_lm\n")
-	if got := board.Read(m).Kind; got != board.VirtualMachine {
+	if got := board.Read(m).BoardKind; got != board.VirtualMachine {
 		t.Errorf("got %v", got)
 	}
 }
@@ -168,7 +168,7 @@ func TestRead_TemperatureFallsBackToHwmon(t *testing.T) {
 	boardtest.SetFile(m, "sys/class/hwmon/hwmon4/temp1_input", "41500\n")
 	boardtest.SetFile(m, "sys/class/hwmon/hwmon4/temp1_crit", "95000\n")
 	boardtest.SetFile(m, "sys/class/thermal/thermal_zone0/temp", "-274000\n") // a missing sensor
-	if got, want := board.Read(m).Temperature, (board.Temperature{Known: true, MilliCelsius: 41500, CriticalMilliCelsius: 95000}); got != want {
+	if got, want := board.Read(m).CPUTemperature, (board.Temperature{Known: true, MilliCelsius: 41500, CriticalMilliCelsius: 95000}); got != want {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -195,7 +195,7 @@ func TestRead_ToleratesMissingAndInvalidFiles(t *testing.T) {
 			}
 		}
 		r := board.Read(m)
-		if r.Temperature.Known || r.PowerSupply.Known || r.CPUThrottling.Known || r.NumCPU != 0 || r.TotalMemory != 0 || r.Uptime != 0 || len(r.Disks) != 0 {
+		if r.CPUTemperature.Known || r.PowerSupply.Known || r.CPUThrottling.Known || r.NumCPU != 0 || r.TotalMemory != 0 || r.Uptime != 0 || len(r.Disks) != 0 {
 			t.Errorf("%s: believed %+v", name, r)
 		}
 	}

@@ -223,20 +223,20 @@ func (t sysReader) readKernelThrottle() (th CPUThrottling) {
 	return th
 }
 
-func (t sysReader) readClock() Clock {
-	c := Clock{KernelClockSource: t.readText("sys/devices/system/clocksource/clocksource0/current_clocksource")}
+func (t sysReader) readClock() RealTimeClock {
+	c := RealTimeClock{KernelClockSource: t.readText("sys/devices/system/clocksource/clocksource0/current_clocksource")}
 	for _, dev := range t.glob("sys/class/rtc/rtc*") {
 		name := t.readText(dev + "/name")
 		if name == "" || c.RTCDriver != "" && t.readText(dev+"/hctosys") != "1" {
 			continue // of several RTCs, prefer the one that sets the time at boot
 		}
-		c.RTCDriver, c.RTCTime, c.RTCBattery = name, time.Time{}, Battery{}
+		c.RTCDriver, c.RTCTime, c.RTCBattery = name, time.Time{}, RTCBattery{}
 		if n, ok := t.readInt(dev + "/since_epoch"); ok && n > 0 {
 			c.RTCTime = time.Unix(n, 0).UTC()
 		}
 		if n, ok := t.readInt(path.Join(dev, "battery_voltage")); ok {
 			charge, _ := t.readInt(dev + "/charging_voltage")
-			c.RTCBattery = Battery{Known: true, Microvolts: n, ChargingMicrovolts: charge}
+			c.RTCBattery = RTCBattery{Known: true, Microvolts: n, ChargingMicrovolts: charge}
 		}
 	}
 	return c

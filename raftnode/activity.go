@@ -19,28 +19,28 @@ type activitySignal struct {
 	tickOrigin  time.Time    // all poll intervals count from this time, so that the background loops wake together
 	wakeupCount atomic.Int64 // total number of wake-ups so far
 
-	mu     sync.Mutex    // guards raised; no other lock is acquired while it is held
-	raised chan struct{} // closed by the next raise; nil until a goroutine calls next
+	mu         sync.Mutex    // guards raised; no other lock is acquired while it is held
+	raisedChan chan struct{} // closed by the next raise; nil until a goroutine calls next
 }
 
 func (s *activitySignal) raise() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.raised != nil {
-		close(s.raised)
-		s.raised = nil
+	if s.raisedChan != nil {
+		close(s.raisedChan)
+		s.raisedChan = nil
 	}
 }
 
-// next returns a channel that is closed by the next call of raise. A caller that obtains the
+// nextActivity returns a channel that is closed by the next call of raise. A caller that obtains the
 // channel before it checks for work cannot miss activity that happens during the check.
-func (s *activitySignal) next() <-chan struct{} {
+func (s *activitySignal) nextActivity() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.raised == nil {
-		s.raised = make(chan struct{})
+	if s.raisedChan == nil {
+		s.raisedChan = make(chan struct{})
 	}
-	return s.raised
+	return s.raisedChan
 }
 
 // poll calls check at the given interval, like a ticker, until ctx ends. After check reports that
@@ -48,7 +48,7 @@ func (s *activitySignal) next() <-chan struct{} {
 // passed.
 func (s *activitySignal) poll(ctx context.Context, interval time.Duration, check func() (again bool)) {
 	for activity := (<-chan struct{})(nil); s.wait(ctx, interval, activity, nil); {
-		if activity = s.next(); check() {
+		if activity = s.nextActivity(); check() {
 			activity = nil
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // BackgroundPollCount returns how many times the node's background loops have polled.
-func (n *Node) BackgroundPollCount() int64 { return n.core.activity.wakeupCount.Load() }
+func (n *Node) BackgroundPollCount() int64 { return n.core.activitySignal.wakeupCount.Load() }
 
 // TestActivity_PollsOnlyWhenNeeded checks that a background loop polls at the times that a ticker
 // would choose, but skips idle ticks. It must poll after a change signal, including one raised

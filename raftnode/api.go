@@ -26,7 +26,7 @@ import (
 // already in a circle.
 func (n *Node) Bootstrap(ctx context.Context, found circlestate.CreateCircle) error {
 	first := confstate.SingleVoter(recovery.FirstReplicaID, n.core.cfg.Box, 0)
-	if err := n.lifecycle.createAndWait(ctx, ident.CircleShard, recovery.FirstReplicaID, &first); err != nil && !n.isBootstrapIncomplete() {
+	if err := n.replicaLifecycle.createAndWait(ctx, ident.CircleShard, recovery.FirstReplicaID, &first); err != nil && !n.isBootstrapIncomplete() {
 		return err
 	}
 	out, err := n.proposer.ProposeCommand(ctx, circlestate.Command{CreateCircle: &found})
@@ -44,25 +44,26 @@ func (n *Node) isBootstrapIncomplete() (incomplete bool) {
 	if n.core.cfg.CircleTracesOnDisk == recovery.DiskHasCircle || rep == nil || rep.ID != recovery.FirstReplicaID || !rep.IsSoleVoter() {
 		return false
 	}
-	err := n.core.circle.ViewCircleState(func(v circlestate.View) error {
+	err := n.core.circleReader.ViewCircleState(func(v circlestate.View) error {
 		incomplete = v.Roster() == nil
 		return nil
 	})
 	return incomplete && err == nil
 }
 
-// Join creates this box's replica of the circle shard, with the replica ID that it was given on
-// admission. The replica gets its state from the other boxes.
+// Join creates this box's replica of the circle shard, the Raft group that stores the circle's
+// configuration. id is the replica ID that this box was given when it was admitted. boxes lists the
+// boxes that are already in the circle, from which the replica gets its state.
 func (n *Node) Join(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	n.core.peers.AddMembers(boxes)
-	n.core.loopQueue.put(func() { n.lifecycle.removeIfNeverInitialized(ident.CircleShard, id) })
-	return n.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
+	n.core.peerTracker.AddMembers(boxes)
+	n.core.loopQueue.put(func() { n.replicaLifecycle.removeIfNeverInitialized(ident.CircleShard, id) })
+	return n.replicaLifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
 }
 
 // ViewCircleState calls fn with this box's view of the circle state. It returns [ErrNoCircle] if
 // the box has not joined a circle.
 func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
-	return n.core.circle.ViewCircleState(fn)
+	return n.core.circleReader.ViewCircleState(fn)
 }
 
 // WaitApplied waits until the local circle state has applied every entry that is in its Raft log at
@@ -73,26 +74,26 @@ func (n *Node) ViewCircleState(fn func(circlestate.View) error) error {
 // WaitApplied returns the error of ctx if ctx ends first, for example when only the other boxes
 // know what is committed. It returns immediately on a box that is in no circle.
 func (n *Node) WaitApplied(ctx context.Context) error {
-	return n.core.circle.WaitApplied(ctx)
+	return n.core.circleReader.WaitApplied(ctx)
 }
 
-// Barrier waits until [Node.ViewCircleState] shows everything that the circle had committed at the
+// ReadBarrier waits until [Node.ViewCircleState] shows everything that the circle had committed at the
 // time of the call. It needs a majority of the houses, and retries until ctx ends.
-func (n *Node) Barrier(ctx context.Context) error { return n.loop.barrier(ctx, ident.CircleShard) }
+func (n *Node) ReadBarrier(ctx context.Context) error { return n.loop.barrier(ctx, ident.CircleShard) }
 
-// Activity returns a channel that is closed at the next activity in any local shard or in the chunk
+// NextActivity returns a channel that is closed at the next activity in any local shard or in the chunk
 // store.
-func (n *Node) Activity() <-chan struct{} { return n.core.activity.next() }
+func (n *Node) NextActivity() <-chan struct{} { return n.core.activitySignal.nextActivity() }
 
 // CircleChanged returns a channel that is closed at the next change of the circle shard.
 func (n *Node) CircleChanged() <-chan struct{} {
-	return n.core.circle.CircleChanged()
+	return n.core.circleReader.CircleChanged()
 }
 
 // Level returns the circle's format level as far as this box knows. The format level is the version
 // of the storage and wire formats that all boxes of the circle can read.
 func (n *Node) Level() uint64 {
-	return n.core.circle.Level()
+	return n.core.circleReader.Level()
 }
 
 // ProposeCommand proposes a command to the circle shard and waits for its outcome. It fills in the
@@ -108,19 +109,19 @@ func (n *Node) ProposeCommand(ctx context.Context, c circlestate.Command) (circl
 
 // InitialReplicas returns the replicas that a new space should start with, or [ErrNoEligibleBox].
 func (n *Node) InitialReplicas(space ident.ShardID, owner ident.AccountID, copies int) ([]placement.Replica, error) {
-	return n.planner.InitialReplicas(space, owner, copies)
+	return n.placementPlanner.InitialReplicas(space, owner, copies)
 }
 
 // AgreedTime returns the time to use for timestamps that one box sets and another checks, such as
 // those of a session. It is the local time, unless the clocks of the other boxes overrule it (see
 // [clock.MajorityTime]). The result can jump, so it must not be used to measure durations.
 func (n *Node) AgreedTime() time.Time {
-	return clock.MajorityTime(n.core.now().Round(0), n.core.peers.PeerClocks())
+	return clock.MajorityTime(n.core.now().Round(0), n.core.peerTracker.PeerClocks())
 }
 
 // PeerClocks returns the current time on the clock of each other reachable box, as derived from its
 // heartbeats.
-func (n *Node) PeerClocks() []time.Time { return n.core.peers.OnlinePeerClocks() }
+func (n *Node) PeerClocks() []time.Time { return n.core.peerTracker.OnlinePeerClocks() }
 
 // Files.
 
@@ -131,19 +132,19 @@ func (n *Node) Space(id ident.ShardID) *Space {
 
 // UserQuotas returns the storage quota of each user. The result is empty until the circle has
 // upgraded its data formats to level 2.
-func (n *Node) UserQuotas() map[ident.AccountID]UserQuota { return n.core.quotas.UserQuotas() }
+func (n *Node) UserQuotas() map[ident.AccountID]UserQuota { return n.core.quotaEnforcer.UserQuotas() }
 
 // CapacityShortfalls returns the boxes that would get a copy of a space if they had enough free
 // disk space. The result is empty until the circle has upgraded its data formats to level 2.
 func (n *Node) CapacityShortfalls() []placement.CapacityShortage {
-	return n.planner.CapacityShortfalls()
+	return n.placementPlanner.CapacityShortfalls()
 }
 
 // FreeBytesByBox returns the free disk space in bytes of this box, and of every other box that
 // answers in time.
 func (n *Node) FreeBytesByBox(ctx context.Context) map[ident.BoxID]int64 {
-	free := n.reclaimer.queryFreeSpace(ctx, n.core.peers.OtherMembers(), freeSpaceRequest{})
-	free[n.core.cfg.Box] = n.core.cfg.Chunks.AvailableBytes()
+	free := n.diskReclaimer.queryFreeSpace(ctx, n.core.peerTracker.OtherMembers(), freeSpaceRequest{})
+	free[n.core.cfg.Box] = n.core.cfg.ChunkStore.AvailableBytes()
 	return free
 }
 
@@ -151,13 +152,13 @@ func (n *Node) FreeBytesByBox(ctx context.Context) map[ident.BoxID]int64 {
 
 // Status returns the status of this box.
 func (n *Node) Status(ctx context.Context) (Status, error) {
-	return n.reporter.Status(ctx)
+	return n.statusReporter.Status(ctx)
 }
 
 // CircleStatus asks every reachable box for its status. The first element is the status of this
 // box. Boxes that do not answer in time are omitted.
 func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
-	return n.reporter.CircleStatus(ctx)
+	return n.statusReporter.CircleStatus(ctx)
 }
 
 // Partitioned reports whether this box is cut off from the circle. That is the case if, as far as
@@ -167,13 +168,13 @@ func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
 // but does not learn the new replica ID under which it could take part. Finally, a box whose Raft
 // log is lost counts as partitioned.
 func (n *Node) Partitioned() bool {
-	return n.core.circle.Partitioned()
+	return n.core.circleReader.Partitioned()
 }
 
 // HasQuorumWithout reports whether this box has recently heard from a majority of the circle's
-// houses, counting itself but not the given box. That box is the one that wants the answer, and it
-// is excluded because it may have continued the circle on its own. Unlike [Node.Partitioned], this
-// method counts only boxes from which a heartbeat has really arrived.
+// houses, counting itself but not the given box. It answers a query from that box, which is not
+// counted because it may have split off and continued the circle on its own. Unlike
+// [Node.Partitioned], this method counts only boxes from which a heartbeat has really arrived.
 func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
 	rep := n.core.replicas.get(ident.CircleShard)
 	return rep != nil && rep.failure() == nil && rep.Membership().IsMajority(rep.onlineMembersExcept(box))
@@ -181,11 +182,11 @@ func (n *Node) HasQuorumWithout(box ident.BoxID) bool {
 
 // DiskRollbacks returns, sorted by shard, the local replicas whose disk has lost committed entries,
 // as far as the other boxes have reported since startup. A replica stays in the list after it has
-// caught up. It leaves the list when it gets a new replica ID, because it has acknowledged nothing
-// under that ID that it could have lost.
+// caught up. It leaves the list only when it gets a new replica ID, because the loss concerns only
+// entries that it acknowledged under its old ID.
 func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
 	for shard, rep := range n.core.replicas.all() {
-		if f, ok := n.core.watermarks.RollbackOf(shard, rep.ID); ok {
+		if f, ok := n.core.watermarkTracker.RollbackOf(shard, rep.ID); ok {
 			list = append(list, f)
 		}
 	}
@@ -194,11 +195,11 @@ func (n *Node) DiskRollbacks() (list []watermark.DetectedRollback) {
 }
 
 // BrokenFiles returns, by space, the paths of the files whose newest version is known to have
-// missing chunks. Only a box that is alone in its circle reports new files, because no other box
-// can supply their chunks. Once another box has joined, the result keeps only the files that were
-// reported before. The caller must not modify the slices.
+// missing chunks. A box adds files to the result only while it is alone in its circle, because no
+// other box can then supply the chunks. Once another box has joined, the result keeps only the
+// files that were reported before. The caller must not modify the slices.
 func (n *Node) BrokenFiles() map[ident.ShardID][]string {
-	alone, all := n.core.peers.HasNoPeers(), map[ident.ShardID][]string{}
+	alone, all := n.core.peerTracker.HasNoPeers(), map[ident.ShardID][]string{}
 	for shard, rep := range n.core.replicas.all() {
 		if shard == ident.CircleShard || rep.failure() != nil {
 			continue
@@ -214,7 +215,7 @@ func (n *Node) BrokenFiles() map[ident.ShardID][]string {
 // set aside. Garbage collection removes nothing while there is one, because the chunks that such a
 // journal needs are unknown.
 func (n *Node) QuarantinedJournals() []QuarantinedJournal {
-	return n.core.health.QuarantinedJournals()
+	return n.core.healthTracker.QuarantinedJournals()
 }
 
 // StateHash returns the hash of a shard's local state and the index of the last entry applied to
@@ -224,7 +225,7 @@ func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err 
 	if rep == nil {
 		return 0, hash, ErrSpaceNotFound
 	}
-	err = rep.State.ViewWithIndex(func(r kv.Reader, applied uint64) error {
+	err = rep.StateStore.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		index, hash = applied, kv.HashState(r)
 		return nil
 	})
@@ -233,13 +234,13 @@ func (n *Node) StateHash(shard ident.ShardID) (index uint64, hash [32]byte, err 
 
 // Recovery after a loss.
 
-// TakeOver continues the circle from this box after so many boxes were lost that nothing can be
-// committed any more. The callback sign receives the circle state as it will be just before the
-// takeover. It must return the signed roster change that declares the boxes in lost to be lost.
-// When TakeOver returns, this box is the only Raft voter until other boxes are admitted. The spaces
-// recover automatically.
+// TakeOver makes this box the only Raft voter of the circle, after so many boxes were lost that
+// nothing can be committed any more. The box stays the only voter until other boxes are admitted.
+// The callback sign receives the circle state as it will be just before this change. It must return
+// a signed change to the roster (the list of the circle's boxes) that declares the boxes in lost to
+// be lost. The spaces recover automatically.
 func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
-	return n.eras.TakeOver(ctx, lost, sign)
+	return n.eraManager.TakeOver(ctx, lost, sign)
 }
 
 // Rejoin returns this box to the circle after the other boxes have continued without it. The box
@@ -251,7 +252,7 @@ func (n *Node) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circl
 //
 // If Rejoin returns [ErrSoleVoter] or any other error, nothing was changed.
 func (n *Node) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	return n.eras.Rejoin(ctx, id, boxes)
+	return n.eraManager.Rejoin(ctx, id, boxes)
 }
 
 // MergeInto is used when two groups of boxes have continued the same circle separately. It abandons
@@ -259,7 +260,7 @@ func (n *Node) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.Box
 // circle shard with the replica ID id. When MergeInto returns, [Node.Run] ends with
 // [ErrRestartRequired], and the next startup completes the merge. Nothing is changed before then.
 func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	return n.eras.MergeInto(ctx, id, boxes)
+	return n.eraManager.MergeInto(ctx, id, boxes)
 }
 
 // Refound turns a box that has left its circle into a circle of its own, with all local data. The
@@ -268,7 +269,7 @@ func (n *Node) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []ident.
 // voter until the boxes that leave with it have joined (see [Node.MoveToCircle]). The spaces
 // recover automatically.
 func (n *Node) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
-	return n.eras.Refound(ctx, sign)
+	return n.eraManager.Refound(ctx, sign)
 }
 
 // MoveToCircle moves this box to another circle, whose boxes have given it the replica ID id in
@@ -277,21 +278,21 @@ func (n *Node) Refound(ctx context.Context, sign func(circlestate.View) (roster.
 // When MoveToCircle returns, [Node.Run] ends with [ErrRestartRequired], and the next startup
 // completes the move. Nothing is changed before then.
 func (n *Node) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	return n.eras.MoveToCircle(ctx, id, boxes)
+	return n.eraManager.MoveToCircle(ctx, id, boxes)
 }
 
 // ResetLostSpace recreates, without files, a space of which no box in the circle has a copy. If a
 // box that still has a copy returns later, that copy is merged into the space. The errors
 // [ErrSpaceNotLost], [ErrNoEligibleBox] and [ErrOutdatedBox] mean that nothing was changed.
 func (n *Node) ResetLostSpace(ctx context.Context, space ident.ShardID) error {
-	return n.planner.ResetLostSpace(ctx, space)
+	return n.placementPlanner.ResetLostSpace(ctx, space)
 }
 
 // AllowPeersFrom lets this box communicate with the members of ahead, a newer version of the
 // circle's roster (its list of boxes), until the local roster includes them too. Passing nil
 // cancels that.
 func (n *Node) AllowPeersFrom(ahead *roster.State) {
-	n.core.peers.SetNewerRoster(ahead)
+	n.core.peerTracker.SetNewerRoster(ahead)
 	n.core.hooks.onCircleChanged()
 }
 
@@ -299,8 +300,8 @@ func (n *Node) AllowPeersFrom(ahead *roster.State) {
 // box has set aside. The writes that could be read from them are already in intact journals, or
 // have been committed or rejected. The unreadable writes are lost with the files.
 func (n *Node) DiscardQuarantinedJournals() error {
-	for _, d := range n.core.health.QuarantinedJournals() {
-		if err := n.core.recovery.JournalOwnWrites(d.Space); err != nil {
+	for _, d := range n.core.healthTracker.QuarantinedJournals() {
+		if err := n.core.recoverer.JournalOwnWrites(d.Space); err != nil {
 			return fmt.Errorf("discard corrupt journal: %w", err)
 		}
 		if err := n.spaces.deleteQuarantined(d); err != nil {
@@ -322,4 +323,6 @@ func (n *Node) Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.
 
 // CollectGarbage runs a garbage collection sweep immediately. The error says why the sweep was not
 // possible.
-func (n *Node) CollectGarbage(ctx context.Context) error { return n.maintenance.collector.Sweep(ctx) }
+func (n *Node) CollectGarbage(ctx context.Context) error {
+	return n.maintenance.garbageCollector.Sweep(ctx)
+}

@@ -37,21 +37,21 @@ func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 	chunks, err := chunk.Open(chunk.Config{Dir: dir + "/chunks"})
 	log, err2 := raftlog.Open(raftlog.Config{Dir: dir + "/raftlog", SegmentBytes: 64 << 10})
 	mesh := transporttest.NewMemNetwork(1)
-	node, err3 := newNode(Config{Box: key.BoxID(), Dir: dir, RaftLog: log, Chunks: chunks, Net: mesh.Join(key.BoxID()), Logger: slog.New(slog.DiscardHandler)})
+	node, err3 := newNode(Config{Box: key.BoxID(), Dir: dir, RaftLog: log, ChunkStore: chunks, Net: mesh.Join(key.BoxID()), Logger: slog.New(slog.DiscardHandler)})
 	if err := errors.Join(err, err2, err3); err != nil {
 		tb.Fatal(err)
 	}
 	var running sync.WaitGroup
 	running.Go(func() { log.Run(node.core.lifetimeCtx) })
 	tb.Cleanup(func() { node.core.cancelLifetime(); running.Wait() })
-	rep, err := node.lifecycle.open(5, 1)
+	rep, err := node.replicaLifecycle.open(5, 1)
 	if err == nil {
 		err = rep.Bootstrap(confstate.SingleVoter(1, key.BoxID(), 0))
 	}
 	if err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(func() { rep.State.Close(); chunks.Close(); mesh.Close() })
+	tb.Cleanup(func() { rep.StateStore.Close(); chunks.Close(); mesh.Close() })
 	s := node.spaces.Space(5)
 	tb.Cleanup(s.close)
 	for i := range n {
@@ -63,7 +63,7 @@ func newSpaceWithPendingWrites(tb testing.TB, n int) (*Space, *replica) {
 // addPendingWrite accepts one write and stores it in the journal without proposing it.
 func addPendingWrite(tb testing.TB, s *Space, i int) *outbox.PendingWrite {
 	tb.Helper()
-	p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("folder %06d", i), ModTime: 1}, false)
+	p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: fmt.Sprintf("folder %06d", i), ModTime: 1}, false)
 	if err == nil {
 		err = p.Persist()
 	}

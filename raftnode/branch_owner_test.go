@@ -21,7 +21,7 @@ func createUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, name st
 	}
 	acc := circlestate.Account{ID: id, LoginName: name, PersonalSpace: space, KeeperKey: at.KeeperKey.Public(), SealedKeeperKey: []byte{1}, PasswordRecord: []byte{1}}
 	mustCommand(t, ctx, at, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, Space: &circlestate.SpaceSpec{
-		Space: circlestate.Space{ID: space, Name: name, Owner: id, Copies: 2}, Replicas: first,
+		Space: circlestate.Space{ID: space, Name: name, OwnerID: id, DesiredCopyCount: 2}, Replicas: first,
 	}}})
 	return id, space
 }
@@ -36,7 +36,7 @@ func removeUser(t *testing.T, ctx context.Context, at *raftnodetest.Box, id iden
 	}); err != nil {
 		t.Fatal(err)
 	}
-	mustCommand(t, ctx, at, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: id, IfVersion: a.Version}})
+	mustCommand(t, ctx, at, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: id, IfVersion: a.ModifiedAtIndex}})
 }
 
 // mustCommand proposes a command at a box and fails the test unless the command succeeds.
@@ -87,10 +87,10 @@ func TestMerge_KeepsFilesOfRemovedUsers(t *testing.T) {
 		mustGet(t, ctx, b, zoeSpace, "letter", patternBytes(100_003))
 		mustGet(t, ctx, b, yanSpace, "song", patternBytes(100_004))
 		if err := b.Node.ViewCircleState(func(v circlestate.View) error {
-			if s, ok := v.Space(yanSpace); !ok || s.Owner != a.Account || s.Name != "yan" {
+			if s, ok := v.Space(yanSpace); !ok || s.OwnerID != a.Account || s.Name != "yan" {
 				t.Errorf("yan's space: %+v", s)
 			}
-			if s, ok := v.Space(zoeSpace); !ok || s.Owner != zoe {
+			if s, ok := v.Space(zoeSpace); !ok || s.OwnerID != zoe {
 				t.Errorf("zoe's space: %+v", s)
 			}
 			for _, id := range []ident.AccountID{zoe, yan} {

@@ -32,22 +32,22 @@ type branchMerger struct {
 	proposer      *entryProposer
 	planner       *placementPlanner
 	stateTransfer *stateTransfer
-	spaces        *spaceRegistry
+	spaceRegistry *spaceRegistry
 
-	mu      sync.Mutex
-	pending []*branch
+	mu              sync.Mutex
+	pendingBranches []*divergedBranch
 }
 
 const branchMergeInterval = 2 * time.Second
 
-// branch is a replica state that was set aside because the shard continued with a different
+// divergedBranch is a replica state that was set aside because the shard continued with a different
 // history. It is kept until the data that only it contains has been merged back into the shard.
-type branch struct {
-	shard     ident.ShardID
-	id        ident.ReplicaID
-	path      string
-	state     *kv.Store
-	nextFetch time.Time // earliest time to fetch another box's state to compare with, if this box has no replica
+type divergedBranch struct {
+	shard      ident.ShardID
+	id         ident.ReplicaID
+	path       string
+	stateStore *kv.Store
+	nextFetch  time.Time // earliest time to fetch another box's state to compare with, if this box has no replica
 }
 
 // openAll opens the branch files on disk, which hold diverged replica states that await merging. It
@@ -75,7 +75,7 @@ func (bs *branchMerger) openAll() error {
 // other box has.
 func (bs *branchMerger) open(path string) error {
 	shard, id, ok := replicadir.ParseStateFileName(strings.TrimSuffix(filepath.Base(path), statedir.SuffixBranch) + statedir.SuffixDB)
-	if !ok || slices.ContainsFunc(bs.all(), func(b *branch) bool { return b.path == path }) {
+	if !ok || slices.ContainsFunc(bs.unmergedBranches(), func(b *divergedBranch) bool { return b.path == path }) {
 		return nil
 	}
 	state, err := kv.Open(path)
@@ -92,11 +92,11 @@ func (bs *branchMerger) open(path string) error {
 		return err
 	}
 	index, term := state.AppliedPosition()
-	bs.core.health.recordBranchEnd(shard, entry.Position{Term: term, Index: index})
+	bs.core.healthTracker.recordBranchEnd(shard, entry.Position{Term: term, Index: index})
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	bs.pending = append(bs.pending, &branch{shard: shard, id: id, path: path, state: state})
-	bs.core.activity.raise()
+	bs.pendingBranches = append(bs.pendingBranches, &divergedBranch{shard: shard, id: id, path: path, stateStore: state})
+	bs.core.activitySignal.raise()
 	return nil
 }
 
@@ -105,24 +105,24 @@ func (bs *branchMerger) open(path string) error {
 func (bs *branchMerger) recordQuarantined(path string) {
 	name, _, _ := strings.Cut(filepath.Base(path), statedir.SuffixBranch)
 	if shard, _, ok := replicadir.ParseStateFileName(name + statedir.SuffixDB); ok {
-		bs.core.health.addQuarantined(QuarantinedJournal{Space: shard, File: filepath.Base(path), inShardsDir: true})
+		bs.core.healthTracker.addQuarantined(QuarantinedJournal{Space: shard, FileName: filepath.Base(path), inShardsDir: true})
 	}
 }
 
-// all returns the branches (diverged replica states) whose data has not been merged back into their
+// unmergedBranches returns the branches (diverged replica states) whose data has not been merged back into their
 // shards yet.
-func (bs *branchMerger) all() []*branch {
+func (bs *branchMerger) unmergedBranches() []*divergedBranch {
 	bs.mu.Lock()
 	defer bs.mu.Unlock()
-	return append([]*branch(nil), bs.pending...)
+	return append([]*divergedBranch(nil), bs.pendingBranches...)
 }
 
 // run periodically merges the data of the branches (diverged replica states) back into their
 // shards, until ctx ends. It calls afterRound after each pass over the branches, so no merge writes
 // to a journal while afterRound runs. afterRound reports whether it has work left.
 func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context) bool) {
-	bs.core.activity.poll(ctx, branchMergeInterval, func() bool {
-		for _, b := range bs.all() {
+	bs.core.activitySignal.poll(ctx, branchMergeInterval, func() bool {
+		for _, b := range bs.unmergedBranches() {
 			done, err := bs.mergeStep(ctx, b)
 			switch {
 			case ctx.Err() != nil:
@@ -133,53 +133,53 @@ func (bs *branchMerger) run(ctx context.Context, afterRound func(context.Context
 				bs.removeMerged(b)
 			}
 		}
-		return afterRound(ctx) || len(bs.all()) > 0
+		return afterRound(ctx) || len(bs.unmergedBranches()) > 0
 	})
 }
 
 // mergeStep performs one step of merging the data of the diverged state b back into its shard. The
 // result done is true when nothing is left to merge and none of the resulting writes is waiting to
 // be committed.
-func (bs *branchMerger) mergeStep(ctx context.Context, b *branch) (done bool, err error) {
+func (bs *branchMerger) mergeStep(ctx context.Context, b *divergedBranch) (done bool, err error) {
 	rep := bs.core.replicas.get(b.shard)
-	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // the replica's state may be b itself, so comparing the two would show no difference
+	if rep != nil && (rep.hasDiverged() || rep.currentPhase() == phaseEnding) { // b may be this replica's own state; comparing them would wrongly suggest that nothing is left to merge
 		return false, errDiverged
 	}
 	if b.shard == ident.CircleShard {
 		return bs.mergeCircleState(ctx, b)
 	}
 	switch {
-	case bs.core.circle.isSpacePurged(b.shard):
+	case bs.core.circleReader.isSpacePurged(b.shard):
 		return true, nil
 	case rep != nil && rep.failure() == nil && rep.AppliedIndex() > 0:
-		return bs.core.recovery.MergeBranchBatch(b.shard, b.id, b.state, rep.State)
-	case rep == nil && bs.core.circle.isSpaceLost(b.shard):
+		return bs.core.recoverer.MergeBranchBatch(b.shard, b.id, b.stateStore, rep.StateStore)
+	case rep == nil && bs.core.circleReader.isSpaceLost(b.shard):
 		return bs.restartLostSpace(ctx, b)
-	case rep != nil || bs.core.circle.isPlacedHere(b.shard):
+	case rep != nil || bs.core.circleReader.isPlacedHere(b.shard):
 		return false, errNoReplica
-	case bs.core.now().Before(b.nextFetch) || len(bs.spaces.Space(b.shard).outbox.PendingIDs()) > 0:
+	case bs.core.now().Before(b.nextFetch) || len(bs.spaceRegistry.Space(b.shard).outbox.PendingIDs()) > 0:
 		return false, nil
 	}
-	b.nextFetch = bs.core.now().Add(snapshotMaxAge) // until then, the other boxes would serve the same snapshot again
-	if err := bs.stateTransfer.fetchPeerState(ctx, b.shard, bs.core.circle.holders(b.shard), 0); err != nil {
+	b.nextFetch = bs.core.now().Add(snapshotMaxAge) // wait this long before the next fetch, because the other boxes would serve the same cached snapshot
+	if err := bs.stateTransfer.fetchPeerState(ctx, b.shard, bs.core.circleReader.otherReplicaHolders(b.shard), 0); err != nil {
 		return false, err
 	}
-	err = bs.core.recovery.WithPeerState(b.shard, func(theirs *kv.Store) (err error) {
-		done, err = bs.core.recovery.MergeBranchBatch(b.shard, b.id, b.state, theirs)
+	err = bs.core.recoverer.WithPeerState(b.shard, func(theirs *kv.Store) (err error) {
+		done, err = bs.core.recoverer.MergeBranchBatch(b.shard, b.id, b.stateStore, theirs)
 		return err
 	})
 	return done, err
 }
 
-// restartLostSpace recreates a space that the circle has declared lost, and of which this box still
-// has the set-aside state b. The space starts empty, and the next calls of mergeStep fill it from
-// b. If b is empty, the result done is true and the space stays lost.
-func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done bool, err error) {
-	if index, _ := b.state.AppliedPosition(); index == 0 {
+// restartLostSpace recreates a space that the circle has declared lost, but of which this box still
+// has b, a diverged replica state that awaits merging. The space starts empty, and the next calls
+// of mergeStep fill it from b. If b is empty, the result done is true and the space stays lost.
+func (bs *branchMerger) restartLostSpace(ctx context.Context, b *divergedBranch) (done bool, err error) {
+	if index, _ := b.stateStore.AppliedPosition(); index == 0 {
 		return true, nil
 	}
 	var loss *circlestate.LostSpace
-	err = bs.core.circle.ViewCircleState(func(v circlestate.View) error {
+	err = bs.core.circleReader.ViewCircleState(func(v circlestate.View) error {
 		p, _ := v.Placement(b.shard)
 		loss = p.LossRecord
 		return nil
@@ -196,13 +196,13 @@ func (bs *branchMerger) restartLostSpace(ctx context.Context, b *branch) (done b
 
 // mergeCircleState proposes the users and spaces that exist only in b, a diverged copy of the
 // circle state, to the current circle. It reports whether nothing was left to merge.
-func (bs *branchMerger) mergeCircleState(ctx context.Context, b *branch) (bool, error) {
-	if bs.core.circle.Partitioned() {
+func (bs *branchMerger) mergeCircleState(ctx context.Context, b *divergedBranch) (bool, error) {
+	if bs.core.circleReader.Partitioned() {
 		return false, ErrPartitioned
 	}
 	var cs []circlestate.Command
-	err := b.state.View(func(r kv.Reader) error {
-		return bs.core.circle.ViewCircleState(func(theirs circlestate.View) error {
+	err := b.stateStore.View(func(r kv.Reader) error {
+		return bs.core.circleReader.ViewCircleState(func(theirs circlestate.View) error {
 			mine := bs.core.circleFSM.View(r)
 			m, err := confstate.ReadMembership(r)
 			cs = circlestate.BranchMergeCommands(mine, theirs, bs.core.cfg.Box, m.IsSoleVoter(b.id))
@@ -228,12 +228,12 @@ func (bs *branchMerger) mergeCommand(ctx context.Context, c circlestate.Command)
 		if s == nil {
 			continue
 		}
-		first, err := bs.planner.InitialReplicas(s.Space.ID, s.Space.Owner, s.Space.Copies)
+		first, err := bs.planner.InitialReplicas(s.Space.ID, s.Space.OwnerID, s.Space.DesiredCopyCount)
 		if err != nil {
 			first = []placement.Replica{{ID: 1, Box: bs.core.cfg.Box, Role: placement.Voter}}
 		}
-		if bs.core.replicas.get(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.InitialReplicas, func(r placement.Replica) bool { return !bs.core.peers.IsMember(r.Box) }) {
-			first = s.Space.InitialReplicas // the existing replicas keep their IDs
+		if bs.core.replicas.get(s.Space.ID) != nil && !slices.ContainsFunc(s.Space.InitialReplicas, func(r placement.Replica) bool { return !bs.core.peerTracker.IsMember(r.Box) }) {
+			first = s.Space.InitialReplicas // this box already has a replica of the space, so reuse the original replica IDs
 		}
 		s.Replicas = first
 	}
@@ -255,16 +255,16 @@ func newSpaceOf(p *circlestate.PutAccount) *circlestate.SpaceSpec {
 
 // removeMerged closes and deletes the diverged state b after all its data has been merged back into
 // the shard.
-func (bs *branchMerger) removeMerged(b *branch) {
+func (bs *branchMerger) removeMerged(b *divergedBranch) {
 	bs.mu.Lock()
-	for i, o := range bs.pending {
+	for i, o := range bs.pendingBranches {
 		if o == b {
-			bs.pending = append(bs.pending[:i:i], bs.pending[i+1:]...)
+			bs.pendingBranches = append(bs.pendingBranches[:i:i], bs.pendingBranches[i+1:]...)
 			break
 		}
 	}
 	bs.mu.Unlock()
-	if err := errors.Join(b.state.Close(), atomicfile.Remove(b.path)); err != nil {
+	if err := errors.Join(b.stateStore.Close(), atomicfile.Remove(b.path)); err != nil {
 		bs.core.log.Warn("cannot close or remove branch", "shard", b.shard, "err", err)
 		return
 	}
@@ -274,12 +274,12 @@ func (bs *branchMerger) removeMerged(b *branch) {
 // visitNeededChunks calls visit for each chunk that is referred to by a branch, that is, by a
 // diverged replica state that awaits merging.
 func (bs *branchMerger) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
-	for _, b := range bs.all() {
+	for _, b := range bs.unmergedBranches() {
 		if b.shard == ident.CircleShard {
 			continue
 		}
-		err := bs.core.contents.walkStateChunks(ctx, b.state, visit)
-		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.all(), b) // ErrClosed can also mean a shutdown, so check that b was really merged and removed
+		err := bs.core.contentStore.walkStateChunks(ctx, b.stateStore, visit)
+		merged := errors.Is(err, kv.ErrClosed) && !slices.Contains(bs.unmergedBranches(), b) // ErrClosed can also mean a shutdown, so check that b was really merged and removed
 		if err != nil && !merged {
 			return err
 		}

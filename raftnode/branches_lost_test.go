@@ -43,7 +43,7 @@ func TestMerge_RestoresSpaceThatOnlyTheBranchHas(t *testing.T) {
 				setCopyCount(t, ctx, a, space, 2)
 				waitUntil(t, ctx, "b has an empty replica", func() bool {
 					sh := shardStatusAt(t, ctx, b, space)
-					return sh.Replica != 0 && sh.AppliedIndex == 0 && (sh.Leader != "") == tc.heardLeader
+					return sh.LocalReplicaID != 0 && sh.AppliedIndex == 0 && (sh.LeaderBox != "") == tc.heardLeader
 				})
 				c.Network.Partition([]ident.BoxID{a.Key.BoxID()})
 				c.Network.SetFrameFilter(nil)

@@ -21,7 +21,7 @@ func TestBranch_InterruptedChunkWalkReturnsError(t *testing.T) {
 	if err := state.Close(); err != nil {
 		t.Fatal(err)
 	}
-	bs := &branchMerger{core: &nodeCore{contents: &contentStore{}}, pending: []*branch{{shard: ident.CircleShard + 1, state: state}}}
+	bs := &branchMerger{core: &nodeCore{contentStore: &contentStore{}}, pendingBranches: []*divergedBranch{{shard: ident.CircleShard + 1, stateStore: state}}}
 	if err := bs.visitNeededChunks(t.Context(), func(chunk.Hash) {}); !errors.Is(err, kv.ErrClosed) {
 		t.Errorf("got %v, want ErrClosed", err)
 	}

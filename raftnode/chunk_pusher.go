@@ -25,7 +25,7 @@ const (
 	slowTargetFactor     = 4               // a box is slow if it needs this many times the best time to store speedSampleBytes
 	minSlowSampleTime    = 3 * time.Second // a box may always take this long to store speedSampleBytes; longer than an SD card stall
 	slowTargetBackoff    = time.Minute
-	targetAffinityPeriod = 5 * time.Second // within this time, the next file goes to the same box, whose flow control windows are open
+	targetAffinityPeriod = 5 * time.Second // for this long after a push, its target is preferred, because its flow control windows are still open
 	targetCheckInterval  = 250 * time.Millisecond
 )
 
@@ -35,12 +35,12 @@ var errTargetSlow = errors.New("the box is slow or not responding")
 // chunkPusher sends the chunks of large files to other boxes for all spaces, and tracks how fast
 // each box stores them.
 type chunkPusher struct {
-	cfg       *Config
-	peers     *peer.Tracker
-	rpc       peer.RPC
-	chunkSync *chunksync.Syncer
-	circle    *circleReader
-	spawn     spawnFunc
+	cfg          *Config
+	peerTracker  *peer.Tracker
+	rpc          peer.RPC
+	chunkSync    *chunksync.Syncer
+	circleReader *circleReader
+	spawn        spawnFunc
 
 	mu                sync.Mutex // guards the fields below and every pushTarget
 	targets           map[ident.BoxID]*pushTarget
@@ -50,7 +50,7 @@ type chunkPusher struct {
 // pushTarget holds the transfer statistics of a box to which this box pushes the chunks of large
 // files.
 type pushTarget struct {
-	inFlight               map[chunk.Hash]chan struct{} // chunks that small pushes are sending; each channel is closed when its push ends
+	inFlight               map[chunk.Hash]chan struct{} // chunks that pushes of few chunks are sending to the box; each channel is closed when its push ends
 	activePushCount        int
 	lastPushEnd            time.Time // when the last push ended
 	speedSampleStart       time.Time // when the current speed measurement began
@@ -60,11 +60,11 @@ type pushTarget struct {
 
 // pushRoute says where some chunks of a space are sent, and where they are read from.
 type pushRoute struct {
-	space              ident.ShardID
-	target             ident.BoxID
+	spaceID            ident.ShardID
+	targetBox          ident.BoxID
 	alternativeTargets []ident.BoxID // voters that could receive the chunks instead
-	fetchers           []ident.BoxID // replicas that fetch the chunks from the target
-	source             chunksync.ChunkSource
+	fetchingBoxes      []ident.BoxID // boxes that are told to download the chunks from the box that receives the push
+	chunkSource        chunksync.ChunkSource
 }
 
 // push sends the chunks hs to t.target like [chunksync.Syncer.PushFrom], with two additions. The
@@ -74,15 +74,15 @@ type pushRoute struct {
 func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	own, others, waits, done := c.beginPush(t.target, hs)
+	own, others, waits, done := c.beginPush(t.targetBox, hs)
 	defer done()
 	c.spawn(func(context.Context) { c.cancelIfSlow(ctx, t, cancel) })
 	sendHint := c.hintSender(t)
 	pushes, pushCtx := errgroup.WithContext(chunksync.WithStoredCallback(ctx, func(h chunk.Hash) {
-		c.recordStored(t.target, c.cfg.Chunks.SizeOf(h))
+		c.recordStored(t.targetBox, c.cfg.ChunkStore.SizeOf(h))
 		sendHint(h)
 	}))
-	pushes.Go(func() error { return c.chunkSync.PushFrom(pushCtx, t.target, own, t.source) })
+	pushes.Go(func() error { return c.chunkSync.PushFrom(pushCtx, t.targetBox, own, t.chunkSource) })
 	pushes.Go(func() error { // wait for concurrent pushes of the same chunks, then have the box confirm that it has them
 		for _, ended := range waits {
 			select {
@@ -91,7 +91,7 @@ func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) er
 				return pushCtx.Err()
 			}
 		}
-		return c.chunkSync.PushFrom(pushCtx, t.target, others, t.source)
+		return c.chunkSync.PushFrom(pushCtx, t.targetBox, others, t.chunkSource)
 	})
 	err := pushes.Wait()
 	if err != nil && errors.Is(context.Cause(ctx), errTargetSlow) {
@@ -118,7 +118,7 @@ func (c *chunkPusher) beginPush(box ident.BoxID, hs []chunk.Hash) (own, others [
 		}
 	}
 	var registered []chunk.Hash
-	if len(hs) <= prePushBatchSize { // only small pushes register their chunks, so that no push waits for a large one
+	if len(hs) <= prePushBatchSize { // only pushes of few chunks are recorded in inFlight, so that no push has to wait for a large one
 		registered = own
 	}
 	for _, h := range registered {
@@ -157,7 +157,7 @@ func (c *chunkPusher) recordStored(box ident.BoxID, n int64) {
 // cancelIfSlow cancels a push when its target is slow or unreachable and an alternative box is not.
 func (c *chunkPusher) cancelIfSlow(ctx context.Context, t pushRoute, cancel context.CancelCauseFunc) {
 	for len(t.alternativeTargets) > 0 && sleepCtx(ctx, targetCheckInterval) {
-		if !c.isResponsive(t.target) && slices.ContainsFunc(t.alternativeTargets, c.isResponsive) {
+		if !c.isResponsive(t.targetBox) && slices.ContainsFunc(t.alternativeTargets, c.isResponsive) {
 			cancel(errTargetSlow)
 		}
 	}
@@ -172,7 +172,7 @@ func (c *chunkPusher) isResponsive(box ident.BoxID) bool {
 	if to.activePushCount > 0 && c.fastestSampleTime > 0 && time.Since(to.speedSampleStart) > max(slowTargetFactor*c.fastestSampleTime, minSlowSampleTime) {
 		to.avoidUntil, to.speedSampleStart, to.speedSampleStoredBytes, c.fastestSampleTime = time.Now().Add(slowTargetBackoff), time.Now(), 0, 0
 	}
-	return !time.Now().Before(to.avoidUntil) && c.peers.IsOnline(box) && !c.peers.IsOverdue(box)
+	return !time.Now().Before(to.avoidUntil) && c.peerTracker.IsOnline(box) && !c.peerTracker.IsOverdue(box)
 }
 
 // rankTargets orders boxes by their suitability for receiving chunks. First come the responsive

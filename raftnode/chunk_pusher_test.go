@@ -52,7 +52,7 @@ func (w chainFixture) chunksSentBy(from *raftnodetest.Box) (chunks float64) {
 }
 
 func chunkCount(b *raftnodetest.Box) int {
-	n, _ := b.Chunks.Usage()
+	n, _ := b.ChunkStore.Usage()
 	return n
 }
 
@@ -119,8 +119,8 @@ func TestPrefetch_RespectsFreeSpaceAndTakesNoLease(t *testing.T) {
 			w.Errorf("mill has %d chunks and hill %d, want 4 and 2", chunkCount(w.nearBox), chunkCount(w.farBox))
 		}
 		needed, err := w.farBox.Node.NeededChunks(w.ctx)
-		for h := range w.farBox.Chunks.All() {
-			if err != nil || needed[h] || w.farBox.Chunks.IsLeased(h) {
+		for h := range w.farBox.ChunkStore.All() {
+			if err != nil || needed[h] || w.farBox.ChunkStore.IsLeased(h) {
 				w.Errorf("chunk %v is no garbage at hill: %v", h, err)
 			}
 		}

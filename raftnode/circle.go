@@ -18,12 +18,12 @@ import (
 // circleReader answers queries about the circle from the local circle state. It never modifies that
 // state.
 type circleReader struct {
-	cfg       *Config
-	circleFSM *circlestate.StateMachine
-	peers     *peer.Tracker
-	rpc       peer.RPC
-	replicas  *replicaSet
-	activity  *activitySignal
+	cfg            *Config
+	circleFSM      *circlestate.StateMachine
+	peerTracker    *peer.Tracker
+	rpc            peer.RPC
+	replicas       *replicaSet
+	activitySignal *activitySignal
 
 	mu       sync.Mutex
 	changeCh chan struct{} // closed and replaced when the circle state changes
@@ -56,14 +56,14 @@ func (c *circleReader) WaitApplied(ctx context.Context) error {
 	if rep == nil || rep.salvagedState != nil {
 		return nil
 	}
-	last, err := rep.Log.LastIndex()
+	last, err := rep.RaftLog.LastIndex()
 	if err != nil {
 		return err
 	}
 	ticker := time.NewTicker(waitAppliedPollInterval)
 	defer ticker.Stop()
 	for {
-		if applied, _ := rep.State.AppliedPosition(); applied >= last {
+		if applied, _ := rep.StateStore.AppliedPosition(); applied >= last {
 			return nil
 		}
 		select {
@@ -83,7 +83,7 @@ func (c *circleReader) CircleChanged() <-chan struct{} {
 
 // notifyChanged wakes the goroutines that wait for a change of the circle state.
 func (c *circleReader) notifyChanged() {
-	c.activity.raise()
+	c.activitySignal.raise()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.changeCh)
@@ -114,9 +114,9 @@ func (c *circleReader) isPlacedHere(shard ident.ShardID) bool {
 	return p.ReplicaIDOnBox(c.cfg.Box) != 0
 }
 
-// holders returns, sorted, the other boxes to which the circle state assigns a replica of the
+// otherReplicaHolders returns, sorted, the other boxes to which the circle state assigns a replica of the
 // shard.
-func (c *circleReader) holders(shard ident.ShardID) []ident.BoxID {
+func (c *circleReader) otherReplicaHolders(shard ident.ShardID) []ident.BoxID {
 	var boxes []ident.BoxID
 	p, _ := c.placement(shard)
 	for _, r := range p.Replicas {
@@ -128,13 +128,14 @@ func (c *circleReader) holders(shard ident.ShardID) []ident.BoxID {
 	return boxes
 }
 
-// boxesToAsk returns the boxes to ask about a shard. For the circle shard it returns all other
-// boxes, because the local circle state may be the one that is corrupt.
+// boxesToAsk returns the other boxes to query about a shard, which are normally those that the
+// circle state assigns a replica of it. For the circle shard it returns all other boxes, because
+// the local circle state, which records the assignments, may itself be corrupt.
 func (c *circleReader) boxesToAsk(shard ident.ShardID) []ident.BoxID {
 	if shard == ident.CircleShard {
-		return c.peers.OtherMembers()
+		return c.peerTracker.OtherMembers()
 	}
-	return c.holders(shard)
+	return c.otherReplicaHolders(shard)
 }
 
 // hasDeparted reports whether the local circle state says that a box is no longer in the circle.
@@ -155,7 +156,7 @@ func (c *circleReader) hasDeparted(box ident.BoxID) (out bool) {
 // assigned a replica of the shard.
 func (c *circleReader) fetchSources(shard ident.ShardID, first []ident.BoxID) []ident.BoxID {
 	var from []ident.BoxID
-	for _, b := range append(slices.Clone(first), c.holders(shard)...) {
+	for _, b := range append(slices.Clone(first), c.otherReplicaHolders(shard)...) {
 		if b != c.cfg.Box && !slices.Contains(from, b) {
 			from = append(from, b)
 		}
@@ -170,7 +171,7 @@ func (c *circleReader) IsSoleHolder(shard ident.ShardID, m confstate.Membership)
 	if rep := c.replicas.get(ident.CircleShard); rep == nil || rep.salvagedState != nil {
 		return false
 	}
-	boxes := slices.AppendSeq(c.holders(shard), maps.Values(m.BoxByReplica))
+	boxes := slices.AppendSeq(c.otherReplicaHolders(shard), maps.Values(m.BoxByReplica))
 	err := c.ViewCircleState(func(v circlestate.View) error {
 		p, _ := v.Placement(shard)
 		alone = p.ReplicaIDOnBox(c.cfg.Box) != 0 && !slices.ContainsFunc(boxes, func(b ident.BoxID) bool { return b != c.cfg.Box && v.Roster().IsActive(b) })
@@ -188,9 +189,9 @@ func (c *circleReader) mayFetchState(rep *replica, box ident.BoxID) bool {
 
 // allOtherBoxes returns the other boxes of the circle, from both the peer list and the roster.
 func (c *circleReader) allOtherBoxes() []ident.BoxID {
-	boxes := c.peers.OtherMembers()
+	boxes := c.peerTracker.OtherMembers()
 	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle, the roster adds nothing
-		for _, b := range v.Roster().Members() {
+		for _, b := range v.Roster().ActiveBoxes() {
 			if b.ID != c.cfg.Box && !slices.Contains(boxes, b.ID) {
 				boxes = append(boxes, b.ID)
 			}
@@ -219,9 +220,9 @@ func (c *circleReader) ownerOf(ctx context.Context, shard ident.ShardID) (owner 
 	}
 	err = c.ViewCircleState(func(v circlestate.View) error {
 		space, _ := v.Space(shard)
-		if owner = space.Owner; shard == ident.CircleShard && v.Roster() != nil {
+		if owner = space.OwnerID; shard == ident.CircleShard && v.Roster() != nil {
 			box, _ := v.Roster().Box(c.cfg.Box)
-			owner = box.Keeper
+			owner = box.KeeperID
 		}
 		return nil
 	})
@@ -234,7 +235,7 @@ func (c *circleReader) isKeeperSpace(id ident.ShardID) (own bool) {
 	_ = c.ViewCircleState(func(v circlestate.View) error { // without a circle state, the owner is unknown
 		box, _ := v.Roster().Box(c.cfg.Box)
 		space, ok := v.Space(id)
-		own = ok && box.Keeper != "" && space.Owner == box.Keeper
+		own = ok && box.KeeperID != "" && space.OwnerID == box.KeeperID
 		return nil
 	})
 	return own
@@ -248,7 +249,7 @@ func (c *circleReader) houseName() (name string) {
 			return nil
 		}
 		b, _ := r.Box(c.cfg.Box)
-		for _, h := range r.Houses() {
+		for _, h := range r.ActiveHouses() {
 			if h.ID == b.House {
 				name = h.Name
 			}
@@ -259,7 +260,7 @@ func (c *circleReader) houseName() (name string) {
 }
 
 // OtherMembers returns the other boxes. It implements [replicadir.CircleInfo].
-func (c *circleReader) OtherMembers() []ident.BoxID { return c.peers.OtherMembers() }
+func (c *circleReader) OtherMembers() []ident.BoxID { return c.peerTracker.OtherMembers() }
 
 // Partitioned implements [Node.Partitioned].
 func (c *circleReader) Partitioned() bool {

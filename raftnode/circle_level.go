@@ -22,8 +22,9 @@ func (c *circleReader) Level() uint64 {
 }
 
 // boxLevel returns the highest format level (data format version) that a box has announced that it
-// can read. Use it only for data that is sent and never stored: until the whole circle has agreed
-// on a level, the box may still be downgraded and could then not read what it stored.
+// can read. Use it only for data that is sent and never stored. Until the whole circle has agreed
+// on a level, that box's software may still be downgraded, and it could then not read data stored
+// at this level.
 func (c *circleReader) boxLevel(box ident.BoxID) uint64 {
 	return c.readLevel(func(v circlestate.View) uint64 { return max(v.StoredLevel(), v.BoxSettings(box).SupportedLevel) })
 }
@@ -36,21 +37,21 @@ func (c *circleReader) readLevel(read func(circlestate.View) uint64) (level uint
 	return max(level, 1)
 }
 
-// level returns the format level (data format version) in which writes to the space are stored and
+// formatLevel returns the format level (data format version) in which writes to the space are stored and
 // sent, which is the level that the circle has agreed on. If the local replica of the space has
 // already been upgraded, the circle must have agreed on the new level, even if the local circle
 // state does not show that yet.
-func (s *Space) level() uint64 {
-	if rep := s.core.replicas.get(s.id); rep != nil && rep.level() == catalog.Level {
-		return catalog.Level
+func (s *Space) formatLevel() uint64 {
+	if rep := s.core.replicas.get(s.id); rep != nil && rep.formatLevel() == catalog.LatestFormatLevel {
+		return catalog.LatestFormatLevel
 	}
-	return min(s.core.circle.Level(), catalog.Level)
+	return min(s.core.circleReader.Level(), catalog.LatestFormatLevel)
 }
 
 // canCallLevel2 reports whether a box may be reachable and runs a release that offers the RPC
 // services introduced with format level 2.
 func (c *circleReader) canCallLevel2(box ident.BoxID) bool {
-	return c.peers.MayBeOnline(box) && c.boxLevel(box) >= 2
+	return c.peerTracker.MayBeOnline(box) && c.boxLevel(box) >= 2
 }
 
 // boxesSupporting returns those of the boxes that understand a read request of the given kind.

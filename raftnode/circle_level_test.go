@@ -67,7 +67,7 @@ func (f spaceFixture) levelAt(box string) uint64 {
 	f.Helper()
 	rules, err := f.spaceAt(box).FormatState(f.ctx)
 	f.must(err)
-	return rules.Level
+	return rules.FormatLevel
 }
 
 func (f spaceFixture) put(box, path, text string) {
@@ -146,7 +146,7 @@ func TestLevel_SpaceUpgradesAfterLastBox(t *testing.T) {
 		waitUntilOK(f.T, f.ctx, "nothing is left to do", func() (bool, error) { return f.circle.AllReplicasAsleep(f.ctx, f.space) })
 		f.must(f.circle.Box("b").Node.ViewCircleState(func(v circlestate.View) error {
 			row, _ := v.Events(2)[0].AsRenumberedFilesEvent()
-			if _, twice := v.Events(2)[1].AsRenumberedFilesEvent(); twice || row.Owner != f.circle.Box("a").Account || !slices.Equal(row.Paths, []string{"Maße (2)"}) {
+			if _, twice := v.Events(2)[1].AsRenumberedFilesEvent(); twice || row.OwnerID != f.circle.Box("a").Account || !slices.Equal(row.NewPaths, []string{"Maße (2)"}) {
 				return fmt.Errorf("the diary has %+v", v.Events(2))
 			}
 			return nil
@@ -346,7 +346,7 @@ func (f spaceFixture) checkQueries(box string, level int) {
 		after, err2 := s.List(f.ctx, "", "", 2)
 		size, err3 := s.Size(f.ctx, "")
 		f.must(errors.Join(err, err2, err3))
-		if before[0].Digest == after[0].Digest || level == 2 && before[1].Digest != after[1].Digest || size != int64(8+len(text)) {
+		if before[0].SubtreeDigest == after[0].SubtreeDigest || level == 2 && before[1].SubtreeDigest != after[1].SubtreeDigest || size != int64(8+len(text)) {
 			f.Errorf("%s at level %d: %d bytes, %v became %v", box, level, size, before, after)
 		}
 	}
@@ -357,7 +357,7 @@ func TestLevel_OldDigestCoversUncommittedWrites(t *testing.T) {
 		digest := func(box string) catalog.Digest {
 			e, err := f.spaceAt(box).Stat(f.ctx, "")
 			f.must(err)
-			return e.Digest
+			return e.SubtreeDigest
 		}
 		f.healAndSync()
 		both := digest("a")
@@ -453,7 +453,7 @@ func TestJournal_NoReplayAfterChunksArePurged(t *testing.T) {
 			f.healAndSync()
 			f.writeOp("a", catalog.Op{Kind: catalog.Remove, Name: "junk"})
 			f.writeOp("a", catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{f.trashAt("a")[0].Ref()}})
-			waitUntil(f.T, f.ctx, "it is cleared", func() bool { return a.Chunks.SizeOf(chunk.Sum([]byte(contentForOp(n, true)))) == 0 })
+			waitUntil(f.T, f.ctx, "it is cleared", func() bool { return a.ChunkStore.SizeOf(chunk.Sum([]byte(contentForOp(n, true)))) == 0 })
 			a.CutPower()
 			f.isolate("a")
 			f.must(a.Start())

@@ -18,14 +18,14 @@ import (
 // Config configures a [Node]. The fields in the first group are required, and all others are
 // optional.
 type Config struct {
-	Box     ident.BoxID
-	Dir     string // state directory; the Node owns its shards/ and journal/ subdirectories
-	RaftLog *raftlog.Log
-	Chunks  *chunk.Store
-	Net     transport.Network
-	Logger  *slog.Logger
+	Box        ident.BoxID
+	Dir        string // state directory; the Node owns its shards/ and journal/ subdirectories
+	RaftLog    *raftlog.Log
+	ChunkStore *chunk.Store
+	Net        transport.Network
+	Logger     *slog.Logger
 
-	FS            vfs.FS        // file system for the journals; nil means the operating system's
+	JournalFS     vfs.FS        // file system for the journals; nil means the operating system's
 	FallbackPeers []ident.BoxID // boxes to ask if the local circle state is corrupt
 	// CircleTracesOnDisk says which traces of a circle exist on the box, according to
 	// [recovery.InspectStateDir] and anything else that the caller knows.
@@ -60,11 +60,11 @@ func (c *Config) validate() error {
 	if c.Box.PublicKey() == nil {
 		return fmt.Errorf("box %q: %w", c.Box, ident.ErrInvalidBoxID)
 	}
-	if c.Dir == "" || c.RaftLog == nil || c.Chunks == nil || c.Net == nil || c.Logger == nil {
+	if c.Dir == "" || c.RaftLog == nil || c.ChunkStore == nil || c.Net == nil || c.Logger == nil {
 		return errors.New("raftnode: incomplete config")
 	}
-	if c.FS == nil {
-		c.FS = vfs.OS{}
+	if c.JournalFS == nil {
+		c.JournalFS = vfs.OS{}
 	}
 	if c.Now == nil {
 		c.Now = time.Now

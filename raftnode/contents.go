@@ -17,17 +17,17 @@ import (
 // contentStore lists the chunks of a file's content, checks whether they are stored locally, and
 // fetches them.
 type contentStore struct {
-	cfg         *Config
-	peers       *peer.Tracker
-	chunkSync   *chunksync.Syncer
-	circle      *circleReader
-	quotas      *quotaEnforcer
-	lifetimeCtx context.Context
+	cfg           *Config
+	peerTracker   *peer.Tracker
+	chunkSync     *chunksync.Syncer
+	circleReader  *circleReader
+	quotaEnforcer *quotaEnforcer
+	lifetimeCtx   context.Context
 }
 
 func (cs *contentStore) hasAllChunks(hs []chunk.Hash) bool {
 	for _, h := range hs {
-		if !cs.cfg.Chunks.Has(h) {
+		if !cs.cfg.ChunkStore.Has(h) {
 			return false
 		}
 	}
@@ -46,7 +46,7 @@ func (cs *contentStore) hasContent(c *manifest.Content) bool {
 // boxes.
 func (cs *contentStore) isFullyLocal(ctx context.Context, c manifest.Content) bool {
 	for h, err := range manifest.Walk(ctx, c, cs.getLocalChunk) {
-		if err != nil || !cs.cfg.Chunks.Has(h) {
+		if err != nil || !cs.cfg.ChunkStore.Has(h) {
 			return false
 		}
 	}
@@ -56,22 +56,22 @@ func (cs *contentStore) isFullyLocal(ctx context.Context, c manifest.Content) bo
 // lacksFreeSpaceFor reports whether some chunks of the file content c are missing on this box, and
 // the storage available to the given space has no room for another chunk.
 func (cs *contentStore) lacksFreeSpaceFor(space ident.ShardID, c manifest.Content) bool {
-	return cs.quotas.remaining(space).Shortfall(min(c.Size, chunk.MaxSize)) > 0 && !(cs.hasAllChunks(c.Chunks) && cs.hasContent(&c))
+	return cs.quotaEnforcer.remaining(space).Shortfall(min(c.Size, chunk.MaxSize)) > 0 && !(cs.hasAllChunks(c.Chunks) && cs.hasContent(&c))
 }
 
 // getLocalChunk reads a chunk from the local store.
 func (cs *contentStore) getLocalChunk(_ context.Context, h chunk.Hash) ([]byte, error) {
-	return cs.cfg.Chunks.Get(h)
+	return cs.cfg.ChunkStore.Get(h)
 }
 
 // getIndexChunk reads an index chunk, which lists other chunks. If the local disk was too full to
 // store it, it is read from another box.
 func (cs *contentStore) getIndexChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
-	b, err := cs.cfg.Chunks.Get(h)
+	b, err := cs.cfg.ChunkStore.Get(h)
 	if !errors.Is(err, chunk.ErrMissing) {
 		return b, err
 	}
-	return cs.chunkSync.Get(ctx, slices.DeleteFunc(cs.peers.OtherMembers(), func(box ident.BoxID) bool { return !cs.circle.canCallLevel2(box) }), h)
+	return cs.chunkSync.Get(ctx, slices.DeleteFunc(cs.peerTracker.OtherMembers(), func(box ident.BoxID) bool { return !cs.circleReader.canCallLevel2(box) }), h)
 }
 
 // walkChunks calls visit for each chunk of a content.
@@ -120,7 +120,7 @@ func (cs *contentStore) walkStateChunks(ctx context.Context, state *kv.Store, vi
 
 // fetchMissing fetches those of the given chunks of a space that are not stored locally.
 func (cs *contentStore) fetchMissing(ctx context.Context, space ident.ShardID, from []ident.BoxID, hs []chunk.Hash) error {
-	missing := slices.DeleteFunc(slices.Clone(hs), cs.cfg.Chunks.Has)
+	missing := slices.DeleteFunc(slices.Clone(hs), cs.cfg.ChunkStore.Has)
 	if len(missing) == 0 {
 		return nil
 	}

@@ -31,29 +31,29 @@ import (
 // users. The exceptions are hooks and recovery, which [Node.wireComponents] sets last. Components
 // must refer to these two by pointer.
 type nodeCore struct {
-	interruptions interruptionCounter
+	interruptionCounter interruptionCounter
 
-	cfg        Config
-	log        *slog.Logger
-	bootID     uint64 // random, new at every startup
-	circleFSM  circlestate.StateMachine
-	replicaDir *replicadir.Folder
-	recovery   recovery.Recoverer
-	peers      *peer.Tracker
-	rpc        peer.RPC
-	chunkSync  *chunksync.Syncer
-	watermarks *watermark.Tracker
-	replicas   replicaSet
-	circle     *circleReader
-	contents   *contentStore
-	pusher     *chunkPusher
-	quotas     *quotaEnforcer
-	health     *healthTracker
-	loopQueue  *workQueue // work for the Raft loop
-	hooks      eventHooks
-	activity   activitySignal
+	cfg              Config
+	log              *slog.Logger
+	bootID           uint64 // random, new at every startup
+	circleFSM        circlestate.StateMachine
+	replicaDir       *replicadir.Folder
+	recoverer        recovery.Recoverer
+	peerTracker      *peer.Tracker
+	rpc              peer.RPC
+	chunkSync        *chunksync.Syncer
+	watermarkTracker *watermark.Tracker
+	replicas         replicaSet
+	circleReader     *circleReader
+	contentStore     *contentStore
+	chunkPusher      *chunkPusher
+	quotaEnforcer    *quotaEnforcer
+	healthTracker    *healthTracker
+	loopQueue        *workQueue // work for the Raft loop
+	hooks            eventHooks
+	activitySignal   activitySignal
 
-	tasks          sync.WaitGroup
+	taskGroup      sync.WaitGroup
 	lifetimeCtx    context.Context // canceled when Run ends, which stops all tasks
 	cancelLifetime context.CancelFunc
 	started        chan struct{} // closed when Run starts
@@ -63,13 +63,13 @@ type nodeCore struct {
 // [Node.wireComponents] sets them.
 type eventHooks struct {
 	// The following hooks are called on the Raft loop.
-	onHeartbeat      func()
-	reconcile        func()                                                           // starts and ends local replicas to match the circle state, immediately
-	onStateCorrupt   func(*replica)                                                   // the replica's state is corrupt
-	onLogLost        func(*raftGroup)                                                 // the log ends before an entry that the replica acknowledged
-	onNeedsRepair    func(*replica)                                                   // the replica was opened without a state or without a log
-	onDiverged       func(g *raftGroup, from ident.BoxID, term, atLeast uint64)       // the state differs from the leader's
-	onReplicaIDClash func(ident.ShardID, circlestate.Placement, confstate.Membership) // the circle state and Raft's membership give one replica ID to different boxes
+	onHeartbeat       func()
+	reconcileReplicas func()                                                           // starts and ends local replicas to match the circle state, immediately
+	onStateCorrupt    func(*replica)                                                   // the replica's state is corrupt
+	onLogLost         func(*raftGroup)                                                 // the Raft log has lost entries that the replica had acknowledged
+	onNeedsRepair     func(*replica)                                                   // the replica was opened without a state or without a log
+	onDiverged        func(g *raftGroup, from ident.BoxID, term, atLeast uint64)       // the state differs from the leader's
+	onReplicaIDClash  func(ident.ShardID, circlestate.Placement, confstate.Membership) // the circle state and Raft's membership give one replica ID to different boxes
 
 	// The following hooks may be called from any goroutine.
 	onCircleChanged     func() // schedules a call of reconcile
@@ -87,39 +87,39 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	}
 	b = &nodeCore{cfg: cfg, log: cfg.Logger, bootID: rand.Uint64(), loopQueue: newWorkQueue(), started: make(chan struct{})}
 	b.lifetimeCtx, b.cancelLifetime = context.WithCancel(context.Background())
-	b.peers, b.rpc = peer.NewTracker(cfg.Box, cfg.Now), peer.RPC{Net: cfg.Net, Logger: cfg.Logger, Ready: b.started}
-	b.peers.AddMembers(cfg.FallbackPeers)
-	b.activity.tickOrigin = time.Now()
-	b.watermarks = watermark.New(b.bootID)
-	b.watermarks.OnChange(b.activity.raise)
+	b.peerTracker, b.rpc = peer.NewTracker(cfg.Box, cfg.Now), peer.RPC{Net: cfg.Net, Logger: cfg.Logger, ReadyChan: b.started}
+	b.peerTracker.AddMembers(cfg.FallbackPeers)
+	b.activitySignal.tickOrigin = time.Now()
+	b.watermarkTracker = watermark.New(b.bootID)
+	b.watermarkTracker.OnChange(b.activitySignal.raise)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
-	b.circle = &circleReader{
-		cfg: &b.cfg, circleFSM: &b.circleFSM, peers: b.peers, rpc: b.rpc, replicas: &b.replicas, activity: &b.activity,
+	b.circleReader = &circleReader{
+		cfg: &b.cfg, circleFSM: &b.circleFSM, peerTracker: b.peerTracker, rpc: b.rpc, replicas: &b.replicas, activitySignal: &b.activitySignal,
 		changeCh: make(chan struct{}),
 	}
-	b.quotas = &quotaEnforcer{
-		cfg: &b.cfg, peers: b.peers, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, activity: &b.activity,
-		lifetimeCtx: b.lifetimeCtx, ledger: quota.New(cfg.Chunks),
+	b.quotaEnforcer = &quotaEnforcer{
+		cfg: &b.cfg, peers: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circle: b.circleReader, activitySignal: &b.activitySignal,
+		lifetimeCtx: b.lifetimeCtx, ledger: quota.New(cfg.ChunkStore),
 	}
-	b.health = &healthTracker{
-		log: b.log, shardErrors: map[ident.ShardID]error{}, repairs: map[ident.ShardID]repairCounts{}, branchEnds: map[ident.ShardID]entry.Position{},
+	b.healthTracker = &healthTracker{
+		log: b.log, shardErrors: map[ident.ShardID]error{}, repairCountsByShard: map[ident.ShardID]repairCounts{}, branchEnds: map[ident.ShardID]entry.Position{},
 	}
 	b.replicaDir = &replicadir.Folder{
-		Dir: filepath.Join(cfg.Dir, statedir.ShardsDir), Log: cfg.RaftLog, Box: cfg.Box, Circle: b.circle, Logger: cfg.Logger, Now: cfg.Now,
-		Applier: entry.Applier{CircleStateMachine: &b.circleFSM, HouseOf: b.peers.HouseOf},
+		Dir: filepath.Join(cfg.Dir, statedir.ShardsDir), RaftLog: cfg.RaftLog, Box: cfg.Box, CircleInfo: b.circleReader, Logger: cfg.Logger, Now: cfg.Now,
+		Applier: entry.Applier{CircleStateMachine: &b.circleFSM, HouseOf: b.peerTracker.HouseOf},
 	}
 	b.chunkSync, err = chunksync.New(chunksync.Config{
-		Net: cfg.Net, Chunks: cfg.Chunks, Logger: cfg.Logger, Now: cfg.Now,
-		StoreReceived: b.quotas.storeChunk, SupportsSpaceID: func(box ident.BoxID) bool { return b.circle.boxLevel(box) >= 2 },
+		Net: cfg.Net, ChunkStore: cfg.ChunkStore, Logger: cfg.Logger, Now: cfg.Now,
+		StoreReceived: b.quotaEnforcer.storeChunk, SupportsSpaceID: func(box ident.BoxID) bool { return b.circleReader.boxLevel(box) >= 2 },
 	})
 	if err != nil {
 		return nil, err
 	}
-	b.contents = &contentStore{
-		cfg: &b.cfg, peers: b.peers, chunkSync: b.chunkSync, circle: b.circle, quotas: b.quotas, lifetimeCtx: b.lifetimeCtx,
+	b.contentStore = &contentStore{
+		cfg: &b.cfg, peerTracker: b.peerTracker, chunkSync: b.chunkSync, circleReader: b.circleReader, quotaEnforcer: b.quotaEnforcer, lifetimeCtx: b.lifetimeCtx,
 	}
-	b.pusher = &chunkPusher{
-		cfg: &b.cfg, peers: b.peers, rpc: b.rpc, chunkSync: b.chunkSync, circle: b.circle, spawn: b.spawn, targets: map[ident.BoxID]*pushTarget{},
+	b.chunkPusher = &chunkPusher{
+		cfg: &b.cfg, peerTracker: b.peerTracker, rpc: b.rpc, chunkSync: b.chunkSync, circleReader: b.circleReader, spawn: b.spawn, targets: map[ident.BoxID]*pushTarget{},
 	}
 	return b, nil
 }
@@ -132,7 +132,7 @@ type spawnFunc func(task func(context.Context))
 // spawn runs task in a goroutine, with a context that ends when the Node stops. [Node.Run] waits
 // for the task.
 func (b *nodeCore) spawn(task func(context.Context)) {
-	b.tasks.Go(func() { task(b.lifetimeCtx) })
+	b.taskGroup.Go(func() { task(b.lifetimeCtx) })
 }
 
 // replicaSet holds the replicas on this box, at most one per shard. Only the Raft loop modifies it.

@@ -325,8 +325,8 @@ func TestSalvage_ReportsLostFilesAndServesTheRest(t *testing.T) {
 		var reported []string
 		r.must(r.box.Node.ViewCircleState(func(v circlestate.View) error {
 			for _, e := range v.Events(100) {
-				if l, ok := e.AsDataLossEvent(); ok && l.Owner == r.box.Account {
-					reported = append(reported, l.Paths...)
+				if l, ok := e.AsDataLossEvent(); ok && l.OwnerID == r.box.Account {
+					reported = append(reported, l.NewPaths...)
 				}
 			}
 			return nil

@@ -52,7 +52,7 @@ func TestFrame_RoundTripAndLimits(t *testing.T) {
 func FuzzDecodeFrame(f *testing.F) {
 	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{BootID: 1}}))
 	f.Add(encodeFrame(&frame{RaftMessages: []raftMessage{{1, []byte{8, 1}}}, RemovalNotices: []replicaRemovalNotice{{1, 1}}}))
-	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{Watermarks: &watermark.HeartbeatUpdate{Seq: 1, IsFullSync: true, Reports: []watermark.ReplicaReport{{Bytes: 1}}, ReceiverWatermarks: []watermark.Watermark{{Shard: 2}}}}}))
+	f.Add(encodeFrame(&frame{Heartbeat: &heartbeat{Watermarks: &watermark.HeartbeatUpdate{Seq: 1, IsFullSync: true, Reports: []watermark.ReplicaReport{{SpaceSizeBytes: 1}}, ReceiverWatermarks: []watermark.Watermark{{Shard: 2}}}}}))
 	f.Add([]byte{0xff})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fr, err := decodeFrame(b)
@@ -94,7 +94,7 @@ func TestForwardedProposal_IsValidated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := circlestate.Command{ID: [16]byte{1}, Proposer: me, LogEvent: &circlestate.Event{Type: "box-admitted"}}
+	c := circlestate.Command{ID: [16]byte{1}, ProposerBox: me, LogEvent: &circlestate.Event{Type: "box-admitted"}}
 	cb, err := circlestate.EncodeCommand(c)
 	if err != nil {
 		t.Fatal(err)

@@ -12,23 +12,24 @@ import (
 // abandoned history adopt the continued one. The manager decides when to act, and package recovery
 // implements the steps.
 type eraManager struct {
-	core          *nodeCore
-	loop          *raftLoop
-	proposer      *entryProposer
-	stateTransfer *stateTransfer
-	branches      *branchMerger
-	reporter      *statusReporter
-	lifecycle     *replicaLifecycle
+	core             *nodeCore
+	raftLoop         *raftLoop
+	proposer         *entryProposer
+	stateTransfer    *stateTransfer
+	branchMerger     *branchMerger
+	statusReporter   *statusReporter
+	replicaLifecycle *replicaLifecycle
 }
 
-// beginEra restarts a shard from the local replica of g, without the voters that were lost, which
-// begins a new era. It runs on the Raft loop, and onDone is called there too. It first saves era to
-// a file. If a later step fails, the box stops, and the next startup resumes from that file.
+// beginEra restarts a shard from the local replica of g, without the voters that were lost. Such a
+// restart begins a new era of the shard's history. The method first saves era, which describes the
+// restart, to a file. If a later step fails, the box stops, and the next startup completes the
+// restart from that file. The method runs on the Raft loop, and onDone is called there too.
 func (e *eraManager) beginEra(g *raftGroup, era recovery.EraIntent, onDone func(error)) {
-	if err := e.core.recovery.SaveEraIntent(g.shard, era); err != nil {
+	if err := e.core.recoverer.SaveEraIntent(g.shard, era); err != nil {
 		onDone(fmt.Errorf("save era intent: %w", err))
 		return
 	}
 	e.core.log.Info("era begins", "shard", g.shard, "era", era.Era, "replica", era.NewReplicaID)
-	e.lifecycle.endReplica(g.localReplica, endReplicaOptions{newID: era.NewReplicaID, finalFileSteps: func() error { return replicadir.RunSteps(e.core.recovery.BeginEraSteps(g.localReplica.Replica, era)) }, stopOnError: true, onDone: onDone})
+	e.replicaLifecycle.endReplica(g.localReplica, endReplicaOptions{newID: era.NewReplicaID, finalFileSteps: func() error { return replicadir.RunSteps(e.core.recoverer.BeginEraSteps(g.localReplica.Replica, era)) }, stopOnError: true, onDone: onDone})
 }

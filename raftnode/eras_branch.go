@@ -33,7 +33,7 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 	}
 	transition(&g.memberStatus, statusBecomingBranch)
 	e.core.spawn(func(context.Context) {
-		replicaCtx := g.localReplica.replicaCtx // stop retrying when this replica ends; its successor makes its own check
+		replicaCtx := g.localReplica.replicaCtx // stop retrying when this replica ends; a replica that replaces it checks again whether it is outdated
 		for e.fetchNewerEraState(replicaCtx, g.localReplica) != nil {
 			if !sleepCtx(replicaCtx, slowRetryDelay) {
 				return
@@ -44,12 +44,13 @@ func (e *eraManager) leaveOldEra(g *raftGroup) {
 }
 
 // leaveOldEraWithoutLog is like leaveOldEra for a replica whose Raft log is lost. Such a replica
-// needs other replicas to readmit it, but those have restarted the shard in a new era. Its state
-// holds all that remains of its commits, and serves readers until a state of the new era has been
-// fetched.
+// cannot resume unless the other replicas readmit it, but they have restarted the shard without it
+// (in a new era). Its state is the only remaining record of what it committed. That state serves
+// readers until the restarted shard's state has been fetched, and is then set aside to be merged
+// back.
 func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) error {
-	if !rep.predatesEra(e.core.circle.placedEra(rep.Shard)) {
-		return errors.New("the local circle state does not have the new era yet") // the outdated local circle state would start the same replica again
+	if !rep.predatesEra(e.core.circleReader.placedEra(rep.Shard)) {
+		return errors.New("the local circle state does not have the new era yet") // otherwise the outdated circle state would make this box recreate the replica that it is about to end
 	}
 	if err := e.fetchNewerEraState(ctx, rep); err != nil {
 		return err
@@ -62,9 +63,9 @@ func (e *eraManager) leaveOldEraWithoutLog(ctx context.Context, rep *replica) er
 // belongs to a later era than the local replica, that is, unless the shard has since been restarted
 // with new voters.
 func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error {
-	err := e.stateTransfer.fetchPeerState(ctx, rep.Shard, e.core.circle.holders(rep.Shard), 0)
+	err := e.stateTransfer.fetchPeerState(ctx, rep.Shard, e.core.circleReader.otherReplicaHolders(rep.Shard), 0)
 	if err == nil {
-		err = e.core.recovery.WithPeerState(rep.Shard, func(theirs *kv.Store) error {
+		err = e.core.recoverer.WithPeerState(rep.Shard, func(theirs *kv.Store) error {
 			return theirs.View(func(r kv.Reader) error {
 				m, err := confstate.ReadMembership(r)
 				if err == nil && m.Era <= rep.Membership().Era {
@@ -81,11 +82,11 @@ func (e *eraManager) fetchNewerEraState(ctx context.Context, rep *replica) error
 }
 
 // endAsBranch ends the replica and sets its state aside as a branch, whose data is later merged
-// back into the shard. Setting the state aside is the last step. A crash before it is harmless,
-// because the next startup would redo all earlier changes on disk. The method runs on the Raft
-// loop.
+// back into the shard. It first saves to the journal of pending writes the changes that only this
+// state has. A crash before the state is set aside is harmless, because the next startup repeats
+// the preceding steps. The method runs on the Raft loop.
 func (e *eraManager) endAsBranch(rep *replica) {
-	e.lifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionBranch, finalFileSteps: func() error { return e.core.recovery.PrepareBranch(rep.Replica, rep.ID) }})
+	e.replicaLifecycle.endReplica(rep, endReplicaOptions{disposition: dispositionBranch, finalFileSteps: func() error { return e.core.recoverer.PrepareBranch(rep.Replica, rep.ID) }})
 }
 
 // compareAndLeave handles a replica that the circle state stopped assigning to this box while no
@@ -96,7 +97,7 @@ func (e *eraManager) compareAndLeave(g *raftGroup) {
 	transition(&g.memberStatus, statusBecomingBranch)
 	rep := g.localReplica
 	e.core.spawn(func(context.Context) {
-		for e.stateTransfer.fetchPeerState(rep.replicaCtx, rep.Shard, e.core.circle.holders(rep.Shard), 0) != nil {
+		for e.stateTransfer.fetchPeerState(rep.replicaCtx, rep.Shard, e.core.circleReader.otherReplicaHolders(rep.Shard), 0) != nil {
 			if !sleepCtx(rep.replicaCtx, slowRetryDelay) {
 				return
 			}
@@ -105,11 +106,11 @@ func (e *eraManager) compareAndLeave(g *raftGroup) {
 		e.core.loopQueue.put(func() {
 			if err != nil || rep.LastLogPosition() != rep.AppliedPosition() {
 				e.endAsBranch(rep)
-			} else if e.loop.groupOf(rep) != nil {
+			} else if e.raftLoop.groupOf(rep) != nil {
 				g.compareBeforeRemoval = false
 				transition(&g.memberStatus, statusRemoved)
 				_ = os.Remove(e.core.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState)) // on error, the next startup removes the file
-				e.core.hooks.reconcile()
+				e.core.hooks.reconcileReplicas()
 			}
 		})
 	})

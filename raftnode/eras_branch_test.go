@@ -24,7 +24,9 @@ func withVoterAndLearner(t *testing.T, test func(t *testing.T, ctx context.Conte
 		if err := b.Start(); err != nil {
 			t.Fatal(err)
 		}
-		waitUntil(t, ctx, "b is there", func() bool { return !b.Node.Partitioned() && shardStatusAt(t, ctx, b, ident.CircleShard).Leader != "" })
+		waitUntil(t, ctx, "b is there", func() bool {
+			return !b.Node.Partitioned() && shardStatusAt(t, ctx, b, ident.CircleShard).LeaderBox != ""
+		})
 		setRefusedAccounts(t, ctx, b)
 		waitUntil(t, ctx, "b has a copy", func() bool {
 			own := shardStatusAt(t, ctx, b, space) // the leader's view of b's chunks may lag by a few entries

@@ -30,7 +30,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 	p := recovery.LogLossRestartPoint{ID: g.id, Term: unusedFutureTerm(max(term, g.rawNode.BasicStatus().GetTerm())), StatePath: e.core.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)}
 	e.core.spawn(func(context.Context) {
 		var err error
-		for range 3 { // retry here, because a peer reports a rollback of the local disk only once
+		for range 3 { // retry now: if the cause is that the local disk lost data, the peer will not report it a second time
 			if _, err = e.stateTransfer.fetchToFile(rep.replicaCtx, from, stateRequest{Shard: rep.Shard, MinIndex: minIndex}, p.StatePath); err == nil {
 				break
 			}
@@ -39,7 +39,7 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 		}
 		e.core.loopQueue.put(func() {
 			switch {
-			case e.loop.groupOf(rep) == nil:
+			case e.raftLoop.groupOf(rep) == nil:
 			case err == nil:
 				e.adoptPeerState(rep, p)
 			default: // resume; the divergence will be detected again unless the leader has changed
@@ -54,12 +54,12 @@ func (e *eraManager) handleDivergence(g *raftGroup, from ident.BoxID, term, minI
 // adoptPeerState restarts a diverged replica with the state that was fetched from another box to
 // p.StatePath. It runs on the Raft loop.
 func (e *eraManager) adoptPeerState(rep *replica, p recovery.LogLossRestartPoint) {
-	e.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
-		err := replicadir.RunSteps(e.core.recovery.DivergenceRecoverySteps(rep.Replica, p))
+	e.replicaLifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
+		err := replicadir.RunSteps(e.core.recoverer.DivergenceRecoverySteps(rep.Replica, p))
 		if err == nil {
 			e.core.log.Info("adopted the state of the other replicas", "shard", rep.Shard)
-			e.core.health.setError(rep.Shard, nil)
-			e.core.health.recordRepairs(rep.Shard, repairCounts{divergences: 1})
+			e.core.healthTracker.setError(rep.Shard, nil)
+			e.core.healthTracker.recordRepairs(rep.Shard, repairCounts{divergences: 1})
 		}
 		return err
 	}})

@@ -106,7 +106,7 @@ func (s *rollbackFixture) waitForConvergence() {
 
 func (s *rollbackFixture) checkNeverDiverged() {
 	s.Helper()
-	if logLines := s.Logs.Find("", "states have diverged"); len(logLines) > 0 {
+	if logLines := s.Logs.Find("", "replica states have diverged"); len(logLines) > 0 {
 		s.Errorf("states have parted: %v", logLines)
 	}
 }
@@ -123,7 +123,7 @@ func TestRollback_BranchDataIsNotReportedLost(t *testing.T) {
 		requireNoErrors(s.T, err)
 		s.boxA.Crash()
 		s.startAndWait(s.boxA, s.boxB)
-		s.writeFiles(s.Box(s.BoxName(shardStatusAt(s.T, s.ctx, s.boxA, s.space).Leader)), 30, 2)
+		s.writeFiles(s.Box(s.BoxName(shardStatusAt(s.T, s.ctx, s.boxA, s.space).LeaderBox)), 30, 2)
 		time.Sleep(5 * time.Second)
 		s.boxB.Crash()
 		s.boxA.Stop()
@@ -236,7 +236,7 @@ func (s *rollbackFixture) rollBackBelowWatermark() {
 	restoreDisk()
 	s.Network.SetFrameFilter(nil)
 	s.startAndWait(s.boxB)
-	if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space); !got.DiskRollback.StillBehind || got.Leader != "" {
+	if got := shardStatusAt(s.T, s.ctx, s.boxB, s.space); !got.DiskRollback.StillBehind || got.LeaderBox != "" {
 		s.Fatalf("behind its count: %+v", got)
 	}
 }
@@ -295,7 +295,7 @@ func TestDivergence_OutlierAdoptsPeerState(t *testing.T) {
 				s.boxC.Crash()
 				s.writeFiles(s.boxA, 1, 1)
 			}
-			id := shardStatusAt(s.T, s.ctx, s.boxA, s.space).Replica
+			id := shardStatusAt(s.T, s.ctx, s.boxA, s.space).LocalReplicaID
 			s.boxA.Stop()
 			requireNoErrors(s.T, raftnode.InjectStrayRecord(s.boxA.Dir(), s.space, id), s.boxA.Start())
 			if leads {
@@ -303,7 +303,7 @@ func TestDivergence_OutlierAdoptsPeerState(t *testing.T) {
 				requireNoErrors(s.T, s.boxB.Start(), s.boxC.Start())
 			}
 			s.waitForConvergence()
-			if at, all := s.Logs.Find("a", "states have diverged"), s.Logs.Find("", "states have diverged"); len(at) != 1 || len(all) != 1 {
+			if at, all := s.Logs.Find("a", "replica states have diverged"), s.Logs.Find("", "replica states have diverged"); len(at) != 1 || len(all) != 1 {
 				s.Errorf("parted: %v, want a alone", all)
 			}
 		})
@@ -407,7 +407,7 @@ func TestRollback_FormerSoleVoterAdoptsNewerState(t *testing.T) {
 		restoreDisk()
 		s.startAndWait(s.boxB)
 		s.waitForConvergence()
-		if logLines := c.Logs.Find(s.boxA.Name, "states have diverged"); len(logLines) > 0 {
+		if logLines := c.Logs.Find(s.boxA.Name, "replica states have diverged"); len(logLines) > 0 {
 			t.Errorf("the newer side gave way: %v", logLines)
 		}
 	})

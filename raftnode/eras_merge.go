@@ -10,13 +10,13 @@ import (
 // circleMergeInfo describes a merge of this box's circle into another circle, as the other circle's
 // state records it. It is the zero value if this box joins the other circle without such a merge.
 type circleMergeInfo struct {
-	fromCircle ident.CircleID
-	holders    map[ident.ShardID][]ident.BoxID // for each space that both circles had, the other circle's boxes that store it
+	fromCircle     ident.CircleID
+	holdersBySpace map[ident.ShardID][]ident.BoxID // for each space that both circles had, the other circle's boxes that store it
 }
 
 func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleMergeInfo) {
 	var m circlestate.CompletedMerge
-	_ = e.core.circle.ViewCircleState(func(mine circlestate.View) error { // without a circle, there was no circle merge
+	_ = e.core.circleReader.ViewCircleState(func(mine circlestate.View) error { // without a circle, there was no circle merge
 		m, _ = theirs.FindCompletedMerge(mine.Roster().Circle(), e.core.cfg.Box)
 		return nil
 	})
@@ -25,7 +25,7 @@ func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleM
 		p, _ := theirs.Placement(shard)
 		for _, r := range p.Replicas {
 			if _, movedWithUs := theirs.FindCompletedMerge(m.JoinedCircleID, r.Box); !movedWithUs {
-				merge.holders[shard] = append(merge.holders[shard], r.Box)
+				merge.holdersBySpace[shard] = append(merge.holdersBySpace[shard], r.Box)
 			}
 		}
 	}
@@ -37,7 +37,7 @@ func (e *eraManager) circleMergeInfoFrom(theirs circlestate.View) (merge circleM
 // box has, which must stay visible to local readers. A state that cannot be downloaded yet is
 // compared later.
 func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInfo) {
-	for shard, at := range merge.holders {
+	for shard, at := range merge.holdersBySpace {
 		if e.core.replicas.get(shard) == nil {
 			continue
 		}
@@ -49,14 +49,14 @@ func (e *eraManager) fetchCommonSpaces(ctx context.Context, merge circleMergeInf
 
 // isMemberPresent reports whether a box is in the circle and still has the replica that the group's
 // Raft membership lists for it. The membership can be outdated if the circle split and merged again
-// and the group has committed nothing since. It then lists replicas that their boxes gave up when
-// they returned.
+// and the group has committed nothing since. It then still lists the replicas from before the
+// split, which the returning boxes gave up in the merge.
 func (g *raftGroup) isMemberPresent(box ident.BoxID) bool {
-	if !g.core.peers.IsMember(box) || g.replacedVoters[g.membership.ReplicaOnBox(box)] {
+	if !g.core.peerTracker.IsMember(box) || g.replacedVoters[g.membership.ReplicaOnBox(box)] {
 		return false
 	}
 	var minLiveID ident.ReplicaID
-	_ = g.core.circle.ViewCircleState(func(v circlestate.View) error { // on error, minLiveID stays zero, so every replica ID counts as live
+	_ = g.core.circleReader.ViewCircleState(func(v circlestate.View) error { // on error, minLiveID stays zero, so every replica ID counts as live
 		minLiveID = v.ReplicaIDFloor(g.shard, box)
 		return nil
 	})

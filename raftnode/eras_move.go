@@ -16,7 +16,7 @@ import (
 func (e *eraManager) Refound(ctx context.Context, sign func(circlestate.View) (roster.Change, error)) error {
 	return e.beginCircleEra(ctx, func() (*raftGroup, error) {
 		return callOn(ctx, e.core.loopQueue, func() (*raftGroup, error) {
-			if g := e.loop.groups[ident.CircleShard]; g != nil {
+			if g := e.raftLoop.groups[ident.CircleShard]; g != nil {
 				return g, nil
 			}
 			return nil, ErrNoCircle
@@ -30,7 +30,7 @@ func (e *eraManager) MoveToCircle(ctx context.Context, id ident.ReplicaID, boxes
 		return fmt.Errorf("move to another circle: %w", err)
 	}
 	e.core.log.Info("moving to another circle", "replica", id)
-	e.core.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
+	e.core.loopQueue.put(func() { e.raftLoop.stopWith(ErrRestartRequired) })
 	return nil
 }
 
@@ -61,5 +61,5 @@ func (e *eraManager) prepareMoveToCircle(ctx context.Context, id ident.ReplicaID
 		return err
 	}
 	e.fetchCommonSpaces(ctx, merge)
-	return e.core.recovery.ScheduleCircleMove(old.ID, id, merge.fromCircle)
+	return e.core.recoverer.ScheduleCircleMove(old.ID, id, merge.fromCircle)
 }

@@ -15,7 +15,7 @@ var ErrSoleVoter = errors.New("this box is the only voter of the circle")
 
 // Rejoin implements [Node.Rejoin].
 func (e *eraManager) Rejoin(ctx context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
-	e.core.peers.AddMembers(boxes)
+	e.core.peerTracker.AddMembers(boxes)
 	if already, err := e.checkRejoin(id); already || err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (e *eraManager) checkRejoin(id ident.ReplicaID) (already bool, err error) {
 	switch {
 	case rep == nil:
 		return false, ErrNoCircle
-	case rep.ID == id: // a replica that lost its log may already have obtained this ID by itself
+	case rep.ID == id: // a replica that lost its Raft log may already have switched to this ID during its own repair
 		return true, nil
 	case id <= e.core.replicaDir.HighestUsedReplicaID(rep.Shard):
 		return false, fmt.Errorf("replica %d: that replica ID was already used on this box", id)
@@ -54,11 +54,11 @@ func (e *eraManager) rejoinOnLoop(id ident.ReplicaID, onDone func(error)) {
 		onDone(errors.New("the circle state is being repaired"))
 		return
 	}
-	steps := func() error { return replicadir.RunSteps(e.core.recovery.RejoinSteps(rep.Replica, id)) }
-	e.lifecycle.endReplica(rep, endReplicaOptions{newID: id, finalFileSteps: steps, stopOnError: rep.currentPhase() != phaseNoLog, onDone: func(err error) {
+	steps := func() error { return replicadir.RunSteps(e.core.recoverer.RejoinSteps(rep.Replica, id)) }
+	e.replicaLifecycle.endReplica(rep, endReplicaOptions{newID: id, finalFileSteps: steps, stopOnError: rep.currentPhase() != phaseNoLog, onDone: func(err error) {
 		if err == nil {
 			e.core.log.Info("rejoined the circle", "replica", id)
-			err = e.branches.open(rep.BranchPath())
+			err = e.branchMerger.open(rep.BranchPath())
 		}
 		onDone(err)
 	}})
@@ -80,10 +80,10 @@ func (e *eraManager) MergeInto(ctx context.Context, id ident.ReplicaID, boxes []
 	if err := e.stateTransfer.fetchForMerge(ctx, id, boxes); err != nil {
 		return fmt.Errorf("merge: %w", err)
 	}
-	if err := e.core.recovery.ScheduleMerge(old.ID, id); err != nil {
+	if err := e.core.recoverer.ScheduleMerge(old.ID, id); err != nil {
 		return fmt.Errorf("merge: %w", err)
 	}
 	e.core.log.Info("yielding to the other side, merge scheduled", "replica", id)
-	e.core.loopQueue.put(func() { e.loop.stopWith(ErrRestartRequired) })
+	e.core.loopQueue.put(func() { e.raftLoop.stopWith(ErrRestartRequired) })
 	return nil
 }

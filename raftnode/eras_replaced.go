@@ -6,20 +6,20 @@ import (
 	"redhen/provision/ident"
 )
 
-// A box that was removed from the circle can return before a space has been restarted without it.
-// The circle state then assigns the box a new replica ID, while the space's Raft membership still
-// lists the old one. If the box has the old replica, that replica goes on voting. The box may lack
-// it, because it never started that replica or set its state aside in a merge. In that case the
-// voter is lost although its box is in the circle.
+// A box that was removed from the circle can be readmitted while a space's Raft membership still
+// lists its old replica as a voter. The circle state then assigns the box a new replica ID for that
+// space. If the box still has the old replica, that replica goes on voting. However, the box may
+// never have started the old replica, or may have set its state aside in a merge. That voter must
+// then be treated as lost, although its box is in the circle.
 
 // findReplacedVoters looks for voters of a leaderless group that have ceased to exist because their
 // box holds a newer replica instead, and records them in g.replacedVoters. It asks only the boxes
 // to which the circle state assigns a higher replica ID than the voter's. It runs on the Raft loop.
 func (e *eraManager) findReplacedVoters(g *raftGroup) {
-	p := e.loop.placements.current(e.core.circle)[g.shard]
+	p := e.raftLoop.placements.current(e.core.circleReader)[g.shard]
 	for id, box := range g.membership.BoxByReplica {
 		successor := p.ReplicaIDOnBox(box)
-		if _, asked := g.replacedVoters[id]; asked || successor <= id || !g.membership.IsIncomingOrOutgoingVoter(id) || box == e.core.cfg.Box || !e.loop.heartbeats.isOnline(box) {
+		if _, asked := g.replacedVoters[id]; asked || successor <= id || !g.membership.IsIncomingOrOutgoingVoter(id) || box == e.core.cfg.Box || !e.raftLoop.heartbeatTracker.isOnline(box) {
 			continue
 		}
 		g.replacedVoters[id] = false
@@ -39,6 +39,6 @@ func (e *eraManager) findReplacedVoters(g *raftGroup) {
 func (e *eraManager) boxHoldsReplica(ctx context.Context, box ident.BoxID, shard ident.ShardID, id ident.ReplicaID) bool {
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
-	st, err := e.reporter.fetchStatus(ctx, box)
-	return err == nil && st.shardStatus(shard).Replica == id
+	st, err := e.statusReporter.fetchStatus(ctx, box)
+	return err == nil && st.shardStatus(shard).LocalReplicaID == id
 }

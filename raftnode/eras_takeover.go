@@ -54,12 +54,12 @@ func (e *eraManager) beginCircleEra(ctx context.Context, check func() (*raftGrou
 		if err != nil {
 			return err
 		}
-		era, at, err := e.core.recovery.DryRunTakeover(g.localReplica.Replica, sign)
+		era, at, err := e.core.recoverer.DryRunTakeover(g.localReplica.Replica, sign)
 		if err != nil {
 			return err
 		}
 		err = callOnAndAwait(ctx, e.core.loopQueue, func(done func(error)) {
-			if last, err := g.localReplica.Log.LastIndex(); err != nil || last != at || e.loop.groups[g.shard] != g || g.isLeader() {
+			if last, err := g.localReplica.RaftLog.LastIndex(); err != nil || last != at || e.raftLoop.groups[g.shard] != g || g.isLeader() {
 				done(cmp.Or(err, errMembershipChanging))
 				return
 			}
@@ -82,7 +82,7 @@ func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*ra
 		others []ident.BoxID
 	}
 	v, err := callOn(ctx, e.core.loopQueue, func() (survivors, error) {
-		g := e.loop.groups[ident.CircleShard]
+		g := e.raftLoop.groups[ident.CircleShard]
 		if g == nil {
 			return survivors{}, e.noGroupError(lost)
 		}
@@ -98,8 +98,8 @@ func (e *eraManager) checkTakeover(ctx context.Context, lost []ident.BoxID) (*ra
 // repair. If a box that is not in lost is online, the error tells the keeper to continue the circle
 // from that box instead.
 func (e *eraManager) noGroupError(lost []ident.BoxID) error {
-	for _, box := range e.core.peers.OtherMembers() {
-		if e.loop.heartbeats.isOnline(box) && !slices.Contains(lost, box) {
+	for _, box := range e.core.peerTracker.OtherMembers() {
+		if e.raftLoop.heartbeatTracker.isOnline(box) && !slices.Contains(lost, box) {
 			return &SurvivorError{box, true}
 		}
 	}
@@ -110,7 +110,7 @@ func (e *eraManager) noGroupError(lost []ident.BoxID) error {
 // are a majority.
 func (e *eraManager) checkQuorumLost(g *raftGroup, lost []ident.BoxID) error {
 	for _, b := range lost {
-		if e.loop.heartbeats.isOnline(b) {
+		if e.raftLoop.heartbeatTracker.isOnline(b) {
 			return fmt.Errorf("%w: %s", ErrBoxStillOnline, b.Short())
 		}
 	}
@@ -162,7 +162,7 @@ func (e *eraManager) survivorsCanElect(ctx context.Context, rep *replica, others
 // its voters because their boxes left the circle, and to a space that the circle considers lost.
 // This box must have the longest of the remaining logs. The method runs on the Raft loop.
 func (e *eraManager) proposeErasForSpaces() {
-	for shard, g := range e.loop.groups {
+	for shard, g := range e.raftLoop.groups {
 		if shard != ident.CircleShard && g.isLeaderless() {
 			e.findReplacedVoters(g)
 		}
@@ -190,12 +190,13 @@ func (e *eraManager) proposeErasForSpaces() {
 // isLeaderless reports whether the group has had no leader for a long time. A learner is not told
 // that its leader is gone, so a leader whose box is offline also counts as no leader.
 func (g *raftGroup) isLeaderless() bool {
-	return g.localReplica.timeWithoutLeader() >= partitionTimeout || g.leaderID != 0 && !g.loop.heartbeats.isOnline(g.leaderBox())
+	return g.localReplica.timeWithoutLeader() >= partitionTimeout || g.leaderID != 0 && !g.loop.heartbeatTracker.isOnline(g.leaderBox())
 }
 
-// forgetStaleLeader makes a learner forget its leader once most voters have left the circle. A
-// learner is not told when its leader steps down, so it would not propose to restart the shard. If
-// it has the longest log, all other replicas would wait for it to do so. If the leader is still
+// forgetStaleLeader makes a learner forget its leader once most voters have left the circle. The
+// shard must then be restarted from the surviving replica with the longest log, and a replica
+// proposes that only if it has no leader. Raft does not tell a learner that its leader has stepped
+// down, so a learner with the longest log would otherwise block the restart. If the leader is still
 // active, the learner hears from it again immediately.
 func (g *raftGroup) forgetStaleLeader() {
 	if g.shard == ident.CircleShard || g.leaderID == 0 || g.membership.IsIncomingOrOutgoingVoter(g.id) || !g.hasLostQuorum() {
@@ -212,8 +213,9 @@ func (g *raftGroup) hasLostQuorum() bool {
 	return len(g.membership.Voters()) > 0 && !g.membership.IsMajority(g.membership.FilterReplicasByBox(g.isMemberPresent))
 }
 
-// voterBoxes returns the boxes of the voters. During a joint configuration, it returns those of the
-// half that lost its majority.
+// voterBoxes returns the boxes of the voters of a group that has lost its quorum. A Raft joint
+// configuration has an old and a new set of voters, and the method then uses the set that lost its
+// majority.
 func (g *raftGroup) voterBoxes() []ident.BoxID {
 	ids := g.membership.Voters()
 	remaining := slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.isMemberPresent(g.boxOf(id)) })
@@ -238,7 +240,7 @@ func (e *eraManager) proposeEra(ctx context.Context, rep *replica, voters, other
 		return err
 	}
 	var p circlestate.Placement
-	err := e.core.circle.ViewCircleState(func(v circlestate.View) error {
+	err := e.core.circleReader.ViewCircleState(func(v circlestate.View) error {
 		p, _ = v.Placement(rep.Shard)
 		return nil
 	})
@@ -246,7 +248,7 @@ func (e *eraManager) proposeEra(ctx context.Context, rep *replica, voters, other
 		return err
 	}
 	out, err := e.proposer.ProposeCommand(ctx, circlestate.Command{BeginEra: &circlestate.BeginEra{
-		Shard: rep.Shard, IfVersion: p.Version, Box: e.core.cfg.Box, Replica: recovery.RandomReplicaID(p.NextReplicaID), Voters: voters,
+		Shard: rep.Shard, IfVersion: p.ModifiedAtIndex, Box: e.core.cfg.Box, NewReplicaID: recovery.RandomReplicaID(p.NextReplicaID), Voters: voters,
 	}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("era refused: %s", out.Code)

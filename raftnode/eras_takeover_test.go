@@ -336,7 +336,7 @@ func TestEra_UnreplicatedWriteReportsOneCopy(t *testing.T) {
 			switch sh := shardStatusAt(t, ctx, b, space); {
 			case sh.IsLeader:
 				here = b
-			case sh.Replica != 0:
+			case sh.LocalReplicaID != 0:
 				other = b
 			}
 		}

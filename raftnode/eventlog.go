@@ -18,19 +18,20 @@ import (
 // eventLogger writes events to the circle's event log that tell users what happened to their files
 // on this box.
 type eventLogger struct {
-	cfg        *Config
-	log        *slog.Logger
-	replicaDir *replicadir.Folder
-	circle     *circleReader
-	health     *healthTracker
-	started    <-chan struct{}
-	spawn      spawnFunc
-	proposer   *entryProposer
+	cfg           *Config
+	log           *slog.Logger
+	replicaDir    *replicadir.Folder
+	circleReader  *circleReader
+	healthTracker *healthTracker
+	nodeStarted   <-chan struct{}
+	spawn         spawnFunc
+	proposer      *entryProposer
 
 	pendingFileEvents pendingFileEvents
 }
 
-// maxLossEvents is the maximum number of events that list the files lost from a state.
+// maxLossEvents is the maximum number of events written to list the files that were lost when a
+// corrupt replica state could be restored only in part.
 const maxLossEvents = 20
 
 // checkLossReport checks whether a starting replica has a loss report, a file that lists what was
@@ -42,8 +43,8 @@ func (dy *eventLogger) checkLossReport(rep *replica) {
 		return
 	}
 	when, lost := dy.replicaDir.ReadLossReport(rep.Shard)
-	d := QuarantinedJournal{Space: rep.Shard, File: filepath.Base(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)), LostFileNames: lost, inShardsDir: true}
-	dy.health.addQuarantined(d)
+	d := QuarantinedJournal{Space: rep.Shard, FileName: filepath.Base(dy.replicaDir.ShardPath(rep.Shard, statedir.SuffixLossReport)), LostFileNames: lost, inShardsDir: true}
+	dy.healthTracker.addQuarantined(d)
 	dy.retryUntilReported(func(ctx context.Context) error { return dy.reportLoss(ctx, rep.Shard, when, lost) })
 }
 
@@ -52,7 +53,7 @@ func (dy *eventLogger) checkLossReport(rep *replica) {
 func (dy *eventLogger) retryUntilReported(report func(context.Context) error) {
 	dy.spawn(func(ctx context.Context) {
 		select {
-		case <-dy.started:
+		case <-dy.nodeStarted:
 		case <-ctx.Done():
 		}
 		for ctx.Err() == nil && report(ctx) != nil {
@@ -63,10 +64,10 @@ func (dy *eventLogger) retryUntilReported(report func(context.Context) error) {
 
 func (dy *eventLogger) reportLoss(ctx context.Context, shard ident.ShardID, when string, lost []string) (err error) {
 	event := circlestate.DataLossEvent{Space: shard}
-	event.Owner, err = dy.circle.ownerOf(ctx, shard)
-	for i := 0; err == nil && event.Owner != "" && i < maxLossEvents && (i == 0 || len(lost) > 0); i++ {
+	event.OwnerID, err = dy.circleReader.ownerOf(ctx, shard)
+	for i := 0; err == nil && event.OwnerID != "" && i < maxLossEvents && (i == 0 || len(lost) > 0); i++ {
 		some := min(len(lost), circlestate.MaxDataLossPaths)
-		if event.Paths, lost = lost[:some], lost[some:]; i == maxLossEvents-1 {
+		if event.NewPaths, lost = lost[:some], lost[some:]; i == maxLossEvents-1 {
 			event.OmittedCount = len(lost)
 		}
 		_, err = dy.proposer.ProposeCommand(ctx, circlestate.Command{ID: catalog.Digest{}.Extend(fmt.Append(nil, shard, when, i)), LogEvent: event.ToEvent()})
@@ -84,28 +85,29 @@ func (dy *eventLogger) reportUnsentWrites(ctx context.Context, d QuarantinedJour
 		return nil
 	}
 	var err error
-	if event.Owner, err = dy.circle.ownerOf(ctx, d.Space); err == nil && event.Owner != "" {
-		_, err = dy.proposer.ProposeCommand(ctx, circlestate.Command{ID: catalog.Digest{}.Extend(fmt.Append(nil, dy.cfg.Box, d.File)), LogEvent: event.ToEvent()})
+	if event.OwnerID, err = dy.circleReader.ownerOf(ctx, d.Space); err == nil && event.OwnerID != "" {
+		_, err = dy.proposer.ProposeCommand(ctx, circlestate.Command{ID: catalog.Digest{}.Extend(fmt.Append(nil, dy.cfg.Box, d.FileName)), LogEvent: event.ToEvent()})
 	}
 	return err
 }
 
-// reportLevelUpgrade is called when a space has converted all its file names to format level 2. It
-// writes an event that tells the owner which names got a number appended in that conversion. Every
-// replica proposes the event with the same command ID, so it is logged only once.
+// reportLevelUpgrade is called when a space has converted all its file names to format level 2 (a
+// newer data format). If the conversion appended a number to some names, it writes an event that
+// lists them for the space's owner. Every replica proposes the event with the same command ID, so
+// it is logged only once.
 func (dy *eventLogger) reportLevelUpgrade(shard ident.ShardID, v catalog.View) {
 	dy.log.Info("space has switched", "shard", shard)
 	var event circlestate.RenumberedFilesEvent
-	if event.Paths, event.OmittedCount = v.RenumberedPaths(circlestate.MaxRenumberedPaths); len(event.Paths) == 0 {
+	if event.NewPaths, event.OmittedCount = v.RenumberedPaths(circlestate.MaxRenumberedPaths); len(event.NewPaths) == 0 {
 		return
 	}
-	id := catalog.Digest{}.Extend(fmt.Append(nil, shard, event.Paths))
+	id := catalog.Digest{}.Extend(fmt.Append(nil, shard, event.NewPaths))
 	dy.retryUntilReported(func(ctx context.Context) error { return dy.reportRenamedFiles(ctx, shard, id, event) })
 }
 
 func (dy *eventLogger) reportRenamedFiles(ctx context.Context, shard ident.ShardID, id [16]byte, event circlestate.RenumberedFilesEvent) (err error) {
-	event.Owner, err = dy.circle.ownerOf(ctx, shard)
-	if err == nil && event.Owner != "" {
+	event.OwnerID, err = dy.circleReader.ownerOf(ctx, shard)
+	if err == nil && event.OwnerID != "" {
 		_, err = dy.proposer.ProposeCommand(ctx, circlestate.Command{ID: id, LogEvent: event.ToEvent()})
 	}
 	return err

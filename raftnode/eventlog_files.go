@@ -18,23 +18,23 @@ const maxFileEventInterval = 5 * time.Minute
 type pendingFileEvents struct {
 	wake chan struct{}
 
-	mu    sync.Mutex
-	names map[fileEventKey][]string
+	mu        sync.Mutex
+	fileNames map[fileEventKey][]string
 }
 
 // fileEventKey groups file names by what happened to the files and by the user to notify.
 type fileEventKey struct {
-	outcome circlestate.FileEventKind
+	kind    circlestate.FileEventKind
 	account ident.AccountID
 }
 
 func (u *pendingFileEvents) add(t fileEventKey, names ...string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.names == nil {
-		u.names = map[fileEventKey][]string{}
+	if u.fileNames == nil {
+		u.fileNames = map[fileEventKey][]string{}
 	}
-	u.names[t] = append(u.names[t], names...)
+	u.fileNames[t] = append(u.fileNames[t], names...)
 	select {
 	case u.wake <- struct{}{}:
 	default:
@@ -44,8 +44,8 @@ func (u *pendingFileEvents) add(t fileEventKey, names ...string) {
 func (u *pendingFileEvents) drain() map[fileEventKey][]string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	names := u.names
-	u.names = nil
+	names := u.fileNames
+	u.fileNames = nil
 	return names
 }
 
@@ -64,11 +64,11 @@ func (dy *eventLogger) run(ctx context.Context) {
 			began = time.Now()
 		}
 		for t, names := range dy.pendingFileEvents.drain() {
-			if t.outcome != circlestate.TrashPurgedEarly { // list each name once, since a file may have been saved many times
+			if t.kind != circlestate.TrashPurgedEarly { // list each name once, since a file may have been saved many times
 				slices.Sort(names)
 				names = slices.Compact(names)
 			}
-			c := circlestate.Command{LogEvent: circlestate.FileEvent{Kind: t.outcome, Owner: t.account, FileNames: names}.ToEvent()}
+			c := circlestate.Command{LogEvent: circlestate.FileEvent{Kind: t.kind, OwnerID: t.account, FileNames: names}.ToEvent()}
 			rand.Read(c.ID[:])
 			for _, err := dy.proposer.ProposeCommand(ctx, c); err != nil && ctx.Err() == nil; _, err = dy.proposer.ProposeCommand(ctx, c) {
 				dy.log.Debug("cannot record connection flood in the event log", "err", err)

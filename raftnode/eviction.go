@@ -16,12 +16,12 @@ import (
 // refusing box counts the hours of its notice periods (this file). The placement planner asks which
 // boxes have a complete copy of a space, and which have anything at all (eviction_plan.go).
 type evictionManager struct {
-	cfg      *Config
-	log      *slog.Logger
-	circle   *circleReader
-	activity *activitySignal
-	proposer *entryProposer
-	reporter *statusReporter
+	cfg            *Config
+	log            *slog.Logger
+	circleReader   *circleReader
+	activitySignal *activitySignal
+	proposer       *entryProposer
+	statusReporter *statusReporter
 
 	// Only the placement planner's goroutine accesses the following fields.
 	lastStatusQuery      time.Time             // when the other boxes were last asked for their status
@@ -35,8 +35,8 @@ const evictionNoticeTickInterval = 2 * time.Second
 // evictionNoticeProgress is the elapsed part of one user's eviction notice period (the wait before
 // this box deletes that user's copies) that has not been reported to the circle yet.
 type evictionNoticeProgress struct {
-	version uint64
-	elapsed time.Duration
+	issuedAtIndex uint64
+	elapsed       time.Duration
 }
 
 // runNoticeTimers advances, until ctx ends, the notice periods that must pass before this box
@@ -45,8 +45,8 @@ type evictionNoticeProgress struct {
 // longer.
 func (ns *evictionManager) runNoticeTimers(ctx context.Context) {
 	progress := map[ident.AccountID]evictionNoticeProgress{}
-	ns.activity.poll(ctx, evictionNoticeTickInterval, func() bool {
-		if ns.circle.Partitioned() {
+	ns.activitySignal.poll(ctx, evictionNoticeTickInterval, func() bool {
+		if ns.circleReader.Partitioned() {
 			return true
 		}
 		ns.advanceNotices(ctx, progress)
@@ -56,24 +56,26 @@ func (ns *evictionManager) runNoticeTimers(ctx context.Context) {
 
 func (ns *evictionManager) advanceNotices(ctx context.Context, progress map[ident.AccountID]evictionNoticeProgress) {
 	var current, recorded map[ident.AccountID]circlestate.EvictionNotice
-	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // on error, the maps stay empty and no notice period advances
+	_ = ns.circleReader.ViewCircleState(func(v circlestate.View) error { // on error, the maps stay empty and no notice period advances
 		current, recorded = v.EvictionNotices(ns.cfg.Box), v.BoxSettings(ns.cfg.Box).EvictionNotices
 		return nil
 	})
-	maps.DeleteFunc(progress, func(who ident.AccountID, r evictionNoticeProgress) bool { return current[who].Version != r.version })
+	maps.DeleteFunc(progress, func(who ident.AccountID, r evictionNoticeProgress) bool {
+		return current[who].IssuedAtIndex != r.issuedAtIndex
+	})
 	for who, n := range current {
 		r, known := progress[who]
 		switch {
-		case !known: // start one tick below zero, because the next tick may already be due
-			r = evictionNoticeProgress{n.Version, -evictionNoticeTickInterval}
+		case !known: // start at minus one tick: the first tick may come at once and must not shorten the notice period
+			r = evictionNoticeProgress{n.IssuedAtIndex, -evictionNoticeTickInterval}
 		case len(n.CoveredReplicas) > 0 && !n.IsExpired():
 			r.elapsed += evictionNoticeTickInterval
 		}
 		// mutant: measure the eviction notice period by the wall clock
 		hours := min(int64(max(r.elapsed, 0)/ns.cfg.EvictionNoticeHourLength), circlestate.NoticePeriodHours)
 		if hours > 0 || !n.IsRecorded(recorded[who]) {
-			r.elapsed = min(r.elapsed, r.elapsed%ns.cfg.EvictionNoticeHourLength) // deduct the hours even if the proposal fails, since it may commit without a reply
-			ns.proposeOnce(ctx, circlestate.Command{AdvanceEvictionNotice: &circlestate.AdvanceEvictionNotice{Account: who, IfVersion: n.Version, Hours: hours}})
+			r.elapsed = min(r.elapsed, r.elapsed%ns.cfg.EvictionNoticeHourLength) // remove the hours to be reported even if the report fails; it may still commit, and they must not count twice
+			ns.proposeOnce(ctx, circlestate.Command{AdvanceEvictionNotice: &circlestate.AdvanceEvictionNotice{Account: who, IfVersion: n.IssuedAtIndex, Hours: hours}})
 		}
 		progress[who] = r
 	}

@@ -29,7 +29,7 @@ type possiblyLostSpace struct {
 // other boxes, which must then be queried again.
 func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement.Box, spaces []placement.Space) (_ []placement.Space, askAgain bool) {
 	var suspects []possiblyLostSpace
-	_ = ns.circle.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
+	_ = ns.circleReader.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
 		suspects = ns.findPossiblyLostSpaces(v, boxes)
 		spaces = slices.DeleteFunc(spaces, func(s placement.Space) bool { return v.IsSpaceLost(s.ID) })
 		markExpiredNotices(v, boxes, spaces)
@@ -40,7 +40,7 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 		return spaces, askAgain
 	}
 	ns.lastStatusQuery = time.Now()
-	answers, err := ns.reporter.CircleStatus(ctx)
+	answers, err := ns.statusReporter.CircleStatus(ctx)
 	if err != nil {
 		return spaces, true
 	}
@@ -54,20 +54,22 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 }
 
 // markExpiredNotices sets NoticeExpiredBoxes in each space to the boxes that refuse to host it and
-// whose eviction notice period has expired, so that their copies may be removed. It leaves the list
-// empty while another refusing box has an eviction notice whose computed value is not stored in the
-// circle state yet. If a copy were removed before then, that box could lose the information that
-// its notice period need not restart.
+// whose eviction notice period has expired, so that their copies may be removed.
+//
+// A box's notice is computed from the current replicas, and is stored in the circle state only
+// later. The list stays empty while another refusing box has a notice that warns of the loss of the
+// last copy and is not stored yet. Removing a copy before then would change the input of that
+// computation, and that box could lose the information that its notice period need not restart.
 func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
 	unrecorded := map[int]bool{}
 	for _, b := range boxes {
 		all, recorded := v.EvictionNotices(b.ID), v.BoxSettings(b.ID).EvictionNotices
 		for i, s := range spaces {
-			switch n := all[s.Owner]; {
-			case !b.IsActive || n.CoveredReplicas[s.ID].Replica == 0:
+			switch n := all[s.OwnerAccountID]; {
+			case !b.IsActive || n.CoveredReplicas[s.ID].ReplicaID == 0:
 			case n.IsExpired():
 				spaces[i].NoticeExpiredBoxes = append(spaces[i].NoticeExpiredBoxes, b.ID)
-			case n.CoveredReplicas[s.ID].IsLastCopy && n.Version != 0 && !n.IsRecorded(recorded[s.Owner]):
+			case n.CoveredReplicas[s.ID].IsLastCopy && n.IssuedAtIndex != 0 && !n.IsRecorded(recorded[s.OwnerAccountID]):
 				unrecorded[i] = true
 			}
 		}
@@ -87,7 +89,7 @@ func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []iden
 				// If a box is assigned a new replica of the space but still holds an older replica
 				// that votes, the older one counts as the assigned replica. In a group of fewer
 				// than three voters, the older one is never replaced (see demoteOldReplica).
-				return r.Box == m.Box && (r.ID == m.Replica || m.IsVoter && r.Role == placement.Voter)
+				return r.Box == m.Box && (r.ID == m.ReplicaID || m.IsVoter && r.Role == placement.Voter)
 			})
 			if lead.IsLeader && !lead.Partitioned && placed && m.Online && m.IsComplete() {
 				complete = append(complete, m.Box)
@@ -106,18 +108,19 @@ func (st Status) shardStatus(id ident.ShardID) (sh ShardStatus) {
 }
 
 // findPossiblyLostSpaces returns the spaces whose only copy may have been on a box that left the
-// circle. That box may have returned, but if the circle had continued without it, the box has given
-// up its replicas. A space is skipped while the replica that started it is still assigned to a box
-// in the circle, because that replica has a state or creates one.
+// circle. Even if that box has returned, it may have given up its replicas, which it does if the
+// circle continued without it. A space is skipped while a replica with which it was created or last
+// restarted is still assigned to a box in the circle, because such a replica has the space's data
+// or creates the space itself.
 func (ns *evictionManager) findPossiblyLostSpaces(v circlestate.View, boxes []placement.Box) (list []possiblyLostSpace) {
 	r := v.Roster()
-	if v.Level() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.IsActive }) {
+	if v.FormatLevel() < 2 || r.Era() == 0 && !slices.ContainsFunc(boxes, func(b placement.Box) bool { return !b.IsActive }) {
 		return nil
 	}
 	circle, _ := v.Placement(ident.CircleShard)
 	for _, s := range v.Spaces() {
 		p, _ := v.Placement(s.ID)
-		d, begun := possiblyLostSpace{MarkSpaceLost: circlestate.MarkSpaceLost{Space: s.ID, IfVersion: p.Version}, circlePlacement: circle, rosterLen: r.Len()}, false
+		d, begun := possiblyLostSpace{MarkSpaceLost: circlestate.MarkSpaceLost{Space: s.ID, IfVersion: p.ModifiedAtIndex}, circlePlacement: circle, rosterLen: r.Len()}, false
 		for _, one := range p.Replicas {
 			if r.IsActive(one.Box) {
 				d.holders, begun = append(d.holders, one.Box), begun || one.ID == p.EraFirstReplica || int(one.ID) <= len(s.InitialReplicas)
@@ -141,7 +144,7 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 		sh := st.shardStatus(d.Space)
 		// A replica without data still names the last leader that it knew. That leader may have the
 		// data, but only if its box is in the circle and is missing from the answers.
-		mayExist = mayExist || d.circlePlacement.ReplicaIDOnBox(sh.Leader) != 0 && silent(sh.Leader)
+		mayExist = mayExist || d.circlePlacement.ReplicaIDOnBox(sh.LeaderBox) != 0 && silent(sh.LeaderBox)
 		if sh.AppliedIndex == 0 && sh.FailureReason == "" {
 			continue
 		}
@@ -149,7 +152,7 @@ func (ns *evictionManager) declareLostIfNoState(ctx context.Context, d possiblyL
 		// Remember that the data exists only if the box already uses its assigned replica of the
 		// circle shard. Otherwise the box is still rejoining and is about to give up its replicas,
 		// so the space must be checked again.
-		if slices.Contains(d.holders, st.Box) && st.shardStatus(ident.CircleShard).Replica == d.circlePlacement.ReplicaIDOnBox(st.Box) {
+		if slices.Contains(d.holders, st.Box) && st.shardStatus(ident.CircleShard).LocalReplicaID == d.circlePlacement.ReplicaIDOnBox(st.Box) {
 			ns.stateSeenAtRosterLen[d.Space] = d.rosterLen
 		}
 	}
@@ -166,7 +169,7 @@ func (ns *evictionManager) evictLastCopies(ctx context.Context, boxes []placemen
 	s := spaces[slices.IndexFunc(spaces, func(s placement.Space) bool { return s.ID == id })]
 	lose := circlestate.MarkSpaceLost{Space: s.ID, IfVersion: version, IsEviction: true}
 	for _, b := range boxes {
-		if b.IsActive && !slices.Contains(b.RefusedAccounts, s.Owner) {
+		if b.IsActive && !slices.Contains(b.RefusedAccounts, s.OwnerAccountID) {
 			lose.FullBoxes = append(lose.FullBoxes, b.ID)
 		}
 	}

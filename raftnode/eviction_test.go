@@ -194,7 +194,7 @@ func TestRefusal_CountsVoterThatStandsInForPlacedReplica(t *testing.T) {
 			return nil
 		}))
 		p.Replicas[slices.IndexFunc(p.Replicas, func(r placement.Replica) bool { return r.Box == b.Key.BoxID() })].ID = p.NextReplicaID
-		renumber := circlestate.SetPlacement{Shard: f.space, IfVersion: p.Version, Replicas: p.Replicas, NextReplicaID: p.NextReplicaID + 1}
+		renumber := circlestate.SetPlacement{Shard: f.space, IfVersion: p.ModifiedAtIndex, Replicas: p.Replicas, NextReplicaID: p.NextReplicaID + 1}
 		if out, err := a.Node.ProposeCommand(f.ctx, circlestate.Command{SetPlacement: &renumber}); err != nil || out.Code != circlestate.Done {
 			f.Fatalf("renumber: %v, %v", out.Code, err)
 		}

@@ -28,10 +28,10 @@ func (n *Node) ProposeWithoutLevelCheck(ctx context.Context, c circlestate.Comma
 // journals.
 func (n *Node) ShardFileNames(shard ident.ShardID) []string {
 	states, _ := vfs.OS{}.ReadDir(filepath.Join(n.core.cfg.Dir, "shards"))
-	for _, b := range n.branches.all() { // includes open branches whose file was already removed
+	for _, b := range n.branchMerger.unmergedBranches() { // includes open branches whose file was already removed
 		states = append(states, filepath.Base(b.path))
 	}
-	journals, _ := n.core.cfg.FS.ReadDir(filepath.Join(n.core.cfg.Dir, statedir.JournalsDir))
+	journals, _ := n.core.cfg.JournalFS.ReadDir(filepath.Join(n.core.cfg.Dir, statedir.JournalsDir))
 	return slices.DeleteFunc(append(states, journals...), func(name string) bool { return !strings.HasPrefix(name, shard.String()) })
 }
 

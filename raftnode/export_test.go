@@ -78,7 +78,7 @@ func (n *Node) WakeReplicaSilently(shard ident.ShardID) {
 // ProposeEraNow proposes to the circle that a space's Raft group restart from the local replica,
 // which begins a new era. It skips the usual wait for the space to be leaderless.
 func (n *Node) ProposeEraNow(ctx context.Context, space ident.ShardID, voters []ident.BoxID) error {
-	return n.eras.proposeEra(ctx, n.core.replicas.get(space), voters, nil)
+	return n.eraManager.proposeEra(ctx, n.core.replicas.get(space), voters, nil)
 }
 
 // StopReplica stops the local replica with the given error.
@@ -97,7 +97,7 @@ func (n *Node) NeededChunks(ctx context.Context) (map[chunk.Hash]bool, error) {
 	needed := map[chunk.Hash]bool{}
 	visit := func(h chunk.Hash) { needed[h] = true }
 	n.spaces.uploads.forEachChunk(false, visit)
-	err := errors.Join(n.branches.visitNeededChunks(ctx, visit), n.gcRoots.visitPendingWriteChunks(ctx, visit))
+	err := errors.Join(n.branchMerger.visitNeededChunks(ctx, visit), n.gcRoots.visitPendingWriteChunks(ctx, visit))
 	for shard, rep := range n.core.replicas.all() {
 		if shard != ident.CircleShard {
 			err = errors.Join(err, rep.visitCatalogChunks(ctx, visit))
@@ -120,18 +120,18 @@ func (n *Node) NeededChunksExceptJournals(ctx context.Context) (map[chunk.Hash]b
 // InterruptTakeover performs the given number of steps of [Node.TakeOver] and then stops, as a
 // power cut would. It returns the total number of steps.
 func (n *Node) InterruptTakeover(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error), steps int) (int, error) {
-	g, err := n.eras.checkTakeover(ctx, lost)
+	g, err := n.eraManager.checkTakeover(ctx, lost)
 	if err != nil {
 		return 0, err
 	}
-	note, _, err := n.core.recovery.DryRunTakeover(g.localReplica.Replica, sign)
+	note, _, err := n.core.recoverer.DryRunTakeover(g.localReplica.Replica, sign)
 	if err != nil {
 		return 0, err
 	}
 	if err := atomicfile.Replace(n.core.replicaDir.ShardPath(g.shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(note)); err != nil {
 		return 0, err
 	}
-	return n.runStepsThenHang(ctx, g.localReplica, n.core.recovery.BeginEraSteps(g.localReplica.Replica, note), steps)
+	return n.runStepsThenHang(ctx, g.localReplica, n.core.recoverer.BeginEraSteps(g.localReplica.Replica, note), steps)
 }
 
 // InterruptRejoin performs the given number of steps of [Node.Rejoin] and then stops, as a power
@@ -141,7 +141,7 @@ func (n *Node) InterruptRejoin(ctx context.Context, id ident.ReplicaID, boxes []
 		return 0, err
 	}
 	rep := n.core.replicas.get(ident.CircleShard)
-	return n.runStepsThenHang(ctx, rep, n.core.recovery.RejoinSteps(rep.Replica, id), steps)
+	return n.runStepsThenHang(ctx, rep, n.core.recoverer.RejoinSteps(rep.Replica, id), steps)
 }
 
 // StatePath returns the path of a replica's state file in the state directory dir.
@@ -164,11 +164,11 @@ func UndoTakeoverRenames(dir string, shard ident.ShardID, old, now ident.Replica
 // WouldVouchFor reports whether this box would give the replica id of the box from a term and a
 // state with which to continue, if that replica had lost its Raft log.
 func (n *Node) WouldVouchFor(ctx context.Context, shard ident.ShardID, from ident.BoxID, id ident.ReplicaID) bool {
-	rep, q := n.core.replicas.get(shard), vouchRequest{Shard: shard, Replica: id, WantVouch: true}
+	rep, q := n.core.replicas.get(shard), vouchRequest{Shard: shard, ReplicaID: id, WantVouch: true}
 	done := make(chan vouchReply, 1)
 	rep.applyQueue.put(func() { done <- rep.assessQuorum(from, q) })
 	r := <-done
-	return r.Verdict >= verdictResponderSawAll && n.repairer.vouch(ctx, rep, from, q, r).Vouched
+	return r.QuorumVerdict >= verdictResponderSawAll && n.repairer.vouch(ctx, rep, from, q, r).Vouched
 }
 
 // InterruptMerge performs the given number of steps of the merge that [Node.MergeInto] has
@@ -182,7 +182,7 @@ func InterruptMerge(cfg Config, steps int) (int, error) {
 	if err := n.spaces.openJournals(); err != nil {
 		return 0, err
 	}
-	all, err := n.core.recovery.MergeSteps()
+	all, err := n.core.recoverer.MergeSteps()
 	if err == nil {
 		err = replicadir.RunSteps(all[:min(steps, len(all))])
 	}
@@ -198,14 +198,14 @@ func (n *Node) InterruptDivergenceRecovery(ctx context.Context, shard ident.Shar
 	if _, err := n.stateTransfer.fetchToFile(ctx, from, stateRequest{Shard: shard}, p.StatePath); err != nil {
 		return 0, err
 	}
-	return n.runStepsThenHang(ctx, rep, n.core.recovery.DivergenceRecoverySteps(rep.Replica, p), steps)
+	return n.runStepsThenHang(ctx, rep, n.core.recoverer.DivergenceRecoverySteps(rep.Replica, p), steps)
 }
 
 // runStepsThenHang ends a replica, runs the given number of steps from all, and blocks the rest
 // until the node stops. It returns the total number of steps.
 func (n *Node) runStepsThenHang(ctx context.Context, rep *replica, all []func() error, steps int) (int, error) {
 	return len(all), callOnAndAwait(ctx, n.core.loopQueue, func(done func(error)) {
-		n.lifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
+		n.replicaLifecycle.endReplica(rep, endReplicaOptions{finalFileSteps: func() error {
 			done(replicadir.RunSteps(all[:min(steps, len(all))]))
 			<-n.core.lifetimeCtx.Done()
 			return nil

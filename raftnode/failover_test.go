@@ -77,7 +77,7 @@ func TestFailover_SilentLeaderIsReplacedQuickly(t *testing.T) {
 				for round := range 5 {
 					leader, others := f.leaderAndOthers()
 					at := others[round%len(others)]
-					if i := slices.IndexFunc(others, func(b *raftnodetest.Box) bool { return shardStatusAt(f.T, f.ctx, b, f.space).Replica == 0 }); i >= 0 {
+					if i := slices.IndexFunc(others, func(b *raftnodetest.Box) bool { return shardStatusAt(f.T, f.ctx, b, f.space).LocalReplicaID == 0 }); i >= 0 {
 						at = others[i]
 					}
 					if f.timedPut(leader, tc.size); tc.asleep {
@@ -182,7 +182,7 @@ func TestFailover_LeaderWithHungDiskIsReplaced(t *testing.T) {
 				began := time.Now()
 				f.timedPut(others[0], 100)
 				time.Sleep(time.Until(began.Add(9 * time.Second)))
-				if got := shardStatusAt(f.T, f.ctx, others[0], f.space).Leader; got == "" || got == leader.Key.BoxID() {
+				if got := shardStatusAt(f.T, f.ctx, others[0], f.space).LeaderBox; got == "" || got == leader.Key.BoxID() {
 					f.Errorf("%q leads", f.circle.BoxName(got))
 				}
 			})

@@ -49,7 +49,7 @@ func (w *gcScenario) checkJournalProtectsChunks() {
 		if err != nil || copies != 1 {
 			w.Fatalf("kept in %d houses, %v", copies, err)
 		}
-		return out.Version
+		return out.VersionID
 	}
 	id := keep(catalog.Op{Kind: catalog.Put, Name: "waits", Content: &first})
 	keep(catalog.Op{Kind: catalog.Put, Name: "waits", Node: catalog.NodeIDFor(id), BaseWrite: id, Content: &content})

@@ -169,7 +169,7 @@ func (w *gcScenario) slowUpload(b *raftnodetest.Box, name string) {
 	}
 	op := catalog.Op{Kind: catalog.Put, Content: &content, Name: name}
 	if e, err := s.Stat(w.ctx, name); err == nil {
-		op.Node, op.BaseWrite = e.Node, e.Version
+		op.Node, op.BaseWrite = e.Node, e.VersionID
 	}
 	if _, _, err := s.Write(w.ctx, b.Account, op, 0); err != nil {
 		w.Fatal(err)
@@ -301,7 +301,7 @@ func (w *gcScenario) checkAllGarbageCollected() {
 		if err != nil {
 			w.Fatal(err)
 		}
-		for h := range b.Chunks.All() {
+		for h := range b.ChunkStore.All() {
 			if !needed[h] {
 				st, _ := b.Node.Status(w.ctx)
 				w.Errorf("garbage is left at %s: %v; %+v", b.Name, h, st.Maintenance)
@@ -338,11 +338,11 @@ func TestGC_RewrittenChunkIsRescued(t *testing.T) {
 		}
 		w.expireTrashAndVersions()
 		w.advanceWallClocks(20 * day)
-		waitUntil(w.T, w.ctx, "condemned", func() bool { return b.Chunks.GarbageSince(h) > 0 })
+		waitUntil(w.T, w.ctx, "condemned", func() bool { return b.ChunkStore.GarbageSince(h) > 0 })
 		time.Sleep(2 * time.Minute)
 		w.put(w.circle.Box("a"), w.replicatedSpace, "f2", fileContent(2))
 		w.waitUntilIdle()
-		if b.Chunks.GarbageSince(h) != 0 {
+		if b.ChunkStore.GarbageSince(h) != 0 {
 			w.Error("it is still condemned")
 		}
 		time.Sleep(gcWaitTime)

@@ -20,20 +20,20 @@ import (
 // gcRoots determines which chunks are needed on this box, and when that cannot be determined. All
 // other chunks are garbage.
 type gcRoots struct {
-	cfg        *Config
-	log        *slog.Logger
-	replicaDir *replicadir.Folder
-	peers      *peer.Tracker
-	replicas   *replicaSet
-	circle     *circleReader
-	contents   *contentStore
-	health     *healthTracker
-	loop       *raftLoop
-	spaces     *spaceRegistry
-	branches   *branchMerger
+	cfg          *Config
+	log          *slog.Logger
+	replicaDir   *replicadir.Folder
+	peerTracker  *peer.Tracker
+	replicas     *replicaSet
+	circleReader *circleReader
+	contentStore *contentStore
+	health       *healthTracker
+	loop         *raftLoop
+	spaces       *spaceRegistry
+	branchMerger *branchMerger
 
 	surveyIncomplete atomic.Bool                       // the last search for needed chunks lacked answers from other boxes, so a retry may free more
-	clearedReplicas  map[ident.ShardID]ident.ReplicaID // removed replicas of which no chunk is left; see unconfirmedChunks
+	clearedReplicas  map[ident.ShardID]ident.ReplicaID // per space, the removed local replica of which no chunk is left on this box; see unconfirmedChunks
 }
 
 // visitNeededChunks calls visit for each chunk that something on this box needs, once per use. An
@@ -47,11 +47,11 @@ type gcRoots struct {
 // from removal. Anything else that must keep chunks alive belongs in this method.
 func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	if replicadir.FileExists(rs.replicaDir.Path(statedir.ReplicaIDsLostFile)) || rs.cfg.CircleTracesOnDisk == recovery.DiskHasCircle && rs.replicas.get(ident.CircleShard) == nil {
-		return ErrNoCircle // it is not even known which spaces the box should hold
+		return ErrNoCircle // without a circle state, it is unknown which spaces, and thus which chunks, the box should keep
 	}
 	// mutant: garbage collection ignores uploads
 	rs.spaces.uploads.forEachChunk(false, visit)
-	if err := rs.branches.visitNeededChunks(ctx, visit); err != nil {
+	if err := rs.branchMerger.visitNeededChunks(ctx, visit); err != nil {
 		return fmt.Errorf("branches: %w", err)
 	}
 	// mutant: garbage collection ignores journals
@@ -78,7 +78,7 @@ func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)
 func (rs *gcRoots) visitPendingWriteChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for _, s := range rs.spaces.all() {
 		for _, p := range s.outbox.PendingWrites() {
-			if err := rs.contents.walkChunks(ctx, p.Op.Content, visit); err != nil {
+			if err := rs.contentStore.walkChunks(ctx, p.Op.Content, visit); err != nil {
 				return err
 			}
 		}
@@ -90,11 +90,11 @@ func (rs *gcRoots) visitPendingWriteChunks(ctx context.Context, visit func(chunk
 // committed.
 func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) error {
 	for next := r.AppliedIndex() + 1; ; {
-		last, err := r.Log.LastIndex()
+		last, err := r.RaftLog.LastIndex()
 		if err != nil || next > last {
 			return err
 		}
-		entries, err := r.Log.Entries(next, last+1, entry.MaxSize)
+		entries, err := r.RaftLog.Entries(next, last+1, entry.MaxSize)
 		if err != nil {
 			if applied := r.AppliedIndex(); applied >= next { // applied and compacted in the meantime
 				next = applied + 1
@@ -104,7 +104,7 @@ func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) er
 		}
 		for _, e := range entries {
 			w, _ := entry.ExtractWrite(e) // other entries need no chunks
-			if err := r.core.contents.walkChunks(ctx, w.Op.Content, visit); err != nil {
+			if err := r.core.contentStore.walkChunks(ctx, w.Op.Content, visit); err != nil {
 				return err
 			}
 		}
@@ -117,12 +117,12 @@ func (r *replica) visitLogChunks(ctx context.Context, visit func(chunk.Hash)) er
 // shows that no record is missing. A missing record would let garbage collection remove chunks that
 // are needed.
 func (r *replica) visitCatalogChunks(ctx context.Context, visit func(chunk.Hash)) error {
-	if !r.State.IsFullyVerified() {
-		if err := r.State.Check(ctx); err != nil {
+	if !r.StateStore.IsFullyVerified() {
+		if err := r.StateStore.Check(ctx); err != nil {
 			return err
 		}
 	}
-	return r.core.contents.walkStateChunks(ctx, r.State, visit)
+	return r.core.contentStore.walkStateChunks(ctx, r.StateStore, visit)
 }
 
 // Reasons why no chunk may be removed now.
@@ -160,7 +160,7 @@ func (l *raftLoop) checkTransfersOnLoop(ctx context.Context) error {
 // gcBlockReason returns why the chunks that the replica needs are not known, or "" if they are.
 func (r *replica) gcBlockReason() string {
 	r.mu.Lock()
-	failed, offers := r.failErr, r.snapshot != nil || r.snapshotInProgress
+	failed, offers := r.failErr, r.cachedSnapshot != nil || r.snapshotInProgress
 	r.mu.Unlock()
 	switch {
 	case failed != nil:

@@ -17,8 +17,8 @@ const serviceListChunks = "redhen/keeps/1"
 
 // chunkListing is one row of the list that [serviceListChunks] returns.
 type chunkListing struct {
-	Chunk  chunk.Hash `cbor:"1,keyasint"`
-	Stored bool       `cbor:"2,keyasint,omitempty"` // the box has the chunk, is assigned a replica of the space, and intends to keep it
+	ChunkHash       chunk.Hash `cbor:"1,keyasint"`
+	IsStoredAndKept bool       `cbor:"2,keyasint,omitempty"` // the box has the chunk, is assigned a replica of the space, and intends to keep it
 }
 
 // minConfirmingHouses applies to the chunks of a space whose replica this box has given up. At
@@ -47,7 +47,7 @@ func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash)
 			// mutant: delete a former copy before two houses confirm theirs
 			if len(storing) < minConfirmingHouses {
 				stay[h] = true
-				rs.surveyIncomplete.Store(rs.surveyIncomplete.Load() || len(rs.circle.holders(shard)) >= minConfirmingHouses) // a retry may succeed, because the boxes with a replica may still fetch the chunk
+				rs.surveyIncomplete.Store(rs.surveyIncomplete.Load() || len(rs.circleReader.otherReplicaHolders(shard)) >= minConfirmingHouses) // a retry may succeed, because the boxes with a replica may still fetch the chunk
 			}
 		}
 	}
@@ -58,13 +58,13 @@ func (rs *gcRoots) unconfirmedChunks(ctx context.Context, unneeded []chunk.Hash)
 // replica ID that it had here.
 func (rs *gcRoots) formerSpaces() map[ident.ShardID]ident.ReplicaID {
 	var spaces []circlestate.Space
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the caller has just read the circle state
+	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the caller has just read the circle state
 		spaces = v.Spaces()
 		return nil
 	})
 	former := map[ident.ShardID]ident.ReplicaID{}
 	for _, s := range spaces {
-		if rs.replicas.get(s.ID) != nil || !slices.ContainsFunc(rs.circle.holders(s.ID), rs.peers.IsMember) {
+		if rs.replicas.get(s.ID) != nil || !slices.ContainsFunc(rs.circleReader.otherReplicaHolders(s.ID), rs.peerTracker.IsMember) {
 			continue
 		}
 		if replicaID := rs.replicaDir.HighestUsedReplicaID(s.ID); replicaID != rs.clearedReplicas[s.ID] {
@@ -79,15 +79,15 @@ func (rs *gcRoots) queryChunkHolders(ctx context.Context, shard ident.ShardID, h
 	houses, answered := map[chunk.Hash][]ident.HouseID{}, false
 	var mu sync.Mutex // guards houses and answered
 	var all sync.WaitGroup
-	for _, box := range rs.circle.holders(shard) {
+	for _, box := range rs.circleReader.otherReplicaHolders(shard) {
 		all.Go(func() {
 			ctx, cancel := rs.whileOnline(ctx, box)
 			defer cancel()
-			list, err := callList[chunkListing](ctx, rs.circle, box, serviceListChunks, shard)
+			list, err := callList[chunkListing](ctx, rs.circleReader, box, serviceListChunks, shard)
 			mu.Lock()
 			defer mu.Unlock()
 			answered = answered || err == nil
-			addStoringHouse(houses, hs, list, rs.peers.HouseOf(box))
+			addStoringHouse(houses, hs, list, rs.peerTracker.HouseOf(box))
 		})
 	}
 	all.Wait()
@@ -101,14 +101,14 @@ func (rs *gcRoots) queryChunkHolders(ctx context.Context, shard ident.ShardID, h
 // sorted.
 func addStoringHouse(houses map[chunk.Hash][]ident.HouseID, hs []chunk.Hash, list []chunkListing, house ident.HouseID) {
 	for _, row := range list {
-		if _, asked := slices.BinarySearchFunc(hs, row.Chunk, chunk.Hash.Compare); !asked {
+		if _, asked := slices.BinarySearchFunc(hs, row.ChunkHash, chunk.Hash.Compare); !asked {
 			continue
 		}
-		storing := houses[row.Chunk]
-		if row.Stored && !slices.Contains(storing, house) {
+		storing := houses[row.ChunkHash]
+		if row.IsStoredAndKept && !slices.Contains(storing, house) {
 			storing = append(storing, house)
 		}
-		houses[row.Chunk] = storing
+		houses[row.ChunkHash] = storing
 	}
 }
 
@@ -117,7 +117,7 @@ func addStoringHouse(houses map[chunk.Hash][]ident.HouseID, hs []chunk.Hash, lis
 func (rs *gcRoots) whileOnline(ctx context.Context, box ident.BoxID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, reclaimTimeout)
 	go func() { // ends with ctx
-		for sleepCtx(ctx, heartbeatInterval) && rs.peers.MayBeOnline(box) {
+		for sleepCtx(ctx, heartbeatInterval) && rs.peerTracker.MayBeOnline(box) {
 		}
 		cancel()
 	}()
@@ -132,12 +132,12 @@ func (rs *gcRoots) serveListChunks(ctx context.Context, _ ident.BoxID, shard ide
 	if err := rs.waitUntilUpToDate(ctx, map[ident.ShardID]*replica{shard: rep}); err != nil {
 		return nil, err
 	}
-	if err := rep.visitCatalogChunks(ctx, func(h chunk.Hash) { list = append(list, chunkListing{Chunk: h}) }); err != nil {
+	if err := rep.visitCatalogChunks(ctx, func(h chunk.Hash) { list = append(list, chunkListing{ChunkHash: h}) }); err != nil {
 		return nil, err
 	}
 	if rs.isWillingHolder(shard) {
 		for i, row := range list {
-			list[i].Stored = rs.cfg.Chunks.Has(row.Chunk)
+			list[i].IsStoredAndKept = rs.cfg.ChunkStore.Has(row.ChunkHash)
 		}
 	}
 	return list, nil
@@ -147,11 +147,11 @@ func (rs *gcRoots) serveListChunks(ctx context.Context, _ ident.BoxID, shard ide
 // the box intends to keep it: the box is not retiring, and its keeper does not refuse to host the
 // space's owner.
 func (rs *gcRoots) isWillingHolder(shard ident.ShardID) (willing bool) {
-	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, the box keeps nothing
+	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, the box keeps nothing
 		s, _ := v.Space(shard)
 		p, _ := v.Placement(shard)
 		set := v.BoxSettings(rs.cfg.Box)
-		willing = p.ReplicaIDOnBox(rs.cfg.Box) != 0 && !set.IsRetiring && !slices.Contains(set.RefusedAccounts, s.Owner)
+		willing = p.ReplicaIDOnBox(rs.cfg.Box) != 0 && !set.IsRetiring && !slices.Contains(set.RefusedAccounts, s.OwnerID)
 		return nil
 	})
 	return willing

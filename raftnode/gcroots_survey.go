@@ -18,26 +18,28 @@ import (
 )
 
 // serviceInFlightChunks is the RPC service through which a box lists the chunks of its uncommitted
-// writes. The box may have asked other boxes to keep (lease) more chunks, but it still needs only
-// these. The service is available from format level 2 on.
+// writes. The box may have asked other boxes to protect more chunks from garbage collection (by
+// leases), but only the listed ones still need that protection. The service is available from
+// format level 2 on.
 const serviceInFlightChunks = "redhen/relied/1"
 
 // gcSurveyTimeout is how long the garbage collector's survey of needed chunks waits for the local
 // replicas. It is long enough for an election.
 const gcSurveyTimeout = 10 * time.Second
 
-// survey implements [gc.ListChunksInUseFunc]. It calls visit for the chunks in use, and returns the
-// boxes that did not answer. It first lists the chunks of uncommitted writes, on this box and on
-// the others, then waits for a read barrier, and then reads the local catalogs. That order misses
-// nothing: a write that another box has stopped listing was committed before that box answered, so
-// it is in the local catalog after the barrier.
-func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent chunk.LeaseHolderSet, err error) {
+// listChunksInUse implements [gc.ListChunksInUseFunc]. It calls visit for the chunks in use, and
+// returns the boxes that did not answer. It first lists the chunks of uncommitted writes, on this
+// box and on the others. It then waits until the local replicas have applied everything committed
+// (a read barrier), and reads their file catalogs. That order misses nothing: a write that another
+// box has stopped listing was committed before that box answered, so it is in the local catalog
+// after the barrier.
+func (rs *gcRoots) listChunksInUse(ctx context.Context, visit func(chunk.Hash)) (silent chunk.LeaseHolderSet, err error) {
 	if err := rs.visitInFlightChunks(ctx, visit); err != nil {
 		return 0, err
 	}
 	// mutant: run immediate GC without asking peers for their uploads
 	silent = rs.visitRemoteInFlightChunks(ctx, visit)
-	rs.surveyIncomplete.Store(silent != 0 && rs.circle.Level() >= 2)
+	rs.surveyIncomplete.Store(silent != 0 && rs.circleReader.Level() >= 2)
 	reps := rs.replicas.all()
 	// mutant: run immediate GC without a read barrier
 	if err := rs.waitUntilUpToDate(ctx, reps); err != nil {
@@ -46,7 +48,7 @@ func (rs *gcRoots) survey(ctx context.Context, visit func(chunk.Hash)) (silent c
 	if err := rs.visitNeededChunks(ctx, visit); err != nil {
 		return 0, err
 	}
-	if err := rs.syncResolvedWrites(reps); err != nil { // not fatal: a disk too full for this write needs garbage collection most
+	if err := rs.syncResolvedWrites(reps); err != nil { // continue anyway: if the disk is too full for this sync, garbage collection is all the more needed
 		rs.log.Warn("cannot sync resolved writes, they may be replayed", "err", err)
 	}
 	return silent, rs.checkReplicaSetComplete(ctx, reps)
@@ -60,7 +62,7 @@ func (rs *gcRoots) syncResolvedWrites(reps map[ident.ShardID]*replica) (err erro
 		err = errors.Join(err, s.outbox.Sync())
 	}
 	for _, rep := range reps {
-		err = errors.Join(err, rep.State.Flush())
+		err = errors.Join(err, rep.StateStore.Flush())
 	}
 	return err
 }
@@ -109,7 +111,7 @@ func (rs *gcRoots) waitUntilUpToDate(ctx context.Context, reps map[ident.ShardID
 func (r *replica) waitForPurgeSteps(ctx context.Context) error {
 	for {
 		applied, left := r.AppliedIndex(), false
-		err := r.State.View(func(rd kv.Reader) error {
+		err := r.StateStore.View(func(rd kv.Reader) error {
 			left = catalog.View{Reader: rd}.HasPendingPurge()
 			return nil
 		})
@@ -137,7 +139,7 @@ func (rs *gcRoots) checkReplicaSetComplete(ctx context.Context, reps map[ident.S
 	if err := rs.loop.checkTransfersOnLoop(ctx); err != nil {
 		return err
 	}
-	return rs.circle.ViewCircleState(func(v circlestate.View) error {
+	return rs.circleReader.ViewCircleState(func(v circlestate.View) error {
 		for _, space := range v.Spaces() {
 			p, _ := v.Placement(space.ID)
 			for _, r := range p.Replicas {
@@ -157,9 +159,9 @@ func (rs *gcRoots) visitRemoteInFlightChunks(ctx context.Context, visit func(chu
 	defer cancel()
 	var mu sync.Mutex // guards visit and silent
 	var all sync.WaitGroup
-	for _, box := range rs.peers.OtherMembers() {
+	for _, box := range rs.peerTracker.OtherMembers() {
 		all.Go(func() {
-			hs, err := callList[chunk.Hash](ctx, rs.circle, box, serviceInFlightChunks, struct{}{})
+			hs, err := callList[chunk.Hash](ctx, rs.circleReader, box, serviceInFlightChunks, struct{}{})
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

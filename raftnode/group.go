@@ -35,7 +35,7 @@ type raftGroup struct {
 	fastElection    fastElection
 
 	memberStatus         membershipStatus
-	compareBeforeRemoval bool // the replica was unassigned without a remote leader, so it may have data that others lack
+	compareBeforeRemoval bool // the replica was unassigned while no other box led the shard, so it may have data that others lack
 	revivesLostSpace     bool // the circle considers the space lost, so this replica proposes to restart it
 
 	// replacedVoters is true for a voter that has ceased to exist because its box holds a newer
@@ -86,12 +86,12 @@ func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 	}
 	g.membership = *rep.Membership()
 	g.leaderlessSince, g.leaderChanged = l.core.now(), make(chan struct{})
-	applied, _ := rep.State.AppliedPosition()
+	applied, _ := rep.StateStore.AppliedPosition()
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        uint64(g.id),
 		ElectionTick:              raftElectionTicks,
 		HeartbeatTick:             raftHeartbeatTicks,
-		Storage:                   &startupStorage{rep.Log, applied, g.membership.RaftConf},
+		Storage:                   &startupStorage{rep.RaftLog, applied, g.membership.RaftConf},
 		Applied:                   applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             128 << 10,
@@ -109,7 +109,7 @@ func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 		return nil, fmt.Errorf("start raft of shard %s: %w", g.shard, err)
 	}
 	g.rawNode = rn
-	if g.lastIndex, err = rep.Log.LastIndex(); err != nil {
+	if g.lastIndex, err = rep.RaftLog.LastIndex(); err != nil {
 		return nil, err
 	}
 	g.confChangeIndex = g.lastIndex // assume that the last entry is a membership change, since the log was not scanned
@@ -120,8 +120,8 @@ func (l *raftLoop) newGroup(rep *replica) (*raftGroup, error) {
 // state's applied index, and with the membership as of that index.
 type startupStorage struct {
 	*raftlog.Storage
-	applied uint64
-	conf    *pb.ConfState
+	appliedIndex uint64
+	confState    *pb.ConfState
 }
 
 // InitialState implements [raft.Storage].
@@ -133,11 +133,11 @@ func (s *startupStorage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	if hs == nil {
 		hs = &pb.HardState{}
 	}
-	if hs.GetCommit() < s.applied {
+	if hs.GetCommit() < s.appliedIndex {
 		hs = proto.Clone(hs).(*pb.HardState)
-		hs.Commit = proto.Uint64(s.applied)
+		hs.Commit = proto.Uint64(s.appliedIndex)
 	}
-	return hs, s.conf, nil
+	return hs, s.confState, nil
 }
 
 func (g *raftGroup) isLeader() bool { return g.leaderID == g.id && g.id != 0 }
@@ -250,7 +250,7 @@ func (g *raftGroup) validateMessage(from ident.BoxID, m *pb.Message) error {
 		return nil
 	}
 	if len(g.senderBoxes) >= confstate.MaxReplicas {
-		clear(g.senderBoxes) // bounds the map; the old senders have long since become members or left
+		clear(g.senderBoxes) // limits the size of the map; earlier senders have long since become members or left
 	}
 	g.senderBoxes[id] = from
 	return nil
@@ -270,7 +270,7 @@ func (g *raftGroup) stepRemote(from ident.BoxID, m *pb.Message) {
 		if err, ok := r.(error); ok && errors.Is(err, raftlog.ErrDamaged) {
 			panic(r)
 		}
-		if last, err := g.localReplica.Log.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
+		if last, err := g.localReplica.RaftLog.LastIndex(); err == nil && m.GetType() == pb.MsgHeartbeat && m.GetCommit() > last {
 			g.core.log.Error("raft log ends before an index that it acknowledged", "shard", g.shard, "last", last, "promised", m.GetCommit())
 			g.core.hooks.onLogLost(g)
 			return
@@ -289,7 +289,7 @@ func (g *raftGroup) stepLocal(m *pb.Message) {
 // processReady carries out the work that Raft has ready.
 func (g *raftGroup) processReady() {
 	g.hasPendingWork = false
-	if g.localReplica.failure() != nil || g.loop.groups[g.shard] != g { // the replica has ended, and its successor may already be using the log
+	if g.localReplica.failure() != nil || g.loop.groups[g.shard] != g { // stop if the replica has ended, because the replica that replaces it may already be using the log
 		return
 	}
 	for g.rawNode.HasReady() {
@@ -311,7 +311,7 @@ func (g *raftGroup) processReady() {
 			}
 		}
 	}
-	g.hasUnloggedConfChange = false // if Raft accepted the change, trackAppended has seen it
+	g.hasUnloggedConfChange = false // if Raft accepted the membership change, trackAppended has recorded its log index by now
 	g.term = g.rawNode.BasicStatus().GetTerm()
 	g.localReplica.publishStatus(g)
 }
@@ -428,7 +428,7 @@ func (g *raftGroup) send(m *pb.Message) {
 		g.snapshotsInFlight[to] = g.core.now()
 		g.core.log.Info("sending snapshot", "shard", g.shard, "replica", to, "index", m.GetSnapshot().GetMetadata().GetIndex())
 	}
-	if g.loop.departed.shouldWithhold(box, g.shard, m) {
+	if g.loop.departedBoxes.shouldWithhold(box, g.shard, m) {
 		return // as if the network had dropped the message
 	}
 	g.attachFingerprint(m)
@@ -467,7 +467,7 @@ func (g *raftGroup) onApplied(changes []*pb.ConfChangeV2, index uint64, response
 // awake, so that it notices the loss and steps down.
 func (g *raftGroup) isIdle() bool {
 	st := g.rawNode.Status()
-	last, err := g.localReplica.Log.LastIndex()
+	last, err := g.localReplica.RaftLog.LastIndex()
 	if err != nil || st.GetCommit() != last || st.Applied != last || g.snapshotPhase == snapshotInstalling || len(g.snapshotsInFlight) > 0 || len(g.pendingReads) > 0 {
 		return false
 	}
@@ -475,7 +475,7 @@ func (g *raftGroup) isIdle() bool {
 	for id, pr := range st.Progress {
 		r := ident.ReplicaID(id)
 		switch {
-		case r != g.id && !g.loop.heartbeats.isOnline(g.boxOf(r)):
+		case r != g.id && !g.loop.heartbeatTracker.isOnline(g.boxOf(r)):
 		case pr.Match != last:
 			return false
 		default:
@@ -491,7 +491,7 @@ func (g *raftGroup) sleepIfIdle() {
 	if g.asleep || !g.isLeader() || g.idleTicks < idleTicksBeforeSleep || !g.isIdle() {
 		return
 	}
-	last, _ := g.localReplica.Log.LastIndex()
+	last, _ := g.localReplica.RaftLog.LastIndex()
 	for id, box := range g.membership.BoxByReplica {
 		if id != g.id {
 			s := sleepMessage{g.shard, id, g.id, g.term, last}
@@ -505,11 +505,11 @@ func (g *raftGroup) sleepIfIdle() {
 // handleSleep stops the group's Raft ticks at the leader's request, provided that the local replica
 // has the same leader, term and last index as s, and has applied every entry.
 func (g *raftGroup) handleSleep(s sleepMessage) {
-	last, err := g.localReplica.Log.LastIndex()
+	last, err := g.localReplica.RaftLog.LastIndex()
 	st := g.rawNode.BasicStatus()
-	if err != nil || s.To != g.id || s.Leader != g.leaderID || s.Term != st.GetTerm() ||
-		s.Index != last || st.GetCommit() != last || st.Applied != last || g.snapshotPhase == snapshotInstalling {
-		return // stay awake; the leader's next SleepingShardsHash will mismatch, which wakes it too
+	if err != nil || s.ToReplica != g.id || s.LeaderReplica != g.leaderID || s.Term != st.GetTerm() ||
+		s.LastLogIndex != last || st.GetCommit() != last || st.Applied != last || g.snapshotPhase == snapshotInstalling {
+		return // keep ticking; the leader sees the disagreement through SleepingShardsHash and resumes ticking too
 	}
 	g.asleep = true
 }

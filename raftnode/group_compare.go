@@ -27,7 +27,7 @@ func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 	st := g.rawNode.BasicStatus()
 	// mutant: skip the divergence check on Raft messages
 	if m.GetTerm() < st.GetTerm() || g.snapshotPhase == snapshotInstalling {
-		return true // Raft ignores an old term, and a snapshot being installed was already checked
+		return true // no check needed: Raft ignores an old term, and a snapshot is checked before it is installed
 	}
 	switch m.GetType() {
 	case pb.MsgAppResp:
@@ -38,20 +38,21 @@ func (g *raftGroup) isConsistent(from ident.BoxID, m *pb.Message) bool {
 			g.core.hooks.onDiverged(g, from, m.GetTerm(), m.GetCommit())
 			return false
 		}
-		return index == 0 || index > st.GetCommit() // drop a message that conflicts with a committed entry; it is resent and handled once that entry is applied
+		return index == 0 || index > st.GetCommit() // drop a conflict with a committed but unapplied entry; a resend detects the divergence once it is applied
 	}
 	return true
 }
 
 // checkAppendResponse returns false if a follower acknowledges more entries than this leader has,
-// which means that one of the two has diverged. From format level 2 on, it also forces a new
-// election, because the first entry of the next leader reveals which replica differs.
+// which means that the log of one of the two has diverged. If the circle uses format level 2 or
+// later, it also forces a new election. The next leader's first entry then conflicts with the log
+// of the replica that differs, which identifies that replica.
 func (g *raftGroup) checkAppendResponse(m *pb.Message) bool {
 	if !g.isLeader() || m.GetTerm() != g.term || m.GetReject() || m.GetIndex() <= g.lastIndex {
 		return true
 	}
-	if g.core.watermarks.IsEnabled() { // only from format level 2: an older follower would force one election after another
-		g.loop.jumpToUnusedFutureTerm(g.localReplica, vouchRequest{Replica: ident.ReplicaID(m.GetFrom())})
+	if g.core.watermarkTracker.IsEnabled() { // a follower at format level 1 would trigger this again after every election
+		g.loop.jumpToUnusedFutureTerm(g.localReplica, vouchRequest{ReplicaID: ident.ReplicaID(m.GetFrom())})
 	}
 	return false
 }
@@ -85,11 +86,11 @@ func (g *raftGroup) firstDifference(m *pb.Message) (index uint64, sameTerm bool)
 
 // hasConflictingTerm reports whether the local entry at p's index is known to have another term.
 func (r *replica) hasConflictingTerm(p entry.Position) bool {
-	index, term := r.State.AppliedPosition()
+	index, term := r.StateStore.AppliedPosition()
 	if p.Index <= index && p.Term > term || p.Index == index && p.Term != term {
 		return true
 	}
-	logged, err := r.Log.Term(p.Index)
+	logged, err := r.RaftLog.Term(p.Index)
 	return err == nil && logged != p.Term && r.LogContinuesState()
 }
 
@@ -107,10 +108,10 @@ func fingerprintOf(e *pb.Entry) entryFingerprint {
 
 // fingerprintAt returns the fingerprint of an entry, if the log has that entry on disk.
 func (r *replica) fingerprintAt(index uint64) (entryFingerprint, bool) {
-	if _, err := r.Log.Term(index); err != nil {
+	if _, err := r.RaftLog.Term(index); err != nil {
 		return entryFingerprint{}, false
 	}
-	local, err := r.Log.Entries(index, index+1, entry.MaxSize)
+	local, err := r.RaftLog.Entries(index, index+1, entry.MaxSize)
 	if err != nil || len(local) != 1 {
 		return entryFingerprint{}, false
 	}
@@ -154,7 +155,7 @@ func (r *replica) checkContainedIn(path string) error {
 		return err
 	}
 	defer theirs.Close()
-	return r.State.View(func(m kv.Reader) error {
+	return r.StateStore.View(func(m kv.Reader) error {
 		return theirs.View(func(t kv.Reader) error {
 			if !r.core.circleFSM.View(t).IsSuccessorOf(r.core.circleFSM.View(m)) || !(catalog.View{Reader: t}).IsSuccessorOf(catalog.View{Reader: m}) {
 				return errDiverged
@@ -166,14 +167,14 @@ func (r *replica) checkContainedIn(path string) error {
 
 // stateComparison is the result of the leader's last comparison of a replica's state with its own.
 type stateComparison struct {
-	reported stateChecksum
-	equal    bool
+	reportedChecksum stateChecksum
+	equal            bool
 }
 
 // checksumAt returns the checksum of the local state after the entry at index, or the zero value if
 // that is unknown.
 func (g *raftGroup) checksumAt(index uint64) stateChecksum {
-	if sum, ok := g.localReplica.State.ChecksumSumAt(index); ok && index > 0 && g.localReplica.failure() == nil {
+	if sum, ok := g.localReplica.StateStore.ChecksumSumAt(index); ok && index > 0 && g.localReplica.failure() == nil {
 		return stateChecksum{index, sum}
 	}
 	return stateChecksum{}
@@ -182,7 +183,7 @@ func (g *raftGroup) checksumAt(index uint64) stateChecksum {
 // compareChecksum compares the checksum that a replica has reported with the local one, if the
 // local one is known for that index.
 func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) {
-	if own := g.checksumAt(reported.Index); own.Index != 0 {
+	if own := g.checksumAt(reported.AppliedIndex); own.AppliedIndex != 0 {
 		g.stateComparisons[id] = stateComparison{reported, own == reported}
 	}
 }
@@ -192,14 +193,14 @@ func (g *raftGroup) compareChecksum(id ident.ReplicaID, reported stateChecksum) 
 // a lower level.
 func (g *raftGroup) isStateVerified(id ident.ReplicaID) bool {
 	// mutant: treat a replica as verified without comparing checksums
-	return id == g.id || g.stateComparisons[id].equal || !g.core.watermarks.IsEnabled()
+	return id == g.id || g.stateComparisons[id].equal || !g.core.watermarkTracker.IsEnabled()
 }
 
 // needsComparison reports whether a replica's state has not been found equal yet, or the local
 // state has changed since it was.
 func (g *raftGroup) needsComparison(id ident.ReplicaID) bool {
 	l := g.stateComparisons[id]
-	return g.core.watermarks.IsEnabled() && (!l.equal || l.reported.Index != g.localReplica.AppliedIndex())
+	return g.core.watermarkTracker.IsEnabled() && (!l.equal || l.reportedChecksum.AppliedIndex != g.localReplica.AppliedIndex())
 }
 
 // expectedChecksum returns the leader's state checksum for the index at which replica id reported a
@@ -208,28 +209,29 @@ func (g *raftGroup) needsComparison(id ident.ReplicaID) bool {
 // leadership to one of them and returns the zero value.
 func (g *raftGroup) expectedChecksum(id ident.ReplicaID) stateChecksum {
 	l := g.stateComparisons[id]
-	if l.equal || l.reported.Index == 0 {
+	if l.equal || l.reportedChecksum.AppliedIndex == 0 {
 		return stateChecksum{}
 	}
 	alike := slices.DeleteFunc(g.membership.Voters(), func(o ident.ReplicaID) bool { return g.stateComparisons[o] != l })
 	if g.membership.IsMajority(alike) && g.transferLeadership(alike) {
 		return stateChecksum{}
 	}
-	return g.checksumAt(l.reported.Index)
+	return g.checksumAt(l.reportedChecksum.AppliedIndex)
 }
 
 // handleExpectedChecksum handles a box's claim that this replica's state should have the checksum
 // v. If that box is the leader and the local checksum at the same index differs, the replica has
 // diverged.
 func (g *raftGroup) handleExpectedChecksum(from ident.BoxID, v stateChecksum) {
-	if own := g.checksumAt(v.Index); own.Index != 0 && own != v && from == g.leaderBox() {
-		g.core.hooks.onDiverged(g, from, g.term, v.Index)
+	if own := g.checksumAt(v.AppliedIndex); own.AppliedIndex != 0 && own != v && from == g.leaderBox() {
+		g.core.hooks.onDiverged(g, from, g.term, v.AppliedIndex)
 	}
 }
 
-// reproposeDroppedWrites proposes again the writes that Raft is about to remove from the local log.
-// Raft assumes that they were never acknowledged. However, this box may have acknowledged them to
-// their leader, and that leader may have lost them since. Each write still takes effect only once.
+// reproposeDroppedWrites proposes again the writes that Raft's storage message m is about to remove
+// from the local log. Raft assumes that they were never committed. However, this box may have
+// acknowledged them to an earlier leader, which may have committed them and then lost them. Writes
+// are deduplicated, so each still takes effect only once.
 func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 	from := g.localReplica.AppliedIndex() + 1
 	if entries := m.GetEntries(); m.GetSnapshot().GetMetadata().GetIndex() == 0 {
@@ -239,7 +241,7 @@ func (g *raftGroup) reproposeDroppedWrites(m *pb.Message) {
 		from = entries[0].GetIndex()
 	}
 	var ws []catalog.Write
-	_ = g.localReplica.ForEachEntry(from, func(e *pb.Entry) error { // ignore read errors; the box that made an unreadable write may still have it
+	_ = g.localReplica.ForEachEntry(from, func(e *pb.Entry) error { // ignore read errors; the box that accepted an unreadable write may still have its own copy
 		if w, ok := entry.ExtractWrite(e); ok && w.Op.Kind != catalog.Cleanup {
 			ws = append(ws, w)
 		}

@@ -32,10 +32,10 @@ func (g *raftGroup) requestChunkProgress() {
 	for id, box := range g.membership.BoxByReplica {
 		w, sending := g.chunkProgress[id], !g.snapshotsInFlight[id].IsZero()
 		known := g.shard == ident.CircleShard || w.isComplete() && w.appliedIndex+maxLearnerLagEntries >= g.localReplica.AppliedIndex() && g.writeHold.futureVoters == nil
-		if id == g.id || !g.loop.heartbeats.isOnline(box) || known && !sending && !g.needsComparison(id) {
+		if id == g.id || !g.loop.heartbeatTracker.isOnline(box) || known && !sending && !g.needsComparison(id) {
 			continue
 		}
-		q := progressRequest{Shard: g.shard, To: id, WantChecksum: g.needsComparison(id), ExpectedChecksum: g.expectedChecksum(id)}
+		q := progressRequest{Shard: g.shard, ToReplica: id, WantChecksum: g.needsComparison(id), ExpectedChecksum: g.expectedChecksum(id)}
 		g.loop.enqueueMessage(box, func(f *frame) { f.ProgressRequests = append(f.ProgressRequests, q) }, 32)
 	}
 }
@@ -50,12 +50,12 @@ func (l *raftLoop) reportProgressToLeader(rep *replica) {
 }
 
 func (g *raftGroup) sendChunkProgress(to ident.BoxID, withChecksum bool) {
-	t := progressReport{Shard: g.shard, From: g.id, ReceivingSnapshot: g.snapshotPhase != snapshotNone, Applied: g.localReplica.AppliedIndex()}
+	t := progressReport{Shard: g.shard, FromReplica: g.id, ReceivingSnapshot: g.snapshotPhase != snapshotNone, AppliedIndex: g.localReplica.AppliedIndex()}
 	if g.localReplica.failure() == nil {
-		t.CompleteTo = g.localReplica.missingChunks.completeTo(t.Applied) // read Applied first, so that CompleteTo cannot cover an entry whose chunks are not queued yet
+		t.CompleteTo = g.localReplica.missingChunks.completeTo(t.AppliedIndex) // Applied was read first, so every entry up to it has already queued its missing chunks
 	}
 	if withChecksum {
-		t.Checksum = g.checksumAt(t.Applied)
+		t.StateChecksum = g.checksumAt(t.AppliedIndex)
 	}
 	g.loop.enqueueMessage(to, func(f *frame) { f.ProgressReports = append(f.ProgressReports, t) }, 32)
 }
@@ -65,15 +65,15 @@ func (g *raftGroup) sendChunkProgress(to ident.BoxID, withChecksum bool) {
 // has finished or never started, and the method then makes Raft stop waiting for it. Raft by itself
 // would wait forever if the snapshot message or the response to it was lost.
 func (g *raftGroup) handleChunkProgress(t progressReport) {
-	g.chunkProgress[t.From] = chunkProgress{min(t.CompleteTo, t.Applied), t.Applied}
-	g.compareChecksum(t.From, t.Checksum)
-	since, sending := g.snapshotsInFlight[t.From]
-	pr, ok := g.rawNode.Status().Progress[uint64(t.From)]
+	g.chunkProgress[t.FromReplica] = chunkProgress{min(t.CompleteTo, t.AppliedIndex), t.AppliedIndex}
+	g.compareChecksum(t.FromReplica, t.StateChecksum)
+	since, sending := g.snapshotsInFlight[t.FromReplica]
+	pr, ok := g.rawNode.Status().Progress[uint64(t.FromReplica)]
 	if !sending || !ok || t.ReceivingSnapshot {
 		return
 	}
-	if t.Applied >= pr.PendingSnapshot || g.core.now().Sub(since) > snapshotStartTimeout {
-		g.handleSnapshotFailure(snapshotFailure{g.shard, t.From})
+	if t.AppliedIndex >= pr.PendingSnapshot || g.core.now().Sub(since) > snapshotStartTimeout {
+		g.handleSnapshotFailure(snapshotFailure{g.shard, t.FromReplica})
 	}
 }
 

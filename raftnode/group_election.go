@@ -44,7 +44,7 @@ func (b electionCandidate) isBetterThan(o electionCandidate) bool {
 // voters is responsive. The campaign is repeated after each attemptTime.
 func (l *raftLoop) replaceOverdueLeader(box ident.BoxID, attemptTime time.Duration) {
 	for _, g := range l.groups {
-		if g.leaderBox() == box && g.mayVote() && g.membership.IsMajority(g.membership.FilterReplicasByBox(l.heartbeats.isResponsive)) {
+		if g.leaderBox() == box && g.mayVote() && g.membership.IsMajority(g.membership.FilterReplicasByBox(l.heartbeatTracker.isResponsive)) {
 			g.core.log.Info("leader is overdue", "shard", g.shard, "box", box.Short())
 			g.startFastElection(attemptTime)
 		}
@@ -102,7 +102,7 @@ func (g *raftGroup) wouldSplitVote(m *pb.Message) bool {
 			h.bestCandidate = sender
 			return false
 		}
-		if g.rawNode.BasicStatus().RaftState == raft.StatePreCandidate { // ask again: the sender may have rejected the first request while it still had a leader
+		if g.rawNode.BasicStatus().RaftState == raft.StatePreCandidate { // repeat this replica's PreVote, which the sender may have rejected while it still had a leader
 			g.campaignIfBest()
 			g.markDirty()
 		}

@@ -9,18 +9,20 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// The format level is the version of the data formats that all boxes of the circle can read. Only a
-// SetBoxSettings command raises it, and at level 1 the state machine must behave exactly as it does
-// on boxes with an old release. Any other logic for raising the level must therefore run outside
-// the state machine, on the leader. The leader resubmits a box's settings to trigger the raise.
-// Only the leader knows the state that its next entry will be applied to, so only it can do that
-// without undoing a concurrent change. All code in this file runs on the Raft loop.
+// The format level is the version of the data formats that all boxes of the circle can read. The
+// state machine raises it only when it applies a SetBoxSettings command. No other trigger can be
+// added there, because at level 1 the state machine must behave exactly as it does in old releases.
+// When the level can rise for another reason, the leader therefore triggers the raise by
+// resubmitting a box's current settings. Only the leader knows the state that its next entry will
+// be applied to, so only it can do that without overwriting a concurrent change of those settings.
+// All code in this file runs on the Raft loop.
 
 var errBoxLevelsUnconfirmed = errors.New("the format levels of the boxes are not confirmed")
 
 // raiseLevelIfReady raises the circle's format level (data format version) once the last box that
-// cannot read the new level has left the circle. It does so by resubmitting this box's settings,
-// and only on the leader of the circle shard.
+// cannot read the new level has left the circle. The level rises only when a SetBoxSettings command
+// is applied, so the method resubmits this box's unchanged settings. It acts only on the leader of
+// the circle shard.
 func (l *raftLoop) raiseLevelIfReady() {
 	g := l.groups[ident.CircleShard]
 	if g == nil || !g.isLeader() || !g.isFullyApplied() {
@@ -28,14 +30,14 @@ func (l *raftLoop) raiseLevelIfReady() {
 	}
 	var resubmit circlestate.SetBoxSettings
 	var ready, readsHigher bool
-	err := l.core.circle.ViewCircleState(func(v circlestate.View) error {
+	err := l.core.circleReader.ViewCircleState(func(v circlestate.View) error {
 		resubmit.Settings = v.BoxSettings(l.core.cfg.Box)
-		readsHigher = resubmit.Settings.SupportedLevel > v.Level() && v.Roster().IsActive(l.core.cfg.Box)
+		readsHigher = resubmit.Settings.SupportedLevel > v.FormatLevel() && v.Roster().IsActive(l.core.cfg.Box)
 		ready = readsHigher && v.CanRaiseLevel()
 		return nil
 	})
 	if err == nil && readsHigher && g.confirmBoxLevels() && ready {
-		c := circlestate.Command{Proposer: l.core.cfg.Box, SetBoxSettings: &resubmit}
+		c := circlestate.Command{ProposerBox: l.core.cfg.Box, SetBoxSettings: &resubmit}
 		rand.Read(c.ID[:])
 		g.proposeSettings(c)
 	}
@@ -46,7 +48,7 @@ func (l *raftLoop) raiseLevelIfReady() {
 // command that may raise the level, until it is certain which level each box supports.
 func (g *raftGroup) checkCommandLevel(body []byte) error {
 	c, err := circlestate.DecodeCommand(body)
-	switch level := g.core.circle.Level(); {
+	switch level := g.core.circleReader.Level(); {
 	case err != nil:
 		return err
 	case c.RequiredLevel() > level:
@@ -71,7 +73,7 @@ func (g *raftGroup) isFullyApplied() bool {
 // If there is such a record, the method proposes to clear it and returns false.
 func (g *raftGroup) confirmBoxLevels() bool {
 	var resets []circlestate.Command
-	err := g.core.circle.ViewCircleState(func(v circlestate.View) error {
+	err := g.core.circleReader.ViewCircleState(func(v circlestate.View) error {
 		resets = v.LevelResetCommands()
 		return v.Err()
 	})
@@ -87,13 +89,13 @@ func (g *raftGroup) confirmBoxLevels() bool {
 // proposeSettings proposes a SetBoxSettings command without waiting for it. If the command is lost, it is
 // proposed again at a later heartbeat.
 func (g *raftGroup) proposeSettings(c circlestate.Command) {
-	c.Time = max(g.core.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // never before UpdatingUntil, so that clock skew cannot get the command rejected
+	c.Time = max(g.core.now().UnixMilli(), c.SetBoxSettings.Settings.UpdatingUntil) // a command dated before UpdatingUntil (the end of a software update) could be rejected because of clock skew
 	b, err := circlestate.EncodeCommand(c)
 	if err == nil {
 		g.wake()
 		err = g.rawNode.Propose(entry.Entry{Kind: entry.KindCommand, Body: b}.Encode())
 	}
 	if err != nil {
-		g.core.log.Debug("cannot resubmit box settings", "box", c.Proposer.Short(), "err", err)
+		g.core.log.Debug("cannot resubmit box settings", "box", c.ProposerBox.Short(), "err", err)
 	}
 }

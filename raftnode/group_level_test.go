@@ -32,7 +32,7 @@ func withOneLevel1Box(t *testing.T, test func(t *testing.T, ctx context.Context,
 func TestLevel_NewCommandRejectedWithOldBox(t *testing.T) {
 	withOneLevel1Box(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		b := c.Box("b")
-		cmd := circlestate.Command{ID: [16]byte{1}, Proposer: b.Key.BoxID(), SoftDeleteSpace: &circlestate.SoftDeleteSpace{Space: 7}}
+		cmd := circlestate.Command{ID: [16]byte{1}, ProposerBox: b.Key.BoxID(), SoftDeleteSpace: &circlestate.SoftDeleteSpace{Space: 7}}
 		if _, err := b.Node.ProposeCommand(ctx, cmd); !errors.Is(err, raftnode.ErrOutdatedBox) {
 			t.Errorf("got %v, want ErrOldBox", err)
 		}
@@ -76,8 +76,8 @@ func TestLevel_UpgradeKeepsConcurrentSettings(t *testing.T) {
 		mustSucceed(t, a.UpdateSettings(ctx, func(s *circlestate.BoxSettings) { s.CircleQuota = 5 }))
 		time.Sleep(5 * time.Second)
 		mustSucceed(t, a.Node.ViewCircleState(func(v circlestate.View) error {
-			if got := v.BoxSettings(a.Key.BoxID()).CircleQuota; got != 5 || v.Level() != 2 {
-				t.Errorf("given %d at level %d", got, v.Level())
+			if got := v.BoxSettings(a.Key.BoxID()).CircleQuota; got != 5 || v.FormatLevel() != 2 {
+				t.Errorf("given %d at level %d", got, v.FormatLevel())
 			}
 			return nil
 		}))

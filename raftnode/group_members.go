@@ -17,7 +17,7 @@ import (
 // towards its placement, the set of replicas that the circle state assigns to it. It runs on the
 // Raft loop.
 func (l *raftLoop) reconcileMemberships() {
-	wanted := l.placements.current(l.core.circle)
+	wanted := l.placements.current(l.core.circleReader)
 	for shard, g := range l.groups {
 		if wanted == nil || !g.isLeader() {
 			continue
@@ -88,7 +88,7 @@ func (g *raftGroup) changeVoters(want []placement.Replica) bool {
 	promotable := slices.DeleteFunc(slices.Clone(arriving), func(id ident.ReplicaID) bool { return !g.isPromotable(id) })
 	switch {
 	case len(current) == 1 && len(promotable) == 1 && !g.hasStableContact(promotable[0]):
-		return false // with two voters, either one being offline stops the shard, so the second must be stable
+		return false // wait until the second voter's box is reliably online, since a shard with two voters needs both
 	case len(promotable) == len(arriving):
 	case len(promotable) > 0 && len(leaving) == 0 && len(current) < len(target):
 		promotable = promotable[:1] // promote one learner at a time; later calls promote the others
@@ -126,9 +126,9 @@ func (g *raftGroup) targetVoters(want []placement.Replica) (target, held []ident
 }
 
 // demoteOldReplica removes the first voter in held, which lists old replicas whose boxes are
-// assigned a new replica of the shard. It does so only if at least two voters remain and they have
-// all acknowledged data. It reports whether it proposed the change or transferred leadership in
-// preparation for it.
+// assigned a new replica of the shard. It does so only if at least two voters remain, and a
+// majority of them stores the chunks of every acknowledged write. It reports whether it proposed
+// the change or transferred leadership in preparation for it.
 func (g *raftGroup) demoteOldReplica(held, current []ident.ReplicaID, want []placement.Replica) bool {
 	if len(held) == 0 || len(current) < 3 {
 		return false
@@ -170,7 +170,7 @@ func (g *raftGroup) proposeVoterSwap(arriving, leaving []ident.ReplicaID, want [
 func (g *raftGroup) isPromotable(id ident.ReplicaID) bool {
 	box := g.boxOf(id)
 	pr, ok := g.rawNode.Status().Progress[uint64(id)]
-	if !ok || !g.loop.heartbeats.isOnline(box) || pr.State != tracker.StateReplicate || pr.Match < g.indexAtLastHeartbeat {
+	if !ok || !g.loop.heartbeatTracker.isOnline(box) || pr.State != tracker.StateReplicate || pr.Match < g.indexAtLastHeartbeat {
 		return false
 	}
 	// mutant: promote a learner that lacks chunks
@@ -183,14 +183,14 @@ func (g *raftGroup) isPromotable(id ident.ReplicaID) bool {
 // hasStableContact reports whether a replica's box has been online without interruption for
 // [Config.SecondVoterDelay].
 func (g *raftGroup) hasStableContact(id ident.ReplicaID) bool {
-	return g.core.now().Sub(g.loop.heartbeats.onlineSince(g.boxOf(id))) >= g.core.cfg.SecondVoterDelay
+	return g.core.now().Sub(g.loop.heartbeatTracker.onlineSince(g.boxOf(id))) >= g.core.cfg.SecondVoterDelay
 }
 
 // transferLeadership transfers leadership to one of the target replicas that is a voter and online.
 // It reports whether there was one.
 func (g *raftGroup) transferLeadership(target []ident.ReplicaID) bool {
 	for _, id := range target {
-		if g.membership.IsVoter(id) && g.loop.heartbeats.isOnline(g.boxOf(id)) {
+		if g.membership.IsVoter(id) && g.loop.heartbeatTracker.isOnline(g.boxOf(id)) {
 			g.wake()
 			g.rawNode.TransferLeader(uint64(id))
 			return true
@@ -207,7 +207,8 @@ func containsReplica(want []placement.Replica, id ident.ReplicaID) bool {
 	return slices.ContainsFunc(want, func(r placement.Replica) bool { return r.ID == id })
 }
 
-// proposeConfChange proposes a membership change. Several parts form one joint configuration, which
+// proposeConfChange proposes a Raft membership change, and reports whether Raft took the proposal.
+// boxes says on which box each added replica is. Several parts form one joint configuration, which
 // Raft leaves automatically.
 func (g *raftGroup) proposeConfChange(boxes map[ident.ReplicaID]ident.BoxID, parts ...*pb.ConfChangeSingle) bool {
 	cc := &pb.ConfChangeV2{Changes: parts}
@@ -235,7 +236,7 @@ func (g *raftGroup) bestSuccessor() ident.ReplicaID {
 	var match uint64
 	for id, pr := range g.rawNode.Status().Progress {
 		r := ident.ReplicaID(id)
-		if r != g.id && g.membership.IsVoter(r) && g.loop.heartbeats.isOnline(g.boxOf(r)) && pr.Match >= match {
+		if r != g.id && g.membership.IsVoter(r) && g.loop.heartbeatTracker.isOnline(g.boxOf(r)) && pr.Match >= match {
 			best, match = r, pr.Match
 		}
 	}

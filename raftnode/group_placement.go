@@ -10,15 +10,15 @@ import "redhen/provision/ident"
 // failed earlier.
 func (l *raftLoop) queryMembership() {
 	if len(l.failedReplicaCreations) > 0 {
-		l.core.hooks.reconcile()
+		l.core.hooks.reconcileReplicas()
 	}
 	for shard, g := range l.groups {
 		if g.memberStatus != statusUnplaced {
 			continue
 		}
 		q := membershipQuery{shard, g.id, g.localReplica.AppliedIndex(), g.compareBeforeRemoval}
-		for _, box := range l.core.circle.holders(shard) {
-			if l.heartbeats.isOnline(box) {
+		for _, box := range l.core.circleReader.otherReplicaHolders(shard) {
+			if l.heartbeatTracker.isOnline(box) {
 				l.enqueueMessage(box, func(f *frame) { f.MembershipQueries = append(f.MembershipQueries, q) }, 32)
 			}
 		}
@@ -28,15 +28,15 @@ func (l *raftLoop) queryMembership() {
 func (l *raftLoop) handleMembershipMessages(from ident.BoxID, f frame) {
 	for _, q := range f.MembershipQueries {
 		if g := l.groups[q.Shard]; g != nil && g.isRemovedMember(from, q) {
-			t := replicaRemovalNotice{q.Shard, q.From}
+			t := replicaRemovalNotice{q.Shard, q.FromReplica}
 			l.enqueueMessage(from, func(f *frame) { f.RemovalNotices = append(f.RemovalNotices, t) }, 32)
 		}
 	}
 	for _, t := range f.RemovalNotices {
 		g := l.groups[t.Shard]
-		if g != nil && g.id == t.To && g.memberStatus == statusUnplaced {
+		if g != nil && g.id == t.ToReplica && g.memberStatus == statusUnplaced {
 			transition(&g.memberStatus, statusRemoved)
-			l.core.hooks.reconcile()
+			l.core.hooks.reconcileReplicas()
 		}
 	}
 }
@@ -45,7 +45,7 @@ func (l *raftLoop) handleMembershipMessages(from ident.BoxID, f frame) {
 // case if the local state includes everything that the asker has applied, and its membership does
 // not list the asker. Replica IDs are never reused, so the answer is final.
 func (g *raftGroup) isRemovedMember(from ident.BoxID, q membershipQuery) bool {
-	return g.localReplica.failure() == nil && len(g.membership.BoxByReplica) > 0 && (g.localReplica.AppliedIndex() >= q.Applied || q.TrustLeader && g.isLeader()) && g.membership.BoxByReplica[q.From] != from
+	return g.localReplica.failure() == nil && len(g.membership.BoxByReplica) > 0 && (g.localReplica.AppliedIndex() >= q.AppliedIndex || q.TrustLeader && g.isLeader()) && g.membership.BoxByReplica[q.FromReplica] != from
 }
 
 // setPlaced records whether the circle state assigns the local replica to this box.
@@ -55,6 +55,6 @@ func (g *raftGroup) setPlaced(isPlaced bool) {
 		transition(&g.memberStatus, statusPlaced)
 	case !isPlaced && g.memberStatus == statusPlaced:
 		transition(&g.memberStatus, statusUnplaced)
-		g.compareBeforeRemoval = g.core.watermarks.IsEnabled() && (g.leaderID == 0 || g.isLeaderless() || g.membership.IsSoleVoter(g.id))
+		g.compareBeforeRemoval = g.core.watermarkTracker.IsEnabled() && (g.leaderID == 0 || g.isLeaderless() || g.membership.IsSoleVoter(g.id))
 	}
 }

@@ -41,7 +41,7 @@ type localSnapshot struct {
 func (r *replica) snapshotForRaft() (*pb.Snapshot, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if s := r.snapshot; s != nil && r.core.now().Sub(s.createdAt) < snapshotMaxAge && proto.Equal(s.meta.GetConfState(), r.Membership().RaftConf) {
+	if s := r.cachedSnapshot; s != nil && r.core.now().Sub(s.createdAt) < snapshotMaxAge && proto.Equal(s.meta.GetConfState(), r.Membership().RaftConf) {
 		return &pb.Snapshot{Metadata: s.meta, Data: wire.MustMarshal(s.ref)}, nil
 	}
 	if !r.snapshotInProgress {
@@ -61,17 +61,17 @@ func (r *replica) makeSnapshot() {
 		r.core.log.Warn("cannot create snapshot", "shard", r.Shard, "err", err)
 		return
 	}
-	if old := r.snapshot; old != nil && old.path != s.path {
+	if old := r.cachedSnapshot; old != nil && old.path != s.path {
 		r.withdrawSnapshot(old)
 	}
-	r.snapshot = s
+	r.cachedSnapshot = s
 	r.core.chunkSync.OfferFile(s.ref.Name, s.path)
 }
 
 // copyState copies a state to a file whose name starts with prefix.
 func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSnapshot, error) {
 	path := fmt.Sprintf("%s%s%d", prefix, statedir.SuffixSnapshot, source.AppliedIndex())
-	c, err := source.State.WriteSnapshot(path)
+	c, err := source.StateStore.WriteSnapshot(path)
 	if err != nil {
 		return nil, err
 	}
@@ -85,8 +85,9 @@ func (r *replica) copyState(source *replicadir.Replica, prefix string) (*localSn
 	}, nil
 }
 
-// expireSnapshots deletes a snapshot that no box has fetched for a long time. A snapshot that is
-// being sent is kept, and other boxes get the same one, because their transfers may be slow too.
+// expireSnapshots deletes the replica's snapshot files that no box has fetched for a long time. If
+// sending is true, the regular snapshot is being sent to a box and counts as new again. It is then
+// kept and also offered to other boxes, whose transfers may be slow too.
 func (r *replica) expireSnapshots(sending bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,14 +95,14 @@ func (r *replica) expireSnapshots(sending bool) {
 		r.withdrawSnapshot(e)
 		r.logEndSnapshot = nil
 	}
-	s := r.snapshot
+	s := r.cachedSnapshot
 	switch {
 	case s == nil:
 	case sending:
 		s.createdAt = r.core.now()
 	case r.core.now().Sub(s.createdAt) > 5*snapshotMaxAge:
 		r.withdrawSnapshot(s)
-		r.snapshot = nil
+		r.cachedSnapshot = nil
 	}
 }
 
@@ -115,10 +116,10 @@ func (r *replica) withdrawSnapshot(s *localSnapshot) {
 func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	switch f := &g.snapshotFetch; {
 	case g.snapshotPhase == snapshotInstalling:
-		g.sendSnapshotFailure(from) // otherwise the sender's Raft would wait for a response
+		g.sendSnapshotFailure(from) // refuse the snapshot explicitly, or the sender's Raft would keep waiting for a response
 		return
 	case g.snapshotPhase == snapshotNone:
-	case f.from != from && m.GetTerm() > f.term: // a new leader; the old one may have vanished during the transfer
+	case f.sourceBox != from && m.GetTerm() > f.term: // switch to the new leader's snapshot, since the old leader may have vanished during the transfer
 		f.startNext = func() { g.fetchSnapshot(from, m) }
 		f.cancel()
 		return
@@ -136,7 +137,7 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 	}
 	ctx, cancel := context.WithCancel(g.core.lifetimeCtx)
 	transition(&g.snapshotPhase, snapshotFetching)
-	g.snapshotFetch = snapshotFetch{from: from, term: m.GetTerm(), cancel: cancel}
+	g.snapshotFetch = snapshotFetch{sourceBox: from, term: m.GetTerm(), cancel: cancel}
 	dst := g.localReplica.receivedSnapshotPath(m.GetSnapshot().GetMetadata().GetIndex())
 	g.core.spawn(func(context.Context) {
 		defer cancel()
@@ -151,7 +152,7 @@ func (g *raftGroup) fetchSnapshot(from ident.BoxID, m *pb.Message) {
 
 // snapshotFetch describes a snapshot download in progress.
 type snapshotFetch struct {
-	from      ident.BoxID
+	sourceBox ident.BoxID
 	term      uint64
 	cancel    context.CancelFunc
 	startNext func() // starts the download from a newer leader instead; nil if there is none
@@ -182,7 +183,7 @@ func (g *raftGroup) onSnapshotFetched(from ident.BoxID, m *pb.Message, err error
 		return
 	}
 	if index := m.GetSnapshot().GetMetadata().GetIndex(); errors.Is(err, errDiverged) && index > g.localReplica.AppliedIndex() {
-		_ = os.Rename(g.localReplica.receivedSnapshotPath(index), g.core.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // on error, the state is fetched again
+		_ = os.Rename(g.localReplica.receivedSnapshotPath(index), g.core.replicaDir.ShardPath(g.shard, statedir.SuffixPeerState)) // keep the download for resolving the divergence; on error, it is fetched again
 		g.core.hooks.onDiverged(g, from, m.GetTerm(), index)
 	}
 	if err == nil {
@@ -205,8 +206,8 @@ func (g *raftGroup) sendSnapshotFailure(to ident.BoxID) {
 
 // handleSnapshotFailure reports a failed snapshot to Raft, so that Raft tries again.
 func (g *raftGroup) handleSnapshotFailure(l snapshotFailure) {
-	delete(g.snapshotsInFlight, l.From)
-	g.rawNode.ReportSnapshot(uint64(l.From), raft.SnapshotFailure)
+	delete(g.snapshotsInFlight, l.FromReplica)
+	g.rawNode.ReportSnapshot(uint64(l.FromReplica), raft.SnapshotFailure)
 	g.markDirty()
 }
 
@@ -222,7 +223,7 @@ func (g *raftGroup) checkSnapshotsInFlight() {
 		switch {
 		case !ok || pr.PendingSnapshot == 0:
 			delete(g.snapshotsInFlight, id)
-		case !g.loop.heartbeats.isOnline(g.boxOf(id)) || g.core.now().Sub(since) > snapshotFetchTimeout:
+		case !g.loop.heartbeatTracker.isOnline(g.boxOf(id)) || g.core.now().Sub(since) > snapshotFetchTimeout:
 			g.handleSnapshotFailure(snapshotFailure{g.shard, id})
 		}
 	}

@@ -68,7 +68,7 @@ func (g *raftGroup) canShrinkTo(target []ident.ReplicaID) bool {
 }
 
 func (g *raftGroup) onlineReplicas(ids []ident.ReplicaID) []ident.ReplicaID {
-	return slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.loop.heartbeats.isOnline(g.boxOf(id)) })
+	return slices.DeleteFunc(slices.Clone(ids), func(id ident.ReplicaID) bool { return !g.loop.heartbeatTracker.isOnline(g.boxOf(id)) })
 }
 
 // majorityHasAllChunks reports whether, for every log entry, a majority of the replicas in target
@@ -76,7 +76,7 @@ func (g *raftGroup) onlineReplicas(ids []ident.ReplicaID) []ident.ReplicaID {
 // ChunkHolders. Entries that were proposed after g.writeHold began and are not in the log yet need
 // no check, because shouldDelayWrite has checked them.
 func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
-	last, err := g.localReplica.Log.LastIndex()
+	last, err := g.localReplica.RaftLog.LastIndex()
 	if err != nil || last < g.writeHold.startIndex {
 		return false
 	}
@@ -95,8 +95,8 @@ func (g *raftGroup) majorityHasAllChunks(target []ident.ReplicaID) bool {
 		return false
 	}
 	for next := from + 1; next <= last; {
-		entries, err := g.localReplica.Log.Entries(next, last+1, entry.MaxSize)
-		if err != nil { // compacted: a replica lacks chunks of entries that were applied long ago
+		entries, err := g.localReplica.RaftLog.Entries(next, last+1, entry.MaxSize)
+		if err != nil { // the entries were compacted, so a replica lacks chunks of entries that were applied long ago
 			return false
 		}
 		for _, e := range entries {

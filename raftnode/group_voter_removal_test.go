@@ -48,8 +48,8 @@ func setCopyCount(t *testing.T, ctx context.Context, b *raftnodetest.Box, space 
 		}); err != nil {
 			t.Fatal(err)
 		}
-		change := circlestate.UpdateSpace{Space: want, IfVersion: want.Version}
-		change.Space.Copies = copies
+		change := circlestate.UpdateSpace{Space: want, IfVersion: want.ModifiedAtIndex}
+		change.Space.DesiredCopyCount = copies
 		out, err := b.Node.ProposeCommand(ctx, circlestate.Command{UpdateSpace: &change})
 		if err == nil && out.Code == circlestate.Done {
 			return

@@ -17,7 +17,7 @@ import (
 // this replica having, if the local disk has lost that entry and the log has not caught up yet.
 // Otherwise it returns false.
 func (r *replica) unreachedWatermark() (entry.Position, bool) {
-	f, ok := r.core.watermarks.RollbackOf(r.Shard, r.ID)
+	f, ok := r.core.watermarkTracker.RollbackOf(r.Shard, r.ID)
 	return f.LastKnownCommit, ok && !f.IsRecoveryAbandoned && !r.LastLogPosition().IsAtLeast(f.LastKnownCommit)
 }
 
@@ -36,7 +36,7 @@ func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 	default:
 		return true
 	}
-	if g.core.watermarks.IsAwaitingReportFrom(from) {
+	if g.core.watermarkTracker.IsAwaitingReportFrom(from) {
 		g.deferredVotes[from] = m
 		return false
 	}
@@ -46,10 +46,12 @@ func (g *raftGroup) admitElectionMessage(from ident.BoxID, m *pb.Message) bool {
 	return !behind || isRequest && entry.Position{Term: m.GetLogTerm(), Index: m.GetIndex()}.IsAtLeast(watermarkPos) || !isRequest && m.GetReject()
 }
 
-// awaitsRollbackCheck reports whether this replica is the only voter, and so needed no votes, and
-// has yet to hear from the given box whether the local disk has lost data.
+// awaitsRollbackCheck reports whether Raft messages to the given box must be withheld, because this
+// replica is the only voter and that box has not yet reported whether the local disk has lost
+// committed entries. A sole voter needs no votes, so it becomes leader without the check that an
+// election would make.
 func (g *raftGroup) awaitsRollbackCheck(to ident.BoxID) bool {
-	return g.membership.IsSoleVoter(g.id) && g.core.watermarks.IsAwaitingReportFrom(to)
+	return g.membership.IsSoleVoter(g.id) && g.core.watermarkTracker.IsAwaitingReportFrom(to)
 }
 
 // onWatermarksReported resumes the election messages that waited for the box from. It is called
@@ -66,23 +68,25 @@ func (l *raftLoop) onWatermarksReported(from ident.BoxID) {
 }
 
 // checkSoleVoterRollback makes a sole voter adopt the state of the box from, if that box remembers
-// a committed entry that the local disk has lost. A sole voter resumes immediately at startup, but
-// it may only appear to be the sole voter because its disk was rolled back.
+// a committed entry that the local disk has lost. A sole voter starts leading immediately at
+// startup. However, if its disk has reverted to older contents, it may have forgotten that other
+// voters were added since.
 func (g *raftGroup) checkSoleVoterRollback(from ident.BoxID) {
-	if f, ok := g.core.watermarks.RollbackOf(g.shard, g.id); ok && f.ReportedBy == from && g.membership.IsSoleVoter(g.id) {
+	if f, ok := g.core.watermarkTracker.RollbackOf(g.shard, g.id); ok && f.ReportedBy == from && g.membership.IsSoleVoter(g.id) {
 		g.core.hooks.onDiverged(g, from, f.LastKnownCommit.Term, f.LastKnownCommit.Index)
 	}
 }
 
-// handleOtherReplicaID handles a Raft message that is addressed to a different replica ID than the
-// local one. This box may have had that ID before its disk was rolled back. The replica of a space
-// learns its correct ID from the circle state, but the circle shard cannot. If another box confirms
-// the rollback, the method therefore treats the circle shard's log as lost.
+// handleOtherReplicaID handles a Raft message that is addressed to replica id, which is not the
+// local replica. This box may have had that ID before its disk reverted to older contents. A
+// space's replica would learn its correct ID from the circle state, but the circle shard's replica
+// cannot, because it stores that outdated state itself. If another box confirms the data loss, the
+// method therefore treats the circle shard's log as lost, which starts its repair.
 func (g *raftGroup) handleOtherReplicaID(id ident.ReplicaID) {
 	if g.shard != ident.CircleShard || id < g.id || g.localReplica.timeWithoutLeader() < 2*partitionTimeout && !g.membership.IsSoleVoter(g.id) {
 		return
 	}
-	if _, was := g.core.watermarks.RollbackOf(g.shard, id); was {
+	if _, was := g.core.watermarkTracker.RollbackOf(g.shard, id); was {
 		g.core.hooks.onLogLost(g)
 	}
 }

@@ -71,10 +71,10 @@ func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
 		for i := range 16 {
 			wg.Go(func() {
 				for k := 0; time.Now().Before(end); k++ {
-					op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("%d-%d", i, k)}
+					op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: fmt.Sprintf("%d-%d", i, k)}
 					out, copies, err := a.Node.Space(sp).Write(ctx, a.Account, op, 0)
 					if err != nil || copies > 1 {
-						t.Errorf("write %s: kept in %d houses (%v), index %d", op.Name, copies, err, out.Index)
+						t.Errorf("write %s: kept in %d houses (%v), index %d", op.Name, copies, err, out.LogIndex)
 						return
 					}
 					writes.Add(1)
@@ -106,7 +106,7 @@ func TestPromotion_SucceedsUnderLoad(t *testing.T) {
 		for i := range 64 {
 			wg.Go(func() {
 				for k := 0; !stop.Load() && ctx.Err() == nil; k++ {
-					op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("%d-%d", i, k)}
+					op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: fmt.Sprintf("%d-%d", i, k)}
 					if _, _, err := a.Node.Space(sp).Write(ctx, a.Account, op, 0); err != nil {
 						t.Errorf("write %s: %v", op.Name, err)
 						return

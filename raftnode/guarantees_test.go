@@ -411,8 +411,8 @@ func TestRead_RepairsCorruptChunkFromPeer(t *testing.T) {
 		b := c.Box("b")
 		corruptAllChunks(t, b)
 		mustGet(t, ctx, b, space, "photo", patternBytes(2<<20))
-		if sh := shardStatusAt(t, ctx, b, space); sh.Repairs == 0 || sh.FailureReason != "" {
-			t.Errorf("status: mended %d, stopped %q; want mended chunks", sh.Repairs, sh.FailureReason)
+		if sh := shardStatusAt(t, ctx, b, space); sh.RepairCount == 0 || sh.FailureReason != "" {
+			t.Errorf("status: mended %d, stopped %q; want mended chunks", sh.RepairCount, sh.FailureReason)
 		}
 		c.Network.Partition([]ident.BoxID{b.Key.BoxID()})
 		mustGet(t, ctx, b, space, "photo", patternBytes(2<<20)) // the local copy is intact again

@@ -15,11 +15,11 @@ import (
 type healthTracker struct {
 	log *slog.Logger
 
-	mu          sync.Mutex // guards the fields below
-	shardErrors map[ident.ShardID]error
-	repairs     map[ident.ShardID]repairCounts
-	branchEnds  map[ident.ShardID]entry.Position // per shard, the highest log position of any diverged state that was set aside for merging
-	quarantined []QuarantinedJournal
+	mu                  sync.Mutex // guards the fields below
+	shardErrors         map[ident.ShardID]error
+	repairCountsByShard map[ident.ShardID]repairCounts
+	branchEnds          map[ident.ShardID]entry.Position // per shard, the highest log position of any diverged state that was set aside for merging
+	quarantinedJournals []QuarantinedJournal
 }
 
 // ErrJournalCorrupt means that a journal, the file that stores a space's uncommitted writes, was
@@ -32,7 +32,7 @@ var ErrJournalCorrupt = errors.New("the journal was damaged")
 // yet. The file is kept until [Node.DiscardQuarantinedJournals] is called.
 type QuarantinedJournal struct {
 	Space               ident.ShardID
-	File                string   // the file's base name
+	FileName            string   // the file's base name
 	RecoveredWriteCount int      // number of readable writes; they are proposed like any others
 	LostFileNames       []string // files whose writes could not be recovered; see [journal.SalvageResult]
 
@@ -68,32 +68,32 @@ func (h *healthTracker) clearErrorIfIs(shard ident.ShardID, kind error) {
 func (h *healthTracker) recordRepairs(shard ident.ShardID, more repairCounts) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	m := h.repairs[shard]
-	h.repairs[shard] = repairCounts{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvagedLogs + more.salvagedLogs, m.divergences + more.divergences}
+	m := h.repairCountsByShard[shard]
+	h.repairCountsByShard[shard] = repairCounts{m.chunks + more.chunks, m.states + more.states, m.logs + more.logs, m.salvagedLogs + more.salvagedLogs, m.divergences + more.divergences}
 }
 
 // QuarantinedJournals implements [Node.QuarantinedJournals].
 func (h *healthTracker) QuarantinedJournals() []QuarantinedJournal {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.quarantined)
+	return slices.Clone(h.quarantinedJournals)
 }
 
 // addQuarantined records a quarantined file, replacing any earlier record of the same file.
 func (h *healthTracker) addQuarantined(d QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.quarantined = append(slices.DeleteFunc(h.quarantined, d.isSameFile), d)
+	h.quarantinedJournals = append(slices.DeleteFunc(h.quarantinedJournals, d.isSameFile), d)
 }
 
 // removeQuarantined removes the record of a quarantined file.
 func (h *healthTracker) removeQuarantined(d QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.quarantined = slices.DeleteFunc(h.quarantined, d.isSameFile)
+	h.quarantinedJournals = slices.DeleteFunc(h.quarantinedJournals, d.isSameFile)
 }
 
-func (d QuarantinedJournal) isSameFile(o QuarantinedJournal) bool { return d.File == o.File }
+func (d QuarantinedJournal) isSameFile(o QuarantinedJournal) bool { return d.FileName == o.FileName }
 
 // recordBranchEnd records the last applied log position of a branch (a diverged state that was set
 // aside for merging), unless an earlier branch of the shard had a higher one.
@@ -115,5 +115,5 @@ func (h *healthTracker) branchEnd(shard ident.ShardID) entry.Position {
 func (h *healthTracker) report() (map[ident.ShardID]error, map[ident.ShardID]repairCounts, []QuarantinedJournal) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return maps.Clone(h.shardErrors), maps.Clone(h.repairs), slices.Clone(h.quarantined)
+	return maps.Clone(h.shardErrors), maps.Clone(h.repairCountsByShard), slices.Clone(h.quarantinedJournals)
 }

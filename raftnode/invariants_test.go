@@ -45,7 +45,7 @@ func (w *testEnv) checkFinalInvariants() {
 	if !w.disksRollBack {
 		checkOneLeaderPerTerm(w.T, w.c, w.sharing.albumsCreatedOnBranch()...)
 	}
-	if logLines := w.c.Logs.Find("", "states have diverged"); len(logLines) > 0 && !w.disksRollBack && !*lyingDisksFlag {
+	if logLines := w.c.Logs.Find("", "replica states have diverged"); len(logLines) > 0 && !w.disksRollBack && !*lyingDisksFlag {
 		w.Errorf("states have parted, and no disk forgot: %v", logLines)
 	}
 	w.checkSyncClientsRecover()
@@ -85,7 +85,7 @@ func (w *testEnv) checkOneVotePerHouse(shard ident.ShardID) {
 			votes := map[string]string{}
 			for _, m := range sh.Members {
 				name := w.c.BoxName(m.Box)
-				if house := w.c.Box(name).House; m.IsVoter {
+				if house := w.c.Box(name).HouseName; m.IsVoter {
 					if other := votes[house]; other != "" {
 						w.Errorf("shard %s: %s and %s both vote, and both stand in %s", shard, name, other, house)
 					}
@@ -111,7 +111,7 @@ func (w *testEnv) checkChunksInTwoHouses() {
 		houses := map[string]bool{}
 		for _, b := range remaining {
 			if hasChunkOnDisk(b, chunk.Sum([]byte(k.content))) {
-				houses[b.House] = true
+				houses[b.HouseName] = true
 			}
 		}
 		if len(houses) < 2 {
@@ -139,7 +139,7 @@ func (w *testEnv) eventually(name string, ok func() (bool, error)) bool {
 		}
 		for _, sh := range st.Shards {
 			w.Logf("%s: %s (leads %v, leader %s, term %d, applied %d, asleep %v)", b.Name, w.c.FormatShardStatus(sh), sh.IsLeader,
-				w.c.BoxName(sh.Leader), sh.Term, sh.AppliedIndex, sh.IsRaftGroupAsleep)
+				w.c.BoxName(sh.LeaderBox), sh.Term, sh.AppliedIndex, sh.IsRaftGroupAsleep)
 		}
 	}
 	return false
@@ -196,7 +196,7 @@ func (w *testEnv) restoreTrash() {
 // content.
 func (w *testEnv) checkAllWritesAt(b *raftnodetest.Box) {
 	s := b.Node.Space(w.space)
-	found := map[catalog.WriteID]catalog.Version{}
+	found := map[catalog.WriteID]catalog.FileVersion{}
 	at := map[catalog.WriteID]string{}
 	for after := ""; ; {
 		list, err := s.List(w.ctx, "", after, 1000)
@@ -242,7 +242,7 @@ func (w *testEnv) isLossExcused(k ackedWrite) bool {
 	return k.copies < 2 && (w.destroyed[k.box] || k.runID <= w.lastLossyRun[k.box])
 }
 
-func (w *testEnv) checkContent(b *raftnodetest.Box, v catalog.Version, k ackedWrite) {
+func (w *testEnv) checkContent(b *raftnodetest.Box, v catalog.FileVersion, k ackedWrite) {
 	r := b.Node.Space(w.space).Open(w.ctx, v.Content)
 	defer r.Close()
 	got := make([]byte, len(k.content))

@@ -24,7 +24,7 @@ func setUpCorruptJournal(t *testing.T, n *singleNodeFixture, space ident.ShardID
 	n.createLearnerShard(space, keyFromName(t, "other").BoxID())
 	time.Sleep(partitionTimeout + time.Second)
 	for _, name := range []string{"first", "second", "third"} {
-		op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: name}
+		op := catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: name}
 		if _, copies, err := n.spaces.Space(space).Write(t.Context(), "", op, 0); err != nil || copies != 1 {
 			t.Fatalf("%s: kept in %d houses, %v", name, copies, err)
 		}
@@ -66,8 +66,8 @@ func TestJournal_CorruptionBlocksGC(t *testing.T) {
 			if err := n.gcRoots.checkGCAllowed(t.Context()); !errors.Is(err, ErrJournalCorrupt) {
 				t.Errorf("garbage: %v, want %v", err, ErrJournalCorrupt)
 			}
-			n.core.health.setError(7, errors.New("the disk is full"))
-			n.core.health.setError(7, nil)
+			n.core.healthTracker.setError(7, errors.New("the disk is full"))
+			n.core.healthTracker.setError(7, nil)
 		}
 		if err := n.DiscardQuarantinedJournals(); err != nil {
 			t.Fatal(err)
@@ -84,7 +84,7 @@ func TestJournal_SalvagesReadableWrites(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		setUpCorruptJournal(t, n, 7)
 		want := []string{"first", "third"}
-		if quarantined := n.core.health.QuarantinedJournals(); len(quarantined) != 1 || quarantined[0].RecoveredWriteCount != len(want) || !slices.Equal(quarantined[0].LostFileNames, []string{"second"}) {
+		if quarantined := n.core.healthTracker.QuarantinedJournals(); len(quarantined) != 1 || quarantined[0].RecoveredWriteCount != len(want) || !slices.Equal(quarantined[0].LostFileNames, []string{"second"}) {
 			t.Errorf("kept aside: %+v, want one of which %d writes were read", quarantined, len(want))
 		}
 		if got := n.listRootNames(7); !slices.Equal(got, want) {
@@ -93,7 +93,7 @@ func TestJournal_SalvagesReadableWrites(t *testing.T) {
 		if err := n.DiscardQuarantinedJournals(); err != nil {
 			t.Fatal(err)
 		}
-		st, err := n.reporter.Status(t.Context())
+		st, err := n.statusReporter.Status(t.Context())
 		if err != nil || len(st.Shards) != 1 || st.Shards[0].QuarantinedFile != "" || st.Shards[0].JournaledWrites != len(want) {
 			t.Errorf("status: %+v, %v; want nothing damaged, %d writes in the journal", st.Shards, err, len(want))
 		}
@@ -119,8 +119,8 @@ func TestJournal_SurvivesLossOfItsDirectory(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.startNode()
-		if got := n.listRootNames(7); len(got) != 1 || len(n.core.health.QuarantinedJournals()) != 0 {
-			t.Errorf("readers see %q; damaged: %v", got, n.core.health.QuarantinedJournals())
+		if got := n.listRootNames(7); len(got) != 1 || len(n.core.healthTracker.QuarantinedJournals()) != 0 {
+			t.Errorf("readers see %q; damaged: %v", got, n.core.healthTracker.QuarantinedJournals())
 		}
 	})
 }
@@ -136,7 +136,7 @@ func TestJournal_OldEraWritesAreAddedOnce(t *testing.T) {
 	for i := range uint64(numWrites) {
 		mustApplyWrite(t, rep, i+2, catalog.Write{
 			ID: catalog.WriteID{Box: s.core.cfg.Box, Incarnation: 1, Seq: i + 1}, Time: 1,
-			Op: catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprint(i), ModTime: 1},
+			Op: catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: fmt.Sprint(i), ModTime: 1},
 		})
 	}
 	theirs, err := kv.Open(s.core.replicaDir.ShardPath(rep.Shard, statedir.SuffixPeerState))
@@ -156,7 +156,7 @@ func TestJournal_OldEraWritesAreAddedOnce(t *testing.T) {
 	}
 	go func() {
 		defer close(ended)
-		if err := s.core.recovery.PrepareBranch(rep.Replica, 1); err != nil {
+		if err := s.core.recoverer.PrepareBranch(rep.Replica, 1); err != nil {
 			t.Error(err)
 		}
 	}()

@@ -16,10 +16,10 @@ import (
 // replicaLifecycle starts replicas and ends them (lifecycle_end.go). Higher-level components decide
 // when.
 type replicaLifecycle struct {
-	core     *nodeCore
-	loop     *raftLoop
-	eventLog *eventLogger
-	branches *branchMerger
+	core         *nodeCore
+	loop         *raftLoop
+	eventLog     *eventLogger
+	branchMerger *branchMerger
 }
 
 // createAndWait creates a local replica and waits until it has started. The parameter first is the
@@ -33,7 +33,7 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 	if lc.core.replicas.get(shard) != nil {
 		return fmt.Errorf("shard %s: this box holds a replica already", shard)
 	}
-	if lc.core.cfg.RaftLog.IsDiskFull() { // creating a replica waits for the log, and the loop must not block
+	if lc.core.cfg.RaftLog.IsDiskFull() { // fail early: creating a replica would wait for a write to the full log and block the Raft loop
 		return fmt.Errorf("shard %s: %w", shard, chunk.ErrDiskFull)
 	}
 	if id <= lc.core.replicaDir.HighestUsedReplicaID(shard) {
@@ -56,7 +56,7 @@ func (lc *replicaLifecycle) create(shard ident.ShardID, id ident.ReplicaID, firs
 		err = lc.core.replicaDir.MarkReplicaIDUsed(shard, id)
 	}
 	if err != nil {
-		return errors.Join(err, rep.State.Close())
+		return errors.Join(err, rep.StateStore.Close())
 	}
 	return lc.addAndStart(rep)
 }
@@ -73,15 +73,15 @@ func (lc *replicaLifecycle) recreate(shard ident.ShardID, id ident.ReplicaID) er
 	if !rep.currentPhase().needsRepair() && rep.AppliedIndex() == 0 {
 		rep.setPhase(phaseNoLog)
 		if err := rep.MarkLogLost(); err != nil {
-			return errors.Join(err, rep.State.Close())
+			return errors.Join(err, rep.StateStore.Close())
 		}
 	}
 	return lc.addAndStart(rep)
 }
 
-// open opens the files of a replica. If the previous replica of the shard has collected files from
-// which to restore its corrupt state (pooledRestoreFiles), the method uses them and then deletes
-// them.
+// open opens the files of a replica. If the shard's previous local replica had a corrupt state and
+// downloaded other boxes' files to restore it from (pooledRestoreFiles), the method restores the
+// state from those files and then deletes them.
 func (lc *replicaLifecycle) open(shard ident.ShardID, id ident.ReplicaID) (*replica, error) {
 	var pooled []string
 	if before := lc.core.replicas.get(shard); before != nil {
@@ -102,16 +102,16 @@ func (lc *replicaLifecycle) replicaFromFiles(files *replicadir.Replica, found re
 	r := lc.newReplica(files)
 	r.replicaCtx, r.cancelReplicaCtx = context.WithCancel(lc.core.lifetimeCtx)
 	r.restoreErr, r.Applier.OnWrite = found.RestoreErr, r.onWriteApplied
-	r.State.OnDamage(r.fail)
+	r.StateStore.OnDamage(r.fail)
 	r.loadCatalogInfo()
-	r.Log.SetSnapshotFunc(r.snapshotForRaft)
+	r.RaftLog.SetSnapshotFunc(r.snapshotForRaft)
 	if found.SalvagedReplica != nil {
 		r.salvagedState = lc.newReplica(found.SalvagedReplica)
 		r.salvagedState.loadCatalogInfo()
-		context.AfterFunc(r.replicaCtx, func() { found.SalvagedReplica.State.Close() })
+		context.AfterFunc(r.replicaCtx, func() { found.SalvagedReplica.StateStore.Close() })
 	}
 	if found.WasStateRestored {
-		lc.core.health.recordRepairs(r.Shard, repairCounts{states: 1})
+		lc.core.healthTracker.recordRepairs(r.Shard, repairCounts{states: 1})
 	}
 	switch {
 	case found.IsLogLost:
@@ -153,7 +153,7 @@ func (lc *replicaLifecycle) start(rep *replica) error {
 	rep.setPhase(phaseRunning)
 	lc.eventLog.checkLossReport(rep)
 	if voters := g.membership.Voters(); len(voters) == 1 && voters[0] == g.id {
-		if err := g.rawNode.Campaign(); err != nil { // no other replica could win
+		if err := g.rawNode.Campaign(); err != nil { // this replica is the only voter, so it need not wait for an election timeout
 			return fmt.Errorf("start raft of shard %s: %w", rep.Shard, err)
 		}
 	} else if len(voters) > 0 && voters[0] == g.id && rep.AppliedIndex() == 1 {
@@ -183,7 +183,7 @@ func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 	rep := g.localReplica
 	rep.fail(ErrLogLost)
 	if err := rep.MarkLogLost(); err != nil {
-		lc.core.health.setError(g.shard, err)
+		lc.core.healthTracker.setError(g.shard, err)
 	}
 	lc.reopen(rep)
 }
@@ -193,11 +193,11 @@ func (lc *replicaLifecycle) handleLostLog(g *raftGroup) {
 // journal file, which is kept.
 func (lc *replicaLifecycle) removeFormerMember(g *raftGroup) {
 	if err := lc.core.replicaDir.MarkReplicaIDUsed(g.shard, g.id); err != nil {
-		lc.core.health.setError(g.shard, err)
+		lc.core.healthTracker.setError(g.shard, err)
 		return
 	}
-	if err := lc.core.recovery.JournalOwnWrites(g.shard); err != nil {
-		lc.core.health.setError(g.shard, err)
+	if err := lc.core.recoverer.JournalOwnWrites(g.shard); err != nil {
+		lc.core.healthTracker.setError(g.shard, err)
 		return
 	}
 	lc.endReplica(g.localReplica, endReplicaOptions{disposition: dispositionDelete})

@@ -56,7 +56,7 @@ func (lc *replicaLifecycle) endReplica(rep *replica, e endReplicaOptions) {
 		e.onDone(errReplicaNotActive)
 		return
 	case phase.needsRepair():
-		lc.core.spawn(rep.runApplier) // a replica that awaits repair has no applier yet
+		lc.core.spawn(rep.runApplier) // start the goroutine that runs the final steps; a replica that awaits repair has none yet
 	}
 	delete(lc.loop.groups, rep.Shard)
 	rep.setPhase(phaseEnding)
@@ -85,7 +85,7 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 			e.onDone(err)
 		})
 	case err != nil: // the disk may be full
-		lc.core.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
+		lc.core.healthTracker.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
 		lc.core.loopQueue.put(func() { e.onDone(err) })
 		if replicadir.FileExists(rep.StatePath) {
 			next = rep.ID
@@ -105,22 +105,22 @@ func (lc *replicaLifecycle) runFinalSteps(rep *replica, e endReplicaOptions) {
 // last job of rep's applier goroutine, because restoring a state may take minutes, which must not
 // block the Raft loop.
 func (lc *replicaLifecycle) openSuccessor(rep *replica, id ident.ReplicaID, onDone func(error)) {
-	if err := rep.State.Close(); err != nil {
+	if err := rep.StateStore.Close(); err != nil {
 		lc.core.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
 	}
 	for wait := time.Duration(0); sleepCtx(lc.core.lifetimeCtx, wait); {
-		if rep.Shard != ident.CircleShard && errors.Is(lc.core.circle.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
-			wait = minRetryDelay // restoring a space needs the circle state
+		if rep.Shard != ident.CircleShard && errors.Is(lc.core.circleReader.ViewCircleState(func(circlestate.View) error { return nil }), kv.ErrClosed) {
+			wait = minRetryDelay // wait until the circle state is open again, because restoring a space's state needs it
 			continue
 		}
 		fresh, err := lc.open(rep.Shard, id)
 		if err != nil {
-			lc.core.health.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
+			lc.core.healthTracker.setError(rep.Shard, fmt.Errorf("%w: %w", errNotRepaired, err))
 			wait = restoreRetryDelay
 			continue
 		}
 		if callOnAndAwait(lc.core.lifetimeCtx, lc.core.loopQueue, func(done func(error)) { onDone(lc.replace(rep, fresh)); done(nil) }) != nil {
-			fresh.State.Close() // the loop has ended
+			fresh.StateStore.Close() // the Raft loop has stopped, so the new replica will never be started
 		}
 		return
 	}
@@ -131,14 +131,14 @@ func (lc *replicaLifecycle) replace(rep, fresh *replica) error {
 	lc.core.replicas.put(fresh)
 	rep.setPhase(phaseEnded)
 	if err := lc.start(fresh); err != nil {
-		lc.core.health.setError(rep.Shard, err)
+		lc.core.healthTracker.setError(rep.Shard, err)
 		return err
 	}
 	for _, resolved := range []error{errNotRepaired, kv.ErrDamaged, kv.ErrClosed} {
-		lc.core.health.clearErrorIfIs(rep.Shard, resolved)
+		lc.core.healthTracker.clearErrorIfIs(rep.Shard, resolved)
 	}
 	rep.notifyChanged()
-	lc.core.hooks.reconcile() // apply the changes of replica assignments that were skipped during the replacement
+	lc.core.hooks.reconcileReplicas() // apply the changes of replica assignments that were skipped during the replacement
 	return nil
 }
 
@@ -151,11 +151,11 @@ func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 	}
 	lc.core.log.Info("saved the old era's state as a branch", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
-		if err := lc.branches.open(rep.BranchPath()); err != nil {
-			lc.core.health.setError(rep.Shard, err)
+		if err := lc.branchMerger.open(rep.BranchPath()); err != nil {
+			lc.core.healthTracker.setError(rep.Shard, err)
 		}
 	})
-	lc.core.hooks.reconcile()
+	lc.core.hooks.reconcileReplicas()
 	return nil
 }
 
@@ -163,7 +163,7 @@ func (lc *replicaLifecycle) convertToBranch(rep *replica) error {
 func (lc *replicaLifecycle) remove(rep *replica) {
 	lc.core.log.Info("replica ended", "shard", rep.Shard, "replica", rep.ID)
 	lc.release(rep, func() {
-		if err := errors.Join(rep.State.Close(), rep.RemoveFiles(), rep.removeNameIndex()); err != nil {
+		if err := errors.Join(rep.StateStore.Close(), rep.RemoveFiles(), rep.removeNameIndex()); err != nil {
 			lc.core.log.Warn("cannot remove state file", "shard", rep.Shard, "err", err)
 		}
 	})

@@ -135,7 +135,7 @@ func (w *testEnv) barrierRead(ctx context.Context, b *raftnodetest.Box, name str
 	if b.RunGeneration() != runID || runID%2 == 0 {
 		return e, raftnodetest.ErrBoxDown
 	}
-	w.registerOps.recordOp(call, registerInput{FileName: name}, registerOutput{ReadVersion: e.Version})
+	w.registerOps.recordOp(call, registerInput{FileName: name}, registerOutput{ReadVersion: e.VersionID})
 	return e, nil
 }
 
@@ -146,7 +146,7 @@ func (w *testEnv) writeRegister(ctx context.Context, b *raftnodetest.Box, i, n i
 		return
 	}
 	op, err := b.PreparePutFile(ctx, w.space, name, fmt.Appendf(nil, "<%d>", n))
-	if err != nil || op.BaseWrite != base.Version {
+	if err != nil || op.BaseWrite != base.VersionID {
 		return
 	}
 	runID, call := b.RunGeneration(), w.registerOps.nextTimestamp()
@@ -155,14 +155,14 @@ func (w *testEnv) writeRegister(ctx context.Context, b *raftnodetest.Box, i, n i
 		return
 	}
 	out, copies, err := node.Space(w.space).Write(ctx, b.Account, op, 0)
-	if out.Version.IsZero() {
+	if out.VersionID.IsZero() {
 		return // the write was not even accepted
 	}
 	known := err == nil && copies > 1 && b.RunGeneration() == runID && runID%2 == 1
-	w.registerOps.recordOp(call, registerInput{name, op.BaseWrite, out.Version}, registerOutput{Succeeded: out.Status == catalog.Done, OutcomeUnknown: !known})
+	w.registerOps.recordOp(call, registerInput{name, op.BaseWrite, out.VersionID}, registerOutput{Succeeded: out.Status == catalog.Done, OutcomeUnknown: !known})
 	if err == nil && b.RunGeneration() == runID && runID%2 == 1 {
 		w.mu.Lock()
-		w.ackedWrites = append(w.ackedWrites, ackedWrite{out.Version, b.Name, runID, copies, fmt.Sprintf("<%d>", n), true, time.Now()})
+		w.ackedWrites = append(w.ackedWrites, ackedWrite{out.VersionID, b.Name, runID, copies, fmt.Sprintf("<%d>", n), true, time.Now()})
 		w.mu.Unlock()
 	}
 }

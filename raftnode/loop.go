@@ -19,12 +19,12 @@ type raftLoop struct {
 	failedReplicaCreations map[ident.ShardID]bool // shards whose replica could not be created, perhaps because the disk was full
 	outgoingFrames         map[ident.BoxID]*frame // messages for each box, sent at the end of the current loop iteration
 	outgoingFrameBytes     map[ident.BoxID]int
-	heartbeats             *heartbeatTracker
+	heartbeatTracker       *heartbeatTracker
 	logWatchdog            logWatchdog
-	departed               departedBoxes
+	departedBoxes          departedBoxes
 	placements             placementCache
 	fatalErr               error
-	quit                   bool
+	shouldQuit             bool
 	readIndexSeq           atomic.Uint64 // makes each readIndex attempt unique
 }
 
@@ -33,9 +33,9 @@ func newRaftLoop(b *nodeCore) *raftLoop {
 		core: b, groups: map[ident.ShardID]*raftGroup{}, failedReplicaCreations: map[ident.ShardID]bool{},
 		outgoingFrames: map[ident.BoxID]*frame{}, outgoingFrameBytes: map[ident.BoxID]int{},
 	}
-	l.heartbeats = &heartbeatTracker{
-		cfg: &b.cfg, log: b.log, bootID: b.bootID, peers: b.peers, watermarks: b.watermarks, interruptions: &b.interruptions,
-		loop: l, keepalive: newKeepaliveSender(b.cfg.Net, b.peers), peerStates: map[ident.BoxID]*peerHeartbeatState{},
+	l.heartbeatTracker = &heartbeatTracker{
+		cfg: &b.cfg, log: b.log, bootID: b.bootID, peers: b.peerTracker, watermarkTracker: b.watermarkTracker, interruptionCounter: &b.interruptionCounter,
+		loop: l, keepaliveSender: newKeepaliveSender(b.cfg.Net, b.peerTracker), peerStates: map[ident.BoxID]*peerHeartbeatState{},
 	}
 	return l
 }
@@ -45,11 +45,11 @@ func (l *raftLoop) run(ctx context.Context) error {
 	defer tick.Stop()
 	heartbeatTicker := time.NewTicker(heartbeatInterval)
 	defer heartbeatTicker.Stop()
-	defer l.heartbeats.keepalive.stop()
+	defer l.heartbeatTracker.keepaliveSender.stop()
 	flush := time.NewTicker(flushInterval)
 	defer flush.Stop()
 	done, deadline := ctx.Done(), (<-chan time.Time)(nil)
-	for l.fatalErr == nil && !l.quit {
+	for l.fatalErr == nil && !l.shouldQuit {
 		select {
 		case <-done:
 			done, deadline = nil, time.After(leaderTransferTimeout)
@@ -58,9 +58,9 @@ func (l *raftLoop) run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			l.tick()
-			l.quit = done == nil && !l.hasLeadershipToTransfer()
+			l.shouldQuit = done == nil && !l.hasLeadershipToTransfer()
 		case <-heartbeatTicker.C:
-			l.heartbeats.sendAll()
+			l.heartbeatTracker.sendAll()
 			l.checkLogHealth()
 			l.raiseLevelIfReady()
 			l.reconcileMemberships()
@@ -83,7 +83,7 @@ func (l *raftLoop) tick() {
 		g.tick()
 		g.sleepIfIdle()
 	}
-	l.heartbeats.detectOverdueBoxes()
+	l.heartbeatTracker.detectOverdueBoxes()
 }
 
 // processDirtyGroups processes every group that has pending work, and then sends the resulting
@@ -129,7 +129,7 @@ func (l *raftLoop) sendFrame(to ident.BoxID) {
 // receive accepts a frame from the network and queues it for the loop.
 func (l *raftLoop) receive(from ident.BoxID, b []byte) {
 	if isShortHeartbeat(b) {
-		l.core.loopQueue.put(func() { l.heartbeats.handleShortHeartbeat(from, b) })
+		l.core.loopQueue.put(func() { l.heartbeatTracker.handleShortHeartbeat(from, b) })
 		return
 	}
 	f, err := decodeFrame(b)
@@ -142,12 +142,12 @@ func (l *raftLoop) receive(from ident.BoxID, b []byte) {
 
 func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 	// mutant: accept Raft frames from a stolen box
-	if l.departed[from].stolen {
+	if l.departedBoxes[from].stolen {
 		return
 	}
-	l.heartbeats.recordFrame(from)
+	l.heartbeatTracker.recordFrame(from)
 	if f.isEmpty() {
-		l.heartbeats.stateOf(from).peerSupportsShortHeartbeats = true
+		l.heartbeatTracker.stateOf(from).peerSupportsShortHeartbeats = true
 	}
 	for _, rm := range f.RaftMessages {
 		g := l.groups[rm.Shard]
@@ -159,7 +159,7 @@ func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 		}
 	}
 	for _, s := range f.SleepMessages {
-		if g := l.groups[s.Shard]; g != nil && g.boxOf(s.Leader) == from {
+		if g := l.groups[s.Shard]; g != nil && g.boxOf(s.LeaderReplica) == from {
 			g.handleSleep(s)
 		}
 	}
@@ -169,24 +169,24 @@ func (l *raftLoop) handleFrame(from ident.BoxID, f frame) {
 		}
 	}
 	for _, lost := range f.SnapshotFailures {
-		if g := l.groups[lost.Shard]; g != nil && g.boxOf(lost.From) == from {
+		if g := l.groups[lost.Shard]; g != nil && g.boxOf(lost.FromReplica) == from {
 			g.handleSnapshotFailure(lost)
 		}
 	}
 	for _, q := range f.ProgressRequests {
-		if g := l.groups[q.Shard]; g != nil && g.id == q.To {
+		if g := l.groups[q.Shard]; g != nil && g.id == q.ToReplica {
 			g.handleExpectedChecksum(from, q.ExpectedChecksum)
 			g.sendChunkProgress(from, q.WantChecksum)
 		}
 	}
 	for _, t := range f.ProgressReports {
-		if g := l.groups[t.Shard]; g != nil && g.boxOf(t.From) == from {
+		if g := l.groups[t.Shard]; g != nil && g.boxOf(t.FromReplica) == from {
 			g.handleChunkProgress(t)
 		}
 	}
 	l.handleMembershipMessages(from, f)
 	if f.Heartbeat != nil {
-		l.heartbeats.handleHeartbeat(from, *f.Heartbeat)
+		l.heartbeatTracker.handleHeartbeat(from, *f.Heartbeat)
 	}
 }
 

@@ -72,7 +72,8 @@ func (l *raftLoop) barrier(ctx context.Context, shard ident.ShardID) error {
 }
 
 // waitForCommittedView waits until local readers see only committed entries and this box's own
-// pending writes.
+// pending writes. During and shortly after a loss of quorum, they also see log entries that may not
+// be committed.
 func (r *replica) waitForCommittedView(ctx context.Context) error {
 	for {
 		if tail, _ := r.stillVisibleTail(); len(tail) == 0 && !r.isPartitioned() {
@@ -91,7 +92,7 @@ func (r *replica) waitForCommittedView(ctx context.Context) error {
 // waitForIndex waits until the state has applied the given index.
 func (r *replica) waitForIndex(ctx context.Context, index uint64) error {
 	for {
-		change := r.changes()
+		change := r.changeChan()
 		if r.AppliedIndex() >= index {
 			return nil
 		}

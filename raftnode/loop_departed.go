@@ -14,15 +14,15 @@ type departedBoxes map[ident.BoxID]departedBox
 
 // departedBox describes one box that has left the circle.
 type departedBox struct {
-	withholdCircleState bool // send it no circle shard entries: its release cannot read them, or it is locked out
+	withholdCircleState bool // send it no circle shard entries, because its software cannot read them or its access was revoked
 	stolen              bool // everything that it sends is ignored
 }
 
 func departedBoxesOf(v circlestate.View) departedBoxes {
 	out := departedBoxes{}
-	for _, b := range v.Roster().Boxes() {
+	for _, b := range v.Roster().AllBoxes() {
 		if b.Status != roster.StatusActive { // a retired box still gets entries, so that it learns that its retirement was committed
-			tooOld := b.Status != roster.StatusRetired && max(v.BoxSettings(b.ID).SupportedLevel, 1) < v.Level()
+			tooOld := b.Status != roster.StatusRetired && max(v.BoxSettings(b.ID).SupportedLevel, 1) < v.FormatLevel()
 			out[b.ID] = departedBox{withholdCircleState: b.Status.IsLockedOut() || tooOld, stolen: b.Status == roster.StatusStolen}
 		}
 	}
@@ -31,8 +31,9 @@ func departedBoxesOf(v circlestate.View) departedBoxes {
 
 // shouldWithhold reports whether a Raft message must not be sent to a box because that box has left
 // the circle. Such a box gets no messages for spaces, since it must not receive files any more. It
-// gets no entries of the circle shard if it is locked out or its release is too old. An entry in a
-// newer format would stop its replica, and the box could then not serve its own users.
+// gets no entries of the circle shard if its access was revoked or its software is too old. In the
+// latter case, an entry in a newer format would stop its replica, and the box could then not serve
+// its own users.
 func (o departedBoxes) shouldWithhold(box ident.BoxID, shard ident.ShardID, m *pb.Message) bool {
 	b, out := o[box]
 	if shard != ident.CircleShard {
@@ -45,8 +46,8 @@ func (o departedBoxes) shouldWithhold(box ident.BoxID, shard ident.ShardID, m *p
 // whose leader is among them. Heartbeats of such a box are not watched, so an idle shard that has
 // stopped ticking would never notice that its leader is gone.
 func (l *raftLoop) setDeparted(out departedBoxes) {
-	before := l.departed
-	l.departed = out
+	before := l.departedBoxes
+	l.departedBoxes = out
 	if _, self := out[l.core.cfg.Box]; self {
 		return
 	}

@@ -40,11 +40,11 @@ type raftMessage struct {
 // sleepMessage is a leader's announcement that its group may stop ticking, because every replica
 // has every entry. A follower that disagrees with any of the values stays awake.
 type sleepMessage struct {
-	Shard  ident.ShardID   `cbor:"1,keyasint"`
-	To     ident.ReplicaID `cbor:"2,keyasint"`
-	Leader ident.ReplicaID `cbor:"3,keyasint"`
-	Term   uint64          `cbor:"4,keyasint"`
-	Index  uint64          `cbor:"5,keyasint"` // the last index, which is also committed
+	Shard         ident.ShardID   `cbor:"1,keyasint"`
+	ToReplica     ident.ReplicaID `cbor:"2,keyasint"`
+	LeaderReplica ident.ReplicaID `cbor:"3,keyasint"`
+	Term          uint64          `cbor:"4,keyasint"`
+	LastLogIndex  uint64          `cbor:"5,keyasint"` // the last index, which is also committed
 }
 
 // wakeRequest asks the leader's box to resume the Raft ticks of a shard that stopped them while
@@ -55,15 +55,15 @@ type wakeRequest struct {
 
 // snapshotFailure tells a leader that a snapshot did not arrive.
 type snapshotFailure struct {
-	Shard ident.ShardID   `cbor:"1,keyasint"`
-	From  ident.ReplicaID `cbor:"2,keyasint"`
+	Shard       ident.ShardID   `cbor:"1,keyasint"`
+	FromReplica ident.ReplicaID `cbor:"2,keyasint"`
 }
 
 // progressRequest is a leader's query whether a replica has every chunk. Until that is known, the
 // replica counts as missing some.
 type progressRequest struct {
-	Shard ident.ShardID   `cbor:"1,keyasint"`
-	To    ident.ReplicaID `cbor:"2,keyasint"`
+	Shard     ident.ShardID   `cbor:"1,keyasint"`
+	ToReplica ident.ReplicaID `cbor:"2,keyasint"`
 
 	// The following fields are sent only once the circle has upgraded to format level 2.
 	WantChecksum     bool          `cbor:"3,keyasint,omitempty"` // also report the checksum of the state
@@ -72,35 +72,35 @@ type progressRequest struct {
 
 // stateChecksum is the checksum of a state after an entry; see [kv.Store.ChecksumSumAt].
 type stateChecksum struct {
-	Index uint64 `cbor:"1,keyasint"`
-	Sum   uint64 `cbor:"2,keyasint"`
+	AppliedIndex uint64 `cbor:"1,keyasint"`
+	Sum          uint64 `cbor:"2,keyasint"`
 }
 
 // progressReport answers a [progressRequest], and is also sent unasked when the answer changes. The
 // sender has every chunk of every entry up to CompleteTo.
 type progressReport struct {
 	Shard             ident.ShardID   `cbor:"1,keyasint"`
-	From              ident.ReplicaID `cbor:"2,keyasint"`
+	FromReplica       ident.ReplicaID `cbor:"2,keyasint"`
 	CompleteTo        uint64          `cbor:"3,keyasint,omitempty"` // equal to Applied if nothing is missing
-	Applied           uint64          `cbor:"4,keyasint,omitempty"`
+	AppliedIndex      uint64          `cbor:"4,keyasint,omitempty"`
 	ReceivingSnapshot bool            `cbor:"5,keyasint,omitempty"` // a snapshot is being fetched or installed
-	Checksum          stateChecksum   `cbor:"6,keyasint,omitzero"`  // set if it was requested
+	StateChecksum     stateChecksum   `cbor:"6,keyasint,omitzero"`  // set if it was requested
 }
 
 // membershipQuery is sent by a replica that the circle state has stopped assigning to its box. It
 // asks whether the replica is still in the shard's Raft membership. Raft itself never notifies a
 // removed replica.
 type membershipQuery struct {
-	Shard       ident.ShardID   `cbor:"1,keyasint"`
-	From        ident.ReplicaID `cbor:"2,keyasint"`
-	Applied     uint64          `cbor:"3,keyasint,omitempty"`
-	TrustLeader bool            `cbor:"4,keyasint,omitempty"` // from format level 2: the leader may answer even if it has applied less than Applied
+	Shard        ident.ShardID   `cbor:"1,keyasint"`
+	FromReplica  ident.ReplicaID `cbor:"2,keyasint"`
+	AppliedIndex uint64          `cbor:"3,keyasint,omitempty"`
+	TrustLeader  bool            `cbor:"4,keyasint,omitempty"` // from format level 2: the leader may answer even if its applied index is below the asker's (Applied)
 }
 
 // replicaRemovalNotice answers a [membershipQuery]: a committed membership does not include the replica.
 type replicaRemovalNotice struct {
-	Shard ident.ShardID   `cbor:"1,keyasint"`
-	To    ident.ReplicaID `cbor:"2,keyasint"`
+	Shard     ident.ShardID   `cbor:"1,keyasint"`
+	ToReplica ident.ReplicaID `cbor:"2,keyasint"`
 }
 
 // heartbeat shows that a box is alive. One is sent per pair of boxes and interval.

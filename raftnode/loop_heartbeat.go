@@ -17,15 +17,15 @@ import (
 // heartbeatTracker tracks which boxes are online. Each pair of boxes exchanges one heartbeat per
 // second, however many shards they share. It is owned by the Raft loop.
 type heartbeatTracker struct {
-	cfg           *Config
-	log           *slog.Logger
-	bootID        uint64
-	peers         *peer.Tracker
-	watermarks    *watermark.Tracker
-	interruptions *interruptionCounter
-	loop          *raftLoop
-	keepalive     *keepaliveSender
-	peerStates    map[ident.BoxID]*peerHeartbeatState
+	cfg                 *Config
+	log                 *slog.Logger
+	bootID              uint64
+	peers               *peer.Tracker
+	watermarkTracker    *watermark.Tracker
+	interruptionCounter *interruptionCounter
+	loop                *raftLoop
+	keepaliveSender     *keepaliveSender
+	peerStates          map[ident.BoxID]*peerHeartbeatState
 }
 
 // peerHeartbeatState is what has been received from one other box.
@@ -70,11 +70,11 @@ func (b *heartbeatTracker) sendAll() {
 			p.pendingEcho = 0
 		}
 		if b.isOnline(box) {
-			hb.Watermarks = b.watermarks.NextUpdate(box)
+			hb.Watermarks = b.watermarkTracker.NextUpdate(box)
 		}
 		b.sendTo(box, p, hb)
 	}
-	b.keepalive.reset()
+	b.keepaliveSender.reset()
 	b.detectOfflineBoxes()
 }
 
@@ -86,8 +86,8 @@ func (b *heartbeatTracker) sendTo(to ident.BoxID, p *peerHeartbeatState, hb *hea
 	}
 	b.loop.enqueueMessage(to, func(f *frame) { f.Heartbeat = hb }, 64+hb.Watermarks.Size())
 	if p.shouldSendKeepalive() {
-		b.loop.sendFrame(to) // heartbeat first: on a new boot ID, the peer would forget that the keepalive announced short heartbeats
-		b.keepalive.send(to)
+		b.loop.sendFrame(to) // send the heartbeat first: a new boot ID makes the peer forget what earlier keepalives announced
+		b.keepaliveSender.send(to)
 	}
 }
 
@@ -113,16 +113,16 @@ func (b *heartbeatTracker) detectOfflineBoxes() {
 	b.loop.wakeLeaderlessShards()
 }
 
-// wakeLeaderlessShards sends a wake request to the other boxes of each shard that is ticking on
-// this box but has no known leader. The leader may have stopped ticking while idle, and a learner
-// cannot reach it by starting an election.
+// wakeLeaderlessShards asks the other boxes to resume the Raft ticks of each shard that is ticking
+// on this box but has no known leader. The leader may have stopped ticking while idle. A voter
+// would wake it by starting an election, but a learner cannot start one.
 func (l *raftLoop) wakeLeaderlessShards() {
 	for shard, g := range l.groups {
 		if g.asleep || g.leaderID != 0 || g.localReplica.failure() != nil || g.localReplica.timeWithoutLeader() < offlineTimeout {
 			continue
 		}
 		for _, box := range g.membership.BoxByReplica {
-			if box != l.core.cfg.Box && l.heartbeats.isOnline(box) {
+			if box != l.core.cfg.Box && l.heartbeatTracker.isOnline(box) {
 				l.enqueueMessage(box, func(f *frame) { f.WakeRequests = append(f.WakeRequests, wakeRequest{shard}) }, 16)
 			}
 		}
@@ -146,7 +146,7 @@ func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	fresh := p.lastHeartbeat.IsZero() || p.bootID != hb.BootID
 	if fresh {
 		p.onlineSince = now
-		b.interruptions.count.Add(1)
+		b.interruptionCounter.count.Add(1)
 		b.log.Info("box is online", "box", from.Short())
 	}
 	p.heartbeatCodec.recordReceived(hb, fresh)
@@ -164,7 +164,7 @@ func (b *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 	case hb.SleepingShardsHash != b.loop.sleepingShardsHash(from, b.cfg.Box):
 		b.loop.wakeShardsLedBy(from)
 	}
-	if b.watermarks.HandleHeartbeat(from, hb.BootID, hb.EchoedSentAt != 0, hb.Watermarks) {
+	if b.watermarkTracker.HandleHeartbeat(from, hb.BootID, hb.EchoedSentAt != 0, hb.Watermarks) {
 		b.loop.onWatermarksReported(from)
 	}
 	b.peers.RecordHeartbeat(from, time.Unix(0, hb.SentAt), p.rtt)

@@ -7,8 +7,9 @@ import (
 
 // Most heartbeats repeat the previous one except for their timestamps. Between boxes that support
 // it, such a heartbeat is sent as a short heartbeat, in a frame of its own. Its first byte says
-// whether it has an echo, and no other kind of frame starts with that byte. SentAt, Echo and
-// EchoDelay follow with two bytes each. The receiver reconstructs the full heartbeat.
+// whether it echoes a timestamp of the receiver, and no other kind of frame starts with that byte.
+// SentAt, EchoedSentAt and EchoDelay follow with two bytes each. The receiver reconstructs the full
+// heartbeat.
 const (
 	shortHeartbeatSize      = 7
 	shortHeartbeatTimeShift = 18                                  // times are sent in units of 2^18 ns, about a quarter of a millisecond
@@ -21,7 +22,7 @@ const (
 // heartbeatCodec is one box's record of the heartbeats that it has exchanged with another box. It
 // is used to encode and decode short heartbeats.
 type heartbeatCodec struct {
-	peerSupportsShortHeartbeats bool      // set by a keepalive since the peer started; it then also reads statusRequest.ShardsHash
+	peerSupportsShortHeartbeats bool      // the peer announced this with a keepalive since it started; it then also accepts statusRequest.ShardsHash
 	sentCount                   int       // heartbeats sent since the peer came online
 	lastSent                    heartbeat // the last heartbeat sent
 	contentChangedAt            int64     // SentAt of the first heartbeat sent after SleepingShardsHash changed or the clock jumped
@@ -29,9 +30,10 @@ type heartbeatCodec struct {
 	lastReceived                heartbeat // the last heartbeat received from the peer
 }
 
-// encodeShort records a heartbeat that is about to be sent and returns its short form. It returns
-// nil if the heartbeat must be sent in full. The short form requires that the peer has already
-// received the same content, and that the clock has advanced normally.
+// encodeShort records a heartbeat that is about to be sent and returns its short form, which
+// carries only timestamps. It returns nil if the heartbeat must be sent in full. The short form
+// requires that the peer has confirmed a heartbeat whose other fields were the same, and that the
+// local clock has not jumped since.
 func (b *heartbeatCodec) encodeShort(next heartbeat) []byte {
 	if step := time.Duration(next.SentAt - b.lastSent.SentAt); next.SleepingShardsHash != b.lastSent.SleepingShardsHash || step < 0 || step > 2*heartbeatInterval {
 		b.contentChangedAt = next.SentAt &^ (shortHeartbeatTimeUnit - 1)

@@ -77,7 +77,7 @@ func TestShortHeartbeat_NotSentToOldBox(t *testing.T) {
 				sent.Store(f.Heartbeat.SentAt)
 			}
 		})
-		n.core.peers.AddMembers([]ident.BoxID{other})
+		n.core.peerTracker.AddMembers([]ident.BoxID{other})
 		time.Sleep(heartbeatInterval / 2)
 		run := func(boot uint64, sendKeepalives bool) {
 			fullCount.Store(0)

@@ -35,7 +35,7 @@ func (b *heartbeatTracker) recordFrame(from ident.BoxID) {
 	}
 	if p.sinceLastFrame = 0; p.overdue {
 		p.overdue = false
-		b.interruptions.count.Add(1)
+		b.interruptionCounter.count.Add(1)
 		b.peers.SetOverdue(from, false)
 	}
 }
@@ -43,13 +43,13 @@ func (b *heartbeatTracker) recordFrame(from ident.BoxID) {
 // detectOverdueBoxes runs at every tick. It marks the boxes whose next frame is later than allowed
 // as overdue, and starts elections in the shards that they lead.
 func (b *heartbeatTracker) detectOverdueBoxes() {
-	b.interruptions.tick()
+	b.interruptionCounter.tick()
 	for box, p := range b.peerStates {
 		p.sinceLastFrame += b.cfg.TickInterval
 		p.recentLateness -= p.recentLateness / latenessDecayTicks
 		if !p.overdue && p.sinceLastFrame > heartbeatInterval+p.allowedLateness() {
 			p.overdue = true
-			b.interruptions.count.Add(1)
+			b.interruptionCounter.count.Add(1)
 			b.log.Debug("box is overdue", "box", box.Short(), "for", p.sinceLastFrame)
 			b.peers.SetOverdue(box, true)
 		}
@@ -66,9 +66,9 @@ func (b *heartbeatTracker) isResponsive(box ident.BoxID) bool {
 	return box == b.cfg.Box || b.isOnline(box) && !b.peerStates[box].overdue
 }
 
-// keepaliveSender sends keepalives while the Raft loop is late with its heartbeats, for example
-// while it waits for the disk. It stops after a while, so that it does not cover for a loop that
-// hangs.
+// keepaliveSender sends keepalives (empty frames) while the Raft loop is late with its heartbeats,
+// for example while it waits for the disk, so that other boxes do not consider this box overdue. It
+// stops after a while, so that they still notice a loop that hangs.
 type keepaliveSender struct {
 	net   transport.Network
 	peers *peer.Tracker
@@ -84,9 +84,10 @@ func newKeepaliveSender(net transport.Network, peers *peer.Tracker) *keepaliveSe
 	return d
 }
 
-// send sends an empty frame, which shows that this box is alive. Every release accepts one, but
-// only releases that can read short heartbeats send them, so it also announces that ability. It
-// may be called from any goroutine.
+// send sends a keepalive, an empty frame that shows that this box is alive. Every software release
+// accepts keepalives, but only releases that can decode the compact heartbeat encoding (short
+// heartbeats) send them. A keepalive therefore also tells the peer that it may use that encoding.
+// The method may be called from any goroutine.
 func (d *keepaliveSender) send(to ident.BoxID) { d.net.Send(to, encodeFrame(&frame{})) }
 
 // reset restarts the timer. It is called at every heartbeat.

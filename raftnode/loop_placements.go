@@ -11,9 +11,9 @@ import (
 // replicas. The placements are decoded once for each version of the circle state. Only the Raft
 // loop accesses the cache.
 type placementCache struct {
-	rep     *replica
-	applied uint64 // applied index of the circle state when the cache was filled; the contents are at least that new
-	all     map[ident.ShardID]circlestate.Placement
+	circleReplica     *replica
+	appliedIndex      uint64 // appliedIndex index of the circle state when the cache was filled; the contents are at least that new
+	placementsByShard map[ident.ShardID]circlestate.Placement
 }
 
 // current returns the current placements, or nil without a circle. The caller must not modify them.
@@ -22,12 +22,12 @@ func (w *placementCache) current(c *circleReader) map[ident.ShardID]circlestate.
 	if rep == nil {
 		return nil
 	}
-	if applied := rep.AppliedIndex(); w.rep != rep || w.applied != applied || w.all == nil {
-		*w = placementCache{rep: rep, applied: applied}
+	if applied := rep.AppliedIndex(); w.circleReplica != rep || w.appliedIndex != applied || w.placementsByShard == nil {
+		*w = placementCache{circleReplica: rep, appliedIndex: applied}
 		_ = c.ViewCircleState(func(v circlestate.View) error { // an unreadable circle state yields no placements
-			w.all = maps.Collect(v.Placements())
+			w.placementsByShard = maps.Collect(v.Placements())
 			return nil
 		})
 	}
-	return w.all
+	return w.placementsByShard
 }

@@ -51,9 +51,9 @@ var (
 )
 
 // stampWrite returns an encoded write in the form in which this leader logs it. It sets LeaderTime
-// from the space's own clock. It also clears DedupFloor if the write was created in another era,
-// that is, if the shard has since been restarted after losing its voters, because the value is
-// valid only within its era.
+// from the space's own clock. It also clears DedupFloor, which declares that the box's earlier
+// writes are committed, if the shard was restarted after losing its voters since the write was
+// created. That declaration is valid only for the history (era) in which it was made.
 func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	w, err := catalog.DecodeWrite(body)
 	if err != nil {
@@ -64,7 +64,7 @@ func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	}
 	w.LeaderTime = g.localReplica.catalogClock().CatalogTime
 	// mutant: take the catalog time from the wall clock
-	return catalog.EncodeWrite(w.ForLevel(max(w.FormatLevel, g.localReplica.level())))
+	return catalog.EncodeWrite(w.ForLevel(max(w.FormatLevel, g.localReplica.formatLevel())))
 }
 
 // hasPendingConfChange reports whether the log may contain a membership change that is not in
@@ -106,6 +106,6 @@ func (g *raftGroup) moveLeadershipToFrequentWriter(by ident.BoxID) {
 }
 
 func (g *raftGroup) isCaughtUpToLead(id ident.ReplicaID) bool {
-	last, err := g.localReplica.Log.LastIndex()
+	last, err := g.localReplica.RaftLog.LastIndex()
 	return err == nil && g.rawNode.Status().Progress[uint64(id)].Match+maxLearnerLagEntries >= last
 }

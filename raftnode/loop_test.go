@@ -35,7 +35,7 @@ func TestLoop_AbandonedReplicaStopsWritingLog(t *testing.T) {
 				t.Error(err)
 			}
 			g.wake()
-			n.lifecycle.removeFormerMember(g)
+			n.replicaLifecycle.removeFormerMember(g)
 		})
 		time.Sleep(time.Second)
 		n.waitForLogSync()
@@ -106,7 +106,7 @@ func TestLoop_IgnoresFramesFromStolenBox(t *testing.T) {
 			}
 			var term uint64
 			n.runOnLoopAndWait(func() {
-				n.loop.departed = departedBoxes{other: {stolen: stolen}}
+				n.loop.departedBoxes = departedBoxes{other: {stolen: stolen}}
 				n.loop.handleFrame(other, frame{RaftMessages: []raftMessage{{7, m}}})
 				term = g.rawNode.BasicStatus().GetTerm()
 			})
@@ -187,7 +187,7 @@ func TestLoop_LeaderlessLearnerWakesPeers(t *testing.T) {
 		for range 10 {
 			time.Sleep(time.Second)
 			n.runOnLoopAndWait(func() {
-				n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1, SleepingShardsHash: n.loop.sleepingShardsHash(other, n.core.cfg.Box)})
+				n.loop.heartbeatTracker.handleHeartbeat(other, heartbeat{BootID: 1, SleepingShardsHash: n.loop.sleepingShardsHash(other, n.core.cfg.Box)})
 			})
 		}
 		select {
@@ -221,7 +221,7 @@ func TestLoop_SilentFormerMemberWakesShard(t *testing.T) {
 		n.createLearnerShard(7, other)
 		n.runOnLoopAndWait(func() {
 			g := n.loop.groups[7]
-			n.loop.heartbeats.handleHeartbeat(other, heartbeat{BootID: 1})
+			n.loop.heartbeatTracker.handleHeartbeat(other, heartbeat{BootID: 1})
 			g.leaderID, g.asleep = 2, true
 		})
 		time.Sleep(2 * offlineTimeout)
@@ -245,7 +245,7 @@ func TestJournal_CorruptFileIsQuarantinedAndReported(t *testing.T) {
 		}
 		for range 2 {
 			n.startNode()
-			st, err := n.reporter.Status(t.Context())
+			st, err := n.statusReporter.Status(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -295,7 +295,7 @@ func (d blockingReadFS) OpenFile(name string, flag int) (vfs.File, error) {
 // is unreachable for its peers, and the status tells them that the box is alive.
 func TestStart_ChunkScanBlocksNothing(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
-		if _, err := n.core.cfg.Chunks.Put([]byte("egg")); err != nil {
+		if _, err := n.core.cfg.ChunkStore.Put([]byte("egg")); err != nil {
 			t.Fatal(err)
 		}
 		if err := n.stopNode(); err != nil {
@@ -309,7 +309,7 @@ func TestStart_ChunkScanBlocksNothing(t *testing.T) {
 		defer cancel()
 		got := make(chan error, 1)
 		go func() {
-			_, err := n.reporter.Status(ctx)
+			_, err := n.statusReporter.Status(ctx)
 			got <- err
 		}()
 		select {
@@ -322,7 +322,7 @@ func TestStart_ChunkScanBlocksNothing(t *testing.T) {
 		}
 		n.runOnLoopAndWait(func() {})
 		close(disk.released)
-		if st, err := n.reporter.Status(t.Context()); err != nil || st.ChunkCount != 1 || st.ChunkBytes != 3 {
+		if st, err := n.statusReporter.Status(t.Context()); err != nil || st.ChunkCount != 1 || st.ChunkBytes != 3 {
 			t.Errorf("counted %d chunks, %d bytes, %v; want 1, 3", st.ChunkCount, st.ChunkBytes, err)
 		}
 	})
@@ -369,7 +369,7 @@ func TestLoop_AbandonedReplicaReleasesWaiters(t *testing.T) {
 			ended <- "debt"
 		}()
 		synctest.Wait()
-		n.runOnLoopAndWait(func() { n.lifecycle.removeFormerMember(g) })
+		n.runOnLoopAndWait(func() { n.replicaLifecycle.removeFormerMember(g) })
 		time.Sleep(time.Second)
 		if len(ended) != 3 {
 			t.Errorf("%d of 3 heard that the replica was given up", len(ended))
@@ -390,13 +390,13 @@ func TestWrite_StuckWritesDoNotBlockOthers(t *testing.T) {
 			n.core.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 		}
 		time.Sleep(10 * time.Second)
-		p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "small"}, false)
+		p, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: "small"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
 		n.core.spawn(func(nodeCtx context.Context) { s.sendUntilResolved(nodeCtx, p) })
 		select {
-		case <-p.Resolved():
+		case <-p.ResolvedChan():
 		case <-time.After(20 * time.Second):
 			t.Error("a small write waits for large ones that nobody can take")
 		}
@@ -435,7 +435,7 @@ func TestWrite_CommitsAfterDependencyIsLost(t *testing.T) {
 			ID: catalog.WriteID{Box: n.core.cfg.Box, Incarnation: 2, Seq: 1}, DependsOn: []catalog.WriteID{lost},
 			Op: catalog.Op{Kind: catalog.Put, Node: catalog.NodeIDFor(lost), BaseWrite: lost, Name: "f", Content: &manifest.Content{Size: 1, Inline: []byte("x")}},
 		}
-		if err := n.core.recovery.JournalWrites(7, []catalog.Write{w}); err != nil {
+		if err := n.core.recoverer.JournalWrites(7, []catalog.Write{w}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * writeDependencyTimeout)

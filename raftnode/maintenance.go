@@ -19,35 +19,35 @@ import (
 // maintenanceRunner runs the background maintenance of the data that a box stores. It scrubs the
 // data, repairs corruption, and removes what is no longer needed.
 type maintenanceRunner struct {
-	cfg      *Config
-	log      *slog.Logger
-	peers    *peer.Tracker
-	replicas *replicaSet
-	circle   *circleReader
-	contents *contentStore
-	health   *healthTracker
-	activity *activitySignal
-	spawn    spawnFunc
-	gcRoots  *gcRoots
+	cfg            *Config
+	log            *slog.Logger
+	peers          *peer.Tracker
+	replicas       *replicaSet
+	circle         *circleReader
+	contentStore   *contentStore
+	health         *healthTracker
+	activitySignal *activitySignal
+	spawn          spawnFunc
+	gcRoots        *gcRoots
 
-	uptimeClock    *uptime.Clock
-	scrubber       *scrub.Scrubber
-	collector      *gc.Collector
-	repairRequests chan chunkRepairRequest
-	chunksCounted  chan struct{} // closed when every chunk has been counted
+	uptimeClock      *uptime.Clock
+	scrubber         *scrub.Scrubber
+	garbageCollector *gc.Collector
+	repairRequests   chan chunkRepairRequest
+	chunksCounted    chan struct{} // closed when every chunk has been counted
 }
 
 func (u *maintenanceRunner) open() {
 	u.repairRequests, u.chunksCounted = make(chan chunkRepairRequest), make(chan struct{})
 	u.uptimeClock = uptime.Open(filepath.Join(u.cfg.Dir, statedir.UptimeFile), u.log)
 	u.scrubber = scrub.Open(scrub.Config{
-		CheckpointPath: filepath.Join(u.cfg.Dir, statedir.ScrubProgressFile), Chunks: u.cfg.Chunks, VerifyStateFiles: u.verifyStates, Repair: u.repairNow,
+		CheckpointPath: filepath.Join(u.cfg.Dir, statedir.ScrubProgressFile), ChunkStore: u.cfg.ChunkStore, VerifyStateFiles: u.verifyStates, RepairCorruptChunks: u.repairNow,
 		Logger: u.log, Now: u.cfg.Now, Interval: u.cfg.ScrubInterval,
 	})
-	u.collector = gc.New(gc.Config{
-		Chunks: u.cfg.Chunks, ListNeededChunks: u.gcRoots.visitNeededChunks, CheckBlocked: u.gcRoots.checkGCAllowed, ChunksToRetain: u.gcRoots.unconfirmedChunks, RunningTimeMillis: u.uptimeClock.UptimeMillis,
+	u.garbageCollector = gc.New(gc.Config{
+		ChunkStore: u.cfg.ChunkStore, ListNeededChunks: u.gcRoots.visitNeededChunks, CheckBlocked: u.gcRoots.checkGCAllowed, ChunksToRetain: u.gcRoots.unconfirmedChunks, RunningTimeMillis: u.uptimeClock.UptimeMillis,
 		Logger: u.log, GracePeriod: u.cfg.GCGracePeriod, SweepInterval: u.cfg.GCInterval,
-		IsDiskFull: func() bool { return errors.Is(u.cfg.Chunks.CheckFreeSpace(0), chunk.ErrDiskFull) },
+		IsDiskFull: func() bool { return errors.Is(u.cfg.ChunkStore.CheckFreeSpace(0), chunk.ErrDiskFull) },
 	})
 }
 
@@ -57,12 +57,12 @@ func (u *maintenanceRunner) start() {
 	u.spawn(u.runEraser)
 	var unverified []*replica
 	for _, rep := range u.replicas.all() {
-		if !rep.State.IsFullyVerified() {
+		if !rep.StateStore.IsFullyVerified() {
 			unverified = append(unverified, rep)
 		}
 	}
 	u.spawn(func(ctx context.Context) { verifyDeferredStates(ctx, unverified) })
-	for _, task := range []func(context.Context) error{u.countChunks, u.uptimeClock.Run, u.scrubber.Run, u.collector.Run, u.runChunkRepair, u.verifyRecentChunks} {
+	for _, task := range []func(context.Context) error{u.countChunks, u.uptimeClock.Run, u.scrubber.Run, u.garbageCollector.Run, u.runChunkRepair, u.verifyRecentChunks} {
 		u.spawn(func(ctx context.Context) {
 			if err := task(ctx); err != nil {
 				u.log.Warn("maintenance task failed", "err", err)
@@ -91,7 +91,7 @@ const chunkCountTimeout = time.Second
 // countChunks counts all chunks, once after startup.
 func (u *maintenanceRunner) countChunks(ctx context.Context) error {
 	defer close(u.chunksCounted)
-	u.cfg.Chunks.ScanUsage(ctx)
+	u.cfg.ChunkStore.ScanUsage(ctx)
 	return nil
 }
 
@@ -103,7 +103,7 @@ func (u *maintenanceRunner) chunkUsage(ctx context.Context) (chunks int, bytes i
 	case <-time.After(chunkCountTimeout):
 	case <-ctx.Done():
 	}
-	return u.cfg.Chunks.CachedUsage()
+	return u.cfg.ChunkStore.CachedUsage()
 }
 
 // verifyRecentChunks verifies the most recently written chunks, once after startup. After a power
@@ -112,8 +112,8 @@ func (u *maintenanceRunner) chunkUsage(ctx context.Context) (chunks int, bytes i
 func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
 	bad := 0
 	// mutant: do not verify recently written chunks after a restart
-	for _, h := range u.cfg.Chunks.RecentlyWritten(ctx, recentChunkWindow) {
-		if _, err := u.cfg.Chunks.Verify(h); errors.Is(err, chunk.ErrDamaged) {
+	for _, h := range u.cfg.ChunkStore.RecentlyWritten(ctx, recentChunkWindow) {
+		if _, err := u.cfg.ChunkStore.Verify(h); errors.Is(err, chunk.ErrDamaged) {
 			bad++ // runChunkRepair repairs it
 		}
 		if !sleepCtx(ctx, recentChunkVerifyDelay) {
@@ -127,6 +127,6 @@ func (u *maintenanceRunner) verifyRecentChunks(ctx context.Context) error {
 }
 
 func (u *maintenanceRunner) status() MaintenanceStatus {
-	g := u.collector.Status()
+	g := u.garbageCollector.Status()
 	return MaintenanceStatus{Scrub: u.scrubber.Status(), PendingGarbageChunks: g.ChunksInGracePeriod, RemovedChunks: g.RemovedChunks, GCBlockedReason: g.BlockedReason}
 }

@@ -10,8 +10,9 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// The bytes of a small file are in its Raft entry, and in pages of the state file. When the file is
-// deleted permanently, both stay readable on the disk until something else overwrites them.
+// The bytes of a small file are stored in its Raft log entry, and in pages of the replica's state
+// file. When the file is deleted permanently, both copies stay readable on the disk until something
+// overwrites them, so a background task erases them periodically.
 
 const (
 	// firstEraseDelay is the time from startup to the first round of overwriting permanently
@@ -35,27 +36,29 @@ func (u *maintenanceRunner) runEraser(ctx context.Context) {
 		if !due {
 			continue
 		}
-		err := u.cfg.RaftLog.Erase(ctx)
+		err := u.cfg.RaftLog.EraseCompactedEntries(ctx)
 		if due = err != nil; due && ctx.Err() == nil {
 			u.log.Warn("raft log not erased", "err", err)
 		}
 	}
 }
 
-// discardPurgedData compacts the log past the last permanent deletion, and frees the unused pages
-// of the state. It reports whether there was such a deletion.
+// discardPurgedData removes the remains of permanently deleted files from the disk. It frees the
+// unused pages of the state file, and compacts the Raft log past the last entry that deletes
+// something permanently or is older than [maxLogEntryAge]. It reports whether there was anything to
+// remove.
 func (r *replica) discardPurgedData(ctx context.Context) bool {
 	purged, last := r.hasPurged.Swap(false), r.lastErasableIndex()
 	if !purged && last == 0 {
 		return false
 	}
-	if err := r.State.ReleaseUnusedPages(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
+	if err := r.StateStore.ReleaseUnusedPages(ctx); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		r.core.log.Warn("cannot trim state file", "shard", r.Shard, "err", err)
 	}
 	compacted := make(chan struct{})
 	r.applyQueue.put(func() {
 		defer close(compacted)
-		r.compactLogTo(min(last, r.State.DurableIndex()))
+		r.compactLogTo(min(last, r.StateStore.DurableIndex()))
 	})
 	select {
 	case <-compacted:
@@ -67,9 +70,9 @@ func (r *replica) discardPurgedData(ctx context.Context) bool {
 // lastErasableIndex returns the index of the last applied entry that deletes something permanently
 // or is older than [maxLogEntryAge]. It returns zero if the log has no such entry.
 func (r *replica) lastErasableIndex() uint64 {
-	first, err := r.Log.FirstIndex()
+	first, err := r.RaftLog.FirstIndex()
 	for i := r.AppliedIndex(); err == nil && i >= first && i > 0; i-- {
-		entries, err := r.Log.Entries(i, i+1, 0)
+		entries, err := r.RaftLog.Entries(i, i+1, 0)
 		if err != nil || len(entries) == 0 {
 			return 0 // the log was compacted in the meantime
 		}

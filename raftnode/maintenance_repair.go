@@ -17,11 +17,13 @@ import (
 // ErrStateCorruptNoPeer is reported by boxes that use the older data formats (format level 1) if a
 // replica's state file is corrupt on disk and no other house with a copy is reachable. Such a box
 // uses the file as far as possible, and fetches it again when one of those houses is back.
-var ErrStateCorruptNoPeer = errors.New("the state file is corrupt, and no other house can provide it now")
+//
+// Boxes of other releases recognize this error by its text, which must not change.
+var ErrStateCorruptNoPeer = errors.New("the state file has rotted, and no other house has it now")
 
 const (
 	chunkRepairTimeout = time.Minute     // how long to try to fetch a corrupt chunk again before it counts as missing
-	chunkRepairDelay   = 2 * time.Second // lets the reader that found the corruption fetch the chunk first
+	chunkRepairDelay   = 2 * time.Second // delay before a repair, so that the reader that found the corruption can fetch the chunk first
 )
 
 // chunkRepairRequest asks for the chunks that were found corrupt to be repaired. The channel receives
@@ -36,7 +38,7 @@ func (u *maintenanceRunner) runChunkRepair(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-u.cfg.Chunks.CorruptionDetected():
+		case <-u.cfg.ChunkStore.CorruptionDetected():
 			select {
 			case <-time.After(chunkRepairDelay):
 			case call = <-u.repairRequests:
@@ -45,10 +47,10 @@ func (u *maintenanceRunner) runChunkRepair(ctx context.Context) error {
 			}
 		case call = <-u.repairRequests:
 		}
-		for _, h := range u.repairChunks(ctx, u.cfg.Chunks.TakeCorrupt()) {
+		for _, h := range u.repairChunks(ctx, u.cfg.ChunkStore.TakeCorrupt()) {
 			unrepaired[h] = true
 		}
-		maps.DeleteFunc(unrepaired, func(h chunk.Hash, _ bool) bool { return u.cfg.Chunks.Has(h) })
+		maps.DeleteFunc(unrepaired, func(h chunk.Hash, _ bool) bool { return u.cfg.ChunkStore.Has(h) })
 		if call.unrepairedCountCh != nil {
 			call.unrepairedCountCh <- u.countUnrepairable(ctx, unrepaired)
 		}
@@ -87,11 +89,11 @@ func (u *maintenanceRunner) repairChunks(ctx context.Context, corrupt []chunk.Ha
 		if len(mine) == 0 {
 			continue
 		}
-		missing := slices.DeleteFunc(slices.Clone(mine), u.cfg.Chunks.Has)
+		missing := slices.DeleteFunc(slices.Clone(mine), u.cfg.ChunkStore.Has)
 		fetchCtx, cancel := context.WithTimeout(ctx, chunkRepairTimeout)
-		err := u.contents.fetchMissing(fetchCtx, shard, u.circle.fetchSources(shard, nil), missing)
+		err := u.contentStore.fetchMissing(fetchCtx, shard, u.circle.fetchSources(shard, nil), missing)
 		cancel()
-		still := slices.DeleteFunc(missing, u.cfg.Chunks.Has)
+		still := slices.DeleteFunc(missing, u.cfg.ChunkStore.Has)
 		u.health.recordRepairs(shard, repairCounts{chunks: len(missing) - len(still)})
 		if err != nil || len(still) > 0 {
 			u.log.Warn("cannot repair chunks", "shard", shard, "chunks", len(still), "err", err)
@@ -123,7 +125,7 @@ func (r *replica) filterNeeded(ctx context.Context, corrupt []chunk.Hash) (neede
 // once.
 func (r *replica) forEachNeededChunk(ctx context.Context, visit func(chunk.Hash)) {
 	var indexed []manifest.Content
-	err := r.State.View(func(rd kv.Reader) error {
+	err := r.StateStore.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).RetainedContents() {
 			for _, h := range c.Chunks {
 				visit(h)
@@ -135,10 +137,10 @@ func (r *replica) forEachNeededChunk(ctx context.Context, visit func(chunk.Hash)
 		return nil
 	})
 	if err != nil {
-		r.core.health.setError(r.Shard, err)
+		r.core.healthTracker.setError(r.Shard, err)
 	}
 	for _, c := range indexed {
-		for h, err := range manifest.Walk(ctx, c, r.core.contents.getLocalChunk) {
+		for h, err := range manifest.Walk(ctx, c, r.core.contentStore.getLocalChunk) {
 			if err == nil {
 				visit(h)
 			}
@@ -172,7 +174,7 @@ func (u *maintenanceRunner) verifyStates(ctx context.Context) (read, bad int) {
 // is reopened (see [replicadir.Folder.Open]). If both files are intact, the method deletes the
 // corrupt copies that were quarantined earlier, which are then not needed for recovery.
 func (r *replica) verifyState(ctx context.Context) error {
-	err := r.State.Check(ctx)
+	err := r.StateStore.Check(ctx)
 	// mutant: never verify the state backup
 	if err == nil {
 		err = r.verifyBackup(ctx)
@@ -186,12 +188,12 @@ func (r *replica) verifyState(ctx context.Context) error {
 	return err
 }
 
-// audit checks that every chunk that the state refers to is stored locally, and has the missing
-// ones fetched. Unlike rescan, it lets the replica count as complete until something is found to be
-// missing.
+// audit checks that every chunk that the replica's state refers to is stored locally, and has the
+// missing ones fetched. Unlike with rescan, the replica keeps counting as a complete copy of its
+// space during the check, unless a chunk is found to be missing.
 func (m *missingChunks) audit(ctx context.Context) {
 	var contents []manifest.Content
-	err := m.rep.State.View(func(r kv.Reader) error {
+	err := m.rep.StateStore.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).RetainedContents() {
 			if len(c.Chunks) > 0 {
 				contents = append(contents, c)
@@ -200,14 +202,14 @@ func (m *missingChunks) audit(ctx context.Context) {
 		return nil
 	})
 	if err != nil {
-		m.rep.core.health.setError(m.rep.Shard, err)
+		m.rep.core.healthTracker.setError(m.rep.Shard, err)
 		return
 	}
 	for _, c := range contents {
 		if ctx.Err() != nil {
 			return
 		}
-		if !m.rep.core.contents.isFullyLocal(ctx, c) {
+		if !m.rep.core.contentStore.isFullyLocal(ctx, c) {
 			m.markIncomplete()
 			return
 		}

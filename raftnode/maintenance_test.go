@@ -50,8 +50,8 @@ func TestScrub_RepairsChunksFromPeers(t *testing.T) {
 		if err != nil || st.Maintenance.Scrub.LastPass != round {
 			t.Errorf("status: %+v, %v", st.Maintenance.Scrub, err)
 		}
-		if sh := shardStatusAt(t, ctx, b, space); sh.Repairs != 1 || sh.HasMissingChunks {
-			t.Errorf("mended %d, owes %v", sh.Repairs, sh.HasMissingChunks)
+		if sh := shardStatusAt(t, ctx, b, space); sh.RepairCount != 1 || sh.HasMissingChunks {
+			t.Errorf("mended %d, owes %v", sh.RepairCount, sh.HasMissingChunks)
 		}
 	})
 }

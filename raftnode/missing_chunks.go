@@ -23,12 +23,12 @@ type missingChunks struct {
 	wake            chan struct{}
 	brokenFileCache brokenFileCache
 
-	mu             sync.Mutex
-	isScanComplete bool   // every file in the replica's state has been checked for missing chunks
-	scanGeneration uint64 // incremented when the state must be scanned again
-	queue          []missingContent
-	fetching       []missingContent // taken from the queue and being fetched
-	lastPrune      time.Time        // when prune last read the state
+	mu                   sync.Mutex
+	isScanComplete       bool   // every file in the replica's state has been checked for missing chunks
+	scanGeneration       uint64 // incremented when the state must be scanned again
+	queue                []missingContent
+	contentsBeingFetched []missingContent // taken from the queue and being fetched
+	lastPrune            time.Time        // when prune last read the state
 }
 
 // missingContent is the content of one file whose chunks may be missing locally, with the boxes
@@ -52,11 +52,11 @@ func newMissingChunks(rep *replica) *missingChunks {
 // parameter index is that of the log entry that refers to c, and holders are boxes known to have
 // the chunks.
 func (m *missingChunks) enqueue(index uint64, c *manifest.Content, holders []ident.BoxID) {
-	if c == nil || len(c.Chunks) == 0 || m.rep.core.contents.hasAllChunks(c.Chunks) && c.HashListDepth == 0 {
+	if c == nil || len(c.Chunks) == 0 || m.rep.core.contentStore.hasAllChunks(c.Chunks) && c.HashListDepth == 0 {
 		return
 	}
 	m.mu.Lock()
-	first := m.isScanComplete && len(m.queue)+len(m.fetching) == 0
+	first := m.isScanComplete && len(m.queue)+len(m.contentsBeingFetched) == 0
 	m.queue = append(m.queue, missingContent{content: *c, holders: holders, entryIndex: index})
 	m.mu.Unlock()
 	m.wakeFetcher()
@@ -86,7 +86,7 @@ func (m *missingChunks) wakeFetcher() {
 func (m *missingChunks) mayHaveMissing() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return !m.isScanComplete || len(m.queue)+len(m.fetching) > 0
+	return !m.isScanComplete || len(m.queue)+len(m.contentsBeingFetched) > 0
 }
 
 // completeTo returns the log index, at most applied, up to which the chunks of every entry are
@@ -98,7 +98,7 @@ func (m *missingChunks) completeTo(applied uint64) uint64 {
 	if !m.isScanComplete {
 		return 0
 	}
-	for _, list := range [][]missingContent{m.queue, m.fetching} {
+	for _, list := range [][]missingContent{m.queue, m.contentsBeingFetched} {
 		for _, o := range list {
 			applied = min(applied, max(o.entryIndex, 1)-1)
 		}
@@ -155,7 +155,7 @@ func (m *missingChunks) prune() {
 	if len(unreferenced) == 0 {
 		return
 	}
-	err := m.rep.State.View(func(r kv.Reader) error {
+	err := m.rep.StateStore.View(func(r kv.Reader) error {
 		v := catalog.View{Reader: r}
 		if v.HasPendingPurge() {
 			m.schedulePrune()
@@ -185,16 +185,16 @@ func (m *missingChunks) scanIfDue() bool {
 		return true
 	}
 	var found []missingContent
-	err := m.rep.State.View(func(r kv.Reader) error {
+	err := m.rep.StateStore.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).RetainedContents() {
-			if len(c.Chunks) > 0 && (c.HashListDepth > 0 || !m.rep.core.contents.hasAllChunks(c.Chunks)) {
+			if len(c.Chunks) > 0 && (c.HashListDepth > 0 || !m.rep.core.contentStore.hasAllChunks(c.Chunks)) {
 				found = append(found, missingContent{content: c})
 			}
 		}
 		return nil
 	})
 	if err != nil {
-		m.rep.core.health.setError(m.rep.Shard, err)
+		m.rep.core.healthTracker.setError(m.rep.Shard, err)
 		return false
 	}
 	m.mu.Lock()
@@ -208,7 +208,7 @@ func (m *missingChunks) scanIfDue() bool {
 func (m *missingChunks) fetchAll(ctx context.Context) bool {
 	m.mu.Lock()
 	queue := m.queue
-	m.queue, m.fetching = nil, queue
+	m.queue, m.contentsBeingFetched = nil, queue
 	m.mu.Unlock()
 	var left []missingContent
 	for i, together := 0, 0; i < len(queue); i++ {
@@ -231,7 +231,7 @@ func (m *missingChunks) fetchAll(ctx context.Context) bool {
 	}
 	m.mu.Lock()
 	m.queue = append(left, m.queue...)
-	m.fetching = nil
+	m.contentsBeingFetched = nil
 	done := len(m.queue) == 0
 	m.mu.Unlock()
 	if done && len(queue) > 0 {
@@ -252,7 +252,7 @@ func (m *missingChunks) prefetchGroup(ctx context.Context, queue []missingConten
 		hs, holders = append(hs, queue[n].content.Chunks...), append(holders, queue[n].holders...)
 	}
 	if r := m.rep; n > 1 {
-		_ = r.core.contents.fetchMissing(ctx, r.Shard, r.core.circle.fetchSources(r.Shard, holders), hs) // fetchContent reports any error
+		_ = r.core.contentStore.fetchMissing(ctx, r.Shard, r.core.circleReader.fetchSources(r.Shard, holders), hs) // fetchContent reports any error
 	}
 	return max(n, 1)
 }
@@ -263,28 +263,28 @@ func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) erro
 	if o.failedBefore && r.core.hooks.isFreeSpaceReserved() {
 		return chunk.ErrDiskFull
 	}
-	if o.failedBefore && r.core.contents.lacksFreeSpaceFor(r.Shard, o.content) { // without room to store the chunks, every retry would download them in vain
+	if o.failedBefore && r.core.contentStore.lacksFreeSpaceFor(r.Shard, o.content) { // skip the retry: there is no room to store the chunks, so downloading them would be wasted
 		return chunk.ErrDiskFull
 	}
-	from := r.core.circle.fetchSources(m.rep.Shard, o.holders)
+	from := r.core.circleReader.fetchSources(m.rep.Shard, o.holders)
 	if o.content.HashListDepth > 0 { // fetch the index chunks first
-		if err := r.core.contents.fetchMissing(ctx, r.Shard, from, o.content.Chunks); err != nil {
+		if err := r.core.contentStore.fetchMissing(ctx, r.Shard, from, o.content.Chunks); err != nil {
 			return err
 		}
 	}
 	var batch []chunk.Hash
-	for h, err := range manifest.Walk(ctx, o.content, r.core.contents.getLocalChunk) {
+	for h, err := range manifest.Walk(ctx, o.content, r.core.contentStore.getLocalChunk) {
 		if err != nil {
 			return err
 		}
 		if batch = append(batch, h); len(batch) == fetchBatchSize {
-			if err := r.core.contents.fetchMissing(ctx, r.Shard, from, batch); err != nil {
+			if err := r.core.contentStore.fetchMissing(ctx, r.Shard, from, batch); err != nil {
 				return err
 			}
 			batch = batch[:0]
 		}
 	}
-	return r.core.contents.fetchMissing(ctx, r.Shard, from, batch)
+	return r.core.contentStore.fetchMissing(ctx, r.Shard, from, batch)
 }
 
 // onStateReplaced is called after a snapshot has replaced the replica's state.

@@ -20,11 +20,11 @@ import (
 // brokenFileCache caches the last result of brokenFiles, the paths of a space's files whose chunks
 // could not be fetched.
 type brokenFileCache struct {
-	mu          sync.Mutex // guards the fields below, and is held while the state is read
-	paths       []string
-	unavailable map[manifest.Fingerprint]bool
-	applied     uint64
-	nextScan    time.Time // the state is not read again before this time
+	mu                  sync.Mutex // guards the fields below, and is held while the state is read
+	paths               []string
+	unavailableContents map[manifest.Fingerprint]bool
+	appliedIndex        uint64
+	nextScan            time.Time // the state is not read again before this time
 }
 
 // brokenScanPauseFactor is the pause after a scan of all files, as a multiple of the time that the
@@ -38,21 +38,21 @@ func (m *missingChunks) brokenFiles(alone bool) []string {
 	b := &m.brokenFileCache
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !alone && len(b.unavailable) == 0 {
+	if !alone && len(b.unavailableContents) == 0 {
 		return nil
 	}
 	unavailable := m.unavailableContents()
-	maps.DeleteFunc(unavailable, func(p manifest.Fingerprint, _ bool) bool { return !alone && !b.unavailable[p] })
+	maps.DeleteFunc(unavailable, func(p manifest.Fingerprint, _ bool) bool { return !alone && !b.unavailableContents[p] })
 	if len(unavailable) == 0 {
-		b.paths, b.unavailable = nil, nil
+		b.paths, b.unavailableContents = nil, nil
 		return nil
 	}
 	start, applied := time.Now(), m.rep.AppliedIndex()
-	if start.Before(b.nextScan) || applied == b.applied && maps.Equal(unavailable, b.unavailable) {
+	if start.Before(b.nextScan) || applied == b.appliedIndex && maps.Equal(unavailable, b.unavailableContents) {
 		return b.paths
 	}
-	_ = m.rep.State.View(func(r kv.Reader) error { // an unreadable state is reported separately
-		b.paths, b.unavailable, b.applied = catalog.View{Reader: r}.PathsWithContent(unavailable), unavailable, applied
+	_ = m.rep.StateStore.View(func(r kv.Reader) error { // an unreadable state is reported separately
+		b.paths, b.unavailableContents, b.appliedIndex = catalog.View{Reader: r}.PathsWithContent(unavailable), unavailable, applied
 		return nil
 	})
 	b.nextScan = time.Now().Add(brokenScanPauseFactor * time.Since(start))
@@ -63,7 +63,7 @@ func (m *missingChunks) unavailableContents() map[manifest.Fingerprint]bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	fingerprints := map[manifest.Fingerprint]bool{}
-	for _, o := range slices.Concat(m.queue, m.fetching) {
+	for _, o := range slices.Concat(m.queue, m.contentsBeingFetched) {
 		if o.failedBefore {
 			fingerprints[o.content.Fingerprint()] = true
 		}
@@ -85,7 +85,7 @@ func (s *Space) rescanForBrokenFiles() {
 func (u *maintenanceRunner) countUnrepairable(ctx context.Context, unavailable map[chunk.Hash]bool) int {
 	alone, missing := u.peers.HasNoPeers(), map[chunk.Hash]bool{}
 	visit := func(h chunk.Hash) {
-		if (alone || unavailable[h]) && !u.cfg.Chunks.Has(h) {
+		if (alone || unavailable[h]) && !u.cfg.ChunkStore.Has(h) {
 			missing[h] = true
 		}
 	}

@@ -56,19 +56,19 @@ type Node struct {
 	loop             *raftLoop
 	proposer         *entryProposer
 	eventLog         *eventLogger
-	planner          *placementPlanner
+	placementPlanner *placementPlanner
 	stateTransfer    *stateTransfer
 	watermarkUpdater *watermarkUpdater
 	prefetcher       *chunkPrefetcher
 	spaces           *spaceRegistry
-	branches         *branchMerger
+	branchMerger     *branchMerger
 	gcRoots          *gcRoots
 	maintenance      *maintenanceRunner
-	reclaimer        *diskReclaimer
-	reporter         *statusReporter
-	evictions        *evictionManager
-	lifecycle        *replicaLifecycle
-	eras             *eraManager
+	diskReclaimer    *diskReclaimer
+	statusReporter   *statusReporter
+	evictionManager  *evictionManager
+	replicaLifecycle *replicaLifecycle
+	eraManager       *eraManager
 	repairer         *replicaRepairer
 	reconciler       *replicaReconciler
 }
@@ -86,7 +86,7 @@ func Open(cfg Config) (*Node, error) {
 	}
 	n.maintenance.open()
 	n.watermarkUpdater.open()
-	n.core.quotas.estimateUsage()
+	n.core.quotaEnforcer.estimateUsage()
 	n.registerServices()
 	return n, nil
 }
@@ -99,51 +99,51 @@ func newNode(cfg Config) (*Node, error) {
 	}
 	n := &Node{core: b, loop: newRaftLoop(b), stateTransfer: &stateTransfer{b}}
 	n.proposer = &entryProposer{
-		cfg: &b.cfg, log: b.log, peers: b.peers, rpc: b.rpc, replicas: &b.replicas, circle: b.circle, loopQueue: b.loopQueue, hooks: &b.hooks,
+		cfg: &b.cfg, log: b.log, peers: b.peerTracker, rpc: b.rpc, replicas: &b.replicas, circle: b.circleReader, loopQueue: b.loopQueue, hooks: &b.hooks,
 		spawn: b.spawn, loop: n.loop, waiters: map[waiterKey][]chan entry.Result{}, knownLeaders: map[ident.ShardID]ident.BoxID{},
 	}
 	n.eventLog = &eventLogger{
-		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, circle: b.circle, health: b.health, started: b.started, spawn: b.spawn,
+		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, circleReader: b.circleReader, healthTracker: b.healthTracker, nodeStarted: b.started, spawn: b.spawn,
 		proposer: n.proposer, pendingFileEvents: pendingFileEvents{wake: make(chan struct{}, 1)},
 	}
-	n.planner = &placementPlanner{
-		cfg: &b.cfg, log: b.log, peers: b.peers, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, activity: &b.activity,
+	n.placementPlanner = &placementPlanner{
+		cfg: &b.cfg, log: b.log, peers: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circle: b.circleReader, activitySignal: &b.activitySignal,
 		spawn: b.spawn, proposer: n.proposer,
 	}
 	n.watermarkUpdater = &watermarkUpdater{
-		log: b.log, replicaDir: b.replicaDir, peers: b.peers, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle,
-		activity: &b.activity, stateTransfer: n.stateTransfer,
+		log: b.log, replicaDir: b.replicaDir, peers: b.peerTracker, watermarks: b.watermarkTracker, replicas: &b.replicas, circle: b.circleReader,
+		activitySignal: &b.activitySignal, stateTransfer: n.stateTransfer,
 	}
 	n.prefetcher = &chunkPrefetcher{
-		cfg: &b.cfg, peers: b.peers, replicas: &b.replicas, contents: b.contents, quotas: b.quotas, hooks: &b.hooks, spawn: b.spawn,
+		cfg: &b.cfg, peers: b.peerTracker, replicas: &b.replicas, contentStore: b.contentStore, quotaEnforcer: b.quotaEnforcer, hooks: &b.hooks, spawn: b.spawn,
 		wake: make(chan struct{}, prefetchWorkers),
 	}
 	n.spaces = newSpaceRegistry(b, n.loop, n.proposer, n.eventLog)
-	n.branches = &branchMerger{core: b, proposer: n.proposer, planner: n.planner, stateTransfer: n.stateTransfer, spaces: n.spaces}
+	n.branchMerger = &branchMerger{core: b, proposer: n.proposer, planner: n.placementPlanner, stateTransfer: n.stateTransfer, spaceRegistry: n.spaces}
 	n.gcRoots = &gcRoots{
-		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, peers: b.peers, replicas: &b.replicas, circle: b.circle, contents: b.contents,
-		health: b.health, loop: n.loop, spaces: n.spaces, branches: n.branches, clearedReplicas: map[ident.ShardID]ident.ReplicaID{},
+		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, peerTracker: b.peerTracker, replicas: &b.replicas, circleReader: b.circleReader, contentStore: b.contentStore,
+		health: b.healthTracker, loop: n.loop, spaces: n.spaces, branchMerger: n.branchMerger, clearedReplicas: map[ident.ShardID]ident.ReplicaID{},
 	}
 	n.maintenance = &maintenanceRunner{
-		cfg: &b.cfg, log: b.log, peers: b.peers, replicas: &b.replicas, circle: b.circle, contents: b.contents, health: b.health,
-		activity: &b.activity, spawn: b.spawn, gcRoots: n.gcRoots,
+		cfg: &b.cfg, log: b.log, peers: b.peerTracker, replicas: &b.replicas, circle: b.circleReader, contentStore: b.contentStore, health: b.healthTracker,
+		activitySignal: &b.activitySignal, spawn: b.spawn, gcRoots: n.gcRoots,
 	}
-	n.reclaimer = newDiskReclaimer(b, n.eventLog, n.spaces, n.gcRoots, n.maintenance)
-	n.reporter = &statusReporter{
-		peers: b.peers, rpc: b.rpc, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, quotas: b.quotas, health: b.health,
-		loopQueue: b.loopQueue, loop: n.loop, spaces: n.spaces, branches: n.branches, maintenance: n.maintenance,
+	n.diskReclaimer = newDiskReclaimer(b, n.eventLog, n.spaces, n.gcRoots, n.maintenance)
+	n.statusReporter = &statusReporter{
+		peers: b.peerTracker, rpc: b.rpc, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circle: b.circleReader, quotaEnforcer: b.quotaEnforcer, health: b.healthTracker,
+		loopQueue: b.loopQueue, loop: n.loop, spaces: n.spaces, branchMerger: n.branchMerger, maintenance: n.maintenance,
 	}
-	n.evictions = &evictionManager{
-		cfg: &b.cfg, log: b.log, circle: b.circle, activity: &b.activity,
-		proposer: n.proposer, reporter: n.reporter, stateSeenAtRosterLen: map[ident.ShardID]int{},
+	n.evictionManager = &evictionManager{
+		cfg: &b.cfg, log: b.log, circleReader: b.circleReader, activitySignal: &b.activitySignal,
+		proposer: n.proposer, statusReporter: n.statusReporter, stateSeenAtRosterLen: map[ident.ShardID]int{},
 	}
-	n.lifecycle = &replicaLifecycle{b, n.loop, n.eventLog, n.branches}
-	n.eras = &eraManager{b, n.loop, n.proposer, n.stateTransfer, n.branches, n.reporter, n.lifecycle}
-	n.repairer = &replicaRepairer{b, n.loop, n.proposer, n.stateTransfer, n.spaces, n.reporter, n.lifecycle, n.eras}
+	n.replicaLifecycle = &replicaLifecycle{b, n.loop, n.eventLog, n.branchMerger}
+	n.eraManager = &eraManager{b, n.loop, n.proposer, n.stateTransfer, n.branchMerger, n.statusReporter, n.replicaLifecycle}
+	n.repairer = &replicaRepairer{b, n.loop, n.proposer, n.stateTransfer, n.spaces, n.statusReporter, n.replicaLifecycle, n.eraManager}
 	n.reconciler = &replicaReconciler{
-		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, peers: b.peers, replicas: &b.replicas, circle: b.circle, health: b.health,
+		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, peers: b.peerTracker, replicas: &b.replicas, circle: b.circleReader, health: b.healthTracker,
 		loopQueue: b.loopQueue, loop: n.loop, proposer: n.proposer, spaces: n.spaces, maintenance: n.maintenance,
-		lifecycle: n.lifecycle, eras: n.eras,
+		lifecycle: n.replicaLifecycle, eraManager: n.eraManager,
 	}
 	n.wireComponents()
 	return n, nil
@@ -151,28 +151,28 @@ func newNode(cfg Config) (*Node, error) {
 
 // wireComponents sets up every call from a component to a higher-level one.
 func (n *Node) wireComponents() {
-	n.spaces.reclaimer = n.reclaimer
-	n.planner.evictions = n.evictions
+	n.spaces.reclaimer = n.diskReclaimer
+	n.placementPlanner.evictionManager = n.evictionManager
 	n.core.hooks = eventHooks{
-		onHeartbeat:         n.eras.proposeErasForSpaces,
-		reconcile:           n.reconciler.reconcileAll,
-		onStateCorrupt:      n.lifecycle.reopen,
-		onLogLost:           n.lifecycle.handleLostLog,
+		onHeartbeat:         n.eraManager.proposeErasForSpaces,
+		reconcileReplicas:   n.reconciler.reconcileAll,
+		onStateCorrupt:      n.replicaLifecycle.reopen,
+		onLogLost:           n.replicaLifecycle.handleLostLog,
 		onNeedsRepair:       n.repairer.startRepair,
-		onDiverged:          n.eras.handleDivergence,
-		onReplicaIDClash:    n.planner.reassignClashingIDs,
+		onDiverged:          n.eraManager.handleDivergence,
+		onReplicaIDClash:    n.placementPlanner.reassignClashingIDs,
 		onCircleChanged:     n.reconciler.scheduleReconcile,
 		onApplied:           n.proposer.onApplied,
 		onLevelUpgraded:     n.eventLog.reportLevelUpgrade,
 		onWritesDropped:     func(id ident.ShardID, ws []catalog.Write) { n.Space(id).proposeRecoveredWrites(ws) },
 		onSlowSearch:        n.spaces.requestNameIndex,
-		requestReclaim:      n.reclaimer.requestReclaim,
-		isFreeSpaceReserved: n.reclaimer.isFreeSpaceReserved,
+		requestReclaim:      n.diskReclaimer.requestReclaim,
+		isFreeSpaceReserved: n.diskReclaimer.isFreeSpaceReserved,
 	}
-	n.core.recovery = recovery.Recoverer{
-		Folder: n.core.replicaDir, HasContent: n.core.contents.hasContent, OnBranchCreated: n.branches.open,
-		Outbox:     func(id ident.ShardID) *outbox.Outbox { return n.Space(id).outbox },
-		SendWrites: func(id ident.ShardID, ps []*outbox.PendingWrite) { n.Space(id).startSending(ps...) },
+	n.core.recoverer = recovery.Recoverer{
+		Folder: n.core.replicaDir, HasContent: n.core.contentStore.hasContent, OnBranchCreated: n.branchMerger.open,
+		OutboxForSpace: func(id ident.ShardID) *outbox.Outbox { return n.Space(id).outbox },
+		SendWrites:     func(id ident.ShardID, ps []*outbox.PendingWrite) { n.Space(id).startSending(ps...) },
 	}
 }
 
@@ -182,11 +182,11 @@ func (n *Node) openAll() error {
 		func() error { return vfs.OS{}.MkdirAll(n.core.replicaDir.Dir) },
 		n.spaces.openJournals,
 		func() error {
-			return n.core.recovery.Start(n.core.cfg.CircleTracesOnDisk, func(r *replicadir.Replica, found replicadir.OpenResult) {
-				n.core.replicas.put(n.lifecycle.replicaFromFiles(r, found))
+			return n.core.recoverer.Start(n.core.cfg.CircleTracesOnDisk, func(r *replicadir.Replica, found replicadir.OpenResult) {
+				n.core.replicas.put(n.replicaLifecycle.replicaFromFiles(r, found))
 			})
 		},
-		n.branches.openAll,
+		n.branchMerger.openAll,
 		n.spaces.adoptLogTails,
 	})
 }
@@ -194,16 +194,16 @@ func (n *Node) openAll() error {
 // registerServices registers the frame handler and the RPC services of this box.
 func (n *Node) registerServices() {
 	n.core.cfg.Net.Receive(n.loop.receive)
-	peer.Serve(n.core.rpc, servicePropose, n.proposer.serve)
+	peer.Serve(n.core.rpc, servicePropose, n.proposer.handleProposeRequest)
 	peer.Serve(n.core.rpc, serviceRead, n.spaces.serveRead)
-	peer.Serve(n.core.rpc, serviceState, n.stateTransfer.serve)
-	peer.Serve(n.core.rpc, serviceStatus, n.reporter.serve)
+	peer.Serve(n.core.rpc, serviceState, n.stateTransfer.handleStateRequest)
+	peer.Serve(n.core.rpc, serviceStatus, n.statusReporter.handleStatusRequest)
 	peer.Serve(n.core.rpc, serviceVouch, n.repairer.serveVouch)
-	peer.Serve(n.core.rpc, servicePrefetchHint, n.prefetcher.serve)
+	peer.Serve(n.core.rpc, servicePrefetchHint, n.prefetcher.handlePrefetchHint)
 	peer.ServeList(n.core.rpc, serviceInFlightChunks, n.gcRoots.serveInFlightChunks)
 	peer.ServeList(n.core.rpc, serviceListChunks, n.gcRoots.serveListChunks)
-	peer.ServeList(n.core.rpc, serviceFreeSpace, n.reclaimer.serveFreeSpace)
-	peer.ServeList(n.core.rpc, serviceReclaim, n.reclaimer.serve)
+	peer.ServeList(n.core.rpc, serviceFreeSpace, n.diskReclaimer.serveFreeSpace)
+	peer.ServeList(n.core.rpc, serviceReclaim, n.diskReclaimer.handleReclaimRequest)
 	peer.ServeList(n.core.rpc, servicePurgeEstimate, n.spaces.servePurgeEstimate)
 }
 
@@ -212,29 +212,29 @@ func (n *Node) registerServices() {
 func (n *Node) Run(ctx context.Context) error {
 	close(n.core.started)
 	defer n.close()
-	defer n.core.tasks.Wait()
+	defer n.core.taskGroup.Wait()
 	defer n.abortStateScans()
 	defer n.core.cancelLifetime()
 	reps := n.core.replicas.all()
-	n.spaces.resumePendingWrites() // first, so that writes which a repaired replica adds and sends are not sent twice
+	n.spaces.resumePendingWrites() // must precede starting the replicas, or the writes that a repair recovers and sends would be sent twice
 	for _, rep := range reps {
-		if err := n.lifecycle.start(rep); err != nil {
+		if err := n.replicaLifecycle.start(rep); err != nil {
 			return err
 		}
 	}
 	n.reconciler.reconcileAll()
 	n.core.spawn(n.repairer.recoverCircleShard)
-	n.core.spawn(n.planner.run)
+	n.core.spawn(n.placementPlanner.run)
 	n.core.spawn(n.watermarkUpdater.run)
 	n.core.spawn(n.watermarkUpdater.runSaver)
 	n.core.spawn(n.watermarkUpdater.watchLaggingReplicas)
-	n.core.spawn(func(ctx context.Context) { n.branches.run(ctx, n.reconciler.cleanUpPurgedSpaces) })
-	n.core.spawn(n.spaces.runCatalogTidy)
+	n.core.spawn(func(ctx context.Context) { n.branchMerger.run(ctx, n.reconciler.cleanUpPurgedSpaces) })
+	n.core.spawn(n.spaces.runSpaceCleanup)
 	n.core.spawn(n.spaces.runNameIndexer)
 	n.core.spawn(n.reconciler.watchEndedSpaces)
-	n.core.spawn(n.evictions.runNoticeTimers)
-	n.core.spawn(n.reclaimer.runGarbageClearing)
-	n.core.spawn(n.reclaimer.runUsageCounter)
+	n.core.spawn(n.evictionManager.runNoticeTimers)
+	n.core.spawn(n.diskReclaimer.runGarbageClearing)
+	n.core.spawn(n.diskReclaimer.runUsageCounter)
 	n.core.spawn(n.eventLog.run)
 	n.prefetcher.start()
 	n.maintenance.start()
@@ -247,7 +247,7 @@ func (n *Node) Close() {
 	case <-n.core.started:
 	default:
 		n.core.cancelLifetime()
-		n.core.tasks.Wait()
+		n.core.taskGroup.Wait()
 		n.close()
 	}
 }
@@ -255,22 +255,22 @@ func (n *Node) Close() {
 // abortStateScans aborts the scans of whole states, so that they do not delay the shutdown.
 func (n *Node) abortStateScans() {
 	for _, rep := range n.core.replicas.all() {
-		rep.State.AbortLongScans()
+		rep.StateStore.AbortLongScans()
 	}
-	for _, b := range n.branches.all() {
-		b.state.AbortLongScans()
+	for _, b := range n.branchMerger.unmergedBranches() {
+		b.stateStore.AbortLongScans()
 	}
 }
 
 // close closes what [Open] opened. No task may be running.
 func (n *Node) close() {
 	for _, rep := range n.core.replicas.all() {
-		if err := rep.State.Close(); err != nil {
+		if err := rep.StateStore.Close(); err != nil {
 			n.core.log.Warn("cannot close state file", "shard", rep.Shard, "err", err)
 		}
 	}
-	for _, b := range n.branches.all() {
-		if err := b.state.Close(); err != nil {
+	for _, b := range n.branchMerger.unmergedBranches() {
+		if err := b.stateStore.Close(); err != nil {
 			n.core.log.Warn("cannot close branch", "shard", b.shard, "err", err)
 		}
 	}

@@ -123,7 +123,7 @@ func knownVoters(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) 
 	voters := map[ident.BoxID]bool{}
 	for _, sh := range st.Shards {
 		for _, m := range sh.Members {
-			if sh.Shard == shard && m.IsVoter && (m.Box != b.Key.BoxID() || m.Replica == sh.Replica) {
+			if sh.Shard == shard && m.IsVoter && (m.Box != b.Key.BoxID() || m.ReplicaID == sh.LocalReplicaID) {
 				voters[m.Box] = true
 			}
 		}
@@ -327,7 +327,7 @@ func TestWrite_JournaledWithoutQuorumAndCommittedLater(t *testing.T) {
 }
 
 func mkdirOp(name string) catalog.Op {
-	return catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: name}
+	return catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: name}
 }
 
 func TestIdleShard_SleepsAndWakesOnWrite(t *testing.T) {
@@ -361,7 +361,7 @@ func TestCircleState_ReplicatesRoster(t *testing.T) {
 				n := 0
 				err := b.Node.ViewCircleState(func(v circlestate.View) error {
 					if r := v.Roster(); r != nil {
-						n = len(r.Members())
+						n = len(r.ActiveBoxes())
 					}
 					return nil
 				})

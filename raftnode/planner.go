@@ -20,26 +20,28 @@ import (
 // while this box leads the circle shard, the Raft group that stores the circle's configuration.
 // Package placement has the rules.
 type placementPlanner struct {
-	cfg         *Config
-	log         *slog.Logger
-	peers       *peer.Tracker
-	watermarks  *watermark.Tracker
-	replicas    *replicaSet
-	circle      *circleReader
-	activity    *activitySignal
-	spawn       spawnFunc
-	proposer    *entryProposer
-	evictions   *evictionManager // a higher-level component, because it queries all boxes
-	rebalancing rebalanceSchedule
+	cfg               *Config
+	log               *slog.Logger
+	peers             *peer.Tracker
+	watermarkTracker  *watermark.Tracker
+	replicas          *replicaSet
+	circle            *circleReader
+	activitySignal    *activitySignal
+	spawn             spawnFunc
+	proposer          *entryProposer
+	evictionManager   *evictionManager // a higher-level component, because it queries all boxes
+	rebalanceSchedule rebalanceSchedule
 }
 
 // run recomputes the replica placements while this box leads the circle shard. It does so at every
-// change of the circle state, except for the change that rejected its own proposal. It also does so
-// every few seconds while the box is active or an earlier plan is unfinished.
+// change of the circle state. After a failed attempt it waits for the next tick instead, because a
+// rejected proposal itself counts as a change and would cause an immediate retry. It also plans
+// every few seconds while a plan is unfinished or the box has activity, such as applied Raft
+// entries or stored chunks.
 func (pl *placementPlanner) run(ctx context.Context) {
 	var activity <-chan struct{}
-	for circleChanged := pl.circle.CircleChanged(); pl.activity.wait(ctx, placementPlanInterval, activity, circleChanged); {
-		activity = pl.activity.next()
+	for circleChanged := pl.circle.CircleChanged(); pl.activitySignal.wait(ctx, placementPlanInterval, activity, circleChanged); {
+		activity = pl.activitySignal.nextActivity()
 		pending, err := pl.planIfLeader(ctx)
 		if circleChanged = pl.circle.CircleChanged(); err != nil {
 			circleChanged = nil
@@ -55,7 +57,7 @@ func (pl *placementPlanner) run(ctx context.Context) {
 // without a notification, such as which data other boxes hold.
 func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err error) {
 	if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.isLeader() {
-		return false, nil // a new leader applies an entry, which triggers planning
+		return false, nil // no need to poll: becoming leader applies a Raft entry, which triggers planning
 	}
 	attemptCtx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
@@ -81,7 +83,7 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	if err != nil {
 		return true, err
 	}
-	spaces, pending = pl.evictions.annotateSpaces(ctx, boxes, spaces)
+	spaces, pending = pl.evictionManager.annotateSpaces(ctx, boxes, spaces)
 	changes := placement.Plan(boxes, spaces)
 	refused := pl.circle.ViewCircleState(func(v circlestate.View) error {
 		changes = demoteSplittingBoxes(v, boxes, spaces, changes)
@@ -92,7 +94,7 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	}
 	for _, c := range changes {
 		if len(c.Replicas) == 0 {
-			pl.evictions.evictLastCopies(ctx, boxes, spaces, c.Shard, versions[c.Shard])
+			pl.evictionManager.evictLastCopies(ctx, boxes, spaces, c.Shard, versions[c.Shard])
 			continue
 		}
 		out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{SetPlacement: &circlestate.SetPlacement{
@@ -114,7 +116,7 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 // assigned the same ID, and the shard kept the history of the side whose circle state was given up.
 // Only the shard's leader can detect a clash, and it calls this method again at every heartbeat.
 func (pl *placementPlanner) reassignClashingIDs(shard ident.ShardID, p circlestate.Placement, m confstate.Membership) {
-	set := circlestate.SetPlacement{Shard: shard, IfVersion: p.Version, Replicas: slices.Clone(p.Replicas), NextReplicaID: p.NextReplicaID}
+	set := circlestate.SetPlacement{Shard: shard, IfVersion: p.ModifiedAtIndex, Replicas: slices.Clone(p.Replicas), NextReplicaID: p.NextReplicaID}
 	for id := range m.BoxByReplica {
 		set.NextReplicaID = max(set.NextReplicaID, id+1)
 	}
@@ -140,7 +142,7 @@ func (pl *placementPlanner) InitialReplicas(space ident.ShardID, owner ident.Acc
 		boxes, spaces := planInput(v, map[ident.ShardID]uint64{})
 		pl.addSpaceSizes(spaces)
 		pl.excludeOfflineBoxes(boxes)
-		first = placement.PlaceNewSpace(boxes, spaces, placement.Space{ID: space, Owner: owner, Copies: copies, NextReplicaID: 1})
+		first = placement.PlaceNewSpace(boxes, spaces, placement.Space{ID: space, OwnerAccountID: owner, DesiredReplicaCount: copies, NextReplicaID: 1})
 		return nil
 	})
 	if err == nil && len(first) == 0 {
@@ -162,19 +164,19 @@ func (pl *placementPlanner) excludeOfflineBoxes(boxes []placement.Box) {
 func planInput(v circlestate.View, versions map[ident.ShardID]uint64) ([]placement.Box, []placement.Space) {
 	var boxes []placement.Box
 	r := v.Roster()
-	for _, b := range r.Boxes() {
+	for _, b := range r.AllBoxes() {
 		s := v.BoxSettings(b.ID)
 		boxes = append(boxes, placement.Box{
-			ID: b.ID, House: b.House, Keeper: b.Keeper, IsActive: r.IsActive(b.ID), OthersQuota: s.CircleQuota, RefusedAccounts: s.RefusedAccounts,
+			ID: b.ID, HouseID: b.House, KeeperAccountID: b.KeeperID, IsActive: r.IsActive(b.ID), OthersQuota: s.CircleQuota, RefusedAccounts: s.RefusedAccounts,
 			ReplacementBox: b.ReplacedBy, IsRetiring: s.IsRetiring,
 		})
 	}
 	var spaces []placement.Space
 	for shard, p := range v.Placements() {
 		s, _ := v.Space(shard)
-		versions[shard] = p.Version
+		versions[shard] = p.ModifiedAtIndex
 		spaces = append(spaces, placement.Space{
-			ID: shard, Owner: s.Owner, Copies: s.Copies, Replicas: p.Replicas, NextReplicaID: p.NextReplicaID,
+			ID: shard, OwnerAccountID: s.OwnerID, DesiredReplicaCount: s.DesiredCopyCount, Replicas: p.Replicas, NextReplicaID: p.NextReplicaID,
 		})
 	}
 	return boxes, spaces

@@ -30,7 +30,7 @@ type rebalanceSchedule struct {
 // every copy is complete where it should be. Copies therefore move one at a time. After a replica
 // has moved, the planner pauses for as long as that move took.
 func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box, spaces []placement.Space) []placement.Change {
-	b := &pl.rebalancing
+	b := &pl.rebalanceSchedule
 	move, uneven := placement.Rebalance(boxes, spaces)
 	switch {
 	case !uneven || !pl.canRebalance():
@@ -46,7 +46,7 @@ func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box
 	if slices.ContainsFunc(boxes, func(box placement.Box) bool { return box.IsActive && (box.IsRetiring || !pl.peers.IsOnline(box.ID)) }) {
 		return nil
 	}
-	answers, err := pl.evictions.reporter.CircleStatus(ctx)
+	answers, err := pl.evictionManager.statusReporter.CircleStatus(ctx)
 	if err != nil || slices.ContainsFunc(spaces, func(s placement.Space) bool { return !matchesPlacement(answers, s) }) {
 		return nil
 	}
@@ -58,13 +58,13 @@ func (pl *placementPlanner) rebalance(ctx context.Context, boxes []placement.Box
 	return []placement.Change{move}
 }
 
-// canRebalance reports whether the planner may move replicas to even out the load. That requires
-// format level 2, from which on boxes report the sizes of spaces, and that no split, circle merge
-// or removal of a box is being decided.
+// canRebalance reports whether the planner may move replicas to even out the load. The circle must
+// be at format level 2 or later, because only then do boxes report the sizes of spaces. In
+// addition, no split, circle merge or removal of a box may be awaiting a decision.
 func (pl *placementPlanner) canRebalance() (may bool) {
 	_ = pl.circle.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
 		e, _ := v.PendingMerge()
-		may = v.Level() >= 2 && len(v.Petitions()) == 0 && !e.IsActive()
+		may = v.FormatLevel() >= 2 && len(v.Petitions()) == 0 && !e.IsActive()
 		return nil
 	})
 	return may
@@ -75,7 +75,7 @@ func (pl *placementPlanner) canRebalance() (may bool) {
 func matchesPlacement(answers []Status, s placement.Space) bool {
 	fits := func(m MemberStatus) bool {
 		return m.Online && m.IsComplete() && slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
-			return r.ID == m.Replica && m.IsVoter == (r.Role == placement.Voter)
+			return r.ID == m.ReplicaID && m.IsVoter == (r.Role == placement.Voter)
 		})
 	}
 	return s.ID == ident.CircleShard || slices.ContainsFunc(answers, func(st Status) bool {

@@ -10,7 +10,7 @@ import (
 // input, as far as they have been reported. Below format level 2 nothing is reported, and no
 // replica moves because of capacity.
 func (pl *placementPlanner) addCapacities(v circlestate.View, boxes []placement.Box, spaces []placement.Space) {
-	capacities := pl.watermarks.BoxCapacities(pl.cfg.Box)
+	capacities := pl.watermarkTracker.BoxCapacities(pl.cfg.Box)
 	for i := range boxes {
 		b, set, reported := &boxes[i], v.BoxSettings(boxes[i].ID), capacities[boxes[i].ID]
 		b.DiskCapacity, b.KeeperReservedBytes, b.AccountQuotas, b.AccountsAtQuota, b.OthersQuota = reported.DiskCapacity, reported.KeeperReservedBytes, set.AccountQuotas, reported.AccountsAtQuota, 0
@@ -27,9 +27,9 @@ func (pl *placementPlanner) addCapacities(v circlestate.View, boxes []placement.
 }
 
 func (pl *placementPlanner) addSpaceSizes(spaces []placement.Space) {
-	sizes := pl.watermarks.SpaceSizes(pl.peers.OtherMembers())
+	sizes := pl.watermarkTracker.SpaceSizes(pl.peers.OtherMembers())
 	for i, s := range spaces {
-		spaces[i].Bytes, spaces[i].SharedBytes = sizes[s.ID].Bytes, sizes[s.ID].SharedBytes
+		spaces[i].ReplicaSizeBytes, spaces[i].SharedBytes = sizes[s.ID].Bytes, sizes[s.ID].SharedBytes
 	}
 }
 

@@ -40,12 +40,12 @@ func isShutOutBy(change roster.Change, box ident.BoxID) bool {
 		return theft.Box == box
 	}
 	body, _ := change.SplitBody() // the circle state has already accepted this change
-	return slices.ContainsFunc(body.Boxes, func(l roster.BoxRevision) bool { return l.Box == box })
+	return slices.ContainsFunc(body.LeavingBoxes, func(l roster.BoxRevision) bool { return l.Box == box })
 }
 
-// commitPendingSplit commits the first signed split of the circle, if the remaining boxes that are
-// online form a majority without the leaving ones. pending is true if a split was waiting, in which
-// case the caller should check again later.
+// commitPendingSplit commits the first pending split of the circle that has all its signatures,
+// provided that the boxes that stay and are online form a majority of the voters. pending is true
+// if a split was waiting, in which case the caller should check again later.
 func (pl *placementPlanner) commitPendingSplit(ctx context.Context) (pending bool, _ error) {
 	var splits []roster.Change
 	err := pl.circle.ViewCircleState(func(v circlestate.View) error {

@@ -30,22 +30,22 @@ const (
 type prefetchHint struct {
 	Space     ident.ShardID `cbor:"1,keyasint"`
 	SourceBox ident.BoxID   `cbor:"2,keyasint"`
-	Chunk     chunk.Hash    `cbor:"3,keyasint"`
+	ChunkHash chunk.Hash    `cbor:"3,keyasint"`
 }
 
 // hintSender returns a function to call for each chunk that has arrived at the box t.target. The
 // function tells the boxes in t.fetchers that they can fetch the chunk from there.
 func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
-	unsupported := make([]atomic.Bool, len(t.fetchers))
+	unsupported := make([]atomic.Bool, len(t.fetchingBoxes))
 	return func(h chunk.Hash) {
-		for i, box := range t.fetchers {
-			if unsupported[i].Load() || !c.circle.canCallLevel2(box) {
+		for i, box := range t.fetchingBoxes {
+			if unsupported[i].Load() || !c.circleReader.canCallLevel2(box) {
 				continue
 			}
 			c.spawn(func(nodeCtx context.Context) {
 				ctx, cancel := context.WithTimeout(nodeCtx, prefetchHintTimeout)
 				defer cancel()
-				if err := c.rpc.Call(ctx, box, servicePrefetchHint, prefetchHint{t.space, t.target, h}, &struct{}{}); errors.Is(err, transport.ErrServiceNotOffered) {
+				if err := c.rpc.Call(ctx, box, servicePrefetchHint, prefetchHint{t.spaceID, t.targetBox, h}, &struct{}{}); errors.Is(err, transport.ErrServiceNotOffered) {
 					unsupported[i].Store(true)
 				}
 			})
@@ -60,22 +60,22 @@ func (c *chunkPusher) hintSender(t pushRoute) func(chunk.Hash) {
 // their file is committed. After that commit, the replica fetches any absent chunks as it does
 // other missing chunks.
 type chunkPrefetcher struct {
-	cfg      *Config
-	peers    *peer.Tracker
-	replicas *replicaSet
-	contents *contentStore
-	quotas   *quotaEnforcer
-	hooks    *eventHooks
-	spawn    spawnFunc
-	wake     chan struct{}
+	cfg           *Config
+	peers         *peer.Tracker
+	replicas      *replicaSet
+	contentStore  *contentStore
+	quotaEnforcer *quotaEnforcer
+	hooks         *eventHooks
+	spawn         spawnFunc
+	wake          chan struct{}
 
 	mu    sync.Mutex // guards hints
 	hints []prefetchHint
 }
 
-// serve queues a prefetch hint, provided that the hint names another box as the source of the
+// handlePrefetchHint queues a prefetch hint, provided that the hint names another box as the source of the
 // chunk, and that both that box and this one have a replica of the space.
-func (p *chunkPrefetcher) serve(_ context.Context, _ ident.BoxID, h prefetchHint) (struct{}, error) {
+func (p *chunkPrefetcher) handlePrefetchHint(_ context.Context, _ ident.BoxID, h prefetchHint) (struct{}, error) {
 	rep := p.replicas.get(h.Space)
 	if rep == nil || h.Space == ident.CircleShard || h.SourceBox == p.cfg.Box || rep.Membership().ReplicaOnBox(h.SourceBox) == 0 {
 		return struct{}{}, nil
@@ -107,8 +107,8 @@ func (p *chunkPrefetcher) run(ctx context.Context) {
 		case <-p.wake:
 		}
 		for h, hs := p.nextBatch(); len(hs) > 0 && ctx.Err() == nil; h, hs = p.nextBatch() {
-			if p.peers.IsOnline(h.SourceBox) && !p.hooks.isFreeSpaceReserved() && p.quotas.remaining(h.Space).Shortfall(chunk.MaxSize) == 0 {
-				_ = p.contents.fetchMissing(ctx, h.Space, []ident.BoxID{h.SourceBox}, hs) // on error, the chunks are fetched later as missing chunks
+			if p.peers.IsOnline(h.SourceBox) && !p.hooks.isFreeSpaceReserved() && p.quotaEnforcer.remaining(h.Space).Shortfall(chunk.MaxSize) == 0 {
+				_ = p.contentStore.fetchMissing(ctx, h.Space, []ident.BoxID{h.SourceBox}, hs) // on error, the chunks are fetched later as missing chunks
 			}
 		}
 	}
@@ -127,7 +127,7 @@ func (p *chunkPrefetcher) nextBatch() (first prefetchHint, hs []chunk.Hash) {
 	p.hints = slices.DeleteFunc(p.hints, func(h prefetchHint) bool {
 		matches := len(hs) < prefetchBatchSize && h.Space == first.Space && h.SourceBox == first.SourceBox
 		if matches {
-			hs = append(hs, h.Chunk)
+			hs = append(hs, h.ChunkHash)
 		}
 		return matches
 	})

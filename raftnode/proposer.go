@@ -115,7 +115,7 @@ func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID,
 		}
 		var leaderChanged <-chan struct{}
 		if rep := s.replicas.get(shard); rep != nil {
-			rep.wakeGroup() // the leader that it knows may be gone
+			rep.wakeGroup() // resume Raft ticks, so that the replica notices if its leader is gone
 			leaderChanged = rep.leaderChanges()
 		}
 		select {
@@ -135,7 +135,7 @@ func (s *entryProposer) proposeAndWait(ctx context.Context, shard ident.ShardID,
 func (s *entryProposer) timeoutError(shard ident.ShardID, err error) error {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
 		if m := rep.Membership(); m.IsMajority(m.ReplicasOnBox(s.cfg.Box)) {
-			return fmt.Errorf("%w: %v", ErrCommitTimeout, err) // err is not wrapped, because it may blame other houses
+			return fmt.Errorf("%w: %v", ErrCommitTimeout, err) // %v instead of %w, so that the result does not match an error that blames other houses
 		}
 	}
 	return fmt.Errorf("%w: %w", ErrPartitioned, err)
@@ -198,12 +198,12 @@ type proposeReply struct {
 	Committed      bool                `cbor:"1,keyasint,omitempty"`
 	WriteOutcome   catalog.Outcome     `cbor:"2,keyasint,omitempty"`
 	CommandOutcome circlestate.Outcome `cbor:"3,keyasint,omitempty"`
-	Copies         int                 `cbor:"4,keyasint,omitempty"`
-	Leader         ident.BoxID         `cbor:"5,keyasint,omitempty"`
+	CopyCount      int                 `cbor:"4,keyasint,omitempty"`
+	LeaderBox      ident.BoxID         `cbor:"5,keyasint,omitempty"`
 }
 
 func (r proposeReply) result(key string) entry.Result {
-	return entry.Result{Key: key, WriteOutcome: r.WriteOutcome, CommandOutcome: r.CommandOutcome, DurableCopies: r.Copies}
+	return entry.Result{Key: key, WriteOutcome: r.WriteOutcome, CommandOutcome: r.CommandOutcome, DurableCopies: r.CopyCount}
 }
 func (r proposeReply) needsRetry() bool { return r.result("").NeedsRetry() }
 
@@ -215,7 +215,7 @@ func (s *entryProposer) forwardToLeader(ctx context.Context, leader ident.BoxID,
 		s.forgetLeader(call.Shard)
 		failed <- err
 	case !reply.Committed:
-		s.rememberLeader(call.Shard, reply.Leader)
+		s.rememberLeader(call.Shard, reply.LeaderBox)
 		failed <- errNotLeader
 	default:
 		s.rememberLeader(call.Shard, leader)
@@ -223,8 +223,8 @@ func (s *entryProposer) forwardToLeader(ctx context.Context, leader ident.BoxID,
 	}
 }
 
-// serve answers a [proposeRequest]. A box may submit only its own commands; see [validateProposal].
-func (s *entryProposer) serve(ctx context.Context, from ident.BoxID, call proposeRequest) (proposeReply, error) {
+// handleProposeRequest answers a [proposeRequest]. A box may submit only its own commands; see [validateProposal].
+func (s *entryProposer) handleProposeRequest(ctx context.Context, from ident.BoxID, call proposeRequest) (proposeReply, error) {
 	if err := validateProposal(from, call); err != nil {
 		s.log.Warn("call refused", "service", servicePropose, "box", from.Short(), "err", err)
 		return proposeReply{}, err
@@ -237,10 +237,10 @@ func (s *entryProposer) serve(ctx context.Context, from ident.BoxID, call propos
 	for {
 		select {
 		case res := <-localResult:
-			return proposeReply{Committed: true, WriteOutcome: res.WriteOutcome, CommandOutcome: res.CommandOutcome, Copies: res.DurableCopies}, nil
+			return proposeReply{Committed: true, WriteOutcome: res.WriteOutcome, CommandOutcome: res.CommandOutcome, CopyCount: res.DurableCopies}, nil
 		case err := <-failed:
 			if err != nil {
-				return proposeReply{Leader: s.leaderHint(call.Shard)}, nil
+				return proposeReply{LeaderBox: s.leaderHint(call.Shard)}, nil
 			}
 		case <-timeout:
 			return proposeReply{}, ErrCommitTimeout
@@ -268,7 +268,7 @@ func validateProposal(from ident.BoxID, call proposeRequest) error {
 		if err != nil {
 			return err
 		}
-		if c.Proposer != from || call.Key != entry.CommandKey(c.ID) {
+		if c.ProposerBox != from || call.Key != entry.CommandKey(c.ID) {
 			return errors.New("the command has another proposer or a mismatched key")
 		}
 	default:

@@ -20,8 +20,8 @@ func (s *entryProposer) ProposeCommand(ctx context.Context, c circlestate.Comman
 	if c.ID == ([16]byte{}) {
 		rand.Read(c.ID[:])
 	}
-	if c.Proposer == "" {
-		c.Proposer = s.cfg.Box
+	if c.ProposerBox == "" {
+		c.ProposerBox = s.cfg.Box
 	}
 	if c.Time == 0 {
 		c.Time = s.cfg.Now().UnixMilli()
@@ -47,10 +47,10 @@ func (s *entryProposer) commitCommand(ctx context.Context, c circlestate.Command
 	return res.CommandOutcome, nil
 }
 
-// admitBox proposes an AdmitBox command. While the circle is at format level 1, whose boxes cannot
-// decode the field, it omits the format level that the joining box supports. If the circle's level
-// rises in the meantime, the command is rejected as coming from an outdated box, and admitBox
-// proposes it once more with the field.
+// admitBox proposes an AdmitBox command. While the circle is at format level 1 (the oldest data
+// format), it omits the joining box's SupportedLevel field, which boxes at that level cannot
+// decode. If the circle's level rises in the meantime, the joining box appears too old and the
+// command is rejected. admitBox then proposes it once more with the field.
 func (s *entryProposer) admitBox(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	first, admit := c, *c.AdmitBox
 	if s.circle.Level() < 2 {
@@ -60,7 +60,7 @@ func (s *entryProposer) admitBox(ctx context.Context, c circlestate.Command) (ci
 	if err != nil || out.Code != circlestate.BoxTooOld || c.AdmitBox.SupportedLevel < s.circle.Level() {
 		return out, err
 	}
-	next := sha256.Sum256(c.ID[:]) // the rejection consumed the ID; a retrying caller derives the same next ID
+	next := sha256.Sum256(c.ID[:]) // a rejected command's ID cannot be reused; hashing gives a retrying caller the same new ID
 	c.ID = [16]byte(next[:])
 	return s.commitCommand(ctx, c)
 }

@@ -15,17 +15,17 @@ import (
 // long had no leader, because the other replicas may still have one.
 func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (ident.BoxID, error) {
 	if rep := s.replicas.get(shard); rep != nil {
-		if rep.hasDiverged() { // readers of the diverged local replica would not see the committed entry
+		if rep.hasDiverged() { // refuse to propose, because readers of the diverged local replica would not see the committed entry
 			return "", ErrPartitioned
 		}
 		if err := rep.failure(); err == nil && rep.timeWithoutLeader() < partitionTimeout {
 			return s.waitForLeader(ctx, rep)
 		}
 	}
-	if box := s.leaderHint(shard); box != "" && box != s.cfg.Box && !s.peers.IsOverdue(box) { // the local replica cannot be the leader
+	if box := s.leaderHint(shard); box != "" && box != s.cfg.Box && !s.peers.IsOverdue(box) { // ignore a hint that names this box, whose replica is absent, stopped or leaderless here
 		return box, nil
 	}
-	holders := s.circle.holders(shard)
+	holders := s.circle.otherReplicaHolders(shard)
 	if len(holders) == 0 && s.cfg.CircleTracesOnDisk == recovery.DiskHasCircle {
 		holders = s.circle.boxesToAsk(shard) // this box may have lost its record of which boxes hold the shard
 	}
@@ -46,8 +46,8 @@ func (s *entryProposer) findLeader(ctx context.Context, shard ident.ShardID) (id
 var errLeaderChanged = errors.New("the shard has lost its leader")
 
 // watchLeader returns a channel that is closed when the local replica learns of a leader change.
-// Without a local replica, the channel is closed when the heartbeat of the box asked, to which a
-// proposal was sent, is overdue.
+// Without a local replica, the channel is closed when the heartbeats of asked, the box to which a
+// proposal was sent, are overdue.
 func (s *entryProposer) watchLeader(shard ident.ShardID, asked ident.BoxID) <-chan struct{} {
 	if rep := s.replicas.get(shard); rep != nil && rep.failure() == nil {
 		return rep.leaderChanges()
@@ -67,7 +67,7 @@ func (r *replica) leaderChanges() <-chan struct{} {
 // waitForLeader waits until the local replica knows a reachable leader.
 func (s *entryProposer) waitForLeader(ctx context.Context, rep *replica) (ident.BoxID, error) {
 	for {
-		change := rep.changes()
+		change := rep.changeChan()
 		if v := rep.publishedRaftStatus.Load(); v != nil && v.leaderBox != "" {
 			return v.leaderBox, nil
 		}

@@ -16,14 +16,14 @@ import (
 // quotaEnforcer enforces the storage quotas that the keeper has set on this box, even for spaces
 // that the circle has assigned to the box. Every chunk is stored through it.
 type quotaEnforcer struct {
-	cfg         *Config
-	peers       *peer.Tracker
-	watermarks  *watermark.Tracker
-	replicas    *replicaSet
-	circle      *circleReader
-	activity    *activitySignal
-	lifetimeCtx context.Context
-	ledger      *quota.Ledger
+	cfg              *Config
+	peers            *peer.Tracker
+	watermarkTracker *watermark.Tracker
+	replicas         *replicaSet
+	circle           *circleReader
+	activitySignal   *activitySignal
+	lifetimeCtx      context.Context
+	ledger           *quota.Ledger
 }
 
 // exactUsageCountTimeout is how long storing a chunk waits for the exact count of disk usage, if
@@ -39,9 +39,9 @@ func (rs *quotaEnforcer) policyAndOwnerOf(space ident.ShardID) (t quota.Policy, 
 		}
 		box, _ := v.Roster().Box(rs.cfg.Box)
 		set := v.BoxSettings(rs.cfg.Box)
-		t = quota.Policy{Keeper: box.Keeper, OthersQuota: set.CircleQuota, QuotaConfirmed: set.IsQuotaConfirmed, AccountQuotas: set.AccountQuotas, KeeperReserveDivisor: rs.cfg.KeeperDiskReserveDivisor}
+		t = quota.Policy{KeeperAccountID: box.KeeperID, OthersQuota: set.CircleQuota, QuotaConfirmed: set.IsQuotaConfirmed, AccountQuotas: set.AccountQuotas, KeeperReserveDivisor: rs.cfg.KeeperDiskReserveDivisor}
 		s, _ := v.Space(space)
-		owner = s.Owner
+		owner = s.OwnerID
 		return nil
 	})
 	return t, owner
@@ -62,7 +62,7 @@ func (rs *quotaEnforcer) isAnyUserShortOfSpace(n int64) bool {
 // chunkWriter returns a writer that stores the chunks of a space, subject to the quotas. space is
 // zero for chunks from a box at format level 1, which does not say which space they belong to.
 func (rs *quotaEnforcer) chunkWriter(space ident.ShardID) chunk.GatedWriter {
-	return rs.cfg.Chunks.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
+	return rs.cfg.ChunkStore.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
 		for began := time.Now(); ; {
 			t, owner := rs.policyAndOwnerOf(space)
 			_, counted := rs.ledger.UsageByOthers(t)
@@ -82,7 +82,7 @@ func (rs *quotaEnforcer) withActivitySignal(done func(bool)) func(bool) {
 	}
 	return func(stored bool) {
 		done(stored)
-		rs.activity.raise()
+		rs.activitySignal.raise()
 	}
 }
 
@@ -100,12 +100,12 @@ func (rs *quotaEnforcer) addToStatus(st *Status) {
 	owners := map[ident.ShardID]ident.AccountID{}
 	_ = rs.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, no space has an owner
 		for _, s := range v.Spaces() {
-			owners[s.ID] = s.Owner
+			owners[s.ID] = s.OwnerID
 		}
 		return nil
 	})
 	for i, sh := range st.Shards {
-		if sh.Replica == 0 || sh.Shard == ident.CircleShard {
+		if sh.LocalReplicaID == 0 || sh.Shard == ident.CircleShard {
 			continue
 		}
 		if remaining := rs.ledger.RemainingSpaceFor(t, owners[sh.Shard]); remaining.Shortfall(chunk.MaxSize) > 0 {

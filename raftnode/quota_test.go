@@ -60,7 +60,7 @@ func (w freeSpaceFixture) addFiles(box string, from, to int) {
 
 func (w freeSpaceFixture) checkChunkCount(box string, units int) {
 	w.Helper()
-	if n, _ := w.circle.Box(box).Chunks.Usage(); n != units {
+	if n, _ := w.circle.Box(box).ChunkStore.Usage(); n != units {
 		w.Errorf("%s has %d chunks, want %d", box, n, units)
 	}
 }
@@ -160,7 +160,7 @@ func TestQuota_FormerCopyDeletedOnlyIfTwoHousesConfirm(t *testing.T) {
 				put.Space, _ = v.Space(w.space)
 				return nil
 			}))
-			put.IfVersion, put.Space.Copies = put.Space.Version, n
+			put.IfVersion, put.Space.DesiredCopyCount = put.Space.ModifiedAtIndex, n
 			_, err := w.ownerBox.Node.ProposeCommand(w.ctx, circlestate.Command{UpdateSpace: &put})
 			w.must(err)
 		}

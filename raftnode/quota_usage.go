@@ -25,8 +25,8 @@ const usageCountPauseFactor = 20
 // ownerReplicas is the local replicas of one user's spaces. The user's personal space is first.
 type ownerReplicas []*replica
 
-// version returns a string that stays the same for as long as none of the replicas changes.
-func (h ownerReplicas) version() (text string) {
+// cacheKey returns a string that stays the same for as long as none of the replicas changes.
+func (h ownerReplicas) cacheKey() (text string) {
 	for _, rep := range h {
 		text += fmt.Sprint(rep.Shard, rep.AppliedIndex(), ";")
 	}
@@ -50,11 +50,11 @@ func (rs *quotaEnforcer) replicasByOwner() map[ident.AccountID]ownerReplicas {
 			if !ok {
 				continue
 			}
-			at := len(all[s.Owner])
-			if owner, _ := v.Account(s.Owner); owner.PersonalSpace == shard {
+			at := len(all[s.OwnerID])
+			if owner, _ := v.Account(s.OwnerID); owner.PersonalSpace == shard {
 				at = 0
 			}
-			all[s.Owner] = slices.Insert(all[s.Owner], at, reps[shard])
+			all[s.OwnerID] = slices.Insert(all[s.OwnerID], at, reps[shard])
 		}
 		return nil
 	})
@@ -85,19 +85,19 @@ func (rm *diskReclaimer) runUsageCounter(ctx context.Context) {
 	}
 	var before string
 	for ctx.Err() == nil {
-		began, activity := time.Now(), rm.activity.next()
-		t, _ := rm.quotas.policyAndOwnerOf(0)
+		began, activity := time.Now(), rm.activitySignal.nextActivity()
+		t, _ := rm.quotaEnforcer.policyAndOwnerOf(0)
 		rm.updateLedger(ctx, t)
 		rm.countSharedBytes(ctx)
 		rest := usageCountPauseFactor * time.Since(began)
-		rm.watermarks.SetLocalCapacity(rm.capacityReport(t))
+		rm.watermarkTracker.SetLocalCapacity(rm.capacityReport(t))
 		now := fmt.Sprint(t, slices.Sorted(maps.Keys(rm.replicas.all())))
-		if now != before && rm.quotas.isAnyUserShortOfSpace(chunk.MaxSize) {
+		if now != before && rm.quotaEnforcer.isAnyUserShortOfSpace(chunk.MaxSize) {
 			rm.requestReclaim()
 		}
 		before = now
 		sleepCtx(ctx, rest)
-		rm.activity.wait(ctx, heartbeatInterval, activity, nil)
+		rm.activitySignal.wait(ctx, heartbeatInterval, activity, nil)
 	}
 }
 
@@ -108,27 +108,27 @@ func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 		return
 	}
 	defer rm.ledgerLock.Release(1)
-	ledger := rm.quotas.ledger
+	ledger := rm.quotaEnforcer.ledger
 	if !t.NeedsAccounting() {
 		ledger.Reset()
-		clear(rm.usage.chunkVersions)
+		clear(rm.usageCache.chunkVersions)
 		return
 	}
 	if _, counted := ledger.UsageByOthers(t); !counted {
-		rm.quotas.estimateUsage()
-		clear(rm.usage.chunkVersions)
-		rm.cfg.Chunks.ScanUsage(ctx)
+		rm.quotaEnforcer.estimateUsage()
+		clear(rm.usageCache.chunkVersions)
+		rm.cfg.ChunkStore.ScanUsage(ctx)
 	}
-	if removed := rm.maintenance.collector.Status().RemovedChunks; removed != rm.usage.removedChunkCount {
-		rm.usage.removedChunkCount = removed
+	if removed := rm.maintenance.garbageCollector.Status().RemovedChunks; removed != rm.usageCache.removedChunkCount {
+		rm.usageCache.removedChunkCount = removed
 		ledger.PrunePendingChunks()
 	}
-	all := rm.quotas.replicasByOwner()
+	all := rm.quotaEnforcer.replicasByOwner()
 	for who, h := range all {
 		rm.countUserUsage(ctx, who, h)
 	}
 	if ctx.Err() == nil {
-		maps.DeleteFunc(rm.usage.chunkVersions, func(who ident.AccountID, _ string) bool { return all[who] == nil })
+		maps.DeleteFunc(rm.usageCache.chunkVersions, func(who ident.AccountID, _ string) bool { return all[who] == nil })
 		ledger.FinishCount(t, slices.Collect(maps.Keys(all)))
 	}
 }
@@ -136,15 +136,15 @@ func (rm *diskReclaimer) updateLedger(ctx context.Context, t quota.Policy) {
 // countUserUsage counts the disk usage of the user who, whose local replicas are h. It keeps the
 // previous figure if the state of one of the replicas cannot be read.
 func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID, h ownerReplicas) {
-	version := h.version()
-	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missingChunks.mayHaveMissing() }) { // fetching missing chunks raises the usage without changing version
-		_, bytes := rm.cfg.Chunks.CachedUsage()
+	version := h.cacheKey()
+	if slices.ContainsFunc(h, func(rep *replica) bool { return rep.missingChunks.mayHaveMissing() }) { // fetched chunks raise the usage without changing version, so add the chunk store's size to it
+		_, bytes := rm.cfg.ChunkStore.CachedUsage()
 		version += fmt.Sprint(bytes)
 	}
-	if version == rm.usage.chunkVersions[who] {
+	if version == rm.usageCache.chunkVersions[who] {
 		return
 	}
-	err := rm.quotas.ledger.MeasureAccountUsage(who, func(visit func(chunk.Hash)) (inline int64, err error) {
+	err := rm.quotaEnforcer.ledger.MeasureAccountUsage(who, func(visit func(chunk.Hash)) (inline int64, err error) {
 		for _, rep := range h {
 			size, err := rep.visitLocalChunks(ctx, visit)
 			if err != nil {
@@ -155,7 +155,7 @@ func (rm *diskReclaimer) countUserUsage(ctx context.Context, who ident.AccountID
 		return inline, nil
 	})
 	if err == nil {
-		rm.usage.chunkVersions[who] = version
+		rm.usageCache.chunkVersions[who] = version
 	}
 }
 
@@ -170,7 +170,7 @@ func (r *replica) visitLocalChunks(ctx context.Context, visit func(chunk.Hash)) 
 		}
 	})
 	for _, c := range chunked {
-		for h, err := range manifest.Walk(ctx, c, r.core.contents.getLocalChunk) {
+		for h, err := range manifest.Walk(ctx, c, r.core.contentStore.getLocalChunk) {
 			if err == nil {
 				visit(h)
 			}
@@ -180,7 +180,7 @@ func (r *replica) visitLocalChunks(ctx context.Context, visit func(chunk.Hash)) 
 }
 
 func (r *replica) forEachContent(ctx context.Context, visit func(manifest.Content)) error {
-	return r.State.View(func(rd kv.Reader) error {
+	return r.StateStore.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).RetainedContents() {
 			if visit(c); ctx.Err() != nil {
 				break
@@ -194,19 +194,19 @@ func (r *replica) forEachContent(ctx context.Context, visit func(manifest.Conten
 // the same owner also has. Each such file is attributed to the first of the owner's spaces that has
 // it, and counts as shared in the others.
 func (rm *diskReclaimer) countSharedBytes(ctx context.Context) {
-	if !rm.watermarks.IsEnabled() {
+	if !rm.watermarkTracker.IsEnabled() {
 		return
 	}
-	for who, h := range rm.quotas.replicasByOwner() {
-		if version := h.version(); version != rm.usage.sharedVersions[who] && rm.recordSharedBytes(ctx, h) == nil {
-			rm.usage.sharedVersions[who] = version
+	for who, h := range rm.quotaEnforcer.replicasByOwner() {
+		if version := h.cacheKey(); version != rm.usageCache.sharedVersions[who] && rm.recordSharedBytes(ctx, h) == nil {
+			rm.usageCache.sharedVersions[who] = version
 		}
 	}
 }
 
 func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas) error {
 	if len(h) == 1 {
-		rm.watermarks.SetSharedBytes(h[0].Shard, 0)
+		rm.watermarkTracker.SetSharedBytes(h[0].Shard, 0)
 		return nil
 	}
 	first := map[manifest.Fingerprint]*replica{}
@@ -222,14 +222,14 @@ func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas)
 		if err != nil {
 			return err
 		}
-		rm.watermarks.SetSharedBytes(rep.Shard, shared)
+		rm.watermarkTracker.SetSharedBytes(rep.Shard, shared)
 	}
 	return nil
 }
 
 // capacityReport returns the capacity that this box reports to the other boxes.
 func (rm *diskReclaimer) capacityReport(t quota.Policy) (r watermark.BoxCapacity) {
-	ledger := rm.quotas.ledger
+	ledger := rm.quotaEnforcer.ledger
 	r.DiskCapacity, r.KeeperReservedBytes = ledger.DiskCapacity(t)
 	use, counted := ledger.UsageByOthers(t)
 	if !counted {

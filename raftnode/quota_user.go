@@ -31,16 +31,16 @@ type UserQuota struct {
 // quotaLimitOf returns a user's quota, without the usage.
 func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
 	maxByHouse := map[ident.HouseID]int64{}
-	for _, b := range v.Roster().Members() {
+	for _, b := range v.Roster().ActiveBoxes() {
 		set := v.BoxSettings(b.ID)
 		if set.IsRetiring || slices.Contains(set.RefusedAccounts, who) {
 			continue
 		}
 		limit, bounded := set.AccountQuotas[who]
-		if !bounded || b.Keeper == who {
+		if !bounded || b.KeeperID == who {
 			limit = math.MaxInt64
-		} else if !slices.Contains(a.LimitingKeepers, b.Keeper) {
-			a.LimitingKeepers = append(a.LimitingKeepers, b.Keeper)
+		} else if !slices.Contains(a.LimitingKeepers, b.KeeperID) {
+			a.LimitingKeepers = append(a.LimitingKeepers, b.KeeperID)
 		}
 		maxByHouse[b.House] = max(maxByHouse[b.House], limit)
 	}
@@ -60,7 +60,7 @@ func quotaLimitOf(v circlestate.View, who ident.AccountID) (a UserQuota) {
 // usageByOwner returns the bytes used by each owner of the given spaces. It prefers the size from a
 // local replica, which is more current than the reported size.
 func (rs *quotaEnforcer) usageByOwner(spaces []circlestate.Space) map[ident.AccountID]int64 {
-	used, sizes := map[ident.AccountID]int64{}, rs.watermarks.SpaceSizes(rs.peers.OtherMembers())
+	used, sizes := map[ident.AccountID]int64{}, rs.watermarkTracker.SpaceSizes(rs.peers.OtherMembers())
 	for _, s := range spaces {
 		size := sizes[s.ID]
 		if rep := rs.replicas.get(s.ID); rep != nil && rep.AppliedIndex() > 0 {
@@ -68,7 +68,7 @@ func (rs *quotaEnforcer) usageByOwner(spaces []circlestate.Space) map[ident.Acco
 				size.Bytes = bytes
 			}
 		}
-		used[s.Owner] += max(0, size.Bytes-size.SharedBytes)
+		used[s.OwnerID] += max(0, size.Bytes-size.SharedBytes)
 	}
 	return used
 }
@@ -101,7 +101,7 @@ func (rs *quotaEnforcer) UserQuotas() map[ident.AccountID]UserQuota {
 // a limit.
 func usersWithQuota(v circlestate.View) map[ident.AccountID]bool {
 	limited := map[ident.AccountID]bool{}
-	for _, b := range v.Roster().Members() {
+	for _, b := range v.Roster().ActiveBoxes() {
 		for who := range v.BoxSettings(b.ID).AccountQuotas {
 			limited[who] = true
 		}
@@ -128,21 +128,21 @@ func (e *QuotaExceededError) Unwrap() error { return chunk.ErrDiskFull }
 // ownerQuota returns the quota of the space's owner. No quota limits a keeper on their own box.
 func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 	var spaces []circlestate.Space
-	_ = s.core.circle.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no limit
+	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there is no limit
 		space, ok := v.Space(s.id)
 		if !ok || v.StoredLevel() < 2 {
 			return nil
 		}
-		if box, _ := v.Roster().Box(s.core.cfg.Box); box.Keeper != space.Owner {
-			owner, a = space.Owner, quotaLimitOf(v, space.Owner)
+		if box, _ := v.Roster().Box(s.core.cfg.Box); box.KeeperID != space.OwnerID {
+			owner, a = space.OwnerID, quotaLimitOf(v, space.OwnerID)
 		}
 		if a.HasLimit {
-			spaces = slices.DeleteFunc(v.Spaces(), func(o circlestate.Space) bool { return o.Owner != owner })
+			spaces = slices.DeleteFunc(v.Spaces(), func(o circlestate.Space) bool { return o.OwnerID != owner })
 		}
 		return nil
 	})
 	if a.HasLimit {
-		a.UsedBytes = s.core.quotas.usageByOwner(spaces)[owner]
+		a.UsedBytes = s.core.quotaEnforcer.usageByOwner(spaces)[owner]
 		a.UsedBytes += s.uncommittedBytes()
 	}
 	return owner, a
@@ -150,7 +150,7 @@ func (s *Space) ownerQuota() (owner ident.AccountID, a UserQuota) {
 
 func (s *Space) quotaError(a UserQuota, authorIsOwner bool) error {
 	e := &QuotaExceededError{UsedBytes: a.UsedBytes, LimitBytes: a.LimitBytes, AuthorIsOwner: authorIsOwner}
-	_ = s.core.circle.ViewCircleState(func(v circlestate.View) error { // the error is useful without the names
+	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // the error is useful without the names
 		for _, id := range a.LimitingKeepers {
 			if keeper, ok := v.Account(id); ok {
 				e.LimitingKeepers = append(e.LimitingKeepers, cmp.Or(keeper.FullName, keeper.LoginName))
@@ -210,13 +210,13 @@ func (u *upload) reserveQuota(size int64) error {
 	all := u.space.uploads
 	all.mu.Lock()
 	for other := range all.active {
-		if other != u && other.owner == owner {
+		if other != u && other.spaceOwnerID == owner {
 			a.UsedBytes += min(other.reservedBytes.Load(), a.LimitBytes)
 		}
 	}
 	fits := size <= a.LimitBytes-a.UsedBytes
 	if fits {
-		u.owner = owner
+		u.spaceOwnerID = owner
 		u.reservedBytes.Store(max(size, u.reservedBytes.Load()))
 	}
 	all.mu.Unlock()
@@ -233,7 +233,7 @@ const askPeersBelowFreeBytes = 16 << 20
 
 // FreeBytes returns how many more bytes the space can store, on this box or else in other houses.
 func (s *Space) FreeBytes(ctx context.Context) int64 {
-	remaining := s.core.quotas.remaining(s.id)
+	remaining := s.core.quotaEnforcer.remaining(s.id)
 	free := max(0, remaining.Bytes)
 	if free < askPeersBelowFreeBytes || remaining.LimitedBy.IsQuota() {
 		free = max(free, s.RemoteFreeBytes(ctx))

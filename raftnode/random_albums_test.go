@@ -78,7 +78,7 @@ func (w *testEnv) doRandomSharingAction(rng *rand.Rand, b *raftnodetest.Box, n *
 		s.guests = append(s.guests, id)
 		w.proposeAndRecord(b, sharingAction{}, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: circlestate.Account{ID: id, LoginName: fmt.Sprint("guest", len(s.guests)), PasswordRecord: []byte{1}}}})
 	case k < 3:
-		w.proposeAndRecord(b, sharingAction{kind: actionRemoveAccount, account: guest.ID}, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, IfVersion: guest.Version}})
+		w.proposeAndRecord(b, sharingAction{kind: actionRemoveAccount, account: guest.ID}, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, IfVersion: guest.ModifiedAtIndex}})
 	case k < 4 && len(s.albums) < maxAlbums-1:
 		w.createAlbum(b, n, guest.ID)
 	case k < 7:
@@ -125,7 +125,7 @@ func (w *testEnv) createAlbum(b *raftnodetest.Box, n *raftnode.Node, owner ident
 		return
 	}
 	keeper := w.c.AllBoxes()[0].Account
-	album := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Owner: owner, Members: []circlestate.Member{{Account: keeper, Permission: circlestate.PermissionView}}}
+	album := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), OwnerID: owner, Members: []circlestate.SpaceMember{{Account: keeper, Permission: circlestate.PermissionView}}}
 	w.sharing.albums = append(w.sharing.albums, album)
 	w.proposeAndRecord(b, sharingAction{kind: actionSetRight, album: id, account: owner, right: circlestate.PermissionManage}, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: album, Replicas: first}})
 }
@@ -134,7 +134,7 @@ func (w *testEnv) createAlbum(b *raftnodetest.Box, n *raftnode.Node, owner ident
 // if that guest may not manage the album.
 func (w *testEnv) createLink(b *raftnodetest.Box, album circlestate.Space, by ident.AccountID) {
 	if album.PermissionOf(by) < circlestate.PermissionManage {
-		by = album.Owner
+		by = album.OwnerID
 	}
 	l := circlestate.ShareLink{KeyHash: sha256.Sum256(fmt.Append(nil, len(w.sharing.links))), Space: album.ID, AllowView: true, CreatedBy: by}
 	w.sharing.links = append(w.sharing.links, l)
@@ -182,7 +182,7 @@ func (w *testEnv) splitSideOf(b *raftnodetest.Box) splitSide {
 	w.mu.Unlock()
 	if n, err := b.RunningNode(); err == nil && s.mayBeSplit && !w.disksRollBack {
 		_ = n.ViewCircleState(func(v circlestate.View) error { // a box without a circle commits nothing
-			s.hasOwnHistory = len(v.Roster().Members()) == 1
+			s.hasOwnHistory = len(v.Roster().ActiveBoxes()) == 1
 			return nil
 		})
 	}

@@ -151,7 +151,7 @@ func (s *clockScenario) checkRetainedCounts(want int) {
 		for name := range s.locks {
 			versions, err := s.spaceAt(b.Name).Versions(s.ctx, name)
 			s.must(err)
-			older += len(slices.DeleteFunc(versions, func(v catalog.Version) bool { return v.ExpiresAt == 0 }))
+			older += len(slices.DeleteFunc(versions, func(v catalog.FileVersion) bool { return v.ExpiresAt == 0 }))
 		}
 		if removed := len(s.trashAt(b.Name)); removed != want || older != want {
 			s.Fatalf("%s keeps %d removed files and %d older versions, want %d", b.Name, removed, older, want)

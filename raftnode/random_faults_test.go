@@ -230,7 +230,7 @@ func (w *testEnv) fillDiskTemporarily(b, _ *raftnodetest.Box) {
 
 // burnAndReplaceHouse destroys all boxes of one house and replaces them with one new box.
 func (w *testEnv) burnAndReplaceHouse(old, _ *raftnodetest.Box) {
-	house := slices.DeleteFunc(w.remainingBoxes(), func(b *raftnodetest.Box) bool { return b.House != old.House })
+	house := slices.DeleteFunc(w.remainingBoxes(), func(b *raftnodetest.Box) bool { return b.HouseName != old.HouseName })
 	for _, b := range house {
 		w.destroyBox(b)
 	}
@@ -329,14 +329,14 @@ func (w *testEnv) retireAndWipe(b *raftnodetest.Box) {
 func (w *testEnv) runDrill(b, _ *raftnodetest.Box) {
 	w.waitForCompleteReplicas()
 	for _, o := range w.remainingBoxes() {
-		if o.House == b.House {
+		if o.HouseName == b.HouseName {
 			w.c.Network.Partition([]ident.BoxID{o.Key.BoxID()})
 		}
 	}
 	const drillDuration = time.Minute
 	before := w.randomDuration(drillDuration / 2)
 	time.Sleep(before)
-	others := slices.DeleteFunc(w.remainingBoxes(), func(o *raftnodetest.Box) bool { return o.House == b.House })
+	others := slices.DeleteFunc(w.remainingBoxes(), func(o *raftnodetest.Box) bool { return o.HouseName == b.HouseName })
 	if by := others[w.rng.IntN(len(others))]; w.rng.IntN(2) == 0 {
 		w.downThenMaybeRestart(by, by.Crash)
 	}

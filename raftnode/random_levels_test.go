@@ -81,7 +81,7 @@ func (w *testEnv) upgradeAll() (all bool, err error) {
 	all = true
 	for _, b := range w.remainingBoxes() {
 		rules, err := b.Node.Space(w.space).FormatState(w.ctx)
-		all = w.reportLevel2(b) && err == nil && rules.Level == 2 && !rules.IsConvertingNames && all
+		all = w.reportLevel2(b) && err == nil && rules.FormatLevel == 2 && !rules.IsConvertingNames && all
 	}
 	return all, nil
 }
@@ -128,7 +128,7 @@ func (w *testEnv) putConditional(ctx context.Context, b *raftnodetest.Box, name 
 	if err == nil && !out.Status.IsRejected() && b.RunGeneration() == runID && runID%2 == 1 {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.ackedWrites = append(w.ackedWrites, ackedWrite{out.Version, b.Name, runID, copies, text, true, time.Now()})
+		w.ackedWrites = append(w.ackedWrites, ackedWrite{out.VersionID, b.Name, runID, copies, text, true, time.Now()})
 	}
 }
 
@@ -179,14 +179,14 @@ func (w *testEnv) checkDigestIdentifiesListing(ctx context.Context, b *raftnodet
 	before, _ := b.Stat(ctx, w.space, "") // on error the digest is zero
 	list, err := n.Space(w.space).List(ctx, "", "", 1000)
 	after, _ := b.Stat(ctx, w.space, "")
-	if err != nil || before.Digest != after.Digest || after.Digest == (catalog.Digest{}) || time.Since(began) > 0 { // simulated time passes only if the reads went to other boxes
+	if err != nil || before.SubtreeDigest != after.SubtreeDigest || after.SubtreeDigest == (catalog.Digest{}) || time.Since(began) > 0 { // simulated time passes only if the reads went to other boxes
 		return
 	}
 	var sum catalog.Digest
 	for _, e := range list {
-		sum = sum.Extend([]byte(e.Name + e.Version.String()))
+		sum = sum.Extend([]byte(e.Name + e.VersionID.String()))
 	}
-	if other, _ := w.upgrade.listingByDigest.LoadOrStore(after.Digest, sum); other != sum {
-		w.Errorf("at %s: digest %s stands for two lists", b.Name, after.Digest)
+	if other, _ := w.upgrade.listingByDigest.LoadOrStore(after.SubtreeDigest, sum); other != sum {
+		w.Errorf("at %s: digest %s stands for two lists", b.Name, after.SubtreeDigest)
 	}
 }

@@ -64,7 +64,7 @@ func (w *testEnv) changeSettings(b *raftnodetest.Box, change func(*circlestate.B
 
 // randomLimitNearUsage returns a random quota, in bytes, that is close to a box's current usage.
 func (w *testEnv) randomLimitNearUsage(b *raftnodetest.Box) int64 {
-	_, used := b.Chunks.Usage()
+	_, used := b.ChunkStore.Usage()
 	return 1 + used/2 + w.rng.Int64N(used+100_000)
 }
 
@@ -95,10 +95,10 @@ func (w *testEnv) shrinkFreeSpace(b, _ *raftnodetest.Box) {
 // any files of its own keeper.
 func (w *testEnv) checkStaysWithinQuota(b *raftnodetest.Box, limit int64) {
 	time.Sleep(time.Second) // lets the chunks that were already admitted arrive
-	_, previous := b.Chunks.Usage()
+	_, previous := b.ChunkStore.Usage()
 	for range 15 {
 		time.Sleep(time.Second)
-		_, used := b.Chunks.Usage()
+		_, used := b.ChunkStore.Usage()
 		if used > max(previous, limit) {
 			w.Errorf("%s is given %d bytes, had %d and has %d", b.Name, limit, previous, used)
 			return

@@ -53,7 +53,7 @@ func (w *testEnv) writeRecordTwice(name string, at []*raftnodetest.Box, texts []
 		if err != nil || down != nil {
 			continue
 		}
-		op.LastWriterWins, op.Node, op.BaseWrite = true, catalog.Root, catalog.WriteID{}
+		op.LastWriterWins, op.Node, op.BaseWrite = true, catalog.RootNodeID, catalog.WriteID{}
 		out, copies, err := n.Space(w.space).Write(ctx, b.Account, op, 0)
 		if err != nil || b.RunGeneration() != runID || runID%2 == 0 {
 			continue // the write was not acknowledged

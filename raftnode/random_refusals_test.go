@@ -59,13 +59,13 @@ func circleHasWillingHolders(ctx context.Context, at *raftnodetest.Box) (bool, e
 	err := at.Node.ViewCircleState(func(v circlestate.View) error {
 		for _, s := range v.Spaces() {
 			var boxes []ident.BoxID
-			for _, b := range v.Roster().Members() {
+			for _, b := range v.Roster().ActiveBoxes() {
 				set := v.BoxSettings(b.ID)
-				if set.IsRetiring || slices.Contains(set.RefusedAccounts, s.Owner) {
+				if set.IsRetiring || slices.Contains(set.RefusedAccounts, s.OwnerID) {
 					continue
 				}
 				boxes = append(boxes, b.ID)
-				if _, bounded := set.AccountQuotas[s.Owner]; set.CircleQuota == 0 && !bounded {
+				if _, bounded := set.AccountQuotas[s.OwnerID]; set.CircleQuota == 0 && !bounded {
 					willing[s.ID] = nil
 				}
 			}
@@ -114,7 +114,7 @@ type refusalRecord struct {
 // startRefusalMonitor returns a monitor that polls the placement until its stopMonitor function is
 // called.
 func (w *testEnv) startRefusalMonitor(hour time.Duration) *refusalMonitor {
-	r := &refusalMonitor{testEnv: w, noticeHourLength: hour, owner: spaceRecordAt(w.T, w.remainingBoxes()[0], w.space).Owner, refusalByBox: map[ident.BoxID]*refusalRecord{}}
+	r := &refusalMonitor{testEnv: w, noticeHourLength: hour, owner: spaceRecordAt(w.T, w.remainingBoxes()[0], w.space).OwnerID, refusalByBox: map[ident.BoxID]*refusalRecord{}}
 	ctx, cancel := context.WithCancel(w.ctx)
 	var poller sync.WaitGroup
 	poller.Go(func() {
@@ -187,7 +187,7 @@ func (r *refusalMonitor) resetLostAlbums(b *raftnodetest.Box) error {
 	var lost []ident.ShardID
 	err := b.Node.ViewCircleState(func(v circlestate.View) error {
 		for _, s := range v.Spaces() {
-			if p, _ := v.Placement(s.ID); s.Owner == r.owner && s.ID != r.space && p.LossRecord != nil {
+			if p, _ := v.Placement(s.ID); s.OwnerID == r.owner && s.ID != r.space && p.LossRecord != nil {
 				lost = append(lost, s.ID)
 			}
 		}
@@ -269,7 +269,7 @@ func (r *refusalMonitor) checkPlacementChange(v circlestate.View) {
 	defer r.monitorMu.Unlock()
 	previous := r.lastPlacement
 	current, _ := v.Placement(r.space)
-	if current.Version <= previous.Version {
+	if current.ModifiedAtIndex <= previous.ModifiedAtIndex {
 		return
 	}
 	r.lastPlacement = current
@@ -283,7 +283,7 @@ func (r *refusalMonitor) checkPlacementChange(v circlestate.View) {
 	for _, rep := range previous.Replicas {
 		n := r.refusalByBox[rep.Box]
 		stays := current.ReplicaIDOnBox(rep.Box) != 0 || !v.Roster().IsActive(rep.Box) || v.BoxSettings(rep.Box).IsRetiring
-		if stays || n == nil || !refuses(rep.Box) || others >= 3 || v.Level() >= 2 && r.isNoticeOver(n) {
+		if stays || n == nil || !refuses(rep.Box) || others >= 3 || v.FormatLevel() >= 2 && r.isNoticeOver(n) {
 			continue
 		}
 		if houses := r.countHousesWithWrites(current, n.writesBefore); houses < 2 {
@@ -309,7 +309,7 @@ func (r *refusalMonitor) countHousesWithWrites(p circlestate.Placement, writes i
 			return k.copies > 1 && len(k.content) > manifest.MaxInlineSize && !b.Disk.IsPoweredOff() && !hasChunkOnDisk(b, chunk.Sum([]byte(k.content)))
 		}
 		if !slices.ContainsFunc(acked, lacks) {
-			houses[b.House] = true
+			houses[b.HouseName] = true
 		}
 	}
 	return len(houses)

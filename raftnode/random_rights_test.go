@@ -89,7 +89,7 @@ func (s *sharingLog) rightChanges(album ident.ShardID, account ident.AccountID) 
 // creation happens when the diverged circle state is merged back.
 func (s *sharingLog) albumsCreatedOnBranch() (shards []string) {
 	for _, a := range s.albums {
-		if made := s.rightChanges(a.ID, a.Owner); len(made) > 0 && made[0].mayBeSplit {
+		if made := s.rightChanges(a.ID, a.OwnerID); len(made) > 0 && made[0].mayBeSplit {
 			shards = append(shards, a.ID.String())
 		}
 	}
@@ -100,7 +100,7 @@ func (s *sharingLog) albumsCreatedOnBranch() (shards []string) {
 // removed. That member then manages the album without having been granted the right.
 func (s *sharingLog) mayBeInherited(album ident.ShardID) bool {
 	return slices.ContainsFunc(s.albums, func(a circlestate.Space) bool {
-		tried, _ := s.accountRemoval(a.Owner)
+		tried, _ := s.accountRemoval(a.OwnerID)
 		return a.ID == album && tried
 	})
 }

@@ -29,7 +29,7 @@ func TestRandomCards(t *testing.T) {
 		}
 		w.stopWorkers()
 		w.checkFinalInvariants()
-		t.Logf("%d times states had parted", len(w.c.Logs.Find("", "states have diverged")))
+		t.Logf("%d times states had parted", len(w.c.Logs.Find("", "replica states have diverged")))
 	})
 }
 

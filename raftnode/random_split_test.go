@@ -210,7 +210,7 @@ func (q *splitScenario) checkSide(side []*raftnodetest.Box) {
 			waitUntil(q.T, q.ctx, "a write at "+b.Name+" is decided", func() bool {
 				n++
 				out, copies, err := b.PutFile(q.ctx, space, fmt.Sprint("last ", b.Name, n), []byte("goes on"))
-				return err == nil && out.Status == catalog.Done && out.Index > 0 && copies >= min(2, len(side))
+				return err == nil && out.Status == catalog.Done && out.LogIndex > 0 && copies >= min(2, len(side))
 			})
 		}
 		waitUntil(q.T, q.ctx, "a willing house has all", func() bool { ok, err := circleHasWillingHolders(q.ctx, b); return ok && err == nil })

@@ -65,10 +65,10 @@ func (w *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summar
 	asked := time.Now()
 	for _, b := range w.c.AllBoxes() {
 		if _, err := b.RunningNode(); err == nil && !b.Disk.IsPoweredOff() && w.mayHaveWrites(b, due) {
-			complete[b.House] = time.Now()
+			complete[b.HouseName] = time.Now()
 		}
-		if asked.Sub(complete[b.House]) < maxStatusLag {
-			houses[b.House] = true
+		if asked.Sub(complete[b.HouseName]) < maxStatusLag {
+			houses[b.HouseName] = true
 		}
 	}
 	if claimed > len(houses) {

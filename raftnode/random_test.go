@@ -244,7 +244,7 @@ func (w *testEnv) putAndRecord(ctx context.Context, b *raftnodetest.Box, name st
 		return
 	}
 	w.mu.Lock()
-	w.ackedWrites = append(w.ackedWrites, ackedWrite{out.Version, b.Name, runID, copies, text, mustStayVisible, time.Now()})
+	w.ackedWrites = append(w.ackedWrites, ackedWrite{out.VersionID, b.Name, runID, copies, text, mustStayVisible, time.Now()})
 	w.mu.Unlock()
 }
 
@@ -294,7 +294,7 @@ func (w *testEnv) isRecoveringLog(ctx context.Context, b *raftnodetest.Box, n *r
 	st, err := n.Status(ctx)
 	renumbered := len(w.c.Logs.Find(b.Name, "restarting replica after log loss")) > 0
 	return err != nil || slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
-		listsOldReplica := slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Box == st.Box && m.Replica < sh.Replica })
+		listsOldReplica := slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Box == st.Box && m.ReplicaID < sh.LocalReplicaID })
 		return sh.Shard == w.space && (sh.FailureReason == raftnode.ErrLogLost.Error() || renumbered && listsOldReplica)
 	})
 }
@@ -313,7 +313,7 @@ func (w *testEnv) visibleVersions(ctx context.Context, b *raftnodetest.Box) (map
 			return seen, err
 		}
 		for _, e := range list {
-			seen[e.Version] = true
+			seen[e.VersionID] = true
 			versions, err := s.Versions(ctx, e.Name)
 			if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 				return seen, err

@@ -128,14 +128,14 @@ func (w *testEnv) runSoleVoterLossEpisode() {
 	}
 	done := sync.OnceFunc(w.lockSettings())
 	defer done()
-	setRefusedAccounts(w.T, w.ctx, survivor, space.Owner)
+	setRefusedAccounts(w.T, w.ctx, survivor, space.OwnerID)
 	setCopyCount(w.T, w.ctx, survivor, w.space, 1) // otherwise the refused copy stays for its notice period
 	waitUntil(w.T, w.ctx, "one house holds the space", func() bool {
 		ok, err := w.c.HasReplicasExactlyOn(w.ctx, w.space, voter.Name)
 		return ok && err == nil
 	})
 	setRefusedAccounts(w.T, w.ctx, survivor)
-	setCopyCount(w.T, w.ctx, survivor, w.space, space.Copies)
+	setCopyCount(w.T, w.ctx, survivor, w.space, space.DesiredCopyCount)
 	done()
 	waitUntil(w.T, w.ctx, survivor.Name+" has a copy", func() bool {
 		index, _, err := survivor.Node.StateHash(w.space)

@@ -50,8 +50,9 @@ func (m ReadToken) HasUncommittedWrites() bool {
 	return len(e.uncommittedWrites) > 0 || e.outboxBootID != 0
 }
 
-// decodedReadToken is the decoded form of a [ReadToken]. Comments also call it a scope: the data
-// that a token covers. The zero value covers nothing.
+// decodedReadToken is the decoded form of a [ReadToken]. It describes the data that the token
+// covers, also called its scope: a position in a space's history, and uncommitted writes beyond
+// that position. The zero value covers nothing.
 type decodedReadToken struct {
 	space             ident.ShardID
 	position          historyPosition
@@ -59,8 +60,8 @@ type decodedReadToken struct {
 	outboxBootID      uint64       // if nonzero, the token also covers all pending writes shown by the box with this boot ID; may be unverifiableBootID
 }
 
-// unverifiableBootID is the value of outboxBootID for a read token that covers more than any box
-// can verify.
+// unverifiableBootID is a special value of outboxBootID. It marks a read token that does not fully
+// describe what the reader saw, so that no box can confirm that it has that data.
 const unverifiableBootID = math.MaxUint64
 
 // historyPosition identifies a point in the history of a space. It is a Raft log position together
@@ -77,8 +78,8 @@ type historyPosition struct {
 // data, the same Raft term and index may be reused for another entry, but that entry is very
 // unlikely to be the same write.
 type lastWriteRef struct {
-	writer     writerID
-	seq, index uint64
+	writer        writerID
+	seq, logIndex uint64
 }
 
 // writerID identifies the origin of a write: a box and its incarnation, a number that changes
@@ -99,8 +100,8 @@ func writerIDOf(id catalog.WriteID) writerID {
 
 // writeRange is the writes of one writer with sequence numbers from first to last, inclusive.
 type writeRange struct {
-	writer      writerID
-	first, last uint64
+	writer            writerID
+	firstSeq, lastSeq uint64
 }
 
 // rangesOf returns the ranges that contain exactly the given writes.
@@ -108,7 +109,7 @@ func rangesOf(ids []catalog.WriteID) []writeRange {
 	var ranges []writeRange
 	for i, id := range ids {
 		if i > 0 && ids[i-1] == (catalog.WriteID{Box: id.Box, Incarnation: id.Incarnation, Seq: id.Seq - 1}) {
-			ranges[len(ranges)-1].last = id.Seq
+			ranges[len(ranges)-1].lastSeq = id.Seq
 		} else {
 			ranges = append(ranges, writeRange{writerIDOf(id), id.Seq, id.Seq})
 		}
@@ -121,11 +122,11 @@ func rangesOf(ids []catalog.WriteID) []writeRange {
 func mergeRanges(lists ...[]writeRange) (ranges []writeRange) {
 	all := slices.Concat(lists...)
 	slices.SortFunc(all, func(a, b writeRange) int {
-		return cmp.Or(cmp.Compare(a.writer.boxIDHashPrefix, b.writer.boxIDHashPrefix), cmp.Compare(a.writer.incarnation, b.writer.incarnation), cmp.Compare(a.first, b.first))
+		return cmp.Or(cmp.Compare(a.writer.boxIDHashPrefix, b.writer.boxIDHashPrefix), cmp.Compare(a.writer.incarnation, b.writer.incarnation), cmp.Compare(a.firstSeq, b.firstSeq))
 	})
 	for _, s := range all {
-		if n := len(ranges) - 1; n >= 0 && ranges[n].writer == s.writer && (s.first <= ranges[n].last || s.first-1 == ranges[n].last) {
-			ranges[n].last = max(ranges[n].last, s.last)
+		if n := len(ranges) - 1; n >= 0 && ranges[n].writer == s.writer && (s.firstSeq <= ranges[n].lastSeq || s.firstSeq-1 == ranges[n].lastSeq) {
+			ranges[n].lastSeq = max(ranges[n].lastSeq, s.lastSeq)
 		} else {
 			ranges = append(ranges, s)
 		}
@@ -136,7 +137,7 @@ func mergeRanges(lists ...[]writeRange) (ranges []writeRange) {
 // rangesContain reports whether one of the ranges contains a write.
 func rangesContain(ranges []writeRange, id catalog.WriteID) bool {
 	return slices.ContainsFunc(ranges, func(s writeRange) bool {
-		return s.writer.incarnation == id.Incarnation && s.first <= id.Seq && id.Seq <= s.last && s.writer.boxIDHashPrefix == boxIDHashPrefixOf(id.Box)
+		return s.writer.incarnation == id.Incarnation && s.firstSeq <= id.Seq && id.Seq <= s.lastSeq && s.writer.boxIDHashPrefix == boxIDHashPrefixOf(id.Box)
 	})
 }
 
@@ -196,12 +197,12 @@ func (e decodedReadToken) encode() []byte {
 			b = binary.AppendUvarint(b, n)
 		}
 	}
-	put(uint64(e.space), p.era, p.eraFirstTerm, p.Term, p.Index, uint64(p.lastWrite.writer.boxIDHashPrefix), p.lastWrite.writer.incarnation, p.lastWrite.seq, p.lastWrite.index, e.outboxBootID)
+	put(uint64(e.space), p.era, p.eraFirstTerm, p.Term, p.Index, uint64(p.lastWrite.writer.boxIDHashPrefix), p.lastWrite.writer.incarnation, p.lastWrite.seq, p.lastWrite.logIndex, e.outboxBootID)
 	for i, s := range e.uncommittedWrites {
 		if i > 0 && e.uncommittedWrites[i-1].writer == s.writer {
-			put(s.first-e.uncommittedWrites[i-1].last, s.last-s.first)
+			put(s.firstSeq-e.uncommittedWrites[i-1].lastSeq, s.lastSeq-s.firstSeq)
 		} else {
-			put(0, uint64(s.writer.boxIDHashPrefix), s.writer.incarnation, s.first, s.last-s.first)
+			put(0, uint64(s.writer.boxIDHashPrefix), s.writer.incarnation, s.firstSeq, s.lastSeq-s.firstSeq)
 		}
 	}
 	return b
@@ -227,11 +228,11 @@ func decodeReadToken(packed []byte) (e decodedReadToken, ok bool) {
 	e.outboxBootID = next()
 	for s := (writeRange{}); len(b) > 0; e.uncommittedWrites = append(e.uncommittedWrites, s) {
 		if distance := next(); distance > 0 {
-			s.first = s.last + distance
+			s.firstSeq = s.lastSeq + distance
 		} else {
-			s.writer, s.first = writerID{uint32(next()), next()}, next()
+			s.writer, s.firstSeq = writerID{uint32(next()), next()}, next()
 		}
-		if s.last = s.first + next(); s.last < s.first {
+		if s.lastSeq = s.firstSeq + next(); s.lastSeq < s.firstSeq {
 			return decodedReadToken{}, false
 		}
 	}

@@ -15,11 +15,11 @@ import (
 type readView struct {
 	catalog.View // the state with the pending writes applied on top
 	pendingLayers
-	rep           *replica
-	state         catalog.View
-	statePos      entry.Position // position of the state
-	uncommitted   []writeRange   // the pending writes that are visible
-	pendingDigest catalog.Digest // digest of the pending writes, for readers on this box
+	rep               *replica
+	catalogView       catalog.View
+	statePos          entry.Position // position of the state
+	uncommittedWrites []writeRange   // the pending writes that are visible
+	pendingDigest     catalog.Digest // digest of the pending writes, for readers on this box
 }
 
 // pendingLayers holds the writes that a replica has not applied yet but that its readers already
@@ -38,10 +38,11 @@ func (l pendingLayers) writes() []catalog.Write {
 }
 
 // position returns the position of the view's state in the history of the space. The lastWrite
-// field of the result may name a write that was applied after the view was taken.
+// field of the result is read from the live replica, so it may name a write that was applied after
+// the view was taken.
 func (v readView) position() historyPosition {
 	p := historyPosition{era: v.rep.Membership().Era, Position: v.statePos}
-	if past := confstate.ReadEndedEras(v.state.Reader); len(past) > 0 {
+	if past := confstate.ReadEndedEras(v.catalogView.Reader); len(past) > 0 {
 		p.eraFirstTerm = past[len(past)-1].NextEraFirstTerm
 	}
 	if last := v.rep.lastWrite.Load(); last != nil {
@@ -54,7 +55,7 @@ func (v readView) position() historyPosition {
 // list of uncommitted writes does not fit in a token, the token omits this box's pending writes and
 // instead has the box's boot ID, which stands for all of them.
 func (v readView) toDecodedToken() decodedReadToken {
-	e := decodedReadToken{space: v.rep.Shard, position: v.position(), uncommittedWrites: v.uncommitted}
+	e := decodedReadToken{space: v.rep.Shard, position: v.position(), uncommittedWrites: v.uncommittedWrites}
 	if !e.fitsInToken() {
 		e.uncommittedWrites, e.outboxBootID = v.uncommittedRanges(v.logTail), v.rep.core.bootID
 	}
@@ -67,7 +68,7 @@ func (v readView) uncommittedRanges(ws []catalog.Write) []writeRange {
 	var ids []catalog.WriteID
 	for _, w := range ws {
 		// mutant: omit uncommitted writes from a read token
-		if !v.state.IsWriteVisible(w.ID) && v.IsWriteVisible(w.ID) {
+		if !v.catalogView.IsWriteVisible(w.ID) && v.IsWriteVisible(w.ID) {
 			ids = append(ids, w.ID)
 		}
 	}
@@ -100,35 +101,38 @@ func (v readView) checkCovers(e decodedReadToken, has func(catalog.View, catalog
 
 // hasRange reports whether the view has every write of a range.
 func (v readView) hasRange(s writeRange, has func(catalog.View, catalog.WriteID) bool) bool {
-	if slices.ContainsFunc(v.uncommitted, func(o writeRange) bool { return o.writer == s.writer && o.first <= s.first && s.last <= o.last }) {
+	if slices.ContainsFunc(v.uncommittedWrites, func(o writeRange) bool {
+		return o.writer == s.writer && o.firstSeq <= s.firstSeq && s.lastSeq <= o.lastSeq
+	}) {
 		return true
 	}
-	id := v.writeIDOf(s.writer, s.first)
-	id.Seq = max(id.Seq, min(v.DedupFloor(id), s.last))
-	for id.Seq < s.last && has(v.View, id) {
+	id := v.writeIDOf(s.writer, s.firstSeq)
+	id.Seq = max(id.Seq, min(v.DedupFloor(id), s.lastSeq))
+	for id.Seq < s.lastSeq && has(v.View, id) {
 		id.Seq++
 	}
 	return has(v.View, id)
 }
 
-// checkStillCovers is like checkCovers for a read token whose data this box showed, or promised to
-// show, a moment ago. A committed write counts as present even if it was rejected.
+// checkStillCovers is like checkCovers, but counts a committed write as present even if it was
+// rejected. It is used for a read token whose data this box recently showed to readers or
+// guaranteed to show, since a write that was visible while pending may have been rejected since.
 func (v readView) checkStillCovers(e decodedReadToken) error {
 	_, err := v.checkCovers(e, catalog.View.IsCommitted)
 	return err
 }
 
 // hasRegressed reports whether the view lacks data that this box has shown before, as recorded in
-// the read token e. Data from a diverged history that was abandoned does not count as lacking.
-// Before the box ends a diverged replica, it queues the writes that only that replica has, so that
-// they are proposed again.
+// the read token e. Data from a diverged history that was abandoned does not count as lacking. That
+// data is not lost, because the box queues the writes that only a diverged replica has, to be
+// proposed again, before it ends that replica.
 func (v readView) hasRegressed(e decodedReadToken) bool {
 	return !e.isEmpty() && (v.rep.isSalvagedState() || errors.Is(v.checkStillCovers(e), ErrBehindToken))
 }
 
-// writeIDOf returns the full ID of the write with sequence number seq from the writer by, which has
-// only a hash of its box's ID. The result has no box if this view has no outcome for any write of
-// that box.
+// writeIDOf returns the full ID of the write with sequence number seq from the writer by. A
+// writerID holds only a hash of its box's ID, so the method looks for that box among those whose
+// writes the view has recorded. If there is no match, the result has only Seq set.
 func (v readView) writeIDOf(by writerID, seq uint64) catalog.WriteID {
 	for _, box := range v.WriterBoxes() {
 		if boxIDHashPrefixOf(box) == by.boxIDHashPrefix {
@@ -165,7 +169,7 @@ func (v readView) checkPosition(p historyPosition) (err error) {
 // before the last entry of that era that this replica's history kept.
 func (v readView) checkEarlierEra(p historyPosition) error {
 	var eraFirstTerm uint64
-	for _, past := range confstate.ReadEndedEras(v.state.Reader) {
+	for _, past := range confstate.ReadEndedEras(v.catalogView.Reader) {
 		// mutant: assume that a takeover kept all entries of earlier eras
 		if past.Era == p.era && eraFirstTerm == p.eraFirstTerm && p.Index <= past.LastIndex && p.Term <= past.LastTerm {
 			return nil
@@ -202,15 +206,15 @@ func (v readView) checkEntry(p entry.Position) error {
 // enough that the write is committed.
 func (v readView) checkLastWrite(w lastWriteRef) error {
 	// mutant: skip the check of the last write in a read token
-	if w.index == 0 {
+	if w.logIndex == 0 {
 		return nil
 	}
 	id := v.writeIDOf(w.writer, w.seq)
-	out, remembered := v.state.Outcome(id)
+	out, remembered := v.catalogView.WriteOutcome(id)
 	switch {
-	case w.index > v.statePos.Index && !v.IsCommitted(id):
+	case w.logIndex > v.statePos.Index && !v.IsCommitted(id):
 		return ErrBehindToken
-	case w.index <= v.statePos.Index && (remembered && out.Index != w.index || !v.state.IsCommitted(id)):
+	case w.logIndex <= v.statePos.Index && (remembered && out.LogIndex != w.logIndex || !v.catalogView.IsCommitted(id)):
 		return ErrTokenLost
 	}
 	return nil
@@ -218,10 +222,10 @@ func (v readView) checkLastWrite(w lastWriteRef) error {
 
 // termInLog returns the term of an entry, or zero if the log does not have that entry.
 func (r *replica) termInLog(index uint64) uint64 {
-	if r.Log == nil || r.isLogLost() {
+	if r.RaftLog == nil || r.isLogLost() {
 		return 0
 	}
-	term, _ := r.Log.Term(index)
+	term, _ := r.RaftLog.Term(index)
 	return term
 }
 

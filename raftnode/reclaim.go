@@ -25,36 +25,36 @@ import (
 // diskReclaimer frees space on full disks. It first removes garbage immediately, and then purges
 // files from the trash.
 type diskReclaimer struct {
-	cfg         *Config
-	log         *slog.Logger
-	watermarks  *watermark.Tracker
-	replicas    *replicaSet
-	circle      *circleReader
-	contents    *contentStore
-	quotas      *quotaEnforcer
-	activity    *activitySignal
-	eventLog    *eventLogger
-	spaces      *spaceRegistry
-	gcRoots     *gcRoots
-	maintenance *maintenanceRunner
+	cfg              *Config
+	log              *slog.Logger
+	watermarkTracker *watermark.Tracker
+	replicas         *replicaSet
+	circle           *circleReader
+	contentStore     *contentStore
+	quotaEnforcer    *quotaEnforcer
+	activitySignal   *activitySignal
+	eventLog         *eventLogger
+	spaces           *spaceRegistry
+	gcRoots          *gcRoots
+	maintenance      *maintenanceRunner
 
 	gcLock             *semaphore.Weighted // held while garbage is removed; acquired after localReclaimLock and remoteReclaimLock
 	localReclaimLock   *semaphore.Weighted // held while space is reclaimed on this box
 	remoteReclaimLock  *semaphore.Weighted // held while space is reclaimed on other boxes; guards recentFailures
 	ledgerLock         *semaphore.Weighted // held while the quota ledger is updated; guards usage.chunkVersions and usage.removedChunkCount
-	usage              usageCache
+	usageCache         usageCache
 	recentFailures     map[ident.ShardID]reclaimFailure
 	wake               chan struct{}             // signals that garbage should be collected; sent by requestReclaim
 	lastReclaim        atomic.Pointer[time.Time] // when space was last reclaimed for a write
-	smallFileGraceUsed atomic.Int64              // bytes that small files have used of smallFileGraceBytes, their allowance on a full disk
+	smallFileGraceUsed atomic.Int64              // bytes used so far of smallFileGraceBytes, the allowance for storing small files on a full disk
 }
 
 func newDiskReclaimer(b *nodeCore, d *eventLogger, s *spaceRegistry, r *gcRoots, u *maintenanceRunner) *diskReclaimer {
 	return &diskReclaimer{
-		cfg: &b.cfg, log: b.log, watermarks: b.watermarks, replicas: &b.replicas, circle: b.circle, contents: b.contents, quotas: b.quotas, activity: &b.activity,
+		cfg: &b.cfg, log: b.log, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circle: b.circleReader, contentStore: b.contentStore, quotaEnforcer: b.quotaEnforcer, activitySignal: &b.activitySignal,
 		eventLog: d, spaces: s, gcRoots: r, maintenance: u,
 		gcLock: semaphore.NewWeighted(1), localReclaimLock: semaphore.NewWeighted(1), remoteReclaimLock: semaphore.NewWeighted(1),
-		ledgerLock: semaphore.NewWeighted(1), usage: usageCache{chunkVersions: map[ident.AccountID]string{}, sharedVersions: map[ident.AccountID]string{}},
+		ledgerLock: semaphore.NewWeighted(1), usageCache: usageCache{chunkVersions: map[ident.AccountID]string{}, sharedVersions: map[ident.AccountID]string{}},
 		recentFailures: map[ident.ShardID]reclaimFailure{}, wake: make(chan struct{}, 1),
 	}
 }
@@ -68,7 +68,7 @@ const (
 	maxReclaimAttempts     = 16               // rounds of reclaiming for the same bytes
 	reclaimTimeout         = 10 * time.Minute // how long another box may search for space
 	reclaimReservationTime = 15 * time.Second // for this long, reclaimed space is kept for the write that needed it, and retried chunk fetches may not use it
-	reclaimFailureBackoff  = time.Minute      // houses that had no space are not asked for as much again for this long
+	reclaimFailureBackoff  = time.Minute      // after houses report no room for a size, they are not asked for that size or more for this long
 )
 
 // ErrCannotReclaimNow means that no space can be reclaimed now, because houses are offline or
@@ -93,8 +93,9 @@ func (rm *diskReclaimer) isFreeSpaceReserved() bool {
 	return at != nil && time.Since(*at) < reclaimReservationTime
 }
 
-// reclaimGoal is the disk space that a write asks for. The write needs immediateBytes now, but
-// nothing should be purged unless totalBytes can be made available.
+// reclaimGoal is the disk space that a write asks for. The write needs immediateBytes now and
+// totalBytes in all. No files should be purged from the trash unless totalBytes can be made
+// available.
 type reclaimGoal struct {
 	space                      ident.ShardID
 	immediateBytes, totalBytes int64
@@ -106,7 +107,7 @@ func (rm *diskReclaimer) planReclaim(ctx context.Context, author ident.AccountID
 	if err := rm.clearGarbageFor(ctx, want.space, want.immediateBytes); err != nil {
 		return nil, err
 	}
-	if rm.quotas.remaining(want.space).Shortfall(want.immediateBytes) > 0 {
+	if rm.quotaEnforcer.remaining(want.space).Shortfall(want.immediateBytes) > 0 {
 		if items, err = rm.choosePurgeCandidates(ctx, author, want); err != nil {
 			return nil, err
 		}
@@ -199,7 +200,7 @@ func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 func (s *Space) planRemoteReclaim(ctx context.Context, call reclaimRequest) (items []purgeCandidate, err error) {
 	m := s.membership()
 	var holders []ident.ReplicaID
-	if s.core.contents.hasContent(&call.Content) {
+	if s.core.contentStore.hasContent(&call.Content) {
 		holders = m.ReplicasOnBox(s.core.cfg.Box)
 	}
 	chosen := map[purgeCandidate]bool{}
@@ -241,13 +242,13 @@ func (rm *diskReclaimer) collectOffers(ctx context.Context, boxes []ident.BoxID,
 	return slices.DeleteFunc(offers, func(o reclaimOffer) bool { return o.box == "" })
 }
 
-func (rm *diskReclaimer) serve(ctx context.Context, _ ident.BoxID, call reclaimRequest) ([]purgeCandidate, error) {
+func (rm *diskReclaimer) handleReclaimRequest(ctx context.Context, _ ident.BoxID, call reclaimRequest) ([]purgeCandidate, error) {
 	rest, missing := call.Content.Size, map[chunk.Hash]bool{}
 	if call.Content.HashListDepth > 0 { // add the size of its index chunks
 		rest += (rest/chunk.MaxSize + 1) * int64(len(chunk.Hash{}))
 	}
-	err := rm.contents.walkChunks(ctx, &call.Content, func(h chunk.Hash) {
-		size := rm.cfg.Chunks.SizeOf(h)
+	err := rm.contentStore.walkChunks(ctx, &call.Content, func(h chunk.Hash) {
+		size := rm.cfg.ChunkStore.SizeOf(h)
 		if rest -= size; size == 0 {
 			missing[h] = true
 		}

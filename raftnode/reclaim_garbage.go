@@ -19,7 +19,7 @@ const (
 // clearGarbageFor removes garbage immediately, unless the space already has the given number of
 // bytes available.
 func (rm *diskReclaimer) clearGarbageFor(ctx context.Context, space ident.ShardID, bytes int64) error {
-	return rm.clearGarbageWhile(ctx, func() bool { return rm.quotas.remaining(space).Shortfall(bytes) > 0 })
+	return rm.clearGarbageWhile(ctx, func() bool { return rm.quotaEnforcer.remaining(space).Shortfall(bytes) > 0 })
 }
 
 func (rm *diskReclaimer) clearGarbageWhile(ctx context.Context, needsSpace func() bool) error {
@@ -28,16 +28,16 @@ func (rm *diskReclaimer) clearGarbageWhile(ctx context.Context, needsSpace func(
 	}
 	defer rm.gcLock.Release(1)
 	for try := 0; try < 3 && needsSpace(); try++ {
-		spared, err := rm.maintenance.collector.CollectNow(ctx, rm.gcRoots.survey)
+		spared, err := rm.maintenance.garbageCollector.CollectNow(ctx, rm.gcRoots.listChunksInUse)
 		if err != nil {
 			return err
 		}
-		rm.activity.raise()
-		t, _ := rm.quotas.policyAndOwnerOf(0)
+		rm.activitySignal.raise()
+		t, _ := rm.quotaEnforcer.policyAndOwnerOf(0)
 		if rm.updateLedger(ctx, t); needsSpace() {
 			rm.trimStates(ctx)
 		}
-		if spared == 0 { // if chunks were spared because they were in use, another pass may free them
+		if spared == 0 { // retry only if this pass skipped chunks that were in use, which another pass may free
 			break
 		}
 	}
@@ -52,7 +52,7 @@ func (rm *diskReclaimer) trimStates(ctx context.Context) {
 			continue
 		}
 		ctx, cancel := context.WithTimeout(ctx, trimTimeout)
-		err := rep.State.ReleaseUnusedPages(ctx)
+		err := rep.StateStore.ReleaseUnusedPages(ctx)
 		if err == nil && rep.currentPhase() == phaseRunning {
 			err = rep.PruneQuarantinedFiles(0)
 		}
@@ -98,7 +98,7 @@ func (rm *diskReclaimer) runGarbageClearing(ctx context.Context) {
 		began := time.Now()
 		again = nil
 		rm.gcRoots.surveyIncomplete.Store(false)
-		if err := rm.clearGarbageWhile(ctx, func() bool { return rm.quotas.isAnyUserShortOfSpace(lowDiskSpaceBytes) }); err != nil || rm.gcRoots.surveyIncomplete.Load() {
+		if err := rm.clearGarbageWhile(ctx, func() bool { return rm.quotaEnforcer.isAnyUserShortOfSpace(lowDiskSpaceBytes) }); err != nil || rm.gcRoots.surveyIncomplete.Load() {
 			rm.log.Debug("cannot collect garbage", "err", err)
 			again = time.After(wait)
 		}

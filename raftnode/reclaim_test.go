@@ -124,7 +124,7 @@ func (w freeSpaceFixture) checkChunkHolders(data []byte, want string) {
 	w.Helper()
 	var names []string
 	for _, b := range w.circle.RunningBoxes() {
-		if b.Chunks.SizeOf(chunk.Sum(data)) > 0 {
+		if b.ChunkStore.SizeOf(chunk.Sum(data)) > 0 {
 			names = append(names, b.Name)
 		}
 	}
@@ -175,7 +175,7 @@ func TestReclaim_PurgesOldestTrashThatFreesSpace(t *testing.T) {
 			w.checkChunkHolders(randomBytes(3, smallFileSize), "")
 			w.checkChunkHolders(randomBytes(1, smallFileSize), boxes)
 			w.must(w.ownerBox.Node.ViewCircleState(func(v circlestate.View) error {
-				if r, _ := v.Events(1)[0].AsFileEvent(); r.Owner != w.ownerBox.Account || strings.Join(r.FileNames, " ") != "twin1 versions twin2" {
+				if r, _ := v.Events(1)[0].AsFileEvent(); r.OwnerID != w.ownerBox.Account || strings.Join(r.FileNames, " ") != "twin1 versions twin2" {
 					w.Errorf("the diary: %+v", r)
 				}
 				return nil
@@ -230,7 +230,7 @@ func TestReclaim_ForUploadOfUnknownLength(t *testing.T) {
 func TestReclaim_CollectsGarbageBeforeTrash(t *testing.T) {
 	withFreeSpaceFixture(t, "a", func(w freeSpaceFixture) {
 		w.writeAndDelete("old", randomBytes(1, smallFileSize))
-		_, err := w.ownerBox.Chunks.Put(randomBytes(2, smallFileSize)) // no file refers to it
+		_, err := w.ownerBox.ChunkStore.Put(randomBytes(2, smallFileSize)) // no file refers to it
 		w.must(err)
 		w.fillAllDisks()
 		w.checkWriteFits(randomBytes(3, smallFileSize), smallFileSize)
@@ -261,7 +261,7 @@ func TestReclaim_WhileHousesAreOffline(t *testing.T) {
 		c := w.circle.Box("c")
 		mustPut(w.T, w.ctx, c, w.space, "leased", randomBytes(1, smallFileSize))
 		time.Sleep(time.Second)
-		_, err := w.ownerBox.Chunks.LeaseToHolder(chunk.LeaseHolderSetOf(string(c.Key.BoxID())), []chunk.Hash{chunk.Sum(randomBytes(1, smallFileSize))}, time.Now().Add(time.Hour).UnixMilli())
+		_, err := w.ownerBox.ChunkStore.LeaseToHolder(chunk.LeaseHolderSetOf(string(c.Key.BoxID())), []chunk.Hash{chunk.Sum(randomBytes(1, smallFileSize))}, time.Now().Add(time.Hour).UnixMilli())
 		w.must(err) // explicit lease: c's push to a may have been canceled when b answered
 		w.writeAndDelete("leased")
 		w.writeAndDelete("free", randomBytes(2, smallFileSize))
@@ -307,7 +307,7 @@ func TestImmediateGC_KeepsChunksOfActiveUploads(t *testing.T) {
 		w.must(err)
 		time.Sleep(time.Second)
 		c, second := w.circle.Box("c").Key.BoxID(), "b c" // c's upload goes to only one other house
-		if w.ownerBox.Chunks.LeaseHolders(chunk.Sum(inOfflineUpload))&chunk.LeaseHolderSetOf(string(c)) != 0 {
+		if w.ownerBox.ChunkStore.LeaseHolders(chunk.Sum(inOfflineUpload))&chunk.LeaseHolderSetOf(string(c)) != 0 {
 			second = "a c"
 		}
 		w.circle.Network.Partition([]ident.BoxID{c})
@@ -383,7 +383,7 @@ func TestImmediateGC_ConcurrentWithWrites(t *testing.T) {
 					time.Sleep(time.Duration(i*round) * 23 * time.Millisecond)
 					copies := mustPut(w.T, w.ctx, b, w.space, b.Name, data)
 					time.Sleep(30 * time.Millisecond)
-					lack := slices.DeleteFunc(w.circle.AllBoxes(), func(o *raftnodetest.Box) bool { return o.Chunks.SizeOf(chunk.Sum(data)) > 0 })
+					lack := slices.DeleteFunc(w.circle.AllBoxes(), func(o *raftnodetest.Box) bool { return o.ChunkStore.SizeOf(chunk.Sum(data)) > 0 })
 					if copies < 2 || len(lack) > 1 {
 						w.Errorf("kept in %d houses, and %d lack it", copies, len(lack))
 					}
@@ -422,7 +422,7 @@ func TestReclaim_ForConcurrentUploads(t *testing.T) {
 		for i := range 8 {
 			data := randomBytes(byte(20+i), smallFileSize)
 			mustGet(w.T, w.ctx, w.ownerBox, w.space, strconv.Itoa(i), data)
-			without := slices.DeleteFunc(w.circle.RunningBoxes(), func(b *raftnodetest.Box) bool { return b.Chunks.Has(chunk.Sum(data)) })
+			without := slices.DeleteFunc(w.circle.RunningBoxes(), func(b *raftnodetest.Box) bool { return b.ChunkStore.Has(chunk.Sum(data)) })
 			if len(without) > 1 {
 				w.Errorf("%d boxes lack file %d", len(without), i)
 			}

@@ -31,14 +31,14 @@ func (rm *diskReclaimer) choosePurgeCandidates(ctx context.Context, author ident
 	if rm.circle.Level() < 2 {
 		return nil, ErrOutdatedBox
 	}
-	if t, owner := rm.quotas.policyAndOwnerOf(want.space); author != owner && rm.quotas.ledger.RemainingSpaceFor(t, owner).LimitedBy.IsQuota() {
+	if t, owner := rm.quotaEnforcer.policyAndOwnerOf(want.space); author != owner && rm.quotaEnforcer.ledger.RemainingSpaceFor(t, owner).LimitedBy.IsQuota() {
 		return nil, errTrashTooSmall // the limit is the space owner's quota, which purging the author's trash may not relieve
 	}
-	if err := rm.gcLock.Acquire(ctx, 1); err != nil { // the free space must not grow in the meantime
+	if err := rm.gcLock.Acquire(ctx, 1); err != nil { // block garbage collection, so that the free space does not grow while the items are chosen
 		return nil, err
 	}
 	defer rm.gcLock.Release(1)
-	for limit := 1024; rm.quotas.remaining(want.space).Shortfall(want.immediateBytes) > 0; limit *= 8 {
+	for limit := 1024; rm.quotaEnforcer.remaining(want.space).Shortfall(want.immediateBytes) > 0; limit *= 8 {
 		items, err := rm.oldestTrashItems(author, limit)
 		if err != nil || len(items) == 0 {
 			return nil, cmp.Or(err, errTrashTooSmall)
@@ -67,19 +67,19 @@ func (rm *diskReclaimer) chooseAmong(ctx context.Context, items []purgeCandidate
 		}
 		estimator.AddCandidate(data)
 	}
-	silent, err := rm.gcRoots.survey(ctx, estimator.RecordReference)
+	silent, err := rm.gcRoots.listChunksInUse(ctx, estimator.RecordReference)
 	if err != nil {
 		return nil, err
 	}
 	var leased int64
-	first, frees := estimator.SelectCandidates(rm.quotas.remaining(want.space).Shortfall(want.immediateBytes), func(h chunk.Hash) int64 {
-		if rm.cfg.Chunks.LeaseHolders(h)&silent != 0 {
-			leased += rm.cfg.Chunks.SizeOf(h)
+	first, frees := estimator.SelectCandidates(rm.quotaEnforcer.remaining(want.space).Shortfall(want.immediateBytes), func(h chunk.Hash) int64 {
+		if rm.cfg.ChunkStore.LeaseHolders(h)&silent != 0 {
+			leased += rm.cfg.ChunkStore.SizeOf(h)
 			return 0
 		}
-		return rm.cfg.Chunks.SizeOf(h)
+		return rm.cfg.ChunkStore.SizeOf(h)
 	})
-	switch shortfall := rm.quotas.remaining(want.space).Shortfall(want.totalBytes); {
+	switch shortfall := rm.quotaEnforcer.remaining(want.space).Shortfall(want.totalBytes); {
 	case frees+leased < shortfall:
 		return nil, errTrashTooSmall
 	case frees < shortfall:
@@ -101,10 +101,10 @@ func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (it
 	})
 	for _, space := range spaces {
 		rep := rm.replicas.get(space.ID)
-		if err != nil || rep == nil || space.Owner != author || len(space.Members) > 0 {
+		if err != nil || rep == nil || space.OwnerID != author || len(space.Members) > 0 {
 			continue
 		}
-		err = rep.State.View(func(rd kv.Reader) error {
+		err = rep.StateStore.View(func(rd kv.Reader) error {
 			for _, p := range (catalog.View{Reader: rd}).TrashFiles(limit) {
 				items = append(items, purgeCandidate{space.ID, p.Ref, p.Name, p.RemovedAt})
 			}
@@ -119,7 +119,7 @@ func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (it
 // calls visit for each file content that would be deleted.
 func (r *replica) dataUnder(ctx context.Context, node catalog.NodeID, visit func(manifest.Content)) (t gc.DeletionCandidate, err error) {
 	var chunked []manifest.Content // walked afterwards, to keep the read transaction short
-	err = r.State.View(func(rd kv.Reader) error {
+	err = r.StateStore.View(func(rd kv.Reader) error {
 		for c := range (catalog.View{Reader: rd}).ContentsUnder(node) {
 			if visit(c); len(c.Chunks) > 0 {
 				chunked = append(chunked, c)
@@ -130,7 +130,7 @@ func (r *replica) dataUnder(ctx context.Context, node catalog.NodeID, visit func
 		return nil
 	})
 	for i := 0; i < len(chunked) && err == nil; i++ {
-		err = r.core.contents.walkChunks(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
+		err = r.core.contentStore.walkChunks(ctx, &chunked[i], func(h chunk.Hash) { t.Chunks = append(t.Chunks, h) })
 	}
 	return t, err
 }

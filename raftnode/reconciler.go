@@ -32,7 +32,7 @@ type replicaReconciler struct {
 	spaces      *spaceRegistry
 	maintenance *maintenanceRunner
 	lifecycle   *replicaLifecycle
-	eras        *eraManager
+	eraManager  *eraManager
 
 	reconcileQueued atomic.Bool            // a reconciliation is already queued
 	cleanedUpSpaces map[ident.ShardID]bool // permanently deleted spaces of which nothing is left here; owned by cleanUpPurgedSpaces
@@ -109,13 +109,13 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 		g.revivesLostSpace = false
 	}
 	if g != nil && mine != nil && mine.ID == p.EraFirstReplica && g.id != mine.ID && p.Era > g.membership.Era {
-		if shard != ident.CircleShard { // the circle shard restarts its Raft group before its own state can record the new era
-			sw.eras.beginEra(g, recovery.EraIntent{OldReplicaID: g.id, NewReplicaID: mine.ID, Era: p.Era}, func(error) {})
+		if shard != ident.CircleShard { // the circle shard is restarted directly, before its placement can record the restart (new era)
+			sw.eraManager.beginEra(g, recovery.EraIntent{OldReplicaID: g.id, NewReplicaID: mine.ID, Era: p.Era}, func(error) {})
 		}
 		return
 	}
 	if g != nil && shard != ident.CircleShard && g.localReplica.predatesEra(p.Era) {
-		sw.eras.leaveOldEra(g)
+		sw.eraManager.leaveOldEra(g)
 		return
 	}
 	// If the circle state has not assigned the local replica's ID yet, that state is out of date,
@@ -124,14 +124,14 @@ func (sw *replicaReconciler) reconcileShard(shard ident.ShardID, p circlestate.P
 	if g != nil {
 		g.setPlaced(newer || mine != nil && mine.ID == g.id || shard == ident.CircleShard)
 		if g.memberStatus == statusRemoved && g.compareBeforeRemoval && !g.localReplica.isRemovedFromMembership() {
-			sw.eras.compareAndLeave(g)
+			sw.eraManager.compareAndLeave(g)
 		} else if g.memberStatus == statusRemoved {
 			sw.lifecycle.removeFormerMember(g)
 			g = nil
 		}
 	}
 	if mine != nil && mine.ID == p.EraFirstReplica && mine.ID > sw.replicaDir.HighestUsedReplicaID(shard) && replicadir.FileExists(sw.replicaDir.Replica(shard, mine.ID).BranchPath()) {
-		return // an interrupted merge is about to replace this circle state, and would leave a new, empty replica behind
+		return // an interrupted merge will replace this circle state; a replica created now would be left behind empty
 	}
 	if g == nil && mine != nil && shard != ident.CircleShard {
 		err := sw.lifecycle.create(shard, mine.ID, sw.initialMembership(shard, p, first, mine.ID))
@@ -161,8 +161,8 @@ func (sw *replicaReconciler) markPlacedIDsUsed(placements map[ident.ShardID]circ
 		}
 	}
 	rep := sw.replicas.get(ident.CircleShard)
-	if last, err := rep.Log.LastIndex(); err != nil || rep.AppliedIndex() < last || rep.salvagedState != nil || rep.currentPhase() == phaseEnding {
-		return err // unapplied entries, or the state that replaces this one, may assign more IDs
+	if last, err := rep.RaftLog.LastIndex(); err != nil || rep.AppliedIndex() < last || rep.salvagedState != nil || rep.currentPhase() == phaseEnding {
+		return err // keep the marker of lost IDs: unapplied entries, or a replacement circle state, may assign more IDs
 	}
 	return atomicfile.Remove(sw.replicaDir.Path(statedir.ReplicaIDsLostFile))
 }

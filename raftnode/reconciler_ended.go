@@ -23,15 +23,15 @@ const endedSpaceCheckInterval = time.Minute
 // is soft-deleted. It uses the box's own uptime, so that a wrong clock cannot shorten the period in
 // which users can undo the deletion.
 type endedSpaceRecord struct {
-	Version      uint64 `cbor:"1,keyasint"` // version of the space
+	SpaceVersion uint64 `cbor:"1,keyasint"` // version of the space's record in the circle state
 	UptimeMillis int64  `cbor:"2,keyasint"` // uptime in milliseconds
 }
 
 const maxEndedSpaceRecordBytes = 64
 
 // watchEndedSpaces times the retention period of soft-deleted spaces, and has them deleted
-// permanently when it expires. It runs on every box, because any of them may be the leader at that
-// time.
+// permanently when it expires. Only the leader of the circle shard proposes the deletion, but every
+// box keeps its own timer, because any of them may be the leader at that time.
 func (sw *replicaReconciler) watchEndedSpaces(ctx context.Context) {
 	tick := time.NewTicker(endedSpaceCheckInterval)
 	defer tick.Stop()
@@ -57,15 +57,15 @@ func (sw *replicaReconciler) watchEndedSpaces(ctx context.Context) {
 func (sw *replicaReconciler) purgeIfDue(ctx context.Context, s circlestate.Space) error {
 	path, now := sw.replicaDir.ShardPath(s.ID, statedir.SuffixSpaceEnded), sw.maintenance.uptimeClock.UptimeMillis()
 	var record endedSpaceRecord
-	if b, ok := atomicfile.ReadVerified(path, maxEndedSpaceRecordBytes); !ok || wire.Unmarshal(b, &record) != nil || record.Version != s.Version || record.UptimeMillis > now {
-		return atomicfile.WriteWithBackup(path, wire.MustMarshal(endedSpaceRecord{s.Version, now}))
+	if b, ok := atomicfile.ReadVerified(path, maxEndedSpaceRecordBytes); !ok || wire.Unmarshal(b, &record) != nil || record.SpaceVersion != s.ModifiedAtIndex || record.UptimeMillis > now {
+		return atomicfile.WriteWithBackup(path, wire.MustMarshal(endedSpaceRecord{s.ModifiedAtIndex, now}))
 	}
 	if rep := sw.replicas.get(ident.CircleShard); rep == nil || !rep.isLeader() || now-record.UptimeMillis < sw.cfg.EndedSpaceRetention.Milliseconds() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	_, err := sw.proposer.ProposeCommand(ctx, circlestate.Command{PurgeSpace: &circlestate.PurgeSpace{Space: s.ID, IfVersion: s.Version}})
+	_, err := sw.proposer.ProposeCommand(ctx, circlestate.Command{PurgeSpace: &circlestate.PurgeSpace{Space: s.ID, IfVersion: s.ModifiedAtIndex}})
 	return err // the command is rejected if a user has just restored the space
 }
 

@@ -26,7 +26,7 @@ func spaceRecordAt(t *testing.T, b *raftnodetest.Box, space ident.ShardID) (s ci
 func deleteSpacePermanently(t *testing.T, ctx context.Context, b *raftnodetest.Box, space ident.ShardID) {
 	t.Helper()
 	mustCommand(t, ctx, b, circlestate.Command{SoftDeleteSpace: &circlestate.SoftDeleteSpace{Space: space}})
-	mustCommand(t, ctx, b, circlestate.Command{PurgeSpace: &circlestate.PurgeSpace{Space: space, IfVersion: spaceRecordAt(t, b, space).Version}})
+	mustCommand(t, ctx, b, circlestate.Command{PurgeSpace: &circlestate.PurgeSpace{Space: space, IfVersion: spaceRecordAt(t, b, space).ModifiedAtIndex}})
 }
 
 func waitForSpaceCleanup(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {

@@ -40,7 +40,7 @@ func (c *circleReader) isSpaceLost(shard ident.ShardID) (lost bool) {
 // errIfLost returns [ErrSpaceLost] if there is no copy to read from, and therefore none to write
 // to.
 func (s *Space) errIfLost() error {
-	if s.localReplica() == nil && s.fallbackReplica() == nil && s.core.circle.isSpaceLost(s.id) {
+	if s.localReplica() == nil && s.fallbackReplica() == nil && s.core.circleReader.isSpaceLost(s.id) {
 		return ErrSpaceLost
 	}
 	return nil
@@ -96,7 +96,7 @@ func (pl *placementPlanner) ResetLostSpace(ctx context.Context, space ident.Shar
 	err := pl.circle.ViewCircleState(func(v circlestate.View) error {
 		s, _ = v.Space(space)
 		switch p, _ = v.Placement(space); {
-		case v.Level() < 2:
+		case v.FormatLevel() < 2:
 			return ErrOutdatedBox
 		case p.LossRecord == nil:
 			return ErrSpaceNotLost
@@ -106,11 +106,11 @@ func (pl *placementPlanner) ResetLostSpace(ctx context.Context, space ident.Shar
 	if err != nil {
 		return err
 	}
-	first, err := pl.InitialReplicas(space, s.Owner, s.Copies)
+	first, err := pl.InitialReplicas(space, s.OwnerID, s.DesiredCopyCount)
 	if err != nil {
 		return err
 	}
-	reset := circlestate.ResetLostSpace{Space: space, IfVersion: p.Version, Box: first[0].Box, Replica: recovery.RandomReplicaID(p.NextReplicaID)}
+	reset := circlestate.ResetLostSpace{Space: space, IfVersion: p.ModifiedAtIndex, Box: first[0].Box, NewReplicaID: recovery.RandomReplicaID(p.NextReplicaID)}
 	switch out, err := pl.proposer.ProposeCommand(ctx, circlestate.Command{ResetLostSpace: &reset}); {
 	case err != nil:
 		return err

@@ -21,7 +21,7 @@ type replicaRepairer struct {
 	spaces        *spaceRegistry
 	reporter      *statusReporter
 	lifecycle     *replicaLifecycle
-	eras          *eraManager
+	eraManager    *eraManager
 }
 
 // Reasons why a replica does not take part in Raft while it is being repaired.
@@ -77,21 +77,21 @@ const restoreRetryDelay = time.Minute
 // that held the shard are gone permanently.
 func (r *replica) canRetryRestore() bool {
 	if r.restoreErr != nil {
-		return !errors.Is(r.restoreErr, circlestate.ErrNoRoster) && r.core.cfg.Chunks.SpaceDeficit(0) == 0
+		return !errors.Is(r.restoreErr, circlestate.ErrNoRoster) && r.core.cfg.ChunkStore.SpaceDeficit(0) == 0
 	}
-	return r.Shard != ident.CircleShard && r.core.circle.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Membership())
+	return r.Shard != ident.CircleShard && r.core.circleReader.IsSoleHolder(r.Shard, *cmp.Or(r.salvagedState, r).Membership())
 }
 
 // fetchState downloads another box's copy of the replica's state to path, and returns its applied
 // index. The copy must be recent enough that the local Raft log has all entries that follow it.
 func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path string) (uint64, error) {
-	first, err := rep.Log.FirstIndex()
+	first, err := rep.RaftLog.FirstIndex()
 	if err != nil {
 		return 0, err
 	}
 	last := errors.New("no other house holds it")
-	for _, box := range h.core.peers.SortByRTT(h.core.circle.boxesToAsk(rep.Shard)) {
-		if h.core.circle.hasDeparted(box) { // a box that left the circle stays in the placement for a while, but its state has diverged
+	for _, box := range h.core.peerTracker.SortByRTT(h.core.circleReader.boxesToAsk(rep.Shard)) {
+		if h.core.circleReader.hasDeparted(box) { // skip a box that left the circle: it may still be assigned a replica, but its state has diverged
 			continue
 		}
 		index, err := h.stateTransfer.fetchToFile(ctx, box, stateRequest{Shard: rep.Shard, MinIndex: first - 1}, path)
@@ -106,13 +106,13 @@ func (h *replicaRepairer) fetchState(ctx context.Context, rep *replica, path str
 // installFetchedState continues the replica with a fetched state. It runs on the Raft loop.
 func (h *replicaRepairer) installFetchedState(rep *replica, path string, index uint64) {
 	h.lifecycle.endReplica(rep, endReplicaOptions{retryDelay: restoreRetryDelay, finalFileSteps: func() error {
-		err := h.core.recovery.JournalLoggedWrites(rep.Replica, path)
+		err := h.core.recoverer.JournalLoggedWrites(rep.Replica, path)
 		if err == nil {
 			err = rep.InstallSnapshot(path, index)
 		}
 		if err == nil {
 			h.core.log.Info("restored state from another box", "shard", rep.Shard, "index", index)
-			h.core.health.recordRepairs(rep.Shard, repairCounts{states: 1})
+			h.core.healthTracker.recordRepairs(rep.Shard, repairCounts{states: 1})
 		}
 		return err
 	}})

@@ -15,17 +15,18 @@ import (
 	"redhen/raftnode/replica/replicadir"
 )
 
-// A replica whose Raft log is lost does not know what it promised: whom it voted for, and which
-// entries it acknowledged. Taking part under its old ID could break those promises. If the other
-// replicas can commit without it, it gets a new replica ID. If they cannot, it is one of at most
-// two voters, and then its promises can be reconstructed (repair_vouch.go).
+// A replica whose Raft log is lost does not know whom it voted for and which entries it
+// acknowledged. Under its old ID, it could contradict those votes and acknowledgements. If the
+// other replicas can commit without it, it therefore gets a new replica ID. If they cannot, it is
+// one of at most two voters, and another box can tell it a term and a state from which it can
+// safely continue under its old ID (repair_vouch.go).
 
 // recoverFromLostLog finds a replica ID and term with which a replica can continue after its Raft
 // log was lost, and restarts it. It first saves this box's own unresolved writes in the journal
 // (the file of pending writes), so that they do not vanish with the log.
 func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) {
 	for ctx.Err() == nil {
-		err := h.core.recovery.JournalOwnWrites(rep.Shard)
+		err := h.core.recoverer.JournalOwnWrites(rep.Shard)
 		var p recovery.LogLossRestartPoint
 		if err == nil {
 			p, err = h.findResumePoint(ctx, rep)
@@ -37,7 +38,7 @@ func (h *replicaRepairer) recoverFromLostLog(ctx context.Context, rep *replica) 
 			}
 		}
 		if errors.Is(err, errOldEra) {
-			if err = h.eras.leaveOldEraWithoutLog(ctx, rep); err == nil {
+			if err = h.eraManager.leaveOldEraWithoutLog(ctx, rep); err == nil {
 				return
 			}
 		}
@@ -69,7 +70,7 @@ func (h *replicaRepairer) raiseReadFloor(ctx context.Context, shard ident.ShardI
 // loop.
 func (h *replicaRepairer) restartReplica(rep *replica, p recovery.LogLossRestartPoint) {
 	h.lifecycle.endReplica(rep, endReplicaOptions{newID: p.ID, retryDelay: restoreRetryDelay, finalFileSteps: func() error {
-		err := replicadir.RunSteps(h.core.recovery.RestartAfterLogLossSteps(rep.Replica, p))
+		err := replicadir.RunSteps(h.core.recoverer.RestartAfterLogLossSteps(rep.Replica, p))
 		if err == nil {
 			h.recordLogRepair(rep, p)
 		}
@@ -83,11 +84,11 @@ func (h *replicaRepairer) recordLogRepair(rep *replica, p recovery.LogLossRestar
 	if p.MayHaveLostEntries {
 		m.salvagedLogs = 1
 	}
-	h.core.health.recordRepairs(rep.Shard, m)
+	h.core.healthTracker.recordRepairs(rep.Shard, m)
 }
 
-// unusedFutureTerm returns a Raft term that no replica can have reached if it has not heard of a
-// term above the given one.
+// unusedFutureTerm returns a random Raft term that is far above the given one. A replica that has
+// heard of no term above the given one cannot have reached the result through its own elections.
 func unusedFutureTerm(term uint64) uint64 { return term + 1<<10 + rand.Uint64N(1<<10) }
 
 // Reasons why a replica whose log is lost gets no new replica ID.
@@ -116,7 +117,7 @@ func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica)
 		switch {
 		case r.Box != h.core.cfg.Box:
 		case r.ID != rep.ID:
-			return r.ID, nil // an earlier attempt got this ID; if the disk lost entries written under it, the commit position that peers recorded reveals that (group_watermark.go)
+			return r.ID, nil // assigned by an earlier attempt; if the disk lost entries written under this ID, peers report that (group_watermark.go)
 		default:
 			p.Replicas[i].ID = next
 		}
@@ -124,7 +125,7 @@ func (h *replicaRepairer) requestNewReplicaID(ctx context.Context, rep *replica)
 	callCtx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	out, err := h.proposer.ProposeCommand(callCtx, circlestate.Command{SetPlacement: &circlestate.SetPlacement{
-		Shard: rep.Shard, IfVersion: p.Version, Replicas: slices.SortedFunc(slices.Values(p.Replicas), compareReplicaIDs), NextReplicaID: next + 1,
+		Shard: rep.Shard, IfVersion: p.ModifiedAtIndex, Replicas: slices.SortedFunc(slices.Values(p.Replicas), compareReplicaIDs), NextReplicaID: next + 1,
 	}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("new replica ID rejected: %s", out.Code)

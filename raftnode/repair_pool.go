@@ -40,10 +40,10 @@ func (r *replica) pooledRestoreDelay() time.Duration {
 // all those boxes report that they have no usable state either, and rep has the longest Raft log
 // (ties go to the lowest box ID). It reports whether it did.
 func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bool {
-	boxes, active := slices.AppendSeq(h.core.circle.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Membership().BoxByReplica)), h.core.peers.OtherMembers()
+	boxes, active := slices.AppendSeq(h.core.circleReader.boxesToAsk(rep.Shard), maps.Values(cmp.Or(rep.salvagedState, rep).Membership().BoxByReplica)), h.core.peerTracker.OtherMembers()
 	slices.Sort(boxes)
 	boxes = slices.DeleteFunc(slices.Compact(boxes), func(box ident.BoxID) bool { return !slices.Contains(active, box) })
-	if len(boxes) == 0 || h.core.circle.Level() < 2 {
+	if len(boxes) == 0 || h.core.circleReader.Level() < 2 {
 		return false
 	}
 	var remnants []snapshotRef
@@ -51,10 +51,10 @@ func (h *replicaRepairer) tryPooledRestore(ctx context.Context, rep *replica) bo
 		var r stateReply
 		callCtx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
 		err := h.core.rpc.Call(callCtx, box, serviceState, stateRequest{Shard: rep.Shard, WantRemnants: true}, &r)
-		if cancel(); err != nil || !r.Available || len(r.Remnants) > maxRemnantFiles || cmp.Or(r.LogEnd.Compare(rep.LastLogPosition()), cmp.Compare(h.core.cfg.Box, box)) > 0 {
+		if cancel(); err != nil || !r.Available || len(r.RemnantStateFiles) > maxRemnantFiles || cmp.Or(r.LogEnd.Compare(rep.LastLogPosition()), cmp.Compare(h.core.cfg.Box, box)) > 0 {
 			return false
 		}
-		remnants = append(remnants, r.Remnants...)
+		remnants = append(remnants, r.RemnantStateFiles...)
 	}
 	paths := make([]string, len(remnants))
 	for i, ref := range remnants {
@@ -85,7 +85,7 @@ func (r *replica) offerRemnants() stateReply {
 		reply.LogEnd = r.LastLogPosition()
 	}
 	paths := append([]string{r.StatePath + statedir.SuffixStateBackup}, r.QuarantinedFiles()...)
-	if r.AppliedIndex() > 0 { // an empty state file would look like a complete one that has no records
+	if r.AppliedIndex() > 0 { // do not offer an empty state file, which would be mistaken for an intact state without records
 		paths = slices.Insert(paths, 0, r.StatePath)
 	}
 	for _, path := range paths[:min(len(paths), maxRemnantFiles)] {
@@ -93,7 +93,7 @@ func (r *replica) offerRemnants() stateReply {
 			name := filepath.Base(path)
 			r.core.chunkSync.OfferFile(name, path)
 			context.AfterFunc(r.replicaCtx, func() { r.core.chunkSync.StopOfferingFile(name) })
-			reply.Remnants = append(reply.Remnants, snapshotRef{r.core.cfg.Box, name, size, hash})
+			reply.RemnantStateFiles = append(reply.RemnantStateFiles, snapshotRef{r.core.cfg.Box, name, size, hash})
 		}
 	}
 	return reply

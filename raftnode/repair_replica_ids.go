@@ -52,10 +52,10 @@ func (h *replicaRepairer) recreateCircleReplica(ctx context.Context) error {
 	return h.lifecycle.createAndWait(ctx, ident.CircleShard, id, nil)
 }
 
-// copyPeerCircleState copies the circle state from one of the boxes in from to the local replica
-// id, if that replica has no Raft log either. The replica may have to wait for all other boxes
-// before it votes again, but a copy from one box is enough for this box to know its users in the
-// meantime.
+// copyPeerCircleState downloads the circle state from one of the boxes in from, and installs it as
+// the state of the local replica id. It does nothing if that replica still has Raft log entries. A
+// replica without a log may have to wait for all other boxes before it votes again, but a copy from
+// one box lets this box know its users in the meantime.
 func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.ReplicaID, from []ident.BoxID) error {
 	if len(from) == 0 {
 		return ErrPartitioned
@@ -69,9 +69,9 @@ func (h *replicaRepairer) copyPeerCircleState(ctx context.Context, id ident.Repl
 	return atomicfile.Rename(h.core.replicaDir.ShardPath(ident.CircleShard, statedir.SuffixPeerState), h.core.replicaDir.Replica(ident.CircleShard, id).StatePath)
 }
 
-// refreshStateOffers makes the other boxes offer their current circle state, and returns the boxes
-// that have the newest one. A copy that was offered earlier may lack replica IDs that this box has
-// used since.
+// refreshStateOffers makes each other box prepare an up-to-date copy of its circle state for
+// download, and returns the boxes that have the newest one. Otherwise a box could serve a cached
+// older copy, which may lack replica IDs that this box has used since.
 func (h *replicaRepairer) refreshStateOffers(ctx context.Context) (newest []ident.BoxID) {
 	all, _ := h.reporter.CircleStatus(ctx) // on error, there is no box to ask
 	var maxIndex uint64

@@ -20,7 +20,7 @@ func (h *replicaRepairer) salvageLog(rep *replica) error {
 	}
 	rest, err := h.applySalvagedEntries(rep)
 	if err == nil {
-		err = h.core.recovery.JournalWrites(rep.Shard, rest)
+		err = h.core.recoverer.JournalWrites(rep.Shard, rest)
 	}
 	if err != nil {
 		return fmt.Errorf("salvage: %w", err)
@@ -48,5 +48,5 @@ func (h *replicaRepairer) applySalvagedEntries(rep *replica) (rest []catalog.Wri
 			rest = append(rest, entry.ExtractStandaloneWrites(e)...)
 		}
 	}
-	return rest, rep.State.Flush()
+	return rest, rep.StateStore.Flush()
 }

@@ -216,7 +216,7 @@ func replicaIDAt(t *testing.T, ctx context.Context, b *raftnodetest.Box, shard i
 	}
 	for _, sh := range st.Shards {
 		if sh.Shard == shard {
-			return sh.Replica
+			return sh.LocalReplicaID
 		}
 	}
 	return 0

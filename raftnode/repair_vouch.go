@@ -40,20 +40,20 @@ const serviceVouch = "redhen/vouch/1"
 // term and a state from which the replica can safely continue. It is set for the box that has the
 // longest log according to all answers.
 type vouchRequest struct {
-	Shard     ident.ShardID   `cbor:"1,keyasint"`
-	Replica   ident.ReplicaID `cbor:"2,keyasint"`
-	WantVouch bool            `cbor:"3,keyasint,omitempty"`
-	Term      uint64          `cbor:"4,keyasint,omitempty"` // the highest term that any box reported
-	Era       uint64          `cbor:"5,keyasint,omitempty"` // how often the shard has restarted after losing its voters, as the asking replica knows it
+	Shard               ident.ShardID   `cbor:"1,keyasint"`
+	ReplicaID           ident.ReplicaID `cbor:"2,keyasint"`
+	WantVouch           bool            `cbor:"3,keyasint,omitempty"`
+	HighestReportedTerm uint64          `cbor:"4,keyasint,omitempty"` // the highest term that any box reported
+	Era                 uint64          `cbor:"5,keyasint,omitempty"` // how often the shard has restarted after losing its voters, as the asking replica knows it
 }
 
 // vouchReply answers a [vouchRequest]. It says whether the shard has a quorum without the asking
 // replica, whose Raft log is lost. If Vouched is set, it also has the term and state with which
 // that replica can continue.
 type vouchReply struct {
-	Verdict quorumVerdict  `cbor:"1,keyasint"`
-	LogEnd  entry.Position `cbor:"2,keyasint"` // end of the responder's log, or of its state if its log is lost too
-	Term    uint64         `cbor:"3,keyasint,omitempty"`
+	QuorumVerdict quorumVerdict  `cbor:"1,keyasint"`
+	LogEnd        entry.Position `cbor:"2,keyasint"` // end of the responder's log, or of its state if its log is lost too
+	Term          uint64         `cbor:"3,keyasint,omitempty"`
 
 	Vouched  bool        `cbor:"4,keyasint,omitempty"`
 	Snapshot snapshotRef `cbor:"5,keyasint"` // a state that ends at LogEnd
@@ -68,7 +68,7 @@ const (
 	verdictUnknown          quorumVerdict = 1 // the responder's replica is being repaired, or does not know the asker
 	verdictLogLostToo       quorumVerdict = 2 // the responder's log is lost too
 	verdictOthersHaveQuorum quorumVerdict = 3 // the other replicas can commit without the asker
-	verdictResponderSawAll  quorumVerdict = 4 // nothing was committed without the responder's replica
+	verdictResponderSawAll  quorumVerdict = 4 // every commit needed the responder's replica, so its log has all committed entries
 	verdictResponderMayLag  quorumVerdict = 5 // something may have been committed without the responder's replica
 )
 
@@ -78,17 +78,17 @@ var errOthersHaveQuorum = errors.New("the other replicas have a quorum without t
 
 // vouchReplies collects the replies that a box whose log is lost gets from the other boxes.
 type vouchReplies struct {
-	best          vouchReply // the reply of the box with the longest log
-	bestBox       ident.BoxID
-	maxTerm       uint64 // the highest term that any box reported
-	unansweredErr error  // why some box gave no usable reply
+	longestLogReply vouchReply // the reply of the box with the longest log
+	bestBox         ident.BoxID
+	maxTerm         uint64 // the highest term that any box reported
+	unansweredErr   error  // why some box gave no usable reply
 }
 
 func (a *vouchReplies) add(box ident.BoxID, r vouchReply) {
 	a.maxTerm = max(a.maxTerm, r.Term)
-	better := cmp.Or(r.LogEnd.Compare(a.best.LogEnd), cmp.Compare(r.Verdict, a.best.Verdict), cmp.Compare(a.bestBox, box))
-	if r.Verdict != verdictNoReplica && (a.bestBox == "" || better > 0) {
-		a.best, a.bestBox = r, box
+	better := cmp.Or(r.LogEnd.Compare(a.longestLogReply.LogEnd), cmp.Compare(r.QuorumVerdict, a.longestLogReply.QuorumVerdict), cmp.Compare(a.bestBox, box))
+	if r.QuorumVerdict != verdictNoReplica && (a.bestBox == "" || better > 0) {
+		a.longestLogReply, a.bestBox = r, box
 	}
 }
 
@@ -101,16 +101,16 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 	}
 	var all vouchReplies
 	// mutant: resume after a lost log without asking peers to vouch
-	for _, box := range h.core.peers.SortByRTT(h.core.circle.allOtherBoxes()) {
-		r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, Era: rep.Membership().Era})
+	for _, box := range h.core.peerTracker.SortByRTT(h.core.circleReader.allOtherBoxes()) {
+		r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, ReplicaID: rep.ID, Era: rep.Membership().Era})
 		switch {
 		case err != nil:
 			all.unansweredErr = err
-		case r.Verdict == verdictUnknown:
+		case r.QuorumVerdict == verdictUnknown:
 			all.unansweredErr = fmt.Errorf("%s cannot give a verdict now", box.Short())
-		case r.Verdict == verdictOthersHaveQuorum:
+		case r.QuorumVerdict == verdictOthersHaveQuorum:
 			return recovery.LogLossRestartPoint{}, errOthersHaveQuorum
-		case r.Verdict == verdictResponderSawAll:
+		case r.QuorumVerdict == verdictResponderSawAll:
 			return h.resumeFromBox(ctx, rep, box, 0)
 		default:
 			all.add(box, r)
@@ -126,9 +126,9 @@ func (h *replicaRepairer) findResumePoint(ctx context.Context, rep *replica) (re
 // It is used when all boxes have answered, and no single answer was enough to decide.
 func (h *replicaRepairer) chooseFromAllReplies(ctx context.Context, rep *replica, all vouchReplies) (recovery.LogLossRestartPoint, error) {
 	mine := rep.AppliedPosition()
-	ahead := all.best.LogEnd.Compare(mine)
+	ahead := all.longestLogReply.LogEnd.Compare(mine)
 	switch {
-	case all.bestBox != "" && all.best.Verdict > verdictLogLostToo && ahead >= 0:
+	case all.bestBox != "" && all.longestLogReply.QuorumVerdict > verdictLogLostToo && ahead >= 0:
 		return h.resumeFromBox(ctx, rep, all.bestBox, all.maxTerm)
 	case all.bestBox != "" && (ahead > 0 || ahead == 0 && all.bestBox < h.core.cfg.Box):
 		return recovery.LogLossRestartPoint{}, fmt.Errorf("%s also lost its log and restarts first", all.bestBox.Short())
@@ -149,7 +149,7 @@ func (h *replicaRepairer) requestVouch(ctx context.Context, box ident.BoxID, q v
 // its Raft log. It fetches that state if it is newer than the local one. term is the highest term
 // that any box reported, or zero.
 func (h *replicaRepairer) resumeFromBox(ctx context.Context, rep *replica, box ident.BoxID, term uint64) (recovery.LogLossRestartPoint, error) {
-	r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, Replica: rep.ID, WantVouch: true, Term: term, Era: rep.Membership().Era})
+	r, err := h.requestVouch(ctx, box, vouchRequest{Shard: rep.Shard, ReplicaID: rep.ID, WantVouch: true, HighestReportedTerm: term, Era: rep.Membership().Era})
 	if err == nil && !r.Vouched {
 		err = fmt.Errorf("%s does not vouch for the replica now", box.Short())
 	}
@@ -170,12 +170,12 @@ func (h *replicaRepairer) serveVouch(ctx context.Context, from ident.BoxID, q vo
 	case rep == nil:
 		return vouchReply{}, nil
 	case rep.isLogLost():
-		return vouchReply{Verdict: verdictLogLostToo, LogEnd: rep.AppliedPosition()}, nil
+		return vouchReply{QuorumVerdict: verdictLogLostToo, LogEnd: rep.AppliedPosition()}, nil
 	case rep.failure() != nil || rep.currentPhase() == phaseEnding:
-		return vouchReply{Verdict: verdictUnknown}, nil
+		return vouchReply{QuorumVerdict: verdictUnknown}, nil
 	}
 	r, err := callOn(ctx, rep.applyQueue, func() (vouchReply, error) { return rep.assessQuorum(from, q), nil })
-	if q.WantVouch && r.Verdict >= verdictResponderSawAll {
+	if q.WantVouch && r.QuorumVerdict >= verdictResponderSawAll {
 		r = h.vouch(ctx, rep, from, q, r)
 	}
 	return r, err
@@ -184,34 +184,34 @@ func (h *replicaRepairer) serveVouch(ctx context.Context, from ident.BoxID, q vo
 // assessQuorum determines whether the shard can commit without the replica that q names, whose box
 // from has lost its Raft log. It runs on the goroutine that applies committed entries.
 func (r *replica) assessQuorum(from ident.BoxID, q vouchRequest) vouchReply {
-	reply := vouchReply{Verdict: verdictUnknown, LogEnd: r.LastLogPosition()}
+	reply := vouchReply{QuorumVerdict: verdictUnknown, LogEnd: r.LastLogPosition()}
 	if v := r.publishedRaftStatus.Load(); v != nil {
 		reply.Term = v.term
 	}
-	all, err := r.memberships()
+	all, err := r.currentAndPendingMemberships()
 	if err != nil {
 		return reply
 	}
 	current := all[0]
-	known := len(current.BoxByReplica) == 0 || slices.ContainsFunc(all, func(m confstate.Membership) bool { return m.HasReplica(q.Replica) })
-	switch others := !slices.ContainsFunc(all, func(m confstate.Membership) bool { return !m.HasQuorumWithout(q.Replica) }); {
-	case current.HasReplica(q.Replica) && current.BoxByReplica[q.Replica] != from: // the box is asking about another box's replica
+	known := len(current.BoxByReplica) == 0 || slices.ContainsFunc(all, func(m confstate.Membership) bool { return m.HasReplica(q.ReplicaID) })
+	switch others := !slices.ContainsFunc(all, func(m confstate.Membership) bool { return !m.HasQuorumWithout(q.ReplicaID) }); {
+	case current.HasReplica(q.ReplicaID) && current.BoxByReplica[q.ReplicaID] != from: // the box is asking about another box's replica
 	case !known && q.Era > current.Era: // the shard has restarted in a later era that the local replica has missed
 		return vouchReply{}
 	case others && current.IsVoter(r.ID) && !r.isPartitioned():
-		reply.Verdict = verdictOthersHaveQuorum
-	case !known && (q.WantVouch || q.Era < current.Era): // the local state may not descend from the asker's
-	case len(all) == 1 && current.QuorumRequiresBoth(r.ID, q.Replica):
-		reply.Verdict = verdictResponderSawAll
+		reply.QuorumVerdict = verdictOthersHaveQuorum
+	case !known && (q.WantVouch || q.Era < current.Era): // no verdict: the responder does not know the asking replica, so their histories may differ
+	case len(all) == 1 && current.QuorumRequiresBoth(r.ID, q.ReplicaID):
+		reply.QuorumVerdict = verdictResponderSawAll
 	default:
-		reply.Verdict = verdictResponderMayLag
+		reply.QuorumVerdict = verdictResponderMayLag
 	}
 	return reply
 }
 
-// memberships returns the current membership, followed by those that the unapplied part of the log
+// currentAndPendingMemberships returns the current membership, followed by those that the unapplied part of the log
 // leads to.
-func (r *replica) memberships() ([]confstate.Membership, error) {
+func (r *replica) currentAndPendingMemberships() ([]confstate.Membership, error) {
 	all := []confstate.Membership{*r.Membership()}
 	err := r.ForEachUnappliedEntry(func(e *pb.Entry) error {
 		cc, err := confstate.DecodeConfChange(e)
@@ -227,11 +227,12 @@ func (r *replica) memberships() ([]confstate.Membership, error) {
 
 // vouch prepares a safe restart for another box's replica whose Raft log is lost. It moves the
 // local Raft group to a later term, so that no earlier response of that replica counts, and offers
-// a copy of the state with the whole local log applied. It returns r with both filled in.
+// a copy of the state with the whole local log applied. It returns the reply r with that term and
+// that copy filled in.
 func (h *replicaRepairer) vouch(ctx context.Context, rep *replica, from ident.BoxID, q vouchRequest, r vouchReply) vouchReply {
 	r.Term, _ = callOn(ctx, h.core.loopQueue, func() (uint64, error) { return h.loop.jumpToUnusedFutureTerm(rep, q), nil })
 	if r.Term == 0 {
-		return vouchReply{Verdict: verdictUnknown}
+		return vouchReply{QuorumVerdict: verdictUnknown}
 	}
 	s, err := callOn(ctx, rep.applyQueue, rep.snapshotAtLogEnd)
 	if r.Vouched = err == nil; r.Vouched {
@@ -251,9 +252,9 @@ func (l *raftLoop) jumpToUnusedFutureTerm(rep *replica, q vouchRequest) uint64 {
 	if g == nil || rep.failure() != nil {
 		return 0
 	}
-	term := unusedFutureTerm(max(q.Term, g.rawNode.BasicStatus().GetTerm()))
+	term := unusedFutureTerm(max(q.HighestReportedTerm, g.rawNode.BasicStatus().GetTerm()))
 	g.stepLocal(&pb.Message{
-		Type: pb.MsgTransferLeader.Enum(), From: proto.Uint64(uint64(q.Replica)), To: proto.Uint64(uint64(g.id)), Term: proto.Uint64(term),
+		Type: pb.MsgTransferLeader.Enum(), From: proto.Uint64(uint64(q.ReplicaID)), To: proto.Uint64(uint64(g.id)), Term: proto.Uint64(term),
 	})
 	g.wake()
 	return term
@@ -265,7 +266,7 @@ func (l *raftLoop) jumpToUnusedFutureTerm(rep *replica, q vouchRequest) uint64 {
 // committed entries.
 func (r *replica) snapshotAtLogEnd() (*localSnapshot, error) {
 	path := r.StatePath + statedir.SuffixSnapshot + "end"
-	if _, err := r.State.WriteSnapshot(path); err != nil {
+	if _, err := r.StateStore.WriteSnapshot(path); err != nil {
 		return nil, err
 	}
 	defer os.Remove(path)

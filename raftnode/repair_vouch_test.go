@@ -33,7 +33,7 @@ func waitForRepair(t *testing.T, ctx context.Context, shard ident.ShardID, boxes
 	for _, b := range boxes {
 		waitUntil(t, ctx, "the replica of "+b.Name+" is healed", func() bool {
 			sh := shardStatusAt(t, ctx, b, shard)
-			return sh.FailureReason == "" && sh.Leader != ""
+			return sh.FailureReason == "" && sh.LeaderBox != ""
 		})
 	}
 }
@@ -105,7 +105,7 @@ func TestVouch_LearnerVouchesForSoleVoter(t *testing.T) {
 		}
 		mustPut(t, ctx, b, space, "after", []byte("goes on"))
 		mustGet(t, ctx, a, space, "after", []byte("goes on"))
-		if len(c.Logs.Find("b", "handled vouch request for a replica that lost its log")) == 0 || len(c.Logs.Find("", "states have diverged")) > 0 {
+		if len(c.Logs.Find("b", "handled vouch request for a replica that lost its log")) == 0 || len(c.Logs.Find("", "replica states have diverged")) > 0 {
 			t.Error("a went on without asking b") // the files alone prove nothing: a branch merge would restore them too
 		}
 	})

@@ -40,7 +40,7 @@ type replica struct {
 	// The following fields are set when the replica is opened.
 	salvagedState      *replica // readable parts of a corrupt state, which serve local users until the repair; may be nil
 	restoreErr         error    // why the corrupt state could not be restored from local files
-	triedPooledRestore bool     // a restore from the damaged files of all boxes was attempted (repair_pool.go)
+	triedPooledRestore bool     // restoring the state from the damaged files of all boxes has been tried (repair_pool.go)
 
 	pooledRestoreFiles []string // other boxes' files from which the reopened replica restores its state; set on the Raft loop
 
@@ -67,7 +67,7 @@ type replica struct {
 	phase              replicaPhase
 	failErr            error          // why this replica stopped; nil while it works
 	changeCh           chan struct{}  // closed and replaced at every change
-	snapshot           *localSnapshot // the last snapshot made here, while it is recent enough to reuse
+	cachedSnapshot     *localSnapshot // the last snapshot made here, while it is recent enough to reuse
 	logEndSnapshot     *localSnapshot // snapshot with the whole log applied, for a replica whose log is lost
 	snapshotInProgress bool           // a snapshot is being made
 }
@@ -80,7 +80,7 @@ type publishedStatus struct {
 	asleep          bool
 	diverged        bool
 	term            uint64
-	applied         uint64
+	appliedIndex    uint64
 	matchIndex      map[ident.ReplicaID]uint64 // match index of each replica; set on the leader
 	lastIndex       uint64
 	leaderlessSince time.Time // since when no leader has been known; zero while one is
@@ -91,7 +91,7 @@ type publishedStatus struct {
 // loadCatalogInfo caches the format level, the catalog time and the last write from the replica's
 // state, after that state was opened or replaced by a snapshot.
 func (r *replica) loadCatalogInfo() {
-	_ = r.State.View(func(rd kv.Reader) error { // corruption stops the replica through its own callback
+	_ = r.StateStore.View(func(rd kv.Reader) error { // corruption stops the replica through its own callback
 		r.catalogInfo.update(catalog.View{Reader: rd}, r.core.now())
 		if r.Shard != ident.CircleShard {
 			r.loadLastWrite(rd)
@@ -102,7 +102,7 @@ func (r *replica) loadCatalogInfo() {
 
 // onWriteApplied is called for each applied write, before any reader sees it.
 func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write, res entry.Result, holders []ident.BoxID) {
-	if res.IsCommitted() && !res.WriteOutcome.Status.IsRejected() && res.WriteOutcome.Index == index {
+	if res.IsCommitted() && !res.WriteOutcome.Status.IsRejected() && res.WriteOutcome.LogIndex == index {
 		r.lastWrite.Store(&lastWriteRef{writerIDOf(w.ID), w.ID.Seq, index})
 	}
 	if res.IsCommitted() { // a rejected write's content goes to the trash, so its chunks are needed too
@@ -167,15 +167,15 @@ func (r *replica) failure() error {
 
 // notifyChanged wakes all goroutines that wait for a change of this replica.
 func (r *replica) notifyChanged() {
-	r.core.activity.raise()
+	r.core.activitySignal.raise()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(r.changeCh)
 	r.changeCh = make(chan struct{})
 }
 
-// changes returns a channel that is closed at the next change of this replica.
-func (r *replica) changes() <-chan struct{} {
+// changeChan returns a channel that is closed at the next change of this replica.
+func (r *replica) changeChan() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.changeCh
@@ -185,8 +185,8 @@ func (r *replica) changes() <-chan struct{} {
 func (r *replica) publishStatus(g *raftGroup) {
 	v := &publishedStatus{leaderID: g.leaderID, leaderBox: g.leaderBox(), isLeader: g.isLeader(), asleep: g.asleep, term: g.term, leaderlessSince: g.leaderlessSince}
 	v.diverged, v.leaderChanged = g.memberStatus == statusDiverged, g.leaderChanged
-	v.applied, _ = r.State.AppliedPosition()
-	v.lastIndex, _ = r.Log.LastIndex()
+	v.appliedIndex, _ = r.StateStore.AppliedPosition()
+	v.lastIndex, _ = r.RaftLog.LastIndex()
 	if v.isLeader {
 		v.matchIndex = map[ident.ReplicaID]uint64{}
 		for id, pr := range g.rawNode.Status().Progress {
@@ -227,7 +227,7 @@ func (r *replica) applyEntries(m *pb.Message) {
 		}
 	})
 	r.notifyChanged()
-	if r.State.PendingKeyCount() > flushBatchEntries*4 {
+	if r.StateStore.PendingKeyCount() > flushBatchEntries*4 {
 		r.flushNow()
 	}
 }
@@ -251,28 +251,28 @@ func (r *replica) scheduleFlush() {
 }
 
 // canDeferFlush reports whether writing the replica's state to disk can be deferred to reduce SD
-// card wear. A flush writes much the same pages for one entry as for hundreds. Deferring is safe
+// card wear. A flush writes about as many pages for one entry as for hundreds. Deferring is safe
 // because the applied entries are in the Raft log. They would be lost only if that log got
 // corrupted and no other house had them.
 func (r *replica) canDeferFlush() bool {
 	return time.Since(r.lastFlush) < maxFlushDeferral && r.Shard != ident.CircleShard && !r.IsSoleVoter() && !r.isPartitioned() &&
-		r.AppliedIndex() < r.State.DurableIndex()+r.core.cfg.CompactionThreshold
+		r.AppliedIndex() < r.StateStore.DurableIndex()+r.core.cfg.CompactionThreshold
 }
 
 // flushNow makes the applied entries durable in the state, and then compacts the log.
 func (r *replica) flushNow() {
-	if r.failure() != nil || r.State.DurableIndex() == r.AppliedIndex() {
+	if r.failure() != nil || r.StateStore.DurableIndex() == r.AppliedIndex() {
 		return
 	}
-	if err := r.State.Flush(); err != nil {
+	if err := r.StateStore.Flush(); err != nil {
 		r.flushFailed = true
-		r.core.health.setError(r.Shard, err)
+		r.core.healthTracker.setError(r.Shard, err)
 		return
 	}
 	r.lastFlush = time.Now()
 	if r.flushFailed { // there is free space again
 		r.flushFailed = false
-		r.core.health.setError(r.Shard, nil)
+		r.core.healthTracker.setError(r.Shard, nil)
 	}
 	if r.Shard == ident.CircleShard && r.isBackupDue() {
 		r.writeBackup()
@@ -286,8 +286,8 @@ func (r *replica) flushNow() {
 // Invariant: the log is never compacted beyond the durable applied index, the index of the backup
 // copy, or a snapshot that is being sent to another box.
 func (r *replica) compactLog() {
-	first, err := r.Log.FirstIndex()
-	durable := r.State.DurableIndex()
+	first, err := r.RaftLog.FirstIndex()
+	durable := r.StateStore.DurableIndex()
 	if err != nil || r.currentPhase() != phaseRunning || durable < first+r.core.cfg.CompactionThreshold+r.core.cfg.RetainedLogEntries {
 		return
 	}
@@ -297,15 +297,15 @@ func (r *replica) compactLog() {
 // compactLogTo compacts the log up to a durable index, as far as the invariant of compactLog
 // allows.
 func (r *replica) compactLogTo(to uint64) {
-	first, err := r.Log.FirstIndex()
+	first, err := r.RaftLog.FirstIndex()
 	if err != nil || r.currentPhase() != phaseRunning {
 		return
 	}
 	// mutant: compact log entries that the state backup needs
 	to = min(to, r.backupLogIndex())
 	r.mu.Lock()
-	if r.snapshot != nil {
-		to = min(to, r.snapshot.meta.GetIndex())
+	if r.cachedSnapshot != nil {
+		to = min(to, r.cachedSnapshot.meta.GetIndex())
 	}
 	r.mu.Unlock()
 	if to > first {

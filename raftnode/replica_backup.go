@@ -28,12 +28,12 @@ func (u *maintenanceRunner) runStateBackups(ctx context.Context) {
 				rep.writeBackup()
 				rep.applyQueue.put(rep.compactLog)
 			}
-			behind = behind || rep.currentPhase() == phaseRunning && rep.State.BackupAppliedIndex() != rep.AppliedIndex()
+			behind = behind || rep.currentPhase() == phaseRunning && rep.StateStore.BackupAppliedIndex() != rep.AppliedIndex()
 		}
 		return behind
 	}
 	check()
-	u.activity.poll(ctx, backupCheckInterval, check)
+	u.activitySignal.poll(ctx, backupCheckInterval, check)
 }
 
 // backupAttempt is the last attempt to write a backup copy.
@@ -47,7 +47,7 @@ type backupAttempt struct {
 // committed. A box that restored an older backup could then not apply that entry again while the
 // other boxes are offline.
 func (r *replica) isBackupDue() bool {
-	durable, backup, last := r.State.DurableIndex(), r.State.BackupAppliedIndex(), r.lastBackup.Load()
+	durable, backup, last := r.StateStore.DurableIndex(), r.StateStore.BackupAppliedIndex(), r.lastBackup.Load()
 	switch {
 	case r.currentPhase() != phaseRunning || durable == backup:
 		return false
@@ -60,8 +60,10 @@ func (r *replica) isBackupDue() bool {
 }
 
 func (r *replica) writeBackup() {
-	err := r.State.UpdateBackup(
-		func(bytes int64) bool { return bytes <= smallBackupBytes || r.core.cfg.Chunks.SpaceDeficit(bytes) == 0 },
+	err := r.StateStore.UpdateBackup(
+		func(bytes int64) bool {
+			return bytes <= smallBackupBytes || r.core.cfg.ChunkStore.SpaceDeficit(bytes) == 0
+		},
 		func(backup *kv.Store, upTo uint64) error { return r.ReplayIntoBackup(r.replicaCtx, backup, upTo) })
 	if errors.Is(err, kv.ErrClosed) { // not recorded as a failure, which would let compaction drop entries that the old backup needs
 		return
@@ -79,16 +81,16 @@ func (r *replica) backupLogIndex() uint64 {
 	if last := r.lastBackup.Load(); last != nil && last.failed {
 		return math.MaxUint64
 	}
-	return r.State.BackupAppliedIndex()
+	return r.StateStore.BackupAppliedIndex()
 }
 
 // verifyBackup verifies the backup copy, and rewrites it if it is corrupt.
 func (r *replica) verifyBackup(ctx context.Context) error {
-	err := r.State.CheckBackup(ctx)
+	err := r.StateStore.CheckBackup(ctx)
 	if errors.Is(err, kv.ErrDamaged) {
 		r.core.log.Error("backup copy of state file is corrupt", "shard", r.Shard, "err", err)
 		r.writeBackup()
-		r.core.health.recordRepairs(r.Shard, repairCounts{states: 1})
+		r.core.healthTracker.recordRepairs(r.Shard, repairCounts{states: 1})
 	}
 	return err
 }

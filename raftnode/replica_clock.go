@@ -12,14 +12,14 @@ import (
 // locks and trash expire. Between writes, the cached time advances with the box's running time,
 // whatever the wall clock shows.
 type catalogInfo struct {
-	mu          sync.Mutex // guards the fields below
-	formatState catalog.FormatState
-	lastClock   catalog.Clock
-	baseTime    int64     // the catalog's time at the moment baseAt
-	baseAt      time.Time // zero before the first update
-	firstUpdate time.Time // time of the first update
-	nextTidyAt  int64     // catalog time at which the next Cleanup write is due, if wantsTidy is set
-	wantsTidy   bool
+	mu                 sync.Mutex // guards the fields below
+	formatState        catalog.FormatState
+	lastClock          catalog.Clock
+	baseTime           int64     // the catalog's time at the moment baseAt
+	baseAt             time.Time // zero before the first update
+	firstUpdate        time.Time // time of the first update
+	nextCleanupAt      int64     // catalog time at which the next Cleanup write is due, if isCleanupScheduled is set
+	isCleanupScheduled bool
 }
 
 // update refreshes the cache from the catalog v after that has changed. wall is the current time.
@@ -29,8 +29,8 @@ func (k *catalogInfo) update(v catalog.View, wall time.Time) (upgraded bool) {
 	defer k.mu.Unlock()
 	before := k.formatState
 	k.formatState = v.FormatState()
-	k.nextTidyAt, k.wantsTidy = v.NextCleanupTime()
-	if c := v.Clock(); c != k.lastClock || k.formatState.Level < 2 { // at format level 1, the catalog time may stand still across writes, so always update the estimate
+	k.nextCleanupAt, k.isCleanupScheduled = v.NextCleanupTime()
+	if c := v.LastWriteClock(); c != k.lastClock || k.formatState.FormatLevel < 2 { // at format level 1, the catalog time may stand still across writes, so always update the estimate
 		k.setClock(c, wall)
 	}
 	return k.formatState.IsFullyUpgraded() && !before.IsFullyUpgraded()
@@ -47,7 +47,7 @@ func (k *catalogInfo) setClock(c catalog.Clock, wall time.Time) {
 		k.baseAt, k.firstUpdate = wall, wall
 	}
 	if wall.Sub(k.firstUpdate) < startupCatchUpPeriod && estimated < c.CatalogTime-time.Minute.Milliseconds() {
-		estimated = 0 // the box was off for longer than it assumed at startup
+		estimated = 0 // discard the estimate made at startup, which underestimated how long the box was off
 	}
 	k.lastClock, k.baseTime = c, c.EstimateCatalogTime(estimated, wall.UnixMilli())
 }
@@ -64,18 +64,18 @@ func (r *replica) catalogClock() catalog.Clock {
 	return c
 }
 
-// level returns the format level of the state. The value may be a moment out of date.
-func (r *replica) level() uint64 {
+// formatLevel returns the format level of the state. The value may be a moment out of date.
+func (r *replica) formatLevel() uint64 {
 	r.catalogInfo.mu.Lock()
 	defer r.catalogInfo.mu.Unlock()
-	return max(r.catalogInfo.formatState.Level, 1)
+	return max(r.catalogInfo.formatState.FormatLevel, 1)
 }
 
-// needsTidy reports whether the space is due for a Cleanup write, which continues a format upgrade
+// needsCleanupWrite reports whether the space is due for a Cleanup write, which continues a format upgrade
 // or purges expired data.
-func (r *replica) needsTidy() bool {
+func (r *replica) needsCleanupWrite() bool {
 	k, now := &r.catalogInfo, r.catalogClock().CatalogTime
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !k.formatState.IsFullyUpgraded() || k.wantsTidy && k.nextTidyAt <= now
+	return !k.formatState.IsFullyUpgraded() || k.isCleanupScheduled && k.nextCleanupAt <= now
 }

@@ -16,14 +16,14 @@ func (r *replica) isPartitioned() bool {
 // startup, a box that has not been heard yet also counts, for as long as its first heartbeat could
 // take.
 func (r *replica) reachableMembers() []ident.ReplicaID {
-	return r.Membership().FilterReplicasByBox(r.core.peers.MayBeOnline)
+	return r.Membership().FilterReplicasByBox(r.core.peerTracker.MayBeOnline)
 }
 
 // onlineMembersExcept returns the replicas whose boxes have sent a heartbeat recently, except for
 // the one on the excluded box. Unlike reachableMembers, it does not count boxes that have not been
 // heard since startup.
 func (r *replica) onlineMembersExcept(excluded ident.BoxID) []ident.ReplicaID {
-	return r.Membership().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.core.peers.IsOnline(box) })
+	return r.Membership().FilterReplicasByBox(func(box ident.BoxID) bool { return box != excluded && r.core.peerTracker.IsOnline(box) })
 }
 
 // timeWithoutLeader returns how long the replica has known no leader.

@@ -17,7 +17,7 @@ type replicaPhase string
 const (
 	phaseOpened  replicaPhase = ""          // the files are open, but nothing runs yet
 	phaseNoState replicaPhase = "stateless" // the state is corrupt; no group or applier until it is replaced (repair.go)
-	phaseNoLog   replicaPhase = "logless"   // the votes are lost; no group or applier until it may resume (repair_log.go)
+	phaseNoLog   replicaPhase = "logless"   // the Raft log and votes are lost; no Raft group or applier runs until the repair (repair_log.go)
 	phaseRunning replicaPhase = "running"   // the group takes part in Raft
 	phaseStopped replicaPhase = "stopped"   // the group exists but takes no part in Raft; failure says why
 	phaseEnding  replicaPhase = "ending"    // the group is gone, and the applier does the final work
@@ -106,7 +106,7 @@ func (r *replica) setPhase(p replicaPhase) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	transition(&r.phase, p)
-	r.core.activity.raise()
+	r.core.activitySignal.raise()
 	switch p {
 	case phaseNoState:
 		r.failErr = ErrStateCorrupt

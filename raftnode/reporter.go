@@ -16,19 +16,19 @@ import (
 
 // statusReporter collects the [Status] of this box and of the other boxes.
 type statusReporter struct {
-	peers       *peer.Tracker
-	rpc         peer.RPC
-	watermarks  *watermark.Tracker
-	replicas    *replicaSet
-	circle      *circleReader
-	quotas      *quotaEnforcer
-	health      *healthTracker
-	loopQueue   *workQueue
-	loop        *raftLoop
-	spaces      *spaceRegistry
-	branches    *branchMerger
-	maintenance *maintenanceRunner
-	peerShards  shardStatusCache
+	peers            *peer.Tracker
+	rpc              peer.RPC
+	watermarkTracker *watermark.Tracker
+	replicas         *replicaSet
+	circle           *circleReader
+	quotaEnforcer    *quotaEnforcer
+	health           *healthTracker
+	loopQueue        *workQueue
+	loop             *raftLoop
+	spaces           *spaceRegistry
+	branchMerger     *branchMerger
+	maintenance      *maintenanceRunner
+	peerShards       shardStatusCache
 }
 
 // serviceStatus is the RPC service through which boxes report the status of their shards to each
@@ -51,7 +51,7 @@ func (rp *statusReporter) Status(ctx context.Context) (Status, error) {
 	for _, id := range slices.Sorted(maps.Keys(shards)) {
 		st.Shards = append(st.Shards, shards[id])
 	}
-	rp.quotas.addToStatus(&st)
+	rp.quotaEnforcer.addToStatus(&st)
 	return st, nil
 }
 
@@ -59,8 +59,8 @@ func (rp *statusReporter) Status(ctx context.Context) (Status, error) {
 // the shards.
 func (l *raftLoop) status(shards map[ident.ShardID]ShardStatus) Status {
 	st := Status{Box: l.core.cfg.Box, Time: l.core.now().UnixMilli()}
-	for _, box := range l.core.peers.OtherMembers() {
-		st.Boxes = append(st.Boxes, l.heartbeats.status(box))
+	for _, box := range l.core.peerTracker.OtherMembers() {
+		st.OtherBoxes = append(st.OtherBoxes, l.heartbeatTracker.status(box))
 	}
 	for shard, g := range l.groups {
 		shards[shard] = g.status()
@@ -83,7 +83,7 @@ func (b *heartbeatTracker) status(box ident.BoxID) BoxStatus {
 
 func (g *raftGroup) status() ShardStatus {
 	st := ShardStatus{
-		Shard: g.shard, Replica: g.id, Leader: g.leaderBox(), IsLeader: g.isLeader(), IsRaftGroupAsleep: g.asleep, Term: g.term,
+		Shard: g.shard, LocalReplicaID: g.id, LeaderBox: g.leaderBox(), IsLeader: g.isLeader(), IsRaftGroupAsleep: g.asleep, Term: g.term,
 		AppliedIndex: g.localReplica.AppliedIndex(), Partitioned: g.localReplica.isPartitioned(),
 		HasMissingChunks: g.loop.mayMissChunks(g.core.cfg.Box, g.shard),
 	}
@@ -91,10 +91,10 @@ func (g *raftGroup) status() ShardStatus {
 		st.FailureReason = err.Error()
 	}
 	progress := g.rawNode.Status().Progress
-	last, _ := g.localReplica.Log.LastIndex()
+	last, _ := g.localReplica.RaftLog.LastIndex()
 	for _, id := range slices.Sorted(maps.Keys(g.membership.BoxByReplica)) {
 		box := g.membership.BoxByReplica[id]
-		m := MemberStatus{Replica: id, Box: box, IsVoter: g.membership.IsVoter(id), Online: g.loop.heartbeats.isResponsive(box)}
+		m := MemberStatus{ReplicaID: id, Box: box, IsVoter: g.membership.IsVoter(id), Online: g.loop.heartbeatTracker.isResponsive(box)}
 		if pr, ok := progress[uint64(id)]; ok && st.IsLeader {
 			m.ProgressKnown, m.HasMissingChunks = g.isStateVerified(id), g.loop.mayMissChunks(box, g.shard)
 			m.EntriesBehind = last - min(last, pr.Match)
@@ -110,7 +110,7 @@ func (g *raftGroup) status() ShardStatus {
 func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	for shard, rep := range rp.replicas.all() {
 		if _, ok := shards[shard]; !ok { // the replica is being repaired
-			shards[shard] = ShardStatus{Shard: shard, Replica: rep.ID, HasMissingChunks: true, FailureReason: fmt.Sprint(rep.failure())}
+			shards[shard] = ShardStatus{Shard: shard, LocalReplicaID: rep.ID, HasMissingChunks: true, FailureReason: fmt.Sprint(rep.failure())}
 		}
 	}
 	shardErrors, repairs, quarantined := rp.health.report()
@@ -123,7 +123,7 @@ func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	}
 	for id, m := range repairs {
 		if sh, ok := shards[id]; ok {
-			sh.Repairs, sh.StateRepairs, sh.LogRepairs, sh.SalvagedLogs = m.chunks+m.states+m.logs, m.states, m.logs, m.salvagedLogs
+			sh.RepairCount, sh.StateRepairs, sh.LogRepairs, sh.SalvagedLogs = m.chunks+m.states+m.logs, m.states, m.logs, m.salvagedLogs
 			shards[id] = sh
 		}
 	}
@@ -134,7 +134,7 @@ func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	}
 	for _, d := range quarantined {
 		sh := shards[d.Space]
-		sh.Shard, sh.QuarantinedFile = d.Space, d.File
+		sh.Shard, sh.QuarantinedFile = d.Space, d.FileName
 		shards[d.Space] = sh
 	}
 }
@@ -142,7 +142,7 @@ func (rp *statusReporter) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 // addRollbackStatus records in shards which replicas are affected by a disk that lost acknowledged
 // writes. It does nothing below format level 2.
 func (rp *statusReporter) addRollbackStatus(shards map[ident.ShardID]ShardStatus) {
-	if !rp.watermarks.IsEnabled() {
+	if !rp.watermarkTracker.IsEnabled() {
 		return
 	}
 	_, repairs, _ := rp.health.report()
@@ -151,10 +151,10 @@ func (rp *statusReporter) addRollbackStatus(shards map[ident.ShardID]ShardStatus
 		if !ok {
 			continue
 		}
-		f, rolledBack := rp.watermarks.RollbackOf(shard, rep.ID)
+		f, rolledBack := rp.watermarkTracker.RollbackOf(shard, rep.ID)
 		diverged := repairs[shard].divergences > 0
-		hasBranch := slices.ContainsFunc(rp.branches.all(), func(b *branch) bool { return b.shard == shard })
-		logRepaired := repairs[shard].logs > 0 // a lost log is reported separately
+		hasBranch := slices.ContainsFunc(rp.branchMerger.unmergedBranches(), func(b *divergedBranch) bool { return b.shard == shard })
+		logRepaired := repairs[shard].logs > 0 // a repaired Raft log has its own status field, so it is not also reported as a disk rollback
 		sh.DiskRollback = RollbackStatus{Diverged: diverged || rep.hasDiverged(), HasUnmergedBranch: diverged && hasBranch || rep.hasDiverged()}
 		if rolledBack && !logRepaired && rep.failure() == nil {
 			sh.DiskRollback.RolledBack, sh.DiskRollback.StillBehind, sh.DiskRollback.Unrecoverable = true, rep.isBehindWatermark(), f.IsLostOnAllBoxes
@@ -174,7 +174,7 @@ func (rp *statusReporter) CircleStatus(ctx context.Context) ([]Status, error) {
 	list := []Status{own}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for _, b := range own.Boxes {
+	for _, b := range own.OtherBoxes {
 		if !b.Online || rp.peers.IsOverdue(b.Box) {
 			continue
 		}

@@ -15,7 +15,7 @@ import (
 
 // statusRequest requests a [Status].
 type statusRequest struct {
-	ShardsHash uint64 `cbor:"1,keyasint,omitempty"` // hash of the shard statuses in the receiver's last reply; sent only if it supports short heartbeats
+	ShardsHash uint64 `cbor:"1,keyasint,omitempty"` // hash of the shard statuses in the receiver's last reply; omitted for releases too old for short heartbeats
 }
 
 // statusReply answers a [statusRequest].
@@ -59,7 +59,7 @@ func (rp *statusReporter) fetchStatus(ctx context.Context, box ident.BoxID) (Sta
 	defer cancel()
 	var q statusRequest
 	cached := rp.peerShards.get(box)
-	if supported, _ := callOn(ctx, rp.loopQueue, func() (bool, error) { return rp.loop.heartbeats.stateOf(box).peerSupportsShortHeartbeats, nil }); supported {
+	if supported, _ := callOn(ctx, rp.loopQueue, func() (bool, error) { return rp.loop.heartbeatTracker.stateOf(box).peerSupportsShortHeartbeats, nil }); supported {
 		q.ShardsHash = hashShardStatuses(cached)
 	}
 	var r statusReply
@@ -74,7 +74,7 @@ func (rp *statusReporter) fetchStatus(ctx context.Context, box ident.BoxID) (Sta
 	return r.Status, nil
 }
 
-func (rp *statusReporter) serve(ctx context.Context, from ident.BoxID, q statusRequest) (r statusReply, err error) {
+func (rp *statusReporter) handleStatusRequest(ctx context.Context, from ident.BoxID, q statusRequest) (r statusReply, err error) {
 	r.Status, err = rp.Status(ctx)
 	if rp.circle.boxLevel(from) < 2 {
 		r.stripQuotaFields()

@@ -94,7 +94,7 @@ func TestRestart_ReplicaWithoutLogAndStateNeverVotes(t *testing.T) {
 					n.startNode()
 					n.runOnLoopAndWait(func() { // does what the box does at every start for a replica that the circle assigns to it
 						if n.core.replicas.get(7) == nil {
-							if err := n.lifecycle.create(7, 1, confstate.InitialMembership(nil, 1)); err != nil {
+							if err := n.replicaLifecycle.create(7, 1, confstate.InitialMembership(nil, 1)); err != nil {
 								t.Error(err)
 							}
 						}
@@ -126,7 +126,7 @@ func TestRestart_LostStateKeepsRaftLog(t *testing.T) {
 		}
 		n.startNode()
 		n.runOnLoopAndWait(func() {
-			if err := n.lifecycle.create(7, 1, nil); err != nil {
+			if err := n.replicaLifecycle.create(7, 1, nil); err != nil {
 				t.Error(err)
 			}
 		})
@@ -143,7 +143,7 @@ func TestRestart_FinishesSnapshotResetOfLongerLog(t *testing.T) {
 	withSingleNode(t, func(t *testing.T, n *singleNodeFixture) {
 		n.createCompactedShard(7)
 		rep := n.core.replicas.get(7)
-		index, _ := rep.State.AppliedPosition()
+		index, _ := rep.StateStore.AppliedPosition()
 		if err := n.stopNode(); err != nil {
 			t.Fatal(err)
 		}
@@ -191,10 +191,10 @@ func TestConfChange_IsDurableBeforeTakingEffect(t *testing.T) {
 		})
 		late := time.After(2 * time.Second) // shorter than the interval of periodic flushes
 		for {
-			done, change := false, g.localReplica.changes()
+			done, change := false, g.localReplica.changeChan()
 			n.runOnLoopAndWait(func() {
-				if done = !g.membership.HasReplica(2); done && g.localReplica.State.DurableIndex() <= before {
-					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.localReplica.State.DurableIndex(), g.localReplica.AppliedIndex())
+				if done = !g.membership.HasReplica(2); done && g.localReplica.StateStore.DurableIndex() <= before {
+					t.Errorf("raft has the new members, the state has synced entry %d, of %d", g.localReplica.StateStore.DurableIndex(), g.localReplica.AppliedIndex())
 				}
 			})
 			if done {
@@ -219,7 +219,7 @@ func TestReopen_WaitsForPendingLogWrites(t *testing.T) {
 		n.runOnLoopAndWait(func() {
 			rep := n.core.replicas.get(7)
 			n.testRaftLog.Submit(raftlog.Write{Shard: 7, HardState: &pb.HardState{Term: proto.Uint64(9), Vote: proto.Uint64(2), Commit: proto.Uint64(1)}})
-			n.lifecycle.reopen(rep)
+			n.replicaLifecycle.reopen(rep)
 		})
 		synctest.Wait()
 		close(slow)
@@ -244,13 +244,13 @@ func TestWrite_BeforeRunIsAccepted(t *testing.T) {
 		}
 		mesh := transporttest.NewMemNetwork(1)
 		box := keyFromName(t, "here").BoxID()
-		n, err := Open(Config{Box: box, Dir: t.TempDir(), RaftLog: log, Chunks: chunks, Net: mesh.Join(box), Logger: slog.New(slog.DiscardHandler)})
+		n, err := Open(Config{Box: box, Dir: t.TempDir(), RaftLog: log, ChunkStore: chunks, Net: mesh.Join(box), Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
 		answered := make(chan int, 1)
 		go func() { // a frontend that starts before the node runs
-			_, copies, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: "early"}, 0)
+			_, copies, err := n.spaces.Space(7).Write(t.Context(), "", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: "early"}, 0)
 			if err != nil {
 				t.Error(err)
 			}

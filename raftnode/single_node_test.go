@@ -77,7 +77,7 @@ func (n *singleNodeFixture) startNode() {
 	go func() { logEnded <- n.testRaftLog.Run(logCtx) }()
 	key := keyFromName(n.t, "here")
 	n.Node, err = Open(Config{
-		Box: key.BoxID(), Dir: n.dir, RaftLog: n.testRaftLog, Chunks: chunks, Net: n.mesh.Join(key.BoxID()), Logger: logger,
+		Box: key.BoxID(), Dir: n.dir, RaftLog: n.testRaftLog, ChunkStore: chunks, Net: n.mesh.Join(key.BoxID()), Logger: logger,
 	})
 	if err != nil {
 		n.t.Fatal(err)
@@ -118,7 +118,7 @@ func (n *singleNodeFixture) createLeaderShard(id ident.ShardID, others ...ident.
 		m.RaftConf.Learners = append(m.RaftConf.Learners, uint64(i+2))
 		m.BoxByReplica[ident.ReplicaID(i+2)] = box
 	}
-	if err := n.lifecycle.createAndWait(n.t.Context(), id, 1, &m); err != nil {
+	if err := n.replicaLifecycle.createAndWait(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)
 	}
 	time.Sleep(time.Second) // simulated time
@@ -161,7 +161,7 @@ func (n *singleNodeFixture) createLearnerShard(id ident.ShardID, voter ident.Box
 		RaftConf:     &pb.ConfState{Voters: []uint64{2}, Learners: []uint64{1}},
 		BoxByReplica: map[ident.ReplicaID]ident.BoxID{1: n.core.cfg.Box, 2: voter},
 	}
-	if err := n.lifecycle.createAndWait(n.t.Context(), id, 1, &m); err != nil {
+	if err := n.replicaLifecycle.createAndWait(n.t.Context(), id, 1, &m); err != nil {
 		n.t.Fatal(err)
 	}
 }
@@ -169,7 +169,7 @@ func (n *singleNodeFixture) createLearnerShard(id ident.ShardID, voter ident.Box
 // putOpWithMissingChunk returns an operation that writes a file whose only chunk is stored nowhere.
 func putOpWithMissingChunk(name string) catalog.Op {
 	return catalog.Op{
-		Kind: catalog.Put, Dir: catalog.Root, Name: name,
+		Kind: catalog.Put, Dir: catalog.RootNodeID, Name: name,
 		Content: &manifest.Content{Size: 1 << 20, Chunks: []chunk.Hash{chunk.Sum([]byte(name))}},
 	}
 }

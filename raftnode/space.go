@@ -48,7 +48,7 @@ type Space struct {
 // Changed returns a channel that is closed at the next change of the space that this box sees.
 func (s *Space) Changed() <-chan struct{} {
 	if rep := s.core.replicas.get(s.id); rep != nil {
-		return rep.changes()
+		return rep.changeChan()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,17 +85,17 @@ func (s *Space) localReplica() *replica {
 // Open returns a reader for a content. It reads the local chunks. A missing or corrupt chunk is
 // read from another house, which also repairs the local copy.
 func (s *Space) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
-	return manifest.OpenWithRelease(ctx, c, s.getChunk, s.core.cfg.Chunks.RecycleBuffer)
+	return manifest.OpenWithRelease(ctx, c, s.getChunk, s.core.cfg.ChunkStore.RecycleBuffer)
 }
 
 // StartsLocally reports whether the first bytes of a content are stored on this box.
 func (s *Space) StartsLocally(c manifest.Content) bool {
-	return len(c.Chunks) == 0 || s.core.cfg.Chunks.Has(c.Chunks[0])
+	return len(c.Chunks) == 0 || s.core.cfg.ChunkStore.Has(c.Chunks[0])
 }
 
 // getChunk returns a chunk, from another box if necessary. The caller owns the returned bytes.
 func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
-	b, err := s.core.cfg.Chunks.Get(h)
+	b, err := s.core.cfg.ChunkStore.Get(h)
 	if err == nil {
 		return b, nil
 	}
@@ -104,7 +104,7 @@ func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, err
 	}
 	b, fetchErr := s.fetchChunk(ctx, h)
-	if fetchErr != nil && s.core.peers.HasNoPeers() {
+	if fetchErr != nil && s.core.peerTracker.HasNoPeers() {
 		s.rescanForBrokenFiles()
 		return nil, fmt.Errorf("%w: %w", err, chunk.ErrNoOtherCopy)
 	}
@@ -112,10 +112,10 @@ func (s *Space) getChunk(ctx context.Context, h chunk.Hash) ([]byte, error) {
 		return nil, fmt.Errorf("%w; fetch from other boxes: %w", err, fetchErr)
 	}
 	if corrupt || s.core.replicas.get(s.id) != nil {
-		if err := s.core.quotas.storeChunk(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrDiskFull) {
+		if err := s.core.quotaEnforcer.storeChunk(s.id, h, b); err != nil && !errors.Is(err, chunk.ErrDiskFull) {
 			s.core.log.Warn("cannot repair chunk", "chunk", h, "err", err)
 		} else if err == nil && corrupt {
-			s.core.health.recordRepairs(s.id, repairCounts{chunks: 1})
+			s.core.healthTracker.recordRepairs(s.id, repairCounts{chunks: 1})
 		}
 	}
 	return b, nil

@@ -17,7 +17,7 @@ import (
 // log position. It includes the Raft term, so that two diverged histories with the same era and
 // index get different digests.
 func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) {
-	isLevel1, now := rep.level() < 2, rep.catalogClock()
+	isLevel1, now := rep.formatLevel() < 2, rep.catalogClock()
 	var position []byte
 	err = s.withReadView(rep, func(v readView) error {
 		if now := s.core.now(); rep.isFallback() && !s.readTokens.allowsFallback(now) || !s.readTokens.admitView(now, v) {
@@ -30,7 +30,7 @@ func (s *Space) readLocal(rep *replica, q readRequest) (r readReply, err error) 
 		return err
 	})
 	if isLevel1 {
-		_, term := rep.State.AppliedPosition()
+		_, term := rep.StateStore.AppliedPosition()
 		r.setDigests(catalog.Digest{}.Extend(fmt.Append(position, uint64(s.id), rep.Membership().Era, term)))
 	}
 	return r, err
@@ -57,7 +57,7 @@ func queryCatalog(v catalog.View, q readRequest, now catalog.Clock) (r readReply
 	case readVersions:
 		var e catalog.Entry
 		if e, err = v.Stat(q.Path); err == nil {
-			r.Versions = v.Versions(e.Node)
+			r.FileVersions = v.Versions(e.Node)
 		}
 	case readTrash:
 		r.Trash = v.ListTrash(q.Cursor, clampLimit(q.Limit))
@@ -120,7 +120,7 @@ func (ss *spaceRegistry) serveRead(ctx context.Context, from ident.BoxID, q read
 	default:
 		r, err = s.readForPeer(rep, from, q)
 	}
-	if err != nil { // the reply keeps its read token, because an error such as "not found" also shows the reader something
+	if err != nil { // keep the read token (what the reader has seen), because even "not found" reveals the state of the space
 		r = readReply{ErrorCode: replyCodeOf(err), ShownToken: r.ShownToken, CoversShownToken: r.CoversShownToken}
 	}
 	r.AppliedIndex, r.Partitioned = applied, q.ShownToken != nil && rep.isPartitioned()
@@ -138,7 +138,7 @@ func (s *Space) waitForRequestedIndex(ctx context.Context, rep *replica, q readR
 	switch {
 	case q.AllowStale:
 		return 0, nil
-	case q.MinIndex > rep.LastLogPosition().Index && s.loop.barrier(ctx, s.id) == nil: // the replica is up to date, so the requested index is from a diverged history
+	case q.MinIndex > rep.LastLogPosition().Index && s.loop.barrier(ctx, s.id) == nil: // the replica is up to date yet lacks the index, so the index is from a diverged history and is ignored
 		return rep.AppliedIndex(), nil
 	case q.MinIndex > 0 && rep.waitForIndex(ctx, q.MinIndex) != nil:
 		return 0, errReplicaBehind
@@ -179,13 +179,13 @@ func (s *Space) withPeerReadView(rep *replica, from ident.BoxID, q readRequest, 
 		}
 		pending.outboxWrites = append(pending.outboxWrites, w)
 	}
-	return rep.State.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
+	return rep.StateStore.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
 		v, layer := pending.newReadView(rep, r, index, term), kv.NewLayer(r)
 		if _, err := applyToLayer(layer, index, pending.writes()); err != nil {
 			return err
 		}
 		v.Reader = layer
-		v.uncommitted = v.uncommittedRanges(pending.writes())
+		v.uncommittedWrites = v.uncommittedRanges(pending.writes())
 		return fn(v)
 	})
 }

@@ -58,8 +58,8 @@ func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
 	if s.Partitioned() {
 		return ErrPartitioned
 	}
-	frozen := s.core.interruptions.isFrozen() // read before count, because tick counts a stall before isFrozen stops reporting it
-	rep, count := s.localReplica(), s.core.interruptions.count.Load()
+	frozen := s.core.interruptionCounter.isFrozen() // must be read before count: a stall that ends in between is then seen by at least one of the two
+	rep, count := s.localReplica(), s.core.interruptionCounter.count.Load()
 	c := &s.lastBarrier
 	c.mu.Lock()
 	same := c.rep == rep && c.interruptionCount == count && !frozen

@@ -18,10 +18,10 @@ import (
 // is then rejected, and notifies the author if the write did not take effect as intended.
 
 // acceptOutcome reports whether out is the final result of the write p. A rejection is not final if
-// this box acknowledged the write to its client while the proposal was already in flight. The
-// client was told that the write succeeded, so the write must be proposed again.
+// this box told its client that the write succeeded while the proposal was already in flight. The
+// write must then be proposed again, so that it takes effect.
 func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool {
-	if out.Status.IsRejected() && s.level() < 2 && isBindingAck(p) { // the circle's level may have risen while this box was offline
+	if out.Status.IsRejected() && s.formatLevel() < 2 && isBindingAck(p) { // refresh the circle state, since the format level may have risen while this box was offline
 		ctx, cancel := context.WithTimeout(s.core.lifetimeCtx, commitAttemptTimeout)
 		defer cancel()
 		_ = s.loop.barrier(ctx, ident.CircleShard) // if this fails, restoreIfRejected still recovers the content
@@ -30,19 +30,19 @@ func (s *Space) acceptOutcome(p *outbox.PendingWrite, out catalog.Outcome) bool 
 }
 
 // restoreIfRejected handles a Put that was acknowledged to its client before the commit and then
-// rejected, as can happen at format level 1. It restores the file's content from the trash, and
-// replaces the rejection in res with the result of the restore. It returns false while the restore
-// has no outcome yet.
+// rejected, as can happen at format level 1 (the oldest data format). A rejected write's content
+// goes to the trash, so the method restores the file from there, and replaces the rejection in res
+// with the result of the restore. It returns false while the restore has no outcome yet.
 func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, res *entry.Result) bool {
 	// mutant: drop an acknowledged write that format level 1 rejects
-	if !res.WriteOutcome.Status.IsRejected() || res.WriteOutcome.Node == catalog.Root || !isBindingAck(p) {
+	if !res.WriteOutcome.Status.IsRejected() || res.WriteOutcome.Node == catalog.RootNodeID || !isBindingAck(p) {
 		return true
 	}
 	w := catalog.Write{ // the ID is derived from the write's, so that retries take effect only once
 		ID: p.ID.RestoreID(), Author: p.Author, Time: p.Time, HouseName: p.HouseName,
 		Op: catalog.Op{Kind: catalog.Restore, Node: res.WriteOutcome.Node},
 	}
-	restored, err := s.proposeWrite(ctx, w.ForLevel(s.level()))
+	restored, err := s.proposeWrite(ctx, w.ForLevel(s.formatLevel()))
 	if err != nil || restored.NeedsRetry() {
 		return false
 	}
@@ -53,9 +53,9 @@ func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, r
 // reportUnexpectedOutcome tells the author through the event log if an acknowledged write did not
 // take effect as intended.
 func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outcome) {
-	w := p.ForProposal(catalog.Level, false)
+	w := p.ForProposal(catalog.LatestFormatLevel, false)
 	switch op := w.Op; {
-	case !w.EarlyAck || w.Author == "" || s.core.circle.isSpacePurged(s.id):
+	case !w.EarlyAck || w.Author == "" || s.core.circleReader.isSpacePurged(s.id):
 	case out.Status == catalog.ConflictCopy:
 		s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.ConflictCopyCreated, w.Author}, s.pathOf(out.Dir, out.Name))
 	case out.Status.IsRejected() && (op.Kind == catalog.Move || op.Kind == catalog.Remove || op.Kind == catalog.Put && w.MustSucceed()):
@@ -76,8 +76,8 @@ func (s *Space) pathOf(dir catalog.NodeID, name string) string {
 }
 
 // seenArrivals returns the value for [catalog.Op.SeenSubtreeWriteCount]: the number of writes that
-// local readers see in the directory that op removes or overwrites. The count keeps op from
-// deleting files that its author never saw.
+// local readers see in the directory that op removes or overwrites. The catalog uses the count to
+// detect writes that op's author never saw, so that op does not delete their files.
 func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 	if op.Kind == catalog.Remove || op.Overwrite {
 		_ = s.withView(rep, func(v catalog.View) error { // an unreadable state must not block the write
@@ -91,7 +91,7 @@ func (s *Space) seenArrivals(rep *replica, op catalog.Op) (seen uint64) {
 // isBindingAck reports whether a write creates a file or directory and was acknowledged to its
 // client before its commit. Such a write must take effect despite any conflict.
 func isBindingAck(p *outbox.PendingWrite) bool {
-	w := p.ForProposal(catalog.Level, false)
+	w := p.ForProposal(catalog.LatestFormatLevel, false)
 	return w.MustSucceed()
 }
 

@@ -19,16 +19,16 @@ const servicePurgeEstimate = "redhen/weigh/1"
 const maxEstimateNodes = 4096
 
 type purgeEstimateRequest struct {
-	Shard ident.ShardID    `cbor:"1,keyasint"`
-	Nodes []catalog.NodeID `cbor:"2,keyasint"`
+	Shard          ident.ShardID    `cbor:"1,keyasint"`
+	CatalogNodeIDs []catalog.NodeID `cbor:"2,keyasint"`
 }
 
 // purgeEstimateRow is one row of the reply to a [purgeEstimateRequest]. It holds either the
 // fingerprint of a file content that the purge would delete, or a number of bytes that it would
 // free.
 type purgeEstimateRow struct {
-	Content    *manifest.Fingerprint `cbor:"1,keyasint,omitempty"`
-	FreedBytes int64                 `cbor:"2,keyasint,omitempty"`
+	ContentFingerprint *manifest.Fingerprint `cbor:"1,keyasint,omitempty"`
+	FreedBytes         int64                 `cbor:"2,keyasint,omitempty"`
 }
 
 // EstimatePurge returns the contents that would be released by purging the given files or folders,
@@ -42,8 +42,8 @@ func (s *Space) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (cont
 		list, err = s.estimatePurgeRemotely(ctx, nodes)
 	}
 	for _, w := range list {
-		if freed += w.FreedBytes; w.Content != nil {
-			contents = append(contents, *w.Content)
+		if freed += w.FreedBytes; w.ContentFingerprint != nil {
+			contents = append(contents, *w.ContentFingerprint)
 		}
 	}
 	return contents, freed, err
@@ -52,7 +52,9 @@ func (s *Space) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (cont
 func (r *replica) estimatePurge(ctx context.Context, nodes []catalog.NodeID) (list []purgeEstimateRow, err error) {
 	var estimator gc.ReclaimEstimator
 	for _, node := range nodes {
-		data, err := r.dataUnder(ctx, node, func(c manifest.Content) { list = append(list, purgeEstimateRow{Content: new(c.Fingerprint())}) })
+		data, err := r.dataUnder(ctx, node, func(c manifest.Content) {
+			list = append(list, purgeEstimateRow{ContentFingerprint: new(c.Fingerprint())})
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -61,7 +63,7 @@ func (r *replica) estimatePurge(ctx context.Context, nodes []catalog.NodeID) (li
 	if err := r.visitCatalogChunks(ctx, estimator.RecordReference); err != nil {
 		return nil, err
 	}
-	_, freed := estimator.SelectCandidates(0, r.core.cfg.Chunks.SizeOf)
+	_, freed := estimator.SelectCandidates(0, r.core.cfg.ChunkStore.SizeOf)
 	return append(list, purgeEstimateRow{FreedBytes: freed}), nil
 }
 
@@ -71,8 +73,8 @@ func (s *Space) estimatePurgeRemotely(ctx context.Context, nodes []catalog.NodeI
 	for part := range slices.Chunk(nodes, maxEstimateNodes) {
 		var list []purgeEstimateRow
 		err = ErrSpaceNotFound
-		for _, box := range s.core.peers.SortByRTT(s.core.circle.holders(s.id)) {
-			if list, err = callList[purgeEstimateRow](ctx, s.core.circle, box, servicePurgeEstimate, purgeEstimateRequest{s.id, part}); err == nil {
+		for _, box := range s.core.peerTracker.SortByRTT(s.core.circleReader.otherReplicaHolders(s.id)) {
+			if list, err = callList[purgeEstimateRow](ctx, s.core.circleReader, box, servicePurgeEstimate, purgeEstimateRequest{s.id, part}); err == nil {
 				break
 			}
 		}
@@ -89,5 +91,5 @@ func (ss *spaceRegistry) servePurgeEstimate(ctx context.Context, _ ident.BoxID, 
 	if rep == nil || call.Shard == ident.CircleShard || ss.Space(call.Shard).localReplica() != rep {
 		return nil, errNoReplica
 	}
-	return rep.estimatePurge(ctx, call.Nodes)
+	return rep.estimatePurge(ctx, call.CatalogNodeIDs)
 }

@@ -18,9 +18,9 @@ import (
 // recovered from the state file while that file is corrupt, and otherwise the normal state.
 func (r *replica) readableState() *kv.Store {
 	if r.salvagedState != nil {
-		return r.salvagedState.State
+		return r.salvagedState.StateStore
 	}
-	return r.State
+	return r.StateStore
 }
 
 // fallbackReplica returns the replica that can answer reads in place of one that awaits repair, or
@@ -45,7 +45,7 @@ func (r *replica) isFallback() bool { return r.isLogLost() || r.isSalvagedState(
 // Otherwise it returns nil.
 func (s *Space) fallbackIfIsolated() *replica {
 	rep := s.fallbackReplica()
-	if rep == nil || s.core.peers.HasNoPeers() || slices.ContainsFunc(s.core.circle.holders(s.id), s.core.peers.MayBeOnline) {
+	if rep == nil || s.core.peerTracker.HasNoPeers() || slices.ContainsFunc(s.core.circleReader.otherReplicaHolders(s.id), s.core.peerTracker.MayBeOnline) {
 		return nil
 	}
 	return rep

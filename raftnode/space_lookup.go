@@ -13,8 +13,8 @@ import (
 // every level. Without one, they go to the boxes that read level 2, and fail with [ErrOutdatedBox]
 // if none of those holds the space.
 
-// ListReverse is like [Space.List] in reverse order. It starts in front of the name before, or at
-// the last entry if before is "".
+// ListReverse is like [Space.List] in reverse order. It starts with the entry that precedes the
+// name given as before, or with the last entry if before is "".
 func (s *Space) ListReverse(ctx context.Context, path, before string, limit int) ([]catalog.Entry, error) {
 	return s.listPages(ctx, readListReverse, path, before, limit)
 }
@@ -41,7 +41,7 @@ func (s *Space) Locate(ctx context.Context, prefix []byte) (catalog.SearchResult
 // same, in the same form as [Space.List]. It returns nil if there is none. Boxes at format level 1
 // can answer this query too.
 func (s *Space) LookupName(ctx context.Context, dir, name string) (*catalog.Entry, error) {
-	if s.localReplica() == nil && s.level() < 2 {
+	if s.localReplica() == nil && s.formatLevel() < 2 {
 		return s.lookupNameAtLevel1(ctx, dir, name)
 	}
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readLookupName, Path: dir, Cursor: name})
@@ -71,8 +71,8 @@ func (s *Space) FormatState(ctx context.Context) (catalog.FormatState, error) {
 		if final := s.finalFormatState.Load(); final != nil {
 			return *final, nil
 		}
-		if s.level() < 2 {
-			return catalog.FormatState{Level: 1}, nil
+		if s.formatLevel() < 2 {
+			return catalog.FormatState{FormatLevel: 1}, nil
 		}
 	}
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readFormatState})
@@ -89,7 +89,7 @@ func (s *Space) FormatState(ctx context.Context) (catalog.FormatState, error) {
 func (r readReply) setDigests(spaceDigest catalog.Digest) {
 	for i, e := range r.Entries {
 		if e.IsDir {
-			r.Entries[i].Digest = spaceDigest.Extend(e.Node[:])
+			r.Entries[i].SubtreeDigest = spaceDigest.Extend(e.Node[:])
 		}
 	}
 }
@@ -98,7 +98,7 @@ func (r readReply) setDigests(spaceDigest catalog.Digest) {
 // none, so that clients treat them as changed. A box at format level 1 sends neither digests nor
 // the log position from which they could be derived.
 func (r readReply) fillRandomDigests() {
-	if slices.ContainsFunc(r.Entries, func(e catalog.Entry) bool { return e.IsDir && e.Digest == catalog.Digest{} }) {
+	if slices.ContainsFunc(r.Entries, func(e catalog.Entry) bool { return e.IsDir && e.SubtreeDigest == catalog.Digest{} }) {
 		var random catalog.Digest
 		rand.Read(random[:]) // never fails (crypto/rand, Go 1.24)
 		r.setDigests(random)

@@ -16,21 +16,21 @@ import (
 // state may not have yet. They are applied once, and the result is cached until something changes.
 // Its methods are safe for concurrent use.
 type writeOverlay struct {
-	mu              sync.Mutex // guards the fields below
-	rep             *replica
-	applied         uint64          // the state's applied index when the overlay was built
-	writes          []catalog.Write // applied in this order
-	layer           *kv.Layer       // its base is read only while the layer is being built
-	digest          catalog.Digest  // digest of writes
-	uncommitted     []writeRange    // see readView.uncommitted
-	dependenciesMet bool            // every write found the writes that it depends on
+	mu                sync.Mutex // guards the fields below
+	rep               *replica
+	appliedIndex      uint64          // the state's applied index when the overlay was built
+	writes            []catalog.Write // applied in this order
+	layer             *kv.Layer       // its base is read only while the layer is being built
+	digest            catalog.Digest  // digest of writes
+	uncommittedRanges []writeRange    // see readView.uncommitted
+	dependenciesMet   bool            // every write found the writes that it depends on
 }
 
 // applyTo applies the pending writes of v on top of its state, so that readers of v see them. It
 // reuses the cached result as far as possible. While the other houses are offline and writes pile
 // up, each new write is thus applied without applying the earlier ones again.
 func (c *writeOverlay) applyTo(v *readView) error {
-	r, ws := v.state.Reader, v.writes()
+	r, ws := v.catalogView.Reader, v.writes()
 	if len(ws) == 0 {
 		c.reset()
 		return nil
@@ -38,12 +38,12 @@ func (c *writeOverlay) applyTo(v *readView) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.canExtend(v.rep, v.statePos.Index, ws) {
-		c.rep, c.applied, c.writes, c.layer, c.dependenciesMet = v.rep, v.statePos.Index, nil, kv.NewLayer(r), true
-		c.digest, c.uncommitted = catalog.Digest{}, nil
+		c.rep, c.appliedIndex, c.writes, c.layer, c.dependenciesMet = v.rep, v.statePos.Index, nil, kv.NewLayer(r), true
+		c.digest, c.uncommittedRanges = catalog.Digest{}, nil
 	}
 	if more := ws[len(c.writes):]; len(more) > 0 {
 		layer := c.layer.WithBase(r)
-		unresolved, err := applyToLayer(layer, c.applied+uint64(len(c.writes)), more)
+		unresolved, err := applyToLayer(layer, c.appliedIndex+uint64(len(c.writes)), more)
 		if err != nil {
 			c.layer, c.dependenciesMet = nil, false
 			return err
@@ -52,9 +52,9 @@ func (c *writeOverlay) applyTo(v *readView) error {
 			c.digest = c.digest.Extend(fmt.Append(nil, w.ID, w.FormatLevel))
 		}
 		v.Reader = layer
-		c.writes, c.dependenciesMet, c.layer, c.uncommitted = ws, unresolved == 0, layer, mergeRanges(c.uncommitted, v.uncommittedRanges(more))
+		c.writes, c.dependenciesMet, c.layer, c.uncommittedRanges = ws, unresolved == 0, layer, mergeRanges(c.uncommittedRanges, v.uncommittedRanges(more))
 	}
-	v.Reader, v.pendingDigest, v.uncommitted = c.layer.WithBase(r), c.digest, c.uncommitted // the view gets its own copy, because other readers share the layer
+	v.Reader, v.pendingDigest, v.uncommittedWrites = c.layer.WithBase(r), c.digest, c.uncommittedRanges // the view gets its own copy, because other readers share the layer
 	return nil
 }
 
@@ -68,7 +68,7 @@ func (c *writeOverlay) reset() {
 // canExtend reports whether the cached writes are a prefix of ws and were applied to the same
 // state.
 func (c *writeOverlay) canExtend(rep *replica, applied uint64, ws []catalog.Write) bool {
-	if c.layer == nil || c.rep != rep || c.applied != applied || len(ws) < len(c.writes) ||
+	if c.layer == nil || c.rep != rep || c.appliedIndex != applied || len(ws) < len(c.writes) ||
 		len(ws) > len(c.writes) && !c.dependenciesMet {
 		return false
 	}
@@ -88,7 +88,7 @@ func (s *Space) withView(rep *replica, fn func(catalog.View) error) error {
 // state and the pending writes that are applied on top of it.
 func (s *Space) withReadView(rep *replica, fn func(readView) error) error {
 	pending := s.pendingLayersOf(rep)
-	return rep.State.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
+	return rep.StateStore.ViewWithPosition(func(r kv.Reader, index, term uint64) error {
 		v := pending.newReadView(rep, r, index, term)
 		if err := s.overlay.applyTo(&v); err != nil {
 			return err
@@ -101,7 +101,7 @@ func (s *Space) withReadView(rep *replica, fn func(readView) error) error {
 // pending writes in l have not been applied to the view yet.
 func (l pendingLayers) newReadView(rep *replica, r kv.Reader, index, term uint64) readView {
 	state := catalog.View{Reader: r}
-	return readView{View: state, pendingLayers: l, rep: rep, state: state, statePos: entry.Position{Term: term, Index: index}}
+	return readView{View: state, pendingLayers: l, rep: rep, catalogView: state, statePos: entry.Position{Term: term, Index: index}}
 }
 
 // pendingLayersOf returns the writes that local readers see on top of a replica's state. Those are
@@ -124,7 +124,7 @@ func (s *Space) pendingLayersOf(rep *replica) pendingLayers {
 // viewWithWrites calls fn with a replica's state and, on top of it, writes that the state may not
 // have yet.
 func viewWithWrites(rep *replica, ws []catalog.Write, fn func(catalog.View) error) error {
-	return rep.State.ViewWithIndex(func(r kv.Reader, applied uint64) error {
+	return rep.StateStore.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
 		if _, err := applyToLayer(layer, applied, ws); err != nil {
 			return err
@@ -165,7 +165,7 @@ func applyToLayer(layer *kv.Layer, index uint64, ws []catalog.Write) (unresolved
 func (r *replica) stillVisibleTail() ([]catalog.Write, entry.Position) {
 	r.unappliedLogWritesCache.Lock()
 	defer r.unappliedLogWritesCache.Unlock()
-	if index, term := r.State.AppliedPosition(); index >= r.unappliedLogWritesCache.logEnd.Index || term > r.unappliedLogWritesCache.logEnd.Term {
+	if index, term := r.StateStore.AppliedPosition(); index >= r.unappliedLogWritesCache.logEnd.Index || term > r.unappliedLogWritesCache.logEnd.Term {
 		r.unappliedLogWritesCache.logEnd, r.unappliedLogWritesCache.writes = entry.Position{}, nil
 	}
 	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.logEnd

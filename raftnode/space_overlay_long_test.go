@@ -44,14 +44,14 @@ func TestOverlay_CachedMatchesRebuilt(t *testing.T) {
 			p := s.outbox.PendingWrites()[rng.IntN(len(s.outbox.PendingWrites()))]
 			index++
 			mustApplyWrite(t, rep, index, p.Write)
-			s.finishWrite(t.Context(), p, entry.Result{WriteOutcome: catalog.Outcome{Index: index}})
+			s.finishWrite(t.Context(), p, entry.Result{WriteOutcome: catalog.Outcome{LogIndex: index}})
 		case 3: // another box's write is applied
 			index++
 			other := catalog.WriteID{Box: "12D3KooWGcSoRSqvDuog8MQxL7L2dixeEPWGkQ7v3L9N5iS5CrRF", Incarnation: 1, Seq: uint64(i + 1)}
 			mustApplyWrite(t, rep, index, catalog.Write{ID: other, Time: 1, DedupFloor: other.Seq, Op: catalog.Op{
-				Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("other %d", i), ModTime: 1}})
+				Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: fmt.Sprintf("other %d", i), ModTime: 1}})
 		case 4: // a write that is not in the journal yet is not shown
-			if _, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.Root, Name: fmt.Sprintf("quiet %d", i), ModTime: 1}, false); err != nil {
+			if _, err := s.acceptWrite("", catalog.Op{Kind: catalog.Mkdir, Dir: catalog.RootNodeID, Name: fmt.Sprintf("quiet %d", i), ModTime: 1}, false); err != nil {
 				t.Fatal(err)
 			}
 		}

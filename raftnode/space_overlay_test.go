@@ -19,7 +19,7 @@ import (
 
 func mustApplyWrite(t *testing.T, rep *replica, index uint64, w catalog.Write) {
 	t.Helper()
-	err := rep.State.Apply(index, 1, func(tx kv.Writer) error {
+	err := rep.StateStore.Apply(index, 1, func(tx kv.Writer) error {
 		_, err := catalog.Apply(tx, index, w, nil)
 		return err
 	})
@@ -113,7 +113,7 @@ func TestRemoteRead_OmitsTokenFieldsForLevel1Holder(t *testing.T) {
 		if _, err := s.readFromBox(t.Context(), q, "old"); err != nil {
 			t.Error(err)
 		}
-		s.readTokens.guarantee(s.core.now(), decodedReadToken{uncommittedWrites: []writeRange{{first: 1, last: 1}}}, viewSource{})
+		s.readTokens.guarantee(s.core.now(), decodedReadToken{uncommittedWrites: []writeRange{{firstSeq: 1, lastSeq: 1}}}, viewSource{})
 		q, _ = s.readTokens.prepareRequest(s.core.now(), readRequest{Shard: s.id, Kind: readStats})
 		if _, err := s.readFromBox(t.Context(), q, "old"); !errors.Is(err, errReplicaBehind) {
 			t.Errorf("after a yes to a mark: %v", err)

@@ -69,7 +69,7 @@ type readRequest struct {
 	RequesterWallTime int64             `cbor:"10,keyasint,omitempty"` // the asker's wall clock, in which lock expiry times are reported
 	NodeIDPrefix      []byte            `cbor:"11,keyasint,omitempty"` // prefix of a node ID
 	RequiredToken     []byte            `cbor:"12,keyasint,omitempty"` // an encoded read token that the reply must cover
-	ShownToken        []byte            `cbor:"13,keyasint,omitempty"` // read token for what the asker was shown so far; if set, the reply has ShownToken, CoversShownToken and Partitioned
+	ShownToken        []byte            `cbor:"13,keyasint,omitempty"` // read token for the data that the asker has seen; if set, the reply has ShownToken, CoversShownToken and Partitioned
 
 	needsBarrier bool // not sent; accept only a reply from a replica that has first caught up with the leader
 }
@@ -78,14 +78,14 @@ type readRequest struct {
 // exist.
 type readReply struct {
 	Entries          []catalog.Entry        `cbor:"1,keyasint,omitempty"`
-	Versions         []catalog.Version      `cbor:"2,keyasint,omitempty"`
+	FileVersions     []catalog.FileVersion  `cbor:"2,keyasint,omitempty"`
 	Trash            []catalog.TrashEntry   `cbor:"3,keyasint,omitempty"`
 	Locks            []catalog.Lock         `cbor:"4,keyasint,omitempty"`
 	SearchResults    []catalog.SearchResult `cbor:"5,keyasint,omitempty"`
 	Stats            catalog.Stats          `cbor:"6,keyasint,omitempty"`
 	ErrorCode        string                 `cbor:"7,keyasint,omitempty"`
 	Truncated        bool                   `cbor:"8,keyasint,omitempty"` // the list was truncated to fit in a frame
-	AppliedIndex     uint64                 `cbor:"9,keyasint,omitempty"` // index of the answering state; zero if it may be behind what the asker saw
+	AppliedIndex     uint64                 `cbor:"9,keyasint,omitempty"` // applied log index of the replica that answered; zero if it may be behind what the asker has seen
 	FormatState      catalog.FormatState    `cbor:"10,keyasint,omitzero"`
 	ShownToken       []byte                 `cbor:"11,keyasint,omitempty"` // an encoded read token for the view that the reply was read from
 	CoversShownToken bool                   `cbor:"12,keyasint,omitempty"` // the data that the reply was read from includes all that the request's ShownToken covers
@@ -142,9 +142,9 @@ func errOrNotFound(err error) error {
 	return err
 }
 
-// List returns at most limit entries of a directory, ordered by name. It starts behind the name
-// after, or at the first entry if after is "". The contents of the entries have only their size
-// set.
+// List returns at most limit entries of a directory, ordered by name. It starts with the entry that
+// follows the name given as after, or with the first entry if after is "". The contents of the
+// entries have only their size set.
 func (s *Space) List(ctx context.Context, path, after string, limit int) ([]catalog.Entry, error) {
 	return s.listPages(ctx, readList, path, after, limit)
 }
@@ -168,9 +168,9 @@ func (s *Space) listPages(ctx context.Context, kind readKind, path, after string
 }
 
 // Versions returns the retained versions of a file, newest first.
-func (s *Space) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
+func (s *Space) Versions(ctx context.Context, path string) ([]catalog.FileVersion, error) {
 	r, err := s.readWithRetry(ctx, readRequest{Kind: readVersions, Path: path})
-	return r.Versions, err
+	return r.FileVersions, err
 }
 
 // ListTrash returns at most limit files and directories from the trash, starting at the cursor
@@ -250,14 +250,14 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 	if err := s.errIfLost(); err != nil {
 		return readReply{}, err
 	}
-	holders := s.core.circle.holders(s.id)
+	holders := s.core.circleReader.otherReplicaHolders(s.id)
 	if len(holders) == 0 {
 		return readReply{}, ErrSpaceNotFound
 	}
-	if holders = s.core.circle.boxesSupporting(holders, q.Kind); len(holders) == 0 {
+	if holders = s.core.circleReader.boxesSupporting(holders, q.Kind); len(holders) == 0 {
 		return readReply{}, ErrOutdatedBox
 	}
-	if s.level() >= 2 {
+	if s.formatLevel() >= 2 {
 		q.RequesterWallTime = s.core.now().UnixMilli()
 	}
 	q, updateCount := s.readTokens.prepareRequest(s.core.now(), q)
@@ -284,8 +284,8 @@ func (s *Space) readRemote(ctx context.Context, q readRequest) (readReply, error
 // Within each group, the nearest is first.
 func (s *Space) rankHolders(holders []ident.BoxID) []ident.BoxID {
 	var first, rest []ident.BoxID
-	for _, box := range s.core.peers.SortByRTT(holders) {
-		if s.core.circle.canCallLevel2(box) {
+	for _, box := range s.core.peerTracker.SortByRTT(holders) {
+		if s.core.circleReader.canCallLevel2(box) {
 			first = append(first, box)
 		} else {
 			rest = append(rest, box)
@@ -337,7 +337,7 @@ func (s *Space) hedgedRead(ctx context.Context, q readRequest, boxes []ident.Box
 func (s *Space) readFromBox(ctx context.Context, q readRequest, box ident.BoxID) (r readReply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
-	if s.core.circle.boxLevel(box) < 2 {
+	if s.core.circleReader.boxLevel(box) < 2 {
 		if q.ShownToken = nil; q.RequiredToken != nil {
 			return r, fmt.Errorf("%w at %s, which cannot check read tokens", errReplicaBehind, box.Short())
 		}
@@ -385,7 +385,7 @@ func (s *Space) readRequirements(recent bool) (index uint64, own [][]byte) {
 func (s *Space) recordSeenIndex(asked, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if index > 0 && s.seenIndex == asked { // index may be lower than asked, if asked is from a diverged history
+	if index > 0 && s.seenIndex == asked { // accept an index below asked, which happens if asked came from a diverged history
 		s.seenIndex = index
 	}
 	s.seenIndex = max(s.seenIndex, index)

@@ -25,21 +25,22 @@ var (
 	ErrTokenLost = errors.New("the read token covers writes that are lost or cannot be verified")
 )
 
-// readTokenTracker remembers what recent reads of a space have shown, so that [Space.ReadToken]
-// still covers that data, and reads never show less than [Space.CheckReadToken] has promised.
-// Without it, a later read could show older data when a new leader removes entries from the log, a
-// replica is restored from a backup, or a different box answers.
+// readTokenTracker remembers two things about a space. The first is the data that recent reads
+// returned, so that [Space.ReadToken] still covers it. The second is the data that
+// [Space.CheckReadToken] has confirmed to be visible, so that no later read returns anything older.
+// Without the tracker, reads could go back in time when a new leader removes entries from the log,
+// a replica is restored from a backup, or a different box answers.
 type readTokenTracker struct {
 	lastRemoteBarrier atomic.Pointer[time.Time] // time of the last barrier on another box
 
 	mu                sync.Mutex       // guards the fields below
-	guaranteed        readTokenWindow  // data promised by CheckReadToken or by a barrier on another box; no read may show less
+	guaranteedTokens  readTokenWindow  // data that CheckReadToken or a remote read barrier confirmed as visible; later reads must include it
 	guaranteeCount    uint64           // number of additions to guaranteed
-	verifiedSource    viewSource       // a source that is known to show all of guaranteed
+	verifiedSource    viewSource       // a source of read views that is known to include all data in the guaranteed field
 	shownLocally      readTokenWindow  // data shown by local replicas, not including this box's pending writes
 	lastRecordedView  viewKey          // the view that was last added to shownLocally
 	shownRemotely     readTokenWindow  // data shown by other boxes
-	lastRemoteToken   decodedReadToken // shown by the last other box that answered
+	lastRemoteToken   decodedReadToken // read token from the last reply of another box
 	remoteUpdateCount uint64           // number of additions to shownRemotely
 	resolvedWrites    []writeRange     // writes that completed without a local replica and that no other box's reply has shown yet
 	holderPartitioned bool             // the last other box that answered reported that it is partitioned
@@ -87,7 +88,7 @@ func (m *readTokenWindow) add(now time.Time, e decodedReadToken, join func(a, b 
 	m.newer, m.newerUsed = join(m.newer, e), true
 }
 
-func (m *readTokenWindow) all(now time.Time, join func(a, b decodedReadToken) decodedReadToken) decodedReadToken {
+func (m *readTokenWindow) combinedToken(now time.Time, join func(a, b decodedReadToken) decodedReadToken) decodedReadToken {
 	m.expire(now)
 	return join(m.older, m.newer)
 }
@@ -105,12 +106,12 @@ func (s *Space) ReadToken(ctx context.Context) (ReadToken, error) {
 	}
 	if rep := s.servingReplica(); rep != nil {
 		var e decodedReadToken
-		if s.withReadView(rep, func(v readView) error { e = s.shownToken(v); return nil }) == nil { // on error, reads go to other boxes too
+		if s.withReadView(rep, func(v readView) error { e = s.shownToken(v); return nil }) == nil { // on error, fall through to the token for remote reads, since reads then go to other boxes too
 			return e.toReadToken(), nil
 		}
 	}
 	var ids []catalog.WriteID
-	for _, w := range s.outbox.VisibleWrites() { // read before recentlyShown, which includes any write that completes in between
+	for _, w := range s.outbox.VisibleWrites() { // read the pending writes first: a write that completes afterwards is then covered by recentlyShown
 		ids = append(ids, w.ID)
 	}
 	local, remote := s.readTokens.recentlyShown(s.core.now(), true)
@@ -131,28 +132,29 @@ func (s *Space) shownToken(v readView) decodedReadToken {
 	return e
 }
 
-// recentlyShown returns two read tokens: local covers what local replicas have shown recently, and
-// remote covers what other boxes have shown or were sent as writes. readsAreRemote means that other
-// boxes currently answer the reads. In that case, remote also covers their last reply, however old
-// it is.
+// recentlyShown returns two read tokens. local covers the data that local replicas have recently
+// returned to readers. remote covers the data that other boxes have recently returned, and the
+// writes that this box completed through them. readsAreRemote means that other boxes currently
+// answer the reads. In that case, remote also covers their last reply, however old it is.
 func (m *readTokenTracker) recentlyShown(now time.Time, readsAreRemote bool) (local, remote decodedReadToken) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	remote = m.shownRemotely.all(now, decodedReadToken.unionAcrossHistories)
+	remote = m.shownRemotely.combinedToken(now, decodedReadToken.unionAcrossHistories)
 	if readsAreRemote {
 		remote = remote.unionAcrossHistories(m.lastRemoteToken).union(decodedReadToken{uncommittedWrites: m.resolvedWrites})
 	}
-	return m.shownLocally.all(now, decodedReadToken.union), remote
+	return m.shownLocally.combinedToken(now, decodedReadToken.union), remote
 }
 
-// CheckReadToken returns nil only if local reads show everything that a token covers, or whatever
-// has replaced it since. From then on, [Space.ReadToken] covers it too. If this box later falls
-// behind the token, its reads fail instead of showing less, for at least 15 seconds. Otherwise
-// CheckReadToken returns [ErrBehindToken] or [ErrTokenLost]. It also returns the latter for a token
-// of another space.
+// CheckReadToken returns nil only if local reads include all data that the token covers, or newer
+// data that has replaced it. Otherwise it returns [ErrBehindToken] or [ErrTokenLost]. It also
+// returns the latter for a token of another space.
 //
-// A positive result needs no other box, unless there is no local replica. Before it returns an
-// error, it asks the other boxes that are reachable, for at most a few seconds.
+// After a successful check, [Space.ReadToken] covers that data too. If this box then loses some of
+// it, its reads fail instead of returning older data, for at least 15 seconds.
+//
+// A successful check needs no other box, unless there is no local replica. Before it returns an
+// error, the method asks the other boxes that are reachable, for at most a few seconds.
 func (s *Space) CheckReadToken(ctx context.Context, m ReadToken) error {
 	e, ok := decodeReadToken([]byte(m.packed))
 	if !ok || e.space != s.id || e.outboxBootID == unverifiableBootID {
@@ -204,14 +206,14 @@ func (s *Space) checkWithBarrier(ctx context.Context, rep *replica, covers func(
 // either here or on the box that accepted it. A box that has left the circle does not count.
 // Neither does a box that is online but whose software is too old to answer the question.
 func (s *Space) mayBePending(ctx context.Context, ranges []writeRange) bool {
-	return s.outboxHasAny(ranges) || slices.ContainsFunc(s.core.peers.OtherMembers(), func(box ident.BoxID) bool {
+	return s.outboxHasAny(ranges) || slices.ContainsFunc(s.core.peerTracker.OtherMembers(), func(box ident.BoxID) bool {
 		tag := boxIDHashPrefixOf(box)
 		switch {
 		case !slices.ContainsFunc(ranges, func(s writeRange) bool { return s.writer.boxIDHashPrefix == tag }):
 			return false
-		case !s.core.peers.IsOnline(box):
+		case !s.core.peerTracker.IsOnline(box):
 			return true
-		case s.core.circle.boxLevel(box) < 2:
+		case s.core.circleReader.boxLevel(box) < 2:
 			return false
 		}
 		_, err := s.readFromBox(ctx, readRequest{Shard: s.id, Kind: readOutboxQuery, RequiredToken: decodedReadToken{uncommittedWrites: ranges}.encode()}, box)
@@ -228,18 +230,18 @@ func (s *Space) outboxHasAny(ranges []writeRange) bool {
 func (m *readTokenTracker) guarantee(now time.Time, e decodedReadToken, by viewSource) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.guaranteed.add(now, e, decodedReadToken.union)
+	m.guaranteedTokens.add(now, e, decodedReadToken.union)
 	if m.guaranteeCount++; m.verifiedSource != by {
 		m.verifiedSource = viewSource{}
 	}
 }
 
 // admitView is called for each view from which a local read is answered. It returns false if the
-// view lacks data that an earlier token check or barrier promised to readers. The read must then
-// fail.
+// view lacks data that an earlier [Space.CheckReadToken] or [Space.Barrier] confirmed to be
+// visible. The read must then fail.
 func (m *readTokenTracker) admitView(now time.Time, v readView) bool {
 	m.mu.Lock()
-	required, guaranteeCount, known := m.guaranteed.all(now, decodedReadToken.union), m.guaranteeCount, m.verifiedSource == v.source()
+	required, guaranteeCount, known := m.guaranteedTokens.combinedToken(now, decodedReadToken.union), m.guaranteeCount, m.verifiedSource == v.source()
 	m.mu.Unlock()
 	// mutant: let local reads return older state than before
 	if !known && v.hasRegressed(required) {

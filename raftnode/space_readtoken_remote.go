@@ -14,8 +14,9 @@ import (
 
 // This file implements read tokens and read barriers on a box that has no replica of a space, and
 // therefore reads from the boxes that have one. From format level 2 on, those boxes return with
-// each reply a read token for the data that they showed. They never send a reply that shows less
-// than the asking box has promised to its readers.
+// each reply a read token that describes the data from which they answered. A request also names
+// the data that the asking box has confirmed to its readers as visible, in a token check or a
+// barrier. A replica that lacks any of that data answers with an error instead of older data.
 
 // Barrier waits until subsequent local reads show everything that was committed at the time of the
 // call, which makes them linearizable. It needs a quorum (Raft's ReadIndex), and retries until ctx
@@ -55,8 +56,8 @@ func (s *Space) remoteBarrier(ctx context.Context) error {
 }
 
 // allowsFallback reports whether a damaged local replica may answer reads as a last resort. It may
-// not do so shortly after a [Space.Barrier] through another box, because it may lack writes that
-// the barrier promised to show.
+// not do so shortly after a [Space.Barrier] through another box, because reads after a barrier must
+// include all writes committed before it, and the damaged replica may lack some.
 func (m *readTokenTracker) allowsFallback(now time.Time) bool {
 	passed := m.lastRemoteBarrier.Load()
 	return passed == nil || now.Sub(*passed) >= tokenRetention
@@ -69,8 +70,8 @@ func (s *Space) Partitioned() bool {
 	if rep := s.localReplica(); rep != nil {
 		return rep.isPartitioned()
 	}
-	if holders := s.core.circle.holders(s.id); !slices.ContainsFunc(holders, s.core.peers.MayBeOnline) {
-		return len(holders) > 0 && !s.core.circle.isSpaceLost(s.id) // for a lost space, Barrier fails with ErrSpaceLost instead
+	if holders := s.core.circleReader.otherReplicaHolders(s.id); !slices.ContainsFunc(holders, s.core.peerTracker.MayBeOnline) {
+		return len(holders) > 0 && !s.core.circleReader.isSpaceLost(s.id) // for a lost space, Barrier fails with ErrSpaceLost instead
 	}
 	s.readTokens.mu.Lock()
 	partitioned, answeredAt := s.readTokens.holderPartitioned, s.readTokens.holderAnsweredAt
@@ -80,12 +81,12 @@ func (s *Space) Partitioned() bool {
 
 // reachesMostVoters reports whether a majority of the voters in the placement may be reachable.
 func (s *Space) reachesMostVoters() bool {
-	p, _ := s.core.circle.placement(s.id)
+	p, _ := s.core.circleReader.placement(s.id)
 	margin := 0
 	for _, r := range p.Replicas {
 		switch {
 		case r.Role != placement.Voter:
-		case s.core.peers.MayBeOnline(r.Box):
+		case s.core.peerTracker.MayBeOnline(r.Box):
 			margin++
 		default:
 			margin--
@@ -114,17 +115,17 @@ func (s *Space) checkTokenRemotely(ctx context.Context, e decodedReadToken) erro
 }
 
 // prepareRequest adds two read tokens to q, for boxes at format level 2: one for the data that the
-// reply must include, and one for what other boxes have shown so far. The caller passes updateCount
-// to recordReply, which uses it to detect concurrent replies.
+// reply must include, and one for the data that other boxes have returned to this box so far. The
+// caller passes updateCount to recordReply, which uses it to detect concurrent replies.
 func (m *readTokenTracker) prepareRequest(now time.Time, q readRequest) (_ readRequest, updateCount uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// mutant: let remote reads return older state than before
-	if required := m.guaranteed.all(now, decodedReadToken.union); q.Kind != readCheckToken && !q.needsBarrier && !required.isEmpty() {
+	if required := m.guaranteedTokens.combinedToken(now, decodedReadToken.union); q.Kind != readCheckToken && !q.needsBarrier && !required.isEmpty() {
 		q.RequiredToken = required.encode()
 	}
-	q.AllowStale = q.AllowStale && !m.guaranteed.newerUsed && !m.guaranteed.olderUsed
-	q.ShownToken = m.shownRemotely.all(now, decodedReadToken.unionAcrossHistories).toReadToken().bytes()
+	q.AllowStale = q.AllowStale && !m.guaranteedTokens.newerUsed && !m.guaranteedTokens.olderUsed
+	q.ShownToken = m.shownRemotely.combinedToken(now, decodedReadToken.unionAcrossHistories).toReadToken().bytes()
 	return q, m.remoteUpdateCount
 }
 

@@ -257,7 +257,7 @@ func TestReadToken_OverflowIsValidOnlyAtItsBox(t *testing.T) {
 		f.put("a", "taken", "1")
 		f.isolate("a")
 		refused := f.conditionalPutOp("a", "taken", "2")
-		refused.Precondition = catalog.Condition{MustNotExist: true}
+		refused.Precondition = catalog.Precondition{MustNotExist: true}
 		for i := range 150 {
 			f.put("a", fmt.Sprint(i), "3")
 			f.writeOp("a", refused)

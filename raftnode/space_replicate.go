@@ -33,7 +33,7 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	m := s.membership()
 	var holders []ident.ReplicaID
 	// mutant: commit a write before its chunks are replicated
-	isLocal := s.core.contents.hasAllChunks(hs) // this box may lack the chunks of a copied file
+	isLocal := s.core.contentStore.hasAllChunks(hs) // this box may lack the chunks of a copied file
 	if isLocal {
 		holders = m.ReplicasOnBox(s.core.cfg.Box)
 	}
@@ -45,10 +45,10 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	if err == nil {
 		return holders, nil
 	}
-	if len(holders) > 0 && !s.core.contents.lacksFreeSpaceFor(s.id, *c) { // fetch the chunks, so that this box can complete the majority in the next attempt
-		_ = s.core.contents.fetchMissing(ctx, s.id, s.core.circle.fetchSources(s.id, m.BoxesOfReplicas(holders)), hs)
+	if len(holders) > 0 && !s.core.contentStore.lacksFreeSpaceFor(s.id, *c) { // fetch the chunks, so that this box can complete the majority in the next attempt
+		_ = s.core.contentStore.fetchMissing(ctx, s.id, s.core.circleReader.fetchSources(s.id, m.BoxesOfReplicas(holders)), hs)
 	}
-	if !isLocal && err == ErrPartitioned { // there was no other box to ask
+	if !isLocal && err == ErrPartitioned { // no box was reachable to supply the chunks that this box lacks, so also report them as missing
 		err = fmt.Errorf("%w: %w", ErrPartitioned, chunk.ErrMissing)
 	}
 	return nil, err
@@ -61,7 +61,7 @@ type pushFunc func(ctx context.Context, to ident.BoxID, alternatives []ident.Box
 // smallContentPush returns the pushFunc for a small file, whose chunk is sent in a batch with those
 // of other small files to save round trips.
 func (s *Space) smallContentPush(c manifest.Content) pushFunc {
-	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.core.cfg.Chunks.TakeRecentlyAdded(c.Chunks[0])}
+	p := chunksync.SmallChunk{Hash: c.Chunks[0], Size: c.Size, SendEagerly: s.core.cfg.ChunkStore.TakeRecentlyAdded(c.Chunks[0])}
 	return func(ctx context.Context, to ident.BoxID, _ []ident.BoxID) error {
 		return s.chunkBatchPusher.Push(ctx, to, p)
 	}
@@ -77,7 +77,7 @@ func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get ch
 		}
 	}
 	return func(ctx context.Context, to ident.BoxID, alternatives []ident.BoxID) error {
-		return s.core.pusher.push(ctx, pushRoute{s.id, to, alternatives, slices.Concat(alternatives, learners), get}, hs)
+		return s.core.chunkPusher.push(ctx, pushRoute{s.id, to, alternatives, slices.Concat(alternatives, learners), get}, hs)
 	}
 }
 
@@ -88,14 +88,14 @@ func (s *Space) largeContentPush(m confstate.Membership, hs []chunk.Hash, get ch
 func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, holders []ident.ReplicaID, all bool, push pushFunc) ([]ident.ReplicaID, error) {
 	ctx, cancel := context.WithCancel(chunksync.WithSpace(ctx, s.id))
 	defer cancel()
-	if s.core.circle.isKeeperSpace(s.id) {
+	if s.core.circleReader.isKeeperSpace(s.id) {
 		ctx = transport.WithKeeperTraffic(ctx)
 	}
 	type pushResult struct {
 		box ident.BoxID
 		err error
 	}
-	to, last := s.core.pusher.rankTargets(s.otherVoterBoxes(m)), ErrPartitioned
+	to, last := s.core.chunkPusher.rankTargets(s.otherVoterBoxes(m)), ErrPartitioned
 	var sending []ident.ReplicaID
 	results := make(chan pushResult, len(to))
 	for !m.IsMajority(holders) {
@@ -116,7 +116,7 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 		case p.err == nil:
 			holders = append(holders, m.ReplicasOnBox(p.box)...)
 		case errors.Is(p.err, errTargetSlow): // the slow box may turn out to be the only option
-			to = s.core.pusher.rankTargets(slices.Concat(to, []ident.BoxID{p.box}))
+			to = s.core.chunkPusher.rankTargets(slices.Concat(to, []ident.BoxID{p.box}))
 		case !errors.Is(last, chunksync.ErrPeerDiskFull): // keep a disk-full error, because that can be remedied
 			last = fmt.Errorf("%w: %w", ErrPartitioned, p.err)
 		}
@@ -134,7 +134,7 @@ func (s *Space) otherVoterBoxes(m confstate.Membership) []ident.BoxID {
 		}
 	}
 	slices.Sort(boxes)
-	return s.core.peers.SortByRTT(slices.Compact(boxes))
+	return s.core.peerTracker.SortByRTT(slices.Compact(boxes))
 }
 
 // membership returns the space's replicas as this box knows them, from the local replica or else
@@ -144,7 +144,7 @@ func (s *Space) membership() confstate.Membership {
 		return *rep.Membership()
 	}
 	m := confstate.EmptyMembership()
-	p, _ := s.core.circle.placement(s.id)
+	p, _ := s.core.circleReader.placement(s.id)
 	for _, r := range p.Replicas {
 		m.BoxByReplica[r.ID] = r.Box
 		if r.Role == placement.Voter {

@@ -55,7 +55,7 @@ func (s *Space) treeSize(ctx context.Context, dirPath string, e catalog.Entry) (
 		}
 		more = len(list) == maxListRows
 	}
-	if now, err := s.Stat(ctx, dirPath); err == nil && now.Digest == e.Digest { // if the directory changed during the listing, the sum may be inconsistent
+	if now, err := s.Stat(ctx, dirPath); err == nil && now.SubtreeDigest == e.SubtreeDigest { // cache the sum only if the directory did not change during the listing
 		s.dirSizes.put(e, bytes)
 	}
 	return bytes, nil
@@ -65,7 +65,7 @@ func (z *dirSizeCache) get(dir catalog.Entry) (int64, bool) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	known, ok := z.byDir[dir.Node]
-	return known.bytes, ok && known.digest == dir.Digest
+	return known.bytes, ok && known.digest == dir.SubtreeDigest
 }
 
 func (z *dirSizeCache) put(dir catalog.Entry, bytes int64) {
@@ -74,5 +74,5 @@ func (z *dirSizeCache) put(dir catalog.Entry, bytes int64) {
 	if z.byDir == nil || len(z.byDir) >= maxCachedDirSizes {
 		z.byDir = map[catalog.NodeID]dirSize{}
 	}
-	z.byDir[dir.Node] = dirSize{dir.Digest, bytes}
+	z.byDir[dir.Node] = dirSize{dir.SubtreeDigest, bytes}
 }

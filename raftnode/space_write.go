@@ -42,8 +42,8 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if err := s.errIfLost(); err != nil {
 		return out, 0, err
 	}
-	if minCopies > 1 && (s.isReplicaPartitioned() || s.membership().MinQuorumHouses(s.core.peers.HouseOf) < minCopies) {
-		return out, 0, ErrNotEnoughHouses // before anything is stored
+	if minCopies > 1 && (s.isReplicaPartitioned() || s.membership().MinQuorumHouses(s.core.peerTracker.HouseOf) < minCopies) {
+		return out, 0, ErrNotEnoughHouses // fail before the write is stored anywhere, so that it cannot take effect later
 	}
 	if err := s.checkQuotaForCopy(author, op.Content); err != nil {
 		return out, 0, err
@@ -70,7 +70,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 	defer ticker.Stop()
 	for waiting := forwarded || !s.isReplicaPartitioned(); waiting; {
 		select {
-		case <-p.Resolved():
+		case <-p.ResolvedChan():
 			res := p.WaitForResult()
 			if minCopies > res.DurableCopies {
 				return res.WriteOutcome, res.DurableCopies, ErrNotEnoughHouses
@@ -87,7 +87,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 		}
 	}
 	err := p.Persist()
-	out := catalog.Outcome{Status: catalog.Done, Version: p.ID}
+	out := catalog.Outcome{Status: catalog.Done, VersionID: p.ID}
 	switch {
 	case err != nil:
 		return out, 0, fmt.Errorf("store write: %w", err)
@@ -115,7 +115,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 func (s *Space) tentativeOutcome(p *outbox.PendingWrite, out catalog.Outcome) catalog.Outcome {
 	if rep := s.servingReplica(); rep != nil {
 		_ = s.withView(rep, func(v catalog.View) error { // the write is stored, whether or not the state is readable now
-			if local, ok := v.Outcome(p.ID); ok {
+			if local, ok := v.WriteOutcome(p.ID); ok {
 				out = local
 			}
 			return nil
@@ -131,14 +131,14 @@ func (s *Space) tentativeOutcome(p *outbox.PendingWrite, out catalog.Outcome) ca
 // its place in the order of those writes. needsCommit means that the write must not be acknowledged
 // before it is committed.
 func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit bool) (*outbox.PendingWrite, error) {
-	level, now := s.level(), int64(0)
+	level, now := s.formatLevel(), int64(0)
 	if op.Kind.MinLevel() > level {
 		return nil, ErrOutdatedBox
 	}
 	if rep := s.servingReplica(); rep != nil {
 		now, op.SeenSubtreeWriteCount = rep.catalogClock().CatalogTime, s.seenArrivals(rep, op)
 	}
-	w := catalog.Write{Author: author, HouseName: s.core.circle.houseName(), Op: op, AcceptedAt: now}
+	w := catalog.Write{Author: author, HouseName: s.core.circleReader.houseName(), Op: op, AcceptedAt: now}
 	return s.outbox.Accept(w, level, s.currentEra(), needsCommit)
 }
 
@@ -163,11 +163,11 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 		if !s.sendWindow.acquire(nodeCtx) { // held for one attempt only, so that a stuck write does not block others
 			return
 		}
-		w := p.ForProposal(s.level(), s.isReplicaPartitioned())
+		w := p.ForProposal(s.formatLevel(), s.isReplicaPartitioned())
 		w.DependsOn = after
 		res, err := s.proposeWrite(nodeCtx, w)
 		s.sendWindow.release(err == nil && !res.NeedsRetry())
-		if err == nil && !res.NeedsRetry() && (s.acceptOutcome(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.core.circle.isSpacePurged(s.id)) {
+		if err == nil && !res.NeedsRetry() && (s.acceptOutcome(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.core.circleReader.isSpacePurged(s.id)) {
 			s.finishWrite(nodeCtx, p, res)
 			s.reportUnexpectedOutcome(p, res.WriteOutcome)
 			return
@@ -194,7 +194,7 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 // remembers the write, it reports the original outcome. Otherwise it does not apply the write,
 // because no replica has the chunks.
 func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result, error) {
-	if s.core.circle.isSpacePurged(s.id) {
+	if s.core.circleReader.isSpacePurged(s.id) {
 		return entry.Result{WriteOutcome: catalog.Outcome{Status: catalog.NotFound}}, nil
 	}
 	holders, err := s.replicateChunks(ctx, w.Op.Content)
@@ -220,7 +220,7 @@ func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result
 // the journal. A crash therefore cannot hide it from readers on this box.
 func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res entry.Result) {
 	rep := s.localReplica()
-	lags := rep != nil && (rep.AppliedIndex() < res.WriteOutcome.Index || res.WriteOutcome.Index > 0 && s.localStateLacks(p.ID))
+	lags := rep != nil && (rep.AppliedIndex() < res.WriteOutcome.LogIndex || res.WriteOutcome.LogIndex > 0 && s.localStateLacks(p.ID))
 	era := s.currentEra()
 	if lags {
 		if err := p.Persist(); err != nil {
@@ -229,7 +229,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	}
 	if rep == nil { // record the write before Resolve removes it from the pending writes, so that readers never miss it
 		s.mu.Lock()
-		s.seenIndex = max(s.seenIndex, res.WriteOutcome.Index)
+		s.seenIndex = max(s.seenIndex, res.WriteOutcome.LogIndex)
 		s.recentWrites = append(s.recentWrites[max(0, len(s.recentWrites)-maxRecentWrites+1):], p.Write)
 		s.mu.Unlock()
 		s.readTokens.recordResolvedWrite(s.core.now(), p.ID, res.WriteOutcome)
@@ -237,8 +237,8 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	p.Resolve(res, lags)
 	s.notifyChanged()
 	switch {
-	case !lags || !s.waitForLocalApply(nodeCtx, res.WriteOutcome.Index):
-	case s.currentEra() != era || s.localStateLacks(p.ID): // the boxes that committed it may have been lost before this box got it
+	case !lags || !s.waitForLocalApply(nodeCtx, res.WriteOutcome.LogIndex):
+	case s.currentEra() != era || s.localStateLacks(p.ID): // propose it again: the boxes that committed the write may have been lost before it reached this replica
 		sleepCtx(nodeCtx, minRetryDelay)
 		if again := p.Requeue(); again != nil { // proposing again is safe, because writes are deduplicated by ID
 			s.startSending(again)
@@ -254,7 +254,7 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 // localStateLacks reports whether there is a local state and it has no outcome for the write.
 func (s *Space) localStateLacks(id catalog.WriteID) (lacks bool) {
 	if rep := s.localReplica(); rep != nil {
-		_ = rep.State.View(func(r kv.Reader) error { // an unreadable state is treated like no state
+		_ = rep.StateStore.View(func(r kv.Reader) error { // an unreadable state is treated like no state
 			lacks = !catalog.View{Reader: r}.IsCommitted(id)
 			return nil
 		})
@@ -266,7 +266,7 @@ func (s *Space) localStateLacks(id catalog.WriteID) (lacks bool) {
 // a single read transaction, because hundreds of writes may be pending.
 func (s *Space) uncommittedBytes() (bytes int64) {
 	if rep, ps := s.localReplica(), s.outbox.PendingWrites(); rep != nil {
-		_ = rep.State.View(func(r kv.Reader) error { // an unreadable state is treated like no state
+		_ = rep.StateStore.View(func(r kv.Reader) error { // an unreadable state is treated like no state
 			for _, p := range ps {
 				if p.Op.Content != nil && !(catalog.View{Reader: r}).IsCommitted(p.ID) {
 					bytes += p.Op.Content.Size
@@ -292,7 +292,7 @@ func (s *Space) waitForLocalApply(nodeCtx context.Context, index uint64) bool {
 		}
 		waitCtx, cancel := context.WithTimeout(nodeCtx, proposeTimeout)
 		err := rep.waitForIndex(waitCtx, index)
-		if cancel(); err == nil || errors.Is(waitCtx.Err(), context.DeadlineExceeded) && s.localReplica() == rep { // an index from a diverged history may never be reached
+		if cancel(); err == nil || errors.Is(waitCtx.Err(), context.DeadlineExceeded) && s.localReplica() == rep { // give up after the timeout, because an index from a diverged history may never be reached
 			return true
 		}
 		if s.core.replicas.get(s.id) != rep {
@@ -310,12 +310,12 @@ func (s *Space) currentEra() uint64 {
 	if rep := s.core.replicas.get(s.id); rep != nil && rep.AppliedIndex() > 0 {
 		return rep.Membership().Era
 	}
-	return s.core.circle.placedEra(s.id)
+	return s.core.circleReader.placedEra(s.id)
 }
 
-// proposeRecoveredWrites proposes recovered writes that no local caller has seen or is waiting for.
-// It skips those whose file content is not stored locally.
+// proposeRecoveredWrites proposes again writes that were recovered from the Raft log, and that no
+// local caller has seen or is waiting for. It skips those whose file content is not stored locally.
 func (s *Space) proposeRecoveredWrites(ws []catalog.Write) {
-	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.core.contents.hasContent(w.Op.Content) })
+	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.core.contentStore.hasContent(w.Op.Content) })
 	s.startSending(s.outbox.AddRecoveredWrites(ws, false)...)
 }

@@ -33,7 +33,7 @@ type spaceRegistry struct {
 func newSpaceRegistry(b *nodeCore, l *raftLoop, s *entryProposer, d *eventLogger) *spaceRegistry {
 	return &spaceRegistry{
 		core: b, loop: l, proposer: s, eventLog: d, byID: map[ident.ShardID]*Space{}, uploads: uploadRegistry{active: map[*upload]bool{}},
-		outboxConfig:      outbox.Config{Box: b.cfg.Box, Dir: b.cfg.Dir, FS: b.cfg.FS, Logger: b.log, Now: b.cfg.Now},
+		outboxConfig:      outbox.Config{Box: b.cfg.Box, Dir: b.cfg.Dir, FS: b.cfg.JournalFS, Logger: b.log, Now: b.cfg.Now},
 		nameIndexRequests: make(chan ident.ShardID, 1),
 	}
 }
@@ -49,7 +49,7 @@ func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 			id: id, changeCh: make(chan struct{}),
 		}
 		s.chunkBatchPusher = ss.core.chunkSync.NewBatchPusher(s.getChunk, s.core.spawn)
-		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, FormatLevel: s.level, PredictStatuses: s.predictStatuses})
+		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, FormatLevel: s.formatLevel, PredictStatuses: s.predictStatuses})
 		if ss.closed {
 			s.close()
 		}
@@ -68,10 +68,10 @@ func (ss *spaceRegistry) all() map[ident.ShardID]*Space {
 // openJournals loads the journals, the files in which this box stores each space's pending writes,
 // and reports those that are corrupt.
 func (ss *spaceRegistry) openJournals() error {
-	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.core.recovery.Outbox)
+	quarantined, err := outbox.LoadJournals(ss.outboxConfig, ss.core.recoverer.OutboxForSpace)
 	for _, j := range quarantined {
-		d := QuarantinedJournal{Space: j.Space, File: j.FileName, RecoveredWriteCount: j.RecoveredWriteCount, LostFileNames: j.LostFileNames}
-		ss.core.health.addQuarantined(d)
+		d := QuarantinedJournal{Space: j.Space, FileName: j.FileName, RecoveredWriteCount: j.RecoveredWriteCount, LostFileNames: j.LostFileNames}
+		ss.core.healthTracker.addQuarantined(d)
 		ss.eventLog.retryUntilReported(func(ctx context.Context) error { return ss.eventLog.reportUnsentWrites(ctx, d) })
 	}
 	return err
@@ -91,7 +91,7 @@ func (ss *spaceRegistry) adoptLogTails() error {
 		if err != nil {
 			return fmt.Errorf("log of space %s: %w", shard, err)
 		}
-		rep.unappliedLogWrites() // fills a cache that keeps visible the entries that were applied but not flushed before the restart
+		rep.unappliedLogWrites() // caches the unapplied writes, so that readers still see those applied but not flushed before the restart
 		ss.Space(shard).outbox.AddRecoveredWrites(ws, true)
 	}
 	return nil
@@ -102,7 +102,7 @@ func (ss *spaceRegistry) adoptLogTails() error {
 func (ss *spaceRegistry) resumePendingWrites() {
 	for _, s := range ss.all() {
 		for _, p := range s.outbox.PendingWrites() {
-			if !s.outbox.IsCurrentIncarnation(p.ID.Incarnation) { // the writes of this run are already being sent
+			if !s.outbox.IsCurrentIncarnation(p.ID.Incarnation) { // only writes from before the restart; those accepted since are already being sent
 				s.startSending(p)
 			}
 		}
@@ -112,12 +112,12 @@ func (ss *spaceRegistry) resumePendingWrites() {
 // deleteQuarantined deletes a quarantined file.
 func (ss *spaceRegistry) deleteQuarantined(d QuarantinedJournal) (err error) {
 	if d.inShardsDir {
-		err = atomicfile.Remove(ss.core.replicaDir.Path(d.File))
+		err = atomicfile.Remove(ss.core.replicaDir.Path(d.FileName))
 	} else {
-		err = ss.outboxConfig.DiscardDamagedJournal(d.File)
+		err = ss.outboxConfig.DiscardDamagedJournal(d.FileName)
 	}
 	if err == nil {
-		ss.core.health.removeQuarantined(d)
+		ss.core.healthTracker.removeQuarantined(d)
 	}
 	return err
 }

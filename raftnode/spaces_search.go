@@ -58,10 +58,10 @@ func (ss *spaceRegistry) runNameIndexer(ctx context.Context) {
 
 func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
 	rep, path := ss.Space(shard).localReplica(), ss.core.replicaDir.ShardPath(shard, statedir.SuffixNameIndex)
-	if rep == nil || ss.core.cfg.Chunks.SpaceDeficit(nameIndexMinFreeBytes) > 0 {
+	if rep == nil || ss.core.cfg.ChunkStore.SpaceDeficit(nameIndexMinFreeBytes) > 0 {
 		return 0
 	}
-	err := rep.State.View(func(r kv.Reader) (err error) {
+	err := rep.StateStore.View(func(r kv.Reader) (err error) {
 		written, err = nameindex.Rebuild(rep.replicaCtx, path, catalog.View{Reader: r})
 		return err
 	})

@@ -26,7 +26,7 @@ func TestSearch_BuildsNameIndexForLargeSpace(t *testing.T) {
 		mkdir := func() {
 			index++
 			w := catalog.Write{ID: catalog.WriteID{Box: "other", Incarnation: 1, Seq: index}, Time: 1, Op: catalog.Op{Kind: catalog.Mkdir, Name: fmt.Sprint("folder ", index)}}
-			mustApplyWrite(t, rep, index, w.ForLevel(catalog.Level))
+			mustApplyWrite(t, rep, index, w.ForLevel(catalog.LatestFormatLevel))
 		}
 		search := func(want int) (file []byte) {
 			t.Helper()

@@ -10,38 +10,38 @@ import (
 	"redhen/raftnode/fsm/entry"
 )
 
-// runCatalogTidy proposes Cleanup writes in the spaces that this box leads, for the housekeeping
+// runSpaceCleanup proposes Cleanup writes in the spaces that this box leads, for the housekeeping
 // that no user write triggers: upgrading to the circle's format level, converting the keys of file
 // names, advancing the space's replicated clock, and purging expired data. The spaces take turns,
 // one write each, and users' writes are interleaved with them.
-func (ss *spaceRegistry) runCatalogTidy(ctx context.Context) {
+func (ss *spaceRegistry) runSpaceCleanup(ctx context.Context) {
 	last := map[ident.ShardID]catalog.WriteID{}
-	ss.core.activity.poll(ctx, catalogTidyInterval, func() bool {
-		for ss.tidyAll(ctx, last) {
+	ss.core.activitySignal.poll(ctx, spaceCleanupPollInterval, func() bool {
+		for ss.proposeDueCleanups(ctx, last) {
 		}
-		return ss.hasPendingTidy()
+		return ss.hasPendingCleanup()
 	})
 }
 
-// hasPendingTidy reports whether a space that this box leads still needs a Cleanup write, so that
+// hasPendingCleanup reports whether a space that this box leads still needs a Cleanup write, so that
 // the caller must try again later.
-func (ss *spaceRegistry) hasPendingTidy() bool {
+func (ss *spaceRegistry) hasPendingCleanup() bool {
 	for shard, rep := range ss.core.replicas.all() {
-		if shard != ident.CircleShard && rep.isLeader() && rep.needsTidy() {
+		if shard != ident.CircleShard && rep.isLeader() && rep.needsCleanupWrite() {
 			return true
 		}
 	}
 	return false
 }
 
-// tidyAll proposes one Cleanup write in each space that this box leads and that needs one, and
+// proposeDueCleanups proposes one Cleanup write in each space that this box leads and that needs one, and
 // reports whether any was committed. last holds the ID of the previous Cleanup write of each space.
-func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]catalog.WriteID) (stepped bool) {
+func (ss *spaceRegistry) proposeDueCleanups(ctx context.Context, last map[ident.ShardID]catalog.WriteID) (stepped bool) {
 	reps := ss.core.replicas.all()
 	delete(reps, ident.CircleShard)
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
 		rep, id := reps[shard], last[shard]
-		if !rep.isLeader() || !rep.needsTidy() || rep.isPartitioned() || rep.failure() != nil || ss.core.cfg.RaftLog.IsDiskFull() || ss.Space(shard).level() < catalog.Level {
+		if !rep.isLeader() || !rep.needsCleanupWrite() || rep.isPartitioned() || rep.failure() != nil || ss.core.cfg.RaftLog.IsDiskFull() || ss.Space(shard).formatLevel() < catalog.LatestFormatLevel {
 			continue
 		}
 		if era := rep.Membership().Era; id.IsZero() || !entry.IsIncarnationOfEra(id.Incarnation, era) {
@@ -49,9 +49,9 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 		}
 		id.Seq++
 		last[shard] = id
-		if err := ss.proposeTidy(ctx, shard, id); err != nil {
+		if err := ss.proposeCleanupWrite(ctx, shard, id); err != nil {
 			ss.core.log.Debug("cannot propose catalog cleanup", "shard", shard, "err", err)
-			delete(last, shard) // start a new ID sequence, or the next write's DedupFloor would declare this one committed
+			delete(last, shard) // restart the ID sequence, or the next write would declare this failed one committed (see DedupFloor)
 		} else {
 			stepped = true
 		}
@@ -59,11 +59,11 @@ func (ss *spaceRegistry) tidyAll(ctx context.Context, last map[ident.ShardID]cat
 	return stepped && ctx.Err() == nil
 }
 
-// proposeTidy commits one Cleanup write with the given ID. Unlike a user's write, it is not saved
+// proposeCleanupWrite commits one Cleanup write with the given ID. Unlike a user's write, it is not saved
 // for a retry after a crash, because the next leader sees what remains to be done.
-func (ss *spaceRegistry) proposeTidy(ctx context.Context, shard ident.ShardID, id catalog.WriteID) error {
+func (ss *spaceRegistry) proposeCleanupWrite(ctx context.Context, shard ident.ShardID, id catalog.WriteID) error {
 	w := catalog.Write{ID: id, DedupFloor: id.Seq, Time: max(ss.core.now().UnixMilli(), 0), Op: catalog.Op{Kind: catalog.Cleanup}}
-	body, err := catalog.EncodeWrite(w.ForLevel(catalog.Level))
+	body, err := catalog.EncodeWrite(w.ForLevel(catalog.LatestFormatLevel))
 	if err != nil {
 		return err
 	}

@@ -39,33 +39,33 @@ type stateRequest struct {
 // stateReply answers a [stateRequest]. It offers a copy of the state as a file, or carries whatever
 // else was requested.
 type stateReply struct {
-	Available bool                  `cbor:"1,keyasint,omitempty"`
-	Snapshot  snapshotRef           `cbor:"2,keyasint"`
-	Index     uint64                `cbor:"3,keyasint,omitempty"`
-	Placement circlestate.Placement `cbor:"4,keyasint"`
-	LogEnd    entry.Position        `cbor:"5,keyasint"`
-	Remnants  []snapshotRef         `cbor:"6,keyasint,omitempty"`
-	BranchEnd entry.Position        `cbor:"7,keyasint,omitzero"` // with WantLogEnd, from format level 2: last position of a diverged state that the box has or had
+	Available         bool                  `cbor:"1,keyasint,omitempty"`
+	Snapshot          snapshotRef           `cbor:"2,keyasint"`
+	Index             uint64                `cbor:"3,keyasint,omitempty"`
+	Placement         circlestate.Placement `cbor:"4,keyasint"`
+	LogEnd            entry.Position        `cbor:"5,keyasint"`
+	RemnantStateFiles []snapshotRef         `cbor:"6,keyasint,omitempty"`
+	BranchEnd         entry.Position        `cbor:"7,keyasint,omitzero"` // with WantLogEnd, from format level 2: last position of a diverged state that the box has or had
 }
 
-func (c *stateTransfer) serve(ctx context.Context, from ident.BoxID, q stateRequest) (r stateReply, _ error) {
-	if q.WantLogEnd && c.core.watermarks.IsEnabled() {
-		r.BranchEnd = c.core.health.branchEnd(q.Shard)
+func (c *stateTransfer) handleStateRequest(ctx context.Context, from ident.BoxID, q stateRequest) (r stateReply, _ error) {
+	if q.WantLogEnd && c.core.watermarkTracker.IsEnabled() {
+		r.BranchEnd = c.core.healthTracker.branchEnd(q.Shard)
 	}
 	switch rep := c.core.replicas.get(q.Shard); {
 	case q.WantPlacement:
 		if circleRep := c.core.replicas.get(ident.CircleShard); circleRep != nil && circleRep.salvagedState == nil {
-			r.Placement, r.Available = c.core.circle.placement(q.Shard)
+			r.Placement, r.Available = c.core.circleReader.placement(q.Shard)
 		}
 	case rep == nil:
-	case q.WantRemnants && c.core.circle.mayFetchState(rep, from):
+	case q.WantRemnants && c.core.circleReader.mayFetchState(rep, from):
 		r = rep.offerRemnants()
 	case q.WantLogEnd && rep.isLogLost():
 		r.LogEnd = rep.AppliedPosition()
 	case q.WantLogEnd:
 		r.Available, r.LogEnd = rep.failure() == nil && !rep.isBehindWatermark(), rep.LastLogPosition()
 	case rep.failure() != nil || rep.currentPhase() == phaseEnding || rep.AppliedIndex() < max(q.MinIndex, 1):
-	case !c.core.circle.mayFetchState(rep, from):
+	case !c.core.circleReader.mayFetchState(rep, from):
 		c.core.log.Warn("call refused", "service", serviceState, "box", from.Short(), "shard", q.Shard, "err", "holds no replica")
 	default:
 		return callOn(ctx, rep.applyQueue, func() (stateReply, error) { return rep.offerState(q.MinIndex), nil })
@@ -80,7 +80,7 @@ func (r *replica) offerState(minIndex uint64) stateReply {
 	fresh := func() (stateReply, bool) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		own := r.snapshot
+		own := r.cachedSnapshot
 		if own == nil || own.meta.GetIndex() < minIndex || r.core.now().Sub(own.createdAt) >= snapshotMaxAge {
 			return stateReply{}, false
 		}
@@ -110,10 +110,10 @@ func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardI
 	ctx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	best, found := circlestate.Placement{}, false
-	for _, box := range c.core.peers.OtherMembers() {
+	for _, box := range c.core.peerTracker.OtherMembers() {
 		var r stateReply
 		if c.core.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r) == nil && r.Available &&
-			(!found || r.Placement.Version > best.Version) {
+			(!found || r.Placement.ModifiedAtIndex > best.ModifiedAtIndex) {
 			best, found = r.Placement, true
 		}
 	}
@@ -127,7 +127,7 @@ func (c *stateTransfer) requestPlacement(ctx context.Context, shard ident.ShardI
 // nonzero wantID accepts only a state that assigns that replica ID to this box.
 func (c *stateTransfer) fetchPeerState(ctx context.Context, shard ident.ShardID, boxes []ident.BoxID, wantID ident.ReplicaID) error {
 	last := errors.New("no box has the state")
-	for _, box := range c.core.peers.SortByRTT(boxes) {
+	for _, box := range c.core.peerTracker.SortByRTT(boxes) {
 		if box == c.core.cfg.Box {
 			continue
 		}
@@ -144,7 +144,7 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 	ctx, cancel := context.WithTimeout(ctx, peer.CallTimeout)
 	defer cancel()
 	minIndex := uint64(1)
-	if wantID != 0 { // require a state at least as new as the ID's assignment, since the box may still offer an older copy
+	if wantID != 0 { // the box may offer a cached older copy, so require one that already assigns wantID to this box
 		var r stateReply
 		if err := c.core.rpc.Call(ctx, box, serviceState, stateRequest{Shard: shard, WantPlacement: true}, &r); err != nil {
 			return err
@@ -152,7 +152,7 @@ func (c *stateTransfer) fetchFromBox(ctx context.Context, shard ident.ShardID, b
 		if r.Placement.ReplicaIDOnBox(c.core.cfg.Box) != wantID {
 			return fmt.Errorf("%s does not list this box yet", box.Short())
 		}
-		minIndex = r.Placement.Version
+		minIndex = r.Placement.ModifiedAtIndex
 	}
 	_, err := c.fetchToFile(ctx, box, stateRequest{Shard: shard, MinIndex: minIndex}, c.core.replicaDir.ShardPath(shard, statedir.SuffixPeerState))
 	return err

@@ -24,7 +24,7 @@ func TestSnapshot_CanBeRecreatedForSameState(t *testing.T) {
 			if r := <-made; !r.Available {
 				t.Fatal("no copy")
 			}
-			if _, err := os.Stat(g.localReplica.snapshot.path); err != nil {
+			if _, err := os.Stat(g.localReplica.cachedSnapshot.path); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(snapshotMaxAge + time.Second)
@@ -39,7 +39,7 @@ func TestSnapshot_DoesNotExpireWhileInFlight(t *testing.T) {
 		g.localReplica.applyQueue.put(func() { made <- g.localReplica.offerState(1) })
 		<-made
 		n.runOnLoopAndWait(func() {
-			g.localReplica.snapshot.createdAt = n.core.now().Add(-time.Hour)
+			g.localReplica.cachedSnapshot.createdAt = n.core.now().Add(-time.Hour)
 			g.localReplica.expireSnapshots(true)
 		})
 		if _, err := g.localReplica.snapshotForRaft(); err != nil {
@@ -73,7 +73,7 @@ func TestSnapshot_NewLeaderSupersedesStalledFetch(t *testing.T) {
 		n.mesh.Join(old)
 		n.mesh.Join(fresh)
 		n.mesh.CutLink(old, n.core.cfg.Box)
-		if err := n.lifecycle.createAndWait(t.Context(), 7, 4, nil); err != nil {
+		if err := n.replicaLifecycle.createAndWait(t.Context(), 7, 4, nil); err != nil {
 			t.Fatal(err)
 		}
 		snap := func(from ident.BoxID, term uint64) *pb.Message {
@@ -91,7 +91,7 @@ func TestSnapshot_NewLeaderSupersedesStalledFetch(t *testing.T) {
 		n.runOnLoopAndWait(func() { n.loop.groups[7].step(fresh, snap(fresh, 6)) })
 		synctest.Wait()
 		n.runOnLoopAndWait(func() {
-			if f := n.loop.groups[7].snapshotFetch; n.loop.groups[7].snapshotPhase != snapshotFetching || f.from != fresh {
+			if f := n.loop.groups[7].snapshotFetch; n.loop.groups[7].snapshotPhase != snapshotFetching || f.sourceBox != fresh {
 				t.Errorf("it is not fetched from the new leader: %+v", f)
 			}
 		})

@@ -10,12 +10,12 @@ import (
 type Status struct {
 	Box         ident.BoxID       `cbor:"1,keyasint"`
 	Time        int64             `cbor:"2,keyasint"`
-	Boxes       []BoxStatus       `cbor:"3,keyasint,omitempty"` // the other boxes, sorted
+	OtherBoxes  []BoxStatus       `cbor:"3,keyasint,omitempty"` // the other boxes, sorted
 	Shards      []ShardStatus     `cbor:"4,keyasint,omitempty"` // shards with a local replica or unresolved local writes, sorted
 	ChunkCount  int               `cbor:"5,keyasint,omitempty"` // number of chunks stored locally
 	ChunkBytes  int64             `cbor:"6,keyasint,omitempty"` // total size of those chunks
 	Maintenance MaintenanceStatus `cbor:"7,keyasint"`
-	Quota       QuotaStatus       `cbor:"8,keyasint,omitzero"` // sent from format level 2 on
+	Quota       QuotaStatus       `cbor:"8,keyasint,omitzero"` // reported to other boxes only from data format level 2 on
 }
 
 // BoxStatus describes another box as seen from this box.
@@ -30,8 +30,8 @@ type BoxStatus struct {
 // ShardStatus describes one shard as seen from this box.
 type ShardStatus struct {
 	Shard             ident.ShardID   `cbor:"1,keyasint"`
-	Replica           ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the local replica; zero if there is none
-	Leader            ident.BoxID     `cbor:"3,keyasint,omitempty"`
+	LocalReplicaID    ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the local replica; zero if there is none
+	LeaderBox         ident.BoxID     `cbor:"3,keyasint,omitempty"`
 	IsLeader          bool            `cbor:"4,keyasint,omitempty"`
 	IsRaftGroupAsleep bool            `cbor:"5,keyasint,omitempty"`
 	Term              uint64          `cbor:"6,keyasint,omitempty"`
@@ -39,32 +39,34 @@ type ShardStatus struct {
 	Partitioned       bool            `cbor:"8,keyasint,omitempty"`
 	HasMissingChunks  bool            `cbor:"9,keyasint,omitempty"`  // chunks are missing locally
 	PendingWrites     int             `cbor:"10,keyasint,omitempty"` // writes accepted here that are not resolved yet
-	JournaledWrites   int             `cbor:"11,keyasint,omitempty"` // those of PendingWrites that were acknowledged to the client as stored on this box only
+	JournaledWrites   int             `cbor:"11,keyasint,omitempty"` // those of PendingWrites that were saved in the on-disk journal and acknowledged to the client as stored on this box only
 	Members           []MemberStatus  `cbor:"12,keyasint,omitempty"`
 	FailureReason     string          `cbor:"13,keyasint,omitempty"` // why the local replica stopped
-	HousekeepingError string          `cbor:"14,keyasint,omitempty"` // the current error in the shard's housekeeping
-	Repairs           int             `cbor:"15,keyasint,omitempty"` // repairs since startup: repaired chunks, StateRepairs and LogRepairs
+	HousekeepingError string          `cbor:"14,keyasint,omitempty"` // the error, if any, that currently makes the shard's background maintenance fail
+	RepairCount       int             `cbor:"15,keyasint,omitempty"` // repairs since startup: repaired chunks, StateRepairs and LogRepairs
 
 	// StateRepairs counts corrupt state files that were fetched again from another box. LogRepairs
-	// counts lost Raft logs that cost the replica its ID. Both are included in Repairs.
+	// counts the times that the replica lost its Raft log and therefore needed a new replica ID.
+	// Both are included in Repairs.
 	StateRepairs int `cbor:"16,keyasint,omitempty"`
 	LogRepairs   int `cbor:"17,keyasint,omitempty"`
 
 	SalvagedLogs    int    `cbor:"18,keyasint,omitempty"` // those of LogRepairs in which no other box had the log's entries, so some writes may be lost
-	QuarantinedFile string `cbor:"19,keyasint,omitempty"` // file name of a corrupt journal that is quarantined
+	QuarantinedFile string `cbor:"19,keyasint,omitempty"` // name of a corrupt journal file (the on-disk queue of uncommitted writes) that was set aside
 
-	// The following two fields are known only on the box itself.
-	JournalRepaired bool     `cbor:"-"` // one copy of the journal was corrupt, and the other was complete
-	UnsentFileNames []string `cbor:"-"` // see [outbox.Status.JournaledFileNames]
+	// The following two fields are not encoded, so they are unset in a status that was received
+	// from another box.
+	JournalRepaired bool     `cbor:"-"` // one copy of the journal of uncommitted writes was corrupt, and was restored from the other copy
+	UnsentFileNames []string `cbor:"-"` // names of the files whose writes wait in this box's journal; see [outbox.Status.JournaledFileNames]
 
-	DiskRollback        RollbackStatus  `cbor:"30,keyasint,omitzero"`  // sent from format level 2 on
+	DiskRollback        RollbackStatus  `cbor:"30,keyasint,omitzero"`  // reported to other boxes only from data format level 2 on
 	ReachedStorageLimit quota.LimitKind `cbor:"31,keyasint,omitempty"` // the storage limit that leaves no room here for another chunk; sent from format level 2 on
 }
 
 // MemberStatus describes one replica of a shard. Only the leader knows how much data the replica
 // has.
 type MemberStatus struct {
-	Replica          ident.ReplicaID `cbor:"1,keyasint"`
+	ReplicaID        ident.ReplicaID `cbor:"1,keyasint"`
 	Box              ident.BoxID     `cbor:"2,keyasint"`
 	IsVoter          bool            `cbor:"3,keyasint,omitempty"`
 	Online           bool            `cbor:"4,keyasint,omitempty"`

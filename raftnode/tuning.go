@@ -13,7 +13,7 @@ import (
 const (
 	raftHeartbeatTicks   = 2
 	raftElectionTicks    = 16
-	idleTicksBeforeSleep = 12 // idle ticks before a leader puts its group to sleep
+	idleTicksBeforeSleep = 12 // idle ticks after which a leader stops the Raft ticks of its group
 )
 
 // Heartbeats between boxes, and the timeouts that depend on them.
@@ -32,51 +32,51 @@ const (
 	logHangTimeout            = 6 * time.Second        // a log that completes no write for this long is hung, and other boxes should lead
 )
 
-// Housekeeping.
+// Intervals and limits for the background maintenance of replicas.
 const (
 	flushInterval              = 3 * time.Second
-	maxFlushDeferral           = 3 * time.Minute // maximum time between two flushes of a space whose entries other houses also have
+	maxFlushDeferral           = 3 * time.Minute // how long flushing a space's applied state to disk may be put off while other houses have its log entries
 	flushBatchEntries          = 500
 	startupVerifyDelay         = 10 * time.Minute // delay before a large state file, which startup does not verify in full, is verified
 	snapshotMaxAge             = 2 * time.Minute  // how long a snapshot is reused before a new one is made
-	snapshotStartTimeout       = 4 * time.Second  // a box that reports no download for this long never got the snapshot message
+	snapshotStartTimeout       = 4 * time.Second  // how long the leader waits for a follower to report that it is downloading a snapshot before it treats the snapshot message as lost
 	snapshotFetchTimeout       = 30 * time.Minute // how long a box may take to fetch a snapshot
-	catalogTidyInterval        = time.Second
-	startupCatchUpPeriod       = 10 * time.Minute // how long after startup a replica may still receive old writes
+	spaceCleanupPollInterval   = time.Second
+	startupCatchUpPeriod       = 10 * time.Minute // how long after startup a replica is assumed to be still catching up on writes that it missed
 	placementPlanInterval      = 2 * time.Second
 	maxLearnerLagEntries       = 64 // entries whose chunks a learner may still lack when it becomes a voter
 	minLeaderTransferInterval  = time.Minute
 	writesBeforeLeaderTransfer = 3
 )
 
-// Chunks.
+// Limits and delays for verifying and replicating chunks.
 const (
-	recentChunkWindow          = 2 * time.Minute       // chunks written this long before the end of the last run are verified again
+	recentChunkWindow          = 2 * time.Minute       // at startup, the chunks written within this time before the box stopped are checked for corruption
 	recentChunkVerifyDelay     = 20 * time.Millisecond // pause between verifying two recently written chunks, because users need the disk too
 	slowRetryDelay             = 5 * time.Second
 	fetchBatchSize             = 256              // chunks per request
-	maxVoterRemovalScanEntries = 1024             // maximum number of log entries whose chunks are checked before a voter is removed
-	writeHoldDuration          = 5 * time.Second  // how long writes that would keep a voter from leaving are delayed
+	maxVoterRemovalScanEntries = 1024             // a voter is not removed while the chunks of more log entries than this would have to be checked first
+	writeHoldDuration          = 5 * time.Second  // how long new writes are delayed so that the remaining voters can catch up before a voter is removed
 	writeHoldCooldown          = 25 * time.Second // after writes were delayed so that a voter could leave, how long they are not delayed again
 )
 
-// Read tokens.
+// Timeouts for read tokens, which record the data that a later read must include.
 const (
-	tokenRetention    = 15 * time.Second // minimum time that a box remembers what its reads showed or promised; longer than a request takes
-	tokenCheckTimeout = 3 * time.Second  // time to find out whether data that a token needs can still arrive
+	tokenRetention    = 15 * time.Second // minimum time that a box remembers which data its reads returned or promised to include; longer than a request takes
+	tokenCheckTimeout = 3 * time.Second  // how long a read waits to find out whether the data that its read token requires can still reach this box
 )
 
-// Writes and their replies.
+// Timeouts and limits for committing writes and acknowledging them to clients.
 const (
-	earlyAckTimeout        = 10 * time.Second       // after this, a write is journaled and acknowledged as stored in one house
+	earlyAckTimeout        = 10 * time.Second       // a write that is still uncommitted after this is saved in the local journal and acknowledged as stored in one house
 	proposeTimeout         = 30 * time.Second       // after this, proposing a write starts over with replicating its chunks
 	localApplyTimeout      = 500 * time.Millisecond // how long to wait for the local replica to apply an entry that the leader reported as committed
 	commitAttemptTimeout   = 5 * time.Second        // one attempt to get an entry committed
 	minRetryDelay          = 100 * time.Millisecond
 	maxRetryDelay          = 2 * time.Second
-	writeDependencyTimeout = time.Minute     // after this, a write stops waiting for dependencies that no box has
+	writeDependencyTimeout = time.Minute     // after this, the uncommitted writes that a write depends on count as lost, and it proceeds without them
 	leaderTransferTimeout  = 3 * time.Second // time to transfer leadership before a planned stop
-	maxRecentWrites        = 64              // completed writes that a box without a replica remembers
+	maxRecentWrites        = 64              // committed writes that a box without a replica of the space remembers, so that its reads include them
 	initialSendWindow      = 32              // writes of one space that are sent concurrently at first
 )
 

@@ -28,7 +28,8 @@ const (
 	abandonedUploadTimeout = time.Minute
 )
 
-// Upload is like [Space.UploadFor] without an author. No file is purged from the trash for it.
+// Upload is like [Space.UploadFor] without an author. If the disk is full, it therefore does not
+// purge anybody's trash to make room.
 func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
 	return s.UploadFor(ctx, "", r, 0)
 }
@@ -58,7 +59,7 @@ func (s *Space) UploadFor(ctx context.Context, author ident.AccountID, r io.Read
 	} else {
 		s.uploads.holdUntilWritten(ctx, u, c, cmp.Or(s.core.cfg.GCGracePeriod, gc.DefaultGracePeriod))
 	}
-	if errors.Is(err, chunk.ErrDiskFull) && u.storedBytes.Load() > 0 || forwarded && (err != nil || u.readFailed) { // the failed upload has filled disks
+	if errors.Is(err, chunk.ErrDiskFull) && u.storedBytes.Load() > 0 || forwarded && (err != nil || u.readFailed) { // the failed upload left chunks that must be removed, here and on the other voters
 		s.reclaimer.requestReclaim()
 		s.clearGarbageOnVoters()
 	}
@@ -86,15 +87,15 @@ type upload struct {
 	storedBytes           atomic.Int64        // bytes stored locally
 	receivedBytes         atomic.Int64        // bytes read from the body
 	reservedBytes         atomic.Int64        // bytes reserved from the owner's quota
-	reclaimRequestedBytes int64               // bytes of disk space that reclaiming was asked for so far; guarded by chunkStoreSemaphore
+	reclaimRequestedBytes int64               // total disk space that this upload has asked to have freed, in bytes; guarded by chunkStoreSemaphore
 	hasPurgedTrash        bool                // files were purged from the trash for this upload; guarded by chunkStoreSemaphore
 	reclaimErr            error               // why no more space can be reclaimed; guarded by chunkStoreSemaphore
 
 	// The following fields are guarded by uploadRegistry.mu.
-	chunks     []chunk.Hash
-	owner      ident.AccountID   // set once the upload has reserved quota
-	content    *manifest.Content // nil while the upload is running
-	stopTimers func()            // stops the timers that end the wait for a write
+	chunks       []chunk.Hash
+	spaceOwnerID ident.AccountID   // set once the upload has reserved quota
+	content      *manifest.Content // nil while the upload is running
+	stopTimers   func()            // stops the timers that unregister a finished upload if no Space.Write uses its content
 }
 
 // storeBody stores the body as chunks and returns its content.
@@ -109,7 +110,7 @@ func (u *upload) storeBody(ctx context.Context) (c manifest.Content, err error) 
 		return c, err
 	}
 	u.expectedSize = c.Size
-	return c, u.storeWithReclaim(ctx, c.Size, func() error { return u.space.core.quotas.remaining(u.space.id).CheckFits(0) }, func() bool { return u.space.acceptsSmallFile(ctx, c.Size) })
+	return c, u.storeWithReclaim(ctx, c.Size, func() error { return u.space.core.quotaEnforcer.remaining(u.space.id).CheckFits(0) }, func() bool { return u.space.acceptsSmallFile(ctx, c.Size) })
 }
 
 // Read reads from the body, and records the byte count and any failure.
@@ -125,17 +126,17 @@ func (u *upload) putChunk(ctx context.Context, b []byte) (h chunk.Hash, err erro
 		return h, err
 	}
 	err = u.storeWithReclaim(ctx, int64(len(b)), func() error {
-		if h, err = u.space.core.quotas.chunkWriter(u.space.id).Put(b); err != nil {
+		if h, err = u.space.core.quotaEnforcer.chunkWriter(u.space.id).Put(b); err != nil {
 			return err
 		}
 		u.space.uploads.pinChunk(u, h)
-		if !u.space.core.cfg.Chunks.Has(h) { // garbage collection removed the chunk before pinChunk protected it, so store it again
-			if err := u.space.core.quotas.storeChunk(u.space.id, h, b); err != nil {
+		if !u.space.core.cfg.ChunkStore.Has(h) { // garbage collection removed the chunk before pinChunk protected it, so store it again
+			if err := u.space.core.quotaEnforcer.storeChunk(u.space.id, h, b); err != nil {
 				return err
 			}
 		}
 		u.storedBytes.Add(int64(len(b)))
-		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize { // the last chunk is not sent ahead, because the write that follows sends it
+		if len(b) == chunk.MaxSize && u.receivedBytes.Load() != u.expectedSize { // replicate all but the last chunk during the upload; the subsequent Space.Write sends the last one
 			u.prePusher.add(h)
 		}
 		return nil
@@ -191,7 +192,7 @@ func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() err
 		return err
 	}
 	defer u.chunkStoreSemaphore.Release(manifest.MaxChunksInFlight)
-	for try := 0; u.reclaimErr == nil; try++ { // other uploads may take the reclaimed space
+	for try := 0; u.reclaimErr == nil; try++ { // retry, because other uploads may use up the freed space first
 		if err = store(); !errors.Is(err, chunk.ErrDiskFull) || try == maxReclaimAttempts {
 			return err
 		}
@@ -205,10 +206,10 @@ func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() err
 	return u.reclaimErr
 }
 
-// nextReclaimGoal returns how much disk space to reclaim when n bytes of the upload do not fit.
-// Each round asks for at least an eighth of all that was asked for before, because every round
-// costs a scan of everything that the box stores. The total includes the chunks that were sent to
-// other boxes for lack of space, because they must be stored here too.
+// nextReclaimGoal returns how much disk space to free when the next n bytes of the upload do not
+// fit. Every attempt to free space scans everything that the box stores, so each attempt asks for
+// at least an eighth of what this upload has asked for so far. The goal's totalBytes includes the
+// chunks that were sent to other boxes for lack of space, because this box must store them too.
 func (u *upload) nextReclaimGoal(n int64) reclaimGoal {
 	want := reclaimGoal{space: u.space.id, immediateBytes: max(n, u.reclaimRequestedBytes/8), totalBytes: n + u.forwarder.forwardedBytes()}
 	if rest := u.expectedSize - u.storedBytes.Load(); rest >= n {

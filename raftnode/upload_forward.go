@@ -24,8 +24,9 @@ const (
 	// Such a box only reports when it is full.
 	assumedLevel1FreeBytes = 1 << 30
 	// Small files are stored inline in the Raft log and the state file, so on a full box they use
-	// up the disk space that is kept in reserve. They may use smallFileReserveBytes of the reserve,
-	// or smallFileGraceBytes if other data has already used that much of it. Each file counts as
+	// up the disk space that is kept in reserve. The box accepts them until smallFileReserveBytes
+	// of the reserve are in use. Beyond that point, which other data may have caused it to reach,
+	// it accepts only another smallFileGraceBytes of small files. Each file counts as
 	// smallFileOverhead bytes more than its size.
 	smallFileReserveBytes = 32 << 20
 	smallFileGraceBytes   = 1 << 20
@@ -41,12 +42,12 @@ type freeSpaceRequest struct {
 
 func (rm *diskReclaimer) serveFreeSpace(ctx context.Context, _ ident.BoxID, call freeSpaceRequest) ([]int64, error) {
 	if call.Space == 0 {
-		return []int64{rm.cfg.Chunks.AvailableBytes()}, nil
+		return []int64{rm.cfg.ChunkStore.AvailableBytes()}, nil
 	}
-	if call.WantBytes > max(0, rm.quotas.remaining(call.Space).Bytes) {
-		_ = rm.clearGarbageFor(ctx, call.Space, call.WantBytes) // on error, report the space that there is
+	if call.WantBytes > max(0, rm.quotaEnforcer.remaining(call.Space).Bytes) {
+		_ = rm.clearGarbageFor(ctx, call.Space, call.WantBytes) // if garbage collection fails, the reply still reports the current free space
 	}
-	return []int64{max(0, rm.quotas.remaining(call.Space).Bytes)}, nil
+	return []int64{max(0, rm.quotaEnforcer.remaining(call.Space).Bytes)}, nil
 }
 
 // queryFreeSpace returns the free space of those boxes that report it.
@@ -86,13 +87,13 @@ func (s *Space) isVoterMajority(boxes []ident.BoxID) bool {
 // voterFreeSpace returns the free bytes of the other reachable voters, or nil if those are not a
 // majority. A voter that has fewer than want bytes free collects its garbage first.
 func (s *Space) voterFreeSpace(ctx context.Context, want int64) map[ident.BoxID]int64 {
-	boxes := slices.DeleteFunc(s.otherVoterBoxes(s.membership()), func(box ident.BoxID) bool { return !s.core.peers.MayBeOnline(box) })
+	boxes := slices.DeleteFunc(s.otherVoterBoxes(s.membership()), func(box ident.BoxID) bool { return !s.core.peerTracker.MayBeOnline(box) })
 	if !s.isVoterMajority(boxes) {
 		return nil
 	}
 	free := s.reclaimer.queryFreeSpace(ctx, boxes, freeSpaceRequest{s.id, want})
 	for _, box := range boxes {
-		if s.core.circle.boxLevel(box) < 2 {
+		if s.core.circleReader.boxLevel(box) < 2 {
 			free[box] = assumedLevel1FreeBytes
 		}
 	}
@@ -109,13 +110,15 @@ func (s *Space) majorityWithFreeSpace(size int64, free map[ident.BoxID]int64) []
 	return boxes
 }
 
-// forwardingTargets returns other boxes that can store size bytes without this box, or nil if there
-// are too few.
+// forwardingTargets returns the other voters that have size bytes free and can therefore take
+// upload data that does not fit on this box. It returns nil if they are not a majority of the
+// space's voters.
 func (s *Space) forwardingTargets(ctx context.Context, size int64) []ident.BoxID {
 	return s.majorityWithFreeSpace(size, s.voterFreeSpace(ctx, size))
 }
 
-// RemoteFreeBytes returns how many bytes the other houses can store without this one.
+// RemoteFreeBytes returns the largest number of bytes that a majority of the space's voters, not
+// counting this box, each have free. That much can be uploaded even if this box is full.
 func (s *Space) RemoteFreeBytes(ctx context.Context) (maxFree int64) {
 	free := s.voterFreeSpace(ctx, 0)
 	for _, size := range free {
@@ -129,10 +132,10 @@ func (s *Space) RemoteFreeBytes(ctx context.Context) (maxFree int64) {
 // CheckFits returns the error with which [Space.UploadFor] would fail for lack of space, before any
 // data is received. It may remove garbage to find the answer, but it never purges the trash.
 func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int64) error {
-	if err := s.checkQuota(author, size); err != nil || size <= chunk.MaxSize { // for a single chunk, trying is no slower than checking
+	if err := s.checkQuota(author, size); err != nil || size <= chunk.MaxSize { // storing a single chunk fails as quickly as this check would, so the check is skipped
 		return err
 	}
-	full := s.core.quotas.remaining(s.id).CheckFits(size)
+	full := s.core.quotaEnforcer.remaining(s.id).CheckFits(size)
 	if full == nil || s.forwardingTargets(ctx, size) != nil || s.hasContentOfSize(size) {
 		return nil
 	}
@@ -147,7 +150,7 @@ func (s *Space) CheckFits(ctx context.Context, author ident.AccountID, size int6
 // space.
 func (s *Space) hasContentOfSize(size int64) (has bool) {
 	rep := s.localReplica()
-	return rep != nil && rep.State.View(func(r kv.Reader) error {
+	return rep != nil && rep.StateStore.View(func(r kv.Reader) error {
 		for c := range (catalog.View{Reader: r}).RetainedContents() {
 			if has = c.Size == size; has {
 				break
@@ -157,12 +160,14 @@ func (s *Space) hasContentOfSize(size int64) (has bool) {
 	}) == nil && has
 }
 
-// acceptsSmallFile reports whether a small file is accepted although the local disk is full.
+// acceptsSmallFile reports whether a file that is small enough to be stored inline in the Raft log
+// may be written although the local disk is full. That requires a majority of the voters to have
+// room for it, and the small files must stay within their share of the local disk reserve.
 func (s *Space) acceptsSmallFile(ctx context.Context, size int64) bool {
 	if s.forwardingTargets(ctx, size+smallFileOverhead) == nil {
 		return false
 	}
-	if s.core.cfg.Chunks.SpaceDeficit(0) <= smallFileReserveBytes {
+	if s.core.cfg.ChunkStore.SpaceDeficit(0) <= smallFileReserveBytes {
 		s.reclaimer.smallFileGraceUsed.Store(0)
 		return true
 	}
@@ -175,7 +180,7 @@ type chunkForwarder struct {
 	initOnce sync.Once
 
 	mu      sync.Mutex    // guards the fields below
-	targets []ident.BoxID // boxes that have received every forwarded chunk; nil once they are too few
+	targets []ident.BoxID // boxes that have received every forwarded chunk; nil once they are not a majority of the voters
 	chunks  []chunk.Hash
 }
 
@@ -184,7 +189,7 @@ type chunkForwarder struct {
 // picks boxes that have that much free.
 func (p *chunkForwarder) forward(ctx context.Context, h chunk.Hash, b []byte, rest int64) bool {
 	p.initOnce.Do(func() { p.targets = p.space.forwardingTargets(ctx, rest) })
-	if ctx = chunksync.WithSpace(ctx, p.space.id); p.space.core.circle.isKeeperSpace(p.space.id) {
+	if ctx = chunksync.WithSpace(ctx, p.space.id); p.space.core.circleReader.isKeeperSpace(p.space.id) {
 		ctx = transport.WithKeeperTraffic(ctx)
 	}
 	var all sync.WaitGroup
@@ -206,7 +211,8 @@ func (p *chunkForwarder) forward(ctx context.Context, h chunk.Hash, b []byte, re
 	return p.targets != nil
 }
 
-// forwardedBytes returns the approximate number of bytes that were forwarded.
+// forwardedBytes returns the approximate number of bytes of the upload that were sent to other
+// boxes because they did not fit on this one.
 func (p *chunkForwarder) forwardedBytes() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -42,13 +42,14 @@ func (a *prePusher) add(h chunk.Hash) {
 func (a *prePusher) run(ctx context.Context) {
 	for hs := a.nextBatch(); len(hs) > 0; hs = a.nextBatch() {
 		m := a.space.membership()
-		if _, err := a.space.pushToMajority(ctx, m, m.ReplicasOnBox(a.space.core.cfg.Box), false, a.space.largeContentPush(m, hs, a.space.core.contents.getLocalChunk)); err != nil {
-			a.finish() // replicateChunks will report the error if it persists
+		if _, err := a.space.pushToMajority(ctx, m, m.ReplicasOnBox(a.space.core.cfg.Box), false, a.space.largeContentPush(m, hs, a.space.core.contentStore.getLocalChunk)); err != nil {
+			a.finish() // stop sending early; replicateChunks sends the chunks later and reports the error if it persists
 		}
 	}
 }
 
-// nextBatch removes and returns the chunks for one push. An empty result ends the sending task.
+// nextBatch dequeues the next batch of chunks to send to the other boxes. An empty result tells the
+// sending goroutine to exit.
 func (a *prePusher) nextBatch() (hs []chunk.Hash) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -59,14 +60,16 @@ func (a *prePusher) nextBatch() (hs []chunk.Hash) {
 	return hs
 }
 
-// finish prevents further pushes. The push in progress continues.
+// finish stops further batches of the upload's chunks from being sent to other boxes. The batch
+// that is being sent continues.
 func (a *prePusher) finish() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.queue, a.stopped = nil, true
 }
 
-// abort is like finish, but also cancels the push in progress.
+// abort stops sending the upload's chunks to other boxes. Unlike finish, it also cancels the batch
+// that is being sent.
 func (a *prePusher) abort() {
 	a.finish()
 	a.mu.Lock()

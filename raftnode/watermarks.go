@@ -21,14 +21,14 @@ import (
 // disk. The updater also monitors replicas that are behind their watermark because their disk lost
 // data.
 type watermarkUpdater struct {
-	log           *slog.Logger
-	replicaDir    *replicadir.Folder
-	peers         *peer.Tracker
-	watermarks    *watermark.Tracker
-	replicas      *replicaSet
-	circle        *circleReader
-	activity      *activitySignal
-	stateTransfer *stateTransfer
+	log            *slog.Logger
+	replicaDir     *replicadir.Folder
+	peers          *peer.Tracker
+	watermarks     *watermark.Tracker
+	replicas       *replicaSet
+	circle         *circleReader
+	activitySignal *activitySignal
+	stateTransfer  *stateTransfer
 }
 
 // run refreshes the commit watermarks (last committed log positions) of the local replicas until
@@ -36,13 +36,13 @@ type watermarkUpdater struct {
 // not wait for that.
 func (ct *watermarkUpdater) run(ctx context.Context) {
 	ct.refresh()
-	ct.activity.poll(ctx, heartbeatInterval, ct.refresh)
+	ct.activitySignal.poll(ctx, heartbeatInterval, ct.refresh)
 }
 
 // runSaver saves the commit watermarks (last committed log positions) that other boxes reported. It
 // does so periodically, and once more when ctx ends.
 func (ct *watermarkUpdater) runSaver(ctx context.Context) {
-	ct.activity.poll(ctx, watermarkSaveInterval, func() bool {
+	ct.activitySignal.poll(ctx, watermarkSaveInterval, func() bool {
 		ct.save()
 		return true
 	})
@@ -67,14 +67,14 @@ func (ct *watermarkUpdater) changedRows(since map[ident.ShardID]watermark.Waterm
 		c, ok := rep.commitWatermark()
 		if ok && c != since[shard] {
 			size, err := rep.usedBytes()
-			if ok = err == nil; ok { // otherwise the replica is being repaired or removed
-				rows = append(rows, watermark.ReplicaReport{Watermark: c, Bytes: size})
+			if ok = err == nil; ok { // the size is unreadable while the replica is being repaired or removed
+				rows = append(rows, watermark.ReplicaReport{Watermark: c, SpaceSizeBytes: size})
 			}
 		}
 		skipped = skipped || !ok
 	}
 	for shard, c := range since {
-		if replicas[shard] == nil && c.Replica != 0 {
+		if replicas[shard] == nil && c.ReplicaID != 0 {
 			rows = append(rows, watermark.ReplicaReport{Watermark: watermark.Watermark{Shard: shard}})
 		}
 	}
@@ -85,9 +85,9 @@ func (r *replica) usedBytes() (size int64, err error) {
 	if r.Shard == ident.CircleShard {
 		return 0, nil
 	}
-	err = r.State.View(func(rd kv.Reader) error {
+	err = r.StateStore.View(func(rd kv.Reader) error {
 		stats := catalog.View{Reader: rd}.Stats()
-		size = stats.Bytes + stats.RetainedBytes
+		size = stats.TotalBytes + stats.RetainedBytes
 		return nil
 	})
 	return size, err
@@ -100,9 +100,9 @@ func (r *replica) usedBytes() (size int64, err error) {
 // Invariant: the entry is committed, so this replica's log never again ends before it. The end of
 // the log could not serve this purpose, because a leader may truncate it.
 func (r *replica) commitWatermark() (watermark.Watermark, bool) {
-	index, term := r.State.AppliedPosition()
-	logged, err := r.Log.Term(index)
-	c := watermark.Watermark{Shard: r.Shard, Replica: r.ID, Position: entry.Position{Term: term, Index: index}}
+	index, term := r.StateStore.AppliedPosition()
+	logged, err := r.RaftLog.Term(index)
+	c := watermark.Watermark{Shard: r.Shard, ReplicaID: r.ID, Position: entry.Position{Term: term, Index: index}}
 	return c, err == nil && logged == term && index > 0 && r.failure() == nil
 }
 
@@ -111,7 +111,7 @@ func (r *replica) commitWatermark() (watermark.Watermark, bool) {
 func (ct *watermarkUpdater) open() {
 	var found []watermark.Watermark
 	for shard, rep := range ct.replicas.all() {
-		found = append(found, watermark.Watermark{Shard: shard, Replica: rep.ID, Position: rep.LastLogPosition()})
+		found = append(found, watermark.Watermark{Shard: shard, ReplicaID: rep.ID, Position: rep.LastLogPosition()})
 	}
 	ct.watermarks.Init(found, ct.circle.Level() >= 2, ct.circle.allOtherBoxes())
 	ct.watermarks.Load(ct.replicaDir.Path(statedir.WatermarksFile))
@@ -119,7 +119,7 @@ func (ct *watermarkUpdater) open() {
 
 func (ct *watermarkUpdater) save() {
 	if err := ct.watermarks.Save(ct.replicaDir.Path(statedir.WatermarksFile), ct.peers.OtherMembers()); err != nil {
-		ct.log.Warn("cannot save commit watermarks", "err", err) // retried when a watermark changes
+		ct.log.Warn("cannot save commit watermarks", "err", err) // the save is retried when a watermark changes
 	}
 }
 
@@ -127,7 +127,7 @@ func (ct *watermarkUpdater) save() {
 // waiting to get those entries back. It ends the wait of a replica if no box that could become
 // leader has the entries.
 func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
-	ct.activity.poll(ctx, slowRetryDelay, func() (again bool) {
+	ct.activitySignal.poll(ctx, slowRetryDelay, func() (again bool) {
 		for _, rep := range ct.replicas.all() {
 			watermarkPos, behind := rep.unreachedWatermark()
 			if !behind {
@@ -144,10 +144,12 @@ func (ct *watermarkUpdater) watchLaggingReplicas(ctx context.Context) {
 }
 
 // probeHolders asks the other boxes with a replica of rep's shard whether they have the committed
-// entry at watermarkPos, which rep has lost. mayLead is true if a box that could become leader has
-// the entry, or if a box does not answer. Otherwise, preserved reports whether the entry survives
-// in a diverged state that was set aside, or in a replica that awaits repair and may need a leader
-// for that.
+// entry at watermarkPos, which rep has lost. The result mayLead is true if a box that could become
+// leader has the entry, or if a box does not answer, so that rep should keep waiting for the entry.
+//
+// If mayLead is false, preserved reports whether the entry still exists elsewhere: in a diverged
+// copy of the state that a box has set aside, or in a replica that cannot lead until it is
+// repaired, which may itself require a leader.
 func (ct *watermarkUpdater) probeHolders(ctx context.Context, rep *replica, watermarkPos entry.Position) (mayLead, preserved bool) {
 	holders, m := ct.circle.boxesToAsk(rep.Shard), rep.Membership()
 	for _, box := range ct.peers.OtherMembers() {

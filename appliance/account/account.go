@@ -296,7 +296,7 @@ func (a *Authenticator) guessCacheKey(caller string, user circlestate.Account, p
 		m.Write(binary.BigEndian.AppendUint64(nil, uint64(len(s))))
 		m.Write([]byte(s))
 	}
-	m.Write(binary.BigEndian.AppendUint64(nil, user.Version))
+	m.Write(binary.BigEndian.AppendUint64(nil, user.ModifiedAtIndex))
 	return [32]byte(m.Sum(nil))
 }
 

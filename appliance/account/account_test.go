@@ -41,7 +41,7 @@ func TestLogin_RejectsAccountWithoutPassword(t *testing.T) {
 	w := newTestEnv(t)
 	user := w.accountByLogin("hen2")
 	user.PasswordRecord = nil
-	w.applyCommand(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: user, IfVersion: user.Version}})
+	w.applyCommand(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: user, IfVersion: user.ModifiedAtIndex}})
 	if _, _, err := w.authenticatorOnBox(1).Login(t.Context(), "hen2", ""); !errors.Is(err, ErrWrongCredentials) {
 		t.Errorf("got %v, want ErrWrong", err)
 	}

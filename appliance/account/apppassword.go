@@ -31,15 +31,15 @@ const (
 
 // appPasswordRecord is the stored form of an app password in a [circlestate.AppPassword].
 type appPasswordRecord struct {
-	Format uint8 `cbor:"1,keyasint"`
+	FormatVersion uint8 `cbor:"1,keyasint"`
 	// PasswordHash verifies the password itself, for Basic authentication.
 	PasswordHash [32]byte `cbor:"2,keyasint"`
-	// Realm, MD5 and SHA256 serve HTTP Digest authentication. MD5 and SHA256 are the hashes of
+	// DigestRealm, MD5 and SHA256 serve HTTP Digest authentication. MD5 and SHA256 are the hashes of
 	// name:realm:password. If Realm is empty, there are no such hashes, as for an app password that
 	// was created through a LoginFlow.
-	Realm  string   `cbor:"3,keyasint"`
-	MD5    [16]byte `cbor:"4,keyasint"`
-	SHA256 [32]byte `cbor:"5,keyasint"`
+	DigestRealm string   `cbor:"3,keyasint"`
+	MD5         [16]byte `cbor:"4,keyasint"`
+	SHA256      [32]byte `cbor:"5,keyasint"`
 }
 
 // NewAppPassword generates an app password for one client or machine of the account with the given
@@ -48,7 +48,7 @@ func NewAppPassword(name, label string) (d circlestate.AppPassword, password str
 	password = generateAppPassword()
 	ha1 := []byte(name + ":" + DigestRealm + ":" + password)
 	r := appPasswordRecord{
-		Format: recordFormatVersion, PasswordHash: hashAppPassword(password), Realm: DigestRealm,
+		FormatVersion: recordFormatVersion, PasswordHash: hashAppPassword(password), DigestRealm: DigestRealm,
 		MD5:    md5.Sum(ha1), // the protocol requires MD5; the password has 100 random bits
 		SHA256: sha256.Sum256(ha1),
 	}
@@ -122,7 +122,7 @@ func decodeAppPasswordRecord(b []byte) (r appPasswordRecord, err error) {
 	if err := decodeRecord(b, &r); err != nil {
 		return r, err
 	}
-	if r.Format != recordFormatVersion || len(r.Realm) > 64 {
+	if r.FormatVersion != recordFormatVersion || len(r.DigestRealm) > 64 {
 		return r, ErrInvalidRecord
 	}
 	return r, nil
@@ -144,7 +144,7 @@ func matchesAppPassword(devices []circlestate.AppPassword, password string) bool
 // Basic authentication.
 func WithoutDigestHashes(d circlestate.AppPassword) circlestate.AppPassword {
 	if r, err := decodeAppPasswordRecord(d.PasswordRecord); err == nil {
-		d.PasswordRecord = wire.MustMarshal(appPasswordRecord{Format: r.Format, PasswordHash: r.PasswordHash})
+		d.PasswordRecord = wire.MustMarshal(appPasswordRecord{FormatVersion: r.FormatVersion, PasswordHash: r.PasswordHash})
 	}
 	return d
 }
@@ -182,7 +182,7 @@ func (a *Authenticator) DigestHashesForAlgorithm(_ context.Context, alg DigestAl
 	var list []string
 	for _, d := range user.AppPasswords {
 		r, err := decodeAppPasswordRecord(d.PasswordRecord)
-		if err != nil || r.Realm != realm || realm == "" {
+		if err != nil || r.DigestRealm != realm || realm == "" {
 			continue
 		}
 		switch alg {

@@ -82,7 +82,7 @@ func (a *Authenticator) buildPasswordChange(ctx context.Context, user circlestat
 	if err := a.ensureKeeperKey(ctx, &user, password); err != nil {
 		return circlestate.PutAccount{}, err
 	}
-	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
+	return circlestate.PutAccount{Account: user, IfVersion: user.ModifiedAtIndex}, nil
 }
 
 // ensureKeeperKey generates a signing key (keeper key) for a user who has none, in case the user
@@ -111,7 +111,7 @@ func (a *Authenticator) EndAllSessions(id ident.AccountID) (circlestate.PutAccou
 		return circlestate.PutAccount{}, err
 	}
 	user.SessionEpoch++
-	return circlestate.PutAccount{Account: user, IfVersion: user.Version}, nil
+	return circlestate.PutAccount{Account: user, IfVersion: user.ModifiedAtIndex}, nil
 }
 
 // UnlockKeeperKey decrypts an account's keeper key, with which a keeper signs membership changes,

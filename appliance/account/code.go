@@ -124,7 +124,7 @@ func (a *Authenticator) VerifyCode(text string) (OneTimeCode, error) {
 	c := OneTimeCode{Purpose: b.Purpose, IssuedBy: accountIDFromBytes(b.IssuedBy), Expires: time.Unix(int64(b.Expires), 0)}
 	known, authorized := false, false
 	err = a.readCircleState(func(v circlestate.View) {
-		boxes = v.Roster().Members()
+		boxes = v.Roster().ActiveBoxes()
 		c.Account, known = v.Account(accountIDFromBytes(b.Account))
 		authorized = CanAuthorizeReset(v, c.IssuedBy, c.Account.ID)
 	})

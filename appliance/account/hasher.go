@@ -107,16 +107,16 @@ func (h *Hasher) deriveKey(ctx context.Context, k kdfParams, password string) ([
 
 // passwordRecord is the stored form of an account password in a [circlestate.Account].
 type passwordRecord struct {
-	Format uint8     `cbor:"1,keyasint"`
-	KDF    kdfParams `cbor:"2,keyasint"`
-	Hash   []byte    `cbor:"3,keyasint"`
+	FormatVersion uint8     `cbor:"1,keyasint"`
+	KDF           kdfParams `cbor:"2,keyasint"`
+	Hash          []byte    `cbor:"3,keyasint"`
 }
 
 func decodePasswordRecord(b []byte) (r passwordRecord, err error) {
 	if err := decodeRecord(b, &r); err != nil {
 		return r, err
 	}
-	if r.Format != recordFormatVersion || len(r.Hash) != hashSize {
+	if r.FormatVersion != recordFormatVersion || len(r.Hash) != hashSize {
 		return r, ErrInvalidRecord
 	}
 	return r, r.KDF.validate()

@@ -118,7 +118,7 @@ func TestHasher_RejectsInvalidRecords(t *testing.T) {
 		"long salt":      record(func(r *passwordRecord) { r.KDF.Salt = make([]byte, 65) }),
 		"short sum":      record(func(r *passwordRecord) { r.Hash = r.Hash[:1] }),
 		"no sum":         record(func(r *passwordRecord) { r.Hash = nil }),
-		"newer format":   record(func(r *passwordRecord) { r.Format++ }),
+		"newer format":   record(func(r *passwordRecord) { r.FormatVersion++ }),
 		"too long":       make([]byte, maxRecordSize+1),
 		"trailing bytes": append(record(func(*passwordRecord) {}), 0),
 	} {

@@ -18,11 +18,11 @@ import (
 // public key is authenticated as additional data, so that a sealed key cannot be moved to another
 // account.
 type sealedKeeperKey struct {
-	Format     uint8     `cbor:"1,keyasint"`
-	KDF        kdfParams `cbor:"2,keyasint"`
-	PublicKey  []byte    `cbor:"3,keyasint"`
-	Nonce      []byte    `cbor:"4,keyasint"`
-	Ciphertext []byte    `cbor:"5,keyasint"`
+	FormatVersion uint8     `cbor:"1,keyasint"`
+	KDF           kdfParams `cbor:"2,keyasint"`
+	PublicKey     []byte    `cbor:"3,keyasint"`
+	Nonce         []byte    `cbor:"4,keyasint"`
+	Ciphertext    []byte    `cbor:"5,keyasint"`
 }
 
 const additionalDataPrefix = "redhen keeper key\x00"
@@ -38,7 +38,7 @@ func (h *Hasher) NewKeeperKey(ctx context.Context, password string) (public ed25
 }
 
 func (h *Hasher) encryptKeeperKey(ctx context.Context, key ident.Key, password string) ([]byte, error) {
-	s := sealedKeeperKey{Format: recordFormatVersion, KDF: h.newKDFParams(), PublicKey: key.Public(), Nonce: make([]byte, chacha20poly1305.NonceSizeX)}
+	s := sealedKeeperKey{FormatVersion: recordFormatVersion, KDF: h.newKDFParams(), PublicKey: key.Public(), Nonce: make([]byte, chacha20poly1305.NonceSizeX)}
 	rand.Read(s.Nonce)
 	secret, err := h.deriveKey(ctx, s.KDF, password)
 	if err != nil {
@@ -60,7 +60,7 @@ func decodeSealedKey(b []byte) (s sealedKeeperKey, err error) {
 	if err := decodeRecord(b, &s); err != nil {
 		return s, err
 	}
-	if s.Format != recordFormatVersion || len(s.PublicKey) != ed25519.PublicKeySize || len(s.Nonce) != chacha20poly1305.NonceSizeX ||
+	if s.FormatVersion != recordFormatVersion || len(s.PublicKey) != ed25519.PublicKeySize || len(s.Nonce) != chacha20poly1305.NonceSizeX ||
 		len(s.Ciphertext) != ed25519.SeedSize+chacha20poly1305.Overhead {
 		return s, ErrInvalidRecord
 	}

@@ -91,7 +91,7 @@ func (k LoginFlow) ID() [16]byte {
 // authentication, because Digest hashes can be computed only from the password itself.
 func (k LoginFlow) AppPassword() circlestate.AppPassword {
 	id := k.ID()
-	r := appPasswordRecord{Format: recordFormatVersion, PasswordHash: k.passwordHash}
+	r := appPasswordRecord{FormatVersion: recordFormatVersion, PasswordHash: k.passwordHash}
 	return circlestate.AppPassword{ID: hex.EncodeToString(id[:8]), Name: k.AppName, PasswordRecord: wire.MustMarshal(r)}
 }
 

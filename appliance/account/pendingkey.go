@@ -34,5 +34,5 @@ func (a *Authenticator) UnlockPendingKeeperKey(ctx context.Context, id ident.Acc
 func CanAuthorizeReset(v circlestate.View, by, target ident.AccountID) bool {
 	_, helperIsKeeper := v.Roster().KeeperKey(by)
 	_, targetIsKeeper := v.Roster().KeeperKey(target)
-	return helperIsKeeper && (!targetIsKeeper || v.Level() < 2 || v.HasKeeperKey(by))
+	return helperIsKeeper && (!targetIsKeeper || v.FormatLevel() < 2 || v.HasKeeperKey(by))
 }

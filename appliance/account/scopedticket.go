@@ -71,7 +71,7 @@ func (a *Authenticator) VerifyScopedTicket(text, scope string, maxAge time.Durat
 		return Session{}, ErrInvalidSession
 	}
 	issued := time.Unix(int64(t.IssuedAt), 0)
-	c := sessionClaims{Account: accountIDFromBytes(t.Account), Epoch: t.AccountEpoch, Issued: issued.UnixMilli(), Expires: issued.Add(SessionLifetime).UnixMilli() - int64(t.SessionID)}
+	c := sessionClaims{Account: accountIDFromBytes(t.Account), SessionEpoch: t.AccountEpoch, Issued: issued.UnixMilli(), Expires: issued.Add(SessionLifetime).UnixMilli() - int64(t.SessionID)}
 	if c.IssuingBox, err = a.findTicketSigner(t, append(bytes.Clone(b[:sigStart]), scope...), b[sigStart:]); err != nil {
 		return Session{}, err
 	}
@@ -95,7 +95,7 @@ func (a *Authenticator) RedeemScopedTicket(text, scope string, maxAge time.Durat
 func (a *Authenticator) findTicketSigner(t scopedTicketPayload, signed, sig []byte) (ident.BoxID, error) {
 	boxes := []ident.BoxID{a.cfg.Key.BoxID()}
 	err := a.readCircleState(func(v circlestate.View) {
-		for _, b := range v.Roster().Boxes() {
+		for _, b := range v.Roster().AllBoxes() {
 			if b.ID != boxes[0] {
 				boxes = append(boxes, b.ID)
 			}

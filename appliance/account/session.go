@@ -53,12 +53,12 @@ type Session struct {
 
 // sessionClaims is the content of a session token, which the issuing box signs.
 type sessionClaims struct {
-	Account    ident.AccountID `cbor:"1,keyasint"`
-	Epoch      uint64          `cbor:"2,keyasint"`
-	IssuingBox ident.BoxID     `cbor:"3,keyasint"`
-	Issued     int64           `cbor:"4,keyasint"`
-	Expires    int64           `cbor:"5,keyasint"`
-	Host       string          `cbor:"6,keyasint,omitempty"`
+	Account      ident.AccountID `cbor:"1,keyasint"`
+	SessionEpoch uint64          `cbor:"2,keyasint"`
+	IssuingBox   ident.BoxID     `cbor:"3,keyasint"`
+	Issued       int64           `cbor:"4,keyasint"`
+	Expires      int64           `cbor:"5,keyasint"`
+	Host         string          `cbor:"6,keyasint,omitempty"`
 }
 
 // startSession signs the first token of a new session.
@@ -73,7 +73,7 @@ func (a *Authenticator) startSession(user circlestate.Account) (string, Session)
 func (a *Authenticator) issueToken(user circlestate.Account, host string, sessionID uint32) (string, Session) {
 	now := a.cfg.CircleTime()
 	c := sessionClaims{
-		Account: user.ID, Epoch: user.SessionEpoch, IssuingBox: a.cfg.Key.BoxID(),
+		Account: user.ID, SessionEpoch: user.SessionEpoch, IssuingBox: a.cfg.Key.BoxID(),
 		Issued: now.UnixMilli(), Expires: now.Add(SessionLifetime).UnixMilli() - int64(sessionID), Host: host,
 	}
 	s := c.toSession(user.LoginName)
@@ -182,7 +182,7 @@ func (a *Authenticator) verifyClaims(c sessionClaims) (Session, error) {
 	now := a.cfg.CircleTime()
 	misdated := !c.isValidAt(now) && c.IssuingBox == a.cfg.Key.BoxID() && c.isValidAt(a.cfg.Now()) // this box issued the token by its own wrong clock, before it learned the time from its peers
 	switch {
-	case !ok || user.IsRemoved || user.SessionEpoch != c.Epoch:
+	case !ok || user.IsRemoved || user.SessionEpoch != c.SessionEpoch:
 		return Session{}, fmt.Errorf("%w: revoked", ErrInvalidSession)
 	case loggedOut:
 		return Session{}, fmt.Errorf("%w: logged out", ErrInvalidSession)

@@ -90,7 +90,7 @@ func TestSession_InvalidAfterAccountRemoval(t *testing.T) {
 	}
 	w.applyCommand(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: guest}})
 	token := w.issueSession(1, "guest")
-	w.applyCommand(circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, IfVersion: w.accountByLogin("guest").Version}})
+	w.applyCommand(circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: guest.ID, IfVersion: w.accountByLogin("guest").ModifiedAtIndex}})
 	if _, err := w.authenticatorOnBox(1).VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 		t.Errorf("got %v, want ErrSession", err)
 	}
@@ -156,7 +156,7 @@ func TestVerifySession_RejectsForgedTokens(t *testing.T) {
 		"stranger's box": sign(boxKey(9), func(c *sessionClaims) { c.IssuingBox = boxKey(9).BoxID() }),
 		"no box":         sign(boxKey(2), func(c *sessionClaims) { c.IssuingBox = "" }),
 		"other account":  sign(boxKey(2), func(c *sessionClaims) { c.Account = "00000000000000ff" }),
-		"older epoch":    sign(boxKey(2), func(c *sessionClaims) { c.Epoch = 7 }),
+		"older epoch":    sign(boxKey(2), func(c *sessionClaims) { c.SessionEpoch = 7 }),
 		"endless life":   sign(boxKey(2), func(c *sessionClaims) { c.Expires += SessionLifetime.Milliseconds() }),
 		"huge numbers":   sign(boxKey(2), func(c *sessionClaims) { c.Issued, c.Expires = -1<<62, 1<<62 }),
 		"from far ahead": sign(boxKey(2), func(c *sessionClaims) {

@@ -62,17 +62,17 @@ func (w *testEnv) addBox(n int, user circlestate.Account) {
 	w.t.Helper()
 	box, inviter, house := boxKey(n), boxKey(1), ident.HouseID(fmt.Sprintf("%016x", n))
 	if n == 1 {
-		w.applyCommand(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: user, Change: roster.NewCreateCircle(roster.CreateCircleBody{
-			CircleName: "Hens", Box: box.BoxID(), BoxName: "box 1", House: house, HouseName: "house 1",
-			Keeper: user.ID, KeeperKey: user.KeeperKey,
+		w.applyCommand(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: user, RosterChange: roster.NewCreateCircle(roster.CreateCircleBody{
+			CircleName: "Hens", Box: box.BoxID(), BoxName: "box 1", HouseID: house, HouseName: "house 1",
+			KeeperID: user.ID, KeeperKey: user.KeeperKey,
 		}, box)}})
 		return
 	}
 	var circle ident.CircleID
 	w.readCircleState(func(v circlestate.View) { circle = v.Roster().Circle() })
-	w.applyCommand(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &user, Change: roster.NewAdmit(roster.AdmitBody{
-		Circle: circle, Inviter: inviter.BoxID(), Box: box.BoxID(), BoxName: fmt.Sprint("box ", n),
-		House: house, HouseName: fmt.Sprint("house ", n), Keeper: user.ID, KeeperKey: user.KeeperKey,
+	w.applyCommand(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &user, RosterChange: roster.NewAdmit(roster.AdmitBody{
+		Circle: circle, InviterBox: inviter.BoxID(), Box: box.BoxID(), BoxName: fmt.Sprint("box ", n),
+		House: house, HouseName: fmt.Sprint("house ", n), KeeperID: user.ID, KeeperKey: user.KeeperKey,
 	}, inviter, box)}})
 }
 
@@ -81,7 +81,7 @@ func (w *testEnv) addBox(n int, user circlestate.Account) {
 func (w *testEnv) applyCommand(c circlestate.Command) {
 	w.t.Helper()
 	w.appliedIndex++
-	c.ID[0], c.ID[1], c.Proposer, c.Time = 1, byte(w.appliedIndex), cmp.Or(c.Proposer, boxKey(1).BoxID()), w.clock().UnixMilli()
+	c.ID[0], c.ID[1], c.ProposerBox, c.Time = 1, byte(w.appliedIndex), cmp.Or(c.ProposerBox, boxKey(1).BoxID()), w.clock().UnixMilli()
 	out, err := w.stateMachine.Apply(w.state, w.appliedIndex, c)
 	if err != nil || out.Code != circlestate.Done {
 		w.t.Fatalf("command refused: %q, %v", out.Code, err)
@@ -96,7 +96,7 @@ func (w *testEnv) removeThirdBox(kind roster.Kind) {
 	body := roster.RemoveBody{Box: boxKey(3).BoxID(), Time: at}
 	w.readCircleState(func(v circlestate.View) {
 		b, _ := v.Roster().Box(body.Box)
-		body.Circle, body.Rev = v.Roster().Circle(), b.Rev
+		body.CircleID, body.BoxRevision = v.Roster().Circle(), b.StatusRevision
 	})
 	var keys []ident.Key
 	for _, k := range w.keepers[:2] {
@@ -111,12 +111,12 @@ func (w *testEnv) removeThirdBox(kind roster.Kind) {
 		roster.KindDeclareStolen: func() roster.Change { return roster.NewDeclareStolen(body, keys...) },
 		roster.KindSplit: func() roster.Change {
 			for n := range 3 {
-				w.applyCommand(circlestate.Command{Proposer: boxKey(n + 1).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+				w.applyCommand(circlestate.Command{ProposerBox: boxKey(n + 1).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 			}
-			return roster.NewSplit(roster.SplitBody{Circle: body.Circle, Boxes: []roster.BoxRevision{{Box: body.Box, Rev: body.Rev}}, Time: at}, keys...)
+			return roster.NewSplit(roster.SplitBody{CircleID: body.CircleID, LeavingBoxes: []roster.BoxRevision{{Box: body.Box, Rev: body.BoxRevision}}, Time: at}, keys...)
 		},
 		roster.KindRetire: func() roster.Change {
-			return roster.NewRetire(roster.RetireBody{Circle: body.Circle, Box: body.Box, Rev: body.Rev, Time: at}, boxKey(3))
+			return roster.NewRetire(roster.RetireBody{CircleID: body.CircleID, Box: body.Box, BoxRevision: body.BoxRevision, Time: at}, boxKey(3))
 		},
 	}[kind]()
 	w.applyCommand(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: change}})

@@ -72,7 +72,7 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 			must(t, err)
 			return basicAuth(login, password)
 		}
-		metrics, err := box.Alerter().CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
+		metrics, err := box.AlertNotifier().CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
 		must(t, err)
 		authorization := map[string]string{
 			"app password": appPassword("robin"), "account password": basicAuth("robin", appliancetest.PasswordFor("robin")),

@@ -42,7 +42,7 @@ func TestAlert_ReportsLostHouseAndRecoveryOnce(t *testing.T) {
 		c.mustHaveEmails("bert", "Oak Street", "Es ist vorbei.")
 		c.mustHaveEmails("zoe") // her files were never at risk
 		t.Log(c.emailsTo("ada")[1].Text)
-		if got := hill.Alerter().ResolvedNotices(c.accountIDs["carl"], nil); len(got) != 1 || !strings.Contains(got[0].Text, "Oak Street has not been in reach") {
+		if got := hill.AlertNotifier().ResolvedNotices(c.accountIDs["carl"], nil); len(got) != 1 || !strings.Contains(got[0].Text, "Oak Street has not been in reach") {
 			t.Errorf("the apps are told %+v", got)
 		}
 	})

@@ -68,22 +68,22 @@ func newAlertEnv(t *testing.T, keepers ...string) *alertEnv {
 	}
 	oak.AddAccount("zoe")
 	c.WaitForReplication(1+len(keepers), 5*time.Minute)
-	server := mail.Server{Host: "smtp.example.org", From: "box@example.org", Password: "corn"}
+	server := mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org", Password: "corn"}
 	for _, login := range append(keepers, "ada", "zoe") {
 		acc, err := oak.Circle().Account(login)
 		if c.accountIDs[login] = acc.ID; err == nil && login == "ada" {
-			err = oak.Alerter().SetMailServer(t.Context(), acc.ID, server)
+			err = oak.AlertNotifier().SetMailServer(t.Context(), acc.ID, server)
 		}
 		ctx := t.Context()
 		if login == "bert" {
 			ctx = i18n.NewContext(ctx, i18n.ForLanguage("de"))
 		}
-		if err != nil || oak.Alerter().SetEmailAddress(ctx, acc.ID, login+"@example.org") != nil {
+		if err != nil || oak.AlertNotifier().SetEmailAddress(ctx, acc.ID, login+"@example.org") != nil {
 			t.Fatalf("%s: %v", login, err)
 		}
 	}
 	c.WaitUntil("all boxes can send", time.Minute, func() bool {
-		return !slices.ContainsFunc(c.Boxes(), func(b *appliancetest.Box) bool { p, _ := b.Alerter().MailSettings(); return p.Host == "" })
+		return !slices.ContainsFunc(c.Boxes(), func(b *appliancetest.Box) bool { p, _ := b.AlertNotifier().MailSettings(); return p.Host == "" })
 	})
 	return c
 }
@@ -108,7 +108,9 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 		oak, mill := c.Boxes()[0], c.Boxes()[1]
 		c.setDown(true)
 		mill.Destroy()
-		c.WaitUntil("the page tells of mail that is not sent", 5*alertHour, func() bool { return oak.Alerter().DeliveryFailure(c.accountIDs["ada"]) == mail.ErrServerUnreachable })
+		c.WaitUntil("the page tells of mail that is not sent", 5*alertHour, func() bool {
+			return oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]) == mail.ErrServerUnreachable
+		})
 		c.setDown(false)
 		sleepAlertHours(1)
 		c.mustHaveEmails("ada", "No other house is in reach from Oak Street")
@@ -124,7 +126,7 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 		c.WaitForReplication(2, 5*time.Minute)
 		sleepAlertHours(2)
 		c.mustHaveEmails("ada", "No other house", "It is over.")
-		if sendErr := oak.Alerter().DeliveryFailure(c.accountIDs["ada"]); sendErr != "" {
+		if sendErr := oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]); sendErr != "" {
 			t.Errorf("the page still says: %v", sendErr)
 		}
 	})

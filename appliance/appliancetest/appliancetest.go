@@ -42,7 +42,7 @@ import (
 
 // Config configures the network and the boxes of an Env.
 type Config struct {
-	Net                p2ptest.Config // behavior of the simulated network
+	NetworkConfig      p2ptest.Config // behavior of the simulated network
 	SecondVoterDelay   time.Duration  // passed to each Raft node; see [raftnode.Config]; 0 means 5 seconds
 	EvictionNoticeHour time.Duration  // passed to each Raft node; see [raftnode.Config]
 	EnableWebUI        bool           // serve the web UI, which a Browser needs
@@ -68,7 +68,7 @@ func New(t testing.TB, cfg Config) *Env {
 	if cfg.SecondVoterDelay == 0 {
 		cfg.SecondVoterDelay = 5 * time.Second
 	}
-	w := &Env{T: t, Net: p2ptest.New(cfg.Net), cfg: cfg, tempDir: t.TempDir()}
+	w := &Env{T: t, Net: p2ptest.New(cfg.NetworkConfig), cfg: cfg, tempDir: t.TempDir()}
 	t.Cleanup(w.cleanup)
 	return w
 }
@@ -93,7 +93,7 @@ func (w *Env) Boxes() []*Box { return w.boxes }
 // Box is one box in an Env. Its settings, log and state directory persist when it is stopped and
 // restarted.
 type Box struct {
-	Name, House          string
+	Name, HouseName      string
 	KeeperLogin          string // set once the box is in a circle
 	Machine              *p2ptest.Machine
 	Log                  *LogBuffer // everything logged since the first start
@@ -119,7 +119,7 @@ func (env *Env) StartBox(name, house string, machine *p2ptest.Machine) *Box {
 
 // AddStoppedBox adds a box with an empty disk on the given machine, without starting it.
 func (w *Env) AddStoppedBox(name, house string, machine *p2ptest.Machine) *Box {
-	b := &Box{Name: name, House: house, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, name), env: w}
+	b := &Box{Name: name, HouseName: house, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, name), env: w}
 	w.boxes = append(w.boxes, b)
 	return b
 }

@@ -33,7 +33,7 @@ type threeHouseEnv struct {
 func withThreeHouses(t *testing.T, fn func(t *testing.T, c threeHouseEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		c := threeHouseEnv{Env: w, millRouter: w.Net.AddRouter(p2ptest.PortRestricted), hillRouter: w.Net.AddRouter(p2ptest.PortRestricted)}
 		c.oak = w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		c.oak.CreateCircle("Henhouse", "ada")
@@ -56,8 +56,8 @@ func TestCircle_FormsBehindNATs(t *testing.T) {
 			big := randomBytes(byte(i), 3<<20+5)
 			for name, body := range map[string][]byte{path: body, path + ".jpg": big} {
 				start := time.Now()
-				if a := box.MustWrite("zoe", name, body); a.Copies < 2 || a.IsConflictCopy {
-					t.Errorf("%s: kept in %d houses, beside %v", name, a.Copies, a.IsConflictCopy)
+				if a := box.MustWrite("zoe", name, body); a.DurableCopyCount < 2 || a.IsConflictCopy {
+					t.Errorf("%s: kept in %d houses, beside %v", name, a.DurableCopyCount, a.IsConflictCopy)
 				}
 				t.Logf("%s: %d bytes kept after %v", box.Name, len(body), time.Since(start))
 				for _, other := range c.Boxes() {

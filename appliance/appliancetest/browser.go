@@ -48,7 +48,7 @@ func (b *Box) NewBrowser() *Browser {
 func (b *Box) LoggedInBrowser(login string) *Browser {
 	b.env.T.Helper()
 	br := b.NewBrowser()
-	if p := br.Post("/login", "login", login, "password", PasswordFor(login), "to", "/me"); p.Path != "/me" {
+	if p := br.PostForm("/login", "login", login, "password", PasswordFor(login), "to", "/me"); p.Path != "/me" {
 		b.env.T.Fatalf("%s logs in at %s: %d at %s", login, b.Name, p.Status, p.Path)
 	}
 	return br
@@ -63,9 +63,9 @@ type Response struct {
 	Body   string
 }
 
-// Send sends a request and returns the raw response. The header arguments alternate between names
+// SendRaw sends a request and returns the raw response. The header arguments alternate between names
 // and values. The caller must close the response body.
-func (br *Browser) Send(ctx context.Context, method, target string, body io.Reader, header ...string) (*http.Response, error) {
+func (br *Browser) SendRaw(ctx context.Context, method, target string, body io.Reader, header ...string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, method, Origin+target, body)
 	if err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func (br *Browser) Send(ctx context.Context, method, target string, body io.Read
 func (br *Browser) Do(method, target string, body io.Reader, header ...string) Response {
 	t := br.TargetBox.env.T
 	t.Helper()
-	res, err := br.Send(t.Context(), method, target, body, header...)
+	res, err := br.SendRaw(t.Context(), method, target, body, header...)
 	if err != nil {
 		t.Fatalf("at %s: %v", br.TargetBox.Name, err)
 	}
@@ -99,8 +99,8 @@ func (br *Browser) Get(target string) Response {
 	return br.Do(http.MethodGet, target, nil)
 }
 
-// Post submits a form. The fields arguments alternate between names and values.
-func (br *Browser) Post(target string, fields ...string) Response {
+// PostForm submits a form. The fields arguments alternate between names and values.
+func (br *Browser) PostForm(target string, fields ...string) Response {
 	br.TargetBox.env.T.Helper()
 	form := url.Values{}
 	for f := range slices.Chunk(fields, 2) {

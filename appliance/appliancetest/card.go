@@ -15,7 +15,7 @@ import (
 // given settings.
 func (w *Env) StartBoxFromSDCard(s bootconfig.Settings, machine *p2ptest.Machine) *Box {
 	w.T.Helper()
-	b := &Box{Name: s.BoxName, House: s.HouseName, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, s.BoxName), BootDir: filepath.Join(w.tempDir, s.BoxName+".card"), env: w}
+	b := &Box{Name: s.BoxName, HouseName: s.HouseName, Machine: machine, Log: &LogBuffer{}, StateDir: filepath.Join(w.tempDir, s.BoxName), BootDir: filepath.Join(w.tempDir, s.BoxName+".card"), env: w}
 	if err := os.MkdirAll(b.BootDir, 0o700); err != nil {
 		w.T.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func (b *Box) ReadSDCardFile(name string) []byte {
 // display.
 func (b *Box) RecentEvents() (lines []eventlog.Line) {
 	b.env.T.Helper()
-	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+	err := b.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		for _, e := range v.Events(100) {
 			if line, ok := eventlog.DescribeEvent(nil, e, time.Now()); ok {
 				lines = append(lines, line)

@@ -15,11 +15,13 @@ func PasswordFor(login string) string { return login + " likes old hens" }
 
 // UserFor returns the details of a test user with the given login name.
 func UserFor(login string) circle.UserDetails {
-	return circle.UserDetails{Login: login, FullName: "The person " + login, Password: PasswordFor(login)}
+	return circle.UserDetails{LoginName: login, FullName: "The person " + login, Password: PasswordFor(login)}
 }
 
 // Location returns the names of the box and of its house.
-func (b *Box) Location() circle.BoxLocation { return circle.BoxLocation{House: b.House, Box: b.Name} }
+func (b *Box) Location() circle.BoxLocation {
+	return circle.BoxLocation{HouseName: b.HouseName, BoxName: b.Name}
+}
 
 // CreateCircle creates a new circle with this box as its only member. The argument keeper is the
 // login name of the box's keeper.

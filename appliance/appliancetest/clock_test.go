@@ -25,7 +25,7 @@ func connectionStatusTo(t *testing.T, b *appliancetest.Box, house string) status
 	}
 	for _, h := range r.Houses {
 		if h.Name == house {
-			return h.Diagnosis
+			return h.ConnectivityDiagnosis
 		}
 	}
 	t.Fatalf("no house %s in %+v", house, r.Houses)
@@ -38,7 +38,7 @@ func connectionStatusTo(t *testing.T, b *appliancetest.Box, house string) status
 func TestStatus_ReportsWrongClock(t *testing.T) {
 	disk := filepath.Join(t.TempDir(), "mill")
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		time.Sleep(30 * time.Minute)
 		oak.CreateCircle("Henhouse", "ada")
@@ -62,7 +62,7 @@ func TestStatus_ReportsWrongClock(t *testing.T) {
 		mill.Start()
 		var connection status.ConnectivityDiagnosis
 		w.WaitUntil("the report", time.Minute, func() bool { connection = connectionStatusTo(t, mill, "Oak Street"); return connection.Reason != "" })
-		if connection.Code != status.DiagnosisClockBehind || !strings.Contains(connection.Reason, "The clock of this box is behind by") || connection.Action == "" {
+		if connection.Code != status.DiagnosisClockBehind || !strings.Contains(connection.Reason, "The clock of this box is behind by") || connection.SuggestedAction == "" {
 			t.Errorf("with the clock behind: %+v", connection)
 		}
 		if clockLag := mill.Host().Reachability().ClockLag; clockLag < 20*time.Minute || clockLag > 40*time.Minute {

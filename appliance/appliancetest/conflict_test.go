@@ -23,7 +23,7 @@ import (
 
 func lookUpAccountID(t *testing.T, b *appliancetest.Box, login string) (id ident.AccountID) {
 	t.Helper()
-	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+	err := b.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		a, _ := v.AccountByName(login)
 		id = a.ID
 		return nil
@@ -67,7 +67,7 @@ func (s davClient) mustRequest(method, url, body string, header ...string) *http
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	dav.NewHandler(dav.Config{Auth: s, Spaces: s}).ServeHTTP(response, r)
+	dav.NewHandler(dav.Config{Auth: s, SpaceProvider: s}).ServeHTTP(response, r)
 	if response.Code/100 != 2 {
 		s.t.Fatalf("%s %s at %s: %d %s", method, url, s.Box.Name, response.Code, response.Body)
 	}

@@ -59,7 +59,7 @@ func (c *savedDisks) earlierCopyDir() string { return filepath.Join(c.dir, "yest
 
 // newEnv returns an environment with stopped boxes, which get the same addresses on every call.
 func (c *savedDisks) newEnv(t *testing.T) *appliancetest.Env {
-	w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}})
+	w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}})
 	for _, name := range []string{"oak", "mill", "hill"}[:c.boxCount] {
 		w.AddStoppedBox(name, name+" house", w.Net.AddMachine())
 	}
@@ -80,7 +80,7 @@ func prepareSavedDisks(t *testing.T, boxes int) *savedDisks {
 			b.Join(oak, b.Name+"er")
 		}
 		oak.AddAccount(markerUser)
-		w.WaitUntil("the level has risen", 10*time.Minute, func() bool { return oak.Node().Level() > 1 })
+		w.WaitUntil("the level has risen", 10*time.Minute, func() bool { return oak.RaftNode().Level() > 1 })
 		c.simulateDay(w, 1)
 		must(t, corrupt.CopyStateDir(c.earlierCopyDir(), oak.StateDir))
 		oak.Start()
@@ -160,7 +160,7 @@ func (c damageCase) run(t *testing.T) {
 		must(t, corrupt.CopyStateDir(b.StateDir, filepath.Join(c.dir, b.Name)))
 	}
 	oak, peers := w.Boxes()[0], w.Boxes()[1:]
-	changed, err := corrupt.Disk{Dir: oak.StateDir, EarlierCopyDir: c.earlierCopyDir(), BitFlipMarker: markerUser}.ApplyDamage(c.damage, c.fileGroup.Kinds)
+	changed, err := corrupt.StateDir{Dir: oak.StateDir, EarlierCopyDir: c.earlierCopyDir(), BitFlipMarker: markerUser}.ApplyDamage(c.damage, c.fileGroup.FileKinds)
 	if must(t, err); !changed {
 		t.Skip("that leaves the file as it is")
 	}

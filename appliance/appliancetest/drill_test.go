@@ -18,7 +18,7 @@ import (
 
 // seesOnline reports whether the observer considers the box with the given ID to be online.
 func seesOnline(observer *appliancetest.Box, id ident.BoxID) bool {
-	for _, b := range observer.NodeStatus().Boxes {
+	for _, b := range observer.NodeStatus().OtherBoxes {
 		if b.Box == id {
 			return b.Online
 		}
@@ -32,7 +32,7 @@ func runDrill(t *testing.T, box *appliancetest.Box, house, keeper string) (drill
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	var stages []string
-	r, err := box.Drills().Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) { stages = append(stages, s.Stage) })
+	r, err := box.DrillRunner().Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) { stages = append(stages, s.Stage) })
 	return r, stages, err
 }
 
@@ -57,18 +57,18 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 		if want := []string{drill.StageRequesting, drill.StageOffline, drill.StageProbed, drill.StageProbed, drill.StageRecovered}; !slices.Equal(stages, want) {
 			t.Errorf("stages %v, want %v", stages, want)
 		}
-		if !r.Passed() || len(r.ProbeResults) != 2 || r.House != "Hill Top" {
+		if !r.Passed() || len(r.ProbeResults) != 2 || r.HouseName != "Hill Top" {
 			t.Errorf("report %+v", r)
 		}
 		for _, p := range r.ProbeResults {
-			if p.Copies != 2 {
-				t.Errorf("%s: kept in %d houses", p.Box, p.Copies)
+			if p.HousesWithCopyCount != 2 {
+				t.Errorf("%s: kept in %d houses", p.BoxName, p.HousesWithCopyCount)
 			}
 		}
 		localWriter.Wait()
 		c.oak.WaitForFile("carl", "/written at home.txt", []byte("at home"), time.Minute)
 		for _, b := range c.Boxes() {
-			if last, ok := b.Drills().LastReport(); !ok || !slices.Equal(last.Sig, r.Sig) {
+			if last, ok := b.DrillRunner().LastReport(); !ok || !slices.Equal(last.Sig, r.Sig) {
 				t.Errorf("%s has not the report: %+v", b.Name, last)
 			}
 			if n := len(eventsOfKind(t, b, "fire-drill")); n != 1 {
@@ -77,7 +77,7 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 		}
 		c.WaitForReplication(3, time.Minute)
 		_, _, err = runDrill(t, c.oak, "Hill Top", "ada")
-		if refused, ok := errors.AsType[*drill.RefusedError](err); !ok || refused.Box != "hill" {
+		if refused, ok := errors.AsType[*drill.RefusedError](err); !ok || refused.BoxName != "hill" {
 			t.Errorf("again at once: %v", err)
 		}
 	})
@@ -85,7 +85,7 @@ func TestDrill_SimulatesOutageAndReports(t *testing.T) {
 
 // eventsOfKind returns the entries of the given kind in the event log of box b.
 func eventsOfKind(t *testing.T, b *appliancetest.Box, kind string) (rows []circlestate.Event) {
-	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+	err := b.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		for _, e := range v.Events(circlestate.MaxEvents) {
 			if e.Type == kind {
 				rows = append(rows, e)
@@ -107,7 +107,7 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 		startDrill := func(at *appliancetest.Box, house, keeper string) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			_, err := at.Drills().Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) {
+			_, err := at.DrillRunner().Run(ctx, house, keeper, appliancetest.PasswordFor(keeper), func(s drill.Progress) {
 				if s.Stage == drill.StageOffline {
 					cancel()
 				}
@@ -142,7 +142,7 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 // and while another house is offline.
 func TestDrill_RefusesInvalidRequests(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		if err := c.hill.Drills().SetConsent(t.Context(), false); err != nil {
+		if err := c.hill.DrillRunner().SetConsent(t.Context(), false); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
@@ -155,10 +155,10 @@ func TestDrill_RefusesInvalidRequests(t *testing.T) {
 				t.Errorf("%s: %v", what, err)
 			}
 		}
-		if _, err := c.mill.Drills().Run(t.Context(), "Oak Street", "bert", "not the password", func(drill.Progress) {}); err == nil {
+		if _, err := c.mill.DrillRunner().Run(t.Context(), "Oak Street", "bert", "not the password", func(drill.Progress) {}); err == nil {
 			t.Error("without the password")
 		}
-		if _, err := c.mill.Drills().Run(t.Context(), "Oak Street", "zoe", appliancetest.PasswordFor("zoe"), func(drill.Progress) {}); err == nil {
+		if _, err := c.mill.DrillRunner().Run(t.Context(), "Oak Street", "zoe", appliancetest.PasswordFor("zoe"), func(drill.Progress) {}); err == nil {
 			t.Error("by somebody who keeps no box")
 		}
 		hill := c.hill.ID()

@@ -33,7 +33,7 @@ type evictionEnv struct {
 
 func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}, EnableWebUI: true, EvictionNoticeHour: evictionNoticeDay / 24})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, EvictionNoticeHour: evictionNoticeDay / 24})
 		h := evictionEnv{w, map[*appliancetest.Box]evictionSession{}, randomBytes(1, 50_000)}
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
@@ -68,7 +68,7 @@ func (h evictionEnv) logIn(b *appliancetest.Box, login string) evictionSession {
 func (v evictionSession) getPage(path string) evictionPage { return evictionPage{v.Get(path), v} }
 
 func (v evictionSession) postForm(path string, form ...string) evictionPage {
-	return evictionPage{v.Post(path, form...), v}
+	return evictionPage{v.PostForm(path, form...), v}
 }
 
 // clientRequest sends a request as a newly started client does, with the user's password and
@@ -121,7 +121,7 @@ func (h evictionEnv) statusReport(box *appliancetest.Box) (status.Report, status
 func (h evictionEnv) checkAfterDays(days time.Duration, box *appliancetest.Box, wantEvictions int) {
 	h.T.Helper()
 	time.Sleep(days * evictionNoticeDay) // simulated time
-	if _, s := h.statusReport(box); len(s.Evictions) != wantEvictions || s.Lost {
+	if _, s := h.statusReport(box); len(s.PendingEvictions) != wantEvictions || s.Lost {
 		h.T.Fatalf("after %d days: %+v, want %d copies under notice", days, s, wantEvictions)
 	}
 }
@@ -247,10 +247,10 @@ func (h evictionEnv) createSharedAlbum(box *appliancetest.Box, title string) {
 	must(h.T, err)
 	mia, err := box.Circle().Account("mia")
 	must(h.T, err)
-	s := circlestate.Space{ID: 700, Name: circlestate.AlbumName(700), Title: title, Owner: zoe.ID, Members: []circlestate.Member{{Account: mia.ID, Permission: circlestate.PermissionView}}}
-	initialReplicas, err := box.Node().InitialReplicas(s.ID, s.Owner, 0)
+	s := circlestate.Space{ID: 700, Name: circlestate.AlbumName(700), Title: title, OwnerID: zoe.ID, Members: []circlestate.SpaceMember{{Account: mia.ID, Permission: circlestate.PermissionView}}}
+	initialReplicas, err := box.RaftNode().InitialReplicas(s.ID, s.OwnerID, 0)
 	must(h.T, err)
-	_, err = box.Node().ProposeCommand(h.T.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: s, Replicas: initialReplicas}})
+	_, err = box.RaftNode().ProposeCommand(h.T.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: s, Replicas: initialReplicas}})
 	must(h.T, err)
 }
 
@@ -285,7 +285,7 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 
 		hill.Machine.SetUnplugged(false)
 		h.WaitUntil("somebody lets it in", 5*time.Minute, func() bool {
-			return slices.ContainsFunc(boxes, func(b *appliancetest.Box) bool { return b.Rejoiner().Approve(t.Context(), hillID) == nil })
+			return slices.ContainsFunc(boxes, func(b *appliancetest.Box) bool { return b.RejoinManager().Approve(t.Context(), hillID) == nil })
 		})
 		oak.WaitForFile("zoe", "/photo", h.photo, 5*time.Minute)
 		hill.WaitForFile("zoe", "/new", h.photo, 5*time.Minute)

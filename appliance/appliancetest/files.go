@@ -18,7 +18,7 @@ import (
 
 // OpenUserSpace logs the user in and returns their own space, as seen from this box.
 func (b *Box) OpenUserSpace(ctx context.Context, login string) (*space.FS, error) {
-	_, session, err := b.Accounts().Login(ctx, login, PasswordFor(login))
+	_, session, err := b.Authenticator().Login(ctx, login, PasswordFor(login))
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (b *Box) WaitForFile(login, path string, want []byte, timeout time.Duration
 // ShardIDs returns the sorted IDs of all Raft groups that this box knows of: the one for the
 // circle's own state, and one for each space.
 func (b *Box) ShardIDs() (list []ident.ShardID) {
-	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+	err := b.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		for shard := range v.Placements() {
 			list = append(list, shard)
 		}
@@ -136,7 +136,7 @@ func (b *Box) ShardIDs() (list []ident.ShardID) {
 
 // NodeStatus returns the status of the box's Raft node.
 func (b *Box) NodeStatus() raftnode.Status {
-	st, err := b.Node().Status(context.Background())
+	st, err := b.RaftNode().Status(context.Background())
 	if err != nil {
 		b.env.T.Fatalf("%s: %v", b.Name, err)
 	}
@@ -217,7 +217,7 @@ func (w *Env) describeIncompleteShards(voters int) string {
 	for _, b := range w.runningCircleBoxes() {
 		fmt.Fprintf(&out, "%s is %s\n", b.Name, b.ID().Short())
 		for _, sh := range b.NodeStatus().Shards {
-			if sh.PendingWrites > 0 || sh.FailureReason != "" || sh.Leader == "" || sh.IsLeader && !isShardComplete(sh, voters) {
+			if sh.PendingWrites > 0 || sh.FailureReason != "" || sh.LeaderBox == "" || sh.IsLeader && !isShardComplete(sh, voters) {
 				fmt.Fprintf(&out, "  %+v\n", sh)
 			}
 		}

@@ -21,7 +21,7 @@ func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
 		files := map[string][]byte{}
 		for i := range 20 {
 			path, body := fmt.Sprintf("/photo %d.jpg", i), randomBytes(byte(i), 1000+i*70_000)
-			if a := c.hill.MustWrite("zoe", path, body); a.Copies >= 2 {
+			if a := c.hill.MustWrite("zoe", path, body); a.DurableCopyCount >= 2 {
 				files[path] = body
 			}
 		}
@@ -37,8 +37,8 @@ func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
 		}
 		c.mill.MustHaveFile("carl", "/mine.txt", []byte("carl's own"))
 		start := time.Now()
-		if a := c.mill.MustWrite("carl", "/after the fire.txt", []byte("safe")); a.Copies < 2 {
-			t.Errorf("kept in %d houses with two left", a.Copies)
+		if a := c.mill.MustWrite("carl", "/after the fire.txt", []byte("safe")); a.DurableCopyCount < 2 {
+			t.Errorf("kept in %d houses with two left", a.DurableCopyCount)
 		}
 		t.Logf("first write after the fire took %v", time.Since(start))
 
@@ -60,7 +60,7 @@ func TestFire_CircleSurvivesAndReplacesLostBox(t *testing.T) {
 		writer.stopAndVerify(t, c)
 		dale.MustHaveFile("carl", "/after the fire.txt", []byte("safe"))
 		for _, sh := range dale.NodeStatus().Shards {
-			if sh.HasMissingChunks || sh.Replica == 0 {
+			if sh.HasMissingChunks || sh.LocalReplicaID == 0 {
 				t.Errorf("dale: %+v", sh)
 			}
 		}

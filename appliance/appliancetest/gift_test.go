@@ -20,7 +20,7 @@ import (
 // true, the new box may join the circle without the giver's approval.
 func prepareGift(t *testing.T, giver *appliancetest.Box, preapproved bool) circle.PreparedGift {
 	t.Helper()
-	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{House: "Gift House", Box: "gift"}, RecipientLogin: "gil", PreApproved: preapproved})
+	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: "gift"}, RecipientLogin: "gil", PreApproved: preapproved})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,22 +43,22 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 			t.Fatal("the gift knows the circle before the giver said yes")
 		}
 		pending := c.mill.Circle().Inviter().PendingJoins()
-		if len(pending) != 1 || !pending[0].Application.Gift || pending[0].Application.HouseName != "Gift House" {
+		if len(pending) != 1 || !pending[0].Application.IsGift || pending[0].Application.HouseName != "Gift House" {
 			t.Fatalf("pending %+v", pending)
 		}
 		if err := c.mill.Circle().Inviter().Approve(t.Context(), gift.ID()); err != nil {
 			t.Fatal(err)
 		}
 		c.WaitUntil("the gift knows its circle", time.Minute, func() bool { return gift.BoxInfo().IsClaimed })
-		if about := gift.BoxInfo(); !about.IsGift || !about.HasPrintedClaimCode || about.ClaimCode != "" || about.House != "Gift House" || !about.FirstBoot.IsZero() {
+		if about := gift.BoxInfo(); !about.IsGift || !about.HasPrintedClaimCode || about.ClaimCode != "" || about.HouseName != "Gift House" || !about.FirstBoot.IsZero() {
 			t.Errorf("about %+v", about)
 		}
 		c.WaitUntil("the ticket is wiped from the card", time.Minute, func() bool {
-			return !bytes.Contains(gift.ReadSDCardFile("redhen.toml"), []byte(p.FirstBootSettings.Ticket))
+			return !bytes.Contains(gift.ReadSDCardFile("redhen.toml"), []byte(p.FirstBootSettings.JoinTicket))
 		})
 		rosterEntry, _ := c.oak.Circle().Roster().Box(gift.ID())
-		if bert, err := c.oak.Circle().Account("bert"); err != nil || rosterEntry.Keeper != bert.ID {
-			t.Errorf("kept by %v, want the giver; %v", rosterEntry.Keeper, err)
+		if bert, err := c.oak.Circle().Account("bert"); err != nil || rosterEntry.KeeperID != bert.ID {
+			t.Errorf("kept by %v, want the giver; %v", rosterEntry.KeeperID, err)
 		}
 		gift.WaitForFile("zoe", "/hello.txt", []byte("hello"), 2*time.Minute)
 		acceptGift(t, c.Env, gift, p)
@@ -83,7 +83,7 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 	w.WaitUntil("oak knows who keeps the gift", time.Minute, func() bool {
 		gil, err := oak.Circle().Account("gil")
 		rosterEntry, _ := oak.Circle().Roster().Box(gift.ID())
-		return err == nil && rosterEntry.Keeper == gil.ID && !rosterEntry.IsUnclaimedGift
+		return err == nil && rosterEntry.KeeperID == gil.ID && !rosterEntry.IsUnclaimedGift
 	})
 	gift.MustWrite("gil", "/mine.txt", []byte("mine"))
 	oak.WaitForFile("gil", "/mine.txt", []byte("mine"), time.Minute)
@@ -141,8 +141,8 @@ func TestGift_AcceptedByExistingUser(t *testing.T) {
 		}
 		zoe, err := gift.Circle().Account("zoe")
 		rosterEntry, _ := gift.Circle().Roster().Box(gift.ID())
-		if err != nil || rosterEntry.Keeper != zoe.ID || len(zoe.SealedKeeperKey) == 0 {
-			t.Errorf("kept by %v, %v", rosterEntry.Keeper, err)
+		if err != nil || rosterEntry.KeeperID != zoe.ID || len(zoe.SealedKeeperKey) == 0 {
+			t.Errorf("kept by %v, %v", rosterEntry.KeeperID, err)
 		}
 	})
 }
@@ -152,10 +152,10 @@ func TestGift_AcceptedByExistingUser(t *testing.T) {
 func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for _, g := range []circle.GiftOptions{
-			{Location: circle.BoxLocation{House: "mill lane", Box: "gift"}, RecipientLogin: "gil"},
-			{Location: circle.BoxLocation{House: "Gift House", Box: "Oak"}, RecipientLogin: "gil"},
-			{Location: circle.BoxLocation{House: "Gift House", Box: ""}, RecipientLogin: "gil"},
-			{Location: circle.BoxLocation{House: "Gift House", Box: "gift"}, RecipientLogin: "gil smith"},
+			{Location: circle.BoxLocation{HouseName: "mill lane", BoxName: "gift"}, RecipientLogin: "gil"},
+			{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: "Oak"}, RecipientLogin: "gil"},
+			{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: ""}, RecipientLogin: "gil"},
+			{Location: circle.BoxLocation{HouseName: "Gift House", BoxName: "gift"}, RecipientLogin: "gil smith"},
 		} {
 			if _, err := c.oak.Circle().PrepareGift(g); err == nil {
 				t.Errorf("%+v made", g)
@@ -187,10 +187,10 @@ func TestCard_CreatesCircleAndResetsPassword(t *testing.T) {
 		oak.WriteSDCardFile("redhen-reset.txt", []byte("password: five white hens\n"))
 		oak.Start()
 		w.WaitUntil("the new password counts at mill", 2*time.Minute, func() bool {
-			_, _, err := mill.Accounts().Login(t.Context(), "ada", "five white hens")
+			_, _, err := mill.Authenticator().Login(t.Context(), "ada", "five white hens")
 			return err == nil
 		})
-		if _, _, err := mill.Accounts().Login(t.Context(), "ada", appliancetest.PasswordFor("ada")); err == nil {
+		if _, _, err := mill.Authenticator().Login(t.Context(), "ada", appliancetest.PasswordFor("ada")); err == nil {
 			t.Error("the old password still counts")
 		}
 		w.WaitUntil("mill's diary tells it", time.Minute, func() bool {

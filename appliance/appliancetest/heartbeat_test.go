@@ -16,7 +16,7 @@ import (
 // newHighLatencyCircle returns a fully replicated circle of three houses, with a round-trip time of
 // 100 ms and the given rate of packet loss.
 func newHighLatencyCircle(t *testing.T, loss float64) *appliancetest.Env {
-	w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 50 * time.Millisecond, LossRate: loss}})
+	w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 50 * time.Millisecond, LossRate: loss}})
 	oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 	oak.CreateCircle("Henhouse", "ada")
 	w.StartBox("mill", "Mill Lane", w.Net.AddMachine()).Join(oak, "bert")
@@ -60,8 +60,8 @@ func TestHeartbeat_LowIdleTrafficAndFastFailover(t *testing.T) {
 		start := time.Now()
 		result := next.MustWrite(silent.KeeperLogin, "after", []byte(strings.Repeat("hen ", 10_000)))
 		next.AddAccount("dora")
-		if t.Logf("a file and an account after %v", time.Since(start)); result.Copies != 2 || time.Since(start) > 4*time.Second {
-			t.Errorf("kept in %d houses", result.Copies)
+		if t.Logf("a file and an account after %v", time.Since(start)); result.DurableCopyCount != 2 || time.Since(start) > 4*time.Second {
+			t.Errorf("kept in %d houses", result.DurableCopyCount)
 		}
 	})
 }

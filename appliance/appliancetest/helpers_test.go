@@ -34,8 +34,8 @@ func reportedFaults(t *testing.T, b *appliancetest.Box) []status.Fault {
 // shard.
 func haveSameStates(a, b *appliancetest.Box) bool {
 	for _, shard := range a.ShardIDs() {
-		i, x, err := a.Node().StateHash(shard)
-		j, y, err2 := b.Node().StateHash(shard)
+		i, x, err := a.RaftNode().StateHash(shard)
+		j, y, err2 := b.RaftNode().StateHash(shard)
 		if errors.Join(err, err2) != nil || i != j || x != y {
 			return false
 		}

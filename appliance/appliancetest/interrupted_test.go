@@ -38,7 +38,7 @@ func TestSplit_BoxThatMissedItFollows(t *testing.T) {
 			v.t.Errorf("the new circle is not told what it waits for: %+v", reportedFaults(v.t, mill))
 		}
 		oak.Start()
-		v.WaitUntil("oak follows", 2*time.Minute, func() bool { return len(oak.Log.Lines("moving to another circle")) > 0 })
+		v.WaitUntil("oak follows", 2*time.Minute, func() bool { return len(oak.Log.LinesContaining("moving to another circle")) > 0 })
 		time.Sleep(time.Second)
 		oak.Stop()
 		oak.Start()
@@ -53,7 +53,7 @@ func TestRetire_ResumesAfterACrash(t *testing.T) {
 		c.hill.MustWrite("carl", "/hen.txt", []byte("his"))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		if err := c.hill.Circle().Retire(ctx, func(circle.RetireProgress) { cancel() }); !errors.Is(err, context.Canceled) {
+		if err := c.hill.Circle().RetireThisBox(ctx, func(circle.RetireProgress) { cancel() }); !errors.Is(err, context.Canceled) {
 			t.Fatalf("the retirement was not interrupted: %v", err)
 		}
 		hill := c.hill.ID()

@@ -58,10 +58,10 @@ func joinRefusalCases() []joinRefusalCase {
 		{name: "in a circle already", joiner: func(s joinRefusalEnv) *appliancetest.Box { return s.fox }, makeTicket: invite, wantCode: "in-circle"},
 		{name: "said no", makeTicket: invite, afterStart: rejectPendingJoin, wantCode: "rejected", refusedByInviter: true},
 		{name: "taken back while waiting", makeTicket: invite, afterStart: revokePendingTicket, wantCode: "revoked", refusedByInviter: true, allowedChanges: []string{"tickets"}},
-		{name: "box of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.Box = "Oak" }, wantCode: "name-taken", refusedByInviter: true},
-		{name: "house of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.House = "OAK STREET" }, wantCode: "house-there"},
+		{name: "box of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.BoxName = "Oak" }, wantCode: "name-taken", refusedByInviter: true},
+		{name: "house of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.HouseName = "OAK STREET" }, wantCode: "house-there"},
 		{name: "no such house", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.IsExistingHouse = true }, wantCode: "no-house"},
-		{name: "no name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.Box = " " }, wantCode: "bad-name"},
+		{name: "no name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.BoxName = " " }, wantCode: "bad-name"},
 		{name: "account of that name", makeTicket: invite, login: "ada", password: "hens like old ada", wantCode: "login-there", allowedChanges: []string{"tickets"}},
 		{name: "of a circle that the inviter left", makeTicket: formerCircleTicket, wantCode: "wrong-circle", refusedByInviter: true},
 		{name: "used", makeTicket: usedTicket, wantCode: "used", refusedByInviter: true},
@@ -84,7 +84,7 @@ func mustParseTicket(s joinRefusalEnv, text string) ticket.Ticket {
 
 func revokedTicket(s joinRefusalEnv) string {
 	text := s.oak.CreateTicket()
-	if err := s.oak.Circle().Inviter().Revoke(mustParseTicket(s, text).ID()); err != nil {
+	if err := s.oak.Circle().Inviter().RevokeTicket(mustParseTicket(s, text).ID()); err != nil {
 		s.T.Fatal(err)
 	}
 	return text
@@ -132,7 +132,7 @@ func formerCircleTicket(s joinRefusalEnv) string {
 // circle.
 func forgedTicket(s joinRefusalEnv) string {
 	theirs, ours := mustParseTicket(s, s.fox.CreateTicket()), mustParseTicket(s, s.oak.CreateTicket())
-	forged, err := ticket.New(ours.Inviter, theirs.Secret, ours.Addrs, nil)
+	forged, err := ticket.New(ours.InviterID, theirs.Secret, ours.InviterAddrs, nil)
 	if err != nil {
 		s.T.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func rejectPendingJoin(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAtte
 func revokePendingTicket(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAttempt) {
 	a.WaitUntilPending(s.oak)
 	inviter := s.oak.Circle().Inviter()
-	if err := inviter.Revoke(inviter.PendingJoins()[0].TicketID); err != nil {
+	if err := inviter.RevokeTicket(inviter.PendingJoins()[0].TicketID); err != nil {
 		t.Error(err)
 	}
 }
@@ -163,12 +163,12 @@ func lockedOutTicket(s joinRefusalEnv) string {
 	defer guesser.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	to := p2p.PairingTarget{Box: t.Inviter, Addrs: t.Addrs}
+	to := p2p.PairingTarget{Box: t.InviterID, Addrs: t.InviterAddrs}
 	for range 5 {
 		if err := guesser.ConnectPartner(ctx, to); err != nil {
 			s.T.Fatal(err)
 		}
-		st, err := guesser.Open(ctx, t.Inviter, pair.Protocol)
+		st, err := guesser.Open(ctx, t.InviterID, pair.Protocol)
 		if err != nil {
 			s.T.Fatal(err)
 		}
@@ -214,7 +214,7 @@ func newRandomKey(t testing.TB) ident.Key {
 // line, and the state of both boxes must stay the same.
 func TestJoin_RefusalsAreExplainedAndChangeNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		s := joinRefusalEnv{Env: w, oak: w.StartBox("oak", "Oak Street", w.Net.AddMachine()), fox: w.StartBox("fox", "Fox Hole", w.Net.AddMachine())}
 		s.oak.CreateCircle("Henhouse", "ada")
 		s.fox.CreateCircle("Foxes", "fritz")
@@ -253,10 +253,10 @@ func runJoinRefusalCase(t *testing.T, s joinRefusalEnv, c joinRefusalCase) (prob
 	}
 	err := a.WaitForResult()
 	explanation, ok := circle.Explain(err)
-	if !ok || explanation.Code != c.wantCode || !strings.HasSuffix(explanation.English, ".") {
-		problems = append(problems, fmt.Sprintf("got %v, explained as %q (%s); want %s", err, explanation.English, explanation.Code, c.wantCode))
+	if !ok || explanation.Code != c.wantCode || !strings.HasSuffix(explanation.EnglishText, ".") {
+		problems = append(problems, fmt.Sprintf("got %v, explained as %q (%s); want %s", err, explanation.EnglishText, explanation.Code, c.wantCode))
 	}
-	t.Logf("%s: %s", c.name, explanation.English)
+	t.Logf("%s: %s", c.name, explanation.EnglishText)
 	time.Sleep(10 * time.Second)
 
 	if lines := joinerLog("level=INFO"); len(lines) != 1 || !strings.Contains(lines[0], "cannot join circle") {

@@ -55,8 +55,8 @@ func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
 func TestJoin_SecondBoxInSameHouse(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.oak.MustWrite("zoe", "/before.txt", []byte("before"))
-		place := circle.BoxLocation{House: "mill lane", Box: "barn", IsExistingHouse: true}
-		barn := c.StartBox(place.Box, "Mill Lane", c.millRouter.AddMachine())
+		place := circle.BoxLocation{HouseName: "mill lane", BoxName: "barn", IsExistingHouse: true}
+		barn := c.StartBox(place.BoxName, "Mill Lane", c.millRouter.AddMachine())
 		barn.JoinAs(c.hill, place, "zoe")
 		c.WaitForReplication(3, 5*time.Minute)
 		r := c.oak.Circle().Roster()
@@ -64,14 +64,14 @@ func TestJoin_SecondBoxInSameHouse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, _ := r.Box(barn.ID()); got.Keeper != zoe.ID || !bytes.Equal(got.KeeperKey, zoe.KeeperKey) {
-			t.Errorf("barn is kept by %s, want zoe", got.Keeper)
+		if got, _ := r.Box(barn.ID()); got.KeeperID != zoe.ID || !bytes.Equal(got.KeeperKey, zoe.KeeperKey) {
+			t.Errorf("barn is kept by %s, want zoe", got.KeeperID)
 		}
-		if h := r.Houses(); len(h) != 3 || len(r.Members()) != 4 {
-			t.Errorf("%d houses with %d boxes, want 3 with 4", len(h), len(r.Members()))
+		if h := r.ActiveHouses(); len(h) != 3 || len(r.ActiveBoxes()) != 4 {
+			t.Errorf("%d houses with %d boxes, want 3 with 4", len(h), len(r.ActiveBoxes()))
 		}
-		if a := barn.MustWrite("zoe", "/after.txt", []byte("after")); a.Copies < 2 || a.Copies > 3 {
-			t.Errorf("kept in %d houses of three", a.Copies)
+		if a := barn.MustWrite("zoe", "/after.txt", []byte("after")); a.DurableCopyCount < 2 || a.DurableCopyCount > 3 {
+			t.Errorf("kept in %d houses of three", a.DurableCopyCount)
 		}
 		barn.MustHaveFile("zoe", "/before.txt", []byte("before"))
 		for _, b := range c.Boxes() {

@@ -20,8 +20,10 @@ func (l *LogBuffer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Lines returns the lines that contain all the given substrings.
-func (l *LogBuffer) Lines(substrings ...string) []string { return l.matchingLines(0, substrings) }
+// LinesContaining returns the lines that contain all the given substrings.
+func (l *LogBuffer) LinesContaining(substrings ...string) []string {
+	return l.matchingLines(0, substrings)
+}
 
 // LinesFromNow returns a function that works like Lines, but searches only the lines logged after
 // the call of LinesFromNow.
@@ -49,7 +51,7 @@ func (l *LogBuffer) matchingLines(firstLine int, substrings []string) (found []s
 
 // tail returns the last n lines, joined by newlines.
 func (l *LogBuffer) tail(n int) string {
-	lines := l.Lines()
+	lines := l.LinesContaining()
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
 

@@ -18,7 +18,7 @@ import (
 func TestLogout_DuringPartitionReachesEveryBox(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		login := func() string {
-			token, _, err := c.oak.Accounts().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
+			token, _, err := c.oak.Authenticator().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -27,15 +27,15 @@ func TestLogout_DuringPartitionReachesEveryBox(t *testing.T) {
 		token, other := login(), login()
 		isLoggedOut := func(b *appliancetest.Box) func() bool {
 			return func() bool {
-				_, otherErr := b.Accounts().VerifySession(other)
-				_, err := b.Accounts().VerifySession(token)
+				_, otherErr := b.Authenticator().VerifySession(other)
+				_, err := b.Authenticator().VerifySession(token)
 				return otherErr == nil && errors.Is(err, account.ErrInvalidSession)
 			}
 		}
 		c.mill.Stop()
 		c.hill.Stop()
 		time.Sleep(20 * time.Second)
-		if replicated := c.oak.Accounts().Logout(t.Context(), token); replicated || !isLoggedOut(c.oak)() {
+		if replicated := c.oak.Authenticator().Logout(t.Context(), token); replicated || !isLoggedOut(c.oak)() {
 			t.Fatalf("not over here, or said to be everywhere: %v", replicated)
 		}
 		c.oak.Crash()

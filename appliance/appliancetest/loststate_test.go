@@ -64,7 +64,7 @@ func TestRecovery_OneOfThreeBoxesLosesAllStates(t *testing.T) {
 // and mill has not joined it yet.
 func withFounderAndNewBox(t *testing.T, fn func(w *appliancetest.Env, oak, mill *appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		oak, mill := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		fn(w, oak, mill)
@@ -91,7 +91,7 @@ func TestJoin_ResumesAfterCrashBeforeCircleState(t *testing.T) {
 		if err := oak.Circle().Inviter().Approve(w.T.Context(), mill.ID()); err != nil {
 			w.T.Fatal(err)
 		}
-		for len(mill.Log.Lines("replica started")) == 0 {
+		for len(mill.Log.LinesContaining("replica started")) == 0 {
 			time.Sleep(time.Millisecond) // simulated time
 		}
 		attempt.Cancel()

@@ -26,8 +26,8 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		oak.Start()
 		pond.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
-		if a := pond.MustWrite("dora", "/alone.txt", []byte("waits in a journal")); a.Copies != 1 {
-			t.Fatalf("kept in %d houses", a.Copies)
+		if a := pond.MustWrite("dora", "/alone.txt", []byte("waits in a journal")); a.DurableCopyCount != 1 {
+			t.Fatalf("kept in %d houses", a.DurableCopyCount)
 		}
 		pond.Crash()
 
@@ -45,7 +45,7 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		oak.Start()
 		time.Sleep(70 * time.Second)
 		newMergeSession(w, mill, "bert").GetPage("/circle/joining").MustContain("Who still has to agree, for their own box: The person dora")
-		if n := len(oak.Circle().Roster().Members()); n != 1 {
+		if n := len(oak.Circle().Roster().ActiveBoxes()); n != 1 {
 			t.Fatalf("%d boxes without all keepers' word", n)
 		}
 		agree(hill, "dora")
@@ -60,7 +60,7 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		pond.Start()
 		waitForMergePageText(w, newMergeSession(w, pond, "dora"), "/", "Your circle has joined Hens")
 		w.WaitUntil("it is let in", time.Minute, func() bool {
-			return mill.Rejoiner().Approve(t.Context(), pond.ID()) == nil || hill.Rejoiner().Approve(t.Context(), pond.ID()) == nil
+			return mill.RejoinManager().Approve(t.Context(), pond.ID()) == nil || hill.RejoinManager().Approve(t.Context(), pond.ID()) == nil
 		})
 		restartIntoMergedCircle(w, pond, oak)
 		oak.WaitForFile("dora", "/alone.txt", []byte("waits in a journal"), 2*time.Minute)

@@ -28,7 +28,7 @@ import (
 // no boxes yet.
 func withWebEnv(t *testing.T, scenario func(t *testing.T, w *appliancetest.Env)) {
 	synctest.Test(t, func(t *testing.T) {
-		scenario(t, appliancetest.New(t, appliancetest.Config{EnableWebUI: true, Net: p2ptest.Config{Latency: 20 * time.Millisecond}}))
+		scenario(t, appliancetest.New(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}}))
 	})
 }
 
@@ -47,7 +47,7 @@ func (s mergeSession) GetPage(path string) responsePage {
 }
 
 func (s mergeSession) PostForm(path string, fields ...string) responsePage {
-	return responsePage{s.env, s.browser.Post(path, fields...)}
+	return responsePage{s.env, s.browser.PostForm(path, fields...)}
 }
 
 type responsePage struct {
@@ -96,7 +96,7 @@ func digestAuth(challenge responsePage, login, password, path string) string {
 func startBoxWithCircle(w *appliancetest.Env, name, house, circle, keeper string, machine *p2ptest.Machine) *appliancetest.Box {
 	b := w.StartBox(name, house, machine)
 	b.CreateCircle(circle, keeper)
-	w.WaitUntil(name+" has level 2", time.Minute, func() bool { return b.Node().Level() >= 2 })
+	w.WaitUntil(name+" has level 2", time.Minute, func() bool { return b.RaftNode().Level() >= 2 })
 	return b
 }
 
@@ -137,7 +137,7 @@ func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, in
 // crashes and restarts it. It checks that b is then in the same circle as the box into.
 func restartIntoMergedCircle(w *appliancetest.Env, b, into *appliancetest.Box) {
 	w.T.Helper()
-	w.WaitUntil(b.Name+" follows", 2*time.Minute, func() bool { return len(b.Log.Lines("box follows its circle")) > 0 })
+	w.WaitUntil(b.Name+" follows", 2*time.Minute, func() bool { return len(b.Log.LinesContaining("box follows its circle")) > 0 })
 	b.Crash()
 	b.Start()
 	if got, want := b.Circle().Roster().Circle(), into.Circle().Roster().Circle(); got != want {
@@ -164,13 +164,13 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		oak.AddAccount("robin")
 		oak.AddAccount("dora")
 		mill.AddAccount("dora") // with the same password in both circles
-		theirRobin := circle.UserDetails{Login: "robin", FullName: "Robin Duck", Password: "a pond in the rain"}
+		theirRobin := circle.UserDetails{LoginName: "robin", FullName: "Robin Duck", Password: "a pond in the rain"}
 		robin, err := mill.Circle().AddAccount(t.Context(), mustAccountID(t, mill, "bert"), theirRobin)
 		if err != nil {
 			t.Fatal(err)
 		}
 		device, phone := account.NewAppPassword("robin", "phone")
-		if _, err := mill.Node().ProposeCommand(t.Context(), circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: robin.ID, AppPassword: device}}); err != nil {
+		if _, err := mill.RaftNode().ProposeCommand(t.Context(), circlestate.Command{AddAppPassword: &circlestate.AddAppPassword{Account: robin.ID, AppPassword: device}}); err != nil {
 			t.Fatal(err)
 		}
 		photo := randomBytes(1, 300_000)
@@ -198,7 +198,7 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		w.WaitForReplication(2, 3*time.Minute)
 		mill.MustHaveFile("ada", "/hens.jpg", randomBytes(2, 300_000))
 		newMergeSession(w, mill, "dora").GetPage("/").MustContain("Somebody else was called dora, too", "log out, and in as dora2")
-		if _, err := oak.Accounts().ChangePassword(t.Context(), mustAccountID(t, oak, "robin"), theirRobin.Password, "taken from a namesake"); !errors.Is(err, account.ErrWrongCredentials) {
+		if _, err := oak.Authenticator().ChangePassword(t.Context(), mustAccountID(t, oak, "robin"), theirRobin.Password, "taken from a namesake"); !errors.Is(err, account.ErrWrongCredentials) {
 			t.Errorf("one Robin's password counts for the other: %v", err)
 		}
 

@@ -87,12 +87,12 @@ func TestNextcloud_MountsAlbumsAsFolders(t *testing.T) {
 		c.WaitUntil("there can be albums", time.Minute, func() bool { return c.oak.Albums().CheckCanCommit() == nil })
 		jar, _ := cookiejar.New(nil) // never fails
 		app, ada, zoe := desktopClient{t, jar}, lookUpAccountID(t, c.oak, "ada"), lookUpAccountID(t, c.oak, "zoe")
-		wedding, err := c.oak.Albums().CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.Member{{Account: zoe, Permission: circlestate.PermissionAdd}}})
+		wedding, err := c.oak.Albums().CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd}}})
 		must(t, err)
 		app.exerciseAlbum(c)
 
 		before := app.listFolder(c.mill, "/")
-		must(t, c.oak.Albums().SetMemberPermission(t.Context(), ada, wedding.SpaceName, circlestate.Member{Account: zoe, Permission: circlestate.PermissionView}))
+		must(t, c.oak.Albums().SetMemberPermission(t.Context(), ada, wedding.SpaceName, circlestate.SpaceMember{Account: zoe, Permission: circlestate.PermissionView}))
 		if now := app.listFolder(c.mill, "/"); now["/"]["getetag"] == before["/"]["getetag"] || now["/Wedding (ada)/"]["permissions"] != "SGNV" {
 			t.Errorf("with a smaller right: %v, before %v", now, before)
 		}
@@ -142,13 +142,13 @@ func (a desktopClient) exerciseAlbum(c threeHouseEnv) {
 // offline. When that house later runs alone, it does not know of an album that was created
 // meanwhile, and must answer with status 503 instead of a listing.
 func (a desktopClient) checkListingsOmitNoAlbum(c threeHouseEnv, ada, zoe ident.AccountID) {
-	t, members := a.t, []circlestate.Member{{Account: zoe, Permission: circlestate.PermissionView}}
+	t, members := a.t, []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionView}}
 	const id = ident.ShardID(0x7777)
 	carl := lookUpAccountID(t, c.oak, "carl")
-	initialReplicas, err := c.oak.Node().InitialReplicas(id, carl, 1)
+	initialReplicas, err := c.oak.RaftNode().InitialReplicas(id, carl, 1)
 	must(t, err)
-	far := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Title: "Far", Owner: carl, Copies: 1, Members: members}
-	_, err = c.oak.Node().ProposeCommand(t.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: far, Replicas: initialReplicas}})
+	far := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Title: "Far", OwnerID: carl, DesiredCopyCount: 1, Members: members}
+	_, err = c.oak.RaftNode().ProposeCommand(t.Context(), circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: far, Replicas: initialReplicas}})
 	must(t, err)
 	a.listFolder(c.oak, "/Far (carl)")
 

@@ -29,7 +29,7 @@ func commonOutages() []outage {
 			c.hillRouter.ChangeWANAddr()
 			moved := time.Now()
 			c.WaitUntil("hill has new links", time.Minute, func() bool {
-				return !slices.ContainsFunc(c.hill.Host().Links(), func(l p2p.Link) bool {
+				return !slices.ContainsFunc(c.hill.Host().LinkStatuses(), func(l p2p.Link) bool {
 					return l.State != p2p.LinkDirect || l.StateChangedAt.Before(moved)
 				})
 			})
@@ -76,10 +76,10 @@ func TestCircle_RecoversFromCommonOutages(t *testing.T) {
 
 func reachesAllPeers(b *appliancetest.Box) bool {
 	st := b.NodeStatus()
-	for _, other := range st.Boxes {
+	for _, other := range st.OtherBoxes {
 		if !other.Online {
 			return false
 		}
 	}
-	return len(st.Boxes) > 0
+	return len(st.OtherBoxes) > 0
 }

@@ -52,7 +52,7 @@ func (d *backgroundWriter) writeFile(ctx context.Context, path string) {
 	d.maxLatency = max(d.maxLatency, time.Since(start))
 	switch {
 	case err == nil:
-		d.ackedCopies[path] = a.Copies
+		d.ackedCopies[path] = a.DurableCopyCount
 	case ctx.Err() == nil:
 		d.writeErrors = append(d.writeErrors, err)
 	}

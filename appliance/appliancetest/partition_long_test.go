@@ -21,8 +21,8 @@ func TestPartition_OneOfTwoHousesKeepsServing(t *testing.T) {
 			withTwoHouses(t, func(t *testing.T, c *appliancetest.Env) {
 				survivor, offlineMachine := c.Boxes()[1-offlineIndex], c.Boxes()[offlineIndex].Machine
 				for _, name := range []string{"read", "edited", "moved", "removed", "locked"} {
-					if a := survivor.MustWrite("zoe", "/"+name, []byte("before")); a.Copies != 2 {
-						t.Errorf("%s: kept in %d houses", name, a.Copies)
+					if a := survivor.MustWrite("zoe", "/"+name, []byte("before")); a.DurableCopyCount != 2 {
+						t.Errorf("%s: kept in %d houses", name, a.DurableCopyCount)
 					}
 				}
 				video := randomBytes(7, 20<<20)
@@ -30,13 +30,13 @@ func TestPartition_OneOfTwoHousesKeepsServing(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				offlineMachine.SetUnplugged(true)
 				start := time.Now()
-				if a := survivor.MustWrite("zoe", "/first", []byte("alone")); a.Copies != 1 || time.Since(start) > 10*time.Second {
-					t.Errorf("the first write: kept in %d houses after %v", a.Copies, time.Since(start))
+				if a := survivor.MustWrite("zoe", "/first", []byte("alone")); a.DurableCopyCount != 1 || time.Since(start) > 10*time.Second {
+					t.Errorf("the first write: kept in %d houses after %v", a.DurableCopyCount, time.Since(start))
 				}
 				t.Logf("the first write was answered %v after the other house went dark", time.Since(start))
 				exerciseWhilePartitioned(t, survivor)
 				s.wait(t, 30*time.Second)
-				if s.err != nil || s.result.Copies != 1 {
+				if s.err != nil || s.result.DurableCopyCount != 1 {
 					t.Errorf("the upload that was under way: %+v, %v", s.result, s.err)
 				}
 				survivor.MustHaveFile("zoe", "/film.mp4", video)
@@ -74,12 +74,12 @@ func exerciseWhilePartitioned(t *testing.T, b *appliancetest.Box) {
 			return a, err
 		},
 	} {
-		if a, err := do(); err != nil || a.Copies != 1 {
-			t.Errorf("%s: kept in %d houses, %v", what, a.Copies, err)
+		if a, err := do(); err != nil || a.DurableCopyCount != 1 {
+			t.Errorf("%s: kept in %d houses, %v", what, a.DurableCopyCount, err)
 		}
 	}
-	if a, err := fs.Move(t.Context(), "/moved", "/new/moved", space.MoveOptions{}); err != nil || a.Copies != 1 {
-		t.Errorf("move: kept in %d houses, %v", a.Copies, err)
+	if a, err := fs.Move(t.Context(), "/moved", "/new/moved", space.MoveOptions{}); err != nil || a.DurableCopyCount != 1 {
+		t.Errorf("move: kept in %d houses, %v", a.DurableCopyCount, err)
 	}
 	if took := time.Since(start); took > time.Second {
 		t.Errorf("all that people do took %v", took)

@@ -21,11 +21,11 @@ func loadThumbnails(t *testing.T, box *appliancetest.Box) (thumbnails int, took 
 	t.Helper()
 	fs := openZoeSpace(t, box)
 	start := time.Now()
-	order, err := box.Photos().LoadTimeline(t.Context(), fs)
+	order, err := box.PhotoLibrary().LoadTimeline(t.Context(), fs)
 	must(t, err)
 	for i := range order.Len() {
 		if p := order.At(i); p.HasThumbnail && p.Width > 0 {
-			jpeg, final, err := box.Photos().Thumbnail(t.Context(), fs, p.Path)
+			jpeg, final, err := box.PhotoLibrary().Thumbnail(t.Context(), fs, p.Path)
 			if err != nil || !final || len(jpeg) == 0 {
 				t.Fatalf("%s at %s: final %v: %v", p.Path, box.Name, final, err)
 			}
@@ -47,17 +47,17 @@ func openZoeSpace(t *testing.T, box *appliancetest.Box) *space.FS {
 func TestThumbnails_CreatedOnceAndSurviveBoxLoss(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for i, box := range []*appliancetest.Box{c.hill, c.hill, c.hill, c.mill} {
-			box.MustWrite("zoe", fmt.Sprintf("/%d.jpg", i), phototest.Photo{Seed: i, Width: 400, Height: 200, TakenAt: time.Now()}.JPEG())
+			box.MustWrite("zoe", fmt.Sprintf("/%d.jpg", i), phototest.Photo{ColourSeed: i, Width: 400, Height: 200, TakenAt: time.Now()}.JPEG())
 		}
 		c.hill.MustWrite("zoe", "/film.webm", []byte("no box decodes it"))
 		time.Sleep(15 * time.Second)
-		if oak, mill, hill := c.oak.Photos().GeneratedCount(), c.mill.Photos().GeneratedCount(), c.hill.Photos().GeneratedCount(); oak != 0 || mill != 1 || hill != 4 {
+		if oak, mill, hill := c.oak.PhotoLibrary().GeneratedCount(), c.mill.PhotoLibrary().GeneratedCount(), c.hill.PhotoLibrary().GeneratedCount(); oak != 0 || mill != 1 || hill != 4 {
 			t.Errorf("oak tried %d, mill %d, hill %d; want each what it took", oak, mill, hill)
 		}
-		if _, _, err := c.oak.Photos().Thumbnail(t.Context(), openZoeSpace(t, c.oak), "/film.webm"); !errors.Is(err, photos.ErrNoThumbnail) {
+		if _, _, err := c.oak.PhotoLibrary().Thumbnail(t.Context(), openZoeSpace(t, c.oak), "/film.webm"); !errors.Is(err, photos.ErrNoThumbnail) {
 			t.Errorf("the film: %v", err)
 		}
-		must(t, c.hill.Photos().UploadThumbnail(t.Context(), openZoeSpace(t, c.hill), "/film.webm", bytes.NewReader(phototest.Photo{}.JPEG())))
+		must(t, c.hill.PhotoLibrary().UploadThumbnail(t.Context(), openZoeSpace(t, c.hill), "/film.webm", bytes.NewReader(phototest.Photo{}.JPEG())))
 
 		c.hill.Destroy()
 		c.oak.Stop()
@@ -67,7 +67,7 @@ func TestThumbnails_CreatedOnceAndSurviveBoxLoss(t *testing.T) {
 				t.Errorf("after the fire %s has %d prints after %v", box.Name, thumbnails, took)
 			}
 		}
-		if made := c.oak.Photos().GeneratedCount(); made != 0 {
+		if made := c.oak.PhotoLibrary().GeneratedCount(); made != 0 {
 			t.Errorf("after a start %d are made again", made)
 		}
 	})

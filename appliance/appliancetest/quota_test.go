@@ -95,17 +95,17 @@ func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
 		addPhotos(oak, "zoe", 0, 3)
 		before, _ := hill.Circle().BoxSettings()
 		before.CircleQuota = 2 * photoBytes // a quota as the first release stored it
-		if _, err := hill.Node().ProposeCommand(w.T.Context(), circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: before}}); err != nil {
+		if _, err := hill.RaftNode().ProposeCommand(w.T.Context(), circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: before}}); err != nil {
 			w.T.Fatal(err)
 		}
 		time.Sleep(3 * time.Second)
 		mustRespondWith(w.T, oak.LoggedInBrowser("carl").Get("/"), http.StatusOK, "keeps more than you gave", "Nothing is removed or refused")
 		carl, form := hill.LoggedInBrowser("carl"), strings.Fields("given 0.001 hold ada hold bert hold zoe upload 50")
-		mustRespondWith(w.T, carl.Post("/box", form...), http.StatusOK, "Yes, keep to this figure")
+		mustRespondWith(w.T, carl.PostForm("/box", form...), http.StatusOK, "Yes, keep to this figure")
 		addPhotos(oak, "zoe", 3, 4)
 		mustStorePhotos(w.T, hill, 4)
 
-		mustRespondWith(w.T, carl.Post("/box", append(form, "confirm", "yes")...), http.StatusOK, "The box takes nothing more of them.")
+		mustRespondWith(w.T, carl.PostForm("/box", append(form, "confirm", "yes")...), http.StatusOK, "The box takes nothing more of them.")
 		addPhotos(hill, "zoe", 4, 5)
 		addPhotos(hill, "carl", 5, 6)
 		mustStorePhotos(w.T, hill, 5)
@@ -130,8 +130,8 @@ func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
 		mustRespondWith(w.T, mill.LoggedInBrowser("zoe").Get("/"), http.StatusOK, "Mill Lane has no room for a copy; ")
 		mustRespondWith(w.T, requestAsZoe(mill, "PUT", "/dav/zoe/more", randomBytes(30, photoBytes)), http.StatusInsufficientStorage, "is for its keeper")
 		for i, box := range boxes {
-			if a := box.MustWrite("bert", "/"+box.Name, randomBytes(byte(40+i), photoBytes)); a.Copies != 2 {
-				w.T.Errorf("the keeper's file at %s is kept in %d houses", box.Name, a.Copies)
+			if a := box.MustWrite("bert", "/"+box.Name, randomBytes(byte(40+i), photoBytes)); a.DurableCopyCount != 2 {
+				w.T.Errorf("the keeper's file at %s is kept in %d houses", box.Name, a.DurableCopyCount)
 			}
 		}
 	})
@@ -140,7 +140,7 @@ func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
 func TestQuota_RefusalNamesKeeperLimit(t *testing.T) {
 	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
 		for _, b := range boxes {
-			saved := b.LoggedInBrowser(b.KeeperLogin).Post("/box", strings.Fields("given 0.001 hold ada hold bert hold zoe")...)
+			saved := b.LoggedInBrowser(b.KeeperLogin).PostForm("/box", strings.Fields("given 0.001 hold ada hold bert hold zoe")...)
 			if mustRespondWith(w.T, saved, http.StatusOK, "You give others 1.0 MB."); strings.Contains(saved.Body, " 0 bytes") || strings.Contains(saved.Body, ">0 bytes") {
 				w.T.Errorf("what is not counted is told as nothing: %s", saved.Body)
 			}
@@ -156,9 +156,9 @@ func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
 		addPhotos(oak, "zoe", 0, 1)
 		account, _ := oak.Circle().Account("zoe")
 		bert, zoe, field := mill.LoggedInBrowser("bert"), oak.LoggedInBrowser("zoe"), "room-"+string(account.ID)
-		mustRespondWith(w.T, zoe.Post("/box/room", field, "9"), http.StatusOK, "somebody else’s box")
-		mustRespondWith(w.T, bert.Post("/box/room", field, "much"), http.StatusUnprocessableEntity, "Please write a number")
-		mustRespondWith(w.T, bert.Post("/box/room", field, "0,0008"), http.StatusOK, "takes 500 kB")
+		mustRespondWith(w.T, zoe.PostForm("/box/room", field, "9"), http.StatusOK, "somebody else’s box")
+		mustRespondWith(w.T, bert.PostForm("/box/room", field, "much"), http.StatusUnprocessableEntity, "Please write a number")
+		mustRespondWith(w.T, bert.PostForm("/box/room", field, "0,0008"), http.StatusOK, "takes 500 kB")
 		time.Sleep(3 * time.Second)
 		mustRespondWith(w.T, zoe.Get("/circle"), http.StatusOK, "takes 500 kB of 800 kB")
 		const quota = `<propfind xmlns="DAV:"><prop><quota-available-bytes/></prop></propfind>`
@@ -166,11 +166,11 @@ func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
 		for _, response := range []appliancetest.Response{
 			requestAsZoe(oak, "PUT", "/dav/zoe/more", randomBytes(9, photoBytes)),
 			requestAsZoe(oak, "PUT", "/remote.php/dav/files/zoe/more", randomBytes(9, photoBytes)),
-			zoe.Post("/upload/zoe/more?size=500000"),
+			zoe.PostForm("/upload/zoe/more?size=500000"),
 		} {
 			mustRespondWith(w.T, response, http.StatusInsufficientStorage, "you take 500 kB of the 800 kB", "for more room")
 		}
-		bert.Post("/box/room", field, "")
+		bert.PostForm("/box/room", field, "")
 		time.Sleep(3 * time.Second)
 		addPhotos(oak, "zoe", 1, 2)
 		mustStorePhotos(w.T, mill, 2)

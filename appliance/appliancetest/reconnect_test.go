@@ -77,8 +77,8 @@ func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 			}
 			path := fmt.Sprintf("/at %v.txt", at)
 			writeStart := time.Now()
-			if a := c.mill.MustWrite("zoe", path, []byte(path)); a.Copies < 2 {
-				t.Errorf("%s: kept in %d house", path, a.Copies)
+			if a := c.mill.MustWrite("zoe", path, []byte(path)); a.DurableCopyCount < 2 {
+				t.Errorf("%s: kept in %d house", path, a.DurableCopyCount)
 			}
 			written, slowest = append(written, path), max(slowest, time.Since(writeStart))
 		}
@@ -88,7 +88,7 @@ func TestCircle_SurvivesNightlyAddressChanges(t *testing.T) {
 			}
 		}
 		for r, b := range map[*p2ptest.Router]*appliancetest.Box{c.millRouter: c.mill, c.hillRouter: c.hill} {
-			for _, l := range b.Host().Links() {
+			for _, l := range b.Host().LinkStatuses() {
 				if l.State != p2p.LinkDirect || l.StateChangedAt.Before(moved[r]) {
 					t.Errorf("%s moved at %v, its link is %+v", b.Name, moved[r], l)
 				}

@@ -19,8 +19,8 @@ func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
 		hill := c.hill.ID()
 		c.hill.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second) // simulated time
-		if a := c.hill.MustWrite("carl", "/alone.txt", []byte("alone")); a.Copies != 1 {
-			t.Errorf("kept in %d houses", a.Copies)
+		if a := c.hill.MustWrite("carl", "/alone.txt", []byte("alone")); a.DurableCopyCount != 1 {
+			t.Errorf("kept in %d houses", a.DurableCopyCount)
 		}
 		for i, keeper := range []string{"ada", "bert"} {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -32,16 +32,16 @@ func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
 		}
 		c.WaitUntil("hill is out", time.Minute, func() bool { return !isActiveMember(t, c.oak, hill) && !isActiveMember(t, c.mill, hill) })
 		c.WaitUntil("the others decide together", 5*time.Minute, func() bool {
-			return c.oak.MustWrite("zoe", "/meanwhile.txt", []byte("meanwhile")).Copies == 2
+			return c.oak.MustWrite("zoe", "/meanwhile.txt", []byte("meanwhile")).DurableCopyCount == 2
 		})
 
 		c.hill.Machine.SetUnplugged(false)
 		c.WaitUntil("somebody lets it in", 5*time.Minute, func() bool {
 			for _, b := range []*appliancetest.Box{c.oak, c.mill} {
-				for _, r := range b.Rejoiner().PendingRequests() {
+				for _, r := range b.RejoinManager().PendingRequests() {
 					ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 					defer cancel()
-					return r.Box == hill && b.Rejoiner().Approve(ctx, hill) == nil
+					return r.Box == hill && b.RejoinManager().Approve(ctx, hill) == nil
 				}
 			}
 			return false
@@ -52,8 +52,8 @@ func TestRejoin_RemovedHouseMergesItsWrites(t *testing.T) {
 			b.WaitForFile("zoe", "/meanwhile.txt", []byte("meanwhile"), 5*time.Minute)
 		}
 		c.WaitForReplication(3, 5*time.Minute)
-		if a := c.hill.MustWrite("carl", "/together.txt", []byte("together")); a.Copies < 2 {
-			t.Errorf("at home, kept in %d houses", a.Copies)
+		if a := c.hill.MustWrite("carl", "/together.txt", []byte("together")); a.DurableCopyCount < 2 {
+			t.Errorf("at home, kept in %d houses", a.DurableCopyCount)
 		}
 	})
 }

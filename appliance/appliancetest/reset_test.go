@@ -26,14 +26,14 @@ func TestReset_RetiredBoxJoinsAsNewBox(t *testing.T) {
 		if a := c.hill.BoxInfo(); !a.HasLeftCircle || a.IsClaimed {
 			t.Errorf("it does not know that it left: %+v", a)
 		}
-		if rejoinRequests := append(c.oak.Rejoiner().PendingRequests(), c.mill.Rejoiner().PendingRequests()...); len(rejoinRequests) > 0 {
+		if rejoinRequests := append(c.oak.RejoinManager().PendingRequests(), c.mill.RejoinManager().PendingRequests()...); len(rejoinRequests) > 0 {
 			t.Errorf("it asks to come home: %+v", rejoinRequests)
 		}
 		c.hill.ResetAndRestart()
-		if a := c.hill.BoxInfo(); a.ID == old || a.HasLeftCircle || a.Circle != "" {
+		if a := c.hill.BoxInfo(); a.ID == old || a.HasLeftCircle || a.CircleName != "" {
 			t.Errorf("not fresh: %+v", a)
 		}
-		c.hill.Name, c.hill.House = "hill again", "Hill House again"
+		c.hill.Name, c.hill.HouseName = "hill again", "Hill House again"
 		c.hill.Join(c.oak, "dora")
 		c.WaitForReplication(3, 5*time.Minute)
 		c.mill.MustHaveFile("carl", "/before.txt", []byte("before"))

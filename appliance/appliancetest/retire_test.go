@@ -19,13 +19,13 @@ import (
 func retireBox(t *testing.T, b *appliancetest.Box) error {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	return b.Circle().Retire(ctx, func(circle.RetireProgress) {})
+	return b.Circle().RetireThisBox(ctx, func(circle.RetireProgress) {})
 }
 
 // isActiveMember reports whether the box with the given ID is an active member of the circle,
 // according to the observer.
 func isActiveMember(t *testing.T, observer *appliancetest.Box, id ident.BoxID) (active bool) {
-	err := observer.Node().ViewCircleState(func(v circlestate.View) error {
+	err := observer.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		active = v.Roster().IsActive(id)
 		return nil
 	})
@@ -56,7 +56,7 @@ func TestRetire_HandsOverAllData(t *testing.T) {
 			c.mill.MustHaveFile("carl", path, body)
 		}
 		c.WaitUntil("the others decide together", 5*time.Minute, func() bool {
-			return c.mill.MustWrite("zoe", "/with two houses.txt", []byte("two")).Copies == 2
+			return c.mill.MustWrite("zoe", "/with two houses.txt", []byte("two")).DurableCopyCount == 2
 		})
 		if err := retireBox(t, c.mill); err != nil {
 			t.Fatal(err)
@@ -68,7 +68,7 @@ func TestRetire_HandsOverAllData(t *testing.T) {
 		}
 		c.WaitUntil("oak decides alone", time.Minute, func() bool {
 			a, err := c.oak.TryWrite(t.Context(), "zoe", "/alone.txt", []byte("alone"))
-			return err == nil && a.Copies == 1
+			return err == nil && a.DurableCopyCount == 1
 		})
 		if err := retireBox(t, c.oak); !errors.Is(err, roster.ErrLastBox) {
 			t.Errorf("the last box retires: %v", err)
@@ -83,8 +83,8 @@ func TestRetire_RefusedWithUnreplicatedWrite(t *testing.T) {
 		hill := c.hill.ID()
 		c.hill.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
-		if a := c.hill.MustWrite("carl", "/only here.txt", []byte("only here")); a.Copies != 1 {
-			t.Errorf("kept in %d houses", a.Copies)
+		if a := c.hill.MustWrite("carl", "/only here.txt", []byte("only here")); a.DurableCopyCount != 1 {
+			t.Errorf("kept in %d houses", a.DurableCopyCount)
 		}
 		if err := retireBox(t, c.hill); !errors.Is(err, circle.ErrUnreplicatedChanges) {
 			t.Errorf("it retires: %v", err)
@@ -110,7 +110,7 @@ func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 		defer cancel()
 		var last circle.RetireProgress
-		err := mill.Circle().Retire(ctx, func(l circle.RetireProgress) {
+		err := mill.Circle().RetireThisBox(ctx, func(l circle.RetireProgress) {
 			if last = l; !disconnected {
 				oak.Machine.SetUnplugged(true)
 				disconnected = true
@@ -120,8 +120,8 @@ func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 			t.Fatalf("mill leaves while oak is dark: %+v, %v", last, err)
 		}
 		mill.MustHaveFile("zoe", "/before.txt", []byte("before"))
-		if a := mill.MustWrite("zoe", "/alone.txt", []byte("alone")); a.Copies != 1 {
-			t.Errorf("kept in %d houses", a.Copies)
+		if a := mill.MustWrite("zoe", "/alone.txt", []byte("alone")); a.DurableCopyCount != 1 {
+			t.Errorf("kept in %d houses", a.DurableCopyCount)
 		}
 		if err := mill.Circle().CancelRetire(t.Context()); !errors.Is(err, raftnode.ErrPartitioned) {
 			t.Errorf("stays after all, says one house of two: %v", err)
@@ -136,8 +136,8 @@ func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 		}
 		mill.Destroy()
 		oak.MustHaveFile("zoe", "/alone.txt", []byte("alone"))
-		if a := oak.MustWrite("zoe", "/after.txt", []byte("after")); a.Copies != 1 {
-			t.Errorf("kept in %d houses", a.Copies)
+		if a := oak.MustWrite("zoe", "/after.txt", []byte("after")); a.DurableCopyCount != 1 {
+			t.Errorf("kept in %d houses", a.DurableCopyCount)
 		}
 	})
 }
@@ -152,7 +152,7 @@ func TestRetire_HandsOverOnlyCopy(t *testing.T) {
 			t.Fatal(err)
 		}
 		hasNoReplica := func(b *appliancetest.Box) bool {
-			_, _, err := b.Node().StateHash(carl.PersonalSpace)
+			_, _, err := b.RaftNode().StateHash(carl.PersonalSpace)
 			return errors.Is(err, raftnode.ErrSpaceNotFound)
 		}
 		c.WaitUntil("hill has the only copy", 5*time.Minute, func() bool { return hasNoReplica(c.oak) && hasNoReplica(c.mill) })

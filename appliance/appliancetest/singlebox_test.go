@@ -65,7 +65,7 @@ func (b singleBoxEnv) reportAfterDelay() status.Report {
 
 // runScrub runs a scrub and returns the sentence that summarizes its result.
 func (b singleBoxEnv) runScrub() string {
-	last, err := b.Node().Scrub(b.env.T.Context(), nil)
+	last, err := b.RaftNode().Scrub(b.env.T.Context(), nil)
 	b.must(err)
 	return status.NewScrubResult(nil, scrub.Status{LastPass: last}, time.Now()).FullDescription(nil)
 }

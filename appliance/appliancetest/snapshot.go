@@ -29,7 +29,7 @@ func (b *Box) TakeSnapshot() StateSnapshot {
 	b.env.T.Helper()
 	synctest.Wait() // ensures that no file is half-written
 	s := StateSnapshot{FileChecksums: map[string]string{}}
-	_ = b.Node().ViewCircleState(func(v circlestate.View) error { // fails if the box is in no circle
+	_ = b.RaftNode().ViewCircleState(func(v circlestate.View) error { // fails if the box is in no circle
 		s.CircleState = describeCircleState(v)
 		return nil
 	})
@@ -59,7 +59,7 @@ func fileChecksum(path string) (string, error) {
 
 func describeCircleState(v circlestate.View) (lines []string) {
 	add := func(label string, value any) { lines = append(lines, fmt.Sprintf("%s %+v", label, value)) }
-	add("roster", v.Roster().Head())
+	add("roster", v.Roster().HeadHash())
 	for _, a := range v.Accounts() {
 		add("account", a)
 	}

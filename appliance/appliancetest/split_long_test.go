@@ -15,7 +15,7 @@ import (
 // restarts it, as the redhen program does.
 func (v webCircleEnv) restartAfterCircleMove(b *appliancetest.Box) {
 	v.t.Helper()
-	v.WaitUntil(b.Name+" moves", time.Minute, func() bool { return len(b.Log.Lines("moving to another circle")) > 0 })
+	v.WaitUntil(b.Name+" moves", time.Minute, func() bool { return len(b.Log.LinesContaining("moving to another circle")) > 0 })
 	time.Sleep(time.Second)
 	b.Stop()
 	b.Start()
@@ -65,7 +65,7 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 		stayingSide.postForm("/me/side", "stay", "1").mustContain("You stay on both sides.")
 		v.WaitUntil("the other side hears of it", time.Minute, func() bool { return chosenSide(t, mill, "robin").ChosenSide == circlestate.StayOnBothSides })
 
-		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.Rejoiner().PendingRequests()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {
+		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.RejoinManager().PendingRequests()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {
 			t.Error("the two sides find together")
 		}
 		if _, err := elm.TryRead(t.Context(), "robin", "/went.txt"); err == nil {
@@ -77,7 +77,7 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 // chosenSide returns the record of the side on which a user has chosen to stay after a circle
 // split.
 func chosenSide(t *testing.T, b *appliancetest.Box, login string) (s circlestate.SideChoice) {
-	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+	err := b.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		a, _ := v.AccountByName(login)
 		s, _ = v.SideChoice(a.ID)
 		return nil

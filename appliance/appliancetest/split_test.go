@@ -29,7 +29,7 @@ type webCircleEnv struct {
 // keepers.
 func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
 		for i, keeper := range keepers {
 			name := []string{"Mill", "Oak", "Elm", "Ash"}[i]
 			if b := w.StartBox(strings.ToLower(name), name+" Lane", w.Net.AddMachine()); i == 0 {
@@ -43,7 +43,7 @@ func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes
 		w.WaitForReplication(min(len(keepers), 3), 5*time.Minute)
 		first.MustWrite("robin", "/before.txt", []byte("from before"))
 		w.WaitUntil("level 2", time.Minute, func() bool {
-			return !slices.ContainsFunc(w.Boxes(), func(b *appliancetest.Box) bool { return b.Node().Level() < 2 })
+			return !slices.ContainsFunc(w.Boxes(), func(b *appliancetest.Box) bool { return b.RaftNode().Level() < 2 })
 		})
 		fn(webCircleEnv{w, t}, w.Boxes())
 	})
@@ -69,7 +69,7 @@ func (v webCircleEnv) logIn(b *appliancetest.Box, login string) webSession {
 func (r webSession) getPage(path string) webPage { return webPage{r.t, r.Get(path)} }
 
 func (r webSession) postForm(path string, fields ...string) webPage {
-	return webPage{r.t, r.Post(path, fields...)}
+	return webPage{r.t, r.PostForm(path, fields...)}
 }
 
 // postWithPassword submits a form together with the password of the given user.
@@ -107,10 +107,10 @@ func (v webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, house
 	v.WaitUntil(b.Name+" decides, and has its copies", 3*time.Minute, func() bool {
 		r, err := b.StatusMonitor().Report(v.t.Context())
 		s, _ := r.SpaceByName("robin")
-		return err == nil && !b.Node().Partitioned() && s.IsComplete() && len(s.HousesWithCompleteCopy) == houses && s.VotingHouseCount == houses
+		return err == nil && !b.RaftNode().Partitioned() && s.IsComplete() && len(s.HousesWithCompleteCopy) == houses && s.VotingHouseCount == houses
 	})
-	if a := b.MustWrite("robin", path, []byte(path)); a.Copies < houses {
-		v.t.Errorf("%s is kept in %d houses, want %d", path, a.Copies, houses)
+	if a := b.MustWrite("robin", path, []byte(path)); a.DurableCopyCount < houses {
+		v.t.Errorf("%s is kept in %d houses, want %d", path, a.DurableCopyCount, houses)
 	}
 }
 

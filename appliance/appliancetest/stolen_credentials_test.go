@@ -22,7 +22,7 @@ import (
 func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, ctx, mill, oak, elm := v.t, v.t.Context(), boxes[0], boxes[1], boxes[2]
-		v.WaitUntil("level 3", time.Minute, func() bool { return elm.Node().Level() >= circlestate.CredentialOriginLevel })
+		v.WaitUntil("level 3", time.Minute, func() bool { return elm.RaftNode().Level() >= circlestate.CredentialOriginLevel })
 		appPassword := func(box *appliancetest.Box, name string) string {
 			_, password, err := box.Circle().AddAppPassword(ctx, "robin", name)
 			must(t, err)
@@ -84,7 +84,7 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		anna.postForm("/circle/review", append(form, "password", "a guess")...).mustContain("That is not your password")
 		anna.postWithPassword("/circle/review", "anna", form...).mustContain("There is nothing to review")
 		for login, password := range map[string]string{"eve": appliancetest.PasswordFor("eve"), "robin": "the thief chose this one"} {
-			if _, _, err := mill.Accounts().Login(ctx, login, password); !errors.Is(err, account.ErrWrongCredentials) {
+			if _, _, err := mill.Authenticator().Login(ctx, login, password); !errors.Is(err, account.ErrWrongCredentials) {
 				t.Errorf("%s logs in after the review: %v", login, err)
 			}
 		}

@@ -49,7 +49,7 @@ func readBoxKey(t *testing.T, b *appliancetest.Box) ident.Key {
 // openVault returns a Vault that reads and writes the circle's secrets as box b.
 func openVault(t *testing.T, b *appliancetest.Box) *vault.Vault {
 	t.Helper()
-	v, err := vault.New(vault.Config{Key: readBoxKey(t, b), RaftNode: b.Node()})
+	v, err := vault.New(vault.Config{Key: readBoxKey(t, b), RaftNode: b.RaftNode()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func openVault(t *testing.T, b *appliancetest.Box) *vault.Vault {
 // keyRingNames returns the names of the vault's key rings, as box b knows them.
 func keyRingNames(t *testing.T, b *appliancetest.Box) (names []string) {
 	t.Helper()
-	err := b.Node().ViewCircleState(func(v circlestate.View) error {
+	err := b.RaftNode().ViewCircleState(func(v circlestate.View) error {
 		names = v.SealedValueNames("ring/secret")
 		return nil
 	})
@@ -75,11 +75,11 @@ func keyRingNames(t *testing.T, b *appliancetest.Box) (names []string) {
 // rejoin or to add a user.
 func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		token, _, err := c.hill.Accounts().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
+		token, _, err := c.hill.Authenticator().Login(t.Context(), "zoe", appliancetest.PasswordFor("zoe"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.oak.Accounts().VerifySession(token); err != nil {
+		if _, err := c.oak.Authenticator().VerifySession(token); err != nil {
 			t.Fatalf("before the theft: %v", err)
 		}
 		if err := openVault(t, c.oak).Put(t.Context(), "test/token", []byte("hush")); err != nil {
@@ -105,11 +105,11 @@ func TestStolen_BoxIsLockedOutAndSecretsRotate(t *testing.T) {
 		}
 		for _, b := range []*appliancetest.Box{c.oak, c.mill} {
 			c.WaitUntil(b.Name+" shuts it out", 5*time.Minute, func() bool { return !isActiveMember(t, b, hill) })
-			if _, err := b.Accounts().VerifySession(token); !errors.Is(err, account.ErrInvalidSession) {
+			if _, err := b.Authenticator().VerifySession(token); !errors.Is(err, account.ErrInvalidSession) {
 				t.Errorf("%s takes a session of it: %v", b.Name, err)
 			}
 			c.WaitUntil(b.Name+" has no link to it", 5*time.Minute, func() bool {
-				return !slices.ContainsFunc(b.Host().Links(), func(l p2p.Link) bool { return l.Box == hill })
+				return !slices.ContainsFunc(b.Host().LinkStatuses(), func(l p2p.Link) bool { return l.Box == hill })
 			})
 			c.WaitUntil("the secrets are changed at "+b.Name, 10*time.Minute, func() bool {
 				now := keyRingNames(t, b)

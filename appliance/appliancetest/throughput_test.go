@@ -42,7 +42,7 @@ type throughputEnv struct {
 
 func withThroughputEnv(t *testing.T, fn func(s throughputEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := throughputEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: uplinkRTT / 2}})}
+		s := throughputEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: uplinkRTT / 2}})}
 		startHouse := func(name string) *appliancetest.Box {
 			r := s.Net.AddRouter(p2ptest.FullCone)
 			r.LimitBandwidth(uplinkBitsPerSecond, 0, int(uplinkBitsPerSecond/8*uplinkRTT.Seconds()))
@@ -142,7 +142,7 @@ func (s throughputEnv) startSmallWrites(fs *space.FS) (check func()) {
 			case <-time.After(400 * time.Millisecond):
 			}
 			start := time.Now()
-			if a, err := fs.Put(s.t.Context(), fmt.Sprint("/note ", i), bytes.NewReader([]byte("milk")), space.PutOptions{}); err != nil || a.Copies < 2 {
+			if a, err := fs.Put(s.t.Context(), fmt.Sprint("/note ", i), bytes.NewReader([]byte("milk")), space.PutOptions{}); err != nil || a.DurableCopyCount < 2 {
 				s.t.Errorf("a note: %+v, %v", a, err)
 			}
 			took = append(took, time.Since(start))

@@ -47,7 +47,7 @@ func libp2pProtocols() []string {
 // it may use only the pairing protocol.
 func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddRouter(p2ptest.PortRestricted).AddMachine())
@@ -71,12 +71,12 @@ func TestProtocols_RefuseUnknownPeer(t *testing.T) {
 		for _, box := range []*appliancetest.Box{oak, mill} {
 			peer := p2ptest.StartBox(t, w.Net.AddMachine(), p2p.Config{Key: newRandomKey(t)})
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			err := peer.ConnectPartner(ctx, p2p.PairingTarget{Box: box.ID(), Addrs: box.Host().Addrs(), Relay: oak.ID(), RelayAddr: oak.Machine.Addr()})
+			err := peer.ConnectPartner(ctx, p2p.PairingTarget{Box: box.ID(), Addrs: box.Host().Addrs(), RelayBox: oak.ID(), RelayAddr: oak.Machine.Addr()})
 			cancel()
 			if err == nil {
 				t.Errorf("%s let a stranger connect", box.Name)
 			}
-			if n := len(oak.Log.Lines("rejected a peer that is not a member", string(peer.Self()))); n != 1 {
+			if n := len(oak.Log.LinesContaining("rejected a peer that is not a member", string(peer.Self()))); n != 1 {
 				t.Errorf("oak's log says so %d times, want once", n)
 			}
 		}
@@ -108,12 +108,12 @@ func checkUnknownPeerIsRefused(t *testing.T, w *appliancetest.Env, box *applianc
 			t.Errorf("%s answers a stranger: %x, %v", protocol, got, err)
 		}
 	}
-	if n := len(box.Log.Lines("rejected a peer that is not a member", string(peer.Self()))); n != 1 {
+	if n := len(box.Log.LinesContaining("rejected a peer that is not a member", string(peer.Self()))); n != 1 {
 		t.Errorf("the log says so %d times, want once", n)
 	}
 	got, err := probeProtocol(ctx, peer, box.ID(), pair.Protocol)
-	if err != nil || len(got) == 0 || len(got) > 32 || len(box.Log.Lines("box refused", peer.Self().Short())) != 1 {
-		t.Errorf("pairing answers nonsense with %x, %v; log %q", got, err, box.Log.Lines("box refused"))
+	if err != nil || len(got) == 0 || len(got) > 32 || len(box.Log.LinesContaining("box refused", peer.Self().Short())) != 1 {
+		t.Errorf("pairing answers nonsense with %x, %v; log %q", got, err, box.Log.LinesContaining("box refused"))
 	}
 	if strings.Contains(string(got), "Henhouse") {
 		t.Error("the circle's name was told")

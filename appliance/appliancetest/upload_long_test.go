@@ -35,13 +35,13 @@ func TestUpload_ReplicatesOverSlowUplink(t *testing.T) {
 		s := startUpload(c.hill, "/film.mp4", body, 10e6)
 		s.wait(t, 2*time.Minute)
 		took := s.finishedAt.Sub(start)
-		if s.err != nil || s.result.Copies != 1 || took < 19*time.Second || took > 23*time.Second {
+		if s.err != nil || s.result.DurableCopyCount != 1 || took < 19*time.Second || took > 23*time.Second {
 			t.Errorf("after %v: %+v, %v; want kept in one house after 10 + 10 s", took, s.result, s.err)
 		}
 		c.hill.MustHaveFile("zoe", "/film.mp4", body)
 		smallWriteStart := time.Now()
 		a := c.hill.MustWrite("zoe", "/note.txt", []byte("while it drains"))
-		t.Logf("answered after %v; a note while it drains: kept in %d after %v", took, a.Copies, time.Since(smallWriteStart))
+		t.Logf("answered after %v; a note while it drains: kept in %d after %v", took, a.DurableCopyCount, time.Since(smallWriteStart))
 		drained := c.WaitForReplication(3, 25*time.Minute) // the uplink alone needs 14 minutes
 		t.Logf("in three houses %v after the answer", drained)
 		c.oak.MustHaveFile("zoe", "/film.mp4", body)

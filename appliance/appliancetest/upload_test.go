@@ -83,7 +83,7 @@ func TestUpload_FailsCleanlyWhenReceivingBoxCrashes(t *testing.T) {
 		c.hill.Start()
 		c.WaitForReplication(3, time.Minute)
 		checkFileAbsent(t, c.hill, "/film.mp4")
-		if a := c.hill.MustWrite("zoe", "/film.mp4", body); a.Copies < 2 || !a.Created || a.IsConflictCopy {
+		if a := c.hill.MustWrite("zoe", "/film.mp4", body); a.DurableCopyCount < 2 || !a.WasCreated || a.IsConflictCopy {
 			t.Errorf("sent again: %+v", a)
 		}
 		for _, b := range c.Boxes() {
@@ -102,10 +102,10 @@ func TestUpload_SurvivesCrashOfAnotherHouse(t *testing.T) {
 			time.Sleep(9800 * time.Millisecond) // the last chunks are in transit
 			crashed.Crash()
 			s.wait(t, time.Minute)
-			if s.err != nil || s.result.Copies < 1 {
+			if s.err != nil || s.result.DurableCopyCount < 1 {
 				t.Errorf("without %s: %+v, %v", crashed.Name, s.result, s.err)
 			}
-			t.Logf("without %s: kept in %d houses", crashed.Name, s.result.Copies)
+			t.Logf("without %s: kept in %d houses", crashed.Name, s.result.DurableCopyCount)
 			crashed.Start()
 			c.WaitForReplication(3, time.Minute)
 			for _, b := range c.Boxes() {
@@ -125,7 +125,7 @@ func TestUpload_SurvivesUplinkOutage(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		c.hillRouter.SetUnplugged(true)
 		s.wait(t, time.Minute)
-		if s.err != nil || s.result.Copies != 1 {
+		if s.err != nil || s.result.DurableCopyCount != 1 {
 			t.Errorf("%+v, %v; want kept in one house", s.result, s.err)
 		}
 		c.hill.MustHaveFile("zoe", "/film.mp4", body)

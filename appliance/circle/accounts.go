@@ -90,7 +90,7 @@ func (c *Circle) AddAccount(ctx context.Context, by ident.AccountID, p UserDetai
 }
 
 func (c *Circle) newAccount(ctx context.Context, by ident.AccountID, p UserDetails) (circlestate.Account, *circlestate.SpaceSpec, error) {
-	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(p.Login), p.FullName, p.Password)
+	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(p.LoginName), p.FullName, p.Password)
 	if err != nil {
 		return acc, nil, err
 	}
@@ -106,7 +106,7 @@ func (c *Circle) newSpace(acc circlestate.Account) (*circlestate.SpaceSpec, erro
 		return nil, err
 	}
 	return &circlestate.SpaceSpec{
-		Space:    circlestate.Space{ID: acc.PersonalSpace, Name: acc.LoginName, Owner: acc.ID, CreatedAt: acc.CreatedAt},
+		Space:    circlestate.Space{ID: acc.PersonalSpace, Name: acc.LoginName, OwnerID: acc.ID, CreatedAt: acc.CreatedAt},
 		Replicas: first,
 	}, nil
 }
@@ -117,7 +117,7 @@ func (c *Circle) SetPassword(ctx context.Context, login, old, password string) e
 	if err != nil {
 		return err
 	}
-	put, err := c.cfg.Accounts.ChangePassword(ctx, acc.ID, old, password)
+	put, err := c.cfg.Authenticator.ChangePassword(ctx, acc.ID, old, password)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (c *Circle) ResetPassword(ctx context.Context, login, password string) erro
 	if err != nil {
 		return err
 	}
-	put, err := c.cfg.Accounts.ResetPassword(ctx, acc.ID, password)
+	put, err := c.cfg.Authenticator.ResetPassword(ctx, acc.ID, password)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (c *Circle) RemoveAccount(ctx context.Context, login string) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.propose(ctx, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: acc.ID, IfVersion: acc.Version}})
+	_, err = c.propose(ctx, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: acc.ID, IfVersion: acc.ModifiedAtIndex}})
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 func TestAccounts_AddAndRemove(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
-	mia, err := w.AddAccount(ctx, "", UserDetails{Login: " Mia", FullName: "Mia Møller", Password: passwordFor("mia")})
+	mia, err := w.AddAccount(ctx, "", UserDetails{LoginName: " Mia", FullName: "Mia Møller", Password: passwordFor("mia")})
 	if err != nil || mia.LoginName != "mia" {
 		t.Fatalf("add: %v, %v", mia.LoginName, err)
 	}
@@ -36,14 +36,14 @@ func TestPassword_ChangeAndReset(t *testing.T) {
 	if err := w.SetPassword(ctx, "anna", passwordFor("anna"), "another good one"); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := w.cfg.Accounts.Login(ctx, "anna", "another good one"); err != nil {
+	if _, _, err := w.cfg.Authenticator.Login(ctx, "anna", "another good one"); err != nil {
 		t.Errorf("log in with the new one: %v", err)
 	}
 	w.wantErrorCode("reset of nobody", w.ResetPassword(ctx, "nobody", "another good one"), "no-account")
 	if err := w.ResetPassword(ctx, "anna", "by presence here"); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := w.cfg.Accounts.Login(ctx, "anna", "by presence here"); err != nil {
+	if _, _, err := w.cfg.Authenticator.Login(ctx, "anna", "by presence here"); err != nil {
 		t.Errorf("log in after the reset: %v", err)
 	}
 	w.admitBox("Oak Street", "oak", "ben")
@@ -58,7 +58,7 @@ func TestAppPassword_AddAndRemove(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if who, err := w.cfg.Accounts.CheckPassword(ctx, "anna", secret); err != nil || who == "" {
+	if who, err := w.cfg.Authenticator.CheckPassword(ctx, "anna", secret); err != nil || who == "" {
 		t.Error("the device password does not work")
 	}
 	acc, err := w.Account("anna")
@@ -70,7 +70,7 @@ func TestAppPassword_AddAndRemove(t *testing.T) {
 	if err := w.RemoveAppPassword(ctx, "anna", id); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.cfg.Accounts.CheckPassword(ctx, "anna", secret); err == nil {
+	if _, err := w.cfg.Authenticator.CheckPassword(ctx, "anna", secret); err == nil {
 		t.Error("the removed device password works")
 	}
 	w.wantErrorCode("remove again", w.RemoveAppPassword(ctx, "anna", id), "missing")
@@ -79,7 +79,7 @@ func TestAppPassword_AddAndRemove(t *testing.T) {
 func TestInvitation_IsSingleUseAndExpires(t *testing.T) {
 	w := newEnvWithCircle(t)
 	ctx := t.Context()
-	anna := w.Roster().Members()[0].Keeper
+	anna := w.Roster().ActiveBoxes()[0].KeeperID
 	inv, err := w.InviteUser(ctx, anna, "clara", "Clara Hill")
 	if err != nil {
 		t.Fatal(err)

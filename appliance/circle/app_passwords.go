@@ -75,7 +75,7 @@ func (c *Circle) LoginFlowStatus(login string, flow account.LoginFlow) (answered
 		acc, _ := v.AccountByName(login)
 		id := flow.AppPassword().ID
 		mine = slices.ContainsFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.ID == id })
-		_, answered = v.Outcome(flow.ID())
+		_, answered = v.CommandOutcome(flow.ID())
 		return nil
 	})
 	return answered || mine, mine, err

@@ -8,7 +8,7 @@ import (
 
 // acceptsPassword reports whether password is anna's password or one of her app passwords.
 func (w *testEnv) acceptsPassword(password string) bool {
-	_, err := w.cfg.Accounts.CheckPassword(w.t.Context(), "anna", password)
+	_, err := w.cfg.Authenticator.CheckPassword(w.t.Context(), "anna", password)
 	return err == nil
 }
 

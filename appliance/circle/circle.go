@@ -68,24 +68,24 @@ type RaftNode interface {
 	CircleChanged() <-chan struct{}
 	TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error
 	Partitioned() bool
-	Barrier(ctx context.Context) error
+	ReadBarrier(ctx context.Context) error
 }
 
 var _ RaftNode = (*raftnode.Node)(nil)
 
 // Config holds the dependencies of a [Circle]. Now, ReleaseHooks, WasMember and FallbackMembers are
-// optional. Only [Circle.Retire] needs NodeStatus.
+// optional. Only [Circle.RetireThisBox] needs NodeStatus.
 type Config struct {
-	Key          ident.Key
-	Dir          string // directory that stores the invitation tickets for new boxes and the saved member list
-	RaftNode     RaftNode
-	Host         Host
-	Accounts     *account.Authenticator
-	Hasher       *account.Hasher
-	ReleaseHooks ReleaseHooks
-	Logger       *slog.Logger
-	NodeStatus   func(context.Context) (raftnode.Status, error) // returns the status of the local node
-	Now          func() time.Time                               // the clock shared with other boxes; nil means time.Now
+	Key           ident.Key
+	Dir           string // directory that stores the invitation tickets for new boxes and the saved member list
+	RaftNode      RaftNode
+	Host          Host
+	Authenticator *account.Authenticator
+	Hasher        *account.Hasher
+	ReleaseHooks  ReleaseHooks
+	Logger        *slog.Logger
+	NodeStatus    func(context.Context) (raftnode.Status, error) // returns the status of the local node
+	Now           func() time.Time                               // the clock shared with other boxes; nil means time.Now
 
 	WasMember       bool         // the disk shows that this box has been in a circle
 	FallbackMembers []p2p.Member // boxes to ask for the circle state if the saved member list is unavailable
@@ -122,9 +122,9 @@ func New(cfg Config) (*Circle, error) {
 
 // UserDetails holds the details that a user enters to get an account.
 type UserDetails struct {
-	Login    string // see [account.CheckLoginName]
-	FullName string
-	Password string
+	LoginName string // see [account.CheckLoginName]
+	FullName  string
+	Password  string
 	// IsLoginGenerated means that the user did not choose Login. It was derived from their full name,
 	// under which they may already have an account.
 	IsLoginGenerated bool
@@ -132,8 +132,8 @@ type UserDetails struct {
 
 // BoxLocation names a box and the house that it is in.
 type BoxLocation struct {
-	House string // name of a new or an existing house
-	Box   string
+	HouseName string // name of a new or an existing house
+	BoxName   string
 	// IsExistingHouse means that House names an existing house of the circle, which the box is added
 	// to.
 	IsExistingHouse bool
@@ -141,7 +141,7 @@ type BoxLocation struct {
 
 // normalized returns p with its names normalized as the roster requires.
 func (p BoxLocation) normalized() BoxLocation {
-	p.House, p.Box = roster.NormalizeName(p.House), roster.NormalizeName(p.Box)
+	p.HouseName, p.BoxName = roster.NormalizeName(p.HouseName), roster.NormalizeName(p.BoxName)
 	return p
 }
 
@@ -152,7 +152,7 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 	if savedMembers, _ := LoadSavedMembers(c.cfg.Dir); c.hasEverJoined() || len(savedMembers) > 0 { // a corrupt member list counts as empty
 		return ErrInCircle
 	}
-	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(keeper.Login), keeper.FullName, keeper.Password)
+	acc, err := c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(keeper.LoginName), keeper.FullName, keeper.Password)
 	if err != nil {
 		return err
 	}
@@ -160,15 +160,15 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 	now := c.cfg.Now().UnixMilli()
 	acc.CreatedAt, acc.PersonalSpace = now, ident.NewShardID()
 	change := roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: name, Box: c.cfg.Key.BoxID(), BoxName: place.Box,
-		House: ident.NewHouseID(), HouseName: place.House,
-		Keeper: acc.ID, KeeperKey: acc.KeeperKey, Time: now, Nonce: roster.NewNonce(),
+		CircleName: name, Box: c.cfg.Key.BoxID(), BoxName: place.BoxName,
+		HouseID: ident.NewHouseID(), HouseName: place.HouseName,
+		KeeperID: acc.ID, KeeperKey: acc.KeeperKey, Time: now, Nonce: roster.NewNonce(),
 	}, c.cfg.Key)
 	if err := roster.Validate(change); err != nil {
 		return err // fail before anything is stored
 	}
-	space := circlestate.Space{ID: acc.PersonalSpace, Name: acc.LoginName, Owner: acc.ID, CreatedAt: now}
-	if err := c.cfg.RaftNode.Bootstrap(ctx, circlestate.CreateCircle{Change: change, Account: acc, Space: &space}); err != nil {
+	space := circlestate.Space{ID: acc.PersonalSpace, Name: acc.LoginName, OwnerID: acc.ID, CreatedAt: now}
+	if err := c.cfg.RaftNode.Bootstrap(ctx, circlestate.CreateCircle{RosterChange: change, Account: acc, Space: &space}); err != nil {
 		return err
 	}
 	c.log.Info("circle founded", "box", c.cfg.Key.BoxID().Short())
@@ -272,7 +272,7 @@ func (c *Circle) FindBox(name string) (found roster.Box, err error) {
 
 func findBox(r *roster.State, name string) (roster.Box, error) {
 	var former *roster.Box
-	for _, b := range r.Boxes() {
+	for _, b := range r.AllBoxes() {
 		if b.Name != name && string(b.ID) != name {
 			continue
 		}
@@ -284,9 +284,9 @@ func findBox(r *roster.State, name string) (roster.Box, error) {
 	if former != nil {
 		return *former, nil
 	}
-	for _, h := range r.Houses() {
-		if h.Name == name && len(h.Boxes) == 1 {
-			b, _ := r.Box(h.Boxes[0])
+	for _, h := range r.ActiveHouses() {
+		if h.Name == name && len(h.ActiveBoxIDs) == 1 {
+			b, _ := r.Box(h.ActiveBoxIDs[0])
 			return b, nil
 		}
 	}
@@ -300,9 +300,9 @@ func findBox(r *roster.State, name string) (roster.Box, error) {
 // spelling of name.
 func findBoxBySimilarName(r *roster.State, name string) (found roster.Box, ok bool) {
 	n := 0
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		h, _ := r.House(b.House)
-		if translit.NamesMatch(name, b.Name) || len(h.Boxes) == 1 && translit.NamesMatch(name, h.Name) {
+		if translit.NamesMatch(name, b.Name) || len(h.ActiveBoxIDs) == 1 && translit.NamesMatch(name, h.Name) {
 			found, n = b, n+1
 		}
 	}

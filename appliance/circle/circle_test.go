@@ -32,13 +32,13 @@ func TestCircle_OperationsFailWithoutCircle(t *testing.T) {
 func TestCreate_IsAtomicAndSucceedsOnce(t *testing.T) {
 	w := newTestEnv(t)
 	ctx := t.Context()
-	good := BoxLocation{House: "Mill Lane", Box: "hen"}
+	good := BoxLocation{HouseName: "Mill Lane", BoxName: "hen"}
 	for code, try := range map[string]func() error{
 		"bad-name": func() error {
-			return w.Create(ctx, "Hens", BoxLocation{House: "Mill Lane", Box: " hen"}, testUser("anna"))
+			return w.Create(ctx, "Hens", BoxLocation{HouseName: "Mill Lane", BoxName: " hen"}, testUser("anna"))
 		},
 		"bad-login":     func() error { return w.Create(ctx, "Hens", good, testUser("an na")) },
-		"weak-password": func() error { return w.Create(ctx, "Hens", good, UserDetails{Login: "anna", Password: "1234"}) },
+		"weak-password": func() error { return w.Create(ctx, "Hens", good, UserDetails{LoginName: "anna", Password: "1234"}) },
 	} {
 		w.wantErrorCode("found", try(), code)
 		if w.IsClaimed() {
@@ -50,8 +50,8 @@ func TestCreate_IsAtomicAndSucceedsOnce(t *testing.T) {
 	}
 	w.wantErrorCode("found again", w.Create(ctx, "Hens", good, testUser("anna")), "in-circle")
 	w.wantErrorCode("join then", w.Join(ctx, "x", good, testUser("anna"), nil), "in-circle")
-	if r := w.Roster(); r.Name() != "Hens" || len(r.Members()) != 1 {
-		t.Errorf("roster of %q with %d boxes", r.Name(), len(r.Members()))
+	if r := w.Roster(); r.Name() != "Hens" || len(r.ActiveBoxes()) != 1 {
+		t.Errorf("roster of %q with %d boxes", r.Name(), len(r.ActiveBoxes()))
 	}
 	if b, err := w.FindBox("Mill Lane"); err != nil || b.Name != "hen" {
 		t.Errorf("box by its house: %v, %v", b.Name, err)
@@ -60,7 +60,7 @@ func TestCreate_IsAtomicAndSucceedsOnce(t *testing.T) {
 
 func TestJoin_RejectsInvalidTicketOrLogin(t *testing.T) {
 	w := newTestEnv(t)
-	place := BoxLocation{House: "Oak Street", Box: "oak"}
+	place := BoxLocation{HouseName: "Oak Street", BoxName: "oak"}
 	for text, code := range map[string]string{"": "no-ticket", "hello there": "no-ticket", "http://redhen.local/p#": "no-ticket"} {
 		w.wantErrorCode("join with "+text, w.Join(t.Context(), text, place, testUser("ben"), nil), code)
 	}
@@ -155,7 +155,7 @@ func TestDeclareStolen_CountsSignaturesSeparately(t *testing.T) {
 	}
 	_, err = w.PreviewLoss("elm", false)
 	w.wantErrorCode("gone twice", err, "no-box")
-	if l, err := w.PreviewLoss("elm", true); err != nil || l.House != "Elm Road" || l.SignaturesNeeded != 1 {
+	if l, err := w.PreviewLoss("elm", true); err != nil || l.HouseName != "Elm Road" || l.SignaturesNeeded != 1 {
 		t.Errorf("%+v, %v", l, err)
 	}
 	if remaining, err := w.DeclareStolen(ctx, "elm", "", "anna", passwordFor("anna")); err != nil || remaining != 0 {
@@ -174,7 +174,7 @@ func TestIssueTicket_AppliesTerms(t *testing.T) {
 	if len(list) != 1 || list[0].ID != ticket.ID() || !list[0].AutoApprove {
 		t.Errorf("tickets: %+v", list)
 	}
-	w.wantErrorCode("unknown", w.Inviter().Revoke("x"), "no-open-ticket")
+	w.wantErrorCode("unknown", w.Inviter().RevokeTicket("x"), "no-open-ticket")
 	w.wantErrorCode("nobody", w.Inviter().Approve(t.Context(), "x"), "not-waiting")
 }
 

@@ -45,7 +45,7 @@ func (c *Circle) signRemoval(ctx context.Context, kind roster.Kind, box, replace
 	if err != nil {
 		return 0, err
 	}
-	key, err := c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
+	key, err := c.cfg.Authenticator.UnlockKeeperKey(ctx, acc.ID, password)
 	if err != nil {
 		return 0, err
 	}
@@ -97,16 +97,16 @@ func (c *Circle) removalBody(kind roster.Kind, box, replacement string) (body ro
 		if former := kind == roster.KindDeclareStolen && lost.Status != roster.StatusStolen; !r.IsActive(lost.ID) && !former {
 			return fmt.Errorf("%w: %q is in the circle no more", ErrBoxNotFound, box)
 		}
-		body = roster.RemoveBody{Circle: r.Circle(), Box: lost.ID, Rev: lost.Rev, Time: c.cfg.Now().UnixMilli()}
+		body = roster.RemoveBody{CircleID: r.Circle(), Box: lost.ID, BoxRevision: lost.StatusRevision, Time: c.cfg.Now().UnixMilli()}
 		if replacement != "" {
 			newBox, err := findBox(r, replacement)
 			if err != nil {
 				return err
 			}
-			body.Replacement = newBox.ID
+			body.ReplacementBox = newBox.ID
 		}
 		for _, p := range v.DistinctPetitions() {
-			if waiting, err := p.Change.RemoveBody(); err == nil && p.Change.Kind == kind && equalIgnoringTime(waiting, body) {
+			if waiting, err := p.RosterChange.RemoveBody(); err == nil && p.RosterChange.Kind == kind && equalIgnoringTime(waiting, body) {
 				body = waiting
 			}
 		}

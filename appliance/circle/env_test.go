@@ -56,7 +56,7 @@ func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (cir
 		return circlestate.Outcome{}, raftnode.ErrPartitioned
 	}
 	n.index++
-	c.ID, c.Proposer, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.box, int64(n.index)
+	c.ID, c.ProposerBox, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.box, int64(n.index)
 	raw, err := circlestate.EncodeCommand(c)
 	if err != nil {
 		return circlestate.Outcome{}, err
@@ -79,7 +79,7 @@ func (n *fakeNode) TakeOver(ctx context.Context, _ []ident.BoxID, sign func(circ
 	if err != nil {
 		return err
 	}
-	out, err := n.ProposeCommand(ctx, circlestate.Command{Takeover: &circlestate.Takeover{Change: change, Replica: 1000}})
+	out, err := n.ProposeCommand(ctx, circlestate.Command{Takeover: &circlestate.Takeover{RosterChange: change, ReplicaID: 1000}})
 	if err == nil && out.Code != circlestate.Done {
 		err = errors.New(string(out.Code))
 	}
@@ -150,7 +150,7 @@ func newTestEnv(t *testing.T) *testEnv {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Circle, err = New(Config{Key: key, Dir: dir, RaftNode: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log, Now: clock})
+	w.Circle, err = New(Config{Key: key, Dir: dir, RaftNode: w.node, Host: host, Authenticator: accounts, Hasher: hasher, Logger: log, Now: clock})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,14 +160,14 @@ func newTestEnv(t *testing.T) *testEnv {
 func passwordFor(login string) string { return login + " likes old hens" }
 
 func testUser(login string) UserDetails {
-	return UserDetails{Login: login, Password: passwordFor(login)}
+	return UserDetails{LoginName: login, Password: passwordFor(login)}
 }
 
 // newEnvWithCircle returns a test environment with a circle that anna has created.
 func newEnvWithCircle(t *testing.T) *testEnv {
 	t.Helper()
 	w := newTestEnv(t)
-	if err := w.Create(t.Context(), "Hens", BoxLocation{House: "Mill Lane", Box: "hen"}, testUser("anna")); err != nil {
+	if err := w.Create(t.Context(), "Hens", BoxLocation{HouseName: "Mill Lane", BoxName: "hen"}, testUser("anna")); err != nil {
 		t.Fatal(err)
 	}
 	return w
@@ -186,14 +186,14 @@ func (w *testEnv) admitBox(house, box, keeper string) ident.BoxID {
 	}
 	acc.PersonalSpace = ident.NewShardID()
 	change := roster.AddSignature(roster.NewAdmit(roster.AdmitBody{
-		Circle: w.Roster().Circle(), Inviter: w.key.BoxID(), Box: key.BoxID(), BoxName: box,
-		House: ident.NewHouseID(), HouseName: house, Keeper: acc.ID, KeeperKey: acc.KeeperKey, Time: w.now.UnixMilli(),
+		Circle: w.Roster().Circle(), InviterBox: w.key.BoxID(), Box: key.BoxID(), BoxName: box,
+		House: ident.NewHouseID(), HouseName: house, KeeperID: acc.ID, KeeperKey: acc.KeeperKey, Time: w.now.UnixMilli(),
 	}, key), w.key)
 	space, err := w.newSpace(acc)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	if _, err := w.propose(w.t.Context(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, Account: &acc, Space: space}}); err != nil {
+	if _, err := w.propose(w.t.Context(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, Account: &acc, Space: space}}); err != nil {
 		w.t.Fatal(err)
 	}
 	return key.BoxID()
@@ -207,5 +207,5 @@ func (w *testEnv) wantErrorCode(what string, err error, code string) {
 	}
 }
 
-// Barrier implements [RaftNode]. The state in memory is always current.
-func (*fakeNode) Barrier(context.Context) error { return nil }
+// ReadBarrier implements [RaftNode]. The state in memory is always current.
+func (*fakeNode) ReadBarrier(context.Context) error { return nil }

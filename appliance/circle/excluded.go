@@ -27,7 +27,7 @@ func (c *Circle) IsExcluded() bool {
 // did not split off.
 func SplitCompanions(r *roster.State, box ident.BoxID) []roster.Box {
 	me, _ := r.Box(box)
-	return slices.DeleteFunc(r.Boxes(), func(b roster.Box) bool {
-		return me.Status != roster.StatusSplitOff || b.ID == box || b.Status != roster.StatusSplitOff || b.Rev != me.Rev
+	return slices.DeleteFunc(r.AllBoxes(), func(b roster.Box) bool {
+		return me.Status != roster.StatusSplitOff || b.ID == box || b.Status != roster.StatusSplitOff || b.StatusRevision != me.StatusRevision
 	})
 }

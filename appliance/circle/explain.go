@@ -19,8 +19,8 @@ import (
 // what happened, whether anything is lost, and what to do next.
 type Explanation struct {
 	Code string
-	// English is the English text for the command line.
-	English string
+	// EnglishText is the English text for the command line.
+	EnglishText string
 
 	// MessageKey selects the translated message "said.KEY" for web pages. If MessageKey is empty,
 	// Code is used. Args holds the parameters of the message.
@@ -33,7 +33,7 @@ type Explanation struct {
 func (s Explanation) Translate(w *i18n.Translator) string {
 	key := "said." + cmp.Or(s.MessageKey, s.Code)
 	if !w.HasMessage(key) {
-		return s.English
+		return s.EnglishText
 	}
 	return w.Translate(key, s.Args...)
 }
@@ -45,7 +45,7 @@ const nothingChangedText = " Nothing was changed. "
 func Explain(err error) (Explanation, bool) {
 	if r, ok := errors.AsType[*pair.RefusalError](err); ok {
 		code := pairingRefusalCode(r.Code)
-		return Explanation{Code: code, English: r.UserMessage(), MessageKey: "invite." + code}, true
+		return Explanation{Code: code, EnglishText: r.UserMessage(), MessageKey: "invite." + code}, true
 	}
 	if j, ok := errors.AsType[*JoinError](err); ok {
 		return j.explanation(), true
@@ -57,24 +57,24 @@ func Explain(err error) (Explanation, bool) {
 		return o.explanation(), true
 	}
 	if wait, ok := account.RetryDelay(err); ok && !errors.Is(err, account.ErrHasherBusy) {
-		return Explanation{Code: "slow", Args: []any{"wait", wait}, English: fmt.Sprintf("That was tried too often, so the password was not looked at.%sWait %s, then try again.", nothingChangedText, wait)}, true
+		return Explanation{Code: "slow", Args: []any{"wait", wait}, EnglishText: fmt.Sprintf("That was tried too often, so the password was not looked at.%sWait %s, then try again.", nothingChangedText, wait)}, true
 	}
 	if errors.Is(err, ErrPartialRename) {
-		return Explanation{Code: "half-named", English: "The house has its new name, the box has not got its own yet. Apart from that, nothing was changed. Name the box once more."}, true
+		return Explanation{Code: "half-named", EnglishText: "The house has its new name, the box has not got its own yet. Apart from that, nothing was changed. Name the box once more."}, true
 	}
 	for _, row := range errorTexts() {
 		if errors.Is(err, row.err) {
-			return Explanation{Code: row.code, English: row.problem + nothingChangedText + row.advice}, true
+			return Explanation{Code: row.code, EnglishText: row.problem + nothingChangedText + row.advice}, true
 		}
 	}
 	if errors.Is(err, circlestate.ErrMalformedCommand) {
-		return Explanation{Code: "malformed", English: "A name or number in that is too long, or not a possible one." + nothingChangedText + "Look at what you typed, then try again."}, true
+		return Explanation{Code: "malformed", EnglishText: "A name or number in that is too long, or not a possible one." + nothingChangedText + "Look at what you typed, then try again."}, true
 	}
 	if errors.Is(err, raftnode.ErrPartitioned) {
-		return Explanation{Code: "apart", English: "Too few houses are in reach to decide that. It may still come to pass when they are back; nothing is lost. Look again when one more house is in reach."}, true
+		return Explanation{Code: "apart", EnglishText: "Too few houses are in reach to decide that. It may still come to pass when they are back; nothing is lost. Look again when one more house is in reach."}, true
 	}
 	if errors.Is(err, raftnode.ErrCommitTimeout) || errors.Is(err, context.DeadlineExceeded) {
-		return Explanation{Code: "late", English: "That took too long: this box has much to do just now. It may still come to pass; nothing is lost. Look again in a minute, then try again."}, true
+		return Explanation{Code: "late", EnglishText: "That took too long: this box has much to do just now. It may still come to pass; nothing is lost. Look again in a minute, then try again."}, true
 	}
 	return Explanation{}, false
 }
@@ -144,7 +144,7 @@ func explainRejection(code circlestate.ResultCode) Explanation {
 	if !ok {
 		key, w = "refused.other", [2]string{"The circle refused that.", "Bring all boxes up to date, then try again."}
 	}
-	return Explanation{Code: string(code), English: w[0] + nothingChangedText + w[1], MessageKey: key}
+	return Explanation{Code: string(code), EnglishText: w[0] + nothingChangedText + w[1], MessageKey: key}
 }
 
 // pairingRefusalCode returns the stable text code for a reason why an inviter refused a box.

@@ -33,14 +33,14 @@ func TestExplain_CoversEveryError(t *testing.T) {
 	}
 	for _, err := range errs {
 		w, ok := Explain(fmt.Errorf("wrapped: %w", err))
-		if !ok || w.Code == "" || !strings.Contains(w.English, "othing was changed") && !strings.Contains(w.English, "nothing is lost") {
+		if !ok || w.Code == "" || !strings.Contains(w.EnglishText, "othing was changed") && !strings.Contains(w.EnglishText, "nothing is lost") {
 			t.Errorf("%v: %+v", err, w)
 		}
-		if !strings.HasSuffix(w.English, ".") || strings.Count(w.English, ". ") < 2 {
-			t.Errorf("%v: not three sentences: %s", err, w.English)
+		if !strings.HasSuffix(w.EnglishText, ".") || strings.Count(w.EnglishText, ". ") < 2 {
+			t.Errorf("%v: not three sentences: %s", err, w.EnglishText)
 		}
 		for _, word := range []string{"node", "quorum", "raft", "shard", "replica", "peer"} {
-			if strings.Contains(strings.ToLower(w.English), word) {
+			if strings.Contains(strings.ToLower(w.EnglishText), word) {
 				t.Errorf("%v: says %q", err, word)
 			}
 		}
@@ -48,7 +48,7 @@ func TestExplain_CoversEveryError(t *testing.T) {
 	for c := pair.CodeMalformed; c <= pair.CodeKeeperKeyMismatch; c++ {
 		errs = append(errs, &pair.RefusalError{Code: c})
 	}
-	errs = append(errs, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane"}, &TakeoverBlockedError{Box: "Mabel", House: "Mill Lane", HasLongerLog: true})
+	errs = append(errs, &TakeoverBlockedError{BlockingBoxName: "Mabel", BlockingHouseName: "Mill Lane"}, &TakeoverBlockedError{BlockingBoxName: "Mabel", BlockingHouseName: "Mill Lane", HasLongerLog: true})
 	for _, err := range errs { // web pages show a translated text that mentions no commands
 		w, _ := Explain(err)
 		if key := "said." + cmp.Or(w.MessageKey, w.Code); !i18n.English().HasMessage(key) {
@@ -67,7 +67,7 @@ func TestExplain_PairingRefusalsHaveDistinctCodes(t *testing.T) {
 	seen := map[string]pair.RefusalCode{}
 	for c := pair.CodeMalformed; c <= pair.CodeKeeperKeyMismatch; c++ {
 		w, ok := Explain(&pair.RefusalError{Code: c})
-		if !ok || w.English == "" {
+		if !ok || w.EnglishText == "" {
 			t.Errorf("refusal %d: %+v", c, w)
 		}
 		if other, twice := seen[w.Code]; twice {

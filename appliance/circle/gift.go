@@ -25,10 +25,10 @@ var ErrNotUnclaimedGift = errors.New("this box is not an unclaimed gift")
 
 // GiftOptions describes a box that is prepared for a recipient who only has to plug it in.
 type GiftOptions struct {
-	Location       BoxLocation       // both names must be new to the circle
-	RecipientLogin string            // login name of the recipient, who may already have an account
-	Wifi           []bootconfig.Wifi // Wi-Fi networks of the recipient's house
-	PreApproved    bool              // admit the box to the circle without further approval by the keeper who prepared it
+	Location       BoxLocation              // both names must be new to the circle
+	RecipientLogin string                   // login name of the recipient, who may already have an account
+	WifiNetworks   []bootconfig.WifiNetwork // Wi-Fi networks of the recipient's house
+	PreApproved    bool                     // admit the box to the circle without further approval by the keeper who prepared it
 }
 
 // PreparedGift is what a keeper needs to set up a box for a friend. The first-boot settings are
@@ -51,7 +51,7 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	if err := c.readState(func(v circlestate.View) error { return checkNamesAvailable(v.Roster(), g.Location) }); err != nil {
 		return PreparedGift{}, err
 	}
-	t, err := c.IssueTicket(pair.TicketOptions{TTL: pair.GiftTicketTTL, AutoApprove: g.PreApproved, GiftRecipient: g.Location.House})
+	t, err := c.IssueTicket(pair.TicketOptions{TTL: pair.GiftTicketTTL, AutoApprove: g.PreApproved, GiftRecipient: g.Location.HouseName})
 	if err != nil {
 		return PreparedGift{}, err
 	}
@@ -59,8 +59,8 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	return PreparedGift{
 		ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL),
 		FirstBootSettings: bootconfig.Settings{
-			HouseName: g.Location.House, BoxName: g.Location.Box, KeeperLogin: g.RecipientLogin, Wifi: g.Wifi,
-			Ticket: bootconfig.Secret(t.Text()), InviterRoutes: c.giftRoutes(t), ClaimCodeHash: bootconfig.HashClaimCode(code), HotspotPassword: bootconfig.NewHotspotPassword(),
+			HouseName: g.Location.HouseName, BoxName: g.Location.BoxName, KeeperLogin: g.RecipientLogin, WifiNetworks: g.WifiNetworks,
+			JoinTicket: bootconfig.Secret(t.Text()), InviterRoutes: c.giftRoutes(t), ClaimCodeHash: bootconfig.HashClaimCode(code), HotspotPassword: bootconfig.NewHotspotPassword(),
 		},
 	}, nil
 }
@@ -69,14 +69,14 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 // taken. The circle would otherwise reject the name only later, when the recipient plugs in the box
 // that was prepared for them.
 func checkNamesAvailable(r *roster.State, p BoxLocation) error {
-	for _, name := range []string{p.House, p.Box} {
+	for _, name := range []string{p.HouseName, p.BoxName} {
 		if err := roster.ValidateName(name); err != nil {
 			return err
 		}
 	}
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		h, _ := r.House(b.House)
-		if strings.EqualFold(b.Name, p.Box) || strings.EqualFold(h.Name, p.House) {
+		if strings.EqualFold(b.Name, p.BoxName) || strings.EqualFold(h.Name, p.HouseName) {
 			return roster.ErrNameTaken
 		}
 	}
@@ -87,13 +87,13 @@ func checkNamesAvailable(r *roster.State, p BoxLocation) error {
 // prepared for a friend can reach this box. It lists the members that currently relay to this box,
 // then this box itself, and then the other members, which may have become relays by the time the
 // friend plugs the box in, perhaps a month later.
-func (c *Circle) giftRoutes(t ticket.Ticket) (list []bootconfig.Route) {
+func (c *Circle) giftRoutes(t ticket.Ticket) (list []bootconfig.InviterRoute) {
 	self := c.cfg.Key.BoxID()
 	add := func(box ident.BoxID, addrs []netip.AddrPort) {
 		for _, a := range addrs {
-			w := bootconfig.Route{Box: box, Addr: netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())}
+			w := bootconfig.InviterRoute{Box: box, Addr: netip.AddrPortFrom(a.Addr().Unmap().WithZone(""), a.Port())}
 			dialable := w.Addr.Addr().IsLoopback() || box == self || netaddr.IsPublic(w.Addr.Addr())
-			known := box == self && slices.Contains(t.Addrs, w.Addr) || slices.Contains(list, w)
+			known := box == self && slices.Contains(t.InviterAddrs, w.Addr) || slices.Contains(list, w)
 			if dialable && !known && len(list) < bootconfig.MaxRoutes {
 				list = append(list, w)
 			}
@@ -104,7 +104,7 @@ func (c *Circle) giftRoutes(t ticket.Ticket) (list []bootconfig.Route) {
 		add(box, c.cfg.Host.AddrsOf(box))
 	}
 	add(self, c.cfg.Host.Addrs())
-	for _, b := range c.Roster().Members() {
+	for _, b := range c.Roster().ActiveBoxes() {
 		if b.ID != self && !slices.Contains(relays, b.ID) {
 			add(b.ID, c.cfg.Host.AddrsOf(b.ID))
 		}
@@ -119,13 +119,13 @@ func (c *Circle) JoinGift(ctx context.Context, s bootconfig.Settings, progress f
 	if c.hasEverJoined() {
 		return &pair.RefusalError{Code: pair.CodeAlreadyInCircle}
 	}
-	t, err := ticket.Parse(string(s.Ticket))
+	t, err := ticket.Parse(string(s.JoinTicket))
 	if err != nil {
 		return err
 	}
 	j := pair.Joiner{
 		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, OnProgress: progress, Logger: c.log, InstallRelease: c.cfg.ReleaseHooks.ReceiveRelease,
-		Application: pair.Application{BoxName: s.BoxName, HouseName: s.HouseName, Gift: true, KeeperName: s.KeeperLogin},
+		Application: pair.JoinApplication{BoxName: s.BoxName, HouseName: s.HouseName, IsGift: true, KeeperName: s.KeeperLogin},
 	}
 	for _, w := range s.InviterRoutes {
 		i := slices.IndexFunc(j.ExtraRoutes, func(p pair.Route) bool { return p.Box == w.Box })
@@ -170,7 +170,7 @@ func (c *Circle) ClaimGift(ctx context.Context, p UserDetails) error {
 	r := c.Roster()
 	me, _ := r.Box(c.cfg.Key.BoxID())
 	change := roster.NewClaimGift(roster.ClaimGiftBody{
-		Circle: r.Circle(), Box: me.ID, Rev: me.Rev, Keeper: acc.ID, KeeperKey: key.Public(), Time: c.cfg.Now().UnixMilli(),
+		CircleID: r.Circle(), Box: me.ID, BoxRevision: me.StatusRevision, NewKeeperID: acc.ID, KeeperKey: key.Public(), Time: c.cfg.Now().UnixMilli(),
 	}, c.cfg.Key, key)
 	_, err = c.propose(ctx, circlestate.Command{RosterChange: &circlestate.RosterChange{Change: change}})
 	return err
@@ -182,20 +182,20 @@ func (c *Circle) ClaimGift(ctx context.Context, p UserDetails) error {
 // prepared the box chose p.Login and may not know the user's exact login name, so the name matches
 // any account that could log in with it, including by full name.
 func (c *Circle) ensureKeeperAccount(ctx context.Context, p UserDetails) (acc circlestate.Account, key ident.Key, err error) {
-	if acc, err = c.Account(p.Login); err == nil {
+	if acc, err = c.Account(p.LoginName); err == nil {
 		if acc, key, err = c.ensureKeeperKey(ctx, acc, p.Password); errors.Is(err, account.ErrWrongCredentials) {
-			err = &JoinError{Reason: ReasonLoginExists, Name: p.Login}
+			err = &JoinError{Reason: ReasonLoginExists, Name: p.LoginName}
 		}
 		return acc, key, err
 	}
 	if !errors.Is(err, ErrAccountNotFound) {
 		return acc, key, err
 	}
-	if acc, err = c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(p.Login), p.FullName, p.Password); err != nil {
+	if acc, err = c.cfg.Hasher.NewKeeperAccount(ctx, account.NormalizeLoginName(p.LoginName), p.FullName, p.Password); err != nil {
 		return acc, key, err
 	}
 	me, _ := c.Roster().Box(c.cfg.Key.BoxID())
-	acc.CreatedAt, acc.InvitedBy, acc.PersonalSpace = c.cfg.Now().UnixMilli(), me.Keeper, ident.NewShardID()
+	acc.CreatedAt, acc.InvitedBy, acc.PersonalSpace = c.cfg.Now().UnixMilli(), me.KeeperID, ident.NewShardID()
 	space, err := c.newSpace(acc)
 	if err != nil {
 		return acc, key, err
@@ -210,14 +210,14 @@ func (c *Circle) ensureKeeperAccount(ctx context.Context, p UserDetails) (acc ci
 // ensureKeeperKey decrypts the keeper key of an account with its password. It creates a key if the
 // account has none.
 func (c *Circle) ensureKeeperKey(ctx context.Context, acc circlestate.Account, password string) (circlestate.Account, ident.Key, error) {
-	key, err := c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
+	key, err := c.cfg.Authenticator.UnlockKeeperKey(ctx, acc.ID, password)
 	if !errors.Is(err, account.ErrNoKeeperKey) {
 		return acc, key, err
 	}
 	if acc.KeeperKey, acc.SealedKeeperKey, err = c.cfg.Hasher.NewKeeperKey(ctx, password); err != nil {
 		return acc, key, err
 	}
-	if _, err := c.propose(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, IfVersion: acc.Version}}); err != nil {
+	if _, err := c.propose(ctx, circlestate.Command{PutAccount: &circlestate.PutAccount{Account: acc, IfVersion: acc.ModifiedAtIndex}}); err != nil {
 		return acc, key, fmt.Errorf("store keeper key: %w", err)
 	}
 	key, err = c.cfg.Hasher.DecryptKeeperKey(ctx, acc.SealedKeeperKey, password)

@@ -62,7 +62,7 @@ func (c *Circle) RevokeInvitation(ctx context.Context, hash [32]byte, by ident.A
 // password. They cannot sign membership changes until they request a new key at their own box; see
 // [Circle.RequestRekey].
 func (c *Circle) ResetPasswordWithCode(ctx context.Context, code, password string) (circlestate.Account, error) {
-	put, resetCode, err := c.cfg.Accounts.ResetPasswordByCode(ctx, code, password)
+	put, resetCode, err := c.cfg.Authenticator.ResetPasswordByCode(ctx, code, password)
 	if err != nil {
 		return circlestate.Account{}, err
 	}

@@ -68,14 +68,14 @@ func TestResetPasswordWithCode_WorksOnceAndIsLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	code, err := w.cfg.Accounts.IssueCode(account.PurposePasswordReset, mia.ID, anna.ID, time.Hour)
+	code, err := w.cfg.Authenticator.IssueCode(account.PurposePasswordReset, mia.ID, anna.ID, time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if who, err := w.ResetPasswordWithCode(ctx, code, "an egg a day helps"); err != nil || who.LoginName != "mia" {
 		t.Fatalf("%q, %v", who.LoginName, err)
 	}
-	if _, _, err := w.cfg.Accounts.Login(ctx, "mia", "an egg a day helps"); err != nil {
+	if _, _, err := w.cfg.Authenticator.Login(ctx, "mia", "an egg a day helps"); err != nil {
 		t.Errorf("log in: %v", err)
 	}
 	var events []circlestate.Event

@@ -40,7 +40,7 @@ func (e *JoinError) Error() string { return fmt.Sprintf("join: %s: %q", e.Reason
 // explanation returns the explanation that is shown to the user.
 func (e *JoinError) explanation() Explanation {
 	explain := func(problem, advice string) Explanation {
-		return Explanation{Code: e.Reason, English: problem + nothingChangedText + advice, MessageKey: "join." + e.Reason, Args: []any{"name", e.Name, "houses", englishList(e.houseNames())}}
+		return Explanation{Code: e.Reason, EnglishText: problem + nothingChangedText + advice, MessageKey: "join." + e.Reason, Args: []any{"name", e.Name, "houses", englishList(e.houseNames())}}
 	}
 	switch e.Reason {
 	case ReasonHouseExists:
@@ -77,13 +77,13 @@ func englishList(names []string) string {
 func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 	err := c.readState(func(v circlestate.View) error {
 		r := v.Roster()
-		for _, h := range r.Houses() {
-			if len(h.Boxes) > 0 {
+		for _, h := range r.ActiveHouses() {
+			if len(h.ActiveBoxIDs) > 0 {
 				g.Houses = append(g.Houses, pair.House{ID: h.ID, Name: h.Name})
 			}
 		}
-		for _, b := range r.Members() {
-			if a, ok := v.Account(b.Keeper); ok && !slices.Contains(g.KeeperLogins, a.LoginName) {
+		for _, b := range r.ActiveBoxes() {
+			if a, ok := v.Account(b.KeeperID); ok && !slices.Contains(g.KeeperLogins, a.LoginName) {
 				g.KeeperLogins = append(g.KeeperLogins, a.LoginName)
 			}
 		}
@@ -105,7 +105,7 @@ func (c *Circle) describeCircle(login string) (g pair.CircleInfo) {
 // findJoinerAccount to match it against full names too. Boxes of the first release still treat it
 // as a login name.
 func (p UserDetails) lookupName() string {
-	login := account.NormalizeLoginName(p.Login)
+	login := account.NormalizeLoginName(p.LoginName)
 	if p.IsLoginGenerated {
 		return cases.Title(language.Und).String(login)
 	}
@@ -135,7 +135,7 @@ type joinApplicationBuilder struct {
 // complete completes this box's application to join a circle. [pair.Join] calls it. If the circle
 // already has an account with the keeper's login name, the user must have entered its password and
 // the account is reused. A second account with the same login is never created.
-func (a *joinApplicationBuilder) complete(ctx context.Context, g pair.CircleInfo, app pair.Application) (pair.Application, ident.Key, error) {
+func (a *joinApplicationBuilder) complete(ctx context.Context, g pair.CircleInfo, app pair.JoinApplication) (pair.JoinApplication, ident.Key, error) {
 	if !g.IsJoinerAlreadyAdmitted { // a box that was already admitted is in its house already
 		if err := a.assignHouse(g, &app); err != nil {
 			return app, ident.Key{}, err
@@ -155,22 +155,22 @@ func (a *joinApplicationBuilder) complete(ctx context.Context, g pair.CircleInfo
 	if err != nil {
 		return app, ident.Key{}, err
 	}
-	app.Keeper, app.KeeperKey, app.NewAccountRecord = g.RequestedAccount.ID, g.RequestedAccount.KeeperKey, nil
+	app.KeeperID, app.KeeperKey, app.NewAccountRecord = g.RequestedAccount.ID, g.RequestedAccount.KeeperKey, nil
 	return app, key, nil
 }
 
 // assignHouse checks the house name and, for an existing house, enters that house in the
 // application.
-func (a *joinApplicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Application) error {
-	i := slices.IndexFunc(g.Houses, func(h pair.House) bool { return strings.EqualFold(h.Name, a.location.House) })
+func (a *joinApplicationBuilder) assignHouse(g pair.CircleInfo, app *pair.JoinApplication) error {
+	i := slices.IndexFunc(g.Houses, func(h pair.House) bool { return strings.EqualFold(h.Name, a.location.HouseName) })
 	if i < 0 && a.location.IsExistingHouse {
-		i = slices.IndexFunc(g.Houses, func(h pair.House) bool { return translit.NamesMatch(a.location.House, h.Name) })
+		i = slices.IndexFunc(g.Houses, func(h pair.House) bool { return translit.NamesMatch(a.location.HouseName, h.Name) })
 	}
 	switch {
 	case a.location.IsExistingHouse && i < 0:
-		return &JoinError{ReasonNoSuchHouse, a.location.House, g}
+		return &JoinError{ReasonNoSuchHouse, a.location.HouseName, g}
 	case a.location.IsExistingHouse:
-		app.House, app.HouseName = g.Houses[i].ID, g.Houses[i].Name
+		app.HouseID, app.HouseName = g.Houses[i].ID, g.Houses[i].Name
 	case i >= 0:
 		return &JoinError{ReasonHouseExists, g.Houses[i].Name, g}
 	}
@@ -179,7 +179,7 @@ func (a *joinApplicationBuilder) assignHouse(g pair.CircleInfo, app *pair.Applic
 
 // attachNewAccount creates the keeper's account and attaches it to the application, to be added to
 // the circle.
-func (a *joinApplicationBuilder) attachNewAccount(ctx context.Context, app pair.Application) (pair.Application, ident.Key, error) {
+func (a *joinApplicationBuilder) attachNewAccount(ctx context.Context, app pair.JoinApplication) (pair.JoinApplication, ident.Key, error) {
 	app.KeeperName = account.NormalizeLoginName(app.KeeperName)
 	if a.newAccount == nil {
 		acc, err := a.c.cfg.Hasher.NewKeeperAccount(ctx, app.KeeperName, a.keeper.FullName, a.keeper.Password)
@@ -190,6 +190,6 @@ func (a *joinApplicationBuilder) attachNewAccount(ctx context.Context, app pair.
 		a.newAccount = &acc
 	}
 	record, err := wire.Marshal(*a.newAccount)
-	app.Keeper, app.KeeperKey, app.NewAccountRecord = a.newAccount.ID, a.newAccount.KeeperKey, record
+	app.KeeperID, app.KeeperKey, app.NewAccountRecord = a.newAccount.ID, a.newAccount.KeeperKey, record
 	return app, ident.Key{}, err
 }

@@ -41,16 +41,16 @@ func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 	w := newEnvWithCircle(t)
 	g := w.describeCircle("anna")
 	newBox := newTestEnv(t)
-	fit := func(place BoxLocation, login, password string, g pair.CircleInfo) (pair.Application, ident.Key, error) {
-		builder := joinApplicationBuilder{c: newBox.Circle, location: place, keeper: UserDetails{Login: login, Password: password}}
-		return builder.complete(t.Context(), g, pair.Application{House: "fresh", HouseName: place.House, KeeperName: login})
+	fit := func(place BoxLocation, login, password string, g pair.CircleInfo) (pair.JoinApplication, ident.Key, error) {
+		builder := joinApplicationBuilder{c: newBox.Circle, location: place, keeper: UserDetails{LoginName: login, Password: password}}
+		return builder.complete(t.Context(), g, pair.JoinApplication{HouseID: "fresh", HouseName: place.HouseName, KeeperName: login})
 	}
-	oak, same := BoxLocation{House: "Oak Street"}, BoxLocation{House: "MILL LANE", IsExistingHouse: true}
+	oak, same := BoxLocation{HouseName: "Oak Street"}, BoxLocation{HouseName: "MILL LANE", IsExistingHouse: true}
 	app, key, err := fit(oak, "anna", passwordFor("anna"), g)
-	if err != nil || len(app.NewAccountRecord) > 0 || app.Keeper != g.RequestedAccount.ID || app.House != "fresh" || key.IsZero() {
+	if err != nil || len(app.NewAccountRecord) > 0 || app.KeeperID != g.RequestedAccount.ID || app.HouseID != "fresh" || key.IsZero() {
 		t.Errorf("a known keeper in a new house: %+v, %v", app, err)
 	}
-	if app, _, err = fit(same, "anna", passwordFor("anna"), g); err != nil || app.House != g.Houses[0].ID || app.HouseName != "Mill Lane" {
+	if app, _, err = fit(same, "anna", passwordFor("anna"), g); err != nil || app.HouseID != g.Houses[0].ID || app.HouseName != "Mill Lane" {
 		t.Errorf("in the same house: %+v, %v", app, err)
 	}
 	if app, key, err = fit(oak, "ben", passwordFor("ben"), w.describeCircle("ben")); err != nil || len(app.NewAccountRecord) == 0 || !key.IsZero() {
@@ -58,18 +58,18 @@ func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 	}
 	in := g
 	in.IsJoinerAlreadyAdmitted = true
-	if _, _, err = fit(BoxLocation{House: "Mill Lane"}, "anna", passwordFor("anna"), in); err != nil {
+	if _, _, err = fit(BoxLocation{HouseName: "Mill Lane"}, "anna", passwordFor("anna"), in); err != nil {
 		t.Errorf("let in already: %v", err)
 	}
 	keyless := g
 	keyless.RequestedAccount = &pair.ExistingAccount{ID: g.RequestedAccount.ID}
 	for code, try := range map[string]func() error{
 		ReasonHouseExists: func() error {
-			_, _, err := fit(BoxLocation{House: "mill lane"}, "ben", passwordFor("ben"), w.describeCircle("ben"))
+			_, _, err := fit(BoxLocation{HouseName: "mill lane"}, "ben", passwordFor("ben"), w.describeCircle("ben"))
 			return err
 		},
 		ReasonNoSuchHouse: func() error {
-			_, _, err := fit(BoxLocation{House: "Oak Street", IsExistingHouse: true}, "anna", passwordFor("anna"), g)
+			_, _, err := fit(BoxLocation{HouseName: "Oak Street", IsExistingHouse: true}, "anna", passwordFor("anna"), g)
 			return err
 		},
 		ReasonLoginExists: func() error { _, _, err := fit(oak, "anna", "some other password", g); return err },
@@ -84,14 +84,14 @@ func TestApplicationBuilder_AdaptsToCircle(t *testing.T) {
 // must send the same account again, even if the circle has added that account in the meantime.
 func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
 	w := newTestEnv(t)
-	builder := joinApplicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: testUser("ben")}
-	base := pair.Application{KeeperName: "ben"}
+	builder := joinApplicationBuilder{c: w.Circle, location: BoxLocation{HouseName: "Oak Street"}, keeper: testUser("ben")}
+	base := pair.JoinApplication{KeeperName: "ben"}
 	first, _, err := builder.complete(t.Context(), pair.CircleInfo{}, base)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, key, err := builder.complete(t.Context(), pair.CircleInfo{RequestedAccount: &pair.ExistingAccount{ID: first.Keeper}}, base)
-	if err != nil || !key.IsZero() || again.Keeper != first.Keeper || !bytes.Equal(again.NewAccountRecord, first.NewAccountRecord) {
+	again, key, err := builder.complete(t.Context(), pair.CircleInfo{RequestedAccount: &pair.ExistingAccount{ID: first.KeeperID}}, base)
+	if err != nil || !key.IsZero() || again.KeeperID != first.KeeperID || !bytes.Equal(again.NewAccountRecord, first.NewAccountRecord) {
 		t.Errorf("%+v, then %+v, %v", first, again, err)
 	}
 }
@@ -101,32 +101,32 @@ func TestApplicationBuilder_CreatesAccountOnce(t *testing.T) {
 // choosing it explicitly, not by having it generated from their own full name.
 func TestJoin_MatchesAccountByPersonalName(t *testing.T) {
 	w := newEnvWithCircle(t)
-	old, err := w.AddAccount(t.Context(), "", UserDetails{Login: "jurgen.gross", FullName: "Jürgen Groß", Password: passwordFor("old")})
+	old, err := w.AddAccount(t.Context(), "", UserDetails{LoginName: "jurgen.gross", FullName: "Jürgen Groß", Password: passwordFor("old")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	join := func(p UserDetails) (pair.Application, error) {
-		builder := joinApplicationBuilder{c: w.Circle, location: BoxLocation{House: "Oak Street"}, keeper: p}
-		app, _, err := builder.complete(t.Context(), w.describeCircle(p.lookupName()), pair.Application{KeeperName: p.lookupName()})
+	join := func(p UserDetails) (pair.JoinApplication, error) {
+		builder := joinApplicationBuilder{c: w.Circle, location: BoxLocation{HouseName: "Oak Street"}, keeper: p}
+		app, _, err := builder.complete(t.Context(), w.describeCircle(p.lookupName()), pair.JoinApplication{KeeperName: p.lookupName()})
 		return app, err
 	}
 	for _, name := range []string{"Jürgen", "Juergen Gross", "Groß, Jürgen"} {
-		p := UserDetails{Login: account.SuggestLoginName(name), FullName: name, Password: passwordFor("old"), IsLoginGenerated: true}
-		if app, err := join(p); err != nil || app.Keeper != old.ID || w.describeCircle(app.KeeperName).RequestedAccount.ID != old.ID {
+		p := UserDetails{LoginName: account.SuggestLoginName(name), FullName: name, Password: passwordFor("old"), IsLoginGenerated: true}
+		if app, err := join(p); err != nil || app.KeeperID != old.ID || w.describeCircle(app.KeeperName).RequestedAccount.ID != old.ID {
 			t.Errorf("%s joins: %+v, %v", name, app, err)
 		}
 		if acc, _, err := w.ensureKeeperAccount(t.Context(), p); err != nil || acc.ID != old.ID {
 			t.Errorf("%s gets a gift: %s, %v", name, acc.LoginName, err)
 		}
 	}
-	other := UserDetails{Login: "jurgen", Password: passwordFor("other"), IsLoginGenerated: true}
+	other := UserDetails{LoginName: "jurgen", Password: passwordFor("other"), IsLoginGenerated: true}
 	_, err = join(other)
 	w.wantErrorCode("another one joins", err, ReasonLoginExists)
 	_, _, err = w.ensureKeeperAccount(t.Context(), other)
 	w.wantErrorCode("another one gets a gift", err, ReasonLoginExists)
-	for _, p := range []UserDetails{{Login: "jurgen", Password: other.Password}, {Login: "jurgen.klein", Password: other.Password, IsLoginGenerated: true}} {
-		if app, err := join(p); err != nil || app.Keeper == old.ID || app.KeeperName != p.Login {
-			t.Errorf("%s is somebody new: %+v, %v", p.Login, app, err)
+	for _, p := range []UserDetails{{LoginName: "jurgen", Password: other.Password}, {LoginName: "jurgen.klein", Password: other.Password, IsLoginGenerated: true}} {
+		if app, err := join(p); err != nil || app.KeeperID == old.ID || app.KeeperName != p.LoginName {
+			t.Errorf("%s is somebody new: %+v, %v", p.LoginName, app, err)
 		}
 	}
 }

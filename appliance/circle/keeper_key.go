@@ -75,7 +75,7 @@ func (c *Circle) RequestRekey(ctx context.Context, id ident.AccountID, key ident
 	r := c.Roster()
 	me, _ := r.Box(c.cfg.Key.BoxID())
 	return c.SignPetition(ctx, roster.NewRekey(roster.KeeperChangeBody{
-		Circle: r.Circle(), Box: me.ID, Rev: me.KeeperRev(), Keeper: id, KeeperKey: key.Public(), ResetHelper: next.HelperAccount, Time: c.cfg.Now().UnixMilli(),
+		CircleID: r.Circle(), Box: me.ID, KeeperRevision: me.KeeperRev(), NewKeeperID: id, KeeperKey: key.Public(), ResetHelper: next.HelperAccount, Time: c.cfg.Now().UnixMilli(),
 	}, key, c.cfg.Key), key)
 }
 

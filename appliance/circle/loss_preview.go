@@ -15,10 +15,10 @@ var ErrWrongConfirmation = fmt.Errorf("not the name of the house")
 // takes.
 type DeclareLostPreview struct {
 	Box              roster.Box
-	House            string
+	HouseName        string
 	SignaturesNeeded int // number of keepers who must sign
-	// Signers are the keepers who are entitled to sign.
-	Signers Signers
+	// EligibleSigners are the keepers who are entitled to sign.
+	EligibleSigners EligibleSigners
 }
 
 // PreviewLoss looks up a box that can be declared lost or, if stolen is true, stolen. A box that
@@ -36,8 +36,8 @@ func (c *Circle) PreviewLoss(box string, stolen bool) (l DeclareLostPreview, err
 	err = c.readState(func(v circlestate.View) error {
 		l.Box, _ = v.Roster().Box(body.Box)
 		h, _ := v.Roster().House(l.Box.House)
-		l.House, l.SignaturesNeeded = h.Name, v.Roster().RemovalThreshold(body)
-		l.Signers = removalSigners(v, body)
+		l.HouseName, l.SignaturesNeeded = h.Name, v.Roster().RemovalThreshold(body)
+		l.EligibleSigners = removalSigners(v, body)
 		return nil
 	})
 	return l, err

@@ -88,11 +88,11 @@ func (c *Circle) SyncHostMembers(ctx context.Context) error {
 	}
 }
 
-// Admit proposes change, the signed admission of a box to the circle. The argument level is the
+// AdmitBox proposes change, the signed admission of a box to the circle. The argument level is the
 // format level (data format version) that the box can read. The errors include [ErrNoQuorum] and
 // [*RefusedError].
-func (c *Circle) Admit(ctx context.Context, change roster.Change, level uint64) error {
-	_, err := c.propose(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, SupportedLevel: level}})
+func (c *Circle) AdmitBox(ctx context.Context, change roster.Change, level uint64) error {
+	_, err := c.propose(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, SupportedLevel: level}})
 	return err
 }
 
@@ -129,13 +129,13 @@ func (c *Circle) updateHostMembers() error {
 		return err
 	}
 	var members []p2p.Member
-	for _, b := range append(r.Members(), SplitCompanions(r, c.cfg.Key.BoxID())...) { // this box may form a new circle with the boxes that split off with it
+	for _, b := range append(r.ActiveBoxes(), SplitCompanions(r, c.cfg.Key.BoxID())...) { // this box may form a new circle with the boxes that split off with it
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
 	}
 	if err := c.cfg.Host.SetMembers(members); err != nil {
 		return err
 	}
-	if head := r.Head(); head != c.savedRosterHead {
+	if head := r.HeadHash(); head != c.savedRosterHead {
 		if err := c.saveMembers(members); err != nil {
 			c.log.Warn("cannot save members", "err", err) // the disk may be full; the list is needed only for recovery
 			return nil
@@ -151,7 +151,7 @@ func (c *Circle) updateHostMembers() error {
 // follow, because they may not have learned yet that their departure took effect.
 func formerMembers(r *roster.State) (boxes []ident.BoxID) {
 	for _, status := range []roster.Status{roster.StatusLost, roster.StatusRetired, roster.StatusSplitOff} {
-		for _, b := range r.Boxes() {
+		for _, b := range r.AllBoxes() {
 			if b.Status == status && len(boxes) < p2p.MaxDeparted {
 				boxes = append(boxes, b.ID)
 			}

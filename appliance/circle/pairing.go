@@ -23,7 +23,7 @@ type Host = *p2p.Host
 // openInviter creates the inviter with which this box invites other boxes.
 func (c *Circle) openInviter() (err error) {
 	c.inviter, err = pair.NewInviter(pair.Config{
-		Host: c.cfg.Host, Key: c.cfg.Key, TicketDir: c.cfg.Dir, Roster: c.Roster, Admit: c.admitBoxForPairing, CircleInfo: c.describeCircle, Logger: c.log,
+		Host: c.cfg.Host, Key: c.cfg.Key, TicketDir: c.cfg.Dir, Roster: c.Roster, AdmitBox: c.admitBoxForPairing, CircleInfo: c.describeCircle, Logger: c.log,
 		RequiredLevel: c.formatLevel, SendRelease: c.cfg.ReleaseHooks.SendRelease, Now: c.cfg.Now,
 	})
 	return err
@@ -63,7 +63,7 @@ func (c *Circle) IssueTicket(terms pair.TicketOptions) (ticket.Ticket, error) {
 	if !c.IsClaimed() {
 		return ticket.Ticket{}, ErrNoCircle
 	}
-	return c.inviter.Issue(terms)
+	return c.inviter.IssueTicket(terms)
 }
 
 // Inviter returns the inviter, which lists tickets and waiting boxes and approves or rejects those
@@ -102,30 +102,30 @@ func (c *Circle) requestAdmission(ctx context.Context, ticketText string, place 
 	defer c.ticketPreviewLock.lockForJoin()()
 	place = place.normalized()
 	builder := joinApplicationBuilder{c: c, location: place, keeper: keeper}
-	if err := account.CheckLoginName(account.NormalizeLoginName(keeper.Login)); err != nil {
+	if err := account.CheckLoginName(account.NormalizeLoginName(keeper.LoginName)); err != nil {
 		return w, err
 	}
 	return c.joinWithFormatLevel(ctx, pair.Joiner{
 		Host: c.cfg.Host, Key: c.cfg.Key, Ticket: t, OnProgress: progress, Logger: c.log, CompleteApplication: builder.complete,
-		Application: pair.Application{BoxName: place.Box, HouseName: place.House, KeeperName: keeper.lookupName()},
+		Application: pair.JoinApplication{BoxName: place.BoxName, HouseName: place.HouseName, KeeperName: keeper.lookupName()},
 	})
 }
 
 // startAsMember starts this box as a member of the circle that the welcome message describes.
 func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
-	r, err := roster.Replay(w.Roster)
+	r, err := roster.Replay(w.RosterChanges)
 	if err != nil {
 		return fmt.Errorf("welcome: %w", err)
 	}
-	if r.Circle() != w.Circle || !r.IsActive(c.cfg.Key.BoxID()) {
+	if r.Circle() != w.CircleID || !r.IsActive(c.cfg.Key.BoxID()) {
 		return errors.New("welcome message is from another circle or for another box")
 	}
 	var boxes []ident.BoxID
 	var members []p2p.Member
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		boxes = append(boxes, b.ID)
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
-		c.cfg.Host.AddAddrHints(b.ID, w.Addrs[b.ID]...)
+		c.cfg.Host.AddAddrHints(b.ID, w.BoxAddrs[b.ID]...)
 	}
 	c.joinMu.Lock()
 	defer c.joinMu.Unlock()
@@ -167,7 +167,7 @@ func (c *Circle) waitForCircleState(ctx context.Context) {
 
 // admitBoxForPairing proposes the admission of a box and returns its welcome message. Package pair
 // calls it.
-func (c *Circle) admitBoxForPairing(ctx context.Context, app pair.Application, change roster.Change) (pair.Welcome, error) {
+func (c *Circle) admitBoxForPairing(ctx context.Context, app pair.JoinApplication, change roster.Change) (pair.Welcome, error) {
 	body, err := change.AdmitBody()
 	if err != nil {
 		return pair.Welcome{}, err
@@ -193,7 +193,7 @@ func (c *Circle) reassignReplicaIDs(ctx context.Context, box ident.BoxID) error 
 			for i, r := range p.Replicas {
 				if r.Box == box {
 					p.Replicas[i].ID = p.NextReplicaID
-					changes = append(changes, circlestate.SetPlacement{Shard: shard, IfVersion: p.Version, Replicas: p.Replicas, NextReplicaID: p.NextReplicaID + 1})
+					changes = append(changes, circlestate.SetPlacement{Shard: shard, IfVersion: p.ModifiedAtIndex, Replicas: p.Replicas, NextReplicaID: p.NextReplicaID + 1})
 				}
 			}
 		}
@@ -205,7 +205,7 @@ func (c *Circle) reassignReplicaIDs(ctx context.Context, box ident.BoxID) error 
 	return err
 }
 
-func (c *Circle) admitNewBox(ctx context.Context, app pair.Application, change roster.Change) error {
+func (c *Circle) admitNewBox(ctx context.Context, app pair.JoinApplication, change roster.Change) error {
 	admit, err := c.admitCommand(app, change)
 	if err != nil {
 		return err
@@ -236,20 +236,20 @@ func (c *Circle) admitNewBox(ctx context.Context, app pair.Application, change r
 
 // admitCommand returns the command that admits a box. The command includes a new account and its
 // space, unless the keeper has proved to the inviter that they already have an account.
-func (c *Circle) admitCommand(app pair.Application, change roster.Change) (*circlestate.AdmitBox, error) {
+func (c *Circle) admitCommand(app pair.JoinApplication, change roster.Change) (*circlestate.AdmitBox, error) {
 	if len(app.NewAccountRecord) == 0 {
-		return &circlestate.AdmitBox{Change: change, SupportedLevel: app.FormatLevel()}, nil
+		return &circlestate.AdmitBox{RosterChange: change, SupportedLevel: app.FormatLevel()}, nil
 	}
 	var acc circlestate.Account
 	if err := wire.Unmarshal(app.NewAccountRecord, &acc); err != nil {
 		return nil, &pair.RefusalError{Code: pair.CodeMalformed}
 	}
-	if acc.ID != app.Keeper || len(acc.AppPasswords) > 0 || acc.IsRemoved || account.CheckLoginName(acc.LoginName) != nil {
+	if acc.ID != app.KeeperID || len(acc.AppPasswords) > 0 || acc.IsRemoved || account.CheckLoginName(acc.LoginName) != nil {
 		return nil, &pair.RefusalError{Code: pair.CodeMalformed}
 	}
-	acc.Version, acc.SessionEpoch = 0, 0
+	acc.ModifiedAtIndex, acc.SessionEpoch = 0, 0
 	space, err := c.newSpace(acc)
-	return &circlestate.AdmitBox{Change: change, Account: &acc, Space: space, SupportedLevel: app.FormatLevel()}, err
+	return &circlestate.AdmitBox{RosterChange: change, Account: &acc, Space: space, SupportedLevel: app.FormatLevel()}, err
 }
 
 // buildWelcome returns what an admitted box needs to take part in the circle.
@@ -262,12 +262,12 @@ func (c *Circle) buildWelcome(box ident.BoxID) (w pair.Welcome, err error) {
 				w.ReplicaID = rep.ID
 			}
 		}
-		w.Circle, w.CircleName = r.Circle(), r.Name()
-		w.Roster = v.RosterChanges(0, roster.MaxChanges)
-		w.Addrs = map[ident.BoxID][]netip.AddrPort{c.cfg.Key.BoxID(): c.cfg.Host.Addrs()}
-		for _, b := range r.Members() {
+		w.CircleID, w.CircleName = r.Circle(), r.Name()
+		w.RosterChanges = v.RosterChanges(0, roster.MaxChanges)
+		w.BoxAddrs = map[ident.BoxID][]netip.AddrPort{c.cfg.Key.BoxID(): c.cfg.Host.Addrs()}
+		for _, b := range r.ActiveBoxes() {
 			if b.ID != box && b.ID != c.cfg.Key.BoxID() {
-				w.Addrs[b.ID] = c.cfg.Host.AddrsOf(b.ID)
+				w.BoxAddrs[b.ID] = c.cfg.Host.AddrsOf(b.ID)
 			}
 		}
 		if w.ReplicaID == 0 {

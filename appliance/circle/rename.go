@@ -27,14 +27,14 @@ func (e *NameError) Error() string {
 // Unwrap returns the underlying error.
 func (e *NameError) Unwrap() error { return e.Err }
 
-// Rename renames this box and its house. An empty name keeps the current one. The account by must
+// RenameBoxAndHouse renames this box and its house. An empty name keeps the current one. The account by must
 // be the keeper of this box.
 //
 // The changes are signed with the box's key, not the keeper's, because the roster (the circle's
 // membership list) allows every box to rename itself and its house. Both names are checked first,
 // so a name that is taken changes nothing. [ErrPartialRename] is the only error after which
 // something has changed.
-func (c *Circle) Rename(ctx context.Context, by ident.AccountID, house, box string) error {
+func (c *Circle) RenameBoxAndHouse(ctx context.Context, by ident.AccountID, house, box string) error {
 	if !c.isKeeperOfThisBox(by) {
 		return ErrNotKeeper
 	}
@@ -66,10 +66,10 @@ func (c *Circle) renameChanges(house, box string) (changes []roster.Change, err 
 		currentHouse, _ := r.House(me.House)
 		var bodies []roster.RenameBody
 		if house != "" && house != currentHouse.Name {
-			bodies = append(bodies, roster.RenameBody{House: currentHouse.ID, Rev: currentHouse.NameRev, Name: house})
+			bodies = append(bodies, roster.RenameBody{House: currentHouse.ID, NameRevision: currentHouse.NameRev, Name: house})
 		}
 		if box != "" && box != me.Name {
-			bodies = append(bodies, roster.RenameBody{Box: me.ID, Rev: me.NameRev, Name: box})
+			bodies = append(bodies, roster.RenameBody{Box: me.ID, NameRevision: me.NameRev, Name: box})
 		}
 		for _, b := range bodies {
 			b.Circle, b.Time = r.Circle(), c.cfg.Now().UnixMilli()

@@ -34,8 +34,8 @@ func TestRename_RenamesBoxAndHouse(t *testing.T) {
 	ctx := t.Context()
 	w.admitBox("Oak Street", "oak", "ben")
 	anna, ben := w.accountID("anna"), w.accountID("ben")
-	w.wantErrorCode("by another keeper", w.Rename(ctx, ben, "Ben's", ""), "not-keeper")
-	w.wantErrorCode("by nobody", w.Rename(ctx, "", "Nobody's", ""), "not-keeper")
+	w.wantErrorCode("by another keeper", w.RenameBoxAndHouse(ctx, ben, "Ben's", ""), "not-keeper")
+	w.wantErrorCode("by nobody", w.RenameBoxAndHouse(ctx, "", "Nobody's", ""), "not-keeper")
 	for _, c := range []struct{ house, box, wantHouse, wantBox string }{
 		{"Mill Road", "", "Mill Road", "hen"},
 		{"", "Mabel", "Mill Road", "Mabel"},
@@ -43,7 +43,7 @@ func TestRename_RenamesBoxAndHouse(t *testing.T) {
 		{"mill road", "mabel", "mill road", "mabel"}, // its own current names do not count as taken
 		{"Mill Lane", "Mill Lane", "Mill Lane", "Mill Lane"},
 	} {
-		if err := w.Rename(ctx, anna, c.house, c.box); err != nil {
+		if err := w.RenameBoxAndHouse(ctx, anna, c.house, c.box); err != nil {
 			t.Errorf("%+v: %v", c, err)
 		}
 		if got, want := w.houseAndBoxNames(), [2]string{c.wantHouse, c.wantBox}; got != want {
@@ -76,7 +76,7 @@ func TestRename_InvalidNameChangesNothing(t *testing.T) {
 		{" new", "new", true, roster.ErrInvalidName},
 		{"new", "a\nb", false, roster.ErrInvalidName},
 	} {
-		err := w.Rename(t.Context(), w.accountID("anna"), c.house, c.box)
+		err := w.RenameBoxAndHouse(t.Context(), w.accountID("anna"), c.house, c.box)
 		if e, ok := errors.AsType[*NameError](err); !ok || e.IsHouseName != c.ofHouse || !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}

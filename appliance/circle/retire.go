@@ -33,7 +33,7 @@ const (
 	retirePollInterval         = time.Second
 )
 
-// Retire removes this box from the circle. It waits until pending changes have reached other
+// RetireThisBox removes this box from the circle. It waits until pending changes have reached other
 // houses, the replicas have moved to other boxes, and this box is not a voter any more. The box
 // then signs its retirement, and may be switched off when Retire returns. Retire reports its
 // progress to onProgress.
@@ -42,7 +42,7 @@ const (
 // circle. If ctx is done before the end, the box continues to hand over its replicas; the caller
 // can then use [Circle.CancelRetire] or call Retire again. After a restart, [Circle.ResumeRetire]
 // continues the retirement.
-func (c *Circle) Retire(ctx context.Context, onProgress func(RetireProgress)) error {
+func (c *Circle) RetireThisBox(ctx context.Context, onProgress func(RetireProgress)) error {
 	if err := c.checkCanRetire(); err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (c *Circle) ResumeRetire(ctx context.Context) error {
 func (c *Circle) isCaughtUp(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	return !c.cfg.RaftNode.Partitioned() && c.cfg.RaftNode.Barrier(ctx) == nil
+	return !c.cfg.RaftNode.Partitioned() && c.cfg.RaftNode.ReadBarrier(ctx) == nil
 }
 
 // isRetiring reports whether this box has begun to retire and is still a member.
@@ -132,7 +132,7 @@ func (c *Circle) HasRetired() bool {
 // because no other box would have its data.
 func (c *Circle) IsOnlyMember() bool {
 	r := c.latestRoster()
-	return r != nil && r.IsActive(c.cfg.Key.BoxID()) && len(r.Members()) == 1
+	return r != nil && r.IsActive(c.cfg.Key.BoxID()) && len(r.ActiveBoxes()) == 1
 }
 
 // CancelRetire cancels a retirement that has not completed.
@@ -149,7 +149,7 @@ func (c *Circle) retireBody() (body roster.RetireBody, err error) {
 		if !ok || !r.IsActive(me.ID) {
 			return ErrNoCircle
 		}
-		body = roster.RetireBody{Circle: r.Circle(), Box: me.ID, Rev: me.Rev, Time: c.cfg.Now().UnixMilli()}
+		body = roster.RetireBody{CircleID: r.Circle(), Box: me.ID, BoxRevision: me.StatusRevision, Time: c.cfg.Now().UnixMilli()}
 		return nil
 	})
 	return body, err
@@ -176,7 +176,7 @@ func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err erro
 	}
 	for _, sh := range st.Shards {
 		l.PendingChanges += sh.PendingWrites
-		if sh.Shard != ident.CircleShard && sh.Replica != 0 {
+		if sh.Shard != ident.CircleShard && sh.LocalReplicaID != 0 {
 			l.RemainingSpaces++
 		}
 		for _, m := range sh.Members {

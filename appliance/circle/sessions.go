@@ -13,7 +13,7 @@ func (c *Circle) EndSessions(ctx context.Context, login string) error {
 	if err != nil {
 		return err
 	}
-	put, err := c.cfg.Accounts.EndAllSessions(acc.ID)
+	put, err := c.cfg.Authenticator.EndAllSessions(acc.ID)
 	if err != nil {
 		return err
 	}

@@ -110,7 +110,7 @@ func (c *Circle) isKeeperOfThisBox(by ident.AccountID) bool {
 		return false
 	}
 	b, _ := r.Box(c.cfg.Key.BoxID())
-	return b.Keeper == by && by != ""
+	return b.KeeperID == by && by != ""
 }
 
 // WantedCopies returns how many copies of their files a user wants.
@@ -148,8 +148,8 @@ func (c *Circle) SetWantedCopies(ctx context.Context, login string, n int) error
 	if err != nil {
 		return err
 	}
-	put := circlestate.UpdateSpace{Space: space, IfVersion: space.Version}
-	put.Space.Copies = n
+	put := circlestate.UpdateSpace{Space: space, IfVersion: space.ModifiedAtIndex}
+	put.Space.DesiredCopyCount = n
 	_, err = c.propose(ctx, circlestate.Command{UpdateSpace: &put})
 	return err
 }

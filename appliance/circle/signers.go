@@ -12,9 +12,9 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Signers are the keepers who are entitled to sign a change to the roster, the circle's membership
+// EligibleSigners are the keepers who are entitled to sign a change to the roster, the circle's membership
 // list.
-type Signers struct {
+type EligibleSigners struct {
 	All              []Signer // sorted by name
 	IsFormatLevelOne bool     // the circle uses data format version 1, which cannot replace a lost signing key
 }
@@ -28,11 +28,11 @@ type Signer struct {
 }
 
 // entitledSigners lists the keepers of the active boxes for which isEntitled returns true.
-func entitledSigners(v circlestate.View, isEntitled func(roster.Box) bool) Signers {
-	s, names := Signers{IsFormatLevelOne: v.Level() < 2}, account.DisplayNames(v.Accounts())
-	for _, b := range v.Roster().Members() {
-		if _, seen := s.find(b.Keeper); !seen && isEntitled(b) {
-			s.All = append(s.All, Signer{ID: b.Keeper, Name: names[b.Keeper], HasKeeperKey: v.HasKeeperKey(b.Keeper)})
+func entitledSigners(v circlestate.View, isEntitled func(roster.Box) bool) EligibleSigners {
+	s, names := EligibleSigners{IsFormatLevelOne: v.FormatLevel() < 2}, account.DisplayNames(v.Accounts())
+	for _, b := range v.Roster().ActiveBoxes() {
+		if _, seen := s.find(b.KeeperID); !seen && isEntitled(b) {
+			s.All = append(s.All, Signer{ID: b.KeeperID, Name: names[b.KeeperID], HasKeeperKey: v.HasKeeperKey(b.KeeperID)})
 		}
 	}
 	slices.SortFunc(s.All, func(a, b Signer) int { return collation.Compare(a.Name, b.Name) })
@@ -41,13 +41,13 @@ func entitledSigners(v circlestate.View, isEntitled func(roster.Box) bool) Signe
 
 // removalSigners returns the keepers who are entitled to declare a box lost, and marks those who
 // have signed.
-func removalSigners(v circlestate.View, body roster.RemoveBody) Signers {
+func removalSigners(v circlestate.View, body roster.RemoveBody) EligibleSigners {
 	r := v.Roster()
 	s := entitledSigners(v, func(b roster.Box) bool { return r.CanSignRemoval(b.KeeperKey, body.Box) })
 	for _, p := range v.Petitions() {
-		petitioned, err := p.Change.RemoveBody()
+		petitioned, err := p.RosterChange.RemoveBody()
 		for i, signer := range s.All {
-			if key, _ := r.KeeperKey(signer.ID); err == nil && petitioned.Box == body.Box && p.Change.IsSignedBy(key) {
+			if key, _ := r.KeeperKey(signer.ID); err == nil && petitioned.Box == body.Box && p.RosterChange.IsSignedBy(key) {
 				s.All[i].HasSigned = true
 			}
 		}
@@ -59,7 +59,7 @@ func removalSigners(v circlestate.View, body roster.RemoveBody) Signers {
 // so, it also returns the keepers who may sign a takeover in that keeper's place. A takeover
 // ([Circle.TakeOver]) continues the circle from this box after too many houses are lost to form a
 // quorum.
-func (c *Circle) SubstituteSigners() (s Signers, needed bool) {
+func (c *Circle) SubstituteSigners() (s EligibleSigners, needed bool) {
 	_ = c.readState(func(v circlestate.View) error { // without a circle there is nothing to sign
 		s, needed = substituteSigners(v, c.cfg.Key.BoxID())
 		return nil
@@ -67,15 +67,15 @@ func (c *Circle) SubstituteSigners() (s Signers, needed bool) {
 	return s, needed
 }
 
-func substituteSigners(v circlestate.View, box ident.BoxID) (s Signers, needed bool) {
+func substituteSigners(v circlestate.View, box ident.BoxID) (s EligibleSigners, needed bool) {
 	here, _ := v.Roster().Box(box)
-	if v.HasKeeperKey(here.Keeper) {
+	if v.HasKeeperKey(here.KeeperID) {
 		return s, false
 	}
-	return entitledSigners(v, func(b roster.Box) bool { return v.Level() >= 2 && v.HasKeeperKey(b.Keeper) }), true
+	return entitledSigners(v, func(b roster.Box) bool { return v.FormatLevel() >= 2 && v.HasKeeperKey(b.KeeperID) }), true
 }
 
-func (s Signers) find(id ident.AccountID) (Signer, bool) {
+func (s EligibleSigners) find(id ident.AccountID) (Signer, bool) {
 	if i := slices.IndexFunc(s.All, func(signer Signer) bool { return signer.ID == id }); i >= 0 {
 		return s.All[i], true
 	}
@@ -83,20 +83,20 @@ func (s Signers) find(id ident.AccountID) (Signer, bool) {
 }
 
 // CanSign reports whether a user is entitled to sign and has their keeper key.
-func (s Signers) CanSign(id ident.AccountID) bool {
+func (s EligibleSigners) CanSign(id ident.AccountID) bool {
 	signer, _ := s.find(id)
 	return signer.HasKeeperKey
 }
 
 // HasLostKey reports whether a user is entitled to sign but has lost their keeper key.
-func (s Signers) HasLostKey(id ident.AccountID) bool {
+func (s EligibleSigners) HasLostKey(id ident.AccountID) bool {
 	signer, ok := s.find(id)
 	return ok && !signer.HasKeeperKey
 }
 
 // PendingNames returns the names of the signers who have not signed yet. If withKey is true, it
 // lists those who still have their signing key, and otherwise those who have lost it.
-func (s Signers) PendingNames(withKey bool) (names []string) {
+func (s EligibleSigners) PendingNames(withKey bool) (names []string) {
 	for _, signer := range s.All {
 		if signer.HasKeeperKey == withKey && !signer.HasSigned {
 			names = append(names, signer.Name)
@@ -108,7 +108,7 @@ func (s Signers) PendingNames(withKey bool) (names []string) {
 // Describe returns a message for the user to that says which keepers have to sign a membership
 // change, and what to do if too few of them can. The argument remaining is the number of signatures
 // that are still needed.
-func (s Signers) Describe(w *i18n.Translator, to ident.AccountID, remaining int) string {
+func (s EligibleSigners) Describe(w *i18n.Translator, to ident.AccountID, remaining int) string {
 	me, isEntitled := s.find(to)
 	can, cannot := s.PendingNames(true), s.PendingNames(false)
 	var sentences []string

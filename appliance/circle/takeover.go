@@ -17,26 +17,26 @@ import (
 // HasLongerLog is true, that box has more of the committed Raft log than this one. Otherwise it is
 // offline, so its log cannot be compared.
 type TakeoverBlockedError struct {
-	Box, House   string
-	HasLongerLog bool
+	BlockingBoxName, BlockingHouseName string
+	HasLongerLog                       bool
 }
 
 // Error returns a message that names the other box.
 func (e *TakeoverBlockedError) Error() string {
 	if e.HasLongerLog {
-		return fmt.Sprintf("box %s at %s has more than this one", e.Box, e.House)
+		return fmt.Sprintf("box %s at %s has more than this one", e.BlockingBoxName, e.BlockingHouseName)
 	}
-	return fmt.Sprintf("box %s at %s is not in reach", e.Box, e.House)
+	return fmt.Sprintf("box %s at %s is not in reach", e.BlockingBoxName, e.BlockingHouseName)
 }
 
 // explanation tells the user what to do about the surviving box that blocks the operation: repeat
 // the operation on that box, or wait until it is online.
 func (e *TakeoverBlockedError) explanation() Explanation {
-	about := []any{"box", e.Box, "house", e.House}
+	about := []any{"box", e.BlockingBoxName, "house", e.BlockingHouseName}
 	if e.HasLongerLog {
-		return Explanation{Code: "other-box-first", Args: about, English: fmt.Sprintf("The box %s at %s has more of what was decided last.%sDo the same at that box.", e.Box, e.House, nothingChangedText)}
+		return Explanation{Code: "other-box-first", Args: about, EnglishText: fmt.Sprintf("The box %s at %s has more of what was decided last.%sDo the same at that box.", e.BlockingBoxName, e.BlockingHouseName, nothingChangedText)}
 	}
-	return Explanation{Code: "other-box-away", Args: about, English: fmt.Sprintf("The box %s at %s is not in reach, and may have what this one has not.%sWait until it is in reach, or give that house up as well.", e.Box, e.House, nothingChangedText)}
+	return Explanation{Code: "other-box-away", Args: about, EnglishText: fmt.Sprintf("The box %s at %s is not in reach, and may have what this one has not.%sWait until it is in reach, or give that house up as well.", e.BlockingBoxName, e.BlockingHouseName, nothingChangedText)}
 }
 
 // TakeOver makes the circle continue from this box without houses that are permanently lost. It is
@@ -55,7 +55,7 @@ func (c *Circle) TakeOver(ctx context.Context, houses []string, keeper, password
 	if err != nil {
 		return err
 	}
-	key, err := c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
+	key, err := c.cfg.Authenticator.UnlockKeeperKey(ctx, acc.ID, password)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (c *Circle) KeeperKey(ctx context.Context, keeper, password string) (ident.
 	if err != nil {
 		return ident.Key{}, err
 	}
-	return c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
+	return c.cfg.Authenticator.UnlockKeeperKey(ctx, acc.ID, password)
 }
 
 // boxesOfLostHouses returns the active boxes of the named houses, sorted by ID. This box must not
@@ -82,19 +82,19 @@ func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (box
 	err = c.readState(func(v circlestate.View) error {
 		r := v.Roster()
 		here, _ := r.Box(c.cfg.Key.BoxID())
-		if others, _ := substituteSigners(v, here.ID); here.Keeper != keeper && !others.CanSign(keeper) {
+		if others, _ := substituteSigners(v, here.ID); here.KeeperID != keeper && !others.CanSign(keeper) {
 			return ErrNotKeeper
 		}
 		for _, name := range houses {
-			i := slices.IndexFunc(r.Houses(), func(h roster.House) bool { return h.Name == name })
+			i := slices.IndexFunc(r.ActiveHouses(), func(h roster.House) bool { return h.Name == name })
 			if i < 0 {
 				return fmt.Errorf("%w: %q", ErrHouseNotFound, name)
 			}
-			house := r.Houses()[i]
+			house := r.ActiveHouses()[i]
 			if house.ID == here.House {
 				return ErrOwnHouse
 			}
-			boxes = append(boxes, house.Boxes...)
+			boxes = append(boxes, house.ActiveBoxIDs...)
 		}
 		return nil
 	})
@@ -104,17 +104,17 @@ func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (box
 
 func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.Key) (roster.Change, error) {
 	body := roster.TakeoverBody{
-		Circle: r.Circle(), Box: c.cfg.Key.BoxID(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: c.cfg.Now().UnixMilli(),
+		CircleID: r.Circle(), SurvivingBox: c.cfg.Key.BoxID(), NewEra: r.Era() + 1, RosterHeadHash: r.HeadHash(), Time: c.cfg.Now().UnixMilli(),
 	}
-	here, _ := r.Box(body.Box)
-	for _, b := range r.Members() {
-		if b.Keeper != here.Keeper && b.KeeperKey.Equal(keeper.Public()) {
-			body.SubstituteKeeper = b.Keeper
+	here, _ := r.Box(body.SurvivingBox)
+	for _, b := range r.ActiveBoxes() {
+		if b.KeeperID != here.KeeperID && b.KeeperKey.Equal(keeper.Public()) {
+			body.SubstituteKeeper = b.KeeperID
 		}
 	}
 	for _, id := range lost {
 		if b, ok := r.Box(id); ok && r.IsActive(id) {
-			body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: id, Rev: b.Rev})
+			body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: id, Rev: b.StatusRevision})
 		}
 	}
 	change := roster.NewTakeover(body, c.cfg.Key, keeper)
@@ -129,7 +129,7 @@ func (c *Circle) takeoverBlockedError(e *raftnode.SurvivorError) error {
 	if err := c.readState(func(v circlestate.View) error {
 		b, _ := v.Roster().Box(e.Box)
 		h, _ := v.Roster().House(b.House)
-		other.Box, other.House = b.Name, h.Name
+		other.BlockingBoxName, other.BlockingHouseName = b.Name, h.Name
 		return nil
 	}); err != nil {
 		return err

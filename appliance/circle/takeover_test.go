@@ -37,7 +37,7 @@ func TestTakeOver_RequiresKeeperOfThisBox(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := w.Roster(); r.Era() != 1 || r.IsActive(oak) || r.IsActive(ash) || !r.IsActive(w.key.BoxID()) {
-		t.Errorf("era %d, members %v", r.Era(), r.Members())
+		t.Errorf("era %d, members %v", r.Era(), r.ActiveBoxes())
 	}
 	if b, _ := w.Roster().Box(oak); b.Status != roster.StatusLost {
 		t.Errorf("the box of the lost house is %v", b.Status)

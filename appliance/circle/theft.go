@@ -65,7 +65,7 @@ type CredentialRisk struct {
 func (c *Circle) CredentialsAtRisk(id ident.AccountID, stolen roster.Box) (risk CredentialRisk) {
 	_ = c.readState(func(v circlestate.View) error { // a box without a circle has no credentials
 		set, _ := v.CredentialOrigin(circlestate.CredentialRef{Kind: circlestate.CredPassword, Account: id})
-		risk.IsPasswordExposed = set.RosterLen < stolen.Rev
+		risk.IsPasswordExposed = set.RosterLen < stolen.StatusRevision
 		a, _ := v.Account(id)
 		for _, d := range a.AppPasswords {
 			if !v.IsDigestHashExposed(id, d.ID) {
@@ -98,7 +98,7 @@ func (c *Circle) ReviewExposedCredentials(ctx context.Context, keeper, password 
 	if err != nil {
 		return err
 	}
-	key, err := c.cfg.Accounts.UnlockKeeperKey(ctx, acc.ID, password)
+	key, err := c.cfg.Authenticator.UnlockKeeperKey(ctx, acc.ID, password)
 	if err != nil {
 		return err
 	}

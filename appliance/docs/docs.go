@@ -13,30 +13,30 @@ import (
 	"sync"
 )
 
-// Prefix is the URL path below which the manual is served.
-const Prefix = "/help/"
+// URLPrefix is the URL path below which the manual is served.
+const URLPrefix = "/help/"
 
 //go:embed *.md operator reference images layout.html manual.css
 var files embed.FS
 
 // FaultPath returns the URL path of the section that explains a fault code of the status report.
-func FaultPath(code string) string { return Prefix + "reference/faults#" + code }
+func FaultPath(code string) string { return URLPrefix + "reference/faults#" + code }
 
-// library holds the parsed manual.
-type library struct {
-	layout   *template.Template
-	pages    map[string]*page // by URL path
-	contents []chapter        // the table of contents
+// parsedManual holds the parsed manual.
+type parsedManual struct {
+	layout          *template.Template
+	pages           map[string]*page // by URL path
+	tableOfContents []chapter        // the table of contents
 }
 
 // loadLibrary parses the manual on first use. It can fail only if the embedded files are invalid,
 // which the tests rule out.
-var loadLibrary = sync.OnceValues(func() (*library, error) {
+var loadLibrary = sync.OnceValues(func() (*parsedManual, error) {
 	layout, err := template.ParseFS(files, "layout.html")
 	if err != nil {
 		return nil, err
 	}
-	l := &library{layout: layout, pages: map[string]*page{}}
+	l := &parsedManual{layout: layout, pages: map[string]*page{}}
 	err = fs.WalkDir(files, ".", func(name string, _ fs.DirEntry, err error) error {
 		if err != nil || path.Ext(name) != ".md" {
 			return err
@@ -47,25 +47,25 @@ var loadLibrary = sync.OnceValues(func() (*library, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.contents = l.pages[Prefix].chapters
+	l.tableOfContents = l.pages[URLPrefix].chapters
 	return l, nil
 })
 
-// view is the data of the layout template.
-type view struct {
+// layoutData is the data of the layout template.
+type layoutData struct {
 	*page
-	Contents []chapter
-	Query    string
-	Results  []searchResult
+	TableOfContents []chapter
+	Query           string
+	Results         []searchResult
 }
 
-// serve answers a GET request for a path below [Prefix]. It needs no login, and reveals nothing about
+// serve answers a GET request for a path below [URLPrefix]. It needs no login, and reveals nothing about
 // the box. The query parameter q searches the manual.
 func serve(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'self' 'unsafe-inline'; img-src 'self'; form-action 'self'; frame-ancestors 'none'")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-cache")
-	name := strings.TrimPrefix(r.URL.Path, Prefix)
+	name := strings.TrimPrefix(r.URL.Path, URLPrefix)
 	if name == "manual.css" || path.Dir(name) == "images" && path.Ext(name) != "" {
 		http.ServeFileFS(w, r, files, name)
 		return
@@ -75,7 +75,7 @@ func serve(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
-	v, code := view{page: l.pages[urlPath(name)], Contents: l.contents, Query: strings.TrimSpace(r.URL.Query().Get("q"))}, http.StatusOK
+	v, code := layoutData{page: l.pages[urlPath(name)], TableOfContents: l.tableOfContents, Query: strings.TrimSpace(r.URL.Query().Get("q"))}, http.StatusOK
 	switch {
 	case v.Query != "":
 		v.page, v.Results = &page{Title: "Search"}, l.search(v.Query)
@@ -92,25 +92,25 @@ func serve(w http.ResponseWriter, r *http.Request) {
 	w.Write(html.Bytes())
 }
 
-// WithManual returns a handler that serves the manual below [Prefix], and passes every other request
+// WithManual returns a handler that serves the manual below [URLPrefix], and passes every other request
 // to next.
 func WithManual(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch isRead := r.Method == http.MethodGet || r.Method == http.MethodHead; {
-		case isRead && strings.HasPrefix(r.URL.Path, Prefix):
+		case isRead && strings.HasPrefix(r.URL.Path, URLPrefix):
 			serve(w, r)
-		case isRead && r.URL.Path+"/" == Prefix:
-			http.Redirect(w, r, Prefix, http.StatusFound)
+		case isRead && r.URL.Path+"/" == URLPrefix:
+			http.Redirect(w, r, URLPrefix, http.StatusFound)
 		default:
 			next.ServeHTTP(w, r)
 		}
 	})
 }
 
-// urlPath returns the URL path of a file of the manual. The index page is served at [Prefix] itself.
+// urlPath returns the URL path of a file of the manual. The index page is served at [URLPrefix] itself.
 func urlPath(name string) string {
 	if name == "README.md" {
-		return Prefix
+		return URLPrefix
 	}
-	return Prefix + strings.TrimSuffix(name, ".md")
+	return URLPrefix + strings.TrimSuffix(name, ".md")
 }

@@ -16,7 +16,7 @@ func get(method, target string) *httptest.ResponseRecorder {
 	return w
 }
 
-func mustLoad(t *testing.T) *library {
+func mustLoad(t *testing.T) *parsedManual {
 	t.Helper()
 	l, err := loadLibrary()
 	if err != nil {
@@ -29,7 +29,7 @@ func mustLoad(t *testing.T) *library {
 func TestLinks_LeadToExistingPagesAndSections(t *testing.T) {
 	l, linked := mustLoad(t), map[string]bool{}
 	for _, p := range l.pages {
-		for _, target := range p.targets {
+		for _, target := range p.linkTargets {
 			path, fragment, _ := strings.Cut(target, "#")
 			linked[path] = true
 			if w := get("GET", path); w.Code != http.StatusOK || fragment != "" && !strings.Contains(w.Body.String(), ` id="`+fragment+`"`) {
@@ -39,7 +39,7 @@ func TestLinks_LeadToExistingPagesAndSections(t *testing.T) {
 	}
 	images, _ := fs.Glob(files, "images/*")
 	for _, name := range images {
-		if !linked[Prefix+name] && name != "images/hen.svg" {
+		if !linked[URLPrefix+name] && name != "images/hen.svg" {
 			t.Errorf("no page shows %s", name)
 		}
 	}
@@ -49,7 +49,7 @@ func TestContents_ListEveryPage(t *testing.T) {
 	l := mustLoad(t)
 	for path := range l.pages {
 		lists := func(c chapter) bool { return slices.ContainsFunc(c.Links, func(l link) bool { return l.Path == path }) }
-		if path != Prefix && !slices.ContainsFunc(l.contents, lists) {
+		if path != URLPrefix && !slices.ContainsFunc(l.tableOfContents, lists) {
 			t.Errorf("README.md does not list %s", path)
 		}
 	}

@@ -24,15 +24,15 @@ type page struct {
 	Body     template.HTML // everything after the title
 	Sections []*section    // the first one starts at the title
 
-	chapters []chapter // the second-level headings, with the links to other pages below each
-	targets  []string  // URL paths, with fragments, of all links and images within the manual
+	chapters    []chapter // the second-level headings, with the links to other pages below each
+	linkTargets []string  // URL paths, with fragments, of all links and images within the manual
 }
 
 // section is a heading with the text that follows it, up to the next heading.
 type section struct {
-	Title, ID string
-	Level     int
-	text      strings.Builder
+	Title, ID    string
+	HeadingLevel int
+	text         strings.Builder
 }
 
 // chapter is a group of pages in the table of contents.
@@ -44,7 +44,7 @@ type chapter struct {
 type link struct{ Title, Path string }
 
 // HasOutline reports whether the page is long enough to list its sections at the top.
-func (p *page) HasOutline() bool { return p.Path != Prefix && len(p.Sections) > 6 }
+func (p *page) HasOutline() bool { return p.Path != URLPrefix && len(p.Sections) > 6 }
 
 // parsePage renders the named file. Its links are rewritten to URL paths.
 func parsePage(name string) (*page, error) {
@@ -81,7 +81,7 @@ func (p *page) collectSections(doc ast.Node, source []byte) {
 			p.Sections[len(p.Sections)-1].text.WriteString(plainText(n, source) + " ")
 			continue
 		}
-		s := &section{Title: plainText(n, source), Level: heading.Level}
+		s := &section{Title: plainText(n, source), HeadingLevel: heading.Level}
 		s.ID = headingID(s.Title)
 		if uses[s.ID]++; uses[s.ID] > 1 {
 			s.ID += fmt.Sprint("-", uses[s.ID]-1)
@@ -118,7 +118,7 @@ func (p *page) rewriteLinks(doc ast.Node, source []byte, name string) {
 			return file, false
 		}
 		target = strings.TrimSuffix(urlPath(file)+"#"+fragment, "#")
-		p.targets = append(p.targets, target)
+		p.linkTargets = append(p.linkTargets, target)
 		return target, true
 	}
 	for _, n := range descendants(doc) {

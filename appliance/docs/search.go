@@ -15,15 +15,15 @@ const (
 
 // searchResult is a section that contains all words of a query.
 type searchResult struct {
-	Page, Section, Path, Excerpt string
+	PageTitle, SectionTitle, Path, Excerpt string
 
 	titleHits, textHits int
 }
 
 // search returns the sections in which every word of the query starts a word, ignoring case. Sections
 // with the words in their own title or that of their page come first.
-func (l *library) search(query string) (results []searchResult) {
-	words := strings.Fields(searchable(query))
+func (l *parsedManual) search(query string) (results []searchResult) {
+	words := strings.Fields(normalizeForSearch(query))
 	words = words[:min(len(words), maxSearchWords)]
 	if len(words) == 0 {
 		return nil
@@ -31,7 +31,7 @@ func (l *library) search(query string) (results []searchResult) {
 	for _, p := range l.pages {
 		for _, s := range p.Sections {
 			if r, ok := s.match(p.Title, words); ok {
-				r.Page, r.Path = p.Title, p.Path+"#"+s.ID
+				r.PageTitle, r.Path = p.Title, p.Path+"#"+s.ID
 				results = append(results, r)
 			}
 		}
@@ -42,15 +42,15 @@ func (l *library) search(query string) (results []searchResult) {
 	return results[:min(len(results), maxSearchResults)]
 }
 
-// searchable returns text in lower case, with a space before each word and without punctuation.
-func searchable(text string) string {
+// normalizeForSearch returns text in lower case, with a space before each word and without punctuation.
+func normalizeForSearch(text string) string {
 	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	return " " + strings.Join(strings.FieldsFunc(strings.ToLower(text), isSeparator), " ")
 }
 
 // match reports whether the section contains all the words, which must come from searchable.
 func (s *section) match(pageTitle string, words []string) (r searchResult, ok bool) {
-	title, text := searchable(pageTitle+" "+s.Title), searchable(s.text.String())
+	title, text := normalizeForSearch(pageTitle+" "+s.Title), normalizeForSearch(s.text.String())
 	for _, word := range words {
 		inTitle, inText := strings.Count(title, " "+word), strings.Count(text, " "+word)
 		if inTitle+inText == 0 {
@@ -59,10 +59,10 @@ func (s *section) match(pageTitle string, words []string) (r searchResult, ok bo
 		r.titleHits, r.textHits = r.titleHits+inTitle, r.textHits+inText
 	}
 	all := strings.Fields(s.text.String())
-	first := slices.IndexFunc(all, func(w string) bool { return strings.Contains(searchable(w), " "+words[0]) })
+	first := slices.IndexFunc(all, func(w string) bool { return strings.Contains(normalizeForSearch(w), " "+words[0]) })
 	from := max(0, first-excerptWords/4)
 	to := min(len(all), from+excerptWords)
-	r.Section, r.Excerpt = s.Title, strings.Join(all[from:to], " ")
+	r.SectionTitle, r.Excerpt = s.Title, strings.Join(all[from:to], " ")
 	if from > 0 {
 		r.Excerpt = "… " + r.Excerpt
 	}

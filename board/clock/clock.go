@@ -79,8 +79,8 @@ func medianTime(clocks []time.Time) (mid time.Time, valid []time.Time) {
 //
 // Now and Set are required.
 type PeerSyncer struct {
-	Now func() time.Time
-	Set func(time.Time) error
+	Now      func() time.Time
+	SetClock func(time.Time) error
 
 	lastReading   time.Time // the clock's reading at the last check
 	lastCheckedAt time.Time // monotonic time at which lastReading was taken
@@ -94,7 +94,7 @@ func (f *PeerSyncer) Sync(peerTimes []time.Time) (behind bool, err error) {
 	f.setExternally = f.setExternally || !f.lastCheckedAt.IsZero() && (now.Sub(f.lastReading)-time.Since(f.lastCheckedAt)).Abs() > MaxLag/2
 	peerTime, behind := CheckBehind(now, peerTimes)
 	if behind = behind && !f.setExternally; behind {
-		err = f.Set(peerTime)
+		err = f.SetClock(peerTime)
 	}
 	f.lastReading, f.lastCheckedAt = f.Now(), time.Now()
 	return behind, err

@@ -67,7 +67,7 @@ func TestMajorityTime(t *testing.T) {
 
 func TestPeerSyncer_StopsAfterExternalSet(t *testing.T) {
 	right, reading := time.Date(2031, 3, 1, 12, 0, 0, 0, time.UTC), time.Unix(9, 0)
-	f := PeerSyncer{Now: func() time.Time { return reading }, Set: func(to time.Time) error { reading = to; return nil }}
+	f := PeerSyncer{Now: func() time.Time { return reading }, SetClock: func(to time.Time) error { reading = to; return nil }}
 	ahead := right.AddDate(1, 0, 0)
 	for _, peerTime := range []time.Time{right, ahead} {
 		if f.Sync([]time.Time{peerTime}); !reading.Equal(peerTime) {

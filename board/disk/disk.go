@@ -44,7 +44,7 @@ type Disk struct {
 	Removable        bool
 	Rotational       bool // a hard disk with platters
 	Wear             Wear
-	Errors           ErrorCount
+	ErrorCount       ErrorCount
 	IOStats          IOStats
 	Partitions       []Partition // partitions, sorted by number
 }
@@ -86,9 +86,9 @@ type ErrorCount struct {
 
 // IOStats holds a disk's I/O statistics since boot.
 type IOStats struct {
-	Reads, Writes, Flushes  int64 // number of requests
-	ReadBytes, WrittenBytes int64
-	WriteTime, FlushTime    time.Duration // totals over all requests
+	ReadCount, WriteCount, FlushCount int64 // number of requests
+	ReadBytes, WrittenBytes           int64
+	WriteTime, FlushTime              time.Duration // totals over all requests
 }
 
 // sectorSize is the unit of sizes in sysfs, in bytes. It does not depend on the disk's own sector
@@ -181,7 +181,7 @@ func (d *Disk) readDeviceInfo(fsys fs.FS, dir string) {
 		d.Model = strings.TrimSpace(vendor + " " + readText(fsys, dir+"/model"))
 		if s := readText(fsys, dir+"/ioerr_cnt"); s != "" {
 			n, err := strconv.ParseInt(s, 0, 64) // such as "0x1f"
-			d.Errors = ErrorCount{Known: err == nil, FailedCommands: n}
+			d.ErrorCount = ErrorCount{Known: err == nil, FailedCommands: n}
 		}
 	}
 }
@@ -218,9 +218,9 @@ func readIOStats(fsys fs.FS, dir string) (t IOStats) {
 		}
 	}
 	return IOStats{
-		Reads: n[0], ReadBytes: n[2] * sectorSize,
-		Writes: n[4], WrittenBytes: n[6] * sectorSize, WriteTime: time.Duration(n[7]) * time.Millisecond,
-		Flushes: n[15], FlushTime: time.Duration(n[16]) * time.Millisecond,
+		ReadCount: n[0], ReadBytes: n[2] * sectorSize,
+		WriteCount: n[4], WrittenBytes: n[6] * sectorSize, WriteTime: time.Duration(n[7]) * time.Millisecond,
+		FlushCount: n[15], FlushTime: time.Duration(n[16]) * time.Millisecond,
 	}
 }
 

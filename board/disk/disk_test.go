@@ -20,7 +20,7 @@ func TestList(t *testing.T) {
 		"pi3": {{Name: "mmcblk0", Kind: disk.SDCard, Model: "SC32G", Serial: "0x1d2e3f40", ManufactureDate: "06/2023", Size: 62333952 * 512}},
 		"pi4": {
 			{Name: "mmcblk0", Kind: disk.SDCard, Model: "SD32G", Serial: "0x00a1b2c3", ManufactureDate: "03/2024", Size: 62333952 * 512},
-			{Name: "sda", Kind: disk.USBDisk, Model: "Samsung Portable SSD T7", Size: 1953525168 * 512, Errors: disk.ErrorCount{Known: true, FailedCommands: 1}},
+			{Name: "sda", Kind: disk.USBDisk, Model: "Samsung Portable SSD T7", Size: 1953525168 * 512, ErrorCount: disk.ErrorCount{Known: true, FailedCommands: 1}},
 		},
 		"pi5": {
 			{Name: "mmcblk0", Kind: disk.SDCard, Model: "SN64G", Serial: "0x51627384", ManufactureDate: "11/2024", Size: 124735488 * 512},
@@ -32,7 +32,7 @@ func TestList(t *testing.T) {
 				Name: "mmcblk0", Kind: disk.EMMC, Model: "DF4064", Serial: "0x9a8b7c6d", ManufactureDate: "05/2019", Size: 122142720 * 512,
 				Wear: disk.Wear{Known: true, PercentUsed: 70, ReserveBlocks: disk.ReserveWarning},
 			},
-			{Name: "sda", Kind: disk.SATA, Model: "ST2000LM015-2E81", Rotational: true, Size: 3907029168 * 512, Errors: disk.ErrorCount{Known: true, FailedCommands: 18}},
+			{Name: "sda", Kind: disk.SATA, Model: "ST2000LM015-2E81", Rotational: true, Size: 3907029168 * 512, ErrorCount: disk.ErrorCount{Known: true, FailedCommands: 18}},
 		},
 		"vm": {{Name: "vda", Kind: disk.VirtualDisk, Rotational: true, Size: 2465792 * 512}},
 	} {
@@ -45,8 +45,8 @@ func TestList(t *testing.T) {
 func TestList_ReadsIOStatsAndPartitions(t *testing.T) {
 	d := disk.List(boardtest.NewFS("pi3"))[0]
 	want := disk.IOStats{
-		Reads: 5113, ReadBytes: 412312 * 512, Writes: 9921, WrittenBytes: 1021344 * 512, WriteTime: 190212 * time.Millisecond,
-		Flushes: 3102, FlushTime: 41020 * time.Millisecond,
+		ReadCount: 5113, ReadBytes: 412312 * 512, WriteCount: 9921, WrittenBytes: 1021344 * 512, WriteTime: 190212 * time.Millisecond,
+		FlushCount: 3102, FlushTime: 41020 * time.Millisecond,
 	}
 	if d.IOStats != want {
 		t.Errorf("got %+v", d.IOStats)
@@ -55,7 +55,7 @@ func TestList_ReadsIOStatsAndPartitions(t *testing.T) {
 		t.Errorf("got %+v", d.Partitions)
 	}
 	pc := disk.List(boardtest.NewFS("pc"))[1] // an older kernel, whose stat file has 11 fields
-	if pc.IOStats.Flushes != 0 || pc.IOStats.Writes != 21921 {
+	if pc.IOStats.FlushCount != 0 || pc.IOStats.WriteCount != 21921 {
 		t.Errorf("got %+v", pc.IOStats)
 	}
 }
@@ -102,11 +102,11 @@ func TestVolumeOf(t *testing.T) {
 		readOnly                  bool
 		health                    disk.FileSystemHealth
 	}{
-		{"pi3", "/perm/redhen", "mmcblk0p4", "/perm", disk.SDCard, false, disk.FileSystemHealth{Known: true, Errors: 2, LastErrorTime: time.Unix(1762000000, 0).UTC(), BytesWritten: 73400320 << 10}},
+		{"pi3", "/perm/redhen", "mmcblk0p4", "/perm", disk.SDCard, false, disk.FileSystemHealth{Known: true, ErrorCount: 2, LastErrorTime: time.Unix(1762000000, 0).UTC(), BytesWritten: 73400320 << 10}},
 		{"pi3", "/permanent", "mmcblk0p2", "/", disk.SDCard, true, disk.FileSystemHealth{}},
 		{"pi4", "/perm", "sda1", "/perm", disk.USBDisk, false, disk.FileSystemHealth{Known: true, BytesWritten: 1048576 << 10}},
 		{"pi5", "/perm/redhen/chunks", "nvme0n1p1", "/perm", disk.NVMe, false, disk.FileSystemHealth{Known: true, BytesWritten: 2097152 << 10}},
-		{"zero2w", "/perm/", "mmcblk0p4", "/perm", disk.SDCard, true, disk.FileSystemHealth{Known: true, Errors: 17, LastErrorTime: time.Unix(1762300000, 0).UTC(), BytesWritten: 734003200 << 10}},
+		{"zero2w", "/perm/", "mmcblk0p4", "/perm", disk.SDCard, true, disk.FileSystemHealth{Known: true, ErrorCount: 17, LastErrorTime: time.Unix(1762300000, 0).UTC(), BytesWritten: 734003200 << 10}},
 		{"pc", "/srv/big disk/redhen", "sda1", "/srv/big disk", disk.SATA, false, disk.FileSystemHealth{Known: true, BytesWritten: 5242880 << 10}},
 		{"pc", "/var/lib/redhen", "mmcblk0p2", "/", disk.EMMC, false, disk.FileSystemHealth{Known: true, BytesWritten: 104857600 << 10}},
 		{"vm", "/perm/redhen", "vda4", "/perm", disk.VirtualDisk, false, disk.FileSystemHealth{}},
@@ -116,7 +116,7 @@ func TestVolumeOf(t *testing.T) {
 			t.Errorf("%s %s: %v", c.board, c.dir, err)
 			continue
 		}
-		if v.Device != c.device || v.MountPoint != c.mount || v.Disk.Kind != c.kind || v.ReadOnly != c.readOnly || v.Health != c.health {
+		if v.DeviceName != c.device || v.MountPoint != c.mount || v.Disk.Kind != c.kind || v.ReadOnly != c.readOnly || v.Health != c.health {
 			t.Errorf("%s %s: got %+v", c.board, c.dir, v)
 		}
 	}
@@ -137,7 +137,7 @@ func TestVolumeOf_DirectoryNotOnDisk(t *testing.T) {
 func TestVolumeOf_UsesLastMount(t *testing.T) {
 	m := boardtest.NewFS("pi4")
 	boardtest.SetFile(m, "proc/self/mountinfo", string(m["proc/self/mountinfo"].Data)+"31 1 179:4 / /perm rw,relatime - ext4 /dev/mmcblk0p4 rw\n")
-	if v, err := disk.VolumeOf(m, "/perm"); err != nil || v.Device != "mmcblk0p4" {
+	if v, err := disk.VolumeOf(m, "/perm"); err != nil || v.DeviceName != "mmcblk0p4" {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
@@ -171,7 +171,7 @@ func TestBestForData(t *testing.T) {
 
 func TestUsageOf(t *testing.T) {
 	u, err := disk.UsageOf(t.TempDir())
-	if err != nil || u.Size <= 0 || u.Used <= 0 || u.Available < 0 || u.Used+u.Available > u.Size || u.ReadOnly {
+	if err != nil || u.Size <= 0 || u.UsedBytes <= 0 || u.AvailableBytes < 0 || u.UsedBytes+u.AvailableBytes > u.Size || u.ReadOnly {
 		t.Errorf("got %+v, %v", u, err)
 	}
 	if _, err := disk.UsageOf("/nowhere/at/all"); !errors.Is(err, os.ErrNotExist) {

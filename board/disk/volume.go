@@ -18,11 +18,11 @@ var ErrNoDisk = errors.New("not on a disk")
 
 // Usage is the size and free space of a file system, in bytes.
 type Usage struct {
-	Size       int64
-	Used       int64
-	Available  int64 // free for programs; less than Size-Used because some space is reserved
-	FreeInodes int64 // files and directories that can still be created; 0 if there is no limit
-	ReadOnly   bool
+	Size           int64
+	UsedBytes      int64
+	AvailableBytes int64 // free for programs; less than Size-Used because some space is reserved
+	FreeInodes     int64 // files and directories that can still be created; 0 if there is no limit
+	ReadOnly       bool
 }
 
 // UsageOf returns the usage of the file system that contains dir.
@@ -33,7 +33,7 @@ func UsageOf(dir string) (Usage, error) {
 	}
 	unit := int64(s.Bsize)
 	return Usage{
-		Size: int64(s.Blocks) * unit, Used: int64(s.Blocks-s.Bfree) * unit, Available: int64(s.Bavail) * unit,
+		Size: int64(s.Blocks) * unit, UsedBytes: int64(s.Blocks-s.Bfree) * unit, AvailableBytes: int64(s.Bavail) * unit,
 		FreeInodes: int64(s.Ffree), ReadOnly: s.Flags&unix.ST_RDONLY != 0,
 	}, nil
 }
@@ -42,7 +42,7 @@ func UsageOf(dir string) (Usage, error) {
 type Volume struct {
 	MountPoint string
 	FileSystem string // such as "ext4"
-	Device     string // a partition such as "mmcblk0p4", or a whole disk
+	DeviceName string // a partition such as "mmcblk0p4", or a whole disk
 	ReadOnly   bool   // mounted read-only, or remounted so by the kernel after an error
 	Disk       Disk
 	Health     FileSystemHealth
@@ -51,7 +51,7 @@ type Volume struct {
 // FileSystemHealth holds the counters that ext4 stores on the disk. They survive reboots.
 type FileSystemHealth struct {
 	Known         bool
-	Errors        int64 // errors found since the last file system check
+	ErrorCount    int64 // errors found since the last file system check
 	LastErrorTime time.Time
 	BytesWritten  int64 // since the file system was created
 }
@@ -69,28 +69,28 @@ func VolumeOf(fsys fs.FS, dir string) (Volume, error) {
 		return Volume{}, fmt.Errorf("disk of %s: %w", dir, ErrNoDisk)
 	}
 	v := Volume{MountPoint: m.mountPoint, FileSystem: m.fsType, ReadOnly: m.readOnly}
-	devicePath, err := fs.ReadLink(fsys, "sys/dev/block/"+m.device)
+	devicePath, err := fs.ReadLink(fsys, "sys/dev/block/"+m.deviceNumber)
 	if err != nil {
 		return v, fmt.Errorf("disk of %s: %w", dir, ErrNoDisk)
 	}
-	v.Device = path.Base(devicePath)
-	name := v.Device
-	if readInt(fsys, "sys/dev/block/"+m.device+"/partition") > 0 {
+	v.DeviceName = path.Base(devicePath)
+	name := v.DeviceName
+	if readInt(fsys, "sys/dev/block/"+m.deviceNumber+"/partition") > 0 {
 		name = path.Base(path.Dir(devicePath))
 	}
 	if v.Disk, ok = readDisk(fsys, name); !ok {
 		return v, fmt.Errorf("disk of %s: %w", dir, ErrNoDisk)
 	}
-	v.Health = readExt4Health(fsys, "sys/fs/ext4/"+v.Device)
+	v.Health = readExt4Health(fsys, "sys/fs/ext4/"+v.DeviceName)
 	return v, nil
 }
 
 // mountEntry is one line of /proc/self/mountinfo.
 type mountEntry struct {
-	device     string // major and minor number, such as "179:4"
-	mountPoint string
-	fsType     string
-	readOnly   bool
+	deviceNumber string // major and minor number, such as "179:4"
+	mountPoint   string
+	fsType       string
+	readOnly     bool
 }
 
 // findMount returns the mount that contains dir. If several are stacked on one mount point, it
@@ -102,7 +102,7 @@ func findMount(table, dir string) (best mountEntry, ok bool) {
 		if !found || len(f) < 6 || len(g) < 3 {
 			continue
 		}
-		m := mountEntry{device: f[2], mountPoint: unescapeMountPath(f[4]), fsType: g[0], readOnly: hasMountOption(f[5], "ro") || hasMountOption(g[2], "ro")}
+		m := mountEntry{deviceNumber: f[2], mountPoint: unescapeMountPath(f[4]), fsType: g[0], readOnly: hasMountOption(f[5], "ro") || hasMountOption(g[2], "ro")}
 		under := m.mountPoint == "/" || dir == m.mountPoint || strings.HasPrefix(dir, m.mountPoint+"/")
 		if under && len(m.mountPoint) >= len(best.mountPoint) {
 			best, ok = m, true
@@ -131,7 +131,7 @@ func readExt4Health(fsys fs.FS, dir string) FileSystemHealth {
 	if err != nil {
 		return FileSystemHealth{}
 	}
-	h := FileSystemHealth{Known: true, BytesWritten: written << 10, Errors: readInt(fsys, dir+"/errors_count")}
+	h := FileSystemHealth{Known: true, BytesWritten: written << 10, ErrorCount: readInt(fsys, dir+"/errors_count")}
 	if at := readInt(fsys, dir+"/last_error_time"); at > 0 {
 		h.LastErrorTime = time.Unix(at, 0).UTC()
 	}

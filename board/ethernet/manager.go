@@ -15,7 +15,7 @@ const pollInterval = time.Second
 
 // Config holds the dependencies of ManagePorts. All fields are required.
 type Config struct {
-	Root        fs.FS // file system rooted at /
+	RootFS      fs.FS // file system rooted at /
 	BringPortUp func(Port) error
 	// RunDHCP obtains an address for a port and holds it until ctx is done.
 	RunDHCP func(ctx context.Context, port string, priority ifaddr.RoutePriority) error
@@ -30,9 +30,9 @@ func ManagePorts(ctx context.Context, cfg Config) {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
-		ports := ListPorts(m.Root)
+		ports := ListPorts(m.RootFS)
 		if m.bringUpPorts(ports) {
-			ports = ListPorts(m.Root)
+			ports = ListPorts(m.RootFS)
 		}
 		m.reconcileDHCPClients(ctx, ports)
 		select {
@@ -52,10 +52,10 @@ type portManager struct {
 
 // portDHCPClient is a running DHCP client that holds an address on one port.
 type portDHCPClient struct {
-	port     Port
-	priority ifaddr.RoutePriority
-	cancel   context.CancelFunc
-	done     chan struct{} // closed when the address is released
+	port          Port
+	routePriority ifaddr.RoutePriority
+	cancel        context.CancelFunc
+	done          chan struct{} // closed when the address is released
 }
 
 // bringUpPorts brings up the ports that are down, and reports whether there were any.
@@ -106,15 +106,15 @@ func (l portDHCPClient) isDone() bool {
 func (m *portManager) startDHCPClient(ctx context.Context, p Port) {
 	leaseCtx, cancel := context.WithCancel(ctx)
 	l := portDHCPClient{port: p, cancel: cancel, done: make(chan struct{})}
-	for slices.ContainsFunc(m.dhcpClients, func(o portDHCPClient) bool { return o.priority == l.priority }) {
-		l.priority++
+	for slices.ContainsFunc(m.dhcpClients, func(o portDHCPClient) bool { return o.routePriority == l.routePriority }) {
+		l.routePriority++
 	}
 	m.dhcpClients = append(m.dhcpClients, l)
 	m.Logger.Info("ethernet cable plugged in", "port", p.Name)
 	go func() { // exits after l.cancel
 		defer close(l.done)
 		defer cancel()
-		if err := m.RunDHCP(leaseCtx, p.Name, l.priority); err != nil {
+		if err := m.RunDHCP(leaseCtx, p.Name, l.routePriority); err != nil {
 			m.Logger.Warn("dhcp failed on ethernet port", "port", p.Name, "err", err)
 		}
 	}()

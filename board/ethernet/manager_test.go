@@ -88,7 +88,7 @@ func TestManagePorts_LeasesFollowCables(t *testing.T) {
 		}
 		m := &fakeMachine{interfaces: s, activeLeases: priorityByPort{}}
 		ctx, cancel := context.WithCancel(t.Context())
-		go ManagePorts(ctx, Config{Root: m, BringPortUp: m.setUp, RunDHCP: m.runDHCP, Logger: slog.New(slog.DiscardHandler)})
+		go ManagePorts(ctx, Config{RootFS: m, BringPortUp: m.setUp, RunDHCP: m.runDHCP, Logger: slog.New(slog.DiscardHandler)})
 		for _, step := range []struct {
 			what         string
 			do           func()

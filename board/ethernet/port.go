@@ -15,10 +15,10 @@ import (
 
 // Port is an Ethernet port on the board, on an expansion card or in a USB adapter.
 type Port struct {
-	Name       string // interface name, such as eth1 or usb0
-	Index      int    // the kernel's interface index; changes when an adapter is plugged in again
-	IsUp       bool   // the interface is up; a port that is down cannot detect a cable
-	HasCarrier bool   // a cable is plugged in and connected at the other end
+	Name           string // interface name, such as eth1 or usb0
+	InterfaceIndex int    // the kernel's interface index; changes when an adapter is plugged in again
+	IsUp           bool   // the interface is up; a port that is down cannot detect a cable
+	HasCarrier     bool   // a cable is plugged in and connected at the other end
 }
 
 // ListPorts returns the Ethernet ports, sorted by name. root is a file system rooted at /
@@ -37,14 +37,14 @@ func ListPorts(root fs.FS) (ports []Port) {
 		if !has("device") || has("phy80211") || has("wireless") {
 			continue // a virtual or Wi-Fi interface
 		}
-		ports = append(ports, Port{Name: e.Name(), Index: readInt("ifindex"), IsUp: readInt("flags")&syscall.IFF_UP != 0, HasCarrier: readInt("carrier") == 1})
+		ports = append(ports, Port{Name: e.Name(), InterfaceIndex: readInt("ifindex"), IsUp: readInt("flags")&syscall.IFF_UP != 0, HasCarrier: readInt("carrier") == 1})
 	}
 	return ports
 }
 
 // BringPortUp brings the port's interface up.
 func BringPortUp(p Port) error {
-	if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.Index}}); err != nil {
+	if err := netlink.LinkSetUp(&netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: p.InterfaceIndex}}); err != nil {
 		return fmt.Errorf("bring up %s: %w", p.Name, err)
 	}
 	return nil

@@ -65,7 +65,7 @@ func (f WritableDir) Write(name, content string) error {
 
 // ActivityLED is the activity LED of a board.
 type ActivityLED struct {
-	files           WritableFS
+	sysFS           WritableFS
 	name            string
 	originalTrigger string // the trigger that was set when the LED was found
 }
@@ -111,7 +111,7 @@ func (l *ActivityLED) Show(state LEDState) error {
 		steps = [][2]string{{"trigger", "timer"}, {"delay_on", strconv.Itoa(on)}, {"delay_off", strconv.Itoa(off)}}
 	}
 	for _, s := range steps {
-		if err := l.files.Write(l.name+"/"+s[0], s[1]); err != nil {
+		if err := l.sysFS.Write(l.name+"/"+s[0], s[1]); err != nil {
 			return fmt.Errorf("set LED %s: %w", l.name, err)
 		}
 	}
@@ -119,7 +119,7 @@ func (l *ActivityLED) Show(state LEDState) error {
 }
 
 func (l *ActivityLED) maxBrightness() string {
-	b, err := fs.ReadFile(l.files, l.name+"/max_brightness")
+	b, err := fs.ReadFile(l.sysFS, l.name+"/max_brightness")
 	if err != nil {
 		return "1"
 	}

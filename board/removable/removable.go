@@ -32,13 +32,13 @@ type Volume struct {
 	// IsFileSystemSupported reports whether this box can read the file system type.
 	IsFileSystemSupported bool
 
-	device string // such as "sda1"
+	deviceName string // such as "sda1"
 }
 
 // Disks lists and opens the removable disks of a machine. All exported fields are required. It is
 // safe for concurrent use.
 type Disks struct {
-	Root      fs.FS  // /sys and /proc, rooted at /
+	RootFS    fs.FS  // /sys and /proc, rooted at /
 	DeviceDir string // directory of the device nodes, normally "/dev"
 	MountDir  string // mount point, used for one volume at a time
 	// IsInUse reports whether a disk belongs to the box or is otherwise in use. Such a disk is not
@@ -62,7 +62,7 @@ func (d *Disks) listLocked() (all []Volume) {
 		unix.Unmount(d.MountDir, unix.MNT_DETACH) // usually fails because nothing is mounted
 		d.staleMountCleared = true
 	}
-	for _, plugged := range disk.List(d.Root) {
+	for _, plugged := range disk.List(d.RootFS) {
 		if slices.Contains([]disk.Kind{disk.USBStick, disk.USBDisk, disk.SDCard}, plugged.Kind) && (containsDevice(plugged, d.openDevice) || !d.IsInUse(plugged)) {
 			all = append(all, d.volumesOf(plugged)...)
 		}
@@ -87,7 +87,7 @@ func (d *Disks) volumesOf(plugged disk.Disk) (all []Volume) {
 		}
 		all = append(all, Volume{
 			ID: fmt.Sprintf("%x-%x-%x", h.serial, p.StartOffset, p.Size), Name: cmp.Or(h.label, plugged.Model, "USB"),
-			Size: p.Size, FileSystem: h.fsType, IsFileSystemSupported: d.canRead(h.fsType), device: p.Name,
+			Size: p.Size, FileSystem: h.fsType, IsFileSystemSupported: d.canRead(h.fsType), deviceName: p.Name,
 		})
 	}
 	if all == nil {
@@ -107,7 +107,7 @@ func (d *Disks) readHeader(device string) (b [headerSize]byte) {
 
 func (d *Disks) canRead(f FileSystemType) bool {
 	kernelType, _ := f.mountArgs()
-	known, _ := fs.ReadFile(d.Root, "proc/filesystems") // on error, no file system type counts as supported
+	known, _ := fs.ReadFile(d.RootFS, "proc/filesystems") // on error, no file system type counts as supported
 	return f == NTFS || kernelType != "" && slices.Contains(strings.Fields(string(known)), kernelType)
 }
 
@@ -122,8 +122,8 @@ type VolumeFS interface {
 // OpenVolume is a volume that is open for reading.
 type OpenVolume struct {
 	VolumeFS
-	disks  *Disks
-	device string
+	disks      *Disks
+	deviceName string
 }
 
 // ErrBusy means that another volume is already open.
@@ -143,14 +143,14 @@ func (d *Disks) Open(id string) (*OpenVolume, error) {
 	}
 	files, err := d.openFS(all[at])
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %v", all[at].device, err) // not %w, because callers take a wrapped fs.ErrNotExist to mean that the disk is unplugged
+		return nil, fmt.Errorf("open %s: %v", all[at].deviceName, err) // not %w, because callers take a wrapped fs.ErrNotExist to mean that the disk is unplugged
 	}
-	d.openDevice = all[at].device
+	d.openDevice = all[at].deviceName
 	return &OpenVolume{files, d, d.openDevice}, nil
 }
 
 func (d *Disks) openFS(v Volume) (VolumeFS, error) {
-	device := filepath.Join(d.DeviceDir, v.device)
+	device := filepath.Join(d.DeviceDir, v.deviceName)
 	switch {
 	case !v.IsFileSystemSupported:
 		return nil, errors.ErrUnsupported
@@ -173,7 +173,7 @@ func (d *Disks) openFS(v Volume) (VolumeFS, error) {
 
 // IsPluggedIn reports whether the volume is still plugged in.
 func (v *OpenVolume) IsPluggedIn() bool {
-	return slices.ContainsFunc(disk.List(v.disks.Root), func(d disk.Disk) bool { return containsDevice(d, v.device) })
+	return slices.ContainsFunc(disk.List(v.disks.RootFS), func(d disk.Disk) bool { return containsDevice(d, v.deviceName) })
 }
 
 // Close releases the volume, after which the disk may be unplugged.

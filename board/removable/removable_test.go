@@ -32,7 +32,7 @@ func TestDisks_DetectsFileSystemFromHeader(t *testing.T) {
 			}
 			root := boardtest.NewFS("pi4")
 			boardtest.SetFile(root, "proc/filesystems", "\text4\n\tvfat\n")
-			d := &Disks{Root: root, DeviceDir: t.TempDir(), MountDir: t.TempDir(), IsInUse: func(d disk.Disk) bool { return d.Name != "sda" }}
+			d := &Disks{RootFS: root, DeviceDir: t.TempDir(), MountDir: t.TempDir(), IsInUse: func(d disk.Disk) bool { return d.Name != "sda" }}
 			device := filepath.Join(d.DeviceDir, "sda1")
 			if err := errors.Join(os.WriteFile(device, nil, 0o600), os.Truncate(device, 40<<20), exec.Command(c.mkfsCommand[0], append(c.mkfsCommand[1:], device)...).Run()); err != nil {
 				t.Fatal(err)

@@ -22,7 +22,7 @@ const MountDir = "/run/redhen/stick"
 
 // Config configures Watch. All fields except Logger are required.
 type Config struct {
-	Root           fs.FS              // the machine's /sys, rooted at /
+	RootFS         fs.FS              // the machine's /sys, rooted at /
 	OnMount        func(dir string)   // called with the stick's files while it is mounted
 	MountPartition func(string) error // mounts the named partition read-only at MountDir
 	MountDir       string
@@ -40,10 +40,10 @@ func Watch(ctx context.Context, c Config) error {
 	defer tick.Stop()
 	for {
 		present := map[string]bool{}
-		for _, name := range usbPartitions(disk.List(c.Root)) {
+		for _, name := range usbPartitions(disk.List(c.RootFS)) {
 			present[name] = true
 			if !seen[name] {
-				c.inspect(name)
+				c.mountAndInspect(name)
 			}
 		}
 		seen = present
@@ -55,9 +55,9 @@ func Watch(ctx context.Context, c Config) error {
 	}
 }
 
-// inspect mounts a partition, passes it to OnMount and unmounts it. When mounting fails, the usual
+// mountAndInspect mounts a partition, passes it to OnMount and unmounts it. When mounting fails, the usual
 // reason is that the partition does not contain a FAT file system.
-func (c *Config) inspect(name string) {
+func (c *Config) mountAndInspect(name string) {
 	if err := c.MountPartition(name); err != nil {
 		c.Logger.Debug("cannot inspect USB stick", "part", name, "err", err)
 		return

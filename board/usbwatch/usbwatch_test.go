@@ -62,7 +62,7 @@ func TestWatch_InspectsEachStickOnce(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() {
-			done <- Watch(ctx, Config{Root: s, MountDir: "/nowhere",
+			done <- Watch(ctx, Config{RootFS: s, MountDir: "/nowhere",
 				MountPartition: func(name string) error { calls = append(calls, "mount "+name); return mountErr },
 				OnMount:        func(dir string) { calls = append(calls, "take "+dir) }})
 		}()

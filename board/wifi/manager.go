@@ -43,7 +43,7 @@ type Manager struct {
 	cfg                       Config
 	regulatoryCountry         string                  // the country that was set last
 	joinBackoffs              map[string]retryBackoff // by SSID, for networks that rejected the box; used only by Run
-	lease                     dhcpLease               // used only by Run
+	dhcpLease                 dhcpLease               // used only by Run
 	lastConnectedAt           time.Time               // when a link was last up, or when Run started; used only by Run
 	networksChangedViaHotspot bool                    // a user changed the networks while the hotspot was open; used only by Run
 	lastScanAt                time.Time               // used only by Run
@@ -198,7 +198,7 @@ func (m *Manager) scan(ctx context.Context) ([]ScanResult, error) {
 func (m *Manager) handleConnected(ctx context.Context, link Link) {
 	m.lastConnectedAt, m.networksChangedViaHotspot = time.Now(), false
 	m.setState(State{Link: link, LastTriedSSID: link.SSID})
-	if m.lease.ssid == link.SSID || m.cfg.RunDHCP == nil {
+	if m.dhcpLease.ssid == link.SSID || m.cfg.RunDHCP == nil {
 		return
 	}
 	m.releaseLease()
@@ -210,15 +210,15 @@ func (m *Manager) handleConnected(ctx context.Context, link Link) {
 			m.cfg.Logger.Warn("dhcp failed on wifi", "err", err)
 		}
 	}()
-	m.lease = dhcpLease{ssid: link.SSID, release: func() { cancel(); <-done }}
+	m.dhcpLease = dhcpLease{ssid: link.SSID, release: func() { cancel(); <-done }}
 }
 
 // releaseLease releases the address of the previous network.
 func (m *Manager) releaseLease() {
-	if m.lease.release != nil {
-		m.lease.release()
+	if m.dhcpLease.release != nil {
+		m.dhcpLease.release()
 	}
-	m.lease = dhcpLease{}
+	m.dhcpLease = dhcpLease{}
 }
 
 // handleDisconnected records the state while no network is joined, and opens the hotspot when that

@@ -45,8 +45,8 @@ var _ Radio = (*nl80211Radio)(nil)
 
 // SupplicantConfig says how to run Debian's wpa_supplicant.
 type SupplicantConfig struct {
-	Program string // path of the program, which need not exist
-	Dir     string // private directory for its configuration file and sockets
+	ProgramPath string // path of the program, which need not exist
+	Dir         string // private directory for its configuration file and sockets
 }
 
 // OpenRadio opens the machine's first Wi-Fi interface and brings it up. The error is fs.ErrNotExist

@@ -19,7 +19,7 @@ import (
 // supplicant is a wpa_supplicant process that joins one network, together with the connection to
 // its control socket (wpa_supplicant's ctrl_interface.doxygen).
 type supplicant struct {
-	child       *subprocess.Child
+	process     *subprocess.Child
 	controlConn net.Conn // receives events from the control socket
 	authFailed  atomic.Bool
 	joined      atomic.Bool
@@ -27,8 +27,8 @@ type supplicant struct {
 
 // isInstalled reports whether wpa_supplicant is installed on this machine.
 func (h SupplicantConfig) isInstalled() bool {
-	st, err := os.Stat(h.Program)
-	return h.Program != "" && err == nil && st.Mode().IsRegular()
+	st, err := os.Stat(h.ProgramPath)
+	return h.ProgramPath != "" && err == nil && st.Mode().IsRegular()
 }
 
 // supplicantStartTimeout is how long wpa_supplicant may take to open its control socket.
@@ -50,11 +50,11 @@ func (h SupplicantConfig) start(log *slog.Logger, iface string, n Network, count
 	if err := os.WriteFile(conf, text, 0o600); err != nil {
 		return nil, err
 	}
-	c, err := subprocess.Start(log, h.Program, "-Dnl80211", "-i"+iface, "-c"+conf)
+	c, err := subprocess.Start(log, h.ProgramPath, "-Dnl80211", "-i"+iface, "-c"+conf)
 	if err != nil {
 		return nil, err
 	}
-	s := &supplicant{child: c}
+	s := &supplicant{process: c}
 	if err := s.attach(filepath.Join(h.Dir, "ctl", iface), filepath.Join(h.Dir, "events")); err != nil {
 		c.Stop()
 		return nil, err
@@ -68,7 +68,7 @@ func (s *supplicant) attach(socket, localSocket string) error {
 	var err error
 	for deadline := time.Now().Add(supplicantStartTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		select {
-		case <-s.child.Exited():
+		case <-s.process.Exited():
 			return errors.New("wpa_supplicant exited immediately")
 		default:
 		}
@@ -126,7 +126,7 @@ func (s *supplicant) handleMessage(message string) {
 // state reports whether the network is joined, and whether it has rejected the box.
 func (s *supplicant) state() (joined, authFailed bool) {
 	select {
-	case <-s.child.Exited():
+	case <-s.process.Exited():
 		return false, false
 	default:
 		return s.joined.Load(), s.authFailed.Load()
@@ -134,7 +134,7 @@ func (s *supplicant) state() (joined, authFailed bool) {
 }
 
 func (s *supplicant) stop() {
-	s.child.Stop()
+	s.process.Stop()
 	s.controlConn.Close()
 }
 

@@ -85,14 +85,14 @@ func fakeSupplicantConfig(t *testing.T) SupplicantConfig {
 	if err := os.WriteFile(program, []byte("#!/bin/sh\nexec sleep 600\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	return SupplicantConfig{Program: program, Dir: filepath.Join(dir, "run")}
+	return SupplicantConfig{ProgramPath: program, Dir: filepath.Join(dir, "run")}
 }
 
 // The client subscribes to wpa_supplicant's events, and the events determine its state until the
 // process exits.
 func TestSupplicant_FollowsControlSocketEvents(t *testing.T) {
 	h := fakeSupplicantConfig(t)
-	if !h.isInstalled() || (SupplicantConfig{}).isInstalled() || (SupplicantConfig{Program: h.Dir}).isInstalled() {
+	if !h.isInstalled() || (SupplicantConfig{}).isInstalled() || (SupplicantConfig{ProgramPath: h.Dir}).isInstalled() {
 		t.Error("a program is there that is not, or the other way round")
 	}
 	commands := make(chan string, 10)
@@ -145,7 +145,7 @@ func TestSupplicant_FollowsControlSocketEvents(t *testing.T) {
 
 func TestSupplicant_StartFailsIfProgramExits(t *testing.T) {
 	h := fakeSupplicantConfig(t)
-	if err := os.WriteFile(h.Program, []byte("#!/bin/sh\nexit 1\n"), 0o755); err != nil {
+	if err := os.WriteFile(h.ProgramPath, []byte("#!/bin/sh\nexit 1\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	if s, err := h.start(nil, "wlan9", Network{SSID: "Home"}, ""); err == nil {

@@ -129,7 +129,7 @@ func (a *app) appPasswordListCommand() *cobra.Command {
 			}
 			return a.printResult(list, func(w io.Writer) {
 				for _, d := range list {
-					fmt.Fprintf(w, "%s  %s, since %s\n", d.ID, d.Label, d.Created.Format("2 Jan 2006"))
+					fmt.Fprintf(w, "%s  %s, since %s\n", d.ID, d.Label, d.CreatedAt.Format("2 Jan 2006"))
 				}
 			})
 		},

@@ -18,17 +18,17 @@ func (a *app) createCommand() *cobra.Command {
 			if err := requireFlags(cmd, "circle", "house", "box", "keeper"); err != nil {
 				return err
 			}
-			if f.Keeper, err = a.promptKeeper(f.Keeper.Login); err != nil {
+			if f.KeeperCredentials, err = a.promptKeeper(f.KeeperCredentials.Login); err != nil {
 				return err
 			}
 			if err := a.apiClient().CreateCircle(cmd.Context(), f); err != nil {
 				return err
 			}
-			return a.printSuccess("The circle %s began, with %s at %s. %s may log in. Invite a second house with: redhen invite box", f.Circle, f.Box, f.House, f.Keeper.Login)
+			return a.printSuccess("The circle %s began, with %s at %s. %s may log in. Invite a second house with: redhen invite box", f.CircleName, f.BoxName, f.HouseName, f.KeeperCredentials.Login)
 		},
 	}
-	cmd.Flags().StringVar(&f.Circle, "circle", "", "name of the circle")
-	a.addBoxIdentityFlags(cmd, &f.House, &f.Box, &f.Keeper.Login)
+	cmd.Flags().StringVar(&f.CircleName, "circle", "", "name of the circle")
+	a.addBoxIdentityFlags(cmd, &f.HouseName, &f.BoxName, &f.KeeperCredentials.Login)
 	return cmd
 }
 

@@ -18,7 +18,7 @@ func (a *app) demoCommand() *cobra.Command {
 			if cfg.NumBoxes < 1 || cfg.NumBoxes > 9 {
 				return &usageError{fmt.Errorf("--boxes %d: want 1 to 9", cfg.NumBoxes)}
 			}
-			if cfg.Program, err = os.Executable(); err != nil {
+			if cfg.BinaryPath, err = os.Executable(); err != nil {
 				return fmt.Errorf("demo: %w", err)
 			}
 			if cfg.Dir != "" {

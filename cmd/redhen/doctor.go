@@ -15,9 +15,9 @@ import (
 
 // doctorReport is the output of "redhen doctor".
 type doctorReport struct {
-	Box    api.BoxInfo    `json:"box"`
-	Houses []status.House `json:"houses,omitempty"`
-	Faults []status.Fault `json:"faults,omitempty"`
+	BoxInfo api.BoxInfo    `json:"box"`
+	Houses  []status.House `json:"houses,omitempty"`
+	Faults  []status.Fault `json:"faults,omitempty"`
 
 	PublicDHT status.DiscoveryStatus `json:"strangers"`
 	CircleKey string                 `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
@@ -38,7 +38,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			if !box.DegradedReason.IsZero() {
 				return api.DegradedError(box.DegradedReason)
 			}
-			f := doctorReport{Box: box}
+			f := doctorReport{BoxInfo: box}
 			if box.IsClaimed {
 				r, err := a.apiClient().Status(cmd.Context())
 				if err != nil {
@@ -70,13 +70,13 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 
 // writeText prints where this box can be reached, how it reaches the other houses, and any faults.
 func (f doctorReport) writeText(w io.Writer) {
-	if f.Box.WebAddress != "" {
-		fmt.Fprintf(w, "The pages are at %s\n", localWebURL(f.Box.WebAddress))
+	if f.BoxInfo.WebAddress != "" {
+		fmt.Fprintf(w, "The pages are at %s\n", localWebURL(f.BoxInfo.WebAddress))
 	} else {
 		fmt.Fprintln(w, "This box shows no pages: it was started with --http \"\".")
 	}
-	fmt.Fprintln(w, describeAddresses(f.Box))
-	if !f.Box.IsClaimed {
+	fmt.Fprintln(w, describeAddresses(f.BoxInfo))
+	if !f.BoxInfo.IsClaimed {
 		fmt.Fprintln(w, "It is in no circle. Begin one with redhen create, or join one with redhen join.")
 	}
 	for _, h := range f.Houses {
@@ -86,7 +86,7 @@ func (f doctorReport) writeText(w io.Writer) {
 		fmt.Fprintf(w, "\n%s\n", f.PublicDHT.Description)
 	}
 	printFaults(w, f.Faults)
-	if f.Box.IsClaimed && len(f.Faults) == 0 {
+	if f.BoxInfo.IsClaimed && len(f.Faults) == 0 {
 		fmt.Fprintln(w, "\nNothing else is wrong.")
 	}
 	if f.CircleKey != "" {
@@ -121,11 +121,11 @@ func describeReachability(h status.House) string {
 	if !h.Connection.Since.IsZero() && h.Connection.Kind != status.ConnOffline {
 		text += " So it is since " + h.Connection.Since.Local().Format("15:04 on 2 January") + "."
 	}
-	if h.Diagnosis.Reason != "" {
-		text += "\n    " + h.Diagnosis.Reason
+	if h.ConnectivityDiagnosis.Reason != "" {
+		text += "\n    " + h.ConnectivityDiagnosis.Reason
 	}
-	if h.Diagnosis.Action != "" {
-		text += "\n    What would help: " + h.Diagnosis.Action
+	if h.ConnectivityDiagnosis.SuggestedAction != "" {
+		text += "\n    What would help: " + h.ConnectivityDiagnosis.SuggestedAction
 	}
 	return text
 }

@@ -16,18 +16,18 @@ import (
 func TestDoctorReport_ExplainsReachability(t *testing.T) {
 	at := time.Date(2026, 11, 12, 14, 2, 0, 0, time.Local)
 	f := doctorReport{
-		Box: api.BoxInfo{IsClaimed: true, PeerPort: 4717, WebAddress: "127.0.0.1:8080", Addresses: []netip.AddrPort{
+		BoxInfo: api.BoxInfo{IsClaimed: true, PeerPort: 4717, WebAddress: "127.0.0.1:8080", Addresses: []netip.AddrPort{
 			netip.MustParseAddrPort("192.168.1.5:4717"), netip.MustParseAddrPort("93.184.216.34:4717")}},
 		Houses: []status.House{
 			{Name: "Mill Lane", IsLocal: true, Connection: status.Connection{Kind: status.ConnLocal, Description: "this house"},
-				Diagnosis: status.ConnectivityDiagnosis{Reason: "Its router lets nobody in.", Action: "Switch on “UPnP”."}},
+				ConnectivityDiagnosis: status.ConnectivityDiagnosis{Reason: "Its router lets nobody in.", SuggestedAction: "Switch on “UPnP”."}},
 			{Name: "Oak Street", Connection: status.Connection{Kind: status.ConnDirect, Description: "direct", Since: at}},
 			{Name: "Elm Road", Connection: status.Connection{Kind: status.ConnRelayed, RelayBoxName: "oak", Description: "through oak"},
-				Diagnosis: status.ConnectivityDiagnosis{Reason: "The routers let no direct way be found."}},
+				ConnectivityDiagnosis: status.ConnectivityDiagnosis{Reason: "The routers let no direct way be found."}},
 			{Name: "Hill Farm", Connection: status.Connection{Kind: status.ConnOffline, Description: "not since 14:02", Since: at}},
 		},
 		PublicDHT: status.DiscoveryStatus{Description: "A relay passes it on."}, CircleKey: "0a0b",
-		Faults: []status.Fault{{Description: "It rains.", DataLossText: "Nothing is lost.", SelfHealingText: "It will stop.", Action: "Wait."}},
+		Faults: []status.Fault{{Description: "It rains.", DataLossText: "Nothing is lost.", SelfHealingText: "It will stop.", SuggestedAction: "Wait."}},
 	}
 	var out strings.Builder
 	f.writeText(&out)
@@ -51,7 +51,7 @@ func TestDoctorReport_ExplainsReachability(t *testing.T) {
 		}
 	}
 	out.Reset()
-	doctorReport{Box: api.BoxInfo{IsClaimed: true, PeerPort: 5}}.writeText(&out)
+	doctorReport{BoxInfo: api.BoxInfo{IsClaimed: true, PeerPort: 5}}.writeText(&out)
 	for _, want := range []string{"shows no pages", "no address at which the internet could call it", "Nothing else is wrong."} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("does not say %q:\n%s", want, out.String())

@@ -35,11 +35,11 @@ func (a *app) drillCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			o.House = args[0]
+			o.HouseName = args[0]
 			return a.runDrill(cmd.Context(), o)
 		},
 	}
-	cmd.Flags().StringVar(&o.Keeper, "keeper", "", "login name of the keeper who starts the drill")
+	cmd.Flags().StringVar(&o.KeeperLogin, "keeper", "", "login name of the keeper who starts the drill")
 	cmd.Flags().BoolVar(&last, "last", false, "show the report of the last drill")
 	cmd.Flags().BoolVar(&refuse, "refuse", false, "exclude this box from drills")
 	cmd.Flags().BoolVar(&allow, "allow", false, "let this box take part in drills again")
@@ -48,11 +48,11 @@ func (a *app) drillCommand() *cobra.Command {
 }
 
 func (a *app) runDrill(ctx context.Context, o api.DrillRequest) (err error) {
-	o.Keeper = account.NormalizeLoginName(o.Keeper)
-	if o.Password, err = a.readPassword("Password of " + o.Keeper); err != nil {
+	o.KeeperLogin = account.NormalizeLoginName(o.KeeperLogin)
+	if o.Password, err = a.readPassword("Password of " + o.KeeperLogin); err != nil {
 		return err
 	}
-	r, err := a.apiClient().RunDrill(ctx, o, func(s api.DrillProgress) { a.printDrillStep(o.House, s) })
+	r, err := a.apiClient().RunDrill(ctx, o, func(s api.DrillProgress) { a.printDrillStep(o.HouseName, s) })
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func formatDrillBoxResult(p api.DrillBoxResult) string {
 		}
 		return "no"
 	}
-	return fmt.Sprintf("    %s: log in %s, read %s, write %s; kept in %d, after %.1f s", p.Box, yesNo(p.LoginOK), yesNo(p.ReadOK), yesNo(p.WriteOK), p.TestWriteCopies, p.DurationSeconds)
+	return fmt.Sprintf("    %s: log in %s, read %s, write %s; kept in %d, after %.1f s", p.BoxName, yesNo(p.LoginOK), yesNo(p.ReadOK), yesNo(p.WriteOK), p.TestWriteCopies, p.DurationSeconds)
 }
 
 func (a *app) printDrillReport(r api.DrillReport) error {
@@ -98,7 +98,7 @@ func (a *app) printLastDrill(ctx context.Context) error {
 		return err
 	}
 	return a.printResult(r, func(w io.Writer) {
-		fmt.Fprintf(w, "%s, begun by %s\n", r.StartedAt.Format("2 Jan 2006 15:04"), r.Keeper)
+		fmt.Fprintf(w, "%s, begun by %s\n", r.StartedAt.Format("2 Jan 2006 15:04"), r.KeeperName)
 		for _, p := range r.BoxResults {
 			fmt.Fprintln(w, formatDrillBoxResult(p))
 		}

@@ -19,7 +19,7 @@ func (a *app) eventLogCommand() *cobra.Command {
 			}
 			return a.printResult(events, func(w io.Writer) {
 				for _, l := range events {
-					fmt.Fprintf(w, "%s %s  %s %s\n", l.Day, l.Time.Format("15:04"), l.Description, l.DataLossText)
+					fmt.Fprintf(w, "%s %s  %s %s\n", l.DayLabel, l.Time.Format("15:04"), l.Description, l.DataLossText)
 				}
 			})
 		},

@@ -40,7 +40,7 @@ func (a *app) fireSimulationCommand() *cobra.Command {
 }
 
 func (a *app) runFireScenarios(ctx context.Context, times, houses int, cfg fire.Config) (err error) {
-	if cfg.Program, err = os.Executable(); err != nil {
+	if cfg.BinaryPath, err = os.Executable(); err != nil {
 		return fmt.Errorf("fire: %w", err)
 	}
 	if _, err := exec.LookPath("rclone"); err != nil {

@@ -22,11 +22,11 @@ import (
 
 // flashFlags holds the flags of "redhen flash".
 type flashFlags struct {
-	imagePath, imageSHA256, settingsFile, giftCardPath                        string
-	circleName, houseName, boxName, keeperName, joinTicket, timeZone, country string
-	wifiSSID                                                                  string
-	signingKeyFiles                                                           []string
-	wifiOpen, wifiHidden, assumeYes, allowAnyDisk, allowUnsigned              bool
+	imagePath, imageSHA256, settingsFile, giftCardPath                            string
+	circleName, houseName, boxName, keeperName, joinTicket, timeZone, wifiCountry string
+	wifiSSID                                                                      string
+	signingKeyFiles                                                               []string
+	wifiOpen, wifiHidden, assumeYes, allowAnyDisk, allowUnsigned                  bool
 }
 
 func (a *app) flashCommand() *cobra.Command {
@@ -59,7 +59,7 @@ func (a *app) flashCommand() *cobra.Command {
 	flags.StringVar(&f.joinTicket, "ticket", "", "ticket with which the box joins a circle")
 	flags.StringVar(&f.timeZone, "time-zone", "", "time zone, such as Europe/Berlin")
 	flags.StringVar(&f.wifiSSID, "wifi", "", "name (SSID) of the Wi-Fi network")
-	flags.StringVar(&f.country, "country", "", "two-letter country code for Wi-Fi")
+	flags.StringVar(&f.wifiCountry, "country", "", "two-letter country code for Wi-Fi")
 	flags.BoolVar(&f.wifiOpen, "wifi-open", false, "the Wi-Fi network has no password")
 	flags.BoolVar(&f.wifiHidden, "wifi-hidden", false, "the Wi-Fi network is hidden")
 	flags.BoolVar(&f.assumeYes, "yes", false, "erase the card without asking")
@@ -159,10 +159,10 @@ func (a *app) imageOfRunningSystem(ctx context.Context) (*os.File, error) {
 // the optional settings file. It validates them with the same parser that the box uses.
 func (a *app) buildCardSettings(f flashFlags) (bootconfig.Settings, error) {
 	s := bootconfig.Settings{
-		CircleName: f.circleName, HouseName: f.houseName, BoxName: f.boxName, KeeperLogin: f.keeperName, Ticket: bootconfig.Secret(f.joinTicket), TimeZone: f.timeZone, Country: f.country,
+		CircleName: f.circleName, HouseName: f.houseName, BoxName: f.boxName, KeeperLogin: f.keeperName, JoinTicket: bootconfig.Secret(f.joinTicket), TimeZone: f.timeZone, WifiCountry: f.wifiCountry,
 	}
 	if f.wifiSSID != "" {
-		w := bootconfig.Wifi{SSID: f.wifiSSID, Hidden: f.wifiHidden}
+		w := bootconfig.WifiNetwork{SSID: f.wifiSSID, Hidden: f.wifiHidden}
 		if !f.wifiOpen {
 			password, err := a.readPassword("Password of the Wi-Fi " + f.wifiSSID)
 			if err != nil {
@@ -170,7 +170,7 @@ func (a *app) buildCardSettings(f flashFlags) (bootconfig.Settings, error) {
 			}
 			w.Passphrase = bootconfig.Secret(password)
 		}
-		s.Wifi = []bootconfig.Wifi{w}
+		s.WifiNetworks = []bootconfig.WifiNetwork{w}
 	}
 	s, problems := bootconfig.ParseRedhenTOML(bootconfig.EncodeTOML(s))
 	if len(problems) > 0 {

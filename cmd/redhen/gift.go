@@ -17,7 +17,7 @@ import (
 // giftFlags holds the flags of "redhen gift".
 type giftFlags struct {
 	request                    api.GiftRequest
-	wifiSSID, country          string
+	wifiSSID, wifiCountry      string
 	wifiOpen, wifiHidden       bool
 	assumeYes                  bool
 	settingsPath, giftCardPath string
@@ -44,12 +44,12 @@ func (a *app) giftCommand() *cobra.Command {
 			return a.createGift(cmd, f)
 		},
 	}
-	cmd.Flags().StringVar(&f.request.House, "house", "", "name of the house that will have the box")
-	cmd.Flags().StringVar(&f.request.Box, "box", "", "name of the box")
+	cmd.Flags().StringVar(&f.request.HouseName, "house", "", "name of the house that will have the box")
+	cmd.Flags().StringVar(&f.request.BoxName, "box", "", "name of the box")
 	cmd.Flags().StringVar(&f.request.RecipientLogin, "keeper", "", "name of the recipient")
 	cmd.Flags().BoolVar(&f.request.AutoApprove, "waived", false, "admit the box without further approval")
 	cmd.Flags().StringVar(&f.wifiSSID, "wifi", "", "name (SSID) of the recipient's Wi-Fi network")
-	cmd.Flags().StringVar(&f.country, "country", "", "two-letter country code for Wi-Fi")
+	cmd.Flags().StringVar(&f.wifiCountry, "country", "", "two-letter country code for Wi-Fi")
 	cmd.Flags().BoolVar(&f.wifiOpen, "wifi-open", false, "the Wi-Fi network has no password")
 	cmd.Flags().BoolVar(&f.wifiHidden, "wifi-hidden", false, "the Wi-Fi network is hidden")
 	cmd.Flags().StringVar(&f.settingsPath, "out", "", "file to create for the settings; it must not exist")
@@ -65,7 +65,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 		f.request.RecipientLogin = account.SuggestLoginName(f.request.RecipientLogin)
 	}
 	if f.wifiSSID != "" {
-		w := api.WifiNetwork{SSID: f.wifiSSID, Country: f.country, Hidden: f.wifiHidden}
+		w := api.WifiNetwork{SSID: f.wifiSSID, Country: f.wifiCountry, Hidden: f.wifiHidden}
 		if !f.wifiOpen {
 			var err error
 			if w.Password, err = a.readPassword("Password of the Wi-Fi " + f.wifiSSID); err != nil {
@@ -92,7 +92,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
 			continue // no settings file is needed if the box wrote the settings directly to the SD card
 		}
 		if err := writeNewPrivateFile(name, content); err != nil {
-			return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift could not be written: %v. The circle was not changed, but its invite %s is open. Take it back with redhen invite --revoke, then try again elsewhere.", err, g.Ticket)}
+			return &api.Error{Code: "no-file", Message: fmt.Sprintf("The gift could not be written: %v. The circle was not changed, but its invite %s is open. Take it back with redhen invite --revoke, then try again elsewhere.", err, g.TicketID)}
 		}
 	}
 	g.SettingsTOML, g.GiftCardHTML = f.settingsPath, f.giftCardPath // replace the contents with the file names, so that the output does not reveal their secrets
@@ -135,9 +135,9 @@ func writeNewPrivateFile(name, content string) error {
 
 func printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
 	if g.WrittenDevice != "" {
-		fmt.Fprintf(w, "The card of %s is written and was read back: %s. Put it into the box.\n", f.request.Box, g.WrittenDevice)
+		fmt.Fprintf(w, "The card of %s is written and was read back: %s. Put it into the box.\n", f.request.BoxName, g.WrittenDevice)
 	} else {
-		fmt.Fprintf(w, "The settings of %s are in %s: put that file onto the card of the box as redhen.toml.\n", f.request.Box, f.settingsPath)
+		fmt.Fprintf(w, "The settings of %s are in %s: put that file onto the card of the box as redhen.toml.\n", f.request.BoxName, f.settingsPath)
 	}
 	if g.VersionHint != "" {
 		fmt.Fprintln(w, g.VersionHint)
@@ -149,7 +149,7 @@ func printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
 	if f.request.AutoApprove {
 		fmt.Fprintln(w, "It gets in without being asked: whoever has the file has it.")
 	} else {
-		fmt.Fprintf(w, "When it has been plugged in, let it in with: redhen invite --approve %s\n", f.request.Box)
+		fmt.Fprintf(w, "When it has been plugged in, let it in with: redhen invite --approve %s\n", f.request.BoxName)
 	}
-	fmt.Fprintf(w, "Take the gift back with: redhen invite --revoke %s\n", g.Ticket)
+	fmt.Fprintf(w, "Take the gift back with: redhen invite --revoke %s\n", g.TicketID)
 }

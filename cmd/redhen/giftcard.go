@@ -21,7 +21,7 @@ type giftCardFile struct{ path, html, claimCode string }
 // and the code's hash is stored in the SD card settings s. If file is empty and s already has a
 // claim code, no page is created.
 func newGiftCardFile(s *bootconfig.Settings, file string) (p giftCardFile, err error) {
-	isGift := s.Ticket != "" && s.HouseName != "" && s.BoxName != ""
+	isGift := s.JoinTicket != "" && s.HouseName != "" && s.BoxName != ""
 	switch {
 	case !isGift && file != "":
 		return p, &usageError{errors.New("--card: only a box with a ticket, a house and a name is a gift")}
@@ -38,9 +38,9 @@ func newGiftCardFile(s *bootconfig.Settings, file string) (p giftCardFile, err e
 	}
 	code := bootconfig.NewClaimCode()
 	s.ClaimCodeHash = bootconfig.HashClaimCode(code)
-	card := giftcard.Card{House: s.HouseName, Circle: s.CircleName, ClaimCode: code, HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword)}
-	if len(s.Wifi) > 0 {
-		card.WifiName = s.Wifi[0].SSID
+	card := giftcard.Card{HouseName: s.HouseName, CircleName: s.CircleName, ClaimCode: code, HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword)}
+	if len(s.WifiNetworks) > 0 {
+		card.WifiName = s.WifiNetworks[0].SSID
 	}
 	page, err := giftcard.RenderHTML(card, i18n.English())
 	return giftCardFile{file, string(page), code}, err

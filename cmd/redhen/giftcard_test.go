@@ -15,7 +15,7 @@ import (
 // box's settings. The card does not contain the ticket (the invitation to join the circle).
 func TestGiftCardFile_MatchesBootConfig(t *testing.T) {
 	t.Chdir(t.TempDir())
-	s := bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket", Wifi: []bootconfig.Wifi{{SSID: "Attic"}}}
+	s := bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", JoinTicket: "the ticket", WifiNetworks: []bootconfig.WifiNetwork{{SSID: "Attic"}}}
 	p, err := newGiftCardFile(&s, "")
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func TestGiftCardFile_MatchesBootConfig(t *testing.T) {
 			t.Errorf("the card lacks %q", want)
 		}
 	}
-	fresh := bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Ticket: "the ticket"}
+	fresh := bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", JoinTicket: "the ticket"}
 	if _, err := newGiftCardFile(&fresh, ""); err == nil || fresh.ClaimCodeHash != "" {
 		t.Errorf("another card took its place: %v", err)
 	}

@@ -26,12 +26,12 @@ func printHouses(w io.Writer, r status.Report) {
 	for _, h := range r.Houses {
 		fmt.Fprintf(w, "%s: %s\n", h.Name, h.Connection.Description)
 		for _, b := range h.Boxes {
-			fmt.Fprintf(w, "    %s, kept by %s", b.Name, b.Keeper)
+			fmt.Fprintf(w, "    %s, kept by %s", b.Name, b.KeeperName)
 			if b.HasUsage() {
 				fmt.Fprintf(w, ", %s", status.FormatBytes(b.UsedBytes))
 			}
-			if b.Scrub != nil {
-				fmt.Fprintf(w, ", %s", b.Scrub.Description)
+			if b.ScrubResult != nil {
+				fmt.Fprintf(w, ", %s", b.ScrubResult.Description)
 			}
 			if !h.IsLocal && len(h.Boxes) > 1 {
 				fmt.Fprintf(w, ": %s", b.Connection.Description)

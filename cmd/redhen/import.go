@@ -126,7 +126,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	cfg := importer.Config{Source: sourcefs.LocalDir("/"), Paths: paths, IsSourcePresent: sourcesPresentFunc(paths), Store: i.photoStore}
+	cfg := importer.Config{Source: sourcefs.LocalDir("/"), SourcePaths: paths, IsSourcePresent: sourcesPresentFunc(paths), DestinationStore: i.photoStore}
 	cfg.OnProgress = i.throttledProgress(func(t importer.Stats, _ time.Duration) string {
 		return importer.TranslateCount(i.translator, "bring.looked", t.ScannedCount)
 	})
@@ -152,7 +152,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 // may go ahead.
 func (i *photoImporter) confirmPlan(plan *importer.Plan) error {
 	text := strings.Join(append([]string{plan.ContentsMessage(i.translator)}, plan.PreviewMessages(i.translator)...), "\n")
-	if plan.Photos+plan.Videos == 0 {
+	if plan.PhotoCount+plan.VideoCount == 0 {
 		return &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)}
 	}
 	fmt.Fprintln(sanitizingWriter{i.stderr}, text)
@@ -217,7 +217,7 @@ func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, r
 	}
 	safe := err == nil && importer.IsReplicated(r, i.targetSpace)
 	text := strings.Join(append(lines, plan.EraseAdvice(i.translator, safe)), "\n")
-	if plan.Unreadable > 0 {
+	if plan.UnreadableCount > 0 {
 		return &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)}
 	}
 	switch {
@@ -235,7 +235,7 @@ func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, r
 }
 
 func (i *photoImporter) describeUnreadable(plan *importer.Plan) string {
-	if plan.Unreadable == 0 {
+	if plan.UnreadableCount == 0 {
 		return ""
 	}
 	lines := []string{"\n" + i.translator.Translate("bring.report.unread")}

@@ -71,7 +71,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 
 func printTicket(w io.Writer, t api.Ticket, waived bool) {
 	if code, err := qr.Encode(t.Link); err == nil {
-		fmt.Fprintln(w, code.Terminal())
+		fmt.Fprintln(w, code.TerminalText())
 	}
 	fmt.Fprintf(w, "Ticket:  %s\nLink:    %s\nID:      %s\nIt is for one box, and good until %s.\n", t.Text, t.Link, t.ID, t.Expires.Format("15:04 on 2 January"))
 	if t.VersionHint != "" {
@@ -118,23 +118,23 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 		}
 		for _, b := range inv.PendingBoxes {
 			if b.NeedsUpdate {
-				fmt.Fprintf(w, "%s at %s was given up, and is back with all it has. It is too old to come home: redhen status says what to do.\n\n", b.Box, b.House)
+				fmt.Fprintf(w, "%s at %s was given up, and is back with all it has. It is too old to come home: redhen status says what to do.\n\n", b.BoxName, b.HouseName)
 				continue
 			}
 			if b.IsRejoining {
-				fmt.Fprintf(w, "%s at %s was given up, and is back since %s with all it has. Let it come home with redhen invite --approve %s.\n\n", b.Box, b.House, b.WaitingSince.Format("15:04"), b.Box)
+				fmt.Fprintf(w, "%s at %s was given up, and is back since %s with all it has. Let it come home with redhen invite --approve %s.\n\n", b.BoxName, b.HouseName, b.WaitingSince.Format("15:04"), b.BoxName)
 				continue
 			}
 			whose := "kept by "
 			if b.IsGift {
 				whose = "a gift for "
 			}
-			fmt.Fprintf(w, "%s at %s, %s, waits since %s (ID %s):\n\n    %s\n\n", b.Box, b.House, whose+b.Keeper, b.WaitingSince.Format("15:04"), b.ID, formatVerificationWords(b.VerificationWords))
+			fmt.Fprintf(w, "%s at %s, %s, waits since %s (ID %s):\n\n    %s\n\n", b.BoxName, b.HouseName, whose+b.KeeperName, b.WaitingSince.Format("15:04"), b.ID, formatVerificationWords(b.VerificationWords))
 			if b.KeeperHasAccount {
-				fmt.Fprintf(w, "%s is in the circle already, and gave the right password.\n", b.Keeper)
+				fmt.Fprintf(w, "%s is in the circle already, and gave the right password.\n", b.KeeperName)
 			}
 			if b.JoinsExistingHouse {
-				fmt.Fprintf(w, "%s has a box already: the two would burn together.\n", b.House)
+				fmt.Fprintf(w, "%s has a box already: the two would burn together.\n", b.HouseName)
 			}
 		}
 		for _, t := range inv.Tickets {

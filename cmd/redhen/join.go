@@ -21,18 +21,18 @@ func (a *app) joinCommand() *cobra.Command {
 			if err := requireFlags(cmd, "house", "box", "keeper"); err != nil {
 				return err
 			}
-			j.Ticket = strings.Join(args, " ")
-			if j.Keeper, err = a.promptKeeper(j.Keeper.Login); err != nil {
+			j.TicketText = strings.Join(args, " ")
+			if j.KeeperCredentials, err = a.promptKeeper(j.KeeperCredentials.Login); err != nil {
 				return err
 			}
 			progress := joinProgressPrinter{app: a}
 			if err := a.apiClient().JoinCircle(cmd.Context(), j, progress.printStep); err != nil {
 				return addSameHouseHint(err)
 			}
-			return a.printSuccess("%s at %s is in the circle. %s may log in at every house.", j.Box, j.House, j.Keeper.Login)
+			return a.printSuccess("%s at %s is in the circle. %s may log in at every house.", j.BoxName, j.HouseName, j.KeeperCredentials.Login)
 		},
 	}
-	a.addBoxIdentityFlags(cmd, &j.House, &j.Box, &j.Keeper.Login)
+	a.addBoxIdentityFlags(cmd, &j.HouseName, &j.BoxName, &j.KeeperCredentials.Login)
 	cmd.Flags().BoolVar(&j.JoinsExistingHouse, "same-house", false, "add this box to a house that is already in the circle")
 	cmd.Long = "Join an existing circle with a new box. The keeper is either a new user or has an account in the\ncircle, in which case the password must be that account's."
 	return cmd
@@ -68,7 +68,7 @@ func (t *joinProgressPrinter) printStep(s api.JoinProgress) {
 	case s.Stage == api.StageConnecting && last.Stage == "":
 		fmt.Fprintln(t.app.stdout, "Looking for the inviting box …")
 	case s.Stage == api.StageWaiting && last.Stage != s.Stage:
-		fmt.Fprintf(t.app.stdout, "Found %s of the circle %s. Its houses: %s. Who keeps a box there: %s.\n", s.InvitingBoxName, s.Circle,
+		fmt.Fprintf(t.app.stdout, "Found %s of the circle %s. Its houses: %s. Who keeps a box there: %s.\n", s.InvitingBoxName, s.CircleName,
 			strings.Join(s.CircleHouses, ", "), strings.Join(s.CircleKeepers, ", "))
 		if s.KeeperHasAccount {
 			fmt.Fprintln(t.app.stdout, "Your account is there, and the password is right.")
@@ -81,7 +81,7 @@ func (t *joinProgressPrinter) printStep(s api.JoinProgress) {
 func formatVerificationWords(words []api.VerificationWord) string {
 	var parts []string
 	for _, w := range words {
-		parts = append(parts, w.Picture+" "+w.Text)
+		parts = append(parts, w.Emoji+" "+w.Text)
 	}
 	return strings.Join(parts, "   ")
 }

@@ -17,8 +17,8 @@ func (a *app) keeperCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "keeper", Short: "List keepers, hand over or inherit a box, or restore a keeper's signing key"}
 	cmd.AddCommand(a.keeperListCommand(), a.keeperCodeCommand())
 	for _, spec := range []signedCommandSpec{
-		{"hand", "hand BOX LOGIN", "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.Box, s.NewKeeper = args[0], args[1] }},
-		{"inherit", "inherit BOX", "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.Box = args[0] }},
+		{"hand", "hand BOX LOGIN", "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID, s.NewKeeper = args[0], args[1] }},
+		{"inherit", "inherit BOX", "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID = args[0] }},
 		{"regain", "regain", "Request a new signing key at your own box after a password reset", 0, func(*api.HandoverRequest, []string) {}},
 		{"sign", "sign ID", "Approve a pending request; redhen keeper list shows its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
 		{"end", "end ID", "Reject or withdraw a pending request", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
@@ -45,8 +45,8 @@ func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
 				return err
 			}
 			spec.applyArgs(&s, args)
-			s.Signer = account.NormalizeLoginName(s.Signer)
-			if s.Password, err = a.readPassword("Password of " + s.Signer); err != nil {
+			s.SignerLogin = account.NormalizeLoginName(s.SignerLogin)
+			if s.Password, err = a.readPassword("Password of " + s.SignerLogin); err != nil {
 				return err
 			}
 			result, err := a.apiClient().SignHandover(cmd.Context(), spec.action, s)
@@ -61,7 +61,7 @@ func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
 			return a.printSuccess("Signed, and nobody else has to. redhen keeper list tells how it stands.")
 		},
 	}
-	cmd.Flags().StringVar(&s.Signer, "keeper", "", "login name of the signer: the old keeper, the new keeper or another keeper")
+	cmd.Flags().StringVar(&s.SignerLogin, "keeper", "", "login name of the signer: the old keeper, the new keeper or another keeper")
 	return cmd
 }
 
@@ -81,15 +81,15 @@ func (a *app) keeperListCommand() *cobra.Command {
 func printKeepers(out io.Writer, s handover.State) {
 	tr := i18n.English()
 	for _, k := range s.Keepers {
-		fmt.Fprintf(out, "%s keeps %s, and %s.\n", k.Login, handover.FormatBoxes(tr, k.Boxes), k.DescribeKeyStatus(tr))
+		fmt.Fprintf(out, "%s keeps %s, and %s.\n", k.LoginName, handover.FormatBoxes(tr, k.Boxes), k.DescribeKeyStatus(tr))
 		switch k.KeyStatus.Step {
 		case handover.StepProvePresence, handover.StepRequestRekey:
-			fmt.Fprintf(out, "  At their own box: redhen keeper regain --keeper %s\n", k.Login)
+			fmt.Fprintf(out, "  At their own box: redhen keeper regain --keeper %s\n", k.LoginName)
 		case handover.StepResetPasswordAgain:
-			fmt.Fprintf(out, "  At their own box: redhen account password %s --reset\n", k.Login)
+			fmt.Fprintf(out, "  At their own box: redhen account password %s --reset\n", k.LoginName)
 		}
 	}
-	for _, m := range s.Transfers {
+	for _, m := range s.PendingTransfers {
 		fmt.Fprintf(out, "\n%s  %s\n  %s\n", m.ID, m.Heading(tr, ""), m.DescribeProgress(tr, "", time.Now()))
 	}
 	if old := s.DescribeOutdatedBoxes(tr); old != "" {

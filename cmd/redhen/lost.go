@@ -29,7 +29,7 @@ func (a *app) declareLostCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			g.Box = args[0]
+			g.BoxNameOrID = args[0]
 			return a.declareLost(cmd.Context(), g)
 		},
 	}
@@ -38,7 +38,7 @@ func (a *app) declareLostCommand() *cobra.Command {
 }
 
 func addDeclareLostFlags(cmd *cobra.Command, g *api.DeclareLostRequest) {
-	cmd.Flags().StringVar(&g.Keeper, "keeper", "", "login name of the keeper who signs")
+	cmd.Flags().StringVar(&g.KeeperLogin, "keeper", "", "login name of the keeper who signs")
 	cmd.Flags().StringVar(&g.TypedHouseName, "confirm", "", "name of that box's house, as confirmation (default: ask)")
 	cmd.Flags().BoolVar(&g.IsStolen, "stolen", false, "the box was stolen or is in the wrong hands; never admit it again")
 }
@@ -52,7 +52,7 @@ func (a *app) replaceCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			g.Box, g.ReplacementBox = args[0], args[1]
+			g.BoxNameOrID, g.ReplacementBox = args[0], args[1]
 			return a.declareLost(cmd.Context(), g)
 		},
 	}
@@ -61,11 +61,11 @@ func (a *app) replaceCommand() *cobra.Command {
 }
 
 func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err error) {
-	g.Keeper = account.NormalizeLoginName(g.Keeper)
+	g.KeeperLogin = account.NormalizeLoginName(g.KeeperLogin)
 	if g.TypedHouseName, err = a.confirmLostBox(ctx, g); err != nil {
 		return err
 	}
-	if g.Password, err = a.readPassword("Password of " + g.Keeper); err != nil {
+	if g.Password, err = a.readPassword("Password of " + g.KeeperLogin); err != nil {
 		return err
 	}
 	result, err := a.apiClient().DeclareLost(ctx, g)
@@ -78,17 +78,17 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 	case result.SignaturesNeeded > 1:
 		return a.printSuccess("Noted. %d more keepers have to say the same before it counts.", result.SignaturesNeeded)
 	case g.IsStolen:
-		return a.printSuccess("%s is shut out of the circle for good. redhen status tells what whoever has it can do, and what is left to do.", g.Box)
+		return a.printSuccess("%s is shut out of the circle for good. redhen status tells what whoever has it can do, and what is left to do.", g.BoxNameOrID)
 	case g.ReplacementBox != "":
-		return a.printSuccess("%s is out of the circle, and %s takes its place. redhen status tells how far the copies are.", g.Box, g.ReplacementBox)
+		return a.printSuccess("%s is out of the circle, and %s takes its place. redhen status tells how far the copies are.", g.BoxNameOrID, g.ReplacementBox)
 	}
-	return a.printSuccess("%s is out of the circle. redhen status tells how far the new copies are.", g.Box)
+	return a.printSuccess("%s is out of the circle. redhen status tells how far the new copies are.", g.BoxNameOrID)
 }
 
 // confirmLostBox shows what is known about the box and what may be lost with it. It returns the
 // house name that the user typed as confirmation.
 func (a *app) confirmLostBox(ctx context.Context, g api.DeclareLostRequest) (string, error) {
-	preview, err := a.apiClient().PreviewLostBox(ctx, g.Box, g.IsStolen)
+	preview, err := a.apiClient().PreviewLostBox(ctx, g.BoxNameOrID, g.IsStolen)
 	if err != nil {
 		return "", err
 	}
@@ -98,7 +98,7 @@ func (a *app) confirmLostBox(ctx context.Context, g api.DeclareLostRequest) (str
 	}
 	f, ok := a.stdin.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
-		return "", &usageError{fmt.Errorf("--confirm NAME is needed: the name of the house where %s stands", g.Box)}
+		return "", &usageError{fmt.Errorf("--confirm NAME is needed: the name of the house where %s stands", g.BoxNameOrID)}
 	}
 	fmt.Fprintf(a.stderr, "If that is so, type the name of the house: ")
 	line, err := readLine(f)

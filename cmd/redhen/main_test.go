@@ -91,7 +91,7 @@ func scriptWaitForJoinRequest(ts *testscript.TestScript, _ bool, args []string) 
 	retryUntilSuccess(ts, args[1]+" at the door", func(ctx context.Context) error {
 		inv, err := api.NewClient(ts.MkAbs(args[0])).Invites(ctx)
 		for _, w := range inv.PendingBoxes {
-			if w.Box == args[1] {
+			if w.BoxName == args[1] {
 				return nil
 			}
 		}

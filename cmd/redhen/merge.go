@@ -33,11 +33,11 @@ func (a *app) mergeCommand() *cobra.Command {
 			"compare.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			m.Ticket, m.Keeper = strings.Join(args, " "), account.NormalizeLoginName(m.Keeper)
+			m.TicketText, m.KeeperLogin = strings.Join(args, " "), account.NormalizeLoginName(m.KeeperLogin)
 			switch {
-			case m.Ticket != "" && (agree || cancelMerge || approve+reject != ""):
+			case m.TicketText != "" && (agree || cancelMerge || approve+reject != ""):
 				return &usageError{errors.New("a ticket goes with --keeper alone")}
-			case m.Ticket != "":
+			case m.TicketText != "":
 				return a.proposeMerge(ctx, m)
 			case agree:
 				if err := requireFlags(cmd, "keeper"); err != nil {
@@ -54,7 +54,7 @@ func (a *app) mergeCommand() *cobra.Command {
 			return a.printMergeStatus(ctx)
 		},
 	}
-	cmd.Flags().StringVar(&m.Keeper, "keeper", "", "login name of the keeper who signs")
+	cmd.Flags().StringVar(&m.KeeperLogin, "keeper", "", "login name of the keeper who signs")
 	cmd.Flags().BoolVar(&agree, "agree", false, "agree to the merge that another keeper requested")
 	cmd.Flags().BoolVar(&cancelMerge, "off", false, "cancel the merge")
 	cmd.Flags().StringVar(&approve, "approve", "", "accept the waiting circle with this name or ID")
@@ -74,11 +74,11 @@ func (a *app) printSuccessIfOK(err error, text string) error {
 // proposeMerge prints a preview of the merge. If a keeper is named, it also asks the other circle
 // for the merge.
 func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
-	preview, err := a.apiClient().PreviewMerge(ctx, m.Ticket)
+	preview, err := a.apiClient().PreviewMerge(ctx, m.TicketText)
 	if err != nil {
 		return err
 	}
-	if m.Keeper == "" {
+	if m.KeeperLogin == "" {
 		return a.printResult(preview, func(w io.Writer) {
 			printMergePreview(w, preview)
 			fmt.Fprintln(w, "Nothing was changed. To ask to join, add --keeper NAME.")
@@ -100,7 +100,7 @@ func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
 // the merge.
 func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m api.MergeRequest, doneMessage string) (err error) {
 	printMergePreview(a.stderr, preview)
-	if m.Password, err = a.readPassword("Password of " + m.Keeper); err != nil {
+	if m.Password, err = a.readPassword("Password of " + m.KeeperLogin); err != nil {
 		return err
 	}
 	return a.printSuccessIfOK(a.apiClient().SignMerge(ctx, m), doneMessage)

@@ -81,7 +81,7 @@ func (a *app) domainSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.settings.TSIGKeyName, "key-name", "", "TSIG key name for --server")
 	cmd.Flags().StringVar(&f.settings.TSIGAlgorithm, "key-alg", "", "TSIG algorithm for --server (default hmac-sha256)")
 	cmd.Flags().BoolVar(&f.manualDNS, "by-hand", false, "do not update DNS; you maintain the records yourself")
-	cmd.Flags().StringVar(&f.settings.Email, "email", "", "contact email address for the certificate authority")
+	cmd.Flags().StringVar(&f.settings.ACMEContactEmail, "email", "", "contact email address for the certificate authority")
 	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "URL of the certificate authority's ACME directory (default Let's Encrypt)")
 	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "file with the root certificate of a private certificate authority")
 	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of the DNS resolvers that check whether a record is visible (default this machine's)")
@@ -101,13 +101,13 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 	case f.manualDNS && f.settings.NameServer != "":
 		return &usageError{fmt.Errorf("--by-hand and --server: want one of them")}
 	case f.manualDNS:
-		f.settings.Provider = domain.ProviderManual
+		f.settings.DNSProvider = domain.ProviderManual
 	case f.settings.NameServer != "":
-		f.settings.Provider = domain.ProviderRFC2136
+		f.settings.DNSProvider = domain.ProviderRFC2136
 		f.settings.TSIGSecret, err = a.readPassword("Key of " + f.settings.NameServer)
 	default:
-		f.settings.Provider = domain.ProviderDeSEC
-		f.settings.Token, err = a.readPassword("Token of desec.io")
+		f.settings.DNSProvider = domain.ProviderDeSEC
+		f.settings.DesecToken, err = a.readPassword("Token of desec.io")
 	}
 	if err != nil {
 		return err

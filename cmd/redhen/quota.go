@@ -45,7 +45,7 @@ func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (ap
 	if !ok {
 		return api.BoxQuota{}, &usageError{fmt.Errorf("%q is no number of gigabytes, such as 500 or 0.5", args[0])}
 	}
-	return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login, Bytes: &bytes})
+	return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login, LimitBytes: &bytes})
 }
 
 func printQuota(w io.Writer, quota api.BoxQuota) {

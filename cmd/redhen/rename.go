@@ -15,11 +15,11 @@ func (a *app) renameCommand() *cobra.Command {
 		Use: "rename", Short: "Rename this box or its house", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var messages []string
-			if to.House != "" {
-				messages = append(messages, fmt.Sprintf("The house is called %s now.", to.House))
+			if to.HouseName != "" {
+				messages = append(messages, fmt.Sprintf("The house is called %s now.", to.HouseName))
 			}
-			if to.Box != "" {
-				messages = append(messages, fmt.Sprintf("The box is called %s now; its address at home follows.", to.Box))
+			if to.BoxName != "" {
+				messages = append(messages, fmt.Sprintf("The box is called %s now; its address at home follows.", to.BoxName))
 			}
 			if messages == nil {
 				return &usageError{fmt.Errorf("--house NAME or --box NAME is needed")}
@@ -30,7 +30,7 @@ func (a *app) renameCommand() *cobra.Command {
 			return a.printSuccess("%s", strings.Join(messages, " "))
 		},
 	}
-	cmd.Flags().StringVar(&to.House, "house", "", "new name of this box's house")
-	cmd.Flags().StringVar(&to.Box, "box", "", "new name of this box")
+	cmd.Flags().StringVar(&to.HouseName, "house", "", "new name of this box's house")
+	cmd.Flags().StringVar(&to.BoxName, "box", "", "new name of this box")
 	return cmd
 }

@@ -144,18 +144,18 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 		}()
 	}
 	if f.enableUpdates {
-		if cfg.Update = a.selfUpdateConfig(cfg.Logger); cfg.Update != nil && !f.isSupervisedChild {
-			return a.runSupervisor(ctx, cfg.Update.RunningRelease.Number, cfg.Logger)
+		if cfg.UpdateConfig = a.selfUpdateConfig(cfg.Logger); cfg.UpdateConfig != nil && !f.isSupervisedChild {
+			return a.runSupervisor(ctx, cfg.UpdateConfig.RunningRelease.ReleaseNumber, cfg.Logger)
 		}
-	} else if cfg.Update = a.slotUpdateConfig(); cfg.Update != nil && !board.Read(os.DirFS("/")).Clock.KeepsTimeWhileOff(time.Now()) {
-		cfg.Clock = &clocksync.Clock{Set: clock.Set}
+	} else if cfg.UpdateConfig = a.slotUpdateConfig(); cfg.UpdateConfig != nil && !board.Read(os.DirFS("/")).RTC.KeepsTimeWhileOff(time.Now()) {
+		cfg.ClockSync = &clocksync.Clock{SetTime: clock.Set}
 	}
 	if f.manageWifi {
-		cfg.Wifi = newWifiConfig(cfg.Logger)
+		cfg.WifiHardware = newWifiConfig(cfg.Logger)
 	}
 	if f.useScreenAndLED {
 		var release func()
-		cfg.Panel, release = openScreenAndLED(cfg.Logger)
+		cfg.ScreenAndLight, release = openScreenAndLED(cfg.Logger)
 		defer release()
 	}
 	memtrim.SetMemoryLimit()
@@ -178,7 +178,7 @@ func (a *app) serve(ctx context.Context, cfg appliance.Config, f runFlags) error
 	if err != nil && (last == nil || !last.DegradedReason.IsZero()) && !errors.Is(err, update.ErrRestartRequired) {
 		return explainStartError(err, f)
 	}
-	return restartIfUpdated(err, cfg.Update)
+	return restartIfUpdated(err, cfg.UpdateConfig)
 }
 
 // openScreenAndLED takes over this machine's screen and activity LED. The returned function releases them.
@@ -222,11 +222,11 @@ func (a *app) printStartMessage(w io.Writer, b api.BoxInfo) {
 		fmt.Fprintln(w, "This box is a gift that nobody has taken yet. Open its page with the code on the paper that came with it.")
 	}
 	if b.IsClaimed {
-		fmt.Fprintf(w, "This is %s at %s, in the circle %s.\n", b.Name, b.House, b.Circle)
+		fmt.Fprintf(w, "This is %s at %s, in the circle %s.\n", b.Name, b.HouseName, b.CircleName)
 		return
 	}
 	if b.HasLeftCircle {
-		fmt.Fprintf(w, "This box has left the circle %s. On its page it can be used anew; later than 15 minutes from now, or from elsewhere, with the code %s.\n", b.Circle, b.ClaimCode)
+		fmt.Fprintf(w, "This box has left the circle %s. On its page it can be used anew; later than 15 minutes from now, or from elsewhere, with the code %s.\n", b.CircleName, b.ClaimCode)
 		return
 	}
 	if b.HasPrintedClaimCode {

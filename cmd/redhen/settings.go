@@ -17,8 +17,8 @@ import (
 // parsedSettings is the output of "redhen settings": what a box would read from a file on its SD
 // card.
 type parsedSettings struct {
-	Settings string   `json:"settings"` // in the format of redhen.toml
-	Problems []string `json:"problems"`
+	SettingsTOML string   `json:"settings"` // in the format of redhen.toml
+	Problems     []string `json:"problems"`
 }
 
 func (a *app) settingsCommand() *cobra.Command {
@@ -48,7 +48,7 @@ func (a *app) printSettings(file string, showSecrets bool) error {
 		}
 	}
 	passwordNote := map[string]string{}
-	for _, w := range s.Wifi {
+	for _, w := range s.WifiNetworks {
 		passwordNote[w.SSID] = "without a password"
 		if !w.Open() {
 			passwordNote[w.SSID] = "with its password"
@@ -57,10 +57,10 @@ func (a *app) printSettings(file string, showSecrets bool) error {
 	if !showSecrets {
 		s = s.WithoutSecrets()
 	}
-	parsed.Settings = string(bootconfig.EncodeTOML(s))
+	parsed.SettingsTOML = string(bootconfig.EncodeTOML(s))
 	err = a.printResult(parsed, func(w io.Writer) {
-		fmt.Fprint(w, parsed.Settings)
-		for _, n := range s.Wifi {
+		fmt.Fprint(w, parsed.SettingsTOML)
+		for _, n := range s.WifiNetworks {
 			fmt.Fprintf(w, "# It joins the Wi-Fi %q %s.\n", n.SSID, passwordNote[n.SSID])
 		}
 		for _, p := range parsed.Problems {

@@ -147,7 +147,7 @@ func printPublished(w io.Writer, p api.PublishResult, undo bool) {
 	case undo:
 		fmt.Fprintf(w, "%s is as it was before: %s. The same command takes that back.\n", p.Name, size)
 	default:
-		fmt.Fprintf(w, "%s is published: %s, kept in %s.\n", p.Name, size, pluralize(p.Copies, "house"))
+		fmt.Fprintf(w, "%s is published: %s, kept in %s.\n", p.Name, size, pluralize(p.DurableCopyCount, "house"))
 	}
 	if p.RestoredVisitorRecordCount > 0 {
 		fmt.Fprintf(w, "What visitors had entered is back: %s.\n", pluralize(p.RestoredVisitorRecordCount, "record"))

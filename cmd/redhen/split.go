@@ -26,7 +26,7 @@ func (a *app) splitCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			p.LeavingBoxes, p.Keeper = args, account.NormalizeLoginName(p.Keeper)
+			p.LeavingBoxes, p.KeeperLogin = args, account.NormalizeLoginName(p.KeeperLogin)
 			switch ctx := cmd.Context(); {
 			case withdraw:
 				if err := a.apiClient().WithdrawSplit(ctx, p); err != nil {
@@ -43,7 +43,7 @@ func (a *app) splitCommand() *cobra.Command {
 			}
 		},
 	}
-	cmd.Flags().StringVar(&p.Keeper, "keeper", "", "login name of the keeper who signs")
+	cmd.Flags().StringVar(&p.KeeperLogin, "keeper", "", "login name of the keeper who signs")
 	cmd.Flags().BoolVar(&previewOnly, "look", false, "only show what the split would do")
 	cmd.Flags().BoolVar(&copyFirst, "copy", false, "only copy everybody's files to both sides")
 	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw your signature while others have yet to sign")
@@ -62,7 +62,7 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 		return a.printSuccess("%s", previewText)
 	}
 	fmt.Fprintln(a.stderr, previewText)
-	if p.Password, err = a.readPassword("Password of " + p.Keeper); err != nil {
+	if p.Password, err = a.readPassword("Password of " + p.KeeperLogin); err != nil {
 		return err
 	}
 	result, err := a.apiClient().SignSplit(ctx, p)
@@ -93,8 +93,8 @@ func (a *app) refoundCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			request.Name, request.Keeper = args[0], account.NormalizeLoginName(request.Keeper)
-			if request.Password, err = a.readPassword("Password of " + request.Keeper); err != nil {
+			request.Name, request.KeeperLogin = args[0], account.NormalizeLoginName(request.KeeperLogin)
+			if request.Password, err = a.readPassword("Password of " + request.KeeperLogin); err != nil {
 				return err
 			}
 			got, err := a.apiClient().RecreateCircle(cmd.Context(), request)
@@ -102,12 +102,12 @@ func (a *app) refoundCommand() *cobra.Command {
 			case err != nil:
 				return err
 			case got.JoinsExistingCircle:
-				return a.printSuccess("%s was begun already, for this box too. It starts again, and goes on there.", got.Circle)
+				return a.printSuccess("%s was begun already, for this box too. It starts again, and goes on there.", got.CircleName)
 			}
-			return a.printSuccess("%s has begun, with all that was here.", got.Circle)
+			return a.printSuccess("%s has begun, with all that was here.", got.CircleName)
 		},
 	}
-	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of this box's keeper")
+	cmd.Flags().StringVar(&request.KeeperLogin, "keeper", "", "login name of this box's keeper")
 	cmd.Flags().BoolVar(&request.ExcludeOtherBoxes, "alone", false, "leave out the boxes that were split off together with this one")
 	return cmd
 }

@@ -28,7 +28,7 @@ func (a *app) selfUpdateConfig(log *slog.Logger) *update.Config {
 		log.Warn("updates are disabled on this box", "err", err)
 		return nil
 	}
-	return &update.Config{InstallTarget: selfupdate.NewReleaseDir(a.stateDir, s.Number), RunningRelease: s.ReleaseInfo, TrustedKeys: s.TrustedKeys}
+	return &update.Config{InstallTarget: selfupdate.NewReleaseDir(a.stateDir, s.ReleaseNumber), RunningRelease: s.ReleaseInfo, TrustedKeys: s.TrustedKeys}
 }
 
 // runSupervisor supervises the box, which runs in a child process. The child is either this
@@ -42,7 +42,7 @@ func (a *app) runSupervisor(ctx context.Context, releaseNumber uint64, log *slog
 		return fmt.Errorf("start the box: %w", err)
 	}
 	return selfupdate.Supervisor{
-		Releases: selfupdate.NewReleaseDir(a.stateDir, releaseNumber), InstalledPath: self, TrialTimeout: layout.DefaultTrialTimeout, Log: log, RunProcess: a.runChild,
+		ReleaseDir: selfupdate.NewReleaseDir(a.stateDir, releaseNumber), InstalledPath: self, TrialTimeout: layout.DefaultTrialTimeout, Log: log, RunProcess: a.runChild,
 	}.Run(ctx)
 }
 

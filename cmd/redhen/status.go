@@ -154,7 +154,7 @@ func printFaults(w io.Writer, faults []status.Fault) {
 // of the advice.
 func formatFaultLines(f status.Fault) []string {
 	lines := []string{f.Description}
-	for _, part := range [][2]string{{"Is anything lost?", f.DataLossText}, {"What heals by itself:", f.SelfHealingText}, {"The one thing to do:", f.Action}, {"Who can help:", f.WhoCanHelpText}} {
+	for _, part := range [][2]string{{"Is anything lost?", f.DataLossText}, {"What heals by itself:", f.SelfHealingText}, {"The one thing to do:", f.SuggestedAction}, {"Who can help:", f.WhoCanHelpText}} {
 		if part[1] != "" {
 			lines = append(lines, "  "+part[0]+" "+part[1])
 		}

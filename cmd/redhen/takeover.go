@@ -32,16 +32,16 @@ func (a *app) takeoverCommand() *cobra.Command {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
-			request.LostHouses, request.Keeper = args, account.NormalizeLoginName(request.Keeper)
+			request.LostHouses, request.KeeperLogin = args, account.NormalizeLoginName(request.KeeperLogin)
 			err := a.printTakeoverPreview(cmd.Context(), args)
 			if err != nil {
 				return err
 			}
-			if request.Password, err = a.readPassword("Password of " + request.Keeper); err != nil {
+			if request.Password, err = a.readPassword("Password of " + request.KeeperLogin); err != nil {
 				return err
 			}
 			if houseToKeep != "" {
-				if err := a.apiClient().ChooseSide(cmd.Context(), api.ChooseSideRequest{House: houseToKeep, Keeper: request.Keeper, Password: request.Password}); err != nil {
+				if err := a.apiClient().ChooseSide(cmd.Context(), api.ChooseSideRequest{HouseName: houseToKeep, KeeperLogin: request.KeeperLogin, Password: request.Password}); err != nil {
 					return err
 				}
 				return a.printSuccess("The side of %s goes on for both. What the other one wrote comes along as soon as they are in reach of each other; redhen status tells how far it is.", houseToKeep)
@@ -52,7 +52,7 @@ func (a *app) takeoverCommand() *cobra.Command {
 			return a.printSuccess("The circle goes on without %s. Everything that is kept here stays; one more house would make it safe again: redhen invite box.", strings.Join(args, " and "))
 		},
 	}
-	cmd.Flags().StringVar(&request.Keeper, "keeper", "", "login name of the keeper of this box; for --keep, of either side")
+	cmd.Flags().StringVar(&request.KeeperLogin, "keeper", "", "login name of the keeper of this box; for --keep, of either side")
 	cmd.Flags().StringVar(&houseToKeep, "keep", "", "after both sides took over: a house of the side that continues")
 	return cmd
 }

@@ -22,7 +22,7 @@ func addVersionFlag(cmd *cobra.Command) {
 func versionText() string {
 	release := "development build"
 	if stamp, err := selfupdate.ReadStamp(selfupdate.SelfExePath); err == nil {
-		release = stamp.Release
+		release = stamp.ReleaseName
 	}
 	return fmt.Sprintf("redhen %s (format level %d)", release, layout.FormatLevel)
 }

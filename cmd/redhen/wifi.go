@@ -23,10 +23,10 @@ const (
 // newWifiConfig returns the Wi-Fi support that is available on this machine.
 func newWifiConfig(log *slog.Logger) *wifisetup.Hardware {
 	w := &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) {
-		return wifi.OpenRadio(wifi.SupplicantConfig{Program: supplicantPath, Dir: wifiRuntimeDir}, log)
+		return wifi.OpenRadio(wifi.SupplicantConfig{ProgramPath: supplicantPath, Dir: wifiRuntimeDir}, log)
 	}}
 	w.WatchUSBSticks = func(ctx context.Context, onMount func(string)) error {
-		return usbwatch.Watch(ctx, usbwatch.Config{Root: os.DirFS("/"), OnMount: onMount, MountPartition: usbwatch.MountFAT(usbwatch.MountDir), MountDir: usbwatch.MountDir, Logger: log})
+		return usbwatch.Watch(ctx, usbwatch.Config{RootFS: os.DirFS("/"), OnMount: onMount, MountPartition: usbwatch.MountFAT(usbwatch.MountDir), MountDir: usbwatch.MountDir, Logger: log})
 	}
 	if fileExists(dhcpClientPath) {
 		w.NewDHCPClient = func(iface string) func(context.Context) error { return wifi.NewDHCPRunner(dhcpClientPath, iface, log) }

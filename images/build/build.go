@@ -56,25 +56,25 @@ type Config struct {
 	MinimalImage bool
 	// ExtraKernelArgs is appended to the kernel command lines.
 	ExtraKernelArgs string
-	Log             io.Writer // nil discards the log
+	LogWriter       io.Writer // nil discards the log
 }
 
 // releaseTime returns the timestamp that every file gets.
 func (c *Config) releaseTime() time.Time { return time.Unix(int64(c.ReleaseNumber), 0).UTC() }
 
-// validate checks the configuration and fills in its defaults.
-func (c *Config) validate(ctx context.Context) error {
+// validateAndSetDefaults checks the configuration and fills in its defaults.
+func (c *Config) validateAndSetDefaults(ctx context.Context) error {
 	if err := c.Board.Validate(); err != nil {
 		return err
 	}
 	if c.ModuleDir == "" || c.OutputDir == "" {
 		return errors.New("build: module directory or output directory is missing")
 	}
-	if c.Log == nil {
-		c.Log = io.Discard
+	if c.LogWriter == nil {
+		c.LogWriter = io.Discard
 	}
 	if c.DebianPackages == nil {
-		c.DebianPackages = &debian.PackageStore{Log: c.Log}
+		c.DebianPackages = &debian.PackageStore{LogWriter: c.LogWriter}
 	}
 	if len(c.trustedKeys()) > layout.MaxTrustedKeys {
 		return fmt.Errorf("build: more than %d keys are trusted", layout.MaxTrustedKeys)
@@ -121,13 +121,13 @@ func (c *Config) trustedKeys() (keys []ed25519.PublicKey) {
 
 // imageMetadata returns the metadata that is stored in the image.
 func (c *Config) imageMetadata() layout.ReleaseInfo {
-	return layout.ReleaseInfo{Board: c.Board, Release: c.ReleaseName, Number: c.ReleaseNumber, FormatLevel: layout.FormatLevel}
+	return layout.ReleaseInfo{Board: c.Board, ReleaseName: c.ReleaseName, ReleaseNumber: c.ReleaseNumber, FormatLevel: layout.FormatLevel}
 }
 
 // CreateRootTree has gokrazy build the root file system for c.Board and unpacks it at dir, which
 // must not exist yet. It then adds the files from Debian's packages.
 func CreateRootTree(ctx context.Context, c Config, dir string) error {
-	if err := c.validate(ctx); err != nil {
+	if err := c.validateAndSetDefaults(ctx); err != nil {
 		return err
 	}
 	packed := dir + ".gok"
@@ -139,10 +139,10 @@ func CreateRootTree(ctx context.Context, c Config, dir string) error {
 	gok := exec.CommandContext(ctx, "go", "run", "github.com/gokrazy/tools/cmd/gok",
 		"--parent_dir", "images", "-i", string(c.Board), "overwrite", "--root", packed)
 	gok.Dir = c.ModuleDir
-	if err := runCommand(gok, c.Log); err != nil {
+	if err := runCommand(gok, c.LogWriter); err != nil {
 		return fmt.Errorf("gok: %w", err)
 	}
-	if err := runCommand(exec.CommandContext(ctx, "unsquashfs", "-quiet", "-no-progress", "-no-xattrs", "-dest", dir, packed), c.Log); err != nil {
+	if err := runCommand(exec.CommandContext(ctx, "unsquashfs", "-quiet", "-no-progress", "-no-xattrs", "-dest", dir, packed), c.LogWriter); err != nil {
 		return err
 	}
 	if err := makeDirsWritable(dir); err != nil || c.MinimalImage {
@@ -180,7 +180,7 @@ func lastLines(s string) string {
 // PackRootFS adds the image metadata to tree and packs it into the squashfs file at the path
 // packed. It modifies tree.
 func PackRootFS(ctx context.Context, c Config, tree, packed string) error {
-	if err := c.validate(ctx); err != nil {
+	if err := c.validateAndSetDefaults(ctx); err != nil {
 		return err
 	}
 	if err := finalizeRootTree(&c, tree); err != nil {
@@ -194,7 +194,7 @@ func PackRootFS(ctx context.Context, c Config, tree, packed string) error {
 		cmd.Args = append(cmd.Args, "-noI", "-noD", "-noF")
 	}
 	cmd.Env = withoutEnvVar(os.Environ(), "SOURCE_DATE_EPOCH") // it conflicts with the time flags above
-	return runCommand(cmd, c.Log)
+	return runCommand(cmd, c.LogWriter)
 }
 
 func withoutEnvVar(env []string, name string) (rest []string) {

@@ -69,7 +69,7 @@ func TestPackRootFS_EmbedsMetadata(t *testing.T) {
 	c, tree := newTestConfig(t, layout.AMD64)
 	packed := mustPackRootFS(t, c, tree)
 	about, err := layout.ReadReleaseInfo(os.DirFS(tree))
-	if want := (layout.ReleaseInfo{Board: layout.AMD64, Release: "0.2", Number: 1_800_000_000, FormatLevel: layout.FormatLevel}); err != nil || about != want {
+	if want := (layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: "0.2", ReleaseNumber: 1_800_000_000, FormatLevel: layout.FormatLevel}); err != nil || about != want {
 		t.Errorf("got %+v, %v; want %+v", about, err, want)
 	}
 	s, err := selfupdate.ExtractExecutable(packed, BinaryPath(c.OutputDir, c.Board))
@@ -112,7 +112,7 @@ func TestFinalizeRootTree_WritesTrustedKeys(t *testing.T) {
 	for i := range layout.MaxTrustedKeys {
 		c.ExtraTrustedKeys = append(c.ExtraTrustedKeys, ed25519.PublicKey(fmt.Sprintf("%032d", i)))
 	}
-	if err := c.validate(t.Context()); err == nil {
+	if err := c.validateAndSetDefaults(t.Context()); err == nil {
 		t.Error("it trusts more than boxes can read")
 	}
 }

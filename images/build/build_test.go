@@ -16,7 +16,7 @@ func TestConfig_RejectsInvalidValues(t *testing.T) {
 		"no commit": {Board: layout.AMD64, ModuleDir: t.TempDir(), OutputDir: "."},
 		"no time":   {Board: layout.AMD64, ModuleDir: ".", OutputDir: ".", ReleaseName: "x", ReleaseNumber: 2},
 	} {
-		if err := c.validate(t.Context()); err == nil {
+		if err := c.validateAndSetDefaults(t.Context()); err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}

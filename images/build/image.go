@@ -69,7 +69,7 @@ func (l Artifact) String() string {
 // image, the standalone binary, the checksums and, for the Raspberry Pi, the manifest for Raspberry
 // Pi Imager.
 func BuildArtifacts(ctx context.Context, c Config) (Result, error) {
-	if err := c.validate(ctx); err != nil {
+	if err := c.validateAndSetDefaults(ctx); err != nil {
 		return Result{}, err
 	}
 	if err := os.MkdirAll(c.OutputDir, 0o755); err != nil {
@@ -150,7 +150,7 @@ func (r *Result) addBootPartitionArtifact(image string) error {
 // partition and, if c has a signing key, a signature. The root file system is copied from the file
 // root into the first of the two A/B root partitions.
 func WriteImage(ctx context.Context, c Config, root, to string) error {
-	if err := c.validate(ctx); err != nil {
+	if err := c.validateAndSetDefaults(ctx); err != nil {
 		return err
 	}
 	bootFiles, err := bootPartitionFiles(ctx, &c)
@@ -190,7 +190,7 @@ func WriteImage(ctx context.Context, c Config, root, to string) error {
 // WriteUpdate writes an update file to the path to. The update contains the boot files and the
 // packed root file system, which is read from the file root.
 func WriteUpdate(ctx context.Context, c Config, root, to string) error {
-	if err := c.validate(ctx); err != nil {
+	if err := c.validateAndSetDefaults(ctx); err != nil {
 		return err
 	}
 	inSlot, err := slotBootFiles(ctx, &c)
@@ -201,7 +201,7 @@ func WriteUpdate(ctx context.Context, c Config, root, to string) error {
 	if err != nil {
 		return err
 	}
-	h := bundle.Header{Board: c.Board, Release: c.ReleaseName, Number: c.ReleaseNumber, Level: layout.FormatLevel, Cmdlines: kernelCmdlines(&c),
+	h := bundle.Header{Board: c.Board, ReleaseName: c.ReleaseName, ReleaseNumber: c.ReleaseNumber, MaxFormatLevel: layout.FormatLevel, Cmdlines: kernelCmdlines(&c),
 		Files: []bundle.File{{Name: bundle.RootFileName, Size: size, SHA256: s}}}
 	for _, name := range slices.Sorted(maps.Keys(inSlot)) {
 		b := inSlot[name]
@@ -225,7 +225,7 @@ func WriteUpdate(ctx context.Context, c Config, root, to string) error {
 // output independent of the number of CPUs.
 func compressImage(ctx context.Context, c *Config, to string) error {
 	os.Remove(to)
-	return runCommand(exec.CommandContext(ctx, "xz", "--keep", "--threads=2", "--block-size=64MiB", "-1", c.outputPath(".img")), c.Log)
+	return runCommand(exec.CommandContext(ctx, "xz", "--keep", "--threads=2", "--block-size=64MiB", "-1", c.outputPath(".img")), c.LogWriter)
 }
 
 // writeChecksums writes a checksum file in the format that sha256sum -c reads.
@@ -249,7 +249,7 @@ func (c *Config) writeImagerManifest(artifacts []Artifact) error {
 	if err != nil {
 		return err
 	}
-	img := imager.ImageInfo{Version: c.ReleaseName, URL: at, Released: c.releaseTime()}
+	img := imager.ImageInfo{Version: c.ReleaseName, URL: at, ReleasedAt: c.releaseTime()}
 	for _, l := range artifacts {
 		switch filepath.Ext(l.Name) {
 		case ".img":

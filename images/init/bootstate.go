@@ -12,7 +12,7 @@ import (
 
 // bootState holds what init has found out about the box during boot.
 type bootState struct {
-	root              fs.FS              // the file system, rooted at /
+	rootFS            fs.FS              // the file system, rooted at /
 	faults            []layout.BootFault // non-fatal faults, for redhen to report
 	fatalMessages     []string           // messages that tell the user why redhen cannot run
 	missingDiskGUID   string             // GUID of the missing data disk, if any
@@ -45,7 +45,7 @@ func (s *bootState) writeFaultsFile() {
 
 // releaseDescription returns a description of the running release, for gokrazy's log.
 func (s *bootState) releaseDescription() string {
-	b, err := layout.ReadSmallFile(s.root, strings.TrimPrefix(layout.ReleaseInfoDir, "/")+"/"+layout.ReleaseInfoFile)
+	b, err := layout.ReadSmallFile(s.rootFS, strings.TrimPrefix(layout.ReleaseInfoDir, "/")+"/"+layout.ReleaseInfoFile)
 	if err != nil {
 		return "unknown"
 	}
@@ -54,7 +54,7 @@ func (s *bootState) releaseDescription() string {
 
 // cmdline returns the kernel command line.
 func (s *bootState) cmdline() string {
-	b, err := fs.ReadFile(s.root, "proc/cmdline")
+	b, err := fs.ReadFile(s.rootFS, "proc/cmdline")
 	if err != nil {
 		log.Print(err)
 	}
@@ -80,7 +80,7 @@ func mountKernelFilesystems() {
 // mountBootPartition mounts the FAT boot partition, from which settings are read and to which
 // updates are written. A box can run without it.
 func (s *bootState) mountBootPartition() {
-	names, err := layout.FindBootDisk(s.root)
+	names, err := layout.FindBootDisk(s.rootFS)
 	if err != nil {
 		return // prepareDataPartition has already reported this error
 	}

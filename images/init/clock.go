@@ -30,11 +30,11 @@ func (s *bootState) restoreClock() {
 	if err := consumeShutdownTime(ntpShutdownTimeFile, lastKnownTimeFile); err != nil {
 		log.Printf("take the time of the last shutdown: %v", err)
 	}
-	info, err := layout.ReadReleaseInfo(s.root)
+	info, err := layout.ReadReleaseInfo(s.rootFS)
 	if err != nil {
 		log.Print(err)
 	}
-	then, isBehind := lastKnownTime(time.Now(), time.Unix(int64(info.Number), 0), lastKnownTimeFile)
+	then, isBehind := lastKnownTime(time.Now(), time.Unix(int64(info.ReleaseNumber), 0), lastKnownTimeFile)
 	if !isBehind {
 		return
 	}

@@ -116,7 +116,7 @@ func (s *bootState) checkDiskFilesystem(part string, o datadisk.DiskAssignment) 
 // the last error.
 func (s *bootState) waitForDisk(part string, timeout time.Duration) (device string, err error) {
 	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Second) {
-		if device, err = datadisk.FindPartition(s.root, "/dev", part); err == nil || time.Now().After(deadline) {
+		if device, err = datadisk.FindPartition(s.rootFS, "/dev", part); err == nil || time.Now().After(deadline) {
 			return device, err
 		}
 	}

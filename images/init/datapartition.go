@@ -29,7 +29,7 @@ func (s *bootState) prepareDataPartition() {
 // formatDataPartitionIfFresh grows and formats the data partition of a fresh card and returns its size in
 // bytes. It returns 0 if the partition already has a file system.
 func (s *bootState) formatDataPartitionIfFresh() (formattedSize int64, err error) {
-	names, err := layout.FindBootDisk(s.root)
+	names, err := layout.FindBootDisk(s.rootFS)
 	if err != nil {
 		return 0, err
 	}
@@ -115,7 +115,7 @@ func (s *bootState) checkDataMount() {
 	if err != nil {
 		log.Print(err)
 	}
-	names, _ := layout.FindBootDisk(s.root) // prepareDataPartition already found the disk
+	names, _ := layout.FindBootDisk(s.rootFS) // prepareDataPartition already found the disk
 	if !isMountedWritable(string(b), names.Partition(layout.DataPartition), layout.DataDir) {
 		s.recordFatal("The part of the card for data cannot be written to. Nothing on it was changed. The card may be locked or worn out; what friends keep is safe, and a new card takes this one's place.")
 		return

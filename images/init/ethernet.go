@@ -15,7 +15,7 @@ import (
 // to this process with a signal, which would terminate the process if it arrived before that call.
 func (s *bootState) manageEthernet() {
 	ethernet.ManagePorts(context.Background(), ethernet.Config{
-		Root: s.root, BringPortUp: ethernet.BringPortUp, Logger: slog.Default(),
+		RootFS: s.rootFS, BringPortUp: ethernet.BringPortUp, Logger: slog.Default(),
 		RunDHCP: func(ctx context.Context, port string, rank ifaddr.RoutePriority) error {
 			return ifaddr.RunDHCP(ctx, nil, gokrazyBinDir+"dhcp", port, rank)
 		},

@@ -21,7 +21,7 @@ const sysBlockDir = "/sys/block"
 // last. That could be a card that this box has written for someone else and that is still in the
 // reader.
 func (s *bootState) withOtherDisksHidden(boot func() error) error {
-	names, err := layout.FindBootDisk(s.root)
+	names, err := layout.FindBootDisk(s.rootFS)
 	if err == nil {
 		err = hideDisksExcept(path.Base(names.Disk))
 	}

@@ -30,7 +30,7 @@ func TestIsMountedWritable(t *testing.T) {
 }
 
 func TestStatus_FatalErrorOnPageAndScreen(t *testing.T) {
-	s := &bootState{root: fstest.MapFS{}}
+	s := &bootState{rootFS: fstest.MapFS{}}
 	s.recordFatal("The card is <worn> out (%v).", os.ErrPermission)
 	w := httptest.NewRecorder()
 	s.statusHandler().ServeHTTP(w, httptest.NewRequest("GET", "/anything", nil))
@@ -43,11 +43,11 @@ func TestStatus_FatalErrorOnPageAndScreen(t *testing.T) {
 }
 
 func TestRunningSlot_ReadsKernelCmdline(t *testing.T) {
-	s := &bootState{root: fstest.MapFS{"proc/cmdline": {Data: []byte(layout.Cmdline(layout.ARM64, layout.SlotB) + "\n")}}}
+	s := &bootState{rootFS: fstest.MapFS{"proc/cmdline": {Data: []byte(layout.Cmdline(layout.ARM64, layout.SlotB) + "\n")}}}
 	if got := s.runningSlot(); got != layout.SlotB {
 		t.Errorf("slot %q", got)
 	}
-	if got := (&bootState{root: fstest.MapFS{}}).runningSlot(); got != "" {
+	if got := (&bootState{rootFS: fstest.MapFS{}}).runningSlot(); got != "" {
 		t.Errorf("slot %q without a command line", got)
 	}
 }

@@ -39,7 +39,7 @@ func main() {
 	log.SetPrefix("redhen init: ")
 	begin := time.Now()
 	mountKernelFilesystems()
-	s := &bootState{root: os.DirFS("/")}
+	s := &bootState{rootFS: os.DirFS("/")}
 	s.prepareDataPartition()
 	if err := s.withOtherDisksHidden(func() error { return gokrazy.Boot(s.releaseDescription()) }); err != nil {
 		s.recordFault(layout.BootFault{Code: layout.FaultSetupFailed, Detail: err.Error()})

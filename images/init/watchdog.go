@@ -113,7 +113,7 @@ func isResponding(url string, timeout time.Duration) bool {
 // restarted redhen can report the hang.
 func (s *bootState) killRedhen() {
 	log.Print("redhen does not answer; it is started again")
-	err := errors.Join(writeFileWithDir(layout.HangMarkerPath, layout.EncodeHangMarker(time.Now())), killProcessGroup(s.root, redhenPath))
+	err := errors.Join(writeFileWithDir(layout.HangMarkerPath, layout.EncodeHangMarker(time.Now())), killProcessGroup(s.rootFS, redhenPath))
 	if err != nil {
 		log.Printf("end redhen: %v", err)
 	}

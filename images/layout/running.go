@@ -12,10 +12,10 @@ import (
 // ReleaseInfo describes the release that an image contains. It is stored as ReleaseInfoFile in
 // ReleaseInfoDir.
 type ReleaseInfo struct {
-	Board       Board  `json:"board"`
-	Release     string `json:"release"` // human-readable name
-	Number      uint64 `json:"number"`  // increases with each release
-	FormatLevel uint64 `json:"level"`   // highest version of the stored and network formats that the release supports
+	Board         Board  `json:"board"`
+	ReleaseName   string `json:"release"` // human-readable name
+	ReleaseNumber uint64 `json:"number"`  // increases with each release
+	FormatLevel   uint64 `json:"level"`   // highest version of the stored and network formats that the release supports
 }
 
 // Names of the files in ReleaseInfoDir.

@@ -33,7 +33,7 @@ func TestFlash_CardBootsWithSettings(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "It was read back and is right") || !strings.Contains(string(out), "reading back: 100 %") {
 		t.Fatalf("flash: %v\n%s", err, out)
 	}
-	if s := readCardSettings(t, disk); s.HouseName != "Mill Lane" || len(s.Wifi) != 1 || s.Wifi[0].Passphrase != "cluck cluck" {
+	if s := readCardSettings(t, disk); s.HouseName != "Mill Lane" || len(s.WifiNetworks) != 1 || s.WifiNetworks[0].Passphrase != "cluck cluck" {
 		t.Errorf("settings on the card: %+v", s)
 	}
 	if !bootPartitionContains(t, disk, "cluck cluck") {

@@ -103,11 +103,11 @@ func parseGiftCode(paper string) string {
 func writeGiftSettings(t *testing.T, disk string, settings []byte) {
 	t.Helper()
 	s, problems := bootconfig.ParseRedhenTOML(settings)
-	invite, err := ticket.Parse(string(s.Ticket))
+	invite, err := ticket.Parse(string(s.JoinTicket))
 	if err != nil || len(problems) > 0 {
 		t.Fatalf("settings of the gift: %v, %v", problems, err)
 	}
-	s.InviterRoutes = append(s.InviterRoutes, bootconfig.Route{Box: invite.Inviter, Addr: peerGuestAddr})
+	s.InviterRoutes = append(s.InviterRoutes, bootconfig.InviterRoute{Box: invite.InviterID, Addr: peerGuestAddr})
 	editBootPartition(t, disk, func(f *card.FATPartition) error { return f.WriteFile(layout.SettingsFile, bootconfig.EncodeTOML(s)) })
 }
 

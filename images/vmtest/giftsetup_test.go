@@ -40,7 +40,7 @@ func TestGift_NeedsOnlyToBePluggedIn(t *testing.T) {
 	code := anna.writeGiftToStick("Hill Farm", "clara")
 	runMonitorCommands(t, mill, "device_del reader")
 	// Boot through the boot loader, with the command line that the giver's box wrote.
-	hill := startMachine(t, Config{Board: layout.AMD64, DiskImagePath: stick, Dir: t.TempDir(), House: houses[2], MemoryMiB: 512, ExtraArgs: unsetClockArgs})
+	hill := startMachine(t, Config{Board: layout.AMD64, DiskImagePath: stick, Dir: t.TempDir(), HouseNetwork: houses[2], MemoryMiB: 512, ExtraArgs: unsetClockArgs})
 	waitForPage(t, hill, "/receive", "Hill Farm")
 	waitForClockSync(t, hill)
 	photo := newUser(t, hill, "clara", "seven warm eggs").claimGiftInBrowser(code)

@@ -49,7 +49,7 @@ func newHouses(t *testing.T, n int) (houses []*House) {
 func startInHouse(t *testing.T, h *House, disk string, extra ...string) *Machine {
 	t.Helper()
 	return startMachine(t, Config{
-		Board: layout.AMD64, DiskImagePath: disk, Dir: t.TempDir(), House: h, MemoryMiB: 512,
+		Board: layout.AMD64, DiskImagePath: disk, Dir: t.TempDir(), HouseNetwork: h, MemoryMiB: 512,
 		DirectBoot: true, ExtraCmdline: layout.VoterPromotionDelayArg(2 * time.Second), ExtraArgs: extra,
 	})
 }

@@ -33,7 +33,7 @@ func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
 	putFile(t, imageBox, "before.txt", "written before there was a second house")
 
 	installedBox := startMachine(t, Config{
-		Board: layout.AMD64, DiskImagePath: disk, Dir: extractImageKernel(t), House: weir, DirectBoot: true,
+		Board: layout.AMD64, DiskImagePath: disk, Dir: extractImageKernel(t), HouseNetwork: weir, DirectBoot: true,
 		ExtraCmdline: "root=/dev/vda rootfstype=ext4 rw init=/lib/systemd/systemd net.ifnames=0",
 	})
 	waitForPage(t, installedBox, "/", "Hello")

@@ -103,7 +103,7 @@ func (u updateFixture) writeKeyFile(kind string, der []byte) (path string) {
 // files.
 func (u updateFixture) buildStubUpdate(b layout.Board, number uint64, key ed25519.PrivateKey) []byte {
 	u.t.Helper()
-	h := bundle.Header{Board: b, Release: "small", Number: number, Level: layout.FormatLevel}
+	h := bundle.Header{Board: b, ReleaseName: "small", ReleaseNumber: number, MaxFormatLevel: layout.FormatLevel}
 	for _, name := range []string{bundle.RootFileName, bundle.BootFilePrefix + layout.KernelFile} {
 		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(name)), SHA256: sha256.Sum256([]byte(name))})
 	}

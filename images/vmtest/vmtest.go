@@ -31,7 +31,7 @@ type Config struct {
 	ReadOnlyDisk  bool     // makes the disk read-only
 	MemoryMiB     int      // in MiB; 0 means 1024
 	Dir           string   // existing directory for the console log and similar files
-	House         *House   // network to join; if nil, only the machine's web pages are reachable
+	HouseNetwork  *House   // network to join; if nil, only the machine's web pages are reachable
 	HostPeerAddr  string   // host:port of a box on the host; a VM without a House reaches it at peerGuestAddr
 	ExtraArgs     []string // additional QEMU arguments
 	ExtraCmdline  string   // additional kernel parameters; requires DirectBoot
@@ -110,8 +110,8 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 		"-serial", "file:"+m.consolePath(), "-netdev", netdev, "-monitor", "unix:"+m.monitorSocketPath()+",server,nowait")
 	args = append(append([]string{qemuBinary(c.Board)}, args...), c.ExtraArgs...)
 	m.cmd = exec.CommandContext(ctx, args[0], args[1:]...)
-	if c.House != nil {
-		m.cmd = c.House.Command(ctx, args...) // "ip netns exec" replaces itself with QEMU
+	if c.HouseNetwork != nil {
+		m.cmd = c.HouseNetwork.Command(ctx, args...) // "ip netns exec" replaces itself with QEMU
 	}
 	var stderr bytes.Buffer
 	m.cmd.Stderr = &stderr
@@ -130,9 +130,9 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 // setUpNetwork chooses the host port for the machine's web pages and returns the value of QEMU's
 // -netdev option.
 func (m *Machine) setUpNetwork() (netdev string, err error) {
-	if m.House != nil {
-		m.httpPort, err = m.House.startHTTPProxy()
-		return m.House.netdevArg(), err
+	if m.HouseNetwork != nil {
+		m.httpPort, err = m.HouseNetwork.startHTTPProxy()
+		return m.HouseNetwork.netdevArg(), err
 	}
 	m.httpPort, err = freePort()
 	netdev = fmt.Sprintf("user,id=net,restrict=on,hostfwd=tcp:127.0.0.1:%d-:80", m.httpPort)

@@ -93,9 +93,9 @@ func writeInPlace(path string, content []byte) error {
 // and returns the names of those that it had to repair. It continues after an error. No state file
 // may be written while it runs.
 func RepairStateFiles(dir string) (repaired []string, err error) {
-	for _, k := range statedir.Kinds() {
+	for _, k := range statedir.FileKinds() {
 		for _, name := range stateFileNames(dir, k) {
-			changed, repairErr := repairFile(filepath.Join(dir, name), k.Backup)
+			changed, repairErr := repairFile(filepath.Join(dir, name), k.BackupPolicy)
 			if repairErr != nil {
 				err = errors.Join(err, fmt.Errorf("repair state file: %w", repairErr))
 			} else if changed {
@@ -108,12 +108,12 @@ func RepairStateFiles(dir string) (repaired []string, err error) {
 
 // stateFileNames returns the names of the state files of kind k in dir that RepairStateFiles must
 // compare with their backup copies. The files do not necessarily exist.
-func stateFileNames(dir string, k statedir.Kind) (names []string) {
-	switch k.Backup {
+func stateFileNames(dir string, k statedir.FileKind) (names []string) {
+	switch k.BackupPolicy {
 	case statedir.BackedUpPermanent:
-		return []string{k.Pattern}
+		return []string{k.PathPattern}
 	case statedir.BackedUpRemovable:
-		backups, _ := fs.Glob(os.DirFS(dir), backupPath(k.Pattern)) // Glob fails only for invalid patterns
+		backups, _ := fs.Glob(os.DirFS(dir), backupPath(k.PathPattern)) // Glob fails only for invalid patterns
 		for _, backup := range backups {
 			names = append(names, strings.TrimSuffix(backup, statedir.SuffixNew))
 		}

@@ -19,11 +19,11 @@ func cmdlineCountry(b []byte) string {
 // readCmdlineCountry takes the country from the kernel command line if no other file has set one.
 func (im *importer) readCmdlineCountry() {
 	name := im.cmdlineFileName()
-	if name == "" || im.result.Settings.Country != "" {
+	if name == "" || im.result.Settings.WifiCountry != "" {
 		return
 	}
-	if b, _, err := readCardFile(im.card, name); err == nil {
-		im.result.Settings.Country = cmdlineCountry(b)
+	if b, _, err := readCardFile(im.cardVolume, name); err == nil {
+		im.result.Settings.WifiCountry = cmdlineCountry(b)
 	}
 }
 
@@ -36,17 +36,17 @@ func (im *importer) restoreCmdlineNewline() {
 	if name == "" {
 		return
 	}
-	b, size, err := readCardFile(im.card, name)
+	b, size, err := readCardFile(im.cardVolume, name)
 	if err != nil || size == 0 || size > MaxFileSize || bytes.HasSuffix(b, []byte("\n")) {
 		return
 	}
-	h, err := im.card.Open(name)
+	h, err := im.cardVolume.Open(name)
 	if err == nil {
 		defer h.Close()
 		err = writeAndSync(h, []byte("\n"), size)
 	}
 	if err != nil {
-		im.addProblems(Problem{File: name, Code: CodeCmdlineRepairFailed})
+		im.addProblems(Problem{FileName: name, Code: CodeCmdlineRepairFailed})
 	}
 }
 

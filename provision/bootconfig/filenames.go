@@ -12,7 +12,7 @@ import (
 // file on the SD card is recognized as. It returns "" if the file is not recognized.
 func (im *importer) identifyFile(name string) string {
 	return canonicalFileName(name, func() []byte {
-		b, _, _ := readCardFile(im.card, name) // an unreadable file is treated as empty
+		b, _, _ := readCardFile(im.cardVolume, name) // an unreadable file is treated as empty
 		return b
 	})
 }

@@ -28,7 +28,7 @@ func TestSecret_IsRedactedByFmt(t *testing.T) {
 	s.PasswordReset.NewPassword = "a new password"
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%d"} {
 		out := fmt.Sprintf(verb, s)
-		for _, secret := range []string{string(s.Ticket), "the first password", "correct horse", strings.Repeat("0a", 32), "a new password", "636f7272656374"} {
+		for _, secret := range []string{string(s.JoinTicket), "the first password", "correct horse", strings.Repeat("0a", 32), "a new password", "636f7272656374"} {
 			if strings.Contains(out, secret) {
 				t.Errorf("%s prints %q", verb, secret)
 			}
@@ -57,37 +57,37 @@ func TestRoutes_SkipInvalidEntries(t *testing.T) {
 		}
 	}
 	older := testGiftSettings(t)
-	if got := (Settings{Ticket: "another"}).MergeOver(older); len(got.InviterRoutes) != 0 {
+	if got := (Settings{JoinTicket: "another"}).MergeOver(older); len(got.InviterRoutes) != 0 {
 		t.Errorf("another ticket has the ways of the old one: %v", got.InviterRoutes)
 	}
 }
 
 func TestWifi_ValidatesPassword(t *testing.T) {
-	for in, want := range map[string]Wifi{
+	for in, want := range map[string]WifiNetwork{
 		"":                      {},
 		"eight888":              {Passphrase: "eight888"},
 		strings.Repeat("x", 63): {Passphrase: Secret(strings.Repeat("x", 63))},
 		"Füße-Füße":             {Passphrase: "Füße-Füße"},
 		testPMK:                 {PMK: Secret(strings.ToLower(testPMK))},
 	} {
-		var w Wifi
+		var w WifiNetwork
 		if code := w.setPassword(in); code != "" || w != want {
 			t.Errorf("%q: %v, %s", in, w == want, code)
 		}
 	}
 	for _, in := range []string{"short", strings.Repeat("x", 64), "tab\tabcdefg", "\xff\xff\xff\xff\xff\xff\xff\xff"} {
-		if code := new(Wifi).setPassword(in); code == "" {
+		if code := new(WifiNetwork).setPassword(in); code == "" {
 			t.Errorf("%q accepted", in)
 		}
 	}
 }
 
 func TestNewWifi_ValidatesFields(t *testing.T) {
-	if w, invalid := NewWifi("Attic", "eight888", "gb"); invalid != "" || w != (Wifi{SSID: "Attic", Passphrase: "eight888", Country: "GB"}) {
+	if w, invalid := NewWifi("Attic", "eight888", "gb"); invalid != "" || w != (WifiNetwork{SSID: "Attic", Passphrase: "eight888", Country: "GB"}) {
 		t.Errorf("got %q %q, %s", w.SSID, w.Country, invalid)
 	}
 	for _, c := range [][3]string{{"", "eight888", ""}, {"Attic", "short", ""}, {"Attic", "", "Germany"}} {
-		if w, invalid := NewWifi(c[0], c[1], c[2]); invalid == "" || w != (Wifi{}) {
+		if w, invalid := NewWifi(c[0], c[1], c[2]); invalid == "" || w != (WifiNetwork{}) {
 			t.Errorf("%q accepted", c)
 		}
 	}
@@ -131,13 +131,13 @@ func TestClaimCode_IgnoresCaseAndSeparators(t *testing.T) {
 }
 
 func TestMergeOver_PrefersNewerSettings(t *testing.T) {
-	older := Settings{HouseName: "Old", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "a", Passphrase: "old password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
-	newer := Settings{HouseName: "New", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}}}
-	want := Settings{HouseName: "New", KeeperLogin: "ann", Country: "DE", Ticket: "T", Wifi: []Wifi{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
+	older := Settings{HouseName: "Old", KeeperLogin: "ann", WifiCountry: "DE", JoinTicket: "T", WifiNetworks: []WifiNetwork{{SSID: "a", Passphrase: "old password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
+	newer := Settings{HouseName: "New", WifiNetworks: []WifiNetwork{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}}}
+	want := Settings{HouseName: "New", KeeperLogin: "ann", WifiCountry: "DE", JoinTicket: "T", WifiNetworks: []WifiNetwork{{SSID: "c"}, {SSID: "a", Passphrase: "new password"}, {SSID: "b"}}, PasswordReset: PasswordReset{Requested: true}}
 	if got := newer.MergeOver(older); !got.Equal(want) {
 		t.Errorf("got\n%s", EncodeTOML(got))
 	}
-	if len(newer.Wifi) != 2 || len(older.Wifi) != 2 {
+	if len(newer.WifiNetworks) != 2 || len(older.WifiNetworks) != 2 {
 		t.Error("an argument changed")
 	}
 }
@@ -150,17 +150,17 @@ func networkConfigWith(ap string) string {
 func TestParseNetworkConfig(t *testing.T) {
 	for _, c := range []struct {
 		in   string
-		want []Wifi
+		want []WifiNetwork
 		lost bool
 	}{
-		{networkConfigWith("\"Caf\\xC3\\xA9\":\n  password: \"passw\\\"ord\""), []Wifi{{SSID: "Café", Passphrase: `passw"ord`}}, false},
-		{networkConfigWith("\"\\xff\\x00\": {password: '" + testPMK + "'}"), []Wifi{{SSID: "\xff\x00", PMK: Secret(strings.ToLower(testPMK))}}, false},
-		{networkConfigWith("Café: {password: passwörter}"), []Wifi{{SSID: "Café", Passphrase: "passwörter"}}, false},
-		{networkConfigWith("yes: {password: 12345678}\n12: {hidden: true}"), []Wifi{{SSID: "yes", Passphrase: "12345678"}, {SSID: "12", Hidden: true}}, false},
-		{networkConfigWith("null:"), []Wifi{{SSID: "null"}}, false},
-		{networkConfigWith("a: {auth: {key-management: psk, password: password}}"), []Wifi{{SSID: "a", Passphrase: "password"}}, false},
+		{networkConfigWith("\"Caf\\xC3\\xA9\":\n  password: \"passw\\\"ord\""), []WifiNetwork{{SSID: "Café", Passphrase: `passw"ord`}}, false},
+		{networkConfigWith("\"\\xff\\x00\": {password: '" + testPMK + "'}"), []WifiNetwork{{SSID: "\xff\x00", PMK: Secret(strings.ToLower(testPMK))}}, false},
+		{networkConfigWith("Café: {password: passwörter}"), []WifiNetwork{{SSID: "Café", Passphrase: "passwörter"}}, false},
+		{networkConfigWith("yes: {password: 12345678}\n12: {hidden: true}"), []WifiNetwork{{SSID: "yes", Passphrase: "12345678"}, {SSID: "12", Hidden: true}}, false},
+		{networkConfigWith("null:"), []WifiNetwork{{SSID: "null"}}, false},
+		{networkConfigWith("a: {auth: {key-management: psk, password: password}}"), []WifiNetwork{{SSID: "a", Passphrase: "password"}}, false},
 		{networkConfigWith("work: {auth: {key-management: eap, identity: me, password: password}}"), nil, true},
-		{networkConfigWith("a: {password: short}\nb: {}"), []Wifi{{SSID: "b"}}, true},
+		{networkConfigWith("a: {password: short}\nb: {}"), []WifiNetwork{{SSID: "b"}}, true},
 		{networkConfigWith(strings.Repeat("x", 33) + ": {}"), nil, true},
 		{"network: {config: disabled}", nil, false},
 		{"version: 1\nconfig: [{type: physical, name: eth0}]", nil, false},
@@ -169,7 +169,7 @@ func TestParseNetworkConfig(t *testing.T) {
 		{"# nothing\n", nil, false},
 	} {
 		s, problems := Parse("network-config", []byte(c.in))
-		if diff := cmp.Diff(c.want, s.Wifi); diff != "" {
+		if diff := cmp.Diff(c.want, s.WifiNetworks); diff != "" {
 			t.Errorf("%s: %s", c.in, diff)
 		}
 		if lost := len(problems) > 0; lost != c.lost {
@@ -197,12 +197,12 @@ func TestParsePreseed(t *testing.T) {
 		want Settings
 		lost bool
 	}{
-		{"[wlan]\ncountry = \"gb\"", Settings{Country: "GB"}, false},
-		{"[wlan]\nssid = \"o\"", Settings{Wifi: []Wifi{{SSID: "o"}}}, false},
-		{"[wlan]\nssid_hex = \"ff41\"\nhidden = true", Settings{Wifi: []Wifi{{SSID: "\xffA", Hidden: true}}}, false},
+		{"[wlan]\ncountry = \"gb\"", Settings{WifiCountry: "GB"}, false},
+		{"[wlan]\nssid = \"o\"", Settings{WifiNetworks: []WifiNetwork{{SSID: "o"}}}, false},
+		{"[wlan]\nssid_hex = \"ff41\"\nhidden = true", Settings{WifiNetworks: []WifiNetwork{{SSID: "\xffA", Hidden: true}}}, false},
 		{"[wlan]\nssid_hex = \"zz\"", Settings{}, true},
-		{"[wlan]\nssid = \"n\"\npassword = 12345678", Settings{Wifi: []Wifi{{SSID: "n", Passphrase: "12345678"}}}, false},
-		{"[wlan]\nssid = \"n\"\npassword = \"" + testPMK + "\"\nkey_mgmt = \"sae\"", Settings{Wifi: []Wifi{{SSID: "n", PMK: Secret(strings.ToLower(testPMK))}}}, true},
+		{"[wlan]\nssid = \"n\"\npassword = 12345678", Settings{WifiNetworks: []WifiNetwork{{SSID: "n", Passphrase: "12345678"}}}, false},
+		{"[wlan]\nssid = \"n\"\npassword = \"" + testPMK + "\"\nkey_mgmt = \"sae\"", Settings{WifiNetworks: []WifiNetwork{{SSID: "n", PMK: Secret(strings.ToLower(testPMK))}}}, true},
 		{"system = 3\nwlan = []", Settings{}, true},
 		{"config_version = \"2.0\"\n[system]\nhostname = \"x\"", Settings{BoxName: "x"}, false},
 	} {
@@ -223,13 +223,13 @@ func TestParseFirstRun(t *testing.T) {
 		want Settings
 		lost bool
 	}{
-		{`/usr/lib/raspberrypi-sys-mods/imager_custom set_wlan 'it'"'"'s' 'passw ord' 'gb'`, Settings{Country: "GB", Wifi: []Wifi{{SSID: "it's", Passphrase: "passw ord", Country: "GB"}}}, false},
-		{`imager_custom set_wlan -h -p a\ b '' ''`, Settings{Wifi: []Wifi{{SSID: "a b", Hidden: true}}}, false},
+		{`/usr/lib/raspberrypi-sys-mods/imager_custom set_wlan 'it'"'"'s' 'passw ord' 'gb'`, Settings{WifiCountry: "GB", WifiNetworks: []WifiNetwork{{SSID: "it's", Passphrase: "passw ord", Country: "GB"}}}, false},
+		{`imager_custom set_wlan -h -p a\ b '' ''`, Settings{WifiNetworks: []WifiNetwork{{SSID: "a b", Hidden: true}}}, false},
 		{`imager_custom set_wlan 'a`, Settings{}, true},
-		{`imager_custom set_wlan a short GB`, Settings{Country: "GB"}, true},
+		{`imager_custom set_wlan a short GB`, Settings{WifiCountry: "GB"}, true},
 		{`# imager_custom set_wlan a password GB`, Settings{}, false},
 		{"cat >/etc/wpa_supplicant/wpa_supplicant.conf <<'WPAEOF'\ncountry=NZ\nnetwork={\n\tscan_ssid=1\n\tssid=\"a\\\"b\\\\\"\n\tpsk=\"pass=word\"\n}\nWPAEOF\nimager_custom set_hostname ash.local",
-			Settings{BoxName: "ash", Country: "NZ", Wifi: []Wifi{{SSID: `a"b\`, Passphrase: "pass=word", Hidden: true, Country: "NZ"}}}, false},
+			Settings{BoxName: "ash", WifiCountry: "NZ", WifiNetworks: []WifiNetwork{{SSID: `a"b\`, Passphrase: "pass=word", Hidden: true, Country: "NZ"}}}, false},
 		{"cat >f <<EOF\nimager_custom set_hostname no", Settings{}, false},
 		{"imager_custom set_wlan\nimager_custom\nuserconf", Settings{}, false},
 	} {
@@ -243,22 +243,22 @@ func TestParseFirstRun(t *testing.T) {
 func TestParseWifiAndResetText(t *testing.T) {
 	for _, c := range []struct {
 		in   string
-		want []Wifi
+		want []WifiNetwork
 		lost bool
 	}{
-		{"Upstairs\npassword 1\n", []Wifi{{SSID: "Upstairs", Passphrase: "password 1"}}, false},
-		{"\n  Upstairs  \n", []Wifi{{SSID: "Upstairs"}}, false},
-		{"SSID=a\nKey='12345678'\nhidden=1", []Wifi{{SSID: "a", Passphrase: "12345678", Hidden: true}}, false},
-		{"password: password\nname: a", []Wifi{{SSID: "a", Passphrase: "password"}}, false},
+		{"Upstairs\npassword 1\n", []WifiNetwork{{SSID: "Upstairs", Passphrase: "password 1"}}, false},
+		{"\n  Upstairs  \n", []WifiNetwork{{SSID: "Upstairs"}}, false},
+		{"SSID=a\nKey='12345678'\nhidden=1", []WifiNetwork{{SSID: "a", Passphrase: "12345678", Hidden: true}}, false},
+		{"password: password\nname: a", []WifiNetwork{{SSID: "a", Passphrase: "password"}}, false},
 		{"password: password\nname: a\npassword: passwords\nname: b", nil, true},
-		{"name: a\npassword: short\nname: b", []Wifi{{SSID: "b"}}, true},
+		{"name: a\npassword: short\nname: b", []WifiNetwork{{SSID: "b"}}, true},
 		{"name: a\ncolour: red", nil, true},
-		{"name: “a”\nPasword: “it’s a hen”", []Wifi{{SSID: "a", Passphrase: "it's a hen"}}, false},
+		{"name: “a”\nPasword: “it’s a hen”", []WifiNetwork{{SSID: "a", Passphrase: "it's a hen"}}, false},
 		{"password: password", nil, true},
 		{"# only\n", nil, true},
 	} {
 		s, problems := ParseWifiText([]byte(c.in))
-		if diff := cmp.Diff(c.want, s.Wifi); diff != "" || (len(problems) > 0) != c.lost {
+		if diff := cmp.Diff(c.want, s.WifiNetworks); diff != "" || (len(problems) > 0) != c.lost {
 			t.Errorf("%q: %s %v", c.in, diff, problems)
 		}
 	}
@@ -274,7 +274,7 @@ func TestParseWifiText_HandlesWindowsEncodings(t *testing.T) {
 		"\xef\xbb\xbfUp\r\npassword\r\n", "\xff\xfeU\x00p\x00\n\x00p\x00a\x00s\x00s\x00w\x00o\x00r\x00d\x00", "\xfe\xff\x00U\x00p\x00\n\x00p\x00a\x00s\x00s\x00w\x00o\x00r\x00d",
 		"Up\npassword\n\x00\x00\x00",
 	} {
-		if s, problems := ParseWifiText([]byte(in)); len(s.Wifi) != 1 || s.Wifi[0] != (Wifi{SSID: "Up", Passphrase: "password"}) {
+		if s, problems := ParseWifiText([]byte(in)); len(s.WifiNetworks) != 1 || s.WifiNetworks[0] != (WifiNetwork{SSID: "Up", Passphrase: "password"}) {
 			t.Errorf("%q: %v %v", in, s, problems)
 		}
 	}
@@ -282,12 +282,12 @@ func TestParseWifiText_HandlesWindowsEncodings(t *testing.T) {
 
 func TestParseRedhenTOML_KeepsValidSettings(t *testing.T) {
 	s, problems := ParseRedhenTOML([]byte("version = 9\nhouse = 7\nbox = \"ok\"\nticket = \"half a tick\"\nwifi = [{ssid = \"a\"}, 3]\ncolour = \"red\"\nno sign\n"))
-	if want := (Settings{HouseName: "7", BoxName: "ok", Wifi: []Wifi{{SSID: "a"}}, ClaimBlocked: true}); !s.Equal(want) {
+	if want := (Settings{HouseName: "7", BoxName: "ok", WifiNetworks: []WifiNetwork{{SSID: "a"}}, ClaimBlocked: true}); !s.Equal(want) {
 		t.Errorf("got\n%s", EncodeTOML(s))
 	}
 	var reported []string
 	for _, p := range problems {
-		reported = append(reported, fmt.Sprintf("%d %s %t", p.Line, p.Code, p.SettingLost))
+		reported = append(reported, fmt.Sprintf("%d %s %t", p.LineNumber, p.Code, p.SettingLost))
 	}
 	slices.Sort(reported)
 	if diff := cmp.Diff([]string{"1 newer false", "4 ticket true", "5 kind true", "6 unknown false", "7 bad-line true"}, reported); diff != "" {
@@ -310,7 +310,7 @@ func parsePathologicalInputs(t testing.TB) {
 	for _, in := range []string{
 		strings.Repeat("a={", MaxFileSize/3), "a=" + strings.Repeat("[", MaxFileSize-2), strings.Repeat("a.", MaxFileSize/2-2) + "a=1",
 	} {
-		if s, problems := ParseRedhenTOML([]byte(in)); !s.IsZero() || len(problems) != 1 || problems[0].Line != 1 {
+		if s, problems := ParseRedhenTOML([]byte(in)); !s.IsZero() || len(problems) != 1 || problems[0].LineNumber != 1 {
 			t.Errorf("%.10s: %v, %v", in, s, problems)
 		}
 	}

@@ -19,8 +19,8 @@ func fuzzParser(f *testing.F, file string) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, problems := Parse(file, b)
-		if len(problems) > maxProblems || len(s.Wifi) > MaxNetworks {
-			t.Fatalf("%d problems, %d networks", len(problems), len(s.Wifi))
+		if len(problems) > maxProblems || len(s.WifiNetworks) > MaxNetworks {
+			t.Fatalf("%d problems, %d networks", len(problems), len(s.WifiNetworks))
 		}
 		again, problems := ParseRedhenTOML(EncodeTOML(s))
 		if !again.Equal(s) || len(problems) != 0 {

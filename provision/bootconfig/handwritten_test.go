@@ -14,7 +14,7 @@ import (
 // atticSettings returns the settings that every input in TestParseRedhenTOML_AcceptsHandwrittenVariants
 // describes.
 func atticSettings() Settings {
-	return Settings{HouseName: "Mühle", KeeperLogin: "ann", Wifi: []Wifi{{SSID: "Attic", Passphrase: "correct horse"}}}
+	return Settings{HouseName: "Mühle", KeeperLogin: "ann", WifiNetworks: []WifiNetwork{{SSID: "Attic", Passphrase: "correct horse"}}}
 }
 
 // TestParseRedhenTOML_AcceptsHandwrittenVariants checks that the parser understands every input
@@ -93,10 +93,10 @@ func TestParseRedhenTOML_RejectsAmbiguousSecrets(t *testing.T) {
 		{"circle = \"Hens\"\npassword = \"correct horse\"\nssid = \"Attic\"", CodeAmbiguousPasswordOwner, 2},
 	} {
 		got, problems := ParseRedhenTOML([]byte("house = \"Mill\"\n" + c.in + "\nbox = \"mill\"\n"))
-		if len(got.Wifi) != 0 || got.HouseName != "Mill" || got.BoxName != "mill" {
+		if len(got.WifiNetworks) != 0 || got.HouseName != "Mill" || got.BoxName != "mill" {
 			t.Errorf("%q: got\n%s", c.in, EncodeTOML(got))
 		}
-		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Code == c.code && p.Line == c.line+1 && p.SettingLost }) {
+		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.Code == c.code && p.LineNumber == c.line+1 && p.SettingLost }) {
 			t.Errorf("%q: %v", c.in, problems)
 		}
 	}
@@ -110,7 +110,7 @@ func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 		"“Attic”\n\"correct horse\"", "Attic\nPassword: correct horse", "Name：Attic\nPassword：correct horse",
 		"WLAN-Name (SSID): Attic\nWLAN-Schlüssel: correct horse", "[[wifi]]\nssid = \"Attic\"\npassword = \"correct horse\"",
 	} {
-		if got, problems := ParseWifiText([]byte(in)); !slices.Equal(got.Wifi, atticSettings().Wifi) || len(problems) > 0 {
+		if got, problems := ParseWifiText([]byte(in)); !slices.Equal(got.WifiNetworks, atticSettings().WifiNetworks) || len(problems) > 0 {
 			t.Errorf("%q: got\n%s%v", in, EncodeTOML(got), problems)
 		}
 	}
@@ -119,17 +119,17 @@ func TestParseWifiText_HandlesHandwrittenVariants(t *testing.T) {
 		"Nom: Attic\nMot de passe: correct horse", "name: Attic, key: 12345678", "password: short\nname: Attic",
 		"WIFI:T:WPA;S:Attic;P:12345678;;", "name: Attic\npassword: correct horse # new", "Attic\ncorre\xe8t horse",
 	} {
-		if got, problems := ParseWifiText([]byte(in)); len(got.Wifi) > 0 || len(problems) == 0 {
+		if got, problems := ParseWifiText([]byte(in)); len(got.WifiNetworks) > 0 || len(problems) == 0 {
 			t.Errorf("%q is guessed at:\n%s", in, EncodeTOML(got))
 		}
 	}
-	if got, _ := ParseWifiText([]byte("name: Attic\npassword: \"#1 # horse\"\ncountry: uk")); !slices.Equal(got.Wifi, []Wifi{{SSID: "Attic", Passphrase: "#1 # horse", Country: "GB"}}) {
+	if got, _ := ParseWifiText([]byte("name: Attic\npassword: \"#1 # horse\"\ncountry: uk")); !slices.Equal(got.WifiNetworks, []WifiNetwork{{SSID: "Attic", Passphrase: "#1 # horse", Country: "GB"}}) {
 		t.Errorf("got\n%s", EncodeTOML(got))
 	}
 }
 
 func TestParseRedhenTOML_AssignsLonePasswordToWifi(t *testing.T) {
-	if got, _ := ParseRedhenTOML([]byte("password = \"correct horse\"\n[[wifi]]\nssid = \"Attic\"")); !got.Equal(Settings{Wifi: atticSettings().Wifi}) {
+	if got, _ := ParseRedhenTOML([]byte("password = \"correct horse\"\n[[wifi]]\nssid = \"Attic\"")); !got.Equal(Settings{WifiNetworks: atticSettings().WifiNetworks}) {
 		t.Errorf("got\n%s", EncodeTOML(got))
 	}
 }
@@ -158,7 +158,7 @@ func TestImport_RecognizesRenamedFiles(t *testing.T) {
 		}
 	}
 	m := newFakeDevice(map[string]string{"clara": string(EncodeTOML(testGiftSettings(t))), "Redhen WLAN.txt": "Attic\ncorrect horse"})
-	if r := mustImportAndWipe(t, m); r.Settings.HouseName != "Mill Lane" || r.Settings.Wifi[0].SSID != "Attic" {
+	if r := mustImportAndWipe(t, m); r.Settings.HouseName != "Mill Lane" || r.Settings.WifiNetworks[0].SSID != "Attic" {
 		t.Errorf("got\n%s", EncodeTOML(r.Settings))
 	}
 	assertNoSecrets(t, m)
@@ -213,7 +213,7 @@ func TestRecordUptimeDay_WipesAfterMaxDays(t *testing.T) {
 	}
 	RecordUptimeDay(m, m)
 	assertNoSecrets(t, m)
-	if s, err := Load(m); err != nil || s.Ticket == "" {
+	if s, err := Load(m); err != nil || s.JoinTicket == "" {
 		t.Errorf("the box forgot its settings: %v", err)
 	}
 }

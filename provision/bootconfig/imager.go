@@ -22,45 +22,45 @@ func (s *Settings) applyImagerEntry(e imager.Entry, country *string, p *problemL
 	switch e.Kind {
 	case imager.Hostname, imager.FallbackHostname:
 		if e.Kind == imager.Hostname || s.BoxName == "" {
-			p.parseField(e.Line, e.Key, e.Value, boxNameFromHostname, &s.BoxName)
+			p.parseField(e.LineNumber, e.Key, e.Value, boxNameFromHostname, &s.BoxName)
 		}
 	case imager.TimeZone:
-		p.parseField(e.Line, e.Key, e.Value, checkTimeZone, &s.TimeZone)
+		p.parseField(e.LineNumber, e.Key, e.Value, checkTimeZone, &s.TimeZone)
 	case imager.Login:
-		p.parseField(e.Line, e.Key, e.Value, checkLogin, &s.KeeperLogin)
+		p.parseField(e.LineNumber, e.Key, e.Value, checkLogin, &s.KeeperLogin)
 	case imager.Country, imager.DeviceCountry:
 		*country = ""
-		p.parseField(e.Line, e.Key, e.Value, checkCountry, country)
-		if e.Kind == imager.Country || s.Country == "" {
-			s.Country = *country
+		p.parseField(e.LineNumber, e.Key, e.Value, checkCountry, country)
+		if e.Kind == imager.Country || s.WifiCountry == "" {
+			s.WifiCountry = *country
 		}
 	case imager.Network, imager.EnterpriseNetwork:
 		s.addImagerNetwork(e, *country, p)
 	case imager.FallbackNetwork:
-		if w, invalid := NewWifi(e.Value, e.Password, ""); invalid == "" && len(s.Wifi) == 0 {
-			s.Country, _ = checkCountry(e.Country)
-			w.Hidden, w.Country = e.Hidden, s.Country
-			s.addWifi(w, p, e.Line)
+		if w, invalid := NewWifi(e.Value, e.Password, ""); invalid == "" && len(s.WifiNetworks) == 0 {
+			s.WifiCountry, _ = checkCountry(e.Country)
+			w.Hidden, w.Country = e.IsHiddenNetwork, s.WifiCountry
+			s.addWifi(w, p, e.LineNumber)
 		}
 	case imager.PasswordHash:
-		p.add(Problem{Line: e.Line, Code: CodePasswordHashIgnored})
+		p.add(Problem{LineNumber: e.LineNumber, Code: CodePasswordHashIgnored})
 	case imager.StaticAddress:
-		p.add(Problem{Line: e.Line, Code: CodeStaticAddressIgnored})
+		p.add(Problem{LineNumber: e.LineNumber, Code: CodeStaticAddressIgnored})
 	case imager.TooManyNetworks:
-		p.addLostSetting(Problem{Line: e.Line, Code: CodeTooManyNetworks, LimitOrIndex: imager.MaxAccessPoints})
+		p.addLostSetting(Problem{LineNumber: e.LineNumber, Code: CodeTooManyNetworks, LimitOrIndex: imager.MaxAccessPoints})
 	case imager.InvalidYAML:
-		p.addLostSetting(Problem{Line: e.Line, Code: CodeInvalidYAML})
+		p.addLostSetting(Problem{LineNumber: e.LineNumber, Code: CodeInvalidYAML})
 	case imager.UnrelatedYAML:
-		p.addLostSetting(Problem{Line: e.Line, Code: CodeUnrelatedYAML})
+		p.addLostSetting(Problem{LineNumber: e.LineNumber, Code: CodeUnrelatedYAML})
 	case imager.InvalidScriptLine:
-		p.addLostSetting(Problem{Line: e.Line, Code: CodeInvalidScriptLine})
+		p.addLostSetting(Problem{LineNumber: e.LineNumber, Code: CodeInvalidScriptLine})
 	}
 }
 
 // addImagerNetwork adds the Wi-Fi network that e describes, unless the box cannot join it.
 func (s *Settings) addImagerNetwork(e imager.Entry, country string, p *problemList) {
-	w := Wifi{Hidden: e.Hidden, Country: country}
-	if !p.parseField(e.Line, e.Key, e.Value, checkSSID, &w.SSID) {
+	w := WifiNetwork{Hidden: e.IsHiddenNetwork, Country: country}
+	if !p.parseField(e.LineNumber, e.Key, e.Value, checkSSID, &w.SSID) {
 		return
 	}
 	code := CodeEnterpriseWifi
@@ -68,10 +68,10 @@ func (s *Settings) addImagerNetwork(e imager.Entry, country string, p *problemLi
 		code = w.setPassword(e.Password)
 	}
 	if code != "" {
-		p.addLostSetting(Problem{Line: e.AuthLine, SSID: w.SSID, Code: code})
+		p.addLostSetting(Problem{LineNumber: e.AuthLine, SSID: w.SSID, Code: code})
 		return
 	}
-	s.addWifi(w, p, e.Line)
+	s.addWifi(w, p, e.LineNumber)
 }
 
 // boxNameFromHostname converts a host name to a box name by taking its first label.

@@ -72,7 +72,7 @@ func Save(data Store, s Settings) error {
 // ImportWifiFromUSB imports the Wi-Fi networks from a redhen-wifi.txt on a USB stick. It never
 // writes to the stick, and imports nothing else from it.
 func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
-	im := &importer{card: stick, dataStore: data}
+	im := &importer{cardVolume: stick, dataStore: data}
 	im.loadPreviousImport()
 	im.scanCard(func(s fileFormat) bool { return s.name == wifiFile })
 	err := im.saveImportedSettings(nil)
@@ -93,7 +93,7 @@ func ImportWifiFromUSB(stick Volume, data Store) (ImportResult, error) {
 // The result is usable even if an error is returned. An error means that nothing could be stored,
 // in which case nothing was removed from the card.
 func Import(card Volume, data Store) (ImportResult, error) {
-	im := &importer{card: card, dataStore: data}
+	im := &importer{cardVolume: card, dataStore: data}
 	im.loadPreviousImport()
 	if !im.scanCard(func(fileFormat) bool { return true }) {
 		return im.result, nil
@@ -118,7 +118,7 @@ func Import(card Volume, data Store) (ImportResult, error) {
 // Unless all is set, a file that was not fully understood is left unchanged, so that the user can
 // correct it.
 func WipeSecrets(card Volume, data Store, all bool) []Problem {
-	im := &importer{card: card, dataStore: data}
+	im := &importer{cardVolume: card, dataStore: data}
 	im.loadPreviousImport()
 	if !im.scanCard(func(fileFormat) bool { return true }) {
 		return im.result.Problems
@@ -149,7 +149,7 @@ func RecordUptimeDay(card Volume, data Store) []Problem {
 
 // importer holds the state of one import or wipe.
 type importer struct {
-	card                  Volume
+	cardVolume            Volume
 	dataStore             Store
 	fileNames             []string
 	canonicalNames        map[string]string // maps a file name on the card to its name in knownFormats, or to ""
@@ -215,7 +215,7 @@ func (im *importer) addProblems(p ...Problem) { im.result.Problems = append(im.r
 // files cannot be listed.
 func (im *importer) scanCard(want func(fileFormat) bool) bool {
 	var err error
-	if im.fileNames, err = im.card.ListFiles(); err != nil {
+	if im.fileNames, err = im.cardVolume.ListFiles(); err != nil {
 		im.addProblems(Problem{SettingLost: true, Code: CodeListFailed})
 		return false
 	}
@@ -240,11 +240,11 @@ func (im *importer) scanCard(want func(fileFormat) bool) bool {
 // processFile reads one file on the SD card and determines whether it has already been imported or
 // wiped. If the file is new, the method merges its settings into im.newSettings.
 func (im *importer) processFile(src fileFormat, name string) {
-	content, size, err := readCardFile(im.card, name)
+	content, size, err := readCardFile(im.cardVolume, name)
 	if err != nil {
 		im.unreadableFiles = append(im.unreadableFiles, name)
 		im.blockClaimIfSettingsUnreadable(src)
-		im.addProblems(Problem{File: name, SettingLost: true, Code: CodeReadFailed})
+		im.addProblems(Problem{FileName: name, SettingLost: true, Code: CodeReadFailed})
 		return
 	}
 	f := &cardFile{fileFormat: src, name: name, size: size, content: content, checksum: sha256Hex(content)}
@@ -260,10 +260,10 @@ func (im *importer) processFile(src fileFormat, name string) {
 	if f.state == fileWipeInterrupted {
 		return
 	}
-	p := &problemList{file: name}
+	p := &problemList{fileName: name}
 	text, ok := normalizeText(content, p)
 	if ok {
-		f.settings = src.read(text, p)
+		f.settings = src.parse(text, p)
 	}
 	im.addProblems(p.list...)
 	f.skipWipe = (p.settingLost || size < int64(len(wipeMarker))) && !src.isOneTimeRequest
@@ -320,7 +320,7 @@ func (im *importer) reportUnknownFiles() {
 		lower := strings.ToLower(name)
 		looksKnown := strings.HasPrefix(lower, "redhen") || strings.HasPrefix(lower, "network-config") || strings.HasPrefix(lower, "user-data")
 		if looksKnown && im.canonicalNames[name] == "" {
-			im.addProblems(Problem{File: name, Code: CodeUnknownFile})
+			im.addProblems(Problem{FileName: name, Code: CodeUnknownFile})
 		}
 	}
 }
@@ -372,8 +372,8 @@ func (im *importer) wipeFiles(shouldWipe func(*cardFile) bool) {
 		if !shouldWipe(f) {
 			continue
 		}
-		if err := f.wipeSecrets(im.card); err != nil {
-			im.addProblems(Problem{File: f.name, Code: CodeWipeFailed})
+		if err := f.wipeSecrets(im.cardVolume); err != nil {
+			im.addProblems(Problem{FileName: f.name, Code: CodeWipeFailed})
 			continue
 		}
 		delete(checksums, f.name)

@@ -45,12 +45,12 @@ func testBoxID(t testing.TB) ident.BoxID {
 
 func testGiftSettings(t testing.TB) Settings {
 	return Settings{
-		HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ann", Ticket: Secret(testGiftTicket(t)), ClaimCodeHash: HashClaimCode("7Q4-K2M"),
-		TimeZone: "Europe/Berlin", Country: "DE", HotspotPassword: "hens23cluck", KeeperPassword: "the first password", InviterRoutes: []Route{
+		HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ann", JoinTicket: Secret(testGiftTicket(t)), ClaimCodeHash: HashClaimCode("7Q4-K2M"),
+		TimeZone: "Europe/Berlin", WifiCountry: "DE", HotspotPassword: "hens23cluck", KeeperPassword: "the first password", InviterRoutes: []InviterRoute{
 			{Box: testBoxID(t), Addr: netip.MustParseAddrPort("203.0.113.7:4717")},
 			{Box: testBoxID(t), Addr: netip.MustParseAddrPort("[2001:db8::7]:4717")},
 		},
-		Wifi: []Wifi{
+		WifiNetworks: []WifiNetwork{
 			{SSID: "Mill \"5G\" ü", Passphrase: "correct horse", Country: "DE"},
 			{SSID: "caf\xe9", PMK: Secret(strings.Repeat("0a", 32)), Hidden: true},
 			{SSID: "open"},
@@ -162,7 +162,7 @@ func TestImport_MergesAllFilesAndWipes(t *testing.T) {
 	r := mustImportAndWipe(t, m)
 	want := testGiftSettings(t)
 	want.PasswordReset = PasswordReset{Requested: true, NewPassword: "a new password"}
-	want.Wifi = slices.Concat([]Wifi{{SSID: "Upstairs", Passphrase: "password of upstairs"}}, want.Wifi, []Wifi{{SSID: "Imager", Passphrase: "password of imager"}})
+	want.WifiNetworks = slices.Concat([]WifiNetwork{{SSID: "Upstairs", Passphrase: "password of upstairs"}}, want.WifiNetworks, []WifiNetwork{{SSID: "Imager", Passphrase: "password of imager"}})
 	if !r.Settings.Equal(want) {
 		t.Errorf("got\n%s\nwant\n%s", EncodeTOML(r.Settings), EncodeTOML(want))
 	}
@@ -235,7 +235,7 @@ func TestImport_WriteProtectedCardIsImportedOnce(t *testing.T) {
 		t.Fatalf("got %v, %v", r.Settings, r.Problems)
 	}
 	used := r.Settings
-	used.PasswordReset, used.Ticket = PasswordReset{}, ""
+	used.PasswordReset, used.JoinTicket = PasswordReset{}, ""
 	if err := Save(m, used); err != nil {
 		t.Fatal(err)
 	}
@@ -280,7 +280,7 @@ func TestImport_RereadsEditedWipedFile(t *testing.T) {
 	}
 	f.current = append(slices.Clone(f.current), "house = \"New Street\"\n"...)
 	r := mustImportAndWipe(t, m)
-	if r.Settings.HouseName != "New Street" || len(r.Settings.Wifi) != len(first.Wifi) || !slices.Equal(r.NewFiles, []string{"redhen.toml"}) {
+	if r.Settings.HouseName != "New Street" || len(r.Settings.WifiNetworks) != len(first.WifiNetworks) || !slices.Equal(r.NewFiles, []string{"redhen.toml"}) {
 		t.Errorf("got %s, new %q", EncodeTOML(r.Settings), r.NewFiles)
 	}
 }
@@ -325,10 +325,10 @@ func TestImport_ReportsAndReplacesCorruptStore(t *testing.T) {
 	m := newFakeDevice(map[string]string{"redhen-wifi.txt": "Upstairs\npassword of upstairs\n"})
 	m.stored = []byte("house = \"Mi")
 	r := mustImportAndWipe(t, m)
-	if len(r.Problems) != 1 || len(r.Settings.Wifi) != 1 {
+	if len(r.Problems) != 1 || len(r.Settings.WifiNetworks) != 1 {
 		t.Errorf("got %v", r)
 	}
-	if s, err := Load(m); err != nil || len(s.Wifi) != 1 {
+	if s, err := Load(m); err != nil || len(s.WifiNetworks) != 1 {
 		t.Errorf("stored %v, %v", s, err)
 	}
 }
@@ -344,11 +344,11 @@ func TestImport_EnforcesLimits(t *testing.T) {
 		"user-data":       "\x7fELF\x00\x00\x01",
 	})
 	r := mustImportAndWipe(t, m)
-	if r.Settings.HouseName != "" || len(r.Settings.Wifi) != MaxNetworks {
-		t.Errorf("house %q, %d networks", r.Settings.HouseName, len(r.Settings.Wifi))
+	if r.Settings.HouseName != "" || len(r.Settings.WifiNetworks) != MaxNetworks {
+		t.Errorf("house %q, %d networks", r.Settings.HouseName, len(r.Settings.WifiNetworks))
 	}
 	for _, file := range []string{"redhen.toml", "redhen-wifi.txt", "user-data"} {
-		if !slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.File == file && p.SettingLost }) {
+		if !slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.FileName == file && p.SettingLost }) {
 			t.Errorf("nothing is said of %s: %v", file, r.Problems)
 		}
 	}
@@ -357,7 +357,7 @@ func TestImport_EnforcesLimits(t *testing.T) {
 func TestImportWifiFromUSB_ReadsOnlyWifiAndNeverWrites(t *testing.T) {
 	stick, box := newFakeDevice(testGiftCardFiles(t)), newFakeDevice(nil)
 	r, err := ImportWifiFromUSB(stick, box)
-	if err != nil || len(r.Settings.Wifi) != 1 || r.Settings.HouseName != "" || r.Settings.PasswordReset.Requested {
+	if err != nil || len(r.Settings.WifiNetworks) != 1 || r.Settings.HouseName != "" || r.Settings.PasswordReset.Requested {
 		t.Errorf("got %v, %v", r.Settings, err)
 	}
 	if stick.writeOps != 0 {

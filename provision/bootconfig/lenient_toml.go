@@ -18,35 +18,35 @@ import (
 
 // tomlValue is one value in a settings file.
 type tomlValue struct {
-	composite any    // a list or a table; nil for a scalar
-	text      string // a scalar, as it was typed
-	line      int
-	ambiguous bool // the text can be read in more than one way, so it may not be what the user meant
-	missing   bool // nothing follows the equals sign
+	listOrTable any    // a list or a table; nil for a scalar
+	text        string // a scalar, as it was typed
+	lineNumber  int
+	ambiguous   bool // the text can be read in more than one way, so it may not be what the user meant
+	missing     bool // nothing follows the equals sign
 }
 
 // lenientParser parses a hand-written TOML file into tables.
 type lenientParser struct {
-	lines      []string
-	problems   *problemList
-	useAliases bool // match keys against the aliases of the redhen.toml keys
-	root       *tomlTable
-	current    *tomlTable // the table that the next line belongs to
+	lines        []string
+	problems     *problemList
+	useAliases   bool // match keys against the aliases of the redhen.toml keys
+	rootTable    *tomlTable
+	currentTable *tomlTable // the table that the next line belongs to
 }
 
 // parseLenientTOML parses a file and returns its root table. If useAliases is set, it also
 // recognizes the keys of redhen.toml under the other names that users give them.
 func parseLenientTOML(b []byte, p *problemList, useAliases bool) (*tomlTable, bool) {
 	if line := findExcessiveNesting(b); line > 0 {
-		p.addLostSetting(Problem{Line: line, Code: CodeNestedTooDeeply})
+		p.addLostSetting(Problem{LineNumber: line, Code: CodeNestedTooDeeply})
 		return nil, false
 	}
-	r := &lenientParser{lines: strings.Split(string(b), "\n"), problems: p, useAliases: useAliases, root: newTOMLTable("", 0, p)}
-	r.current = r.root
+	r := &lenientParser{lines: strings.Split(string(b), "\n"), problems: p, useAliases: useAliases, rootTable: newTOMLTable("", 0, p)}
+	r.currentTable = r.rootTable
 	for i := 0; i < len(r.lines); {
 		i += r.parseEntry(i)
 	}
-	return r.root, true
+	return r.rootTable, true
 }
 
 // parseEntry parses the entry that starts at line index i, and returns the number of lines that it
@@ -77,7 +77,7 @@ func (r *lenientParser) parseEntry(i int) (consumed int) {
 	}
 	raw, consumed = r.joinMultilineValue(i, raw)
 	v := parseValue(raw)
-	v.line = i + 1
+	v.lineNumber = i + 1
 	v.ambiguous = v.ambiguous || r.problems.hasAmbiguousEncoding(i+1)
 	r.storeValue(key, v)
 	return consumed
@@ -85,9 +85,9 @@ func (r *lenientParser) parseEntry(i int) (consumed int) {
 
 // reportBadLine records a line that is not understood.
 func (r *lenientParser) reportBadLine(line string, number int) {
-	r.current.hasBadLine = true
-	r.root.badLineHasToken = r.root.badLineHasToken || slices.ContainsFunc(strings.Fields(line), looksLikeToken)
-	r.problems.addLostSetting(Problem{Line: number, Code: CodeInvalidTOMLLine})
+	r.currentTable.hasBadLine = true
+	r.rootTable.badLineHasToken = r.rootTable.badLineHasToken || slices.ContainsFunc(strings.Fields(line), looksLikeToken)
+	r.problems.addLostSetting(Problem{LineNumber: number, Code: CodeInvalidTOMLLine})
 }
 
 // isQuotedValue reports whether a line is a quoted string or a list of quoted strings.
@@ -164,7 +164,7 @@ func parseValue(raw string) (v tomlValue) {
 	}
 	switch x := doc["x"].(type) {
 	case []any, []map[string]any, map[string]any:
-		v.composite = x
+		v.listOrTable = x
 	case string:
 		if v.text = x; strings.ContainsAny(x, escapedControlChars) && !strings.Contains(raw, "\n") {
 			v.text, _ = parseMalformedString(raw) // read the backslash in "my\new" literally, since no setting spans two lines

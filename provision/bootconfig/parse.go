@@ -14,7 +14,7 @@ import (
 // fileFormat describes one kind of file that a card may contain, and how to parse it.
 type fileFormat struct {
 	name             string
-	read             func([]byte, *problemList) Settings
+	parse            func([]byte, *problemList) Settings
 	isOneTimeRequest bool // the file is a one-time request, such as a password reset, and is removed after import
 }
 
@@ -24,14 +24,14 @@ type fileFormat struct {
 // repairs a box, override the redhen.toml that set it up.
 func knownFormats() []fileFormat {
 	return []fileFormat{
-		{name: "firstrun.sh", read: fromImager(imager.ParseFirstRun)},
-		{name: "meta-data", read: fromImager(imager.ParseMetaData)},
-		{name: "user-data", read: fromImager(imager.ParseUserData)},
-		{name: "network-config", read: fromImager(imager.ParseNetworkConfig)},
-		{name: "rpi-preseed.toml", read: readPreseed},
-		{name: settingsFile, read: func(b []byte, p *problemList) Settings { return parseImportedSettings(b, p).Settings }},
-		{name: wifiFile, read: readWifiText},
-		{name: passwordResetFile, read: readResetText, isOneTimeRequest: true},
+		{name: "firstrun.sh", parse: fromImager(imager.ParseFirstRun)},
+		{name: "meta-data", parse: fromImager(imager.ParseMetaData)},
+		{name: "user-data", parse: fromImager(imager.ParseUserData)},
+		{name: "network-config", parse: fromImager(imager.ParseNetworkConfig)},
+		{name: "rpi-preseed.toml", parse: readPreseed},
+		{name: settingsFile, parse: func(b []byte, p *problemList) Settings { return parseImportedSettings(b, p).Settings }},
+		{name: wifiFile, parse: readWifiText},
+		{name: passwordResetFile, parse: readResetText, isOneTimeRequest: true},
 	}
 }
 
@@ -41,7 +41,7 @@ func Parse(name string, content []byte) (Settings, []Problem) {
 	kind := canonicalFileName(name, func() []byte { return content })
 	for _, src := range knownFormats() {
 		if src.name == kind {
-			return parseWith(name, content, src.read)
+			return parseWith(name, content, src.parse)
 		}
 	}
 	return parseWith(name, content, func(b []byte, p *problemList) Settings { return parseImportedSettings(b, p).Settings })
@@ -59,7 +59,7 @@ func ParseResetText(content []byte) (Settings, []Problem) {
 }
 
 func parseWith(file string, content []byte, read func([]byte, *problemList) Settings) (Settings, []Problem) {
-	p := &problemList{file: file}
+	p := &problemList{fileName: file}
 	text, ok := normalizeText(content, p)
 	if !ok {
 		return Settings{}, p.list

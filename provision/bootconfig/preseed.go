@@ -12,7 +12,7 @@ func readPreseed(b []byte, p *problemList) (s Settings) {
 		return s
 	}
 	if v, _ := t.take("config_version"); v.text != "" && v.text != "1" && !strings.HasPrefix(v.text, "1.") {
-		p.add(Problem{Line: v.line, Code: CodeNewerImager})
+		p.add(Problem{LineNumber: v.lineNumber, Code: CodeNewerImager})
 	}
 	for _, system := range t.takeTables("system") {
 		system.takeString("hostname", boxNameFromHostname, &s.BoxName)
@@ -20,7 +20,7 @@ func readPreseed(b []byte, p *problemList) (s Settings) {
 	for _, user := range t.takeTables("user") {
 		user.takeString("name", checkLogin, &s.KeeperLogin)
 		if pw, ok := user.take("password"); ok {
-			p.add(Problem{Line: pw.line, Code: CodePasswordHashIgnored})
+			p.add(Problem{LineNumber: pw.lineNumber, Code: CodePasswordHashIgnored})
 		}
 	}
 	for _, locale := range t.takeTables("locale") {
@@ -31,7 +31,7 @@ func readPreseed(b []byte, p *problemList) (s Settings) {
 	}
 	for _, ethernet := range t.takeTables("ethernet") {
 		if method, _ := ethernet.take("method"); method.text == "static" {
-			p.add(Problem{Line: method.line, Code: CodeStaticAddressIgnored})
+			p.add(Problem{LineNumber: method.lineNumber, Code: CodeStaticAddressIgnored})
 		}
 	}
 	return s
@@ -39,7 +39,7 @@ func readPreseed(b []byte, p *problemList) (s Settings) {
 
 func readPreseedWLAN(t *tomlTable, s *Settings) {
 	if t.values["ssid"].text == "" && t.values["ssid_hex"].text == "" { // only a country is set
-		t.takeString("country", checkCountry, &s.Country)
+		t.takeString("country", checkCountry, &s.WifiCountry)
 		return
 	}
 	w, ok := readWifi(t, "password")
@@ -47,8 +47,8 @@ func readPreseedWLAN(t *tomlTable, s *Settings) {
 		return
 	}
 	if keyMgmt, _ := t.take("key_mgmt"); keyMgmt.text == "sae" && w.PMK != "" {
-		t.problems.addLostSetting(Problem{Line: keyMgmt.line, SSID: w.SSID, Code: CodeWPA3NeedsPassphrase})
+		t.problems.addLostSetting(Problem{LineNumber: keyMgmt.lineNumber, SSID: w.SSID, Code: CodeWPA3NeedsPassphrase})
 	}
-	s.Country = w.Country
-	s.addWifi(w, t.problems, t.line)
+	s.WifiCountry = w.Country
+	s.addWifi(w, t.problems, t.startLineNumber)
 }

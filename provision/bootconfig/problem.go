@@ -9,8 +9,8 @@ import (
 // Problem describes one defect in the settings on the SD card. It holds only facts, from which the
 // caller builds a message for the user. Field, SSID and LimitOrIndex are zero if they do not apply.
 type Problem struct {
-	File         string
-	Line         int  // counted from 1; 0 if the problem concerns the whole file
+	FileName     string
+	LineNumber   int  // counted from 1; 0 if the problem concerns the whole file
 	SettingLost  bool // if false, the problem is only informational
 	Code         ProblemCode
 	Field        string // the key as the file spells it, such as "wlan.country"
@@ -90,10 +90,10 @@ const (
 // String returns the location, the code and the details of the problem, for logging.
 func (p Problem) String() string {
 	var b strings.Builder
-	if p.File != "" {
-		b.WriteString(p.File)
-		if p.Line > 0 {
-			fmt.Fprintf(&b, ", line %d", p.Line)
+	if p.FileName != "" {
+		b.WriteString(p.FileName)
+		if p.LineNumber > 0 {
+			fmt.Fprintf(&b, ", line %d", p.LineNumber)
 		}
 		b.WriteString(": ")
 	}
@@ -112,7 +112,7 @@ func (p Problem) String() string {
 
 // problemList collects the problems of one file.
 type problemList struct {
-	file        string
+	fileName    string
 	list        []Problem
 	settingLost bool // at least one setting in the file could not be used
 
@@ -127,7 +127,7 @@ func (p *problemList) hasAmbiguousEncoding(line int) bool { return p.ambiguousLi
 // a line may be a password.
 func (p *problemList) hasStrayLineBetween(from, to int) bool {
 	return slices.ContainsFunc(p.list, func(x Problem) bool {
-		return from < x.Line && x.Line < to && (x.Code == CodeUnknownKey || x.Code == CodeInvalidTOMLLine || x.Code == CodeMissingSSID)
+		return from < x.LineNumber && x.LineNumber < to && (x.Code == CodeUnknownKey || x.Code == CodeInvalidTOMLLine || x.Code == CodeMissingSSID)
 	})
 }
 
@@ -141,7 +141,7 @@ func (p *problemList) addLostSetting(x Problem) {
 // add records a problem, unless the file already has maxProblems.
 func (p *problemList) add(x Problem) {
 	if len(p.list) < maxProblems {
-		x.File = p.file
+		x.FileName = p.fileName
 		p.list = append(p.list, x)
 	}
 }
@@ -154,7 +154,7 @@ func (p *problemList) parseField(line int, field, value string, check func(strin
 	}
 	v, code := check(value)
 	if code != "" {
-		p.addLostSetting(Problem{Line: line, Field: field, Code: code})
+		p.addLostSetting(Problem{LineNumber: line, Field: field, Code: code})
 		return false
 	}
 	*to = v

@@ -45,21 +45,21 @@ type importedSettings struct {
 // tomlDocument is the structure of redhen.toml, with the fields in the order in which they are
 // written.
 type tomlDocument struct {
-	Version         int               `toml:"version"`
-	Circle          string            `toml:"circle,omitempty"`
-	House           string            `toml:"house,omitempty"`
-	Box             string            `toml:"box,omitempty"`
-	Keeper          string            `toml:"keeper,omitempty"`
+	FormatVersion   int               `toml:"version"`
+	CircleName      string            `toml:"circle,omitempty"`
+	HouseName       string            `toml:"house,omitempty"`
+	BoxName         string            `toml:"box,omitempty"`
+	KeeperLogin     string            `toml:"keeper,omitempty"`
 	Password        string            `toml:"password,omitempty"`
-	Ticket          string            `toml:"ticket,omitempty"`
-	Routes          []string          `toml:"ways,omitempty"`
+	JoinTicket      string            `toml:"ticket,omitempty"`
+	InviterRoutes   []string          `toml:"ways,omitempty"`
 	ClaimHash       string            `toml:"claim_hash,omitempty"`
 	TimeZone        string            `toml:"time_zone,omitempty"`
-	Country         string            `toml:"country,omitempty"`
+	WifiCountry     string            `toml:"country,omitempty"`
 	HotspotPassword string            `toml:"setup_password,omitempty"`
 	ClaimBlocked    bool              `toml:"gift,omitempty"`
 	DaysSinceImport int               `toml:"kept_days,omitzero"`
-	Wifi            []tomlWifiEntry   `toml:"wifi,omitempty"`
+	WifiNetworks    []tomlWifiEntry   `toml:"wifi,omitempty"`
 	Reset           map[string]any    `toml:"reset,omitempty"`
 	FileChecksums   map[string]string `toml:"seen,omitempty"`
 }
@@ -75,18 +75,18 @@ type tomlWifiEntry struct {
 
 func encodeImportedSettings(r importedSettings) []byte {
 	o := tomlDocument{
-		Version: FormatVersion, Circle: r.CircleName, House: r.HouseName, Box: r.BoxName, Keeper: r.KeeperLogin, Password: string(r.KeeperPassword), Ticket: string(r.Ticket),
-		ClaimHash: r.ClaimCodeHash, TimeZone: r.TimeZone, Country: r.Country, HotspotPassword: string(r.HotspotPassword), ClaimBlocked: r.ClaimBlocked, DaysSinceImport: r.daysSinceImport, FileChecksums: r.fileChecksums,
+		FormatVersion: FormatVersion, CircleName: r.CircleName, HouseName: r.HouseName, BoxName: r.BoxName, KeeperLogin: r.KeeperLogin, Password: string(r.KeeperPassword), JoinTicket: string(r.JoinTicket),
+		ClaimHash: r.ClaimCodeHash, TimeZone: r.TimeZone, WifiCountry: r.WifiCountry, HotspotPassword: string(r.HotspotPassword), ClaimBlocked: r.ClaimBlocked, DaysSinceImport: r.daysSinceImport, FileChecksums: r.fileChecksums,
 	}
 	for _, w := range r.InviterRoutes {
-		o.Routes = append(o.Routes, w.String())
+		o.InviterRoutes = append(o.InviterRoutes, w.String())
 	}
-	for _, w := range r.Wifi {
+	for _, w := range r.WifiNetworks {
 		t := tomlWifiEntry{SSID: w.SSID, Passphrase: string(w.Passphrase), PMK: string(w.PMK), Hidden: w.Hidden, Country: w.Country}
 		if !utf8.ValidString(w.SSID) || strings.ContainsAny(w.SSID, escapedControlChars) {
 			t.SSID, t.SSIDHex = "", hex.EncodeToString([]byte(w.SSID))
 		}
-		o.Wifi = append(o.Wifi, t)
+		o.WifiNetworks = append(o.WifiNetworks, t)
 	}
 	if r.PasswordReset.Requested {
 		o.Reset = map[string]any{"wanted": true}
@@ -112,7 +112,7 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 	t.assignTopLevelPassword()
 	if v, _ := t.take("version"); v.text != "" {
 		if n, err := strconv.Atoi(v.text); err == nil && n > FormatVersion {
-			p.add(Problem{Line: v.line, Code: CodeNewerVersion})
+			p.add(Problem{LineNumber: v.lineNumber, Code: CodeNewerVersion})
 		}
 	}
 	if days, _ := t.take("kept_days"); days.text != "" {
@@ -125,11 +125,11 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 	t.takeString("box", checkName, &r.BoxName)
 	t.takeString("keeper", checkLogin, &r.KeeperLogin)
 	t.takeString("password", checkKeeperPassword, (*string)(&r.KeeperPassword))
-	t.takeString("ticket", checkTicket, (*string)(&r.Ticket))
+	t.takeString("ticket", checkTicket, (*string)(&r.JoinTicket))
 	r.InviterRoutes = t.takeRoutes()
 	t.takeString("claim_hash", checkSHA256Hex, &r.ClaimCodeHash)
 	t.takeString("time_zone", checkTimeZone, &r.TimeZone)
-	t.takeString("country", checkCountry, &r.Country)
+	t.takeString("country", checkCountry, &r.WifiCountry)
 	t.takeString("setup_password", checkHotspotPassword, (*string)(&r.HotspotPassword))
 	networks := t.takeNetworks()
 	for _, reset := range t.takeTables("reset") {
@@ -138,14 +138,14 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 		reset.reportUnknownKeys()
 	}
 	r.fileChecksums = t.takeFileChecksums()
-	r.ClaimBlocked = r.ClaimBlocked || r.Ticket == "" && ticket.text != "" || r.ClaimCodeHash == "" && (claimHash.text != "" || t.hasUnrecognizedToken())
+	r.ClaimBlocked = r.ClaimBlocked || r.JoinTicket == "" && ticket.text != "" || r.ClaimCodeHash == "" && (claimHash.text != "" || t.hasUnrecognizedToken())
 	t.reportUnknownKeys()
 	for _, n := range networks {
 		if n.Open() && p.hasStrayLineBetween(n.startLine, n.endLine) {
-			p.addLostSetting(Problem{Line: n.startLine, SSID: n.SSID, Code: CodePasswordUnrecognized})
+			p.addLostSetting(Problem{LineNumber: n.startLine, SSID: n.SSID, Code: CodePasswordUnrecognized})
 			continue
 		}
-		r.addWifi(n.Wifi, p, n.startLine)
+		r.addWifi(n.WifiNetwork, p, n.startLine)
 	}
 	return r
 }
@@ -153,7 +153,7 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 // wifiWithLines is a Wi-Fi network with the range of lines that it occupies in the settings file.
 // The range ends at the first line of the next network.
 type wifiWithLines struct {
-	Wifi
+	WifiNetwork
 	startLine, endLine int
 }
 
@@ -161,14 +161,14 @@ type wifiWithLines struct {
 func (t *tomlTable) takeNetworks() (all []wifiWithLines) {
 	for _, w := range t.takeTables("wifi") {
 		if last := len(all) - 1; last >= 0 && w.has("ssid") {
-			all[last].endLine = min(all[last].endLine, w.line)
+			all[last].endLine = min(all[last].endLine, w.startLineNumber)
 		}
 		to := math.MaxInt
 		if w.isInline {
-			to = w.line
+			to = w.startLineNumber
 		}
 		if n, ok := readWifi(w, "passphrase"); ok {
-			all = append(all, wifiWithLines{n, w.line, to})
+			all = append(all, wifiWithLines{n, w.startLineNumber, to})
 		}
 		w.reportUnknownKeys()
 	}
@@ -193,13 +193,13 @@ func looksLikeToken(s string) bool { return len(s) >= 40 && !strings.Contains(s,
 
 // readWifi parses a network from redhen.toml or rpi-preseed.toml. The two formats use different
 // keys for the password, so the caller passes the key.
-func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
+func readWifi(t *tomlTable, passwordKey string) (w WifiNetwork, ok bool) {
 	t.takeString("ssid", checkSSID, &w.SSID)
 	var raw string
 	if t.takeString("ssid_hex", checkTextLength, &raw); raw != "" {
 		b, err := hex.DecodeString(raw)
 		if s, code := checkSSID(string(b)); err != nil || code != "" {
-			t.problems.addLostSetting(Problem{Line: t.line, Code: CodeInvalidHexSSID})
+			t.problems.addLostSetting(Problem{LineNumber: t.startLineNumber, Code: CodeInvalidHexSSID})
 		} else {
 			w.SSID = s
 		}
@@ -210,10 +210,10 @@ func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
 	t.takeString("country", checkCountry, &w.Country)
 	switch {
 	case w.SSID == "":
-		t.problems.addLostSetting(Problem{Line: t.line, Code: CodeMissingSSID})
+		t.problems.addLostSetting(Problem{LineNumber: t.startLineNumber, Code: CodeMissingSSID})
 		return w, false
 	case ok && w.Open() && t.useAliases && (t.hasBadLine || len(t.values) > 0): // the line that was not understood may be the password
-		t.problems.addLostSetting(Problem{Line: t.line, SSID: w.SSID, Code: CodePasswordUnrecognized})
+		t.problems.addLostSetting(Problem{LineNumber: t.startLineNumber, SSID: w.SSID, Code: CodePasswordUnrecognized})
 		return w, false
 	}
 	return w, ok
@@ -221,21 +221,21 @@ func readWifi(t *tomlTable, passwordKey string) (w Wifi, ok bool) {
 
 // takeRoutes removes the "ways" key from t and parses its value, a list of addresses at which the
 // inviting box can be reached. An invalid entry does not affect the others.
-func (t *tomlTable) takeRoutes() (all []Route) {
+func (t *tomlTable) takeRoutes() (all []InviterRoute) {
 	v, present := t.take("ways")
-	list, isList := v.composite.([]any)
+	list, isList := v.listOrTable.([]any)
 	if present && !isList && !v.missing {
-		t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeWrongType})
+		t.problems.addLostSetting(Problem{LineNumber: v.lineNumber, Field: t.keyPrefix + "ways", Code: CodeWrongType})
 	}
 	for i, x := range list {
 		if i == MaxRoutes {
-			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeTooManyRoutes, LimitOrIndex: MaxRoutes})
+			t.problems.addLostSetting(Problem{LineNumber: v.lineNumber, Field: t.keyPrefix + "ways", Code: CodeTooManyRoutes, LimitOrIndex: MaxRoutes})
 			break
 		}
 		text, _ := x.(string)
 		w, ok := parseRoute(text)
 		if !ok {
-			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + "ways", Code: CodeInvalidRoute, LimitOrIndex: i + 1})
+			t.problems.addLostSetting(Problem{LineNumber: v.lineNumber, Field: t.keyPrefix + "ways", Code: CodeInvalidRoute, LimitOrIndex: i + 1})
 			continue
 		}
 		all = append(all, w)

@@ -54,18 +54,18 @@ func (s Secret) Format(f fmt.State, _ rune) {
 	}
 }
 
-// Wifi is a Wi-Fi network that the box may join. At most one of Passphrase and PMK is set. If
+// WifiNetwork is a Wi-Fi network that the box may join. At most one of Passphrase and PMK is set. If
 // neither is set, the network is open.
-type Wifi struct {
+type WifiNetwork struct {
 	SSID       string // 1–32 bytes; not necessarily UTF-8
 	Passphrase Secret // 8–63 bytes
 	PMK        Secret // PBKDF2 of passphrase and SSID in 64 lower-case hex digits; used as is
 	Hidden     bool   // the network does not broadcast its SSID
-	Country    string // two capital letters; empty means Settings.Country
+	Country    string // two capital letters; empty means Settings.WifiCountry
 }
 
 // Open reports whether the network needs no password.
-func (w Wifi) Open() bool { return w.Passphrase == "" && w.PMK == "" }
+func (w WifiNetwork) Open() bool { return w.Passphrase == "" && w.PMK == "" }
 
 // PasswordReset requests a new password for the keeper of this box. The request needs no
 // authentication, because anyone who can put a file on the SD card has physical access to the box.
@@ -74,49 +74,51 @@ type PasswordReset struct {
 	NewPassword Secret // if empty, the keeper sets it in the web UI, using a code from the box's screen
 }
 
-// Route is an address of the box that issued an invitation ticket, or of a box that relays to it.
+// InviterRoute is an address of the box that issued an invitation ticket, or of a box that relays to it.
 // The ticket for a box that is given as a gift stays valid for weeks, during which addresses may
 // change, and it has room for only three. A Settings therefore lists additional ones.
-type Route struct {
+type InviterRoute struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
 }
 
 // String returns the route in the form that redhen.toml uses.
-func (w Route) String() string { return string(w.Box) + "@" + w.Addr.String() }
+func (w InviterRoute) String() string { return string(w.Box) + "@" + w.Addr.String() }
 
 // Settings holds the initial settings of a box. Every field is optional.
 type Settings struct {
 	CircleName      string // the circle to create if there is no Ticket for joining an existing one
 	HouseName       string // like CircleName and BoxName, it satisfies [roster.ValidateName]
 	BoxName         string
-	KeeperLogin     string  // 1–32 characters from a–z 0–9 . - _
-	KeeperPassword  Secret  // for creating CircleName; if empty, the keeper chooses it in the web UI
-	Ticket          Secret  // an invitation to join a circle, in the form of [ticket.Ticket.Text]
-	InviterRoutes   []Route // routes to the issuer of Ticket, in addition to those in the ticket
-	ClaimCodeHash   string  // HashClaimCode of the printed code that a gift's recipient enters to become keeper
-	TimeZone        string  // such as "Europe/Berlin"
-	Country         string  // Wi-Fi regulatory country, as two capital letters
-	Wifi            []Wifi  // in order of preference, with each SSID once
-	ClaimBlocked    bool    // nobody may become keeper: the box is a gift whose ticket or claim code is unreadable
-	HotspotPassword Secret  // 8–63 bytes; protects the Wi-Fi hotspot that the box opens while it has no network
+	KeeperLogin     string         // 1–32 characters from a–z 0–9 . - _
+	KeeperPassword  Secret         // for creating CircleName; if empty, the keeper chooses it in the web UI
+	JoinTicket      Secret         // an invitation to join a circle, in the form of [ticket.Ticket.Text]
+	InviterRoutes   []InviterRoute // routes to the issuer of Ticket, in addition to those in the ticket
+	ClaimCodeHash   string         // HashClaimCode of the printed code that a gift's recipient enters to become keeper
+	TimeZone        string         // such as "Europe/Berlin"
+	WifiCountry     string         // Wi-Fi regulatory country, as two capital letters
+	WifiNetworks    []WifiNetwork  // in order of preference, with each SSID once
+	ClaimBlocked    bool           // nobody may become keeper: the box is a gift whose ticket or claim code is unreadable
+	HotspotPassword Secret         // 8–63 bytes; protects the Wi-Fi hotspot that the box opens while it has no network
 	PasswordReset   PasswordReset
 }
 
 // IsZero reports whether no setting is present.
 func (s Settings) IsZero() bool {
-	return len(s.Wifi) == 0 && s.equalExceptWifi(Settings{})
+	return len(s.WifiNetworks) == 0 && s.equalExceptWifi(Settings{})
 }
 
 // equalExceptWifi compares all fields except the Wi-Fi networks.
 func (s Settings) equalExceptWifi(o Settings) bool {
 	return s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
-		s.Ticket == o.Ticket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.InviterRoutes, o.InviterRoutes) && s.ClaimCodeHash == o.ClaimCodeHash && s.TimeZone == o.TimeZone &&
-		s.Country == o.Country && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
+		s.JoinTicket == o.JoinTicket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.InviterRoutes, o.InviterRoutes) && s.ClaimCodeHash == o.ClaimCodeHash && s.TimeZone == o.TimeZone &&
+		s.WifiCountry == o.WifiCountry && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
 }
 
 // Equal reports whether two sets of settings are the same.
-func (s Settings) Equal(o Settings) bool { return s.equalExceptWifi(o) && slices.Equal(s.Wifi, o.Wifi) }
+func (s Settings) Equal(o Settings) bool {
+	return s.equalExceptWifi(o) && slices.Equal(s.WifiNetworks, o.WifiNetworks)
+}
 
 // MergeOver returns s with its empty fields filled in from older. The result contains the networks
 // of both, with those of s first. If both contain a network, the entry from s wins.
@@ -126,14 +128,14 @@ func (s Settings) MergeOver(older Settings) Settings {
 		from string
 	}{
 		{&s.CircleName, older.CircleName}, {&s.HouseName, older.HouseName}, {&s.BoxName, older.BoxName}, {&s.KeeperLogin, older.KeeperLogin},
-		{&s.ClaimCodeHash, older.ClaimCodeHash}, {&s.TimeZone, older.TimeZone}, {&s.Country, older.Country},
+		{&s.ClaimCodeHash, older.ClaimCodeHash}, {&s.TimeZone, older.TimeZone}, {&s.WifiCountry, older.WifiCountry},
 	} {
 		if *f.to == "" {
 			*f.to = f.from
 		}
 	}
-	if s.Ticket == "" {
-		s.Ticket, s.InviterRoutes = older.Ticket, older.InviterRoutes
+	if s.JoinTicket == "" {
+		s.JoinTicket, s.InviterRoutes = older.JoinTicket, older.InviterRoutes
 	}
 	if s.KeeperPassword == "" {
 		s.KeeperPassword = older.KeeperPassword
@@ -145,10 +147,10 @@ func (s Settings) MergeOver(older Settings) Settings {
 		s.PasswordReset = older.PasswordReset
 	}
 	s.ClaimBlocked = s.ClaimBlocked || older.ClaimBlocked && s.ClaimCodeHash == "" // a valid ClaimCodeHash in s clears the older ClaimBlocked
-	s.Wifi = slices.Clone(s.Wifi)
-	for _, w := range older.Wifi {
-		if len(s.Wifi) < MaxNetworks && !slices.ContainsFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }) {
-			s.Wifi = append(s.Wifi, w)
+	s.WifiNetworks = slices.Clone(s.WifiNetworks)
+	for _, w := range older.WifiNetworks {
+		if len(s.WifiNetworks) < MaxNetworks && !slices.ContainsFunc(s.WifiNetworks, func(x WifiNetwork) bool { return x.SSID == w.SSID }) {
+			s.WifiNetworks = append(s.WifiNetworks, w)
 		}
 	}
 	return s
@@ -157,10 +159,10 @@ func (s Settings) MergeOver(older Settings) Settings {
 // WithoutSecrets returns a copy of the settings without their secrets and the data that belongs to them:
 // the ticket, the routes, the keys and the passwords.
 func (s Settings) WithoutSecrets() Settings {
-	s.Ticket, s.InviterRoutes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimCodeHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
-	s.Wifi = slices.Clone(s.Wifi)
-	for i := range s.Wifi {
-		s.Wifi[i].Passphrase, s.Wifi[i].PMK = "", ""
+	s.JoinTicket, s.InviterRoutes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimCodeHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
+	s.WifiNetworks = slices.Clone(s.WifiNetworks)
+	for i := range s.WifiNetworks {
+		s.WifiNetworks[i].Passphrase, s.WifiNetworks[i].PMK = "", ""
 	}
 	return s
 }
@@ -264,15 +266,15 @@ func checkTicket(s string) (string, ProblemCode) {
 	return t.Text(), ""
 }
 
-// parseRoute parses the output of Route.String.
-func parseRoute(s string) (w Route, ok bool) {
+// parseRoute parses the output of InviterRoute.String.
+func parseRoute(s string) (w InviterRoute, ok bool) {
 	box, addr, _ := strings.Cut(s, "@")
 	id, err := ident.ParseBoxID(box)
 	if err != nil {
 		return w, false
 	}
 	at, err := netip.ParseAddrPort(addr)
-	return Route{id, at}, err == nil && at.Port() != 0 && at.Addr().Zone() == ""
+	return InviterRoute{id, at}, err == nil && at.Port() != 0 && at.Addr().Zone() == ""
 }
 
 func checkSHA256Hex(s string) (string, ProblemCode) {
@@ -301,7 +303,7 @@ func checkCountry(s string) (string, ProblemCode) {
 }
 
 func checkHotspotPassword(s string) (string, ProblemCode) {
-	var w Wifi
+	var w WifiNetwork
 	if code := w.setPassword(s); code != "" || w.Passphrase == "" || strings.ContainsFunc(s, func(r rune) bool { return r > unicode.MaxASCII }) {
 		return "", CodeInvalidHotspotPassword
 	}
@@ -344,18 +346,18 @@ func ParseCountry(s string) (country string, invalid WifiField) {
 
 // NewWifi returns a network, or the field that is invalid. A key of 64 hex digits is used as is,
 // and an empty key means an open network. The country may be empty.
-func NewWifi(ssid, key, country string) (w Wifi, invalid WifiField) {
+func NewWifi(ssid, key, country string) (w WifiNetwork, invalid WifiField) {
 	var code ProblemCode
 	if w.SSID, code = checkSSID(ssid); code != "" {
-		return Wifi{}, WifiFieldSSID
+		return WifiNetwork{}, WifiFieldSSID
 	}
 	if country != "" {
 		if w.Country, code = checkCountry(country); code != "" {
-			return Wifi{}, WifiFieldCountry
+			return WifiNetwork{}, WifiFieldCountry
 		}
 	}
 	if w.setPassword(key) != "" {
-		return Wifi{}, WifiFieldPassword
+		return WifiNetwork{}, WifiFieldPassword
 	}
 	return w, ""
 }
@@ -365,7 +367,7 @@ func NewWifi(ssid, key, country string) (w Wifi, invalid WifiField) {
 //
 // Routers accept ASCII passwords (IEEE 802.11), and some accept umlauts. Typographic characters
 // that an editor substitutes are converted back to the characters that the user typed.
-func (w *Wifi) setPassword(s string) (code ProblemCode) {
+func (w *WifiNetwork) setPassword(s string) (code ProblemCode) {
 	s = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‛", "'", "“", `"`, "”", `"`, "„", `"`, "‟", `"`, "\u00a0", " ", "\u202f", " ").Replace(s)
 	if visible := strings.TrimFunc(s, func(r rune) bool { return unicode.Is(unicode.Cf, r) }); visible != "" {
 		s = visible // drop invisible characters pasted from a chat or a web page
@@ -391,14 +393,14 @@ func isHex(s string, n int) bool {
 }
 
 // addWifi appends a network, or replaces an existing network that has the same SSID.
-func (s *Settings) addWifi(w Wifi, p *problemList, line int) {
-	if i := slices.IndexFunc(s.Wifi, func(x Wifi) bool { return x.SSID == w.SSID }); i >= 0 {
-		s.Wifi[i] = w
+func (s *Settings) addWifi(w WifiNetwork, p *problemList, line int) {
+	if i := slices.IndexFunc(s.WifiNetworks, func(x WifiNetwork) bool { return x.SSID == w.SSID }); i >= 0 {
+		s.WifiNetworks[i] = w
 		return
 	}
-	if len(s.Wifi) == MaxNetworks {
-		p.addLostSetting(Problem{Line: line, Code: CodeTooManyNetworks, LimitOrIndex: MaxNetworks})
+	if len(s.WifiNetworks) == MaxNetworks {
+		p.addLostSetting(Problem{LineNumber: line, Code: CodeTooManyNetworks, LimitOrIndex: MaxNetworks})
 		return
 	}
-	s.Wifi = append(s.Wifi, w)
+	s.WifiNetworks = append(s.WifiNetworks, w)
 }

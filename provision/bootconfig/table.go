@@ -13,7 +13,7 @@ import (
 // key does not affect the others.
 type tomlTable struct {
 	keyPrefix           string // prefix of its keys: "" for the root, or for example "wifi."
-	line                int    // the line on which the table starts
+	startLineNumber     int    // the line on which the table starts
 	values              map[string]tomlValue
 	children            map[string][]*tomlTable
 	useAliases          bool // it is part of redhen.toml, so its keys may be spelled as aliases
@@ -25,7 +25,7 @@ type tomlTable struct {
 }
 
 func newTOMLTable(keyPrefix string, line int, p *problemList) *tomlTable {
-	return &tomlTable{keyPrefix: keyPrefix, line: line, values: map[string]tomlValue{}, children: map[string][]*tomlTable{}, problems: p}
+	return &tomlTable{keyPrefix: keyPrefix, startLineNumber: line, values: map[string]tomlValue{}, children: map[string][]*tomlTable{}, problems: p}
 }
 
 // addChild creates a child table under key and returns it.
@@ -40,9 +40,9 @@ func (t *tomlTable) set(key string, v tomlValue) {
 	switch previous, present := t.values[key]; {
 	case !present, previous.missing:
 		t.values[key] = v
-	case !v.missing && (v.text != previous.text || !reflect.DeepEqual(v.composite, previous.composite)):
+	case !v.missing && (v.text != previous.text || !reflect.DeepEqual(v.listOrTable, previous.listOrTable)):
 		t.hasBadLine = true
-		t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: CodeDuplicateKey})
+		t.problems.addLostSetting(Problem{LineNumber: v.lineNumber, Field: t.keyPrefix + key, Code: CodeDuplicateKey})
 	}
 }
 
@@ -53,7 +53,7 @@ func (r *lenientParser) parseHeader(line string, number int) {
 	name, _, _ := strings.Cut(line, "#")
 	name = strings.TrimFunc(name, func(r rune) bool { return r == '[' || r == ']' || isQuote(r) || isBlank(r) })
 	if r.useAliases && slices.Contains([]string{"redhen", "settings", "general"}, normalizeKey(name)) {
-		r.current = r.root
+		r.currentTable = r.rootTable
 		return
 	}
 	if r.useAliases {
@@ -62,42 +62,42 @@ func (r *lenientParser) parseHeader(line string, number int) {
 			name = word
 		}
 	}
-	r.current = r.root.addChild(name, number)
-	r.current.useAliases = r.useAliases
+	r.currentTable = r.rootTable.addChild(name, number)
+	r.currentTable.useAliases = r.useAliases
 }
 
 // storeValue stores a value in the table where it belongs, which may differ from the table in which
 // it was typed. The name of a Wi-Fi network may start a new table.
 func (r *lenientParser) storeValue(typed string, v tomlValue) {
-	if !r.useAliases || r.current.keyPrefix == "seen." {
-		r.current.set(typed, v)
+	if !r.useAliases || r.currentTable.keyPrefix == "seen." {
+		r.currentTable.set(typed, v)
 		return
 	}
 	if first, rest, dotted := strings.Cut(typed, "."); dotted {
 		if word := matchKey(first, topLevelKeyAliases()); word == "reset" || word == "wifi" {
 			typed = rest
-			if r.current.keyPrefix != word+"." {
-				r.current = r.root.addChild(word, v.line)
+			if r.currentTable.keyPrefix != word+"." {
+				r.currentTable = r.rootTable.addChild(word, v.lineNumber)
 			}
 		}
 	}
 	word, prefix := r.resolveKey(typed)
-	if word == "wifi" && prefix == r.root.keyPrefix && v.composite == nil {
+	if word == "wifi" && prefix == r.rootTable.keyPrefix && v.listOrTable == nil {
 		word, prefix = "ssid", "wifi."
 	}
 	switch {
-	case prefix == r.root.keyPrefix:
-		r.current = r.root
-	case prefix == "wifi." && prefix != r.current.keyPrefix:
-		r.current = r.root.addChild("wifi", v.line)
-		r.current.isImplicitWifiTable = true
-	case word == "ssid" && r.current.has(word) && len(r.current.values) > 1: // a second SSID starts the next network
-		implicit := r.current.isImplicitWifiTable
-		r.current = r.root.addChild("wifi", v.line)
-		r.current.isImplicitWifiTable = implicit
+	case prefix == r.rootTable.keyPrefix:
+		r.currentTable = r.rootTable
+	case prefix == "wifi." && prefix != r.currentTable.keyPrefix:
+		r.currentTable = r.rootTable.addChild("wifi", v.lineNumber)
+		r.currentTable.isImplicitWifiTable = true
+	case word == "ssid" && r.currentTable.has(word) && len(r.currentTable.values) > 1: // a second SSID starts the next network
+		implicit := r.currentTable.isImplicitWifiTable
+		r.currentTable = r.rootTable.addChild("wifi", v.lineNumber)
+		r.currentTable.isImplicitWifiTable = implicit
 	}
-	r.current.useAliases = true
-	r.current.set(word, v)
+	r.currentTable.useAliases = true
+	r.currentTable.set(word, v)
 }
 
 // resolveKey returns the canonical key for a typed key, and the prefix of the table that the key
@@ -109,7 +109,7 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 	}
 	top, wifi := scope{"", topLevelKeyAliases()}, scope{"wifi.", wifiKeyAliases()}
 	scopes := []scope{top, wifi}
-	switch r.current.keyPrefix {
+	switch r.currentTable.keyPrefix {
 	case "":
 	case "wifi.":
 		scopes = []scope{wifi, top}
@@ -119,11 +119,11 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 		if word := normalizeKey(typed); word == "ssid" || word == "passphrase" {
 			return word, "wifi."
 		}
-		return typed, r.current.keyPrefix
+		return typed, r.currentTable.keyPrefix
 	}
 	for _, s := range scopes {
 		word := s.aliases[normalizeKey(typed)]
-		if word != "" && !(r.current.isImplicitWifiTable && s.prefix == "wifi." && word == "passphrase" && r.current.has(word) && top.aliases[normalizeKey(typed)] != "") {
+		if word != "" && !(r.currentTable.isImplicitWifiTable && s.prefix == "wifi." && word == "passphrase" && r.currentTable.has(word) && top.aliases[normalizeKey(typed)] != "") {
 			return word, s.prefix
 		}
 	}
@@ -132,7 +132,7 @@ func (r *lenientParser) resolveKey(typed string) (word, prefix string) {
 			return word, s.prefix
 		}
 	}
-	return typed, r.current.keyPrefix
+	return typed, r.currentTable.keyPrefix
 }
 
 // assignTopLevelPassword handles a top-level "password" key when a Wi-Fi network has no password.
@@ -144,11 +144,11 @@ func (t *tomlTable) assignTopLevelPassword() {
 	pw, present := t.values["password"]
 	hasKeeperSettings := t.has("circle") || t.has("keeper") || t.has("version") // files from EncodeTOML have a version, and their top-level password is the keeper's
 	for _, w := range t.children["wifi"] {
-		if !present || pw.missing || w.has("passphrase") || w.has("pmk") || hasKeeperSettings && !w.isImplicitWifiTable && pw.line < w.line {
+		if !present || pw.missing || w.has("passphrase") || w.has("pmk") || hasKeeperSettings && !w.isImplicitWifiTable && pw.lineNumber < w.startLineNumber {
 			continue
 		}
 		if w.hasBadLine = t.has("circle") || !t.has("password"); w.hasBadLine {
-			t.problems.addLostSetting(Problem{Line: pw.line, Field: "password", Code: CodeAmbiguousPasswordOwner})
+			t.problems.addLostSetting(Problem{LineNumber: pw.lineNumber, Field: "password", Code: CodeAmbiguousPasswordOwner})
 			continue
 		}
 		w.values["passphrase"] = pw
@@ -176,7 +176,7 @@ func (t *tomlTable) takeString(key string, check func(string) (string, ProblemCo
 	v, _ := t.take(key)
 	code := CodeWrongType
 	switch {
-	case v.composite != nil:
+	case v.listOrTable != nil:
 	case v.text == "":
 		return false
 	case v.ambiguous && !allowsAmbiguousValue(key):
@@ -188,19 +188,19 @@ func (t *tomlTable) takeString(key string, check func(string) (string, ProblemCo
 			return true
 		}
 	}
-	t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: code})
+	t.problems.addLostSetting(Problem{LineNumber: v.lineNumber, Field: t.keyPrefix + key, Code: code})
 	return false
 }
 
 // takeWifiPassword removes a key and stores its value as the password of w. It returns false if the
 // password is present but unusable, so that the network is not mistaken for an open one.
-func (t *tomlTable) takeWifiPassword(key string, w *Wifi) bool {
+func (t *tomlTable) takeWifiPassword(key string, w *WifiNetwork) bool {
 	v, present := t.take(key)
 	code := CodeWrongType
 	switch {
-	case !present, v.composite == nil && v.text == "" && !v.missing:
+	case !present, v.listOrTable == nil && v.text == "" && !v.missing:
 		return true
-	case v.composite != nil:
+	case v.listOrTable != nil:
 	case v.missing:
 		code = CodeMissingPassword
 	case v.ambiguous, unquote(v.text) != v.text && v.text[0] >= utf8.RuneSelf: // pasted with typographic quotation marks
@@ -210,7 +210,7 @@ func (t *tomlTable) takeWifiPassword(key string, w *Wifi) bool {
 			return true
 		}
 	}
-	bad := Problem{Line: v.line, SSID: w.SSID, Code: code}
+	bad := Problem{LineNumber: v.lineNumber, SSID: w.SSID, Code: code}
 	if w.SSID == "" {
 		bad.Field = t.keyPrefix + key
 	}
@@ -224,7 +224,7 @@ func (t *tomlTable) takeBool(key string, to *bool) {
 		return
 	}
 	if *to = isYes(v.text); !*to && !isNo(v.text) {
-		t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: CodeWrongType})
+		t.problems.addLostSetting(Problem{LineNumber: v.lineNumber, Field: t.keyPrefix + key, Code: CodeWrongType})
 	}
 }
 
@@ -238,7 +238,7 @@ func (t *tomlTable) takeTables(key string) (all []*tomlTable) {
 		return all
 	}
 	var list []any
-	switch x := v.composite.(type) {
+	switch x := v.listOrTable.(type) {
 	case map[string]any:
 		list = []any{x}
 	case []map[string]any:
@@ -253,10 +253,10 @@ func (t *tomlTable) takeTables(key string) (all []*tomlTable) {
 	for _, x := range list[:min(len(list), MaxNetworks+1)] {
 		m, ok := x.(map[string]any)
 		if !ok {
-			t.problems.addLostSetting(Problem{Line: v.line, Field: t.keyPrefix + key, Code: CodeWrongType})
+			t.problems.addLostSetting(Problem{LineNumber: v.lineNumber, Field: t.keyPrefix + key, Code: CodeWrongType})
 			continue
 		}
-		all = append(all, t.newInlineTable(key, m, v.line))
+		all = append(all, t.newInlineTable(key, m, v.lineNumber))
 	}
 	return all
 }
@@ -266,10 +266,10 @@ func (t *tomlTable) newInlineTable(key string, m map[string]any, line int) *toml
 	s := newTOMLTable(key+".", line, t.problems)
 	s.useAliases, s.isInline = t.useAliases, true
 	for _, typed := range slices.Sorted(maps.Keys(m)) {
-		v := tomlValue{line: line}
+		v := tomlValue{lineNumber: line}
 		switch x := m[typed].(type) {
 		case []any, []map[string]any, map[string]any:
-			v.composite = x
+			v.listOrTable = x
 		default:
 			v.text = fmt.Sprint(x)
 		}
@@ -286,10 +286,10 @@ func (t *tomlTable) newInlineTable(key string, m map[string]any, line int) *toml
 func (t *tomlTable) reportUnknownKeys() {
 	left := map[string]int{}
 	for key, v := range t.values {
-		left[t.keyPrefix+key] = v.line
+		left[t.keyPrefix+key] = v.lineNumber
 	}
 	for key, list := range t.children {
-		left[t.keyPrefix+key] = list[0].line
+		left[t.keyPrefix+key] = list[0].startLineNumber
 	}
 	names := slices.SortedFunc(maps.Keys(left), func(a, b string) int {
 		if left[a] != left[b] {
@@ -298,6 +298,6 @@ func (t *tomlTable) reportUnknownKeys() {
 		return strings.Compare(a, b)
 	})
 	for _, name := range names {
-		t.problems.add(Problem{Line: left[name], Field: fmt.Sprintf("%.40s", name), Code: CodeUnknownKey})
+		t.problems.add(Problem{LineNumber: left[name], Field: fmt.Sprintf("%.40s", name), Code: CodeUnknownKey})
 	}
 }

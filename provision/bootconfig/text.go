@@ -24,7 +24,7 @@ func readWifiText(b []byte, p *problemList) (s Settings) {
 	}
 	if !slices.ContainsFunc(lines, func(l textLine) bool { return l.key != "" }) {
 		if n := findAmbiguousComment(b); n > 0 && len(lines) == 1 {
-			p.addLostSetting(Problem{Line: n, Code: CodeAmbiguousValue})
+			p.addLostSetting(Problem{LineNumber: n, Code: CodeAmbiguousValue})
 			return s
 		}
 		return readNameAndPassword(lines, p)
@@ -42,7 +42,7 @@ func readWifiText(b []byte, p *problemList) (s Settings) {
 	case len(starts) == 1:
 		starts[0] = 0 // the lines of a single network may be in any order
 	case len(starts) > 1 && lines[0].key == "password":
-		p.addLostSetting(Problem{Line: lines[0].number, Code: CodePasswordBeforeName})
+		p.addLostSetting(Problem{LineNumber: lines[0].number, Code: CodePasswordBeforeName})
 		return s
 	}
 	for i, from := range starts {
@@ -52,7 +52,7 @@ func readWifiText(b []byte, p *problemList) (s Settings) {
 		}
 		readNetworkBlock(lines[from:to], &s, p)
 	}
-	if len(s.Wifi) == 0 && !p.settingLost {
+	if len(s.WifiNetworks) == 0 && !p.settingLost {
 		p.addLostSetting(Problem{Code: CodeNoNetwork})
 	}
 	return s
@@ -60,7 +60,7 @@ func readWifiText(b []byte, p *problemList) (s Settings) {
 
 // readNetworkBlock parses the lines of one network.
 func readNetworkBlock(lines []textLine, s *Settings, p *problemList) {
-	var w Wifi
+	var w WifiNetwork
 	ok, hasUnknownLine := true, false
 	for _, l := range lines {
 		if (l.key == "name" || l.key == "password") && !l.checkUnambiguous(l.key == "name", p) {
@@ -72,21 +72,21 @@ func readNetworkBlock(lines []textLine, s *Settings, p *problemList) {
 			ok = p.parseField(l.number, "name", l.value, checkSSID, &w.SSID) && ok
 		case "password":
 			if code := w.setPassword(l.value); code != "" {
-				p.addLostSetting(Problem{Line: l.number, Code: code})
+				p.addLostSetting(Problem{LineNumber: l.number, Code: code})
 				ok = false
 			}
 		case "hidden":
 			w.Hidden = isYes(l.value)
 		case "country":
 			p.parseField(l.number, "country", l.value, checkCountry, &w.Country)
-			s.Country = w.Country
+			s.WifiCountry = w.Country
 		default:
-			p.addLostSetting(Problem{Line: l.number, Code: CodeUnrecognizedLine})
+			p.addLostSetting(Problem{LineNumber: l.number, Code: CodeUnrecognizedLine})
 			hasUnknownLine = true
 		}
 	}
 	if ok && hasUnknownLine && w.Open() { // the unrecognized line may be the password
-		p.addLostSetting(Problem{Line: lines[0].number, SSID: w.SSID, Code: CodePasswordUnrecognized})
+		p.addLostSetting(Problem{LineNumber: lines[0].number, SSID: w.SSID, Code: CodePasswordUnrecognized})
 		return
 	}
 	if ok && w.SSID != "" {
@@ -98,24 +98,24 @@ func readNetworkBlock(lines []textLine, s *Settings, p *problemList) {
 // on the second.
 func readNameAndPassword(lines []textLine, p *problemList) (s Settings) {
 	if len(lines) > 1 && lines[0].hasLabel() && lines[1].hasLabel() {
-		p.addLostSetting(Problem{Line: lines[0].number, Code: CodeUnrecognizedLine})
+		p.addLostSetting(Problem{LineNumber: lines[0].number, Code: CodeUnrecognizedLine})
 		return s
 	}
 	if !lines[0].checkUnambiguous(true, p) || len(lines) > 1 && !lines[1].checkUnambiguous(false, p) {
 		return s
 	}
-	var w Wifi
+	var w WifiNetwork
 	if !p.parseField(lines[0].number, "name", lines[0].value, checkSSID, &w.SSID) {
 		return s
 	}
 	if len(lines) > 1 {
 		if code := w.setPassword(lines[1].value); code != "" {
-			p.addLostSetting(Problem{Line: lines[1].number, Code: code})
+			p.addLostSetting(Problem{LineNumber: lines[1].number, Code: code})
 			return s
 		}
 	}
 	if len(lines) > 2 {
-		p.add(Problem{Line: lines[2].number, Code: CodeExtraLines})
+		p.add(Problem{LineNumber: lines[2].number, Code: CodeExtraLines})
 	}
 	s.addWifi(w, p, lines[0].number)
 	return s
@@ -151,7 +151,7 @@ func (l textLine) checkUnambiguous(isName bool, p *problemList) bool {
 	quoted := !strings.HasSuffix(l.raw, l.value)
 	hasExtraText := strings.Contains(l.value, " # ") || isName && (containsPasswordSetting(l.value) || strings.Contains(l.value, "\t") || strings.HasSuffix(l.value, ";;")) // the text of a Wi-Fi QR code ends with ";;"
 	if p.hasAmbiguousEncoding(l.number) || hasExtraText && !quoted {
-		p.addLostSetting(Problem{Line: l.number, Code: CodeAmbiguousValue})
+		p.addLostSetting(Problem{LineNumber: l.number, Code: CodeAmbiguousValue})
 		return false
 	}
 	return true

@@ -98,7 +98,7 @@ func (g *accessPolicy) isAnyPairingWindowOpen() bool {
 }
 
 // canOpenStream reports whether b may open a stream for a protocol with the given access level.
-func (g *accessPolicy) canOpenStream(b ident.BoxID, access Access) bool {
+func (g *accessPolicy) canOpenStream(b ident.BoxID, access ProtocolAccess) bool {
 	if g.isSimulatingOutage() {
 		return false
 	}

@@ -108,7 +108,7 @@ func TestRelay_WorksDespiteClockSkew(t *testing.T) {
 					t.Errorf("reserved until %v: %v", until, err)
 				}
 				for _, left := range []time.Duration{time.Minute, 0} {
-					box.addrBook.Publish(nil, nil, time.Now().Add(left), addrbook.InboundReachability{})
+					box.addrBook.UpdateOwnRecord(nil, nil, time.Now().Add(left), addrbook.InboundReachability{})
 					friend.addrBook.Put(box.OwnAddrRecord(), friend.accessPolicy.isMember)
 					if open := friend.accessPolicy.hasMemberOpenPairingWindow(box.Self(), now); open != (left > 0) {
 						t.Errorf("a door that is open for %v: strangers pass: %t", left, open)

@@ -44,7 +44,7 @@ type dhtFallback struct {
 	enabled        bool
 	client         *rendezvous.DHTClient           // nil while the DHT is not in use
 	publicRelays   map[peer.ID]publicRelay         // public DHT peers that relay to this box
-	lookups        map[ident.BoxID]dhtLookup       // the last DHT lookup of each box
+	lastLookups    map[ident.BoxID]dhtLookup       // the last DHT lookup of each box
 	observedAddrs  map[network.Conn]netip.AddrPort // our address as observed by public relays
 	pairingTargets map[ident.BoxID]bool            // non-members to look up for pairing
 
@@ -71,7 +71,7 @@ type dhtLookup struct {
 
 func newDHTFallback(enabled bool) dhtFallback {
 	return dhtFallback{
-		enabled: enabled, publicRelays: map[peer.ID]publicRelay{}, lookups: map[ident.BoxID]dhtLookup{}, observedAddrs: map[network.Conn]netip.AddrPort{},
+		enabled: enabled, publicRelays: map[peer.ID]publicRelay{}, lastLookups: map[ident.BoxID]dhtLookup{}, observedAddrs: map[network.Conn]netip.AddrPort{},
 		pairingTargets: map[ident.BoxID]bool{}, wake: make(chan struct{}, 1),
 	}
 }
@@ -96,7 +96,7 @@ func (h *Host) DHTFallbackStatus() (enabled, inUse bool) {
 // IsOffline reports whether no public DHT peer answered the last attempt to join the DHT and no
 // member is connected either.
 func (h *Host) IsOffline() bool {
-	linked := slices.ContainsFunc(h.Links(), func(l Link) bool { return l.State != LinkDown })
+	linked := slices.ContainsFunc(h.LinkStatuses(), func(l Link) bool { return l.State != LinkDown })
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.dhtFallback.dhtUnreachable && !linked
@@ -146,7 +146,7 @@ func (h *Host) runDHTFallback(ctx context.Context) {
 // passed since startedAt, the time at which the host started.
 func (h *Host) needsDHTFallback(startedAt time.Time) bool {
 	h.mu.Lock()
-	enabled, pairing, members := h.dhtFallback.enabled, len(h.dhtFallback.pairingTargets) > 0, len(h.links)
+	enabled, pairing, members := h.dhtFallback.enabled, len(h.dhtFallback.pairingTargets) > 0, len(h.memberLinks)
 	h.mu.Unlock()
 	switch {
 	case !enabled:
@@ -193,7 +193,7 @@ func (h *Host) stopDHTFallback() {
 	dhtClient := h.dhtFallback.client
 	h.dhtFallback.client = nil
 	clear(h.dhtFallback.publicRelays)
-	clear(h.dhtFallback.lookups)
+	clear(h.dhtFallback.lastLookups)
 	h.dhtFallback.announcedAddrs, h.dhtFallback.announcedAt = nil, time.Time{}
 	h.mu.Unlock()
 	if dhtClient == nil {
@@ -275,7 +275,7 @@ func (h *Host) updateAllowedPublicRelays() {
 	for p := range h.dhtFallback.publicRelays {
 		set[toBoxID(p)] = true
 	}
-	for _, f := range h.dhtFallback.lookups {
+	for _, f := range h.dhtFallback.lastLookups {
 		for _, a := range f.addrs {
 			if r, ok := circuitRelayID(a); ok {
 				set[r] = true
@@ -337,7 +337,7 @@ func (h *Host) announceInDHT(ctx context.Context, dhtClient *rendezvous.DHTClien
 // lookupTargets returns the members that are not connected and the boxes that this box wants to
 // pair with.
 func (h *Host) lookupTargets() (boxes []ident.BoxID) {
-	for _, l := range h.Links() {
+	for _, l := range h.LinkStatuses() {
 		if l.State == LinkDown {
 			boxes = append(boxes, l.Box)
 		}
@@ -352,7 +352,7 @@ func (h *Host) lookupTargets() (boxes []ident.BoxID) {
 func (h *Host) lookUpBoxes(ctx context.Context, dhtClient *rendezvous.DHTClient) {
 	targets := h.lookupTargets()
 	h.mu.Lock()
-	targets = slices.DeleteFunc(targets, func(b ident.BoxID) bool { return time.Now().Before(h.dhtFallback.lookups[b].nextLookupAt) })
+	targets = slices.DeleteFunc(targets, func(b ident.BoxID) bool { return time.Now().Before(h.dhtFallback.lastLookups[b].nextLookupAt) })
 	h.mu.Unlock()
 	for _, b := range targets {
 		found := dhtClient.FindAddrs(ctx, b)
@@ -361,10 +361,10 @@ func (h *Host) lookUpBoxes(ctx context.Context, dhtClient *rendezvous.DHTClient)
 		h.mu.Lock()
 		f := dhtLookup{addrs: found, nextLookupAt: time.Now().Add(maxLookupInterval)}
 		if len(found) == 0 {
-			f.emptyLookupCount = h.dhtFallback.lookups[b].emptyLookupCount + 1
+			f.emptyLookupCount = h.dhtFallback.lastLookups[b].emptyLookupCount + 1
 			f.nextLookupAt = time.Now().Add(min(minLookupInterval<<min(f.emptyLookupCount-1, 8), maxLookupInterval))
 		}
-		h.dhtFallback.lookups[b] = f
+		h.dhtFallback.lastLookups[b] = f
 		h.mu.Unlock()
 		h.updateAllowedPublicRelays()
 		if len(found) > 0 {
@@ -381,7 +381,7 @@ func (h *Host) nextLookupDelay() time.Duration {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, b := range targets {
-		if f := h.dhtFallback.lookups[b]; f.emptyLookupCount > 0 {
+		if f := h.dhtFallback.lastLookups[b]; f.emptyLookupCount > 0 {
 			wait = min(wait, time.Until(f.nextLookupAt))
 		}
 	}
@@ -402,7 +402,7 @@ func (h *Host) isDialableDHTAddr(a ma.Multiaddr) bool {
 func (h *Host) dhtAddrs(box ident.BoxID) []ma.Multiaddr {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.dhtFallback.lookups[box].addrs)
+	return slices.Clone(h.dhtFallback.lastLookups[box].addrs)
 }
 
 // startPairingLookup makes the host search the public DHT for the addresses of box, a non-member

@@ -62,8 +62,8 @@ type dialBackReady struct {
 // dialBackResult holds one bit mask per transport. Bit i is set if the requested address i was
 // reachable.
 type dialBackResult struct {
-	TCP  uint8 `cbor:"1,keyasint"`
-	QUIC uint8 `cbor:"2,keyasint"`
+	TCPSuccessMask  uint8 `cbor:"1,keyasint"`
+	QUICSuccessMask uint8 `cbor:"2,keyasint"`
 }
 
 // dialBackLimiter limits how often each member can ask this box for a dial-back (a test dial of the
@@ -205,8 +205,8 @@ func probeAddrs(ctx context.Context, dialer host.Host, p peer.ID, addrs []netip.
 		mu.Unlock()
 	}
 	for i, a := range addrs {
-		wg.Go(func() { dial(netaddr.TCPMultiaddr(a), &result.TCP, i) })
-		wg.Go(func() { dial(netaddr.QUICMultiaddr(a), &result.QUIC, i) })
+		wg.Go(func() { dial(netaddr.TCPMultiaddr(a), &result.TCPSuccessMask, i) })
+		wg.Go(func() { dial(netaddr.QUICMultiaddr(a), &result.QUICSuccessMask, i) })
 	}
 	wg.Wait()
 	return result

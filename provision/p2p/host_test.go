@@ -172,7 +172,7 @@ func TestConnectPartner_FailsForBadTargets(t *testing.T) {
 	for name, to := range map[string]PairingTarget{
 		"no name":   {Addrs: mustParseAddrs("127.0.0.1:1")},
 		"no way":    {Box: box},
-		"bad relay": {Box: box, Relay: "x/y", RelayAddr: mustParseAddrs("127.0.0.1:1")[0]},
+		"bad relay": {Box: box, RelayBox: "x/y", RelayAddr: mustParseAddrs("127.0.0.1:1")[0]},
 		"nobody":    {Box: box, Addrs: mustParseAddrs("127.0.0.1:1")},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
@@ -190,15 +190,15 @@ func TestHeartbeat_ClosesUnresponsiveConnection(t *testing.T) {
 	formCircle(t, a, b)
 	startHost(t, a)
 	startHost(t, b)
-	waitFor(t, a, "a beat", func() bool { return a.Links()[0].RTT > 0 })
+	waitFor(t, a, "a beat", func() bool { return a.LinkStatuses()[0].RTT > 0 })
 	b.Handle(heartbeatProtocol, AllowMembers, func(ctx context.Context, _ ident.BoxID, _ Stream) { <-ctx.Done() })
 	for _, c := range a.libp2pHost.Network().Conns() {
 		c.Close()
 	}
-	isUnanswered := func() bool { l := a.Links()[0]; return l.State == LinkDirect && l.RTT == 0 }
+	isUnanswered := func() bool { l := a.LinkStatuses()[0]; return l.State == LinkDirect && l.RTT == 0 }
 	waitFor(t, a, "a connection without beats", isUnanswered)
-	first := a.Links()[0].StateChangedAt
-	waitFor(t, a, "another connection", func() bool { return !a.Links()[0].StateChangedAt.Equal(first) })
+	first := a.LinkStatuses()[0].StateChangedAt
+	waitFor(t, a, "another connection", func() bool { return !a.LinkStatuses()[0].StateChangedAt.Equal(first) })
 }
 
 func TestRun_StopsWhileDialling(t *testing.T) {

@@ -61,11 +61,11 @@ type Link struct {
 // memberLink holds the state for maintaining the connections to one member. Only the link's own
 // goroutine accesses the fields that no lock guards.
 type memberLink struct {
-	box  ident.BoxID
-	name string
-	peer peer.ID
-	wake chan struct{} // capacity 1
-	stop context.CancelFunc
+	box    ident.BoxID
+	name   string
+	peerID peer.ID
+	wake   chan struct{} // capacity 1
+	stop   context.CancelFunc
 
 	state                  LinkState             // as last seen by updateLinkState
 	dialFailures           int                   // consecutive dials that failed or gave a short-lived connection
@@ -111,17 +111,17 @@ func (h *Host) SetMembers(members []Member) error {
 	removed, added := h.accessPolicy.setMembers(ids)
 	h.mu.Lock()
 	for _, b := range removed {
-		if l := h.links[b]; l != nil && l.stop != nil {
+		if l := h.memberLinks[b]; l != nil && l.stop != nil {
 			l.stop()
 		}
-		delete(h.links, b)
+		delete(h.memberLinks, b)
 		delete(h.relayReservations, b)
 	}
 	for _, m := range members {
 		if slices.Contains(added, m.Box) {
 			p, _ := peer.Decode(string(m.Box)) // validated above
 			delete(h.dhtFallback.pairingTargets, m.Box)
-			h.links[m.Box] = &memberLink{box: m.Box, name: m.Name, peer: p, wake: make(chan struct{}, 1)}
+			h.memberLinks[m.Box] = &memberLink{box: m.Box, name: m.Name, peerID: p, wake: make(chan struct{}, 1)}
 		}
 	}
 	h.mu.Unlock()
@@ -166,7 +166,7 @@ func (h *Host) superviseLinks(ctx context.Context, wg *sync.WaitGroup) {
 	defer t.Stop()
 	for {
 		h.mu.Lock()
-		for _, l := range h.links {
+		for _, l := range h.memberLinks {
 			if l.stop == nil {
 				linkCtx, stop := context.WithCancel(ctx)
 				l.stop = stop
@@ -188,7 +188,7 @@ func (h *Host) superviseLinks(ctx context.Context, wg *sync.WaitGroup) {
 // wakeLink wakes the goroutine that maintains the link to box.
 func (h *Host) wakeLink(box ident.BoxID) {
 	h.mu.Lock()
-	l := h.links[box]
+	l := h.memberLinks[box]
 	h.mu.Unlock()
 	if l != nil {
 		trySignal(l.wake)
@@ -200,7 +200,7 @@ func (h *Host) wakeLink(box ident.BoxID) {
 // succeed and is then cancelled, so that the next dial can use all routes.
 func (h *Host) notifyNewRoute(box ident.BoxID) {
 	h.mu.Lock()
-	l := h.links[box]
+	l := h.memberLinks[box]
 	if l != nil && l.cancelDial != nil {
 		time.AfterFunc(newRouteDialGracePeriod, l.cancelDial)
 	}
@@ -215,7 +215,7 @@ func (h *Host) notifyNewRoute(box ident.BoxID) {
 func (h *Host) wakeAllLinks() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, l := range h.links {
+	for _, l := range h.memberLinks {
 		trySignal(l.wake)
 	}
 }
@@ -233,7 +233,7 @@ func (h *Host) runLinkLoop(ctx context.Context, wg *sync.WaitGroup, l *memberLin
 		case <-t.C:
 		case <-l.wake:
 		}
-		for _, c := range h.libp2pHost.Network().ConnsToPeer(l.peer) {
+		for _, c := range h.libp2pHost.Network().ConnsToPeer(l.peerID) {
 			h.startHeartbeats(ctx, wg, c)
 		}
 		t.Reset(h.maintainLink(ctx, l))
@@ -244,7 +244,7 @@ func (h *Host) runLinkLoop(ctx context.Context, wg *sync.WaitGroup, l *memberLin
 // relayed connection with a direct one, closing redundant connections, renewing the relay
 // reservation and sending address records. It returns the delay until the next check.
 func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
-	state, conns := h.connectionsTo(l.peer)
+	state, conns := h.connectionsTo(l.peerID)
 	h.updateLinkState(l, state)
 	switch state {
 	case LinkDown:
@@ -266,7 +266,7 @@ func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
 // notifyNewRelay redials all disconnected members, because relay has just become directly connected
 // and may be able to relay to them.
 func (h *Host) notifyNewRelay(relay ident.BoxID) {
-	for _, l := range h.Links() {
+	for _, l := range h.LinkStatuses() {
 		if l.State == LinkDown && l.Box != relay {
 			h.notifyNewRoute(l.Box)
 		}
@@ -331,11 +331,11 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	trySignal(h.republishAddrsSignal)
 }
 
-// Links returns the connection status of each member, sorted by box ID.
-func (h *Host) Links() []Link {
+// LinkStatuses returns the connection status of each member, sorted by box ID.
+func (h *Host) LinkStatuses() []Link {
 	h.mu.Lock()
-	links := make([]*memberLink, 0, len(h.links))
-	for _, l := range h.links {
+	links := make([]*memberLink, 0, len(h.memberLinks))
+	for _, l := range h.memberLinks {
 		links = append(links, l)
 	}
 	h.mu.Unlock()
@@ -348,7 +348,7 @@ func (h *Host) Links() []Link {
 }
 
 func (h *Host) linkSnapshot(l *memberLink) Link {
-	state, conns := h.connectionsTo(l.peer)
+	state, conns := h.connectionsTo(l.peerID)
 	out := Link{Box: l.box, State: state}
 	h.mu.Lock()
 	defer h.mu.Unlock()

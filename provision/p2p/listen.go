@@ -286,7 +286,7 @@ func (h *Host) startHolePunching() {
 		s.Close()
 		return
 	}
-	for _, l := range h.Links() {
+	for _, l := range h.LinkStatuses() {
 		if l.State == LinkRelayed {
 			h.notifyNewRoute(l.Box)
 		}

@@ -5,7 +5,7 @@ import (
 )
 
 func TestHost_StartsAndStopsWithMDNS(t *testing.T) {
-	a := newTestHost(t, Config{MDNS: true})
+	a := newTestHost(t, Config{EnableMDNS: true})
 	stop := startHost(t, a)
 	stop()
 }

@@ -17,7 +17,7 @@ func (h *Host) SimulateOutage(d time.Duration) {
 	time.AfterFunc(d, func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		for _, l := range h.links {
+		for _, l := range h.memberLinks {
 			l.hasNewRoute.Store(true) // redial without backoff
 			trySignal(l.wake)
 		}

@@ -60,7 +60,7 @@ type Config struct {
 	ListenIP           netip.Addr    // the only address to listen on; zero means all
 	AdvertiseLoopback  bool          // advertise loopback, for circles on one machine; implied by a loopback ListenIP
 	AddrBookDir        string        // directory of the address book; "" keeps it in memory only
-	MDNS               bool          // discover members on the local network
+	EnableMDNS         bool          // discover members on the local network
 	EnablePortMapping  bool          // ask the router to forward the port
 	ExtraTCPPorts      []int         // more TCP ports to forward, for other listeners on this machine
 	WantsExtraTCPPorts func() bool   // reports whether ExtraTCPPorts are wanted now; nil means never
@@ -71,11 +71,11 @@ type Config struct {
 	// searches the local network.
 	FindRouter func(context.Context) (portmap.Mapper, error)
 
-	// DHTFallback enables the use of the public DHT while no member is reachable from the internet
+	// EnableDHTFallback enables the use of the public DHT while no member is reachable from the internet
 	// or an invitation is pending. [Host.SetDHTFallback] changes it at run time. BootstrapPeers are
 	// the DHT peers to contact first; nil selects the defaults of the public DHT.
-	DHTFallback    bool
-	BootstrapPeers []peer.AddrInfo
+	EnableDHTFallback bool
+	BootstrapPeers    []peer.AddrInfo
 
 	// RelayForCircles makes the host a standalone relay server (a "rented relay") that serves these
 	// circles and belongs to none of them. It is nil for a box.
@@ -124,12 +124,12 @@ type Stream interface {
 
 var _ Stream = network.Stream(nil)
 
-// Access specifies which peers may open streams for a protocol.
-type Access int
+// ProtocolAccess specifies which peers may open streams for a protocol.
+type ProtocolAccess int
 
 const (
 	// AllowMembers admits only the boxes passed to [Host.SetMembers].
-	AllowMembers Access = iota
+	AllowMembers ProtocolAccess = iota
 	// AllowPairing admits members, the boxes passed to [Host.ConnectPartner] and, for the period
 	// set by [Host.OpenPairingWindow], unknown peers.
 	AllowPairing
@@ -165,7 +165,7 @@ type Host struct {
 	handlers          map[string]streamHandler         // keyed by protocol
 	installHandler    func(streamHandler)              // nil before Run
 	connStates        map[network.Conn]*connState      // connections that carry heartbeats
-	links             map[ident.BoxID]*memberLink      // one per member
+	memberLinks       map[ident.BoxID]*memberLink      // one per member
 	addrHints         map[ident.BoxID][]netip.AddrPort // unsigned addresses from pairing and mDNS
 	relayReservations map[ident.BoxID]time.Time        // expiry of our reservation at each member
 	observedAddrs     map[netip.AddrPort]int           // our public QUIC addresses, with the number of connections reporting each
@@ -188,8 +188,8 @@ type Host struct {
 // streamHandler is a stream handler registered with [Host.Handle].
 type streamHandler struct {
 	protocol string
-	access   Access
-	fn       func(context.Context, ident.BoxID, Stream)
+	access   ProtocolAccess
+	handle   func(context.Context, ident.BoxID, Stream)
 }
 
 // New creates a host that is listening and ready for [Host.Run]. It returns [ErrPortInUse] if
@@ -202,7 +202,7 @@ func New(cfg Config) (*Host, error) {
 		cfg: cfg, log: cfg.Logger, self: cfg.Key.BoxID(),
 		handlers:          map[string]streamHandler{},
 		connStates:        map[network.Conn]*connState{},
-		links:             map[ident.BoxID]*memberLink{},
+		memberLinks:       map[ident.BoxID]*memberLink{},
 		addrHints:         map[ident.BoxID][]netip.AddrPort{},
 		relayReservations: map[ident.BoxID]time.Time{},
 		observedAddrs:     map[netip.AddrPort]int{},
@@ -212,7 +212,7 @@ func New(cfg Config) (*Host, error) {
 		republishAddrsSignal: make(chan struct{}, 1),
 		reachabilitySignal:   make(chan struct{}, 1),
 	}
-	h.accessPolicy, h.dhtFallback = newAccessPolicy(h.self), newDHTFallback(cfg.DHTFallback)
+	h.accessPolicy, h.dhtFallback = newAccessPolicy(h.self), newDHTFallback(cfg.EnableDHTFallback)
 	h.rentedRelays = rentedRelayState{reservedUntil: map[addrbook.RentedRelay]time.Time{}, nextReservationAttemptAt: map[addrbook.RentedRelay]time.Time{}, sentHostnames: map[addrbook.RentedRelay]string{}, wake: make(chan struct{}, 1)}
 	if cfg.RelayForCircles != nil {
 		h.accessPolicy.relayTenants = relayauth.New(cfg.RelayForCircles, cfg.RelayDailyByteLimit)
@@ -258,7 +258,7 @@ func (h *Host) Run(ctx context.Context) error {
 	if h.cfg.EnablePortMapping {
 		wg.Go(func() { h.runPortMapper(ctx) })
 	}
-	if h.cfg.MDNS {
+	if h.cfg.EnableMDNS {
 		wg.Go(func() { h.runMDNSDiscovery(ctx) })
 	}
 	<-ctx.Done()
@@ -290,7 +290,7 @@ func (h *Host) Close() error {
 // Handle registers fn for the streams that other boxes open with the protocol. Each call of fn runs
 // in its own goroutine, and the stream is closed when fn returns. The ctx passed to fn is cancelled
 // when [Host.Run] ends.
-func (h *Host) Handle(protocol string, access Access, fn func(ctx context.Context, from ident.BoxID, s Stream)) {
+func (h *Host) Handle(protocol string, access ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s Stream)) {
 	hd := streamHandler{protocol, access, fn}
 	h.mu.Lock()
 	h.handlers[protocol] = hd
@@ -326,7 +326,7 @@ func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
 			}
 			defer wg.Done()
 			defer s.Close()
-			hd.fn(ctx, from, s)
+			hd.handle(ctx, from, s)
 		})
 	}
 	h.mu.Lock()

@@ -106,13 +106,13 @@ func waitFor(t testing.TB, h *Host, what string, cond func() bool) {
 		select {
 		case <-changed:
 		case <-timeout:
-			t.Fatalf("never: %s; links %+v", what, h.Links())
+			t.Fatalf("never: %s; links %+v", what, h.LinkStatuses())
 		}
 	}
 }
 
 func (h *Host) linkStateTo(box ident.BoxID) LinkState {
-	for _, l := range h.Links() {
+	for _, l := range h.LinkStatuses() {
 		if l.Box == box {
 			return l.State
 		}
@@ -164,7 +164,7 @@ func TestHost_MembersExchangeData(t *testing.T) {
 	if who := <-from; who != a.Self() {
 		t.Errorf("the handler saw %s, want %s", who, a.Self())
 	}
-	waitFor(t, a, "measured beat", func() bool { return a.Links()[0].RTT > 0 })
+	waitFor(t, a, "measured beat", func() bool { return a.LinkStatuses()[0].RTT > 0 })
 }
 
 func TestNew_ReportsPortInUse(t *testing.T) {
@@ -313,8 +313,8 @@ func TestSetMembers_DisconnectsRemovedMember(t *testing.T) {
 	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, ErrNotMember) {
 		t.Errorf("got %v, want ErrNotMember", err)
 	}
-	if len(a.Links()) != 0 {
-		t.Errorf("links %v", a.Links())
+	if len(a.LinkStatuses()) != 0 {
+		t.Errorf("links %v", a.LinkStatuses())
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 type PairingTarget struct {
 	Box       ident.BoxID
 	Addrs     []netip.AddrPort
-	Relay     ident.BoxID    // empty if there is no relay
+	RelayBox  ident.BoxID    // empty if there is no relay
 	RelayAddr netip.AddrPort // the address of Relay
 }
 
@@ -41,11 +41,11 @@ func (h *Host) ConnectPartner(ctx context.Context, to PairingTarget) error {
 	for _, a := range to.Addrs {
 		addrs = append(addrs, netaddr.Multiaddrs(a)...)
 	}
-	if to.Relay != "" && to.RelayAddr.IsValid() {
-		h.accessPolicy.addPairingPartner(to.Relay)
-		circuit, err := ma.NewMultiaddr("/p2p/" + string(to.Relay) + "/p2p-circuit")
+	if to.RelayBox != "" && to.RelayAddr.IsValid() {
+		h.accessPolicy.addPairingPartner(to.RelayBox)
+		circuit, err := ma.NewMultiaddr("/p2p/" + string(to.RelayBox) + "/p2p-circuit")
 		if err != nil {
-			return fmt.Errorf("connect through %q: %w", to.Relay, ident.ErrInvalidBoxID)
+			return fmt.Errorf("connect through %q: %w", to.RelayBox, ident.ErrInvalidBoxID)
 		}
 		for _, a := range netaddr.Multiaddrs(to.RelayAddr) {
 			addrs = append(addrs, a.Encapsulate(circuit))
@@ -105,7 +105,7 @@ func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 // connections, except to boxes that have become members.
 func (h *Host) DisconnectPartner(to PairingTarget) {
 	h.stopPairingLookup(to.Box)
-	for _, b := range []ident.BoxID{to.Box, to.Relay} {
+	for _, b := range []ident.BoxID{to.Box, to.RelayBox} {
 		h.accessPolicy.removePairingPartner(b)
 	}
 	h.closeDisallowedConns()

@@ -86,7 +86,7 @@ func (h *Host) checkReachability(ctx context.Context) time.Duration {
 		}
 		v := dialBackOutcome{testedAddrs: ownAddrs, checkedAt: time.Now()}
 		for i, a := range ownAddrs {
-			if (result.TCP|result.QUIC)&(1<<i) != 0 {
+			if (result.TCPSuccessMask|result.QUICSuccessMask)&(1<<i) != 0 {
 				v.reachableAddrs = append(v.reachableAddrs, a)
 			}
 		}
@@ -113,7 +113,7 @@ func (h *Host) setDialBackOutcome(v dialBackOutcome) {
 // dialBackCandidates returns, in random order, the members that can test reachability. They must be
 // connected directly over the internet and not be behind the same router as this box.
 func (h *Host) dialBackCandidates(ownAddrs []netip.AddrPort) (list []ident.BoxID) {
-	for _, l := range h.Links() {
+	for _, l := range h.LinkStatuses() {
 		if l.State != LinkDirect {
 			continue
 		}
@@ -218,7 +218,7 @@ func (h *Host) HasPublicEntryPoint() bool {
 	if h.cfg.AdvertiseLoopback || len(h.ActiveRentedRelays()) > 0 || h.Reachability().InboundObstacle == addrbook.ObstacleNone {
 		return true
 	}
-	for _, l := range h.Links() {
+	for _, l := range h.LinkStatuses() {
 		if l.State != LinkDown && h.addrBook.Reachability(l.Box).Obstacle == addrbook.ObstacleNone {
 			return true
 		}

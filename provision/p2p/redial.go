@@ -49,7 +49,7 @@ func (h *Host) redial(ctx context.Context, l *memberLink) time.Duration {
 	if errors.Is(err, errNoKnownAddr) {
 		return maxRedialDelay
 	}
-	if state, _ := h.connectionsTo(l.peer); state != LinkDown {
+	if state, _ := h.connectionsTo(l.peerID); state != LinkDown {
 		l.nextDialAt = time.Now().Add(minRedialDelay)
 		return 0
 	}
@@ -80,7 +80,7 @@ var errNoKnownAddr = errors.New("no address is known")
 // dialAllRoutes dials all known addresses and relays of the member of l at once. If a connection
 // through a public DHT relay already exists, it attempts a hole punch instead.
 func (h *Host) dialAllRoutes(ctx context.Context, l *memberLink) error {
-	if c := h.publicRelayConn(l.peer); c != nil {
+	if c := h.publicRelayConn(l.peerID); c != nil {
 		h.upgradePublicRelayConn(ctx, l, c)
 		return nil
 	}
@@ -92,7 +92,7 @@ func (h *Host) dialAllRoutes(ctx context.Context, l *memberLink) error {
 	defer cancel()
 	h.setDialCancel(l, cancel)
 	defer h.setDialCancel(l, nil)
-	return h.dial(dialCtx, l.peer, addrs)
+	return h.dial(dialCtx, l.peerID, addrs)
 }
 
 // setDialCancel stores the function that cancels the dial in progress, which is called if the peer
@@ -107,7 +107,7 @@ func (h *Host) setDialCancel(l *memberLink, cancel context.CancelFunc) {
 // that maintains the connection to that box.
 func (h *Host) onConnected(box ident.BoxID) {
 	h.mu.Lock()
-	l := h.links[box]
+	l := h.memberLinks[box]
 	if l != nil && l.cancelDial != nil {
 		l.cancelDial()
 	}
@@ -120,7 +120,7 @@ func (h *Host) onConnected(box ident.BoxID) {
 func (h *Host) recordUnansweredConn(box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if l, now := h.links[box], time.Now(); l != nil {
+	if l, now := h.memberLinks[box], time.Now(); l != nil {
 		if now.Sub(l.lastUnansweredConnAt) >= maxUnansweredConnGap {
 			l.firstUnansweredConnAt = now
 		}
@@ -132,7 +132,7 @@ func (h *Host) recordUnansweredConn(box ident.BoxID) {
 func (h *Host) clearUnansweredConns(box ident.BoxID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if l := h.links[box]; l != nil {
+	if l := h.memberLinks[box]; l != nil {
 		l.firstUnansweredConnAt, l.lastUnansweredConnAt = time.Time{}, time.Time{}
 	}
 }
@@ -162,7 +162,7 @@ func (h *Host) dialAddrs(box ident.BoxID) []ma.Multiaddr {
 func (h *Host) relayCandidates(box ident.BoxID) []ident.BoxID {
 	advertised := h.addrBook.MemberRelays(box)
 	var out []ident.BoxID
-	for _, l := range h.Links() {
+	for _, l := range h.LinkStatuses() {
 		if l.State == LinkDirect && l.Box != box {
 			out = append(out, l.Box)
 		}
@@ -211,7 +211,7 @@ func (h *Host) upgradeRelayedLink(ctx context.Context, l *memberLink, conns []ne
 	if slices.ContainsFunc(conns, isInbound) {
 		h.requestHolePunch(l)
 	}
-	if state, _ := h.connectionsTo(l.peer); state == LinkRelayed {
+	if state, _ := h.connectionsTo(l.peerID); state == LinkRelayed {
 		h.dialDirect(ctx, l)
 	}
 	wait := min(connSettleTime<<min(l.directUpgradeAttempts, 8), maxDirectUpgradeDelay)
@@ -246,7 +246,7 @@ func (h *Host) dialDirect(ctx context.Context, l *memberLink) {
 	}
 	dialCtx, cancel := context.WithTimeout(network.WithForceDirectDial(ctx, "leave the relay"), directDialTimeout)
 	defer cancel()
-	h.dial(dialCtx, l.peer, directAddrs)
+	h.dial(dialCtx, l.peerID, directAddrs)
 }
 
 // requestHolePunch requests a hole punch from a box that connected to this box through a relay.
@@ -255,7 +255,7 @@ func (h *Host) requestHolePunch(l *memberLink) {
 	if p == nil || !slices.Contains(h.libp2pHost.Mux().Protocols(), holepunch.Protocol) {
 		return // the hole punching service is not ready yet
 	}
-	if err := p.DirectConnect(l.peer); err != nil {
+	if err := p.DirectConnect(l.peerID); err != nil {
 		h.log.Debug("cannot connect to box directly", "box", l.box.Short(), "err", err)
 	}
 }
@@ -272,7 +272,7 @@ func (h *Host) upgradeTCPToQUIC(ctx context.Context, l *memberLink, conns []netw
 	}
 	l.nextQUICProbeAt = time.Now().Add(min(linkCheckInterval<<min(l.quicProbeCount, 8), maxDirectUpgradeDelay))
 	l.quicProbeCount++
-	if !h.probeQUIC(ctx, l.peer, at) {
+	if !h.probeQUIC(ctx, l.peerID, at) {
 		return
 	}
 	h.log.Info("UDP works, reconnecting", "box", l.box.Short())
@@ -347,7 +347,7 @@ func (h *Host) maintainReservation(ctx context.Context, l *memberLink) {
 	}
 	reserveCtx, cancel := context.WithTimeout(network.WithNoDial(ctx, "reserve"), dialTimeout)
 	defer cancel()
-	until, err := h.requestReservation(reserveCtx, peer.AddrInfo{ID: l.peer})
+	until, err := h.requestReservation(reserveCtx, peer.AddrInfo{ID: l.peerID})
 	if err != nil {
 		// The member may have refused the reservation because it does not know yet that this box is
 		// in the circle, so retry soon.

@@ -179,7 +179,7 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 func (h *Host) reserveAtLegacyRelay(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) (time.Time, error) {
 	end := slices.IndexFunc(chain, func(b []byte) bool {
 		c, err := roster.Decode(b)
-		return err == nil && c.Level() > 1
+		return err == nil && c.RequiredFormatLevel() > 1
 	})
 	if end < 0 {
 		return time.Time{}, relayauth.ErrNotAllowed

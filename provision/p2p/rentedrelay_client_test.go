@@ -18,8 +18,8 @@ import (
 func newSingleBoxCircle(t *testing.T, box ident.Key) (ident.CircleID, [][]byte) {
 	t.Helper()
 	c := roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Hens", Box: box.BoxID(), BoxName: "hen", House: "0000000000000001", HouseName: "Mill Lane",
-		Keeper: "0000000000000001", KeeperKey: newTestKey(t).Public(), Time: 1, Nonce: [16]byte{1},
+		CircleName: "Hens", Box: box.BoxID(), BoxName: "hen", HouseID: "0000000000000001", HouseName: "Mill Lane",
+		KeeperID: "0000000000000001", KeeperKey: newTestKey(t).Public(), Time: 1, Nonce: [16]byte{1},
 	}, box)
 	s, err := (*roster.State)(nil).Apply(c)
 	if err != nil {
@@ -34,7 +34,7 @@ func newSingleBoxCircle(t *testing.T, box ident.Key) (ident.CircleID, [][]byte) 
 func TestRentedRelay_FallsBackToLegacyChainPrefix(t *testing.T) {
 	key := newTestKey(t)
 	circle, chain := newSingleBoxCircle(t, key)
-	part := roster.NewSplit(roster.SplitBody{Circle: circle, Boxes: []roster.BoxRevision{{Box: newTestKey(t).BoxID()}}}, key)
+	part := roster.NewSplit(roster.SplitBody{CircleID: circle, LeavingBoxes: []roster.BoxRevision{{Box: newTestKey(t).BoxID()}}}, key)
 	relay, box := newTestHost(t, Config{RelayForCircles: []ident.CircleID{circle}}), newTestHost(t, Config{Key: key})
 	startHost(t, relay)
 	relay.Handle(rosterChainProtocol, allowAllRelayClients, func(_ context.Context, _ ident.BoxID, s Stream) {

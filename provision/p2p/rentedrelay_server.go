@@ -39,9 +39,9 @@ type rosterChainReply struct {
 	Authorized bool `cbor:"1,keyasint"` // the box is a member of an allowed circle
 }
 
-// Tenants returns usage statistics for the circles that this host serves as a standalone relay
+// TenantStats returns usage statistics for the circles that this host serves as a standalone relay
 // server. It returns nil if the host is an ordinary box.
-func (h *Host) Tenants() []relayauth.TenantStats {
+func (h *Host) TenantStats() []relayauth.TenantStats {
 	if h.accessPolicy.relayTenants == nil {
 		return nil
 	}
@@ -138,8 +138,8 @@ var errDailyQuotaExceeded = errors.New("the circle has exceeded its daily relay 
 // writes fail once the quota is used up.
 type meteredStream struct {
 	Stream
-	tenants *relayauth.Registry
-	box     ident.BoxID
+	tenantRegistry *relayauth.Registry
+	box            ident.BoxID
 }
 
 func (m meteredStream) Read(b []byte) (int, error) {
@@ -154,8 +154,8 @@ func (m meteredStream) Write(b []byte) (int, error) {
 
 func (m meteredStream) chargeBytes(n int) error {
 	now := time.Now()
-	m.tenants.RecordTraffic(m.box, int64(n), now)
-	if m.tenants.IsOverQuota(m.box, now) {
+	m.tenantRegistry.RecordTraffic(m.box, int64(n), now)
+	if m.tenantRegistry.IsOverQuota(m.box, now) {
 		return errDailyQuotaExceeded
 	}
 	return nil

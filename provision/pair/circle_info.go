@@ -70,12 +70,12 @@ func (g CircleInfo) validate() error {
 // infoRequest asks the inviting box for the CircleInfo. The joining box sends it before its
 // Application, together with a proof that it knows the invitation's secret.
 type infoRequest struct {
-	Proof []byte `cbor:"1,keyasint"`
-	Login string `cbor:"2,keyasint,omitempty"` // login name of the joining box's keeper
+	SecretProof []byte `cbor:"1,keyasint"`
+	KeeperLogin string `cbor:"2,keyasint,omitempty"` // login name of the joining box's keeper
 }
 
 func (q infoRequest) encodeWithoutProof() []byte {
-	q.Proof = nil
+	q.SecretProof = nil
 	return wire.MustMarshal(q)
 }
 
@@ -83,16 +83,16 @@ func (q infoRequest) encodeWithoutProof() []byte {
 // proves knowledge of the secret of the invitation t. The proof covers the challenge c and the
 // handshake data tr. alreadyAdmitted says whether the box has been admitted with this invitation
 // before.
-func (d *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr transcript, alreadyAdmitted bool, s p2p.Stream) error {
+func (d *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr handshakeTranscript, alreadyAdmitted bool, s p2p.Stream) error {
 	var q infoRequest
-	if err := wire.Read(s, maxInfoRequestSize, &q); err != nil || len(q.Login) > maxLoginLen {
+	if err := wire.Read(s, maxInfoRequestSize, &q); err != nil || len(q.KeeperLogin) > maxLoginLen {
 		return &RefusalError{CodeMalformed}
 	}
 	tr.Role, tr.Body = "asker", append(c.encodeWithoutProof(), q.encodeWithoutProof()...)
-	if !hmac.Equal(tr.mac(t.ProofKey), q.Proof) {
+	if !hmac.Equal(tr.mac(t.ProofKey), q.SecretProof) {
 		return d.recordWrongProof(t.ID)
 	}
-	g := d.circleInfo(q.Login)
+	g := d.circleInfo(q.KeeperLogin)
 	g.IsJoinerAlreadyAdmitted = alreadyAdmitted
 	if g.RequestedAccount != nil && len(g.RequestedAccount.SealedKey) > 0 && !alreadyAdmitted {
 		if err := d.recordKeyDisclosure(t, g.RequestedAccount.ID); err != nil {
@@ -119,7 +119,7 @@ func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) e
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
-	s := d.store.tickets[t.ID]
+	s := d.ticketStore.tickets[t.ID]
 	switch {
 	case slices.Contains(s.DisclosedAccounts, account):
 		return nil
@@ -127,11 +127,11 @@ func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) e
 		return &RefusalError{CodeTicketUsed}
 	case len(s.DisclosedAccounts) < maxDisclosedKeys:
 		s.DisclosedAccounts = append(slices.Clone(s.DisclosedAccounts), account)
-		return d.store.put(s, now)
+		return d.ticketStore.put(s, now)
 	}
 	s.State, s.EndedAt = TicketLocked, now.UnixMilli()
 	d.refuseWaiting(t.ID, "", CodeTicketLocked)
-	if err := d.store.put(s, now); err != nil {
+	if err := d.ticketStore.put(s, now); err != nil {
 		return err
 	}
 	return &RefusalError{CodeTicketLocked}
@@ -141,13 +141,13 @@ func (d *Inviter) recordKeyDisclosure(t ticketRecord, account ident.AccountID) e
 // handshake with that keeper's private key, which only the account's password can decrypt. It
 // reports whether the account already exists in the circle. A new account needs no such check,
 // because the application itself contains the account record.
-func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcript) (existing bool, err error) {
-	if app.Gift || len(app.NewAccountRecord) > 0 && len(a.KeeperSignature) == 0 { // a box prepared as a gift starts under the inviter's keeper; validateApplication checked that
+func (d *Inviter) verifyKeeper(app JoinApplication, a applicationMessage, tr handshakeTranscript) (existing bool, err error) {
+	if app.IsGift || len(app.NewAccountRecord) > 0 && len(a.KeeperSignature) == 0 { // a box prepared as a gift starts under the inviter's keeper; validateApplication checked that
 		return false, nil
 	}
 	k := d.circleInfo(app.KeeperName).RequestedAccount
-	if k == nil || len(app.NewAccountRecord) > 0 || k.ID != app.Keeper || !bytes.Equal(k.KeeperKey, app.KeeperKey) ||
-		!ident.Verify(k.KeeperKey, keeperSignaturePurpose, tr.keeperMessage(a.Admission), a.KeeperSignature) {
+	if k == nil || len(app.NewAccountRecord) > 0 || k.ID != app.KeeperID || !bytes.Equal(k.KeeperKey, app.KeeperKey) ||
+		!ident.Verify(k.KeeperKey, keeperSignaturePurpose, tr.keeperMessage(a.EncodedAdmission), a.KeeperSignature) {
 		return false, &RefusalError{CodeKeeperKeyMismatch}
 	}
 	return true, nil
@@ -156,13 +156,13 @@ func (d *Inviter) verifyKeeper(app Application, a applicationMessage, tr transcr
 // keeperMessage returns the message that a keeper signs to add a box under an existing account. It
 // combines change, the encoded membership change that admits the box, with the handshake data t, so
 // that the signature is valid only in this handshake.
-func (t transcript) keeperMessage(change []byte) []byte {
+func (t handshakeTranscript) keeperMessage(change []byte) []byte {
 	t.Role, t.Body = "keeper", change
 	return wire.MustMarshal(t)
 }
 
 // joinsExistingHouse reports whether the application names a house that already has boxes.
-func (a Application) joinsExistingHouse(state *roster.State) bool {
-	h, ok := state.House(a.House)
-	return ok && len(h.Boxes) > 0
+func (a JoinApplication) joinsExistingHouse(state *roster.State) bool {
+	h, ok := state.House(a.HouseID)
+	return ok && len(h.ActiveBoxIDs) > 0
 }

@@ -24,12 +24,12 @@ func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *te
 	m.Stop()
 	w.circleInfo = func(login string) CircleInfo {
 		g := CircleInfo{KeeperLogins: []string{"ada"}}
-		for _, h := range w.currentRoster().Houses() {
+		for _, h := range w.currentRoster().ActiveHouses() {
 			g.Houses = append(g.Houses, House{h.ID, h.Name})
 		}
 		switch {
 		case login == "ada":
-			g.RequestedAccount = &ExistingAccount{ID: founder.Keeper, KeeperKey: founder.KeeperKey, SealedKey: []byte("sealed: ada")}
+			g.RequestedAccount = &ExistingAccount{ID: founder.KeeperID, KeeperKey: founder.KeeperKey, SealedKey: []byte("sealed: ada")}
 		case len(login) == 1:
 			g.RequestedAccount = &ExistingAccount{ID: ident.AccountID("000000000000000" + login), SealedKey: []byte("sealed: " + login)}
 		}
@@ -42,12 +42,12 @@ func newTestCircleWithAccounts(t *testing.T, at *p2ptest.Machine) (*testEnv, *te
 // sign with key as that keeper's private key.
 func (j *testJoiner) useExistingAccount(t *testing.T, key ident.Key) {
 	j.app.KeeperName, j.app.NewAccountRecord = "ada", nil
-	j.completeApplication = func(_ context.Context, g CircleInfo, app Application) (Application, ident.Key, error) {
+	j.completeApplication = func(_ context.Context, g CircleInfo, app JoinApplication) (JoinApplication, ident.Key, error) {
 		if g.RequestedAccount == nil || string(g.RequestedAccount.SealedKey) != "sealed: ada" {
 			t.Errorf("guide %+v", g)
 			return app, key, errors.New("not known")
 		}
-		app.Keeper, app.KeeperKey = g.RequestedAccount.ID, g.RequestedAccount.KeeperKey
+		app.KeeperID, app.KeeperKey = g.RequestedAccount.ID, g.RequestedAccount.KeeperKey
 		return app, key, nil
 	}
 }
@@ -77,8 +77,8 @@ func TestJoin_WithExistingAccount(t *testing.T) {
 		third := newTestJoiner(t, n.AddMachine(), 3, "Elm")
 		third.useExistingAccount(t, testKey(t, 101))
 		complete := third.completeApplication
-		third.completeApplication = func(ctx context.Context, g CircleInfo, app Application) (Application, ident.Key, error) {
-			app.House, app.HouseName = g.Houses[0].ID, g.Houses[0].Name
+		third.completeApplication = func(ctx context.Context, g CircleInfo, app JoinApplication) (JoinApplication, ident.Key, error) {
+			app.HouseID, app.HouseName = g.Houses[0].ID, g.Houses[0].Name
 			return complete(ctx, g, app)
 		}
 		done = third.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{}))
@@ -89,7 +89,7 @@ func TestJoin_WithExistingAccount(t *testing.T) {
 			t.Fatal(err)
 		}
 		third.applyWelcome(t, w, <-done)
-		if h := w.currentRoster().Houses(); len(h) != 2 {
+		if h := w.currentRoster().ActiveHouses(); len(h) != 2 {
 			t.Errorf("%d houses, want two with three boxes", len(h))
 		}
 	})
@@ -117,8 +117,8 @@ func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
 			t.Error("that changed something")
 		}
 		wantErr := errors.New("the password is another")
-		j.completeApplication = func(context.Context, CircleInfo, Application) (Application, ident.Key, error) {
-			return Application{}, ident.Key{}, wantErr
+		j.completeApplication = func(context.Context, CircleInfo, JoinApplication) (JoinApplication, ident.Key, error) {
+			return JoinApplication{}, ident.Key{}, wantErr
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
@@ -135,20 +135,20 @@ func TestKeeperSignature_IsBoundToHandshake(t *testing.T) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
 		key := testKey(t, 101)
 		known := w.circleInfo("ada").RequestedAccount
-		app := Application{KeeperName: "ada", Keeper: known.ID, KeeperKey: known.KeeperKey}
-		tr := transcript{Inviter: m.Self(), Joiner: testKey(t, 2).BoxID(), JoinerNonce: [16]byte{1}, InviterNonce: [16]byte{2}}
-		a := applicationMessage{Admission: []byte("the admission")}
-		a.KeeperSignature = key.Sign(keeperSignaturePurpose, tr.keeperMessage(a.Admission))
+		app := JoinApplication{KeeperName: "ada", KeeperID: known.ID, KeeperKey: known.KeeperKey}
+		tr := handshakeTranscript{InviterID: m.Self(), JoinerID: testKey(t, 2).BoxID(), JoinerNonce: [16]byte{1}, InviterNonce: [16]byte{2}}
+		a := applicationMessage{EncodedAdmission: []byte("the admission")}
+		a.KeeperSignature = key.Sign(keeperSignaturePurpose, tr.keeperMessage(a.EncodedAdmission))
 		if ok, err := m.inviter.verifyKeeper(app, a, tr); !ok || err != nil {
 			t.Errorf("as it should be: %v, %v", ok, err)
 		}
-		for name, change := range map[string]func(*transcript, *applicationMessage){
-			"other box":       func(t *transcript, _ *applicationMessage) { t.Joiner = t.Inviter },
-			"other inviter":   func(t *transcript, _ *applicationMessage) { t.Inviter = t.Joiner },
-			"other talk":      func(t *transcript, _ *applicationMessage) { t.InviterNonce[0]++ },
-			"other admission": func(_ *transcript, a *applicationMessage) { a.Admission = []byte("of another box") },
-			"other purpose": func(_ *transcript, a *applicationMessage) {
-				a.KeeperSignature = key.Sign("redhen roster gone", tr.keeperMessage(a.Admission))
+		for name, change := range map[string]func(*handshakeTranscript, *applicationMessage){
+			"other box":       func(t *handshakeTranscript, _ *applicationMessage) { t.JoinerID = t.InviterID },
+			"other inviter":   func(t *handshakeTranscript, _ *applicationMessage) { t.InviterID = t.JoinerID },
+			"other talk":      func(t *handshakeTranscript, _ *applicationMessage) { t.InviterNonce[0]++ },
+			"other admission": func(_ *handshakeTranscript, a *applicationMessage) { a.EncodedAdmission = []byte("of another box") },
+			"other purpose": func(_ *handshakeTranscript, a *applicationMessage) {
+				a.KeeperSignature = key.Sign("redhen roster gone", tr.keeperMessage(a.EncodedAdmission))
 			},
 		} {
 			s, b := tr, a
@@ -168,7 +168,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		if code := sendWrongProof(t, j, m, tk); code != CodeWrongProof {
@@ -196,7 +196,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 		m.Stop() // the record of which accounts' keys were disclosed must survive a restart
 		time.Sleep(time.Second)
 		w.startMember(m)
-		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := ask("d"); asRefusal(err) == nil || asRefusal(err).Code != CodeTicketLocked {

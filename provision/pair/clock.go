@@ -35,7 +35,7 @@ func (d *Inviter) now() time.Time {
 	jump := now.Sub(d.lastWallTime) - time.Since(d.lastClockCheck)
 	d.lastWallTime, d.lastClockCheck = now, time.Now()
 	if jump.Abs() > clockJumpThreshold {
-		if err := d.store.shiftTimestamps(jump.Milliseconds()); err != nil {
+		if err := d.ticketStore.shiftTimestamps(jump.Milliseconds()); err != nil {
 			d.log.Warn("cannot save ticket timestamps after a clock jump", "err", err)
 		}
 		d.updateJoinWindowLocked(now)
@@ -46,7 +46,7 @@ func (d *Inviter) now() time.Time {
 // updateJoinWindowLocked tells the host until when it must accept connections from boxes that are
 // not members. The caller must hold d.mu.
 func (d *Inviter) updateJoinWindowLocked(now time.Time) {
-	until := d.store.joinWindowEnd(now)
+	until := d.ticketStore.joinWindowEnd(now)
 	if !until.IsZero() {
 		until = time.Now().Add(until.Sub(now))
 	}

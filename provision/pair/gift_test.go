@@ -16,7 +16,7 @@ import (
 // therefore has no keeper of its own yet.
 func newGiftJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *testJoiner {
 	j := newTestJoiner(t, at, seed, name)
-	j.app.Gift, j.app.Keeper, j.app.KeeperKey, j.app.NewAccountRecord = true, "", nil, nil
+	j.app.IsGift, j.app.KeeperID, j.app.KeeperKey, j.app.NewAccountRecord = true, "", nil, nil
 	return j
 }
 
@@ -30,7 +30,7 @@ func TestGift_GiverBecomesKeeper(t *testing.T) {
 		j := newGiftJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
 		done := j.joinAsync(t.Context(), tk)
 		p := waitForPendingJoin(t, m)
-		if !p.Application.Gift || p.Application.KeeperName != "Ada" {
+		if !p.Application.IsGift || p.Application.KeeperName != "Ada" {
 			t.Errorf("pending %+v", p)
 		}
 		if err := m.inviter.Approve(t.Context(), p.Box); err != nil {
@@ -39,7 +39,7 @@ func TestGift_GiverBecomesKeeper(t *testing.T) {
 		j.applyWelcome(t, w, <-done)
 		giver, _ := w.currentRoster().Box(m.Self())
 		got, _ := w.currentRoster().Box(j.Self())
-		if !got.IsUnclaimedGift || got.Keeper != giver.Keeper || !got.KeeperKey.Equal(giver.KeeperKey) {
+		if !got.IsUnclaimedGift || got.KeeperID != giver.KeeperID || !got.KeeperKey.Equal(giver.KeeperKey) {
 			t.Errorf("got %+v, want the keeper of %+v", got, giver)
 		}
 		if list := m.inviter.Tickets(); len(list) != 1 || list[0].GiftRecipient != "Mill Lane" {
@@ -74,19 +74,19 @@ func TestGift_RejectsKeeperOtherThanGiver(t *testing.T) {
 		w, m := newTestCircle(t, n.AddMachine())
 		j := newGiftJoiner(t, n.AddMachine(), 2, "Mill")
 		me, _ := w.currentRoster().Box(m.Self())
-		c := challengeMessage{Circle: w.currentRoster().Circle(), InviterKeeper: me.Keeper, InviterKeeperKey: me.KeeperKey}
-		accept := func(a Application, tk ticketRecord) error {
+		c := challengeMessage{CircleID: w.currentRoster().Circle(), InviterKeeper: me.KeeperID, InviterKeeperKey: me.KeeperKey}
+		accept := func(a JoinApplication, tk ticketRecord) error {
 			change := roster.NewAdmit(a.admitBody(c, m.Self(), j.Self()), j.key)
-			_, err := m.inviter.validateApplication(w.currentRoster(), tk, c, applicationMessage{Body: wire.MustMarshal(a), Admission: roster.Encode(change)}, j.Self())
+			_, err := m.inviter.validateApplication(w.currentRoster(), tk, c, applicationMessage{Body: wire.MustMarshal(a), EncodedAdmission: roster.Encode(change)}, j.Self())
 			return err
 		}
 		good := j.app
-		good.House, good.Keeper, good.KeeperKey = ident.NewHouseID(), me.Keeper, me.KeeperKey
+		good.HouseID, good.KeeperID, good.KeeperKey = ident.NewHouseID(), me.KeeperID, me.KeeperKey
 		if err := accept(good, ticketRecord{ID: "x", GiftRecipient: "Mill"}); err != nil {
 			t.Errorf("as it should be: %v", err)
 		}
 		account, key := good, good
-		account.Keeper, key.KeeperKey = ident.NewAccountID(), testKey(t, 55).Public()
+		account.KeeperID, key.KeeperKey = ident.NewAccountID(), testKey(t, 55).Public()
 		for name, err := range map[string]error{
 			"no gift":         accept(good, ticketRecord{ID: "x"}),
 			"another account": accept(account, ticketRecord{ID: "x", GiftRecipient: "Mill"}),
@@ -108,8 +108,8 @@ func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 		router := n.AddRouter(p2ptest.PortRestricted)
 		home := &testMember{env: w, key: testKey(t, 3), location: router.AddMachine()}
 		w.mustApply(roster.NewAdmit(roster.AdmitBody{
-			Circle: w.currentRoster().Circle(), Inviter: public.key.BoxID(), Box: home.key.BoxID(), BoxName: "elm",
-			House: ident.NewHouseID(), HouseName: "Elm Row", Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
+			Circle: w.currentRoster().Circle(), InviterBox: public.key.BoxID(), Box: home.key.BoxID(), BoxName: "elm",
+			House: ident.NewHouseID(), HouseName: "Elm Row", KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
 		}, public.key, home.key))
 		w.startMember(home)
 		tk := mustIssueTicket(t, home.inviter, TicketOptions{TTL: GiftTicketTTL, GiftRecipient: "Mill Lane"}) // issued before any member relays to the inviter
@@ -123,7 +123,7 @@ func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 
 		j := newGiftJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
 		unreachable := Route{Box: testKey(t, 77).BoxID(), Addrs: []netip.AddrPort{netip.MustParseAddrPort("8.8.8.8:4717")}}
-		routes := []Route{{Box: home.Self(), Addrs: tk.Addrs}, unreachable, {Box: public.Self(), Addrs: public.Addrs()}}
+		routes := []Route{{Box: home.Self(), Addrs: tk.InviterAddrs}, unreachable, {Box: public.Self(), Addrs: public.Addrs()}}
 		done := make(chan joinResult, 1)
 		go func() {
 			r, err := Join(t.Context(), Joiner{Host: j.Host, Key: j.key, Ticket: tk, ExtraRoutes: routes, Application: j.app})
@@ -142,13 +142,13 @@ func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 func TestDialTargets_LimitsExtraRoutes(t *testing.T) {
 	inviter := testKey(t, 1).BoxID()
 	j := Joiner{}
-	j.Ticket.Inviter = inviter
+	j.Ticket.InviterID = inviter
 	for i := range byte(100) {
 		j.ExtraRoutes = append(j.ExtraRoutes, Route{Box: testKey(t, 100+i).BoxID(), Addrs: []netip.AddrPort{netip.AddrPortFrom(netip.AddrFrom4([4]byte{8, 0, 0, i}), 4717)}})
 	}
 	j.ExtraRoutes[0].Box = inviter
 	all := j.dialTargets()
-	if len(all) != MaxExtraRoutes+1 || all[1].Relay != "" || len(all[1].Addrs) != 1 || all[2].Relay != j.ExtraRoutes[1].Box || all[2].Box != inviter {
+	if len(all) != MaxExtraRoutes+1 || all[1].RelayBox != "" || len(all[1].Addrs) != 1 || all[2].RelayBox != j.ExtraRoutes[1].Box || all[2].Box != inviter {
 		t.Errorf("%d ways: %+v", len(all), all[:3])
 	}
 }

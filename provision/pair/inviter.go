@@ -44,13 +44,13 @@ type Config struct {
 	// Roster returns the circle's current membership state, or nil if this box is not in a circle.
 	Roster func() *roster.State
 
-	// Admit adds a box to the circle by applying the given membership change, which both the
+	// AdmitBox adds a box to the circle by applying the given membership change, which both the
 	// inviting and the joining box have signed. It returns the Welcome to send to the new box.
 	//
 	// If an admitted box has not received its Welcome, the function is called again with a new
 	// change, and must then only build the Welcome again. A *RefusalError is passed on to the
 	// joining box. Any other error is returned by Approve, and the joining box keeps waiting.
-	Admit func(context.Context, Application, roster.Change) (Welcome, error)
+	AdmitBox func(context.Context, JoinApplication, roster.Change) (Welcome, error)
 
 	// CircleInfo describes the circle to a joining box. login is the login name that the box gives
 	// for its keeper, and may be any text. If the function is nil, joining boxes learn nothing
@@ -72,7 +72,7 @@ type Config struct {
 type PendingJoin struct {
 	Box                ident.BoxID
 	TicketID           string
-	Application        Application
+	Application        JoinApplication
 	VerificationWords  []VerificationWord // the joining box displays the same words, for users to compare
 	WaitingSince       time.Time
 	HasExistingAccount bool // the keeper has an account in the circle and knew its password
@@ -86,7 +86,7 @@ type Inviter struct {
 	log *slog.Logger
 
 	mu                  sync.Mutex
-	store               *ticketStore
+	ticketStore         *ticketStore
 	lastWallTime        time.Time // wall-clock time at the last clock check
 	lastClockCheck      time.Time // time.Now at the last clock check, for its monotonic reading
 	pendingJoinRequests map[ident.BoxID]*joinRequest
@@ -99,7 +99,7 @@ type Inviter struct {
 // the invitation's secret.
 type joinRequest struct {
 	PendingJoin
-	admission       roster.Change     // the membership change that admits the box, signed by that box
+	admissionChange roster.Change     // the membership change that admits the box, signed by that box
 	decisionCh      chan joinDecision // has capacity 1
 	isBeingApproved bool              // Approve is in progress; guarded by Inviter.mu
 }
@@ -114,7 +114,7 @@ type joinDecision struct {
 // NewInviter creates an Inviter and registers it with the host as the handler of the pairing
 // protocol.
 func NewInviter(cfg Config) (*Inviter, error) {
-	if cfg.Host == nil || cfg.Roster == nil || cfg.Admit == nil || cfg.Key.IsZero() {
+	if cfg.Host == nil || cfg.Roster == nil || cfg.AdmitBox == nil || cfg.Key.IsZero() {
 		return nil, errors.New("pair: incomplete configuration")
 	}
 	if cfg.Logger == nil {
@@ -127,7 +127,7 @@ func NewInviter(cfg Config) (*Inviter, error) {
 		cfg.Now = time.Now
 	}
 	b := openTicketStore(cfg.TicketDir, cfg.Logger)
-	d := &Inviter{cfg: cfg, log: cfg.Logger, store: b, pendingJoinRequests: map[ident.BoxID]*joinRequest{}, outdatedBoxes: map[string]*OutdatedBox{}, changed: make(chan struct{})}
+	d := &Inviter{cfg: cfg, log: cfg.Logger, ticketStore: b, pendingJoinRequests: map[ident.BoxID]*joinRequest{}, outdatedBoxes: map[string]*OutdatedBox{}, changed: make(chan struct{})}
 	d.lastWallTime, d.lastClockCheck = cfg.Now(), time.Now()
 	d.updateJoinWindow()
 	cfg.Host.Handle(Protocol, p2p.AllowPairing, d.handleStream)
@@ -216,7 +216,7 @@ func (d *Inviter) Approve(ctx context.Context, box ident.BoxID) error {
 	return nil
 }
 
-// admit adds the box of v to the circle with Config.Admit, and saves the box's invitation (ticket)
+// admit adds the box of v to the circle with Config.AdmitBox, and saves the box's invitation (ticket)
 // both before and after that call. The first write records which box the ticket is for, and the
 // second marks the ticket as used. After a crash between the two writes, the ticket is still
 // usable. The box then presents it again, and admitting a box a second time has no further effect.
@@ -224,7 +224,7 @@ func (d *Inviter) admit(ctx context.Context, v *joinRequest) (Welcome, error) {
 	if err := d.recordTicketUse(v, TicketOpen); err != nil {
 		return Welcome{}, err
 	}
-	w, err := d.cfg.Admit(ctx, v.Application, roster.AddSignature(v.admission, d.cfg.Key))
+	w, err := d.cfg.AdmitBox(ctx, v.Application, roster.AddSignature(v.admissionChange, d.cfg.Key))
 	if err != nil {
 		return w, err
 	}
@@ -240,7 +240,7 @@ func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
-	s := d.store.tickets[v.TicketID]
+	s := d.ticketStore.tickets[v.TicketID]
 	if s.State != TicketOpen || s.JoinerBox == v.Box && state == TicketOpen {
 		return nil
 	}
@@ -248,7 +248,7 @@ func (d *Inviter) recordTicketUse(v *joinRequest, state TicketState) error {
 	if state != TicketOpen {
 		s.EndedAt = now.UnixMilli()
 	}
-	return d.store.put(s, now)
+	return d.ticketStore.put(s, now)
 }
 
 // Reject refuses a box that is waiting to join the circle. The invitation that it presented stays

@@ -14,9 +14,9 @@ type TicketOptions struct {
 	GiftRecipient string        // house or person that a gift box is for; if set, the box may join under the inviter's keeper
 }
 
-// Issue creates a ticket, which is an invitation to join the circle. The ticket's secret is not
+// IssueTicket creates a ticket, which is an invitation to join the circle. The ticket's secret is not
 // stored: only the returned value contains it.
-func (d *Inviter) Issue(opts TicketOptions) (ticket.Ticket, error) {
+func (d *Inviter) IssueTicket(opts TicketOptions) (ticket.Ticket, error) {
 	state := d.cfg.Roster()
 	if state == nil {
 		return ticket.Ticket{}, ErrNoCircle
@@ -31,10 +31,10 @@ func (d *Inviter) Issue(opts TicketOptions) (ticket.Ticket, error) {
 	d.mu.Lock()
 	now := d.now()
 	s := ticketRecord{
-		ID: t.ID(), ProofKey: deriveProofKey(t.Secret), Circle: state.Circle(), AutoApprove: opts.AutoApprove, GiftRecipient: opts.GiftRecipient,
+		ID: t.ID(), ProofKey: deriveProofKey(t.Secret), CircleID: state.Circle(), AutoApprove: opts.AutoApprove, GiftRecipient: opts.GiftRecipient,
 		IssuedAt: now.UnixMilli(), ExpiresAt: now.Add(opts.TTL).UnixMilli(), issuedThisRun: true,
 	}
-	err = d.store.put(s, now)
+	err = d.ticketStore.put(s, now)
 	d.mu.Unlock()
 	if err != nil {
 		return ticket.Ticket{}, err
@@ -53,24 +53,24 @@ func (d *Inviter) Tickets() []IssuedTicket {
 	defer d.mu.Unlock()
 	var out []IssuedTicket
 	clockOffset := time.Since(d.now()).Round(time.Second).Milliseconds()
-	for _, s := range sortedTickets(d.store.tickets) {
+	for _, s := range sortedTickets(d.ticketStore.tickets) {
 		out = append(out, s.shiftedBy(clockOffset).toIssuedTicket(d.outdatedBoxFor(s)))
 	}
 	return out
 }
 
-// Revoke revokes the unused invitation (ticket) with the given ID, and refuses the boxes that have
+// RevokeTicket revokes the unused invitation (ticket) with the given ID, and refuses the boxes that have
 // presented it and are waiting for approval.
-func (d *Inviter) Revoke(id string) error {
+func (d *Inviter) RevokeTicket(id string) error {
 	d.mu.Lock()
 	now := d.now()
-	s, ok := d.store.tickets[id]
+	s, ok := d.ticketStore.tickets[id]
 	if !ok || s.State != TicketOpen {
 		d.mu.Unlock()
 		return ErrNoTicket
 	}
 	s.State, s.EndedAt = TicketRevoked, now.UnixMilli()
-	err := d.store.put(s, now)
+	err := d.ticketStore.put(s, now)
 	if err == nil {
 		d.refuseWaiting(id, "", CodeTicketRevoked)
 	}

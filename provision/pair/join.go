@@ -30,7 +30,7 @@ type Joiner struct {
 	Key           ident.Key // this box's key
 	Ticket        ticket.Ticket
 	ExtraRoutes   []Route // other ways to reach the inviter, in case the ticket's addresses are stale
-	Application   Application
+	Application   JoinApplication
 	CurrentCircle ident.CircleID // must be empty: a member of a circle cannot join
 
 	// CompleteApplication fills in the Application once the inviting box has reported, in the
@@ -40,7 +40,7 @@ type Joiner struct {
 	//
 	// The function may be called again after a broken connection. If it fails, Join returns its
 	// error. A nil function means that the application is already complete.
-	CompleteApplication func(context.Context, CircleInfo, Application) (Application, ident.Key, error)
+	CompleteApplication func(context.Context, CircleInfo, JoinApplication) (JoinApplication, ident.Key, error)
 
 	// FormatLevel is the version of the stored data formats that this box can read, and can still
 	// read if a software update is rolled back. Zero means level 1.
@@ -114,8 +114,8 @@ func Join(ctx context.Context, j Joiner) (Welcome, error) {
 	if j.OnProgress == nil {
 		j.OnProgress = func(JoinProgress) {}
 	}
-	if j.Application.House == "" {
-		j.Application.House = ident.NewHouseID()
+	if j.Application.HouseID == "" {
+		j.Application.HouseID = ident.NewHouseID()
 	}
 	j.Application.Time = time.Now().UnixMilli()
 	targets := j.dialTargets()
@@ -132,18 +132,18 @@ func Join(ctx context.Context, j Joiner) (Welcome, error) {
 // invitation, and then j.ExtraRoutes. Each target is tried separately, so that an unreachable relay
 // cannot block a reachable one.
 func (j *Joiner) dialTargets() []p2p.PairingTarget {
-	first := p2p.PairingTarget{Box: j.Ticket.Inviter, Addrs: j.Ticket.Addrs}
+	first := p2p.PairingTarget{Box: j.Ticket.InviterID, Addrs: j.Ticket.InviterAddrs}
 	if r := j.Ticket.Relay; r != nil {
-		first.Relay, first.RelayAddr = r.Box, r.Addr
+		first.RelayBox, first.RelayAddr = r.Box, r.Addr
 	}
 	all := []p2p.PairingTarget{first}
 	for _, w := range j.ExtraRoutes {
-		if w.Box == j.Ticket.Inviter {
+		if w.Box == j.Ticket.InviterID {
 			all = append(all, p2p.PairingTarget{Box: w.Box, Addrs: w.Addrs})
 			continue
 		}
 		for _, a := range w.Addrs {
-			all = append(all, p2p.PairingTarget{Box: j.Ticket.Inviter, Relay: w.Box, RelayAddr: a})
+			all = append(all, p2p.PairingTarget{Box: j.Ticket.InviterID, RelayBox: w.Box, RelayAddr: a})
 		}
 	}
 	return all[:min(len(all), MaxExtraRoutes+1)]
@@ -193,8 +193,8 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 // known to work.
 func (w *Welcome) addWorkingAddrs(target p2p.PairingTarget) {
 	for _, a := range target.Addrs {
-		if !slices.Contains(w.Addrs[target.Box], a) {
-			w.Addrs[target.Box] = append(w.Addrs[target.Box], a)
+		if !slices.Contains(w.BoxAddrs[target.Box], a) {
+			w.BoxAddrs[target.Box] = append(w.BoxAddrs[target.Box], a)
 		}
 	}
 }
@@ -225,7 +225,7 @@ func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Wel
 		j.updateAttempts = 0
 		j.OnProgress(JoinProgress{
 			Stage: StageWaiting, CircleName: c.CircleName, InviterName: c.InviterName, CircleInfo: g,
-			VerificationWords: verificationWords(deriveProofKey(j.Ticket.Secret), j.Ticket.Inviter, j.Host.Self()),
+			VerificationWords: verificationWords(deriveProofKey(j.Ticket.Secret), j.Ticket.InviterID, j.Host.Self()),
 		})
 		s.SetDeadline(time.Time{}) // no deadline while a user decides; a dead connection still ends the stream
 		if r, err = readReply(s, maxWelcomeFrameSize); err != nil {
@@ -261,20 +261,20 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challenge
 		}
 		s.SetDeadline(time.Now().Add(messageTimeout)) // renew the deadline: hashing a password takes long on a slow board
 	}
-	app.Extra = j.encodeCapabilities()
-	if app.Gift {
-		app.Keeper, app.KeeperKey = c.InviterKeeper, c.InviterKeeperKey
+	app.SoftwareInfo = j.encodeCapabilities()
+	if app.IsGift {
+		app.KeeperID, app.KeeperKey = c.InviterKeeper, c.InviterKeeperKey
 	}
-	change := roster.NewAdmit(app.admitBody(c, j.Ticket.Inviter, j.Host.Self()), j.Key)
+	change := roster.NewAdmit(app.admitBody(c, j.Ticket.InviterID, j.Host.Self()), j.Key)
 	if err := firstError(app.validate(), roster.Validate(change)); err != nil {
 		return c, g, refusalFromRosterError(err)
 	}
-	a := applicationMessage{Body: wire.MustMarshal(app), Admission: roster.Encode(change)}
+	a := applicationMessage{Body: wire.MustMarshal(app), EncodedAdmission: roster.Encode(change)}
 	if !keeper.IsZero() {
-		a.KeeperSignature = keeper.Sign(keeperSignaturePurpose, tr.keeperMessage(a.Admission))
+		a.KeeperSignature = keeper.Sign(keeperSignaturePurpose, tr.keeperMessage(a.EncodedAdmission))
 	}
 	tr.Role, tr.Body = "joiner", append(c.encodeWithoutProof(), a.encodeWithoutProof()...)
-	a.Proof = tr.mac(key)
+	a.SecretProof = tr.mac(key)
 	return c, g, wire.Write(s, a)
 }
 
@@ -290,8 +290,8 @@ func firstError(errs ...error) error {
 // exchangeHello sends the helloMessage that starts the handshake, and verifies from the reply c
 // that the inviting box knows the invitation's secret. tr is the handshake data that later proofs
 // cover.
-func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr transcript, err error) {
-	h := helloMessage{Version: protocolVersion, TicketID: j.Ticket.ID()}
+func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr handshakeTranscript, err error) {
+	h := helloMessage{ProtocolVersion: protocolVersion, TicketID: j.Ticket.ID()}
 	rand.Read(h.Nonce[:]) // never fails
 	if err := wire.Write(s, h); err != nil {
 		return c, tr, err
@@ -304,9 +304,9 @@ func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr transcript,
 		return c, tr, &RefusalError{CodeMalformed}
 	}
 	c = *r.Challenge
-	tr = transcript{Inviter: j.Ticket.Inviter, Joiner: j.Host.Self(), JoinerNonce: h.Nonce, InviterNonce: c.Nonce}
+	tr = handshakeTranscript{InviterID: j.Ticket.InviterID, JoinerID: j.Host.Self(), JoinerNonce: h.Nonce, InviterNonce: c.Nonce}
 	tr.Role, tr.Body = "inviter", c.encodeWithoutProof()
-	if !hmac.Equal(tr.mac(deriveProofKey(j.Ticket.Secret)), c.Proof) {
+	if !hmac.Equal(tr.mac(deriveProofKey(j.Ticket.Secret)), c.SecretProof) {
 		return c, tr, &RefusalError{CodeWrongProof}
 	}
 	return c, tr, nil
@@ -315,13 +315,13 @@ func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr transcript,
 // requestCircleInfo proves to the inviting box that this box knows the invitation's secret, and
 // receives the description of the circle. c and tr come from exchangeHello, and key from
 // deriveProofKey.
-func (j *Joiner) requestCircleInfo(s p2p.Stream, c challengeMessage, tr transcript, key [32]byte) (CircleInfo, error) {
-	q := infoRequest{Login: j.Application.KeeperName}
-	if j.Application.Gift {
-		q.Login = "" // a gift box joins unattended, so nobody could decrypt an account key
+func (j *Joiner) requestCircleInfo(s p2p.Stream, c challengeMessage, tr handshakeTranscript, key [32]byte) (CircleInfo, error) {
+	q := infoRequest{KeeperLogin: j.Application.KeeperName}
+	if j.Application.IsGift {
+		q.KeeperLogin = "" // a gift box joins unattended, so nobody could decrypt an account key
 	}
 	tr.Role, tr.Body = "asker", append(c.encodeWithoutProof(), q.encodeWithoutProof()...)
-	q.Proof = tr.mac(key)
+	q.SecretProof = tr.mac(key)
 	if err := wire.Write(s, q); err != nil {
 		return CircleInfo{}, err
 	}
@@ -350,13 +350,13 @@ func readReply(s p2p.Stream, limit int) (inviterReply, error) {
 // verifyWelcome verifies the signed membership log in w. It checks that the log belongs to the
 // circle that the inviting box named in c, and that both boxes are members.
 func (j *Joiner) verifyWelcome(w Welcome, c challengeMessage) (Welcome, error) {
-	state, err := roster.Replay(w.Roster)
+	state, err := roster.Replay(w.RosterChanges)
 	if err != nil {
 		return Welcome{}, fmt.Errorf("verify welcome: %w", err)
 	}
-	if state == nil || state.Circle() != c.Circle || !state.IsActive(j.Host.Self()) || !state.IsActive(j.Ticket.Inviter) {
+	if state == nil || state.Circle() != c.CircleID || !state.IsActive(j.Host.Self()) || !state.IsActive(j.Ticket.InviterID) {
 		return Welcome{}, errors.New("verify welcome: the roster does not admit this box")
 	}
-	w.Circle, w.CircleName = state.Circle(), state.Name()
+	w.CircleID, w.CircleName = state.Circle(), state.Name()
 	return w, nil
 }

@@ -12,10 +12,10 @@ import (
 	"redhen/provision/wire"
 )
 
-// flagAcceptsRelease is set in the flags byte of Application.Extra if the joining box is ready to
+// flagAcceptsRelease is set in the flags byte of JoinApplication.SoftwareInfo if the joining box is ready to
 // install the inviting box's software release.
 //
-// A joining box describes its software in Application.Extra. The first byte is the format level
+// A joining box describes its software in JoinApplication.SoftwareInfo. The first byte is the format level
 // (the version of the stored data formats) that it can read, and the second byte holds flags. Later
 // versions may append more. Software of level 1 leaves Extra empty when it joins, and accepts but
 // ignores it when it invites.
@@ -31,18 +31,18 @@ const (
 var errRetryJoin = errors.New("the joining box must retry")
 
 // FormatLevel returns the version of the stored data formats that the joining box can read.
-func (a Application) FormatLevel() uint64 {
-	if len(a.Extra) == 0 {
+func (a JoinApplication) FormatLevel() uint64 {
+	if len(a.SoftwareInfo) == 0 {
 		return 1
 	}
-	return max(uint64(a.Extra[0]), 1)
+	return max(uint64(a.SoftwareInfo[0]), 1)
 }
 
-func (a Application) acceptsRelease() bool {
-	return len(a.Extra) > 1 && a.Extra[1]&flagAcceptsRelease != 0
+func (a JoinApplication) acceptsRelease() bool {
+	return len(a.SoftwareInfo) > 1 && a.SoftwareInfo[1]&flagAcceptsRelease != 0
 }
 
-// encodeCapabilities returns the value of Application.Extra that describes this box's software.
+// encodeCapabilities returns the value of JoinApplication.SoftwareInfo that describes this box's software.
 func (j *Joiner) encodeCapabilities() []byte {
 	extra := []byte{byte(min(j.FormatLevel, math.MaxUint8)), 0}
 	if j.InstallRelease != nil && j.updateAttempts < maxUpdateAttempts {
@@ -86,15 +86,15 @@ type OutdatedBox struct {
 // possible, the gift box waits as it would for approval, and the user who gave it is notified.
 func (d *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2p.Stream) error {
 	a := v.Application
-	if a.Gift && a.acceptsRelease() && d.cfg.SendRelease != nil {
+	if a.IsGift && a.acceptsRelease() && d.cfg.SendRelease != nil {
 		if err := wire.Write(s, inviterReply{ReleaseFollows: true}); err != nil {
 			return err
 		}
 		return d.cfg.SendRelease(s)
 	}
 	d.log.Info("release of the joining box is too old", "box", v.Box.Short(), "level", a.FormatLevel())
-	d.recordOutdatedBox(v, &OutdatedBox{BoxName: a.BoxName, HouseName: a.HouseName, IsGift: a.Gift, LastJoinAttemptAt: time.Now()})
-	if !a.Gift {
+	d.recordOutdatedBox(v, &OutdatedBox{BoxName: a.BoxName, HouseName: a.HouseName, IsGift: a.IsGift, LastJoinAttemptAt: time.Now()})
+	if !a.IsGift {
 		return &RefusalError{CodeBoxTooOld}
 	}
 	if err := wire.Write(s, inviterReply{IsAwaitingApproval: true}); err != nil {

@@ -22,7 +22,7 @@ func TestApplication_DecodesCapabilities(t *testing.T) {
 		level          uint64
 		acceptsRelease bool
 	}{"": {1, false}, "\x00\x00": {1, false}, "\x02": {2, false}, "\x02\x01": {2, true}, "\x07\xfe and more": {7, false}} {
-		if a := (Application{Extra: []byte(extra)}); a.FormatLevel() != want.level || a.acceptsRelease() != want.acceptsRelease {
+		if a := (JoinApplication{SoftwareInfo: []byte(extra)}); a.FormatLevel() != want.level || a.acceptsRelease() != want.acceptsRelease {
 			t.Errorf("%q: got %d %t, want %v", extra, a.FormatLevel(), a.acceptsRelease(), want)
 		}
 	}

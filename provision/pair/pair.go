@@ -56,33 +56,33 @@ const (
 	maxHelloSize           = 256
 	maxChallengeSize       = 1 << 10
 	maxApplicationSize     = 80 << 10
-	maxOpaqueFieldSize     = 32 << 10 // for each of Application.NewAccountRecord and Application.Extra
+	maxOpaqueFieldSize     = 32 << 10 // for each of JoinApplication.NewAccountRecord and JoinApplication.SoftwareInfo
 	maxWelcomeFrameSize    = 1 << 20  // for one frame of the Welcome message
 	targetWelcomeFrameSize = 256 << 10
-	maxWelcomeBoxes        = 2 * p2p.MaxMembers // boxes in Welcome.Addrs
+	maxWelcomeBoxes        = 2 * p2p.MaxMembers // boxes in Welcome.BoxAddrs
 	maxAddrsPerBox         = 16
 )
 
-// Application describes a joining box, its house and its keeper to the inviter.
-type Application struct {
+// JoinApplication describes a joining box, its house and its keeper to the inviter.
+type JoinApplication struct {
 	BoxName          string            `cbor:"1,keyasint"`
-	House            ident.HouseID     `cbor:"2,keyasint,omitempty"` // an existing house; if empty, Join generates a new ID
+	HouseID          ident.HouseID     `cbor:"2,keyasint,omitempty"` // an existing house; if empty, Join generates a new ID
 	HouseName        string            `cbor:"3,keyasint,omitempty"` // may be empty for an existing house
-	Keeper           ident.AccountID   `cbor:"4,keyasint"`
+	KeeperID         ident.AccountID   `cbor:"4,keyasint"`
 	KeeperKey        ed25519.PublicKey `cbor:"5,keyasint"`
 	KeeperName       string            `cbor:"6,keyasint,omitempty"`
 	NewAccountRecord []byte            `cbor:"7,keyasint,omitempty"` // opaque account record of a new keeper; empty for an existing account
-	Extra            []byte            `cbor:"8,keyasint,omitempty"` // describes the joiner's software, see FormatLevel; set by Join
+	SoftwareInfo     []byte            `cbor:"8,keyasint,omitempty"` // describes the joiner's software, see FormatLevel; set by Join
 	Time             int64             `cbor:"9,keyasint,omitempty"` // Unix milliseconds by the joiner's clock; set by Join
 
-	// Gift marks the box as one that a member prepared for a friend. Until the friend takes it
+	// IsGift marks the box as one that a member prepared for a friend. Until the friend takes it
 	// over, its keeper is the keeper of the inviting box. Join then fills in Keeper and KeeperKey,
 	// and KeeperName names the friend.
-	Gift bool `cbor:"10,keyasint,omitempty"`
+	IsGift bool `cbor:"10,keyasint,omitempty"`
 }
 
-func (a Application) validate() error {
-	if len(a.NewAccountRecord) > maxOpaqueFieldSize || len(a.Extra) > maxOpaqueFieldSize {
+func (a JoinApplication) validate() error {
+	if len(a.NewAccountRecord) > maxOpaqueFieldSize || len(a.SoftwareInfo) > maxOpaqueFieldSize {
 		return fmt.Errorf("application: %w", wire.ErrTooLarge)
 	}
 	if a.KeeperName != "" {
@@ -93,27 +93,27 @@ func (a Application) validate() error {
 
 // Welcome is the data that a box receives when it is admitted.
 type Welcome struct {
-	Circle     ident.CircleID
-	CircleName string
-	Roster     []roster.Change // the circle's whole signed membership log, verified by Join
-	ReplicaID  ident.ReplicaID // the new box's node ID in the circle-wide raft group
-	Addrs      map[ident.BoxID][]netip.AddrPort
-	Extra      []byte // opaque here; at most 1 MiB minus the size of the addresses
+	CircleID      ident.CircleID
+	CircleName    string
+	RosterChanges []roster.Change // the circle's whole signed membership log, verified by Join
+	ReplicaID     ident.ReplicaID // the new box's node ID in the circle-wide raft group
+	BoxAddrs      map[ident.BoxID][]netip.AddrPort
+	OpaquePayload []byte // opaque here; at most 1 MiB minus the size of the addresses
 }
 
 // helloMessage is the first message that a joining box sends to the inviting box.
 type helloMessage struct {
-	Version  int      `cbor:"1,keyasint"`
-	TicketID string   `cbor:"2,keyasint"`
-	Nonce    [16]byte `cbor:"3,keyasint"`
+	ProtocolVersion int      `cbor:"1,keyasint"`
+	TicketID        string   `cbor:"2,keyasint"`
+	Nonce           [16]byte `cbor:"3,keyasint"`
 }
 
 // challengeMessage is the inviting box's answer to a helloMessage. It proves that the inviting box
 // knows the invitation's secret.
 type challengeMessage struct {
 	Nonce                [16]byte       `cbor:"1,keyasint"`
-	Proof                []byte         `cbor:"2,keyasint"`
-	Circle               ident.CircleID `cbor:"3,keyasint"`
+	SecretProof          []byte         `cbor:"2,keyasint"`
+	CircleID             ident.CircleID `cbor:"3,keyasint"`
 	CircleName           string         `cbor:"4,keyasint"`
 	InviterName          string         `cbor:"5,keyasint"` // name of the inviter's box
 	JoinerRosterRevision uint64         `cbor:"6,keyasint,omitempty"`
@@ -125,10 +125,10 @@ type challengeMessage struct {
 // applicationMessage carries a joining box's Application, the signed membership change that admits
 // the box, and a proof that the box knows the invitation's secret.
 type applicationMessage struct {
-	Proof           []byte `cbor:"1,keyasint"`
-	Body            []byte `cbor:"2,keyasint"`           // wire encoding of Application
-	Admission       []byte `cbor:"3,keyasint"`           // the encoded membership change that admits the joining box, signed by it
-	KeeperSignature []byte `cbor:"4,keyasint,omitempty"` // signature with the keeper's key; only for an existing account
+	SecretProof      []byte `cbor:"1,keyasint"`
+	Body             []byte `cbor:"2,keyasint"`           // wire encoding of Application
+	EncodedAdmission []byte `cbor:"3,keyasint"`           // the encoded membership change that admits the joining box, signed by it
+	KeeperSignature  []byte `cbor:"4,keyasint,omitempty"` // signature with the keeper's key; only for an existing account
 }
 
 // inviterReply is a message from the inviter. Exactly one field is set.
@@ -144,10 +144,10 @@ type inviterReply struct {
 // welcomeHeader is the first frame of an encoded Welcome. Frames of encoded membership changes
 // follow it until NumChanges changes have been sent.
 type welcomeHeader struct {
-	NumChanges int                      `cbor:"1,keyasint"`
-	ReplicaID  ident.ReplicaID          `cbor:"2,keyasint"`
-	Addrs      map[ident.BoxID][][]byte `cbor:"3,keyasint,omitempty"`
-	Extra      []byte                   `cbor:"4,keyasint,omitempty"`
+	NumChanges    int                      `cbor:"1,keyasint"`
+	ReplicaID     ident.ReplicaID          `cbor:"2,keyasint"`
+	BoxAddrs      map[ident.BoxID][][]byte `cbor:"3,keyasint,omitempty"`
+	OpaquePayload []byte                   `cbor:"4,keyasint,omitempty"`
 }
 
 // deriveProofKey derives the HMAC key with which both boxes prove that they know an invitation's
@@ -157,30 +157,30 @@ func deriveProofKey(s ticket.Secret) [32]byte {
 	return sha256.Sum256(append([]byte("redhen pair key\x00"), s[:]...))
 }
 
-// transcript is the handshake data over which a box computes an HMAC, to prove that it knows the
+// handshakeTranscript is the handshake data over which a box computes an HMAC, to prove that it knows the
 // invitation's secret.
-type transcript struct {
+type handshakeTranscript struct {
 	Role         string      `cbor:"1,keyasint"`
-	Inviter      ident.BoxID `cbor:"2,keyasint"`
-	Joiner       ident.BoxID `cbor:"3,keyasint"`
+	InviterID    ident.BoxID `cbor:"2,keyasint"`
+	JoinerID     ident.BoxID `cbor:"3,keyasint"`
 	JoinerNonce  [16]byte    `cbor:"4,keyasint"`
 	InviterNonce [16]byte    `cbor:"5,keyasint"`
 	Body         []byte      `cbor:"6,keyasint"` // the encoded remaining content of the messages
 }
 
-func (t transcript) mac(key [32]byte) []byte {
+func (t handshakeTranscript) mac(key [32]byte) []byte {
 	m := hmac.New(sha256.New, key[:])
 	m.Write(wire.MustMarshal(t))
 	return m.Sum(nil)
 }
 
 func (c challengeMessage) encodeWithoutProof() []byte {
-	c.Proof = nil
+	c.SecretProof = nil
 	return wire.MustMarshal(c)
 }
 
 func (a applicationMessage) encodeWithoutProof() []byte {
-	a.Proof = nil
+	a.SecretProof = nil
 	return wire.MustMarshal(a)
 }
 
@@ -188,7 +188,7 @@ func (a applicationMessage) encodeWithoutProof() []byte {
 // users to compare. The words depend on key, which is derived from the invitation's secret, and on
 // both box IDs. Another box with a copy of the invitation therefore displays different words.
 func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []VerificationWord {
-	sum := transcript{Role: "words", Inviter: inviter, Joiner: joiner}.mac(key)
+	sum := handshakeTranscript{Role: "words", InviterID: inviter, JoinerID: joiner}.mac(key)
 	words := make([]VerificationWord, 4)
 	for i := range words {
 		words[i] = wordAt(sum[i])
@@ -198,17 +198,17 @@ func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []Verification
 
 // writeWelcome sends w in frames of bounded size, however long the membership log in w.Roster is.
 func writeWelcome(s p2p.Stream, w Welcome) error {
-	head := welcomeHeader{NumChanges: len(w.Roster), ReplicaID: w.ReplicaID, Extra: w.Extra, Addrs: map[ident.BoxID][][]byte{}}
-	for box, addrs := range w.Addrs {
+	head := welcomeHeader{NumChanges: len(w.RosterChanges), ReplicaID: w.ReplicaID, OpaquePayload: w.OpaquePayload, BoxAddrs: map[ident.BoxID][][]byte{}}
+	for box, addrs := range w.BoxAddrs {
 		for _, a := range addrs[:min(len(addrs), maxAddrsPerBox)] {
 			raw, _ := a.MarshalBinary() // never fails
-			head.Addrs[box] = append(head.Addrs[box], raw)
+			head.BoxAddrs[box] = append(head.BoxAddrs[box], raw)
 		}
 	}
 	if err := wire.Write(s, inviterReply{Welcome: &head}); err != nil {
 		return err
 	}
-	for changes := w.Roster; len(changes) > 0; {
+	for changes := w.RosterChanges; len(changes) > 0; {
 		var frame [][]byte
 		for size := 0; len(changes) > 0 && size < targetWelcomeFrameSize; changes = changes[1:] {
 			raw := roster.Encode(changes[0])
@@ -224,11 +224,11 @@ func writeWelcome(s p2p.Stream, w Welcome) error {
 
 // readWelcome reads what writeWelcome wrote. It checks only the encoding and the limits.
 func readWelcome(s p2p.Stream, head welcomeHeader) (Welcome, error) {
-	w := Welcome{ReplicaID: head.ReplicaID, Extra: head.Extra, Addrs: map[ident.BoxID][]netip.AddrPort{}}
-	if head.NumChanges < 0 || head.NumChanges > roster.MaxChanges || len(head.Addrs) > maxWelcomeBoxes {
+	w := Welcome{ReplicaID: head.ReplicaID, OpaquePayload: head.OpaquePayload, BoxAddrs: map[ident.BoxID][]netip.AddrPort{}}
+	if head.NumChanges < 0 || head.NumChanges > roster.MaxChanges || len(head.BoxAddrs) > maxWelcomeBoxes {
 		return w, errors.New("welcome message exceeds the limits")
 	}
-	for box, addrs := range head.Addrs {
+	for box, addrs := range head.BoxAddrs {
 		if _, err := ident.ParseBoxID(string(box)); err != nil || len(addrs) > maxAddrsPerBox {
 			return w, errors.New("welcome with bad addresses")
 		}
@@ -237,15 +237,15 @@ func readWelcome(s p2p.Stream, head welcomeHeader) (Welcome, error) {
 			if err := a.UnmarshalBinary(raw); err != nil {
 				return w, fmt.Errorf("welcome with bad addresses: %w", err)
 			}
-			w.Addrs[box] = append(w.Addrs[box], a)
+			w.BoxAddrs[box] = append(w.BoxAddrs[box], a)
 		}
 	}
-	for len(w.Roster) < head.NumChanges {
+	for len(w.RosterChanges) < head.NumChanges {
 		var frame [][]byte
 		if err := wire.Read(s, maxWelcomeFrameSize, &frame); err != nil {
 			return w, err
 		}
-		if len(frame) == 0 || len(w.Roster)+len(frame) > head.NumChanges {
+		if len(frame) == 0 || len(w.RosterChanges)+len(frame) > head.NumChanges {
 			return w, errors.New("welcome with a wrong number of changes")
 		}
 		for _, raw := range frame {
@@ -253,7 +253,7 @@ func readWelcome(s p2p.Stream, head welcomeHeader) (Welcome, error) {
 			if err != nil {
 				return w, err
 			}
-			w.Roster = append(w.Roster, c)
+			w.RosterChanges = append(w.RosterChanges, c)
 		}
 	}
 	return w, nil

@@ -64,8 +64,8 @@ func newTestCircle(t testing.TB, at *p2ptest.Machine) (*testEnv, *testMember) {
 	w := &testEnv{t: t}
 	key := testKey(t, 1)
 	w.mustApply(roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Henhouse", Box: key.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
-		Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
+		CircleName: "Henhouse", Box: key.BoxID(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
+		KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
 	}, key))
 	return w, w.startMember(&testMember{env: w, key: key, location: at})
 }
@@ -101,7 +101,7 @@ func (w *testEnv) startMember(m *testMember) *testMember {
 	}
 	h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
 	m.inviter, err = NewInviter(Config{
-		Host: h, Key: m.key, TicketDir: m.dirs[1], Roster: w.currentRoster, Admit: w.admit, CircleInfo: w.circleInfo,
+		Host: h, Key: m.key, TicketDir: m.dirs[1], Roster: w.currentRoster, AdmitBox: w.admit, CircleInfo: w.circleInfo,
 		RequiredLevel: w.level.Load, SendRelease: sendFakeRelease,
 		Now:    func() time.Time { return time.Now().Add(time.Duration(w.clockOffset.Load())) },
 		Logger: slog.New(slog.NewTextHandler(m.log, nil)),
@@ -118,7 +118,7 @@ func (w *testEnv) startMember(m *testMember) *testMember {
 // change.
 func (w *testEnv) publishMembers() {
 	var members []p2p.Member
-	for _, b := range w.currentRoster().Members() {
+	for _, b := range w.currentRoster().ActiveBoxes() {
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
 	}
 	for _, m := range w.members {
@@ -128,7 +128,7 @@ func (w *testEnv) publishMembers() {
 	}
 }
 
-func (w *testEnv) admit(_ context.Context, a Application, c roster.Change) (Welcome, error) {
+func (w *testEnv) admit(_ context.Context, a JoinApplication, c roster.Change) (Welcome, error) {
 	w.mu.Lock()
 	w.admitCalls++
 	err := w.admitErr
@@ -149,7 +149,7 @@ func (w *testEnv) admit(_ context.Context, a Application, c roster.Change) (Welc
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return Welcome{Roster: slices.Clone(w.chain), ReplicaID: 7, Extra: append([]byte("welcome "), a.NewAccountRecord...)}, nil
+	return Welcome{RosterChanges: slices.Clone(w.chain), ReplicaID: 7, OpaquePayload: append([]byte("welcome "), a.NewAccountRecord...)}, nil
 }
 
 // testJoiner is a box that is not yet in the circle.
@@ -158,10 +158,10 @@ type testJoiner struct {
 	location            *p2ptest.Machine
 	key                 ident.Key
 	dir                 string
-	app                 Application
+	app                 JoinApplication
 	formatLevel         uint64
 	installRelease      func(context.Context, p2p.Stream) error
-	completeApplication func(context.Context, CircleInfo, Application) (Application, ident.Key, error)
+	completeApplication func(context.Context, CircleInfo, JoinApplication) (JoinApplication, ident.Key, error)
 
 	mu       sync.Mutex
 	progress []JoinProgress
@@ -169,8 +169,8 @@ type testJoiner struct {
 
 func newTestJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *testJoiner {
 	t.Helper()
-	j := &testJoiner{key: testKey(t, seed), location: at, dir: t.TempDir(), app: Application{
-		BoxName: name, HouseName: name + " Lane", Keeper: ident.NewAccountID(),
+	j := &testJoiner{key: testKey(t, seed), location: at, dir: t.TempDir(), app: JoinApplication{
+		BoxName: name, HouseName: name + " Lane", KeeperID: ident.NewAccountID(),
 		KeeperKey: testKey(t, 100+seed).Public(), KeeperName: "Ada", NewAccountRecord: []byte("sealed"),
 	}}
 	j.start(t)
@@ -225,14 +225,14 @@ func (j *testJoiner) applyWelcome(t testing.TB, w *testEnv, r joinResult) {
 	if r.err != nil {
 		t.Fatal(r.err)
 	}
-	state, err := roster.Replay(r.welcome.Roster)
+	state, err := roster.Replay(r.welcome.RosterChanges)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var members []p2p.Member
-	for _, b := range state.Members() {
+	for _, b := range state.ActiveBoxes() {
 		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
-		j.AddAddrHints(b.ID, r.welcome.Addrs[b.ID]...)
+		j.AddAddrHints(b.ID, r.welcome.BoxAddrs[b.ID]...)
 	}
 	if err := j.SetMembers(members); err != nil {
 		t.Fatal(err)
@@ -241,7 +241,7 @@ func (j *testJoiner) applyWelcome(t testing.TB, w *testEnv, r joinResult) {
 
 func mustIssueTicket(t testing.TB, d *Inviter, opts TicketOptions) ticket.Ticket {
 	t.Helper()
-	tk, err := d.Issue(opts)
+	tk, err := d.IssueTicket(opts)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -270,7 +270,7 @@ func waitForPendingJoin(t testing.TB, m *testMember) PendingJoin {
 func assertEchoWorks(t testing.TB, a *p2ptest.Box, to ident.BoxID) {
 	t.Helper()
 	a.WaitFor(t, "a link", 2*time.Minute, func() bool { // the wait also works over real sockets
-		return slices.ContainsFunc(a.Links(), func(l p2p.Link) bool { return l.Box == to && l.State != p2p.LinkDown })
+		return slices.ContainsFunc(a.LinkStatuses(), func(l p2p.Link) bool { return l.Box == to && l.State != p2p.LinkDown })
 	})
 	s, err := a.Open(t.Context(), to, echoProtocol)
 	if err != nil {
@@ -288,7 +288,7 @@ func assertEchoWorks(t testing.TB, a *p2ptest.Box, to ident.BoxID) {
 // runOnSimulatedNet runs fn in a synctest bubble with a simulated internet.
 func runOnSimulatedNet(t *testing.T, fn func(t *testing.T, n *p2ptest.Network)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { fn(t, p2ptest.New(p2ptest.Config{Latency: 20 * time.Millisecond})) })
+	synctest.Test(t, func(t *testing.T) { fn(t, p2ptest.New(p2ptest.Config{OneWayLatency: 20 * time.Millisecond})) })
 }
 
 func TestJoin_SucceedsAfterApproval(t *testing.T) {
@@ -315,8 +315,8 @@ func TestJoin_SucceedsAfterApproval(t *testing.T) {
 		}
 		r := <-done
 		j.applyWelcome(t, w, r)
-		if r.welcome.ReplicaID != 7 || string(r.welcome.Extra) != "welcome sealed" || r.welcome.CircleName != "Henhouse" ||
-			len(r.welcome.Addrs[m.Self()]) == 0 {
+		if r.welcome.ReplicaID != 7 || string(r.welcome.OpaquePayload) != "welcome sealed" || r.welcome.CircleName != "Henhouse" ||
+			len(r.welcome.BoxAddrs[m.Self()]) == 0 {
 			t.Errorf("welcome %+v", r.welcome)
 		}
 		assertEchoWorks(t, j.Box, m.Self())
@@ -334,8 +334,8 @@ func TestJoin_ThroughRelay(t *testing.T) {
 		w, public := newTestCircle(t, n.AddMachine())
 		home := &testMember{env: w, key: testKey(t, 3), location: n.AddRouter(p2ptest.PortRestricted).AddMachine()}
 		w.mustApply(roster.NewAdmit(roster.AdmitBody{
-			Circle: w.currentRoster().Circle(), Inviter: public.key.BoxID(), Box: home.key.BoxID(), BoxName: "elm",
-			House: ident.NewHouseID(), HouseName: "Elm Row", Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
+			Circle: w.currentRoster().Circle(), InviterBox: public.key.BoxID(), Box: home.key.BoxID(), BoxName: "elm",
+			House: ident.NewHouseID(), HouseName: "Elm Row", KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
 		}, public.key, home.key))
 		w.startMember(home)
 		home.AddAddrHints(public.Self(), public.Addrs()...)
@@ -481,10 +481,10 @@ func TestJoin_OverLoopbackSockets(t *testing.T) {
 	}
 	w := &testEnv{t: t}
 	w.mustApply(roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Henhouse", Box: hosts[0].Self(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
-		Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
+		CircleName: "Henhouse", Box: hosts[0].Self(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
+		KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
 	}, testKey(t, 1)))
-	inviter, err := NewInviter(Config{Host: hosts[0], Key: testKey(t, 1), Roster: w.currentRoster, Admit: w.admit})
+	inviter, err := NewInviter(Config{Host: hosts[0], Key: testKey(t, 1), Roster: w.currentRoster, AdmitBox: w.admit})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -493,8 +493,8 @@ func TestJoin_OverLoopbackSockets(t *testing.T) {
 	boxes := []*p2ptest.Box{first}
 	for i, h := range hosts[1:] {
 		h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
-		j := &testJoiner{Box: p2ptest.RunBox(t, h), key: testKey(t, byte(i+2)), app: Application{
-			BoxName: fmt.Sprint("box", i), HouseName: fmt.Sprint("house", i), Keeper: ident.NewAccountID(), KeeperKey: testKey(t, byte(102+i)).Public(), NewAccountRecord: []byte("new"),
+		j := &testJoiner{Box: p2ptest.RunBox(t, h), key: testKey(t, byte(i+2)), app: JoinApplication{
+			BoxName: fmt.Sprint("box", i), HouseName: fmt.Sprint("house", i), KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, byte(102+i)).Public(), NewAccountRecord: []byte("new"),
 		}}
 		j.applyWelcome(t, w, <-j.joinAsync(t.Context(), mustIssueTicket(t, inviter, TicketOptions{AutoApprove: true})))
 		w.members = append(w.members, &testMember{Box: j.Box, key: j.key})

@@ -19,7 +19,7 @@ type TicketPreview struct {
 // prompted, and the invitation stays valid. If the invitation is not valid any more, the error is a
 // *RefusalError.
 func PreviewTicket(ctx context.Context, j Joiner) (TicketPreview, error) {
-	j.Application = Application{} // do not ask about any account
+	j.Application = JoinApplication{} // do not ask about any account
 	targets := j.dialTargets()
 	defer func() {
 		for _, t := range targets {

@@ -55,11 +55,11 @@ func TestJoin_ReportsRefusalCodes(t *testing.T) {
 		assertJoinRefused(t, m, j, expired, CodeTicketExpired)
 
 		revoked := mustIssueTicket(t, m.inviter, TicketOptions{})
-		if err := m.inviter.Revoke(revoked.ID()); err != nil {
+		if err := m.inviter.RevokeTicket(revoked.ID()); err != nil {
 			t.Fatal(err)
 		}
 		assertJoinRefused(t, m, j, revoked, CodeTicketRevoked)
-		if err := m.inviter.Revoke(revoked.ID()); err != ErrNoTicket {
+		if err := m.inviter.RevokeTicket(revoked.ID()); err != ErrNoTicket {
 			t.Errorf("revoked twice: %v", err)
 		}
 
@@ -84,8 +84,8 @@ func TestJoin_ReportsRefusalCodes(t *testing.T) {
 
 		before := w.currentRoster()
 		moved := roster.CreateCircleBody{
-			CircleName: "Other", Box: m.key.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
-			Keeper: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
+			CircleName: "Other", Box: m.key.BoxID(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
+			KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
 		}
 		stale := mustIssueTicket(t, m.inviter, TicketOptions{})
 		w.state = nil
@@ -110,7 +110,7 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 		w, m := newTestCircle(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		for i := 1; i <= maxWrongProofs+1; i++ {
@@ -122,7 +122,7 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 				m.Stop()
 				time.Sleep(time.Second)
 				w.startMember(m)
-				if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+				if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -146,7 +146,7 @@ func sendWrongProof(t *testing.T, j *testJoiner, m *testMember, tk ticket.Ticket
 		t.Fatal(err)
 	}
 	defer s.Reset()
-	wire.Write(s, helloMessage{Version: protocolVersion, TicketID: tk.ID()})
+	wire.Write(s, helloMessage{ProtocolVersion: protocolVersion, TicketID: tk.ID()})
 	var r inviterReply
 	if err := wire.Read(s, 0, &r); err != nil {
 		t.Fatal(err)
@@ -154,7 +154,7 @@ func sendWrongProof(t *testing.T, j *testJoiner, m *testMember, tk ticket.Ticket
 	if r.Challenge == nil {
 		return r.RefusalCode
 	}
-	wire.Write(s, infoRequest{Proof: make([]byte, 32), Login: "ada"})
+	wire.Write(s, infoRequest{SecretProof: make([]byte, 32), KeeperLogin: "ada"})
 	r = inviterReply{}
 	if err := wire.Read(s, 0, &r); err != nil {
 		t.Fatal(err)
@@ -167,7 +167,7 @@ func TestInviter_RefusesMalformedHello(t *testing.T) {
 		w, m := newTestCircle(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.Addrs}); err != nil {
+		if err := j.ConnectPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		big := append([]byte{0, 0, 0xff, 0xff}, make([]byte, 0xffff)...)
@@ -175,7 +175,7 @@ func TestInviter_RefusesMalformedHello(t *testing.T) {
 			"text":        []byte("GET / HTTP/1.1\r\n\r\n"),
 			"empty frame": {0, 0, 0, 0},
 			"too large":   big,
-			"version":     encodeFrame(helloMessage{Version: 9, TicketID: tk.ID()}),
+			"version":     encodeFrame(helloMessage{ProtocolVersion: 9, TicketID: tk.ID()}),
 			"no version":  encodeFrame(helloMessage{TicketID: tk.ID()}),
 		} {
 			s, err := j.Open(t.Context(), m.Self(), Protocol)
@@ -208,16 +208,16 @@ func TestApplication_MustMatchSignedChange(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		j.app.House, j.app.Time = ident.NewHouseID(), 1
-		c := challengeMessage{Circle: w.currentRoster().Circle()}
+		j.app.HouseID, j.app.Time = ident.NewHouseID(), 1
+		c := challengeMessage{CircleID: w.currentRoster().Circle()}
 		body := func(change func(*roster.AdmitBody)) roster.AdmitBody {
 			b := j.app.admitBody(c, m.Self(), j.Self())
 			change(&b)
 			return b
 		}
 		tk := ticketRecord{ID: "x"}
-		accept := func(a Application, ch roster.Change) error {
-			_, err := m.inviter.validateApplication(w.currentRoster(), tk, c, applicationMessage{Body: wire.MustMarshal(a), Admission: roster.Encode(ch)}, j.Self())
+		accept := func(a JoinApplication, ch roster.Change) error {
+			_, err := m.inviter.validateApplication(w.currentRoster(), tk, c, applicationMessage{Body: wire.MustMarshal(a), EncodedAdmission: roster.Encode(ch)}, j.Self())
 			return err
 		}
 		same := body(func(*roster.AdmitBody) {})
@@ -230,9 +230,9 @@ func TestApplication_MustMatchSignedChange(t *testing.T) {
 			"other box name":   accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.BoxName = "x" }), j.key)),
 			"other keeper key": accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.KeeperKey = j.key.Public() }), j.key)),
 			"other box":        accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.Box = testKey(t, 9).BoxID() }), testKey(t, 9))),
-			"other inviter":    accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.Inviter = j.Self() }), j.key)),
+			"other inviter":    accept(j.app, roster.NewAdmit(body(func(b *roster.AdmitBody) { b.InviterBox = j.Self() }), j.key)),
 			"not signed":       accept(j.app, roster.NewAdmit(same, testKey(t, 9))),
-			"no admission":     accept(j.app, roster.NewRetire(roster.RetireBody{Circle: c.Circle, Box: j.Self()}, j.key)),
+			"no admission":     accept(j.app, roster.NewRetire(roster.RetireBody{CircleID: c.CircleID, Box: j.Self()}, j.key)),
 			"long account":     accept(long, roster.NewAdmit(same, j.key)),
 		} {
 			if asRefusal(err) == nil {
@@ -276,7 +276,7 @@ func TestJoin_AuthenticatesInviterFirst(t *testing.T) {
 		leaked := false
 		impostor.Handle(Protocol, p2p.AllowPairing, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 			wire.ReadFrame(s, 0)
-			wire.Write(s, inviterReply{Challenge: &challengeMessage{Proof: make([]byte, 32), Circle: "c"}})
+			wire.Write(s, inviterReply{Challenge: &challengeMessage{SecretProof: make([]byte, 32), CircleID: "c"}})
 			_, err := wire.ReadFrame(s, 0)
 			leaked = err == nil
 		})
@@ -366,7 +366,7 @@ func TestIssue_RequiresCircle(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
 		w.state = nil
-		if _, err := m.inviter.Issue(TicketOptions{}); err != ErrNoCircle {
+		if _, err := m.inviter.IssueTicket(TicketOptions{}); err != ErrNoCircle {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -46,7 +46,7 @@ func (d *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stre
 func (d *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
 	s.SetDeadline(time.Now().Add(messageTimeout))
 	var h helloMessage
-	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.Version != protocolVersion {
+	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.ProtocolVersion != protocolVersion {
 		return &RefusalError{CodeMalformed}
 	}
 	state := d.cfg.Roster()
@@ -54,7 +54,7 @@ func (d *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Strea
 		return &RefusalError{CodeWrongCircle}
 	}
 	d.mu.Lock()
-	t, refusal := d.store.findUsable(h.TicketID, from, state.Circle(), d.now())
+	t, refusal := d.ticketStore.findUsable(h.TicketID, from, state.Circle(), d.now())
 	d.mu.Unlock()
 	if refusal != nil && !(refusal.Code == CodeTicketExpired && wasAdmitted(state, t, from)) {
 		return refusal
@@ -133,17 +133,17 @@ func (d *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Strea
 // the addresses that this box knows.
 func (d *Inviter) sendWelcome(s p2p.Stream, w Welcome) error {
 	s.SetDeadline(time.Now().Add(5 * messageTimeout))
-	addrs := maps.Clone(w.Addrs)
+	addrs := maps.Clone(w.BoxAddrs)
 	if addrs == nil {
 		addrs = map[ident.BoxID][]netip.AddrPort{}
 	}
 	if state := d.cfg.Roster(); state != nil {
-		for _, b := range state.Members() {
+		for _, b := range state.ActiveBoxes() {
 			if known := d.cfg.Host.AddrsOf(b.ID); len(addrs[b.ID]) == 0 && len(known) > 0 {
 				addrs[b.ID] = known
 			}
 		}
 	}
-	w.Addrs = addrs
+	w.BoxAddrs = addrs
 	return writeWelcome(s, w)
 }

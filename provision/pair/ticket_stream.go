@@ -27,7 +27,7 @@ func OpenTicketStream(ctx context.Context, j Joiner, protocol string) (p2p.Strea
 	if err := DialInviter(ctx, j); err != nil {
 		return nil, nil, err
 	}
-	s, err := j.Host.Open(ctx, j.Ticket.Inviter, protocol)
+	s, err := j.Host.Open(ctx, j.Ticket.InviterID, protocol)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -42,7 +42,7 @@ func OpenTicketStream(ctx context.Context, j Joiner, protocol string) (p2p.Strea
 		s.Reset()
 		return nil, nil, err
 	}
-	return s, verificationWords(key, j.Ticket.Inviter, j.Host.Self()), nil
+	return s, verificationWords(key, j.Ticket.InviterID, j.Host.Self()), nil
 }
 
 // DialInviter connects to the inviter through the addresses and the relay in the ticket. The
@@ -81,7 +81,7 @@ func (d *Inviter) AcceptTicketStream(from ident.BoxID, s p2p.Stream) (Authentica
 // once that box has proved that it knows the secret of a valid invitation.
 func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (AuthenticatedBox, error) {
 	var h helloMessage
-	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.Version != protocolVersion {
+	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.ProtocolVersion != protocolVersion {
 		return AuthenticatedBox{}, &RefusalError{CodeMalformed}
 	}
 	state := d.cfg.Roster()
@@ -89,7 +89,7 @@ func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (Authentica
 		return AuthenticatedBox{}, &RefusalError{CodeWrongCircle}
 	}
 	d.mu.Lock()
-	t, refusal := d.store.findUsable(h.TicketID, from, state.Circle(), d.now())
+	t, refusal := d.ticketStore.findUsable(h.TicketID, from, state.Circle(), d.now())
 	d.mu.Unlock()
 	switch {
 	case refusal != nil:
@@ -98,10 +98,10 @@ func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (Authentica
 		return AuthenticatedBox{}, &RefusalError{CodeTicketUsed}
 	}
 	self := d.cfg.Host.Self()
-	c := challengeMessage{Circle: state.Circle(), CircleName: state.Name()}
+	c := challengeMessage{CircleID: state.Circle(), CircleName: state.Name()}
 	rand.Read(c.Nonce[:]) // never fails
-	tr := transcript{Role: "inviter", Inviter: self, Joiner: from, JoinerNonce: h.Nonce, InviterNonce: c.Nonce, Body: c.encodeWithoutProof()}
-	c.Proof = tr.mac(t.ProofKey)
+	tr := handshakeTranscript{Role: "inviter", InviterID: self, JoinerID: from, JoinerNonce: h.Nonce, InviterNonce: c.Nonce, Body: c.encodeWithoutProof()}
+	c.SecretProof = tr.mac(t.ProofKey)
 	if err := wire.Write(s, inviterReply{Challenge: &c}); err != nil {
 		return AuthenticatedBox{}, err
 	}
@@ -110,7 +110,7 @@ func (d *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (Authentica
 		return AuthenticatedBox{}, err
 	}
 	tr.Role, tr.Body = "asker", append(c.encodeWithoutProof(), q.encodeWithoutProof()...)
-	if !hmac.Equal(tr.mac(t.ProofKey), q.Proof) {
+	if !hmac.Equal(tr.mac(t.ProofKey), q.SecretProof) {
 		return AuthenticatedBox{}, d.recordWrongProof(t.ID)
 	}
 	return AuthenticatedBox{from, t.ID, verificationWords(t.ProofKey, self, from), t.IsReservedForJoiner}, wire.Write(s, inviterReply{CircleInfo: &CircleInfo{}})
@@ -139,13 +139,13 @@ func (d *Inviter) updateTicket(c AuthenticatedBox, change func(*ticketRecord, ti
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
-	s, refusal := d.store.findUsable(c.TicketID, c.Box, d.store.tickets[c.TicketID].Circle, now)
+	s, refusal := d.ticketStore.findUsable(c.TicketID, c.Box, d.ticketStore.tickets[c.TicketID].CircleID, now)
 	if refusal != nil {
 		return refusal
 	}
 	s.JoinerBox = c.Box
 	change(&s, now)
-	if err := d.store.put(s, now); err != nil {
+	if err := d.ticketStore.put(s, now); err != nil {
 		return err
 	}
 	d.refuseWaiting(c.TicketID, "", CodeTicketUsed)

@@ -54,7 +54,7 @@ type IssuedTicket struct {
 type ticketRecord struct {
 	ID              string         `cbor:"1,keyasint"`
 	ProofKey        [32]byte       `cbor:"2,keyasint"` // from deriveProofKey
-	Circle          ident.CircleID `cbor:"3,keyasint"`
+	CircleID        ident.CircleID `cbor:"3,keyasint"`
 	IssuedAt        int64          `cbor:"4,keyasint"` // this and the next two are Unix milliseconds
 	ExpiresAt       int64          `cbor:"5,keyasint"`
 	EndedAt         int64          `cbor:"6,keyasint,omitempty"`
@@ -184,7 +184,7 @@ func (b *ticketStore) findUsable(id string, from ident.BoxID, circle ident.Circl
 	switch {
 	case !ok:
 		return s, &RefusalError{CodeTicketUnknown}
-	case s.Circle != circle:
+	case s.CircleID != circle:
 		return s, &RefusalError{CodeWrongCircle}
 	case s.State == TicketUsed && s.JoinerBox == from:
 		return s, nil // the box was admitted and is fetching the Welcome message again

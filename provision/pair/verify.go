@@ -19,14 +19,14 @@ func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessa
 	self := d.cfg.Host.Self()
 	me, _ := state.Box(self)
 	previous, _ := state.Box(from)
-	c := challengeMessage{Circle: state.Circle(), CircleName: state.Name(), InviterName: me.Name, JoinerRosterRevision: previous.Rev}
+	c := challengeMessage{CircleID: state.Circle(), CircleName: state.Name(), InviterName: me.Name, JoinerRosterRevision: previous.StatusRevision}
 	if t.GiftRecipient != "" {
-		c.InviterKeeper, c.InviterKeeperKey = me.Keeper, me.KeeperKey
+		c.InviterKeeper, c.InviterKeeperKey = me.KeeperID, me.KeeperKey
 	}
 	rand.Read(c.Nonce[:]) // never fails
-	tr := transcript{Inviter: self, Joiner: from, JoinerNonce: h.Nonce, InviterNonce: c.Nonce}
+	tr := handshakeTranscript{InviterID: self, JoinerID: from, JoinerNonce: h.Nonce, InviterNonce: c.Nonce}
 	tr.Role, tr.Body = "inviter", c.encodeWithoutProof()
-	c.Proof = tr.mac(t.ProofKey)
+	c.SecretProof = tr.mac(t.ProofKey)
 	if err := wire.Write(s, inviterReply{Challenge: &c}); err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (d *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessa
 		return nil, &RefusalError{CodeMalformed}
 	}
 	tr.Role, tr.Body = "joiner", append(c.encodeWithoutProof(), a.encodeWithoutProof()...)
-	if !hmac.Equal(tr.mac(t.ProofKey), a.Proof) {
+	if !hmac.Equal(tr.mac(t.ProofKey), a.SecretProof) {
 		return nil, d.recordWrongProof(t.ID)
 	}
 	v, err := d.validateApplication(state, t, c, a, from)
@@ -64,7 +64,7 @@ func (d *Inviter) recordWrongProof(id string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := d.now()
-	s := d.store.tickets[id]
+	s := d.ticketStore.tickets[id]
 	if s.State == TicketUsed {
 		return &RefusalError{CodeWrongProof}
 	}
@@ -74,7 +74,7 @@ func (d *Inviter) recordWrongProof(id string) error {
 		s.State, s.EndedAt, code = TicketLocked, now.UnixMilli(), CodeTicketLocked
 		d.refuseWaiting(id, "", CodeTicketLocked)
 	}
-	if err := d.store.put(s, now); err != nil {
+	if err := d.ticketStore.put(s, now); err != nil {
 		return err
 	}
 	return &RefusalError{code}
@@ -84,14 +84,14 @@ func (d *Inviter) recordWrongProof(id string) error {
 // Application, and that the circle's membership state would accept the change. It returns the
 // resulting join request.
 func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c challengeMessage, a applicationMessage, from ident.BoxID) (*joinRequest, error) {
-	var app Application
+	var app JoinApplication
 	if err := wire.Unmarshal(a.Body, &app); err != nil || app.validate() != nil {
 		return nil, &RefusalError{CodeMalformed}
 	}
-	if app.Gift && (t.GiftRecipient == "" || app.Keeper != c.InviterKeeper || !app.KeeperKey.Equal(c.InviterKeeperKey)) {
+	if app.IsGift && (t.GiftRecipient == "" || app.KeeperID != c.InviterKeeper || !app.KeeperKey.Equal(c.InviterKeeperKey)) {
 		return nil, &RefusalError{CodeMalformed} // a box may join under the inviter's keeper only with an invitation issued for a gift
 	}
-	change, err := roster.Decode(a.Admission)
+	change, err := roster.Decode(a.EncodedAdmission)
 	if err != nil {
 		return nil, refusalFromRosterError(err)
 	}
@@ -110,8 +110,8 @@ func (d *Inviter) validateApplication(state *roster.State, t ticketRecord, c cha
 			Box: from, TicketID: t.ID, Application: app, WaitingSince: time.Now(),
 			VerificationWords: verificationWords(t.ProofKey, d.cfg.Host.Self(), from), JoinsExistingHouse: app.joinsExistingHouse(state),
 		},
-		admission:  change,
-		decisionCh: make(chan joinDecision, 1),
+		admissionChange: change,
+		decisionCh:      make(chan joinDecision, 1),
 	}, nil
 }
 
@@ -124,10 +124,10 @@ func wasAdmitted(state *roster.State, t ticketRecord, from ident.BoxID) bool {
 
 // admitBody returns the body of the membership change that admits joiner to the circle. The
 // inviting and the joining box both sign it.
-func (a Application) admitBody(c challengeMessage, inviter, joiner ident.BoxID) roster.AdmitBody {
+func (a JoinApplication) admitBody(c challengeMessage, inviter, joiner ident.BoxID) roster.AdmitBody {
 	return roster.AdmitBody{
-		Circle: c.Circle, Inviter: inviter, Box: joiner, Rev: c.JoinerRosterRevision, BoxName: a.BoxName,
-		House: a.House, HouseName: a.HouseName, Keeper: a.Keeper, KeeperKey: a.KeeperKey, Time: a.Time,
-		Gift: a.Gift,
+		Circle: c.CircleID, InviterBox: inviter, Box: joiner, BoxRevision: c.JoinerRosterRevision, BoxName: a.BoxName,
+		House: a.HouseID, HouseName: a.HouseName, KeeperID: a.KeeperID, KeeperKey: a.KeeperKey, Time: a.Time,
+		IsGift: a.IsGift,
 	}
 }

@@ -14,9 +14,9 @@ import (
 // forwarding.
 func TestWelcome_KeepsWorkingAddress(t *testing.T) {
 	lanAddr, publicAddr := netip.MustParseAddrPort("192.168.1.5:4717"), netip.MustParseAddrPort("8.1.1.15:900")
-	w := Welcome{Addrs: map[ident.BoxID][]netip.AddrPort{"oak": {lanAddr}}}
+	w := Welcome{BoxAddrs: map[ident.BoxID][]netip.AddrPort{"oak": {lanAddr}}}
 	w.addWorkingAddrs(p2p.PairingTarget{Box: "oak", Addrs: []netip.AddrPort{publicAddr, lanAddr}})
-	if got, want := w.Addrs["oak"], []netip.AddrPort{lanAddr, publicAddr}; !slices.Equal(got, want) {
+	if got, want := w.BoxAddrs["oak"], []netip.AddrPort{lanAddr, publicAddr}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -52,7 +52,7 @@ func (*bufferStream) SetWriteDeadline(time.Time) error { return nil }
 func makeLongRoster(t testing.TB, length int) []roster.Change {
 	key := testKey(t, 1)
 	c := roster.NewRename(roster.RenameBody{
-		Circle: ident.CircleID(strings.Repeat("0", 32)), Box: key.BoxID(), Rev: 1, Name: strings.Repeat("x", 64),
+		Circle: ident.CircleID(strings.Repeat("0", 32)), Box: key.BoxID(), NameRevision: 1, Name: strings.Repeat("x", 64),
 	}, key)
 	chain := make([]roster.Change, length)
 	for i := range chain {
@@ -65,7 +65,7 @@ func makeLongRoster(t testing.TB, length int) []roster.Change {
 // membership log, even if the log is larger than one frame.
 func TestWelcome_TransfersLongestRoster(t *testing.T) {
 	var s bufferStream
-	w := Welcome{Roster: makeLongRoster(t, roster.MaxChanges), ReplicaID: 3, Extra: []byte("x"), Addrs: map[ident.BoxID][]netip.AddrPort{
+	w := Welcome{RosterChanges: makeLongRoster(t, roster.MaxChanges), ReplicaID: 3, OpaquePayload: []byte("x"), BoxAddrs: map[ident.BoxID][]netip.AddrPort{
 		testKey(t, 1).BoxID(): {netip.MustParseAddrPort("1.2.3.4:5")},
 	}}
 	if err := writeWelcome(&s, w); err != nil {
@@ -79,14 +79,14 @@ func TestWelcome_TransfersLongestRoster(t *testing.T) {
 		t.Fatal(err)
 	}
 	got, err := readWelcome(&s, *r.Welcome)
-	if err != nil || len(got.Roster) != len(w.Roster) || fmt.Sprint(got.Addrs) != fmt.Sprint(w.Addrs) || got.ReplicaID != 3 {
-		t.Errorf("%d changes, %v, %v", len(got.Roster), got.Addrs, err)
+	if err != nil || len(got.RosterChanges) != len(w.RosterChanges) || fmt.Sprint(got.BoxAddrs) != fmt.Sprint(w.BoxAddrs) || got.ReplicaID != 3 {
+		t.Errorf("%d changes, %v, %v", len(got.RosterChanges), got.BoxAddrs, err)
 	}
 }
 
 func FuzzReadWelcome(f *testing.F) {
 	var s bufferStream
-	writeWelcome(&s, Welcome{Roster: makeLongRoster(f, 3), ReplicaID: 3, Addrs: map[ident.BoxID][]netip.AddrPort{
+	writeWelcome(&s, Welcome{RosterChanges: makeLongRoster(f, 3), ReplicaID: 3, BoxAddrs: map[ident.BoxID][]netip.AddrPort{
 		testKey(f, 1).BoxID(): {netip.MustParseAddrPort("1.2.3.4:5")},
 	}})
 	f.Add(s.Bytes())
@@ -97,21 +97,21 @@ func FuzzReadWelcome(f *testing.F) {
 			return
 		}
 		w, err := readWelcome(s, *r.Welcome)
-		if err == nil && len(w.Roster) != r.Welcome.NumChanges {
+		if err == nil && len(w.RosterChanges) != r.Welcome.NumChanges {
 			t.Error("a wrong number of changes was taken")
 		}
 	})
 }
 
 func FuzzApplication(f *testing.F) {
-	f.Add(wire.MustMarshal(applicationMessage{Proof: []byte{1}, Body: wire.MustMarshal(Application{BoxName: "x"}), Admission: []byte{2}}))
+	f.Add(wire.MustMarshal(applicationMessage{SecretProof: []byte{1}, Body: wire.MustMarshal(JoinApplication{BoxName: "x"}), EncodedAdmission: []byte{2}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var a applicationMessage
-		var app Application
+		var app JoinApplication
 		if wire.Unmarshal(b, &a) == nil && wire.Unmarshal(a.Body, &app) == nil {
 			app.validate()
 			a.encodeWithoutProof()
 		}
-		roster.Decode(a.Admission)
+		roster.Decode(a.EncodedAdmission)
 	})
 }

@@ -17,9 +17,9 @@ type CreateCircleBody struct {
 	CircleName string            `cbor:"1,keyasint"`
 	Box        ident.BoxID       `cbor:"2,keyasint"`
 	BoxName    string            `cbor:"3,keyasint"`
-	House      ident.HouseID     `cbor:"4,keyasint"`
+	HouseID    ident.HouseID     `cbor:"4,keyasint"`
 	HouseName  string            `cbor:"5,keyasint"`
-	Keeper     ident.AccountID   `cbor:"6,keyasint"`
+	KeeperID   ident.AccountID   `cbor:"6,keyasint"`
 	KeeperKey  ed25519.PublicKey `cbor:"7,keyasint"` // must differ from the box's key
 	Time       int64             `cbor:"8,keyasint"` // Unix milliseconds by the signer's clock
 	Nonce      [16]byte          `cbor:"9,keyasint"` // distinguishes two circles created by one box; see NewNonce
@@ -28,19 +28,19 @@ type CreateCircleBody struct {
 // AdmitBody is the body of a membership change that admits a box to the circle. The inviting box,
 // which must be a current member, and the joining box both sign it.
 type AdmitBody struct {
-	Circle    ident.CircleID    `cbor:"1,keyasint"`
-	Inviter   ident.BoxID       `cbor:"2,keyasint"`
-	Box       ident.BoxID       `cbor:"3,keyasint"`
-	Rev       uint64            `cbor:"4,keyasint,omitempty"` // Box.Rev of a returning box; 0 if it was never a member
-	BoxName   string            `cbor:"5,keyasint"`
-	House     ident.HouseID     `cbor:"6,keyasint"`           // a new house or an existing one
-	HouseName string            `cbor:"7,keyasint,omitempty"` // for an existing house, its name or empty
-	Keeper    ident.AccountID   `cbor:"8,keyasint"`
-	KeeperKey ed25519.PublicKey `cbor:"9,keyasint"` // the same key as for the keeper's other boxes, if any
-	Time      int64             `cbor:"10,keyasint"`
-	// Gift marks the box as one that a member prepared for a friend. The inviting box's keeper is
+	Circle      ident.CircleID    `cbor:"1,keyasint"`
+	InviterBox  ident.BoxID       `cbor:"2,keyasint"`
+	Box         ident.BoxID       `cbor:"3,keyasint"`
+	BoxRevision uint64            `cbor:"4,keyasint,omitempty"` // Box.StatusRevision of a returning box; 0 if it was never a member
+	BoxName     string            `cbor:"5,keyasint"`
+	House       ident.HouseID     `cbor:"6,keyasint"`           // a new house or an existing one
+	HouseName   string            `cbor:"7,keyasint,omitempty"` // for an existing house, its name or empty
+	KeeperID    ident.AccountID   `cbor:"8,keyasint"`
+	KeeperKey   ed25519.PublicKey `cbor:"9,keyasint"` // the same key as for the keeper's other boxes, if any
+	Time        int64             `cbor:"10,keyasint"`
+	// IsGift marks the box as one that a member prepared for a friend. The inviting box's keeper is
 	// its keeper until a ClaimGiftBody assigns it to the friend.
-	Gift bool `cbor:"11,keyasint,omitempty"`
+	IsGift bool `cbor:"11,keyasint,omitempty"`
 }
 
 // ClaimGiftBody is the body of a membership change that assigns a gift box to the friend for whom
@@ -48,43 +48,43 @@ type AdmitBody struct {
 // inviting box agreed to the transfer when it signed the admission, so only the gift box and the
 // new keeper sign.
 type ClaimGiftBody struct {
-	Circle    ident.CircleID    `cbor:"1,keyasint"`
-	Box       ident.BoxID       `cbor:"2,keyasint"`
-	Rev       uint64            `cbor:"3,keyasint"` // the box's current Box.Rev
-	Keeper    ident.AccountID   `cbor:"4,keyasint"`
-	KeeperKey ed25519.PublicKey `cbor:"5,keyasint"`
-	Time      int64             `cbor:"6,keyasint"`
+	CircleID    ident.CircleID    `cbor:"1,keyasint"`
+	Box         ident.BoxID       `cbor:"2,keyasint"`
+	BoxRevision uint64            `cbor:"3,keyasint"` // the box's current Box.StatusRevision
+	NewKeeperID ident.AccountID   `cbor:"4,keyasint"`
+	KeeperKey   ed25519.PublicKey `cbor:"5,keyasint"`
+	Time        int64             `cbor:"6,keyasint"`
 }
 
 // RenameBody is the body of a membership change that renames a box or a house. Exactly one of Box
 // and House is set. A box signs its own renaming, and any member box in a house may sign the
 // renaming of that house.
 type RenameBody struct {
-	Circle ident.CircleID `cbor:"1,keyasint"`
-	Box    ident.BoxID    `cbor:"2,keyasint,omitempty"`
-	House  ident.HouseID  `cbor:"3,keyasint,omitempty"`
-	Rev    uint64         `cbor:"4,keyasint"` // the current Box.NameRev or House.NameRev
-	Name   string         `cbor:"5,keyasint"`
-	Time   int64          `cbor:"6,keyasint"`
+	Circle       ident.CircleID `cbor:"1,keyasint"`
+	Box          ident.BoxID    `cbor:"2,keyasint,omitempty"`
+	House        ident.HouseID  `cbor:"3,keyasint,omitempty"`
+	NameRevision uint64         `cbor:"4,keyasint"` // the current Box.NameRev or House.NameRev
+	Name         string         `cbor:"5,keyasint"`
+	Time         int64          `cbor:"6,keyasint"`
 }
 
 // RetireBody removes a box from the circle at its own request. The box signs it.
 type RetireBody struct {
-	Circle      ident.CircleID `cbor:"1,keyasint"`
-	Box         ident.BoxID    `cbor:"2,keyasint"`
-	Rev         uint64         `cbor:"3,keyasint"`           // the box's current Box.Rev
-	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // the member box that replaces this one, or empty
-	Time        int64          `cbor:"5,keyasint"`
+	CircleID       ident.CircleID `cbor:"1,keyasint"`
+	Box            ident.BoxID    `cbor:"2,keyasint"`
+	BoxRevision    uint64         `cbor:"3,keyasint"`           // the box's current Box.StatusRevision
+	ReplacementBox ident.BoxID    `cbor:"4,keyasint,omitempty"` // the member box that replaces this one, or empty
+	Time           int64          `cbor:"5,keyasint"`
 }
 
 // RemoveBody removes a box from the circle by declaring it lost (KindDeclareLost) or stolen
 // (KindDeclareStolen). Keepers sign it; see [State.RemovalThreshold].
 type RemoveBody struct {
-	Circle      ident.CircleID `cbor:"1,keyasint"`
-	Box         ident.BoxID    `cbor:"2,keyasint"`
-	Rev         uint64         `cbor:"3,keyasint"`           // the box's current Box.Rev
-	Replacement ident.BoxID    `cbor:"4,keyasint,omitempty"` // the member box that replaces this one, or empty
-	Time        int64          `cbor:"5,keyasint"`
+	CircleID       ident.CircleID `cbor:"1,keyasint"`
+	Box            ident.BoxID    `cbor:"2,keyasint"`
+	BoxRevision    uint64         `cbor:"3,keyasint"`           // the box's current Box.StatusRevision
+	ReplacementBox ident.BoxID    `cbor:"4,keyasint,omitempty"` // the member box that replaces this one, or empty
+	Time           int64          `cbor:"5,keyasint"`
 }
 
 // NewNonce returns a random nonce for a CreateCircleBody.
@@ -223,7 +223,7 @@ var (
 // StatusStolen, depending on the kind of the change.
 type boxRemoval struct {
 	RemoveBody
-	status Status
+	newStatus Status
 }
 
 func (c Change) decodeBody() (changeBody, error) {

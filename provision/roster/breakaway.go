@@ -21,7 +21,7 @@ import (
 type BreakawayBody struct {
 	FormerCircle   ident.CircleID `cbor:"1,keyasint"` // the circle that the boxes leave
 	InitiatingBox  ident.BoxID    `cbor:"2,keyasint"`
-	RosterHeadHash [32]byte       `cbor:"3,keyasint"` // the current State.Head()
+	RosterHeadHash [32]byte       `cbor:"3,keyasint"` // the current State.HeadHash()
 	NewCircleName  string         `cbor:"4,keyasint"`
 	// OtherBoxes lists the boxes of the new circle other than InitiatingBox, in ascending order.
 	// They count as members immediately, but each box switches to the new circle only when its
@@ -71,9 +71,9 @@ func (b BreakawayBody) validate() error {
 func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 	box := s.boxes[b.InitiatingBox]
 	switch {
-	case b.FormerCircle != s.circle:
+	case b.FormerCircle != s.circleID:
 		return signaturePolicy{}, ErrWrongCircle
-	case b.RosterHeadHash != s.Head():
+	case b.RosterHeadHash != s.HeadHash():
 		return signaturePolicy{}, ErrStaleRevision
 	case box.Status != StatusActive && !box.Status.IsLockedOut(): // active is allowed, as the box may not have received its own removal
 		return signaturePolicy{}, ErrNotActive
@@ -83,9 +83,9 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 		switch {
 		case l.Box == b.InitiatingBox:
 			return signaturePolicy{}, fmt.Errorf("%w: the initiating box is listed as its own companion", ErrMalformed)
-		case other.Status != box.Status, other.Status == StatusStolen, other.Status == StatusSplitOff && other.Rev != box.Rev:
+		case other.Status != box.Status, other.Status == StatusStolen, other.Status == StatusSplitOff && other.StatusRevision != box.StatusRevision:
 			return signaturePolicy{}, fmt.Errorf("box did not leave together with the initiating box: %w", ErrNotActive) // requiring this rules out conflicting names or keeper keys in the new circle
-		case other.Rev != l.Rev:
+		case other.StatusRevision != l.Rev:
 			return signaturePolicy{}, ErrStaleRevision
 		}
 	}
@@ -95,7 +95,7 @@ func (b BreakawayBody) requiredSigners(s *State) (signaturePolicy, error) {
 func (b BreakawayBody) apply(s *State, n uint64) {
 	s.formerCircles = append(slices.Clip(s.formerCircles), b.FormerCircle)
 	s.name, s.era = b.NewCircleName, s.era+1
-	for _, box := range s.Members() {
+	for _, box := range s.ActiveBoxes() {
 		s.setStatus(box.ID, StatusSplitOff, "", b.Time, n)
 	}
 	for _, l := range append([]BoxRevision{{Box: b.InitiatingBox}}, b.OtherBoxes...) {

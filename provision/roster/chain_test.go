@@ -60,7 +60,7 @@ func randomChange(r *rand.Rand, s *State) Change {
 		return NewAdmit(p.giftBody(s, q), q.boxKey, p.boxKey)
 	case 4:
 		if r.IntN(8) > 0 {
-			return NewDeclareLost(withEdits(p.removeBody(s), func(b *RemoveBody) { b.Replacement = q.boxID() }), keepers()...)
+			return NewDeclareLost(withEdits(p.removeBody(s), func(b *RemoveBody) { b.ReplacementBox = q.boxID() }), keepers()...)
 		}
 		return NewDeclareStolen(p.removeBody(s), keepers()...)
 	}
@@ -70,7 +70,7 @@ func randomChange(r *rand.Rand, s *State) Change {
 // replayHead replays a chain and returns its head hash or the error.
 func replayHead(changes []Change) ([32]byte, error) {
 	s, err := Replay(changes)
-	return s.Head(), err
+	return s.HeadHash(), err
 }
 
 func TestReplay_MatchesStepwiseApply(t *testing.T) {
@@ -78,12 +78,12 @@ func TestReplay_MatchesStepwiseApply(t *testing.T) {
 		changes := randomChain(t, seed, 30)
 		one := mustApply(t, nil, changes...)
 		all, err := Replay(changes)
-		if err != nil || all.Head() != one.Head() || fmt.Sprint(all.Boxes(), all.Houses()) != fmt.Sprint(one.Boxes(), one.Houses()) {
+		if err != nil || all.HeadHash() != one.HeadHash() || fmt.Sprint(all.AllBoxes(), all.ActiveHouses()) != fmt.Sprint(one.AllBoxes(), one.ActiveHouses()) {
 			t.Fatalf("seed %d: replay and apply differ: %v", seed, err)
 		}
 		var s *State
 		for n, c := range changes {
-			if h, ok := one.HeadAt(n); !ok || h != s.Head() {
+			if h, ok := one.HeadAt(n); !ok || h != s.HeadHash() {
 				t.Fatalf("seed %d: head %d differs", seed, n)
 			}
 			s = mustApply(t, s, c)
@@ -146,7 +146,7 @@ func TestApply_RejectsUnusedRemovalAfterRejoin(t *testing.T) {
 	a, b := newTestMember(1), newTestMember(2)
 	s := newTestCircle(t, 2)
 	unused := NewDeclareLost(withEdits(b.removeBody(s), func(g *RemoveBody) { g.Time++ }), a.keeperKey)
-	unusedAdmit := NewAdmit(withEdits(b.admitBody(s, a), func(x *AdmitBody) { x.Rev, x.Time = 0, 9 }), a.boxKey, b.boxKey)
+	unusedAdmit := NewAdmit(withEdits(b.admitBody(s, a), func(x *AdmitBody) { x.BoxRevision, x.Time = 0, 9 }), a.boxKey, b.boxKey)
 	s = mustApply(t, s, NewDeclareLost(b.removeBody(s), a.keeperKey))
 	assertRejected(t, s, unused, ErrNotActive)
 	assertRejected(t, s, unusedAdmit, ErrStaleRevision)
@@ -187,16 +187,16 @@ func TestState_IsImmutable(t *testing.T) {
 	a := newTestMember(1)
 	s := newTestCircle(t, 3)
 	one := mustApply(t, s, NewRename(a.renameBoxBody(s, "one"), a.boxKey))
-	oneHead := one.Head()
+	oneHead := one.HeadHash()
 	two := mustApply(t, s, NewRename(a.renameBoxBody(s, "two"), a.boxKey), NewRename(a.renameHouseBody(s, "three"), a.boxKey))
-	if one.Head() != oneHead || a.boxIn(one).Name != "one" || a.boxIn(two).Name != "two" || a.boxIn(s).Name != "box 1" {
+	if one.HeadHash() != oneHead || a.boxIn(one).Name != "one" || a.boxIn(two).Name != "two" || a.boxIn(s).Name != "box 1" {
 		t.Error("one branch changed another")
 	}
 	box := a.boxIn(s)
 	box.KeeperKey[0] ^= 1
 	key, _ := s.KeeperKey(a.accountID())
 	key[0] ^= 1
-	for _, b := range s.Boxes() {
+	for _, b := range s.AllBoxes() {
 		b.KeeperKey[0] ^= 1
 	}
 	if !a.boxIn(s).KeeperKey.Equal(a.keeperKey.Public()) {
@@ -227,7 +227,7 @@ func TestCompare_ClassifiesChains(t *testing.T) {
 		if got := Compare(tt.mine, tt.theirs); got != tt.want {
 			t.Errorf("%d and %d changes: got %s, want %s", tt.mine.Len(), tt.theirs.Len(), got, tt.want)
 		}
-		if got := tt.mine.CompareHead(tt.theirs.Len(), tt.theirs.Head()); got != tt.byHead {
+		if got := tt.mine.CompareHead(tt.theirs.Len(), tt.theirs.HeadHash()); got != tt.byHead {
 			t.Errorf("by head, %d and %d changes: got %s, want %s", tt.mine.Len(), tt.theirs.Len(), got, tt.byHead)
 		}
 	}
@@ -239,14 +239,14 @@ func TestCompare_ClassifiesChains(t *testing.T) {
 // assertExtends checks that suffix extends s to the state want, and that a shorter suffix does not.
 func assertExtends(t *testing.T, s *State, suffix []Change, want *State) {
 	t.Helper()
-	got, err := s.Extend(suffix, want.Head())
-	if err != nil || got.Head() != want.Head() {
+	got, err := s.Extend(suffix, want.HeadHash())
+	if err != nil || got.HeadHash() != want.HeadHash() {
 		t.Fatalf("the last %d: %v", len(suffix), err)
 	}
 	if len(suffix) == 0 {
 		return
 	}
-	if _, err := s.Extend(suffix[:len(suffix)-1], want.Head()); !errors.Is(err, ErrFork) {
+	if _, err := s.Extend(suffix[:len(suffix)-1], want.HeadHash()); !errors.Is(err, ErrFork) {
 		t.Fatalf("the last %d, one short: got %v", len(suffix), err)
 	}
 }
@@ -271,10 +271,10 @@ func TestExtend_VerifiesSuffix(t *testing.T) {
 	mine := mustApply(t, s, NewRename(newTestMember(2).renameBoxBody(s, "two"), newTestMember(2).boxKey))
 	suffix := []Change{NewRename(newTestMember(1).renameHouseBody(s, "Oak Street"), newTestMember(1).boxKey)}
 	theirs := mustApply(t, fork, suffix...)
-	if _, err := mine.Extend(suffix, theirs.Head()); !errors.Is(err, ErrFork) {
+	if _, err := mine.Extend(suffix, theirs.HeadHash()); !errors.Is(err, ErrFork) {
 		t.Errorf("a suffix of a fork that applies: got %v", err)
 	}
-	if _, err := mine.Extend(make([]Change, MaxSuffixLen+1), theirs.Head()); !errors.Is(err, ErrMalformed) {
+	if _, err := mine.Extend(make([]Change, MaxSuffixLen+1), theirs.HeadHash()); !errors.Is(err, ErrMalformed) {
 		t.Errorf("a suffix too long: got %v", err)
 	}
 }
@@ -369,15 +369,15 @@ func FuzzDecode(f *testing.F) {
 		if !bytes.Equal(Encode(c), b) {
 			t.Error("a change has two encodings")
 		}
-		before := s.Head()
+		before := s.HeadHash()
 		next, err := s.Apply(c)
-		if err == nil && (next.Len() != s.Len()+1 || next.Head() == before) {
+		if err == nil && (next.Len() != s.Len()+1 || next.HeadHash() == before) {
 			t.Error("an applied change left no trace")
 		}
 		if _, missing, err := s.MergeSignatures(c); err == nil && missing < 0 {
 			t.Error("fewer than none missing")
 		}
-		if s.Head() != before {
+		if s.HeadHash() != before {
 			t.Error("the state moved")
 		}
 	})

@@ -38,12 +38,12 @@ func (r ChainRelation) String() string {
 // ChainNewer, ChainOlder or ChainForked.
 func Compare(mine, theirs *State) ChainRelation {
 	if mine.Len() < theirs.Len() {
-		if h, _ := theirs.HeadAt(mine.Len()); h == mine.Head() {
+		if h, _ := theirs.HeadAt(mine.Len()); h == mine.HeadHash() {
 			return ChainOlder
 		}
 		return ChainForked
 	}
-	return mine.CompareHead(theirs.Len(), theirs.Head())
+	return mine.CompareHead(theirs.Len(), theirs.HeadHash())
 }
 
 // CompareHead returns how the chain of membership changes in s relates to another chain, of which
@@ -71,7 +71,7 @@ func (s *State) Extend(suffix []Change, head [32]byte) (*State, error) {
 		return nil, fmt.Errorf("%w: %d changes at once", ErrMalformed, len(suffix))
 	}
 	if len(suffix) == 0 {
-		if s.Head() != head {
+		if s.HeadHash() != head {
 			return nil, ErrFork
 		}
 		return s, nil
@@ -80,7 +80,7 @@ func (s *State) Extend(suffix []Change, head [32]byte) (*State, error) {
 	if err != nil {
 		return nil, err
 	}
-	if next.Head() != head {
+	if next.HeadHash() != head {
 		return nil, ErrFork
 	}
 	return next, nil

@@ -16,24 +16,24 @@ func newCircleWithGift(t testing.TB, n byte) (s *State, giver, friend testMember
 // giftBody returns the admission of p's box as a gift, with the giver as its temporary keeper.
 func (p testMember) giftBody(s *State, giver testMember) AdmitBody {
 	return withEdits(p.admitBody(s, giver), func(b *AdmitBody) {
-		b.Gift, b.Keeper, b.KeeperKey = true, giver.accountID(), giver.keeperKey.Public()
+		b.IsGift, b.KeeperID, b.KeeperKey = true, giver.accountID(), giver.keeperKey.Public()
 	})
 }
 
 func (p testMember) claimGiftBody(s *State) ClaimGiftBody {
-	return ClaimGiftBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).Rev, Keeper: p.accountID(), KeeperKey: p.keeperKey.Public(), Time: 6_000}
+	return ClaimGiftBody{CircleID: s.Circle(), Box: p.boxID(), BoxRevision: p.boxIn(s).StatusRevision, NewKeeperID: p.accountID(), KeeperKey: p.keeperKey.Public(), Time: 6_000}
 }
 
 func TestClaimGift_AssignsNewKeeper(t *testing.T) {
 	s, giver, friend := newCircleWithGift(t, 2)
-	if got := friend.boxIn(s); !got.IsUnclaimedGift || got.Keeper != giver.accountID() {
+	if got := friend.boxIn(s); !got.IsUnclaimedGift || got.KeeperID != giver.accountID() {
 		t.Errorf("before: %+v", got)
 	}
 	if !s.CanSignRemoval(newTestMember(2).keeperKey.Public(), friend.boxID()) || s.CanSignRemoval(giver.keeperKey.Public(), friend.boxID()) {
 		t.Error("before: the giver counts as its keeper, and others may remove it")
 	}
 	claimed := mustApply(t, s, NewClaimGift(friend.claimGiftBody(s), friend.boxKey, friend.keeperKey))
-	if got := friend.boxIn(claimed); got.IsUnclaimedGift || got.Keeper != friend.accountID() || got.Rev != uint64(claimed.Len()) || got.Status != StatusActive {
+	if got := friend.boxIn(claimed); got.IsUnclaimedGift || got.KeeperID != friend.accountID() || got.StatusRevision != uint64(claimed.Len()) || got.Status != StatusActive {
 		t.Errorf("after: %+v", got)
 	}
 	if key, ok := claimed.KeeperKey(friend.accountID()); !ok || !key.Equal(friend.keeperKey.Public()) {
@@ -41,7 +41,7 @@ func TestClaimGift_AssignsNewKeeper(t *testing.T) {
 	}
 	assertRejected(t, claimed, NewClaimGift(friend.claimGiftBody(claimed), friend.boxKey, friend.keeperKey), ErrKeeperMismatch)
 	other := newTestMember(9)
-	again := withEdits(friend.claimGiftBody(claimed), func(b *ClaimGiftBody) { b.Keeper, b.KeeperKey = other.accountID(), other.keeperKey.Public() })
+	again := withEdits(friend.claimGiftBody(claimed), func(b *ClaimGiftBody) { b.NewKeeperID, b.KeeperKey = other.accountID(), other.keeperKey.Public() })
 	assertRejected(t, claimed, NewClaimGift(again, friend.boxKey, other.keeperKey), ErrKeeperMismatch)
 }
 
@@ -50,8 +50,8 @@ func TestClaimGift_AssignsNewKeeper(t *testing.T) {
 func TestClaimGift_AllowsExistingKeeper(t *testing.T) {
 	s, _, friend := newCircleWithGift(t, 2)
 	b := newTestMember(2)
-	body := withEdits(friend.claimGiftBody(s), func(k *ClaimGiftBody) { k.Keeper, k.KeeperKey = b.accountID(), b.keeperKey.Public() })
-	if got := friend.boxIn(mustApply(t, s, NewClaimGift(body, friend.boxKey, b.keeperKey))); got.Keeper != b.accountID() {
+	body := withEdits(friend.claimGiftBody(s), func(k *ClaimGiftBody) { k.NewKeeperID, k.KeeperKey = b.accountID(), b.keeperKey.Public() })
+	if got := friend.boxIn(mustApply(t, s, NewClaimGift(body, friend.boxKey, b.keeperKey))); got.KeeperID != b.accountID() {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -75,12 +75,12 @@ func TestClaimGift_RejectsInvalidChanges(t *testing.T) {
 		"a box that is no gift": {s, NewClaimGift(b.claimGiftBody(s), b.boxKey, b.keeperKey), ErrKeeperMismatch},
 		"a box that has left":   {retired, NewClaimGift(friend.claimGiftBody(retired), friend.boxKey, friend.keeperKey), ErrNotActive},
 		"an unknown box":        {s, NewClaimGift(newTestMember(9).claimGiftBody(s), newTestMember(9).boxKey, newTestMember(9).keeperKey), ErrUnknownBoxOrHouse},
-		"an older standing":     {s, edited(func(k *ClaimGiftBody) { k.Rev-- }), ErrStaleRevision},
-		"another circle":        {s, edited(func(k *ClaimGiftBody) { k.Circle = "0123456789abcdef0123456789abcdef" }), ErrWrongCircle},
-		"another's account":     {s, edited(func(k *ClaimGiftBody) { k.Keeper = b.accountID() }), ErrKeeperMismatch},
+		"an older standing":     {s, edited(func(k *ClaimGiftBody) { k.BoxRevision-- }), ErrStaleRevision},
+		"another circle":        {s, edited(func(k *ClaimGiftBody) { k.CircleID = "0123456789abcdef0123456789abcdef" }), ErrWrongCircle},
+		"another's account":     {s, edited(func(k *ClaimGiftBody) { k.NewKeeperID = b.accountID() }), ErrKeeperMismatch},
 		"the box's own key":     {s, edited(func(k *ClaimGiftBody) { k.KeeperKey = friend.boxKey.Public() }), ErrKeeperMismatch},
 		"a box's key":           {s, edited(func(k *ClaimGiftBody) { k.KeeperKey = b.boxKey.Public() }), ErrKeeperMismatch},
-		"no account":            {s, edited(func(k *ClaimGiftBody) { k.Keeper = "" }), ErrMalformed},
+		"no account":            {s, edited(func(k *ClaimGiftBody) { k.NewKeeperID = "" }), ErrMalformed},
 		"time before the epoch": {s, edited(func(k *ClaimGiftBody) { k.Time = -1 }), ErrMalformed},
 	} {
 		t.Run(name, func(t *testing.T) { assertRejected(t, tt.s, tt.c, tt.want) })
@@ -94,16 +94,16 @@ func TestAdmit_GiftRequiresInvitersKeeper(t *testing.T) {
 	s := newTestCircle(t, 2)
 	b, d := newTestMember(2), newTestMember(4)
 	body := d.giftBody(s, newTestMember(1))
-	body.Inviter = b.boxID()
+	body.InviterBox = b.boxID()
 	assertRejected(t, s, NewAdmit(body, b.boxKey, d.boxKey), ErrKeeperMismatch)
-	body.Gift = false // a second box of the same keeper, invited by a friend
+	body.IsGift = false // a second box of the same keeper, invited by a friend
 	mustApply(t, s, NewAdmit(body, b.boxKey, d.boxKey))
 }
 
 func TestClaimGift_GoldenHead(t *testing.T) {
 	s, _, friend := newCircleWithGift(t, 1)
 	s = mustApply(t, s, NewClaimGift(friend.claimGiftBody(s), friend.boxKey, friend.keeperKey))
-	head := s.Head()
+	head := s.HeadHash()
 	if got := fmt.Sprintf("%x", head[:8]); got != goldenGiftHead {
 		t.Errorf("got %s, want %s", got, goldenGiftHead)
 	}

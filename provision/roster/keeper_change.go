@@ -23,11 +23,11 @@ import (
 // Nobody gains a second signing key in this way. A keeper who already owns a box owns any further
 // box under the same key.
 type KeeperChangeBody struct {
-	Circle    ident.CircleID    `cbor:"1,keyasint"`
-	Box       ident.BoxID       `cbor:"2,keyasint"` // must be a member, and not a gift box still owned by its giver
-	Rev       uint64            `cbor:"3,keyasint"` // the current Box.KeeperRev()
-	Keeper    ident.AccountID   `cbor:"4,keyasint"` // the new keeper; unchanged in a rekey
-	KeeperKey ed25519.PublicKey `cbor:"5,keyasint"`
+	CircleID       ident.CircleID    `cbor:"1,keyasint"`
+	Box            ident.BoxID       `cbor:"2,keyasint"` // must be a member, and not a gift box still owned by its giver
+	KeeperRevision uint64            `cbor:"3,keyasint"` // the current Box.KeeperRev()
+	NewKeeperID    ident.AccountID   `cbor:"4,keyasint"` // the new keeper; unchanged in a rekey
+	KeeperKey      ed25519.PublicKey `cbor:"5,keyasint"`
 	// ResetHelper is set only in a KindRekey change, which replaces a keeper's key after a password
 	// reset. It is the keeper who helped with the reset, and who may therefore know the new
 	// password. It is empty if nobody helped.
@@ -58,7 +58,7 @@ func (c Change) KeeperChangeBody() (KeeperChangeBody, error) {
 // replay of an old one. It is separate from Rev, which does not change with the keeper. Otherwise a
 // box could invalidate signatures that others have collected against it, for example to remove it,
 // by changing its keeper.
-func (b Box) KeeperRev() uint64 { return max(b.Rev, b.KeeperChangeRev) }
+func (b Box) KeeperRev() uint64 { return max(b.StatusRevision, b.KeeperChangeRev) }
 
 // keeperChange is a KeeperChangeBody together with the kind of its change.
 type keeperChange struct {
@@ -69,11 +69,11 @@ type keeperChange struct {
 var _ changeBody = keeperChange{}
 
 func (b keeperChange) validate() error {
-	err := firstError(validateCircleID(b.Circle), validateBoxID(b.Box), validateKeeper(b.Box, b.Keeper, b.KeeperKey), validateTime(b.Time))
+	err := firstError(validateCircleID(b.CircleID), validateBoxID(b.Box), validateKeeper(b.Box, b.NewKeeperID, b.KeeperKey), validateTime(b.Time))
 	switch {
 	case err != nil || b.ResetHelper == "":
 		return err
-	case b.kind != KindRekey || b.ResetHelper == b.Keeper:
+	case b.kind != KindRekey || b.ResetHelper == b.NewKeeperID:
 		return fmt.Errorf("%w: reset helper is not allowed here", ErrMalformed)
 	}
 	return validateAccountID(b.ResetHelper)
@@ -82,17 +82,17 @@ func (b keeperChange) validate() error {
 func (b keeperChange) requiredSigners(s *State) (signaturePolicy, error) {
 	box, ok := s.boxes[b.Box]
 	switch {
-	case b.Circle != s.circle:
+	case b.CircleID != s.circleID:
 		return signaturePolicy{}, ErrWrongCircle
 	case !ok:
 		return signaturePolicy{}, ErrUnknownBoxOrHouse
 	case box.Status != StatusActive:
 		return signaturePolicy{}, ErrNotActive
-	case box.KeeperRev() != b.Rev:
+	case box.KeeperRev() != b.KeeperRevision:
 		return signaturePolicy{}, ErrStaleRevision
 	case box.IsUnclaimedGift:
 		return signaturePolicy{}, fmt.Errorf("box is an unclaimed gift: %w", ErrKeeperMismatch)
-	case (b.Keeper == box.Keeper) != (b.kind == KindRekey):
+	case (b.NewKeeperID == box.KeeperID) != (b.kind == KindRekey):
 		return signaturePolicy{}, ErrKeeperMismatch
 	case b.kind == KindRekey:
 		return b.rekeySigners(s)
@@ -101,20 +101,20 @@ func (b keeperChange) requiredSigners(s *State) (signaturePolicy, error) {
 	if b.kind == KindHandover {
 		r.requiredKeys = append(r.requiredKeys, box.KeeperKey)
 	} else {
-		r.eligibleKeys = s.keeperKeysExcept(box.Keeper, b.Keeper)
+		r.eligibleKeys = s.keeperKeysExcept(box.KeeperID, b.NewKeeperID)
 		r.minEligibleSignatures = min(2, len(r.eligibleKeys))
 	}
-	return r, s.checkKeeperKey(b.Box, b.Keeper, b.KeeperKey)
+	return r, s.checkKeeperKey(b.Box, b.NewKeeperID, b.KeeperKey)
 }
 
 func (b keeperChange) rekeySigners(s *State) (signaturePolicy, error) {
 	r := signaturePolicy{
 		requiredKeys:          []ed25519.PublicKey{b.KeeperKey, b.Box.PublicKey()},
-		eligibleKeys:          s.keeperKeysExcept(b.Keeper, b.ResetHelper),
-		minEligibleSignatures: min(1, len(s.keeperKeysExcept(b.Keeper))),
+		eligibleKeys:          s.keeperKeysExcept(b.NewKeeperID, b.ResetHelper),
+		minEligibleSignatures: min(1, len(s.keeperKeysExcept(b.NewKeeperID))),
 	}
 	for box := range s.activeBoxes() {
-		if !box.IsUnclaimedGift && box.Keeper != b.Keeper && box.Keeper != b.ResetHelper {
+		if !box.IsUnclaimedGift && box.KeeperID != b.NewKeeperID && box.KeeperID != b.ResetHelper {
 			r.eligibleKeys = append(r.eligibleKeys, box.ID.PublicKey())
 		}
 	}
@@ -125,11 +125,11 @@ func (b keeperChange) rekeySigners(s *State) (signaturePolicy, error) {
 // KindHandover change, these include the old keeper's boxes that were declared lost, so that they
 // have the current key if they rejoin.
 func (b keeperChange) apply(s *State, n uint64) {
-	old := s.boxes[b.Box].Keeper
+	old := s.boxes[b.Box].KeeperID
 	for id, box := range s.boxes {
-		sameKeeper := b.kind != KindHandover && box.Keeper == old && (box.Status == StatusActive || box.Status == StatusLost)
+		sameKeeper := b.kind != KindHandover && box.KeeperID == old && (box.Status == StatusActive || box.Status == StatusLost)
 		if id == b.Box || sameKeeper {
-			box.Keeper, box.KeeperKey, box.KeeperChangeRev = b.Keeper, b.KeeperKey, n
+			box.KeeperID, box.KeeperKey, box.KeeperChangeRev = b.NewKeeperID, b.KeeperKey, n
 			s.boxes[id] = box
 		}
 	}

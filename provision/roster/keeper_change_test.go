@@ -9,7 +9,7 @@ import (
 
 // keeperChangeBody returns the body that transfers p's box to the keeper o.
 func (p testMember) keeperChangeBody(s *State, o testMember) KeeperChangeBody {
-	return KeeperChangeBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).KeeperRev(), Keeper: o.accountID(), KeeperKey: o.keeperKey.Public(), Time: 6_000}
+	return KeeperChangeBody{CircleID: s.Circle(), Box: p.boxID(), KeeperRevision: p.boxIn(s).KeeperRev(), NewKeeperID: o.accountID(), KeeperKey: o.keeperKey.Public(), Time: 6_000}
 }
 
 func (p testMember) withKeeperKey(k ident.Key) testMember { p.keeperKey = k; return p }
@@ -37,7 +37,7 @@ func TestKeeperChange_RequiredSigners(t *testing.T) {
 		{"a second account for a key", 3, KindHandover, x.withKeeperKey(b.keeperKey), nil, keys{a.keeperKey, b.keeperKey}, ErrKeeperMismatch},
 		{"to oneself", 3, KindHandover, a, nil, keys{a.keeperKey}, ErrKeeperMismatch},
 		{"with a helper", 3, KindHandover, x, withHelper, keys{a.keeperKey, x.keeperKey}, ErrMalformed},
-		{"another circle", 3, KindHandover, x, func(k *KeeperChangeBody) { k.Circle = k.Circle[1:] + "0" }, keys{a.keeperKey, x.keeperKey}, ErrWrongCircle},
+		{"another circle", 3, KindHandover, x, func(k *KeeperChangeBody) { k.CircleID = k.CircleID[1:] + "0" }, keys{a.keeperKey, x.keeperKey}, ErrWrongCircle},
 		{"no such box", 3, KindHandover, x, func(k *KeeperChangeBody) { k.Box = d.boxID() }, keys{d.keeperKey, x.keeperKey}, ErrUnknownBoxOrHouse},
 
 		{"box and a third", 3, KindRekey, rekeyed, withHelper, keys{rekeyed.keeperKey, a.boxKey, c.keeperKey}, nil},
@@ -73,7 +73,7 @@ func TestKeeperChange_RequiredSigners(t *testing.T) {
 				return
 			}
 			next := mustApply(t, s, change)
-			if got := a.boxIn(next); got.Keeper != body.Keeper || !got.KeeperKey.Equal(body.KeeperKey) || got.Rev != a.boxIn(s).Rev {
+			if got := a.boxIn(next); got.KeeperID != body.NewKeeperID || !got.KeeperKey.Equal(body.KeeperKey) || got.StatusRevision != a.boxIn(s).StatusRevision {
 				t.Errorf("got %+v", got)
 			}
 			assertRejected(t, next, change, ErrStaleRevision)
@@ -87,7 +87,7 @@ func TestKeeperChange_AffectedBoxes(t *testing.T) {
 	s := newTestCircle(t, 2)
 	for _, p := range []testMember{second, lost, gift} {
 		body := p.admitBody(s, a)
-		body.Keeper, body.KeeperKey, body.Gift = a.accountID(), a.keeperKey.Public(), p.n == gift.n
+		body.KeeperID, body.KeeperKey, body.IsGift = a.accountID(), a.keeperKey.Public(), p.n == gift.n
 		s = mustApply(t, s, NewAdmit(body, a.boxKey, p.boxKey))
 	}
 	s = mustApply(t, s, NewDeclareLost(lost.removeBody(s), b.keeperKey))
@@ -101,7 +101,7 @@ func TestKeeperChange_AffectedBoxes(t *testing.T) {
 	} {
 		next := mustApply(t, s, tt.change)
 		for _, p := range []testMember{second, lost, gift} {
-			if got := p.boxIn(next); got.Keeper != tt.wantKeeper.accountID() || !got.KeeperKey.Equal(tt.wantKeeper.keeperKey.Public()) {
+			if got := p.boxIn(next); got.KeeperID != tt.wantKeeper.accountID() || !got.KeeperKey.Equal(tt.wantKeeper.keeperKey.Public()) {
 				t.Errorf("%s: got %+v", tt.change.Kind, got)
 			}
 		}
@@ -134,14 +134,14 @@ func TestMergeSignatures_ReservesRoomForHeir(t *testing.T) {
 func TestTakeover_AllowsSubstituteKeeper(t *testing.T) {
 	s, a, b, x := newTestCircle(t, 2), newTestMember(1), newTestMember(2), newTestMember(9)
 	signedTakeover := func(substitute ident.AccountID, keys ...ident.Key) Change {
-		lost := []BoxRevision{{Box: b.boxID(), Rev: b.boxIn(s).Rev}}
-		return NewTakeover(TakeoverBody{Circle: s.Circle(), Box: a.boxID(), NewEra: 1, RosterHeadHash: s.Head(), LostBoxes: lost, Time: 6_000, SubstituteKeeper: substitute}, keys...)
+		lost := []BoxRevision{{Box: b.boxID(), Rev: b.boxIn(s).StatusRevision}}
+		return NewTakeover(TakeoverBody{CircleID: s.Circle(), SurvivingBox: a.boxID(), NewEra: 1, RosterHeadHash: s.HeadHash(), LostBoxes: lost, Time: 6_000, SubstituteKeeper: substitute}, keys...)
 	}
 	assertRejected(t, s, signedTakeover("", a.boxKey, b.keeperKey), ErrBadSignature)
 	assertRejected(t, s, signedTakeover(b.accountID(), b.keeperKey), ErrBadSignature)
 	assertRejected(t, s, signedTakeover(x.accountID(), a.boxKey, x.keeperKey), ErrKeeperMismatch)
 	mustApply(t, s, signedTakeover(b.accountID(), a.boxKey, b.keeperKey))
-	if plain, substitute := signedTakeover("").Level(), signedTakeover(b.accountID()).Level(); plain != 1 || substitute != 2 {
+	if plain, substitute := signedTakeover("").RequiredFormatLevel(), signedTakeover(b.accountID()).RequiredFormatLevel(); plain != 1 || substitute != 2 {
 		t.Errorf("levels: got %d and %d", plain, substitute)
 	}
 }

@@ -52,11 +52,11 @@ func (b MergeAdmitBody) validate() error {
 
 func (b MergeAdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 	a := b.withUniqueNames(s)
-	a.Gift = false // skip the check that a gift box has the inviter's keeper: its giver comes from the merging circle
+	a.IsGift = false // skip the check that a gift box has the inviter's keeper: its giver comes from the merging circle
 	if _, err := a.requiredSigners(s); err != nil {
 		return signaturePolicy{}, err
 	}
-	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.Inviter.PublicKey(), b.KeeperKey}, minEligibleSignatures: 2}, nil
+	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.InviterBox.PublicKey(), b.KeeperKey}, minEligibleSignatures: 2}, nil
 }
 
 func (b MergeAdmitBody) apply(s *State, n uint64) { b.withUniqueNames(s).apply(s, n) }
@@ -67,7 +67,7 @@ func (b MergeAdmitBody) withUniqueNames(s *State) AdmitBody {
 	a := AdmitBody(b)
 	a.BoxName = uniqueName(b.BoxName, func(name string) error { return s.checkBoxNameFree(name, b.Box) })
 	a.HouseName = uniqueName(b.HouseName, func(name string) error { return s.checkHouseNameFree(name, b.House) })
-	if h, _ := s.House(b.House); len(h.Boxes) > 0 {
+	if h, _ := s.House(b.House); len(h.ActiveBoxIDs) > 0 {
 		a.HouseName = h.Name
 	}
 	return a

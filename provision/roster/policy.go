@@ -91,18 +91,18 @@ func (b CreateCircleBody) requiredSigners(s *State) (signaturePolicy, error) {
 
 func (b CreateCircleBody) apply(s *State, n uint64) {
 	s.name = b.CircleName
-	s.houses[b.House] = House{ID: b.House, Name: b.HouseName, NameRev: n}
+	s.houses[b.HouseID] = House{ID: b.HouseID, Name: b.HouseName, NameRev: n}
 	s.boxes[b.Box] = Box{
-		ID: b.Box, Name: b.BoxName, House: b.House, Keeper: b.Keeper, KeeperKey: b.KeeperKey,
-		AdmittedAt: b.Time, Status: StatusActive, Rev: n, NameRev: n,
+		ID: b.Box, Name: b.BoxName, House: b.HouseID, KeeperID: b.KeeperID, KeeperKey: b.KeeperKey,
+		AdmittedAt: b.Time, Status: StatusActive, StatusRevision: n, NameRev: n,
 	}
 }
 
 func (b AdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
-	if b.Circle != s.circle {
+	if b.Circle != s.circleID {
 		return signaturePolicy{}, ErrWrongCircle
 	}
-	if !s.IsActive(b.Inviter) {
+	if !s.IsActive(b.InviterBox) {
 		return signaturePolicy{}, fmt.Errorf("inviter: %w", ErrNotActive)
 	}
 	switch previous := s.boxes[b.Box]; { // the zero Box if the box was never a member
@@ -110,19 +110,19 @@ func (b AdmitBody) requiredSigners(s *State) (signaturePolicy, error) {
 		return signaturePolicy{}, ErrAlreadyMember
 	case previous.Status == StatusStolen:
 		return signaturePolicy{}, ErrBoxStolen
-	case previous.Rev != b.Rev:
+	case previous.StatusRevision != b.BoxRevision:
 		return signaturePolicy{}, ErrStaleRevision
 	}
 	if s.numMembers() >= MaxBoxes {
 		return signaturePolicy{}, fmt.Errorf("%w: %d boxes", ErrCircleFull, MaxBoxes)
 	}
-	if err := firstError(s.checkBoxNameFree(b.BoxName, b.Box), s.checkHouseName(b.House, b.HouseName), s.checkKeeperKey(b.Box, b.Keeper, b.KeeperKey)); err != nil {
+	if err := firstError(s.checkBoxNameFree(b.BoxName, b.Box), s.checkHouseName(b.House, b.HouseName), s.checkKeeperKey(b.Box, b.KeeperID, b.KeeperKey)); err != nil {
 		return signaturePolicy{}, err
 	}
-	if b.Gift && s.boxes[b.Inviter].Keeper != b.Keeper {
+	if b.IsGift && s.boxes[b.InviterBox].KeeperID != b.KeeperID {
 		return signaturePolicy{}, fmt.Errorf("gift: %w", ErrKeeperMismatch)
 	}
-	return requireAllBoxes(b.Inviter, b.Box), nil
+	return requireAllBoxes(b.InviterBox, b.Box), nil
 }
 
 func (b AdmitBody) apply(s *State, n uint64) {
@@ -131,8 +131,8 @@ func (b AdmitBody) apply(s *State, n uint64) {
 	}
 	previous := s.boxes[b.Box]
 	s.boxes[b.Box] = Box{
-		ID: b.Box, Name: b.BoxName, House: b.House, Keeper: b.Keeper, KeeperKey: b.KeeperKey,
-		IsUnclaimedGift: b.Gift, Inviter: b.Inviter, AdmittedAt: b.Time, Status: StatusActive, Rev: n, NameRev: n,
+		ID: b.Box, Name: b.BoxName, House: b.House, KeeperID: b.KeeperID, KeeperKey: b.KeeperKey,
+		IsUnclaimedGift: b.IsGift, InviterBox: b.InviterBox, AdmittedAt: b.Time, Status: StatusActive, StatusRevision: n, NameRev: n,
 		FormerNames: updateFormerNames(previous.FormerNames, previous.Name, b.BoxName),
 	}
 }
@@ -148,7 +148,7 @@ func (s *State) checkHouseName(id ident.HouseID, name string) error {
 	switch {
 	case !exists && name == "":
 		return fmt.Errorf("%w: a new house needs a name", ErrInvalidName)
-	case len(h.Boxes) > 0 && name != h.Name:
+	case len(h.ActiveBoxIDs) > 0 && name != h.Name:
 		return fmt.Errorf("%w: the house has a different name", ErrInvalidName)
 	}
 	return s.checkHouseNameFree(name, id)
@@ -164,7 +164,7 @@ func (s *State) checkKeeperKey(box ident.BoxID, keeper ident.AccountID, key ed25
 	joiner := box.PublicKey()
 	for _, o := range s.boxes {
 		if bytes.Equal(o.KeeperKey, joiner) ||
-			o.Status == StatusActive && (o.Keeper == keeper) != bytes.Equal(o.KeeperKey, key) {
+			o.Status == StatusActive && (o.KeeperID == keeper) != bytes.Equal(o.KeeperKey, key) {
 			return ErrKeeperMismatch
 		}
 	}
@@ -172,7 +172,7 @@ func (s *State) checkKeeperKey(box ident.BoxID, keeper ident.AccountID, key ed25
 }
 
 func (b ClaimGiftBody) requiredSigners(s *State) (signaturePolicy, error) {
-	if b.Circle != s.circle {
+	if b.CircleID != s.circleID {
 		return signaturePolicy{}, ErrWrongCircle
 	}
 	box, ok := s.boxes[b.Box]
@@ -186,12 +186,12 @@ func (b ClaimGiftBody) requiredSigners(s *State) (signaturePolicy, error) {
 	}
 	r := requireAllBoxes(b.Box)
 	r.eligibleKeys, r.minEligibleSignatures = append(r.eligibleKeys, b.KeeperKey), 2
-	return r, firstError(checkRevision(box, b.Rev), s.checkKeeperKey(b.Box, b.Keeper, b.KeeperKey))
+	return r, firstError(checkRevision(box, b.BoxRevision), s.checkKeeperKey(b.Box, b.NewKeeperID, b.KeeperKey))
 }
 
 func (b ClaimGiftBody) apply(s *State, n uint64) {
 	box := s.boxes[b.Box]
-	box.Keeper, box.KeeperKey, box.IsUnclaimedGift, box.Rev = b.Keeper, b.KeeperKey, false, n
+	box.KeeperID, box.KeeperKey, box.IsUnclaimedGift, box.StatusRevision = b.NewKeeperID, b.KeeperKey, false, n
 	s.boxes[b.Box] = box
 }
 
@@ -222,7 +222,7 @@ func (s *State) numMembers() (n int) {
 }
 
 func (b RenameBody) requiredSigners(s *State) (signaturePolicy, error) {
-	if b.Circle != s.circle {
+	if b.Circle != s.circleID {
 		return signaturePolicy{}, ErrWrongCircle
 	}
 	if b.House != "" {
@@ -234,7 +234,7 @@ func (b RenameBody) requiredSigners(s *State) (signaturePolicy, error) {
 		return signaturePolicy{}, ErrUnknownBoxOrHouse
 	case box.Status != StatusActive:
 		return signaturePolicy{}, ErrNotActive
-	case box.NameRev != b.Rev:
+	case box.NameRev != b.NameRevision:
 		return signaturePolicy{}, ErrStaleRevision
 	}
 	return requireAllBoxes(b.Box), s.checkBoxNameFree(b.Name, b.Box)
@@ -245,12 +245,12 @@ func (b RenameBody) houseRenameSigners(s *State) (signaturePolicy, error) {
 	switch {
 	case !ok:
 		return signaturePolicy{}, ErrUnknownBoxOrHouse
-	case len(h.Boxes) == 0:
+	case len(h.ActiveBoxIDs) == 0:
 		return signaturePolicy{}, ErrNotActive
-	case h.NameRev != b.Rev:
+	case h.NameRev != b.NameRevision:
 		return signaturePolicy{}, ErrStaleRevision
 	}
-	r := requireAllBoxes(h.Boxes...)
+	r := requireAllBoxes(h.ActiveBoxIDs...)
 	r.minEligibleSignatures = 1
 	return r, s.checkHouseNameFree(b.Name, b.House)
 }
@@ -267,10 +267,10 @@ func (b RenameBody) apply(s *State, n uint64) {
 }
 
 func (b RetireBody) requiredSigners(s *State) (signaturePolicy, error) {
-	if b.Circle != s.circle {
+	if b.CircleID != s.circleID {
 		return signaturePolicy{}, ErrWrongCircle
 	}
-	if err := s.checkCanLeave(b.Box, b.Rev, b.Replacement); err != nil {
+	if err := s.checkCanLeave(b.Box, b.BoxRevision, b.ReplacementBox); err != nil {
 		return signaturePolicy{}, err
 	}
 	r := requireAllBoxes(b.Box)
@@ -279,11 +279,11 @@ func (b RetireBody) requiredSigners(s *State) (signaturePolicy, error) {
 }
 
 func (b RetireBody) apply(s *State, n uint64) {
-	s.setStatus(b.Box, StatusRetired, b.Replacement, b.Time, n)
+	s.setStatus(b.Box, StatusRetired, b.ReplacementBox, b.Time, n)
 }
 
 func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
-	if b.Circle != s.circle {
+	if b.CircleID != s.circleID {
 		return signaturePolicy{}, ErrWrongCircle
 	}
 	box := s.boxes[b.Box]
@@ -291,12 +291,12 @@ func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
 	switch {
 	case box.Status == StatusStolen:
 		err = ErrBoxStolen
-	case box.Status != StatusActive && box.Status != 0 && b.status == StatusStolen:
+	case box.Status != StatusActive && box.Status != 0 && b.newStatus == StatusStolen:
 		// A box that has already left the circle may later turn out to be stolen, so it can still
 		// be declared stolen.
-		err = firstError(checkRevision(box, b.Rev), s.checkReplacement(b.Box, b.Replacement))
+		err = firstError(checkRevision(box, b.BoxRevision), s.checkReplacement(b.Box, b.ReplacementBox))
 	default:
-		err = s.checkCanLeave(b.Box, b.Rev, b.Replacement)
+		err = s.checkCanLeave(b.Box, b.BoxRevision, b.ReplacementBox)
 	}
 	if err != nil {
 		return signaturePolicy{}, err
@@ -306,13 +306,15 @@ func (b boxRemoval) requiredSigners(s *State) (signaturePolicy, error) {
 	return r, nil
 }
 
-func (b boxRemoval) apply(s *State, n uint64) { s.setStatus(b.Box, b.status, b.Replacement, b.Time, n) }
+func (b boxRemoval) apply(s *State, n uint64) {
+	s.setStatus(b.Box, b.newStatus, b.ReplacementBox, b.Time, n)
+}
 
 // removalPolicy returns the signatures that are needed to declare box lost or stolen. One keeper
 // other than the box's own must sign, or two if the circle has three or more keepers. If a single
 // keeper owns all boxes, that keeper signs.
 func (s *State) removalPolicy(box Box) signaturePolicy {
-	r := signaturePolicy{eligibleKeys: s.keeperKeysExcept(box.Keeper), minEligibleSignatures: s.removalQuorum()}
+	r := signaturePolicy{eligibleKeys: s.keeperKeysExcept(box.KeeperID), minEligibleSignatures: s.removalQuorum()}
 	if len(r.eligibleKeys) == 0 {
 		r.eligibleKeys = append(r.eligibleKeys, box.KeeperKey)
 	}
@@ -341,7 +343,7 @@ func (s *State) checkCanLeave(id ident.BoxID, rev uint64, replacement ident.BoxI
 }
 
 func checkRevision(box Box, rev uint64) error {
-	if box.Rev != rev {
+	if box.StatusRevision != rev {
 		return ErrStaleRevision
 	}
 	return nil
@@ -359,7 +361,7 @@ func (s *State) checkReplacement(old, replacement ident.BoxID) error {
 // replaces it, if any.
 func (s *State) setStatus(id ident.BoxID, status Status, replacement ident.BoxID, time int64, n uint64) {
 	box := s.boxes[id]
-	box.Status, box.ReplacedBy, box.Until, box.Rev = status, replacement, time, n
+	box.Status, box.ReplacedBy, box.Until, box.StatusRevision = status, replacement, time, n
 	box.LeftVoluntarily = false
 	s.boxes[id] = box
 }

@@ -35,8 +35,8 @@ func TestCreateCircle_RejectsInvalidChanges(t *testing.T) {
 		"keeper's key of box":    {found(func(b *CreateCircleBody) { b.KeeperKey = a.boxKey.Public() }), ErrKeeperMismatch},
 		"short keeper's key":     {found(func(b *CreateCircleBody) { b.KeeperKey = b.KeeperKey[:31] }), ErrMalformed},
 		"no box":                 {found(func(b *CreateCircleBody) { b.Box = "" }), ErrMalformed},
-		"house in capitals":      {found(func(b *CreateCircleBody) { b.House = "00000000000000AB" }), ErrMalformed},
-		"keeper too long":        {found(func(b *CreateCircleBody) { b.Keeper += "0" }), ErrMalformed},
+		"house in capitals":      {found(func(b *CreateCircleBody) { b.HouseID = "00000000000000AB" }), ErrMalformed},
+		"keeper too long":        {found(func(b *CreateCircleBody) { b.KeeperID += "0" }), ErrMalformed},
 		"time before the epoch":  {found(func(b *CreateCircleBody) { b.Time = -1 }), ErrMalformed},
 		"time out of mind":       {found(func(b *CreateCircleBody) { b.Time = maxTimestamp + 1 }), ErrMalformed},
 	} {
@@ -72,14 +72,14 @@ func TestAdmit_RejectsInvalidChanges(t *testing.T) {
 		"a member":                   {s, again(s), ErrAlreadyMember},
 		"a stolen box":               {stolen, again(stolen), ErrBoxStolen},
 		"back, but signed before":    {left, again(s), ErrStaleRevision},
-		"a newcomer with a past":     {s, admit(func(b *AdmitBody) { b.Rev = 1 }), ErrStaleRevision},
+		"a newcomer with a past":     {s, admit(func(b *AdmitBody) { b.BoxRevision = 1 }), ErrStaleRevision},
 		"another circle":             {s, admit(func(b *AdmitBody) { b.Circle = "0123456789abcdef0123456789abcdef" }), ErrWrongCircle},
 		"no circle":                  {s, admit(func(b *AdmitBody) { b.Circle = "" }), ErrMalformed},
 		"box name taken":             {s, admit(func(b *AdmitBody) { b.BoxName = "BOX 2" }), ErrNameTaken},
 		"house name taken":           {s, admit(func(b *AdmitBody) { b.HouseName = "2 mill lane" }), ErrNameTaken},
 		"a new house without name":   {s, admit(func(b *AdmitBody) { b.HouseName = "" }), ErrInvalidName},
 		"a house under another name": {s, admit(func(b *AdmitBody) { b.House = a.houseID() }), ErrInvalidName},
-		"another's keeper account":   {s, admit(func(b *AdmitBody) { b.Keeper = a.accountID() }), ErrKeeperMismatch},
+		"another's keeper account":   {s, admit(func(b *AdmitBody) { b.KeeperID = a.accountID() }), ErrKeeperMismatch},
 		"another's keeper's key":     {s, admit(func(b *AdmitBody) { b.KeeperKey = a.keeperKey.Public() }), ErrKeeperMismatch},
 		"a box's key as keeper's":    {s, admit(func(b *AdmitBody) { b.KeeperKey = a.boxKey.Public() }), ErrKeeperMismatch},
 		"own box's key as keeper's":  {s, admit(func(b *AdmitBody) { b.KeeperKey = d.boxKey.Public() }), ErrKeeperMismatch},
@@ -99,10 +99,10 @@ func TestAdmit_AcceptsValidChanges(t *testing.T) {
 	a, c, d := newTestMember(1), newTestMember(3), newTestMember(4)
 	s := newTestCircle(t, 3)
 
-	second := withEdits(d.admitBody(s, a), func(b *AdmitBody) { b.Keeper, b.KeeperKey = a.accountID(), a.keeperKey.Public() })
+	second := withEdits(d.admitBody(s, a), func(b *AdmitBody) { b.KeeperID, b.KeeperKey = a.accountID(), a.keeperKey.Public() })
 	second.House, second.HouseName = a.houseID(), ""
 	both := mustApply(t, s, NewAdmit(second, a.boxKey, d.boxKey))
-	if h, _ := both.House(a.houseID()); len(h.Boxes) != 2 || h.Name != "1 Mill Lane" || h.NameRev != 1 {
+	if h, _ := both.House(a.houseID()); len(h.ActiveBoxIDs) != 2 || h.Name != "1 Mill Lane" || h.NameRev != 1 {
 		t.Errorf("a keeper's second box in the same house: got %+v", h)
 	}
 
@@ -111,7 +111,7 @@ func TestAdmit_AcceptsValidChanges(t *testing.T) {
 	mustApply(t, left, NewAdmit(taken, a.boxKey, d.boxKey))
 
 	back := mustApply(t, left, NewAdmit(c.admitBody(left, a), a.boxKey, c.boxKey))
-	if got := c.boxIn(back); got.Status != StatusActive || got.Until != 0 || got.Rev != 5 {
+	if got := c.boxIn(back); got.Status != StatusActive || got.Until != 0 || got.StatusRevision != 5 {
 		t.Errorf("a box that came back: got %+v", got)
 	}
 	heir := withEdits(d.admitBody(left, a), func(b *AdmitBody) { b.House, b.HouseName = c.houseID(), "" })
@@ -176,7 +176,7 @@ func TestDeparture_RejectsInvalidChanges(t *testing.T) {
 	left := mustApply(t, s, NewRetire(c.retireBody(s), c.boxKey))
 	stolen := mustApply(t, s, NewDeclareStolen(c.removeBody(s), a.keeperKey, b.keeperKey))
 	to := func(r ident.BoxID) RetireBody {
-		return withEdits(c.retireBody(s), func(b *RetireBody) { b.Replacement = r })
+		return withEdits(c.retireBody(s), func(b *RetireBody) { b.ReplacementBox = r })
 	}
 	for name, tt := range map[string]struct {
 		s    *State
@@ -193,8 +193,8 @@ func TestDeparture_RejectsInvalidChanges(t *testing.T) {
 		"replaced by itself":        {s, NewRetire(to(c.boxID()), c.boxKey), ErrInvalidReplacement},
 		"replaced by a stranger":    {s, NewRetire(to(newTestMember(9).boxID()), c.boxKey), ErrInvalidReplacement},
 		"replaced by no box at all": {s, NewRetire(to("box"), c.boxKey), ErrMalformed},
-		"retire, old revision":      {s, NewRetire(withEdits(c.retireBody(s), func(b *RetireBody) { b.Rev = 2 }), c.boxKey), ErrStaleRevision},
-		"gone, old revision":        {s, NewDeclareLost(withEdits(c.removeBody(s), func(b *RemoveBody) { b.Rev = 2 }), a.keeperKey, b.keeperKey), ErrStaleRevision},
+		"retire, old revision":      {s, NewRetire(withEdits(c.retireBody(s), func(b *RetireBody) { b.BoxRevision = 2 }), c.boxKey), ErrStaleRevision},
+		"gone, old revision":        {s, NewDeclareLost(withEdits(c.removeBody(s), func(b *RemoveBody) { b.BoxRevision = 2 }), a.keeperKey, b.keeperKey), ErrStaleRevision},
 		"gone after retired":        {left, NewDeclareLost(c.removeBody(left), a.keeperKey), ErrNotActive},
 		"gone after stolen":         {stolen, NewDeclareLost(c.removeBody(stolen), a.keeperKey), ErrBoxStolen},
 		"stolen twice":              {stolen, NewDeclareStolen(c.removeBody(stolen), a.keeperKey), ErrBoxStolen},
@@ -203,7 +203,7 @@ func TestDeparture_RejectsInvalidChanges(t *testing.T) {
 		"gone, said by a box":       {s, NewDeclareLost(c.removeBody(s), a.boxKey, b.boxKey), ErrBadSignature},
 		"gone, said by its keeper":  {s, NewDeclareLost(c.removeBody(s), a.keeperKey, c.keeperKey), ErrBadSignature},
 		"gone, said by a stranger":  {s, NewDeclareLost(c.removeBody(s), a.keeperKey, testKey(200)), ErrBadSignature},
-		"gone, another circle":      {s, NewDeclareLost(withEdits(c.removeBody(s), func(b *RemoveBody) { b.Circle = "00000000000000000000000000000000" }), a.keeperKey, b.keeperKey), ErrWrongCircle},
+		"gone, another circle":      {s, NewDeclareLost(withEdits(c.removeBody(s), func(b *RemoveBody) { b.CircleID = "00000000000000000000000000000000" }), a.keeperKey, b.keeperKey), ErrWrongCircle},
 	} {
 		t.Run(name, func(t *testing.T) { assertRejected(t, tt.s, tt.c, tt.want) })
 	}
@@ -222,7 +222,7 @@ func TestRemoval_RequiredSigners(t *testing.T) {
 	a, b, c, d := newTestMember(1), newTestMember(2), newTestMember(3), newTestMember(4)
 	ofA := func(p testMember) testMember { p.keeperKey = a.keeperKey; return p }
 	admitForA := func(s *State, p testMember) *State {
-		body := withEdits(p.admitBody(s, a), func(x *AdmitBody) { x.Keeper, x.KeeperKey = a.accountID(), a.keeperKey.Public() })
+		body := withEdits(p.admitBody(s, a), func(x *AdmitBody) { x.KeeperID, x.KeeperKey = a.accountID(), a.keeperKey.Public() })
 		return mustApply(t, s, NewAdmit(body, a.boxKey, p.boxKey))
 	}
 	alone := admitForA(newTestCircle(t, 1), ofA(b))
@@ -360,7 +360,7 @@ func TestMergeSignatures_KeepsOnlyValidSigners(t *testing.T) {
 		"nobody who counts": {NewDeclareLost(body, a.keeperKey), NewDeclareLost(body, testKey(200)), ErrBadSignature},
 		"different bodies":  {first, NewDeclareLost(b.removeBody(s), c.keeperKey), ErrMalformed},
 		"different kinds":   {first, NewDeclareStolen(body, c.keeperKey), ErrMalformed},
-		"outdated":          {NewDeclareLost(withEdits(body, func(b *RemoveBody) { b.Rev = 9 }), b.keeperKey), first, ErrStaleRevision},
+		"outdated":          {NewDeclareLost(withEdits(body, func(b *RemoveBody) { b.BoxRevision = 9 }), b.keeperKey), first, ErrStaleRevision},
 		"no signature":      {NewDeclareLost(body), first, ErrBadSignature},
 	} {
 		if _, _, err := s.MergeSignatures(tt.c, tt.other); !errors.Is(err, tt.want) {

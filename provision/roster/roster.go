@@ -22,7 +22,7 @@
 // ([SplitBody]), a new circle for the boxes that left ([BreakawayBody]), and the admission of boxes
 // in a circle merge ([MergeAdmitBody]). A program of level 1 rejects an entire chain that contains
 // any of these. A box that sends a chain to such a program must therefore truncate it before the
-// first of them ([Kind.Level]).
+// first of them ([Kind.RequiredFormatLevel]).
 //
 // A valid chain proves that the right parties signed, but not that the circle agreed. If a chain
 // has two valid extensions, the Raft log of the circle shard decides which one took effect.
@@ -90,9 +90,9 @@ const (
 	KindMergeAdmit Kind = 14 // a box joins as part of a circle merge
 )
 
-// Level returns the format level (the version of the stored data formats) that a release must
+// RequiredFormatLevel returns the format level (the version of the stored data formats) that a release must
 // support to handle changes of kind k as this release does.
-func (k Kind) Level() uint64 {
+func (k Kind) RequiredFormatLevel() uint64 {
 	if KindHandover <= k && k <= KindMergeAdmit {
 		return 2
 	}

@@ -43,33 +43,33 @@ func (p testMember) boxIn(s *State) (box Box) { box, _ = s.Box(p.boxID()); retur
 
 func (p testMember) createCircleBody() CreateCircleBody {
 	return CreateCircleBody{
-		CircleName: "Hens", Box: p.boxID(), BoxName: p.boxName(), House: p.houseID(), HouseName: p.houseName(),
-		Keeper: p.accountID(), KeeperKey: p.keeperKey.Public(), Time: 1_000, Nonce: [16]byte{1, 2, 3},
+		CircleName: "Hens", Box: p.boxID(), BoxName: p.boxName(), HouseID: p.houseID(), HouseName: p.houseName(),
+		KeeperID: p.accountID(), KeeperKey: p.keeperKey.Public(), Time: 1_000, Nonce: [16]byte{1, 2, 3},
 	}
 }
 
 func (p testMember) admitBody(s *State, inviter testMember) AdmitBody {
 	return AdmitBody{
-		Circle: s.Circle(), Inviter: inviter.boxID(), Box: p.boxID(), Rev: p.boxIn(s).Rev, BoxName: p.boxName(),
-		House: p.houseID(), HouseName: p.houseName(), Keeper: p.accountID(), KeeperKey: p.keeperKey.Public(), Time: 2_000,
+		Circle: s.Circle(), InviterBox: inviter.boxID(), Box: p.boxID(), BoxRevision: p.boxIn(s).StatusRevision, BoxName: p.boxName(),
+		House: p.houseID(), HouseName: p.houseName(), KeeperID: p.accountID(), KeeperKey: p.keeperKey.Public(), Time: 2_000,
 	}
 }
 
 func (p testMember) renameBoxBody(s *State, name string) RenameBody {
-	return RenameBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).NameRev, Name: name, Time: 3_000}
+	return RenameBody{Circle: s.Circle(), Box: p.boxID(), NameRevision: p.boxIn(s).NameRev, Name: name, Time: 3_000}
 }
 
 func (p testMember) renameHouseBody(s *State, name string) RenameBody {
 	h, _ := s.House(p.houseID())
-	return RenameBody{Circle: s.Circle(), House: p.houseID(), Rev: h.NameRev, Name: name, Time: 3_000}
+	return RenameBody{Circle: s.Circle(), House: p.houseID(), NameRevision: h.NameRev, Name: name, Time: 3_000}
 }
 
 func (p testMember) retireBody(s *State) RetireBody {
-	return RetireBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).Rev, Time: 4_000}
+	return RetireBody{CircleID: s.Circle(), Box: p.boxID(), BoxRevision: p.boxIn(s).StatusRevision, Time: 4_000}
 }
 
 func (p testMember) removeBody(s *State) RemoveBody {
-	return RemoveBody{Circle: s.Circle(), Box: p.boxID(), Rev: p.boxIn(s).Rev, Time: 5_000}
+	return RemoveBody{CircleID: s.Circle(), Box: p.boxID(), BoxRevision: p.boxIn(s).StatusRevision, Time: 5_000}
 }
 
 // newTestCircle returns a circle of the test members 1 to n, all invited by member 1.
@@ -101,12 +101,12 @@ func mustApply(t testing.TB, s *State, changes ...Change) *State {
 // assertRejected checks that applying c to s fails with the error want and leaves s unchanged.
 func assertRejected(t *testing.T, s *State, c Change, want error) {
 	t.Helper()
-	head := s.Head()
+	head := s.HeadHash()
 	next, err := s.Apply(c)
 	if !errors.Is(err, want) || next != nil {
 		t.Errorf("got %v, want %v", err, want)
 	}
-	if s.Head() != head {
+	if s.HeadHash() != head {
 		t.Error("a refused change left a trace")
 	}
 }
@@ -117,31 +117,31 @@ func TestState_TracksCircleLifecycle(t *testing.T) {
 	s = mustApply(t, s, NewRename(b.renameBoxBody(s, "attic"), b.boxKey))
 	s = mustApply(t, s, NewRename(b.renameHouseBody(s, "Oak Street"), b.boxKey))
 	removal := c.removeBody(s)
-	removal.Replacement = b.boxID()
+	removal.ReplacementBox = b.boxID()
 	s = mustApply(t, s, NewDeclareLost(removal, a.keeperKey, b.keeperKey))
 
 	if s.Name() != "Hens" || s.Len() != 6 || s.Circle() == "" {
 		t.Errorf("got circle %q %q of %d changes", s.Circle(), s.Name(), s.Len())
 	}
 	want := Box{
-		ID: c.boxID(), Name: "box 3", House: c.houseID(), Keeper: c.accountID(), KeeperKey: c.keeperKey.Public(), Inviter: a.boxID(),
-		AdmittedAt: 2_000, Status: StatusLost, Until: 5_000, ReplacedBy: b.boxID(), Rev: 6, NameRev: 3,
+		ID: c.boxID(), Name: "box 3", House: c.houseID(), KeeperID: c.accountID(), KeeperKey: c.keeperKey.Public(), InviterBox: a.boxID(),
+		AdmittedAt: 2_000, Status: StatusLost, Until: 5_000, ReplacedBy: b.boxID(), StatusRevision: 6, NameRev: 3,
 	}
 	if d := cmp.Diff(want, c.boxIn(s)); d != "" {
 		t.Error(d)
 	}
 	houses := []House{
-		{ID: a.houseID(), Name: "1 Mill Lane", NameRev: 1, Boxes: []ident.BoxID{a.boxID()}},
-		{ID: b.houseID(), Name: "Oak Street", NameRev: 5, Boxes: []ident.BoxID{b.boxID()}, FormerNames: []string{"2 Mill Lane"}},
+		{ID: a.houseID(), Name: "1 Mill Lane", NameRev: 1, ActiveBoxIDs: []ident.BoxID{a.boxID()}},
+		{ID: b.houseID(), Name: "Oak Street", NameRev: 5, ActiveBoxIDs: []ident.BoxID{b.boxID()}, FormerNames: []string{"2 Mill Lane"}},
 	}
-	if d := cmp.Diff(houses, s.Houses()); d != "" {
+	if d := cmp.Diff(houses, s.ActiveHouses()); d != "" {
 		t.Error(d)
 	}
-	if h, ok := s.House(c.houseID()); !ok || h.Name != "3 Mill Lane" || h.Boxes != nil {
+	if h, ok := s.House(c.houseID()); !ok || h.Name != "3 Mill Lane" || h.ActiveBoxIDs != nil {
 		t.Errorf("the house that is gone: got %+v", h)
 	}
-	if !s.IsActive(a.boxID()) || s.IsActive(c.boxID()) || s.IsActive("") || len(s.Members()) != 2 || len(s.Boxes()) != 3 {
-		t.Errorf("got members %v", s.Members())
+	if !s.IsActive(a.boxID()) || s.IsActive(c.boxID()) || s.IsActive("") || len(s.ActiveBoxes()) != 2 || len(s.AllBoxes()) != 3 {
+		t.Errorf("got members %v", s.ActiveBoxes())
 	}
 	if key, ok := s.KeeperKey(b.accountID()); !ok || !key.Equal(b.keeperKey.Public()) {
 		t.Error("keeper's key is not known")
@@ -156,8 +156,8 @@ func TestState_NilIsEmptyChain(t *testing.T) {
 	_, box := s.Box("x")
 	_, house := s.House("x")
 	_, key := s.KeeperKey("x")
-	if s.Circle() != "" || s.Name() != "" || s.Len() != 0 || s.Head() != [32]byte{} || s.Boxes() != nil || s.Members() != nil ||
-		s.Houses() != nil || s.IsActive("x") || box || house || key || s.RemovalThreshold(RemoveBody{}) != 1 || s.CanSignRemoval(nil, "x") {
+	if s.Circle() != "" || s.Name() != "" || s.Len() != 0 || s.HeadHash() != [32]byte{} || s.AllBoxes() != nil || s.ActiveBoxes() != nil ||
+		s.ActiveHouses() != nil || s.IsActive("x") || box || house || key || s.RemovalThreshold(RemoveBody{}) != 1 || s.CanSignRemoval(nil, "x") {
 		t.Error("an empty chain knows something")
 	}
 	if s, err := Replay(nil); s != nil || err != nil {
@@ -199,14 +199,14 @@ func TestChain_GoldenHashes(t *testing.T) {
 	var got []string
 	for _, c := range levelOneChain(t) {
 		s = mustApply(t, s, c)
-		head := s.Head()
+		head := s.HeadHash()
 		got = append(got, fmt.Sprintf("%s %d %x", c.Kind, len(Encode(c)), head[:8]))
 	}
 	got = append(got, string(s.Circle()))
 	if d := cmp.Diff(strings.Split(strings.TrimSpace(goldenChain), "\n"), got); d != "" {
 		t.Error(d)
 	}
-	body := NewRetire(RetireBody{Circle: s.Circle(), Box: newTestMember(2).boxID(), Rev: 7, Time: 1}).Body
+	body := NewRetire(RetireBody{CircleID: s.Circle(), Box: newTestMember(2).boxID(), BoxRevision: 7, Time: 1}).Body
 	if d := cmp.Diff(goldenRetireBody, hex.EncodeToString(body)); d != "" {
 		t.Error(d)
 	}

@@ -11,12 +11,12 @@ import (
 // If Voluntary is set, the keepers of all these boxes sign. Otherwise the remaining keepers sign,
 // as many of them as are needed to declare a box lost.
 type SplitBody struct {
-	Circle ident.CircleID `cbor:"1,keyasint"`
-	// Boxes lists the boxes that leave the circle: at most MaxSplitBoxes, in ascending order.
+	CircleID ident.CircleID `cbor:"1,keyasint"`
+	// LeavingBoxes lists the boxes that leave the circle: at most MaxSplitBoxes, in ascending order.
 	// Unless Voluntary is set, the list may include a box that has been declared lost.
-	Boxes     []BoxRevision `cbor:"2,keyasint"`
-	Voluntary bool          `cbor:"3,keyasint,omitempty"`
-	Time      int64         `cbor:"4,keyasint"`
+	LeavingBoxes []BoxRevision `cbor:"2,keyasint"`
+	Voluntary    bool          `cbor:"3,keyasint,omitempty"`
+	Time         int64         `cbor:"4,keyasint"`
 }
 
 var _ changeBody = SplitBody{}
@@ -28,16 +28,16 @@ func NewSplit(b SplitBody, keys ...ident.Key) Change { return newChange(KindSpli
 func (c Change) SplitBody() (SplitBody, error) { return decodeBodyAs[SplitBody](c, KindSplit) }
 
 func (b SplitBody) validate() error {
-	return firstError(validateBoxList(b.Boxes, MaxSplitBoxes), validateCircleID(b.Circle), validateTime(b.Time))
+	return firstError(validateBoxList(b.LeavingBoxes, MaxSplitBoxes), validateCircleID(b.CircleID), validateTime(b.Time))
 }
 
 func (b SplitBody) requiredSigners(s *State) (r signaturePolicy, err error) {
-	if b.Circle != s.circle {
+	if b.CircleID != s.circleID {
 		return signaturePolicy{}, ErrWrongCircle
 	}
 	var leavingKeepers []ident.AccountID
 	remaining := s.numMembers()
-	for _, l := range b.Boxes {
+	for _, l := range b.LeavingBoxes {
 		box := s.boxes[l.Box]
 		if err := firstError(b.checkEligible(box), checkRevision(box, l.Rev)); err != nil {
 			return signaturePolicy{}, err
@@ -48,7 +48,7 @@ func (b SplitBody) requiredSigners(s *State) (r signaturePolicy, err error) {
 		if b.Voluntary && !r.allowsSigner(box.KeeperKey) {
 			r.requiredKeys = append(r.requiredKeys, box.KeeperKey)
 		}
-		leavingKeepers = append(leavingKeepers, box.Keeper)
+		leavingKeepers = append(leavingKeepers, box.KeeperID)
 	}
 	if remaining == 0 {
 		return signaturePolicy{}, ErrLastBox
@@ -73,7 +73,7 @@ func (b SplitBody) checkEligible(box Box) error {
 }
 
 func (b SplitBody) apply(s *State, n uint64) {
-	for _, l := range b.Boxes {
+	for _, l := range b.LeavingBoxes {
 		s.setStatus(l.Box, StatusSplitOff, s.boxes[l.Box].ReplacedBy, b.Time, n)
 		box := s.boxes[l.Box]
 		box.LeftVoluntarily = b.Voluntary

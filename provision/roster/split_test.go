@@ -9,11 +9,11 @@ import (
 // newSignedSplit returns a membership change that splits the boxes of the test members in leaving
 // off from the circle. The keepers of the test members in signers sign it.
 func newSignedSplit(s *State, voluntary bool, leaving []byte, signers ...byte) Change {
-	body := SplitBody{Circle: s.Circle(), Voluntary: voluntary, Time: 7_000}
+	body := SplitBody{CircleID: s.Circle(), Voluntary: voluntary, Time: 7_000}
 	for _, n := range leaving {
-		body.Boxes = append(body.Boxes, BoxRevision{newTestMember(n).boxID(), newTestMember(n).boxIn(s).Rev})
+		body.LeavingBoxes = append(body.LeavingBoxes, BoxRevision{newTestMember(n).boxID(), newTestMember(n).boxIn(s).StatusRevision})
 	}
-	slices.SortFunc(body.Boxes, func(a, b BoxRevision) int { return cmp.Compare(a.Box, b.Box) })
+	slices.SortFunc(body.LeavingBoxes, func(a, b BoxRevision) int { return cmp.Compare(a.Box, b.Box) })
 	c := NewSplit(body)
 	for _, n := range signers {
 		c = AddSignature(c, newTestMember(n).keeperKey)

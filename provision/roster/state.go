@@ -16,13 +16,13 @@ import (
 // State is the membership of a circle that results from applying a chain of signed changes. It is
 // immutable, so it can be shared. A nil *State represents the empty chain.
 type State struct {
-	circle        ident.CircleID
+	circleID      ident.CircleID
 	formerCircles []ident.CircleID // earlier IDs of the circle, one for each KindBreakaway change
 	name          string
 	era           uint64     // number of KindTakeover and KindBreakaway changes so far
 	headHashes    [][32]byte // headHashes[n] is the hash of the first n changes; headHashes[0] is zero
 	boxes         map[ident.BoxID]Box
-	houses        map[ident.HouseID]House // House.Boxes is not set in these values
+	houses        map[ident.HouseID]House // House.ActiveBoxIDs is not set in these values
 }
 
 // Box describes a current or former member of the circle.
@@ -30,16 +30,16 @@ type Box struct {
 	ID              ident.BoxID
 	Name            string
 	House           ident.HouseID
-	Keeper          ident.AccountID
+	KeeperID        ident.AccountID
 	KeeperKey       ed25519.PublicKey
 	IsUnclaimedGift bool        // a box prepared for a friend; until the friend takes over, Keeper is the giver
-	Inviter         ident.BoxID // empty for the box that created the circle
+	InviterBox      ident.BoxID // empty for the box that created the circle
 	AdmittedAt      int64       // latest admission, in Unix milliseconds by the joiner's clock
 	Status          Status
 	LeftVoluntarily bool        // the box left in a KindSplit change that its own keeper signed
 	Until           int64       // when the box left the circle, in Unix milliseconds; 0 while it is active
 	ReplacedBy      ident.BoxID // the box that replaced this one, if any
-	Rev             uint64      // position (from 1) of the change that last set Status or claimed the gift box
+	StatusRevision  uint64      // position (from 1) of the change that last set Status or claimed the gift box
 	NameRev         uint64      // number of the change that set Name
 	KeeperChangeRev uint64      // number of the last change of its keeper or keeper key since admission, or 0
 	FormerNames     []string    // most recent first; at most maxFormerNames
@@ -47,11 +47,11 @@ type Box struct {
 
 // House describes a house that has or had boxes in the circle.
 type House struct {
-	ID          ident.HouseID
-	Name        string
-	NameRev     uint64        // number of the change that set Name
-	Boxes       []ident.BoxID // the active boxes, in ascending order
-	FormerNames []string      // most recent first; at most maxFormerNames
+	ID           ident.HouseID
+	Name         string
+	NameRev      uint64        // number of the change that set Name
+	ActiveBoxIDs []ident.BoxID // the active boxes, in ascending order
+	FormerNames  []string      // most recent first; at most maxFormerNames
 }
 
 // maxFormerNames limits how many former names are recorded for a box or a house.
@@ -106,8 +106,8 @@ func (s *State) apply(c Change) error {
 		return err
 	}
 	encoded := Encode(c)
-	s.circle = cmp.Or(c.CreatedCircleID(), s.circle)
-	head := s.Head()
+	s.circleID = cmp.Or(c.CreatedCircleID(), s.circleID)
+	head := s.HeadHash()
 	s.headHashes = append(s.headHashes, sha256.Sum256(append(head[:], encoded...)))
 	b.apply(s, uint64(s.Len()))
 	return nil
@@ -143,7 +143,7 @@ func (s *State) Circle() ident.CircleID {
 	if s == nil {
 		return ""
 	}
-	return s.circle
+	return s.circleID
 }
 
 // Name returns the circle's display name.
@@ -162,14 +162,14 @@ func (s *State) Len() int {
 	return len(s.headHashes) - 1
 }
 
-// Head returns the hash of the whole chain of membership changes: head_n = SHA-256(head_{n-1} ‖
+// HeadHash returns the hash of the whole chain of membership changes: head_n = SHA-256(head_{n-1} ‖
 // change_n), where head_0 is zero.
-func (s *State) Head() [32]byte {
+func (s *State) HeadHash() [32]byte {
 	h, _ := s.HeadAt(s.Len())
 	return h
 }
 
-// HeadAt returns the value that [State.Head] had after the first n changes. It returns false if
+// HeadAt returns the value that [State.HeadHash] had after the first n changes. It returns false if
 // there are fewer than n changes.
 func (s *State) HeadAt(n int) ([32]byte, bool) {
 	if n < 0 || n > s.Len() {
@@ -209,23 +209,23 @@ func (s *State) activeBoxes() iter.Seq[Box] {
 	}
 }
 
-// Boxes returns all current and former members, sorted by ID.
-func (s *State) Boxes() []Box {
+// AllBoxes returns all current and former members, sorted by ID.
+func (s *State) AllBoxes() []Box {
 	if s == nil {
 		return nil
 	}
 	return sortedBoxes(maps.Values(s.boxes))
 }
 
-// Members returns the active boxes, sorted by ID.
-func (s *State) Members() []Box { return sortedBoxes(s.activeBoxes()) }
+// ActiveBoxes returns the active boxes, sorted by ID.
+func (s *State) ActiveBoxes() []Box { return sortedBoxes(s.activeBoxes()) }
 
 // LastLockoutRev returns the position, counting from 1, of the last membership change that declared
 // a box stolen or split it off from the circle. It returns 0 if there is none.
 func (s *State) LastLockoutRev() (rev uint64) {
-	for _, b := range s.Boxes() {
+	for _, b := range s.AllBoxes() {
 		if b.Status.IsLockedOut() {
-			rev = max(rev, b.Rev)
+			rev = max(rev, b.StatusRevision)
 		}
 	}
 	return rev
@@ -247,23 +247,23 @@ func (s *State) House(id ident.HouseID) (House, bool) {
 	h, ok := s.houses[id]
 	for b := range s.activeBoxes() {
 		if b.House == id {
-			h.Boxes = append(h.Boxes, b.ID)
+			h.ActiveBoxIDs = append(h.ActiveBoxIDs, b.ID)
 		}
 	}
-	slices.Sort(h.Boxes)
+	slices.Sort(h.ActiveBoxIDs)
 	return h, ok
 }
 
-// Houses returns the houses that have active boxes, sorted by ID.
-func (s *State) Houses() []House {
+// ActiveHouses returns the houses that have active boxes, sorted by ID.
+func (s *State) ActiveHouses() []House {
 	boxes := map[ident.HouseID][]ident.BoxID{}
-	for _, b := range s.Members() {
+	for _, b := range s.ActiveBoxes() {
 		boxes[b.House] = append(boxes[b.House], b.ID)
 	}
 	var houses []House
 	for _, id := range slices.Sorted(maps.Keys(boxes)) {
 		h := s.houses[id]
-		h.Boxes = boxes[id]
+		h.ActiveBoxIDs = boxes[id]
 		houses = append(houses, h)
 	}
 	return houses
@@ -281,7 +281,7 @@ func (s *State) KeeperKey(a ident.AccountID) (ed25519.PublicKey, bool) {
 func (s *State) keeperKeys() map[ident.AccountID]ed25519.PublicKey {
 	keys := map[ident.AccountID]ed25519.PublicKey{}
 	for b := range s.activeBoxes() {
-		keys[b.Keeper] = b.KeeperKey
+		keys[b.KeeperID] = b.KeeperKey
 	}
 	return keys
 }

@@ -17,10 +17,10 @@ import (
 // only one position in that chain. The chain cannot show whether the boxes were really lost. A box
 // that can reach most of the other boxes therefore ignores a takeover.
 type TakeoverBody struct {
-	Circle         ident.CircleID `cbor:"1,keyasint"`
-	Box            ident.BoxID    `cbor:"2,keyasint"` // the box that declares the others lost and continues the circle
+	CircleID       ident.CircleID `cbor:"1,keyasint"`
+	SurvivingBox   ident.BoxID    `cbor:"2,keyasint"` // the box that declares the others lost and continues the circle
 	NewEra         uint64         `cbor:"3,keyasint"` // the era number after this change; must be State.Era()+1
-	RosterHeadHash [32]byte       `cbor:"4,keyasint"` // the current State.Head()
+	RosterHeadHash [32]byte       `cbor:"4,keyasint"` // the current State.HeadHash()
 	LostBoxes      []BoxRevision  `cbor:"5,keyasint"` // in ascending order
 	Time           int64          `cbor:"6,keyasint"`
 	// SubstituteKeeper is another keeper, possibly of a lost box, who signs in place of the keeper
@@ -35,7 +35,7 @@ type TakeoverBody struct {
 // two (a split or a breakaway).
 type BoxRevision struct {
 	Box ident.BoxID `cbor:"1,keyasint"`
-	Rev uint64      `cbor:"2,keyasint"` // the box's current Box.Rev
+	Rev uint64      `cbor:"2,keyasint"` // the box's current Box.StatusRevision
 }
 
 var _ changeBody = TakeoverBody{}
@@ -61,7 +61,7 @@ func (s *State) Era() uint64 {
 }
 
 func (b TakeoverBody) validate() error {
-	return firstError(validateBoxList(b.LostBoxes, MaxBoxes), validateCircleID(b.Circle), validateBoxID(b.Box), validateTime(b.Time))
+	return firstError(validateBoxList(b.LostBoxes, MaxBoxes), validateCircleID(b.CircleID), validateBoxID(b.SurvivingBox), validateTime(b.Time))
 }
 
 func validateBoxList(boxes []BoxRevision, limit int) error {
@@ -80,37 +80,37 @@ func validateBoxList(boxes []BoxRevision, limit int) error {
 }
 
 func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
-	box := s.boxes[b.Box]
+	box := s.boxes[b.SurvivingBox]
 	switch {
-	case b.Circle != s.circle:
+	case b.CircleID != s.circleID:
 		return signaturePolicy{}, ErrWrongCircle
-	case b.RosterHeadHash != s.Head(), b.NewEra != s.era+1:
+	case b.RosterHeadHash != s.HeadHash(), b.NewEra != s.era+1:
 		return signaturePolicy{}, ErrStaleRevision
 	case box.Status != StatusActive:
 		return signaturePolicy{}, ErrNotActive
 	}
 	for _, l := range b.LostBoxes {
-		if l.Box == b.Box {
+		if l.Box == b.SurvivingBox {
 			return signaturePolicy{}, fmt.Errorf("%w: a box declares itself lost", ErrMalformed)
 		}
 		if err := s.checkCanLeave(l.Box, l.Rev, ""); err != nil {
 			return signaturePolicy{}, err
 		}
 	}
-	keeper, isKeeper := s.KeeperKey(cmp.Or(b.SubstituteKeeper, box.Keeper))
-	if !isKeeper || b.SubstituteKeeper == box.Keeper {
+	keeper, isKeeper := s.KeeperKey(cmp.Or(b.SubstituteKeeper, box.KeeperID))
+	if !isKeeper || b.SubstituteKeeper == box.KeeperID {
 		return signaturePolicy{}, ErrKeeperMismatch
 	}
-	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.Box.PublicKey(), keeper}, minEligibleSignatures: 2, isDeparture: true}, nil
+	return signaturePolicy{eligibleKeys: []ed25519.PublicKey{b.SurvivingBox.PublicKey(), keeper}, minEligibleSignatures: 2, isDeparture: true}, nil
 }
 
-// Level returns the minimum format level (the version of the data formats) that a program must
+// RequiredFormatLevel returns the minimum format level (the version of the data formats) that a program must
 // support in order to handle c as this program does.
-func (c Change) Level() uint64 {
+func (c Change) RequiredFormatLevel() uint64 {
 	if b, err := c.TakeoverBody(); err == nil && b.SubstituteKeeper != "" {
 		return 2
 	}
-	return c.Kind.Level()
+	return c.Kind.RequiredFormatLevel()
 }
 
 func (b TakeoverBody) apply(s *State, n uint64) {

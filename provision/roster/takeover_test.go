@@ -11,9 +11,9 @@ import (
 // takeoverBody returns the body of a takeover, a membership change with which p's box declares the
 // boxes in lost to be lost and continues the circle without them.
 func (p testMember) takeoverBody(s *State, lost ...testMember) TakeoverBody {
-	b := TakeoverBody{Circle: s.Circle(), Box: p.boxID(), NewEra: s.Era() + 1, RosterHeadHash: s.Head(), Time: 9}
+	b := TakeoverBody{CircleID: s.Circle(), SurvivingBox: p.boxID(), NewEra: s.Era() + 1, RosterHeadHash: s.HeadHash(), Time: 9}
 	for _, o := range lost {
-		b.LostBoxes = append(b.LostBoxes, BoxRevision{o.boxID(), o.boxIn(s).Rev})
+		b.LostBoxes = append(b.LostBoxes, BoxRevision{o.boxID(), o.boxIn(s).StatusRevision})
 	}
 	slices.SortFunc(b.LostBoxes, func(x, y BoxRevision) int { return strings.Compare(string(x.Box), string(y.Box)) })
 	return b
@@ -23,9 +23,9 @@ func TestTakeover_RemovesLostBoxes(t *testing.T) {
 	a, b, c := newTestMember(1), newTestMember(2), newTestMember(3)
 	s := mustApply(t, newTestCircle(t, 3), NewTakeover(a.takeoverBody(newTestCircle(t, 3), b, c), a.boxKey, a.keeperKey))
 	if s.Era() != 1 || !s.IsActive(a.boxID()) || s.IsActive(b.boxID()) || s.IsActive(c.boxID()) {
-		t.Errorf("era %d, members %v", s.Era(), s.Members())
+		t.Errorf("era %d, members %v", s.Era(), s.ActiveBoxes())
 	}
-	if got := b.boxIn(s); got.Status != StatusLost || got.Until != 9 || got.Rev != uint64(s.Len()) {
+	if got := b.boxIn(s); got.Status != StatusLost || got.Until != 9 || got.StatusRevision != uint64(s.Len()) {
 		t.Errorf("the lost box: %+v", got)
 	}
 	back := mustApply(t, s, newSignedAdmit(s, b, a))
@@ -62,7 +62,7 @@ func TestTakeover_RejectsInvalidChanges(t *testing.T) {
 		"of a stranger":           {s, NewTakeover(a.takeoverBody(s, newTestMember(9)), a.boxKey, a.keeperKey), ErrUnknownBoxOrHouse},
 		"of no box":               {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes[0].Box = "x" }), ErrMalformed},
 		"of an earlier standing":  {s, editedTakeover(func(b *TakeoverBody) { b.LostBoxes[0].Rev++ }), ErrStaleRevision},
-		"of another circle":       {s, editedTakeover(func(b *TakeoverBody) { b.Circle = ident.CircleID(strings.Repeat("0", 32)) }), ErrWrongCircle},
+		"of another circle":       {s, editedTakeover(func(b *TakeoverBody) { b.CircleID = ident.CircleID(strings.Repeat("0", 32)) }), ErrWrongCircle},
 		"two eras at once":        {s, editedTakeover(func(b *TakeoverBody) { b.NewEra = 2 }), ErrStaleRevision},
 		"elsewhere in the chain":  {later, NewTakeover(a.takeoverBody(s, b), a.boxKey, a.keeperKey), ErrStaleRevision},
 		"a time out of all minds": {s, editedTakeover(func(b *TakeoverBody) { b.Time = -1 }), ErrMalformed},

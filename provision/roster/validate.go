@@ -77,19 +77,19 @@ func (c Change) decodeAndValidate() (changeBody, error) {
 func (b CreateCircleBody) validate() error {
 	return firstError(
 		ValidateName(b.CircleName), ValidateName(b.BoxName), ValidateName(b.HouseName),
-		validateBoxID(b.Box), validateHouseID(b.House), validateKeeper(b.Box, b.Keeper, b.KeeperKey), validateTime(b.Time),
+		validateBoxID(b.Box), validateHouseID(b.HouseID), validateKeeper(b.Box, b.KeeperID, b.KeeperKey), validateTime(b.Time),
 	)
 }
 
 func (b AdmitBody) validate() error {
 	err := firstError(
-		validateCircleID(b.Circle), validateBoxID(b.Inviter), validateBoxID(b.Box), ValidateName(b.BoxName),
-		validateHouseID(b.House), validateKeeper(b.Box, b.Keeper, b.KeeperKey), validateTime(b.Time),
+		validateCircleID(b.Circle), validateBoxID(b.InviterBox), validateBoxID(b.Box), ValidateName(b.BoxName),
+		validateHouseID(b.House), validateKeeper(b.Box, b.KeeperID, b.KeeperKey), validateTime(b.Time),
 	)
 	if err == nil && b.HouseName != "" {
 		err = ValidateName(b.HouseName)
 	}
-	if err == nil && b.Box == b.Inviter {
+	if err == nil && b.Box == b.InviterBox {
 		err = fmt.Errorf("%w: a box invites itself", ErrMalformed)
 	}
 	return err
@@ -111,15 +111,15 @@ func (b RenameBody) validate() error {
 }
 
 func (b ClaimGiftBody) validate() error {
-	return firstError(validateCircleID(b.Circle), validateBoxID(b.Box), validateKeeper(b.Box, b.Keeper, b.KeeperKey), validateTime(b.Time))
+	return firstError(validateCircleID(b.CircleID), validateBoxID(b.Box), validateKeeper(b.Box, b.NewKeeperID, b.KeeperKey), validateTime(b.Time))
 }
 
 func (b RetireBody) validate() error {
-	return validateDeparture(b.Circle, b.Box, b.Replacement, b.Time)
+	return validateDeparture(b.CircleID, b.Box, b.ReplacementBox, b.Time)
 }
 
 func (b boxRemoval) validate() error {
-	return validateDeparture(b.Circle, b.Box, b.Replacement, b.Time)
+	return validateDeparture(b.CircleID, b.Box, b.ReplacementBox, b.Time)
 }
 
 func validateDeparture(c ident.CircleID, box, replacement ident.BoxID, time int64) error {

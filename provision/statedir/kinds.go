@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// Kind describes one kind of file in the state directory.
-type Kind struct {
-	Name        string // the name used in the table in raftnode/DESIGN.md
-	Pattern     string // path.Match pattern for the path relative to the state directory
-	Description string
-	Scope       Scope
-	Backup      BackupPolicy
-	Transient   bool // losing the file loses no data, and startup does not need it
+// FileKind describes one kind of file in the state directory.
+type FileKind struct {
+	Name         string // the name used in the table in raftnode/DESIGN.md
+	PathPattern  string // path.Match pattern for the path relative to the state directory
+	Description  string
+	ResetScope   ResetScope
+	BackupPolicy BackupPolicy
+	Transient    bool // losing the file loses no data, and startup does not need it
 }
 
-// Scope says whether a file belongs to the circle or to the machine, and thus whether it survives a
+// ResetScope says whether a file belongs to the circle or to the machine, and thus whether it survives a
 // reset of the box.
-type Scope int
+type ResetScope int
 
 // The scopes of a file.
 const (
-	ScopeCircle  Scope = iota // comes from the circle or the keeper; deleted when the box is reset
-	ScopeMachine              // survives a reset of the box
+	ScopeCircle  ResetScope = iota // comes from the circle or the keeper; deleted when the box is reset
+	ScopeMachine                   // survives a reset of the box
 )
 
 // BackupPolicy says whether package atomicfile keeps a backup copy of a file in the state
@@ -38,92 +38,92 @@ const (
 	BackedUpRemovable              // may legitimately be missing at any time
 )
 
-// Kinds returns all kinds of files that a state directory can contain.
-func Kinds() []Kind {
+// FileKinds returns all kinds of files that a state directory can contain.
+func FileKinds() []FileKind {
 	const (
 		shard       = ShardsDir + "/*"
 		state       = shard + SuffixDB
 		quarantined = SuffixQuarantined + "*"
 		hashes      = ChunksDir + "/[0-9a-f][0-9a-f]"
 	)
-	return []Kind{
-		{Name: "key", Pattern: KeyFile, Description: "the box's key: PKCS #8 in PEM, as openssl reads it"},
-		{Name: "spare key", Pattern: BackupKeyFile, Description: "the same once more"},
-		{Name: "key aside", Pattern: KeyFile + quarantined, Description: "a key file that did not hold the box's key"},
-		{Name: "plate", Pattern: SignedBoxInfoFile, Description: "the box's names and friends, signed, for when the directory cannot be read"},
-		{Name: "former", Pattern: PreResetDirPrefix + "*", Description: "a folder with all that the box had when it was stuck and began anew"},
+	return []FileKind{
+		{Name: "key", PathPattern: KeyFile, Description: "the box's key: PKCS #8 in PEM, as openssl reads it"},
+		{Name: "spare key", PathPattern: BackupKeyFile, Description: "the same once more"},
+		{Name: "key aside", PathPattern: KeyFile + quarantined, Description: "a key file that did not hold the box's key"},
+		{Name: "plate", PathPattern: SignedBoxInfoFile, Description: "the box's names and friends, signed, for when the directory cannot be read"},
+		{Name: "former", PathPattern: PreResetDirPrefix + "*", Description: "a folder with all that the box had when it was stuck and began anew"},
 
-		{Name: "log", Pattern: RaftLogDir + "/*" + SuffixLogSegment, Description: "a segment of the raft log of all replicas"},
-		{Name: "log aside", Pattern: RaftLogDir + quarantined + "/*" + SuffixLogSegment, Description: "a segment of a log that was found damaged"},
+		{Name: "log", PathPattern: RaftLogDir + "/*" + SuffixLogSegment, Description: "a segment of the raft log of all replicas"},
+		{Name: "log aside", PathPattern: RaftLogDir + quarantined + "/*" + SuffixLogSegment, Description: "a segment of a log that was found damaged"},
 
-		{Name: "state", Pattern: state, Description: "a replica's catalog or directory"},
-		{Name: "state aside", Pattern: state + quarantined, Description: "a state that was found damaged"},
-		{Name: "branch", Pattern: shard + SuffixBranch, Description: "a state that gave way, until what it has is home"},
-		{Name: "branch aside", Pattern: shard + SuffixBranch + quarantined, Description: "a branch that was found damaged"},
+		{Name: "state", PathPattern: state, Description: "a replica's catalog or directory"},
+		{Name: "state aside", PathPattern: state + quarantined, Description: "a state that was found damaged"},
+		{Name: "branch", PathPattern: shard + SuffixBranch, Description: "a state that gave way, until what it has is home"},
+		{Name: "branch aside", PathPattern: shard + SuffixBranch + quarantined, Description: "a branch that was found damaged"},
 
-		{Name: "counts", Pattern: ShardsDir + "/" + WatermarksFile, Description: "where the logs of the other boxes were known to end", Backup: BackedUpRemovable},
-		{Name: "used", Pattern: shard + SuffixUsedReplicaID, Description: "the highest replica number that the box gave up", Backup: BackedUpRemovable},
-		{Name: "numberless", Pattern: ShardsDir + "/" + ReplicaIDsLostFile, Description: "says that the box has lost its notes of used numbers"},
-		{Name: "second", Pattern: state + SuffixStateBackup, Description: "the second copy of a state, a little behind it"},
-		{Name: "loss", Pattern: shard + SuffixLossReport, Description: "what was lost with a state that was restored in part"},
-		{Name: "lost", Pattern: state + SuffixLogLost, Description: "says that a replica's votes are lost"},
-		{Name: "reset", Pattern: state + SuffixLogReset, Description: "the index at which a replica's log is about to begin anew"},
-		{Name: "era", Pattern: shard + SuffixPendingEraIntent, Description: "an era that is about to begin", Backup: BackedUpRemovable},
-		{Name: "way", Pattern: ShardsDir + "/" + PendingMergeFile, Description: "says that the box is giving way to another branch", Backup: BackedUpRemovable},
-		{Name: "ended", Pattern: shard + SuffixSpaceEnded, Description: "since when a space is known to be ended", Backup: BackedUpRemovable},
+		{Name: "counts", PathPattern: ShardsDir + "/" + WatermarksFile, Description: "where the logs of the other boxes were known to end", BackupPolicy: BackedUpRemovable},
+		{Name: "used", PathPattern: shard + SuffixUsedReplicaID, Description: "the highest replica number that the box gave up", BackupPolicy: BackedUpRemovable},
+		{Name: "numberless", PathPattern: ShardsDir + "/" + ReplicaIDsLostFile, Description: "says that the box has lost its notes of used numbers"},
+		{Name: "second", PathPattern: state + SuffixStateBackup, Description: "the second copy of a state, a little behind it"},
+		{Name: "loss", PathPattern: shard + SuffixLossReport, Description: "what was lost with a state that was restored in part"},
+		{Name: "lost", PathPattern: state + SuffixLogLost, Description: "says that a replica's votes are lost"},
+		{Name: "reset", PathPattern: state + SuffixLogReset, Description: "the index at which a replica's log is about to begin anew"},
+		{Name: "era", PathPattern: shard + SuffixPendingEraIntent, Description: "an era that is about to begin", BackupPolicy: BackedUpRemovable},
+		{Name: "way", PathPattern: ShardsDir + "/" + PendingMergeFile, Description: "says that the box is giving way to another branch", BackupPolicy: BackedUpRemovable},
+		{Name: "ended", PathPattern: shard + SuffixSpaceEnded, Description: "since when a space is known to be ended", BackupPolicy: BackedUpRemovable},
 
-		{Name: "snapshot", Pattern: state + SuffixSnapshot + "*", Description: "a state for another box to fetch", Transient: true},
-		{Name: "received", Pattern: state + SuffixReceivedSnapshot + "*", Description: "a snapshot that is being fetched", Transient: true},
-		{Name: "rebuilt", Pattern: state + SuffixRebuiltState, Description: "a state that is being fetched to heal with", Transient: true},
-		{Name: "theirs", Pattern: shard + SuffixPeerState, Description: "another box's state, to compare with or to go on from"},
-		{Name: "mine", Pattern: shard + SuffixPeerState + SuffixPartialBranch, Description: "a branch that is being written", Transient: true},
+		{Name: "snapshot", PathPattern: state + SuffixSnapshot + "*", Description: "a state for another box to fetch", Transient: true},
+		{Name: "received", PathPattern: state + SuffixReceivedSnapshot + "*", Description: "a snapshot that is being fetched", Transient: true},
+		{Name: "rebuilt", PathPattern: state + SuffixRebuiltState, Description: "a state that is being fetched to heal with", Transient: true},
+		{Name: "theirs", PathPattern: shard + SuffixPeerState, Description: "another box's state, to compare with or to go on from"},
+		{Name: "mine", PathPattern: shard + SuffixPeerState + SuffixPartialBranch, Description: "a branch that is being written", Transient: true},
 
-		{Name: "journal", Pattern: JournalsDir + "/*" + SuffixDB, Description: "the writes to a space that are not decided yet"},
-		{Name: "journal copy", Pattern: shard + SuffixJournal, Description: "the same bytes as a journal"},
-		{Name: "third journal", Pattern: ChunksDir + "/*" + SuffixJournal, Description: "those bytes once more, for which no answer waits"},
-		{Name: "journal aside", Pattern: JournalsDir + "/*" + SuffixDB + quarantined, Description: "a journal that was found damaged"},
+		{Name: "journal", PathPattern: JournalsDir + "/*" + SuffixDB, Description: "the writes to a space that are not decided yet"},
+		{Name: "journal copy", PathPattern: shard + SuffixJournal, Description: "the same bytes as a journal"},
+		{Name: "third journal", PathPattern: ChunksDir + "/*" + SuffixJournal, Description: "those bytes once more, for which no answer waits"},
+		{Name: "journal aside", PathPattern: JournalsDir + "/*" + SuffixDB + quarantined, Description: "a journal that was found damaged"},
 
-		{Name: "chunk", Pattern: hashes + "/*", Description: "bytes of files, named by their hash"},
-		{Name: "chunk aside", Pattern: ChunksDir + "/" + CorruptChunksDir + "/*", Description: "a chunk that was found damaged"},
-		{Name: "leases", Pattern: ChunksDir + "/" + LeasesFile, Description: "the chunks that are kept for writes under way"},
-		{Name: "condemned", Pattern: ChunksDir + "/" + UnreferencedChunksFile, Description: "since when nothing names a chunk"},
-		{Name: "running", Pattern: UptimeFile, Description: "for how long the box has run in all", Backup: BackedUpPermanent},
-		{Name: "scrub", Pattern: ScrubProgressFile, Description: "how far the scrub is, and what it found", Backup: BackedUpPermanent},
+		{Name: "chunk", PathPattern: hashes + "/*", Description: "bytes of files, named by their hash"},
+		{Name: "chunk aside", PathPattern: ChunksDir + "/" + CorruptChunksDir + "/*", Description: "a chunk that was found damaged"},
+		{Name: "leases", PathPattern: ChunksDir + "/" + LeasesFile, Description: "the chunks that are kept for writes under way"},
+		{Name: "condemned", PathPattern: ChunksDir + "/" + UnreferencedChunksFile, Description: "since when nothing names a chunk"},
+		{Name: "running", PathPattern: UptimeFile, Description: "for how long the box has run in all", BackupPolicy: BackedUpPermanent},
+		{Name: "scrub", PathPattern: ScrubProgressFile, Description: "how far the scrub is, and what it found", BackupPolicy: BackedUpPermanent},
 
-		{Name: "names", Pattern: shard + SuffixNameIndex, Description: "the names in a large space as they once were, for searches", Transient: true},
-		{Name: "facts", Pattern: ThumbnailsDir + "/*" + SuffixPhotoMetadata, Description: "when each photo of a space was taken, and where its print is"},
-		{Name: "prints", Pattern: ThumbnailsDir + "/*" + SuffixThumbnails, Description: "a small picture of each photo of a space"},
+		{Name: "names", PathPattern: shard + SuffixNameIndex, Description: "the names in a large space as they once were, for searches", Transient: true},
+		{Name: "facts", PathPattern: ThumbnailsDir + "/*" + SuffixPhotoMetadata, Description: "when each photo of a space was taken, and where its print is"},
+		{Name: "prints", PathPattern: ThumbnailsDir + "/*" + SuffixThumbnails, Description: "a small picture of each photo of a space"},
 
-		{Name: "members", Pattern: MembersFile, Description: "who the members were, for when the directory cannot be read", Backup: BackedUpPermanent},
-		{Name: "addresses", Pattern: PeerAddressesFile, Description: "where the other boxes were reached", Backup: BackedUpPermanent},
-		{Name: "tickets", Pattern: TicketsFile, Description: "the secrets of the invites that this box made", Backup: BackedUpPermanent},
-		{Name: "last run", Pattern: LastRunTimeFile, Description: "when the box last ran, by which it notices a restore", Backup: BackedUpRemovable},
-		{Name: "marker", Pattern: RestoreMarkerFile, Description: "a file whose ctime shows whether the directory was copied", Transient: true},
-		{Name: "copies", Pattern: HouseLastSyncTimesFile, Description: "when each house had everything last", Backup: BackedUpPermanent},
-		{Name: "logouts", Pattern: RevokedSessionsFile, Description: "the sessions that were ended at this box; the directory has them, too", Backup: BackedUpPermanent},
-		{Name: "logins", Pattern: LoginAddressHashesFile, Description: "hashes of the addresses at which people logged in", Backup: BackedUpPermanent},
-		{Name: "pick", Pattern: BranchChoiceFile, Description: "with which branch of the circle the keeper goes on", Backup: BackedUpPermanent},
-		{Name: "drill", Pattern: DrillReportFile, Description: "the report of the last fire drill", Backup: BackedUpPermanent},
-		{Name: "relays", Pattern: RentedRelaysFile, Description: "the rented relays that the keeper named, a line for each", Backup: BackedUpPermanent},
-		{Name: "strangers", Pattern: PublicDHTSwitchFile, Description: "whether strangers may help the boxes to find each other", Backup: BackedUpPermanent},
-		{Name: "visitors", Pattern: ServeVisitorsSwitchFile, Description: "whether this box serves visitors, or only passes them on", Backup: BackedUpPermanent},
-		{Name: "imports", Pattern: PhotoImportJobsFile, Description: "the imports of photos that this box is doing, and how the last ones ended", Backup: BackedUpRemovable},
-		{Name: "told", Pattern: ReportedAlertsFile, Description: "the faults of which this box has told its keeper by itself", Backup: BackedUpRemovable},
-		{Name: "ended links", Pattern: RevokedLinksFile, Description: "the links that were ended at this box, until the circle has heard of it", Backup: BackedUpRemovable},
-		{Name: "torch", Pattern: InheritanceWaitFile, Description: "for how long inheritances have waited, and signs of life that the circle has yet to hear", Backup: BackedUpRemovable},
-		{Name: "sent", Pattern: VisitorTrafficFile, Description: "how many bytes visitors got of this box lately", Backup: BackedUpRemovable},
-		{Name: "wish", Pattern: RequestedDomainFile, Description: "a free name that this box has asked for", Backup: BackedUpRemovable},
+		{Name: "members", PathPattern: MembersFile, Description: "who the members were, for when the directory cannot be read", BackupPolicy: BackedUpPermanent},
+		{Name: "addresses", PathPattern: PeerAddressesFile, Description: "where the other boxes were reached", BackupPolicy: BackedUpPermanent},
+		{Name: "tickets", PathPattern: TicketsFile, Description: "the secrets of the invites that this box made", BackupPolicy: BackedUpPermanent},
+		{Name: "last run", PathPattern: LastRunTimeFile, Description: "when the box last ran, by which it notices a restore", BackupPolicy: BackedUpRemovable},
+		{Name: "marker", PathPattern: RestoreMarkerFile, Description: "a file whose ctime shows whether the directory was copied", Transient: true},
+		{Name: "copies", PathPattern: HouseLastSyncTimesFile, Description: "when each house had everything last", BackupPolicy: BackedUpPermanent},
+		{Name: "logouts", PathPattern: RevokedSessionsFile, Description: "the sessions that were ended at this box; the directory has them, too", BackupPolicy: BackedUpPermanent},
+		{Name: "logins", PathPattern: LoginAddressHashesFile, Description: "hashes of the addresses at which people logged in", BackupPolicy: BackedUpPermanent},
+		{Name: "pick", PathPattern: BranchChoiceFile, Description: "with which branch of the circle the keeper goes on", BackupPolicy: BackedUpPermanent},
+		{Name: "drill", PathPattern: DrillReportFile, Description: "the report of the last fire drill", BackupPolicy: BackedUpPermanent},
+		{Name: "relays", PathPattern: RentedRelaysFile, Description: "the rented relays that the keeper named, a line for each", BackupPolicy: BackedUpPermanent},
+		{Name: "strangers", PathPattern: PublicDHTSwitchFile, Description: "whether strangers may help the boxes to find each other", BackupPolicy: BackedUpPermanent},
+		{Name: "visitors", PathPattern: ServeVisitorsSwitchFile, Description: "whether this box serves visitors, or only passes them on", BackupPolicy: BackedUpPermanent},
+		{Name: "imports", PathPattern: PhotoImportJobsFile, Description: "the imports of photos that this box is doing, and how the last ones ended", BackupPolicy: BackedUpRemovable},
+		{Name: "told", PathPattern: ReportedAlertsFile, Description: "the faults of which this box has told its keeper by itself", BackupPolicy: BackedUpRemovable},
+		{Name: "ended links", PathPattern: RevokedLinksFile, Description: "the links that were ended at this box, until the circle has heard of it", BackupPolicy: BackedUpRemovable},
+		{Name: "torch", PathPattern: InheritanceWaitFile, Description: "for how long inheritances have waited, and signs of life that the circle has yet to hear", BackupPolicy: BackedUpRemovable},
+		{Name: "sent", PathPattern: VisitorTrafficFile, Description: "how many bytes visitors got of this box lately", BackupPolicy: BackedUpRemovable},
+		{Name: "wish", PathPattern: RequestedDomainFile, Description: "a free name that this box has asked for", BackupPolicy: BackedUpRemovable},
 
-		{Name: "seed", Pattern: BootConfigFile, Description: "the settings of the card", Scope: ScopeMachine, Backup: BackedUpPermanent},
-		{Name: "anew", Pattern: PendingResetFile, Description: "says that the box begins anew, until nothing of its circle is left", Scope: ScopeMachine},
-		{Name: "installed", Pattern: InstalledUpdateFile, Description: "what an update installed, over the restart", Scope: ScopeMachine, Backup: BackedUpRemovable},
-		{Name: "release", Pattern: UpdatesDir + "/" + LastUpdateFile, Description: "the last update file, for friends", Scope: ScopeMachine},
-		{Name: "offer", Pattern: UpdatesDir + "/" + LastUpdateInfoFile, Description: "which release that is", Scope: ScopeMachine, Backup: BackedUpPermanent},
-		{Name: "update notes", Pattern: UpdatesDir + "/" + UpdateHistoryFile, Description: "which updates were put off, or did not do well", Scope: ScopeMachine, Backup: BackedUpPermanent},
-		{Name: "arriving", Pattern: UpdatesDir + "/" + IncomingUpdatePrefix + "*", Description: "an update file that is coming in", Scope: ScopeMachine, Transient: true},
-		{Name: "crash", Pattern: CrashReportFile, Description: "why the program died soon after its start", Scope: ScopeMachine, Transient: true},
-		{Name: "lock", Pattern: LockFile, Description: "held by the one program that runs on the directory", Scope: ScopeMachine, Transient: true},
-		{Name: "socket", Pattern: ControlSocket, Description: "where commands reach the program", Scope: ScopeMachine, Transient: true},
+		{Name: "seed", PathPattern: BootConfigFile, Description: "the settings of the card", ResetScope: ScopeMachine, BackupPolicy: BackedUpPermanent},
+		{Name: "anew", PathPattern: PendingResetFile, Description: "says that the box begins anew, until nothing of its circle is left", ResetScope: ScopeMachine},
+		{Name: "installed", PathPattern: InstalledUpdateFile, Description: "what an update installed, over the restart", ResetScope: ScopeMachine, BackupPolicy: BackedUpRemovable},
+		{Name: "release", PathPattern: UpdatesDir + "/" + LastUpdateFile, Description: "the last update file, for friends", ResetScope: ScopeMachine},
+		{Name: "offer", PathPattern: UpdatesDir + "/" + LastUpdateInfoFile, Description: "which release that is", ResetScope: ScopeMachine, BackupPolicy: BackedUpPermanent},
+		{Name: "update notes", PathPattern: UpdatesDir + "/" + UpdateHistoryFile, Description: "which updates were put off, or did not do well", ResetScope: ScopeMachine, BackupPolicy: BackedUpPermanent},
+		{Name: "arriving", PathPattern: UpdatesDir + "/" + IncomingUpdatePrefix + "*", Description: "an update file that is coming in", ResetScope: ScopeMachine, Transient: true},
+		{Name: "crash", PathPattern: CrashReportFile, Description: "why the program died soon after its start", ResetScope: ScopeMachine, Transient: true},
+		{Name: "lock", PathPattern: LockFile, Description: "held by the one program that runs on the directory", ResetScope: ScopeMachine, Transient: true},
+		{Name: "socket", PathPattern: ControlSocket, Description: "where commands reach the program", ResetScope: ScopeMachine, Transient: true},
 
 		backupKind(ScopeCircle),
 	}
@@ -132,37 +132,37 @@ func Kinds() []Kind {
 // backupKind returns the Kind of a ".new" file, which is either the backup copy or a temporary
 // version of the file without that suffix. The parameter l is the scope of that other file, which
 // the ".new" file shares.
-func backupKind(l Scope) Kind {
-	return Kind{Name: "spare", Pattern: "*" + SuffixNew, Description: "the checked copy of a note, or a file that gets its name when it is whole", Scope: l, Transient: true}
+func backupKind(l ResetScope) FileKind {
+	return FileKind{Name: "spare", PathPattern: "*" + SuffixNew, Description: "the checked copy of a note, or a file that gets its name when it is whole", ResetScope: l, Transient: true}
 }
 
 // KindOf returns the kind of a file, given its slash-separated path relative to the state
 // directory.
-func KindOf(file string) (k Kind, known bool) {
+func KindOf(file string) (k FileKind, known bool) {
 	if strings.HasPrefix(file, PreResetDirPrefix) {
 		file, _, _ = strings.Cut(file, "/")
 	}
 	if original, ok := strings.CutSuffix(file, SuffixNew); ok {
 		if k, known = KindOf(original); known {
-			k = backupKind(k.Scope)
+			k = backupKind(k.ResetScope)
 		}
 		return k, known
 	}
-	for _, k := range Kinds() {
-		if ok, _ := path.Match(k.Pattern, file); ok { // all patterns are well-formed
+	for _, k := range FileKinds() {
+		if ok, _ := path.Match(k.PathPattern, file); ok { // all patterns are well-formed
 			return k, true
 		}
 	}
-	return Kind{}, false
+	return FileKind{}, false
 }
 
 // TopLevelPatterns returns path.Match patterns for the top-level files and directories of the state
 // directory that have scope l. No directory contains both files that survive a reset of the box and
 // files that do not.
-func (l Scope) TopLevelPatterns() []string {
+func (l ResetScope) TopLevelPatterns() []string {
 	var patterns []string
-	for _, k := range Kinds() {
-		if top, _, _ := strings.Cut(k.Pattern, "/"); k.Scope == l && k != backupKind(l) && !slices.Contains(patterns, top) {
+	for _, k := range FileKinds() {
+		if top, _, _ := strings.Cut(k.PathPattern, "/"); k.ResetScope == l && k != backupKind(l) && !slices.Contains(patterns, top) {
 			patterns = append(patterns, top)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 func TestKinds_NoPatternShadowsAnother(t *testing.T) {
 	names := map[string]bool{}
-	for _, want := range statedir.Kinds() {
-		file := strings.NewReplacer("*.new", "members.new", "*", "17", "[0-9a-f]", "c").Replace(want.Pattern)
+	for _, want := range statedir.FileKinds() {
+		file := strings.NewReplacer("*.new", "members.new", "*", "17", "[0-9a-f]", "c").Replace(want.PathPattern)
 		if got, _ := statedir.KindOf(file); got != want || names[want.Name] {
 			t.Errorf("%s is a %q; want it to be of the only kind called %q", file, got.Name, want.Name)
 		}

@@ -1,7 +1,7 @@
 // Package statedir defines the name of every file in a box's state directory, and locks the
 // directory for one process.
 //
-// All other code takes its file names from this package, and [Kinds] lists the resulting paths.
+// All other code takes its file names from this package, and [FileKinds] lists the resulting paths.
 // raftnode/DESIGN.md describes what happens to a box when a file of each kind is corrupt.
 //
 // A shard is one Raft group with its data, and a replica is a box's copy of a shard. A chunk is a
@@ -9,7 +9,7 @@
 // replica state whose history was not continued.
 package statedir
 
-// Files at the top level of the state directory. [Kinds] describes each of them.
+// Files at the top level of the state directory. [FileKinds] describes each of them.
 const (
 	KeyFile                 = "box.key"
 	BackupKeyFile           = "spare.key"

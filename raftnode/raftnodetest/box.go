@@ -20,15 +20,15 @@ import (
 
 // Box is one simulated box. The value stays valid when the box crashes and restarts.
 type Box struct {
-	Name, House string
-	Key         ident.Key
-	KeeperKey   ident.Key
-	Account     ident.AccountID
-	dir         string
-	Node        *raftnode.Node // nil while the box is down
-	Chunks      *chunk.Store
-	RaftLog     *raftlog.Log
-	Disk        *Disk
+	Name, HouseName string
+	Key             ident.Key
+	KeeperKey       ident.Key
+	Account         ident.AccountID
+	dir             string
+	Node            *raftnode.Node // nil while the box is down
+	ChunkStore      *chunk.Store
+	RaftLog         *raftlog.Log
+	Disk            *Disk
 
 	// BeforeOpen, if not nil, is called before the Node is opened. If it returns an error,
 	// [Box.Start] fails with that error.
@@ -39,7 +39,7 @@ type Box struct {
 	runGeneration      atomic.Uint64 // incremented at each start and each stop
 	isExitErrorAllowed atomic.Bool
 	exitErr            atomic.Pointer[error]
-	exited             chan struct{} // closed when the Node exits
+	exitedChan         chan struct{} // closed when the Node exits
 	clockOffset        atomic.Int64  // error of the wall clock, in seconds
 	maxChunkBytes      atomic.Int64  // maximum bytes of chunks, or 0; see SetFreeSpace
 	shutdownFunc       func()
@@ -90,8 +90,8 @@ func (b *Box) Start() error {
 	}
 	stopLog := b.runLog(log)
 	cfg := raftnode.Config{
-		Box: b.Key.BoxID(), Dir: b.dir, RaftLog: log, Chunks: chunks, Net: b.circle.Network.Join(b.Key.BoxID()),
-		Logger: logger, SecondVoterDelay: b.circle.cfg.SecondVoterDelay, FallbackPeers: b.circle.boxIDs(), FS: b.fileSystem(),
+		Box: b.Key.BoxID(), Dir: b.dir, RaftLog: log, ChunkStore: chunks, Net: b.circle.Network.Join(b.Key.BoxID()),
+		Logger: logger, SecondVoterDelay: b.circle.cfg.SecondVoterDelay, FallbackPeers: b.circle.boxIDs(), JournalFS: b.fileSystem(),
 		RetainedLogEntries: b.circle.cfg.RetainedLogEntries, CompactionThreshold: b.circle.cfg.CompactionThreshold,
 		GCInterval: b.circle.cfg.GCInterval, EndedSpaceRetention: b.circle.cfg.EndedSpaceRetention, EvictionNoticeHourLength: b.circle.cfg.NoticeHourLength, GCGracePeriod: b.circle.cfg.GCGracePeriod, Now: b.now, SalvageLog: b.salvageLog,
 		KeeperDiskReserveDivisor: b.circle.cfg.KeeperReserveDivisor,
@@ -109,7 +109,7 @@ func (b *Box) Start() error {
 		return err
 	}
 	stopNode := b.runNode(node)
-	b.Node, b.Chunks, b.RaftLog = node, chunks, log
+	b.Node, b.ChunkStore, b.RaftLog = node, chunks, log
 	b.shutdownFunc = func() {
 		stopNode()
 		stopLog()
@@ -182,7 +182,7 @@ func (b *Box) runNode(node *raftnode.Node) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	exited := make(chan struct{})
 	b.exitErr.Store(nil)
-	b.exited = exited
+	b.exitedChan = exited
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		defer close(exited)

@@ -28,7 +28,7 @@ func (b *Box) RosterEntry(of *Box) (box roster.Box) {
 func rosterRefs(r *roster.State, boxes []*Box) (list []roster.BoxRevision) {
 	for _, b := range boxes {
 		box, _ := r.Box(b.Key.BoxID())
-		list = append(list, roster.BoxRevision{Box: box.ID, Rev: box.Rev})
+		list = append(list, roster.BoxRevision{Box: box.ID, Rev: box.StatusRevision})
 	}
 	slices.SortFunc(list, func(a, b roster.BoxRevision) int { return cmp.Compare(a.Box, b.Box) })
 	return list
@@ -44,7 +44,7 @@ func (b *Box) SubmitCircleSplit(ctx context.Context, leaving, signers []*Box) er
 	}
 	body := roster.SplitBody{Voluntary: slices.Contains(leaving, signers[0]), Time: 6}
 	err = n.ViewCircleState(func(v circlestate.View) error {
-		body.Circle, body.Boxes = v.Roster().Circle(), rosterRefs(v.Roster(), leaving)
+		body.CircleID, body.LeavingBoxes = v.Roster().Circle(), rosterRefs(v.Roster(), leaving)
 		return nil
 	})
 	if err != nil {
@@ -54,7 +54,7 @@ func (b *Box) SubmitCircleSplit(ctx context.Context, leaving, signers []*Box) er
 	for _, s := range signers {
 		keys = append(keys, s.KeeperKey)
 	}
-	out, err := n.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{Change: roster.NewSplit(body, keys...)}})
+	out, err := n.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{RosterChange: roster.NewSplit(body, keys...)}})
 	if err == nil && (out.Code != circlestate.PetitionPending || out.MissingSignatureCount > 0) {
 		err = fmt.Errorf("circle split at %s: %q, %d more keepers must sign", b.Name, out.Code, out.MissingSignatureCount)
 	}
@@ -71,7 +71,7 @@ func (b *Box) StartOwnCircle(ctx context.Context, with ...*Box) error {
 	return n.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
 		return roster.NewBreakaway(roster.BreakawayBody{
-			FormerCircle: r.Circle(), InitiatingBox: b.Key.BoxID(), RosterHeadHash: r.Head(), NewCircleName: "Our Own", OtherBoxes: rosterRefs(r, with), Time: 7, Nonce: roster.NewNonce(),
+			FormerCircle: r.Circle(), InitiatingBox: b.Key.BoxID(), RosterHeadHash: r.HeadHash(), NewCircleName: "Our Own", OtherBoxes: rosterRefs(r, with), Time: 7, Nonce: roster.NewNonce(),
 		}, b.Key, b.KeeperKey), nil
 	})
 }
@@ -94,7 +94,7 @@ func (b *Box) MoveToCircleOf(ctx context.Context, to *Box) error {
 		err = n.MoveToCircle(ctx, p.ReplicaIDOnBox(b.Key.BoxID()), []ident.BoxID{to.Key.BoxID()})
 	}
 	if err == nil {
-		<-b.exited
+		<-b.exitedChan
 	}
 	return err
 }

@@ -66,7 +66,7 @@ func (c *Circle) HasReplicasExactlyOn(ctx context.Context, shard ident.ShardID, 
 	}
 	var holding, members []string
 	for b, sh := range shards {
-		if sh.Replica != 0 {
+		if sh.LocalReplicaID != 0 {
 			holding = append(holding, b.Name)
 		}
 	}
@@ -135,7 +135,7 @@ func (c *Circle) AllWritesResolved(ctx context.Context, shard ident.ShardID) (bo
 func (c *Circle) AllReplicasAsleep(ctx context.Context, shard ident.ShardID) (bool, error) {
 	shards, err := c.shardStatuses(ctx, shard)
 	for _, sh := range shards {
-		if sh.Replica != 0 && !sh.IsRaftGroupAsleep {
+		if sh.LocalReplicaID != 0 && !sh.IsRaftGroupAsleep {
 			return false, err
 		}
 	}
@@ -145,7 +145,7 @@ func (c *Circle) AllReplicasAsleep(ctx context.Context, shard ident.ShardID) (bo
 // IsLeader reports whether the named box is the leader of the shard.
 func (c *Circle) IsLeader(ctx context.Context, shard ident.ShardID, box string) (bool, error) {
 	sh, ok, err := c.leaderStatus(ctx, shard)
-	return ok && c.BoxName(sh.Leader) == box, err
+	return ok && c.BoxName(sh.LeaderBox) == box, err
 }
 
 // AgreeOnLeader reports whether one of the given boxes is the leader and all of them know it.
@@ -154,11 +154,11 @@ func (c *Circle) AgreeOnLeader(ctx context.Context, shard ident.ShardID, boxes .
 	if err != nil {
 		return false, err
 	}
-	leader := shards[c.Box(boxes[0])].Leader
+	leader := shards[c.Box(boxes[0])].LeaderBox
 	ok := slices.Contains(boxes, c.BoxName(leader))
 	for _, name := range boxes {
 		sh := shards[c.Box(name)]
-		ok = ok && sh.Leader == leader && sh.IsLeader == (c.BoxName(leader) == name)
+		ok = ok && sh.LeaderBox == leader && sh.IsLeader == (c.BoxName(leader) == name)
 	}
 	return ok, nil
 }

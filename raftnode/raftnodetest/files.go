@@ -48,7 +48,7 @@ func (b *Box) PreparePutFile(ctx context.Context, space ident.ShardID, name stri
 	}
 	switch e, err := s.Stat(ctx, name); {
 	case err == nil:
-		op.Node, op.BaseWrite = e.Node, e.Version
+		op.Node, op.BaseWrite = e.Node, e.VersionID
 	case !errors.Is(err, catalog.ErrNotFound):
 		return op, err
 	}
@@ -91,7 +91,7 @@ func (b *Box) Remove(ctx context.Context, space ident.ShardID, name string) (cat
 	if err != nil {
 		return catalog.Outcome{}, 0, err
 	}
-	op := catalog.Op{Kind: catalog.Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version}
+	op := catalog.Op{Kind: catalog.Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.VersionID}
 	return b.submitWrite(ctx, space, op)
 }
 

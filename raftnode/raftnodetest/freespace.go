@@ -10,7 +10,7 @@ import (
 // contents). The box can still write its other files, which it cannot do on a full [Disk]. This
 // imitates a real box, which reserves disk space for those files.
 func (b *Box) SetFreeSpace(bytes int64) {
-	_, used := b.Chunks.Usage()
+	_, used := b.ChunkStore.Usage()
 	b.maxChunkBytes.Store(max(1, used+bytes))
 }
 

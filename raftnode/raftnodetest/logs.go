@@ -21,7 +21,7 @@ type LogRecorder struct {
 // LogLine is one record in a box's log.
 type LogLine struct {
 	Time    time.Time
-	Box     string
+	BoxName string
 	Level   slog.Level
 	Message string
 	Attrs   string // key=value pairs, separated by spaces
@@ -33,7 +33,7 @@ func (s *LogRecorder) Find(box, message string) []LogLine {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(s.lines), func(l LogLine) bool {
-		return l.Message != message || box != "" && l.Box != box
+		return l.Message != message || box != "" && l.BoxName != box
 	})
 }
 
@@ -53,14 +53,14 @@ func (s *LogRecorder) DumpBefore(t testing.TB, n int, end time.Time) {
 	defer s.mu.Unlock()
 	selected := slices.DeleteFunc(slices.Clone(s.lines), func(l LogLine) bool { return l.Level < slog.LevelInfo || l.Time.After(end) })
 	for _, l := range selected[max(0, len(selected)-n):] {
-		t.Logf("%s %s: %s %s", l.Time.Format("15:04:05.000"), l.Box, l.Message, l.Attrs)
+		t.Logf("%s %s: %s %s", l.Time.Format("15:04:05.000"), l.BoxName, l.Message, l.Attrs)
 	}
 }
 
 // newHandler returns a handler that records what one box logs and forwards it to next, if next is
 // not nil.
 func (s *LogRecorder) newHandler(box string, next *slog.Logger) slog.Handler {
-	h := &recordingHandler{recorder: s, box: box}
+	h := &recordingHandler{recorder: s, boxName: box}
 	if next != nil {
 		h.next = next.Handler().WithAttrs([]slog.Attr{slog.String("at", box)})
 	}
@@ -70,7 +70,7 @@ func (s *LogRecorder) newHandler(box string, next *slog.Logger) slog.Handler {
 // recordingHandler is the [slog.Handler] that adds the records of one box to a [LogRecorder].
 type recordingHandler struct {
 	recorder *LogRecorder
-	box      string
+	boxName  string
 	attrs    []slog.Attr
 	next     slog.Handler
 }
@@ -94,7 +94,7 @@ func (h *recordingHandler) Handle(ctx context.Context, r slog.Record) error {
 	}
 	r.Attrs(add)
 	h.recorder.mu.Lock()
-	h.recorder.lines = append(h.recorder.lines, LogLine{r.Time, h.box, r.Level, r.Message, strings.Join(attrs, " ")})
+	h.recorder.lines = append(h.recorder.lines, LogLine{r.Time, h.boxName, r.Level, r.Message, strings.Join(attrs, " ")})
 	h.recorder.mu.Unlock()
 	if h.next != nil && h.next.Enabled(ctx, r.Level) {
 		return h.next.Handle(ctx, r)

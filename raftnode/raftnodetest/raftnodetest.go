@@ -152,7 +152,7 @@ func (c *Circle) AddBox(ctx context.Context, name, house string) (*Box, error) {
 // or joining a circle. The contents must come from a circle with the same seed.
 func (c *Circle) StartBoxFromDisk(name, house string) (*Box, error) {
 	b := &Box{
-		Name: name, House: house, circle: c, dir: filepath.Join(c.dir, name),
+		Name: name, HouseName: house, circle: c, dir: filepath.Join(c.dir, name),
 		Key: c.deriveKey("box " + name), KeeperKey: c.deriveKey("keeper " + name),
 		Account: ident.AccountID(fmt.Sprintf("%016x", sha256.Sum256([]byte(name)))[:16]),
 	}
@@ -208,10 +208,10 @@ func (b *Box) keeperAccount() circlestate.Account {
 
 func (b *Box) createCircle(ctx context.Context) error {
 	change := roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Test Circle", Box: b.Key.BoxID(), BoxName: b.Name, House: b.circle.houseID(b.House), HouseName: b.House,
-		Keeper: b.Account, KeeperKey: b.KeeperKey.Public(), Time: 1,
+		CircleName: "Test Circle", Box: b.Key.BoxID(), BoxName: b.Name, HouseID: b.circle.houseID(b.HouseName), HouseName: b.HouseName,
+		KeeperID: b.Account, KeeperKey: b.KeeperKey.Public(), Time: 1,
 	}, b.Key)
-	return b.Node.Bootstrap(ctx, circlestate.CreateCircle{Change: change, Account: b.keeperAccount()})
+	return b.Node.Bootstrap(ctx, circlestate.CreateCircle{RosterChange: change, Account: b.keeperAccount()})
 }
 
 func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
@@ -219,7 +219,7 @@ func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 	var boxes []ident.BoxID
 	err := inviter.Node.ViewCircleState(func(v circlestate.View) error {
 		circle = v.Roster().Circle()
-		for _, m := range v.Roster().Members() {
+		for _, m := range v.Roster().ActiveBoxes() {
 			boxes = append(boxes, m.ID)
 		}
 		return nil
@@ -228,11 +228,11 @@ func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 		return err
 	}
 	change := roster.NewAdmit(roster.AdmitBody{
-		Circle: circle, Inviter: inviter.Key.BoxID(), Box: b.Key.BoxID(), BoxName: b.Name,
-		House: b.circle.houseID(b.House), HouseName: b.House, Keeper: b.Account, KeeperKey: b.KeeperKey.Public(), Time: 1,
+		Circle: circle, InviterBox: inviter.Key.BoxID(), Box: b.Key.BoxID(), BoxName: b.Name,
+		House: b.circle.houseID(b.HouseName), HouseName: b.HouseName, KeeperID: b.Account, KeeperKey: b.KeeperKey.Public(), Time: 1,
 	}, inviter.Key, b.Key)
 	acc := b.keeperAccount()
-	out, err := inviter.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, Account: &acc, SupportedLevel: 2}})
+	out, err := inviter.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, Account: &acc, SupportedLevel: 2}})
 	if err != nil {
 		return err
 	}
@@ -254,7 +254,7 @@ func (c *Circle) DeclareLost(ctx context.Context, name string, replacement ident
 	var body roster.RemoveBody
 	err := at.Node.ViewCircleState(func(v circlestate.View) error {
 		box, _ := v.Roster().Box(c.Box(name).Key.BoxID())
-		body = roster.RemoveBody{Circle: v.Roster().Circle(), Box: box.ID, Rev: box.Rev, Replacement: replacement, Time: 2}
+		body = roster.RemoveBody{CircleID: v.Roster().Circle(), Box: box.ID, BoxRevision: box.StatusRevision, ReplacementBox: replacement, Time: 2}
 		return nil
 	})
 	if err != nil {
@@ -265,7 +265,7 @@ func (c *Circle) DeclareLost(ctx context.Context, name string, replacement ident
 			continue
 		}
 		change := roster.NewDeclareLost(body, b.KeeperKey)
-		out, err := at.Node.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{Change: change}})
+		out, err := at.Node.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{RosterChange: change}})
 		if err != nil {
 			return err
 		}
@@ -292,7 +292,7 @@ func (b *Box) Retire(ctx context.Context) error {
 	var body roster.RetireBody
 	err := b.Node.ViewCircleState(func(v circlestate.View) error {
 		me, _ := v.Roster().Box(b.Key.BoxID())
-		body = roster.RetireBody{Circle: v.Roster().Circle(), Box: me.ID, Rev: me.Rev, Time: 5}
+		body = roster.RetireBody{CircleID: v.Roster().Circle(), Box: me.ID, BoxRevision: me.StatusRevision, Time: 5}
 		return nil
 	})
 	if err != nil {
@@ -315,7 +315,7 @@ func (b *Box) waitUntilDrained(ctx context.Context, all bool) error {
 			return err
 		}
 		busy := slices.ContainsFunc(st.Shards, func(sh raftnode.ShardStatus) bool {
-			return sh.PendingWrites > 0 || all && (sh.Shard != ident.CircleShard && sh.Replica != 0 || b.isVoter(sh))
+			return sh.PendingWrites > 0 || all && (sh.Shard != ident.CircleShard && sh.LocalReplicaID != 0 || b.isVoter(sh))
 		})
 		if !busy {
 			return nil
@@ -355,10 +355,10 @@ func (b *Box) TakeOver(ctx context.Context, lost ...ident.BoxID) error {
 func (b *Box) SignTakeover(lost ...ident.BoxID) func(circlestate.View) (roster.Change, error) {
 	return func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
-		body := roster.TakeoverBody{Circle: r.Circle(), Box: b.Key.BoxID(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: 3}
-		for _, m := range r.Members() {
+		body := roster.TakeoverBody{CircleID: r.Circle(), SurvivingBox: b.Key.BoxID(), NewEra: r.Era() + 1, RosterHeadHash: r.HeadHash(), Time: 3}
+		for _, m := range r.ActiveBoxes() {
 			if slices.Contains(lost, m.ID) {
-				body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: m.ID, Rev: m.Rev})
+				body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: m.ID, Rev: m.StatusRevision})
 			}
 		}
 		return roster.NewTakeover(body, b.Key, b.KeeperKey), nil
@@ -392,7 +392,7 @@ func (c *Circle) MergeBoxAfterTakeover(ctx context.Context, name string) error {
 	if err := b.Node.MergeInto(ctx, id, boxes); err != nil {
 		return err
 	}
-	<-b.exited
+	<-b.exitedChan
 	b.Stop()
 	return b.Start()
 }
@@ -416,7 +416,7 @@ func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []i
 		circle = v.Roster().Circle()
 		box, _ = v.Roster().Box(b.Key.BoxID())
 		active = v.Roster().IsActive(box.ID)
-		for _, m := range v.Roster().Members() {
+		for _, m := range v.Roster().ActiveBoxes() {
 			boxes = append(boxes, m.ID)
 		}
 		p, _ := v.Placement(ident.CircleShard)
@@ -431,10 +431,10 @@ func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []i
 		return replica, boxes, err
 	}
 	change := roster.NewAdmit(roster.AdmitBody{
-		Circle: circle, Inviter: at.Key.BoxID(), Box: box.ID, Rev: box.Rev, BoxName: box.Name,
-		House: box.House, Keeper: box.Keeper, KeeperKey: box.KeeperKey, Time: 4,
+		Circle: circle, InviterBox: at.Key.BoxID(), Box: box.ID, BoxRevision: box.StatusRevision, BoxName: box.Name,
+		House: box.House, KeeperID: box.KeeperID, KeeperKey: box.KeeperKey, Time: 4,
 	}, at.Key, b.Key)
-	out, err := at.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, SupportedLevel: 2}})
+	out, err := at.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, SupportedLevel: 2}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("admit %s again: %s", name, out.Code)
 	}
@@ -465,7 +465,7 @@ func (b *Box) CreateSpaceWithCopies(ctx context.Context, name string, copies int
 		return 0, err
 	}
 	out, err := b.Node.ProposeCommand(ctx, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{
-		Space: circlestate.Space{ID: id, Name: name, Owner: b.Account, Copies: copies}, Replicas: first,
+		Space: circlestate.Space{ID: id, Name: name, OwnerID: b.Account, DesiredCopyCount: copies}, Replicas: first,
 	}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("create space: %s", out.Code)

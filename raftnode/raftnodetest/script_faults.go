@@ -263,7 +263,7 @@ func (s *scriptRunner) cmdStatus(ctx context.Context, l commandLine) error {
 		return err
 	}
 	var offline []string
-	for _, o := range st.Boxes {
+	for _, o := range st.OtherBoxes {
 		if !o.Online {
 			offline = append(offline, s.circle.BoxName(o.Box))
 		}
@@ -307,6 +307,6 @@ func (c *Circle) FormatShardStatus(sh raftnode.ShardStatus) string {
 	add(sh.PendingWrites > 0, "%d on their way", sh.PendingWrites)
 	add(sh.FailureReason != "", "stopped: %s", sh.FailureReason)
 	add(sh.HousekeepingError != "", "trouble: %s", sh.HousekeepingError)
-	add(sh.Repairs > 0, "mended %d", sh.Repairs)
+	add(sh.RepairCount > 0, "mended %d", sh.RepairCount)
 	return strings.Join(parts, ", ")
 }

@@ -48,10 +48,10 @@ func New(spaces SpaceProvider, now func() time.Time) *Store {
 	return &Store{spaces: spaces, now: now, cache: map[ident.AccountID]cachedPreference{}}
 }
 
-// Preferred returns the translator for the language that a user chose. It returns nil if the user
+// PreferredTranslator returns the translator for the language that a user chose. It returns nil if the user
 // has no preference, or if the preference is not cached and cannot be read within readTimeout. It
 // reads each user's preference at most once a minute.
-func (t *Store) Preferred(ctx context.Context, user ident.AccountID) *i18n.Translator {
+func (t *Store) PreferredTranslator(ctx context.Context, user ident.AccountID) *i18n.Translator {
 	if user == "" {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (t *Store) Preferred(ctx context.Context, user ident.AccountID) *i18n.Trans
 // Store has no stored preferences.
 func (t *Store) ForRequest(r *http.Request, user ident.AccountID) *i18n.Translator {
 	if t != nil {
-		if chosen := t.Preferred(r.Context(), user); chosen != nil {
+		if chosen := t.PreferredTranslator(r.Context(), user); chosen != nil {
 			return chosen
 		}
 	}

@@ -42,17 +42,17 @@ func TestStore_SetsAndCachesPreference(t *testing.T) {
 	}
 	clock := func() time.Time { return now }
 	localStore, remoteStore := New(files, clock), New(files, clock)
-	if w := remoteStore.Preferred(ctx, adaAccountID); w != nil {
+	if w := remoteStore.PreferredTranslator(ctx, adaAccountID); w != nil {
 		t.Errorf("nobody chose %s", w.Lang())
 	}
 	if err := localStore.SetPreferred(ctx, adaAccountID, i18n.ForLanguage("de")); err != nil {
 		t.Fatal(err)
 	}
 	lookupsBefore := files.lookupCount
-	if w := localStore.Preferred(ctx, adaAccountID); w == nil || w.Lang() != "de" || files.lookupCount != lookupsBefore {
+	if w := localStore.PreferredTranslator(ctx, adaAccountID); w == nil || w.Lang() != "de" || files.lookupCount != lookupsBefore {
 		t.Errorf("%v after %d looks", w, files.lookupCount-lookupsBefore)
 	}
-	if remoteStore.Preferred(ctx, adaAccountID) != nil || files.lookupCount != lookupsBefore {
+	if remoteStore.PreferredTranslator(ctx, adaAccountID) != nil || files.lookupCount != lookupsBefore {
 		t.Error("a minute is not over")
 	}
 	now = now.Add(cacheTTL)
@@ -62,11 +62,11 @@ func TestStore_SetsAndCachesPreference(t *testing.T) {
 		t.Error("who chose goes before what the browser likes, and nobody else does")
 	}
 	now, files.lookupErr = now.Add(cacheTTL), errors.New("away")
-	if w := remoteStore.Preferred(ctx, adaAccountID); w == nil || w.Lang() != "de" {
+	if w := remoteStore.PreferredTranslator(ctx, adaAccountID); w == nil || w.Lang() != "de" {
 		t.Error("the choice is forgotten while a house is away")
 	}
 	files.lookupErr = nil
-	if err := localStore.SetPreferred(ctx, adaAccountID, nil); err != nil || localStore.Preferred(ctx, adaAccountID) != nil {
+	if err := localStore.SetPreferred(ctx, adaAccountID, nil); err != nil || localStore.PreferredTranslator(ctx, adaAccountID) != nil {
 		t.Errorf("it can be taken back: %v", err)
 	}
 	if root, err := files.fs.Stat(ctx, "/"); err != nil || len(root.Props) != 1 {

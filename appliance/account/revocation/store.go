@@ -47,7 +47,7 @@ type RaftNode interface {
 type Config struct {
 	Box      ident.BoxID
 	RaftNode RaftNode
-	File     string
+	FilePath string
 	Logger   *slog.Logger // nil disables logging
 }
 
@@ -70,11 +70,11 @@ func Open(cfg Config) *Store {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	b := &Store{cfg: cfg, syncRequested: make(chan struct{}, 1)}
-	if cfg.File == "" {
+	if cfg.FilePath == "" {
 		return b
 	}
 	var err error
-	b.fileContent, err = atomicfile.ReadWithBackup(cfg.File, maxLogoutEntries*encodedEntrySize)
+	b.fileContent, err = atomicfile.ReadWithBackup(cfg.FilePath, maxLogoutEntries*encodedEntrySize)
 	b.localLogouts = decodeLogoutList(b.fileContent)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) || len(b.localLogouts)*encodedEntrySize != len(b.fileContent) {
 		cfg.Logger.Warn("logout file is corrupt, using the circle's list", "err", err)
@@ -157,7 +157,7 @@ func (b *Store) syncWithCircle(ctx context.Context) error {
 		}
 		// The write is conditional, because the local copy of the circle state may be stale, for
 		// example on a disk that has reverted to older data.
-		out, err := b.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: name, Value: merged, Conditional: true, IfVersion: stored.Version}})
+		out, err := b.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: name, Value: merged, Conditional: true, IfVersion: stored.ModifiedAtIndex}})
 		if err != nil || out.Code == circlestate.Done {
 			return err
 		}
@@ -187,10 +187,10 @@ func (b *Store) updateLocalList(fn func(local logoutList) logoutList) []byte {
 	b.localLogouts = local
 	b.mu.Unlock()
 	raw := local.encode()
-	if b.cfg.File == "" || bytes.Equal(raw, b.fileContent) {
+	if b.cfg.FilePath == "" || bytes.Equal(raw, b.fileContent) {
 		return raw
 	}
-	if err := atomicfile.WriteWithBackup(b.cfg.File, raw); err != nil {
+	if err := atomicfile.WriteWithBackup(b.cfg.FilePath, raw); err != nil {
 		b.cfg.Logger.Warn("cannot write logout file", "err", err)
 	} else {
 		b.fileContent = raw

@@ -49,7 +49,7 @@ func newSecretState() *secretState {
 
 // pickBucket returns the first bucket that the caller may use and that has a token. If there is
 // none, it returns nil and the time until there is one.
-func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Duration) {
+func (s *secretState) pickBucket(c attemptWithClientInfo, now time.Time) (*tokenBucket, time.Duration) {
 	buckets, networks := &s.internetBuckets, c.networkKeys()
 	if c.onHomeNetwork {
 		buckets = &s.homeNetworkBuckets
@@ -80,7 +80,7 @@ func (s *secretState) pickBucket(c caller, now time.Time) (*tokenBucket, time.Du
 
 // recordFailure counts a failed attempt for the caller and for the networks that contain it. It
 // also removes expired counts.
-func (s *secretState) recordFailure(c caller, now time.Time) {
+func (s *secretState) recordFailure(c attemptWithClientInfo, now time.Time) {
 	maps.DeleteFunc(s.failures, func(_ sourceKey, n failureCount) bool { return n.countAt(now) == 0 })
 	networks := c.networkKeys()
 	for _, p := range append(networks[:], c.callerSourceKey()) {

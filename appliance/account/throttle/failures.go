@@ -16,9 +16,9 @@ const (
 	failureExpiry              = 24 * time.Hour
 )
 
-// caller is an attempt to guess a password or code, together with what the throttler knows about
+// attemptWithClientInfo is an attempt to guess a password or code, together with what the throttler knows about
 // the client that makes it.
-type caller struct {
+type attemptWithClientInfo struct {
 	Attempt
 	onHomeNetwork          bool
 	hasAuthenticatedBefore bool // the caller has proved before that it knows the secret
@@ -52,7 +52,7 @@ func (t Attempt) addressKey() sourceKey { return t.networkKey(prefixLengths{32, 
 
 // callerSourceKey returns the key that identifies this caller alone. On the home network it uses the full
 // address, because all machines there share one /64, including those of guests.
-func (c caller) callerSourceKey() sourceKey {
+func (c attemptWithClientInfo) callerSourceKey() sourceKey {
 	switch {
 	case c.KnownBrowserID != "":
 		return sourceKey{browserID: c.KnownBrowserID}
@@ -64,7 +64,7 @@ func (c caller) callerSourceKey() sourceKey {
 
 // networkKeys returns the keys of three networks that contain the caller, from narrowest to widest:
 // its household (on the home network, only its machine), its subnet, and its internet provider.
-func (c caller) networkKeys() [3]sourceKey {
+func (c attemptWithClientInfo) networkKeys() [3]sourceKey {
 	household := c.networkKey(prefixLengths{32, 56})
 	if c.onHomeNetwork {
 		household.network = c.networkKey(prefixLengths{32, 128}).network

@@ -22,15 +22,15 @@ const (
 // Its file is a plain sequence of hashes, one for each pair of secret name and address. The file
 // needs no checksum, because a corrupt hash matches no address and does not affect the others.
 type knownAddrSet struct {
-	file string
-	log  *slog.Logger
+	filePath string
+	log      *slog.Logger
 
 	mu     sync.Mutex // guards hashes; held while the file is written
 	hashes []string   // the most recently used is last
 }
 
 func loadKnownAddrs(file string, log *slog.Logger) *knownAddrSet {
-	k := &knownAddrSet{file: file, log: log}
+	k := &knownAddrSet{filePath: file, log: log}
 	if file == "" {
 		return k
 	}
@@ -70,10 +70,10 @@ func (k *knownAddrSet) add(t Attempt) {
 		return
 	}
 	k.hashes = append(k.hashes[max(0, len(k.hashes)+1-maxKnownAddrs):], hash)
-	if k.file == "" {
+	if k.filePath == "" {
 		return
 	}
-	if err := atomicfile.WriteWithBackup(k.file, []byte(strings.Join(k.hashes, ""))); err != nil {
+	if err := atomicfile.WriteWithBackup(k.filePath, []byte(strings.Join(k.hashes, ""))); err != nil {
 		k.log.Warn("cannot read or write known login addresses", "err", err)
 	}
 }

@@ -104,7 +104,7 @@ func (g *Throttler) RequiredDelay(t Attempt) time.Duration {
 type PendingAttempt struct {
 	throttler *Throttler
 	state     *secretState
-	caller    caller
+	caller    attemptWithClientInfo
 	bucket    *tokenBucket
 	// The caller's failure counts before this attempt: at this secret, and at all secrets.
 	prevSecretFailures, prevTotalFailures failureCount
@@ -166,7 +166,7 @@ func (t *PendingAttempt) MarkCorrect() {
 
 // checkLimits returns the bucket from which an attempt may take a token, and how long the attempt
 // must wait. g.mu must be held.
-func (g *Throttler) checkLimits(s *secretState, c caller, now time.Time) (*tokenBucket, time.Duration) {
+func (g *Throttler) checkLimits(s *secretState, c attemptWithClientInfo, now time.Time) (*tokenBucket, time.Duration) {
 	r, wait := s.pickBucket(c, now)
 	wait = max(wait, s.failures[c.callerSourceKey()].backoff(now, undelayedAttemptsPerSecret))
 	if !c.hasAuthenticatedBefore {
@@ -192,12 +192,12 @@ func (g *Throttler) stateFor(t Attempt) *secretState {
 
 // classifyCaller determines whether an attempt comes from the home network and whether its caller
 // is known. g.mu must be held.
-func (g *Throttler) classifyCaller(t Attempt) caller {
+func (g *Throttler) classifyCaller(t Attempt) attemptWithClientInfo {
 	if now := g.cfg.Now(); now.Sub(g.interfacesReadAt).Abs() > time.Minute {
 		g.netInterfaces, g.interfacesReadAt = lan.CurrentInterfaces(), now
 	}
 	local := !t.ClientAddr.IsValid() && !t.Forwarded
-	return caller{
+	return attemptWithClientInfo{
 		Attempt:                t,
 		onHomeNetwork:          local || !t.Forwarded && g.netInterfaces.IsHomeAddr(t.ClientAddr.Unmap()),
 		hasAuthenticatedBefore: local || t.KnownBrowserID != "" || g.knownAddrs.contains(t),

@@ -138,12 +138,12 @@ func (v *Vault) readRingState() (s keyRingState, err error) {
 		s.olderRingNumbers = slices.DeleteFunc(s.olderRingNumbers, func(n uint64) bool { return n == s.newestRingNumber })
 		if s.newestRingNumber > 0 {
 			sealed, _ := view.SealedValue(ringName(s.newestRingNumber))
-			s.newestRingVersion = sealed.Version
+			s.newestRingVersion = sealed.ModifiedAtIndex
 			if err := wire.Unmarshal(sealed.Value, &s.newestRing); err != nil {
 				return fmt.Errorf("vault: ring %d: %w", s.newestRingNumber, err)
 			}
 		}
-		for _, b := range r.Members() {
+		for _, b := range r.ActiveBoxes() {
 			sealed, isPublished := view.SealedValue(boxKeyName(b.ID))
 			if !isPublished || !mayReceiveSecret(r, b.ID) {
 				continue
@@ -178,7 +178,7 @@ func (v *Vault) ringSecret(n uint64) (secret [32]byte, err error) {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.lastUnwrapped.ringNumber == n && v.lastUnwrapped.wrapped == string(raw) {
+	if v.lastUnwrapped.ringNumber == n && v.lastUnwrapped.wrappedSecret == string(raw) {
 		return v.lastUnwrapped.secret, nil
 	}
 	if secret, err = v.keyPair.unwrapSecret(n, raw); err == nil {

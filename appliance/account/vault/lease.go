@@ -40,8 +40,8 @@ func (v *Vault) AcquireLease(ctx context.Context, name string) (*Lease, error) {
 		if held := v.currentLease(name); held != seen {
 			seen, since = held, time.Now()
 		} else if time.Since(since) > 2*leaseDuration {
-			abandoned := Lease{vault: v, name: leaseNamePrefix + name, holderID: held.Holder}
-			_ = abandoned.propose(ctx, 0) // ignore the error: the next attempt to acquire the lease shows whether it was released
+			abandoned := Lease{vault: v, name: leaseNamePrefix + name, holderID: held.HolderID}
+			_ = abandoned.proposeHoldFor(ctx, 0) // ignore the error: the next attempt to acquire the lease shows whether it was released
 		}
 		if err := sleep.For(ctx, leasePollInterval); err != nil {
 			return nil, err
@@ -63,7 +63,7 @@ func (v *Vault) currentLease(name string) (l circlestate.Lease) {
 func (v *Vault) TryAcquireLease(ctx context.Context, name string) (*Lease, bool, error) {
 	l := &Lease{vault: v, name: leaseNamePrefix + name}
 	rand.Read(l.holderID[:])
-	if err := l.propose(ctx, leaseDuration); errors.Is(err, ErrRejected) {
+	if err := l.proposeHoldFor(ctx, leaseDuration); errors.Is(err, ErrRejected) {
 		return nil, false, nil
 	} else if err != nil {
 		return nil, false, err
@@ -74,9 +74,9 @@ func (v *Vault) TryAcquireLease(ctx context.Context, name string) (*Lease, bool,
 	return l, true, nil
 }
 
-// propose proposes to hold the lease for the duration d. A duration of zero releases the lease.
-func (l *Lease) propose(ctx context.Context, d time.Duration) error {
-	return l.vault.propose(ctx, circlestate.Command{TakeLease: &circlestate.TakeLease{Name: l.name, Holder: l.holderID, Duration: d.Milliseconds()}})
+// proposeHoldFor proposes to hold the lease for the duration d. A duration of zero releases the lease.
+func (l *Lease) proposeHoldFor(ctx context.Context, d time.Duration) error {
+	return l.vault.propose(ctx, circlestate.Command{TakeLease: &circlestate.TakeLease{Name: l.name, HolderID: l.holderID, Duration: d.Milliseconds()}})
 }
 
 // renewLoop renews the lease periodically until ctx is done.
@@ -86,7 +86,7 @@ func (l *Lease) renewLoop(ctx context.Context) {
 			return
 		}
 		attemptCtx, cancel := context.WithTimeout(ctx, leaseDuration/3)
-		if err := l.propose(attemptCtx, leaseDuration); err != nil && ctx.Err() == nil {
+		if err := l.proposeHoldFor(attemptCtx, leaseDuration); err != nil && ctx.Err() == nil {
 			l.vault.cfg.Logger.Warn("cannot renew lease", "name", l.name, "err", err)
 		}
 		cancel()
@@ -97,5 +97,5 @@ func (l *Lease) renewLoop(ctx context.Context) {
 func (l *Lease) Release(ctx context.Context) error {
 	l.stopRenewal()
 	l.renewalGroup.Wait()
-	return l.propose(ctx, 0)
+	return l.proposeHoldFor(ctx, 0)
 }

@@ -9,14 +9,14 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Rotate generates a new circle secret (the shared key that encrypts the vault's values) for the
+// RotateCircleSecret generates a new circle secret (the shared key that encrypts the vault's values) for the
 // current boxes, re-encrypts all values with it, and deletes the old secrets. A box that left the
 // circle with an old secret cannot decrypt anything that is stored afterwards. It may have read the
 // existing values, so those must be replaced separately.
 //
 // Several boxes may rotate at the same time. If one box leaves a rotation unfinished, Run completes
 // it on any other box.
-func (v *Vault) Rotate(ctx context.Context) error {
+func (v *Vault) RotateCircleSecret(ctx context.Context) error {
 	s, err := v.readRingState()
 	if err != nil || s.newestRingNumber == 0 {
 		return err
@@ -76,5 +76,5 @@ func (v *Vault) reencrypt(ctx context.Context, name string, ringNumber uint64, s
 	if err != nil {
 		return err
 	}
-	return v.putIfVersion(ctx, name, value, ringNumber, secret, old.Version)
+	return v.putIfVersion(ctx, name, value, ringNumber, secret, old.ModifiedAtIndex)
 }

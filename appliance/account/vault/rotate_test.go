@@ -34,7 +34,7 @@ func (n *interruptedNode) ProposeCommand(ctx context.Context, c circlestate.Comm
 // rotation. The old leader then either aborts or continues concurrently with the new one.
 func TestRotate_LeavesOneSecretWhenInterrupted(t *testing.T) {
 	type operation func(context.Context, *Vault, map[string]string) error
-	rotate := func(ctx context.Context, v *Vault, _ map[string]string) error { return v.Rotate(ctx) }
+	rotate := func(ctx context.Context, v *Vault, _ map[string]string) error { return v.RotateCircleSecret(ctx) }
 	abort := func(context.Context, *Vault, map[string]string) error { return raftnode.ErrPartitioned }
 	put := func(name string) operation {
 		return func(ctx context.Context, v *Vault, want map[string]string) error {

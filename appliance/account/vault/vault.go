@@ -75,9 +75,9 @@ type Vault struct {
 // unwrappedSecret caches one decrypted generation of the vault's key, because decrypting it costs a
 // thousand times as much as the rest of a read.
 type unwrappedSecret struct {
-	ringNumber uint64
-	wrapped    string
-	secret     [32]byte
+	ringNumber    uint64
+	wrappedSecret string
+	secret        [32]byte
 }
 
 // New returns a Vault. This box passes the vault's key on to other boxes only while Run is running.
@@ -181,7 +181,7 @@ func (v *Vault) putWithNewestRing(ctx context.Context, name string, value []byte
 	if err != nil {
 		return err
 	}
-	if err := v.putIfVersion(ctx, name, value, ringNumber, secret, old.Version); err != nil {
+	if err := v.putIfVersion(ctx, name, value, ringNumber, secret, old.ModifiedAtIndex); err != nil {
 		return err
 	}
 	s, err := v.readRingState()

@@ -50,7 +50,7 @@ func (n fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circ
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.appliedIndex++
-	c.ID, c.Proposer, c.Time = [16]byte{byte(n.appliedIndex >> 8), byte(n.appliedIndex)}, n.boxKey.BoxID(), max(c.Time, time.Now().UnixMilli())
+	c.ID, c.ProposerBox, c.Time = [16]byte{byte(n.appliedIndex >> 8), byte(n.appliedIndex)}, n.boxKey.BoxID(), max(c.Time, time.Now().UnixMilli())
 	raw, err := circlestate.EncodeCommand(c)
 	if err != nil {
 		return circlestate.Outcome{}, err
@@ -77,11 +77,11 @@ func newFakeCircle(t *testing.T) (*fakeCircle, fakeNode) {
 	keeper := keyFromByte(t, 101)
 	acc := circlestate.Account{ID: "0000000000000001", LoginName: "anna", KeeperKey: keeper.Public(), PersonalSpace: 7}
 	c.mustApply(n, circlestate.Command{CreateCircle: &circlestate.CreateCircle{
-		Change: roster.NewCreateCircle(roster.CreateCircleBody{
-			CircleName: "Hens", Box: n.boxKey.BoxID(), BoxName: "mill", House: "0000000000000001", HouseName: "Mill Lane",
-			Keeper: acc.ID, KeeperKey: acc.KeeperKey, Time: 1,
+		RosterChange: roster.NewCreateCircle(roster.CreateCircleBody{
+			CircleName: "Hens", Box: n.boxKey.BoxID(), BoxName: "mill", HouseID: "0000000000000001", HouseName: "Mill Lane",
+			KeeperID: acc.ID, KeeperKey: acc.KeeperKey, Time: 1,
 		}, n.boxKey),
-		Account: acc, Space: &circlestate.Space{ID: 7, Name: "anna", Owner: acc.ID},
+		Account: acc, Space: &circlestate.Space{ID: 7, Name: "anna", OwnerID: acc.ID},
 	}})
 	return c, n
 }
@@ -101,16 +101,16 @@ func (c *fakeCircle) admitBox(inviter fakeNode, b byte, gift bool) fakeNode {
 	var r *roster.State
 	inviter.ViewCircleState(func(v circlestate.View) error { r = v.Roster(); return nil })
 	body := roster.AdmitBody{
-		Circle: r.Circle(), Inviter: inviter.boxKey.BoxID(), Box: n.boxKey.BoxID(), BoxName: "oak", House: "0000000000000002",
-		HouseName: "Oak Street", Keeper: "0000000000000002", KeeperKey: keyFromByte(c.t, b+100).Public(), Time: 2,
+		Circle: r.Circle(), InviterBox: inviter.boxKey.BoxID(), Box: n.boxKey.BoxID(), BoxName: "oak", House: "0000000000000002",
+		HouseName: "Oak Street", KeeperID: "0000000000000002", KeeperKey: keyFromByte(c.t, b+100).Public(), Time: 2,
 	}
-	acc := &circlestate.Account{ID: body.Keeper, LoginName: "ben", KeeperKey: body.KeeperKey, PersonalSpace: 8}
-	space := &circlestate.SpaceSpec{Space: circlestate.Space{ID: 8, Name: "ben", Owner: acc.ID}, Replicas: []placement.Replica{{ID: 1, Box: n.boxKey.BoxID(), Role: placement.Voter}}}
+	acc := &circlestate.Account{ID: body.KeeperID, LoginName: "ben", KeeperKey: body.KeeperKey, PersonalSpace: 8}
+	space := &circlestate.SpaceSpec{Space: circlestate.Space{ID: 8, Name: "ben", OwnerID: acc.ID}, Replicas: []placement.Replica{{ID: 1, Box: n.boxKey.BoxID(), Role: placement.Voter}}}
 	if gift {
 		me, _ := r.Box(inviter.boxKey.BoxID())
-		body.Gift, body.Keeper, body.KeeperKey, acc, space = true, me.Keeper, me.KeeperKey, nil, nil
+		body.IsGift, body.KeeperID, body.KeeperKey, acc, space = true, me.KeeperID, me.KeeperKey, nil, nil
 	}
-	c.mustApply(inviter, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: roster.NewAdmit(body, inviter.boxKey, n.boxKey), Account: acc, Space: space}})
+	c.mustApply(inviter, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: roster.NewAdmit(body, inviter.boxKey, n.boxKey), Account: acc, Space: space}})
 	return n
 }
 
@@ -207,7 +207,7 @@ func TestRotate_ReencryptsValues(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := va.Rotate(t.Context()); err != nil {
+	if err := va.RotateCircleSecret(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"domain", "certs/a"} {
@@ -309,16 +309,16 @@ func TestVault_DeletesUserValueWithAccount(t *testing.T) {
 	c, a := newFakeCircle(t)
 	v, robin := newTestVault(t, a), circlestate.Account{ID: "00000000000000aa", LoginName: "robin"}
 	put := func() {
-		out, err := a.ProposeCommand(t.Context(), circlestate.Command{PutAccount: &circlestate.PutAccount{Account: robin, IfVersion: robin.Version}})
+		out, err := a.ProposeCommand(t.Context(), circlestate.Command{PutAccount: &circlestate.PutAccount{Account: robin, IfVersion: robin.ModifiedAtIndex}})
 		if err != nil || out.Code != circlestate.Done {
 			t.Fatal(out.Code, err)
 		}
-		robin.Version = out.Index
+		robin.ModifiedAtIndex = out.LogIndex
 	}
 	c.mustApply(a, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	put()
 	name := AccountValueName(robin.ID, "mail")
-	if err := errors.Join(v.Put(t.Context(), name, []byte("robin@hens.example")), v.Rotate(t.Context())); err != nil {
+	if err := errors.Join(v.Put(t.Context(), name, []byte("robin@hens.example")), v.RotateCircleSecret(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	robin.PasswordRecord = []byte("another")
@@ -326,7 +326,7 @@ func TestVault_DeletesUserValueWithAccount(t *testing.T) {
 	if got, err := v.Get(name); err != nil || string(got) != "robin@hens.example" {
 		t.Errorf("got %q, %v", got, err)
 	}
-	c.mustApply(a, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: robin.ID, IfVersion: robin.Version}})
+	c.mustApply(a, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: robin.ID, IfVersion: robin.ModifiedAtIndex}})
 	if _, err := v.Get(name); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("after the account: %v", err)
 	}
@@ -336,7 +336,7 @@ func TestLease_ExpiresDespiteWrongHolderClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, a := newFakeCircle(t)
 		v := newTestVault(t, a)
-		take := &circlestate.TakeLease{Name: leaseNamePrefix + "cert", Holder: [16]byte{1}, Duration: leaseDuration.Milliseconds()}
+		take := &circlestate.TakeLease{Name: leaseNamePrefix + "cert", HolderID: [16]byte{1}, Duration: leaseDuration.Milliseconds()}
 		if err := v.propose(t.Context(), circlestate.Command{Time: time.Now().AddDate(14, 0, 0).UnixMilli(), TakeLease: take}); err != nil {
 			t.Fatal(err)
 		}

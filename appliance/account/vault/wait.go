@@ -19,7 +19,7 @@ func (v *Vault) WaitUntilSecretShared(ctx context.Context) {
 		if err == nil {
 			err = v.cfg.RaftNode.ViewCircleState(func(view circlestate.View) error {
 				r := view.Roster()
-				someBoxMissing = slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return mayReceiveSecret(r, b.ID) && s.newestRing.WrappedSecrets[b.ID] == nil })
+				someBoxMissing = slices.ContainsFunc(r.ActiveBoxes(), func(b roster.Box) bool { return mayReceiveSecret(r, b.ID) && s.newestRing.WrappedSecrets[b.ID] == nil })
 				return nil
 			})
 		}

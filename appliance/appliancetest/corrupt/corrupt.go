@@ -32,18 +32,18 @@ func AllDamages() []Damage {
 	return []Damage{BitFlipped, Truncated, Emptied, Deleted, RevertedToEarlierCopy}
 }
 
-// Disk is the state directory of a stopped box.
-type Disk struct {
+// StateDir is the state directory of a stopped box.
+type StateDir struct {
 	Dir            string
 	EarlierCopyDir string // an earlier copy of Dir
 	BitFlipMarker  string // text that occurs in the live data of replica states, the Raft log and journals; bits are flipped there
 }
 
-// ApplyDamage applies the damage to all files of the given kinds (names from [statedir.Kinds]), and
+// ApplyDamage applies the damage to all files of the given kinds (names from [statedir.FileKinds]), and
 // reports whether that changed anything. Some kinds of file do not exist on an idle box. For those,
 // ApplyDamage first creates a file with createLeftover. If kinds is empty, it reverts the whole
 // directory to EarlierCopyDir.
-func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err error) {
+func (c StateDir) ApplyDamage(damage Damage, kinds []string) (changed bool, err error) {
 	if len(kinds) == 0 {
 		return true, errors.Join(os.RemoveAll(c.Dir), CopyStateDir(c.Dir, c.EarlierCopyDir))
 	}
@@ -71,7 +71,7 @@ func (c Disk) ApplyDamage(damage Damage, kinds []string) (changed bool, err erro
 	return changed, nil
 }
 
-func (c Disk) damageFile(damage Damage, file string) (changed bool, err error) {
+func (c StateDir) damageFile(damage Damage, file string) (changed bool, err error) {
 	path := filepath.Join(c.Dir, file)
 	original, err := os.ReadFile(path)
 	if err != nil {
@@ -96,7 +96,7 @@ func (c Disk) damageFile(damage Damage, file string) (changed bool, err error) {
 // BitFlipMarker. The file may also contain obsolete copies of the data, and only the code that owns
 // it knows which occurrence is in use. If b does not contain the marker, flipBits flips one bit in
 // the middle.
-func (c Disk) flipBits(b []byte) []byte {
+func (c StateDir) flipBits(b []byte) []byte {
 	marker := []byte(c.BitFlipMarker)
 	if bytes.Contains(b, marker) {
 		return bytes.ReplaceAll(b, marker, append([]byte{marker[0] ^ 1}, marker[1:]...))

@@ -14,7 +14,7 @@ import (
 
 // leftoverRecipe describes how to create a kind of file that an idle box does not have.
 type leftoverRecipe struct {
-	sourceKind   string // create one file for each file of this kind in Disk.EarlierCopyDir; "" creates a single file
+	sourceKind   string // create one file for each file of this kind in StateDir.EarlierCopyDir; "" creates a single file
 	pathTemplate string // path to create; {file}, {base}, {stem} and {shard} are parts of the source path; "" uses the kind's Pattern
 	content      string // "" copies the content of the source file
 }
@@ -86,14 +86,14 @@ func leftoverRecipes() map[string]leftoverRecipe {
 
 // createLeftover creates files of the given kind in the state directory, as if they were left over
 // from an earlier run. It does nothing if there is no recipe for the kind.
-func (c Disk) createLeftover(kind string) (err error) {
+func (c StateDir) createLeftover(kind string) (err error) {
 	l, known := leftoverRecipes()[kind]
 	if !known {
 		return nil
 	}
 	k := kindsByName()[kind]
 	if l.pathTemplate == "" {
-		l.pathTemplate = k.Pattern
+		l.pathTemplate = k.PathPattern
 	}
 	sources := []string{""}
 	if l.sourceKind != "" {
@@ -105,7 +105,7 @@ func (c Disk) createLeftover(kind string) (err error) {
 		switch to := filepath.Join(c.Dir, name); {
 		case l.content == "":
 			err = copySparseFile(to, filepath.Join(c.EarlierCopyDir, file))
-		case k.Backup != statedir.NoBackup:
+		case k.BackupPolicy != statedir.NoBackup:
 			err = errors.Join(writeFileWithParents(to, nil), atomicfile.WriteWithBackup(to, []byte(l.content)))
 		default:
 			err = writeFileWithParents(to, []byte(l.content))
@@ -117,9 +117,9 @@ func (c Disk) createLeftover(kind string) (err error) {
 	return nil
 }
 
-func kindsByName() map[string]statedir.Kind {
-	kinds := map[string]statedir.Kind{}
-	for _, k := range statedir.Kinds() {
+func kindsByName() map[string]statedir.FileKind {
+	kinds := map[string]statedir.FileKind{}
+	for _, k := range statedir.FileKinds() {
 		kinds[k.Name] = k
 	}
 	return kinds

@@ -64,8 +64,8 @@ type Expectation struct {
 
 // FileGroup is a set of file kinds that are damaged together.
 type FileGroup struct {
-	Name  string
-	Kinds []string // empty means the whole state directory
+	Name      string
+	FileKinds []string // empty means the whole state directory
 }
 
 // DamageTableRow is a row of the damage table. It specifies how a box behaves after certain files
@@ -82,7 +82,7 @@ type DamageTableRow struct {
 func (r DamageTableRow) CombinedFileGroup() FileGroup {
 	all := FileGroup{Name: r.FileGroups[0].Name}
 	for _, s := range r.FileGroups {
-		all.Kinds = append(all.Kinds, s.Kinds...)
+		all.FileKinds = append(all.FileKinds, s.FileKinds...)
 	}
 	return all
 }
@@ -149,13 +149,13 @@ func splitCell(column string) (list []string) {
 func parseFileGroup(name string) (FileGroup, error) {
 	s := FileGroup{Name: name}
 	for part := range strings.SplitSeq(name, " + ") {
-		before := len(s.Kinds)
-		for _, k := range statedir.Kinds() {
-			if k.Name == part || part == "all notes" && k.Backup != statedir.NoBackup {
-				s.Kinds = append(s.Kinds, k.Name)
+		before := len(s.FileKinds)
+		for _, k := range statedir.FileKinds() {
+			if k.Name == part || part == "all notes" && k.BackupPolicy != statedir.NoBackup {
+				s.FileKinds = append(s.FileKinds, k.Name)
 			}
 		}
-		if len(s.Kinds) == before && name != "the whole card" {
+		if len(s.FileKinds) == before && name != "the whole card" {
 			return s, fmt.Errorf("%q is not a file kind", part)
 		}
 	}
@@ -183,7 +183,7 @@ func checkCoverage(rows []DamageTableRow) (err error) {
 			covered[s.Name] = append(covered[s.Name], r.Damages...)
 		}
 	}
-	for _, k := range statedir.Kinds() {
+	for _, k := range statedir.FileKinds() {
 		if !slices.Equal(slices.Sorted(slices.Values(covered[k.Name])), slices.Sorted(slices.Values(AllDamages()))) {
 			err = errors.Join(err, fmt.Errorf("the damage table for %q covers %v; want each damage type once", k.Name, covered[k.Name]))
 		}

@@ -41,9 +41,9 @@ const (
 
 // mergeRequest is what a circle that wants to merge into another sends to the box that invited it.
 type mergeRequest struct {
-	Step     requestStep     `cbor:"1,keyasint"`
-	Bundle   []byte          `cbor:"2,keyasint"`
-	Proposer ident.AccountID `cbor:"3,keyasint,omitempty"` // the user who proposed the merge
+	Step              requestStep     `cbor:"1,keyasint"`
+	CircleStateBundle []byte          `cbor:"2,keyasint"`
+	ProposerID        ident.AccountID `cbor:"3,keyasint,omitempty"` // the user who proposed the merge
 	// VaultValues and AddressRecords are sent only in [stepTransfer]. VaultValues holds the users'
 	// decrypted entries from the vault (the circle's store of secrets), by name. AddressRecords
 	// holds the network addresses of the sender's boxes.
@@ -90,8 +90,8 @@ func (r *Coordinator) sendRequest(ctx context.Context, j pair.Joiner, q mergeReq
 	switch {
 	case err != nil:
 	case a.RefusalReason != "" && circlestate.CheckName(a.RefusalReason) == nil:
-		err = &RefusedError{Reason: a.RefusalReason, OutdatedBoxes: slices.DeleteFunc(a.OutdatedBoxes, BoxLocation.hasInvalidName)}
-	case q.Step != stepTransfer && (a.Preview.Check() != nil || a.Preview.InvitingBox != j.Ticket.Inviter):
+		err = &RefusedError{ReasonCode: a.RefusalReason, OutdatedBoxes: slices.DeleteFunc(a.OutdatedBoxes, BoxLocation.hasInvalidName)}
+	case q.Step != stepTransfer && (a.Preview.Check() != nil || a.Preview.InvitingBox != j.Ticket.InviterID):
 		err = &pair.RefusalError{Code: pair.CodeMalformed}
 	}
 	return a, words, err
@@ -132,7 +132,7 @@ func (r *Coordinator) advanceMerge(ctx context.Context, s *inviterSession) error
 	}
 	agreed := len(e.BoxesWithoutConsent(members)) == 0
 	switch {
-	case e.ContactBox != r.self || s.isBundleTransferred:
+	case e.ContactBox != r.localBoxID || s.isBundleTransferred:
 		return nil
 	case e.FrozenAt != 0:
 		return r.transferBundle(ctx, s, e)
@@ -152,11 +152,11 @@ func (r *Coordinator) requestApproval(ctx context.Context, s *inviterSession, e 
 		return err
 	}
 	s.lastRequest = time.Now()
-	a, words, err := r.sendRequest(ctx, s.joiner, mergeRequest{Step: stepRequestApproval, Bundle: wire.MustMarshal(d.Redacted()), Proposer: e.StartedOrCancelledBy})
+	a, words, err := r.sendRequest(ctx, s.joiner, mergeRequest{Step: stepRequestApproval, CircleStateBundle: wire.MustMarshal(d.Redacted()), ProposerID: e.StartedOrCancelledBy})
 	r.recordContact(e, words, err)
 	switch h := permanentRefusal(err); {
 	case h != nil:
-		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: h.Reason})
+		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: h.ReasonCode})
 	case err != nil || !a.IsApproved:
 		return err
 	case !e.IsAcceptedByInviter:
@@ -175,12 +175,12 @@ func (r *Coordinator) transferBundle(ctx context.Context, s *inviterSession, e c
 	if err != nil {
 		return err
 	}
-	q := mergeRequest{Step: stepTransfer, Bundle: wire.MustMarshal(d), Proposer: e.StartedOrCancelledBy, VaultValues: r.userVaultValues(), AddressRecords: r.cfg.Host.AddrRecords()}
+	q := mergeRequest{Step: stepTransfer, CircleStateBundle: wire.MustMarshal(d), ProposerID: e.StartedOrCancelledBy, VaultValues: r.userVaultValues(), AddressRecords: r.cfg.Host.AddrRecords()}
 	_, words, err := r.sendRequest(ctx, s.joiner, q)
 	r.recordContact(e, words, err)
 	if h, refused := errors.AsType[*RefusedError](err); refused {
-		r.log.Info("inviter rejected the merge request", "why", h.Reason)
-		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: h.Reason, ConfirmUnfreeze: true})
+		r.log.Info("inviter rejected the merge request", "why", h.ReasonCode)
+		return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: h.ReasonCode, ConfirmUnfreeze: true})
 	}
 	s.isBundleTransferred = err == nil
 	return err

@@ -29,13 +29,13 @@ import (
 
 // Config holds the dependencies of a [Coordinator]. All fields are required.
 type Config struct {
-	Key    ident.Key
-	Node   *raftnode.Node
-	Host   *p2p.Host
-	Circle *circle.Circle
-	Rejoin *rejoin.Manager
-	Vault  *vault.Vault
-	Logger *slog.Logger
+	Key           ident.Key
+	RaftNode      *raftnode.Node
+	Host          *p2p.Host
+	Circle        *circle.Circle
+	RejoinManager *rejoin.Manager
+	Vault         *vault.Vault
+	Logger        *slog.Logger
 
 	PublicName     func() string // returns the circle's public host name, or "" if it has none
 	HasRentedRelay func() bool   // reports whether the circle uses a rented relay
@@ -44,15 +44,15 @@ type Config struct {
 // Coordinator runs one box's part of a circle merge, as the inviter or as a member of the applicant
 // circle. It is safe for concurrent use.
 type Coordinator struct {
-	cfg    Config
-	log    *slog.Logger
-	self   ident.BoxID
-	wakeup chan struct{} // capacity 1; wakes Run
+	cfg        Config
+	log        *slog.Logger
+	localBoxID ident.BoxID
+	wakeup     chan struct{} // capacity 1; wakes Run
 
 	commitMu sync.Mutex // held while the state of a joining circle is being committed
 
 	mu                 sync.Mutex // guards the fields below
-	applicants         map[ident.BoxID]Applicant
+	applicants         map[ident.BoxID]ApplicantCircle
 	lastInviterContact inviterContactResult
 	pendingRejoin      *PendingRejoin
 	// applicantOfflineSince is the time at which the box that sends this circle's state to the
@@ -64,7 +64,7 @@ type Coordinator struct {
 // New returns a Coordinator. It serves requests from other boxes immediately, but it advances a
 // merge of its own circle only while [Coordinator.Run] is running.
 func New(cfg Config) *Coordinator {
-	r := &Coordinator{cfg: cfg, log: cfg.Logger, self: cfg.Key.BoxID(), wakeup: make(chan struct{}, 1), applicants: map[ident.BoxID]Applicant{}}
+	r := &Coordinator{cfg: cfg, log: cfg.Logger, localBoxID: cfg.Key.BoxID(), wakeup: make(chan struct{}, 1), applicants: map[ident.BoxID]ApplicantCircle{}}
 	cfg.Host.Handle(mergeProtocol, p2p.AllowPairing, r.serveMergeRequest)
 	cfg.Host.Handle(mergeQueryProtocol, p2p.AllowDeparted, r.serveMergeQuery)
 	return r
@@ -105,7 +105,7 @@ func (r *Coordinator) wake() {
 // readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box
 // is not in a circle.
 func (r *Coordinator) readState(fn func(circlestate.View) error) error {
-	return r.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	return r.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return circle.ErrNoCircle
 		}
@@ -130,12 +130,12 @@ const commitTimeout = 10 * time.Second
 
 // proposeStep proposes one step of the pending merge and waits for it to commit.
 func (r *Coordinator) proposeStep(ctx context.Context, step circlestate.UpdatePendingMerge) error {
-	if r.cfg.Node.Partitioned() {
+	if r.cfg.RaftNode.Partitioned() {
 		return circle.ErrNoQuorum
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	out, err := r.cfg.Node.ProposeCommand(ctx, circlestate.Command{UpdatePendingMerge: &step})
+	out, err := r.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{UpdatePendingMerge: &step})
 	if err == nil && out.Code != circlestate.Done {
 		err = &circle.RefusedError{Code: out.Code}
 	}
@@ -146,8 +146,8 @@ func (r *Coordinator) proposeStep(ctx context.Context, step circlestate.UpdatePe
 // attemptID identifies one merge attempt by its invitation ticket and its start time. The ticket
 // alone is not enough, because it can be used again after a rejection.
 type attemptID struct {
-	ticket string
-	since  int64
+	ticket    string
+	startedAt int64
 }
 
 func attemptOf(e circlestate.PendingMerge) attemptID { return attemptID{e.Ticket, e.StartedAt} }

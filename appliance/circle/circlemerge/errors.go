@@ -12,24 +12,24 @@ import (
 
 // RefusedError says why two circles are not merged. Nothing has been changed.
 type RefusedError struct {
-	// Reason is a short, stable code. It is one of the Reason constants or the
+	// ReasonCode is a short, stable code. It is one of the Reason constants or the
 	// [circlestate.ResultCode] with which the merge command was rejected.
-	Reason string
+	ReasonCode string
 	// OutdatedBoxes lists the boxes that have to be updated first.
 	OutdatedBoxes []BoxLocation
 }
 
 // BoxLocation holds the names of a box and its house.
 type BoxLocation struct {
-	Box   string `cbor:"1,keyasint"`
-	House string `cbor:"2,keyasint"`
+	BoxName   string `cbor:"1,keyasint"`
+	HouseName string `cbor:"2,keyasint"`
 }
 
 func (p BoxLocation) hasInvalidName() bool {
-	return errors.Join(roster.ValidateName(p.Box), roster.ValidateName(p.House)) != nil
+	return errors.Join(roster.ValidateName(p.BoxName), roster.ValidateName(p.HouseName)) != nil
 }
 
-// The values of [RefusedError.Reason] and [circlestate.PendingMerge.CancelReason], in addition to
+// The values of [RefusedError.ReasonCode] and [circlestate.PendingMerge.CancelReason], in addition to
 // the codes of a rejected [circlestate.MergeCircle] command.
 const (
 	ReasonLocalOutdated   = "old-here"       // boxes of this circle have to be updated first
@@ -47,12 +47,12 @@ const (
 )
 
 // Error returns a message that contains the reason code.
-func (h *RefusedError) Error() string { return "the circles do not join: " + h.Reason }
+func (h *RefusedError) Error() string { return "the circles do not join: " + h.ReasonCode }
 
 // Translate tells a user what happened and what to do next.
 func (h *RefusedError) Translate(w *i18n.Translator) string {
-	key := "marry.no." + h.Reason
-	if h.Reason == ReasonRemoteOutdated && len(h.OutdatedBoxes) == 0 {
+	key := "marry.no." + h.ReasonCode
+	if h.ReasonCode == ReasonRemoteOutdated && len(h.OutdatedBoxes) == 0 {
 		key += ".unnamed"
 	}
 	if !w.HasMessage(key) {
@@ -60,7 +60,7 @@ func (h *RefusedError) Translate(w *i18n.Translator) string {
 	}
 	var places []string
 	for _, p := range h.OutdatedBoxes {
-		places = append(places, w.FormatBoxAndHouse(p.Box, p.House))
+		places = append(places, w.FormatBoxAndHouse(p.BoxName, p.HouseName))
 	}
 	return w.Translate(key, "places", w.JoinList(places), "most", circle.MaxUsers)
 }
@@ -79,7 +79,7 @@ func outdatedBoxes(v circlestate.View, level uint64) (list []BoxLocation) {
 // permanent. It returns nil if a retry may succeed.
 func permanentRefusal(err error) *RefusedError {
 	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok && refusal.Code != pair.CodeInviterBusy && refusal.Code != pair.CodeMalformed {
-		return &RefusedError{Reason: ReasonTicketInvalid}
+		return &RefusedError{ReasonCode: ReasonTicketInvalid}
 	}
 	h, _ := errors.AsType[*RefusedError](err)
 	return h

@@ -41,9 +41,9 @@ type mergeQueryRequest struct {
 // rosterChainPage is one frame of the response to a [mergeQueryRequest]. A page without changes ends the
 // response and carries the other fields.
 type rosterChainPage struct {
-	Changes        [][]byte        `cbor:"1,keyasint,omitempty"` // encoded [roster.Change] values
-	Replica        ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the requester's Raft ID in the circle's Raft group; zero if it was declared lost
-	AddressRecords [][]byte        `cbor:"3,keyasint,omitempty"` // address records of the boxes
+	Changes            [][]byte        `cbor:"1,keyasint,omitempty"` // encoded [roster.Change] values
+	RequesterReplicaID ident.ReplicaID `cbor:"2,keyasint,omitempty"` // the requester's Raft ID in the circle's Raft group; zero if it was declared lost
+	AddressRecords     [][]byte        `cbor:"3,keyasint,omitempty"` // address records of the boxes
 }
 
 // lookupMergedBox looks up a box that was merged into this circle from the circle with the ID from.
@@ -83,7 +83,7 @@ func (r *Coordinator) serveMergeQuery(_ context.Context, from ident.BoxID, s p2p
 		}
 	}
 	if id != 0 {
-		last = rosterChainPage{Replica: id, AddressRecords: r.cfg.Host.AddrRecords()}
+		last = rosterChainPage{RequesterReplicaID: id, AddressRecords: r.cfg.Host.AddrRecords()}
 	}
 	if wire.Write(s, last) == nil {
 		s.Read(make([]byte, 1)) // wait until the requester has read the response
@@ -103,7 +103,7 @@ type mergedCircleMover struct {
 // this box there. [mergedCircleMover.peersToQuery] decides which peers are asked.
 func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err error) {
 	e, mine := f.pendingMerge()
-	if f.hasMovedToMergedCircle || !mine.IsActive(f.self) {
+	if f.hasMovedToMergedCircle || !mine.IsActive(f.localBoxID) {
 		return nil
 	}
 	frozen := e.IsActive() && e.FrozenAt != 0
@@ -117,7 +117,7 @@ func (f *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err er
 	// been committed. The box that sends the state (ContactBox) does not ask until the transfer has
 	// been acknowledged, has stalled or has been refused, because the acknowledgement is what shows
 	// that the inviting box has stored everything.
-	if frozen && s.attempt == attemptOf(e) && (e.ContactBox != f.self || s.isBundleTransferred || f.isStalled(e) || f.isTicketRefused(e)) {
+	if frozen && s.attempt == attemptOf(e) && (e.ContactBox != f.localBoxID || s.isBundleTransferred || f.isStalled(e) || f.isTicketRefused(e)) {
 		if dialErr := pair.DialInviter(ctx, s.joiner); dialErr != nil {
 			return errors.Join(err, dialErr)
 		}
@@ -141,7 +141,7 @@ const applicantTimeout = time.Minute
 // has been offline. It clears the time if box is online or if frozen is false, which means that the
 // state is not locked for the transfer.
 func (r *Coordinator) watchApplicant(box ident.BoxID, frozen bool) {
-	online := box == r.self || slices.ContainsFunc(r.cfg.Host.Links(), func(l p2p.Link) bool { return l.Box == box && l.State != p2p.LinkDown })
+	online := box == r.localBoxID || slices.ContainsFunc(r.cfg.Host.LinkStatuses(), func(l p2p.Link) bool { return l.Box == box && l.State != p2p.LinkDown })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if online || !frozen {
@@ -173,11 +173,11 @@ func (f *mergedCircleMover) isTicketRefused(e circlestate.PendingMerge) bool {
 // A circle at format level (data format version) 1 cannot merge. At that level a box asks only
 // while it is cut off from the quorum, because it may then have missed that the level rose.
 func (f *mergedCircleMover) peersToQuery(frozen bool) (boxes []ident.BoxID) {
-	partitioned := f.cfg.Node.Partitioned()
-	if !partitioned && f.cfg.Node.Level() < 2 {
+	partitioned := f.cfg.RaftNode.Partitioned()
+	if !partitioned && f.cfg.RaftNode.Level() < 2 {
 		return nil
 	}
-	for _, l := range f.cfg.Host.Links() {
+	for _, l := range f.cfg.Host.LinkStatuses() {
 		last := f.lastQueried[l.Box]
 		due := frozen || f.mergeSeen || last.Before(l.StateChangedAt) || time.Since(last) > requeryInterval || partitioned && time.Since(last) > 5*pollInterval
 		// A peer that has declared this box lost answers no heartbeats, but it can still be
@@ -198,12 +198,12 @@ func (f *mergedCircleMover) queryAndMoveIfMerged(ctx context.Context, box ident.
 	if f.lastQueried[box] = time.Now(); err != nil || len(chain) == 0 {
 		return err
 	}
-	theirs, err := verifyConsent(chain, mine, f.self)
+	theirs, err := verifyConsent(chain, mine, f.localBoxID)
 	if err != nil {
 		return err
 	}
 	f.mergeSeen = true
-	if !theirs.IsActive(f.self) {
+	if !theirs.IsActive(f.localBoxID) {
 		return f.requestRejoin(ctx, box, theirs)
 	}
 	return f.moveToCircle(ctx, theirs, last)
@@ -266,7 +266,7 @@ func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) 
 func (f *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.State, at rosterChainPage) error {
 	var boxes []ident.BoxID
 	var members []p2p.Member
-	for _, b := range theirs.Members() {
+	for _, b := range theirs.ActiveBoxes() {
 		boxes, members = append(boxes, b.ID), append(members, p2p.Member{Box: b.ID, Name: b.Name})
 	}
 	f.setPendingRejoin(nil)
@@ -274,11 +274,11 @@ func (f *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.Sta
 	if err := errors.Join(f.cfg.Host.SetMembers(members), f.cfg.Host.ImportAddrRecords(at.AddressRecords, theirs.IsActive)); err != nil {
 		return err
 	}
-	if err := f.cfg.Node.MoveToCircle(ctx, at.Replica, boxes); err != nil {
+	if err := f.cfg.RaftNode.MoveToCircle(ctx, at.RequesterReplicaID, boxes); err != nil {
 		return err
 	}
 	f.hasMovedToMergedCircle = true
-	f.log.Info("box follows its circle into the merged circle", "replica", at.Replica)
+	f.log.Info("box follows its circle into the merged circle", "replica", at.RequesterReplicaID)
 	return nil
 }
 
@@ -286,9 +286,9 @@ func (f *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.Sta
 // this box's circle was merged into that circle, which then declared this box lost before it could
 // move there.
 func (f *mergedCircleMover) requestRejoin(ctx context.Context, box ident.BoxID, theirs *roster.State) error {
-	out, err := f.cfg.Rejoin.RequestAfterMerge(ctx, box, theirs)
+	out, err := f.cfg.RejoinManager.RequestAfterMerge(ctx, box, theirs)
 	if out != nil {
-		f.setPendingRejoin(&PendingRejoin{Circle: theirs.Name(), Box: out.Box, House: out.House})
+		f.setPendingRejoin(&PendingRejoin{CircleName: theirs.Name(), ApprovingBoxName: out.ReportingBoxName, ApprovingHouseName: out.ReportingHouseName})
 	}
 	return err
 }

@@ -28,21 +28,21 @@ const (
 	maxApplicants = 16
 )
 
-// Applicant is a circle that is waiting for a keeper of this circle to approve its merge.
-type Applicant struct {
+// ApplicantCircle is a circle that is waiting for a keeper of this circle to approve its merge.
+type ApplicantCircle struct {
 	pair.AuthenticatedBox
-	CircleName string // name of the applicant circle
-	Proposer   string // full name of the user who proposed the merge
-	// Keepers and Users are full names. Users includes the keepers.
-	Keepers, Users []string
-	Preview        circlestate.MergePreview
+	CircleName   string // name of the applicant circle
+	ProposerName string // full name of the user who proposed the merge
+	// KeeperNames and Users are full names. Users includes the keepers.
+	KeeperNames, UserNames []string
+	Preview                circlestate.MergePreview
 
 	lastSeen time.Time
 	rejected bool
 }
 
 // Applicants returns the circles that are waiting for approval, sorted by name.
-func (r *Coordinator) Applicants() (list []Applicant) {
+func (r *Coordinator) Applicants() (list []ApplicantCircle) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.applicants {
@@ -50,7 +50,7 @@ func (r *Coordinator) Applicants() (list []Applicant) {
 			list = append(list, s)
 		}
 	}
-	slices.SortFunc(list, func(a, b Applicant) int {
+	slices.SortFunc(list, func(a, b ApplicantCircle) int {
 		return cmp.Or(cmp.Compare(a.CircleName, b.CircleName), cmp.Compare(a.Box, b.Box))
 	})
 	return list
@@ -102,7 +102,7 @@ func (r *Coordinator) serveMergeRequest(ctx context.Context, from ident.BoxID, s
 }
 
 func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.AuthenticatedBox, q mergeRequest) (mergeResponse, error) {
-	d, err := circlestate.DecodeMergeBundle(q.Bundle)
+	d, err := circlestate.DecodeMergeBundle(q.CircleStateBundle)
 	if err != nil {
 		return mergeResponse{}, err
 	}
@@ -115,8 +115,8 @@ func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.Authenticat
 	case q.Step != stepRequestApproval:
 		err = fmt.Errorf("merge step %d without approval", q.Step)
 	case c.TicketReserved:
-		a.IsApproved, a.IsReadyToCommit = true, !r.cfg.Node.Partitioned()
-	case !r.queueApplicant(newApplicant(c, d, q.Proposer, a.Preview)):
+		a.IsApproved, a.IsReadyToCommit = true, !r.cfg.RaftNode.Partitioned()
+	case !r.queueApplicant(newApplicant(c, d, q.ProposerID, a.Preview)):
 		a = mergeResponse{RefusalReason: ReasonRejected}
 	}
 	return a, err
@@ -130,12 +130,12 @@ func (r *Coordinator) previewBundle(d circlestate.MergeBundle) (a mergeResponse,
 		return a, err
 	}
 	err = r.readState(func(v circlestate.View) error {
-		preview, code := v.PreviewMerge(d, r.self, limit)
+		preview, code := v.PreviewMerge(d, r.localBoxID, limit)
 		switch code {
 		case circlestate.Done:
 			a.Preview = preview
 		case circlestate.CircleLevelTooLow:
-			a.RefusalReason, a.OutdatedBoxes = ReasonRemoteOutdated, outdatedBoxes(v, max(d.Level, 2))
+			a.RefusalReason, a.OutdatedBoxes = ReasonRemoteOutdated, outdatedBoxes(v, max(d.FormatLevel, 2))
 		default:
 			a.RefusalReason = string(code)
 		}
@@ -151,33 +151,33 @@ func (r *Coordinator) accountLimit() (int, error) {
 	return max(circle.MaxUsers-len(open), 0), err
 }
 
-func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer ident.AccountID, o circlestate.MergePreview) Applicant {
-	s := Applicant{AuthenticatedBox: c, CircleName: d.JoiningCircleName, Preview: o, lastSeen: time.Now()}
+func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer ident.AccountID, o circlestate.MergePreview) ApplicantCircle {
+	s := ApplicantCircle{AuthenticatedBox: c, CircleName: d.JoiningCircleName, Preview: o, lastSeen: time.Now()}
 	isKeeper := map[ident.AccountID]bool{}
 	for _, b := range d.Boxes {
-		body, _ := b.Change.MergeAdmitBody() // the merge bundle has been validated
-		isKeeper[body.Keeper] = true
+		body, _ := b.RosterChange.MergeAdmitBody() // the merge bundle has been validated
+		isKeeper[body.KeeperID] = true
 	}
 	for _, a := range d.Accounts {
 		if a.IsRemoved {
 			continue
 		}
-		s.Users = append(s.Users, account.FullName(a))
+		s.UserNames = append(s.UserNames, account.FullName(a))
 		if isKeeper[a.ID] {
-			s.Keepers = append(s.Keepers, account.FullName(a))
+			s.KeeperNames = append(s.KeeperNames, account.FullName(a))
 		}
 		if a.ID == proposer {
-			s.Proposer = account.FullName(a)
+			s.ProposerName = account.FullName(a)
 		}
 	}
-	slices.Sort(s.Users)
-	slices.Sort(s.Keepers)
+	slices.Sort(s.UserNames)
+	slices.Sort(s.KeeperNames)
 	return s
 }
 
 // queueApplicant adds an applicant to the list that waits for a keeper's approval. It returns false
 // if a keeper has rejected the applicant.
-func (r *Coordinator) queueApplicant(s Applicant) bool {
+func (r *Coordinator) queueApplicant(s ApplicantCircle) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known, ok := r.applicants[s.Box]
@@ -185,7 +185,7 @@ func (r *Coordinator) queueApplicant(s Applicant) bool {
 		delete(r.applicants, s.Box)
 		return false
 	}
-	maps.DeleteFunc(r.applicants, func(_ ident.BoxID, o Applicant) bool { return time.Since(o.lastSeen) > requestTimeout })
+	maps.DeleteFunc(r.applicants, func(_ ident.BoxID, o ApplicantCircle) bool { return time.Since(o.lastSeen) > requestTimeout })
 	if ok || len(r.applicants) < maxApplicants {
 		r.applicants[s.Box] = s
 	}
@@ -227,13 +227,13 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 	}
 	parts, merge, drop := d.Commands(r.cfg.Key, c.TicketID, limit)
 	for _, part := range parts { // uploads the joining circle's state in parts; a rejected part is ignored here, because the merge command then fails for good
-		if _, err := r.cfg.Node.ProposeCommand(ctx, part); err != nil {
+		if _, err := r.cfg.RaftNode.ProposeCommand(ctx, part); err != nil {
 			return "", err
 		}
 	}
-	out, err := r.cfg.Node.ProposeCommand(ctx, merge)
+	out, err := r.cfg.RaftNode.ProposeCommand(ctx, merge)
 	if err == nil {
-		_, err = r.cfg.Node.ProposeCommand(ctx, drop) // deletes the uploaded parts of the joining circle's state that a rejection or a retry has left over
+		_, err = r.cfg.RaftNode.ProposeCommand(ctx, drop) // deletes the uploaded parts of the joining circle's state that a rejection or a retry has left over
 	}
 	return out.Code, err
 }

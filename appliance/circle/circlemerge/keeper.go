@@ -31,17 +31,17 @@ func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlesta
 	}
 	j := pair.Joiner{Host: r.cfg.Host, Ticket: t, Logger: r.log}
 	defer pair.DisconnectInviter(j)
-	a, _, err := r.sendRequest(ctx, j, mergeRequest{Step: stepPreview, Bundle: wire.MustMarshal(bundle.Redacted())})
+	a, _, err := r.sendRequest(ctx, j, mergeRequest{Step: stepPreview, CircleStateBundle: wire.MustMarshal(bundle.Redacted())})
 	if _, refused := errors.AsType[*pair.RefusalError](err); err == nil || refused || permanentRefusal(err) != nil {
 		return a.Preview, err
 	}
 	r.log.Info("inviter does not respond", "err", err)
 	if errors.Is(err, errRequestNotAccepted) {
 		if _, err := pair.PreviewTicket(ctx, j); err == nil { // an inviting box that answers the older ticket preview protocol is online but too old to merge
-			return circlestate.MergePreview{}, &RefusedError{Reason: ReasonRemoteOutdated}
+			return circlestate.MergePreview{}, &RefusedError{ReasonCode: ReasonRemoteOutdated}
 		}
 	}
-	return circlestate.MergePreview{}, &RefusedError{Reason: ReasonInviterOffline}
+	return circlestate.MergePreview{}, &RefusedError{ReasonCode: ReasonInviterOffline}
 }
 
 // bundleForTicket exports the state of this circle for a merge into the circle that issued the
@@ -50,18 +50,18 @@ func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlesta
 func (r *Coordinator) bundleForTicket(t ticket.Ticket) (d circlestate.MergeBundle, err error) {
 	err = r.readState(func(v circlestate.View) error {
 		switch e, _ := v.PendingMerge(); {
-		case v.Roster().IsActive(t.Inviter):
-			return &RefusedError{Reason: ReasonOwnTicket}
+		case v.Roster().IsActive(t.InviterID):
+			return &RefusedError{ReasonCode: ReasonOwnTicket}
 		case e.IsActive():
-			return &RefusedError{Reason: ReasonAlreadyPending}
-		case v.Level() < 2:
-			return &RefusedError{Reason: ReasonLocalOutdated, OutdatedBoxes: outdatedBoxes(v, 2)}
+			return &RefusedError{ReasonCode: ReasonAlreadyPending}
+		case v.FormatLevel() < 2:
+			return &RefusedError{ReasonCode: ReasonLocalOutdated, OutdatedBoxes: outdatedBoxes(v, 2)}
 		}
 		d = v.MergeBundle()
 		return nil
 	})
 	if err == nil && len(wire.MustMarshal(d)) > circlestate.MaxMergeBundleSize-roster.MaxBoxes*roster.MaxChangeSize/4 {
-		err = &RefusedError{Reason: ReasonTooLarge}
+		err = &RefusedError{ReasonCode: ReasonTooLarge}
 	}
 	return d, err
 }
@@ -80,7 +80,7 @@ func (r *Coordinator) Propose(ctx context.Context, ticketText, keeper, password 
 		return err
 	}
 	t, _ := ticket.Parse(ticketText) // Preview has already parsed the ticket
-	signed := preview.SignAdmissions(r.cfg.Circle.Roster(), key, r.cfg.Node.AgreedTime().UnixMilli())
+	signed := preview.SignAdmissions(r.cfg.Circle.Roster(), key, r.cfg.RaftNode.AgreedTime().UnixMilli())
 	return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepBegin, Ticket: t.Text(), Preview: &preview, Account: who, SignedAdmissions: signed})
 }
 
@@ -89,13 +89,13 @@ func (r *Coordinator) Propose(ctx context.Context, ticketText, keeper, password 
 func (r *Coordinator) Agree(ctx context.Context, into ident.CircleID, keeper, password string) error {
 	e, members := r.pendingMerge()
 	if !e.IsActive() || e.Preview.InvitingCircleID != into {
-		return &RefusedError{Reason: ReasonNotPending}
+		return &RefusedError{ReasonCode: ReasonNotPending}
 	}
 	_, key, err := r.openKeeperKey(ctx, keeper, password)
 	if err != nil || e.FrozenAt != 0 { // FrozenAt is set only after all keepers have agreed, so nothing is left to sign
 		return err
 	}
-	signed := e.Preview.SignAdmissions(members, key, r.cfg.Node.AgreedTime().UnixMilli())
+	signed := e.Preview.SignAdmissions(members, key, r.cfg.RaftNode.AgreedTime().UnixMilli())
 	return r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepConsent, Ticket: e.Ticket, SignedAdmissions: signed})
 }
 
@@ -134,11 +134,11 @@ func (r *Coordinator) Cancel(ctx context.Context, keeper ident.AccountID) error 
 	case !e.IsActive():
 		return nil
 	case e.FrozenAt != 0 && !r.isStalled(e):
-		return &RefusedError{Reason: ReasonTooLateToCancel}
+		return &RefusedError{ReasonCode: ReasonTooLateToCancel}
 	}
 	err := r.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: ReasonCancelled, Account: keeper, ConfirmUnfreeze: e.FrozenAt != 0})
 	if refused, ok := errors.AsType[*circle.RefusedError](err); ok && refused.Code == circlestate.VersionConflict {
-		return &RefusedError{Reason: ReasonTooLateToCancel}
+		return &RefusedError{ReasonCode: ReasonTooLateToCancel}
 	}
 	return err
 }
@@ -147,5 +147,5 @@ func (r *Coordinator) Cancel(ctx context.Context, keeper ident.AccountID) error 
 // That is the case if the state is frozen for the transfer and either the box that sends it is
 // offline or [stallTimeout] has passed.
 func (r *Coordinator) isStalled(e circlestate.PendingMerge) bool {
-	return e.FrozenAt != 0 && (r.isApplicantLost() || r.cfg.Node.AgreedTime().Sub(time.UnixMilli(e.FrozenAt)).Abs() > stallTimeout)
+	return e.FrozenAt != 0 && (r.isApplicantLost() || r.cfg.RaftNode.AgreedTime().Sub(time.UnixMilli(e.FrozenAt)).Abs() > stallTimeout)
 }

@@ -41,7 +41,7 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 		}
 		b.Effects = append(b.Effects, describeMergeAfterSplit(w, o)...)
 		e, _ := v.PendingMerge()
-		others := slices.DeleteFunc(e.BoxesWithoutConsent(mine), func(b roster.Box) bool { return b.Keeper == reader })
+		others := slices.DeleteFunc(e.BoxesWithoutConsent(mine), func(b roster.Box) bool { return b.KeeperID == reader })
 		if len(others) > 0 {
 			b.OtherApprovers = w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, others)))
 		}
@@ -69,7 +69,7 @@ func sortedFullNames(users []circlestate.Account) (names []string) {
 
 func keeperNames(v circlestate.View, boxes []roster.Box) []string {
 	return sortedFullNames(slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool {
-		return !slices.ContainsFunc(boxes, func(b roster.Box) bool { return b.Keeper == a.ID })
+		return !slices.ContainsFunc(boxes, func(b roster.Box) bool { return b.KeeperID == a.ID })
 	}))
 }
 
@@ -82,13 +82,13 @@ func loginChangeLines(w *i18n.Translator, v circlestate.View, logins []circlesta
 }
 
 func renameLines(w *i18n.Translator, mine *roster.State, o circlestate.MergePreview) (lines []string) {
-	for _, b := range mine.Members() {
+	for _, b := range mine.ActiveBoxes() {
 		h, _ := mine.House(b.House)
 		planned := o.JoiningBox(b.ID)
-		if line := w.Translate("marry.house", "was", h.Name, "now", planned.House); planned.Box != "" && planned.House != h.Name && !slices.Contains(lines, line) {
+		if line := w.Translate("marry.house", "was", h.Name, "now", planned.HouseName); planned.Box != "" && planned.HouseName != h.Name && !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
-		if planned.Box != "" && planned.Name != b.Name && (planned.Name != planned.House || b.Name != h.Name) {
+		if planned.Box != "" && planned.Name != b.Name && (planned.Name != planned.HouseName || b.Name != h.Name) {
 			lines = append(lines, w.Translate("marry.box", "was", b.Name, "now", planned.Name))
 		}
 	}
@@ -115,17 +115,17 @@ func (r *Coordinator) notTransferredLines(w *i18n.Translator, v circlestate.View
 
 // Describe describes a circle that asks to merge into this one, for the keeper who has to approve
 // the request. It returns a heading and a list of sentences.
-func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string) {
+func (s ApplicantCircle) Describe(w *i18n.Translator) (heading string, lines []string) {
 	var houses []string
 	for _, b := range s.Preview.JoiningBoxes {
-		if !slices.Contains(houses, b.House) {
-			houses = append(houses, b.House)
+		if !slices.Contains(houses, b.HouseName) {
+			houses = append(houses, b.HouseName)
 		}
 	}
 	lines = []string{
-		w.Translate("marry.suitor.who", "name", s.Proposer, "people", w.JoinList(s.Users), "houses", w.JoinList(houses)),
+		w.Translate("marry.suitor.who", "name", s.ProposerName, "people", w.JoinList(s.UserNames), "houses", w.JoinList(houses)),
 		w.Translate("marry.suitor.name", "ours", s.Preview.InvitingCircleName),
-		w.Translate("marry.suitor.read", "keepers", w.JoinList(s.Keepers)),
+		w.Translate("marry.suitor.read", "keepers", w.JoinList(s.KeeperNames)),
 	}
 	for _, l := range s.Preview.RenamedLogins {
 		lines = append(lines, w.Translate("marry.suitor.login", "was", l.OldName, "now", l.NewName))
@@ -137,7 +137,7 @@ func (s Applicant) Describe(w *i18n.Translator) (heading string, lines []string)
 // heading and a list of sentences, which are both empty in [StageNone].
 func (r *Coordinator) DescribeStatus(w *i18n.Translator, s Status, reader ident.AccountID) (heading string, lines []string) {
 	if b := s.PendingRejoin; b != nil {
-		return w.Translate("marry.behind", "theirs", b.Circle), []string{w.Translate("marry.behind.text", "place", w.FormatBoxAndHouse(b.Box, b.House))}
+		return w.Translate("marry.behind", "theirs", b.CircleName), []string{w.Translate("marry.behind.text", "place", w.FormatBoxAndHouse(b.ApprovingBoxName, b.ApprovingHouseName))}
 	}
 	_ = r.readState(func(v circlestate.View) error { // a box without a circle is in StageNone
 		heading, lines = r.describeStage(w, v, s, reader)
@@ -163,7 +163,7 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 	case StageTransferring:
 		return w.Translate("marry.moving", names...), []string{w.Translate("marry.moving.text")}
 	case StageCancelled:
-		line := s.Refusal.Translate(w)
+		line := s.CancellationReason.Translate(w)
 		if by, ok := v.Account(e.StartedOrCancelledBy); ok {
 			line = w.Translate("marry.off.by", "name", account.FullName(by))
 		}
@@ -180,7 +180,7 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 	}
 	if len(s.BoxesAwaitingConsent) > 0 {
 		lines = append(lines, w.Translate("marry.asked", "keepers", w.JoinList(keeperNames(v, s.BoxesAwaitingConsent))))
-	} else if by, _ := mine.Box(e.ContactBox); e.ContactBox != r.self {
+	} else if by, _ := mine.Box(e.ContactBox); e.ContactBox != r.localBoxID {
 		house, _ := mine.House(by.House)
 		lines = append(lines, w.Translate("marry.by", "place", w.FormatBoxAndHouse(by.Name, house.Name)))
 	}

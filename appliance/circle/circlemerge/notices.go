@@ -21,7 +21,7 @@ type UserNotice struct {
 // circle that they came from.
 type LoginConflict struct {
 	circlestate.RenamedLogin
-	Circle string
+	CircleName string
 }
 
 // NoticeFor returns how recent merges affect a user. It works on the boxes of both former circles.

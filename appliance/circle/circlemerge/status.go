@@ -40,8 +40,8 @@ type Status struct {
 	// InviterOffline means that the last request to the inviter failed. IsTransferStalled means
 	// that a keeper may cancel the merge although it is in [StageTransferring].
 	InviterOffline, IsTransferStalled bool
-	// Refusal is the reason for [StageCancelled].
-	Refusal *RefusedError
+	// CancellationReason is the reason for [StageCancelled].
+	CancellationReason *RefusedError
 	// CompletedMerge is set in [StageMerged].
 	CompletedMerge circlestate.CompletedMerge
 	// PendingRejoin is set if this box was declared lost before it could move to the other circle.
@@ -51,15 +51,15 @@ type Status struct {
 // PendingRejoin means that the circle of this box has merged into another circle, which has since
 // declared this box lost.
 type PendingRejoin struct {
-	Circle     string
-	Box, House string // where a keeper has to approve the rejoin
+	CircleName                           string
+	ApprovingBoxName, ApprovingHouseName string // where a keeper has to approve the rejoin
 }
 
 // Status returns the status of the current or most recent merge.
 func (r *Coordinator) Status() (s Status) {
 	_ = r.readState(func(v circlestate.View) error { // a box without a circle is in StageNone
 		for _, m := range v.CompletedMerges() {
-			if slices.Contains(m.JoinedBoxes, r.self) && r.isRecent(m.MergedAt) {
+			if slices.Contains(m.JoinedBoxes, r.localBoxID) && r.isRecent(m.MergedAt) {
 				s = Status{Stage: StageMerged, CompletedMerge: m}
 			}
 		}
@@ -67,7 +67,7 @@ func (r *Coordinator) Status() (s Status) {
 		case e.IsActive():
 			s = Status{Stage: stageOf(e), PendingMerge: e, BoxesAwaitingConsent: e.BoxesWithoutConsent(v.Roster()), IsTransferStalled: r.isStalled(e)}
 		case r.isRecent(e.CancelledAt) && e.CancelledAt > s.CompletedMerge.MergedAt:
-			s = Status{Stage: StageCancelled, PendingMerge: e, Refusal: &RefusedError{Reason: e.CancelReason}}
+			s = Status{Stage: StageCancelled, PendingMerge: e, CancellationReason: &RefusedError{ReasonCode: e.CancelReason}}
 		}
 		return nil
 	})
@@ -75,8 +75,8 @@ func (r *Coordinator) Status() (s Status) {
 	defer r.mu.Unlock()
 	if t := r.lastInviterContact; t.attempt == attemptOf(s.PendingMerge) {
 		s.VerificationWords, s.InviterOffline = t.verificationWords, t.isInviterOffline
-		if s.Stage == StageCancelled && t.refusal != nil && t.refusal.Reason == s.Refusal.Reason {
-			s.Refusal = t.refusal // prefer the refusal that this box received itself, because it also lists the outdated boxes
+		if s.Stage == StageCancelled && t.refusal != nil && t.refusal.ReasonCode == s.CancellationReason.ReasonCode {
+			s.CancellationReason = t.refusal // prefer the refusal that this box received itself, because it also lists the outdated boxes
 		}
 	}
 	s.PendingRejoin = r.pendingRejoin
@@ -84,7 +84,7 @@ func (r *Coordinator) Status() (s Status) {
 }
 
 func (r *Coordinator) isRecent(ms int64) bool {
-	return ms != 0 && r.cfg.Node.AgreedTime().Sub(time.UnixMilli(ms)) < finishedMergeReportPeriod
+	return ms != 0 && r.cfg.RaftNode.AgreedTime().Sub(time.UnixMilli(ms)) < finishedMergeReportPeriod
 }
 
 func stageOf(e circlestate.PendingMerge) Stage {

@@ -25,8 +25,8 @@ const (
 // splitRequest asks a box that split off together with this one whether it has created a new
 // circle. If Choice is set, it instead informs the other side of a user's choice.
 type splitRequest struct {
-	Circle ident.CircleID `cbor:"1,keyasint"` // the requester's circle
-	Choice *sideChoice    `cbor:"2,keyasint,omitempty"`
+	RequesterCircleID ident.CircleID `cbor:"1,keyasint"` // the requester's circle
+	SideChoice        *sideChoice    `cbor:"2,keyasint,omitempty"`
 }
 
 // splitResponse is the response to a [splitRequest].
@@ -35,7 +35,7 @@ type splitResponse struct {
 	// requester. They hold the name of that circle, the requester's replica ID in it, and its
 	// members.
 	CircleName string          `cbor:"1,keyasint,omitempty"`
-	Replica    ident.ReplicaID `cbor:"2,keyasint,omitempty"`
+	ReplicaID  ident.ReplicaID `cbor:"2,keyasint,omitempty"`
 	Boxes      []ident.BoxID   `cbor:"3,keyasint,omitempty"`
 
 	RequesterExcluded bool `cbor:"4,keyasint,omitempty"` // the box has created a circle without the requester
@@ -44,13 +44,13 @@ type splitResponse struct {
 }
 
 func (r splitResponse) successorAt(b BoxInfo) *SuccessorCircle {
-	return &SuccessorCircle{Name: r.CircleName, ReportedBy: b, replica: r.Replica, boxes: r.Boxes}
+	return &SuccessorCircle{Name: r.CircleName, ReportedBy: b, replicaID: r.ReplicaID, boxes: r.Boxes}
 }
 
 func (p *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitRequest) (r splitResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	c.Circle = p.cfg.Circle.LatestRoster().Circle()
+	c.RequesterCircleID = p.cfg.CircleLookup.LatestRoster().Circle()
 	if err := p.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // ErrNotMember is expected for a box that split off with this one; Open below dials it
 		return r, err
 	}
@@ -69,7 +69,7 @@ func (p *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitReque
 	if err != nil {
 		return splitResponse{}, err
 	}
-	if r.Replica != 0 && (roster.ValidateName(r.CircleName) != nil || len(r.Boxes) > roster.MaxBoxes) {
+	if r.ReplicaID != 0 && (roster.ValidateName(r.CircleName) != nil || len(r.Boxes) > roster.MaxBoxes) {
 		return splitResponse{}, errors.New("invalid circle in split response")
 	}
 	return r, nil
@@ -84,11 +84,11 @@ func (p *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 	}
 	switch {
 	case err != nil:
-	case c.Choice != nil:
-		err = p.receiveChoice(ctx, from, *c.Choice)
+	case c.SideChoice != nil:
+		err = p.receiveChoice(ctx, from, *c.SideChoice)
 		r.ChoiceRecorded = err == nil
 	default:
-		r, err = p.successorStatus(from, c.Circle)
+		r, err = p.successorStatus(from, c.RequesterCircleID)
 	}
 	if err == nil {
 		err = wire.Write(s, r)
@@ -114,8 +114,8 @@ func (p *Manager) successorStatus(from ident.BoxID, oldCircle ident.CircleID) (r
 			return nil
 		}
 		circlePlacement, _ := v.Placement(ident.CircleShard)
-		r.CircleName, r.Replica = mine.Name(), circlePlacement.ReplicaIDOnBox(from)
-		for _, b := range mine.Members() {
+		r.CircleName, r.ReplicaID = mine.Name(), circlePlacement.ReplicaIDOnBox(from)
+		for _, b := range mine.ActiveBoxes() {
 			r.Boxes = append(r.Boxes, b.ID)
 		}
 		return nil

@@ -30,9 +30,9 @@ type Exclusion struct {
 	// RemainingBoxes are the members of the former circle. CoDepartedBoxes are this box's
 	// companions, the boxes that split off together with it.
 	RemainingBoxes, CoDepartedBoxes BoxList
-	// Successor is a new circle that includes this box and was created by a box that split off
+	// SuccessorCircle is a new circle that includes this box and was created by a box that split off
 	// together with it. It is nil if none is known.
-	Successor *SuccessorCircle
+	SuccessorCircle *SuccessorCircle
 }
 
 // SuccessorCircle is a new circle that another box has created after a split and that already
@@ -42,38 +42,38 @@ type SuccessorCircle struct {
 	// ReportedBy is the box that reported the circle.
 	ReportedBy BoxInfo
 
-	replica ident.ReplicaID
-	boxes   []ident.BoxID
+	replicaID ident.ReplicaID
+	boxes     []ident.BoxID
 }
 
 // Exclusion describes the exclusion of this box from its circle. It returns nil if the box is not
 // excluded.
 func (p *Manager) Exclusion() *Exclusion {
-	r := p.cfg.Circle.LatestRoster()
-	self, _ := r.Box(p.self)
+	r := p.cfg.CircleLookup.LatestRoster()
+	self, _ := r.Box(p.localBoxID)
 	if !self.Status.IsLockedOut() {
 		return nil
 	}
 	out := &Exclusion{CircleName: r.Name(), IsDeclaredStolen: self.Status == roster.StatusStolen, Since: time.UnixMilli(self.Until), Voluntary: self.LeftVoluntarily}
-	out.RemainingBoxes, out.CoDepartedBoxes = newBoxList(r, r.Members()), newBoxList(r, circle.SplitCompanions(r, p.self))
+	out.RemainingBoxes, out.CoDepartedBoxes = newBoxList(r, r.ActiveBoxes()), newBoxList(r, circle.SplitCompanions(r, p.localBoxID))
 	_ = p.readState(func(v circlestate.View) error { // after an error the signers are left out
-		for _, c := range v.RosterChanges(self.Rev-1, 1) {
+		for _, c := range v.RosterChanges(self.StatusRevision-1, 1) {
 			out.SignedBy = changeSigners(v, c)
 		}
 		return nil
 	})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	out.Successor = p.successor
+	out.SuccessorCircle = p.successorCircle
 	return out
 }
 
 func changeSigners(v circlestate.View, c roster.Change) (list []status.User) {
 	names, r := account.DisplayNames(v.Accounts()), v.Roster()
-	for _, at := range newBoxList(r, r.Boxes()) {
+	for _, at := range newBoxList(r, r.AllBoxes()) {
 		b, _ := r.Box(at.ID)
-		if !containsUser(list, b.Keeper) && slices.ContainsFunc(c.Sigs, func(s roster.Signature) bool { return s.Key.Equal(b.KeeperKey) }) {
-			list = append(list, status.User{ID: b.Keeper, Name: names[b.Keeper]})
+		if !containsUser(list, b.KeeperID) && slices.ContainsFunc(c.Sigs, func(s roster.Signature) bool { return s.Key.Equal(b.KeeperKey) }) {
+			list = append(list, status.User{ID: b.KeeperID, Name: names[b.KeeperID]})
 		}
 	}
 	return list
@@ -94,7 +94,7 @@ func (p *Manager) UserSpaces(ctx context.Context, user ident.AccountID) (list []
 		return nil, err
 	}
 	err = p.readState(func(v circlestate.View) error {
-		others := filterBoxes(v.Roster(), func(b roster.Box) bool { return b.ID != p.self })
+		others := filterBoxes(v.Roster(), func(b roster.Box) bool { return b.ID != p.localBoxID })
 		for _, s := range v.SpacesOf(user) {
 			t := SpaceInfo{Name: s.Name, HasLocalReplica: held[s.ID], OtherHolders: holdersOnSide(v, s.ID, others)}
 			if v.IsPersonalSpace(s) {
@@ -124,7 +124,7 @@ func (p *Manager) MissingAndSoleCopyOwners(ctx context.Context) (missing, onlyHe
 	err = p.readState(func(v circlestate.View) error {
 		names := account.DisplayNames(v.Accounts())
 		for _, s := range v.Spaces() {
-			user := status.User{ID: s.Owner, Name: names[s.Owner]}
+			user := status.User{ID: s.OwnerID, Name: names[s.OwnerID]}
 			switch {
 			case user.Name == "" || s.DeletedAt != 0:
 			case !held[s.ID] && v.IsPersonalSpace(s) && len(holdersOnSide(v, s.ID, out.CoDepartedBoxes)) == 0:
@@ -143,7 +143,7 @@ func (p *Manager) localReplicas(ctx context.Context) (map[ident.ShardID]bool, er
 	st, err := p.cfg.RaftNode.Status(ctx)
 	held := map[ident.ShardID]bool{}
 	for _, s := range st.Shards {
-		held[s.Shard] = s.Replica != 0 && s.AppliedIndex > 0
+		held[s.Shard] = s.LocalReplicaID != 0 && s.AppliedIndex > 0
 	}
 	return held, err
 }
@@ -173,7 +173,7 @@ func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []i
 		return nil, err
 	}
 	if successor != nil {
-		return successor, p.cfg.RaftNode.MoveToCircle(ctx, successor.replica, successor.boxes)
+		return successor, p.cfg.RaftNode.MoveToCircle(ctx, successor.replicaID, successor.boxes)
 	}
 	return nil, p.createCircle(ctx, roster.NormalizeName(name), companions, key)
 }
@@ -181,14 +181,14 @@ func (p *Manager) ContinueAsNewCircle(ctx context.Context, name string, with []i
 // openKeeperKey decrypts the key of this box's keeper. It returns [circle.ErrNotKeeper] for any
 // other account.
 func (p *Manager) openKeeperKey(ctx context.Context, keeper, password string) (ident.Key, error) {
-	acc, err := p.cfg.Circle.Account(keeper)
+	acc, err := p.cfg.CircleLookup.Account(keeper)
 	if err != nil {
 		return ident.Key{}, err
 	}
-	if self, _ := p.cfg.Circle.LatestRoster().Box(p.self); self.Keeper != acc.ID {
+	if self, _ := p.cfg.CircleLookup.LatestRoster().Box(p.localBoxID); self.KeeperID != acc.ID {
 		return ident.Key{}, circle.ErrNotKeeper
 	}
-	return p.cfg.Circle.KeeperKey(ctx, keeper, password)
+	return p.cfg.CircleLookup.KeeperKey(ctx, keeper, password)
 }
 
 func (p *Manager) setCreating(creating bool) {
@@ -205,13 +205,13 @@ func (p *Manager) checkCompanions(ctx context.Context, companions BoxList) (_ *S
 	for _, b := range companions {
 		switch r, reqErr := p.sendRequest(ctx, b.ID, splitRequest{}); {
 		case reqErr != nil:
-			err = i18n.NewError("part.no.away", "house", b.House)
-		case r.Replica != 0:
+			err = i18n.NewError("part.no.away", "house", b.HouseName)
+		case r.ReplicaID != 0:
 			return r.successorAt(b), nil
 		case r.RequesterExcluded:
-			err = i18n.NewError("part.no.without", "house", b.House)
+			err = i18n.NewError("part.no.without", "house", b.HouseName)
 		case r.CreatingCircle:
-			err = i18n.NewError("part.no.same-moment", "house", b.House)
+			err = i18n.NewError("part.no.same-moment", "house", b.HouseName)
 		}
 	}
 	return nil, err
@@ -221,13 +221,13 @@ func (p *Manager) createCircle(ctx context.Context, name string, companions BoxL
 	if err := roster.ValidateName(name); err != nil {
 		return err
 	}
-	if p.cfg.SupportedFormatLevel() < roster.KindBreakaway.Level() {
+	if p.cfg.SupportedFormatLevel() < roster.KindBreakaway.RequiredFormatLevel() {
 		return i18n.NewError("part.no.on-trial")
 	}
 	err := p.cfg.RaftNode.Refound(ctx, func(v circlestate.View) (roster.Change, error) {
 		r := v.Roster()
 		change := roster.NewBreakaway(roster.BreakawayBody{
-			FormerCircle: r.Circle(), InitiatingBox: p.self, RosterHeadHash: r.Head(), NewCircleName: name, OtherBoxes: companions.rosterRefs(r), Time: p.cfg.Now().UnixMilli(), Nonce: roster.NewNonce(),
+			FormerCircle: r.Circle(), InitiatingBox: p.localBoxID, RosterHeadHash: r.HeadHash(), NewCircleName: name, OtherBoxes: companions.rosterRefs(r), Time: p.cfg.Now().UnixMilli(), Nonce: roster.NewNonce(),
 		}, p.cfg.Key, keeper)
 		_, err := r.Apply(change)
 		return change, err
@@ -245,20 +245,20 @@ func (p *Manager) createCircle(ctx context.Context, name string, companions BoxL
 // circle. This box moves into that circle automatically if its keeper has consented, either by
 // signing the split or by creating the circle on another of their boxes.
 func (p *Manager) joinCompanionsCircle(ctx context.Context, out *Exclusion) (err error) {
-	self, _ := p.cfg.Circle.LatestRoster().Box(p.self)
+	self, _ := p.cfg.CircleLookup.LatestRoster().Box(p.localBoxID)
 	for _, b := range out.CoDepartedBoxes {
 		r, reqErr := p.sendRequest(ctx, b.ID, splitRequest{})
-		if err = errors.Join(err, reqErr); r.Replica == 0 {
+		if err = errors.Join(err, reqErr); r.ReplicaID == 0 {
 			continue
 		}
 		p.mu.Lock()
-		p.successor = r.successorAt(b)
+		p.successorCircle = r.successorAt(b)
 		p.mu.Unlock()
-		if !out.Voluntary && b.Keeper != self.Keeper || !p.transitionMu.TryLock() {
+		if !out.Voluntary && b.KeeperID != self.KeeperID || !p.transitionMu.TryLock() {
 			continue
 		}
 		defer p.transitionMu.Unlock()
-		return p.cfg.RaftNode.MoveToCircle(ctx, r.Replica, r.Boxes)
+		return p.cfg.RaftNode.MoveToCircle(ctx, r.ReplicaID, r.Boxes)
 	}
 	return err
 }

@@ -44,11 +44,11 @@ type RaftNode interface {
 type Host interface {
 	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
 	ConnectDeparted(ctx context.Context, to ident.BoxID) error
-	Handle(protocol string, user p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Handle(protocol string, user p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 }
 
-// Circle looks up boxes, accounts and keeper keys. [*circle.Circle] implements it.
-type Circle interface {
+// CircleLookup looks up boxes, accounts and keeper keys. [*circle.Circle] implements it.
+type CircleLookup interface {
 	// LatestRoster returns the circle's membership list, including changes that this box has not
 	// applied itself but has heard of from other boxes.
 	LatestRoster() *roster.State
@@ -58,9 +58,9 @@ type Circle interface {
 }
 
 var (
-	_ RaftNode = (*raftnode.Node)(nil)
-	_ Host     = (*p2p.Host)(nil)
-	_ Circle   = (*circle.Circle)(nil)
+	_ RaftNode     = (*raftnode.Node)(nil)
+	_ Host         = (*p2p.Host)(nil)
+	_ CircleLookup = (*circle.Circle)(nil)
 )
 
 // Config holds the dependencies of a [Manager]. All fields are required.
@@ -68,7 +68,7 @@ type Config struct {
 	Key                  ident.Key
 	RaftNode             RaftNode
 	Host                 Host
-	Circle               Circle
+	CircleLookup         CircleLookup
 	StatusReporter       status.Reporter
 	SupportedFormatLevel func() uint64    // returns the data format version that this box is certain to be able to read
 	Now                  func() time.Time // the clock shared with other boxes
@@ -77,20 +77,20 @@ type Config struct {
 
 // Manager runs one box's part of a circle split. It is safe for concurrent use.
 type Manager struct {
-	cfg  Config
-	self ident.BoxID
+	cfg        Config
+	localBoxID ident.BoxID
 
 	transitionMu sync.Mutex // held while this box creates a circle or moves into one
 
-	mu             sync.Mutex // guards the fields below
-	creatingCircle bool       // ContinueAsNewCircle is running and has asked, or will ask, the other departed boxes
-	successor      *SuccessorCircle
+	mu              sync.Mutex // guards the fields below
+	creatingCircle  bool       // ContinueAsNewCircle is running and has asked, or will ask, the other departed boxes
+	successorCircle *SuccessorCircle
 }
 
 // New returns a Manager. It serves requests from other boxes immediately, but it does its
 // background work only while [Manager.Run] is running.
 func New(cfg Config) *Manager {
-	p := &Manager{cfg: cfg, self: cfg.Key.BoxID()}
+	p := &Manager{cfg: cfg, localBoxID: cfg.Key.BoxID()}
 	cfg.Host.Handle(splitProtocol, p2p.AllowDeparted, p.serve)
 	return p
 }
@@ -158,9 +158,9 @@ func (p *Manager) propose(ctx context.Context, c circlestate.Command) (circlesta
 
 // BoxInfo identifies a box, with the names that users know it by and its keeper.
 type BoxInfo struct {
-	ID         ident.BoxID
-	Box, House string
-	Keeper     ident.AccountID
+	ID                 ident.BoxID
+	BoxName, HouseName string
+	KeeperID           ident.AccountID
 }
 
 // BoxList is a list of boxes.
@@ -169,9 +169,11 @@ type BoxList []BoxInfo
 func newBoxList(r *roster.State, boxes []roster.Box) (list BoxList) {
 	for _, b := range boxes {
 		h, _ := r.House(b.House)
-		list = append(list, BoxInfo{b.ID, b.Name, h.Name, b.Keeper})
+		list = append(list, BoxInfo{b.ID, b.Name, h.Name, b.KeeperID})
 	}
-	slices.SortFunc(list, func(a, b BoxInfo) int { return cmp.Or(cmp.Compare(a.House, b.House), cmp.Compare(a.Box, b.Box)) })
+	slices.SortFunc(list, func(a, b BoxInfo) int {
+		return cmp.Or(cmp.Compare(a.HouseName, b.HouseName), cmp.Compare(a.BoxName, b.BoxName))
+	})
 	return list
 }
 
@@ -179,7 +181,7 @@ func newBoxList(r *roster.State, boxes []roster.Box) (list BoxList) {
 func (ps BoxList) Translate(w *i18n.Translator) string {
 	var houses []string
 	for _, p := range ps {
-		houses = append(houses, p.House)
+		houses = append(houses, p.HouseName)
 	}
 	return w.JoinList(slices.Compact(houses))
 }
@@ -191,14 +193,14 @@ func (ps BoxList) Contains(box ident.BoxID) bool {
 
 // HasKeeper reports whether a user is the keeper of one of the boxes.
 func (ps BoxList) HasKeeper(user ident.AccountID) bool {
-	return slices.ContainsFunc(ps, func(p BoxInfo) bool { return p.Keeper == user })
+	return slices.ContainsFunc(ps, func(p BoxInfo) bool { return p.KeeperID == user })
 }
 
 // rosterRefs returns the boxes in the form in which a roster change refers to them.
 func (ps BoxList) rosterRefs(r *roster.State) (list []roster.BoxRevision) {
 	for _, p := range ps {
 		b, _ := r.Box(p.ID)
-		list = append(list, roster.BoxRevision{Box: b.ID, Rev: b.Rev})
+		list = append(list, roster.BoxRevision{Box: b.ID, Rev: b.StatusRevision})
 	}
 	slices.SortFunc(list, func(a, b roster.BoxRevision) int { return cmp.Compare(a.Box, b.Box) })
 	return list
@@ -206,5 +208,5 @@ func (ps BoxList) rosterRefs(r *roster.State) (list []roster.BoxRevision) {
 
 // filterBoxes returns the current and former members of a roster for which match returns true.
 func filterBoxes(r *roster.State, match func(roster.Box) bool) BoxList {
-	return newBoxList(r, slices.DeleteFunc(r.Boxes(), func(b roster.Box) bool { return !match(b) }))
+	return newBoxList(r, slices.DeleteFunc(r.AllBoxes(), func(b roster.Box) bool { return !match(b) }))
 }

@@ -34,10 +34,10 @@ type Preview struct {
 	OwnersOnlyOnLeavingSide, OwnersOnlyOnStayingSide []AffectedOwner
 	// OutdatedBoxes lists the boxes that must be updated first.
 	OutdatedBoxes BoxList
-	// Partitioned means that too few houses are online to commit the split.
-	Partitioned bool
+	// TooFewHousesOnline means that too few houses are online to commit the split.
+	TooFewHousesOnline bool
 
-	body       roster.SplitBody
+	splitBody  roster.SplitBody
 	petitionID [32]byte // ID of the pending split request that collects signatures; zero if nobody has signed
 }
 
@@ -140,12 +140,12 @@ func (o Preview) describeRequiredSignatures(w *i18n.Translator) string {
 func (o Preview) CheckCanSign(w *i18n.Translator) error {
 	var old []string
 	for _, p := range o.OutdatedBoxes {
-		old = append(old, w.FormatBoxAndHouse(p.Box, p.House))
+		old = append(old, w.FormatBoxAndHouse(p.BoxName, p.HouseName))
 	}
 	switch {
 	case len(old) > 0:
 		return i18n.NewError("part.no.old-box", "boxes", w.JoinList(old))
-	case o.Partitioned:
+	case o.TooFewHousesOnline:
 		return i18n.NewError("part.no.apart")
 	case o.SignaturesNeeded > len(o.PendingSigners):
 		return i18n.NewError("part.no.too-few")
@@ -171,14 +171,14 @@ func (p *Manager) Preview(ctx context.Context, boxes []string, keeper ident.Acco
 	err = p.readState(func(v circlestate.View) error {
 		r := v.Roster()
 		places := filterBoxes(r, func(b roster.Box) bool { return slices.Contains(leaving, b.ID) })
-		o = newPreview(v, roster.SplitBody{Circle: r.Circle(), Boxes: places.rosterRefs(r), Voluntary: places.HasKeeper(keeper), Time: p.cfg.Now().UnixMilli()})
+		o = newPreview(v, roster.SplitBody{CircleID: r.Circle(), LeavingBoxes: places.rosterRefs(r), Voluntary: places.HasKeeper(keeper), Time: p.cfg.Now().UnixMilli()})
 		if _, isKeeper := r.KeeperKey(keeper); !isKeeper {
 			return circle.ErrNotKeeper
 		}
 		if len(o.StayingBoxes) == 0 {
 			return i18n.NewError("part.no.all")
 		}
-		o.OutdatedBoxes, o.Partitioned = newBoxList(r, v.BoxesBelowLevel(roster.KindSplit.Level())), partitioned
+		o.OutdatedBoxes, o.TooFewHousesOnline = newBoxList(r, v.BoxesBelowLevel(roster.KindSplit.RequiredFormatLevel())), partitioned
 		o.OwnersOnlyOnLeavingSide, o.OwnersOnlyOnStayingSide = ownersOnlyOnSide(v, report, o.LeavingBoxes, o.StayingBoxes), ownersOnlyOnSide(v, report, o.StayingBoxes, o.LeavingBoxes)
 		return nil
 	})
@@ -187,7 +187,7 @@ func (p *Manager) Preview(ctx context.Context, boxes []string, keeper ident.Acco
 
 func (p *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
 	for _, name := range names {
-		b, err := p.cfg.Circle.FindBox(name)
+		b, err := p.cfg.CircleLookup.FindBox(name)
 		if err != nil {
 			return nil, err
 		}
@@ -206,22 +206,22 @@ func (p *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
 // If an equivalent split is already collecting signatures (as a petition), the preview refers to
 // that one, so that all keepers sign the same change.
 func newPreview(v circlestate.View, body roster.SplitBody) Preview {
-	r, o := v.Roster(), Preview{body: body, Voluntary: body.Voluntary}
+	r, o := v.Roster(), Preview{splitBody: body, Voluntary: body.Voluntary}
 	var signed roster.Change
 	for _, p := range v.DistinctPetitions() {
-		if b, err := p.Change.SplitBody(); err == nil && b.Voluntary == body.Voluntary && slices.Equal(b.Boxes, body.Boxes) {
-			o.body, o.petitionID, signed = b, p.ID(), p.Change
+		if b, err := p.RosterChange.SplitBody(); err == nil && b.Voluntary == body.Voluntary && slices.Equal(b.LeavingBoxes, body.LeavingBoxes) {
+			o.splitBody, o.petitionID, signed = b, p.ID(), p.RosterChange
 		}
 	}
 	o.LeavingBoxes = filterBoxes(r, func(b roster.Box) bool {
-		return slices.ContainsFunc(body.Boxes, func(l roster.BoxRevision) bool { return l.Box == b.ID })
+		return slices.ContainsFunc(body.LeavingBoxes, func(l roster.BoxRevision) bool { return l.Box == b.ID })
 	})
 	o.StayingBoxes = filterBoxes(r, func(b roster.Box) bool { return r.IsActive(b.ID) && !o.LeavingBoxes.Contains(b.ID) })
 	names := account.DisplayNames(v.Accounts())
-	for _, b := range newBoxList(r, r.Members()) {
-		user := status.User{ID: b.Keeper, Name: names[b.Keeper]}
-		switch key, _ := r.KeeperKey(b.Keeper); {
-		case o.LeavingBoxes.HasKeeper(b.Keeper) != o.Voluntary, containsUser(o.SignedBy, user.ID), containsUser(o.PendingSigners, user.ID):
+	for _, b := range newBoxList(r, r.ActiveBoxes()) {
+		user := status.User{ID: b.KeeperID, Name: names[b.KeeperID]}
+		switch key, _ := r.KeeperKey(b.KeeperID); {
+		case o.LeavingBoxes.HasKeeper(b.KeeperID) != o.Voluntary, containsUser(o.SignedBy, user.ID), containsUser(o.PendingSigners, user.ID):
 		case signed.IsSignedBy(key):
 			o.SignedBy = append(o.SignedBy, user)
 		default:
@@ -241,7 +241,7 @@ func newPreview(v circlestate.View, body roster.SplitBody) Preview {
 func (p *Manager) PendingSplits() (list []Preview) {
 	_ = p.readState(func(v circlestate.View) error { // a box without a circle has no proposed splits
 		for _, pet := range v.DistinctPetitions() {
-			if body, err := pet.Change.SplitBody(); err == nil {
+			if body, err := pet.RosterChange.SplitBody(); err == nil {
 				list = append(list, newPreview(v, body))
 			}
 		}
@@ -259,10 +259,10 @@ func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxL
 		if s.DeletedAt != 0 || !hasCompleteReplica(report, s.ID, here) || hasCompleteReplica(report, s.ID, there) {
 			continue
 		}
-		i := slices.IndexFunc(list, func(h AffectedOwner) bool { return h.ID == s.Owner })
+		i := slices.IndexFunc(list, func(h AffectedOwner) bool { return h.ID == s.OwnerID })
 		if i < 0 {
-			owner, _ := v.Account(s.Owner)
-			i, list = len(list), append(list, AffectedOwner{User: status.User{ID: s.Owner, Name: cmp.Or(names[s.Owner], owner.LoginName)}, IsCopyingToOtherSide: true})
+			owner, _ := v.Account(s.OwnerID)
+			i, list = len(list), append(list, AffectedOwner{User: status.User{ID: s.OwnerID, Name: cmp.Or(names[s.OwnerID], owner.LoginName)}, IsCopyingToOtherSide: true})
 		}
 		h := &list[i]
 		switch {
@@ -293,6 +293,6 @@ func hasCompleteReplica(r status.Report, space ident.ShardID, holders BoxList) b
 	i := slices.IndexFunc(r.Spaces, func(s status.Space) bool { return s.ID == space })
 	return slices.ContainsFunc(holders, func(b BoxInfo) bool {
 		brief, known := r.PreviewRemoval(i18n.English(), b.ID)
-		return i < 0 || !known || !brief.Reachable || !r.Spaces[i].ReplicationKnown || slices.Contains(r.Spaces[i].HousesWithCompleteCopy, b.House)
+		return i < 0 || !known || !brief.Reachable || !r.Spaces[i].ReplicationKnown || slices.Contains(r.Spaces[i].HousesWithCompleteCopy, b.HouseName)
 	})
 }

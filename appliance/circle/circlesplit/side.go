@@ -18,9 +18,9 @@ import (
 type UserSplit struct {
 	Since                         time.Time
 	ThisSideBoxes, OtherSideBoxes BoxList
-	// Choice says on which side of the split the user stays. It is zero if they have not chosen
+	// ChosenSide says on which side of the split the user stays. It is zero if they have not chosen
 	// yet. IsChoiceDelivered means that the other side knows the choice.
-	Choice            circlestate.SplitSideOption
+	ChosenSide        circlestate.SplitSideOption
 	IsChoiceDelivered bool
 	// TimeUntilAccountRemoval is how much longer this circle keeps the account of a user who has
 	// chosen to stay only with the other side of the split.
@@ -69,11 +69,11 @@ func splitForUser(v circlestate.View, user ident.AccountID) (UserSplit, bool) {
 		if leaves && split.RosterRev != chosen.SplitRev || !leaves && (len(there) == 0 || acc.CreatedAt > split.SplitAt) {
 			continue
 		}
-		s := UserSplit{Since: time.UnixMilli(split.SplitAt), ThisSideBoxes: newBoxList(r, r.Members()), OtherSideBoxes: there, ThisSideLeft: split.ThisSideLeft, splitRev: split.RosterRev, chosenAt: chosen.ChosenAt}
+		s := UserSplit{Since: time.UnixMilli(split.SplitAt), ThisSideBoxes: newBoxList(r, r.ActiveBoxes()), OtherSideBoxes: there, ThisSideLeft: split.ThisSideLeft, splitRev: split.RosterRev, chosenAt: chosen.ChosenAt}
 		s.FilesOnlyOnThisSide, s.FilesOnlyOnOtherSide = slices.Contains(split.SpacesOnlyOnThisSide, acc.PersonalSpace), slices.Contains(split.SpacesOnlyOnOtherSide, acc.PersonalSpace)
 		s.IsKeeperOnThisSide, s.IsKeeperOnOtherSide = s.ThisSideBoxes.HasKeeper(user), there.HasKeeper(user)
 		if chosen.SplitRev == split.RosterRev {
-			s.Choice, s.IsChoiceDelivered, s.TimeUntilAccountRemoval = chosen.ChosenSide, chosen.IsOtherSideNotified, time.Duration(circlestate.LeaveGracePeriod-chosen.GracePeriodElapsed)*time.Millisecond
+			s.ChosenSide, s.IsChoiceDelivered, s.TimeUntilAccountRemoval = chosen.ChosenSide, chosen.IsOtherSideNotified, time.Duration(circlestate.LeaveGracePeriod-chosen.GracePeriodElapsed)*time.Millisecond
 		}
 		return s, true
 	}
@@ -91,7 +91,7 @@ func otherSideBoxes(r *roster.State, split circlestate.CircleSplit) BoxList {
 // ChooseSide records on which side a user stays. Leaving a side requires the user's password;
 // staying on both sides does not.
 func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate.SplitSideOption, password string) error {
-	acc, err := p.cfg.Circle.Account(login)
+	acc, err := p.cfg.CircleLookup.Account(login)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (p *Manager) ChooseSide(ctx context.Context, login string, stay circlestate
 	}
 	side := circlestate.SideChoice{Account: acc.ID, SplitRev: s.splitRev, ChosenSide: stay, ChosenAt: max(p.cfg.Now().UnixMilli(), s.chosenAt+1)}
 	if stay != circlestate.StayOnBothSides {
-		key, err := p.cfg.Circle.KeeperKey(ctx, login, password)
+		key, err := p.cfg.CircleLookup.KeeperKey(ctx, login, password)
 		if err != nil {
 			return err
 		}
@@ -124,10 +124,10 @@ func leaveMessage(user ident.AccountID, at int64, box ident.BoxID) []byte {
 
 // sideChoice is a [circlestate.SideChoice] as it is sent to the other side.
 type sideChoice struct {
-	Account   ident.AccountID             `cbor:"1,keyasint"`
-	Stay      circlestate.SplitSideOption `cbor:"2,keyasint"` // from the sender's point of view
-	ChosenAt  int64                       `cbor:"3,keyasint"`
-	Signature []byte                      `cbor:"4,keyasint,omitempty"`
+	Account    ident.AccountID             `cbor:"1,keyasint"`
+	ChosenSide circlestate.SplitSideOption `cbor:"2,keyasint"` // from the sender's point of view
+	ChosenAt   int64                       `cbor:"3,keyasint"`
+	Signature  []byte                      `cbor:"4,keyasint,omitempty"`
 }
 
 var errUnauthorizedChoice = errors.New("choice is not signed by that user, or is not from the other side")
@@ -148,10 +148,10 @@ func (p *Manager) receiveChoice(ctx context.Context, from ident.BoxID, c sideCho
 		switch {
 		case !ok || !s.OtherSideBoxes.Contains(from) || c.ChosenAt > p.cfg.Now().Add(maxClockSkew).UnixMilli():
 			return errUnauthorizedChoice
-		case c.Stay == circlestate.StayOnOtherSide:
+		case c.ChosenSide == circlestate.StayOnOtherSide:
 			side.ChosenSide = circlestate.StayOnThisSide
-		case c.Stay != circlestate.StayOnThisSide:
-		case !slices.ContainsFunc(v.Roster().Boxes(), signed):
+		case c.ChosenSide != circlestate.StayOnThisSide:
+		case !slices.ContainsFunc(v.Roster().AllBoxes(), signed):
 			return errUnauthorizedChoice
 		default:
 			side.ChosenSide = circlestate.StayOnOtherSide
@@ -217,7 +217,7 @@ func (p *Manager) sendPendingChoices(ctx context.Context, retry *sendBackoff) er
 // circles.
 func (p *Manager) sendChoice(ctx context.Context, s circlestate.SideChoice, there BoxList) (err error) {
 	for _, b := range there {
-		r, failed := p.sendRequest(ctx, b.ID, splitRequest{Choice: &sideChoice{s.Account, s.ChosenSide, s.ChosenAt, s.Signature}})
+		r, failed := p.sendRequest(ctx, b.ID, splitRequest{SideChoice: &sideChoice{s.Account, s.ChosenSide, s.ChosenAt, s.Signature}})
 		s.IsOtherSideNotified, err = s.IsOtherSideNotified || r.ChoiceRecorded, errors.Join(err, failed)
 	}
 	if s.IsOtherSideNotified {
@@ -259,7 +259,7 @@ func (p *Manager) advanceLeaveTimers(ctx context.Context, seen *leaveTimers) (er
 			since = time.Now()
 		}
 		if next[s.Version] = since; time.Since(since) >= leaveWaitTickInterval {
-			_, failed := p.propose(ctx, circlestate.Command{AdvanceLeaveTimer: &circlestate.AdvanceLeaveTimer{Account: s.Account, IfVersion: s.Version, Elapsed: leaveWaitTickInterval.Milliseconds()}})
+			_, failed := p.propose(ctx, circlestate.Command{AdvanceLeaveTimer: &circlestate.AdvanceLeaveTimer{Account: s.Account, IfVersion: s.Version, ElapsedMillis: leaveWaitTickInterval.Milliseconds()}})
 			err = errors.Join(err, failed)
 		}
 	}

@@ -29,7 +29,7 @@ type SignResult struct {
 // Sign records a keeper's signature that the given boxes split off from the circle. The password
 // decrypts the keeper's key.
 func (p *Manager) Sign(ctx context.Context, boxes []string, keeper, password string) (w SignResult, err error) {
-	acc, err := p.cfg.Circle.Account(keeper)
+	acc, err := p.cfg.CircleLookup.Account(keeper)
 	if err != nil {
 		return w, err
 	}
@@ -40,12 +40,12 @@ func (p *Manager) Sign(ctx context.Context, boxes []string, keeper, password str
 	if err != nil {
 		return w, err
 	}
-	key, err := p.cfg.Circle.KeeperKey(ctx, keeper, password)
+	key, err := p.cfg.CircleLookup.KeeperKey(ctx, keeper, password)
 	if err != nil {
 		return w, err
 	}
-	change := roster.NewSplit(o.body, key)
-	if _, _, err := p.cfg.Circle.LatestRoster().MergeSignatures(change); errors.Is(err, roster.ErrBadSignature) {
+	change := roster.NewSplit(o.splitBody, key)
+	if _, _, err := p.cfg.CircleLookup.LatestRoster().MergeSignatures(change); errors.Is(err, roster.ErrBadSignature) {
 		return w, circle.ErrNotKeeper
 	}
 	out, err := circlestate.SubmitPetition(change, key, p.readState, func(c circlestate.Command) (circlestate.Outcome, error) { return p.propose(ctx, c) })
@@ -59,7 +59,7 @@ func (p *Manager) waitForSplit(ctx context.Context, box ident.BoxID) bool {
 	ctx, cancel := context.WithTimeout(ctx, splitTimeout)
 	defer cancel()
 	for {
-		if b, _ := p.cfg.Circle.LatestRoster().Box(box); b.Status == roster.StatusSplitOff {
+		if b, _ := p.cfg.CircleLookup.LatestRoster().Box(box); b.Status == roster.StatusSplitOff {
 			return true
 		}
 		if sleep.For(ctx, splitPollInterval) != nil {
@@ -137,22 +137,22 @@ func nextPlacementCommand(v circlestate.View, space ident.ShardID, owner Affecte
 	p, _ := v.Placement(space)
 	i := slices.IndexFunc(to, func(b BoxInfo) bool {
 		settings := v.BoxSettings(b.ID)
-		return v.Roster().IsActive(b.ID) && !settings.IsRetiring && !slices.Contains(settings.RefusedAccounts, s.Owner)
+		return v.Roster().IsActive(b.ID) && !settings.IsRetiring && !slices.Contains(settings.RefusedAccounts, s.OwnerID)
 	})
 	if i < 0 {
 		return c, i18n.NewError("part.no.nobody-takes", "name", owner.Name)
 	}
 	if s.WantedCopies() == 1 {
-		s.Copies = 2
-		return circlestate.Command{UpdateSpace: &circlestate.UpdateSpace{Space: s, IfVersion: s.Version}}, nil
+		s.DesiredCopyCount = 2
+		return circlestate.Command{UpdateSpace: &circlestate.UpdateSpace{Space: s, IfVersion: s.ModifiedAtIndex}}, nil
 	}
 	newReplica := placement.Replica{ID: p.NextReplicaID, Box: to[i].ID, Role: placement.Learner}
 	if len(p.Replicas) >= s.WantedCopies() {
 		last := len(p.Replicas) - 1
-		if b, _ := v.Roster().Box(p.Replicas[last].Box); b.Keeper == s.Owner {
+		if b, _ := v.Roster().Box(p.Replicas[last].Box); b.KeeperID == s.OwnerID {
 			last--
 		}
 		newReplica.Role, p.Replicas = p.Replicas[last].Role, slices.Delete(p.Replicas, last, last+1)
 	}
-	return circlestate.Command{SetPlacement: &circlestate.SetPlacement{Shard: space, IfVersion: p.Version, Replicas: append(p.Replicas, newReplica), NextReplicaID: p.NextReplicaID + 1}}, nil
+	return circlestate.Command{SetPlacement: &circlestate.SetPlacement{Shard: space, IfVersion: p.ModifiedAtIndex, Replicas: append(p.Replicas, newReplica), NextReplicaID: p.NextReplicaID + 1}}, nil
 }

@@ -24,7 +24,7 @@ import (
 // [Manager].
 type fakeSide struct {
 	RaftNode
-	Circle
+	CircleLookup
 	t        *testing.T
 	machine  circlestate.StateMachine
 	state    *kv.Layer
@@ -45,7 +45,7 @@ func (s *fakeSide) FindBox(id string) (roster.Box, error) {
 
 func (s *fakeSide) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	s.index++
-	c.ID, c.Proposer, c.Time = [16]byte{byte(s.index >> 8), byte(s.index)}, s.proposer, time.Now().UnixMilli()
+	c.ID, c.ProposerBox, c.Time = [16]byte{byte(s.index >> 8), byte(s.index)}, s.proposer, time.Now().UnixMilli()
 	return s.machine.Apply(s.state, s.index, c)
 }
 
@@ -71,19 +71,19 @@ func newTwoHouseCircle(t *testing.T) (*fakeSide, *Manager) {
 	mill, oak := testKey(1), testKey(2)
 	s := &fakeSide{t: t, state: kv.NewLayer(kv.EmptyReader{}), proposer: mill.BoxID()}
 	anna, bela, robin := testAccount(1), testAccount(2), testAccount(3)
-	s.mustApply(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: anna, Change: roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Hens", Box: mill.BoxID(), BoxName: "mill", House: ident.NewHouseID(), HouseName: "Mill Lane", Keeper: anna.ID, KeeperKey: anna.KeeperKey,
+	s.mustApply(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: anna, RosterChange: roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Hens", Box: mill.BoxID(), BoxName: "mill", HouseID: ident.NewHouseID(), HouseName: "Mill Lane", KeeperID: anna.ID, KeeperKey: anna.KeeperKey,
 	}, mill)}})
-	s.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &bela, Change: roster.NewAdmit(roster.AdmitBody{
-		Circle: s.LatestRoster().Circle(), Inviter: mill.BoxID(), Box: oak.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street", Keeper: bela.ID, KeeperKey: bela.KeeperKey,
+	s.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &bela, RosterChange: roster.NewAdmit(roster.AdmitBody{
+		Circle: s.LatestRoster().Circle(), InviterBox: mill.BoxID(), Box: oak.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street", KeeperID: bela.ID, KeeperKey: bela.KeeperKey,
 	}, mill, oak)}})
 	robin.PersonalSpace = 77
 	s.mustApply(circlestate.Command{PutAccount: &circlestate.PutAccount{Account: robin, Space: &circlestate.SpaceSpec{
-		Space:    circlestate.Space{ID: robin.PersonalSpace, Name: robin.LoginName, Owner: robin.ID},
+		Space:    circlestate.Space{ID: robin.PersonalSpace, Name: robin.LoginName, OwnerID: robin.ID},
 		Replicas: []placement.Replica{{ID: 1, Box: mill.BoxID(), Role: placement.Voter}, {ID: 2, Box: oak.BoxID(), Role: placement.Voter}},
 	}}})
 	s.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	return s, &Manager{self: mill.BoxID(), cfg: Config{Key: mill, RaftNode: s, Circle: s, StatusReporter: s, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}}
+	return s, &Manager{localBoxID: mill.BoxID(), cfg: Config{Key: mill, RaftNode: s, CircleLookup: s, StatusReporter: s, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}}
 }
 
 // newSplitCircle is like [newTwoHouseCircle], but the second box has split off.
@@ -91,8 +91,8 @@ func newSplitCircle(t *testing.T) (*fakeSide, *Manager) {
 	s, p := newTwoHouseCircle(t)
 	s.proposer = testKey(2).BoxID()
 	s.mustApply(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	s.proposer = p.self
-	body := roster.SplitBody{Circle: s.LatestRoster().Circle(), Boxes: []roster.BoxRevision{{Box: testKey(2).BoxID(), Rev: 2}}, Voluntary: true}
+	s.proposer = p.localBoxID
+	body := roster.SplitBody{CircleID: s.LatestRoster().Circle(), LeavingBoxes: []roster.BoxRevision{{Box: testKey(2).BoxID(), Rev: 2}}, Voluntary: true}
 	s.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewSplit(body, testKey(102))}})
 	return s, p
 }
@@ -117,16 +117,16 @@ func TestPreview_NamesOutdatedBoxAtLevelOne(t *testing.T) {
 func TestReceiveChoice_LeavingRequiresUserSignature(t *testing.T) {
 	s, p := newSplitCircle(t)
 	oak := testKey(2).BoxID()
-	later := signedLeaveChoice(testKey(103), p.self)
+	later := signedLeaveChoice(testKey(103), p.localBoxID)
 	later.ChosenAt++
 	for name, c := range map[string]sideChoice{
-		"by the other keeper": signedLeaveChoice(testKey(102), p.self), "about the other side": signedLeaveChoice(testKey(103), oak), "of another time": later,
+		"by the other keeper": signedLeaveChoice(testKey(102), p.localBoxID), "about the other side": signedLeaveChoice(testKey(103), oak), "of another time": later,
 	} {
 		if err := p.receiveChoice(t.Context(), oak, c); !errors.Is(err, errUnauthorizedChoice) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := p.receiveChoice(t.Context(), testKey(9).BoxID(), signedLeaveChoice(testKey(103), p.self)); err == nil || len(s.view().SideChoices()) > 0 {
+	if err := p.receiveChoice(t.Context(), testKey(9).BoxID(), signedLeaveChoice(testKey(103), p.localBoxID)); err == nil || len(s.view().SideChoices()) > 0 {
 		t.Errorf("from a stranger: %v, %+v", err, s.view().SideChoices())
 	}
 }
@@ -135,7 +135,7 @@ func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, p := newSplitCircle(t)
 		robin := testAccount(3).ID
-		if err := p.receiveChoice(t.Context(), testKey(2).BoxID(), signedLeaveChoice(testKey(103), p.self)); err != nil {
+		if err := p.receiveChoice(t.Context(), testKey(2).BoxID(), signedLeaveChoice(testKey(103), p.localBoxID)); err != nil {
 			t.Fatal(err)
 		}
 		p.cfg.Now = func() time.Time { return time.Now().AddDate(10, 0, 0) } // setting the clock ten years ahead must not shorten the 30 days before the account is removed
@@ -156,16 +156,16 @@ func TestLeaveTimers_RemoveAccountAfterThirtyDaysOfUptime(t *testing.T) {
 // FuzzNoCallRemovesAnybody checks that, after a circle split, no request from the other side can
 // make a user leave this side without the user's signature.
 func FuzzNoCallRemovesAnybody(f *testing.F) {
-	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnThisSide, 1, []byte("hen")}}))
-	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{testAccount(3).ID, circlestate.StayOnOtherSide, -1, nil}}))
-	f.Add(wire.MustMarshal(splitRequest{Choice: &sideChoice{Account: "nobody", Stay: 9}}))
+	f.Add(wire.MustMarshal(splitRequest{SideChoice: &sideChoice{testAccount(3).ID, circlestate.StayOnThisSide, 1, []byte("hen")}}))
+	f.Add(wire.MustMarshal(splitRequest{SideChoice: &sideChoice{testAccount(3).ID, circlestate.StayOnOtherSide, -1, nil}}))
+	f.Add(wire.MustMarshal(splitRequest{SideChoice: &sideChoice{Account: "nobody", ChosenSide: 9}}))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		var c splitRequest
-		if wire.Unmarshal(raw, &c) != nil || c.Choice == nil {
+		if wire.Unmarshal(raw, &c) != nil || c.SideChoice == nil {
 			return
 		}
 		s, p := newSplitCircle(t)
-		_ = p.receiveChoice(t.Context(), testKey(2).BoxID(), *c.Choice) // most inputs are rejected
+		_ = p.receiveChoice(t.Context(), testKey(2).BoxID(), *c.SideChoice) // most inputs are rejected
 		for _, chose := range s.view().SideChoices() {
 			if chose.ChosenSide == circlestate.StayOnOtherSide {
 				t.Errorf("%+v", chose)

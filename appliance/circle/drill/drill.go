@@ -41,18 +41,18 @@ var (
 
 // RefusedError means that a box of the target house did not agree to simulate an outage.
 type RefusedError struct {
-	Box    string
-	Reason refusalReason
+	BoxName string
+	Reason  refusalReason
 }
 
 // Error returns a message that names the box.
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("%s does not play dead: %s", e.Box, e.Reason)
+	return fmt.Sprintf("%s does not play dead: %s", e.BoxName, e.Reason)
 }
 
 // Network is the part of the box's network host that a drill uses. [*p2p.Host] implements it.
 type Network interface {
-	Handle(drillProtocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Handle(drillProtocol string, who p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 	Open(ctx context.Context, to ident.BoxID, drillProtocol string) (p2p.Stream, error)
 	SimulateOutage(d time.Duration)
 }
@@ -70,11 +70,11 @@ var _ RaftNode = (*raftnode.Node)(nil)
 
 // Config holds the dependencies of a [Runner]. All fields except Now are required.
 type Config struct {
-	Box      ident.BoxID
-	Dir      string // directory in which the last report is stored
-	Network  Network
-	RaftNode RaftNode
-	Accounts *account.Authenticator
+	Box           ident.BoxID
+	Dir           string // directory in which the last report is stored
+	Network       Network
+	RaftNode      RaftNode
+	Authenticator *account.Authenticator
 	// OpenSpace returns an account's view of the space with the given name.
 	OpenSpace      func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 	StatusReporter interface {
@@ -121,11 +121,11 @@ const (
 // other boxes.
 type drillRequest struct {
 	Kind             int         `cbor:"1,keyasint"`
-	Order            OutageOrder `cbor:"2,keyasint"`
+	OutageOrder      OutageOrder `cbor:"2,keyasint"`
 	SessionToken     string      `cbor:"3,keyasint,omitempty"` // for kindProbe: session token of a user who logged in at the requesting box
 	ProbeFilePath    string      `cbor:"4,keyasint,omitempty"` // for kindProbe: a file that the test user wrote before the simulated outage
 	ProbeFileContent string      `cbor:"5,keyasint,omitempty"` // for kindProbe: the expected content of the file at ProbeFilePath
-	Report           []byte      `cbor:"6,keyasint,omitempty"` // the encoded report to store
+	EncodedReport    []byte      `cbor:"6,keyasint,omitempty"` // the encoded report to store
 }
 
 // refusalReason says why a box rejects a request. The values are part of the wire format and must
@@ -168,7 +168,7 @@ func (d *Runner) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 func (d *Runner) handleRequest(ctx context.Context, from ident.BoxID, q drillRequest) (a drillResponse) {
 	switch q.Kind {
 	case kindCheckOrder, kindStartOutage:
-		a.RefusalReason = d.checkOrder(q.Order)
+		a.RefusalReason = d.checkOrder(q.OutageOrder)
 		if a.RefusalReason == "" && q.Kind == kindStartOutage {
 			d.startOutage(from)
 		}
@@ -177,7 +177,7 @@ func (d *Runner) handleRequest(ctx context.Context, from ident.BoxID, q drillReq
 		defer cancel()
 		a.ProbeResult = d.probe(ctx, q)
 	case kindStoreReport:
-		if err := d.storeReport(q.Report); err != nil {
+		if err := d.storeReport(q.EncodedReport); err != nil {
 			d.cfg.Logger.Warn("cannot store drill report", "box", from.Short(), "err", err)
 			a.RefusalReason = refusedInvalidOrder
 		}
@@ -240,7 +240,7 @@ func (d *Runner) storeReport(b []byte) error {
 		return err
 	}
 	err = d.readState(func(_ circlestate.View, ro *roster.State) error {
-		if r.OutageOrder.Circle != ro.Circle() || !isKeeperKey(ro, r.OutageOrder.KeeperKey) {
+		if r.OutageOrder.CircleID != ro.Circle() || !isKeeperKey(ro, r.OutageOrder.KeeperKey) {
 			return errUnauthorizedOrder
 		}
 		return nil

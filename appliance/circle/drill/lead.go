@@ -38,7 +38,7 @@ const (
 // drillPlan holds the participants and the credentials of one drill, a simulated outage of one
 // house.
 type drillPlan struct {
-	order        OutageOrder
+	outageOrder  OutageOrder
 	house        roster.House
 	targetBoxes  []roster.Box // the boxes of the target house
 	otherBoxes   []roster.Box // the boxes of all other houses, including this box
@@ -62,7 +62,7 @@ func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProg
 	if err := d.checkHealthy(ctx, p); err != nil {
 		return Report{}, err
 	}
-	probePath := fmt.Sprintf("/Fire drill %s.txt", hex.EncodeToString(p.order.ID[:4]))
+	probePath := fmt.Sprintf("/Fire drill %s.txt", hex.EncodeToString(p.outageOrder.ID[:4]))
 	text := "Written before " + p.house.Name + " played dead.\n"
 	if _, err := p.fs.Put(ctx, probePath, strings.NewReader(text), space.PutOptions{Size: int64(len(text))}); err != nil {
 		return Report{}, err
@@ -80,7 +80,7 @@ func (d *Runner) Run(ctx context.Context, house, keeper, password string, onProg
 			return Report{}, err
 		}
 	}
-	return d.observeOutage(ctx, p, drillRequest{Kind: kindProbe, Order: p.order, SessionToken: p.sessionToken, ProbeFilePath: probePath, ProbeFileContent: text}, onProgress)
+	return d.observeOutage(ctx, p, drillRequest{Kind: kindProbe, OutageOrder: p.outageOrder, SessionToken: p.sessionToken, ProbeFilePath: probePath, ProbeFileContent: text}, onProgress)
 }
 
 // prepare plans a simulated outage of the named house. It determines which boxes go offline and
@@ -93,8 +93,8 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 			return account.ErrUnknownAccount
 		}
 		me, _ := r.Box(d.cfg.Box)
-		houses := r.Houses()
-		i := slices.IndexFunc(houses, func(h roster.House) bool { return h.Name == house && len(h.Boxes) > 0 })
+		houses := r.ActiveHouses()
+		i := slices.IndexFunc(houses, func(h roster.House) bool { return h.Name == house && len(h.ActiveBoxIDs) > 0 })
 		switch {
 		case i < 0:
 			return fmt.Errorf("%w: %q", ErrHouseNotFound, house)
@@ -104,26 +104,26 @@ func (d *Runner) prepare(ctx context.Context, house, keeper, password string) (p
 			return ErrOwnHouse
 		}
 		p.house = houses[i]
-		for _, b := range r.Members() {
+		for _, b := range r.ActiveBoxes() {
 			if b.House == p.house.ID {
 				p.targetBoxes = append(p.targetBoxes, b)
 			} else {
 				p.otherBoxes = append(p.otherBoxes, b)
 			}
 		}
-		p.order = OutageOrder{Circle: r.Circle(), House: p.house.ID, Time: d.cfg.Now().UnixMilli()}
+		p.outageOrder = OutageOrder{CircleID: r.Circle(), HouseID: p.house.ID, Time: d.cfg.Now().UnixMilli()}
 		return nil
 	})
 	if err != nil {
 		return p, err
 	}
-	if p.keeperKey, err = d.cfg.Accounts.UnlockKeeperKey(ctx, p.keeper.ID, password); err != nil {
+	if p.keeperKey, err = d.cfg.Authenticator.UnlockKeeperKey(ctx, p.keeper.ID, password); err != nil {
 		return p, err
 	}
-	rand.Read(p.order.ID[:]) // never fails
-	p.order.sign(p.keeperKey)
+	rand.Read(p.outageOrder.ID[:]) // never fails
+	p.outageOrder.sign(p.keeperKey)
 	var s account.Session
-	if p.sessionToken, s, err = d.cfg.Accounts.Login(ctx, p.keeper.LoginName, password); err != nil {
+	if p.sessionToken, s, err = d.cfg.Authenticator.Login(ctx, p.keeper.LoginName, password); err != nil {
 		return p, err
 	}
 	p.fs, err = d.cfg.OpenSpace(ctx, s.Account, s.LoginName)
@@ -152,7 +152,7 @@ func (d *Runner) checkHealthy(ctx context.Context, p drillPlan) error {
 func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline []roster.Box) {
 	st, _ := d.cfg.RaftNode.Status(ctx) // on an error, all other boxes count as offline
 	online := map[ident.BoxID]bool{d.cfg.Box: true}
-	for _, b := range st.Boxes {
+	for _, b := range st.OtherBoxes {
 		online[b.Box] = b.Online
 	}
 	for _, b := range boxes {
@@ -167,7 +167,7 @@ func (d *Runner) offlineBoxes(ctx context.Context, boxes []roster.Box) (offline 
 // and returns the first refusal. The argument kind is kindCheckOrder or kindStartOutage.
 func (d *Runner) sendOrder(ctx context.Context, p drillPlan, kind int) error {
 	for _, b := range p.targetBoxes {
-		a, err := d.sendRequest(ctx, b.ID, drillRequest{Kind: kind, Order: p.order}, requestTimeout)
+		a, err := d.sendRequest(ctx, b.ID, drillRequest{Kind: kind, OutageOrder: p.outageOrder}, requestTimeout)
 		if err != nil {
 			d.cfg.Logger.Info("box did not answer drill request", "box", b.ID.Short(), "err", err)
 			a.RefusalReason = refusedNoResponse
@@ -197,7 +197,7 @@ func (d *Runner) sendRequest(ctx context.Context, to ident.BoxID, q drillRequest
 // observeOutage waits for the target house to go offline, has every other box run the login, read
 // and write test q, and waits for the house to come back. It then signs and distributes the report.
 func (d *Runner) observeOutage(ctx context.Context, p drillPlan, q drillRequest, onProgress func(Progress)) (Report, error) {
-	r := Report{OutageOrder: p.order, House: p.house.Name, Keeper: displayName(p.keeper), StartedAt: d.cfg.Now().UnixMilli()}
+	r := Report{OutageOrder: p.outageOrder, HouseName: p.house.Name, KeeperName: displayName(p.keeper), StartedAt: d.cfg.Now().UnixMilli()}
 	end := time.Now().Add(OutageDuration)
 	r.WentOffline = d.waitUntil(ctx, end.Add(-OutageDuration/2), func() bool { return len(d.offlineBoxes(ctx, p.targetBoxes)) == len(p.targetBoxes) })
 	if r.WentOffline {
@@ -258,9 +258,9 @@ func (d *Runner) probeAll(ctx context.Context, p drillPlan, q drillRequest, onPr
 			} else if a, err := d.sendRequest(ctx, b.ID, q, probeTimeout); err == nil {
 				list[i] = a.ProbeResult
 			} else {
-				list[i] = ProbeResult{Failure: truncateMessage(err.Error())}
+				list[i] = ProbeResult{FailureMessage: truncateMessage(err.Error())}
 			}
-			list[i].Box = b.Name
+			list[i].BoxName = b.Name
 			mu.Lock()
 			defer mu.Unlock()
 			onProgress(Progress{Stage: StageProbed, ProbeResult: &list[i]})
@@ -281,14 +281,14 @@ func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) er
 		if box.ID == d.cfg.Box {
 			continue
 		}
-		if a, err := d.sendRequest(ctx, box.ID, drillRequest{Kind: kindStoreReport, Report: b}, requestTimeout); err != nil || a.RefusalReason != "" {
+		if a, err := d.sendRequest(ctx, box.ID, drillRequest{Kind: kindStoreReport, EncodedReport: b}, requestTimeout); err != nil || a.RefusalReason != "" {
 			d.cfg.Logger.Warn("box did not store drill report", "box", box.ID.Short(), "refused", string(a.RefusalReason), "err", err)
 		}
 	}
 	minCopies := 0
 	for i, result := range r.ProbeResults {
-		if i == 0 || result.Copies < minCopies {
-			minCopies = result.Copies
+		if i == 0 || result.HousesWithCopyCount < minCopies {
+			minCopies = result.HousesWithCopyCount
 		}
 	}
 	good := "no"
@@ -296,7 +296,7 @@ func (d *Runner) distributeReport(ctx context.Context, p drillPlan, r Report) er
 		good = "yes"
 	}
 	_, err := d.cfg.RaftNode.ProposeCommand(ctx, circlestate.Command{ID: r.OutageOrder.ID, LogEvent: &circlestate.Event{Type: "fire-drill", Attrs: map[string]string{
-		"key": hex.EncodeToString(r.OutageOrder.ID[:]), "house": r.House, "by": r.Keeper, "good": good,
+		"key": hex.EncodeToString(r.OutageOrder.ID[:]), "house": r.HouseName, "by": r.KeeperName, "good": good,
 		"boxes": strconv.Itoa(len(r.ProbeResults)), "kept": strconv.Itoa(minCopies), "sig": hex.EncodeToString(r.Sig),
 	}}})
 	return err

@@ -15,7 +15,7 @@ const nothingChangedText = " Nothing was changed. "
 // error.
 func Explain(err error) (circle.Explanation, bool) {
 	if r, ok := errors.AsType[*RefusedError](err); ok {
-		return circle.Explanation{Code: "drill-refused", MessageKey: "drill-refused." + r.Reason.messageKey(), Args: []any{"box", r.Box}, English: r.Box + " does not play dead: " + r.Reason.description() + nothingChangedText + r.Reason.advice()}, true
+		return circle.Explanation{Code: "drill-refused", MessageKey: "drill-refused." + r.Reason.messageKey(), Args: []any{"box", r.BoxName}, EnglishText: r.BoxName + " does not play dead: " + r.Reason.description() + nothingChangedText + r.Reason.advice()}, true
 	}
 	for _, row := range []struct {
 		err             error
@@ -29,7 +29,7 @@ func Explain(err error) (circle.Explanation, bool) {
 		{ErrCircleDegraded, "not-whole", "A fire drill needs a circle that is whole, and just now not every box is there with everything.", "Look at redhen status, and try again when it says yes."},
 	} {
 		if errors.Is(err, row.err) {
-			return circle.Explanation{Code: row.code, English: row.problem + nothingChangedText + row.advice}, true
+			return circle.Explanation{Code: row.code, EnglishText: row.problem + nothingChangedText + row.advice}, true
 		}
 	}
 	return circle.Explanation{}, false
@@ -75,20 +75,20 @@ func (r refusalReason) advice() string {
 func (r Report) Summary(w *i18n.Translator) string {
 	switch {
 	case !r.WentOffline:
-		return w.Translate("drill.report.not", "house", r.House)
+		return w.Translate("drill.report.not", "house", r.HouseName)
 	case r.Passed():
-		return w.Translate("drill.report.good", "house", r.House, "boxes", r.probedBoxesText(w))
+		return w.Translate("drill.report.good", "house", r.HouseName, "boxes", r.probedBoxesText(w))
 	}
 	var failures []string
 	for _, p := range r.ProbeResults {
 		if !p.Passed() {
-			failures = append(failures, w.Translate("drill.failed", "box", p.Box, "what", p.describeFailure(w)))
+			failures = append(failures, w.Translate("drill.failed", "box", p.BoxName, "what", p.describeFailure(w)))
 		}
 	}
 	if !r.CameBackOnline {
-		failures = append(failures, w.Translate("drill.not-back", "house", r.House))
+		failures = append(failures, w.Translate("drill.not-back", "house", r.HouseName))
 	}
-	return w.Translate("drill.report.bad", "house", r.House, "bad", strings.Join(failures, "; "))
+	return w.Translate("drill.report.bad", "house", r.HouseName, "bad", strings.Join(failures, "; "))
 }
 
 // describeFailure names the first of the tested operations (login, read, write) that failed.
@@ -105,7 +105,7 @@ func (p ProbeResult) describeFailure(w *i18n.Translator) string {
 func (r Report) probedBoxesText(w *i18n.Translator) string {
 	var names []string
 	for _, p := range r.ProbeResults {
-		names = append(names, p.Box)
+		names = append(names, p.BoxName)
 	}
 	slices.Sort(names)
 	return w.JoinList(names)

@@ -23,8 +23,8 @@ const (
 
 // OutageOrder is a keeper's signed request that the boxes of a house simulate an outage.
 type OutageOrder struct {
-	Circle    ident.CircleID `cbor:"1,keyasint"`
-	House     ident.HouseID  `cbor:"2,keyasint"`
+	CircleID  ident.CircleID `cbor:"1,keyasint"`
+	HouseID   ident.HouseID  `cbor:"2,keyasint"`
 	ID        [16]byte       `cbor:"3,keyasint"` // random for each drill
 	Time      int64          `cbor:"4,keyasint"` // milliseconds since the Unix epoch
 	KeeperKey []byte         `cbor:"5,keyasint"` // the keeper's public key
@@ -59,9 +59,9 @@ func (o OutageOrder) check(r *roster.State, self ident.BoxID, now time.Time) err
 	me, _ := r.Box(self)
 	age := now.Sub(time.UnixMilli(o.Time))
 	switch {
-	case o.Circle != r.Circle() || !isKeeperKey(r, o.KeeperKey) || !ident.Verify(o.KeeperKey, orderSignaturePurpose, o.signedBytes(), o.Sig):
+	case o.CircleID != r.Circle() || !isKeeperKey(r, o.KeeperKey) || !ident.Verify(o.KeeperKey, orderSignaturePurpose, o.signedBytes(), o.Sig):
 		return errUnauthorizedOrder
-	case !r.IsActive(self) || me.House != o.House:
+	case !r.IsActive(self) || me.House != o.HouseID:
 		return errWrongHouse
 	case age.Abs() > maxOrderAge:
 		return errStaleOrder
@@ -71,7 +71,7 @@ func (o OutageOrder) check(r *roster.State, self ident.BoxID, now time.Time) err
 
 // isKeeperKey reports whether key belongs to the keeper of an active box.
 func isKeeperKey(r *roster.State, key []byte) bool {
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		if ed25519.PublicKey(key).Equal(b.KeeperKey) {
 			return true
 		}
@@ -83,8 +83,8 @@ func isKeeperKey(r *roster.State, key []byte) bool {
 // started it.
 type Report struct {
 	OutageOrder    OutageOrder   `cbor:"1,keyasint"`
-	House          string        `cbor:"2,keyasint"`
-	Keeper         string        `cbor:"3,keyasint"` // name of the keeper who started the drill
+	HouseName      string        `cbor:"2,keyasint"`
+	KeeperName     string        `cbor:"3,keyasint"` // name of the keeper who started the drill
 	StartedAt      int64         `cbor:"4,keyasint"` // milliseconds since the Unix epoch
 	EndedAt        int64         `cbor:"5,keyasint"`
 	WentOffline    bool          `cbor:"6,keyasint,omitempty"` // the house was offline while the other boxes ran their tests
@@ -96,14 +96,14 @@ type Report struct {
 // ProbeResult records which operations succeeded on a box of another house while the target house
 // was offline.
 type ProbeResult struct {
-	Box            string `cbor:"1,keyasint"`
-	House          string `cbor:"2,keyasint"`
-	LoginOK        bool   `cbor:"3,keyasint,omitempty"`
-	ReadOK         bool   `cbor:"4,keyasint,omitempty"`
-	WriteOK        bool   `cbor:"5,keyasint,omitempty"`
-	Copies         int    `cbor:"6,keyasint,omitempty"` // houses that had the write when it was acknowledged
-	DurationMillis int64  `cbor:"7,keyasint,omitempty"` // total duration of the login, read and write tests
-	Failure        string `cbor:"8,keyasint,omitempty"` // what failed, as free-form text for troubleshooting
+	BoxName             string `cbor:"1,keyasint"`
+	HouseName           string `cbor:"2,keyasint"`
+	LoginOK             bool   `cbor:"3,keyasint,omitempty"`
+	ReadOK              bool   `cbor:"4,keyasint,omitempty"`
+	WriteOK             bool   `cbor:"5,keyasint,omitempty"`
+	HousesWithCopyCount int    `cbor:"6,keyasint,omitempty"` // houses that had the write when it was acknowledged
+	DurationMillis      int64  `cbor:"7,keyasint,omitempty"` // total duration of the login, read and write tests
+	FailureMessage      string `cbor:"8,keyasint,omitempty"` // what failed, as free-form text for troubleshooting
 }
 
 // Passed reports whether logging in, reading and writing all succeeded.

@@ -28,8 +28,8 @@ var testTime = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
 func singleBoxRoster(t *testing.T) *roster.State {
 	t.Helper()
 	r, err := roster.Replay([]roster.Change{roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Riverside", Box: testKey(t, 1).BoxID(), BoxName: "oak", House: "0000000000000001", HouseName: "Oak Street",
-		Keeper: "0000000000000002", KeeperKey: testKey(t, 2).Public(), Time: 1,
+		CircleName: "Riverside", Box: testKey(t, 1).BoxID(), BoxName: "oak", HouseID: "0000000000000001", HouseName: "Oak Street",
+		KeeperID: "0000000000000002", KeeperKey: testKey(t, 2).Public(), Time: 1,
 	}, testKey(t, 1))})
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func singleBoxRoster(t *testing.T) *roster.State {
 func TestOrder_Check(t *testing.T) {
 	r := singleBoxRoster(t)
 	good := func() OutageOrder {
-		return OutageOrder{Circle: r.Circle(), House: "0000000000000001", Time: testTime.UnixMilli()}
+		return OutageOrder{CircleID: r.Circle(), HouseID: "0000000000000001", Time: testTime.UnixMilli()}
 	}
 	for name, tc := range map[string]struct {
 		make func() OutageOrder
@@ -53,8 +53,8 @@ func TestOrder_Check(t *testing.T) {
 		"a stranger":      {func() OutageOrder { o := good(); o.sign(testKey(t, 9)); return o }, errUnauthorizedOrder},
 		"unsigned":        {func() OutageOrder { o := good(); o.KeeperKey = testKey(t, 2).Public(); return o }, errUnauthorizedOrder},
 		"changed":         {func() OutageOrder { o := good(); o.sign(testKey(t, 2)); o.ID[3]++; return o }, errUnauthorizedOrder},
-		"another circle":  {func() OutageOrder { o := good(); o.Circle = "x"; o.sign(testKey(t, 2)); return o }, errUnauthorizedOrder},
-		"another house":   {func() OutageOrder { o := good(); o.House = "0000000000000002"; o.sign(testKey(t, 2)); return o }, errWrongHouse},
+		"another circle":  {func() OutageOrder { o := good(); o.CircleID = "x"; o.sign(testKey(t, 2)); return o }, errUnauthorizedOrder},
+		"another house":   {func() OutageOrder { o := good(); o.HouseID = "0000000000000002"; o.sign(testKey(t, 2)); return o }, errWrongHouse},
 		"yesterday":       {func() OutageOrder { o := good(); o.Time -= 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
 		"of tomorrow":     {func() OutageOrder { o := good(); o.Time += 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
 		"a key too short": {func() OutageOrder { o := good(); o.sign(testKey(t, 2)); o.KeeperKey = o.KeeperKey[:7]; return o }, errUnauthorizedOrder},
@@ -66,11 +66,11 @@ func TestOrder_Check(t *testing.T) {
 }
 
 func signedReport(t testing.TB) Report {
-	o := OutageOrder{Circle: "c", House: "h", Time: 5}
+	o := OutageOrder{CircleID: "c", HouseID: "h", Time: 5}
 	o.sign(testKey(t, 2))
-	r := Report{OutageOrder: o, House: "Mill Lane", Keeper: "Ada", StartedAt: 1, EndedAt: 2, WentOffline: true, CameBackOnline: true, ProbeResults: []ProbeResult{
-		{Box: "oak", House: "Oak Street", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 2},
-		{Box: "hill", House: "Hill Top", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 2},
+	r := Report{OutageOrder: o, HouseName: "Mill Lane", KeeperName: "Ada", StartedAt: 1, EndedAt: 2, WentOffline: true, CameBackOnline: true, ProbeResults: []ProbeResult{
+		{BoxName: "oak", HouseName: "Oak Street", LoginOK: true, ReadOK: true, WriteOK: true, HousesWithCopyCount: 2},
+		{BoxName: "hill", HouseName: "Hill Top", LoginOK: true, ReadOK: true, WriteOK: true, HousesWithCopyCount: 2},
 	}}
 	r.sign(testKey(t, 2))
 	return r
@@ -101,7 +101,7 @@ func TestExplain_CoversEveryRefusal(t *testing.T) {
 		&RefusedError{"Mabel", refusedByKeeper}, &RefusedError{"Mabel", refusedTooSoon}, &RefusedError{"Mabel", refusedInvalidOrder}, &RefusedError{"Mabel", refusedNoResponse},
 	} {
 		w, ok := Explain(err)
-		if !ok || w.Code == "" || !strings.Contains(w.English, ". Nothing was changed. ") || !strings.HasSuffix(w.English, ".") {
+		if !ok || w.Code == "" || !strings.Contains(w.EnglishText, ". Nothing was changed. ") || !strings.HasSuffix(w.EnglishText, ".") {
 			t.Errorf("%v: %+v", err, w)
 		}
 	}

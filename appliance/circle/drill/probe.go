@@ -17,7 +17,7 @@ import (
 // before the outage, and can write a file.
 func (d *Runner) probe(ctx context.Context, q drillRequest) (p ProbeResult) {
 	start := time.Now()
-	p.Box, p.House = d.boxAndHouseNames()
+	p.BoxName, p.HouseName = d.boxAndHouseNames()
 	var errs []error
 	step := func(done *bool, what string, do func() error) {
 		if len(errs) > 0 {
@@ -31,7 +31,7 @@ func (d *Runner) probe(ctx context.Context, q drillRequest) (p ProbeResult) {
 	}
 	var fs *space.FS
 	step(&p.LoginOK, "login", func() error {
-		s, err := d.cfg.Accounts.VerifySession(q.SessionToken)
+		s, err := d.cfg.Authenticator.VerifySession(q.SessionToken)
 		if err == nil {
 			fs, err = d.cfg.OpenSpace(ctx, s.Account, s.LoginName)
 		}
@@ -39,12 +39,12 @@ func (d *Runner) probe(ctx context.Context, q drillRequest) (p ProbeResult) {
 	})
 	step(&p.ReadOK, "read", func() error { return verifyRead(ctx, fs, q.ProbeFilePath, q.ProbeFileContent) })
 	step(&p.WriteOK, "write", func() (err error) {
-		p.Copies, err = verifyWrite(ctx, fs, fmt.Sprintf("%s %s.txt", strings.TrimSuffix(q.ProbeFilePath, ".txt"), d.cfg.Box.Short()))
+		p.HousesWithCopyCount, err = verifyWrite(ctx, fs, fmt.Sprintf("%s %s.txt", strings.TrimSuffix(q.ProbeFilePath, ".txt"), d.cfg.Box.Short()))
 		return err
 	})
 	p.DurationMillis = time.Since(start).Milliseconds()
 	if err := errors.Join(errs...); err != nil {
-		p.Failure = truncateMessage(err.Error())
+		p.FailureMessage = truncateMessage(err.Error())
 	}
 	return p
 }
@@ -84,8 +84,8 @@ func verifyWrite(ctx context.Context, fs *space.FS, path string) (copies int, er
 		return 0, err
 	}
 	if err := verifyRead(ctx, fs, path, text); err != nil {
-		return a.Copies, err
+		return a.DurableCopyCount, err
 	}
 	_, err = fs.Remove(ctx, path, space.WriteOptions{})
-	return a.Copies, err
+	return a.DurableCopyCount, err
 }

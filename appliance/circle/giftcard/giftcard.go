@@ -21,9 +21,9 @@ const BoxURL = "http://redhen.local/"
 
 // Card is the content of the printed card. House and ClaimCode are required.
 type Card struct {
-	House       string    // the house that the box goes to
-	Circle      string    // the circle that the box joins; may be empty
-	Giver       string    // who gives the box and can be called for help; may be empty
+	HouseName   string    // the house that the box goes to
+	CircleName  string    // the circle that the box joins; may be empty
+	GiverName   string    // who gives the box and can be called for help; may be empty
 	ClaimCode   string    // the code with which the recipient takes ownership of the box, formatted for display
 	WifiName    string    // the network that the box joins by itself; empty if it needs a cable
 	Expires     time.Time // deadline for plugging the box in, in the giver's time zone; omitted if zero
@@ -40,7 +40,7 @@ var cardTemplate string
 // RenderHTML renders the card in the translator's language. The page is self-contained and loads
 // nothing. It is designed to be printed on one side of a sheet of paper.
 func RenderHTML(c Card, translator *i18n.Translator) ([]byte, error) {
-	if c.House == "" || c.ClaimCode == "" {
+	if c.HouseName == "" || c.ClaimCode == "" {
 		return nil, errors.New("gift card: house or code is missing")
 	}
 	code, err := qr.Encode(BoxURL)

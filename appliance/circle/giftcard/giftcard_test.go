@@ -13,7 +13,7 @@ import (
 
 func sampleCard() Card {
 	return Card{
-		House: "Mill Lane", Circle: "Hens", Giver: "Anna", ClaimCode: "ABCD-2345", Expires: time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC),
+		HouseName: "Mill Lane", CircleName: "Hens", GiverName: "Anna", ClaimCode: "ABCD-2345", Expires: time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC),
 	}
 }
 
@@ -40,7 +40,7 @@ func TestRenderHTML_ContainsAllInstructions(t *testing.T) {
 		t.Errorf("%d pictures, want three and the code to scan", n)
 	}
 	c := sampleCard()
-	c.Giver, c.WifiName, c.PreApproved = "", "Attic <b>", true
+	c.GiverName, c.WifiName, c.PreApproved = "", "Attic <b>", true
 	got = mustRender(t, c)
 	if !strings.Contains(got, "joins the Wi-Fi Attic &lt;b&gt; by itself") || strings.Contains(got, "say yes") || strings.Contains(got, "present from") {
 		t.Error("a card with Wi-Fi, without a giver")
@@ -50,7 +50,7 @@ func TestRenderHTML_ContainsAllInstructions(t *testing.T) {
 // A card that is made from a ticket alone names neither the circle nor an expiry date, because both
 // are unknown.
 func TestRenderHTML_OmitsUnknownFields(t *testing.T) {
-	got := mustRender(t, Card{House: "Mill Lane", ClaimCode: "ABCD-2345"})
+	got := mustRender(t, Card{HouseName: "Mill Lane", ClaimCode: "ABCD-2345"})
 	if !strings.Contains(got, "A box for Mill Lane") || strings.Contains(got, "belongs to") || strings.Contains(got, "before") {
 		t.Error(got)
 	}
@@ -87,7 +87,7 @@ func TestRenderHTML_IsSelfContained(t *testing.T) {
 
 func TestRenderHTML_RequiresHouseAndClaimCode(t *testing.T) {
 	for _, invalidate := range []func(*Card){
-		func(c *Card) { c.House = "" }, func(c *Card) { c.ClaimCode = "" },
+		func(c *Card) { c.HouseName = "" }, func(c *Card) { c.ClaimCode = "" },
 	} {
 		c := sampleCard()
 		invalidate(&c)

@@ -37,7 +37,7 @@ type testEnv struct {
 func runInCircle(t *testing.T, houses int, scenario func(t *testing.T, w *testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &testEnv{t: t}
-		w.Env = appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 5 * time.Millisecond}, EnableWebUI: true, ModifyConfig: w.configureBox})
+		w.Env = appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, ModifyConfig: w.configureBox})
 		w.oak = w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		w.oak.CreateCircle("Henhouse", "ada")
 		if houses > 1 {
@@ -50,14 +50,14 @@ func runInCircle(t *testing.T, houses int, scenario func(t *testing.T, w *testEn
 		}
 		w.oak.AddAccount("zoe")
 		w.WaitForReplication(houses, 5*time.Minute)
-		w.WaitUntil("level 2", time.Minute, func() bool { return w.oak.Node().Level() >= 2 })
+		w.WaitUntil("level 2", time.Minute, func() bool { return w.oak.RaftNode().Level() >= 2 })
 		scenario(t, w)
 	})
 }
 
 func (w *testEnv) configureBox(_ *appliancetest.Box, cfg *appliance.Config) {
 	if w.screen != nil {
-		cfg.Panel.Screen = w.screen
+		cfg.ScreenAndLight.Screen = w.screen
 	}
 	cfg.InheritanceDelay, cfg.PasswordHashCost = testInheritanceDelay, account.HashCost{Passes: 1, MemoryKiB: 64}
 }
@@ -79,7 +79,7 @@ func (w *testEnv) keeperOf(box string, at *appliancetest.Box) string {
 	for _, k := range s.Keepers {
 		for _, b := range k.Boxes {
 			if b.Name == box {
-				return k.Login
+				return k.LoginName
 			}
 		}
 	}
@@ -264,8 +264,8 @@ func (w *testEnv) resetPasswordAt(at *appliancetest.Box, login string) *browserU
 func (w *testEnv) pendingTransferID(at *appliancetest.Box) string {
 	w.t.Helper()
 	s, err := at.HandoverManager().State()
-	if err != nil || len(s.Transfers) != 1 {
-		w.t.Fatalf("got %+v, %v; want one matter", s.Transfers, err)
+	if err != nil || len(s.PendingTransfers) != 1 {
+		w.t.Fatalf("got %+v, %v; want one matter", s.PendingTransfers, err)
 	}
-	return s.Transfers[0].ID
+	return s.PendingTransfers[0].ID
 }

@@ -28,7 +28,7 @@ func (t *Manager) RecordSignOfLife(id ident.AccountID) {
 	partitioned, relevant := t.cfg.RaftNode.Partitioned(), false
 	_ = t.readState(func(v circlestate.View) error { // without a circle there are no inheritance claims
 		_, isKeeper := v.Roster().KeeperKey(id)
-		relevant = isKeeper && v.Level() >= MinFormatLevel && (partitioned || len(v.InheritancePetitions(id)) > 0)
+		relevant = isKeeper && v.FormatLevel() >= MinFormatLevel && (partitioned || len(v.InheritancePetitions(id)) > 0)
 		return nil
 	})
 	if !relevant || !t.store.addSignOfLife(id) {
@@ -99,7 +99,7 @@ func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval tim
 			if p.InheritanceDueAt == 0 || !v.BoxMayMeasureInheritanceWait(t.cfg.Key.BoxID(), p) {
 				continue
 			}
-			if _, needs, err := v.Roster().MergeSignatures(p.Change); err == nil && needs == 0 {
+			if _, needs, err := v.Roster().MergeSignatures(p.RosterChange); err == nil && needs == 0 {
 				waiting = append(waiting, p)
 			}
 		}
@@ -111,7 +111,7 @@ func (t *Manager) advanceInheritances(ctx context.Context, elapsed, interval tim
 	now := t.cfg.Now().UnixMilli()
 	for i, waited := range t.store.advanceTimers(waiting, elapsed, interval) {
 		if p := waiting[i]; elapsed > 0 && waited >= t.cfg.InheritanceDelay && now >= p.InheritanceDueAt {
-			cmd := circlestate.Command{Time: now, SignPetition: &circlestate.SignPetition{Change: p.Change, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
+			cmd := circlestate.Command{Time: now, SignPetition: &circlestate.SignPetition{RosterChange: p.RosterChange, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
 			if _, err := t.cfg.RaftNode.ProposeCommand(ctx, cmd); err != nil && ctx.Err() == nil {
 				t.cfg.Logger.Warn("cannot complete inheritance", "err", err) // the next call retries
 			}
@@ -129,7 +129,7 @@ func (t *Manager) revokeTicketsOnKeeperChange(previous roster.Box) roster.Box {
 	if !ok {
 		return previous
 	}
-	if previous.ID == "" || me.Keeper == previous.Keeper || me.KeeperChangeRev <= previous.KeeperChangeRev {
+	if previous.ID == "" || me.KeeperID == previous.KeeperID || me.KeeperChangeRev <= previous.KeeperChangeRev {
 		return me
 	}
 	inviter := t.cfg.Circle.Inviter()
@@ -137,7 +137,7 @@ func (t *Manager) revokeTicketsOnKeeperChange(previous roster.Box) roster.Box {
 		if issued.State != pair.TicketOpen {
 			continue
 		}
-		if err := inviter.Revoke(issued.ID); err != nil {
+		if err := inviter.RevokeTicket(issued.ID); err != nil {
 			t.cfg.Logger.Warn("cannot revoke an invitation of the previous keeper", "err", err)
 			return previous // retry at the next change of the circle state
 		}

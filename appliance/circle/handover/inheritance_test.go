@@ -93,7 +93,10 @@ func TestInheritance_SignOfLifeSurvivesPartitionAndCrash(t *testing.T) {
 		w.logIn("ada", w.oak) // oak is unplugged, so it does not know that zoe has claimed to inherit it
 		w.oak.Crash()
 		w.oak.Start()
-		w.WaitUntil("it ends", 2*time.Minute, func() bool { s, err := w.mill.HandoverManager().State(); return err == nil && len(s.Transfers) == 0 })
+		w.WaitUntil("it ends", 2*time.Minute, func() bool {
+			s, err := w.mill.HandoverManager().State()
+			return err == nil && len(s.PendingTransfers) == 0
+		})
 		zoe.open("/").wantText("ada has logged in")
 	})
 }

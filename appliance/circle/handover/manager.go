@@ -35,12 +35,12 @@ type RaftNode interface {
 
 // Config holds the dependencies of a [Manager]. All fields except the last two are required.
 type Config struct {
-	Key       ident.Key
-	StateFile string // path of the state file
-	RaftNode  RaftNode
-	Circle    *circle.Circle
-	Accounts  *account.Authenticator
-	Logger    *slog.Logger
+	Key           ident.Key
+	StateFile     string // path of the state file
+	RaftNode      RaftNode
+	Circle        *circle.Circle
+	Authenticator *account.Authenticator
+	Logger        *slog.Logger
 
 	Now func() time.Time // the clock shared with other boxes; nil means time.Now
 	// InheritanceDelay is how long this box must run, after a claim to inherit a dead keeper's

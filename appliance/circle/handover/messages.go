@@ -20,7 +20,7 @@ func FormatUserNames(w *i18n.Translator, users []User) string {
 func FormatBoxes(w *i18n.Translator, boxes []Box) string {
 	var places []string
 	for _, b := range boxes {
-		places = append(places, w.FormatBoxAndHouse(b.Name, b.House))
+		places = append(places, w.FormatBoxAndHouse(b.Name, b.HouseName))
 	}
 	return w.JoinList(places)
 }
@@ -28,7 +28,7 @@ func FormatBoxes(w *i18n.Translator, boxes []Box) string {
 func formatOutdatedBoxes(w *i18n.Translator, boxes []Box) string {
 	var list []string
 	for _, b := range boxes {
-		list = append(list, w.Translate("torch.old.box", "place", w.FormatBoxAndHouse(b.Name, b.House), "keeper", b.Keeper.Name))
+		list = append(list, w.Translate("torch.old.box", "place", w.FormatBoxAndHouse(b.Name, b.HouseName), "keeper", b.Keeper.Name))
 	}
 	return w.JoinList(list)
 }

@@ -54,7 +54,7 @@ func (r *stateReader) keyStatus(id ident.AccountID, pending []PendingTransfer) K
 	}
 	w.NoKeeperCanConfirm = len(w.ConfirmingKeepers) > 0 && !slices.ContainsFunc(w.ConfirmingKeepers, func(p User) bool { return r.canConfirmRekey(p.ID) })
 	switch {
-	case r.Level() < MinFormatLevel:
+	case r.FormatLevel() < MinFormatLevel:
 		w.Step = StepUpdateBoxes
 	case !hasPendingKey, len(r.keepers) > 1 && len(w.ConfirmingKeepers) == 0:
 		w.Step = StepResetPasswordAgain
@@ -94,11 +94,11 @@ const presenceCodePurpose = "redhen code of a box"
 func (t *Manager) PresenceCode() (code string) {
 	_ = t.readState(func(v circlestate.View) error { // without a circle nobody needs a code
 		me, _ := v.Roster().Box(t.cfg.Key.BoxID())
-		next, hasPendingKey := v.PendingKeeperKey(me.Keeper)
+		next, hasPendingKey := v.PendingKeeperKey(me.KeeperID)
 		if !hasPendingKey || me.IsUnclaimedGift {
 			return nil
 		}
-		if k, _ := newStateReader(v).buildState(t.cfg.Now()).FindKeeper(me.Keeper); k.KeyStatus.Step == StepProvePresence {
+		if k, _ := newStateReader(v).buildState(t.cfg.Now()).FindKeeper(me.KeeperID); k.KeyStatus.Step == StepProvePresence {
 			sum := sha256.Sum256(t.cfg.Key.Sign(presenceCodePurpose, next.Key)) // this signature is never revealed
 			code = fmt.Sprintf("%08d", binary.BigEndian.Uint64(sum[:])%100_000_000)
 		}
@@ -131,11 +131,11 @@ func (t *Manager) RequestRekey(ctx context.Context, user ident.AccountID, passwo
 	case step == StepAwaitConfirmation:
 		return 1, nil
 	case step == StepResetPasswordAgain:
-		return 0, &RefusedError{messageKey: "torch.no.set-again", userName: k.Login}
+		return 0, &RefusedError{messageKey: "torch.no.set-again", userName: k.LoginName}
 	case step == StepProvePresence && !present:
 		return 0, &RefusedError{messageKey: "torch.no.own-box"}
 	}
-	key, err := t.cfg.Accounts.UnlockPendingKeeperKey(ctx, user, password)
+	key, err := t.cfg.Authenticator.UnlockPendingKeeperKey(ctx, user, password)
 	if err != nil {
 		return 0, err
 	}

@@ -30,7 +30,7 @@ func (t *Manager) OfferBox(ctx context.Context, by ident.AccountID, box ident.Bo
 		return 0, err
 	}
 	b, ok := s.FindBox(box)
-	pending, offered := findFirst(s.Transfers, func(m PendingTransfer) bool { return m.Kind == KindHandover && m.body.Box == box })
+	pending, offered := findFirst(s.PendingTransfers, func(m PendingTransfer) bool { return m.Kind == KindHandover && m.keeperChangeBody.Box == box })
 	switch {
 	case !ok || b.Keeper.ID != by:
 		return 0, &RefusedError{messageKey: "torch.no.not-yours"}
@@ -52,7 +52,7 @@ func (t *Manager) ClaimInheritance(ctx context.Context, heir ident.AccountID, bo
 		return 0, err
 	}
 	b, ok := s.FindBox(box)
-	pending, claimed := findFirst(s.Transfers, func(m PendingTransfer) bool { return m.Kind == KindInheritance && m.To.ID == heir })
+	pending, claimed := findFirst(s.PendingTransfers, func(m PendingTransfer) bool { return m.Kind == KindInheritance && m.To.ID == heir })
 	switch {
 	case !ok:
 		return 0, circle.ErrBoxNotFound
@@ -82,8 +82,8 @@ func (t *Manager) startTransfer(ctx context.Context, s State, m PendingTransfer,
 			return &RefusedError{messageKey: "torch.no.bare", userName: p.Name}
 		}
 		b, _ := v.Roster().Box(box)
-		m.body = roster.KeeperChangeBody{
-			Circle: v.Roster().Circle(), Box: box, Rev: b.KeeperRev(), Keeper: to, KeeperKey: a.KeeperKey, Time: t.cfg.Now().UnixMilli(),
+		m.keeperChangeBody = roster.KeeperChangeBody{
+			CircleID: v.Roster().Circle(), Box: box, KeeperRevision: b.KeeperRev(), NewKeeperID: to, KeeperKey: a.KeeperKey, Time: t.cfg.Now().UnixMilli(),
 		}
 		return nil
 	})
@@ -124,7 +124,7 @@ func (t *Manager) submitSignature(ctx context.Context, s State, m PendingTransfe
 	case KindInheritance:
 		change = roster.NewInherit
 	}
-	return t.cfg.Circle.SignPetition(ctx, change(m.body, key), key)
+	return t.cfg.Circle.SignPetition(ctx, change(m.keeperChangeBody, key), key)
 }
 
 // CheckCanSign returns the reason why a user cannot sign a transfer of the given kind on this box,
@@ -151,11 +151,11 @@ func (t *Manager) signingKey(ctx context.Context, s State, kind TransferKind, us
 	if refused := t.CheckCanSign(s, kind, user); refused != nil {
 		return ident.Key{}, refused
 	}
-	key, err := t.cfg.Accounts.UnlockKeeperKey(ctx, user, password)
+	key, err := t.cfg.Authenticator.UnlockKeeperKey(ctx, user, password)
 	if !errors.Is(err, account.ErrNoKeeperKey) {
 		return key, err
 	}
-	key, err = t.cfg.Accounts.UnlockPendingKeeperKey(ctx, user, password)
+	key, err = t.cfg.Authenticator.UnlockPendingKeeperKey(ctx, user, password)
 	if _, isKeeper := s.FindKeeper(user); err == nil && isKeeper && kind == KindRekey {
 		key = t.cfg.Key
 	}

@@ -17,9 +17,9 @@ import (
 type State struct {
 	// OutdatedBoxes lists the boxes whose software must be updated before any box can get a new
 	// keeper or keeper key.
-	OutdatedBoxes []Box             `json:"behind,omitempty"`
-	Keepers       []Keeper          `json:"keepers"`
-	Transfers     []PendingTransfer `json:"matters,omitempty"`
+	OutdatedBoxes    []Box             `json:"behind,omitempty"`
+	Keepers          []Keeper          `json:"keepers"`
+	PendingTransfers []PendingTransfer `json:"matters,omitempty"`
 
 	Users                     []User               `json:"-"` // all users, sorted by name
 	RecentInheritanceOutcomes []InheritanceOutcome `json:"-"` // the latest outcome for each keeper who was reported dead
@@ -27,17 +27,17 @@ type State struct {
 
 // User is a user with an account. The zero value means nobody.
 type User struct {
-	ID    ident.AccountID `json:"id"`
-	Login string          `json:"login"`
-	Name  string          `json:"name"`
+	ID        ident.AccountID `json:"id"`
+	LoginName string          `json:"login"`
+	Name      string          `json:"name"`
 }
 
 // Box is a box of the circle.
 type Box struct {
-	ID     ident.BoxID `json:"id"`
-	Name   string      `json:"name"`
-	House  string      `json:"house"`
-	Keeper User        `json:"keeper"`
+	ID        ident.BoxID `json:"id"`
+	Name      string      `json:"name"`
+	HouseName string      `json:"house"`
+	Keeper    User        `json:"keeper"`
 	// IsUnclaimedGift means that the box was prepared for somebody else, who has not taken
 	// ownership of it yet. Until then, the user who prepared it is its keeper.
 	IsUnclaimedGift bool `json:"gift,omitempty"`
@@ -79,8 +79,8 @@ type PendingTransfer struct {
 	// It is zero until all required signatures are present.
 	InheritanceDueAt time.Time `json:"due,omitzero"`
 
-	petitionID [32]byte
-	body       roster.KeeperChangeBody
+	petitionID       [32]byte
+	keeperChangeBody roster.KeeperChangeBody
 }
 
 // InheritanceOutcome says how a claim to inherit the boxes of a keeper who was reported dead ended.
@@ -112,7 +112,7 @@ func (s State) FindKeeper(id ident.AccountID) (Keeper, bool) {
 
 // FindTransfer finds a pending transfer by its ID.
 func (s State) FindTransfer(id string) (PendingTransfer, bool) {
-	return findFirst(s.Transfers, func(m PendingTransfer) bool { return m.ID == id })
+	return findFirst(s.PendingTransfers, func(m PendingTransfer) bool { return m.ID == id })
 }
 
 // FindBox finds a box that can be transferred to another keeper. It skips boxes that were prepared
@@ -165,8 +165,8 @@ func newStateReader(v circlestate.View) *stateReader {
 	}
 	slices.SortFunc(r.users, func(a, b User) int { return collation.Compare(a.Name, b.Name) })
 	boxesByKeeper := map[ident.AccountID][]Box{}
-	for _, b := range v.Roster().Members() {
-		boxesByKeeper[b.Keeper] = append(boxesByKeeper[b.Keeper], r.describeBox(b))
+	for _, b := range v.Roster().ActiveBoxes() {
+		boxesByKeeper[b.KeeperID] = append(boxesByKeeper[b.KeeperID], r.describeBox(b))
 	}
 	for _, p := range r.users {
 		if boxes := boxesByKeeper[p.ID]; boxes != nil {
@@ -184,7 +184,7 @@ func (r *stateReader) userByID(id ident.AccountID) User {
 
 func (r *stateReader) describeBox(b roster.Box) Box {
 	house, _ := r.Roster().House(b.House)
-	return Box{ID: b.ID, Name: b.Name, House: house.Name, Keeper: r.userByID(b.Keeper), IsUnclaimedGift: b.IsUnclaimedGift}
+	return Box{ID: b.ID, Name: b.Name, HouseName: house.Name, Keeper: r.userByID(b.KeeperID), IsUnclaimedGift: b.IsUnclaimedGift}
 }
 
 func (r *stateReader) buildState(now time.Time) State {
@@ -194,14 +194,14 @@ func (r *stateReader) buildState(now time.Time) State {
 	}
 	for _, p := range r.Petitions() {
 		if m, ok := r.transferFromPetition(p); ok {
-			s.Transfers = append(s.Transfers, m)
+			s.PendingTransfers = append(s.PendingTransfers, m)
 		}
 	}
 	for _, k := range r.keepers {
-		k.KeyStatus = r.keyStatus(k.ID, s.Transfers)
+		k.KeyStatus = r.keyStatus(k.ID, s.PendingTransfers)
 		s.Keepers = append(s.Keepers, k)
 	}
-	s.RecentInheritanceOutcomes = r.recentOutcomes(now, s.Transfers)
+	s.RecentInheritanceOutcomes = r.recentOutcomes(now, s.PendingTransfers)
 	return s
 }
 
@@ -209,11 +209,11 @@ func (r *stateReader) buildState(now time.Time) State {
 // a [PendingTransfer]. It returns false if the petition does not change a box's keeper or keeper
 // key, or if nobody can complete it.
 func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTransfer, ok bool) {
-	body, err := p.Change.KeeperChangeBody()
+	body, err := p.RosterChange.KeeperChangeBody()
 	if err != nil {
 		return m, false
 	}
-	change, needs, err := r.Roster().MergeSignatures(p.Change)
+	change, needs, err := r.Roster().MergeSignatures(p.RosterChange)
 	if err != nil || change.Kind == roster.KindRekey && !change.IsSignedBy(body.Box.PublicKey()) {
 		return m, false
 	}
@@ -221,10 +221,10 @@ func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTra
 	id := p.ID()
 	m = PendingTransfer{
 		ID: hex.EncodeToString(id[:8]), Kind: map[roster.Kind]TransferKind{roster.KindHandover: KindHandover, roster.KindRekey: KindRekey, roster.KindInherit: KindInheritance}[change.Kind],
-		Boxes: []Box{r.describeBox(box)}, From: r.userByID(box.Keeper), To: r.userByID(body.Keeper), PasswordResetHelper: r.userByID(body.ResetHelper),
-		SignaturesNeeded: needs, petitionID: id, body: body,
+		Boxes: []Box{r.describeBox(box)}, From: r.userByID(box.KeeperID), To: r.userByID(body.NewKeeperID), PasswordResetHelper: r.userByID(body.ResetHelper),
+		SignaturesNeeded: needs, petitionID: id, keeperChangeBody: body,
 	}
-	if old, ok := findFirst(r.keepers, func(k Keeper) bool { return k.ID == box.Keeper }); ok && m.Kind != KindHandover {
+	if old, ok := findFirst(r.keepers, func(k Keeper) bool { return k.ID == box.KeeperID }); ok && m.Kind != KindHandover {
 		m.Boxes = old.Boxes
 	}
 	if p.InheritanceDueAt != 0 && needs == 0 {
@@ -238,7 +238,7 @@ func (r *stateReader) transferFromPetition(p circlestate.Petition) (m PendingTra
 // who are still asked to.
 func (r *stateReader) classifySigners(m *PendingTransfer, change roster.Change) {
 	remaining := m.SignaturesNeeded
-	if change.IsSignedBy(m.body.KeeperKey) {
+	if change.IsSignedBy(m.keeperChangeBody.KeeperKey) {
 		m.SignedBy = append(m.SignedBy, m.To)
 	} else {
 		m.PendingSigners, remaining = append(m.PendingSigners, m.To), remaining-1
@@ -261,7 +261,7 @@ func (r *stateReader) isEntitledToSign(m PendingTransfer, id ident.AccountID) bo
 	case KindHandover:
 		return id == m.From.ID
 	case KindRekey:
-		return id != m.To.ID && id != m.body.ResetHelper && r.canConfirmRekey(id)
+		return id != m.To.ID && id != m.keeperChangeBody.ResetHelper && r.canConfirmRekey(id)
 	}
 	return id != m.From.ID && id != m.To.ID
 }
@@ -271,7 +271,7 @@ func (r *stateReader) isEntitledToSign(m PendingTransfer, id ident.AccountID) bo
 // keeper.
 func (r *stateReader) recentOutcomes(now time.Time, pending []PendingTransfer) (list []InheritanceOutcome) {
 	byLogin := func(login string) User {
-		p, _ := findFirst(r.users, func(p User) bool { return p.Login == login })
+		p, _ := findFirst(r.users, func(p User) bool { return p.LoginName == login })
 		return p
 	}
 	for _, e := range r.Events(maxEventsScanned) {

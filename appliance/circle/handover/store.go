@@ -19,15 +19,15 @@ const maxStateFileSize = 64 << 10 // bytes
 // storedState is the part of this package's state that is saved in a file to survive a restart. The
 // file does not exist while both lists are empty.
 type storedState struct {
-	SignsOfLife []ident.AccountID  `cbor:"1,keyasint,omitempty"` // keepers who were active here, and so are alive, but the circle has not been told yet
-	Timers      []inheritanceTimer `cbor:"2,keyasint,omitempty"`
+	SignsOfLife       []ident.AccountID  `cbor:"1,keyasint,omitempty"` // keepers who were active here, and so are alive, but the circle has not been told yet
+	InheritanceTimers []inheritanceTimer `cbor:"2,keyasint,omitempty"`
 }
 
 // inheritanceTimer records how long this box has run since a claim to inherit a dead keeper's boxes
 // got its last signature.
 type inheritanceTimer struct {
 	PetitionID [32]byte `cbor:"1,keyasint"`
-	Due        int64    `cbor:"2,keyasint"`
+	DueAt      int64    `cbor:"2,keyasint"`
 	Elapsed    int64    `cbor:"3,keyasint,omitempty"` // nanoseconds
 }
 
@@ -60,7 +60,7 @@ func openStateStore(path string, log *slog.Logger) *stateStore {
 func (n *stateStore) save() {
 	n.unsavedTime = 0
 	var err error
-	if len(n.state.SignsOfLife)+len(n.state.Timers) == 0 {
+	if len(n.state.SignsOfLife)+len(n.state.InheritanceTimers) == 0 {
 		err = atomicfile.RemoveWithBackup(n.path)
 	} else {
 		err = atomicfile.WriteWithBackup(n.path, wire.MustMarshal(n.state))
@@ -107,14 +107,14 @@ func (n *stateStore) advanceTimers(waiting []circlestate.Petition, elapsed, inte
 	defer n.mu.Unlock()
 	var next []inheritanceTimer
 	for _, p := range waiting {
-		w := inheritanceTimer{PetitionID: p.ID(), Due: p.InheritanceDueAt}
-		if known, ok := findFirst(n.state.Timers, func(k inheritanceTimer) bool { return k.PetitionID == w.PetitionID && k.Due == w.Due }); ok {
+		w := inheritanceTimer{PetitionID: p.ID(), DueAt: p.InheritanceDueAt}
+		if known, ok := findFirst(n.state.InheritanceTimers, func(k inheritanceTimer) bool { return k.PetitionID == w.PetitionID && k.DueAt == w.DueAt }); ok {
 			w.Elapsed = known.Elapsed + int64(elapsed)
 		}
 		next, waited = append(next, w), append(waited, time.Duration(w.Elapsed))
 	}
-	changed := len(next) != len(n.state.Timers)
-	if n.state.Timers, n.unsavedTime = next, n.unsavedTime+elapsed; changed || len(next) > 0 && n.unsavedTime >= interval {
+	changed := len(next) != len(n.state.InheritanceTimers)
+	if n.state.InheritanceTimers, n.unsavedTime = next, n.unsavedTime+elapsed; changed || len(next) > 0 && n.unsavedTime >= interval {
 		n.save()
 	}
 	return waited

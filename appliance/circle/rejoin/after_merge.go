@@ -13,12 +13,12 @@ import (
 // box lost. A user has to approve the request, as for any other rejoin.
 func (h *Manager) RequestAfterMerge(ctx context.Context, box ident.BoxID, r *roster.State) (*Removal, error) {
 	self, _ := r.Box(h.cfg.Key.BoxID())
-	c := syncRequest{Circle: r.Circle(), ChainLen: r.Len(), RosterHead: r.Head(), Admission: roster.Encode(h.admissionRequest(r, self, box))}
+	c := syncRequest{CircleID: r.Circle(), ChainLen: r.Len(), RosterHead: r.HeadHash(), ReadmissionRequest: roster.Encode(h.admissionRequest(r, self, box))}
 	resp, err := h.sendRequest(ctx, box, c)
 	if err != nil || !resp.AwaitingApproval {
 		return nil, err
 	}
 	peerBox, _ := r.Box(box)
 	house, _ := r.House(peerBox.House)
-	return &Removal{RemovedAt: time.UnixMilli(self.Until), Box: peerBox.Name, House: house.Name, IsReleaseTooOld: resp.IsReleaseTooOld}, nil
+	return &Removal{RemovedAt: time.UnixMilli(self.Until), ReportingBoxName: peerBox.Name, ReportingHouseName: house.Name, IsReleaseTooOld: resp.IsReleaseTooOld}, nil
 }

@@ -39,7 +39,7 @@ func (h *Manager) pollMembers(ctx context.Context) error {
 		return errLeftCircle
 	}
 	last := errNoRelevantChanges
-	for _, b := range mine.Members() {
+	for _, b := range mine.ActiveBoxes() {
 		if b.ID == h.cfg.Key.BoxID() {
 			continue
 		}
@@ -61,7 +61,7 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 	defer cancel()
 	latest, admit, abandonOwnSide := mine, []byte(nil), false
 	for range maxRequestsPerAttempt {
-		r, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: latest.Len(), RosterHead: latest.Head(), Admission: admit, ForkSideChoice: h.loadChoice()})
+		r, err := h.sendRequest(ctx, box, syncRequest{CircleID: mine.Circle(), ChainLen: latest.Len(), RosterHead: latest.HeadHash(), ReadmissionRequest: admit, ForkSideChoice: h.loadChoice()})
 		switch {
 		case err != nil:
 			return err
@@ -89,14 +89,14 @@ func (h *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 			return errLeftCircle
 		case abandonOwnSide && latest.IsActive(self.ID):
 			return h.mergeIntoOtherSide(ctx, latest, r)
-		case !abandonOwnSide && latest.IsActive(self.ID) && latest.Era() == mine.Era() && self.Rev == h.ownRevision(mine):
+		case !abandonOwnSide && latest.IsActive(self.ID) && latest.Era() == mine.Era() && self.StatusRevision == h.ownRevision(mine):
 			return errNoRelevantChanges // ordinary replication lag; Raft will deliver the changes
 		case latest.IsActive(self.ID):
 			return h.completeRejoin(ctx, latest, r)
 		case r.AwaitingApproval:
 			peerBox, _ := latest.Box(box)
 			house, _ := latest.House(peerBox.House)
-			h.setRemoval(&Removal{RemovedAt: time.UnixMilli(self.Until), Box: peerBox.Name, House: house.Name, IsReleaseTooOld: r.IsReleaseTooOld})
+			h.setRemoval(&Removal{RemovedAt: time.UnixMilli(self.Until), ReportingBoxName: peerBox.Name, ReportingHouseName: house.Name, IsReleaseTooOld: r.IsReleaseTooOld})
 			return nil
 		case admit != nil:
 			return errors.New("not admitted, and no reason was given")
@@ -114,7 +114,7 @@ func hasLeftCircle(b roster.Box) bool {
 
 func (h *Manager) ownRevision(r *roster.State) uint64 {
 	self, _ := r.Box(h.cfg.Key.BoxID())
-	return self.Rev
+	return self.StatusRevision
 }
 
 // extendRoster verifies the changes in a response and appends them to a roster.
@@ -134,14 +134,14 @@ func extendRoster(s *roster.State, r syncResponse) (*roster.State, error) {
 // house and keeper.
 func (h *Manager) admissionRequest(r *roster.State, self roster.Box, inviter ident.BoxID) roster.Change {
 	body := roster.AdmitBody{
-		Circle: r.Circle(), Inviter: inviter, Box: self.ID, Rev: self.Rev, BoxName: self.Name,
-		House: self.House, Keeper: self.Keeper, KeeperKey: self.KeeperKey, Time: h.cfg.Now().UnixMilli(),
+		Circle: r.Circle(), InviterBox: inviter, Box: self.ID, BoxRevision: self.StatusRevision, BoxName: self.Name,
+		House: self.House, KeeperID: self.KeeperID, KeeperKey: self.KeeperKey, Time: h.cfg.Now().UnixMilli(),
 	}
 	change := roster.NewAdmit(body, h.cfg.Key)
 	if _, _, err := r.MergeSignatures(change); errors.Is(err, roster.ErrNameTaken) { // the name has been given to another box or house
 		house, _ := r.House(self.House)
 		body.BoxName += " again"
-		if len(house.Boxes) == 0 {
+		if len(house.ActiveBoxIDs) == 0 {
 			body.HouseName = house.Name + " again"
 		}
 		change = roster.NewAdmit(body, h.cfg.Key)
@@ -153,11 +153,11 @@ func (h *Manager) admissionRequest(r *roster.State, self roster.Box, inviter ide
 // announces their roster r and has the Raft node rejoin under the replica ID that resp assigns to
 // it.
 func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp syncResponse) error {
-	if resp.Replica == 0 {
+	if resp.RequesterReplicaID == 0 {
 		return errors.New("the response assigns this box no replica ID")
 	}
 	h.cfg.SetPendingRoster(r)
-	if err := h.cfg.RaftNode.Rejoin(ctx, resp.Replica, resp.Members); err != nil {
+	if err := h.cfg.RaftNode.Rejoin(ctx, resp.RequesterReplicaID, resp.MemberBoxIDs); err != nil {
 		return err
 	}
 	h.setRemoval(nil)
@@ -169,11 +169,11 @@ func (h *Manager) completeRejoin(ctx context.Context, r *roster.State, resp sync
 // and the other group prevails. This box abandons its own group and merges into the other, whose
 // roster is r. The Raft node then restarts.
 func (h *Manager) mergeIntoOtherSide(ctx context.Context, r *roster.State, resp syncResponse) error {
-	if resp.Replica == 0 {
+	if resp.RequesterReplicaID == 0 {
 		return errors.New("the response assigns this box no replica ID")
 	}
 	h.cfg.SetPendingRoster(r)
-	if err := h.cfg.RaftNode.MergeInto(ctx, resp.Replica, resp.Members); err != nil {
+	if err := h.cfg.RaftNode.MergeInto(ctx, resp.RequesterReplicaID, resp.MemberBoxIDs); err != nil {
 		return err
 	}
 	h.setRemoval(nil)

@@ -50,7 +50,7 @@ func (b *testBox) ViewCircleState(fn func(circlestate.View) error) error {
 
 func (b *testBox) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	b.index++
-	c.ID, c.Proposer, c.Time = [16]byte{byte(b.index >> 8), byte(b.index), b.name[0]}, b.key.BoxID(), int64(b.index)
+	c.ID, c.ProposerBox, c.Time = [16]byte{byte(b.index >> 8), byte(b.index), b.name[0]}, b.key.BoxID(), int64(b.index)
 	raw, err := circlestate.EncodeCommand(c)
 	if err != nil {
 		return circlestate.Outcome{}, err
@@ -87,7 +87,7 @@ type fakeHost struct {
 	self ident.BoxID
 }
 
-func (p fakeHost) Handle(_ string, _ p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+func (p fakeHost) Handle(_ string, _ p2p.ProtocolAccess, fn func(context.Context, ident.BoxID, p2p.Stream)) {
 	p.env.handlers[p.self] = fn
 }
 
@@ -130,11 +130,11 @@ func (w *testEnv) newBox(n byte, name string) *testBox {
 		Key: b.key, Host: fakeHost{w, b.key.BoxID()}, RaftNode: b, Dir: w.t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		SetPendingRoster:     func(r *roster.State) { b.pendingRoster = r },
 		SupportedFormatLevel: func() uint64 { return b.formatLevel },
-		Admit: func(ctx context.Context, change roster.Change, formatLevel uint64) error {
+		ProposeAdmission: func(ctx context.Context, change roster.Change, formatLevel uint64) error {
 			if b.machine.View(b.state).StoredLevel() < 2 {
 				formatLevel = 0
 			}
-			out, err := b.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{Change: change, SupportedLevel: formatLevel}})
+			out, err := b.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, SupportedLevel: formatLevel}})
 			if err == nil && out.Code != circlestate.Done {
 				err = errors.New(string(out.Code))
 			}
@@ -158,18 +158,18 @@ func (b *testBox) houseID() ident.HouseID { return ident.HouseID(fmt.Sprintf("%0
 func (b *testBox) createCircle() {
 	b.t.Helper()
 	b.state = kv.NewLayer(kv.EmptyReader{})
-	b.mustApply(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: b.keeperAccount(), Change: roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Hens", Box: b.id(), BoxName: b.name, House: b.houseID(), HouseName: b.name + " house",
-		Keeper: b.keeperAccount().ID, KeeperKey: b.keeperKey.Public(), Time: 1,
+	b.mustApply(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: b.keeperAccount(), RosterChange: roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Hens", Box: b.id(), BoxName: b.name, HouseID: b.houseID(), HouseName: b.name + " house",
+		KeeperID: b.keeperAccount().ID, KeeperKey: b.keeperKey.Public(), Time: 1,
 	}, b.key)}})
 }
 
 func (b *testBox) admit(o *testBox) {
 	b.t.Helper()
 	acc := o.keeperAccount()
-	b.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, Change: roster.NewAdmit(roster.AdmitBody{
-		Circle: b.roster().Circle(), Inviter: b.id(), Box: o.id(), BoxName: o.name, House: o.houseID(), HouseName: o.name + " house",
-		Keeper: acc.ID, KeeperKey: o.keeperKey.Public(), Time: 2,
+	b.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, RosterChange: roster.NewAdmit(roster.AdmitBody{
+		Circle: b.roster().Circle(), InviterBox: b.id(), Box: o.id(), BoxName: o.name, House: o.houseID(), HouseName: o.name + " house",
+		KeeperID: acc.ID, KeeperKey: o.keeperKey.Public(), Time: 2,
 	}, b.key, o.key)}})
 }
 
@@ -194,18 +194,18 @@ func (b *testBox) mustApply(c circlestate.Command) {
 func (b *testBox) takeOver(lost ...*testBox) {
 	b.t.Helper()
 	r := b.roster()
-	body := roster.TakeoverBody{Circle: r.Circle(), Box: b.id(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: 3}
+	body := roster.TakeoverBody{CircleID: r.Circle(), SurvivingBox: b.id(), NewEra: r.Era() + 1, RosterHeadHash: r.HeadHash(), Time: 3}
 	for _, o := range lost {
 		box, _ := r.Box(o.id())
-		body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: box.ID, Rev: box.Rev})
+		body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: box.ID, Rev: box.StatusRevision})
 	}
 	slices.SortFunc(body.LostBoxes, func(x, y roster.BoxRevision) int { return strings.Compare(string(x.Box), string(y.Box)) })
-	b.mustApply(circlestate.Command{Takeover: &circlestate.Takeover{Change: roster.NewTakeover(body, b.key, b.keeperKey), Replica: 50}})
+	b.mustApply(circlestate.Command{Takeover: &circlestate.Takeover{RosterChange: roster.NewTakeover(body, b.key, b.keeperKey), ReplicaID: 50}})
 }
 
 func (b *testBox) removalBody(o *testBox) roster.RemoveBody {
 	box, _ := b.roster().Box(o.id())
-	return roster.RemoveBody{Circle: b.roster().Circle(), Box: o.id(), Rev: box.Rev, Time: 4}
+	return roster.RemoveBody{CircleID: b.roster().Circle(), Box: o.id(), BoxRevision: box.StatusRevision, Time: 4}
 }
 
 func (b *testBox) poll() error { return b.pollMembers(b.t.Context()) }

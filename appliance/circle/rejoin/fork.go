@@ -32,7 +32,7 @@ var (
 )
 
 // Explanation explains to a user why an operation failed. It has a stable code and an English text.
-type Explanation struct{ Code, English string }
+type Explanation struct{ Code, EnglishText string }
 
 // Explain returns the explanation for an error of [Manager.ChooseSide]. It returns false for any
 // other error.
@@ -72,9 +72,9 @@ type sideChoice struct {
 
 // signedChoice is an encoded [sideChoice] with its signature.
 type signedChoice struct {
-	Choice []byte `cbor:"1,keyasint"`
-	Key    []byte `cbor:"2,keyasint"` // public key of the signer, who must have been a keeper before the fork
-	Sig    []byte `cbor:"3,keyasint"`
+	EncodedChoice []byte `cbor:"1,keyasint"`
+	Key           []byte `cbor:"2,keyasint"` // public key of the signer, who must have been a keeper before the fork
+	Sig           []byte `cbor:"3,keyasint"`
 }
 
 const (
@@ -93,14 +93,14 @@ func firstDivergentHead(side, base *roster.State) [32]byte {
 // argument base is the roster from before the fork. The error is [ErrNotKeeperBeforeFork] unless a
 // keeper in base has signed the choice and the choice refers to base.
 func (s signedChoice) verify(base *roster.State) (p sideChoice, err error) {
-	if err := wire.Unmarshal(s.Choice, &p); err != nil {
+	if err := wire.Unmarshal(s.EncodedChoice, &p); err != nil {
 		return p, err
 	}
 	isKeeper := false
-	for _, b := range base.Members() {
+	for _, b := range base.ActiveBoxes() {
 		isKeeper = isKeeper || string(b.KeeperKey) == string(s.Key)
 	}
-	if !isKeeper || p.CommonHead != base.Head() || !ident.Verify(s.Key, choiceSignaturePurpose, s.Choice, s.Sig) {
+	if !isKeeper || p.CommonHead != base.HeadHash() || !ident.Verify(s.Key, choiceSignaturePurpose, s.EncodedChoice, s.Sig) {
 		return p, ErrNotKeeperBeforeFork
 	}
 	return p, nil
@@ -149,7 +149,7 @@ func (h *Manager) ChooseSide(house string, key ident.Key) error {
 	case !here:
 		winner, loser = loser, winner
 	}
-	body := wire.MustMarshal(sideChoice{p.commonRoster.Head(), winner, loser, h.cfg.Now().UnixMilli()})
+	body := wire.MustMarshal(sideChoice{p.commonRoster.HeadHash(), winner, loser, h.cfg.Now().UnixMilli()})
 	s := signedChoice{body, key.Public(), key.Sign(choiceSignaturePurpose, body)}
 	if _, err := s.verify(p.commonRoster); err != nil {
 		return err
@@ -167,14 +167,14 @@ func (h *Manager) pollLostBoxes(ctx context.Context) error {
 		here, _ := mine.Box(b.ID)
 		return !mine.IsActive(b.ID) && !here.Status.IsLockedOut()
 	}
-	if p := h.Fork(); p != nil && !slices.ContainsFunc(p.remoteRoster.Members(), awaited) {
+	if p := h.Fork(); p != nil && !slices.ContainsFunc(p.remoteRoster.ActiveBoxes(), awaited) {
 		h.setFork(nil) // the fork is over: each box of the other group has rejoined or is locked out
 	}
 	if mine.Era() == 0 {
 		return nil
 	}
 	last := error(nil)
-	for _, b := range mine.Boxes() {
+	for _, b := range mine.AllBoxes() {
 		if b.Status != roster.StatusLost || !h.canReach(ctx, b.ID) {
 			continue
 		}
@@ -200,7 +200,7 @@ func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *ros
 	for low < high { // Invariant: both chains have the first low changes in common
 		n := (low + high + 1) / 2
 		head, _ := mine.HeadAt(n)
-		probe, err := h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: n, RosterHead: head, OnlyCheckDivergence: true})
+		probe, err := h.sendRequest(ctx, box, syncRequest{CircleID: mine.Circle(), ChainLen: n, RosterHead: head, OnlyCheckDivergence: true})
 		if err != nil {
 			return nil, nil, r, err
 		}
@@ -215,7 +215,7 @@ func (h *Manager) fetchOtherSide(ctx context.Context, box ident.BoxID, mine *ros
 	}
 	theirs = base
 	for range maxRequestsPerAttempt {
-		r, err = h.sendRequest(ctx, box, syncRequest{Circle: mine.Circle(), ChainLen: theirs.Len(), RosterHead: theirs.Head(), ForkSideChoice: h.loadChoice()})
+		r, err = h.sendRequest(ctx, box, syncRequest{CircleID: mine.Circle(), ChainLen: theirs.Len(), RosterHead: theirs.HeadHash(), ForkSideChoice: h.loadChoice()})
 		if err != nil || r.Forked {
 			return nil, nil, r, cmp.Or(err, errForked)
 		}
@@ -332,7 +332,7 @@ func (h *Manager) setFork(p *Fork) {
 }
 
 func houseNames(r *roster.State) (names []string) {
-	for _, h := range r.Houses() {
+	for _, h := range r.ActiveHouses() {
 		names = append(names, h.Name)
 	}
 	return names
@@ -344,7 +344,7 @@ func houseNames(r *roster.State) (names []string) {
 func lastTakeoverTime(base, mine, theirs *roster.State) time.Time {
 	at := int64(0)
 	for _, side := range []*roster.State{mine, theirs} {
-		for _, b := range side.Boxes() {
+		for _, b := range side.AllBoxes() {
 			if was, _ := base.Box(b.ID); was.Status == roster.StatusActive && b.Status == roster.StatusLost {
 				at = max(at, b.Until)
 			}

@@ -42,7 +42,7 @@ type Host interface {
 	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
 	// ConnectDeparted connects to a former member at its last known address.
 	ConnectDeparted(ctx context.Context, to ident.BoxID) error
-	Handle(protocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Handle(protocol string, who p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 }
 
 // RaftNode is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
@@ -68,7 +68,7 @@ type Config struct {
 	Host                 Host
 	RaftNode             RaftNode
 	SetPendingRoster     func(*roster.State)                                // makes the box use a newer roster until its replicated state has caught up
-	Admit                func(context.Context, roster.Change, uint64) error // proposes to admit a box; the uint64 is the data format version that the box reads
+	ProposeAdmission     func(context.Context, roster.Change, uint64) error // proposes to admit a box; the uint64 is the data format version that the box reads
 	SupportedFormatLevel func() uint64                                      // returns the data format version that this box is certain to be able to read
 	Logger               *slog.Logger
 	PollInterval         time.Duration    // pause between attempts; zero means 5 seconds
@@ -91,19 +91,19 @@ type Manager struct {
 type Request struct {
 	Box             ident.BoxID
 	Name            string
-	House           string
+	HouseName       string
 	Since           time.Time
 	IsReleaseTooOld bool // the box cannot read the circle's data format and must be updated first
 	formatLevel     uint64
 	lastSeen        time.Time
-	admission       roster.Change // the membership change that readmits the box, signed by that box
+	admissionChange roster.Change // the membership change that readmits the box, signed by that box
 }
 
 // Removal means that the other boxes have declared this box lost.
 type Removal struct {
-	RemovedAt       time.Time // time of the removal, by the clock of the box that declared it
-	Box, House      string    // the peer that reported the removal; a user must approve the rejoin there
-	IsReleaseTooOld bool      // this box must be updated before it can rejoin
+	RemovedAt                            time.Time // time of the removal, by the clock of the box that declared it
+	ReportingBoxName, ReportingHouseName string    // the peer that reported the removal; a user must approve the rejoin there
+	IsReleaseTooOld                      bool      // this box must be updated before it can rejoin
 }
 
 // New returns a Manager. It serves requests from other boxes immediately, but this box tries to
@@ -179,7 +179,7 @@ func (h *Manager) Approve(ctx context.Context, box ident.BoxID) error {
 	if !ok {
 		return ErrNoSuchRequest
 	}
-	if err := h.cfg.Admit(ctx, roster.AddSignature(r.admission, h.cfg.Key), r.formatLevel); err != nil {
+	if err := h.cfg.ProposeAdmission(ctx, roster.AddSignature(r.admissionChange, h.cfg.Key), r.formatLevel); err != nil {
 		return err
 	}
 	h.dropRequest(box)

@@ -30,14 +30,14 @@ func TestRejoin_RequiresApproval(t *testing.T) {
 	if err := elm.poll(); err != nil {
 		t.Fatal(err)
 	}
-	if o := elm.Removal(); o == nil || o.Box != "ash" || o.House != "ash house" || o.RemovedAt.UnixMilli() != 3 {
+	if o := elm.Removal(); o == nil || o.ReportingBoxName != "ash" || o.ReportingHouseName != "ash house" || o.RemovedAt.UnixMilli() != 3 {
 		t.Errorf("outcast: %+v", o)
 	}
 	if elm.rejoinedAs != 0 {
 		t.Fatal("home without anybody's yes")
 	}
 	waiting := ash.PendingRequests()
-	if len(waiting) != 1 || waiting[0].Box != elm.id() || waiting[0].Name != "elm" || waiting[0].House != "elm house" {
+	if len(waiting) != 1 || waiting[0].Box != elm.id() || waiting[0].Name != "elm" || waiting[0].HouseName != "elm house" {
 		t.Fatalf("returns: %+v", waiting)
 	}
 	if err := ash.Approve(t.Context(), "another box"); !errors.Is(err, ErrNoSuchRequest) {
@@ -114,7 +114,7 @@ func TestFork_ChangesNothingWithoutChoice(t *testing.T) {
 			t.Errorf("%s: %v, replica %d", b.name, err, b.rejoinedAs)
 		}
 	}
-	if r, err := ash.handleRequest(elm.id(), syncRequest{Circle: elm.roster().Circle(), ChainLen: elm.roster().Len(), RosterHead: elm.roster().Head()}); err != nil || !r.Forked {
+	if r, err := ash.handleRequest(elm.id(), syncRequest{CircleID: elm.roster().Circle(), ChainLen: elm.roster().Len(), RosterHead: elm.roster().HeadHash()}); err != nil || !r.Forked {
 		t.Errorf("%+v %v", r, err)
 	}
 }
@@ -125,11 +125,11 @@ func TestHandleRequest_RejectsUnknownAndStolenBoxes(t *testing.T) {
 	stranger.copyStateFrom(elm)
 	other := w.newBox(8, "fir")
 	other.createCircle()
-	ask := syncRequest{Circle: ash.roster().Circle()}
+	ask := syncRequest{CircleID: ash.roster().Circle()}
 	if _, err := ash.handleRequest(stranger.id(), ask); err == nil {
 		t.Error("a stranger heard the news")
 	}
-	if _, err := ash.handleRequest(elm.id(), syncRequest{Circle: other.roster().Circle()}); err == nil {
+	if _, err := ash.handleRequest(elm.id(), syncRequest{CircleID: other.roster().Circle()}); err == nil {
 		t.Error("another circle's news")
 	}
 	ash.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewDeclareStolen(ash.removalBody(elm), ash.keeperKey)}})
@@ -145,7 +145,7 @@ func TestHandleRequest_RejectsUnknownAndStolenBoxes(t *testing.T) {
 func TestExtendRoster_RejectsForgedChanges(t *testing.T) {
 	_, ash, elm := newCircleAfterTakeover(t)
 	mine := elm.roster()
-	r, err := ash.handleRequest(elm.id(), syncRequest{Circle: mine.Circle(), ChainLen: mine.Len(), RosterHead: mine.Head()})
+	r, err := ash.handleRequest(elm.id(), syncRequest{CircleID: mine.Circle(), ChainLen: mine.Len(), RosterHead: mine.HeadHash()})
 	if err != nil || len(r.RosterChanges) != 1 {
 		t.Fatalf("%+v %v", r, err)
 	}
@@ -176,7 +176,7 @@ func TestHandleRequest_RejectsInvalidAdmission(t *testing.T) {
 	self, _ := current.Box(elm.id())
 	good := elm.admissionRequest(current, self, ash.id())
 	ask := func(from ident.BoxID, change roster.Change) error {
-		r, err := ash.handleRequest(from, syncRequest{Circle: current.Circle(), ChainLen: current.Len(), RosterHead: current.Head(), Admission: roster.Encode(change)})
+		r, err := ash.handleRequest(from, syncRequest{CircleID: current.Circle(), ChainLen: current.Len(), RosterHead: current.HeadHash(), ReadmissionRequest: roster.Encode(change)})
 		if err == nil && !r.AwaitingApproval {
 			t.Errorf("neither waiting nor refused: %+v", r)
 		}
@@ -192,7 +192,7 @@ func TestHandleRequest_RejectsInvalidAdmission(t *testing.T) {
 		t.Error("through another inviter")
 	}
 	old := self
-	old.Rev--
+	old.StatusRevision--
 	if ask(elm.id(), elm.admissionRequest(current, old, ash.id())) == nil {
 		t.Error("of an earlier standing")
 	}
@@ -210,9 +210,9 @@ func TestRejoin_RenamesBoxIfNameIsTaken(t *testing.T) {
 	other.name = "elm" // its house has the same name as elm's house, too
 	acc := other.keeperAccount()
 	acc.ID, acc.LoginName = "00000000000000ff", "another"
-	ash.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, Change: roster.NewAdmit(roster.AdmitBody{
-		Circle: ash.roster().Circle(), Inviter: ash.id(), Box: other.id(), BoxName: "elm", House: "00000000000000ee", HouseName: "elm house",
-		Keeper: acc.ID, KeeperKey: other.keeperKey.Public(), Time: 5,
+	ash.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, RosterChange: roster.NewAdmit(roster.AdmitBody{
+		Circle: ash.roster().Circle(), InviterBox: ash.id(), Box: other.id(), BoxName: "elm", House: "00000000000000ee", HouseName: "elm house",
+		KeeperID: acc.ID, KeeperKey: other.keeperKey.Public(), Time: 5,
 	}, ash.key, other.key)}})
 	if err := elm.poll(); err != nil {
 		t.Fatal(err)
@@ -236,8 +236,8 @@ func FuzzAnswer(f *testing.F) {
 	ash.takeOver(elm)
 	current := ash.roster()
 	self, _ := current.Box(elm.id())
-	f.Add(wire.MustMarshal(syncRequest{Circle: current.Circle(), ChainLen: current.Len(), RosterHead: current.Head(), Admission: roster.Encode(elm.admissionRequest(current, self, ash.id()))}))
-	f.Add(wire.MustMarshal(syncRequest{Circle: current.Circle(), ChainLen: -1}))
+	f.Add(wire.MustMarshal(syncRequest{CircleID: current.Circle(), ChainLen: current.Len(), RosterHead: current.HeadHash(), ReadmissionRequest: roster.Encode(elm.admissionRequest(current, self, ash.id()))}))
+	f.Add(wire.MustMarshal(syncRequest{CircleID: current.Circle(), ChainLen: -1}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var c syncRequest
 		if wire.Unmarshal(b, &c) != nil {
@@ -287,7 +287,7 @@ func TestFork_OtherSideMergesIntoChosenSide(t *testing.T) {
 			if elm.mergedAs == 0 || ash.mergedAs != 0 || elm.rejoinedAs != 0 {
 				t.Errorf("elm gave way to %d, ash to %d", elm.mergedAs, ash.mergedAs)
 			}
-			if !ash.roster().IsActive(elm.id()) || elm.pendingRoster == nil || elm.pendingRoster.Head() != ash.roster().Head() {
+			if !ash.roster().IsActive(elm.id()) || elm.pendingRoster == nil || elm.pendingRoster.HeadHash() != ash.roster().HeadHash() {
 				t.Error("elm is not in the circle that goes on")
 			}
 			if len(ash.PendingRequests()) != 0 {
@@ -383,7 +383,7 @@ func TestFork_IgnoresForgedChoice(t *testing.T) {
 		"signature": func(s *signedChoice) { s.Sig = append([]byte{s.Sig[0] ^ 1}, s.Sig[1:]...) },
 		"key":       func(s *signedChoice) { s.Key = ash.key.Public() },
 		"no key":    func(s *signedChoice) { s.Key = nil },
-		"garbage":   func(s *signedChoice) { s.Choice = []byte{1, 2, 3} },
+		"garbage":   func(s *signedChoice) { s.EncodedChoice = []byte{1, 2, 3} },
 	} {
 		bad := *good
 		corrupt(&bad)
@@ -406,7 +406,7 @@ func TestRejoin_RetiredBoxDoesNotRejoin(t *testing.T) {
 	elm.copyStateFrom(ash)
 	elm.partitioned = true
 	self, _ := ash.roster().Box(elm.id())
-	body := roster.RetireBody{Circle: ash.roster().Circle(), Box: self.ID, Rev: self.Rev, Time: 5}
+	body := roster.RetireBody{CircleID: ash.roster().Circle(), Box: self.ID, BoxRevision: self.StatusRevision, Time: 5}
 	ash.mustApply(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: roster.NewRetire(body, elm.key)}})
 	if err := elm.poll(); !errors.Is(err, errLeftCircle) || elm.pendingRoster == nil || elm.pendingRoster.IsActive(elm.id()) {
 		t.Errorf("a box that did not hear it: %v", err)

@@ -29,10 +29,10 @@ const (
 // syncRequest asks a peer for the membership changes that the requester does not have yet, and
 // optionally asks to be admitted to the circle again.
 type syncRequest struct {
-	Circle              ident.CircleID `cbor:"1,keyasint"`
+	CircleID            ident.CircleID `cbor:"1,keyasint"`
 	ChainLen            int            `cbor:"2,keyasint"` // number of membership changes that the requester has
 	RosterHead          [32]byte       `cbor:"3,keyasint"`
-	Admission           []byte         `cbor:"4,keyasint,omitempty"` // an encoded request for readmission, signed by the requester, that names the receiver as inviter
+	ReadmissionRequest  []byte         `cbor:"4,keyasint,omitempty"` // an encoded request for readmission, signed by the requester, that names the receiver as inviter
 	OnlyCheckDivergence bool           `cbor:"5,keyasint,omitempty"` // only ask whether the first ChainLen membership changes are the same on both boxes
 	ForkSideChoice      *signedChoice  `cbor:"6,keyasint,omitempty"` // a keeper's signed choice of the side that continues after a [Fork], if any
 	FormatLevel         uint64         `cbor:"7,keyasint,omitempty"` // the data format version that the requester reads; zero means version 1
@@ -40,12 +40,12 @@ type syncRequest struct {
 
 // syncResponse is the response to a [syncRequest].
 type syncResponse struct {
-	RosterChanges    [][]byte        `cbor:"1,keyasint,omitempty"` // the encoded membership changes that the requester lacks, in order
-	RosterHead       [32]byte        `cbor:"2,keyasint"`           // hash of the membership history up to the end of RosterChanges
-	Forked           bool            `cbor:"3,keyasint,omitempty"` // the membership histories of the two boxes have diverged
-	Replica          ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the requester's Raft ID in the circle's Raft group, if it is a member
-	Members          []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members of the circle; set together with Replica
-	AwaitingApproval bool            `cbor:"6,keyasint,omitempty"` // a user has to approve the admission
+	RosterChanges      [][]byte        `cbor:"1,keyasint,omitempty"` // the encoded membership changes that the requester lacks, in order
+	RosterHead         [32]byte        `cbor:"2,keyasint"`           // hash of the membership history up to the end of RosterChanges
+	Forked             bool            `cbor:"3,keyasint,omitempty"` // the membership histories of the two boxes have diverged
+	RequesterReplicaID ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the requester's Raft ID in the circle's Raft group, if it is a member
+	MemberBoxIDs       []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members of the circle; set together with Replica
+	AwaitingApproval   bool            `cbor:"6,keyasint,omitempty"` // a user has to approve the admission
 
 	HasMajority     bool          `cbor:"7,keyasint,omitempty"` // the responding box is in contact with a majority of the circle
 	ForkSideChoice  *signedChoice `cbor:"8,keyasint,omitempty"` // a keeper's signed choice of the side that continues after a [Fork], if any
@@ -78,7 +78,7 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 	level, tooOld := max(c.FormatLevel, 1), false
 	err = h.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		mine := v.Roster()
-		if mine == nil || c.Circle != mine.Circle() {
+		if mine == nil || c.CircleID != mine.Circle() {
 			return errUnknownRequester
 		}
 		box, known := mine.Box(from)
@@ -100,7 +100,7 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 		}
 		r.RosterHead, _ = mine.HeadAt(c.ChainLen + len(changes))
 		if mine.IsActive(from) && c.ChainLen+len(changes) == mine.Len() {
-			r.Replica, r.Members = replicaAndMembers(v, from)
+			r.RequesterReplicaID, r.MemberBoxIDs = replicaAndMembers(v, from)
 		}
 		return nil
 	})
@@ -112,9 +112,9 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 	// the circle on its own.
 	r.HasMajority, r.ForkSideChoice = h.cfg.RaftNode.HasQuorumWithout(from), h.loadChoice()
 	h.receiveChoice(c.ForkSideChoice)
-	if r.Replica == 0 && len(r.RosterChanges) == 0 && len(c.Admission) > 0 {
+	if r.RequesterReplicaID == 0 && len(r.RosterChanges) == 0 && len(c.ReadmissionRequest) > 0 {
 		r.AwaitingApproval, r.IsReleaseTooOld = true, tooOld && c.FormatLevel > 0
-		if err = h.recordRequest(from, c.Admission, level, tooOld); err == nil && !tooOld && h.isThisSideChosen() {
+		if err = h.recordRequest(from, c.ReadmissionRequest, level, tooOld); err == nil && !tooOld && h.isThisSideChosen() {
 			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout/2) // leave time to send the AwaitingApproval response if this times out
 			defer cancel()
 			if err := h.Approve(ctx, from); err != nil {
@@ -133,7 +133,7 @@ func (h *Manager) handleRequest(from ident.BoxID, c syncRequest) (r syncResponse
 func changesFor(v circlestate.View, box roster.Box, from int, level uint64) []roster.Change {
 	changes := v.RosterChanges(uint64(from), maxChangesPerResponse)
 	for i, c := range changes {
-		if c.Level() > level || box.Status == roster.StatusSplitOff && uint64(from+i) >= box.Rev {
+		if c.RequiredFormatLevel() > level || box.Status == roster.StatusSplitOff && uint64(from+i) >= box.StatusRevision {
 			return changes[:i]
 		}
 	}
@@ -149,7 +149,7 @@ func replicaAndMembers(v circlestate.View, box ident.BoxID) (id ident.ReplicaID,
 			id = r.ID
 		}
 	}
-	for _, b := range v.Roster().Members() {
+	for _, b := range v.Roster().ActiveBoxes() {
 		boxes = append(boxes, b.ID)
 	}
 	return id, boxes
@@ -168,7 +168,7 @@ func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, 
 	if err != nil {
 		return err
 	}
-	if body.Box != from || body.Inviter != h.cfg.Key.BoxID() || !change.IsSignedBy(from.PublicKey()) {
+	if body.Box != from || body.InviterBox != h.cfg.Key.BoxID() || !change.IsSignedBy(from.PublicKey()) {
 		return errUnknownRequester
 	}
 	mine := h.roster()
@@ -196,6 +196,6 @@ func (h *Manager) recordRequest(from ident.BoxID, encoded []byte, level uint64, 
 		known.Since = now
 		h.log.Info("received rejoin request", "box", from.Short())
 	}
-	h.requests[from] = Request{Box: from, Name: body.BoxName, House: house.Name, Since: known.Since, IsReleaseTooOld: tooOld, formatLevel: level, lastSeen: now, admission: change}
+	h.requests[from] = Request{Box: from, Name: body.BoxName, HouseName: house.Name, Since: known.Since, IsReleaseTooOld: tooOld, formatLevel: level, lastSeen: now, admissionChange: change}
 	return nil
 }

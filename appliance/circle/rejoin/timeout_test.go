@@ -25,15 +25,15 @@ func TestRejoin_EveryAttemptTimesOut(t *testing.T) {
 		if err := ash.ChooseSide("ash house", ash.keeperKey); err != nil {
 			t.Fatal(err)
 		}
-		admit := ash.cfg.Admit
-		ash.cfg.Admit = func(ctx context.Context, _ roster.Change, _ uint64) error {
+		admit := ash.cfg.ProposeAdmission
+		ash.cfg.ProposeAdmission = func(ctx context.Context, _ roster.Change, _ uint64) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}
 		if err := elm.pollLostBoxes(t.Context()); err != nil || elm.Removal() == nil {
 			t.Errorf("while the circle cannot decide, it does not hear that it waits: %v", err)
 		}
-		ash.cfg.Admit, elm.cfg.RaftNode = admit, hangingNode{elm}
+		ash.cfg.ProposeAdmission, elm.cfg.RaftNode = admit, hangingNode{elm}
 		_ = elm.pollLostBoxes(t.Context())
 		if elm.pollLostBoxes(t.Context()) == nil {
 			t.Error("home without its place")

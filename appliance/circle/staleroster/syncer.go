@@ -38,14 +38,14 @@ const (
 // rosterChainPage is one message of the transfer of a roster chain, the circle's history of signed
 // membership changes. Pages are sent in order, starting at the first change.
 type rosterChainPage struct {
-	Changes [][]byte `cbor:"1,keyasint"` // encoded [roster.Change] values
-	Head    [32]byte `cbor:"2,keyasint"` // hash of the membership history up to the end of Changes
+	Changes  [][]byte `cbor:"1,keyasint"` // encoded [roster.Change] values
+	HeadHash [32]byte `cbor:"2,keyasint"` // hash of the membership history up to the end of Changes
 }
 
 // Config holds the dependencies of a [Syncer].
 type Config struct {
 	Host             *p2p.Host
-	Node             *raftnode.Node
+	RaftNode         *raftnode.Node
 	SetPendingRoster func(*roster.State) // makes the box use a newer, verified roster until its replicated state catches up; nil undoes that
 	Logger           *slog.Logger
 }
@@ -80,7 +80,7 @@ func (r *Syncer) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		r.dropReceivedIfObsolete()
-		for _, l := range r.cfg.Host.Links() {
+		for _, l := range r.cfg.Host.LinkStatuses() {
 			if l.State == p2p.LinkDown || l.UnansweredFor < pollInterval {
 				continue
 			}
@@ -96,7 +96,7 @@ func (r *Syncer) sendRoster(ctx context.Context, box ident.BoxID) error {
 	defer cancel()
 	var mine *roster.State
 	var chain []roster.Change
-	err := r.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err := r.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		if mine = v.Roster(); mine != nil {
 			chain = v.RosterChanges(0, mine.Len())
 		}
@@ -126,7 +126,7 @@ func writeChain(w io.Writer, state *roster.State, chain []roster.Change) error {
 			p.Changes = append(p.Changes, roster.Encode(c))
 		}
 		sent += len(changes)
-		p.Head, _ = state.HeadAt(sent)
+		p.HeadHash, _ = state.HeadAt(sent)
 		if err := wire.Write(w, p); err != nil {
 			return err
 		}
@@ -156,7 +156,7 @@ func (r *Syncer) receiveRoster(_ context.Context, from ident.BoxID, s p2p.Stream
 // isAnyMemberOnline reports whether any member answers heartbeats. If one does, all roster changes
 // arrive through normal replication.
 func (r *Syncer) isAnyMemberOnline(mine *roster.State) bool {
-	return slices.ContainsFunc(r.cfg.Host.Links(), func(l p2p.Link) bool { return l.RTT > 0 && mine.IsActive(l.Box) })
+	return slices.ContainsFunc(r.cfg.Host.LinkStatuses(), func(l p2p.Link) bool { return l.RTT > 0 && mine.IsActive(l.Box) })
 }
 
 // dropReceivedIfObsolete discards the received roster once the local roster has caught up with it
@@ -177,7 +177,7 @@ func (r *Syncer) dropReceivedIfObsolete() {
 func (r *Syncer) setReceivedLocked(received *roster.State) {
 	r.receivedRoster = received
 	r.cfg.SetPendingRoster(received)
-	r.cfg.Node.AllowPeersFrom(received)
+	r.cfg.RaftNode.AllowPeersFrom(received)
 }
 
 func isExtensionOf(longer, known *roster.State) bool {
@@ -185,7 +185,7 @@ func isExtensionOf(longer, known *roster.State) bool {
 }
 
 func (r *Syncer) roster() (mine *roster.State) {
-	_ = r.cfg.Node.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
+	_ = r.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no roster
 		mine = v.Roster()
 		return nil
 	})
@@ -213,7 +213,7 @@ func readChain(r io.Reader, known *roster.State) (*roster.State, error) {
 				return nil, err
 			}
 		}
-		if known, err = known.Extend(changes, p.Head); err != nil {
+		if known, err = known.Extend(changes, p.HeadHash); err != nil {
 			return nil, err
 		}
 	}

@@ -23,13 +23,13 @@ func newTestChain(extraBoxes int) []roster.Change {
 	const house, keeper = "00000000000000aa", "00000000000000bb"
 	first, keeperKey := must(ident.NewKey(rand.Reader)), must(ident.NewKey(rand.Reader)).Public()
 	chain := []roster.Change{roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Hens", Box: first.BoxID(), BoxName: "first", House: house, HouseName: "Oak", Keeper: keeper, KeeperKey: keeperKey, Time: 1,
+		CircleName: "Hens", Box: first.BoxID(), BoxName: "first", HouseID: house, HouseName: "Oak", KeeperID: keeper, KeeperKey: keeperKey, Time: 1,
 	}, first)}
 	circle := must(roster.Replay(chain)).Circle()
 	for i := range extraBoxes {
 		key := must(ident.NewKey(rand.Reader))
 		chain = append(chain, roster.NewAdmit(roster.AdmitBody{
-			Circle: circle, Inviter: first.BoxID(), Box: key.BoxID(), BoxName: fmt.Sprint("box ", i), House: house, Keeper: keeper, KeeperKey: keeperKey,
+			Circle: circle, InviterBox: first.BoxID(), Box: key.BoxID(), BoxName: fmt.Sprint("box ", i), House: house, KeeperID: keeper, KeeperKey: keeperKey,
 		}, first, key))
 	}
 	return chain

@@ -27,11 +27,11 @@ func (s Albums) RestrictedFS(sp circlestate.Space, user ident.AccountID, right c
 		return min(right, current.PermissionOf(user)), err
 	}}
 	cfg.Store, cfg.ReadOnly, cfg.OwnFilesOnly = g, right < circlestate.PermissionAdd, right == circlestate.PermissionAdd
-	if usage := cfg.Usage; usage != nil {
-		cfg.Usage = func(ctx context.Context) (space.Usage, error) {
+	if usage := cfg.MeasureUsage; usage != nil {
+		cfg.MeasureUsage = func(ctx context.Context) (space.Usage, error) {
 			u, err := usage(ctx)
 			commentSize, errSize := g.commentBytes(ctx)
-			u.Used = max(u.Used-commentSize, 0)
+			u.UsedBytes = max(u.UsedBytes-commentSize, 0)
 			return u, cmp.Or(err, errSize)
 		}
 	}
@@ -106,7 +106,7 @@ func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.
 		return err
 	case catalog.Remove:
 		e, err := g.checkTreeOwner(ctx, op.Node)
-		op.Precondition.MatchDigest = cmp.Or(op.Precondition.MatchDigest, e.Digest) // the removal fails if somebody adds to the folder after the ownership check
+		op.Precondition.MatchDigest = cmp.Or(op.Precondition.MatchDigest, e.SubtreeDigest) // the removal fails if somebody adds to the folder after the ownership check
 		return err
 	case catalog.Move:
 		return g.checkMove(ctx, op)
@@ -117,12 +117,12 @@ func (g accessControlStore) checkContributorOp(ctx context.Context, op *catalog.
 // checkPut allows a write that creates a file or replaces one that the user owns.
 func (g accessControlStore) checkPut(ctx context.Context, op *catalog.Op) error {
 	op.LastWriterWins = false // this flag would let the write replace another user's concurrent write
-	if op.Node == catalog.Root {
+	if op.Node == catalog.RootNodeID {
 		return nil
 	}
 	_, err := g.checkOwner(ctx, op.Node)
 	if errors.Is(err, catalog.ErrNotFound) { // deleted meanwhile, so write a new file
-		op.Node, op.BaseWrite, err = catalog.Root, catalog.WriteID{}, nil
+		op.Node, op.BaseWrite, err = catalog.RootNodeID, catalog.WriteID{}, nil
 	}
 	return err
 }
@@ -149,7 +149,7 @@ func (g accessControlStore) checkMove(ctx context.Context, op *catalog.Op) error
 // author. Nobody owns the root folder.
 func (g accessControlStore) checkOwner(ctx context.Context, node catalog.NodeID) (catalog.SearchResult, error) {
 	found, err := g.Locate(ctx, node[:])
-	if err == nil && (node == catalog.Root || found.Entry.Author != g.user) {
+	if err == nil && (node == catalog.RootNodeID || found.Entry.Author != g.user) {
 		err = space.ErrNotAuthor
 	}
 	return found, err

@@ -46,7 +46,7 @@ func TestAccess_EnforcesRights(t *testing.T) {
 			}
 		}
 		restore := func(p string) func() error {
-			return func() error { return errOnly(fs.RestoreVersion(ctx, dir+p, old[p].Version, none)) }
+			return func() error { return errOnly(fs.RestoreVersion(ctx, dir+p, old[p].VersionID, none)) }
 		}
 		undo := func(p string, by *space.FS) func() error {
 			return func() error {
@@ -127,7 +127,7 @@ func TestAccess_OpenViewLosesRevokedRight(t *testing.T) {
 		if err := f.Albums().SoftDelete(ctx, f.accountIDs["adder"], a.SpaceName); !errors.Is(err, space.ErrReadOnly) {
 			f.t.Errorf("the adder ends it: %v", err)
 		}
-		f.must(f.Albums().SetMemberPermission(ctx, f.accountIDs["carer"], a.SpaceName, circlestate.Member{Account: f.accountIDs["adder"]}))
+		f.must(f.Albums().SetMemberPermission(ctx, f.accountIDs["carer"], a.SpaceName, circlestate.SpaceMember{Account: f.accountIDs["adder"]}))
 		if _, err := adder.Mkdir(ctx, "/x", space.WriteOptions{}); !errors.Is(err, space.ErrNotFound) {
 			f.t.Errorf("who was taken out writes: %v", err)
 		}

@@ -26,7 +26,7 @@ type Albums struct {
 // New returns the albums of a circle. The function fullViewConfig must return a configuration that
 // gives access to all files of a space with all rights. It must not read the circle state.
 func New(circle sharedspace.CircleState, fullViewConfig func(circlestate.Space, ident.AccountID) space.Config) Albums {
-	return Albums{sharedspace.Spaces{Circle: circle, MatchesKind: circlestate.View.IsAlbum}, fullViewConfig}
+	return Albums{sharedspace.Spaces{CircleState: circle, MatchesKind: circlestate.View.IsAlbum}, fullViewConfig}
 }
 
 // Album is an album or a shared folder as one particular user sees it.
@@ -43,11 +43,11 @@ type Album struct {
 	// IsSharedFolder marks a shared folder as opposed to a photo album. The web interface opens it
 	// as a file listing.
 	IsSharedFolder bool
-	Owner          ident.AccountID
+	OwnerID        ident.AccountID
 	// UserPermission is the access right that the user has in the album.
 	UserPermission circlestate.Permission
 	// Members lists the owner first, then the other members in the order in which they joined.
-	Members []circlestate.Member
+	Members []circlestate.SpaceMember
 	// CreatedAt is the time of creation. EndedAt is the time at which the album was deleted, or
 	// zero while it is in use.
 	CreatedAt, EndedAt time.Time
@@ -56,8 +56,8 @@ type Album struct {
 // albumFromSpace converts a space from the circle state into the album that the given user sees.
 func albumFromSpace(sp circlestate.Space, user ident.AccountID) Album {
 	a := Album{
-		ID: sp.ID, SpaceName: sp.Name, Title: cmp.Or(sp.Title, sp.Name), IsSharedFolder: sp.IsSharedFolder, Owner: sp.Owner, UserPermission: sp.PermissionOf(user),
-		Members: slices.Concat([]circlestate.Member{{Account: sp.Owner, Permission: circlestate.PermissionManage}}, sp.Members), CreatedAt: time.UnixMilli(sp.CreatedAt),
+		ID: sp.ID, SpaceName: sp.Name, Title: cmp.Or(sp.Title, sp.Name), IsSharedFolder: sp.IsSharedFolder, OwnerID: sp.OwnerID, UserPermission: sp.PermissionOf(user),
+		Members: slices.Concat([]circlestate.SpaceMember{{Account: sp.OwnerID, Permission: circlestate.PermissionManage}}, sp.Members), CreatedAt: time.UnixMilli(sp.CreatedAt),
 	}
 	if sp.DeletedAt != 0 {
 		a.EndedAt = time.UnixMilli(sp.DeletedAt)
@@ -99,7 +99,7 @@ func (s Albums) findFirst(user ident.AccountID, match func(Album) bool) (Album, 
 // listWithEnded returns all albums of a user, including deleted ones, newest first.
 func (s Albums) listWithEnded(user ident.AccountID) (list []Album, err error) {
 	var login string
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		acc, _ := v.Account(user)
 		login = acc.LoginName
 		for _, sp := range v.SpacesOf(user) {

@@ -29,7 +29,7 @@ type CopyResult struct {
 func CopyFiles(ctx context.Context, to *space.FS, dir string, from *space.FS, paths ...string) (CopyResult, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(space.MaxConcurrentWrites)
-	p := &copyJob{to: to, from: from, group: group, result: CopyResult{DestPaths: map[string]string{}}}
+	p := &copyJob{to: to, from: from, errGroup: group, result: CopyResult{DestPaths: map[string]string{}}}
 	var err error
 	for i := 0; i < len(paths) && err == nil; i++ {
 		var info space.Info
@@ -46,7 +46,7 @@ func CopyFiles(ctx context.Context, to *space.FS, dir string, from *space.FS, pa
 // copyJob holds the state of one call to [CopyFiles].
 type copyJob struct {
 	to, from *space.FS
-	group    *errgroup.Group
+	errGroup *errgroup.Group
 
 	mu     sync.Mutex // guards result
 	result CopyResult
@@ -57,7 +57,7 @@ func (p *copyJob) copyEntry(ctx context.Context, info space.Info, dir string) (e
 		info.Name = "_" + info.Name
 	}
 	if !info.IsDir {
-		p.group.Go(func() error { return p.copyFile(ctx, info.Path, space.Join(dir, info.Name)) })
+		p.errGroup.Go(func() error { return p.copyFile(ctx, info.Path, space.Join(dir, info.Name)) })
 		return ctx.Err()
 	}
 	if dir, err = p.to.EnsureFolder(ctx, space.Join(dir, info.Name)); err != nil {

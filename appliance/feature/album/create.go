@@ -16,7 +16,7 @@ type CreateOptions struct {
 	// IsSharedFolder creates a shared folder instead of a photo album.
 	IsSharedFolder bool
 	// Members are the members other than the creator.
-	Members []circlestate.Member
+	Members []circlestate.SpaceMember
 	// IdempotencyKey identifies this request among those of the user. Two requests with the same
 	// key create one album. If the key is empty, every request creates a new album.
 	IdempotencyKey string
@@ -31,7 +31,7 @@ func (s Albums) CreateAlbum(ctx context.Context, user ident.AccountID, opts Crea
 		return Album{}, err
 	}
 	id := sharedspace.NewSpaceID("album", user, opts.IdempotencyKey)
-	sp := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Title: title, Owner: user, IsSharedFolder: opts.IsSharedFolder}
+	sp := circlestate.Space{ID: id, Name: circlestate.AlbumName(id), Title: title, OwnerID: user, IsSharedFolder: opts.IsSharedFolder}
 	if a, err := s.FindByName(user, sp.Name); err == nil {
 		return a, nil
 	}

@@ -50,7 +50,7 @@ func (f testEnv) must(err error) {
 
 func (f testEnv) createAlbum(title string) album.Album {
 	f.t.Helper()
-	a, err := f.Albums().CreateAlbum(f.t.Context(), f.accountIDs["owner"], album.CreateOptions{Title: title, Members: []circlestate.Member{
+	a, err := f.Albums().CreateAlbum(f.t.Context(), f.accountIDs["owner"], album.CreateOptions{Title: title, Members: []circlestate.SpaceMember{
 		{Account: f.accountIDs["looker"], Permission: circlestate.PermissionView}, {Account: f.accountIDs["adder"], Permission: circlestate.PermissionAdd}, {Account: f.accountIDs["carer"], Permission: circlestate.PermissionManage},
 	}})
 	f.must(err)

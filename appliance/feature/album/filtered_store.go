@@ -78,7 +78,7 @@ func (f reactionHidingStore) LookupName(ctx context.Context, dir, name string) (
 }
 
 // Versions implements space.Store.
-func (f reactionHidingStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
+func (f reactionHidingStore) Versions(ctx context.Context, path string) ([]catalog.FileVersion, error) {
 	if isReactionsPath(path) {
 		return nil, catalog.ErrNotFound
 	}

@@ -74,7 +74,7 @@ type FileReactions struct {
 type Comment struct {
 	// ID is unique among the comments on one file.
 	ID        string
-	Author    ident.AccountID
+	AuthorID  ident.AccountID
 	CreatedAt time.Time
 	Text      string
 	// CanDelete reports whether the user who reads the comment may delete it.
@@ -83,8 +83,8 @@ type Comment struct {
 
 // ReactionList holds the hearts and comments of one file, oldest first.
 type ReactionList struct {
-	Hearts   []ident.AccountID
-	Comments []Comment
+	HeartedBy []ident.AccountID
+	Comments  []Comment
 }
 
 // ForFile returns the user's handle on the reactions to the file at path in the named album.
@@ -209,7 +209,7 @@ func (a FileReactions) ListReactions(ctx context.Context) (s ReactionList, err e
 		return s, err
 	}
 	for _, h := range hearts {
-		s.Hearts = append(s.Hearts, h.Author)
+		s.HeartedBy = append(s.HeartedBy, h.Author)
 	}
 	commentFiles, err := a.listOldestFirst(ctx, "said")
 	if err != nil {

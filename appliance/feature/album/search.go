@@ -26,15 +26,15 @@ func (s Albums) Orphans() (list []Album, err error) {
 	return list, err
 }
 
-// Orphan returns the orphaned album with the given [Album.SpaceName].
-func (s Albums) Orphan(name string) (Album, error) {
+// FindOrphan returns the orphaned album with the given [Album.SpaceName].
+func (s Albums) FindOrphan(name string) (Album, error) {
 	sp, err := s.Spaces.LookupOrphan(name)
 	return albumFromSpace(sp, ""), err
 }
 
 // CountActiveLinks returns the number of unexpired share links to an album or to anything in it.
 func (s Albums) CountActiveLinks(a Album, now time.Time) (n int, err error) {
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, k := range v.ShareLinks(a.ID) {
 			if !k.IsExpired(now.UnixMilli()) {
 				n++

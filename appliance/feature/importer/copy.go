@@ -57,7 +57,7 @@ type copier struct {
 // one.
 func (c *copier) copyAll(ctx context.Context) error {
 	for c.HasWork() {
-		freeBytes, err := c.Store.FreeSpace(ctx)
+		freeBytes, err := c.DestinationStore.FreeSpace(ctx)
 		if err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (c *copier) copyBatch(ctx context.Context, items []*mediaItem) error {
 func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
 	var storeErr error
 	readErr := c.withReader(it, func(r *sourcefs.Reader) error {
-		storeErr = c.Store.Put(ctx, c.incomingFile(it), r.FullContent())
+		storeErr = c.DestinationStore.Put(ctx, c.incomingFile(it), r.FullContent())
 		return r.Err()
 	})
 	c.mu.Lock()
@@ -148,8 +148,8 @@ const maxAlbumsPerPhoto, maxAlbumTitleBytes, maxSourceFolderBytes = 40, 200, 100
 // date.
 func (it *mediaItem) sidecarMetadata() IncomingFile {
 	a := IncomingFile{Path: it.destPath, Size: it.Size, Favourite: it.metadata.Favourite, Caption: it.metadata.Caption}
-	for _, title := range it.metadata.Albums[:min(len(it.metadata.Albums), maxAlbumsPerPhoto)] {
-		a.Albums = append(a.Albums, strings.ToValidUTF8(title[:min(len(title), maxAlbumTitleBytes)], ""))
+	for _, title := range it.metadata.AlbumTitles[:min(len(it.metadata.AlbumTitles), maxAlbumsPerPhoto)] {
+		a.AlbumTitles = append(a.AlbumTitles, strings.ToValidUTF8(title[:min(len(title), maxAlbumTitleBytes)], ""))
 	}
 	if it.isDateExternal {
 		a.TakenAt = it.takenAt
@@ -161,7 +161,7 @@ func (c *copier) incomingFile(it *mediaItem) IncomingFile {
 	a := it.sidecarMetadata()
 	a.ModTime, a.ImportID, a.IsContentStored = it.ModTime, c.Stats.ID, c.isContentStored(it)
 	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero()) { // in an export the file's mtime is when it was packed, so use the photo's date
-		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.Zone)
+		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.DefaultTimeZone)
 	}
 	if !space.IsValidFileTime(a.ModTime) {
 		a.ModTime = time.Time{}

@@ -23,7 +23,7 @@ func (l *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 		bySize[it.Size] = append(bySize[it.Size], it)
 	}
 	existingBySize, names := map[int64][]ExistingFile{}, newPathAllocator()
-	err := l.Store.WalkExisting(ctx, func(h ExistingFile) {
+	err := l.DestinationStore.WalkExisting(ctx, func(h ExistingFile) {
 		if names.markTaken(h.Path); bySize[h.Size] != nil && !l.isUnsortedSourceFile(h.Path) {
 			existingBySize[h.Size] = append(existingBySize[h.Size], h)
 		}
@@ -54,7 +54,7 @@ var monthFolderPattern = regexp.MustCompile(`(?i)^` + PhotosDir + `/\d{4}/\d\d/[
 // the file p is one of the files being imported and is not yet in a year/month folder below
 // [PhotosDir].
 func (c Config) isUnsortedSourceFile(p string) bool {
-	return c.SourceIsStore && !monthFolderPattern.MatchString(p) && slices.ContainsFunc(c.Paths, func(name string) bool {
+	return c.SourceIsStore && !monthFolderPattern.MatchString(p) && slices.ContainsFunc(c.SourcePaths, func(name string) bool {
 		dir, err := space.Clean(name)
 		return err == nil && space.IsWithin(p, dir)
 	})
@@ -85,7 +85,7 @@ func (l *scanner) mergeDuplicates() {
 		}
 		other.mergeDuplicate(it)
 		byFingerprint[it.fingerprint] = other
-		l.Duplicates++
+		l.DuplicateCount++
 	}
 	l.removeDropped()
 }
@@ -105,9 +105,9 @@ func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
 	}
 	it.metadata.Favourite = it.metadata.Favourite || duplicate.metadata.Favourite
 	it.metadata.Caption, it.metadata.SidecarMissing = cmp.Or(it.metadata.Caption, duplicate.metadata.Caption), it.metadata.SidecarMissing && duplicate.metadata.SidecarMissing
-	albums := slices.Concat(it.metadata.Albums, duplicate.metadata.Albums)
+	albums := slices.Concat(it.metadata.AlbumTitles, duplicate.metadata.AlbumTitles)
 	slices.Sort(albums)
-	it.metadata.Albums = slices.Compact(albums)
+	it.metadata.AlbumTitles = slices.Compact(albums)
 }
 
 // markExisting marks the items whose content the store already has.
@@ -115,7 +115,7 @@ func (l *scanner) markExisting(ctx context.Context, existingBySize map[int64][]E
 	byFingerprint := map[manifest.Fingerprint]ExistingFile{}
 	for _, list := range existingBySize {
 		for _, h := range list {
-			sum, err := l.Store.Fingerprint(ctx, h.Path)
+			sum, err := l.DestinationStore.Fingerprint(ctx, h.Path)
 			if err != nil {
 				return err
 			}
@@ -129,7 +129,7 @@ func (l *scanner) markExisting(ctx context.Context, existingBySize map[int64][]E
 			if it.destPath, it.state = h.Path, stateExisting; h.ImportID == l.Stats.ID {
 				it.state = stateImported
 			}
-			it.existing, it.needsMetadata = &h, len(h.missingProps(it.metadataUpdate())) > 0
+			it.matchInStore, it.needsMetadata = &h, len(h.missingProps(it.metadataUpdate())) > 0
 		}
 	}
 	return nil

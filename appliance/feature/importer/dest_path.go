@@ -150,7 +150,7 @@ func (p pathAllocator) markTaken(file string) {
 // therefore gives it the same number, whichever other files have been imported in the meantime.
 func (l *scanner) assignPaths(names pathAllocator) {
 	slices.SortFunc(l.items, func(a, b *mediaItem) int {
-		return cmp.Or(b.shotDate(l.Zone).Compare(a.shotDate(l.Zone)), strings.Compare(a.Path, b.Path), cmp.Compare(a.Size, b.Size))
+		return cmp.Or(b.shotDate(l.DefaultTimeZone).Compare(a.shotDate(l.DefaultTimeZone)), strings.Compare(a.Path, b.Path), cmp.Compare(a.Size, b.Size))
 	})
 	for _, it := range l.items {
 		if it.destPath != "" {
@@ -160,7 +160,7 @@ func (l *scanner) assignPaths(names pathAllocator) {
 		stem, ok := names.existingShotStem(shot)
 		if !ok {
 			baseStem, _ := splitStem(shot[0].destName)
-			day := it.shotDate(l.Zone)
+			day := it.shotDate(l.DefaultTimeZone)
 			stem = names.allocateStem(fmt.Sprintf("%s/%04d/%02d/%s", PhotosDir, day.Year(), day.Month(), baseStem))
 		}
 		for _, m := range shot {

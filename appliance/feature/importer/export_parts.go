@@ -32,7 +32,7 @@ type partTracker struct {
 // exportPartSet records which parts of one multi-part export have been found.
 type exportPartSet struct {
 	folder, numberFormat string
-	found                map[int]bool
+	foundPartNumbers     map[int]bool
 	minParts             int // lower bound on the number of parts
 }
 
@@ -69,11 +69,11 @@ func parsePartNumber(digits string) int {
 
 func (n *partTracker) addPart(name string, first exportPartSet, part, total int) {
 	if n.exports[name] == nil {
-		first.found = map[int]bool{}
+		first.foundPartNumbers = map[int]bool{}
 		n.exports[name] = &first
 	}
 	e := n.exports[name]
-	e.found[part], e.minParts = true, max(e.minParts, part, total)
+	e.foundPartNumbers[part], e.minParts = true, max(e.minParts, part, total)
 }
 
 // missingParts returns the number of missing parts and a comma-separated list of the first few part
@@ -83,7 +83,7 @@ func (n *partTracker) missingParts() (count int, names string) {
 	for _, name := range slices.Sorted(maps.Keys(n.exports)) {
 		e := n.exports[name]
 		for part := 1; part <= e.minParts; part++ {
-			if e.found[part] || n.videoParts[videoPartKey{e.folder, part}] {
+			if e.foundPartNumbers[part] || n.videoParts[videoPartKey{e.folder, part}] {
 				continue
 			}
 			if count++; count <= maxListedMissingParts {

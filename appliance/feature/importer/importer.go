@@ -71,7 +71,7 @@ type ExistingFile struct {
 	HasDate          bool     `json:"dated,omitempty"`
 	IsOrWasFavourite bool     `json:"starred,omitempty"`
 	HasCaption       bool     `json:"captioned,omitempty"`
-	Albums           []string `json:"albums,omitempty"`
+	AlbumTitles      []string `json:"albums,omitempty"`
 }
 
 // IncomingFile describes a file that is to be added to the user's files.
@@ -84,7 +84,7 @@ type IncomingFile struct {
 	// date has to be stored because neither the content nor the name gives it.
 	TakenAt      time.Time `json:"taken,omitzero"`
 	Favourite    bool      `json:"favourite,omitempty"`
-	Albums       []string  `json:"albums,omitempty"`
+	AlbumTitles  []string  `json:"albums,omitempty"`
 	Caption      string    `json:"caption,omitempty"`
 	SourceFolder string    `json:"folder,omitempty"`
 	// IsContentStored is true if the box already stores the content, so that the file needs no free
@@ -115,9 +115,9 @@ type Store interface {
 // Config specifies the source and the destination of an import. Source and Store are required.
 type Config struct {
 	Source sourcefs.Source
-	// Paths are the folders and files of the source to import. If it is empty, the entire source is
+	// SourcePaths are the folders and files of the source to import. If it is empty, the entire source is
 	// imported.
-	Paths []string
+	SourcePaths []string
 	// ID is the ID of an import to resume, even if its source has changed since. If it is empty,
 	// [Plan.SourceContentID] is used.
 	ID ID
@@ -125,24 +125,24 @@ type Config struct {
 	SourceIsStore bool
 	// IsSourcePresent reports whether the source is still available. It is called after a read
 	// error. If it is nil, the source is always available.
-	IsSourcePresent func() bool
-	Store           Store
-	// Zone is the time zone for dates that do not specify one. If it is nil, the machine's zone is
+	IsSourcePresent  func() bool
+	DestinationStore Store
+	// DefaultTimeZone is the time zone for dates that do not specify one. If it is nil, the machine's zone is
 	// used.
-	Zone *time.Location
+	DefaultTimeZone *time.Location
 	// OnProgress receives progress updates, from one goroutine at a time. It may be nil.
 	OnProgress func(Stats)
 }
 
 func (c *Config) applyDefaults() {
-	if len(c.Paths) == 0 {
-		c.Paths = []string{"."}
+	if len(c.SourcePaths) == 0 {
+		c.SourcePaths = []string{"."}
 	}
 	if c.IsSourcePresent == nil {
 		c.IsSourcePresent = func() bool { return true }
 	}
-	if c.Zone == nil {
-		c.Zone = time.Local
+	if c.DefaultTimeZone == nil {
+		c.DefaultTimeZone = time.Local
 	}
 	if c.OnProgress == nil {
 		c.OnProgress = func(Stats) {}
@@ -154,10 +154,10 @@ func (c *Config) applyDefaults() {
 type Stats struct {
 	ID ID `json:"id"`
 	// ScannedCount counts all files that have been examined.
-	ScannedCount int `json:"seen"`
-	Photos       int `json:"photos"`
-	Videos       int `json:"films"`
-	Duplicates   int `json:"twice"`
+	ScannedCount   int `json:"seen"`
+	PhotoCount     int `json:"photos"`
+	VideoCount     int `json:"films"`
+	DuplicateCount int `json:"twice"`
 	// FirstYear and LastYear are the range of years of the files that have a date. Both are zero if
 	// no file has one.
 	FirstYear  int   `json:"first"`
@@ -174,11 +174,11 @@ type Stats struct {
 	PendingBytes  int64 `json:"waitBytes"`
 	// ShortfallBytes is the additional free space needed to import all pending files.
 	ShortfallBytes int64 `json:"lacks"`
-	// Unreadable counts the files that could not be read. Skipped counts those that are not photos
+	// UnreadableCount counts the files that could not be read. Skipped counts those that are not photos
 	// or were in the export's trash.
-	Unreadable   int `json:"unread"`
-	Skipped      int `json:"left"`
-	UndatedCount int `json:"undated"`
+	UnreadableCount int `json:"unread"`
+	SkippedCount    int `json:"left"`
+	UndatedCount    int `json:"undated"`
 	// MetadataPendingCount counts the existing files that still have to receive metadata from their
 	// sidecars. MetadataUpdatedCount counts those that have received it.
 	MetadataPendingCount int `json:"gains,omitempty"`

@@ -34,9 +34,9 @@ func newTestEnv(t *testing.T) *testEnv {
 	store := spacetest.New(t)
 	h := &testEnv{t: t, store: store}
 	h.diskSize.Store(1 << 40)
-	h.SpaceStore = NewSpaceStore(space.New(space.Config{Store: store, Account: "anna", Usage: func(ctx context.Context) (space.Usage, error) {
+	h.SpaceStore = NewSpaceStore(space.New(space.Config{Store: store, Account: "anna", MeasureUsage: func(ctx context.Context) (space.Usage, error) {
 		used, err := store.Size(ctx, "")
-		return space.Usage{Used: used, Available: h.diskSize.Load() - used, IsMeasured: true}, err
+		return space.Usage{UsedBytes: used, AvailableBytes: h.diskSize.Load() - used, IsMeasured: true}, err
 	}}))
 	return h
 }
@@ -62,7 +62,7 @@ func (h *testEnv) configWithFiles(files map[string][]byte) Config {
 	for name, b := range files {
 		src[name] = &fstest.MapFile{Data: b, ModTime: importertest.ZipModTime()}
 	}
-	return Config{Source: src, Store: h.SpaceStore, Zone: time.UTC}
+	return Config{Source: src, DestinationStore: h.SpaceStore, DefaultTimeZone: time.UTC}
 }
 
 // runImport scans the source, copies its files and writes the report.
@@ -71,7 +71,7 @@ func (h *testEnv) runImport(cfg Config) *Plan {
 	p, err := Scan(h.t.Context(), cfg)
 	h.must(err)
 	h.must(p.Copy(h.t.Context(), cfg))
-	_, err = p.SaveReport(h.t.Context(), cfg.Store, i18n.English(), "disk")
+	_, err = p.SaveReport(h.t.Context(), cfg.DestinationStore, i18n.English(), "disk")
 	h.must(err)
 	return p
 }
@@ -115,7 +115,7 @@ func TestImport_TakeoutKeepsDatesFavouritesAndAlbums(t *testing.T) {
 	cfg := h.configWithFiles(zips)
 	p, err := Scan(t.Context(), cfg)
 	h.must(err)
-	if got := p.ContentsMessage(i18n.English()); !strings.HasPrefix(got, "200 photos, 2009 to 2015, ") || p.Duplicates != 20 || p.Skipped+p.Unreadable+p.UndatedCount > 0 || len(h.readAllFiles()) > 0 {
+	if got := p.ContentsMessage(i18n.English()); !strings.HasPrefix(got, "200 photos, 2009 to 2015, ") || p.DuplicateCount != 20 || p.SkippedCount+p.UnreadableCount+p.UndatedCount > 0 || len(h.readAllFiles()) > 0 {
 		t.Fatalf("%s %+v %v", got, p.Stats, p.SkippedFiles)
 	}
 	h.must(p.Copy(t.Context(), cfg))
@@ -159,7 +159,7 @@ func TestImport_ResumedMatchesUninterrupted(t *testing.T) {
 	for err := io.ErrClosedPipe; err != nil; {
 		store := &flakyStore{SpaceStore: interrupted.SpaceStore}
 		store.writesLeft.Store(7)
-		cfg.Store = store
+		cfg.DestinationStore = store
 		p, scanErr := Scan(t.Context(), cfg)
 		interrupted.must(scanErr)
 		err = p.Copy(t.Context(), cfg)
@@ -235,7 +235,7 @@ func TestUndo_RemovesOnlyImportedFiles(t *testing.T) {
 	h.store.AdvanceClock(time.Minute)
 	_, err1 := h.fs.Move(t.Context(), "/Photos/2014/07/moved.jpg", "/moved.jpg", space.MoveOptions{})
 	_, err2 := h.fs.Copy(t.Context(), "/Photos/2014/07/copied.jpg", "/A copy.jpg", space.CopyOptions{})
-	done, err := h.Undo(t.Context(), p.ID, nil)
+	done, err := h.UndoImport(t.Context(), p.ID, nil)
 	h.must(errors.Join(err1, err2, err))
 	h.assertPaths("/A copy.jpg", "/Photos/2014/07/before.jpg", "/Photos/2014/07/changed.jpg")
 	if top, _ := h.fs.List(t.Context(), PhotosDir); done != (UndoResult{3, 1}) || len(top) != 1 {
@@ -248,7 +248,7 @@ func TestImport_SortsOwnFolderOnlyOnce(t *testing.T) {
 	h.writeFile("/Old/a.jpg", fakePhoto(1, julyDay(1)))
 	h.writeFile("/Old/b.zip", importertest.Zip(map[string][]byte{"b.jpg": fakePhoto(2, julyDay(1))}))
 	for _, name := range []string{"/Old", "/Old", "/"} {
-		h.runImport(Config{Source: NewSpaceSource(t.Context(), h.fs), Paths: []string{name}, SourceIsStore: true, Store: h.SpaceStore, ID: "one"})
+		h.runImport(Config{Source: NewSpaceSource(t.Context(), h.fs), SourcePaths: []string{name}, SourceIsStore: true, DestinationStore: h.SpaceStore, ID: "one"})
 		h.assertPaths("/Old/a.jpg", "/Old/b.zip", "/Photos/2014/07/a.jpg", "/Photos/2014/07/b.jpg")
 	}
 }

@@ -26,11 +26,11 @@ func TranslateCount(tr *i18n.Translator, key string, n int, pairs ...any) string
 // 2009 to 2026, 184 GB."
 func (t Stats) ContentsMessage(tr *i18n.Translator) string {
 	var what []string
-	if t.Photos > 0 {
-		what = append(what, TranslateCount(tr, "bring.photos", t.Photos))
+	if t.PhotoCount > 0 {
+		what = append(what, TranslateCount(tr, "bring.photos", t.PhotoCount))
 	}
-	if t.Videos > 0 {
-		what = append(what, TranslateCount(tr, "bring.films", t.Videos))
+	if t.VideoCount > 0 {
+		what = append(what, TranslateCount(tr, "bring.films", t.VideoCount))
 	}
 	pairs := []any{"what", tr.JoinList(what), "first", t.FirstYear, "last", t.LastYear, "bytes", tr.FormatBytes(t.TotalBytes)}
 	switch {
@@ -62,8 +62,8 @@ func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) 
 // PreviewMessages returns the messages, in addition to [Stats.ContentsMessage], that a user sees
 // before confirming the import. They cover missing parts, duplicates, skipped files and free space.
 func (t Stats) PreviewMessages(tr *i18n.Translator) []string {
-	lines := append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", t.ExistingCount + t.ImportedCount}, countMessage{"bring.gains", t.MetadataPendingCount}, countMessage{"bring.twice", t.Duplicates},
-		countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.UndatedCount}, countMessage{"bring.left", t.Skipped})...)
+	lines := append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", t.ExistingCount + t.ImportedCount}, countMessage{"bring.gains", t.MetadataPendingCount}, countMessage{"bring.twice", t.DuplicateCount},
+		countMessage{"bring.unread", t.UnreadableCount}, countMessage{"bring.undated", t.UndatedCount}, countMessage{"bring.left", t.SkippedCount})...)
 	switch {
 	case t.ShortfallBytes > 0:
 		return append(lines, tr.Translate("bring.room.lacks", "bytes", tr.FormatBytes(t.ShortfallBytes)))
@@ -76,8 +76,8 @@ func (t Stats) PreviewMessages(tr *i18n.Translator) []string {
 // ResultMessages returns the messages that describe the outcome of the import.
 func (t Stats) ResultMessages(tr *i18n.Translator) []string {
 	return append(t.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.came", t.ImportedCount}, countMessage{"bring.were-here", t.ExistingCount}, countMessage{"bring.gained", t.MetadataUpdatedCount},
-		countMessage{"bring.twice", t.Duplicates}, countMessage{"bring.waits", t.PendingCount}, countMessage{"bring.unread", t.Unreadable}, countMessage{"bring.undated", t.UndatedCount},
-		countMessage{"bring.described", t.WithAlbumOrCaptionCount}, countMessage{"bring.left", t.Skipped})...)
+		countMessage{"bring.twice", t.DuplicateCount}, countMessage{"bring.waits", t.PendingCount}, countMessage{"bring.unread", t.UnreadableCount}, countMessage{"bring.undated", t.UndatedCount},
+		countMessage{"bring.described", t.WithAlbumOrCaptionCount}, countMessage{"bring.left", t.SkippedCount})...)
 }
 
 // incompleteExportMessages returns messages that describe what is missing from an export and what
@@ -115,7 +115,7 @@ func (t Stats) EstimateRemaining(earlier Stats, elapsed time.Duration) (time.Dur
 // the space.
 func IsReplicated(r status.Report, space string) bool {
 	sp, ok := r.SpaceByName(space)
-	return ok && sp.ReplicationKnown && len(sp.HousesWithCompleteCopy) >= 2 && sp.UnreplicatedWrites == 0 && sp.InFlightWrites == 0 && !sp.Partitioned
+	return ok && sp.ReplicationKnown && len(sp.HousesWithCompleteCopy) >= 2 && sp.UnreplicatedWrites == 0 && sp.InFlightWrites == 0 && !sp.LacksQuorum
 }
 
 // IsSingleHouse reports whether, according to a status report, the circle has no second house.
@@ -126,11 +126,11 @@ func IsSingleHouse(r status.Report) bool { return len(r.Houses) < 2 }
 // imported.
 func (t Stats) EraseAdvice(tr *i18n.Translator, replicated bool) string {
 	switch {
-	case t.Unreadable > 0 || t.HasWork() || t.IsExportIncomplete():
+	case t.UnreadableCount > 0 || t.HasWork() || t.IsExportIncomplete():
 		return tr.Translate("bring.erase.lacks")
 	case !replicated:
 		return tr.Translate("bring.erase.not-yet")
-	case t.Skipped > 0:
+	case t.SkippedCount > 0:
 		return tr.Translate("bring.erase.photos")
 	}
 	return tr.Translate("bring.erase")
@@ -154,9 +154,9 @@ func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator,
 			lines = append(lines, TranslateCount(tr, "bring.report.more", all-len(names)))
 		}
 	}
-	section("bring.report.unread", describeSkipped(tr, p.UnreadableFiles), p.Unreadable)
+	section("bring.report.unread", describeSkipped(tr, p.UnreadableFiles), p.UnreadableCount)
 	section("bring.report.undated", p.reportLines((*mediaItem).isUndated), p.UndatedCount)
-	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.Skipped)
+	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.SkippedCount)
 	section("bring.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateExisting }), p.ExistingCount)
 	section("bring.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.ImportedCount)
 	return store.WriteReport(ctx, p.ID, head+".txt", strings.Join(lines, "\r\n")+"\r\n")
@@ -196,7 +196,7 @@ func FinishTimeMessage(tr *i18n.Translator, now time.Time, remaining time.Durati
 
 // Describe returns the messages that describe what was undone.
 func (u UndoResult) Describe(tr *i18n.Translator) []string {
-	return append([]string{TranslateCount(tr, "bring.undone", u.Removed)}, translateCounts(tr, countMessage{"bring.undone.changed", u.ModifiedSinceImportCount})...)
+	return append([]string{TranslateCount(tr, "bring.undone", u.RemovedFileCount)}, translateCounts(tr, countMessage{"bring.undone.changed", u.ModifiedSinceImportCount})...)
 }
 
 var takeoutNamePattern = regexp.MustCompile(`^takeout-(\d{4})(\d\d)(\d\d)T\d{6}Z$`)

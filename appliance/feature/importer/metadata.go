@@ -18,8 +18,8 @@ func existingFileFromInfo(i space.Info) ExistingFile {
 		IsOrWasFavourite: len(i.Props[favouriteProp])+len(i.Props[ImportedStarProp]) > 0,
 	}
 	h.ImportID, _ = parseImportMarker(i)
-	if json.Unmarshal(i.Props[AlbumsProp], &h.Albums) != nil {
-		h.Albums = nil
+	if json.Unmarshal(i.Props[AlbumsProp], &h.AlbumTitles) != nil {
+		h.AlbumTitles = nil
 	}
 	return h
 }
@@ -37,13 +37,13 @@ func (h ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 	if a.Caption != "" && !h.HasCaption {
 		props[CaptionProp] = []byte(a.Caption)
 	}
-	albums := slices.Clone(h.Albums)
-	for _, title := range a.Albums {
+	albums := slices.Clone(h.AlbumTitles)
+	for _, title := range a.AlbumTitles {
 		if len(albums) < maxAlbumsPerPhoto && !slices.Contains(albums, title) {
 			albums = append(albums, title)
 		}
 	}
-	if len(albums) > len(h.Albums) {
+	if len(albums) > len(h.AlbumTitles) {
 		props[AlbumsProp], _ = json.Marshal(albums) // encoding strings never fails
 	}
 	return props
@@ -60,7 +60,7 @@ func (it *mediaItem) metadataUpdate() IncomingFile {
 }
 
 func (c *copier) updateMetadata(ctx context.Context, it *mediaItem) error {
-	if err := c.Store.AddMissingMetadata(ctx, it.metadataUpdate()); err != nil {
+	if err := c.DestinationStore.AddMissingMetadata(ctx, it.metadataUpdate()); err != nil {
 		return err
 	}
 	c.mu.Lock()

@@ -48,7 +48,7 @@ func TestImport_ReportsMissingPartAndAddsItsMetadataLater(t *testing.T) {
 	if second.IsExportIncomplete() || second.ExistingCount != 3 || second.MetadataUpdatedCount != 1 || second.HasWork() {
 		t.Errorf("%+v", second.Stats)
 	}
-	_, err = h.Undo(t.Context(), second.ID, nil)
+	_, err = h.UndoImport(t.Context(), second.ID, nil)
 	h.must(err)
 	h.assertPaths(own, a, set)
 	all := h.readAllFiles()
@@ -104,7 +104,7 @@ func TestImport_KeepsCaptionsAndIgnoresTakeoutIndexFiles(t *testing.T) {
 	if props := h.readAllFiles()["/Photos/2014/07/a.jpg"].Info.Props; string(props[CaptionProp]) != "x"+strings.Repeat("ü", sidecar.MaxCaptionBytes/2-1) || props[AlbumsProp] != nil {
 		t.Errorf("it has %q", props)
 	}
-	if p.Skipped != 1 || !strings.Contains(p.SkippedFiles[0].Path, "Drive") || p.IsExportIncomplete() {
+	if p.SkippedCount != 1 || !strings.Contains(p.SkippedFiles[0].Path, "Drive") || p.IsExportIncomplete() {
 		t.Errorf("left: %v; %+v", p.SkippedFiles, p.Stats)
 	}
 	assertContains(t, h.readAllFiles()[reportPath].Bytes, "A caption stands below its photo")

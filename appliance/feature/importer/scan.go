@@ -54,7 +54,7 @@ type mediaItem struct {
 	companions    []*mediaItem         // files that the camera wrote together, including this one; nil if there are no others
 	destPath      string               // current or planned path in the store
 	state         itemState
-	existing      *ExistingFile // the matching file in the store, if there is one
+	matchInStore  *ExistingFile // the matching file in the store, if there is one
 	needsMetadata bool          // the copy in the store lacks metadata that the export provides
 }
 
@@ -99,7 +99,7 @@ type scanner struct {
 }
 
 func (l *scanner) walkSource(ctx context.Context) error {
-	if err := sourcefs.Walk(ctx, l.Source, l.Paths, sourcefs.Visitor{OnFile: l.scanFile, OnSkip: l.onSkipped}); err != nil {
+	if err := sourcefs.Walk(ctx, l.Source, l.SourcePaths, sourcefs.Visitor{OnFile: l.scanFile, OnSkip: l.onSkipped}); err != nil {
 		return err
 	}
 	l.MissingParts, l.MissingPartNumbers = l.exportParts.missingParts()
@@ -185,7 +185,7 @@ func (l *scanner) scanMedia(f sourcefs.File, r *sourcefs.Reader, class filetype.
 func (l *scanner) readDate(it *mediaItem, r *sourcefs.Reader) error {
 	facts := photometa.ReadMetadata(it.destName, r, it.Size)
 	if it.takenAt = facts.TakenAt; facts.TakenAtIsUTC {
-		it.takenAt = photometa.WallClockAsUTC(facts.TakenAt.In(l.Zone))
+		it.takenAt = photometa.WallClockAsUTC(facts.TakenAt.In(l.DefaultTimeZone))
 	}
 	if it.mayHaveDateBeyondReadLimit = errors.Is(r.Err(), sourcefs.ErrDecompressLimit); it.mayHaveDateBeyondReadLimit {
 		return nil
@@ -229,9 +229,9 @@ func (l *scanner) applySidecars(ctx context.Context) error {
 			return err
 		}
 		it.hasOwnDate = !it.takenAt.IsZero()
-		it.applySidecarDate(l.Zone)
+		it.applySidecarDate(l.DefaultTimeZone)
 	}
-	if l.Unreadable == 0 { // otherwise an unmatched metadata file may belong to an unreadable photo
+	if l.UnreadableCount == 0 { // otherwise an unmatched metadata file may belong to an unreadable photo
 		l.OrphanSidecars = l.sidecars.CountUnmatched()
 	}
 	l.sidecars = sidecar.Index{}
@@ -284,9 +284,9 @@ func (c Config) withReader(it *mediaItem, fn func(*sourcefs.Reader) error) error
 func (p *Plan) computeStats() {
 	for _, it := range p.items {
 		if p.TotalBytes += it.Size; it.isVideo {
-			p.Videos++
+			p.VideoCount++
 		} else {
-			p.Photos++
+			p.PhotoCount++
 		}
 		if year := it.takenAt.Year(); !it.takenAt.IsZero() {
 			p.FirstYear, p.LastYear = min(cmp.Or(p.FirstYear, year), year), max(p.LastYear, year)
@@ -313,18 +313,18 @@ func (p *Plan) countMetadata(it *mediaItem) {
 	if it.metadata.SidecarMissing {
 		p.MissingSidecars++
 	}
-	if len(it.metadata.Albums) > 0 || it.metadata.Caption != "" {
+	if len(it.metadata.AlbumTitles) > 0 || it.metadata.Caption != "" {
 		p.WithAlbumOrCaptionCount++
 	}
 }
 
 func (it *mediaItem) isUndated() bool {
-	return it.takenAt.IsZero() && (it.existing == nil || !it.existing.HasDate)
+	return it.takenAt.IsZero() && (it.matchInStore == nil || !it.matchInStore.HasDate)
 }
 
 // computeShortfall sets ShortfallBytes to the free space that is lacking for the pending items.
 func (p *Plan) computeShortfall(ctx context.Context, cfg Config) error {
-	freeBytes, err := cfg.Store.FreeSpace(ctx)
+	freeBytes, err := cfg.DestinationStore.FreeSpace(ctx)
 	if err != nil {
 		return err
 	}

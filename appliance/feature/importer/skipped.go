@@ -16,9 +16,9 @@ func (p *Plan) recordSkipped(cfg Config, name string, cause error) error {
 		return cause
 	}
 	key, intentional := skipReason(cause)
-	count, names := &p.Unreadable, &p.UnreadableFiles
+	count, names := &p.UnreadableCount, &p.UnreadableFiles
 	if intentional {
-		count, names = &p.Skipped, &p.SkippedFiles
+		count, names = &p.SkippedCount, &p.SkippedFiles
 	} else if !cfg.IsSourcePresent() {
 		return ErrSourceGone
 	}

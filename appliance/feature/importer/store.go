@@ -88,7 +88,7 @@ func (f *SpaceStore) FreeSpace(ctx context.Context) (int64, error) {
 	if err != nil || !u.IsMeasured {
 		return math.MaxInt64, err
 	}
-	return max(0, u.Available-min(maxHeadroomBytes, (u.Available+u.Used)/10)), nil
+	return max(0, u.AvailableBytes-min(maxHeadroomBytes, (u.AvailableBytes+u.UsedBytes)/10)), nil
 }
 
 // reserveSpace reserves free space for a file until done is called. It returns [space.ErrFull] if

@@ -14,18 +14,18 @@ import (
 
 // UndoResult reports what happened to the files of an import when it was undone.
 type UndoResult struct {
-	// Removed counts the deleted files. They can be restored from the trash like any other.
-	Removed int `json:"removed"`
+	// RemovedFileCount counts the deleted files. They can be restored from the trash like any other.
+	RemovedFileCount int `json:"removed"`
 	// ModifiedSinceImportCount counts the files whose content has changed since the import. They are kept.
 	ModifiedSinceImportCount int `json:"changed"`
 }
 
-// Undo deletes the files that an import created, even if they have been moved. It then deletes the
+// UndoImport deletes the files that an import created, even if they have been moved. It then deletes the
 // month and year folders that have become empty, and the import's report. Files that existed before
 // the import are kept, and so are copies made after it.
 //
 // Undo can be restarted. It calls onProgress, which may be nil, after each file.
-func (f *SpaceStore) Undo(ctx context.Context, id ID, onProgress func(UndoResult)) (done UndoResult, _ error) {
+func (f *SpaceStore) UndoImport(ctx context.Context, id ID, onProgress func(UndoResult)) (done UndoResult, _ error) {
 	files, changed, err := f.findImportedFiles(ctx, id)
 	if err != nil {
 		return done, err
@@ -40,7 +40,7 @@ func (f *SpaceStore) Undo(ctx context.Context, id ID, onProgress func(UndoResult
 			mu.Lock()
 			defer mu.Unlock()
 			if deleted {
-				done.Removed++
+				done.RemovedFileCount++
 			}
 			if onProgress != nil {
 				onProgress(done)
@@ -62,7 +62,7 @@ func (f *SpaceStore) findImportedFiles(ctx context.Context, id ID) (files []spac
 	oldest := map[string]space.Info{}
 	err := f.walkFiles(ctx, "/", func(i space.Info) {
 		from, sum := parseImportMarker(i)
-		if first, ok := oldest[sum]; from == id && id != "" && (!ok || i.Created.Before(first.Created)) {
+		if first, ok := oldest[sum]; from == id && id != "" && (!ok || i.CreatedAt.Before(first.CreatedAt)) {
 			i.Props = nil
 			oldest[sum] = i
 		}

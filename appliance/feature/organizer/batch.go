@@ -39,7 +39,7 @@ type byteRange struct{ offset, size int64 }
 type exportIndex struct {
 	file          *spoolFile
 	calendarProps []contentline.Property            // properties of the first calendar
-	zones         map[string]*contentline.Component // keyed by TZID
+	timeZones     map[string]*contentline.Component // keyed by TZID
 	rangesPerUID  [][]byteRange                     // for each UID, the file ranges of the events or contacts that have it
 	groupByUID    map[string]int                    // index into rangesPerUID, keyed by a hash of the UID
 	lacksEndLine  bool                              // the last calendar has no END line
@@ -68,7 +68,7 @@ func (o *Organizer) readBatches(ctx context.Context, file *spoolFile) iter.Seq2[
 			return
 		}
 		defer file.Close()
-		x := &exportIndex{file: file, zones: map[string]*contentline.Component{}, groupByUID: map[string]int{}}
+		x := &exportIndex{file: file, timeZones: map[string]*contentline.Component{}, groupByUID: map[string]int{}}
 		if err := x.build(ctx); err != nil {
 			yield(exportBatch{}, err)
 			return
@@ -197,11 +197,11 @@ func (x *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 	switch p := parts[0]; {
 	case p.Name == "VCALENDAR" && x.calendarProps == nil && sp.size < targetBatchBytes:
 		x.calendarProps = p.Props
-	case p.Name == "VTIMEZONE" && x.zones[p.Get("TZID").Text()] == nil:
+	case p.Name == "VTIMEZONE" && x.timeZones[p.Get("TZID").Text()] == nil:
 		if x.timeZoneBytes += sp.size; x.timeZoneBytes > targetBatchBytes {
 			return ReasonTooLarge
 		}
-		x.zones[p.Get("TZID").Text()] = p
+		x.timeZones[p.Get("TZID").Text()] = p
 	case p.Name != "VCALENDAR" && p.Name != "VTIMEZONE":
 		key := contentline.HashLines(cmp.Or(p.Get("UID").Text(), p.ContentHash()))
 		if _, known := x.groupByUID[key]; !known {
@@ -230,8 +230,8 @@ func (x *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) 
 		return x.oversizedBatch(ctx, ranges[0])
 	}
 	for _, c := range e.calendars {
-		c.Props, c.Truncated = x.calendarProps, x.lacksEndLine && len(x.rangesPerUID) == 0
-		c.Children = append(slices.Collect(maps.Values(x.zones)), c.Children...)
+		c.Props, c.IsEndLineMissing = x.calendarProps, x.lacksEndLine && len(x.rangesPerUID) == 0
+		c.Children = append(slices.Collect(maps.Values(x.timeZones)), c.Children...)
 	}
 	return e, err
 }

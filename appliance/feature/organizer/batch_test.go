@@ -16,7 +16,7 @@ import (
 
 // serializeEntries serializes each event, with its exceptions and time zones, and each contact.
 func serializeEntries(o *Organizer, e exportBatch) (all []string) {
-	for _, p := range ical.Split(e.calendars, &o.zones) {
+	for _, p := range ical.SplitByEvent(e.calendars, &o.timeZoneCache) {
 		if p.Err == nil {
 			all = append(all, string(p.Calendar.Bytes()))
 		}

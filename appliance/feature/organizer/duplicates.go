@@ -42,7 +42,7 @@ func groupDuplicates(items []Item) (groups [][]Item) {
 // version. This is the order that the file store itself uses to pick the winner among concurrent
 // last-writer-wins writes.
 func compareByModTime(a, b Item) int {
-	return cmp.Or(a.ModTime.Compare(b.ModTime), a.Version.Compare(b.Version))
+	return cmp.Or(a.ModTime.Compare(b.ModTime), a.VersionID.Compare(b.VersionID))
 }
 
 // findConflictPair searches files with the same UID for a conflict copy (the extra file that

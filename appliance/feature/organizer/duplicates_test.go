@@ -22,7 +22,7 @@ const eventPath = "/Calendars/Personal/a.ics"
 // versionTitles returns the event title in each version of a file, newest first.
 func (d *testEnv) versionTitles(path string) (titles []string) {
 	for _, v := range must(d.files.Versions(d.t.Context(), path)) {
-		f := must(d.files.OpenVersion(d.t.Context(), path, v.Version))
+		f := must(d.files.OpenVersion(d.t.Context(), path, v.VersionID))
 		titles = append(titles, regexp.MustCompile(`SUMMARY:([^\r\n]*)`).FindStringSubmatch(string(must(io.ReadAll(f))))[1])
 		f.Close()
 	}
@@ -72,7 +72,7 @@ func (d *testEnv) putWhilePartitioned(file string, cond organizer.Preconditions)
 	partitioned.Put(d.t.Context(), partitioned.files, d.defaultCollection(organizer.KindCalendar), "a.ics", []byte(file), cond)
 	d.store.AdvanceClock(time.Minute)
 	return func() {
-		captured.Precondition, captured.LastWriterWins = catalog.Condition{}, false // the client was already told that the write succeeded, so it must create a conflict copy instead of failing
+		captured.Precondition, captured.LastWriterWins = catalog.Precondition{}, false // the client was already told that the write succeeded, so it must create a conflict copy instead of failing
 		if out, _, err := d.store.Write(d.t.Context(), "robin", captured, 0); err != nil || out.Status != catalog.ConflictCopy {
 			d.t.Fatalf("handed in: %v, %v", out.Status, err)
 		}
@@ -84,7 +84,7 @@ func (d *testEnv) putWhilePartitioned(file string, cond organizer.Preconditions)
 // committed first, and level is the data format version of the store.
 func newConflictEnv(t *testing.T, level uint64, first string) *testEnv {
 	d := newTestEnv(t)
-	d.store.Level = level
+	d.store.FormatLevel = level
 	put := func(title string, cond organizer.Preconditions) string {
 		defer d.store.AdvanceClock(24 * time.Hour)
 		return must(d.Put(t.Context(), d.files, d.defaultCollection(organizer.KindCalendar), "a.ics", []byte(makeEvent("a", title)), cond)).Info.ETag()
@@ -106,7 +106,7 @@ func newConflictEnv(t *testing.T, level uint64, first string) *testEnv {
 var conflictTitles = []string{"newer", "older (conflicting edit)"}
 
 func TestMerge_KeepsBothEdits(t *testing.T) {
-	for _, level := range []uint64{1, catalog.Level} {
+	for _, level := range []uint64{1, catalog.LatestFormatLevel} {
 		for _, first := range []string{"older", "newer"} {
 			t.Run(fmt.Sprint("level ", level, ", the ", first, " first"), func(t *testing.T) {
 				d := newConflictEnv(t, level, first)
@@ -140,7 +140,7 @@ func TestMerge_CombinesEditsOfDifferentFields(t *testing.T) {
 func TestMerge_FinishesAfterAnInterruption(t *testing.T) {
 	for _, first := range []string{"older", "newer"} {
 		for writes := range 4 {
-			d := newConflictEnv(t, catalog.Level, first)
+			d := newConflictEnv(t, catalog.LatestFormatLevel, first)
 			left := writes
 			full := d.withWriteHook(func(catalog.Op) error {
 				if left--; left < 0 {
@@ -157,7 +157,7 @@ func TestMerge_FinishesAfterAnInterruption(t *testing.T) {
 
 func TestMerge_KeepsEditMadeDuringMerge(t *testing.T) {
 	for step := range 3 {
-		d := newConflictEnv(t, catalog.Level, "newer")
+		d := newConflictEnv(t, catalog.LatestFormatLevel, "newer")
 		left := step
 		d.withWriteHook(func(catalog.Op) error {
 			if left--; left == -1 {

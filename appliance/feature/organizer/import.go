@@ -70,7 +70,7 @@ func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, de
 	case <-ctx.Done():
 		return ImportResult{}, ctx.Err()
 	}
-	im := &importJob{organizer: o, files: files, dest: dest, existingPaths: map[string]map[string]string{}}
+	im := &importJob{organizer: o, spaceFS: files, dest: dest, existingPaths: map[string]map[string]string{}}
 	if isZip(file.firstBytes()) {
 		err = im.importZip(ctx, file)
 	} else {
@@ -85,7 +85,7 @@ func (o *Organizer) Import(ctx context.Context, files *space.FS, r io.Reader, de
 // importJob holds the state of one running import.
 type importJob struct {
 	organizer *Organizer
-	files     *space.FS
+	spaceFS   *space.FS
 	dest      ImportTarget
 	// existingPaths holds the paths of the items that each collection had before the current file
 	// was imported. The keys are the collection's path and then the item's UID.
@@ -169,7 +169,7 @@ func (im *importJob) importBatch(ctx context.Context, e exportBatch, byTitle boo
 }
 
 func (im *importJob) splitEvents(calendars []*contentline.Component) (all []importEntry) {
-	for _, p := range ical.Split(calendars, &im.organizer.zones) {
+	for _, p := range ical.SplitByEvent(calendars, &im.organizer.timeZoneCache) {
 		switch {
 		case errors.Is(p.Err, ical.ErrTruncated):
 			im.rejectEntry(p.Title, ReasonTruncated)
@@ -180,7 +180,7 @@ func (im *importJob) splitEvents(calendars []*contentline.Component) (all []impo
 		}
 	}
 	for _, c := range calendars {
-		if c.Truncated && !slices.ContainsFunc(c.Children, func(p *contentline.Component) bool { return p.Truncated && ical.IsEntry(p) }) {
+		if c.IsEndLineMissing && !slices.ContainsFunc(c.Children, func(p *contentline.Component) bool { return p.IsEndLineMissing && ical.IsEntry(p) }) {
 			im.rejectEntry("", ReasonTruncated) // truncated between events, so the number lost is unknown
 		}
 	}
@@ -189,10 +189,10 @@ func (im *importJob) splitEvents(calendars []*contentline.Component) (all []impo
 
 func (im *importJob) splitCards(cards []*contentline.Component) (all []importEntry) {
 	cards = slices.DeleteFunc(cards, func(p *contentline.Component) bool {
-		if p.Truncated {
+		if p.IsEndLineMissing {
 			im.rejectEntry(vcard.ParseCard(p).Name, ReasonTruncated)
 		}
-		return p.Truncated
+		return p.IsEndLineMissing
 	})
 	for _, p := range vcard.PrepareImport(cards) {
 		all = append(all, importEntry{p.Get("FN").Text(), p})
@@ -202,7 +202,7 @@ func (im *importJob) splitCards(cards []*contentline.Component) (all []importEnt
 
 // targetCollection returns the named collection, or the default one if name is empty.
 func (im *importJob) targetCollection(ctx context.Context, kind CollectionKind, name string) (Collection, error) {
-	all, err := im.organizer.Collections(ctx, im.files, kind)
+	all, err := im.organizer.Collections(ctx, im.spaceFS, kind)
 	switch i := slices.IndexFunc(all, func(c Collection) bool { return c.Name == cmp.Or(name, DefaultCollectionName) }); {
 	case err != nil:
 		return Collection{}, err
@@ -222,7 +222,7 @@ func (im *importJob) targetCollection(ctx context.Context, kind CollectionKind, 
 func (im *importJob) ensureCalendarByTitle(ctx context.Context, title, colour string) (Collection, error) {
 	title = strings.Join(strings.Fields(strings.ToValidUTF8(title[:min(len(title), 200)], "")), " ")
 	name := cmp.Or(strings.TrimLeft(space.SanitizePath(strings.ReplaceAll(title, "/", "-")), "."), DefaultCollectionName)
-	all, err := im.organizer.Collections(ctx, im.files, KindCalendar)
+	all, err := im.organizer.Collections(ctx, im.spaceFS, KindCalendar)
 	if err != nil {
 		return Collection{}, err
 	}
@@ -230,7 +230,7 @@ func (im *importJob) ensureCalendarByTitle(ctx context.Context, title, colour st
 		return all[i], nil
 	}
 	top, _ := space.Split(all[0].Path)
-	at, err := im.files.EnsureFolder(ctx, space.Join(top, name))
+	at, err := im.spaceFS.EnsureFolder(ctx, space.Join(top, name))
 	if err != nil {
 		return Collection{}, err
 	}
@@ -239,10 +239,10 @@ func (im *importJob) ensureCalendarByTitle(ctx context.Context, title, colour st
 		if colour != "" && len(colour) <= len("#RRGGBBAA") {
 			props[ColourProp] = []byte(colour)
 		}
-		if _, err := im.files.SetProps(ctx, at, props, space.WriteOptions{}); err != nil {
+		if _, err := im.spaceFS.SetProps(ctx, at, props, space.WriteOptions{}); err != nil {
 			return Collection{}, err
 		}
 	}
-	info, err := im.files.Stat(ctx, at)
+	info, err := im.spaceFS.Stat(ctx, at)
 	return collectionFromInfo(KindCalendar, info), err
 }

@@ -25,7 +25,7 @@ type importEntry struct {
 func (im *importJob) writeEntries(ctx context.Context, c Collection, all []importEntry) error {
 	pathsByUID := im.existingPaths[c.Path]
 	if pathsByUID == nil {
-		items, err := im.organizer.Items(ctx, im.files, c)
+		items, err := im.organizer.Items(ctx, im.spaceFS, c)
 		if err != nil {
 			return err
 		}
@@ -67,15 +67,15 @@ func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry
 	name := contentline.HashLines(g.uid) + c.Kind.FileExtension()
 	for n := 1; ; n++ {
 		path := space.Join(c.Path, space.NumberedName(name, n))
-		written, err := im.files.Put(ctx, path, bytes.NewReader(file), space.PutOptions{IfNoneMatch: []string{"*"}, LastWriterWins: true, Size: int64(len(file))})
+		written, err := im.spaceFS.Put(ctx, path, bytes.NewReader(file), space.PutOptions{IfNoneMatch: []string{"*"}, LastWriterWins: true, Size: int64(len(file))})
 		if err == nil {
-			im.organizer.cacheSummary(im.files, c.Kind, written.Info, g)
-			im.countEntry(c.Kind, &im.result.AddedCount, written.Copies)
+			im.organizer.cacheSummary(im.spaceFS, c.Kind, written.Info, g)
+			im.countEntry(c.Kind, &im.result.AddedCount, written.DurableCopyCount)
 		}
 		if !errors.Is(err, space.ErrPrecondition) && !errors.Is(err, space.ErrIsDirectory) {
 			return err
 		}
-		if it, _, err := im.organizer.readItem(ctx, im.files, c.Kind, path); it.uid() == g.uid || ignoreError(err, space.ErrNotFound) != nil {
+		if it, _, err := im.organizer.readItem(ctx, im.spaceFS, c.Kind, path); it.uid() == g.uid || ignoreError(err, space.ErrNotFound) != nil {
 			return im.replaceIfNewer(ctx, c.Kind, path, a.component, file)
 		}
 	}
@@ -86,7 +86,7 @@ func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry
 // incoming. The write does not set [space.PutOptions.LastWriterWins], so the version history keeps
 // the previous content.
 func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, path string, incoming *contentline.Component, file []byte) error {
-	old, _, err := loadFile(ctx, im.files, path)
+	old, _, err := loadFile(ctx, im.spaceFS, path)
 	if ignoreError(ignoreError(err, space.ErrContentLost), space.ErrNotFound) != nil {
 		return err
 	}
@@ -95,9 +95,9 @@ func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, pa
 		im.countEntry(kind, &im.result.UnchangedCount, 0)
 		return nil
 	}
-	written, err := im.files.Put(ctx, path, bytes.NewReader(file), space.PutOptions{Size: int64(len(file))})
+	written, err := im.spaceFS.Put(ctx, path, bytes.NewReader(file), space.PutOptions{Size: int64(len(file))})
 	if err == nil {
-		im.countEntry(kind, &im.result.UpdatedCount, written.Copies)
+		im.countEntry(kind, &im.result.UpdatedCount, written.DurableCopyCount)
 	}
 	return err
 }

@@ -27,7 +27,7 @@ const (
 const conflictTitleSuffix = " (conflicting edit)"
 
 func ancestorHash(version space.Info) []byte {
-	return []byte(contentline.HashLines(version.Version.String())[:ancestorHashSize])
+	return []byte(contentline.HashLines(version.VersionID.String())[:ancestorHashSize])
 }
 
 // nextVersionProps returns the file properties for an edit that is based on version. They are those
@@ -62,7 +62,7 @@ func (o *Organizer) mergeConflictCopy(ctx context.Context, files *space.FS, c Co
 	// mutant: keep only one of two conflicting organizer edits
 	if conflict {
 		other, _ := contentline.Merge(base, b, a)
-		if err := o.saveLosingEdit(ctx, files, c, other, contentline.HashLines(conflictCopy.Version.String())); err != nil {
+		if err := o.saveLosingEdit(ctx, files, c, other, contentline.HashLines(conflictCopy.VersionID.String())); err != nil {
 			return space.Info{}, err
 		}
 	}
@@ -77,7 +77,7 @@ func (o *Organizer) mergeConflictCopy(ctx context.Context, files *space.FS, c Co
 }
 
 func readVersion(ctx context.Context, files *space.FS, kind CollectionKind, version space.Info) (*contentline.Component, error) {
-	f, err := files.OpenVersion(ctx, version.Path, version.Version)
+	f, err := files.OpenVersion(ctx, version.Path, version.VersionID)
 	if err != nil {
 		return nil, err
 	}
@@ -123,11 +123,11 @@ func (o *Organizer) saveLosingEdit(ctx context.Context, files *space.FS, c Colle
 			continue
 		}
 		title = cmp.Or(title, p.Get(label).Text())
-		p.Set("UID", uid)
-		p.Set(label, p.Get(label).Value+conflictTitleSuffix)
+		p.SetProperty("UID", uid)
+		p.SetProperty(label, p.Get(label).Value+conflictTitleSuffix)
 		if n := p.Get("N"); n.Name != "" { // phones display the vCard's structured name (N) rather than FN
 			family, rest, _ := strings.Cut(n.Value, ";")
-			p.Set("N", family+conflictTitleSuffix+";"+rest)
+			p.SetProperty("N", family+conflictTitleSuffix+";"+rest)
 		}
 	}
 	_, err = files.Put(ctx, space.Join(c.Path, uid+c.Kind.FileExtension()), bytes.NewReader(side.Bytes()), space.PutOptions{IfNoneMatch: []string{"*"}})

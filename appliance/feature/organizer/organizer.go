@@ -44,7 +44,7 @@ type Organizer struct {
 	// item's title.
 	OnConflict func(ctx context.Context, user ident.AccountID, title string)
 
-	zones                     ical.ZoneCache
+	timeZoneCache             ical.ZoneCache
 	summaryCache              *cache.Cache[versionKey, *itemSummary]
 	listingCache              *cache.Cache[listingKey, *cachedListing]
 	uidCache                  recentUIDCache

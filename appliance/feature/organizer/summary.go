@@ -36,7 +36,7 @@ type itemSummary struct {
 type versionKey struct {
 	account ident.AccountID
 	kind    CollectionKind
-	node    catalog.NodeID
+	nodeID  catalog.NodeID
 	writeID catalog.WriteID
 }
 
@@ -62,7 +62,7 @@ func isTruncated(p *contentline.Component) bool {
 			return true
 		}
 	}
-	return p.Truncated
+	return p.IsEndLineMissing
 }
 
 // summarize parses a file into its summary. On failure it returns an empty summary and a
@@ -75,7 +75,7 @@ func (o *Organizer) summarize(kind CollectionKind, file []byte) (*itemSummary, e
 	if kind == KindAddressBook {
 		return &itemSummary{uid: p.Get("UID").Text(), card: new(vcard.ParseCard(p)), isLegacyCard: vcard.IsLegacyVersion(p)}, nil
 	}
-	e, err := ical.ParseEvent(p, &o.zones)
+	e, err := ical.ParseEvent(p, &o.timeZoneCache)
 	if err != nil {
 		return &itemSummary{}, ReasonNotSingleItem
 	}
@@ -83,7 +83,7 @@ func (o *Organizer) summarize(kind CollectionKind, file []byte) (*itemSummary, e
 }
 
 func (o *Organizer) cachedSummary(files *space.FS, kind CollectionKind, info space.Info) (*itemSummary, bool) {
-	return o.summaryCache.Get(versionKey{files.Account(), kind, info.NodeID, info.Version})
+	return o.summaryCache.Get(versionKey{files.Account(), kind, info.NodeID, info.VersionID})
 }
 
 func (o *Organizer) cacheSummary(files *space.FS, kind CollectionKind, info space.Info, g *itemSummary) {
@@ -93,7 +93,7 @@ func (o *Organizer) cacheSummary(files *space.FS, kind CollectionKind, info spac
 	} else if g.card != nil {
 		weight += g.card.MemorySize()
 	}
-	o.summaryCache.Add(versionKey{files.Account(), kind, info.NodeID, info.Version}, g, weight)
+	o.summaryCache.Add(versionKey{files.Account(), kind, info.NodeID, info.VersionID}, g, weight)
 }
 
 // loadFile returns the content of a file and the version that was read. The content is nil if the

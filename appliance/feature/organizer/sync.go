@@ -21,10 +21,10 @@ const maxTrashScan = 1000
 
 // Snapshot is the content of a collection at one point in time.
 type Snapshot struct {
-	// Token is the sync token. It is equal at all houses that have the same content, and a value
+	// SyncToken is the sync token. It is equal at all houses that have the same content, and a value
 	// never recurs after a change.
-	Token string
-	Items []Item
+	SyncToken string
+	Items     []Item
 }
 
 // cachedListing is the part of a [Snapshot] that is cached in order to compute changes later.
@@ -34,8 +34,8 @@ type cachedListing struct {
 }
 
 type listingKey struct {
-	account ident.AccountID
-	token   string
+	account   ident.AccountID
+	syncToken string
 }
 
 func hashString(s string) uint64 {
@@ -64,7 +64,7 @@ func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collect
 		weight += 50 + len(it.Path)
 	}
 	s := Snapshot{contentline.HashLines(lines...), items}
-	o.listingCache.Add(listingKey{files.Account(), c.Path + s.Token}, l, weight)
+	o.listingCache.Add(listingKey{files.Account(), c.Path + s.SyncToken}, l, weight)
 	return s, nil
 }
 
@@ -72,8 +72,8 @@ func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collect
 // since was issued, and the names of the deleted items.
 func (o *Organizer) ChangesSince(ctx context.Context, files *space.FS, c Collection, since string) (now Snapshot, deleted []string, err error) {
 	previous, known := o.listingCache.Get(listingKey{files.Account(), c.Path + since})
-	if now, err = o.TakeSnapshot(ctx, files, c); err != nil || now.Token == since {
-		return Snapshot{Token: now.Token}, nil, err
+	if now, err = o.TakeSnapshot(ctx, files, c); err != nil || now.SyncToken == since {
+		return Snapshot{SyncToken: now.SyncToken}, nil, err
 	}
 	if !known {
 		return Snapshot{}, nil, ErrUnknownSyncToken

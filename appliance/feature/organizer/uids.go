@@ -25,9 +25,9 @@ func (e *UIDConflictError) Error() string {
 // to check each UID for uniqueness. The cache does not notice a concurrent write through another
 // frontend or at another house, so such a write can result in two files with the same UID.
 type recentUIDCache struct {
-	mu        sync.Mutex // guards the fields below
-	folder    folderVersion
-	uidHashes map[uint64]bool
+	mu            sync.Mutex // guards the fields below
+	folderVersion folderVersion
+	uidHashes     map[uint64]bool
 }
 
 // folderVersion identifies the state of a folder by its ETag. The zero value matches no folder.
@@ -41,7 +41,7 @@ func folderVersionOf(files *space.FS, c Collection) folderVersion {
 func (r *recentUIDCache) isKnownAbsent(at folderVersion, uid string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return at.etag != "" && r.folder == at && !r.uidHashes[hashString(uid)]
+	return at.etag != "" && r.folderVersion == at && !r.uidHashes[hashString(uid)]
 }
 
 func (r *recentUIDCache) reset(at folderVersion, items []Item) {
@@ -51,7 +51,7 @@ func (r *recentUIDCache) reset(at folderVersion, items []Item) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.folder, r.uidHashes = at, uidHashes
+	r.folderVersion, r.uidHashes = at, uidHashes
 }
 
 // recordWrite adds uid to the cache after a write that changed the folder from the version before
@@ -59,11 +59,11 @@ func (r *recentUIDCache) reset(at folderVersion, items []Item) {
 func (r *recentUIDCache) recordWrite(before folderVersion, etag, uid string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.folder.account == before.account && r.folder.path == before.path {
+	if r.folderVersion.account == before.account && r.folderVersion.path == before.path {
 		r.uidHashes[hashString(uid)] = true
 	}
-	if r.folder == before {
-		r.folder.etag = etag
+	if r.folderVersion == before {
+		r.folderVersion.etag = etag
 	}
 }
 

@@ -45,8 +45,8 @@ func newLargeLibrary(b *testing.B) (*testEnv, string) {
 		d.assertNoError(err)
 	}
 	walkFiles(b.Context(), d.fs, "/", func(f space.Info) {
-		content := uint64(thumbstore.KeyForVersion(f.Version))
-		store.Put(thumbstore.KeyForVersion(f.Version), thumbstore.Entry{ContentHash: content, Width: 4000, Height: 3000}, []byte("a print"))
+		content := uint64(thumbstore.KeyForVersion(f.VersionID))
+		store.Put(thumbstore.KeyForVersion(f.VersionID), thumbstore.Entry{ContentHash: content, Width: 4000, Height: 3000}, []byte("a print"))
 	})
 	return d, dir
 }

@@ -30,7 +30,7 @@ func (l *Library) CopyThumbnail(ctx context.Context, from *space.FS, src string,
 		return
 	}
 	content, info, err := to.StatWithFingerprint(ctx, dst)
-	if err == nil && thumbstore.KeyForVersion(info.Version) == dstFile.Key && binary.BigEndian.Uint64(content.Sum[:]) == e.ContentHash {
+	if err == nil && thumbstore.KeyForVersion(info.VersionID) == dstFile.Key && binary.BigEndian.Uint64(content.Sum[:]) == e.ContentHash {
 		l.storeThumbnail(dstFile, e, jpeg)
 	}
 }

@@ -58,7 +58,7 @@ func (l *Library) obtainFullScreen(ctx context.Context, j fileVersion, schedule 
 				return nil
 			}
 		}
-		jpeg, err = l.cfg.Generator.Generate(ctx, file, thumbnail.Size{Width: FullScreenSize, Height: FullScreenSize})
+		jpeg, err = l.cfg.ThumbnailGenerator.Generate(ctx, file, thumbnail.Size{Width: FullScreenSize, Height: FullScreenSize})
 		return err
 	}
 	if err := schedule(ctx, j.cacheKey(true), work); err != nil {

@@ -75,7 +75,7 @@ func reencodeAsThumbnail(b []byte) ([]byte, error) {
 // black bars that change its aspect ratio are cropped. It is nil if the photo has no embedded
 // thumbnail, or if generating a proper one is known to be impossible.
 func (j fileVersion) embeddedThumbnail(ctx context.Context) []byte {
-	if e, _ := j.thumbStore().Get(j.Key); e.State == thumbstore.StateUnavailable {
+	if e, _ := j.thumbStore().Get(j.Key); e.ThumbnailState == thumbstore.StateUnavailable {
 		return nil
 	}
 	file, err := j.openFile(ctx)

@@ -56,8 +56,8 @@ type Config struct {
 	// HasFreeSpace reports whether the disk has free space for thumbnails. If it is nil, the disk
 	// is assumed to have free space.
 	HasFreeSpace func() bool
-	// Generator decodes and scales images. If it is nil, the Library creates its own.
-	Generator *thumbnail.Generator
+	// ThumbnailGenerator decodes and scales images. If it is nil, the Library creates its own.
+	ThumbnailGenerator *thumbnail.Generator
 	// SpaceLocator provides the spaces for which Run generates thumbnails. If it is nil, Run
 	// processes no spaces, and LoadTimeline itself spends up to a few seconds reading the metadata
 	// of photos that it has not seen before.
@@ -95,8 +95,8 @@ type Library struct {
 
 // New returns a Library. The Library works without Run, but then does no background work.
 func New(cfg Config) *Library {
-	if cfg.Generator == nil {
-		cfg.Generator = thumbnail.New(thumbnail.Config{})
+	if cfg.ThumbnailGenerator == nil {
+		cfg.ThumbnailGenerator = thumbnail.New(thumbnail.Config{})
 	}
 	if cfg.HasFreeSpace == nil {
 		cfg.HasFreeSpace = func() bool { return true }

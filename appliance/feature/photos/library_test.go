@@ -85,15 +85,15 @@ func timelinePaths(o *photos.Timeline) (all []string) {
 func TestTimeline_SortedByDateTaken(t *testing.T) {
 	d := newTestEnv(t)
 	d.writeFile("/a/IMG_20200101_120000.jpg", phototest.Photo{TakenAt: dateUTC(2024, 7, 13), Orientation: 6}.JPEG())
-	d.writeFile("/b/IMG_20220101_120000.jpg", phototest.Photo{Seed: 1}.JPEG())
+	d.writeFile("/b/IMG_20220101_120000.jpg", phototest.Photo{ColourSeed: 1}.JPEG())
 	d.writeFile("/film.mp4", phototest.Video{TakenAt: dateUTC(2023, 1, 1), Duration: time.Minute}.MP4())
-	d.writeFile("/scan.jpg", phototest.Photo{Seed: 2}.JPEG())
+	d.writeFile("/scan.jpg", phototest.Photo{ColourSeed: 2}.JPEG())
 	d.writeFile("/letter.txt", []byte("no photo"))
 	want := []string{"/a/IMG_20200101_120000.jpg", "/film.mp4", "/b/IMG_20220101_120000.jpg", "/scan.jpg"}
 	if diff := cmp.Diff(want, timelinePaths(d.mustTimeline())); diff != "" {
 		t.Error(diff)
 	}
-	if p := d.mustTimeline().At(0); p.Width != 48 || p.Height != 64 || !p.Taken.Equal(dateUTC(2024, 7, 13)) || p.HasThumbnail {
+	if p := d.mustTimeline().At(0); p.Width != 48 || p.Height != 64 || !p.TakenAt.Equal(dateUTC(2024, 7, 13)) || p.HasThumbnail {
 		t.Errorf("the turned photo is %+v", p)
 	}
 	if p := d.mustTimeline().At(1); !p.IsVideo || p.Duration != time.Minute {
@@ -101,7 +101,7 @@ func TestTimeline_SortedByDateTaken(t *testing.T) {
 	}
 	before := d.mustTimeline()
 	d.assertNoError(d.SetDateTaken(t.Context(), d.fs, want[0], dateUTC(1965, 5, 1)))
-	if got := d.mustTimeline().At(3); got.Path != want[0] || got.Taken.Year() != 1965 || before.At(0).Path != want[0] {
+	if got := d.mustTimeline().At(3); got.Path != want[0] || got.TakenAt.Year() != 1965 || before.At(0).Path != want[0] {
 		t.Errorf("what a person said does not count, or changed an earlier order: %+v", got)
 	}
 	d.assertNoError(d.SetDateTaken(t.Context(), d.fs, want[0], time.Time{}))

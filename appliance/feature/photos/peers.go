@@ -61,7 +61,7 @@ func (l *Library) obtainThumbnail(ctx context.Context, j fileVersion, want thumb
 	info, isLocal := file.Info(), file.IsLocal()
 	file.Close()
 	e, _ := j.thumbStore().Get(j.Key)
-	undecodable, generators := isUndecodable(e, j.Path, info.Size), l.rankGeneratingBoxes(j, info.Version.Box)
+	undecodable, generators := isUndecodable(e, j.Path, info.Size), l.rankGeneratingBoxes(j, info.VersionID.Box)
 	if want == thumbsync.OpGenerateUrgently && (undecodable || j.hasReplica && isLocal) {
 		quick, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
@@ -209,7 +209,7 @@ func (l *Library) handleFileVersionRequest(ctx context.Context, j fileVersion, c
 		return
 	}
 	if e, _ = j.thumbStore().Get(j.Key); jpeg != nil && call.Op != thumbsync.OpGenerateFullScreen {
-		e.State = thumbstore.StateGenerated // report the thumbnail as generated even if a full disk prevented storing it
+		e.ThumbnailState = thumbstore.StateGenerated // report the thumbnail as generated even if a full disk prevented storing it
 	}
 	send(thumbsync.ResponseItem{Key: j.Key, Entry: e, JPEG: jpeg})
 }

@@ -71,7 +71,7 @@ func (s *testCluster) CircleChanged() <-chan struct{} {
 // addPhotos adds n photos, each one day newer than the previous one.
 func (s *testCluster) addPhotos(n int) {
 	for i := range n {
-		s.writeFile(fmt.Sprintf("/p/%d.jpg", i), append(phototest.Photo{Seed: i, TakenAt: dateUTC(2020, 1, 1+i)}.JPEG(), make([]byte, manifest.MaxInlineSize)...))
+		s.writeFile(fmt.Sprintf("/p/%d.jpg", i), append(phototest.Photo{ColourSeed: i, TakenAt: dateUTC(2020, 1, 1+i)}.JPEG(), make([]byte, manifest.MaxInlineSize)...))
 	}
 }
 
@@ -166,7 +166,7 @@ func TestLibrary_NonHolderAndNewHolderReadNoPhotos(t *testing.T) {
 		s.addPhotos(40)
 		mill, guest := s.startBox("mill"), s.startBox("guest")
 		time.Sleep(time.Minute)
-		s.writeFile("/p/new.jpg", append(phototest.Photo{Seed: 99}.JPEG(), make([]byte, manifest.MaxInlineSize)...))
+		s.writeFile("/p/new.jpg", append(phototest.Photo{ColourSeed: 99}.JPEG(), make([]byte, manifest.MaxInlineSize)...))
 		if p := guest.mustTimeline().At(0); p.Path != "/p/39.jpg" || p.Width != 64 || !p.HasThumbnail {
 			t.Errorf("the newest is %+v", p)
 		}
@@ -226,7 +226,7 @@ func TestRun_NoRepeatedOrIdleWork(t *testing.T) {
 func TestRun_ErasesThumbnailsOfPurgedFiles(t *testing.T) {
 	withTestCluster(t, []ident.BoxID{"mill"}, func(t *testing.T, s *testCluster) {
 		s.addPhotos(2)
-		s.writeFile("/folder/a.jpg", phototest.Photo{Seed: 9}.JPEG())
+		s.writeFile("/folder/a.jpg", phototest.Photo{ColourSeed: 9}.JPEG())
 		mill := s.startBox("mill")
 		time.Sleep(time.Minute)
 		stays := mill.mustThumbnail("/p/1.jpg")

@@ -55,7 +55,7 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 	if err != nil {
 		return r, err
 	}
-	if r.rootFolderDigest = top.Digest; last.isComplete && r.rootFolderDigest == last.rootFolderDigest && r.rootFolderDigest != (catalog.Digest{}) {
+	if r.rootFolderDigest = top.DirDigest; last.isComplete && r.rootFolderDigest == last.rootFolderDigest && r.rootFolderDigest != (catalog.Digest{}) {
 		r.isComplete = true
 		return r, nil
 	}
@@ -142,7 +142,7 @@ func (l *Library) loadAllMetadata(ctx context.Context, c *spaceState, fs *space.
 func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *space.FS, all *Timeline, r syncPass) (failed int, err error) {
 	wanted := func(yield func(timeline.File) bool) {
 		for f, size := range all.FilesWithoutThumbnail() {
-			if e, _ := c.thumbStore().Get(f.Key); e.State != thumbstore.StateGenerated && !isUndecodable(e, f.Path, size) && !yield(f) {
+			if e, _ := c.thumbStore().Get(f.Key); e.ThumbnailState != thumbstore.StateGenerated && !isUndecodable(e, f.Path, size) && !yield(f) {
 				return
 			}
 		}
@@ -157,7 +157,7 @@ func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *sp
 			}
 			j := fileVersion{c, f, fs}
 			jpeg, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerate)
-			if e, _ := c.thumbStore().Get(f.Key); err == nil && e.State != thumbstore.StateGenerated { // the thumbnail was only cached in memory, because the disk was full
+			if e, _ := c.thumbStore().Get(f.Key); err == nil && e.ThumbnailState != thumbstore.StateGenerated { // the thumbnail was only cached in memory, because the disk was full
 				l.storeThumbnail(j, e, jpeg)
 			} else if err != nil && !errors.Is(err, ErrNoThumbnail) {
 				failed++
@@ -231,7 +231,7 @@ func loadTrashIndex(ctx context.Context, fs *space.FS) (r trashIndex, err error)
 			if g.IsDir {
 				r.folderDeletionTimes = append(r.folderDeletionTimes, g.DeletedAt)
 			} else {
-				r.files[thumbstore.KeyForVersion(g.Version)] = true
+				r.files[thumbstore.KeyForVersion(g.VersionID)] = true
 			}
 		}
 		if cursor == "" {

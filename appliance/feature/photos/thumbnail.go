@@ -53,14 +53,14 @@ func currentVersion(ctx context.Context, c *spaceState, fs *space.FS, path strin
 	if info.IsDir || !photometa.IsPhotoOrVideo(info.Name) {
 		return fileVersion{}, ErrNoThumbnail
 	}
-	return fileVersion{c, timeline.File{Path: info.Path, Key: thumbstore.KeyForVersion(info.Version)}, fs}, nil
+	return fileVersion{c, timeline.File{Path: info.Path, Key: thumbstore.KeyForVersion(info.VersionID)}, fs}, nil
 }
 
 // openFile opens this version of the file. It returns [space.ErrNotFound] if the path now holds
 // another version.
 func (j fileVersion) openFile(ctx context.Context) (*space.File, error) {
 	file, err := j.fs.Open(ctx, j.Path)
-	if err == nil && thumbstore.KeyForVersion(file.Info().Version) != j.Key {
+	if err == nil && thumbstore.KeyForVersion(file.Info().VersionID) != j.Key {
 		file.Close()
 		return nil, space.ErrNotFound
 	}
@@ -121,8 +121,8 @@ func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 	switch {
 	case !c.hasReplica:
 		c.thumbStore().Put(item.Key, item.Entry, nil)
-	case item.JPEG == nil && item.Entry.State == thumbstore.StateGenerated: // only another box has the thumbnail
-		item.Entry.State = thumbstore.StatePending
+	case item.JPEG == nil && item.Entry.ThumbnailState == thumbstore.StateGenerated: // only another box has the thumbnail
+		item.Entry.ThumbnailState = thumbstore.StatePending
 		fallthrough
 	default:
 		if c.thumbStore().Put(item.Key, item.Entry, item.JPEG) == nil {
@@ -137,7 +137,7 @@ func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 // isUndecodable reports whether this box is known to be unable to generate the thumbnail of the
 // file that a metadata entry describes.
 func isUndecodable(e thumbstore.Entry, path string, size int64) bool {
-	return e.State == thumbstore.StateUnavailable && (e.DecoderVersion >= decoderVersion || !thumbnail.MayHaveThumbnail(path, size))
+	return e.ThumbnailState == thumbstore.StateUnavailable && (e.FailedDecoderVersion >= decoderVersion || !thumbnail.MayHaveThumbnail(path, size))
 }
 
 // loadMetadata returns the metadata entry of a file version. If the entry is unknown, it is read
@@ -162,7 +162,7 @@ func (j fileVersion) readMetadata(ctx context.Context, file *space.File) (thumbs
 	content, info, err := j.fs.StatWithFingerprint(ctx, j.Path)
 	if err != nil {
 		return thumbstore.Entry{}, err
-	} else if info.Version != file.Info().Version {
+	} else if info.VersionID != file.Info().VersionID {
 		return thumbstore.Entry{}, space.ErrNotFound
 	}
 	reader := &errorTrackingReader{file: file}
@@ -242,7 +242,7 @@ func (l *Library) decodeAndStore(ctx context.Context, j fileVersion, file *space
 	if isUndecodable(e, j.Path, file.Info().Size) {
 		return nil, ErrNoThumbnail
 	}
-	if jpeg, err = l.cfg.Generator.Generate(ctx, file, thumbnailSizeFor(j.Path)); err == nil {
+	if jpeg, err = l.cfg.ThumbnailGenerator.Generate(ctx, file, thumbnailSizeFor(j.Path)); err == nil {
 		jpeg, err = fitToThumbnail(jpeg)
 	}
 	switch {
@@ -251,10 +251,10 @@ func (l *Library) decodeAndStore(ctx context.Context, j fileVersion, file *space
 	case !errors.Is(err, ErrNoThumbnail):
 		return nil, err
 	case thumbnail.MayHaveThumbnail(j.Path, file.Info().Size):
-		e.DecoderVersion = decoderVersion
+		e.FailedDecoderVersion = decoderVersion
 		fallthrough
 	default:
-		e.State = thumbstore.StateUnavailable
+		e.ThumbnailState = thumbstore.StateUnavailable
 		l.storeEntry(j.spaceState, thumbsync.ResponseItem{Key: j.Key, Entry: e})
 	}
 	l.mu.Lock()
@@ -276,7 +276,7 @@ func thumbnailSizeFor(path string) thumbnail.Size {
 // storeThumbnail stores a thumbnail. If the photo's metadata had no dimensions, those of the
 // thumbnail are used.
 func (l *Library) storeThumbnail(j fileVersion, e thumbstore.Entry, jpeg []byte) {
-	if e.State = thumbstore.StateGenerated; e.Width == 0 {
+	if e.ThumbnailState = thumbstore.StateGenerated; e.Width == 0 {
 		e.Width, e.Height = clampDimensions(jpegDimensions(jpeg))
 	}
 	l.storeEntry(j.spaceState, thumbsync.ResponseItem{Key: j.Key, Entry: e, JPEG: jpeg})

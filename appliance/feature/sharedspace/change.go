@@ -37,7 +37,7 @@ func NewSpaceID(kind string, user ident.AccountID, key string) ident.ShardID {
 // CreateSpace creates a space. It returns [space.ErrExists] if the space already exists, and
 // [space.ErrNameCollision] if another space has the same name.
 func (s Spaces) CreateSpace(ctx context.Context, sp circlestate.Space) error {
-	replicas, err := s.Circle.InitialReplicas(sp.ID, sp.Owner, 0)
+	replicas, err := s.CircleState.InitialReplicas(sp.ID, sp.OwnerID, 0)
 	if err != nil {
 		return fmt.Errorf("place space: %w", err)
 	}
@@ -75,39 +75,39 @@ func (s Spaces) Rename(ctx context.Context, user ident.AccountID, name, title st
 			return nil, nil
 		}
 		sp.Title = title
-		return &circlestate.Command{UpdateSpace: &circlestate.UpdateSpace{Space: sp, IfVersion: sp.Version}}, nil
+		return &circlestate.Command{UpdateSpace: &circlestate.UpdateSpace{Space: sp, IfVersion: sp.ModifiedAtIndex}}, nil
 	})
 }
 
 // SetMemberPermission sets the permission of the member m in the named space on behalf of user, who
 // must have the right to manage the space. The value [circlestate.PermissionNone] removes the
 // member from the space. The files that the member added remain.
-func (s Spaces) SetMemberPermission(ctx context.Context, user ident.AccountID, name string, m circlestate.Member) error {
+func (s Spaces) SetMemberPermission(ctx context.Context, user ident.AccountID, name string, m circlestate.SpaceMember) error {
 	sp, err := s.LookupActiveSpace(user, name, circlestate.PermissionManage)
 	switch {
 	case m.Permission > circlestate.PermissionManage:
 		return space.ErrNotFound
 	case err != nil || sp.PermissionOf(m.Account) == m.Permission:
 		return err
-	case m.Account == sp.Owner:
+	case m.Account == sp.OwnerID:
 		return ErrOwnerPermissionImmutable
 	}
 	return s.CommitCommand(ctx, circlestate.Command{SetMember: &circlestate.SetMember{Space: sp.ID, Account: m.Account, Permission: m.Permission}})
 }
 
 // Leave removes a user from a space. If the user is the owner, ownership passes to the member that
-// [circlestate.Space.Heir] selects.
+// [circlestate.Space.NextOwner] selects.
 func (s Spaces) Leave(ctx context.Context, user ident.AccountID, name string) error {
 	sp, err := s.LookupActiveSpace(user, name, circlestate.PermissionView)
 	if err != nil {
 		return err
 	}
-	if sp.Owner == user {
-		heir, ok := sp.Heir()
+	if sp.OwnerID == user {
+		heir, ok := sp.NextOwner()
 		if !ok {
 			return ErrNoSuccessor
 		}
-		if err := s.CommitCommand(ctx, circlestate.Command{SetOwner: &circlestate.SetOwner{Space: sp.ID, Owner: heir}}); err != nil {
+		if err := s.CommitCommand(ctx, circlestate.Command{SetOwner: &circlestate.SetOwner{Space: sp.ID, NewOwnerID: heir}}); err != nil {
 			return err
 		}
 	}
@@ -130,13 +130,13 @@ func (s Spaces) setDeleted(ctx context.Context, user ident.AccountID, name strin
 	if err != nil || undo == (sp.DeletedAt == 0) {
 		return err
 	}
-	return s.CommitCommand(ctx, circlestate.Command{SoftDeleteSpace: &circlestate.SoftDeleteSpace{Space: sp.ID, Undo: undo}})
+	return s.CommitCommand(ctx, circlestate.Command{SoftDeleteSpace: &circlestate.SoftDeleteSpace{Space: sp.ID, IsUndo: undo}})
 }
 
 // OrphanedSpaces returns the spaces whose owner has left the circle without a successor. Such a
 // space remains until a keeper decides what happens to it.
 func (s Spaces) OrphanedSpaces() (list []circlestate.Space, err error) {
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		list = slices.DeleteFunc(v.OrphanedSpaces(), func(sp circlestate.Space) bool { return !s.MatchesKind(v, sp) })
 		return nil
 	})
@@ -162,5 +162,5 @@ func (s Spaces) AssignOrphan(ctx context.Context, name string, to ident.AccountI
 	if err != nil {
 		return err
 	}
-	return s.CommitCommand(ctx, circlestate.Command{SetOwner: &circlestate.SetOwner{Space: sp.ID, Owner: to}})
+	return s.CommitCommand(ctx, circlestate.Command{SetOwner: &circlestate.SetOwner{Space: sp.ID, NewOwnerID: to}})
 }

@@ -38,7 +38,7 @@ type CircleState interface {
 // [space.ErrNotFound] to a user who has no rights in a space, and [space.ErrReadOnly] to a user
 // whose rights are insufficient.
 type Spaces struct {
-	Circle CircleState
+	CircleState CircleState
 	// MatchesKind reports whether a space is of the kind that this value manages.
 	MatchesKind func(circlestate.View, circlestate.Space) bool
 }
@@ -46,7 +46,7 @@ type Spaces struct {
 // LookupSpace returns the record of the named space, even if it is soft-deleted. The user must have
 // at least the right minRight in the space.
 func (s Spaces) LookupSpace(user ident.AccountID, name string, minRight circlestate.Permission) (sp circlestate.Space, err error) {
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		var ok bool
 		switch sp, ok = v.SpaceByName(name); {
 		case !ok || !s.MatchesKind(v, sp) || sp.PermissionOf(user) == circlestate.PermissionNone:
@@ -72,13 +72,13 @@ func (s Spaces) LookupActiveSpace(user ident.AccountID, name string, minRight ci
 // CheckCanCommit returns [space.ErrBoxOutdated] or [ErrPartitioned] if no space can be created or
 // changed at the moment.
 func (s Spaces) CheckCanCommit() error {
-	err := s.Circle.ViewCircleState(func(v circlestate.View) error {
-		if v.Level() < MinFormatLevel {
+	err := s.CircleState.ViewCircleState(func(v circlestate.View) error {
+		if v.FormatLevel() < MinFormatLevel {
 			return space.ErrBoxOutdated
 		}
 		return nil
 	})
-	if err == nil && s.Circle.Partitioned() {
+	if err == nil && s.CircleState.Partitioned() {
 		return ErrPartitioned
 	}
 	return err
@@ -92,7 +92,7 @@ func (s Spaces) CommitCommand(ctx context.Context, c circlestate.Command) error 
 	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	out, err := s.Circle.ProposeCommand(ctx, c)
+	out, err := s.CircleState.ProposeCommand(ctx, c)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrPartitioned, err)
 	}

@@ -18,7 +18,7 @@ type UserList struct {
 
 // Users returns the current and former users of the circle.
 func (s Spaces) Users() (p UserList, err error) {
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		all := v.Accounts()
 		p.DisplayNames = account.DisplayNames(all)
 		for _, a := range all {

@@ -46,13 +46,13 @@ type CreateOptions struct {
 // CheckCanCommit returns [space.ErrBoxOutdated] or [ErrPartitioned] if no link can be created or
 // changed at the moment.
 func (l *Manager) CheckCanCommit() error {
-	err := l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
-		if v.Level() < MinFormatLevel {
+	err := l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
+		if v.FormatLevel() < MinFormatLevel {
 			return space.ErrBoxOutdated
 		}
 		return nil
 	})
-	if err == nil && l.cfg.Node.Partitioned() {
+	if err == nil && l.cfg.CircleState.Partitioned() {
 		return ErrPartitioned
 	}
 	return err
@@ -62,7 +62,7 @@ func (l *Manager) CheckCanCommit() error {
 // file or folder at that path. The user must have the right to manage the space. It returns
 // [space.ErrNotFound] or [space.ErrReadOnly] if the user may not share the path.
 func (l *Manager) PrepareLink(ctx context.Context, user ident.AccountID, name, path string) (k Link, target space.Info, err error) {
-	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		switch sp, ok := v.SpaceByName(name); {
 		case !ok || sp.PermissionOf(user) == circlestate.PermissionNone || sp.Site != nil:
 			return space.ErrNotFound
@@ -76,14 +76,14 @@ func (l *Manager) PrepareLink(ctx context.Context, user ident.AccountID, name, p
 	if err != nil {
 		return k, target, err
 	}
-	fs, err := l.cfg.Spaces.ReadOnlySpace(k.Space)
+	fs, err := l.cfg.SpaceOpener.ReadOnlySpace(k.Space)
 	if err == nil {
 		target, err = fs.Stat(ctx, path)
 	}
 	switch {
 	case err != nil:
 	case target.Path != "/":
-		k.Node = target.NodeID
+		k.CatalogNodeID = target.NodeID
 	case k.AlbumTitle == "":
 		err = space.ErrReadOnly
 	default:
@@ -113,12 +113,12 @@ func (l *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateO
 	if err := l.applySettings(ctx, &k, opts.Settings); err != nil {
 		return Link{}, err
 	}
-	k.Salt = deriveSalt(k, opts.IdempotencyKey)
+	k.KeySalt = deriveSalt(k, opts.IdempotencyKey)
 	secret, err := l.getOrCreateSecret(ctx)
 	if err != nil {
 		return Link{}, fmt.Errorf("%w: %w", ErrPartitioned, err)
 	}
-	k.KeyHash = deriveKey(secret, k.Salt).hash()
+	k.KeyHash = deriveKey(secret, k.KeySalt).hash()
 	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink}}); err != nil && !errors.Is(err, space.ErrExists) {
 		return Link{}, err
 	}
@@ -139,7 +139,7 @@ func (l *Manager) Update(ctx context.Context, user ident.AccountID, hash KeyHash
 	if err := l.applySettings(ctx, &k, t); err != nil {
 		return err
 	}
-	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink, IfVersion: k.Version}}); err != nil {
+	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink, IfVersion: k.ModifiedAtIndex}}); err != nil {
 		return err
 	}
 	return waitForQuorumCacheExpiry(ctx)
@@ -158,7 +158,7 @@ func (l *Manager) applySettings(ctx context.Context, k *Link, t Settings) (err e
 		k.ExpiresAt = now.Add(t.Lifetime).UnixMilli()
 	}
 	if t.Password != "" {
-		k.PasswordRecord, err = l.cfg.Hasher.HashPassword(ctx, t.Password)
+		k.PasswordRecord, err = l.cfg.PasswordHasher.HashPassword(ctx, t.Password)
 	}
 	return err
 }
@@ -172,11 +172,11 @@ func (l *Manager) commitCommand(ctx context.Context, c circlestate.Command) erro
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
 	proposedAt := time.Now()
-	out, err := l.cfg.Node.ProposeCommand(ctx, c)
+	out, err := l.cfg.CircleState.ProposeCommand(ctx, c)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrPartitioned, err)
 	}
-	l.quorum.recordConfirmation(proposedAt)
+	l.quorumTracker.recordConfirmation(proposedAt)
 	switch out.Code {
 	case circlestate.Done:
 		return nil

@@ -26,8 +26,8 @@ var ErrCannotRedactLocation = errors.New("sharelink: cannot remove location meta
 type Download struct {
 	*io.SectionReader
 	io.Closer
-	Info space.Info
-	Kind filetype.Type
+	Info     space.Info
+	FileType filetype.Type
 	// ETag is the HTTP entity tag of the served bytes, including the quotes.
 	ETag string
 }
@@ -35,7 +35,7 @@ type Download struct {
 // OpenDownload opens a file for download. The path must come from [Visit.ResolveToken] or
 // [Visit.List]. The caller must close the result.
 func (v *Visit) OpenDownload(ctx context.Context, path string) (*Download, error) {
-	file, err := v.files.Open(ctx, path)
+	file, err := v.spaceFS.Open(ctx, path)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ type redactionCache struct {
 // fileVersion identifies the content of a file. The write ID alone is not enough, because one write
 // can create many files, for example by copying a folder.
 type fileVersion struct {
-	node    catalog.NodeID
+	nodeID  catalog.NodeID
 	writeID catalog.WriteID
 }
 
@@ -134,7 +134,7 @@ func newRedactionCache() *redactionCache { return &redactionCache{parseSlots: ma
 // getOrCompute returns the plan for removing the location metadata from a file, and computes the
 // plan if it is not cached.
 func (c *redactionCache) getOrCompute(ctx context.Context, file *space.File) (*redact.Plan, error) {
-	name := fileVersion{file.Info().NodeID, file.Info().Version}
+	name := fileVersion{file.Info().NodeID, file.Info().VersionID}
 	c.mu.Lock()
 	v := c.byVersion[name]
 	c.mu.Unlock()

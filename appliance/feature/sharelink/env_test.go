@@ -44,7 +44,7 @@ func runInCircle(t *testing.T, houses int, fn func(*testEnv)) {
 }
 
 func newEmptyEnv(t *testing.T) *testEnv {
-	return &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})}
+	return &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
 }
 
 func newCircleEnv(t *testing.T, houses int) *testEnv {
@@ -59,7 +59,7 @@ func newCircleEnv(t *testing.T, houses int) *testEnv {
 		c.hill = c.StartBox("hill", "Hill Top", c.Net.AddMachine())
 		c.hill.Join(c.oak, "carl")
 	}
-	c.WaitUntil("the level has risen", 10*time.Minute, func() bool { return c.oak.Node().Level() >= sharelink.MinFormatLevel })
+	c.WaitUntil("the level has risen", 10*time.Minute, func() bool { return c.oak.RaftNode().Level() >= sharelink.MinFormatLevel })
 	account, err := c.oak.Circle().Account("ada")
 	c.must(err)
 	a, err := c.oak.Albums().CreateAlbum(t.Context(), account.ID, album.CreateOptions{Title: "Wedding <b>"})
@@ -78,7 +78,7 @@ func (c *testEnv) must(err error) {
 }
 
 func testPhoto(seed int) []byte {
-	return phototest.Photo{Seed: seed, TakenAt: simulatedNow().Add(-time.Duration(seed) * time.Hour)}.JPEG()
+	return phototest.Photo{ColourSeed: seed, TakenAt: simulatedNow().Add(-time.Duration(seed) * time.Hour)}.JPEG()
 }
 
 // readSampleWithSecrets returns a test file whose location and owner metadata contain the word
@@ -113,7 +113,7 @@ type testLink struct{ publicURL, manageURL string }
 // those of a plain link to the album.
 func (c *testEnv) createLink(ada *appliancetest.Browser, fields ...string) testLink {
 	c.t.Helper()
-	p := ada.Post("/links/new", append(fields, "space", c.albumName, "look", "on")...)
+	p := ada.PostForm("/links/new", append(fields, "space", c.albumName, "look", "on")...)
 	return testLink{c.findMatches(p, `>http://localhost(/s/[a-z2-7]{26})</textarea>`)[0], p.Path}
 }
 

@@ -99,22 +99,22 @@ func (v *Visit) BeginUpload(ctx context.Context, name string, size int64, modifi
 		return "", 0, err
 	}
 	f := upload.FileSpec{Owner: guestUploadOwner, Space: v.guestTag(), Path: g.path, Size: size, ModTimeMillis: modified.UnixMilli(), DisambiguationKey: fileKey}
-	return v.manager.guests.uploads.Begin(context.WithoutCancel(ctx), f, g) // the upload outlives this request, at most until Manager.Run returns
+	return v.manager.guestUploads.uploadManager.Begin(context.WithoutCancel(ctx), f, g) // the upload outlives this request, at most until Manager.Run returns
 }
 
 // WriteUploadPart writes body to an upload, starting at the offset at.
 func (v *Visit) WriteUploadPart(ctx context.Context, id string, at int64, body io.Reader) (upload.Progress, error) {
-	return v.manager.guests.uploads.WritePiece(ctx, guestUploadOwner, id, at, v.limitTraffic(body))
+	return v.manager.guestUploads.uploadManager.WritePiece(ctx, guestUploadOwner, id, at, v.limitTraffic(body))
 }
 
 // UploadProgress returns the progress of an upload.
 func (v *Visit) UploadProgress(id string) (upload.Progress, error) {
-	return v.manager.guests.uploads.Progress(guestUploadOwner, id)
+	return v.manager.guestUploads.uploadManager.Progress(guestUploadOwner, id)
 }
 
 // CancelUpload cancels an upload.
 func (v *Visit) CancelUpload(id string) error {
-	return v.manager.guests.uploads.Abort(guestUploadOwner, id)
+	return v.manager.guestUploads.uploadManager.Abort(guestUploadOwner, id)
 }
 
 // UploadStream stores a file whose length is not known in advance.
@@ -165,7 +165,7 @@ func (v *Visit) newGuestUpload(name string, modified time.Time) (g guestUpload, 
 	case !photometa.IsPhotoOrVideo(name):
 		return g, ErrNotPhotoOrVideo
 	}
-	fs, err := v.manager.cfg.Spaces.As(v.HostAccount, v.Space)
+	fs, err := v.manager.cfg.SpaceOpener.As(v.HostAccount, v.Space)
 	return guestUpload{fs, v, "/" + v.Guest.Name + "/" + name, modified}, err
 }
 
@@ -186,7 +186,7 @@ func (g guestUpload) checkCapacity(ctx context.Context, size int64) error {
 	if err := g.visit.checkLinkQuota(ctx, size); err != nil {
 		return err
 	}
-	if u, err := g.Usage(ctx); err == nil && u.IsMeasured && size > u.Available {
+	if u, err := g.Usage(ctx); err == nil && u.IsMeasured && size > u.AvailableBytes {
 		return space.ErrFull
 	}
 	return g.CheckFreeSpace(ctx, size)
@@ -225,7 +225,7 @@ func (g guestUpload) CreateFile(ctx context.Context, c manifest.Content) (space.
 	case !isPhotoOrVideo(g.path, head):
 		return space.WriteResult{}, ErrNotPhotoOrVideo
 	}
-	unlock, err := g.visit.manager.guests.lockAddToAlbum(ctx) // keeps two concurrent uploads from together exceeding the link's quota
+	unlock, err := g.visit.manager.guestUploads.lockAddToAlbum(ctx) // keeps two concurrent uploads from together exceeding the link's quota
 	if err != nil {
 		return space.WriteResult{}, err
 	}

@@ -20,8 +20,8 @@ import (
 func TestGuestUpload_EnforcesFileLimit(t *testing.T) {
 	runInCircle(t, 1, func(c *testEnv) {
 		ada := c.oak.LoggedInBrowser("ada")
-		p := ada.Post("/links/ask", "title", "Party", "once", strings.Repeat("x", 26))
-		if again := ada.Post("/links/ask", "title", "Party", "once", strings.Repeat("x", 26)); again.Path != p.Path {
+		p := ada.PostForm("/links/ask", "title", "Party", "once", strings.Repeat("x", 26))
+		if again := ada.PostForm("/links/ask", "title", "Party", "once", strings.Repeat("x", 26)); again.Path != p.Path {
 			c.t.Errorf("sent twice, it is %s and %s", p.Path, again.Path)
 		}
 		c.albumName = c.findMatches(p, `href="/albums/([^"]*)"`)[0]

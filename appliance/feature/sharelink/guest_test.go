@@ -76,7 +76,7 @@ func (g guestClient) uploadFile(name string, body []byte) uploadResponse {
 // interruptUpload sends n more bytes of an upload and then drops the connection.
 func (g guestClient) interruptUpload(a uploadResponse, body []byte, n int) {
 	some := io.MultiReader(bytes.NewReader(body[a.At:][:n]), iotest.ErrReader(io.ErrUnexpectedEOF))
-	if _, err := g.Send(g.env.t.Context(), "PUT", fmt.Sprintf("%s/uploads/%s?at=%d", g.link.publicURL, a.ID, a.At), some, "Content-Type", "application/octet-stream"); err == nil {
+	if _, err := g.SendRaw(g.env.t.Context(), "PUT", fmt.Sprintf("%s/uploads/%s?at=%d", g.link.publicURL, a.ID, a.At), some, "Content-Type", "application/octet-stream"); err == nil {
 		g.env.t.Fatal("the line did not break")
 	}
 	time.Sleep(time.Second)
@@ -116,7 +116,7 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 		dale := c.StartBox("dale", "Dale Farm", c.Net.AddMachine())
 		dale.Join(c.oak, "dora")
 		ada := c.oak.LoggedInBrowser("ada")
-		p := ada.Post("/links/ask", "space", c.albumName)
+		p := ada.PostForm("/links/ask", "space", c.albumName)
 		l := testLink{c.findMatches(p, `>http://localhost(/s/\w+)</textarea>`)[0], p.Path}
 		c.assertPage(ada.Get(l.manageURL+"/cards"), 200, "Send me your photos", "Join the Wi-Fi at Oak Street.", l.publicURL)
 		c.assertPage(ada.Get("/links"), 200, "leads to one house alone")
@@ -124,7 +124,7 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 		c.assertPage(ada.Get("/albums/"+c.albumName+"/people"), 200, "A link to it is open", "Its links stop at once")
 		for _, b := range c.Boxes() {
 			sp := c.openSpace(b, c.albumName).Identity().Shard
-			if slices.ContainsFunc(b.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == sp && s.Replica != 0 }) == (b == dale) {
+			if slices.ContainsFunc(b.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == sp && s.LocalReplicaID != 0 }) == (b == dale) {
 				c.t.Fatalf("the copies are not where they were: %s", b.Name)
 			}
 		}
@@ -186,16 +186,16 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			}
 		}
 		theirs := strings.Replace(hers[0], "/photo/", "/get/", 1)
-		c.assertPage(ada.Post(l.manageURL), 422, "neither show nor take") // a form with neither viewing nor uploading ticked must not enable viewing
+		c.assertPage(ada.PostForm(l.manageURL), 422, "neither show nor take") // a form with neither viewing nor uploading ticked must not enable viewing
 		c.assertPage(namesake.Get(theirs), 404)
-		c.assertPage(ada.Post(l.manageURL, "send", "on", "look", "on"), 200, "The link is changed.")
+		c.assertPage(ada.PostForm(l.manageURL, "send", "on", "look", "on"), 200, "The link is changed.")
 		c.assertPage(namesake.Get(theirs), 200)
 		if p := bob.Get(l.publicURL); len(c.findMatches(p, photoLinkPattern)) != 5 || strings.Contains(p.Body, "Aunt") {
 			c.t.Errorf("all: %s", pageText(p))
 		}
 
 		a = may.beginUpload("late.jpg", len(testPhoto(5)))
-		ada.Post(l.manageURL + "/end")
+		ada.PostForm(l.manageURL + "/end")
 		if a = may.sendRemainder(a, testPhoto(5)); a.Done || a.Again || len(c.albumFileSizes(c.mill)) != len(want) {
 			c.t.Errorf("after the end: %+v", a)
 		}

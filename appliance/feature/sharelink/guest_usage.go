@@ -15,7 +15,7 @@ import (
 
 // guestUploadState holds a box's in-memory state for all guest uploads.
 type guestUploadState struct {
-	uploads        *upload.Manager
+	uploadManager  *upload.Manager
 	addToAlbumLock chan struct{} // held while an uploaded file is added to its album
 
 	mu            sync.Mutex // guards the fields below
@@ -24,7 +24,7 @@ type guestUploadState struct {
 }
 
 func newGuestUploadState() *guestUploadState {
-	return &guestUploadState{uploads: upload.NewManager(nil), addToAlbumLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*trafficCounter{}}
+	return &guestUploadState{uploadManager: upload.NewManager(nil), addToAlbumLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*trafficCounter{}}
 }
 
 // lockAddToAlbum acquires addToAlbumLock and returns a function that releases it.
@@ -66,8 +66,8 @@ const maxCachedLinks = 32
 // since been moved to other folders. It lists only the folders that have changed since the previous
 // call.
 func (v *Visit) guestFiles(ctx context.Context) (*guestFolder, error) {
-	g := v.manager.guests
-	top, err := v.files.Stat(ctx, "/")
+	g := v.manager.guestUploads
+	top, err := v.spaceFS.Stat(ctx, "/")
 	if err != nil {
 		return nil, err
 	}
@@ -90,11 +90,11 @@ func (v *Visit) guestFiles(ctx context.Context) (*guestFolder, error) {
 func (v *Visit) scanGuestFolder(ctx context.Context, dir space.Info, old *guestFolder) (*guestFolder, error) {
 	if old == nil {
 		old = &guestFolder{}
-	} else if old.digest == dir.Digest && dir.Digest != (catalog.Digest{}) {
+	} else if old.digest == dir.DirDigest && dir.DirDigest != (catalog.Digest{}) {
 		return old, nil
 	}
-	list, err := v.files.List(ctx, dir.Path)
-	f, link := &guestFolder{digest: dir.Digest, subfolders: map[string]*guestFolder{}}, v.linkTag()
+	list, err := v.spaceFS.List(ctx, dir.Path)
+	f, link := &guestFolder{digest: dir.DirDigest, subfolders: map[string]*guestFolder{}}, v.linkTag()
 	for _, info := range list {
 		if tag := string(info.Props[guestTagProp]); !info.IsDir && strings.HasPrefix(tag, link) {
 			f.files = append(f.files, guestFile{info.Path, tag, info.Size})
@@ -173,7 +173,7 @@ type trafficLimitedReader struct {
 // Read reads from the body and counts the bytes toward the link's weekly limit.
 func (c trafficLimitedReader) Read(b []byte) (int, error) {
 	n, err := c.body.Read(b)
-	if !c.visit.manager.guests.recordTraffic(c.visit.KeyHash, n) {
+	if !c.visit.manager.guestUploads.recordTraffic(c.visit.KeyHash, n) {
 		return 0, ErrUploadLimitReached
 	}
 	return n, err

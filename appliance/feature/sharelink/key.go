@@ -67,7 +67,7 @@ func deriveSalt(k Link, idempotencyKey string) [16]byte {
 	if len(idempotencyKey) < 16 {
 		idempotencyKey = rand.Text()
 	}
-	return [16]byte(computeMAC([]byte(idempotencyKey), "salt", fmt.Sprint(k.CreatedBy, k.Space, k.Node)))
+	return [16]byte(computeMAC([]byte(idempotencyKey), "salt", fmt.Sprint(k.CreatedBy, k.Space, k.CatalogNodeID)))
 }
 
 // getOrCreateSecret returns the circle-wide secret from which the URL key of a new share link is
@@ -77,19 +77,19 @@ func (l *Manager) getOrCreateSecret(ctx context.Context) ([]byte, error) {
 		return known[0], nil
 	}
 	secret := []byte(rand.Text() + rand.Text())
-	if err := l.cfg.Secrets.Put(ctx, secretsPrefix+"/"+rand.Text(), secret); err != nil {
+	if err := l.cfg.SecretStore.Put(ctx, secretsPrefix+"/"+rand.Text(), secret); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, secretReplicationTimeout)
 	defer cancel()
-	l.cfg.Secrets.WaitUntilSecretShared(ctx)
+	l.cfg.SecretStore.WaitUntilSecretShared(ctx)
 	return secret, nil
 }
 
 func (l *Manager) readSecrets() (list [][]byte) {
-	names, _ := l.cfg.Secrets.Names(secretsPrefix) // secrets that cannot be read are treated as absent
+	names, _ := l.cfg.SecretStore.Names(secretsPrefix) // secrets that cannot be read are treated as absent
 	for _, name := range names {
-		if secret, err := l.cfg.Secrets.Get(name); err == nil {
+		if secret, err := l.cfg.SecretStore.Get(name); err == nil {
 			list = append(list, secret)
 		}
 	}
@@ -101,7 +101,7 @@ func (l *Manager) readSecrets() (list [][]byte) {
 // still open the link in that case, because only the key's hash is needed to check it.
 func (l *Manager) URLKey(k Link) (string, bool) {
 	for _, secret := range l.readSecrets() {
-		if key := deriveKey(secret, k.Salt); key.hash() == k.KeyHash {
+		if key := deriveKey(secret, k.KeySalt); key.hash() == k.KeyHash {
 			return key.encode(), true
 		}
 	}
@@ -117,7 +117,7 @@ type pathCipher struct {
 }
 
 func newPathCipher(k Link) pathCipher {
-	secret := computeMAC(k.Salt[:], "paths", string(k.KeyHash[:]))
+	secret := computeMAC(k.KeySalt[:], "paths", string(k.KeyHash[:]))
 	block, _ := aes.NewCipher(computeMAC(secret, "cipher", "")) // never fails: 32 bytes is a valid key size
 	aead, _ := cipher.NewGCM(block)
 	return pathCipher{secret, aead}

@@ -49,9 +49,9 @@ type CircleState interface {
 	ProposeCommand(context.Context, circlestate.Command) (circlestate.Outcome, error)
 	CircleChanged() <-chan struct{}
 	Partitioned() bool
-	// Barrier waits until this box has applied everything that a majority had committed at the time
+	// ReadBarrier waits until this box has applied everything that a majority had committed at the time
 	// of the call.
-	Barrier(context.Context) error
+	ReadBarrier(context.Context) error
 	// AgreedTime returns the current time as agreed among the boxes.
 	AgreedTime() time.Time
 }
@@ -66,10 +66,10 @@ type SpaceOpener interface {
 
 // Config holds the dependencies of a Manager. All fields are required.
 type Config struct {
-	Node    CircleState
-	Spaces  SpaceOpener
-	Secrets SecretStore
-	Hasher  *account.Hasher
+	CircleState    CircleState
+	SpaceOpener    SpaceOpener
+	SecretStore    SecretStore
+	PasswordHasher *account.Hasher
 	// KnownPastTime returns a time that is known to be in the past, regardless of the local clock.
 	KnownPastTime func() time.Time
 	// RevocationsFile is the path of the file that lists the share links that were revoked at this
@@ -82,18 +82,18 @@ type Config struct {
 // use.
 type Manager struct {
 	cfg             Config
-	quorum          *quorumTracker
-	revocations     *revocationQueue
+	quorumTracker   *quorumTracker
+	revocationQueue *revocationQueue
 	passwordLimiter passwordAttemptLimiter
 	redactionCache  *redactionCache
-	guests          *guestUploadState
+	guestUploads    *guestUploadState
 }
 
 // New returns the Manager of a box. The caller should run [Manager.Run]. Without it, only visits
 // make the box confirm that it is in contact with a majority of the circle, and it suspends all
 // links when the last confirmation is too old.
 func New(cfg Config) *Manager {
-	return &Manager{cfg: cfg, quorum: newQuorumTracker(cfg), revocations: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactionCache: newRedactionCache(), guests: newGuestUploadState()}
+	return &Manager{cfg: cfg, quorumTracker: newQuorumTracker(cfg), revocationQueue: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactionCache: newRedactionCache(), guestUploads: newGuestUploadState()}
 }
 
 // KeyHash is the hash of the secret key in a share link's URL. It serves as the link's ID when a
@@ -123,12 +123,12 @@ type Link struct {
 // linkFromRecord builds a Link from a stored record and the circle state.
 func (l *Manager) linkFromRecord(v circlestate.View, record circlestate.ShareLink) Link {
 	sp, _ := v.Space(record.Space)
-	k := Link{ShareLink: record, SpaceName: sp.Name, IsSharedFolder: sp.IsSharedFolder, HostAccount: record.CreatedBy, RevocationPending: l.revocations.contains(record.KeyHash)}
+	k := Link{ShareLink: record, SpaceName: sp.Name, IsSharedFolder: sp.IsSharedFolder, HostAccount: record.CreatedBy, RevocationPending: l.revocationQueue.contains(record.KeyHash)}
 	if v.IsAlbum(sp) {
 		k.AlbumTitle = cmp.Or(sp.Title, sp.Name)
 	}
 	if sp.PermissionOf(k.HostAccount) < circlestate.PermissionAdd {
-		k.HostAccount = sp.Owner
+		k.HostAccount = sp.OwnerID
 	}
 	host, _ := v.Account(k.HostAccount)
 	creator, _ := v.Account(record.CreatedBy)
@@ -137,12 +137,12 @@ func (l *Manager) linkFromRecord(v circlestate.View, record circlestate.ShareLin
 }
 
 // IsWholeSpace reports whether the link points to an entire album or shared folder.
-func (k Link) IsWholeSpace() bool { return k.Node == [16]byte{} }
+func (k Link) IsWholeSpace() bool { return k.CatalogNodeID == [16]byte{} }
 
 // ListForUser returns the links into all spaces that a user manages, newest first. It includes
 // expired links.
 func (l *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
-	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.SpacesOf(user) {
 			if sp.PermissionOf(user) < circlestate.PermissionManage || sp.Site != nil {
 				continue
@@ -154,7 +154,7 @@ func (l *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
 		return nil
 	})
 	slices.SortFunc(list, func(a, b Link) int {
-		return cmp.Or(cmp.Compare(b.CreatedAt, a.CreatedAt), cmp.Compare(b.Version, a.Version))
+		return cmp.Or(cmp.Compare(b.CreatedAt, a.CreatedAt), cmp.Compare(b.ModifiedAtIndex, a.ModifiedAtIndex))
 	})
 	return list, err
 }
@@ -162,7 +162,7 @@ func (l *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
 // Get returns one of the links that [Manager.ListForUser] lists. It returns [ErrLinkGone] for any
 // other hash.
 func (l *Manager) Get(user ident.AccountID, hash KeyHash) (k Link, err error) {
-	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		record, ok := v.ShareLink(hash)
 		if sp, _ := v.Space(record.Space); !ok || sp.PermissionOf(user) < circlestate.PermissionManage || sp.Site != nil {
 			return ErrLinkGone
@@ -176,12 +176,12 @@ func (l *Manager) Get(user ident.AccountID, hash KeyHash) (k Link, err error) {
 // ResolveTarget returns the file or folder that a link points to. It returns [space.ErrNotFound] if
 // the target was deleted.
 func (l *Manager) ResolveTarget(ctx context.Context, k Link) (space.Info, error) {
-	fs, err := l.cfg.Spaces.ReadOnlySpace(k.Space)
+	fs, err := l.cfg.SpaceOpener.ReadOnlySpace(k.Space)
 	if err != nil {
 		return space.Info{}, err
 	}
 	if k.IsWholeSpace() {
 		return space.Info{Path: "/", Name: k.AlbumTitle, IsDir: true}, nil
 	}
-	return fs.Locate(ctx, k.Node[:])
+	return fs.Locate(ctx, k.CatalogNodeID[:])
 }

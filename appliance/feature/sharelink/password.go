@@ -24,7 +24,7 @@ func (v *Visit) Unlock(ctx context.Context, password string) (proof string, err 
 	if wait > 0 {
 		return "", &account.ThrottledError{Wait: wait}
 	}
-	correct, err := v.manager.cfg.Hasher.VerifyPassword(ctx, v.PasswordRecord, password)
+	correct, err := v.manager.cfg.PasswordHasher.VerifyPassword(ctx, v.PasswordRecord, password)
 	if err == nil && !correct {
 		return "", account.ErrWrongCredentials
 	}

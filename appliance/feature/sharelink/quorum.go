@@ -65,7 +65,7 @@ func (c *quorumTracker) refresh(ctx context.Context) {
 	calledAt := time.Now()
 	canSkip := func() bool {
 		confirmed, failed := c.lastCheckTimes()
-		return calledAt.Sub(confirmed) < quorumCacheTTL || calledAt.Sub(failed) < quorumRetryDelay && c.cfg.Node.Partitioned() || failed.After(calledAt)
+		return calledAt.Sub(confirmed) < quorumCacheTTL || calledAt.Sub(failed) < quorumRetryDelay && c.cfg.CircleState.Partitioned() || failed.After(calledAt)
 	}
 	if canSkip() {
 		return
@@ -90,7 +90,7 @@ func (c *quorumTracker) checkQuorum(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait)
 	defer cancel()
-	if !c.cfg.Node.Partitioned() && c.cfg.Node.Barrier(ctx) == nil {
+	if !c.cfg.CircleState.Partitioned() && c.cfg.CircleState.ReadBarrier(ctx) == nil {
 		c.recordConfirmation(startedAt)
 		return
 	}
@@ -121,35 +121,37 @@ func waitForQuorumCacheExpiry(ctx context.Context) error {
 // known to have passed: the timestamps that other boxes have signed, and createdMillis, the link's
 // creation time in Unix milliseconds.
 func (l *Manager) trustedNow(createdMillis int64) (now time.Time, known bool) {
-	now = l.cfg.Node.AgreedTime()
+	now = l.cfg.CircleState.AgreedTime()
 	soon := now.Add(clock.MaxLag)
 	return now, now.Unix() >= clock.MinValidUnixTime && !soon.Before(l.cfg.KnownPastTime()) && soon.UnixMilli() >= createdMillis
 }
 
 // IsExpired reports whether a link is known to have expired.
-func (l *Manager) IsExpired(k Link) bool { return k.IsExpired(l.cfg.Node.AgreedTime().UnixMilli()) }
+func (l *Manager) IsExpired(k Link) bool {
+	return k.IsExpired(l.cfg.CircleState.AgreedTime().UnixMilli())
+}
 
 // IsSuspended reports whether this box refuses all share links. It does so when it has been out of
 // contact with a majority of the circle for too long to know whether a link has been revoked.
 func (l *Manager) IsSuspended(ctx context.Context) bool {
-	l.quorum.refresh(ctx)
-	return l.quorum.isSuspended()
+	l.quorumTracker.refresh(ctx)
+	return l.quorumTracker.isSuspended()
 }
 
 // Run periodically confirms that this box is in contact with a majority of the circle, so that it
 // does not suspend its share links. It also proposes to the circle the link revocations that so far
 // apply only at this box. It runs until ctx is done and always returns nil.
 func (l *Manager) Run(ctx context.Context) error {
-	defer l.guests.uploads.Close()
+	defer l.guestUploads.uploadManager.Close()
 	for {
-		changed := l.cfg.Node.CircleChanged()
+		changed := l.cfg.CircleState.CircleChanged()
 		var timer <-chan time.Time
 		if flushed := l.flushRevocations(ctx); !flushed || l.hasActiveLinks() {
-			if confirmed, _ := l.quorum.lastCheckTimes(); elapsedSince(confirmed) >= quorumRefreshInterval {
-				l.quorum.refresh(ctx)
+			if confirmed, _ := l.quorumTracker.lastCheckTimes(); elapsedSince(confirmed) >= quorumRefreshInterval {
+				l.quorumTracker.refresh(ctx)
 			}
 			wait := quorumRetryDelay
-			if confirmed, _ := l.quorum.lastCheckTimes(); flushed {
+			if confirmed, _ := l.quorumTracker.lastCheckTimes(); flushed {
 				wait = max(wait, quorumRefreshInterval-elapsedSince(confirmed))
 			}
 			changed, timer = nil, time.After(wait)
@@ -159,16 +161,16 @@ func (l *Manager) Run(ctx context.Context) error {
 			return nil
 		case <-changed:
 		case <-timer:
-		case <-l.revocations.addedSignal:
+		case <-l.revocationQueue.addedSignal:
 		}
 	}
 }
 
 // hasActiveLinks reports whether the circle has a link that has not expired.
 func (l *Manager) hasActiveLinks() (has bool) {
-	now := l.cfg.Node.AgreedTime().UnixMilli()
-	_ = l.cfg.Node.ViewCircleState(func(v circlestate.View) error { // without a circle there are no links
-		has = v.Level() >= MinFormatLevel && slices.ContainsFunc(v.Spaces(), func(sp circlestate.Space) bool {
+	now := l.cfg.CircleState.AgreedTime().UnixMilli()
+	_ = l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle there are no links
+		has = v.FormatLevel() >= MinFormatLevel && slices.ContainsFunc(v.Spaces(), func(sp circlestate.Space) bool {
 			return slices.ContainsFunc(v.ShareLinks(sp.ID), func(k circlestate.ShareLink) bool { return !k.IsExpired(now) })
 		})
 		return nil

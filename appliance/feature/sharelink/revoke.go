@@ -36,19 +36,19 @@ func (l *Manager) revoke(ctx context.Context, k Link) (everywhere bool, err erro
 	if l.commitCommand(ctx, circlestate.Command{DropShareLink: &drop}) == nil {
 		return true, waitForQuorumCacheExpiry(ctx)
 	}
-	return false, l.revocations.add(drop)
+	return false, l.revocationQueue.add(drop)
 }
 
 // flushRevocations proposes to the circle the share link revocations that so far apply only at this
 // box, because too few houses were reachable to commit them. It reports whether the circle has
 // committed all of them.
 func (l *Manager) flushRevocations(ctx context.Context) bool {
-	for _, drop := range l.revocations.all() {
+	for _, drop := range l.revocationQueue.all() {
 		attemptCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
 		err := l.commitCommand(attemptCtx, circlestate.Command{DropShareLink: &drop})
 		cancel()
 		if err == nil || errors.Is(err, space.ErrNotFound) { // ErrNotFound: the link's space was deleted
-			err = l.revocations.remove(drop)
+			err = l.revocationQueue.remove(drop)
 		}
 		if err != nil {
 			return false

@@ -25,18 +25,18 @@ func (l *Manager) KeyOpensSite(ctx context.Context, text string, site ident.Shar
 		return false
 	}
 	opens := func() (ok bool) {
-		_ = l.cfg.Node.ViewCircleState(func(v circlestate.View) error { // if the circle state cannot be read, no link opens
-			record, open := v.UsableShareLink(key.hash(), l.cfg.Node.AgreedTime().UnixMilli())
+		_ = l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error { // if the circle state cannot be read, no link opens
+			record, open := v.UsableShareLink(key.hash(), l.cfg.CircleState.AgreedTime().UnixMilli())
 			ok = open && record.Space == site
 			return nil
 		})
-		return ok && !l.revocations.contains(key.hash())
+		return ok && !l.revocationQueue.contains(key.hash())
 	}
 	if opens() {
 		return true
 	}
-	if !l.cfg.Node.Partitioned() {
-		l.quorum.refresh(ctx) // the link may have been created just now
+	if !l.cfg.CircleState.Partitioned() {
+		l.quorumTracker.refresh(ctx) // the link may have been created just now
 	}
 	return opens()
 }
@@ -44,7 +44,7 @@ func (l *Manager) KeyOpensSite(ctx context.Context, text string, site ident.Shar
 // ListForSite returns the links of a site, except those that were revoked at this box. The user
 // must be an editor of the site.
 func (l *Manager) ListForSite(editor ident.AccountID, site ident.ShardID) (list []Link, err error) {
-	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	err = l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		if sp, ok := v.Space(site); !ok || sp.Site == nil || sp.PermissionOf(editor) < circlestate.PermissionManage {
 			return space.ErrNotFound
 		}
@@ -73,8 +73,8 @@ func (l *Manager) CreateForSite(ctx context.Context, editor ident.AccountID, sit
 		return "", fmt.Errorf("%w: %w", ErrPartitioned, err)
 	}
 	k := Link{ShareLink: circlestate.ShareLink{Space: site, CreatedBy: editor, AllowView: true}}
-	k.Salt = deriveSalt(k, "")
-	key := deriveKey(secret, k.Salt)
+	k.KeySalt = deriveSalt(k, "")
+	key := deriveKey(secret, k.KeySalt)
 	k.KeyHash = key.hash()
 	if err := l.commitCommand(ctx, circlestate.Command{PutShareLink: &circlestate.PutShareLink{Link: k.ShareLink}}); err != nil {
 		return "", err

@@ -24,7 +24,7 @@ type Visit struct {
 
 	manager         *Manager
 	pathTokenCipher pathCipher
-	files           *space.FS
+	spaceFS         *space.FS
 }
 
 // Open returns a Visit for the share link whose URL contains the key text. If this box cannot serve
@@ -35,7 +35,7 @@ func (l *Manager) Open(ctx context.Context, text string) (*Visit, error) {
 	if !ok {
 		return nil, ErrLinkGone
 	}
-	l.quorum.refresh(ctx)
+	l.quorumTracker.refresh(ctx)
 	k, err := l.findOpenLink(key.hash())
 	if err != nil {
 		return nil, err
@@ -47,8 +47,8 @@ func (l *Manager) Open(ctx context.Context, text string) (*Visit, error) {
 // now.
 func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 	var isSite, ok bool
-	now := l.cfg.Node.AgreedTime().UnixMilli()
-	err = l.cfg.Node.ViewCircleState(func(v circlestate.View) error {
+	now := l.cfg.CircleState.AgreedTime().UnixMilli()
+	err = l.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		var record circlestate.ShareLink
 		if record, ok = v.UsableShareLink(hash, now); ok {
 			sp, _ := v.Space(record.Space)
@@ -57,9 +57,9 @@ func (l *Manager) findOpenLink(hash KeyHash) (k Link, err error) {
 		return nil
 	})
 	switch {
-	case l.revocations.contains(hash):
+	case l.revocationQueue.contains(hash):
 		return k, ErrLinkGone
-	case err != nil, l.quorum.isSuspended(): // checked before !ok: this box may have missed the creation of a link that it does not know
+	case err != nil, l.quorumTracker.isSuspended(): // checked before !ok: this box may have missed the creation of a link that it does not know
 		return k, ErrSuspended
 	case !ok || isSite:
 		return k, ErrLinkGone
@@ -85,7 +85,7 @@ func (v *Visit) CheckStillValid() error {
 // LoadTarget finds the file or folder that the link points to. It returns [ErrLinkGone] if the
 // target was deleted.
 func (v *Visit) LoadTarget(ctx context.Context) (err error) {
-	if v.files, err = v.manager.cfg.Spaces.ReadOnlySpace(v.Space); err == nil {
+	if v.spaceFS, err = v.manager.cfg.SpaceOpener.ReadOnlySpace(v.Space); err == nil {
 		v.Target, err = v.manager.ResolveTarget(ctx, v.Link)
 	}
 	if errors.Is(err, space.ErrNotFound) {
@@ -94,9 +94,9 @@ func (v *Visit) LoadTarget(ctx context.Context) (err error) {
 	return err
 }
 
-// Files returns a view of the entire space, for use by the photo library. Callers may read only
+// SpaceFS returns a view of the entire space, for use by the photo library. Callers may read only
 // paths that come from [Visit.ResolveToken] or [Visit.List].
-func (v *Visit) Files() *space.FS { return v.files }
+func (v *Visit) SpaceFS() *space.FS { return v.spaceFS }
 
 // PathToken returns the opaque token that stands for a path in URLs. Visitors never specify a path
 // directly.
@@ -112,7 +112,7 @@ func (v *Visit) ResolveToken(ctx context.Context, token string) (string, error) 
 	if v.AllowView {
 		return path, nil
 	}
-	info, err := v.files.Stat(ctx, path)
+	info, err := v.spaceFS.Stat(ctx, path)
 	if err == nil && (v.Guest.ID == "" || string(info.Props[guestTagProp]) != v.guestTag()) {
 		err = space.ErrNotFound
 	}
@@ -137,6 +137,6 @@ func (v *Visit) List(ctx context.Context, dir string) ([]space.Info, error) {
 	if !v.AllowView || !v.IsSharedPath(dir) {
 		return nil, space.ErrNotFound
 	}
-	list, err := v.files.List(ctx, dir)
+	list, err := v.spaceFS.List(ctx, dir)
 	return slices.DeleteFunc(list, func(info space.Info) bool { return isHiddenName(info.Name) }), err
 }

@@ -61,7 +61,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.putFile(c.albumName, "/old.avi", []byte("RIFF\x10\x00\x00\x00AVI LIST SECRET"))
 		c.putFile(c.albumName, "/odd.png", c.readSampleWithSecrets("still.png")[:len(c.readSampleWithSecrets("still.png"))-4])
 		c.putFile(c.albumName, "/gap.jpg", bytes.Replace(testPhoto(8), []byte("\xff\xdb"), []byte("SECRET\xff\xdb"), 1)) // a malformed JPEG that decodes, but whose metadata cannot be removed
-		c.must(c.oak.Photos().SetFavourite(c.t.Context(), c.openSpace(c.oak, c.albumName), "/one.jpg", true))
+		c.must(c.oak.PhotoLibrary().SetFavourite(c.t.Context(), c.openSpace(c.oak, c.albumName), "/one.jpg", true))
 		albumLink, folderLink, fileLink := c.createLink(ada), c.createLink(ada, "space", "ada", "path", "/Shown"), c.createLink(ada, "space", "ada", "path", "/Shown/deep/film.mov")
 
 		c.checkNoPrivateData(albumLink, "Not in here.txt", "film.mp4", "gap.jpg", "one.jpg", "place.avif", "place.jpg")
@@ -76,11 +76,11 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		c.oak.AddAccount("zoe")
 		zoe := c.oak.LoggedInBrowser("zoe")
 		account, _ := c.oak.Circle().Account("zoe")
-		c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.Member{Account: account.ID, Permission: circlestate.PermissionAdd}))
-		c.assertPage(zoe.Post("/links/new", "space", c.albumName), 403)
-		c.assertPage(zoe.Post("/links/new", "space", "ada", "path", "/Private"), 404)
-		c.assertPage(ada.Post("/links/new", "space", "ada", "path", "/"), 403)
-		zoe.Post(albumLink.manageURL + "/end")
+		c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.SpaceMember{Account: account.ID, Permission: circlestate.PermissionAdd}))
+		c.assertPage(zoe.PostForm("/links/new", "space", c.albumName), 403)
+		c.assertPage(zoe.PostForm("/links/new", "space", "ada", "path", "/Private"), 404)
+		c.assertPage(ada.PostForm("/links/new", "space", "ada", "path", "/"), 403)
+		zoe.PostForm(albumLink.manageURL + "/end")
 		if p := zoe.Get(albumLink.manageURL); strings.Contains(p.Body, albumLink.publicURL) {
 			c.t.Error("who may only add reads the key")
 		}
@@ -95,7 +95,7 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 // checkLinkOutlivesCreator checks that the link of a user who has left still names that user, and
 // not the current owner of the album.
 func (c *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.AccountID) {
-	c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.Member{Account: id, Permission: circlestate.PermissionManage}))
+	c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.SpaceMember{Account: id, Permission: circlestate.PermissionManage}))
 	hers := c.createLink(zoe)
 	c.assertPage(c.oak.LoggedInBrowser("ada").Get("/circle"), 200, "Leaving the circle?")
 	c.must(c.oak.Circle().RemoveAccount(c.t.Context(), "zoe"))
@@ -207,7 +207,7 @@ func (c *testEnv) findLeakingRoutes(br *appliancetest.Browser, routes []string, 
 func (c *testEnv) responseLeaks(br *appliancetest.Browser, method, target string, header ...string) bool {
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
 	defer cancel()
-	res, err := br.Send(ctx, method, target, nil, header...)
+	res, err := br.SendRaw(ctx, method, target, nil, header...)
 	if err != nil {
 		return false // the route is a long poll
 	}
@@ -252,7 +252,7 @@ func (c *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other 
 		}
 		c.assertPage(br.Get(other.publicURL+"/"+endpoint+"/"+deep), 404)
 	}
-	if after, _ := c.openSpace(c.oak, "ada").Stat(c.t.Context(), "/"); after.Digest != before.Digest {
+	if after, _ := c.openSpace(c.oak, "ada").Stat(c.t.Context(), "/"); after.DirDigest != before.DirDigest {
 		c.t.Error("her files have changed")
 	}
 }
@@ -268,15 +268,15 @@ func (c *testEnv) checkPasswordProtection(ada *appliancetest.Browser) {
 	thumbnailURL, thief := c.findMatches(front, `src="([^"]*/print/[^"]*)"`)[0], c.oak.NewBrowser()
 	c.assertPage(thief.Get(thumbnailURL), 403)
 	for range sharelink.MaxWrongPasswordsPerHour {
-		c.assertPage(thief.Post(l.publicURL+"/password", "password", "corn"), 403, "That is not the password")
+		c.assertPage(thief.PostForm(l.publicURL+"/password", "password", "corn"), 403, "That is not the password")
 	}
-	c.assertPage(thief.Post(l.publicURL+"/password", "password", "rice"), 429, "Too many wrong passwords")
+	c.assertPage(thief.PostForm(l.publicURL+"/password", "password", "rice"), 429, "Too many wrong passwords")
 	c.assertPage(br.Get(thumbnailURL), 200)
 	if testtier.Night {
 		time.Sleep(time.Hour)
-		c.assertPage(thief.Post(l.publicURL+"/password", "password", "rice"), 200, "Wedding")
+		c.assertPage(thief.PostForm(l.publicURL+"/password", "password", "rice"), 200, "Wedding")
 	}
-	c.assertPage(ada.Post(l.manageURL, "look", "on", "password", "barley"), 200, "The link is changed.")
+	c.assertPage(ada.PostForm(l.manageURL, "look", "on", "password", "barley"), 200, "The link is changed.")
 	c.assertPage(br.Get(thumbnailURL), 403)
 }
 
@@ -311,10 +311,10 @@ func (c *testEnv) checkBandwidthLimit(ada *appliancetest.Browser) {
 		}
 	}
 	br.ClientAddr = netip.MustParseAddr("93.184.216.34")
-	res, err := br.Send(c.t.Context(), "GET", file, nil)
+	res, err := br.SendRaw(c.t.Context(), "GET", file, nil)
 	c.must(err)
 	defer res.Body.Close()
-	ada.Post(l.manageURL + "/end")
+	ada.PostForm(l.manageURL + "/end")
 	if n, err := io.Copy(io.Discard, res.Body); err == nil {
 		c.t.Errorf("%d bytes after the end", n)
 	}
@@ -331,7 +331,7 @@ func (c *testEnv) checkKeyNotStored(l testLink) {
 		}
 		return err
 	}))
-	if lines := c.oak.Log.Lines(key); len(lines) > 0 {
+	if lines := c.oak.Log.LinesContaining(key); len(lines) > 0 {
 		c.t.Errorf("the log has the key: %s", lines[0])
 	}
 }

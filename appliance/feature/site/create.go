@@ -53,7 +53,7 @@ func (s Sites) createRecord(ctx context.Context, user ident.AccountID, opts Crea
 	if err != nil {
 		return Site{}, err
 	}
-	sp := circlestate.Space{ID: sharedspace.NewSpaceID("site", user, opts.IdempotencyKey), Title: title, Owner: user, Site: &circlestate.Site{SiteAudience: circlestate.AudienceCircle}}
+	sp := circlestate.Space{ID: sharedspace.NewSpaceID("site", user, opts.IdempotencyKey), Title: title, OwnerID: user, Site: &circlestate.Site{SiteAudience: circlestate.AudienceCircle}}
 	byID := func(v circlestate.View) (circlestate.Space, bool) { return v.Space(sp.ID) }
 	for range 3 { // retry, because another user may take the name concurrently
 		if site, err := s.findActive(byID); err == nil {
@@ -79,7 +79,7 @@ func (s Sites) AvailableName(title string) (name string, err error) {
 	if first == "" {
 		first = "site"
 	}
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		name = first
 		for n := 2; isNameUnavailable(v, name); n++ {
 			number := "-" + strconv.Itoa(n)
@@ -151,6 +151,6 @@ func (s Sites) updateSettings(ctx context.Context, editor ident.AccountID, name 
 		if err := change(&site); err != nil || site.SiteAudience == sp.Site.SiteAudience && slices.Equal(site.Domains, sp.Site.Domains) {
 			return nil, err
 		}
-		return &circlestate.Command{SetSite: &circlestate.SetSite{Space: sp.ID, IfVersion: sp.Version, Site: site}}, nil
+		return &circlestate.Command{SetSite: &circlestate.SetSite{Space: sp.ID, IfVersion: sp.ModifiedAtIndex, Site: site}}, nil
 	})
 }

@@ -52,7 +52,7 @@ func (f stagingFileFilter) ListTrash(ctx context.Context, from string, limit int
 // isRemovedByPublishing reports whether a trash entry was deleted by the publishing process rather
 // than by a user.
 func isRemovedByPublishing(r catalog.TrashEntry) bool {
-	_, replaced := r.Entry.Props[ReplacedPublicDirProp]
+	_, replaced := r.Entry.DeadProps[ReplacedPublicDirProp]
 	return replaced || isStagingPath(r.Path)
 }
 

@@ -14,7 +14,7 @@ import (
 // site's limits on every write.
 type guardedStore struct {
 	stagingFileFilter
-	shard ident.ShardID
+	shardID ident.ShardID
 	// checkEditor returns an error if the circle state says that the user is not an editor.
 	checkEditor   func() error
 	isPartitioned func() bool
@@ -23,7 +23,7 @@ type guardedStore struct {
 var _ space.LocalContentChecker = guardedStore{}
 
 // Shard returns the shard ID of the site's space.
-func (g guardedStore) Shard() ident.ShardID { return g.shard }
+func (g guardedStore) Shard() ident.ShardID { return g.shardID }
 
 // HasContentLocally implements [space.LocalContentChecker].
 func (g guardedStore) HasContentLocally(ctx context.Context, c manifest.Content) bool {
@@ -60,7 +60,7 @@ func (g guardedStore) Write(ctx context.Context, author ident.AccountID, op cata
 	if err == nil && !hasStagingAccess(ctx) {
 		err = g.checkOpLimits(ctx, op)
 	}
-	if err == nil && !hasStagingAccess(ctx) && op.Kind == catalog.Mkdir && op.Dir == catalog.Root && isStagingPath("/"+op.Name) {
+	if err == nil && !hasStagingAccess(ctx) && op.Kind == catalog.Mkdir && op.Dir == catalog.RootNodeID && isStagingPath("/"+op.Name) {
 		err = space.ErrBadName
 	}
 	if err != nil {

@@ -31,8 +31,8 @@ func CheckLimits(files int, bytes int64) error {
 
 // storageUsage is the number of files and bytes that count toward the limits.
 type storageUsage struct {
-	files int
-	bytes int64
+	fileCount int
+	bytes     int64
 }
 
 // limitAreaOf returns the area of a site whose limits apply to a path: PublicDir, DraftDir,
@@ -70,7 +70,7 @@ func (g guardedStore) checkPutLimits(ctx context.Context, op catalog.Op) error {
 		return err
 	}
 	delta := storageUsage{1, op.Content.Size}
-	if op.Node != catalog.Root {
+	if op.Node != catalog.RootNodeID {
 		if old, err := g.Locate(ctx, op.Node[:]); err == nil {
 			delta = storageUsage{0, delta.bytes - old.Entry.Size}
 		}
@@ -96,10 +96,10 @@ func (g guardedStore) checkMoveLimits(ctx context.Context, op catalog.Op) error 
 		}
 	}
 	if to == PublicDir || to == DraftDir {
-		return CheckLimits(delta.files, delta.bytes)
+		return CheckLimits(delta.fileCount, delta.bytes)
 	}
 	if old, err := g.Stat(ctx, to[1:]); err == nil && op.Overwrite && !old.IsDir {
-		delta = storageUsage{delta.files - 1, delta.bytes - old.Size}
+		delta = storageUsage{delta.fileCount - 1, delta.bytes - old.Size}
 	}
 	return g.checkAreaLimits(ctx, to, delta)
 }
@@ -125,15 +125,15 @@ func (g guardedStore) checkAreaLimits(ctx context.Context, p string, delta stora
 		return space.ErrBadName
 	}
 	area := limitAreaOf(p)
-	if delta.files <= 0 && delta.bytes <= 0 || g.isFarBelowLimits(ctx, delta) {
+	if delta.fileCount <= 0 && delta.bytes <= 0 || g.isFarBelowLimits(ctx, delta) {
 		return nil
 	}
-	countFiles := delta.files > 0 && area != DataDir
+	countFiles := delta.fileCount > 0 && area != DataDir
 	current, err := g.measureFolderUsage(ctx, area, countFiles)
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
-	return CheckLimits(current.files+delta.files, current.bytes+delta.bytes)
+	return CheckLimits(current.fileCount+delta.fileCount, current.bytes+delta.bytes)
 }
 
 // isFarBelowLimits reports whether the site's entire space, including all its deleted folders,
@@ -147,7 +147,7 @@ func (g guardedStore) isFarBelowLimits(ctx context.Context, delta storageUsage) 
 		return false
 	}
 	all, err := counter.Stats(ctx)
-	return err == nil && CheckLimits(int(all.FileCount)+delta.files, all.Bytes+delta.bytes) == nil
+	return err == nil && CheckLimits(int(all.FileCount)+delta.fileCount, all.TotalBytes+delta.bytes) == nil
 }
 
 // measureFolderUsage adds up the files and bytes in a folder. For the root, it skips PublicDir,
@@ -173,7 +173,7 @@ func (g guardedStore) measureFolderUsage(ctx context.Context, dir string, countF
 					return sum, err
 				}
 			}
-			sum = storageUsage{sum.files + one.files, sum.bytes + one.bytes}
+			sum = storageUsage{sum.fileCount + one.fileCount, sum.bytes + one.bytes}
 		}
 		more = len(list) == listPageSize
 	}

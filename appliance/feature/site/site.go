@@ -37,7 +37,7 @@ type Sites struct {
 
 // Config holds the dependencies of Sites.
 type Config struct {
-	Circle sharedspace.CircleState
+	CircleState sharedspace.CircleState
 	// Box is the ID of the local box.
 	Box ident.BoxID
 	// UnrestrictedView returns the configuration for a view of an entire space with all rights. It
@@ -47,7 +47,7 @@ type Config struct {
 
 // New returns the manager for the sites of a circle.
 func New(cfg Config) Sites {
-	return Sites{sharedspace.Spaces{Circle: cfg.Circle, MatchesKind: isSite}, cfg}
+	return Sites{sharedspace.Spaces{CircleState: cfg.CircleState, MatchesKind: isSite}, cfg}
 }
 
 func isSite(_ circlestate.View, sp circlestate.Space) bool { return sp.Site != nil }
@@ -58,13 +58,13 @@ type Site struct {
 	// Name appears in the site's URLs. Title is shown to users.
 	Name, Title string
 	Audience    circlestate.SiteAudience
-	// Domains lists the site's custom domains.
-	Domains []string
-	// Editors lists the owner first, followed by the other editors in the order in which they
+	// CustomDomains lists the site's custom domains.
+	CustomDomains []string
+	// EditorIDs lists the owner first, followed by the other editors in the order in which they
 	// joined.
-	Editors []ident.AccountID
-	// Created is the creation time. DeletedAt is zero unless the site is soft-deleted.
-	Created, DeletedAt time.Time
+	EditorIDs []ident.AccountID
+	// CreatedAt is the creation time. DeletedAt is zero unless the site is soft-deleted.
+	CreatedAt, DeletedAt time.Time
 	// IsDisabledOnThisBox reports that the keeper of this box has disabled the site on this box.
 	IsDisabledOnThisBox bool
 
@@ -73,12 +73,12 @@ type Site struct {
 
 func (s Sites) siteFromRecord(v circlestate.View, sp circlestate.Space) Site {
 	site := Site{
-		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.SiteAudience, Domains: sp.Site.Domains,
-		Editors: []ident.AccountID{sp.Owner}, Created: time.UnixMilli(sp.CreatedAt), IsDisabledOnThisBox: slices.Contains(v.BoxSettings(s.cfg.Box).HiddenSites, sp.ID), spaceRecord: sp,
+		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.SiteAudience, CustomDomains: sp.Site.Domains,
+		EditorIDs: []ident.AccountID{sp.OwnerID}, CreatedAt: time.UnixMilli(sp.CreatedAt), IsDisabledOnThisBox: slices.Contains(v.BoxSettings(s.cfg.Box).HiddenSites, sp.ID), spaceRecord: sp,
 	}
 	for _, m := range sp.Members {
 		if m.Permission == circlestate.PermissionManage {
-			site.Editors = append(site.Editors, m.Account)
+			site.EditorIDs = append(site.EditorIDs, m.Account)
 		}
 	}
 	if sp.DeletedAt != 0 {
@@ -100,7 +100,7 @@ func (s Site) IsVisibleTo(user ident.AccountID) bool {
 
 // List returns all sites of the circle sorted by title, including soft-deleted ones.
 func (s Sites) List() (list []Site, err error) {
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.Spaces() {
 			if sp.Site != nil {
 				list = append(list, s.siteFromRecord(v, sp))
@@ -125,7 +125,7 @@ func (s Sites) ByDomain(domain string) (Site, error) {
 
 // IsDomainClaimed reports whether a domain belongs to a site, including a soft-deleted site.
 func (s Sites) IsDomainClaimed(domain string) (claimed bool) {
-	_ = s.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle there are no sites
+	_ = s.CircleState.ViewCircleState(func(v circlestate.View) error { // without a circle there are no sites
 		_, claimed = v.SiteByDomain(domain)
 		return nil
 	})
@@ -133,7 +133,7 @@ func (s Sites) IsDomainClaimed(domain string) (claimed bool) {
 }
 
 func (s Sites) findActive(lookup func(circlestate.View) (circlestate.Space, bool)) (site Site, err error) {
-	err = s.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := lookup(v)
 		if !ok || sp.Site == nil || sp.DeletedAt != 0 {
 			return space.ErrNotFound

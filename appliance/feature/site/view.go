@@ -31,7 +31,7 @@ func (s Sites) GuardedView(sp circlestate.Space, editor ident.AccountID) *space.
 		_, err := s.LookupActiveSpace(editor, sp.Name, circlestate.PermissionManage)
 		return err
 	}
-	cfg.Store = guardedStore{stagingFileFilter: stagingFileFilter{cfg.Store}, shard: sp.ID, checkEditor: checkEditor, isPartitioned: s.Circle.Partitioned}
+	cfg.Store = guardedStore{stagingFileFilter: stagingFileFilter{cfg.Store}, shardID: sp.ID, checkEditor: checkEditor, isPartitioned: s.CircleState.Partitioned}
 	checkFreeSpace := cfg.CheckFreeSpace
 	cfg.CheckFreeSpace = func(ctx context.Context, size int64) error {
 		if err := CheckLimits(0, size); checkFreeSpace == nil || err != nil && !hasStagingAccess(ctx) {
@@ -39,8 +39,8 @@ func (s Sites) GuardedView(sp circlestate.Space, editor ident.AccountID) *space.
 		}
 		return checkFreeSpace(ctx, size)
 	}
-	if spaceUsage := cfg.Usage; spaceUsage != nil {
-		cfg.Usage = func(ctx context.Context) (space.Usage, error) { return publishedUsage(ctx, cfg.Store, spaceUsage) }
+	if spaceUsage := cfg.MeasureUsage; spaceUsage != nil {
+		cfg.MeasureUsage = func(ctx context.Context) (space.Usage, error) { return publishedUsage(ctx, cfg.Store, spaceUsage) }
 	}
 	return space.New(cfg)
 }
@@ -52,10 +52,10 @@ func publishedUsage(ctx context.Context, store space.Store, spaceUsage func(cont
 	if err != nil {
 		return u, err
 	}
-	if u.Used, err = store.Size(ctx, PublicDir[1:]); errors.Is(err, catalog.ErrNotFound) {
+	if u.UsedBytes, err = store.Size(ctx, PublicDir[1:]); errors.Is(err, catalog.ErrNotFound) {
 		err = nil
 	}
-	u.Available = max(min(u.Available, MaxBytes-u.Used), 0)
+	u.AvailableBytes = max(min(u.AvailableBytes, MaxBytes-u.UsedBytes), 0)
 	return u, err
 }
 

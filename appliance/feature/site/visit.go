@@ -21,9 +21,9 @@ type Visit struct {
 	Origin string
 	// IsDraft reports that an editor is viewing DraftDir instead of PublicDir.
 	IsDraft bool
-	// User is the user of the circle who has logged in to the site, and DisplayName is that user's
+	// UserID is the user of the circle who has logged in to the site, and DisplayName is that user's
 	// display name. Both are empty for all other visitors.
-	User        ident.AccountID
+	UserID      ident.AccountID
 	DisplayName string
 	// LoginURL is the URL at which a user of the circle logs in to the site and is then redirected
 	// back.

@@ -10,7 +10,7 @@ const (
 	// StagingPathPrefix is the path prefix of staging folders and of the state files of drafts.
 	StagingPathPrefix = "/.work-"
 	// ReplacedPublicDirProp marks a former PublicDir that was replaced by a newly published folder. Such a
-	// folder is restored by [draft.Publisher.Undo] and not through the trash.
+	// folder is restored by [draft.Publisher.UndoPublish] and not through the trash.
 	ReplacedPublicDirProp = "redhen:replaced"
 )
 

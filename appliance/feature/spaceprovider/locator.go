@@ -52,8 +52,8 @@ func replicaHolders(v circlestate.View, id ident.ShardID) (boxes []ident.BoxID) 
 
 // ReadOnlyView returns a read-only view of a space.
 func (p spaceLocator) ReadOnlyView(id ident.ShardID) *space.FS {
-	return space.New(space.Config{Store: raftSpaceStore{Space: p.Space(id), node: p.Node}, ReadOnly: true})
+	return space.New(space.Config{Store: raftSpaceStore{Space: p.Space(id), raftNode: p.Node}, ReadOnly: true})
 }
 
-// Locator returns the component that tells the photo library where the spaces are stored.
-func (s Provider) Locator() photos.SpaceLocator { return spaceLocator{s.raftNode, s.box} }
+// SpaceLocator returns the component that tells the photo library where the spaces are stored.
+func (s Provider) SpaceLocator() photos.SpaceLocator { return spaceLocator{s.raftNode, s.box} }

@@ -24,9 +24,9 @@ import (
 // Provider gives the frontends access to spaces. An account sees its own space and the albums
 // to which it has access.
 type Provider struct {
-	raftNode *raftnode.Node
-	box      ident.BoxID
-	chunks   *chunk.Store
+	raftNode   *raftnode.Node
+	box        ident.BoxID
+	chunkStore *chunk.Store
 }
 
 // New returns the provider for the box with the given ID, whose chunks are in the given store.
@@ -39,13 +39,13 @@ func (s Provider) Albums() album.Albums { return album.New(s.raftNode, s.fullAcc
 
 // Sites returns the websites of the circle.
 func (s Provider) Sites() site.Sites {
-	return site.New(site.Config{Circle: s.raftNode, Box: s.box, UnrestrictedView: s.fullAccessConfig})
+	return site.New(site.Config{CircleState: s.raftNode, Box: s.box, UnrestrictedView: s.fullAccessConfig})
 }
 
-// Trash returns the component that permanently deletes files from the trash of any space.
-func (s Provider) Trash(now func() time.Time) trash.Purger {
+// TrashPurger returns the component that permanently deletes files from the trash of any space.
+func (s Provider) TrashPurger(now func() time.Time) trash.Purger {
 	open := func(sp circlestate.Space) trash.Store {
-		underlying := raftSpaceStore{Space: s.raftNode.Space(sp.ID), node: s.raftNode}
+		underlying := raftSpaceStore{Space: s.raftNode.Space(sp.ID), raftNode: s.raftNode}
 		if sp.Name == circlestate.AlbumName(sp.ID) {
 			return sharedSpaceTrashStore{album.HideReactions(underlying), underlying}
 		}
@@ -54,7 +54,7 @@ func (s Provider) Trash(now func() time.Time) trash.Purger {
 		}
 		return underlying
 	}
-	return trash.Purger{Circle: s.raftNode, OpenStore: open, Now: now}
+	return trash.Purger{CircleState: s.raftNode, OpenStore: open, Now: now}
 }
 
 // sharedSpaceTrashStore is the store through which the trash accesses an album or a hosted website.
@@ -150,7 +150,7 @@ func (s Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (
 func (s Provider) fullAccessConfig(sp circlestate.Space, who ident.AccountID) space.Config {
 	files := s.raftNode.Space(sp.ID)
 	st := localContentStore{raftSpaceStore{files, s.raftNode, who}, s}
-	return space.Config{Store: st, CheckFreeSpace: st.checkFreeSpace, Account: who, RootFolderTime: time.UnixMilli(sp.CreatedAt), Usage: s.usageFunc(files)}
+	return space.Config{Store: st, CheckFreeSpace: st.checkFreeSpace, Account: who, RootFolderTime: time.UnixMilli(sp.CreatedAt), MeasureUsage: s.usageFunc(files)}
 }
 
 // usageFunc returns a function that reports the used and available bytes of a space.
@@ -160,7 +160,7 @@ func (s Provider) usageFunc(files *raftnode.Space) func(context.Context) (space.
 		if err != nil {
 			return space.Usage{}, TranslateNodeError(err)
 		}
-		return space.Usage{Used: stats.Bytes, Available: files.FreeBytes(ctx), IsMeasured: true}, nil
+		return space.Usage{UsedBytes: stats.TotalBytes, AvailableBytes: files.FreeBytes(ctx), IsMeasured: true}, nil
 	}
 }
 
@@ -177,7 +177,7 @@ func (s Provider) AllSpaces() (list []circlestate.Space, err error) {
 // OwnerView returns the owner's view of the named space.
 func (s Provider) OwnerView(name string) (*space.FS, error) {
 	return s.openView(spaceByName(name), func(sp circlestate.Space) (ident.AccountID, circlestate.Permission) {
-		return sp.Owner, circlestate.PermissionManage
+		return sp.OwnerID, circlestate.PermissionManage
 	})
 }
 
@@ -197,9 +197,9 @@ func (s localContentStore) HasContentLocally(ctx context.Context, c manifest.Con
 	if !slices.Contains(spaceLocator{Node: s.provider.raftNode}.Holders(s.Shard()), s.provider.box) {
 		return false
 	}
-	getLocal := func(_ context.Context, h chunk.Hash) ([]byte, error) { return s.provider.chunks.Get(h) }
+	getLocal := func(_ context.Context, h chunk.Hash) ([]byte, error) { return s.provider.chunkStore.Get(h) }
 	for h, err := range manifest.Walk(ctx, c, getLocal) {
-		if err != nil || !s.provider.chunks.Has(h) {
+		if err != nil || !s.provider.chunkStore.Has(h) {
 			return false
 		}
 	}

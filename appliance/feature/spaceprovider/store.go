@@ -22,18 +22,18 @@ import (
 // those that the frontends know.
 type raftSpaceStore struct {
 	*raftnode.Space
-	node   *raftnode.Node
-	author ident.AccountID // the account whose trash may be purged to make room for an upload
+	raftNode   *raftnode.Node
+	uploaderID ident.AccountID // the account whose trash may be purged to make room for an upload
 }
 
 // Upload stores the bytes from r and returns their content descriptor.
 func (s raftSpaceStore) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
-	c, err := s.UploadFor(ctx, s.author, r, space.SizeHint(r))
+	c, err := s.UploadFor(ctx, s.uploaderID, r, space.SizeHint(r))
 	return c, translateUploadError(err)
 }
 
 func (s raftSpaceStore) checkFreeSpace(ctx context.Context, size int64) error {
-	return translateUploadError(s.CheckFits(ctx, s.author, size))
+	return translateUploadError(s.CheckFits(ctx, s.uploaderID, size))
 }
 
 // translateUploadError is like TranslateNodeError, but also distinguishes the reasons why there is
@@ -96,7 +96,7 @@ func (s raftSpaceStore) FormatState(ctx context.Context) (catalog.FormatState, e
 }
 
 // Versions returns the retained versions of a file.
-func (s raftSpaceStore) Versions(ctx context.Context, path string) ([]catalog.Version, error) {
+func (s raftSpaceStore) Versions(ctx context.Context, path string) ([]catalog.FileVersion, error) {
 	list, err := s.Space.Versions(ctx, path)
 	return list, s.translateError(err)
 }
@@ -140,7 +140,7 @@ func (s raftSpaceStore) Size(ctx context.Context, path string) (int64, error) {
 // translateError is like TranslateNodeError, but distinguishes a space that is lost from one that
 // is unavailable because the circle has split in two and only the other circle stores it.
 func (s raftSpaceStore) translateError(err error) error {
-	if errors.Is(err, raftnode.ErrSpaceLost) && isOnOtherSideOfSplit(s.node, s.Shard()) {
+	if errors.Is(err, raftnode.ErrSpaceLost) && isOnOtherSideOfSplit(s.raftNode, s.Shard()) {
 		return fmt.Errorf("%w: %w", space.ErrSpaceOnOtherSideOfSplit, err)
 	}
 	return TranslateNodeError(err)
@@ -161,7 +161,7 @@ func TranslateNodeError(err error) error {
 		return nil
 	}
 	if quotaErr, is := errors.AsType[*raftnode.QuotaExceededError](err); is && quotaErr.AuthorIsOwner {
-		return &space.OwnerQuotaError{UsedBytes: quotaErr.UsedBytes, QuotaBytes: quotaErr.LimitBytes, Keepers: quotaErr.LimitingKeepers}
+		return &space.OwnerQuotaError{UsedBytes: quotaErr.UsedBytes, QuotaBytes: quotaErr.LimitBytes, KeeperNames: quotaErr.LimitingKeepers}
 	} else if is {
 		return fmt.Errorf("%w: %w", space.ErrQuotaExceeded, err)
 	}

@@ -24,7 +24,7 @@ const (
 type childJob struct {
 	FileSize      int64 // size of the source file
 	Width, Height int32
-	Crop          bool
+	ShouldCrop    bool
 }
 
 // childMessage is a message from the child process. Normally it requests Length bytes of the file
@@ -89,7 +89,7 @@ func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, 
 // it requests, and returns the JPEG that the child produces. For a video, the requested ranges are
 // only a small part of the file.
 func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorAndTimeTrackingFile, size Size) ([]byte, error) {
-	if err := binary.Write(stdin, binary.BigEndian, childJob{src.size, int32(size.Width), int32(size.Height), size.Crop}); err != nil {
+	if err := binary.Write(stdin, binary.BigEndian, childJob{src.size, int32(size.Width), int32(size.Height), size.CropToFill}); err != nil {
 		return nil, err
 	}
 	for buffer := make([]byte, 64<<10); ; {

@@ -53,7 +53,7 @@ func handleJob(in io.Reader, out io.Writer) error {
 	if err := binary.Read(in, binary.BigEndian, &j); err != nil {
 		return fmt.Errorf("read which picture is wanted: %w", err)
 	}
-	size := resample.Size{Width: int(min(max(j.Width, 1), MaxSidePixels)), Height: int(min(max(j.Height, 1), MaxSidePixels)), Crop: j.Crop}
+	size := resample.Size{Width: int(min(max(j.Width, 1), MaxSidePixels)), Height: int(min(max(j.Height, 1), MaxSidePixels)), CropToFill: j.ShouldCrop}
 	jpeg, _ := downscale.Thumbnail(io.NewSectionReader(parentFileReader{in, out}, 0, j.FileSize), size) // the reason for a failure does not matter
 	if err := binary.Write(out, binary.BigEndian, childMessage{resultMarkerOffset, int64(len(jpeg))}); err != nil {
 		return fmt.Errorf("send thumbnail: %w", err)

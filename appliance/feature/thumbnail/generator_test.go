@@ -133,7 +133,7 @@ func TestGenerate_ChildMatchesInProcessResult(t *testing.T) {
 		"a.jpg":      {noisyJPEG(300, 150), "64x32"},
 		"no ending":  {noisyJPEG(50, 100), "32x64"},
 		"a.heic":     {heiftest.HEICImage{Width: 128, Height: 96}.Bytes(), ifHEVC("64x48")},
-		"a.mov":      {[]byte(heiftest.Video), ifHEVC("32x64")},
+		"a.mov":      {[]byte(heiftest.SampleVideo), ifHEVC("32x64")},
 		"broken.jpg": {noisyJPEG(300, 150)[:1000], ErrNoThumbnail.Error()},
 		"empty.jpg":  {nil, ErrNoThumbnail.Error()},
 		"a.txt":      {[]byte("red hens"), ErrNoThumbnail.Error()},

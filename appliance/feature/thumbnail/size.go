@@ -11,15 +11,15 @@ const MaxSidePixels = 4096
 // With Crop, it is as long as the other side.
 type Size struct {
 	Width, Height int
-	// Crop makes the thumbnail fill the bounding box, by cutting the image down to its centre so
+	// CropToFill makes the thumbnail fill the bounding box, by cutting the image down to its centre so
 	// that it has the aspect ratio of the bounding box. Without Crop, the entire image is scaled to
 	// fit inside.
-	Crop bool
+	CropToFill bool
 }
 
 // roundedUp returns the size that is actually generated for s.
 func (s Size) roundedUp() Size {
-	if !s.Crop {
+	if !s.CropToFill {
 		return Size{Width: roundUpSide(s.Width), Height: roundUpSide(s.Height)}
 	}
 	long := max(s.Width, s.Height)

@@ -60,9 +60,9 @@ func (f *FS) addUnique(ctx context.Context, p string, c manifest.Content, modTim
 		dir, _ := Split(s.path)
 		s.name, s.path, s.entry, s.collidingEntry = name, Join(dir, name), nil, nil
 	}
-	op := catalog.Op{Kind: catalog.Put, Dir: s.parent.Node, Name: s.name, Content: &c, ModTime: f.catalogMillis(modTime), Props: props}
+	op := catalog.Op{Kind: catalog.Put, Dir: s.parent.Node, Name: s.name, Content: &c, ModTime: f.catalogMillis(modTime), DeadProps: props}
 	if isBeforeEpoch(modTime) {
-		op.Props = withModTimeProp(props, op.ModTime, modTime)
+		op.DeadProps = withModTimeProp(props, op.ModTime, modTime)
 	}
 	a, err := f.write(ctx, s, op, 0)
 	if err == nil && a.IsConflictCopy {

@@ -38,7 +38,7 @@ func (f *FS) AddFromSpace(ctx context.Context, from *FS, src, dst string, props 
 	}
 	keptProps := map[string][]byte{}
 	for _, name := range props {
-		if value, ok := e.Props[name]; ok {
+		if value, ok := e.DeadProps[name]; ok {
 			keptProps[name] = value
 		}
 	}

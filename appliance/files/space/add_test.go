@@ -93,7 +93,7 @@ func TestEnsureFolder(t *testing.T) {
 	if at, err := fs.EnsureFolder(t.Context(), "/holiday/SEA"); err != nil || at != "/Holiday (2)/Sea" {
 		t.Errorf("in another case: %q, %v", at, err)
 	}
-	if a := stageAndAdd(t, fs, "/Holiday (2)/Sea/b.txt", "b"); !a.Created {
+	if a := stageAndAdd(t, fs, "/Holiday (2)/Sea/b.txt", "b"); !a.WasCreated {
 		t.Errorf("%+v", a)
 	}
 }

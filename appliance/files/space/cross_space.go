@@ -62,7 +62,7 @@ func (f *FS) MoveFrom(ctx context.Context, from *FS, src, dst string, opt MoveOp
 	if errors.Is(err, ErrNotFound) {
 		return a, nil
 	}
-	a.Copies = min(a.Copies, removed.Copies)
+	a.DurableCopyCount = min(a.DurableCopyCount, removed.DurableCopyCount)
 	return a, err
 }
 
@@ -90,7 +90,7 @@ func (o CopyOptions) sourceFS(f *FS) *FS {
 // propsForCopy returns the properties that a copy of e gets.
 func (o CopyOptions) propsForCopy(e catalog.Entry) map[string][]byte {
 	if o.srcFS == nil {
-		return e.Props
+		return e.DeadProps
 	}
-	return mergeProps(e.Props, map[string][]byte{FavouriteProp: nil, AppUploadedProp: nil})
+	return mergeProps(e.DeadProps, map[string][]byte{FavouriteProp: nil, AppUploadedProp: nil})
 }

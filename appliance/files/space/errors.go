@@ -109,13 +109,13 @@ func (e *NameCollisionError) Is(target error) bool { return target == ErrNameCol
 type UserError struct {
 	// Status is the HTTP status code.
 	Status int
-	// Problem says what happened, DataLoss says what was lost, and Advice gives the one action to
+	// Problem says what happened, DataLossText says what was lost, and Advice gives the one action to
 	// take. Each is one sentence.
-	Problem, DataLoss, Advice string
+	Problem, DataLossText, Advice string
 }
 
 // String returns the three sentences on one line.
-func (t UserError) String() string { return t.Problem + " " + t.DataLoss + " " + t.Advice }
+func (t UserError) String() string { return t.Problem + " " + t.DataLossText + " " + t.Advice }
 
 // ExplainError returns the user-facing description of err in English. Every frontend uses it, so
 // that the same error has the same message everywhere.
@@ -134,7 +134,7 @@ func ExplainErrorIn(w *i18n.Translator, err error) UserError {
 	}
 	for _, e := range errorMappings() {
 		if errors.Is(err, e.err) {
-			return newUserError(w, e.status, e.code)
+			return newUserError(w, e.httpStatus, e.code)
 		}
 	}
 	return newUserError(w, http.StatusInternalServerError, "inside")
@@ -148,18 +148,18 @@ func UserErrorForCode(w *i18n.Translator, status int, code string) UserError {
 
 func newUserError(w *i18n.Translator, status int, code string, args ...any) UserError {
 	key := "trouble." + code
-	t := UserError{Status: status, Problem: w.Translate(key+".what", args...), DataLoss: w.Translate("trouble.unchanged"), Advice: w.Translate(key + ".do")}
+	t := UserError{Status: status, Problem: w.Translate(key+".what", args...), DataLossText: w.Translate("trouble.unchanged"), Advice: w.Translate(key + ".do")}
 	if w.HasMessage(key + ".lost") {
-		t.DataLoss = w.Translate(key + ".lost")
+		t.DataLossText = w.Translate(key + ".lost")
 	}
 	return t
 }
 
 // errorMapping maps an error to its HTTP status and its message code.
 type errorMapping struct {
-	err    error
-	status int
-	code   string
+	err        error
+	httpStatus int
+	code       string
 }
 
 // errorMappings returns the table that maps errors to HTTP statuses and message codes. The first

@@ -18,7 +18,7 @@ func TestETag_RoundTripsAndIsShort(t *testing.T) {
 		{Box: key.BoxID(), Incarnation: 1, Seq: 1}, {Box: key.BoxID(), Incarnation: math.MaxUint64, Seq: 1 << 20},
 		{Box: key.BoxID(), Incarnation: 5, Seq: math.MaxUint64}, {Box: "a box of a test", Incarnation: 1, Seq: 2},
 	} {
-		tag := Info{Version: id}.ETag()
+		tag := Info{VersionID: id}.ETag()
 		got, err := parseETag(tag)
 		if err != nil || got != id {
 			t.Errorf("%v: %s is read as %v, %v", id, tag, got, err)
@@ -36,8 +36,8 @@ func FuzzParseETag(f *testing.F) {
 	f.Add(`"AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAE"`)
 	f.Add(`W/"x"`)
 	f.Fuzz(func(t *testing.T, tag string) {
-		if id, err := parseETag(tag); err == nil && (Info{Version: id}).ETag() != tag {
-			t.Errorf("%s and %s are one version", tag, Info{Version: id}.ETag())
+		if id, err := parseETag(tag); err == nil && (Info{VersionID: id}).ETag() != tag {
+			t.Errorf("%s and %s are one version", tag, Info{VersionID: id}.ETag())
 		}
 	})
 }

@@ -27,9 +27,9 @@ func (f *FS) Versions(ctx context.Context, p string) ([]Info, error) {
 	return infos, nil
 }
 
-func infoFromVersion(p string, v catalog.Version) Info {
+func infoFromVersion(p string, v catalog.FileVersion) Info {
 	_, name := Split(p)
-	return Info{Path: p, Name: name, Version: v.ID, Size: v.Content.Size, ModTime: timeFromMillis(v.ModTime), Created: timeFromMillis(v.AcceptedAt), Author: v.Author}
+	return Info{Path: p, Name: name, VersionID: v.ID, Size: v.Content.Size, ModTime: timeFromMillis(v.ModTime), CreatedAt: timeFromMillis(v.AcceptedAt), Author: v.Author}
 }
 
 // RestoreVersion makes a retained version of a file the current version again. The version that was
@@ -39,7 +39,7 @@ func (f *FS) RestoreVersion(ctx context.Context, p string, version catalog.Write
 	if err != nil {
 		return WriteResult{}, err
 	}
-	op := catalog.Op{Kind: catalog.Restore, Dir: s.parent.Node, Name: s.name, Node: s.entry.Node, BaseWrite: s.entry.Version, RestoreVersion: version}
+	op := catalog.Op{Kind: catalog.Restore, Dir: s.parent.Node, Name: s.name, Node: s.entry.Node, BaseWrite: s.entry.VersionID, RestoreVersion: version}
 	return f.write(ctx, s, op, opt.MinCopies)
 }
 

@@ -15,8 +15,8 @@ import (
 type upgradingStore struct{ *spacetest.Store }
 
 func (s upgradingStore) List(ctx context.Context, path, from string, limit int) ([]catalog.Entry, error) {
-	if from != "" && s.Level == 1 {
-		s.Level = 2
+	if from != "" && s.FormatLevel == 1 {
+		s.FormatLevel = 2
 		if _, _, err := s.Write(ctx, "", catalog.Op{Kind: catalog.Cleanup}, 0); err != nil {
 			return nil, err
 		}
@@ -29,7 +29,7 @@ func (s upgradingStore) List(ctx context.Context, path, from string, limit int) 
 // format version 1 and first in version 2.
 func TestList_MissesNothingDuringFormatConversion(t *testing.T) {
 	store := spacetest.New(t)
-	store.Level = 1
+	store.FormatLevel = 1
 	names := []string{"ß"}
 	for i := range 1000 {
 		names = append(names, fmt.Sprint("t", i))

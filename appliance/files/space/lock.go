@@ -28,7 +28,7 @@ type Lock struct {
 	// Expires is when the lock expires.
 	Expires time.Time
 
-	node catalog.NodeID
+	nodeID catalog.NodeID
 }
 
 // Covers reports whether the lock protects the path p.
@@ -54,7 +54,7 @@ func (f *FS) Locks(ctx context.Context) ([]Lock, error) {
 	now := f.cfg.Now()
 	for _, l := range stored {
 		if expires := timeFromMillis(l.ExpiresAt); now.Before(expires) {
-			locks = append(locks, Lock{Token: l.Token, Path: "/" + strings.TrimPrefix(l.Path, "/"), Recursive: !l.Depth0, ClientDescription: l.OwnerDescription, Author: l.Author, Expires: expires, node: l.Node})
+			locks = append(locks, Lock{Token: l.Token, Path: "/" + strings.TrimPrefix(l.Path, "/"), Recursive: !l.Depth0, ClientDescription: l.OwnerDescription, Author: l.OwnerID, Expires: expires, nodeID: l.Node})
 		}
 	}
 	return locks, nil
@@ -91,14 +91,14 @@ func (f *FS) setLock(ctx context.Context, l Lock, d time.Duration) (Lock, WriteR
 	if err != nil {
 		return Lock{}, WriteResult{}, err
 	}
-	l.Expires, l.node = time.UnixMilli(f.cfg.Now().Add(d).UnixMilli()), e.Node
+	l.Expires, l.nodeID = time.UnixMilli(f.cfg.Now().Add(d).UnixMilli()), e.Node
 	a, err := f.lockNode(ctx, l, e)
 	return l, a, err
 }
 
 func (f *FS) lockNode(ctx context.Context, l Lock, e catalog.Entry) (WriteResult, error) {
 	return f.applyLockOp(ctx, catalog.Op{Kind: catalog.SetLock, Dir: e.Dir, Name: e.Name, Node: e.Node, Lock: &catalog.Lock{
-		Token: l.Token, Node: e.Node, Depth0: !l.Recursive, OwnerDescription: l.ClientDescription, Author: f.cfg.Account, ExpiresAt: l.Expires.UnixMilli()}})
+		Token: l.Token, Node: e.Node, Depth0: !l.Recursive, OwnerDescription: l.ClientDescription, OwnerID: f.cfg.Account, ExpiresAt: l.Expires.UnixMilli()}})
 }
 
 // applyLockOp applies an operation that sets or releases a WebDAV lock. The only field of the
@@ -108,7 +108,7 @@ func (f *FS) applyLockOp(ctx context.Context, op catalog.Op) (WriteResult, error
 	if err != nil {
 		return WriteResult{}, mapStoreError(err)
 	}
-	return WriteResult{Copies: copies}, outcomeError(op, out)
+	return WriteResult{DurableCopyCount: copies}, outcomeError(op, out)
 }
 
 // Unlock releases a lock, even if the locked entry has been moved. It returns [ErrNoLock] if the
@@ -117,7 +117,7 @@ func (f *FS) Unlock(ctx context.Context, l Lock) (WriteResult, error) {
 	if f.cfg.ReadOnly {
 		return WriteResult{}, ErrReadOnly
 	}
-	a, err := f.applyLockOp(ctx, catalog.Op{Kind: catalog.Unlock, Node: l.node, Lock: &catalog.Lock{Token: l.Token, Node: l.node}})
+	a, err := f.applyLockOp(ctx, catalog.Op{Kind: catalog.Unlock, Node: l.nodeID, Lock: &catalog.Lock{Token: l.Token, Node: l.nodeID}})
 	if errors.Is(err, ErrNotFound) {
 		err = ErrNoLock
 	}
@@ -127,7 +127,7 @@ func (f *FS) Unlock(ctx context.Context, l Lock) (WriteResult, error) {
 // writeAndRebindLocks is like write for an operation that removes or replaces the entries at the
 // given paths. It keeps the locks on those paths up to date.
 func (f *FS) writeAndRebindLocks(ctx context.Context, s resolvedPath, op catalog.Op, minCopies int, paths ...string) (WriteResult, error) {
-	if rules, err := f.cfg.Store.FormatState(ctx); err == nil && rules.Level >= 2 { // catalogs of format version 2 or later update the locks themselves
+	if rules, err := f.cfg.Store.FormatState(ctx); err == nil && rules.FormatLevel >= 2 { // catalogs of format version 2 or later update the locks themselves
 		return f.write(ctx, s, op, minCopies)
 	}
 	locks, err := f.Locks(ctx)
@@ -157,7 +157,7 @@ func (f *FS) rebindLocks(ctx context.Context, locks []Lock, paths ...string) {
 			continue
 		}
 		e, err := f.stat(ctx, l.Path)
-		if err == nil && e.Node == l.node {
+		if err == nil && e.Node == l.nodeID {
 			continue // the locked entry is still at its path, even if its content was replaced
 		}
 		_, _ = f.Unlock(ctx, l)

@@ -25,7 +25,7 @@ func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteR
 	op := catalog.Op{Kind: catalog.Move, Dir: src.parent.Node, Name: src.name, Node: src.entry.Node, BaseWrite: src.entry.LocationVersion,
 		ToDir: dst.parent.Node, ToName: dst.name, Overwrite: opt.Overwrite, OverwriteVersion: &catalog.WriteID{}}
 	if dst.entry != nil {
-		op.OverwriteVersion = &dst.entry.Version
+		op.OverwriteVersion = &dst.entry.VersionID
 	}
 	return f.writeAndRebindLocks(ctx, dst, op, opt.MinCopies, src.path, dst.path)
 }
@@ -85,7 +85,7 @@ func (f *FS) copyReplacing(ctx context.Context, from string, e catalog.Entry, ds
 		dst.entry = nil
 	}
 	a, err := f.copyRecursive(ctx, from, e, dst, opt)
-	a.Created = created
+	a.WasCreated = created
 	if err == nil {
 		f.rebindLocks(ctx, locks, dst.path)
 	}
@@ -101,10 +101,10 @@ func (f *FS) copyRecursive(ctx context.Context, from string, e catalog.Entry, ds
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(MaxConcurrentWrites)
 	c := &treeCopier{dest: f, opt: opt, group: group}
-	c.minCopies.add(a.Copies)
+	c.minCopies.add(a.DurableCopyCount)
 	group.Go(func() error { return c.copyChildren(ctx, from, a.Info) })
 	err = group.Wait()
-	a.Copies = c.minCopies.value
+	a.DurableCopyCount = c.minCopies.value
 	return a, err
 }
 
@@ -120,9 +120,9 @@ func (f *FS) copyEntry(ctx context.Context, from string, e catalog.Entry, dst re
 	if err != nil {
 		return WriteResult{}, err
 	}
-	op := catalog.Op{Kind: catalog.Put, Dir: dst.parent.Node, Name: dst.name, Content: &e.Content, ModTime: e.ModTime, Props: opt.propsForCopy(e)}
+	op := catalog.Op{Kind: catalog.Put, Dir: dst.parent.Node, Name: dst.name, Content: &e.Content, ModTime: e.ModTime, DeadProps: opt.propsForCopy(e)}
 	if dst.entry != nil {
-		op.Node, op.BaseWrite = dst.entry.Node, dst.entry.Version
+		op.Node, op.BaseWrite = dst.entry.Node, dst.entry.VersionID
 	}
 	return f.write(ctx, dst, op, opt.MinCopies)
 }
@@ -147,7 +147,7 @@ func (c *treeCopier) copyChildren(ctx context.Context, from string, dir Info) er
 			if err != nil {
 				return err
 			}
-			if c.minCopies.add(a.Copies); !e.IsDir {
+			if c.minCopies.add(a.DurableCopyCount); !e.IsDir {
 				return nil
 			}
 			return c.copyChildren(ctx, Join(from, e.Name), a.Info)

@@ -24,7 +24,7 @@ func TestMove(t *testing.T) {
 	x.mustMkdir("/a/sub")
 	x.mustPut("/a/sub/f", "one")
 	before, _ := x.Stat(t.Context(), "/a/sub/f")
-	if a, err := x.move("/a/sub", "/b", false); err != nil || !a.Created || a.Info.Path != "/b" {
+	if a, err := x.move("/a/sub", "/b", false); err != nil || !a.WasCreated || a.Info.Path != "/b" {
 		t.Fatalf("got %+v, %v", a, err)
 	}
 	x.assertTree("/a/", "/b/", "/b/f")
@@ -35,7 +35,7 @@ func TestMove(t *testing.T) {
 	x.mustPut("/g", "two")
 	_, err = x.move("/g", "/b/f", false)
 	assertErrorIs(t, "taken", err, space.ErrExists)
-	if a, err := x.move("/g", "/b/f", true); err != nil || a.Created {
+	if a, err := x.move("/g", "/b/f", true); err != nil || a.WasCreated {
 		t.Errorf("got %+v, %v", a, err)
 	}
 	if got := x.mustRead("/b/f"); got != "two" {
@@ -88,7 +88,7 @@ func TestCopy(t *testing.T) {
 	}
 	uploads := x.store.UploadCount()
 	a, err := x.copy("/a", "/b", false)
-	if err != nil || !a.Created || a.Copies != 1 {
+	if err != nil || !a.WasCreated || a.DurableCopyCount != 1 {
 		t.Fatalf("got %+v, %v", a, err)
 	}
 	x.assertTree("/a/", "/a/f", "/a/sub/", "/a/sub/big", "/b/", "/b/f", "/b/sub/", "/b/sub/big")
@@ -105,7 +105,7 @@ func TestCopy(t *testing.T) {
 	}
 	_, err = x.copy("/a/f", "/b/f", false)
 	assertErrorIs(t, "taken", err, space.ErrExists)
-	if a, err := x.copy("/a/f", "/b/f", true); err != nil || a.Created || x.mustRead("/b/f") != "one" {
+	if a, err := x.copy("/a/f", "/b/f", true); err != nil || a.WasCreated || x.mustRead("/b/f") != "one" {
 		t.Errorf("got %+v, %v", a, err)
 	}
 	if _, err := x.copy("/a/f", "/b", true); err != nil || x.mustRead("/b") != "one" {
@@ -124,16 +124,16 @@ func TestVersions_OpenAndRestore(t *testing.T) {
 	one := x.mustPut("/a", "one")
 	two := x.mustPut("/a", "two")
 	versions, err := x.Versions(t.Context(), "/a")
-	if err != nil || len(versions) != 2 || versions[0].Version != two.Info.Version || versions[1].Version != one.Info.Version {
+	if err != nil || len(versions) != 2 || versions[0].VersionID != two.Info.VersionID || versions[1].VersionID != one.Info.VersionID {
 		t.Fatalf("got %+v, %v", versions, err)
 	}
-	f, err := x.OpenVersion(t.Context(), "/a", one.Info.Version)
+	f, err := x.OpenVersion(t.Context(), "/a", one.Info.VersionID)
 	if err != nil || x.readAndClose(f) != "one" {
 		t.Errorf("got %v", err)
 	}
 	_, err = x.OpenVersion(t.Context(), "/a", catalog.WriteID{Box: spacetest.BoxID, Incarnation: 9, Seq: 9})
 	assertErrorIs(t, "a version that never was", err, space.ErrNotFound)
-	if _, err := x.RestoreVersion(t.Context(), "/a", one.Info.Version, space.WriteOptions{}); err != nil || x.mustRead("/a") != "one" {
+	if _, err := x.RestoreVersion(t.Context(), "/a", one.Info.VersionID, space.WriteOptions{}); err != nil || x.mustRead("/a") != "one" {
 		t.Errorf("restored %q, %v", x.mustRead("/a"), err)
 	}
 	if versions, err = x.Versions(t.Context(), "/a"); err != nil || len(versions) < 2 {
@@ -230,7 +230,7 @@ func TestLock_BlocksOthersUntilExpiry(t *testing.T) {
 	x.mustMkdir("/dir")
 	x.mustPut("/dir/f", "x")
 	l, a, err := x.Lock(t.Context(), "/dir", space.LockOptions{Recursive: true, ClientDescription: "an editor", Timeout: time.Minute})
-	if err != nil || a.Copies != 1 || !strings.HasPrefix(l.Token, "urn:uuid:") {
+	if err != nil || a.DurableCopyCount != 1 || !strings.HasPrefix(l.Token, "urn:uuid:") {
 		t.Fatalf("got %+v, %+v, %v", l, a, err)
 	}
 	locks, err := x.Locks(t.Context())

@@ -64,9 +64,9 @@ func outcomeError(op catalog.Op, out catalog.Outcome) error {
 
 // newWriteResult builds the WriteResult of a successful write.
 func (f *FS) newWriteResult(ctx context.Context, s resolvedPath, op catalog.Op, out catalog.Outcome, copies int) WriteResult {
-	a := WriteResult{Copies: copies, IsConflictCopy: out.Status == catalog.ConflictCopy, Created: s.entry == nil}
-	a.Info = Info{Path: f.resultPath(ctx, s, out), Name: out.Name, NodeID: out.Node, Version: out.Version, Author: f.cfg.Account,
-		IsDir: op.Kind == catalog.Mkdir || s.entry != nil && s.entry.IsDir, ModTime: timeFromMillis(op.ModTime), Props: op.Props}
+	a := WriteResult{DurableCopyCount: copies, IsConflictCopy: out.Status == catalog.ConflictCopy, WasCreated: s.entry == nil}
+	a.Info = Info{Path: f.resultPath(ctx, s, out), Name: out.Name, NodeID: out.Node, VersionID: out.VersionID, Author: f.cfg.Account,
+		IsDir: op.Kind == catalog.Mkdir || s.entry != nil && s.entry.IsDir, ModTime: timeFromMillis(op.ModTime), Props: op.DeadProps}
 	if op.Content != nil {
 		a.Info.Size = op.Content.Size
 	}

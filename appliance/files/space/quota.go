@@ -25,7 +25,7 @@ var ErrQuotaExceeded = fmt.Errorf("%w within the owner's quota", ErrFull)
 // whom the owner can ask for a larger quota.
 type OwnerQuotaError struct {
 	UsedBytes, QuotaBytes int64
-	Keepers               []string
+	KeeperNames           []string
 }
 
 // Error returns a message that includes the usage and the quota.
@@ -42,6 +42,6 @@ func explainOwnerQuota(w *i18n.Translator, err error) (UserError, bool) {
 		return UserError{}, false
 	}
 	t := newUserError(w, http.StatusInsufficientStorage, "own-room", "takes", w.FormatBytes(e.UsedBytes), "may", w.FormatBytes(e.QuotaBytes))
-	t.Advice = w.Translate("trouble.own-room.do", "keepers", w.JoinList(e.Keepers))
+	t.Advice = w.Translate("trouble.own-room.do", "keepers", w.JoinList(e.KeeperNames))
 	return t, true
 }

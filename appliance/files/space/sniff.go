@@ -11,7 +11,7 @@ import (
 
 // SniffResult describes what was detected in the first bytes of a file.
 type SniffResult struct {
-	Kind filetype.Type
+	FileType filetype.Type
 	// Charset is the character encoding of a text file.
 	Charset charset.Encoding
 	// TextPreview is the decoded beginning of a text file. Truncated reports that the file
@@ -27,10 +27,10 @@ const (
 
 // MediaType returns the media type. For a text file it includes the detected charset.
 func (s SniffResult) MediaType() string {
-	if s.Kind.Category == filetype.Text {
-		return s.Kind.MediaType + "; charset=" + s.Charset.Name
+	if s.FileType.Category == filetype.Text {
+		return s.FileType.MediaType + "; charset=" + s.Charset.Name
 	}
-	return s.Kind.MediaType
+	return s.FileType.MediaType
 }
 
 // Sniff inspects the first bytes of a file, independently of the current read offset. It must not
@@ -40,8 +40,8 @@ func (f *File) Sniff() (s SniffResult, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.Kind = filetype.Detect(f.info.Name, head)
-	if s.Kind.Category != filetype.Text {
+	s.FileType = filetype.Detect(f.info.Name, head)
+	if s.FileType.Category != filetype.Text {
 		return s, nil
 	}
 	sample := head

@@ -42,7 +42,7 @@ type MetadataReader interface {
 // HistoryReader reads the old versions and the trash of a space.
 type HistoryReader interface {
 	// Versions returns the retained versions of a file, newest first.
-	Versions(ctx context.Context, path string) ([]catalog.Version, error)
+	Versions(ctx context.Context, path string) ([]catalog.FileVersion, error)
 	// ListTrash returns up to limit deleted items that can be restored.
 	ListTrash(ctx context.Context, from string, limit int) ([]catalog.TrashEntry, error)
 }
@@ -82,8 +82,8 @@ type Store interface {
 
 // Usage is the storage usage of a space in bytes.
 type Usage struct {
-	// Used is the size of the files, and Available is how much more may be added.
-	Used, Available int64
+	// UsedBytes is the size of the files, and Available is how much more may be added.
+	UsedBytes, AvailableBytes int64
 	// IsMeasured is false if the usage has not been measured.
 	IsMeasured bool
 }
@@ -102,8 +102,8 @@ type Config struct {
 	// CheckFreeSpace returns ErrFull if size bytes cannot be stored. If it is nil, a lack of free
 	// space is detected only during the upload.
 	CheckFreeSpace func(ctx context.Context, size int64) error
-	// Usage measures the storage usage. If it is nil, the usage is unknown.
-	Usage func(ctx context.Context) (Usage, error)
+	// MeasureUsage measures the storage usage. If it is nil, the usage is unknown.
+	MeasureUsage func(ctx context.Context) (Usage, error)
 	// RootFolderTime is the timestamp of the root folder.
 	RootFolderTime time.Time
 	// Now returns the current time. Nil means time.Now.
@@ -131,18 +131,18 @@ type Info struct {
 	Path, Name string
 	// NodeID identifies the entry and stays the same when the path changes.
 	NodeID catalog.NodeID
-	// Version identifies the content of a file.
-	Version catalog.WriteID
-	// Digest is set for a directory. It changes whenever anything below the directory changes.
-	Digest catalog.Digest
+	// VersionID identifies the content of a file.
+	VersionID catalog.WriteID
+	// DirDigest is set for a directory. It changes whenever anything below the directory changes.
+	DirDigest catalog.Digest
 	// IsDir reports whether the entry is a directory. A directory has no Size.
 	IsDir bool
 	// Size is the file size in bytes.
 	Size int64
 	// ModTime is the modification time of the content, as reported by the author's client.
 	ModTime time.Time
-	// Created is when the file or directory was added to the space.
-	Created time.Time
+	// CreatedAt is when the file or directory was added to the space.
+	CreatedAt time.Time
 	// Author is the user who wrote this version.
 	Author ident.AccountID
 	// Props holds the WebDAV dead properties, under the names that the frontends give them.
@@ -152,19 +152,19 @@ type Info struct {
 // ETag returns the version of a file or the digest of a directory as a quoted HTTP entity tag. It
 // returns "" if that is unknown.
 func (i Info) ETag() string {
-	if i.Digest != (catalog.Digest{}) {
-		return `"` + i.Digest.String() + `"`
+	if i.DirDigest != (catalog.Digest{}) {
+		return `"` + i.DirDigest.String() + `"`
 	}
-	if i.IsDir || i.Version == (catalog.WriteID{}) {
+	if i.IsDir || i.VersionID == (catalog.WriteID{}) {
 		return ""
 	}
-	return `"` + encodeVersionTag(i.Version) + `"`
+	return `"` + encodeVersionTag(i.VersionID) + `"`
 }
 
 func infoFromEntry(p string, e catalog.Entry) Info {
 	_, name := Split(p)
-	return Info{Path: p, Name: name, NodeID: e.Node, Version: e.Version, Digest: e.Digest, IsDir: e.IsDir, Size: e.Size,
-		ModTime: clientModTime(e), Created: timeFromMillis(e.CreatedAt), Author: e.Author, Props: e.Props}
+	return Info{Path: p, Name: name, NodeID: e.Node, VersionID: e.VersionID, DirDigest: e.SubtreeDigest, IsDir: e.IsDir, Size: e.Size,
+		ModTime: clientModTime(e), CreatedAt: timeFromMillis(e.CreatedAt), Author: e.Author, Props: e.DeadProps}
 }
 
 func timeFromMillis(ms int64) time.Time {
@@ -176,10 +176,10 @@ func timeFromMillis(ms int64) time.Time {
 
 // Usage returns the storage usage of the space.
 func (f *FS) Usage(ctx context.Context) (Usage, error) {
-	if f.cfg.Usage == nil {
+	if f.cfg.MeasureUsage == nil {
 		return Usage{}, nil
 	}
-	return f.cfg.Usage(ctx)
+	return f.cfg.MeasureUsage(ctx)
 }
 
 // RootFolderTime returns the timestamp of the root folder.
@@ -203,7 +203,7 @@ func (f *FS) Stat(ctx context.Context, p string) (Info, error) {
 	}
 	info := infoFromEntry(p, e)
 	if p == "/" && info.ModTime.IsZero() {
-		info.ModTime, info.Created = f.cfg.RootFolderTime, f.cfg.RootFolderTime
+		info.ModTime, info.CreatedAt = f.cfg.RootFolderTime, f.cfg.RootFolderTime
 	}
 	return info, nil
 }
@@ -346,7 +346,7 @@ func (f *FS) OpenVersion(ctx context.Context, p string, version catalog.WriteID)
 	if err != nil {
 		return nil, mapStoreError(err)
 	}
-	i := slices.IndexFunc(versions, func(v catalog.Version) bool { return v.ID == version })
+	i := slices.IndexFunc(versions, func(v catalog.FileVersion) bool { return v.ID == version })
 	if i < 0 {
 		return nil, ErrNotFound
 	}

@@ -111,7 +111,7 @@ func TestPutAndRead(t *testing.T) {
 	x.store.DurableCopies = 2
 	mod := time.UnixMilli(1_234_567_890_123)
 	a, err := x.Put(t.Context(), "/hen.txt", strings.NewReader("cluck"), space.PutOptions{ModTime: mod})
-	if err != nil || !a.Created || a.IsConflictCopy || a.Copies != 2 {
+	if err != nil || !a.WasCreated || a.IsConflictCopy || a.DurableCopyCount != 2 {
 		t.Fatalf("got %+v, %v", a, err)
 	}
 	got, err := x.Stat(t.Context(), "hen.txt")
@@ -125,7 +125,7 @@ func TestPutAndRead(t *testing.T) {
 		t.Errorf("answered %+v, is %+v", a.Info, got)
 	}
 	b := x.mustPut("/hen.txt", "cluck cluck")
-	if b.Created || b.Info.ETag() == a.Info.ETag() || b.Info.NodeID != a.Info.NodeID {
+	if b.WasCreated || b.Info.ETag() == a.Info.ETag() || b.Info.NodeID != a.Info.NodeID {
 		t.Errorf("got %+v after %+v", b.Info, a.Info)
 	}
 	if got := x.mustRead("/hen.txt"); got != "cluck cluck" {

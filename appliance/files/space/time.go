@@ -32,7 +32,7 @@ func (i Info) ClientCreationTime() time.Time {
 			return time.UnixMilli(ms)
 		}
 	}
-	return i.Created
+	return i.CreatedAt
 }
 
 // timeProps returns the file properties that hold the times in o for which a directory entry has no
@@ -60,7 +60,7 @@ func IsValidFileTime(t time.Time) bool { return t.After(minFileTime) && t.Before
 
 // clientModTime returns the modification time of an entry as the author's client reported it.
 func clientModTime(e catalog.Entry) time.Time {
-	stored, own, ok := strings.Cut(string(e.Props[modTimeProp]), " ")
+	stored, own, ok := strings.Cut(string(e.DeadProps[modTimeProp]), " ")
 	if ok && stored == strconv.FormatInt(e.ModTime, 10) {
 		if ms, err := strconv.ParseInt(own, 10, 64); err == nil && IsValidFileTime(time.UnixMilli(ms)) {
 			return time.UnixMilli(ms)
@@ -100,27 +100,27 @@ func (f *FS) SetPropsAndModTime(ctx context.Context, p string, named map[string]
 	if err != nil {
 		return WriteResult{}, err
 	}
-	props := mergeProps(s.entry.Props, named)
-	op := catalog.Op{Kind: catalog.SetProps, Dir: s.parent.Node, Name: s.name, Node: s.entry.Node, BaseWrite: s.entry.Version,
-		Props: props, ChangedProps: slices.Sorted(maps.Keys(named))}
+	props := mergeProps(s.entry.DeadProps, named)
+	op := catalog.Op{Kind: catalog.SetProps, Dir: s.parent.Node, Name: s.name, Node: s.entry.Node, BaseWrite: s.entry.VersionID,
+		DeadProps: props, ChangedProps: slices.Sorted(maps.Keys(named))}
 	switch {
 	case modified.IsZero() || modified.Equal(clientModTime(*s.entry)):
 	case s.entry.IsDir || isBeforeEpoch(modified):
-		op.Props, op.ChangedProps = withModTimeProp(props, s.entry.ModTime, modified), append(op.ChangedProps, modTimeProp)
+		op.DeadProps, op.ChangedProps = withModTimeProp(props, s.entry.ModTime, modified), append(op.ChangedProps, modTimeProp)
 	default:
 		e, err := f.stat(ctx, s.path) // stat again, because s.entry may lack the content
 		if err != nil {
 			return WriteResult{}, err
 		}
 		// Writing the same content again changes the time without creating a new version.
-		op.Kind, op.Content, op.ModTime, op.Precondition.MatchVersion = catalog.Put, &e.Content, modified.UnixMilli(), &e.Version
-		op.Node, op.BaseWrite = e.Node, e.Version
-		op.Props, op.ChangedProps = withModTimeProp(props, op.ModTime, modified), append(op.ChangedProps, modTimeProp)
+		op.Kind, op.Content, op.ModTime, op.Precondition.MatchVersion = catalog.Put, &e.Content, modified.UnixMilli(), &e.VersionID
+		op.Node, op.BaseWrite = e.Node, e.VersionID
+		op.DeadProps, op.ChangedProps = withModTimeProp(props, op.ModTime, modified), append(op.ChangedProps, modTimeProp)
 	}
 	if len(op.ChangedProps) == 0 { // an empty ChangedProps would mean that all properties are replaced
 		op.ChangedProps = []string{modTimeProp}
 	}
-	if !catalog.PropsWithinLimits(op.Props) || !catalog.PropsWithinLimits(named) {
+	if !catalog.PropsWithinLimits(op.DeadProps) || !catalog.PropsWithinLimits(named) {
 		return WriteResult{}, ErrLimitExceeded
 	}
 	return f.write(ctx, s, op, opt.MinCopies)

@@ -75,14 +75,14 @@ type CopyOptions struct {
 type WriteResult struct {
 	// Info describes the written entry at its current location.
 	Info Info
-	// Copies is the number of houses that have the write on disk. A value of 1 means that
+	// DurableCopyCount is the number of houses that have the write on disk. A value of 1 means that
 	// replication to other houses is still pending.
-	Copies int
+	DurableCopyCount int
 	// IsConflictCopy reports that the write was stored as a conflict copy because another user
 	// changed the target concurrently. Info.Name is the name that the copy was given.
 	IsConflictCopy bool
-	// Created reports that the path did not exist before.
-	Created bool
+	// WasCreated reports that the path did not exist before.
+	WasCreated bool
 	// RequestedPath is the path that was passed to AddUnique. It is set only if that path was
 	// taken, so that the file got a numbered name instead.
 	RequestedPath string
@@ -217,7 +217,7 @@ func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (
 	if err := s.checkNoCollision(); err != nil && opt.RejectNameCollision {
 		return WriteResult{}, err
 	}
-	op := catalog.Op{Kind: catalog.Put, Dir: s.parent.Node, Name: s.name, Props: opt.Props, ModTime: f.catalogMillis(opt.ModTime), LastWriterWins: opt.LastWriterWins}
+	op := catalog.Op{Kind: catalog.Put, Dir: s.parent.Node, Name: s.name, DeadProps: opt.Props, ModTime: f.catalogMillis(opt.ModTime), LastWriterWins: opt.LastWriterWins}
 	if s.entry != nil {
 		if s.entry.IsDir {
 			return WriteResult{}, ErrIsDirectory
@@ -225,13 +225,13 @@ func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (
 		if !f.CanModify(s.entry.Author) {
 			return WriteResult{}, ErrNotAuthor
 		}
-		op.Node, op.BaseWrite = s.entry.Node, s.entry.Version
+		op.Node, op.BaseWrite = s.entry.Node, s.entry.VersionID
 	}
 	if times := opt.timeProps(op.ModTime); len(times) > 0 {
-		if len(op.Props) == 0 && s.entry != nil {
-			op.Props, op.ChangedProps = s.entry.Props, slices.Sorted(maps.Keys(times))
+		if len(op.DeadProps) == 0 && s.entry != nil {
+			op.DeadProps, op.ChangedProps = s.entry.DeadProps, slices.Sorted(maps.Keys(times))
 		}
-		op.Props = mergeProps(op.Props, times)
+		op.DeadProps = mergeProps(op.DeadProps, times)
 	}
 	if err := f.setPreconditions(ctx, s, opt, &op); err != nil {
 		return WriteResult{}, err
@@ -287,7 +287,7 @@ func (f *FS) setPreconditions(ctx context.Context, s resolvedPath, opt PutOption
 // content is uploaded in vain.
 func (f *FS) chooseIfMatchVersion(ctx context.Context, s resolvedPath, tag string, requested []string) (catalog.WriteID, error) {
 	if slices.Contains(requested, "*") || slices.Contains(requested, tag) {
-		return s.entry.Version, nil
+		return s.entry.VersionID, nil
 	}
 	versions, err := f.cfg.Store.Versions(ctx, s.path[1:])
 	if err != nil {
@@ -295,7 +295,7 @@ func (f *FS) chooseIfMatchVersion(ctx context.Context, s resolvedPath, tag strin
 	}
 	for _, t := range requested {
 		id, err := parseETag(t)
-		known := slices.ContainsFunc(versions, func(v catalog.Version) bool { return v.ID == id })
+		known := slices.ContainsFunc(versions, func(v catalog.FileVersion) bool { return v.ID == id })
 		if err == nil && !known {
 			return id, nil
 		}
@@ -349,7 +349,7 @@ func (f *FS) Mkdir(ctx context.Context, p string, opt WriteOptions) (WriteResult
 }
 
 func (f *FS) mkdir(ctx context.Context, s resolvedPath, props map[string][]byte, opt WriteOptions) (WriteResult, error) {
-	op := catalog.Op{Kind: catalog.Mkdir, Dir: s.parent.Node, Name: s.name, ModTime: f.catalogMillis(time.Time{}), Props: props}
+	op := catalog.Op{Kind: catalog.Mkdir, Dir: s.parent.Node, Name: s.name, ModTime: f.catalogMillis(time.Time{}), DeadProps: props}
 	return f.write(ctx, s, op, opt.MinCopies)
 }
 
@@ -360,7 +360,7 @@ func (f *FS) Remove(ctx context.Context, p string, opt WriteOptions) (WriteResul
 	if err != nil {
 		return WriteResult{}, err
 	}
-	op := catalog.Op{Kind: catalog.Remove, Dir: s.parent.Node, Name: s.name, Node: s.entry.Node, BaseWrite: s.entry.Version}
+	op := catalog.Op{Kind: catalog.Remove, Dir: s.parent.Node, Name: s.name, Node: s.entry.Node, BaseWrite: s.entry.VersionID}
 	if len(opt.IfMatch) > 0 {
 		want, err := f.chooseIfMatchVersion(ctx, s, infoFromEntry(s.path, *s.entry).ETag(), opt.IfMatch)
 		if err != nil {
@@ -368,7 +368,7 @@ func (f *FS) Remove(ctx context.Context, p string, opt WriteOptions) (WriteResul
 		}
 		op.Precondition.MatchVersion, op.BaseWrite = &want, want
 		if !slices.Contains(opt.IfMatch, "*") {
-			op.Precondition.MatchDigest = s.entry.Digest
+			op.Precondition.MatchDigest = s.entry.SubtreeDigest
 		}
 	}
 	return f.writeAndRebindLocks(ctx, s, op, opt.MinCopies, s.path)

@@ -49,13 +49,13 @@ func (t Purger) findReferences(ctx context.Context, q *PurgePreview, contents []
 	for _, c := range contents {
 		wanted[c], sizes[c.Size] = true, c.Size > 0 // empty files do not count as copies of each other
 	}
-	err := t.Circle.ViewCircleState(func(v circlestate.View) error {
+	err := t.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.SpacesOf(q.user) {
 			s := &referenceSearch{preview: q, space: sp, wantedContents: wanted, wantedSizes: sizes, isAlbum: sp.ID != q.space.ID && !v.IsPersonalSpace(sp)}
 			if sp.PermissionOf(q.user) == circlestate.PermissionManage {
-				s.links = slices.DeleteFunc(v.ShareLinks(sp.ID), func(l circlestate.ShareLink) bool { return !l.AllowView || l.IsExpired(t.Now().UnixMilli()) })
+				s.shareLinks = slices.DeleteFunc(v.ShareLinks(sp.ID), func(l circlestate.ShareLink) bool { return !l.AllowView || l.IsExpired(t.Now().UnixMilli()) })
 			}
-			if sp.DeletedAt == 0 && (s.isAlbum || len(s.links) > 0) {
+			if sp.DeletedAt == 0 && (s.isAlbum || len(s.shareLinks) > 0) {
 				searches = append(searches, s)
 			}
 		}
@@ -72,22 +72,22 @@ type referenceSearch struct {
 	preview        *PurgePreview
 	space          circlestate.Space
 	isAlbum        bool
-	links          []circlestate.ShareLink
+	shareLinks     []circlestate.ShareLink
 	wantedContents map[manifest.Fingerprint]bool
 	wantedSizes    map[int64]bool // prefilter, because directory listings have sizes but no fingerprints
 
-	store  Store
-	fs     *space.FS
-	result AffectedAlbum
+	store         Store
+	fs            *space.FS
+	affectedAlbum AffectedAlbum
 }
 
 // run searches the whole space and adds the affected album and share links to the preview.
 func (s *referenceSearch) run(ctx context.Context, store Store) {
 	s.store, s.fs = store, space.New(space.Config{Store: store, Account: s.preview.user})
-	s.result = AffectedAlbum{SelectionKey: s.space.Name, Title: cmp.Or(s.space.Title, s.space.Name), space: s.space}
-	matches := s.visit(ctx, space.Info{Path: "/", Name: s.result.Title, IsDir: true})
-	if s.isAlbum && matches || s.result.SearchFailed {
-		s.preview.AffectedAlbums = append(s.preview.AffectedAlbums, s.result)
+	s.affectedAlbum = AffectedAlbum{SelectionKey: s.space.Name, Title: cmp.Or(s.space.Title, s.space.Name), space: s.space}
+	matches := s.visit(ctx, space.Info{Path: "/", Name: s.affectedAlbum.Title, IsDir: true})
+	if s.isAlbum && matches || s.affectedAlbum.SearchFailed {
+		s.preview.AffectedAlbums = append(s.preview.AffectedAlbums, s.affectedAlbum)
 	}
 	if s.space.ID == s.preview.space.ID {
 		for _, r := range s.preview.Items {
@@ -102,13 +102,13 @@ func (s *referenceSearch) visit(ctx context.Context, entry space.Info) (matches 
 	switch {
 	case entry.IsDir:
 		children, err := s.fs.List(ctx, entry.Path)
-		s.result.SearchFailed = s.result.SearchFailed || err != nil
+		s.affectedAlbum.SearchFailed = s.affectedAlbum.SearchFailed || err != nil
 		for _, info := range children {
 			matches = s.visit(ctx, info) || matches
 		}
 	case s.wantedSizes[entry.Size]:
 		e, err := s.store.Stat(ctx, entry.Path[1:])
-		s.result.SearchFailed = s.result.SearchFailed || err != nil
+		s.affectedAlbum.SearchFailed = s.affectedAlbum.SearchFailed || err != nil
 		if matches = err == nil && s.wantedContents[e.Content.Fingerprint()]; matches && s.isAlbum {
 			s.addMatch(entry)
 		}
@@ -123,17 +123,17 @@ func (s *referenceSearch) visit(ctx context.Context, entry space.Info) (matches 
 // removable or non-removable, depending on the user's permission in the album.
 func (s *referenceSearch) addMatch(file space.Info) {
 	if permission := s.space.PermissionOf(s.preview.user); permission == circlestate.PermissionManage || permission == circlestate.PermissionAdd && file.Author == s.preview.user {
-		s.result.RemovableFiles = append(s.result.RemovableFiles, file)
+		s.affectedAlbum.RemovableFiles = append(s.affectedAlbum.RemovableFiles, file)
 	} else {
-		s.result.NonRemovableFiles = append(s.result.NonRemovableFiles, file)
+		s.affectedAlbum.NonRemovableFiles = append(s.affectedAlbum.NonRemovableFiles, file)
 	}
 }
 
 // addLinksTo adds the share links that point at node to the purge preview. name is the name of the
 // file or folder, and targetsPurgedItem says that node is itself a trash item to be purged.
 func (s *referenceSearch) addLinksTo(node catalog.NodeID, name string, targetsPurgedItem bool) {
-	for _, l := range s.links {
-		if l.Node == node {
+	for _, l := range s.shareLinks {
+		if l.CatalogNodeID == node {
 			s.preview.AffectedLinks = append(s.preview.AffectedLinks, AffectedLink{
 				SelectionKey: fmt.Sprintf("link/%x", l.KeyHash[:8]), TargetName: name, CreatedAt: time.UnixMilli(l.CreatedAt), TargetsPurgedItem: targetsPurgedItem,
 				revokeCommand: circlestate.DropShareLink{Space: l.Space, Hash: l.KeyHash},
@@ -164,7 +164,7 @@ func (t Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a Affe
 }
 
 func (t Purger) revokeLink(ctx context.Context, l AffectedLink) error {
-	out, err := t.Circle.ProposeCommand(ctx, circlestate.Command{DropShareLink: &l.revokeCommand})
+	out, err := t.CircleState.ProposeCommand(ctx, circlestate.Command{DropShareLink: &l.revokeCommand})
 	if err != nil {
 		return fmt.Errorf("revoke link: %w: %w", space.ErrTooFewHouses, err)
 	}

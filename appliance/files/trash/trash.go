@@ -38,25 +38,25 @@ type Store interface {
 
 // Purger purges items from the trash of any user. All fields are required.
 type Purger struct {
-	Circle    CircleState
-	OpenStore func(circlestate.Space) Store
-	Now       func() time.Time
+	CircleState CircleState
+	OpenStore   func(circlestate.Space) Store
+	Now         func() time.Time
 }
 
 // OutdatedBox is a box whose software is too old to support permanent deletion. No trash item in
 // the circle can be purged until the box is updated.
 type OutdatedBox struct {
-	Name, House string
-	Keeper      ident.AccountID
+	Name, HouseName string
+	KeeperID        ident.AccountID
 }
 
 // OutdatedBoxes returns the boxes whose software is too old to support permanent deletion. No trash
 // item in the circle can be purged until they are updated.
 func (t Purger) OutdatedBoxes() (list []OutdatedBox, err error) {
-	err = t.Circle.ViewCircleState(func(v circlestate.View) error {
+	err = t.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, b := range v.BoxesBelowLevel(MinPurgeFormatLevel) {
 			house, _ := v.Roster().House(b.House)
-			list = append(list, OutdatedBox{b.Name, house.Name, b.Keeper})
+			list = append(list, OutdatedBox{b.Name, house.Name, b.KeeperID})
 		}
 		return nil
 	})
@@ -76,17 +76,17 @@ type PurgePreview struct {
 }
 
 // Preview describes the purge of one item in the trash of the named space, which the user must
-// manage. If node is [catalog.Root], it describes the purge of all items.
+// manage. If node is [catalog.RootNodeID], it describes the purge of all items.
 //
 // It returns [space.ErrNotFound] if there is no such item, and [space.ErrBoxOutdated] if the
 // circle's format level is below [MinPurgeFormatLevel].
 func (t Purger) Preview(ctx context.Context, user ident.AccountID, name string, node catalog.NodeID) (*PurgePreview, error) {
 	q := &PurgePreview{user: user}
-	err := t.Circle.ViewCircleState(func(v circlestate.View) error {
+	err := t.CircleState.ViewCircleState(func(v circlestate.View) error {
 		if q.space, _ = v.SpaceByName(name); q.space.PermissionOf(user) < circlestate.PermissionManage || q.space.DeletedAt != 0 {
 			return space.ErrNotFound
 		}
-		if v.Level() < MinPurgeFormatLevel {
+		if v.FormatLevel() < MinPurgeFormatLevel {
 			return space.ErrBoxOutdated
 		}
 		return nil
@@ -95,7 +95,7 @@ func (t Purger) Preview(ctx context.Context, user ident.AccountID, name string, 
 		return nil, err
 	}
 	store := t.OpenStore(q.space)
-	if q.Items, err = listTrash(ctx, store, func(n catalog.NodeID) bool { return node == catalog.Root || n == node }); err != nil {
+	if q.Items, err = listTrash(ctx, store, func(n catalog.NodeID) bool { return node == catalog.RootNodeID || n == node }); err != nil {
 		return nil, err
 	}
 	if len(q.Items) == 0 {

@@ -40,7 +40,7 @@ func (f *slowStore) CreateFile(ctx context.Context, c manifest.Content) (space.W
 		return space.WriteResult{}, space.ErrFull
 	}
 	f.named = append(f.named, string(c.Inline))
-	return space.WriteResult{Copies: 2}, ctx.Err()
+	return space.WriteResult{DurableCopyCount: 2}, ctx.Err()
 }
 
 // makeBundleFiles returns n bundle files of two bytes each, and the request body that contains
@@ -60,7 +60,7 @@ func TestStoreBundle_TakesOneRoundTrip(t *testing.T) {
 		if err != nil || len(got) != 100 || time.Since(began) != roundTripTime {
 			t.Fatalf("%d outcomes after %v, %v", len(got), time.Since(began), err)
 		}
-		if !errors.Is(got[0].Err, space.ErrFull) || got[1].Err != nil || got[1].Result.Copies != 2 {
+		if !errors.Is(got[0].Err, space.ErrFull) || got[1].Err != nil || got[1].Result.DurableCopyCount != 2 {
 			t.Errorf("%+v and %+v; want each its own", got[0], got[1])
 		}
 	})

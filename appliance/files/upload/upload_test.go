@@ -58,7 +58,7 @@ func (s *fakeStore) CreateFile(_ context.Context, c manifest.Content) (space.Wri
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.created = string(c.Inline)
-	return space.WriteResult{Copies: 2}, nil
+	return space.WriteResult{DurableCopyCount: 2}, nil
 }
 
 func fileOfSize(size int) FileSpec {
@@ -105,7 +105,7 @@ func TestWritePiece_AppendsAtExpectedOffset(t *testing.T) {
 		}
 	}
 	st, err := u.WritePiece(t.Context(), testUser, id, 5, strings.NewReader(" hens"))
-	if err != nil || !st.Done || st.Result.Copies != 2 || s.createdContent() != "hello hens" {
+	if err != nil || !st.Done || st.Result.DurableCopyCount != 2 || s.createdContent() != "hello hens" {
 		t.Fatalf("%+v, %v: %q", st, err, s.createdContent())
 	}
 	if st, err := u.WritePiece(t.Context(), testUser, id, 5, strings.NewReader(" hens")); err != nil || !st.Done {

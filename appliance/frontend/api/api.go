@@ -37,9 +37,9 @@ type BoxInfo struct {
 	ID            ident.BoxID `json:"id"`
 	IsClaimed     bool        `json:"claimed"`        // the box belongs to a circle
 	HasLeftCircle bool        `json:"left,omitempty"` // the box has left its circle and can be reset
-	Circle        string      `json:"circle,omitempty"`
+	CircleName    string      `json:"circle,omitempty"`
 	Name          string      `json:"name,omitempty"`
-	House         string      `json:"house,omitempty"`
+	HouseName     string      `json:"house,omitempty"`
 	WebAddress    string      `json:"pages,omitempty"` // host:port of the web interface; empty if none
 	PeerPort      int         `json:"port"`            // port for connections from other boxes
 	// Addresses lists the addresses at which other boxes can connect to this box, as far as it
@@ -71,7 +71,7 @@ type BoxInfo struct {
 type FirstBootStatus struct {
 	Phase             firstboot.Stage    `json:"doing,omitempty"`
 	Message           string             `json:"sentence,omitempty"`
-	Circle            string             `json:"circle,omitempty"`
+	CircleName        string             `json:"circle,omitempty"`
 	VerificationWords []VerificationWord `json:"words,omitempty"`
 	SDCardProblems    []string           `json:"problems,omitempty"` // problems with the SD card
 }
@@ -96,29 +96,29 @@ type KeeperCredentials struct {
 
 // CreateCircleRequest is a request to create a new circle.
 type CreateCircleRequest struct {
-	Circle string            `json:"circle"`
-	House  string            `json:"house"`
-	Box    string            `json:"box"`
-	Keeper KeeperCredentials `json:"keeper"`
+	CircleName        string            `json:"circle"`
+	HouseName         string            `json:"house"`
+	BoxName           string            `json:"box"`
+	KeeperCredentials KeeperCredentials `json:"keeper"`
 }
 
 // JoinRequest is a request to join an existing circle.
 type JoinRequest struct {
-	Ticket string `json:"ticket"`
-	House  string `json:"house"`
+	TicketText string `json:"ticket"`
+	HouseName  string `json:"house"`
 	// JoinsExistingHouse reports that House names a house that already belongs to the circle, and
 	// that the joining box is located there too.
 	JoinsExistingHouse bool   `json:"sameHouse,omitempty"`
-	Box                string `json:"box"`
-	// Keeper is either a new user or an existing account of the circle with its password.
-	Keeper KeeperCredentials `json:"keeper"`
+	BoxName            string `json:"box"`
+	// KeeperCredentials is either a new user or an existing account of the circle with its password.
+	KeeperCredentials KeeperCredentials `json:"keeper"`
 }
 
 // JoinProgress is one line of the progress stream of [Client.JoinCircle].
 type JoinProgress struct {
 	Stage             string             `json:"stage,omitempty"`   // "connecting", "waiting" or "admitted"
 	LastConnectError  string             `json:"trouble,omitempty"` // why the last connection attempt failed
-	Circle            string             `json:"circle,omitempty"`
+	CircleName        string             `json:"circle,omitempty"`
 	InvitingBoxName   string             `json:"inviter,omitempty"` // name of the inviting box
 	VerificationWords []VerificationWord `json:"words,omitempty"`
 	// CircleHouses, CircleKeepers and KeeperHasAccount describe the circle that is being joined.
@@ -144,15 +144,15 @@ type ToggleRequest struct {
 
 // RenameRequest holds new names for this box and for its house. An empty name is left unchanged.
 type RenameRequest struct {
-	House string `json:"house,omitempty"`
-	Box   string `json:"box,omitempty"`
+	HouseName string `json:"house,omitempty"`
+	BoxName   string `json:"box,omitempty"`
 }
 
 // VerificationWord is one of the four words that both sides display during pairing, so that users
 // can compare them.
 type VerificationWord struct {
-	Picture string `json:"picture"`
-	Text    string `json:"text"`
+	Emoji string `json:"picture"`
+	Text  string `json:"text"`
 }
 
 // NewVerificationWords converts the verification words of a pairing to their API form.
@@ -204,11 +204,11 @@ type InviteList struct {
 
 // PendingBox is a box that is waiting for someone to admit it to the circle.
 type PendingBox struct {
-	Box               string             `json:"box"`
+	BoxName           string             `json:"box"`
 	ID                ident.BoxID        `json:"id"`
-	House             string             `json:"house"`
-	Keeper            string             `json:"keeper"`
-	Ticket            string             `json:"ticket"`
+	HouseName         string             `json:"house"`
+	KeeperName        string             `json:"keeper"`
+	TicketID          string             `json:"ticket"`
 	IsGift            bool               `json:"gift,omitempty"` // the box was prepared for a friend; the giver is its keeper until Keeper receives it
 	VerificationWords []VerificationWord `json:"words"`
 	WaitingSince      time.Time          `json:"since"`
@@ -243,7 +243,7 @@ type Account struct {
 	Space            string          `json:"space,omitempty"`
 	KeptBoxNames     []string        `json:"boxes,omitempty"` // names of the boxes that the user keeps
 	AppPasswordCount int             `json:"devices"`
-	Created          time.Time       `json:"created"`
+	CreatedAt        time.Time       `json:"created"`
 }
 
 // AddAccountRequest is a request to add a user.
@@ -263,18 +263,18 @@ type SetPasswordRequest struct {
 
 // AppPassword is a separate password for one client or machine.
 type AppPassword struct {
-	ID       string    `json:"id"`
-	Label    string    `json:"label"`
-	Created  time.Time `json:"created"`
-	Password string    `json:"password,omitempty"` // returned only once, on creation
+	ID        string    `json:"id"`
+	Label     string    `json:"label"`
+	CreatedAt time.Time `json:"created"`
+	Password  string    `json:"password,omitempty"` // returned only once, on creation
 }
 
 // DeclareLostRequest is a keeper's declaration that a box is permanently lost or stolen.
 type DeclareLostRequest struct {
-	Box            string `json:"box"`
+	BoxNameOrID    string `json:"box"`
 	ReplacementBox string `json:"replacement,omitempty"`
 	IsStolen       bool   `json:"stolen,omitempty"` // the box is in the wrong hands and is never readmitted
-	Keeper         string `json:"keeper"`
+	KeeperLogin    string `json:"keeper"`
 	Password       string `json:"password"`
 	TypedHouseName string `json:"confirm"` // name of the box's house, as typed by the user
 }
@@ -282,9 +282,9 @@ type DeclareLostRequest struct {
 // ChooseSideRequest selects which side's history the whole circle adopts after two parts of the
 // circle continued independently. The side is identified by one of its houses.
 type ChooseSideRequest struct {
-	House    string `json:"house"`
-	Keeper   string `json:"keeper"`
-	Password string `json:"password"`
+	HouseName   string `json:"house"`
+	KeeperLogin string `json:"keeper"`
+	Password    string `json:"password"`
 }
 
 // SignatureResult is the result of a request that several keepers may have to sign, such as a
@@ -295,19 +295,19 @@ type SignatureResult struct {
 
 // Space describes a space of the circle.
 type Space struct {
-	Name   string `json:"name"`
-	Title  string `json:"title,omitempty"`
-	Owner  string `json:"owner"` // login name
-	Copies int    `json:"copies"`
-	IsSite bool   `json:"site,omitempty"`
+	Name       string `json:"name"`
+	Title      string `json:"title,omitempty"`
+	OwnerLogin string `json:"owner"` // login name
+	CopyCount  int    `json:"copies"`
+	IsSite     bool   `json:"site,omitempty"`
 }
 
 // FileEntry describes a file or directory in a space.
 type FileEntry struct {
-	Path    string    `json:"path"`
-	Name    string    `json:"name"`
-	IsDir   bool      `json:"dir,omitempty"`
-	Size    int64     `json:"size,omitempty"`
-	ModTime time.Time `json:"modTime"`
-	Version string    `json:"version,omitempty"`
+	Path      string    `json:"path"`
+	Name      string    `json:"name"`
+	IsDir     bool      `json:"dir,omitempty"`
+	Size      int64     `json:"size,omitempty"`
+	ModTime   time.Time `json:"modTime"`
+	VersionID string    `json:"version,omitempty"`
 }

@@ -13,9 +13,9 @@ import (
 // an invitation from the other circle. If this circle has already applied to merge, Ticket is empty
 // and TargetCircle identifies the other circle.
 type MergeRequest struct {
-	Ticket       string         `json:"ticket,omitempty"`
+	TicketText   string         `json:"ticket,omitempty"`
 	TargetCircle ident.CircleID `json:"into,omitempty"`
-	Keeper       string         `json:"keeper,omitempty"`
+	KeeperLogin  string         `json:"keeper,omitempty"`
 	Password     string         `json:"password,omitempty"`
 }
 
@@ -35,7 +35,7 @@ type MergeStatus struct {
 
 // MergeApplicant is a circle that has applied to merge into this one.
 type MergeApplicant struct {
-	Circle            string             `json:"circle"`
+	CircleName        string             `json:"circle"`
 	Box               ident.BoxID        `json:"box"` // the box that applies on the circle's behalf
 	Messages          []string           `json:"told"`
 	VerificationWords []VerificationWord `json:"words"`
@@ -50,7 +50,7 @@ func (c *Client) MergeStatus(ctx context.Context) (MergeStatus, error) {
 // PreviewMerge describes what would happen if this circle merged into the circle that issued the
 // invitation ticket. It changes nothing.
 func (c *Client) PreviewMerge(ctx context.Context, ticket string) (circlemerge.PreviewText, error) {
-	return fetchJSON[circlemerge.PreviewText](ctx, c, "POST", "/v1/marriage/look", MergeRequest{Ticket: ticket})
+	return fetchJSON[circlemerge.PreviewText](ctx, c, "POST", "/v1/marriage/look", MergeRequest{TicketText: ticket})
 }
 
 // SignMerge submits a keeper's signed approval of a merge.

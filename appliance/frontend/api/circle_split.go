@@ -10,7 +10,7 @@ import (
 // form their own circle.
 type SplitRequest struct {
 	LeavingBoxes []string `json:"boxes"`
-	Keeper       string   `json:"keeper"`
+	KeeperLogin  string   `json:"keeper"`
 	Password     string   `json:"password,omitempty"` // the keeper's password; needed only to sign the split
 	// AllowOneSidedFiles allows the circle to split even if some user's files would end up only on
 	// the leaving boxes or only on the staying boxes.
@@ -31,9 +31,9 @@ type SplitPreview struct {
 // RecreateCircleRequest asks a box that is no longer a member of its circle to continue as a circle
 // of its own.
 type RecreateCircleRequest struct {
-	Name     string `json:"name"`
-	Keeper   string `json:"keeper"`
-	Password string `json:"password"`
+	Name        string `json:"name"`
+	KeeperLogin string `json:"keeper"`
+	Password    string `json:"password"`
 	// ExcludeOtherBoxes leaves out of the new circle the other boxes that left the old circle
 	// together with this box.
 	ExcludeOtherBoxes bool `json:"alone,omitempty"`
@@ -43,7 +43,7 @@ type RecreateCircleRequest struct {
 // JoinsExistingCircle reports that another box had already created the new circle, so this box
 // joins it.
 type RecreateCircleResult struct {
-	Circle              string `json:"circle"`
+	CircleName          string `json:"circle"`
 	JoinsExistingCircle bool   `json:"moves,omitempty"`
 }
 

@@ -7,9 +7,9 @@ import (
 
 // DrillRequest is a keeper's request to make a house simulate an outage.
 type DrillRequest struct {
-	House    string `json:"house"`
-	Keeper   string `json:"keeper"`
-	Password string `json:"password"`
+	HouseName   string `json:"house"`
+	KeeperLogin string `json:"keeper"`
+	Password    string `json:"password"`
 }
 
 // DrillProgress is one line of the progress stream of a drill (a simulated outage of one house).
@@ -24,7 +24,7 @@ type DrillProgress struct {
 // DrillBoxResult is the result of the login, read and write checks that one box ran while another
 // house simulated an outage.
 type DrillBoxResult struct {
-	Box             string  `json:"box"`
+	BoxName         string  `json:"box"`
 	LoginOK         bool    `json:"login"`
 	ReadOK          bool    `json:"read"`
 	WriteOK         bool    `json:"write"`
@@ -36,8 +36,8 @@ type DrillBoxResult struct {
 // DrillReport is the result of a drill, in which one house simulates an outage to test that the
 // circle works without it.
 type DrillReport struct {
-	House          string           `json:"house"`
-	Keeper         string           `json:"keeper"`
+	HouseName      string           `json:"house"`
+	KeeperName     string           `json:"keeper"`
 	StartedAt      time.Time        `json:"began"`
 	EndedAt        time.Time        `json:"ended"`
 	HouseWasSilent bool             `json:"silent"`

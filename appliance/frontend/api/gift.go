@@ -8,8 +8,8 @@ import (
 // GiftRequest is a request for the first boot configuration of a box that a keeper prepares as a
 // gift for a friend.
 type GiftRequest struct {
-	House          string        `json:"house"`
-	Box            string        `json:"box"`
+	HouseName      string        `json:"house"`
+	BoxName        string        `json:"box"`
 	RecipientLogin string        `json:"keeper"`           // login name of the recipient
 	AutoApprove    bool          `json:"waived,omitempty"` // let the box join the circle without further approval
 	WifiNetworks   []WifiNetwork `json:"wifi,omitempty"`
@@ -34,7 +34,7 @@ type GiftResponse struct {
 	SettingsTOML  string    `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
 	WrittenDevice string    `json:"written,omitempty"` // description of the SD card that was written
 	ClaimCode     string    `json:"code"`              // the recipient types it to become the keeper; meant to be printed
-	Ticket        string    `json:"ticket"`
+	TicketID      string    `json:"ticket"`
 	Expires       time.Time `json:"expires"`
 	GiftCardHTML  string    `json:"card"`            // printable page for the recipient; omits the invitation ticket
 	VersionHint   string    `json:"image,omitempty"` // names the redhen version that the box needs; set only with SettingsTOML

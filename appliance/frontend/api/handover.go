@@ -9,11 +9,11 @@ import (
 // HandoverRequest is a user's signed request to change who keeps a box. Each endpoint reads only
 // the fields that it needs.
 type HandoverRequest struct {
-	Signer     string `json:"by"` // login name of the signer
-	Password   string `json:"password"`
-	Box        string `json:"box,omitempty"`
-	NewKeeper  string `json:"to,omitempty"`     // login name of the new keeper
-	TransferID string `json:"matter,omitempty"` // ID of a [handover.PendingTransfer]
+	SignerLogin string `json:"by"` // login name of the signer
+	Password    string `json:"password"`
+	BoxNameOrID string `json:"box,omitempty"`
+	NewKeeper   string `json:"to,omitempty"`     // login name of the new keeper
+	TransferID  string `json:"matter,omitempty"` // ID of a [handover.PendingTransfer]
 }
 
 // PresenceCode holds the code that a keeper types to prove physical presence at their box when they

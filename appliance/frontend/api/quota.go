@@ -36,9 +36,9 @@ type SetQuotaRequest struct {
 	// Login is the user to whom the quota applies. If it is empty, the quota applies to all users
 	// except the keeper, taken together.
 	Login string `json:"for,omitempty"`
-	// Bytes is the storage limit. Nil means unlimited. If Login is empty, so that the limit applies
+	// LimitBytes is the storage limit. Nil means unlimited. If Login is empty, so that the limit applies
 	// to all non-keepers together, zero also means unlimited.
-	Bytes *int64 `json:"bytes,omitempty"`
+	LimitBytes *int64 `json:"bytes,omitempty"`
 }
 
 // Quota returns the storage quotas of the box.

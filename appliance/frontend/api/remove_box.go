@@ -9,10 +9,10 @@ import (
 
 // LostBoxPreview holds what a user should know before declaring a box permanently lost.
 type LostBoxPreview struct {
-	Box    string `json:"box"`
-	House  string `json:"house"`
-	Keeper string `json:"keeper,omitempty"`
-	Online bool   `json:"inReach"`
+	BoxName    string `json:"box"`
+	HouseName  string `json:"house"`
+	KeeperName string `json:"keeper,omitempty"`
+	Online     bool   `json:"inReach"`
 	// LastSeen is when any online box last heard from the box that is to be declared lost. It is
 	// zero if no online box has heard from it since its own last start.
 	LastSeen time.Time `json:"lastSeen,omitzero"`

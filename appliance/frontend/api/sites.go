@@ -34,10 +34,10 @@ type PublishResult struct {
 	Site
 	// Unchanged reports that the site already had exactly these pages.
 	Unchanged bool `json:"same,omitempty"`
-	// Copies is the number of houses that have the change.
-	Copies    int   `json:"kept"`
-	FileCount int   `json:"files"`
-	Bytes     int64 `json:"bytes"`
+	// DurableCopyCount is the number of houses that have the change.
+	DurableCopyCount int   `json:"kept"`
+	FileCount        int   `json:"files"`
+	Bytes            int64 `json:"bytes"`
 	// HasFrontPage reports whether the site has a front page.
 	HasFrontPage               bool     `json:"front"`
 	RestoredVisitorRecordCount int      `json:"records,omitempty"` // records of visitor data restored from a site export

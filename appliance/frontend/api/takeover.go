@@ -10,14 +10,14 @@ import (
 // that the circle continues without them. It is used when so many houses are lost that the rest
 // have no Raft quorum.
 type TakeoverRequest struct {
-	LostHouses []string `json:"houses"`
-	Keeper     string   `json:"keeper"`
-	Password   string   `json:"password"`
+	LostHouses  []string `json:"houses"`
+	KeeperLogin string   `json:"keeper"`
+	Password    string   `json:"password"`
 }
 
 // TakeoverPreview holds what a user should know about a house before declaring it permanently lost.
 type TakeoverPreview struct {
-	House string `json:"house"`
+	HouseName string `json:"house"`
 	// LastSeen is when any online box last heard from the house that is to be declared lost. It is
 	// zero if no online box has heard from it since its own last start.
 	LastSeen time.Time `json:"lastSeen,omitzero"`

@@ -35,7 +35,7 @@ func (f fakeAlbums) Space(ctx context.Context, a ident.AccountID, name string) (
 // album.
 func newServerWithAlbums(t *testing.T) (d *testServer, otherUsersView *space.FS) {
 	all := fakeAlbums{fakeSpaces{"anna": spacetest.New(t), "album.1": spacetest.New(t), "album.2": spacetest.New(t)}}
-	d = startTestServer(t, all.fakeSpaces["anna"], Config{Auth: NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil), Spaces: all, Albums: all})
+	d = startTestServer(t, all.fakeSpaces["anna"], Config{Auth: NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil), SpaceProvider: all, AlbumLister: all})
 	d.url = strings.TrimSuffix(d.url, "/anna")
 	addOtherUsersFile := func(name string) *space.FS {
 		fs := space.New(space.Config{Store: all.fakeSpaces[name], Account: "bela"})

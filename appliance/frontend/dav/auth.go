@@ -44,10 +44,10 @@ type CredentialStore interface {
 // on top of a [CredentialStore]. Digest is needed because Windows refuses to use Basic over plain
 // HTTP.
 type PasswordAuthenticator struct {
-	credentials CredentialStore
-	realm       string
-	nonceKey    [32]byte // signs Digest nonces, so they need not be stored; random per process
-	now         func() time.Time
+	credentialStore CredentialStore
+	realm           string
+	nonceKey        [32]byte // signs Digest nonces, so they need not be stored; random per process
+	now             func() time.Time
 }
 
 var _ Authenticator = (*PasswordAuthenticator)(nil)
@@ -59,7 +59,7 @@ func NewPasswordAuthenticator(s CredentialStore, realm string, now func() time.T
 	if now == nil {
 		now = time.Now
 	}
-	p := &PasswordAuthenticator{credentials: s, realm: realm, now: now}
+	p := &PasswordAuthenticator{credentialStore: s, realm: realm, now: now}
 	rand.Read(p.nonceKey[:]) // never fails (crypto/rand, Go 1.24)
 	return p
 }
@@ -70,7 +70,7 @@ func (p *PasswordAuthenticator) Authenticate(respHeader http.Header, r *http.Req
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	byDigest, stale := strings.EqualFold(scheme, "Digest"), false
 	if name, password, ok := r.BasicAuth(); ok {
-		if id, err := p.credentials.CheckPassword(r.Context(), name, password); !errors.Is(err, account.ErrWrongCredentials) && !errors.Is(err, raftnode.ErrNoCircle) {
+		if id, err := p.credentialStore.CheckPassword(r.Context(), name, password); !errors.Is(err, account.ErrWrongCredentials) && !errors.Is(err, raftnode.ErrNoCircle) {
 			return id, err
 		}
 	} else if byDigest {
@@ -161,11 +161,11 @@ var _ formerNameResolver = (*account.Authenticator)(nil)
 // its account.
 func (p *PasswordAuthenticator) digestSecrets(ctx context.Context, name string) map[string]ident.AccountID {
 	logins, accountByHA1 := []string{name}, map[string]ident.AccountID{}
-	if s, ok := p.credentials.(formerNameResolver); ok {
+	if s, ok := p.credentialStore.(formerNameResolver); ok {
 		logins = append(logins, s.RenamedLogins(name)...)
 	}
 	for _, login := range logins {
-		id, secrets := p.credentials.DigestHashes(ctx, login, p.realm)
+		id, secrets := p.credentialStore.DigestHashes(ctx, login, p.realm)
 		for _, ha1 := range secrets {
 			accountByHA1[ha1] = id
 		}

@@ -65,14 +65,14 @@ type SpaceProvider interface {
 // Config holds the dependencies and settings of a Handler.
 type Config struct {
 	// Auth and Spaces are required.
-	Auth   Authenticator
-	Spaces SpaceProvider
-	// Albums lists the albums that appear in /dav/ next to the user's own spaces. The files of an
+	Auth          Authenticator
+	SpaceProvider SpaceProvider
+	// AlbumLister lists the albums that appear in /dav/ next to the user's own spaces. The files of an
 	// album are opened through the Spaces field. Nil means that there are no albums.
-	Albums AlbumLister
-	// Sites lists the hosted websites, which appear as folders to their editors. Nil means that
+	AlbumLister AlbumLister
+	// SiteLister lists the hosted websites, which appear as folders to their editors. Nil means that
 	// there are no sites.
-	Sites SiteLister
+	SiteLister SiteLister
 	// LanguagePrefs holds the languages that users have chosen. If it is nil, the client's request
 	// determines the language.
 	LanguagePrefs *langpref.Store
@@ -255,7 +255,7 @@ func ExplainError(w *i18n.Translator, err error) space.UserError {
 	t := space.ExplainErrorIn(w, err)
 	if e, ok := errors.AsType[*statusError](err); ok {
 		if t.Status == http.StatusInternalServerError {
-			t = space.UserError{Problem: w.Translate("trouble.program.what"), DataLoss: w.Translate("trouble.unchanged"), Advice: w.Translate("trouble.program.do")}
+			t = space.UserError{Problem: w.Translate("trouble.program.what"), DataLossText: w.Translate("trouble.unchanged"), Advice: w.Translate("trouble.program.do")}
 		}
 		t.Status = e.status
 	}
@@ -309,7 +309,7 @@ func (q *requestState) parseWriteOptions() (space.WriteOptions, error) {
 // setWriteHeaders sets the response headers that describe the result of a write.
 func (q *requestState) setWriteHeaders(a space.WriteResult) {
 	header := q.w.Header()
-	header.Set(copiesHeader, strconv.Itoa(a.Copies))
+	header.Set(copiesHeader, strconv.Itoa(a.DurableCopyCount))
 	if a.IsConflictCopy { // the ETag would belong to the conflict copy, not the requested file
 		header.Set(conflictCopyHeader, escapePath(a.Info.Path))
 	} else if tag := a.Info.ETag(); tag != "" {

@@ -34,9 +34,9 @@ func (f fakeSpaces) Space(_ context.Context, a ident.AccountID, name string) (*s
 		return nil, space.ErrNotFound
 	}
 	usage := func(context.Context) (space.Usage, error) {
-		return space.Usage{Used: 1000, Available: 2000, IsMeasured: true}, nil
+		return space.Usage{UsedBytes: 1000, AvailableBytes: 2000, IsMeasured: true}, nil
 	}
-	return space.New(space.Config{Store: s, Account: a, Usage: usage, RootFolderTime: time.UnixMilli(1_700_000_000_000), Now: s.Now}), nil
+	return space.New(space.Config{Store: s, Account: a, MeasureUsage: usage, RootFolderTime: time.UnixMilli(1_700_000_000_000), Now: s.Now}), nil
 }
 
 // testServer is a WebDAV server and a client for its space "anna".
@@ -50,7 +50,7 @@ type testServer struct {
 func newTestServer(t *testing.T) *testServer {
 	t.Helper()
 	store := spacetest.New(t)
-	cfg := Config{Auth: NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil), Spaces: fakeSpaces{"anna": store, "family": spacetest.New(t)}, Now: store.Now}
+	cfg := Config{Auth: NewPasswordAuthenticator(fakeCredentials{}, testRealm, nil), SpaceProvider: fakeSpaces{"anna": store, "family": spacetest.New(t)}, Now: store.Now}
 	return startTestServer(t, store, cfg)
 }
 
@@ -60,7 +60,7 @@ func runAtBothFormatLevels(t *testing.T, test func(*testing.T, *testServer)) {
 	for level, name := range []string{"level 1", "level 2"} {
 		t.Run(name, func(t *testing.T) {
 			d := newTestServer(t)
-			d.store.Level = uint64(level + 1)
+			d.store.FormatLevel = uint64(level + 1)
 			test(t, d)
 		})
 	}

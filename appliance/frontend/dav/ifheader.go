@@ -17,8 +17,8 @@ type ifHeader []ifList
 
 // ifList is a list of conditions. It is satisfied if all its conditions are satisfied.
 type ifList struct {
-	resource   string // URL that the list applies to; empty means the request URL
-	conditions []ifCondition
+	resourceURL string // URL that the list applies to; empty means the request URL
+	conditions  []ifCondition
 }
 
 // ifCondition tests either a lock token or an entity tag, but never both.
@@ -45,7 +45,7 @@ func parseIfHeader(s string) (ifHeader, error) {
 		if count += len(list.conditions); !ok || count > maxIfConditions {
 			return nil, errInvalidIfHeader
 		}
-		list.resource = resource
+		list.resourceURL = resource
 		h, s = append(h, list), rest
 	}
 	return h, nil
@@ -120,7 +120,7 @@ func (h ifHeader) isSatisfied(state func(resource string) (resourceState, error)
 		return true, nil
 	}
 	for _, l := range h {
-		s, err := state(l.resource)
+		s, err := state(l.resourceURL)
 		if err != nil {
 			return false, err
 		}

@@ -34,7 +34,7 @@ type location struct {
 func (q *requestState) resolveInFolder(folder, p string) (loc location, err error) {
 	loc = location{spaceFolder: folder, webSpaceName: folder, path: p}
 	if !q.isSiteName(folder) {
-		if loc.fs, err = q.handler.cfg.Spaces.Space(q.r.Context(), q.account, folder); !errors.Is(err, space.ErrNotFound) {
+		if loc.fs, err = q.handler.cfg.SpaceProvider.Space(q.r.Context(), q.account, folder); !errors.Is(err, space.ErrNotFound) {
 			return loc, err
 		}
 	}
@@ -47,7 +47,7 @@ func (q *requestState) resolveInFolder(folder, p string) (loc location, err erro
 		return loc, space.ErrNotFound
 	}
 	loc.webSpaceName, loc.isAlbum, loc.isSite = folders[i].spaceName, !folders[i].isSite, folders[i].isSite
-	loc.fs, err = q.handler.cfg.Spaces.Space(q.r.Context(), q.account, loc.webSpaceName)
+	loc.fs, err = q.handler.cfg.SpaceProvider.Space(q.r.Context(), q.account, loc.webSpaceName)
 	return loc, err
 }
 

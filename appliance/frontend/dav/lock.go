@@ -167,7 +167,7 @@ func (q *requestState) handleLock() error {
 	if err != nil {
 		return err
 	}
-	q.w.Header().Set(copiesHeader, strconv.Itoa(a.Copies))
+	q.w.Header().Set(copiesHeader, strconv.Itoa(a.DurableCopyCount))
 	q.w.Header().Set("Lock-Token", "<"+l.Token+">")
 	status := http.StatusOK
 	if created {
@@ -219,7 +219,7 @@ func (q *requestState) refreshLock(ttl time.Duration) error {
 	if err != nil {
 		return err
 	}
-	q.w.Header().Set(copiesHeader, strconv.Itoa(a.Copies))
+	q.w.Header().Set(copiesHeader, strconv.Itoa(a.DurableCopyCount))
 	q.writeLockResponse(http.StatusOK, l)
 	return nil
 }
@@ -251,7 +251,7 @@ func (q *requestState) handleUnlock() error {
 	if err != nil {
 		return err
 	}
-	return q.respondToWrite(q.path, space.WriteResult{Copies: a.Copies}, false)
+	return q.respondToWrite(q.path, space.WriteResult{DurableCopyCount: a.DurableCopyCount}, false)
 }
 
 // parseLockTimeout parses a Timeout header. It returns the first value in the list, limited to

@@ -52,15 +52,15 @@ const flushThresholdBytes = 60 << 10
 // with status 200 even if it is empty, and cannot write xml:lang.
 type multistatusWriter struct {
 	*propfindListing
-	requested davxml.PropRequest
-	out       bytes.Buffer
-	liveProps []xml.Name
+	requestedProps davxml.PropRequest
+	out            bytes.Buffer
+	liveProps      []xml.Name
 }
 
 // writeMultistatus writes the PROPFIND response, with the requested properties of every file and
 // folder in the listing.
 func (l *propfindListing) writeMultistatus(requested davxml.PropRequest) {
-	m, w := multistatusWriter{propfindListing: l, requested: requested, liveProps: livePropNames()}, l.req.w
+	m, w := multistatusWriter{propfindListing: l, requestedProps: requested, liveProps: livePropNames()}, l.req.w
 	w.Header().Set("Content-Type", "text/xml; charset=utf-8")
 	w.WriteHeader(http.StatusMultiStatus)
 	m.write(`<?xml version="1.0" encoding="UTF-8"?><D:multistatus xmlns:D="DAV:">`)
@@ -106,7 +106,7 @@ func (m *multistatusWriter) writeResponse(r listingRow) {
 // writeFoundProps writes the requested properties that the entry has. It returns the explicitly
 // named properties that the entry lacks.
 func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Name) {
-	stored, names := deadProps(info), m.requested.Names
+	stored, names := deadProps(info), m.requestedProps.Names
 	if names == nil {
 		names = slices.Clip(m.liveProps)
 		for _, p := range stored {
@@ -120,7 +120,7 @@ func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Nam
 			m.writeElement(n, "", value)
 		} else if i := slices.IndexFunc(stored, func(p webdav.Property) bool { return p.XMLName == n }); i >= 0 {
 			m.writeElement(n, stored[i].Lang, string(stored[i].InnerXML))
-		} else if m.requested.Names != nil {
+		} else if m.requestedProps.Names != nil {
 			missing = append(missing, n)
 		}
 	}
@@ -129,7 +129,7 @@ func (m *multistatusWriter) writeFoundProps(info *space.Info) (missing []xml.Nam
 
 // writeElement writes a property whose value is XML.
 func (m *multistatusWriter) writeElement(n xml.Name, lang, value string) {
-	if m.requested.OnlyNames {
+	if m.requestedProps.OnlyNames {
 		lang, value = "", ""
 	}
 	prefix := ""
@@ -193,9 +193,9 @@ func (l *propfindListing) liveProp(info *space.Info, n xml.Name) (string, bool) 
 // quotaValue returns one of the two quota properties of RFC 4331.
 func (l *propfindListing) quotaValue(name string) string {
 	if name == quotaUsedProp {
-		return strconv.FormatInt(l.usage.Used, 10)
+		return strconv.FormatInt(l.usage.UsedBytes, 10)
 	}
-	return strconv.FormatInt(l.usage.Available, 10)
+	return strconv.FormatInt(l.usage.AvailableBytes, 10)
 }
 
 // lockDiscoveryXML returns the XML that describes the locks on a path.

@@ -15,7 +15,7 @@ func TestNames_EquivalentNameIsRejected(t *testing.T) {
 		{"readme", "README"}: 1, {"ilik", "ılık"}: 1, {"İstanbul", "istanbul"}: 1,
 	} {
 		d := newTestServer(t)
-		d.store.Level = level
+		d.store.FormatLevel = level
 		first, second := "/"+escapePath(names[0]), "/"+escapePath(names[1])
 		d.expectStatus(201, "PUT", first, "one")
 		d.expectStatus(201, "PUT", "/x", "two")
@@ -40,7 +40,7 @@ func TestNames_EquivalentNameIsRejected(t *testing.T) {
 func TestNames_DistinctNamesCoexist(t *testing.T) {
 	for names, level := range map[[2]string]uint64{{"ilik", "ılık"}: 2, {"İstanbul", "istanbul"}: 2, {"Masse", "Maße"}: 1} {
 		d := newTestServer(t)
-		d.store.Level = level
+		d.store.FormatLevel = level
 		for _, name := range names {
 			d.expectStatus(201, "PUT", "/"+escapePath(name), name)
 		}

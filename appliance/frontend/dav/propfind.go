@@ -193,17 +193,17 @@ func (l *propfindListing) loadSpaces() error {
 // times.
 func (l *propfindListing) loadOwnSpaces(root *space.Info) (folders []space.Info, err error) {
 	q := l.req
-	names, err := q.handler.cfg.Spaces.SpaceNames(q.r.Context(), q.account)
+	names, err := q.handler.cfg.SpaceProvider.SpaceNames(q.r.Context(), q.account)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range names {
-		fs, err := q.handler.cfg.Spaces.Space(q.r.Context(), q.account, n)
+		fs, err := q.handler.cfg.SpaceProvider.Space(q.r.Context(), q.account, n)
 		if err != nil {
 			return nil, err
 		}
 		if u := usageOrUnknown(q.r.Context(), fs); u.IsMeasured {
-			l.usage = space.Usage{Used: l.usage.Used + u.Used, Available: u.Available, IsMeasured: true}
+			l.usage = space.Usage{UsedBytes: l.usage.UsedBytes + u.UsedBytes, AvailableBytes: u.AvailableBytes, IsMeasured: true}
 		}
 		if fs.RootFolderTime().After(root.ModTime) {
 			root.ModTime = fs.RootFolderTime()

@@ -29,11 +29,11 @@ type sharedFolder struct {
 func (q *requestState) listSharedFolders() (all []sharedFolder, err error) {
 	var albums []album.Album
 	var sites []site.Site
-	if q.handler.cfg.Albums != nil {
-		albums, err = q.handler.cfg.Albums.GetOrLoad(q.account)
+	if q.handler.cfg.AlbumLister != nil {
+		albums, err = q.handler.cfg.AlbumLister.GetOrLoad(q.account)
 	}
-	if q.handler.cfg.Sites != nil && err == nil {
-		sites, err = q.handler.cfg.Sites.List()
+	if q.handler.cfg.SiteLister != nil && err == nil {
+		sites, err = q.handler.cfg.SiteLister.List()
 	}
 	for _, a := range albums {
 		all = append(all, sharedFolder{a.FolderName, a.SpaceName, a.CreatedAt, false})
@@ -42,8 +42,8 @@ func (q *requestState) listSharedFolders() (all []sharedFolder, err error) {
 		if !s.HasEditor(q.account) || !s.DeletedAt.IsZero() {
 			continue
 		}
-		siteFolder := sharedFolder{s.Name, s.Name, s.Created, true}
-		if i := slices.IndexFunc(all, func(a sharedFolder) bool { return strings.EqualFold(a.folderName, s.Name) }); i >= 0 && all[i].createdAt.After(s.Created) {
+		siteFolder := sharedFolder{s.Name, s.Name, s.CreatedAt, true}
+		if i := slices.IndexFunc(all, func(a sharedFolder) bool { return strings.EqualFold(a.folderName, s.Name) }); i >= 0 && all[i].createdAt.After(s.CreatedAt) {
 			all[i].folderName += " (album)"
 		} else if i >= 0 {
 			siteFolder.folderName += " (site)"
@@ -54,9 +54,9 @@ func (q *requestState) listSharedFolders() (all []sharedFolder, err error) {
 }
 
 func (q *requestState) isSiteName(name string) bool {
-	if q.handler.cfg.Sites == nil {
+	if q.handler.cfg.SiteLister == nil {
 		return false
 	}
-	_, err := q.handler.cfg.Sites.ByName(name)
+	_, err := q.handler.cfg.SiteLister.ByName(name)
 	return err == nil
 }

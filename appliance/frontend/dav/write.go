@@ -43,7 +43,7 @@ func (q *requestState) storeFile(put func(space.PutOptions) (space.WriteResult, 
 	if !opt.ModTime.IsZero() {
 		q.w.Header().Set("X-OC-Mtime", "accepted")
 	}
-	return q.respondToWrite(q.path, a, a.Created)
+	return q.respondToWrite(q.path, a, a.WasCreated)
 }
 
 // parsePutOptions parses the headers of a PUT.
@@ -240,5 +240,5 @@ func (q *requestState) respondToCopyOrMove(to string, a space.WriteResult, err e
 	case err != nil:
 		return err
 	}
-	return q.respondToWrite(to, a, a.Created)
+	return q.respondToWrite(to, a, a.WasCreated)
 }

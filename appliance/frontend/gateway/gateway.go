@@ -56,11 +56,11 @@ type Config struct {
 
 // Gateway makes one box reachable under the circle's public name.
 type Gateway struct {
-	Vault     *vault.Vault // the circle's shared secrets, such as certificates and the DNS token
-	Domain    *domain.Manager
-	Certs     *certs.Manager
-	SiteHosts *hostnames.Manager
-	Shaper    *shaper.Shaper // limits the bandwidth for visitors of share links and sites
+	Vault         *vault.Vault // the circle's shared secrets, such as certificates and the DNS token
+	DomainManager *domain.Manager
+	CertManager   *certs.Manager
+	SiteHosts     *hostnames.Manager
+	Shaper        *shaper.Shaper // limits the bandwidth for visitors of share links and sites
 
 	cfg           Config
 	localListener *ingress.Listener // accepts the visitor connections that this box serves
@@ -86,12 +86,12 @@ func (g *Gateway) open() (err error) {
 	if g.Vault, err = vault.New(vault.Config{Key: g.cfg.Key, RaftNode: g.cfg.Node, Logger: g.cfg.Logger}); err != nil {
 		return err
 	}
-	if g.Certs, err = certs.New(certs.Config{Vault: g.Vault, RenewCheckInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger}); err != nil {
+	if g.CertManager, err = certs.New(certs.Config{Vault: g.Vault, RenewCheckInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger}); err != nil {
 		return err
 	}
-	g.Domain, err = domain.New(domain.Config{
-		Self: g.cfg.Key.BoxID(), Vault: g.Vault, Roster: g.cfg.Circle.LatestRoster, IsLeader: g.isCircleLeader, PeerLinks: g.cfg.Host.Links,
-		BoxAddrs: g.cfg.Host.AddrsOf, OpenStream: g.cfg.Host.Open, ProbeListener: ingress.Probe, Relays: g.cfg.Host.ActiveRentedRelays, Logger: g.cfg.Logger,
+	g.DomainManager, err = domain.New(domain.Config{
+		Self: g.cfg.Key.BoxID(), Vault: g.Vault, Roster: g.cfg.Circle.LatestRoster, IsLeader: g.isCircleLeader, PeerLinks: g.cfg.Host.LinkStatuses,
+		BoxAddrs: g.cfg.Host.AddrsOf, OpenStream: g.cfg.Host.Open, ProbeListener: ingress.Probe, RentedRelays: g.cfg.Host.ActiveRentedRelays, Logger: g.cfg.Logger,
 		SignupFile: filepath.Join(g.cfg.Dir, statedir.RequestedDomainFile), SitesEnabled: g.supportsSites, IsSiteName: func(name string) bool { return g.SiteHosts.WasNameUsed(name) }, IsVisitorTrafficUsedUp: g.isTrafficExhausted,
 	})
 	if err != nil {
@@ -106,7 +106,7 @@ func (g *Gateway) open() (err error) {
 	g.cfg.Host.SetVisitorHostnames(g.relayedHostNames)
 	g.cfg.Host.Handle(ingress.ForwardProtocol, p2p.AllowRentedRelays, g.localListener.HandleStream)
 	g.cfg.Host.Handle(ingress.ConnectionFloodProtocol, p2p.AllowRentedRelays, g.HandleRelayFloodReport)
-	g.cfg.Host.Handle(domain.ProbeProtocol, p2p.AllowMembers, g.Domain.HandleProbeRequest)
+	g.cfg.Host.Handle(domain.ProbeProtocol, p2p.AllowMembers, g.DomainManager.HandleProbeRequest)
 	if g.cfg.HTTPSAddr == "" {
 		return nil
 	}
@@ -119,7 +119,7 @@ func (g *Gateway) open() (err error) {
 		return fmt.Errorf("%w: %w", ErrListen, err)
 	}
 	g.proxy, err = ingress.NewProxy(ingress.Config{
-		BoxKey: g.cfg.Key, Route: g.routePublicName, OpenStream: g.cfg.Host.Open, LocalListener: g.localListener, Throttle: g.meterForwardedBytes, OnConnectionFlood: g.logLocalConnectionFlood, Logger: g.cfg.Logger,
+		BoxKey: g.cfg.Key, RouteForHost: g.routePublicName, OpenStream: g.cfg.Host.Open, LocalListener: g.localListener, Throttle: g.meterForwardedBytes, OnConnectionFlood: g.logLocalConnectionFlood, Logger: g.cfg.Logger,
 	})
 	return err
 }
@@ -135,10 +135,10 @@ func (g *Gateway) isCircleLeader(ctx context.Context) (isLeader, hasLeader bool)
 // the host name name. acme is true if the connection is for an ACME challenge, with which a
 // certificate authority validates that name.
 func (g *Gateway) servesPublicName(name string, acme bool) bool {
-	if _, known := g.Domain.BoxesForHost(name); !known {
+	if _, known := g.DomainManager.BoxesForHost(name); !known {
 		return g.servesSiteName(name, acme)
 	}
-	return acme || isServingVisitors(g.cfg.Dir) && g.Certs.HasValidCert(name)
+	return acme || isServingVisitors(g.cfg.Dir) && g.CertManager.HasValidCert(name)
 }
 
 // relayedHostNames returns the host names for which relays may forward visitors to this box.
@@ -146,7 +146,7 @@ func (g *Gateway) relayedHostNames() []string {
 	if !isServingVisitors(g.cfg.Dir) {
 		return nil
 	}
-	names := append(g.Domain.HostNames(), g.SiteHosts.ServedHosts()...)
+	names := append(g.DomainManager.HostNames(), g.SiteHosts.ServedHosts()...)
 	return names[:min(len(names), relayauth.MaxHostnames)]
 }
 
@@ -154,7 +154,7 @@ func (g *Gateway) relayedHostNames() []string {
 // the house that the name refers to, then this box, then the others, nearest first.
 func (g *Gateway) routePublicName(name string) ingress.Route {
 	reachable := g.boxesByProximity()
-	first, known := g.Domain.BoxesForHost(name)
+	first, known := g.DomainManager.BoxesForHost(name)
 	if !known {
 		return g.routeSiteName(name, reachable)
 	}
@@ -165,7 +165,7 @@ func (g *Gateway) routePublicName(name string) ingress.Route {
 
 // boxesByProximity returns this box followed by the reachable boxes, nearest first.
 func (g *Gateway) boxesByProximity() []ident.BoxID {
-	links := g.cfg.Host.Links()
+	links := g.cfg.Host.LinkStatuses()
 	slices.SortStableFunc(links, func(x, y p2p.Link) int {
 		return cmp.Or(cmp.Compare(y.State, x.State), cmp.Compare(x.RTT, y.RTT))
 	})
@@ -180,11 +180,11 @@ func (g *Gateway) boxesByProximity() []ident.BoxID {
 
 // Run maintains the public name and serves visitors until ctx is done.
 func (g *Gateway) Run(ctx context.Context) error {
-	defer g.Certs.Close()
+	defer g.CertManager.Close()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return g.Vault.Run(ctx) })
-	group.Go(func() error { return g.Domain.Run(ctx) })
-	group.Go(func() error { return g.Certs.Run(ctx) })
+	group.Go(func() error { return g.DomainManager.Run(ctx) })
+	group.Go(func() error { return g.CertManager.Run(ctx) })
 	group.Go(func() error { return g.SiteHosts.Run(ctx) })
 	group.Go(func() error { return g.Shaper.Run(ctx) })
 	group.Go(func() error { return g.maintainPublicName(ctx) })
@@ -214,7 +214,7 @@ func (g *Gateway) CircleLeader(ctx context.Context) ident.BoxID {
 	st, _ := g.cfg.Node.Status(ctx) // if the node does not respond, no leader is known
 	for _, s := range st.Shards {
 		if s.Shard == ident.CircleShard && !s.Partitioned {
-			return s.Leader
+			return s.LeaderBox
 		}
 	}
 	return ""
@@ -223,7 +223,7 @@ func (g *Gateway) CircleLeader(ctx context.Context) ident.BoxID {
 // TLSListener returns a listener for the visitor connections that this box serves itself, whether
 // they arrived here or were forwarded by another box or a relay.
 func (g *Gateway) TLSListener() net.Listener {
-	return tls.NewListener(g.localListener, g.Certs.TLSConfig())
+	return tls.NewListener(g.localListener, g.CertManager.TLSConfig())
 }
 
 // Close releases the public port. It may be called after Run has returned, or without Run.

@@ -37,13 +37,13 @@ const (
 // RouteByHost returns a handler that redirects or refuses requests that must not use plain HTTP, and
 // passes the others to next. It uses notReady while a public name has no certificate yet.
 func (g *Gateway) RouteByHost(next, notReady http.Handler) http.Handler {
-	return &hostRouter{publicNames: g.Domain.HostNames, hasCert: g.Certs.HasValidCert, classifySite: g.classifySiteHost, next: next, notReadyHandler: notReady}
+	return &hostRouter{publicNames: g.DomainManager.HostNames, hasCert: g.CertManager.HasValidCert, classifySite: g.classifySiteHost, next: next, notReadyHandler: notReady}
 }
 
 func (g *Gateway) classifySiteHost(host string) siteHostStatus {
 	h := g.SiteHosts
 	if _, ok := h.ClaimingSite(host); !ok {
-		if _, below := g.Domain.SiteLabel(host); below {
+		if _, below := g.DomainManager.SiteLabel(host); below {
 			return hostUnassignedSubdomain
 		}
 		return hostNotSite

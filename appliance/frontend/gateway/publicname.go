@@ -41,7 +41,7 @@ func (g *Gateway) maintainPublicName(ctx context.Context) error {
 }
 
 func (g *Gateway) requestCertificates(ctx context.Context) error {
-	s, ok, err := g.Domain.Settings()
+	s, ok, err := g.DomainManager.Settings()
 	if err == nil {
 		g.cfg.OnPublicName(ok)
 	}
@@ -51,15 +51,15 @@ func (g *Gateway) requestCertificates(ctx context.Context) error {
 	case err != nil:
 		return err
 	case !ok:
-		return g.Certs.SetOrder(ctx, certs.Order{})
+		return g.CertManager.SetOrder(ctx, certs.Order{})
 	}
 	settingsJSON, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	return g.Certs.SetOrder(ctx, certs.Order{
+	return g.CertManager.SetOrder(ctx, certs.Order{
 		Domain: s.Domain, DNSProvider: domain.NewProvider(s).ChallengeProvider(), DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs,
-		Email: s.Email, Resolvers: s.Resolvers, SettingsFingerprint: string(settingsJSON),
+		Email: s.ACMEContactEmail, Resolvers: s.Resolvers, SettingsFingerprint: string(settingsJSON),
 	})
 }
 
@@ -84,7 +84,7 @@ func (g *Gateway) rotateSecretsAfterTheft(ctx context.Context) error {
 		return err
 	}
 	g.cfg.Logger.Info("rotated the secrets known to a stolen box")
-	if err := errors.Join(g.Vault.Rotate(ctx), g.Certs.RotateKeys(ctx)); err != nil {
+	if err := errors.Join(g.Vault.RotateCircleSecret(ctx), g.CertManager.RotateKeys(ctx)); err != nil {
 		return err
 	}
 	return g.Vault.Put(ctx, lastSecretRotationVaultKey, strconv.AppendUint(nil, theftRev, 10))
@@ -116,31 +116,31 @@ func (g *Gateway) IsSecretRotationDue() bool {
 // PublicNameStatus describes the public name for the status monitor. It returns nil if there is no
 // public name.
 func (g *Gateway) PublicNameStatus() *facts.PublicName {
-	s, ok, err := g.Domain.Settings()
+	s, ok, err := g.DomainManager.Settings()
 	if err != nil || !ok {
 		return nil
 	}
-	n := &facts.PublicName{Domain: s.Domain, Provider: s.ProviderName(), ConfiguredAt: time.UnixMilli(s.CredentialsSetAt)}
-	if r := g.Domain.LatestReport(); r.ProblemSince != 0 {
-		n.Problem, n.ProblemSince = string(r.Problem), time.UnixMilli(r.ProblemSince)
+	n := &facts.PublicName{Domain: s.Domain, DNSProviderName: s.ProviderName(), ConfiguredAt: time.UnixMilli(s.CredentialsSetAt)}
+	if r := g.DomainManager.LatestReport(); r.ProblemSince != 0 {
+		n.ProblemCode, n.ProblemSince = string(r.Problem), time.UnixMilli(r.ProblemSince)
 	}
-	cert := g.Certs.Status(s.Domain)
+	cert := g.CertManager.Status(s.Domain)
 	n.CertExpiry, n.RenewalOverdue = cert.ExpiresAt, cert.RenewalOverdue
 	return n
 }
 
 // PublicName returns the settings and the state of the public name, without any secrets.
 func (g *Gateway) PublicName() (n api.DomainStatus, err error) {
-	s, ok, err := g.Domain.Settings()
+	s, ok, err := g.DomainManager.Settings()
 	if err != nil || !ok {
 		return n, err
 	}
 	n = api.DomainStatus{
-		Domain: s.Domain, DNSProvider: s.Provider, DNSZone: s.Zone, DNSServer: s.NameServer, TSIGKeyName: s.TSIGKeyName, ACMEContactEmail: s.Email, CertAuthority: s.ACMEDirectoryURL,
-		HostNames: g.Domain.PrimaryHostNames(), ServesVisitors: isServingVisitors(g.cfg.Dir), HasPublicListener: g.proxy != nil,
-		ProblemCode: string(g.Domain.LatestReport().Problem),
+		Domain: s.Domain, DNSProvider: s.DNSProvider, DNSZone: s.Zone, DNSServer: s.NameServer, TSIGKeyName: s.TSIGKeyName, ACMEContactEmail: s.ACMEContactEmail, CertAuthority: s.ACMEDirectoryURL,
+		HostNames: g.DomainManager.PrimaryHostNames(), ServesVisitors: isServingVisitors(g.cfg.Dir), HasPublicListener: g.proxy != nil,
+		ProblemCode: string(g.DomainManager.LatestReport().Problem),
 	}
-	cert := g.Certs.Status(s.Domain)
+	cert := g.CertManager.Status(s.Domain)
 	n.CertExpiry = cert.ExpiresAt
 	if cert.LastErr != nil {
 		n.CertError = cert.LastErr.Error()
@@ -153,18 +153,18 @@ func (g *Gateway) SetPublicName(ctx context.Context, s domain.Settings) error {
 	if !g.cfg.Circle.IsClaimed() {
 		return circle.ErrNoCircle
 	}
-	return g.Domain.SetSettings(ctx, s)
+	return g.DomainManager.SetSettings(ctx, s)
 }
 
 // RemovePublicName removes the circle's public name.
 func (g *Gateway) RemovePublicName(ctx context.Context) error {
-	return g.Domain.ClearSettings(ctx)
+	return g.DomainManager.ClearSettings(ctx)
 }
 
 // PublicURL returns the URL at which the web UI is reachable from the internet. It returns "" if
 // the circle has no public name or this box has no certificate for the name.
 func (g *Gateway) PublicURL() string {
-	if names := g.Domain.HostNames(); len(names) > 0 && g.Certs.HasValidCert(names[0]) {
+	if names := g.DomainManager.HostNames(); len(names) > 0 && g.CertManager.HasValidCert(names[0]) {
 		return "https://" + names[0]
 	}
 	return ""

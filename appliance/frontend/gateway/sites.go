@@ -22,7 +22,7 @@ import (
 
 func (g *Gateway) newSiteHostnames() *hostnames.Manager {
 	return hostnames.New(hostnames.Config{
-		Domain: g.Domain, Sites: g.cfg.Sites, Certs: g.Certs.CustomDomains(), Vault: g.Vault, HasSubdomainCert: g.Certs.HasValidCert, OrderTemplate: g.customDomainCertOrder,
+		PublicDomain: g.DomainManager, Sites: g.cfg.Sites, Certs: g.CertManager.CustomDomains(), Vault: g.Vault, HasSubdomainCert: g.CertManager.HasValidCert, OrderTemplate: g.customDomainCertOrder,
 		PollInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger,
 	})
 }
@@ -37,13 +37,13 @@ func (g *Gateway) supportsSites() bool { return g.cfg.Node.Level() >= sharedspac
 // true only on the Raft leader of the circle state. After a box was stolen, the order asks for new
 // certificate keys as soon as rotateSecretsAfterTheft has finished.
 func (g *Gateway) customDomainCertOrder(ctx context.Context) (certs.Order, bool) {
-	s, ok, err := g.Domain.Settings()
+	s, ok, err := g.DomainManager.Settings()
 	if err != nil || !ok || !g.supportsSites() {
 		return certs.Order{}, false
 	}
 	era, err := g.Vault.Get(lastSecretRotationVaultKey)
 	leads, _ := g.isCircleLeader(ctx)
-	order := certs.Order{Domain: s.Domain, DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Email: s.Email, KeyGeneration: string(era)}
+	order := certs.Order{Domain: s.Domain, DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Email: s.ACMEContactEmail, KeyGeneration: string(era)}
 	return order, leads && (err == nil || errors.Is(err, fs.ErrNotExist))
 }
 
@@ -52,9 +52,9 @@ func (g *Gateway) customDomainCertOrder(ctx context.Context) (certs.Order, bool)
 func (g *Gateway) servesSiteName(name string, acme bool) bool {
 	_, claimed := g.SiteHosts.ClaimingSite(name)
 	if acme {
-		return claimed && g.Certs.CustomDomains().HasChallenge(name)
+		return claimed && g.CertManager.CustomDomains().HasChallenge(name)
 	}
-	_, below := g.Domain.SiteLabel(name)
+	_, below := g.DomainManager.SiteLabel(name)
 	return (claimed || below) && isServingVisitors(g.cfg.Dir) && g.SiteHosts.HasCertificate(name)
 }
 
@@ -73,7 +73,7 @@ func (g *Gateway) declinesSite(name string) bool {
 func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
 	s, ok := g.SiteHosts.ClaimingSite(name)
 	if !ok {
-		_, below := g.Domain.SiteLabel(name)
+		_, below := g.DomainManager.SiteLabel(name)
 		return ingress.Route{IsKnownHost: below, Boxes: reachable, IsSite: true}
 	}
 	holders, hiders := g.siteHoldersAndHiders(s, reachable)
@@ -136,7 +136,7 @@ func (g *Gateway) meterForwardedBytes(ctx context.Context, to netip.Addr, n int,
 func (g *Gateway) remoteHouseRTTs() map[ident.BoxID]time.Duration {
 	r, rtts := g.cfg.Circle.Roster(), map[ident.BoxID]time.Duration{}
 	self, _ := r.Box(g.cfg.Box)
-	for _, l := range g.cfg.Host.Links() {
+	for _, l := range g.cfg.Host.LinkStatuses() {
 		if b, _ := r.Box(l.Box); l.State != p2p.LinkDown && l.LastRTT > 0 && b.House != self.House {
 			rtts[l.Box] = l.LastRTT
 		}
@@ -158,7 +158,7 @@ func (g *Gateway) isTrafficExhausted(box ident.BoxID) bool {
 // records uses the entry to decide whether the host names of websites should point to this box.
 func (g *Gateway) publishTrafficExhausted(ctx context.Context) error {
 	switch spent := g.Shaper.MonthlyUsage().IsExhausted(); {
-	case spent == g.isTrafficExhausted(g.cfg.Box) || !g.Domain.HasWildcard():
+	case spent == g.isTrafficExhausted(g.cfg.Box) || !g.DomainManager.HasWildcard():
 		return nil
 	case spent:
 		return g.Vault.Put(ctx, trafficExhaustedVaultKey(g.cfg.Box), []byte("yes"))

@@ -19,7 +19,7 @@ import (
 func (q *request) initTree() {
 	user := q.user
 	q.mount = mounts.Mount{Space: user.Space, Files: user.Files, ReadState: user.ReadState, OwnerLogin: user.Login, OwnerName: user.FullName}
-	q.tree = mounts.New(q.mount, user.Albums)
+	q.tree = mounts.New(q.mount, user.AlbumSource)
 }
 
 // resolveMount returns the mount (the user's own space or an album) that contains p, and the
@@ -40,8 +40,8 @@ func (q *request) enterMount(p string) (inside string, _ error) {
 	if err != nil {
 		return "", err
 	}
-	if q.mount = in; in.IsAlbum() && q.guard != nil {
-		q.guard.EnterAlbum(in.Space, in.ReadState)
+	if q.mount = in; in.IsAlbum() && q.syncGuard != nil {
+		q.syncGuard.EnterAlbum(in.Space, in.ReadState)
 	}
 	return inside, nil
 }
@@ -72,12 +72,12 @@ const albumFavouritesTimeout = time.Second
 // markFavourites marks the entries of an album listing as favourites if the user has given them a
 // heart (a like).
 func (q *request) markFavourites(list []mounts.Entry) {
-	if q.mount.Hearts == nil {
+	if q.mount.FavoriteStore == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(q.r.Context(), albumFavouritesTimeout)
 	defer cancel()
-	hearts, _ := q.mount.Hearts.HeartedFiles(ctx) // on error, serve the listing without favourites
+	hearts, _ := q.mount.FavoriteStore.HeartedFiles(ctx) // on error, serve the listing without favourites
 	for i, e := range list {
 		list[i].Info = mounts.WithFavourite(e.Info, hearts)
 	}
@@ -87,7 +87,7 @@ func (q *request) markFavourites(list []mounts.Entry) {
 // removing the user's like ("heart") on the file at p. For any other PROPPATCH it reports false and
 // leaves the request body readable.
 func (q *request) handleFavouritePatch(p string) (handled bool, _ error) {
-	if q.mount.Hearts == nil {
+	if q.mount.FavoriteStore == nil {
 		return false, nil
 	}
 	var consumed bytes.Buffer
@@ -103,7 +103,7 @@ func (q *request) handleFavouritePatch(p string) (handled bool, _ error) {
 		return false, nil
 	}
 	value := prop.FirstChild().Text()
-	if err := q.mount.Hearts.SetHeart(q.r.Context(), p, change.Is(davxml.NamespaceDAV, "set") && (value == "1" || value == "true")); err != nil {
+	if err := q.mount.FavoriteStore.SetHeart(q.r.Context(), p, change.Is(davxml.NamespaceDAV, "set") && (value == "1" || value == "true")); err != nil {
 		return false, err
 	}
 	a := davxml.BeginMultistatus(q.w, davxml.PropRequest{}, favouritePropName())

@@ -133,7 +133,7 @@ func (q *request) afterWrite(p string, a space.WriteResult) error {
 		// the other file is at p. The app then receives the ID of the file at p together with the
 		// ETag of its own upload. The mismatch makes the app download the file at p.
 		if existing, err := q.mount.Files.Stat(q.r.Context(), p); err == nil {
-			info.NodeID, info.Digest = existing.NodeID, existing.Digest
+			info.NodeID, info.DirDigest = existing.NodeID, existing.DirDigest
 		}
 	}
 	q.setIdentityHeaders(info)
@@ -143,10 +143,10 @@ func (q *request) afterWrite(p string, a space.WriteResult) error {
 	if !q.mount.IsAlbum() {
 		q.recordAppUpload()
 	}
-	if q.guard == nil {
+	if q.syncGuard == nil {
 		return nil
 	}
-	return q.guard.AcknowledgeWrite(a.Copies)
+	return q.syncGuard.AcknowledgeWrite(a.DurableCopyCount)
 }
 
 // recordAppUpload sets [space.AppUploadedProp] on the root folder of the user's space, so that the
@@ -176,7 +176,7 @@ func (q *request) parseDepth() (withChildren bool, _ error) {
 	case "1", "":
 		return true, nil
 	}
-	return false, &davxml.StatusError{Status: http.StatusForbidden, Condition: "<d:propfind-finite-depth/>"}
+	return false, &davxml.StatusError{Status: http.StatusForbidden, PreconditionXML: "<d:propfind-finite-depth/>"}
 }
 
 // parsePropfind returns the properties that a PROPFIND requests, and whether it asks for the

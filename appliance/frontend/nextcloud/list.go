@@ -21,8 +21,8 @@ func (q *request) servePropfind(root, p string) error {
 	if err != nil {
 		return err
 	}
-	if q.guard != nil && withChildren && q.shouldListAlbums(p) {
-		q.tree.AttachAlbums(q.guard)
+	if q.syncGuard != nil && withChildren && q.shouldListAlbums(p) {
+		q.tree.AttachAlbums(q.syncGuard)
 	}
 	if err := q.admitListing(q.listingKind(asked, withChildren)); err != nil {
 		return err

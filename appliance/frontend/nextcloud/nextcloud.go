@@ -46,8 +46,8 @@ type User struct {
 	Space     ident.ShardID
 	Files     *space.FS
 	ReadState syncguard.ReadState
-	// Albums are the albums that appear in the user's root folder. Nil means none.
-	Albums mounts.AlbumSource
+	// AlbumSource are the albums that appear in the user's root folder. Nil means none.
+	AlbumSource mounts.AlbumSource
 	// DataLossFingerprint returns a string that changes whenever the user's space or one of their
 	// albums may have lost writes, for example after a restore or after the circle was forced to
 	// continue without lost houses. A nil function or an empty string means that this has never
@@ -89,15 +89,15 @@ type AppPasswordStore interface {
 // Config holds the dependencies of a Frontend. All fields are required, except for LanguagePrefs,
 // Now and Logger.
 type Config struct {
-	Authenticator Authenticator
-	AppPasswords  AppPasswordStore
-	Uploads       *upload.Manager
-	Thumbnails    *thumbnail.Generator
-	Organizer     *organizer.Organizer
-	// Notifications returns the notifications that a user's app must show, in the language of the
+	Authenticator      Authenticator
+	AppPasswords       AppPasswordStore
+	UploadManager      *upload.Manager
+	ThumbnailGenerator *thumbnail.Generator
+	Organizer          *organizer.Organizer
+	// ListNotifications returns the notifications that a user's app must show, in the language of the
 	// request's context.
-	Notifications func(r *http.Request, user ident.AccountID, login string) ([]status.Notification, error)
-	// PurgeTrash permanently deletes an item from the trash. If node is [catalog.Root], it empties the
+	ListNotifications func(r *http.Request, user ident.AccountID, login string) ([]status.Notification, error)
+	// PurgeTrash permanently deletes an item from the trash. If node is [catalog.RootNodeID], it empties the
 	// trash.
 	PurgeTrash func(ctx context.Context, user User, node catalog.NodeID) error
 
@@ -124,7 +124,7 @@ func New(cfg Config) *Frontend {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Frontend{cfg: cfg, dav: dav.NewHandler(dav.Config{LanguagePrefs: cfg.LanguagePrefs, Logger: cfg.Logger}), caldav: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.Uploads)}
+	return &Frontend{cfg: cfg, dav: dav.NewHandler(dav.Config{LanguagePrefs: cfg.LanguagePrefs, Logger: cfg.Logger}), caldav: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
 }
 
 // Middleware returns a handler that serves the requests of apps and passes all other requests to

@@ -36,7 +36,7 @@ func notificationID(n status.Notification) int64 {
 // activeNotifications returns the notifications that the user must see and has not dismissed. It
 // also returns the Unix times at which the other notifications were dismissed, by ID.
 func (q *request) activeNotifications() ([]status.Notification, map[int64]int64, error) {
-	all, err := q.cfg.Notifications(q.r.WithContext(i18n.NewContext(q.r.Context(), q.translator())), q.user.ID, q.user.Login)
+	all, err := q.cfg.ListNotifications(q.r.WithContext(i18n.NewContext(q.r.Context(), q.translator())), q.user.ID, q.user.Login)
 	if err != nil || len(all) == 0 {
 		return nil, nil, err
 	}

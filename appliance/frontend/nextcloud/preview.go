@@ -31,7 +31,7 @@ func (q *request) serveThumbnail() error {
 		return err
 	}
 	defer file.Close()
-	jpeg, err := q.cfg.Thumbnails.Generate(q.r.Context(), file, size)
+	jpeg, err := q.cfg.ThumbnailGenerator.Generate(q.r.Context(), file, size)
 	if errors.Is(err, thumbnail.ErrNoThumbnail) {
 		return errNotSupported
 	}
@@ -52,11 +52,11 @@ func (q *request) parseThumbnailRequest() (_ *space.FS, p string, size thumbnail
 		width, rest, _ := strings.Cut(rest, "/")
 		height, p, _ := strings.Cut(rest, "/")
 		in, p, err := q.resolveMount(p)
-		return in.Files, p, thumbnail.Size{Width: parseDimension(width), Height: parseDimension(height), Crop: true}, err
+		return in.Files, p, thumbnail.Size{Width: parseDimension(width), Height: parseDimension(height), CropToFill: true}, err
 	}
 	query := q.r.URL.Query()
 	keepAspect := query.Get("a") == "1" || query.Get("a") == "true"
-	size = thumbnail.Size{Width: parseDimension(query.Get("x")), Height: parseDimension(query.Get("y")), Crop: !keepAspect}
+	size = thumbnail.Size{Width: parseDimension(query.Get("x")), Height: parseDimension(query.Get("y")), CropToFill: !keepAspect}
 	if query.Has("file") {
 		in, p, err := q.resolveMount(query.Get("file"))
 		return in.Files, p, size, err

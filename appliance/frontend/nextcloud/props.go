@@ -87,12 +87,12 @@ func (l propResolver) quotaProp(i mounts.Entry, used bool) (string, bool) {
 	}
 	u, err := l.usage()
 	if !used {
-		return formatInt(u.Available), err == nil && u.IsMeasured
+		return formatInt(u.AvailableBytes), err == nil && u.IsMeasured
 	}
 	if i.HasFolderSize {
 		return formatInt(i.FolderSize), true
 	}
-	return formatInt(u.Used), err == nil && u.IsMeasured && i.Mount.Space == l.mount.Space
+	return formatInt(u.UsedBytes), err == nil && u.IsMeasured && i.Mount.Space == l.mount.Space
 }
 
 func (l propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
@@ -115,8 +115,8 @@ func (l propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 	case "owner-display-name":
 		return davxml.EscapeText(i.Mount.OwnerName), true
 	case "data-fingerprint":
-		if l.guard != nil {
-			return davxml.EscapeText(l.user.dataFingerprint(l.guard.Fingerprint())), true
+		if l.syncGuard != nil {
+			return davxml.EscapeText(l.user.dataFingerprint(l.syncGuard.DataFingerprint())), true
 		}
 		return davxml.EscapeText(l.user.dataFingerprint(syncguard.DefaultFingerprint)), true
 	}
@@ -152,7 +152,7 @@ func nextcloudProp(i mounts.Entry, name string) (string, bool) {
 	case "creation_time":
 		return formatInt(max(i.ClientCreationTime().Unix(), 0)), true
 	case "upload_time":
-		return formatInt(max(i.Created.Unix(), 0)), true
+		return formatInt(max(i.CreatedAt.Unix(), 0)), true
 	}
 	return "", false
 }

@@ -28,8 +28,8 @@ func (q *request) serveDAV() error {
 	}
 	return q.withAuth(func() error {
 		if !q.isPhoneApp() {
-			q.guard = syncguard.NewGuard(q.w, q.r, q.user.ID, q.user.ReadState)
-			q.w = q.guard
+			q.syncGuard = syncguard.NewGuard(q.w, q.r, q.user.ID, q.user.ReadState)
+			q.w = q.syncGuard
 		}
 		switch {
 		case q.r.Method == "SEARCH":
@@ -70,7 +70,7 @@ func (q *request) serveCalendarsAndContacts(isListing bool) error {
 			return err
 		}
 	}
-	return q.caldav.Serve(caldav.UserRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, Files: q.user.Files, Translator: q.translator()})
+	return q.caldav.Serve(caldav.UserRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, UserFS: q.user.Files, Translator: q.translator()})
 }
 
 // isPrincipalDiscovery reports whether the request is a PROPFIND on "/" that asks for the user's
@@ -104,8 +104,8 @@ const phoneReadBarrierTimeout = time.Second
 // listing. The check is needed because a sync client treats a file that a stale listing lacks as
 // deleted.
 func (q *request) admitListing(kind syncguard.ListingKind) error {
-	if q.guard != nil {
-		return q.guard.AdmitListing(kind)
+	if q.syncGuard != nil {
+		return q.syncGuard.AdmitListing(kind)
 	}
 	ctx, cancel := context.WithTimeout(q.r.Context(), phoneReadBarrierTimeout)
 	defer cancel()

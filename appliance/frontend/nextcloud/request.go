@@ -23,10 +23,10 @@ type request struct {
 	r    *http.Request
 	path string // cleaned URL path
 
-	user  User             // zero until the request is authenticated
-	tree  *mounts.Tree     // the user's files and albums
-	mount mounts.Mount     // the space that the request targets; for COPY or MOVE, the destination
-	guard *syncguard.Guard // rejects stale listings; nil for a client that does not sync
+	user      User             // zero until the request is authenticated
+	tree      *mounts.Tree     // the user's files and albums
+	mount     mounts.Mount     // the space that the request targets; for COPY or MOVE, the destination
+	syncGuard *syncguard.Guard // rejects stale listings; nil for a client that does not sync
 }
 
 // isBelow reports whether the request path is dir or lies below it.
@@ -92,7 +92,7 @@ func (q *request) writeError(err error) {
 	default:
 		var condition string
 		if r, ok := errors.AsType[*davxml.StatusError](err); ok {
-			condition = r.Condition
+			condition = r.PreconditionXML
 		}
 		davxml.WriteError(q.w, code, condition, message)
 	}

@@ -57,7 +57,7 @@ func (q *request) serveFavourites(root, dir string) error {
 		return err
 	}
 	if body.Child(davxml.NamespaceOwnCloud, "filter-rules").Child(davxml.NamespaceOwnCloud, "favorite") == nil {
-		return &davxml.StatusError{Status: http.StatusForbidden, Condition: "<d:supported-report/>"}
+		return &davxml.StatusError{Status: http.StatusForbidden, PreconditionXML: "<d:supported-report/>"}
 	}
 	return q.runSearch(search.FavouritesQuery(davxml.ParsePropRequest(body)), root, dir)
 }

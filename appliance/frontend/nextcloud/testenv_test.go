@@ -52,14 +52,14 @@ type testEnv struct {
 func newTestEnv(t testing.TB) *testEnv {
 	w := &testEnv{t: t, store: spacetest.New(t)}
 	w.store.DurableCopies = 2
-	w.userFS = space.New(space.Config{Store: w.store, Account: "a1", Usage: func(context.Context) (space.Usage, error) {
-		return space.Usage{Used: 25, Available: 75, IsMeasured: true}, nil
+	w.userFS = space.New(space.Config{Store: w.store, Account: "a1", MeasureUsage: func(context.Context) (space.Usage, error) {
+		return space.Usage{UsedBytes: 25, AvailableBytes: 75, IsMeasured: true}, nil
 	}})
 	uploads := upload.NewManager(nil)
 	t.Cleanup(uploads.Close)
 	w.handler = nextcloud.New(nextcloud.Config{
-		Authenticator: w, AppPasswords: w, Uploads: uploads, Thumbnails: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), PurgeTrash: w.purge, Now: w.store.Now,
-		Notifications: func(*http.Request, ident.AccountID, string) ([]status.Notification, error) {
+		Authenticator: w, AppPasswords: w, UploadManager: uploads, ThumbnailGenerator: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), PurgeTrash: w.purge, Now: w.store.Now,
+		ListNotifications: func(*http.Request, ident.AccountID, string) ([]status.Notification, error) {
 			return append([]status.Notification(nil), w.notices...), nil
 		},
 	}).Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -107,7 +107,7 @@ func (w *testEnv) purge(ctx context.Context, user nextcloud.User, node catalog.N
 	rows, _ := w.store.ListTrash(ctx, "", 100)
 	op := catalog.Op{Kind: catalog.Purge}
 	for _, r := range rows {
-		if node == catalog.Root || node == r.Entry.Node {
+		if node == catalog.RootNodeID || node == r.Entry.Node {
 			op.PurgeRefs = append(op.PurgeRefs, r.Ref())
 		}
 	}

@@ -54,7 +54,7 @@ func (q *request) serveTrash() error {
 func (q *request) serveTrashRoot(dir string) error {
 	switch q.r.Method {
 	case http.MethodDelete:
-		return q.servePurge(catalog.Root)
+		return q.servePurge(catalog.RootNodeID)
 	case "PROPFIND":
 		return q.listTrash(dir)
 	}

@@ -17,9 +17,9 @@ func (q *request) userInfo() (any, error) {
 	const unlimited = -3
 	quota := jsonObject{"quota": unlimited, "free": 0, "used": 0, "total": 0, "relative": 0}
 	if u, err := q.user.Files.Usage(q.r.Context()); err == nil && u.IsMeasured { // on error, still return the user's identity, without a quota
-		total := u.Used + u.Available
-		quota["free"], quota["used"], quota["total"] = u.Available, u.Used, total
-		quota["relative"] = math.Round(10_000*float64(u.Used)/float64(max(total, 1))) / 100
+		total := u.UsedBytes + u.AvailableBytes
+		quota["free"], quota["used"], quota["total"] = u.AvailableBytes, u.UsedBytes, total
+		quota["relative"] = math.Round(10_000*float64(u.UsedBytes)/float64(max(total, 1))) / 100
 	}
 	return jsonObject{
 		"id": q.user.urlLogin(), "enabled": true, "display-name": q.user.FullName, "displayname": q.user.FullName,

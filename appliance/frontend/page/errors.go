@@ -104,7 +104,7 @@ func circleErrorMessage(w *i18n.Translator, err error) string {
 		return s.Translate(w)
 	}
 	if s, ok := rejoin.Explain(err); ok {
-		return circle.Explanation{Code: s.Code, English: s.English}.Translate(w)
+		return circle.Explanation{Code: s.Code, EnglishText: s.EnglishText}.Translate(w)
 	}
 	if s, ok := drill.Explain(err); ok {
 		return s.Translate(w)

@@ -14,9 +14,9 @@ import (
 type FlashStore struct {
 	now func() time.Time
 
-	mu    sync.Mutex // guards items and order
-	items map[string]flashItem
-	order []string // IDs, oldest first
+	mu             sync.Mutex // guards items and order
+	items          map[string]flashItem
+	idsOldestFirst []string // IDs, oldest first
 }
 
 type flashItem struct {
@@ -37,13 +37,13 @@ func NewFlashStore(now func() time.Time) *FlashStore {
 func (s *FlashStore) Put(owner ident.AccountID, value any, ttl time.Duration) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.order) >= MaxFlashItems {
-		delete(s.items, s.order[0])
-		s.order = s.order[1:]
+	if len(s.idsOldestFirst) >= MaxFlashItems {
+		delete(s.items, s.idsOldestFirst[0])
+		s.idsOldestFirst = s.idsOldestFirst[1:]
 	}
 	id := rand.Text()
 	s.items[id] = flashItem{owner, s.now().Add(ttl), value}
-	s.order = append(s.order, id)
+	s.idsOldestFirst = append(s.idsOldestFirst, id)
 	return id
 }
 

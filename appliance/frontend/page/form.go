@@ -13,9 +13,9 @@ import (
 
 // Form holds the values that a user submitted, and the error message for each invalid field.
 type Form struct {
-	translator *i18n.Translator
-	Values     map[string]string
-	Errors     map[string]string
+	translator  *i18n.Translator
+	Values      map[string]string
+	FieldErrors map[string]string
 	// Error is an error message for the form as a whole.
 	Error string
 
@@ -37,7 +37,7 @@ func (q *Request) NewFormWithValues(values map[string]string) *Form {
 	if values == nil {
 		values = map[string]string{}
 	}
-	return &Form{translator: q.Translator, Values: values, Errors: map[string]string{}, savePassword: q.savePassword, savedPasswordIDs: map[string]string{}}
+	return &Form{translator: q.Translator, Values: values, FieldErrors: map[string]string{}, savePassword: q.savePassword, savedPasswordIDs: map[string]string{}}
 }
 
 // limitedBody returns the request body, limited to MaxFormBytes. File uploads are exempt because
@@ -83,7 +83,7 @@ func (f *Form) DisplayValue(name string) string {
 
 // AddError attaches the translated message for key to the named field.
 func (f *Form) AddError(name, key string, args ...any) {
-	f.Errors[name] = f.translator.Translate(key, args...)
+	f.FieldErrors[name] = f.translator.Translate(key, args...)
 }
 
 // Require adds an error to each of the named fields that is empty, and reports whether all of them
@@ -112,7 +112,7 @@ func (f *Form) SetError(err error, fields ...string) bool {
 		text = f.translator.Translate("error.old-password") // the form did not ask for a login name
 	}
 	if slices.Contains(fields, field) {
-		f.Errors[field] = text
+		f.FieldErrors[field] = text
 	} else {
 		f.Error = text
 	}
@@ -131,7 +131,7 @@ func (f *Form) undisplayedErrors() (list []string) {
 	if f.Error != "" && !f.formErrorShown {
 		list = append(list, f.Error)
 	}
-	for name, text := range f.Errors {
+	for name, text := range f.FieldErrors {
 		if !slices.ContainsFunc(f.invalidFields, func(w Field) bool { return w.Name == name }) {
 			list = append(list, text)
 		}
@@ -141,7 +141,7 @@ func (f *Form) undisplayedErrors() (list []string) {
 }
 
 // Failed reports whether the form has any error. A nil form has none.
-func (f *Form) Failed() bool { return f != nil && (f.Error != "" || len(f.Errors) > 0) }
+func (f *Form) Failed() bool { return f != nil && (f.Error != "" || len(f.FieldErrors) > 0) }
 
 // InvalidFields returns the fields that have an error, in page order.
 func (f *Form) InvalidFields() []Field { return f.invalidFields }
@@ -152,7 +152,7 @@ type Field struct {
 	Type, Autocomplete, Accept      string
 	// Optional, Multiline and Verbatim select the kind of input. Verbatim turns off automatic
 	// capitalization and spell checking.
-	Optional, Multiline, Verbatim bool
+	Optional, Multiline, DisableAutocorrect bool
 	// Autofocus is set on the first invalid field, where the user continues.
 	Autofocus bool
 	// SavedPasswordID refers to a valid password that the user typed in an earlier, rejected
@@ -216,7 +216,7 @@ func (d *Field) applyOption(w *i18n.Translator, option string) error {
 	case "large":
 		d.Multiline = true
 	case "mono":
-		d.Verbatim = true
+		d.DisableAutocorrect = true
 	default:
 		return fmt.Errorf("field %s: unknown option %q", d.Name, option)
 	}
@@ -227,7 +227,7 @@ func (d *Field) applyOption(w *i18n.Translator, option string) error {
 // the field instead holds a valid new password, bindField saves it on the box and sets
 // d.SavedPasswordID, so that the user need not type it again.
 func (f *Form) bindField(d *Field) {
-	d.Error = f.Errors[d.Name]
+	d.Error = f.FieldErrors[d.Name]
 	if d.Error == "" {
 		if typed := f.Values[d.Name]; d.Type == "password" && d.Autocomplete != "current-password" && typed != "" {
 			d.SavedPasswordID = f.savePasswordOnce(d.Name, typed)

@@ -36,7 +36,7 @@ func (e *Job[S]) Start(q *Request, initial S, fn func(ctx context.Context, repor
 	started := false
 	e.update(func(d *JobState[S]) {
 		if started = !d.Running; started {
-			*d = JobState[S]{Started: true, Running: true, StartedBy: q.User.Account, Progress: initial}
+			*d = JobState[S]{Started: true, Running: true, StartedBy: q.UserSession.Account, Progress: initial}
 		}
 	})
 	if !started {

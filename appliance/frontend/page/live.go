@@ -101,7 +101,7 @@ func (q *Request) streamFragment(render func() (string, <-chan struct{}, error))
 			return nil
 		case <-changed:
 		case <-tick.C:
-			if _, ok := q.LookupSession(q); q.User.Account != "" && !ok {
+			if _, ok := q.LookupSession(q); q.UserSession.Account != "" && !ok {
 				return nil // the user has logged out
 			}
 		}
@@ -112,24 +112,24 @@ func (q *Request) streamFragment(render func() (string, <-chan struct{}, error))
 // phone that disconnected silently would occupy a slot for minutes. A browser that still shows the
 // page reconnects automatically.
 type streamSet struct {
-	mu   sync.Mutex // guards open
-	open []chan struct{}
+	mu               sync.Mutex // guards open
+	evictionChannels []chan struct{}
 }
 
 // add registers a stream. evicted is closed when the stream must end, and remove unregisters it.
 func (s *streamSet) add() (evicted <-chan struct{}, remove func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.open) >= MaxLiveStreams {
-		close(s.open[0])
-		s.open = slices.Delete(s.open, 0, 1)
+	if len(s.evictionChannels) >= MaxLiveStreams {
+		close(s.evictionChannels[0])
+		s.evictionChannels = slices.Delete(s.evictionChannels, 0, 1)
 	}
 	own := make(chan struct{})
-	s.open = append(s.open, own)
+	s.evictionChannels = append(s.evictionChannels, own)
 	return own, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.open = slices.DeleteFunc(s.open, func(c chan struct{}) bool { return c == own })
+		s.evictionChannels = slices.DeleteFunc(s.evictionChannels, func(c chan struct{}) bool { return c == own })
 	}
 }
 
@@ -137,5 +137,5 @@ func (s *streamSet) add() (evicted <-chan struct{}, remove func()) {
 func (s *Renderer) OpenStreamCount() int {
 	s.liveStreams.mu.Lock()
 	defer s.liveStreams.mu.Unlock()
-	return len(s.liveStreams.open)
+	return len(s.liveStreams.evictionChannels)
 }

@@ -23,7 +23,7 @@ func TestStreamSet_EvictsOldestStream(t *testing.T) {
 	}
 	removeFirst()
 	remove()
-	if n := len(s.open); n != MaxLiveStreams-1 {
+	if n := len(s.evictionChannels); n != MaxLiveStreams-1 {
 		t.Errorf("%d are open, want %d", n, MaxLiveStreams-1)
 	}
 }

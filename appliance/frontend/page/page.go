@@ -59,7 +59,7 @@ type Config struct {
 // Renderer renders web pages and serves their static files. It is safe for concurrent use.
 type Renderer struct {
 	Config
-	Flashes *FlashStore
+	FlashStore *FlashStore
 
 	templatesByLang map[*i18n.Translator]templateSet
 	assets          map[string][]byte        // static files by name
@@ -137,7 +137,7 @@ var commentLinePattern = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*[^*]*\*/)\n`)
 // New returns a Renderer for the templates in folders. Each page is a file NAME.html in one of the
 // folders.
 func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
-	s := &Renderer{Config: cfg, Flashes: NewFlashStore(cfg.MonotonicNow), savedPasswords: NewFlashStore(cfg.MonotonicNow), templatesByLang: map[*i18n.Translator]templateSet{}, assets: map[string][]byte{}, jobQueue: make(chan func(context.Context))}
+	s := &Renderer{Config: cfg, FlashStore: NewFlashStore(cfg.MonotonicNow), savedPasswords: NewFlashStore(cfg.MonotonicNow), templatesByLang: map[*i18n.Translator]templateSet{}, assets: map[string][]byte{}, jobQueue: make(chan func(context.Context))}
 	files, err := embeddedFiles.ReadDir("static")
 	if err != nil {
 		return nil, fmt.Errorf("page: %w", err)
@@ -246,9 +246,9 @@ func (q *Request) Render(name string, p Page) error {
 		p.IsUnclaimed = true
 	}
 	p.IsUnencrypted, p.PublicDomain = q.R.TLS == nil && NormalizeHost(q.R.Host) != "localhost", q.PublicDomain
-	if q.User.Account != "" {
-		p.Who = q.User.LoginName
-		if n, ok := GetFlash[Flash](q.Flashes, q.User.Account, q.R.URL.Query().Get("m")); ok {
+	if q.UserSession.Account != "" {
+		p.Who = q.UserSession.LoginName
+		if n, ok := GetFlash[Flash](q.FlashStore, q.UserSession.Account, q.R.URL.Query().Get("m")); ok {
 			p.Flash = &n
 		}
 	} else {
@@ -307,7 +307,7 @@ func (q *Request) RedirectFlash(to string, n Flash) {
 	if strings.Contains(to, "?") {
 		sep = "&"
 	}
-	q.Redirect(to + sep + "m=" + q.Flashes.Put(q.User.Account, n, time.Hour))
+	q.Redirect(to + sep + "m=" + q.FlashStore.Put(q.UserSession.Account, n, time.Hour))
 }
 
 // RenderError responds with an error page, for an error that no form displays. The user never sees
@@ -324,7 +324,7 @@ func (q *Request) RenderError(err error) {
 		q.Logger.Error("cannot serve page", "path", path.Clean(q.R.URL.Path), "err", err)
 	}
 	q.W.WriteHeader(userErr.Status)
-	body := Message{Title: userErr.Problem, DataLossText: userErr.DataLoss, Text: userErr.Advice, Link: "/", LinkText: q.Translate("nothing.link")}
+	body := Message{Title: userErr.Problem, DataLossText: userErr.DataLossText, Text: userErr.Advice, Link: "/", LinkText: q.Translate("nothing.link")}
 	if err := q.Render("message", Page{Title: q.Translate("trouble.title"), Body: body}); err != nil {
 		q.Logger.Error("cannot serve page", "err", err)
 	}

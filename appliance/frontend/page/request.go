@@ -23,8 +23,8 @@ type Request struct {
 	*Renderer
 	W http.ResponseWriter
 	R *http.Request
-	// User is the session of the logged-in user. It is zero if nobody is logged in.
-	User account.Session
+	// UserSession is the session of the logged-in user. It is zero if nobody is logged in.
+	UserSession account.Session
 	// Translator translates into the language that the user chose, or else the browser's preferred
 	// language.
 	Translator *i18n.Translator
@@ -102,8 +102,8 @@ func (q *Request) IsKeeper() bool {
 	if r == nil {
 		return false
 	}
-	for _, b := range r.Members() {
-		if b.Keeper == q.User.Account {
+	for _, b := range r.ActiveBoxes() {
+		if b.KeeperID == q.UserSession.Account {
 			return true
 		}
 	}
@@ -117,7 +117,7 @@ func (q *Request) IsKeeperOfThisBox() bool {
 		return false
 	}
 	own, ok := r.Box(q.BoxID)
-	return ok && own.Keeper == q.User.Account
+	return ok && own.KeeperID == q.UserSession.Account
 }
 
 // RenderKeepersOnly renders a page that tells a user who keeps no box that only keepers may perform

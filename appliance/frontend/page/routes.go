@@ -7,6 +7,6 @@ import "io/fs"
 type Routes struct {
 	Templates     fs.FS              // holds the templates that the handlers render
 	Authenticated map[string]Handler // require a login; other clients are sent to the login page
-	Public        map[string]Handler // require no login, but get the session if there is one
-	Anonymous     map[string]Handler // are served without a session, even if a user is logged in
+	LoginOptional map[string]Handler // require no login, but get the session if there is one
+	Sessionless   map[string]Handler // are served without a session, even if a user is logged in
 }

@@ -52,9 +52,9 @@ const panelRefreshInterval = 10 * time.Second
 
 // State is what the screen needs to know about a box.
 type State struct {
-	Box           api.BoxInfo
+	BoxInfo       api.BoxInfo
 	Translator    *i18n.Translator
-	Report        status.Report    // zero if the box has no status report
+	StatusReport  status.Report    // zero if the box has no status report
 	Addrs         []netip.AddrPort // the network addresses of the box
 	LastKnownName string           // the title to show while the circle state cannot be read
 
@@ -69,10 +69,10 @@ type State struct {
 
 // Presenter shows the state of a box on a [Panel]. Only Wifi may be nil.
 type Presenter struct {
-	Panel     Panel
-	FirstBoot *firstboot.Setup
-	Wifi      *wifisetup.Controller
-	State     func(context.Context) State
+	Panel          Panel
+	FirstBoot      *firstboot.Setup
+	WifiController *wifisetup.Controller
+	GetState       func(context.Context) State
 	// CircleChanged returns a channel that is closed at the next change of the circle state.
 	CircleChanged func() <-chan struct{}
 	Logger        *slog.Logger
@@ -123,20 +123,20 @@ func (p Presenter) Run(ctx context.Context) error {
 
 // Content returns what the screen and the status light should currently show.
 func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDState) {
-	state := p.State(ctx)
-	box, tr := state.Box, state.Translator
+	state := p.GetState(ctx)
+	box, tr := state.BoxInfo, state.Translator
 	box.FirstBoot = api.NewFirstBootStatus(tr, p.FirstBoot.State())
 	link := lanWebURL(box.WebAddress, state.Addrs)
 	s := panel.ScreenContent{
 		Title: tr.Translate("brand"), WebUIAddress: panel.LabelledValue{Label: tr.Translate("screen.open"), Value: link}, ClaimCode: panel.LabelledValue{Label: tr.Translate("screen.code"), Value: box.ClaimCode},
 	}
 	if box.Name != "" {
-		s.Title = identity.DisplayName(box.House, box.Name)
+		s.Title = identity.DisplayName(box.HouseName, box.Name)
 	} else if state.LastKnownName != "" {
 		s.Title = state.LastKnownName
 	}
 	var light panel.LEDState
-	s.StatusText, light = panelSummary(tr, box, state.Report)
+	s.StatusText, light = panelSummary(tr, box, state.StatusReport)
 	if state.IsReleaseTooOld {
 		s.StatusText, light = tr.Translate("stuck.screen", "head", tr.Translate("old.waits.head")), panel.LEDError
 	}
@@ -155,8 +155,8 @@ func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDS
 			s.QR = code
 		}
 	}
-	if p.Wifi != nil {
-		showHotspot(p.Wifi, tr, &s)
+	if p.WifiController != nil {
+		showHotspot(p.WifiController, tr, &s)
 	}
 	return s, light
 }

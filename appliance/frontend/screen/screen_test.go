@@ -20,7 +20,7 @@ func TestPanelSummary_MatchesBoxState(t *testing.T) {
 	}
 	for _, c := range []struct {
 		box   api.BoxInfo
-		safe  status.Verdict
+		safe  status.SafetyVerdict
 		light panel.LEDState
 		text  string
 	}{

@@ -33,16 +33,16 @@ type accountBody struct {
 func (q *request) handleAccountPage() error { return q.renderAccount(q.NewForm(), "") }
 
 func (q *request) renderAccount(f *page.Form, failedForm string) error {
-	acc, err := q.cfg.Accounts.Account(q.User.LoginName)
+	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}
-	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.features.Alerts != nil, PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
-	if body.WantedCopies, err = q.cfg.Settings.WantedCopies(acc.LoginName); err != nil {
+	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.features.AlertPages != nil, PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
+	if body.WantedCopies, err = q.cfg.SettingsService.WantedCopies(acc.LoginName); err != nil {
 		return err
 	}
 	if body.Languages = q.Languages; len(body.Languages) > 1 {
-		if chosen := q.cfg.LanguagePrefs.Preferred(q.R.Context(), q.User.Account); chosen != nil {
+		if chosen := q.cfg.LanguagePrefs.PreferredTranslator(q.R.Context(), q.UserSession.Account); chosen != nil {
 			body.Language = chosen.Lang()
 		}
 	}
@@ -67,7 +67,7 @@ func (q *request) handleChangePassword() error {
 	if !f.Require("old-password", "password") {
 		return rerender(f)
 	}
-	switch err := q.cfg.Accounts.SetPassword(q.R.Context(), q.User.LoginName, f.Get("old-password"), f.Get("password")); {
+	switch err := q.cfg.AccountService.SetPassword(q.R.Context(), q.UserSession.LoginName, f.Get("old-password"), f.Get("password")); {
 	case errors.Is(err, account.ErrWrongCredentials):
 		f.AddError("old-password", "error.old-password")
 		return rerender(f)
@@ -75,7 +75,7 @@ func (q *request) handleChangePassword() error {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	// Changing the password has ended all sessions, including this one.
-	if err := q.logInWithPassword(q.User.LoginName, f.Get("password")); err != nil {
+	if err := q.logInWithPassword(q.UserSession.LoginName, f.Get("password")); err != nil {
 		q.Redirect("/login")
 		return nil
 	}
@@ -89,20 +89,20 @@ func (q *request) handleLogoutElsewhere() error {
 	if err != nil {
 		return err
 	}
-	acc, err := q.cfg.Accounts.Account(q.User.LoginName)
+	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}
 	removePasskeys := f.Get("passkeys") != ""
 	for i := 0; removePasskeys && i < len(acc.Passkeys); i++ { // remove passkeys first, or one could be used to log in again meanwhile
-		if err := q.cfg.Accounts.RemovePasskey(q.R.Context(), acc.ID, acc.Passkeys[i].ID); err != nil {
+		if err := q.cfg.AccountService.RemovePasskey(q.R.Context(), acc.ID, acc.Passkeys[i].ID); err != nil {
 			return err
 		}
 	}
-	if err := q.cfg.Accounts.EndSessions(q.R.Context(), q.User.LoginName); err != nil {
+	if err := q.cfg.AccountService.EndSessions(q.R.Context(), q.UserSession.LoginName); err != nil {
 		return err
 	}
-	token, _, err := q.cfg.Sessions.IssueSession(q.User.Account)
+	token, _, err := q.cfg.SessionService.IssueSession(q.UserSession.Account)
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (q *request) handleLogoutElsewhere() error {
 // phone was lost.
 func (q *request) passwordChangedFlash(text string) page.Flash {
 	n := page.Flash{Text: text}
-	if acc, err := q.cfg.Accounts.Account(q.User.LoginName); err == nil && len(acc.AppPasswords) > 0 {
+	if acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName); err == nil && len(acc.AppPasswords) > 0 {
 		n.Details, n.Link, n.LinkText = []string{q.Translate("me.password.apps", "n", len(acc.AppPasswords))}, "/me#connected", q.Translate("me.password.apps.link")
 	}
 	return n

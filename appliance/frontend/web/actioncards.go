@@ -34,7 +34,7 @@ type actionCard struct {
 // in the status report r that no card already covers.
 func (q *request) cardsAndFaults(r status.Report) ([]actionCard, []status.Fault) {
 	cards := q.actionCards(r)
-	return cards, slices.DeleteFunc(r.VisibleFaultsFor(q.User.LoginName, q.IsKeeper()), func(f status.Fault) bool {
+	return cards, slices.DeleteFunc(r.VisibleFaultsFor(q.UserSession.LoginName, q.IsKeeper()), func(f status.Fault) bool {
 		return slices.ContainsFunc(cards, func(d actionCard) bool { return d.coversFault(f) })
 	})
 }
@@ -54,20 +54,20 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 	if q.IsKeeper() {
 		list = slices.Concat(list, q.joinRequestCards(), q.orphanedAlbumCards(), q.orphanedSiteCards(), q.unconfirmedQuotaCards(r))
 	}
-	if q.features.Merge != nil {
-		for _, c := range q.features.Merge.ActionCards(q.Request) {
+	if q.features.MergePages != nil {
+		for _, c := range q.features.MergePages.ActionCards(q.Request) {
 			list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button})
 		}
 	}
 	for _, c := range evictionui.ActionCards(q.Request, r) {
-		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, replacedFaultCode: c.FaultCode, replacedFaultSpaces: c.Spaces})
+		list = append(list, actionCard{Key: c.IssueKey, Head: c.Heading, Text: c.Text, Path: c.ButtonPath, Button: c.ButtonLabel, replacedFaultCode: c.FaultCode, replacedFaultSpaces: c.SpaceNames})
 	}
-	for _, p := range r.Petitions {
-		if isAskedToSign(p, q.User.Account) {
+	for _, p := range r.RemovalPetitions {
+		if isAskedToSign(p, q.UserSession.Account) {
 			list = append(list, q.petitionCard(p))
 		}
 	}
-	for _, n := range q.features.Recovery.TheftCards(q.Request) {
+	for _, n := range q.features.RecoveryPages.TheftCards(q.Request) {
 		list = append(list, actionCard{Key: n.Key, Head: i18n.Capitalize(n.Head), Text: n.Text, Path: n.Path, Button: n.Button})
 	}
 	if d, ok := q.mailErrorCard(); ok {
@@ -83,8 +83,8 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 // mailErrorCard returns a card for the home page if alert emails cannot be sent, or if the password
 // of the sending mailbox is known outside the circle.
 func (q *request) mailErrorCard() (d actionCard, ok bool) {
-	if q.features.Alerts != nil {
-		d.Head, d.Text, ok = alertui.DescribeMailProblem(q.Request, q.features.Alerts.Alerts)
+	if q.features.AlertPages != nil {
+		d.Head, d.Text, ok = alertui.DescribeMailProblem(q.Request, q.features.AlertPages.Notifier)
 	}
 	d.Key, d.Path, d.Button = "mail", alertui.Path, q.Translate("tell.mend")
 	return d, ok
@@ -93,17 +93,17 @@ func (q *request) mailErrorCard() (d actionCard, ok bool) {
 // joinRequestCards returns a card for each box that asks to join or to rejoin the circle.
 func (q *request) joinRequestCards() (list []actionCard) {
 	buttonText := q.Translate("home.waiting.link")
-	for _, p := range q.cfg.Inviter.PendingJoins() {
+	for _, p := range q.cfg.BoxInviter.PendingJoins() {
 		a := p.Application
 		list = append(list, actionCard{Key: "joins " + string(p.Box), Path: "/invite/box", Button: buttonText,
 			Head: q.Translate("home.waiting"), Text: q.Translate("home.waiting.text", "box", a.BoxName, "house", a.HouseName, "keeper", a.KeeperName)})
 	}
-	for _, b := range q.features.Recovery.Rejoin.PendingRequests() {
+	for _, b := range q.features.RecoveryPages.RejoinManager.PendingRequests() {
 		if b.IsReleaseTooOld {
 			continue // the box must be updated before it can be approved; the status report mentions it
 		}
 		list = append(list, actionCard{Key: "returns " + string(b.Box), Path: "/circle/home", Button: buttonText, replacedFaultCode: status.CodeRejoinRequested,
-			Head: q.Translate("returns.head", "box", b.Name), Text: q.Translate("returns.text", "box", b.Name, "house", b.House)})
+			Head: q.Translate("returns.head", "box", b.Name), Text: q.Translate("returns.text", "box", b.Name, "house", b.HouseName)})
 	}
 	return list
 }
@@ -117,9 +117,9 @@ func isAskedToSign(p status.Petition, who ident.AccountID) bool {
 // petitionCard returns a card that asks a keeper to confirm that a box is lost or stolen, as other
 // keepers have declared.
 func (q *request) petitionCard(p status.Petition) actionCard {
-	place := q.Translator.FormatBoxAndHouse(p.Box, p.House)
+	place := q.Translator.FormatBoxAndHouse(p.BoxName, p.HouseName)
 	titleKey, textKey := "deed.gone", "deed.gone.said"
-	if p.Stolen {
+	if p.DeclaresStolen {
 		titleKey, textKey = "deed.stolen", "deed.stolen.said"
 	}
 	needs := q.Translate("deed.needs", "n", p.SignaturesNeeded)
@@ -135,8 +135,8 @@ func (q *request) petitionCard(p status.Petition) actionCard {
 // lost or have not been heard from for a while.
 func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 	circle := q.Circle.Roster()
-	for _, b := range circle.Boxes() {
-		if b.Keeper != q.User.Account {
+	for _, b := range circle.AllBoxes() {
+		if b.KeeperID != q.UserSession.Account {
 			continue
 		}
 		house, _ := circle.House(b.House)
@@ -150,7 +150,7 @@ func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 		case !ok && (b.Status == roster.StatusLost || b.Status == roster.StatusStolen):
 			ok = true
 			d = actionCard{Key: "burnt " + string(b.ID), Head: q.Translate("deed.burnt.plain", "place", place), Text: q.Translate("deed.burnt.text")}
-			if own, _ := r.SpaceByName(q.User.LoginName); len(own.HousesWithCompleteCopy) > 0 { // a reachable house has all of the user's files
+			if own, _ := r.SpaceByName(q.UserSession.LoginName); len(own.HousesWithCompleteCopy) > 0 { // a reachable house has all of the user's files
 				d.Head = q.Translate("deed.burnt", "place", place)
 			}
 		}

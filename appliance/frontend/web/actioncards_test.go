@@ -33,7 +33,7 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	body, _ = cleo.Get("/circle/new")
 	webtest.AssertContains(t, body, "Have the old one given up", "Call Ada Brown and Ben Carter.", "Log in as before", "“cleo”")
 
-	ada.Post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+	ada.PostForm("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 	body, _ = ada.Get("/circle")
 	webtest.AssertContains(t, body, "Ada Brown said that Hilda at Hill Farm was stolen.", "Call whoever can say so: Ben Carter.")
 	assertNotContains(t, body, "Was Hilda at Hill Farm stolen?")
@@ -46,7 +46,7 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	webtest.AssertContains(t, body, `href="/circle/gone?box=`+hilda+`"`)
 	body, _ = ben.Get("/circle/gone?box=" + hilda)
 	webtest.AssertContains(t, body, "Ada Brown said so", "Your word is enough.", `value="stolen" aria-describedby="h-fate" checked`)
-	ben.Post("/circle/gone", "box", hilda, "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+	ben.PostForm("/circle/gone", "box", hilda, "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 
 	body, _ = w.newLoggedInBrowser("cleo").Get("/")
 	webtest.AssertContains(t, body, "Hilda at Hill Farm is gone. Your files are not.", "How to get a new box")
@@ -61,7 +61,7 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 func TestHome_NeverAsksNonKeeperToInviteBox(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
-	if _, err := w.Circle.AddAccount(t.Context(), w.Roster().Members()[0].Keeper, circle.UserDetails{Login: "robin", FullName: "Robin", Password: testPassword}); err != nil {
+	if _, err := w.Circle.AddAccount(t.Context(), w.Roster().ActiveBoxes()[0].KeeperID, circle.UserDetails{LoginName: "robin", FullName: "Robin", Password: testPassword}); err != nil {
 		t.Fatal(err)
 	}
 	keeper, robin := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("robin")

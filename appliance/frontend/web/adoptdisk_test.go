@@ -37,13 +37,13 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	if body, _ := b.Get("/"); strings.Contains(body, "/found") {
 		t.Error("a disk is offered that is not there")
 	}
-	disks.disks = []datadisk.CandidateDisk{{Device: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
+	disks.disks = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
 	body, _ := b.Get("/")
 	webtest.AssertContains(t, body, "Or go on with what is on the disk", "“Extreme 55AE” has the data of a box.")
 	body, _ = b.Get("/found")
 	webtest.AssertContains(t, body, "Nothing on the disk is erased.", "Go on with “Extreme 55AE”, 1.0 TB", "Code of the box")
 	twin := disks.disks[0]
-	twin.Device, twin.UsedBytes, twin.LastUsedAt = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	twin.DevicePath, twin.UsedBytes, twin.LastUsedAt = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	disks.disks = append(disks.disks, twin)
 	body, _ = b.Get("/found")
 	webtest.AssertContains(t, body, "More than one disk", "It holds 5.0 GB, and was last used on 1 March 2026.")
@@ -55,17 +55,17 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 		t.Fatal("taken without the code")
 	}
 	disks.adoptErr = &flash.RefusedError{Code: string(datadisk.CodeDiskNotFound), Details: []any{"device", "/dev/sda"}}
-	body, _ = b.Post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	body, _ = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg")
 	webtest.AssertContains(t, body, "The disk /dev/sda is not there any more.")
 	disks.adoptErr = nil
-	body, _ = b.Post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	body, _ = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg")
 	if webtest.AssertContains(t, body, "The box restarts now and goes on with “Extreme 55AE”."); disks.adoptedDevice != "/dev/sda" {
 		t.Errorf("%q was taken", disks.adoptedDevice)
 	}
 
 	disks.adoptedDevice = ""
 	w.createCircle()
-	body, _ = b.Post("/found", "disk", "/dev/sda", "code", "hen-and-egg")
+	body, _ = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg")
 	if webtest.AssertContains(t, body, "This box is taken."); disks.adoptedDevice != "" {
 		t.Error("a box that belongs to somebody goes on with another's disk")
 	}

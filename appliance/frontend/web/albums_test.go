@@ -18,7 +18,7 @@ func TestAlbums_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
 	asked, _ := b.Get("/albums/show?pick=/a.txt")
-	sent, _ := b.Post("/albums/show", "pick", "/a.txt", "title", "Notes")
+	sent, _ := b.PostForm("/albums/show", "pick", "/a.txt", "title", "Notes")
 	all, _ := b.Get("/albums")
 	for _, body := range []string{asked, sent, all} {
 		webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")

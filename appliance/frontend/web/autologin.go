@@ -96,30 +96,30 @@ func (s *pendingLoginStore) consume(code string) bool {
 // box opens for its setup gets a greeting page that leads to the Wi-Fi settings.
 func (q *request) logInNewUser(p circle.UserDetails) error {
 	p = q.withAccountNames(p)
-	if q.cfg.Wifi != nil && q.cfg.Wifi.IsHotspotRequest(q.R) {
+	if q.cfg.WifiController != nil && q.cfg.WifiController.IsHotspotRequest(q.R) {
 		return q.Render("arrive", page.Page{Title: q.Translate("arrive.title"), Body: greetingBody{
-			BoxNames: q.LocalBoxNames(), Name: p.FullName, Login: p.Login, HostName: q.ownHostName(), IsOnSetupHotspot: true}})
+			BoxNames: q.LocalBoxNames(), Name: p.FullName, Login: p.LoginName, HostName: q.ownHostName(), IsOnSetupHotspot: true}})
 	}
 	if page.NormalizeHost(q.R.Host) == page.SharedHostName {
 		code := rand.Text()
-		q.pendingLogins.add(code, pendingLogin{login: p.Login, fullName: p.FullName, clientAddr: q.ClientAddr()})
+		q.pendingLogins.add(code, pendingLogin{login: p.LoginName, fullName: p.FullName, clientAddr: q.ClientAddr()})
 		q.Redirect("/arrive/" + code)
 		return nil
 	}
-	if err := q.logInWithPassword(p.Login, p.Password); err != nil {
+	if err := q.logInWithPassword(p.LoginName, p.Password); err != nil {
 		q.Redirect("/login")
 		return nil
 	}
 	q.waitForOwnSpace()
-	q.RedirectFlash("/", page.Flash{Text: q.Translate("welcome.done", "name", p.FullName, "login", p.Login)})
+	q.RedirectFlash("/", page.Flash{Text: q.Translate("welcome.done", "name", p.FullName, "login", p.LoginName)})
 	return nil
 }
 
 // withAccountNames replaces the login and the full name in p with those of the account, which may
 // have existed before the user filled in the form.
 func (s *Server) withAccountNames(p circle.UserDetails) circle.UserDetails {
-	if acc, err := s.cfg.Accounts.Account(p.Login); err == nil {
-		p.Login, p.FullName = acc.LoginName, page.FullName(acc)
+	if acc, err := s.cfg.AccountService.Account(p.LoginName); err == nil {
+		p.LoginName, p.FullName = acc.LoginName, page.FullName(acc)
 	}
 	return p
 }
@@ -129,7 +129,7 @@ func (s *Server) withAccountNames(p circle.UserDetails) circle.UserDetails {
 // again. The result reports whether that happened.
 func (q *request) handleResubmittedSetup(f *page.Form) bool {
 	p, ok := q.parseUser(f)
-	if !ok || q.logInWithPassword(p.Login, p.Password) != nil {
+	if !ok || q.logInWithPassword(p.LoginName, p.Password) != nil {
 		return false
 	}
 	return q.logInNewUser(p) == nil
@@ -168,7 +168,7 @@ func (q *request) greetingFor(code string) (g greetingBody, ok bool) {
 		return g, false
 	}
 	g = greetingBody{BoxNames: q.LocalBoxNames(), Name: a.fullName, Login: a.login, LoginURL: q.BaseURL() + "/arrive/" + code, HostName: q.ownHostName()}
-	if acc, err := q.cfg.Accounts.Account(a.login); err == nil {
+	if acc, err := q.cfg.AccountService.Account(a.login); err == nil {
 		g.Name = page.FullName(acc)
 	}
 	if at := q.IPBaseURL(q.R); at != "" && at != q.BaseURL() {
@@ -195,10 +195,10 @@ func (q *request) handleAutoLoginPage() error {
 	case q.R.Method != http.MethodGet || isPrefetch(q.R):
 		q.W.WriteHeader(http.StatusServiceUnavailable) // HEAD and prefetch requests must not use up the code
 		return nil
-	case ok && q.User.LoginName == a.login: // the user went back, or clicked twice
+	case ok && q.UserSession.LoginName == a.login: // the user went back, or clicked twice
 		q.Redirect("/")
 		return nil
-	case ok && !a.isUsed && (a.clientAddr != q.ClientAddr() || q.User.Account != "" || q.R.TLS != nil): // always confirm over HTTPS, because a website that the circle hosts may have sent the user to this login link
+	case ok && !a.isUsed && (a.clientAddr != q.ClientAddr() || q.UserSession.Account != "" || q.R.TLS != nil): // always confirm over HTTPS, because a website that the circle hosts may have sent the user to this login link
 		return q.renderAutoLoginConfirm(code, a)
 	}
 	return q.redeemAutoLogin(code)
@@ -221,7 +221,7 @@ func isPrefetch(r *http.Request) bool {
 // over HTTPS.
 func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 	name := a.fullName
-	if acc, err := q.cfg.Accounts.Account(a.login); err == nil {
+	if acc, err := q.cfg.AccountService.Account(a.login); err == nil {
 		name = page.FullName(acc)
 	}
 	return q.Render("arrive-ask", page.Page{Title: q.Translate("enter.title"), Body: codeLoginBody{BoxNames: q.LocalBoxNames(), Code: code, Name: name}})
@@ -231,17 +231,17 @@ func (q *request) renderAutoLoginConfirm(code string, a pendingLogin) error {
 // it redirects to the password login.
 func (q *request) redeemAutoLogin(code string) error {
 	a, ok := q.pendingLogins.lookup(code)
-	acc, err := q.cfg.Accounts.Account(a.login)
+	acc, err := q.cfg.AccountService.Account(a.login)
 	if !ok || err != nil || !q.pendingLogins.consume(code) {
 		q.Redirect("/login?login=" + url.QueryEscape(a.login))
 		return nil
 	}
-	token, s, err := q.cfg.Sessions.IssueSession(acc.ID)
+	token, s, err := q.cfg.SessionService.IssueSession(acc.ID)
 	if err != nil {
 		return err
 	}
 	q.setSessionCookie(q.Request, token)
-	q.User = s
+	q.UserSession = s
 	q.waitForOwnSpace()
 	q.Redirect("/")
 	return nil

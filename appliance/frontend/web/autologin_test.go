@@ -41,14 +41,14 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 		"begin": func(t *testing.T) (*testEnv, *testBrowser, string) {
 			w := newTestEnv(t)
 			b := w.browserAtSharedName()
-			body, _ := b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword)
 			return w, b, body
 		},
 		"gift": func(t *testing.T) (*testEnv, *testBrowser, string) {
 			w, _ := newEnvWithSDCard(t, firstboot.State{})
 			w.admitAsGift()
 			b := w.browserAtSharedName()
-			body, _ := b.Post("/receive", "code", "ABCD-2345", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			body, _ := b.PostForm("/receive", "code", "ABCD-2345", "person", "Ada Brown", "login", "ada", "password", testPassword)
 			return w, b, body
 		},
 		"join": func(t *testing.T) (*testEnv, *testBrowser, string) {
@@ -56,7 +56,7 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 			w.joinFunc = func(context.Context, func(pair.JoinProgress)) error { w.createCircle(); return nil }
 			go w.server.Run(t.Context())
 			b := w.browserAtSharedName()
-			b.Post("/join", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+			b.PostForm("/join", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 			w.waitForJoinEnd()
 			if body, _ := w.newBrowser().Get("/joining"); strings.Contains(body, "/arrive/") {
 				t.Error("whoever opens the page of somebody’s joining is let in as them")
@@ -89,7 +89,7 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
-	body, _ := b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
 	greeted, link := b.Path, extractAutoLoginLink(t, body)
 	path := link[strings.Index(link, "/arrive"):]
 	b.Host = "mill-lane.local"
@@ -115,7 +115,7 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	b.Get(link)
 	body, _ = b.Get(link)
 	webtest.AssertContains(t, body, "Is everything safe?")
-	body, _ = phone.Post(path)
+	body, _ = phone.PostForm(path)
 	webtest.AssertContains(t, body, `value="ada.brown"`, "Log in")
 	if len(phone.Cookies) != 0 {
 		t.Error("it opens twice")
@@ -132,7 +132,7 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 func TestAutoLogin_Expires(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
-	body, _ := b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
 	w.now = func() time.Time { return time.Now().Add(autoLoginTTL + time.Second) }
 	body, _ = b.Get(extractAutoLoginLink(t, body))
 	webtest.AssertContains(t, body, `value="ada.brown"`, `action="/login"`)
@@ -143,13 +143,13 @@ func TestAutoLogin_Expires(t *testing.T) {
 func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 	w := newTestEnv(t)
 	form := []string{"circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword}
-	w.browserAtSharedName().Post("/claim", form...)
-	body, _ := w.browserAtSharedName().Post("/claim", form...)
+	w.browserAtSharedName().PostForm("/claim", form...)
+	body, _ := w.browserAtSharedName().PostForm("/claim", form...)
 	webtest.AssertContains(t, body, "Welcome, Ada Brown.")
-	body, _ = w.newBrowser().Post("/claim", form...)
+	body, _ = w.newBrowser().PostForm("/claim", form...)
 	webtest.AssertContains(t, body, "Is everything safe?")
 	form[7] = "three white hens"
-	body, _ = w.browserAtSharedName().Post("/claim", form...)
+	body, _ = w.browserAtSharedName().PostForm("/claim", form...)
 	webtest.AssertContains(t, body, "This box is taken.")
 }
 
@@ -157,11 +157,11 @@ func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 // responds with a page that links there, rather than with a redirect.
 func TestForms_NeverRedirectToAnotherHost(t *testing.T) {
 	w := newTestEnv(t)
-	if err := w.Create(t.Context(), "Riverside", circle.BoxLocation{House: "Mill Lane", Box: "Mabel"}, circle.UserDetails{Login: "ada", FullName: "Ada Brown", Password: testPassword}); err != nil {
+	if err := w.Create(t.Context(), "Riverside", circle.BoxLocation{HouseName: "Mill Lane", BoxName: "Mabel"}, circle.UserDetails{LoginName: "ada", FullName: "Ada Brown", Password: testPassword}); err != nil {
 		t.Fatal(err)
 	}
 	b := w.browserAtSharedName()
-	body, code := b.Post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	body, code := b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
 	webtest.AssertContains(t, body, `href="http://mill-lane.local/login"`)
 	if code != http.StatusOK || b.Host != "redhen.local" {
 		t.Errorf("%d at %s", code, b.Host)
@@ -186,7 +186,7 @@ func TestPendingLoginStore_IsBounded(t *testing.T) {
 func TestClaim_OnSetupHotspotLeadsToWifiPage(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	a.onSetupHotspot = true
-	body, _ := w.newBrowser().Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	body, _ := w.newBrowser().PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
 	webtest.AssertContains(t, body, "Welcome, Ada Brown.", ">ada.brown</dd>", `href="/wifi"`, ">mill-lane.local</dd>")
 	if strings.Contains(body, "/arrive/") {
 		t.Error("there is a way that leads nowhere")

@@ -48,15 +48,15 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
-	settings, err := q.cfg.Settings.BoxSettings()
+	settings, err := q.cfg.SettingsService.BoxSettings()
 	if err != nil {
 		return err
 	}
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountService.Accounts()
 	if err != nil {
 		return err
 	}
-	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.handoverCards(), HasWifi: q.cfg.Wifi != nil, IsRenameForm: q.R.URL.Path == "/box/names"}
+	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.handoverCards(), HasWifi: q.cfg.WifiController != nil, IsRenameForm: q.R.URL.Path == "/box/names"}
 	if body.Box != body.House {
 		body.CustomBoxName = body.Box
 	}
@@ -73,7 +73,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	r, _ := q.cfg.Status.Report(q.R.Context()) // on error, the empty report just shows nothing
 	names := page.DisplayNames(accounts)
 	for _, a := range accounts {
-		if a.ID != q.User.Account {
+		if a.ID != q.UserSession.Account {
 			refused := slices.Contains(settings.RefusedAccounts, a.ID)
 			if f.Failed() && !body.IsRenameForm { // keep the checkboxes as they were submitted
 				refused = !slices.Contains(q.R.Form["hold"], a.LoginName)
@@ -116,7 +116,7 @@ func (q *request) handleSaveBoxSettings() error {
 	if err != nil {
 		return err
 	}
-	err = q.cfg.Settings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) {
+	err = q.cfg.SettingsService.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
 		s.CircleQuota, s.RefusedAccounts = quotaBytes, refuses
 		s.IsQuotaConfirmed = s.IsQuotaConfirmed || f.Get("confirm") != ""
 		s.UploadKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = upload, from, to
@@ -163,9 +163,9 @@ func (q *request) settingsSavedFlash() page.Flash {
 // uncheckedAccounts returns the accounts whose checkboxes the keeper has cleared, which are those
 // whose login names are not in checked. The keeper's own account is never included.
 func (q *request) uncheckedAccounts(checked []string) (list []ident.AccountID, err error) {
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountService.Accounts()
 	for _, a := range accounts {
-		if a.ID != q.User.Account && !slices.Contains(checked, a.LoginName) {
+		if a.ID != q.UserSession.Account && !slices.Contains(checked, a.LoginName) {
 			list = append(list, a.ID)
 		}
 	}
@@ -223,7 +223,7 @@ func (q *request) handleSetCopies() error {
 		f.AddError("copies", "need.copies")
 		return rerender(f)
 	}
-	if err := q.cfg.Settings.SetWantedCopies(q.R.Context(), q.User.LoginName, n); err != nil {
+	if err := q.cfg.SettingsService.SetWantedCopies(q.R.Context(), q.UserSession.LoginName, n); err != nil {
 		return q.RenderFormError(f, err, rerender)
 	}
 	q.RedirectFlash("/me", page.Flash{Text: q.Translate("me.copies.done", "n", n)})

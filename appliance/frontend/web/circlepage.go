@@ -46,10 +46,10 @@ type userRow struct {
 
 // boxRow is one box in the list on the circle page.
 type boxRow struct {
-	ID                      ident.BoxID
-	House, Name, KeeperName string
-	IsThisBox               bool // this is the box that serves the page
-	IsKeptByCurrentUser     bool // the current user keeps the box
+	ID                          ident.BoxID
+	HouseName, Name, KeeperName string
+	IsThisBox                   bool // this is the box that serves the page
+	IsKeptByCurrentUser         bool // the current user keeps the box
 	// ConnectionText describes how the box is connected. [boxRow.IndirectConnectionReason] and
 	// [boxRow.ConnectionAdvice] explain an indirect connection and what to do about it.
 	// StorageUsage is set while the box is online, and LastSeen while it is offline.
@@ -59,22 +59,22 @@ type boxRow struct {
 
 // formerBoxRow is a box that has left the circle. It may later turn out to have been stolen.
 type formerBoxRow struct {
-	ID                  ident.BoxID
-	Name, House, LeftAt string // the box name is empty if it equals the name of the house
-	HasSplitOff         bool
+	ID                      ident.BoxID
+	Name, HouseName, LeftAt string // the box name is empty if it equals the name of the house
+	HasSplitOff             bool
 }
 
 // listFormerBoxes lists the boxes that have left the circle and are not marked as stolen, the most
 // recent first.
 func (q *request) listFormerBoxes() (list []formerBoxRow) {
 	r := q.cfg.Circle.Roster()
-	left := slices.DeleteFunc(r.Boxes(), func(b roster.Box) bool {
+	left := slices.DeleteFunc(r.AllBoxes(), func(b roster.Box) bool {
 		return b.Status == roster.StatusActive || b.Status == roster.StatusStolen
 	})
-	slices.SortStableFunc(left, func(a, b roster.Box) int { return cmp.Compare(b.Rev, a.Rev) })
+	slices.SortStableFunc(left, func(a, b roster.Box) int { return cmp.Compare(b.StatusRevision, a.StatusRevision) })
 	for _, b := range left {
 		h, _ := r.House(b.House)
-		f := formerBoxRow{ID: b.ID, House: h.Name, LeftAt: q.FormatTime(time.UnixMilli(b.Until)), HasSplitOff: b.Status == roster.StatusSplitOff}
+		f := formerBoxRow{ID: b.ID, HouseName: h.Name, LeftAt: q.FormatTime(time.UnixMilli(b.Until)), HasSplitOff: b.Status == roster.StatusSplitOff}
 		if b.Name != h.Name {
 			f.Name = b.Name
 		}
@@ -107,13 +107,13 @@ func (q *request) handleLiveCircle() error {
 }
 
 func (q *request) loadCircleBody() (body circleBody, err error) {
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountService.Accounts()
 	if err != nil {
 		return body, err
 	}
 	names := page.DisplayNames(accounts)
 	body = circleBody{StatusPanel: q.loadCircleStatus(), IsKeeper: q.IsKeeper(), UserCount: len(accounts), MaxUsers: circle.MaxUsers}
-	body.CanMerge = q.features.Merge != nil
+	body.CanMerge = q.features.MergePages != nil
 	body.CanChooseSplitSide = q.canChooseSplitSide()
 	body.CanHaveDomain, body.Domain = q.cfg.DomainManager != nil, q.publicDomain()
 	if body.IsKeeper {
@@ -121,14 +121,14 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 	}
 	boxesByKeeper := map[ident.AccountID][]string{}
 	r := q.cfg.Circle.Roster()
-	for _, h := range r.Houses() {
-		for _, id := range h.Boxes {
+	for _, h := range r.ActiveHouses() {
+		for _, id := range h.ActiveBoxIDs {
 			b, _ := r.Box(id)
-			row := boxRow{ID: id, House: h.Name, Name: b.Name, KeeperName: names[b.Keeper], IsThisBox: id == q.cfg.BoxID, IsKeptByCurrentUser: b.Keeper == q.User.Account}
+			row := boxRow{ID: id, HouseName: h.Name, Name: b.Name, KeeperName: names[b.KeeperID], IsThisBox: id == q.cfg.BoxID, IsKeptByCurrentUser: b.KeeperID == q.UserSession.Account}
 			if body.StatusPanel != nil {
 				q.describeConnection(&row, body.StatusPanel.Report)
 			}
-			body.Boxes, boxesByKeeper[b.Keeper] = append(body.Boxes, row), append(boxesByKeeper[b.Keeper], b.Name)
+			body.Boxes, boxesByKeeper[b.KeeperID] = append(body.Boxes, row), append(boxesByKeeper[b.KeeperID], b.Name)
 		}
 	}
 	var quotas status.Quotas
@@ -137,7 +137,7 @@ func (q *request) loadCircleBody() (body circleBody, err error) {
 	}
 	for _, a := range accounts {
 		body.Users = append(body.Users, userRow{Name: names[a.ID], Login: a.LoginName, KeptBoxNames: strings.Join(boxesByKeeper[a.ID], ", "),
-			InvitedBy: names[a.InvitedBy], IsCurrentUser: a.ID == q.User.Account, StorageUsage: quotas.DescribeUsage(q.Translator, a.ID)})
+			InvitedBy: names[a.InvitedBy], IsCurrentUser: a.ID == q.UserSession.Account, StorageUsage: quotas.DescribeUsage(q.Translator, a.ID)})
 	}
 	collation.Sort(body.Users, func(p userRow) string { return p.Name })
 	body.PendingInvitations, err = q.listPendingInvitations()
@@ -198,7 +198,7 @@ func (q *request) handleInviteUser() error {
 			return q.renderInviteUserWithMatches(f, b)
 		}
 	}
-	inv, err := q.cfg.Invitations.InviteUser(q.R.Context(), q.User.Account, "", name) // the invited user chooses the login name
+	inv, err := q.cfg.InvitationService.InviteUser(q.R.Context(), q.UserSession.Account, "", name) // the invited user chooses the login name
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderInviteUser, "person")
 	}
@@ -206,13 +206,13 @@ func (q *request) handleInviteUser() error {
 	if err != nil {
 		return err
 	}
-	q.Redirect("/invite/person/" + q.Flashes.Put(q.User.Account, link, circle.InvitationTTL))
+	q.Redirect("/invite/person/" + q.FlashStore.Put(q.UserSession.Account, link, circle.InvitationTTL))
 	return nil
 }
 
 // handleInvitationPage shows the QR code and the links that handleInviteUser created.
 func (q *request) handleInvitationPage() error {
-	inv, ok := page.GetFlash[linkHandout](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	inv, ok := page.GetFlash[linkHandout](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
 	if !ok {
 		q.Redirect("/invite/person")
 		return nil
@@ -234,7 +234,7 @@ type acceptInvitationBody struct {
 // already responded with a page that explains why the invitation is invalid.
 func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err error) {
 	code := q.R.PathValue("code")
-	inv, ok = q.cfg.Invitations.LookupInvitation(code)
+	inv, ok = q.cfg.InvitationService.LookupInvitation(code)
 	switch {
 	case ok:
 		return inv, true, nil
@@ -242,7 +242,7 @@ func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err err
 		return inv, false, q.renderInvalidInvitation(http.StatusNotFound, "code.part")
 	case inv.InvitedBy != "":
 		return inv, false, q.renderInvalidInvitation(http.StatusGone, "code.invite-late")
-	case q.cfg.Invitations.Partitioned():
+	case q.cfg.InvitationService.Partitioned():
 		return inv, false, q.renderInvalidInvitation(http.StatusServiceUnavailable, "code.invite-apart")
 	}
 	return inv, false, q.renderInvalidInvitation(http.StatusGone, "code.invite-over")
@@ -254,14 +254,14 @@ func (q *request) handleAcceptInvitationPage() error {
 		return err
 	}
 	f := q.NewForm()
-	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.LoginName, q.cfg.Invitations.SuggestLogin(inv.FullName))
+	f.Values["person"], f.Values["login"] = inv.FullName, cmp.Or(inv.LoginName, q.cfg.InvitationService.SuggestLogin(inv.FullName))
 	return q.renderAcceptInvitation(f, inv)
 }
 
 func (q *request) renderAcceptInvitation(f *page.Form, inv circlestate.Invite) error {
 	body := acceptInvitationBody{BoxNames: q.LocalBoxNames(), Code: q.R.PathValue("code"), Name: cmp.Or(inv.FullName, inv.LoginName), CurrentUser: q.otherLoggedInUser("")}
 	body.MayBeSameUser = account.MayBeSamePerson(body.Name, body.CurrentUser)
-	if accounts, err := q.cfg.Accounts.Accounts(); err == nil {
+	if accounts, err := q.cfg.AccountService.Accounts(); err == nil {
 		for _, a := range accounts {
 			if a.ID == inv.InvitedBy {
 				body.InviterName = page.FullName(a)
@@ -273,7 +273,7 @@ func (q *request) renderAcceptInvitation(f *page.Form, inv circlestate.Invite) e
 
 func (q *request) renderInvalidInvitation(status int, key string) error {
 	m := page.Message{Title: q.Translate(key), Text: q.Translate(key + ".text"), Link: "/login", LinkText: q.Translate("login.title")}
-	if q.User.Account != "" {
+	if q.UserSession.Account != "" {
 		m.Link, m.LinkText = "/", q.Translate("nothing.link")
 	}
 	return q.renderInvalidLink(status, m)
@@ -285,7 +285,7 @@ func (q *request) handleAcceptInvitation() error {
 	if err != nil {
 		return err
 	}
-	if _, valid := q.cfg.Invitations.LookupInvitation(q.R.PathValue("code")); !valid && q.handleResubmittedSetup(f) {
+	if _, valid := q.cfg.InvitationService.LookupInvitation(q.R.PathValue("code")); !valid && q.handleResubmittedSetup(f) {
 		return nil
 	}
 	inv, ok, err := q.validateInvitation()
@@ -295,13 +295,13 @@ func (q *request) handleAcceptInvitation() error {
 	if inv.LoginName != "" {
 		f.Values["login"] = inv.LoginName // the inviter chose the login name
 	} else if f.Get("login") == "" {
-		f.Values["login"] = q.cfg.Invitations.SuggestLogin(f.Get("person"))
+		f.Values["login"] = q.cfg.InvitationService.SuggestLogin(f.Get("person"))
 	}
 	p, ok := q.parseUser(f)
 	if !ok {
 		return q.renderAcceptInvitation(f, inv)
 	}
-	if _, err := q.cfg.Invitations.RedeemInvitation(q.R.Context(), q.R.PathValue("code"), circle.UserDetails(p)); err != nil {
+	if _, err := q.cfg.InvitationService.RedeemInvitation(q.R.Context(), q.R.PathValue("code"), circle.UserDetails(p)); err != nil {
 		rerender := func(f *page.Form) error { return q.renderAcceptInvitation(f, inv) }
 		return q.RenderFormError(f, err, rerender, "login", "password")
 	}
@@ -310,7 +310,7 @@ func (q *request) handleAcceptInvitation() error {
 
 // userDisplayNames returns the display name of each account.
 func (q *request) userDisplayNames() map[ident.AccountID]string {
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountService.Accounts()
 	if err != nil {
 		return nil // callers can still show their lists without names
 	}

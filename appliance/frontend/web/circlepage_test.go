@@ -21,9 +21,9 @@ var invitationLinkPattern = regexp.MustCompile(`http://[^<"\s]+/welcome/[a-z0-9]
 
 func TestInviteUser_CreatesAccount(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/invite/person", "person", "")
+	body, _ := b.PostForm("/invite/person", "person", "")
 	webtest.AssertContains(t, body, "Please write a name.")
-	body, _ = b.Post("/invite/person", "person", "Granny Mo")
+	body, _ = b.PostForm("/invite/person", "person", "Granny Mo")
 	link := invitationLinkPattern.FindString(body)
 	if link == "" {
 		t.Fatalf("no link: %s", body)
@@ -33,9 +33,9 @@ func TestInviteUser_CreatesAccount(t *testing.T) {
 	path := link[strings.Index(link, "/welcome"):]
 	body, _ = granny.Get(path)
 	webtest.AssertContains(t, body, "Ada Brown invites you.", `value="granny.mo"`, "could read what is stored")
-	body, _ = granny.Post(path, "person", "Granny Mo", "login", "ada", "password", testPassword)
+	body, _ = granny.PostForm(path, "person", "Granny Mo", "login", "ada", "password", testPassword)
 	webtest.AssertContains(t, body, "That name is taken.")
-	body, _ = granny.Post(path, "person", "Granny Mo", "login", "granny", "password", testPassword)
+	body, _ = granny.PostForm(path, "person", "Granny Mo", "login", "granny", "password", testPassword)
 	webtest.AssertContains(t, body, "You log in as “granny”.")
 	body, _ = w.newBrowser().Get(path)
 	webtest.AssertContains(t, body, "This invitation does not hold any more.")
@@ -43,7 +43,7 @@ func TestInviteUser_CreatesAccount(t *testing.T) {
 	webtest.AssertContains(t, body, "Granny Mo", "invited by Ada Brown", "keeps Mabel", "Mill Lane")
 	body, _ = granny.Get("/invite/person")
 	webtest.AssertContains(t, body, "Ask somebody who keeps a box.")
-	body, _ = granny.Post("/invite/box")
+	body, _ = granny.PostForm("/invite/box")
 	webtest.AssertContains(t, body, "Ask somebody who keeps a box.")
 }
 
@@ -65,17 +65,17 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 		return bytes
 	}
 	for _, c := range []struct {
-		app   pair.Application
+		app   pair.JoinApplication
 		known bool
 		want  string
 	}{
-		{pair.Application{KeeperName: "ben", Keeper: ben.ID}, true, "belongs to Ben Carter."},
-		{pair.Application{KeeperName: "ben", Keeper: ben.ID}, false, "belongs to ben."},
-		{pair.Application{KeeperName: "dora", NewAccountRecord: record("Dora Quinn")}, false, "belongs to Dora Quinn."},
-		{pair.Application{KeeperName: "dora", NewAccountRecord: record("")}, false, "belongs to dora."},
-		{pair.Application{KeeperName: "dora", NewAccountRecord: record("Dora\x00\x1b[2J")}, false, "belongs to dora."},
-		{pair.Application{KeeperName: "dora", NewAccountRecord: record(strings.Repeat("Dora ", 2000))}, false, "belongs to dora."},
-		{pair.Application{KeeperName: "dora", NewAccountRecord: []byte("nonsense")}, false, "belongs to dora."},
+		{pair.JoinApplication{KeeperName: "ben", KeeperID: ben.ID}, true, "belongs to Ben Carter."},
+		{pair.JoinApplication{KeeperName: "ben", KeeperID: ben.ID}, false, "belongs to ben."},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("Dora Quinn")}, false, "belongs to Dora Quinn."},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("")}, false, "belongs to dora."},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record("Dora\x00\x1b[2J")}, false, "belongs to dora."},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: record(strings.Repeat("Dora ", 2000))}, false, "belongs to dora."},
+		{pair.JoinApplication{KeeperName: "dora", NewAccountRecord: []byte("nonsense")}, false, "belongs to dora."},
 	} {
 		c.app.BoxName, c.app.HouseName = "Quentin", "Quay Cottage"
 		w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(), HasExistingAccount: c.known, Application: c.app}}
@@ -86,34 +86,34 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 
 func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/invite/box")
+	body, _ := b.PostForm("/invite/box")
 	webtest.AssertContains(t, body, "http://redhen.local/p#", "<svg", "Waiting for your friend’s box to call", "It holds until")
 	shown := b.Path
-	linkPage, _ := w.newLoggedInBrowser("ada").Post("/invite/box", "friend", "home")
+	linkPage, _ := w.newLoggedInBrowser("ada").PostForm("/invite/box", "friend", "home")
 	webtest.AssertContains(t, linkPage, "Ada Brown invites you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "It holds until")
 	if strings.Contains(linkPage, "<svg viewBox") {
 		t.Error("a line has a code, too")
 	}
 	other := w.newBrowser()
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	other.Post("/login", "login", "ben", "password", testPassword)
+	other.PostForm("/login", "login", "ben", "password", testPassword)
 	if body, _ := other.Get(shown); strings.Contains(body, "redhen.local/p#") {
 		t.Error("somebody else sees the ticket")
 	}
 	waiting := pair.PendingJoin{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(),
-		Application: pair.Application{BoxName: "Quentin", HouseName: "Quay Cottage", KeeperName: "dora"}}
+		Application: pair.JoinApplication{BoxName: "Quentin", HouseName: "Quay Cottage", KeeperName: "dora"}}
 	w.inviter.pending = []pair.PendingJoin{waiting}
 	body, _ = b.Get(shown)
 	webtest.AssertContains(t, body, "Quentin asks to join", "Quay Cottage", "bicycle", "Yes, that is my friend")
 	webtest.AssertContains(t, body, "It stands at Quay Cottage and belongs to dora.")
 	body, _ = b.Get("/")
 	webtest.AssertContains(t, body, "A box asks to join.")
-	body, _ = b.Post("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes")
+	body, _ = b.PostForm("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes")
 	webtest.AssertContains(t, body, "That box waits no more.")
-	body, _ = b.Post("/invite/box/answer", "which", string(waiting.Box), "say", "yes")
+	body, _ = b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "yes")
 	webtest.AssertContains(t, body, "Quentin is in.")
 	w.inviter.pending = []pair.PendingJoin{waiting}
-	body, _ = b.Post("/invite/box/answer", "which", string(waiting.Box), "say", "no")
+	body, _ = b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "no")
 	webtest.AssertContains(t, body, "Quentin was not let in.")
 	if got := strings.Join(w.inviter.decisions, " "); got != "yes no" {
 		t.Errorf("said %q", got)
@@ -121,7 +121,7 @@ func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 	if open := w.inviter.Tickets(); len(open) != 2 {
 		t.Fatalf("%d tickets", len(open))
 	}
-	body, _ = b.Post("/invite/box/revoke", "ticket", w.inviter.Tickets()[0].ID)
+	body, _ = b.PostForm("/invite/box/revoke", "ticket", w.inviter.Tickets()[0].ID)
 	webtest.AssertContains(t, body, "The invite is taken back.")
 	if w.inviter.Tickets()[0].State != pair.TicketRevoked {
 		t.Error("the ticket is open still")
@@ -130,9 +130,9 @@ func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 
 func TestAppPassword_CreateAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/me/devices", "device", "")
+	body, _ := b.PostForm("/me/devices", "device", "")
 	webtest.AssertContains(t, body, "Please write what it is for.")
-	body, _ = b.Post("/me/devices", "device", "laptop")
+	body, _ = b.PostForm("/me/devices", "device", "laptop")
 	webtest.AssertContains(t, body, "http://192.168.1.20/dav/ada/", "hen-", "Map network drive", "not your own", "FileSizeLimitInBytes")
 	acc, err := w.Account("ada")
 	if err != nil || len(acc.AppPasswords) != 1 {
@@ -140,7 +140,7 @@ func TestAppPassword_CreateAndRevoke(t *testing.T) {
 	}
 	body, _ = b.Get("/me")
 	webtest.AssertContains(t, body, "laptop", "Shut out")
-	body, _ = b.Post("/me/devices/remove", "which", acc.AppPasswords[0].ID)
+	body, _ = b.PostForm("/me/devices/remove", "which", acc.AppPasswords[0].ID)
 	webtest.AssertContains(t, body, "is shut out")
 	if body, _ = b.Get("/me/devices/anything"); !strings.Contains(body, "shown only once") {
 		t.Error("a password of nothing")
@@ -150,11 +150,11 @@ func TestAppPassword_CreateAndRevoke(t *testing.T) {
 func TestChangePassword_EndsOtherSessions(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	elsewhere := w.newLoggedInBrowser("ada")
-	body, _ := b.Post("/me/password", "old-password", "wrong", "password", "four black hens")
+	body, _ := b.PostForm("/me/password", "old-password", "wrong", "password", "four black hens")
 	webtest.AssertContains(t, body, "That is not your password.")
-	body, _ = b.Post("/me/password", "old-password", testPassword, "password", "hen")
+	body, _ = b.PostForm("/me/password", "old-password", testPassword, "password", "hen")
 	webtest.AssertContains(t, body, "easy to guess")
-	body, _ = b.Post("/me/password", "old-password", testPassword, "password", "four black hens")
+	body, _ = b.PostForm("/me/password", "old-password", testPassword, "password", "four black hens")
 	webtest.AssertContains(t, body, "Your password is changed.")
 	if res := elsewhere.Do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == 200 {
 		t.Error("the other session goes on")
@@ -174,11 +174,11 @@ func TestDeclareLost_RemovesBox(t *testing.T) {
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
 	body, _ = b.Get("/circle/gone?box=Olive")
 	webtest.AssertContains(t, body, "Olive at Oak Street has not been in reach since", "What was written at Oak Street alone since then is gone")
-	body, _ = b.Post("/circle/gone", "box", "Olive", "confirm", "Oak Lane", "password", testPassword)
+	body, _ = b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Lane", "password", testPassword)
 	webtest.AssertContains(t, body, "That is not the name of the house where that box stands.")
-	body, _ = b.Post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong")
+	body, _ = b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong")
 	webtest.AssertContains(t, body, "That is not your password.")
-	body, _ = b.Post("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword)
+	body, _ = b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword)
 	webtest.AssertContains(t, body, "Olive is out of the circle.")
 	if w.Roster().IsActive(testBoxKey(2).BoxID()) {
 		t.Error("it is a member still")
@@ -196,18 +196,18 @@ func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	body, _ := b.Get("/circle/gone?box=Olive")
 	webtest.AssertContains(t, body, "What happened to it?", "say so even while it is in reach", "Whoever has it can read the files on it", "App passwords that were made there stop working")
-	body, _ = b.Post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
+	body, _ = b.PostForm("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
 	webtest.AssertContains(t, body, "That is not your password.", `value="stolen" aria-describedby="h-fate" checked`)
-	body, _ = b.Post("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
+	body, _ = b.PostForm("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
 	webtest.AssertContains(t, body, "Olive is shut out of the circle for good.", "Olive at Oak Street was marked as stolen on", `href="/me"`)
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
-	b.Post("/circle/gone", "box", "Hilda", "fate", "burnt", "confirm", "Hill Farm", "password", testPassword)
+	b.PostForm("/circle/gone", "box", "Hilda", "fate", "burnt", "confirm", "Hill Farm", "password", testPassword)
 	if h, _ := w.Roster().Box(testBoxKey(3).BoxID()); h.Status != roster.StatusLost {
 		t.Errorf("Hilda is %v", h.Status)
 	}
 	body, _ = b.Get("/circle/gone?box=Hilda")
 	webtest.AssertContains(t, body, "Was Hilda stolen?", "Hilda at Hill Farm is in the circle no more.", "Whoever has it can read the files on it")
-	b.Post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
+	b.PostForm("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
 	for _, n := range []int{2, 3} {
 		if box, _ := w.Roster().Box(testBoxKey(n).BoxID()); box.Status != roster.StatusStolen {
 			t.Errorf("%s is %v", box.Name, box.Status)
@@ -229,14 +229,14 @@ func TestDeclareStolen_AfterTakeoverInTwoHouseCircle(t *testing.T) {
 	}
 	w.offlineBoxes[olive] = true
 	w.node.takeOver = w.node.commitTakeover
-	body, _ := b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	body, _ := b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
 	webtest.AssertContains(t, body, "The circle goes on without Oak Street.", `href="/circle#left">Was a box stolen there?`)
 	body, _ = b.Get("/circle")
 	page := "/circle/gone?box=" + string(olive)
 	webtest.AssertContains(t, body, `id="left"`, "Olive, since ", `href="`+page+`"`)
 	body, _ = b.Get(page)
 	webtest.AssertContains(t, body, "Was Olive stolen?", "Your word is enough.", `name="box" value="`+string(olive)+`"`)
-	body, _ = b.Post("/circle/gone", "box", string(olive), "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
+	body, _ = b.PostForm("/circle/gone", "box", string(olive), "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
 	webtest.AssertContains(t, body, "Olive is shut out of the circle for good.")
 	if box, _ := w.Roster().Box(olive); box.Status != roster.StatusStolen {
 		t.Errorf("it is %v", box.Status)
@@ -256,7 +256,7 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	olive, hilda := "/circle/gone?box=Olive", "/circle/gone?box=Hilda"
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	w.node.takeOver = w.node.commitTakeover
-	b.Post("/circle/takeover", "house1", "Hill Farm", "password", testPassword)
+	b.PostForm("/circle/takeover", "house1", "Hill Farm", "password", testPassword)
 	w.offlineBoxes[testBoxKey(2).BoxID()], w.node.partitioned = true, true
 	w.node.statusesFunc = func() []raftnode.Status {
 		list := w.simulatedStatuses()
@@ -270,7 +270,7 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	}
 	body, _ := b.Get(hilda)
 	webtest.AssertContains(t, body, "Was Hilda stolen?")
-	body, _ = b.Post("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
+	body, _ = b.PostForm("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
 	webtest.AssertContains(t, body, "Too few houses are in reach to decide that just now.")
 }
 
@@ -287,7 +287,7 @@ func TestJoinPage_ListsUnclaimedBoxesWhenClaimed(t *testing.T) {
 	if strings.Contains(body, "203.0.113.9") {
 		t.Error("somebody far is offered")
 	}
-	body, _ = b.Post("/invite/box")
+	body, _ = b.PostForm("/invite/box")
 	webtest.AssertContains(t, body, "Is it here already?", `href="http://192.168.1.41/p#`)
 	if ticket := textBetween(body, `href="http://192.168.1.41/p#`, `"`); len(ticket) < 38 {
 		t.Errorf("%q has no invite", ticket)

@@ -22,8 +22,8 @@ type circleStatusPanel struct {
 
 // eventLogDay holds the event log lines of one day.
 type eventLogDay struct {
-	Day   string
-	Lines []eventlog.Line
+	DateLabel string
+	Lines     []eventlog.Line
 }
 
 const maxEventLogLines = 30
@@ -45,7 +45,7 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 	if !ok {
 		return nil
 	}
-	s := &circleStatusPanel{Report: r, Summary: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()), Diagram: diagram.RenderCircle(r, q.Translator), EventLogDays: q.recentEventsByDay(r)}
+	s := &circleStatusPanel{Report: r, Summary: r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()), Diagram: diagram.RenderCircle(r, q.Translator), EventLogDays: q.recentEventsByDay(r)}
 	s.ActionCards, s.ShownFaults = q.cardsAndFaults(r)
 	seen := map[string]bool{}                                                                     // albums with the same description share one line
 	s.Spaces = slices.DeleteFunc(slices.Clone(s.Spaces), func(sp status.Space) (duplicate bool) { // clone, because all requests share the report
@@ -63,7 +63,7 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 // which stands for the circle's shared metadata, comes last.
 func (q *request) spaceSortKey(s status.Space) int {
 	switch s.Name {
-	case q.User.LoginName:
+	case q.UserSession.LoginName:
 		return 0
 	case "":
 		return 2
@@ -74,13 +74,13 @@ func (q *request) spaceSortKey(s status.Space) int {
 // recentEventsByDay returns the most recent lines of the event log for the current user, grouped by
 // day.
 func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
-	lines, err := q.cfg.Status.EventLogFor(q.User.Account, q.Translator, maxEventLogLines)
+	lines, err := q.cfg.Status.EventLogFor(q.UserSession.Account, q.Translator, maxEventLogLines)
 	if err != nil {
 		q.cfg.Logger.Warn("cannot record connection flood in the event log", "err", err)
 	}
 	for _, l := range lines {
-		if n := len(days); n == 0 || days[n-1].Day != l.Day {
-			days = append(days, eventLogDay{Day: l.Day})
+		if n := len(days); n == 0 || days[n-1].DateLabel != l.DayLabel {
+			days = append(days, eventLogDay{DateLabel: l.DayLabel})
 		}
 		l.DataLossText = status.QualifyNoLossClaim(q.Translator, r.Faults, l.DataLossText)
 		last := &days[len(days)-1]
@@ -99,8 +99,8 @@ func (q *request) describeConnection(row *boxRow, r status.Report) {
 		}
 		b := house.Boxes[i]
 		row.ConnectionText, row.IsOffline = b.Connection.Description, b.Connection.Kind == status.ConnOffline
-		if i == 0 && (house.Diagnosis.Action != "" || house.Connection.Kind == status.ConnRelayed) {
-			row.IndirectConnectionReason, row.ConnectionAdvice = house.Diagnosis.Reason, house.Diagnosis.Action
+		if i == 0 && (house.ConnectivityDiagnosis.SuggestedAction != "" || house.Connection.Kind == status.ConnRelayed) {
+			row.IndirectConnectionReason, row.ConnectionAdvice = house.ConnectivityDiagnosis.Reason, house.ConnectivityDiagnosis.SuggestedAction
 		}
 		if b.HasUsage() {
 			row.StorageUsage = q.Translator.FormatBytes(b.UsedBytes)

@@ -79,7 +79,7 @@ type claimBody struct {
 }
 
 func (q *request) newClaimBody() claimBody {
-	return claimBody{HasWifi: q.cfg.Wifi != nil, NeedsCode: q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), CurrentCircle: q.LocalBoxNames()}
+	return claimBody{HasWifi: q.cfg.WifiController != nil, NeedsCode: q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()), CurrentCircle: q.LocalBoxNames()}
 }
 
 func (q *request) handleClaimPage() error {
@@ -151,15 +151,15 @@ func (q *request) parseLocationAndUser(f *page.Form) (circle.BoxLocation, circle
 // parseBoxLocation reads the names of the house and the box from a form. It returns false if a name is
 // missing or invalid.
 func parseBoxLocation(f *page.Form) (place circle.BoxLocation, ok bool) {
-	place = circle.BoxLocation{House: roster.NormalizeName(f.Get("house")), Box: roster.NormalizeName(f.Get("box"))}
-	if place.Box == "" {
-		place.Box = place.House // most houses have only one box
+	place = circle.BoxLocation{HouseName: roster.NormalizeName(f.Get("house")), BoxName: roster.NormalizeName(f.Get("box"))}
+	if place.BoxName == "" {
+		place.BoxName = place.HouseName // most houses have only one box
 	}
 	if !f.Require("house") {
 		return place, false
 	}
 	ok = true
-	for field, name := range map[string]string{"house": place.House, "box": place.Box} {
+	for field, name := range map[string]string{"house": place.HouseName, "box": place.BoxName} {
 		if roster.ValidateName(name) != nil && f.Get(field) != "" {
 			f.AddError(field, "error.name")
 			ok = false
@@ -171,22 +171,22 @@ func parseBoxLocation(f *page.Form) (place circle.BoxLocation, ok bool) {
 // parseUser reads and validates the user's name, login name and password. If the login name is
 // empty, it is derived from the full name.
 func (q *request) parseUser(f *page.Form) (circle.UserDetails, bool) {
-	p := circle.UserDetails{FullName: f.Get("person"), Login: account.NormalizeLoginName(f.Get("login")), Password: f.Get("password")}
+	p := circle.UserDetails{FullName: f.Get("person"), LoginName: account.NormalizeLoginName(f.Get("login")), Password: f.Get("password")}
 	if !f.Require("person", "password") {
 		return p, false
 	}
-	if p.Login == "" {
-		p.Login, p.IsLoginGenerated = account.SuggestLoginName(p.FullName), true
+	if p.LoginName == "" {
+		p.LoginName, p.IsLoginGenerated = account.SuggestLoginName(p.FullName), true
 	}
-	if p.Login == "" {
+	if p.LoginName == "" {
 		f.AddError("login", "need.login")
 		return p, false
 	}
-	if err := account.CheckLoginName(p.Login); err != nil {
+	if err := account.CheckLoginName(p.LoginName); err != nil {
 		f.SetError(err, "login")
 		return p, false
 	}
-	if err := account.CheckNewPassword(p.Login, p.Password); err != nil {
+	if err := account.CheckNewPassword(p.LoginName, p.Password); err != nil {
 		f.SetError(err, "password")
 		return p, false
 	}
@@ -198,7 +198,7 @@ func (q *request) parseUser(f *page.Form) (circle.UserDetails, bool) {
 func (q *request) waitForOwnSpace() {
 	q.WaitUntilVisible(func(ctx context.Context) bool {
 		r, err := q.cfg.Status.Report(ctx)
-		s, ok := r.SpaceByName(q.User.LoginName)
+		s, ok := r.SpaceByName(q.UserSession.LoginName)
 		return err != nil || ok && s.ReplicationKnown
 	})
 }

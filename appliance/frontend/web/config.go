@@ -19,16 +19,16 @@ import (
 // Config holds the dependencies of this package's own pages. The fields up to ClaimGuard are
 // required.
 type Config struct {
-	BoxID       ident.BoxID
-	Circle      CircleService
-	Accounts    AccountService
-	Invitations InvitationService
-	Settings    SettingsService
-	Inviter     BoxInviter
-	Sessions    SessionService
-	Status      StatusReporter
-	Spaces      SpaceOpener
-	ClaimGuard  ClaimGuard
+	BoxID             ident.BoxID
+	Circle            CircleService
+	AccountService    AccountService
+	InvitationService InvitationService
+	SettingsService   SettingsService
+	BoxInviter        BoxInviter
+	SessionService    SessionService
+	Status            StatusReporter
+	SpaceOpener       SpaceOpener
+	ClaimGuard        ClaimGuard
 
 	// LanguagePrefs holds each user's language. If it is nil, the preferences are stored in Spaces.
 	LanguagePrefs *langpref.Store
@@ -55,8 +55,8 @@ type Config struct {
 	// DiskAdopter finds the disks with an earlier box's data that a box without a keeper may take
 	// over. It is nil if there can be no such disks.
 	DiskAdopter DiskAdopter
-	// Wifi controls the Wi-Fi adapter of the box. It is nil if something else manages the Wi-Fi.
-	Wifi wifiui.WifiController
+	// WifiController controls the Wi-Fi adapter of the box. It is nil if something else manages the Wi-Fi.
+	WifiController wifiui.WifiController
 	// DomainManager reports the public domain of the circle. If it is nil, the pages do not offer
 	// to set one up.
 	DomainManager api.DomainManager
@@ -74,7 +74,7 @@ type Config struct {
 
 // validate checks that the required fields are set, and fills in defaults for optional ones.
 func (c *Config) validate() error {
-	if c.BoxID == "" || c.Circle == nil || c.Accounts == nil || c.Invitations == nil || c.Settings == nil || c.Inviter == nil || c.Sessions == nil || c.Status == nil || c.Spaces == nil || c.ClaimGuard == nil {
+	if c.BoxID == "" || c.Circle == nil || c.AccountService == nil || c.InvitationService == nil || c.SettingsService == nil || c.BoxInviter == nil || c.SessionService == nil || c.Status == nil || c.SpaceOpener == nil || c.ClaimGuard == nil {
 		return errors.New("web: incomplete config")
 	}
 	if c.HostNames == nil {
@@ -99,7 +99,7 @@ func (c *Config) validate() error {
 		c.MonotonicNow = c.Now
 	}
 	if c.LanguagePrefs == nil {
-		c.LanguagePrefs = langpref.New(c.Spaces, c.MonotonicNow)
+		c.LanguagePrefs = langpref.New(c.SpaceOpener, c.MonotonicNow)
 	}
 	return nil
 }

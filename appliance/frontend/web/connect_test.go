@@ -98,7 +98,7 @@ func (w *testEnv) newServerAtOtherHouse() *Server {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	cfg.Sessions = accounts
+	cfg.SessionService = accounts
 	return w.newServer(cfg)
 }
 
@@ -121,7 +121,7 @@ func (w *testEnv) devices(login string) []circlestate.AppPassword {
 func connectApp(t *testing.T, b *testBrowser, agent string, pairs ...string) string {
 	t.Helper()
 	a := startAppLogin(t, b.env, agent)
-	b.Post(a.loginPath(), pairs...)
+	b.PostForm(a.loginPath(), pairs...)
 	return a.fetchCredentials(b.env.server).AppPassword
 }
 
@@ -130,11 +130,11 @@ func TestAppLogin_WorksAcrossTwoHouses(t *testing.T) {
 	a, otherServer, b := startAppLogin(t, w, pixelUserAgent), w.newServerAtOtherHouse(), w.newBrowser()
 	body, _ := b.Get(a.Login)
 	webtest.AssertContains(t, body, "Log in first.")
-	body, _ = b.Post("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(textBetween(body, `name="to" value="`, `"`)))
+	body, _ = b.PostForm("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(textBetween(body, `name="to" value="`, `"`)))
 	webtest.AssertContains(t, body, "Nextcloud (Pixel 8)", "read and write your files?", "Ada Brown", "If somebody sent you this link")
 	a.wantPending(otherServer, "before the yes")
 	for range 2 {
-		body, _ = b.Post(a.loginPath())
+		body, _ = b.PostForm(a.loginPath())
 		webtest.AssertContains(t, body, "Now go back to the app")
 	}
 	c := a.fetchCredentials(otherServer)
@@ -176,7 +176,7 @@ func TestAppLogin_PasskeyLinkKeepsRedirect(t *testing.T) {
 func TestAppLogin_PollRequiresValidToken(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
-	b.Post(a.loginPath())
+	b.PostForm(a.loginPath())
 	for _, token := range []string{"", a.Poll.Token[1:], startAppLogin(t, w, pixelUserAgent).Poll.Token, strings.TrimPrefix(a.loginPath(), "/index.php/login/v2/flow/")} {
 		other := *a
 		other.Poll.Token = token
@@ -189,12 +189,12 @@ func TestAppLogin_PollRequiresValidToken(t *testing.T) {
 func TestAppLogin_RejectsTruncatedOrExpiredLink(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
-	body, _ := b.Post(a.loginPath()[:len(a.loginPath())-40])
+	body, _ := b.PostForm(a.loginPath()[:len(a.loginPath())-40])
 	webtest.AssertContains(t, body, "This link is not whole.")
 	w.now = func() time.Time { return time.Now().Add(account.LoginFlowLifetime + time.Minute) }
 	body, _ = b.Get(a.loginPath())
 	webtest.AssertContains(t, body, "This link is too old.", "log in there once more")
-	b.Post(a.loginPath())
+	b.PostForm(a.loginPath())
 	if list := w.devices("ada"); len(list) > 0 {
 		t.Errorf("devices: %+v", list)
 	}
@@ -203,14 +203,14 @@ func TestAppLogin_RejectsTruncatedOrExpiredLink(t *testing.T) {
 func TestAppLogin_LinkWorksOnlyOnce(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	a, ben := startAppLogin(t, w, pixelUserAgent), w.newLoggedInBrowser("ben")
-	b.Post(a.loginPath())
+	b.PostForm(a.loginPath())
 	secret := a.fetchCredentials(w.server).AppPassword
-	body, _ := ben.Post(a.loginPath())
+	body, _ := ben.PostForm(a.loginPath())
 	webtest.AssertContains(t, body, "This link was used already.")
-	body, _ = b.Post("/me/devices/remove", "which", w.devices("ada")[0].ID)
+	body, _ = b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID)
 	webtest.AssertContains(t, body, "Nextcloud (Pixel 8)", "is shut out.")
 	for _, who := range []*testBrowser{b, ben} {
-		body, _ = who.Post(a.loginPath())
+		body, _ = who.PostForm(a.loginPath())
 		webtest.AssertContains(t, body, "This link was used already.")
 	}
 	// Simulate a house that has not seen the first approval of the login link, and so proposes to
@@ -235,7 +235,7 @@ func TestAppLogin_ApprovalRequiresSameOrigin(t *testing.T) {
 		}
 	}
 	b.Get(a.loginPath())
-	w.newBrowser().Post(a.loginPath())
+	w.newBrowser().PostForm(a.loginPath())
 	a.wantPending(w.server, "after all that")
 }
 
@@ -243,7 +243,7 @@ func TestAppLogin_EscapesAppName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, "<script>x</script>\"{name}\u202e (Android)")
 	asked, _ := b.Get(a.loginPath())
-	done, _ := b.Post(a.loginPath())
+	done, _ := b.PostForm(a.loginPath())
 	me, _ := b.Get("/me")
 	for _, body := range []string{asked, done, me} {
 		if webtest.AssertContains(t, body, "&lt;script&gt;x"); strings.Contains(body, "<script>") || strings.Contains(body, "\u202e") {
@@ -277,14 +277,14 @@ func TestAppLogin_ReplacesOldDeviceOnlyOnRequest(t *testing.T) {
 func TestAppLogin_OffersReplacementAtDeviceLimit(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	for i := range circlestate.MaxAppPasswords {
-		b.Post("/me/devices", "device", fmt.Sprint("laptop ", i))
+		b.PostForm("/me/devices", "device", fmt.Sprint("laptop ", i))
 	}
-	body, _ := b.Post("/me/devices", "device", "one more")
+	body, _ := b.PostForm("/me/devices", "device", "one more")
 	webtest.AssertContains(t, body, "Shut out one that you no longer use")
 	a := startAppLogin(t, w, pixelUserAgent)
-	body, _ = b.Post(a.loginPath())
+	body, _ = b.PostForm(a.loginPath())
 	webtest.AssertContains(t, body, "Which one is shut out for it?", "laptop 31")
-	b.Post(a.loginPath(), "instead", w.devices("ada")[0].ID)
+	b.PostForm(a.loginPath(), "instead", w.devices("ada")[0].ID)
 	if !w.acceptsPassword("ada", a.fetchCredentials(w.server).AppPassword) || w.devices("ada")[0].Name != "laptop 1" {
 		t.Errorf("devices: %+v", w.devices("ada"))
 	}
@@ -296,11 +296,11 @@ func TestAppLogin_StaysPendingWhilePartitioned(t *testing.T) {
 	w.node.partitioned = true
 	body, _ := b.Get(a.loginPath())
 	webtest.AssertContains(t, body, "Too few houses are in reach just now")
-	body, _ = b.Post(a.loginPath())
+	body, _ = b.PostForm(a.loginPath())
 	webtest.AssertContains(t, body, "Too few houses are in reach to decide that", "Yes, let it in")
 	a.wantPending(w.server, "meanwhile")
 	w.node.partitioned = false
-	b.Post(a.loginPath())
+	b.PostForm(a.loginPath())
 	a.fetchCredentials(w.server)
 }
 
@@ -309,7 +309,7 @@ func TestAppPassword_QRCodeWorksAndIsShownOnce(t *testing.T) {
 	if body, _ := b.Get("/connect"); strings.Contains(body, "nc://") || len(w.devices("ada")) > 0 {
 		t.Error("there is a password before the press")
 	}
-	body, _ := b.Post("/me/devices", "way", "phone", "device", "My phone")
+	body, _ := b.PostForm("/me/devices", "way", "phone", "device", "My phone")
 	code := decodeQRCode(t, body)
 	secret := textBetween(code, "&password:", "&")
 	if want := "nc://login/user:ada&password:" + secret + "&server:http://192.168.1.20"; code != want || !w.acceptsPassword("ada", secret) {
@@ -325,7 +325,7 @@ func TestConnectPage_ChoosesServerAddress(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	b := w.newBrowser()
 	b.Host = "mill-lane.local"
-	b.Post("/login", "login", "ada", "password", testPassword)
+	b.PostForm("/login", "login", "ada", "password", testPassword)
 	fetch := func(path string, tlsState *tls.ConnectionState) string {
 		r := httptest.NewRequest("GET", path, nil)
 		r.TLS = tlsState
@@ -352,7 +352,7 @@ func TestConnectPage_ShowsBackupStatus(t *testing.T) {
 func TestChangePassword_KeepsAppPasswordsAndWarns(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	secret := connectApp(t, b, pixelUserAgent)
-	body, _ := b.Post("/me/password", "old-password", testPassword, "password", "four speckled hens")
+	body, _ := b.PostForm("/me/password", "old-password", testPassword, "password", "four speckled hens")
 	webtest.AssertContains(t, body, "One connected app or computer goes on", `href="/me#connected"`, `id="connected"`)
 	if !w.acceptsPassword("ada", secret) {
 		t.Error("it does not go on")

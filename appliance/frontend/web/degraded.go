@@ -19,7 +19,7 @@ import (
 type DegradedConfig struct {
 	BoxName         string                // name of the box; empty if unknown
 	BootsFromSDCard bool                  // the box boots from an SD card
-	Wifi            wifiui.WifiController // nil if the box has no Wi-Fi
+	WifiController  wifiui.WifiController // nil if the box has no Wi-Fi
 	Logger          *slog.Logger
 }
 
@@ -60,9 +60,9 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	handle("GET /manifest.webmanifest", (*page.Request).ServeWebAppManifest)
 	handle("POST /language", func(q *page.Request) error { return (&request{Request: q}).handleSetBrowserLanguage() })
 	handle("/wifi", func(q *page.Request) error {
-		wifiPages := &wifiui.Pages{Wifi: s.cfg.Wifi}
+		wifiPages := &wifiui.Pages{WifiController: s.cfg.WifiController}
 		switch {
-		case wifiPages.Wifi == nil || !wifiPages.Wifi.IsHotspotRequest(q.R):
+		case wifiPages.WifiController == nil || !wifiPages.WifiController.IsHotspotRequest(q.R):
 			return explain(q)
 		case q.R.Method == http.MethodPost && isSameOrigin(q.R):
 			return wifiPages.HandleChange(q)
@@ -90,7 +90,7 @@ func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason) e
 	}
 	body := degradedBody{Fault: reason.Fault(q.Translator), BoxName: s.cfg.BoxName, BootsFromSDCard: s.cfg.BootsFromSDCard, CanReadFiles: reason.CanReadFiles(), OfferFactoryReset: reason.IsFixedByReset()}
 	if q.R.TLS != nil || !lan.CurrentInterfaces().IsHomeAddr(q.ClientAddr()) {
-		body.BoxName, body.Details = "", nil
+		body.BoxName, body.TechnicalDetails = "", nil
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
 	q.W.WriteHeader(http.StatusServiceUnavailable)

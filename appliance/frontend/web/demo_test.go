@@ -74,7 +74,7 @@ func newDemoEnv(t testing.TB) *testEnv {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(),
-		Application: pair.Application{BoxName: "Quentin", HouseName: "Quay Cottage", KeeperName: "dora"}}}
+		Application: pair.JoinApplication{BoxName: "Quentin", HouseName: "Quay Cottage", KeeperName: "dora"}}}
 	w.peerLinks = []p2p.Link{{Box: testBoxKey(2).BoxID(), State: p2p.LinkDirect}, {Box: testBoxKey(3).BoxID(), State: p2p.LinkDirect}}
 	addSampleFiles(t, w)
 	return w

@@ -14,21 +14,21 @@ const deviceLoginTTL = 10 * time.Minute
 // handleIssueDeviceCode issues a code with which the current user can log in on another phone or
 // computer.
 func (q *request) handleIssueDeviceCode() error {
-	code, err := q.cfg.Sessions.IssueCode(account.PurposeLogin, q.User.Account, q.User.Account, deviceLoginTTL)
+	code, err := q.cfg.SessionService.IssueCode(account.PurposeLogin, q.UserSession.Account, q.UserSession.Account, deviceLoginTTL)
 	if err != nil {
 		return err
 	}
-	link, err := q.newLinkHandout(q.User.LoginName, loginCodePath(account.PurposeLogin, code), "another.letter", deviceLoginTTL)
+	link, err := q.newLinkHandout(q.UserSession.LoginName, loginCodePath(account.PurposeLogin, code), "another.letter", deviceLoginTTL)
 	if err != nil {
 		return err
 	}
-	q.Redirect("/me/another/" + q.Flashes.Put(q.User.Account, link, deviceLoginTTL))
+	q.Redirect("/me/another/" + q.FlashStore.Put(q.UserSession.Account, link, deviceLoginTTL))
 	return nil
 }
 
 // handleDeviceCodePage shows the QR code and the links that handleIssueDeviceCode created.
 func (q *request) handleDeviceCodePage() error {
-	link, ok := page.GetFlash[linkHandout](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	link, ok := page.GetFlash[linkHandout](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
 	if !ok {
 		q.Redirect("/me")
 		return nil
@@ -49,7 +49,7 @@ func (q *request) handleCodeLoginPage() error {
 	if !ok {
 		return err
 	}
-	if q.User.Account == c.Account.ID {
+	if q.UserSession.Account == c.Account.ID {
 		q.Redirect("/")
 		return nil
 	}
@@ -63,8 +63,8 @@ func (q *request) handleCodeLogin() error {
 	if !ok {
 		return err
 	}
-	if q.User.Account != c.Account.ID {
-		token, _, err := q.cfg.Sessions.LoginByCode(q.R.PathValue("code"))
+	if q.UserSession.Account != c.Account.ID {
+		token, _, err := q.cfg.SessionService.LoginByCode(q.R.PathValue("code"))
 		if err != nil {
 			return q.renderCodeError(c, err)
 		}

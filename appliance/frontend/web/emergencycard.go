@@ -22,25 +22,25 @@ const emergencyCardOfferAnsweredProp = "redhen:card"
 // are lost. It is meant to hang on the fridge, where visitors can read it, so it contains no
 // credentials.
 type emergencyCard struct {
-	Name, Login, Circle, PrintDate string
-	LocalHostName                  string // the host name at which every box answers in its own house
-	PublicDomain                   string // the public domain of the circle; empty if it has none
-	QR                             template.HTML
-	Contacts                       []emergencyContact
-	HasSingleHouse                 bool // the circle has only one house
-	IsKeeper                       bool
+	Name, Login, CircleName, PrintDate string
+	LocalHostName                      string // the host name at which every box answers in its own house
+	PublicDomain                       string // the public domain of the circle; empty if it has none
+	QR                                 template.HTML
+	Contacts                           []emergencyContact
+	HasSingleHouse                     bool // the circle has only one house
+	IsKeeper                           bool
 }
 
 // emergencyContact is a keeper to call in an emergency.
 type emergencyContact struct {
-	House, KeeperName string
-	IsCurrentUser     bool
+	HouseName, KeeperName string
+	IsCurrentUser         bool
 }
 
 func (q *request) handleEmergencyCardPage() error {
 	names, r := q.userDisplayNames(), q.cfg.Circle.Roster()
-	card := emergencyCard{Name: names[q.User.Account], Login: q.User.LoginName, Circle: r.Name(), PrintDate: q.Translator.FormatLongDate(q.cfg.Now()),
-		LocalHostName: page.SharedHostName, PublicDomain: q.publicDomain(), HasSingleHouse: len(r.Houses()) < 2, IsKeeper: q.IsKeeper()}
+	card := emergencyCard{Name: names[q.UserSession.Account], Login: q.UserSession.LoginName, CircleName: r.Name(), PrintDate: q.Translator.FormatLongDate(q.cfg.Now()),
+		LocalHostName: page.SharedHostName, PublicDomain: q.publicDomain(), HasSingleHouse: len(r.ActiveHouses()) < 2, IsKeeper: q.IsKeeper()}
 	if card.PublicDomain != "" { // link to the circle's domain rather than this house, which may be the one that is lost
 		code, err := qr.Encode("https://" + card.PublicDomain + "/")
 		if err != nil {
@@ -48,13 +48,13 @@ func (q *request) handleEmergencyCardPage() error {
 		}
 		card.QR = template.HTML(code.SVG())
 	}
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		house, _ := r.House(b.House)
-		if line := (emergencyContact{house.Name, names[b.Keeper], b.Keeper == q.User.Account}); !slices.Contains(card.Contacts, line) {
+		if line := (emergencyContact{house.Name, names[b.KeeperID], b.KeeperID == q.UserSession.Account}); !slices.Contains(card.Contacts, line) {
 			card.Contacts = append(card.Contacts, line)
 		}
 	}
-	collation.Sort(card.Contacts, func(l emergencyContact) string { return l.House })
+	collation.Sort(card.Contacts, func(l emergencyContact) string { return l.HouseName })
 	return q.Render("fridge", page.Page{Title: q.Translate("fridge.title"), ActiveTab: "me", Body: card, ExtraStylesheet: "fridge.css"})
 }
 
@@ -67,11 +67,11 @@ func (q *request) handleEmergencyCardOfferAnswer() error {
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), 3*time.Second)
 	defer cancel()
-	fs, err := q.cfg.Spaces.Space(ctx, q.User.Account, q.User.LoginName)
+	fs, err := q.cfg.SpaceOpener.Space(ctx, q.UserSession.Account, q.UserSession.LoginName)
 	if err == nil {
 		_, err = fs.SetProps(ctx, "/", map[string][]byte{emergencyCardOfferAnsweredProp: []byte("1")}, space.WriteOptions{})
 	}
-	q.recentFiles.InvalidateUser(q.User.Account)
+	q.recentFiles.InvalidateUser(q.UserSession.Account)
 	switch {
 	case f.Get("answer") == "show":
 		q.Redirect("/me/card")

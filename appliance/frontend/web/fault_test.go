@@ -19,7 +19,7 @@ func TestFaultTemplate_RendersEveryKnownFault(t *testing.T) {
 	}
 	for _, f := range known {
 		html := renderFault(t, w, f)
-		for _, part := range []string{f.Description, "Is anything lost?", f.DataLossText, "What heals by itself", f.SelfHealingText, "The one thing to do", f.Action, "Who can help", f.WhoCanHelpText} {
+		for _, part := range []string{f.Description, "Is anything lost?", f.DataLossText, "What heals by itself", f.SelfHealingText, "The one thing to do", f.SuggestedAction, "Who can help", f.WhoCanHelpText} {
 			i := strings.Index(html, template.HTMLEscapeString(part))
 			if part == "" || i < 0 {
 				t.Errorf("%s: %q is missing, or not in order:\n%s", f.Code, part, html)
@@ -27,7 +27,7 @@ func TestFaultTemplate_RendersEveryKnownFault(t *testing.T) {
 			}
 			html = html[i:]
 		}
-		for _, word := range strings.FieldsFunc(strings.ToLower(f.Description+" "+f.DataLossText+" "+f.SelfHealingText+" "+f.Action+" "+f.WhoCanHelpText), func(r rune) bool { return strings.ContainsRune(" .,:;!?“”’", r) }) {
+		for _, word := range strings.FieldsFunc(strings.ToLower(f.Description+" "+f.DataLossText+" "+f.SelfHealingText+" "+f.SuggestedAction+" "+f.WhoCanHelpText), func(r rune) bool { return strings.ContainsRune(" .,:;!?“”’", r) }) {
 			switch strings.TrimSuffix(word, "s") {
 			case "node", "quorum", "raft", "shard", "replica", "term", "peer", "cluster", "user", "device", "error":
 				t.Errorf("%s says %q", f.Code, word)
@@ -49,7 +49,7 @@ func renderFault(t *testing.T, w *testEnv, f status.Fault) string {
 // output.
 func TestFaultTemplate_ExactHTML(t *testing.T) {
 	w := newTestEnv(t)
-	f := status.Fault{Code: "hot", Severity: status.SeverityCritical, Description: "A <house> burns.", DataLossText: "No.", SelfHealingText: "All.", Action: "Wait.", WhoCanHelpText: "Ben.", Details: []string{"shard 7"}}
+	f := status.Fault{Code: "hot", Severity: status.SeverityCritical, Description: "A <house> burns.", DataLossText: "No.", SelfHealingText: "All.", SuggestedAction: "Wait.", WhoCanHelpText: "Ben.", TechnicalDetails: []string{"shard 7"}}
 	want := `<article class="fault danger"><h3>A &lt;house&gt; burns.</h3><dl>
 <div><dt>Is anything lost?</dt><dd>No.</dd></div>
 <div><dt>What heals by itself</dt><dd>All.</dd></div>

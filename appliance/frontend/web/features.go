@@ -22,26 +22,26 @@ import (
 // contribute to this package's pages, such as a card on the home page. Files, Photos, Connect and
 // Recovery are required. Any other field may be nil, which disables its pages.
 type Features struct {
-	Files    *filesui.Pages // closed when [Server.Run] returns
-	Photos   *photosui.Pages
-	Connect  *connectui.Pages
-	Recovery *recoveryui.Pages
+	FilePages     *filesui.Pages // closed when [Server.Run] returns
+	PhotoPages    *photosui.Pages
+	ConnectPages  *connectui.Pages
+	RecoveryPages *recoveryui.Pages
 
-	Albums   *albumsui.Pages
-	Sites    *sitesui.Pages
-	Alerts   *alertui.Pages
-	Eviction *evictionui.Pages
-	Handover *handoverui.Pages
-	Merge    *mergeui.Pages
-	Split    *splitui.Pages
+	AlbumPages    *albumsui.Pages
+	SitePages     *sitesui.Pages
+	AlertPages    *alertui.Pages
+	EvictionPages *evictionui.Pages
+	HandoverPages *handoverui.Pages
+	MergePages    *mergeui.Pages
+	SplitPages    *splitui.Pages
 
-	// Others are the pages that the Server only routes requests to.
-	Others []page.Routes
+	// OtherRoutes are the pages that the Server only routes requests to.
+	OtherRoutes []page.Routes
 }
 
 // validate checks that the required fields are set.
 func (f Features) validate() error {
-	if f.Files == nil || f.Photos == nil || f.Connect == nil || f.Recovery == nil {
+	if f.FilePages == nil || f.PhotoPages == nil || f.ConnectPages == nil || f.RecoveryPages == nil {
 		return errors.New("web: incomplete config")
 	}
 	return nil
@@ -50,8 +50,8 @@ func (f Features) validate() error {
 // routes returns the routes of all enabled features.
 func (f Features) routes() []page.Routes {
 	return slices.Concat(
-		routesOf(f.Files), routesOf(f.Photos), routesOf(f.Connect), routesOf(f.Recovery), routesOf(f.Albums), routesOf(f.Sites),
-		routesOf(f.Alerts), routesOf(f.Eviction), routesOf(f.Handover), routesOf(f.Merge), routesOf(f.Split), f.Others,
+		routesOf(f.FilePages), routesOf(f.PhotoPages), routesOf(f.ConnectPages), routesOf(f.RecoveryPages), routesOf(f.AlbumPages), routesOf(f.SitePages),
+		routesOf(f.AlertPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.SplitPages), f.OtherRoutes,
 	)
 }
 

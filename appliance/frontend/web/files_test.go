@@ -22,10 +22,10 @@ func TestFiles_RejectInvalidAndForeignPaths(t *testing.T) {
 			t.Errorf("%s: %d %s", path, res.StatusCode, body)
 		}
 	}
-	if _, code := b.Post("/files/ben?do=mkdir", "folder", "mine"); code != http.StatusNotFound {
+	if _, code := b.PostForm("/files/ben?do=mkdir", "folder", "mine"); code != http.StatusNotFound {
 		t.Errorf("a folder at ben's: %d", code)
 	}
-	if _, code := b.Post("/files/ada?do=anything"); code != http.StatusNotFound {
+	if _, code := b.PostForm("/files/ada?do=anything"); code != http.StatusNotFound {
 		t.Errorf("an unknown wish: %d", code)
 	}
 }
@@ -54,7 +54,7 @@ func TestChunkedUpload_RejectsCrossOrigin(t *testing.T) {
 // startChunkedUpload starts a chunked upload and returns its ID.
 func (b *testBrowser) startChunkedUpload(path string) string {
 	b.T.Helper()
-	body, code := b.Post(path)
+	body, code := b.PostForm(path)
 	if code != http.StatusOK {
 		b.T.Fatalf("%s: %d %s", path, code, body)
 	}

@@ -47,7 +47,7 @@ type setupBody struct {
 
 func (q *request) newSetupBody() setupBody {
 	st := q.firstBootState()
-	return setupBody{st, cmp.Or(st.Message.Translate(q.Translator), st.EnglishMessage), st.TranslateProblems(q.Translator), q.cfg.Wifi != nil, q.adoptableDisks()}
+	return setupBody{st, cmp.Or(st.Message.Translate(q.Translator), st.EnglishMessage), st.TranslateProblems(q.Translator), q.cfg.WifiController != nil, q.adoptableDisks()}
 }
 
 // renderSetup renders the start page of a box that has no keeper yet. The page shows the progress
@@ -178,8 +178,8 @@ func (q *request) handleKeeperPasswordReset() error {
 		return err
 	}
 	if err := account.CheckNewPassword(login, f.Get("new-password")); err != nil {
-		if f.SetError(err, "password") && f.Errors["password"] != "" {
-			f.Errors["new-password"] = f.Errors["password"]
+		if f.SetError(err, "password") && f.FieldErrors["password"] != "" {
+			f.FieldErrors["new-password"] = f.FieldErrors["password"]
 		}
 		return q.renderKeeperPasswordReset(f)
 	}

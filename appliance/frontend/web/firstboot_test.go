@@ -48,7 +48,7 @@ func newEnvWithSDCard(t *testing.T, state firstboot.State) (*testEnv, *fakeFirst
 func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{
 		Stage: firstboot.StageAwaitingApproval, EnglishMessage: "The box has found oak.", VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}},
-		CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{File: "redhen.toml", Line: 3, Code: bootconfig.CodeWrongType, Field: "<b>this</b>"}}},
+		CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{FileName: "redhen.toml", LineNumber: 3, Code: bootconfig.CodeWrongType, Field: "<b>this</b>"}}},
 		PresetNames:  firstboot.PresetNames{Circle: "Hens", House: "Mill Lane", Box: "mill", Keeper: "ada"},
 	})
 	b := w.newBrowser()
@@ -86,7 +86,7 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 		}
 	}
 	form := []string{"circle", "Hens", "house", "Mill Lane", "person", "Gil", "login", "gil", "password", testPassword, "code", "ABCD-2345"}
-	for _, try := range []func(){func() { b.Get("/claim") }, func() { b.Post("/claim", form...) }} {
+	for _, try := range []func(){func() { b.Get("/claim") }, func() { b.PostForm("/claim", form...) }} {
 		if try(); b.Path != "/" || w.IsClaimed() {
 			t.Errorf("the gift is gone: %s", b.Path)
 		}
@@ -96,13 +96,13 @@ func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	c.state = firstboot.State{Stage: firstboot.StageFailedPermanently, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
 	body, _ = b.Get("/")
 	webtest.AssertContains(t, body, "The invite is too old. Ask whoever gave you the box", "Begin a circle of my own")
-	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{File: "redhen.toml", Line: 3, Code: bootconfig.CodeInvalidTicket}}}}
+	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{FileName: "redhen.toml", LineNumber: 3, Code: bootconfig.CodeInvalidTicket}}}}
 	body, _ = b.Get("/")
 	webtest.AssertContains(t, body, "Its memory card is not right", "redhen.toml, line 3")
 	if strings.Contains(body, "/claim") {
 		t.Error("a gift that nobody can read is offered to whoever finds it")
 	}
-	if _, code := b.Post("/claim", form...); code == http.StatusOK && w.IsClaimed() {
+	if _, code := b.PostForm("/claim", form...); code == http.StatusOK && w.IsClaimed() {
 		t.Error("it is claimed")
 	}
 	w.admitAsGift()
@@ -124,19 +124,19 @@ func (w *testEnv) admitAsGift() {
 		w.t.Fatal(err)
 	}
 	found := roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Riverside", Box: giver.BoxID(), BoxName: "oak", House: ident.NewHouseID(), HouseName: "Oak Street",
-		Keeper: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 1, Nonce: roster.NewNonce(),
+		CircleName: "Riverside", Box: giver.BoxID(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
+		KeeperID: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 1, Nonce: roster.NewNonce(),
 	}, giver)
 	r, err := roster.Replay([]roster.Change{found})
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	admit := roster.NewAdmit(roster.AdmitBody{
-		Circle: r.Circle(), Inviter: giver.BoxID(), Box: w.key.BoxID(), BoxName: "Mabel", House: ident.NewHouseID(), HouseName: "Mill Lane",
-		Keeper: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 2, Gift: true,
+		Circle: r.Circle(), InviterBox: giver.BoxID(), Box: w.key.BoxID(), BoxName: "Mabel", House: ident.NewHouseID(), HouseName: "Mill Lane",
+		KeeperID: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 2, IsGift: true,
 	}, giver, w.key)
-	for i, c := range []circlestate.Command{{CreateCircle: &circlestate.CreateCircle{Change: found, Account: zoe}}, {AdmitBox: &circlestate.AdmitBox{Change: admit}}} {
-		c.ID, c.Proposer, c.Time = [16]byte{byte(i + 1)}, giver.BoxID(), int64(i+1)
+	for i, c := range []circlestate.Command{{CreateCircle: &circlestate.CreateCircle{RosterChange: found, Account: zoe}}, {AdmitBox: &circlestate.AdmitBox{RosterChange: admit}}} {
+		c.ID, c.ProposerBox, c.Time = [16]byte{byte(i + 1)}, giver.BoxID(), int64(i+1)
 		w.node.appliedIndex++
 		if out, err := w.node.machine.Apply(w.node.state, w.node.appliedIndex, c); err != nil || out.Code != circlestate.Done {
 			w.t.Fatalf("%q, %v", out.Code, err)
@@ -153,27 +153,27 @@ func TestReceiveGift_RequiresCode(t *testing.T) {
 	if strings.Contains(body, "unplug the box") {
 		t.Error("whoever plugs it in again is told to need no code: this box always asks for it")
 	}
-	body, code := b.Post("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword)
+	body, code := b.PostForm("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword)
 	webtest.AssertContains(t, body, "That is not the code of this box.")
 	if code != http.StatusUnprocessableEntity || c.giftReceived || !w.IsUnclaimedGift() {
 		t.Errorf("taken without the code: %d", code)
 	}
-	body, _ = b.Post("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short")
+	body, _ = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short")
 	webtest.AssertContains(t, body, "easy to guess")
-	body, _ = b.Post("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
+	body, _ = b.PostForm("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
 	webtest.AssertContains(t, body, "logs in as zoe already, with another password")
-	body, code = b.Post("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
+	body, code = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
 	if code != http.StatusOK || !c.giftReceived || w.IsUnclaimedGift() {
 		t.Fatalf("%d: %s", code, body)
 	}
 	webtest.AssertContains(t, body, "You log in as “gil”.")
 	me, _ := w.Roster().Box(w.key.BoxID())
-	if gil, err := w.Account("gil"); err != nil || me.Keeper != gil.ID || gil.InvitedBy == "" {
-		t.Errorf("kept by %v, %v", me.Keeper, err)
+	if gil, err := w.Account("gil"); err != nil || me.KeeperID != gil.ID || gil.InvitedBy == "" {
+		t.Errorf("kept by %v, %v", me.KeeperID, err)
 	}
 	body, _ = w.newBrowser().Get("/receive")
 	webtest.AssertContains(t, body, "This box is taken.")
-	body, _ = w.newBrowser().Post("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword)
+	body, _ = w.newBrowser().PostForm("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword)
 	webtest.AssertContains(t, body, "This box is taken.")
 }
 
@@ -185,7 +185,7 @@ func TestReceiveGift_ThrottlesWrongCodes(t *testing.T) {
 	b := w.newBrowser()
 	var body string
 	for range 7 {
-		body, _ = b.Post("/receive", "code", "AAAA-AAAA", "person", "Gil", "login", "gil", "password", testPassword)
+		body, _ = b.PostForm("/receive", "code", "AAAA-AAAA", "person", "Gil", "login", "gil", "password", testPassword)
 	}
 	webtest.AssertContains(t, body, "That was tried too often.")
 }
@@ -198,18 +198,18 @@ func TestKeeperReset_RequiresBoxCode(t *testing.T) {
 	webtest.AssertContains(t, body, `href="/reset"`)
 	body, _ = b.Get("/reset")
 	webtest.AssertContains(t, body, "A new password", "for ada")
-	body, _ = b.Post("/reset", "code", "nonsense", "new-password", "five white hens")
+	body, _ = b.PostForm("/reset", "code", "nonsense", "new-password", "five white hens")
 	webtest.AssertContains(t, body, "That is not the code of this box.")
-	body, _ = b.Post("/reset", "code", "ABCD-2345", "new-password", "short")
+	body, _ = b.PostForm("/reset", "code", "ABCD-2345", "new-password", "short")
 	webtest.AssertContains(t, body, "easy to guess")
 	if c.newPassword != "" {
 		t.Fatalf("set to %q", c.newPassword)
 	}
-	b.Post("/reset", "code", "ABCD-2345", "new-password", "five white hens")
+	b.PostForm("/reset", "code", "ABCD-2345", "new-password", "five white hens")
 	if c.newPassword != "five white hens" || b.Path != "/login" {
 		t.Errorf("set to %q, at %s", c.newPassword, b.Path)
 	}
-	body, _ = b.Post("/reset", "code", "ABCD-2345", "new-password", "six black hens")
+	body, _ = b.PostForm("/reset", "code", "ABCD-2345", "new-password", "six black hens")
 	if c.newPassword != "five white hens" {
 		t.Errorf("set again: %s", body)
 	}

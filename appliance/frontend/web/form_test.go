@@ -20,7 +20,7 @@ var passwordTokenPattern = regexp.MustCompile(`name="(typed-[a-z-]+)" value="([A
 func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, code := b.Post("/claim", "circle", "Riverside", "house", "", "person", "", "password", testPassword)
+	body, code := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "", "password", testPassword)
 	if code != http.StatusUnprocessableEntity || strings.Count(body, " autofocus") != 1 {
 		t.Errorf("%d, %d fields have the focus", code, strings.Count(body, " autofocus"))
 	}
@@ -30,9 +30,9 @@ func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 		t.Error("not in the order of the page")
 	}
 	_, b = newSingleBoxEnv(t)
-	body, _ = b.Post("/circle/sides") // the circle has not split, so there is no side to choose and the page has no form
+	body, _ = b.PostForm("/circle/sides") // the circle has not split, so there is no side to choose and the page has no form
 	webtest.AssertContains(t, body, "<title>Circle")
-	body, _ = b.Post("/invite/person", "person", "")
+	body, _ = b.PostForm("/invite/person", "person", "")
 	webtest.AssertContains(t, body, `id="f-person" name="person" type="text" value="" autocomplete="off" aria-invalid="true"`)
 }
 
@@ -40,8 +40,8 @@ func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 // appears at the top of the page.
 func TestFormError_OfHiddenFieldShownAtTop(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	b.Post("/files/ada?do=mkdir", "folder", "Garden")
-	body, _ := b.Post("/files/ada/Garden?do=move", "to", "/Garden")
+	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
+	body, _ := b.PostForm("/files/ada/Garden?do=move", "to", "/Garden")
 	if i := strings.Index(body, `class="note bad"`); i < 0 || i > strings.Index(body, "<h1") {
 		t.Errorf("nobody sees why: %s", body[strings.Index(body, "<main"):][:900])
 	}
@@ -52,10 +52,10 @@ func TestFormError_OfHiddenFieldShownAtTop(t *testing.T) {
 func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.newLoggedInBrowser("ada").Upload("/files/ada?do=upload", "files", "hens.txt", "x")
-	b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	focused := regexp.MustCompile(`<input [^>]*value="2023/24"[^>]* autofocus>`)
 	for path, field := range map[string]string{"?do=mkdir": "folder", "/Garden?do=rename": "name", "/hens.txt?do=rename": "name"} {
-		body, _ := b.Post("/files/ada"+path, field, "2023/24")
+		body, _ := b.PostForm("/files/ada"+path, field, "2023/24")
 		if count := strings.Count(body, "No file can have that name"); count != 1 || !focused.MatchString(body) {
 			t.Errorf("%s: said %d times; typed and in focus: %v", path, count, focused.MatchString(body))
 		}
@@ -68,7 +68,7 @@ func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.Post("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "login", "ada", "password", testPassword)
+	body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "login", "ada", "password", testPassword)
 	m := passwordTokenPattern.FindStringSubmatch(body)
 	if m == nil || m[1] != "typed-password" || strings.Contains(body, testPassword) {
 		t.Fatalf("%v; or the password is shown", m)
@@ -76,9 +76,9 @@ func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	webtest.AssertContains(t, body, "Kept as you typed it.")
 	other := w.newBrowser()
 	other.FormRemoteAddr = "192.168.1.77:4711"
-	body, _ = other.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2])
+	body, _ = other.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2])
 	webtest.AssertContains(t, body, "Please type a password.")
-	body, _ = b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
+	body, _ = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
 	webtest.AssertContains(t, body, "You log in as “ada”.")
 	w.newLoggedInBrowser("ada")
 }
@@ -88,7 +88,7 @@ func TestForm_RemembersPasswordAsToken(t *testing.T) {
 func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.Post("/circle/end", "who", "ben", "login-name", "", "password", testPassword)
+	body, _ := b.PostForm("/circle/end", "who", "ben", "login-name", "", "password", testPassword)
 	if passwordTokenPattern.MatchString(body) || strings.Contains(body, testPassword) {
 		t.Error("it is kept")
 	}
@@ -98,8 +98,8 @@ func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 // with its stored value.
 func TestForm_KeepsClearedFieldEmpty(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	b.Post("/box", "given", "500", "upload", "", "from", "", "until", "")
-	body, _ := b.Post("/box", "given", "", "upload", "many", "from", "", "until", "")
+	b.PostForm("/box", "given", "500", "upload", "", "from", "", "until", "")
+	body, _ := b.PostForm("/box", "given", "", "upload", "many", "from", "", "until", "")
 	webtest.AssertContains(t, body, `name="given" type="text" value=""`, `name="upload" type="text" value="many"`)
 }
 
@@ -109,10 +109,10 @@ func TestForm_ReturnsAfterExpiredSession(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	delete(b.Cookies, sessionCookieName)
 	b.Referer = "http://192.168.1.20/invite/person"
-	body, _ := b.Post("/invite/person", "person", "Granny Mo")
+	body, _ := b.PostForm("/invite/person", "person", "Granny Mo")
 	webtest.AssertContains(t, body, `name="to" value="/invite/person"`)
 	b.Referer = "http://evil.example/me"
-	body, _ = b.Post("/invite/person", "person", "Granny Mo")
+	body, _ = b.PostForm("/invite/person", "person", "Granny Mo")
 	webtest.AssertContains(t, body, `name="to" value=""`)
 }
 

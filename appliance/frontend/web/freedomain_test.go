@@ -69,24 +69,24 @@ func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
 		t.Errorf("somebody else sees it: %d", code)
 	}
 	pic := strings.TrimPrefix(captchaPath, "/circle/name/letters/")
-	body, code := b.Post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H4S", "password", testPassword)
+	body, code := b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H4S", "password", testPassword)
 	if webtest.AssertContains(t, body, `value="hens"`, `value="anna@example.org"`); code != http.StatusUnprocessableEntity || strings.Contains(body, "12H4S") || w.freeDomain.pendingRequest != nil {
 		t.Errorf("misread letters: %d", code)
 	}
-	body, _ = b.Post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
+	body, _ = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
 	if webtest.AssertContains(t, body, "That is not your password."); w.freeDomain.pendingRequest != nil {
 		t.Error("wished without the password")
 	}
-	body, _ = b.Post("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
+	body, _ = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
 	webtest.AssertContains(t, body, "Now open the link in the mail to anna@example.org.", "hens.dedyn.io", `data-live="/live/name"`)
 	w.freeDomain.pendingRequest.Expired = true
 	body, _ = b.Get("/circle/name")
 	webtest.AssertContains(t, body, "not opened in time")
-	body, _ = b.Post("/circle/name/free/end")
+	body, _ = b.PostForm("/circle/name/free/end")
 	if webtest.AssertContains(t, body, "The letters in the picture"); w.freeDomain.pendingRequest != nil {
 		t.Error("the wish stands")
 	}
-	b.Post("/circle/name/account", "domain", "hens", "email", "a@b.c", "desec-password", "theirs", "password", testPassword)
+	b.PostForm("/circle/name/account", "domain", "hens", "email", "a@b.c", "desec-password", "theirs", "password", testPassword)
 	if w.freeDomain.enteredCredentials != "hens a@b.c theirs" {
 		t.Errorf("entered %q", w.freeDomain.enteredCredentials)
 	}

@@ -21,13 +21,13 @@ import (
 // which the friend becomes the box's keeper, and no other user can download either.
 func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, code := b.Post("/invite/gift", "invitee", "", "house", "Quay Cottage")
+	body, code := b.PostForm("/invite/gift", "invitee", "", "house", "Quay Cottage")
 	if webtest.AssertContains(t, body, "Please write their name."); code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	body, _ = b.Post("/invite/gift", "invitee", "Dora", "house", "Oak Street")
+	body, _ = b.PostForm("/invite/gift", "invitee", "Dora", "house", "Oak Street")
 	webtest.AssertContains(t, body, "That name is taken in this circle.")
-	body, _ = b.Post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short")
+	body, _ = b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short")
 	webtest.AssertContains(t, body, "That Wi-Fi cannot be put onto the card")
 	if strings.Contains(body, `value="short"`) {
 		t.Error("the Wi-Fi's password is sent back")
@@ -35,7 +35,7 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	if len(w.inviter.Tickets()) != 0 {
 		t.Error("a ticket was made for a gift that was not")
 	}
-	body, _ = b.Post("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
+	body, _ = b.PostForm("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
 	webtest.AssertContains(t, body, "The box for Quay Cottage", "you say yes once", "Take the gift back")
 	at := b.Path
 	get := func(b *testBrowser, path string) *http.Response { return b.Do(httptest.NewRequest("GET", path, nil)) }
@@ -63,7 +63,7 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	}
 	body, _ = b.Get("/invite/gift")
 	webtest.AssertContains(t, body, "On their way", "Quay Cottage")
-	body, _ = b.Post("/invite/box/revoke", "ticket", ticket.ID)
+	body, _ = b.PostForm("/invite/box/revoke", "ticket", ticket.ID)
 	webtest.AssertContains(t, body, "The invite is taken back.")
 	if body, _ = b.Get("/invite/gift"); strings.Contains(body, "On their way") {
 		t.Error("a gift that was taken back is on its way")
@@ -74,9 +74,9 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 // returned with the name of the house added, and that any other file is rejected.
 func TestGift_CustomizesImagerManifest(t *testing.T) {
 	_, b := newTwoHouseEnv(t)
-	b.Post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
+	b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
 	at := b.Path
-	img := imager.ImageInfo{Version: "1", URL: "https://example.org/redhen.img.xz", Size: 2, DownloadSize: 1, SHA256: [32]byte{1}, DownloadSHA256: [32]byte{2}, Released: time.Unix(0, 0)}
+	img := imager.ImageInfo{Version: "1", URL: "https://example.org/redhen.img.xz", Size: 2, DownloadSize: 1, SHA256: [32]byte{1}, DownloadSHA256: [32]byte{2}, ReleasedAt: time.Unix(0, 0)}
 	manifest, err := imager.EncodeManifest(img)
 	if err != nil {
 		t.Fatal(err)
@@ -128,29 +128,29 @@ func TestGift_BoxWritesSDCard(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.runInBackground()
 	b := w.newLoggedInBrowser("ada")
-	body, _ := b.Post("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
+	body, _ := b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
 	at := b.Path
 	webtest.AssertContains(t, body, "This box can write the card itself", "A box has kept its data on the card SD32G, 29.7 GiB")
 	if strings.Contains(body, "/dev/sda") {
 		t.Error("the disk of the box is offered")
 	}
-	body, _ = b.Post(at+"/bake", "onto", "/dev/sdb")
+	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sdb")
 	webtest.AssertContains(t, body, "Please say first")
-	body, _ = b.Post(at+"/bake", "onto", "/dev/sda", "gone", "yes")
+	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sda", "gone", "yes")
 	webtest.AssertContains(t, body, "That card is not there any more")
 	ben := w.newLoggedInBrowser("ben")
-	body, _ = ben.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	body, _ = ben.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
 	webtest.AssertContains(t, body, "This is somebody else’s box.")
-	body, _ = b.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
 	webtest.AssertContains(t, body, "SD32G, 29.7 GiB is being written for Quay Cottage", "Look again")
 	if got := <-o.startedWrites; got != "/dev/sdb for Quay Cottage" {
 		t.Errorf("bakes %s", got)
 	}
-	body, _ = b.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
 	webtest.AssertContains(t, body, "Another card is being written.")
 	o.writeResults <- fmt.Errorf("verify: %w", onto.ErrReadBackMismatch)
 	b.waitForText(at, "worn out or a fake")
-	b.Post(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes")
 	<-o.startedWrites
 	o.writeResults <- nil
 	b.waitForText(at, "is written for Quay Cottage, with all settings")

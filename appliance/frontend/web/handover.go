@@ -12,10 +12,10 @@ import (
 // handoverCards returns the home page cards that tell the current user what to do or know about the
 // transfer of a box to another keeper.
 func (q *request) handoverCards() (list []actionCard) {
-	if q.features.Handover == nil {
+	if q.features.HandoverPages == nil {
 		return nil
 	}
-	for _, c := range q.features.Handover.ActionCards(q.Request) {
+	for _, c := range q.features.HandoverPages.ActionCards(q.Request) {
 		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button})
 	}
 	return list
@@ -26,15 +26,15 @@ func (q *request) handoverCards() (list []actionCard) {
 // not count.
 func (s *Server) recordUserActivity(q *page.Request) {
 	opened := strings.Contains(q.R.Header.Get("Accept"), "text/html") && q.R.Method != http.MethodHead
-	if s.features.Handover != nil && opened {
-		s.features.Handover.Handover.RecordSignOfLife(q.User.Account)
+	if s.features.HandoverPages != nil && opened {
+		s.features.HandoverPages.HandoverManager.RecordSignOfLife(q.UserSession.Account)
 	}
 }
 
 // lacksSigningKey reports whether the current user is a keeper whose account has no private key for
 // signing changes to the circle, such as declaring a box lost.
 func (q *request) lacksSigningKey() bool {
-	acc, err := q.cfg.Accounts.Account(q.User.LoginName)
+	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
 	return err == nil && q.IsKeeper() && len(acc.SealedKeeperKey) == 0
 }
 
@@ -42,15 +42,15 @@ func (q *request) lacksSigningKey() bool {
 // boolean reports whether a keeper who has lost their signing key can get a new one in this circle.
 // It is false if some box must be updated first, or if the state is unavailable.
 func (q *request) handoverState() (handover.State, bool) {
-	if q.features.Handover == nil {
+	if q.features.HandoverPages == nil {
 		return handover.State{}, false
 	}
-	s, err := q.features.Handover.Handover.State()
+	s, err := q.features.HandoverPages.HandoverManager.State()
 	return s, err == nil && len(s.OutdatedBoxes) == 0
 }
 
 // canIssueResetLink reports whether a reset link from the current user would let target set a new
 // password.
 func (q *request) canIssueResetLink(target ident.AccountID) bool {
-	return q.features.Handover == nil || q.features.Handover.Handover.CanIssueResetLink(q.User.Account, target)
+	return q.features.HandoverPages == nil || q.features.HandoverPages.HandoverManager.CanIssueResetLink(q.UserSession.Account, target)
 }

@@ -19,7 +19,7 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) {
 		w := c.Circle.(*testEnv)
 		c.Handover = handover.New(handover.Config{
-			Key: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), RaftNode: w.node, Circle: w.Circle, Accounts: c.Sessions.(*account.Authenticator), Logger: slog.New(slog.DiscardHandler),
+			Key: w.key, StateFile: filepath.Join(t.TempDir(), "torch"), RaftNode: w.node, Circle: w.Circle, Authenticator: c.SessionService.(*account.Authenticator), Logger: slog.New(slog.DiscardHandler),
 		})
 	})
 	w.createCircle()
@@ -27,7 +27,7 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w.admitBox(3, "Hill Top", "Hilda", "cleo", "Cleo Dale")
 	markUpdated := func(n int) {
 		w.node.appliedIndex++
-		c := circlestate.Command{ID: [16]byte{0xff, byte(n)}, Proposer: testBoxKey(n).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}}
+		c := circlestate.Command{ID: [16]byte{0xff, byte(n)}, ProposerBox: testBoxKey(n).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}}
 		if out, err := w.node.machine.Apply(w.node.state, w.node.appliedIndex, c); err != nil || out.Code != circlestate.Done {
 			t.Fatal(out, err)
 		}
@@ -45,8 +45,8 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	const old = "Not updated yet: Otto at Oak Street (ask Ben Carter)."
 	b := w.newLoggedInBrowser("ada")
 	wants(old)(b.Get("/keepers/hand"))
-	wants(old)(b.Post("/keepers/hand", "box", string(w.key.BoxID()), "taker", "ben", "password", testPassword))
-	wants(old)(b.Post("/keepers/inherit", "box", string(testBoxKey(2).BoxID()), "password", testPassword))
+	wants(old)(b.PostForm("/keepers/hand", "box", string(w.key.BoxID()), "taker", "ben", "password", testPassword))
+	wants(old)(b.PostForm("/keepers/inherit", "box", string(testBoxKey(2).BoxID()), "password", testPassword))
 
 	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
 		t.Fatal(err)

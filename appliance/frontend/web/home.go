@@ -18,12 +18,12 @@ func (q *request) handleRoot() error {
 	case q.cfg.Circle.HasRetired():
 		q.Redirect("/box/retire")
 		return nil
-	case q.User.Account == "" && q.cfg.Circle.IsUnclaimedGift():
+	case q.UserSession.Account == "" && q.cfg.Circle.IsUnclaimedGift():
 		q.Redirect("/receive")
 		return nil
 	case page.NormalizeHost(q.R.Host) == page.SharedHostName:
 		return q.Render("landing", page.Page{Title: q.Translate("landing.title"), Body: landingBody{q.LocalBoxNames(), q.BaseURL(), q.listNearbyBoxes()}})
-	case q.User.Account == "":
+	case q.UserSession.Account == "":
 		q.Redirect("/login")
 		return nil
 	}
@@ -72,13 +72,13 @@ func (q *request) loadHomeStatus() homeStatus {
 	if !ok {
 		return homeStatus{Summary: status.Summary{Safety: status.LevelUncertain, Text: q.Translate("home.unknown")}}
 	}
-	summary := r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper())
+	summary := r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper())
 	if q.isOutOfCircle() {
 		summary = status.Summary{Safety: status.LevelUncertain, Text: r.Summary.Text}
 	}
 	cards, faults := q.cardsAndFaults(r)
 	if slices.ContainsFunc(cards, func(d actionCard) bool {
-		return slices.Contains(d.replacedFaultSpaces, q.User.LoginName) && summary.LinksToFault(status.Fault{Code: d.replacedFaultCode})
+		return slices.Contains(d.replacedFaultSpaces, q.UserSession.LoginName) && summary.LinksToFault(status.Fault{Code: d.replacedFaultCode})
 	}) {
 		summary.Action = status.ActionNone // omit the button of the status summary, because a card below the summary has a button for the same problem
 	}
@@ -94,8 +94,8 @@ func (q *request) loadHomeStatus() homeStatus {
 }
 
 func (q *request) renderHome() error {
-	if r, ok := q.statusReport(); ok && q.features.Eviction != nil && !q.isOutOfCircle() {
-		q.features.Eviction.MarkNoticesRead(q.Request, r)
+	if r, ok := q.statusReport(); ok && q.features.EvictionPages != nil && !q.isOutOfCircle() {
+		q.features.EvictionPages.MarkNoticesRead(q.Request, r)
 	}
 	body := homeBody{q.loadHomeStatus(), q.loadHomeContent(homePageContentTimeout)}
 	return q.Render("home", page.Page{Title: q.Translate("nav.home"), ActiveTab: "home", Body: body, AutoUpdates: true, IsWide: true, ExtraStylesheet: "home.css"})

@@ -81,7 +81,7 @@ func (w *testEnv) noticesFor(login string, in *i18n.Translator) []status.Notific
 func TestNotices_HaveUniqueStableKeys(t *testing.T) {
 	w, ada := newThreeHouseEnv(t)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	ada.Post("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
+	ada.PostForm("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 	keys := func(login string, in *i18n.Translator) (list []string) {
 		for _, n := range w.noticesFor(login, in) {
 			list = append(list, n.Key)
@@ -138,7 +138,7 @@ func (f unreachableSpace) Space(_ context.Context, who ident.AccountID, _ string
 // and that an unreachable space is not presented as empty.
 func TestHome_RendersWhileSpaceIsUnreachable(t *testing.T) {
 	unblock := make(chan struct{})
-	w := newTestEnvWith(t, func(c *testConfig) { c.Spaces = unreachableSpace{spacetest.New(t), unblock} })
+	w := newTestEnvWith(t, func(c *testConfig) { c.SpaceOpener = unreachableSpace{spacetest.New(t), unblock} })
 	w.createCircle()
 	b := w.newLoggedInBrowser("ada")
 	body, _ := b.Get("/")

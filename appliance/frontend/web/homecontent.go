@@ -49,21 +49,21 @@ type recentFileRow struct{ Name, URL, Kind, FolderName, ModifiedAt string }
 
 func (q *request) loadHomeContent(timeout time.Duration) homeContent {
 	t := q.loadOwnContent(timeout)
-	if q.features.Albums != nil {
-		t.SharedAlbums = q.features.Albums.SharedWithUser(q.Request)
+	if q.features.AlbumPages != nil {
+		t.SharedAlbums = q.features.AlbumPages.SharedWithUser(q.Request)
 	}
-	if q.features.Sites != nil {
-		t.Sites = q.features.Sites.HomePageSites(q.Request)
+	if q.features.SitePages != nil {
+		t.Sites = q.features.SitePages.HomePageSites(q.Request)
 	}
 	return t
 }
 
 // orphanedAlbumCards returns a card that asks a keeper about albums that have no members left.
 func (q *request) orphanedAlbumCards() []actionCard {
-	if q.features.Albums == nil {
+	if q.features.AlbumPages == nil {
 		return nil
 	}
-	if ask, ok := q.features.Albums.PromptForOrphanedAlbums(q.Request); ok {
+	if ask, ok := q.features.AlbumPages.PromptForOrphanedAlbums(q.Request); ok {
 		return []actionCard{{Key: "orphans", Head: ask.Heading, Text: ask.Text, Path: ask.Path, Button: q.Translate("deed.answer")}}
 	}
 	return nil
@@ -77,7 +77,7 @@ func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), timeout)
 	defer cancel()
-	fs, err := q.cfg.Spaces.Space(ctx, q.User.Account, q.User.LoginName)
+	fs, err := q.cfg.SpaceOpener.Space(ctx, q.UserSession.Account, q.UserSession.LoginName)
 	if err != nil {
 		return q.unavailableContent(err)
 	}
@@ -104,7 +104,7 @@ func (q *request) loadOwnContent(timeout time.Duration) (t homeContent) {
 // photoOverviewLoader returns a function that loads the user's photo overview. The function may
 // outlive the request, so it uses a copy of the request that has no response writer.
 func (q *request) photoOverviewLoader() recent.LoadFunc[photosui.PhotoSummary] {
-	detached, pages := *q.Request, q.features.Photos
+	detached, pages := *q.Request, q.features.PhotoPages
 	detached.W, detached.R = nil, q.R.WithContext(q.R.Context())
 	return func(ctx context.Context, _ *space.FS) (photosui.PhotoSummary, error) {
 		detached.R = detached.R.WithContext(ctx)
@@ -113,13 +113,13 @@ func (q *request) photoOverviewLoader() recent.LoadFunc[photosui.PhotoSummary] {
 }
 
 func (q *request) loadOnboardingProgress(t homeContent) onboardingProgress {
-	b := onboardingProgress{PhotoCount: t.Count, HasNonPhotoFiles: len(t.RecentFiles) > 0, IsKeeper: q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().Houses()) > 1}
-	if own, err := q.cfg.Accounts.Account(q.User.LoginName); err == nil {
+	b := onboardingProgress{PhotoCount: t.Count, HasNonPhotoFiles: len(t.RecentFiles) > 0, IsKeeper: q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().ActiveHouses()) > 1}
+	if own, err := q.cfg.AccountService.Account(q.UserSession.LoginName); err == nil {
 		b.AccountAge = q.cfg.Now().Sub(fromUnixMilli(own.CreatedAt))
 	}
 	if r, ok := q.statusReport(); ok {
-		own, _ := r.SpaceByName(q.User.LoginName)
-		b.ReplicatedToTwoHouses, b.StorageAtRisk = r.WasEverReplicated(q.User.LoginName), q.isOutOfCircle() || len(own.Evictions) > 0 || own.SoleHolderHouse != ""
+		own, _ := r.SpaceByName(q.UserSession.LoginName)
+		b.ReplicatedToTwoHouses, b.StorageAtRisk = r.WasEverReplicated(q.UserSession.LoginName), q.isOutOfCircle() || len(own.PendingEvictions) > 0 || own.SoleHolderHouse != ""
 	}
 	return b
 }
@@ -128,7 +128,7 @@ func (q *request) loadOnboardingProgress(t homeContent) onboardingProgress {
 // nil if a house has them.
 func (q *request) checkOwnSpaceLost() error {
 	r, _ := q.statusReport() // on error, the empty report has no spaces
-	switch s, _ := r.SpaceByName(q.User.LoginName); {
+	switch s, _ := r.SpaceByName(q.UserSession.LoginName); {
 	case len(s.OtherSideHouses) > 0:
 		return space.ErrSpaceOnOtherSideOfSplit
 	case s.Lost:
@@ -153,12 +153,12 @@ func (q *request) unavailableContent(reason error) homeContent {
 
 func (q *request) newRecentFileRow(info space.Info) recentFileRow {
 	k, _ := filetype.FromName(info.Name)
-	at := url.URL{Path: path.Join("/files", q.User.LoginName, info.Path)}
+	at := url.URL{Path: path.Join("/files", q.UserSession.LoginName, info.Path)}
 	dir, _ := space.Split(info.Path)
 	_, folder := space.Split(dir)
 	changed := info.ModTime
 	if changed.IsZero() {
-		changed = info.Created
+		changed = info.CreatedAt
 	}
 	return recentFileRow{collation.DisplayName(info.Name), at.EscapedPath(), string(k.Category), collation.DisplayName(folder), q.FormatTime(changed)}
 }

@@ -33,7 +33,7 @@ func (q *request) handleInviteBoxPage() error {
 		return err
 	}
 	body := inviteBoxBody{JoinRequests: waiting}
-	for _, t := range q.cfg.Inviter.Tickets() {
+	for _, t := range q.cfg.BoxInviter.Tickets() {
 		if t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
 			body.ValidTickets = append(body.ValidTickets, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt)})
 		}
@@ -79,7 +79,7 @@ func (q *request) handleInviteBox() error {
 	if err != nil {
 		return err
 	}
-	q.Redirect("/invite/box/" + q.Flashes.Put(q.User.Account, view, ttl))
+	q.Redirect("/invite/box/" + q.FlashStore.Put(q.UserSession.Account, view, ttl))
 	return nil
 }
 
@@ -110,12 +110,12 @@ func (s *ticketView) addQRCode() error {
 // addInviteMessage fills in s with the link and the message that send the invitation t to a friend.
 // They say who is inviting, to which circle, and in which house.
 func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
-	acc, err := q.cfg.Accounts.Account(q.User.LoginName)
+	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}
 	b := q.LocalBoxNames()
-	s.Link = t.LinkWithSender(ticket.Sender{Person: page.FullName(acc), Circle: b.Circle, House: b.House})
+	s.Link = t.LinkWithSender(ticket.Sender{PersonName: page.FullName(acc), Circle: b.Circle, House: b.House})
 	s.InviteMessage = q.Translate("ticket.message", "name", page.FullName(acc), "circle", b.Circle, "image", s.RequiredImageText, "link", s.Link)
 	s.InviteMessage = strings.Join(strings.Fields(s.InviteMessage), " ") // remove the double space that remains if RequiredImageText is empty
 	return nil
@@ -130,7 +130,7 @@ type ticketBody struct {
 }
 
 func (q *request) handleTicketPage() error {
-	t, ok := page.GetFlash[ticketView](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	t, ok := page.GetFlash[ticketView](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
 	if !ok {
 		q.Redirect("/invite/box")
 		return nil
@@ -168,15 +168,15 @@ func (q *request) handleJoinDecision() error {
 	}
 	box := ident.BoxID(f.Get("which"))
 	name := string(box)
-	for _, p := range q.cfg.Inviter.PendingJoins() {
+	for _, p := range q.cfg.BoxInviter.PendingJoins() {
 		if p.Box == box {
 			name = p.Application.BoxName
 		}
 	}
 	if f.Get("say") == "yes" {
-		err = q.cfg.Inviter.Approve(q.R.Context(), box)
+		err = q.cfg.BoxInviter.Approve(q.R.Context(), box)
 	} else {
-		err = q.cfg.Inviter.Reject(box)
+		err = q.cfg.BoxInviter.Reject(box)
 	}
 	if errors.Is(err, pair.ErrNotPending) {
 		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
@@ -207,7 +207,7 @@ func (q *request) handleRevokeTicket() error {
 	if err != nil {
 		return err
 	}
-	if err := q.cfg.Inviter.Revoke(f.Get("ticket")); err != nil && !errors.Is(err, pair.ErrNoTicket) {
+	if err := q.cfg.BoxInviter.RevokeTicket(f.Get("ticket")); err != nil && !errors.Is(err, pair.ErrNoTicket) {
 		return err
 	}
 	q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("invite.revoked")})

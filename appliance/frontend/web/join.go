@@ -31,7 +31,7 @@ type joinTracker struct {
 
 // joinAttempt holds the parameters of one attempt to join a circle.
 type joinAttempt struct {
-	ticket        string
+	ticketText    string
 	location      circle.BoxLocation
 	user          circle.UserDetails
 	clientAddr    netip.Addr
@@ -77,12 +77,12 @@ func (s *Server) runJoin(ctx context.Context, a joinAttempt) {
 			cancel()
 		}
 	})
-	err := s.cfg.Circle.Join(ctx, a.ticket, a.location, a.user, func(p pair.JoinProgress) {
+	err := s.cfg.Circle.Join(ctx, a.ticketText, a.location, a.user, func(p pair.JoinProgress) {
 		s.joinTracker.update(func() { s.joinTracker.progress = p })
 	})
 	if err == nil {
 		p := s.withAccountNames(a.user)
-		s.pendingLogins.add(a.autoLoginCode, pendingLogin{login: p.Login, fullName: p.FullName, clientAddr: a.clientAddr})
+		s.pendingLogins.add(a.autoLoginCode, pendingLogin{login: p.LoginName, fullName: p.FullName, clientAddr: a.clientAddr})
 	} else {
 		s.cfg.Logger.Info("cannot join circle", "err", err)
 	}
@@ -134,7 +134,7 @@ func (q *request) renderAlreadyJoined() error {
 		return nil
 	}
 	body := alreadyJoinedBody{BoxNames: q.LocalBoxNames(), LoginURL: q.BaseURL() + "/login", UnclaimedBoxURLs: q.unclaimedBoxURLs()}
-	if q.features.Merge != nil {
+	if q.features.MergePages != nil {
 		body.MergeURL = q.BaseURL() + "/circle/join"
 	}
 	return q.Render("taken", page.Page{Title: q.Translate("taken.title"), AutoUpdates: true, Body: body})

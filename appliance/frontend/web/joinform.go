@@ -46,15 +46,15 @@ func (q *request) handleJoinPage() error {
 		}
 	} else {
 		from := ticket.SenderFromQuery(q.R.URL.Query())
-		f.Values["by"], f.Values["circle"], f.Values["at"] = from.Person, from.Circle, from.House
+		f.Values["by"], f.Values["circle"], f.Values["at"] = from.PersonName, from.Circle, from.House
 	}
 	return q.renderJoin(f)
 }
 
 func (q *request) renderJoin(f *page.Form) error {
-	b := joinFormBody{claimBody: q.newClaimBody(), HasTicket: f.Get("ticket") != "" && f.Errors["ticket"] == ""}
-	from := ticket.Sender{Person: f.Get("by"), Circle: f.Get("circle"), House: f.Get("at")}
-	if roster.ValidateName(from.Person) == nil && roster.ValidateName(from.Circle) == nil && roster.ValidateName(from.House) == nil {
+	b := joinFormBody{claimBody: q.newClaimBody(), HasTicket: f.Get("ticket") != "" && f.FieldErrors["ticket"] == ""}
+	from := ticket.Sender{PersonName: f.Get("by"), Circle: f.Get("circle"), House: f.Get("at")}
+	if roster.ValidateName(from.PersonName) == nil && roster.ValidateName(from.Circle) == nil && roster.ValidateName(from.House) == nil {
 		b.Inviter = from
 	}
 	return q.Render("join", page.Page{Title: q.Translate("join.title"), Form: f, Body: b})

@@ -22,17 +22,17 @@ type joinRequest struct {
 // listJoinRequests returns the boxes that were too old to join, the circles that ask to merge, and
 // the boxes that are waiting for approval.
 func (q *request) listJoinRequests() (list []joinRequest, err error) {
-	for _, f := range rules.OutdatedJoinerFaults(q.Translator, q.cfg.Inviter.Tickets()) {
+	for _, f := range rules.OutdatedJoinerFaults(q.Translator, q.cfg.BoxInviter.Tickets()) {
 		list = append(list, joinRequest{TooOldFault: &f})
 	}
-	for _, s := range q.features.Merge.Applicants(q.Request) {
+	for _, s := range q.features.MergePages.Applicants(q.Request) {
 		list = append(list, joinRequest{MergeApplicant: &s})
 	}
-	waiting := q.cfg.Inviter.PendingJoins()
+	waiting := q.cfg.BoxInviter.PendingJoins()
 	if len(waiting) == 0 {
 		return list, nil
 	}
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountService.Accounts()
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 // is a valid name.
 func applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) string {
 	a := p.Application
-	if name := page.DisplayNames(accounts)[a.Keeper]; p.HasExistingAccount && name != "" {
+	if name := page.DisplayNames(accounts)[a.KeeperID]; p.HasExistingAccount && name != "" {
 		return name
 	}
 	var own circlestate.Account

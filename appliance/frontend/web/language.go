@@ -13,7 +13,7 @@ func (q *request) handleSetUserLanguage() error {
 		return err
 	}
 	chosen := i18n.ForLanguage(f.Get("language"))
-	if err := q.cfg.LanguagePrefs.SetPreferred(q.R.Context(), q.User.Account, chosen); err != nil {
+	if err := q.cfg.LanguagePrefs.SetPreferred(q.R.Context(), q.UserSession.Account, chosen); err != nil {
 		return err
 	}
 	q.SetLanguageCookie(chosen)

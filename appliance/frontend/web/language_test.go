@@ -48,7 +48,7 @@ var (
 func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	w.maintenance.rejoinRequests = []rejoin.Request{{Box: testBoxKey(3).BoxID(), Name: "Hilda", House: "Hill Farm", Since: time.Now()}}
+	w.maintenance.rejoinRequests = []rejoin.Request{{Box: testBoxKey(3).BoxID(), Name: "Hilda", HouseName: "Hill Farm", Since: time.Now()}}
 	w.maintenance.diverged = &rejoin.Fork{Since: time.Now(), ThisSideHouses: []string{"Mill Lane"}, OtherSideHouses: []string{"Oak Street"}}
 	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID()}
 	cfg := w.server.renderer.Config
@@ -60,11 +60,11 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	w.server.renderer = site
 	b := w.newLoggedInBrowser("ada")
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "…", "eggs.txt", "…")
-	b.Post("/files/ada/eggs.txt?do=remove")
-	invite, _ := b.Post("/invite/box")
-	wrong, _ := b.Post("/circle/sides")
-	silly, _ := b.Post("/circle/sides", "house", "Nowhere", "password", testPassword)
-	gone, _ := b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	b.PostForm("/files/ada/eggs.txt?do=remove")
+	invite, _ := b.PostForm("/invite/box")
+	wrong, _ := b.PostForm("/circle/sides")
+	silly, _ := b.PostForm("/circle/sides", "house", "Nowhere", "password", testPassword)
+	gone, _ := b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
 	bodies := map[string]string{"invite": invite, "sides, empty": wrong, "sides, no house": silly, "takeover": gone}
 	for _, path := range []string{
 		"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/files/ada/nothing", "/removed/ada", "/circle", "/circle/help?who=ben", "/circle/end?who=ben", "/circle/drill", "/circle/home",
@@ -99,7 +99,7 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 	if !strings.Contains(body, "Change my password") || !strings.Contains(body, ">Deutsch<") {
 		t.Fatal("English by itself, and German to choose")
 	}
-	if body, code := here.Post("/me/language", "language", "de"); code != 200 || !strings.Contains(body, "Gespeichert.") || !strings.Contains(body, `<html lang="de">`) {
+	if body, code := here.PostForm("/me/language", "language", "de"); code != 200 || !strings.Contains(body, "Gespeichert.") || !strings.Contains(body, `<html lang="de">`) {
 		t.Errorf("the answer: %d %s", code, body)
 	}
 	if body, _ := there.Get("/me"); !strings.Contains(body, "Mein Passwort ändern") {
@@ -114,10 +114,10 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := langpref.New(w, time.Now) // as on another box, which has not cached the choice
-	if chosen := other.Preferred(t.Context(), ada.ID); chosen == nil || chosen.Lang() != "de" {
+	if chosen := other.PreferredTranslator(t.Context(), ada.ID); chosen == nil || chosen.Lang() != "de" {
 		t.Errorf("another box has %v", chosen)
 	}
-	here.Post("/me/language", "language", "")
+	here.PostForm("/me/language", "language", "")
 	if body, _ := here.Get("/me"); !strings.Contains(body, "Change my password") {
 		t.Error("the choice was taken back")
 	}
@@ -131,11 +131,11 @@ func TestLanguage_CanBeChosenBeforeLogin(t *testing.T) {
 	if body, _ := b.Get("/login"); !strings.Contains(body, ">Deutsch<") || strings.Contains(body, ">English<") {
 		t.Error("the other language is not offered")
 	}
-	b.Post("/language", "language", "de")
+	b.PostForm("/language", "language", "de")
 	if body, _ := b.Get("/login"); !strings.Contains(body, "Passwort vergessen?") || !strings.Contains(body, ">English<") {
 		t.Error("the choice does not hold")
 	}
-	b.Post("/language", "language", "xx")
+	b.PostForm("/language", "language", "xx")
 	if body, _ := b.Get("/login"); !strings.Contains(body, "Passwort vergessen?") {
 		t.Error("a language that there is not changes something")
 	}

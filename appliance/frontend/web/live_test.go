@@ -99,7 +99,7 @@ func TestLiveUpdates_RedirectWhenJoinEnds(t *testing.T) {
 			r.Header.Set("Accept", "text/html")
 			return b.Do(r)
 		}
-		b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+		b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 		at := b.Path
 		if res := poll("/live" + at); res.StatusCode != http.StatusOK {
 			t.Errorf("%s, before: %d", name, res.StatusCode)

@@ -37,7 +37,7 @@ func loginCodePath(purpose account.CodePurpose, code string) string {
 func (q *request) validateLoginCode(purpose account.CodePurpose) (c account.OneTimeCode, ok bool, err error) {
 	text := q.R.PathValue("code")
 	q.WaitUntilVisible(func(context.Context) bool {
-		c, err = q.cfg.Sessions.VerifyCode(text)
+		c, err = q.cfg.SessionService.VerifyCode(text)
 		return !errors.Is(err, account.ErrCodeNotSynced)
 	})
 	switch {
@@ -83,7 +83,7 @@ func (q *request) renderCodeError(c account.OneTimeCode, err error) error {
 	switch {
 	case i < 0:
 		return err
-	case q.User.Account != "" && q.User.Account == c.Account.ID:
+	case q.UserSession.Account != "" && q.UserSession.Account == c.Account.ID:
 		q.Redirect("/")
 		return nil
 	}
@@ -114,13 +114,13 @@ func (q *request) renderInvalidLink(status int, m page.Message) error {
 // Pages use the name for a warning, because a user who forwards a link that is meant for someone
 // else may also open it themselves.
 func (q *request) otherLoggedInUser(except ident.AccountID) string {
-	if q.User.Account == "" || q.User.Account == except {
+	if q.UserSession.Account == "" || q.UserSession.Account == except {
 		return ""
 	}
-	if acc, err := q.cfg.Accounts.Account(q.User.LoginName); err == nil {
+	if acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName); err == nil {
 		return q.displayName(acc)
 	}
-	return q.User.LoginName
+	return q.UserSession.LoginName
 }
 
 // handleShortLink redirects from a short, hand-typed URL to the full one.

@@ -31,7 +31,7 @@ func (w *testEnv) atBox(n int) *testEnv {
 		w.t.Fatal(err)
 	}
 	cfg := w.cfg
-	cfg.BoxID, cfg.Sessions = testBoxKey(n).BoxID(), accounts
+	cfg.BoxID, cfg.SessionService = testBoxKey(n).BoxID(), accounts
 	other.server = w.newServer(cfg)
 	return other
 }
@@ -41,7 +41,7 @@ func (w *testEnv) atBox(n int) *testEnv {
 func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.Post("/me/another")
+	body, _ := b.PostForm("/me/another")
 	webtest.AssertContains(t, body, "<svg", "At Mill Lane, on its Wi-Fi:\nhttp://192.168.1.20/enter/", "At Oak Street, on its Wi-Fi:\nhttp://redhen.local/enter/")
 	path := extractLinkPath(t, body, "/enter/")
 	for _, house := range []*testEnv{w, w.atBox(2)} {
@@ -51,9 +51,9 @@ func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 		if len(other.Cookies) != 0 {
 			t.Error("looking at it logs in")
 		}
-		body, _ = other.Post(path)
+		body, _ = other.PostForm(path)
 		webtest.AssertContains(t, body, "Is everything safe?")
-		if body, code := house.newBrowser().Post(path); code != 410 || !strings.Contains(body, "This code is used up.") {
+		if body, code := house.newBrowser().PostForm(path); code != 410 || !strings.Contains(body, "This code is used up.") {
 			t.Errorf("a second time: %d", code)
 		}
 		if other.Get(path); other.Path != "/" {
@@ -61,7 +61,7 @@ func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 		}
 	}
 	ben := w.newLoggedInBrowser("ben")
-	body, _ = b.Post("/me/another")
+	body, _ = b.PostForm("/me/another")
 	webtest.AssertContains(t, body, "enter")
 	body, _ = ben.Get(extractLinkPath(t, body, "/enter/"))
 	webtest.AssertContains(t, body, "Log in as Ada Brown?", "Ben Carter is logged in here now. That ends.")
@@ -75,13 +75,13 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	w.createCircle()
 	b := w.newBrowser()
 	b.Host = "localhost:8080"
-	b.Post("/login", "login", "ada", "password", testPassword)
-	body, _ := b.Post("/me/another")
+	b.PostForm("/login", "login", "ada", "password", testPassword)
+	body, _ := b.PostForm("/me/another")
 	if webtest.AssertContains(t, body, "and nowhere else:", "At Mill Lane, on its Wi-Fi:\nhttp://mabel.local:8080/enter/"); strings.Contains(body, "From everywhere") || strings.Contains(body, "http://localhost") {
 		t.Errorf("addresses that nobody else can open: %s", textBetween(body, "<textarea", "</textarea>"))
 	}
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
-	body, _ = b.Post("/me/another")
+	body, _ = b.PostForm("/me/another")
 	if webtest.AssertContains(t, body, "From everywhere:\nhttps://mill-lane.hens.dedyn.io/enter/"); strings.Contains(body, "and nowhere else") {
 		t.Error("an address for everywhere opens on one Wi-Fi only")
 	}
@@ -91,7 +91,7 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 // the house that shows it.
 func TestShortLink_RedirectsUntilExpiry(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/me/another")
+	body, _ := b.PostForm("/me/another")
 	short := extractLinkPath(t, body, "/c/")
 	other := w.newBrowser()
 	body, _ = other.Get("/c/" + strings.ReplaceAll(strings.ToUpper(short[3:]), "0", "O"))
@@ -123,7 +123,7 @@ func TestShortLinkStore_EvictsEarliestExpiry(t *testing.T) {
 func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.Post("/circle/help", "who", "ben", "password", testPassword)
+	body, _ := b.PostForm("/circle/help", "who", "ben", "password", testPassword)
 	path := extractLinkPath(t, body, "/reset/")
 	for _, c := range []struct {
 		path, want string
@@ -167,9 +167,9 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	if strings.Contains(body, "who=ada") {
 		t.Error("ada helps herself")
 	}
-	body, _ = b.Post("/circle/help", "who", "ben", "password", "not hers at all")
+	body, _ = b.PostForm("/circle/help", "who", "ben", "password", "not hers at all")
 	webtest.AssertContains(t, body, "That is not your password.")
-	body, _ = b.Post("/circle/help", "who", "ben", "password", testPassword)
+	body, _ = b.PostForm("/circle/help", "who", "ben", "password", testPassword)
 	webtest.AssertContains(t, body, "Let Ben Carter point")
 	path := extractLinkPath(t, body, "/reset/")
 	friend := w.atBox(2).newBrowser()
@@ -177,16 +177,16 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	webtest.AssertContains(t, body, "This is for Ben Carter, and Ada Brown is logged in here.")
 	body, _ = friend.Get(path)
 	webtest.AssertContains(t, body, "you log in as “ben”.", "Another keeper can still say so.")
-	body, _ = friend.Post(path, "password", "short")
+	body, _ = friend.PostForm(path, "password", "short")
 	webtest.AssertContains(t, body, "easy to guess")
-	body, _ = friend.Post(path, "password", "a new one for ben")
+	body, _ = friend.PostForm(path, "password", "a new one for ben")
 	webtest.AssertContains(t, body, "Your new password holds.")
 	circlePage, _ := friend.Get("/circle")
 	webtest.AssertContains(t, circlePage, "Ben Carter has a new password, set with the help of Ada Brown.")
 	if strings.Contains(body, "in hand") {
 		t.Error("the diary says that somebody had a box in hand")
 	}
-	if _, code := w.newBrowser().Post(path, "password", "one more for ben"); code != 410 {
+	if _, code := w.newBrowser().PostForm(path, "password", "one more for ben"); code != 410 {
 		t.Errorf("a second time: %d", code)
 	}
 	if res := ben.Do(httptest.NewRequest("GET", "/files/ben", nil)); res.StatusCode != 303 {
@@ -204,24 +204,24 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 func TestRemoveAccount_RequiresKeeperAndConfirmation(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.Post("/invite/person", "person", "Clara")
+	body, _ := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.Post(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	body, _ = b.Get("/circle/help?who=clara")
 	webtest.AssertContains(t, body, `href="/circle/end?who=clara"`)
-	body, _ = b.Post("/circle/end", "who", "clara", "login-name", "ada", "password", testPassword)
+	body, _ = b.PostForm("/circle/end", "who", "clara", "login-name", "ada", "password", testPassword)
 	webtest.AssertContains(t, body, "That is not “clara”. Nothing was changed.")
-	body, _ = b.Post("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all")
+	body, _ = b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all")
 	webtest.AssertContains(t, body, "That is not your password.")
-	if body, _ = clara.Post("/circle/end", "who", "ada", "login-name", "ada", "password", testPassword); !strings.Contains(body, "Ask somebody who keeps a box.") {
+	if body, _ = clara.PostForm("/circle/end", "who", "ada", "login-name", "ada", "password", testPassword); !strings.Contains(body, "Ask somebody who keeps a box.") {
 		t.Error("clara may end an account")
 	}
-	body, _ = b.Post("/circle/end", "who", "clara", "login-name", "clara", "password", testPassword)
+	body, _ = b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", testPassword)
 	webtest.AssertContains(t, body, "The account of Clara is ended. Its files are kept.")
 	if res := clara.Do(httptest.NewRequest("GET", "/files/clara", nil)); res.StatusCode != 303 {
 		t.Errorf("her session still holds: %d", res.StatusCode)
 	}
-	body, _ = b.Post("/circle/end", "who", "ben", "login-name", "ben", "password", testPassword)
+	body, _ = b.PostForm("/circle/end", "who", "ben", "login-name", "ben", "password", testPassword)
 	webtest.AssertContains(t, body, "Nothing was changed")
 	if _, err := w.Account("ben"); err != nil {
 		t.Errorf("the account of a keeper: %v", err)
@@ -230,19 +230,19 @@ func TestRemoveAccount_RequiresKeeperAndConfirmation(t *testing.T) {
 
 func TestNonKeeper_CannotResetPasswordsOrConfigureBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/invite/person", "person", "Clara")
+	body, _ := b.PostForm("/invite/person", "person", "Clara")
 	path := extractLinkPath(t, body, "/welcome/")
 	webtest.AssertContains(t, body, "At Mill Lane, on its Wi-Fi:", "http://192.168.1.20"+path)
 	clara := w.newBrowser()
-	clara.Post(path, "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(path, "person", "Clara", "login", "clara", "password", testPassword)
 	body, _ = clara.Get("/circle/help?who=ada")
 	webtest.AssertContains(t, body, "Ask somebody who keeps a box.")
-	if body, _ := clara.Post("/circle/help", "who", "ada", "password", testPassword); strings.Contains(body, "/reset/") {
+	if body, _ := clara.PostForm("/circle/help", "who", "ada", "password", testPassword); strings.Contains(body, "/reset/") {
 		t.Error("clara got a link to ada's account")
 	}
 	body, _ = clara.Get("/box")
 	webtest.AssertContains(t, body, "This is somebody else’s box.")
-	body, _ = clara.Post("/box", "given", "1")
+	body, _ = clara.PostForm("/box", "given", "1")
 	webtest.AssertContains(t, body, "This is somebody else’s box.")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 0 {
 		t.Errorf("%+v, %v", settings, err)
@@ -251,11 +251,11 @@ func TestNonKeeper_CannotResetPasswordsOrConfigureBox(t *testing.T) {
 
 func TestInvitations_ListedAndRevoked(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/invite/person", "person", "Clara")
+	body, _ := b.PostForm("/invite/person", "person", "Clara")
 	path := extractLinkPath(t, body, "/welcome/")
 	body, _ = b.Get("/circle")
 	webtest.AssertContains(t, body, "Invited", "<strong>Clara</strong>", "by Ada Brown, until", "People: 1. Invited: 1. Together at most 100.")
-	body, _ = b.Post("/circle/uninvite", "which", textBetween(body, `name="which" value="`, `"`))
+	body, _ = b.PostForm("/circle/uninvite", "which", textBetween(body, `name="which" value="`, `"`))
 	webtest.AssertContains(t, body, "The invite is taken back.", "1 of at most 100 people.")
 	if _, code := w.newBrowser().Get(path); code != 410 {
 		t.Errorf("it still holds: %d", code)
@@ -270,19 +270,19 @@ func TestSettings_SaveQuotaAndCopies(t *testing.T) {
 	body, _ = b.Get("/box")
 	webtest.AssertContains(t, body, "It stands at Mill Lane", "Ben Carter", `value="ben" checked`)
 	for _, bad := range []string{"much", "-3", "NaN", "1e99"} {
-		body, _ = b.Post("/box", "given", bad, "hold", "ben")
+		body, _ = b.PostForm("/box", "given", bad, "hold", "ben")
 		webtest.AssertContains(t, body, "such as 500")
 	}
-	body, _ = b.Post("/box", "given", "0,5")
+	body, _ = b.PostForm("/box", "given", "0,5")
 	webtest.AssertContains(t, body, "Your box does as you say.", `value="0.5"`, `value="ben">`)
 	settings, err := w.BoxSettings()
 	ben, _ := w.Account("ben")
 	if err != nil || settings.CircleQuota != 500_000_000 || len(settings.RefusedAccounts) != 1 || settings.RefusedAccounts[0] != ben.ID {
 		t.Errorf("%+v, %v", settings, err)
 	}
-	body, _ = b.Post("/me/copies", "copies", "2")
+	body, _ = b.PostForm("/me/copies", "copies", "2")
 	webtest.AssertContains(t, body, "2 copies are kept from now on", `<option selected>2</option>`)
-	body, _ = b.Post("/me/copies", "copies", "99")
+	body, _ = b.PostForm("/me/copies", "copies", "99")
 	webtest.AssertContains(t, body, "Please choose a number.")
 }
 
@@ -292,7 +292,7 @@ func TestForms_ExplainPartition(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.node.partitioned = true
 	for _, form := range [][]string{{"/box", "given", "5"}, {"/me/copies", "copies", "2"}, {"/me/devices", "device", "laptop"}, {"/invite/person", "person", "Clara"}} {
-		body, code := b.Post(form[0], form[1:]...)
+		body, code := b.PostForm(form[0], form[1:]...)
 		if code != 422 && code != 503 {
 			t.Errorf("%s: %d", form[0], code)
 		}

@@ -11,14 +11,14 @@ import (
 func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	phone, ben := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben")
-	phone.Post("/me/devices", "device", "My phone")
-	body, _ := b.Post("/me/devices/remove", "which", w.devices("ada")[0].ID)
+	phone.PostForm("/me/devices", "device", "My phone")
+	body, _ := b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID)
 	webtest.AssertContains(t, textBetween(body, "is shut out.", "<h1>"), "its browser may still be logged in", `action="/me/elsewhere"`, "Log out everywhere else")
-	phone.Post("/me/devices", "device", "made in between")
+	phone.PostForm("/me/devices", "device", "made in between")
 
-	body, _ = b.Post("/me/elsewhere")
+	body, _ = b.PostForm("/me/elsewhere")
 	webtest.AssertContains(t, body, "You are logged out everywhere else.", "change your password", "See what is connected", "You log in as")
-	phone.Post("/me/devices", "device", "made too late")
+	phone.PostForm("/me/devices", "device", "made too late")
 	if got := w.devices("ada"); len(got) != 1 {
 		t.Errorf("the phone's browser still makes passwords: %d are there", len(got))
 	}

@@ -88,24 +88,24 @@ func (c *fakeMaintenance) Run(ctx context.Context, house, keeper, password strin
 		return drill.Report{}, drill.ErrHouseNotFound
 	}
 	progress(drill.Progress{Stage: drill.StageOffline})
-	progress(drill.Progress{Stage: drill.StageProbed, ProbeResult: &drill.ProbeResult{Box: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 1}})
+	progress(drill.Progress{Stage: drill.StageProbed, ProbeResult: &drill.ProbeResult{BoxName: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, HousesWithCopyCount: 1}})
 	if c.blocker != nil {
 		<-c.blocker
 	}
 	c.mu.Lock()
 	c.lastDrill = house + " by " + keeper
 	c.mu.Unlock()
-	return drill.Report{House: house, Keeper: keeper, WentOffline: true, CameBackOnline: true, EndedAt: time.Now().UnixMilli(),
-		ProbeResults: []drill.ProbeResult{{Box: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, Copies: 1}}}, nil
+	return drill.Report{HouseName: house, KeeperName: keeper, WentOffline: true, CameBackOnline: true, EndedAt: time.Now().UnixMilli(),
+		ProbeResults: []drill.ProbeResult{{BoxName: "Mabel", LoginOK: true, ReadOK: true, WriteOK: true, HousesWithCopyCount: 1}}}, nil
 }
 
 func (c *fakeMaintenance) LastReport() (drill.Report, bool) { return drill.Report{}, false }
 
 func (c *fakeMaintenance) SetConsent(ctx context.Context, consents bool) error {
 	var owner ident.AccountID
-	for _, b := range c.env.Roster().Members() {
+	for _, b := range c.env.Roster().ActiveBoxes() {
 		if b.ID == c.env.key.BoxID() {
-			owner = b.Keeper
+			owner = b.KeeperID
 		}
 	}
 	return c.env.UpdateBoxSettings(ctx, owner, func(s *circlestate.BoxSettings) { s.NoDrills = !consents })
@@ -136,10 +136,10 @@ func (c *fakeMaintenance) Postpone(until time.Time) error { c.postponedUntil = u
 func (c *fakeMaintenance) PostponedUntil() time.Time { return c.postponedUntil }
 
 func (c *fakeMaintenance) RunningRelease() layout.ReleaseInfo {
-	if c.runningRelease.Number != 0 {
+	if c.runningRelease.ReleaseNumber != 0 {
 		return c.runningRelease
 	}
-	return layout.ReleaseInfo{Release: "2026-11", Number: 4}
+	return layout.ReleaseInfo{ReleaseName: "2026-11", ReleaseNumber: 4}
 }
 
 func (c *fakeMaintenance) OnTrial() (bool, error) { return c.onTrialBoot, nil }
@@ -154,7 +154,7 @@ func (c *fakeMaintenance) Install(_ context.Context, r io.Reader) (layout.Releas
 		return layout.ReleaseInfo{}, err
 	}
 	c.installedUpdate = string(head) + string(b)
-	return layout.ReleaseInfo{Release: "2026-12", Number: 5}, nil
+	return layout.ReleaseInfo{ReleaseName: "2026-12", ReleaseNumber: 5}, nil
 }
 
 func (c *fakeMaintenance) InstallFromURL(_ context.Context, address string) (layout.ReleaseInfo, error) {
@@ -162,11 +162,11 @@ func (c *fakeMaintenance) InstallFromURL(_ context.Context, address string) (lay
 		return layout.ReleaseInfo{}, update.ErrDownloadFailed
 	}
 	c.installedUpdate = address
-	return layout.ReleaseInfo{Release: "2026-12", Number: 5}, nil
+	return layout.ReleaseInfo{ReleaseName: "2026-12", ReleaseNumber: 5}, nil
 }
 
-// Retire fakes the box leaving its circle.
-func (w *testEnv) Retire(ctx context.Context, progress func(circle.RetireProgress)) error {
+// RetireThisBox fakes the box leaving its circle.
+func (w *testEnv) RetireThisBox(ctx context.Context, progress func(circle.RetireProgress)) error {
 	for _, now := range []circle.RetireProgress{{PendingChanges: 2, RemainingSpaces: 1}, {StillVoter: true}} {
 		progress(now)
 		if w.maintenance.blocker == nil {
@@ -231,42 +231,42 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	if strings.Contains(body, "<option>Mill Lane</option>") {
 		t.Error("a house plays dead by its own word")
 	}
-	body, code := b.Post("/circle/drill", "house", "Oak Street")
+	body, code := b.PostForm("/circle/drill", "house", "Oak Street")
 	if webtest.AssertContains(t, body, "Please type a password."); code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	b.Post("/circle/drill", "house", "Oak Street", "password", testPassword)
+	b.PostForm("/circle/drill", "house", "Oak Street", "password", testPassword)
 	body = b.waitForText("/circle/drill", "kept in one house")
 	webtest.AssertContains(t, body, "Oak Street is silent, and the others carry on", "log in, read and write, kept in one house", "Look again")
-	b.Post("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one simulated outage (drill) runs at a time
+	b.PostForm("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one simulated outage (drill) runs at a time
 	close(w.maintenance.blocker)
 	body = b.waitForText("/circle/drill", "It is back by itself.")
 	if w.maintenance.lastDrill != "Oak Street by ada" {
 		t.Errorf("%q", w.maintenance.lastDrill)
 	}
 	webtest.AssertContains(t, body, "Begin the drill")
-	b.Post("/circle/drill", "house", "Nowhere", "password", testPassword)
+	b.PostForm("/circle/drill", "house", "Nowhere", "password", testPassword)
 	b.waitForText("/circle/drill", "The circle has no house of that name.")
-	body, _ = b.Post("/circle/drill/consent", "part", "no")
+	body, _ = b.PostForm("/circle/drill/consent", "part", "no")
 	webtest.AssertContains(t, body, "Mabel takes no part in fire drills.", "Take part")
-	body, _ = b.Post("/circle/drill/consent", "part", "yes")
+	body, _ = b.PostForm("/circle/drill/consent", "part", "yes")
 	webtest.AssertContains(t, body, "Mabel takes part in fire drills.", "Take no part")
 }
 
 func TestScrub_ReportsResult(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
-	b.Post("/box/scrub")
+	b.PostForm("/box/scrub")
 	b.waitForText("/box/care", "Read everything again that this box keeps, 100 MB. All is good.")
 }
 
 func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Post("/box/strangers", "may", "no")
+	body, _ := b.PostForm("/box/strangers", "may", "no")
 	if webtest.AssertContains(t, body, "No strangers are asked any more."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
 		t.Error("not switched off")
 	}
-	body, _ = b.Post("/box/strangers", "may", "yes")
+	body, _ = b.PostForm("/box/strangers", "may", "yes")
 	if webtest.AssertContains(t, body, "Strangers may help the boxes"); !*w.maintenance.publicDHTEnabled {
 		t.Error("not switched on")
 	}
@@ -279,17 +279,17 @@ func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 	body, _ := b.Get("/box/care")
 	webtest.AssertContains(t, body, "redhen relay --allow ")
 	for _, wrong := range []string{"example.org", "someone@example.org", string(testBoxKey(7).BoxID()) + "@ADDRESS:4717"} {
-		if body, _ = b.Post("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
+		if body, _ = b.PostForm("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
 			t.Errorf("%q: %v", wrong, w.maintenance.rentedRelays)
 		}
 		webtest.AssertContains(t, body, "That is not what a relay prints")
 	}
 	relay := string(testBoxKey(7).BoxID()) + "@192.0.2.7:4717"
-	body, _ = b.Post("/box/relays", "relays", "redhen run --relay "+relay)
+	body, _ = b.PostForm("/box/relays", "relays", "redhen run --relay "+relay)
 	if webtest.AssertContains(t, body, "The boxes use that server from now on", relay); len(w.maintenance.rentedRelays) != 1 || w.maintenance.rentedRelays[0].String() != relay {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
-	body, _ = b.Post("/box/relays", "relays", "")
+	body, _ = b.PostForm("/box/relays", "relays", "")
 	if webtest.AssertContains(t, body, "do without a rented server"); len(w.maintenance.rentedRelays) != 0 {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
@@ -323,7 +323,7 @@ func TestUpdate_PageShowsEachStage(t *testing.T) {
 	body, _ := b.Upload("/box/update", "update", "x.update", "signed system")
 	webtest.AssertContains(t, body, `data-live="`+live)
 	webtest.AssertContains(t, pollStatus(), "Release 2026-12 is installed.", "Please wait")
-	w.maintenance.runningRelease, w.maintenance.onTrialBoot = layout.ReleaseInfo{Release: "2026-12", Number: 5}, true
+	w.maintenance.runningRelease, w.maintenance.onTrialBoot = layout.ReleaseInfo{ReleaseName: "2026-12", ReleaseNumber: 5}, true
 	webtest.AssertContains(t, pollStatus(), "Release 2026-12 has started.", "Please wait")
 	w.maintenance.onTrialBoot = false
 	webtest.AssertContains(t, pollStatus(), "The box runs release 2026-12.", "All is well.", `href="/"`)
@@ -331,13 +331,13 @@ func TestUpdate_PageShowsEachStage(t *testing.T) {
 
 func TestUpdate_InstallsFromURL(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Post("/box/update/from", "update-from", "")
+	body, _ := b.PostForm("/box/update/from", "update-from", "")
 	webtest.AssertContains(t, body, "Please type the address of an update file.")
-	body, code := b.Post("/box/update/from", "update-from", "https://example.org/nothing")
+	body, code := b.PostForm("/box/update/from", "update-from", "https://example.org/nothing")
 	if webtest.AssertContains(t, body, "No update came from that address.", `value="https://example.org/nothing"`); code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
-	body, _ = b.Post("/box/update/from", "update-from", "https://example.org/redhen.update")
+	body, _ = b.PostForm("/box/update/from", "update-from", "https://example.org/redhen.update")
 	if webtest.AssertContains(t, body, "Release 2026-12 is installed.", "The box restarts now."); w.maintenance.installedUpdate == "" {
 		t.Error("nothing was fetched")
 	}
@@ -356,7 +356,7 @@ func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 	}
 	part.Write(make([]byte, 1<<20))
 	mw.Close()
-	body, _ := b.Submit("/box/update", mw.FormDataContentType(), &form)
+	body, _ := b.PostBody("/box/update", mw.FormDataContentType(), &form)
 	if webtest.AssertContains(t, body, "This update is not signed"); form.Len() > 0 {
 		t.Errorf("%d bytes were not read when the answer came", form.Len())
 	}
@@ -395,7 +395,7 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 		t.Error("a disk is offered that is not there")
 	}
 	d := &w.maintenance.disks
-	d.available = []datadisk.CandidateDisk{{Device: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
+	d.available = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
 	body, _ := b.Get("/box/care")
 	webtest.AssertContains(t, body, "Keep it on a disk", "“Extreme 55AE”, 1.0 TB")
 	if strings.Contains(body, "has the data of a box") {
@@ -404,17 +404,17 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	d.available[0].HasDataPartition = true
 	body, _ = b.Get("/box/care")
 	webtest.AssertContains(t, body, "This disk has the data of a box. What no other house keeps of that is lost when it is erased.")
-	d.available = append(d.available, datadisk.CandidateDisk{Device: "/dev/sdb", Name: "Extreme 55AE"})
-	body, _ = b.Post("/box/disk", "disk-name", "Extreme 55AE")
+	d.available = append(d.available, datadisk.CandidateDisk{DevicePath: "/dev/sdb", Name: "Extreme 55AE"})
+	body, _ = b.PostForm("/box/disk", "disk-name", "Extreme 55AE")
 	if webtest.AssertContains(t, body, "More than one disk here is called so. Nothing was changed."); d.erasedDisk != "" {
 		t.Errorf("%q was erased, one of two alike", d.erasedDisk)
 	}
 	d.available = d.available[:1]
 	for typed, want := range map[string]string{"": "Please type the name of the disk.", "yes": "No disk here is called so. Nothing was changed."} {
-		body, _ := b.Post("/box/disk", "disk-name", typed)
+		body, _ := b.PostForm("/box/disk", "disk-name", typed)
 		webtest.AssertContains(t, body, want)
 	}
-	if body, _ := w.newLoggedInBrowser("ben").Post("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(body, "This is somebody else’s box.") || d.erasedDisk != "" {
+	if body, _ := w.newLoggedInBrowser("ben").PostForm("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(body, "This is somebody else’s box.") || d.erasedDisk != "" {
 		t.Errorf("%q was erased\n%s", d.erasedDisk, body)
 	}
 	for err, want := range map[error]string{
@@ -424,13 +424,13 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 		d.mu.Lock()
 		d.chooseErr = err
 		d.mu.Unlock()
-		b.Post("/box/disk", "disk-name", "Extreme 55AE")
+		b.PostForm("/box/disk", "disk-name", "Extreme 55AE")
 		b.waitForText("/box/care", want)
 	}
 	d.mu.Lock()
 	d.chooseErr = nil
 	d.mu.Unlock()
-	b.Post("/box/disk", "disk-name", "extreme 55ae")
+	b.PostForm("/box/disk", "disk-name", "extreme 55ae")
 	b.waitForText("/box/care", "Leave its power on.")
 	if d.erasedDisk != "/dev/sda extreme 55ae" {
 		t.Errorf("%q was erased", d.erasedDisk)
@@ -443,17 +443,17 @@ func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.Get("/box/care")
 	webtest.AssertContains(t, body, "it takes by itself", "Not this week", "Stay with this release")
-	body, _ = b.Post("/box/update/when", "when", "later")
+	body, _ = b.PostForm("/box/update/when", "when", "later")
 	if webtest.AssertContains(t, body, "takes nothing newer for a week", "Take what the others have"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
 		t.Errorf("until %v", w.maintenance.postponedUntil)
 	}
-	b.Post("/box/update/when", "when", "never")
+	b.PostForm("/box/update/when", "when", "never")
 	if settings, err := w.BoxSettings(); err != nil || !settings.NoAutoUpdate || !w.maintenance.postponedUntil.IsZero() {
 		t.Errorf("%+v, %v", settings, err)
 	}
-	body, _ = w.newLoggedInBrowser("ben").Post("/box/update/when", "when", "now")
+	body, _ = w.newLoggedInBrowser("ben").PostForm("/box/update/when", "when", "now")
 	webtest.AssertContains(t, body, "This is somebody else’s box.")
-	b.Post("/box/update/when", "when", "now")
+	b.PostForm("/box/update/when", "when", "now")
 	if settings, err := w.BoxSettings(); err != nil || settings.NoAutoUpdate {
 		t.Errorf("%+v, %v", settings, err)
 	}
@@ -465,7 +465,7 @@ func TestMaintenance_RequiresKeeper(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	ben := w.newLoggedInBrowser("ben")
 	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
-		if body, _ := ben.Post(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This is somebody else’s box.") {
+		if body, _ := ben.PostForm(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This is somebody else’s box.") {
 			t.Errorf("%s: %s", path, body)
 		}
 	}
@@ -475,9 +475,9 @@ func TestMaintenance_RequiresKeeper(t *testing.T) {
 	body, _ := ben.Get("/circle/takeover")
 	webtest.AssertContains(t, body, "Ask the keeper of this box.")
 	b := w.newLoggedInBrowser("ada")
-	page, _ := b.Post("/invite/person", "person", "Clara")
+	page, _ := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.Post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	for _, path := range []string{"/circle/drill", "/invite/gift", "/circle/home", "/circle/gone?box=Olive"} {
 		if body, _ := clara.Get(path); !strings.Contains(body, "Ask somebody who keeps a box.") {
 			t.Errorf("%s: %s", path, body)
@@ -489,21 +489,21 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
 	w.maintenance.blocker = make(chan struct{})
-	body, _ := b.Post("/box/retire", "box-name", "Olive")
+	body, _ := b.PostForm("/box/retire", "box-name", "Olive")
 	webtest.AssertContains(t, body, "That is not “Mabel”.")
-	b.Post("/box/retire", "box-name", "Mabel")
+	b.PostForm("/box/retire", "box-name", "Mabel")
 	b.waitForText("/box/retire", "2 changes are still to go.")
 	w.maintenance.blocker <- struct{}{}
 	b.waitForText("/box/retire", `<li class="now">The others learn to decide without this box`)
-	body, _ = b.Post("/box/stay")
+	body, _ = b.PostForm("/box/stay")
 	webtest.AssertContains(t, body, "Mabel stays in the circle.")
 	b.waitForText("/box/retire", "stopped on the way")
 	w.maintenance.retireErr = circle.ErrUnreplicatedChanges
 	close(w.maintenance.blocker)
-	b.Post("/box/retire", "box-name", "Mabel")
+	b.PostForm("/box/retire", "box-name", "Mabel")
 	b.waitForText("/box/retire", "This box holds changes that no other house has")
 	w.maintenance.retireErr = nil
-	b.Post("/box/retire", "box-name", "Mabel")
+	b.PostForm("/box/retire", "box-name", "Mabel")
 	b.waitForText("/box/retire", "It may be switched off.")
 	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // the box has no accounts any more
 		if body, _ := w.newBrowser().Get(path); !strings.Contains(body, "It has left the circle.") || !strings.Contains(body, "Use the box anew") {
@@ -528,7 +528,7 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 		w := newTestEnvWith(t, func(cfg *testConfig) { cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
 		w.createCircle()
 		w.hasLeft.Store(true)
-		if body, _ := w.newBrowser().Post("/box/anew", "code", c.code); !strings.Contains(body, c.want) || w.maintenance.resetCount != c.resetCount {
+		if body, _ := w.newBrowser().PostForm("/box/anew", "code", c.code); !strings.Contains(body, c.want) || w.maintenance.resetCount != c.resetCount {
 			t.Errorf("%+v: %d times, %s", c, w.maintenance.resetCount, body)
 		}
 	}
@@ -546,15 +546,15 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 		{"Mabel", "", "Please type a password."},
 		{"Mabel", "wrong horse", "That is not your password."},
 	} {
-		if body, _ := b.Post("/box/anew", "box-name", c.name, "password", c.password); !strings.Contains(body, c.want) {
+		if body, _ := b.PostForm("/box/anew", "box-name", c.name, "password", c.password); !strings.Contains(body, c.want) {
 			t.Errorf("%+v: %s", c, body)
 		}
 	}
-	w.newBrowser().Post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	w.newBrowser().PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
 	if w.maintenance.resetCount != 0 {
 		t.Fatal("everything is erased")
 	}
-	body, _ = b.Post("/box/anew", "box-name", "Mabel", "password", testPassword)
+	body, _ = b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
 	if webtest.AssertContains(t, body, "The box begins again."); w.maintenance.resetCount != 1 {
 		t.Errorf("%d times", w.maintenance.resetCount)
 	}
@@ -579,7 +579,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		{"Oak Street", "wrong horse", "That is not your password."},
 		{" oak  street ", testPassword, "Enough houses are left to decide together"}, // valid input, but by default the fake node refuses to drop a house because a quorum remains
 	} {
-		if body, code := b.Post("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
+		if body, code := b.PostForm("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
 			t.Errorf("%+v: %d %s", c, code, body)
 		}
 	}
@@ -589,18 +589,18 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		}
 		return nil
 	}
-	body, _ = b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	body, _ = b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
 	webtest.AssertContains(t, body, "The circle goes on without Oak Street.")
 	w.node.takeOver = func([]ident.BoxID, func(circlestate.View) (roster.Change, error)) error {
 		return raftnode.ErrBoxStillOnline
 	}
-	body, _ = b.Post("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	body, _ = b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
 	webtest.AssertContains(t, body, "That house answers: it is not lost.")
 }
 
 func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	back := rejoin.Request{Box: testBoxKey(3).BoxID(), Name: "Hilda", House: "Hill Farm"}
+	back := rejoin.Request{Box: testBoxKey(3).BoxID(), Name: "Hilda", HouseName: "Hill Farm"}
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
 	for _, path := range []string{"/", "/circle"} {
 		body, _ := b.Get(path)
@@ -608,12 +608,12 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 	}
 	body, _ := b.Get("/circle/home")
 	webtest.AssertContains(t, body, "never in strange hands", "What only Hilda has comes along")
-	body, _ = b.Post("/circle/home", "which", string(back.Box), "say", "yes")
+	body, _ = b.PostForm("/circle/home", "which", string(back.Box), "say", "yes")
 	webtest.AssertContains(t, body, "Hilda is home again.")
-	body, _ = b.Post("/circle/home", "which", string(back.Box), "say", "yes")
+	body, _ = b.PostForm("/circle/home", "which", string(back.Box), "say", "yes")
 	webtest.AssertContains(t, body, "That box waits no more.")
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
-	body, _ = b.Post("/circle/home", "which", string(back.Box), "say", "no")
+	body, _ = b.PostForm("/circle/home", "which", string(back.Box), "say", "no")
 	webtest.AssertContains(t, body, "Hilda stays outside for now.")
 }
 
@@ -633,7 +633,7 @@ func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 		{"Oak Street", "wrong horse", "That is not your password."},
 		{"Nowhere", testPassword, "That house is on neither side."},
 	} {
-		body, code := b.Post("/circle/sides", "house", c.house, "password", c.password)
+		body, code := b.PostForm("/circle/sides", "house", c.house, "password", c.password)
 		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.maintenance.pickedSide != "" {
 			t.Errorf("%+v: %d %s", c, code, body)
 		}
@@ -642,7 +642,7 @@ func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ = b.Post("/circle/sides", "house", "Oak Street", "password", testPassword)
+	body, _ = b.PostForm("/circle/sides", "house", "Oak Street", "password", testPassword)
 	if webtest.AssertContains(t, body, "The side of Oak Street goes on for both."); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
 		t.Errorf("%q", w.maintenance.pickedSide)
 	}
@@ -663,9 +663,9 @@ func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	webtest.AssertContains(t, body, "Olive is on the same network as this box, as if Oak Street and Mill Lane were one house.")
 	body, _ = b.Get("/box/care")
 	webtest.AssertContains(t, body, "Same house?", "No, in another house", "Have one of the two leave the circle")
-	body, _ = b.Post("/box/elsewhere", "which", "somebody else")
+	body, _ = b.PostForm("/box/elsewhere", "which", "somebody else")
 	webtest.AssertContains(t, body, "Same house?")
-	body, _ = b.Post("/box/elsewhere", "which", string(testBoxKey(2).BoxID()))
+	body, _ = b.PostForm("/box/elsewhere", "which", string(testBoxKey(2).BoxID()))
 	webtest.AssertContains(t, body, "Olive stands in another house, by your word.")
 	for _, path := range []string{"/circle", "/box/care"} {
 		if body, _ := b.Get(path); strings.Contains(body, "Same house?") || strings.Contains(body, "on the same network") {
@@ -684,7 +684,7 @@ func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
 	w.maintenance.damagedJournals = []raftnode.QuarantinedJournal{{RecoveredWriteCount: 2}, {RecoveredWriteCount: 3}}
 	body, _ := b.Get("/box/care")
 	webtest.AssertContains(t, body, "A damaged note", "5 changes could be read of it", "lost for good once it is given up")
-	body, _ = b.Post("/box/unsent")
+	body, _ = b.PostForm("/box/unsent")
 	webtest.AssertContains(t, body, "The damaged note is given up.")
 	if w.maintenance.damagedJournals != nil || strings.Contains(body, "A damaged note") {
 		t.Error("the note is still there")

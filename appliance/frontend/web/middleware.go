@@ -34,7 +34,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case !s.IsOwnHost(r.Host):
 		q.PlainError(http.StatusMisdirectedRequest, "refuse.host")
 	case connectui.IsLoginFlowRequest(r): // exempt from the origin check, because an app is not a browser and sends no cookie
-		s.features.Connect.ServeLoginFlow(q)
+		s.features.ConnectPages.ServeLoginFlow(q)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && !isSameOrigin(r) && !guestui.IsGuestFormRequest(r):
 		q.PlainError(http.StatusForbidden, "refuse.origin")
 	case page.NormalizeHost(r.Host) == page.SharedHostName && !page.IsServedAtSharedHost(r.URL.Path) && s.cfg.Circle.IsClaimed() && s.renderer.BoxBaseURL(r) != "":
@@ -57,8 +57,8 @@ func setSecurityHeaders(h http.Header) {
 // authenticate loads the session of the request and switches to the user's language. It returns
 // false if nobody is logged in.
 func (s *Server) authenticate(q *page.Request) (ok bool) {
-	if q.User, ok = s.sessionFromCookie(q); ok {
-		q.SetLanguage(s.cfg.LanguagePrefs.Preferred(q.R.Context(), q.User.Account))
+	if q.UserSession, ok = s.sessionFromCookie(q); ok {
+		q.SetLanguage(s.cfg.LanguagePrefs.PreferredTranslator(q.R.Context(), q.UserSession.Account))
 		s.recordUserActivity(q)
 	}
 	return ok

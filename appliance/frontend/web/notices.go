@@ -13,7 +13,7 @@ import (
 // notifications in their app. They are in the language of the request's context.
 func (s *Server) AppNotifications(r *http.Request, who ident.AccountID, login string) (list []status.Notification, _ error) {
 	q := &request{s, s.renderer.NewRequest(nil, r)} // no response is written, so the writer is nil
-	q.User = account.Session{Account: who, LoginName: login}
+	q.UserSession = account.Session{Account: who, LoginName: login}
 	q.SetLanguage(i18n.FromContext(r.Context()))
 	report, err := s.cfg.Status.Report(q.R.Context())
 	if err != nil {

@@ -31,8 +31,8 @@ type onboardingProgress struct {
 // cracked once the task is started and hatched once it is done. Path is empty if the user has
 // nothing to do.
 type onboardingStep struct {
-	Name, Heading, Text, Path, Button string
-	IsCompleted, IsStarted, IsNext    bool
+	Name, Heading, Text, Path, ButtonLabel string
+	IsCompleted, IsStarted, IsNext         bool
 }
 
 // onboardingChecklist holds the three onboarding steps, and counts those that are done.
@@ -59,7 +59,7 @@ func (b onboardingProgress) checklist(w *i18n.Translator) *onboardingChecklist {
 }
 
 func (b onboardingProgress) addPhotosStep(w *i18n.Translator) onboardingStep {
-	e := onboardingStep{Name: "photos", Heading: w.Translate("eggs.photos"), Text: w.Translate("eggs.photos.text"), Path: "/photos", Button: w.Translate("photos.add")}
+	e := onboardingStep{Name: "photos", Heading: w.Translate("eggs.photos"), Text: w.Translate("eggs.photos.text"), Path: "/photos", ButtonLabel: w.Translate("photos.add")}
 	switch {
 	case b.PhotoCount >= onboardingPhotoGoal:
 		e.IsCompleted, e.Path = true, ""
@@ -73,7 +73,7 @@ func (b onboardingProgress) connectPhoneStep(w *i18n.Translator) onboardingStep 
 	if b.AppConnected {
 		return onboardingStep{Name: "phone", Heading: w.Translate("eggs.phone"), Text: w.Translate("eggs.phone.done"), IsCompleted: true}
 	}
-	return onboardingStep{Name: "phone", Heading: w.Translate("eggs.phone"), Text: w.Translate("eggs.phone.text"), Path: "/connect", Button: w.Translate("eggs.phone.do")}
+	return onboardingStep{Name: "phone", Heading: w.Translate("eggs.phone"), Text: w.Translate("eggs.phone.text"), Path: "/connect", ButtonLabel: w.Translate("eggs.phone.do")}
 }
 
 func (b onboardingProgress) inviteFriendStep(w *i18n.Translator) onboardingStep {
@@ -86,7 +86,7 @@ func (b onboardingProgress) inviteFriendStep(w *i18n.Translator) onboardingStep 
 	case b.HasSecondHouse:
 		e.IsStarted, e.Text = true, w.Translate("eggs.friend.filling")
 	default:
-		e.Text, e.Path, e.Button = w.Translate("eggs.friend.text"), "/invite/box", w.Translate("home.do.invite")
+		e.Text, e.Path, e.ButtonLabel = w.Translate("eggs.friend.text"), "/invite/box", w.Translate("home.do.invite")
 	}
 	return e
 }

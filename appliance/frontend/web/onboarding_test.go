@@ -84,9 +84,9 @@ func TestOnboarding_EndsWithEmergencyCardOffer(t *testing.T) {
 	if n := strings.Count(textBetween(body, `class="months"`, "All photos"), "<img"); n != maxNewestPhotos {
 		t.Errorf("%d of the newest photos", n)
 	}
-	b.Post("/me/devices", "device", "phone")
+	b.PostForm("/me/devices", "device", "phone")
 	b.wantHomeContent(t, "1 of 3 eggs hatched", `href="/connect"`) // creating an app password does not complete the step of connecting an app, because nothing was uploaded
-	fs, err := w.server.cfg.Spaces.Space(t.Context(), w.accountID("ada"), "ada")
+	fs, err := w.server.cfg.SpaceOpener.Space(t.Context(), w.accountID("ada"), "ada")
 	if err == nil {
 		_, err = fs.SetProps(t.Context(), "/", map[string][]byte{space.AppUploadedProp: []byte("1")}, space.WriteOptions{})
 	}
@@ -97,7 +97,7 @@ func TestOnboarding_EndsWithEmergencyCardOffer(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	assertNotContains(t, b.wantHomeContent(t, `action="/me/card"`), "hatch")
 
-	body, _ = b.Post("/me/card", "answer", "show")
+	body, _ = b.PostForm("/me/card", "answer", "show")
 	webtest.AssertContains(t, body, "After a fire")
 	assertNotContains(t, w.newLoggedInBrowser("ada").fetchHomeContent(), "/me/card")
 	assertNotContains(t, w.newLoggedInBrowser("ben").fetchHomeContent(), "<img")
@@ -111,7 +111,7 @@ func TestEmergencyCard_OfferedAfterOnboardingPeriod(t *testing.T) {
 	assertNotContains(t, b.wantHomeContent(t, "All photos"), "hatch", "/me/card") // with one house there is no other keeper to call, so no emergency contact card is offered
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.wantHomeContent(t, `action="/me/card"`)
-	body, _ := b.Post("/me/card", "answer", "no")
+	body, _ := b.PostForm("/me/card", "answer", "no")
 	webtest.AssertContains(t, body, "stays under “Me”")
 	assertNotContains(t, b.fetchHomeContent(), "/me/card")
 }
@@ -120,6 +120,6 @@ func TestHome_ShowsPhotoDatesInUserLanguage(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.uploadPhotos(1, time.Date(2020, 3, 1, 0, 0, 0, 0, time.UTC))
 	webtest.AssertContains(t, b.fetchHomeContent(), "March")
-	b.Post("/me/language", "language", "de")
+	b.PostForm("/me/language", "language", "de")
 	webtest.AssertContains(t, b.fetchHomeContent(), "März")
 }

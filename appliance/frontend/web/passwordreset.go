@@ -48,8 +48,8 @@ type accountAdminBody struct {
 // targetAccount returns the account named by the "who" parameter. It returns false if the account
 // does not exist or belongs to the current user.
 func (q *request) targetAccount() (acc circlestate.Account, ok bool) {
-	acc, err := q.cfg.Accounts.Account(q.R.FormValue("who"))
-	return acc, err == nil && acc.ID != q.User.Account
+	acc, err := q.cfg.AccountService.Account(q.R.FormValue("who"))
+	return acc, err == nil && acc.ID != q.UserSession.Account
 }
 
 func (q *request) handleIssueResetLinkPage() error { return q.renderIssueResetLink(q.NewForm()) }
@@ -83,7 +83,7 @@ func (q *request) keepsBox(id ident.AccountID) bool {
 // that a box is lost. Keepers who have lost their signing key do not count. That happens when they
 // forget the password that unlocks the key.
 func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountService.Accounts()
 	r := q.cfg.Circle.Roster()
 	return err == nil && slices.ContainsFunc(accounts, func(a circlestate.Account) bool {
 		key, keeps := r.KeeperKey(a.ID)
@@ -94,7 +94,7 @@ func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
 // confirmPassword checks the password in the form, to confirm that the logged-in user is the one at
 // the screen.
 func (q *request) confirmPassword(f *page.Form) error {
-	return q.User.ConfirmPassword(q.R.Context(), q.cfg.Sessions.Login, f.Get("password"))
+	return q.UserSession.ConfirmPassword(q.R.Context(), q.cfg.SessionService.Login, f.Get("password"))
 }
 
 // handleIssueResetLink issues a password reset link for another user, after the keeper has
@@ -111,7 +111,7 @@ func (q *request) handleIssueResetLink() error {
 	if err := q.confirmPassword(f); err != nil {
 		return q.RenderFormError(f, err, q.renderIssueResetLink, "password")
 	}
-	code, err := q.cfg.Sessions.IssueCode(account.PurposePasswordReset, acc.ID, q.User.Account, resetLinkTTL)
+	code, err := q.cfg.SessionService.IssueCode(account.PurposePasswordReset, acc.ID, q.UserSession.Account, resetLinkTTL)
 	if err != nil {
 		return err
 	}
@@ -120,13 +120,13 @@ func (q *request) handleIssueResetLink() error {
 		return err
 	}
 	link.Name = q.displayName(acc)
-	q.Redirect("/circle/help/" + q.Flashes.Put(q.User.Account, link, resetLinkTTL))
+	q.Redirect("/circle/help/" + q.FlashStore.Put(q.UserSession.Account, link, resetLinkTTL))
 	return nil
 }
 
 // handleResetLinkPage shows the QR code and the links that handleIssueResetLink created.
 func (q *request) handleResetLinkPage() error {
-	link, ok := page.GetFlash[linkHandout](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	link, ok := page.GetFlash[linkHandout](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
 	if !ok {
 		q.Redirect("/circle")
 		return nil
@@ -169,19 +169,19 @@ func (q *request) handleResetPassword() error {
 	if !ok {
 		return err
 	}
-	who, err := q.cfg.Accounts.ResetPasswordWithCode(q.R.Context(), q.R.PathValue("code"), f.Get("password"))
+	who, err := q.cfg.AccountService.ResetPasswordWithCode(q.R.Context(), q.R.PathValue("code"), f.Get("password"))
 	if slices.ContainsFunc(codeErrorPages(), func(f codeErrorPage) bool { return errors.Is(err, f.err) }) {
 		return q.renderCodeError(c, err)
 	}
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderResetPassword, "password")
 	}
-	token, session, err := q.cfg.Sessions.IssueSession(who.ID) // do not log in with the new password, because earlier wrong attempts could throttle that
+	token, session, err := q.cfg.SessionService.IssueSession(who.ID) // do not log in with the new password, because earlier wrong attempts could throttle that
 	if err != nil {
 		return err
 	}
 	q.setSessionCookie(q.Request, token)
-	q.User = session
+	q.UserSession = session
 	q.RedirectFlash("/", q.passwordChangedFlash(q.Translate("reset.done", "login", who.LoginName)))
 	return nil
 }

@@ -31,7 +31,7 @@ func newImportEnv(t *testing.T) (*testEnv, *testBrowser) {
 	stick := fakeUSBStick{fstest.MapFS{"DCIM/<i>.jpg": {}, "DCIM/a.jpg": {Data: importertest.FakeJPEG(1, 100, importertest.ZipModTime())}}}
 	var p *jobs.Manager
 	w := newTestEnvWith(t, func(c *testConfig) {
-		p = jobs.Open(jobs.Config{StateFile: filepath.Join(t.TempDir(), "imports"), OpenSpace: c.Spaces.Space, OpenDisk: func(string) (jobs.Disk, error) { return stick, nil }})
+		p = jobs.Open(jobs.Config{StateFile: filepath.Join(t.TempDir(), "imports"), OpenSpace: c.SpaceOpener.Space, OpenDisk: func(string) (jobs.RemovableDisk, error) { return stick, nil }})
 		c.PhotoImport = importui.Config{Jobs: p, ListVolumes: func() []removable.Volume {
 			return []removable.Volume{{ID: "s", Name: "HOLIDAY", Size: 16e9, FileSystem: removable.FAT, IsFileSystemSupported: true}, {ID: "m", Name: "Backup", Size: 1e12, FileSystem: removable.APFS}}
 		}}
@@ -73,22 +73,22 @@ func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
 		}
 	}
 	waitForImportPage(t, b, at+"?from=/takeout-20260304T120000Z-002.zip", "sources meant", "3 parts")
-	b.Post(at+"/look", "from", "/takeout-20260304T120000Z-002.zip")
+	b.PostForm(at+"/look", "from", "/takeout-20260304T120000Z-002.zip")
 	id := textBetween(waitForImportPage(t, b, at, "30 photos, 2009 to 2015", "There is room."), `name="id" value="`, `"`)
-	b.Post(at + "/zips")
+	b.PostForm(at + "/zips")
 	if top, _ := files.List(t.Context(), "/"); len(top) != 3 {
 		t.Fatalf("before the yes there is %v", top)
 	}
-	b.Post(at+"/yes", "id", id)
+	b.PostForm(at+"/yes", "id", id)
 	waitForImportPage(t, b, at, "All your photos are here.", "30 came in.", "Erase nothing", "The 3 zips still take")
-	b.Post(at + "/zips")
+	b.PostForm(at + "/zips")
 	if top, _ := files.List(t.Context(), "/"); len(top) != 1 {
 		t.Errorf("the zips were removed, and there is %v", top)
 	}
-	b.Post(at + "/stop")
+	b.PostForm(at + "/stop")
 	waitForImportPage(t, b, at, "Brought in from Google Takeout 2026-03-04", "/undo/"+id)
 	waitForImportPage(t, b, at+"/undo/"+id, "Remove these photos again?")
-	b.Post(at + "/undo/" + id)
+	b.PostForm(at + "/undo/" + id)
 	waitForImportPage(t, b, at, "It is undone.", "30 were removed.")
 	if page, _ := b.Get(at); strings.Contains(page, "It is undone.") {
 		t.Error("the page stays on a result that was seen")
@@ -111,8 +111,8 @@ func TestPhotoImport_UploadsZipAndCollapsesOldResult(t *testing.T) {
 	}
 	zip := importertest.Zip(map[string][]byte{"a.jpg": importertest.FakeJPEG(1, 100, importertest.ZipModTime())})
 	page, _ = b.Upload(textBetween(page, `class="upload add" method="post" action="`, `"`), "files", "Rome.zip", string(zip))
-	b.Post(at+"/look", "from", textBetween(page, `<button name="from" value="`, `"`))
-	b.Post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, "1 photo of 2026"), `name="id" value="`, `"`))
+	b.PostForm(at+"/look", "from", textBetween(page, `<button name="from" value="`, `"`))
+	b.PostForm(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, "1 photo of 2026"), `name="id" value="`, `"`))
 	waitForImportPage(t, b, at, "All your photos are here.")
 	waitForImportPage(t, b, at, "All your photos are here.")
 	w.now = func() time.Time { return time.Now().Add(11 * time.Minute) }
@@ -127,23 +127,23 @@ func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
 	ben, _ := w.Account("ben")
 	friend := w.newLoggedInBrowser("ben")
 	waitForImportPage(t, keeper, at, "HOLIDAY", "cannot read disks of the kind APFS")
-	friend.Post(at+"/lend", "disk", "s", "to", string(ben.ID))
-	if page, _ := friend.Post(at+"/look", "disk", "s"); strings.Contains(page, "HOLIDAY") || !strings.Contains(page, "not lent to you") {
+	friend.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
+	if page, _ := friend.PostForm(at+"/look", "disk", "s"); strings.Contains(page, "HOLIDAY") || !strings.Contains(page, "not lent to you") {
 		t.Fatalf("a friend sees:\n%s", page)
 	}
-	keeper.Post(at+"/lend", "disk", "s", "to", string(ben.ID))
-	friend.Post(at+"/look", "disk", "s")
+	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
+	friend.PostForm(at+"/look", "disk", "s")
 	page := waitForImportPage(t, friend, at, "1 photo of 2026", "DCIM/<i>.jpg: The file is empty.")
 	id := textBetween(page, `name="id" value="`, `"`)
 	if _, code := keeper.Get(at + "/undo/" + id); code != http.StatusNotFound || strings.Contains(page, "<i>") {
 		t.Errorf("another's import answers %d, or a name is markup", code)
 	}
-	keeper.Post(at+"/lend", "disk", "s")
-	if page, _ := friend.Post(at+"/yes", "id", id); !strings.Contains(page, "not lent to you") {
+	keeper.PostForm(at+"/lend", "disk", "s")
+	if page, _ := friend.PostForm(at+"/yes", "id", id); !strings.Contains(page, "not lent to you") {
 		t.Fatalf("after the loan:\n%s", page)
 	}
-	keeper.Post(at+"/lend", "disk", "s", "to", string(ben.ID))
-	friend.Post(at+"/yes", "id", id)
+	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
+	friend.PostForm(at+"/yes", "id", id)
 	waitForImportPage(t, friend, at, "All that could be read is here.", "You may unplug the disk.", "not everything could be brought in")
 }
 
@@ -157,12 +157,12 @@ func TestPhotoImport_IncompleteTakeoutWarnsAndKeepsZips(t *testing.T) {
 		if _, err := files.Put(t.Context(), zip, bytes.NewReader(importertest.Zip(map[string][]byte{name: content})), space.PutOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		b.Post(at+"/look", "from", zip)
-		b.Post(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, texts...), `name="id" value="`, `"`))
+		b.PostForm(at+"/look", "from", zip)
+		b.PostForm(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, texts...), `name="id" value="`, `"`))
 	}
 	add(part+"002.zip", photo, importertest.FakeJPEG(1, 100, time.Time{}), "Part 001 of the export is missing.", "One does not say when")
 	page := waitForImportPage(t, b, at, "but something is missing", "Part 001", "no second house yet")
-	b.Post(at + "/zips")
+	b.PostForm(at + "/zips")
 	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || strings.Contains(page, "A second house gets") {
 		t.Fatalf("the zip: %v; the page:\n%s", err, textBetween(page, "<main", "</main>"))
 	}

@@ -26,12 +26,12 @@ func (n *fakePublicDomain) PublicName() (api.DomainStatus, error) {
 	if n.settings == nil {
 		return api.DomainStatus{}, nil
 	}
-	return api.DomainStatus{Domain: n.settings.Domain, DNSProvider: n.settings.Provider, HostNames: []string{n.settings.Domain, "mill-lane." + n.settings.Domain},
+	return api.DomainStatus{Domain: n.settings.Domain, DNSProvider: n.settings.DNSProvider, HostNames: []string{n.settings.Domain, "mill-lane." + n.settings.Domain},
 		CertExpiry: time.Date(2027, 1, 30, 0, 0, 0, 0, time.UTC), ServesVisitors: !n.visitorsDisabled, HasPublicListener: true}, nil
 }
 
 func (n *fakePublicDomain) SetPublicName(_ context.Context, s domain.Settings) error {
-	if s.Provider == domain.ProviderDeSEC && s.Token != "right" {
+	if s.DNSProvider == domain.ProviderDeSEC && s.DesecToken != "right" {
 		return i18n.NewError("domain.")
 	}
 	n.settings = &s
@@ -56,7 +56,7 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 		{"right", "wrong horse", "That is not your password."},
 		{"wrong", testPassword, "domain."},
 	} {
-		body, code := b.Post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", c.token, "password", c.password)
+		body, code := b.PostForm("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", c.token, "password", c.password)
 		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.publicDomain.settings != nil {
 			t.Errorf("%+v: %d %s", c, code, body)
 		}
@@ -64,29 +64,29 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 			t.Error("the token is shown again")
 		}
 	}
-	body, _ = b.Post("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
+	body, _ = b.PostForm("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
 	webtest.AssertContains(t, body, "The circle is called hens.dedyn.io now.", `href="https://mill-lane.hens.dedyn.io/"`, "holds until 30 January 2027", "Mabel serves visitors.")
-	if got := *w.publicDomain.settings; got.Token != "right" || got.Provider != domain.ProviderDeSEC {
+	if got := *w.publicDomain.settings; got.DesecToken != "right" || got.DNSProvider != domain.ProviderDeSEC {
 		t.Errorf("%+v", got)
 	}
 	body, _ = b.Get("/circle")
 	webtest.AssertContains(t, body, "<strong>hens.dedyn.io</strong>")
 	body, _ = b.Get("/me")
 	webtest.AssertContains(t, body, `href="https://hens.dedyn.io/passkey"`)
-	body, _ = b.Post("/circle/name/visitors", "serve", "no")
+	body, _ = b.PostForm("/circle/name/visitors", "serve", "no")
 	if webtest.AssertContains(t, body, "Mabel serves no visitors any more."); !w.publicDomain.visitorsDisabled {
 		t.Error("it serves visitors")
 	}
-	body, _ = b.Post("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
+	body, _ = b.PostForm("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
 	if webtest.AssertContains(t, body, "The circle is called hens.example.org now."); !reflect.DeepEqual(*w.publicDomain.settings, domain.Settings{
-		Domain: "hens.example.org", Provider: "rfc2136", NameServer: "ns.example.org", TSIGKeyName: "k", TSIGSecret: "a2V5", Zone: "example.org"}) {
+		Domain: "hens.example.org", DNSProvider: "rfc2136", NameServer: "ns.example.org", TSIGKeyName: "k", TSIGSecret: "a2V5", Zone: "example.org"}) {
 		t.Errorf("%+v", *w.publicDomain.settings)
 	}
-	body, _ = b.Post("/circle/name/forget", "password", "wrong horse")
+	body, _ = b.PostForm("/circle/name/forget", "password", "wrong horse")
 	if webtest.AssertContains(t, body, "That is not your password."); w.publicDomain.settings == nil {
 		t.Error("forgotten without the password")
 	}
-	body, _ = b.Post("/circle/name/forget", "password", testPassword)
+	body, _ = b.PostForm("/circle/name/forget", "password", testPassword)
 	if webtest.AssertContains(t, body, "no name in the world any more"); w.publicDomain.settings != nil {
 		t.Error("not forgotten")
 	}
@@ -96,16 +96,16 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 // only the keeper of a box decides whether it serves visitors.
 func TestPublicDomain_RequiresKeeper(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	page, _ := b.Post("/invite/person", "person", "Clara")
+	page, _ := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.Post(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	for _, path := range []string{"/circle/name", "/circle/name/forget"} {
-		body, _ := clara.Post(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
+		body, _ := clara.PostForm(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
 		if webtest.AssertContains(t, body, "Ask somebody who keeps a box."); w.publicDomain.settings != nil {
 			t.Error("she set it")
 		}
 	}
-	body, _ := w.newLoggedInBrowser("ben").Post("/circle/name/visitors", "serve", "no")
+	body, _ := w.newLoggedInBrowser("ben").PostForm("/circle/name/visitors", "serve", "no")
 	if webtest.AssertContains(t, body, "This is somebody else’s box."); w.publicDomain.visitorsDisabled {
 		t.Error("he switched it off")
 	}

@@ -8,8 +8,8 @@ func (q *request) unconfirmedQuotaCards(r status.Report) (list []actionCard) {
 	if r.Quotas.DescribePendingUpdates(q.Translator) != "" {
 		return nil // the keeper's confirmation cannot be stored until all boxes run a release that supports quotas
 	}
-	for _, b := range q.Circle.Roster().Members() {
-		if box := r.BoxByID(b.ID); b.Keeper == q.User.Account && box.QuotaUnconfirmed {
+	for _, b := range q.Circle.Roster().ActiveBoxes() {
+		if box := r.BoxByID(b.ID); b.KeeperID == q.UserSession.Account && box.QuotaUnconfirmed {
 			list = append(list, actionCard{Key: "room " + string(b.ID), Path: "/box", Button: q.Translate("deed.room.button"),
 				Head: q.Translate("deed.room", "box", b.Name), Text: r.DescribeBoxQuota(q.Translator, b.ID)})
 		}

@@ -22,7 +22,7 @@ func checkFitsTerabyte(_ context.Context, size int64) error {
 
 func TestUpload_RejectedEarlyWithoutFreeSpace(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	if a, code := b.Post("/upload/ada/film?size=2000000000000"); code != http.StatusInsufficientStorage || strings.Contains(a, `"again"`) {
+	if a, code := b.PostForm("/upload/ada/film?size=2000000000000"); code != http.StatusInsufficientStorage || strings.Contains(a, `"again"`) {
 		t.Errorf("in pieces: %d %+v", code, a)
 	}
 	fs := space.New(space.Config{Store: w.spaceStore("ada"), CheckFreeSpace: checkFitsTerabyte})
@@ -43,7 +43,7 @@ func TestBoxSettings_WarnAboutLastCopy(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	body, _ := b.Get("/box")
 	webtest.AssertContains(t, body, "Without your box, only Oak Street would keep these files.")
-	body, _ = b.Post("/box", "given", "")
+	body, _ = b.PostForm("/box", "given", "")
 	webtest.AssertContains(t, body, "Only Oak Street keeps the files of Ben", "Mill Lane refuses", "Tick them again")
 	body, _ = b.Get("/box")
 	webtest.AssertContains(t, body, "Only Oak Street keeps these files.")
@@ -51,8 +51,8 @@ func TestBoxSettings_WarnAboutLastCopy(t *testing.T) {
 
 func TestQuota_StoredButUnconfirmedAtLevelOne(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.Post("/box", "hold", "ben", "given", "2", "confirm", "yes")
-	body, _ := b.Post("/box/room")
+	b.PostForm("/box", "hold", "ben", "given", "2", "confirm", "yes")
+	body, _ := b.PostForm("/box/room")
 	webtest.AssertContains(t, body, "That waits until")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.IsQuotaConfirmed {
 		t.Errorf("%+v, %v", settings, err)

@@ -26,7 +26,7 @@ func (q *request) handleRemoveAccount() error {
 		return q.RenderFormError(f, err, q.renderRemoveAccount, "password")
 	}
 	name := q.displayName(acc)
-	if err := q.cfg.Accounts.RemoveAccount(q.R.Context(), acc.LoginName); err != nil {
+	if err := q.cfg.AccountService.RemoveAccount(q.R.Context(), acc.LoginName); err != nil {
 		return q.RenderFormError(f, err, q.renderRemoveAccount, "login-name")
 	}
 	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("end.done", "name", name)})

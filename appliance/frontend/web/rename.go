@@ -22,11 +22,14 @@ func (q *request) handleRename() error {
 		return q.renderBoxSettings(f)
 	}
 	old := q.BoxHostName()
-	if err := q.cfg.Settings.Rename(q.R.Context(), q.User.Account, to.House, to.Box); err != nil {
+	if err := q.cfg.SettingsService.RenameBoxAndHouse(q.R.Context(), q.UserSession.Account, to.HouseName, to.BoxName); err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings, "house", "box")
 	}
-	q.WaitUntilVisible(func(context.Context) bool { b := q.LocalBoxNames(); return b.House == to.House && b.Box == to.Box })
-	done := page.Flash{Text: q.Translate("names.done", "house", to.House, "box", to.Box)}
+	q.WaitUntilVisible(func(context.Context) bool {
+		b := q.LocalBoxNames()
+		return b.House == to.HouseName && b.Box == to.BoxName
+	})
+	done := page.Flash{Text: q.Translate("names.done", "house", to.HouseName, "box", to.BoxName)}
 	if q.BoxHostName() != old {
 		done.Details = append(done.Details, q.Translate("names.address", "address", q.BoxBaseURL(q.R)+"/"))
 	}
@@ -48,7 +51,7 @@ func (q *request) renderNewAddress(done page.Flash) error {
 		to = "https://" + circle + "/"
 	} else {
 		code := rand.Text()
-		q.pendingLogins.add(code, pendingLogin{login: q.User.LoginName, clientAddr: q.ClientAddr()})
+		q.pendingLogins.add(code, pendingLogin{login: q.UserSession.LoginName, clientAddr: q.ClientAddr()})
 		to = q.BoxBaseURL(q.R) + "/arrive/" + code
 	}
 	return q.Render("message", page.Page{Title: q.Translate("box.title"), ActiveTab: "me", Body: page.Message{

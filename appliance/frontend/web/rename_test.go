@@ -23,18 +23,18 @@ func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 		{"Mill Road", "Olive", "box", "That name is taken"},
 		{strings.Repeat("long", 20), "Mabel", "house", "Please use a shorter name"},
 	} {
-		body, code := b.Post("/box/names", "house", c.house, "box", c.box)
+		body, code := b.PostForm("/box/names", "house", c.house, "box", c.box)
 		if message := regexp.MustCompile(`id="e-` + c.field + `">([^<]*)`).FindStringSubmatch(body); code != http.StatusUnprocessableEntity || message == nil || !strings.HasPrefix(message[1], c.want) {
 			t.Errorf("%+v: %d, %q", c, code, message)
 		}
 	}
-	if body, _ = w.newLoggedInBrowser("ben").Post("/box/names", "house", "Ben’s"); !strings.Contains(body, "somebody else’s box") {
+	if body, _ = w.newLoggedInBrowser("ben").PostForm("/box/names", "house", "Ben’s"); !strings.Contains(body, "somebody else’s box") {
 		t.Errorf("another keeper: %s", body)
 	}
 	if now := w.newPageRequest("GET", "/").LocalBoxNames(); now.House != "Mill Lane" || now.Box != "Mabel" {
 		t.Errorf("a mistake changed it: %+v", now)
 	}
-	body, _ = b.Post("/box/names", "house", "Mill Road", "box", "")
+	body, _ = b.PostForm("/box/names", "house", "Mill Road", "box", "")
 	webtest.AssertContains(t, body, "This is the box Mill Road at Mill Road now.", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
 	body, _ = b.Get("/circle")
 	webtest.AssertContains(t, body, "Mill Road")
@@ -57,8 +57,8 @@ func TestRename_LinksBrowserToNewHostName(t *testing.T) {
 	w.createCircle()
 	b := w.newBrowser()
 	b.Host = "mabel.local"
-	b.Post("/login", "login", "ada", "password", testPassword)
-	body, code := b.Post("/box/names", "house", "Mill Lane", "box", "Gerda")
+	b.PostForm("/login", "login", "ada", "password", testPassword)
+	body, code := b.PostForm("/box/names", "house", "Mill Lane", "box", "Gerda")
 	webtest.AssertContains(t, body, "This is the box Gerda at Mill Lane now.", "http://gerda.local/ from now on")
 	link := regexp.MustCompile(`href="http://gerda\.local(/arrive/[A-Z0-9]+)"`).FindStringSubmatch(body)
 	if code != http.StatusOK || link == nil {

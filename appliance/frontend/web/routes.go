@@ -90,10 +90,10 @@ func (s *Server) registerRoutes() {
 // manage a Wi-Fi adapter.
 func wifiHandler(fn func(*wifiui.Pages, *page.Request) error) pageHandler {
 	return func(q *request) error {
-		if q.cfg.Wifi == nil {
+		if q.cfg.WifiController == nil {
 			return q.renderNotFound()
 		}
-		return fn(&wifiui.Pages{Wifi: q.cfg.Wifi, ClaimGuard: q.cfg.ClaimGuard}, q.Request)
+		return fn(&wifiui.Pages{WifiController: q.cfg.WifiController, ClaimGuard: q.cfg.ClaimGuard}, q.Request)
 	}
 }
 
@@ -102,7 +102,7 @@ func (s *Server) Routes() []string { return slices.Sorted(slices.Values(s.routeP
 
 // routePublic registers a handler that does not require a login.
 func (s *Server) routePublic(pattern string, fn pageHandler) {
-	s.mount(page.Routes{Public: map[string]page.Handler{pattern: s.bind(fn)}})
+	s.mount(page.Routes{LoginOptional: map[string]page.Handler{pattern: s.bind(fn)}})
 }
 
 // routeAuthenticated registers a handler that requires a login. Other clients are redirected to the
@@ -127,13 +127,13 @@ func (s *Server) mount(routes page.Routes) {
 			q.Serve(fn)
 		})
 	}
-	for pattern, fn := range routes.Public {
+	for pattern, fn := range routes.LoginOptional {
 		s.handle(pattern, func(q *page.Request) {
 			s.authenticate(q)
 			q.Serve(fn)
 		})
 	}
-	for pattern, fn := range routes.Anonymous {
+	for pattern, fn := range routes.Sessionless {
 		s.handle(pattern, func(q *page.Request) { q.Serve(fn) })
 	}
 }

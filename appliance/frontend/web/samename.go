@@ -29,13 +29,13 @@ type matchingAccount struct {
 // findNameMatches finds the accounts and pending invitations that a name may refer to.
 func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 	b := inviteUserBody{Name: name}
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountService.Accounts()
 	if err != nil {
 		return b, err
 	}
 	names := page.DisplayNames(accounts)
 	for _, a := range account.AccountsWithSimilarName(accounts, name) {
-		b.MatchingAccounts = append(b.MatchingAccounts, matchingAccount{names[a.ID], a.LoginName, q.FormatTime(fromUnixMilli(a.CreatedAt)), a.ID == q.User.Account})
+		b.MatchingAccounts = append(b.MatchingAccounts, matchingAccount{names[a.ID], a.LoginName, q.FormatTime(fromUnixMilli(a.CreatedAt)), a.ID == q.UserSession.Account})
 	}
 	open, err := q.listPendingInvitations()
 	for _, i := range open {
@@ -48,10 +48,10 @@ func (q *request) findNameMatches(name string) (inviteUserBody, error) {
 
 // revokeInvitation revokes the pending invitation with the given invitationID, if there is one.
 func (q *request) revokeInvitation(id string) error {
-	open, err := q.cfg.Invitations.Invitations()
+	open, err := q.cfg.InvitationService.Invitations()
 	for _, i := range open {
 		if err == nil && invitationID(i) == id {
-			err = q.cfg.Invitations.RevokeInvitation(q.R.Context(), i.Hash, q.User.Account)
+			err = q.cfg.InvitationService.RevokeInvitation(q.R.Context(), i.Hash, q.UserSession.Account)
 		}
 	}
 	return err

@@ -11,27 +11,27 @@ import (
 // not get a second one by mistake. A different user with the same name can still be invited.
 func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/invite/person", "person", "Clara Müller-Höß")
+	body, _ := b.PostForm("/invite/person", "person", "Clara Müller-Höß")
 	path := extractLinkPath(t, body, "/welcome/")
 
-	body, _ = b.Post("/invite/person", "person", "clara mueller")
+	body, _ = b.PostForm("/invite/person", "person", "clara mueller")
 	webtest.AssertContains(t, body, "Clara Müller-Höß is invited already, until ", "Make it anew")
-	body, _ = b.Post("/invite/person", "person", "Clara Müller-Höß", "instead", textBetween(body, `name="instead" value="`, `"`))
+	body, _ = b.PostForm("/invite/person", "person", "Clara Müller-Höß", "instead", textBetween(body, `name="instead" value="`, `"`))
 	again := extractLinkPath(t, body, "/welcome/")
 	if _, code := w.newBrowser().Get(path); code != 410 {
 		t.Errorf("the first invitation holds still: %d", code)
 	}
-	w.newBrowser().Post(again, "person", "Clara Müller-Höß", "login", "cm", "password", testPassword)
+	w.newBrowser().PostForm(again, "person", "Clara Müller-Höß", "login", "cm", "password", testPassword)
 
-	body, _ = b.Post("/invite/person", "person", "Clara Müller-Höß")
+	body, _ = b.PostForm("/invite/person", "person", "Clara Müller-Höß")
 	webtest.AssertContains(t, body, "Clara Müller-Höß has an account, since ", "Did they forget their password?", `href="/circle/help?who=cm"`)
 	if open, err := w.Invitations(); err != nil || len(open) != 0 {
 		t.Fatalf("%d invitations, %v", len(open), err)
 	}
-	body, _ = b.Post("/invite/person", "person", "Ada Brown", "another", "Clara Müller-Höß")
+	body, _ = b.PostForm("/invite/person", "person", "Ada Brown", "another", "Clara Müller-Höß")
 	webtest.AssertContains(t, body, "That is you.")
-	body, _ = b.Post("/invite/person", "person", "Clara Müller-Höß", "another", "Clara Müller-Höß")
-	w.newBrowser().Post(extractLinkPath(t, body, "/welcome/"), "person", "Clara Müller-Höß", "login", "clara2", "password", testPassword)
+	body, _ = b.PostForm("/invite/person", "person", "Clara Müller-Höß", "another", "Clara Müller-Höß")
+	w.newBrowser().PostForm(extractLinkPath(t, body, "/welcome/"), "person", "Clara Müller-Höß", "login", "clara2", "password", testPassword)
 
 	body, _ = b.Get("/circle")
 	webtest.AssertContains(t, body, "Clara Müller-Höß (cm)", "Clara Müller-Höß (clara2)", "<strong>Ada Brown</strong>")
@@ -41,15 +41,15 @@ func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	}
 	body, _ = b.Get("/box")
 	webtest.AssertContains(t, body, "Clara Müller-Höß (clara2)")
-	body, _ = b.Post("/circle/help", "who", "cm", "password", testPassword)
+	body, _ = b.PostForm("/circle/help", "who", "cm", "password", testPassword)
 	body, _ = w.newLoggedInBrowser("clara2").Get(extractLinkPath(t, body, "/reset/"))
 	webtest.AssertContains(t, body, "This is for Clara Müller-Höß, and Clara Müller-Höß (clara2) is logged in here.")
 	second := w.newBrowser()
-	body, _ = second.Post("/login", "login", "Clara", "password", testPassword)
+	body, _ = second.PostForm("/login", "login", "Clara", "password", testPassword)
 	if webtest.AssertContains(t, body, "always works", "do not belong together"); strings.Contains(body, "clara2") {
 		t.Error("a stranger reads login names")
 	}
-	if _, code := second.Post("/login", "login", "clara2", "password", testPassword); code != 200 || second.Path != "/" {
+	if _, code := second.PostForm("/login", "login", "clara2", "password", testPassword); code != 200 || second.Path != "/" {
 		t.Errorf("the login name leads to %s, %d", second.Path, code)
 	}
 }
@@ -66,7 +66,7 @@ func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 		t.Fatal(err)
 	}
 	b = w.newBrowser()
-	b.Post("/login", "login", "ada", "password", "quite another one ") // with the trailing space that a phone keyboard adds
+	b.PostForm("/login", "login", "ada", "password", "quite another one ") // with the trailing space that a phone keyboard adds
 	body, _ = b.Get("/circle/help?who=ben")
 	webtest.AssertContains(t, body, "nobody else has it now.")
 	if strings.Contains(body, "another keeper can still say so") {
@@ -79,6 +79,6 @@ func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 func TestJoinDecision_ReportsAlreadyJoined(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.Post("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes")
+	body, _ := b.PostForm("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes")
 	webtest.AssertContains(t, body, "Olive is in already.")
 }

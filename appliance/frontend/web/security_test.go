@@ -22,11 +22,11 @@ import (
 // its sessions, its login codes and its unfinished uploads.
 func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Post("/invite/person", "person", "Clara")
+	body, _ := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.Post(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	code := func() string {
-		body, _ := clara.Post("/me/another")
+		body, _ := clara.PostForm("/me/another")
 		return extractLinkPath(t, body, "/enter/")
 	}()
 	upload := clara.startChunkedUpload("/upload/clara/x.txt?size=5")
@@ -39,7 +39,7 @@ func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 		}
 	}
 	thief := w.newBrowser()
-	thief.Post(code)
+	thief.PostForm(code)
 	if res := thief.Do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == http.StatusOK {
 		t.Error("her code still logs somebody in")
 	}
@@ -52,9 +52,9 @@ func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
 	w.createCircle()
 	thief := w.newBrowser()
 	for i := range 40 {
-		thief.Post("/login", "login", "ada", "password", fmt.Sprint("guess number ", i))
+		thief.PostForm("/login", "login", "ada", "password", fmt.Sprint("guess number ", i))
 	}
-	if body, code := thief.Post("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "tried too often") {
+	if body, code := thief.PostForm("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "tried too often") {
 		t.Errorf("not slowed: %d", code)
 	}
 	if stats, warn := w.server.failedLogins.takeFailures("ada"); !warn || stats.failureCount != 41 {
@@ -187,7 +187,7 @@ func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
 		t.Errorf("%d of 10,000 guesses were looked at", hashed)
 	}
 	own := w.newBrowser()
-	body, _ := own.Post("/login", "login", "ada", "password", testPassword)
+	body, _ := own.PostForm("/login", "login", "ada", "password", testPassword)
 	webtest.AssertContains(t, body, "Somebody typed a wrong password for you 10000 times", "Nobody got in.")
 }
 
@@ -216,7 +216,7 @@ func TestFiles_PreventPathTraversal(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"../x", "a/b", "..", "\x00", strings.Repeat("x", 300)} {
-		if body, _ := b.Post("/files/ada?do=mkdir", "folder", name); strings.Contains(body, "is made.") {
+		if body, _ := b.PostForm("/files/ada?do=mkdir", "folder", name); strings.Contains(body, "is made.") {
 			t.Errorf("a folder %q", name)
 		}
 	}
@@ -249,14 +249,14 @@ func TestLogout_RevokesCookieButKeepsBrowserTrusted(t *testing.T) {
 	w.now = func() time.Time { return now }
 	thief := w.newBrowser()
 	thief.Cookies[sessionCookieName] = b.Cookies[sessionCookieName]
-	b.Post("/logout")
+	b.PostForm("/logout")
 	if thief.Get("/files/ada"); !strings.HasPrefix(thief.Path, "/login") {
 		t.Errorf("a copy of the cookie opens %s", thief.Path)
 	}
 	for i := range 10 {
-		w.newBrowser().Post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
+		w.newBrowser().PostForm("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
 	}
-	if _, code := b.Post("/login", "login", "ada", "password", testPassword); code != http.StatusOK {
+	if _, code := b.PostForm("/login", "login", "ada", "password", testPassword); code != http.StatusOK {
 		t.Errorf("behind the address of a guesser: %d", code)
 	}
 }

@@ -71,8 +71,8 @@ type InvitationService interface {
 type SettingsService interface {
 	BoxSettings() (circlestate.BoxSettings, error)
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
-	// Rename changes the names of this box and its house. See [circle.Circle].
-	Rename(ctx context.Context, by ident.AccountID, house, box string) error
+	// RenameBoxAndHouse changes the names of this box and its house. See [circle.Circle].
+	RenameBoxAndHouse(ctx context.Context, by ident.AccountID, house, box string) error
 	WantedCopies(login string) (int, error)
 	SetWantedCopies(ctx context.Context, login string, n int) error
 }
@@ -84,7 +84,7 @@ type BoxInviter interface {
 	Tickets() []pair.IssuedTicket
 	Approve(ctx context.Context, box ident.BoxID) error
 	Reject(box ident.BoxID) error
-	Revoke(ticket string) error
+	RevokeTicket(ticket string) error
 }
 
 // SessionService authenticates users and manages their sessions. [account.Authenticator] implements

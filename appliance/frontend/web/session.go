@@ -19,12 +19,12 @@ func (s *Server) sessionFromCookie(q *page.Request) (who account.Session, ok boo
 	if !ok || page.NormalizeHost(q.R.Host) == page.SharedHostName {
 		return account.Session{}, false
 	}
-	who, err := s.cfg.Sessions.VerifySession(cookieToken)
+	who, err := s.cfg.SessionService.VerifySession(cookieToken)
 	if err != nil || who.Host != page.NormalizeHost(q.R.Host) {
 		return account.Session{}, false
 	}
 	if who.NeedsRenewal && q.R.Method == http.MethodGet {
-		if token, fresh, err := s.cfg.Sessions.RenewSession(cookieToken); err == nil {
+		if token, fresh, err := s.cfg.SessionService.RenewSession(cookieToken); err == nil {
 			s.setSessionCookie(q, token)
 			who = fresh
 		}
@@ -39,7 +39,7 @@ func (s *Server) setSessionCookie(q *page.Request, token string) {
 	if host == page.SharedHostName {
 		return
 	}
-	bound, who, err := s.cfg.Sessions.BindSessionToHost(token, host)
+	bound, who, err := s.cfg.SessionService.BindSessionToHost(token, host)
 	if err != nil {
 		s.cfg.Logger.Warn("cannot bind session to host", "err", err) // the session was just revoked; the next page asks for the password
 		return
@@ -56,7 +56,7 @@ func (q *request) handleLoginPage() error {
 		q.Redirect("/box/retire")
 		return nil
 	}
-	if q.User.Account != "" {
+	if q.UserSession.Account != "" {
 		q.Redirect(page.SafeRedirectPath(q.R.FormValue("to")))
 		return nil
 	}
@@ -100,7 +100,7 @@ func (q *request) handleLogin() error {
 	}
 	login := f.Get("login")
 	if err := q.logInWithPassword(login, f.Get("password")); err != nil {
-		if a, lookupErr := q.cfg.Accounts.Account(login); lookupErr == nil {
+		if a, lookupErr := q.cfg.AccountService.Account(login); lookupErr == nil {
 			q.failedLogins.recordFailure(a.LoginName, err)
 		}
 		if !f.SetError(err, "login", "password") {
@@ -108,7 +108,7 @@ func (q *request) handleLogin() error {
 		}
 		return q.renderLogin(f)
 	}
-	if stats, warn := q.failedLogins.takeFailures(q.User.LoginName); warn {
+	if stats, warn := q.failedLogins.takeFailures(q.UserSession.LoginName); warn {
 		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.Translate("guessed.do")}})
 		return nil
 	}
@@ -118,10 +118,10 @@ func (q *request) handleLogin() error {
 
 // logInWithPassword logs a user in with a password, and sets the session cookie on the response.
 func (q *request) logInWithPassword(login, password string) error {
-	token, s, err := q.cfg.Sessions.Login(q.R.Context(), login, password)
+	token, s, err := q.cfg.SessionService.Login(q.R.Context(), login, password)
 	if err == nil {
 		q.setSessionCookie(q.Request, token)
-		q.User = s
+		q.UserSession = s
 	}
 	return err
 }
@@ -129,7 +129,7 @@ func (q *request) logInWithPassword(login, password string) error {
 // handleLogout revokes the session of this browser, so that a copy of its cookie is useless too.
 func (q *request) handleLogout() error {
 	to := "/login"
-	if token, ok := cookie.SessionToken(q.R); ok && !q.cfg.Sessions.Logout(q.R.Context(), token) {
+	if token, ok := cookie.SessionToken(q.R); ok && !q.cfg.SessionService.Logout(q.R.Context(), token) {
 		to += "?out=here"
 	}
 	cookie.Set(q.W, q.R, http.Cookie{Name: sessionCookieName, Path: "/", MaxAge: -1})

@@ -19,8 +19,8 @@ type shortLinkStore struct {
 }
 
 type shortLink struct {
-	target  string
-	expires time.Time
+	targetPath string
+	expires    time.Time
 }
 
 const maxShortLinks = 500
@@ -60,7 +60,7 @@ func (s *shortLinkStore) lookup(typed string) (target string, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found, ok := s.byCode[normalizeShortCode(typed)]
-	return found.target, ok && !s.now().After(found.expires)
+	return found.targetPath, ok && !s.now().After(found.expires)
 }
 
 // normalizeShortCode lower-cases a typed code, removes separators, and replaces letters with the

@@ -7,10 +7,10 @@ import (
 
 // orphanedSiteCards returns a card that asks a keeper about sites that have no editor left.
 func (q *request) orphanedSiteCards() []actionCard {
-	if q.features.Sites == nil {
+	if q.features.SitePages == nil {
 		return nil
 	}
-	if n := q.features.Sites.OrphanedSiteCount(); n > 0 {
+	if n := q.features.SitePages.OrphanedSiteCount(); n > 0 {
 		return []actionCard{{Key: "sites-left", Head: q.Translate("sites.left.head", "n", n), Text: q.Translate("sites.left.text"), Path: sitesui.OrphansPath, Button: q.Translate("deed.answer")}}
 	}
 	return nil
@@ -18,8 +18,8 @@ func (q *request) orphanedSiteCards() []actionCard {
 
 // siteRemovalNotice explains what happens to a user's sites when the account is removed.
 func (q *request) siteRemovalNotice(who ident.AccountID) string {
-	if q.features.Sites == nil {
+	if q.features.SitePages == nil {
 		return ""
 	}
-	return q.features.Sites.AccountClosureNotice(q.Request, who)
+	return q.features.SitePages.AccountClosureNotice(q.Request, who)
 }

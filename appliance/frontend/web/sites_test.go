@@ -12,14 +12,14 @@ import (
 func TestSites_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	cfg := w.cfg
-	all := site.New(site.Config{Circle: w.node, Box: cfg.BoxID})
+	all := site.New(site.Config{CircleState: w.node, Box: cfg.BoxID})
 	cfg.Sites = &all
 	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	list, _ := b.Get("/sites")
 	asked, _ := b.Get("/sites/new")
-	sent, _ := b.Post("/sites/new", "title", "Eggs", "starter", "empty")
+	sent, _ := b.PostForm("/sites/new", "title", "Eggs", "starter", "empty")
 	for _, body := range []string{list, asked, sent} {
 		webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
 		if strings.Contains(body, `name="title"`) {

@@ -4,16 +4,16 @@ import "redhen/appliance/health/status"
 
 // isOutOfCircle reports whether this box has split from its circle, or has been declared stolen.
 func (s *Server) isOutOfCircle() bool {
-	return s.features.Split != nil && s.features.Split.Splits.Exclusion() != nil
+	return s.features.SplitPages != nil && s.features.SplitPages.SplitManager.Exclusion() != nil
 }
 
 // splitCards returns the cards that the current user's home page shows about a split of the circle
 // into two circles.
 func (q *request) splitCards() (list []actionCard) {
-	if q.features.Split == nil {
+	if q.features.SplitPages == nil {
 		return nil
 	}
-	for _, c := range q.features.Split.ActionCards(q.Request) {
+	for _, c := range q.features.SplitPages.ActionCards(q.Request) {
 		list = append(list, actionCard{Key: c.Key, Head: c.Head, Text: c.Text, Path: c.Path, Button: c.Button, replacedFaultCode: status.CodeDeparted})
 	}
 	return list
@@ -22,9 +22,9 @@ func (q *request) splitCards() (list []actionCard) {
 // canChooseSplitSide reports whether the circle has split in two and the user can choose which of
 // the two parts to belong to.
 func (q *request) canChooseSplitSide() bool {
-	if q.features.Split == nil {
+	if q.features.SplitPages == nil {
 		return false
 	}
-	s, ok := q.features.Split.Splits.SplitForUser(q.User.Account)
+	s, ok := q.features.SplitPages.SplitManager.SplitForUser(q.UserSession.Account)
 	return ok && len(s.OtherSideBoxes) > 0
 }

@@ -116,7 +116,7 @@ func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (cir
 	if c.ID == ([16]byte{}) {
 		copy(c.ID[:], fmt.Sprintf("%016d", n.appliedIndex))
 	}
-	c.Proposer, c.Time = n.key.BoxID(), time.Now().UnixMilli()
+	c.ProposerBox, c.Time = n.key.BoxID(), time.Now().UnixMilli()
 	return n.machine.Apply(n.state, n.appliedIndex, c)
 }
 
@@ -152,7 +152,7 @@ func (n *fakeNode) commitTakeover(_ []ident.BoxID, sign func(circlestate.View) (
 	if err != nil {
 		return err
 	}
-	out, err := n.ProposeCommand(context.Background(), circlestate.Command{Takeover: &circlestate.Takeover{Change: change, Replica: 1000}})
+	out, err := n.ProposeCommand(context.Background(), circlestate.Command{Takeover: &circlestate.Takeover{RosterChange: change, ReplicaID: 1000}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("take over: %s", out.Code)
 	}
@@ -224,7 +224,7 @@ func newTestEnvWith(t testing.TB, change func(*testConfig)) *testEnv {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.Circle, err = circle.New(circle.Config{Key: w.key, Dir: t.TempDir(), RaftNode: w.node, Host: host, Accounts: accounts, Hasher: hasher, Logger: log})
+	w.Circle, err = circle.New(circle.Config{Key: w.key, Dir: t.TempDir(), RaftNode: w.node, Host: host, Authenticator: accounts, Hasher: hasher, Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func newTestEnvWith(t testing.TB, change func(*testConfig)) *testEnv {
 		t.Fatal(err)
 	}
 	w.cfg.Config = Config{
-		BoxID: w.key.BoxID(), Circle: w, Accounts: w, Invitations: w, Settings: w, Inviter: w.inviter, Sessions: accounts, Status: w.monitor, Spaces: w,
+		BoxID: w.key.BoxID(), Circle: w, AccountService: w, InvitationService: w, SettingsService: w, BoxInviter: w.inviter, SessionService: accounts, Status: w.monitor, SpaceOpener: w,
 		BootsFromSDCard: true, DomainManager: w.publicDomain, UnclaimedBoxes: func(context.Context) []netip.Addr { return w.unclaimedBoxes },
 		ClaimGuard: NewClaimPolicy("hen-and-egg", 15*time.Minute, nil), HostNames: func() []string { return []string{"mill-lane.local"} }, Now: clock, Logger: log,
 	}
@@ -260,39 +260,39 @@ type testConfig struct {
 func (w *testEnv) newServer(c testConfig) *Server {
 	w.t.Helper()
 	m, workingDomain := w.maintenance, func() string { return domainui.WorkingStatus(c.DomainManager).Domain }
-	files := filesui.New(filesui.Config{Spaces: c.Spaces, Accounts: w, Status: w.monitor, Trash: w.newTrash(), Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
+	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: w, Status: w.monitor, TrashPurger: w.newTrash(), Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
 	f := Features{
-		Files:    files,
-		Photos:   &photosui.Pages{Library: photos.New(photos.Config{Now: c.Now}), Spaces: c.Spaces, Files: files, Albums: c.Albums},
-		Connect:  &connectui.Pages{AppPasswords: w, Accounts: w, LoginFlows: c.Sessions.(connectui.LoginFlowService), Status: w.monitor, PublicDomain: workingDomain},
-		Recovery: &recoveryui.Pages{LossManager: w, Rejoin: m, Status: w.monitor},
-		Others: []page.Routes{
-			(&calendarui.Pages{Spaces: c.Spaces, Organizer: organizer.New()}).Routes(),
-			(&giftui.Pages{Preparer: w, Tickets: w.inviter, Flasher: c.CardWriter, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
+		FilePages:     files,
+		PhotoPages:    &photosui.Pages{Library: photos.New(photos.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},
+		ConnectPages:  &connectui.Pages{AppPasswords: w, AccountFinder: w, LoginFlows: c.SessionService.(connectui.LoginFlowService), Status: w.monitor, PublicDomain: workingDomain},
+		RecoveryPages: &recoveryui.Pages{LossManager: w, RejoinManager: m, Status: w.monitor},
+		OtherRoutes: []page.Routes{
+			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
+			(&giftui.Pages{Preparer: w, TicketLister: w.inviter, Flasher: c.CardWriter, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
 			(&domainui.Pages{DomainManager: c.DomainManager, Registrar: w.freeDomain, KeeperKeys: w}).Routes(),
-			(&quotaui.Pages{Circle: w, Status: w.monitor}).Routes(),
+			(&quotaui.Pages{QuotaStore: w, Status: w.monitor}).Routes(),
 			(&maintenanceui.Pages{
-				Drills: m, Scrubber: m, Retirer: w, Updater: m, Disks: &m.disks, ExternalPeers: m, NearbyBoxes: w.monitor, BoxSettings: w, Status: w.monitor,
-				Resetter: m, ClaimGuard: c.ClaimGuard, Authenticator: c.Sessions,
+				DrillRunner: m, Scrubber: m, Retirer: w, Updater: m, DataDiskSelector: &m.disks, ExternalPeers: m, NearbyBoxes: w.monitor, BoxSettings: w, Status: w.monitor,
+				FactoryResetter: m, ClaimGuard: c.ClaimGuard, Authenticator: c.SessionService,
 			}).Routes(),
 		},
 	}
 	if c.Albums != nil {
-		f.Photos.Reactions = album.NewReactionStore(*c.Albums, c.Now)
-		f.Albums = albumsui.New(f.Photos, c.Now)
+		f.PhotoPages.Reactions = album.NewReactionStore(*c.Albums, c.Now)
+		f.AlbumPages = albumsui.New(f.PhotoPages, c.Now)
 	}
 	if c.Sites != nil {
 		gate := access.New(access.Config{Sites: *c.Sites})
-		f.Sites = sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, Files: files, Spaces: c.Spaces, BoxSettings: w, WorkingDomain: workingDomain})
+		f.SitePages = sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: w, WorkingDomain: workingDomain})
 	}
 	if c.Links != nil {
-		f.Others = append(f.Others, (&linksui.Pages{Links: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingDomain: workingDomain}).Routes())
+		f.OtherRoutes = append(f.OtherRoutes, (&linksui.Pages{LinkManager: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingDomain: workingDomain}).Routes())
 	}
 	if c.Handover != nil {
-		f.Handover = &handoverui.Pages{Handover: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}
+		f.HandoverPages = &handoverui.Pages{HandoverManager: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}
 	}
 	if c.PhotoImport.Jobs != nil {
-		f.Others = append(f.Others, (&importui.Pages{Config: c.PhotoImport, Spaces: c.Spaces, Users: w, Status: w.monitor}).Routes())
+		f.OtherRoutes = append(f.OtherRoutes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: w, Status: w.monitor}).Routes())
 	}
 	s, err := New(c.Config, f)
 	if err != nil {
@@ -358,7 +358,7 @@ func (w *testEnv) spaceStore(name string) *spacetest.Store {
 // createCircle creates the circle Riverside, with Ada as the keeper of this box.
 func (w *testEnv) createCircle() {
 	w.t.Helper()
-	err := w.Create(context.Background(), "Riverside", circle.BoxLocation{House: "Mill Lane", Box: "Mabel"}, circle.UserDetails{Login: "ada", FullName: "Ada Brown", Password: testPassword})
+	err := w.Create(context.Background(), "Riverside", circle.BoxLocation{HouseName: "Mill Lane", BoxName: "Mabel"}, circle.UserDetails{LoginName: "ada", FullName: "Ada Brown", Password: testPassword})
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -375,10 +375,10 @@ func (w *testEnv) admitBox(n int, house, box, login, name string) {
 	acc.PersonalSpace = ident.ShardID(100 + n)
 	first, _ := w.node.InitialReplicas(acc.PersonalSpace, acc.ID, 0) // never fails
 	out, err := w.node.ProposeCommand(context.Background(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{
-		Account: &acc, Space: &circlestate.SpaceSpec{Space: circlestate.Space{ID: acc.PersonalSpace, Name: login, Owner: acc.ID}, Replicas: first},
-		Change: roster.NewAdmit(roster.AdmitBody{
-			Circle: w.Roster().Circle(), Inviter: w.key.BoxID(), Box: testBoxKey(n).BoxID(), BoxName: box,
-			House: ident.HouseID(fmt.Sprintf("%016x", n)), HouseName: house, Keeper: acc.ID, KeeperKey: acc.KeeperKey,
+		Account: &acc, Space: &circlestate.SpaceSpec{Space: circlestate.Space{ID: acc.PersonalSpace, Name: login, OwnerID: acc.ID}, Replicas: first},
+		RosterChange: roster.NewAdmit(roster.AdmitBody{
+			Circle: w.Roster().Circle(), InviterBox: w.key.BoxID(), Box: testBoxKey(n).BoxID(), BoxName: box,
+			House: ident.HouseID(fmt.Sprintf("%016x", n)), HouseName: house, KeeperID: acc.ID, KeeperKey: acc.KeeperKey,
 			Time: time.Now().UnixMilli(),
 		}, w.key, testBoxKey(n)),
 	}})
@@ -394,13 +394,13 @@ func (w *testEnv) simulatedStatuses() []raftnode.Status {
 	own := raftnode.Status{Box: w.key.BoxID(), Time: now, ChunkBytes: 5_230_000_000}
 	list := []raftnode.Status{own}
 	var members []raftnode.MemberStatus
-	for i, b := range w.Roster().Members() {
-		members = append(members, raftnode.MemberStatus{Replica: ident.ReplicaID(i + 1), Box: b.ID, IsVoter: true, Online: !w.offlineBoxes[b.ID], ProgressKnown: true})
+	for i, b := range w.Roster().ActiveBoxes() {
+		members = append(members, raftnode.MemberStatus{ReplicaID: ident.ReplicaID(i + 1), Box: b.ID, IsVoter: true, Online: !w.offlineBoxes[b.ID], ProgressKnown: true})
 		switch {
 		case w.offlineBoxes[b.ID]:
-			list[0].Boxes = append(list[0].Boxes, raftnode.BoxStatus{Box: b.ID, LastSeen: now - 2*3600_000})
+			list[0].OtherBoxes = append(list[0].OtherBoxes, raftnode.BoxStatus{Box: b.ID, LastSeen: now - 2*3600_000})
 		case b.ID != own.Box:
-			list[0].Boxes = append(list[0].Boxes, raftnode.BoxStatus{Box: b.ID, Online: true, OnlineSince: now - 3600_000, LastSeen: now})
+			list[0].OtherBoxes = append(list[0].OtherBoxes, raftnode.BoxStatus{Box: b.ID, Online: true, OnlineSince: now - 3600_000, LastSeen: now})
 			list = append(list, raftnode.Status{Box: b.ID, Time: now, ChunkBytes: 5_230_000_000})
 		}
 	}
@@ -434,7 +434,7 @@ func (env *testEnv) newBrowser() *testBrowser {
 func (w *testEnv) newLoggedInBrowser(login string) *testBrowser {
 	w.t.Helper()
 	b := w.newBrowser()
-	if body, code := b.Post("/login", "login", login, "password", testPassword); code != http.StatusOK {
+	if body, code := b.PostForm("/login", "login", login, "password", testPassword); code != http.StatusOK {
 		w.t.Fatalf("log in: %d: %s", code, body)
 	}
 	return b
@@ -456,5 +456,5 @@ func textBetween(s, from, to string) string {
 	return got
 }
 
-// Barrier implements [circle.RaftNode]. The in-memory state is always current.
-func (*fakeNode) Barrier(context.Context) error { return nil }
+// ReadBarrier implements [circle.RaftNode]. The in-memory state is always current.
+func (*fakeNode) ReadBarrier(context.Context) error { return nil }

@@ -30,7 +30,7 @@ func (fixedTrashStore) EstimatePurge(_ context.Context, nodes []catalog.NodeID) 
 }
 
 func (w *testEnv) newTrash() trash.Purger {
-	return trash.Purger{Circle: w.node, Now: time.Now, OpenStore: func(s circlestate.Space) trash.Store { return fixedTrashStore{w.spaceStore(s.Name)} }}
+	return trash.Purger{CircleState: w.node, Now: time.Now, OpenStore: func(s circlestate.Space) trash.Store { return fixedTrashStore{w.spaceStore(s.Name)} }}
 }
 
 // mustCommit applies a command to the circle state, and fails the test if it is rejected.
@@ -47,7 +47,7 @@ func newEnvWithTrash(t *testing.T) (*testEnv, *testBrowser) {
 	w, b := newSingleBoxEnv(t)
 	for _, name := range []string{"egg.jpg", "hen.jpg"} {
 		b.Upload("/files/ada?do=upload", "files", name, testPhotoContent)
-		b.Post("/files/ada/" + name + "?do=remove")
+		b.PostForm("/files/ada/" + name + "?do=remove")
 	}
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	return w, b
@@ -67,16 +67,16 @@ func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
 	all, _ := b.Get("/removed/ada/all")
 	webtest.AssertContains(t, all, "Remove both for good?", "“egg.jpg”", "This frees about 6")
 	ask, _ := b.Get(one)
-	body, _ := b.Post(one, "seen", extractSeenToken(ask))
+	body, _ := b.PostForm(one, "seen", extractSeenToken(ask))
 	webtest.AssertContains(t, body, "is removed for good.", "Bring back")
-	body, _ = b.Post(one, "seen", extractSeenToken(ask))
+	body, _ = b.PostForm(one, "seen", extractSeenToken(ask))
 	webtest.AssertContains(t, body, "not among the removed files any more")
 
 	b.Upload("/files/ada?do=upload", "files", "later.txt", "x")
-	b.Post("/files/ada/later.txt?do=remove")
-	all, _ = b.Post("/removed/ada/all", "seen", extractSeenToken(all))
+	b.PostForm("/files/ada/later.txt?do=remove")
+	all, _ = b.PostForm("/removed/ada/all", "seen", extractSeenToken(all))
 	webtest.AssertContains(t, all, "Nothing was removed for good", "“later.txt”")
-	body, _ = b.Post("/removed/ada/all", "seen", extractSeenToken(all))
+	body, _ = b.PostForm("/removed/ada/all", "seen", extractSeenToken(all))
 	webtest.AssertContains(t, body, "2 things are removed for good.", "Nothing here can be brought back.")
 }
 
@@ -85,8 +85,8 @@ func TestPurge_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	b.Post("/files/ada/a.txt?do=remove")
-	body, _ := b.Post("/removed/ada/all")
+	b.PostForm("/files/ada/a.txt?do=remove")
+	body, _ := b.PostForm("/removed/ada/all")
 	webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller", "a.txt", "Bring back")
 	if strings.Contains(body, "/removed/ada/all") {
 		t.Error("it is offered")
@@ -108,7 +108,7 @@ func (w *testEnv) accountID(login string) (id ident.AccountID) {
 func TestEventLog_ShowsAutoPurgedFilesOnlyToOwner(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
-	w.mustCommit(circlestate.Command{LogEvent: circlestate.FileEvent{Kind: circlestate.TrashPurgedEarly, Owner: w.accountID("ben"), FileNames: []string{"films/secret.txt"}, OmittedCount: 3}.ToEvent()})
+	w.mustCommit(circlestate.Command{LogEvent: circlestate.FileEvent{Kind: circlestate.TrashPurgedEarly, OwnerID: w.accountID("ben"), FileNames: []string{"films/secret.txt"}, OmittedCount: 3}.ToEvent()})
 	ben := w.newLoggedInBrowser("ben")
 	for his, hers := range map[string]string{"/circle": "/circle", "/removed/ben": "/removed/ada"} {
 		body, _ := ben.Get(his)
@@ -130,7 +130,7 @@ func TestTrash_ShowsSizesAndIncompleteFolders(t *testing.T) {
 	write(catalog.Op{Kind: catalog.Mkdir, Name: "films"})
 	b.Upload("/files/ada/films?do=upload", "files", "a.txt", "a")
 	b.Upload("/files/ada/films?do=upload", "files", "b.txt", "b")
-	b.Post("/files/ada/films?do=remove")
+	b.PostForm("/files/ada/films?do=remove")
 	if body, _ := b.Get("/removed/ada"); strings.Contains(body, "No longer whole") {
 		t.Error("a whole folder is said to lack files")
 	}
@@ -149,7 +149,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 	first, _ := w.node.InitialReplicas(499, ben, 0)
 	w.mustCommit(circlestate.Command{PutAccount: &circlestate.PutAccount{
 		Account: circlestate.Account{ID: ben, LoginName: "ben", PersonalSpace: 499},
-		Space:   &circlestate.SpaceSpec{Space: circlestate.Space{ID: 499, Name: "ben", Owner: ben}, Replicas: first},
+		Space:   &circlestate.SpaceSpec{Space: circlestate.Space{ID: 499, Name: "ben", OwnerID: ben}, Replicas: first},
 	}})
 	albums := []struct {
 		title, content string
@@ -167,7 +167,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 	}
 	fields := []string{"also", "link/0100000000000000", "also", "link/0200000000000000"}
 	for i, a := range albums {
-		s := circlestate.Space{ID: ident.ShardID(500 + i), Name: strings.ToLower(a.title), Title: a.title, Owner: ben}
+		s := circlestate.Space{ID: ident.ShardID(500 + i), Name: strings.ToLower(a.title), Title: a.title, OwnerID: ben}
 		first, _ := w.node.InitialReplicas(s.ID, ben, 0)
 		w.mustCommit(circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: s, Replicas: first}})
 		w.mustCommit(circlestate.Command{SetMember: &circlestate.SetMember{Space: s.ID, Account: ada, Permission: a.right}})
@@ -185,7 +185,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 	if n := strings.Count(ask, `name="also"`); n != 4 {
 		t.Errorf("%d offers, want three albums and a link", n)
 	}
-	b.Post("/removed/ada/all", append(fields, "seen", extractSeenToken(ask))...)
+	b.PostForm("/removed/ada/all", append(fields, "seen", extractSeenToken(ask))...)
 	for i, a := range albums {
 		store := w.spaceStore(strings.ToLower(a.title))
 		_, err := store.Stat(t.Context(), "best.jpg")
@@ -207,7 +207,7 @@ var nodeFieldPattern = regexp.MustCompile(`name="node" value="([0-9a-f]+)"`)
 func TestTrash_RemoveAndUndo(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	body, _ := b.Post("/files/ada/a.txt?do=remove")
+	body, _ := b.PostForm("/files/ada/a.txt?do=remove")
 	webtest.AssertContains(t, body, "“a.txt” is removed. It can come back for 30 days.", "Undo")
 	removed, _ := b.Get("/removed/ada")
 	webtest.AssertContains(t, removed, "a.txt", "by Ada Brown", "Bring back")
@@ -215,12 +215,12 @@ func TestTrash_RemoveAndUndo(t *testing.T) {
 	if node == nil {
 		t.Fatal("no node")
 	}
-	body, _ = b.Post("/files/ada?do=undo", "node", node[1])
+	body, _ = b.PostForm("/files/ada?do=undo", "node", node[1])
 	webtest.AssertContains(t, body, "“a.txt” is back.")
 	if removed, _ = b.Get("/removed/ada"); !strings.Contains(removed, "Nothing here can be brought back") {
 		t.Errorf("still removed: %s", removed)
 	}
-	if _, code := b.Post("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
+	if _, code := b.PostForm("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
 		t.Errorf("a node of nothing: %d", code)
 	}
 }

@@ -41,7 +41,7 @@ func (q *request) reachableURLs(path string) (list []labeledURL) {
 // otherHouseNames returns the sorted names of all houses except this one.
 func (q *request) otherHouseNames() (names []string) {
 	here := q.LocalBoxNames().House
-	for _, h := range q.cfg.Circle.Roster().Houses() {
+	for _, h := range q.cfg.Circle.Roster().ActiveHouses() {
 		if h.Name != here {
 			names = append(names, h.Name)
 		}
@@ -75,7 +75,7 @@ func (q *request) publicBaseURL() string {
 type pendingInvitation struct{ ID, Name, InviterName, Until string }
 
 func (q *request) listPendingInvitations() (list []pendingInvitation, err error) {
-	open, err := q.cfg.Invitations.Invitations()
+	open, err := q.cfg.InvitationService.Invitations()
 	userNames := q.userDisplayNames()
 	for _, i := range open {
 		list = append(list, pendingInvitation{invitationID(i), cmp.Or(i.FullName, i.LoginName), userNames[i.InvitedBy], q.FormatTime(fromUnixMilli(i.ExpiresAt))})

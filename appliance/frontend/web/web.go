@@ -85,7 +85,7 @@ func New(cfg Config, features Features) (*Server, error) {
 
 // Run runs the jobs that outlast a request, until ctx is done. It always returns nil.
 func (s *Server) Run(ctx context.Context) error {
-	defer s.features.Files.Close()
+	defer s.features.FilePages.Close()
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { s.renderer.RunJobs(ctx) })

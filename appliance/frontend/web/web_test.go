@@ -23,21 +23,21 @@ func TestClaim_CreatesCircle(t *testing.T) {
 	b := w.newBrowser()
 	body, _ := b.Get("/")
 	webtest.AssertContains(t, body, "belongs to nobody yet")
-	body, code := b.Post("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
+	body, code := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
 	if code != http.StatusUnprocessableEntity || strings.Contains(body, `value="short"`) {
 		t.Errorf("%d, or the password is sent back", code)
 	}
 	webtest.AssertContains(t, body, "Please give this house a name.", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
-	body, _ = b.Post("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword)
+	body, _ = b.PostForm("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword)
 	webtest.AssertContains(t, body, "without unusual characters")
-	body, code = b.Post("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	body, code = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
 	if code != http.StatusOK {
 		t.Fatalf("%d: %s", code, body)
 	}
 	webtest.AssertContains(t, body, "You log in as “ada.brown”.", "All yours is here. A friend’s house makes it safe.")
 	body, _ = w.newBrowser().Get("/claim")
 	webtest.AssertContains(t, body, "This box is taken.")
-	body, _ = w.newBrowser().Post("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword)
+	body, _ = w.newBrowser().PostForm("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword)
 	webtest.AssertContains(t, body, "This box is taken.")
 }
 
@@ -71,20 +71,20 @@ func TestLogin_AuthenticatesThrottlesAndLogsOut(t *testing.T) {
 	b := w.newBrowser()
 	body, _ := b.Get("/files/ada/Garden?x=1")
 	webtest.AssertContains(t, body, "Log in", `value="/files/ada/Garden?x=1"`)
-	body, code := b.Post("/login", "login", "ada", "password", "not this")
+	body, code := b.PostForm("/login", "login", "ada", "password", "not this")
 	if code != http.StatusUnprocessableEntity || len(b.Cookies) != 0 {
 		t.Errorf("%d, cookies %v", code, b.Cookies)
 	}
 	webtest.AssertContains(t, body, "do not belong together")
-	b.Post("/login", "login", " ADA ", "password", testPassword, "to", "/me")
+	b.PostForm("/login", "login", " ADA ", "password", testPassword, "to", "/me")
 	if b.Path != "/me" {
 		t.Errorf("led to %s", b.Path)
 	}
 	for i := range 10 {
-		body, _ = w.newBrowser().Post("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
+		body, _ = w.newBrowser().PostForm("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
 	}
 	webtest.AssertContains(t, body, "tried too often")
-	b.Post("/logout")
+	b.PostForm("/logout")
 	if b.Cookies[sessionCookieName] != "" || b.Path != "/login" {
 		t.Errorf("still logged in, at %s", b.Path)
 	}
@@ -119,7 +119,7 @@ func TestPages_RequireSession(t *testing.T) {
 	}
 	for _, path := range []string{"/files/ada?do=mkdir", "/invite/box", "/invite/box/answer", "/invite/person", "/me/devices", "/me/password", "/circle/gone"} {
 		b := w.newBrowser()
-		if body, _ := b.Post(path, "folder", "x", "person", "x"); !strings.Contains(body, "Name for logging in") {
+		if body, _ := b.PostForm(path, "folder", "x", "person", "x"); !strings.Contains(body, "Name for logging in") {
 			t.Errorf("POST %s: %s", path, body)
 		}
 	}
@@ -198,12 +198,12 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
 	fields := []string{"house", "Oak Street", "person", "Ben", "password", testPassword}
-	body, _ := b.Post("/join", append(fields, "ticket", "hello")...)
+	body, _ := b.PostForm("/join", append(fields, "ticket", "hello")...)
 	webtest.AssertContains(t, body, "That is not an invite.")
 	link := newTestTicket(t, w).Link()
-	body, _ = b.Post("/join", append(fields, "ticket", link[:len(link)-6])...)
+	body, _ = b.PostForm("/join", append(fields, "ticket", link[:len(link)-6])...)
 	webtest.AssertContains(t, body, "mistyped")
-	b.Post("/join", append(fields, "ticket", link)...)
+	b.PostForm("/join", append(fields, "ticket", link)...)
 	if !strings.HasPrefix(b.Path, "/joining?me=") {
 		t.Fatalf("at %s", b.Path)
 	}
@@ -235,11 +235,11 @@ func TestJoin_ExplainsNameConflicts(t *testing.T) {
 		done := make(chan struct{})
 		go func() { w.server.Run(ctx); close(done) }()
 		b := w.newBrowser()
-		b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "same", "yes", "ticket", newTestTicket(t, w).Link())
+		b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "same", "yes", "ticket", newTestTicket(t, w).Link())
 		w.waitForJoinEnd()
 		body, _ := b.Get("/joining")
 		explanation, _ := circle.Explain(joinErr)
-		webtest.AssertContains(t, body, html.EscapeString(explanation.English), `value="Oak Street"`, `name="same" value="yes" checked`)
+		webtest.AssertContains(t, body, html.EscapeString(explanation.EnglishText), `value="Oak Street"`, `name="same" value="yes" checked`)
 		end()
 		<-done
 	}
@@ -263,11 +263,11 @@ func TestJoin_Succeeds(t *testing.T) {
 	w.joinFunc = func(context.Context, func(pair.JoinProgress)) error { w.createCircle(); return nil }
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
-	b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+	b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	w.waitForJoinEnd()
 	body, _ := b.Get("/joining")
 	webtest.AssertContains(t, body, "Your box is part of the circle.", "http://192.168.1.20/login")
-	body, _ = b.Post("/join", "ticket", "x")
+	body, _ = b.PostForm("/join", "ticket", "x")
 	webtest.AssertContains(t, body, "This box is taken.")
 }
 
@@ -276,9 +276,9 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 	w.joinFunc = func(ctx context.Context, _ func(pair.JoinProgress)) error { <-ctx.Done(); return ctx.Err() }
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
-	b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+	b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	for {
-		b.Post("/join/stop")
+		b.PostForm("/join/stop")
 		w.server.joinTracker.mu.Lock()
 		busy, change := w.server.joinTracker.isRunning, w.server.joinTracker.changed
 		w.server.joinTracker.mu.Unlock()
@@ -387,7 +387,7 @@ func TestJoin_PhotoUploadKeepsFormValues(t *testing.T) {
 // either the circle that it leads to or that it has expired.
 func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w := newTestEnv(t)
-	link := newTestTicket(t, w).LinkWithSender(ticket.Sender{Person: "Ada Brown", Circle: "Riverside", House: "Mill Lane"})
+	link := newTestTicket(t, w).LinkWithSender(ticket.Sender{PersonName: "Ada Brown", Circle: "Riverside", House: "Mill Lane"})
 	b := w.newBrowser()
 	body, _ := b.Get(strings.TrimPrefix(link[:strings.Index(link, "#")], "http://redhen.local"))
 	webtest.AssertContains(t, body, "<h1>Ada Brown invites you.</h1>", "part of Riverside, which is at Mill Lane", `<details class="ticket" open>`)
@@ -396,15 +396,15 @@ func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{CircleName: "Riverside", CircleInfo: pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak <Street>"}}}}, nil
 	}
-	body, _ = b.Post("/p/look", "ticket", link)
+	body, _ = b.PostForm("/p/look", "ticket", link)
 	webtest.AssertContains(t, body, "It belongs to Riverside, with these houses: Mill Lane, Oak &lt;Street&gt;.")
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{}, &pair.RefusalError{Code: pair.CodeTicketExpired}
 	}
-	body, _ = b.Post("/p/look", "ticket", link)
+	body, _ = b.PostForm("/p/look", "ticket", link)
 	webtest.AssertContains(t, body, (&pair.RefusalError{Code: pair.CodeTicketExpired}).UserMessage())
 	b.FormRemoteAddr = "203.0.113.7:4711"
-	if body, code := b.Post("/p/look", "ticket", link); code != http.StatusNoContent || body != "" {
+	if body, code := b.PostForm("/p/look", "ticket", link); code != http.StatusNoContent || body != "" {
 		t.Errorf("whoever may not claim the box has it ask: %d", code)
 	}
 }
@@ -419,7 +419,7 @@ func TestJoin_RefillsFormAfterRefusal(t *testing.T) {
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
 	b.RemoteAddr = webtest.HomeClientAddr
-	b.Post("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
+	b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	w.waitForJoinEnd()
 	body, _ := b.Get(b.Path)
 	webtest.AssertContains(t, body, `value="Oak Street"`, `name="typed-password"`)

@@ -51,7 +51,7 @@ func newEnvWithWifi(t *testing.T) (*testEnv, *fakeWifi) {
 	w, a := newTestEnv(t), &fakeWifi{knownNetworks: []string{"Old"}, state: wifi.State{
 		JoinFailure: wifi.FailureRejected, LastTriedSSID: "Home", VisibleNetworks: []wifi.ScanResult{{SSID: "Home", Security: wifi.SecurityWPA3}, {SSID: "<b>Café</b>"}, {SSID: "Office", Security: wifi.SecurityEnterprise}},
 	}}
-	w.server.cfg.Wifi = a
+	w.server.cfg.WifiController = a
 	return w, a
 }
 
@@ -74,16 +74,16 @@ func TestWifi_ConfiguresUnclaimedBox(t *testing.T) {
 	if strings.Contains(body, "Office") || strings.Contains(body, `name="code"`) {
 		t.Error("a network that wants a user name is offered, or a code asked for")
 	}
-	body, _ = b.Post("/wifi", "ssid", "Home", "wifi-password", "short")
+	body, _ = b.PostForm("/wifi", "ssid", "Home", "wifi-password", "short")
 	webtest.AssertContains(t, body, "8 to 63 characters.")
-	body, _ = b.Post("/wifi", "wifi-password", "correct horse")
+	body, _ = b.PostForm("/wifi", "wifi-password", "correct horse")
 	webtest.AssertContains(t, body, "Please choose a Wi-Fi")
-	body, _ = b.Post("/wifi", "ssid", "Home", "wifi-password", " correct horse")
+	body, _ = b.PostForm("/wifi", "ssid", "Home", "wifi-password", " correct horse")
 	webtest.AssertContains(t, body, "joins “Home”", "half a minute")
 	a.onSetupHotspot = true
-	body, _ = b.Post("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes")
+	body, _ = b.PostForm("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes")
 	webtest.AssertContains(t, body, "leaves this network and joins “Cellar”")
-	b.Post("/wifi", "forget", "Old")
+	b.PostForm("/wifi", "forget", "Old")
 	if want := []string{"Home/ correct horse", "Cellar/battery staple/hidden"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
 	}
@@ -95,17 +95,17 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = allowAllClaimGuard{}
 	b := w.newBrowser()
-	body, _ := b.Post("/wifi", "country", " gb ")
+	body, _ := b.PostForm("/wifi", "country", " gb ")
 	webtest.AssertContains(t, body, `name="country" type="text" value="GB"`)
 	for _, typed := range []string{"", "Britain", "1x"} {
-		body, code := b.Post("/wifi", "country", typed)
+		body, code := b.PostForm("/wifi", "country", typed)
 		webtest.AssertContains(t, body, "A country is two letters")
 		if code != http.StatusUnprocessableEntity || a.countryCode != "GB" {
 			t.Errorf("%q: %d, then it is in %q", typed, code, a.countryCode)
 		}
 	}
 	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
-	if b.Post("/wifi", "country", "DE"); a.countryCode != "GB" {
+	if b.PostForm("/wifi", "country", "DE"); a.countryCode != "GB" {
 		t.Error("changed without the code")
 	}
 }
@@ -118,14 +118,14 @@ func TestWifi_RequiresSetupCode(t *testing.T) {
 	b := w.newBrowser()
 	body, _ := b.Get("/wifi")
 	webtest.AssertContains(t, body, `name="code"`)
-	b.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse")
-	b.Post("/wifi", "forget", "Old")
+	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse")
+	b.PostForm("/wifi", "forget", "Old")
 	if !slices.Equal(a.knownNetworks, []string{"Old"}) {
 		t.Errorf("changed without the code: %q", a.knownNetworks)
 	}
-	b.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse", "code", "hen-and-egg")
+	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse", "code", "hen-and-egg")
 	a.onSetupHotspot = true
-	b.Post("/wifi", "ssid", "Home", "wifi-password", "battery staple")
+	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "battery staple")
 	if want := []string{"Old", "Home/correct horse", "Home/battery staple"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
 	}
@@ -138,27 +138,27 @@ func TestWifi_ClaimedBoxRequiresKeeperOrHotspot(t *testing.T) {
 	w.createCircle()
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben")
 	anonymous := w.newBrowser()
-	if _, code := anonymous.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse"); code != http.StatusSeeOther && code != http.StatusOK {
+	if _, code := anonymous.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse"); code != http.StatusSeeOther && code != http.StatusOK {
 		t.Errorf("a stranger gets %d", code)
 	}
 	body, _ := w.newLoggedInBrowser("ben").Get("/wifi")
 	if strings.Contains(body, "wifi-password") {
 		t.Error("somebody else's box shows its Wi-Fi")
 	}
-	w.newLoggedInBrowser("ben").Post("/wifi", "forget", "Old")
+	w.newLoggedInBrowser("ben").PostForm("/wifi", "forget", "Old")
 	if !slices.Equal(a.knownNetworks, []string{"Old"}) {
 		t.Errorf("a stranger or another keeper changed it: %q", a.knownNetworks)
 	}
 	keeper := w.newLoggedInBrowser("ada")
 	body, _ = keeper.Get("/box")
 	webtest.AssertContains(t, body, `href="/wifi"`)
-	keeper.Post("/wifi", "forget", "Old")
+	keeper.PostForm("/wifi", "forget", "Old")
 	a.onSetupHotspot = true
-	anonymous.Post("/wifi", "ssid", "Home", "wifi-password", "correct horse")
+	anonymous.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse")
 	if want := []string{"Home/correct horse"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
 	}
-	w.server.cfg.Wifi = nil
+	w.server.cfg.WifiController = nil
 	if _, code := keeper.Get("/wifi"); code != http.StatusNotFound {
 		t.Errorf("without a radio: %d", code)
 	}

@@ -40,8 +40,8 @@ func ReadCircleInfo(v circlestate.View, box ident.BoxID) CircleInfo {
 	house, _ := r.House(self.House)
 	c := CircleInfo{Name: r.Name(), LocalHouseName: house.Name, RosterRevision: uint64(r.Len()), LastExclusionRevision: r.LastLockoutRev()}
 	for _, acc := range v.Accounts() {
-		keepsBox := slices.ContainsFunc(r.Members(), func(b roster.Box) bool { return b.Keeper == acc.ID })
-		if keepsThisBox := acc.ID == self.Keeper; !acc.IsRemoved {
+		keepsBox := slices.ContainsFunc(r.ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == acc.ID })
+		if keepsThisBox := acc.ID == self.KeeperID; !acc.IsRemoved {
 			c.Users = append(c.Users, User{acc.ID, acc.LoginName, keepsBox || keepsThisBox, keepsThisBox, len(acc.AppPasswords) > 0})
 		}
 	}

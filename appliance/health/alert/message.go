@@ -27,7 +27,7 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 		fmt.Fprint(id, al.Key, a.cfg.Now().Unix()/int64(a.delays.severeFaultDelay.Seconds()+1)) // the Message-ID stays the same if a new Raft leader resends the alert
 		parts = append(parts, al.Description,
 			w.Translate("home.fault.lost")+"\n"+al.DataLossText, w.Translate("home.fault.heals")+"\n"+al.SelfHealingText,
-			w.Translate("home.fault.do")+"\n"+al.Action, w.Translate("home.fault.help")+"\n"+al.WhoCanHelpText,
+			w.Translate("home.fault.do")+"\n"+al.SuggestedAction, w.Translate("home.fault.help")+"\n"+al.WhoCanHelpText,
 			w.Translate("home.fault.manual")+"\n"+cmp.Or(a.cfg.PublicURL(), "http://redhen.local")+al.Code.ManualPath())
 	}
 	if len(n.resolvedAlerts) > 0 {

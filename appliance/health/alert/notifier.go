@@ -67,7 +67,7 @@ type Config struct {
 	// keeper.
 	StateFile string
 
-	Send      SendFunc         // nil means mail.Send
+	SendMail  SendFunc         // nil means mail.Send
 	BaseDelay time.Duration    // the unit from which all alert delays are derived; 0 means one hour
 	Now       func() time.Time // the clock for dates; nil means time.Now
 	Logger    *slog.Logger     // nil discards the log
@@ -92,8 +92,8 @@ type Notifier struct {
 
 // New returns a Notifier. It loads the record of earlier notifications from cfg.StateFile.
 func New(cfg Config) *Notifier {
-	if cfg.Send == nil {
-		cfg.Send = mail.Send
+	if cfg.SendMail == nil {
+		cfg.SendMail = mail.Send
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now

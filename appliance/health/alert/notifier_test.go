@@ -46,7 +46,7 @@ func runInTestEnv(t *testing.T, scenario func(*testEnv)) {
 			w.notifiers[box] = New(w.notifierConfig(box))
 			go w.notifiers[box].Run(t.Context())
 		}
-		err := w.notifiers["a"].SetMailServer(t.Context(), "a", mail.Server{Host: "smtp.example.org", From: "box@example.org", Password: "corn"})
+		err := w.notifiers["a"].SetMailServer(t.Context(), "a", mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org", Password: "corn"})
 		for _, user := range []string{"a", "b", "c"} {
 			err = errors.Join(err, w.notifiers["a"].SetEmailAddress(t.Context(), ident.AccountID(user), user+"@example.org"))
 		}
@@ -74,7 +74,7 @@ func (w *testEnv) notifierConfig(box ident.BoxID) Config {
 			})
 			return c, nil
 		},
-		Send: func(_ context.Context, _ mail.Server, l mail.Message) error {
+		SendMail: func(_ context.Context, _ mail.Server, l mail.Message) error {
 			to, _, _ := strings.Cut(l.To, "@")
 			w.withLock(func() {
 				w.sentMail = append(w.sentMail, fmt.Sprint(time.Since(w.startedAt), " to ", to, ": ", l.Subject))
@@ -136,7 +136,7 @@ func (s fakeSnapshot) ReportAndAlerts(*i18n.Translator) (status.Report, []status
 }
 
 func singleAlert(key, family string, policy status.AlertPolicy) []status.Alert {
-	return []status.Alert{{Fault: status.Fault{Description: key}, Key: key, Family: family, Policy: policy}}
+	return []status.Alert{{Fault: status.Fault{Description: key}, Key: key, GroupKey: family, Policy: policy}}
 }
 
 func TestNotifier_NextLeaderReportsResolution(t *testing.T) {

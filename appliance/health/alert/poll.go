@@ -198,7 +198,7 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 	if failing && time.Since(f.lastAttemptAt) < r.delays.resolveDelay {
 		return before, nil // back off: a mail server may lock an account that retries too often
 	}
-	if err = r.cfg.Send(ctx, mailCfg.Server, r.composeMessage(t, p, n)); err == nil {
+	if err = r.cfg.SendMail(ctx, mailCfg.Server, r.composeMessage(t, p, n)); err == nil {
 		delete(r.sendFailures, p.ID)
 		return updated, nil
 	}

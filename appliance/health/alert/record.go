@@ -40,7 +40,7 @@ type notificationRecord struct {
 // sentAlert is an alert that was sent to a user. Times are in Unix milliseconds.
 type sentAlert struct {
 	Key         string `json:"key"`
-	Family      string `json:"family"`
+	AlertGroup  string `json:"family"`
 	Description string `json:"what"`
 	SentAt      int64  `json:"told"`
 	ResolvedAt  int64  `json:"ended,omitempty"`
@@ -52,7 +52,7 @@ func (t notificationRecord) hasKey(key string) bool {
 }
 
 func (t notificationRecord) hasFamily(family string) bool {
-	return slices.ContainsFunc(t.OpenAlerts, func(m sentAlert) bool { return m.Family == family })
+	return slices.ContainsFunc(t.OpenAlerts, func(m sentAlert) bool { return m.AlertGroup == family })
 }
 
 // withAlerts returns a copy of t that also contains those alerts in more that t lacks. It truncates
@@ -73,7 +73,7 @@ func (t notificationRecord) withAlerts(more []sentAlert) notificationRecord {
 // localKeeperRecord records the alerts that this box has sent to its own keeper by itself, as
 // opposed to those that the Raft leader sends for the whole circle.
 type localKeeperRecord struct {
-	Keeper ident.AccountID `json:"keeper"`
+	KeeperID ident.AccountID `json:"keeper"`
 	notificationRecord
 }
 
@@ -89,7 +89,7 @@ func readLocalRecord(file string) (n localKeeperRecord) {
 func (a *Notifier) localRecordFor(user ident.AccountID) notificationRecord {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.localRecord.Keeper != user {
+	if a.localRecord.KeeperID != user {
 		return notificationRecord{}
 	}
 	return a.localRecord.notificationRecord
@@ -142,7 +142,7 @@ func (a *Notifier) ResolvedNotices(user ident.AccountID, translator *i18n.Transl
 	_ = a.loadFromVault(recordVaultKey(user), &shared) // on error, shared stays empty and yields no notice
 	now := a.cfg.Now()
 	for _, t := range []notificationRecord{shared, a.localRecordFor(user)} {
-		if m := t.LastResolved; m != nil && !t.hasFamily(m.Family) && now.Sub(time.UnixMilli(m.ResolvedAt)).Abs() < resolvedNoticeDuration {
+		if m := t.LastResolved; m != nil && !t.hasFamily(m.AlertGroup) && now.Sub(time.UnixMilli(m.ResolvedAt)).Abs() < resolvedNoticeDuration {
 			list = append(list, status.Notification{
 				Key: fmt.Sprint("over ", m.Key, m.SentAt), Title: translator.Translate("alarm.over"), Text: a.describeSentAlert(translator, *m), Path: status.FaultsPath, Since: time.UnixMilli(m.ResolvedAt),
 			})

@@ -90,7 +90,7 @@ func (a *Notifier) SetMailServer(ctx context.Context, by ident.AccountID, s mail
 		return err
 	}
 	if to.EmailAddress == "" {
-		to.EmailAddress = s.From
+		to.EmailAddress = s.FromAddress
 	}
 	if err := a.sendTestMailVia(ctx, by, s, to.EmailAddress); err != nil {
 		return err
@@ -138,7 +138,7 @@ func (a *Notifier) sendTestMailVia(ctx context.Context, user ident.AccountID, s 
 		return err
 	}
 	w := i18n.FromContext(ctx)
-	return a.cfg.Send(ctx, s, a.addSenderAndFooter(w, c.Name, c.LocalHouseName, mail.Message{To: to, Subject: w.Translate("alarm.trial"), Text: w.Translate("alarm.trial.text"), ID: rand.Text()}))
+	return a.cfg.SendMail(ctx, s, a.addSenderAndFooter(w, c.Name, c.LocalHouseName, mail.Message{To: to, Subject: w.Translate("alarm.trial"), Text: w.Translate("alarm.trial.text"), ID: rand.Text()}))
 }
 
 // allowTestMail reports whether the user is within the rate limit for test emails, and if so counts

@@ -34,7 +34,7 @@ type alertTracker struct {
 // alertEpisode is an alert that is active or was active a short time ago.
 type alertEpisode struct {
 	firstSeen, lastSeen time.Time
-	family              string
+	alertGroup          string
 	policy              status.AlertPolicy
 }
 
@@ -48,7 +48,7 @@ func (w *alertTracker) observe(alerts []status.Alert, now time.Time) {
 	for _, a := range alerts {
 		s, ok := w.episodes[a.Key]
 		if !ok {
-			s = alertEpisode{firstSeen: now, family: a.Family, policy: a.Policy}
+			s = alertEpisode{firstSeen: now, alertGroup: a.GroupKey, policy: a.Policy}
 		}
 		s.lastSeen = now
 		w.episodes[a.Key] = s
@@ -81,7 +81,7 @@ func (w *alertTracker) isDue(a status.Alert, date time.Time) bool {
 // the resolution.
 func (w *alertTracker) isResolved(family string, t notificationRecord) bool {
 	for key, s := range w.episodes {
-		if s.family == family && (s.policy != status.PolicyLongDelay || t.hasKey(key)) {
+		if s.alertGroup == family && (s.policy != status.PolicyLongDelay || t.hasKey(key)) {
 			return false
 		}
 	}
@@ -104,14 +104,14 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 	alreadySent := t.withAlerts(sentElsewhere.OpenAlerts)
 	dueFamilies := map[string]bool{}
 	for _, a := range alerts {
-		if w.isDue(a, date) && !alreadySent.hasKey(a.Key) && (a.Policy != status.PolicyFollowUp || !alreadySent.hasFamily(a.Family)) {
-			dueFamilies[a.Family] = true
+		if w.isDue(a, date) && !alreadySent.hasKey(a.Key) && (a.Policy != status.PolicyFollowUp || !alreadySent.hasFamily(a.GroupKey)) {
+			dueFamilies[a.GroupKey] = true
 		}
 	}
 	updated = notificationRecord{LastResolved: t.LastResolved}
 	for _, m := range t.OpenAlerts {
 		switch {
-		case w.isResolved(m.Family, t):
+		case w.isResolved(m.AlertGroup, t):
 			m.ResolvedAt = date.UnixMilli()
 			n.resolvedAlerts = append(n.resolvedAlerts, m)
 		case !w.hasEndedBeforeFamily(m, t):
@@ -119,9 +119,9 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 		}
 	}
 	for _, a := range alerts {
-		if dueFamilies[a.Family] && a.Policy != status.PolicyNeverSend && !alreadySent.hasKey(a.Key) {
+		if dueFamilies[a.GroupKey] && a.Policy != status.PolicyNeverSend && !alreadySent.hasKey(a.Key) {
 			n.newAlerts = append(n.newAlerts, a)
-			updated = updated.withAlerts([]sentAlert{{Key: a.Key, Family: a.Family, Description: a.Description, SentAt: date.UnixMilli(), LocalOnly: a.LocalOnly}})
+			updated = updated.withAlerts([]sentAlert{{Key: a.Key, AlertGroup: a.GroupKey, Description: a.Description, SentAt: date.UnixMilli(), LocalOnly: a.LocalOnly}})
 		}
 	}
 	if len(n.resolvedAlerts) > 0 {
@@ -136,5 +136,5 @@ func (w *alertTracker) nextNotification(t, sentElsewhere notificationRecord, ale
 func (w *alertTracker) hasEndedBeforeFamily(m sentAlert, t notificationRecord) bool {
 	isActive := func(m sentAlert) bool { _, ok := w.episodes[m.Key]; return ok }
 	return !isActive(m) && w.lastObservedAt.Sub(w.startedAt) >= w.resolveDelay &&
-		slices.ContainsFunc(t.OpenAlerts, func(o sentAlert) bool { return o.Family == m.Family && isActive(o) })
+		slices.ContainsFunc(t.OpenAlerts, func(o sentAlert) bool { return o.AlertGroup == m.AlertGroup && isActive(o) })
 }

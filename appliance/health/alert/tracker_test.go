@@ -20,7 +20,7 @@ type alertSpan struct {
 const minutesPerDay = 24 * 60
 
 func (s alertSpan) toAlert(start time.Time) status.Alert {
-	a := status.Alert{Key: s.key, Family: status.AlertFamilyHouseOutage}
+	a := status.Alert{Key: s.key, GroupKey: status.AlertFamilyHouseOutage}
 	a.Since = start.Add(time.Duration(s.from) * time.Minute)
 	switch kind, _, _ := strings.Cut(s.key, " "); kind {
 	case "away":
@@ -30,7 +30,7 @@ func (s alertSpan) toAlert(start time.Time) status.Alert {
 	case "growing":
 		a.Policy = status.PolicyNeverSend
 	case "full":
-		a.Family = kind
+		a.GroupKey = kind
 	}
 	return a
 }

@@ -80,10 +80,10 @@ func (r Reason) Heading(w *i18n.Translator) string { return r.translatePart(w, "
 func (r Reason) Fault(w *i18n.Translator) status.Fault {
 	f := status.Fault{
 		Code: status.FaultCode(r.Code), Severity: status.SeverityCritical,
-		Description: r.translatePart(w, "what"), DataLossText: r.translatePart(w, "lost"), SelfHealingText: r.translatePart(w, "heals"), Action: r.translatePart(w, "do"),
+		Description: r.translatePart(w, "what"), DataLossText: r.translatePart(w, "lost"), SelfHealingText: r.translatePart(w, "heals"), SuggestedAction: r.translatePart(w, "do"),
 	}
 	if r.Detail != "" {
-		f.Details = []string{r.Detail}
+		f.TechnicalDetails = []string{r.Detail}
 	}
 	return f
 }
@@ -91,7 +91,7 @@ func (r Reason) Fault(w *i18n.Translator) status.Fault {
 // FullText returns the heading and all the explanations in one line, without Detail.
 func (r Reason) FullText(w *i18n.Translator) string {
 	f := r.Fault(w)
-	return strings.Join([]string{r.Heading(w) + ".", f.Description, f.DataLossText, f.SelfHealingText, f.Action}, " ")
+	return strings.Join([]string{r.Heading(w) + ".", f.Description, f.DataLossText, f.SelfHealingText, f.SuggestedAction}, " ")
 }
 
 // translatePart returns one translated part of the explanation of r, such as "head" (the heading)

@@ -8,10 +8,10 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Derive returns the events that follow from the report r and are not in eventLog yet. A house
+// DeriveNewEvents returns the events that follow from the report r and are not in eventLog yet. A house
 // gets an outage event once it has been offline for offlineAfter. Derive is a pure function. The
 // log must be ordered newest first.
-func Derive(r status.Report, eventLog []circlestate.Event, offlineAfter time.Duration) (list []circlestate.Event) {
+func DeriveNewEvents(r status.Report, eventLog []circlestate.Event, offlineAfter time.Duration) (list []circlestate.Event) {
 	for _, h := range r.Houses {
 		if e, ok := houseOutageEvent(r, h, eventLog, offlineAfter); ok {
 			list = append(list, e)
@@ -65,17 +65,17 @@ func replicasCompleteEvent(r status.Report, eventLog []circlestate.Event) (circl
 // scrubEvent returns the event for the last completed scrub of a box, in which the box verified all
 // its stored data. It returns false if there is no such scrub or the log already has the event.
 func scrubEvent(h status.House, b status.Box, eventLog []circlestate.Event) (circlestate.Event, bool) {
-	if b.Scrub == nil || b.Scrub.EndedAt.IsZero() {
+	if b.ScrubResult == nil || b.ScrubResult.EndedAt.IsZero() {
 		return circlestate.Event{}, false
 	}
-	key := string(b.ID) + " " + strconv.FormatInt(b.Scrub.EndedAt.UnixMilli(), 10)
+	key := string(b.ID) + " " + strconv.FormatInt(b.ScrubResult.EndedAt.UnixMilli(), 10)
 	for _, e := range eventLog {
 		if e.Type == eventScrubbed && e.Attrs["key"] == key {
 			return circlestate.Event{}, false
 		}
 	}
-	return newEvent(eventScrubbed, key, "house", h.Name, "box", b.Name, "bytes", strconv.FormatInt(b.Scrub.Bytes, 10),
-		"bad", strconv.Itoa(b.Scrub.BadChunks), "lists", strconv.Itoa(b.Scrub.BadStateFiles), "left", strconv.Itoa(b.Scrub.UnrepairedChunks)), true
+	return newEvent(eventScrubbed, key, "house", h.Name, "box", b.Name, "bytes", strconv.FormatInt(b.ScrubResult.Bytes, 10),
+		"bad", strconv.Itoa(b.ScrubResult.BadChunks), "lists", strconv.Itoa(b.ScrubResult.BadStateFiles), "left", strconv.Itoa(b.ScrubResult.UnrepairedChunks)), true
 }
 
 // takeoverGapEvent returns the event to log after a recent takeover, in which some houses declared

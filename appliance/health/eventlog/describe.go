@@ -15,10 +15,10 @@ import (
 // Line is one event of the event log, translated for display.
 type Line struct {
 	Time time.Time `json:"time"`
-	// Day is "Today", "Yesterday", "Tuesday" or "12 Nov".
-	Day string `json:"day"`
-	// House names the house that the event concerns. It may be empty.
-	House       string `json:"house,omitempty"`
+	// DayLabel is "Today", "Yesterday", "Tuesday" or "12 Nov".
+	DayLabel string `json:"day"`
+	// HouseName names the house that the event concerns. It may be empty.
+	HouseName   string `json:"house,omitempty"`
 	Description string `json:"what"`
 	// DataLossText says whether any data was lost. It is empty for events that cannot involve a loss.
 	DataLossText string `json:"lost,omitempty"`
@@ -28,13 +28,13 @@ type Line struct {
 // private events of users other than reader. An event is private if it names a user's files.
 func LinesFor(v circlestate.View, reader ident.AccountID, tr *i18n.Translator, now time.Time, limit int) (lines []Line) {
 	for _, e := range dropRedundantResumeEvents(v.Events(circlestate.MaxEvents)) {
-		if r, ok := e.AsFileEvent(); ok && r.Owner != reader {
+		if r, ok := e.AsFileEvent(); ok && r.OwnerID != reader {
 			continue
 		}
-		if l, ok := e.AsDataLossEvent(); ok && l.Owner != reader {
+		if l, ok := e.AsDataLossEvent(); ok && l.OwnerID != reader {
 			continue
 		}
-		if n, ok := e.AsRenumberedFilesEvent(); ok && n.Owner != reader {
+		if n, ok := e.AsRenumberedFilesEvent(); ok && n.OwnerID != reader {
 			continue
 		}
 		if line, ok := DescribeEvent(tr, withFullNames(v, e), now); ok && len(lines) < limit {
@@ -74,7 +74,7 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 	case eventSpaceResumed:
 		userAttrs = []string{"space"}
 		if s, ok := v.SpaceByName(e.Attrs["space"]); ok && v.IsAlbum(s) { // show the owner instead: an album's name is random and its title is private
-			owner, _ := v.Account(s.Owner)
+			owner, _ := v.Account(s.OwnerID)
 			e.Attrs = maps.Clone(e.Attrs)
 			e.Attrs["space"] = owner.LoginName
 		}
@@ -116,7 +116,7 @@ func DescribeEvent(tr *i18n.Translator, e circlestate.Event, now time.Time) (Lin
 	}
 	pairs := eventMessageArgs(tr, e, now)
 	t := time.UnixMilli(e.Time).In(now.Location())
-	line := Line{Time: t, Day: tr.FormatRelativeDay(t, now), House: e.Attrs["house"], Description: i18n.Capitalize(tr.Translate(key, pairs...))}
+	line := Line{Time: t, DayLabel: tr.FormatRelativeDay(t, now), HouseName: e.Attrs["house"], Description: i18n.Capitalize(tr.Translate(key, pairs...))}
 	if lost := key + ".lost"; tr.HasMessage(lost) {
 		line.DataLossText = tr.Translate(lost, pairs...)
 	}
@@ -130,10 +130,10 @@ func eventMessageArgs(tr *i18n.Translator, e circlestate.Event, now time.Time) (
 		return []any{"names", tr.FormatFileNames(r.FileNames, r.OmittedCount)}
 	}
 	if l, ok := e.AsDataLossEvent(); ok {
-		return []any{"names", tr.FormatFileNames(l.Paths, l.OmittedCount)}
+		return []any{"names", tr.FormatFileNames(l.NewPaths, l.OmittedCount)}
 	}
 	if n, ok := e.AsRenumberedFilesEvent(); ok {
-		return []any{"names", tr.FormatFileNames(n.Paths, n.OmittedCount)}
+		return []any{"names", tr.FormatFileNames(n.NewPaths, n.OmittedCount)}
 	}
 	a := e.Attrs
 	at := time.UnixMilli(e.Time)
@@ -176,7 +176,7 @@ func lossKeySuffix(l circlestate.DataLossEvent) (key string) {
 	if l.Space == ident.CircleShard {
 		key = ".circle"
 	}
-	if len(l.Paths) == 0 {
+	if len(l.NewPaths) == 0 {
 		key += ".unnamed"
 	}
 	return key

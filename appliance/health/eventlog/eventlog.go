@@ -98,12 +98,12 @@ func LastDrill(eventLog []circlestate.Event) *status.DrillResult {
 	if e == nil {
 		return nil
 	}
-	return &status.DrillResult{Time: status.TimeFromMillis(e.Time), House: e.Attrs["house"], StartedBy: e.Attrs["by"], Passed: e.Attrs["good"] == "yes"}
+	return &status.DrillResult{Time: status.TimeFromMillis(e.Time), HouseName: e.Attrs["house"], StartedBy: e.Attrs["by"], Passed: e.Attrs["good"] == "yes"}
 }
 
-// OfflineSince returns the start of the outage of each house that the event log records as
+// OfflineSinceByHouse returns the start of the outage of each house that the event log records as
 // offline, by house name. The log must be ordered newest first.
-func OfflineSince(eventLog []circlestate.Event) map[string]time.Time {
+func OfflineSinceByHouse(eventLog []circlestate.Event) map[string]time.Time {
 	since, seen := map[string]time.Time{}, map[string]bool{}
 	for _, e := range eventLog {
 		house := e.Attrs["house"]

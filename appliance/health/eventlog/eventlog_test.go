@@ -60,7 +60,7 @@ func TestDescribeEvent_Golden(t *testing.T) {
 		if !ok {
 			t.Errorf("%s is not told", e.Type)
 		}
-		got = append(got, strings.TrimSpace(line.Day+": "+line.Description+" "+line.DataLossText))
+		got = append(got, strings.TrimSpace(line.DayLabel+": "+line.Description+" "+line.DataLossText))
 	}
 	healthtest.CheckGolden(t, "diary.golden", strings.Join(got, "\n")+"\n")
 	if _, ok := DescribeEvent(nil, circlestate.Event{Type: "of-tomorrow"}, healthtest.Noon); ok {
@@ -74,7 +74,7 @@ func TestEventLog_RecordsEachEventOnce(t *testing.T) {
 	var eventLog []circlestate.Event // newest first
 	record := func(f rules.Facts) (codes []string) {
 		for range 2 { // a second poll, or a poll by the next leader
-			for _, e := range Derive(rules.BuildReport(f), eventLog, 2*time.Minute) {
+			for _, e := range DeriveNewEvents(rules.BuildReport(f), eventLog, 2*time.Minute) {
 				e.Time = f.Now.UnixMilli()
 				eventLog = append([]circlestate.Event{e}, eventLog...)
 				codes = append(codes, e.Type)
@@ -126,7 +126,7 @@ func TestEventLog_RecordsEachScrubOnce(t *testing.T) {
 	f.BoxStatuses[1].Maintenance.Scrub.CurrentPass.StartedAt = 7
 	var eventLog []circlestate.Event
 	record := func() (n int) {
-		for _, e := range Derive(rules.BuildReport(f), eventLog, time.Minute) {
+		for _, e := range DeriveNewEvents(rules.BuildReport(f), eventLog, time.Minute) {
 			eventLog = append([]circlestate.Event{e}, eventLog...)
 			n++
 		}
@@ -150,13 +150,13 @@ func TestCatalogLoss_NamesFilesOnlyToOwner(t *testing.T) {
 	for _, tr := range i18n.Languages() {
 		for _, space := range []ident.ShardID{ident.CircleShard, 7} {
 			for _, paths := range [][]string{nil, {"tax/2020.pdf"}} {
-				loss := circlestate.DataLossEvent{Space: space, RenumberedFilesEvent: circlestate.RenumberedFilesEvent{Paths: paths}}
+				loss := circlestate.DataLossEvent{Space: space, RenumberedFilesEvent: circlestate.RenumberedFilesEvent{NewPaths: paths}}
 				if line, ok := DescribeEvent(tr, *loss.ToEvent(), time.Now()); !ok || line.DataLossText == "" || strings.Contains(line.Description, "2020") != (paths != nil) {
 					t.Errorf("%+v: %+v", loss, line)
 				}
 			}
 		}
-		records := []raftnode.QuarantinedJournal{{Space: 7, File: "7.loss", LostFileNames: []string{"mine.txt"}}, {Space: 8, File: "8.loss", LostFileNames: []string{"hers.txt"}}}
+		records := []raftnode.QuarantinedJournal{{Space: 7, FileName: "7.loss", LostFileNames: []string{"mine.txt"}}, {Space: 8, FileName: "8.loss", LostFileNames: []string{"hers.txt"}}}
 		got := status.DescribeQuarantined(tr, records, func(id ident.ShardID) bool { return id == 7 })
 		if !strings.HasPrefix(got, tr.Translate("loss.text")) || !strings.Contains(got, "mine.txt") || strings.Contains(got, "hers.txt") {
 			t.Error(got)

@@ -11,15 +11,15 @@ import (
 
 // Circle is the part of the circle state that a report needs. It contains no secrets.
 type Circle struct {
-	ID             ident.CircleID // the ID under which outsiders, such as relays, know the circle
-	Name           string
-	Houses         []House         // houses that have active boxes
-	Boxes          []Box           // active boxes
-	Spaces         []Space         // the first entry is the shard that holds the circle's own state
-	SplitOffSpaces []SplitOffSpace // spaces that stayed with the other houses when the circle split in two
-	Petitions      []status.Petition
-	Thefts         []Theft             // boxes that were declared stolen
-	LastDrill      *status.DrillResult // the most recent simulated outage of a house, or nil
+	ID               ident.CircleID // the ID under which outsiders, such as relays, know the circle
+	Name             string
+	Houses           []House         // houses that have active boxes
+	Boxes            []Box           // active boxes
+	Spaces           []Space         // the first entry is the shard that holds the circle's own state
+	SplitOffSpaces   []SplitOffSpace // spaces that stayed with the other houses when the circle split in two
+	RemovalPetitions []status.Petition
+	StolenBoxes      []Theft             // boxes that were declared stolen
+	LastDrill        *status.DrillResult // the most recent simulated outage of a house, or nil
 	// HouseOfflineSince maps the name of each house that the event log records as offline to the start
 	// of its outage.
 	HouseOfflineSince map[string]time.Time
@@ -33,13 +33,13 @@ type House struct {
 
 // Box describes one active box.
 type Box struct {
-	ID          ident.BoxID
-	Name        string
-	House       ident.HouseID
-	Keeper      string // full name, or else login name
-	QuotaBytes  int64  // space offered to the circle; 0 means no limit
-	FormatLevel uint64 // the newest data format version that the box can read; 0 if not announced
-	Outdated    bool   // the box's software lacks a data format that another box supports, so the circle cannot use that format
+	ID                  ident.BoxID
+	Name                string
+	HouseID             ident.HouseID
+	KeeperName          string // full name, or else login name
+	QuotaBytes          int64  // space offered to the circle; 0 means no limit
+	FormatLevel         uint64 // the newest data format version that the box can read; 0 if not announced
+	HasOutdatedSoftware bool   // the box's software lacks a data format that another box supports, so the circle cannot use that format
 	// LANBoxesInOtherHouses lists the boxes that are on the same network as this box but, according to its
 	// keeper, in another house.
 	LANBoxesInOtherHouses []ident.BoxID
@@ -65,7 +65,7 @@ const earlyPurgeLevel = 2
 
 // BlocksEarlyPurge reports whether the box b needs a software update before the circle can purge
 // files from the trash ahead of time to free disk space.
-func (b Box) BlocksEarlyPurge() bool { return b.Outdated && b.FormatLevel < earlyPurgeLevel }
+func (b Box) BlocksEarlyPurge() bool { return b.HasOutdatedSoftware && b.FormatLevel < earlyPurgeLevel }
 
 // Space describes one space.
 type Space struct {
@@ -84,7 +84,7 @@ type Space struct {
 	OwnerID            ident.AccountID        // the account that owns the space
 	PlacementBoxes     []ident.BoxID          // the boxes assigned to hold a replica; may include removed boxes
 	MayHaveLostReplica bool                   // a removed box may have held a replica
-	Loss               *circlestate.LostSpace // nil unless the circle has recorded that no box has the space
+	LossRecord         *circlestate.LostSpace // nil unless the circle has recorded that no box has the space
 	MemberLogins       []string               // login names of the owner and the members
 	PrivateTitle       string                 // the title of an album or site, shown only to MemberLogins
 }
@@ -97,11 +97,11 @@ type Space struct {
 // and members, and nobody else, can be told where it is.
 type SplitOffSpace struct {
 	Space
-	Houses []string
+	HouseNames []string
 }
 
 // Theft describes a box that was declared stolen.
 type Theft struct {
-	Box, House string
-	Since      time.Time // by the clock of the box where a keeper declared it
+	BoxName, HouseName string
+	DeclaredAt         time.Time // by the clock of the box where a keeper declared it
 }

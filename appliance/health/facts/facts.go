@@ -12,14 +12,14 @@ import (
 
 // Hardware describes the machine that a box runs on. The zero value means that nothing is known.
 type Hardware struct {
-	Board     board.HardwareReport
-	Volume    disk.Volume // the volume that holds the state directory
-	HasVolume bool        // whether Volume is valid
+	BoardReport board.HardwareReport
+	StateVolume disk.Volume // the volume that holds the state directory
+	HasVolume   bool        // whether Volume is valid
 }
 
 // Wifi describes the Wi-Fi network that a box uses and the state of the connection.
 type Wifi struct {
-	Network        string // empty if there is none or Ethernet is preferred
+	NetworkName    string // empty if there is none or Ethernet is preferred
 	SignalStrength int    // in hundredths of a dBm
 	JoinError      string // package wifi's code for why joining failed; empty if it did not
 	FailedNetwork  string // the network that could not be joined
@@ -44,14 +44,14 @@ type Translatable interface {
 // PublicName is what a box knows about the domain name under which its circle is reachable from the
 // internet.
 type PublicName struct {
-	Domain   string
-	Provider string // display name of the DNS provider
-	// Problem is the last problem found by the box that maintains the DNS record, or empty if there
+	Domain          string
+	DNSProviderName string // display name of the DNS provider
+	// ProblemCode is the last problem found by the box that maintains the DNS record, or empty if there
 	// is none. It is "token" (the DNS provider refused the token), "stolen" (a box that has left
 	// the circle knows the token), "server" (the DNS update failed), "nobody" (no box is reachable
 	// under the name) or "elsewhere" (the name points elsewhere). ProblemSince is when the problem
 	// began.
-	Problem      string
+	ProblemCode  string
 	ProblemSince time.Time
 	// CertExpiry is when the certificate on this box expires, or zero if there is none.
 	// RenewalOverdue is set if the certificate should have been renewed some time ago.
@@ -68,9 +68,9 @@ type Departure struct {
 
 // Expulsion is what a box knows after the circle has declared it lost and removed it.
 type Expulsion struct {
-	Since       time.Time
-	Box, House  string // the box and house at which a keeper can readmit this box
-	NeedsUpdate bool   // this box must be updated before it can rejoin
+	Since                                time.Time
+	ReadmitAtBoxName, ReadmitAtHouseName string // the box and house at which a keeper can readmit this box
+	NeedsUpdate                          bool   // this box must be updated before it can rejoin
 }
 
 // SplitBrain describes two groups of houses (sides) that each declared the other lost and continued
@@ -83,7 +83,7 @@ type SplitBrain struct {
 
 // RejoinRequest describes a box that was declared lost and is asking to rejoin.
 type RejoinRequest struct {
-	Box, House  string
-	Since       time.Time
-	NeedsUpdate bool // the box must be updated before it can rejoin
+	BoxName, HouseName string
+	Since              time.Time
+	NeedsUpdate        bool // the box must be updated before it can rejoin
 }

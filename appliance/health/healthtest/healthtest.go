@@ -46,15 +46,15 @@ func HealthyFacts(n int) rules.Facts {
 	names := []string{"Oak Street", "Mill Lane", "Hill Farm", "Quay"}
 	for i := 1; i <= n; i++ {
 		f.Circle.Houses = append(f.Circle.Houses, facts.House{ID: HouseID(i), Name: names[i-1]})
-		f.Circle.Boxes = append(f.Circle.Boxes, facts.Box{ID: BoxID(i), Name: fmt.Sprint("box ", i), House: HouseID(i), Keeper: []string{"Ada", "Ben", "Cleo", "Dora"}[i-1]})
+		f.Circle.Boxes = append(f.Circle.Boxes, facts.Box{ID: BoxID(i), Name: fmt.Sprint("box ", i), HouseID: HouseID(i), KeeperName: []string{"Ada", "Ben", "Cleo", "Dora"}[i-1]})
 		st := raftnode.Status{Box: BoxID(i), Time: Noon.UnixMilli(), ChunkBytes: 5 << 30}
 		for j := 1; j <= n; j++ {
 			if j != i {
-				st.Boxes = append(st.Boxes, raftnode.BoxStatus{Box: BoxID(j), Online: true, OnlineSince: Noon.Add(-time.Hour).UnixMilli(), LastSeen: Noon.UnixMilli()})
+				st.OtherBoxes = append(st.OtherBoxes, raftnode.BoxStatus{Box: BoxID(j), Online: true, OnlineSince: Noon.Add(-time.Hour).UnixMilli(), LastSeen: Noon.UnixMilli()})
 			}
 		}
 		for _, shard := range []ident.ShardID{ident.CircleShard, AdaShard} {
-			st.Shards = append(st.Shards, raftnode.ShardStatus{Shard: shard, Replica: ident.ReplicaID(i), IsLeader: i == 1, Term: 3, Leader: BoxID(1)})
+			st.Shards = append(st.Shards, raftnode.ShardStatus{Shard: shard, LocalReplicaID: ident.ReplicaID(i), IsLeader: i == 1, Term: 3, LeaderBox: BoxID(1)})
 		}
 		f.BoxStatuses = append(f.BoxStatuses, st)
 		if i > 1 {
@@ -64,7 +64,7 @@ func HealthyFacts(n int) rules.Facts {
 	for s := range f.BoxStatuses[0].Shards {
 		for i := 1; i <= n; i++ {
 			f.BoxStatuses[0].Shards[s].Members = append(f.BoxStatuses[0].Shards[s].Members,
-				raftnode.MemberStatus{Replica: ident.ReplicaID(i), Box: BoxID(i), IsVoter: true, Online: true, ProgressKnown: true})
+				raftnode.MemberStatus{ReplicaID: ident.ReplicaID(i), Box: BoxID(i), IsVoter: true, Online: true, ProgressKnown: true})
 		}
 	}
 	return f
@@ -72,7 +72,7 @@ func HealthyFacts(n int) rules.Facts {
 
 // WithOfflineBox changes f so that box n has been offline for two hours.
 func WithOfflineBox(f rules.Facts, n int) rules.Facts {
-	f.BoxStatuses[0].Boxes[n-2] = raftnode.BoxStatus{Box: BoxID(n), LastSeen: Noon.Add(-2 * time.Hour).UnixMilli()}
+	f.BoxStatuses[0].OtherBoxes[n-2] = raftnode.BoxStatus{Box: BoxID(n), LastSeen: Noon.Add(-2 * time.Hour).UnixMilli()}
 	f.PeerLinks[n-2] = p2p.Link{Box: BoxID(n), State: p2p.LinkDown, StateChangedAt: Noon.Add(-2 * time.Hour)}
 	for s := range f.BoxStatuses[0].Shards {
 		f.BoxStatuses[0].Shards[s].Members[n-1].Online = false

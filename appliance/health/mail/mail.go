@@ -75,7 +75,7 @@ func Send(ctx context.Context, s Server, message Message) error {
 
 func buildMessage(s Server, message Message) (*gomail.Msg, error) {
 	msg := gomail.NewMsg(gomail.WithNoDefaultUserAgent())
-	from, err := parseUnquotedAddress(s.From)
+	from, err := parseUnquotedAddress(s.FromAddress)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSenderRejected, err)
 	}
@@ -118,7 +118,7 @@ func (l *smtpSession) clientOptions() []gomail.Option {
 	}
 	options := []gomail.Option{
 		gomail.WithPort(s.Port), gomail.WithTLSPolicy(policy), gomail.WithTLSConfig(l.tlsConfig()), gomail.WithDialContextFunc(l.dial),
-		gomail.WithHELO(domainOf(s.From)), gomail.WithTimeout(sendTimeout),
+		gomail.WithHELO(domainOf(s.FromAddress)), gomail.WithTimeout(sendTimeout),
 	}
 	if s.Password == "" {
 		return options

@@ -49,7 +49,7 @@ func FuzzNamesStayText(f *testing.F) {
 		f.Add(name, "hen@example.org")
 	}
 	f.Fuzz(func(t *testing.T, name, to string) {
-		msg, err := buildMessage(Server{From: "box@example.org"}, Message{To: to, SenderName: name, Subject: "a " + name, Text: name, ID: "1"})
+		msg, err := buildMessage(Server{FromAddress: "box@example.org"}, Message{To: to, SenderName: name, Subject: "a " + name, Text: name, ID: "1"})
 		if err != nil {
 			return
 		}

@@ -36,7 +36,7 @@ type Server struct {
 	// ImplicitTLS is true if the connection uses TLS from the first byte. Otherwise it is upgraded
 	// with STARTTLS.
 	ImplicitTLS bool   `json:"direct,omitempty"`
-	From        string `json:"from"`
+	FromAddress string `json:"from"`
 	// Login and Password are the SMTP credentials. If Password is empty, the client does not
 	// authenticate.
 	Login    string `json:"login,omitempty"`
@@ -50,10 +50,10 @@ type Server struct {
 // optional port. The prefix "smtps://" or port 465 selects implicit TLS. An empty login defaults to
 // the from address.
 func NewServer(addr, from, login, password, roots string) (s Server, err error) {
-	if s.From, err = CleanAddress(from); err != nil {
+	if s.FromAddress, err = CleanAddress(from); err != nil {
 		return s, err
 	}
-	s.Login, s.Password, s.RootCertsPEM = cmp.Or(login, s.From), password, roots
+	s.Login, s.Password, s.RootCertsPEM = cmp.Or(login, s.FromAddress), password, roots
 	if roots != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(roots)) {
 		return s, ErrInvalidRootCerts
 	}

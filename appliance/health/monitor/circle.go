@@ -23,37 +23,37 @@ func readCircle(v circlestate.View) (facts.Circle, error) {
 		return facts.Circle{}, errors.New("status: this box is in no circle")
 	}
 	c := facts.Circle{ID: r.Circle(), Name: r.Name(), Spaces: []facts.Space{{ID: ident.CircleShard, WantedCopies: circleStateCopies}}}
-	for _, h := range r.Houses() {
+	for _, h := range r.ActiveHouses() {
 		c.Houses = append(c.Houses, facts.House{ID: h.ID, Name: h.Name})
 	}
 	names, outdated := account.DisplayNames(v.Accounts()), outdatedBoxIDs(v)
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		c.Boxes = append(c.Boxes, facts.Box{
-			ID: b.ID, Name: b.Name, House: b.House, Keeper: names[b.Keeper], QuotaBytes: v.BoxSettings(b.ID).CircleQuota, LANBoxesInOtherHouses: v.BoxSettings(b.ID).BoxesInOtherHouses,
-			FormatLevel: v.BoxSettings(b.ID).SupportedLevel, Outdated: slices.Contains(outdated, b.ID), RefusedUsers: v.BoxSettings(b.ID).RefusedAccounts, Leaving: v.BoxSettings(b.ID).IsRetiring,
-			EvictionNotices: v.EvictionNotices(b.ID), MovedInSplit: slices.ContainsFunc(v.CircleSplits(), func(p circlestate.CircleSplit) bool { return p.ThisSideLeft && p.RosterRev == b.Rev }),
+			ID: b.ID, Name: b.Name, HouseID: b.House, KeeperName: names[b.KeeperID], QuotaBytes: v.BoxSettings(b.ID).CircleQuota, LANBoxesInOtherHouses: v.BoxSettings(b.ID).BoxesInOtherHouses,
+			FormatLevel: v.BoxSettings(b.ID).SupportedLevel, HasOutdatedSoftware: slices.Contains(outdated, b.ID), RefusedUsers: v.BoxSettings(b.ID).RefusedAccounts, Leaving: v.BoxSettings(b.ID).IsRetiring,
+			EvictionNotices: v.EvictionNotices(b.ID), MovedInSplit: slices.ContainsFunc(v.CircleSplits(), func(p circlestate.CircleSplit) bool { return p.ThisSideLeft && p.RosterRev == b.StatusRevision }),
 		})
 	}
 	for _, s := range v.Spaces() {
 		if houses := otherSideHouses(v, s.ID); len(houses) > 0 {
-			c.SplitOffSpaces = append(c.SplitOffSpaces, facts.SplitOffSpace{Space: readSpace(v, s, names), Houses: houses})
-		} else if sf := readSpace(v, s, names); sf.Loss == nil || len(sf.MemberLogins) > 0 { // omit a space that no box has any more, unless it still has an owner or members
+			c.SplitOffSpaces = append(c.SplitOffSpaces, facts.SplitOffSpace{Space: readSpace(v, s, names), HouseNames: houses})
+		} else if sf := readSpace(v, s, names); sf.LossRecord == nil || len(sf.MemberLogins) > 0 { // omit a space that no box has any more, unless it still has an owner or members
 			c.Spaces = append(c.Spaces, sf)
 		}
 	}
 	for _, p := range v.DistinctPetitions() {
 		if petition, ok := readPetition(v, p, names); ok {
-			c.Petitions = append(c.Petitions, petition)
+			c.RemovalPetitions = append(c.RemovalPetitions, petition)
 		}
 	}
-	for _, b := range r.Boxes() {
+	for _, b := range r.AllBoxes() {
 		if b.Status == roster.StatusStolen {
 			h, _ := r.House(b.House)
-			c.Thefts = append(c.Thefts, facts.Theft{Box: b.Name, House: h.Name, Since: time.UnixMilli(b.Until)})
+			c.StolenBoxes = append(c.StolenBoxes, facts.Theft{BoxName: b.Name, HouseName: h.Name, DeclaredAt: time.UnixMilli(b.Until)})
 		}
 	}
 	eventLog := v.Events(circlestate.MaxEvents)
-	c.LastDrill, c.HouseOfflineSince = eventlog.LastDrill(eventLog), eventlog.OfflineSince(eventLog)
+	c.LastDrill, c.HouseOfflineSince = eventlog.LastDrill(eventLog), eventlog.OfflineSinceByHouse(eventLog)
 	return c, v.Err()
 }
 
@@ -63,22 +63,22 @@ const circleStateCopies = 3
 // readSpace extracts the facts about one space from the circle state. The map names holds the
 // display name of each account.
 func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountID]string) facts.Space {
-	f := facts.Space{ID: s.ID, Name: s.Name, Title: s.Title, WantedCopies: s.WantedCopies(), OwnerID: s.Owner}
-	if owner, _ := v.Account(s.Owner); owner.PersonalSpace == s.ID {
-		f.OwnerName = names[s.Owner]
+	f := facts.Space{ID: s.ID, Name: s.Name, Title: s.Title, WantedCopies: s.WantedCopies(), OwnerID: s.OwnerID}
+	if owner, _ := v.Account(s.OwnerID); owner.PersonalSpace == s.ID {
+		f.OwnerName = names[s.OwnerID]
 	} else if s.Name == circlestate.AlbumName(s.ID) {
-		f.Title, f.AlbumOwner = "", names[s.Owner]
+		f.Title, f.AlbumOwner = "", names[s.OwnerID]
 	} else if s.Site != nil {
 		f.Title, f.IsSite = "", true
 	}
 	r := v.Roster()
 	p, _ := v.Placement(s.ID)
-	f.Loss, f.MemberLogins, f.PrivateTitle = p.LossRecord, memberLogins(v, s), s.Title
+	f.LossRecord, f.MemberLogins, f.PrivateTitle = p.LossRecord, memberLogins(v, s), s.Title
 	for _, replica := range p.Replicas {
 		f.PlacementBoxes = append(f.PlacementBoxes, replica.Box)
 	}
 	moved := int(p.NextReplicaID) > len(p.Replicas)+1 // more replica IDs were assigned than are in use, so a replica was dropped
-	f.MayHaveLostReplica = slices.ContainsFunc(r.Boxes(), func(b roster.Box) bool {
+	f.MayHaveLostReplica = slices.ContainsFunc(r.AllBoxes(), func(b roster.Box) bool {
 		return !r.IsActive(b.ID) && (moved || slices.Contains(f.PlacementBoxes, b.ID))
 	})
 	return f
@@ -88,28 +88,28 @@ func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountI
 // in a report. It returns false unless p asks to remove a box and can still succeed.
 func readPetition(v circlestate.View, p circlestate.Petition, names map[ident.AccountID]string) (status.Petition, bool) {
 	r := v.Roster()
-	body, err := p.Change.RemoveBody()
+	body, err := p.RosterChange.RemoveBody()
 	if err != nil {
 		return status.Petition{}, false
 	}
-	signed, missing, err := r.MergeSignatures(p.Change)
+	signed, missing, err := r.MergeSignatures(p.RosterChange)
 	if err != nil {
 		return status.Petition{}, false // the petition can no longer succeed
 	}
 	lost, _ := r.Box(body.Box)
-	replacement, _ := r.Box(body.Replacement)
+	replacement, _ := r.Box(body.ReplacementBox)
 	house, _ := r.House(lost.House)
-	petition := status.Petition{ID: lost.ID, Box: lost.Name, House: house.Name, Stolen: p.Change.Kind == roster.KindDeclareStolen, Replacement: replacement.Name, SignaturesNeeded: missing, Since: time.UnixMilli(p.OpenedAt)}
+	petition := status.Petition{ID: lost.ID, BoxName: lost.Name, HouseName: house.Name, DeclaresStolen: p.RosterChange.Kind == roster.KindDeclareStolen, ReplacementBoxName: replacement.Name, SignaturesNeeded: missing, Since: time.UnixMilli(p.OpenedAt)}
 	seen := map[ident.AccountID]bool{}
-	for _, b := range r.Members() {
-		if seen[b.Keeper] || !r.CanSignRemoval(b.KeeperKey, lost.ID) {
+	for _, b := range r.ActiveBoxes() {
+		if seen[b.KeeperID] || !r.CanSignRemoval(b.KeeperKey, lost.ID) {
 			continue
 		}
-		seen[b.Keeper] = true
+		seen[b.KeeperID] = true
 		if slices.ContainsFunc(signed.Sigs, func(s roster.Signature) bool { return s.Key.Equal(b.KeeperKey) }) {
-			petition.SignedBy = append(petition.SignedBy, names[b.Keeper])
+			petition.SignedBy = append(petition.SignedBy, names[b.KeeperID])
 		} else {
-			petition.PendingSigners = append(petition.PendingSigners, status.User{ID: b.Keeper, Name: names[b.Keeper]})
+			petition.PendingSigners = append(petition.PendingSigners, status.User{ID: b.KeeperID, Name: names[b.KeeperID]})
 		}
 	}
 	return petition, true
@@ -117,7 +117,7 @@ func readPetition(v circlestate.View, p circlestate.Petition, names map[ident.Ac
 
 // memberLogins returns the login names of the owner and the members of a space.
 func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
-	for _, m := range append([]circlestate.Member{{Account: s.Owner}}, s.Members...) {
+	for _, m := range append([]circlestate.SpaceMember{{Account: s.OwnerID}}, s.Members...) {
 		if a, ok := v.Account(m.Account); ok && !a.IsRemoved && s.DeletedAt == 0 {
 			logins = append(logins, a.LoginName)
 		}
@@ -128,10 +128,10 @@ func memberLogins(v circlestate.View, s circlestate.Space) (logins []string) {
 // refusalsFingerprint returns a string that changes whenever a keeper changes whose files a box
 // refuses to store, or when a notice that tells such a user about the removal is issued or read.
 func refusalsFingerprint(v circlestate.View) (sum string) {
-	for _, b := range v.Roster().Members() {
+	for _, b := range v.Roster().ActiveBoxes() {
 		s := v.BoxSettings(b.ID)
 		for _, who := range s.RefusedAccounts {
-			sum += fmt.Sprint(" ", b.ID.Short(), who, s.EvictionNotices[who].Version)
+			sum += fmt.Sprint(" ", b.ID.Short(), who, s.EvictionNotices[who].IssuedAtIndex)
 		}
 	}
 	return sum
@@ -142,7 +142,7 @@ func refusalsFingerprint(v circlestate.View) (sum string) {
 // format.
 func outdatedBoxIDs(v circlestate.View) (boxes []ident.BoxID) {
 	var newest uint64
-	for _, b := range v.Roster().Members() {
+	for _, b := range v.Roster().ActiveBoxes() {
 		newest = max(newest, v.BoxSettings(b.ID).SupportedLevel)
 	}
 	for _, b := range v.BoxesBelowLevel(newest) {

@@ -14,9 +14,9 @@ import (
 // ReadHardware reads the hardware information from fsys, which must be rooted at /. The argument
 // dir is the absolute path of the state directory.
 func ReadHardware(fsys fs.FS, dir string) facts.Hardware {
-	h := facts.Hardware{Board: board.Read(fsys)}
+	h := facts.Hardware{BoardReport: board.Read(fsys)}
 	v, err := disk.VolumeOf(fsys, dir)
-	h.Volume, h.HasVolume = v, err == nil // a memory or network file system has no disk
+	h.StateVolume, h.HasVolume = v, err == nil // a memory or network file system has no disk
 	return h
 }
 

@@ -24,12 +24,12 @@ func (m *Monitor) updateHistory(f rules.Facts, queried bool) rules.History {
 	m.historyMu.Lock()
 	defer m.historyMu.Unlock()
 	if queried {
-		m.history = m.history.Advance(f)
+		m.replicationHistory = m.replicationHistory.Advance(f)
 	}
-	if ago := f.Now.Sub(m.historySavedAt).Abs(); ago >= historySaveInterval || ago >= historyChangeSaveDelay && m.history.HasDifferentReplicas(m.savedHistory) {
+	if ago := f.Now.Sub(m.historySavedAt).Abs(); ago >= historySaveInterval || ago >= historyChangeSaveDelay && m.replicationHistory.HasDifferentReplicas(m.savedHistory) {
 		m.saveHistory(f.Now)
 	}
-	return m.history
+	return m.replicationHistory
 }
 
 // saveHistory writes the history to its file. The caller must hold historyMu.
@@ -37,11 +37,11 @@ func (m *Monitor) saveHistory(now time.Time) {
 	if m.historySavedAt = now; m.cfg.HistoryFile == "" {
 		return
 	}
-	if err := atomicfile.WriteWithBackup(m.cfg.HistoryFile, m.history.Encode()); err != nil {
+	if err := atomicfile.WriteWithBackup(m.cfg.HistoryFile, m.replicationHistory.Encode()); err != nil {
 		m.cfg.Logger.Warn("cannot save replication history", "err", fmt.Errorf("replication history file: %w", err))
 		return
 	}
-	m.savedHistory = m.history
+	m.savedHistory = m.replicationHistory
 }
 
 const maxHistoryFileBytes = 8 << 20 // enough for about 100,000 replicas

@@ -52,11 +52,11 @@ type Config struct {
 	// LocalStatus returns the status of this box without querying other boxes, like
 	// [raftnode.Node.Status]. If it is nil, every poll queries the other boxes.
 	LocalStatus func(context.Context) (raftnode.Status, error)
-	// PeerLinks returns the connections to the other boxes, like [p2p.Host.Links]. If it is nil,
+	// PeerLinks returns the connections to the other boxes, like [p2p.Host.LinkStatuses]. If it is nil,
 	// heartbeats alone determine the connection status of each box.
 	PeerLinks func() []p2p.Link
 	// NodeActivity returns a channel that is closed on the next activity at the node, like
-	// [raftnode.Node.Activity]. If it is nil, the node is never considered idle.
+	// [raftnode.Node.NextActivity]. If it is nil, the node is never considered idle.
 	NodeActivity func() <-chan struct{}
 	// AnyBoxInternetReachable reports whether some box of the circle is reachable from the internet. If
 	// it is nil, that is assumed.
@@ -64,22 +64,22 @@ type Config struct {
 	// DHTStatus reports whether boxes may use public DHT peers to find each other, and whether they
 	// currently do. Relays returns the rented relays through which this box is reachable. A nil
 	// function means false or none.
-	DHTStatus func() (on, used bool)
-	Relays    func() []addrbook.RentedRelay
+	DHTStatus    func() (on, used bool)
+	RentedRelays func() []addrbook.RentedRelay
 	// Reachability and PeerReachability report what keeps this box and other boxes from being
 	// reachable from the internet, like [p2p.Host.Reachability] and [p2p.Host.ReachabilityOf]. If
 	// either is nil, that is unknown.
 	Reachability     func() p2p.Reachability
 	PeerReachability func(ident.BoxID) addrbook.InboundReachability
-	// Disk returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
+	// DiskSpace returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
 	// is nil, they are unknown.
-	Disk func() (facts.DiskSpace, error)
+	DiskSpace func() (facts.DiskSpace, error)
 	// FreeBytes returns the free space of all boxes, like [raftnode.Node.FreeBytesByBox]. If it is
 	// nil, the free space is unknown.
 	FreeBytes func(context.Context) map[ident.BoxID]int64
-	// Quotas reports the quotas of users and the boxes that have no space for a replica. If it is
+	// QuotaSource reports the quotas of users and the boxes that have no space for a replica. If it is
 	// nil, they are unknown.
-	Quotas QuotaSource
+	QuotaSource QuotaSource
 	// LostFiles returns the paths of the files whose content is lost, like
 	// [raftnode.Node.BrokenFiles]. If it is nil, they are unknown.
 	LostFiles func() map[ident.ShardID][]string
@@ -104,9 +104,9 @@ type Config struct {
 	// Departure reports whether this box has split from the circle or was declared stolen. If it is
 	// nil, the box is a member.
 	Departure func() *facts.Departure
-	// Tickets returns the invitations for new boxes that this box issued. If it is nil, there are
+	// IssuedTickets returns the invitations for new boxes that this box issued. If it is nil, there are
 	// none.
-	Tickets func() []pair.IssuedTicket
+	IssuedTickets func() []pair.IssuedTicket
 	// LANBoxes returns the boxes that this box reaches on its local network. If it is nil, there
 	// are none.
 	LANBoxes func() []ident.BoxID
@@ -139,10 +139,10 @@ type Monitor struct {
 	recordedFacts  atomic.Pointer[rules.Facts] // the facts that Run collected last
 	cachedStatuses atomic.Pointer[statusCache]
 
-	historyMu      sync.Mutex // guards the fields below
-	history        rules.History
-	savedHistory   rules.History // the content of the history file
-	historySavedAt time.Time
+	historyMu          sync.Mutex // guards the fields below
+	replicationHistory rules.History
+	savedHistory       rules.History // the content of the history file
+	historySavedAt     time.Time
 
 	hardwareMu     sync.Mutex // guards lastHardware and hardwareReadAt
 	lastHardware   facts.Hardware
@@ -172,11 +172,11 @@ func New(cfg Config) (*Monitor, error) {
 	m := &Monitor{cfg: cfg, startedAt: cfg.Now()}
 	if cfg.HistoryFile != "" {
 		var err error
-		if m.history, err = loadHistory(cfg.HistoryFile); err != nil {
+		if m.replicationHistory, err = loadHistory(cfg.HistoryFile); err != nil {
 			cfg.Logger.Warn("cannot load replication history, starting without it", "err", err)
 		}
 	}
-	m.savedHistory, m.historySavedAt = m.history, m.startedAt
+	m.savedHistory, m.historySavedAt = m.replicationHistory, m.startedAt
 	return m, nil
 }
 
@@ -204,9 +204,9 @@ func (m *Monitor) Report(ctx context.Context) (status.Report, error) {
 	return r, nil
 }
 
-// Observe returns the facts about the circle's health. It reuses the facts that
+// ObserveFacts returns the facts about the circle's health. It reuses the facts that
 // [Monitor.Run] collected last if they are younger than maxAge. Otherwise it collects new facts.
-func (m *Monitor) Observe(ctx context.Context, maxAge time.Duration) (rules.Facts, error) {
+func (m *Monitor) ObserveFacts(ctx context.Context, maxAge time.Duration) (rules.Facts, error) {
 	if f := m.recordedFacts.Load(); f != nil && m.cfg.Now().Sub(f.Now).Abs() < maxAge {
 		return *f, nil
 	}
@@ -253,8 +253,8 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	if m.cfg.FreeBytes != nil && slices.ContainsFunc(f.BoxStatuses, hasPendingTransfers) {
 		f.FreeBytes = m.cfg.FreeBytes(ctx)
 	}
-	if m.cfg.Quotas != nil {
-		f.UserQuotas, f.CapacityShortages = m.cfg.Quotas.UserQuotas(), m.cfg.Quotas.CapacityShortfalls()
+	if m.cfg.QuotaSource != nil {
+		f.UserQuotas, f.CapacityShortages = m.cfg.QuotaSource.UserQuotas(), m.cfg.QuotaSource.CapacityShortfalls()
 	}
 	f.LostFiles = callIfSet(m.cfg.LostFiles)
 	f.Now = m.cfg.Now()
@@ -269,7 +269,7 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	if m.cfg.DHTStatus != nil {
 		f.DHTAllowed, f.DHTInUse = m.cfg.DHTStatus()
 	}
-	f.Relays = callIfSet(m.cfg.Relays)
+	f.RentedRelays = callIfSet(m.cfg.RentedRelays)
 	if m.cfg.Reachability != nil && m.cfg.PeerReachability != nil {
 		f.Reachability, f.InboundObstacles = m.cfg.Reachability(), map[ident.BoxID]addrbook.Obstacle{}
 		for _, b := range f.Circle.Boxes {
@@ -282,10 +282,10 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	}
 	f.SecretsExposed = callIfSet(m.cfg.SecretsExposed)
 	f.Departure = callIfSet(m.cfg.Departure)
-	f.Tickets = callIfSet(m.cfg.Tickets)
+	f.IssuedTickets = callIfSet(m.cfg.IssuedTickets)
 	f.LANBoxes = callIfSet(m.cfg.LANBoxes)
-	if m.cfg.Disk != nil {
-		if f.Disk, err = m.cfg.Disk(); err != nil {
+	if m.cfg.DiskSpace != nil {
+		if f.DiskSpace, err = m.cfg.DiskSpace(); err != nil {
 			m.cfg.Logger.Warn("cannot read free disk space", "err", err)
 		}
 	}

@@ -38,9 +38,9 @@ func newFakeNode(t *testing.T) *fakeNode {
 	keeper := healthtest.BoxKey(101)
 	c.mustApply(t, circlestate.Command{CreateCircle: &circlestate.CreateCircle{
 		Account: circlestate.Account{ID: "00000000000000aa", LoginName: "ada", FullName: "Ada", KeeperKey: keeper.Public(), SealedKeeperKey: []byte{1}},
-		Change: roster.NewCreateCircle(roster.CreateCircleBody{
-			CircleName: "Riverside", Box: healthtest.BoxID(1), BoxName: "box 1", House: healthtest.HouseID(1), HouseName: "Oak Street",
-			Keeper: "00000000000000aa", KeeperKey: keeper.Public(), Time: healthtest.Noon.UnixMilli(),
+		RosterChange: roster.NewCreateCircle(roster.CreateCircleBody{
+			CircleName: "Riverside", Box: healthtest.BoxID(1), BoxName: "box 1", HouseID: healthtest.HouseID(1), HouseName: "Oak Street",
+			KeeperID: "00000000000000aa", KeeperKey: keeper.Public(), Time: healthtest.Noon.UnixMilli(),
 		}, healthtest.BoxKey(1)),
 	}})
 	return c
@@ -59,7 +59,7 @@ func (c *fakeNode) mustApply(t *testing.T, cmd circlestate.Command) {
 // ProposeCommand implements [RaftNode].
 func (c *fakeNode) ProposeCommand(_ context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
 	c.index++
-	cmd.Proposer, cmd.Time = healthtest.BoxID(1), healthtest.Noon.UnixMilli()
+	cmd.ProposerBox, cmd.Time = healthtest.BoxID(1), healthtest.Noon.UnixMilli()
 	return c.machine.Apply(c.state, c.index, cmd)
 }
 
@@ -73,12 +73,12 @@ func (c *fakeNode) CircleStatus(context.Context) ([]raftnode.Status, error) { re
 
 func TestMonitor_ServesReportAndMetrics(t *testing.T) {
 	c := newFakeNode(t)
-	m, err := New(Config{Box: healthtest.BoxID(1), RaftNode: c, Now: func() time.Time { return healthtest.Noon }, Disk: func() (facts.DiskSpace, error) { return ReadDiskSpace(t.TempDir()) }})
+	m, err := New(Config{Box: healthtest.BoxID(1), RaftNode: c, Now: func() time.Time { return healthtest.Noon }, DiskSpace: func() (facts.DiskSpace, error) { return ReadDiskSpace(t.TempDir()) }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	r, err := m.Report(t.Context())
-	if err != nil || r.Circle != "Riverside" || r.Box != "box 1" || r.House != "Oak Street" || r.SafetyVerdict != status.VerdictNotYetSafe {
+	if err != nil || r.Circle != "Riverside" || r.BoxName != "box 1" || r.House != "Oak Street" || r.SafetyVerdict != status.VerdictNotYetSafe {
 		t.Fatalf("report: %+v, %v", r, err)
 	}
 	recorder := httptest.NewRecorder()
@@ -97,7 +97,10 @@ func TestMonitor_ServesReportAndMetrics(t *testing.T) {
 func TestMonitor_CachesHardware(t *testing.T) {
 	c, now, reads := newFakeNode(t), healthtest.Noon, 0
 	m, err := New(Config{Box: healthtest.BoxID(1), RaftNode: c, Now: func() time.Time { return now }, ReportMaxAge: time.Nanosecond,
-		Hardware: func() facts.Hardware { reads++; return facts.Hardware{Board: board.HardwareReport{Model: "a board"}} }})
+		Hardware: func() facts.Hardware {
+			reads++
+			return facts.Hardware{BoardReport: board.HardwareReport{Model: "a board"}}
+		}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +127,7 @@ func TestMonitor_HistorySurvivesRestart(t *testing.T) {
 		if _, err := m.Report(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		return m.history
+		return m.replicationHistory
 	}
 	m := start()
 	poll(m)
@@ -133,7 +136,7 @@ func TestMonitor_HistorySurvivesRestart(t *testing.T) {
 	}
 	now = now.Add(time.Minute)
 	seen := poll(m)
-	if got := start().history; !got.HasDifferentReplicas(rules.History{}) || got.HasDifferentReplicas(seen) {
+	if got := start().replicationHistory; !got.HasDifferentReplicas(rules.History{}) || got.HasDifferentReplicas(seen) {
 		t.Errorf("got %+v, want %+v", got, seen)
 	}
 	was, err := os.ReadFile(file)
@@ -153,7 +156,7 @@ func TestMonitor_HistorySurvivesRestart(t *testing.T) {
 	if err := atomicfile.Replace(file, was[:len(was)/2]); err != nil {
 		t.Fatal(err)
 	}
-	if got := start().history; got.HasDifferentReplicas(rules.History{}) {
+	if got := start().replicationHistory; got.HasDifferentReplicas(rules.History{}) {
 		t.Errorf("of a damaged file: %+v", got)
 	}
 }
@@ -169,9 +172,9 @@ func TestMonitor_QueriesPeersOnlyOnActivity(t *testing.T) {
 	}{
 		{name: "nothing", elapsed: 4 * time.Minute},
 		{name: "nothing for long", elapsed: idleStatusMaxAge, wantQuery: true},
-		{name: "a beat", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].Boxes[0].LastSeen++; return s }},
+		{name: "a beat", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].OtherBoxes[0].LastSeen++; return s }},
 		{name: "a write", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].Shards[1].AppliedIndex++; return s }, wantQuery: true},
-		{name: "a box goes", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].Boxes[0].Online = false; return s }, wantQuery: true},
+		{name: "a box goes", localChange: func(s []raftnode.Status) []raftnode.Status { s[0].OtherBoxes[0].Online = false; return s }, wantQuery: true},
 		{name: "a friend misses chunks", before: func(s []raftnode.Status) []raftnode.Status { s[1].Shards[1].HasMissingChunks = true; return s }, wantQuery: true},
 		{name: "a friend did not answer", before: func(s []raftnode.Status) []raftnode.Status { return s[:2] }, wantQuery: true},
 	} {
@@ -226,7 +229,7 @@ func TestRecorder_WritesToCircleState(t *testing.T) {
 			n++
 		}
 	}
-	if n != 1 || lines[len(lines)-1].Day != "Today" {
+	if n != 1 || lines[len(lines)-1].DayLabel != "Today" {
 		t.Errorf("told %d times: %+v", n, lines)
 	}
 	c.statuses[0].Shards[0].IsLeader = false

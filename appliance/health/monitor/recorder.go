@@ -64,7 +64,7 @@ func (m *Monitor) recordOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, e := range eventlog.Derive(rules.BuildReport(f), eventLog, m.cfg.OfflineEventDelay) {
+	for _, e := range eventlog.DeriveNewEvents(rules.BuildReport(f), eventLog, m.cfg.OfflineEventDelay) {
 		if err := m.LogEvent(ctx, e); err != nil {
 			return err
 		}
@@ -113,7 +113,7 @@ func (m *Monitor) EventLogFor(reader ident.AccountID, tr *i18n.Translator, limit
 func (m *Monitor) EarlyPurgeEvents(owner ident.AccountID, tr *i18n.Translator, limit int) (lines []eventlog.Line, err error) {
 	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
 		for _, e := range v.Events(circlestate.MaxEvents) {
-			if r, ok := e.AsFileEvent(); ok && r.Kind == circlestate.TrashPurgedEarly && r.Owner == owner && len(lines) < limit {
+			if r, ok := e.AsFileEvent(); ok && r.Kind == circlestate.TrashPurgedEarly && r.OwnerID == owner && len(lines) < limit {
 				line, _ := eventlog.DescribeEvent(tr, e, m.cfg.Now())
 				lines = append(lines, line)
 			}

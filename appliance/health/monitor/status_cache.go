@@ -19,8 +19,8 @@ const idleStatusMaxAge = 5 * time.Minute
 // statusCache holds the statuses that the boxes returned when they were last queried. The status of
 // this box comes first.
 type statusCache struct {
-	queriedAt time.Time
-	boxes     []raftnode.Status
+	queriedAt   time.Time
+	boxStatuses []raftnode.Status
 }
 
 // CachedReport is like [Monitor.Report], but is meant for callers that poll all day, such as a
@@ -40,9 +40,9 @@ func (m *Monitor) CachedReport(ctx context.Context) (status.Report, error) {
 // this box has seen no activity since.
 func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list []raftnode.Status, queried bool, err error) {
 	now := m.cfg.Now()
-	if last := m.cachedStatuses.Load(); last != nil && m.cfg.LocalStatus != nil && now.Sub(last.queriedAt).Abs() < maxAge && allIdle(last.boxes) {
+	if last := m.cachedStatuses.Load(); last != nil && m.cfg.LocalStatus != nil && now.Sub(last.queriedAt).Abs() < maxAge && allIdle(last.boxStatuses) {
 		local, err := m.cfg.LocalStatus(ctx)
-		if err == nil && reflect.DeepEqual(withoutVolatileFields(local), withoutVolatileFields(last.boxes[0])) {
+		if err == nil && reflect.DeepEqual(withoutVolatileFields(local), withoutVolatileFields(last.boxStatuses[0])) {
 			return last.withLocalStatus(local), false, nil
 		}
 	}
@@ -57,8 +57,8 @@ func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list [
 // clock has advanced, so that their age is not mistaken for clock skew.
 func (a *statusCache) withLocalStatus(local raftnode.Status) []raftnode.Status {
 	list := []raftnode.Status{local}
-	for _, st := range a.boxes[1:] {
-		st.Time += local.Time - a.boxes[0].Time
+	for _, st := range a.boxStatuses[1:] {
+		st.Time += local.Time - a.boxStatuses[0].Time
 		list = append(list, st)
 	}
 	return list
@@ -69,7 +69,7 @@ func allIdle(boxes []raftnode.Status) bool {
 	if len(boxes) == 0 {
 		return false
 	}
-	reachable := slices.DeleteFunc(slices.Clone(boxes[0].Boxes), func(b raftnode.BoxStatus) bool { return !b.Online })
+	reachable := slices.DeleteFunc(slices.Clone(boxes[0].OtherBoxes), func(b raftnode.BoxStatus) bool { return !b.Online })
 	return len(boxes) == 1+len(reachable) && !slices.ContainsFunc(boxes, func(st raftnode.Status) bool {
 		return slices.ContainsFunc(st.Shards, isShardBusy)
 	})
@@ -77,15 +77,15 @@ func allIdle(boxes []raftnode.Status) bool {
 
 // isShardBusy reports whether a shard has pending work, no leader or an error.
 func isShardBusy(sh raftnode.ShardStatus) bool {
-	return sh.HasMissingChunks || sh.PendingWrites > 0 || sh.Leader == "" || sh.FailureReason != "" || sh.HousekeepingError != "" || sh.DiskRollback.StillBehind || sh.DiskRollback.HasUnmergedBranch ||
+	return sh.HasMissingChunks || sh.PendingWrites > 0 || sh.LeaderBox == "" || sh.FailureReason != "" || sh.HousekeepingError != "" || sh.DiskRollback.StillBehind || sh.DiskRollback.HasUnmergedBranch ||
 		sh.IsLeader && slices.ContainsFunc(sh.Members, func(m raftnode.MemberStatus) bool { return m.Online && !m.IsComplete() })
 }
 
 // withoutVolatileFields returns st without the fields that change even while the box is idle.
 func withoutVolatileFields(st raftnode.Status) raftnode.Status {
-	out := raftnode.Status{Boxes: slices.Clone(st.Boxes), Shards: slices.Clone(st.Shards)}
-	for i := range out.Boxes {
-		out.Boxes[i].LastSeen, out.Boxes[i].RTTMicros = 0, 0
+	out := raftnode.Status{OtherBoxes: slices.Clone(st.OtherBoxes), Shards: slices.Clone(st.Shards)}
+	for i := range out.OtherBoxes {
+		out.OtherBoxes[i].LastSeen, out.OtherBoxes[i].RTTMicros = 0, 0
 	}
 	for i := range out.Shards {
 		out.Shards[i].IsRaftGroupAsleep = false

@@ -24,8 +24,8 @@ func (f Facts) ReportAndAlerts(tr *i18n.Translator) (status.Report, []status.Ale
 
 // withoutLocalFacts returns a copy of f without the facts that only this box can know.
 func (f Facts) withoutLocalFacts() Facts {
-	f.Disk, f.Hardware, f.Wifi, f.CardSettingsProblems, f.RepairedStateFiles = facts.DiskSpace{}, facts.Hardware{}, facts.Wifi{}, nil, nil
-	f.Departure, f.Expulsion, f.SplitBrain, f.RejoinRequests, f.Tickets = nil, nil, nil, nil, nil
+	f.DiskSpace, f.Hardware, f.Wifi, f.CardSettingsProblems, f.RepairedStateFiles = facts.DiskSpace{}, facts.Hardware{}, facts.Wifi{}, nil, nil
+	f.Departure, f.Expulsion, f.SplitBrain, f.RejoinRequests, f.IssuedTickets = nil, nil, nil, nil, nil
 	return f
 }
 
@@ -47,7 +47,7 @@ func buildAlerts(f Facts) (r status.Report, list []status.Alert) {
 // alertFor converts found, an occurrence of the fault that the rule r detects, to an alert. It
 // returns false if that occurrence raises no alert.
 func (s *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok bool) {
-	a = status.Alert{Fault: r.toFault(s.Translator, found), Family: status.AlertFamilyHouseOutage, Key: string(r.code)}
+	a = status.Alert{Fault: r.toFault(s.Translator, found), GroupKey: status.AlertFamilyHouseOutage, Key: string(r.code)}
 	switch r.code {
 	case status.CodeIsolated, status.CodePartitioned:
 	case status.CodeHouseOffline, status.CodeHouseLongOffline:
@@ -62,7 +62,7 @@ func (s *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok b
 		a.Policy = status.PolicyNeverSend
 		return a, s.report.SafetyVerdict != status.VerdictSafe
 	default:
-		a.Family, a.Key = string(r.code), fmt.Sprint(r.code, " ", found.messageArgs["house"], " ", found.messageArgs["box"], " ", a.AffectedSpaces)
+		a.GroupKey, a.Key = string(r.code), fmt.Sprint(r.code, " ", found.messageArgs["house"], " ", found.messageArgs["box"], " ", a.AffectedSpaces)
 		a.ForAllUsers = s.report.IsVisible(a.Fault, false)
 		return a, r.severity > status.SeverityInfo || r.code == status.CodeDiskErrors
 	}
@@ -74,7 +74,7 @@ func (s *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok b
 func (s *ruleContext) houseOfflineSince(house string) (since time.Time) {
 	for _, h := range s.report.Houses {
 		if h.Name == house {
-			since = s.index.offlineSince(h)
+			since = s.index.houseOfflineSince(h)
 		}
 	}
 	return since

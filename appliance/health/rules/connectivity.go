@@ -28,7 +28,7 @@ func (t *factIndex) fillDiagnoses(houses []status.House) {
 		if code == status.DiagnosisUDPBlocked && t.houseInboundObstacle(*h) != addrbook.ObstacleUDPBlocked {
 			house = here // name this house in the message, because its network blocks UDP and not that of the other house
 		}
-		h.Diagnosis = translateDiagnosis(t.facts.Translator, code, "house", house, "here", here, "via", cmp.Or(h.Connection.RelayBoxName, t.facts.Translator.Translate("another-house")), "slow", t.facts.Translator.FormatDuration(t.facts.Reachability.ClockLag))
+		h.ConnectivityDiagnosis = translateDiagnosis(t.facts.Translator, code, "house", house, "here", here, "via", cmp.Or(h.Connection.RelayBoxName, t.facts.Translator.Translate("another-house")), "slow", t.facts.Translator.FormatDuration(t.facts.Reachability.ClockLag))
 	}
 }
 
@@ -42,7 +42,7 @@ func translateDiagnosis(tr *i18n.Translator, code status.DiagnosisCode, pairs ..
 		}
 		return i18n.Capitalize(tr.Translate(key, pairs...))
 	}
-	return status.ConnectivityDiagnosis{Code: code, Reason: translate("way." + string(code)), Action: translate("way." + string(code) + ".do")}
+	return status.ConnectivityDiagnosis{Code: code, Reason: translate("way." + string(code)), SuggestedAction: translate("way." + string(code) + ".do")}
 }
 
 // diagnoseHouse determines why the connection to the house h is direct, relayed or down. The
@@ -116,14 +116,14 @@ func diagnoseObstacle(obstacle addrbook.Obstacle) status.DiagnosisCode {
 
 func buildDiscoveryStatus(f Facts) status.DiscoveryStatus {
 	s := status.DiscoveryStatus{DHTAllowed: f.DHTAllowed, DHTInUse: f.DHTInUse}
-	for _, r := range f.Relays {
-		s.Relays = append(s.Relays, r.String())
+	for _, r := range f.RentedRelays {
+		s.RentedRelays = append(s.RentedRelays, r.String())
 	}
 	switch {
 	case s.DHTInUse:
 		s.Description = f.Translator.Translate("strangers.asked")
-	case len(s.Relays) > 0:
-		s.Description = f.Translator.Translate("strangers.relay", "at", f.Relays[0].Addr)
+	case len(s.RentedRelays) > 0:
+		s.Description = f.Translator.Translate("strangers.relay", "at", f.RentedRelays[0].Addr)
 	case !s.DHTAllowed && !f.AnyBoxInternetReachable:
 		s.Description = f.Translator.Translate("strangers.refused")
 	}

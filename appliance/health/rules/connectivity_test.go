@@ -33,7 +33,7 @@ func TestDiscoveryStatus_Descriptions(t *testing.T) {
 		"":                           {DHTAllowed: true, AnyBoxInternetReachable: true},
 		"computers of strangers":     {DHTAllowed: true, DHTInUse: true},
 		"strangers may not help":     {},
-		"A rented relay at 8.0.0.1:": {Relays: []addrbook.RentedRelay{relay}, AnyBoxInternetReachable: true},
+		"A rented relay at 8.0.0.1:": {RentedRelays: []addrbook.RentedRelay{relay}, AnyBoxInternetReachable: true},
 	} {
 		got := rules.BuildReport(f).Discovery
 		if got.DHTAllowed != f.DHTAllowed || !strings.Contains(got.Description, want) || want == "" && got.Description != "" {
@@ -79,11 +79,11 @@ func TestConnectivity_Diagnoses(t *testing.T) {
 			if h.Name != s.house {
 				continue
 			}
-			if h.Diagnosis.Code != s.want {
-				t.Errorf("%s %s: %s, want %s", s.house, h.Connection.Description, h.Diagnosis.Code, s.want)
+			if h.ConnectivityDiagnosis.Code != s.want {
+				t.Errorf("%s %s: %s, want %s", s.house, h.Connection.Description, h.ConnectivityDiagnosis.Code, s.want)
 			}
-			covered[h.Diagnosis.Code] = true
-			fmt.Fprintf(&got, "%s: %s\n%s\nWhat would help: %s\n\n", h.Diagnosis.Code, h.Connection.Description, h.Diagnosis.Reason, h.Diagnosis.Action)
+			covered[h.ConnectivityDiagnosis.Code] = true
+			fmt.Fprintf(&got, "%s: %s\n%s\nWhat would help: %s\n\n", h.ConnectivityDiagnosis.Code, h.Connection.Description, h.ConnectivityDiagnosis.Reason, h.ConnectivityDiagnosis.SuggestedAction)
 		}
 	}
 	for key := range i18n.English().Keys() {

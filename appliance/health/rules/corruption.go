@@ -42,7 +42,7 @@ func findStoppedReplicas(match func(errText string) bool) func(*ruleContext) []f
 // alone is not set, it fires only while the repair need not wait.
 func findLostLogs(alone bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
-		apart := slices.ContainsFunc(s.report.Spaces, func(sp status.Space) bool { return sp.Partitioned })
+		apart := slices.ContainsFunc(s.report.Spaces, func(sp status.Space) bool { return sp.LacksQuorum })
 		if waits := s.isIsolated() || apart && len(s.index.offlineHouses()) > 0; waits != alone {
 			return nil
 		}
@@ -95,7 +95,7 @@ func findRepairedChunks(s *ruleContext) (list []finding) {
 
 // repairedChunkCount returns how many of a replica's repairs were repairs of chunks.
 func repairedChunkCount(sh raftnode.ShardStatus) int {
-	return sh.Repairs - sh.StateRepairs - sh.LogRepairs
+	return sh.RepairCount - sh.StateRepairs - sh.LogRepairs
 }
 
 func findRebuiltStates(s *ruleContext) []finding {
@@ -123,7 +123,7 @@ func withSingleBoxVariant(find func(*ruleContext) []finding) func(*ruleContext) 
 	return func(s *ruleContext) []finding {
 		list := find(s)
 		for i := range list {
-			if len(s.BoxStatuses) == 1 && len(s.BoxStatuses[0].Boxes) == 0 {
+			if len(s.BoxStatuses) == 1 && len(s.BoxStatuses[0].OtherBoxes) == 0 {
 				list[i].messageVariant = "only"
 			}
 		}

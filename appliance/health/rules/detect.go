@@ -51,10 +51,10 @@ func (s *ruleContext) boxFinding(id ident.BoxID, pairs ...string) finding {
 		b.Name = s.Translator.Translate("a-box")
 	}
 	keeper := s.Translator.Translate("keeper-of", "box", b.Name)
-	if b.Keeper != "" {
-		keeper = s.Translator.Translate("keeper-who", "keeper", b.Keeper, "box", b.Name)
+	if b.KeeperName != "" {
+		keeper = s.Translator.Translate("keeper-who", "keeper", b.KeeperName, "box", b.Name)
 	}
-	return newFinding(append([]string{"box", b.Name, "house", s.index.houseName(b.House), "keeper", keeper}, pairs...)...)
+	return newFinding(append([]string{"box", b.Name, "house", s.index.houseName(b.HouseID), "keeper", keeper}, pairs...)...)
 }
 
 // spacesWhere returns the spaces of the report that satisfy match.
@@ -87,7 +87,7 @@ func findIsolation(s *ruleContext) []finding {
 // zero time if no house is offline.
 func (s *ruleContext) latestOutageStart() (t time.Time) {
 	for _, h := range s.report.Houses {
-		if since := s.index.offlineSince(h); h.Connection.Kind == status.ConnOffline && since.After(t) {
+		if since := s.index.houseOfflineSince(h); h.Connection.Kind == status.ConnOffline && since.After(t) {
 			t = since
 		}
 	}
@@ -102,8 +102,8 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 		}
 		var keepers []string
 		for _, b := range h.Boxes {
-			if b.Keeper != "" && !slices.Contains(keepers, b.Keeper) {
-				keepers = append(keepers, b.Keeper)
+			if b.KeeperName != "" && !slices.Contains(keepers, b.KeeperName) {
+				keepers = append(keepers, b.KeeperName)
 			}
 		}
 		since := s.Translator.Translate("brief.start")
@@ -128,7 +128,7 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 // from another circle, but has never been seen with a complete replica of this circle's state.
 func (s *ruleContext) isMissingSinceSplit(b status.Box) bool {
 	return s.index.boxes[b.ID].MovedInSplit && slices.ContainsFunc(s.index.shardMembers(ident.CircleShard), func(m raftnode.MemberStatus) bool {
-		return m.Box == b.ID && s.ReplicationHistory.replicas[replicaKey{ident.CircleShard, m.Replica}].LastComplete == 0
+		return m.Box == b.ID && s.ReplicationHistory.replicas[replicaKey{ident.CircleShard, m.ReplicaID}].LastComplete == 0
 	})
 }
 
@@ -154,7 +154,7 @@ func findTooFewHouses(s *ruleContext) []finding {
 }
 
 func findPartitionedSpaces(s *ruleContext) []finding {
-	if list := s.spacesWhere(func(sp status.Space) bool { return sp.Partitioned && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
+	if list := s.spacesWhere(func(sp status.Space) bool { return sp.LacksQuorum && !s.isReportedUnreachable(sp) }); len(list) > 0 && !s.isIsolated() {
 		away := ""
 		if names := s.index.offlineHouses(); len(names) > 0 {
 			away = s.Translator.Translate("which-are", "names", s.Translator.JoinList(names))
@@ -189,19 +189,19 @@ func findSyncingReplicas(s *ruleContext) []finding {
 		}
 		begun, syncing := status.WithoutNames(sp.HousesWithCompleteCopy, slices.Concat(sp.UnwillingHouses, sp.FullHouses)), false
 		for _, l := range sp.LaggingReplicas {
-			if l.IsOutOfSpace || slices.Contains(sp.UnwillingHouses, l.House) {
+			if l.IsOutOfSpace || slices.Contains(sp.UnwillingHouses, l.HouseName) {
 				continue
 			}
-			if begun = append(begun, l.House); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
+			if begun = append(begun, l.HouseName); l.Offline || l.EntriesBehind == 0 && !l.LacksChunks {
 				continue // another fault rule reports offline houses, and a replica with no known lag is not syncing
 			}
 			syncing = true
-			if !slices.Contains(where, l.House) {
-				where = append(where, l.House)
+			if !slices.Contains(where, l.HouseName) {
+				where = append(where, l.HouseName)
 			}
-			details = append(details, fmt.Sprintf("%s at %s: %d behind, bytes missing: %v", sp.Title, l.Box, l.EntriesBehind, l.LacksChunks))
+			details = append(details, fmt.Sprintf("%s at %s: %d behind, bytes missing: %v", sp.Title, l.BoxName, l.EntriesBehind, l.LacksChunks))
 		}
-		next := status.WithoutNames(s.index.hosting[sp.ID].WillingHouses, slices.Concat(begun, sp.FullHouses, s.index.offlineHouses()))
+		next := status.WithoutNames(s.index.spaceHosting[sp.ID].WillingHouses, slices.Concat(begun, sp.FullHouses, s.index.offlineHouses()))
 		return syncing || len(begun) < sp.PossibleCopies && len(next) > 0
 	})
 	if len(list) == 0 {
@@ -231,7 +231,7 @@ func findNonVotingReplicas(s *ruleContext) []finding {
 // findUnknownReplication reports spaces for which no reachable box could describe the replicas.
 func findUnknownReplication(s *ruleContext) []finding {
 	if list := s.spacesWhere(func(sp status.Space) bool {
-		return !sp.ReplicationKnown && !sp.Partitioned && !s.isReportedUnreachable(sp)
+		return !sp.ReplicationKnown && !sp.LacksQuorum && !s.isReportedUnreachable(sp)
 	}); len(list) > 0 && !s.isIsolated() {
 		return singleFinding("spaces", status.ListSpaceTitles(s.Translator, list))
 	}
@@ -241,7 +241,7 @@ func findUnknownReplication(s *ruleContext) []finding {
 // isReportedUnreachable reports whether no replica of the space is reachable and another fault rule
 // already says so, either as a lost space or as a space whose only replica is in an offline house.
 func (s *ruleContext) isReportedUnreachable(sp status.Space) bool {
-	return sp.Lost || sp.SoleHolderHouse != "" && s.index.hosting[sp.ID].NoneReachable
+	return sp.Lost || sp.SoleHolderHouse != "" && s.index.spaceHosting[sp.ID].NoneReachable
 }
 
 // missingDataStall reports whether some data of a space is in no reachable house. It also returns
@@ -250,7 +250,7 @@ func (s *ruleContext) isReportedUnreachable(sp status.Space) bool {
 // data and fetch it from the others. The data therefore counts as missing only once no house makes
 // progress.
 func (s *ruleContext) missingDataStall(sp status.Space) (syncStall, bool) {
-	k, ok := s.ReplicationHistory.stalls[sp.ID]
+	k, ok := s.ReplicationHistory.syncStalls[sp.ID]
 	return k, ok && s.Now.Sub(s.StartedAt) >= startupGracePeriod && s.Now.Sub(status.TimeFromMillis(k.since)) >= stallReportDelay
 }
 
@@ -312,7 +312,7 @@ func (s *ruleContext) findingsPerBox(match func(raftnode.ShardStatus) (detail st
 // otherwise.
 func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
-		d := s.Disk
+		d := s.DiskSpace
 		isFull := d.Free < facts.DiskFullBytes
 		isLow := d.Free < min(d.Total/10, lowDiskBytes)
 		if d.Total == 0 || full != isFull || !isFull && !isLow {
@@ -328,7 +328,7 @@ func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 
 // findClockSkew reports boxes whose clock differs from that of most other boxes.
 func findClockSkew(s *ruleContext) (list []finding) {
-	own := s.index.statuses[s.LocalBoxID]
+	own := s.index.boxStatuses[s.LocalBoxID]
 	var skewed []ident.BoxID
 	for _, st := range s.BoxStatuses {
 		if d := time.Duration(st.Time-own.Time) * time.Millisecond; own.Time != 0 && d.Abs() > maxClockSkew {
@@ -339,11 +339,11 @@ func findClockSkew(s *ruleContext) (list []finding) {
 		list = append(list, s.boxFinding(box, "others", others, "by", s.Translator.FormatDuration(time.Duration(by)*time.Millisecond)))
 	}
 	if len(skewed) > 1 && len(skewed) == len(s.BoxStatuses)-1 { // all others disagree, so the local clock is wrong
-		add(s.LocalBoxID, s.Translator.Translate("the-others"), s.index.statuses[skewed[0]].Time-own.Time)
+		add(s.LocalBoxID, s.Translator.Translate("the-others"), s.index.boxStatuses[skewed[0]].Time-own.Time)
 		return list
 	}
 	for _, box := range skewed {
-		add(box, cmp.Or(s.report.Box, s.Translator.Translate("this-box")), s.index.statuses[box].Time-own.Time)
+		add(box, cmp.Or(s.report.BoxName, s.Translator.Translate("this-box")), s.index.boxStatuses[box].Time-own.Time)
 	}
 	return list
 }
@@ -364,7 +364,7 @@ const longOutageThreshold = 7 * 24 * time.Hour
 // longOutage returns when a house went offline, and reports whether it is offline and has been for
 // at least longOutageThreshold. The result does not depend on restarts of this box.
 func (s *ruleContext) longOutage(h status.House) (since time.Time, ok bool) {
-	since = s.index.offlineSince(h)
+	since = s.index.houseOfflineSince(h)
 	return since, h.Connection.Kind == status.ConnOffline && s.Now.Sub(since) >= longOutageThreshold
 }
 
@@ -393,7 +393,7 @@ func findFailedDrill(s *ruleContext) []finding {
 	if d == nil || d.Passed {
 		return nil
 	}
-	f := newFinding("house", d.House, "when", s.Translator.FormatRelativeTime(d.Time, s.Now), "by", d.StartedBy)
+	f := newFinding("house", d.HouseName, "when", s.Translator.FormatRelativeTime(d.Time, s.Now), "by", d.StartedBy)
 	f.since = d.Time
 	return []finding{f}
 }

@@ -15,24 +15,24 @@ import (
 
 // factIndex indexes [Facts] by box and by shard, for the lookups that building a report needs.
 type factIndex struct {
-	facts       Facts
-	houseOf     map[ident.BoxID]ident.HouseID
-	boxes       map[ident.BoxID]facts.Box
-	connections map[ident.BoxID]status.Connection
-	statuses    map[ident.BoxID]raftnode.Status
-	hosting     map[ident.ShardID]status.SpaceHosting
+	facts        Facts
+	houseOf      map[ident.BoxID]ident.HouseID
+	boxes        map[ident.BoxID]facts.Box
+	connections  map[ident.BoxID]status.Connection
+	boxStatuses  map[ident.BoxID]raftnode.Status
+	spaceHosting map[ident.ShardID]status.SpaceHosting
 }
 
 func newFactIndex(f Facts) *factIndex {
 	t := &factIndex{facts: f,
 		houseOf: map[ident.BoxID]ident.HouseID{}, boxes: map[ident.BoxID]facts.Box{},
-		connections: map[ident.BoxID]status.Connection{}, statuses: map[ident.BoxID]raftnode.Status{},
+		connections: map[ident.BoxID]status.Connection{}, boxStatuses: map[ident.BoxID]raftnode.Status{},
 	}
 	for _, b := range f.Circle.Boxes {
-		t.houseOf[b.ID], t.boxes[b.ID] = b.House, b
+		t.houseOf[b.ID], t.boxes[b.ID] = b.HouseID, b
 	}
 	for _, st := range f.BoxStatuses {
-		t.statuses[st.Box] = st
+		t.boxStatuses[st.Box] = st
 	}
 	for _, b := range f.Circle.Boxes {
 		t.connections[b.ID] = t.connectionTo(b.ID)
@@ -57,8 +57,8 @@ func (t *factIndex) connectionTo(box ident.BoxID) status.Connection {
 		return t.withDescription(status.Connection{Kind: status.ConnLocal})
 	}
 	r := status.Connection{Kind: status.ConnOffline}
-	local := t.statuses[t.facts.LocalBoxID]
-	for _, b := range local.Boxes {
+	local := t.boxStatuses[t.facts.LocalBoxID]
+	for _, b := range local.OtherBoxes {
 		if b.Box == box && b.Online {
 			r = status.Connection{Kind: status.ConnHeartbeatOnly, Since: status.TimeFromMillis(b.OnlineSince)}
 		} else if b.Box == box {
@@ -94,7 +94,7 @@ func (t *factIndex) lastSeen(box ident.BoxID) time.Time {
 		if st.Box == box {
 			last = max(last, st.Time)
 		}
-		for _, b := range st.Boxes {
+		for _, b := range st.OtherBoxes {
 			if b.Box == box {
 				last = max(last, b.LastSeen)
 			}
@@ -110,16 +110,16 @@ func (t *factIndex) buildHouses(spaces []status.Space) []status.House {
 	for _, h := range t.facts.Circle.Houses {
 		house := status.House{Name: h.Name, Connection: t.withDescription(status.Connection{Kind: status.ConnOffline})}
 		for _, b := range t.facts.Circle.Boxes {
-			if b.House != h.ID {
+			if b.HouseID != h.ID {
 				continue
 			}
-			boxStatus, known := t.statuses[b.ID]
-			box := status.Box{ID: b.ID, Name: b.Name, Keeper: b.Keeper, QuotaBytes: b.QuotaBytes, StatusKnown: known, UsedBytes: boxStatus.ChunkBytes,
+			boxStatus, known := t.boxStatuses[b.ID]
+			box := status.Box{ID: b.ID, Name: b.Name, KeeperName: b.KeeperName, QuotaBytes: b.QuotaBytes, StatusKnown: known, UsedBytes: boxStatus.ChunkBytes,
 				OthersBytes: boxStatus.Quota.BytesUsedByOthers, QuotaUnconfirmed: boxStatus.Quota.IsNotYetEnforced,
 				Connection: t.connections[b.ID], LastSeen: t.lastSeen(b.ID)}
 			if known {
 				check := status.NewScrubResult(t.facts.Translator, boxStatus.Maintenance.Scrub, t.facts.Now)
-				box.Scrub = &check
+				box.ScrubResult = &check
 			}
 			house.IsLocal = house.IsLocal || b.ID == t.facts.LocalBoxID
 			if len(house.Boxes) == 0 || isBetterConnection(box.Connection, house.Connection) {
@@ -157,7 +157,7 @@ func isBetterConnection(a, b status.Connection) bool {
 // buildSpaces returns the replication status of each space, based on what the space's Raft leader
 // reports.
 func (t *factIndex) buildSpaces() []status.Space {
-	t.hosting = map[ident.ShardID]status.SpaceHosting{}
+	t.spaceHosting = map[ident.ShardID]status.SpaceHosting{}
 	var list []status.Space
 	for _, sf := range t.facts.Circle.Spaces {
 		s := status.Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, WantedCopies: sf.WantedCopies, HousesWithCompleteCopy: []string{}}
@@ -182,7 +182,7 @@ func (t *factIndex) buildSpaces() []status.Space {
 				if sh.Shard == sf.ID {
 					s.UnreplicatedWrites += sh.JournaledWrites
 					s.InFlightWrites += sh.PendingWrites - sh.JournaledWrites
-					s.Partitioned = s.Partitioned || sh.Partitioned && !known
+					s.LacksQuorum = s.LacksQuorum || sh.Partitioned && !known
 				}
 			}
 		}
@@ -198,7 +198,7 @@ func (t *factIndex) addReplica(s *status.Space, m raftnode.MemberStatus) {
 	if !ok {
 		return // the replica's box has left the circle, so the replica is about to be removed
 	}
-	house := t.houseName(b.House)
+	house := t.houseName(b.HouseID)
 	switch {
 	case m.Online && m.IsComplete():
 		s.CompleteCopies++
@@ -206,9 +206,9 @@ func (t *factIndex) addReplica(s *status.Space, m raftnode.MemberStatus) {
 			s.HousesWithCompleteCopy = append(s.HousesWithCompleteCopy, house)
 		}
 	case m.Online:
-		s.LaggingReplicas = append(s.LaggingReplicas, status.LaggingReplica{Box: b.Name, House: house, EntriesBehind: m.EntriesBehind, LacksChunks: m.HasMissingChunks, IsOutOfSpace: t.isOutOfSpace(m.Box, s.ID)})
+		s.LaggingReplicas = append(s.LaggingReplicas, status.LaggingReplica{BoxName: b.Name, HouseName: house, EntriesBehind: m.EntriesBehind, LacksChunks: m.HasMissingChunks, IsOutOfSpace: t.isOutOfSpace(m.Box, s.ID)})
 	default:
-		s.LaggingReplicas = append(s.LaggingReplicas, status.LaggingReplica{Box: b.Name, House: house, Offline: true})
+		s.LaggingReplicas = append(s.LaggingReplicas, status.LaggingReplica{BoxName: b.Name, HouseName: house, Offline: true})
 	}
 }
 
@@ -260,7 +260,7 @@ func (t *factIndex) countJournaledWrites(id ident.ShardID) (n int) {
 func (t *factIndex) offlineHouses() (names []string) {
 	for _, h := range t.facts.Circle.Houses {
 		if !slices.ContainsFunc(t.facts.Circle.Boxes, func(b facts.Box) bool {
-			return b.House == h.ID && t.connections[b.ID].Kind != status.ConnOffline
+			return b.HouseID == h.ID && t.connections[b.ID].Kind != status.ConnOffline
 		}) {
 			names = append(names, h.Name)
 		}

@@ -20,10 +20,10 @@ const (
 
 // machineInfo converts h to the hardware section of a report.
 func machineInfo(h facts.Hardware) status.MachineInfo {
-	b := h.Board
-	m := status.MachineInfo{Kind: b.Kind.String(), Model: b.Model, Throttled: b.CPUThrottling.Throttled, RTCDriver: b.Clock.RTCDriver}
-	if b.Temperature.Known {
-		m.CPUCelsius = float64(b.Temperature.MilliCelsius/100) / 10
+	b := h.BoardReport
+	m := status.MachineInfo{Kind: b.BoardKind.String(), Model: b.Model, CPUThrottled: b.CPUThrottling.Throttled, RTCDriver: b.RTC.RTCDriver}
+	if b.CPUTemperature.Known {
+		m.CPUCelsius = float64(b.CPUTemperature.MilliCelsius/100) / 10
 	}
 	switch {
 	case b.PowerSupply.Known && b.PowerSupply.UnderVoltage:
@@ -34,13 +34,13 @@ func machineInfo(h facts.Hardware) status.MachineInfo {
 		m.PowerSupplyState = "good"
 	}
 	if h.HasVolume {
-		d, v := h.Volume.Disk, h.Volume
-		m.Disk = &status.DiskInfo{
+		d, v := h.StateVolume.Disk, h.StateVolume
+		m.DataDisk = &status.DiskInfo{
 			Name: d.Name, Kind: d.Kind.String(), Model: d.Model, Size: d.Size, ReadOnly: d.ReadOnly || v.ReadOnly,
-			FailedCommands: d.Errors.FailedCommands, FilesystemErrors: v.Health.Errors, BytesWritten: v.Health.BytesWritten,
+			FailedCommands: d.ErrorCount.FailedCommands, FilesystemErrors: v.Health.ErrorCount, BytesWritten: v.Health.BytesWritten,
 		}
 		if d.Wear.Known {
-			m.Disk.WearPercent = &d.Wear.PercentUsed
+			m.DataDisk.WearPercent = &d.Wear.PercentUsed
 		}
 	}
 	return m
@@ -62,19 +62,19 @@ func diskKindName(tr *i18n.Translator, k disk.Kind) string {
 // diskFinding returns a list with one finding (an occurrence of a fault) about the disk of this
 // box. pairs holds further message placeholders as alternating names and values.
 func (s *ruleContext) diskFinding(pairs ...string) []finding {
-	d := s.Hardware.Volume.Disk
+	d := s.Hardware.StateVolume.Disk
 	return []finding{s.boxFinding(s.LocalBoxID, append([]string{"disk", diskKindName(s.Translator, d.Kind)}, pairs...)...)}
 }
 
 func findReadOnlyDisk(s *ruleContext) []finding {
-	if h := s.Hardware; !h.HasVolume || !h.Volume.ReadOnly && !h.Volume.Disk.ReadOnly {
+	if h := s.Hardware; !h.HasVolume || !h.StateVolume.ReadOnly && !h.StateVolume.Disk.ReadOnly {
 		return nil
 	}
 	return s.diskFinding()
 }
 
 func findWornDisk(s *ruleContext) []finding {
-	l := s.Hardware.Volume.Disk.Wear
+	l := s.Hardware.StateVolume.Disk.Wear
 	if !s.Hardware.HasVolume || !l.WornOut && l.PercentUsed < diskWearThresholdPercent && l.ReserveBlocks != disk.ReserveUrgent {
 		return nil
 	}
@@ -84,23 +84,23 @@ func findWornDisk(s *ruleContext) []finding {
 // findDiskErrors reports errors that the file system has recorded. Failed disk commands do not
 // count, because most USB disks reject a few commands when they are plugged in.
 func findDiskErrors(s *ruleContext) []finding {
-	v := s.Hardware.Volume
-	if n := v.Health.Errors; s.Hardware.HasVolume && n > 0 {
+	v := s.Hardware.StateVolume
+	if n := v.Health.ErrorCount; s.Hardware.HasVolume && n > 0 {
 		list := s.diskFinding("faults", s.Translator.FormatCount(int(n), "fault"))
-		list[0].details = []string{fmt.Sprintf("%s: %d of the file system, %d failed commands", v.Device, v.Health.Errors, v.Disk.Errors.FailedCommands)}
+		list[0].details = []string{fmt.Sprintf("%s: %d of the file system, %d failed commands", v.DeviceName, v.Health.ErrorCount, v.Disk.ErrorCount.FailedCommands)}
 		return list
 	}
 	return nil
 }
 
 func findOverheating(s *ruleContext) []finding {
-	b := s.Hardware.Board
-	if !(b.CPUThrottling.Known && b.CPUThrottling.Throttled && b.CPUThrottling.ThermallyThrottled) && !(b.Temperature.Known && b.Temperature.MilliCelsius >= overheatMilliCelsius) {
+	b := s.Hardware.BoardReport
+	if !(b.CPUThrottling.Known && b.CPUThrottling.Throttled && b.CPUThrottling.ThermallyThrottled) && !(b.CPUTemperature.Known && b.CPUTemperature.MilliCelsius >= overheatMilliCelsius) {
 		return nil
 	}
 	degrees := ""
-	if b.Temperature.Known {
-		degrees = fmt.Sprintf(" (%d °C)", b.Temperature.MilliCelsius/1000)
+	if b.CPUTemperature.Known {
+		degrees = fmt.Sprintf(" (%d °C)", b.CPUTemperature.MilliCelsius/1000)
 	}
 	return []finding{s.boxFinding(s.LocalBoxID, "degrees", degrees)}
 }
@@ -109,7 +109,7 @@ func findOverheating(s *ruleContext) []finding {
 // current under-voltage. Otherwise it reports under-voltage that has ended.
 func findUnderVoltage(now bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
-		p := s.Hardware.Board.PowerSupply
+		p := s.Hardware.BoardReport.PowerSupply
 		if !p.Known || now != p.UnderVoltage || !p.UnderVoltage && !p.HadUnderVoltage {
 			return nil
 		}
@@ -129,10 +129,10 @@ func findUnsetClock(s *ruleContext) []finding {
 // use.
 func findBetterDisk(s *ruleContext) []finding {
 	h := s.Hardware
-	if !h.HasVolume || h.Volume.Disk.Kind != disk.SDCard && h.Volume.Disk.Kind != disk.USBStick {
+	if !h.HasVolume || h.StateVolume.Disk.Kind != disk.SDCard && h.StateVolume.Disk.Kind != disk.USBStick {
 		return nil
 	}
-	best, ok := disk.BestForData(h.Board.Disks, minBetterDiskBytes)
+	best, ok := disk.BestForData(h.BoardReport.Disks, minBetterDiskBytes)
 	if !ok || best.Kind != disk.USBDisk && best.Kind != disk.SATA && best.Kind != disk.NVMe {
 		return nil
 	}
@@ -151,8 +151,8 @@ func findWifiJoinError(s *ruleContext) []finding {
 const weakSignalThreshold = -8000
 
 func findWeakWifi(s *ruleContext) []finding {
-	if wifi := s.Wifi; wifi.Network != "" && wifi.SignalStrength < weakSignalThreshold {
-		return []finding{s.boxFinding(s.LocalBoxID, "network", wifi.Network)}
+	if wifi := s.Wifi; wifi.NetworkName != "" && wifi.SignalStrength < weakSignalThreshold {
+		return []finding{s.boxFinding(s.LocalBoxID, "network", wifi.NetworkName)}
 	}
 	return nil
 }

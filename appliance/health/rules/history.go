@@ -20,20 +20,20 @@ type History struct {
 	replicas           map[replicaKey]replicaHistory
 	unreplicatedWrites map[shardBoxKey]int          // acknowledged writes that only one box has; not persisted
 	leaderlessSince    map[ident.ShardID]int64      // when each shard was first seen without a Raft leader, in Unix ms; not persisted
-	stalls             map[ident.ShardID]syncStall  // the spaces whose replication makes no progress; not persisted
+	syncStalls         map[ident.ShardID]syncStall  // the spaces whose replication makes no progress; not persisted
 	syncStarts         map[ident.BoxID]syncBaseline // when each box was first seen syncing, and its size then; not persisted
 }
 
 // replicaKey identifies one replica of a space. Replica IDs are never reused, so a house with a new
 // disk starts without history.
 type replicaKey struct {
-	Shard   ident.ShardID
-	Replica ident.ReplicaID
+	Shard     ident.ShardID
+	ReplicaID ident.ReplicaID
 }
 
 // replicaHistory is the history of one replica.
 type replicaHistory struct {
-	House         ident.HouseID
+	HouseID       ident.HouseID
 	LastComplete  int64 // when the replica last had all data, in Unix milliseconds
 	StillComplete bool  // the replica had all data the last time that it could be checked
 	// targetIndex is the Raft index that the leader had applied when the replica was last seen
@@ -51,9 +51,9 @@ type shardBoxKey struct {
 // syncStall records that every reachable house lacks some data of a space and that none is making
 // progress.
 type syncStall struct {
-	since          int64
-	applied, bytes uint64
-	allReachable   bool // every house is reachable
+	since               int64
+	appliedIndex, bytes uint64
+	allReachable        bool // every house is reachable
 }
 
 // isDataLost reports whether the data that every replica lacks must be considered lost. That is the
@@ -103,10 +103,10 @@ func (p History) advance(f Facts, t *factIndex) History {
 			s, ok = detectLeaderlessStall(f, t, sp.ID)
 		}
 		if ok {
-			if prev, ok := p.stalls[sp.ID]; ok && prev.applied == s.applied && prev.bytes == s.bytes && prev.allReachable == s.allReachable {
+			if prev, ok := p.syncStalls[sp.ID]; ok && prev.appliedIndex == s.appliedIndex && prev.bytes == s.bytes && prev.allReachable == s.allReachable {
 				s.since = prev.since
 			}
-			next.stalls[sp.ID] = s
+			next.syncStalls[sp.ID] = s
 		}
 	}
 	for _, st := range f.BoxStatuses {
@@ -124,14 +124,14 @@ func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardSt
 	complete, members := map[ident.HouseID]bool{}, map[ident.ReplicaID]bool{}
 	for _, m := range leader.Members {
 		house, ok := t.houseOf[m.Box]
-		members[m.Replica] = ok
-		key := replicaKey{leader.Shard, m.Replica}
+		members[m.ReplicaID] = ok
+		key := replicaKey{leader.Shard, m.ReplicaID}
 		switch prev, seen := p.replicas[key]; {
 		case ok && m.Online && m.IsComplete():
 			complete[house] = true
-			p.replicas[key] = replicaHistory{House: house, LastComplete: f.Now.UnixMilli(), StillComplete: true}
+			p.replicas[key] = replicaHistory{HouseID: house, LastComplete: f.Now.UnixMilli(), StillComplete: true}
 		case seen && m.Online && prev.isKeepingUp(m, leader.AppliedIndex):
-			p.replicas[key] = replicaHistory{House: house, LastComplete: f.Now.UnixMilli(), StillComplete: true, targetIndex: leader.AppliedIndex}
+			p.replicas[key] = replicaHistory{HouseID: house, LastComplete: f.Now.UnixMilli(), StillComplete: true, targetIndex: leader.AppliedIndex}
 		case seen && m.Online && m.ProgressKnown && f.Now.Sub(status.TimeFromMillis(prev.LastComplete)).Abs() >= status.BackupGracePeriod:
 			prev.StillComplete = false
 			p.replicas[key] = prev
@@ -141,7 +141,7 @@ func (p History) recordLeaderView(f Facts, t *factIndex, leader raftnode.ShardSt
 		return
 	}
 	for k := range p.replicas { // two houses have all data, so forget the replicas that were removed
-		if k.Shard == leader.Shard && !members[k.Replica] {
+		if k.Shard == leader.Shard && !members[k.ReplicaID] {
 			delete(p.replicas, k)
 		}
 	}
@@ -161,7 +161,7 @@ func (p History) countUnreplicated(f Facts, t *factIndex) map[shardBoxKey]int {
 	next := map[shardBoxKey]int{}
 	for key, n := range p.unreplicatedWrites {
 		_, member := t.boxes[key.box]
-		if _, answered := t.statuses[key.box]; member && !answered {
+		if _, answered := t.boxStatuses[key.box]; member && !answered {
 			next[key] = n
 		}
 	}
@@ -180,7 +180,7 @@ func (p History) countUnreplicated(f Facts, t *factIndex) map[shardBoxKey]int {
 func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
 	for _, st := range f.BoxStatuses {
 		for _, sh := range st.Shards {
-			key := replicaKey{shard, sh.Replica}
+			key := replicaKey{shard, sh.LocalReplicaID}
 			if prev, ok := p.replicas[key]; ok && sh.Shard == shard && prev.StillComplete && !sh.HasMissingChunks && sh.FailureReason == "" {
 				prev.LastComplete = f.Now.UnixMilli()
 				p.replicas[key] = prev
@@ -194,7 +194,7 @@ func (p History) recordLeaderless(f Facts, shard ident.ShardID) {
 // from the space's Raft leader. The result s holds progress counters, which the caller compares
 // between polls.
 func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStall, ok bool) {
-	s = syncStall{since: f.Now.UnixMilli(), applied: leader.AppliedIndex, allReachable: len(t.offlineHouses()) == 0}
+	s = syncStall{since: f.Now.UnixMilli(), appliedIndex: leader.AppliedIndex, allReachable: len(t.offlineHouses()) == 0}
 	for _, m := range leader.Members {
 		if !m.Online {
 			s.allReachable = false
@@ -204,7 +204,7 @@ func detectStall(f Facts, t *factIndex, leader raftnode.ShardStatus) (s syncStal
 			return s, false
 		}
 		ok = ok || !t.isOutOfSpace(m.Box, leader.Shard)
-		s.bytes += uint64(t.statuses[m.Box].ChunkBytes)
+		s.bytes += uint64(t.boxStatuses[m.Box].ChunkBytes)
 	}
 	return s, ok
 }
@@ -221,8 +221,8 @@ type historyFile struct {
 
 type storedReplica struct {
 	Shard         ident.ShardID   `cbor:"1,keyasint"`
-	Replica       ident.ReplicaID `cbor:"2,keyasint"`
-	House         ident.HouseID   `cbor:"3,keyasint"`
+	ReplicaID     ident.ReplicaID `cbor:"2,keyasint"`
+	HouseID       ident.HouseID   `cbor:"3,keyasint"`
 	LastComplete  int64           `cbor:"4,keyasint"`
 	StillComplete bool            `cbor:"5,keyasint,omitempty"`
 }
@@ -235,7 +235,7 @@ func DecodeHistory(b []byte) (p History, err error) {
 	}
 	p.replicas = map[replicaKey]replicaHistory{}
 	for _, c := range s.Replicas {
-		p.replicas[replicaKey{c.Shard, c.Replica}] = replicaHistory{House: c.House, LastComplete: c.LastComplete, StillComplete: c.StillComplete}
+		p.replicas[replicaKey{c.Shard, c.ReplicaID}] = replicaHistory{HouseID: c.HouseID, LastComplete: c.LastComplete, StillComplete: c.StillComplete}
 	}
 	return p, nil
 }
@@ -244,7 +244,7 @@ func DecodeHistory(b []byte) (p History, err error) {
 func (p History) Encode() []byte {
 	var s historyFile
 	for k, c := range p.replicas {
-		s.Replicas = append(s.Replicas, storedReplica{k.Shard, k.Replica, c.House, c.LastComplete, c.StillComplete})
+		s.Replicas = append(s.Replicas, storedReplica{k.Shard, k.ReplicaID, c.HouseID, c.LastComplete, c.StillComplete})
 	}
 	return wire.MustMarshal(s)
 }
@@ -262,7 +262,7 @@ func detectLeaderlessStall(f Facts, t *factIndex, shard ident.ShardID) (s syncSt
 	s.since = f.Now.UnixMilli()
 	for _, st := range f.BoxStatuses {
 		for _, sh := range st.Shards {
-			if sh.Shard != shard || sh.Replica == 0 {
+			if sh.Shard != shard || sh.LocalReplicaID == 0 {
 				continue
 			}
 			if !sh.HasMissingChunks || sh.FailureReason != "" { // a stopped replica is reported as a separate fault, not as a stall

@@ -81,7 +81,7 @@ func TestSummary_ReportsLossOnlyAfterStall(t *testing.T) {
 func TestHistory_NewDiskStartsEmpty(t *testing.T) {
 	history, f := simulateHours(rules.History{}, healthtest.HealthyFacts(2), 1)
 	for s := range f.BoxStatuses[0].Shards {
-		f.BoxStatuses[0].Shards[s].Members[1].Replica, f.BoxStatuses[0].Shards[s].Members[1].HasMissingChunks = 9, true
+		f.BoxStatuses[0].Shards[s].Members[1].ReplicaID, f.BoxStatuses[0].Shards[s].Members[1].HasMissingChunks = 9, true
 	}
 	if _, f = simulateHours(history, f, 1); rules.BuildReport(f).SummaryText != "Everything is here, and on its way to Mill Lane." {
 		t.Errorf("%q", rules.BuildReport(f).SummaryText)
@@ -110,7 +110,7 @@ func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 	leader := &f.BoxStatuses[0].Shards[1]
 	for _, step := range []struct {
 		applied, behind uint64
-		want            status.Verdict
+		want            status.SafetyVerdict
 	}{{100, 2, status.VerdictSafe}, {200, 3, status.VerdictSafe}, {300, 1, status.VerdictSafe}, {400, 150, status.VerdictNotYetSafe}, {400, 0, status.VerdictSafe}} {
 		leader.AppliedIndex, leader.Members[1].EntriesBehind = step.applied, step.behind
 		f.Now = f.Now.Add(monitor.PollInterval)
@@ -156,7 +156,7 @@ func TestFaults_PromiseNothingWhileAHouseIsOffline(t *testing.T) {
 func TestSummary_DiscountsRolledBackAndDivergedReplicas(t *testing.T) {
 	for code, tc := range map[status.FaultCode]struct {
 		card raftnode.RollbackStatus
-		want status.Verdict
+		want status.SafetyVerdict
 	}{
 		status.CodeRollbackNotCaughtUp: {raftnode.RollbackStatus{RolledBack: true, StillBehind: true}, status.VerdictNotYetSafe},
 		status.CodeReplicaDiverged:     {raftnode.RollbackStatus{Diverged: true, HasUnmergedBranch: true}, status.VerdictNotYetSafe},

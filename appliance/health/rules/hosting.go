@@ -18,7 +18,7 @@ import (
 func (t *factIndex) housesWith(match func(facts.Box) bool) (names []string) {
 	for _, b := range t.facts.Circle.Boxes {
 		if match(b) {
-			names = append(names, t.houseName(b.House))
+			names = append(names, t.houseName(b.HouseID))
 		}
 	}
 	slices.SortFunc(names, collation.Compare)
@@ -44,7 +44,7 @@ func (t *factIndex) classifyHouses(sf facts.Space) (h status.SpaceHosting) {
 // shardStatus returns the status that a box reported for a shard, or the zero value if it reported
 // none.
 func (t *factIndex) shardStatus(box ident.BoxID, id ident.ShardID) (found raftnode.ShardStatus) {
-	for _, sh := range t.statuses[box].Shards {
+	for _, sh := range t.boxStatuses[box].Shards {
 		if sh.Shard == id {
 			return sh
 		}
@@ -55,11 +55,11 @@ func (t *factIndex) shardStatus(box ident.BoxID, id ident.ShardID) (found raftno
 // mayHaveReplica reports whether box is reachable and may hold a replica of the space id. A
 // reachable box is assumed to hold one unless its status shows no trace of the space.
 func (t *factIndex) mayHaveReplica(box ident.BoxID, id ident.ShardID) bool {
-	if _, answered := t.statuses[box]; !answered {
+	if _, answered := t.boxStatuses[box]; !answered {
 		return t.connections[box].Kind != status.ConnOffline
 	}
 	sh := t.shardStatus(box, id)
-	return sh.AppliedIndex > 0 || sh.Leader != "" || sh.FailureReason != ""
+	return sh.AppliedIndex > 0 || sh.LeaderBox != "" || sh.FailureReason != ""
 }
 
 // isOutOfSpace reports whether the replica on a box lacks data that another replica may have,
@@ -69,19 +69,19 @@ func (t *factIndex) isOutOfSpace(box ident.BoxID, id ident.ShardID) bool {
 	if free, known := t.facts.FreeBytes[box]; sh.ReachedStorageLimit == 0 && (!known || free >= chunk.MaxSize) {
 		return false
 	}
-	return sh.Replica != 0 && len(t.shardMembers(id)) > 1 && (sh.HasMissingChunks || t.countJournaledWrites(id) > sh.JournaledWrites)
+	return sh.LocalReplicaID != 0 && len(t.shardMembers(id)) > 1 && (sh.HasMissingChunks || t.countJournaledWrites(id) > sh.JournaledWrites)
 }
 
 // fillHosting records in s how many houses can hold the space, and whether only one house or none
 // is left.
 func (t *factIndex) fillHosting(s *status.Space, sf facts.Space) {
 	h := t.classifyHouses(sf)
-	t.hosting[sf.ID] = h
+	t.spaceHosting[sf.ID] = h
 	s.UnwillingHouses, s.FullHouses = slices.Concat(h.RefusingHouses, h.LeavingHouses), slices.Concat(h.FullHouses, h.TooSmallHouses)
 	s.PossibleCopies = max(1, min(sf.WantedCopies, len(h.WillingHouses)-len(h.TooSmallHouses))-len(h.FullHouses))
-	s.StayingHouses, s.Owner, s.MemberLogins, s.PrivateTitle = status.WithoutNames(h.WillingHouses, h.TooSmallHouses), sf.OwnerID, sf.MemberLogins, sf.PrivateTitle
-	s.LostToEviction = sf.Loss != nil && len(sf.Loss.RefusingBoxes) > 0
-	s.Lost = sf.Loss != nil || h.NoneReachable && sf.MayHaveLostReplica && (len(h.PlacedHouses) == 0 || len(t.statuses) == len(t.boxes))
+	s.StayingHouses, s.OwnerID, s.MemberLogins, s.PrivateTitle = status.WithoutNames(h.WillingHouses, h.TooSmallHouses), sf.OwnerID, sf.MemberLogins, sf.PrivateTitle
+	s.LostToEviction = sf.LossRecord != nil && len(sf.LossRecord.RefusingBoxes) > 0
+	s.Lost = sf.LossRecord != nil || h.NoneReachable && sf.MayHaveLostReplica && (len(h.PlacedHouses) == 0 || len(t.boxStatuses) == len(t.boxes))
 	if sf.ID == ident.CircleShard || s.Lost || sf.WantedCopies < 2 {
 		return
 	}
@@ -107,7 +107,7 @@ func (s *ruleContext) groupedFindings(describe func(status.Space, status.SpaceHo
 	var groupKeys [][]string
 	var spaces [][]status.Space
 	for _, sp := range s.report.Spaces {
-		variant, pairs := describe(sp, s.index.hosting[sp.ID])
+		variant, pairs := describe(sp, s.index.spaceHosting[sp.ID])
 		if pairs == nil {
 			continue
 		}
@@ -144,8 +144,8 @@ func (s *ruleContext) describeUnwillingHouses(h status.SpaceHosting) (text strin
 func (t *factIndex) listKeepers(houses ...string) string {
 	var names []string
 	for _, b := range t.facts.Circle.Boxes {
-		name := cmp.Or(b.Keeper, t.facts.Translator.Translate("keeper-of", "box", b.Name))
-		if slices.Contains(houses, t.houseName(b.House)) && !slices.Contains(names, name) {
+		name := cmp.Or(b.KeeperName, t.facts.Translator.Translate("keeper-of", "box", b.Name))
+		if slices.Contains(houses, t.houseName(b.HouseID)) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -168,7 +168,7 @@ func findLastCopy(s *ruleContext) []finding {
 	return s.groupedFindings(func(sp status.Space, h status.SpaceHosting) (variant string, pairs []string) {
 		helpers := h.RefusingHouses
 		switch {
-		case sp.SoleHolderHouse == "" || len(sp.Evictions) > 0:
+		case sp.SoleHolderHouse == "" || len(sp.PendingEvictions) > 0:
 			return "", nil
 		case h.NoneReachable:
 			variant, helpers = "away", []string{sp.SoleHolderHouse}
@@ -181,7 +181,7 @@ func findLastCopy(s *ruleContext) []finding {
 
 func findRefusedReplicas(s *ruleContext) []finding {
 	return s.groupedFindings(func(sp status.Space, h status.SpaceHosting) (string, []string) {
-		if sp.SoleHolderHouse != "" || sp.Lost || len(sp.Evictions) > 0 || len(h.RefusingHouses) == 0 || len(h.WillingHouses) >= sp.WantedCopies {
+		if sp.SoleHolderHouse != "" || sp.Lost || len(sp.PendingEvictions) > 0 || len(h.RefusingHouses) == 0 || len(h.WillingHouses) >= sp.WantedCopies {
 			return "", nil
 		}
 		return "", []string{"why", s.describeUnwillingHouses(h), "keepers", s.index.listKeepers(h.RefusingHouses...)}
@@ -218,7 +218,7 @@ func (t *factIndex) housesWithoutSpace(id ident.ShardID) []string {
 func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
 	return slices.ContainsFunc(t.facts.Circle.Boxes, func(b facts.Box) bool {
 		lacks := slices.Contains(t.facts.CapacityShortages, placement.CapacityShortage{Shard: id, Box: b.ID, LimitedByQuota: true})
-		return slices.Contains(houses, t.houseName(b.House)) && (lacks || t.shardStatus(b.ID, id).ReachedStorageLimit.IsQuota())
+		return slices.Contains(houses, t.houseName(b.HouseID)) && (lacks || t.shardStatus(b.ID, id).ReachedStorageLimit.IsQuota())
 	})
 }
 
@@ -226,7 +226,7 @@ func (t *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
 // because their keepers refuse to store them. It lists none if enough willing houses have all data,
 // because no notice period is needed then.
 func (t *factIndex) fillEvictions(s *status.Space, sf facts.Space) {
-	h := t.hosting[sf.ID]
+	h := t.spaceHosting[sf.ID]
 	if s.Lost || h.NoneReachable || len(status.WithoutNames(s.HousesWithCompleteCopy, s.UnwillingHouses)) >= min(status.MinHousesForImmediateEviction, sf.WantedCopies) {
 		return
 	}
@@ -237,22 +237,22 @@ func (t *factIndex) fillEvictions(s *status.Space, sf facts.Space) {
 		case b.AcceptsSpace(sf) || !slices.Contains(b.RefusedUsers, sf.OwnerID):
 			others++
 		default:
-			s.Evictions = append(s.Evictions, t.pendingEviction(b, sf))
+			s.PendingEvictions = append(s.PendingEvictions, t.pendingEviction(b, sf))
 		}
 	}
-	slices.SortStableFunc(s.Evictions, func(a, b status.PendingEviction) int { return a.EarliestDeadline.Compare(b.EarliestDeadline) })
-	if s.AllEvicted = others == 0 && len(s.Evictions) > 0; len(s.Evictions) > 0 && len(h.PlacedHouses) > 1 {
+	slices.SortStableFunc(s.PendingEvictions, func(a, b status.PendingEviction) int { return a.EarliestDeadline.Compare(b.EarliestDeadline) })
+	if s.AllEvicted = others == 0 && len(s.PendingEvictions) > 0; len(s.PendingEvictions) > 0 && len(h.PlacedHouses) > 1 {
 		s.SoleHolderHouse = ""
 	}
 }
 
 func (t *factIndex) pendingEviction(b facts.Box, sf facts.Space) status.PendingEviction {
-	g := status.PendingEviction{Box: b.ID, House: t.houseName(b.House)}
+	g := status.PendingEviction{Box: b.ID, HouseName: t.houseName(b.HouseID)}
 	if n, runs := b.EvictionNotices[sf.OwnerID]; runs {
 		const day = 24 * time.Hour
-		g.EarliestDeadline, g.DaysLeft, g.NoticeRead, g.Expired = t.facts.Now.Add(max(n.Remaining()-time.Hour, 0)), int((n.Remaining()+day-1)/day), n.ReadAt != 0, n.IsExpired()
+		g.EarliestDeadline, g.DaysLeft, g.NoticeRead, g.Expired = t.facts.Now.Add(max(n.TimeRemaining()-time.Hour, 0)), int((n.TimeRemaining()+day-1)/day), n.ReadAt != 0, n.IsExpired()
 	} else {
-		g.OutdatedHouses = t.housesWith(func(b facts.Box) bool { return b.Outdated })
+		g.OutdatedHouses = t.housesWith(func(b facts.Box) bool { return b.HasOutdatedSoftware })
 	}
 	return g
 }
@@ -263,7 +263,7 @@ func (t *factIndex) pendingEviction(b facts.Box, sf facts.Space) status.PendingE
 func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
 		return s.groupedFindings(func(sp status.Space, h status.SpaceHosting) (variant string, pairs []string) {
-			if len(sp.Evictions) == 0 || sp.AllEvicted != allEvicted {
+			if len(sp.PendingEvictions) == 0 || sp.AllEvicted != allEvicted {
 				return "", nil
 			}
 			switch {
@@ -274,7 +274,7 @@ func findEvictions(allEvicted bool) func(*ruleContext) []finding {
 			case !allEvicted && len(status.WithoutNames(sp.StayingHouses, sp.FullHouses)) >= min(status.MinHousesForImmediateEviction, sp.WantedCopies):
 				variant = "moving"
 			}
-			return variant, []string{"when", status.DescribeEvictions(s.Translator, sp.Evictions), "houses", s.Translator.JoinList(sp.StayingHouses), "keepers", s.index.listKeepers(h.RefusingHouses...)}
+			return variant, []string{"when", status.DescribeEvictions(s.Translator, sp.PendingEvictions), "houses", s.Translator.JoinList(sp.StayingHouses), "keepers", s.index.listKeepers(h.RefusingHouses...)}
 		})
 	}
 }

@@ -87,7 +87,7 @@ func TestHosting_CountsOnlyWillingHousesWithSpace(t *testing.T) {
 	waiting.FreeBytes, waiting.BoxStatuses[0].Shards[1].JournaledWrites = factsWithFullBoxes(2, 3).FreeBytes, 1
 	for name, tc := range map[string]struct {
 		facts    rules.Facts
-		safe     status.Verdict
+		safe     status.SafetyVerdict
 		code     status.FaultCode
 		wantText string
 	}{
@@ -136,7 +136,7 @@ func TestHosting_WarnsBeforeLeavingOneReplica(t *testing.T) {
 
 func TestEviction_AtLevelOneWaitsForUpdate(t *testing.T) {
 	f := withFirstReplicas(factsRefusedBy(1, 2, 3), 1)
-	f.Circle.Boxes[1].Outdated = true
+	f.Circle.Boxes[1].HasOutdatedSoftware = true
 	r := rules.BuildReport(f)
 	if visible := r.VisibleFaultsFor("ada", false); len(visible) != 1 || !strings.Contains(visible[0].Description, "the box at Mill Lane is updated") || !strings.Contains(visible[0].DataLossText, "the last copy stays") {
 		t.Errorf("ada reads %+v", visible)
@@ -174,7 +174,7 @@ func TestFaults_FullHousesNameKeepersWhoCanHelp(t *testing.T) {
 	bound.FreeBytes, bound.BoxStatuses[2].Shards[1].ReachedStorageLimit = nil, quota.LimitOthersQuota
 	for name, tc := range map[string]struct {
 		facts   rules.Facts
-		safe    status.Verdict
+		safe    status.SafetyVerdict
 		code    status.FaultCode
 		who, do string
 	}{
@@ -187,7 +187,7 @@ func TestFaults_FullHousesNameKeepersWhoCanHelp(t *testing.T) {
 		if r.SafetyVerdict != tc.safe || r.IsFullyReplicated() || !strings.Contains(r.SummaryText, tc.who+" can help") || hasFault(r.Faults, status.CodeReplicasSyncing) {
 			t.Errorf("%s: safe: %s, %q, %+v", name, r.SafetyVerdict, r.SummaryText, r.Faults)
 		}
-		if len(visible) != 1 || visible[0].Code != tc.code || !strings.Contains(visible[0].WhoCanHelpText, tc.who) || !strings.Contains(visible[0].Action, tc.do) {
+		if len(visible) != 1 || visible[0].Code != tc.code || !strings.Contains(visible[0].WhoCanHelpText, tc.who) || !strings.Contains(visible[0].SuggestedAction, tc.do) {
 			t.Errorf("%s: ada reads %+v", name, visible)
 		}
 	}

@@ -10,23 +10,23 @@ import (
 )
 
 func findPetitions(s *ruleContext) (list []finding) {
-	for _, p := range s.Circle.Petitions {
+	for _, p := range s.Circle.RemovalPetitions {
 		replacement := ""
-		if p.Replacement != "" {
-			replacement = " " + s.Translator.Translate("and-takes-place", "box", p.Replacement)
+		if p.ReplacementBoxName != "" {
+			replacement = " " + s.Translator.Translate("and-takes-place", "box", p.ReplacementBoxName)
 		}
 		fate := s.Translator.Translate("fate-gone")
-		if p.Stolen {
+		if p.DeclaresStolen {
 			fate = s.Translator.Translate("fate-stolen")
 		}
 		var asked []string
 		for _, a := range p.PendingSigners {
 			asked = append(asked, a.Name)
 		}
-		f := newFinding("box", p.Box, "house", p.House, "by", s.Translator.JoinList(p.SignedBy), "asked", s.Translator.JoinList(asked), "fate", fate, "replacement", replacement,
+		f := newFinding("box", p.BoxName, "house", p.HouseName, "by", s.Translator.JoinList(p.SignedBy), "asked", s.Translator.JoinList(asked), "fate", fate, "replacement", replacement,
 			"needs", s.Translator.Translate("more-keepers", "n", p.SignaturesNeeded, "number", i18n.Capitalize(s.Translator.Number(p.SignaturesNeeded))),
 			"since", s.Translator.FormatShortDate(p.Since.In(s.Now.Location())))
-		if only := s.report.SpacesOnlyAt(p.House); len(only) > 0 {
+		if only := s.report.SpacesOnlyAt(p.HouseName); len(only) > 0 {
 			f.messageVariant, f.messageArgs["spaces"] = "last", status.ListSpaceTitles(s.Translator, only)
 		}
 		f.since = p.Since
@@ -38,12 +38,12 @@ func findPetitions(s *ruleContext) (list []finding) {
 // findStolenBoxes reports recently stolen boxes. The message says what the thief can do and what
 // the users still have to do.
 func findStolenBoxes(s *ruleContext) (list []finding) {
-	for _, t := range s.Circle.Thefts {
-		if s.Now.Sub(t.Since) >= status.TheftDisplayPeriod {
+	for _, t := range s.Circle.StolenBoxes {
+		if s.Now.Sub(t.DeclaredAt) >= status.TheftDisplayPeriod {
 			continue
 		}
-		f := newFinding("place", s.Translator.FormatBoxAndHouse(t.Box, t.House), "since", s.Translator.FormatShortDate(t.Since.In(s.Now.Location())))
-		if f.since = t.Since; s.SecretsExposed {
+		f := newFinding("place", s.Translator.FormatBoxAndHouse(t.BoxName, t.HouseName), "since", s.Translator.FormatShortDate(t.DeclaredAt.In(s.Now.Location())))
+		if f.since = t.DeclaredAt; s.SecretsExposed {
 			f.messageVariant = "pending"
 		}
 		list = append(list, f)
@@ -55,7 +55,7 @@ func findExpulsion(s *ruleContext) []finding {
 	if s.Expulsion == nil {
 		return nil
 	}
-	f := s.boxFinding(s.LocalBoxID, "since", s.Translator.FormatDate(s.Expulsion.Since.In(s.Now.Location())), "at", s.Translator.FormatBoxAndHouse(s.Expulsion.Box, s.Expulsion.House))
+	f := s.boxFinding(s.LocalBoxID, "since", s.Translator.FormatDate(s.Expulsion.Since.In(s.Now.Location())), "at", s.Translator.FormatBoxAndHouse(s.Expulsion.ReadmitAtBoxName, s.Expulsion.ReadmitAtHouseName))
 	f.since = s.Expulsion.Since
 	return []finding{f}
 }
@@ -85,7 +85,7 @@ func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
 			if r.NeedsUpdate != tooOld {
 				continue
 			}
-			f := newFinding("box", r.Box, "house", r.House, "since", s.Translator.FormatRelativeTime(r.Since, s.Now))
+			f := newFinding("box", r.BoxName, "house", r.HouseName, "since", s.Translator.FormatRelativeTime(r.Since, s.Now))
 			f.since = r.Since
 			list = append(list, f)
 		}
@@ -97,7 +97,7 @@ func findRejoinRequests(tooOld bool) func(*ruleContext) []finding {
 // another.
 func findSuspectedSameHouseBoxes(s *ruleContext) (list []finding) {
 	for _, b := range s.SuspectedSameHouseBoxes() {
-		list = append(list, newFinding("box", b.Name, "house", s.index.houseName(b.House), "here", cmp.Or(s.report.House, s.Translator.Translate("reached.here")), "mine", cmp.Or(s.report.Box, s.Translator.Translate("this-box"))))
+		list = append(list, newFinding("box", b.Name, "house", s.index.houseName(b.HouseID), "here", cmp.Or(s.report.House, s.Translator.Translate("reached.here")), "mine", cmp.Or(s.report.BoxName, s.Translator.Translate("this-box"))))
 	}
 	return list
 }
@@ -117,7 +117,7 @@ func findDeparture(s *ruleContext) []finding {
 // not yet announced which data format version it supports, because such a box has only just joined.
 func findOutdatedBoxes(s *ruleContext) (list []finding) {
 	for _, b := range s.Circle.Boxes {
-		if b.Outdated && (b.FormatLevel > 0 || s.report.IsBoxOffline(b.ID)) {
+		if b.HasOutdatedSoftware && (b.FormatLevel > 0 || s.report.IsBoxOffline(b.ID)) {
 			list = append(list, s.boxFinding(b.ID))
 		}
 	}
@@ -137,7 +137,7 @@ func findSelfTooOldToRejoin(s *ruleContext) []finding {
 // prepared as a gift for a friend. Otherwise it reports only the other boxes.
 func findOutdatedJoiners(gifts bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) (list []finding) {
-		for _, t := range s.Tickets {
+		for _, t := range s.IssuedTickets {
 			if o := t.OutdatedBox; o != nil && o.IsGift == gifts {
 				f := newFinding("box", o.BoxName, "house", o.HouseName)
 				f.since = o.LastJoinAttemptAt
@@ -155,7 +155,7 @@ func OutdatedJoinerFaults(tr *i18n.Translator, tickets []pair.IssuedTicket) (lis
 		if r.code != status.CodeGiftOutdated && r.code != status.CodeJoinerOutdated {
 			continue
 		}
-		for _, f := range r.find(&ruleContext{Facts: Facts{Tickets: tickets}}) {
+		for _, f := range r.find(&ruleContext{Facts: Facts{IssuedTickets: tickets}}) {
 			list = append(list, r.toFault(tr, f))
 		}
 	}

@@ -10,7 +10,7 @@ const firstCertGracePeriod = 10 * time.Minute
 
 func (s *ruleContext) publicNameFinding(pairs ...string) finding {
 	n := s.PublicName
-	provider := n.Provider
+	provider := n.DNSProviderName
 	if provider == "" {
 		provider = s.Translator.Translate("whoever-keeps-name")
 	}
@@ -19,7 +19,7 @@ func (s *ruleContext) publicNameFinding(pairs ...string) finding {
 
 func findPublicNameProblem(problem string) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
-		if s.PublicName == nil || s.PublicName.Problem != problem {
+		if s.PublicName == nil || s.PublicName.ProblemCode != problem {
 			return nil
 		}
 		f := s.publicNameFinding()

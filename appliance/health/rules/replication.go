@@ -15,13 +15,13 @@ import (
 // for users is written.
 func (t *factIndex) buildReplication(sp status.Space, houses []status.House, history History) status.Replication {
 	f := t.facts
-	k := status.Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.Disk.Total > 0 && f.Disk.Free < facts.DiskFullBytes}
+	k := status.Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.FitsNoSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.DiskSpace.Total > 0 && f.DiskSpace.Free < facts.DiskFullBytes}
 	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, t.listKeepers(sp.FullHouses...)
 	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LastEviction(), sp.StayingHouses, sp.AllEvicted
 	members := t.shardMembers(sp.ID)
 	for _, h := range f.Circle.Houses {
 		if replica, ok := t.houseReplica(sp.ID, h, members, houses, history); ok {
-			replica.IsLost = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.LaggingReplicas, func(l status.LaggingReplica) bool { return l.IsOutOfSpace && l.House == h.Name })
+			replica.IsLost = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.LaggingReplicas, func(l status.LaggingReplica) bool { return l.IsOutOfSpace && l.HouseName == h.Name })
 			k.HouseReplicas = append(k.HouseReplicas, replica)
 		}
 	}
@@ -29,19 +29,19 @@ func (t *factIndex) buildReplication(sp status.Space, houses []status.House, his
 		k.HouseReplicas[0].LastCompleteAt = f.Now // in a circle of one house, assume that this house has all data
 	}
 	for key, c := range history.replicas { // add houses that left the circle or dropped the space
-		gone := func(h status.HouseReplica) bool { return h.House == t.houseName(c.House) }
+		gone := func(h status.HouseReplica) bool { return h.House == t.houseName(c.HouseID) }
 		if key.Shard == sp.ID && !slices.ContainsFunc(k.HouseReplicas, gone) {
-			k.HouseReplicas = append(k.HouseReplicas, status.HouseReplica{House: t.houseName(c.House), LastCompleteAt: status.TimeFromMillis(c.LastComplete), IsLost: true})
+			k.HouseReplicas = append(k.HouseReplicas, status.HouseReplica{House: t.houseName(c.HouseID), LastCompleteAt: status.TimeFromMillis(c.LastComplete), IsLost: true})
 		}
 	}
-	k.BoxJustStarted = !k.SingleHouse && f.Now.Sub(f.StartedAt) < startupGracePeriod && !slices.ContainsFunc(t.statuses[f.LocalBoxID].Boxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
+	k.BoxJustStarted = !k.SingleHouse && f.Now.Sub(f.StartedAt) < startupGracePeriod && !slices.ContainsFunc(t.boxStatuses[f.LocalBoxID].OtherBoxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
 	for _, b := range f.Circle.Boxes {
 		k.UnreplicatedWrites += history.unreplicatedWrites[shardBoxKey{sp.ID, b.ID}]
 	}
 	if since, leaderless := history.leaderlessSince[sp.ID]; leaderless && !k.SingleHouse {
-		k.UnconfirmedByLeader = sp.Partitioned || f.Now.Sub(status.TimeFromMillis(since)).Abs() >= status.BackupGracePeriod
+		k.UnconfirmedByLeader = sp.LacksQuorum || f.Now.Sub(status.TimeFromMillis(since)).Abs() >= status.BackupGracePeriod
 	}
-	if history.stalls[sp.ID].isDataLost(f.Now) {
+	if history.syncStalls[sp.ID].isDataLost(f.Now) {
 		k.LostFileCount = status.UnknownCount
 	}
 	if paths, counted := f.LostFiles[sp.ID]; counted { // prefer the exact list of lost files where there is one; it does not include lost old versions of files
@@ -101,7 +101,7 @@ func (t *factIndex) houseReplica(id ident.ShardID, h facts.House, members []raft
 		} else if r.Since.After(k.OfflineSince) {
 			k.OfflineSince = r.Since
 		}
-		if lastComplete := status.TimeFromMillis(history.replicas[replicaKey{id, m.Replica}].LastComplete); lastComplete.After(k.LastCompleteAt) && !t.isKnownIncomplete(id, m.Box) {
+		if lastComplete := status.TimeFromMillis(history.replicas[replicaKey{id, m.ReplicaID}].LastComplete); lastComplete.After(k.LastCompleteAt) && !t.isKnownIncomplete(id, m.Box) {
 			k.LastCompleteAt = lastComplete
 		}
 		if k.LastCompleteAt.IsZero() {
@@ -117,15 +117,15 @@ func (t *factIndex) houseReplica(id ident.ShardID, h facts.House, members []raft
 		case reachable:
 			k.OfflineSince = time.Time{}
 		case house.Connection.Kind == status.ConnOffline || k.OfflineSince.IsZero(): // use the house's outage time, unless only the replica's box is offline
-			k.OfflineSince = t.offlineSince(house)
+			k.OfflineSince = t.houseOfflineSince(house)
 		}
 	}
 	return k, ok
 }
 
-// offlineSince returns when an offline house went offline, according to this box or the event log,
+// houseOfflineSince returns when an offline house went offline, according to this box or the event log,
 // whichever is earlier. It falls back to the startup time.
-func (t *factIndex) offlineSince(h status.House) time.Time {
+func (t *factIndex) houseOfflineSince(h status.House) time.Time {
 	since := h.Connection.Since
 	if noted, known := t.facts.Circle.HouseOfflineSince[h.Name]; known && (since.IsZero() || noted.Before(since)) {
 		since = noted
@@ -140,12 +140,12 @@ func (t *factIndex) offlineSince(h status.House) time.Time {
 // rest will take. It assumes that the box will end up as large as the largest fully synced box that
 // has the same number of spaces. A result of zero means unknown.
 func (t *factIndex) syncProgress(box ident.BoxID, history History) (percent int, left time.Duration) {
-	own, ok := t.statuses[box]
+	own, ok := t.boxStatuses[box]
 	if !ok {
 		return 0, 0
 	}
 	most := int64(0)
-	for _, st := range t.statuses {
+	for _, st := range t.boxStatuses {
 		if len(st.Shards) == len(own.Shards) && !lacksChunks(st) {
 			most = max(most, st.ChunkBytes)
 		}

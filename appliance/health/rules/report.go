@@ -38,14 +38,14 @@ type Facts struct {
 	// DHTAllowed is set if boxes may use public DHT peers to find each other. DHTInUse is set if
 	// they currently do.
 	DHTAllowed, DHTInUse bool
-	// Relays lists the rented relay servers through which this box is reachable. They forward
+	// RentedRelays lists the rented relay servers through which this box is reachable. They forward
 	// traffic but are not members of any circle.
-	Relays []addrbook.RentedRelay
+	RentedRelays []addrbook.RentedRelay
 	// Reachability is what this box knows about its own inbound and outbound connectivity.
 	// InboundObstacles is what the other boxes reported about theirs. Both may be unset.
 	Reachability     p2p.Reachability
 	InboundObstacles map[ident.BoxID]addrbook.Obstacle
-	Disk             facts.DiskSpace
+	DiskSpace        facts.DiskSpace
 	// FreeBytes is the free space of each box. Boxes are asked for it only while some data is not
 	// fully replicated.
 	FreeBytes map[ident.BoxID]int64
@@ -80,8 +80,8 @@ type Facts struct {
 	SplitBrain *facts.SplitBrain
 	// RejoinRequests lists the removed boxes that are asking this box to let them rejoin.
 	RejoinRequests []facts.RejoinRequest
-	// Tickets lists the invitations for new boxes that this box issued.
-	Tickets []pair.IssuedTicket
+	// IssuedTickets lists the invitations for new boxes that this box issued.
+	IssuedTickets []pair.IssuedTicket
 	// LANBoxes lists the boxes that this box reaches on its local network.
 	LANBoxes []ident.BoxID
 	// ReplicationHistory is the replication history of the spaces up to this moment.
@@ -100,7 +100,7 @@ func (f Facts) SuspectedSameHouseBoxes() (list []facts.Box) {
 	}
 	for _, b := range f.Circle.Boxes {
 		answered := slices.Contains(self.LANBoxesInOtherHouses, b.ID) || slices.Contains(b.LANBoxesInOtherHouses, self.ID) // the keeper of either box has confirmed that the houses differ
-		if b.House != self.House && slices.Contains(f.LANBoxes, b.ID) && !answered {
+		if b.HouseID != self.HouseID && slices.Contains(f.LANBoxes, b.ID) && !answered {
 			list = append(list, b)
 		}
 	}
@@ -113,14 +113,14 @@ func BuildReport(f Facts) status.Report { return *evaluateFacts(f).report }
 // evaluateFacts builds the report and returns it with the context in which the fault rules ran.
 func evaluateFacts(f Facts) *ruleContext {
 	t := newFactIndex(f)
-	r := status.Report{Circle: f.Circle.Name, CircleID: string(f.Circle.ID), Time: f.Now, Spaces: t.buildSpaces(), Petitions: f.Circle.Petitions, Machine: machineInfo(f.Hardware)}
-	r.Houses, r.Hosting = t.buildHouses(r.Spaces), t.hosting
+	r := status.Report{Circle: f.Circle.Name, CircleID: string(f.Circle.ID), Time: f.Now, Spaces: t.buildSpaces(), RemovalPetitions: f.Circle.RemovalPetitions, Machine: machineInfo(f.Hardware)}
+	r.Houses, r.SpaceHosting = t.buildHouses(r.Spaces), t.spaceHosting
 	r.SplitOffSpaces = splitOffSpaces(f)
 	t.fillDiagnoses(r.Houses)
 	r.Discovery, r.Quotas = buildDiscoveryStatus(f), t.buildQuotas()
 	for _, b := range f.Circle.Boxes {
 		if b.ID == f.LocalBoxID {
-			r.Box, r.House = b.Name, t.houseName(b.House)
+			r.BoxName, r.House = b.Name, t.houseName(b.HouseID)
 		}
 	}
 	if f.Circle.LastDrill != nil {
@@ -150,7 +150,7 @@ func describeDrill(tr *i18n.Translator, d status.DrillResult, now time.Time) *st
 	if d.Passed {
 		key = "drill.was"
 	}
-	d.Description = tr.Translate(key, "house", d.House, "when", tr.FormatRelativeTime(d.Time, now), "by", d.StartedBy)
+	d.Description = tr.Translate(key, "house", d.HouseName, "when", tr.FormatRelativeTime(d.Time, now), "by", d.StartedBy)
 	return &d
 }
 
@@ -159,7 +159,7 @@ func describeDrill(tr *i18n.Translator, d status.DrillResult, now time.Time) *st
 func splitOffSpaces(f Facts) (list []status.Space) {
 	for _, b := range f.Circle.SplitOffSpaces {
 		list = append(list, status.Space{
-			ID: b.ID, Name: b.Name, Title: cmp.Or(b.PrivateTitle, b.Name), Lost: true, OtherSideHouses: b.Houses, Owner: b.OwnerID, MemberLogins: b.MemberLogins, PrivateTitle: b.PrivateTitle,
+			ID: b.ID, Name: b.Name, Title: cmp.Or(b.PrivateTitle, b.Name), Lost: true, OtherSideHouses: b.HouseNames, OwnerID: b.OwnerID, MemberLogins: b.MemberLogins, PrivateTitle: b.PrivateTitle,
 		})
 	}
 	return list
@@ -167,18 +167,18 @@ func splitOffSpaces(f Facts) (list []status.Space) {
 
 func (t *factIndex) buildQuotas() (r status.Quotas) {
 	if len(t.facts.UserQuotas) > 0 {
-		r.Users = map[ident.AccountID]status.UserQuota{}
+		r.ByUser = map[ident.AccountID]status.UserQuota{}
 	}
 	for user, a := range t.facts.UserQuotas {
-		p := status.UserQuota{Used: a.UsedBytes}
+		p := status.UserQuota{UsedBytes: a.UsedBytes}
 		if a.HasLimit {
-			p.Limit = &a.LimitBytes
+			p.LimitBytes = &a.LimitBytes
 		}
-		r.Users[user] = p
+		r.ByUser[user] = p
 	}
 	for _, b := range t.facts.Circle.Boxes {
 		if b.BlocksEarlyPurge() {
-			r.OutdatedBoxes = append(r.OutdatedBoxes, t.facts.Translator.FormatBoxAndHouse(b.Name, t.houseName(b.House)))
+			r.OutdatedBoxes = append(r.OutdatedBoxes, t.facts.Translator.FormatBoxAndHouse(b.Name, t.houseName(b.HouseID)))
 		}
 	}
 	return r

@@ -74,8 +74,8 @@ func (r faultRule) toFault(tr *i18n.Translator, f finding) status.Fault {
 		}
 		return i18n.Capitalize(tr.Translate(key, pairs...))
 	}
-	return status.Fault{Code: r.code, Severity: r.severity, Since: f.since, Details: f.details, AffectedSpaces: f.spaces, AffectedLogins: f.logins,
-		Description: text("what"), DataLossText: text("lost"), SelfHealingText: text("heals"), Action: text("do"), WhoCanHelpText: text("help")}
+	return status.Fault{Code: r.code, Severity: r.severity, Since: f.since, TechnicalDetails: f.details, AffectedSpaces: f.spaces, AffectedLogins: f.logins,
+		Description: text("what"), DataLossText: text("lost"), SelfHealingText: text("heals"), SuggestedAction: text("do"), WhoCanHelpText: text("help")}
 }
 
 // faultRules returns the rules for all faults that redhen detects. Among rules of the same

@@ -45,11 +45,11 @@ func TestSummary_AllSpaces(t *testing.T) {
 	}
 	burnt := healthtest.HealthyFacts(1)
 	started := withEarlierFacts(leaderless(healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)), two)
-	started.StartedAt, started.BoxStatuses[0].Boxes[0].LastSeen = healthtest.Noon.Add(-time.Minute), 0
+	started.StartedAt, started.BoxStatuses[0].OtherBoxes[0].LastSeen = healthtest.Noon.Add(-time.Minute), 0
 	for _, tc := range []struct {
 		name     string
 		facts    rules.Facts
-		want     status.Verdict
+		want     status.SafetyVerdict
 		wantText string
 	}{
 		{"three houses, all complete", three, status.VerdictSafe, "Backed up in 3 houses."},
@@ -160,7 +160,7 @@ func TestReport_CountsVotingHouses(t *testing.T) {
 func faultScenarios() map[status.FaultCode]rules.Facts {
 	waits, salvaged := healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2), healthtest.HealthyFacts(1)
 	waits.BoxStatuses[0].Shards[1].FailureReason = raftnode.ErrLogLost.Error()
-	salvaged.BoxStatuses[0].Shards[1].Repairs, salvaged.BoxStatuses[0].Shards[1].LogRepairs, salvaged.BoxStatuses[0].Shards[1].SalvagedLogs = 1, 1, 1
+	salvaged.BoxStatuses[0].Shards[1].RepairCount, salvaged.BoxStatuses[0].Shards[1].LogRepairs, salvaged.BoxStatuses[0].Shards[1].SalvagedLogs = 1, 1, 1
 	f := map[status.FaultCode]rules.Facts{
 		status.CodeIsolated:     healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2),
 		status.CodeHouseOffline: healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2),
@@ -186,7 +186,7 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 		}),
 		status.CodeJournalDamaged:  healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.QuarantinedFile, s.HousekeepingError = "x", "the disk is full" }),
 		status.CodeJournalRepaired: healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.JournalRepaired = true }),
-		status.CodeChunksRepaired:  healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs = 2 }),
+		status.CodeChunksRepaired:  healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.RepairCount = 2 }),
 		status.CodeRollbackNotCaughtUp: healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) {
 			s.DiskRollback = raftnode.RollbackStatus{RolledBack: true, StillBehind: true}
 		}),
@@ -199,8 +199,8 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 			s.DiskRollback = raftnode.RollbackStatus{Diverged: true, HasUnmergedBranch: true}
 		}),
 		status.CodeDivergenceResolved:      healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.DiskRollback = raftnode.RollbackStatus{Diverged: true} }),
-		status.CodeStateRebuilt:            healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs, s.StateRepairs = 1, 1 }),
-		status.CodeLogRepaired:             healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.Repairs, s.LogRepairs = 1, 1 }),
+		status.CodeStateRebuilt:            healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.RepairCount, s.StateRepairs = 1, 1 }),
+		status.CodeLogRepaired:             healthtest.FactsWithLeaderChange(func(s *raftnode.ShardStatus) { s.RepairCount, s.LogRepairs = 1, 1 }),
 		status.CodeDataMissing:             withEarlierFacts(factsAllLackingChunks(), factsAllLackingChunks()),
 		status.CodeNoCopyLeft:              withNoReachableReplica(healthtest.HealthyFacts(2), 3),
 		status.CodeLastCopy:                withFirstReplicas(factsRefusedBy(2, 3), 1),
@@ -218,7 +218,7 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 	drilled.Circle.LastDrill = eventlog.LastDrill([]circlestate.Event{{Type: "fire-drill", Time: healthtest.Noon.Add(-3 * time.Hour).UnixMilli(), Attrs: map[string]string{"house": "Mill Lane", "by": "Ben", "good": "no"}}})
 	f[status.CodeDrillFailed] = drilled
 	silent := healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2)
-	silent.Circle.HouseOfflineSince = eventlog.OfflineSince([]circlestate.Event{
+	silent.Circle.HouseOfflineSince = eventlog.OfflineSinceByHouse([]circlestate.Event{
 		{Type: "house-away", Attrs: map[string]string{"house": "Mill Lane", "since": fmt.Sprint(healthtest.Noon.Add(-9 * 24 * time.Hour).UnixMilli())}},
 		{Type: "house-back", Attrs: map[string]string{"house": "Mill Lane", "since": "1"}},
 		{Type: "house-back", Attrs: map[string]string{"house": "Hill Farm", "since": "1"}},
@@ -232,15 +232,15 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 	two.SplitBrain = &facts.SplitBrain{Since: healthtest.Noon.Add(-50 * time.Minute), ThisSideHouses: []string{"Oak Street"}, OtherSideHouses: []string{"Mill Lane"}}
 	chosen := healthtest.HealthyFacts(1)
 	chosen.SplitBrain = &facts.SplitBrain{Since: healthtest.Noon.Add(-50 * time.Minute), ThisSideHouses: []string{"Oak Street"}, OtherSideHouses: []string{"Mill Lane"}, ChosenHouse: "Mill Lane"}
-	lost.Expulsion = &facts.Expulsion{Since: healthtest.Noon.Add(-30 * time.Hour), Box: "box 2", House: "Mill Lane"}
-	back.RejoinRequests = []facts.RejoinRequest{{Box: "box 2", House: "Mill Lane", Since: healthtest.Noon.Add(-time.Hour)}}
+	lost.Expulsion = &facts.Expulsion{Since: healthtest.Noon.Add(-30 * time.Hour), ReadmitAtBoxName: "box 2", ReadmitAtHouseName: "Mill Lane"}
+	back.RejoinRequests = []facts.RejoinRequest{{BoxName: "box 2", HouseName: "Mill Lane", Since: healthtest.Noon.Add(-time.Hour)}}
 	f[status.CodeExpelled], f[status.CodeRejoinRequested], f[status.CodeSplitBrain], f[status.CodeSplitBrainSideChosen] = lost, back, two, chosen
-	full.Disk = facts.DiskSpace{Total: 32e9, Free: 3e6}
-	low.Disk = facts.DiskSpace{Total: 32e9, Free: 2e9}
+	full.DiskSpace = facts.DiskSpace{Total: 32e9, Free: 3e6}
+	low.DiskSpace = facts.DiskSpace{Total: 32e9, Free: 2e9}
 	clock.BoxStatuses[2].Time += (26 * time.Hour).Milliseconds()
-	gone.Circle.Petitions = []status.Petition{{Box: "box 2", House: "Mill Lane", SignedBy: []string{"Ada"}, PendingSigners: []status.User{{ID: "c", Name: "Cleo"}, {ID: "d", Name: "Dora"}}, Replacement: "box 3", SignaturesNeeded: 1, Since: healthtest.Noon.Add(-50 * time.Hour)}}
+	gone.Circle.RemovalPetitions = []status.Petition{{BoxName: "box 2", HouseName: "Mill Lane", SignedBy: []string{"Ada"}, PendingSigners: []status.User{{ID: "c", Name: "Cleo"}, {ID: "d", Name: "Dora"}}, ReplacementBoxName: "box 3", SignaturesNeeded: 1, Since: healthtest.Noon.Add(-50 * time.Hour)}}
 	stolen := healthtest.HealthyFacts(3)
-	stolen.Circle.Thefts = []facts.Theft{{Box: "box 4", House: "Quay", Since: healthtest.Noon.Add(-50 * time.Hour)}}
+	stolen.Circle.StolenBoxes = []facts.Theft{{BoxName: "box 4", HouseName: "Quay", DeclaredAt: healthtest.Noon.Add(-50 * time.Hour)}}
 	out := healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)
 	out.Departure = &facts.Departure{Since: healthtest.Noon.Add(-time.Hour)}
 	f[status.CodeBoxStolen], f[status.CodeDeparted] = stolen, out
@@ -274,7 +274,7 @@ func TestFaults_GoldenText(t *testing.T) {
 		}
 		x := faults[i]
 		fmt.Fprintf(&got, "%s (%s)\n  What:  %s\n  Lost:  %s\n  Heals: %s\n  Do:    %s\n  Help:  %s\n\n",
-			x.Code, x.Severity, x.Description, x.DataLossText, x.SelfHealingText, x.Action, x.WhoCanHelpText)
+			x.Code, x.Severity, x.Description, x.DataLossText, x.SelfHealingText, x.SuggestedAction, x.WhoCanHelpText)
 	}
 	healthtest.CheckGolden(t, "faults.golden", got.String())
 }
@@ -285,7 +285,7 @@ func TestFaults_AvoidJargon(t *testing.T) {
 	banned := []string{"node", "quorum", "raft", "shard", "replica", "term", "peer", "cluster", "device", "error", "{", "}", "%!"}
 	for code, f := range faultScenarios() {
 		for _, x := range rules.BuildReport(f).Faults {
-			for _, text := range []string{x.Description, x.DataLossText, x.SelfHealingText, x.Action, x.WhoCanHelpText} {
+			for _, text := range []string{x.Description, x.DataLossText, x.SelfHealingText, x.SuggestedAction, x.WhoCanHelpText} {
 				if text == "" || !strings.ContainsAny(text[len(text)-1:], ".!?”") {
 					t.Errorf("%s: %s: not a sentence: %q", code, x.Code, text)
 				}
@@ -304,7 +304,7 @@ func TestFaults_AvoidJargon(t *testing.T) {
 // which still needs keepers' signatures, is described as a theft and not as a loss.
 func TestFaults_StolenBoxIsReportedForAMonth(t *testing.T) {
 	f := healthtest.HealthyFacts(3)
-	f.Circle.Thefts = []facts.Theft{{Box: "Quay", House: "Quay", Since: healthtest.Noon.Add(-29 * 24 * time.Hour)}}
+	f.Circle.StolenBoxes = []facts.Theft{{BoxName: "Quay", HouseName: "Quay", DeclaredAt: healthtest.Noon.Add(-29 * 24 * time.Hour)}}
 	r := rules.BuildReport(f)
 	if r.SafetyVerdict != status.VerdictSafe || len(r.Faults) != 1 || !strings.HasPrefix(r.Faults[0].Description, "Quay was marked as stolen on 14 Oct.") {
 		t.Errorf("safe %s, faults %+v", r.SafetyVerdict, r.Faults)
@@ -314,7 +314,7 @@ func TestFaults_StolenBoxIsReportedForAMonth(t *testing.T) {
 		t.Errorf("after a month: %+v", got)
 	}
 	f = healthtest.HealthyFacts(3)
-	f.Circle.Petitions = []status.Petition{{Box: "box 2", House: "Mill Lane", SignedBy: []string{"Ada"}, Stolen: true, SignaturesNeeded: 1, Since: healthtest.Noon}}
+	f.Circle.RemovalPetitions = []status.Petition{{BoxName: "box 2", HouseName: "Mill Lane", SignedBy: []string{"Ada"}, DeclaresStolen: true, SignaturesNeeded: 1, Since: healthtest.Noon}}
 	if what := rules.BuildReport(f).Faults[0].Description; !strings.Contains(what, "Ada said that box 2 at Mill Lane was stolen. One more keeper") {
 		t.Errorf("%q", what)
 	}
@@ -357,17 +357,17 @@ func TestNeighbours_EitherKeeperCanConfirm(t *testing.T) {
 // outdatedScenarios returns facts that trigger each fault about an outdated release, by fault code.
 func outdatedScenarios() map[status.FaultCode]rules.Facts {
 	box, here, back, joiner, gift := healthtest.HealthyFacts(3), healthtest.HealthyFacts(3), healthtest.HealthyFacts(3), healthtest.HealthyFacts(3), healthtest.HealthyFacts(3)
-	box.Circle.Boxes[1].FormatLevel, box.Circle.Boxes[1].Outdated = 1, true
-	here.Expulsion = &facts.Expulsion{Since: healthtest.Noon, Box: "box 2", House: "Mill Lane", NeedsUpdate: true}
-	back.RejoinRequests = []facts.RejoinRequest{{Box: "box 4", House: "Quay", Since: healthtest.Noon, NeedsUpdate: true}}
-	joiner.Tickets = []pair.IssuedTicket{{}, {OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastJoinAttemptAt: healthtest.Noon}}}
-	gift.Tickets = []pair.IssuedTicket{{OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastJoinAttemptAt: healthtest.Noon, IsGift: true}}}
+	box.Circle.Boxes[1].FormatLevel, box.Circle.Boxes[1].HasOutdatedSoftware = 1, true
+	here.Expulsion = &facts.Expulsion{Since: healthtest.Noon, ReadmitAtBoxName: "box 2", ReadmitAtHouseName: "Mill Lane", NeedsUpdate: true}
+	back.RejoinRequests = []facts.RejoinRequest{{BoxName: "box 4", HouseName: "Quay", Since: healthtest.Noon, NeedsUpdate: true}}
+	joiner.IssuedTickets = []pair.IssuedTicket{{}, {OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastJoinAttemptAt: healthtest.Noon}}}
+	gift.IssuedTickets = []pair.IssuedTicket{{OutdatedBox: &pair.OutdatedBox{BoxName: "box 4", HouseName: "Quay", LastJoinAttemptAt: healthtest.Noon, IsGift: true}}}
 	return map[status.FaultCode]rules.Facts{status.CodeBoxOutdated: box, status.CodeSelfTooOldToRejoin: here, status.CodeRejoinerOutdated: back, status.CodeJoinerOutdated: joiner, status.CodeGiftOutdated: gift}
 }
 
 func TestFaults_BoxWithoutLevelIsOutdatedOnlyWhenOffline(t *testing.T) {
 	for want, f := range map[bool]rules.Facts{false: healthtest.HealthyFacts(2), true: healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)} {
-		f.Circle.Boxes[1].Outdated = true
+		f.Circle.Boxes[1].HasOutdatedSoftware = true
 		if got := slices.ContainsFunc(rules.BuildReport(f).Faults, func(f status.Fault) bool { return f.Code == status.CodeBoxOutdated }); got != want {
 			t.Errorf("away %t: called old %t", want, got)
 		}
@@ -379,14 +379,14 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	named := func(change func(*facts.PublicName)) rules.Facts {
 		f := healthtest.HealthyFacts(3)
 		f.PublicName = &facts.PublicName{
-			Domain: "hens.dedyn.io", Provider: "desec.io", ProblemSince: healthtest.Noon.Add(-3 * time.Hour),
+			Domain: "hens.dedyn.io", DNSProviderName: "desec.io", ProblemSince: healthtest.Noon.Add(-3 * time.Hour),
 			CertExpiry: healthtest.Noon.AddDate(0, 2, 0), ConfiguredAt: healthtest.Noon.AddDate(0, -1, 0),
 		}
 		f.StartedAt = healthtest.Noon.Add(-time.Hour)
 		change(f.PublicName)
 		return f
 	}
-	withProblem := func(t string) rules.Facts { return named(func(n *facts.PublicName) { n.Problem = t }) }
+	withProblem := func(t string) rules.Facts { return named(func(n *facts.PublicName) { n.ProblemCode = t }) }
 	return map[status.FaultCode]rules.Facts{
 		status.CodeDNSTokenRefused: withProblem("token"), status.CodeDNSTokenStolen: withProblem("stolen"), status.CodeDNSUpdateFailed: withProblem("server"),
 		status.CodeNameUnreachable: withProblem("nobody"), status.CodeNamePointsElsewhere: withProblem("elsewhere"),
@@ -399,10 +399,10 @@ func TestFaults_LowDiskMentionsUpdatesOnlyWithOutdatedBox(t *testing.T) {
 	for code, free := range map[status.FaultCode]int64{status.CodeDiskFull: 75e6, status.CodeDiskNearlyFull: 200e6} {
 		for _, old := range []bool{false, true} {
 			f := healthtest.HealthyFacts(2)
-			f.Disk, f.Circle.Boxes[1].Outdated = facts.DiskSpace{Total: 32e9, Free: free}, old
+			f.DiskSpace, f.Circle.Boxes[1].HasOutdatedSoftware = facts.DiskSpace{Total: 32e9, Free: free}, old
 			faults := rules.BuildReport(f).Faults
 			got := faults[slices.IndexFunc(faults, func(f status.Fault) bool { return f.Code == code })]
-			if strings.Contains(got.SelfHealingText, "up to date") != old || strings.Contains(got.Action, "for good") == old {
+			if strings.Contains(got.SelfHealingText, "up to date") != old || strings.Contains(got.SuggestedAction, "for good") == old {
 				t.Errorf("a box is old: %t; %+v", old, got)
 			}
 		}

@@ -27,8 +27,8 @@ type ConnectivityDiagnosis struct {
 	Code DiagnosisCode `json:"code"`
 	// Reason is a translated sentence. It is empty if there is nothing to explain.
 	Reason string `json:"why,omitempty"`
-	// Action is the single step that would help. It is empty if none is needed.
-	Action string `json:"do,omitempty"`
+	// SuggestedAction is the single step that would help. It is empty if none is needed.
+	SuggestedAction string `json:"do,omitempty"`
 }
 
 // DiscoveryStatus says to what extent computers outside the circle help its boxes to find each
@@ -38,9 +38,9 @@ type DiscoveryStatus struct {
 	// internet. DHTInUse is set if they are currently used.
 	DHTAllowed bool `json:"allowed"`
 	DHTInUse   bool `json:"asked"`
-	// Relays lists the rented relay servers outside the circle whose operators allow the circle to
+	// RentedRelays lists the rented relay servers outside the circle whose operators allow the circle to
 	// use them. They forward traffic between boxes but cannot read it.
-	Relays []string `json:"relays,omitempty"`
+	RentedRelays []string `json:"relays,omitempty"`
 	// Description presents the other fields as translated text. It is empty if there is nothing to
 	// report.
 	Description string `json:"words,omitempty"`

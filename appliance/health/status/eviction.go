@@ -14,8 +14,8 @@ import (
 // space's owner is sent an eviction notice, and the box keeps the replica until a notice period has
 // passed.
 type PendingEviction struct {
-	Box   ident.BoxID `json:"box"`
-	House string      `json:"house"`
+	Box       ident.BoxID `json:"box"`
+	HouseName string      `json:"house"`
 	// EarliestDeadline is the earliest time, by the clock of the reporting box, at which the notice
 	// period before the replica's removal can end. It assumes that the space's owner does not read
 	// the eviction notice in the meantime, which would shorten the wait. DaysLeft is the number of
@@ -61,8 +61,8 @@ func (g PendingEviction) DescribeDeadline(tr *i18n.Translator) string {
 // LastEviction returns the scheduled removal of a refused replica that has the latest deadline, or
 // the zero value if no removal is scheduled.
 func (s Space) LastEviction() (g PendingEviction) {
-	if len(s.Evictions) > 0 {
-		g = s.Evictions[len(s.Evictions)-1]
+	if len(s.PendingEvictions) > 0 {
+		g = s.PendingEvictions[len(s.PendingEvictions)-1]
 	}
 	return g
 }
@@ -77,8 +77,8 @@ func DescribeEvictions(tr *i18n.Translator, list []PendingEviction) string {
 		if houses[deadline] == nil {
 			deadlines = append(deadlines, deadline)
 		}
-		if !slices.Contains(houses[deadline], g.House) {
-			houses[deadline] = append(houses[deadline], g.House)
+		if !slices.Contains(houses[deadline], g.HouseName) {
+			houses[deadline] = append(houses[deadline], g.HouseName)
 		}
 	}
 	for _, deadline := range deadlines {
@@ -92,7 +92,7 @@ func DescribeEvictions(tr *i18n.Translator, list []PendingEviction) string {
 // keep the files.
 func (k Replication) evictionNote(tr *i18n.Translator) string {
 	switch {
-	case k.LastEviction.House == "" || len(k.StayingHouses) >= MinHousesForImmediateEviction:
+	case k.LastEviction.HouseName == "" || len(k.StayingHouses) >= MinHousesForImmediateEviction:
 		return ""
 	case k.AllEvicted:
 		return tr.Translate("calm.unwilling")
@@ -116,7 +116,7 @@ func (k Replication) lastReplicaEvictionMessageKey() string {
 // left the circle.
 func (r Report) spacesWithSoleWillingHouse(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
-		return len(sp.Evictions) == 0 || !slices.Equal(r.Hosting[sp.ID].WillingHouses, []string{house})
+		return len(sp.PendingEvictions) == 0 || !slices.Equal(r.SpaceHosting[sp.ID].WillingHouses, []string{house})
 	})
 }
 

@@ -53,16 +53,16 @@ type Fault struct {
 	DataLossText string `json:"lost"`
 	// SelfHealingText says what will be repaired automatically.
 	SelfHealingText string `json:"heals"`
-	// Action is the single step that the user should take.
-	Action string `json:"do"`
+	// SuggestedAction is the single step that the user should take.
+	SuggestedAction string `json:"do"`
 	// WhoCanHelpText says who can help.
 	WhoCanHelpText string `json:"help"`
 	// AffectedSpaces names the affected spaces. Their users see the fault even if they are not keepers.
 	AffectedSpaces []string `json:"spaces,omitempty"`
 	AffectedLogins []string `json:"-"` // login names of the owners and members of AffectedSpaces
-	// Details holds diagnostics for a technically skilled person who helps the user. They may use
+	// TechnicalDetails holds diagnostics for a technically skilled person who helps the user. They may use
 	// technical terms.
-	Details []string `json:"details,omitempty"`
+	TechnicalDetails []string `json:"details,omitempty"`
 }
 
 // affectsUser reports whether the fault concerns a space of which the user with the given login

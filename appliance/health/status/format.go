@@ -80,7 +80,7 @@ func DescribeSpace(tr *i18n.Translator, s Space) string {
 		return tr.Translate("space.lost", "title", title)
 	case s.SoleHolderHouse != "" && !s.ReplicationKnown:
 		return tr.Translate("space.last", "title", title, "house", s.SoleHolderHouse)
-	case s.Partitioned:
+	case s.LacksQuorum:
 		return tr.Translate("space.apart", "title", title)
 	case !s.ReplicationKnown:
 		return tr.Translate("space.unknown", "title", title)
@@ -102,15 +102,15 @@ func DescribeSpace(tr *i18n.Translator, s Space) string {
 func describeLaggingReplica(tr *i18n.Translator, l LaggingReplica) string {
 	switch {
 	case l.Offline:
-		return tr.Translate("space.late.away", "house", l.House)
+		return tr.Translate("space.late.away", "house", l.HouseName)
 	case l.IsOutOfSpace:
-		return tr.Translate("space.late.full", "house", l.House)
+		return tr.Translate("space.late.full", "house", l.HouseName)
 	case l.EntriesBehind == 0 && !l.LacksChunks:
-		return tr.Translate("space.late.unchecked", "house", l.House)
+		return tr.Translate("space.late.unchecked", "house", l.HouseName)
 	case l.EntriesBehind > 0:
-		return tr.Translate("space.late.behind", "house", l.House, "n", l.EntriesBehind)
+		return tr.Translate("space.late.behind", "house", l.HouseName, "n", l.EntriesBehind)
 	}
-	return tr.Translate("space.late.bytes", "house", l.House)
+	return tr.Translate("space.late.bytes", "house", l.HouseName)
 }
 
 // WithoutNames returns a copy of names without the elements of excluded.

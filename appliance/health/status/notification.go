@@ -48,7 +48,7 @@ func (r Report) Notifications(visible []Fault) (list []Notification) {
 	for _, f := range r.filterUrgent(visible, appOutageDelay) {
 		key := fmt.Sprint(f.Code, f.AffectedSpaces)
 		occurrences[key]++
-		text := strings.Join(strings.Fields(f.DataLossText+" "+f.SelfHealingText+" "+f.Action), " ")
+		text := strings.Join(strings.Fields(f.DataLossText+" "+f.SelfHealingText+" "+f.SuggestedAction), " ")
 		list = append(list, Notification{fmt.Sprint(key, occurrences[key]), f.Description, text, FaultsPath, f.Since})
 	}
 	return list
@@ -59,8 +59,8 @@ type Alert struct {
 	Fault
 	// Key identifies the underlying problem. It does not change with the language or the date.
 	// Alerts with the same Family are sent together and are resolved together.
-	Key, Family string
-	Policy      AlertPolicy
+	Key, GroupKey string
+	Policy        AlertPolicy
 	// LocalOnly is set if only this box can detect the fault. ForAllUsers is set if the alert goes
 	// to all users and not only to keepers.
 	LocalOnly, ForAllUsers bool
@@ -77,7 +77,7 @@ const (
 	PolicyNeverSend                     // never sent, but while it lasts, related alerts do not count as resolved
 )
 
-// AlertFamilyHouseOutage is the [Alert.Family] of all alerts that result from a house going
+// AlertFamilyHouseOutage is the [Alert.GroupKey] of all alerts that result from a house going
 // offline. Users are not told that these alerts are resolved until all replicas are complete again.
 const AlertFamilyHouseOutage = "houses"
 

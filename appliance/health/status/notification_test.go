@@ -23,7 +23,7 @@ func TestNotifications_OnlyUrgentFaults(t *testing.T) {
 			t.Errorf("%+v: %d notices, want %d", c.fault, len(got), c.want)
 		}
 	}
-	offline := Fault{Code: CodeHouseOffline, Since: ago(8), Description: "Away since Monday.", DataLossText: "Nothing is lost.", Action: "Ask."}
+	offline := Fault{Code: CodeHouseOffline, Since: ago(8), Description: "Away since Monday.", DataLossText: "Nothing is lost.", SuggestedAction: "Ask."}
 	later := offline
 	later.Description = "Away for nine days."
 	two := r.Notifications([]Fault{offline, offline})

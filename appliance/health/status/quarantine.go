@@ -17,7 +17,7 @@ import (
 func DescribeQuarantined(tr *i18n.Translator, quarantined []raftnode.QuarantinedJournal, isOwn func(ident.ShardID) bool) string {
 	var losses, journals []raftnode.QuarantinedJournal
 	for _, d := range quarantined {
-		if IsLossRecord(d.File) {
+		if IsLossRecord(d.FileName) {
 			losses = append(losses, d)
 		} else {
 			journals = append(journals, d)

@@ -7,32 +7,32 @@ import (
 
 // Quotas holds the storage usage and quota of the circle's users.
 type Quotas struct {
-	// Users holds the usage and limit of each user. It is empty until the boxes in OutdatedBoxes
+	// ByUser holds the usage and limit of each user. It is empty until the boxes in OutdatedBoxes
 	// get a software update, and the limits that keepers have set do not take effect until then
 	// either.
-	Users         map[ident.AccountID]UserQuota `json:"people,omitempty"`
+	ByUser        map[ident.AccountID]UserQuota `json:"people,omitempty"`
 	OutdatedBoxes []string                      `json:"waits,omitempty"`
 }
 
 // UserQuota is the report's form of a [raftnode.UserQuota], in bytes. Limit is nil if there is no
 // limit.
 type UserQuota struct {
-	Used  int64  `json:"takes"`
-	Limit *int64 `json:"may,omitempty"`
+	UsedBytes  int64  `json:"takes"`
+	LimitBytes *int64 `json:"may,omitempty"`
 }
 
 // DescribeUsage says how much space a user occupies and may occupy. It returns "" if that is
 // unknown.
 func (r Quotas) DescribeUsage(tr *i18n.Translator, user ident.AccountID) string {
-	switch p, known := r.Users[user]; {
+	switch p, known := r.ByUser[user]; {
 	case !known:
 		return ""
-	case p.Limit == nil:
-		return tr.Translate("room.takes", "takes", tr.FormatBytes(p.Used))
-	case p.Used >= *p.Limit:
-		return tr.Translate("room.takes.all", "takes", tr.FormatBytes(p.Used), "may", tr.FormatBytes(*p.Limit))
+	case p.LimitBytes == nil:
+		return tr.Translate("room.takes", "takes", tr.FormatBytes(p.UsedBytes))
+	case p.UsedBytes >= *p.LimitBytes:
+		return tr.Translate("room.takes.all", "takes", tr.FormatBytes(p.UsedBytes), "may", tr.FormatBytes(*p.LimitBytes))
 	default:
-		return tr.Translate("room.takes.of", "takes", tr.FormatBytes(p.Used), "may", tr.FormatBytes(*p.Limit))
+		return tr.Translate("room.takes.of", "takes", tr.FormatBytes(p.UsedBytes), "may", tr.FormatBytes(*p.LimitBytes))
 	}
 }
 
@@ -40,7 +40,7 @@ func (r Quotas) DescribeUsage(tr *i18n.Translator, user ident.AccountID) string 
 // returns "" if quotas are available.
 func (r Quotas) DescribePendingUpdates(tr *i18n.Translator) string {
 	switch {
-	case len(r.Users) > 0:
+	case len(r.ByUser) > 0:
 		return ""
 	case len(r.OutdatedBoxes) == 0:
 		return tr.Translate("room.waits.some")
@@ -58,7 +58,7 @@ func (r Report) DescribeBoxQuota(tr *i18n.Translator, id ident.BoxID) string {
 	switch {
 	case b.QuotaBytes == 0 || !b.StatusKnown:
 		return ""
-	case b.QuotaUnconfirmed && len(r.Quotas.Users) == 0:
+	case b.QuotaUnconfirmed && len(r.Quotas.ByUser) == 0:
 		return translate("room.given.old") + " " + r.Quotas.DescribePendingUpdates(tr)
 	case b.QuotaUnconfirmed:
 		return translate("room.given.unconfirmed")

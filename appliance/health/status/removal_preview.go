@@ -12,10 +12,10 @@ import (
 // RemovalPreview holds what a keeper should know before declaring a box or a house permanently
 // lost.
 type RemovalPreview struct {
-	Box       string // empty if the preview is for a whole house
-	House     string
-	Keeper    string // the keeper of the box
-	Reachable bool
+	BoxName    string // empty if the preview is for a whole house
+	HouseName  string
+	KeeperName string // the keeper of the box
+	Reachable  bool
 	// LastSeen is when a reachable box last heard from the box or house. It is zero if none has
 	// since startup.
 	LastSeen time.Time
@@ -38,7 +38,7 @@ func (r Report) PreviewRemoval(tr *i18n.Translator, box ident.BoxID) (RemovalPre
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
 			if b.ID == box {
-				preview := RemovalPreview{Box: b.Name, House: h.Name, Keeper: b.Keeper, LastSeen: b.LastSeen, Reachable: b.Connection.Kind != ConnOffline}
+				preview := RemovalPreview{BoxName: b.Name, HouseName: h.Name, KeeperName: b.KeeperName, LastSeen: b.LastSeen, Reachable: b.Connection.Kind != ConnOffline}
 				preview.fillFromReport(tr, r)
 				return preview, true
 			}
@@ -49,7 +49,7 @@ func (r Report) PreviewRemoval(tr *i18n.Translator, box ident.BoxID) (RemovalPre
 
 // FormerBoxPreview returns the removal preview for a box that has already left the circle.
 func FormerBoxPreview(tr *i18n.Translator, box, house string) RemovalPreview {
-	b := RemovalPreview{Box: box, House: house, BoxAndHouseLabel: tr.FormatBoxAndHouse(box, house), SpacesSafeElsewhere: []string{}}
+	b := RemovalPreview{BoxName: box, HouseName: house, BoxAndHouseLabel: tr.FormatBoxAndHouse(box, house), SpacesSafeElsewhere: []string{}}
 	b.StatusText = i18n.Capitalize(tr.Translate("brief.former", "place", b.BoxAndHouseLabel))
 	return b
 }
@@ -60,7 +60,7 @@ func (b RemovalPreview) ForTheft(tr *i18n.Translator) RemovalPreview {
 	if b.Reachable {
 		b.StatusText = i18n.Capitalize(tr.Translate("brief.here.stolen", "place", b.BoxAndHouseLabel))
 	}
-	b.DataLossText = tr.Translate("brief.stolen", "house", b.House) + b.riskWarning(tr)
+	b.DataLossText = tr.Translate("brief.stolen", "house", b.HouseName) + b.riskWarning(tr)
 	return b
 }
 
@@ -70,7 +70,7 @@ func (r Report) PreviewOfflineHouses(tr *i18n.Translator) (list []RemovalPreview
 		if h.Connection.Kind != ConnOffline {
 			continue
 		}
-		preview := RemovalPreview{House: h.Name}
+		preview := RemovalPreview{HouseName: h.Name}
 		for _, b := range h.Boxes {
 			if b.LastSeen.After(preview.LastSeen) {
 				preview.LastSeen = b.LastSeen
@@ -84,14 +84,14 @@ func (r Report) PreviewOfflineHouses(tr *i18n.Translator) (list []RemovalPreview
 
 // fillFromReport fills in the space lists and the translated sentences of b from the report.
 func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
-	b.SpacesSafeElsewhere, b.unwillingWarning = []string{}, r.describeOnlyWillingHouse(tr, b.House)
-	for _, sp := range r.SpacesOnlyAt(b.House) {
+	b.SpacesSafeElsewhere, b.unwillingWarning = []string{}, r.describeOnlyWillingHouse(tr, b.HouseName)
+	for _, sp := range r.SpacesOnlyAt(b.HouseName) {
 		b.soleCopies, b.SpacesAtRisk = append(b.soleCopies, sp.Title), append(b.SpacesAtRisk, sp.Title)
 	}
 	for _, sp := range r.Spaces {
-		if slices.ContainsFunc(sp.HousesWithCompleteCopy, func(h string) bool { return h != b.House }) {
+		if slices.ContainsFunc(sp.HousesWithCompleteCopy, func(h string) bool { return h != b.HouseName }) {
 			b.SpacesSafeElsewhere = append(b.SpacesSafeElsewhere, sp.Title)
-		} else if sp.ReplicationKnown && !sp.Partitioned { // for a space without a leader or quorum, the risk is unknown
+		} else if sp.ReplicationKnown && !sp.LacksQuorum { // for a space without a leader or quorum, the risk is unknown
 			b.SpacesAtRisk = append(b.SpacesAtRisk, sp.Title)
 		}
 	}
@@ -99,13 +99,13 @@ func (b *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	if !b.LastSeen.IsZero() {
 		since = tr.FormatRelativeTime(b.LastSeen, r.Time)
 	}
-	b.BoxAndHouseLabel = tr.FormatBoxAndHouse(b.Box, b.House)
+	b.BoxAndHouseLabel = tr.FormatBoxAndHouse(b.BoxName, b.HouseName)
 	known := tr.Translate("brief.away", "place", b.BoxAndHouseLabel, "since", since)
 	if b.Reachable {
 		known = tr.Translate("brief.here", "place", b.BoxAndHouseLabel)
 	}
 	b.StatusText = i18n.Capitalize(known)
-	b.DataLossText = tr.Translate("brief.lost", "house", b.House)
+	b.DataLossText = tr.Translate("brief.lost", "house", b.HouseName)
 	if slices.ContainsFunc(r.Spaces, func(sp Space) bool { return !sp.ReplicationKnown }) { // without a Raft leader, nothing confirms that the remaining houses have all data
 		b.DataLossText = r.DescribeTakeoverGap(tr)
 	}
@@ -119,7 +119,7 @@ func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 		text = " " + tr.Translate("brief.doubtful", "spaces", strings.Join(rest, ", "))
 	}
 	if len(b.soleCopies) > 0 {
-		text += " " + tr.Translate("brief.only", "house", b.House, "spaces", tr.JoinList(b.soleCopies))
+		text += " " + tr.Translate("brief.only", "house", b.HouseName, "spaces", tr.JoinList(b.soleCopies))
 	}
 	return text + b.unwillingWarning
 }
@@ -128,7 +128,7 @@ func (b RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 // reachable box has a replica.
 func (r Report) SpacesOnlyAt(house string) []Space {
 	return slices.DeleteFunc(slices.Clone(r.Spaces), func(sp Space) bool {
-		h := r.Hosting[sp.ID]
+		h := r.SpaceHosting[sp.ID]
 		return sp.Lost || !h.NoneReachable || !slices.Contains(h.PlacedHouses, house)
 	})
 }

@@ -29,14 +29,14 @@ import (
 	"redhen/provision/ident"
 )
 
-// Verdict is the machine-readable answer to the question "is everything safe?".
-type Verdict string
+// SafetyVerdict is the machine-readable answer to the question "is everything safe?".
+type SafetyVerdict string
 
 // The verdicts. Scripts read these values. Each corresponds to one [SafetyLevel].
 const (
-	VerdictSafe       Verdict = "yes"     // corresponds to LevelSafe
-	VerdictNotYetSafe Verdict = "not yet" // corresponds to LevelUncertain
-	VerdictUnsafe     Verdict = "no"      // corresponds to LevelCritical
+	VerdictSafe       SafetyVerdict = "yes"     // corresponds to LevelSafe
+	VerdictNotYetSafe SafetyVerdict = "not yet" // corresponds to LevelUncertain
+	VerdictUnsafe     SafetyVerdict = "no"      // corresponds to LevelCritical
 )
 
 // ConnectionKind says how this box reaches another box or house.
@@ -55,19 +55,19 @@ const (
 type Report struct {
 	Circle   string    `json:"circle"`
 	CircleID string    `json:"key,omitempty"` // the circle's ID, which a rented relay server needs to admit the circle
-	Box      string    `json:"box"`           // the name of the reporting box
+	BoxName  string    `json:"box"`           // the name of the reporting box
 	House    string    `json:"house"`         // the house of the reporting box
 	Time     time.Time `json:"time"`
 
 	// SafetyVerdict says whether all users' files are safely replicated. SummaryText says the same
 	// in words, and consists of Summary.Text and Summary.Note. Other problems are listed in Faults
 	// and do not affect these fields.
-	SafetyVerdict Verdict `json:"safe"`
-	SummaryText   string  `json:"sentence"`
-	Summary       Summary `json:"calm"`
+	SafetyVerdict SafetyVerdict `json:"safe"`
+	SummaryText   string        `json:"sentence"`
+	Summary       Summary       `json:"calm"`
 	// Replication holds the input of the summaries. It names private files, so it is never encoded.
-	Replication []SpaceReplication             `json:"-"`
-	Hosting     map[ident.ShardID]SpaceHosting `json:"-"` // which houses hold each space
+	Replication  []SpaceReplication             `json:"-"`
+	SpaceHosting map[ident.ShardID]SpaceHosting `json:"-"` // which houses hold each space
 
 	Houses []House `json:"houses"`
 	Spaces []Space `json:"spaces"`
@@ -75,8 +75,8 @@ type Report struct {
 	// two. Each is shown only to its own users and appears in no list of the circle's spaces.
 	SplitOffSpaces []Space `json:"-"`
 	Faults         []Fault `json:"faults"` // most severe first
-	// Petitions lists the requests to remove a box that still need the signatures of more keepers.
-	Petitions []Petition `json:"petitions,omitempty"`
+	// RemovalPetitions lists the requests to remove a box that still need the signatures of more keepers.
+	RemovalPetitions []Petition `json:"petitions,omitempty"`
 	// LastDrill is the result of the most recent fire drill (a simulated outage of one house), or
 	// nil if there was none.
 	LastDrill *DrillResult `json:"drill,omitempty"`
@@ -106,10 +106,10 @@ type House struct {
 	IsLocal bool   `json:"here,omitempty"`
 	// Connection is the best connection to any box of the house.
 	Connection Connection `json:"reached"`
-	// Diagnosis explains why the connection to the house is direct, relayed or down, and what would
+	// ConnectivityDiagnosis explains why the connection to the house is direct, relayed or down, and what would
 	// improve it.
-	Diagnosis ConnectivityDiagnosis `json:"way"`
-	Boxes     []Box                 `json:"boxes"`
+	ConnectivityDiagnosis ConnectivityDiagnosis `json:"way"`
+	Boxes                 []Box                 `json:"boxes"`
 	// CompleteSpaceCount is the number of the circle's spaces that the house holds completely.
 	CompleteSpaceCount int `json:"spaces"`
 }
@@ -129,7 +129,7 @@ type Connection struct {
 type Box struct {
 	ID         ident.BoxID `json:"id"`
 	Name       string      `json:"name"`
-	Keeper     string      `json:"keeper,omitempty"`
+	KeeperName string      `json:"keeper,omitempty"`
 	Connection Connection  `json:"reached"`
 	// LastSeen is when any box last heard from this box. It is zero if none has since startup.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
@@ -145,7 +145,7 @@ type Box struct {
 	// StatusKnown is false if the box did not answer the status request. UsedBytes and Scrub are
 	// then unknown.
 	StatusKnown bool         `json:"known"`
-	Scrub       *ScrubResult `json:"check,omitempty"`
+	ScrubResult *ScrubResult `json:"check,omitempty"`
 }
 
 // HasUsage reports whether UsedBytes is worth showing. A value of zero is not shown, because it
@@ -173,21 +173,21 @@ type Space struct {
 	// circle.
 	SoleHolderHouse       string `json:"last,omitempty"`
 	SoleHolderIfBoxLeaves string `json:"lastBeside,omitempty"`
-	// Evictions lists the replicas that will be removed because their keepers refuse to store them,
+	// PendingEvictions lists the replicas that will be removed because their keepers refuse to store them,
 	// earliest deadline first. StayingHouses lists the houses that are willing to store the space
 	// and have room for it. AllEvicted is set if none of those houses has a replica, so that no
 	// replica will remain.
-	Evictions     []PendingEviction `json:"going,omitempty"`
-	StayingHouses []string          `json:"-"`
-	AllEvicted    bool              `json:"ending,omitempty"`
+	PendingEvictions []PendingEviction `json:"going,omitempty"`
+	StayingHouses    []string          `json:"-"`
+	AllEvicted       bool              `json:"ending,omitempty"`
 	// Lost is set if no box has the space. Either the last box that held it is gone, or the keeper
 	// of that box refused to store it and the notice period for removing it has ended. In the
 	// second case LostToEviction is set too.
 	Lost           bool `json:"lost,omitempty"`
 	LostToEviction bool `json:"givenUp,omitempty"`
-	// Owner is the account that owns the space. The owner is notified before a keeper's box removes
+	// OwnerID is the account that owns the space. The owner is notified before a keeper's box removes
 	// a replica, and can restart the space as an empty one if all its replicas are lost.
-	Owner        ident.AccountID `json:"-"`
+	OwnerID      ident.AccountID `json:"-"`
 	MemberLogins []string        `json:"-"` // login names of the owner and the members
 	PrivateTitle string          `json:"-"` // to be shown only through [Space.PrivateTitleFor]
 	// OtherSideHouses lists the houses that kept this space when the circle split in two. It is set
@@ -208,8 +208,8 @@ type Space struct {
 	// replicate. InFlightWrites counts the writes that are being stored at this moment.
 	UnreplicatedWrites int `json:"waiting,omitempty"`
 	InFlightWrites     int `json:"moving,omitempty"`
-	// Partitioned is set if too few houses are reachable to commit writes.
-	Partitioned bool `json:"apart,omitempty"`
+	// LacksQuorum is set if too few houses are reachable to commit writes.
+	LacksQuorum bool `json:"apart,omitempty"`
 	// ReplicationKnown is false if no reachable box could report the state of the replicas.
 	ReplicationKnown bool `json:"known"`
 	// Description presents the other fields as translated text.
@@ -218,8 +218,8 @@ type Space struct {
 
 // LaggingReplica describes a replica that is not complete.
 type LaggingReplica struct {
-	Box   string `json:"box"`
-	House string `json:"house"`
+	BoxName   string `json:"box"`
+	HouseName string `json:"house"`
 	// EntriesBehind is the number of log entries that the replica lacks. LacksChunks is set if it
 	// lacks file content.
 	EntriesBehind uint64 `json:"behind,omitempty"`
@@ -232,7 +232,7 @@ type LaggingReplica struct {
 
 // IsComplete reports whether the space has all possible replicas and no write awaits replication.
 func (s Space) IsComplete() bool {
-	return s.ReplicationKnown && len(s.HousesWithCompleteCopy) >= s.PossibleCopies && s.UnreplicatedWrites == 0 && !s.Partitioned
+	return s.ReplicationKnown && len(s.HousesWithCompleteCopy) >= s.PossibleCopies && s.UnreplicatedWrites == 0 && !s.LacksQuorum
 }
 
 // FitsNoSecondHouse reports whether no second house has enough free space for the whole space.
@@ -295,15 +295,15 @@ func (s Space) PrivateTitleFor(login string) string {
 // Petition is a request to declare a box lost or stolen that still needs the signatures of more
 // keepers.
 type Petition struct {
-	ID               ident.BoxID `json:"id"`
-	Box              string      `json:"box"`
-	House            string      `json:"house"`
-	Stolen           bool        `json:"stolen,omitempty"`      // the box is to be declared stolen
-	Replacement      string      `json:"replacement,omitempty"` // the name of the box that replaces it
-	SignaturesNeeded int         `json:"needs"`
-	Since            time.Time   `json:"since"`
-	SignedBy         []string    `json:"by"`    // the keepers who have signed
-	PendingSigners   []User      `json:"asked"` // the keepers who can still sign
+	ID                 ident.BoxID `json:"id"`
+	BoxName            string      `json:"box"`
+	HouseName          string      `json:"house"`
+	DeclaresStolen     bool        `json:"stolen,omitempty"`      // the box is to be declared stolen
+	ReplacementBoxName string      `json:"replacement,omitempty"` // the name of the box that replaces it
+	SignaturesNeeded   int         `json:"needs"`
+	Since              time.Time   `json:"since"`
+	SignedBy           []string    `json:"by"`    // the keepers who have signed
+	PendingSigners     []User      `json:"asked"` // the keepers who can still sign
 }
 
 // User identifies a user of the circle by account ID and display name.
@@ -316,7 +316,7 @@ type User struct {
 // simulates an outage while the others check that users can still work.
 type DrillResult struct {
 	Time      time.Time `json:"time"`
-	House     string    `json:"house"` // the house that simulated its failure
+	HouseName string    `json:"house"` // the house that simulated its failure
 	StartedBy string    `json:"by"`    // the keeper who started the simulated outage
 	Passed    bool      `json:"good"`
 	// Description presents the other fields as translated text.
@@ -329,9 +329,9 @@ type MachineInfo struct {
 	Model            string    `json:"model,omitempty"`
 	CPUCelsius       float64   `json:"celsius,omitempty"` // processor temperature
 	PowerSupplyState string    `json:"power,omitempty"`   // "good", "low" or "was low"
-	Throttled        bool      `json:"slowed,omitempty"`  // the processor is being throttled
+	CPUThrottled     bool      `json:"slowed,omitempty"`  // the processor is being throttled
 	RTCDriver        string    `json:"clock,omitempty"`   // real-time clock driver; empty if the time is lost without power
-	Disk             *DiskInfo `json:"disk,omitempty"`    // the disk that holds the box's data
+	DataDisk         *DiskInfo `json:"disk,omitempty"`    // the disk that holds the box's data
 }
 
 // DiskInfo describes the disk that holds the data of a box.

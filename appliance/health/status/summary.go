@@ -20,7 +20,7 @@ const (
 )
 
 // Verdict converts the safety level to the value that scripts read.
-func (e SafetyLevel) Verdict() Verdict {
+func (e SafetyLevel) Verdict() SafetyVerdict {
 	switch e {
 	case LevelSafe:
 		return VerdictSafe

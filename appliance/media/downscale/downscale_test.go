@@ -24,7 +24,7 @@ var (
 const testSide = 128
 
 func squareThumbnail(b []byte) ([]byte, error) {
-	return Thumbnail(newSectionReader(b), resample.Size{Width: testSide, Height: testSide, Crop: true})
+	return Thumbnail(newSectionReader(b), resample.Size{Width: testSide, Height: testSide, CropToFill: true})
 }
 
 func newSectionReader(b []byte) *io.SectionReader {

@@ -16,9 +16,9 @@ func exifOrientation(exif []byte) (orientation int) {
 	if len(exif) < tiff.HeaderSize {
 		return 1
 	}
-	r := tiff.Reader{Read: tiff.ReadFromBytes(exif), Order: binary.BigEndian, MaxEntries: maxIFDEntries}
+	r := tiff.Reader{Read: tiff.ReadFromBytes(exif), ByteOrder: binary.BigEndian, MaxEntries: maxIFDEntries}
 	if bytes.HasPrefix(exif, []byte("II")) {
-		r.Order = binary.LittleEndian
+		r.ByteOrder = binary.LittleEndian
 	}
 	main := r.ReadIFD(r.FirstOffset(exif))
 	for _, e := range main.Entries {

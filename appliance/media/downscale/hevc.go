@@ -100,7 +100,7 @@ type tileStitcher struct {
 	gridBounds   image.Rectangle // the area that all tiles cover together
 	planeLayouts []hevc.Plane    // the size and subsampling of each colour plane, the same for all tiles
 	colourInfo   hevc.ColourInfo
-	planes       []*resample.PlaneScaler
+	planeScalers []*resample.PlaneScaler
 	nextTileRow  int // the index of the next row of tiles
 }
 
@@ -111,7 +111,7 @@ func newTileStitcher(f *resample.Scaler, p *heif.Picture, fullSize image.Point, 
 		plane.Pix = nil
 		m.planeLayouts = append(m.planeLayouts, plane)
 		stepX, stepY := float64(fullSize.X<<plane.ShiftX)/float64(p.VisibleRect.Dx()), float64(fullSize.Y<<plane.ShiftY)/float64(p.VisibleRect.Dy())
-		m.planes = append(m.planes, f.NewPlaneScaler(i, stepX, stepY))
+		m.planeScalers = append(m.planeScalers, f.NewPlaneScaler(i, stepX, stepY))
 	}
 	return m
 }
@@ -131,7 +131,7 @@ func (m *tileStitcher) addTileRow(tiles []*hevc.Picture) error {
 				p := &t.Planes[c]
 				convertTo8Bit(row[i*p.Width:], p.Pix[y*p.Stride:][:p.Width], uint(p.BitDepth-8)&7)
 			}
-			m.planes[c].WriteRow(row[m.crop.Min.X>>layout.ShiftX:])
+			m.planeScalers[c].WriteRow(row[m.crop.Min.X>>layout.ShiftX:])
 		}
 	}
 	m.nextTileRow++

@@ -38,7 +38,7 @@ func TestThumbnail_AppliesHEICTransforms(t *testing.T) {
 }
 
 func TestThumbnail_UsesUprightFirstVideoFrame(t *testing.T) {
-	if got, want := describeCorners(t, []byte(heiftest.Video), 64), "32x64 brwg"; got != want {
+	if got, want := describeCorners(t, []byte(heiftest.SampleVideo), 64), "32x64 brwg"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -54,8 +54,8 @@ func TestThumbnail_RejectsGridLargerThanTiles(t *testing.T) {
 func FuzzHEVC(f *testing.F) {
 	f.Add(heiftest.HEICImage{Width: 130, Height: 98, WithThumbnail: true, Properties: [][]byte{heiftest.Atom("clap", []int32{101, 1, 77, 1, 1, 1, 1, 1})}}.Bytes(), uint8(200))
 	f.Add(heiftest.HEICImage{Width: 132, Height: 99, WithThumbnail: true}.Bytes(), uint8(20))
-	f.Add([]byte(heiftest.Video), uint8(30))
+	f.Add([]byte(heiftest.SampleVideo), uint8(30))
 	f.Fuzz(func(t *testing.T, b []byte, side uint8) {
-		Thumbnail(newSectionReader(b), resample.Size{Width: 1 + int(side), Height: 100, Crop: side&1 == 1}) // must not panic or hang
+		Thumbnail(newSectionReader(b), resample.Size{Width: 1 + int(side), Height: 100, CropToFill: side&1 == 1}) // must not panic or hang
 	})
 }

@@ -15,14 +15,14 @@ const maxAtoms = 1 << 13
 // iterateAtoms iterates over the types and payloads of the atoms in r, which ISO 14496-12 calls
 // boxes. It stops at the first malformed atom.
 func iterateAtoms(r *io.SectionReader) iter.Seq2[string, *io.SectionReader] {
-	boxes := isobmff.Reader{MaxBoxes: maxAtoms, Overflow: isobmff.Mask, Read: func(at, _ int64) []byte {
+	boxes := isobmff.Reader{MaxBoxes: maxAtoms, OverflowPolicy: isobmff.Mask, Read: func(at, _ int64) []byte {
 		var head [16]byte
 		n, _ := r.ReadAt(head[:], at)
 		return head[:n]
 	}}
 	return func(yield func(string, *io.SectionReader) bool) {
 		for b := range boxes.Boxes(0, r.Size()) {
-			if !yield(b.Type, io.NewSectionReader(r, b.Body, b.End-b.Body)) {
+			if !yield(b.Type, io.NewSectionReader(r, b.BodyOffset, b.End-b.BodyOffset)) {
 				return
 			}
 		}
@@ -53,5 +53,5 @@ func readPayload(r *io.SectionReader, limit int64) *isobmff.Fields {
 
 // remaining returns a reader for the unread bytes of f, for parsing nested atoms.
 func remaining(f *isobmff.Fields) *io.SectionReader {
-	return io.NewSectionReader(bytes.NewReader(f.Data), 0, int64(len(f.Data)))
+	return io.NewSectionReader(bytes.NewReader(f.Unread), 0, int64(len(f.Unread)))
 }

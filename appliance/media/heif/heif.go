@@ -90,7 +90,7 @@ func (t Tile) ReadNALUnits() (units [][]byte, err error) {
 			units = append(units, f.Bytes(f.Int(2)))
 		}
 	}
-	for f.Data = data; len(f.Data) > 0 && len(units) < maxAtoms; {
+	for f.Unread = data; len(f.Unread) > 0 && len(units) < maxAtoms; {
 		units = append(units, f.Bytes(f.Int(lengthBytes)))
 	}
 	if f.Truncated {
@@ -106,7 +106,7 @@ func (p *Picture) parseColourInfo(f *isobmff.Fields) {
 		p.ColourSpace.Primaries, p.ColourSpace.Transfer, p.ColourSpace.Matrix = f.Int(2), f.Int(2), f.Int(2)
 		p.ColourSpace.LimitedRange, p.HasColourParams = kind == "nclc" || f.Int(1) < 0x80, true
 	case "prof", "rICC":
-		p.ColourSpace.ICCProfile = f.Data
+		p.ColourSpace.ICCProfile = f.Unread
 	}
 }
 

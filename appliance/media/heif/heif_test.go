@@ -40,14 +40,14 @@ func TestOpen_GridWithThumbnail(t *testing.T) {
 }
 
 func TestOpen_FirstVideoFrame(t *testing.T) {
-	p, err := openBytes([]byte(heiftest.Video))
+	p, err := openBytes([]byte(heiftest.SampleVideo))
 	if err != nil || p.VisibleRect != image.Rect(0, 0, 64, 32) || p.Orientation != resample.ExifOrientation(6) {
 		t.Errorf("got %+v, %v", p, err)
 	}
 }
 
 func TestOpen_RejectsOtherCodecsAndTruncatedFiles(t *testing.T) {
-	for _, b := range [][]byte{sampleHEIC(), []byte(heiftest.Video)} {
+	for _, b := range [][]byte{sampleHEIC(), []byte(heiftest.SampleVideo)} {
 		for _, bad := range [][]byte{nil, b[:len(b)-20], bytes.ReplaceAll(b, []byte("hvc1"), []byte("avc1"))} {
 			if _, err := openBytes(bad); !errors.Is(err, ErrNoPicture) {
 				t.Errorf("%d of %d bytes: %v", len(bad), len(b), err)
@@ -58,7 +58,7 @@ func TestOpen_RejectsOtherCodecsAndTruncatedFiles(t *testing.T) {
 
 func FuzzOpen(f *testing.F) {
 	f.Add(sampleHEIC())
-	f.Add([]byte(heiftest.Video))
+	f.Add([]byte(heiftest.SampleVideo))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		main, err := openBytes(b)
 		if err != nil {

@@ -78,7 +78,7 @@ func (all itemTable) parseItemLocations(f *isobmff.Fields, file, inline *io.Sect
 	for range min(table.ItemCount, maxAtoms) {
 		location := table.NextItem()
 		it, from := all.getOrCreate(int(location.ID)), file
-		if location.Method != 0 {
+		if location.ConstructionMethod != 0 {
 			from = inline
 		}
 		for n := location.ExtentCount; n > 0 && extentBudget > 0; n, extentBudget = n-1, extentBudget-1 {
@@ -99,7 +99,7 @@ func (all itemTable) parseReferences(f *isobmff.Fields) {
 	for name, body := range iterateAtoms(remaining(f)) {
 		r := readPayload(body, maxMetadataBytes)
 		from := r.Int(idBytes)
-		for range min(r.Int(2), len(r.Data)/idBytes) {
+		for range min(r.Int(2), len(r.Unread)/idBytes) {
 			switch to := r.Int(idBytes); name {
 			case "dimg":
 				all.getOrCreate(from).tileIDs = append(all.getOrCreate(from).tileIDs, to)
@@ -114,7 +114,7 @@ func (all itemTable) parseReferences(f *isobmff.Fields) {
 func (all itemTable) parseProperties(iprp *io.SectionReader) {
 	var list []itemProperty
 	for name, body := range iterateAtoms(findAtom(iprp, "ipco")) {
-		list = append(list, itemProperty{name, readPayload(body, maxMetadataBytes).Data})
+		list = append(list, itemProperty{name, readPayload(body, maxMetadataBytes).Unread})
 	}
 	count := 0
 	for id, indexes := range readPayload(findAtom(iprp, "ipma"), maxMetadataBytes/8).ItemProperties() {

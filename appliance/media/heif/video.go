@@ -33,7 +33,7 @@ func parseSampleEntry(f *isobmff.Fields, sample *io.SectionReader, orientation r
 	p := &Picture{VisibleRect: image.Rect(0, 0, f.Int(2), f.Int(2)), Orientation: orientation, TileColumns: 1}
 	f.Bytes(50)
 	p.parseColourInfo(readPayload(findAtom(remaining(f), "colr"), 64<<10))
-	p.Tiles = []Tile{{readPayload(findAtom(remaining(f), "hvcC"), 64<<10).Data, []*io.SectionReader{sample}}}
+	p.Tiles = []Tile{{readPayload(findAtom(remaining(f), "hvcC"), 64<<10).Unread, []*io.SectionReader{sample}}}
 	return p.validate()
 }
 

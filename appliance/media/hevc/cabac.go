@@ -11,7 +11,7 @@ type contextModels [contextCount]uint8
 func (c *contextModels) reset(qp int) {
 	for i, v := range contextInitValues {
 		slope, offset := int(v>>4)*5-45, int(v&15)<<3-16
-		if s := clip(slope*clip(qp, 0, 51)>>4+offset, 1, 126); s <= 63 {
+		if s := clamp(slope*clamp(qp, 0, 51)>>4+offset, 1, 126); s <= 63 {
 			c[i] = uint8(63-s) << 1
 		} else {
 			c[i] = uint8(s-64)<<1 | 1

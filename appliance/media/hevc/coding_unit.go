@@ -255,7 +255,7 @@ func (d *decoder) decodeQPDelta() {
 // edges are to be deblocked (H.265, 8.7.2).
 func (d *decoder) markDecoded(x, y, size int) {
 	var left, above uint8
-	if !d.header.deblocking.disabled {
+	if !d.sliceHeader.deblocking.disabled {
 		if x > 0 && (d.isInsideCTB(x) || d.canFilterAcross(d.ctbAt(x, y), d.ctbAt(x-1, y))) {
 			left = edgeLeft
 		}

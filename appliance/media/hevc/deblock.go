@@ -2,7 +2,7 @@ package hevc
 
 // edgeSegment is a segment of the boundary between two blocks. It is four luma samples long.
 type edgeSegment struct {
-	pix                   []uint16
+	samples               []uint16
 	stepAcross, stepAlong int // index steps across and along the edge
 	maxSample             int
 	filterP, filterQ      bool // whether the samples before (P) and after (Q) the edge may change
@@ -23,7 +23,7 @@ func (d *decoder) deblock(side uint8) {
 }
 
 func (d *decoder) deblockEdge(x, y, dx, dy int) {
-	before, after, f := d.blockInfoAt(x-dx, y-dy), d.blockInfoAt(x, y), &d.ctbAt(x, y).header.deblocking
+	before, after, f := d.blockInfoAt(x-dx, y-dy), d.blockInfoAt(x, y), &d.ctbAt(x, y).sliceHeader.deblocking
 	qp := (int(before.qp) + int(after.qp) + 1) >> 1
 	for c := range d.planes {
 		p := &d.planes[c]
@@ -33,20 +33,20 @@ func (d *decoder) deblockEdge(x, y, dx, dy int) {
 		e := edgeSegment{p.Pix, dx + dy*p.Stride, dy + dx*p.Stride, 1<<p.BitDepth - 1, before.flags&skipLoopFilters == 0, after.flags&skipLoopFilters == 0}
 		at := y>>p.ShiftY*p.Stride + x>>p.ShiftX
 		if c > 0 {
-			tc := deblockTCTable[clip(d.mapChromaQP(qp+d.pps.chromaQPOffsets[c-1])+2+f.tcOffset, 0, 53)]
+			tc := deblockTCTable[clamp(d.mapChromaQP(qp+d.pps.chromaQPOffsets[c-1])+2+f.tcOffset, 0, 53)]
 			e.filterChroma(at, 4>>(dx*p.ShiftY+dy*p.ShiftX), tc<<(p.BitDepth-8))
 		} else if q := min(qp+f.betaOffset, 51); q >= 16 {
-			e.filterLuma(at, max(q-10, 2*q-38)<<(p.BitDepth-8), deblockTCTable[clip(qp+2+f.tcOffset, 0, 53)]<<(p.BitDepth-8))
+			e.filterLuma(at, max(q-10, 2*q-38)<<(p.BitDepth-8), deblockTCTable[clamp(qp+2+f.tcOffset, 0, 53)]<<(p.BitDepth-8))
 		}
 	}
 }
 
 // sample returns the sample at distance i across the edge. Index 0 is the first sample after the
 // edge, and negative indexes are before it.
-func (e *edgeSegment) sample(at, i int) int { return int(e.pix[at+i*e.stepAcross]) }
+func (e *edgeSegment) sample(at, i int) int { return int(e.samples[at+i*e.stepAcross]) }
 
 func (e *edgeSegment) setSample(at, i, v int) {
-	e.pix[at+i*e.stepAcross] = uint16(clip(v, 0, e.maxSample))
+	e.samples[at+i*e.stepAcross] = uint16(clamp(v, 0, e.maxSample))
 }
 
 // secondDifferences returns the absolute second differences of one line of samples before and after
@@ -86,14 +86,14 @@ func (e *edgeSegment) canUseStrongFilter(at, secondDiff, beta, tc int) bool {
 func (e *edgeSegment) applyStrongFilter(at, limit int) {
 	p0, p1, p2, q0, q1, q2 := e.sample(at, -1), e.sample(at, -2), e.sample(at, -3), e.sample(at, 0), e.sample(at, 1), e.sample(at, 2)
 	if e.filterP {
-		e.setSample(at, -1, clip((p2+2*p1+2*p0+2*q0+q1+4)>>3, p0-limit, p0+limit))
-		e.setSample(at, -2, clip((p2+p1+p0+q0+2)>>2, p1-limit, p1+limit))
-		e.setSample(at, -3, clip((2*e.sample(at, -4)+3*p2+p1+p0+q0+4)>>3, p2-limit, p2+limit))
+		e.setSample(at, -1, clamp((p2+2*p1+2*p0+2*q0+q1+4)>>3, p0-limit, p0+limit))
+		e.setSample(at, -2, clamp((p2+p1+p0+q0+2)>>2, p1-limit, p1+limit))
+		e.setSample(at, -3, clamp((2*e.sample(at, -4)+3*p2+p1+p0+q0+4)>>3, p2-limit, p2+limit))
 	}
 	if e.filterQ {
-		e.setSample(at, 0, clip((q2+2*q1+2*q0+2*p0+p1+4)>>3, q0-limit, q0+limit))
-		e.setSample(at, 1, clip((q2+q1+q0+p0+2)>>2, q1-limit, q1+limit))
-		e.setSample(at, 2, clip((2*e.sample(at, 3)+3*q2+q1+q0+p0+4)>>3, q2-limit, q2+limit))
+		e.setSample(at, 0, clamp((q2+2*q1+2*q0+2*p0+p1+4)>>3, q0-limit, q0+limit))
+		e.setSample(at, 1, clamp((q2+q1+q0+p0+2)>>2, q1-limit, q1+limit))
+		e.setSample(at, 2, clamp((2*e.sample(at, 3)+3*q2+q1+q0+p0+4)>>3, q2-limit, q2+limit))
 	}
 }
 
@@ -104,15 +104,15 @@ func (e *edgeSegment) applyWeakFilter(at, tc int, filterP1, filterQ1 bool) {
 	if abs(delta) >= 10*tc {
 		return
 	}
-	delta, tc = clip(delta, -tc, tc), tc>>1
+	delta, tc = clamp(delta, -tc, tc), tc>>1
 	if e.filterP {
 		if e.setSample(at, -1, p0+delta); filterP1 {
-			e.setSample(at, -2, p1+clip(((e.sample(at, -3)+p0+1)>>1-p1+delta)>>1, -tc, tc))
+			e.setSample(at, -2, p1+clamp(((e.sample(at, -3)+p0+1)>>1-p1+delta)>>1, -tc, tc))
 		}
 	}
 	if e.filterQ {
 		if e.setSample(at, 0, q0-delta); filterQ1 {
-			e.setSample(at, 1, q1+clip(((e.sample(at, 2)+q0+1)>>1-q1-delta)>>1, -tc, tc))
+			e.setSample(at, 1, q1+clamp(((e.sample(at, 2)+q0+1)>>1-q1-delta)>>1, -tc, tc))
 		}
 	}
 }
@@ -121,7 +121,7 @@ func (e *edgeSegment) applyWeakFilter(at, tc int, filterP1, filterQ1 bool) {
 func (e *edgeSegment) filterChroma(at, lines, tc int) {
 	for ; lines > 0; at, lines = at+e.stepAlong, lines-1 {
 		p, q := e.sample(at, -1), e.sample(at, 0)
-		delta := clip(((q-p)<<2+e.sample(at, -2)-e.sample(at, 1)+4)>>3, -tc, tc)
+		delta := clamp(((q-p)<<2+e.sample(at, -2)-e.sample(at, 1)+4)>>3, -tc, tc)
 		if e.filterP {
 			e.setSample(at, -1, p+delta)
 		}

@@ -20,7 +20,7 @@ type decoder struct {
 
 	cabacDecoder
 	wavefrontModels     contextModels // the CABAC models as saved after the second coding tree block of the previous row
-	header              *sliceHeader
+	sliceHeader         *sliceHeader
 	regionID            uint16 // incremented at each new slice or tile; prediction never crosses such a boundary
 	leftCTBAvailable    bool   // the coding tree block to the left is in the same slice and tile
 	aboveCTBAvailable   bool
@@ -52,11 +52,11 @@ const (
 
 // codingTreeBlock holds the state of one coding tree block (CTB).
 type codingTreeBlock struct {
-	header    *sliceHeader
-	regionID  uint16
-	tileIndex int
-	column    int // the block's column within its tile
-	sao       [3]saoParams
+	sliceHeader  *sliceHeader
+	regionID     uint16
+	tileIndex    int
+	columnInTile int // the block's column within its tile
+	sao          [3]saoParams
 }
 
 func newDecoder(s *sequenceParamSet, p *pictureParamSet) (*decoder, error) {
@@ -72,7 +72,7 @@ func newDecoder(s *sequenceParamSet, p *pictureParamSet) (*decoder, error) {
 		for y := ys[j]; y < ys[j+1]; y++ {
 			for x := xs[i]; x < xs[i+1]; x++ {
 				d.ctbOrder = append(d.ctbOrder, y*d.widthInCTBs+x)
-				d.ctbs[y*d.widthInCTBs+x] = codingTreeBlock{tileIndex: tile, column: x - xs[i]}
+				d.ctbs[y*d.widthInCTBs+x] = codingTreeBlock{tileIndex: tile, columnInTile: x - xs[i]}
 			}
 		}
 	}
@@ -110,7 +110,7 @@ func (d *decoder) isInsideCTB(at int) bool { return at&(1<<d.sps.log2CTBSize-1) 
 // canFilterAcross reports whether the in-loop filters (deblocking and sample adaptive offset) may
 // cross the boundary between two coding tree blocks, given in reverse decoding order.
 func (d *decoder) canFilterAcross(later, earlier *codingTreeBlock) bool {
-	return (later.header == earlier.header || later.header.deblocking.filterAcrossSlices) && (later.tileIndex == earlier.tileIndex || d.pps.filterAcrossTiles)
+	return (later.sliceHeader == earlier.sliceHeader || later.sliceHeader.deblocking.filterAcrossSlices) && (later.tileIndex == earlier.tileIndex || d.pps.filterAcrossTiles)
 }
 
 // finishPicture applies the in-loop filters and crops the picture to the conformance window, which

@@ -142,7 +142,7 @@ func removeEmulationPrevention(b []byte) []byte {
 	return bytes.ReplaceAll(b, []byte{0, 0, 3}, []byte{0, 0})
 }
 
-func clip(v, low, high int) int { return min(max(v, low), high) }
+func clamp(v, low, high int) int { return min(max(v, low), high) }
 
 func abs(v int) int { return max(v, -v) }
 

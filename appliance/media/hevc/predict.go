@@ -155,7 +155,7 @@ func (r *referenceSamples) predictAngular(out []uint16, p *Plane, b transformBlo
 	}
 	if filterEdges && angle == 0 {
 		for j := range n {
-			out[j*across] = uint16(clip(int(ref[33]+(r[2*n-direction*(j+1)]-r[2*n])>>1), 0, 1<<p.BitDepth-1))
+			out[j*across] = uint16(clamp(int(ref[33]+(r[2*n-direction*(j+1)]-r[2*n])>>1), 0, 1<<p.BitDepth-1))
 		}
 	}
 }

@@ -11,11 +11,11 @@ type residualState struct {
 	codedSubBlocks  [9][9]bool
 	prevHadGreater1 bool // the previous sub-block had a coefficient with a magnitude above one
 	scaleFactor     int64
-	matrix          *scalingMatrix
+	scalingMatrix   *scalingMatrix
 
 	numSignificant int // non-zero coefficients in the current sub-block
 	scanPositions  [16]int
-	levels         [16]int
+	coeffLevels    [16]int
 }
 
 // decodeResidual decodes the residual of a block and adds it to the prediction.
@@ -24,7 +24,7 @@ func (d *decoder) decodeResidual(b transformBlock) {
 	skip := d.pps.transformSkipEnabled && !d.cu.lossless && b.log2Size == 2 && d.decodeFlag(ctxTransformSkip+c.isChroma)
 	qp := d.planeQP(b.plane)
 	if c.scaleFactor = int64(levelScale[qp%6] << (qp / 6)); d.scalingLists != nil {
-		c.matrix = &d.scalingLists[b.log2Size-2][b.plane]
+		c.scalingMatrix = &d.scalingLists[b.log2Size-2][b.plane]
 	}
 	last, subBlocks := d.decodeLastPosition(&c), scanTables[b.log2Size-2][c.scanOrder]
 	first := slices.Index(subBlocks, scanPosition{last.x >> 2, last.y >> 2})
@@ -63,7 +63,7 @@ func (d *decoder) planeQP(plane int) int {
 	if plane == 0 {
 		return d.qp + bitDepthOffset
 	}
-	return d.mapChromaQP(clip(d.qp+d.header.chromaQPOffsets[plane-1], -bitDepthOffset, 57)) + bitDepthOffset
+	return d.mapChromaQP(clamp(d.qp+d.sliceHeader.chromaQPOffsets[plane-1], -bitDepthOffset, 57)) + bitDepthOffset
 }
 
 func (d *decoder) mapChromaQP(qp int) int {
@@ -140,7 +140,7 @@ func (d *decoder) decodeLevels(c *residualState, isDCSubBlock bool) {
 	hidden := d.pps.signHidingEnabled && !d.cu.lossless && c.scanPositions[0]-c.scanPositions[c.numSignificant-1] > 3
 	signs := d.decodeBypass(c.numSignificant-boolToInt(hidden)) << boolToInt(hidden)
 	rice, sum := 0, 0
-	for i, level := range c.levels[:c.numSignificant] {
+	for i, level := range c.coeffLevels[:c.numSignificant] {
 		if i >= 8 || level == 2+boolToInt(i == firstGreater1) {
 			if level += d.decodeLevelRemainder(rice); level > 3<<rice {
 				rice = min(rice+1, 4)
@@ -149,7 +149,7 @@ func (d *decoder) decodeLevels(c *residualState, isDCSubBlock bool) {
 		if sum += level; hidden && i == c.numSignificant-1 {
 			signs |= sum & 1
 		}
-		c.levels[i] = level * (1 - 2*(signs>>(c.numSignificant-1-i)&1))
+		c.coeffLevels[i] = level * (1 - 2*(signs>>(c.numSignificant-1-i)&1))
 	}
 }
 
@@ -160,17 +160,17 @@ func (d *decoder) decodeGreaterFlags(c *residualState, isDCSubBlock bool) (first
 	set := 2*boolToInt(!isDCSubBlock && c.isChroma == 0) + boolToInt(c.prevHadGreater1) + 4*c.isChroma
 	firstGreater1 = -1
 	for i := range c.numSignificant {
-		if c.levels[i] = 1; i >= 8 {
+		if c.coeffLevels[i] = 1; i >= 8 {
 			continue
 		}
 		if d.decodeFlag(ctxLevelGreater1 + 4*set + min(i+1, 3)*boolToInt(firstGreater1 < 0)) {
-			if c.levels[i] = 2; firstGreater1 < 0 {
+			if c.coeffLevels[i] = 2; firstGreater1 < 0 {
 				firstGreater1 = i
 			}
 		}
 	}
 	if c.prevHadGreater1 = firstGreater1 >= 0; c.prevHadGreater1 {
-		c.levels[firstGreater1] += d.decodeBin(ctxLevelGreater2 + set)
+		c.coeffLevels[firstGreater1] += d.decodeBin(ctxLevelGreater2 + set)
 	}
 	return firstGreater1
 }
@@ -188,12 +188,12 @@ func (d *decoder) decodeLevelRemainder(rice int) int {
 // dequantize scales the coefficients of a sub-block and stores them in d.coeffs (H.265, 8.6.3).
 func (d *decoder) dequantize(c *residualState, g scanPosition) {
 	shift, scan := uint(d.planes[c.plane].BitDepth+c.log2Size-5)&63, scanTables[2][c.scanOrder]
-	for i, level := range c.levels[:c.numSignificant] {
+	for i, level := range c.coeffLevels[:c.numSignificant] {
 		at := scan[c.scanPositions[i]]
 		x, y, v := int(g.x*4+at.x), int(g.y*4+at.y), int64(level)
 		if weight := 16; !d.cu.lossless {
-			if c.matrix != nil {
-				weight = c.matrix.weightAt(x, y, c.log2Size)
+			if c.scalingMatrix != nil {
+				weight = c.scalingMatrix.weightAt(x, y, c.log2Size)
 			}
 			v = (v*int64(weight)*c.scaleFactor + 1<<shift>>1) >> shift
 		}

@@ -19,7 +19,7 @@ type saoParams struct {
 func (d *decoder) parseSAO(at int) {
 	all := &d.ctbs[at].sao
 	switch {
-	case d.header.saoEnabled == [2]bool{}:
+	case d.sliceHeader.saoEnabled == [2]bool{}:
 	case d.leftCTBAvailable && d.decodeFlag(ctxSAOMerge):
 		*all = d.ctbs[at-1].sao
 	case d.aboveCTBAvailable && d.decodeFlag(ctxSAOMerge):
@@ -28,7 +28,7 @@ func (d *decoder) parseSAO(at int) {
 		for c := range d.planes {
 			if c == 2 {
 				all[2] = all[1]
-			} else if d.header.saoEnabled[c] && d.decodeFlag(ctxSAOType) {
+			} else if d.sliceHeader.saoEnabled[c] && d.decodeFlag(ctxSAOType) {
 				all[c].saoType = uint8(saoBandOffset + d.decodeBypass(1))
 			}
 			if all[c].saoType != 0 {
@@ -87,7 +87,7 @@ func (d *decoder) applySAO(c int) {
 func (o *saoParams) applyBandOffset(row []uint16, depth int) {
 	for x, v := range row {
 		if band := (uint8(v>>(depth-5)) - o.bandOrDirection) & 31; band < 4 {
-			row[x] = uint16(clip(int(v)+int(o.offsets[band]), 0, 1<<depth-1))
+			row[x] = uint16(clamp(int(v)+int(o.offsets[band]), 0, 1<<depth-1))
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (d *decoder) applyEdgeOffset(p *Plane, o *saoParams, original *[3][]uint16,
 		out, before, after := p.Pix[y*p.Stride+x:][:n], original[1-dy][x-dx:][:n], original[1+dy][x+dx:][:n]
 		for i, v := range original[1][x:][:n] {
 			category := 2 + boolToInt(v > before[i]) - boolToInt(v < before[i]) + boolToInt(v > after[i]) - boolToInt(v < after[i])
-			out[i] = uint16(clip(int(v)+offsetByCategory[category&7], 0, maxSample))
+			out[i] = uint16(clamp(int(v)+offsetByCategory[category&7], 0, maxSample))
 		}
 	}
 }

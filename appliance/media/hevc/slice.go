@@ -22,7 +22,7 @@ func (d *decoder) decodeSliceSegment(r *bitReader, nalType int, first bool) erro
 		if r.skipBits(d.pps.extraSliceHeaderBits); r.readUE(2) != sliceTypeIntra && !r.invalid {
 			return fmt.Errorf("%w: inter-predicted picture", ErrUnsupported)
 		}
-		d.header = d.parseSliceHeader(r, nalType)
+		d.sliceHeader = d.parseSliceHeader(r, nalType)
 	}
 	if d.pps.tilesEnabled || d.pps.wavefrontEnabled { // skip the byte offsets of tiles and rows, which only a parallel decoder needs
 		if n := r.readUE(len(d.ctbs)); n > 0 {
@@ -98,8 +98,8 @@ func (d *decoder) decodeSegmentData(newSlice bool) error {
 			if d.regionID++; d.regionID == 0 {
 				return fmt.Errorf("%w: too many slices", ErrUnsupported)
 			}
-			d.models.reset(d.header.qp)
-			d.qp = d.header.qp
+			d.models.reset(d.sliceHeader.qp)
+			d.qp = d.sliceHeader.qp
 		} else if d.isWavefrontRowStart() {
 			d.startWavefrontRow(at)
 		}
@@ -126,30 +126,30 @@ func (d *decoder) isTileStart() bool {
 }
 
 func (d *decoder) isWavefrontRowStart() bool {
-	return d.pps.wavefrontEnabled && d.ctbs[d.ctbOrder[d.nextCTB]].column == 0
+	return d.pps.wavefrontEnabled && d.ctbs[d.ctbOrder[d.nextCTB]].columnInTile == 0
 }
 
 // startWavefrontRow initializes the quantization parameter and the CABAC models for a row of coding
 // tree blocks in wavefront mode, in which each row inherits the models of the row above. at is the
 // index of the row's first block. The row must not be the first of its tile (H.265, 9.3.1).
 func (d *decoder) startWavefrontRow(at int) {
-	d.qp = d.header.qp
-	if second := &d.ctbs[at-d.widthInCTBs+1]; second.column == 1 && second.regionID == d.regionID {
+	d.qp = d.sliceHeader.qp
+	if second := &d.ctbs[at-d.widthInCTBs+1]; second.columnInTile == 1 && second.regionID == d.regionID {
 		d.models = d.wavefrontModels
 	} else {
-		d.models.reset(d.header.qp)
+		d.models.reset(d.sliceHeader.qp)
 	}
 }
 
 // decodeCodingTreeUnit decodes the coding tree unit with the given index (H.265, 7.3.8.2).
 func (d *decoder) decodeCodingTreeUnit(at int) {
 	t := &d.ctbs[at]
-	t.header, t.regionID = d.header, d.regionID
-	d.leftCTBAvailable = t.column > 0 && d.ctbs[at-1].regionID == d.regionID
+	t.sliceHeader, t.regionID = d.sliceHeader, d.regionID
+	d.leftCTBAvailable = t.columnInTile > 0 && d.ctbs[at-1].regionID == d.regionID
 	d.aboveCTBAvailable = at >= d.widthInCTBs && d.ctbs[at-d.widthInCTBs].regionID == d.regionID
 	d.parseSAO(at)
 	d.decodeQuadtree(at%d.widthInCTBs<<d.sps.log2CTBSize, at/d.widthInCTBs<<d.sps.log2CTBSize, d.sps.log2CTBSize)
-	if t.column == 1 {
+	if t.columnInTile == 1 {
 		d.wavefrontModels = d.models
 	}
 }

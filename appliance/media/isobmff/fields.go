@@ -1,11 +1,11 @@
 package isobmff
 
-// Overflow selects the treatment of an integer that is too large to be an offset in any file.
-type Overflow int
+// OverflowPolicy selects the treatment of an integer that is too large to be an offset in any file.
+type OverflowPolicy int
 
 const (
-	// Reject returns zero for a value above 2^50 and sets [Fields.Truncated].
-	Reject Overflow = iota
+	// RejectOverflow returns zero for a value above 2^50 and sets [Fields.Truncated].
+	RejectOverflow OverflowPolicy = iota
 	// Mask keeps the low 62 bits, so neither a value nor the sum of two values is negative.
 	Mask
 	// Wrap keeps the low 64 bits, so a value may be negative.
@@ -15,35 +15,35 @@ const (
 // Fields reads big-endian fields from the payload of a box. A read past the end returns zero and
 // sets Truncated.
 type Fields struct {
-	Data      []byte // the unread bytes
-	Truncated bool
-	overflow  Overflow
+	Unread         []byte // the unread bytes
+	Truncated      bool
+	overflowPolicy OverflowPolicy
 }
 
 // NewFields returns a reader for the fields in data.
-func NewFields(data []byte, overflow Overflow) *Fields {
-	return &Fields{Data: data, overflow: overflow}
+func NewFields(data []byte, overflow OverflowPolicy) *Fields {
+	return &Fields{Unread: data, overflowPolicy: overflow}
 }
 
 // Bytes consumes n bytes.
 func (f *Fields) Bytes(n int) (b []byte) {
-	if n < 0 || n > len(f.Data) {
-		f.Data, f.Truncated = nil, true
+	if n < 0 || n > len(f.Unread) {
+		f.Unread, f.Truncated = nil, true
 		return nil
 	}
-	b, f.Data = f.Data[:n], f.Data[n:]
+	b, f.Unread = f.Unread[:n], f.Unread[n:]
 	return b
 }
 
 // Int64 consumes an unsigned integer of n bytes.
 func (f *Fields) Int64(n int) (v int64) {
 	for _, b := range f.Bytes(n) {
-		if v = v<<8 | int64(b); f.overflow == Reject && v > 1<<50 {
+		if v = v<<8 | int64(b); f.overflowPolicy == RejectOverflow && v > 1<<50 {
 			f.Truncated = true
 			return 0
 		}
 	}
-	if f.overflow == Mask {
+	if f.overflowPolicy == Mask {
 		v &= 1<<62 - 1
 	}
 	return v

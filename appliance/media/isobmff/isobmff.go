@@ -8,8 +8,8 @@ import "iter"
 // Box is the type and the position of a box. Its header occupies the offsets from Start to Body,
 // and its payload those from Body to End.
 type Box struct {
-	Type             string
-	Start, Body, End int64
+	Type                   string
+	Start, BodyOffset, End int64
 }
 
 // Reader reads lists of sibling boxes (ISO/IEC 14496-12, 4.2).
@@ -19,8 +19,8 @@ type Reader struct {
 	Read func(at, n int64) []byte
 	// MaxBoxes limits the length of a list. It must be set.
 	MaxBoxes int
-	// Overflow applies to 64-bit box sizes.
-	Overflow Overflow
+	// OverflowPolicy applies to 64-bit box sizes.
+	OverflowPolicy OverflowPolicy
 	// AllowTruncated shortens a box that extends past the end of its list, instead of rejecting it.
 	AllowTruncated bool
 }
@@ -40,15 +40,15 @@ func (r Reader) Boxes(start, end int64) iter.Seq[Box] {
 
 // readBox reads the header of the box at offset at, which may occupy up to room bytes.
 func (r Reader) readBox(at, room int64) (Box, bool) {
-	f := NewFields(r.Read(at, 8), r.Overflow)
+	f := NewFields(r.Read(at, 8), r.OverflowPolicy)
 	size, boxType, headerSize := f.Int64(4), string(f.Bytes(4)), int64(8)
 	switch {
 	case f.Truncated:
 	case size == 0: // the box extends to the end of the list
 		size = room
 	case size == 1 && room >= 16: // a 64-bit size follows
-		if len(f.Data) < 8 {
-			f.Data = r.Read(at+8, 8)
+		if len(f.Unread) < 8 {
+			f.Unread = r.Read(at+8, 8)
 		}
 		size, headerSize = f.Int64(8), 16
 	}

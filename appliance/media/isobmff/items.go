@@ -27,7 +27,7 @@ func (f *Fields) ItemProperties() iter.Seq2[int64, []int] {
 	return func(yield func(int64, []int) bool) {
 		version, flags := f.FullBoxHeader()
 		width := FieldWidth(1, flags&1 != 0)
-		for n := f.Int64(4); n > 0 && len(f.Data) > 0; n-- {
+		for n := f.Int64(4); n > 0 && len(f.Unread) > 0; n-- {
 			id, indexes := f.Int64(FieldWidth(2, version > 0)), make([]int, f.Int(1))
 			for i := range indexes {
 				indexes[i] = f.Int(width) & (1<<(8*width-1) - 1) // the top bit means "essential"
@@ -46,36 +46,36 @@ type LocationTable struct {
 	ItemCount  int64
 	HasLengths bool // false if the table omits the lengths of extents, which are then zero
 
-	f               *Fields
-	version, widths int // widths holds the sizes of the offset, length, base and index fields
-	base            int64
+	fields              *Fields
+	version, fieldSizes int // widths holds the sizes of the offset, length, base and index fields
+	baseOffset          int64
 }
 
 // ItemLocation is the entry of one item in a [LocationTable].
 type ItemLocation struct {
-	ID          int64
-	Method      int  // 0 if offsets refer to the file, 1 if they refer to the idat box
-	External    bool // the data is in another file
-	ExtentCount int
+	ID                 int64
+	ConstructionMethod int  // 0 if offsets refer to the file, 1 if they refer to the idat box
+	External           bool // the data is in another file
+	ExtentCount        int
 }
 
 // LocationTable consumes the header of an iloc box and returns a reader for the entries.
-func (f *Fields) LocationTable() *LocationTable {
-	version, _ := f.FullBoxHeader()
-	widths, count := f.Int(2), f.Int64(FieldWidth(2, version > 1))
-	return &LocationTable{ItemCount: count, HasLengths: widths>>8&15 > 0, f: f, version: version, widths: widths}
+func (fields *Fields) LocationTable() *LocationTable {
+	version, _ := fields.FullBoxHeader()
+	fieldSizes, count := fields.Int(2), fields.Int64(FieldWidth(2, version > 1))
+	return &LocationTable{ItemCount: count, HasLengths: fieldSizes>>8&15 > 0, fields: fields, version: version, fieldSizes: fieldSizes}
 }
 
 // NextItem consumes the entry of an item, up to its extents.
 func (t *LocationTable) NextItem() ItemLocation {
-	id, method := t.f.Int64(FieldWidth(2, t.version > 1)), t.f.Int(2*min(t.version, 1))&15
-	external := t.f.Int(2) != 0
-	t.base = t.f.Int64(t.widths >> 4 & 15)
-	return ItemLocation{id, method, external, t.f.Int(2)}
+	id, method := t.fields.Int64(FieldWidth(2, t.version > 1)), t.fields.Int(2*min(t.version, 1))&15
+	external := t.fields.Int(2) != 0
+	t.baseOffset = t.fields.Int64(t.fieldSizes >> 4 & 15)
+	return ItemLocation{id, method, external, t.fields.Int(2)}
 }
 
 // NextExtent consumes one byte range of the current item. The offset includes the item's base.
 func (t *LocationTable) NextExtent() (offset, length int64) {
-	t.f.Bytes(t.widths & 15 * min(t.version, 1))
-	return t.base + t.f.Int64(t.widths>>12), t.f.Int64(t.widths >> 8 & 15)
+	t.fields.Bytes(t.fieldSizes & 15 * min(t.version, 1))
+	return t.baseOffset + t.fields.Int64(t.fieldSizes>>12), t.fields.Int64(t.fieldSizes >> 8 & 15)
 }

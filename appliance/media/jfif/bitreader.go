@@ -12,7 +12,7 @@ import (
 // marker.
 type bitReader struct {
 	r            *bufio.Reader
-	marker       byte   // the marker that ended the scan data; zero if none yet
+	endMarker    byte   // the marker that ended the scan data; zero if none yet
 	bitBuffer    uint64 // buffered bits, most significant first
 	bufferedBits int    // number of buffered bits
 	paddingBits  int    // number of zero bits supplied after the marker
@@ -21,7 +21,7 @@ type bitReader struct {
 
 // nextScanByte returns the next byte of scan data. It returns zero once a marker has been reached.
 func (in *bitReader) nextScanByte() byte {
-	for in.marker == 0 {
+	for in.endMarker == 0 {
 		b, err := in.r.ReadByte()
 		if err == nil && b != 0xff {
 			return b
@@ -32,7 +32,7 @@ func (in *bitReader) nextScanByte() byte {
 		if err != nil {
 			b = markerEndOfImage
 		}
-		if in.marker = b; b == 0 {
+		if in.endMarker = b; b == 0 {
 			return 0xff
 		}
 	}
@@ -42,10 +42,10 @@ func (in *bitReader) nextScanByte() byte {
 
 // nextMarker skips past the next marker and returns it.
 func (in *bitReader) nextMarker() byte {
-	for in.marker == 0 {
+	for in.endMarker == 0 {
 		in.nextScanByte()
 	}
-	m := in.marker
+	m := in.endMarker
 	*in = bitReader{r: in.r}
 	return m
 }

@@ -51,7 +51,7 @@ type Decoder struct {
 	// the ICC profile. Each is nil if the image has none.
 	Exif, ICCProfile []byte
 
-	in                         bitReader
+	bitReader                  bitReader
 	nextScanHeader             []byte // the header of the next scan; nil after the last scan
 	components                 []component
 	progressive                bool
@@ -69,8 +69,8 @@ type Decoder struct {
 
 // Open reads the headers of a JPEG image and returns a decoder for it.
 func Open(r io.Reader) (*Decoder, error) {
-	p := &Decoder{in: bitReader{r: bufio.NewReaderSize(r, 64<<10)}}
-	if head, _ := p.in.r.Peek(2); string(head) != "\xff\xd8" {
+	p := &Decoder{bitReader: bitReader{r: bufio.NewReaderSize(r, 64<<10)}}
+	if head, _ := p.bitReader.r.Peek(2); string(head) != "\xff\xd8" {
 		return nil, fmt.Errorf("%w: missing start-of-image marker", ErrCorrupt)
 	}
 	if err := p.readToNextScan(); err != nil {
@@ -89,14 +89,14 @@ func Open(r io.Reader) (*Decoder, error) {
 // of the image.
 func (p *Decoder) readToNextScan() error {
 	for p.nextScanHeader = nil; p.nextScanHeader == nil; {
-		marker := p.in.nextMarker()
+		marker := p.bitReader.nextMarker()
 		if marker == markerEndOfImage {
 			return nil
 		}
 		if marker == 1 || markerRestart <= marker && marker < markerEndOfImage { // these markers have no body
 			continue
 		}
-		body, err := p.in.readSegment()
+		body, err := p.bitReader.readSegment()
 		if err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ func (p *Decoder) readScan(s scanHeader, rowDone func()) error {
 			}
 			p.readMCU(&s, x, y)
 		}
-		if p.in.isCorrupt() {
+		if p.bitReader.isCorrupt() {
 			return fmt.Errorf("%w: in row %d of %d", ErrCorrupt, y, rows)
 		}
 		rowDone()
@@ -62,7 +62,7 @@ func (p *Decoder) readScan(s scanHeader, rowDone func()) error {
 // handleRestartMarker consumes a restart marker and resets the DC predictors and the end-of-band
 // run.
 func (p *Decoder) handleRestartMarker(s *scanHeader) {
-	p.in.invalidCode = p.in.isCorrupt() || p.in.nextMarker()&^7 != markerRestart
+	p.bitReader.invalidCode = p.bitReader.isCorrupt() || p.bitReader.nextMarker()&^7 != markerRestart
 	p.eobRun = 0
 	for _, c := range s.components {
 		c.prevDC = 0
@@ -119,10 +119,10 @@ type coeffBlock struct {
 // readDC reads or refines the DC coefficient of a block (JPEG standard T.81, F.2.2.1 and G.1.2.1).
 func (p *Decoder) readDC(s *scanHeader, c *component, coeffs []int16) {
 	if !s.isRefinement {
-		_, size := p.in.readSymbol(c.dcTable)
-		c.prevDC += p.in.readSigned(size)
+		_, size := p.bitReader.readSymbol(c.dcTable)
+		c.prevDC += p.bitReader.readSigned(size)
 		coeffs[0] = int16(c.prevDC << s.bitShift)
-	} else if p.in.readBit() {
+	} else if p.bitReader.readBit() {
 		coeffs[0] |= 1 << s.bitShift
 	}
 }
@@ -134,13 +134,13 @@ func (p *Decoder) readAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 		return
 	}
 	for k := max(s.spectralStart, 1); k <= s.spectralEnd; k++ {
-		run, size := p.in.readSymbol(h)
+		run, size := p.bitReader.readSymbol(h)
 		if size == 0 && run < 15 {
-			p.eobRun = 1<<run - 1 + p.in.readBits(run)
+			p.eobRun = 1<<run - 1 + p.bitReader.readBits(run)
 			return
 		}
 		if k += run; size > 0 {
-			p.setCoefficient(b, k&63, p.in.readSigned(size)<<(s.bitShift&15))
+			p.setCoefficient(b, k&63, p.bitReader.readSigned(size)<<(s.bitShift&15))
 		}
 	}
 }
@@ -157,12 +157,12 @@ func (p *Decoder) setCoefficient(b *coeffBlock, k, v int) {
 func (p *Decoder) refineAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 	k := s.spectralStart
 	for ; p.eobRun == 0 && k <= s.spectralEnd; k++ {
-		run, size := p.in.readSymbol(h)
+		run, size := p.bitReader.readSymbol(h)
 		if size == 0 && run < 15 {
-			p.eobRun = 1<<run + p.in.readBits(run)
+			p.eobRun = 1<<run + p.bitReader.readBits(run)
 			break
 		}
-		v := p.in.readSigned(min(size, 1)) << s.bitShift
+		v := p.bitReader.readSigned(min(size, 1)) << s.bitShift
 		if k = p.skipZerosAndRefine(s, b, k, run); v != 0 && k <= s.spectralEnd {
 			p.setCoefficient(b, k, v)
 		}
@@ -184,7 +184,7 @@ func (p *Decoder) skipZerosAndRefine(s *scanHeader, b *coeffBlock, k, zeros int)
 			if zeros--; zeros < 0 {
 				break
 			}
-		} else if slot := p.coeffIndex[k&63]; p.in.readBit() && slot >= 0 {
+		} else if slot := p.coeffIndex[k&63]; p.bitReader.readBit() && slot >= 0 {
 			b.coeffs[slot] += (b.coeffs[slot]>>15 | 1) << s.bitShift
 		}
 	}

@@ -22,9 +22,9 @@ func firstIFD(p fileSection) tiffIFD {
 	if head == nil {
 		return tiffIFD{}
 	}
-	d := tiffIFD{r: tiff.Reader{Read: p.readBytes, Order: bigEndian, MaxEntries: maxTagsPerIFD}}
+	d := tiffIFD{r: tiff.Reader{Read: p.readBytes, ByteOrder: bigEndian, MaxEntries: maxTagsPerIFD}}
 	if head[0] == 'I' {
-		d.r.Order = littleEndian
+		d.r.ByteOrder = littleEndian
 	}
 	return d.ifdAt(d.r.FirstOffset(head))
 }
@@ -43,7 +43,7 @@ func (d tiffIFD) ifdAt(at int64) tiffIFD {
 func (d tiffIFD) lookupTag(tag uint16) (value, count int64) {
 	for _, e := range d.Entries {
 		if e.Tag == tag {
-			return e.Int(), e.Count()
+			return e.Int(), e.ValueCount()
 		}
 	}
 	return 0, 0
@@ -91,7 +91,7 @@ func (f *Metadata) parseExif(p fileSection) tiffIFD {
 	if orientation := main.intTag(tiff.TagOrientation); 1 <= orientation && orientation <= 8 {
 		f.Orientation = int(orientation)
 	}
-	second := main.ifdAt(main.Next)
+	second := main.ifdAt(main.NextOffset)
 	if thumbnail := p.subsection(second.intTag(tiff.TagThumbnailOffset), second.intTag(tiff.TagThumbnailLength)); thumbnail.size > 0 {
 		f.ThumbnailRange = ByteRange{thumbnail.offset, thumbnail.size}
 	}

@@ -49,11 +49,11 @@ func exifItemID(iinf fileSection) (id int64, ok bool) {
 func locateItem(file, meta fileSection, id int64) fileSection {
 	c := meta.readBoxFields("iloc")
 	table := c.LocationTable()
-	for n := table.ItemCount; n > 0 && len(c.Data) > 0 && table.HasLengths; n-- {
+	for n := table.ItemCount; n > 0 && len(c.Unread) > 0 && table.HasLengths; n-- {
 		item := table.NextItem()
-		for k := item.ExtentCount; k > 0 && len(c.Data) > 0; k-- {
+		for k := item.ExtentCount; k > 0 && len(c.Unread) > 0; k-- {
 			if at, size := table.NextExtent(); item.ID == id {
-				if item.Method == 1 {
+				if item.ConstructionMethod == 1 {
 					return meta.findBox("idat").subsection(at, size)
 				}
 				return file.subsection(at, size)

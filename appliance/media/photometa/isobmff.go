@@ -9,10 +9,10 @@ import (
 // isoBoxes iterates over the ISO base media file format (ISO-BMFF) boxes in p. It yields the type
 // and the body of each box (ISO/IEC 14496-12, 4.2).
 func (p fileSection) isoBoxes() iter.Seq2[string, fileSection] {
-	r := isobmff.Reader{Read: p.readBytes, MaxBoxes: maxReadsPerFile, Overflow: isobmff.Wrap, AllowTruncated: true}
+	r := isobmff.Reader{Read: p.readBytes, MaxBoxes: maxReadsPerFile, OverflowPolicy: isobmff.Wrap, AllowTruncated: true}
 	return func(yield func(string, fileSection) bool) {
 		for b := range r.Boxes(0, p.size) {
-			if !yield(b.Type, p.subsection(b.Body, b.End-b.Body)) {
+			if !yield(b.Type, p.subsection(b.BodyOffset, b.End-b.BodyOffset)) {
 				return
 			}
 		}

@@ -19,8 +19,8 @@ var bigEndian = binary.BigEndian
 type Photo struct {
 	// Width and Height are the size of the stored image in pixels. They default to 64 and 48.
 	Width, Height int
-	// Seed determines the colours. Photos with different seeds have different content.
-	Seed int
+	// ColourSeed determines the colours. Photos with different seeds have different content.
+	ColourSeed int
 	// TakenAt is the Exif capture time. Zero means none.
 	TakenAt time.Time
 	// Orientation is the Exif orientation. Zero means none.
@@ -45,7 +45,7 @@ func (p Photo) encodeImage(width, height int) []byte {
 	img, noise := image.NewRGBA(image.Rect(0, 0, width, height)), rand.New(rand.NewPCG(1, 1))
 	for y := range height {
 		for x := range width {
-			c := color.RGBA{uint8(p.Seed * 37 % 128), uint8(128 * x / width), uint8(128 * y / height), 255}
+			c := color.RGBA{uint8(p.ColourSeed * 37 % 128), uint8(128 * x / width), uint8(128 * y / height), 255}
 			if x < width/2 && y < height/2 {
 				c = color.RGBA{255, 255, 255, 255}
 			}
@@ -73,7 +73,7 @@ func (p Photo) Exif() []byte {
 	}
 	return slices.Concat(
 		[]byte("MM\x00*"), bigEndian.AppendUint32(nil, main),
-		[]byte{0, 3}, tag(0x0112, 3, 1, p.Orientation<<16), tag(0x8769, 4, 1, inner), tag(0xc000, 4, 1, p.Seed), bigEndian.AppendUint32(nil, second),
+		[]byte{0, 3}, tag(0x0112, 3, 1, p.Orientation<<16), tag(0x8769, 4, 1, inner), tag(0xc000, 4, 1, p.ColourSeed), bigEndian.AppendUint32(nil, second),
 		[]byte{0, 1}, tag(0x9003, 2, 20, date), make([]byte, 4),
 		[]byte{0, 2}, tag(0x0201, 4, 1, thumbnailOffset), tag(0x0202, 4, 1, len(thumbnail)), make([]byte, 4),
 		[]byte(p.TakenAt.Format("2006:01:02 15:04:05\x00")), thumbnail,

@@ -26,9 +26,9 @@ func (s *analyzer) parseHEIFItems(file, meta byteSpan) bool {
 	for _, b := range list {
 		switch s.keepBoxHeader(b); {
 		case inList(b.boxType, "hdlr,dinf,pitm,iinf,iref,iloc,grpl"):
-			s.keepSpan(b.body)
+			s.keepSpan(b.bodySpan)
 		case b.boxType == "iprp":
-			complete = s.filterBoxes(b.body, properties, "ipco") && complete
+			complete = s.filterBoxes(b.bodySpan, properties, "ipco") && complete
 		case b.boxType != "idat":
 			s.replaceWithFreeBox(b)
 		}
@@ -57,7 +57,7 @@ func (s *analyzer) dropThumbnailItems(meta byteSpan) map[int64]bool {
 	previews := map[int64]bool{}
 	for _, name := range []string{"thmb", "dimg"} {
 		for _, b := range list {
-			f := isobmff.NewFields(s.readAll(b.body), isobmff.Reject)
+			f := isobmff.NewFields(s.readAll(b.bodySpan), isobmff.RejectOverflow)
 			switch from := f.Int64(width); {
 			case b.boxType == name && name == "thmb":
 				previews[from] = true
@@ -115,15 +115,15 @@ func (s *analyzer) forEachItem(meta byteSpan, fn func(id, typeAt int64, kind str
 	info, _ := s.findBox(meta, "iinf")
 	list, _ := s.listBoxes(info.sliceFrom(s.peekFields(info, 1).ItemInfoOffset()))
 	for _, b := range list {
-		f := s.peekFields(b.body, 256)
+		f := s.peekFields(b.bodySpan, 256)
 		version, id, kind := f.ItemInfo()
 		if b.boxType != "infe" || version < 2 || version > 3 || f.Truncated {
 			continue
 		}
-		if kind == "mime" && strings.Contains(string(f.Data), "application/rdf+xml") {
+		if kind == "mime" && strings.Contains(string(f.Unread), "application/rdf+xml") {
 			kind = "xmp"
 		}
-		fn(id, b.body.start+int64(2*version+4), kind)
+		fn(id, b.bodySpan.start+int64(2*version+4), kind)
 	}
 }
 
@@ -134,12 +134,12 @@ func (s *analyzer) itemExtents(file, meta byteSpan) (map[int64][]byteSpan, bool)
 	table, extents := f.LocationTable(), map[int64][]byteSpan{}
 	for n := table.ItemCount; n > 0 && !f.Truncated; n-- {
 		item, within := table.NextItem(), file
-		if item.Method == 1 {
+		if item.ConstructionMethod == 1 {
 			within = inline
 		}
 		for k := item.ExtentCount; k > 0 && s.spendBudget(64); k-- {
 			p, fits := within.subspan(table.NextExtent())
-			if !fits || p.size() == 0 || item.Method > 1 || item.External {
+			if !fits || p.size() == 0 || item.ConstructionMethod > 1 || item.External {
 				return nil, false
 			}
 			extents[item.ID] = append(extents[item.ID], p)

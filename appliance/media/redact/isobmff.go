@@ -9,8 +9,8 @@ import (
 // isoBox is a box of the ISO base media file format (ISO-BMFF, ISO 14496-12). Videos, HEIC files
 // and AVIF files consist of such boxes.
 type isoBox struct {
-	boxType      string
-	extent, body byteSpan
+	boxType          string
+	extent, bodySpan byteSpan
 }
 
 // maxSiblingBoxes limits the number of ISO-BMFF (MP4) boxes that are parsed under one parent. For
@@ -20,11 +20,11 @@ const maxSiblingBoxes = 1 << 17
 // listBoxes returns the boxes in p, up to the first invalid one. The result complete reports that
 // no unparsed boxes remain.
 func (s *analyzer) listBoxes(p byteSpan) (list []isoBox, complete bool) {
-	r := isobmff.Reader{MaxBoxes: maxSiblingBoxes, Overflow: isobmff.Reject, Read: func(at, _ int64) []byte {
+	r := isobmff.Reader{MaxBoxes: maxSiblingBoxes, OverflowPolicy: isobmff.RejectOverflow, Read: func(at, _ int64) []byte {
 		return s.peek(byteSpan{at, p.end}, 16)
 	}}
 	for b := range r.Boxes(p.start, p.end) {
-		list, p.start = append(list, isoBox{b.Type, byteSpan{b.Start, b.End}, byteSpan{b.Body, b.End}}), b.End
+		list, p.start = append(list, isoBox{b.Type, byteSpan{b.Start, b.End}, byteSpan{b.BodyOffset, b.End}}), b.End
 	}
 	return list, p.size() < 8
 }
@@ -37,7 +37,7 @@ func (s *analyzer) findBox(p byteSpan, path ...string) (byteSpan, bool) {
 		if i < 0 {
 			return byteSpan{}, false
 		}
-		p = list[i].body
+		p = list[i].bodySpan
 	}
 	return p, true
 }
@@ -47,18 +47,18 @@ func (s *analyzer) findBox(p byteSpan, path ...string) (byteSpan, bool) {
 // Truncated flag.
 func (s *analyzer) readBoxFields(p byteSpan, path ...string) *isobmff.Fields {
 	body, _ := s.findBox(p, path...)
-	return isobmff.NewFields(s.readAll(body), isobmff.Reject)
+	return isobmff.NewFields(s.readAll(body), isobmff.RejectOverflow)
 }
 
 // peekFields returns a reader for up to n bytes from the start of p. It is valid until the next
 // read from the file.
 func (s *analyzer) peekFields(p byteSpan, n int64) *isobmff.Fields {
-	return isobmff.NewFields(s.peek(p, n), isobmff.Reject)
+	return isobmff.NewFields(s.peek(p, n), isobmff.RejectOverflow)
 }
 
 // keepBoxHeader marks the size and type fields of an ISO-BMFF box to be copied unchanged into the
 // redacted file.
-func (s *analyzer) keepBoxHeader(b isoBox) { s.keepSpan(byteSpan{b.extent.start, b.body.start}) }
+func (s *analyzer) keepBoxHeader(b isoBox) { s.keepSpan(byteSpan{b.extent.start, b.bodySpan.start}) }
 
 // replaceWithFreeBox turns a box into a zeroed "free" box, which readers ignore.
 func (s *analyzer) replaceWithFreeBox(b isoBox) {
@@ -76,7 +76,7 @@ func (s *analyzer) filterBoxes(p byteSpan, keepTypes, containerTypes string) boo
 			s.keepSpan(b.extent)
 		case inList(b.boxType, containerTypes):
 			s.keepBoxHeader(b)
-			complete = s.tryParse(func() bool { return s.filterBoxes(b.body, keepTypes, containerTypes) }) && complete
+			complete = s.tryParse(func() bool { return s.filterBoxes(b.bodySpan, keepTypes, containerTypes) }) && complete
 		default:
 			s.replaceWithFreeBox(b)
 		}
@@ -98,15 +98,15 @@ func (s *analyzer) parseISOBMFF(file byteSpan) bool {
 		ok := true
 		switch s.keepBoxHeader(b); {
 		case inList(b.boxType, "ftyp,styp,sidx,mfra"), b.boxType == "mdat" && fragmented:
-			s.keepSpan(b.body)
+			s.keepSpan(b.bodySpan)
 		case b.boxType == "mdat":
 		case b.boxType == "moov":
-			ok, hasMedia = s.parseMovie(file, b.body, fragmented), true
+			ok, hasMedia = s.parseMovie(file, b.bodySpan, fragmented), true
 		case b.boxType == "moof":
-			ok = s.filterBoxes(b.body, "mfhd,tfhd,tfdt,trun,sbgp,sgpd,sdtp", "traf")
-		case b.boxType == "meta" && s.isImageMetaBox(b.body):
-			ok, hasMedia = s.parseHEIFItems(file, b.body), true
-		case b.boxType == "mpvd" && s.tryParse(func() bool { return s.parseISOBMFF(b.body) }): // the video of a motion photo
+			ok = s.filterBoxes(b.bodySpan, "mfhd,tfhd,tfdt,trun,sbgp,sgpd,sdtp", "traf")
+		case b.boxType == "meta" && s.isImageMetaBox(b.bodySpan):
+			ok, hasMedia = s.parseHEIFItems(file, b.bodySpan), true
+		case b.boxType == "mpvd" && s.tryParse(func() bool { return s.parseISOBMFF(b.bodySpan) }): // the video of a motion photo
 		default:
 			s.replaceWithFreeBox(b)
 		}
@@ -126,7 +126,7 @@ func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
 	for _, b := range list {
 		handler := ""
 		if b.boxType == "trak" {
-			f := s.readBoxFields(b.body, "mdia", "hdlr")
+			f := s.readBoxFields(b.bodySpan, "mdia", "hdlr")
 			f.Bytes(8)
 			handler = string(f.Bytes(4))
 		}
@@ -135,7 +135,7 @@ func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
 			s.keepSpan(b.extent)
 		case inList(handler, "vide,soun,pict"):
 			s.keepBoxHeader(b)
-			complete, hasTrack = complete && s.parseTrack(file, b.body, handler != "soun"), true
+			complete, hasTrack = complete && s.parseTrack(file, b.bodySpan, handler != "soun"), true
 		case b.boxType == "trak" && fragmented:
 			return false
 		default:
@@ -169,7 +169,7 @@ func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 	if isVideo || !inList(codec.boxType, "sowt,twos,raw ,in24,in32,fl32,fl64,ulaw,alaw") {
 		return 0
 	}
-	f := s.peekFields(codec.body, 44)
+	f := s.peekFields(codec.bodySpan, 44)
 	f.Bytes(8)
 	version := f.Int64(2)
 	f.Bytes(6)
@@ -188,7 +188,7 @@ func (s *analyzer) pcmFrameSize(codec isoBox, isVideo bool) int64 {
 // size in bytes to use if that table gives the size as 1.
 func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
 	sizes, runs, chunks, width := s.readBoxFields(tables, "stsz"), s.readBoxFields(tables, "stsc"), s.readBoxFields(tables, "stco"), 4
-	if len(chunks.Data) == 0 {
+	if len(chunks.Unread) == 0 {
 		chunks, width = s.readBoxFields(tables, "co64"), 8
 	}
 	sizes.Bytes(4)
@@ -200,7 +200,7 @@ func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
 	chunks.Bytes(4)
 	var inChunk int64
 	for i, n := int64(1), chunks.Int64(4); i <= n && s.spendBudget(1); i++ {
-		for len(runs.Data) >= 12 && int64(bigEndian.Uint32(runs.Data)) <= i {
+		for len(runs.Unread) >= 12 && int64(bigEndian.Uint32(runs.Unread)) <= i {
 			inChunk = int64(bigEndian.Uint32(runs.Bytes(12)[4:]))
 		}
 		size := inChunk * sampleSize

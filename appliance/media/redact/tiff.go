@@ -30,7 +30,7 @@ type tiffParser struct {
 	*analyzer
 	extent      byteSpan
 	reader      tiff.Reader
-	standalone  bool // true for a TIFF file, whose pixels must be kept; false for Exif data
+	isTIFFFile  bool // true for a TIFF file, whose pixels must be kept; false for Exif data
 	visitedIFDs map[int64]bool
 	isDNG       bool
 }
@@ -49,14 +49,14 @@ func (s *analyzer) parseTIFF(p byteSpan) bool {
 }
 
 func (s *analyzer) parseTIFFStructure(p byteSpan, standalone bool) bool {
-	t := &tiffParser{analyzer: s, extent: p, standalone: standalone, visitedIFDs: map[int64]bool{}}
-	t.reader = tiff.Reader{Read: t.readRange, Order: bigEndian, MaxEntries: math.MaxUint16}
+	t := &tiffParser{analyzer: s, extent: p, isTIFFFile: standalone, visitedIFDs: map[int64]bool{}}
+	t.reader = tiff.Reader{Read: t.readRange, ByteOrder: bigEndian, MaxEntries: math.MaxUint16}
 	head := s.peek(p, tiff.HeaderSize)
 	switch {
 	case len(head) < tiff.HeaderSize:
 		return false
 	case string(head[:4]) == "II*\x00":
-		t.reader.Order = littleEndian
+		t.reader.ByteOrder = littleEndian
 	case string(head[:4]) != "MM\x00*":
 		return false
 	}
@@ -96,7 +96,7 @@ func (t *tiffParser) rewriteIFD(offset int64) (next int64, ok bool) {
 		return 0, false
 	}
 	entries, tags := t.allowedEntries(ifd)
-	if !t.parseReferencedData(entries) && t.standalone {
+	if !t.parseReferencedData(entries) && t.isTIFFFile {
 		return 0, false
 	}
 	out := make([]byte, 2, 2+tiff.EntrySize*len(tags)+4)
@@ -108,12 +108,12 @@ func (t *tiffParser) rewriteIFD(offset int64) (next int64, ok bool) {
 			}
 		}
 	}
-	t.reader.Order.PutUint16(out, uint16(len(out)/tiff.EntrySize))
-	if t.standalone { // in Exif data, the next IFD holds only the thumbnail
-		next = ifd.Next
+	t.reader.ByteOrder.PutUint16(out, uint16(len(out)/tiff.EntrySize))
+	if t.isTIFFFile { // in Exif data, the next IFD holds only the thumbnail
+		next = ifd.NextOffset
 	}
 	out = append(out, 0, 0, 0, 0)
-	t.reader.Order.PutUint32(out[len(out)-4:], uint32(next))
+	t.reader.ByteOrder.PutUint32(out[len(out)-4:], uint32(next))
 	t.addPatch(t.extent.start+offset, out)
 	return next, true
 }
@@ -157,7 +157,7 @@ func (t *tiffParser) parseReferencedData(entries map[uint16]tiff.Entry) (complet
 	// A reduced-size preview image is zeroed, because it may show what was edited out of the main
 	// image. A DNG file is the exception: its raw pixels are never edited, so its preview reveals
 	// nothing more than they do.
-	if reduced := append(t.intValues(entries[tiff.TagSubfileType]), 0)[0]&1 != 0; !t.standalone || reduced && !t.isDNG {
+	if reduced := append(t.intValues(entries[tiff.TagSubfileType]), 0)[0]&1 != 0; !t.isTIFFFile || reduced && !t.isDNG {
 		return complete
 	}
 	compression := append(t.intValues(entries[tiff.TagCompression]), 1)[0]

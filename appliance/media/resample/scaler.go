@@ -16,9 +16,9 @@ const jpegQuality = 80
 // Size is the target size in pixels. Width and Height must be positive.
 type Size struct {
 	Width, Height int
-	// Crop fills the target size with the centre of the image. If it is false, the whole image is
+	// CropToFill fills the target size with the centre of the image. If it is false, the whole image is
 	// fitted into the target size.
-	Crop bool
+	CropToFill bool
 }
 
 // Scaler builds a thumbnail as the three planes of a JPEG image: Y, Cb and Cr. Areas for which no
@@ -41,7 +41,7 @@ func New(width, height int, orientation Orientation, size Size) *Scaler {
 	f := &Scaler{orientation: orientation, srcWidth: w, srcHeight: h, cropWidth: w, cropHeight: h}
 	scaleX, scaleY := float64(size.Width)/w, float64(size.Height)/h
 	scale := min(scaleX, scaleY)
-	if size.Crop {
+	if size.CropToFill {
 		scale = max(scaleX, scaleY)
 		f.cropWidth, f.cropHeight = float64(size.Width)/scale, float64(size.Height)/scale
 	}

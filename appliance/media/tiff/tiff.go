@@ -40,21 +40,21 @@ const (
 type Reader struct {
 	// Read returns the n bytes at offset at, or nil if they cannot all be read. The bytes must stay
 	// valid after later calls.
-	Read  func(at, n int64) []byte
-	Order binary.ByteOrder
+	Read      func(at, n int64) []byte
+	ByteOrder binary.ByteOrder
 	// MaxEntries limits the number of entries that are read from one IFD. It must be set.
 	MaxEntries int
 }
 
 // FirstOffset returns the offset of the first IFD, given a header of [HeaderSize] bytes.
-func (r Reader) FirstOffset(header []byte) int64 { return int64(r.Order.Uint32(header[4:])) }
+func (r Reader) FirstOffset(header []byte) int64 { return int64(r.ByteOrder.Uint32(header[4:])) }
 
 // IFD is an image file directory, which is a list of tagged values.
 type IFD struct {
-	Entries  []Entry // in file order, with duplicates; empty if they cannot all be read
-	Next     int64   // the offset of the next IFD, or zero
-	Complete bool    // every entry and the offset of the next IFD were read
-	TooLong  bool    // the IFD has more than MaxEntries entries and was read as if it had that many
+	Entries    []Entry // in file order, with duplicates; empty if they cannot all be read
+	NextOffset int64   // the offset of the next IFD, or zero
+	Complete   bool    // every entry and the offset of the next IFD were read
+	TooLong    bool    // the IFD has more than MaxEntries entries and was read as if it had that many
 }
 
 // ReadIFD reads the IFD at the given offset. Offset zero stands for a missing IFD, which is empty.
@@ -66,14 +66,14 @@ func (r Reader) ReadIFD(offset int64) (d IFD) {
 	if head == nil {
 		return d
 	}
-	count := int(r.Order.Uint16(head))
+	count := int(r.ByteOrder.Uint16(head))
 	at, size := offset+2, int64(EntrySize*min(count, r.MaxEntries))
 	for raw := range slices.Chunk(r.Read(at, size), EntrySize) {
-		d.Entries = append(d.Entries, Entry{r.Order.Uint16(raw), raw, at, r.Order})
+		d.Entries = append(d.Entries, Entry{r.ByteOrder.Uint16(raw), raw, at, r.ByteOrder})
 		at += EntrySize
 	}
 	if next := r.Read(offset+2+size, 4); next != nil {
-		d.Next, d.Complete = int64(r.Order.Uint32(next)), len(d.Entries) == count
+		d.NextOffset, d.Complete = int64(r.ByteOrder.Uint32(next)), len(d.Entries) == count
 	}
 	d.TooLong = count > r.MaxEntries
 	return d
@@ -82,31 +82,31 @@ func (r Reader) ReadIFD(offset int64) (d IFD) {
 // Entry is an entry of an IFD. Its last four bytes, the value field, hold the values if they fit,
 // and the offset of the values otherwise.
 type Entry struct {
-	Tag    uint16
-	Raw    []byte // all bytes of the entry
-	offset int64
-	order  binary.ByteOrder
+	Tag       uint16
+	Raw       []byte // all bytes of the entry
+	offset    int64
+	byteOrder binary.ByteOrder
 }
 
-// Count returns the number of values.
-func (e Entry) Count() int64 { return int64(e.order.Uint32(e.Raw[4:])) }
+// ValueCount returns the number of values.
+func (e Entry) ValueCount() int64 { return int64(e.byteOrder.Uint32(e.Raw[4:])) }
 
 // Short returns the first two bytes of the value field as an integer, whatever the entry's type.
-func (e Entry) Short() int64 { return int64(e.order.Uint16(e.Raw[8:])) }
+func (e Entry) Short() int64 { return int64(e.byteOrder.Uint16(e.Raw[8:])) }
 
 // Int returns the value field as an integer: two bytes for the type SHORT, and four otherwise.
 func (e Entry) Int() int64 {
 	const typeShort = 3
-	if e.order.Uint16(e.Raw[2:]) == typeShort {
+	if e.byteOrder.Uint16(e.Raw[2:]) == typeShort {
 		return e.Short()
 	}
-	return int64(e.order.Uint32(e.Raw[8:]))
+	return int64(e.byteOrder.Uint32(e.Raw[8:]))
 }
 
 // ValueSize returns the size of one value in bytes, or zero if the entry's type is unknown.
 func (e Entry) ValueSize() int64 {
 	sizes := [...]int64{1: 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8, 4}
-	if valueType := int(e.order.Uint16(e.Raw[2:])); valueType < len(sizes) {
+	if valueType := int(e.byteOrder.Uint16(e.Raw[2:])); valueType < len(sizes) {
 		return sizes[valueType]
 	}
 	return 0
@@ -114,8 +114,8 @@ func (e Entry) ValueSize() int64 {
 
 // ValueRange returns the offset and the total size of the values. They may lie outside the file.
 func (e Entry) ValueRange() (offset, size int64) {
-	if size = e.ValueSize() * e.Count(); size > 4 {
-		return int64(e.order.Uint32(e.Raw[8:])), size
+	if size = e.ValueSize() * e.ValueCount(); size > 4 {
+		return int64(e.byteOrder.Uint32(e.Raw[8:])), size
 	}
 	return e.offset + 8, size
 }
@@ -128,9 +128,9 @@ func (r Reader) ReadInts(offset, size, width int64) (list []int64) {
 	}
 	for b := range slices.Chunk(r.Read(offset, size), int(width)) {
 		if width == 2 {
-			list = append(list, int64(r.Order.Uint16(b)))
+			list = append(list, int64(r.ByteOrder.Uint16(b)))
 		} else {
-			list = append(list, int64(r.Order.Uint32(b)))
+			list = append(list, int64(r.ByteOrder.Uint32(b)))
 		}
 	}
 	return list

@@ -74,7 +74,7 @@ type Manager struct {
 	order           Order
 	certmagicConfig *certmagic.Config // nil while no Order is set
 	cache           *certmagic.Cache
-	cancel          context.CancelFunc // stops obtaining and renewing the current Order's certificates
+	cancelOrder     context.CancelFunc // stops obtaining and renewing the current Order's certificates
 	lastErr         error              // latest failure to obtain a certificate
 	failingSince    time.Time          // when attempts to obtain a certificate began to fail
 }
@@ -118,7 +118,7 @@ func (c *Manager) SetOrder(ctx context.Context, o Order) error {
 		}
 		return fmt.Errorf("certs: %w", err)
 	}
-	c.order, c.certmagicConfig, c.cache, c.cancel = o, magic, cache, cancel
+	c.order, c.certmagicConfig, c.cache, c.cancelOrder = o, magic, cache, cancel
 	return nil
 }
 
@@ -128,7 +128,7 @@ func (c *Manager) stopLocked() {
 	if c.certmagicConfig == nil {
 		return
 	}
-	c.cancel()
+	c.cancelOrder()
 	c.cache.Stop()
 	c.order, c.certmagicConfig, c.cache, c.lastErr = Order{}, nil, nil, nil
 }

@@ -35,7 +35,7 @@ func (a desecAccountClient) fetchCaptcha(ctx context.Context) (p Captcha, err er
 type registrationRequest struct {
 	Email           string          `json:"email"`
 	Password        string          `json:"password"`
-	Captcha         captchaSolution `json:"captcha"`
+	CaptchaSolution captchaSolution `json:"captcha"`
 	Domain          string          `json:"domain"`
 	WantsNewsletter bool            `json:"outreach_preference"`
 }

@@ -54,9 +54,9 @@ type Config struct {
 	// serving visitors from the internet. If it is nil, every box is treated as having allowance
 	// left.
 	IsVisitorTrafficUsedUp func(ident.BoxID) bool
-	// Relays returns the rented relays that forward visitors to the circle. If it is nil, there are
+	// RentedRelays returns the rented relays that forward visitors to the circle. If it is nil, there are
 	// none.
-	Relays func() []addrbook.RentedRelay
+	RentedRelays func() []addrbook.RentedRelay
 	// LookupIP resolves a host name. If it is nil, the system resolver is used.
 	LookupIP    func(ctx context.Context, name string) ([]netip.Addr, error)
 	NewProvider func(Settings) DNSProvider // nil means the package-level function NewProvider
@@ -92,9 +92,9 @@ type endpoint struct {
 
 // dnsUpdate is the last successful DNS update.
 type dnsUpdate struct {
-	hosts     []HostRecord
-	settings  Settings
-	updatedAt time.Time
+	hostRecords []HostRecord
+	settings    Settings
+	updatedAt   time.Time
 }
 
 // New returns a Manager. It maintains the DNS records only while [Manager.Run] is running.
@@ -102,8 +102,8 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.IsLeader == nil || cfg.PeerLinks == nil || cfg.BoxAddrs == nil || cfg.OpenStream == nil || cfg.ProbeListener == nil {
 		return nil, errors.New("domain: incomplete config")
 	}
-	if cfg.Relays == nil {
-		cfg.Relays = func() []addrbook.RentedRelay { return nil }
+	if cfg.RentedRelays == nil {
+		cfg.RentedRelays = func() []addrbook.RentedRelay { return nil }
 	}
 	if cfg.SitesEnabled == nil || cfg.IsSiteName == nil {
 		cfg.SitesEnabled, cfg.IsSiteName = func() bool { return false }, func(string) bool { return false }
@@ -199,7 +199,7 @@ func (d *Manager) BoxesForHost(name string) (boxes []ident.BoxID, known bool) {
 	r := d.cfg.Roster()
 	for id, labels := range d.houseLabels(r) {
 		if h, _ := r.House(id); slices.Contains(labels, label) {
-			return h.Boxes, len(h.Boxes) > 0
+			return h.ActiveBoxIDs, len(h.ActiveBoxIDs) > 0
 		}
 	}
 	return nil, false

@@ -96,8 +96,8 @@ func newTestEnv(t *testing.T) *testEnv {
 		linkStates: map[ident.BoxID]p2p.LinkState{}, addrs: map[ident.BoxID][]netip.AddrPort{}, reachable: map[netip.Addr]bool{}}
 	first := testKey(t, 1)
 	changes := []roster.Change{roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Hens", Box: first.BoxID(), BoxName: "a", House: "0000000000000001", HouseName: "Mill Lane",
-		Keeper: "0000000000000001", KeeperKey: testKey(t, 101).Public(), Time: 1,
+		CircleName: "Hens", Box: first.BoxID(), BoxName: "a", HouseID: "0000000000000001", HouseName: "Mill Lane",
+		KeeperID: "0000000000000001", KeeperKey: testKey(t, 101).Public(), Time: 1,
 	}, first)}
 	for i, house := range []string{"Oak Street", "Hill Farm"} {
 		r, err := roster.Replay(changes)
@@ -106,8 +106,8 @@ func newTestEnv(t *testing.T) *testEnv {
 		}
 		k := testKey(t, byte(i+2))
 		changes = append(changes, roster.NewAdmit(roster.AdmitBody{
-			Circle: r.Circle(), Inviter: first.BoxID(), Box: k.BoxID(), BoxName: house, House: ident.HouseID(strings.Repeat("0", 15) + string(rune('2'+i))),
-			HouseName: house, Keeper: ident.AccountID(strings.Repeat("0", 15) + string(rune('2'+i))), KeeperKey: testKey(t, byte(i+102)).Public(), Time: 2,
+			Circle: r.Circle(), InviterBox: first.BoxID(), Box: k.BoxID(), BoxName: house, House: ident.HouseID(strings.Repeat("0", 15) + string(rune('2'+i))),
+			HouseName: house, KeeperID: ident.AccountID(strings.Repeat("0", 15) + string(rune('2'+i))), KeeperKey: testKey(t, byte(i+102)).Public(), Time: 2,
 		}, first, k))
 	}
 	var err error
@@ -197,7 +197,7 @@ func (p *fakeProvider) SetAddresses(_ context.Context, hosts []HostRecord, ttl t
 
 func (w *testEnv) setDomain() {
 	w.t.Helper()
-	if err := w.newManager(w.boxes[0]).SetSettings(w.t.Context(), Settings{Domain: "Hens.Dedyn.io.", Provider: ProviderDeSEC, Token: "t"}); err != nil {
+	if err := w.newManager(w.boxes[0]).SetSettings(w.t.Context(), Settings{Domain: "Hens.Dedyn.io.", DNSProvider: ProviderDeSEC, DesecToken: "t"}); err != nil {
 		w.t.Fatal(err)
 	}
 }
@@ -260,7 +260,7 @@ func TestManager_FollowsHouseRename(t *testing.T) {
 		w.runFor(d, 50*time.Second)
 		rename := func(name string) {
 			house, _ := w.roster.House("0000000000000001")
-			renamed, err := w.roster.Apply(roster.NewRename(roster.RenameBody{Circle: w.roster.Circle(), House: house.ID, Rev: house.NameRev, Name: name}, testKey(t, 1)))
+			renamed, err := w.roster.Apply(roster.NewRename(roster.RenameBody{Circle: w.roster.Circle(), House: house.ID, NameRevision: house.NameRev, Name: name}, testKey(t, 1)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -389,7 +389,7 @@ func TestManager_ReportsStolenToken(t *testing.T) {
 		expect("before", NoProblem)
 		lost, _ := w.roster.Box(w.boxes[2])
 		theft, err := w.roster.Apply(roster.NewDeclareStolen(roster.RemoveBody{
-			Circle: w.roster.Circle(), Box: lost.ID, Rev: lost.Rev, Time: time.Now().UnixMilli(),
+			CircleID: w.roster.Circle(), Box: lost.ID, BoxRevision: lost.StatusRevision, Time: time.Now().UnixMilli(),
 		}, testKey(t, 101), testKey(t, 102)))
 		if err != nil {
 			t.Fatal(err)
@@ -400,7 +400,7 @@ func TestManager_ReportsStolenToken(t *testing.T) {
 		expect("with another token", NoProblem)
 		friend, _ := w.roster.Box(w.boxes[1])
 		w.roster, err = w.roster.Apply(roster.NewSplit(roster.SplitBody{
-			Circle: w.roster.Circle(), Boxes: []roster.BoxRevision{{Box: friend.ID, Rev: friend.Rev}}, Time: time.Now().UnixMilli(),
+			CircleID: w.roster.Circle(), LeavingBoxes: []roster.BoxRevision{{Box: friend.ID, Rev: friend.StatusRevision}}, Time: time.Now().UnixMilli(),
 		}, testKey(t, 101)))
 		if err != nil {
 			t.Fatal(err)
@@ -410,7 +410,7 @@ func TestManager_ReportsStolenToken(t *testing.T) {
 }
 
 func TestSettings_RejectsInvalidValues(t *testing.T) {
-	good := Settings{Domain: "hens.example.org", Provider: ProviderRFC2136, NameServer: "192.0.2.1", TSIGKeyName: "k", TSIGSecret: "a2V5"}
+	good := Settings{Domain: "hens.example.org", DNSProvider: ProviderRFC2136, NameServer: "192.0.2.1", TSIGKeyName: "k", TSIGSecret: "a2V5"}
 	for name, change := range map[string]func(*Settings){
 		"no name":       func(s *Settings) { s.Domain = "" },
 		"one label":     func(s *Settings) { s.Domain = "hens" },
@@ -419,11 +419,11 @@ func TestSettings_RejectsInvalidValues(t *testing.T) {
 		"long":          func(s *Settings) { s.Domain = strings.Repeat("a.", 60) + "org" },
 		"other zone":    func(s *Settings) { s.Zone = "example.com" },
 		"half a label":  func(s *Settings) { s.Zone = "ens.example.org" },
-		"no provider":   func(s *Settings) { s.Provider = "x" },
-		"no token":      func(s *Settings) { s.Provider = ProviderDeSEC },
+		"no provider":   func(s *Settings) { s.DNSProvider = "x" },
+		"no token":      func(s *Settings) { s.DNSProvider = ProviderDeSEC },
 		"no server":     func(s *Settings) { s.NameServer = "" },
 		"bad key":       func(s *Settings) { s.TSIGSecret = "%" },
-		"line break":    func(s *Settings) { s.Email = "a@b\nc" },
+		"line break":    func(s *Settings) { s.ACMEContactEmail = "a@b\nc" },
 		"authority":     func(s *Settings) { s.ACMEDirectoryURL = "http://x/" },
 		"authority key": func(s *Settings) { s.RootCAs = "x" },
 	} {
@@ -444,7 +444,7 @@ func TestSettings_RejectsInvalidValues(t *testing.T) {
 func TestSetSettings_StoresNothingIfTokenRejected(t *testing.T) {
 	w := newTestEnv(t)
 	w.providerErr = ErrTokenRejected
-	err := w.newManager(w.boxes[0]).SetSettings(t.Context(), Settings{Domain: "hens.dedyn.io", Provider: ProviderDeSEC, Token: "t"})
+	err := w.newManager(w.boxes[0]).SetSettings(t.Context(), Settings{Domain: "hens.dedyn.io", DNSProvider: ProviderDeSEC, DesecToken: "t"})
 	if e, ok := errors.AsType[*i18n.Error](err); !ok || !strings.Contains(e.Error(), "desec.io refuses") {
 		t.Errorf("%v", err)
 	}
@@ -549,7 +549,7 @@ func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
 	})}
 	go srv.ActivateAndServe() // stopped by Shutdown
 	defer srv.Shutdown()
-	s := Settings{Domain: "hens.example.org", Provider: ProviderRFC2136, NameServer: l.Addr().String(), TSIGKeyName: "k", TSIGSecret: secret}
+	s := Settings{Domain: "hens.example.org", DNSProvider: ProviderRFC2136, NameServer: l.Addr().String(), TSIGKeyName: "k", TSIGSecret: secret}
 	s.normalize()
 	p := NewProvider(s)
 	if err := p.SetAddresses(t.Context(), []HostRecord{{"hens.example.org", []netip.Addr{testAddr(1), netip.MustParseAddr("2001:db8::1")}}}, time.Minute); err != nil {

@@ -66,7 +66,7 @@ func (d *Manager) checkAndUpdate(ctx context.Context) {
 	default:
 		t = d.updateRecords(ctx, s, hosts)
 	}
-	if t == NoProblem && d.isCompromisedSince(s.CredentialsSetAt) && s.Provider != ProviderManual {
+	if t == NoProblem && d.isCompromisedSince(s.CredentialsSetAt) && s.DNSProvider != ProviderManual {
 		t = ProblemTokenStolen
 	}
 	if t == NoProblem && d.resolvesElsewhere(ctx, s, hosts[0].Addrs) {
@@ -123,12 +123,12 @@ func (d *Manager) candidateAddrs(box ident.BoxID) (list []netip.Addr) {
 // count as reachable.
 func (d *Manager) findReachableAddrs(ctx context.Context) map[ident.BoxID][]netip.Addr {
 	var endpoints []endpoint
-	for _, b := range d.cfg.Roster().Members() {
+	for _, b := range d.cfg.Roster().ActiveBoxes() {
 		for _, a := range d.candidateAddrs(b.ID) {
 			endpoints = append(endpoints, endpoint{b.ID, a})
 		}
 	}
-	for _, r := range d.cfg.Relays() {
+	for _, r := range d.cfg.RentedRelays() {
 		endpoints = append(endpoints, endpoint{r.Box, r.Addr.Addr().Unmap()})
 	}
 	reachable := make([]bool, len(endpoints))
@@ -206,9 +206,9 @@ func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Add
 	r := d.cfg.Roster()
 	hosts := []HostRecord{{s.Domain, all}}
 	labels := d.houseLabels(r)
-	for _, h := range r.Houses() {
+	for _, h := range r.ActiveHouses() {
 		var houseAddrs []netip.Addr
-		for _, b := range h.Boxes {
+		for _, b := range h.ActiveBoxIDs {
 			houseAddrs = append(houseAddrs, reachable[b]...)
 		}
 		if len(houseAddrs) == 0 {
@@ -221,7 +221,7 @@ func (d *Manager) desiredHosts(s Settings, reachable map[ident.BoxID][]netip.Add
 	for _, label := range localname.LabelsFor(r).DepartedHouseLabels() {
 		hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
 	}
-	for _, h := range r.Houses() { // delete house subdomains that a website has taken; they would override the wildcard
+	for _, h := range r.ActiveHouses() { // delete house subdomains that a website has taken; they would override the wildcard
 		for _, label := range localname.LabelsFor(r).HouseLabels(h.ID) {
 			if !slices.Contains(labels[h.ID], label) {
 				hosts = append(hosts, HostRecord{Name: label + "." + s.Domain})
@@ -264,7 +264,7 @@ func (d *Manager) updateRecords(ctx context.Context, s Settings, hosts []HostRec
 	last, failed := d.lastUpdate, d.lastFailure
 	d.mu.Unlock()
 	now := d.cfg.Now()
-	same := reflect.DeepEqual(last.hosts, hosts) && reflect.DeepEqual(last.settings, s)
+	same := reflect.DeepEqual(last.hostRecords, hosts) && reflect.DeepEqual(last.settings, s)
 	switch {
 	case same && now.Sub(last.updatedAt) < recordRefreshInterval:
 		return NoProblem
@@ -317,7 +317,7 @@ func (d *Manager) recordUpdateFailure(err error, s Settings, upToDate bool) Prob
 // obsoleteHosts returns the hosts that were in the last update but no longer exist, because their
 // house was renamed. They have no addresses, so the provider deletes their records.
 func obsoleteHosts(last dnsUpdate, s Settings, hosts []HostRecord) (list []HostRecord) {
-	for _, old := range last.hosts {
+	for _, old := range last.hostRecords {
 		if last.settings.Domain == s.Domain && !slices.ContainsFunc(hosts, func(h HostRecord) bool { return h.Name == old.Name }) {
 			list = append(list, HostRecord{Name: old.Name})
 		}
@@ -329,7 +329,7 @@ func obsoleteHosts(last dnsUpdate, s Settings, hosts []HostRecord) (list []HostR
 // ms, in Unix milliseconds. Such a box still knows any DNS provider credentials that were set at
 // ms.
 func (d *Manager) isCompromisedSince(ms int64) bool {
-	for _, b := range d.cfg.Roster().Boxes() {
+	for _, b := range d.cfg.Roster().AllBoxes() {
 		if b.Status.IsLockedOut() && b.Until > ms {
 			return true
 		}
@@ -341,7 +341,7 @@ func (d *Manager) isCompromisedSince(ms int64) bool {
 // are listed in ours. A failed DNS lookup gives true only if the records are managed manually.
 func (d *Manager) resolvesElsewhere(ctx context.Context, s Settings, ours []netip.Addr) bool {
 	got, err := d.cfg.LookupIP(ctx, s.Domain)
-	if err != nil && s.Provider != ProviderManual {
+	if err != nil && s.DNSProvider != ProviderManual {
 		return false // inconclusive: this box may have no resolver, or the records may be too new
 	}
 	for _, a := range got {

@@ -140,7 +140,7 @@ func TestSignup_CompletesAfterConfirmation(t *testing.T) {
 	restarted.cfg.DeSECURL, restarted.cfg.SignupFile = srv.URL, d.cfg.SignupFile
 	restarted.pollSignup(t.Context())
 	s, set, err := restarted.Settings()
-	if err != nil || !set || s.Domain != "hens.dedyn.io" || s.Token != "kept" || s.Email != "anna@example.org" {
+	if err != nil || !set || s.Domain != "hens.dedyn.io" || s.DesecToken != "kept" || s.ACMEContactEmail != "anna@example.org" {
 		t.Errorf("%+v, %v, %v", s, set, err)
 	}
 	if _, ok := restarted.PendingSignup(); ok {
@@ -189,7 +189,7 @@ func TestUseExistingAccount_CreatesToken(t *testing.T) {
 	if err := d.UseExistingAccount(t.Context(), "hens", o.email, "w"); err != nil {
 		t.Error(err)
 	}
-	if s, _, _ := d.Settings(); s.Token != "kept" {
+	if s, _, _ := d.Settings(); s.DesecToken != "kept" {
 		t.Errorf("%+v", s)
 	}
 }

@@ -16,7 +16,7 @@ import (
 func (d *Manager) houseLabels(r *roster.State) map[ident.HouseID][]string {
 	all, byHouse := localname.LabelsFor(r), map[ident.HouseID][]string{}
 	var assigned []string
-	for _, h := range r.Houses() {
+	for _, h := range r.ActiveHouses() {
 		for _, label := range all.HouseLabels(h.ID) {
 			for conflicts := d.cfg.IsSiteName(label); conflicts; {
 				label += localname.HouseConflictSuffix
@@ -36,7 +36,7 @@ func (d *Manager) HasWildcard() bool {
 }
 
 func (d *Manager) usesWildcard(s Settings) bool {
-	return s.Provider != ProviderManual && d.cfg.SitesEnabled()
+	return s.DNSProvider != ProviderManual && d.cfg.SitesEnabled()
 }
 
 // SiteLabel returns the label of host if host is a direct subdomain of the circle's domain that a

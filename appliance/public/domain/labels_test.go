@@ -17,7 +17,7 @@ func TestManager_PublishesWildcardAndYieldsLabelsToSites(t *testing.T) {
 	w := newTestEnv(t)
 	d, level2 := w.newManager(w.boxes[0]), false
 	d.cfg.SitesEnabled = func() bool { return level2 }
-	s := Settings{Domain: "hens.test", Provider: ProviderDeSEC, Token: "t"}
+	s := Settings{Domain: "hens.test", DNSProvider: ProviderDeSEC, DesecToken: "t"}
 	if err := d.SetSettings(t.Context(), s); err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestManager_PublishesWildcardAndYieldsLabelsToSites(t *testing.T) {
 	if one["*"] != 1 || one[""] != 2 || records()["*"] != 2 {
 		t.Errorf("one house rests: %v; all do: %v", one, records())
 	}
-	if s.Provider = ProviderManual; d.SetSettings(t.Context(), s) != nil || d.HasWildcard() {
+	if s.DNSProvider = ProviderManual; d.SetSettings(t.Context(), s) != nil || d.HasWildcard() {
 		t.Error("a name that is pointed by hand has no wildcard")
 	}
 }

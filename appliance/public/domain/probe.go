@@ -34,8 +34,8 @@ type probeResponse struct {
 
 // probeLimiter limits the number of probes that other boxes can make this box run concurrently.
 type probeLimiter struct {
-	mu     sync.Mutex
-	active int
+	mu          sync.Mutex
+	activeCount int
 }
 
 // tryAdd adds n, which may be negative, to the number of active probes. It returns false and
@@ -43,10 +43,10 @@ type probeLimiter struct {
 func (s *probeLimiter) tryAdd(n int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.active+n > maxConcurrentProbes {
+	if s.activeCount+n > maxConcurrentProbes {
 		return false
 	}
-	s.active += n
+	s.activeCount += n
 	return true
 }
 
@@ -91,7 +91,7 @@ func (d *Manager) HandleProbeRequest(ctx context.Context, _ ident.BoxID, s p2p.S
 }
 
 func (d *Manager) isProbeAllowed(box ident.BoxID, ip netip.Addr) bool {
-	for _, r := range d.cfg.Relays() {
+	for _, r := range d.cfg.RentedRelays() {
 		if r.Box == box && r.Addr.Addr().Unmap() == ip {
 			return true
 		}

@@ -63,9 +63,9 @@ type DNSChallengeProvider interface {
 
 // NewProvider returns the provider that the settings select.
 func NewProvider(s Settings) DNSProvider {
-	switch s.Provider {
+	switch s.DNSProvider {
 	case ProviderDeSEC:
-		return &desecProvider{zone: s.Zone, token: s.Token, baseURL: desecAPIURL}
+		return &desecProvider{zone: s.Zone, token: s.DesecToken, baseURL: desecAPIURL}
 	case ProviderRFC2136:
 		return &rfc2136Provider{s}
 	}

@@ -31,10 +31,10 @@ const (
 // Settings holds the circle's public domain and the credentials that are needed to keep it pointing
 // at the houses. The settings are stored encrypted in the circle state.
 type Settings struct {
-	Domain   string `json:"domain"`          // lower case, no trailing dot; e.g. hens.dedyn.io
-	Provider string `json:"provider"`        // one of the Provider constants
-	Zone     string `json:"zone,omitempty"`  // DNS zone that contains Domain; empty means Domain itself
-	Token    string `json:"token,omitempty"` // for deSEC
+	Domain      string `json:"domain"`          // lower case, no trailing dot; e.g. hens.dedyn.io
+	DNSProvider string `json:"provider"`        // one of the Provider constants
+	Zone        string `json:"zone,omitempty"`  // DNS zone that contains Domain; empty means Domain itself
+	DesecToken  string `json:"token,omitempty"` // for deSEC
 
 	NameServer    string `json:"server,omitempty"` // host:port, for RFC 2136
 	TSIGKeyName   string `json:"keyName,omitempty"`
@@ -43,7 +43,7 @@ type Settings struct {
 
 	ACMEDirectoryURL string   `json:"authority,omitempty"` // the certificate authority's ACME directory; empty means Let's Encrypt
 	RootCAs          string   `json:"roots,omitempty"`     // PEM, for a private CA; empty means the system roots
-	Email            string   `json:"email,omitempty"`     // contact address for the CA
+	ACMEContactEmail string   `json:"email,omitempty"`     // contact address for the CA
 	Resolvers        []string `json:"resolvers,omitempty"` // DNS servers (host:port) queried for ACME challenge records; empty means the system's
 
 	MinTTL           int   `json:"minTTL,omitempty"` // lowest record TTL that the DNS provider allows, in seconds
@@ -79,11 +79,11 @@ func isValidDomain(s string) bool {
 func (s *Settings) normalize() {
 	name := func(s string) string { return strings.ToLower(strings.TrimSuffix(strings.TrimSpace(s), ".")) }
 	s.Domain, s.Zone, s.TSIGKeyName, s.TSIGAlgorithm = name(s.Domain), name(s.Zone), name(s.TSIGKeyName), name(s.TSIGAlgorithm)
-	s.Token, s.TSIGSecret, s.NameServer = strings.TrimSpace(s.Token), strings.TrimSpace(s.TSIGSecret), strings.TrimSpace(s.NameServer)
+	s.DesecToken, s.TSIGSecret, s.NameServer = strings.TrimSpace(s.DesecToken), strings.TrimSpace(s.TSIGSecret), strings.TrimSpace(s.NameServer)
 	if s.Zone == "" {
 		s.Zone = s.Domain
 	}
-	if s.Provider == ProviderRFC2136 && s.TSIGAlgorithm == "" {
+	if s.DNSProvider == ProviderRFC2136 && s.TSIGAlgorithm == "" {
 		s.TSIGAlgorithm = "hmac-sha256"
 	}
 	if _, err := netip.ParseAddr(s.NameServer); err == nil {
@@ -95,7 +95,7 @@ func (s *Settings) normalize() {
 
 // validate returns an [i18n.Error] if the settings are invalid.
 func (s *Settings) validate() error {
-	for _, f := range append([]string{s.Token, s.NameServer, s.TSIGKeyName, s.TSIGSecret, s.ACMEDirectoryURL, s.Email}, s.Resolvers...) {
+	for _, f := range append([]string{s.DesecToken, s.NameServer, s.TSIGKeyName, s.TSIGSecret, s.ACMEDirectoryURL, s.ACMEContactEmail}, s.Resolvers...) {
 		if len(f) > maxFieldLength || strings.ContainsAny(f, "\r\n\x00") {
 			return newSettingError("long")
 		}
@@ -112,9 +112,9 @@ func (s *Settings) validate() error {
 	if err := s.validateCA(); err != nil {
 		return err
 	}
-	switch s.Provider {
+	switch s.DNSProvider {
 	case ProviderDeSEC:
-		if s.Token == "" {
+		if s.DesecToken == "" {
 			return newSettingError("token")
 		}
 	case ProviderRFC2136:
@@ -123,7 +123,7 @@ func (s *Settings) validate() error {
 		}
 	case ProviderManual:
 	default:
-		return newSettingError("provider", "provider", s.Provider, "known", strings.Join([]string{ProviderDeSEC, ProviderRFC2136, ProviderManual}, ", "))
+		return newSettingError("provider", "provider", s.DNSProvider, "known", strings.Join([]string{ProviderDeSEC, ProviderRFC2136, ProviderManual}, ", "))
 	}
 	return nil
 }
@@ -208,7 +208,7 @@ func toSettingError(s Settings, err error) error {
 
 // ProviderName returns the provider's name for display, or "" if there is no provider.
 func (s *Settings) ProviderName() string {
-	if s.Provider == ProviderDeSEC {
+	if s.DNSProvider == ProviderDeSEC {
 		return "desec.io"
 	}
 	return s.NameServer

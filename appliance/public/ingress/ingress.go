@@ -73,8 +73,8 @@ type Route struct {
 // Config configures a [Proxy]. BoxKey and Route are required.
 type Config struct {
 	BoxKey ident.Key // identifies this box in reachability probes
-	// Route returns the route for the host name that a client requested.
-	Route func(name string) Route
+	// RouteForHost returns the route for the host name that a client requested.
+	RouteForHost func(name string) Route
 	// OpenStream opens a stream to a box, like [p2p.Host.Open]. If it is nil, no connections are
 	// forwarded.
 	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
@@ -104,7 +104,7 @@ type Proxy struct {
 
 // NewProxy returns a Proxy. Call [Proxy.Serve] to accept connections.
 func NewProxy(cfg Config) (*Proxy, error) {
-	if cfg.BoxKey.IsZero() || cfg.Route == nil {
+	if cfg.BoxKey.IsZero() || cfg.RouteForHost == nil {
 		return nil, errors.New("ingress: key and route are required")
 	}
 	if cfg.Logger == nil {
@@ -189,7 +189,7 @@ func (d *Proxy) handleConn(ctx context.Context, c net.Conn, from netip.AddrPort)
 		d.probeResponder.serveProbe(ctx, newReplayConn(c, h.rawBytes))
 		return
 	}
-	route := d.cfg.Route(h.serverName)
+	route := d.cfg.RouteForHost(h.serverName)
 	if !route.IsKnownHost {
 		d.limiter.recordInvalidConn(from.Addr())
 		resetConn(c)

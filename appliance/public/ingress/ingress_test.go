@@ -129,7 +129,7 @@ func newTestEnv(t *testing.T, limits Limits, names ...string) *testEnv {
 	var err error
 	v.proxy, err = NewProxy(Config{
 		BoxKey: testKey(t, 99), Limits: limits, OpenStream: v.openStream, OnConnectionFlood: func(f FloodReport) { v.floods <- f },
-		Route: func(name string) Route {
+		RouteForHost: func(name string) Route {
 			r := Route{IsKnownHost: name == "hens.test"}
 			for _, h := range v.houses {
 				r.Boxes = append(r.Boxes, h.id)

@@ -30,7 +30,7 @@ type connLimiter struct {
 	mu                sync.Mutex // guards the fields below
 	openConns         int
 	siteConns         int // open connections that are for sites
-	sources           map[netip.Prefix]*sourceState
+	stateByPrefix     map[netip.Prefix]*sourceState
 	connsPerBox       map[ident.BoxID]int
 	windowStart       time.Time // when counting of recentRefusals began
 	recentRefusals    int
@@ -50,7 +50,7 @@ func newConnLimiter(cfg Config) *connLimiter {
 	if onFlood == nil {
 		onFlood = func(FloodReport) {}
 	}
-	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, sources: map[netip.Prefix]*sourceState{}, connsPerBox: map[ident.BoxID]int{}}
+	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, stateByPrefix: map[netip.Prefix]*sourceState{}, connsPerBox: map[ident.BoxID]int{}}
 }
 
 // sourcePrefix returns the prefix that identifies a client. That is the full address for IPv4, and
@@ -71,7 +71,7 @@ func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, p := c.now(), sourcePrefix(from)
-	s := c.sources[p]
+	s := c.stateByPrefix[p]
 	if c.openConns >= c.limits.MaxConns || s != nil && (s.openConns >= c.limits.MaxConnsPerSource || s.isBlocked(now)) {
 		c.recordRefusal(now)
 		return nil, false
@@ -79,7 +79,7 @@ func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
 	if s == nil {
 		c.pruneSources(now)
 		s = &sourceState{}
-		c.sources[p] = s
+		c.stateByPrefix[p] = s
 	}
 	c.openConns++
 	s.openConns++
@@ -89,7 +89,7 @@ func (c *connLimiter) acquireConn(from netip.Addr) (release func(), ok bool) {
 		c.openConns--
 		s.openConns--
 		if s.openConns == 0 && s.invalidConns == 0 {
-			delete(c.sources, p)
+			delete(c.stateByPrefix, p)
 		}
 	}, true
 }
@@ -100,12 +100,12 @@ func (s *sourceState) isBlocked(now time.Time) bool {
 
 // pruneSources removes idle sources when the table of sources grows large. The caller must hold mu.
 func (c *connLimiter) pruneSources(now time.Time) {
-	if len(c.sources) < 4*c.limits.MaxConns {
+	if len(c.stateByPrefix) < 4*c.limits.MaxConns {
 		return
 	}
-	for p, s := range c.sources {
-		if s.openConns == 0 && (now.Sub(s.invalidConnsWindowStart) >= floodDetectionWindow || len(c.sources) >= 8*c.limits.MaxConns) {
-			delete(c.sources, p)
+	for p, s := range c.stateByPrefix {
+		if s.openConns == 0 && (now.Sub(s.invalidConnsWindowStart) >= floodDetectionWindow || len(c.stateByPrefix) >= 8*c.limits.MaxConns) {
+			delete(c.stateByPrefix, p)
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (c *connLimiter) recordInvalidConn(from netip.Addr) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.now()
-	s := c.sources[sourcePrefix(from)]
+	s := c.stateByPrefix[sourcePrefix(from)]
 	if s == nil {
 		return
 	}

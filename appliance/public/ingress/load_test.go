@@ -54,7 +54,7 @@ func newHostPair(t *testing.T) hostPair {
 }
 
 func (p hostPair) links() (mill, oak p2p.Link) {
-	return p.proxyHost.Links()[0], p.serverHost.Links()[0]
+	return p.proxyHost.LinkStatuses()[0], p.serverHost.LinkStatuses()[0]
 }
 
 func (p hostPair) waitFor(t *testing.T, what string, cond func() bool) {
@@ -81,7 +81,7 @@ func (p hostPair) startProxy(t *testing.T, onFlood func(FloodReport)) (at string
 	t.Cleanup(func() { srv.Close() })
 	p.serverHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, listener.HandleStream)
 	p.proxyHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, NewListener(func(string, bool) bool { return false }).HandleStream)
-	d, err := NewProxy(Config{BoxKey: testKey(t, 1), OpenStream: p.proxyHost.Open, OnConnectionFlood: onFlood, Route: func(name string) Route {
+	d, err := NewProxy(Config{BoxKey: testKey(t, 1), OpenStream: p.proxyHost.Open, OnConnectionFlood: onFlood, RouteForHost: func(name string) Route {
 		return Route{IsKnownHost: name == "hens.test", Boxes: []ident.BoxID{p.serverHost.Self()}}
 	}})
 	if err != nil {

@@ -52,7 +52,7 @@ func (r *Relay) openVisitorListeners(key ident.Key) (err error) {
 		v.httpListener = v.listen(r.cfg.HTTPAddr)
 	}
 	v.proxy, err = ingress.NewProxy(ingress.Config{
-		BoxKey: key, Route: r.routeHost, OpenStream: r.host.Open, Logger: r.cfg.Logger,
+		BoxKey: key, RouteForHost: r.routeHost, OpenStream: r.host.Open, Logger: r.cfg.Logger,
 		OnConnectionFlood: r.reportFlood,
 	})
 	return err

@@ -45,8 +45,8 @@ func newTestBox(t *testing.T, page string) *testBox {
 	}
 	h := &testBox{key: keyOf(1), rootCAs: x509.NewCertPool()}
 	c := roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Hens", Box: h.key.BoxID(), BoxName: "Hut", House: "0000000000000001", HouseName: "Mill",
-		Keeper: "0000000000000001", KeeperKey: keyOf(2).Public(), Time: 1, Nonce: [16]byte{1},
+		CircleName: "Hens", Box: h.key.BoxID(), BoxName: "Hut", HouseID: "0000000000000001", HouseName: "Mill",
+		KeeperID: "0000000000000001", KeeperKey: keyOf(2).Public(), Time: 1, Nonce: [16]byte{1},
 	}, h.key)
 	s, err := (*roster.State)(nil).Apply(c)
 	if err != nil {
@@ -152,7 +152,7 @@ func TestRelay_ForwardsVisitors(t *testing.T) {
 			t.Errorf("%s: %+v, want it for %q", name, to, want)
 		}
 	}
-	if used := r.host.Tenants()[0].BytesToday; used < int64(len(content)) {
+	if used := r.host.TenantStats()[0].BytesToday; used < int64(len(content)) {
 		t.Errorf("of %d bytes for a visitor %d are counted for the circle's day", len(content), used)
 	}
 	if err := ingress.Probe(t.Context(), netip.MustParseAddrPort(at), r.host.Self()); err != nil {

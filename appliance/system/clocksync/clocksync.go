@@ -13,7 +13,7 @@ import (
 // Clock gives access to the system clock of a machine that does not keep time while it is off. Set
 // is required.
 type Clock struct {
-	Set          func(time.Time) error
+	SetTime      func(time.Time) error
 	Now          func() time.Time // nil means time.Now
 	PollInterval time.Duration    // time between checks of the peers' clocks; 0 means one minute
 }
@@ -27,7 +27,7 @@ func (c Clock) Run(ctx context.Context, node *raftnode.Node, isClaimed func() bo
 	if c.PollInterval == 0 {
 		c.PollInterval = time.Minute
 	}
-	f := &clock.PeerSyncer{Now: c.Now, Set: c.Set}
+	f := &clock.PeerSyncer{Now: c.Now, SetClock: c.SetTime}
 	f.Sync(nil) // records a first reading and does not set the clock
 	for {
 		changed, wait := node.CircleChanged(), c.PollInterval

@@ -17,8 +17,8 @@ import (
 // effort: a disk error here never stops the box.
 type File string
 
-// In returns the crash file of a state directory.
-func In(dir string) File {
+// FileInDir returns the crash file of a state directory.
+func FileInDir(dir string) File {
 	return File(filepath.Join(dir, statedir.CrashReportFile))
 }
 

@@ -22,25 +22,25 @@ func (s *Setup) joinCircle(ctx context.Context, sd bootconfig.Settings) {
 	ctx, cancel := s.cancelWhenClaimed(ctx)
 	defer cancel()
 	if sd.HouseName == "" || sd.BoxName == "" {
-		s.setStage(StageFailedPermanently, Message{key: "no-names"})
+		s.setStage(StageFailedPermanently, Message{translationKey: "no-names"})
 		return
 	}
-	s.setStage(StageSearchingForGiver, Message{key: "looking"})
+	s.setStage(StageSearchingForGiver, Message{translationKey: "looking"})
 	for {
 		err := s.cfg.CircleOperations.JoinGift(ctx, sd, s.updateJoinProgress)
 		switch refusal, isRefusal := errors.AsType[*pair.RefusalError](err); {
 		case err == nil:
-			s.setStage(StageJoining, Message{key: "entering"})
+			s.setStage(StageJoining, Message{translationKey: "entering"})
 			return
 		case ctx.Err() != nil:
 			return
 		case isRefusal:
 			why, _ := circle.Explain(refusal)
-			s.setStage(StageFailedPermanently, Message{key: "refused", reason: &why})
+			s.setStage(StageFailedPermanently, Message{translationKey: "refused", reason: &why})
 			return
 		}
 		if why, known := circle.Explain(err); known {
-			s.setStage(StageFailedPermanently, Message{key: "not-joined", reason: &why})
+			s.setStage(StageFailedPermanently, Message{translationKey: "not-joined", reason: &why})
 			return
 		}
 		s.cfg.Logger.Warn("cannot join circle from card settings", "err", err)
@@ -62,38 +62,38 @@ func (s *Setup) updateJoinProgress(p pair.JoinProgress) {
 		switch {
 		case p.Stage == pair.StageWaiting:
 			st.Stage = StageAwaitingApproval
-			st.setMessage(Message{key: "waiting", args: []any{"box", p.InviterName, "circle", p.CircleName}})
+			st.setMessage(Message{translationKey: "waiting", args: []any{"box", p.InviterName, "circle", p.CircleName}})
 		case p.Stage == pair.StageAdmitted:
 			st.Stage = StageJoining
-			st.setMessage(Message{key: "entering"})
+			st.setMessage(Message{translationKey: "entering"})
 		case p.Stage == pair.StageUpdating:
 			st.Stage = StageSearchingForGiver
-			st.setMessage(Message{key: "renewing"})
+			st.setMessage(Message{translationKey: "renewing"})
 		case p.Err != nil:
 			st.Stage = StageSearchingForGiver
-			st.setMessage(Message{key: "trying", networkProblem: netProblem})
+			st.setMessage(Message{translationKey: "trying", networkProblem: netProblem})
 		default:
 			st.Stage = StageSearchingForGiver
-			st.setMessage(Message{key: "looking"})
+			st.setMessage(Message{translationKey: "looking"})
 		}
 	})
 }
 
 // createCircle creates the circle that the SD card describes.
 func (s *Setup) createCircle(ctx context.Context, sd bootconfig.Settings) {
-	s.setStage(StageCreatingCircle, Message{key: "founding"})
-	place := circle.BoxLocation{House: sd.HouseName, Box: sd.BoxName}
-	if place.Box == "" {
-		place.Box = place.House
+	s.setStage(StageCreatingCircle, Message{translationKey: "founding"})
+	place := circle.BoxLocation{HouseName: sd.HouseName, BoxName: sd.BoxName}
+	if place.BoxName == "" {
+		place.BoxName = place.HouseName
 	}
 	for {
-		err := s.cfg.CircleOperations.Create(ctx, sd.CircleName, place, circle.UserDetails{Login: sd.KeeperLogin, Password: string(sd.KeeperPassword)})
+		err := s.cfg.CircleOperations.Create(ctx, sd.CircleName, place, circle.UserDetails{LoginName: sd.KeeperLogin, Password: string(sd.KeeperPassword)})
 		if err == nil || errors.Is(err, circle.ErrInCircle) || ctx.Err() != nil {
 			return
 		}
 		why, known := circle.Explain(err)
 		if known && !errors.Is(err, account.ErrHasherBusy) {
-			s.setStage(StageFailedPermanently, Message{key: "not-founded", reason: &why})
+			s.setStage(StageFailedPermanently, Message{translationKey: "not-founded", reason: &why})
 			return
 		}
 		s.cfg.Logger.Warn("cannot found circle from card settings", "err", err)
@@ -119,10 +119,10 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 		s.addProblem(Problem{messageKey: "no-keeper"})
 		return
 	case sd.PasswordReset.NewPassword == "":
-		s.setStage(StageAwaitingNewPassword, Message{key: "ask-reset"})
+		s.setStage(StageAwaitingNewPassword, Message{translationKey: "ask-reset"})
 		return
 	}
-	s.setStage(StageResettingPassword, Message{key: "resetting"})
+	s.setStage(StageResettingPassword, Message{translationKey: "resetting"})
 	for {
 		err := s.ResetKeeperPassword(ctx, string(sd.PasswordReset.NewPassword))
 		if err == nil || ctx.Err() != nil {
@@ -131,7 +131,7 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 		s.cfg.Logger.Warn("cannot set password from card settings", "err", err)
 		if errors.Is(err, account.ErrWeakPassword) {
 			s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset.NewPassword = "" })
-			s.setStage(StageAwaitingNewPassword, Message{key: "weak-reset"})
+			s.setStage(StageAwaitingNewPassword, Message{translationKey: "weak-reset"})
 			return
 		}
 		if sleep.For(ctx, retryDelay) != nil {
@@ -164,7 +164,7 @@ func (s *Setup) KeeperLogin() (string, error) {
 	}
 	self := s.cfg.OwnRosterEntry()
 	for _, a := range accounts {
-		if a.ID == self.Keeper {
+		if a.ID == self.KeeperID {
 			return a.LoginName, nil
 		}
 	}

@@ -189,7 +189,7 @@ func (st *State) setMessage(t Message) {
 
 // Message is a translatable message. The zero value is the empty message.
 type Message struct {
-	key            string // selects the translation "start." + key in the message catalog
+	translationKey string // selects the translation "start." + key in the message catalog
 	args           []any
 	reason         *circle.Explanation // if set, its translation fills the message's {why} placeholder
 	networkProblem NetworkProblem      // if set, it is shown instead of this message
@@ -200,14 +200,14 @@ func (t Message) Translate(w *i18n.Translator) string {
 	if t.networkProblem.MessageKey != "" {
 		return w.Translate(t.networkProblem.MessageKey, t.networkProblem.MessageArgs...)
 	}
-	if t.key == "" {
+	if t.translationKey == "" {
 		return ""
 	}
 	args := t.args
 	if t.reason != nil {
 		args = append(slices.Clone(args), "why", t.reason.Translate(w))
 	}
-	return w.Translate("start."+t.key, args...)
+	return w.Translate("start."+t.translationKey, args...)
 }
 
 // updateImportedSettings applies fn to the settings that were imported from the SD card and saves
@@ -257,12 +257,12 @@ func (s *Setup) Run(ctx context.Context) error {
 	s.handlePasswordResetRequest(ctx)
 	switch sd := s.ImportedSettings(); {
 	case s.cfg.CircleOperations.IsClaimed():
-	case sd.Ticket != "":
+	case sd.JoinTicket != "":
 		s.joinCircle(ctx, sd)
 	case sd.CircleName != "" && sd.HouseName != "" && sd.KeeperLogin != "" && sd.KeeperPassword != "":
 		s.createCircle(ctx, sd)
 	case sd.CircleName != "" || sd.HouseName != "" || sd.KeeperLogin != "":
-		s.setStage(StageNeedsPassword, Message{key: "named"})
+		s.setStage(StageNeedsPassword, Message{translationKey: "named"})
 	}
 	s.cleanUpWhenClaimed(ctx)
 	return nil
@@ -275,7 +275,7 @@ func (s *Setup) cleanUpWhenClaimed(ctx context.Context) {
 	for {
 		changed := s.cfg.CircleChanged()
 		if s.cfg.CircleOperations.IsClaimed() {
-			s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.Ticket, sd.InviterRoutes, sd.KeeperPassword = "", nil, "" })
+			s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.JoinTicket, sd.InviterRoutes, sd.KeeperPassword = "", nil, "" })
 			s.updateState(func(st *State) {
 				if st.Stage != StageAwaitingNewPassword && st.Stage != StageResettingPassword {
 					st.Stage, st.VerificationWords = StageIdle, nil

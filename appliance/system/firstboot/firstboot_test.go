@@ -77,7 +77,7 @@ func (f *fakeCircle) recordCall(record func()) error {
 
 func (f *fakeCircle) Create(_ context.Context, name string, place circle.BoxLocation, p circle.UserDetails) error {
 	err := f.recordCall(func() {
-		f.createCalls = append(f.createCalls, strings.Join([]string{name, place.House, place.Box, p.Login, p.Password}, "/"))
+		f.createCalls = append(f.createCalls, strings.Join([]string{name, place.HouseName, place.BoxName, p.LoginName, p.Password}, "/"))
 	})
 	if err == nil {
 		f.markClaimed()
@@ -153,7 +153,7 @@ func checkStage(t *testing.T, s *Setup, stage Stage, text string) {
 func newGiftSettings(t *testing.T) bootconfig.Settings {
 	t.Helper()
 	s := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "ben", ClaimCodeHash: bootconfig.HashClaimCode("ABCD-2345")}
-	s.Ticket = bootconfig.Secret(fakeTicketText(t))
+	s.JoinTicket = bootconfig.Secret(fakeTicketText(t))
 	return s
 }
 
@@ -248,13 +248,13 @@ func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 		if n := len(b.circle.joinCalls); n != 1 || !b.circle.joinCalls[0].Equal(sd) {
 			t.Errorf("joined %d times", n)
 		}
-		checkSecretWiped(t, b, string(sd.Ticket))
+		checkSecretWiped(t, b, string(sd.JoinTicket))
 		if !s.MatchesClaimCode("ABCD-2345") {
 			t.Error("the code of the gift card is forgotten too early")
 		}
 		s.ClearClaimCode()
 		stop()
-		if s, stop = b.start(); s.HasClaimCode() || s.ImportedSettings().Ticket != "" {
+		if s, stop = b.start(); s.HasClaimCode() || s.ImportedSettings().JoinTicket != "" {
 			t.Error("what is used up comes back at the next start")
 		}
 		stop()
@@ -302,7 +302,7 @@ func TestSetup_StopsSearchingWhenClaimed(t *testing.T) {
 		b.circle.markClaimed()
 		synctest.Wait()
 		checkStage(t, s, StageIdle, "")
-		if s.ImportedSettings().Ticket != "" {
+		if s.ImportedSettings().JoinTicket != "" {
 			t.Error("the ticket is kept")
 		}
 	})
@@ -311,7 +311,7 @@ func TestSetup_StopsSearchingWhenClaimed(t *testing.T) {
 func TestSetup_ResetsPasswordFromCard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
-		b.circle.claimed, b.circle.self.Keeper = true, "b"
+		b.circle.claimed, b.circle.self.KeeperID = true, "b"
 		b.circle.nextErrs = []error{raftnode.ErrPartitioned}
 		s, stop := b.start()
 		checkStage(t, s, StageResettingPassword, "enough houses")
@@ -335,7 +335,7 @@ func TestSetup_AsksForNewPasswordInWebUI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, content := range []string{"please\n", "password: password\n"} { // no password, and a very common one
 			b := newTestBox(t, map[string]string{"redhen-reset.txt": content})
-			b.circle.claimed, b.circle.self.Keeper = true, "a"
+			b.circle.claimed, b.circle.self.KeeperID = true, "a"
 			b.circle.nextErrs = []error{account.ErrWeakPassword}
 			s, stop := b.start()
 			checkStage(t, s, StageAwaitingNewPassword, "with the code")
@@ -361,7 +361,7 @@ func TestSetup_AsksForNewPasswordInWebUI(t *testing.T) {
 func TestSetup_IgnoresResetOnGiftOrNewBox(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-reset.txt": "password: three brown hens\n"})
-		b.circle.claimed, b.circle.self = true, roster.Box{Keeper: "a", IsUnclaimedGift: true}
+		b.circle.claimed, b.circle.self = true, roster.Box{KeeperID: "a", IsUnclaimedGift: true}
 		s, stop := b.start()
 		if got := s.State().TranslateProblems(nil); len(b.circle.resetCalls) != 0 || len(got) != 1 || !strings.Contains(got[0], "present that nobody has taken") {
 			t.Errorf("set %q, problems %q", b.circle.resetCalls, got)

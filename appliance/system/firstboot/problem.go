@@ -41,10 +41,10 @@ func DescribeSettingsProblem(w *i18n.Translator, p bootconfig.Problem) string {
 		text = w.Translate("card.of-field", "field", p.Field, "problem", text)
 	}
 	switch {
-	case p.Line > 0:
-		return w.Translate("card.in-line", "file", p.File, "line", p.Line, "problem", text)
-	case p.File != "":
-		return w.Translate("card.in-file", "file", p.File, "problem", text)
+	case p.LineNumber > 0:
+		return w.Translate("card.in-line", "file", p.FileName, "line", p.LineNumber, "problem", text)
+	case p.FileName != "":
+		return w.Translate("card.in-file", "file", p.FileName, "problem", text)
 	}
 	return text
 }

@@ -90,7 +90,7 @@ func TestProblem_IsTranslated(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := Problem{OnUSBStick: true, SettingsProblem: bootconfig.Problem{File: "redhen-wifi.txt", Line: 2, Code: bootconfig.CodeInvalidWifiPassword}}
+	p := Problem{OnUSBStick: true, SettingsProblem: bootconfig.Problem{FileName: "redhen-wifi.txt", LineNumber: 2, Code: bootconfig.CodeInvalidWifiPassword}}
 	if got, want := p.Translate(german), "Auf einem Stick: redhen-wifi.txt, Zeile 2: ein Passwort hat 8 bis 63 Zeichen"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -8,17 +8,19 @@ import (
 
 // AddWifi adds a Wi-Fi network with the highest priority. It replaces a known network of the same
 // name. If there are too many networks, those with the lowest priority are dropped.
-func (s *Setup) AddWifi(w bootconfig.Wifi) {
-	s.updateImportedSettings(func(sd *bootconfig.Settings) { *sd = bootconfig.Settings{Wifi: []bootconfig.Wifi{w}}.MergeOver(*sd) })
+func (s *Setup) AddWifi(w bootconfig.WifiNetwork) {
+	s.updateImportedSettings(func(sd *bootconfig.Settings) {
+		*sd = bootconfig.Settings{WifiNetworks: []bootconfig.WifiNetwork{w}}.MergeOver(*sd)
+	})
 	s.updateState(func(*State) {})
 }
 
 // ForgetWifi removes a Wi-Fi network and reports whether it was known.
 func (s *Setup) ForgetWifi(ssid string) (known bool) {
 	s.updateImportedSettings(func(sd *bootconfig.Settings) {
-		oldLen := len(sd.Wifi)
-		sd.Wifi = slices.DeleteFunc(slices.Clone(sd.Wifi), func(w bootconfig.Wifi) bool { return w.SSID == ssid })
-		known = len(sd.Wifi) < oldLen
+		oldLen := len(sd.WifiNetworks)
+		sd.WifiNetworks = slices.DeleteFunc(slices.Clone(sd.WifiNetworks), func(w bootconfig.WifiNetwork) bool { return w.SSID == ssid })
+		known = len(sd.WifiNetworks) < oldLen
 	})
 	s.updateState(func(*State) {})
 	return known
@@ -26,7 +28,7 @@ func (s *Setup) ForgetWifi(ssid string) (known bool) {
 
 // SetCountry sets the Wi-Fi regulatory country, as a code of two capital letters.
 func (s *Setup) SetCountry(country string) {
-	s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.Country = country })
+	s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.WifiCountry = country })
 	s.updateState(func(*State) {})
 }
 

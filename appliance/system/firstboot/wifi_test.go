@@ -17,13 +17,13 @@ func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 		b := newTestBox(t, map[string]string{"redhen-wifi.txt": "name: Attic\npassword: correct horse\n"})
 		s, stop := b.start()
 		change := s.Changed()
-		s.AddWifi(bootconfig.Wifi{SSID: "Cellar"})
+		s.AddWifi(bootconfig.WifiNetwork{SSID: "Cellar"})
 		select {
 		case <-change:
 		default:
 			t.Error("nobody is told")
 		}
-		s.AddWifi(bootconfig.Wifi{SSID: "Attic", Passphrase: "battery staple"})
+		s.AddWifi(bootconfig.WifiNetwork{SSID: "Attic", Passphrase: "battery staple"})
 		password := s.HotspotPassword()
 		if len(password) < 8 || s.HotspotPassword() != password {
 			t.Errorf("password %q", password)
@@ -31,16 +31,16 @@ func TestAddWifi_TakesPriorityAndPersists(t *testing.T) {
 		s.SetCountry("GB")
 		stop()
 		s, stop = b.start()
-		if got := s.ImportedSettings().Country; got != "GB" {
+		if got := s.ImportedSettings().WifiCountry; got != "GB" {
 			t.Errorf("the box is in %q", got)
 		}
-		if got := s.ImportedSettings().Wifi; len(got) != 2 || got[0] != (bootconfig.Wifi{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.HotspotPassword() != password {
+		if got := s.ImportedSettings().WifiNetworks; len(got) != 2 || got[0] != (bootconfig.WifiNetwork{SSID: "Attic", Passphrase: "battery staple"}) || got[1].SSID != "Cellar" || s.HotspotPassword() != password {
 			t.Errorf("kept %d networks, password %t", len(got), s.HotspotPassword() == password)
 		}
 		if !s.ForgetWifi("Attic") || s.ForgetWifi("Attic") {
 			t.Error("a network is forgotten once")
 		}
-		if got := s.ImportedSettings().Wifi; len(got) != 1 || got[0].SSID != "Cellar" {
+		if got := s.ImportedSettings().WifiNetworks; len(got) != 1 || got[0].SSID != "Cellar" {
 			t.Errorf("left: %d", len(got))
 		}
 		stop()
@@ -74,8 +74,8 @@ func TestImportUSBStick_ImportsOnlyWifi(t *testing.T) {
 			t.Errorf("problems %q", got)
 		}
 		put("redhen-wifi.txt", "name: Attic\npassword: correct horse\n")
-		if !s.ImportUSBStick(bootconfig.DirVolume(dir)) || len(s.ImportedSettings().Wifi) != 1 || s.ImportedSettings().HouseName != "" || s.ImportedSettings().PasswordReset.Requested {
-			t.Errorf("%d networks, house %q, reset %t", len(s.ImportedSettings().Wifi), s.ImportedSettings().HouseName, s.ImportedSettings().PasswordReset.Requested)
+		if !s.ImportUSBStick(bootconfig.DirVolume(dir)) || len(s.ImportedSettings().WifiNetworks) != 1 || s.ImportedSettings().HouseName != "" || s.ImportedSettings().PasswordReset.Requested {
+			t.Errorf("%d networks, house %q, reset %t", len(s.ImportedSettings().WifiNetworks), s.ImportedSettings().HouseName, s.ImportedSettings().PasswordReset.Requested)
 		}
 		if b, err := os.ReadFile(filepath.Join(dir, "redhen-wifi.txt")); err != nil || !strings.Contains(string(b), "correct horse") {
 			t.Errorf("the stick was written to: %s, %v", b, err)

@@ -29,16 +29,16 @@ type Identity struct {
 	WasKeyRepaired bool               // the primary key file was corrupt and has been restored
 	IsKeyless      bool               // the key is lost, so the box only serves its files for reading
 
-	dir    string
-	record *RecordFile
-	log    *slog.Logger
+	dir        string
+	recordFile *RecordFile
+	log        *slog.Logger
 }
 
 // Open determines which box the state directory dir belongs to, and whether that box has been in a
 // circle. The box counts as new only if nothing on its disk indicates otherwise. If dir holds a
 // signed [Record] of this box's names and circle members, Open loads it into record.
 func Open(dir string, raftLog *raftlog.Log, chunks *chunk.Store, record *RecordFile, log *slog.Logger) (_ *Identity, err error) {
-	box := &Identity{dir: dir, record: record, log: log}
+	box := &Identity{dir: dir, recordFile: record, log: log}
 	if box.DataFound, err = recovery.InspectStateDir(box.dir, raftLog, chunks); err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (box *Identity) lastKnownMembers() []p2p.Member {
 	if members, _ := circle.LoadSavedMembers(box.dir); len(members) > 0 { // a corrupt list counts as empty
 		return members
 	}
-	return box.record.Get().Members()
+	return box.recordFile.Get().Members()
 }
 
 // KnownBoxes returns the IDs of the circle's members as they were last saved.

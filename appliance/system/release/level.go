@@ -19,7 +19,7 @@ var ErrTooOld = errors.New("this redhen release is older than the circle's forma
 // checkFormatLevel returns ErrTooOld if the circle's boxes have agreed on a higher format level
 // (data format version) than this software release supports.
 func (m *Manager) checkFormatLevel() error {
-	agreed, _, err := m.box.Circle.FormatLevels()
+	agreed, _, err := m.components.Circle.FormatLevels()
 	switch {
 	case err != nil: // not fatal, because the box fetches a corrupt circle state again from its peers
 		m.cfg.Logger.Warn("cannot read the circle's format level", "err", err)
@@ -39,7 +39,7 @@ const formatLevelReportRetryDelay = 10 * time.Second
 // the circle moves to a level that this release cannot read.
 func (m *Manager) WatchFormatLevel(ctx context.Context) error {
 	for {
-		changed, retry := m.box.Node.CircleChanged(), (<-chan time.Time)(nil)
+		changed, retry := m.components.RaftNode.CircleChanged(), (<-chan time.Time)(nil)
 		if err := m.checkFormatLevel(); errors.Is(err, ErrTooOld) {
 			return err
 		}
@@ -62,14 +62,14 @@ func (m *Manager) WatchFormatLevel(ctx context.Context) error {
 // reads, if the circle does not know that yet. It returns false if the caller should retry, because
 // of an error or because the release may still be rolled back.
 func (m *Manager) reportFormatLevel(ctx context.Context) (bool, error) {
-	_, reported, err := m.box.Circle.FormatLevels()
-	if err != nil || reported == layout.FormatLevel || !m.box.Circle.IsClaimed() {
+	_, reported, err := m.components.Circle.FormatLevels()
+	if err != nil || reported == layout.FormatLevel || !m.components.Circle.IsClaimed() {
 		return err == nil, err
 	}
 	if m.isReleaseOnTrial() {
 		return false, nil
 	}
-	if err := m.box.Circle.ReportFormatLevel(ctx, layout.FormatLevel); err != nil {
+	if err := m.components.Circle.ReportFormatLevel(ctx, layout.FormatLevel); err != nil {
 		return false, err
 	}
 	m.cfg.Logger.Info("reported format level", "level", uint64(layout.FormatLevel))
@@ -97,7 +97,7 @@ func (m *Manager) GuaranteedFormatLevel() uint64 {
 	if !m.isReleaseOnTrial() {
 		return layout.FormatLevel
 	}
-	_, reported, _ := m.box.Circle.FormatLevels() // zero if unknown
+	_, reported, _ := m.components.Circle.FormatLevels() // zero if unknown
 	return min(max(reported, 1), layout.FormatLevel)
 }
 
@@ -127,12 +127,12 @@ func (m *Manager) Hooks() circle.ReleaseHooks {
 // needs. It returns "" if any release will do.
 func (m *Manager) RequiredReleaseHint(tr *i18n.Translator) string {
 	switch {
-	case m.box.Node.Level() == 1:
+	case m.components.RaftNode.Level() == 1:
 		return ""
 	case m.Updater == nil:
 		return tr.Translate("ticket.image.newest")
 	}
-	return tr.Translate("ticket.image", "release", m.Updater.RunningRelease().Release)
+	return tr.Translate("ticket.image", "release", m.Updater.RunningRelease().ReleaseName)
 }
 
 // CheckAtStartup fails if the release is too old for the circle and the box cannot be updated.
@@ -150,6 +150,6 @@ func (m *Manager) CheckAtStartup() error {
 // needsUpdateToParticipate reports whether this box's software is too old for its circle, so that
 // the box cannot take part until it is updated.
 func (m *Manager) needsUpdateToParticipate() bool {
-	o := m.box.Rejoiner.Removal()
+	o := m.components.Rejoiner.Removal()
 	return m.IsTooOld || o != nil && o.IsReleaseTooOld
 }

@@ -23,7 +23,7 @@ import (
 // updateAttempt describes the most recently installed update. It is stored in the file
 // [statedir.InstalledUpdateFile].
 type updateAttempt struct {
-	Release        string        `json:"release"`
+	ReleaseName    string        `json:"release"`
 	ReleaseNumber  uint64        `json:"number"`
 	At             time.Time     `json:"at,omitzero"`
 	ReachablePeers []ident.BoxID `json:"links,omitempty"` // the peers that were reachable before the update
@@ -32,7 +32,7 @@ type updateAttempt struct {
 // saveUpdateAttempt records on disk the name and number of the release that is about to be
 // activated, and which peers are reachable before the update.
 func (m *Manager) saveUpdateAttempt(release string, number uint64) error {
-	t := updateAttempt{Release: release, ReleaseNumber: number, At: time.Now(), ReachablePeers: m.ReachablePeers()}
+	t := updateAttempt{ReleaseName: release, ReleaseNumber: number, At: time.Now(), ReachablePeers: m.ReachablePeers()}
 	b, err := json.Marshal(t)
 	if err != nil {
 		return fmt.Errorf("save update attempt: %w", err)
@@ -78,16 +78,16 @@ func (m *Manager) reportUpdateOutcome(ctx context.Context) {
 // further attempt is needed.
 func (m *Manager) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) bool {
 	trial, err := m.Updater.OnTrial()
-	info := m.box.Identity()
+	info := m.components.Identity()
 	if err != nil || trial || !info.IsClaimed {
 		return err == nil && !trial && !info.IsDegraded // a box that is in no circle has no event log to write to
 	}
-	settings, err := m.box.Circle.BoxSettings()
+	settings, err := m.components.Circle.BoxSettings()
 	event := m.updateOutcomeEvent(t, info, err == nil && settings.NoAutoUpdate) // also marks a rolled-back release as failed; do that before unlocking, or the box might fetch the release again
-	if err == nil && settings.UpdatingUntil != 0 && m.box.Circle.SetUpdateLock(ctx, time.Time{}) != nil {
+	if err == nil && settings.UpdatingUntil != 0 && m.components.Circle.SetUpdateLock(ctx, time.Time{}) != nil {
 		return false
 	}
-	return m.box.Status.LogEvent(ctx, event) == nil
+	return m.components.Status.LogEvent(ctx, event) == nil
 }
 
 // updateOutcomeEvent returns the event that says whether the update t succeeded or was rolled back.
@@ -95,8 +95,8 @@ func (m *Manager) tryReportUpdateOutcome(ctx context.Context, t updateAttempt) b
 // true, automatic updates are off, and the event announces no retry.
 func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool) circlestate.Event {
 	key := fmt.Sprintf("%s %d", info.ID, t.ReleaseNumber)
-	if m.Updater.RunningRelease().Number == t.ReleaseNumber {
-		return eventlog.UpdateEvent(key, info.Name, info.House, t.Release)
+	if m.Updater.RunningRelease().ReleaseNumber == t.ReleaseNumber {
+		return eventlog.UpdateEvent(key, info.BoxName, info.HouseName, t.ReleaseName)
 	}
 	retryDelay, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At)
 	if err != nil {
@@ -105,7 +105,7 @@ func (m *Manager) updateOutcomeEvent(t updateAttempt, info Identity, pinned bool
 	if pinned {
 		retryDelay = 0
 	}
-	return eventlog.UpdateRollbackEvent(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), info.Name, info.House, t.Release, retryDelay)
+	return eventlog.UpdateRollbackEvent(fmt.Sprintf("%s %d", key, t.At.UnixMilli()), info.BoxName, info.HouseName, t.ReleaseName, retryDelay)
 }
 
 // The reasons why a box is not yet healthy after an update.
@@ -124,10 +124,10 @@ func (m *Manager) CheckHealth(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if err := m.box.CheckServing(ctx); err != nil {
+	if err := m.components.CheckServing(ctx); err != nil {
 		return err
 	}
-	if !m.box.Circle.IsClaimed() {
+	if !m.components.Circle.IsClaimed() {
 		return nil
 	}
 	if t, ok := m.loadUpdateAttempt(); ok && len(t.ReachablePeers) > 0 {
@@ -136,12 +136,12 @@ func (m *Manager) CheckHealth(ctx context.Context) error {
 			return ErrPeersUnreachable
 		}
 	}
-	r, err := m.box.Status.Report(ctx)
+	r, err := m.components.Status.Report(ctx)
 	if err != nil {
 		return err
 	}
 	for _, s := range r.Spaces {
-		if slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.Box == r.Box && l.EntriesBehind > 0 }) {
+		if slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.BoxName == r.BoxName && l.EntriesBehind > 0 }) {
 			return errNotCaughtUp
 		}
 	}

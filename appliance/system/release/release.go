@@ -28,16 +28,16 @@ import (
 
 // Config configures a [Manager].
 type Config struct {
-	Update       *update.Config // where the box installs releases; nil disables updates
-	Dir          string         // state directory
-	CanaryPeriod time.Duration  // how long a release must run well on a peer before this box installs it; 0 means [update.DefaultCanaryPeriod]
-	PollInterval time.Duration  // time between checks of the peers' releases; 0 means 10 minutes
-	Logger       *slog.Logger
+	UpdaterConfig *update.Config // where the box installs releases; nil disables updates
+	Dir           string         // state directory
+	CanaryPeriod  time.Duration  // how long a release must run well on a peer before this box installs it; 0 means [update.DefaultCanaryPeriod]
+	PollInterval  time.Duration  // time between checks of the peers' releases; 0 means 10 minutes
+	Logger        *slog.Logger
 }
 
-// Box holds the components of the box that a [Manager] uses. All fields are required.
-type Box struct {
-	Node     *raftnode.Node
+// BoxComponents holds the components of the box that a [Manager] uses. All fields are required.
+type BoxComponents struct {
+	RaftNode *raftnode.Node
 	Host     *p2p.Host
 	Circle   *circle.Circle
 	Rejoiner *rejoin.Manager
@@ -51,7 +51,7 @@ type Box struct {
 // Identity names the box in the event log, and says whether it can write to that log.
 type Identity struct {
 	ID                    ident.BoxID
-	Name, House           string
+	BoxName, HouseName    string
 	IsClaimed, IsDegraded bool
 }
 
@@ -63,25 +63,25 @@ type Manager struct {
 	IsTooOld bool
 
 	cfg               Config
-	box               Box
+	components        BoxComponents
 	wasReleaseOnTrial atomic.Bool    // whether the running release could still be rolled back when isReleaseOnTrial last checked
 	lastAttempt       *updateAttempt // the update that preceded this start, if its outcome is not in the event log
 	attemptFileMu     sync.Mutex     // serializes the writing and the removal of the file that records the last update attempt
 }
 
-// New returns a Manager, which must be given the components of the box through [Manager.Connect]
-// before anything runs. That is a separate step because creating the components in [Box] requires
+// New returns a Manager, which must be given the components of the box through [Manager.AttachComponents]
+// before anything runs. That is a separate step because creating the components in [BoxComponents] requires
 // the callbacks from [Manager.Hooks].
 func New(config Config) *Manager {
 	m := &Manager{cfg: config}
-	if m.cfg.Update == nil {
+	if m.cfg.UpdaterConfig == nil {
 		return m
 	}
-	cfg := *m.cfg.Update
+	cfg := *m.cfg.UpdaterConfig
 	cfg.CheckHealth, cfg.Logger, cfg.OnInstalled = m.CheckHealth, m.cfg.Logger, m.saveUpdateAttempt
 	cfg.StoreDir, cfg.SetUpdateLease = filepath.Join(m.cfg.Dir, statedir.UpdatesDir), m.SetUpdateLock
 	cfg.CircleFormatLevel = func() uint64 {
-		agreed, _, err := m.box.Circle.FormatLevels()
+		agreed, _, err := m.components.Circle.FormatLevels()
 		if err != nil {
 			m.cfg.Logger.Warn("cannot read the circle's format level", "err", err)
 			return layout.FormatLevel // assume that the circle uses the data format version of the running release
@@ -92,18 +92,18 @@ func New(config Config) *Manager {
 	return m
 }
 
-// Connect gives the manager the components of the box, and starts to offer releases to peers.
-func (m *Manager) Connect(box Box) {
-	if m.box = box; m.Updater == nil {
+// AttachComponents gives the manager the components of the box, and starts to offer releases to peers.
+func (m *Manager) AttachComponents(box BoxComponents) {
+	if m.components = box; m.Updater == nil {
 		return
 	}
-	m.box.Host.Handle(update.Protocol, p2p.AllowDeparted, m.Updater.HandleStream) // a box that was removed from the circle may need a newer release in order to rejoin
+	m.components.Host.Handle(update.Protocol, p2p.AllowDeparted, m.Updater.HandleStream) // a box that was removed from the circle may need a newer release in order to rejoin
 	t, ok := m.loadUpdateAttempt()
 	if !ok {
 		return
 	}
 	m.lastAttempt = &t
-	if t.ReleaseNumber != m.cfg.Update.RunningRelease.Number { // another release is running, so the update was rolled back; record that without waiting for the event log
+	if t.ReleaseNumber != m.cfg.UpdaterConfig.RunningRelease.ReleaseNumber { // another release is running, so the update was rolled back; record that without waiting for the event log
 		if _, err := m.Updater.RecordReleaseFailure(t.ReleaseNumber, t.At); err != nil {
 			m.cfg.Logger.Warn("cannot record failed release", "err", err)
 		}
@@ -117,7 +117,7 @@ const updateLockTTL = 30 * time.Minute
 // If the circle is unreachable, no other box can acquire the lock either. This box then proceeds
 // unless it knows that another box holds the lock, so that an isolated box can still be updated.
 func (m *Manager) SetUpdateLock(ctx context.Context, acquire bool) error {
-	if !m.box.Circle.IsClaimed() || m.needsUpdateToParticipate() {
+	if !m.components.Circle.IsClaimed() || m.needsUpdateToParticipate() {
 		return nil
 	}
 	var until time.Time
@@ -126,7 +126,7 @@ func (m *Manager) SetUpdateLock(ctx context.Context, acquire bool) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	err := m.box.Circle.SetUpdateLock(ctx, until)
+	err := m.components.Circle.SetUpdateLock(ctx, until)
 	if errors.Is(err, circle.ErrOtherBoxUpdating) {
 		return err
 	}
@@ -144,10 +144,10 @@ func (m *Manager) FetchFromPeers(ctx context.Context) error {
 	return m.Updater.RunAutoUpdate(ctx, update.AutoUpdateConfig{
 		OnlinePeers: m.ReachablePeers, CanaryPeriod: m.cfg.CanaryPeriod, PollInterval: m.cfg.PollInterval, IsUpdateRequired: m.needsUpdateToParticipate,
 		OpenStream: func(ctx context.Context, box ident.BoxID) (p2p.Stream, error) {
-			return m.box.Host.Open(ctx, box, update.Protocol)
+			return m.components.Host.Open(ctx, box, update.Protocol)
 		},
 		RequiresManualApproval: func() bool {
-			settings, err := m.box.Circle.BoxSettings()
+			settings, err := m.components.Circle.BoxSettings()
 			return err != nil && !m.IsTooOld || settings.NoAutoUpdate
 		},
 	})
@@ -175,7 +175,7 @@ func (m *Manager) Run(ctx context.Context) error {
 
 // ReachablePeers returns the peers to which this box is connected.
 func (m *Manager) ReachablePeers() (boxes []ident.BoxID) {
-	for _, l := range m.box.Host.Links() {
+	for _, l := range m.components.Host.LinkStatuses() {
 		if l.State != p2p.LinkDown {
 			boxes = append(boxes, l.Box)
 		}

@@ -96,7 +96,7 @@ func clearCircleSettings(data bootconfig.Store) error {
 // machineSettings returns the settings that describe the machine rather than the circle. They
 // survive a reset.
 func machineSettings(s bootconfig.Settings) bootconfig.Settings {
-	return bootconfig.Settings{TimeZone: s.TimeZone, Country: s.Country, Wifi: s.Wifi, HotspotPassword: s.HotspotPassword}
+	return bootconfig.Settings{TimeZone: s.TimeZone, WifiCountry: s.WifiCountry, WifiNetworks: s.WifiNetworks, HotspotPassword: s.HotspotPassword}
 }
 
 // resetMarkerText is the text of the marker file that orders a factory reset. Releases that support

@@ -81,9 +81,9 @@ func readTrustedKeys(root fs.FS) (keys []ed25519.PublicKey, err error) {
 func (c SDCardInstallTarget) ScheduleTrial(h bundle.Header) error {
 	target := c.RunningSlot().Other()
 	if _, pi := c.Loader.(*slot.PiLoader); pi {
-		return c.Loader.ScheduleTrial(h.Release, h.Cmdlines.ForPi(target))
+		return c.Loader.ScheduleTrial(h.ReleaseName, h.Cmdlines.ForPi(target))
 	}
-	return c.Loader.ScheduleTrial(h.Release, h.Cmdlines.ForUEFI(target))
+	return c.Loader.ScheduleTrial(h.ReleaseName, h.Cmdlines.ForUEFI(target))
 }
 
 // WriteRelease implements [InstallTarget]. It writes the release to the inactive slot.

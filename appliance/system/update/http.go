@@ -71,6 +71,6 @@ func (u *Updater) UploadHandler(allowed func(http.ResponseWriter, *http.Request)
 			fmt.Fprintln(w, DescribeError(tr, err))
 			return
 		}
-		fmt.Fprintln(w, tr.Translate("update.done", "release", release.Release), tr.Translate("update.restarts"))
+		fmt.Fprintln(w, tr.Translate("update.done", "release", release.ReleaseName), tr.Translate("update.restarts"))
 	})
 }

@@ -112,17 +112,17 @@ func (u *Updater) CurrentReleaseOffer() (ReleaseOffer, bool) {
 func (u *Updater) RecordReleaseFailure(number uint64, tried time.Time) (backoff time.Duration, err error) {
 	u.storeMu.Lock()
 	defer u.storeMu.Unlock()
-	f := u.store.loadState().Failures[number]
-	if f.Attempts > 0 && f.LastAttemptAt.Equal(tried) {
+	f := u.store.loadState().FailuresByRelease[number]
+	if f.FailedAttemptCount > 0 && f.LastAttemptAt.Equal(tried) {
 		return f.backoff(), nil // already recorded; callers repeat the call, so avoid wearing the SD card
 	}
-	f = releaseFailure{tried, f.Attempts + 1}
+	f = releaseFailure{tried, f.FailedAttemptCount + 1}
 	return f.backoff(), u.store.updateState(func(n *autoUpdateState) {
-		if n.Failures == nil {
-			n.Failures = map[uint64]releaseFailure{}
+		if n.FailuresByRelease == nil {
+			n.FailuresByRelease = map[uint64]releaseFailure{}
 		}
-		maps.DeleteFunc(n.Failures, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.RunningRelease.Number }) // releases no newer than the running one can never be installed
-		n.Failures[number] = f
+		maps.DeleteFunc(n.FailuresByRelease, func(other uint64, _ releaseFailure) bool { return other <= u.cfg.RunningRelease.ReleaseNumber }) // releases no newer than the running one can never be installed
+		n.FailuresByRelease[number] = f
 	})
 }
 
@@ -227,7 +227,7 @@ func (u *Updater) findBestOffer(ctx context.Context, f AutoUpdateConfig) (from i
 		box := boxes[i]
 		o, err := requestRelease(ctx, f, box, releaseRequest{}, nil)
 		age := now.Sub(time.UnixMilli(o.HealthySince))
-		if err != nil || o.Board != u.cfg.RunningRelease.Board || o.ReleaseNumber <= max(u.cfg.RunningRelease.Number, best.ReleaseNumber) || n.isInBackoff(o.ReleaseNumber, now) || age < f.CanaryPeriod && !f.updateRequired() {
+		if err != nil || o.Board != u.cfg.RunningRelease.Board || o.ReleaseNumber <= max(u.cfg.RunningRelease.ReleaseNumber, best.ReleaseNumber) || n.isInBackoff(o.ReleaseNumber, now) || age < f.CanaryPeriod && !f.updateRequired() {
 			continue
 		}
 		from, best, ok = box, o, true

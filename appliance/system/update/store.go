@@ -31,27 +31,27 @@ type releaseStore struct{ dir string }
 
 // autoUpdateState is the persistent state of this box's automatic updates.
 type autoUpdateState struct {
-	PostponedUntil time.Time                 `json:"postponed,omitzero"` // no updates from peers before this time
-	Failures       map[uint64]releaseFailure `json:"failures,omitempty"` // by release number; peers may offer several
+	PostponedUntil    time.Time                 `json:"postponed,omitzero"` // no updates from peers before this time
+	FailuresByRelease map[uint64]releaseFailure `json:"failures,omitempty"` // by release number; peers may offer several
 }
 
 // releaseFailure records that a release did not become healthy on this box.
 type releaseFailure struct {
-	LastAttemptAt time.Time `json:"tried"` // time of the latest attempt
-	Attempts      int       `json:"times"` // number of failed attempts
+	LastAttemptAt      time.Time `json:"tried"` // time of the latest attempt
+	FailedAttemptCount int       `json:"times"` // number of failed attempts
 }
 
 // backoff returns how long a failed release is not tried again. The period starts at one day and
 // doubles with each failure, up to 16 days. The release is not necessarily at fault, because a
 // power cut or a network outage looks the same.
 func (f releaseFailure) backoff() time.Duration {
-	return 24 * time.Hour << min(max(f.Attempts-1, 0), 4)
+	return 24 * time.Hour << min(max(f.FailedAttemptCount-1, 0), 4)
 }
 
 // isInBackoff reports whether a failed release is still in its backoff period. A failure time far
 // in the future comes from a wrong clock and is ignored.
 func (n autoUpdateState) isInBackoff(number uint64, now time.Time) bool {
-	f, failed := n.Failures[number]
+	f, failed := n.FailuresByRelease[number]
 	return failed && now.Sub(f.LastAttemptAt).Abs() < f.backoff()
 }
 
@@ -86,7 +86,7 @@ func (s releaseStore) commitTemp(f *os.File, release layout.ReleaseInfo, since i
 		os.Remove(f.Name())
 		return fmt.Errorf("store update: %w", err)
 	}
-	return s.writeJSON(statedir.LastUpdateInfoFile, ReleaseOffer{release.Board, release.Release, release.Number, st.Size(), since})
+	return s.writeJSON(statedir.LastUpdateInfoFile, ReleaseOffer{release.Board, release.ReleaseName, release.ReleaseNumber, st.Size(), since})
 }
 
 func (s releaseStore) discardTemp(f *os.File) {
@@ -97,7 +97,7 @@ func (s releaseStore) discardTemp(f *os.File) {
 // loadOffer returns the description of the stored update file that this box offers to its peers. It
 // returns false if the file is missing or does not contain the running release.
 func (s releaseStore) loadOffer(running layout.ReleaseInfo) (o ReleaseOffer, ok bool) {
-	if err := s.readJSON(statedir.LastUpdateInfoFile, &o); err != nil || o.ReleaseNumber != running.Number || o.Board != running.Board {
+	if err := s.readJSON(statedir.LastUpdateInfoFile, &o); err != nil || o.ReleaseNumber != running.ReleaseNumber || o.Board != running.Board {
 		return ReleaseOffer{}, false
 	}
 	st, err := os.Stat(s.path(statedir.LastUpdateFile))

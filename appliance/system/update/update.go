@@ -54,8 +54,8 @@ type InstallTarget interface {
 	// ScheduleTrial makes the written release start at the next boot. Unless that release confirms
 	// itself, the system rolls back to the running one.
 	ScheduleTrial(bundle.Header) error
-	// Confirm makes the running release the one that starts from now on.
-	Confirm() error
+	// ConfirmRunningRelease makes the running release the one that starts from now on.
+	ConfirmRunningRelease() error
 }
 
 var _ InstallTarget = selfupdate.ReleaseDir{}
@@ -153,7 +153,7 @@ func (u *Updater) install(ctx context.Context, r io.Reader, since int64) (releas
 	if err != nil {
 		return release, err
 	}
-	release = layout.ReleaseInfo{Board: d.Board, Release: d.Release, Number: d.Number, FormatLevel: d.Level}
+	release = layout.ReleaseInfo{Board: d.Board, ReleaseName: d.ReleaseName, ReleaseNumber: d.ReleaseNumber, FormatLevel: d.MaxFormatLevel}
 	if err := u.checkInstallable(release); err != nil {
 		return release, err
 	}
@@ -192,20 +192,20 @@ func (u *Updater) RequestRestart() {
 // writeAndActivate writes a release to disk and then activates it. It acquires the update lease
 // again before the activation, because a download over a slow connection may outlast the lease.
 func (u *Updater) writeAndActivate(ctx context.Context, d *bundle.Reader, release layout.ReleaseInfo) error {
-	u.cfg.Logger.Info("update begins", "release", release.Release)
+	u.cfg.Logger.Info("update begins", "release", release.ReleaseName)
 	if err := u.cfg.InstallTarget.WriteRelease(d); err != nil {
 		return err
 	}
 	if err := u.acquireUpdateLease(ctx); err != nil {
 		return err
 	}
-	if err := u.cfg.OnInstalled(release.Release, release.Number); err != nil {
+	if err := u.cfg.OnInstalled(release.ReleaseName, release.ReleaseNumber); err != nil {
 		return err
 	}
 	if err := u.cfg.InstallTarget.ScheduleTrial(d.Header); err != nil {
 		return err
 	}
-	u.cfg.Logger.Info("update installed", "release", release.Release)
+	u.cfg.Logger.Info("update installed", "release", release.ReleaseName)
 	return nil
 }
 
@@ -230,9 +230,9 @@ func (u *Updater) checkInstallable(release layout.ReleaseInfo) error {
 	switch running := u.cfg.RunningRelease; {
 	case release.Board != running.Board:
 		return ErrWrongBoard
-	case release.Number < running.Number:
+	case release.ReleaseNumber < running.ReleaseNumber:
 		return ErrOlderRelease
-	case release.Number == running.Number:
+	case release.ReleaseNumber == running.ReleaseNumber:
 		return ErrAlreadyInstalled
 	case release.FormatLevel < u.cfg.CircleFormatLevel():
 		return ErrFormatLevelTooLow
@@ -297,9 +297,9 @@ func (u *Updater) confirmWhenHealthy(ctx context.Context) error {
 			return nil
 		}
 	}
-	if err := u.cfg.InstallTarget.Confirm(); err != nil {
+	if err := u.cfg.InstallTarget.ConfirmRunningRelease(); err != nil {
 		return err
 	}
-	u.cfg.Logger.Info("update confirmed", "release", u.cfg.RunningRelease.Release)
+	u.cfg.Logger.Info("update confirmed", "release", u.cfg.RunningRelease.ReleaseName)
 	return nil
 }

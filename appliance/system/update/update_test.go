@@ -69,7 +69,7 @@ func newTestBox(t *testing.T, change ...func(*Config)) *testBox {
 		}
 	}
 	cfg := Config{
-		InstallTarget: cardInDir(b.dir, layout.SlotA), RunningRelease: layout.ReleaseInfo{Board: layout.AMD64, Release: "0.1", Number: 10, FormatLevel: 1},
+		InstallTarget: cardInDir(b.dir, layout.SlotA), RunningRelease: layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: "0.1", ReleaseNumber: 10, FormatLevel: 1},
 		TrustedKeys: []ed25519.PublicKey{testKey("us").Public().(ed25519.PublicKey)},
 	}
 	for _, c := range change {
@@ -111,7 +111,7 @@ func updateFiles() map[string]string {
 func buildUpdate(t testing.TB, k ed25519.PrivateKey, change ...func(*bundle.Header)) []byte {
 	t.Helper()
 	files := updateFiles()
-	h := bundle.Header{Board: layout.AMD64, Release: "0.2", Number: 11, Level: 1, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "root=a", UEFISlotB: "root=b new"}}
+	h := bundle.Header{Board: layout.AMD64, ReleaseName: "0.2", ReleaseNumber: 11, MaxFormatLevel: 1, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "root=a", UEFISlotB: "root=b new"}}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(files[name])), SHA256: sha256.Sum256([]byte(files[name]))})
 	}
@@ -129,7 +129,7 @@ func buildUpdate(t testing.TB, k ed25519.PrivateKey, change ...func(*bundle.Head
 func TestInstall_WritesInactiveSlot(t *testing.T) {
 	b := newTestBox(t)
 	release, err := b.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us"))))
-	if err != nil || release != (layout.ReleaseInfo{Board: layout.AMD64, Release: "0.2", Number: 11, FormatLevel: 1}) {
+	if err != nil || release != (layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: "0.2", ReleaseNumber: 11, FormatLevel: 1}) {
 		t.Fatalf("installed %+v, %v", release, err)
 	}
 	if got, want := b.bootEntries(), []string{"redhen-1-a.conf", "redhen-2-b+3.conf"}; !slices.Equal(got, want) {
@@ -171,8 +171,8 @@ func TestInstall_RejectedUpdateChangesNothing(t *testing.T) {
 		{"somebody else's", buildUpdate(t, testKey("them")), bundle.ErrBadSignature, nil},
 		{"a picture", []byte("\x89PNG, and so on, and so on"), bundle.ErrNotBundle, nil},
 		{"other board", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Board = layout.ARM64 }), ErrWrongBoard, nil},
-		{"older", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Number = 9 }), ErrOlderRelease, nil},
-		{"the same", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.Number = 10 }), ErrAlreadyInstalled, nil},
+		{"older", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.ReleaseNumber = 9 }), ErrOlderRelease, nil},
+		{"the same", buildUpdate(t, testKey("us"), func(h *bundle.Header) { h.ReleaseNumber = 10 }), ErrAlreadyInstalled, nil},
 		{"below the level", buildUpdate(t, testKey("us")), ErrFormatLevelTooLow, func(c *Config) { c.CircleFormatLevel = func() uint64 { return 2 } }},
 		{"on trial", buildUpdate(t, testKey("us")), ErrReleaseOnTrial, trial},
 	} {
@@ -293,7 +293,7 @@ func newUpdatedPeer(t *testing.T, transferTime time.Duration) AutoUpdateConfig {
 	if _, err := peer.Install(t.Context(), bytes.NewReader(buildUpdate(t, testKey("us")))); err != nil {
 		t.Fatal(err)
 	}
-	peer.cfg.RunningRelease.Number = 11 // simulates the restart
+	peer.cfg.RunningRelease.ReleaseNumber = 11 // simulates the restart
 	return AutoUpdateConfig{
 		OnlinePeers: func() []ident.BoxID { return []ident.BoxID{"friend"} }, RequiresManualApproval: func() bool { return false }, CanaryPeriod: DefaultCanaryPeriod,
 		OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) {
@@ -387,7 +387,10 @@ type fakeLoader struct {
 }
 
 func (l *fakeLoader) OnTrial() (bool, error) { return l.onTrial, nil }
-func (l *fakeLoader) Confirm() error         { l.onTrial, l.confirmedAt = false, time.Now(); return nil }
+func (l *fakeLoader) ConfirmRunningRelease() error {
+	l.onTrial, l.confirmedAt = false, time.Now()
+	return nil
+}
 
 func TestRun_ConfirmsWhenHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -107,8 +107,8 @@ func (c *Controller) managerConfig(radio wifi.Radio, iface string) wifi.Config {
 // else the country of the first configured network that has one.
 func (c *Controller) Country() string {
 	s := c.cfg.FirstBoot.ImportedSettings()
-	country := s.Country
-	for _, w := range s.Wifi {
+	country := s.WifiCountry
+	for _, w := range s.WifiNetworks {
 		country = cmp.Or(country, w.Country)
 	}
 	return country
@@ -145,7 +145,7 @@ func (c *Controller) ImportFromUSB(ctx context.Context) error {
 
 // configuredNetworks converts the networks in the settings to the type that package wifi uses.
 func configuredNetworks(s bootconfig.Settings) (list []wifi.Network) {
-	for _, w := range s.Wifi {
+	for _, w := range s.WifiNetworks {
 		list = append(list, wifi.Network{SSID: w.SSID, Passphrase: string(w.Passphrase), PMK: string(w.PMK), Hidden: w.Hidden, Country: w.Country})
 	}
 	return list
@@ -158,7 +158,7 @@ func (c *Controller) Status() facts.Wifi {
 		return facts.Wifi{}
 	}
 	s, _ := c.State()
-	return facts.Wifi{Network: s.Link.SSID, SignalStrength: s.Link.SignalStrength, JoinError: string(s.JoinFailure), FailedNetwork: s.LastTriedSSID}
+	return facts.Wifi{NetworkName: s.Link.SSID, SignalStrength: s.Link.SignalStrength, JoinError: string(s.JoinFailure), FailedNetwork: s.LastTriedSSID}
 }
 
 // State returns the state of the connection, or false if the box has no radio.
@@ -172,7 +172,7 @@ func (c *Controller) State() (wifi.State, bool) {
 
 // KnownNetworks returns the names of the networks that the box may join.
 func (c *Controller) KnownNetworks() (names []string) {
-	for _, w := range c.cfg.FirstBoot.ImportedSettings().Wifi {
+	for _, w := range c.cfg.FirstBoot.ImportedSettings().WifiNetworks {
 		names = append(names, w.SSID)
 	}
 	return names

@@ -29,7 +29,7 @@ const (
 
 // Config describes how to run a box.
 type Config struct {
-	Program    string // path of the redhen binary
+	BinaryPath string // path of the redhen binary
 	StateDir   string
 	LogFile    string // receives the box's output
 	HTTPAddr   string // "127.0.0.1:port"; see FreePort
@@ -64,7 +64,7 @@ func Start(ctx context.Context, cfg Config) (*Box, error) {
 	if cfg.ServeOnLAN {
 		httpAddr = strings.TrimPrefix(httpAddr, "127.0.0.1")
 	}
-	args := []string{cfg.Program, "run", "--state", cfg.StateDir, "--http", httpAddr, "--p2p", fmt.Sprint(cfg.P2PPort),
+	args := []string{cfg.BinaryPath, "run", "--state", cfg.StateDir, "--http", httpAddr, "--p2p", fmt.Sprint(cfg.P2PPort),
 		"--no-lan", "--promote-after", "1s", "--with-parent"}
 	if cfg.NetNamespace == "" {
 		args = append(args, "--listen", "127.0.0.1")
@@ -188,7 +188,7 @@ func StartOnFreePorts(ctx context.Context, program, dir, name string) (*Box, err
 		return nil, err
 	}
 	return Start(ctx, Config{
-		Program: program, StateDir: filepath.Join(dir, name), LogFile: filepath.Join(dir, name+".log"),
+		BinaryPath: program, StateDir: filepath.Join(dir, name), LogFile: filepath.Join(dir, name+".log"),
 		HTTPAddr: fmt.Sprintf("127.0.0.1:%d", httpPort), P2PPort: p2p,
 	})
 }

@@ -87,7 +87,7 @@ func TestFormatStatus(t *testing.T) {
 		SafetyVerdict: "no", SummaryText: "Not everything is safe.",
 		Houses: []status.House{{Name: "Mill Lane", Connection: status.Connection{Description: "direct"}}},
 		Spaces: []status.Space{{Description: "Files of Mia: one copy.", HousesWithCompleteCopy: []string{"Mill Lane"}, PlannedVotingHouseCount: 2, VotingHouseCount: 1, UnreplicatedWrites: 3}},
-		Faults: []status.Fault{{Code: "parted", Description: "Two houses went on alone.", Details: []string{"era 3"}}},
+		Faults: []status.Fault{{Code: "parted", Description: "Two houses went on alone.", TechnicalDetails: []string{"era 3"}}},
 	})
 	for _, want := range []string{"safe: no", "Mill Lane: direct", "Files of Mia", "1 of 2 decide, 3 writes in one house", "parted: Two houses", "era 3"} {
 		if !strings.Contains(got, want) {

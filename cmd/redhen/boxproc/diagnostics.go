@@ -54,7 +54,7 @@ func FormatStatus(r status.Report) string {
 		fmt.Fprintf(&b, "\n  %s (complete in %s; %d of %d decide, %d writes in one house)", s.Description, strings.Join(s.HousesWithCompleteCopy, ", "), s.VotingHouseCount, s.PlannedVotingHouseCount, s.UnreplicatedWrites)
 	}
 	for _, f := range r.Faults {
-		fmt.Fprintf(&b, "\n  %s: %s %v", f.Code, f.Description, f.Details)
+		fmt.Fprintf(&b, "\n  %s: %s %v", f.Code, f.Description, f.TechnicalDetails)
 	}
 	return b.String()
 }

@@ -31,7 +31,7 @@ import (
 
 // Config configures a demo.
 type Config struct {
-	Program         string    // path of the redhen binary
+	BinaryPath      string    // path of the redhen binary
 	Out             io.Writer // receives the addresses and instructions
 	NumBoxes        int       // 1 to 9
 	Dir             string    // holds the state directories; if empty, a temporary directory is used and removed
@@ -115,7 +115,7 @@ func (d *demoCircle) startBoxes(ctx context.Context) (err error) {
 	p, flags := d.savedSettings, []string{"--promote-after=0"} // 0 selects the default delay before a box becomes a Raft voter
 	for i := range d.NumBoxes {
 		name := filepath.Join(d.Dir, "box-"+strconv.Itoa(i+1))
-		b, err := boxproc.Start(ctx, boxproc.Config{Program: d.Program, StateDir: name, LogFile: name + ".log", HTTPAddr: p.HTTPAddrs[i], P2PPort: p.P2PPorts[i], ServeOnLAN: d.ServeOnLAN, ExtraFlags: flags})
+		b, err := boxproc.Start(ctx, boxproc.Config{BinaryPath: d.BinaryPath, StateDir: name, LogFile: name + ".log", HTTPAddr: p.HTTPAddrs[i], P2PPort: p.P2PPorts[i], ServeOnLAN: d.ServeOnLAN, ExtraFlags: flags})
 		if err != nil {
 			return fmt.Errorf("demo: %w", err)
 		}
@@ -182,7 +182,7 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	keeper := func(i int) api.KeeperCredentials {
 		return api.KeeperCredentials{Login: keeperLogin(i), FullName: i18n.Capitalize(keeperLogin(i)), Password: demoPassword}
 	}
-	if err := first.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Demo", House: houseName(0), Box: boxName(0), Keeper: keeper(0)}); err != nil {
+	if err := first.CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Demo", HouseName: houseName(0), BoxName: boxName(0), KeeperCredentials: keeper(0)}); err != nil {
 		return err
 	}
 	for i, b := range d.boxes[1:] {
@@ -190,7 +190,7 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		join := api.JoinRequest{Ticket: t.Text, House: houseName(i + 1), Box: boxName(i + 1), Keeper: keeper(i + 1)}
+		join := api.JoinRequest{TicketText: t.Text, HouseName: houseName(i + 1), BoxName: boxName(i + 1), KeeperCredentials: keeper(i + 1)}
 		if err := b.JoinCircle(ctx, join, func(api.JoinProgress) {}); err != nil {
 			return err
 		}
@@ -321,7 +321,7 @@ func (d *demoCircle) boxURL(box int) string {
 func (d *demoCircle) printInstructions() {
 	w := d.Out
 	if code, err := qr.Encode(d.boxURL(0)); err == nil {
-		fmt.Fprintf(w, "\n%s\n", code.Terminal())
+		fmt.Fprintf(w, "\n%s\n", code.TerminalText())
 	}
 	for i, b := range d.boxes {
 		fmt.Fprintf(w, "%-12s %s   (%s, process %d, %s)\n", houseName(i), d.boxURL(i), boxName(i), b.PID(), b.StateDir)
@@ -344,5 +344,5 @@ To try:
   A fire at %s:      kill -9 %d, then go on at another house.
 
 Ctrl-C ends all.
-`, userLogin, demoPassword, keeperLogin(0), d.boxes[last].URL(), userLogin, d.savedSettings.AppPassword, d.Program, d.boxes[0].StateDir, houseName(last), d.boxes[last].PID())
+`, userLogin, demoPassword, keeperLogin(0), d.boxes[last].URL(), userLogin, d.savedSettings.AppPassword, d.BinaryPath, d.boxes[0].StateDir, houseName(last), d.boxes[last].PID())
 }

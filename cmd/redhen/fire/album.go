@@ -21,27 +21,27 @@ const albumPhotoCount = 4
 // albumActivity simulates users who like and comment on the photos of a shared album while a house
 // is lost.
 type albumActivity struct {
-	albumSpace string // name of the album's space
-	keepers    []keeperSession
-	group      errgroup.Group
+	albumSpace     string // name of the album's space
+	keeperSessions []keeperSession
+	workers        errgroup.Group
 }
 
 // keeperSession is a keeper who is logged in to the web UI of their own box.
 type keeperSession struct {
-	login   string
-	box     *boxproc.Box
-	session *http.Cookie
+	login         string
+	box           *boxproc.Box
+	sessionCookie *http.Cookie
 }
 
 // newAlbumActivity has the test user, whose session cookie is given, create a shared photo album.
 // It also logs each keeper in at their own box.
 func (s *scenario) newAlbumActivity(ctx context.Context, session *http.Cookie) (*albumActivity, error) {
 	a, b, c, _ := scenarioHouses()
-	t := &albumActivity{keepers: []keeperSession{{login: a.keeperLogin, box: s.boxA}, {login: b.keeperLogin, box: s.boxB}, {login: c.keeperLogin, box: s.boxC}}}
+	t := &albumActivity{keeperSessions: []keeperSession{{login: a.keeperLogin, box: s.boxA}, {login: b.keeperLogin, box: s.boxB}, {login: c.keeperLogin, box: s.boxC}}}
 	var group errgroup.Group
-	for i, k := range t.keepers {
+	for i, k := range t.keeperSessions {
 		group.Go(func() (err error) {
-			t.keepers[i].session, err = logInAs(ctx, k.box, k.login)
+			t.keeperSessions[i].sessionCookie, err = logInAs(ctx, k.box, k.login)
 			return err
 		})
 	}
@@ -79,8 +79,8 @@ func createSharedAlbum(ctx context.Context, box *boxproc.Box, session *http.Cook
 func (t *albumActivity) startPosting(ctx context.Context, survivor *boxproc.Box) {
 	middle := make(chan struct{})
 	begun := time.Now().UnixMilli()
-	for n, k := range t.keepers {
-		t.group.Go(func() error {
+	for n, k := range t.keeperSessions {
+		t.workers.Go(func() error {
 			var err error
 			for i := range 2 * albumPhotoCount {
 				if n == 0 && i == 3 {
@@ -101,10 +101,10 @@ func (t *albumActivity) startPosting(ctx context.Context, survivor *boxproc.Box)
 }
 
 func (k *keeperSession) postWithFailover(ctx context.Context, page string, form url.Values, survivor *boxproc.Box) error {
-	resp, err := postForm(ctx, k.box, k.session, page, form)
+	resp, err := postForm(ctx, k.box, k.sessionCookie, page, form)
 	if resp == nil && k.box != survivor {
 		k.box = survivor
-		_, err = postForm(ctx, k.box, k.session, page, form)
+		_, err = postForm(ctx, k.box, k.sessionCookie, page, form)
 	}
 	return err
 }
@@ -119,7 +119,7 @@ func commentText(login string) string { return "What a day, says " + login }
 // album's photos, and checks that every remaining box shows those likes and comments.
 func (s *scenario) verifyAlbumActivity(ctx context.Context) error {
 	start := time.Now()
-	if err := s.albumActivity.group.Wait(); err != nil {
+	if err := s.albumActivity.workers.Wait(); err != nil {
 		return err
 	}
 	for _, box := range []*boxproc.Box{s.boxB, s.boxC, s.boxD} {
@@ -127,7 +127,7 @@ func (s *scenario) verifyAlbumActivity(ctx context.Context) error {
 			return err
 		}
 	}
-	s.printCount("fire_hearts_and_comments_there_once", 2*albumPhotoCount*len(s.albumActivity.keepers), "writes")
+	s.printCount("fire_hearts_and_comments_there_once", 2*albumPhotoCount*len(s.albumActivity.keeperSessions), "writes")
 	s.printSeconds("fire_hearts_and_comments_read_after", time.Since(start))
 	return nil
 }
@@ -135,13 +135,13 @@ func (s *scenario) verifyAlbumActivity(ctx context.Context) error {
 // verifyAt returns nil if a box shows every like and every comment exactly once.
 func (t *albumActivity) verifyAt(ctx context.Context, box *boxproc.Box) error {
 	for i := range albumPhotoCount {
-		page, err := getPage(ctx, box, t.keepers[1].session, t.photoPagePath(i))
+		page, err := getPage(ctx, box, t.keeperSessions[1].sessionCookie, t.photoPagePath(i))
 		if err != nil {
 			return err
 		}
 		hearts := strings.ToLower(regexp.MustCompile(`Hearts from [^<]*`).FindString(string(page)))
 		_, comments, _ := strings.Cut(string(page), `<ul class="comments">`)
-		for _, k := range t.keepers {
+		for _, k := range t.keeperSessions {
 			if h, c := strings.Count(hearts, k.login), strings.Count(comments, commentText(k.login)); h != 1 || c != 1 {
 				return fmt.Errorf("%s%s has %d hearts and %d comments of %s, want one of each", box.URL(), t.photoPagePath(i), h, c, k.login)
 			}

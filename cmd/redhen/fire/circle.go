@@ -28,7 +28,7 @@ const (
 func (s *scenario) runCLI(ctx context.Context, box *boxproc.Box, input string, result any, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
-	out, err := boxproc.RunCommand(ctx, s.Program, box.StateDir, input+"\n", args...)
+	out, err := boxproc.RunCommand(ctx, s.BinaryPath, box.StateDir, input+"\n", args...)
 	if err != nil || result == nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (s *scenario) pairBox(ctx context.Context, inviter, joiner *boxproc.Box, na
 	var steps []byte
 	go func() { // returns when the command exits
 		var err error
-		steps, err = boxproc.RunCommand(ctx, s.Program, joiner.StateDir, password+"\n",
+		steps, err = boxproc.RunCommand(ctx, s.BinaryPath, joiner.StateDir, testPassword+"\n",
 			"join", t.Text, "--house", names.houseName, "--box", names.boxName, "--keeper", names.keeperLogin)
 		joined <- err
 	}()
@@ -76,7 +76,7 @@ func (s *scenario) approveJoin(ctx context.Context, inviter *boxproc.Box, name s
 			return nil, err
 		}
 		for _, w := range inv.PendingBoxes {
-			if w.Box == name {
+			if w.BoxName == name {
 				return w.VerificationWords, s.runCLI(ctx, inviter, "", nil, "invite", "--approve", name)
 			}
 		}

@@ -32,7 +32,7 @@ func (d *davClient) do(ctx context.Context, method, path string, body io.Reader)
 	if err != nil {
 		return nil, err
 	}
-	req.SetBasicAuth(testUser, password)
+	req.SetBasicAuth(testUser, testPassword)
 	resp, err := d.httpClient.Do(req)
 	if err != nil {
 		return nil, err

@@ -25,7 +25,7 @@ import (
 
 // Config configures a scenario.
 type Config struct {
-	Program        string    // path of the redhen binary
+	BinaryPath     string    // path of the redhen binary
 	Out            io.Writer // receives the measurements, one "name value unit" per line
 	Seed           uint64    // random seed for the test files and for the moment at which a box is killed
 	SmallFileCount int       // number of small files; at least 20
@@ -36,7 +36,7 @@ type Config struct {
 // houseNames holds the names of one house in a scenario, of its box and of its keeper.
 type houseNames struct{ boxName, houseName, keeperLogin string }
 
-const password = "a good enough password"
+const testPassword = "a good enough password"
 
 // scenario holds the state of one scenario run.
 type scenario struct {
@@ -137,12 +137,12 @@ func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 		box  **boxproc.Box
 		name string
 	}{{&s.boxA, "a"}, {&s.boxB, "b"}, {&s.boxC, "c"}} {
-		if *one.box, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, one.name); err != nil {
+		if *one.box, err = boxproc.StartOnFreePorts(ctx, s.BinaryPath, s.dir, one.name); err != nil {
 			return err
 		}
 	}
 	houseA, houseB, houseC, _ := scenarioHouses()
-	if err := s.runCLI(ctx, s.boxA, password, nil, "found", "--circle", "Fire Circle", "--house", houseA.houseName, "--box", houseA.boxName, "--keeper", houseA.keeperLogin); err != nil {
+	if err := s.runCLI(ctx, s.boxA, testPassword, nil, "found", "--circle", "Fire Circle", "--house", houseA.houseName, "--box", houseA.boxName, "--keeper", houseA.keeperLogin); err != nil {
 		return err
 	}
 	if err := s.pairBox(ctx, s.boxA, s.boxB, houseB); err != nil {
@@ -151,7 +151,7 @@ func (s *scenario) setUpThreeHouses(ctx context.Context) (err error) {
 	if err := s.pairBox(ctx, s.boxA, s.boxC, houseC); err != nil {
 		return err
 	}
-	if err := s.runCLI(ctx, s.boxA, password, nil, "account", "add", testUser); err != nil {
+	if err := s.runCLI(ctx, s.boxA, testPassword, nil, "account", "add", testUser); err != nil {
 		return err
 	}
 	if err := s.publishShoppingList(ctx); err != nil {
@@ -182,7 +182,7 @@ func (s *scenario) destroyOneOfThreeHouses(ctx context.Context) error {
 		return err
 	}
 	s.printSeconds("fire_album_shown_after", time.Since(start))
-	if s.shoppingList, err = startShoppingList(ctx, s.albumActivity.keepers, s.boxB); err != nil {
+	if s.shoppingList, err = startShoppingList(ctx, s.albumActivity.keeperSessions, s.boxB); err != nil {
 		return err
 	}
 	defer s.shoppingList.stopClients()
@@ -272,7 +272,7 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 	defer reads.stop()
 	writes := startWriteWorkload(ctx, s.boxB, s.writeLedger)
 	defer writes.stop()
-	if s.boxD, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "d"); err != nil {
+	if s.boxD, err = boxproc.StartOnFreePorts(ctx, s.BinaryPath, s.dir, "d"); err != nil {
 		return err
 	}
 	if err := s.pairBox(ctx, s.boxB, s.boxD, houseD); err != nil {
@@ -315,8 +315,8 @@ func (s *scenario) replaceLostBox(ctx context.Context) (err error) {
 // confirmReplacement has two keepers confirm that boxD replaces boxA.
 func (s *scenario) confirmReplacement(ctx context.Context) error {
 	a, b, c, d := scenarioHouses()
-	if err := s.runCLI(ctx, s.boxB, password, nil, "replace", a.boxName, d.boxName, "--confirm", a.houseName, "--keeper", b.keeperLogin); err != nil {
+	if err := s.runCLI(ctx, s.boxB, testPassword, nil, "replace", a.boxName, d.boxName, "--confirm", a.houseName, "--keeper", b.keeperLogin); err != nil {
 		return err
 	}
-	return s.runCLI(ctx, s.boxC, password, nil, "replace", a.boxName, d.boxName, "--confirm", a.houseName, "--keeper", c.keeperLogin)
+	return s.runCLI(ctx, s.boxC, testPassword, nil, "replace", a.boxName, d.boxName, "--confirm", a.houseName, "--keeper", c.keeperLogin)
 }

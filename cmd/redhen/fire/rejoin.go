@@ -65,7 +65,7 @@ func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err
 	ctx, cancelDrill = context.WithCancel(ctx)
 	silent, ended := make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := s.boxB.RunDrill(ctx, api.DrillRequest{House: houseA.houseName, Keeper: houseB.keeperLogin, Password: password}, func(step api.DrillProgress) {
+		_, err := s.boxB.RunDrill(ctx, api.DrillRequest{HouseName: houseA.houseName, KeeperLogin: houseB.keeperLogin, Password: testPassword}, func(step api.DrillProgress) {
 			if step.Stage == drill.StageOffline {
 				close(silent)
 			}
@@ -138,7 +138,7 @@ func (s *scenario) waitForRejoinRequest(ctx context.Context, name string) error 
 	for {
 		var inv api.InviteList
 		err := s.runCLI(ctx, s.boxB, "", &inv, "invite", "--pending")
-		if slices.ContainsFunc(inv.PendingBoxes, func(w api.PendingBox) bool { return w.Box == name && w.IsRejoining }) {
+		if slices.ContainsFunc(inv.PendingBoxes, func(w api.PendingBox) bool { return w.BoxName == name && w.IsRejoining }) {
 			return nil
 		}
 		if sleep.For(ctx, pollInterval) != nil {

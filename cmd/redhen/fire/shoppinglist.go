@@ -34,7 +34,7 @@ type shoppingList struct {
 	clients             []*shoppingListClient
 	survivingBox        *boxproc.Box
 	fireStarted         chan struct{} // closed just before the scenario kills a box
-	group               errgroup.Group
+	workers             errgroup.Group
 	stopClients         context.CancelFunc
 	lastDurableAddNanos atomic.Int64 // when the last item that is durable in two houses began to be added, in Unix nanoseconds
 }
@@ -68,7 +68,7 @@ func (s *scenario) publishShoppingList(ctx context.Context) error {
 	if err := os.CopyFS(dir, files); err != nil {
 		return err
 	}
-	return s.runCLI(ctx, s.boxA, password, nil, "site", shoppingListSiteName, "--from", dir, "--as", testUser)
+	return s.runCLI(ctx, s.boxA, testPassword, nil, "site", shoppingListSiteName, "--from", dir, "--as", testUser)
 }
 
 // startShoppingList has the keepers add items to the shared shopping list until stopAndReport is
@@ -89,7 +89,7 @@ func startShoppingList(ctx context.Context, keepers []keeperSession, survivor *b
 	sh.clients[0].turnToken <- struct{}{}
 	for i, v := range sh.clients {
 		next := sh.clients[(i+1)%len(sh.clients)]
-		sh.group.Go(func() (err error) {
+		sh.workers.Go(func() (err error) {
 			for err == nil && sleep.For(runCtx, addItemInterval) == nil {
 				select {
 				case <-v.turnToken:
@@ -131,7 +131,7 @@ func (v *shoppingListClient) fetchAccessTicket(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	req.AddCookie(v.session)
+	req.AddCookie(v.sessionCookie)
 	resp, err := newWebClient().Do(req)
 	if err != nil {
 		return err
@@ -234,7 +234,7 @@ func (sh *shoppingList) stopAndReport(ctx context.Context, s *scenario, fireTime
 	for sh.lastDurableAddNanos.Load() < fireTime.UnixNano() && time.Since(fireTime) < time.Minute && sleep.For(ctx, addItemInterval) == nil {
 	}
 	sh.stopClients()
-	if err := sh.group.Wait(); err != nil {
+	if err := sh.workers.Wait(); err != nil {
 		return err
 	}
 	var loaded, acked, durable time.Duration

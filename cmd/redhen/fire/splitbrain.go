@@ -54,7 +54,7 @@ func (s *scenario) resolveSplitBrain(ctx context.Context) error {
 	}
 	s.printSeconds("both_met_after", time.Since(start))
 	start = time.Now()
-	if err := s.runCLI(ctx, s.boxA, password, nil, "takeover", "--keep", houseB.houseName, "--keeper", houseA.keeperLogin); err != nil {
+	if err := s.runCLI(ctx, s.boxA, testPassword, nil, "takeover", "--keep", houseB.houseName, "--keeper", houseA.keeperLogin); err != nil {
 		return err
 	}
 	for _, box := range []*boxproc.Box{s.boxB, s.boxA} {

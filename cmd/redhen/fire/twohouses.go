@@ -28,19 +28,19 @@ func RunTwoHouses(ctx context.Context, cfg Config) error {
 
 func (s *scenario) setUpTwoHouses(ctx context.Context) (err error) {
 	houseA, houseB, _, _ := scenarioHouses()
-	if s.boxA, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "a"); err != nil {
+	if s.boxA, err = boxproc.StartOnFreePorts(ctx, s.BinaryPath, s.dir, "a"); err != nil {
 		return err
 	}
-	if s.boxB, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "b"); err != nil {
+	if s.boxB, err = boxproc.StartOnFreePorts(ctx, s.BinaryPath, s.dir, "b"); err != nil {
 		return err
 	}
-	if err := s.runCLI(ctx, s.boxA, password, nil, "found", "--circle", "Two Friends", "--house", houseA.houseName, "--box", houseA.boxName, "--keeper", houseA.keeperLogin); err != nil {
+	if err := s.runCLI(ctx, s.boxA, testPassword, nil, "found", "--circle", "Two Friends", "--house", houseA.houseName, "--box", houseA.boxName, "--keeper", houseA.keeperLogin); err != nil {
 		return err
 	}
 	if err := s.pairBox(ctx, s.boxA, s.boxB, houseB); err != nil {
 		return err
 	}
-	if err := s.runCLI(ctx, s.boxA, password, nil, "account", "add", testUser); err != nil {
+	if err := s.runCLI(ctx, s.boxA, testPassword, nil, "account", "add", testUser); err != nil {
 		return err
 	}
 	if err := s.waitUntilHouseLossIsSurvivable(ctx, s.boxA, houseA.houseName, houseB.houseName); err != nil {
@@ -134,7 +134,7 @@ func (s *scenario) addNewHouse(ctx context.Context) (err error) {
 	start := time.Now()
 	writes := startWriteWorkload(ctx, s.boxB, s.isolatedWriteLedger)
 	defer writes.stop()
-	if s.boxC, err = boxproc.StartOnFreePorts(ctx, s.Program, s.dir, "c"); err != nil {
+	if s.boxC, err = boxproc.StartOnFreePorts(ctx, s.BinaryPath, s.dir, "c"); err != nil {
 		return err
 	}
 	if err := s.pairBox(ctx, s.boxB, s.boxC, houseC); err != nil {
@@ -164,7 +164,7 @@ func (s *scenario) addNewHouse(ctx context.Context) (err error) {
 func (s *scenario) declareHouseLost(ctx context.Context, box *boxproc.Box, house, keeper string) error {
 	start := time.Now()
 	for {
-		err := s.runCLI(ctx, box, password, nil, "takeover", house, "--keeper", keeper)
+		err := s.runCLI(ctx, box, testPassword, nil, "takeover", house, "--keeper", keeper)
 		if err == nil || time.Since(start) > pairingTimeout || sleep.For(ctx, time.Second) != nil {
 			return err
 		}

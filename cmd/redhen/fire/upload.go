@@ -56,7 +56,7 @@ func (s *scenario) startUpload(ctx context.Context, box *boxproc.Box) (*rcloneUp
 }
 
 func (u *rcloneUpload) startRclone(ctx context.Context, davURL string) error {
-	obscured, err := exec.CommandContext(ctx, "rclone", "obscure", password).Output()
+	obscured, err := exec.CommandContext(ctx, "rclone", "obscure", testPassword).Output()
 	if err != nil {
 		return fmt.Errorf("the fire needs rclone: %w", err)
 	}
@@ -103,12 +103,12 @@ func (u *rcloneUpload) newRecordingProxy(target *url.URL) http.Handler {
 
 type countingReader struct {
 	io.ReadCloser
-	total *atomic.Int64
+	totalBytes *atomic.Int64
 }
 
 func (c *countingReader) Read(b []byte) (int, error) {
 	n, err := c.ReadCloser.Read(b)
-	c.total.Add(int64(n))
+	c.totalBytes.Add(int64(n))
 	return n, err
 }
 

@@ -25,7 +25,7 @@ func logIn(ctx context.Context, box *boxproc.Box) (*http.Cookie, error) {
 }
 
 func logInAs(ctx context.Context, box *boxproc.Box, login string) (*http.Cookie, error) {
-	resp, err := postForm(ctx, box, nil, "/login", url.Values{"login": {login}, "password": {password}})
+	resp, err := postForm(ctx, box, nil, "/login", url.Values{"login": {login}, "password": {testPassword}})
 	if err != nil {
 		return nil, err
 	}

@@ -22,8 +22,8 @@ var ErrPinnedVersionGone = errors.New("a pinned version is no longer what Debian
 
 // PackageStore downloads Debian packages and caches them on disk.
 type PackageStore struct {
-	CacheDir string    // if empty, a directory in the user's cache is used
-	Log      io.Writer // nil discards the log
+	CacheDir  string    // if empty, a directory in the user's cache is used
+	LogWriter io.Writer // nil discards the log
 	// RequirePinned rejects any package that differs from its pin. Otherwise, if Debian has
 	// withdrawn a pinned version, which usually happens for security reasons, the current version
 	// is used.
@@ -99,8 +99,8 @@ func (s *PackageStore) resolvePins(arch string, names []string) (wanted []Pin, e
 
 // initCache fills in the store's defaults and creates its cache directory.
 func (s *PackageStore) initCache() error {
-	if s.Log == nil {
-		s.Log = io.Discard
+	if s.LogWriter == nil {
+		s.LogWriter = io.Discard
 	}
 	if s.CacheDir == "" {
 		cache, err := os.UserCacheDir()
@@ -131,7 +131,7 @@ func (s *PackageStore) downloadToCache(ctx context.Context, arch string, pins []
 		if ctx.Err() != nil || s.RequirePinned {
 			return fmt.Errorf("%w (%w)", ErrPinnedVersionGone, err)
 		}
-		fmt.Fprintf(s.Log, "%v: %v\n", ErrPinnedVersionGone, err)
+		fmt.Fprintf(s.LogWriter, "%v: %v\n", ErrPinnedVersionGone, err)
 		for i := range pins {
 			pins[i].Version, pins[i].SHA256 = "", ""
 		}
@@ -210,7 +210,7 @@ func (s *PackageStore) newAptClient(ctx context.Context, arch string) (*aptClien
 			return nil, err
 		}
 	}
-	a := &aptClient{log: s.Log, options: []string{"-q"}}
+	a := &aptClient{log: s.LogWriter, options: []string{"-q"}}
 	for _, o := range []string{
 		"APT::Architecture=" + arch, "APT::Architectures::=" + arch, "APT::Sandbox::User=", "Acquire::Languages=none",
 		"Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false", "Acquire::Retries=3",

@@ -46,7 +46,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		for _, l := range r.Artifacts {
 			fmt.Fprintln(stdout, l)
 		}
-		fmt.Fprintf(stdout, "%s, release %s (%d): made in %.0f s\n", name, r.Release, r.Number, time.Since(begin).Seconds())
+		fmt.Fprintf(stdout, "%s, release %s (%d): made in %.0f s\n", name, r.ReleaseName, r.ReleaseNumber, time.Since(begin).Seconds())
 	}
 	for _, l := range releaseWarnings(c) {
 		fmt.Fprintln(stdout, l)
@@ -92,10 +92,10 @@ func parseFlags(ctx context.Context, args []string, stderr io.Writer) (c build.C
 		return c, nil, err
 	}
 	if *verbose {
-		c.Log = stderr
+		c.LogWriter = stderr
 	}
 	if c.SigningKey != nil {
-		c.DebianPackages = &debian.PackageStore{Log: c.Log, RequirePinned: true} // a signed image uses exactly the pinned packages
+		c.DebianPackages = &debian.PackageStore{LogWriter: c.LogWriter, RequirePinned: true} // a signed image uses exactly the pinned packages
 	}
 	if u, err := url.Parse(c.DownloadURL); c.DownloadURL != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http") {
 		return c, nil, fmt.Errorf("%q is not a directory URL: it must begin with https://", c.DownloadURL)

@@ -200,7 +200,7 @@ func TestMakeFAT_IsReproducible(t *testing.T) {
 
 func TestBootConfig_RoundTrips(t *testing.T) {
 	f := newTestImage(t, sampleFiles())
-	want := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []bootconfig.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
+	want := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", WifiNetworks: []bootconfig.WifiNetwork{{SSID: "hens", Passphrase: "cluck cluck"}}}
 	if err := WriteSettings(f, want); err != nil {
 		t.Fatal(err)
 	}

@@ -45,7 +45,7 @@ func (b *Manager) AdoptDisk(device string) (CandidateDisk, error) {
 	}
 	defer b.assignMu.Unlock()
 	for _, o := range b.scanAdoptableDisks() {
-		if o.Device == device {
+		if o.DevicePath == device {
 			return o.CandidateDisk, DiskAssignment{PartitionID: o.partitionID, DiskName: o.Name, AdoptExisting: true}.Write(b.CardDataDir)
 		}
 	}
@@ -66,7 +66,7 @@ func (b *Manager) scanAdoptableDisks() (all []adoptableDisk) {
 		}
 		if seen[p.device+p.id] = c; c.hasBoxState {
 			d := p.disk
-			all = append(all, adoptableDisk{CandidateDisk{Device: "/dev/" + d.Name, Name: displayName(d), Description: flash.DescribeDisk(d), Size: d.Size, HasDataPartition: true, LastUsedAt: c.lastUsedAt, UsedBytes: c.usedBytes}, p.id})
+			all = append(all, adoptableDisk{CandidateDisk{DevicePath: "/dev/" + d.Name, Name: displayName(d), Description: flash.DescribeDisk(d), Size: d.Size, HasDataPartition: true, LastUsedAt: c.lastUsedAt, UsedBytes: c.usedBytes}, p.id})
 		}
 	}
 	b.contentsCache = seen
@@ -85,7 +85,7 @@ func (b *Manager) inspectPartition(device string) partitionContents {
 	_ = withMounted(device, func(dir string) {
 		state := filepath.Join(dir, layout.DataDiskStateDir)
 		use, _ := disk.UsageOf(dir) // on error the usage is zero, which stands for unknown
-		c = partitionContents{checkHasBoxData(dir) == nil, LastUsed(state), use.Used}
+		c = partitionContents{checkHasBoxData(dir) == nil, LastUsed(state), use.UsedBytes}
 	})
 	return c
 }

@@ -78,11 +78,11 @@ func isInCircle(state string) bool {
 // cable or stood in another home.
 func copyWifiSettings(from, to bootconfig.Store) error {
 	fresh, _ := bootconfig.Load(from) // if the settings are damaged, use what is readable
-	if len(fresh.Wifi) == 0 {
+	if len(fresh.WifiNetworks) == 0 {
 		return nil
 	}
 	old, _ := bootconfig.Load(to)
-	return bootconfig.Save(to, bootconfig.Settings{Wifi: fresh.Wifi, Country: fresh.Country}.MergeOver(old))
+	return bootconfig.Save(to, bootconfig.Settings{WifiNetworks: fresh.WifiNetworks, WifiCountry: fresh.WifiCountry}.MergeOver(old))
 }
 
 // LastUsed returns when the box with the given state directory last recorded a change, or the zero

@@ -117,7 +117,7 @@ func TestAdoptableDisks_ListsOnlyDisksWithBoxData(t *testing.T) {
 	})
 	got := map[string]time.Time{}
 	for _, d := range b.AdoptableDisks() {
-		got[d.Device] = d.LastUsedAt
+		got[d.DevicePath] = d.LastUsedAt
 	}
 	if diff := cmp.Diff(map[string]time.Time{"/dev/sda": marchDate, "/dev/sdb": may}, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)
@@ -185,12 +185,12 @@ func TestCompleteAdoption_KeepsWifiOfNewCard(t *testing.T) {
 	settingsPath := func(dir string) bootconfig.FileStore {
 		return bootconfig.FileStore(filepath.Join(dir, layout.DataDiskStateDir, settingsFileName))
 	}
-	attic, barn := bootconfig.Wifi{SSID: "Attic", Passphrase: "correct horse"}, bootconfig.Wifi{SSID: "Barn"}
-	must(t, bootconfig.Save(settingsPath(card), bootconfig.Settings{HouseName: "New", Wifi: []bootconfig.Wifi{attic}}))
-	must(t, bootconfig.Save(settingsPath(old), bootconfig.Settings{HouseName: "Mill", Wifi: []bootconfig.Wifi{barn}}))
+	attic, barn := bootconfig.WifiNetwork{SSID: "Attic", Passphrase: "correct horse"}, bootconfig.WifiNetwork{SSID: "Barn"}
+	must(t, bootconfig.Save(settingsPath(card), bootconfig.Settings{HouseName: "New", WifiNetworks: []bootconfig.WifiNetwork{attic}}))
+	must(t, bootconfig.Save(settingsPath(old), bootconfig.Settings{HouseName: "Mill", WifiNetworks: []bootconfig.WifiNetwork{barn}}))
 	_, err := DiskAssignment{PartitionID: newGUID(), AdoptExisting: true}.CompleteAdoption(card, old)
 	must(t, err)
-	if got, _ := bootconfig.Load(settingsPath(old)); !got.Equal(bootconfig.Settings{HouseName: "Mill", Wifi: []bootconfig.Wifi{attic, barn}}) {
+	if got, _ := bootconfig.Load(settingsPath(old)); !got.Equal(bootconfig.Settings{HouseName: "Mill", WifiNetworks: []bootconfig.WifiNetwork{attic, barn}}) {
 		t.Errorf("got\n%s", bootconfig.EncodeTOML(got))
 	}
 }

@@ -83,7 +83,7 @@ func RemoveAssignment(dir string) error { return os.Remove(filepath.Join(dir, as
 
 // CandidateDisk is a disk that could hold the data of a box.
 type CandidateDisk struct {
-	Device      string // such as "/dev/sda"
+	DevicePath  string // such as "/dev/sda"
 	Name        string // the user types this to confirm erasing the disk
 	Description string // for the command line: "USB disk Extreme 55AE, 931.5 GiB"
 	Size        int64  // bytes
@@ -140,7 +140,7 @@ func (b *Manager) FormatAndAssign(ctx context.Context, device, typed string) (Ca
 	if !t.MatchesName(typed) {
 		return t, newRefusal(CodeNameMismatch, []any{"name", t.Name, "typed", typed}, "The name of that disk is “%s”, and “%s” was typed. Nothing was changed. Type its name to have everything on it erased.", t.Name, typed)
 	}
-	part, err := FormatDisk(t.Device)
+	part, err := FormatDisk(t.DevicePath)
 	if err != nil {
 		return t, fmt.Errorf("prepare disk: %w", err)
 	}
@@ -188,10 +188,10 @@ func (b *Manager) checkSuitable(device string, d disk.Disk) (CandidateDisk, erro
 		return CandidateDisk{}, newRefusal(CodeWornOut, []any{"disk", displayName(d)}, "%s (%s) is worn out or locked. Nothing was changed. Take another disk.", device, description)
 	case d.LogicalBlockSize != layout.SectorSize:
 		return CandidateDisk{}, newRefusal(CodeUnsupportedSectorSize, []any{"disk", displayName(d), "n", d.LogicalBlockSize}, "%s (%s) counts in pieces of %d bytes, which redhen cannot use yet. Nothing was changed. Take another disk.", device, description, d.LogicalBlockSize)
-	case d.Size < max(minDiskSize, usage.Used*5/4):
+	case d.Size < max(minDiskSize, usage.UsedBytes*5/4):
 		return CandidateDisk{}, newRefusal(CodeTooSmall, []any{"disk", displayName(d)}, "%s (%s) is too small for what this box keeps. Nothing was changed. Take a larger disk.", device, description)
 	}
-	return CandidateDisk{Device: device, Name: displayName(d), Description: description, Size: d.Size, HasDataPartition: hasDataPartition(d)}, nil
+	return CandidateDisk{DevicePath: device, Name: displayName(d), Description: description, Size: d.Size, HasDataPartition: hasDataPartition(d)}, nil
 }
 
 // hasDataPartition reports whether a disk has a redhen data partition.

@@ -46,7 +46,7 @@ func refusalMessage(t *testing.T, err error) string {
 func TestManager_RejectsUnsuitableDisks(t *testing.T) {
 	root, name := piWithUnusedSSD(t)
 	b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
-	want := []CandidateDisk{{Device: "/dev/sdz", Name: "SanDisk Extreme 55AE", Description: "USB disk SanDisk Extreme 55AE, 931.5 GiB", Size: 1953525168 * 512}}
+	want := []CandidateDisk{{DevicePath: "/dev/sdz", Name: "SanDisk Extreme 55AE", Description: "USB disk SanDisk Extreme 55AE, 931.5 GiB", Size: 1953525168 * 512}}
 	if diff := cmp.Diff(want, b.CandidateDisks()); diff != "" {
 		t.Fatalf("targets, -want +got:\n%s", diff)
 	}

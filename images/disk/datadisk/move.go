@@ -39,7 +39,7 @@ func CopyDir(from, to string, progress func(bytes int64)) error {
 			return fmt.Errorf("copy data: %w", err)
 		}
 	}
-	c := dirCopier{progress: progress, buf: make([]byte, 1<<20)}
+	c := dirCopier{onProgress: progress, buf: make([]byte, 1<<20)}
 	if err := c.copyDir(from, tempDir); err != nil {
 		return fmt.Errorf("copy data: %w", err)
 	}
@@ -52,7 +52,7 @@ func CopyDir(from, to string, progress func(bytes int64)) error {
 // dirCopier holds the state of one [CopyDir] call.
 type dirCopier struct {
 	bytesCopied int64
-	progress    func(int64)
+	onProgress  func(int64)
 	buf         []byte
 }
 
@@ -115,7 +115,7 @@ func (c *dirCopier) progressReader(r io.Reader) io.Reader {
 	return readerFunc(func(b []byte) (int, error) {
 		n, err := r.Read(b)
 		c.bytesCopied += int64(n)
-		c.progress(c.bytesCopied)
+		c.onProgress(c.bytesCopied)
 		return n, err
 	})
 }

@@ -10,8 +10,8 @@ import (
 // CardWriter lets a running box write SD cards for other boxes. It builds their image from the
 // kernel and root file system that the box is running.
 type CardWriter struct {
-	System RunningSystem
-	RootFS fs.FS // rooted at /; provides information on disks and mounts
+	RunningSystem RunningSystem
+	RootFS        fs.FS // rooted at /; provides information on disks and mounts
 }
 
 // ListCards returns the disks that could be flashed.
@@ -35,7 +35,7 @@ func (b CardWriter) CheckTarget(path string, anyDisk bool) (Target, error) {
 // WriteCard writes the image and the settings to an SD card, and verifies both by reading them
 // back. [ExplainWriteError] turns the error into a message for the user.
 func (b CardWriter) WriteCard(ctx context.Context, t Target, s bootconfig.Settings) error {
-	image, err := b.System.BuildImage(ctx)
+	image, err := b.RunningSystem.BuildImage(ctx)
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func downloadAndHash(ctx context.Context, dst io.Writer, address string, progres
 	if resp.StatusCode != http.StatusOK {
 		return sum, fmt.Errorf("%s", resp.Status)
 	}
-	h, counted := sha256.New(), &progressWriter{totalBytes: resp.ContentLength, progress: progress}
+	h, counted := sha256.New(), &progressWriter{totalBytes: resp.ContentLength, onProgress: progress}
 	n, err := io.Copy(io.MultiWriter(dst, h, counted), io.LimitReader(resp.Body, maxImageSize))
 	if err == nil && resp.ContentLength >= 0 && n != resp.ContentLength {
 		err = io.ErrUnexpectedEOF
@@ -76,14 +76,14 @@ func downloadAndHash(ctx context.Context, dst io.Writer, address string, progres
 // progress.
 type progressWriter struct {
 	bytesDone, totalBytes int64
-	progress              card.ProgressFunc
+	onProgress            card.ProgressFunc
 }
 
 // Write implements [io.Writer].
 func (c *progressWriter) Write(b []byte) (int, error) {
 	c.bytesDone += int64(len(b))
-	if c.progress != nil && c.totalBytes > 0 {
-		c.progress(StageDownloading, c.bytesDone, c.totalBytes)
+	if c.onProgress != nil && c.totalBytes > 0 {
+		c.onProgress(StageDownloading, c.bytesDone, c.totalBytes)
 	}
 	return len(b), nil
 }

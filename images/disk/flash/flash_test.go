@@ -147,7 +147,7 @@ func TestWriteImage_StoresSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", Wifi: []bootconfig.Wifi{{SSID: "hens", Passphrase: "cluck cluck"}}}
+	want := bootconfig.Settings{HouseName: "Mill Lane", BoxName: "mill", KeeperLogin: "anna", WifiNetworks: []bootconfig.WifiNetwork{{SSID: "hens", Passphrase: "cluck cluck"}}}
 	if err := WriteImage(t.Context(), target, img, want, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -49,7 +49,7 @@ func (o RunningSystem) BuildImage(ctx context.Context) (*os.File, error) {
 	os.Remove(f.Name())
 	err = errors.Join(f.Truncate(layout.ImageSize), layout.WritePartitionTable(f, o.Board, layout.ImageSize))
 	if err == nil {
-		err = card.MakeFAT(f, layout.PartitionExtent(layout.BootPartition), files, time.Unix(int64(o.Number), 0).UTC())
+		err = card.MakeFAT(f, layout.PartitionExtent(layout.BootPartition), files, time.Unix(int64(o.ReleaseNumber), 0).UTC())
 	}
 	if err == nil {
 		err = o.copyRootFS(ctx, io.NewOffsetWriter(f, layout.PartitionExtent(layout.SlotA.RootPartition()).Start))
@@ -101,7 +101,7 @@ func (o RunningSystem) addBootConfig(all map[string][]byte) error {
 	if err != nil {
 		return err
 	}
-	name, entry := slot.EncodeBootEntry(layout.SlotA, o.Release, 1, layout.CmdlineWithSlot(line, layout.SlotA))
+	name, entry := slot.EncodeBootEntry(layout.SlotA, o.ReleaseName, 1, layout.CmdlineWithSlot(line, layout.SlotA))
 	all[path.Join(layout.BootEntriesDir, name)] = entry
 	pi := path.Join(layout.SlotA.KernelDir(), layout.CmdlineTxt)
 	if b, ok := all[pi]; ok {

@@ -51,7 +51,7 @@ func newTestSystem(t *testing.T, board layout.Board) RunningSystem {
 		boot["start4.elf"] = &fstest.MapFile{Data: []byte("firmware")}
 		boot["config.txt"] = &fstest.MapFile{Data: []byte("os_prefix=redhen/b/\n")}
 	}
-	return RunningSystem{ReleaseInfo: layout.ReleaseInfo{Board: board, Release: "2.0", Number: 1_800_000_000}, Slot: layout.SlotB, BootFS: boot, RootDevice: path, TempDir: t.TempDir()}
+	return RunningSystem{ReleaseInfo: layout.ReleaseInfo{Board: board, ReleaseName: "2.0", ReleaseNumber: 1_800_000_000}, Slot: layout.SlotB, BootFS: boot, RootDevice: path, TempDir: t.TempDir()}
 }
 
 // An image that is built from a running box contains that box's system in the first of its two A/B

@@ -58,12 +58,12 @@ var (
 
 // Header describes a bundle's release and lists its files.
 type Header struct {
-	Board    layout.Board   `cbor:"1,keyasint"`
-	Release  string         `cbor:"2,keyasint"` // human-readable name
-	Number   uint64         `cbor:"3,keyasint"` // increases with each release
-	Level    uint64         `cbor:"4,keyasint"` // highest version of the stored and network formats that the release supports
-	Cmdlines KernelCmdlines `cbor:"5,keyasint"`
-	Files    []File         `cbor:"6,keyasint"`
+	Board          layout.Board   `cbor:"1,keyasint"`
+	ReleaseName    string         `cbor:"2,keyasint"` // human-readable name
+	ReleaseNumber  uint64         `cbor:"3,keyasint"` // increases with each release
+	MaxFormatLevel uint64         `cbor:"4,keyasint"` // highest version of the stored and network formats that the release supports
+	Cmdlines       KernelCmdlines `cbor:"5,keyasint"`
+	Files          []File         `cbor:"6,keyasint"`
 }
 
 // KernelCmdlines holds the kernel command line for each combination of boot loader and A/B update
@@ -107,7 +107,7 @@ func (h *Header) validate() error {
 	if err := h.Board.Validate(); err != nil {
 		return err
 	}
-	if h.Release == "" || len(h.Release) > maxNameLen || h.Number == 0 || len(h.Files) == 0 || len(h.Files) > MaxFiles {
+	if h.ReleaseName == "" || len(h.ReleaseName) > maxNameLen || h.ReleaseNumber == 0 || len(h.Files) == 0 || len(h.Files) > MaxFiles {
 		return errors.New("a field is out of its limits")
 	}
 	for _, line := range []string{h.Cmdlines.UEFISlotA, h.Cmdlines.UEFISlotB, h.Cmdlines.PiSlotA, h.Cmdlines.PiSlotB} {
@@ -263,7 +263,7 @@ func (d *Reader) ReadFiles(consume func(f File, data io.Reader) error) error {
 	defer z.Close()
 	z.Multistream(false)
 	for _, f := range d.Header.Files {
-		c := &hashingReader{r: io.LimitReader(z, f.Size), remaining: f.Size, hasher: sha256.New()}
+		c := &hashingReader{r: io.LimitReader(z, f.Size), remainingBytes: f.Size, hasher: sha256.New()}
 		if err := consume(f, c); err != nil {
 			return err
 		}
@@ -279,18 +279,18 @@ func (d *Reader) ReadFiles(consume func(f File, data io.Reader) error) error {
 
 // hashingReader reads one file of a bundle and computes its hash.
 type hashingReader struct {
-	r         io.Reader
-	remaining int64
-	hasher    hash.Hash
+	r              io.Reader
+	remainingBytes int64
+	hasher         hash.Hash
 }
 
 // Read implements io.Reader.
 func (c *hashingReader) Read(b []byte) (int, error) {
 	n, err := c.r.Read(b)
 	c.hasher.Write(b[:n])
-	c.remaining -= int64(n)
+	c.remainingBytes -= int64(n)
 	switch {
-	case errors.Is(err, io.EOF) && c.remaining > 0, errors.Is(err, io.ErrUnexpectedEOF):
+	case errors.Is(err, io.EOF) && c.remainingBytes > 0, errors.Is(err, io.ErrUnexpectedEOF):
 		return n, fmt.Errorf("%w: truncated", ErrCorrupt)
 	case errors.Is(err, gzip.ErrChecksum) || errors.Is(err, gzip.ErrHeader):
 		return n, fmt.Errorf("%w: %w", ErrCorrupt, err)

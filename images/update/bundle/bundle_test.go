@@ -36,7 +36,7 @@ func sampleFiles() map[string]string {
 
 func headerFor(files map[string]string) Header {
 	h := Header{
-		Board: layout.AMD64, Release: "0.2", Number: 7, Level: 1,
+		Board: layout.AMD64, ReleaseName: "0.2", ReleaseNumber: 7, MaxFormatLevel: 1,
 		Cmdlines: KernelCmdlines{UEFISlotA: "root=a", UEFISlotB: "root=b", PiSlotB: "pi=b"},
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
@@ -169,8 +169,8 @@ func TestReadFiles_StopsOnCallbackError(t *testing.T) {
 func TestHeader_RejectsInvalidFields(t *testing.T) {
 	for name, corrupt := range map[string]func(h *Header){
 		"other board":     func(h *Header) { h.Board = "toaster" },
-		"no name":         func(h *Header) { h.Release = "" },
-		"no number":       func(h *Header) { h.Number = 0 },
+		"no name":         func(h *Header) { h.ReleaseName = "" },
+		"no number":       func(h *Header) { h.ReleaseNumber = 0 },
 		"no root":         func(h *Header) { h.Files = h.Files[:3] },
 		"upwards":         func(h *Header) { h.Files[0].Name = "boot/../../config.txt" },
 		"outside":         func(h *Header) { h.Files[0].Name = "loader/loader.conf" },

@@ -108,9 +108,9 @@ func (f ReleaseDir) OnTrial() (bool, error) {
 	return e.onTrial, err
 }
 
-// Confirm marks the running release as healthy, so that the supervisor keeps starting it instead of
+// ConfirmRunningRelease marks the running release as healthy, so that the supervisor keeps starting it instead of
 // rolling it back.
-func (f ReleaseDir) Confirm() error {
+func (f ReleaseDir) ConfirmRunningRelease() error {
 	e, err := f.runningFile()
 	if !e.onTrial {
 		return err
@@ -150,8 +150,8 @@ func (f ReleaseDir) WriteRelease(d *bundle.Reader) error {
 		return err
 	}
 	s, err := ExtractExecutable(root, staged)
-	if err == nil && s.Number != d.Number {
-		err = fmt.Errorf("%w: its program is of release %d", bundle.ErrCorrupt, s.Number)
+	if err == nil && s.ReleaseNumber != d.ReleaseNumber {
+		err = fmt.Errorf("%w: its program is of release %d", bundle.ErrCorrupt, s.ReleaseNumber)
 	}
 	if err != nil {
 		os.Remove(staged) // remove the partial file, because the failure may be due to a full disk
@@ -178,5 +178,5 @@ func (f ReleaseDir) removeAllButRunning() error {
 // rolled back unless it is confirmed as healthy. The supervisor starts it once the running release
 // has exited.
 func (f ReleaseDir) ScheduleTrial(h bundle.Header) error {
-	return atomicfile.Rename(f.filePath("new"), f.filePath(releaseFile{h.Number, true, maxTrialStarts}.fileName()))
+	return atomicfile.Rename(f.filePath("new"), f.filePath(releaseFile{h.ReleaseNumber, true, maxTrialStarts}.fileName()))
 }

@@ -24,7 +24,7 @@ func goldenExecutable() []byte {
 }
 
 func TestStamp_FormatIsStable(t *testing.T) {
-	want := Stamp{layout.ReleaseInfo{Board: layout.ARM64, Release: "1.0", Number: 7, FormatLevel: 1}, []ed25519.PublicKey{[]byte("key")}}
+	want := Stamp{layout.ReleaseInfo{Board: layout.ARM64, ReleaseName: "1.0", ReleaseNumber: 7, FormatLevel: 1}, []ed25519.PublicKey{[]byte("key")}}
 	got, err := parseStamp(goldenExecutable())
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("%v\n%s", err, diff)
@@ -51,10 +51,10 @@ func FuzzStamp(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		parseStamp(b)
-		once, _ := Stamp{ReleaseInfo: layout.ReleaseInfo{Number: 1}}.ApplyTo(b)
-		twice, _ := Stamp{ReleaseInfo: layout.ReleaseInfo{Number: 2}}.ApplyTo(once)
-		if got, err := parseStamp(twice); err != nil || got.Number != 2 || len(twice) != len(once) {
-			t.Errorf("number %d, %v; %d bytes after %d", got.Number, err, len(twice), len(once))
+		once, _ := Stamp{ReleaseInfo: layout.ReleaseInfo{ReleaseNumber: 1}}.ApplyTo(b)
+		twice, _ := Stamp{ReleaseInfo: layout.ReleaseInfo{ReleaseNumber: 2}}.ApplyTo(once)
+		if got, err := parseStamp(twice); err != nil || got.ReleaseNumber != 2 || len(twice) != len(once) {
+			t.Errorf("number %d, %v; %d bytes after %d", got.ReleaseNumber, err, len(twice), len(once))
 		}
 	})
 }

@@ -18,7 +18,7 @@ import (
 // supervisor runs in a separate process from the box, because a new release may not even start. All
 // fields are required.
 type Supervisor struct {
-	Releases      ReleaseDir    // the downloaded releases; its RunningReleaseNumber is the supervisor's own
+	ReleaseDir    ReleaseDir    // the downloaded releases; its RunningReleaseNumber is the supervisor's own
 	InstalledPath string        // path of the installed executable, which runs if no release is newer
 	TrialTimeout  time.Duration // how long a new release has to confirm that it is healthy
 	Log           *slog.Logger
@@ -70,35 +70,35 @@ func (s Supervisor) Run(ctx context.Context) error {
 // uses up one. If the release directory is unreadable or has no usable release, it falls back to
 // the originally installed executable.
 func (s Supervisor) selectRelease() (releaseFile, string) {
-	all, err := s.Releases.listReleases()
+	all, err := s.ReleaseDir.listReleases()
 	if err != nil {
 		s.Log.Error("cannot list releases", "err", err)
 	}
 	for _, e := range all {
-		if e.releaseNumber <= s.Releases.RunningReleaseNumber || e.onTrial && e.trialStartsLeft == 0 {
+		if e.releaseNumber <= s.ReleaseDir.RunningReleaseNumber || e.onTrial && e.trialStartsLeft == 0 {
 			s.removeRelease(e)
 			continue
 		}
 		prepared, err := s.prepareStart(e)
 		if err == nil {
 			s.Log.Info("starting release", "number", e.releaseNumber, "trial", e.onTrial)
-			return prepared, s.Releases.filePath(prepared.fileName())
+			return prepared, s.ReleaseDir.filePath(prepared.fileName())
 		}
 		s.Log.Error("skipped release", "number", e.releaseNumber, "err", err)
 	}
-	return releaseFile{releaseNumber: s.Releases.RunningReleaseNumber}, s.InstalledPath
+	return releaseFile{releaseNumber: s.ReleaseDir.RunningReleaseNumber}, s.InstalledPath
 }
 
 // prepareStart verifies the checksum of a release's executable. If the release is not yet confirmed
 // as healthy, it also decrements the number of remaining starts, which is part of the file name,
 // and returns the updated e.
 func (s Supervisor) prepareStart(e releaseFile) (releaseFile, error) {
-	path := s.Releases.filePath(e.fileName())
+	path := s.ReleaseDir.filePath(e.fileName())
 	if _, err := ReadStamp(path); err != nil || !e.onTrial {
 		return e, err
 	}
 	e.trialStartsLeft--
-	return e, atomicfile.Rename(path, s.Releases.filePath(e.fileName()))
+	return e, atomicfile.Rename(path, s.ReleaseDir.filePath(e.fileName()))
 }
 
 // errTrialTimeout is the cause for terminating a release that did not confirm itself in time.
@@ -125,19 +125,19 @@ func (s Supervisor) runRelease(ctx context.Context, e releaseFile, path string) 
 // isUnconfirmed reports whether e was started as a new release on trial and has not been confirmed
 // as healthy since.
 func (s Supervisor) isUnconfirmed(e releaseFile) bool {
-	_, err := os.Stat(s.Releases.filePath(releaseFile{releaseNumber: e.releaseNumber}.fileName()))
+	_, err := os.Stat(s.ReleaseDir.filePath(releaseFile{releaseNumber: e.releaseNumber}.fileName()))
 	return e.onTrial && err != nil
 }
 
 // hasPendingUpdate reports whether a release newer than e has been installed and is not yet
 // confirmed as healthy.
 func (s Supervisor) hasPendingUpdate(e releaseFile) bool {
-	all, _ := s.Releases.listReleases() // selectRelease logs the error
+	all, _ := s.ReleaseDir.listReleases() // selectRelease logs the error
 	return len(all) > 0 && all[0].releaseNumber > e.releaseNumber && all[0].onTrial
 }
 
 func (s Supervisor) removeRelease(e releaseFile) {
-	if err := atomicfile.Remove(s.Releases.filePath(e.fileName())); err != nil {
+	if err := atomicfile.Remove(s.ReleaseDir.filePath(e.fileName())); err != nil {
 		s.Log.Warn("cannot remove release", "number", e.releaseNumber, "err", err)
 	}
 }

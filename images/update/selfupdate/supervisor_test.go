@@ -38,7 +38,7 @@ func (m *fakeMachine) runFor(d time.Duration) error {
 	ctx, cancel := context.WithTimeout(m.t.Context(), d)
 	defer cancel()
 	return selfupdate.Supervisor{
-		Releases: selfupdate.NewReleaseDir(m.stateDir, m.installedRelease), InstalledPath: path, TrialTimeout: layout.DefaultTrialTimeout,
+		ReleaseDir: selfupdate.NewReleaseDir(m.stateDir, m.installedRelease), InstalledPath: path, TrialTimeout: layout.DefaultTrialTimeout,
 		Log: slog.New(slog.NewTextHandler(m.t.Output(), nil)), RunProcess: m.runProcess,
 	}.Run(ctx)
 }
@@ -47,21 +47,21 @@ var errCrash = errors.New("crash")
 
 func (m *fakeMachine) runProcess(ctx context.Context, path string) error {
 	s, err := selfupdate.ReadStamp(path)
-	if m.startedReleases = append(m.startedReleases, fmt.Sprint(s.Number)); err != nil || len(m.startedReleases) > 50 {
+	if m.startedReleases = append(m.startedReleases, fmt.Sprint(s.ReleaseNumber)); err != nil || len(m.startedReleases) > 50 {
 		m.t.Fatalf("started %v: %v", m.startedReleases, err)
 	}
 	code, _ := os.ReadFile(path)
 	behaviour, _, _ := strings.Cut(string(code), "{")
-	f := selfupdate.NewReleaseDir(m.stateDir, s.Number)
+	f := selfupdate.NewReleaseDir(m.stateDir, s.ReleaseNumber)
 	switch behaviour {
 	case "crashes":
 		return errCrash
 	case "quits":
 		return nil
 	case "crashes-later":
-		return errors.Join(f.Confirm(), errCrash)
+		return errors.Join(f.ConfirmRunningRelease(), errCrash)
 	case "good":
-		if err := f.Confirm(); err != nil {
+		if err := f.ConfirmRunningRelease(); err != nil {
 			return err
 		}
 		if len(m.pendingUpdates) > 0 {

@@ -15,12 +15,12 @@ import (
 // bootEntry is a systemd-boot entry file for one slot
 // (https://uapi-group.org/specifications/specs/boot_loader_specification).
 type bootEntry struct {
-	fileNameStem string // file name before the boot counter, such as "redhen-4-b"; the first release wrote "redhen-b"
-	bootCounter  string // systemd-boot's counter, such as "+2-1" (tries left, tries made); "" once the slot is confirmed
-	extension    string // ".conf", in the letter case found on the card
-	slot         layout.Slot
-	generation   uint64 // the entry with the highest generation boots
-	content      []byte
+	fileNameStem  string // file name before the boot counter, such as "redhen-4-b"; the first release wrote "redhen-b"
+	bootCounter   string // systemd-boot's counter, such as "+2-1" (tries left, tries made); "" once the slot is confirmed
+	fileExtension string // ".conf", in the letter case found on the card
+	slot          layout.Slot
+	generation    uint64 // the entry with the highest generation boots
+	content       []byte
 }
 
 // EncodeBootEntry returns the file name and the content of a slot's boot entry with the kernel
@@ -31,7 +31,7 @@ func EncodeBootEntry(s layout.Slot, release string, generation uint64, cmdline s
 }
 
 func newBootEntry(s layout.Slot, release string, generation uint64, cmdline string) bootEntry {
-	e := bootEntry{extension: ".conf", slot: s}
+	e := bootEntry{fileExtension: ".conf", slot: s}
 	e.content = fmt.Appendf(nil, "title redhen %s\nsort-key redhen\nversion 0\noptions %s\n", release, cmdline)
 	// An entry is not valid without the linux line. The line comes last, so that a partly written
 	// file boots nothing.
@@ -52,7 +52,7 @@ var versionLineRegexp = regexp.MustCompile(`(?m)^version .*$`)
 
 // path returns the entry's path on the boot partition.
 func (e bootEntry) path() string {
-	return path.Join(layout.BootEntriesDir, e.fileNameStem+e.bootCounter+e.extension)
+	return path.Join(layout.BootEntriesDir, e.fileNameStem+e.bootCounter+e.fileExtension)
 }
 
 // isBootable reports whether the entry has a linux line, without which it boots nothing.
@@ -62,7 +62,7 @@ func (e bootEntry) isBootable() bool { return bytes.Contains(e.content, []byte("
 // no boot counter, which would limit its boot attempts. Its generation is higher than that of the
 // other slot, because the entry with the highest generation boots.
 func (e bootEntry) asConfirmed(all bootEntries) bootEntry {
-	e.bootCounter, e.extension = "", ".conf"
+	e.bootCounter, e.fileExtension = "", ".conf"
 	if newest := all.newestFor(e.slot.Other()); newest.generation >= e.generation {
 		return e.withGeneration(newest.generation + 1) // e's slot is running although it is not the newest: a user chose it in the boot menu
 	}
@@ -85,7 +85,7 @@ func readBootEntries(boot fs.FS) (all bootEntries, err error) {
 		if m == nil {
 			continue
 		}
-		e := bootEntry{fileNameStem: m[1], bootCounter: m[4], extension: m[5], slot: layout.Slot(strings.ToLower(m[3]))}
+		e := bootEntry{fileNameStem: m[1], bootCounter: m[4], fileExtension: m[5], slot: layout.Slot(strings.ToLower(m[3]))}
 		e.content, _ = fs.ReadFile(boot, path.Join(layout.BootEntriesDir, f.Name())) // an unreadable entry counts as not bootable
 		e.generation = max(parseUintOrZero(m[2]), parseGeneration(e.content))
 		all = append(all, e)

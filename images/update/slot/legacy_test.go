@@ -21,7 +21,7 @@ var legacyEntryNameRegexp = regexp.MustCompile(`^redhen-[ab](\+\d(-\d)?)?\.conf$
 func (u legacyUEFILoader) knownEntries() (all bootEntries) {
 	list, err := u.readEntries()
 	for _, e := range list {
-		if legacyEntryNameRegexp.MatchString(e.fileNameStem + e.bootCounter + e.extension) {
+		if legacyEntryNameRegexp.MatchString(e.fileNameStem + e.bootCounter + e.fileExtension) {
 			all = append(all, e)
 		}
 	}
@@ -58,7 +58,7 @@ func (u legacyUEFILoader) ScheduleTrial(release, cmdline string) error {
 	return u.create(e.path(), e.content)
 }
 
-func (u legacyUEFILoader) Confirm() error { return u.setBootCounter("") }
+func (u legacyUEFILoader) ConfirmRunningRelease() error { return u.setBootCounter("") }
 
 func (u legacyUEFILoader) setBootCounter(count string) error {
 	e := u.runningEntry()

@@ -31,7 +31,7 @@ func TestPiLoader_EnablesPCIeOnPi5(t *testing.T) {
 		writeFile(t, filepath.Join(dir, layout.ConfigTxt), c.config)
 		p := NewPiLoader(dir, layout.SlotB)
 		p.deviceTree = fstest.MapFS{"compatible": {Data: []byte("raspberrypi,x\x00brcm," + c.chip + "\x00")}}
-		if err := p.Confirm(); err != nil {
+		if err := p.ConfirmRunningRelease(); err != nil {
 			t.Fatal(err)
 		}
 		got, err := fs.ReadFile(p, layout.ConfigTxt)

@@ -188,8 +188,8 @@ func missingWatchdogLines(config string) (lines string) {
 	return lines
 }
 
-// Confirm implements Loader.
-func (p *PiLoader) Confirm() error {
+// ConfirmRunningRelease implements Loader.
+func (p *PiLoader) ConfirmRunningRelease() error {
 	trial, err := p.OnTrial()
 	if err != nil || !trial {
 		return err

@@ -180,7 +180,7 @@ func (s *scenario) runRelease(k bootedKernel, cuts bool) (serves bool, err error
 		_, err := s.runUntilPowerCut(l.Restart)
 		return false, err
 	}
-	cut, err := s.runUntilPowerCut(map[bool]func() error{true: l.Confirm, false: l.DiscardFailedTrial}[trial])
+	cut, err := s.runUntilPowerCut(map[bool]func() error{true: l.ConfirmRunningRelease, false: l.DiscardFailedTrial}[trial])
 	if cut || err != nil {
 		return false, err
 	}
@@ -365,7 +365,7 @@ func (staleTrybootPiLoader) DiscardFailedTrial() error { return nil }
 // needs that file to boot.
 type nonAtomicPiLoader struct{ *PiLoader }
 
-func (p nonAtomicPiLoader) Confirm() error {
+func (p nonAtomicPiLoader) ConfirmRunningRelease() error {
 	b, err := p.configForSlot(p.runningSlot)
 	return errors.Join(err, p.create(layout.ConfigTxt, b), p.remove(layout.TrybootTxt))
 }

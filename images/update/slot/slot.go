@@ -36,8 +36,8 @@ type Loader interface {
 	// the software release in the inactive slot, and cmdline is its kernel command line. The slot's
 	// kernel must already be in place.
 	ScheduleTrial(release, cmdline string) error
-	// Confirm makes the running A/B slot the one that boots by default.
-	Confirm() error
+	// ConfirmRunningRelease makes the running A/B slot the one that boots by default.
+	ConfirmRunningRelease() error
 	// Restart reboots the box. The caller must have shut down the box's programs. If the running
 	// A/B slot holds an update that has not been confirmed, Restart abandons the update, and the
 	// other slot boots.

@@ -99,11 +99,11 @@ func TestUEFILoader_TrialThenConfirm(t *testing.T) {
 	if !mustOnTrial(t, b) {
 		t.Error("the new slot is not on trial")
 	}
-	must(t, b.Confirm())
+	must(t, b.ConfirmRunningRelease())
 	if mustOnTrial(t, b) {
 		t.Error("a confirmed slot is on trial")
 	}
-	must(t, b.Confirm()) // confirming again is harmless
+	must(t, b.ConfirmRunningRelease()) // confirming again is harmless
 	must(t, b.ScheduleTrial("0.3", "root=a"))
 	if got, want := entryFileNames(t, dir), []string{"debian.conf", "redhen-2-b.conf", "redhen-3-a+3.conf"}; !slices.Equal(got, want) {
 		t.Errorf("entries %q, want %q", got, want)
@@ -143,7 +143,7 @@ func TestUEFILoader_FailsWithoutBootPartition(t *testing.T) {
 	if _, err := u.OnTrial(); err == nil {
 		t.Error("OnTrial: no error")
 	}
-	for name, do := range map[string]func() error{"Clear": u.DisableInactiveSlot, "Confirm": u.Confirm, "Try": func() error { return u.ScheduleTrial("x", "y") }} {
+	for name, do := range map[string]func() error{"Clear": u.DisableInactiveSlot, "Confirm": u.ConfirmRunningRelease, "Try": func() error { return u.ScheduleTrial("x", "y") }} {
 		if err := do(); err == nil {
 			t.Errorf("%s: no error", name)
 		}
@@ -178,7 +178,7 @@ func TestPiLoader_TrialThenConfirm(t *testing.T) {
 		t.Error("the only slot that is known to work was cleared")
 	}
 	must(t, a.ScheduleTrial("0.2", "root=b")) // DisableInactiveSlot removed tryboot.txt
-	must(t, b.Confirm())
+	must(t, b.ConfirmRunningRelease())
 	if got := readFile(t, dir, layout.ConfigTxt); got != want {
 		t.Errorf("config.txt %q, want %q", got, want)
 	}
@@ -188,7 +188,7 @@ func TestPiLoader_TrialThenConfirm(t *testing.T) {
 	if mustOnTrial(t, b) {
 		t.Error("a confirmed slot is on trial")
 	}
-	must(t, b.Confirm())
+	must(t, b.ConfirmRunningRelease())
 }
 
 func TestPiLoader_RejectsConfigWithoutSlot(t *testing.T) {
@@ -282,7 +282,7 @@ func TestUEFILoader_ConfirmsManuallyChosenSlot(t *testing.T) {
 	failed.bootCounter = "+0-3"
 	writeFile(t, filepath.Join(dir, failed.path()), string(failed.content))
 	writeFile(t, filepath.Join(dir, newer.path()), string(newer.content))
-	must(t, NewUEFILoader(dir, layout.SlotB).Confirm())
+	must(t, NewUEFILoader(dir, layout.SlotB).ConfirmRunningRelease())
 	if got, want := entryFileNames(t, dir), []string{"debian.conf", "redhen-1-a.conf", "redhen-5-a.conf", "redhen-6-b.conf"}; !slices.Equal(got, want) {
 		t.Errorf("entries %q, want %q", got, want)
 	}

@@ -89,10 +89,10 @@ func (u *UEFILoader) ScheduleTrial(release, cmdline string) error {
 	return nil
 }
 
-// Confirm implements Loader. It creates a permanent boot entry for the running A/B slot before it
+// ConfirmRunningRelease implements Loader. It creates a permanent boot entry for the running A/B slot before it
 // removes the trial entry, which has a boot counter. The slot thus has an entry even if the power
 // fails in between.
-func (u *UEFILoader) Confirm() error {
+func (u *UEFILoader) ConfirmRunningRelease() error {
 	all, err := u.readEntries()
 	if err != nil || !all.isOnTrial(u.runningSlot) {
 		return err

@@ -39,7 +39,7 @@ func ParseUserData(b []byte) []Entry {
 		}
 		entries = append(entries, u.entry(Login, "name"))
 		if pw, ok := u.get("passwd"); ok {
-			entries = append(entries, Entry{Kind: PasswordHash, Line: pw.Line})
+			entries = append(entries, Entry{Kind: PasswordHash, LineNumber: pw.Line})
 		}
 		break // the first user becomes the keeper of the box
 	}
@@ -55,7 +55,7 @@ func ParseNetworkConfig(b []byte) []Entry {
 	ethernets, _ := root.get("ethernets")
 	for _, dev := range ethernets.mappingPairs() {
 		if a, ok := dev.value.get("addresses"); ok {
-			entries = append(entries, Entry{Kind: StaticAddress, Line: a.Line})
+			entries = append(entries, Entry{Kind: StaticAddress, LineNumber: a.Line})
 		}
 	}
 	wifis, _ := root.get("wifis")
@@ -64,7 +64,7 @@ func ParseNetworkConfig(b []byte) []Entry {
 		aps, _ := dev.value.get("access-points")
 		for n, ap := range aps.mappingPairs() {
 			if n == MaxAccessPoints {
-				entries = append(entries, Entry{Kind: TooManyNetworks, Line: ap.key.Line})
+				entries = append(entries, Entry{Kind: TooManyNetworks, LineNumber: ap.key.Line})
 				break
 			}
 			entries = append(entries, parseAccessPoint(ap, b))
@@ -74,7 +74,7 @@ func ParseNetworkConfig(b []byte) []Entry {
 }
 
 func parseAccessPoint(ap yamlPair, source []byte) Entry {
-	e := Entry{Kind: Network, Line: ap.key.Line, Key: "access-points", Value: ssidBytes(ap.key, source)}
+	e := Entry{Kind: Network, LineNumber: ap.key.Line, Key: "access-points", Value: ssidBytes(ap.key, source)}
 	auth, _ := ap.value.get("auth")
 	if m, ok := auth.getScalar("key-management"); ok && !slices.Contains([]string{"none", "psk", "sae", "owe"}, m.Value) {
 		e.Kind, e.AuthLine = EnterpriseNetwork, m.Line
@@ -88,7 +88,7 @@ func parseAccessPoint(ap yamlPair, source []byte) Entry {
 		e.Password, e.AuthLine = key.Value, key.Line
 	}
 	if h, ok := ap.value.getScalar("hidden"); ok {
-		e.Hidden, _ = strconv.ParseBool(h.Value)
+		e.IsHiddenNetwork, _ = strconv.ParseBool(h.Value)
 	}
 	return e
 }
@@ -134,14 +134,14 @@ func parseYAML(b []byte) (yamlNode, []Entry) {
 		if m := regexp.MustCompile(`line (\d+)`).FindStringSubmatch(err.Error()); m != nil {
 			line, _ = strconv.Atoi(m[1])
 		}
-		return yamlNode{}, []Entry{{Kind: InvalidYAML, Line: line}}
+		return yamlNode{}, []Entry{{Kind: InvalidYAML, LineNumber: line}}
 	}
 	if len(doc.Content) == 0 {
 		return yamlNode{}, nil // the file is empty or has only comments
 	}
 	root := yamlNode{doc.Content[0]}
 	if root.Kind != yaml.MappingNode {
-		return yamlNode{}, []Entry{{Kind: UnrelatedYAML, Line: root.Line}}
+		return yamlNode{}, []Entry{{Kind: UnrelatedYAML, LineNumber: root.Line}}
 	}
 	return root, nil
 }
@@ -149,7 +149,7 @@ func parseYAML(b []byte) (yamlNode, []Entry) {
 // entry returns the scalar under key as an Entry, whose value is empty if there is no such scalar.
 func (n yamlNode) entry(kind Kind, key string) Entry {
 	if v, ok := n.getScalar(key); ok {
-		return Entry{Kind: kind, Line: v.Line, Key: key, Value: v.Value}
+		return Entry{Kind: kind, LineNumber: v.Line, Key: key, Value: v.Value}
 	}
 	return Entry{Kind: kind, Key: key}
 }

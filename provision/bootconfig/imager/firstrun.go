@@ -17,7 +17,7 @@ func ParseFirstRun(b []byte) (entries []Entry) {
 		words, ok := splitShellWords(lines[i])
 		if !ok {
 			if strings.Contains(lines[i], "set_wlan") {
-				entries = append(entries, Entry{Kind: InvalidScriptLine, Line: i + 1})
+				entries = append(entries, Entry{Kind: InvalidScriptLine, LineNumber: i + 1})
 			}
 			continue
 		}
@@ -51,18 +51,18 @@ func parseCommand(words []string, line int) []Entry {
 	}
 	switch program + " " + words[1] {
 	case "imager_custom set_hostname":
-		return []Entry{{Kind: Hostname, Line: line, Key: words[1], Value: arg}}
+		return []Entry{{Kind: Hostname, LineNumber: line, Key: words[1], Value: arg}}
 	case "imager_custom set_timezone":
-		return []Entry{{Kind: TimeZone, Line: line, Key: words[1], Value: arg}}
+		return []Entry{{Kind: TimeZone, LineNumber: line, Key: words[1], Value: arg}}
 	case "imager_custom set_wlan":
 		return parseSetWLAN(words[2:], line)
 	}
 	if program != "userconf" {
 		return nil
 	}
-	entries := []Entry{{Kind: Login, Line: line, Key: program, Value: words[1]}}
+	entries := []Entry{{Kind: Login, LineNumber: line, Key: program, Value: words[1]}}
 	if arg != "" {
-		entries = append(entries, Entry{Kind: PasswordHash, Line: line})
+		entries = append(entries, Entry{Kind: PasswordHash, LineNumber: line})
 	}
 	return entries
 }
@@ -77,8 +77,8 @@ func parseSetWLAN(args []string, line int) []Entry {
 	}
 	args = append(slices.Clone(args), "", "", "")
 	return []Entry{
-		{Kind: Country, Line: line, Key: "set_wlan", Value: args[2]},
-		{Kind: Network, Line: line, Key: "set_wlan", Value: args[0], Password: args[1], AuthLine: line, Hidden: hidden},
+		{Kind: Country, LineNumber: line, Key: "set_wlan", Value: args[2]},
+		{Kind: Network, LineNumber: line, Key: "set_wlan", Value: args[0], Password: args[1], AuthLine: line, IsHiddenNetwork: hidden},
 	}
 }
 
@@ -99,7 +99,7 @@ func parseWPASupplicant(lines []string) Entry {
 		case "psk":
 			e.Password = unquoted
 		case "scan_ssid":
-			e.Hidden = value == "1"
+			e.IsHiddenNetwork = value == "1"
 		}
 	}
 	return e

@@ -12,16 +12,16 @@ import "strings"
 // Entry is one setting or one defect in a file. A parser returns entries in the order in which they
 // must be applied.
 type Entry struct {
-	Kind  Kind
-	Line  int    // counted from 1; 0 if unknown
-	Key   string // the key or command as the file spells it
-	Value string // may be empty; for a Wi-Fi network, the raw bytes of its SSID
+	Kind       Kind
+	LineNumber int    // counted from 1; 0 if unknown
+	Key        string // the key or command as the file spells it
+	Value      string // may be empty; for a Wi-Fi network, the raw bytes of its SSID
 
 	// The remaining fields apply only to Wi-Fi networks.
-	Password string // a passphrase or 64 hex digits; empty for an open network
-	AuthLine int    // the line of the password, or of the unsupported authentication method
-	Hidden   bool   // the network does not broadcast its SSID
-	Country  string // set only for a FallbackNetwork
+	Password        string // a passphrase or 64 hex digits; empty for an open network
+	AuthLine        int    // the line of the password, or of the unsupported authentication method
+	IsHiddenNetwork bool   // the network does not broadcast its SSID
+	Country         string // set only for a FallbackNetwork
 }
 
 // Kind says what an Entry describes.

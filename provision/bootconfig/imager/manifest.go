@@ -17,14 +17,14 @@ const ManifestExt = ".rpi-imager-manifest"
 // ImageInfo holds what Raspberry Pi Imager needs to know about a disk image.
 type ImageInfo struct {
 	Version        string // the redhen version, for display
-	House          string // the house that the card is for, for display; may be empty
+	HouseName      string // the house that the card is for, for display; may be empty
 	URL            string // http, https or file URL of the compressed image (.img.xz)
 	IconURL        string // may be empty
 	Size           int64  // size in bytes of the uncompressed image
 	SHA256         [32]byte
 	DownloadSize   int64 // size in bytes of the file at URL
 	DownloadSHA256 [32]byte
-	Released       time.Time
+	ReleasedAt     time.Time
 }
 
 type manifest struct {
@@ -69,15 +69,15 @@ func EncodeManifest(img ImageInfo) ([]byte, error) {
 		return nil, errors.New("imager manifest: the image's size or hash is missing")
 	}
 	name := "redhen"
-	if img.House != "" {
-		name = "redhen for " + img.House
+	if img.HouseName != "" {
+		name = "redhen for " + img.HouseName
 	}
 	s := manifestOSEntry{
 		Name: name, Description: fmt.Sprintf("A box for the living room, kept safe by friends. Version %s", img.Version),
 		Icon: img.IconURL, URL: img.URL,
 		ExtractSize: img.Size, ExtractSHA256: hex.EncodeToString(img.SHA256[:]),
 		DownloadSize: img.DownloadSize, DownloadSHA256: hex.EncodeToString(img.DownloadSHA256[:]),
-		ReleaseDate: img.Released.UTC().Format(time.DateOnly), InitFormat: "cloudinit", Architecture: "armv8",
+		ReleaseDate: img.ReleasedAt.UTC().Format(time.DateOnly), InitFormat: "cloudinit", Architecture: "armv8",
 	}
 	var m manifest
 	for _, d := range []struct{ name, tag string }{
@@ -93,8 +93,8 @@ func EncodeManifest(img ImageInfo) ([]byte, error) {
 	return append(b, '\n'), err
 }
 
-// Link returns a link that opens Imager with the manifest at the given http or https URL.
-func Link(manifestURL string) string {
+// OpenImagerLink returns a link that opens Imager with the manifest at the given http or https URL.
+func OpenImagerLink(manifestURL string) string {
 	return "rpi-imager://open?repo=" + url.QueryEscape(manifestURL)
 }
 
@@ -121,7 +121,7 @@ func DecodeManifest(b []byte) (ImageInfo, error) {
 		return ImageInfo{}, errors.New("imager manifest: not one of redhen's")
 	}
 	var err error
-	if img.Released, err = time.Parse(time.DateOnly, s.ReleaseDate); err != nil {
+	if img.ReleasedAt, err = time.Parse(time.DateOnly, s.ReleaseDate); err != nil {
 		return ImageInfo{}, fmt.Errorf("imager manifest: %w", err)
 	}
 	imageHash, imageHashErr := hex.DecodeString(s.ExtractSHA256)

@@ -9,8 +9,8 @@ import (
 
 func TestManifest_EncodesAndDecodes(t *testing.T) {
 	img := ImageInfo{
-		Version: "1.2", House: "Mill Lane", URL: "https://example.org/redhen.img.xz", Size: 10, SHA256: [32]byte{1}, DownloadSize: 5,
-		DownloadSHA256: [32]byte{2}, Released: time.Date(2026, 11, 3, 0, 0, 0, 0, time.UTC),
+		Version: "1.2", HouseName: "Mill Lane", URL: "https://example.org/redhen.img.xz", Size: 10, SHA256: [32]byte{1}, DownloadSize: 5,
+		DownloadSHA256: [32]byte{2}, ReleasedAt: time.Date(2026, 11, 3, 0, 0, 0, 0, time.UTC),
 	}
 	b, err := EncodeManifest(img)
 	if err != nil {
@@ -40,7 +40,7 @@ func TestManifest_EncodesAndDecodes(t *testing.T) {
 			t.Errorf("accepted: %+v", broken)
 		}
 	}
-	if got, want := Link("https://x.org/a.json?b=c"), "rpi-imager://open?repo=https%3A%2F%2Fx.org%2Fa.json%3Fb%3Dc"; got != want {
+	if got, want := OpenImagerLink("https://x.org/a.json?b=c"), "rpi-imager://open?repo=https%3A%2F%2Fx.org%2Fa.json%3Fb%3Dc"; got != want {
 		t.Errorf("got %s", got)
 	}
 	read, err := DecodeManifest(b)

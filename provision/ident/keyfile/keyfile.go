@@ -30,16 +30,16 @@ var ErrKeyLost = errors.New("the key of this box is missing, damaged, or another
 // FilePair holds the contents of a box's primary and backup key files, as they were when [Read] was
 // called.
 type FilePair struct {
-	dir             string
-	primary, backup []byte
-	readErr         error // why an existing file could not be read
+	dir                           string
+	primaryContent, backupContent []byte
+	readErr                       error // why an existing file could not be read
 }
 
 // Read reads the primary and the backup key file in the state directory dir. It does not fail: a
 // file that cannot be read is treated as empty.
 func Read(dir string) FilePair {
 	c := FilePair{dir: dir}
-	c.primary, c.backup = c.readFile(statedir.KeyFile), c.readFile(statedir.BackupKeyFile)
+	c.primaryContent, c.backupContent = c.readFile(statedir.KeyFile), c.readFile(statedir.BackupKeyFile)
 	return c
 }
 
@@ -55,7 +55,7 @@ func (c *FilePair) readFile(name string) []byte {
 // returned c.
 func (c FilePair) HasChanged() bool {
 	now := Read(c.dir)
-	return !bytes.Equal(now.primary, c.primary) || !bytes.Equal(now.backup, c.backup)
+	return !bytes.Equal(now.primaryContent, c.primaryContent) || !bytes.Equal(now.backupContent, c.backupContent)
 }
 
 // LoadOrGenerate returns the private key for a box that stores no data of any circle. That is the
@@ -63,7 +63,7 @@ func (c FilePair) HasChanged() bool {
 // because it may hold the key from before a reset: an older release that does not know about the
 // backup does not delete it when the box is reset.
 func (c FilePair) LoadOrGenerate() (ident.Key, error) {
-	if key, err := Decode(c.primary); err == nil {
+	if key, err := Decode(c.primaryContent); err == nil {
 		return key, nil
 	}
 	return ident.NewKey(nil)
@@ -93,7 +93,7 @@ func (c FilePair) Recover(owners iter.Seq[ident.BoxID], candidateLists ...[]iden
 			return key, nil
 		}
 	}
-	if key, err := Decode(c.primary); err == nil && (containsKey(c.backup, key) || len(c.backup)+len(slices.Concat(candidateLists...)) == 0) {
+	if key, err := Decode(c.primaryContent); err == nil && (containsKey(c.backupContent, key) || len(c.backupContent)+len(slices.Concat(candidateLists...)) == 0) {
 		return key, nil
 	}
 	return ident.Key{}, c.keyLostError()
@@ -111,7 +111,7 @@ func (c FilePair) keyLostError() error {
 // files as they are, and then with one character corrected. The backup file is tried first, because
 // a user may have overwritten the primary file with that of another box.
 func (c FilePair) findMatchingKey(candidates []ident.BoxID) (ident.Key, bool) {
-	files := [][]byte{c.backup, c.primary}
+	files := [][]byte{c.backupContent, c.primaryContent}
 	for _, file := range files {
 		if key, err := Decode(file); err == nil && slices.Contains(candidates, key.BoxID()) {
 			return key, true
@@ -132,7 +132,7 @@ func (c FilePair) findMatchingKey(candidates []ident.BoxID) (ident.Key, bool) {
 
 // IsPrimaryIntact reports whether the primary key file, as opposed to the backup, contained key
 // when it was read.
-func (c FilePair) IsPrimaryIntact(key ident.Key) bool { return containsKey(c.primary, key) }
+func (c FilePair) IsPrimaryIntact(key ident.Key) bool { return containsKey(c.primaryContent, key) }
 
 func containsKey(file []byte, key ident.Key) bool {
 	k, err := Decode(file)
@@ -142,7 +142,7 @@ func containsKey(file []byte, key ident.Key) bool {
 // Store ensures that both the primary and the backup key file contain key. A primary file with any
 // other content is kept under a new name instead of being overwritten.
 func (c FilePair) Store(key ident.Key) (err error) {
-	if backupPath := filepath.Join(c.dir, statedir.BackupKeyFile); !containsKey(c.backup, key) {
+	if backupPath := filepath.Join(c.dir, statedir.BackupKeyFile); !containsKey(c.backupContent, key) {
 		err = atomicfile.Replace(backupPath, Encode(key))
 	}
 	if c.IsPrimaryIntact(key) || err != nil { // if the backup failed, the primary may be the key's only source

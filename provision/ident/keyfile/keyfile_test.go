@@ -54,7 +54,7 @@ func TestRecover(t *testing.T) {
 		"only a spare of an earlier life":   {nil, wrong, nil, me, false},
 		"they differ, and nothing says":     {validButWrong, good, nil, nil, false},
 	} {
-		got, err := FilePair{primary: c.primary, backup: c.backup}.Recover(slices.Values(c.owners), c.members)
+		got, err := FilePair{primaryContent: c.primary, backupContent: c.backup}.Recover(slices.Values(c.owners), c.members)
 		if c.found && (err != nil || got.BoxID() != mine.BoxID()) || !c.found && !errors.Is(err, ErrKeyLost) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
@@ -70,7 +70,7 @@ func FuzzOneBadByte(f *testing.F) {
 	}
 	f.Add(uint8(seedOffset+seedBase64Len-1), byte(1))
 	f.Fuzz(func(t *testing.T, at uint8, mask byte) {
-		c := FilePair{primary: flipBits(good, int(at)%len(good), mask)}
+		c := FilePair{primaryContent: flipBits(good, int(at)%len(good), mask)}
 		if got, err := c.Recover(slices.Values([]ident.BoxID{mine.BoxID()})); err != nil || got.BoxID() != mine.BoxID() {
 			t.Error(got, err)
 		}
@@ -78,7 +78,7 @@ func FuzzOneBadByte(f *testing.F) {
 }
 
 func TestLoadOrGenerate_IgnoresStaleBackup(t *testing.T) {
-	if got, err := (FilePair{backup: Encode(testKey(1))}).LoadOrGenerate(); err != nil || got.BoxID() == testKey(1).BoxID() {
+	if got, err := (FilePair{backupContent: Encode(testKey(1))}).LoadOrGenerate(); err != nil || got.BoxID() == testKey(1).BoxID() {
 		t.Error(got, err)
 	}
 }
@@ -88,7 +88,7 @@ func TestStore_QuarantinesOtherKey(t *testing.T) {
 	if err := errors.Join(Read(dir).Store(testKey(2)), Read(dir).Store(testKey(1)), Read(dir).Store(testKey(1))); err != nil {
 		t.Fatal(err)
 	}
-	if c := Read(dir); !containsKey(c.primary, testKey(1)) || !containsKey(c.backup, testKey(1)) {
+	if c := Read(dir); !containsKey(c.primaryContent, testKey(1)) || !containsKey(c.backupContent, testKey(1)) {
 		t.Error("the key is not there twice")
 	}
 	quarantined, _ := filepath.Glob(filepath.Join(dir, statedir.KeyFile+statedir.SuffixQuarantined+"*"))

@@ -55,8 +55,8 @@ type addrRecord struct {
 }
 
 type signedRecord struct {
-	Record []byte `cbor:"1,keyasint"`
-	Sig    []byte `cbor:"2,keyasint"`
+	EncodedRecord []byte `cbor:"1,keyasint"`
+	Sig           []byte `cbor:"2,keyasint"`
 }
 
 // verifiedRecord holds a verified record, its decoded addresses and its signed encoding.
@@ -77,13 +77,13 @@ func decodeRecord(raw []byte) (verifiedRecord, error) {
 	if err := wire.Unmarshal(raw, &s); err != nil {
 		return e, fmt.Errorf("%w: %w", errBadRecord, err)
 	}
-	if err := wire.Unmarshal(s.Record, &e.addrRecord); err != nil {
+	if err := wire.Unmarshal(s.EncodedRecord, &e.addrRecord); err != nil {
 		return e, fmt.Errorf("%w: %w", errBadRecord, err)
 	}
 	if len(e.Addrs) > maxAddrs || len(e.MemberRelays) > MaxMemberRelays || len(e.RentedRelays) > MaxRentedRelays || e.Seq < 0 {
 		return e, fmt.Errorf("%w: over the limits", errBadRecord)
 	}
-	if !ident.Verify(e.Box.PublicKey(), recordSigningPurpose, s.Record, s.Sig) {
+	if !ident.Verify(e.Box.PublicKey(), recordSigningPurpose, s.EncodedRecord, s.Sig) {
 		return e, fmt.Errorf("%w: wrong signature", errBadRecord)
 	}
 	for _, b := range e.Addrs {
@@ -192,11 +192,11 @@ func (b *Book) Put(raw []byte, want func(ident.BoxID) bool) (ident.BoxID, bool, 
 	return e.Box, true, nil
 }
 
-// Publish signs a new address record for this box if its contents have changed or peers hold a
+// UpdateOwnRecord signs a new address record for this box if its contents have changed or peers hold a
 // record of this box with a higher sequence number. relays are the members that relay to this box,
 // pairingUntil is the time until which it accepts unknown peers for pairing, and reach says how it
 // can be reached from the internet. Publish reports whether it signed a record.
-func (b *Book) Publish(addrs []netip.AddrPort, relays []ident.BoxID, pairingUntil time.Time, reach InboundReachability) bool {
+func (b *Book) UpdateOwnRecord(addrs []netip.AddrPort, relays []ident.BoxID, pairingUntil time.Time, reach InboundReachability) bool {
 	rec := addrRecord{Box: b.self, MemberRelays: relays[:min(len(relays), MaxMemberRelays)], InboundObstacle: reach.Obstacle}
 	addrs = addrs[:min(len(addrs), maxAddrs)]
 	for _, r := range reach.RentedRelays {

@@ -47,14 +47,14 @@ func ownRecord(b *Book) []byte { return b.entries[b.self].raw }
 
 func TestBook_NewestRecordWins(t *testing.T) {
 	a, b := openTestBook(t, "", 1), openTestBook(t, "", 2)
-	if !a.Publish(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{}) {
+	if !a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{}) {
 		t.Fatal("first record not made")
 	}
 	old := ownRecord(a)
-	if a.Publish(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{}) {
+	if a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{}) {
 		t.Error("a record without news was made")
 	}
-	a.Publish(mustParseAddrs("1.2.3.4:6"), nil, time.Time{}, InboundReachability{})
+	a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:6"), nil, time.Time{}, InboundReachability{})
 	for i, step := range []struct {
 		raw    []byte
 		stored bool
@@ -74,7 +74,7 @@ func TestPublish_IncreasesSeqWhenClockGoesBack(t *testing.T) {
 	a := openTestBook(t, "", 1)
 	a.entries[a.self] = verifiedRecord{addrRecord: addrRecord{Box: a.self, Seq: time.Now().Add(time.Hour).UnixMilli()}}
 	before := a.entries[a.self].Seq
-	a.Publish(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{})
+	a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{})
 	if got := a.entries[a.self].Seq; got <= before {
 		t.Errorf("got %d, want more than %d", got, before)
 	}
@@ -82,7 +82,7 @@ func TestPublish_IncreasesSeqWhenClockGoesBack(t *testing.T) {
 
 func TestPut_RejectsInvalidRecords(t *testing.T) {
 	a, b := openTestBook(t, "", 1), openTestBook(t, "", 2)
-	a.Publish(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{})
+	a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{})
 	var s signedRecord
 	if err := wire.Unmarshal(ownRecord(a), &s); err != nil {
 		t.Fatal(err)
@@ -96,9 +96,9 @@ func TestPut_RejectsInvalidRecords(t *testing.T) {
 	tests := map[string][]byte{
 		"nothing":        nil,
 		"garbage":        []byte("garbage"),
-		"changed":        wire.MustMarshal(signedRecord{append(slices.Clone(s.Record), 0), s.Sig}),
-		"other's key":    wire.MustMarshal(signedRecord{s.Record, b.key.Sign(recordSigningPurpose, s.Record)}),
-		"other purpose":  wire.MustMarshal(signedRecord{s.Record, a.key.Sign("x", s.Record)}),
+		"changed":        wire.MustMarshal(signedRecord{append(slices.Clone(s.EncodedRecord), 0), s.Sig}),
+		"other's key":    wire.MustMarshal(signedRecord{s.EncodedRecord, b.key.Sign(recordSigningPurpose, s.EncodedRecord)}),
+		"other purpose":  wire.MustMarshal(signedRecord{s.EncodedRecord, a.key.Sign("x", s.EncodedRecord)}),
 		"other's name":   resign(addrRecord{Box: b.self, Seq: 1}),
 		"many addresses": resign(addrRecord{Box: a.self, Seq: 1, Addrs: slices.Repeat([][]byte{ok}, maxAddrs+1)}),
 		"no address":     resign(addrRecord{Box: a.self, Seq: 1, Addrs: [][]byte{{1, 2}}}),
@@ -126,7 +126,7 @@ func TestPut_RejectsInvalidRecords(t *testing.T) {
 func TestBook_SaveAndReopen(t *testing.T) {
 	dir := t.TempDir()
 	a, b := openTestBook(t, "", 1), openTestBook(t, dir, 2)
-	a.Publish(mustParseAddrs("1.2.3.4:5", "[2001:db8::1]:5"), []ident.BoxID{b.self}, time.Now().Add(time.Hour), InboundReachability{})
+	a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:5", "[2001:db8::1]:5"), []ident.BoxID{b.self}, time.Now().Add(time.Hour), InboundReachability{})
 	b.Put(ownRecord(a), acceptAll)
 	if err := b.Save(); err != nil {
 		t.Fatal(err)
@@ -163,8 +163,8 @@ func TestOpen_DiscardsCorruptFile(t *testing.T) {
 
 func TestUnsentRecords_SkipsDeliveredRecords(t *testing.T) {
 	a, b := openTestBook(t, "", 1), openTestBook(t, "", 2)
-	a.Publish(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{})
-	b.Publish(mustParseAddrs("1.2.3.4:6"), nil, time.Time{}, InboundReachability{})
+	a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:5"), nil, time.Time{}, InboundReachability{})
+	b.UpdateOwnRecord(mustParseAddrs("1.2.3.4:6"), nil, time.Time{}, InboundReachability{})
 	b.Put(ownRecord(a), acceptAll)
 	all, sent := b.UnsentRecords(nil)
 	if len(all) != 2 {
@@ -173,7 +173,7 @@ func TestUnsentRecords_SkipsDeliveredRecords(t *testing.T) {
 	if more, _ := b.UnsentRecords(sent); len(more) != 0 {
 		t.Errorf("%d records sent twice", len(more))
 	}
-	a.Publish(mustParseAddrs("1.2.3.4:7"), nil, time.Time{}, InboundReachability{})
+	a.UpdateOwnRecord(mustParseAddrs("1.2.3.4:7"), nil, time.Time{}, InboundReachability{})
 	b.Put(ownRecord(a), acceptAll)
 	if more, _ := b.UnsentRecords(sent); len(more) != 1 || !bytes.Equal(more[0], ownRecord(a)) {
 		t.Errorf("%d records, want the new one", len(more))
@@ -186,7 +186,7 @@ func TestRecord_LargestFitsSizeLimit(t *testing.T) {
 	for i := range maxAddrs {
 		many = append(many, netip.AddrPortFrom(netip.AddrFrom16([16]byte{0x20, 1, 15: byte(i)}), 60000))
 	}
-	b.Publish(many, slices.Repeat([]ident.BoxID{b.self}, MaxMemberRelays), time.Now().Add(time.Hour), InboundReachability{})
+	b.UpdateOwnRecord(many, slices.Repeat([]ident.BoxID{b.self}, MaxMemberRelays), time.Now().Add(time.Hour), InboundReachability{})
 	if e, err := decodeRecord(ownRecord(b)); err != nil || len(e.addrs) != maxAddrs {
 		t.Errorf("%d bytes: %v", len(ownRecord(b)), err)
 	}
@@ -194,7 +194,7 @@ func TestRecord_LargestFitsSizeLimit(t *testing.T) {
 
 func FuzzDecodeRecord(f *testing.F) {
 	b := openTestBook(f, "", 1)
-	b.Publish(mustParseAddrs("1.2.3.4:5"), []ident.BoxID{b.self}, time.Now().Add(time.Hour), InboundReachability{})
+	b.UpdateOwnRecord(mustParseAddrs("1.2.3.4:5"), []ident.BoxID{b.self}, time.Now().Add(time.Hour), InboundReachability{})
 	f.Add(ownRecord(b))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		e, err := decodeRecord(raw)
@@ -211,7 +211,7 @@ func TestRecord_CarriesRentedRelays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.Publish(mustParseAddrs("8.0.0.2:1"), nil, time.Time{}, InboundReachability{Obstacle: ObstacleCarrierNAT, RentedRelays: []RentedRelay{relay}})
+	b.UpdateOwnRecord(mustParseAddrs("8.0.0.2:1"), nil, time.Time{}, InboundReachability{Obstacle: ObstacleCarrierNAT, RentedRelays: []RentedRelay{relay}})
 	other, err := Open("", keyFromSeed(t, 3), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -233,17 +233,17 @@ func TestRecord_CarriesRentedRelays(t *testing.T) {
 // it has lost its address book, or has an old copy, and its clock is behind that record.
 func TestPublish_SupersedesForgottenOwnRecord(t *testing.T) {
 	before, after, friend := openTestBook(t, "", 1), openTestBook(t, "", 1), openTestBook(t, "", 2)
-	before.Publish(mustParseAddrs("192.0.2.1:1"), nil, time.Time{}, InboundReachability{})
+	before.UpdateOwnRecord(mustParseAddrs("192.0.2.1:1"), nil, time.Time{}, InboundReachability{})
 	friend.Put(before.OwnRecord(), acceptAll)
 	synctest.Test(t, func(t *testing.T) { // the clock starts in the year 2000
 		moved := mustParseAddrs("192.0.2.2:1")
-		after.Publish(moved, nil, time.Time{}, InboundReachability{})
+		after.UpdateOwnRecord(moved, nil, time.Time{}, InboundReachability{})
 		after.Put(before.OwnRecord(), acceptAll) // simulates the friend sending the box its own earlier record
-		after.Publish(moved, nil, time.Time{}, InboundReachability{})
+		after.UpdateOwnRecord(moved, nil, time.Time{}, InboundReachability{})
 		if _, stored, err := friend.Put(after.OwnRecord(), acceptAll); !stored {
 			t.Errorf("the friend stays with the old address: %v", err)
 		}
-		if after.Put(after.OwnRecord(), acceptAll); after.Publish(moved, nil, time.Time{}, InboundReachability{}) {
+		if after.Put(after.OwnRecord(), acceptAll); after.UpdateOwnRecord(moved, nil, time.Time{}, InboundReachability{}) {
 			t.Error("it answers its own echo")
 		}
 	})
@@ -251,9 +251,9 @@ func TestPublish_SupersedesForgottenOwnRecord(t *testing.T) {
 
 func TestTimeLowerBound_IgnoresSingleFastClock(t *testing.T) {
 	b, friend := openTestBook(t, "", 1), openTestBook(t, "", 2)
-	friend.Publish(nil, nil, time.Time{}, InboundReachability{})
+	friend.UpdateOwnRecord(nil, nil, time.Time{}, InboundReachability{})
 	synctest.Test(t, func(t *testing.T) { // the clock starts in the year 2000
-		b.Publish(nil, nil, time.Time{}, InboundReachability{})
+		b.UpdateOwnRecord(nil, nil, time.Time{}, InboundReachability{})
 		if b.Put(friend.OwnRecord(), acceptAll); !b.TimeLowerBound().Equal(time.Now()) {
 			t.Errorf("%v is said to have passed", b.TimeLowerBound())
 		}

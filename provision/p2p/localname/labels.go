@@ -16,8 +16,8 @@ import (
 // followed by aliases for its former names and for other spellings of its name. All boxes compute
 // the same labels.
 type Labels struct {
-	boxes               map[ident.BoxID][]string
-	houses              map[ident.HouseID][]string
+	boxLabels           map[ident.BoxID][]string
+	houseLabels         map[ident.HouseID][]string
 	boxesByHouseLabel   map[string][]ident.BoxID // the boxes of the house with each label
 	departedHouseLabels []string
 }
@@ -37,9 +37,9 @@ func LabelsFor(r *roster.State) *Labels {
 	if last := labelCache.Load(); last != nil && last.roster == r {
 		return last.labels
 	}
-	l := &Labels{boxes: assignLabels(namedBoxes(r), AnyBoxLabel, UnclaimedBoxLabel, "localhost"), houses: assignLabels(namedHouses(r)), boxesByHouseLabel: map[string][]ident.BoxID{}}
-	for _, b := range r.Members() {
-		for _, label := range l.houses[b.House] {
+	l := &Labels{boxLabels: assignLabels(namedBoxes(r), AnyBoxLabel, UnclaimedBoxLabel, "localhost"), houseLabels: assignLabels(namedHouses(r)), boxesByHouseLabel: map[string][]ident.BoxID{}}
+	for _, b := range r.ActiveBoxes() {
+		for _, label := range l.houseLabels[b.House] {
 			l.boxesByHouseLabel[label] = append(l.boxesByHouseLabel[label], b.ID)
 		}
 	}
@@ -56,11 +56,11 @@ func LabelsFor(r *roster.State) *Labels {
 
 // BoxLabels returns the labels of a box on its local network, the primary label first. It returns
 // nil for an unknown box.
-func (l *Labels) BoxLabels(id ident.BoxID) []string { return slices.Clone(l.boxes[id]) }
+func (l *Labels) BoxLabels(id ident.BoxID) []string { return slices.Clone(l.boxLabels[id]) }
 
 // HouseLabels returns the labels of a house under the circle's public domain name, the primary
 // label first.
-func (l *Labels) HouseLabels(id ident.HouseID) []string { return slices.Clone(l.houses[id]) }
+func (l *Labels) HouseLabels(id ident.HouseID) []string { return slices.Clone(l.houseLabels[id]) }
 
 // BoxesInHouse returns the boxes of the house that has the label, or nil if no house has it.
 func (l *Labels) BoxesInHouse(label string) []ident.BoxID {
@@ -81,7 +81,7 @@ type namedEntity[ID cmp.Ordered] struct {
 }
 
 func namedBoxes(r *roster.State) (list []namedEntity[ident.BoxID]) {
-	for _, b := range r.Boxes() {
+	for _, b := range r.AllBoxes() {
 		list = append(list, namedEntity[ident.BoxID]{b.ID, b.Name, b.FormerNames, b.NameRev, b.AdmittedAt, departureTime(b)})
 	}
 	return list
@@ -98,7 +98,7 @@ func departureTime(b roster.Box) int64 {
 }
 
 func namedHouses(r *roster.State) (list []namedEntity[ident.HouseID]) {
-	for _, b := range r.Boxes() {
+	for _, b := range r.AllBoxes() {
 		i := slices.IndexFunc(list, func(c namedEntity[ident.HouseID]) bool { return c.id == b.House })
 		if i < 0 {
 			h, _ := r.House(b.House)

@@ -17,7 +17,7 @@ import (
 // otherwise there must be no link.
 func TestNATMatrix_WithoutPublicMember(t *testing.T) {
 	forEachNATPair(t, func(t *testing.T, x, y NATType) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		n.StartPublicDHT(t, 5)
 		a, b := startEchoBox(t, n.AddRouter(x).AddMachine(), 1), startEchoBox(t, n.AddRouter(y).AddMachine(), 2)
 		members := []p2p.Member{{Box: a.Self()}, {Box: b.Self()}}
@@ -40,7 +40,7 @@ func TestNATMatrix_WithoutPublicMember(t *testing.T) {
 // is both needed and enabled.
 func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		n.StartPublicDHT(t, 5)
 		_, a, b, _, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 		waitForMutualState(t, a, b, p2p.LinkDirect, 30*time.Second)
@@ -50,7 +50,7 @@ func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		n.StartPublicDHT(t, 5)
 		a, b := startEchoBox(t, n.AddRouter(FullCone).AddMachine(), 1), startEchoBox(t, n.AddRouter(FullCone).AddMachine(), 2)
 		a.SetDHTFallback(false)
@@ -74,7 +74,7 @@ func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
 // all addresses in the invitation are stale.
 func TestDHTFallback_FindsInviterFromStaleTicket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		n.StartPublicDHT(t, 5)
 		home := n.AddRouter(PortRestricted)
 		inviter := startEchoBox(t, home.AddMachine(), 1)

@@ -17,7 +17,7 @@ import (
 // closed as quickly as any other.
 func TestHeartbeat_SkippedWhileDataArrives(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 25 * time.Millisecond})
+		n := New(Config{OneWayLatency: 25 * time.Millisecond})
 		machineA, machineB := n.AddMachine(), n.AddMachine()
 		a, b := startEchoBox(t, machineA, 1), startEchoBox(t, machineB, 2)
 		FormCircle(t, a, b)

@@ -50,7 +50,7 @@ func forEachNATPair(t *testing.T, f func(t *testing.T, x, y NATType)) {
 // linked again within 5 s.
 func TestNATMatrix_WithPublicMember(t *testing.T) {
 	forEachNATPair(t, func(t *testing.T, x, y NATType) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		_, a, b, ra, rb := startTwoHomesAndRelay(t, n, x, y)
 		linked := a.WaitFor(t, "a link", maxLinkTime, func() bool { return a.LinkStateTo(b) != p2p.LinkDown && b.LinkStateTo(a) != p2p.LinkDown })
 		best := waitForMutualState(t, a, b, expectedLinkState(x, y), maxLinkTime)
@@ -80,7 +80,7 @@ func TestNATMatrix_UDPBlocked(t *testing.T) {
 	for _, x := range allNATTypes() {
 		t.Run(x.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := New(Config{Latency: 20 * time.Millisecond})
+				n := New(Config{OneWayLatency: 20 * time.Millisecond})
 				hotel := n.AddRouter(x)
 				hotel.SetUDPBlocked(true)
 				relay, a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, hotel.AddMachine(), 2), startEchoBox(t, n.AddRouter(FullCone).AddMachine(), 3)
@@ -107,7 +107,7 @@ func TestNATMatrix_DoubleNAT(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(c.inner, " behind ", c.outer, " to ", c.other), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := New(Config{Latency: 20 * time.Millisecond})
+				n := New(Config{OneWayLatency: 20 * time.Millisecond})
 				carrier := n.AddRouter(c.outer)
 				relay, a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, carrier.AddInnerRouter(c.inner).AddMachine(), 2), startEchoBox(t, n.AddRouter(c.other).AddMachine(), 3)
 				FormCircle(t, relay, a, b)
@@ -124,7 +124,7 @@ func TestNATMatrix_Hairpin(t *testing.T) {
 	for hairpin, want := range map[bool]p2p.LinkState{true: p2p.LinkDirect, false: p2p.LinkRelayed} {
 		t.Run(fmt.Sprint(hairpin), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := New(Config{Latency: 20 * time.Millisecond})
+				n := New(Config{OneWayLatency: 20 * time.Millisecond})
 				carrier := n.AddRouter(PortRestricted)
 				carrier.SetHairpin(hairpin)
 				relay, a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, carrier.AddInnerRouter(FullCone).AddMachine(), 2), startEchoBox(t, carrier.AddInnerRouter(FullCone).AddMachine(), 3)
@@ -140,7 +140,7 @@ func TestNATMatrix_Hairpin(t *testing.T) {
 // address, even over TCP.
 func TestLink_DirectThroughForwardedPort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		home, hotel := n.AddRouter(Symmetric), n.AddRouter(Symmetric)
 		hotel.SetUDPBlocked(true)
 		spot := home.AddMachine()
@@ -159,7 +159,7 @@ func TestLink_DirectThroughForwardedPort(t *testing.T) {
 func TestNATMatrix_PacketLoss(t *testing.T) {
 	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
-			n := New(Config{Latency: 20 * time.Millisecond, LossRate: 0.05, Seed: seed})
+			n := New(Config{OneWayLatency: 20 * time.Millisecond, LossRate: 0.05, Seed: seed})
 			relay, a, b, _, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 			waitForMutualState(t, a, b, p2p.LinkDirect, 2*time.Minute) // a failed hole punch is retried after 5 s, then 10 s, and so on
 			time.Sleep(20 * time.Second)
@@ -178,7 +178,7 @@ func TestNATMatrix_PacketLoss(t *testing.T) {
 // down and up, and that they stay stable once the uplink does.
 func TestLink_RecoversFromFlappingUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		_, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 		waitForMutualState(t, a, b, p2p.LinkDirect, maxLinkTime)
 		for range 20 {

@@ -37,9 +37,9 @@ const ListenPort = 4717
 
 // Config configures the simulated internet. The zero value means no latency and no loss.
 type Config struct {
-	Latency  time.Duration // one way, between any two routers or public machines
-	LossRate float64       // fraction of packets lost between routers or public machines, from 0 to 1
-	Seed     uint64        // seeds packet loss and the ports that NATs choose
+	OneWayLatency time.Duration // one way, between any two routers or public machines
+	LossRate      float64       // fraction of packets lost between routers or public machines, from 0 to 1
+	Seed          uint64        // seeds packet loss and the ports that NATs choose
 }
 
 // Network is a simulated internet.
@@ -87,7 +87,7 @@ func (n *Network) routePacket(p udpPacket) {
 	if n.shouldDropPacket() {
 		return
 	}
-	runAfter(n.cfg.Latency, func() {
+	runAfter(n.cfg.OneWayLatency, func() {
 		n.mu.Lock()
 		s, r := n.publicSockets[p.dst], n.routers[p.dst.Addr()]
 		n.mu.Unlock()
@@ -170,9 +170,9 @@ func (s *Machine) Addr() netip.AddrPort { return netip.AddrPortFrom(s.addr, List
 
 // HostConfig returns cfg with the network settings for a box on this machine filled in.
 func (s *Machine) HostConfig(cfg p2p.Config) p2p.Config {
-	cfg.ListenIP, cfg.Port, cfg.MDNS, cfg.EnablePortMapping = s.addr, ListenPort, false, true
+	cfg.ListenIP, cfg.Port, cfg.EnableMDNS, cfg.EnablePortMapping = s.addr, ListenPort, false, true
 	cfg.FindRouter = s.findRouter
-	cfg.DHTFallback, cfg.BootstrapPeers = len(s.net.bootstrapPeers) > 0, s.net.bootstrapPeers
+	cfg.EnableDHTFallback, cfg.BootstrapPeers = len(s.net.bootstrapPeers) > 0, s.net.bootstrapPeers
 	cfg.TransportOverrides = s.transportOptions()
 	return cfg
 }
@@ -261,7 +261,7 @@ func FormCircle(t testing.TB, boxes ...*Box) {
 
 // LinkStateTo returns the state of the link from b to another box.
 func (b *Box) LinkStateTo(to *Box) p2p.LinkState {
-	for _, l := range b.Links() {
+	for _, l := range b.LinkStatuses() {
 		if l.Box == to.Self() {
 			return l.State
 		}
@@ -277,7 +277,7 @@ func (b *Box) WaitFor(t testing.TB, what string, timeout time.Duration, cond fun
 	begun := time.Now()
 	for !cond() {
 		if time.Since(begun) > timeout {
-			t.Fatalf("not within %v: %s; links %+v", timeout, what, b.Links())
+			t.Fatalf("not within %v: %s; links %+v", timeout, what, b.LinkStatuses())
 		}
 		tick := time.NewTimer(50 * time.Millisecond)
 		select {

@@ -74,14 +74,14 @@ func checkEcho(t testing.TB, a, b *Box) {
 
 func TestLink_DirectBetweenPublicBoxes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 25 * time.Millisecond})
+		n := New(Config{OneWayLatency: 25 * time.Millisecond})
 		a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, n.AddMachine(), 2)
 		FormCircle(t, a, b)
 		d := a.WaitFor(t, "direct", 10*time.Second, func() bool { return a.LinkStateTo(b) == p2p.LinkDirect })
 		t.Logf("direct after %v", d)
 		checkEcho(t, a, b)
-		a.WaitFor(t, "a beat", 10*time.Second, func() bool { return a.Links()[0].RTT > 0 })
-		if rtt := a.Links()[0].RTT; rtt < 50*time.Millisecond || rtt > 60*time.Millisecond {
+		a.WaitFor(t, "a beat", 10*time.Second, func() bool { return a.LinkStatuses()[0].RTT > 0 })
+		if rtt := a.LinkStatuses()[0].RTT; rtt < 50*time.Millisecond || rtt > 60*time.Millisecond {
 			t.Errorf("round trip %v, want 50 ms", rtt)
 		}
 	})
@@ -98,7 +98,7 @@ func startTwoHomesAndRelay(t testing.TB, n *Network, x, y NATType) (relay, a, b 
 }
 
 func relayBetween(a, b *Box) ident.BoxID {
-	for _, l := range a.Links() {
+	for _, l := range a.LinkStatuses() {
 		if l.Box == b.Self() {
 			return l.RelayBox
 		}
@@ -110,7 +110,7 @@ func relayBetween(a, b *Box) ident.BoxID {
 // homes that cover all NAT types.
 func TestLink_ConnectsAllNineHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond, LossRate: 0.005})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond, LossRate: 0.005})
 		boxes := []*Box{startEchoBox(t, n.AddMachine(), 1)}
 		for i := range 8 {
 			boxes = append(boxes, startEchoBox(t, n.AddRouter(NATType(i%4)).AddMachine(), byte(i+2)))
@@ -118,18 +118,18 @@ func TestLink_ConnectsAllNineHouses(t *testing.T) {
 		FormCircle(t, boxes...)
 		for _, b := range boxes {
 			b.WaitFor(t, "eight links", time.Minute, func() bool {
-				for _, l := range b.Links() {
+				for _, l := range b.LinkStatuses() {
 					if l.State == p2p.LinkDown {
 						return false
 					}
 				}
-				return len(b.Links()) == 8
+				return len(b.LinkStatuses()) == 8
 			})
 		}
 		time.Sleep(90 * time.Second) // time for four attempts to make a relayed link direct
 		count := map[p2p.LinkState]int{}
 		for _, b := range boxes {
-			for _, l := range b.Links() {
+			for _, l := range b.LinkStatuses() {
 				count[l.State]++
 			}
 		}

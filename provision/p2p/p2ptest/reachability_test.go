@@ -46,7 +46,7 @@ func TestReachability_DiagnosesObstacle(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := New(Config{Latency: 20 * time.Millisecond})
+				n := New(Config{OneWayLatency: 20 * time.Millisecond})
 				a, x, y := startEchoBox(t, c.machine(n), 1), startEchoBox(t, n.AddMachine(), 2), startEchoBox(t, n.AddMachine(), 3)
 				FormCircle(t, a, x, y)
 				a.WaitFor(t, "an outlook", 2*time.Minute, func() bool { return a.Reachability().InboundObstacle == c.want })
@@ -71,7 +71,7 @@ func TestReachability_DiagnosesObstacle(t *testing.T) {
 // change and that the old address no longer counts.
 func TestReachability_FollowsAddressChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		r := n.AddRouter(PortRestricted)
 		r.SetPortMapPolicy(PortMapAllow)
 		a, x := startEchoBox(t, r.AddMachine(), 1), startEchoBox(t, n.AddMachine(), 2)
@@ -96,7 +96,7 @@ func TestReachability_FollowsAddressChange(t *testing.T) {
 // a publicly reachable member, and notice when that member stops.
 func TestHasPublicEntryPoint_TracksPublicMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		relay, a, b, _, _ := startTwoHomesAndRelay(t, n, PortRestricted, Symmetric)
 		a.WaitFor(t, "somebody outside", 2*time.Minute, a.HasPublicEntryPoint)
 		relay.Stop()

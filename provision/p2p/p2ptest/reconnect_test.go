@@ -29,7 +29,7 @@ func TestLink_ReconnectsAfterRestartOfAnyBox(t *testing.T) {
 	for _, x := range []NATType{PortRestricted, Symmetric} {
 		t.Run(x.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := New(Config{Latency: 20 * time.Millisecond})
+				n := New(Config{OneWayLatency: 20 * time.Millisecond})
 				ra, rb := n.AddRouter(PortRestricted), n.AddRouter(x)
 				machines := []*Machine{n.AddMachine(), ra.AddMachine(), rb.AddMachine()}
 				boxes := make([]*Box, 3)
@@ -65,7 +65,7 @@ func TestLink_ReconnectsAfterRestartOfAnyBox(t *testing.T) {
 // after a box has joined. Every box must already have saved the addresses of the others.
 func TestLink_ReconnectsAfterPowerCutFollowingJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		machines := []*Machine{n.AddMachine(), n.AddMachine(), n.AddMachine()}
 		boxes := make([]*Box, 3)
 		dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
@@ -101,7 +101,7 @@ func TestLink_ReconnectsAfterPowerCutFollowingJoin(t *testing.T) {
 
 func TestLink_RecoversQuicklyFromAddressChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		relay, a, b, ra, rb := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 		waitForLinkState(t, a, b, p2p.LinkDirect, 30*time.Second)
 		time.Sleep(time.Minute)
@@ -123,7 +123,7 @@ func TestLink_RecoversQuicklyFromAddressChange(t *testing.T) {
 
 func TestLink_FailsOverToAnotherRelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		first, a, b, _, _ := startTwoHomesAndRelay(t, n, Symmetric, Symmetric)
 		second := startEchoBox(t, n.AddMachine(), 4)
 		FormCircle(t, first, second, a, b)
@@ -139,7 +139,7 @@ func TestLink_FailsOverToAnotherRelay(t *testing.T) {
 
 func TestLink_DetectsAndRecoversFromUnpluggedCable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond, LossRate: 0.01})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond, LossRate: 0.01})
 		relay, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 		waitForLinkState(t, a, b, p2p.LinkDirect, 30*time.Second)
 		time.Sleep(20 * time.Second)
@@ -157,13 +157,13 @@ func TestLink_DetectsAndRecoversFromUnpluggedCable(t *testing.T) {
 
 func TestLink_KeepsSameConnectionWhileIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		relay, a, b, _, _ := startTwoHomesAndRelay(t, n, PortRestricted, AddressRestricted)
 		waitForLinkState(t, a, b, p2p.LinkDirect, 30*time.Second)
 		time.Sleep(time.Minute)
 		since := map[*Box]time.Time{}
 		for _, x := range []*Box{relay, a, b} {
-			for _, l := range x.Links() {
+			for _, l := range x.LinkStatuses() {
 				if l.State != p2p.LinkDirect {
 					t.Errorf("link %+v", l)
 				}
@@ -172,7 +172,7 @@ func TestLink_KeepsSameConnectionWhileIdle(t *testing.T) {
 		}
 		time.Sleep(65 * time.Minute) // idle for longer than any NAT mapping or relay reservation lasts
 		for _, x := range []*Box{relay, a, b} {
-			links := x.Links()
+			links := x.LinkStatuses()
 			if last := links[len(links)-1]; last.State != p2p.LinkDirect || !last.StateChangedAt.Equal(since[x]) {
 				t.Errorf("an idle link was replaced: %+v", last)
 			}
@@ -184,7 +184,7 @@ func TestLink_KeepsSameConnectionWhileIdle(t *testing.T) {
 // learns of its membership before the other boxes do.
 func TestLink_ConnectsWhenPeerLearnsMembershipLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, n.AddRouter(PortRestricted).AddMachine(), 2)
 		members := []p2p.Member{{Box: a.Self()}, {Box: b.Self()}}
 		b.AddAddrHints(a.Self(), a.Addrs()...)
@@ -202,7 +202,7 @@ func TestLink_ConnectsWhenPeerLearnsMembershipLate(t *testing.T) {
 
 func TestLink_WorksOnLANWithoutInternet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		r := n.AddRouter(Symmetric)
 		a, b := startEchoBox(t, r.AddMachine(), 1), startEchoBox(t, r.AddMachine(), 2)
 		r.SetUnplugged(true)
@@ -216,7 +216,7 @@ func TestLink_WorksOnLANWithoutInternet(t *testing.T) {
 // is saturated, so that a busy connection is not mistaken for a dead one.
 func TestHeartbeat_SurvivesSaturatedUplink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		_, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 		const rate = 4e6 // bits per second
 		ra.LimitBandwidth(rate, 10*rate, 256<<10)
@@ -245,7 +245,7 @@ func TestHeartbeat_SurvivesSaturatedUplink(t *testing.T) {
 }
 
 func linkTo(a, b *Box) p2p.Link {
-	for _, l := range a.Links() {
+	for _, l := range a.LinkStatuses() {
 		if l.Box == b.Self() {
 			return l
 		}
@@ -257,7 +257,7 @@ func linkTo(a, b *Box) p2p.Link {
 // has stopped, using each other's last known address.
 func TestLink_ReconnectsWithoutRelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		relay, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
 		waitForLinkState(t, a, b, p2p.LinkDirect, 30*time.Second)
 		time.Sleep(time.Minute)

@@ -36,13 +36,13 @@ func newRosterChain(t testing.TB, seeds ...byte) (ident.CircleID, func() [][]byt
 		var c roster.Change
 		if i == 0 {
 			c = roster.NewCreateCircle(roster.CreateCircleBody{
-				CircleName: "Hens", Box: key(n).BoxID(), BoxName: name, House: house, HouseName: name,
-				Keeper: account, KeeperKey: key(n + 100).Public(), Time: 1000, Nonce: [16]byte{n},
+				CircleName: "Hens", Box: key(n).BoxID(), BoxName: name, HouseID: house, HouseName: name,
+				KeeperID: account, KeeperKey: key(n + 100).Public(), Time: 1000, Nonce: [16]byte{n},
 			}, key(n))
 		} else {
 			c = roster.NewAdmit(roster.AdmitBody{
-				Circle: s.Circle(), Inviter: key(seeds[0]).BoxID(), Box: key(n).BoxID(), BoxName: name, House: house, HouseName: name,
-				Keeper: account, KeeperKey: key(n + 100).Public(), Time: 1000,
+				Circle: s.Circle(), InviterBox: key(seeds[0]).BoxID(), Box: key(n).BoxID(), BoxName: name, House: house, HouseName: name,
+				KeeperID: account, KeeperKey: key(n + 100).Public(), Time: 1000,
 			}, key(seeds[0]), key(n))
 		}
 		next, err := s.Apply(c)
@@ -60,7 +60,7 @@ func newRosterChain(t testing.TB, seeds ...byte) (ident.CircleID, func() [][]byt
 // after an address change.
 func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		circle, chain := newRosterChain(t, 2, 3)
 		other, otherChain := newRosterChain(t, 4, 5)
 		cfg := boxConfig(t, 1)
@@ -94,8 +94,8 @@ func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
 		if x.LinkStateTo(y) != p2p.LinkDown || len(x.ActiveRentedRelays()) != 0 {
 			t.Errorf("circle %s is served and not allowed", other)
 		}
-		tenants := relay.Tenants()
-		if len(tenants) != 1 || tenants[0].Circle != circle || tenants[0].MemberCount != 2 || tenants[0].ConnectedCount != 2 {
+		tenants := relay.TenantStats()
+		if len(tenants) != 1 || tenants[0].CircleID != circle || tenants[0].MemberCount != 2 || tenants[0].ConnectedCount != 2 {
 			t.Errorf("tenants %+v", tenants)
 		}
 		moved := time.Now()
@@ -112,7 +112,7 @@ func TestRentedRelay_ServesOnlyAllowedCircles(t *testing.T) {
 // that has used up its daily quota.
 func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		circle, chain := newRosterChain(t, 2, 3)
 		cfg := boxConfig(t, 1)
 		cfg.RelayForCircles, cfg.RelayDailyByteLimit, cfg.HeartbeatInterval = []ident.CircleID{circle}, 2_000_000, slowHeartbeatInterval
@@ -137,7 +137,7 @@ func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 		exchangeRecords(t, a, b)
 		waitForMutualState(t, a, b, p2p.LinkRelayed, 30*time.Second)
 		checkEcho(t, a, b)
-		if used := relay.Tenants()[0].BytesToday; used < 600_000 || used > 700_000 {
+		if used := relay.TenantStats()[0].BytesToday; used < 600_000 || used > 700_000 {
 			t.Errorf("counted %d bytes for an echo of 300,000", used)
 		}
 		for range 3 {
@@ -145,7 +145,7 @@ func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 		}
 		waitForMutualState(t, a, b, p2p.LinkDown, time.Minute)
 		time.Sleep(5 * time.Minute)
-		if a.LinkStateTo(b) != p2p.LinkDown || relay.Tenants()[0].RefusedCircuits == 0 {
+		if a.LinkStateTo(b) != p2p.LinkDown || relay.TenantStats()[0].RefusedCircuits == 0 {
 			t.Error("linked beyond the day, or nothing was refused")
 		}
 		if _, err := relay.Open(t.Context(), a.Self(), echoProtocol); err == nil || errors.Is(err, p2p.ErrNoLink) || errors.Is(err, p2p.ErrNotMember) {

@@ -49,9 +49,9 @@ type Router struct {
 	upstream *Router // nil if connected directly to the internet
 
 	// These fields are guarded by net.mu.
-	portForwards  map[uint16]*Machine // ports that are forwarded to machines
-	hairpin       bool
-	portMapPolicy PortMapPolicy
+	portForwards   map[uint16]*Machine // ports that are forwarded to machines
+	hairpinEnabled bool
+	portMapPolicy  PortMapPolicy
 
 	mu                           sync.Mutex
 	wanAddr                      netip.Addr
@@ -96,7 +96,7 @@ func (r *Router) pathToInternet() (list []*Router) {
 // public address.
 func (r *Router) SetHairpin(on bool) {
 	r.net.mu.Lock()
-	r.hairpin = on
+	r.hairpinEnabled = on
 	r.net.mu.Unlock()
 }
 
@@ -195,7 +195,7 @@ func (r *Router) filterKey(a netip.AddrPort) netip.AddrPort {
 // router's own public address goes back into the home network if hairpinning is enabled.
 func (r *Router) routeOutbound(p udpPacket) {
 	r.net.mu.Lock()
-	hairpin, forwarded := r.hairpin, r.portForwards[p.src.Port()]
+	hairpin, forwarded := r.hairpinEnabled, r.portForwards[p.src.Port()]
 	r.net.mu.Unlock()
 	r.mu.Lock()
 	delay, ok := r.uploadShaper.enqueue(len(p.body))

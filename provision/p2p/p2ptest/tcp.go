@@ -172,7 +172,7 @@ func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, er
 	if sleep.For(ctx, p.latency()) != nil {
 		return nil, ctx.Err()
 	}
-	server := &tcpConn{local: l.local, remote: seenAs, in: forward, out: reverse}
+	server := &tcpConn{local: l.local, remote: seenAs, inboundFlow: forward, outboundFlow: reverse}
 	select {
 	case l.backlog <- server:
 	case <-l.done:
@@ -181,7 +181,7 @@ func (s *Machine) dialTCP(ctx context.Context, dst netip.AddrPort) (net.Conn, er
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	client := &tcpConn{local: local, remote: dst, in: reverse, out: forward}
+	client := &tcpConn{local: local, remote: dst, inboundFlow: reverse, outboundFlow: forward}
 	if sleep.For(ctx, p.latency()) != nil {
 		client.Close()
 		return nil, ctx.Err()
@@ -212,7 +212,7 @@ func (s *Machine) resolveTCPRoute(dst netip.AddrPort) (*tcpListener, netip.AddrP
 	seenAs := netip.AddrPortFrom(seen, n.randomPort())
 	if r := n.routers[dst.Addr()]; r != nil {
 		machine := r.portForwards[dst.Port()]
-		if machine == nil || len(out) > 0 && out[len(out)-1] == r && !r.hairpin {
+		if machine == nil || len(out) > 0 && out[len(out)-1] == r && !r.hairpinEnabled {
 			return nil, seenAs, nil
 		}
 		p.inboundRouters = []*Router{r}

@@ -15,7 +15,7 @@ import (
 // become direct.
 func TestLink_UpgradesFromTCPWhenUDPIsUnblocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := New(Config{Latency: 20 * time.Millisecond})
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		hotel := n.AddRouter(PortRestricted)
 		hotel.SetUDPBlocked(true)
 		relay, a, b := startEchoBox(t, n.AddMachine(), 1), startEchoBox(t, hotel.AddMachine(), 2), startEchoBox(t, n.AddRouter(PortRestricted).AddMachine(), 3)
@@ -23,7 +23,7 @@ func TestLink_UpgradesFromTCPWhenUDPIsUnblocked(t *testing.T) {
 		waitForMutualState(t, a, b, p2p.LinkRelayed, 2*maxLinkTime)
 		time.Sleep(3 * time.Minute)
 		if a.LinkStateTo(b) != p2p.LinkRelayed || a.LinkStateTo(relay) != p2p.LinkDirect {
-			t.Fatalf("links %+v", a.Links())
+			t.Fatalf("links %+v", a.LinkStatuses())
 		}
 		hotel.SetUDPBlocked(false)
 		t.Logf("direct after %v", waitForMutualState(t, a, b, p2p.LinkDirect, 6*time.Minute))

@@ -40,7 +40,7 @@ func (p *tcpPath) latency() time.Duration {
 	if p.sameLAN {
 		return 0
 	}
-	return p.net.cfg.Latency
+	return p.net.cfg.OneWayLatency
 }
 
 // isUp reports whether the path currently carries data.
@@ -178,7 +178,7 @@ func (p *tcpPath) transitDelay(size int, reverse bool) time.Duration {
 	if p.sameLAN {
 		return 0
 	}
-	d := p.net.cfg.Latency
+	d := p.net.cfg.OneWayLatency
 	for p.net.shouldDropPacket() {
 		d += retransmitDelay
 	}
@@ -257,8 +257,8 @@ func (f *tcpFlow) markClosed(receiver bool) {
 
 // tcpConn is one end of a simulated TCP connection.
 type tcpConn struct {
-	local, remote netip.AddrPort
-	in, out       *tcpFlow
+	local, remote             netip.AddrPort
+	inboundFlow, outboundFlow *tcpFlow
 
 	mu            sync.Mutex
 	readDeadline  time.Time
@@ -271,14 +271,14 @@ var _ net.Conn = (*tcpConn)(nil)
 func (c *tcpConn) Read(b []byte) (int, error) {
 	timeout, stop := c.deadlineTimer(&c.readDeadline)
 	defer stop()
-	return c.in.read(b, timeout)
+	return c.inboundFlow.read(b, timeout)
 }
 
 // Write queues b for sending.
 func (c *tcpConn) Write(b []byte) (int, error) {
 	timeout, stop := c.deadlineTimer(&c.writeDeadline)
 	defer stop()
-	return c.out.write(b, timeout)
+	return c.outboundFlow.write(b, timeout)
 }
 
 func (c *tcpConn) deadlineTimer(deadline *time.Time) (<-chan time.Time, func() bool) {
@@ -293,8 +293,8 @@ func (c *tcpConn) deadlineTimer(deadline *time.Time) (<-chan time.Time, func() b
 
 // Close closes both directions. The other end can still read the data that is in flight.
 func (c *tcpConn) Close() error {
-	c.out.markClosed(false)
-	c.in.markClosed(true)
+	c.outboundFlow.markClosed(false)
+	c.inboundFlow.markClosed(true)
 	return nil
 }
 

@@ -46,8 +46,8 @@ func (r ResultCode) Error() string { return "router refuses: " + r.String() }
 type mapMessage struct {
 	lifetime     time.Duration // in whole seconds; 0 deletes the mapping
 	clientAddr   netip.Addr    // requests only
-	result       ResultCode    // responses only
-	epoch        uint32        // responses only: seconds since the router lost its mappings
+	resultCode   ResultCode    // responses only
+	epochSeconds uint32        // responses only: seconds since the router lost its mappings
 	nonce        [12]byte
 	protocol     uint8
 	internalPort uint16
@@ -68,9 +68,9 @@ func (m mapMessage) encodeRequest() []byte {
 // encodeResponse encodes m as a MAP response (RFC 6887, 7.2 and 11.1).
 func (m mapMessage) encodeResponse() []byte {
 	b := make([]byte, mapMessageSize)
-	b[0], b[1], b[3] = pcpVersion, opcodeMap|responseBit, byte(m.result)
+	b[0], b[1], b[3] = pcpVersion, opcodeMap|responseBit, byte(m.resultCode)
 	binary.BigEndian.PutUint32(b[4:], uint32(m.lifetime/time.Second))
-	binary.BigEndian.PutUint32(b[8:], m.epoch)
+	binary.BigEndian.PutUint32(b[8:], m.epochSeconds)
 	m.encodePayload(b)
 	return b
 }
@@ -93,9 +93,9 @@ func decodeResponse(b []byte) (m mapMessage, err error) {
 		// A router that supports only NAT-PMP replies with version 0 and "unsupported version".
 		return m, errInvalidResponse
 	}
-	m.result = ResultCode(b[3])
+	m.resultCode = ResultCode(b[3])
 	m.lifetime = time.Duration(binary.BigEndian.Uint32(b[4:])) * time.Second
-	m.epoch = binary.BigEndian.Uint32(b[8:])
+	m.epochSeconds = binary.BigEndian.Uint32(b[8:])
 	if len(b) < mapMessageSize {
 		return m, errInvalidResponse
 	}

@@ -165,8 +165,8 @@ func (c *Client) roundTrip(ctx context.Context, want mapMessage) (mapMessage, er
 		}
 		conn.SetReadDeadline(time.Now().Add(initialResponseTimeout << try))
 		if got, ok := c.readMatchingResponse(conn, want); ok {
-			if got.result != 0 {
-				return got, got.result
+			if got.resultCode != 0 {
+				return got, got.resultCode
 			}
 			return got, nil
 		}

@@ -52,7 +52,7 @@ func (g *fakeRouter) serve() {
 			continue
 		}
 		if m.clientAddr != from.Addr().Unmap() {
-			m.result = 12 // ADDRESS_MISMATCH, RFC 6887, 11.3
+			m.resultCode = 12 // ADDRESS_MISMATCH, RFC 6887, 11.3
 		} else {
 			m = g.respond(m)
 		}
@@ -133,7 +133,7 @@ func TestClose_DeletesMappings(t *testing.T) {
 	g := (&fakeRouter{respond: func(m mapMessage) mapMessage {
 		switch {
 		case holder != noNonce && holder != m.nonce:
-			m.result = 2
+			m.resultCode = 2
 		case m.lifetime == 0:
 			holder = noNonce
 		default:
@@ -150,7 +150,7 @@ func TestClose_DeletesMappings(t *testing.T) {
 }
 
 func TestAddMapping_ReturnsRefusal(t *testing.T) {
-	g := (&fakeRouter{respond: func(m mapMessage) mapMessage { m.result = 2; return m }}).start(t, "127.0.0.1")
+	g := (&fakeRouter{respond: func(m mapMessage) mapMessage { m.resultCode = 2; return m }}).start(t, "127.0.0.1")
 	c := New(g.addr(), netip.MustParseAddr("127.0.0.1"))
 	defer c.Close()
 	var r ResultCode

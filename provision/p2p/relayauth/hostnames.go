@@ -25,7 +25,7 @@ var ErrInvalidHostnames = errors.New("invalid public host names")
 // hostnameOwner records which circle registered a hostname first, and when the registration of each
 // of its boxes expires.
 type hostnameOwner struct {
-	circle      ident.CircleID
+	circleID    ident.CircleID
 	expiryByBox map[ident.BoxID]time.Time
 }
 
@@ -42,20 +42,20 @@ func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.T
 	if !ok {
 		return ErrNotAllowed
 	}
-	for name, c := range r.hostnames {
+	for name, c := range r.hostnameOwners {
 		delete(c.expiryByBox, box)
 		maps.DeleteFunc(c.expiryByBox, func(_ ident.BoxID, until time.Time) bool { return now.After(until) })
 		if len(c.expiryByBox) == 0 {
-			delete(r.hostnames, name)
+			delete(r.hostnameOwners, name)
 		}
 	}
 	for _, name := range names {
-		c := r.hostnames[name]
+		c := r.hostnameOwners[name]
 		if c == nil {
 			c = &hostnameOwner{circle, map[ident.BoxID]time.Time{}}
-			r.hostnames[name] = c
+			r.hostnameOwners[name] = c
 		}
-		if c.circle == circle {
+		if c.circleID == circle {
 			c.expiryByBox[box] = now.Add(hostnameTTL)
 		}
 	}
@@ -71,11 +71,11 @@ func (r *Registry) BoxesForHostname(name string, now time.Time) (house, others [
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c := r.hostnames[name]
+	c := r.hostnameOwners[name]
 	if c == nil {
 		return nil, nil
 	}
-	houseBoxes := r.houseBoxesForHostname(c.circle, name)
+	houseBoxes := r.houseBoxesForHostname(c.circleID, name)
 	for _, box := range slices.Sorted(maps.Keys(c.expiryByBox)) {
 		switch {
 		case !r.isRegistrationActive(c, box, now):
@@ -93,7 +93,7 @@ func (r *Registry) BoxesForHostname(name string, now time.Time) (house, others [
 // is a hostname that the circle has registered. The caller must hold r.mu.
 func (r *Registry) houseBoxesForHostname(circle ident.CircleID, name string) []ident.BoxID {
 	label, parent, _ := strings.Cut(name, ".")
-	if owner := r.hostnames[parent]; owner == nil || owner.circle != circle {
+	if owner := r.hostnameOwners[parent]; owner == nil || owner.circleID != circle {
 		return nil
 	}
 	labels := localname.LabelsFor(r.tenants[circle].roster)
@@ -111,8 +111,8 @@ func (r *Registry) IsCircleHostname(name string) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for other, c := range r.hostnames {
-		if _, parent, _ := strings.Cut(other, "."); (other == name || parent == name) && len(r.houseBoxesForHostname(c.circle, other)) > 0 {
+	for other, c := range r.hostnameOwners {
+		if _, parent, _ := strings.Cut(other, "."); (other == name || parent == name) && len(r.houseBoxesForHostname(c.circleID, other)) > 0 {
 			return true
 		}
 	}
@@ -124,11 +124,11 @@ func (r *Registry) BoxesServingVisitors(now time.Time) (circles [][]ident.BoxID)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	all := map[ident.CircleID][]ident.BoxID{}
-	for _, name := range slices.Sorted(maps.Keys(r.hostnames)) {
-		c := r.hostnames[name]
+	for _, name := range slices.Sorted(maps.Keys(r.hostnameOwners)) {
+		c := r.hostnameOwners[name]
 		for _, box := range slices.Sorted(maps.Keys(c.expiryByBox)) {
-			if r.isRegistrationActive(c, box, now) && !slices.Contains(all[c.circle], box) {
-				all[c.circle] = append(all[c.circle], box)
+			if r.isRegistrationActive(c, box, now) && !slices.Contains(all[c.circleID], box) {
+				all[c.circleID] = append(all[c.circleID], box)
 			}
 		}
 	}
@@ -141,7 +141,7 @@ func (r *Registry) BoxesServingVisitors(now time.Time) (circles [][]ident.BoxID)
 // isRegistrationActive reports whether box's registration of the hostname that c describes has not
 // expired, and the box is still a member of its circle. The caller must hold r.mu.
 func (r *Registry) isRegistrationActive(c *hostnameOwner, box ident.BoxID, now time.Time) bool {
-	return now.Before(c.expiryByBox[box]) && r.tenants[c.circle].roster.IsActive(box)
+	return now.Before(c.expiryByBox[box]) && r.tenants[c.circleID].roster.IsActive(box)
 }
 
 // circleOf returns the circle that a box belongs to. The caller must hold r.mu.

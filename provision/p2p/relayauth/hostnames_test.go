@@ -132,8 +132,8 @@ func TestRegisterHostnames_RejectsInvalidHostnames(t *testing.T) {
 	if err := r.RegisterHostnames(a.BoxID(), many, time.Now()); !errors.Is(err, ErrInvalidHostnames) {
 		t.Errorf("%d names: %v", len(many), err)
 	}
-	if len(r.hostnames) != 0 {
-		t.Errorf("kept %d", len(r.hostnames))
+	if len(r.hostnameOwners) != 0 {
+		t.Errorf("kept %d", len(r.hostnameOwners))
 	}
 	if err := r.RegisterHostnames(a.BoxID(), many[1:], time.Now()); err != nil {
 		t.Error(err)

@@ -30,7 +30,7 @@ type Registry struct {
 
 	mu               sync.Mutex // guards the fields below
 	tenants          map[ident.CircleID]*tenantState
-	hostnames        map[string]*hostnameOwner // hostnames that web visitors may request through the relay
+	hostnameOwners   map[string]*hostnameOwner // hostnameOwners that web visitors may request through the relay
 	activeChainReads int
 }
 
@@ -49,7 +49,7 @@ type tenantState struct {
 // New creates the registry of a relay that the given circles may use. daily is the number of bytes
 // per day that the relay forwards for each circle; 0 means no limit.
 func New(circles []ident.CircleID, daily int64) *Registry {
-	r := &Registry{dailyByteLimit: daily, allowedCircles: map[ident.CircleID]bool{}, tenants: map[ident.CircleID]*tenantState{}, hostnames: map[string]*hostnameOwner{}}
+	r := &Registry{dailyByteLimit: daily, allowedCircles: map[ident.CircleID]bool{}, tenants: map[ident.CircleID]*tenantState{}, hostnameOwners: map[string]*hostnameOwner{}}
 	for _, c := range circles {
 		r.allowedCircles[c] = true
 	}
@@ -186,7 +186,7 @@ func (r *Registry) AdjustChainReads(delta int) bool {
 
 // TenantStats holds the usage statistics of a circle that the relay serves.
 type TenantStats struct {
-	Circle          ident.CircleID
+	CircleID        ident.CircleID
 	MemberCount     int   // number of members
 	ConnectedCount  int   // members that are connected now
 	RefusedCircuits int   // connections refused because of a limit
@@ -201,8 +201,8 @@ func (r *Registry) Stats(isConnected func(ident.BoxID) bool) (list []TenantStats
 	defer r.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(r.tenants)) {
 		t := r.tenants[id]
-		stats := TenantStats{Circle: id, RefusedCircuits: t.refusedCircuits, TotalBytes: t.totalBytes, BytesToday: t.bytesToday}
-		for _, b := range t.roster.Members() {
+		stats := TenantStats{CircleID: id, RefusedCircuits: t.refusedCircuits, TotalBytes: t.totalBytes, BytesToday: t.bytesToday}
+		for _, b := range t.roster.ActiveBoxes() {
 			stats.MemberCount++
 			if isConnected(b.ID) {
 				stats.ConnectedCount++

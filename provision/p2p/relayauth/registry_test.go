@@ -36,13 +36,13 @@ func newRosterChain(t testing.TB, keys ...ident.Key) (*roster.State, [][]byte) {
 		var c roster.Change
 		if i == 0 {
 			c = roster.NewCreateCircle(roster.CreateCircleBody{
-				CircleName: "Hens", Box: k.BoxID(), BoxName: name, House: ident.HouseID(id), HouseName: name,
-				Keeper: ident.AccountID(id), KeeperKey: keeper.Public(), Time: 1, Nonce: [16]byte{1},
+				CircleName: "Hens", Box: k.BoxID(), BoxName: name, HouseID: ident.HouseID(id), HouseName: name,
+				KeeperID: ident.AccountID(id), KeeperKey: keeper.Public(), Time: 1, Nonce: [16]byte{1},
 			}, k)
 		} else {
 			c = roster.NewAdmit(roster.AdmitBody{
-				Circle: s.Circle(), Inviter: keys[0].BoxID(), Box: k.BoxID(), BoxName: name, House: ident.HouseID(id), HouseName: name,
-				Keeper: ident.AccountID(id), KeeperKey: keeper.Public(), Time: 1,
+				Circle: s.Circle(), InviterBox: keys[0].BoxID(), Box: k.BoxID(), BoxName: name, House: ident.HouseID(id), HouseName: name,
+				KeeperID: ident.AccountID(id), KeeperKey: keeper.Public(), Time: 1,
 			}, keys[0], k)
 		}
 		if s, err = s.Apply(c); err != nil {
@@ -121,7 +121,7 @@ func TestRegistry_EnforcesDailyQuota(t *testing.T) {
 		t.Error("refused the next day")
 	}
 	for _, c := range r.Stats(func(ident.BoxID) bool { return false }) {
-		if c.Circle == s.Circle() && (c.TotalBytes != 1000 || c.BytesToday != 0 || c.RefusedCircuits != 1) {
+		if c.CircleID == s.Circle() && (c.TotalBytes != 1000 || c.BytesToday != 0 || c.RefusedCircuits != 1) {
 			t.Errorf("got %+v", c)
 		}
 	}

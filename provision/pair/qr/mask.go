@@ -51,12 +51,12 @@ func linePenalty(size int, black func(int) bool) int {
 // half.
 func (c Code) balancePenalty() int {
 	black := 0
-	for _, b := range c.black {
+	for _, b := range c.blackModules {
 		if b {
 			black++
 		}
 	}
-	total := len(c.black)
+	total := len(c.blackModules)
 	return 10 * (abs(20*black-10*total) / total)
 }
 

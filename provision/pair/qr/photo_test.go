@@ -313,8 +313,8 @@ func FuzzDecode(f *testing.F) {
 // FuzzFind bypasses the image decoders and feeds arbitrary module patterns to the QR decoder.
 func FuzzFind(f *testing.F) {
 	c := mustEncode(f, "http://redhen.local/p#ABC")
-	pix := make([]byte, len(c.black))
-	for i, b := range c.black {
+	pix := make([]byte, len(c.blackModules))
+	for i, b := range c.blackModules {
 		if !b {
 			pix[i] = 255
 		}

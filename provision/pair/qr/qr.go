@@ -22,8 +22,8 @@ var ErrTooLong = errors.New("text is too long for a QR code")
 
 // Code is an encoded QR code with error correction level M. The zero value is an empty code.
 type Code struct {
-	size  int    // modules per side, excluding the quiet zone
-	black []bool // in row-major order
+	size         int    // modules per side, excluding the quiet zone
+	blackModules []bool // in row-major order
 }
 
 // Encode encodes text, typically an invitation link, in the smallest QR code that it can.
@@ -76,9 +76,9 @@ func encodeWithBestMask(segments []coding.Encoding, v coding.Version) (Code, err
 		if err != nil {
 			return Code{}, fmt.Errorf("draw QR code: %w", err)
 		}
-		c := Code{size: encoded.Size, black: make([]bool, encoded.Size*encoded.Size)}
-		for i := range c.black {
-			c.black[i] = encoded.Black(i%c.size, i/c.size)
+		c := Code{size: encoded.Size, blackModules: make([]bool, encoded.Size*encoded.Size)}
+		for i := range c.blackModules {
+			c.blackModules[i] = encoded.Black(i%c.size, i/c.size)
 		}
 		if best.size == 0 || c.maskPenalty() < best.maskPenalty() {
 			best = c
@@ -93,12 +93,12 @@ func (c Code) Size() int { return c.size }
 // IsBlack reports whether the module at column x and row y is black. Everything outside the code is
 // white.
 func (c Code) IsBlack(x, y int) bool {
-	return 0 <= x && x < c.size && 0 <= y && y < c.size && c.black[y*c.size+x]
+	return 0 <= x && x < c.size && 0 <= y && y < c.size && c.blackModules[y*c.size+x]
 }
 
-// Terminal renders the code, including its quiet zone, as lines of half-block characters. It
+// TerminalText renders the code, including its quiet zone, as lines of half-block characters. It
 // selects black on white by colour number, so the terminal's theme does not matter.
-func (c Code) Terminal() string {
+func (c Code) TerminalText() string {
 	const blackOnWhite, reset = "\x1b[38;5;16;48;5;231m", "\x1b[0m\n"
 	var b strings.Builder
 	for y := -quietZone; y < c.size+quietZone; y += 2 {

@@ -39,7 +39,7 @@ func addrSize(a netip.AddrPort) int { return 1 + a.Addr().BitLen()/8 + 2 }
 
 func (t Ticket) encodedSize() int {
 	n := minEncodedSize
-	for _, a := range t.Addrs {
+	for _, a := range t.InviterAddrs {
 		n += addrSize(a)
 	}
 	if t.Relay != nil {
@@ -52,9 +52,9 @@ func (t Ticket) encodedSize() int {
 func (t Ticket) Text() string { return textEncoding().EncodeToString(t.encode()) }
 
 func (t Ticket) encode() []byte {
-	b := append([]byte{Version}, t.Inviter.PublicKey()...)
+	b := append([]byte{FormatVersion}, t.InviterID.PublicKey()...)
 	b = append(b, t.Secret[:]...)
-	for _, a := range t.Addrs {
+	for _, a := range t.InviterAddrs {
 		b = append(b, addrTag(a))
 		b = appendAddr(b, a)
 	}
@@ -93,7 +93,7 @@ func Parse(s string) (Ticket, error) {
 	switch {
 	case checksum(body) != sum:
 		return Ticket{}, ErrIncomplete
-	case b[0] != Version:
+	case b[0] != FormatVersion:
 		return Ticket{}, ErrUnsupportedVersion
 	case len(b) > MaxSize:
 		return Ticket{}, ErrNotTicket
@@ -108,7 +108,7 @@ const base32Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
 func classifyParseError(word string) error {
 	// The first base32 character of a ticket holds the high five bits of the version byte, and the
 	// second holds its low three bits.
-	if len(word) >= 8 && word[0] == base32Alphabet[Version>>3] && strings.IndexByte(base32Alphabet, word[1])>>2 == Version&7 {
+	if len(word) >= 8 && word[0] == base32Alphabet[FormatVersion>>3] && strings.IndexByte(base32Alphabet, word[1])>>2 == FormatVersion&7 {
 		return ErrIncomplete
 	}
 	return ErrNotTicket

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// Version is the format version that this package writes, and the only one that it reads.
-	Version = 1
+	// FormatVersion is the format version that this package writes, and the only one that it reads.
+	FormatVersion = 1
 	// MaxSize is the maximum size of a ticket in bytes, before it is encoded as text.
 	MaxSize = 125
 	// MaxAddrs is the maximum number of addresses in a ticket.
@@ -58,10 +58,10 @@ type Relay struct {
 // valid text form. Printing or logging a ticket shows only its ID, so that its secret is not
 // revealed. Use [Ticket.Text] or [Ticket.Link] to give it to a person.
 type Ticket struct {
-	Inviter ident.BoxID
-	Secret  Secret
-	Addrs   []netip.AddrPort // the inviter's addresses, best first; TCP and QUIC share the port
-	Relay   *Relay           // nil if there is no relay
+	InviterID    ident.BoxID
+	Secret       Secret
+	InviterAddrs []netip.AddrPort // the inviter's addresses, best first; TCP and QUIC share the port
+	Relay        *Relay           // nil if there is no relay
 }
 
 // New creates an invitation ticket. It omits addresses that are not dialable, are duplicates,
@@ -69,7 +69,7 @@ type Ticket struct {
 // The Addrs field of the result lists the addresses that remain. The relay always fits and is never
 // omitted.
 func New(inviter ident.BoxID, secret Secret, addrs []netip.AddrPort, relay *Relay) (Ticket, error) {
-	t := Ticket{Inviter: inviter, Secret: secret}
+	t := Ticket{InviterID: inviter, Secret: secret}
 	switch {
 	case inviter.PublicKey() == nil:
 		return Ticket{}, fmt.Errorf("%w: inviter: %w", ErrInvalid, ident.ErrInvalidBoxID)
@@ -85,11 +85,11 @@ func New(inviter ident.BoxID, secret Secret, addrs []netip.AddrPort, relay *Rela
 	}
 	for _, a := range addrs {
 		a = canonicalAddr(a)
-		if isDialable(a) && !slices.Contains(t.Addrs, a) && len(t.Addrs) < MaxAddrs && t.encodedSize()+addrSize(a) <= MaxSize {
-			t.Addrs = append(t.Addrs, a)
+		if isDialable(a) && !slices.Contains(t.InviterAddrs, a) && len(t.InviterAddrs) < MaxAddrs && t.encodedSize()+addrSize(a) <= MaxSize {
+			t.InviterAddrs = append(t.InviterAddrs, a)
 		}
 	}
-	if len(t.Addrs) == 0 && t.Relay == nil {
+	if len(t.InviterAddrs) == 0 && t.Relay == nil {
 		return Ticket{}, fmt.Errorf("%w: no address", ErrInvalid)
 	}
 	return t, nil
@@ -115,7 +115,7 @@ func isDialable(a netip.AddrPort) bool {
 func (t Ticket) ID() string {
 	h := sha256.New()
 	h.Write([]byte("redhen ticket\x00"))
-	h.Write(t.Inviter.PublicKey())
+	h.Write(t.InviterID.PublicKey())
 	h.Write(t.Secret[:])
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }

@@ -123,8 +123,8 @@ func TestNew_OmitsUnusableAddresses(t *testing.T) {
 			netip.AddrPort{}, v4(1)), nil, []netip.AddrPort{v4(1)}},
 	} {
 		got := mustNewTicket(t, tt.give, tt.relay)
-		if !slices.Equal(got.Addrs, tt.want) {
-			t.Errorf("%s: got %v, want %v", name, got.Addrs, tt.want)
+		if !slices.Equal(got.InviterAddrs, tt.want) {
+			t.Errorf("%s: got %v, want %v", name, got.InviterAddrs, tt.want)
 		}
 		if (got.Relay == nil) != (tt.relay == nil) {
 			t.Errorf("%s: the relay was lost", name)
@@ -164,8 +164,8 @@ func TestNew_StaysWithinSizeLimit(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		if n := len(tk.encode()); n > MaxSize || (tk.Relay == nil) != (relay == nil) || (len(tk.Addrs) > 0) != usable {
-			t.Fatalf("%v of %v, %v: %d bytes", tk.Addrs, list, relay, n)
+		if n := len(tk.encode()); n > MaxSize || (tk.Relay == nil) != (relay == nil) || (len(tk.InviterAddrs) > 0) != usable {
+			t.Fatalf("%v of %v, %v: %d bytes", tk.InviterAddrs, list, relay, n)
 		}
 		got, err := Parse(tk.Text())
 		if d := cmp.Diff(tk, got, addrComparer); err != nil || d != "" {
@@ -292,11 +292,11 @@ func TestID_DependsOnlyOnInviterAndSecret(t *testing.T) {
 	if a.ID() != b.ID() {
 		t.Error("another address, another ID")
 	}
-	other, err := New(testBoxID(1), testSecret(8), a.Addrs, nil)
+	other, err := New(testBoxID(1), testSecret(8), a.InviterAddrs, nil)
 	if err != nil || other.ID() == a.ID() {
 		t.Error("another secret, the same ID", err)
 	}
-	other, err = New(testBoxID(2), testSecret(9), a.Addrs, nil)
+	other, err = New(testBoxID(2), testSecret(9), a.InviterAddrs, nil)
 	if err != nil || other.ID() == a.ID() {
 		t.Error("another inviter, the same ID", err)
 	}

@@ -36,8 +36,8 @@ func thaiConsonantSounds(r rune) (begin, end string) {
 
 // thaiParser romanizes a Thai word from left to right.
 type thaiParser struct {
-	rest []rune
-	out  strings.Builder
+	unread []rune
+	out    strings.Builder
 }
 
 func romanizeThai(word string) string {
@@ -51,17 +51,17 @@ func romanizeThai(word string) string {
 	word = strings.ReplaceAll(word, "\u0e4d\u0e32", "\u0e33") // recompose the vowel am, which normalize decomposed
 	for _, r := range word {
 		if r == '์' { // this mark silences the letter below it
-			for n := len(w.rest); n > 0; n = len(w.rest) {
-				last := w.rest[n-1]
-				if w.rest = w.rest[:n-1]; isThaiConsonant(last) {
+			for n := len(w.unread); n > 0; n = len(w.unread) {
+				last := w.unread[n-1]
+				if w.unread = w.unread[:n-1]; isThaiConsonant(last) {
 					break
 				}
 			}
 			continue
 		}
-		w.rest = append(w.rest, r)
+		w.unread = append(w.unread, r)
 	}
-	for len(w.rest) > 0 {
+	for len(w.unread) > 0 {
 		w.parseSyllable()
 	}
 	return w.out.String()
@@ -69,8 +69,8 @@ func romanizeThai(word string) string {
 
 // peek returns the i-th unread character, or 0 if there is none.
 func (w *thaiParser) peek(i int) rune {
-	if i < len(w.rest) {
-		return w.rest[i]
+	if i < len(w.unread) {
+		return w.unread[i]
 	}
 	return 0
 }
@@ -87,7 +87,7 @@ func (w *thaiParser) consume(letters string) bool {
 			return false
 		}
 	}
-	w.rest = w.rest[len([]rune(letters)):]
+	w.unread = w.unread[len([]rune(letters)):]
 	return true
 }
 
@@ -100,11 +100,11 @@ func (w *thaiParser) parseSyllable() {
 	var leading rune
 	if w.peekIn(0, thaiLeadingVowels) {
 		leading = w.peek(0)
-		w.rest = w.rest[1:]
+		w.unread = w.unread[1:]
 	}
 	if !isThaiConsonant(w.peek(0)) {
-		if len(w.rest) > 0 {
-			w.rest = w.rest[1:]
+		if len(w.unread) > 0 {
+			w.unread = w.unread[1:]
 		}
 		return
 	}
@@ -120,14 +120,14 @@ func (w *thaiParser) parseSyllable() {
 	if open && w.atFinalConsonant() {
 		_, end := thaiConsonantSounds(w.peek(0))
 		w.out.WriteString(end)
-		w.rest = w.rest[1:]
+		w.unread = w.unread[1:]
 	}
 }
 
 // parseOnset parses the one or two consonants that precede the vowel sound.
 func (w *thaiParser) parseOnset(hasLeadingVowel bool) {
 	r := w.peek(0)
-	w.rest = w.rest[1:]
+	w.unread = w.unread[1:]
 	begin, _ := thaiConsonantSounds(r)
 	vowelNext := w.peekIn(1, thaiVowelSigns)
 	switch {
@@ -140,7 +140,7 @@ func (w *thaiParser) parseOnset(hasLeadingVowel bool) {
 		return
 	}
 	second, _ := thaiConsonantSounds(w.peek(0))
-	w.rest = w.rest[1:]
+	w.unread = w.unread[1:]
 	w.out.WriteString(second)
 }
 
@@ -163,10 +163,10 @@ func (w *thaiParser) parseVowel(leading rune) (romanized string, open bool) {
 	}
 	switch {
 	case w.peek(0) == 'ว' && isThaiConsonant(w.peek(1)) && !w.peekIn(2, thaiVowelSigns):
-		w.rest = w.rest[1:]
+		w.unread = w.unread[1:]
 		return "ua", true
 	case w.peek(0) == 'อ' && !w.peekIn(1, thaiVowelSigns):
-		w.rest = w.rest[1:]
+		w.unread = w.unread[1:]
 		return "o", true
 	}
 	return "", true

@@ -16,8 +16,8 @@ const maxOutcomesDeletedPerWrite = 256
 // Apply applies the write at the given log index and returns its outcome.
 //
 // A write whose ID is already committed changes nothing and returns its original outcome. The
-// exception is a write that was rejected before and is proposed again as one that must succeed (see
-// [Write.MustSucceed]).
+// exception is a rejected write that its box proposes again because it has meanwhile acknowledged
+// the write to the author (see [Write.MustSucceed]).
 //
 // The holders function reports whether enough replicas hold the chunks of the write. A nil function
 // skips that check. An error means that this program does not understand the write, and the shard
@@ -25,9 +25,9 @@ const maxOutcomesDeletedPerWrite = 256
 func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, error) {
 	t := &txn{View: View{tx}, tx: tx, w: &w, op: &w.Op, baseWrite: w.Op.BaseWrite}
 	if t.dedupFloor = t.DedupFloor(w.ID); w.ID.Seq < t.dedupFloor {
-		return Outcome{Status: StaleDuplicate, Index: index}, nil
+		return Outcome{Status: StaleDuplicate, LogIndex: index}, nil
 	}
-	previous, isRepeat := t.Outcome(w.ID)
+	previous, isRepeat := t.WriteOutcome(w.ID)
 	// mutant: apply a duplicate write again
 	if isRepeat && !(previous.Status.IsRejected() && w.MustSucceed()) {
 		return previous, nil
@@ -35,14 +35,14 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 	// mutant: treat a write as a duplicate if a later one was applied
 	for _, id := range w.DependsOn {
 		if !t.IsCommitted(id) {
-			return Outcome{Status: DependencyPending, Index: index}, nil
+			return Outcome{Status: DependencyPending, LogIndex: index}, nil
 		}
 	}
 	if c := w.Op.Content; holders != nil && c != nil && len(c.Chunks) > 0 && !holders() {
-		return Outcome{Status: TooFewHolders, Index: index}, nil
+		return Outcome{Status: TooFewHolders, LogIndex: index}, nil
 	}
 	t.meta = t.View.readMeta()
-	if t.isLevel1() && w.FormatLevel == Level {
+	if t.isLevel1() && w.FormatLevel == LatestFormatLevel {
 		t.upgradeLevel(index)
 	}
 	t.advanceClock()
@@ -50,7 +50,7 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 	if err != nil {
 		return Outcome{}, fmt.Errorf("apply at index %d: %w", index, err)
 	}
-	out.Index = index
+	out.LogIndex = index
 	t.storeOutcome(out)
 	t.recordSubtreeWrite(out)
 	t.updateDigests()
@@ -67,16 +67,17 @@ type txn struct {
 	w          *Write
 	op         *Op
 	meta       catalogMeta
-	writeDate  int64   // date of the write; at level 1, limited by maxClockJump
+	writeDate  int64   // wall-clock time of the write; at format level 1, at most maxClockJump ahead of the catalog's clock
 	dedupFloor uint64  // sequence number below which the outcomes of the writer's earlier writes are forgotten
-	baseWrite  WriteID // op.BaseWrite, or the version that holds its content (see targetNode)
+	baseWrite  WriteID // the file version that the author saw (op.BaseWrite), or the version under which that content was stored; see targetNode
 
 	dirtyDirs    []NodeID // directories whose digests must be updated
 	changeDigest Digest   // digest of the changes to dirtyDirs
 }
 
-// execute performs the operation. The isRetry argument is true for a write that was rejected before
-// and must succeed this time.
+// execute performs the write's operation. The isRetry argument is true if the write was rejected
+// before and has been proposed again because it was acknowledged to its author. It must then
+// succeed despite any conflict.
 func (t *txn) execute(isRetry bool) (Outcome, error) {
 	if isRetry {
 		return t.reapplyRejectedWrite(), nil
@@ -123,11 +124,14 @@ func (t *txn) storeOutcome(out Outcome) {
 	t.tx.Put(incarnationKey(tableDedupFloors, t.w.ID), encode(reached))
 }
 
-// prunableOutcomeKeys returns the keys of at most maxOutcomesDeletedPerWrite stored outcomes in the
-// range [first, end) of one writer's write IDs. reached is the new deduplication floor, the
-// sequence number below which all those writes count as committed. From format level 2 on, the
-// floor stops at a write that this state has not committed. That write was committed on a diverged
-// replica, and would otherwise be ignored as a duplicate when it is merged back.
+// prunableOutcomeKeys returns the keys of at most maxOutcomesDeletedPerWrite stored outcomes that
+// may be deleted, from the range [first, end) of one writer's write IDs. The result reached is the
+// writer's new deduplication floor: any write with a lower sequence number counts as committed and
+// is ignored as a duplicate.
+//
+// From format level 2 on, the floor stops at the first write in the range that has no stored
+// outcome. Such a write was committed only on a diverged replica, and a higher floor would discard
+// it when that replica's changes are merged back.
 func (t *txn) prunableOutcomeKeys(first, end WriteID) (keys [][]byte, reached uint64) {
 	stop, next := string(writeIDKey(tableOutcomes, end)), max(first.Seq, 1)
 	for k := range t.tx.Scan(incarnationKey(tableOutcomes, first), writeIDKey(tableOutcomes, first)) {
@@ -136,7 +140,7 @@ func (t *txn) prunableOutcomeKeys(first, end WriteID) (keys [][]byte, reached ui
 			break
 		}
 		if len(keys) == maxOutcomesDeletedPerWrite {
-			return keys, seq // the next write continues from here
+			return keys, seq // the limit is reached; the writer's next write deletes the remaining outcomes
 		}
 		keys, next = append(keys, slices.Clone(k)), seq+1
 	}
@@ -149,7 +153,7 @@ func (t *txn) prunableOutcomeKeys(first, end WriteID) (keys [][]byte, reached ui
 
 // outcomeFor returns an outcome that has the given status and points to the entry.
 func (t *txn) outcomeFor(status Status, e Entry) Outcome {
-	return Outcome{Status: status, Node: e.Node, Version: e.Version, Dir: e.Dir, Name: e.Name}
+	return Outcome{Status: status, Node: e.Node, VersionID: e.VersionID, Dir: e.Dir, Name: e.Name}
 }
 
 // reject rejects the write. It leaves the tree unchanged, but stores the content of a Put in the
@@ -172,7 +176,7 @@ func (t *txn) reject(status Status) Outcome {
 // newFileEntry returns the entry of the file that a Put creates.
 func (t *txn) newFileEntry(dir NodeID, name string) Entry {
 	e := t.newEntry(NodeIDFor(t.w.ID), dir, name)
-	e.Size, e.Props = t.op.Content.Size, t.op.Props
+	e.Size, e.DeadProps = t.op.Content.Size, t.op.DeadProps
 	if t.op.LastWriterWins {
 		e.RecordChangedAt = t.acceptedTime()
 	}
@@ -181,7 +185,7 @@ func (t *txn) newFileEntry(dir NodeID, name string) Entry {
 
 // newEntry returns the entry of a node that this write creates.
 func (t *txn) newEntry(n, dir NodeID, name string) Entry {
-	return Entry{Node: n, Dir: dir, Name: name, ModTime: t.op.ModTime, Version: t.w.ID, LocationVersion: t.w.ID,
+	return Entry{Node: n, Dir: dir, Name: name, ModTime: t.op.ModTime, VersionID: t.w.ID, LocationVersion: t.w.ID,
 		Author: t.w.Author, CreatedAt: t.writeDate, ChangedAt: t.writeDate}
 }
 

@@ -13,7 +13,7 @@ import (
 
 func TestApply_DeduplicatesWrites(t *testing.T) {
 	s := newTestSpace(t)
-	w := s.newWrite(ann, Op{Kind: Put, Dir: Root, Name: "f", Content: inlineContent("one")})
+	w := s.newWrite(ann, Op{Kind: Put, Dir: RootNodeID, Name: "f", Content: inlineContent("one")})
 	first := s.apply(w)
 	s.mustApply(ann, s.putOp("/f", "two"))
 	before := kv.HashState(s.state)
@@ -43,7 +43,7 @@ func TestApply_RetryableStatusDoesNotConsumeID(t *testing.T) {
 		t.Errorf("got %v, %v", out, err)
 	}
 	out, err = Apply(s.state, 10, second, func() bool { return true })
-	if err != nil || out.Status != Done || out.Index != 10 {
+	if err != nil || out.Status != Done || out.LogIndex != 10 {
 		t.Errorf("got %v, %v", out, err)
 	}
 	small := s.newWrite(ann, Op{Kind: Put, Name: "g", Content: inlineContent("x")})
@@ -68,7 +68,7 @@ func TestApply_ForgetsOutcomesBelowFloor(t *testing.T) {
 		w := s.newWrite(ann, Op{Kind: SetProps})
 		w.DedupFloor = w.ID.Seq
 		s.wantStatus(s.apply(w), Done)
-		if out, ok := s.view().Outcome(w.ID); !ok || out.Status != Done {
+		if out, ok := s.view().WriteOutcome(w.ID); !ok || out.Status != Done {
 			t.Errorf("its own outcome: %v, %v", out, ok)
 		}
 	}
@@ -114,12 +114,12 @@ func TestClock_AdvancesAtMostOneDayPerWrite(t *testing.T) {
 	s.put("/f", "one")
 	s.now += 400 * millisPerDay
 	s.put("/f", "two")
-	if got := s.view().Clock().CatalogTime; got != testStartTime+millisPerDay {
+	if got := s.view().LastWriteClock().CatalogTime; got != testStartTime+millisPerDay {
 		t.Errorf("got %d days ahead, want 1", (got-testStartTime)/millisPerDay)
 	}
 	s.now = testStartTime - 400*millisPerDay // a box whose clock is behind
 	s.put("/f", "three")
-	if got := s.view().Clock().CatalogTime; got != testStartTime+millisPerDay {
+	if got := s.view().LastWriteClock().CatalogTime; got != testStartTime+millisPerDay {
 		t.Errorf("time went back to %d", got)
 	}
 	if e := s.stat("/f"); e.ChangedAt != testStartTime-400*millisPerDay || len(s.view().Versions(e.Node)) != 3 {
@@ -219,7 +219,7 @@ func TestLock_TakeRefreshExpireAndRelease(t *testing.T) {
 	s.mustApply(ann, s.lockOp("/d", "one", true)) // refresh the lock
 	s.mustApply(ann, s.moveOp("/d", "/e"))
 	locks := s.locks()
-	if len(locks) != 1 || locks[0].Path != "/e" || locks[0].Author != ann || locks[0].ExpiresAt != s.now+millisPerDay/24 {
+	if len(locks) != 1 || locks[0].Path != "/e" || locks[0].OwnerID != ann || locks[0].ExpiresAt != s.now+millisPerDay/24 {
 		t.Errorf("locks %+v", locks)
 	}
 	s.now += millisPerDay / 24
@@ -258,7 +258,7 @@ func TestLock_CountIsLimited(t *testing.T) {
 
 func TestApply_LimitsPathDepth(t *testing.T) {
 	s := newTestSpace(t)
-	dir := Root
+	dir := RootNodeID
 	for range MaxPathDepth {
 		dir = s.mustApply(ann, Op{Kind: Mkdir, Dir: dir, Name: "d"}).Node
 	}
@@ -269,7 +269,7 @@ func TestApply_LimitsPathDepth(t *testing.T) {
 	op := s.moveOp("/f", "/g")
 	op.ToDir = dir
 	s.wantStatus(s.applyOp(ann, op), LimitExceeded)
-	s.mustApply(ann, Op{Kind: Restore, Node: out.Node, ToDir: Root, ToName: "deep"})
+	s.mustApply(ann, Op{Kind: Restore, Node: out.Node, ToDir: RootNodeID, ToName: "deep"})
 	s.wantFile("/deep", "deep")
 }
 
@@ -292,14 +292,14 @@ func TestApply_RejectsInvalidTargets(t *testing.T) {
 	}{
 		{Op{Kind: Put, Dir: none, Name: "x", Content: inlineContent("x")}, NotFound},
 		{Op{Kind: Put, Dir: f.Node, Name: "x", Content: inlineContent("x")}, NotDirectory},
-		{Op{Kind: Put, Name: "d", Node: d.Node, BaseWrite: d.Version, Content: inlineContent("x")}, IsDirectory},
-		{Op{Kind: Put, Name: "new", Content: inlineContent("x"), Precondition: Condition{MatchVersion: &f.Version}}, PreconditionFailed},
+		{Op{Kind: Put, Name: "d", Node: d.Node, BaseWrite: d.VersionID, Content: inlineContent("x")}, IsDirectory},
+		{Op{Kind: Put, Name: "new", Content: inlineContent("x"), Precondition: Precondition{MatchVersion: &f.VersionID}}, PreconditionFailed},
 		{Op{Kind: Mkdir, Dir: f.Node, Name: "x"}, NotDirectory},
 		{Op{Kind: Move, Node: none, ToName: "x"}, NotFound},
 		{Op{Kind: Move, Name: "nothing", ToName: "x"}, NotFound},
 		{Op{Kind: Move, Name: "f", ToDir: f.Node, ToName: "x"}, NotDirectory},
 		{Op{Kind: Move, Name: "d", ToDir: d.Node, ToName: "x"}, DirectoryCycle},
-		{Op{Kind: Move, Name: "f", ToName: "d", Precondition: Condition{MustNotExist: true}}, PreconditionFailed},
+		{Op{Kind: Move, Name: "f", ToName: "d", Precondition: Precondition{MustNotExist: true}}, PreconditionFailed},
 		{Op{Kind: Remove, Name: "nothing"}, NotFound},
 		{Op{Kind: Remove, Name: "F"}, NotFound},
 		{Op{Kind: Restore, Node: none}, NotFound},
@@ -369,12 +369,12 @@ func BenchmarkEdit(b *testing.B) {
 		c := *chunkedContent()
 		c.Size += int64(i % 1000)
 		w := Write{ID: WriteID{ident.BoxID("12D3KooWQYhTNQdmr3ArTeUHRYzFg94BKyTkoWBDWez9kSCVe2Xo"), 7, uint64(i + 1)}, Author: ann, Time: testStartTime,
-			DedupFloor: uint64(i + 1), Op: Op{Kind: Put, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version, Content: &c, ModTime: testStartTime}}
+			DedupFloor: uint64(i + 1), Op: Op{Kind: Put, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.VersionID, Content: &c, ModTime: testStartTime}}
 		out, err := Apply(layer, uint64(i), w, nil)
 		if err != nil || out.Status != Done {
 			b.Fatal(out, err)
 		}
-		e.Version = out.Version
+		e.VersionID = out.VersionID
 	}
 }
 

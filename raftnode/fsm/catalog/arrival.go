@@ -31,7 +31,7 @@ func (t *txn) recordSubtreeWrite(out Outcome) {
 // incrementSubtreeWrites adds one write from the given box to the subtreeWriteCounts of dir and of
 // its ancestors below the root.
 func (t *txn) incrementSubtreeWrites(dir NodeID, by ident.BoxID) {
-	for at, ok := t.locationOf(dir); ok && dir != Root; at, ok = t.locationOf(dir) {
+	for at, ok := t.locationOf(dir); ok && dir != RootNodeID; at, ok = t.locationOf(dir) {
 		counts := subtreeWriteCounts{}
 		t.get(subtreeWriteCountsKey(dir), &counts)
 		counts[by]++
@@ -73,7 +73,7 @@ func (v View) SeenSubtreeWriteCount(op Op, box ident.BoxID) uint64 {
 // mayBeEarlyAcked reports whether the write was acknowledged before commit, or has been in flight for so
 // long that it may have been acknowledged in the meantime.
 func (t *txn) mayBeEarlyAcked() bool {
-	const earlyAckDelay = 4000 // milliseconds
+	const earlyAckDelay = 4000 // time from accepting a write to its arrival at the leader, in milliseconds
 	return t.w.EarlyAck || t.w.AcceptedAt > 0 && t.w.LeaderTime-t.w.AcceptedAt > earlyAckDelay
 }
 
@@ -88,7 +88,7 @@ func (t *txn) hasUnseenSubtreeWrites(e Entry) bool {
 // state (target) that the diverged state (source) has never seen.
 func (b *branchDiff) hasUnseenChanges(dir NodeID) bool {
 	for e := range b.target.dirEntries(dir) {
-		if !b.source.IsCommitted(e.LocationVersion) && e.LocationVersion != b.syntheticID("place", e.Node) || !b.source.IsCommitted(e.Version) || e.IsDir && b.hasUnseenChanges(e.Node) {
+		if !b.source.IsCommitted(e.LocationVersion) && e.LocationVersion != b.syntheticID("place", e.Node) || !b.source.IsCommitted(e.VersionID) || e.IsDir && b.hasUnseenChanges(e.Node) {
 			return true
 		}
 	}

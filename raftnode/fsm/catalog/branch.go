@@ -15,9 +15,10 @@ import (
 // generated writes need.
 type BranchMergeConfig struct {
 	Box ident.BoxID
-	// Incarnation is the [WriteID.Incarnation] of generated writes whose original IDs the diverged
-	// state has not kept. It must be the same in every merge of that state, so that the same write
-	// always gets the same ID.
+	// Incarnation is used as the [WriteID.Incarnation] (normally a random number that a box draws
+	// at startup) when a generated write needs a new ID because the diverged state has not kept the
+	// original one. It must be the same in every merge of that state, so that the same write always
+	// gets the same ID.
 	Incarnation uint64
 	// HouseName returns the name of a box's house, for use in the names of conflict copies. The
 	// name may be empty.
@@ -40,23 +41,23 @@ type BranchMergeConfig struct {
 // removals that source has purged or has forgotten after 30 days. The writes have the format level
 // of target and are marked as acknowledged before commit.
 func BranchMergeWrites(source, target View, cfg BranchMergeConfig, yield func(Write) bool) {
-	b := &branchDiff{source: source, target: target, cfg: cfg, yield: yield, dirs: map[NodeID]targetDirRef{}, locationWrites: map[NodeID][]WriteID{}}
-	b.level = target.Level()
-	b.mergeLiveTree(Root)
+	b := &branchDiff{source: source, target: target, cfg: cfg, yield: yield, targetDirs: map[NodeID]targetDirRef{}, locationWrites: map[NodeID][]WriteID{}}
+	b.targetFormatLevel = target.FormatLevel()
+	b.mergeLiveTree(RootNodeID)
 	b.mergeTrash()
 }
 
 // branchDiff holds the working data of one comparison between the catalog of a diverged replica
 // (source) and the catalog into which its changes are merged (target).
 type branchDiff struct {
-	source, target View
-	cfg            BranchMergeConfig
-	yield          func(Write) bool
-	level          uint64 // format level of target
+	source, target    View
+	cfg               BranchMergeConfig
+	yield             func(Write) bool
+	targetFormatLevel uint64 // format level of target
 	// isStopped is set once yield has returned false.
 	isStopped      bool
-	dirs           map[NodeID]targetDirRef
-	locationWrites map[NodeID][]WriteID // for each visited node of target, the writes that move or remove it
+	targetDirs     map[NodeID]targetDirRef
+	locationWrites map[NodeID][]WriteID // for each visited node of the catalog being merged into, the generated writes that move or remove it
 }
 
 // targetDirRef identifies a directory of the diverged state (source) by the node ID that a write to
@@ -75,8 +76,9 @@ func (b *branchDiff) syntheticID(purpose string, n NodeID) WriteID {
 	return WriteID{Box: b.cfg.Box, Incarnation: b.cfg.Incarnation, Seq: binary.BigEndian.Uint64(sum[:]) | 1}
 }
 
-// emitWrite yields a write unless the target has already committed it. It returns the write's ID for use
-// as a dependency of later writes, or nil if the write is already committed.
+// emitWrite outputs w as the next write of a merge, unless the catalog that is being merged into
+// (the target) has already committed it. It returns the write's ID for use as a dependency of later
+// writes, or nil if the write is already committed.
 func (b *branchDiff) emitWrite(w Write) []WriteID {
 	if b.target.IsCommitted(w.ID) {
 		return nil
@@ -89,7 +91,7 @@ func (b *branchDiff) emitWrite(w Write) []WriteID {
 	w.DependsOn = w.DependsOn[max(0, len(w.DependsOn)-MaxWriteDependencies):]
 	if !b.isStopped {
 		w.EarlyAck = true
-		b.isStopped = !b.yield(w.ForLevel(b.level))
+		b.isStopped = !b.yield(w.ForLevel(b.targetFormatLevel))
 	}
 	return []WriteID{w.ID}
 }
@@ -110,7 +112,7 @@ func (b *branchDiff) mergeLiveTree(dir NodeID) {
 			b.mergeProps(e, n, targetEntry)
 			b.restoreRejectedEdit(e)
 		case e.IsDir:
-			if !b.target.IsCommitted(e.Version) {
+			if !b.target.IsCommitted(e.VersionID) {
 				b.ensureDir(e.Node)
 			}
 		default:
@@ -122,36 +124,38 @@ func (b *branchDiff) mergeLiveTree(dir NodeID) {
 	}
 }
 
-// ensureDir returns a reference to a source directory that is valid in the target. If the target
-// does not know the directory, ensureDir emits a write that creates it.
+// ensureDir returns a reference by which merge writes can address directory n of the diverged state
+// (source) in the catalog that is being merged into (target). If the target does not know the
+// directory, ensureDir emits a write that creates it.
 func (b *branchDiff) ensureDir(n NodeID) targetDirRef {
-	if ref, ok := b.dirs[n]; ok || n == Root {
+	if ref, ok := b.targetDirs[n]; ok || n == RootNodeID {
 		return ref
 	}
 	if targetID, at, ok := b.target.resolveAlias(n); ok && at.IsDir {
-		b.dirs[n] = targetDirRef{node: targetID}
-		return b.dirs[n]
+		b.targetDirs[n] = targetDirRef{node: targetID}
+		return b.targetDirs[n]
 	}
 	at, ok := b.source.locationOf(n)
 	e, found := b.source.entryByNode(n, at)
 	if !ok || !found {
 		return targetDirRef{} // fall back to the root
 	}
-	id := e.Version
-	if NodeIDFor(id) != n || b.target.IsCommitted(id) { // created implicitly by another write, or purged in target
+	id := e.VersionID
+	if NodeIDFor(id) != n || b.target.IsCommitted(id) { // the original ID cannot be reused if its write only created the directory implicitly, or if the target has purged the directory
 		id = b.syntheticID("directory", n)
 	}
 	parent := b.ensureDir(at.Dir)
 	ref := targetDirRef{node: NodeIDFor(id)}
 	ref.dependsOn = b.emitWrite(Write{ID: id, Author: e.Author, Time: e.CreatedAt, DependsOn: slices.Concat(parent.dependsOn, b.vacateName(parent.node, e.Name)),
-		Op: Op{Kind: Mkdir, Dir: parent.node, Name: e.Name, Props: e.Props}})
-	b.dirs[n] = ref
+		Op: Op{Kind: Mkdir, Dir: parent.node, Name: e.Name, DeadProps: e.DeadProps}})
+	b.targetDirs[n] = ref
 	return ref
 }
 
-// vacateName emits the writes that move or remove the target's entry with the given name, if the
-// source moved or removed that node. It returns their IDs, so that a write which needs the name can
-// depend on them.
+// vacateName frees a name in the catalog that is being merged into (target). If the diverged state
+// (source) moved or removed the node that has the name there, vacateName emits the writes that do
+// the same in the target. It returns their IDs, so that a write which needs the name can depend on
+// them.
 func (b *branchDiff) vacateName(dir NodeID, name string) []WriteID {
 	x, taken := b.target.entryByName(dir, name)
 	if !taken {
@@ -181,8 +185,8 @@ func (b *branchDiff) mergeLocation(n NodeID) []WriteID {
 	return b.locationWrites[n]
 }
 
-// isRejectedInTarget reports whether the target has the node in its trash as the content of a
-// rejected write.
+// isRejectedInTarget reports whether node n, whose location is at, holds the content of a write
+// that the catalog being merged into (the target) rejected and therefore put into its trash.
 func (b *branchDiff) isRejectedInTarget(n NodeID, at nodeLocation) bool {
 	var r TrashEntry
 	return at.RemovedAt != 0 && b.target.get(trashKey(at.RemovedAt, n), &r) && r.RejectedStatus != 0
@@ -192,15 +196,16 @@ func (b *branchDiff) isRejectedInTarget(n NodeID, at nodeLocation) bool {
 // that the target rejected and put into its trash. It emits a write that restores the edit, because
 // the box that accepted the edit never learned of the rejection.
 func (b *branchDiff) restoreRejectedEdit(e Entry) {
-	n := NodeIDFor(e.Version)
+	n := NodeIDFor(e.VersionID)
 	if at, _ := b.target.locationOf(n); n != e.Node && b.isRejectedInTarget(n, at) {
 		b.emitWrite(Write{ID: b.syntheticID("place", n), Author: e.Author, Op: Op{Kind: Restore, Node: n}})
 	}
 }
 
-// mergeMove emits the write that moves node n of the target to the location that it has in e, its
-// entry in the diverged state. If the target also moved the node, the target's location wins. at
-// and targetEntry describe the node in the target.
+// mergeMove emits the write that repeats a move from a diverged state in the catalog that is being
+// merged into (the target). The node's entry in the diverged state is e. In the target, its ID is
+// n, its location is at, and its entry is targetEntry. If the target also moved the node, the
+// target's location wins.
 func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry Entry) []WriteID {
 	to := b.ensureDir(e.Dir)
 	isLive := b.target.isLive(n, at)
@@ -215,14 +220,15 @@ func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry E
 	return b.emitWrite(w)
 }
 
-// locationWriteID returns the ID for the write that repeats in the target how e, an entry of the
-// diverged state, got to its location. That is the ID of the original write, unless that ID is not
-// available, in which case a synthetic one is used. The ID is not available if the original write
-// was an edit that also restored the file, because the write of the content needs it, or if the
-// target has already rejected the original write.
+// locationWriteID returns the ID for the merge write that moves node n to the location that its
+// entry e has in the diverged state. That is normally the ID of the write that put e there. A
+// synthetic ID is used instead in two cases. If the original write was an edit that also restored
+// the file from the trash, the merge write that carries the content needs its ID. If the catalog
+// being merged into has already rejected the original write, it would ignore that ID as a
+// duplicate.
 func (b *branchDiff) locationWriteID(e Entry, n NodeID) WriteID {
 	list, _ := b.unmergedVersions(e)
-	if b.target.IsCommitted(e.LocationVersion) || slices.ContainsFunc(list, func(v Version) bool { return v.ID == e.LocationVersion }) {
+	if b.target.IsCommitted(e.LocationVersion) || slices.ContainsFunc(list, func(v FileVersion) bool { return v.ID == e.LocationVersion }) {
 		return b.syntheticID("place", n)
 	}
 	return e.LocationVersion
@@ -239,15 +245,15 @@ func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, 
 	if sourceLoc.RemovedAt == 0 { // removed along with its directory, which is handled separately
 		return nil
 	}
-	w := Write{ID: b.syntheticID("removal", n), Op: Op{Kind: Remove, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: targetEntry.Version}}
-	changed := !b.source.IsCommitted(targetEntry.LocationVersion) || !b.source.IsCommitted(targetEntry.Version)
+	w := Write{ID: b.syntheticID("removal", n), Op: Op{Kind: Remove, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: targetEntry.VersionID}}
+	changed := !b.source.IsCommitted(targetEntry.LocationVersion) || !b.source.IsCommitted(targetEntry.VersionID)
 	var r TrashEntry
 	if b.source.get(trashKey(sourceLoc.RemovedAt, m), &r) {
 		w.Author, w.Time = r.RemovedBy, cmp.Or(r.StoredRemovalDate, r.RemovedAt)
 		if targetEntry.IsDir {
 			w.DependsOn, changed = b.mergeTrashedDir(m), changed || b.hasUnseenChanges(n)
 		} else if w.DependsOn = b.mergeEdits(r.Entry, n, targetEntry); len(w.DependsOn) > 0 {
-			w.Op.BaseWrite, changed = r.Entry.Version, false
+			w.Op.BaseWrite, changed = r.Entry.VersionID, false
 		}
 	}
 	if changed {
@@ -300,20 +306,20 @@ func (b *branchDiff) mergeTrash() {
 	}
 }
 
-// oldVersions returns the old versions of a source file, oldest first.
-func (b *branchDiff) oldVersions(e Entry) (all []Version) {
+// oldVersions returns the replaced versions of the file e in the diverged state, oldest first.
+func (b *branchDiff) oldVersions(e Entry) (all []FileVersion) {
 	for k, v := range b.source.Reader.Scan(versionsPrefix(e.Node), nil) {
-		var old Version
+		var old FileVersion
 		decode(k, v, &old)
 		all = append(all, old)
 	}
 	return all
 }
 
-// unmergedVersions returns the versions of a source file that the target has not committed, oldest
-// first, and the ID of the version that precedes them.
-func (b *branchDiff) unmergedVersions(e Entry) (list []Version, before WriteID) {
-	all := append(b.oldVersions(e), Version{ID: e.Version, Content: b.source.contentOf(e), ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt})
+// unmergedVersions returns the versions of the diverged state's file e that the catalog being
+// merged into has not committed, oldest first, and the ID of the version that precedes them.
+func (b *branchDiff) unmergedVersions(e Entry) (list []FileVersion, before WriteID) {
+	all := append(b.oldVersions(e), FileVersion{ID: e.VersionID, Content: b.source.contentOf(e), ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt})
 	for _, v := range all {
 		switch {
 		case !b.target.IsCommitted(v.ID):
@@ -325,21 +331,22 @@ func (b *branchDiff) unmergedVersions(e Entry) (list []Version, before WriteID) 
 	return list, before
 }
 
-// mergeNewFile merges a file that the target never had.
+// mergeNewFile emits the writes that recreate the file e, with its versions, from a diverged state
+// in the catalog that is being merged into, which never had the file.
 func (b *branchDiff) mergeNewFile(e Entry) {
 	list, _ := b.unmergedVersions(e)
 	if len(list) == 0 {
 		return
 	}
 	dir := b.ensureDir(e.Dir)
-	node, base, after := Root, WriteID{}, slices.Concat(dir.dependsOn, b.vacateName(dir.node, e.Name))
+	node, base, after := RootNodeID, WriteID{}, slices.Concat(dir.dependsOn, b.vacateName(dir.node, e.Name))
 	for i, v := range list {
 		w := b.versionWrite(e, v, Op{Dir: dir.node, Name: e.Name, Node: node, BaseWrite: base})
 		if w.DependsOn = after; i == len(list)-1 {
-			w.Op.Props = e.Props
+			w.Op.DeadProps = e.DeadProps
 		}
 		after = b.emitWrite(w)
-		if base = v.ID; node == Root {
+		if base = v.ID; node == RootNodeID {
 			node = NodeIDFor(v.ID)
 		}
 	}
@@ -353,14 +360,14 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 		return nil
 	}
 	list, base := b.unmergedVersions(e)
-	if b.source.IsCommitted(targetEntry.Version) {
-		base = targetEntry.Version // the source knows the target's current version, so the target has not changed the file since
+	if b.source.IsCommitted(targetEntry.VersionID) {
+		base = targetEntry.VersionID // the source knows the target's current version, so the target has not changed the file since
 	}
 	var last []WriteID
 	for i, v := range list {
 		w := b.versionWrite(e, v, Op{Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: base})
 		if w.DependsOn = after; i == len(list)-1 {
-			w.Op.Props, w.Op.ChangedProps = e.Props, slices.Sorted(maps.Keys(e.Props))
+			w.Op.DeadProps, w.Op.ChangedProps = e.DeadProps, slices.Sorted(maps.Keys(e.DeadProps))
 		}
 		after, base = b.emitWrite(w), v.ID
 		last = after
@@ -368,16 +375,19 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 	return last
 }
 
-// versionWrite returns the write that recreates version v of file e. For a last-writer-wins file,
-// the writes of old versions get the earliest possible time, so that they lose against the current
-// content and become old versions again. The write of the newest version does not name an old
-// version as its base, because it would then replace that version instead of keeping it.
-func (b *branchDiff) versionWrite(e Entry, v Version, op Op) Write {
-	op.Kind, op.Content, op.ModTime, op.LastWriterWins = Put, &v.Content, v.ModTime, e.RecordChangedAt != 0 && b.level >= 2
+// versionWrite returns the Put that recreates version v of the diverged state's file e during a
+// merge. The argument op supplies the file's location and the base version that the Put replaces.
+//
+// A file with [Op.LastWriterWins] needs special handling to keep its history. The Puts of its old
+// versions get the earliest possible time, so that they lose against the current content and become
+// old versions again. The Put of its newest version does not name an old version as its base,
+// because the catalog could then discard that version instead of keeping it.
+func (b *branchDiff) versionWrite(e Entry, v FileVersion, op Op) Write {
+	op.Kind, op.Content, op.ModTime, op.LastWriterWins = Put, &v.Content, v.ModTime, e.RecordChangedAt != 0 && b.targetFormatLevel >= 2
 	w := Write{ID: v.ID, Author: v.Author, Time: v.AcceptedAt, AcceptedAt: e.RecordChangedAt, Op: op}
-	if op.LastWriterWins && v.ID != e.Version {
+	if op.LastWriterWins && v.ID != e.VersionID {
 		w.Op.BaseWrite, w.AcceptedAt = WriteID{}, earliestTime
-	} else if op.LastWriterWins && slices.ContainsFunc(b.oldVersions(e), func(old Version) bool { return old.ID == op.BaseWrite }) {
+	} else if op.LastWriterWins && slices.ContainsFunc(b.oldVersions(e), func(old FileVersion) bool { return old.ID == op.BaseWrite }) {
 		w.Op.BaseWrite = WriteID{}
 	}
 	return w
@@ -394,23 +404,24 @@ func (b *branchDiff) mergeIntoTrash(e Entry) {
 	}
 	for _, v := range list {
 		if v.Content.Size > 0 {
-			b.emitWrite(b.versionWrite(e, v, Op{Dir: dir, Name: e.Name, Precondition: Condition{MatchVersion: &v.ID}}))
+			b.emitWrite(b.versionWrite(e, v, Op{Dir: dir, Name: e.Name, Precondition: Precondition{MatchVersion: &v.ID}}))
 		}
 	}
 }
 
-// mergeProps merges the properties that the target lacks. If both sides have a value for a
-// property, the target's value wins.
+// mergeProps emits a write that copies the WebDAV properties of e, an entry of a diverged state, to
+// node n of the catalog that is being merged into, where its entry is targetEntry. If both entries
+// have a value for a property, that of targetEntry wins.
 func (b *branchDiff) mergeProps(e Entry, n NodeID, targetEntry Entry) {
 	id := b.syntheticID("properties", n)
-	if !b.target.IsCommitted(e.Version) || b.target.IsCommitted(id) {
+	if !b.target.IsCommitted(e.VersionID) || b.target.IsCommitted(id) {
 		return
 	}
 	all := map[string][]byte{}
-	maps.Copy(all, e.Props)
-	maps.Copy(all, targetEntry.Props)
-	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Props)), func(name string) bool { _, has := targetEntry.Props[name]; return has })
+	maps.Copy(all, e.DeadProps)
+	maps.Copy(all, targetEntry.DeadProps)
+	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(e.DeadProps)), func(name string) bool { _, has := targetEntry.DeadProps[name]; return has })
 	if len(missing) > 0 && PropsWithinLimits(all) {
-		b.emitWrite(Write{ID: id, Author: e.Author, Op: Op{Kind: SetProps, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: targetEntry.Version, Props: all, ChangedProps: missing}})
+		b.emitWrite(Write{ID: id, Author: e.Author, Op: Op{Kind: SetProps, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseWrite: targetEntry.VersionID, DeadProps: all, ChangedProps: missing}})
 	}
 }

@@ -89,7 +89,7 @@ func runBranchConflicts(t *testing.T, annLevel, bobLevel uint64) {
 			s.wantStatus(s.apply(first), Done)
 			other.apply(second)
 			s.mergeBranch(other)
-			if got := s.view().Level(); got != annLevel {
+			if got := s.view().FormatLevel(); got != annLevel {
 				t.Errorf("the branch brought level %d", got)
 			}
 			if row, ok := branchMergeExceptions[tt.rule]; ok {
@@ -338,10 +338,10 @@ func TestBranchWrites_EditKeepsTargetProperties(t *testing.T) {
 	source := target.fork()
 	source.mustApply(bob, source.putOp("/f", "1"))
 	op := target.propsOp("/f", "x")
-	op.Props["heart"], op.ChangedProps = []byte("1"), []string{"heart"}
+	op.DeadProps["heart"], op.ChangedProps = []byte("1"), []string{"heart"}
 	target.mustApply(ann, op)
 	target.mergeBranch(source)
-	if p := target.stat("/f").Props; p["heart"] == nil {
+	if p := target.stat("/f").DeadProps; p["heart"] == nil {
 		t.Errorf("the heart is gone: %q", p)
 	}
 }
@@ -354,7 +354,7 @@ func TestBranchWrites_OldWriteDoesNotRewindDate(t *testing.T) {
 	target.runScript("f=0")
 	target.mustApply(ann, target.lockOp("/f", "t", false))
 	target.mergeBranch(source)
-	if now := target.view().Clock().EstimateCatalogTime(0, target.now); now != target.now {
+	if now := target.view().LastWriteClock().EstimateCatalogTime(0, target.now); now != target.now {
 		t.Errorf("all clocks are right; a replica that starts is %d h ahead and sees %d locks", (now-target.now)/millisPerHour, len(target.view().Locks(Clock{now, target.now})))
 	}
 }

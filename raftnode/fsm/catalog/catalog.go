@@ -92,12 +92,12 @@ func ParseWriteID(s string) (WriteID, error) {
 	return id, nil
 }
 
-// NodeID identifies a file or directory independently of its name and location. [Root] is the ID of
+// NodeID identifies a file or directory independently of its name and location. [RootNodeID] is the ID of
 // the top-level directory.
 type NodeID [16]byte
 
-// Root is the ID of the top-level directory of the space. The root cannot be moved or removed.
-var Root NodeID
+// RootNodeID is the ID of the top-level directory of the space. The root cannot be moved or removed.
+var RootNodeID NodeID
 
 // NodeIDFor returns the ID of the node that the given write creates, if it creates one.
 func NodeIDFor(id WriteID) NodeID {
@@ -125,11 +125,11 @@ const (
 	SetLock  OpKind = 7  // take or refresh a lock on Node
 	Unlock   OpKind = 8  // release a lock
 	Purge    OpKind = 9  // delete items in the trash permanently; from format level 2 on
-	Cleanup  OpKind = 10 // do one step of pending background work; from format level 2 on
+	Cleanup  OpKind = 10 // do one step of purging expired data and converting name keys; from format level 2 on
 )
 
-// Condition holds the preconditions of an operation. They are evaluated when the write is applied.
-type Condition struct {
+// Precondition holds the preconditions of an operation. They are evaluated when the write is applied.
+type Precondition struct {
 	// MatchVersion is the version that must be the file's current one, if it is not nil.
 	MatchVersion *WriteID `cbor:"1,keyasint,omitempty"`
 	// MustNotExist requires that the name is not in use yet.
@@ -149,7 +149,7 @@ type Op struct {
 	Node NodeID `cbor:"4,keyasint,omitzero"`
 	// BaseWrite is the state of Node that the author saw. For Move it is the write that put Node at
 	// its location ([Entry.LocationVersion]). For other kinds it is the content version
-	// ([Entry.Version]). Zero means that the author saw no such state; Move and Remove then proceed
+	// ([Entry.VersionID]). Zero means that the author saw no such state; Move and Remove then proceed
 	// regardless of concurrent changes.
 	BaseWrite WriteID `cbor:"5,keyasint,omitzero"`
 	// ToDir and ToName are the destination of Move and Restore. A Restore without ToName puts Node
@@ -160,9 +160,9 @@ type Op struct {
 	Content *manifest.Content `cbor:"8,keyasint,omitempty"`
 	// ModTime is the modification time that the author gave the content, in Unix milliseconds.
 	ModTime int64 `cbor:"9,keyasint,omitempty"`
-	// Props holds WebDAV dead properties. For a Put, an empty map keeps the existing properties.
-	Props        map[string][]byte `cbor:"10,keyasint,omitempty"`
-	Precondition Condition         `cbor:"11,keyasint,omitzero"`
+	// DeadProps holds WebDAV dead properties. For a Put, an empty map keeps the existing properties.
+	DeadProps    map[string][]byte `cbor:"10,keyasint,omitempty"`
+	Precondition Precondition      `cbor:"11,keyasint,omitzero"`
 	// RestoreVersion is the version that Restore makes current again. If it is zero, Restore only
 	// takes Node out of the trash.
 	RestoreVersion WriteID `cbor:"12,keyasint,omitzero"`
@@ -171,8 +171,8 @@ type Op struct {
 	// Overwrite allows Move to remove the entry that has the destination name.
 	Overwrite bool `cbor:"14,keyasint,omitempty"`
 
-	// The following fields require format level 2. [Write.ForLevel] clears them if the circle has
-	// not reached that level.
+	// The following fields exist only from format level (version of the data formats) 2 on.
+	// [Write.ForLevel] clears them if the circle has not reached that level.
 
 	// LastWriterWins marks a Put as the write of a record file, a small data file of a site or an
 	// app. The later of two conflicting changes to such a file wins, and no conflict copy is
@@ -214,15 +214,16 @@ type Write struct {
 	DedupFloor uint64 `cbor:"6,keyasint,omitempty"`
 	Op         Op     `cbor:"7,keyasint"`
 
-	// FormatLevel is zero or the constant [Level]. In the latter case, the space follows the rules
-	// of that format level from this write on. Only such a write may set the fields below.
+	// FormatLevel is zero or the constant [LatestFormatLevel], the newest version of the catalog's
+	// formats and rules. In the latter case, the space follows the rules of that level from this
+	// write on. Only such a write may set the fields below.
 	FormatLevel uint64 `cbor:"8,keyasint,omitempty"`
 	// EarlyAck means that the write may have been acknowledged to its author before it was
 	// committed.
 	EarlyAck bool `cbor:"9,keyasint,omitempty"`
-	// AcceptedAt is the catalog time (see [Clock]) as estimated by the box that accepted the write.
-	// LeaderTime is the catalog time as estimated by the leader that appended the write to the log.
-	// Zero means unknown.
+	// AcceptedAt and LeaderTime are estimates of the catalog time, which is the space's replicated
+	// clock (see [Clock]). AcceptedAt comes from the box that accepted the write, and LeaderTime
+	// from the leader that appended the write to the log. Zero means unknown.
 	AcceptedAt int64 `cbor:"10,keyasint,omitempty"`
 	LeaderTime int64 `cbor:"11,keyasint,omitempty"`
 }
@@ -234,7 +235,7 @@ type Status uint8
 // later write with the same ID counts as a duplicate.
 const (
 	Done               Status = 1  // applied as intended
-	ConflictCopy       Status = 2  // applied at another location or name; see the Outcome
+	ConflictCopy       Status = 2  // applied under another location or name because of a conflict; the Outcome says where
 	PreconditionFailed Status = 3  // the base version or the precondition does not match
 	NotFound           Status = 4  // the node, its directory or the version does not exist
 	NotDirectory       Status = 5  // found a file where a directory was expected
@@ -245,7 +246,7 @@ const (
 	LimitExceeded      Status = 10 // a limit of the space would be exceeded
 	DependencyPending  Status = 11 // a write in DependsOn is not committed yet; propose again
 	TooFewHolders      Status = 12 // too few replicas hold the chunks; propose again
-	StaleDuplicate     Status = 13 // committed earlier, and the outcome is forgotten
+	StaleDuplicate     Status = 13 // the write was committed so long ago that its outcome has been deleted
 )
 
 // String returns a short lower-case name for the status.
@@ -261,12 +262,12 @@ func (s Status) String() string {
 // Outcome is the result of applying a write. Node, Version, Dir and Name say where the write took
 // effect. For a rejected Put, Node is the ID under which its content is stored in the trash.
 type Outcome struct {
-	Status  Status  `cbor:"1,keyasint"`
-	Node    NodeID  `cbor:"2,keyasint,omitzero"`
-	Version WriteID `cbor:"3,keyasint,omitzero"`
-	Dir     NodeID  `cbor:"4,keyasint,omitzero"`
-	Name    string  `cbor:"5,keyasint,omitempty"`
-	Index   uint64  `cbor:"6,keyasint,omitempty"` // index of the log entry that committed the write
+	Status    Status  `cbor:"1,keyasint"`
+	Node      NodeID  `cbor:"2,keyasint,omitzero"`
+	VersionID WriteID `cbor:"3,keyasint,omitzero"`
+	Dir       NodeID  `cbor:"4,keyasint,omitzero"`
+	Name      string  `cbor:"5,keyasint,omitempty"`
+	LogIndex  uint64  `cbor:"6,keyasint,omitempty"` // index of the log entry that committed the write
 }
 
 // Entry describes the current state of a file or directory.
@@ -278,37 +279,37 @@ type Entry struct {
 	// Size is in bytes. ModTime is set by the author, in Unix milliseconds.
 	Size    int64 `cbor:"5,keyasint,omitempty"`
 	ModTime int64 `cbor:"6,keyasint,omitempty"`
-	// Version is the write that created the current content, or that created the directory.
+	// VersionID is the write that created the current content, or that created the directory.
 	// LocationVersion is the write that put the node at its current location. Author is the account
 	// that created the version, at the time ChangedAt.
-	Version         WriteID         `cbor:"7,keyasint,omitzero"`
+	VersionID       WriteID         `cbor:"7,keyasint,omitzero"`
 	LocationVersion WriteID         `cbor:"8,keyasint,omitzero"`
 	Author          ident.AccountID `cbor:"9,keyasint,omitempty"`
 	CreatedAt       int64           `cbor:"10,keyasint,omitempty"`
 	ChangedAt       int64           `cbor:"11,keyasint,omitempty"`
-	// Content is complete in the results of Stat, Lookup and Node. List sets only its Size, and a
-	// Put of a non-empty file does not accept such a value.
-	Content manifest.Content  `cbor:"12,keyasint,omitzero"`
-	Props   map[string][]byte `cbor:"13,keyasint,omitempty"`
+	// Content is complete only in entries that Stat, Lookup and Node return. List sets only its
+	// Size, so the Content of a non-empty file from a listing cannot be used in a Put.
+	Content   manifest.Content  `cbor:"12,keyasint,omitzero"`
+	DeadProps map[string][]byte `cbor:"13,keyasint,omitempty"`
 	// OldVersionCount is the number of versions that have ever been replaced. It is also the number
 	// that the next replaced version gets.
 	OldVersionCount uint32 `cbor:"14,keyasint,omitempty"`
-	// Digest is a hash that changes with every change in a directory's subtree. It is set from
+	// SubtreeDigest is a hash that changes with every change in a directory's subtree. It is set from
 	// format level 2 on. Reads fill it in; it is never stored in the entry.
-	Digest Digest `cbor:"15,keyasint,omitzero"`
+	SubtreeDigest Digest `cbor:"15,keyasint,omitzero"`
 	// RecordChangedAt is the catalog time (see [Clock]) of the last change to a file that is
 	// written with [Op.LastWriterWins]. It is zero for other files.
 	RecordChangedAt int64 `cbor:"16,keyasint,omitempty"`
 }
 
-// Version describes one version of a file.
-type Version struct {
+// FileVersion describes one version of a file.
+type FileVersion struct {
 	ID         WriteID          `cbor:"1,keyasint"`
 	Content    manifest.Content `cbor:"2,keyasint"`
 	ModTime    int64            `cbor:"3,keyasint,omitempty"`
 	Author     ident.AccountID  `cbor:"4,keyasint,omitempty"`
 	AcceptedAt int64            `cbor:"5,keyasint,omitempty"` // when the write was accepted
-	ExpiresAt  int64            `cbor:"6,keyasint,omitempty"` // in catalog time; 0 for the current version
+	ExpiresAt  int64            `cbor:"6,keyasint,omitempty"` // when the version is purged, by the space's replicated clock (see Clock); 0 for the current version
 }
 
 // TrashEntry is a removed file or directory that can be restored.
@@ -319,8 +320,9 @@ type TrashEntry struct {
 	Path      string          `cbor:"2,keyasint,omitempty"`
 	RemovedAt int64           `cbor:"3,keyasint"` // stored as catalog time (see Clock); reads return it as a wall-clock date
 	RemovedBy ident.AccountID `cbor:"4,keyasint,omitempty"`
-	// RejectedStatus is the status of the rejected Put if the content never became a file.
-	// Otherwise it is zero.
+	// RejectedStatus is set if the entry is not a removed file but the content of a rejected Put,
+	// which is kept in the trash. It is the reason for the rejection, and zero for all other
+	// entries.
 	RejectedStatus Status `cbor:"5,keyasint,omitempty"`
 	// Cursor continues a listing after this entry.
 	Cursor string `cbor:"6,keyasint,omitempty"`
@@ -333,13 +335,14 @@ type TrashEntry struct {
 }
 
 // Lock is a WebDAV write lock. It prevents other accounts from changing a node and, unless Depth0
-// is set, its subtree. The frontends decide which of the account's own clients holds the lock.
+// is set, its subtree. The catalog checks only the account, so the frontends must decide which of
+// that account's clients holds the lock.
 type Lock struct {
 	Token            string          `cbor:"1,keyasint"`
 	Node             NodeID          `cbor:"2,keyasint,omitzero"`
 	Depth0           bool            `cbor:"3,keyasint,omitempty"`
 	OwnerDescription string          `cbor:"4,keyasint,omitempty"` // owner description supplied by the client
-	Author           ident.AccountID `cbor:"5,keyasint,omitempty"`
+	OwnerID          ident.AccountID `cbor:"5,keyasint,omitempty"`
 	// ExpiresAt is a wall-clock date in writes and in query results, according to the clock of the
 	// writer or reader. The stored value is in catalog time.
 	ExpiresAt int64 `cbor:"6,keyasint,omitempty"`
@@ -358,9 +361,9 @@ type SearchResult struct {
 type Stats struct {
 	// FileCount, DirCount and Bytes count the live tree. The contents of a removed directory are
 	// included until the directory is purged.
-	FileCount int64 `cbor:"1,keyasint,omitempty"`
-	DirCount  int64 `cbor:"2,keyasint,omitempty"`
-	Bytes     int64 `cbor:"3,keyasint,omitempty"`
+	FileCount  int64 `cbor:"1,keyasint,omitempty"`
+	DirCount   int64 `cbor:"2,keyasint,omitempty"`
+	TotalBytes int64 `cbor:"3,keyasint,omitempty"`
 	// RetainedBytes is the total size of old versions and of files in the trash.
 	RetainedBytes int64 `cbor:"4,keyasint,omitempty"`
 }

@@ -109,7 +109,7 @@ func (s *testSpace) putOp(path, bytes string) Op {
 	dir, name := s.splitPath(path)
 	op := Op{Kind: Put, Dir: dir, Name: name, Content: inlineContent(bytes), ModTime: s.now}
 	if e, ok := s.view().Lookup(dir, name); ok {
-		op.Node, op.BaseWrite = e.Node, e.Version
+		op.Node, op.BaseWrite = e.Node, e.VersionID
 	}
 	return op
 }
@@ -123,7 +123,7 @@ func (s *testSpace) mkdirOp(path string) Op {
 func (s *testSpace) removeOp(path string) Op {
 	s.t.Helper()
 	e := s.stat(path)
-	return Op{Kind: Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version}
+	return Op{Kind: Remove, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.VersionID}
 }
 
 func (s *testSpace) moveOp(from, to string) Op {
@@ -136,7 +136,7 @@ func (s *testSpace) moveOp(from, to string) Op {
 func (s *testSpace) propsOp(path, value string) Op {
 	s.t.Helper()
 	e := s.stat(path)
-	return Op{Kind: SetProps, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version, Props: map[string][]byte{"p": []byte(value)}}
+	return Op{Kind: SetProps, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.VersionID, DeadProps: map[string][]byte{"p": []byte(value)}}
 }
 
 func (s *testSpace) lockOp(path, token string, deep bool) Op {
@@ -177,7 +177,7 @@ func (s *testSpace) tree() map[string]string {
 			}
 		}
 	}
-	walk(Root, "")
+	walk(RootNodeID, "")
 	return all
 }
 
@@ -206,23 +206,23 @@ func TestApply_CreatesAndEditsFile(t *testing.T) {
 	made := s.put("/photos/hen.jpg", "cluck")
 	s.wantTree("/photos", "dir", "/photos/hen.jpg", "cluck")
 	e := s.stat("photos/hen.jpg/")
-	if e.Node != made.Node || e.Version != made.Version || e.LocationVersion != made.Version || e.Author != ann ||
+	if e.Node != made.Node || e.VersionID != made.VersionID || e.LocationVersion != made.VersionID || e.Author != ann ||
 		e.Size != 5 || e.CreatedAt != testStartTime || e.ChangedAt != testStartTime || e.Dir != s.stat("/photos").Node {
 		t.Errorf("got %+v after %+v", e, made)
 	}
 	s.now += 1000
 	second := s.mustApply(bob, s.putOp("/photos/hen.jpg", "cluck cluck"))
 	e = s.stat("/photos/hen.jpg")
-	if e.Node != made.Node || e.Version != second.Version || e.LocationVersion != made.Version || e.Author != bob ||
+	if e.Node != made.Node || e.VersionID != second.VersionID || e.LocationVersion != made.VersionID || e.Author != bob ||
 		e.CreatedAt != testStartTime || e.ChangedAt != testStartTime+1000 {
 		t.Errorf("after the edit: %+v", e)
 	}
 	versions := s.view().Versions(e.Node)
 	if len(versions) != 2 || string(versions[0].Content.Inline) != "cluck cluck" || string(versions[1].Content.Inline) != "cluck" ||
-		versions[1].ID != made.Version || versions[1].Author != ann || versions[1].ExpiresAt != testStartTime+1000+RetentionPeriod {
+		versions[1].ID != made.VersionID || versions[1].Author != ann || versions[1].ExpiresAt != testStartTime+1000+RetentionPeriod {
 		t.Errorf("versions %+v", versions)
 	}
-	if d := cmp.Diff(Stats{FileCount: 1, DirCount: 1, Bytes: 11, RetainedBytes: 5}, s.view().Stats()); d != "" {
+	if d := cmp.Diff(Stats{FileCount: 1, DirCount: 1, TotalBytes: 11, RetainedBytes: 5}, s.view().Stats()); d != "" {
 		t.Error(d)
 	}
 }
@@ -242,7 +242,7 @@ func TestStat_RejectsBadPaths(t *testing.T) {
 			t.Errorf("%q: got %v, want %v", path, err, want)
 		}
 	}
-	if e := s.stat("/"); !e.IsDir || e.Node != Root {
+	if e := s.stat("/"); !e.IsDir || e.Node != RootNodeID {
 		t.Errorf("root: %+v", e)
 	}
 	s.put("/caf\u00e9", "x")
@@ -299,7 +299,7 @@ func TestRestore_OldVersion(t *testing.T) {
 	s := newTestSpace(t)
 	one := s.put("/f", "one")
 	s.put("/f", "two")
-	s.mustApply(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: one.Version})
+	s.mustApply(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: one.VersionID})
 	s.wantTree("/f", "one")
 	var kept []string
 	for _, v := range s.view().Versions(one.Node) {
@@ -310,28 +310,28 @@ func TestRestore_OldVersion(t *testing.T) {
 	}
 	s.wantStatus(s.applyOp(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: WriteID{"x", 1, 1}}), NotFound)
 	s.mustApply(ann, s.removeOp("/f"))
-	s.mustApply(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: one.Version})
+	s.mustApply(ann, Op{Kind: Restore, Node: one.Node, RestoreVersion: one.VersionID})
 	s.wantTree("/f", "one")
 	d := s.mkdir("/d")
-	s.wantStatus(s.applyOp(ann, Op{Kind: Restore, Node: d.Node, RestoreVersion: d.Version}), IsDirectory)
+	s.wantStatus(s.applyOp(ann, Op{Kind: Restore, Node: d.Node, RestoreVersion: d.VersionID}), IsDirectory)
 }
 
 func TestSetProps_OnFileAndRoot(t *testing.T) {
 	s := newTestSpace(t)
 	s.put("/f", "one")
 	s.mustApply(ann, s.propsOp("/f", "red"))
-	version := s.stat("/f").Version
+	version := s.stat("/f").VersionID
 	s.mustApply(ann, s.putOp("/f", "two"))
-	if e := s.stat("/f"); string(e.Props["p"]) != "red" || e.Version == version {
+	if e := s.stat("/f"); string(e.DeadProps["p"]) != "red" || e.VersionID == version {
 		t.Errorf("a put dropped the properties: %+v", e)
 	}
-	s.mustApply(ann, Op{Kind: SetProps, Props: map[string][]byte{"p": []byte("blue")}})
-	if e := s.stat("/"); string(e.Props["p"]) != "blue" || !e.IsDir {
+	s.mustApply(ann, Op{Kind: SetProps, DeadProps: map[string][]byte{"p": []byte("blue")}})
+	if e := s.stat("/"); string(e.DeadProps["p"]) != "blue" || !e.IsDir {
 		t.Errorf("root: %+v", e)
 	}
 	s.wantTree("/f", "two") // the root's own row is not listed
 	s.mustApply(ann, Op{Kind: SetProps, Name: "f"})
-	if e := s.stat("/f"); len(e.Props) != 0 {
+	if e := s.stat("/f"); len(e.DeadProps) != 0 {
 		t.Errorf("cleared by name: %+v", e)
 	}
 }
@@ -457,7 +457,7 @@ func TestIDs_FormatParseAndCompare(t *testing.T) {
 	if (WriteID{"a", 1, 2}).Compare(WriteID{"a", 1, 3}) >= 0 || (WriteID{"b", 0, 0}).Compare(WriteID{"a", 9, 9}) <= 0 {
 		t.Error("order")
 	}
-	if NodeIDFor(WriteID{"a", 1, 2}) == NodeIDFor(WriteID{"a", 2, 1}) || NodeIDFor(WriteID{"a", 1, 2}) == Root {
+	if NodeIDFor(WriteID{"a", 1, 2}) == NodeIDFor(WriteID{"a", 2, 1}) || NodeIDFor(WriteID{"a", 1, 2}) == RootNodeID {
 		t.Error("node IDs clash")
 	}
 	if DirectoryCycle.String() != "cycle" || Status(99).String() != "status 99" || len(NodeID{}.String()) != 32 {

@@ -19,28 +19,29 @@ const (
 // Clock is a reading of the catalog time, a space's replicated clock, together with the wall-clock
 // date. Both are in milliseconds.
 type Clock struct {
-	// CatalogTime is the catalog time, by which locks and retained data expire. From level 2 on, only
-	// differences between its values are meaningful, and boxes measure those by their own running
-	// time.
+	// CatalogTime is the space's replicated clock, by which locks and retained data expire. From
+	// format level 2 on, it is not a date, and only differences between its values are meaningful.
+	// Boxes advance it by the time that they have been running.
 	CatalogTime int64
 	// WallTime is what a wall clock showed at CatalogTime. It jumps ahead with a write from a box
 	// whose clock is wrong, and goes back with the next write from a box whose clock is correct.
 	WallTime int64
 }
 
-// Clock returns the clock reading of the last write. It is zero before the first write.
-func (v View) Clock() Clock {
+// LastWriteClock returns the clock reading of the last write. It is zero before the first write.
+func (v View) LastWriteClock() Clock {
 	m := v.readMeta()
-	if m.Level < 2 {
+	if m.FormatLevel < 2 {
 		return Clock{m.CatalogTime, m.CatalogTime}
 	}
 	return Clock{m.CatalogTime, m.WallTime}
 }
 
-// EstimateCatalogTime returns the current catalog time (the space's replicated clock) at a box that
-// has just learned of the reading c. date is the box's wall-clock time. estimated is the box's own
-// estimate of the catalog time, based on its running time; it is zero after a restart. Time
-// advances from c only as far as both date and estimated agree, and by at most one day.
+// EstimateCatalogTime estimates the current catalog time (the space's replicated clock) at a box
+// that has just learned of the earlier reading c. The box has two sources for the time that has
+// passed since c: its wall clock and its running time. The argument date is the wall-clock time.
+// The argument estimated is the catalog time according to the running time, or zero after a
+// restart. The result advances from c only as far as both sources agree, and by at most one day.
 func (c Clock) EstimateCatalogTime(estimated, date int64) int64 {
 	if c.CatalogTime == 0 {
 		return date
@@ -55,7 +56,8 @@ func (c Clock) EstimateCatalogTime(estimated, date int64) int64 {
 	return c.CatalogTime + max(elapsed, 0)
 }
 
-// advanceClock advances the catalog time for this write and sets t.writeDate.
+// advanceClock advances the catalog time (the space's replicated clock) to the time of this write,
+// and sets t.writeDate to the write's wall-clock date.
 func (t *txn) advanceClock() {
 	t.writeDate = t.w.Time
 	if t.isLevel1() {
@@ -66,7 +68,7 @@ func (t *txn) advanceClock() {
 		return
 	}
 	now := t.w.LeaderTime
-	if now == 0 { // no leader has seen the write yet
+	if now == 0 { // the write has not reached a leader yet, so use the time from the box that accepted it
 		now = t.w.AcceptedAt
 	}
 	elapsed := max(now-t.meta.CatalogTime, 0)

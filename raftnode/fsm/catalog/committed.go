@@ -14,15 +14,16 @@ func (v View) DedupFloor(id WriteID) (floor uint64) {
 	return floor
 }
 
-// IsWriteVisible is like [View.IsCommitted], but returns false for a Put that is known to be
-// rejected and whose content the accepting box has not restored from the trash. If the box
-// acknowledged that Put before commit, the content has yet to become visible.
+// IsWriteVisible is like [View.IsCommitted], but returns false for a rejected Put whose content is
+// still waiting to be restored from the trash. A box that acknowledged a Put to its author before
+// commit restores the content with a second write (see [WriteID.RestoreID]), and readers do not see
+// the content until that write is committed.
 func (v View) IsWriteVisible(id WriteID) bool {
-	out, ok := v.Outcome(id)
+	out, ok := v.WriteOutcome(id)
 	if !ok {
 		return id.Seq < v.DedupFloor(id)
 	}
-	return !out.Status.IsRejected() || out.Node == Root || v.IsCommitted(id.RestoreID())
+	return !out.Status.IsRejected() || out.Node == RootNodeID || v.IsCommitted(id.RestoreID())
 }
 
 // RestoreID returns the ID of the write with which a box restores the content of the Put id from
@@ -53,8 +54,8 @@ func (v View) WriterBoxes() (boxes []ident.BoxID) {
 func (v View) LastSuccessfulWrite() (id WriteID, index uint64) {
 	for k, b := range v.Reader.Scan([]byte{tableOutcomes}, nil) {
 		var out Outcome
-		if decode(k, b, &out); out.Index > index && !out.Status.IsRejected() {
-			id, index = parseWriteKey(k), out.Index
+		if decode(k, b, &out); out.LogIndex > index && !out.Status.IsRejected() {
+			id, index = parseWriteKey(k), out.LogIndex
 		}
 	}
 	return id, index

@@ -214,7 +214,7 @@ func runConflictCases(t *testing.T, level uint64) {
 				t.Errorf("tree (-want +got):\n%s", d)
 			}
 			s.wantTrash(tt.trash)
-			if e, ok := s.view().Node(out.Node); (out.Status == Done || out.Status == ConflictCopy) && second.Op.Kind != Remove &&
+			if e, ok := s.view().EntryByNodeID(out.Node); (out.Status == Done || out.Status == ConflictCopy) && second.Op.Kind != Remove &&
 				(!ok || e.Dir != out.Dir || e.Name != out.Name) {
 				t.Errorf("outcome %+v, but there is %+v", out, e)
 			}
@@ -277,8 +277,8 @@ func TestPut_IdenticalContentIsNoConflict(t *testing.T) {
 		s.runScript(setup)
 		annsOp := s.putOp("/f", "A")
 		first := s.newWrite(bob, s.putOp("/f", "A"))
-		second := s.newWrite(bob, Op{Kind: Put, Dir: Root, Name: "f", Node: NodeIDFor(first.ID), BaseWrite: first.ID, Content: inlineContent("B")})
-		if first.Op.Node != Root {
+		second := s.newWrite(bob, Op{Kind: Put, Dir: RootNodeID, Name: "f", Node: NodeIDFor(first.ID), BaseWrite: first.ID, Content: inlineContent("B")})
+		if first.Op.Node != RootNodeID {
 			second.Op.Node = first.Op.Node
 		}
 		s.mustApply(ann, annsOp)

@@ -56,7 +56,7 @@ func (t *txn) convertNameKey(old []byte) {
 	t.tx.Delete(old)
 	t.meta.ConvertedNameCount++
 	key := nameKey(e.Dir, foldName(e.Name))
-	t.convertNameKey(key) // the entry at that key may itself need to move
+	t.convertNameKey(key) // the entry that occupies the new key may still have a level 1 key itself, so convert it first
 	taken := t.get(key, &other)
 	if taken && cmp.Or(cmp.Compare(e.CreatedAt, other.CreatedAt), e.LocationVersion.Compare(other.LocationVersion)) > 0 {
 		e, other = other, e
@@ -67,9 +67,10 @@ func (t *txn) convertNameKey(old []byte) {
 	}
 }
 
-// renameWithNumberSuffix adds a number to the name of e, because format level 2 folds that name to
-// the same key as the name conflicting. It uses the first number with which both names would be
-// free. The entry keeps its LocationVersion, so that a pending move of the entry still succeeds.
+// renameWithNumberSuffix resolves a name collision during the upgrade to format level 2, which
+// case-folds the name of e to the same key as the other name, conflicting. It renames e to "name
+// (N)" with the first N for which neither of the two names is in use with that suffix. The entry
+// keeps its LocationVersion, so that a pending move of the entry still succeeds.
 func (t *txn) renameWithNumberSuffix(e Entry, conflicting string) {
 	for n := 2; ; n++ {
 		_, taken := t.entryByName(e.Dir, numberedName(e.Name, n))

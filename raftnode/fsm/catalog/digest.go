@@ -34,17 +34,20 @@ func (v View) dirDigest(dir NodeID) Digest {
 	if b := v.Reader.Get(digestKey(dir)); len(b) == len(Digest{}) {
 		return Digest(b)
 	}
-	if m := v.readMeta(); m.Level >= 2 {
+	if m := v.readMeta(); m.FormatLevel >= 2 {
 		return m.DigestSeed.Extend(dir[:])
 	}
 	return Digest{}
 }
 
 // markDirty records that the write changes the directory dir, and mixes the changed data into
-// t.changeDigest, from which the directory's new digest is derived. The write's ID alone would not
-// be enough, because the same write can have different effects. A box previews its own writes
-// before they are committed, and if the log then orders other writes ahead of a move, the moved
-// file can have different content.
+// t.changeDigest, from which the directory's new digest (a hash that identifies its contents) is
+// derived.
+//
+// Hashing only the write's ID would give different contents the same digest, because one write can
+// have different effects. A box applies its own writes provisionally before they are committed. If
+// the log then orders other writes ahead of a move, the moved file can have different content than
+// it had in the provisional state.
 func (t *txn) markDirty(dir NodeID, change []byte) {
 	if t.isLevel1() {
 		return

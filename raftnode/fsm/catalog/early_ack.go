@@ -3,10 +3,11 @@ package catalog
 // IsRejected reports whether the write was committed but not carried out.
 func (s Status) IsRejected() bool { return s >= PreconditionFailed && s <= LimitExceeded }
 
-// MustSucceed reports whether the write was acknowledged before commit and creates a file or
-// directory. The result of such a write must stay visible despite any conflict. The exception is a
-// Put whose MatchVersion is its own ID. [BranchMergeWrites] generates such Puts so that they are
-// rejected and their content goes into the trash.
+// MustSucceed reports whether the write creates a file or directory and was acknowledged to its
+// author before commit. The author believes that it is stored, so its result must stay visible
+// despite any conflict. The exception is a Put whose MatchVersion is its own ID, a precondition
+// that can never hold. [BranchMergeWrites] uses such Puts to copy content into the trash, where the
+// content of every rejected Put goes.
 func (w *Write) MustSucceed() bool {
 	m := w.Op.Precondition.MatchVersion
 	return w.EarlyAck && (w.Op.Kind == Put || w.Op.Kind == Mkdir) && (m == nil || *m != w.ID)
@@ -25,7 +26,7 @@ func (t *txn) forceCreate() Outcome {
 	}
 	s := t.restoreTargetDir(at)
 	if s.depth >= MaxPathDepth {
-		s = targetDir{dir: Root, isFallback: true}
+		s = targetDir{dir: RootNodeID, isFallback: true}
 	}
 	if t.op.Kind == Mkdir {
 		return t.createDir(s)

@@ -12,7 +12,7 @@ import (
 // most of the time of a directory listing. It supports only the encoding that encode produces for
 // those rows. For any other input it sets failed, and the caller falls back to package wire.
 type entryDecoder struct {
-	b      []byte
+	unread []byte
 	failed bool
 }
 
@@ -42,7 +42,7 @@ func decodeEntry(key, b []byte, previous *Entry) Entry {
 // decodeEntryFast decodes an Entry without reflection. It returns false if the input needs the
 // general decoder.
 func decodeEntryFast(b []byte, previous *Entry) (e Entry, ok bool) {
-	r := entryDecoder{b: b}
+	r := entryDecoder{unread: b}
 	for n, key := r.readHeader(cborMap), uint64(0); n > 0 && !r.failed; n-- {
 		switch key = r.readKeyAfter(key); key {
 		case 1:
@@ -58,9 +58,9 @@ func decodeEntryFast(b []byte, previous *Entry) (e Entry, ok bool) {
 		case 6:
 			e.ModTime = r.readInt(math.MaxInt64)
 		case 7:
-			e.Version = r.readWriteID(previous.Version.Box)
+			e.VersionID = r.readWriteID(previous.VersionID.Box)
 		case 8:
-			e.LocationVersion = r.readWriteID(e.Version.Box)
+			e.LocationVersion = r.readWriteID(e.VersionID.Box)
 		case 9:
 			e.Author = ident.AccountID(r.readText(string(previous.Author)))
 		case 10:
@@ -68,7 +68,7 @@ func decodeEntryFast(b []byte, previous *Entry) (e Entry, ok bool) {
 		case 11:
 			e.ChangedAt = r.readInt(math.MaxInt64)
 		case 13:
-			e.Props = r.readProps()
+			e.DeadProps = r.readProps()
 		case 14:
 			e.OldVersionCount = uint32(r.readInt(math.MaxUint32))
 		case 16:
@@ -77,7 +77,7 @@ func decodeEntryFast(b []byte, previous *Entry) (e Entry, ok bool) {
 			r.failed = true
 		}
 	}
-	return e, !r.failed && len(r.b) == 0
+	return e, !r.failed && len(r.unread) == 0
 }
 
 func (r *entryDecoder) readWriteID(likely ident.BoxID) (id WriteID) {
@@ -163,9 +163,9 @@ func (r *entryDecoder) readHeader(major byte) (n uint64) {
 
 // readBytes returns the next n bytes, or nil if fewer remain.
 func (r *entryDecoder) readBytes(n uint64) (b []byte) {
-	if r.failed = r.failed || n > uint64(len(r.b)); r.failed {
+	if r.failed = r.failed || n > uint64(len(r.unread)); r.failed {
 		return nil
 	}
-	b, r.b = r.b[:n], r.b[n:]
+	b, r.unread = r.unread[:n], r.unread[n:]
 	return b
 }

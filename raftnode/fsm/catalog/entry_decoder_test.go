@@ -12,7 +12,7 @@ import (
 
 func entryWithAllFields() Entry {
 	return Entry{Node: NodeID{1}, Dir: NodeID{2}, Name: "Grüße.jpg", IsDir: true, Size: 1 << 40, ModTime: 23, Author: "anna", CreatedAt: 24, ChangedAt: 1 << 16,
-		Version: WriteID{"hen", math.MaxUint64, 256}, LocationVersion: WriteID{"oak", 1, 2}, Props: map[string][]byte{"a": {}, "bb": {1}}, OldVersionCount: math.MaxUint32, RecordChangedAt: 7}
+		VersionID: WriteID{"hen", math.MaxUint64, 256}, LocationVersion: WriteID{"oak", 1, 2}, DeadProps: map[string][]byte{"a": {}, "bb": {1}}, OldVersionCount: math.MaxUint32, RecordChangedAt: 7}
 }
 
 func TestEntryDecoder_ReadsAllStoredFields(t *testing.T) {
@@ -45,7 +45,7 @@ func FuzzRowAgreesWithWire(f *testing.F) {
 		agree(f, encoded[:bit/8])
 	}
 	f.Add(encoded)
-	f.Add(encode(Entry{ModTime: -1, Props: map[string][]byte{"gone": nil}}))
+	f.Add(encode(Entry{ModTime: -1, DeadProps: map[string][]byte{"gone": nil}}))
 	f.Add([]byte("\xa1\x0d\xa2\x61a\x40\x61a\x40")) // a duplicate property
 	f.Fuzz(func(t *testing.T, b []byte) { agree(t, b) })
 }

@@ -33,8 +33,8 @@ func (q FileQuery) NextPage(e Entry) FileQuery {
 }
 
 func (q FileQuery) matches(e Entry) bool {
-	_, has := e.Props[q.RequiredProp]
-	bounded := q.ModifiedBefore != 0 || q.AfterNode != Root
+	_, has := e.DeadProps[q.RequiredProp]
+	bounded := q.ModifiedBefore != 0 || q.AfterNode != RootNodeID
 	if q.RequiredProp != "" && !has || e.ModTime < q.ModifiedFrom || bounded && compareNewestFirst(e, Entry{ModTime: q.ModifiedBefore, Node: q.AfterNode}) <= 0 {
 		return false
 	}
@@ -85,14 +85,14 @@ func (v View) FindByIDPrefix(prefix []byte) (SearchResult, bool) {
 		return SearchResult{}, false
 	}
 	var nodes []NodeID
-	if bytes.HasPrefix(Root[:], prefix) {
-		nodes = append(nodes, Root)
+	if bytes.HasPrefix(RootNodeID[:], prefix) {
+		nodes = append(nodes, RootNodeID)
 	}
 	for k := range v.Reader.Scan(append([]byte{tableLocations}, prefix...), nil) {
 		nodes = append(nodes, NodeID(k[1:]))
 	}
 	for _, n := range nodes {
-		if e, ok := v.Node(n); ok {
+		if e, ok := v.EntryByNodeID(n); ok {
 			path, _ := v.Path(n)
 			e.Content = manifest.Content{Size: e.Size}
 			return SearchResult{path, e}, true

@@ -57,7 +57,7 @@ func (v View) nameKeyFor(dir NodeID, name string) []byte {
 		return old
 	}
 	var e Entry
-	if r := v.FormatState(); r.Level < 2 || r.IsConvertingNames && v.get(old, &e) && foldName(e.Name) == foldName(name) {
+	if r := v.FormatState(); r.FormatLevel < 2 || r.IsConvertingNames && v.get(old, &e) && foldName(e.Name) == foldName(name) {
 		return old
 	}
 	return nameKey(dir, foldName(name))

@@ -47,12 +47,12 @@ func (t Footprint) MustPrecede(next Footprint) bool {
 			o.Kind == Restore || o.Kind == Move || o.Kind == Remove || o.Kind == Purge
 	}
 	for _, n := range [...]NodeID{later.Node, later.Dir, later.ToDir} {
-		if n != Root && (n == t.createdNode || n == o.Node) {
+		if n != RootNodeID && (n == t.createdNode || n == o.Node) {
 			return true
 		}
 	}
 	// The move or removal of a directory must follow the writes into that directory.
-	if later.Node != Root && (later.Node == o.Dir || later.Node == o.ToDir) && (later.Kind == Remove || later.Kind == Move) {
+	if later.Node != RootNodeID && (later.Node == o.Dir || later.Node == o.ToDir) && (later.Kind == Remove || later.Kind == Move) {
 		return true
 	}
 	return slices.ContainsFunc(t.touchedNames, func(p foldedNameInDir) bool { return slices.Contains(next.touchedNames, p) })

@@ -32,7 +32,7 @@ func checkInvariants(t testing.TB, v View) {
 			continue
 		}
 		got.FileCount++
-		got.Bytes += e.Size
+		got.TotalBytes += e.Size
 		if c := v.contentOf(e); c.Size != e.Size {
 			t.Fatalf("%s: size %d, content %d", e.Name, e.Size, c.Size)
 		}
@@ -46,7 +46,7 @@ func checkInvariants(t testing.TB, v View) {
 		}
 	}
 	for k, b := range v.Reader.Scan([]byte{tableVersions}, nil) {
-		var old Version
+		var old FileVersion
 		decode(k, b, &old)
 		got.RetainedBytes += old.Content.Size
 	}
@@ -72,7 +72,7 @@ func checkInvariants(t testing.TB, v View) {
 func checkTree(t testing.TB, v View) {
 	for k := range v.Reader.Scan([]byte{tableLocations}, nil) {
 		n := NodeID(k[1:])
-		for steps := 0; n != Root; steps++ {
+		for steps := 0; n != RootNodeID; steps++ {
 			at, ok := v.locationOf(n)
 			if !ok || steps > 1000 {
 				t.Fatalf("node %x leads nowhere (%d steps)", k[1:], steps)
@@ -144,7 +144,7 @@ func (h *partitionedBox) randomOp(rnd *rand.Rand, now int64) Op {
 		return Op{Kind: Put, Dir: dir, Name: name, Content: content}
 	}
 	e := all[rnd.IntN(len(all))]
-	op := Op{Kind: Put, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.Version, Content: content}
+	op := Op{Kind: Put, Dir: e.Dir, Name: e.Name, Node: e.Node, BaseWrite: e.VersionID, Content: content}
 	switch k := rnd.IntN(12); {
 	case k < 2:
 		op.Kind, op.Content = Remove, nil
@@ -153,7 +153,7 @@ func (h *partitionedBox) randomOp(rnd *rand.Rand, now int64) Op {
 	case k == 5:
 		op.Kind, op.Content, op.Lock = SetLock, nil, &Lock{Token: fmt.Sprint(h.box, h.seq), ExpiresAt: now + rnd.Int64N(millisPerDay/24)}
 	case k == 6:
-		op.Kind, op.Content, op.Props = SetProps, nil, map[string][]byte{"x": []byte(h.box)}
+		op.Kind, op.Content, op.DeadProps = SetProps, nil, map[string][]byte{"x": []byte(h.box)}
 	case k == 7:
 		if gone := v.ListTrash("", 5); len(gone) > 0 {
 			return Op{Kind: Restore, Node: gone[rnd.IntN(len(gone))].Entry.Node}
@@ -164,7 +164,7 @@ func (h *partitionedBox) randomOp(rnd *rand.Rand, now int64) Op {
 			return Op{Kind: Put, Dir: e.Node, Name: name, Content: content}
 		}
 		if rnd.IntN(4) == 0 {
-			op.Precondition.MatchVersion = &e.Version
+			op.Precondition.MatchVersion = &e.VersionID
 		}
 	}
 	return op

@@ -1,13 +1,13 @@
 package catalog
 
-// Level is the newest format level whose rules [Apply] implements. A space follows the rules of
+// LatestFormatLevel is the newest format level whose rules [Apply] implements. A space follows the rules of
 // level 1 until it commits a write that carries this level, and follows this level from then on.
-const Level = 2
+const LatestFormatLevel = 2
 
 // FormatState describes the format level of a state and the progress of its conversion.
 type FormatState struct {
-	// Level is 1 or the constant [Level].
-	Level uint64 `cbor:"1,keyasint,omitempty"`
+	// FormatLevel is 1 or the constant [LatestFormatLevel].
+	FormatLevel uint64 `cbor:"1,keyasint,omitempty"`
 	// IsConvertingNames means that the upgrade to format level 2 is unfinished, so some file names
 	// may still be stored under the keys of level 1, which sort differently.
 	IsConvertingNames bool `cbor:"2,keyasint,omitempty"`
@@ -18,16 +18,18 @@ type FormatState struct {
 }
 
 // IsFullyUpgraded reports whether the state has the newest level and nothing left to convert.
-func (r FormatState) IsFullyUpgraded() bool { return r.Level == Level && !r.IsConvertingNames }
+func (r FormatState) IsFullyUpgraded() bool {
+	return r.FormatLevel == LatestFormatLevel && !r.IsConvertingNames
+}
 
 // FormatState returns the format level and conversion progress of the state.
 func (v View) FormatState() FormatState {
 	m := v.readMeta()
-	return FormatState{Level: max(m.Level, 1), IsConvertingNames: m.ConvertCursor != nil, ConvertedNameCount: m.ConvertedNameCount}
+	return FormatState{FormatLevel: max(m.FormatLevel, 1), IsConvertingNames: m.ConvertCursor != nil, ConvertedNameCount: m.ConvertedNameCount}
 }
 
-// Level returns the format level whose rules the state follows.
-func (v View) Level() uint64 { return v.FormatState().Level }
+// FormatLevel returns the format level whose rules the state follows.
+func (v View) FormatLevel() uint64 { return v.FormatState().FormatLevel }
 
 // MinLevel returns the lowest format level that supports the operation kind.
 func (k OpKind) MinLevel() uint64 {
@@ -41,11 +43,12 @@ func (k OpKind) MinLevel() uint64 {
 // sends it. At level 1, LastWriterWins is dropped and properties are replaced as a whole.
 //
 // An operation that level 1 does not know becomes a no-op. The no-op is still committed under the
-// write's ID, so that dependent writes can proceed. This case occurs when a box rejoins a separated
-// part of its circle that is still at level 1, because it contains a box with old software.
+// write's ID, so that dependent writes can proceed. This case occurs when a box accepted the
+// operation at level 2 and then rejoins a separated part of its circle that a box with old software
+// has kept at level 1.
 func (w Write) ForLevel(level uint64) Write {
-	if level >= Level {
-		w.FormatLevel = Level
+	if level >= LatestFormatLevel {
+		w.FormatLevel = LatestFormatLevel
 		return w
 	}
 	w.FormatLevel, w.EarlyAck, w.AcceptedAt, w.LeaderTime = 0, false, 0, 0
@@ -63,17 +66,17 @@ func (w *Write) fitsLevel1() bool {
 }
 
 // isLevel1 reports whether the space still follows the rules of format level 1.
-func (t *txn) isLevel1() bool { return t.meta.Level < 2 }
+func (t *txn) isLevel1() bool { return t.meta.FormatLevel < 2 }
 
 // upgradeLevel upgrades the space to format level 2, which case-folds file names differently. It
 // moves a bounded number of names to their new keys; later Cleanup writes move the rest.
 func (t *txn) upgradeLevel(index uint64) {
-	t.meta.Level, t.meta.DigestSeed, t.meta.ConvertCursor = Level, digestSeed(t.w.ID, index), []byte{tableNames}
+	t.meta.FormatLevel, t.meta.DigestSeed, t.meta.ConvertCursor = LatestFormatLevel, digestSeed(t.w.ID, index), []byte{tableNames}
 	if t.meta.CatalogTime == 0 {
 		t.meta.CatalogTime = max(t.w.Time, 1)
 	}
 	t.meta.WallTime = t.meta.CatalogTime
-	t.tx.Put(metaKey(), encode(t.meta)) // name keys depend on the stored metadata
+	t.tx.Put(metaKey(), encode(t.meta)) // store the new level first, because name lookups read it to choose the case folding
 	t.advanceClock()
 	t.convertLockExpiries()
 	t.convertNameKeys(upgradeNameBatchSize)

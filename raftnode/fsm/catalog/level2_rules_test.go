@@ -54,7 +54,7 @@ func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
 		s.runScript("f=0 g=1")
 		s.clockSkew = 0
 		s.runScript("-g")
-		time := s.view().Clock().CatalogTime
+		time := s.view().LastWriteClock().CatalogTime
 		s.now, s.clockSkew = time, testStartTime-time // the boxes' catalog time, and the offset of their wall clocks
 		s.upgrade()
 		s.mustApply(ann, s.lockOp("/f", "t", false))
@@ -68,8 +68,8 @@ func TestUpgrade_ToleratesWrongCatalogTime(t *testing.T) {
 			s.wantTrash(step.removed)
 		}
 		s.runScript("-f")
-		if got := s.view().ListTrash("", 1)[0].RemovedAt; got != testStartTime+RetentionPeriod || s.view().Clock().WallTime != got {
-			t.Errorf("%d days wrong: removed at %d, %+v", skew/millisPerDay, got, s.view().Clock())
+		if got := s.view().ListTrash("", 1)[0].RemovedAt; got != testStartTime+RetentionPeriod || s.view().LastWriteClock().WallTime != got {
+			t.Errorf("%d days wrong: removed at %d, %+v", skew/millisPerDay, got, s.view().LastWriteClock())
 		}
 	}
 }
@@ -183,8 +183,8 @@ func TestMove_OverwritesOnlySeenVersion(t *testing.T) {
 		s := newLevel2Space(t)
 		s.runScript(tt.setup)
 		op := buildOverwritingMove("/g", "/f")(s)
-		saw, _ := s.view().Lookup(Root, "f")
-		op.OverwriteVersion = &saw.Version
+		saw, _ := s.view().Lookup(RootNodeID, "f")
+		op.OverwriteVersion = &saw.VersionID
 		s.runScript(tt.meanwhile)
 		s.wantStatus(s.applyOp(bob, op), tt.want)
 		s.wantFile("/f", map[Status]string{Done: "1", ConflictCopy: "A"}[tt.want])
@@ -311,7 +311,7 @@ func TestBranchWrites_MergeBothConcurrentRecordChanges(t *testing.T) {
 		}
 		s.mergeBranch(other)
 		s.wantTree("/r", "later")
-		if !slices.ContainsFunc(s.view().Versions(s.stat("/r").Node), func(v Version) bool { return string(v.Content.Inline) == "earlier" }) {
+		if !slices.ContainsFunc(s.view().Versions(s.stat("/r").Node), func(v FileVersion) bool { return string(v.Content.Inline) == "earlier" }) {
 			t.Errorf("way %d: the earlier change is gone", variant)
 		}
 	}
@@ -339,19 +339,19 @@ func TestSetProps_ChangesOnlyListedProperties(t *testing.T) {
 	s.runScript("f=0")
 	s.mustApply(ann, s.propsOp("/f", "old"))
 	heart, date := s.propsOp("/f", "old"), s.putOp("/f", "0")
-	heart.Props["heart"], heart.ChangedProps = []byte("1"), []string{"heart"}
-	date.Props, date.ChangedProps = map[string][]byte{"date": []byte("2")}, []string{"date", "p"}
+	heart.DeadProps["heart"], heart.ChangedProps = []byte("1"), []string{"heart"}
+	date.DeadProps, date.ChangedProps = map[string][]byte{"date": []byte("2")}, []string{"date", "p"}
 	s.mustApply(bob, date)
 	s.mustApply(ann, heart)
-	if got := fmt.Sprintf("%s", s.stat("/f").Props); got != "map[date:2 heart:1]" {
+	if got := fmt.Sprintf("%s", s.stat("/f").DeadProps); got != "map[date:2 heart:1]" {
 		t.Errorf("got %s", got)
 	}
 	for _, many := range []struct{ names, size int }{{1, MaxPropsSize - 5}, {maxPropCount, 1}} {
-		heart.Props = map[string][]byte{}
+		heart.DeadProps = map[string][]byte{}
 		for i := range many.names {
-			heart.Props[fmt.Sprint(i)] = make([]byte, many.size)
+			heart.DeadProps[fmt.Sprint(i)] = make([]byte, many.size)
 		}
-		heart.ChangedProps = slices.Collect(maps.Keys(heart.Props))
+		heart.ChangedProps = slices.Collect(maps.Keys(heart.DeadProps))
 		s.wantStatus(s.applyOp(ann, heart), LimitExceeded)
 	}
 }
@@ -361,7 +361,7 @@ func TestListReverse_Paginates(t *testing.T) {
 	s.runScript("a= B= d/ d/x= ß= t=")
 	s.mustApply(ann, s.propsOp("/", "the root has a row, too"))
 	var got []string
-	for page := s.view().ListReverse(Root, "", 2); len(page) > 0; page = s.view().ListReverse(Root, got[len(got)-1], 2) {
+	for page := s.view().ListReverse(RootNodeID, "", 2); len(page) > 0; page = s.view().ListReverse(RootNodeID, got[len(got)-1], 2) {
 		for _, e := range page {
 			got = append(got, e.Name)
 		}
@@ -445,7 +445,7 @@ func TestMove_SavesByRenameShareOneConflictCopy(t *testing.T) {
 	for _, v := range []string{"1", "2", "3"} {
 		put := withEarlyAck(partitioned.newWrite(bob, partitioned.putOp("/tmp", v)))
 		partitioned.apply(put)
-		op, saw := partitioned.moveOp("/tmp", "/f"), partitioned.stat("/f").Version
+		op, saw := partitioned.moveOp("/tmp", "/f"), partitioned.stat("/f").VersionID
 		op.Overwrite, op.OverwriteVersion = true, &saw
 		move := withEarlyAck(partitioned.newWrite(bob, op))
 		partitioned.apply(move)
@@ -476,7 +476,7 @@ func TestIfMatch_FollowsConflictCopyOnlyWithEarlyAck(t *testing.T) {
 	s.runScript("f=0")
 	edit := s.putOp("/f", "B1")
 	s.runScript("f=A")
-	tag := s.applyOp(bob, edit).Version
+	tag := s.applyOp(bob, edit).VersionID
 	edit.Content, edit.BaseWrite, edit.Precondition.MatchVersion = inlineContent("B2"), tag, &tag
 	s.wantStatus(s.applyOp(bob, edit), PreconditionFailed)
 	s.wantStatus(s.applyOp(bob, Op{Kind: Remove, Node: edit.Node, BaseWrite: tag, Precondition: edit.Precondition}), PreconditionFailed)

@@ -44,7 +44,7 @@ func level2Writes() (ws []Write) {
 	for _, w := range []Write{
 		{Op: Op{Kind: Cleanup}},
 		{Op: Op{Kind: Purge, PurgeRefs: []TrashRef{{Node: NodeID{1}, LocationVersion: id}}}},
-		{Op: Op{Kind: Remove, Name: "d", Precondition: Condition{MatchDigest: Digest{1}}}},
+		{Op: Op{Kind: Remove, Name: "d", Precondition: Precondition{MatchDigest: Digest{1}}}},
 		{Op: Op{Kind: Put, Name: "r", Content: inlineContent("x"), LastWriterWins: true}},
 		{Op: Op{Kind: SetProps, ChangedProps: []string{"p"}}},
 		{Op: Op{Kind: Move, Name: "a", ToName: "b", OverwriteVersion: &WriteID{}}},
@@ -65,7 +65,7 @@ func TestWrite_Level2FieldsRequireLevel2(t *testing.T) {
 			t.Errorf("%d: got %+v, %v, %v", i, got, err, err2)
 		}
 		s := newTestSpace(t)
-		if s.apply(w.ForLevel(1)); s.view().Level() != 1 || !s.view().IsCommitted(w.ID) {
+		if s.apply(w.ForLevel(1)); s.view().FormatLevel() != 1 || !s.view().IsCommitted(w.ID) {
 			t.Errorf("%d, for level 1: it switched the space, or is not decided", i)
 		}
 		for _, w.FormatLevel = range []uint64{0, 1, 3} {
@@ -164,7 +164,7 @@ func TestUpgrade_ConvertsNamesInBatches(t *testing.T) {
 	if got := s.view().FormatState().ConvertedNameCount; got != upgradeNameBatchSize/4 {
 		t.Errorf("the switch converted %d names", got)
 	}
-	if steps := s.runCleanup(); steps < 2 || s.view().FormatState() != (FormatState{Level: 2, ConvertedNameCount: files}) || len(s.view().Search("ISIK 2047", 5)) != 1 {
+	if steps := s.runCleanup(); steps < 2 || s.view().FormatState() != (FormatState{FormatLevel: 2, ConvertedNameCount: files}) || len(s.view().Search("ISIK 2047", 5)) != 1 {
 		t.Errorf("%d steps, %+v", steps, s.view().FormatState())
 	}
 }
@@ -205,14 +205,14 @@ func TestUpgrade_PreservesInvariantsInRandomHistories(t *testing.T) {
 // the directory's digest to a different description.
 func (s *testSpace) checkDigestsUnique(dir Entry, trees map[Digest]string) (tree string) {
 	for _, e := range s.view().List(dir.Node, "", 1000) {
-		if tree += e.Name + e.Version.String() + string(e.Props["x"]); e.IsDir {
+		if tree += e.Name + e.VersionID.String() + string(e.DeadProps["x"]); e.IsDir {
 			tree += "(" + s.checkDigestsUnique(e, trees) + ")"
 		}
 	}
-	if other, ok := trees[dir.Digest]; ok && other != tree && s.view().Level() == 2 {
+	if other, ok := trees[dir.SubtreeDigest]; ok && other != tree && s.view().FormatLevel() == 2 {
 		s.t.Fatalf("one digest for %s and %s", other, tree)
 	}
-	trees[dir.Digest] = tree
+	trees[dir.SubtreeDigest] = tree
 	return tree
 }
 
@@ -221,7 +221,7 @@ func (s *testSpace) wantNothingRetained() {
 	s.t.Helper()
 	for _, table := range []byte{tableLocations, tableContents, tableDigests} {
 		for k := range s.state.Scan([]byte{table}, nil) {
-			if _, ok := s.view().Node(NodeID(k[1:])); !ok {
+			if _, ok := s.view().EntryByNodeID(NodeID(k[1:])); !ok {
 				s.t.Fatalf("left over: %x", k)
 			}
 		}
@@ -247,7 +247,7 @@ func TestDigest_ChangesOnlyForAncestors(t *testing.T) {
 		before.upgrade()
 		s := before.fork()
 		s.applyOp(bob, tt.op(s))
-		got := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return s.stat(dir).Digest == before.stat(dir).Digest })
+		got := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return s.stat(dir).SubtreeDigest == before.stat(dir).SubtreeDigest })
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%d: %v changed, want %v", i, got, tt.want)
 		}
@@ -263,7 +263,7 @@ func TestDigest_DependsOnPriorState(t *testing.T) {
 		w, shown := s.newWrite(bob, s.moveOp(moved, "/c/x")), s.fork()
 		shown.apply(w)
 		s.put("/a/b/f", "1")
-		if s.apply(w); s.stat("/c").Digest == shown.stat("/c").Digest {
+		if s.apply(w); s.stat("/c").SubtreeDigest == shown.stat("/c").SubtreeDigest {
 			t.Errorf("%s: one digest for two contents", moved)
 		}
 	}

@@ -16,7 +16,7 @@ func (t *txn) isLockedByOtherAccount(n NodeID) bool {
 	if t.meta.LockCount == 0 {
 		return false
 	}
-	_, ok := t.findCoveringLock(n, func(l Lock) bool { return l.Author != t.w.Author })
+	_, ok := t.findCoveringLock(n, func(l Lock) bool { return l.OwnerID != t.w.Author })
 	return ok
 }
 
@@ -27,7 +27,7 @@ func (t *txn) findCoveringLock(n NodeID, match func(Lock) bool) (Lock, bool) {
 			return l, true
 		}
 		at, ok := t.locationOf(m)
-		if m == Root || !ok {
+		if m == RootNodeID || !ok {
 			return Lock{}, false
 		}
 		m = at.Dir
@@ -39,7 +39,7 @@ func (t *txn) isSubtreeLocked(e Entry) bool {
 	if t.meta.LockCount == 0 {
 		return false
 	}
-	return t.isLockedByOtherAccount(e.Node) || e.IsDir && t.hasLockInSubtree(e.Node, func(l Lock) bool { return l.Author != t.w.Author })
+	return t.isLockedByOtherAccount(e.Node) || e.IsDir && t.hasLockInSubtree(e.Node, func(l Lock) bool { return l.OwnerID != t.w.Author })
 }
 
 // hasLockInSubtree reports whether an active lock on n or below it satisfies match.
@@ -60,9 +60,9 @@ func (t *txn) setLock() Outcome {
 		return t.reject(NotFound)
 	}
 	l := *t.op.Lock
-	l.Node, l.Author = e.Node, t.w.Author
+	l.Node, l.OwnerID = e.Node, t.w.Author
 	hasLock := t.tx.Get(lockKey(e.Node)) != nil
-	other := func(o Lock) bool { return o.Token != l.Token || o.Author != l.Author }
+	other := func(o Lock) bool { return o.Token != l.Token || o.OwnerID != l.OwnerID }
 	_, covered := t.findCoveringLock(e.Node, other)
 	tokenNode := t.tx.Get(lockTokenKey(l.Token))
 	switch {
@@ -74,7 +74,7 @@ func (t *txn) setLock() Outcome {
 		return t.reject(LimitExceeded)
 	}
 	t.dropLock(e.Node) // an expired lock, or the one being refreshed
-	if !t.isLevel1() { // the author's clock determines only the duration
+	if !t.isLevel1() { // the author's clock may be wrong, so keep only the lock's duration and count it on the catalog's clock
 		l.ExpiresAt = t.acceptedTime() + min(max(l.ExpiresAt-t.w.Time, 0), millisPerDay)
 	}
 	t.putLock(l)
@@ -107,7 +107,8 @@ func (t *txn) detachLocks(n NodeID) (detached []Lock) {
 	return detached
 }
 
-// reattachLocks puts detached locks on the nodes that are at their paths after the operation.
+// reattachLocks takes the locks that detachLocks removed before a move, and puts each on the node
+// that is at the lock's path afterwards. A WebDAV lock belongs to its path, not to the node.
 func (t *txn) reattachLocks(detached []Lock) {
 	for _, l := range detached {
 		e, ok := Entry{}, l.ExpiresAt > t.meta.CatalogTime
@@ -127,12 +128,12 @@ func (t *txn) reattachLocks(detached []Lock) {
 // unlock releases the lock that has the operation's token.
 func (t *txn) unlock() Outcome {
 	b := t.tx.Get(lockTokenKey(t.op.Lock.Token))
-	if len(b) != len(Root) {
+	if len(b) != len(RootNodeID) {
 		return t.reject(NotFound)
 	}
 	n := NodeID(b)
 	l, active := t.lockOn(n)
-	if active && l.Author != t.w.Author {
+	if active && l.OwnerID != t.w.Author {
 		return t.reject(Locked)
 	}
 	t.dropLock(n)
@@ -169,7 +170,7 @@ func (v View) allLocks() (list []Lock) {
 // reading, which decides what has expired and converts the expiry times to the caller's wall clock.
 // At format level 1, the time of the last write is used instead of now.
 func (v View) Locks(now Clock) (list []Lock) {
-	if last := v.Clock(); v.Level() < 2 {
+	if last := v.LastWriteClock(); v.FormatLevel() < 2 {
 		now = last
 	} else {
 		now.CatalogTime = max(now.CatalogTime, last.CatalogTime)

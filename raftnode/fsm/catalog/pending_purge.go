@@ -5,5 +5,5 @@ package catalog
 // writes.
 func (v View) HasPendingPurge() bool {
 	m := v.readMeta()
-	return m.Level >= 2 && m.PurgeQueueLen > 0
+	return m.FormatLevel >= 2 && m.PurgeQueueLen > 0
 }

@@ -30,7 +30,7 @@ func (t *txn) resolveTargetDir(d NodeID) (targetDir, Status) {
 	var names []string // from d up to the root
 	topRemoved := -1   // index of the topmost removed directory
 	top := n           // parent of that directory
-	for i := 0; n != Root; i++ {
+	for i := 0; n != RootNodeID; i++ {
 		names = append(names, at.Name)
 		if at.RemovedAt != 0 {
 			topRemoved, top = i, at.Dir
@@ -139,9 +139,10 @@ func (t *txn) putTrashEntry(r TrashEntry) {
 	t.scheduleExpiry(r.RemovedAt+RetentionPeriod, key)
 }
 
-// restoreFromTrash restores the entry e, which was removed or is inside a removed directory, from
-// its location at to the directory s and the given name. It returns the updated entry and reports
-// whether the entry got exactly that location and name.
+// restoreFromTrash takes the entry e out of the trash and links it into the directory s under the
+// given name. The entry was removed itself or is inside a removed directory, and the argument at is
+// its current location. The results are the updated entry and whether it got exactly the requested
+// directory and name.
 func (t *txn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name string) (Entry, bool) {
 	if at.RemovedAt != 0 {
 		t.tx.Delete(trashKey(at.RemovedAt, e.Node))
@@ -161,7 +162,7 @@ func (t *txn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name strin
 func (t *txn) restoreTargetDir(at nodeLocation) targetDir {
 	s, status := t.resolveTargetDir(at.Dir)
 	if status != 0 {
-		return targetDir{dir: Root, isFallback: true}
+		return targetDir{dir: RootNodeID, isFallback: true}
 	}
 	return s
 }
@@ -173,14 +174,14 @@ func (t *txn) adjustStats(e Entry, by int64) {
 		return
 	}
 	t.meta.Stats.FileCount += by
-	t.meta.Stats.Bytes += by * e.Size
+	t.meta.Stats.TotalBytes += by * e.Size
 }
 
 // isInSubtree reports whether n is top or a descendant of top.
 func (t *txn) isInSubtree(n, top NodeID) bool {
 	for n != top {
 		at, ok := t.locationOf(n)
-		if !ok || n == Root {
+		if !ok || n == RootNodeID {
 			return false
 		}
 		n = at.Dir
@@ -188,9 +189,10 @@ func (t *txn) isInSubtree(n, top NodeID) bool {
 	return true
 }
 
-// writeRedirect records where the content of a write ended up, if that is not a version of its own
-// in the node that the write named or created. For example, the content may have become a conflict
-// copy, or been identical to an existing version.
+// writeRedirect records the node and version that hold the content of a write, if they are not the
+// ones that its author expects. For example, the content may have become a conflict copy, or been
+// identical to an existing version. Later writes that name the write as their base version follow
+// the redirect.
 type writeRedirect struct {
 	Node    NodeID  `cbor:"1,keyasint"`
 	Version WriteID `cbor:"2,keyasint"`
@@ -202,7 +204,7 @@ func (t *txn) recordRedirect(e Entry) { t.recordRedirectFor(t.w.ID, e) }
 
 func (t *txn) recordRedirectFor(id WriteID, e Entry) {
 	key := writeIDKey(tableWriteRedirects, id)
-	t.tx.Put(key, encode(writeRedirect{e.Node, e.Version}))
+	t.tx.Put(key, encode(writeRedirect{e.Node, e.VersionID}))
 	t.scheduleExpiry(t.meta.CatalogTime+RetentionPeriod, key)
 }
 
@@ -228,7 +230,7 @@ func (t *txn) addNodeAlias(n NodeID) {
 // and sets t.baseWrite to the ID of the version there.
 func (t *txn) targetNode() (e Entry, at nodeLocation, ok bool) {
 	n := t.op.Node
-	if n == Root && t.op.Name != "" {
+	if n == RootNodeID && t.op.Name != "" {
 		if e, ok = t.entryByName(t.op.Dir, t.op.Name); !ok || e.Name != t.op.Name {
 			return Entry{}, nodeLocation{}, false
 		}
@@ -238,7 +240,7 @@ func (t *txn) targetNode() (e Entry, at nodeLocation, ok bool) {
 	if ok {
 		e, ok = t.entryByNode(n, at)
 	}
-	if ok && e.Version == t.op.BaseWrite || t.op.BaseWrite.IsZero() || t.op.Kind == Move {
+	if ok && e.VersionID == t.op.BaseWrite || t.op.BaseWrite.IsZero() || t.op.Kind == Move {
 		return e, at, ok
 	}
 	redirect := writeRedirect{NodeIDFor(t.op.BaseWrite), t.op.BaseWrite}

@@ -14,7 +14,7 @@ func (t *txn) setProps() Outcome {
 	case t.isLockedByOtherAccount(e.Node):
 		return t.reject(Locked)
 	}
-	if e.Props, ok = t.applyPropChanges(e.Props); !ok {
+	if e.DeadProps, ok = t.applyPropChanges(e.DeadProps); !ok {
 		return t.reject(LimitExceeded)
 	}
 	t.updateEntry(e)
@@ -28,12 +28,12 @@ func (t *txn) setProps() Outcome {
 // result would exceed the limits, it returns old and false.
 func (t *txn) applyPropChanges(old map[string][]byte) (map[string][]byte, bool) {
 	if len(t.op.ChangedProps) == 0 {
-		return t.op.Props, true
+		return t.op.DeadProps, true
 	}
 	all := map[string][]byte{}
 	maps.Copy(all, old)
 	for _, name := range t.op.ChangedProps {
-		if value, set := t.op.Props[name]; set {
+		if value, set := t.op.DeadProps[name]; set {
 			all[name] = value
 		} else {
 			delete(all, name)

@@ -19,10 +19,11 @@ func (v View) NeedsCleanup() bool {
 	return m.ConvertCursor != nil || m.PurgeQueueLen > 0 || m.NextExpiry != 0 && m.NextExpiry <= m.CatalogTime
 }
 
-// NextCleanupTime returns the catalog time (see [Clock]) at which the next Cleanup write is due. It
-// returns false if nothing is waiting to expire. While something is waiting, a Cleanup is due every
-// day. A box that restarts advances the catalog time by at most a day from the last write, so a
-// longer gap between writes would delay the expiry.
+// NextCleanupTime returns the catalog time (the space's replicated clock) at which the next Cleanup
+// write is due. It returns false if nothing is waiting to expire. While something is waiting, a
+// Cleanup is due at least once a day, to keep that clock current. A box that restarts advances the
+// clock by at most a day from the last write, so a longer gap between writes would delay the
+// expiry.
 func (v View) NextCleanupTime() (int64, bool) {
 	m := v.readMeta()
 	if v.NeedsCleanup() {
@@ -79,7 +80,7 @@ func (t *txn) purgeExpired() {
 func (t *txn) dropRow(key []byte) {
 	switch key[0] {
 	case tableVersions:
-		var v Version
+		var v FileVersion
 		if t.get(key, &v) {
 			t.meta.Stats.RetainedBytes -= v.Content.Size
 			t.tx.Delete(key)
@@ -92,7 +93,7 @@ func (t *txn) dropRow(key []byte) {
 		}
 	case tableLocks:
 		if l, active := t.lockOn(NodeID(key[1:])); !active && l.Token != "" {
-			t.dropLock(l.Node) // a lock that was refreshed since stays
+			t.dropLock(l.Node) // delete the lock only if it has not been refreshed since this expiry was scheduled
 		}
 	default:
 		t.tx.Delete(key)

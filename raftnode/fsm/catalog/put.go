@@ -4,7 +4,7 @@ import "redhen/raftnode/storage/manifest"
 
 // put creates a file or replaces its content.
 func (t *txn) put() Outcome {
-	if t.op.Node == Root {
+	if t.op.Node == RootNodeID {
 		return t.putNew()
 	}
 	e, at, ok := t.targetNode()
@@ -24,7 +24,7 @@ func (t *txn) put() Outcome {
 		return t.putRecordFile(e)
 	case t.op.LastWriterWins:
 		return t.putNew() // the file was removed, and another may have taken its name
-	case e.Version != t.baseWrite && !same:
+	case e.VersionID != t.baseWrite && !same:
 		// mutant: detect conflicts by sequence number alone
 		// mutant: overwrite a conflicting write without a conflict copy
 		return t.putConflictCopy(e, at)
@@ -40,7 +40,7 @@ func (t *txn) put() Outcome {
 	if n, _, _ := t.resolveAlias(t.op.Node); n != e.Node {
 		status = ConflictCopy
 	}
-	if e.Node != t.op.Node || e.Version != t.w.ID {
+	if e.Node != t.op.Node || e.VersionID != t.w.ID {
 		t.recordRedirect(e)
 	}
 	return t.outcomeFor(status, e)
@@ -103,8 +103,8 @@ func (t *txn) createFile(s targetDir, name string) Outcome {
 func (t *txn) updateContent(e Entry, c manifest.Content, modTime int64) Entry {
 	old := t.contentOf(e)
 	e.ModTime = modTime
-	if t.op.Kind == Put && len(t.op.Props)+len(t.op.ChangedProps) > 0 {
-		e.Props, _ = t.applyPropChanges(e.Props) // store the content even if the properties do not fit
+	if t.op.Kind == Put && len(t.op.DeadProps)+len(t.op.ChangedProps) > 0 {
+		e.DeadProps, _ = t.applyPropChanges(e.DeadProps) // store the content even if the properties do not fit
 	}
 	if !old.Equal(c) {
 		if !t.op.LastWriterWins {
@@ -112,8 +112,8 @@ func (t *txn) updateContent(e Entry, c manifest.Content, modTime int64) Entry {
 		}
 		t.archiveVersion(&e, old)
 		t.putContent(e.Node, c)
-		t.meta.Stats.Bytes += c.Size - e.Size
-		e.Size, e.Version, e.Author, e.ChangedAt = c.Size, t.w.ID, t.w.Author, t.writeDate
+		t.meta.Stats.TotalBytes += c.Size - e.Size
+		e.Size, e.VersionID, e.Author, e.ChangedAt = c.Size, t.w.ID, t.w.Author, t.writeDate
 	}
 	t.updateEntry(e)
 	return e
@@ -126,7 +126,7 @@ func (t *txn) archiveVersion(e *Entry, c manifest.Content) {
 	}
 	until := t.meta.CatalogTime + RetentionPeriod
 	key := versionKey(e.Node, e.OldVersionCount)
-	t.tx.Put(key, encode(Version{ID: e.Version, Content: c, ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt, ExpiresAt: until}))
+	t.tx.Put(key, encode(FileVersion{ID: e.VersionID, Content: c, ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt, ExpiresAt: until}))
 	t.scheduleExpiry(until, key)
 	e.OldVersionCount++
 	t.meta.Stats.RetainedBytes += c.Size
@@ -183,23 +183,23 @@ func (t *txn) restoreDestination(e Entry, at nodeLocation) (targetDir, string) {
 
 // requestedVersion returns the version that a Restore names. It also returns true if the Restore
 // names no version.
-func (t *txn) requestedVersion(e Entry) (Version, bool) {
+func (t *txn) requestedVersion(e Entry) (FileVersion, bool) {
 	if t.op.RestoreVersion.IsZero() {
-		return Version{}, true
+		return FileVersion{}, true
 	}
 	return t.findVersion(e, t.op.RestoreVersion)
 }
 
 // findVersion returns the version of a file that has the given ID.
-func (t *txn) findVersion(e Entry, id WriteID) (Version, bool) {
-	if e.Version == id {
-		return Version{ID: e.Version, Content: t.contentOf(e), ModTime: e.ModTime}, true
+func (t *txn) findVersion(e Entry, id WriteID) (FileVersion, bool) {
+	if e.VersionID == id {
+		return FileVersion{ID: e.VersionID, Content: t.contentOf(e), ModTime: e.ModTime}, true
 	}
 	for k, b := range t.tx.Scan(versionsPrefix(e.Node), nil) {
-		var v Version
+		var v FileVersion
 		if decode(k, b, &v); v.ID == id {
 			return v, true
 		}
 	}
-	return Version{}, false
+	return FileVersion{}, false
 }

@@ -6,8 +6,8 @@ import "cmp"
 // changes, the one that was accepted later wins, and the other becomes an old version.
 func (t *txn) putRecordFile(e Entry) Outcome {
 	// mutant: let the earlier of two concurrent record changes win
-	isConcurrent := e.Version != t.baseWrite
-	if isConcurrent && cmp.Or(cmp.Compare(t.acceptedTime(), e.RecordChangedAt), t.w.ID.Compare(e.Version)) < 0 {
+	isConcurrent := e.VersionID != t.baseWrite
+	if isConcurrent && cmp.Or(cmp.Compare(t.acceptedTime(), e.RecordChangedAt), t.w.ID.Compare(e.VersionID)) < 0 {
 		loser := t.newEntry(e.Node, e.Dir, e.Name)
 		loser.OldVersionCount = e.OldVersionCount
 		t.archiveVersion(&loser, *t.op.Content)
@@ -19,12 +19,12 @@ func (t *txn) putRecordFile(e Entry) Outcome {
 		// A last-writer-wins file keeps only one old version per day. The current content is from
 		// the same day, so it is dropped here, which prevents updateContent from keeping it as an
 		// old version.
-		t.meta.Stats.Bytes -= e.Size
+		t.meta.Stats.TotalBytes -= e.Size
 		t.tx.Delete(contentKey(e.Node))
-		e.Size, e.Version, e.Author, e.ChangedAt = 0, t.w.ID, t.w.Author, t.writeDate
+		e.Size, e.VersionID, e.Author, e.ChangedAt = 0, t.w.ID, t.w.Author, t.writeDate
 	}
 	e.RecordChangedAt = max(e.RecordChangedAt, t.acceptedTime())
-	if e = t.updateContent(e, *t.op.Content, t.op.ModTime); e.Version != t.w.ID {
+	if e = t.updateContent(e, *t.op.Content, t.op.ModTime); e.VersionID != t.w.ID {
 		t.recordRedirect(e)
 	}
 	return t.outcomeFor(Done, e)

@@ -15,8 +15,8 @@ const LostAndFoundDirName = "lost+found"
 
 // Repair makes a catalog state consistent again after arbitrary rows were lost or reverted to older
 // values. It rebuilds what can be derived from the remaining rows. The rebuilt entries get the
-// given date, and write IDs that continue the sequence numbers of the ID by. No other write may use
-// by.Incarnation. All locks are released.
+// given date as their timestamp. Their write IDs are formed by incrementing the sequence number in
+// the argument by, so no other write may use by.Incarnation. All locks are released.
 //
 // Repair returns the paths, without the leading slash, of the files whose newest content is lost.
 func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
@@ -80,7 +80,7 @@ func (r *repairTxn) forEachEntry(fn func(key []byte, e Entry, at nodeLocation)) 
 func (r *repairTxn) recoverMeta() {
 	r.meta = r.View.readMeta()
 	r.forEachRow(tableDigests, func(k, _ []byte) {
-		r.meta.Level = Level
+		r.meta.FormatLevel = LatestFormatLevel
 		r.tx.Delete(k)
 	})
 	if !r.isLevel1() {
@@ -95,7 +95,7 @@ func (r *repairTxn) recoverMeta() {
 	for _, table := range []byte{tableLocks, tableLockTokens} {
 		r.forEachRow(table, func(k, _ []byte) { r.tx.Delete(k) })
 	}
-	r.tx.Put(metaKey(), encode(r.meta)) // name keys depend on the stored metadata
+	r.tx.Put(metaKey(), encode(r.meta)) // store the format level first, because name lookups read it to choose the case folding
 }
 
 // hasEntryAt reports whether the entry of a node exists at the node's recorded location.
@@ -171,14 +171,14 @@ func (r *repairTxn) storeEntry(e Entry, removed int64) {
 
 // moveToLostAndFound creates an entry for a node in the directory named by LostAndFoundDirName.
 func (r *repairTxn) moveToLostAndFound(n NodeID, name string, isDir bool) {
-	dir, taken := r.entryByName(Root, LostAndFoundDirName)
+	dir, taken := r.entryByName(RootNodeID, LostAndFoundDirName)
 	if !taken {
 		r.w.ID.Seq++
 		dir = Entry{Node: NodeIDFor(r.w.ID), IsDir: true}
 		r.recreateEntry(dir.Node, nodeLocation{Name: LostAndFoundDirName, IsDir: true})
 	}
 	if !dir.IsDir {
-		dir.Node = Root
+		dir.Node = RootNodeID
 	}
 	r.recreateEntry(n, nodeLocation{Dir: dir.Node, Name: name, IsDir: isDir})
 }
@@ -188,10 +188,10 @@ func (r *repairTxn) repairParents() {
 	r.forEachRow(tableLocations, func(k, _ []byte) {
 		var visited []NodeID
 		var child nodeLocation
-		for n := NodeID(k[1:]); n != Root; n = child.Dir {
+		for n := NodeID(k[1:]); n != RootNodeID; n = child.Dir {
 			at, ok := r.locationOf(n)
 			switch {
-			case !ok && child.RemovedAt != 0: // its directory may have been purged
+			case !ok && child.RemovedAt != 0: // a node in the trash may outlive its parent directory, so a missing parent needs no repair
 				return
 			case !ok:
 				r.moveToLostAndFound(n, n.String()[:8], true)
@@ -210,7 +210,8 @@ func (r *repairTxn) repairParents() {
 	})
 }
 
-// adoptOrphanContents creates a file for every content row that has no node.
+// adoptOrphanContents creates a file for each stored file content whose node has been lost, so that
+// users can reach the content again.
 func (r *repairTxn) adoptOrphanContents() {
 	r.forEachRow(tableContents, func(k, _ []byte) {
 		if n := NodeID(k[1:]); r.tx.Get(locationKey(n)) == nil {
@@ -245,7 +246,7 @@ func (r *repairTxn) recoverContents() (lost []string) {
 			return
 		}
 		r.w.ID.Seq++
-		e.Size, e.Version = c.Size, r.w.ID
+		e.Size, e.VersionID = c.Size, r.w.ID
 		r.putContent(e.Node, c)
 		r.storeEntry(e, at.RemovedAt)
 	})
@@ -255,7 +256,7 @@ func (r *repairTxn) recoverContents() (lost []string) {
 
 // newestOldVersion returns the newest old version of a file and the number that the next old
 // version gets.
-func (r *repairTxn) newestOldVersion(n NodeID) (v Version, next uint32) {
+func (r *repairTxn) newestOldVersion(n NodeID) (v FileVersion, next uint32) {
 	for k, b := range r.tx.ScanReverse(versionsPrefix(n), nil) {
 		decode(k, b, &v)
 		return v, binary.BigEndian.Uint32(k[len(k)-4:]) + 1
@@ -263,8 +264,8 @@ func (r *repairTxn) newestOldVersion(n NodeID) (v Version, next uint32) {
 	return v, 0
 }
 
-// recomputeTotals recomputes the totals from the tables and ensures that all retained data has an expiry
-// row.
+// recomputeTotals recomputes the space's file and byte counts from the tables, and ensures that all
+// old versions and trash entries are scheduled to expire.
 func (r *repairTxn) recomputeTotals() {
 	r.meta.Stats, r.meta.LockCount, r.meta.PurgeQueueLen, r.meta.NextExpiry = Stats{}, 0, 0, 0
 	countRetained := func(key []byte, size, until int64) {
@@ -280,7 +281,7 @@ func (r *repairTxn) recomputeTotals() {
 		}
 	})
 	r.forEachRow(tableVersions, func(k, b []byte) {
-		var v Version
+		var v FileVersion
 		decode(k, b, &v)
 		countRetained(k, v.Content.Size, v.ExpiresAt)
 	})

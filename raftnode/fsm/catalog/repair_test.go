@@ -45,8 +45,8 @@ func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 				t.Errorf("lost %q, want %q", got, want)
 			}
 			checkInvariants(t, s.view())
-			if got := s.stat(path).Content; !got.Equal(*inlineContent(bytes)) || s.view().Level() != Level {
-				t.Errorf("%s has %+v, at level %d", path, got, s.view().Level())
+			if got := s.stat(path).Content; !got.Equal(*inlineContent(bytes)) || s.view().FormatLevel() != LatestFormatLevel {
+				t.Errorf("%s has %+v, at level %d", path, got, s.view().FormatLevel())
 			}
 		})
 	}

@@ -47,7 +47,7 @@ func (v View) LookupSearchKeys(limit int, keys iter.Seq[SearchKey]) (list []Sear
 	if limit <= 0 {
 		return nil
 	}
-	known := map[NodeID]string{Root: "/"}
+	known := map[NodeID]string{RootNodeID: "/"}
 	var e Entry
 	for k := range keys {
 		dir, key := v.cachedDirPath(k.Dir, known), nameKey(k.Dir, k.Name)
@@ -91,8 +91,9 @@ func (v View) cachedDirPath(dir NodeID, known map[NodeID]string) string {
 	return path
 }
 
-// encodedIsDirField is the encoding of a true IsDir field. It occurs in the row of every directory
-// entry, and by chance in a few other rows.
+// encodedIsDirField is the CBOR encoding of Entry.IsDir set to true. It occurs in the row of every
+// subdirectory, and by chance in a few other rows. A scan for subdirectories therefore only needs
+// to decode the rows that contain it.
 const encodedIsDirField = "\x04\xf5"
 
 // WalkNames yields the folded names in the space, one directory at a time, starting at the root. If
@@ -101,7 +102,7 @@ const encodedIsDirField = "\x04\xf5"
 func (v View) WalkNames(enter func(NodeID, Digest) bool) iter.Seq2[NodeID, []byte] {
 	return func(yield func(NodeID, []byte) bool) {
 		var e Entry
-		for dirs := []NodeID{Root}; len(dirs) > 0; dirs = dirs[1:] {
+		for dirs := []NodeID{RootNodeID}; len(dirs) > 0; dirs = dirs[1:] {
 			if !enter(dirs[0], v.dirDigest(dirs[0])) {
 				continue
 			}

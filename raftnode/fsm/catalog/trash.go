@@ -22,7 +22,7 @@ type TrashRef struct {
 // Ref returns the reference by which a Purge identifies the entry.
 func (r TrashEntry) Ref() TrashRef {
 	e := r.Entry
-	return TrashRef{e.Node, e.LocationVersion, e.Digest.Extend([]byte(e.Version.String()))}
+	return TrashRef{e.Node, e.LocationVersion, e.SubtreeDigest.Extend([]byte(e.VersionID.String()))}
 }
 
 // ListTrash returns at most limit files and directories that can be restored, latest removal first.
@@ -60,7 +60,7 @@ func (v View) yieldContents(n NodeID, yield func(manifest.Content) bool) bool {
 		return false
 	}
 	for k, b := range v.Reader.Scan(versionsPrefix(n), nil) {
-		var old Version
+		var old FileVersion
 		if decode(k, b, &old); !yield(old.Content) {
 			return false
 		}

@@ -69,7 +69,7 @@ func (v View) hasFiles(dir Entry) bool {
 // trashEntryOf returns the trash entry that is the given node or contains it. It returns false if
 // the node is live or has been purged.
 func (v View) trashEntryOf(n NodeID) (r TrashEntry, ok bool) {
-	for at, known := v.locationOf(n); known && n != Root; at, known = v.locationOf(n) {
+	for at, known := v.locationOf(n); known && n != RootNodeID; at, known = v.locationOf(n) {
 		if at.RemovedAt != 0 {
 			ok = v.get(trashKey(at.RemovedAt, n), &r)
 			break

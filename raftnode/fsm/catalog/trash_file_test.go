@@ -15,7 +15,7 @@ func purgeFilesOp(files ...TrashFile) Op {
 func TestPurge_DeletesTrashFilesIndividually(t *testing.T) {
 	s := newLevel2Space(t)
 	s.runScript("d/ d/a/ d/a/f=0 d/a/f=1 d/g=2 d/h=3")
-	d, a := s.stat("/d").Digest, s.stat("/d/a").Digest
+	d, a := s.stat("/d").SubtreeDigest, s.stat("/d/a").SubtreeDigest
 	s.runScript("-d")
 	files := s.view().TrashFiles(9)
 	if len(files) != 3 || files[0].Name != "d/a/f" || len(s.view().TrashFiles(2)) != 2 {
@@ -29,7 +29,7 @@ func TestPurge_DeletesTrashFilesIndividually(t *testing.T) {
 	back := s.fork()
 	back.mustApply(bob, buildRestore("/d")(back))
 	back.wantTree("/d", "dir", "/d/a", "dir", "/d/g", "2", "/d/h", "3")
-	if back.stat("/d").Digest == d || back.stat("/d/a").Digest == a {
+	if back.stat("/d").SubtreeDigest == d || back.stat("/d/a").SubtreeDigest == a {
 		t.Error("a digest stands for two lists")
 	}
 	s.mustApply(ann, purgeFilesOp(files[1:]...))

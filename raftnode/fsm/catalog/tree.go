@@ -32,7 +32,7 @@ func (t *txn) createDir(s targetDir) Outcome {
 		return t.outcomeFor(status, *same)
 	}
 	e := t.newEntry(NodeIDFor(t.w.ID), dir, name)
-	e.IsDir, e.Props = true, t.op.Props
+	e.IsDir, e.DeadProps = true, t.op.DeadProps
 	t.adjustStats(e, +1)
 	t.linkEntry(e)
 	return t.outcomeFor(status, e)
@@ -41,7 +41,7 @@ func (t *txn) createDir(s targetDir) Outcome {
 // move renames a node or moves it to another directory.
 func (t *txn) move() Outcome {
 	e, at, ok := t.targetNode()
-	if !ok || e.Node == Root || !t.isLive(e.Node, at) {
+	if !ok || e.Node == RootNodeID || !t.isLive(e.Node, at) {
 		return t.reject(NotFound)
 	}
 	s, status := t.resolveTargetDir(t.op.ToDir)
@@ -68,7 +68,7 @@ func (t *txn) move() Outcome {
 		name, _ = t.findFreeName(s.dir, name, nil)
 	}
 	t.unlinkEntry(e.Dir, e.Name)
-	name, _ = t.findFreeName(s.dir, name, nil) // while name keys are being upgraded to format level 2, a second name may collide
+	name, _ = t.findFreeName(s.dir, name, nil) // during the upgrade to format level 2, another entry may have the same case-folded name
 	e.Dir, e.Name, e.LocationVersion = s.dir, name, t.w.ID
 	t.linkEntry(e)
 	t.reattachLocks(locks)
@@ -76,7 +76,7 @@ func (t *txn) move() Outcome {
 		return t.outcomeFor(Done, e)
 	}
 	if t.op.OverwriteVersion != nil {
-		t.recordRedirectFor(e.Version, e)
+		t.recordRedirectFor(e.VersionID, e)
 	}
 	return t.outcomeFor(ConflictCopy, e)
 }
@@ -101,12 +101,12 @@ func (t *txn) moveTargetName(dir NodeID) string {
 // canOverwrite reports whether a move may remove the entry that has the destination name. A move
 // does not overwrite a version that its author never saw.
 func (t *txn) canOverwrite(target Entry) bool {
-	expected := writeRedirect{Version: target.Version}
-	if t.op.OverwriteVersion != nil && *t.op.OverwriteVersion != target.Version {
+	expected := writeRedirect{Version: target.VersionID}
+	if t.op.OverwriteVersion != nil && *t.op.OverwriteVersion != target.VersionID {
 		expected.Version = *t.op.OverwriteVersion
-		t.get(writeIDKey(tableWriteRedirects, *t.op.OverwriteVersion), &expected) // the same content may have another version ID
+		t.get(writeIDKey(tableWriteRedirects, *t.op.OverwriteVersion), &expected) // the version that the author saw may have been stored under another version ID
 	}
-	return t.op.Overwrite && target.Name == t.moveTargetName(target.Dir) && expected.Version == target.Version && !t.hasUnseenSubtreeWrites(target)
+	return t.op.Overwrite && target.Name == t.moveTargetName(target.Dir) && expected.Version == target.VersionID && !t.hasUnseenSubtreeWrites(target)
 }
 
 // checkMove validates a move of e to a destination whose name is used by target if taken is true.
@@ -134,23 +134,23 @@ func (t *txn) meetsCondition(e Entry) bool {
 		return false
 	}
 	m := t.op.Precondition.MatchVersion
-	if m != nil && !t.isLevel1() && !t.w.EarlyAck && t.op.Node != Root {
+	if m != nil && !t.isLevel1() && !t.w.EarlyAck && t.op.Node != RootNodeID {
 		if n, _, _ := t.resolveAlias(t.op.Node); n != e.Node {
-			return false // the version became a conflict copy; the write is unacknowledged, so it can still fail
+			return false // the author's version ended up in a conflict copy; rejecting is safe because the write has not been acknowledged
 		}
 	}
-	return m == nil || *m == e.Version || *m == t.op.BaseWrite && t.baseWrite == e.Version
+	return m == nil || *m == e.VersionID || *m == t.op.BaseWrite && t.baseWrite == e.VersionID
 }
 
 // remove moves a node to the trash. A file that has changed since the author saw it is not removed.
 func (t *txn) remove() Outcome {
 	e, at, ok := t.targetNode()
 	switch {
-	case !ok || e.Node == Root:
+	case !ok || e.Node == RootNodeID:
 		return t.reject(NotFound)
 	case !t.isLive(e.Node, at):
 		return t.outcomeFor(Done, e)
-	case !e.IsDir && !t.op.BaseWrite.IsZero() && e.Version != t.baseWrite, !t.meetsCondition(e), t.hasUnseenSubtreeWrites(e):
+	case !e.IsDir && !t.op.BaseWrite.IsZero() && e.VersionID != t.baseWrite, !t.meetsCondition(e), t.hasUnseenSubtreeWrites(e):
 		return t.reject(PreconditionFailed)
 	case t.isLockedByOtherAccount(e.Dir), t.isSubtreeLocked(e):
 		return t.reject(Locked)

@@ -30,7 +30,7 @@ func (v View) get(key []byte, to any) bool {
 
 // locationOf returns the location of node n.
 func (v View) locationOf(n NodeID) (at nodeLocation, ok bool) {
-	if n == Root {
+	if n == RootNodeID {
 		return nodeLocation{IsDir: true}, true
 	}
 	ok = v.get(locationKey(n), &at)
@@ -67,7 +67,7 @@ func (v View) entryByNode(n NodeID, at nodeLocation) (Entry, bool) {
 	if e, ok := v.entryByName(at.Dir, at.Name); ok {
 		return e, true
 	}
-	return Entry{IsDir: true}, n == Root
+	return Entry{IsDir: true}, n == RootNodeID
 }
 
 func (v View) contentOf(e Entry) manifest.Content {
@@ -90,7 +90,7 @@ func (v View) withContent(e Entry) Entry {
 // and with only the size of the content.
 func (v View) forListing(e Entry) Entry {
 	if e.IsDir {
-		e.Digest = v.dirDigest(e.Node)
+		e.SubtreeDigest = v.dirDigest(e.Node)
 	}
 	e.Content.Size = e.Size
 	return e
@@ -115,7 +115,7 @@ func (v View) Lookup(dir NodeID, name string) (Entry, bool) {
 // Stat returns the entry at a slash-separated path. Leading and trailing slashes are ignored, and
 // "" is the root. The error is ErrNotFound, ErrNotDirectory or ErrBadName.
 func (v View) Stat(path string) (Entry, error) {
-	e, _ := v.entryByNode(Root, nodeLocation{IsDir: true})
+	e, _ := v.entryByNode(RootNodeID, nodeLocation{IsDir: true})
 	path = strings.Trim(path, "/")
 	if path == "" {
 		return v.withContent(e), nil
@@ -138,9 +138,9 @@ func (v View) Stat(path string) (Entry, error) {
 	return v.withContent(e), nil
 }
 
-// Node returns the entry of a file or directory that is neither removed itself nor inside a removed
+// EntryByNodeID returns the entry of a file or directory that is neither removed itself nor inside a removed
 // directory.
-func (v View) Node(n NodeID) (Entry, bool) {
+func (v View) EntryByNodeID(n NodeID) (Entry, bool) {
 	n, at, ok := v.resolveAlias(n)
 	if !ok || !v.isLive(n, at) {
 		return Entry{}, false
@@ -151,7 +151,7 @@ func (v View) Node(n NodeID) (Entry, bool) {
 
 // isLive reports whether node n, whose location is at, is reachable from the root.
 func (v View) isLive(n NodeID, at nodeLocation) bool {
-	for n != Root {
+	for n != RootNodeID {
 		if at.RemovedAt != 0 {
 			return false
 		}
@@ -171,11 +171,11 @@ func (v View) Path(n NodeID) (string, bool) {
 	if !ok {
 		return "", false
 	}
-	if n == Root {
+	if n == RootNodeID {
 		return "/", true
 	}
 	path := ""
-	for ; n != Root; n = at.Dir {
+	for ; n != RootNodeID; n = at.Dir {
 		if at, ok = v.locationOf(n); !ok {
 			return "", false
 		}
@@ -235,7 +235,7 @@ func decodeEntries(rows iter.Seq2[[]byte, []byte]) iter.Seq[Entry] {
 }
 
 // Versions returns at most MaxVersions versions of a file, newest first.
-func (v View) Versions(n NodeID) []Version {
+func (v View) Versions(n NodeID) []FileVersion {
 	n, at, ok := v.resolveAlias(n)
 	if !ok || at.IsDir {
 		return nil
@@ -244,11 +244,11 @@ func (v View) Versions(n NodeID) []Version {
 	if !ok {
 		return nil
 	}
-	list := []Version{{ID: e.Version, Content: v.contentOf(e), ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt}}
+	list := []FileVersion{{ID: e.VersionID, Content: v.contentOf(e), ModTime: e.ModTime, Author: e.Author, AcceptedAt: e.ChangedAt}}
 	from := versionKey(n, e.OldVersionCount-min(e.OldVersionCount, MaxVersions-1))
-	var older []Version
+	var older []FileVersion
 	for k, b := range v.Reader.Scan(versionsPrefix(n), from) {
-		var old Version
+		var old FileVersion
 		decode(k, b, &old)
 		older = append(older, old)
 	}
@@ -261,7 +261,7 @@ func (v View) Versions(n NodeID) []Version {
 // PathsWithContent returns the paths of the files whose current version is one of the given
 // contents. It only considers contents that have chunks.
 func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []string) {
-	for top := range v.dirEntries(Root) {
+	for top := range v.dirEntries(RootNodeID) {
 		for path, e := range v.walkFiles(top) {
 			if e.Size > manifest.MaxInlineSize && contents[v.contentOf(e).Fingerprint()] {
 				paths = append(paths, path)
@@ -271,8 +271,8 @@ func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []
 	return paths
 }
 
-// Outcome returns the outcome of a write, as long as the outcome is still stored.
-func (v View) Outcome(id WriteID) (out Outcome, ok bool) {
+// WriteOutcome returns the outcome of a write, as long as the outcome is still stored.
+func (v View) WriteOutcome(id WriteID) (out Outcome, ok bool) {
 	ok = v.get(writeIDKey(tableOutcomes, id), &out)
 	return out, ok
 }
@@ -294,7 +294,7 @@ func (v View) RetainedContents() iter.Seq[manifest.Content] {
 			}
 		}
 		for k, b := range v.Reader.Scan([]byte{tableVersions}, nil) {
-			var old Version
+			var old FileVersion
 			if decode(k, b, &old); !yield(old.Content) {
 				return
 			}

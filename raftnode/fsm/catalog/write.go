@@ -99,7 +99,7 @@ func (w *Write) check() error {
 	switch {
 	case len(w.Author) > maxIDLen || len(w.HouseName) > maxHouseNameLen || !utf8.ValidString(w.HouseName):
 		return fmt.Errorf("%w: invalid author or house name", ErrInvalidWrite)
-	case w.FormatLevel != Level && !w.fitsLevel1():
+	case w.FormatLevel != LatestFormatLevel && !w.fitsLevel1():
 		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalidWrite, max(w.FormatLevel, 1))
 	case w.Time < 0 || w.AcceptedAt < 0 || w.LeaderTime < 0 || w.DedupFloor > w.ID.Seq || len(w.DependsOn) > MaxWriteDependencies:
 		return fmt.Errorf("%w: invalid time, deduplication floor or dependencies", ErrInvalidWrite)
@@ -143,8 +143,8 @@ func (o *Op) check() error {
 }
 
 func (o *Op) checkProps() error {
-	if !PropsWithinLimits(o.Props) || len(o.ChangedProps) > 2*maxPropCount || o.ModTime < 0 {
-		return fmt.Errorf("%w: %d properties, time %d", ErrInvalidWrite, len(o.Props), o.ModTime)
+	if !PropsWithinLimits(o.DeadProps) || len(o.ChangedProps) > 2*maxPropCount || o.ModTime < 0 {
+		return fmt.Errorf("%w: %d properties, time %d", ErrInvalidWrite, len(o.DeadProps), o.ModTime)
 	}
 	return nil
 }
@@ -152,7 +152,7 @@ func (o *Op) checkProps() error {
 // checkNames validates the names that the operation kind requires, and any other names that are
 // set.
 func (o *Op) checkNames() error {
-	needsName := (o.Kind == Put || o.Kind == Mkdir) || o.Node == Root && (o.Kind == Move || o.Kind == Remove)
+	needsName := (o.Kind == Put || o.Kind == Mkdir) || o.Node == RootNodeID && (o.Kind == Move || o.Kind == Remove)
 	if o.Name != "" || needsName {
 		if err := CheckName(o.Name); err != nil {
 			return err
@@ -176,9 +176,9 @@ func (o *Op) checkKind() error {
 		}
 	case SetLock, Unlock:
 		l := o.Lock
-		bad = l == nil || l.Token == "" || len(l.Token) > MaxLockTokenLen || len(l.OwnerDescription) > MaxLockOwnerLen || l.ExpiresAt < 0 || len(l.Author) > maxIDLen || l.Path != ""
+		bad = l == nil || l.Token == "" || len(l.Token) > MaxLockTokenLen || len(l.OwnerDescription) > MaxLockOwnerLen || l.ExpiresAt < 0 || len(l.OwnerID) > maxIDLen || l.Path != ""
 	case Restore:
-		bad = o.Node == Root
+		bad = o.Node == RootNodeID
 	case Purge:
 		bad = len(o.PurgeRefs) == 0 || len(o.PurgeRefs) > MaxPurgeRefs
 	case Mkdir, Move, Remove, SetProps, Cleanup:

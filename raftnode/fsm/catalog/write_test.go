@@ -30,12 +30,12 @@ func sampleWrites() map[OpKind]Write {
 	}
 	props := map[string][]byte{"DAV:x": []byte("<x/>"), "a": nil}
 	return map[OpKind]Write{
-		Put:      write(Op{Kind: Put, Dir: NodeID{1}, Name: "f.txt", Node: NodeID{2}, BaseWrite: base, Content: inlineContent("hen"), ModTime: 5, Props: props, Precondition: Condition{MatchVersion: &base, MustNotExist: true}}),
-		Mkdir:    write(Op{Kind: Mkdir, Dir: NodeID{1}, Name: "d", Props: props}),
+		Put:      write(Op{Kind: Put, Dir: NodeID{1}, Name: "f.txt", Node: NodeID{2}, BaseWrite: base, Content: inlineContent("hen"), ModTime: 5, DeadProps: props, Precondition: Precondition{MatchVersion: &base, MustNotExist: true}}),
+		Mkdir:    write(Op{Kind: Mkdir, Dir: NodeID{1}, Name: "d", DeadProps: props}),
 		Move:     write(Op{Kind: Move, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, BaseWrite: base, ToDir: NodeID{3}, ToName: "b", Overwrite: true}),
 		Remove:   write(Op{Kind: Remove, Dir: NodeID{1}, Name: "a", Node: NodeID{2}, BaseWrite: base}),
 		Restore:  write(Op{Kind: Restore, Node: NodeID{2}, ToDir: NodeID{3}, ToName: "b", RestoreVersion: base}),
-		SetProps: write(Op{Kind: SetProps, Props: props}),
+		SetProps: write(Op{Kind: SetProps, DeadProps: props}),
 		SetLock:  write(Op{Kind: SetLock, Node: NodeID{2}, Lock: &Lock{Token: "urn:uuid:1", OwnerDescription: "<o/>", Depth0: true, ExpiresAt: 9}}),
 		Unlock:   write(Op{Kind: Unlock, Node: NodeID{2}, Lock: &Lock{Token: "urn:uuid:1"}}),
 	}
@@ -55,8 +55,8 @@ func TestEncodeWrite_RoundTrips(t *testing.T) {
 		if err != nil || !bytes.Equal(b, again) {
 			t.Errorf("kind %d: another encoding the second time (%v)", kind, err)
 		}
-		delete(w.Op.Props, "a") // an empty value may decode as nil or as empty
-		delete(got.Op.Props, "a")
+		delete(w.Op.DeadProps, "a") // an empty value may decode as nil or as empty
+		delete(got.Op.DeadProps, "a")
 		if d := cmp.Diff(w, got); d != "" {
 			t.Errorf("kind %d: %s", kind, d)
 		}
@@ -100,14 +100,14 @@ func TestEncodeWrite_RejectsInvalidWrites(t *testing.T) {
 		"no content":         bad(Put, func(w *Write) { w.Op.Content = nil }),
 		"content of a list":  bad(Put, func(w *Write) { w.Op.Content = &manifest.Content{Size: 5} }),
 		"negative mtime":     bad(Put, func(w *Write) { w.Op.ModTime = -1 }),
-		"large properties":   bad(SetProps, func(w *Write) { w.Op.Props = map[string][]byte{"x": make([]byte, MaxPropsSize)} }),
+		"large properties":   bad(SetProps, func(w *Write) { w.Op.DeadProps = map[string][]byte{"x": make([]byte, MaxPropsSize)} }),
 		"content of mkdir":   bad(Mkdir, func(w *Write) { w.Op.Content = inlineContent("x") }),
 		"lock of mkdir":      bad(Mkdir, func(w *Write) { w.Op.Lock = &Lock{Token: "t"} }),
 		"no lock":            bad(SetLock, func(w *Write) { w.Op.Lock = nil }),
 		"no token":           bad(Unlock, func(w *Write) { w.Op.Lock = &Lock{} }),
 		"long token":         bad(SetLock, func(w *Write) { w.Op.Lock.Token = long + long }),
 		"long owner":         bad(SetLock, func(w *Write) { w.Op.Lock.OwnerDescription = strings.Repeat("x", MaxLockOwnerLen+1) }),
-		"restore of nothing": bad(Restore, func(w *Write) { w.Op.Node = Root }),
+		"restore of nothing": bad(Restore, func(w *Write) { w.Op.Node = RootNodeID }),
 		"kind zero":          bad(Mkdir, func(w *Write) { w.Op.Kind = 0 }),
 		"unknown kind":       bad(Mkdir, func(w *Write) { w.Op.Kind = 77 }),
 	}
@@ -200,8 +200,8 @@ func FuzzApply(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s := newTestSpace(t)
 		s.runScript("d/ d/e/ d/f=0 a=1")
-		nodes := []NodeID{Root, s.stat("/d").Node, s.stat("/d/e").Node, s.stat("/d/f").Node, s.stat("/a").Node, {9}}
-		versions := []WriteID{{}, s.stat("/a").Version, s.stat("/d/f").Version, s.stat("/d").Version}
+		nodes := []NodeID{RootNodeID, s.stat("/d").Node, s.stat("/d/e").Node, s.stat("/d/f").Node, s.stat("/a").Node, {9}}
+		versions := []WriteID{{}, s.stat("/a").VersionID, s.stat("/d/f").VersionID, s.stat("/d").VersionID}
 		pick := func(c byte) NodeID { return nodes[int(c)%len(nodes)] }
 		for c := range slices.Chunk(b[:min(len(b), 1600)], 8) {
 			if len(c) < 8 {
@@ -210,7 +210,7 @@ func FuzzApply(f *testing.F) {
 			s.now += int64(c[7]) * millisPerDay / 16
 			s.level = uint64(1 + c[0]/128)
 			op := Op{Kind: OpKind(c[0]%10 + 1), Dir: pick(c[1]), Node: pick(c[2]), Name: string('a' + rune(c[3]%8)), ToDir: pick(c[4]), ToName: string('A' + rune(c[5]%8)),
-				BaseWrite: versions[int(c[6])%len(versions)], Overwrite: c[5] > 127, Precondition: Condition{MustNotExist: c[3] > 200}}
+				BaseWrite: versions[int(c[6])%len(versions)], Overwrite: c[5] > 127, Precondition: Precondition{MustNotExist: c[3] > 200}}
 			switch op.Kind {
 			case Put:
 				op.Content, op.LastWriterWins = inlineContent(fmt.Sprint(c[6]%16)), c[4] > 127
@@ -222,7 +222,7 @@ func FuzzApply(f *testing.F) {
 				op.Lock = &Lock{Token: fmt.Sprint(c[6] % 4), Depth0: c[5] > 127, ExpiresAt: s.now + int64(c[4])*millisPerDay/16}
 			case Restore:
 				op.RestoreVersion = versions[int(c[5])%len(versions)]
-				if op.Node == Root {
+				if op.Node == RootNodeID {
 					continue
 				}
 			}
@@ -236,8 +236,8 @@ func FuzzApply(f *testing.F) {
 			if s.level == 2 && c[7]&4 != 0 {
 				out = s.apply(withEarlyAck(w))
 			}
-			if out.Node != Root {
-				nodes, versions = append(nodes, out.Node), append(versions, out.Version)
+			if out.Node != RootNodeID {
+				nodes, versions = append(nodes, out.Node), append(versions, out.VersionID)
 			}
 			checkInvariants(t, s.view())
 		}

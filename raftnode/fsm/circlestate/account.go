@@ -17,7 +17,7 @@ func (t *txn) createAccount(a Account, space *SpaceSpec) ResultCode {
 		return NameTaken
 	case space == nil && a.PersonalSpace != 0:
 		return NotFound
-	case space != nil && (space.Space.ID != a.PersonalSpace || space.Space.Owner != a.ID || space.requiredLevel() > 1):
+	case space != nil && (space.Space.ID != a.PersonalSpace || space.Space.OwnerID != a.ID || space.requiredLevel() > 1):
 		return Invalid
 	}
 	a.CreatedAt, a.AppPasswords, a.Passkeys, a.IsRemoved = t.cmd.Time, nil, nil, false
@@ -33,7 +33,7 @@ func (t *txn) createAccount(a Account, space *SpaceSpec) ResultCode {
 
 func (t *txn) putAccount(a Account) {
 	t.trackOrigins(a)
-	a.Version = t.index
+	a.ModifiedAtIndex = t.index
 	t.put(accountKey(a.ID), a)
 }
 
@@ -63,7 +63,7 @@ func (p *PutAccount) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case old.Version != p.IfVersion:
+	case old.ModifiedAtIndex != p.IfVersion:
 		return VersionConflict
 	case p.Space != nil:
 		return Invalid
@@ -83,10 +83,10 @@ func (t *txn) updateAccount(old, a Account) ResultCode {
 		return StillKeeper
 	}
 	if a.PersonalSpace != old.PersonalSpace {
-		if s, ok := t.Space(a.PersonalSpace); a.PersonalSpace != 0 && (!ok || s.Owner != a.ID) {
+		if s, ok := t.Space(a.PersonalSpace); a.PersonalSpace != 0 && (!ok || s.OwnerID != a.ID) {
 			return NotFound
 		} else if s.requiredLevel() > 1 || len(t.ShareLinks(s.ID)) > 0 {
-			return Invalid // Invariant: personal files never end up in a shared space.
+			return Invalid // Invariant: a space that is shared never becomes a personal space.
 		}
 	}
 	a.AppPasswords, a.CreatedAt, a.IsRemoved, a.InvitedBy = old.AppPasswords, old.CreatedAt, false, old.InvitedBy
@@ -103,7 +103,7 @@ func (r *RemoveAccount) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case a.Version != r.IfVersion:
+	case a.ModifiedAtIndex != r.IfVersion:
 		return VersionConflict
 	case t.isKeeper(r.ID):
 		return StillKeeper
@@ -112,7 +112,7 @@ func (r *RemoveAccount) apply(t *txn) ResultCode {
 	t.delete(pendingKeeperKeyRowKey(a.ID))
 	t.dropBoxTransferPetitionsTo(a)
 	t.meta.AccountCount--
-	if t.Level() >= 2 {
+	if t.FormatLevel() >= 2 {
 		t.delete(sideChoiceKey(a.ID))
 		t.removeFromAllSpaces(a)
 		(&DropSealedValue{Name: AccountSealedPrefix(a.ID)}).apply(t)
@@ -224,7 +224,7 @@ func (u *UseInvite) apply(t *txn) ResultCode {
 	t.dropInvite(u.Hash, true)
 	a := u.Account
 	a.InvitedBy = i.InvitedBy
-	if o, ok := t.CredentialOrigin(CredentialRef{Kind: CredInvite, ID: u.Hash[:]}); ok && o.Box != t.cmd.Proposer {
+	if o, ok := t.CredentialOrigin(CredentialRef{Kind: CredInvite, ID: u.Hash[:]}); ok && o.Box != t.cmd.ProposerBox {
 		t.recordOriginAt(CredentialRef{CredAccount, a.ID, []byte("invited")}, o.Box)
 	}
 	return t.createAccount(a, u.Space)

@@ -42,7 +42,7 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 	if f, forked := findForkPoint(source, target); forked && !sourceTookOver && !targetTookOver {
 		b.fork, b.isSourceAutonomous = &f, true
 	}
-	supportsSharing := min(source.Level(), target.Level()) >= 2
+	supportsSharing := min(source.FormatLevel(), target.FormatLevel()) >= 2
 	if supportsSharing {
 		for _, s := range target.Spaces() {
 			b.mergeSharing(s)
@@ -60,7 +60,7 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 	if b.isSourceAutonomous {
 		b.mergeBoxSettings(box)
 	}
-	if b.fork != nil && len(b.commands) == 0 { // a box can be added only after its keeper's account, and must be added before its replicas
+	if b.fork != nil && len(b.commands) == 0 { // merge boxes only after all accounts, because a box needs its keeper's account, and merge replicas after boxes
 		b.mergeRosterChange()
 	}
 	if b.fork != nil && len(b.commands) == 0 {
@@ -74,9 +74,9 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 type branchDiff struct {
 	source, target     View
 	mergingBox         ident.BoxID
-	fork               *forkPoint // nil unless the states diverged without either side taking over the circle
+	fork               *forkPoint // where the two histories split; nil unless they diverged without either side forcing a Raft restart (a takeover)
 	divergedAt         int64      // Unix milliseconds
-	isSourceAutonomous bool       // source kept committing changes without the target's boxes
+	isSourceAutonomous bool       // the diverged side kept committing changes without the other side's boxes
 	commands           []Command
 }
 
@@ -92,7 +92,8 @@ func (b *branchDiff) deferAccountRemovals() {
 	}
 }
 
-// targetLacksSpace reports whether the target has never had the space.
+// targetLacksSpace reports whether the circle state that is being merged into has never had the
+// space.
 func (b *branchDiff) targetLacksSpace(id ident.ShardID) bool {
 	return !b.target.has(spaceKey(id)) && !b.target.IsSpacePurged(id)
 }
@@ -104,10 +105,10 @@ func level1SpaceSpec(s Space) *SpaceSpec {
 	return &SpaceSpec{Space: s}
 }
 
-// takeoverTime returns the time at which the boxes of the circle state side declared that they
-// continue without those of other, either by taking over the circle or by founding it anew. The
-// time is from the clock of the box that made the declaration. If there was none, takeoverTime
-// returns a time far in the future and false.
+// takeoverTime returns the time at which the boxes of one circle state (side) declared that they
+// continue without the boxes of another (other). They do so by restarting the circle's Raft group
+// without those boxes, or by founding a separate circle. The time is from the clock of the box that
+// made the declaration. If there was none, takeoverTime returns a time far in the future and false.
 func takeoverTime(side, other View) (at int64, ok bool) {
 	for _, c := range side.RosterChanges(uint64(roster.CommonPrefixLen(side.Roster(), other.Roster())), 1) {
 		if body, err := c.BreakawayBody(); err == nil {
@@ -128,7 +129,7 @@ func (b *branchDiff) mergeAccount(a Account) {
 	case !known || t.IsRemoved:
 	case a.IsRemoved:
 		if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper {
-			b.addCommand(Command{RemoveAccount: &RemoveAccount{ID: a.ID, IfVersion: t.Version}})
+			b.addCommand(Command{RemoveAccount: &RemoveAccount{ID: a.ID, IfVersion: t.ModifiedAtIndex}})
 		}
 	default:
 		b.mergePassword(a, t)
@@ -139,7 +140,7 @@ func (b *branchDiff) mergeAccount(a Account) {
 func (b *branchDiff) mergeNewAccount(a Account) {
 	put := &PutAccount{Account: a}
 	put.Account.LoginName = b.uniqueName(a.LoginName, func(name string) bool { _, taken := b.target.AccountByName(name); return taken })
-	if s, ok := b.source.Space(a.PersonalSpace); ok && s.Owner == a.ID && b.targetLacksSpace(s.ID) {
+	if s, ok := b.source.Space(a.PersonalSpace); ok && s.OwnerID == a.ID && b.targetLacksSpace(s.ID) {
 		put.Space = level1SpaceSpec(s)
 		put.Space.Space.Name = b.uniqueSpaceName(put.Account.LoginName)
 	} else {
@@ -158,11 +159,11 @@ func (b *branchDiff) mergePassword(a, t Account) {
 	}
 	next := t
 	next.PasswordRecord, next.SessionEpoch, next.FullName = a.PasswordRecord, a.SessionEpoch, a.FullName
-	next.SealedKeeperKey = nil // the target's sealed key is encrypted with the password that is being replaced
+	next.SealedKeeperKey = nil // the existing private key is encrypted with the old password, so the new one could not unlock it
 	if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper || a.KeeperKey.Equal(t.KeeperKey) {
 		next.KeeperKey, next.SealedKeeperKey = a.KeeperKey, a.SealedKeeperKey
 	}
-	b.addCommand(Command{PutAccount: &PutAccount{Account: next, IfVersion: t.Version}})
+	b.addCommand(Command{PutAccount: &PutAccount{Account: next, IfVersion: t.ModifiedAtIndex}})
 }
 
 func (b *branchDiff) mergeAppPasswords(a, t Account) {
@@ -181,40 +182,40 @@ func (b *branchDiff) mergeAppPasswords(a, t Account) {
 
 // mergeNewSpace adds the space s of the diverged circle state to the target, if the target lacks
 // it. A personal space is merged with its account instead. If the owner's account was removed, the
-// space passes to the member that [Space.Heir] names, or else to the keeper of the merging box, so
+// space passes to the member that [Space.NextOwner] names, or else to the keeper of the merging box, so
 // that its content is kept.
 func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	if !b.targetLacksSpace(s.ID) {
 		return
 	}
-	sourceOwner, _ := b.source.Account(s.Owner)
-	targetOwner, known := b.target.Account(s.Owner)
+	sourceOwner, _ := b.source.Account(s.OwnerID)
+	targetOwner, known := b.target.Account(s.OwnerID)
 	switch {
 	case !known && !sourceOwner.IsRemoved:
-		return // the account must be merged first
+		return // the owner's account must be merged first; a later call merges the space
 	case !known, targetOwner.IsRemoved:
 		by, _ := b.target.Roster().Box(box)
-		s.Owner = by.Keeper
-		s.Members = slices.DeleteFunc(s.Members, func(m Member) bool { a, _ := b.target.Account(m.Account); return a.IsRemoved })
-		if heir, ok := s.Heir(); ok {
-			if s.Owner = heir; !b.target.isActiveAccount(heir) {
-				return // the heir's account must be merged first
+		s.OwnerID = by.KeeperID
+		s.Members = slices.DeleteFunc(s.Members, func(m SpaceMember) bool { a, _ := b.target.Account(m.Account); return a.IsRemoved })
+		if heir, ok := s.NextOwner(); ok {
+			if s.OwnerID = heir; !b.target.isActiveAccount(heir) {
+				return // the new owner's account must be merged first; a later call merges the space
 			}
 		}
 	}
 	s.Name = b.uniqueSpaceName(s.Name)
-	spec := level1SpaceSpec(s) // the omitted sharing settings are merged in a later round
-	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.Level() >= 2
+	spec := level1SpaceSpec(s) // create the space without its sharing settings; a later call of BranchMergeCommands merges them
+	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.FormatLevel() >= 2
 	b.addCommand(Command{CreateSpace: spec})
 }
 
 func (b *branchDiff) mergeBoxSettings(box ident.BoxID) {
 	m, t := b.source.BoxSettings(box), b.target.BoxSettings(box)
 	m.SupportedLevel, m.IsRetiring = t.SupportedLevel, t.IsRetiring
-	if min(b.source.Level(), b.target.Level()) < 2 {
+	if min(b.source.FormatLevel(), b.target.FormatLevel()) < 2 {
 		m.EvictionNotices, m.AccountQuotas, m.HiddenSites, m.IsQuotaConfirmed = t.EvictionNotices, t.AccountQuotas, t.HiddenSites, t.IsQuotaConfirmed
 	}
-	t.EvictionNotices = m.EvictionNotices // the target keeps its eviction notices, whatever is merged
+	t.EvictionNotices = m.EvictionNotices // eviction notices are never merged, so exclude them from the comparison
 	if !reflect.DeepEqual(m, t) {
 		b.addCommand(Command{SetBoxSettings: &SetBoxSettings{Settings: m}})
 	}

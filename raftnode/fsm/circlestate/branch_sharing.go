@@ -22,24 +22,25 @@ func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concur
 	if t.hasSeen(m) {
 		return nil, false
 	}
-	return &BranchHistory{IfLastChangeID: t.last(), ChangeIDs: m[max(0, len(m)-mergedHistoryLen):]}, !m.hasSeen(t)
+	return &BranchHistory{IfLastChangeID: t.lastChangeID(), ChangeIDs: m[max(0, len(m)-mergedHistoryLen):]}, !m.hasSeen(t)
 }
 
-// mergeSharing merges the sharing settings of a space that the target has. A change that only one
-// side made takes effect. If both sides changed a setting, the more restrictive value wins.
+// mergeSharing merges the sharing settings of a space from a diverged circle state into the
+// surviving one, in which the space is t. A change that only one side made takes effect. If both
+// sides changed a setting, the more restrictive value wins.
 func (b *branchDiff) mergeSharing(t Space) {
 	m, known := b.source.Space(t.ID)
 	if !known {
-		b.mergeSoftDelete(t, true) // if the source purged it, the target only soft-deletes it, so that users can undo that
+		b.mergeSoftDelete(t, true) // if the diverged side purged the space, the merge only soft-deletes it, so that users can undo that
 		return
 	}
 	before := len(b.commands)
-	b.mergeSite(m, t) // must come first, because its command fails if another one has changed the space's Version
+	b.mergeSite(m, t) // must come first, because SetSite fails if an earlier command has changed the space's Version
 	b.mergeSoftDelete(t, m.DeletedAt != 0)
 	b.mergeDroppedLinks(t.ID)
 	b.mergeMembers(m, t)
-	// The owner and the share links depend on who manages the space, so they are merged only once
-	// all earlier commands have been applied.
+	// The owner and the share links depend on who manages the space. They are therefore merged only
+	// in a later call, when the steps above have no more commands to add.
 	if len(b.commands) == before {
 		b.mergeOwner(m, t)
 	}
@@ -50,11 +51,11 @@ func (b *branchDiff) mergeSharing(t Space) {
 
 func (b *branchDiff) mergeSoftDelete(t Space, deleted bool) {
 	changes, concurrent := b.unmergedChanges(softDeleteHistoryKey(t.ID))
-	if changes == nil || b.target.IsPersonalSpace(t) && b.target.isActiveAccount(t.Owner) {
+	if changes == nil || b.target.IsPersonalSpace(t) && b.target.isActiveAccount(t.OwnerID) {
 		return
 	}
 	deleted = deleted || concurrent && t.DeletedAt != 0
-	b.addCommand(Command{SoftDeleteSpace: &SoftDeleteSpace{Space: t.ID, Undo: !deleted, BranchHistory: changes}})
+	b.addCommand(Command{SoftDeleteSpace: &SoftDeleteSpace{Space: t.ID, IsUndo: !deleted, BranchHistory: changes}})
 }
 
 func (b *branchDiff) mergeMembers(m, t Space) {
@@ -74,29 +75,31 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 			perm = min(perm, t.PermissionOf(who))
 		}
 		fits := perm == PermissionNone || t.memberIndex(who) >= 0 || len(t.Members) < MaxMembers
-		if changes != nil && fits && who != t.Owner && b.target.isActiveAccount(who) {
+		if changes != nil && fits && who != t.OwnerID && b.target.isActiveAccount(who) {
 			b.addCommand(Command{SetMember: &SetMember{Space: t.ID, Account: who, Permission: perm, BranchHistory: changes}})
 		}
 	}
 }
 
-// mergeOwner merges a change of a space's owner that only the diverged circle state (source) made.
-// m and t are the space in the source and in the target. mergeOwner also passes the space to
-// another user, if there is one, in two cases: the source reduced the permission of the user whom
-// the target made the owner, or the target removed the owner's account before the members were
+// mergeOwner merges a change of a space's owner that only the diverged circle state (source) made
+// into the surviving state (target). The space is m in the source and t in the target.
+//
+// The space also passes to another member, if one qualifies, when its owner in the target cannot
+// remain the owner. That is the case if the source reduced that user's permission below
+// PermissionManage, or if the target removed the user's account before the source's members were
 // merged.
 func (b *branchDiff) mergeOwner(m, t Space) {
 	key := historyKey(t.ID, settingOwner, "")
 	changes, concurrent := b.unmergedChanges(key)
-	ownerPermChanges, _ := b.unmergedChanges(memberHistoryKey(t.ID, t.Owner))
-	ownerIneligible := ownerPermChanges != nil && m.PermissionOf(t.Owner) < PermissionManage || !b.target.isActiveAccount(t.Owner)
-	next, ok := m.Owner, m.Owner != t.Owner && t.PermissionOf(m.Owner) == PermissionManage
+	ownerPermChanges, _ := b.unmergedChanges(memberHistoryKey(t.ID, t.OwnerID))
+	ownerIneligible := ownerPermChanges != nil && m.PermissionOf(t.OwnerID) < PermissionManage || !b.target.isActiveAccount(t.OwnerID)
+	next, ok := m.OwnerID, m.OwnerID != t.OwnerID && t.PermissionOf(m.OwnerID) == PermissionManage
 	if ownerIneligible && !ok {
-		next, ok = t.Heir()
+		next, ok = t.NextOwner()
 	}
 	if ok && (ownerIneligible || changes != nil && !concurrent) {
-		changes = cmp.Or(changes, &BranchHistory{IfLastChangeID: b.target.changeHistory(key).last()})
-		b.addCommand(Command{SetOwner: &SetOwner{Space: t.ID, Owner: next, BranchHistory: changes}})
+		changes = cmp.Or(changes, &BranchHistory{IfLastChangeID: b.target.changeHistory(key).lastChangeID()})
+		b.addCommand(Command{SetOwner: &SetOwner{Space: t.ID, NewOwnerID: next, BranchHistory: changes}})
 	}
 }
 
@@ -117,7 +120,7 @@ func (b *branchDiff) mergeSite(m, t Space) {
 	if concurrent && t.Site != nil {
 		site = Site{SiteAudience: min(site.SiteAudience, t.Site.SiteAudience), Domains: t.Site.Domains}
 	}
-	b.addCommand(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.Version, Site: site, BranchHistory: changes}})
+	b.addCommand(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.ModifiedAtIndex, Site: site, BranchHistory: changes}})
 }
 
 // mayReleaseDomain reports whether the site that has the domain in the target is about to be
@@ -148,13 +151,13 @@ func (b *branchDiff) mergeLinks(space ident.ShardID) {
 	for _, l := range b.source.ShareLinks(space) {
 		changes, concurrent := b.unmergedChanges(linkHistoryKey(space, l.KeyHash))
 		t, known := b.target.ShareLink(l.KeyHash)
-		same := known && t.Space == l.Space && t.Node == l.Node && t.CreatedBy == l.CreatedBy
+		same := known && t.Space == l.Space && t.CatalogNodeID == l.CatalogNodeID && t.CreatedBy == l.CreatedBy
 		switch {
 		case changes == nil, !same && b.target.checkNewLink(l) != Done:
 		case concurrent && !l.intersect(t):
 			b.addCommand(Command{DropShareLink: &DropShareLink{Space: space, Hash: l.KeyHash}})
 		default:
-			b.addCommand(Command{PutShareLink: &PutShareLink{Link: l, IfVersion: t.Version, BranchHistory: changes}})
+			b.addCommand(Command{PutShareLink: &PutShareLink{Link: l, IfVersion: t.ModifiedAtIndex, BranchHistory: changes}})
 		}
 	}
 }

@@ -54,21 +54,22 @@ func (v View) changeHistory(key []byte) (t ChangeHistory) {
 	return t
 }
 
-// last returns the ID of the latest change, or zero if the setting was never changed.
-func (t ChangeHistory) last() uint64 {
+// lastChangeID returns the ID of the latest change, or zero if the setting was never changed.
+func (t ChangeHistory) lastChangeID() uint64 {
 	if len(t) == 0 {
 		return 0
 	}
 	return t[len(t)-1]
 }
 
-// recordChange appends the current command to the change history stored under key. b is nil unless
-// the command merges a change from a diverged circle state. Only such a command can fail, if the
-// setting has changed since it was generated.
+// recordChange appends the current command to the change history of one setting, which is stored
+// under key. The argument b is nil unless the command merges a change from a diverged circle state.
+// In that case recordChange fails if the setting has changed since the command was generated.
+// Otherwise it always succeeds.
 func (t *txn) recordChange(key []byte, b *BranchHistory) ResultCode {
 	history := t.changeHistory(key)
 	if b != nil {
-		if b.IfLastChangeID != history.last() {
+		if b.IfLastChangeID != history.lastChangeID() {
 			return VersionConflict
 		}
 		history = slices.DeleteFunc(history, func(m uint64) bool { return slices.Contains(b.ChangeIDs, m) })
@@ -80,9 +81,10 @@ func (t *txn) recordChange(key []byte, b *BranchHistory) ResultCode {
 	return Done
 }
 
-// hasSeen reports whether t contains the last change of o.
+// hasSeen reports whether the history t contains the last change in the history o, which means that
+// the circle state with t already knows the changes in o.
 func (t ChangeHistory) hasSeen(o ChangeHistory) bool {
-	return len(o) == 0 || slices.Contains(t, o.last())
+	return len(o) == 0 || slices.Contains(t, o.lastChangeID())
 }
 
 // membersOrLinksWithHistory returns the keys of the members or share links that a space has or once had.

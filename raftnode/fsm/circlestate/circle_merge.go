@@ -36,8 +36,9 @@ type CompletedMerge struct {
 	JoinedCircleName string         `cbor:"2,keyasint"`
 	MergedAt         int64          `cbor:"3,keyasint"` // Unix milliseconds
 	JoinedBoxes      []ident.BoxID  `cbor:"4,keyasint"`
-	// CommonSpaces lists the spaces that both circles had. This circle's version of each continues.
-	// The replicas on the joining boxes are set aside, and their changes are merged into it.
+	// CommonSpaces lists the spaces that both circles had. For each of them, this circle's Raft
+	// group continues. The joining boxes stop using their own replicas, and the changes in those
+	// replicas are merged into this circle's copy.
 	CommonSpaces  []ident.ShardID `cbor:"5,keyasint,omitempty"`
 	RenamedLogins []RenamedLogin  `cbor:"6,keyasint,omitempty"`
 	// OldBoxNames holds the previous names of the boxes that were renamed or whose house was
@@ -72,14 +73,15 @@ type MergePreview struct {
 	CommonSpaceCount int              `cbor:"9,keyasint,omitempty"`
 }
 
-// JoiningBoxPlan describes a box that joins through a circle merge: its name, the name of its
-// house, and Rev, the box's current revision in the inviting circle's roster (list of boxes), which
-// the signed admission of the box must state.
+// JoiningBoxPlan says how a box will be admitted when its circle merges into another. It holds the
+// name that the box will have, the name of its house, and Rev. Rev is the revision of the box's
+// entry in the inviting circle's membership list, and the signed change that admits the box must
+// state it.
 type JoiningBoxPlan struct {
-	Box   ident.BoxID `cbor:"1,keyasint"`
-	Rev   uint64      `cbor:"2,keyasint,omitempty"`
-	Name  string      `cbor:"3,keyasint"`
-	House string      `cbor:"4,keyasint"`
+	Box         ident.BoxID `cbor:"1,keyasint"`
+	BoxRevision uint64      `cbor:"2,keyasint,omitempty"`
+	Name        string      `cbor:"3,keyasint"`
+	HouseName   string      `cbor:"4,keyasint"`
 }
 
 // JoiningBox returns the plan for one box of the joining circle. It returns the zero value for a
@@ -112,7 +114,7 @@ func checkJoiningBoxPlans(list []JoiningBoxPlan) error {
 		if b.Box.PublicKey() == nil {
 			return ident.ErrInvalidBoxID
 		}
-		errs = append(errs, roster.ValidateName(b.Name), roster.ValidateName(b.House))
+		errs = append(errs, roster.ValidateName(b.Name), roster.ValidateName(b.HouseName))
 	}
 	return errors.Join(errs...)
 }
@@ -151,10 +153,10 @@ func (v View) FindCompletedMerge(from ident.CircleID, box ident.BoxID) (Complete
 	return CompletedMerge{}, false
 }
 
-// ReplicaIDFloor returns the ID below which a box's replicas of a space do not exist any more,
-// because the box left the circle in a split, returned through a circle merge, and set those
-// replicas aside as diverged. It returns zero if that did not happen. The space's Raft membership
-// may still list those replicas from before the split.
+// ReplicaIDFloor returns the lowest replica ID that can still be valid for a space on a box that
+// left the circle in a split and returned through a circle merge. On its return, the box stopped
+// using its older replicas because they had diverged, but the space's Raft membership may still
+// list them. The result is zero if the box did not return in this way.
 func (v View) ReplicaIDFloor(space ident.ShardID, box ident.BoxID) (below ident.ReplicaID) {
 	for _, m := range v.CompletedMerges() {
 		if slices.Contains(m.JoinedBoxes, box) {
@@ -200,7 +202,7 @@ func (v View) HadLoginName(id ident.AccountID, login string) bool {
 func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (MergePreview, ResultCode) {
 	r := v.Roster()
 	o := MergePreview{InvitingCircleID: r.Circle(), InvitingCircleName: r.Name(), InvitingBox: inviter, InvitingCircleUserCount: int(v.readMeta().AccountCount)}
-	for _, h := range r.Houses() {
+	for _, h := range r.ActiveHouses() {
 		o.InvitingCircleHouses = append(o.InvitingCircleHouses, h.Name)
 	}
 	for _, a := range v.Accounts() {
@@ -208,7 +210,7 @@ func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (Me
 			o.InvitingCircleKeepers = append(o.InvitingCircleKeepers, displayName(a))
 		}
 	}
-	w := newCircleMergeTxn(&txn{View: v, cmd: Command{Proposer: inviter}, meta: v.readMeta(), roster: r}, d)
+	w := newCircleMergeTxn(&txn{View: v, cmd: Command{ProposerBox: inviter}, meta: v.readMeta(), roster: r}, d)
 	w.dryRun = true
 	if code := w.mergeAll(maxUsers); code != Done {
 		return o, code
@@ -217,7 +219,7 @@ func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (Me
 		was, _ := r.Box(id)
 		b, _ := w.roster.Box(id)
 		h, _ := w.roster.House(b.House)
-		o.JoiningBoxes = append(o.JoiningBoxes, JoiningBoxPlan{id, was.Rev, b.Name, h.Name})
+		o.JoiningBoxes = append(o.JoiningBoxes, JoiningBoxPlan{id, was.StatusRevision, b.Name, h.Name})
 	}
 	o.RenamedLogins, o.CommonSpaceCount = w.completedMerge.RenamedLogins, len(w.completedMerge.CommonSpaces)
 	return o, Done

@@ -21,7 +21,7 @@ const replicaIDGap = 1 << 48
 func (w *circleMergeTxn) mergeSpaces() ResultCode {
 	for _, isPersonal := range []bool{true, false} {
 		for _, s := range w.bundle.Spaces {
-			owner, known := w.Account(s.Space.Owner)
+			owner, known := w.Account(s.Space.OwnerID)
 			if !known {
 				return Invalid
 			}
@@ -48,7 +48,7 @@ func (w *circleMergeTxn) mergeSpace(d MergeBundleSpace, owner Account, isPersona
 	} else {
 		s = w.prepareNewSpace(d.Space, isPersonal)
 	}
-	if isPersonal && w.addedAccounts[s.Owner] && s.Owner == owner.ID && s.Name != owner.LoginName {
+	if isPersonal && w.addedAccounts[s.OwnerID] && s.OwnerID == owner.ID && s.Name != owner.LoginName {
 		if known {
 			w.delete(spaceNameKey(s.Name))
 		}
@@ -57,7 +57,7 @@ func (w *circleMergeTxn) mergeSpace(d MergeBundleSpace, owner Account, isPersona
 	w.putSpace(s)
 	w.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
 	w.mergePlacement(s.ID, d.Placement)
-	w.mergeLinks(s.ID, d.Links)
+	w.mergeLinks(s.ID, d.ShareLinks)
 	w.flush()
 }
 
@@ -72,10 +72,10 @@ func (w *circleMergeTxn) isSpaceNameTaken(name string, except ident.ShardID) boo
 func (w *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	w.meta.SpaceCount++
 	if !isPersonal && slices.ContainsFunc(w.bundle.Accounts, func(a Account) bool { return a.PersonalSpace == s.ID && !a.IsRemoved }) {
-		s.Name, s.Title, s.IsSharedFolder = AlbumName(s.ID), cmp.Or(s.Title, s.Name), true // its user has a different personal space here
+		s.Name, s.Title, s.IsSharedFolder = AlbumName(s.ID), cmp.Or(s.Title, s.Name), true // the owner already has another personal space in this circle, so this one becomes a shared folder
 	}
 	s.Name = w.uniqueName(s.Name, func(name string) bool { return w.has(spaceNameKey(name)) })
-	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return !w.isActiveAccount(m.Account) })
+	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m SpaceMember) bool { return !w.isActiveAccount(m.Account) })
 	if s.Site != nil {
 		site := Site{SiteAudience: s.Site.SiteAudience}
 		for _, domain := range s.Site.Domains {
@@ -100,11 +100,11 @@ func (w *circleMergeTxn) combineSpaces(s, incoming Space) Space {
 	if w.IsPersonalSpace(s) {
 		return s
 	}
-	if !w.isActiveAccount(s.Owner) && w.isActiveAccount(incoming.Owner) {
-		s.Owner = incoming.Owner
-		s.setMember(s.Owner, PermissionNone)
+	if !w.isActiveAccount(s.OwnerID) && w.isActiveAccount(incoming.OwnerID) {
+		s.OwnerID = incoming.OwnerID
+		s.setMember(s.OwnerID, PermissionNone)
 	}
-	for _, m := range append([]Member{{incoming.Owner, PermissionManage}}, incoming.Members...) {
+	for _, m := range append([]SpaceMember{{incoming.OwnerID, PermissionManage}}, incoming.Members...) {
 		key := memberHistoryKey(s.ID, m.Account)
 		if w.isActiveAccount(m.Account) && s.PermissionOf(m.Account) == PermissionNone && len(s.Members) < MaxMembers && (w.addedAccounts[m.Account] || !w.has(key)) {
 			s.setMember(m.Account, m.Permission)
@@ -138,15 +138,16 @@ func (w *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
 	w.putPlacement(id, p)
 }
 
-// mergeLinks adds those of the joining circle's share links to space id that this circle has never
-// known, not even as deleted links. Their keys then work at this circle's address.
+// mergeLinks adds the joining circle's share links for space id during a circle merge. It skips
+// links that this circle has or has deleted. Visitors can then open the added links at this
+// circle's address.
 func (w *circleMergeTxn) mergeLinks(id ident.ShardID, links []ShareLink) {
 	freeSlots := MaxLinksPerSpace - w.countKeys(numberKey(tableShareLinks, uint64(id)))
 	for _, l := range links {
 		if freeSlots == 0 || l.Space != id || w.has(linkHashKey(l.KeyHash)) || w.has(linkHistoryKey(id, l.KeyHash)) {
 			continue
 		}
-		l.Version = w.index
+		l.ModifiedAtIndex = w.index
 		w.put(linkKey(id, l.KeyHash), l)
 		w.put(linkHashKey(l.KeyHash), id)
 		w.recordChange(linkHistoryKey(id, l.KeyHash), nil)

@@ -72,7 +72,7 @@ func (p mergeFixture) applyMerge(want ResultCode, d MergeBundle, maxUsers int) {
 func TestMergeCircle_TransfersAllRecords(t *testing.T) {
 	p := newMergeFixture(t)
 	anna, bert := p.joiningMembers[0], p.joiningMembers[1]
-	album := SpaceSpec{Space{ID: 900, Name: AlbumName(900), Title: "Summer", Owner: anna.account, Members: []Member{{bert.account, PermissionAdd}}}, anna.spaceSpec(bert).Replicas}
+	album := SpaceSpec{Space{ID: 900, Name: AlbumName(900), Title: "Summer", OwnerID: anna.account, Members: []SpaceMember{{bert.account, PermissionAdd}}}, anna.spaceSpec(bert).Replicas}
 	link := ShareLink{KeyHash: [32]byte{9}, Space: 900, AllowView: true, CreatedBy: anna.account}
 	p.joining.applyExpect(Done, anna, Command{CreateSpace: &album})
 	p.joining.applyExpect(Done, anna, Command{PutShareLink: &PutShareLink{Link: link}})
@@ -89,7 +89,7 @@ func TestMergeCircle_TransfersAllRecords(t *testing.T) {
 		t.Errorf("foreseen %v, done %v, want %v: hen12 comes along", o.RenamedLogins, m.RenamedLogins, want)
 	}
 	box, _ := v.Roster().Box(anna.boxID())
-	if got := o.JoiningBox(anna.boxID()); got.Name != "box hen1 2" || got.House != "house hen1 2" || box.Name != got.Name {
+	if got := o.JoiningBox(anna.boxID()); got.Name != "box hen1 2" || got.HouseName != "house hen1 2" || box.Name != got.Name {
 		t.Errorf("foreseen %+v, done %q", got, box.Name)
 	}
 	if s, _ := v.SpaceByName("hen13"); s.ID != anna.spaceID() || len(p.inviting.account(anna.account).AppPasswords) != 1 || v.BoxSettings(bert.boxID()).UploadKBps != 7 {
@@ -140,13 +140,13 @@ func TestMergeCircle_RejectsInvalidBundle(t *testing.T) {
 		want   ResultCode
 		tamper func(p mergeFixture, d *MergeBundle)
 	}{
-		"no keeper's word": {RejectedByRoster, func(p mergeFixture, d *MergeBundle) { d.Boxes[0].Change.Sigs = nil }},
+		"no keeper's word": {RejectedByRoster, func(p mergeFixture, d *MergeBundle) { d.Boxes[0].RosterChange.Sigs = nil }},
 		"an old box":       {BoxTooOld, func(p mergeFixture, d *MergeBundle) { d.Boxes[1].Settings.SupportedLevel = 1 }},
-		"a higher level":   {CircleLevelTooLow, func(p mergeFixture, d *MergeBundle) { d.Level = 3 }},
+		"a higher level":   {CircleLevelTooLow, func(p mergeFixture, d *MergeBundle) { d.FormatLevel = 3 }},
 		"a host's files":   {Invalid, func(p mergeFixture, d *MergeBundle) { d.Accounts[0].PersonalSpace = p.invitingMembers[1].spaceID() }},
 		"too many spaces": {TooManySpaces, func(p mergeFixture, d *MergeBundle) {
 			for i := range MaxSpaces {
-				d.Spaces = append(d.Spaces, MergeBundleSpace{Space: Space{ID: ident.ShardID(1000 + i), Name: fmt.Sprint("s", i), Owner: d.Accounts[0].ID}})
+				d.Spaces = append(d.Spaces, MergeBundleSpace{Space: Space{ID: ident.ShardID(1000 + i), Name: fmt.Sprint("s", i), OwnerID: d.Accounts[0].ID}})
 			}
 		}},
 	} {
@@ -168,9 +168,9 @@ func TestMergeCircle_RestoresUserWhoLeft(t *testing.T) {
 	space := func(at testMember) *SpaceSpec { return &SpaceSpec{robin.spaceSpec().Space, at.spaceSpec().Replicas} }
 	p.joining.applyExpect(Done, p.joiningMembers[0], Command{PutAccount: &PutAccount{Account: robin.newAccount(), Space: space(p.joiningMembers[0])}})
 	made := p.inviting.applyExpect(Done, p.invitingMembers[0], Command{PutAccount: &PutAccount{Account: robin.newAccount(), Space: space(p.invitingMembers[0])}})
-	p.inviting.applyExpect(Done, p.invitingMembers[0], Command{RemoveAccount: &RemoveAccount{robin.account, made.Index}})
+	p.inviting.applyExpect(Done, p.invitingMembers[0], Command{RemoveAccount: &RemoveAccount{robin.account, made.LogIndex}})
 	ended := p.inviting.applyExpect(Done, p.invitingMembers[0], Command{SoftDeleteSpace: &SoftDeleteSpace{Space: robin.spaceID()}})
-	p.inviting.applyExpect(Done, p.invitingMembers[0], Command{PurgeSpace: &PurgeSpace{robin.spaceID(), ended.Index}})
+	p.inviting.applyExpect(Done, p.invitingMembers[0], Command{PurgeSpace: &PurgeSpace{robin.spaceID(), ended.LogIndex}})
 	p.consentAndFreeze()
 	p.applyMerge(Done, p.joining.view().MergeBundle(), 100)
 	v := p.inviting.view()

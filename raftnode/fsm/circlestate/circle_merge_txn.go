@@ -61,7 +61,7 @@ func (w *circleMergeTxn) mergeAll(maxUsers int) ResultCode {
 	switch {
 	case w.bundle.JoiningCircleID == w.roster.Circle():
 		return AlreadyExists
-	case w.Level() < max(w.bundle.Level, 2):
+	case w.FormatLevel() < max(w.bundle.FormatLevel, 2):
 		return CircleLevelTooLow
 	}
 	for _, step := range []func() ResultCode{w.admitBoxes, w.mergeAccounts, w.mergeSpaces, w.checkConsistency} {
@@ -89,11 +89,11 @@ func (w *circleMergeTxn) admitBoxes() ResultCode {
 	w.putPlacement(ident.CircleShard, p)
 	for _, b := range w.bundle.Boxes {
 		w.flush()
-		body, _ := b.Change.MergeAdmitBody() // the bundle has already been validated
-		if code := w.admitBox(b.Change, body); code != Done {
+		body, _ := b.RosterChange.MergeAdmitBody() // the bundle has already been validated
+		if code := w.admitBox(b.RosterChange, body); code != Done {
 			return code
 		}
-		if b.Settings.SupportedLevel < w.Level() {
+		if b.Settings.SupportedLevel < w.FormatLevel() {
 			return BoxTooOld
 		}
 		b.Settings.UpdatingUntil = 0
@@ -112,14 +112,14 @@ func (w *circleMergeTxn) admitBoxes() ResultCode {
 func (w *circleMergeTxn) recordOldNames(body roster.MergeAdmitBody) {
 	b, _ := w.roster.Box(body.Box)
 	if h, _ := w.roster.House(b.House); b.Name != body.BoxName || h.Name != body.HouseName {
-		w.completedMerge.OldBoxNames = append(w.completedMerge.OldBoxNames, JoiningBoxPlan{Box: b.ID, Name: body.BoxName, House: body.HouseName})
+		w.completedMerge.OldBoxNames = append(w.completedMerge.OldBoxNames, JoiningBoxPlan{Box: b.ID, Name: body.BoxName, HouseName: body.HouseName})
 	}
 }
 
 func (w *circleMergeTxn) admitBox(c roster.Change, body roster.MergeAdmitBody) ResultCode {
 	if w.dryRun {
 		was, _ := w.roster.Box(body.Box)
-		body.Circle, body.Inviter, body.Rev = w.roster.Circle(), w.cmd.Proposer, was.Rev
+		body.Circle, body.InviterBox, body.BoxRevision = w.roster.Circle(), w.cmd.ProposerBox, was.StatusRevision
 	}
 	next, err := w.roster.PreviewMergeAdmit(body)
 	switch {
@@ -129,7 +129,7 @@ func (w *circleMergeTxn) admitBox(c roster.Change, body roster.MergeAdmitBody) R
 		return StolenBoxBarred
 	case w.roster.IsActive(body.Box):
 		return AlreadyExists
-	case err != nil || body.Inviter != w.cmd.Proposer:
+	case err != nil || body.InviterBox != w.cmd.ProposerBox:
 		return RejectedByRoster
 	case w.dryRun:
 		w.roster = next
@@ -144,7 +144,7 @@ func (w *circleMergeTxn) mergeAccounts() ResultCode {
 		switch {
 		case a.IsRemoved && !known:
 			w.putAccount(a)
-		case a.IsRemoved: // after a split, the user chose to stay in this circle, so its account is kept
+		case a.IsRemoved: // the account was removed only in the joining circle, because the user chose this one after a split, so keep it
 		case !known || old.IsRemoved:
 			w.addAccount(a, old)
 		default:
@@ -225,14 +225,14 @@ func (w *circleMergeTxn) uniqueName(name string, taken func(string) bool) string
 func (w *circleMergeTxn) checkConsistency() ResultCode {
 	for _, id := range w.completedMerge.JoinedBoxes {
 		b, _ := w.roster.Box(id)
-		if a, ok := w.activeAccount(b.Keeper); !ok || !a.KeeperKey.Equal(b.KeeperKey) {
+		if a, ok := w.activeAccount(b.KeeperID); !ok || !a.KeeperKey.Equal(b.KeeperKey) {
 			return RejectedByRoster
 		}
 	}
 	for id := range w.addedAccounts {
 		a, _ := w.Account(id)
-		if s, ok := w.Space(a.PersonalSpace); a.PersonalSpace != 0 && (!ok || s.Owner != id || s.Name != a.LoginName || s.requiredLevel() > 1) {
-			return Invalid // Invariant: personal files never end up in a shared space.
+		if s, ok := w.Space(a.PersonalSpace); a.PersonalSpace != 0 && (!ok || s.OwnerID != id || s.Name != a.LoginName || s.requiredLevel() > 1) {
+			return Invalid // Invariant: a personal space belongs to its user and is not shared.
 		}
 	}
 	return Done
@@ -246,13 +246,13 @@ func (w *circleMergeTxn) recordMerge() {
 	for _, id := range w.completedMerge.JoinedBoxes {
 		w.flush()
 		if list := w.bundle.LoggedOutSessions[id]; len(list) > 0 && len(list) <= MaxSealedValueSize {
-			(&PutSealedValue{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // if storage is full, the box stores its logged-out sessions again itself
+			(&PutSealedValue{Name: logoutsPrefix + "/" + string(id), Value: list}).apply(w.txn) // a failure for lack of storage is ignored, because the box later stores its logged-out sessions again
 		}
 	}
 	known := w.CompletedMerges()
 	n := uint64(len(known))
 	earlier := slices.Clone(w.bundle.CompletedMerges)
-	for i := range earlier { // for spaces in both circles, this merge's ReplicaIDFloors take precedence
+	for i := range earlier { // drop the earlier merges' ReplicaIDFloors for the spaces for which this merge sets its own
 		earlier[i].ReplicaIDFloors = maps.Clone(earlier[i].ReplicaIDFloors)
 		maps.DeleteFunc(earlier[i].ReplicaIDFloors, func(id ident.ShardID, _ ident.ReplicaID) bool { return w.completedMerge.ReplicaIDFloors[id] != 0 })
 	}

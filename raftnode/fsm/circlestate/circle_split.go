@@ -62,11 +62,11 @@ func (t *txn) markSpaceRegained(space ident.ShardID) {
 // proposes each change as a RosterChange.
 func (v View) PendingBoxRemovals() (list []roster.Change) {
 	for _, p := range v.Petitions() {
-		if k := p.Change.Kind; k != roster.KindSplit && k != roster.KindDeclareStolen {
+		if k := p.RosterChange.Kind; k != roster.KindSplit && k != roster.KindDeclareStolen {
 			continue
 		}
-		if _, needs, err := v.Roster().MergeSignatures(p.Change); err == nil && needs == 0 {
-			list = append(list, p.Change)
+		if _, needs, err := v.Roster().MergeSignatures(p.RosterChange); err == nil && needs == 0 {
+			list = append(list, p.RosterChange)
 		}
 	}
 	return list
@@ -77,7 +77,7 @@ func (v View) PendingBoxRemovals() (list []roster.Change) {
 // level 2 on, declaring a box stolen must also wait if the other voters are not a majority without
 // that box, as in a circle of two boxes.
 func (t *txn) needsVoteTransfer(c roster.Change) bool {
-	if c.Kind != roster.KindDeclareStolen || t.Level() < 2 {
+	if c.Kind != roster.KindDeclareStolen || t.FormatLevel() < 2 {
 		return c.Kind == roster.KindSplit
 	}
 	body, _ := c.RemoveBody() // the roster has already validated the body
@@ -89,8 +89,8 @@ func (t *txn) needsVoteTransfer(c roster.Change) bool {
 // before any replicas are reassigned.
 func (t *txn) recordSplit(before *roster.State) {
 	p := CircleSplit{RosterRev: uint64(t.roster.Len()), SplitAt: t.cmd.Time, ThisSideLeft: before.Circle() != t.roster.Circle()}
-	for _, b := range t.roster.Boxes() {
-		if b.Status == roster.StatusSplitOff && b.Rev == p.RosterRev {
+	for _, b := range t.roster.AllBoxes() {
+		if b.Status == roster.StatusSplitOff && b.StatusRevision == p.RosterRev {
 			p.OtherSideBoxes = append(p.OtherSideBoxes, b.ID)
 		}
 	}
@@ -108,10 +108,10 @@ func (t *txn) recordSplit(before *roster.State) {
 	t.put(numberKey(tableCircleSplits, p.RosterRev), p)
 }
 
-// RefoundAsSeparateCircle turns the circle state into that of a new, separate circle, as the signed
-// breakaway change c describes. The result acts as the first entry of a restarted Raft group in
-// which the initiating box is the only voter, with replica ID id. The operation is not a command
-// and never appears in a log.
+// RefoundAsSeparateCircle turns the circle state into that of a new, separate circle, as described
+// by c, the signed membership change with which some boxes leave their circle. The result acts as
+// the first entry of a restarted Raft group in which the initiating box is the only voter, with
+// replica ID id. The operation is not a command and never appears in a log.
 //
 // Users, spaces and their members are kept. Whatever stays with the old circle is deleted: the
 // public DNS name along with all sealed (encrypted) values that do not belong to a user, share
@@ -121,7 +121,7 @@ func (m *StateMachine) RefoundAsSeparateCircle(tx kv.Writer, index uint64, c ros
 	if err != nil {
 		return fmt.Errorf("found separate circle: %w", err)
 	}
-	t := &txn{View: m.View(tx), cmd: Command{Proposer: body.InitiatingBox, Time: body.Time}, index: index}
+	t := &txn{View: m.View(tx), cmd: Command{ProposerBox: body.InitiatingBox, Time: body.Time}, index: index}
 	t.meta, t.roster = t.readMeta(), t.Roster()
 	if code := t.refound(c, body, id); code != Done {
 		return fmt.Errorf("found separate circle: rejected: %s", code)
@@ -138,7 +138,7 @@ func (t *txn) refound(c roster.Change, body roster.BreakawayBody, id ident.Repli
 	if p, ok := t.Placement(ident.CircleShard); !ok || id < p.NextReplicaID {
 		return Invalid // Invariant: a replica ID is never reused.
 	}
-	if len(body.OtherBoxes) > 0 && t.Level() < 2 {
+	if len(body.OtherBoxes) > 0 && t.FormatLevel() < 2 {
 		return CircleLevelTooLow
 	}
 	if code := t.appendToRoster(c); code != Done {
@@ -147,7 +147,7 @@ func (t *txn) refound(c roster.Change, body roster.BreakawayBody, id ident.Repli
 	settings := t.BoxSettings(body.InitiatingBox)
 	settings.SupportedLevel, settings.IsRetiring = max(settings.SupportedLevel, 2), false
 	t.put(boxSettingsKey(body.InitiatingBox), settings)
-	t.meta.FormatLevel = max(t.meta.FormatLevel, 2) // the breakaway change just added to the roster requires format level 2
+	t.meta.FormatLevel = max(t.meta.FormatLevel, 2) // the membership change that founds the separate circle exists only from format level 2 on
 	t.recordSplit(before)
 	t.dropObsoletePetitions()
 	t.dropOldCircleRecords()

@@ -57,13 +57,13 @@ func TestChooseSide_RemovesAccountAfterThirtyDaysUnlessUndone(t *testing.T) {
 func TestRefound_IsRejectedAsCommand(t *testing.T) {
 	c, m, _ := newCircleWithKeepers(t, 3)
 	r := c.view().Roster()
-	change := roster.NewBreakaway(roster.BreakawayBody{FormerCircle: r.Circle(), InitiatingBox: m[1].boxID(), RosterHeadHash: r.Head(), NewCircleName: "Ours"}, m[1].box, m[1].keeper)
-	if next, err := r.Apply(change); err != nil || next.Circle() == r.Circle() || !next.HasFormerCircle(r.Circle()) || len(next.Members()) != 1 {
+	change := roster.NewBreakaway(roster.BreakawayBody{FormerCircle: r.Circle(), InitiatingBox: m[1].boxID(), RosterHeadHash: r.HeadHash(), NewCircleName: "Ours"}, m[1].box, m[1].keeper)
+	if next, err := r.Apply(change); err != nil || next.Circle() == r.Circle() || !next.HasFormerCircle(r.Circle()) || len(next.ActiveBoxes()) != 1 {
 		t.Fatalf("the roster does not take it: %v", err)
 	}
 	c.applyExpect(Invalid, m[1], rosterCommand(change))
 	c.applyExpect(Invalid, m[1], petitionCommand(change))
-	c.applyExpect(RejectedByRoster, m[1], Command{Takeover: &Takeover{Change: change, Replica: 99}})
+	c.applyExpect(RejectedByRoster, m[1], Command{Takeover: &Takeover{RosterChange: change, ReplicaID: 99}})
 }
 
 func TestRefound_KeepsAlbumsAndDropsLinks(t *testing.T) {
@@ -72,7 +72,7 @@ func TestRefound_KeepsAlbumsAndDropsLinks(t *testing.T) {
 	c.applyExpect(Done, m[0], rosterCommand(c.splitChange(m[2], true, m[2].keeper)))
 	c.wantSpace("a b3 c1 link1(look)")
 	r := c.view().Roster()
-	change := roster.NewBreakaway(roster.BreakawayBody{FormerCircle: r.Circle(), InitiatingBox: m[2].boxID(), RosterHeadHash: r.Head(), NewCircleName: "Ours"}, m[2].box, m[2].keeper)
+	change := roster.NewBreakaway(roster.BreakawayBody{FormerCircle: r.Circle(), InitiatingBox: m[2].boxID(), RosterHeadHash: r.HeadHash(), NewCircleName: "Ours"}, m[2].box, m[2].keeper)
 	if err := c.machine.RefoundAsSeparateCircle(c.state, c.index+1, change, 99); err != nil {
 		t.Fatal(err)
 	}

@@ -54,7 +54,7 @@ func (m testMember) newAccount() Account {
 func (m testMember) spaceID() ident.ShardID { return ident.ShardID(m.house[15]) + 100 }
 
 func (m testMember) spaceSpec(on ...testMember) *SpaceSpec {
-	n := &SpaceSpec{Space: Space{ID: m.spaceID(), Name: m.name, Owner: m.account}}
+	n := &SpaceSpec{Space: Space{ID: m.spaceID(), Name: m.name, OwnerID: m.account}}
 	for i, b := range append([]testMember{m}, on...) {
 		n.Replicas = append(n.Replicas, placement.Replica{ID: ident.ReplicaID(i + 1), Box: b.boxID(), Role: placement.Voter})
 	}
@@ -73,7 +73,7 @@ func (c *testCircle) apply(by testMember, cmd Command) Outcome {
 	if cmd.ID == ([16]byte{}) {
 		cmd.ID[0], cmd.ID[14], cmd.ID[15] = 1, byte(c.index>>8), byte(c.index)
 	}
-	cmd.Proposer, cmd.Time = by.boxID(), c.now
+	cmd.ProposerBox, cmd.Time = by.boxID(), c.now
 	b, err := EncodeCommand(cmd)
 	if err != nil {
 		c.t.Fatalf("encode: %v", err)
@@ -113,9 +113,9 @@ func (c *testCircle) account(id ident.AccountID) Account {
 func createCircleCommand(m testMember) Command {
 	space := m.spaceSpec().Space
 	return Command{CreateCircle: &CreateCircle{
-		Change: roster.NewCreateCircle(roster.CreateCircleBody{
-			CircleName: "Hens", Box: m.boxID(), BoxName: "box " + m.name, House: m.house, HouseName: "house " + m.name,
-			Keeper: m.account, KeeperKey: m.keeper.Public(), Time: 1,
+		RosterChange: roster.NewCreateCircle(roster.CreateCircleBody{
+			CircleName: "Hens", Box: m.boxID(), BoxName: "box " + m.name, HouseID: m.house, HouseName: "house " + m.name,
+			KeeperID: m.account, KeeperKey: m.keeper.Public(), Time: 1,
 		}, m.box),
 		Account: m.newAccount(), Space: &space,
 	}}
@@ -123,14 +123,14 @@ func createCircleCommand(m testMember) Command {
 
 func (c *testCircle) admissionChange(inviter, joiner testMember) roster.Change {
 	return roster.NewAdmit(roster.AdmitBody{
-		Circle: c.view().Roster().Circle(), Inviter: inviter.boxID(), Box: joiner.boxID(), BoxName: "box " + joiner.name,
-		House: joiner.house, HouseName: "house " + joiner.name, Keeper: joiner.account, KeeperKey: joiner.keeper.Public(), Time: 2,
+		Circle: c.view().Roster().Circle(), InviterBox: inviter.boxID(), Box: joiner.boxID(), BoxName: "box " + joiner.name,
+		House: joiner.house, HouseName: "house " + joiner.name, KeeperID: joiner.account, KeeperKey: joiner.keeper.Public(), Time: 2,
 	}, inviter.box, joiner.box)
 }
 
 func (c *testCircle) admitCommand(inviter, joiner testMember) Command {
 	person := joiner.newAccount()
-	return Command{AdmitBox: &AdmitBox{Change: c.admissionChange(inviter, joiner), Account: &person, Space: joiner.spaceSpec()}}
+	return Command{AdmitBox: &AdmitBox{RosterChange: c.admissionChange(inviter, joiner), Account: &person, Space: joiner.spaceSpec()}}
 }
 
 // newCircleWithMembers returns a circle of n members, each with a box, an account and a personal
@@ -152,7 +152,7 @@ func newCircleWithMembers(t *testing.T, n int) (*testCircle, []testMember) {
 // keepers.
 func (c *testCircle) lostBoxChange(box testMember, signers ...testMember) roster.Change {
 	b, _ := c.view().Roster().Box(box.boxID())
-	body := roster.RemoveBody{Circle: c.view().Roster().Circle(), Box: box.boxID(), Rev: b.Rev, Time: 5}
+	body := roster.RemoveBody{CircleID: c.view().Roster().Circle(), Box: box.boxID(), BoxRevision: b.StatusRevision, Time: 5}
 	var keys []ident.Key
 	for _, s := range signers {
 		keys = append(keys, s.keeper)

@@ -18,9 +18,9 @@ const MaxCommandSize = 128 << 10
 type Command struct {
 	// ID is chosen by the proposer and stays the same when the command is proposed again.
 	ID [16]byte `cbor:"1,keyasint"`
-	// Proposer is the box that proposes the command. It must be an active box.
-	Proposer ident.BoxID `cbor:"2,keyasint"`
-	Time     int64       `cbor:"3,keyasint"`
+	// ProposerBox is the box that proposes the command. It must be an active box.
+	ProposerBox ident.BoxID `cbor:"2,keyasint"`
+	Time        int64       `cbor:"3,keyasint"`
 
 	CreateCircle      *CreateCircle      `cbor:"4,keyasint,omitempty"`
 	AdmitBox          *AdmitBox          `cbor:"5,keyasint,omitempty"`
@@ -72,28 +72,30 @@ type Command struct {
 	ReviewCredential *ReviewCredential `cbor:"80,keyasint,omitempty"`
 }
 
-// CreateCircle creates the circle with its first roster change, its first account and that
-// account's personal space. The founding box gets replica 1 of the circle shard and of the space.
+// CreateCircle creates the circle with its first membership change, its first account and that
+// account's personal space. The founding box gets replica ID 1 both in the Raft group of the circle
+// state and in that of the space.
 type CreateCircle struct {
-	Change  roster.Change `cbor:"1,keyasint"`
-	Account Account       `cbor:"2,keyasint"`
-	Space   *Space        `cbor:"3,keyasint,omitempty"`
+	RosterChange roster.Change `cbor:"1,keyasint"`
+	Account      Account       `cbor:"2,keyasint"`
+	Space        *Space        `cbor:"3,keyasint,omitempty"`
 }
 
 // AdmitBox adds a box to the circle and gives it a learner replica of the circle shard. Account is
 // the keeper's new account, or nil if the keeper already has an account in the circle.
 type AdmitBox struct {
-	Change  roster.Change `cbor:"1,keyasint"`
-	Account *Account      `cbor:"2,keyasint,omitempty"`
-	Space   *SpaceSpec    `cbor:"3,keyasint,omitempty"`
+	RosterChange roster.Change `cbor:"1,keyasint"`
+	Account      *Account      `cbor:"2,keyasint,omitempty"`
+	Space        *SpaceSpec    `cbor:"3,keyasint,omitempty"`
 	// SupportedLevel is the highest format level (version of the data formats) that the joining box
 	// can read. Callers always set it. The proposing node clears it while the circle is at level 1,
 	// whose commands do not have this field.
 	SupportedLevel uint64 `cbor:"4,keyasint,omitempty"`
 }
 
-// RosterChange applies a roster change that already has all the signatures it needs: a rename, a
-// retirement, or a change that all required keepers signed at once.
+// RosterChange applies a change to the circle's membership list (the roster) that already has all
+// the signatures it needs: a rename, the retirement of a box, or a change that all required keepers
+// signed at once.
 type RosterChange struct {
 	Change roster.Change `cbor:"1,keyasint"`
 }
@@ -101,11 +103,12 @@ type RosterChange struct {
 // SignPetition adds signatures to a roster change that several keepers must sign, and applies the
 // change once it has enough signatures.
 type SignPetition struct {
-	Change roster.Change `cbor:"1,keyasint"`
-	// AwaitedInheritanceDueAt is used for a petition (a pending membership change) that passes a
-	// dead keeper's box to an heir. The proposer sets it to the petition's InheritanceDueAt after
-	// it has waited for InheritanceDelay, measured in its own running time. Only a command with
-	// this field can complete an inheritance, and such a command never opens a new petition.
+	RosterChange roster.Change `cbor:"1,keyasint"`
+	// AwaitedInheritanceDueAt is used only for a pending membership change that passes a dead
+	// keeper's box to an heir. Such a change must wait for InheritanceDelay. The proposer measures
+	// that delay in its own running time, and then sets this field to the change's
+	// [Petition.InheritanceDueAt] to state that it has waited. Only a command with this field can
+	// complete an inheritance, and such a command never opens a new pending change.
 	AwaitedInheritanceDueAt int64 `cbor:"2,keyasint,omitempty"`
 }
 
@@ -120,7 +123,7 @@ type PutAccount struct {
 }
 
 // RemoveAccount removes an account. The keeper of an active box cannot be removed. The account's
-// personal space stays, and each of its albums and sites passes to the member that [Space.Heir]
+// personal space stays, and each of its albums and sites passes to the member that [Space.NextOwner]
 // selects.
 type RemoveAccount struct {
 	ID        ident.AccountID `cbor:"1,keyasint"`
@@ -184,8 +187,9 @@ const (
 	InactiveBox ResultCode = "stranger"
 	// NotAuthorized means that only another box or keeper is allowed to make the requested change.
 	NotAuthorized ResultCode = "not-yours"
-	// RejectedByRoster means that the roster rejects the change, for example because of a bad signature, a
-	// name that is taken, or a repetition.
+	// RejectedByRoster means that the rules of the circle's membership list (the roster) forbid the
+	// change, for example because a signature is bad, a name is taken, or the change was already
+	// applied.
 	RejectedByRoster ResultCode = "refused"
 	// VersionConflict means that the record has changed since the proposer read it.
 	VersionConflict ResultCode = "changed"
@@ -213,8 +217,8 @@ const (
 // Outcome is the result of applying a command.
 type Outcome struct {
 	Code ResultCode `cbor:"1,keyasint,omitempty"`
-	// Index is the command's log index, which is also the Version of the records that it wrote.
-	Index uint64 `cbor:"2,keyasint,omitempty"`
+	// LogIndex is the command's log index, which is also the Version of the records that it wrote.
+	LogIndex uint64 `cbor:"2,keyasint,omitempty"`
 	// AdmittedReplicaID is the replica ID that an admitted box got in the circle shard.
 	AdmittedReplicaID ident.ReplicaID `cbor:"3,keyasint,omitempty"`
 	// MissingSignatureCount is the number of further keepers who must sign a pending membership
@@ -290,8 +294,8 @@ func (c *Command) check() error {
 	if err != nil {
 		return err
 	}
-	if c.Proposer.PublicKey() == nil {
-		return fmt.Errorf("circlestate: command by %.80q: %w", c.Proposer, ident.ErrInvalidBoxID)
+	if c.ProposerBox.PublicKey() == nil {
+		return fmt.Errorf("circlestate: command by %.80q: %w", c.ProposerBox, ident.ErrInvalidBoxID)
 	}
 	if err := act.check(); err != nil {
 		return fmt.Errorf("circlestate: command %T: %w", act, err)
@@ -354,7 +358,7 @@ func (a *AdmitBox) check() error {
 	return errors.Join(a.Account.check(), checkOptionalSpace(a.Space))
 }
 
-func (r *RosterChange) check() error { return nil } // the roster validates its own changes
+func (r *RosterChange) check() error { return nil } // the change is validated when it is appended to the membership list
 func (p *SignPetition) check() error { return nil }
 func (p *PutAccount) check() error {
 	return errors.Join(p.Account.check(), checkOptionalSpace(p.Space))

@@ -14,53 +14,53 @@ import (
 // Replica is that box's new replica ID, which must be higher than all IDs ever assigned. The other
 // remaining boxes get the IDs that follow it.
 type Takeover struct {
-	Change  roster.Change   `cbor:"1,keyasint"`
-	Replica ident.ReplicaID `cbor:"2,keyasint"`
+	RosterChange roster.Change   `cbor:"1,keyasint"`
+	ReplicaID    ident.ReplicaID `cbor:"2,keyasint"`
 }
 
 // BeginEra restarts the Raft group of a space that has lost most of its voters, with the replica of
 // one remaining box as the only voter. Each such restart begins a new era.
 //
-// Voters lists the voting boxes as reported by that replica. Unless the space is recorded as lost,
-// so many of them must have left the circle that the rest are not a majority. An empty ID stands
-// for a voter that its box has replaced with a newer replica. Every software release counts such a
-// voter as having left the circle.
+// Voters lists the boxes of the old voters, as reported by that replica. The command is rejected if
+// the voters that are still in the circle form a majority, unless the space is recorded as lost. An
+// empty box ID stands for a voter that its box has replaced with a newer replica. Every software
+// release counts such a voter as having left the circle.
 type BeginEra struct {
-	Shard     ident.ShardID   `cbor:"1,keyasint"`
-	IfVersion uint64          `cbor:"2,keyasint"` // Placement.Version
-	Box       ident.BoxID     `cbor:"3,keyasint"`
-	Replica   ident.ReplicaID `cbor:"4,keyasint"` // new replica ID of Box, at least Placement.NextReplicaID
-	Voters    []ident.BoxID   `cbor:"5,keyasint"`
+	Shard        ident.ShardID   `cbor:"1,keyasint"`
+	IfVersion    uint64          `cbor:"2,keyasint"` // the Version that the space's Placement must still have
+	Box          ident.BoxID     `cbor:"3,keyasint"`
+	NewReplicaID ident.ReplicaID `cbor:"4,keyasint"` // new replica ID of Box, at least Placement.NextReplicaID
+	Voters       []ident.BoxID   `cbor:"5,keyasint"`
 }
 
 func (k *Takeover) check() error {
-	if k.Replica == 0 {
+	if k.ReplicaID == 0 {
 		return errors.New("takeover has no replica ID")
 	}
-	return nil // the roster validates its own changes
+	return nil // the change is validated when it is appended to the membership list
 }
 
 func (b *BeginEra) check() error {
 	if b.Shard == ident.CircleShard || len(b.Voters) == 0 || len(b.Voters) > placement.MaxReplicas {
 		return errors.New("era is not for a space, or has an invalid number of voters")
 	}
-	return placement.ValidateReplicas([]placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}}, b.Replica+1)
+	return placement.ValidateReplicas([]placement.Replica{{ID: b.NewReplicaID, Box: b.Box, Role: placement.Voter}}, b.NewReplicaID+1)
 }
 
 func (k *Takeover) apply(t *txn) ResultCode {
-	body, err := k.Change.TakeoverBody()
-	if err != nil || body.Box != t.cmd.Proposer {
+	body, err := k.RosterChange.TakeoverBody()
+	if err != nil || body.SurvivingBox != t.cmd.ProposerBox {
 		return RejectedByRoster
 	}
 	p, ok := t.Placement(ident.CircleShard)
-	if !ok || k.Replica < p.NextReplicaID {
+	if !ok || k.ReplicaID < p.NextReplicaID {
 		return Invalid // Invariant: a replica ID is never reused.
 	}
-	if code := t.appendToRoster(k.Change); code != Done {
+	if code := t.appendToRoster(k.RosterChange); code != Done {
 		return code
 	}
 	t.dropObsoletePetitions()
-	return t.beginCircleEra(body.Box, k.Replica)
+	return t.beginCircleEra(body.SurvivingBox, k.ReplicaID)
 }
 
 // beginCircleEra makes one box the only voter of the circle shard, with replica ID id. The other
@@ -68,7 +68,7 @@ func (k *Takeover) apply(t *txn) ResultCode {
 func (t *txn) beginCircleEra(box ident.BoxID, id ident.ReplicaID) ResultCode {
 	first := placement.Replica{ID: id, Box: box, Role: placement.Voter}
 	next := Placement{Replicas: []placement.Replica{first}, NextReplicaID: id + 1, Era: t.roster.Era(), EraFirstReplica: id}
-	for _, b := range t.roster.Members() {
+	for _, b := range t.roster.ActiveBoxes() {
 		if b.ID != box {
 			next.Replicas = append(next.Replicas, placement.Replica{ID: next.NextReplicaID, Box: b.ID, Role: placement.Learner})
 			next.NextReplicaID++
@@ -87,9 +87,9 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case p.Version != b.IfVersion:
+	case p.ModifiedAtIndex != b.IfVersion:
 		return VersionConflict
-	case b.Replica < p.NextReplicaID:
+	case b.NewReplicaID < p.NextReplicaID:
 		return Invalid // Invariant: a replica ID is never reused.
 	case !t.isActiveBox(b.Box):
 		return InactiveBox
@@ -97,8 +97,8 @@ func (b *BeginEra) apply(t *txn) ResultCode {
 		return RejectedByRoster // the remaining voters are a majority, so a restart could discard entries that they committed
 	}
 	t.putPlacement(b.Shard, Placement{
-		Replicas:      []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}},
-		NextReplicaID: b.Replica + 1, Era: p.Era + 1, EraFirstReplica: b.Replica, LastResetEra: p.LastResetEra,
+		Replicas:      []placement.Replica{{ID: b.NewReplicaID, Box: b.Box, Role: placement.Voter}},
+		NextReplicaID: b.NewReplicaID + 1, Era: p.Era + 1, EraFirstReplica: b.NewReplicaID, LastResetEra: p.LastResetEra,
 	})
 	s, _ := t.Space(b.Shard)
 	box, _ := t.roster.Box(b.Box)

@@ -12,13 +12,13 @@ import (
 
 func (c *testCircle) takeoverCommand(by testMember, replica ident.ReplicaID, lost ...testMember) Command {
 	r := c.view().Roster()
-	body := roster.TakeoverBody{Circle: r.Circle(), Box: by.boxID(), NewEra: r.Era() + 1, RosterHeadHash: r.Head(), Time: c.now}
+	body := roster.TakeoverBody{CircleID: r.Circle(), SurvivingBox: by.boxID(), NewEra: r.Era() + 1, RosterHeadHash: r.HeadHash(), Time: c.now}
 	for _, l := range lost {
 		box, _ := r.Box(l.boxID())
-		body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: box.ID, Rev: box.Rev})
+		body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: box.ID, Rev: box.StatusRevision})
 	}
 	slices.SortFunc(body.LostBoxes, func(a, b roster.BoxRevision) int { return strings.Compare(string(a.Box), string(b.Box)) })
-	return Command{Takeover: &Takeover{Change: roster.NewTakeover(body, by.box, by.keeper), Replica: replica}}
+	return Command{Takeover: &Takeover{RosterChange: roster.NewTakeover(body, by.box, by.keeper), ReplicaID: replica}}
 }
 
 func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
@@ -26,7 +26,7 @@ func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
 	before, _ := c.view().Placement(ident.CircleShard)
 	c.applyExpect(Invalid, m[0], c.takeoverCommand(m[0], before.NextReplicaID-1, m[1]))
 	c.applyExpect(RejectedByRoster, m[2], c.takeoverCommand(m[0], 100, m[1])) // a box may not propose that another box continues the circle
-	c.applyExpect(Invalid, m[0], Command{RosterChange: &RosterChange{c.takeoverCommand(m[0], 100, m[1]).Takeover.Change}})
+	c.applyExpect(Invalid, m[0], Command{RosterChange: &RosterChange{c.takeoverCommand(m[0], 100, m[1]).Takeover.RosterChange}})
 	out := c.applyExpect(Done, m[0], c.takeoverCommand(m[0], 100, m[1]))
 	if out.AdmittedReplicaID != 100 {
 		t.Errorf("replica %d", out.AdmittedReplicaID)
@@ -43,7 +43,7 @@ func TestTakeover_AssignsNewReplicaIDs(t *testing.T) {
 	// A later placement change preserves Placement.Era, the number of forced restarts of the Raft
 	// group.
 	c.applyExpect(Done, m[0], Command{SetPlacement: &SetPlacement{
-		Shard: ident.CircleShard, IfVersion: p.Version, Replicas: p.Replicas[:1], NextReplicaID: p.NextReplicaID,
+		Shard: ident.CircleShard, IfVersion: p.ModifiedAtIndex, Replicas: p.Replicas[:1], NextReplicaID: p.NextReplicaID,
 	}})
 	if p, _ = c.view().Placement(ident.CircleShard); p.Era != 1 || p.EraFirstReplica != 100 {
 		t.Errorf("the plan changed the era: %+v", p)
@@ -59,7 +59,7 @@ func TestBeginEra_RequiresLostQuorum(t *testing.T) {
 	voters := []ident.BoxID{m[0].boxID(), m[1].boxID(), m[2].boxID()}
 	begin := func(edit func(*BeginEra)) Command {
 		p, _ := c.view().Placement(space)
-		b := BeginEra{Shard: space, IfVersion: p.Version, Box: m[0].boxID(), Replica: p.NextReplicaID + 5, Voters: voters}
+		b := BeginEra{Shard: space, IfVersion: p.ModifiedAtIndex, Box: m[0].boxID(), NewReplicaID: p.NextReplicaID + 5, Voters: voters}
 		edit(&b)
 		return Command{BeginEra: &b}
 	}
@@ -71,7 +71,7 @@ func TestBeginEra_RequiresLostQuorum(t *testing.T) {
 	c.applyExpect(VersionConflict, m[0], begin(func(b *BeginEra) { b.IfVersion++ }))
 	c.applyExpect(NotFound, m[0], begin(func(b *BeginEra) { b.Shard = 99 }))
 	c.applyExpect(InactiveBox, m[0], begin(func(b *BeginEra) { b.Box = m[1].boxID() }))
-	c.applyExpect(Invalid, m[0], begin(func(b *BeginEra) { b.Replica = 1 }))
+	c.applyExpect(Invalid, m[0], begin(func(b *BeginEra) { b.NewReplicaID = 1 }))
 	p, _ := c.view().Placement(space)
 	c.applyExpect(Done, m[0], begin(unchanged))
 	got, _ := c.view().Placement(space)
@@ -79,15 +79,15 @@ func TestBeginEra_RequiresLostQuorum(t *testing.T) {
 		!slices.Equal(got.Replicas, []placement.Replica{{ID: p.NextReplicaID + 5, Box: m[0].boxID(), Role: placement.Voter}}) {
 		t.Errorf("got %+v", got)
 	}
-	c.applyExpect(VersionConflict, m[0], begin(func(b *BeginEra) { b.IfVersion = p.Version })) // another box's proposal, which arrives too late
+	c.applyExpect(VersionConflict, m[0], begin(func(b *BeginEra) { b.IfVersion = p.ModifiedAtIndex })) // another box's proposal, which arrives too late
 }
 
 func TestBeginEra_RejectsInvalidFields(t *testing.T) {
 	m := newTestMember(t, 1)
 	for name, act := range map[string]commandPayload{
-		"of the circle shard": &BeginEra{Shard: ident.CircleShard, Box: m.boxID(), Replica: 1, Voters: []ident.BoxID{m.boxID()}},
-		"of no voters":        &BeginEra{Shard: 7, Box: m.boxID(), Replica: 1},
-		"of too many":         &BeginEra{Shard: 7, Box: m.boxID(), Replica: 1, Voters: make([]ident.BoxID, placement.MaxReplicas+1)},
+		"of the circle shard": &BeginEra{Shard: ident.CircleShard, Box: m.boxID(), NewReplicaID: 1, Voters: []ident.BoxID{m.boxID()}},
+		"of no voters":        &BeginEra{Shard: 7, Box: m.boxID(), NewReplicaID: 1},
+		"of too many":         &BeginEra{Shard: 7, Box: m.boxID(), NewReplicaID: 1, Voters: make([]ident.BoxID, placement.MaxReplicas+1)},
 		"of no replica":       &BeginEra{Shard: 7, Box: m.boxID(), Voters: []ident.BoxID{m.boxID()}},
 		"takeover of none":    &Takeover{},
 	} {

@@ -23,19 +23,21 @@ const (
 	NoticePeriodHours = 30 * 24
 )
 
-// EvictionNotice tracks the notice period for one entry of [BoxSettings.RefusedAccounts].
+// EvictionNotice is a box's warning to a user in [BoxSettings.RefusedAccounts] that it will delete
+// their data. It tracks how much of the notice period has passed.
 type EvictionNotice struct {
 	// IssuedAt is when the eviction notice was issued. ReadAt is when the user read it, or zero if
 	// they have not. Both are in Unix milliseconds and are only for display.
 	IssuedAt int64 `cbor:"1,keyasint,omitempty"`
 	ReadAt   int64 `cbor:"2,keyasint,omitempty"`
-	// ElapsedHours counts the hours that have passed since the eviction notice was issued. It first
-	// runs through MaxNoticeUnreadHours and then through NoticePeriodHours. When the user reads the
-	// notice, it skips the rest of MaxNoticeUnreadHours.
+	// ElapsedHours measures the progress of an eviction notice. The first MaxNoticeUnreadHours
+	// hours give the user time to read the notice, and the following NoticePeriodHours hours are
+	// the notice period before the data is deleted. When the user reads the notice, the count jumps
+	// ahead to the start of the notice period.
 	ElapsedHours int64 `cbor:"3,keyasint,omitempty"`
-	// Version is the log index at which the eviction notice was issued or read. Zero means that the
+	// IssuedAtIndex is the log index at which the eviction notice was issued or read. Zero means that the
 	// circle has not recorded the notice yet.
-	Version uint64 `cbor:"4,keyasint,omitempty"`
+	IssuedAtIndex uint64 `cbor:"4,keyasint,omitempty"`
 	// CoveredReplicas holds the replicas that the eviction notice applies to. The notice period
 	// restarts if the box holds any other replica of the user's spaces, because the user was not
 	// told about that replica.
@@ -44,21 +46,21 @@ type EvictionNotice struct {
 
 // NoticeCoveredReplica is a replica to which an eviction notice applies.
 type NoticeCoveredReplica struct {
-	Replica ident.ReplicaID `cbor:"1,keyasint,omitempty"`
+	ReplicaID ident.ReplicaID `cbor:"1,keyasint,omitempty"`
 	// IsLastCopy means that only boxes that refuse to store the space still hold it, so the
 	// eviction notice warns the user that no copy will remain.
 	IsLastCopy bool `cbor:"2,keyasint,omitempty"`
 }
 
-// Remaining returns the time until the eviction notice expires if nobody reads it. The result
+// TimeRemaining returns the time until the eviction notice expires if nobody reads it. The result
 // includes the current hour.
-func (r EvictionNotice) Remaining() time.Duration {
+func (r EvictionNotice) TimeRemaining() time.Duration {
 	return time.Duration(max(MaxNoticeUnreadHours+NoticePeriodHours-r.ElapsedHours, 0)) * time.Hour
 }
 
 // IsExpired reports whether the eviction notice has expired, so that the refusing box may delete
 // even the last copy of the user's spaces.
-func (r EvictionNotice) IsExpired() bool { return r.Remaining() == 0 }
+func (r EvictionNotice) IsExpired() bool { return r.TimeRemaining() == 0 }
 
 // EvictionNotices returns the current eviction notice for each account whose data the box refuses
 // to store. It returns nil at format level 1, which has no eviction notices. The result is computed
@@ -70,7 +72,7 @@ func (v View) EvictionNotices(box ident.BoxID) map[ident.AccountID]EvictionNotic
 }
 
 func (v View) computeEvictionNotices(box ident.BoxID, refusedAccounts []ident.AccountID, stored map[ident.AccountID]EvictionNotice) map[ident.AccountID]EvictionNotice {
-	if len(refusedAccounts) == 0 || v.Level() < 2 {
+	if len(refusedAccounts) == 0 || v.FormatLevel() < 2 {
 		return nil
 	}
 	all := map[ident.AccountID]EvictionNotice{}
@@ -80,12 +82,12 @@ func (v View) computeEvictionNotices(box ident.BoxID, refusedAccounts []ident.Ac
 		all[account] = r
 	}
 	for _, s := range v.Spaces() {
-		r, refused := all[s.Owner]
+		r, refused := all[s.OwnerID]
 		if !refused {
 			continue
 		}
-		if covered, announced := v.coveredReplica(box, s, stored[s.Owner]); covered.Replica != 0 {
-			all[s.Owner] = r.withReplica(s.ID, covered, announced)
+		if covered, announced := v.coveredReplica(box, s, stored[s.OwnerID]); covered.ReplicaID != 0 {
+			all[s.OwnerID] = r.withReplica(s.ID, covered, announced)
 		}
 	}
 	return all
@@ -105,9 +107,10 @@ func (r EvictionNotice) withReplica(space ident.ShardID, c NoticeCoveredReplica,
 	return r
 }
 
-// coveredReplica returns the replica of the space s that is on box, whose keeper refuses to store
-// s. The argument stored is the eviction notice that the box has given the owner of s, and
-// announced reports whether that notice has already told the owner about the replica.
+// coveredReplica returns how the eviction notice of box, whose keeper refuses to store the space s,
+// must describe the box's replica of s. The argument stored is the notice that the box has given
+// the owner of s so far, and the result announced reports whether that notice has already told the
+// owner about the replica.
 //
 // If only refusing boxes hold the space, at least one of their notices must warn that no copy will
 // remain (IsLastCopy). If another box's notice gives that warning, this box's notice gives it too,
@@ -120,14 +123,14 @@ func (v View) coveredReplica(box ident.BoxID, s Space, stored EvictionNotice) (c
 			continue
 		}
 		other := v.BoxSettings(r.Box)
-		n := other.EvictionNotices[s.Owner]
+		n := other.EvictionNotices[s.OwnerID]
 		last := n.CoveredReplicas[s.ID] == NoticeCoveredReplica{r.ID, true}
-		hasWillingHolder = hasWillingHolder || !slices.Contains(other.RefusedAccounts, s.Owner)
+		hasWillingHolder = hasWillingHolder || !slices.Contains(other.RefusedAccounts, s.OwnerID)
 		anotherIsLast, outlasts = anotherIsLast || last, outlasts || last && n.ElapsedHours >= stored.ElapsedHours
 	}
 	previous, id := stored.CoveredReplicas[s.ID], p.ReplicaIDOnBox(box)
 	switch {
-	case id != previous.Replica:
+	case id != previous.ReplicaID:
 		return NoticeCoveredReplica{id, !hasWillingHolder}, false
 	case !hasWillingHolder && (previous.IsLastCopy || outlasts):
 		return NoticeCoveredReplica{id, true}, true
@@ -149,7 +152,7 @@ func (v View) activeReplicas(p Placement) []placement.Replica {
 func (t *txn) evictionNoticesToStore(box ident.BoxID, refusedAccounts []ident.AccountID) map[ident.AccountID]EvictionNotice {
 	all := t.computeEvictionNotices(box, refusedAccounts, t.BoxSettings(box).EvictionNotices)
 	for account, r := range all {
-		r.IssuedAt, r.Version = cmp.Or(r.IssuedAt, t.cmd.Time), cmp.Or(r.Version, t.index)
+		r.IssuedAt, r.IssuedAtIndex = cmp.Or(r.IssuedAt, t.cmd.Time), cmp.Or(r.IssuedAtIndex, t.index)
 		all[account] = r
 	}
 	return all
@@ -186,14 +189,15 @@ func (r *MarkEvictionNoticeRead) check() error {
 func (r *MarkEvictionNoticeRead) apply(t *txn) ResultCode {
 	return t.updateEvictionNotice(r.Box, r.Account, func(n *EvictionNotice) {
 		if n.ReadAt == 0 {
-			n.ReadAt, n.ElapsedHours, n.Version = max(t.cmd.Time, 1), max(n.ElapsedHours, MaxNoticeUnreadHours), t.index
+			n.ReadAt, n.ElapsedHours, n.IssuedAtIndex = max(t.cmd.Time, 1), max(n.ElapsedHours, MaxNoticeUnreadHours), t.index
 		}
 	})
 }
 
-// AdvanceEvictionNotice counts down an eviction notice of the proposing box. It reports that the
-// box has run for Hours more hours since it saw the notice whose Version equals IfVersion. If the
-// version differs, the command adds no hours and only stores the notice in its current form.
+// AdvanceEvictionNotice counts down a notice in which the proposing box warned a user that it will
+// delete their data. It reports that the box has run for Hours more hours since it saw the notice
+// whose Version equals IfVersion. If the version differs, the command adds no hours and only stores
+// the notice as [View.EvictionNotices] currently computes it.
 type AdvanceEvictionNotice struct {
 	Account   ident.AccountID `cbor:"1,keyasint"`
 	IfVersion uint64          `cbor:"2,keyasint,omitempty"`
@@ -208,8 +212,8 @@ func (c *AdvanceEvictionNotice) check() error {
 }
 
 func (c *AdvanceEvictionNotice) apply(t *txn) ResultCode {
-	return t.updateEvictionNotice(t.cmd.Proposer, c.Account, func(n *EvictionNotice) {
-		if n.Version == c.IfVersion && n.Version != t.index {
+	return t.updateEvictionNotice(t.cmd.ProposerBox, c.Account, func(n *EvictionNotice) {
+		if n.IssuedAtIndex == c.IfVersion && n.IssuedAtIndex != t.index {
 			n.ElapsedHours += c.Hours
 		}
 	})
@@ -219,5 +223,5 @@ func (c *AdvanceEvictionNotice) apply(t *txn) ResultCode {
 // case if r has a Version and covers the same replicas as stored, which is the copy of the notice
 // in the circle state.
 func (r EvictionNotice) IsRecorded(stored EvictionNotice) bool {
-	return r.Version != 0 && maps.Equal(r.CoveredReplicas, stored.CoveredReplicas)
+	return r.IssuedAtIndex != 0 && maps.Equal(r.CoveredReplicas, stored.CoveredReplicas)
 }

@@ -19,9 +19,9 @@ type evictionFixture struct {
 func newEvictionFixture(t *testing.T) evictionFixture {
 	c, m := newCircleWithMembers(t, 3)
 	c.setSupportedLevel(2, m...)
-	own := Space{ID: personalSpaceID, Name: "a", Owner: accountIDOf("a")}
+	own := Space{ID: personalSpaceID, Name: "a", OwnerID: accountIDOf("a")}
 	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{
-		Account: Account{ID: own.Owner, LoginName: own.Name, PersonalSpace: own.ID}, Space: &SpaceSpec{own, m[0].spaceSpec(m[1:]...).Replicas},
+		Account: Account{ID: own.OwnerID, LoginName: own.Name, PersonalSpace: own.ID}, Space: &SpaceSpec{own, m[0].spaceSpec(m[1:]...).Replicas},
 	}})
 	return evictionFixture{c, m}
 }
@@ -37,7 +37,7 @@ func (h evictionFixture) notice(box int) EvictionNotice {
 }
 
 func (h evictionFixture) advanceDays(box int, days int64) {
-	h.applyExpect(Done, h.boxes[box], Command{AdvanceEvictionNotice: &AdvanceEvictionNotice{accountIDOf("a"), h.notice(box).Version, 24 * days}})
+	h.applyExpect(Done, h.boxes[box], Command{AdvanceEvictionNotice: &AdvanceEvictionNotice{accountIDOf("a"), h.notice(box).IssuedAtIndex, 24 * days}})
 }
 
 func (h evictionFixture) markRead(box int) {
@@ -46,7 +46,7 @@ func (h evictionFixture) markRead(box int) {
 
 func (h evictionFixture) wantDaysLeft(box int, days time.Duration) {
 	h.t.Helper()
-	if got := h.notice(box).Remaining(); got != days*day {
+	if got := h.notice(box).TimeRemaining(); got != days*day {
 		h.t.Errorf("box %d: %v left, want %d days", box, got, days)
 	}
 }
@@ -58,7 +58,7 @@ func (h evictionFixture) currentPlacement() Placement {
 
 func (h evictionFixture) evictSpace(want ResultCode, full ...ident.BoxID) {
 	h.t.Helper()
-	h.applyExpect(want, h.boxes[0], Command{MarkSpaceLost: &MarkSpaceLost{personalSpaceID, h.currentPlacement().Version, true, full}})
+	h.applyExpect(want, h.boxes[0], Command{MarkSpaceLost: &MarkSpaceLost{personalSpaceID, h.currentPlacement().ModifiedAtIndex, true, full}})
 }
 
 func TestEvictionNotice_StartsWhenReadOrAfterSixtyDays(t *testing.T) {
@@ -80,7 +80,7 @@ func TestEvictionNotice_StartsWhenReadOrAfterSixtyDays(t *testing.T) {
 func TestEvictionNotice_IgnoresStaleHours(t *testing.T) {
 	h := newEvictionFixture(t)
 	h.setRefusedAccounts(1, accountIDOf("a"))
-	unread := h.notice(1).Version
+	unread := h.notice(1).IssuedAtIndex
 	h.markRead(1)
 	h.applyExpect(Done, h.boxes[1], Command{AdvanceEvictionNotice: &AdvanceEvictionNotice{accountIDOf("a"), unread, 24}})
 	h.wantDaysLeft(1, 30)
@@ -121,7 +121,7 @@ func TestEvictionNotice_LaterExpiryDoesNotRestart(t *testing.T) {
 	h.setRefusedAccounts(2, accountIDOf("a"))
 	h.advanceDays(2, 90)
 	h.advanceDays(0, 88)
-	h.applyExpect(Done, h.boxes[0], Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, h.currentPlacement().Replicas[:1], 4}})
+	h.applyExpect(Done, h.boxes[0], Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().ModifiedAtIndex, h.currentPlacement().Replicas[:1], 4}})
 	h.wantDaysLeft(0, 1)
 }
 
@@ -135,7 +135,7 @@ func TestEvictionNotice_RestartsForTransferredSpace(t *testing.T) {
 
 func TestMarkSpaceLost_WillingBoxSavesLastCopy(t *testing.T) {
 	h := newEvictionFixture(t)
-	h.applyExpect(Done, h.boxes[0], Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, h.currentPlacement().Replicas[:1], 4}})
+	h.applyExpect(Done, h.boxes[0], Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().ModifiedAtIndex, h.currentPlacement().Replicas[:1], 4}})
 	for box := range 3 {
 		h.setRefusedAccounts(box, accountIDOf("a"))
 	}
@@ -151,18 +151,18 @@ func TestResetLostSpace_RequiresLostSpace(t *testing.T) {
 	h := newEvictionFixture(t)
 	by := h.boxes[0]
 	resetCmd := func(id ident.ReplicaID) Command {
-		return Command{ResetLostSpace: &ResetLostSpace{personalSpaceID, h.currentPlacement().Version, by.boxID(), id}}
+		return Command{ResetLostSpace: &ResetLostSpace{personalSpaceID, h.currentPlacement().ModifiedAtIndex, by.boxID(), id}}
 	}
 	h.applyExpect(VersionConflict, by, resetCmd(9))
-	h.applyExpect(Done, by, Command{MarkSpaceLost: &MarkSpaceLost{Space: personalSpaceID, IfVersion: h.currentPlacement().Version}})
+	h.applyExpect(Done, by, Command{MarkSpaceLost: &MarkSpaceLost{Space: personalSpaceID, IfVersion: h.currentPlacement().ModifiedAtIndex}})
 	again := []placement.Replica{{ID: 9, Box: by.boxID(), Role: placement.Voter}}
-	h.applyExpect(Invalid, by, Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, again, 10}})
+	h.applyExpect(Invalid, by, Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().ModifiedAtIndex, again, 10}})
 	h.applyExpect(Invalid, by, resetCmd(3))
 	if !h.view().IsSpaceLost(personalSpaceID) {
 		t.Error("not lost")
 	}
 	h.applyExpect(Done, by, resetCmd(9))
-	h.applyExpect(Done, by, Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().Version, again, 10}})
+	h.applyExpect(Done, by, Command{SetPlacement: &SetPlacement{personalSpaceID, h.currentPlacement().ModifiedAtIndex, again, 10}})
 	if p := h.currentPlacement(); h.view().IsSpaceLost(personalSpaceID) || p.Era != 1 || p.LastResetEra != 1 || p.EraFirstReplica != 9 {
 		t.Errorf("after it began anew: %+v", p)
 	}
@@ -170,10 +170,10 @@ func TestResetLostSpace_RequiresLostSpace(t *testing.T) {
 
 func TestMarkSpaceLost_LogsSiteName(t *testing.T) {
 	h := newEvictionFixture(t)
-	by, eggs := h.boxes[0], Space{ID: siteID, Name: "eggs", Owner: accountIDOf("a"), Site: &Site{}}
+	by, eggs := h.boxes[0], Space{ID: siteID, Name: "eggs", OwnerID: accountIDOf("a"), Site: &Site{}}
 	h.applyExpect(Done, by, Command{CreateSpace: &SpaceSpec{eggs, by.spaceSpec().Replicas}})
 	p, _ := h.view().Placement(siteID)
-	h.applyExpect(Done, by, Command{MarkSpaceLost: &MarkSpaceLost{Space: siteID, IfVersion: p.Version}})
+	h.applyExpect(Done, by, Command{MarkSpaceLost: &MarkSpaceLost{Space: siteID, IfVersion: p.ModifiedAtIndex}})
 	if last := h.view().Events(1)[0]; last.Type != "site-lost" || last.Attrs["site"] != "eggs" {
 		t.Errorf("the diary says %+v", last)
 	}

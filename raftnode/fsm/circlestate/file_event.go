@@ -13,7 +13,7 @@ import (
 // see it.
 type FileEvent struct {
 	Kind         FileEventKind
-	Owner        ident.AccountID
+	OwnerID      ident.AccountID
 	FileNames    []string // a file in a removed folder is named "folder/file"
 	OmittedCount int      // number of files whose names did not fit into the event
 }
@@ -42,7 +42,7 @@ func nameAttrKey(i int) string { return "names-" + strconv.Itoa(i) }
 
 // ToEvent converts r to the form in which it is stored in the event log.
 func (r FileEvent) ToEvent() *Event {
-	attrs := map[string]string{"account": string(r.Owner)}
+	attrs := map[string]string{"account": string(r.OwnerID)}
 	field := 0
 	for _, name := range r.FileNames {
 		if len(name) > maxTextLen {
@@ -66,7 +66,7 @@ func (e Event) AsFileEvent() (r FileEvent, ok bool) {
 	if r.Kind = FileEventKind(e.Type); !slices.Contains([]FileEventKind{TrashPurgedEarly, ConflictCopyCreated, AckedWriteRejected, UnreplicatedWriteLost, EditConflict}, r.Kind) {
 		return r, false
 	}
-	r.Owner = ident.AccountID(e.Attrs["account"])
+	r.OwnerID = ident.AccountID(e.Attrs["account"])
 	r.OmittedCount, _ = strconv.Atoi(e.Attrs["more"]) // a value that is not a number counts as zero
 	for i := range maxFileNameAttrs {
 		if names := e.Attrs[nameAttrKey(i)]; names != "" {

@@ -17,7 +17,7 @@ func FuzzRoomMadeFitsARow(f *testing.F) {
 		if slices.Contains(strings.Split(name, "/"), "") {
 			return
 		}
-		e := FileEvent{Kind: TrashPurgedEarly, Owner: "00000000000000aa", FileNames: slices.Repeat([]string{name}, int(n))}.ToEvent()
+		e := FileEvent{Kind: TrashPurgedEarly, OwnerID: "00000000000000aa", FileNames: slices.Repeat([]string{name}, int(n))}.ToEvent()
 		if len(name) > maxTextLen {
 			name = path.Base(name)
 		}

@@ -14,8 +14,8 @@ import (
 
 // forkPoint is the point at which two circle states diverged.
 type forkPoint struct {
-	index uint64 // log index of the last command that both applied
-	time  int64  // time of the last common event; the states diverged no earlier
+	lastCommonIndex     uint64 // log index of the last command that both applied
+	lastCommonEventTime int64  // lastCommonEventTime of the last common event; the states diverged no earlier
 }
 
 // findForkPoint returns the point up to which two copies of the circle state agree. The result
@@ -24,8 +24,8 @@ type forkPoint struct {
 func findForkPoint(source, target View) (f forkPoint, forked bool) {
 	for k, id := range source.r.ScanReverse([]byte{tableCommandOrder}, nil) {
 		if len(id) == 16 && bytes.Equal(id, target.r.Get(k)) {
-			out, _ := source.Outcome([16]byte(id))
-			f.index = out.Index
+			out, _ := source.CommandOutcome([16]byte(id))
+			f.lastCommonIndex = out.LogIndex
 			break
 		}
 		forked = target.remembersCommandsOf(source)
@@ -33,7 +33,7 @@ func findForkPoint(source, target View) (f forkPoint, forked bool) {
 	for k, b := range source.r.ScanReverse([]byte{tableEvents}, nil) {
 		var e Event
 		if bytes.Equal(b, target.r.Get(k)) && source.decode(k, b, &e) {
-			f.time = e.Time
+			f.lastCommonEventTime = e.Time
 			break
 		}
 	}
@@ -68,12 +68,12 @@ func (b *branchDiff) appPasswordCutoffs(a, t Account) (createdAfter, removedUnti
 		return b.divergedAt, b.divergedAt
 	case b.fork == nil:
 		return b.divergedAt, math.MinInt64
-	case a.Version <= b.fork.index:
+	case a.ModifiedAtIndex <= b.fork.lastCommonIndex:
 		return math.MaxInt64, math.MinInt64
-	case t.Version <= b.fork.index:
+	case t.ModifiedAtIndex <= b.fork.lastCommonIndex:
 		return math.MinInt64, math.MaxInt64
 	}
-	return b.fork.time, b.fork.time
+	return b.fork.lastCommonEventTime, b.fork.lastCommonEventTime
 }
 
 // mergeRosterChange adds a command for the first membership change that the diverged copy of the
@@ -84,7 +84,7 @@ func (b *branchDiff) mergeRosterChange() {
 	for _, change := range b.source.RosterChanges(uint64(common), roster.MaxSuffixLen) {
 		c := Command{RosterChange: &RosterChange{Change: change}}
 		if body, err := change.AdmitBody(); err == nil {
-			c = Command{AdmitBox: &AdmitBox{Change: change, SupportedLevel: b.source.BoxSettings(body.Box).SupportedLevel}}
+			c = Command{AdmitBox: &AdmitBox{RosterChange: change, SupportedLevel: b.source.BoxSettings(body.Box).SupportedLevel}}
 		}
 		if b.addIfAccepted(c) {
 			return
@@ -101,8 +101,8 @@ func (b *branchDiff) mergeReplicaIDs() {
 		if !known || m.NextReplicaID <= t.NextReplicaID {
 			continue
 		}
-		if !b.addIfAccepted(Command{SetPlacement: &SetPlacement{Shard: shard, IfVersion: t.Version, Replicas: m.Replicas, NextReplicaID: m.NextReplicaID}}) {
-			b.addIfAccepted(Command{SetPlacement: &SetPlacement{Shard: shard, IfVersion: t.Version, Replicas: t.Replicas, NextReplicaID: m.NextReplicaID}})
+		if !b.addIfAccepted(Command{SetPlacement: &SetPlacement{Shard: shard, IfVersion: t.ModifiedAtIndex, Replicas: m.Replicas, NextReplicaID: m.NextReplicaID}}) {
+			b.addIfAccepted(Command{SetPlacement: &SetPlacement{Shard: shard, IfVersion: t.ModifiedAtIndex, Replicas: t.Replicas, NextReplicaID: m.NextReplicaID}})
 		}
 	}
 }
@@ -111,7 +111,7 @@ func (b *branchDiff) mergeReplicaIDs() {
 // merged into succeeds. It reports whether it added c.
 func (b *branchDiff) addIfAccepted(c Command) bool {
 	t := &txn{View: b.target, cmd: c, meta: b.target.readMeta(), roster: b.target.Roster()}
-	t.cmd.ID, t.cmd.Proposer, t.cmd.Time = [16]byte{1}, b.mergingBox, 1
+	t.cmd.ID, t.cmd.ProposerBox, t.cmd.Time = [16]byte{1}, b.mergingBox, 1
 	act, err := c.payload()
 	if err != nil || t.execute(act) != Done {
 		return false

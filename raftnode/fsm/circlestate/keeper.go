@@ -93,7 +93,7 @@ func (r *ResetKeeperPassword) apply(t *txn) ResultCode {
 	switch {
 	case !ok || !t.isKeeper(a.ID):
 		return NotFound
-	case a.Version != r.IfVersion:
+	case a.ModifiedAtIndex != r.IfVersion:
 		return VersionConflict
 	case !helperKnown:
 		return NotAuthorized
@@ -116,8 +116,8 @@ func (r *ResetKeeperPassword) resolveHelper(t *txn) (ident.AccountID, bool) {
 		k, ok := t.PendingKeeperKey(id)
 		return k.HelperAccount, ok
 	case "":
-		box, _ := t.roster.Box(t.cmd.Proposer)
-		if id = box.Keeper; id == r.Account {
+		box, _ := t.roster.Box(t.cmd.ProposerBox)
+		if id = box.KeeperID; id == r.Account {
 			return "", !box.IsUnclaimedGift
 		}
 	}
@@ -128,9 +128,9 @@ func (r *ResetKeeperPassword) resolveHelper(t *txn) (ident.AccountID, bool) {
 // change. It checks that the key in the change is the one that the account's password unlocks,
 // which the roster cannot know.
 func (t *txn) checkNewKeeper(kind roster.Kind, body roster.KeeperChangeBody) (Account, ResultCode) {
-	a, ok := t.activeAccount(body.Keeper)
+	a, ok := t.activeAccount(body.NewKeeperID)
 	next, hasPendingKey := t.PendingKeeperKey(a.ID)
-	if hasPendingKey { // the roster checks whether the key from a password reset may replace the old key
+	if hasPendingKey { // use the key from the password reset; the membership rules check separately whether it may replace the old key
 		a.KeeperKey, a.SealedKeeperKey = next.Key, next.SealedKey
 	}
 	switch {
@@ -156,7 +156,7 @@ func (t *txn) applyKeeperChange(c roster.Change) ResultCode {
 	if _, hasPendingKey := t.PendingKeeperKey(a.ID); hasPendingKey {
 		t.adoptPendingKey(a)
 	}
-	for _, b := range t.roster.Boxes() {
+	for _, b := range t.roster.AllBoxes() {
 		if b.KeeperChangeRev == uint64(t.roster.Len()) {
 			t.liftKeeperRestrictions(b.ID, a.ID)
 		}
@@ -186,7 +186,7 @@ func (t *txn) liftKeeperRestrictions(box ident.BoxID, keeper ident.AccountID) {
 func (t *txn) keeperChangeEvent(eventType string, r *roster.State, id ident.BoxID, to ident.AccountID) Event {
 	box, _ := r.Box(id)
 	house, _ := r.House(box.House)
-	oldKeeper, _ := t.Account(box.Keeper)
+	oldKeeper, _ := t.Account(box.KeeperID)
 	keeper, _ := t.Account(to)
 	return Event{Type: eventType, Attrs: map[string]string{"box": box.Name, "house": house.Name, "keeper": keeper.LoginName, "name": oldKeeper.LoginName}}
 }

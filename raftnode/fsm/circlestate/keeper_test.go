@@ -26,23 +26,25 @@ func (c *testCircle) editAccount(m testMember, edit func(*Account)) {
 	c.t.Helper()
 	a := c.account(m.account)
 	edit(&a)
-	c.applyExpect(Done, m, Command{PutAccount: &PutAccount{Account: a, IfVersion: a.Version}})
+	c.applyExpect(Done, m, Command{PutAccount: &PutAccount{Account: a, IfVersion: a.ModifiedAtIndex}})
 }
 
 func (c *testCircle) handoverBody(from, to testMember) roster.KeeperChangeBody {
 	r := c.view().Roster()
 	box, _ := r.Box(from.boxID())
-	return roster.KeeperChangeBody{Circle: r.Circle(), Box: box.ID, Rev: box.KeeperRev(), Keeper: to.account, KeeperKey: to.keeper.Public(), Time: c.now}
+	return roster.KeeperChangeBody{CircleID: r.Circle(), Box: box.ID, KeeperRevision: box.KeeperRev(), NewKeeperID: to.account, KeeperKey: to.keeper.Public(), Time: c.now}
 }
 
 func (c *testCircle) splitChange(m testMember, own bool, by ident.Key) roster.Change {
 	r := c.view().Roster()
 	box, _ := r.Box(m.boxID())
-	return roster.NewSplit(roster.SplitBody{Circle: r.Circle(), Boxes: []roster.BoxRevision{{Box: box.ID, Rev: box.Rev}}, Voluntary: own}, by)
+	return roster.NewSplit(roster.SplitBody{CircleID: r.Circle(), LeavingBoxes: []roster.BoxRevision{{Box: box.ID, Rev: box.StatusRevision}}, Voluntary: own}, by)
 }
 
-func petitionCommand(c roster.Change) Command { return Command{SignPetition: &SignPetition{Change: c}} }
-func rosterCommand(c roster.Change) Command   { return Command{RosterChange: &RosterChange{Change: c}} }
+func petitionCommand(c roster.Change) Command {
+	return Command{SignPetition: &SignPetition{RosterChange: c}}
+}
+func rosterCommand(c roster.Change) Command { return Command{RosterChange: &RosterChange{Change: c}} }
 
 // wantLastEvent checks the type of the latest event and the number of open petitions.
 func (c *testCircle) wantLastEvent(eventType string, petitions int) {
@@ -60,7 +62,7 @@ func TestLevel1_RejectsNewRosterKindsAsUnknown(t *testing.T) {
 		part.Kind = kind
 		c.applyExpect(RejectedByRoster, m[0], rosterCommand(part))
 		c.applyExpect(Invalid, m[0], petitionCommand(part))
-		c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{Change: part}})
+		c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{RosterChange: part}})
 	}
 	c.applyExpect(CircleLevelTooLow, m[0], Command{DropPetition: &DropPetition{Account: m[0].account}})
 	c.applyExpect(CircleLevelTooLow, m[0], c.resetPasswordCommand(m[0], ""))
@@ -85,12 +87,12 @@ func TestHandover_RequiresRecipientsOwnKey(t *testing.T) {
 	c.applyExpect(PetitionPending, m[1], petitionCommand(c.lostBoxChange(m[0], m[1])))
 	c.applyExpect(Done, m[0], petitionCommand(offer))
 	c.wantLastEvent("box-handed-on", 1) // the petition to declare the box lost stays open
-	c.applyExpect(StillKeeper, m[0], Command{RemoveAccount: &RemoveAccount{guest.account, c.account(guest.account).Version}})
+	c.applyExpect(StillKeeper, m[0], Command{RemoveAccount: &RemoveAccount{guest.account, c.account(guest.account).ModifiedAtIndex}})
 }
 
 func (c *testCircle) resetPasswordCommand(m testMember, helper ident.AccountID) Command {
 	return Command{ResetKeeperPassword: &ResetKeeperPassword{
-		Account: m.account, IfVersion: c.account(m.account).Version, Password: []byte{byte(c.index)},
+		Account: m.account, IfVersion: c.account(m.account).ModifiedAtIndex, Password: []byte{byte(c.index)},
 		Key: m.keeper.Public(), SealedKey: []byte("new"), HelperAccount: helper,
 	}}
 }
@@ -197,7 +199,7 @@ func TestCircleSplit_PreservesQuorum(t *testing.T) {
 // membership change.
 func (c *testCircle) completeInheritanceCommand() Command {
 	p := c.view().Petitions()[0]
-	return Command{SignPetition: &SignPetition{Change: p.Change, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
+	return Command{SignPetition: &SignPetition{RosterChange: p.RosterChange, AwaitedInheritanceDueAt: p.InheritanceDueAt}}
 }
 
 func TestPetition_IsDroppedWhenKeyIsLost(t *testing.T) {

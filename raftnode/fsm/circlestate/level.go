@@ -8,18 +8,18 @@ import (
 	"redhen/provision/roster"
 )
 
-// Level returns the format level (version of the data formats) that the circle has agreed on, which
+// FormatLevel returns the format level (version of the data formats) that the circle has agreed on, which
 // is at least 1.
-func (v View) Level() uint64 { return max(v.StoredLevel(), 1) }
+func (v View) FormatLevel() uint64 { return max(v.StoredLevel(), 1) }
 
 // BoxesBelowLevel returns the active boxes that keep the circle below the given format level
 // because they have not reported that they support it.
 func (v View) BoxesBelowLevel(level uint64) []roster.Box {
 	r := v.Roster()
-	if r == nil || level <= v.Level() {
+	if r == nil || level <= v.FormatLevel() {
 		return nil
 	}
-	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return v.BoxSettings(b.ID).SupportedLevel >= level })
+	return slices.DeleteFunc(r.ActiveBoxes(), func(b roster.Box) bool { return v.BoxSettings(b.ID).SupportedLevel >= level })
 }
 
 // RequiredLevel returns the format level that a box must support to decode the command, based on
@@ -33,11 +33,11 @@ func (c *Command) RequiredLevel() uint64 {
 	case *AdmitBox:
 		return max(level2If(a.SupportedLevel != 0), a.Space.requiredLevel())
 	case *RosterChange:
-		return a.Change.Kind.Level()
+		return a.Change.Kind.RequiredFormatLevel()
 	case *SignPetition:
-		return max(a.Change.Kind.Level(), level2If(a.AwaitedInheritanceDueAt != 0))
+		return max(a.RosterChange.Kind.RequiredFormatLevel(), level2If(a.AwaitedInheritanceDueAt != 0))
 	case *Takeover:
-		return a.Change.Level()
+		return a.RosterChange.RequiredFormatLevel()
 	case *ReviewCredential:
 		return CredentialOriginLevel
 	case *ResetKeeperPassword, *DropPetition:
@@ -92,9 +92,9 @@ func (b *BoxSettings) requiredLevel() uint64 {
 // circle is at level 1.
 func (t *txn) admitSupportedLevel(box ident.BoxID, supportedLevel uint64) ResultCode {
 	switch {
-	case t.Level() < 2:
+	case t.FormatLevel() < 2:
 		return Done
-	case supportedLevel < t.Level():
+	case supportedLevel < t.FormatLevel():
 		return BoxTooOld
 	}
 	s := t.BoxSettings(box)
@@ -107,7 +107,7 @@ func (t *txn) admitSupportedLevel(box ident.BoxID, supportedLevel uint64) Result
 // formats) than the circle has agreed on, as happens when the last box with old software has left.
 // Any SetBoxSettings command then raises the level.
 func (v View) CanRaiseLevel() bool {
-	return v.Roster() != nil && len(v.BoxesBelowLevel(v.Level()+1)) == 0
+	return v.Roster() != nil && len(v.BoxesBelowLevel(v.FormatLevel()+1)) == 0
 }
 
 // LevelResetCommands returns a command for each box that left and rejoined while the circle was at
@@ -118,20 +118,20 @@ func (v View) CanRaiseLevel() bool {
 // is omitted while the circle still stores an outcome for that ID. The caller must set the Time of
 // each command.
 func (v View) LevelResetCommands() (list []Command) {
-	if v.Level() > 1 {
-		return nil // admitSupportedLevel handles this at higher levels
+	if v.FormatLevel() > 1 {
+		return nil // from format level 2 on, admitSupportedLevel replaces the level of a returning box when it is admitted
 	}
 	r := v.Roster()
 	for _, c := range v.RosterChanges(0, r.Len()) {
 		body, err := c.AdmitBody()
-		if err != nil || body.Rev == 0 || !r.IsActive(body.Box) {
+		if err != nil || body.BoxRevision == 0 || !r.IsActive(body.Box) {
 			continue
 		}
 		sum := sha256.Sum256(c.Body)
 		if id := [16]byte(sum[:]); !v.has(outcomeKey(id)) {
 			s := v.BoxSettings(body.Box)
 			s.SupportedLevel = min(s.SupportedLevel, 1)
-			list = append(list, Command{ID: id, Proposer: body.Box, SetBoxSettings: &SetBoxSettings{Settings: s}})
+			list = append(list, Command{ID: id, ProposerBox: body.Box, SetBoxSettings: &SetBoxSettings{Settings: s}})
 		}
 	}
 	return list

@@ -46,7 +46,7 @@ func (c *testCircle) randomLevel1Command(rng *rand.Rand, by testMember, m []test
 	who, box := newTestMember(c.t, byte(n)), m[2+rng.IntN(2)]
 	a, _ := v.Account(who.account)
 	made := &SpaceSpec{Space: who.spaceSpec().Space, Replicas: by.spaceSpec().Replicas}
-	other := Space{ID: ident.ShardID(500 + n), Name: fmt.Sprint("more", n), Owner: who.account, Copies: rng.IntN(4)}
+	other := Space{ID: ident.ShardID(500 + n), Name: fmt.Sprint("more", n), OwnerID: who.account, DesiredCopyCount: rng.IntN(4)}
 	s, _ := v.Space(other.ID)
 	p, _ := v.Placement(other.ID)
 	moved := who.newAccount()
@@ -54,27 +54,27 @@ func (c *testCircle) randomLevel1Command(rng *rand.Rand, by testMember, m []test
 	sealed, hash, key := "value/account/"+string(who.account)+"/mail", [32]byte{byte(n % 2)}, make([]byte, 16)
 	all := []Command{
 		{PutAccount: &PutAccount{Account: who.newAccount(), Space: made}},
-		{PutAccount: &PutAccount{Account: moved, IfVersion: a.Version}},
-		{RemoveAccount: &RemoveAccount{ID: who.account, IfVersion: a.Version}},
+		{PutAccount: &PutAccount{Account: moved, IfVersion: a.ModifiedAtIndex}},
+		{RemoveAccount: &RemoveAccount{ID: who.account, IfVersion: a.ModifiedAtIndex}},
 		{AddAppPassword: &AddAppPassword{who.account, AppPassword{ID: "phone"}}},
 		{RemoveAppPassword: &RemoveAppPassword{who.account, "phone"}},
 		{AddPasskey: &AddPasskey{who.account, Passkey{ID: key, PublicKey: key}}},
 		{RemovePasskey: &RemovePasskey{who.account, key}},
 		{CreateSpace: &SpaceSpec{Space: other, Replicas: box.spaceSpec().Replicas}},
-		{UpdateSpace: &UpdateSpace{Space: other, IfVersion: s.Version}},
-		{SetPlacement: &SetPlacement{Shard: other.ID, IfVersion: p.Version, Replicas: box.spaceSpec(m[0]).Replicas, NextReplicaID: 3}},
-		{BeginEra: &BeginEra{Shard: other.ID, IfVersion: p.Version, Box: by.boxID(), Replica: p.NextReplicaID + 1, Voters: []ident.BoxID{box.boxID()}}},
+		{UpdateSpace: &UpdateSpace{Space: other, IfVersion: s.ModifiedAtIndex}},
+		{SetPlacement: &SetPlacement{Shard: other.ID, IfVersion: p.ModifiedAtIndex, Replicas: box.spaceSpec(m[0]).Replicas, NextReplicaID: 3}},
+		{BeginEra: &BeginEra{Shard: other.ID, IfVersion: p.ModifiedAtIndex, Box: by.boxID(), NewReplicaID: p.NextReplicaID + 1, Voters: []ident.BoxID{box.boxID()}}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{SupportedLevel: 2, RefusedAccounts: []ident.AccountID{who.account}, UpdatingUntil: c.now + rng.Int64N(30)}}},
 		{Invite: &Invite{Hash: hash, InvitedBy: who.account, ExpiresAt: c.now + rng.Int64N(60)}},
 		{UseInvite: &UseInvite{Hash: hash, Account: who.newAccount(), Space: made}},
 		{LogEvent: &Event{Type: who.name}},
 		{PutSealedValue: &PutSealedValue{Name: sealed, Value: key}},
 		{DropSealedValue: &DropSealedValue{Name: sealed}},
-		{TakeLease: &TakeLease{Name: "lease", Holder: [16]byte{byte(n)}, Duration: 20}},
+		{TakeLease: &TakeLease{Name: "lease", HolderID: [16]byte{byte(n)}, Duration: 20}},
 	}
 	switch i := rng.IntN(len(all) + 3); i - len(all) {
 	case 0:
-		return Command{SignPetition: &SignPetition{Change: c.lostBoxChange(box, by)}}
+		return Command{SignPetition: &SignPetition{RosterChange: c.lostBoxChange(box, by)}}
 	case 1:
 		return Command{RosterChange: &RosterChange{c.lostBoxChange(box, m[0], by)}}
 	case 2:
@@ -86,8 +86,8 @@ func (c *testCircle) randomLevel1Command(rng *rand.Rand, by testMember, m []test
 
 func (c *testCircle) readmitCommand(by, m testMember) Command {
 	b, _ := c.view().Roster().Box(m.boxID())
-	return Command{AdmitBox: &AdmitBox{Change: roster.NewAdmit(roster.AdmitBody{
-		Circle: c.view().Roster().Circle(), Inviter: by.boxID(), Box: m.boxID(), Rev: b.Rev, BoxName: b.Name,
-		House: m.house, Keeper: m.account, KeeperKey: m.keeper.Public(), Time: 9,
+	return Command{AdmitBox: &AdmitBox{RosterChange: roster.NewAdmit(roster.AdmitBody{
+		Circle: c.view().Roster().Circle(), InviterBox: by.boxID(), Box: m.boxID(), BoxRevision: b.StatusRevision, BoxName: b.Name,
+		House: m.house, KeeperID: m.account, KeeperKey: m.keeper.Public(), Time: 9,
 	}, by.box, m.box)}}
 }

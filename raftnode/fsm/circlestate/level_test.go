@@ -26,14 +26,14 @@ func level2Commands(m testMember) []Command {
 		{SoftDeleteSpace: &SoftDeleteSpace{siteID, true, history}},
 		{PurgeSpace: &PurgeSpace{siteID, 1}},
 		{SetSite: &SetSite{siteID, 1, Site{AudienceLinkHolders, []string{"eggs.example"}}, history}},
-		{PutShareLink: &PutShareLink{ShareLink{KeyHash: [32]byte{1}, Space: siteID, Node: [16]byte{1}, AllowView: true, CreatedBy: m.account}, 1, history}},
+		{PutShareLink: &PutShareLink{ShareLink{KeyHash: [32]byte{1}, Space: siteID, CatalogNodeID: [16]byte{1}, AllowView: true, CreatedBy: m.account}, 1, history}},
 		{DropShareLink: &DropShareLink{siteID, [32]byte{1}}},
 		{MarkEvictionNoticeRead: &MarkEvictionNoticeRead{m.boxID(), m.account}},
 		{ResetKeeperPassword: &ResetKeeperPassword{Account: m.account, Password: []byte{1}, Key: unrelatedPublicKey(), SealedKey: []byte{1}}},
 		{DropPetition: &DropPetition{Account: m.account}},
 		{SignPetition: &SignPetition{AwaitedInheritanceDueAt: 1}},
 		{ChooseSplitSide: &ChooseSplitSide{SideChoice{Account: m.account, ChosenSide: StayOnBothSides}}},
-		{AdvanceLeaveTimer: &AdvanceLeaveTimer{Account: m.account, Elapsed: 1}},
+		{AdvanceLeaveTimer: &AdvanceLeaveTimer{Account: m.account, ElapsedMillis: 1}},
 		{UpdatePendingMerge: &UpdatePendingMerge{Step: MergeStepFreeze, Ticket: "t"}},
 		{MergeCircle: &MergeCircle{JoiningCircleID: "0123456789abcdef0123456789abcdef", BundlePartCount: 1}},
 		{AdmitBox: &AdmitBox{SupportedLevel: 2}},
@@ -45,8 +45,8 @@ func level2Commands(m testMember) []Command {
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{HiddenSites: []ident.ShardID{7}}}},
 		{SetBoxSettings: &SetBoxSettings{BoxSettings{IsQuotaConfirmed: true}}},
 	}
-	for _, s := range []Space{{Members: []Member{{accountIDOf("b"), PermissionView}}}, {DeletedAt: 1}, {Site: &Site{}}, {IsSharedFolder: true}} {
-		s.ID, s.Name, s.Owner = 7, "eggs", m.account
+	for _, s := range []Space{{Members: []SpaceMember{{accountIDOf("b"), PermissionView}}}, {DeletedAt: 1}, {Site: &Site{}}, {IsSharedFolder: true}} {
+		s.ID, s.Name, s.OwnerID = 7, "eggs", m.account
 		n := &SpaceSpec{s, m.spaceSpec().Replicas}
 		list = append(list, Command{CreateSpace: n}, Command{UpdateSpace: &UpdateSpace{Space: s}},
 			Command{CreateCircle: &CreateCircle{Account: person, Space: &s}}, Command{AdmitBox: &AdmitBox{Account: &person, Space: n}},
@@ -120,8 +120,8 @@ func TestBoxesBelowLevel_ListsOldBoxes(t *testing.T) {
 		t.Errorf("behind: %v; ripe: %v", v.BoxesBelowLevel(2), v.CanRaiseLevel())
 	}
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[2], m[0], m[1])}})
-	if v := c.view(); len(v.BoxesBelowLevel(2)) != 0 || !v.CanRaiseLevel() || v.Level() != 1 {
-		t.Errorf("behind: %v; ripe: %v; level %d", v.BoxesBelowLevel(2), v.CanRaiseLevel(), v.Level())
+	if v := c.view(); len(v.BoxesBelowLevel(2)) != 0 || !v.CanRaiseLevel() || v.FormatLevel() != 1 {
+		t.Errorf("behind: %v; ripe: %v; level %d", v.BoxesBelowLevel(2), v.CanRaiseLevel(), v.FormatLevel())
 	}
 }
 

@@ -14,9 +14,9 @@ const MaxLinksPerSpace = 1024
 type ShareLink struct {
 	KeyHash [32]byte      `cbor:"1,keyasint"`
 	Space   ident.ShardID `cbor:"2,keyasint"`
-	// Node is the catalog node ID of a file or folder. Zero means the whole space, which then must
+	// CatalogNodeID is the catalog node ID of a file or folder. Zero means the whole space, which then must
 	// not be a personal space.
-	Node [16]byte `cbor:"3,keyasint,omitzero"`
+	CatalogNodeID [16]byte `cbor:"3,keyasint,omitzero"`
 	// AllowView lets visitors see the contents, and AllowUpload lets them add files. At least one
 	// of the two is set.
 	AllowView   bool `cbor:"4,keyasint,omitempty"`
@@ -31,11 +31,11 @@ type ShareLink struct {
 	// CreatedBy is the user who created the link, and who managed the space at that time.
 	CreatedBy ident.AccountID `cbor:"9,keyasint"`
 	// CreatedAt and Version are set by Apply.
-	CreatedAt int64  `cbor:"10,keyasint,omitempty"`
-	Version   uint64 `cbor:"11,keyasint,omitempty"`
-	// Salt is random and is never revealed to visitors. The share link's key can be derived again
+	CreatedAt       int64  `cbor:"10,keyasint,omitempty"`
+	ModifiedAtIndex uint64 `cbor:"11,keyasint,omitempty"`
+	// KeySalt is random and is never revealed to visitors. The share link's key can be derived again
 	// from the salt and a secret that is stored encrypted in the circle state.
-	Salt [16]byte `cbor:"12,keyasint,omitzero"`
+	KeySalt [16]byte `cbor:"12,keyasint,omitzero"`
 }
 
 // PutShareLink creates a share link if IfVersion is zero. Otherwise it updates the link whose Version
@@ -115,14 +115,14 @@ func (p *PutShareLink) apply(t *txn) ResultCode {
 		l.CreatedAt = t.cmd.Time
 	case !known:
 		return NotFound
-	case old.Version != p.IfVersion:
+	case old.ModifiedAtIndex != p.IfVersion:
 		return VersionConflict
-	case old.Space != l.Space || old.Node != l.Node || old.CreatedBy != l.CreatedBy:
+	case old.Space != l.Space || old.CatalogNodeID != l.CatalogNodeID || old.CreatedBy != l.CreatedBy:
 		return Invalid
 	default:
 		l.CreatedAt = old.CreatedAt
 	}
-	l.Version = t.index
+	l.ModifiedAtIndex = t.index
 	t.put(linkKey(l.Space, l.KeyHash), l)
 	t.put(linkHashKey(l.KeyHash), l.Space)
 	return t.recordChange(linkHistoryKey(l.Space, l.KeyHash), p.BranchHistory)
@@ -137,7 +137,7 @@ func (v View) checkNewLink(l ShareLink) ResultCode {
 		return NotFound
 	case s.PermissionOf(l.CreatedBy) < PermissionManage:
 		return NotAuthorized
-	case l.Node == [16]byte{} && v.IsPersonalSpace(s):
+	case l.CatalogNodeID == [16]byte{} && v.IsPersonalSpace(s):
 		return Invalid
 	case v.has(linkHashKey(l.KeyHash)), v.has(linkHistoryKey(l.Space, l.KeyHash)):
 		return AlreadyExists

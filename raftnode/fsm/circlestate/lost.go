@@ -12,16 +12,16 @@ import (
 // Raft group restarts from that copy.
 type LostSpace struct {
 	Since int64 `cbor:"1,keyasint,omitempty"`
-	// RefusingBoxes is set if the space was lost through eviction. It lists the boxes that refused
-	// to store the space when the last notice period ended. Only those boxes discard their
-	// remaining data of the space. An empty list means that the space was lost because its boxes
-	// are gone.
+	// RefusingBoxes is set if the space was lost because the boxes that held it refused to keep
+	// storing it and their notice periods ended. It lists the boxes that refused the space at that
+	// moment. Only those boxes discard their remaining data of the space. An empty list means that
+	// the space was lost because its boxes are gone.
 	RefusingBoxes []ident.BoxID `cbor:"2,keyasint,omitempty"`
 }
 
-// IsSpaceLost reports whether a space has no replica placed on an active box.
-// [Placement.LossRecord] is set later, once the other boxes have been asked whether they have any
-// data of the space.
+// IsSpaceLost reports whether a space has no replica placed on an active box. It can be true before
+// [Placement.LossRecord] is set, which happens only after the other boxes have been asked whether
+// they have any data of the space.
 func (v View) IsSpaceLost(id ident.ShardID) bool {
 	p, ok := v.Placement(id)
 	return ok && id != ident.CircleShard && len(v.activeReplicas(p)) == 0
@@ -43,10 +43,10 @@ type MarkSpaceLost struct {
 // ResetLostSpace restarts a space of which no copy is left as an empty space, with a single replica
 // on Box. The space keeps its name, members and share links.
 type ResetLostSpace struct {
-	Space     ident.ShardID   `cbor:"1,keyasint"`
-	IfVersion uint64          `cbor:"2,keyasint"` // Placement.Version
-	Box       ident.BoxID     `cbor:"3,keyasint"`
-	Replica   ident.ReplicaID `cbor:"4,keyasint"` // at least Placement.NextReplicaID
+	Space        ident.ShardID   `cbor:"1,keyasint"`
+	IfVersion    uint64          `cbor:"2,keyasint"` // the Version that the space's Placement must still have
+	Box          ident.BoxID     `cbor:"3,keyasint"`
+	NewReplicaID ident.ReplicaID `cbor:"4,keyasint"` // ID of the new replica, at least Placement.NextReplicaID
 }
 
 func (l *MarkSpaceLost) check() error {
@@ -62,12 +62,12 @@ func (l *MarkSpaceLost) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case p.Version != l.IfVersion, p.LossRecord != nil:
+	case p.ModifiedAtIndex != l.IfVersion, p.LossRecord != nil:
 		return VersionConflict
 	}
 	loss, eventSuffix := &LostSpace{Since: t.cmd.Time}, "lost"
 	if l.IsEviction {
-		if loss.RefusingBoxes, eventSuffix = t.boxesRefusing(s.Owner), "given-up"; !l.canEvict(t, s, t.activeReplicas(p)) {
+		if loss.RefusingBoxes, eventSuffix = t.boxesRefusing(s.OwnerID), "given-up"; !l.canEvict(t, s, t.activeReplicas(p)) {
 			return RejectedByRoster
 		}
 	}
@@ -82,7 +82,7 @@ func (l *MarkSpaceLost) apply(t *txn) ResultCode {
 
 // boxesRefusing returns the active boxes that refuse to store an account's spaces.
 func (t *txn) boxesRefusing(who ident.AccountID) (boxes []ident.BoxID) {
-	for _, b := range t.roster.Members() {
+	for _, b := range t.roster.ActiveBoxes() {
 		if slices.Contains(t.BoxSettings(b.ID).RefusedAccounts, who) {
 			boxes = append(boxes, b.ID)
 		}
@@ -93,24 +93,24 @@ func (t *txn) boxesRefusing(who ident.AccountID) (boxes []ident.BoxID) {
 // canEvict reports whether the box settings still allow the last replicas of s, given in last, to
 // be deleted. Keepers may have changed the settings since the proposer planned the eviction.
 func (l *MarkSpaceLost) canEvict(t *txn, s Space, last []placement.Replica) bool {
-	for _, b := range t.roster.Members() {
+	for _, b := range t.roster.ActiveBoxes() {
 		// mutant: evict the last copy although a box now accepts it
-		if !slices.Contains(t.BoxSettings(b.ID).RefusedAccounts, s.Owner) && !slices.Contains(l.FullBoxes, b.ID) {
+		if !slices.Contains(t.BoxSettings(b.ID).RefusedAccounts, s.OwnerID) && !slices.Contains(l.FullBoxes, b.ID) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(last, func(r placement.Replica) bool { return !t.EvictionNotices(r.Box)[s.Owner].IsExpired() })
+	return !slices.ContainsFunc(last, func(r placement.Replica) bool { return !t.EvictionNotices(r.Box)[s.OwnerID].IsExpired() })
 }
 
 func (b *ResetLostSpace) check() error {
 	if b.Space == ident.CircleShard {
 		return errors.New("the circle state cannot be reset")
 	}
-	return placement.ValidateReplicas(b.initialReplicas(), b.Replica+1)
+	return placement.ValidateReplicas(b.initialReplicas(), b.NewReplicaID+1)
 }
 
 func (b *ResetLostSpace) initialReplicas() []placement.Replica {
-	return []placement.Replica{{ID: b.Replica, Box: b.Box, Role: placement.Voter}}
+	return []placement.Replica{{ID: b.NewReplicaID, Box: b.Box, Role: placement.Voter}}
 }
 
 func (b *ResetLostSpace) apply(t *txn) ResultCode {
@@ -119,14 +119,14 @@ func (b *ResetLostSpace) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case p.Version != b.IfVersion, p.LossRecord == nil:
+	case p.ModifiedAtIndex != b.IfVersion, p.LossRecord == nil:
 		return VersionConflict
-	case b.Replica < p.NextReplicaID:
+	case b.NewReplicaID < p.NextReplicaID:
 		return Invalid // Invariant: a replica ID is never reused.
 	case !t.isActiveBox(b.Box):
 		return InactiveBox
 	}
-	t.putPlacement(s.ID, Placement{Replicas: b.initialReplicas(), NextReplicaID: b.Replica + 1, Era: p.Era + 1, EraFirstReplica: b.Replica, LastResetEra: p.Era + 1})
+	t.putPlacement(s.ID, Placement{Replicas: b.initialReplicas(), NextReplicaID: b.NewReplicaID + 1, Era: p.Era + 1, EraFirstReplica: b.NewReplicaID, LastResetEra: p.Era + 1})
 	t.markSpaceRegained(s.ID)
 	t.logSpaceEvent(s, "anew")
 	return Done
@@ -135,7 +135,7 @@ func (b *ResetLostSpace) apply(t *txn) ResultCode {
 // logSpaceEvent logs an event about what happened to a space. The event names the owner but never
 // an album, because all users can read the event log.
 func (t *txn) logSpaceEvent(s Space, eventSuffix string) {
-	owner, _ := t.Account(s.Owner)
+	owner, _ := t.Account(s.OwnerID)
 	kind, attrs := "album-", map[string]string{"name": owner.LoginName}
 	if t.IsPersonalSpace(s) {
 		kind = "files-"

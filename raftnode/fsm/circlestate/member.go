@@ -22,8 +22,8 @@ const (
 	PermissionManage            // remove anything, add members, create links; edit a site
 )
 
-// Member is a user who has a permission in a space that another user owns.
-type Member struct {
+// SpaceMember is a user who has a permission in a space that another user owns.
+type SpaceMember struct {
 	Account    ident.AccountID `cbor:"1,keyasint"`
 	Permission Permission      `cbor:"2,keyasint"`
 }
@@ -40,7 +40,7 @@ type SetMember struct {
 // SetOwner transfers an album or a site to another user. The previous owner keeps PermissionManage.
 type SetOwner struct {
 	Space         ident.ShardID   `cbor:"1,keyasint"`
-	Owner         ident.AccountID `cbor:"2,keyasint"`
+	NewOwnerID    ident.AccountID `cbor:"2,keyasint"`
 	BranchHistory *BranchHistory  `cbor:"3,keyasint,omitempty"`
 }
 
@@ -51,7 +51,7 @@ func AlbumName(id ident.ShardID) string { return fmt.Sprintf("album.%016x", uint
 // PermissionOf returns a user's permission in the space. The caller must check DeletedAt
 // separately.
 func (s Space) PermissionOf(account ident.AccountID) Permission {
-	if account != "" && account == s.Owner {
+	if account != "" && account == s.OwnerID {
 		return PermissionManage
 	}
 	if i := s.memberIndex(account); i >= 0 {
@@ -61,7 +61,7 @@ func (s Space) PermissionOf(account ident.AccountID) Permission {
 }
 
 func (s Space) memberIndex(account ident.AccountID) int {
-	return slices.IndexFunc(s.Members, func(m Member) bool { return m.Account == account })
+	return slices.IndexFunc(s.Members, func(m SpaceMember) bool { return m.Account == account })
 }
 
 func (s *Space) setMember(account ident.AccountID, perm Permission) {
@@ -71,14 +71,14 @@ func (s *Space) setMember(account ident.AccountID, perm Permission) {
 	case i >= 0:
 		s.Members[i].Permission = perm
 	case perm != PermissionNone:
-		s.Members = append(s.Members, Member{account, perm})
+		s.Members = append(s.Members, SpaceMember{account, perm})
 	}
 }
 
 // IsPersonalSpace reports whether a space holds the personal files of an account, which may be a
 // removed account. A personal space has no members, is not a site and never changes its owner.
 func (v View) IsPersonalSpace(s Space) bool {
-	a, ok := v.Account(s.Owner)
+	a, ok := v.Account(s.OwnerID)
 	return ok && a.PersonalSpace == s.ID
 }
 
@@ -95,7 +95,7 @@ func (v View) SpacesOf(account ident.AccountID) []Space {
 // OrphanedSpaces returns the albums and sites whose owner was removed and that had no member who
 // could inherit them. They stay until the keepers assign an owner or delete them.
 func (v View) OrphanedSpaces() []Space {
-	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.Owner) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
+	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.OwnerID) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
 }
 
 func (s *Space) checkMembers() error {
@@ -103,7 +103,7 @@ func (s *Space) checkMembers() error {
 		return errOutOfBounds
 	}
 	for i, m := range s.Members {
-		if checkHexID(string(m.Account)) != nil || m.Permission == PermissionNone || m.Permission > PermissionManage || m.Account == s.Owner || s.memberIndex(m.Account) != i {
+		if checkHexID(string(m.Account)) != nil || m.Permission == PermissionNone || m.Permission > PermissionManage || m.Account == s.OwnerID || s.memberIndex(m.Account) != i {
 			return fmt.Errorf("member %.32q with permission %d", m.Account, m.Permission)
 		}
 	}
@@ -118,7 +118,7 @@ func (m *SetMember) check() error {
 }
 
 func (o *SetOwner) check() error {
-	return errors.Join(checkHexID(string(o.Owner)), o.BranchHistory.check())
+	return errors.Join(checkHexID(string(o.NewOwnerID)), o.BranchHistory.check())
 }
 
 func memberHistoryKey(space ident.ShardID, account ident.AccountID) []byte {
@@ -130,7 +130,7 @@ func (m *SetMember) apply(t *txn) ResultCode {
 	switch {
 	case !ok, !t.isActiveAccount(m.Account):
 		return NotFound
-	case t.IsPersonalSpace(s), m.Account == s.Owner:
+	case t.IsPersonalSpace(s), m.Account == s.OwnerID:
 		return Invalid
 	}
 	if s.setMember(m.Account, m.Permission); len(s.Members) > MaxMembers {
@@ -146,18 +146,18 @@ func (m *SetMember) apply(t *txn) ResultCode {
 func (o *SetOwner) apply(t *txn) ResultCode {
 	s, ok := t.Space(o.Space)
 	switch {
-	case !ok, !t.isActiveAccount(o.Owner):
+	case !ok, !t.isActiveAccount(o.NewOwnerID):
 		return NotFound
 	case t.IsPersonalSpace(s):
 		return Invalid
-	case o.BranchHistory != nil && s.PermissionOf(o.Owner) == PermissionNone:
+	case o.BranchHistory != nil && s.PermissionOf(o.NewOwnerID) == PermissionNone:
 		return VersionConflict
 	}
-	if t.isActiveAccount(s.Owner) {
-		s.setMember(s.Owner, PermissionManage)
-		t.recordChange(memberHistoryKey(s.ID, s.Owner), nil)
+	if t.isActiveAccount(s.OwnerID) {
+		s.setMember(s.OwnerID, PermissionManage)
+		t.recordChange(memberHistoryKey(s.ID, s.OwnerID), nil)
 	}
-	return t.transferOwnership(s, o.Owner, o.BranchHistory)
+	return t.transferOwnership(s, o.NewOwnerID, o.BranchHistory)
 }
 
 func (t *txn) transferOwnership(s Space, owner ident.AccountID, b *BranchHistory) ResultCode {
@@ -167,7 +167,7 @@ func (t *txn) transferOwnership(s Space, owner ident.AccountID, b *BranchHistory
 	if s.setMember(owner, PermissionNone); len(s.Members) > MaxMembers {
 		return LimitReached
 	}
-	s.Owner = owner
+	s.OwnerID = owner
 	t.putSpace(s)
 	return t.recordChange(historyKey(s.ID, settingOwner, ""), b)
 }
@@ -178,20 +178,20 @@ func (t *txn) transferOwnership(s Space, owner ident.AccountID, b *BranchHistory
 func (t *txn) removeFromAllSpaces(a Account) {
 	t.dropLinksBy(a.PersonalSpace, a.ID)
 	for _, s := range t.SpacesOf(a.ID) {
-		if s.Owner != a.ID {
+		if s.OwnerID != a.ID {
 			s.setMember(a.ID, PermissionNone)
 			t.putSpace(s)
-		} else if heir, ok := s.Heir(); ok {
+		} else if heir, ok := s.NextOwner(); ok {
 			t.transferOwnership(s, heir, nil)
 		}
 	}
 }
 
-// Heir returns the user who inherits the space when its owner is removed: the first member with
+// NextOwner returns the user who inherits the space when its owner is removed: the first member with
 // PermissionManage or else, for an album, the first member. A member never becomes an editor of a
 // site automatically.
-func (s Space) Heir() (ident.AccountID, bool) {
-	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Permission == PermissionManage })
+func (s Space) NextOwner() (ident.AccountID, bool) {
+	i := slices.IndexFunc(s.Members, func(m SpaceMember) bool { return m.Permission == PermissionManage })
 	if i < 0 && (s.Site != nil || len(s.Members) == 0) {
 		return "", false
 	}

@@ -26,7 +26,7 @@ const logoutsPrefix = "logout"
 type MergeBundle struct {
 	JoiningCircleID   ident.CircleID `cbor:"1,keyasint"`
 	JoiningCircleName string         `cbor:"2,keyasint"`
-	Level             uint64         `cbor:"3,keyasint"`
+	FormatLevel       uint64         `cbor:"3,keyasint"`
 	// NextReplicaID is higher than every replica ID that the joining circle's own shard has used.
 	NextReplicaID     ident.ReplicaID                      `cbor:"4,keyasint"`
 	Boxes             []MergeBundleBox                     `cbor:"5,keyasint"`
@@ -41,15 +41,15 @@ type MergeBundle struct {
 // MergeBundleBox is an active box of the joining circle, with the roster change of kind
 // [roster.KindMergeAdmit] that admits it.
 type MergeBundleBox struct {
-	Change   roster.Change `cbor:"1,keyasint"`
-	Settings BoxSettings   `cbor:"2,keyasint"`
+	RosterChange roster.Change `cbor:"1,keyasint"`
+	Settings     BoxSettings   `cbor:"2,keyasint"`
 }
 
 // MergeBundleSpace is a space of the joining circle, with its placement and share links.
 type MergeBundleSpace struct {
-	Space     Space       `cbor:"1,keyasint"`
-	Placement Placement   `cbor:"2,keyasint"`
-	Links     []ShareLink `cbor:"3,keyasint,omitempty"`
+	Space      Space       `cbor:"1,keyasint"`
+	Placement  Placement   `cbor:"2,keyasint"`
+	ShareLinks []ShareLink `cbor:"3,keyasint,omitempty"`
 }
 
 // MergeBundle returns the records that this circle brings along when it merges into another circle.
@@ -60,10 +60,10 @@ func (v View) MergeBundle() MergeBundle {
 	e, _ := v.PendingMerge()
 	p, _ := v.Placement(ident.CircleShard)
 	d := MergeBundle{
-		JoiningCircleID: r.Circle(), JoiningCircleName: r.Name(), Level: v.Level(), NextReplicaID: p.NextReplicaID, PurgedSpaces: v.PurgedSpaces(), CompletedMerges: v.CompletedMerges(),
+		JoiningCircleID: r.Circle(), JoiningCircleName: r.Name(), FormatLevel: v.FormatLevel(), NextReplicaID: p.NextReplicaID, PurgedSpaces: v.PurgedSpaces(), CompletedMerges: v.CompletedMerges(),
 		PendingKeeperKeys: map[ident.AccountID]PendingKeeperKey{}, LoggedOutSessions: map[ident.BoxID][]byte{},
 	}
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		change := roster.NewMergeAdmit(admissionBody(r, b))
 		if i := e.admissionIndex(b); i >= 0 {
 			change = e.SignedAdmissions[i]
@@ -90,15 +90,15 @@ func (v View) MergeBundle() MergeBundle {
 // Redacted returns a copy that has only what [View.PreviewMerge] needs, and no credentials. It is
 // safe to send to a circle before anybody has agreed to the merge.
 func (d MergeBundle) Redacted() MergeBundle {
-	s := MergeBundle{JoiningCircleID: d.JoiningCircleID, JoiningCircleName: d.JoiningCircleName, Level: d.Level, NextReplicaID: d.NextReplicaID}
+	s := MergeBundle{JoiningCircleID: d.JoiningCircleID, JoiningCircleName: d.JoiningCircleName, FormatLevel: d.FormatLevel, NextReplicaID: d.NextReplicaID}
 	for _, b := range d.Boxes {
-		s.Boxes = append(s.Boxes, MergeBundleBox{roster.Change{Kind: b.Change.Kind, Body: b.Change.Body}, BoxSettings{SupportedLevel: b.Settings.SupportedLevel}})
+		s.Boxes = append(s.Boxes, MergeBundleBox{roster.Change{Kind: b.RosterChange.Kind, Body: b.RosterChange.Body}, BoxSettings{SupportedLevel: b.Settings.SupportedLevel}})
 	}
 	for _, a := range d.Accounts {
 		s.Accounts = append(s.Accounts, Account{ID: a.ID, LoginName: a.LoginName, FullName: a.FullName, KeeperKey: a.KeeperKey, PersonalSpace: a.PersonalSpace, IsRemoved: a.IsRemoved})
 	}
 	for _, p := range d.Spaces {
-		s.Spaces = append(s.Spaces, MergeBundleSpace{Space: Space{ID: p.Space.ID, Name: p.Space.Name, Owner: p.Space.Owner}})
+		s.Spaces = append(s.Spaces, MergeBundleSpace{Space: Space{ID: p.Space.ID, Name: p.Space.Name, OwnerID: p.Space.OwnerID}})
 	}
 	return s
 }
@@ -127,7 +127,7 @@ func (d *MergeBundle) check() error {
 	}
 	errs := []error{checkCircleID(d.JoiningCircleID), roster.ValidateName(d.JoiningCircleName)}
 	for _, b := range d.Boxes {
-		_, err := b.Change.MergeAdmitBody()
+		_, err := b.RosterChange.MergeAdmitBody()
 		errs = append(errs, err, b.Settings.check())
 	}
 	for _, a := range d.Accounts {
@@ -149,11 +149,11 @@ func (d *MergeBundle) check() error {
 }
 
 func (s *MergeBundleSpace) check() error {
-	if len(s.Links) > MaxLinksPerSpace || len(s.Space.InitialReplicas) > placement.MaxReplicas || s.Placement.NextReplicaID > maxBundleReplicaID {
+	if len(s.ShareLinks) > MaxLinksPerSpace || len(s.Space.InitialReplicas) > placement.MaxReplicas || s.Placement.NextReplicaID > maxBundleReplicaID {
 		return errOutOfBounds
 	}
 	errs := []error{s.Space.check(), placement.ValidateReplicas(s.Placement.Replicas, s.Placement.NextReplicaID)}
-	for _, l := range s.Links {
+	for _, l := range s.ShareLinks {
 		errs = append(errs, (&PutShareLink{Link: l}).check())
 	}
 	return errors.Join(errs...)
@@ -185,7 +185,7 @@ func mergeBundlePartName(from ident.CircleID, n int) string {
 func (d MergeBundle) Commands(inviter ident.Key, invite string, maxUsers int) (parts []Command, merge, drop Command) {
 	d.Boxes = slices.Clone(d.Boxes)
 	for i, b := range d.Boxes {
-		d.Boxes[i].Change = roster.AddSignature(b.Change, inviter)
+		d.Boxes[i].RosterChange = roster.AddSignature(b.RosterChange, inviter)
 	}
 	encoded := wire.MustMarshal(d)
 	for part := range slices.Chunk(encoded, MaxSealedValueSize) {

@@ -66,7 +66,7 @@ func (v View) CredentialOrigin(ref CredentialRef) (o CredentialOrigin, ok bool) 
 // password. Unlike the hash for Basic authentication, that hash is enough to log in.
 func (v View) IsDigestHashExposed(account ident.AccountID, appPasswordID string) bool {
 	o, _ := v.CredentialOrigin(CredentialRef{CredAppPassword, account, []byte(appPasswordID)})
-	return slices.ContainsFunc(v.Roster().Boxes(), func(b roster.Box) bool { return b.Status == roster.StatusStolen && b.Rev > o.RosterLen })
+	return slices.ContainsFunc(v.Roster().AllBoxes(), func(b roster.Box) bool { return b.Status == roster.StatusStolen && b.StatusRevision > o.RosterLen })
 }
 
 // ExposedCredentials returns the credentials that were created at a stolen box or were known to it.
@@ -96,10 +96,10 @@ func (v View) credentialExists(ref CredentialRef) bool {
 }
 
 // recordOrigin records that the proposing box is creating a credential.
-func (t *txn) recordOrigin(ref CredentialRef) { t.recordOriginAt(ref, t.cmd.Proposer) }
+func (t *txn) recordOrigin(ref CredentialRef) { t.recordOriginAt(ref, t.cmd.ProposerBox) }
 
 func (t *txn) recordOriginAt(ref CredentialRef, box ident.BoxID) {
-	if t.Level() >= CredentialOriginLevel {
+	if t.FormatLevel() >= CredentialOriginLevel {
 		t.put(ref.key(), CredentialOrigin{Ref: ref, Box: box, CreatedAt: t.cmd.Time, RosterLen: t.meta.RosterLen})
 	}
 }
@@ -114,14 +114,14 @@ func (t *txn) deleteOrigin(ref CredentialRef) {
 // origins of those that it loses. It skips accounts that arrive with a circle merge, because they
 // were not created at the proposing box.
 func (t *txn) trackOrigins(a Account) {
-	if t.Level() < CredentialOriginLevel || t.cmd.MergeCircle != nil || t.cmd.Proposer == "" {
+	if t.FormatLevel() < CredentialOriginLevel || t.cmd.MergeCircle != nil || t.cmd.ProposerBox == "" {
 		return
 	}
 	old, existed := t.Account(a.ID)
 	switch {
 	case a.IsRemoved:
 		for key, o := range scanTable[CredentialOrigin](t.View, tableCredentialOrigins) {
-			if o.Ref.Account == a.ID && o.Ref.Kind != CredLink { // links in shared spaces outlive their creator
+			if o.Ref.Account == a.ID && o.Ref.Kind != CredLink { // keep the origins of share links, because links in shared spaces outlive their creator's account
 				t.delete(append([]byte{tableCredentialOrigins}, key...))
 			}
 		}

@@ -49,11 +49,11 @@ type MergeStep uint8
 
 // The steps of a pending merge. MergeStepConsent and MergeStepAccept can occur in either order.
 const (
-	MergeStepBegin   MergeStep = 1 // uses Preview, Account and SignedAdmissions of UpdatePendingMerge
-	MergeStepConsent MergeStep = 2 // uses SignedAdmissions
-	MergeStepAccept  MergeStep = 3 // uses Preview
+	MergeStepBegin   MergeStep = 1 // starts the merge; uses Preview, Account and SignedAdmissions of UpdatePendingMerge
+	MergeStepConsent MergeStep = 2 // records a keeper's consent to the merge; uses UpdatePendingMerge.SignedAdmissions
+	MergeStepAccept  MergeStep = 3 // records that the inviting circle has agreed; uses UpdatePendingMerge.Preview
 	MergeStepFreeze  MergeStep = 4 // makes the circle state read-only; requires the consent of both circles
-	MergeStepCancel  MergeStep = 5 // uses CancelReason, and Account if a user here cancelled
+	MergeStepCancel  MergeStep = 5 // cancels the merge; uses CancelReason of UpdatePendingMerge, and Account if a user of this circle cancelled
 )
 
 // UpdatePendingMerge performs one step of the pending merge that Ticket identifies.
@@ -85,7 +85,7 @@ func (e PendingMerge) IsActive() bool { return e.Ticket != "" && e.CancelledAt =
 
 // BoxesWithoutConsent returns the boxes whose keepers have not yet consented to the circle merge.
 func (e PendingMerge) BoxesWithoutConsent(r *roster.State) []roster.Box {
-	return slices.DeleteFunc(r.Members(), func(b roster.Box) bool { return e.admissionIndex(b) >= 0 })
+	return slices.DeleteFunc(r.ActiveBoxes(), func(b roster.Box) bool { return e.admissionIndex(b) >= 0 })
 }
 
 // admissionIndex returns the index in SignedAdmissions of the change with which the current keeper
@@ -93,7 +93,7 @@ func (e PendingMerge) BoxesWithoutConsent(r *roster.State) []roster.Box {
 func (e PendingMerge) admissionIndex(b roster.Box) int {
 	return slices.IndexFunc(e.SignedAdmissions, func(c roster.Change) bool {
 		body, _ := c.MergeAdmitBody()
-		return body.Box == b.ID && body.Keeper == b.Keeper && body.Gift == b.IsUnclaimedGift && body.KeeperKey.Equal(b.KeeperKey)
+		return body.Box == b.ID && body.KeeperID == b.KeeperID && body.IsGift == b.IsUnclaimedGift && body.KeeperKey.Equal(b.KeeperKey)
 	})
 }
 
@@ -101,12 +101,12 @@ func (e PendingMerge) admissionIndex(b roster.Box) int {
 // the given key, it returns a membership change that admits the box to the inviting circle. Each
 // change has the timestamp at and is signed with that key.
 func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64) (signed []roster.Change) {
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		if !b.KeeperKey.Equal(keeper.Public()) {
 			continue
 		}
 		body := admissionBody(r, b)
-		body.Circle, body.Inviter, body.Rev, body.Time = o.InvitingCircleID, o.InvitingBox, o.JoiningBox(b.ID).Rev, at
+		body.Circle, body.InviterBox, body.BoxRevision, body.Time = o.InvitingCircleID, o.InvitingBox, o.JoiningBox(b.ID).BoxRevision, at
 		signed = append(signed, roster.NewMergeAdmit(body, keeper))
 	}
 	return signed
@@ -116,7 +116,7 @@ func (o MergePreview) SignAdmissions(r *roster.State, keeper ident.Key, at int64
 // in only the fields that describe b as it is in its current roster r.
 func admissionBody(r *roster.State, b roster.Box) roster.MergeAdmitBody {
 	h, _ := r.House(b.House)
-	return roster.MergeAdmitBody{Box: b.ID, BoxName: b.Name, House: b.House, HouseName: h.Name, Keeper: b.Keeper, KeeperKey: b.KeeperKey, Gift: b.IsUnclaimedGift}
+	return roster.MergeAdmitBody{Box: b.ID, BoxName: b.Name, House: b.House, HouseName: h.Name, KeeperID: b.KeeperID, KeeperKey: b.KeeperKey, IsGift: b.IsUnclaimedGift}
 }
 
 // isFrozenFor reports whether the given command must be rejected because the circle state is being
@@ -159,7 +159,7 @@ func (g *UpdatePendingMerge) apply(t *txn) ResultCode {
 	case g.Step == MergeStepBegin && e.IsActive():
 		return AlreadyExists
 	case g.Step == MergeStepBegin:
-		e = PendingMerge{Ticket: g.Ticket, Preview: *g.Preview, StartedOrCancelledBy: g.Account, ContactBox: t.cmd.Proposer, StartedAt: t.cmd.Time}
+		e = PendingMerge{Ticket: g.Ticket, Preview: *g.Preview, StartedOrCancelledBy: g.Account, ContactBox: t.cmd.ProposerBox, StartedAt: t.cmd.Time}
 	case !e.IsActive() || e.Ticket != g.Ticket:
 		return NotFound
 	case e.FrozenAt != 0 && !(g.Step == MergeStepCancel && g.ConfirmUnfreeze):
@@ -200,14 +200,14 @@ func (e *PendingMerge) addAdmissions(r *roster.State, signed []roster.Change) Re
 	for _, c := range signed {
 		body, err := c.MergeAdmitBody()
 		box, _ := r.Box(body.Box)
-		if err != nil || roster.Validate(c) != nil || body.Circle != e.Preview.InvitingCircleID || body.Inviter != e.Preview.InvitingBox ||
+		if err != nil || roster.Validate(c) != nil || body.Circle != e.Preview.InvitingCircleID || body.InviterBox != e.Preview.InvitingBox ||
 			!r.IsActive(box.ID) || len(c.Sigs) != 1 || !c.IsSignedBy(box.KeeperKey) {
 			return RejectedByRoster
 		}
 	}
 	all := PendingMerge{SignedAdmissions: slices.Concat(signed, e.SignedAdmissions)}
 	e.SignedAdmissions = nil
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		if i := all.admissionIndex(b); i >= 0 {
 			e.SignedAdmissions = append(e.SignedAdmissions, all.SignedAdmissions[i])
 		}

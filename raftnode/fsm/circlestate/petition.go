@@ -12,9 +12,11 @@ import (
 // InheritanceDelay is how long a [roster.KindInherit] change, which passes a dead keeper's box to
 // an heir, waits after its last required signature, in milliseconds. During that time, SignPetition
 // returns PetitionPending with a MissingSignatureCount of zero. Afterwards the change is applied
-// when it is proposed with AwaitedInheritanceDueAt set. The proposer must be a box whose keeper is
-// neither the old keeper nor the heir, if there is one, because the heir may be able to set the
-// clocks of the old keeper's boxes and their own.
+// when it is proposed with AwaitedInheritanceDueAt set.
+//
+// The proposing box measures the delay. It must belong to neither the old keeper nor the heir,
+// unless the circle has no other box, because the heir may be able to set the clocks of those boxes
+// and so shorten the delay.
 const InheritanceDelay = 30 * 24 * 60 * 60 * 1000
 
 // DropPetition withdraws a petition (a membership change that is waiting for signatures) of a kind
@@ -25,15 +27,15 @@ const InheritanceDelay = 30 * 24 * 60 * 60 * 1000
 type DropPetition struct {
 	// ID is the [Petition.ID] of the pending membership change to withdraw. Zero declares that
 	// Account is alive, and withdraws all pending changes that would pass the user's boxes to
-	// heirs. A box that was partitioned can therefore do this without knowing which changes were
-	// requested in the meantime.
+	// heirs. The zero form lets a box that was partitioned withdraw those changes without knowing
+	// which ones were requested in the meantime.
 	ID      [32]byte        `cbor:"1,keyasint"`
 	Account ident.AccountID `cbor:"2,keyasint"`
 }
 
 // ID identifies a petition by the kind and body of its change. The kind is included because two
 // kinds can have the same body.
-func (p Petition) ID() [32]byte { return petitionID(p.Change) }
+func (p Petition) ID() [32]byte { return petitionID(p.RosterChange) }
 
 func petitionID(c roster.Change) [32]byte {
 	return sha256.Sum256(append([]byte{byte(c.Kind)}, c.Body...))
@@ -50,8 +52,8 @@ func NewProofOfLifeCommand(id ident.AccountID) Command {
 // and would pass one of the keeper's boxes to an heir.
 func (v View) InheritancePetitions(id ident.AccountID) []Petition {
 	return slices.DeleteFunc(v.Petitions(), func(p Petition) bool {
-		old, _ := v.oldAndNewKeeper(p.Change)
-		return p.Change.Kind != roster.KindInherit || old != id
+		old, _ := v.oldAndNewKeeper(p.RosterChange)
+		return p.RosterChange.Kind != roster.KindInherit || old != id
 	})
 }
 
@@ -60,18 +62,18 @@ func (v View) InheritancePetitions(id ident.AccountID) []Petition {
 func (v View) oldAndNewKeeper(c roster.Change) (old, next ident.AccountID) {
 	body, _ := c.KeeperChangeBody()
 	box, _ := v.Roster().Box(body.Box)
-	return box.Keeper, body.Keeper
+	return box.KeeperID, body.NewKeeperID
 }
 
 func (p *SignPetition) apply(t *txn) ResultCode {
-	kind := p.Change.Kind
-	if kind != roster.KindDeclareLost && kind != roster.KindDeclareStolen && kind.Level() < 2 || kind == roster.KindBreakaway || kind == roster.KindMergeAdmit {
+	kind := p.RosterChange.Kind
+	if kind != roster.KindDeclareLost && kind != roster.KindDeclareStolen && kind.RequiredFormatLevel() < 2 || kind == roster.KindBreakaway || kind == roster.KindMergeAdmit {
 		return Invalid
 	}
-	key := petitionKey(petitionID(p.Change))
+	key := petitionKey(petitionID(p.RosterChange))
 	var known Petition
 	open := t.get(key, &known)
-	combined, missing, code := t.combineSignatures(p.Change, known, open)
+	combined, missing, code := t.combineSignatures(p.RosterChange, known, open)
 	switch {
 	case p.AwaitedInheritanceDueAt != 0 && p.AwaitedInheritanceDueAt != known.InheritanceDueAt:
 		return NotFound // the inheritance request that the proposer waited for has been withdrawn
@@ -88,7 +90,7 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 	if kind == roster.KindInherit {
 		known.InheritanceDueAt = t.scheduleInheritance(known, combined, missing)
 	}
-	known.Change, t.missingSignatures = combined, missing
+	known.RosterChange, t.missingSignatures = combined, missing
 	t.put(key, known)
 	return PetitionPending
 }
@@ -100,7 +102,7 @@ func (p *SignPetition) apply(t *txn) ResultCode {
 func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (combined roster.Change, missing int, code ResultCode) {
 	combined, missing, err := t.roster.MergeSignatures(c)
 	if err == nil && open {
-		combined, missing, err = t.roster.MergeSignatures(combined, known.Change)
+		combined, missing, err = t.roster.MergeSignatures(combined, known.RosterChange)
 	}
 	switch {
 	case errors.Is(err, roster.ErrStaleRevision):
@@ -119,7 +121,7 @@ func (t *txn) combineSignatures(c roster.Change, known Petition, open bool) (com
 // keeper of a box, and could use up all MaxPetitions slots that way. Half of the slots are
 // therefore reserved for declaring a box lost.
 func petitionLimit(k roster.Kind) uint64 {
-	if k.Level() > 1 {
+	if k.RequiredFormatLevel() > 1 {
 		return MaxPetitions / 2
 	}
 	return MaxPetitions
@@ -134,22 +136,22 @@ func (t *txn) scheduleInheritance(p Petition, combined roster.Change, missing in
 		return p.InheritanceDueAt
 	}
 	body, _ := combined.KeeperChangeBody() // the roster has already validated the body
-	t.logEvent(t.keeperChangeEvent("heir-named", t.roster, body.Box, body.Keeper))
+	t.logEvent(t.keeperChangeEvent("heir-named", t.roster, body.Box, body.NewKeeperID))
 	return max(t.cmd.Time, p.OpenedAt, body.Time) + InheritanceDelay
 }
 
 func (t *txn) isInheritanceDue(p Petition, elapsedDueAt int64) bool {
-	return p.InheritanceDueAt > 0 && elapsedDueAt == p.InheritanceDueAt && t.cmd.Time >= p.InheritanceDueAt && t.BoxMayMeasureInheritanceWait(t.cmd.Proposer, p)
+	return p.InheritanceDueAt > 0 && elapsedDueAt == p.InheritanceDueAt && t.cmd.Time >= p.InheritanceDueAt && t.BoxMayMeasureInheritanceWait(t.cmd.ProposerBox, p)
 }
 
 // BoxMayMeasureInheritanceWait reports whether a box is trusted to measure the waiting period
 // before the petition p passes a dead keeper's box to an heir. The box must belong to neither the
 // old keeper nor the heir, unless the circle has no other box.
 func (v View) BoxMayMeasureInheritanceWait(box ident.BoxID, p Petition) bool {
-	old, heir := v.oldAndNewKeeper(p.Change)
-	other := func(b roster.Box) bool { return b.Keeper != old && b.Keeper != heir }
+	old, heir := v.oldAndNewKeeper(p.RosterChange)
+	other := func(b roster.Box) bool { return b.KeeperID != old && b.KeeperID != heir }
 	by, _ := v.Roster().Box(box)
-	return other(by) || !slices.ContainsFunc(v.Roster().Members(), other)
+	return other(by) || !slices.ContainsFunc(v.Roster().ActiveBoxes(), other)
 }
 
 func (d *DropPetition) check() error { return checkHexID(string(d.Account)) }
@@ -173,10 +175,10 @@ func (d *DropPetition) apply(t *txn) ResultCode {
 }
 
 func (t *txn) canDropPetition(p Petition, a Account) bool {
-	old, next := t.oldAndNewKeeper(p.Change)
-	kind := p.Change.Kind
+	old, next := t.oldAndNewKeeper(p.RosterChange)
+	kind := p.RosterChange.Kind
 	canVouch := (kind == roster.KindRekey || kind == roster.KindInherit) && t.isKeeper(a.ID)
-	return kind.Level() > 1 && (a.ID == old || a.ID == next || canVouch || p.Change.IsSignedBy(a.KeeperKey))
+	return kind.RequiredFormatLevel() > 1 && (a.ID == old || a.ID == next || canVouch || p.RosterChange.IsSignedBy(a.KeeperKey))
 }
 
 // withdrawPetition deletes a pending membership change on behalf of the user by. If the change
@@ -184,8 +186,8 @@ func (t *txn) canDropPetition(p Petition, a Account) bool {
 // when that keeper withdraws it and so proves to be alive.
 func (t *txn) withdrawPetition(p Petition, by Account) {
 	t.dropPetition(p)
-	body, _ := p.Change.KeeperChangeBody()
-	if old, heir := t.oldAndNewKeeper(p.Change); p.Change.Kind == roster.KindInherit && (p.InheritanceDueAt != 0 || by.ID == old) {
+	body, _ := p.RosterChange.KeeperChangeBody()
+	if old, heir := t.oldAndNewKeeper(p.RosterChange); p.RosterChange.Kind == roster.KindInherit && (p.InheritanceDueAt != 0 || by.ID == old) {
 		e := t.keeperChangeEvent("heir-dropped", t.roster, body.Box, heir)
 		e.Attrs["by"] = by.LoginName
 		t.logEvent(e)
@@ -197,7 +199,7 @@ func (t *txn) withdrawPetition(p Petition, by Account) {
 // does not unlock the key that those changes name.
 func (t *txn) dropBoxTransferPetitionsTo(a Account) {
 	for _, p := range t.Petitions() {
-		if _, next := t.oldAndNewKeeper(p.Change); next == a.ID {
+		if _, next := t.oldAndNewKeeper(p.RosterChange); next == a.ID {
 			t.withdrawPetition(p, a)
 		}
 	}
@@ -207,7 +209,7 @@ func (t *txn) dropBoxTransferPetitionsTo(a Account) {
 // current roster, whoever signs them. This includes the change that has just been applied.
 func (t *txn) dropObsoletePetitions() {
 	for _, p := range t.Petitions() {
-		if _, _, err := t.roster.MergeSignatures(p.Change); err != nil {
+		if _, _, err := t.roster.MergeSignatures(p.RosterChange); err != nil {
 			t.dropPetition(p)
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // committed earlier, so that the first of them gathers all signatures. It returns the outcome of
 // the petition that is closest to completion.
 func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) error) error, submit func(Command) (Outcome, error)) (Outcome, error) {
-	best, err := submit(Command{SignPetition: &SignPetition{Change: change}})
+	best, err := submit(Command{SignPetition: &SignPetition{RosterChange: change}})
 	// mutant: do not combine concurrent signatures of a petition
 	if err != nil || best.Code != PetitionPending || best.MissingSignatureCount == 0 {
 		return best, err
@@ -26,10 +26,10 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 		return best, err
 	}
 	for _, p := range open {
-		if best.MissingSignatureCount == 0 || !p.Change.IsSameRequest(change) || p.Change.IsSignedBy(key.Public()) {
+		if best.MissingSignatureCount == 0 || !p.RosterChange.IsSameRequest(change) || p.RosterChange.IsSignedBy(key.Public()) {
 			continue
 		}
-		out, err := submit(Command{SignPetition: &SignPetition{Change: roster.AddSignature(p.Change, key)}})
+		out, err := submit(Command{SignPetition: &SignPetition{RosterChange: roster.AddSignature(p.RosterChange, key)}})
 		switch {
 		case out.Code == VersionConflict: // another keeper has supplied the last signature in the meantime
 			return Outcome{Code: Done}, nil
@@ -46,10 +46,10 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 // same request, it returns only the one that has the most signatures.
 func (v View) DistinctPetitions() (list []Petition) {
 	for _, p := range v.Petitions() {
-		i := slices.IndexFunc(list, func(o Petition) bool { return o.Change.IsSameRequest(p.Change) })
+		i := slices.IndexFunc(list, func(o Petition) bool { return o.RosterChange.IsSameRequest(p.RosterChange) })
 		if i < 0 {
 			list = append(list, p)
-		} else if len(p.Change.Sigs) > len(list[i].Change.Sigs) {
+		} else if len(p.RosterChange.Sigs) > len(list[i].RosterChange.Sigs) {
 			list[i] = p
 		}
 	}

@@ -57,9 +57,9 @@ type Account struct {
 	// IsRemoved marks a removed account. Its ID stays reserved forever, but its name and its secrets
 	// are not valid any more.
 	IsRemoved bool `cbor:"12,keyasint,omitempty"`
-	// Version is the log index of the last change. Apply sets it, and the next change must pass it
+	// ModifiedAtIndex is the log index of the last change. Apply sets it, and the next change must pass it
 	// as IfVersion.
-	Version uint64 `cbor:"13,keyasint,omitempty"`
+	ModifiedAtIndex uint64 `cbor:"13,keyasint,omitempty"`
 	// Passkeys change only through AddPasskey and RemovePasskey.
 	Passkeys []Passkey `cbor:"41,keyasint,omitempty"`
 }
@@ -80,21 +80,22 @@ type Space struct {
 	// account.
 	Name string `cbor:"2,keyasint"`
 	// Title is the display name, at most 255 bytes. If it is empty, Name is shown.
-	Title string          `cbor:"3,keyasint,omitempty"`
-	Owner ident.AccountID `cbor:"4,keyasint"`
-	// Copies is the desired number of copies. Zero means three.
-	Copies    int    `cbor:"5,keyasint,omitempty"`
-	CreatedAt int64  `cbor:"6,keyasint,omitempty"`
-	Version   uint64 `cbor:"7,keyasint,omitempty"`
+	Title   string          `cbor:"3,keyasint,omitempty"`
+	OwnerID ident.AccountID `cbor:"4,keyasint"`
+	// DesiredCopyCount is the desired number of copies. Zero means three.
+	DesiredCopyCount int    `cbor:"5,keyasint,omitempty"`
+	CreatedAt        int64  `cbor:"6,keyasint,omitempty"`
+	ModifiedAtIndex  uint64 `cbor:"7,keyasint,omitempty"`
 	// InitialReplicas lists the replicas with which the space was created; Apply sets it. They form
 	// the shard's membership at its first log index, however the placement has changed since.
 	InitialReplicas []placement.Replica `cbor:"8,keyasint,omitempty"`
 
 	// The remaining fields require format level 2. A new space may be created with Members and a
-	// Site. After that, those fields change only through their own commands.
+	// Site. After that, those two fields change only through commands such as SetMember and
+	// SetSite.
 
 	// Members is in the order in which the members were added. It does not include the owner.
-	Members []Member `cbor:"9,keyasint,omitempty"`
+	Members []SpaceMember `cbor:"9,keyasint,omitempty"`
 	// DeletedAt is the time at which the space was soft-deleted, in Unix milliseconds. It is zero
 	// while the space is in use.
 	DeletedAt int64 `cbor:"10,keyasint,omitempty"`
@@ -113,9 +114,9 @@ type SpaceSpec struct {
 // Placement lists the boxes that should hold a shard. Version is the log index of the last change.
 // NextReplicaID is the next replica ID to assign, and never decreases.
 type Placement struct {
-	Version       uint64              `cbor:"1,keyasint,omitempty"`
-	Replicas      []placement.Replica `cbor:"2,keyasint,omitempty"`
-	NextReplicaID ident.ReplicaID     `cbor:"3,keyasint,omitempty"`
+	ModifiedAtIndex uint64              `cbor:"1,keyasint,omitempty"`
+	Replicas        []placement.Replica `cbor:"2,keyasint,omitempty"`
+	NextReplicaID   ident.ReplicaID     `cbor:"3,keyasint,omitempty"`
 	// Era counts how often the shard's Raft group has been restarted from one replica because a
 	// majority of its voters was lost. EraFirstReplica is the replica from which it was last
 	// restarted, or zero if it never was.
@@ -182,8 +183,8 @@ type BoxSettings struct {
 	AccountQuotas map[ident.AccountID]int64 `cbor:"13,keyasint,omitempty"`
 	// HiddenSites lists the sites that the box does not serve.
 	HiddenSites []ident.ShardID `cbor:"14,keyasint,omitempty"`
-	// IsQuotaConfirmed means that the keeper has confirmed that replicas may be evicted from the
-	// box to keep it within CircleQuota.
+	// IsQuotaConfirmed means that the keeper has agreed that replicas may be removed from the box
+	// to keep it within CircleQuota.
 	IsQuotaConfirmed bool `cbor:"15,keyasint,omitempty"`
 }
 
@@ -222,7 +223,7 @@ type Invite struct {
 // Petition is a change to the circle's membership list (the roster) that is waiting for the
 // signatures of more keepers.
 type Petition struct {
-	Change roster.Change `cbor:"1,keyasint"`
+	RosterChange roster.Change `cbor:"1,keyasint"`
 	// OpenedAt is the time of the first signature.
 	OpenedAt int64 `cbor:"2,keyasint,omitempty"`
 	// InheritanceDueAt applies to a change that passes a dead keeper's box to an heir. It is the
@@ -233,8 +234,8 @@ type Petition struct {
 // Event is an entry in the event log. It records what happened in structured form, which the
 // frontend turns into a message.
 type Event struct {
-	Time     int64       `cbor:"1,keyasint,omitempty"`
-	Proposer ident.BoxID `cbor:"2,keyasint,omitempty"`
+	Time        int64       `cbor:"1,keyasint,omitempty"`
+	ProposerBox ident.BoxID `cbor:"2,keyasint,omitempty"`
 	// Type is a short code, such as "box-admitted".
 	Type string `cbor:"3,keyasint"`
 	// Attrs holds the values that the message needs, such as names, IDs and numbers.
@@ -322,10 +323,10 @@ func (d *AppPassword) check() error {
 }
 
 func (s *Space) check() error {
-	if s.ID <= ident.CircleShard || s.Copies < 0 || s.Copies > MaxCopies {
-		return fmt.Errorf("space %v with %d copies", s.ID, s.Copies)
+	if s.ID <= ident.CircleShard || s.DesiredCopyCount < 0 || s.DesiredCopyCount > MaxCopies {
+		return fmt.Errorf("space %v with %d copies", s.ID, s.DesiredCopyCount)
 	}
-	return errors.Join(CheckName(s.Name), checkText(s.Title), checkHexID(string(s.Owner)), s.checkMembers(), s.Site.check())
+	return errors.Join(CheckName(s.Name), checkText(s.Title), checkHexID(string(s.OwnerID)), s.checkMembers(), s.Site.check())
 }
 
 func (n *SpaceSpec) check() error {
@@ -372,8 +373,8 @@ func (e *Event) check() error {
 
 // WantedCopies returns Copies, or three if Copies is zero.
 func (s Space) WantedCopies() int {
-	if s.Copies == 0 {
+	if s.DesiredCopyCount == 0 {
 		return 3
 	}
-	return s.Copies
+	return s.DesiredCopyCount
 }

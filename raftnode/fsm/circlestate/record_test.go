@@ -49,10 +49,10 @@ func TestCommand_EnforcesLimits(t *testing.T) {
 		"devices":            person(func(a *Account) { a.AppPasswords = make([]AppPassword, MaxAppPasswords+1) }),
 		"device":             {AddAppPassword: &AddAppPassword{m.account, AppPassword{ID: ""}}},
 		"device to remove":   {RemoveAppPassword: &RemoveAppPassword{m.account, "a/b"}},
-		"space on the circle": {CreateSpace: &SpaceSpec{Space: Space{ID: ident.CircleShard, Name: "x", Owner: m.account},
+		"space on the circle": {CreateSpace: &SpaceSpec{Space: Space{ID: ident.CircleShard, Name: "x", OwnerID: m.account},
 			Replicas: m.spaceSpec().Replicas}},
 		"space without replicas": {CreateSpace: &SpaceSpec{Space: m.spaceSpec().Space}},
-		"too many copies":        {UpdateSpace: &UpdateSpace{Space: Space{ID: 5, Name: "x", Owner: m.account, Copies: MaxCopies + 1}}},
+		"too many copies":        {UpdateSpace: &UpdateSpace{Space: Space{ID: 5, Name: "x", OwnerID: m.account, DesiredCopyCount: MaxCopies + 1}}},
 		"replica number":         {SetPlacement: &SetPlacement{Replicas: m.spaceSpec().Replicas, NextReplicaID: 1}},
 		"given room":             {SetBoxSettings: &SetBoxSettings{BoxSettings{CircleQuota: -1}}},
 		"refused accounts":       {SetBoxSettings: &SetBoxSettings{BoxSettings{RefusedAccounts: many}}},
@@ -60,7 +60,7 @@ func TestCommand_EnforcesLimits(t *testing.T) {
 		"diary text":             {LogEvent: &Event{Type: "a", Attrs: map[string]string{"x": strings.Repeat("x", 256)}}},
 		"space without account":  {AdmitBox: &AdmitBox{Space: m.spaceSpec()}},
 	} {
-		cmd.Proposer = m.boxID()
+		cmd.ProposerBox = m.boxID()
 		if _, err := EncodeCommand(cmd); err == nil {
 			t.Errorf("%s: accepted to be proposed", name)
 		}
@@ -71,7 +71,7 @@ func TestCommand_EnforcesLimits(t *testing.T) {
 	if _, err := DecodeCommand(make([]byte, MaxCommandSize+1)); err == nil {
 		t.Error("a command over the limit accepted")
 	}
-	if _, err := EncodeCommand(Command{Proposer: "nobody", LogEvent: &Event{Type: "a"}}); err == nil {
+	if _, err := EncodeCommand(Command{ProposerBox: "nobody", LogEvent: &Event{Type: "a"}}); err == nil {
 		t.Error("a command by no box accepted")
 	}
 }
@@ -96,27 +96,27 @@ func TestPutAccount_CreatesAndUpdates(t *testing.T) {
 
 	a = c.account(guest.account)
 	a.FullName, a.SessionEpoch = "Guest", 4
-	c.applyExpect(VersionConflict, m[0], put(a, a.Version-1, nil))
-	c.applyExpect(Done, m[1], put(a, a.Version, nil))
+	c.applyExpect(VersionConflict, m[0], put(a, a.ModifiedAtIndex-1, nil))
+	c.applyExpect(Done, m[1], put(a, a.ModifiedAtIndex, nil))
 	a = c.account(guest.account)
-	if a.FullName != "Guest" || a.Version != c.index || a.SessionEpoch != 4 {
+	if a.FullName != "Guest" || a.ModifiedAtIndex != c.index || a.SessionEpoch != 4 {
 		t.Errorf("got %+v", a)
 	}
 	back := a
 	back.SessionEpoch, back.AppPasswords = 1, []AppPassword{{ID: "forged"}}
-	c.applyExpect(Done, m[0], put(back, a.Version, nil))
+	c.applyExpect(Done, m[0], put(back, a.ModifiedAtIndex, nil))
 	if a = c.account(guest.account); a.SessionEpoch != 4 || a.AppPasswords != nil {
 		t.Errorf("epoch %d, devices %v: want 4 and none", a.SessionEpoch, a.AppPasswords)
 	}
 	renamed := a
 	renamed.LoginName = "other"
-	c.applyExpect(Invalid, m[0], put(renamed, a.Version, nil))
+	c.applyExpect(Invalid, m[0], put(renamed, a.ModifiedAtIndex, nil))
 	greedy := a
 	greedy.PersonalSpace = m[0].spaceID()
-	c.applyExpect(NotFound, m[0], put(greedy, a.Version, nil))
+	c.applyExpect(NotFound, m[0], put(greedy, a.ModifiedAtIndex, nil))
 	key := c.account(m[0].account)
 	key.KeeperKey = unrelatedPublicKey()
-	c.applyExpect(StillKeeper, m[0], put(key, key.Version, nil)) // the roster knows the keeper by the old key
+	c.applyExpect(StillKeeper, m[0], put(key, key.ModifiedAtIndex, nil)) // the roster knows the keeper by the old key
 }
 
 func TestAppPasswords_AddAndRemove(t *testing.T) {
@@ -128,7 +128,7 @@ func TestAppPasswords_AddAndRemove(t *testing.T) {
 	before := c.account(id)
 	c.applyExpect(Done, m[0], add("d1"))
 	c.applyExpect(AlreadyExists, m[0], add("d1"))
-	stale := Command{PutAccount: &PutAccount{Account: before, IfVersion: before.Version}}
+	stale := Command{PutAccount: &PutAccount{Account: before, IfVersion: before.ModifiedAtIndex}}
 	c.applyExpect(VersionConflict, m[0], stale) // a password change prepared before the app password was added
 	for i := 2; i <= MaxAppPasswords; i++ {
 		c.applyExpect(Done, m[0], add(fmt.Sprintf("d%d", i)))
@@ -146,7 +146,7 @@ func TestAppPasswords_AddAndRemove(t *testing.T) {
 func TestRemoveAccount_InvalidatesNameAndCredentials(t *testing.T) {
 	c, m := newCircleWithMembers(t, 2)
 	remove := func(id ident.AccountID) Command {
-		return Command{RemoveAccount: &RemoveAccount{ID: id, IfVersion: c.account(id).Version}}
+		return Command{RemoveAccount: &RemoveAccount{ID: id, IfVersion: c.account(id).ModifiedAtIndex}}
 	}
 	c.applyExpect(StillKeeper, m[0], remove(m[1].account))
 	c.applyExpect(Done, m[0], Command{AddAppPassword: &AddAppPassword{m[1].account, AppPassword{ID: "d"}}})
@@ -161,7 +161,7 @@ func TestRemoveAccount_InvalidatesNameAndCredentials(t *testing.T) {
 		t.Error("the name still leads to the account")
 	}
 	c.applyExpect(NotFound, m[0], remove(m[1].account))
-	c.applyExpect(NotFound, m[0], Command{PutAccount: &PutAccount{Account: a, IfVersion: a.Version}})
+	c.applyExpect(NotFound, m[0], Command{PutAccount: &PutAccount{Account: a, IfVersion: a.ModifiedAtIndex}})
 	c.applyExpect(NotFound, m[0], Command{AddAppPassword: &AddAppPassword{a.ID, AppPassword{ID: "d"}}})
 	heir := m[1].newAccount()
 	heir.ID, heir.PersonalSpace = "00000000000000aa", 0
@@ -208,28 +208,28 @@ func TestInvite_CreateUseAndExpire(t *testing.T) {
 
 func TestSpace_CreateAndUpdate(t *testing.T) {
 	c, m := newCircleWithMembers(t, 2)
-	group := SpaceSpec{Space: Space{ID: 900, Name: "choir", Owner: m[1].account, Copies: 2}, Replicas: m[0].spaceSpec(m[1]).Replicas}
+	group := SpaceSpec{Space: Space{ID: 900, Name: "choir", OwnerID: m[1].account, DesiredCopyCount: 2}, Replicas: m[0].spaceSpec(m[1]).Replicas}
 	c.applyExpect(Done, m[0], Command{CreateSpace: &group})
 	c.applyExpect(AlreadyExists, m[0], Command{CreateSpace: &group})
 	group.Space.ID = 901
 	c.applyExpect(NameTaken, m[0], Command{CreateSpace: &group})
-	group.Space.Name, group.Space.Owner = "band", "00000000000000ff"
+	group.Space.Name, group.Space.OwnerID = "band", "00000000000000ff"
 	c.applyExpect(NotFound, m[0], Command{CreateSpace: &group})
-	group.Space.Owner, group.Replicas = m[1].account, newTestMember(t, 9).spaceSpec().Replicas
+	group.Space.OwnerID, group.Replicas = m[1].account, newTestMember(t, 9).spaceSpec().Replicas
 	c.applyExpect(InactiveBox, m[0], Command{CreateSpace: &group})
 
 	s, _ := c.view().Space(900)
-	s.Title, s.Copies = "The choir", 3
-	c.applyExpect(VersionConflict, m[0], Command{UpdateSpace: &UpdateSpace{s, s.Version + 1}})
-	c.applyExpect(Done, m[0], Command{UpdateSpace: &UpdateSpace{s, s.Version}})
+	s.Title, s.DesiredCopyCount = "The choir", 3
+	c.applyExpect(VersionConflict, m[0], Command{UpdateSpace: &UpdateSpace{s, s.ModifiedAtIndex + 1}})
+	c.applyExpect(Done, m[0], Command{UpdateSpace: &UpdateSpace{s, s.ModifiedAtIndex}})
 	got, _ := c.view().SpaceByName("choir")
-	if got.Title != "The choir" || got.WantedCopies() != 3 || got.Version != c.index {
+	if got.Title != "The choir" || got.WantedCopies() != 3 || got.ModifiedAtIndex != c.index {
 		t.Errorf("got %+v", got)
 	}
-	got.Owner = m[0].account
-	c.applyExpect(Invalid, m[0], Command{UpdateSpace: &UpdateSpace{got, got.Version}})
+	got.OwnerID = m[0].account
+	c.applyExpect(Invalid, m[0], Command{UpdateSpace: &UpdateSpace{got, got.ModifiedAtIndex}})
 	got.ID = 77
-	c.applyExpect(NotFound, m[0], Command{UpdateSpace: &UpdateSpace{got, got.Version}})
+	c.applyExpect(NotFound, m[0], Command{UpdateSpace: &UpdateSpace{got, got.ModifiedAtIndex}})
 	if names := len(c.view().Spaces()); names != 3 || (Space{}).WantedCopies() != 3 {
 		t.Errorf("%d spaces, want 3", names)
 	}
@@ -240,7 +240,7 @@ func TestSetPlacement_NeverReusesReplicaID(t *testing.T) {
 	shard := m[0].spaceID()
 	set := func(next ident.ReplicaID, rs ...placement.Replica) Command {
 		p, _ := c.view().Placement(shard)
-		return Command{SetPlacement: &SetPlacement{Shard: shard, IfVersion: p.Version, Replicas: rs, NextReplicaID: next}}
+		return Command{SetPlacement: &SetPlacement{Shard: shard, IfVersion: p.ModifiedAtIndex, Replicas: rs, NextReplicaID: next}}
 	}
 	on := func(id ident.ReplicaID, b testMember, r placement.Role) placement.Replica {
 		return placement.Replica{ID: id, Box: b.boxID(), Role: r}
@@ -323,19 +323,19 @@ func TestSignPetition_CollectsSignatures(t *testing.T) {
 	fullySigned := c.lostBoxChange(m[2], m[0], m[1])
 	one, two := c.lostBoxChange(m[2], m[0]), c.lostBoxChange(m[2], m[1])
 	c.applyExpect(RejectedByRoster, m[0], Command{RosterChange: &RosterChange{one}})
-	out := c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: one}})
+	out := c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{RosterChange: one}})
 	if out.MissingSignatureCount != 1 || len(c.view().Petitions()) != 1 {
 		t.Errorf("needs %d more, %d petitions", out.MissingSignatureCount, len(c.view().Petitions()))
 	}
-	c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: one}})                          // the same keeper again
-	c.applyExpect(RejectedByRoster, m[0], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[2], m[2])}}) // a keeper cannot declare their own box lost
-	c.applyExpect(Invalid, m[0], Command{SignPetition: &SignPetition{Change: c.admissionChange(m[0], newTestMember(t, 9))}})
-	c.applyExpect(Done, m[1], Command{SignPetition: &SignPetition{Change: two}})
+	c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{RosterChange: one}})                          // the same keeper again
+	c.applyExpect(RejectedByRoster, m[0], Command{SignPetition: &SignPetition{RosterChange: c.lostBoxChange(m[2], m[2])}}) // a keeper cannot declare their own box lost
+	c.applyExpect(Invalid, m[0], Command{SignPetition: &SignPetition{RosterChange: c.admissionChange(m[0], newTestMember(t, 9))}})
+	c.applyExpect(Done, m[1], Command{SignPetition: &SignPetition{RosterChange: two}})
 	v := c.view()
 	if v.Roster().IsActive(m[2].boxID()) || len(v.Petitions()) != 0 || v.readMeta().PetitionCount != 0 {
 		t.Error("the box is still a member, or the petition still open")
 	}
-	c.applyExpect(RejectedByRoster, m[1], Command{SignPetition: &SignPetition{Change: fullySigned}}) // the box has already been removed
+	c.applyExpect(RejectedByRoster, m[1], Command{SignPetition: &SignPetition{RosterChange: fullySigned}}) // the box has already been removed
 }
 
 func TestPetition_IsDroppedWhenObsolete(t *testing.T) {
@@ -344,11 +344,11 @@ func TestPetition_IsDroppedWhenObsolete(t *testing.T) {
 		change := c.lostBoxChange(m[3], m[0])
 		body, _ := change.RemoveBody()
 		body.Time = int64(i)
-		c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: roster.NewDeclareLost(body, m[0].keeper)}})
+		c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{RosterChange: roster.NewDeclareLost(body, m[0].keeper)}})
 	}
-	c.applyExpect(LimitReached, m[0], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[2], m[0])}})
+	c.applyExpect(LimitReached, m[0], Command{SignPetition: &SignPetition{RosterChange: c.lostBoxChange(m[2], m[0])}})
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[3], m[0], m[1])}})
-	c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[2], m[0])}})
+	c.applyExpect(PetitionPending, m[0], Command{SignPetition: &SignPetition{RosterChange: c.lostBoxChange(m[2], m[0])}})
 	if n := len(c.view().Petitions()); n != 1 {
 		t.Errorf("%d petitions, want 1", n)
 	}
@@ -359,11 +359,11 @@ func TestEvents_RecordRosterChanges(t *testing.T) {
 	circle := c.view().Roster().Circle()
 	box, _ := c.view().Roster().Box(m[0].boxID())
 	house, _ := c.view().Roster().House(m[0].house)
-	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{roster.NewRename(roster.RenameBody{Circle: circle, Box: m[0].boxID(), Rev: box.NameRev, Name: "attic"}, m[0].box)}})
-	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{roster.NewRename(roster.RenameBody{Circle: circle, House: m[0].house, Rev: house.NameRev, Name: "Mill Lane"}, m[0].box)}})
-	c.applyExpect(NameTaken, m[0], Command{RosterChange: &RosterChange{roster.NewRename(roster.RenameBody{Circle: circle, Box: m[0].boxID(), Rev: 3, Name: "box hen2"}, m[0].box)}})
+	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{roster.NewRename(roster.RenameBody{Circle: circle, Box: m[0].boxID(), NameRevision: box.NameRev, Name: "attic"}, m[0].box)}})
+	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{roster.NewRename(roster.RenameBody{Circle: circle, House: m[0].house, NameRevision: house.NameRev, Name: "Mill Lane"}, m[0].box)}})
+	c.applyExpect(NameTaken, m[0], Command{RosterChange: &RosterChange{roster.NewRename(roster.RenameBody{Circle: circle, Box: m[0].boxID(), NameRevision: 3, Name: "box hen2"}, m[0].box)}})
 	b, _ := c.view().Roster().Box(m[1].boxID())
-	c.applyExpect(Done, m[1], Command{RosterChange: &RosterChange{roster.NewRetire(roster.RetireBody{Circle: circle, Box: m[1].boxID(), Rev: b.Rev, Replacement: m[0].boxID()}, m[1].box)}})
+	c.applyExpect(Done, m[1], Command{RosterChange: &RosterChange{roster.NewRetire(roster.RetireBody{CircleID: circle, Box: m[1].boxID(), BoxRevision: b.StatusRevision, ReplacementBox: m[0].boxID()}, m[1].box)}})
 	c.applyExpect(Invalid, m[0], Command{RosterChange: &RosterChange{c.admissionChange(m[0], newTestMember(t, 8))}})
 	var got []string
 	for _, e := range c.view().Events(100) {

@@ -11,8 +11,8 @@ import (
 // their space was upgraded to format level 2, because their names collide with other names under
 // that level's rules. Only the owner of the files may see it.
 type RenumberedFilesEvent struct {
-	Owner        ident.AccountID
-	Paths        []string // the new paths; a long path is cut at its start
+	OwnerID      ident.AccountID
+	NewPaths     []string // the new paths; a long path is cut at its start
 	OmittedCount int      // number of paths that did not fit into the event
 }
 
@@ -24,8 +24,8 @@ const (
 
 // ToEvent converts n to the form in which it is stored in the event log.
 func (n RenumberedFilesEvent) ToEvent() *Event {
-	attrs := map[string]string{"account": string(n.Owner), "more": strconv.Itoa(n.OmittedCount + max(len(n.Paths)-MaxRenumberedPaths, 0))}
-	for i, path := range n.Paths[:min(len(n.Paths), MaxRenumberedPaths)] {
+	attrs := map[string]string{"account": string(n.OwnerID), "more": strconv.Itoa(n.OmittedCount + max(len(n.NewPaths)-MaxRenumberedPaths, 0))}
+	for i, path := range n.NewPaths[:min(len(n.NewPaths), MaxRenumberedPaths)] {
 		attrs[strconv.Itoa(i)] = strings.ToValidUTF8(path[max(len(path)-maxTextLen, 0):], "")
 	}
 	return &Event{Type: eventTypeRenumbered, Attrs: attrs}
@@ -37,11 +37,11 @@ func (e Event) AsRenumberedFilesEvent() (n RenumberedFilesEvent, ok bool) {
 	if e.Type != eventTypeRenumbered {
 		return n, false
 	}
-	n.Owner = ident.AccountID(e.Attrs["account"])
+	n.OwnerID = ident.AccountID(e.Attrs["account"])
 	n.OmittedCount, _ = strconv.Atoi(e.Attrs["more"]) // a value that is not a number counts as zero
 	for i := range MaxRenumberedPaths {
 		if path := e.Attrs[strconv.Itoa(i)]; path != "" {
-			n.Paths = append(n.Paths, path)
+			n.NewPaths = append(n.NewPaths, path)
 		}
 	}
 	return n, true

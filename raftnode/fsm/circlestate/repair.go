@@ -71,7 +71,7 @@ func (r *repairTxn) ensureAccount(id ident.AccountID, name string) {
 		a.PersonalSpace = ident.ShardID(binary.BigEndian.Uint64(b))
 	}
 	for _, s := range r.Spaces() {
-		if s.Owner == id && s.Name == name {
+		if s.OwnerID == id && s.Name == name {
 			a.PersonalSpace = s.ID
 		}
 	}
@@ -85,10 +85,10 @@ func (r *repairTxn) rebuildSpaces() {
 	localBox, _ := r.roster.Box(r.box)
 	found := map[ident.ShardID]Space{}
 	for id := range r.heldReplicas {
-		found[id] = Space{ID: id, Name: "found-" + id.String(), Owner: localBox.Keeper}
+		found[id] = Space{ID: id, Name: "found-" + id.String(), OwnerID: localBox.KeeperID}
 	}
 	for _, a := range r.Accounts() {
-		found[a.PersonalSpace] = Space{ID: a.PersonalSpace, Name: a.LoginName, Owner: a.ID}
+		found[a.PersonalSpace] = Space{ID: a.PersonalSpace, Name: a.LoginName, OwnerID: a.ID}
 	}
 	names := map[ident.ShardID]string{}
 	for key, id := range r.r.Scan([]byte{tableSpaceNames}, nil) {
@@ -103,13 +103,13 @@ func (r *repairTxn) rebuildSpaces() {
 	}
 }
 
-// rebuildOwners recreates the accounts of which only spaces remain. Each account gets the name of
-// its oldest space.
+// rebuildOwners recreates the accounts whose records are lost but that are still named as the owner
+// of a space. Each account gets the name of its oldest space as its login name.
 func (r *repairTxn) rebuildOwners() {
 	oldest := map[ident.AccountID]Space{}
 	for _, s := range r.Spaces() {
-		if other, ok := oldest[s.Owner]; !ok || s.CreatedAt < other.CreatedAt {
-			oldest[s.Owner] = s
+		if other, ok := oldest[s.OwnerID]; !ok || s.CreatedAt < other.CreatedAt {
+			oldest[s.OwnerID] = s
 		}
 	}
 	for id, s := range oldest {

@@ -27,7 +27,7 @@ func TestRepair_RecoversFromAnyMissingRecord(t *testing.T) {
 		s, _ := v.SpaceByName(m.spaceSpec(m).Space.Name)
 		p, _ := v.Placement(m.spaceID())
 		now := v.readMeta()
-		if err != nil || a.PersonalSpace != m.spaceID() || s.Owner != a.ID || len(p.Replicas) != 1 || now.AccountCount != was.AccountCount || now.SpaceCount != was.SpaceCount || now.RosterLen != was.RosterLen {
+		if err != nil || a.PersonalSpace != m.spaceID() || s.OwnerID != a.ID || len(p.Replicas) != 1 || now.AccountCount != was.AccountCount || now.SpaceCount != was.SpaceCount || now.RosterLen != was.RosterLen {
 			t.Errorf("without %x: %v, %+v, %+v, %+v, %+v", key, err, a, s, p, now)
 		}
 		if named := slices.Contains(lost, a.LoginName); named != (key[0] == tableAccounts || key[0] == tableSpaces) {
@@ -40,7 +40,7 @@ func TestDataLossEvent_FitsMaxPaths(t *testing.T) {
 	c, members := newCircleWithMembers(t, 1)
 	row := DataLossEvent{RenumberedFilesEvent{members[0].newAccount().ID, slices.Repeat([]string{"a/b"}, MaxDataLossPaths), 3}, 7}
 	c.applyExpect(Done, members[0], Command{LogEvent: row.ToEvent()})
-	if got, _ := c.view().Events(1)[0].AsDataLossEvent(); got.Space != 7 || got.OmittedCount != 3 || len(got.Paths) != MaxDataLossPaths {
+	if got, _ := c.view().Events(1)[0].AsDataLossEvent(); got.Space != 7 || got.OmittedCount != 3 || len(got.NewPaths) != MaxDataLossPaths {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -56,7 +56,7 @@ func (m *rosterCache) longestCachedPrefix(v View, length uint64) (best *roster.S
 			continue
 		}
 		var row rosterRow
-		if v.get(rosterKey(n-1), &row) && row.HeadHash == s.Head() {
+		if v.get(rosterKey(n-1), &row) && row.HeadHash == s.HeadHash() {
 			best = s
 		}
 	}
@@ -77,7 +77,7 @@ func (t *txn) appendToRoster(c roster.Change) ResultCode {
 	default:
 		return RejectedByRoster
 	}
-	t.put(rosterKey(t.meta.RosterLen), rosterRow{Change: c, HeadHash: next.Head()})
+	t.put(rosterKey(t.meta.RosterLen), rosterRow{Change: c, HeadHash: next.HeadHash()})
 	t.meta.RosterLen++
 	t.logRosterEvents(c.Kind, t.roster, next)
 	t.roster = next
@@ -98,15 +98,15 @@ func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
 		t.logGiftClaimed(old, next)
 		return
 	}
-	for _, b := range next.Boxes() {
+	for _, b := range next.AllBoxes() {
 		switch was, _ := old.Box(b.ID); {
 		case was.Status != b.Status || was.Name != b.Name:
 			t.logEvent(boxEvent(k, old, next, b))
 		case was.KeeperChangeRev != b.KeeperChangeRev && next.IsActive(b.ID):
-			t.logEvent(t.keeperChangeEvent(rosterEventType(k), old, b.ID, b.Keeper))
+			t.logEvent(t.keeperChangeEvent(rosterEventType(k), old, b.ID, b.KeeperID))
 		}
 	}
-	for _, h := range next.Houses() {
+	for _, h := range next.ActiveHouses() {
 		if was, ok := old.House(h.ID); ok && was.Name != h.Name {
 			attrs := map[string]string{"house": h.Name, "was": was.Name}
 			t.logEvent(Event{Type: "house-renamed", Attrs: attrs})
@@ -118,10 +118,10 @@ func (t *txn) logRosterEvents(k roster.Kind, old, next *roster.State) {
 // friend as its keeper. It finds such boxes by comparing the circle's membership lists before (old)
 // and after (next) a change.
 func (t *txn) logGiftClaimed(old, next *roster.State) {
-	for _, b := range next.Members() {
-		if was, _ := old.Box(b.ID); was.Keeper != b.Keeper || was.IsUnclaimedGift != b.IsUnclaimedGift {
+	for _, b := range next.ActiveBoxes() {
+		if was, _ := old.Box(b.ID); was.KeeperID != b.KeeperID || was.IsUnclaimedGift != b.IsUnclaimedGift {
 			house, _ := next.House(b.House)
-			keeper, _ := t.Account(b.Keeper)
+			keeper, _ := t.Account(b.KeeperID)
 			t.logEvent(Event{Type: "box-kept", Attrs: map[string]string{"box": b.Name, "house": house.Name, "keeper": keeper.LoginName}})
 		}
 	}
@@ -151,14 +151,14 @@ func (f *CreateCircle) apply(t *txn) ResultCode {
 	if t.roster != nil {
 		return AlreadyExists
 	}
-	body, err := f.Change.CreateCircleBody()
-	if err != nil || body.Box != t.cmd.Proposer {
+	body, err := f.RosterChange.CreateCircleBody()
+	if err != nil || body.Box != t.cmd.ProposerBox {
 		return RejectedByRoster
 	}
-	if f.Account.ID != body.Keeper || !bytes.Equal(f.Account.KeeperKey, body.KeeperKey) {
+	if f.Account.ID != body.KeeperID || !bytes.Equal(f.Account.KeeperKey, body.KeeperKey) {
 		return RejectedByRoster
 	}
-	if code := t.appendToRoster(f.Change); code != Done {
+	if code := t.appendToRoster(f.RosterChange); code != Done {
 		return code
 	}
 	first := []placement.Replica{{ID: 1, Box: body.Box, Role: placement.Voter}}
@@ -172,8 +172,8 @@ func (f *CreateCircle) apply(t *txn) ResultCode {
 }
 
 func (a *AdmitBox) apply(t *txn) ResultCode {
-	body, err := a.Change.AdmitBody()
-	if err != nil || body.Inviter != t.cmd.Proposer && (t.Level() < 2 || a.Account != nil) { // when a diverged copy of the state is merged back, the proposer need not be the inviter
+	body, err := a.RosterChange.AdmitBody()
+	if err != nil || body.InviterBox != t.cmd.ProposerBox && (t.FormatLevel() < 2 || a.Account != nil) { // when a diverged copy of the state is merged back, the proposer need not be the inviter
 		return RejectedByRoster
 	}
 	if code := t.admitSupportedLevel(body.Box, a.SupportedLevel); code != Done {
@@ -182,13 +182,13 @@ func (a *AdmitBox) apply(t *txn) ResultCode {
 	if code := t.admitKeeperAccount(a, body); code != Done {
 		return code
 	}
-	if code := t.appendToRoster(a.Change); code != Done {
+	if code := t.appendToRoster(a.RosterChange); code != Done {
 		return code
 	}
 	if a.Account != nil {
-		inviter, _ := t.roster.Box(body.Inviter)
+		inviter, _ := t.roster.Box(body.InviterBox)
 		account := *a.Account
-		account.InvitedBy = inviter.Keeper
+		account.InvitedBy = inviter.KeeperID
 		if code := t.createAccount(account, a.Space); code != Done {
 			return code
 		}
@@ -201,7 +201,7 @@ func (a *AdmitBox) apply(t *txn) ResultCode {
 func (t *txn) admitKeeperAccount(a *AdmitBox, body roster.AdmitBody) ResultCode {
 	keeper := a.Account
 	if keeper == nil {
-		known, ok := t.activeAccount(body.Keeper)
+		known, ok := t.activeAccount(body.KeeperID)
 		if !ok {
 			return NotFound
 		}
@@ -211,7 +211,7 @@ func (t *txn) admitKeeperAccount(a *AdmitBox, body roster.AdmitBody) ResultCode 
 		}
 		keeper = &known
 	}
-	if keeper.ID != body.Keeper || !bytes.Equal(keeper.KeeperKey, body.KeeperKey) {
+	if keeper.ID != body.KeeperID || !bytes.Equal(keeper.KeeperKey, body.KeeperKey) {
 		return RejectedByRoster
 	}
 	return Done
@@ -237,10 +237,10 @@ func (t *txn) addCircleShardLearner(box ident.BoxID) ResultCode {
 
 func (r *RosterChange) apply(t *txn) ResultCode {
 	if k := r.Change.Kind; k == roster.KindCreateCircle || k == roster.KindAdmit || k == roster.KindTakeover || k == roster.KindBreakaway || k == roster.KindMergeAdmit {
-		return Invalid // these kinds have their own commands, which also create an account or a replica
+		return Invalid // these membership changes must use their own commands, which also create an account or a replica
 	}
 	if r.Change.Kind == roster.KindInherit {
-		return Invalid // an inheritance has a waiting period, so it must go through SignPetition
+		return Invalid // passing a dead keeper's box to an heir has a waiting period, which only SignPetition enforces
 	}
 	return t.applyRosterChange(r.Change)
 }

@@ -64,28 +64,28 @@ func (c *testCircle) stepCommand(by testMember, id ident.ShardID, w []string) Co
 	s, _ := c.view().Space(id)
 	switch w[0] {
 	case "person":
-		own := Space{ID: ident.ShardID(w[1][0]), Name: w[1], Owner: accountIDOf(w[1])}
-		return Command{PutAccount: &PutAccount{Account: Account{ID: own.Owner, LoginName: own.Name, PersonalSpace: own.ID}, Space: &SpaceSpec{own, by.spaceSpec().Replicas}}}
+		own := Space{ID: ident.ShardID(w[1][0]), Name: w[1], OwnerID: accountIDOf(w[1])}
+		return Command{PutAccount: &PutAccount{Account: Account{ID: own.OwnerID, LoginName: own.Name, PersonalSpace: own.ID}, Space: &SpaceSpec{own, by.spaceSpec().Replicas}}}
 	case "leave":
-		return Command{RemoveAccount: &RemoveAccount{accountIDOf(w[1]), c.account(accountIDOf(w[1])).Version}}
+		return Command{RemoveAccount: &RemoveAccount{accountIDOf(w[1]), c.account(accountIDOf(w[1])).ModifiedAtIndex}}
 	case "move-in":
-		a := c.account(s.Owner)
+		a := c.account(s.OwnerID)
 		a.PersonalSpace = id
-		return Command{PutAccount: &PutAccount{Account: a, IfVersion: a.Version}}
+		return Command{PutAccount: &PutAccount{Account: a, IfVersion: a.ModifiedAtIndex}}
 	case "make":
-		return Command{CreateSpace: &SpaceSpec{Space{ID: id, Name: append(w, AlbumName(id))[2], Owner: accountIDOf(w[1])}, by.spaceSpec().Replicas}}
+		return Command{CreateSpace: &SpaceSpec{Space{ID: id, Name: append(w, AlbumName(id))[2], OwnerID: accountIDOf(w[1])}, by.spaceSpec().Replicas}}
 	case "title":
-		return Command{UpdateSpace: &UpdateSpace{Space{ID: id, Name: s.Name, Owner: s.Owner, Title: "Eggs"}, s.Version}}
+		return Command{UpdateSpace: &UpdateSpace{Space{ID: id, Name: s.Name, OwnerID: s.OwnerID, Title: "Eggs"}, s.ModifiedAtIndex}}
 	case "may":
 		return Command{SetMember: &SetMember{Space: id, Account: accountIDOf(w[1]), Permission: Permission(w[2][0] - '0')}}
 	case "owner":
-		return Command{SetOwner: &SetOwner{Space: id, Owner: accountIDOf(w[1])}}
+		return Command{SetOwner: &SetOwner{Space: id, NewOwnerID: accountIDOf(w[1])}}
 	case "end", "undo":
-		return Command{SoftDeleteSpace: &SoftDeleteSpace{Space: id, Undo: w[0] == "undo"}}
+		return Command{SoftDeleteSpace: &SoftDeleteSpace{Space: id, IsUndo: w[0] == "undo"}}
 	case "remove":
-		return Command{PurgeSpace: &PurgeSpace{id, s.Version}}
+		return Command{PurgeSpace: &PurgeSpace{id, s.ModifiedAtIndex}}
 	case "for":
-		return Command{SetSite: &SetSite{Space: id, IfVersion: s.Version, Site: Site{SiteAudience(w[1][0] - '0'), w[2:]}}}
+		return Command{SetSite: &SetSite{Space: id, IfVersion: s.ModifiedAtIndex, Site: Site{SiteAudience(w[1][0] - '0'), w[2:]}}}
 	case "drop":
 		return Command{DropShareLink: &DropShareLink{id, [32]byte{w[1][0]}}}
 	case "link":
@@ -94,13 +94,13 @@ func (c *testCircle) stepCommand(by testMember, id ident.ShardID, w []string) Co
 			if until, err := strconv.ParseInt(word, 10, 64); err == nil {
 				l.ExpiresAt = until
 			} else if word == "photo" {
-				l.Node[0] = 1
+				l.CatalogNodeID[0] = 1
 			} else if word[0] == '*' {
 				l.PasswordRecord = []byte(word)
 			}
 		}
 		old, _ := c.view().ShareLink(l.KeyHash)
-		return Command{PutShareLink: &PutShareLink{Link: l, IfVersion: old.Version}}
+		return Command{PutShareLink: &PutShareLink{Link: l, IfVersion: old.ModifiedAtIndex}}
 	}
 	c.t.Fatalf("no step %q", w)
 	return Command{}
@@ -112,7 +112,7 @@ func (c *testCircle) describeSpace(id ident.ShardID) string {
 	if !ok {
 		return "none"
 	}
-	text := string(s.Owner[15:])
+	text := string(s.OwnerID[15:])
 	for _, m := range s.Members {
 		text += fmt.Sprintf(" %s%d", m.Account[15:], m.Permission)
 	}

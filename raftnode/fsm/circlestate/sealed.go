@@ -27,13 +27,13 @@ type SealedValue struct {
 	Value []byte `cbor:"1,keyasint,omitempty"`
 	// WrittenAt is when the value was written, in Unix milliseconds by the writer's clock.
 	WrittenAt int64 `cbor:"2,keyasint,omitempty"`
-	// Version is the log index of the last change. A conditional update must pass it as IfVersion.
-	Version uint64 `cbor:"3,keyasint,omitempty"`
+	// ModifiedAtIndex is the log index of the last change. A conditional update must pass it as IfVersion.
+	ModifiedAtIndex uint64 `cbor:"3,keyasint,omitempty"`
 }
 
 // Lease is a lock that expires automatically.
 type Lease struct {
-	Holder    [16]byte `cbor:"1,keyasint"`
+	HolderID  [16]byte `cbor:"1,keyasint"`
 	ExpiresAt int64    `cbor:"2,keyasint"` // Unix milliseconds
 }
 
@@ -53,19 +53,21 @@ type DropSealedValue struct {
 	Name string `cbor:"1,keyasint"`
 }
 
-// TakeLease acquires a lease or extends the caller's own, unless another holder has it at the time
-// of the command. Duration is in milliseconds, and zero releases the lease. Expiry is judged by the
-// clocks of the boxes, so a box whose clock is ahead can take a lease that much earlier.
+// TakeLease acquires or extends a lease (a named lock that expires), unless another holder has it
+// at the time of the command. Duration is in milliseconds, and zero releases the lease. Expiry is
+// judged by the proposer's clock, so a box whose clock is ahead can take over another holder's
+// lease too early.
 type TakeLease struct {
 	Name     string   `cbor:"1,keyasint"`
-	Holder   [16]byte `cbor:"2,keyasint"`
+	HolderID [16]byte `cbor:"2,keyasint"`
 	Duration int64    `cbor:"3,keyasint,omitempty"`
 }
 
 // LeaseHeld means that another holder has the lease.
 const LeaseHeld ResultCode = "leased"
 
-// sealedTotals holds the number and total size of the sealed values, and the number of leases.
+// sealedTotals holds the number and total size of the SealedValue records and the number of Lease
+// records, so that their limits can be enforced.
 type sealedTotals struct {
 	ValueCount int   `cbor:"1,keyasint,omitempty"`
 	Bytes      int64 `cbor:"2,keyasint,omitempty"`
@@ -148,7 +150,7 @@ func (t *txn) putSealedTotals(n sealedTotals) { t.put([]byte{tableSealedTotals},
 
 func (p *PutSealedValue) apply(t *txn) ResultCode {
 	old, known := t.SealedValue(p.Name)
-	if p.Conditional && old.Version != p.IfVersion {
+	if p.Conditional && old.ModifiedAtIndex != p.IfVersion {
 		return VersionConflict
 	}
 	n := t.readSealedTotals()
@@ -160,7 +162,7 @@ func (p *PutSealedValue) apply(t *txn) ResultCode {
 		return LimitReached
 	}
 	t.putSealedTotals(n)
-	t.put(sealedValueKey(p.Name), SealedValue{Value: p.Value, WrittenAt: t.cmd.Time, Version: t.index})
+	t.put(sealedValueKey(p.Name), SealedValue{Value: p.Value, WrittenAt: t.cmd.Time, ModifiedAtIndex: t.index})
 	return Done
 }
 
@@ -181,7 +183,7 @@ func (d *DropSealedValue) apply(t *txn) ResultCode {
 
 func (l *TakeLease) apply(t *txn) ResultCode {
 	old, known := t.Lease(l.Name)
-	if known && old.Holder != l.Holder && old.ExpiresAt > t.cmd.Time {
+	if known && old.HolderID != l.HolderID && old.ExpiresAt > t.cmd.Time {
 		return LeaseHeld
 	}
 	n := t.readSealedTotals()
@@ -200,7 +202,7 @@ func (l *TakeLease) apply(t *txn) ResultCode {
 				return LimitReached
 			}
 		}
-		t.put(leaseKey(l.Name), Lease{Holder: l.Holder, ExpiresAt: t.cmd.Time + l.Duration})
+		t.put(leaseKey(l.Name), Lease{HolderID: l.HolderID, ExpiresAt: t.cmd.Time + l.Duration})
 	}
 	t.putSealedTotals(n)
 	return Done

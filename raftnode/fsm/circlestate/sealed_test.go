@@ -19,7 +19,7 @@ func TestSealedValue_PutReplaceAndDrop(t *testing.T) {
 	c.applyExpect(Done, m[0], putSealedCommand("certs/a/a.key", "two"))
 	c.applyExpect(Done, m[0], putSealedCommand("certs/ab", "three"))
 	c.applyExpect(Done, m[0], putSealedCommand("certs/a/a.crt", "four"))
-	if got, ok := c.view().SealedValue("certs/a/a.crt"); !ok || string(got.Value) != "four" || got.Version != c.index || got.WrittenAt != c.now {
+	if got, ok := c.view().SealedValue("certs/a/a.crt"); !ok || string(got.Value) != "four" || got.ModifiedAtIndex != c.index || got.WrittenAt != c.now {
 		t.Errorf("got %q %v", got.Value, got)
 	}
 	if got := c.view().SealedValueNames("certs/a"); !slices.Equal(got, []string{"certs/a/a.crt", "certs/a/a.key"}) {
@@ -63,7 +63,7 @@ func TestPutSealed_EnforcesTotalLimits(t *testing.T) {
 func TestTakeLease_AcquireExtendAndExpire(t *testing.T) {
 	c, m := newCircleWithMembers(t, 1)
 	take := func(name string, holder byte, ms int64) Command {
-		return Command{TakeLease: &TakeLease{Name: name, Holder: [16]byte{holder}, Duration: ms}}
+		return Command{TakeLease: &TakeLease{Name: name, HolderID: [16]byte{holder}, Duration: ms}}
 	}
 	c.applyExpect(Done, m[0], take("a", 1, 1000))
 	c.applyExpect(LeaseHeld, m[0], take("a", 2, 1000))
@@ -101,7 +101,7 @@ func TestCommand_EnforcesSealedAndPasskeyLimits(t *testing.T) {
 		"no key":         {AddPasskey: &AddPasskey{m.account, Passkey{ID: make([]byte, 16)}}},
 		"no account":     {RemovePasskey: &RemovePasskey{"x", nil}},
 	} {
-		cmd.Proposer = m.boxID()
+		cmd.ProposerBox = m.boxID()
 		if _, err := EncodeCommand(cmd); err == nil {
 			t.Errorf("%s: accepted to be proposed", name)
 		}
@@ -120,9 +120,9 @@ func TestPasskey_SurvivesUpdateAndEndsWithAccount(t *testing.T) {
 	key := Passkey{ID: make([]byte, 16), Name: "phone", PublicKey: []byte("k")}
 	c.applyExpect(Done, m[0], Command{AddPasskey: &AddPasskey{id, key}})
 	c.applyExpect(AlreadyExists, m[0], Command{AddPasskey: &AddPasskey{id, key}})
-	before.Version = c.account(id).Version
+	before.ModifiedAtIndex = c.account(id).ModifiedAtIndex
 	before.FullName = "Henrietta"
-	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: before, IfVersion: before.Version}})
+	c.applyExpect(Done, m[0], Command{PutAccount: &PutAccount{Account: before, IfVersion: before.ModifiedAtIndex}})
 	if got := c.account(id).Passkeys; len(got) != 1 || got[0].Name != "phone" || got[0].CreatedAt == 0 {
 		t.Fatalf("after a change of the account: %v", got)
 	}

@@ -26,13 +26,13 @@ func (s *SetBoxSettings) apply(t *txn) ResultCode {
 		switch {
 		case until-t.cmd.Time > MaxSoftwareUpdateDuration:
 			return Invalid
-		case t.BoxSettings(t.cmd.Proposer).UpdatingUntil != until && t.IsOtherBoxUpdating(t.cmd.Proposer, t.cmd.Time):
+		case t.BoxSettings(t.cmd.ProposerBox).UpdatingUntil != until && t.IsOtherBoxUpdating(t.cmd.ProposerBox, t.cmd.Time):
 			return VersionConflict
 		}
 	}
 	next := s.Settings
-	next.EvictionNotices = t.evictionNoticesToStore(t.cmd.Proposer, next.RefusedAccounts)
-	t.put(boxSettingsKey(t.cmd.Proposer), next)
+	next.EvictionNotices = t.evictionNoticesToStore(t.cmd.ProposerBox, next.RefusedAccounts)
+	t.put(boxSettingsKey(t.cmd.ProposerBox), next)
 	t.raiseLevel(s.Settings.SupportedLevel)
 	return Done
 }
@@ -41,7 +41,7 @@ func (s *SetBoxSettings) apply(t *txn) ResultCode {
 // at the given time, in Unix milliseconds. A deadline that is more than MaxSoftwareUpdateDuration
 // ahead came from a wrong clock and is ignored.
 func (v View) IsOtherBoxUpdating(except ident.BoxID, at int64) bool {
-	for _, b := range v.Roster().Members() {
+	for _, b := range v.Roster().ActiveBoxes() {
 		if left := v.BoxSettings(b.ID).UpdatingUntil - at; b.ID != except && left > 0 && left <= MaxSoftwareUpdateDuration {
 			return true
 		}
@@ -54,8 +54,8 @@ func (v View) IsOtherBoxUpdating(except ident.BoxID, at int64) bool {
 // uses proposerLevel instead of the stored report.
 func (t *txn) raiseLevel(proposerLevel uint64) {
 	level := proposerLevel
-	for _, b := range t.roster.Members() {
-		if b.ID != t.cmd.Proposer {
+	for _, b := range t.roster.ActiveBoxes() {
+		if b.ID != t.cmd.ProposerBox {
 			level = min(level, t.BoxSettings(b.ID).SupportedLevel)
 		}
 	}

@@ -86,9 +86,9 @@ func TestSharing_RejectsStaleVersion(t *testing.T) {
 
 func TestSharing_EnforcesLimits(t *testing.T) {
 	c, by := newSharingCircle(t)
-	full := &SpaceSpec{Space{ID: newSpaceID, Name: "all", Owner: accountIDOf("a"), Site: &Site{Domains: []string{"x.example"}}}, by.spaceSpec().Replicas}
+	full := &SpaceSpec{Space{ID: newSpaceID, Name: "all", OwnerID: accountIDOf("a"), Site: &Site{Domains: []string{"x.example"}}}, by.spaceSpec().Replicas}
 	for i := range MaxMembers {
-		full.Space.Members = append(full.Space.Members, Member{ident.AccountID(fmt.Sprintf("%016x", 1000+i)), PermissionView})
+		full.Space.Members = append(full.Space.Members, SpaceMember{ident.AccountID(fmt.Sprintf("%016x", 1000+i)), PermissionView})
 	}
 	c.applyExpect(NotFound, by, Command{CreateSpace: full})
 	for _, m := range full.Space.Members {
@@ -101,11 +101,11 @@ func TestSharing_EnforcesLimits(t *testing.T) {
 	c.runScenario("@new may b 1 =full, @new owner b =full, @site for 1 x.example =name-taken, link 2 a look =full, link 1 b send, drop 1, link 2 a look")
 
 	a, b := accountIDOf("a"), accountIDOf("b")
-	with := func(m ...Member) Command {
-		return Command{UpdateSpace: &UpdateSpace{Space: Space{ID: 7, Name: "x", Owner: a, Members: m}}}
+	with := func(m ...SpaceMember) Command {
+		return Command{UpdateSpace: &UpdateSpace{Space: Space{ID: 7, Name: "x", OwnerID: a, Members: m}}}
 	}
 	bad := []Command{
-		with(Member{a, PermissionView}), with(Member{b, PermissionNone}), with(Member{b, PermissionView}, Member{b, PermissionAdd}), with(append(full.Space.Members, Member{b, PermissionAdd})...),
+		with(SpaceMember{a, PermissionView}), with(SpaceMember{b, PermissionNone}), with(SpaceMember{b, PermissionView}, SpaceMember{b, PermissionAdd}), with(append(full.Space.Members, SpaceMember{b, PermissionAdd})...),
 		{SetMember: &SetMember{Account: a, Permission: PermissionManage + 1}},
 		{SoftDeleteSpace: &SoftDeleteSpace{BranchHistory: &BranchHistory{ChangeIDs: make(ChangeHistory, maxHistoryLen+1)}}},
 		{PutShareLink: &PutShareLink{Link: ShareLink{KeyHash: [32]byte{1}, CreatedBy: a}}},
@@ -118,7 +118,7 @@ func TestSharing_EnforcesLimits(t *testing.T) {
 		bad = append(bad, Command{SetSite: &SetSite{Site: Site{Domains: strings.Fields(d)}}})
 	}
 	for i, cmd := range bad {
-		cmd.Proposer = by.boxID()
+		cmd.ProposerBox = by.boxID()
 		if _, err := DecodeCommand(encode(cmd)); err == nil {
 			t.Errorf("command %d was taken", i)
 		}

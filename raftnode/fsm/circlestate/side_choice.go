@@ -29,7 +29,7 @@ const (
 // SideChoice records which side a user chose after a circle split.
 type SideChoice struct {
 	Account    ident.AccountID `cbor:"1,keyasint"`
-	SplitRev   uint64          `cbor:"2,keyasint"` // CircleSplit.RosterRev
+	SplitRev   uint64          `cbor:"2,keyasint"` // identifies the circle split by its CircleSplit.RosterRev
 	ChosenSide SplitSideOption `cbor:"3,keyasint"`
 	// ChosenAt orders the choices that one user made about which side of a circle split to stay
 	// with, on whichever side they were made. It is approximately a time in Unix milliseconds.
@@ -58,9 +58,9 @@ type ChooseSplitSide struct {
 // shorten the period in which the user can undo the choice. After LeaveGracePeriod, the account is
 // removed together with all its spaces that no member inherits.
 type AdvanceLeaveTimer struct {
-	Account   ident.AccountID `cbor:"1,keyasint"`
-	IfVersion uint64          `cbor:"2,keyasint"`
-	Elapsed   int64           `cbor:"3,keyasint"`
+	Account       ident.AccountID `cbor:"1,keyasint"`
+	IfVersion     uint64          `cbor:"2,keyasint"`
+	ElapsedMillis int64           `cbor:"3,keyasint"`
 }
 
 // SideChoice returns a user's latest choice of a side after a circle split.
@@ -83,7 +83,7 @@ func (c *ChooseSplitSide) check() error {
 }
 
 func (a *AdvanceLeaveTimer) check() error {
-	if a.Elapsed <= 0 || a.Elapsed > MaxLeaveTimerStep {
+	if a.ElapsedMillis <= 0 || a.ElapsedMillis > MaxLeaveTimerStep {
 		return errOutOfBounds
 	}
 	return checkHexID(string(a.Account))
@@ -120,12 +120,12 @@ func (w *AdvanceLeaveTimer) apply(t *txn) ResultCode {
 	case s.Version != w.IfVersion || s.ChosenSide != StayOnOtherSide:
 		return VersionConflict
 	}
-	if s.GracePeriodElapsed, s.Version = s.GracePeriodElapsed+w.Elapsed, t.index; s.GracePeriodElapsed < LeaveGracePeriod {
+	if s.GracePeriodElapsed, s.Version = s.GracePeriodElapsed+w.ElapsedMillis, t.index; s.GracePeriodElapsed < LeaveGracePeriod {
 		t.put(sideChoiceKey(s.Account), s)
 		return Done
 	}
 	a, _ := t.Account(s.Account)
-	if code := (&RemoveAccount{ID: a.ID, IfVersion: a.Version}).apply(t); code != Done {
+	if code := (&RemoveAccount{ID: a.ID, IfVersion: a.ModifiedAtIndex}).apply(t); code != Done {
 		return code
 	}
 	t.dropSpacesOf(a, s.SplitRev)
@@ -139,8 +139,8 @@ func (t *txn) dropSpacesOf(a Account, splitRev uint64) {
 	var p CircleSplit
 	t.get(numberKey(tableCircleSplits, splitRev), &p)
 	for _, s := range t.SpacesOf(a.ID) {
-		switch _, hasHeir := s.Heir(); {
-		case s.Owner != a.ID || hasHeir:
+		switch _, hasHeir := s.NextOwner(); {
+		case s.OwnerID != a.ID || hasHeir:
 		case s.ID == a.PersonalSpace || s.CreatedAt < p.SplitAt && !slices.Contains(p.SpacesOnlyOnThisSide, s.ID):
 			t.purgeSpace(s)
 		case s.DeletedAt == 0:

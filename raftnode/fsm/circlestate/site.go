@@ -105,7 +105,7 @@ func (c *SetSite) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case s.Version != c.IfVersion:
+	case s.ModifiedAtIndex != c.IfVersion:
 		return VersionConflict
 	case t.IsPersonalSpace(s):
 		return Invalid
@@ -116,7 +116,9 @@ func (c *SetSite) apply(t *txn) ResultCode {
 	return t.registerSite(s, c.BranchHistory)
 }
 
-// registerSite validates the name of a site and registers its domains.
+// registerSite validates the name of the website s, reserves its domains for it, and records the
+// change in the history of its site settings. The argument b is nil unless the command merges a
+// change from a diverged circle state.
 func (t *txn) registerSite(s Space, b *BranchHistory) ResultCode {
 	if CheckSiteName(s.Name) != nil {
 		return Invalid

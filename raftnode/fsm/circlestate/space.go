@@ -30,12 +30,12 @@ func (t *txn) createSpace(n SpaceSpec) ResultCode {
 }
 
 func (t *txn) putSpace(s Space) {
-	s.Version = t.index
+	s.ModifiedAtIndex = t.index
 	t.put(spaceKey(s.ID), s)
 }
 
 func (t *txn) putPlacement(id ident.ShardID, p Placement) {
-	p.Version = t.index
+	p.ModifiedAtIndex = t.index
 	t.put(placementKey(id), p)
 }
 
@@ -49,7 +49,7 @@ func (t *txn) allOnActiveBoxes(rs []placement.Replica) bool {
 }
 
 func (n *SpaceSpec) apply(t *txn) ResultCode {
-	if _, ok := t.activeAccount(n.Space.Owner); !ok {
+	if _, ok := t.activeAccount(n.Space.OwnerID); !ok {
 		return NotFound
 	}
 	for _, m := range n.Space.Members {
@@ -69,12 +69,12 @@ func (p *UpdateSpace) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case s.Version != p.IfVersion:
+	case s.ModifiedAtIndex != p.IfVersion:
 		return VersionConflict
-	case s.Name != p.Space.Name || s.Owner != p.Space.Owner:
+	case s.Name != p.Space.Name || s.OwnerID != p.Space.OwnerID:
 		return Invalid
 	}
-	s.Title, s.Copies, s.IsSharedFolder = p.Space.Title, p.Space.Copies, p.Space.IsSharedFolder
+	s.Title, s.DesiredCopyCount, s.IsSharedFolder = p.Space.Title, p.Space.DesiredCopyCount, p.Space.IsSharedFolder
 	t.putSpace(s)
 	return Done
 }
@@ -84,7 +84,7 @@ func (s *SetPlacement) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case old.Version != s.IfVersion:
+	case old.ModifiedAtIndex != s.IfVersion:
 		return VersionConflict
 	case len(s.Replicas) == 0 || s.NextReplicaID < old.NextReplicaID || old.LossRecord != nil:
 		return Invalid

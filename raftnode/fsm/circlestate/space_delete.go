@@ -11,7 +11,7 @@ import (
 // has been removed.
 type SoftDeleteSpace struct {
 	Space         ident.ShardID  `cbor:"1,keyasint"`
-	Undo          bool           `cbor:"2,keyasint,omitempty"`
+	IsUndo        bool           `cbor:"2,keyasint,omitempty"`
 	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
 }
 
@@ -42,9 +42,9 @@ func (e *SoftDeleteSpace) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case t.IsPersonalSpace(s) && t.isActiveAccount(s.Owner):
+	case t.IsPersonalSpace(s) && t.isActiveAccount(s.OwnerID):
 		return Invalid
-	case e.Undo:
+	case e.IsUndo:
 		s.DeletedAt = 0
 	case s.DeletedAt == 0:
 		s.DeletedAt = max(t.cmd.Time, 1)
@@ -58,7 +58,7 @@ func (r *PurgeSpace) apply(t *txn) ResultCode {
 	switch {
 	case !ok:
 		return NotFound
-	case s.Version != r.IfVersion:
+	case s.ModifiedAtIndex != r.IfVersion:
 		return VersionConflict
 	case s.DeletedAt == 0:
 		return Invalid
@@ -72,7 +72,7 @@ func (t *txn) purgeSpace(s Space) {
 		t.dropLink(s.ID, l.KeyHash)
 	}
 	for key := range t.r.Scan(numberKey(tableChangeHistories, uint64(s.ID)), nil) {
-		if !bytes.Equal(key, softDeleteHistoryKey(s.ID)) { // kept so that the deletion carries over when diverged states are merged
+		if !bytes.Equal(key, softDeleteHistoryKey(s.ID)) { // keep the history of the soft deletion, so that the deletion carries over when diverged states are merged
 			t.delete(bytes.Clone(key))
 		}
 	}

@@ -37,7 +37,9 @@ import (
 
 // ErrUnknownCommand means that a command is of a kind that this program does not know. The shard
 // must stop instead of skipping the command.
-var ErrUnknownCommand = errors.New("circlestate: command of an unknown kind")
+//
+// Boxes of other releases recognize this error by its text, which must not change.
+var ErrUnknownCommand = errors.New("directory: command of an unknown kind")
 
 // ErrCorruptRecord means that a stored record cannot be decoded.
 var ErrCorruptRecord = errors.New("circlestate: corrupt record")
@@ -54,7 +56,7 @@ type StateMachine struct{ rosters rosterCache }
 // View returns a view of the state in r. The view must be used by only one goroutine, and is valid
 // as long as r is.
 func (m *StateMachine) View(r kv.Reader) View {
-	return View{r: r, rosters: &m.rosters, firstErr: new(error)}
+	return View{r: r, rosterCache: &m.rosters, firstErr: new(error)}
 }
 
 // Apply executes the command at the given log index. A rejected command changes nothing except that
@@ -74,7 +76,7 @@ func (m *StateMachine) Apply(tx kv.Writer, index uint64, c Command) (Outcome, er
 	}
 	t.meta = t.readMeta()
 	t.roster = t.Roster()
-	out := Outcome{Code: t.execute(act), Index: index, AdmittedReplicaID: t.assignedReplica, MissingSignatureCount: t.missingSignatures}
+	out := Outcome{Code: t.execute(act), LogIndex: index, AdmittedReplicaID: t.assignedReplica, MissingSignatureCount: t.missingSignatures}
 	if out.Code != Done && out.Code != PetitionPending {
 		t.writes, t.meta = nil, t.readMeta()
 		out.AdmittedReplicaID = 0
@@ -107,10 +109,10 @@ func (t *txn) execute(act commandPayload) ResultCode {
 	if t.cmd.check() != nil {
 		return Invalid
 	}
-	if _, founding := act.(*CreateCircle); !founding && !t.isActiveBox(t.cmd.Proposer) {
+	if _, founding := act.(*CreateCircle); !founding && !t.isActiveBox(t.cmd.ProposerBox) {
 		return InactiveBox
 	}
-	if t.cmd.RequiredLevel() > t.Level() {
+	if t.cmd.RequiredLevel() > t.FormatLevel() {
 		return levelTooLowCode(act)
 	}
 	// mutant: change the circle state while it is frozen for a merge
@@ -169,7 +171,7 @@ func (t *txn) storeOutcome(out Outcome) {
 func (t *txn) logEvent(e Event) {
 	n := t.meta.NextEventSeq
 	t.meta.NextEventSeq++
-	e.Time, e.Proposer = t.cmd.Time, t.cmd.Proposer
+	e.Time, e.ProposerBox = t.cmd.Time, t.cmd.ProposerBox
 	t.put(eventKey(n), e)
 	if n >= MaxEvents {
 		t.delete(eventKey(n - MaxEvents))

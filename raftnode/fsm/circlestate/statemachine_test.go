@@ -23,13 +23,13 @@ func TestCreateCircle_CreatesAccountAndSpace(t *testing.T) {
 	}
 	got, ok := v.AccountByName("hen1")
 	want := m[0].newAccount()
-	want.CreatedAt, want.Version = c.now, 1
+	want.CreatedAt, want.ModifiedAtIndex = c.now, 1
 	if d := cmp.Diff(want, got); !ok || d != "" {
 		t.Errorf("account: %v %s", ok, d)
 	}
-	first := Placement{Version: 1, Replicas: []placement.Replica{{ID: 1, Box: m[0].boxID(), Role: placement.Voter}}, NextReplicaID: 2}
+	first := Placement{ModifiedAtIndex: 1, Replicas: []placement.Replica{{ID: 1, Box: m[0].boxID(), Role: placement.Voter}}, NextReplicaID: 2}
 	s, ok := v.SpaceByName("hen1")
-	space := Space{ID: m[0].spaceID(), Name: "hen1", Owner: m[0].account, CreatedAt: c.now, Version: 1, InitialReplicas: first.Replicas}
+	space := Space{ID: m[0].spaceID(), Name: "hen1", OwnerID: m[0].account, CreatedAt: c.now, ModifiedAtIndex: 1, InitialReplicas: first.Replicas}
 	if d := cmp.Diff(space, s); !ok || d != "" {
 		t.Errorf("space: %v %s", ok, d)
 	}
@@ -52,8 +52,8 @@ func TestCreateCircle_RejectsInconsistentCommand(t *testing.T) {
 		"account is another's":   func(f *CreateCircle) { f.Account.ID = b.account },
 		"keeper key is another":  func(f *CreateCircle) { f.Account.KeeperKey = b.keeper.Public() },
 		"keeper key is missing":  func(f *CreateCircle) { f.Account.KeeperKey = nil },
-		"change is not founding": func(f *CreateCircle) { f.Change.Kind = roster.KindRename },
-		"signature is broken":    func(f *CreateCircle) { f.Change.Sigs[0].Sig[3] ^= 1 },
+		"change is not founding": func(f *CreateCircle) { f.RosterChange.Kind = roster.KindRename },
+		"signature is broken":    func(f *CreateCircle) { f.RosterChange.Sigs[0].Sig[3] ^= 1 },
 	} {
 		c := newEmptyCircle(t)
 		cmd := createCircleCommand(a)
@@ -95,7 +95,7 @@ func TestAdmitBox_IsAtomic(t *testing.T) {
 	taken := newTestMember(t, 3)
 	taken.name = "hen2"
 	cmd := c.admitCommand(m[0], taken)
-	cmd.AdmitBox.Change = c.admissionChange(m[0], newTestMember(t, 3)) // the box names differ, so only the account name collides
+	cmd.AdmitBox.RosterChange = c.admissionChange(m[0], newTestMember(t, 3)) // the box names differ, so only the account name collides
 	before := c.view()
 	changes, events := before.Roster().Len(), len(before.Events(100))
 	c.applyExpect(NameTaken, m[0], cmd)
@@ -112,14 +112,14 @@ func TestAdmitBox_RequiresSignedKeeperAccount(t *testing.T) {
 	stranger := c.admitCommand(m[0], joiner)
 	stranger.AdmitBox.Account.KeeperKey = unrelatedPublicKey()
 	c.applyExpect(RejectedByRoster, m[0], stranger)
-	c.applyExpect(NotFound, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], joiner)}})
+	c.applyExpect(NotFound, m[0], Command{AdmitBox: &AdmitBox{RosterChange: c.admissionChange(m[0], joiner)}})
 	c.applyExpect(RejectedByRoster, m[1], c.admitCommand(m[0], joiner)) // proposed by a box other than the inviter
 	second := newTestMember(t, 4)                                       // a second box of m[1]'s keeper, in a house of its own
 	second.account, second.keeper = m[1].account, m[1].keeper
-	c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], second)}})
+	c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{RosterChange: c.admissionChange(m[0], second)}})
 	forged := newTestMember(t, 5)
 	forged.account = m[1].account
-	c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{Change: c.admissionChange(m[0], forged)}})
+	c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{RosterChange: c.admissionChange(m[0], forged)}})
 }
 
 // A stolen box cannot admit other boxes, not even with an admission that it signed before the theft
@@ -129,17 +129,17 @@ func TestAdmitBox_RejectsStolenInviterOrJoiner(t *testing.T) {
 	early := c.admitCommand(m[2], newTestMember(t, 4))
 	r := c.view().Roster()
 	b, _ := r.Box(m[2].boxID())
-	body := roster.RemoveBody{Circle: r.Circle(), Box: b.ID, Rev: b.Rev, Time: 9}
+	body := roster.RemoveBody{CircleID: r.Circle(), Box: b.ID, BoxRevision: b.StatusRevision, Time: 9}
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{roster.NewDeclareStolen(body, m[0].keeper, m[1].keeper)}})
 	c.applyExpect(InactiveBox, m[2], early)
 	c.applyExpect(RejectedByRoster, m[0], early)
 	b, _ = c.view().Roster().Box(m[2].boxID())
 	again := roster.NewAdmit(roster.AdmitBody{
-		Circle: r.Circle(), Inviter: m[0].boxID(), Box: m[2].boxID(), Rev: b.Rev, BoxName: "back",
-		House: m[2].house, Keeper: m[2].account, KeeperKey: m[2].keeper.Public(), Time: 10,
+		Circle: r.Circle(), InviterBox: m[0].boxID(), Box: m[2].boxID(), BoxRevision: b.StatusRevision, BoxName: "back",
+		House: m[2].house, KeeperID: m[2].account, KeeperKey: m[2].keeper.Public(), Time: 10,
 	}, m[0].box, m[2].box)
-	c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{Change: again}})
-	if n := len(c.view().Roster().Members()); n != 2 {
+	c.applyExpect(RejectedByRoster, m[0], Command{AdmitBox: &AdmitBox{RosterChange: again}})
+	if n := len(c.view().Roster().ActiveBoxes()); n != 2 {
 		t.Errorf("%d members", n)
 	}
 }
@@ -149,10 +149,10 @@ func TestAdmitBox_ReturningBoxGetsNewReplicaID(t *testing.T) {
 	c.applyExpect(Done, m[0], Command{RosterChange: &RosterChange{c.lostBoxChange(m[1], m[0])}})
 	b, _ := c.view().Roster().Box(m[1].boxID())
 	again := roster.NewAdmit(roster.AdmitBody{
-		Circle: c.view().Roster().Circle(), Inviter: m[0].boxID(), Box: m[1].boxID(), Rev: b.Rev, BoxName: "back",
-		House: m[1].house, Keeper: m[1].account, KeeperKey: m[1].keeper.Public(), Time: 9,
+		Circle: c.view().Roster().Circle(), InviterBox: m[0].boxID(), Box: m[1].boxID(), BoxRevision: b.StatusRevision, BoxName: "back",
+		House: m[1].house, KeeperID: m[1].account, KeeperKey: m[1].keeper.Public(), Time: 9,
 	}, m[0].box, m[1].box)
-	out := c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{Change: again}})
+	out := c.applyExpect(Done, m[0], Command{AdmitBox: &AdmitBox{RosterChange: again}})
 	p, _ := c.view().Placement(ident.CircleShard)
 	if out.AdmittedReplicaID != 3 || len(p.Replicas) != 2 || p.Replicas[1].ID != 3 || p.NextReplicaID != 4 {
 		t.Errorf("got replica %d of %+v", out.AdmittedReplicaID, p)
@@ -180,7 +180,7 @@ func TestApply_DeduplicatesCommands(t *testing.T) {
 	if n := len(c.view().Events(100)); n != rows {
 		t.Errorf("%d rows, want %d", n, rows)
 	}
-	if out, ok := c.view().Outcome(id); !ok || out != first {
+	if out, ok := c.view().CommandOutcome(id); !ok || out != first {
 		t.Errorf("got %+v, %v", out, ok)
 	}
 	refused := Command{ID: [16]byte{8}, RemoveAccount: &RemoveAccount{ID: m[0].account, IfVersion: 99}}
@@ -196,11 +196,11 @@ func TestApply_LimitsRememberedCommandsAndEvents(t *testing.T) {
 	for range MaxRememberedCommands - 1 {
 		c.apply(m[0], Command{LogEvent: &Event{Type: "more"}})
 	}
-	if _, ok := c.view().Outcome(id); !ok {
+	if _, ok := c.view().CommandOutcome(id); !ok {
 		t.Error("forgotten too early")
 	}
 	c.apply(m[0], Command{LogEvent: &Event{Type: "more"}})
-	if _, ok := c.view().Outcome(id); ok {
+	if _, ok := c.view().CommandOutcome(id); ok {
 		t.Error("still remembered")
 	}
 	for table, limit := range map[byte]int{tableOutcomes: MaxRememberedCommands, tableCommandOrder: MaxRememberedCommands, tableEvents: MaxEvents} {
@@ -223,16 +223,16 @@ func TestApply_IsDeterministic(t *testing.T) {
 	var log []Command
 	c, m := newCircleWithMembers(t, 3)
 	record := func(by testMember, cmd Command) {
-		cmd.ID[0], cmd.ID[1], cmd.Proposer, cmd.Time = 2, byte(len(log)), by.boxID(), 1000
+		cmd.ID[0], cmd.ID[1], cmd.ProposerBox, cmd.Time = 2, byte(len(log)), by.boxID(), 1000
 		log = append(log, cmd)
 	}
 	record(m[0], createCircleCommand(m[0]))
 	record(m[0], c.admitCommand(m[0], m[1]))
 	record(m[0], c.admitCommand(m[0], m[2]))
 	record(m[1], Command{AddAppPassword: &AddAppPassword{m[1].account, AppPassword{ID: "phone", PasswordRecord: []byte{1}}}})
-	record(m[2], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[1], m[0])}})
+	record(m[2], Command{SignPetition: &SignPetition{RosterChange: c.lostBoxChange(m[1], m[0])}})
 	record(m[2], Command{SetBoxSettings: &SetBoxSettings{BoxSettings{CircleQuota: 5, SupportedLevel: 2}}})
-	record(m[2], Command{SignPetition: &SignPetition{Change: c.lostBoxChange(m[1], m[2])}})
+	record(m[2], Command{SignPetition: &SignPetition{RosterChange: c.lostBoxChange(m[1], m[2])}})
 	record(m[1], Command{LogEvent: &Event{Type: "too-late", Attrs: map[string]string{"a": "1", "b": "2", "c": "3"}}})
 
 	memory, machine := kv.NewLayer(kv.EmptyReader{}), new(StateMachine)
@@ -300,7 +300,7 @@ func TestView_RejectsForgedRoster(t *testing.T) {
 	if r := fresh.Roster(); r != nil || !errors.Is(fresh.Err(), ErrCorruptRecord) {
 		t.Errorf("got %d changes, %v", r.Len(), fresh.Err())
 	}
-	cmd := Command{ID: [16]byte{9}, Proposer: m[0].boxID(), LogEvent: &Event{Type: "hello"}}
+	cmd := Command{ID: [16]byte{9}, ProposerBox: m[0].boxID(), LogEvent: &Event{Type: "hello"}}
 	if _, err := new(StateMachine).Apply(c.state, 99, cmd); !errors.Is(err, ErrCorruptRecord) {
 		t.Errorf("apply: got %v, want ErrDamaged", err)
 	}
@@ -342,10 +342,10 @@ func FuzzDecodeCommand(f *testing.F) {
 		{LogEvent: &Event{Type: "a", Attrs: map[string]string{"x": "y"}}},
 		{SetPlacement: &SetPlacement{Shard: 3, Replicas: m.spaceSpec().Replicas, NextReplicaID: 2}},
 		{PutAccount: &PutAccount{Account: m.newAccount(), Space: m.spaceSpec()}},
-		{BeginEra: &BeginEra{Shard: 3, Box: m.boxID(), Replica: 7, Voters: []ident.BoxID{m.boxID()}}},
-		{Takeover: &Takeover{Change: createCircleCommand(m).CreateCircle.Change, Replica: 7}},
+		{BeginEra: &BeginEra{Shard: 3, Box: m.boxID(), NewReplicaID: 7, Voters: []ident.BoxID{m.boxID()}}},
+		{Takeover: &Takeover{RosterChange: createCircleCommand(m).CreateCircle.RosterChange, ReplicaID: 7}},
 	}...) {
-		cmd.Proposer = m.boxID()
+		cmd.ProposerBox = m.boxID()
 		b, err := EncodeCommand(cmd)
 		if err != nil {
 			f.Fatal(err)
@@ -374,7 +374,7 @@ func FuzzDecodeCommand(f *testing.F) {
 
 func TestEncodeCommand_MatchesGolden(t *testing.T) {
 	m := newTestMember(t, 1)
-	c := Command{ID: [16]byte{1}, Proposer: m.boxID(), Time: 3, AddAppPassword: &AddAppPassword{m.account, AppPassword{ID: "ph", Name: "Phone", PasswordRecord: []byte{9}}}}
+	c := Command{ID: [16]byte{1}, ProposerBox: m.boxID(), Time: 3, AddAppPassword: &AddAppPassword{m.account, AppPassword{ID: "ph", Name: "Phone", PasswordRecord: []byte{9}}}}
 	b, err := EncodeCommand(c)
 	if err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ const (
 	tableCommandOrder = 0x4c // sequence number → command ID
 	tableSealedValues = 0x58 // name → SealedValue
 	tableLeases       = 0x59 // name → Lease
-	tableSealedTotals = 0x5a // sealedTotals
+	tableSealedTotals = 0x5a // a single row that holds sealedTotals
 
 	// The following tables exist from format level 2 on.
 	tablePendingKeeperKeys = 0x57 // account ID → PendingKeeperKey
@@ -37,7 +37,7 @@ const (
 	tablePurgedSpaces      = 0x51 // shard → shard
 	tableCircleSplits      = 0x60 // number of the roster change → CircleSplit
 	tableSideChoices       = 0x61 // account ID → SideChoice
-	tablePendingMerge      = 0x70 // PendingMerge
+	tablePendingMerge      = 0x70 // a single row that holds the PendingMerge
 	tableCompletedMerges   = 0x71 // sequence number → CompletedMerge
 
 	// The following table exists from format level 3 on.

@@ -13,7 +13,7 @@ import (
 // passwords and invites that were created at the box, and queues everything else that the box
 // created or knew for review.
 func (t *txn) revokeAfterTheft(stolen roster.Box) {
-	if t.Level() < CredentialOriginLevel {
+	if t.FormatLevel() < CredentialOriginLevel {
 		return
 	}
 	house, _ := t.roster.House(stolen.House)
@@ -37,9 +37,9 @@ func (t *txn) revokeAfterTheft(stolen roster.Box) {
 			t.recordOriginAt(CredentialRef{CredLink, l.CreatedBy, l.KeyHash[:]}, stolen.ID)
 		}
 	}
-	for _, b := range t.roster.Members() {
-		if b.Inviter == stolen.ID {
-			ref := CredentialRef{CredBox, b.Keeper, []byte(b.ID)}
+	for _, b := range t.roster.ActiveBoxes() {
+		if b.InviterBox == stolen.ID {
+			ref := CredentialRef{CredBox, b.KeeperID, []byte(b.ID)}
 			t.put(ref.key(), CredentialOrigin{Ref: ref, Box: stolen.ID, CreatedAt: b.AdmittedAt})
 		}
 	}
@@ -73,11 +73,11 @@ func credentialEvent(eventType string, kind CredentialKind, a Account, box, hous
 type ReviewCredential struct {
 	Ref      CredentialRef   `cbor:"1,keyasint"`
 	Reviewer ident.AccountID `cbor:"2,keyasint"`
-	// Revoke invalidates the credential. An account, passkey or share link is removed. For a
+	// ShouldRevoke invalidates the credential. An account, passkey or share link is removed. For a
 	// password, the command clears the password, ends the account's sessions, and removes the app
 	// passwords and passkeys that were created since the password was set. A box cannot be revoked
 	// this way. If Revoke is false, the credential stays valid.
-	Revoke bool `cbor:"3,keyasint,omitempty"`
+	ShouldRevoke bool `cbor:"3,keyasint,omitempty"`
 }
 
 func (r *ReviewCredential) check() error {
@@ -94,7 +94,7 @@ func (r *ReviewCredential) apply(t *txn) ResultCode {
 		return NotAuthorized
 	}
 	eventType := "review-kept"
-	if r.Revoke {
+	if r.ShouldRevoke {
 		if code := t.revokeCredential(o); code != Done {
 			return code
 		}
@@ -114,7 +114,7 @@ func (t *txn) revokeCredential(o CredentialOrigin) ResultCode {
 	a, _ := t.Account(o.Ref.Account)
 	switch o.Ref.Kind {
 	case CredAccount:
-		return (&RemoveAccount{ID: a.ID, IfVersion: a.Version}).apply(t)
+		return (&RemoveAccount{ID: a.ID, IfVersion: a.ModifiedAtIndex}).apply(t)
 	case CredPasskey:
 		return (&RemovePasskey{Account: a.ID, ID: o.Ref.ID}).apply(t)
 	case CredLink:

@@ -14,9 +14,9 @@ import (
 // View provides read-only queries on the circle state. Results belong to the caller. A record that
 // cannot be decoded is treated as missing and is reported by [View.Err].
 type View struct {
-	r        kv.Reader
-	rosters  *rosterCache
-	firstErr *error
+	r           kv.Reader
+	rosterCache *rosterCache
+	firstErr    *error
 }
 
 // Err returns an error that wraps ErrCorruptRecord and names the first record that could not be
@@ -80,7 +80,7 @@ func allRecords[T any](v View, table byte) (list []T) {
 // Roster returns the roster, which says which boxes belong to the circle. It returns nil before the
 // circle is created.
 func (v View) Roster() *roster.State {
-	s, err := v.rosters.load(v, v.readMeta().RosterLen)
+	s, err := v.rosterCache.load(v, v.readMeta().RosterLen)
 	if err != nil {
 		v.reportCorruption([]byte{tableRoster}, err)
 	}
@@ -192,8 +192,8 @@ func (v View) Events(limit int) (list []Event) {
 // transmitted data. Zero stands for the level of the first release.
 func (v View) StoredLevel() uint64 { return v.readMeta().FormatLevel }
 
-// Outcome returns the outcome of a command if it is among the last MaxRememberedCommands.
-func (v View) Outcome(id [16]byte) (Outcome, bool) {
+// CommandOutcome returns the outcome of a command if it is among the last MaxRememberedCommands.
+func (v View) CommandOutcome(id [16]byte) (Outcome, bool) {
 	var r outcomeRow
 	ok := v.get(outcomeKey(id), &r)
 	return r.Outcome, ok

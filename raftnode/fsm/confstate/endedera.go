@@ -9,8 +9,8 @@ import (
 // ends when the Raft group is restarted from one replica after most voters were lost.
 const maxEndedEras = 16
 
-// keyEndedEras is the key of the shard's list of EndedEra records. The key exists from format level
-// 2 on.
+// keyEndedEras is the key under which a shard's state lists where its Raft group was forcibly
+// restarted (see EndedEra). The key exists from format level 2 on.
 var keyEndedEras = []byte{0x01, 'p'}
 
 // EndedEra records the log position at which an era of a shard ended and from which the next era

@@ -26,7 +26,7 @@ const MaxReplicas = 64
 type Membership struct {
 	RaftConf     *pb.ConfState
 	BoxByReplica map[ident.ReplicaID]ident.BoxID
-	Era          uint64 // how many times the shard has continued without a majority of its voters
+	Era          uint64 // how many times the Raft group was restarted from one replica after losing a majority of its voters
 }
 
 // SingleVoter returns a membership that consists of one voter.

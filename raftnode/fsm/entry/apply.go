@@ -76,10 +76,10 @@ func (a Applier) applyWrite(tx kv.Writer, m *confstate.Membership, index uint64,
 		return Result{}, err
 	}
 	res := Result{Key: WriteKey(w.ID), WriteOutcome: out, DurableCopies: m.MinQuorumHouses(a.HouseOf)}
-	// A write that is proposed again may have been committed earlier, when the shard had fewer
-	// voters. The voters added since then may still lack its chunks. In that case the write is only
-	// guaranteed to be in one house.
-	if c := w.Op.Content; out.Index != index && c != nil && len(c.Chunks) > 0 && !m.IsMajority(e.ChunkHolders) {
+	// A duplicate of a write may have been committed originally when the shard had fewer voters,
+	// and the voters added since then may still lack its chunks. Unless a majority of the current
+	// voters has the chunks, the write is therefore reported as durable in at most one house.
+	if c := w.Op.Content; out.LogIndex != index && c != nil && len(c.Chunks) > 0 && !m.IsMajority(e.ChunkHolders) {
 		res.DurableCopies = min(res.DurableCopies, 1)
 	}
 	if a.OnWrite != nil {

@@ -6,11 +6,12 @@ import "math/rand/v2"
 // era. (An era is a period in a shard's history. A new one starts when a replica continues without
 // a majority of the voters.)
 //
-// A box reports in [catalog.Write.DedupFloor] which of its writes it knows to be committed. That
-// knowledge holds only within one era of a space, because the replica that committed the writes may
-// have continued alone, so that the log of another era lacks them until the two histories are
-// merged. A box therefore restarts the numbering of its writes in each era, and the incarnation
-// encodes the era. A leader ignores a DedupFloor from another era.
+// A box reports in [catalog.Write.DedupFloor] which of its writes it knows to be committed, and the
+// catalog then ignores those writes as duplicates. That knowledge holds only within one era of a
+// space. The replica that committed the writes may have continued alone, so that the log of another
+// era lacks them until the two histories are merged, and must not ignore them then. A box therefore
+// restarts the numbering of its writes in each era, and the incarnation encodes the era. A leader
+// ignores a DedupFloor from another era.
 
 // NewIncarnation returns a random number for the write IDs of a box, which sets them apart from the
 // IDs that the box used earlier. Its lowest byte is the lowest byte of era, the number of forced

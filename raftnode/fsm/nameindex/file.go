@@ -52,7 +52,7 @@ func readUint32(b []byte) int64 { return int64(binary.BigEndian.Uint32(b)) }
 // indexReader is an index file that is open for a search.
 type indexReader struct {
 	src                  io.ReaderAt
-	dirRows, pageHeaders []byte // the two parts of the table
+	dirRows, pageHeaders []byte // the index file's table: one row per directory, and one header per page of names
 	err                  error  // the error that stopped matchingKeys early
 }
 
@@ -81,8 +81,9 @@ func openIndex(raw *os.File) (*indexReader, error) {
 	return &indexReader{src: raw, dirRows: table[:dirs], pageHeaders: table[dirs:]}, nil
 }
 
-// hasDirDigest reports whether the index contains the directory with this digest. If so, the index
-// is current for the directory and everything below it.
+// hasDirDigest reports whether the index recorded the directory with this digest, a hash that
+// changes with every change in the directory's subtree. If so, the index is current for the
+// directory and everything below it.
 func (f *indexReader) hasDirDigest(dir catalog.NodeID, digest catalog.Digest) bool {
 	row := append(dir[:], digest[:]...)
 	_, ok := sort.Find(len(f.dirRows)/dirRowSize, func(i int) int { return bytes.Compare(row, f.dirRows[i*dirRowSize:][:dirRowSize]) })

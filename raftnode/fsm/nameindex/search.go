@@ -34,7 +34,7 @@ func Search(path string, v catalog.View, text string, limit int) (found []catalo
 	if query.IsEmpty() || limit <= 0 {
 		return nil, 0
 	}
-	if !v.FormatState().IsFullyUpgraded() { // until its format upgrade ends, the catalog lacks digests or has old name keys
+	if !v.FormatState().IsFullyUpgraded() { // the index cannot be used during a format upgrade, because directory digests are missing or name keys are outdated
 		return v.Search(text, limit), 0
 	}
 	if found, scanCost, err := searchWithIndex(path, v, query, limit); err == nil {

@@ -38,7 +38,7 @@ type testSpace struct {
 func newTestSpace(t testing.TB, seed, level uint64) *testSpace {
 	return &testSpace{
 		t: t, tx: kv.NewLayer(kv.EmptyReader{}), indexPath: filepath.Join(t.TempDir(), "names"), rnd: rand.New(rand.NewPCG(seed, 1)),
-		level: level, now: 20_000 * dayMillis, dirs: []catalog.NodeID{catalog.Root},
+		level: level, now: 20_000 * dayMillis, dirs: []catalog.NodeID{catalog.RootNodeID},
 	}
 }
 
@@ -98,12 +98,12 @@ func (s *testSpace) randomQuery() (text string) {
 // applyRandomOp applies one random operation from all those that change names.
 func (s *testSpace) applyRandomOp() {
 	dir, node := pickRandom(s.rnd, s.dirs), pickRandom(s.rnd, pickRandom(s.rnd, [][]catalog.NodeID{s.dirs[1:], s.fileNodes}))
-	e, exists := s.view().Node(node)
+	e, exists := s.view().EntryByNodeID(node)
 	removed := s.view().ListTrash("", 10)
 	switch k := s.rnd.IntN(20); {
-	case k < 3 && exists && node != catalog.Root:
+	case k < 3 && exists && node != catalog.RootNodeID:
 		s.applyOp(catalog.Op{Kind: catalog.Remove, Dir: e.Dir, Name: e.Name, Node: node})
-	case k < 8 && exists && node != catalog.Root:
+	case k < 8 && exists && node != catalog.RootNodeID:
 		s.applyOp(catalog.Op{Kind: catalog.Move, Dir: e.Dir, Name: e.Name, Node: node, ToDir: pickRandom(s.rnd, []catalog.NodeID{dir, e.Dir}), ToName: pickRandom(s.rnd, []string{e.Name, s.randomName()})})
 	case k < 11 && len(removed) > 0:
 		s.applyOp(catalog.Op{Kind: catalog.Restore, Node: pickRandom(s.rnd, removed).Entry.Node})
@@ -138,7 +138,7 @@ func (s *testSpace) checkSearch(text string, limit int) int {
 	}
 	for _, f := range got[:min(len(got), 3)] {
 		path, _ := s.view().Path(f.Entry.Node)
-		if _, exists := s.view().Node(f.Entry.Node); !exists || path != f.Path {
+		if _, exists := s.view().EntryByNodeID(f.Entry.Node); !exists || path != f.Path {
 			s.t.Fatalf("%q is at %q, lives: %v", f.Path, path, exists)
 		}
 	}
@@ -199,7 +199,7 @@ func (c countingReader) Scan(prefix, from []byte) iter.Seq2[[]byte, []byte] {
 func TestSearch_ReadsOnlyChangedDirs(t *testing.T) {
 	s := newTestSpace(t, 1, 2)
 	for i := range 10 {
-		dir := s.mkdir(catalog.Root, fmt.Sprint(i))
+		dir := s.mkdir(catalog.RootNodeID, fmt.Sprint(i))
 		for j := range 50 {
 			s.putFile(dir, fmt.Sprint(i, "-", j))
 		}

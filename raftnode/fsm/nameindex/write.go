@@ -28,7 +28,7 @@ func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, e
 		return 0, fmt.Errorf("write name index: %w", err)
 	}
 	defer os.Remove(tmpPath) // has no effect after a successful rename
-	defer raw.Close()        // deferred because reading a corrupt catalog panics below
+	defer raw.Close()        // deferred so that the file is also closed if reading a corrupt catalog panics
 	w := &indexWriter{out: bufio.NewWriterSize(raw, maxPageSize)}
 	if err = w.writeIndex(ctx, v); err == nil {
 		err = os.Rename(tmpPath, path)
@@ -39,7 +39,8 @@ func Rebuild(ctx context.Context, path string, v catalog.View) (written int64, e
 	return w.bytesWritten, nil
 }
 
-// indexWriter writes an index file. It holds the table and one page in memory.
+// indexWriter writes an index file. It holds only the current page of names and the file's table of
+// directories and pages in memory.
 type indexWriter struct {
 	out          *bufio.Writer // remembers its first error
 	bytesWritten int64

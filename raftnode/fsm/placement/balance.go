@@ -12,7 +12,7 @@ import (
 const replicaBaseWeight = 1 << 20
 
 // loadWeight returns the load that one replica of the space adds to a box.
-func (s Space) loadWeight() int64 { return s.Bytes + replicaBaseWeight }
+func (s Space) loadWeight() int64 { return s.ReplicaSizeBytes + replicaBaseWeight }
 
 // loadWeight returns the load on the box, in bytes. It is the larger of the bytes that are assigned
 // to the box and the bytes that it reports storing for others, plus a fixed weight per replica.
@@ -29,7 +29,7 @@ func (b *boxLoad) plannedWeight() int64 {
 // houseWeight returns the sum of measure over the active boxes of a house.
 func (p *planner) houseWeight(house ident.HouseID, measure func(*boxLoad) int64) (sum int64) {
 	for _, b := range p.sortedBoxes {
-		if b.House == house && b.IsActive {
+		if b.HouseID == house && b.IsActive {
 			sum += measure(b)
 		}
 	}
@@ -55,7 +55,7 @@ func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 	p := newPlanner(boxes, spaces)
 	houses := map[ident.HouseID]int64{}
 	for _, b := range p.sortedBoxes {
-		houses[b.House] = p.houseWeight(b.House, (*boxLoad).plannedWeight)
+		houses[b.HouseID] = p.houseWeight(b.HouseID, (*boxLoad).plannedWeight)
 	}
 	var bestGain [3]int64
 	for _, s := range spaces {
@@ -65,9 +65,9 @@ func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 				continue
 			}
 			for _, to := range p.sortedBoxes {
-				more, less := houses[from.House], houses[to.House]
+				more, less := houses[from.HouseID], houses[to.HouseID]
 				gain := [3]int64{more - less, s.loadWeight(), from.plannedWeight() - to.plannedWeight()}
-				if from.House == to.House {
+				if from.HouseID == to.HouseID {
 					more, less = from.plannedWeight(), to.plannedWeight()
 				}
 				if 4*more > 5*less && more-less >= 2*s.loadWeight() && slices.Compare(gain[:], bestGain[:]) > 0 && p.canMoveReplica(s, from, to) {
@@ -85,11 +85,11 @@ func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 func (p *planner) canMoveReplica(s Space, from, to *boxLoad) bool {
 	sharesHouse := slices.ContainsFunc(s.Replicas, func(r Replica) bool {
 		b := p.boxes[r.Box]
-		return r.Box == to.ID || b != nil && b != from && b.House == to.House && to.House != from.House
+		return r.Box == to.ID || b != nil && b != from && b.HouseID == to.HouseID && to.HouseID != from.HouseID
 	})
 	capacity := cmp.Or(to.DiskCapacity-to.KeeperReservedBytes, 1<<62)
 	if to.OthersQuota > 0 {
 		capacity = min(capacity, to.OthersQuota)
 	}
-	return !sharesHouse && to.isWillingToHost(s) && to.capacityFitFor(s) == fitsEasily && to.placedBytes+s.Bytes <= capacity/2
+	return !sharesHouse && to.isWillingToHost(s) && to.capacityFitFor(s) == fitsEasily && to.placedBytes+s.ReplicaSizeBytes <= capacity/2
 }

@@ -12,16 +12,16 @@ import (
 // boxesInHouses returns one box for each letter of houses. The letter names the house of the box.
 func boxesInHouses(houses string) (boxes []Box) {
 	for i, h := range houses {
-		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), House: ident.HouseID(h), IsActive: true, DiskCapacity: 1 << 40})
+		boxes = append(boxes, Box{ID: ident.BoxID(fmt.Sprint("box", i)), HouseID: ident.HouseID(h), IsActive: true, DiskCapacity: 1 << 40})
 	}
 	return boxes
 }
 
 func (c *simCircle) addSpaces(n int, bytes int64) {
 	for i := range n {
-		s := Space{ID: ident.ShardID(10 + i), Owner: ident.AccountID(fmt.Sprint("P", i))}
+		s := Space{ID: ident.ShardID(10 + i), OwnerAccountID: ident.AccountID(fmt.Sprint("P", i))}
 		s.Replicas = PlaceNewSpace(c.boxes, c.spaces, s)
-		s.NextReplicaID, s.Bytes = nextReplicaIDAfter(s.Replicas), bytes
+		s.NextReplicaID, s.ReplicaSizeBytes = nextReplicaIDAfter(s.Replicas), bytes
 		c.spaces = append(c.spaces, s)
 		c.planUntilStable()
 	}
@@ -41,8 +41,8 @@ func (c *simCircle) checkSpread(t *testing.T, even bool) {
 	for _, s := range c.spaces {
 		houses := map[ident.HouseID]bool{}
 		for _, r := range s.Replicas {
-			houses[boxes[r.Box].House] = true
-			perHouse[boxes[r.Box].House]++
+			houses[boxes[r.Box].HouseID] = true
+			perHouse[boxes[r.Box].HouseID]++
 			perBox[r.Box]++
 		}
 		if len(houses) != DefaultCopies || len(s.Replicas) != DefaultCopies {

@@ -33,9 +33,9 @@ func classifyFill(used, limit int64) fillLevel {
 // fillLevelsWithSpace returns how full the box would be with s on it, measured against the keeper's
 // quotas and against the disk capacity.
 func (b *boxLoad) fillLevelsWithSpace(s Space) (quotaFill, diskFill fillLevel) {
-	placed, others, ownerBytes := b.placedBytes, b.nonKeeperBytes, b.bytesByOwner[s.Owner]
+	placed, others, ownerBytes := b.placedBytes, b.nonKeeperBytes, b.bytesByOwner[s.OwnerAccountID]
 	if _, holds := s.replicaOnBox(b.ID); !holds {
-		placed, others, ownerBytes = placed+s.Bytes, max(others, b.OthersUsedBytes)+s.Bytes, ownerBytes+s.Bytes-s.SharedBytes
+		placed, others, ownerBytes = placed+s.ReplicaSizeBytes, max(others, b.OthersUsedBytes)+s.ReplicaSizeBytes, ownerBytes+s.ReplicaSizeBytes-s.SharedBytes
 	}
 	if s.isOwnersBox(b) {
 		if b.DiskCapacity > 0 {
@@ -49,10 +49,10 @@ func (b *boxLoad) fillLevelsWithSpace(s Space) (quotaFill, diskFill fillLevel) {
 	if b.OthersQuota > 0 {
 		quotaFill = classifyFill(others, b.OthersQuota)
 	}
-	if accountQuota, ok := b.AccountQuotas[s.Owner]; ok {
+	if accountQuota, ok := b.AccountQuotas[s.OwnerAccountID]; ok {
 		quotaFill = max(quotaFill, classifyFill(ownerBytes, accountQuota))
 	}
-	if slices.Contains(b.AccountsAtQuota, s.Owner) {
+	if slices.Contains(b.AccountsAtQuota, s.OwnerAccountID) {
 		quotaFill = max(quotaFill, fillNearlyFull)
 	}
 	return quotaFill, diskFill
@@ -85,7 +85,7 @@ func (b *boxLoad) capacityFitFor(s Space) capacityFit {
 		return fitsEasily
 	case f < fillOverLimit:
 		return fitsBarely
-	case s.Bytes == 0:
+	case s.ReplicaSizeBytes == 0:
 		return fitsOnlyWhileEmpty
 	}
 	return doesNotFit
@@ -116,11 +116,11 @@ func (p *planner) shortagesFor(s Space) (list []CapacityShortage) {
 	houses := map[ident.HouseID]bool{} // houses that have a copy or will get one
 	for _, b := range p.sortedBoxes {
 		if b.isWillingToHost(s) && b.capacityFitFor(s) != doesNotFit {
-			houses[b.House] = true
+			houses[b.HouseID] = true
 		}
 	}
 	for _, b := range p.sortedBoxes {
-		if len(houses) < s.desiredCopies() && b.isWillingToHost(s) && !houses[b.House] {
+		if len(houses) < s.desiredCopies() && b.isWillingToHost(s) && !houses[b.HouseID] {
 			quotaFill, _ := b.fillLevelsWithSpace(s)
 			list = append(list, CapacityShortage{s.ID, b.ID, quotaFill == fillOverLimit})
 		}
@@ -131,5 +131,5 @@ func (p *planner) shortagesFor(s Space) (list []CapacityShortage) {
 // isWillingToHost reports whether the box is active, is not leaving, and has a keeper who does not
 // refuse s.
 func (b *boxLoad) isWillingToHost(s Space) bool {
-	return b.IsActive && !b.IsRetiring && !slices.Contains(b.RefusedAccounts, s.Owner)
+	return b.IsActive && !b.IsRetiring && !slices.Contains(b.RefusedAccounts, s.OwnerAccountID)
 }

@@ -9,9 +9,9 @@ import (
 
 // boxSelection accumulates the boxes that are selected for one space.
 type boxSelection struct {
-	targetCount int
-	boxes       []*boxLoad
-	houses      map[ident.HouseID]bool
+	targetCount  int
+	boxes        []*boxLoad
+	usedHouseIDs map[ident.HouseID]bool
 }
 
 func (c *boxSelection) isComplete() bool { return len(c.boxes) >= c.targetCount }
@@ -21,14 +21,14 @@ func (c *boxSelection) contains(b *boxLoad) bool { return slices.Contains(c.boxe
 func (c *boxSelection) add(b *boxLoad) {
 	if !c.isComplete() && !c.contains(b) {
 		c.boxes = append(c.boxes, b)
-		c.houses[b.House] = true
+		c.usedHouseIDs[b.HouseID] = true
 	}
 }
 
 // addOnePerNewHouse adds the first box of each house that is not in the selection yet.
 func (c *boxSelection) addOnePerNewHouse(bs []*boxLoad) {
 	for _, b := range bs {
-		if !c.houses[b.House] {
+		if !c.usedHouseIDs[b.HouseID] {
 			c.add(b)
 		}
 	}
@@ -40,11 +40,11 @@ func (c *boxSelection) addAll(bs []*boxLoad) {
 	}
 }
 
-// selectBoxes returns the boxes that should hold s. It returns none if the placement cannot be
-// improved.
+// selectBoxes returns the boxes that should hold s. If no box is suitable, it returns the active
+// boxes that already hold s, so the result is empty only if there are none.
 func (p *planner) selectBoxes(s Space) []*boxLoad {
 	holders, tight, available := p.rankCandidates(s)
-	c := &boxSelection{targetCount: s.desiredCopies(), houses: map[ident.HouseID]bool{}}
+	c := &boxSelection{targetCount: s.desiredCopies(), usedHouseIDs: map[ident.HouseID]bool{}}
 	for _, bs := range [][]*boxLoad{holders, tight, available} {
 		if i := slices.IndexFunc(bs, s.isOwnersBox); i >= 0 && len(c.boxes) == 0 {
 			c.add(bs[i])
@@ -87,14 +87,16 @@ func (p *planner) rankCandidates(s Space) (holders, tight, available []*boxLoad)
 	slices.SortStableFunc(available, func(a, b *boxLoad) int {
 		return cmp.Or(
 			cmp.Compare(p.replacementScore(s, b), p.replacementScore(s, a)),
-			cmp.Compare(p.houseWeight(a.House, (*boxLoad).loadWeight), p.houseWeight(b.House, (*boxLoad).loadWeight)),
+			cmp.Compare(p.houseWeight(a.HouseID, (*boxLoad).loadWeight), p.houseWeight(b.HouseID, (*boxLoad).loadWeight)),
 			cmp.Compare(a.loadWeight(), b.loadWeight()))
 	})
 	return holders, tight, available
 }
 
 // isOwnersBox reports whether the owner of s is the keeper of the box.
-func (s Space) isOwnersBox(b *boxLoad) bool { return s.Owner != "" && b.Keeper == s.Owner }
+func (s Space) isOwnersBox(b *boxLoad) bool {
+	return s.OwnerAccountID != "" && b.KeeperAccountID == s.OwnerAccountID
+}
 
 // replacementScore returns 1 if b is the designated replacement of a box that holds s, and 0
 // otherwise.
@@ -115,10 +117,11 @@ func (p *planner) currentHolders(s Space) []*boxLoad {
 	})
 }
 
-// assignRoles makes each of the replicas rs of a space a Raft voter or a learner. It picks the
-// right number of voters, in different houses, and prefers replicas that already vote. A box that
-// is leaving the circle gets no vote if another box can have it, because the leaving box may be
-// switched off, and a shard with two voters would then lose its quorum.
+// assignRoles makes each of the replicas rs of a space a Raft voter or a learner. It picks one
+// voter per house, or several if all replicas are in one house, and prefers replicas that already
+// vote. The number of voters is odd and at most [MaxVoters], except that two houses have two
+// voters. A box that is leaving the circle gets no vote if another box can have it, because the
+// leaving box may be switched off, and a shard with two voters would then lose its quorum.
 func (p *planner) assignRoles(s Space, rs []Replica) {
 	byHouse := map[ident.HouseID]int{} // index of the best replica in each house
 	order := p.nonLeavingIndexes(rs)
@@ -127,7 +130,7 @@ func (p *planner) assignRoles(s Space, rs []Replica) {
 	})
 	var voters []int
 	for _, i := range order {
-		house := p.boxes[rs[i].Box].House
+		house := p.boxes[rs[i].Box].HouseID
 		// mutant: place two voters in one house
 		if _, ok := byHouse[house]; !ok {
 			byHouse[house] = i
@@ -185,7 +188,7 @@ func (p *planner) changeReason(s Space, c Change) string {
 		case stays:
 		case b == nil || !b.IsActive || b.IsRetiring:
 			return "its box left"
-		case slices.Contains(b.RefusedAccounts, s.Owner):
+		case slices.Contains(b.RefusedAccounts, s.OwnerAccountID):
 			return "its keeper does not host it"
 		case len(c.Replicas) < old:
 			return "fewer copies wanted"

@@ -13,12 +13,12 @@ const minHousesForEviction = 2
 
 // refusesSpace reports whether the keeper of the box refuses to host the space.
 func (b Box) refusesSpace(s Space) bool {
-	return s.ID != ident.CircleShard && slices.Contains(b.RefusedAccounts, s.Owner)
+	return s.ID != ident.CircleShard && slices.Contains(b.RefusedAccounts, s.OwnerAccountID)
 }
 
 // refusingBoxesToRetain returns the boxes that must keep holding s for now although their keepers
-// refuse to host it, because willing has too few complete copies. The willing boxes are those
-// already selected to hold s.
+// refuse to host it. The argument willing lists the boxes that accept s and have been selected to
+// hold it. The refusing boxes are retained only while too few of those have a complete copy.
 func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad {
 	// mutant: evict a refused replica immediately
 	refusing := slices.DeleteFunc(p.currentHolders(s), func(b *boxLoad) bool { return b.IsRetiring || !b.refusesSpace(s) })
@@ -27,7 +27,7 @@ func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad 
 	}
 	underNotice := slices.DeleteFunc(slices.Clone(refusing), s.isEvictionNoticeExpired)
 	if s.countHousesWithCompleteCopy(slices.Concat(willing, underNotice)) == 0 {
-		return refusing // no other box has a complete copy yet, so keep even the replicas whose notice has expired
+		return refusing // no other box has a complete copy yet, so keep even the replicas whose notice period before deletion has ended
 	}
 	return underNotice
 }
@@ -52,7 +52,7 @@ func (s Space) countHousesWithCompleteCopy(bs []*boxLoad) int {
 	for _, b := range bs {
 		// mutant: count a partial copy as complete during eviction
 		if slices.Contains(s.BoxesWithCompleteCopy, b.ID) {
-			houses[b.House] = true
+			houses[b.HouseID] = true
 		}
 	}
 	return len(houses)

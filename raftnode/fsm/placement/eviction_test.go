@@ -36,7 +36,7 @@ func TestPlan_EvictsOnlyAfterNoticeOrWithTwoCompleteHouses(t *testing.T) {
 		{"ticked again", "a@1", 0, "1a*", "a", "a", unchanged},
 	} {
 		current := parseReplicas(t, tt.current)
-		s := Space{ID: testSpaceID, Owner: "P", Copies: tt.copies, Replicas: current, NextReplicaID: nextReplicaIDAfter(current), BoxesWithCompleteCopy: parseBoxIDs(tt.complete), NoticeExpiredBoxes: parseBoxIDs(tt.noticeExpired)}
+		s := Space{ID: testSpaceID, OwnerAccountID: "P", DesiredReplicaCount: tt.copies, Replicas: current, NextReplicaID: nextReplicaIDAfter(current), BoxesWithCompleteCopy: parseBoxIDs(tt.complete), NoticeExpiredBoxes: parseBoxIDs(tt.noticeExpired)}
 		got := unchanged
 		for _, c := range Plan(parseBoxes(t, tt.boxes), []Space{s}) {
 			if got = formatReplicas(c.Replicas); len(c.Replicas) == 0 {

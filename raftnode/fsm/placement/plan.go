@@ -17,11 +17,11 @@ const (
 
 // Box describes a box as input to the planner.
 type Box struct {
-	ID    ident.BoxID
-	House ident.HouseID
-	// Keeper is the account of the box's keeper, or "" if it is unknown. The box is preferred for
+	ID      ident.BoxID
+	HouseID ident.HouseID
+	// KeeperAccountID is the account of the box's keeper, or "" if it is unknown. The box is preferred for
 	// the spaces of that account.
-	Keeper ident.AccountID
+	KeeperAccountID ident.AccountID
 	// IsActive reports whether the box may hold replicas. It is false if the box has been removed
 	// from the circle or has retired.
 	IsActive bool
@@ -52,13 +52,13 @@ type Box struct {
 // Space describes a shard and its current placement. It also describes the circle shard, for which
 // Owner, Copies and Bytes are ignored.
 type Space struct {
-	ID    ident.ShardID
-	Owner ident.AccountID
-	// Copies is the desired number of replicas. Zero means [DefaultCopies].
-	Copies int
-	// Bytes is the size of one replica. SharedBytes is the part of it that is also in another space
+	ID             ident.ShardID
+	OwnerAccountID ident.AccountID
+	// DesiredReplicaCount is the desired number of replicas. Zero means [DefaultCopies].
+	DesiredReplicaCount int
+	// ReplicaSizeBytes is the size of one replica. SharedBytes is the part of it that is also in another space
 	// of the same owner.
-	Bytes, SharedBytes int64
+	ReplicaSizeBytes, SharedBytes int64
 	// Replicas is the current placement, in any order.
 	Replicas []Replica
 	// BoxesWithCompleteCopy lists the boxes that are known to have a complete copy of the space.
@@ -152,11 +152,11 @@ func newPlanner(boxes []Box, spaces []Space) *planner {
 // adjustLoad adds a replica of s to the load of a box if sign is +1, or subtracts it if sign is -1.
 func (p *planner) adjustLoad(s Space, box ident.BoxID, sign int) {
 	if b := p.boxes[box]; b != nil && s.ID != ident.CircleShard {
-		b.placedBytes += int64(sign) * s.Bytes
-		b.bytesByOwner[s.Owner] += int64(sign) * (s.Bytes - s.SharedBytes)
+		b.placedBytes += int64(sign) * s.ReplicaSizeBytes
+		b.bytesByOwner[s.OwnerAccountID] += int64(sign) * (s.ReplicaSizeBytes - s.SharedBytes)
 		b.replicaCount += sign
 		if !s.isOwnersBox(b) {
-			b.nonKeeperBytes += int64(sign) * s.Bytes
+			b.nonKeeperBytes += int64(sign) * s.ReplicaSizeBytes
 		}
 	}
 }
@@ -185,7 +185,7 @@ func (p *planner) planShard(s Space) (c Change, ok bool) {
 			c.NextReplicaID++
 			p.adjustLoad(s, b.ID, +1)
 			if !s.isOwnersBox(b) {
-				b.OthersUsedBytes += s.Bytes
+				b.OthersUsedBytes += s.ReplicaSizeBytes
 			}
 		}
 		c.Replicas = append(c.Replicas, r)
@@ -218,8 +218,8 @@ func (s Space) replicaOnBox(box ident.BoxID) (Replica, bool) {
 
 // desiredCopies returns the desired number of replicas of s.
 func (s Space) desiredCopies() int {
-	if s.Copies <= 0 {
+	if s.DesiredReplicaCount <= 0 {
 		return DefaultCopies
 	}
-	return min(s.Copies, MaxReplicas)
+	return min(s.DesiredReplicaCount, MaxReplicas)
 }

@@ -22,7 +22,7 @@ func parseBoxes(t *testing.T, text string) []Box {
 	for f := range strings.FieldsSeq(text) {
 		name, rest, _ := strings.Cut(f, "@")
 		words := strings.Split(rest, "!")
-		b := Box{ID: ident.BoxID(name), House: ident.HouseID(words[0]), IsActive: true}
+		b := Box{ID: ident.BoxID(name), HouseID: ident.HouseID(words[0]), IsActive: true}
 		for _, w := range words[1:] {
 			key, value, _ := strings.Cut(w, "=")
 			switch {
@@ -31,7 +31,7 @@ func parseBoxes(t *testing.T, text string) []Box {
 			case key == "leaves":
 				b.IsRetiring = true
 			case key == "keeps":
-				b.Keeper = ident.AccountID(value)
+				b.KeeperAccountID = ident.AccountID(value)
 			case key == "refuses":
 				b.RefusedAccounts = append(b.RefusedAccounts, ident.AccountID(value))
 			case key == "given":
@@ -148,7 +148,7 @@ func TestPlan_PlacesSpaces(t *testing.T) {
 		{"the owner's box refuses", "a@1 b@2 c@3 d@4!keeps=P!refuses=P", 0, "1a* 2b* 3c*", "", ""},
 	} {
 		current := parseReplicas(t, tt.current)
-		s := Space{ID: testSpaceID, Owner: "P", Copies: tt.copies, Bytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current), BoxesWithCompleteCopy: parseBoxIDs("a b c")}
+		s := Space{ID: testSpaceID, OwnerAccountID: "P", DesiredReplicaCount: tt.copies, ReplicaSizeBytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current), BoxesWithCompleteCopy: parseBoxIDs("a b c")}
 		changes := Plan(parseBoxes(t, tt.boxes), []Space{s})
 		got, reason := "", ""
 		if len(changes) == 1 && changes[0].Shard == testSpaceID {
@@ -177,7 +177,7 @@ func TestPlan_PlacesCircleShard(t *testing.T) {
 		{"it stays after all", "a@1 b@2", "1a 2b*", "1a* 2b*"},
 	} {
 		current := parseReplicas(t, tt.current)
-		s := Space{ID: ident.CircleShard, Owner: "P", Copies: 1, Bytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current)}
+		s := Space{ID: ident.CircleShard, OwnerAccountID: "P", DesiredReplicaCount: 1, ReplicaSizeBytes: 10, Replicas: current, NextReplicaID: nextReplicaIDAfter(current)}
 		got := ""
 		for _, c := range Plan(parseBoxes(t, tt.boxes), []Space{s}) {
 			got += formatReplicas(c.Replicas)
@@ -202,7 +202,7 @@ func newSimCircle(seed uint64) *simCircle {
 	c.addBox()
 	for i := range 12 {
 		c.spaces = append(c.spaces, Space{
-			ID: ident.ShardID(10 + i), Owner: c.randomAccount(), Copies: c.rng.IntN(6), Bytes: int64(c.rng.IntN(40)), NextReplicaID: 1,
+			ID: ident.ShardID(10 + i), OwnerAccountID: c.randomAccount(), DesiredReplicaCount: c.rng.IntN(6), ReplicaSizeBytes: int64(c.rng.IntN(40)), NextReplicaID: 1,
 		})
 	}
 	return c
@@ -214,7 +214,7 @@ func (c *simCircle) randomAccount() ident.AccountID {
 
 func (c *simCircle) addBox() {
 	c.boxes = append(c.boxes, Box{
-		ID: ident.BoxID(fmt.Sprintf("b%02d", len(c.boxes))), House: ident.HouseID(fmt.Sprint(c.rng.IntN(6))), Keeper: c.randomAccount(), IsActive: true,
+		ID: ident.BoxID(fmt.Sprintf("b%02d", len(c.boxes))), HouseID: ident.HouseID(fmt.Sprint(c.rng.IntN(6))), KeeperAccountID: c.randomAccount(), IsActive: true,
 	})
 }
 
@@ -231,14 +231,14 @@ func (c *simCircle) applyRandomEvent() {
 			b.IsActive, b.ReplacementBox = false, c.boxes[c.rng.IntN(len(c.boxes))].ID
 		}
 	case 3:
-		b.House = ident.HouseID(fmt.Sprint(c.rng.IntN(6)))
+		b.HouseID = ident.HouseID(fmt.Sprint(c.rng.IntN(6)))
 	case 4:
 		b.OthersQuota = int64(c.rng.IntN(200))
 	case 5:
 		b.RefusedAccounts = []ident.AccountID{c.randomAccount()}
 	case 6:
 		s := &c.spaces[c.rng.IntN(len(c.spaces))]
-		s.Copies, s.Bytes = c.rng.IntN(6), int64(c.rng.IntN(40))
+		s.DesiredReplicaCount, s.ReplicaSizeBytes = c.rng.IntN(6), int64(c.rng.IntN(40))
 	}
 }
 
@@ -283,14 +283,14 @@ func (c *simCircle) checkChange(t *testing.T, ch Change) {
 		if !ok || had && old.ID != r.ID || !had && r.ID < s.NextReplicaID {
 			t.Errorf("replica %v: active %v, was %v", r, ok, old)
 		}
-		if slices.Contains(b.RefusedAccounts, s.Owner) && s.ID != ident.CircleShard {
+		if slices.Contains(b.RefusedAccounts, s.OwnerAccountID) && s.ID != ident.CircleShard {
 			refused++
 		} else if slices.Contains(s.BoxesWithCompleteCopy, r.Box) {
-			completeHouses[b.House] = true
+			completeHouses[b.HouseID] = true
 		}
-		houses[b.House] = true
+		houses[b.HouseID] = true
 		if r.Role == Voter {
-			voters[b.House]++
+			voters[b.HouseID]++
 		}
 	}
 	c.checkVoters(t, len(ch.Replicas), len(houses), voters)
@@ -370,14 +370,14 @@ func TestPlan_MovesOnlyReplicasOfLostBox(t *testing.T) {
 			c.addBox()
 		}
 		for i := range c.boxes {
-			c.boxes[i].House = ident.HouseID(c.boxes[i].ID) // one house per box, so that no replica is misplaced
+			c.boxes[i].HouseID = ident.HouseID(c.boxes[i].ID) // one house per box, so that no replica is misplaced
 		}
 		c.applyChanges(Plan(c.boxes, c.spaces))
 		gone := &c.boxes[c.rng.IntN(len(c.boxes))]
-		gone.IsActive, gone.Keeper = false, ""
+		gone.IsActive, gone.KeeperAccountID = false, ""
 		hasOwnBox := maps.Collect(func(yield func(ident.AccountID, bool) bool) {
 			for _, b := range c.boxes {
-				if b.IsActive && !yield(b.Keeper, true) {
+				if b.IsActive && !yield(b.KeeperAccountID, true) {
 					return
 				}
 			}
@@ -389,7 +389,7 @@ func TestPlan_MovesOnlyReplicasOfLostBox(t *testing.T) {
 				t.Errorf("seed %d: %v moves though it was not on the box that left", seed, ch)
 			}
 			for _, r := range s.Replicas {
-				if r.Box != gone.ID && !slices.ContainsFunc(ch.Replicas, func(n Replica) bool { return n.ID == r.ID }) && !hasOwnBox[s.Owner] {
+				if r.Box != gone.ID && !slices.ContainsFunc(ch.Replicas, func(n Replica) bool { return n.ID == r.ID }) && !hasOwnBox[s.OwnerAccountID] {
 					t.Errorf("seed %d: %v is dropped by %v", seed, r, ch)
 				}
 			}
@@ -412,8 +412,8 @@ func TestPlan_StaysWithinQuota(t *testing.T) {
 		for _, b := range c.boxes {
 			sum := b.OthersUsedBytes
 			for _, s := range c.spaces[1:] {
-				if _, ok := s.replicaOnBox(b.ID); ok && s.Owner != b.Keeper {
-					sum += s.Bytes
+				if _, ok := s.replicaOnBox(b.ID); ok && s.OwnerAccountID != b.KeeperAccountID {
+					sum += s.ReplicaSizeBytes
 				}
 			}
 			if sum > b.OthersQuota && sum > b.OthersUsedBytes {

@@ -20,10 +20,10 @@ type ListChunksInUseFunc func(ctx context.Context, visit func(chunk.Hash)) (unre
 // not reach. It returns the number of further chunks that it kept because they came into use in the
 // meantime.
 func (c *Collector) CollectNow(ctx context.Context, survey ListChunksInUseFunc) (spared int, err error) {
-	watch := c.cfg.Chunks.WatchUsage() // start watching before listing the chunks in use, so that no use is missed
+	watch := c.cfg.ChunkStore.WatchUsage() // start watching before listing the chunks in use, so that no use is missed
 	defer watch.Stop()
-	n, _ := c.cfg.Chunks.Usage()
-	needed := newBloomFilter(2*n + 4096) // oversized, because garbage kept by a false positive may force a user's trash to be purged instead
+	n, _ := c.cfg.ChunkStore.Usage()
+	needed := newBloomFilter(2*n + 4096) // oversized to reduce false positives: each one keeps garbage, and a user's trash may then be purged to make up for it
 	unresponsive, err := survey(ctx, needed.add)
 	if err != nil {
 		return 0, fmt.Errorf("determine chunks in use: %w", err)
@@ -38,7 +38,7 @@ func (c *Collector) CollectNow(ctx context.Context, survey ListChunksInUseFunc) 
 		if ctx.Err() != nil {
 			break
 		}
-		switch err := watch.Remove(h, unresponsive); {
+		switch err := watch.RemoveChunk(h, unresponsive); {
 		case err == nil:
 			removed++
 		case errors.Is(err, chunk.ErrNotGarbage):
@@ -50,9 +50,10 @@ func (c *Collector) CollectNow(ctx context.Context, survey ListChunksInUseFunc) 
 	return spared, ctx.Err()
 }
 
-// removableChunks returns the chunks that may be removed immediately.
+// removableChunks returns the stored chunks that are neither in needed nor protected by
+// [Config.ChunksToRetain]. They may be removed without waiting for the grace period.
 func (c *Collector) removableChunks(ctx context.Context, needed *bloomFilter) (hs []chunk.Hash, err error) {
-	for h := range c.cfg.Chunks.All() {
+	for h := range c.cfg.ChunkStore.All() {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}

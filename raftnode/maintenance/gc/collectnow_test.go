@@ -49,7 +49,7 @@ func TestCollectNow_RemovesOnlyUnusedChunks(t *testing.T) {
 				s, err = chunk.Open(cfg)
 				must(s, err)
 			}
-			_, err = New(Config{Chunks: s, Logger: slog.New(slog.DiscardHandler)}).CollectNow(t.Context(), func(context.Context, func(chunk.Hash)) (chunk.LeaseHolderSet, error) {
+			_, err = New(Config{ChunkStore: s, Logger: slog.New(slog.DiscardHandler)}).CollectNow(t.Context(), func(context.Context, func(chunk.Hash)) (chunk.LeaseHolderSet, error) {
 				if c.duringSurvey != nil {
 					return silent, c.duringSurvey(s)
 				}

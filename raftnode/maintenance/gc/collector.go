@@ -37,7 +37,7 @@ const (
 // Config configures a [Collector]. Chunks, ListNeededChunks, CheckBlocked, RunningTimeMillis and
 // Logger are required.
 type Config struct {
-	Chunks *chunk.Store
+	ChunkStore *chunk.Store
 	// ListNeededChunks calls visit for each chunk that is needed on this box. It must read the
 	// places that reference chunks in the order in which a write passes through them, so that it
 	// cannot miss a write that moves on meanwhile: the journal of pending writes, then the Raft
@@ -54,8 +54,9 @@ type Config struct {
 	// period, so that abandoned uploads that never became files are removed sooner. If the function
 	// is nil, the disk is never considered full.
 	IsDiskFull func() bool
-	// ChunksToRetain is given a sorted list of unneeded chunks and returns those that must not be
-	// removed before their grace period ends. If the function is nil, no chunks are retained.
+	// ChunksToRetain protects chunks from [Collector.CollectNow], which otherwise removes unneeded
+	// chunks without a grace period. It is given a sorted list of those chunks and returns the ones
+	// that must stay until their grace period ends. If the function is nil, no chunks are retained.
 	ChunksToRetain func(ctx context.Context, unneeded []chunk.Hash) (map[chunk.Hash]bool, error)
 
 	GracePeriod   time.Duration // how long a chunk must stay unneeded while the box runs; 0 means DefaultGracePeriod
@@ -137,7 +138,7 @@ func (c *Collector) sweep(ctx context.Context) (removed, waiting int, err error)
 		return 0, 0, err
 	}
 	now := max(c.cfg.RunningTimeMillis(), 1)
-	n, _ := c.cfg.Chunks.Usage()
+	n, _ := c.cfg.ChunkStore.Usage()
 	grace := c.gracePeriod().Milliseconds()
 	needed := newBloomFilter(n)
 	if err := c.cfg.ListNeededChunks(ctx, needed.add); err != nil {
@@ -147,10 +148,10 @@ func (c *Collector) sweep(ctx context.Context) (removed, waiting int, err error)
 	if err := ctx.Err(); err != nil {
 		return 0, 0, err
 	}
-	if err := c.cfg.Chunks.MarkInUse(plan.toRescue...); err != nil {
+	if err := c.cfg.ChunkStore.MarkInUse(plan.toRescue...); err != nil {
 		return 0, 0, err
 	}
-	if err := c.cfg.Chunks.MarkGarbage(plan.toCondemn, now); err != nil {
+	if err := c.cfg.ChunkStore.MarkGarbage(plan.toCondemn, now); err != nil {
 		return 0, 0, err
 	}
 	if err := c.cfg.CheckBlocked(ctx); err != nil {
@@ -175,13 +176,13 @@ type sweepPlan struct {
 }
 
 func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now, grace int64) (f sweepPlan) {
-	for h := range c.cfg.Chunks.All() {
+	for h := range c.cfg.ChunkStore.All() {
 		if ctx.Err() != nil {
 			break
 		}
-		since := c.cfg.Chunks.GarbageSince(h)
+		since := c.cfg.ChunkStore.GarbageSince(h)
 		switch {
-		case needed.mayContain(h) || c.cfg.Chunks.IsLeased(h):
+		case needed.mayContain(h) || c.cfg.ChunkStore.IsLeased(h):
 			if since > 0 {
 				f.toRescue = append(f.toRescue, h)
 			}
@@ -199,14 +200,14 @@ func (c *Collector) classifyChunks(ctx context.Context, needed *bloomFilter, now
 }
 
 // removeExpired removes the chunks in expired, whose grace period has ended. It keeps any that have
-// come back into use or were promised to another box in the meantime. The since argument is the
-// latest time at which a removed chunk may have been marked as garbage.
+// come back into use or that this box has meanwhile promised another box to keep. A chunk is
+// removed only if it was marked as garbage at or before the time since.
 func (c *Collector) removeExpired(ctx context.Context, expired []chunk.Hash, since int64) (removed int, err error) {
 	for _, h := range expired {
 		if err := ctx.Err(); err != nil {
 			return removed, err
 		}
-		err := c.cfg.Chunks.RemoveGarbage(h, since)
+		err := c.cfg.ChunkStore.RemoveGarbage(h, since)
 		switch {
 		case err == nil:
 			removed++
@@ -218,5 +219,5 @@ func (c *Collector) removeExpired(ctx context.Context, expired []chunk.Hash, sin
 		return 0, nil
 	}
 	c.cfg.Logger.Info("garbage removed", "chunks", removed)
-	return removed, c.cfg.Chunks.PruneGarbageList()
+	return removed, c.cfg.ChunkStore.PruneGarbageList()
 }

@@ -87,7 +87,7 @@ func (w *testEnv) openStore() {
 		w.t.Fatal(err)
 	}
 	w.collector = New(Config{
-		Chunks: w.store, ListNeededChunks: w.listNeeded, RunningTimeMillis: func() int64 { return w.runningTime }, Logger: slog.New(slog.DiscardHandler),
+		ChunkStore: w.store, ListNeededChunks: w.listNeeded, RunningTimeMillis: func() int64 { return w.runningTime }, Logger: slog.New(slog.DiscardHandler),
 		CheckBlocked: func(context.Context) error {
 			store := w.store
 			if w.blockedErr == nil && w.duringSweep != nil {

@@ -42,7 +42,7 @@ func (l *Ledger) MeasureAccountUsage(account ident.AccountID, walk ChunkWalker) 
 		if seen[[8]byte(h[:8])] {
 			return
 		}
-		if size := l.chunks.SizeOf(h); size > 0 {
+		if size := l.chunkStore.SizeOf(h); size > 0 {
 			seen[[8]byte(h[:8])], sum = true, sum+size
 		}
 	})
@@ -66,7 +66,7 @@ func (l *Ledger) PrunePendingChunks() {
 	l.mu.Lock()
 	hs := slices.Collect(maps.Keys(l.pendingChunks))
 	l.mu.Unlock()
-	hs = slices.DeleteFunc(hs, func(h chunk.Hash) bool { return l.chunks.SizeOf(h) > 0 })
+	hs = slices.DeleteFunc(hs, func(h chunk.Hash) bool { return l.chunkStore.SizeOf(h) > 0 })
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range hs {
@@ -77,9 +77,10 @@ func (l *Ledger) PrunePendingChunks() {
 // FinishCount ends a pass that measured the disk usage of the given accounts and the size of the
 // chunk store. All other accounts are taken to have no usage on this box.
 //
-// If the users other than the keeper together are within t.OthersQuota, that quota is enforced from
-// this point on. Small files and garbage are left out of this comparison, because no limit keeps
-// them off the disk.
+// A combined quota for the users other than the keeper (t.OthersQuota) that the keeper has not
+// confirmed takes effect only once their usage is within it. If it is, FinishCount enforces that
+// quota from this point on. Small files and garbage are left out of this comparison, because no
+// limit keeps them off the disk.
 func (l *Ledger) FinishCount(t Policy, accounts []ident.AccountID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,17 +18,17 @@ const maxConcurrentWrites = 1 << 20
 // Ledger tracks which account each byte in a chunk store belongs to. Nothing is persisted, so usage
 // is counted again after each start. Its methods are safe for concurrent use.
 type Ledger struct {
-	chunks *chunk.Store
+	chunkStore *chunk.Store
 
-	writeSem      *semaphore.Weighted // a chunk write takes one unit, or all of them when it is near a limit
-	inFlightBytes atomic.Int64        // bytes that are being written for other users
+	writeSem      *semaphore.Weighted // a chunk write takes one unit, or all of them to run alone when its account is near a storage limit
+	inFlightBytes atomic.Int64        // bytes that are being written for users other than the keeper
 
 	mu                      sync.Mutex // guards the fields below
 	countedUsage            map[ident.AccountID]accountUsage
 	pendingChunks           map[chunk.Hash]pendingChunk // newly stored chunks that MeasureAccountUsage has not found in a space yet
 	pendingBytes            map[ident.AccountID]int64
 	hasMeasuredUsage        bool  // countedUsage holds measured values, not estimates
-	lastEnforcedOthersQuota int64 // the last Policy.OthersQuota that the measured usage was within
+	lastEnforcedOthersQuota int64 // the last Policy.OthersQuota that the measured usage was within, and that is therefore enforced without confirmation
 }
 
 // accountUsage is the number of bytes that the spaces of one account use on this box.
@@ -43,7 +43,7 @@ type pendingChunk struct {
 
 // New returns a [Ledger] with no recorded usage.
 func New(chunks *chunk.Store) *Ledger {
-	l := &Ledger{chunks: chunks, writeSem: semaphore.NewWeighted(maxConcurrentWrites)}
+	l := &Ledger{chunkStore: chunks, writeSem: semaphore.NewWeighted(maxConcurrentWrites)}
 	l.Reset()
 	return l
 }
@@ -55,13 +55,13 @@ func (l *Ledger) DiskCapacity(t Policy) (all, reserved int64) {
 	return l.capacityFromFree(t, l.freeBytes())
 }
 
-func (l *Ledger) freeBytes() int64 { return unlimitedBytes - l.chunks.SpaceDeficit(unlimitedBytes) }
+func (l *Ledger) freeBytes() int64 { return unlimitedBytes - l.chunkStore.SpaceDeficit(unlimitedBytes) }
 
 func (l *Ledger) capacityFromFree(t Policy, free int64) (all, reserved int64) {
 	if free == unlimitedBytes {
 		return 0, 0
 	}
-	_, used := l.chunks.CachedUsage()
+	_, used := l.chunkStore.CachedUsage()
 	if all = max(1, used+free); t.KeeperReserveDivisor > 0 {
 		reserved = all / t.KeeperReserveDivisor
 	}
@@ -79,7 +79,7 @@ func (l *Ledger) RemainingSpaceFor(t Policy, account ident.AccountID) RemainingS
 	if _, reserved := l.capacityFromFree(t, remaining.Bytes); remaining.Bytes >= chunk.MaxSize {
 		// mutant: let other users fill the space reserved for the keeper
 		remaining = remaining.cappedAt(remaining.Bytes-reserved, LimitKeeperReserve)
-	} else { // the disk is full for the keeper too
+	} else { // the disk itself is full, so the result names the disk as the limit and not the keeper's reserve
 		remaining.Bytes -= reserved
 	}
 	l.mu.Lock()
@@ -131,11 +131,11 @@ func (l *Ledger) bytesUsedByOthers(t Policy) int64 {
 // nonKeeperChunkBytes returns the size of the chunk store minus the keeper's chunks. The caller
 // must hold mu.
 func (l *Ledger) nonKeeperChunkBytes(t Policy) int64 {
-	_, all := l.chunks.CachedUsage()
-	if t.Keeper == "" {
+	_, all := l.chunkStore.CachedUsage()
+	if t.KeeperAccountID == "" {
 		return all
 	}
-	return max(0, all-l.countedUsage[t.Keeper].chunkBytes-l.pendingBytes[t.Keeper])
+	return max(0, all-l.countedUsage[t.KeeperAccountID].chunkBytes-l.pendingBytes[t.KeeperAccountID])
 }
 
 // countedBytesOfOthers sums the counted usage of all accounts except the keeper's. The caller must
@@ -165,8 +165,8 @@ type OthersUsage struct {
 	// than the keeper. PendingBytes is the part of it that was stored for a space but is not
 	// referenced by one.
 	UsedBytes, PendingBytes int64
-	// QuotaUnconfirmed reports that the quota is exceeded and is not enforced, because the keeper
-	// has not confirmed it.
+	// QuotaUnconfirmed reports that the combined quota is not enforced, because the users have
+	// exceeded it since it was set and the keeper has not confirmed that it should apply anyway.
 	QuotaUnconfirmed bool
 }
 

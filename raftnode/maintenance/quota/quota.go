@@ -16,7 +16,7 @@ import (
 
 // Policy holds the limits that a keeper has set. The zero value limits nobody.
 type Policy struct {
-	Keeper ident.AccountID
+	KeeperAccountID ident.AccountID
 	// OthersQuota is the number of bytes for all users other than the keeper together. Zero means
 	// no limit. Unless QuotaConfirmed is set, the quota is enforced only from the moment at which
 	// their usage is found to be within it.
@@ -32,7 +32,9 @@ type Policy struct {
 // NeedsAccounting reports whether enforcing the policy requires tracking the usage of each account.
 func (t Policy) NeedsAccounting() bool { return t.OthersQuota > 0 || len(t.AccountQuotas) > 0 }
 
-func (t Policy) isKeeper(account ident.AccountID) bool { return account != "" && account == t.Keeper }
+func (t Policy) isKeeper(account ident.AccountID) bool {
+	return account != "" && account == t.KeeperAccountID
+}
 
 // LimitKind identifies the limit that restricts a user's free space. The values are sent to other
 // boxes and must not change.

@@ -34,7 +34,7 @@ func newTestBox(t *testing.T, policy Policy) *testBox {
 	}
 	t.Cleanup(func() { store.Close() })
 	store.Usage()
-	policy.Keeper = keeper
+	policy.KeeperAccountID = keeper
 	b := &testBox{t, New(store), policy}
 	b.FinishCount(policy, nil)
 	return b
@@ -45,7 +45,7 @@ func chunkData(account ident.AccountID, i, units int) []byte {
 }
 
 func (b *testBox) putChunk(account ident.AccountID, i, units int) error {
-	_, err := b.chunks.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
+	_, err := b.chunkStore.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
 		return b.AdmitChunk(b.Context(), b.policy, account, h, n)
 	}).Put(chunkData(account, i, units))
 	return err
@@ -115,7 +115,7 @@ func TestLedger_ConcurrentWritersFillQuotaExactly(t *testing.T) {
 		all.Go(func() { _ = b.putChunk(ben, i, 1) })
 	}
 	all.Wait()
-	if n, _ := b.chunks.Usage(); n != 5 {
+	if n, _ := b.chunkStore.Usage(); n != 5 {
 		t.Errorf("%d chunks", n)
 	}
 }

@@ -58,15 +58,15 @@ var _ ChunkStore = (*chunk.Store)(nil)
 // required.
 type Config struct {
 	CheckpointPath string // file that stores the progress
-	Chunks         ChunkStore
+	ChunkStore     ChunkStore
 	// VerifyStateFiles is called at the start of a pass. It verifies the data that is not stored in
 	// chunks and looks for missing chunks. It returns the number of state files read and the number
 	// that were corrupt.
 	VerifyStateFiles func(ctx context.Context) (read, bad int)
-	// Repair fetches replacements for the chunks that were found corrupt. It returns the number of
+	// RepairCorruptChunks fetches replacements for the chunks that were found corrupt. It returns the number of
 	// chunks that it could not fetch.
-	Repair func(ctx context.Context) (unrepaired int)
-	Logger *slog.Logger
+	RepairCorruptChunks func(ctx context.Context) (unrepaired int)
+	Logger              *slog.Logger
 
 	Now           func() time.Time // wall clock; nil means time.Now
 	Interval      time.Duration    // time between the starts of two passes; 0 means DefaultInterval
@@ -153,7 +153,7 @@ func decodeCheckpoint(b []byte) (p checkpoint, err error) {
 
 // Status returns the progress of scrubbing.
 func (s *Scrubber) Status() Status {
-	_, total := s.cfg.Chunks.CachedUsage()
+	_, total := s.cfg.ChunkStore.CachedUsage()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := s.progress.Status
@@ -239,12 +239,12 @@ func (s *Scrubber) requestPass() {
 	}
 }
 
-// runPass runs a pass, or the remainder of an interrupted one. It reports whether it stopped early
-// because a new pass was requested.
+// runPass runs a scrub pass over all data. It resumes an interrupted pass, unless restart is true.
+// It reports whether it stopped early because a new pass was requested.
 func (s *Scrubber) runPass(ctx context.Context, restart bool) (again bool) {
 	seq := s.beginPass(ctx, restart)
 	saved, bad := time.Now(), 0
-	for h := range s.cfg.Chunks.AllAfter(s.lastVerifiedChunk()) {
+	for h := range s.cfg.ChunkStore.AllAfter(s.lastVerifiedChunk()) {
 		size, corrupt := s.verifyChunk(h)
 		s.recordChunkRead(h, size, corrupt)
 		if corrupt {
@@ -304,7 +304,7 @@ func (s *Scrubber) lastVerifiedChunk() chunk.Hash {
 }
 
 func (s *Scrubber) verifyChunk(h chunk.Hash) (size int64, corrupt bool) {
-	size, err := s.cfg.Chunks.Verify(h)
+	size, err := s.cfg.ChunkStore.Verify(h)
 	if err != nil && !errors.Is(err, chunk.ErrMissing) {
 		s.cfg.Logger.Warn("chunk failed verification during scrub", "err", err)
 		return 0, true
@@ -324,7 +324,7 @@ func (s *Scrubber) recordChunkRead(h chunk.Hash, size int64, corrupt bool) {
 }
 
 func (s *Scrubber) repairChunks(ctx context.Context) {
-	unrepaired := s.cfg.Repair(ctx)
+	unrepaired := s.cfg.RepairCorruptChunks(ctx)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.progress.CurrentPass.UnrepairedChunks = unrepaired
@@ -365,19 +365,19 @@ func (s *Scrubber) throttle(ctx context.Context, size int64) bool {
 		rate, maxWait = s.cfg.OnDemandRate, maxIdleWaitOnDemand
 	}
 	wait := time.Duration(float64(size) / float64(rate) * float64(time.Second))
-	reads := s.cfg.Chunks.AccessCount()
+	reads := s.cfg.ChunkStore.AccessCount()
 	if !s.sleep(ctx, wait) {
 		return false
 	}
-	if onDemand && s.cfg.Chunks.AccessCount() == reads {
+	if onDemand && s.cfg.ChunkStore.AccessCount() == reads {
 		return true // there was no user I/O
 	}
 	for until := time.Now().Add(maxWait); time.Now().Before(until); {
-		reads := s.cfg.Chunks.AccessCount()
+		reads := s.cfg.ChunkStore.AccessCount()
 		if !s.sleep(ctx, diskIdlePeriod) {
 			return false
 		}
-		if s.cfg.Chunks.AccessCount() == reads {
+		if s.cfg.ChunkStore.AccessCount() == reads {
 			break
 		}
 	}
@@ -387,7 +387,7 @@ func (s *Scrubber) throttle(ctx context.Context, size int64) bool {
 // scheduledReadRate returns the rate of a scheduled pass in bytes per second. The rate is high
 // enough to finish within two thirds of the interval between passes.
 func (s *Scrubber) scheduledReadRate() int64 {
-	_, total := s.cfg.Chunks.Usage()
+	_, total := s.cfg.ChunkStore.Usage()
 	return max(s.cfg.ScheduledRate, int64(float64(total)/(s.cfg.Interval.Seconds()*2/3)))
 }
 
@@ -401,7 +401,7 @@ func (s *Scrubber) sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-timer.C:
 	case <-s.passRequested:
-		s.requestPass() // put the request back for runPass
+		s.requestPass() // this select consumed the request for a new pass, so put it back for runPass
 	case <-ctx.Done():
 		return false
 	}

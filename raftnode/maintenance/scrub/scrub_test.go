@@ -91,10 +91,10 @@ func startScrubber(t *testing.T, path string, s *fakeChunkStore) *testScrubber {
 	t.Helper()
 	b := &testScrubber{t: t}
 	b.Scrubber = Open(Config{
-		CheckpointPath: path, Chunks: s, Logger: slog.New(slog.DiscardHandler),
-		VerifyStateFiles: func(context.Context) (int, int) { b.stateCheckCalls++; return 3, 1 },
-		Repair:           func(context.Context) int { b.repairCalls++; return b.unrepairedChunks },
-		Now:              func() time.Time { return time.Now().Add(time.Duration(b.clockSkew.Load())) },
+		CheckpointPath: path, ChunkStore: s, Logger: slog.New(slog.DiscardHandler),
+		VerifyStateFiles:    func(context.Context) (int, int) { b.stateCheckCalls++; return 3, 1 },
+		RepairCorruptChunks: func(context.Context) int { b.repairCalls++; return b.unrepairedChunks },
+		Now:                 func() time.Time { return time.Now().Add(time.Duration(b.clockSkew.Load())) },
 	})
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
@@ -273,7 +273,7 @@ func TestScrubber_ToleratesClockJumpingBack(t *testing.T) {
 // TestScrubber_RaisesRateForLargeStore checks that a large store is read faster than a small one,
 // so that a pass takes 20 days.
 func TestScrubber_RaisesRateForLargeStore(t *testing.T) {
-	s := &Scrubber{cfg: Config{Interval: DefaultInterval, ScheduledRate: DefaultScheduledRate, Chunks: &fakeChunkStore{hashes: make([]chunk.Hash, 4_000_000), chunkSize: 1 << 20}}}
+	s := &Scrubber{cfg: Config{Interval: DefaultInterval, ScheduledRate: DefaultScheduledRate, ChunkStore: &fakeChunkStore{hashes: make([]chunk.Hash, 4_000_000), chunkSize: 1 << 20}}}
 	days := float64(4_000_000<<20) / float64(s.scheduledReadRate()) / (24 * 3600)
 	if days < 19 || days > 21 {
 		t.Errorf("4 TB take %.1f days", days)

@@ -154,7 +154,7 @@ func (r *pushBatch) failPending(cause error) {
 // that follow.
 func (x *Syncer) serveBatch(ctx context.Context, from ident.BoxID, f *watchedStream) error {
 	leased, err := x.answerHaveRequest(from, f)
-	if err == nil && !leased { // the request was refused; drain the stream, because a reset might overtake the refusal
+	if err == nil && !leased { // the request was refused; drain the stream, because resetting it could keep the refusal from reaching the sender
 		_, err = io.Copy(io.Discard, f.reader)
 		return err
 	}

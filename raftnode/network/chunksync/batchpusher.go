@@ -46,20 +46,20 @@ type BatchPusher struct {
 	spawn     func(func(context.Context))
 
 	mu                 sync.Mutex                     // guards the fields below
-	queued             map[ident.BoxID][]*pendingPush // an entry means that a batch for the box is about to start
+	queuedPushesByBox  map[ident.BoxID][]*pendingPush // an entry means that a batch for the box is about to start
 	batchUnsupportedAt map[ident.BoxID]time.Time      // when each box was found not to offer batchPushService
 }
 
 // pendingPush is a queued chunk whose caller is waiting for the result.
 type pendingPush struct {
 	SmallChunk
-	canceled <-chan struct{} // closed when the caller stops waiting
-	result   chan error      // buffered for the single result
+	cancelChan <-chan struct{} // closed when the caller stops waiting
+	result     chan error      // buffered for the single result
 }
 
 func (e *pendingPush) isCanceled() bool {
 	select {
-	case <-e.canceled:
+	case <-e.cancelChan:
 		return true
 	default:
 		return false
@@ -69,7 +69,7 @@ func (e *pendingPush) isCanceled() bool {
 // NewBatchPusher returns a [BatchPusher] that reads chunks with readChunk. The spawn function must
 // run its argument in a goroutine, with a context that is canceled when the box shuts down.
 func (syncer *Syncer) NewBatchPusher(readChunk ChunkSource, spawn func(func(context.Context))) *BatchPusher {
-	return &BatchPusher{syncer: syncer, readChunk: readChunk, spawn: spawn, queued: map[ident.BoxID][]*pendingPush{}, batchUnsupportedAt: map[ident.BoxID]time.Time{}}
+	return &BatchPusher{syncer: syncer, readChunk: readChunk, spawn: spawn, queuedPushesByBox: map[ident.BoxID][]*pendingPush{}, batchUnsupportedAt: map[ident.BoxID]time.Time{}}
 }
 
 // Push is like [Syncer.PushFrom] for one small chunk, but sends the chunk as part of a batch. If
@@ -100,8 +100,8 @@ func (c *BatchPusher) enqueue(ctx context.Context, to ident.BoxID, e *pendingPus
 	if at, unsupported := c.batchUnsupportedAt[to]; unsupported && time.Since(at) < batchSupportRecheckDelay {
 		return false
 	}
-	waiting, scheduled := c.queued[to]
-	c.queued[to] = append(slices.DeleteFunc(waiting, (*pendingPush).isCanceled), e)
+	waiting, scheduled := c.queuedPushesByBox[to]
+	c.queuedPushesByBox[to] = append(slices.DeleteFunc(waiting, (*pendingPush).isCanceled), e)
 	if !scheduled {
 		c.startBatch(to, spaceFromContext(ctx), transport.IsKeeperTraffic(ctx))
 	}
@@ -138,13 +138,13 @@ func (c *BatchPusher) startBatch(to ident.BoxID, space ident.ShardID, keeperTraf
 func (c *BatchPusher) dequeueBatch(to ident.BoxID) (pushes []*pendingPush, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	waiting := slices.DeleteFunc(c.queued[to], (*pendingPush).isCanceled)
+	waiting := slices.DeleteFunc(c.queuedPushesByBox[to], (*pendingPush).isCanceled)
 	n := 0
 	for size := int64(0); n < min(len(waiting), maxBatchChunks) && size < maxBatchBytes; n++ {
 		size += waiting[n].Size
 	}
-	if c.queued[to] = waiting[n:]; n == len(waiting) {
-		delete(c.queued, to)
+	if c.queuedPushesByBox[to] = waiting[n:]; n == len(waiting) {
+		delete(c.queuedPushesByBox, to)
 	}
 	return waiting[:n:n], n < len(waiting)
 }

@@ -86,7 +86,7 @@ func (leaseFailingStore) LeaseToHolder(chunk.LeaseHolderSet, []chunk.Hash, int64
 
 func TestBatchPusher_FailsWithoutLease(t *testing.T) {
 	withBatchPusher(t, func(b *testEnv, _ [][]byte, _ []chunk.Hash, pushAll func(bool) ([]error, time.Duration)) {
-		b.syncers[bertBox].cfg.Chunks = leaseFailingStore{b.stores[bertBox]}
+		b.syncers[bertBox].cfg.ChunkStore = leaseFailingStore{b.stores[bertBox]}
 		errs, _ := pushAll(true)
 		for _, err := range errs {
 			if !errors.Is(err, ErrPeerDiskFull) {
@@ -107,7 +107,7 @@ func (o networkWithoutBatches) Handle(service string, fn func(context.Context, i
 
 func TestBatchPusher_FallsBackForOlderBox(t *testing.T) {
 	withBatchPusher(t, func(b *testEnv, _ [][]byte, hs []chunk.Hash, pushAll func(bool) ([]error, time.Duration)) {
-		if _, err := New(Config{Net: networkWithoutBatches{b.Join(bertBox)}, Chunks: b.stores[bertBox]}); err != nil {
+		if _, err := New(Config{Net: networkWithoutBatches{b.Join(bertBox)}, ChunkStore: b.stores[bertBox]}); err != nil {
 			t.Fatal(err)
 		}
 		if errs, _ := pushAll(true); errors.Join(errs...) != nil {

@@ -49,7 +49,7 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	for _, h := range hs {
 		switch {
 		case seen[h]:
-		case x.cfg.Chunks.Has(h):
+		case x.cfg.ChunkStore.Has(h):
 			t.notifyFetched(h)
 		default:
 			t.addChunk(h)
@@ -61,12 +61,12 @@ func (x *Syncer) Fetch(ctx context.Context, from []ident.BoxID, hs []chunk.Hash,
 	slots := make(chan struct{}, maxParallelHolders)
 	for i, box := range from {
 		wg.Go(func() { // exits when no work is left, the source box fails, or ctx is canceled
-			s := &fetchWorker{syncer: x, task: t, holderIndex: i, box: box, service: backgroundFetchService}
+			s := &fetchWorker{syncer: x, task: t, holderIndex: i, sourceBox: box, serviceName: backgroundFetchService}
 			t.removeHolder(i, s.run(ctx, slots))
 		})
 	}
 	select {
-	case <-t.finished:
+	case <-t.doneChan:
 	case <-ctx.Done():
 	}
 	cancelled := ctx.Err()
@@ -83,8 +83,8 @@ type fetchWorker struct {
 	syncer      *Syncer
 	task        *fetchTask
 	holderIndex int
-	box         ident.BoxID
-	service     string
+	sourceBox   ident.BoxID
+	serviceName string
 
 	claimedChunks       []chunk.Hash // chunks that this worker has reserved for download, in request order
 	recentDeliveries    []time.Time  // times of the deliveries within deliveryRateWindow
@@ -101,24 +101,25 @@ func (s *fetchWorker) run(ctx context.Context, slots chan struct{}) error {
 		}
 		err := s.syncer.retryWithBackoff(ctx, func() (bool, error) {
 			n, err := s.runSession(ctx)
-			if errors.Is(err, transport.ErrServiceNotOffered) && s.service != getService {
-				s.service = getService
+			if errors.Is(err, transport.ErrServiceNotOffered) && s.serviceName != getService {
+				s.serviceName = getService
 				n, err = s.runSession(ctx)
 			}
 			return n > 0, s.countFailure(n, err)
 		})
 		<-slots
 		if err != nil {
-			return fmt.Errorf("%s: %w", s.box.Short(), err)
+			return fmt.Errorf("%s: %w", s.sourceBox.Short(), err)
 		}
 	}
 	return nil
 }
 
-// countFailure makes err permanent once the worker's box has failed too often without sending any
-// response. The attempt counter in retryWithBackoff is not enough for this: a retry that finds all
-// chunks already requested from other boxes returns no error, which resets that counter. Three
-// stalled boxes would then take turns forever.
+// countFailure records the outcome of one stream to the worker's box, on which the given number of
+// responses arrived. It returns err, wrapped in a permanentError once the box has failed too often
+// without sending any response. The attempt counter in retryWithBackoff is not enough for this: a
+// retry that finds all chunks already requested from other boxes returns no error, which resets
+// that counter. Three stalled boxes would then take turns forever.
 func (s *fetchWorker) countFailure(responses int, err error) error {
 	if responses > 0 {
 		s.consecutiveFailures = 0
@@ -145,7 +146,7 @@ func (s *fetchWorker) waitForClaim(ctx context.Context) bool {
 		select {
 		case <-released:
 		case <-ticker.C:
-		case <-s.task.finished:
+		case <-s.task.doneChan:
 			return false
 		case <-ctx.Done():
 			return false
@@ -162,17 +163,17 @@ func (s *fetchWorker) claimNext() bool {
 		if !ok {
 			return false
 		}
-		if !s.syncer.cfg.Chunks.Has(h) {
+		if !s.syncer.cfg.ChunkStore.Has(h) {
 			s.claimedChunks = append(s.claimedChunks, h)
 			return true
 		}
 		s.task.markFetched(h)
-		s.syncer.fetchClaims.release(s.box, h)
+		s.syncer.fetchClaims.release(s.sourceBox, h)
 	}
 }
 
 func (s *fetchWorker) releaseClaims() {
-	s.syncer.fetchClaims.release(s.box, s.claimedChunks...)
+	s.syncer.fetchClaims.release(s.sourceBox, s.claimedChunks...)
 	s.claimedChunks = nil
 }
 
@@ -180,7 +181,7 @@ func (s *fetchWorker) releaseClaims() {
 // there is nothing left to request, and returns the number of responses received.
 func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
 	defer s.releaseClaims()
-	f, err := s.syncer.dial(ctx, s.box, s.service)
+	f, err := s.syncer.dial(ctx, s.sourceBox, s.serviceName)
 	if err != nil {
 		return 0, err
 	}
@@ -203,7 +204,7 @@ func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
 		if err := s.receiveChunk(ctx, f, s.claimedChunks[0]); err != nil {
 			return n, err
 		}
-		s.syncer.fetchClaims.release(s.box, s.claimedChunks[0])
+		s.syncer.fetchClaims.release(s.sourceBox, s.claimedChunks[0])
 		s.claimedChunks, s.recentDeliveries = s.claimedChunks[1:], append(s.recentDeliveries, time.Now())
 	}
 }
@@ -211,7 +212,7 @@ func (s *fetchWorker) runSession(ctx context.Context) (n int, err error) {
 // receiveChunk reads one response and stores its chunk, unless another box delivered the chunk
 // first.
 func (s *fetchWorker) receiveChunk(ctx context.Context, f *watchedStream, h chunk.Hash) error {
-	b, err := s.syncer.readChunkResponse(f, s.box, h)
+	b, err := s.syncer.readChunkResponse(f, s.sourceBox, h)
 	if errors.Is(err, chunk.ErrMissing) {
 		s.task.markMissingAtHolder(s.holderIndex, h)
 		return nil

@@ -266,7 +266,7 @@ func TestFetchTask_IgnoresErrorsAfterFinish(t *testing.T) {
 		work.markMissingAtHolder(i, hs[0])
 		work.claims.release(work.holders[i], hs[0])
 	}
-	<-work.finished
+	<-work.doneChan
 	work.removeHolder(0, context.Canceled)
 	if err := work.result(nil); !errors.Is(err, chunk.ErrMissing) {
 		t.Errorf("got %v, want ErrMissing", err)
@@ -448,7 +448,7 @@ func (n networkWithoutService) Handle(service string, fn func(context.Context, i
 func TestFetch_FallsBackForOlderRelease(t *testing.T) {
 	runWithBoxes(t, []ident.BoxID{annaBox}, func(t *testing.T, b *testEnv) {
 		bs, hs := makeChunks(10, 1000)
-		if _, err := New(Config{Net: networkWithoutService{b.Join(bertBox), backgroundFetchService}, Chunks: newMemStore(bs...)}); err != nil {
+		if _, err := New(Config{Net: networkWithoutService{b.Join(bertBox), backgroundFetchService}, ChunkStore: newMemStore(bs...)}); err != nil {
 			t.Fatal(err)
 		}
 		if err := b.syncers[annaBox].Fetch(t.Context(), []ident.BoxID{bertBox}, hs, nil); err != nil {

@@ -17,32 +17,32 @@ type fetchTask struct {
 	holders   []ident.BoxID
 	claims    *claimTable
 	onFetched func(chunk.Hash)
-	finished  chan struct{} // closed when no work is left
+	doneChan  chan struct{} // closed when no work is left
 
 	callbackMu sync.Mutex // held while onFetched runs
 
-	mu               sync.Mutex            // guards the fields below
-	unrequested      []chunk.Hash          // chunks that no worker has tried to request yet
-	requested        []chunk.Hash          // chunks that are or were requested from some box
-	wanted           map[chunk.Hash][]bool // for each needed chunk, whether each box in holders is known to lack it
-	holderActive     []bool                // for each box in holders, whether it may still deliver chunks
-	unavailableCount int                   // number of chunks that none of the boxes can deliver
-	holderErrs       []error
-	localErr         error // an error on this box, which ends the task
-	isFinished       bool
+	mu                sync.Mutex            // guards the fields below
+	unrequestedChunks []chunk.Hash          // chunks that no worker has tried to request yet
+	requestedChunks   []chunk.Hash          // chunks that are or were requested from some box
+	wantedChunks      map[chunk.Hash][]bool // for each needed chunk, whether each box in holders is known to lack it
+	holderActive      []bool                // for each box in holders, whether it may still deliver chunks
+	unavailableCount  int                   // number of chunks that none of the boxes can deliver
+	holderErrs        []error
+	localErr          error // an error on this box, which ends the task
+	isFinished        bool
 }
 
 func newFetchTask(from []ident.BoxID, c *claimTable, done func(chunk.Hash)) *fetchTask {
 	return &fetchTask{
-		holders: from, claims: c, onFetched: done, finished: make(chan struct{}),
-		wanted: make(map[chunk.Hash][]bool), holderActive: slices.Repeat([]bool{true}, len(from)),
+		holders: from, claims: c, onFetched: done, doneChan: make(chan struct{}),
+		wantedChunks: make(map[chunk.Hash][]bool), holderActive: slices.Repeat([]bool{true}, len(from)),
 	}
 }
 
 // addChunk adds a chunk that is not stored locally. It must be called before the workers start.
 func (t *fetchTask) addChunk(h chunk.Hash) {
-	t.unrequested = append(t.unrequested, h)
-	t.wanted[h] = make([]bool, len(t.holders))
+	t.unrequestedChunks = append(t.unrequestedChunks, h)
+	t.wantedChunks[h] = make([]bool, len(t.holders))
 }
 
 // claimNextChunk picks a chunk to request from the box t.holders[i] and reserves it in t.claims. It
@@ -53,14 +53,14 @@ func (t *fetchTask) claimNextChunk(i int) (h chunk.Hash, ok bool) {
 	if t.isFinished {
 		return h, false
 	}
-	for len(t.unrequested) > 0 {
-		h, t.unrequested = t.unrequested[0], t.unrequested[1:]
-		if t.requested = append(t.requested, h); t.claims.tryClaim(h, t.holders[i]) {
+	for len(t.unrequestedChunks) > 0 {
+		h, t.unrequestedChunks = t.unrequestedChunks[0], t.unrequestedChunks[1:]
+		if t.requestedChunks = append(t.requestedChunks, h); t.claims.tryClaim(h, t.holders[i]) {
 			return h, true
 		}
 	}
-	for _, h := range t.requested {
-		if !t.wanted[h][i] && t.claims.tryClaim(h, t.holders[i]) {
+	for _, h := range t.requestedChunks {
+		if !t.wantedChunks[h][i] && t.claims.tryClaim(h, t.holders[i]) {
 			return h, true
 		}
 	}
@@ -71,7 +71,7 @@ func (t *fetchTask) claimNextChunk(i int) (h chunk.Hash, ok bool) {
 func (t *fetchTask) markMissingAtHolder(i int, h chunk.Hash) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if missingAt := t.wanted[h]; missingAt != nil {
+	if missingAt := t.wantedChunks[h]; missingAt != nil {
 		missingAt[i] = true
 	}
 	t.checkFinishedLocked()
@@ -110,15 +110,15 @@ func (t *fetchTask) finishIfEmpty() {
 func (t *fetchTask) needsChunk(h chunk.Hash) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.wanted[h] != nil
+	return t.wantedChunks[h] != nil
 }
 
 // markFetched records that a chunk is stored locally.
 func (t *fetchTask) markFetched(h chunk.Hash) {
 	t.mu.Lock()
-	_, wanted := t.wanted[h]
-	delete(t.wanted, h)
-	t.requested = slices.DeleteFunc(t.requested, func(g chunk.Hash) bool { return g == h })
+	_, wanted := t.wantedChunks[h]
+	delete(t.wantedChunks, h)
+	t.requestedChunks = slices.DeleteFunc(t.requestedChunks, func(g chunk.Hash) bool { return g == h })
 	t.checkFinishedLocked()
 	t.mu.Unlock()
 	if wanted {
@@ -141,14 +141,14 @@ func (t *fetchTask) checkFinishedLocked() {
 		return
 	}
 	if !slices.Contains(t.holderActive, true) {
-		t.requested, t.unrequested = append(t.requested, t.unrequested...), nil
+		t.requestedChunks, t.unrequestedChunks = append(t.requestedChunks, t.unrequestedChunks...), nil
 	}
-	if len(t.unrequested) == 0 {
-		t.requested = slices.DeleteFunc(t.requested, t.dropIfUnavailable)
+	if len(t.unrequestedChunks) == 0 {
+		t.requestedChunks = slices.DeleteFunc(t.requestedChunks, t.dropIfUnavailable)
 	}
-	if len(t.wanted) == 0 || t.localErr != nil {
+	if len(t.wantedChunks) == 0 || t.localErr != nil {
 		t.isFinished = true
-		close(t.finished)
+		close(t.doneChan)
 	}
 }
 
@@ -157,11 +157,11 @@ func (t *fetchTask) checkFinishedLocked() {
 // t.mu.
 func (t *fetchTask) dropIfUnavailable(h chunk.Hash) bool {
 	for i, active := range t.holderActive {
-		if active && !t.wanted[h][i] {
+		if active && !t.wantedChunks[h][i] {
 			return false
 		}
 	}
-	delete(t.wanted, h)
+	delete(t.wantedChunks, h)
 	t.unavailableCount++
 	return true
 }
@@ -174,7 +174,7 @@ func (t *fetchTask) result(ctxErr error) error {
 	switch {
 	case t.localErr != nil:
 		return t.localErr
-	case ctxErr != nil && (t.unavailableCount > 0 || len(t.wanted) > 0):
+	case ctxErr != nil && (t.unavailableCount > 0 || len(t.wantedChunks) > 0):
 		return ctxErr
 	case t.unavailableCount > 0:
 		return fmt.Errorf("%d chunks: %w", t.unavailableCount, combineHolderErrors(t.holderErrs))

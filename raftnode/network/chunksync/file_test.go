@@ -204,7 +204,7 @@ func testDiskStoreTransfer(t *testing.T, boxes []ident.BoxID, nets []transport.N
 	var syncers []*Syncer
 	for i := range boxes {
 		stores = append(stores, newDiskStore(t))
-		x, err := New(Config{Net: nets[i], Chunks: stores[i]})
+		x, err := New(Config{Net: nets[i], ChunkStore: stores[i]})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -285,7 +285,7 @@ func TestSyncer_OverLibp2pHosts(t *testing.T) {
 	for linked := false; !linked; {
 		for _, h := range hosts {
 			changed := h.Changed()
-			if linked = slices.ContainsFunc(h.Links(), func(l p2p.Link) bool { return l.State == p2p.LinkDirect }); !linked {
+			if linked = slices.ContainsFunc(h.LinkStatuses(), func(l p2p.Link) bool { return l.State == p2p.LinkDirect }); !linked {
 				<-changed
 			}
 		}

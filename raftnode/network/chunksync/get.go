@@ -132,15 +132,17 @@ func (x *Syncer) serveGet(_ context.Context, _ ident.BoxID, f *watchedStream) er
 	return x.serveChunks(f, transport.PriorityInteractive)
 }
 
-// serveBackgroundFetch serves chunks to a box that is catching up.
+// serveBackgroundFetch serves chunks at low priority to a box that is downloading them in the
+// background.
 func (x *Syncer) serveBackgroundFetch(_ context.Context, _ ident.BoxID, f *watchedStream) error {
 	return x.serveChunks(f, transport.PriorityBackground)
 }
 
 // serveChunks answers chunk requests sequentially, so that only one chunk is in memory at a time.
-// The first response is sent with the priority first, and all later ones with background priority.
-// The reason is that a box which requests several chunks on one stream is catching up, even if it
-// uses getService because its software predates backgroundFetchService.
+// The first response is sent with the priority given by the argument first, and all later ones with
+// background priority. Several requests on one stream indicate a background download, for which no
+// user is waiting. That holds even on getService, which boxes whose software predates
+// backgroundFetchService use for such downloads.
 func (x *Syncer) serveChunks(f *watchedStream, first transport.Priority) error {
 	for priority := first; ; priority = transport.PriorityBackground {
 		transport.SetPriority(f.stream, priority)
@@ -152,7 +154,7 @@ func (x *Syncer) serveChunks(f *watchedStream, first transport.Priority) error {
 			return fmt.Errorf("%w: request for %d chunks", errProtocolViolation, len(q.Hashes))
 		}
 		h := q.Hashes[0]
-		b, err := x.cfg.Chunks.Get(h)
+		b, err := x.cfg.ChunkStore.Get(h)
 		if err := f.writeMessage(response{Code: codeForError(err), Hash: h, Size: int64(len(b))}, b...); err != nil {
 			return err
 		}

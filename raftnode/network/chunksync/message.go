@@ -88,14 +88,14 @@ func (q chunkRequest) leaseExpiry(now time.Time) int64 { return now.UnixMilli() 
 // response is the result of a request for a chunk or file. In the chunk-get and file services, Size
 // bytes follow it if the code is codeOK.
 type response struct {
-	Code    responseCode `cbor:"1,keyasint"`
-	Hash    chunk.Hash   `cbor:"2,keyasint"`
-	Size    int64        `cbor:"3,keyasint,omitempty"`
-	Present []bool       `cbor:"4,keyasint,omitempty"` // whether each chunk in a presence query is stored, in request order
+	Code           responseCode `cbor:"1,keyasint"`
+	Hash           chunk.Hash   `cbor:"2,keyasint"`
+	Size           int64        `cbor:"3,keyasint,omitempty"`
+	IsChunkPresent []bool       `cbor:"4,keyasint,omitempty"` // whether each chunk in a presence query is stored, in request order
 }
 
 func (a response) validate() error {
-	if a.Code == 0 || a.Size < 0 || len(a.Present) > maxHashesPerRequest {
+	if a.Code == 0 || a.Size < 0 || len(a.IsChunkPresent) > maxHashesPerRequest {
 		return fmt.Errorf("%w: answer with code %d, size %d", errProtocolViolation, a.Code, a.Size)
 	}
 	return nil
@@ -105,7 +105,7 @@ func (a response) validate() error {
 type chunkHeader struct {
 	Hash  chunk.Hash    `cbor:"1,keyasint"`
 	Size  int64         `cbor:"2,keyasint"`
-	Space ident.ShardID `cbor:"3,keyasint,omitempty"` // space whose owner is charged for the chunk; requires format level 2
+	Space ident.ShardID `cbor:"3,keyasint,omitempty"` // space whose owner's quota the chunk counts against; needs data format version 2
 }
 
 func (a chunkHeader) validate() error {

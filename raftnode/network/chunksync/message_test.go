@@ -27,7 +27,7 @@ func TestMessages_ValidateLimits(t *testing.T) {
 		"negative lease":  chunkRequest{Hashes: many[:1], LeaseMillis: -1},
 		"no code":         response{},
 		"negative size":   response{Code: codeOK, Size: -1},
-		"too many":        response{Code: codeOK, Present: make([]bool, maxHashesPerRequest+1)},
+		"too many":        response{Code: codeOK, IsChunkPresent: make([]bool, maxHashesPerRequest+1)},
 		"empty chunk":     chunkHeader{},
 		"huge chunk":      chunkHeader{Size: chunk.MaxSize + 1},
 		"negative chunk":  chunkHeader{Size: -1},
@@ -118,7 +118,7 @@ func FuzzServe(f *testing.F) {
 	path := f.TempDir() + "/none"
 	f.Fuzz(func(t *testing.T, service uint8, in []byte) {
 		store := newMemStore([]byte("hen"))
-		x, err := New(Config{Net: disconnectedNetwork{}, Chunks: store, Logger: slog.New(slog.DiscardHandler)})
+		x, err := New(Config{Net: disconnectedNetwork{}, ChunkStore: store, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -155,7 +155,7 @@ func FuzzAnswers(f *testing.F) {
 	f.Add(uint8(1), encodeFrames(response{Code: codeKeepalive}, response{Code: codeOK, Hash: h}))
 	f.Add(uint8(1), encodeFrames(response{Code: codeDiskFull, Hash: h}))
 	f.Fuzz(func(t *testing.T, which uint8, in []byte) {
-		x, err := New(Config{Net: disconnectedNetwork{}, Chunks: newMemStore(body), Logger: slog.New(slog.DiscardHandler)})
+		x, err := New(Config{Net: disconnectedNetwork{}, ChunkStore: newMemStore(body), Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -167,7 +167,7 @@ func FuzzAnswers(f *testing.F) {
 			}
 			return
 		}
-		p := &putSession{watchedStream: fl, inFlight: make(chan struct{}, maxChunksInFlight), confirmed: map[chunk.Hash]bool{h: false}}
+		p := &putSession{watchedStream: fl, inFlight: make(chan struct{}, maxChunksInFlight), confirmedByChunk: map[chunk.Hash]bool{h: false}}
 		p.inFlight <- struct{}{}
 		if err := p.readAcks(1); err == nil && len(p.unconfirmedChunks([]chunk.Hash{h})) != 0 {
 			t.Error("nil without a confirmation")
@@ -179,9 +179,9 @@ func FuzzAnswers(f *testing.F) {
 // exactly one result.
 func FuzzRound(f *testing.F) {
 	fresh, copied := chunk.Sum([]byte("eggs")), chunk.Sum([]byte("hen"))
-	f.Add(encodeFrames(response{Code: codeOK, Present: []bool{false, true}}, response{Code: codeKeepalive}, response{Code: codeOK, Hash: fresh}))
-	f.Add(encodeFrames(response{Code: codeOK, Present: []bool{true, false}}, response{Code: codeOK, Hash: fresh}, response{Code: codeDiskFull, Hash: copied}))
-	f.Add(encodeFrames(response{Code: codeOK, Present: []bool{true, true, true}}))
+	f.Add(encodeFrames(response{Code: codeOK, IsChunkPresent: []bool{false, true}}, response{Code: codeKeepalive}, response{Code: codeOK, Hash: fresh}))
+	f.Add(encodeFrames(response{Code: codeOK, IsChunkPresent: []bool{true, false}}, response{Code: codeOK, Hash: fresh}, response{Code: codeDiskFull, Hash: copied}))
+	f.Add(encodeFrames(response{Code: codeOK, IsChunkPresent: []bool{true, true, true}}))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		var pushes []*pendingPush
 		for _, p := range []SmallChunk{{Hash: fresh, SendEagerly: true}, {Hash: copied}, {Hash: copied}} {

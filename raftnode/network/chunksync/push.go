@@ -57,10 +57,10 @@ func (f *watchedStream) readHaveResponse(n int) ([]bool, error) {
 	if err := a.Code.toError(); err != nil {
 		return nil, err
 	}
-	if len(a.Present) != n {
-		return nil, permanentError{fmt.Errorf("%w: %d answers to %d hashes", errProtocolViolation, len(a.Present), n)}
+	if len(a.IsChunkPresent) != n {
+		return nil, permanentError{fmt.Errorf("%w: %d answers to %d hashes", errProtocolViolation, len(a.IsChunkPresent), n)}
 	}
-	return a.Present, nil
+	return a.IsChunkPresent, nil
 }
 
 func (x *Syncer) serveHave(_ context.Context, from ident.BoxID, f *watchedStream) error {
@@ -79,11 +79,11 @@ func (x *Syncer) answerHaveRequest(from ident.BoxID, f *watchedStream) (leased b
 	if err := f.readMessage(&q); err != nil {
 		return false, err
 	}
-	have, err := x.cfg.Chunks.LeaseToHolder(chunk.LeaseHolderSetOf(string(from)), q.Hashes, q.leaseExpiry(x.cfg.Now()))
+	have, err := x.cfg.ChunkStore.LeaseToHolder(chunk.LeaseHolderSetOf(string(from)), q.Hashes, q.leaseExpiry(x.cfg.Now()))
 	if err != nil {
 		x.cfg.Logger.Warn("cannot lease chunks for another box", "err", err)
 	}
-	return err == nil, f.writeMessage(response{Code: codeForError(err), Present: have})
+	return err == nil, f.writeMessage(response{Code: codeForError(err), IsChunkPresent: have})
 }
 
 // ignoreEOF returns nil for io.EOF, which means that the other side has nothing more to send.
@@ -102,7 +102,7 @@ func ignoreEOF(err error) error {
 // [ErrPeerDiskFull] and [ErrPeerFailed] refer to the other box. [chunk.ErrMissing] and
 // [chunk.ErrDamaged] refer to the local chunks.
 func (x *Syncer) Push(ctx context.Context, to ident.BoxID, hs []chunk.Hash) error {
-	return x.PushFrom(ctx, to, hs, func(_ context.Context, h chunk.Hash) ([]byte, error) { return x.cfg.Chunks.Get(h) })
+	return x.PushFrom(ctx, to, hs, func(_ context.Context, h chunk.Hash) ([]byte, error) { return x.cfg.ChunkStore.Get(h) })
 }
 
 // ChunkSource returns the content of a chunk.
@@ -151,7 +151,7 @@ func (x *Syncer) putChunks(ctx context.Context, to ident.BoxID, pending []chunk.
 	if err != nil {
 		return pending, err
 	}
-	p := &putSession{watchedStream: f, space: x.spaceIDForPeer(ctx, to), inFlight: make(chan struct{}, maxChunksInFlight), confirmed: make(map[chunk.Hash]bool), onStored: storedCallbackFromContext(ctx)}
+	p := &putSession{watchedStream: f, space: x.spaceIDForPeer(ctx, to), inFlight: make(chan struct{}, maxChunksInFlight), confirmedByChunk: make(map[chunk.Hash]bool), onStored: storedCallbackFromContext(ctx)}
 	ended := make(chan error, 1)
 	stop := make(chan struct{})
 	go func() { // exits after the last response or when the stream ends
@@ -179,8 +179,8 @@ type putSession struct {
 	inFlight chan struct{}    // semaphore with one token per unacknowledged chunk
 	onStored func(chunk.Hash) // see WithStoredCallback; may be nil
 
-	mu        sync.Mutex          // guards confirmed
-	confirmed map[chunk.Hash]bool // the chunks sent so far; true once confirmed
+	mu               sync.Mutex          // guards confirmed
+	confirmedByChunk map[chunk.Hash]bool // the chunks sent so far; true once confirmed
 }
 
 // sendChunks sends the chunks and keeps at most maxChunksInFlight of them unacknowledged. It
@@ -197,7 +197,7 @@ func (p *putSession) sendChunks(ctx context.Context, get ChunkSource, hs []chunk
 			return permanentError{err}
 		}
 		p.mu.Lock()
-		p.confirmed[h] = false
+		p.confirmedByChunk[h] = false
 		p.mu.Unlock()
 		if err := p.writeMessage(chunkHeader{Hash: h, Size: int64(len(b)), Space: p.space}, b...); err != nil {
 			return err
@@ -234,17 +234,17 @@ func (p *putSession) readAcks(n int) error {
 func (p *putSession) markConfirmed(h chunk.Hash) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if confirmed, sent := p.confirmed[h]; !sent || confirmed {
+	if confirmed, sent := p.confirmedByChunk[h]; !sent || confirmed {
 		return permanentError{fmt.Errorf("%w: peer confirmed a chunk that was not sent", errProtocolViolation)}
 	}
-	p.confirmed[h] = true
+	p.confirmedByChunk[h] = true
 	return nil
 }
 
 func (p *putSession) unconfirmedChunks(hs []chunk.Hash) []chunk.Hash {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(hs), func(h chunk.Hash) bool { return p.confirmed[h] })
+	return slices.DeleteFunc(slices.Clone(hs), func(h chunk.Hash) bool { return p.confirmedByChunk[h] })
 }
 
 // servePut stores the chunks that another box sends. While one chunk is being written to disk, the

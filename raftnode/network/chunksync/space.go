@@ -21,8 +21,8 @@ func spaceFromContext(ctx context.Context) ident.ShardID {
 	return space
 }
 
-// spaceIDForPeer returns the space to send to a box along with a chunk. It is zero if the box does
-// not support space IDs.
+// spaceIDForPeer returns the space ID that [WithSpace] stored in ctx, to be sent with a chunk to
+// the box to. It returns zero if that box does not support space IDs.
 func (x *Syncer) spaceIDForPeer(ctx context.Context, to ident.BoxID) ident.ShardID {
 	if x.cfg.SupportsSpaceID == nil || !x.cfg.SupportsSpaceID(to) {
 		return 0
@@ -33,7 +33,7 @@ func (x *Syncer) spaceIDForPeer(ctx context.Context, to ident.BoxID) ident.Shard
 // storeReceivedChunk stores a chunk that was received from another box.
 func (x *Syncer) storeReceivedChunk(space ident.ShardID, h chunk.Hash, b []byte) error {
 	if x.cfg.StoreReceived == nil {
-		return x.cfg.Chunks.PutWithHash(h, b)
+		return x.cfg.ChunkStore.PutWithHash(h, b)
 	}
 	return x.cfg.StoreReceived(space, h, b)
 }

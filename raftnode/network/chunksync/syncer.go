@@ -81,13 +81,14 @@ var _ ChunkStore = (*chunk.Store)(nil)
 
 // Config configures a [Syncer].
 type Config struct {
-	Net    transport.Network
-	Chunks ChunkStore
+	Net        transport.Network
+	ChunkStore ChunkStore
 	// StoreReceived stores a chunk that was received from another box. The space is zero if it is
 	// unknown. If the function is nil, [chunk.Store.PutWithHash] is used.
 	StoreReceived func(space ident.ShardID, h chunk.Hash, b []byte) error
 	// SupportsSpaceID reports whether a box may be told which space a chunk belongs to, which
-	// requires format level 2. If the function is nil, no box is told.
+	// requires version 2 of the data formats (format level 2). If the function is nil, no box is
+	// told.
 	SupportsSpaceID func(ident.BoxID) bool
 	// StallTimeout is how long a stream may go without progress, regardless of the total size of
 	// the transfer. Zero means 30 seconds.
@@ -99,7 +100,7 @@ type Config struct {
 }
 
 func (c *Config) validate() error {
-	if c.Net == nil || c.Chunks == nil {
+	if c.Net == nil || c.ChunkStore == nil {
 		return errors.New("chunksync: a network and a chunk store are required")
 	}
 	if c.StallTimeout == 0 {
@@ -209,8 +210,8 @@ func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*wat
 
 // peerService identifies one service between this box and another, in either direction.
 type peerService struct {
-	box     ident.BoxID
-	service string
+	box         ident.BoxID
+	serviceName string
 }
 
 // streamLimiter limits the number of streams that this box opens to each service of each peer. For
@@ -221,8 +222,9 @@ type streamLimiter struct {
 	slotsByService map[peerService]streamSlots // at most boxes × services entries
 }
 
-// streamSlots holds two semaphores. Every stream takes a slot in the semaphore total. A stream that
-// does not carry the keeper's own data also takes a slot in nonKeeper.
+// streamSlots holds the two semaphores that limit the open streams to one service of one box. Every
+// stream takes a slot in total. A stream that does not carry the keeper's own data also takes a
+// slot in nonKeeper, which is smaller, so that one stream always remains for the keeper.
 type streamSlots struct{ total, nonKeeper chan struct{} }
 
 func (l *streamLimiter) acquire(ctx context.Context, to peerService) (release func(), err error) {

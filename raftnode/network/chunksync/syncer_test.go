@@ -160,7 +160,7 @@ func newTestEnv(t *testing.T, boxes ...ident.BoxID) *testEnv {
 func (b *testEnv) startBox(box ident.BoxID) {
 	b.t.Helper()
 	net := b.Join(box)
-	x, err := New(Config{Net: net, Chunks: b.stores[box], Logger: slog.New(slog.DiscardHandler)})
+	x, err := New(Config{Net: net, ChunkStore: b.stores[box], Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -191,8 +191,8 @@ func TestNew_RejectsInvalidConfig(t *testing.T) {
 	for name, cfg := range map[string]Config{
 		"nothing":    {},
 		"no chunks":  {Net: transporttest.NewMemNetwork(1).Join(annaBox)},
-		"no network": {Chunks: newMemStore()},
-		"impatient":  {Net: transporttest.NewMemNetwork(1).Join(annaBox), Chunks: newMemStore(), StallTimeout: -1},
+		"no network": {ChunkStore: newMemStore()},
+		"impatient":  {Net: transporttest.NewMemNetwork(1).Join(annaBox), ChunkStore: newMemStore(), StallTimeout: -1},
 	} {
 		if _, err := New(cfg); err == nil {
 			t.Errorf("%s: accepted", name)

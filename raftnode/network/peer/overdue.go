@@ -6,24 +6,24 @@ import (
 	"redhen/provision/ident"
 )
 
-// overdueState records whether a box is overdue, which means that its next expected frame has not
-// arrived in time.
+// overdueState records whether a box is overdue, which means that the next message expected from it
+// has not arrived in time.
 type overdueState struct {
 	isOverdue     bool
 	becameOverdue chan struct{} // closed when the box becomes overdue; nil if nobody is waiting
 }
 
-// SetOverdue marks a box as overdue when its next frame is late, or clears the mark when a frame
-// has arrived.
+// SetOverdue marks a box as overdue when the next message expected from it is late, or clears the
+// mark when a message has arrived.
 func (l *Tracker) SetOverdue(box ident.BoxID, overdue bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := l.overdue[box]
+	d := l.overdueStateByBox[box]
 	if d.isOverdue = overdue; overdue && d.becameOverdue != nil {
 		close(d.becameOverdue)
 		d.becameOverdue = nil
 	}
-	l.overdue[box] = d
+	l.overdueStateByBox[box] = d
 }
 
 // IsOverdue reports whether an expected message from a box is late, in which case callers should
@@ -32,7 +32,7 @@ func (l *Tracker) SetOverdue(box ident.BoxID, overdue bool) {
 func (l *Tracker) IsOverdue(box ident.BoxID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.overdue[box].isOverdue
+	return l.overdueStateByBox[box].isOverdue
 }
 
 // OverdueSignal returns a channel that is closed the next time an expected message from the box is
@@ -40,10 +40,10 @@ func (l *Tracker) IsOverdue(box ident.BoxID) bool {
 func (l *Tracker) OverdueSignal(box ident.BoxID) <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := l.overdue[box]
+	d := l.overdueStateByBox[box]
 	if d.becameOverdue == nil {
 		d.becameOverdue = make(chan struct{})
-		l.overdue[box] = d
+		l.overdueStateByBox[box] = d
 	}
 	return d.becameOverdue
 }

@@ -33,8 +33,8 @@ type Tracker struct {
 	newerRosterMembers []roster.Box         // see SetNewerRoster
 	houseByBox         map[ident.BoxID]ident.HouseID
 	lastHeartbeat      map[ident.BoxID]heartbeatTimes
-	rtt                map[ident.BoxID]time.Duration // round-trip time of the last heartbeat, while the box is online
-	overdue            map[ident.BoxID]overdueState
+	rttByBox           map[ident.BoxID]time.Duration // round-trip time of the last heartbeat, while the box is online
+	overdueStateByBox  map[ident.BoxID]overdueState
 }
 
 // heartbeatTimes holds the times of a heartbeat: when it arrived by the local clock, and when it
@@ -45,8 +45,8 @@ type heartbeatTimes struct{ receivedAt, sentAt time.Time }
 func NewTracker(self ident.BoxID, now func() time.Time) *Tracker {
 	return &Tracker{
 		self: self, now: now, startedAt: now(),
-		members: map[ident.BoxID]bool{}, lastHeartbeat: map[ident.BoxID]heartbeatTimes{}, rtt: map[ident.BoxID]time.Duration{},
-		overdue: map[ident.BoxID]overdueState{},
+		members: map[ident.BoxID]bool{}, lastHeartbeat: map[ident.BoxID]heartbeatTimes{}, rttByBox: map[ident.BoxID]time.Duration{},
+		overdueStateByBox: map[ident.BoxID]overdueState{},
 	}
 }
 
@@ -59,23 +59,23 @@ func (l *Tracker) AddMembers(boxes []ident.BoxID) {
 	}
 }
 
-// SetNewerRoster makes [Tracker.UpdateFromRoster] also include the members of a roster (the
-// circle's membership list) that is newer than this box's own. Each such box is included until this
-// box's roster lists it.
+// SetNewerRoster records the members of a roster (the circle's membership list) that is newer than
+// this box's own. [Tracker.UpdateFromRoster] then treats these boxes as members too. Once this
+// box's own roster lists one of them, that roster alone decides whether it is a member.
 func (l *Tracker) SetNewerRoster(newer *roster.State) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.newerRosterMembers = newer.Members()
+	l.newerRosterMembers = newer.ActiveBoxes()
 }
 
-// UpdateFromRoster replaces the members and their houses with those of a roster. It does nothing if
-// r is nil.
+// UpdateFromRoster replaces the tracked members and their houses with those in r, the circle's
+// membership list. It does nothing if r is nil.
 func (l *Tracker) UpdateFromRoster(r *roster.State) {
 	if r == nil {
 		return
 	}
 	active, houses := map[ident.BoxID]bool{}, map[ident.BoxID]ident.HouseID{}
-	for _, b := range r.Boxes() {
+	for _, b := range r.AllBoxes() {
 		houses[b.ID] = b.House
 		if r.IsActive(b.ID) {
 			active[b.ID] = true
@@ -119,7 +119,7 @@ func (l *Tracker) HouseOf(box ident.BoxID) ident.HouseID {
 func (l *Tracker) RecordHeartbeat(box ident.BoxID, sent time.Time, rtt time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.lastHeartbeat[box], l.rtt[box] = heartbeatTimes{l.now(), sent}, rtt
+	l.lastHeartbeat[box], l.rttByBox[box] = heartbeatTimes{l.now(), sent}, rtt
 }
 
 // ForgetRTT discards the round-trip time of a box that has gone silent, so that [Tracker.SortByRTT]
@@ -127,7 +127,7 @@ func (l *Tracker) RecordHeartbeat(box ident.BoxID, sent time.Time, rtt time.Dura
 func (l *Tracker) ForgetRTT(box ident.BoxID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.rtt, box)
+	delete(l.rttByBox, box)
 }
 
 // IsOnline reports whether a box has sent a heartbeat within [OfflineTimeout]. It is always true
@@ -153,7 +153,7 @@ func (l *Tracker) SortByRTT(boxes []ident.BoxID) []ident.BoxID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rttOf := func(b ident.BoxID) time.Duration {
-		if d, ok := l.rtt[b]; ok && !l.overdue[b].isOverdue {
+		if d, ok := l.rttByBox[b]; ok && !l.overdueStateByBox[b].isOverdue {
 			return d
 		}
 		return time.Hour

@@ -25,7 +25,7 @@ const frameService = "redhen/frames/1"
 const (
 	maxQueuedFrames   = 512
 	maxQueuedBytes    = 4 << 20
-	maxQueuedFrameAge = 10 * time.Second // older frames are useless and are dropped
+	maxQueuedFrameAge = 10 * time.Second // a frame that has been queued for longer is useless and is dropped
 )
 
 const (
@@ -40,7 +40,7 @@ type Host interface {
 	// Open opens a stream on an existing connection. It returns [p2p.ErrNoLink] if there is no
 	// connection.
 	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	Handle(protocol string, who p2p.Access, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Handle(protocol string, who p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
 	// Changed returns a channel that is closed when the connections change.
 	Changed() <-chan struct{}
 	// RecordActivity is called for every received frame, which proves that the stream's connection

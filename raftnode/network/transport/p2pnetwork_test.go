@@ -56,7 +56,7 @@ func (h *memHost) Open(ctx context.Context, to ident.BoxID, protocol string) (p2
 	return s, nil
 }
 
-func (h *memHost) Handle(protocol string, who p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+func (h *memHost) Handle(protocol string, who p2p.ProtocolAccess, fn func(context.Context, ident.BoxID, p2p.Stream)) {
 	if who != p2p.AllowMembers {
 		panic("our services are for members")
 	}
@@ -281,13 +281,13 @@ func connectHosts(t *testing.T, a, b *p2p.Host) {
 	timeout := time.After(2 * time.Minute)
 	for {
 		changed := a.Changed()
-		if slices.ContainsFunc(a.Links(), func(l p2p.Link) bool { return l.State == p2p.LinkDirect }) {
+		if slices.ContainsFunc(a.LinkStatuses(), func(l p2p.Link) bool { return l.State == p2p.LinkDirect }) {
 			return
 		}
 		select {
 		case <-changed:
 		case <-timeout:
-			t.Fatalf("no link: %+v", a.Links())
+			t.Fatalf("no link: %+v", a.LinkStatuses())
 		}
 	}
 }

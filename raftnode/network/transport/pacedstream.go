@@ -10,15 +10,17 @@ import (
 	"redhen/provision/p2p"
 )
 
-// These thresholds exempt requests and small responses from pacing, so that they are never delayed.
+// These thresholds exempt requests and small responses from pacing (the delays that keep large
+// transfers from congesting the uplink), so that they are never delayed.
 const (
 	unpacedInitialBytes = 64 << 10 // bytes at the start of each stream that are not paced
 	bulkWriteThreshold  = 32 << 10 // a write of at least this size is always paced
 )
 
-// pacedStream is a [Stream] whose writes yield to frames and the household's traffic (through a
-// pacer) and to streams of higher priority. Its writes also obey the keeper's bandwidth limit
-// (through a rateLimiter).
+// pacedStream is a [Stream] that delays its writes to leave room on the uplink for other traffic. A
+// pacer leaves room for small messages, such as those of Raft, and for the household's own traffic.
+// A rateLimiter enforces the keeper's bandwidth limit. Writes also give way to streams of higher
+// priority.
 type pacedStream struct {
 	p2p.Stream
 	pacer           *pacer
@@ -91,9 +93,9 @@ func (s *pacedStream) waitToSend(n int, priority Priority) error {
 	return s.sleep(s.uplink.recordSend(time.Now(), queueDelay), nil)
 }
 
-// yieldDuration returns how long a segment that has been waiting since began should give way to
-// streams of higher priority. While an upload limit is in effect, the keeper's own data never gives
-// way.
+// yieldDuration returns how long the next segment (piece of a write), which has been waiting since
+// began, should give way to streams of higher priority. While an upload limit is in effect, the
+// keeper's own data never gives way.
 //
 // Higher-priority data for another box may be held up somewhere other than this box's uplink, in
 // which case waiting for it would waste bandwidth. A segment is therefore sent occasionally to test

@@ -19,8 +19,8 @@ import (
 const (
 	targetQueueDelay    = 25 * time.Millisecond
 	saturatedQueueDelay = targetQueueDelay * 4 / 5
-	idleQueueDelay      = targetQueueDelay / 3 // a shorter delay does not indicate a saturated link
-	slowStartGrowth     = 1.5                  // minimum window growth per round trip below idleQueueDelay
+	idleQueueDelay      = targetQueueDelay / 3 // a queueing delay below this value means that the link is not saturated
+	slowStartGrowth     = 1.5                  // minimum factor by which the congestion window grows per round trip while the delay is below idleQueueDelay
 
 	minPacedSegmentSize = 4 << 10 // lower bound on the bytes sent at once, which are normally a sixteenth of the congestion window
 	maxPacedSegmentSize = 32 << 10
@@ -35,25 +35,28 @@ const (
 	queueDelaySampleCount = 3                    // the minimum of this many samples is used, because CPU load also delays probes
 )
 
-// probeState tells whether a pacer is getting measurements from probes.
+// probeState tells whether a pacer is getting measurements from probes, the small messages that
+// measure the queueing delay to another box.
 type probeState uint8
 
 const (
-	probingUnavailable probeState = iota // probes cannot be sent, so data is not paced
+	probingUnavailable probeState = iota // the delay cannot be measured, so bulk data is sent without congestion control
 	probingIdle                          // no delay probe was sent recently; bulk data waits until one has been sent
 	probingActive
 )
 
-// sentProbe records the state of the pacer at the time a probe was sent.
+// sentProbe records the state of the congestion control at the time when a probe, a small message
+// that measures the queueing delay, was sent.
 type sentProbe struct {
 	sentAt        time.Time
 	bytesSent     int64
 	bytesInFlight int64
-	window        float64
+	windowBytes   float64
 }
 
-// pacer limits the rate of bulk data to one box. One-way delays are measured with two different
-// clocks, so only the differences between them are meaningful.
+// pacer limits the rate of bulk data to one box, based on measured one-way delays. Each delay is
+// the arrival time on the other box's clock minus the send time on this box's clock. It includes
+// the unknown offset between the clocks, so only differences between delays are meaningful.
 type pacer struct {
 	probeNeeded      chan struct{} // holds a token when a probe should be sent
 	writerPriorities priorityTracker
@@ -67,8 +70,8 @@ type pacer struct {
 	pendingProbes        []sentProbe // probes that have no reply yet
 	nextSendAt           time.Time   // when the next segment may be sent
 	rtt                  time.Duration
-	baseDelays           []time.Duration // minimum one-way delay of the previous period, then of the current one
-	baseDelayPeriodStart time.Time       // start of the current period
+	baseDelays           []time.Duration // minimum one-way delays measured in the previous and in the current baseDelayPeriod
+	baseDelayPeriodStart time.Time       // when the current baseDelayPeriod began
 	queueDelays          []time.Duration // queueing delays of the latest probes
 	lastUnsaturatedAt    time.Time       // when a probe last found the link not saturated
 }
@@ -84,7 +87,8 @@ func (p *pacer) segmentSize() int {
 	return min(max(int(p.congestionWindow/16), minPacedSegmentSize), maxPacedSegmentSize)
 }
 
-// reserve schedules n bytes and returns how long they must wait for the data before them.
+// reserve reserves a time slot for sending n bytes at the paced rate, and returns how long the
+// caller must wait until that slot begins.
 func (p *pacer) reserve(now time.Time, n int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,8 +100,8 @@ func (p *pacer) reserve(now time.Time, n int) time.Duration {
 	return wait
 }
 
-// windowWaitChan returns nil if a segment may be sent. Otherwise it returns a channel that is
-// closed when the caller should check again.
+// windowWaitChan returns nil if the congestion window allows more data to be sent. Otherwise it
+// returns a channel that is closed when the caller should check again.
 func (p *pacer) windowWaitChan() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,7 +153,8 @@ func (p *pacer) resetMeasurements(s probeState) {
 	p.wakeWriters()
 }
 
-// markProbingActive lets bulk data flow after the first probe has been sent.
+// markProbingActive records that the first delay probe has been sent, and releases the bulk data
+// that was waiting for the delay measurement to start.
 func (p *pacer) markProbingActive() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -202,18 +207,19 @@ func (p *pacer) handleProbeReply(now, arrived time.Time) bool {
 	return true
 }
 
-// nextWindow returns the window size after the reply to probe m. A window that was not fully used
-// does not grow, and a window shrinks by at most half. The caller must hold p.mu.
+// nextWindow returns the size of the congestion window in bytes after the reply to the delay probe
+// m. A window that was not fully used does not grow, and a window shrinks by at most half. The
+// caller must hold p.mu.
 func (p *pacer) nextWindow(m sentProbe) float64 {
 	growth := 1 + (targetQueueDelay-slices.Min(p.queueDelays)).Seconds()/max(p.rtt, targetQueueDelay).Seconds()
-	target := min(m.window, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
+	target := min(m.windowBytes, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
 	switch {
 	case slices.Max(p.queueDelays) < idleQueueDelay:
-		return max(p.congestionWindow, target, min(m.window*slowStartGrowth, 2*float64(m.bytesInFlight)))
+		return max(p.congestionWindow, target, min(m.windowBytes*slowStartGrowth, 2*float64(m.bytesInFlight)))
 	case growth > 1:
 		return max(p.congestionWindow, target)
 	}
-	return max(target, m.window/2)
+	return max(target, m.windowBytes/2)
 }
 
 // recordOneWayDelay records a one-way delay and returns the amount by which it exceeds the minimum,

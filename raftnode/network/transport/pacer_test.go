@@ -37,7 +37,7 @@ type pacingTestEnv struct {
 // hostWithoutProbes is the host of an older release that does not offer the probe service.
 type hostWithoutProbes struct{ *memHost }
 
-func (h hostWithoutProbes) Handle(protocol string, who p2p.Access, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+func (h hostWithoutProbes) Handle(protocol string, who p2p.ProtocolAccess, fn func(context.Context, ident.BoxID, p2p.Stream)) {
 	if protocol == transport.ProtocolForService(transport.ProbeService) {
 		protocol, fn = transport.PingProtocol, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 			s.SetDeadline(time.Now().Add(30 * time.Second))

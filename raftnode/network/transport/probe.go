@@ -15,15 +15,17 @@ const (
 	// the reply are the arrival time of the probe, as big-endian nanoseconds since an arbitrary
 	// moment. The value is never zero.
 	probeService = "redhen/marker/1"
-	// pingProtocol is libp2p's ping protocol, the fallback for boxes without probeService. It
-	// echoes the zeros of a probe without a timestamp, so queueing on the return path is mistaken
+	// pingProtocol is libp2p's ping protocol, which is used to measure the delay to boxes that lack
+	// probeService. A ping reply only echoes the request, which is all zeros, and has no arrival
+	// time. Only the round trip can then be measured, so queueing on the return path is mistaken
 	// for queueing on the forward path.
 	pingProtocol     = "/ipfs/ping/1.0.0"
 	probeSize        = 32
 	probeIdleTimeout = 10 * time.Second // the probe stream ends this long after the last probe
 )
 
-// serveProbes is the handler of probeService.
+// serveProbes answers the delay probes of another box with their arrival times, from which that box
+// computes the queueing delay. It is the handler of probeService.
 func serveProbes(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()

@@ -106,7 +106,7 @@ func IsKeeperTraffic(ctx context.Context) bool {
 
 // SetUploadLimit limits the bulk data that leaves this box. The limit function returns the rate in
 // bytes per second for a given time, or zero for no limit. It is called about once a second. The
-// limit does not apply to frames.
+// limit does not apply to the small messages sent with [P2PNetwork.Send], such as those of Raft.
 func (p *P2PNetwork) SetUploadLimit(limit func(now time.Time) int64) {
 	p.uplink.limiter.setLimitFunc(limit)
 }

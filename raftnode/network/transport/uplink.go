@@ -10,7 +10,7 @@ import (
 type Priority uint8
 
 const (
-	PriorityBackground  Priority = iota // an additional copy, for which nobody is waiting
+	PriorityBackground  Priority = iota // replication of an additional copy of data, for which nobody is waiting
 	PriorityNormal                      // a write being replicated to a second house; also the default
 	PriorityInteractive                 // a user is waiting to read the data
 )
@@ -25,8 +25,8 @@ func SetPriority(s Stream, r Priority) {
 	}
 }
 
-// maxYieldTime returns the longest time for which one segment of this priority yields to higher
-// priorities.
+// maxYieldTime returns the longest time for which one piece of a write with this priority waits for
+// streams of higher priority.
 func (r Priority) maxYieldTime() time.Duration {
 	if r == PriorityBackground {
 		return time.Second

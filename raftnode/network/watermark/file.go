@@ -18,10 +18,10 @@ const maxWatermarkFileSize = 32 << 20
 func (t *Tracker) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]Watermark {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.enabled || !t.dirty {
+	if !t.isFormatLevel2 || !t.hasUnsavedWatermarks {
 		return nil
 	}
-	t.dirty = false
+	t.hasUnsavedWatermarks = false
 	watermarks := map[ident.BoxID][]Watermark{}
 	for _, box := range boxes {
 		watermarks[box] = slices.Collect(maps.Values(t.peerWatermarks[box]))
@@ -29,20 +29,21 @@ func (t *Tracker) takeUnsaved(boxes []ident.BoxID) map[ident.BoxID][]Watermark {
 	return watermarks
 }
 
-// Load reads the saved commit positions (watermarks) of the other boxes. It must be called before
-// the first heartbeat. A missing, outdated or corrupt file only means that this box may fail to
-// tell another box that its disk has lost committed entries.
+// Load reads the commit positions (watermarks) that the other boxes reported and that
+// [Tracker.Save] stored. It must be called before the first heartbeat. This box sends the positions
+// back to a box that restarts, so that the box can detect that its disk has lost committed entries.
+// A missing, outdated or corrupt file only means that such a loss may go undetected.
 func (t *Tracker) Load(path string) {
 	var saved map[ident.BoxID][]Watermark
 	if b, ok := atomicfile.ReadVerified(path, maxWatermarkFileSize); !ok || wire.Unmarshal(b, &saved) != nil {
-		return // a corrupt, too high position would make a peer appear to have lost entries forever
+		return // ignore a corrupt file: a position that is too high would make a peer appear to have lost entries forever
 	}
 	for box, list := range saved {
 		for _, c := range list {
 			t.storePeerWatermark(box, c.BootID, c)
 		}
 	}
-	t.dirty = false
+	t.hasUnsavedWatermarks = false
 }
 
 // Save writes the commit positions (watermarks) that the given boxes have reported to path, if any

@@ -18,7 +18,7 @@ type DetectedRollback struct {
 
 	IsLostOnAllBoxes bool // no box in the circle has LastKnownCommit any more
 
-	IsRecoveryAbandoned bool // no replica that could become leader has LastKnownCommit
+	IsRecoveryAbandoned bool // no replica that could become leader has LastKnownCommit, so the box stopped waiting for it
 }
 
 // replicaKey identifies a replica across shards.
@@ -33,8 +33,8 @@ type replicaKey struct {
 // startup, because the logs may have grown since then, possibly with different entries.
 func (t *Tracker) detectRollbacks(by ident.BoxID, remembered []Watermark) (detected bool) {
 	for _, c := range remembered {
-		key, f := replicaKey{c.Shard, c.Replica}, DetectedRollback{Shard: c.Shard, LastKnownCommit: c.Position, ReportedBy: by}
-		if start := t.logEndsAtStart[c.Shard]; start.Replica == c.Replica {
+		key, f := replicaKey{c.Shard, c.ReplicaID}, DetectedRollback{Shard: c.Shard, LastKnownCommit: c.Position, ReportedBy: by}
+		if start := t.logEndsAtStart[c.Shard]; start.ReplicaID == c.ReplicaID {
 			f.LogEndAtStart = start.Position
 		}
 		if !f.LogEndAtStart.IsAtLeast(c.Position) && !t.rollbacks[key].LastKnownCommit.IsAtLeast(c.Position) && len(t.rollbacks) < maxReportsPerBox {
@@ -73,19 +73,19 @@ func (t *Tracker) AbandonRecoveryWait(shard ident.ShardID, id ident.ReplicaID, l
 	t.rollbacks[replicaKey{shard, id}] = f
 }
 
-// storePeerWatermark stores the commit position c that another box reported in the run identified
-// by boot. It returns false if the limit of maxReportsPerBox is reached. The stored position of a
-// replica ID never decreases, so a box that lost entries is told about the loss at every start
-// until it has caught up.
+// storePeerWatermark stores the commit position c that another box reported. boot is the random ID
+// that the box chose at its latest start. The method returns false if the limit of maxReportsPerBox
+// is reached. The stored position of a replica ID never decreases, so a box that lost entries is
+// told about the loss at every start until it has caught up.
 func (t *Tracker) storePeerWatermark(box ident.BoxID, boot uint64, c Watermark) bool {
 	if t.peerWatermarks[box] == nil {
 		t.peerWatermarks[box] = map[ident.ShardID]Watermark{}
 	}
 	watermarks := t.peerWatermarks[box]
 	switch old, known := watermarks[c.Shard]; {
-	case c.Replica == old.Replica && old.Position.IsAtLeast(c.Position):
+	case c.ReplicaID == old.ReplicaID && old.Position.IsAtLeast(c.Position):
 		return true
-	case c.Replica == 0:
+	case c.ReplicaID == 0:
 		delete(watermarks, c.Shard)
 	case !known && len(watermarks) >= maxReportsPerBox:
 		return false
@@ -93,7 +93,7 @@ func (t *Tracker) storePeerWatermark(box ident.BoxID, boot uint64, c Watermark) 
 		c.BootID = boot
 		watermarks[c.Shard] = c
 	}
-	t.dirty = true
+	t.hasUnsavedWatermarks = true
 	return true
 }
 

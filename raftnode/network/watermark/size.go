@@ -7,15 +7,16 @@ import (
 	"redhen/provision/ident"
 )
 
-// storeIn stores the report in reports, with its sizes clamped to a valid range. For a removed
-// replica or the circle shard, it deletes the entry instead.
+// storeIn stores the report in reports, with its sizes clamped to a valid range. Only replicas of
+// spaces are stored. If the report is for a removed replica or for the Raft group that holds the
+// circle's own state, the method deletes that group's entry instead.
 func (r ReplicaReport) storeIn(reports map[ident.ShardID]ReplicaReport) {
-	if r.Watermark.Replica == 0 || r.Watermark.Shard == ident.CircleShard {
+	if r.Watermark.ReplicaID == 0 || r.Watermark.Shard == ident.CircleShard {
 		delete(reports, r.Watermark.Shard)
 		return
 	}
-	r.Bytes = min(max(r.Bytes, 0), maxSpaceBytes)
-	r.SharedBytes = min(max(r.SharedBytes, 0), r.Bytes)
+	r.SpaceSizeBytes = min(max(r.SpaceSizeBytes, 0), maxSpaceBytes)
+	r.SharedBytes = min(max(r.SharedBytes, 0), r.SpaceSizeBytes)
 	reports[r.Watermark.Shard] = r
 }
 
@@ -28,7 +29,8 @@ type SpaceSize struct {
 	SharedBytes int64 // the part that is also in another space of the same owner
 }
 
-// SetSharedBytes records how many bytes a local space shares with other spaces.
+// SetSharedBytes records how many bytes of a space on this box are also in other spaces of the same
+// owner.
 func (t *Tracker) SetSharedBytes(shard ident.ShardID, bytes int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -44,11 +46,12 @@ func (t *Tracker) SetSharedBytes(shard ident.ShardID, bytes int64) {
 }
 
 // SpaceSizes returns the size of each space that this box or one of the given boxes holds. Each
-// size comes from the most up-to-date replica. The result is nil below format level 2.
+// size comes from the most up-to-date replica. The result is nil if the circle's data format
+// version (format level) is below 2, because boxes then do not exchange sizes.
 func (t *Tracker) SpaceSizes(others []ident.BoxID) map[ident.ShardID]SpaceSize {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.enabled {
+	if !t.isFormatLevel2 {
 		return nil
 	}
 	best := map[ident.ShardID]ReplicaReport{}
@@ -62,13 +65,14 @@ func (t *Tracker) SpaceSizes(others []ident.BoxID) map[ident.ShardID]SpaceSize {
 	}
 	sizes := make(map[ident.ShardID]SpaceSize, len(best))
 	for shard, report := range best {
-		sizes[shard] = SpaceSize{report.Bytes, report.SharedBytes}
+		sizes[shard] = SpaceSize{report.SpaceSizeBytes, report.SharedBytes}
 	}
 	return sizes
 }
 
-// mergeNewerReports copies each of the peer's reports into best if it is more up to date than the
-// report there, or equally up to date with more shared bytes.
+// mergeNewerReports merges the replica sizes that this peer has reported into best, which holds one
+// report per space. A report replaces the one in best if its replica is more up to date, or is
+// equally up to date and has a larger SharedBytes.
 func (p *peerState) mergeNewerReports(best map[ident.ShardID]ReplicaReport) {
 	for shard, report := range p.reports {
 		if old, ok := best[shard]; !ok || !old.Watermark.Position.IsAtLeast(report.Watermark.Position) || old.Watermark.Position == report.Watermark.Position && old.SharedBytes < report.SharedBytes {
@@ -84,8 +88,9 @@ type BoxCapacity struct {
 	// unknown. KeeperReservedBytes is the part of it that only the keeper may use.
 	DiskCapacity        int64 `cbor:"1,keyasint,omitempty"`
 	KeeperReservedBytes int64 `cbor:"2,keyasint,omitempty"`
-	// EnforcedQuota is the value of [circlestate.BoxSettings.CircleQuota] that the box enforces,
-	// whether or not the keeper has confirmed that replicas may be evicted to meet it.
+	// EnforcedQuota is the limit on the disk space offered to the circle
+	// ([circlestate.BoxSettings.CircleQuota]) that the box enforces, whether or not the keeper has
+	// confirmed that replicas may be evicted to meet it.
 	EnforcedQuota int64 `cbor:"3,keyasint,omitempty"`
 	// UnreferencedBytes is the number of bytes stored for other users that no space references yet. It
 	// is reported only while the enforced quota is used up.
@@ -113,12 +118,13 @@ func (t *Tracker) SetLocalCapacity(r BoxCapacity) {
 	}
 }
 
-// BoxCapacities returns the capacity of this box and of every box that has reported one. The result
-// is nil below format level 2.
+// BoxCapacities returns the storage capacity of this box and of every box that has reported one.
+// The result is nil if the circle's data format version (format level) is below 2, because boxes
+// then do not exchange capacities.
 func (t *Tracker) BoxCapacities(self ident.BoxID) map[ident.BoxID]BoxCapacity {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.enabled {
+	if !t.isFormatLevel2 {
 		return nil
 	}
 	capacities := maps.Clone(t.peerCapacities)

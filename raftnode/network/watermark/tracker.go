@@ -26,8 +26,8 @@ type Tracker struct {
 	onChange       func()
 
 	mu                     sync.Mutex // guards the fields below
-	enabled                bool       // the circle is at format level 2 or higher
-	seq                    uint64     // increases with every change to the local reports
+	isFormatLevel2         bool       // the circle's data format version is 2 or higher, so boxes exchange reports
+	seq                    uint64     // sequence number; increases whenever a size, commit position or capacity of this box changes
 	localReports           map[ident.ShardID]localReport
 	sharedBytes            map[ident.ShardID]int64
 	localCapacity          BoxCapacity
@@ -35,18 +35,19 @@ type Tracker struct {
 	peerCapacities         map[ident.BoxID]BoxCapacity
 	peers                  map[ident.BoxID]*peerState
 	peerWatermarks         map[ident.BoxID]map[ident.ShardID]Watermark // the highest commit positions that each other box has reported
-	dirty                  bool                                        // peerWatermarks has unsaved changes
-	heartbeatsLeftToReport map[ident.BoxID]int                         // per peer, heartbeats left in which to send back this box's earlier commit positions
+	hasUnsavedWatermarks   bool                                        // peerWatermarks has unsaved changes
+	heartbeatsLeftToReport map[ident.BoxID]int                         // per peer, how many more heartbeats to wait for it to return this box's commit positions from before the restart
 	rollbacks              map[replicaKey]DetectedRollback
 }
 
-// localReport is the report of a local replica, with the sequence number of its last change.
+// localReport holds the size and commit position of a replica on this box, with the sequence number
+// of their last change.
 type localReport struct {
 	ReplicaReport
 	seq uint64
 }
 
-// peerState is the state of the exchange with one other box.
+// peerState is the state of the exchange of replica sizes and commit positions with one other box.
 type peerState struct {
 	bootID                  uint64
 	ackedSeq                uint64      // the peer has this box's reports up to this sequence number
@@ -72,20 +73,20 @@ func New(bootID uint64) *Tracker {
 func (t *Tracker) OnChange(fn func()) { t.onChange = fn }
 
 // maxHeartbeatsToReport is the number of heartbeats within which a peer must send back the commit
-// positions that this box reported before its restart. A peer that has not done so by then does not
-// know that the circle is at format level 2, where this exchange begins, so this box stops waiting
-// for it.
+// positions that this box reported before its restart. Boxes exchange these positions only from
+// version 2 of the data formats (format level 2) on. A peer that has not sent them in time does not
+// know that the circle uses that version, so this box stops waiting for it.
 const maxHeartbeatsToReport = 3
 
-// Init records where the local Raft logs end at startup. If enabled is true, which means that the
-// circle is at format level 2 or higher, the tracker then expects each of the peers to send back
-// the commit positions that this box reported before its restart. Init must be called before the
-// first heartbeat.
+// Init records where the local Raft logs end at startup. enabled tells whether the circle's data
+// format version (format level) is 2 or higher. If so, the tracker expects each of the peers to
+// send back the commit positions that this box reported before its restart, and compares them with
+// the log ends to detect lost entries. Init must be called before the first heartbeat.
 func (t *Tracker) Init(logEnds []Watermark, enabled bool, peers []ident.BoxID) {
 	for _, c := range logEnds {
 		t.logEndsAtStart[c.Shard] = c
 	}
-	if t.enabled = enabled; enabled {
+	if t.isFormatLevel2 = enabled; enabled {
 		for _, box := range peers {
 			t.heartbeatsLeftToReport[box] = maxHeartbeatsToReport
 		}
@@ -104,26 +105,28 @@ func (t *Tracker) LocalWatermarks() map[ident.ShardID]Watermark {
 }
 
 // UpdateLocalReports records the new sizes and commit positions of the local replicas that have
-// changed. The enabled argument tells whether the circle is at format level 2 or higher.
+// changed. enabled tells whether they may be sent to other boxes, which requires that the circle's
+// data format version (format level) is 2 or higher.
 func (t *Tracker) UpdateLocalReports(changed []ReplicaReport, enabled bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if enabled != t.enabled || len(changed) > 0 {
+	if enabled != t.isFormatLevel2 || len(changed) > 0 {
 		t.onChange()
 	}
-	t.enabled = enabled
+	t.isFormatLevel2 = enabled
 	for _, report := range changed {
 		t.seq++
-		t.localReports[report.Watermark.Shard] = localReport{ReplicaReport{report.Watermark, report.Bytes, t.sharedBytes[report.Watermark.Shard]}, t.seq}
+		t.localReports[report.Watermark.Shard] = localReport{ReplicaReport{report.Watermark, report.SpaceSizeBytes, t.sharedBytes[report.Watermark.Shard]}, t.seq}
 	}
 }
 
-// IsEnabled reports whether the circle is at format level 2 or higher. The result may be one
-// heartbeat out of date.
+// IsEnabled reports whether boxes exchange replica sizes and commit positions, which they do if the
+// circle's data format version (format level) is 2 or higher. The result may be one heartbeat out
+// of date.
 func (t *Tracker) IsEnabled() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.enabled
+	return t.isFormatLevel2
 }
 
 // NextUpdate returns the update to attach to the next heartbeat to a box, or nil if there is
@@ -132,7 +135,7 @@ func (t *Tracker) NextUpdate(to ident.BoxID) *HeartbeatUpdate {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[to]
-	if !t.enabled || p == nil || p.ackedSeq == t.seq && !p.needsAck {
+	if !t.isFormatLevel2 || p == nil || p.ackedSeq == t.seq && !p.needsAck {
 		return nil
 	}
 	out := &HeartbeatUpdate{ReceiverBootID: p.bootID, AckedSeq: p.receivedSeq}
@@ -156,10 +159,11 @@ func (t *Tracker) NextUpdate(to ident.BoxID) *HeartbeatUpdate {
 	return out
 }
 
-// HandleHeartbeat processes a heartbeat and its update in, which may be nil. It does so even if the
-// circle seems to be below format level 2, because a disk that lost data may also have lost the
-// record of the upgrade. The hearsUs argument tells whether the sender receives this box's
-// heartbeats.
+// HandleHeartbeat processes a heartbeat from another box. in holds the attached replica sizes and
+// commit positions, and may be nil. bootID is the random ID that the sender chose at its latest
+// start, and hearsUs tells whether the sender receives this box's heartbeats. The heartbeat is
+// processed even if the circle's data format version seems too old for this exchange (below 2),
+// because a disk that lost data may also have lost the record of the upgrade.
 //
 // The result is true if the heartbeat shows that this box has lost committed entries, or if it ends
 // the wait for the sender to send back the commit positions that this box reported before its
@@ -201,8 +205,10 @@ func (t *Tracker) applyUpdate(from ident.BoxID, p *peerState, in *HeartbeatUpdat
 	}
 }
 
-// peerStateFor returns the state for a box, and resets it if the box has restarted. The sizes that
-// the box reported earlier remain valid until it reports new ones.
+// peerStateFor returns what this box tracks about its exchange of reports with another box. It
+// resets that state if bootID, the random ID that the box chooses at each start, shows that the box
+// has restarted. The replica sizes that the box reported earlier remain valid until it reports new
+// ones.
 func (t *Tracker) peerStateFor(box ident.BoxID, bootID uint64) *peerState {
 	old := t.peers[box]
 	if old != nil && old.bootID == bootID {

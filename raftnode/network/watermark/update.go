@@ -23,17 +23,17 @@ type HeartbeatUpdate struct {
 
 // ReplicaReport describes the commit position and size of one replica.
 type ReplicaReport struct {
-	Watermark   Watermark `cbor:"1,keyasint"`
-	Bytes       int64     `cbor:"2,keyasint,omitempty"` // size of the replica's space
-	SharedBytes int64     `cbor:"3,keyasint,omitempty"` // see SpaceSize
+	Watermark      Watermark `cbor:"1,keyasint"`
+	SpaceSizeBytes int64     `cbor:"2,keyasint,omitempty"` // size of the replica's space
+	SharedBytes    int64     `cbor:"3,keyasint,omitempty"` // see SpaceSize
 }
 
 // Watermark is a commit watermark. It states that a replica has a committed entry on its disk.
 type Watermark struct {
-	Shard    ident.ShardID   `cbor:"1,keyasint"`
-	Replica  ident.ReplicaID `cbor:"2,keyasint,omitempty"` // 0 if the box has removed its replica of the shard
-	Position entry.Position  `cbor:"3,keyasint"`
-	BootID   uint64          `cbor:"4,keyasint,omitempty"` // ID of the box's run that first reported the position; stored but not sent
+	Shard     ident.ShardID   `cbor:"1,keyasint"`
+	ReplicaID ident.ReplicaID `cbor:"2,keyasint,omitempty"` // 0 if the box has removed its replica of the shard
+	Position  entry.Position  `cbor:"3,keyasint"`
+	BootID    uint64          `cbor:"4,keyasint,omitempty"` // ID of the box's run that first reported the position; stored but not sent
 }
 
 // Size returns the approximate encoded size of the update in bytes. It returns 0 for a nil update.

@@ -84,7 +84,7 @@ func (f *journalFile) createWithWrites(ws []catalog.Write) error {
 	var records []record
 	size := 0
 	for i, w := range ws {
-		b, err := wire.Marshal(w) // EncodeWrite might reject what an older version accepted
+		b, err := wire.Marshal(w) // not EncodeWrite, whose validation might reject a write that an older version accepted
 		if err != nil {
 			return err
 		}
@@ -120,8 +120,8 @@ func (f *journalFile) writeRecords(records []record) error {
 		return f.stopErr
 	}
 	t := batch{f.generation, f.nextBatchNumber, f.syncedBatchCount, appendRecords(nil, records)}
-	if len(t.records) > maxBatchBytes {
-		return fmt.Errorf("%d bytes at once: %w", len(t.records), wire.ErrTooLarge)
+	if len(t.encodedRecords) > maxBatchBytes {
+		return fmt.Errorf("%d bytes at once: %w", len(t.encodedRecords), wire.ErrTooLarge)
 	}
 	return f.writeBatch(appendBatch(nil, t))
 }

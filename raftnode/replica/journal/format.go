@@ -55,10 +55,11 @@ const (
 const (
 	recordKindWrite           byte = 1
 	recordKindResolvedWriteID byte = 2
-	recordKindSyncedWriteID   byte = 3 // appears only after a sync marker
+	recordKindSyncedWriteID   byte = 3 // ID and file name of a synced write; appears only in the padding of an empty batch
 )
 
-// record is one item in a batch: a write, the ID of a resolved write, or a syncedWriteID.
+// record is one item in a batch of the journal file: a write, the ID of a write that raft has
+// decided, or the ID and file name of a synced write (syncedWriteID).
 type record struct {
 	kind byte
 	body []byte
@@ -67,12 +68,12 @@ type record struct {
 // batch is a decoded batch. Its records are still encoded.
 type batch struct {
 	generation, number, syncedBatchCount uint64
-	records                              []byte
+	encodedRecords                       []byte
 }
 
 // paddedSize returns the size of the encoded batch in bytes, rounded up to whole blocks.
 func (b *batch) paddedSize() int64 {
-	return (int64(batchHeaderSize+len(b.records)+4) + blockSize - 1) / blockSize * blockSize
+	return (int64(batchHeaderSize+len(b.encodedRecords)+4) + blockSize - 1) / blockSize * blockSize
 }
 
 func appendFileHeader(b []byte, generation uint64) []byte {
@@ -90,8 +91,8 @@ func appendBatch(b []byte, t batch) []byte {
 	b = binary.BigEndian.AppendUint64(b, t.generation)
 	b = binary.BigEndian.AppendUint64(b, t.number)
 	b = binary.BigEndian.AppendUint64(b, t.syncedBatchCount)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(t.records)))
-	return appendCRC(append(b, t.records...), start)
+	b = binary.BigEndian.AppendUint32(b, uint32(len(t.encodedRecords)))
+	return appendCRC(append(b, t.encodedRecords...), start)
 }
 
 // parseBatch parses exactly the bytes that appendBatch wrote. It returns nil if they are invalid.

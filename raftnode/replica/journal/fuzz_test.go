@@ -58,7 +58,7 @@ func FuzzParseReceipts(f *testing.F) {
 	f.Add(appendSyncedWriteIDs(nil, testWrites(1, 2)))
 	f.Add(appendRecords(nil, []record{{recordKindSyncedWriteID, []byte("x")}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		framed := appendBatch(nil, batch{records: b})
+		framed := appendBatch(nil, batch{encodedRecords: b})
 		if n := len(parseSyncedWriteIDs(b)) + len(parseSyncedWriteIDs(framed)); n > len(b) {
 			t.Errorf("%d receipts in %d bytes", n, len(b))
 		}

@@ -48,10 +48,10 @@ type Journal struct {
 	closed   bool
 
 	mu                    sync.Mutex   // guards the fields below
-	nextCommitGroup       *commitGroup // what the next commit writes; nil if nothing waits
+	nextCommitGroup       *commitGroup // the writes waiting for the next disk write and sync; nil if there are none
 	nextPosition          uint64       // the next write's number in append order, and its key in writes
 	positionByID          map[catalog.WriteID]uint64
-	writes                map[uint64]catalog.Write // unresolved writes by append order; invariant: all are on disk
+	writes                map[uint64]catalog.Write // writes that raft has not decided yet, by append order; invariant: all are on disk
 	unrecordedResolvedIDs []catalog.WriteID        // writes that raft has decided, but whose removal is not yet recorded in the file
 }
 
@@ -64,9 +64,9 @@ type commitGroup struct {
 	err           error
 }
 
-// maxDeferredResolves is the number of resolved writes at which [Journal.Resolve] records their IDs
-// in the file immediately. Below that number, the IDs are written with the next [Journal.Append],
-// unless the journal has no unresolved write left.
+// maxDeferredResolves limits how many removals by [Journal.Resolve] are held only in memory. At
+// this number, Resolve records the IDs of the removed writes in the file immediately. Below it, the
+// IDs are written with the next [Journal.Append], unless the journal has become empty.
 const maxDeferredResolves = 64
 
 func newJournal() *Journal {
@@ -228,8 +228,9 @@ func (j *Journal) commit(g *commitGroup) {
 	}
 }
 
-// writeAndSync writes the IDs of resolved writes and the encoded new writes as one batch, and syncs
-// it. The caller must hold fileLock.
+// writeAndSync writes one batch to the journal file and syncs it. The batch holds resolved, the IDs
+// of writes that raft has decided, and bodies, the encoded new writes. The caller must hold
+// fileLock.
 func (j *Journal) writeAndSync(resolved []catalog.WriteID, bodies [][]byte) error {
 	if j.closed {
 		return ErrClosed
@@ -312,7 +313,7 @@ func (j *Journal) recordResolved() error {
 	resolved := j.unrecordedResolvedIDs
 	j.mu.Unlock()
 	if len(resolved) == 0 || j.file.needsRewrite {
-		return nil // a rewrite omits resolved writes, so they need no record
+		return nil // the pending rewrite of the file omits the removed writes, so their IDs need not be recorded
 	}
 	if err := j.file.writeRecords(buildRecords(resolved, nil)); err != nil {
 		return err
@@ -356,7 +357,7 @@ func (j *Journal) Close() error {
 		err = j.file.sync()
 	}
 	if errors.Is(err, ErrDiskFull) || errors.Is(err, ErrStopped) {
-		err = nil // at worst, resolved writes reappear after a restart, which is harmless
+		err = nil // at worst, writes that raft has already decided reappear after a restart, which is harmless
 	}
 	j.closed = true
 	return cmp.Or(err, j.file.close())

@@ -221,7 +221,7 @@ func TestJournal_FileStaysSmall(t *testing.T) {
 		}
 	}
 	after := d.Stats()
-	if syncs := after.Syncs - before.Syncs; syncs > 2*(2000+40) {
+	if syncs := after.SyncCount - before.SyncCount; syncs > 2*(2000+40) {
 		t.Errorf("%d syncs for 2000 writes", syncs)
 	}
 	if bytes := (after.BytesWritten - before.BytesWritten) / 2000; bytes > 3*5*blockSize {

@@ -14,9 +14,9 @@ import (
 
 // SalvageResult is the data that can be recovered from all copies of a journal together.
 type SalvageResult struct {
-	// Writes are the readable writes that are not known to be resolved, in the order in which they
-	// were appended. A write reappears here if the record of its resolution is unreadable. That is
-	// harmless because its ID deduplicates it.
+	// Writes are the readable writes that are not known to have been decided by raft, in the order
+	// in which they were appended. A decided write reappears here if the record of its removal from
+	// the journal is unreadable. That is harmless because writes are deduplicated by ID.
 	Writes []catalog.Write
 	// LostFileNames has one file name for each write that is known to be lost. The name is empty if
 	// the write had none. Further writes may have been lost without a trace.

@@ -81,7 +81,7 @@ func (s *fileScan) scanBatchAt(f vfs.File, at int64) int64 {
 		s.syncedWriteIDs = append(s.syncedWriteIDs, parseSyncedWriteIDs(first[syncMarkerSize:])...)
 	}
 	s.hasIrregularLayout = s.hasIrregularLayout || at != s.lastBatchEnd || b.number != uint64(len(s.batches))
-	s.generation, s.batches[b.number], s.syncedBatchCount, s.lastBatchEnd = generation, b.records, max(s.syncedBatchCount, b.syncedBatchCount), at+b.paddedSize()
+	s.generation, s.batches[b.number], s.syncedBatchCount, s.lastBatchEnd = generation, b.encodedRecords, max(s.syncedBatchCount, b.syncedBatchCount), at+b.paddedSize()
 	return b.paddedSize()
 }
 

@@ -18,8 +18,9 @@ type syncedWriteID struct {
 // syncMarkerSize is the size in bytes of a sync marker, which is a batch without records.
 const syncMarkerSize = batchHeaderSize + 4
 
-// appendSyncedWriteIDs appends a syncedWriteID for each write in ws to an encoded sync marker,
-// starting with the last write. It appends only as many as fit in the marker's block.
+// appendSyncedWriteIDs appends the ID and file name of each write in ws to marker, starting with
+// the last write. marker is an encoded sync marker, the empty batch that records that these writes
+// were synced. The function appends only as many as fit in the marker's block.
 func appendSyncedWriteIDs(marker []byte, ws []catalog.Write) []byte {
 	var records []byte
 	for i := len(ws) - 1; i >= 0; i-- {
@@ -33,11 +34,11 @@ func appendSyncedWriteIDs(marker []byte, ws []catalog.Write) []byte {
 		}
 		records = more
 	}
-	return appendBatch(marker, batch{records: records})
+	return appendBatch(marker, batch{encodedRecords: records})
 }
 
-// parseSyncedWriteIDs parses the syncedWriteID records that follow a sync marker. It skips anything
-// unreadable.
+// parseSyncedWriteIDs parses the IDs and file names of synced writes that are stored after a sync
+// marker, the empty batch that records a sync. It skips anything unreadable.
 func parseSyncedWriteIDs(b []byte) (rs []syncedWriteID) {
 	if len(b) < syncMarkerSize {
 		return nil
@@ -47,7 +48,7 @@ func parseSyncedWriteIDs(b []byte) (rs []syncedWriteID) {
 	if t == nil {
 		return nil
 	}
-	_ = forEachRecord(t.records, func(rec record) error {
+	_ = forEachRecord(t.encodedRecords, func(rec record) error {
 		var r syncedWriteID
 		if wire.Unmarshal(rec.body, &r) == nil {
 			rs = append(rs, r)

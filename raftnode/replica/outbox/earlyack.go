@@ -7,18 +7,20 @@ import (
 )
 
 // A write may be acknowledged to its caller before raft has committed it. Whatever such a write
-// creates must stay visible, no matter which other writes precede it in the raft log, so the write
-// is proposed with the EarlyAck flag. A running box knows which writes it has acknowledged, but
-// after a restart it has only its on-disk journal. Because a write is journaled before it is
-// acknowledged, the journal sets the flag on every write that is expected to succeed.
+// creates must stay visible, even if conflicting writes precede it in the raft log. The write is
+// therefore proposed with the EarlyAck flag, which tells the state machine so. A running box knows
+// which writes it has acknowledged, but after a restart it has only its on-disk journal. A write is
+// journaled before it is acknowledged, so the journaled copy has the flag set in advance if the
+// write is expected to succeed.
 
 // ForProposal returns the write as it should be proposed to raft: converted to the given format
 // level (version of the data formats), and with EarlyAck set if its caller has already been told
 // that it succeeded.
 //
-// While the space is partitioned, a move or a removal gets EarlyAck even before its caller is told.
-// The caller is about to be told, and proposing the write again with the flag could not undo the
-// effect of a proposal without it.
+// If partitioned is true, a move or removal of a file or directory gets EarlyAck even before its
+// caller is told, provided that it may be acknowledged before commit. During a network partition
+// the caller is about to be told. Setting the flag only then would be too late, because a second
+// proposal could not undo the effect of a first one without the flag.
 func (p *PendingWrite) ForProposal(level uint64, partitioned bool) catalog.Write {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
@@ -39,15 +41,15 @@ func (p *PendingWrite) atFormatLevel(level uint64) catalog.Write {
 	return w.ForLevel(level)
 }
 
-// PredictedRefusal returns the rejection status that the write was predicted to get when it was
-// saved to the journal. Such a write is journaled as unacknowledged, so the client must receive the
-// rejection: if it were told that the write succeeded, the box would forget that promise at a
-// restart. The method returns zero if no rejection was predicted, or if raft has already decided
-// the write.
+// PredictedRefusal returns the status with which raft was expected to reject the write when it was
+// saved to the on-disk journal. The journal records such a write as not acknowledged, so the caller
+// must report this rejection to the client. If it reported success, the box would not know after a
+// restart that it has to make the write succeed. The method returns zero if no rejection was
+// predicted, or if raft has already decided the write.
 func (p *PendingWrite) PredictedRefusal() catalog.Status {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	if p.status != 0 {
+	if p.committedStatus != 0 {
 		return 0
 	}
 	return p.predictedRefusal
@@ -58,14 +60,14 @@ func (p *PendingWrite) PredictedRefusal() catalog.Status {
 func (p *PendingWrite) MarkAcked() bool {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	p.acked, p.outbox.visibleWritesCache = !p.status.IsRejected(), nil
+	p.acked, p.outbox.visibleWritesCache = !p.committedStatus.IsRejected(), nil
 	return p.acked
 }
 
-// AcceptOutcome reports whether status is the final outcome of the write, and records it if so. A
-// rejection is not final if the caller was told that the write succeeded after it had been proposed
-// without the EarlyAck flag. Such a write is proposed again with the flag, and is then stored as a
-// conflict copy.
+// AcceptOutcome reports whether status, which raft returned for the write, is its final outcome,
+// and records it if so. A rejection is not final if the client was told that the write succeeded
+// while a proposal without the EarlyAck flag was in flight. Such a write must be proposed again
+// with the flag, which makes the space store it as a conflict copy instead of rejecting it.
 func (p *PendingWrite) AcceptOutcome(status catalog.Status) bool {
 	level := p.outbox.space.FormatLevel()
 	p.outbox.mu.Lock()
@@ -73,12 +75,13 @@ func (p *PendingWrite) AcceptOutcome(status catalog.Status) bool {
 	if w := p.atFormatLevel(level); status.IsRejected() && w.MustSucceed() {
 		return false
 	}
-	p.status = status
+	p.committedStatus = status
 	return true
 }
 
-// prepareForJournal returns the writes in the form in which the journal stores them. It also
-// records which of them are predicted to be refused.
+// prepareForJournal returns the writes in the form in which the on-disk journal stores them: in the
+// current data format, and with EarlyAck set on those that have been or may be acknowledged before
+// commit. It also records which of them raft is expected to reject.
 func (o *Outbox) prepareForJournal(unjournaled []*PendingWrite) []catalog.Write {
 	ws := make([]catalog.Write, len(unjournaled))
 	for i, p := range unjournaled {
@@ -88,7 +91,7 @@ func (o *Outbox) prepareForJournal(unjournaled []*PendingWrite) []catalog.Write 
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for i, p := range unjournaled {
-		p.predictedRefusal = cmp.Or(p.status, predicted[i])
+		p.predictedRefusal = cmp.Or(p.committedStatus, predicted[i])
 		if p.acked || !p.predictedRefusal.IsRejected() {
 			p.predictedRefusal = 0
 		}

@@ -33,15 +33,15 @@ func (o *Outbox) openJournal() error {
 	}
 	o.journal, o.visibleWritesCache = j, nil
 	for _, w := range j.UnresolvedWrites() {
-		w.DedupFloor = 0 // stop declaring earlier writes committed; that may have held only in a state that has since diverged
+		w.DedupFloor = 0 // withdraw the claim that earlier writes are committed: they may be so only in a state that has since diverged
 		o.enqueue(w, true)
 	}
 	return nil
 }
 
-// resolveInJournal marks a write as resolved in the journal. If that fails, the write is proposed
-// again at the next start, which is harmless because its ID deduplicates it. The caller must hold
-// mu.
+// resolveInJournal removes a write that raft has decided from the on-disk journal. If that fails,
+// the write is proposed again at the next start, which is harmless because writes are deduplicated
+// by ID. The caller must hold mu.
 func (o *Outbox) resolveInJournal(p *PendingWrite) {
 	if o.journal == nil {
 		return
@@ -51,7 +51,8 @@ func (o *Outbox) resolveInJournal(p *PendingWrite) {
 	}
 }
 
-// Sync ensures that a write that has left the outbox does not reappear after a power cut.
+// Sync makes the removal of finished writes from the on-disk journal durable, so that they are not
+// queued again after a power cut.
 func (o *Outbox) Sync() error {
 	o.mu.Lock()
 	j := o.journal

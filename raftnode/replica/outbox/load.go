@@ -23,8 +23,9 @@ type DamagedJournal struct {
 	LostFileNames       []string // file names of the writes that are known to be lost
 }
 
-// LoadJournals reads the journals left by earlier runs, and queues each write in the outbox of its
-// space. It returns all quarantined journals.
+// LoadJournals reads the journals (on-disk logs of uncommitted writes) left by earlier runs, and
+// queues each write in the outbox of its space, which outboxOf returns. It returns all journals
+// that are quarantined because they are damaged.
 func LoadJournals(c Config, outboxOf func(ident.ShardID) *Outbox) (damaged []DamagedJournal, _ error) {
 	err := c.FS.MkdirAll(c.journalDir())
 	ids, err2 := c.spacesWithJournal()
@@ -76,7 +77,7 @@ func (o *Outbox) salvageJournal(name string) DamagedJournal {
 		ws[i].DependsOn, ws[i].DedupFloor = slices.DeleteFunc(w.DependsOn, func(dependency catalog.WriteID) bool { return !known[dependency] }), 0
 	}
 	for _, p := range o.AddRecoveredWrites(ws, true) {
-		if p.FormatLevel == 0 { // the oldest format records no acknowledgments, so assume there was one
+		if p.FormatLevel == 0 { // the oldest format does not record whether the client was told of success, so assume that it was
 			p.MarkAcked()
 		}
 	}

@@ -61,14 +61,14 @@ type Outbox struct {
 	journalMu sync.Mutex
 
 	mu                      sync.Mutex // guards the fields below and the mutable fields of each PendingWrite
-	incarnation             uint64     // random ID component shared by new writes; 0 before the first write
-	era                     uint64     // the space's era (number of forced raft restarts) when incarnation was chosen
+	incarnation             uint64     // random part of the IDs of new writes; 0 before the first write
+	era                     uint64     // how often the space had continued without some of its boxes when incarnation was chosen
 	lastSeq                 uint64
 	writes                  []*PendingWrite  // in queue order
 	journal                 *journal.Journal // nil until needed; changed only with both locks held
 	closed                  bool
 	visibleWritesCache      []catalog.Write // last result of VisibleWrites, or nil; replaced, never modified
-	visibleWritesCacheLevel uint64          // format level of visibleWritesCache
+	visibleWritesCacheLevel uint64          // data format version of the writes in visibleWritesCache
 }
 
 // New returns an empty outbox. [LoadJournals] adds the writes left by earlier runs.
@@ -139,9 +139,9 @@ func (o *Outbox) ImportWrites(ws []catalog.Write) (added []*PendingWrite, _ erro
 }
 
 // AddRecoveredWrites queues writes that were found in the raft log or in a damaged journal, and
-// skips those that are already queued. If visible is true, readers see the writes, because a caller
-// may have been told that they are stored. Otherwise the writes are never acknowledged before
-// commit.
+// skips those that are already queued. If visible is true, readers at this box see the writes
+// before they are committed, because a client may already have been told that they are stored.
+// Otherwise no client is told that the writes succeeded until they are committed.
 func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*PendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -203,10 +203,11 @@ func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
 	return nil
 }
 
-// unjournaledWrites returns the writes that are not yet in the journal, up to and including upTo,
-// or all of them if upTo is nil. It skips writes with forceVisible set, because they are already
-// stored elsewhere, such as in the raft log. A caller that is about to discard that log passes
-// includeVisible to get the unresolved ones among them too.
+// unjournaledWrites returns the queued writes that are not yet in the on-disk journal, up to and
+// including upTo, or all of them if upTo is nil. It skips writes with forceVisible set, because
+// they are already stored elsewhere, such as in the raft log. A caller that is about to discard
+// that log sets includeVisible, and then also gets those of the skipped writes that raft has not
+// decided yet.
 func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unjournaled []*PendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -256,7 +257,7 @@ func (o *Outbox) PendingIDs() map[catalog.WriteID]bool {
 	return ids
 }
 
-// Status summarizes the contents of an outbox.
+// Status summarizes the uncommitted writes that this box has queued for one space.
 type Status struct {
 	PendingWrites   int  // number of queued writes
 	JournaledWrites int  // number of queued writes that are in the journal
@@ -266,7 +267,7 @@ type Status struct {
 	JournaledFileNames []string
 }
 
-// Status returns a summary of the outbox.
+// Status returns a summary of the space's queued, uncommitted writes.
 func (o *Outbox) Status() Status {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -33,7 +33,7 @@ func openTestOutbox(t *testing.T, dir string) *Outbox {
 	key, err := ident.KeyFromSeed(make([]byte, 32))
 	must(t, errors.Join(err, os.MkdirAll(filepath.Join(dir, statedir.ChunksDir), 0o700), os.MkdirAll(filepath.Join(dir, statedir.ShardsDir), 0o700)))
 	cfg := Config{key.BoxID(), dir, vfs.OS{}, slog.New(slog.DiscardHandler), time.Now}
-	o := New(cfg, SpaceInfo{7, func() uint64 { return catalog.Level }, func(ws []catalog.Write) (predicted []catalog.Status) {
+	o := New(cfg, SpaceInfo{7, func() uint64 { return catalog.LatestFormatLevel }, func(ws []catalog.Write) (predicted []catalog.Status) {
 		for _, w := range ws {
 			predicted = append(predicted, map[string]catalog.Status{"taken": catalog.PreconditionFailed}[w.Op.Name])
 		}
@@ -46,16 +46,16 @@ func openTestOutbox(t *testing.T, dir string) *Outbox {
 }
 
 func acceptMkdir(t *testing.T, o *Outbox, in catalog.NodeID, name string) *PendingWrite {
-	p, err := o.Accept(catalog.Write{Op: catalog.Op{Kind: catalog.Mkdir, Dir: in, Name: name}}, catalog.Level, 0, false)
+	p, err := o.Accept(catalog.Write{Op: catalog.Op{Kind: catalog.Mkdir, Dir: in, Name: name}}, catalog.LatestFormatLevel, 0, false)
 	must(t, err)
 	return p
 }
 
 func TestPersist_IncludesEarlierWrites(t *testing.T) {
 	o := openTestOutbox(t, t.TempDir())
-	outer := acceptMkdir(t, o, catalog.Root, "outer")
+	outer := acceptMkdir(t, o, catalog.RootNodeID, "outer")
 	inner := acceptMkdir(t, o, catalog.NodeIDFor(outer.ID), "inner")
-	acceptMkdir(t, o, catalog.Root, "later")
+	acceptMkdir(t, o, catalog.RootNodeID, "later")
 	if got := o.VisibleWrites(); len(got) > 0 {
 		t.Errorf("readers see what is kept nowhere: %v", got)
 	}
@@ -69,12 +69,12 @@ func TestPersist_IncludesEarlierWrites(t *testing.T) {
 func TestOutbox_JournalAcksOnlyWritesPredictedToSucceed(t *testing.T) {
 	dir := t.TempDir()
 	o := openTestOutbox(t, dir)
-	free, taken := acceptMkdir(t, o, catalog.Root, "free"), acceptMkdir(t, o, catalog.Root, "taken")
+	free, taken := acceptMkdir(t, o, catalog.RootNodeID, "free"), acceptMkdir(t, o, catalog.RootNodeID, "taken")
 	must(t, o.Close())
 	if free.PredictedRefusal() != 0 || taken.PredictedRefusal() != catalog.PreconditionFailed {
 		t.Errorf("to be answered: %v and %v", free.PredictedRefusal(), taken.PredictedRefusal())
 	}
-	if _, err := o.Accept(free.Write, catalog.Level, 0, false); !errors.Is(err, ErrClosed) {
+	if _, err := o.Accept(free.Write, catalog.LatestFormatLevel, 0, false); !errors.Is(err, ErrClosed) {
 		t.Errorf("after Close: %v", err)
 	}
 	if again := openTestOutbox(t, dir).PendingWrites(); len(again) != 2 || again[0].AcceptOutcome(catalog.PreconditionFailed) || !again[1].AcceptOutcome(catalog.PreconditionFailed) {
@@ -86,7 +86,7 @@ func TestOutbox_DropsWriteResolvedDuringPersist(t *testing.T) {
 	o := openTestOutbox(t, t.TempDir())
 	var all errgroup.Group
 	for i := range 100 {
-		p := acceptMkdir(t, o, catalog.Root, fmt.Sprint(i))
+		p := acceptMkdir(t, o, catalog.RootNodeID, fmt.Sprint(i))
 		all.Go(p.Persist)
 		all.Go(func() error {
 			p.Resolve(entry.Result{}, false)

@@ -22,15 +22,15 @@ type PendingWrite struct {
 
 	// The fields below are guarded by Outbox.mu.
 	journaled        bool
-	forceVisible     bool // visible even if not journaled: it is in the raft log, or committed but not applied here
-	dropped          bool // the write has left the outbox
+	forceVisible     bool // readers see the write even if it is not journaled: it is in the raft log, or committed but not applied here
+	dropped          bool // the write has been removed from the queue of pending writes
 	acked            bool
-	status           catalog.Status // the committed outcome; zero until it is known
+	committedStatus  catalog.Status // the committed outcome; zero until it is known
 	predictedRefusal catalog.Status // rejection expected when the write was journaled; if set, it was journaled as unacknowledged
 }
 
-// WaitForDependencies waits until all writes that this write depends on are resolved. It returns
-// false if ctx is done first.
+// WaitForDependencies waits until raft has decided all writes that this write depends on. It
+// returns false if ctx is done first.
 func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
 	for _, id := range slices.Concat(p.DependsOn, p.precedingMoves()) {
 		p.outbox.mu.Lock()
@@ -48,10 +48,10 @@ func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
 	return true
 }
 
-// precedingMoves returns the moves that are queued before this write, if this write may remove a
-// directory. The removal must wait for them, because any of them may take something out of that
-// directory, at any depth. They are looked up here because the write's DependsOn list is too small
-// to hold them all.
+// precedingMoves returns the IDs of the file and directory moves that are queued before this write,
+// if this write may remove a directory. The removal must wait for them, because any of them may
+// take something out of that directory, at any depth. They are looked up here because the write's
+// DependsOn list is too small to hold them all.
 func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
 	if p.Op.SeenSubtreeWriteCount == 0 && (p.FormatLevel != 0 || p.Op.Kind != catalog.Remove) { // not a directory removal; in the oldest format (level 0), any removal may be one
 		return nil
@@ -70,21 +70,23 @@ func (p *PendingWrite) precedingMoves() (ids []catalog.WriteID) {
 	return ids
 }
 
-// Resolve sets the result of the write and removes the write from the outbox. If stateLags is true,
-// the local state has not applied the write yet. The write then stays visible to readers until
-// [PendingWrite.Drop] or [PendingWrite.Requeue] is called.
+// Resolve sets the result that raft returned for the write, and removes the write from the queue.
+// stateLags tells that the local replica has not applied the write yet. In that case the write
+// stays queued, so that readers at this box still see it, until [PendingWrite.Drop] or
+// [PendingWrite.Requeue] is called.
 func (p *PendingWrite) Resolve(res entry.Result, stateLags bool) {
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	p.result, p.status, p.forceVisible, p.outbox.visibleWritesCache = res, res.WriteOutcome.Status, stateLags, nil
+	p.result, p.committedStatus, p.forceVisible, p.outbox.visibleWritesCache = res, res.WriteOutcome.Status, stateLags, nil
 	if !stateLags {
 		p.dropLocked()
 	}
 	close(p.done)
 }
 
-// Resolved returns a channel that is closed by [PendingWrite.Resolve].
-func (p *PendingWrite) Resolved() <-chan struct{} { return p.done }
+// ResolvedChan returns a channel that is closed when [PendingWrite.Resolve] sets the write's
+// result.
+func (p *PendingWrite) ResolvedChan() <-chan struct{} { return p.done }
 
 // WaitForResult waits until the write is resolved and returns its result.
 func (p *PendingWrite) WaitForResult() entry.Result {
@@ -117,8 +119,9 @@ func (p *PendingWrite) dropLocked() {
 	}
 }
 
-// Requeue replaces a resolved write with an unresolved copy, and returns the copy. It returns nil
-// if the write has already left the outbox.
+// Requeue replaces a queued write that already has a result with a copy that has none, so that it
+// can be proposed to raft again. It returns the copy, or nil if the write has already been removed
+// from the queue.
 func (p *PendingWrite) Requeue() *PendingWrite {
 	o := p.outbox
 	o.mu.Lock()
@@ -127,7 +130,7 @@ func (p *PendingWrite) Requeue() *PendingWrite {
 	if i < 0 {
 		return nil
 	}
-	o.writes[i] = &PendingWrite{Write: p.Write, outbox: o, footprint: p.footprint, journaled: p.journaled, acked: !p.status.IsRejected(), done: make(chan struct{})}
+	o.writes[i] = &PendingWrite{Write: p.Write, outbox: o, footprint: p.footprint, journaled: p.journaled, acked: !p.committedStatus.IsRejected(), done: make(chan struct{})}
 	o.visibleWritesCache = nil
 	return o.writes[i]
 }

@@ -18,28 +18,30 @@ const (
 	maxBranchBatchBytes  = 8 << 20 // total size of the inline file contents
 )
 
-// PrepareBranch prepares a replica's diverged state to be set aside as a branch, whose changes are
-// merged back later. It applies the rest of the raft log, and saves to the journal all changes that
-// the state has and a peer's copy of the space lacks. The branch argument is the replica ID that
-// identifies the branch.
+// PrepareBranch prepares a replica's diverged state to be set aside as a branch, a file whose
+// changes are merged back later. It applies the rest of the raft log. It then compares the state
+// with a copy of the space that was fetched from a peer, and saves the changes that the copy lacks
+// to the journal of pending writes, to be proposed again. The branch argument is the replica ID
+// that identifies the branch.
 func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID) error {
 	err := b.JournalOwnWrites(rep.Shard)
 	if err == nil && rep.LogContinuesState() {
 		err = rep.ApplyLogTail()
 	}
-	if err = errors.Join(err, rep.State.Flush()); err != nil || rep.Shard == ident.CircleShard {
+	if err = errors.Join(err, rep.StateStore.Flush()); err != nil || rep.Shard == ident.CircleShard {
 		return err
 	}
-	return b.journalChangesMissingAtPeer(rep, b.newBranchMergeConfig(branch, b.Circle.ViewCircleState))
+	return b.journalChangesMissingAtPeer(rep, b.newBranchMergeConfig(branch, b.CircleInfo.ViewCircleState))
 }
 
-// journalChangesMissingAtPeer fetches a peer's copy of the space's state, and saves to the journal
-// all changes that replica r has and that copy lacks.
+// journalChangesMissingAtPeer compares replica r with the copy of the space's state that was
+// fetched from a peer. It saves all changes that r has and that copy lacks to the journal of
+// pending writes, to be proposed again. importer configures how the changes are turned into writes.
 func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer catalog.BranchMergeConfig) error {
-	known := b.Outbox(r.Shard).PendingIDs() // IDs to skip; kept in a separate set because a queued write may commit and leave the outbox meanwhile
+	known := b.OutboxForSpace(r.Shard).PendingIDs() // IDs to skip; kept in a separate set because a queued write may commit and leave the outbox meanwhile
 	return b.WithPeerState(r.Shard, func(theirs *kv.Store) error {
 		for {
-			ws, err := diffStates(r.State, theirs, importer, known)
+			ws, err := diffStates(r.StateStore, theirs, importer, known)
 			if err != nil || len(ws) == 0 {
 				return err
 			}
@@ -54,12 +56,12 @@ func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer c
 }
 
 // MergeBranchBatch performs one step of merging a diverged replica state (branch) back into the
-// current state of the space (theirs). It saves to the journal the next batch of changes that
-// branch has and theirs lacks. id is the branch's replica ID. The result is true once all of the
-// branch's changes are committed in theirs.
+// current state of the space (theirs). It takes the next batch of changes that branch has and
+// theirs lacks, and saves them to the journal of pending writes, to be proposed to raft. id is the
+// branch's replica ID. The result is true once all of the branch's changes are committed in theirs.
 func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, branch, theirs *kv.Store) (done bool, _ error) {
-	importer := b.newBranchMergeConfig(id, b.Circle.ViewCircleState)
-	ws, err := diffStates(branch, theirs, importer, b.Outbox(shard).PendingIDs())
+	importer := b.newBranchMergeConfig(id, b.CircleInfo.ViewCircleState)
+	ws, err := diffStates(branch, theirs, importer, b.OutboxForSpace(shard).PendingIDs())
 	if err != nil {
 		return false, err
 	}
@@ -70,8 +72,9 @@ func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, bra
 	return err == nil && len(ws) == 0, err
 }
 
-// diffStates returns the first batch of writes that are in the first state (mine) and missing from
-// the second (theirs). It skips the writes in known.
+// diffStates compares two states of a space, and returns the first batch of writes that would add
+// to theirs the changes that only mine has. It skips the writes in known. importer configures how
+// the changes are turned into writes.
 func diffStates(mine, theirs *kv.Store, importer catalog.BranchMergeConfig, known map[catalog.WriteID]bool) (ws []catalog.Write, err error) {
 	size := 0
 	collect := func(w catalog.Write) bool {
@@ -100,7 +103,7 @@ func (b Recoverer) newBranchMergeConfig(branch ident.ReplicaID, view func(func(c
 	names := map[ident.BoxID]string{}
 	_ = view(func(v circlestate.View) error { // the names are only for display, so continue without them
 		r := v.Roster()
-		for _, box := range r.Boxes() {
+		for _, box := range r.AllBoxes() {
 			h, _ := r.House(box.House)
 			names[box.ID] = h.Name
 		}

@@ -22,10 +22,11 @@ import (
 	"redhen/raftnode/storage/kv"
 )
 
-// A shard that has permanently lost a majority of its voters begins a new era. One surviving
-// replica applies its entire raft log and becomes the only voter, under a new replica ID. If that
-// replica is the most up-to-date survivor, it has the committed entries. It may also have
-// uncommitted entries, which count as committed from then on.
+// A shard (raft group) that has permanently lost a majority of its voters is restarted by force,
+// which begins a new era of its history. One surviving replica applies its entire raft log and
+// becomes the only voter, under a new replica ID. If that replica is the most up-to-date survivor,
+// it has the committed entries. It may also have uncommitted entries, which count as committed from
+// then on.
 //
 // The old and the new era never mix. Raft messages are addressed by replica ID, and no replica in
 // one era has an ID that is used in the other.
@@ -37,8 +38,8 @@ type EraIntent struct {
 	OldReplicaID          ident.ReplicaID `cbor:"1,keyasint"`
 	NewReplicaID          ident.ReplicaID `cbor:"2,keyasint"`
 	Era                   uint64          `cbor:"3,keyasint"`
-	Command               []byte          `cbor:"4,keyasint,omitempty"` // circle shard only: encoded circlestate.Command to apply first in the new era
-	NewCircleRosterChange []byte          `cbor:"5,keyasint,omitempty"` // instead of Command: the roster.Change that starts the box's own circle
+	FirstCircleCommand    []byte          `cbor:"4,keyasint,omitempty"` // only for the circle's own raft group: encoded circlestate.Command to apply first as sole voter
+	NewCircleRosterChange []byte          `cbor:"5,keyasint,omitempty"` // set instead of Command if the box starts a separate circle: the encoded roster.Change
 }
 
 // maxEraIntentSize is the maximum size in bytes of the file that stores an [EraIntent].
@@ -51,17 +52,18 @@ func (b Recoverer) SaveEraIntent(shard ident.ShardID, intent EraIntent) error {
 	return atomicfile.WriteWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent), wire.MustMarshal(intent))
 }
 
-// BeginEraSteps returns the steps that make a replica the only voter of its raft group, under the
-// new replica ID and era number in intent.
+// BeginEraSteps returns the steps that make a replica the only voter of its raft group, after the
+// group has lost its majority. intent gives the replica's new ID and the era number, which
+// increases with each such forced restart.
 func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps []func() error) {
 	switch {
 	case r.Membership().Era < intent.Era:
 		// mutant: skip the tail of the log in a takeover
 		steps = append(steps, r.ApplyLogTail)
-		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.State.Flush)
+		steps = append(steps, func() error { return b.enterEra(r, intent) }, r.StateStore.Flush)
 		steps = append(steps, r.ChangeIDSteps(intent.NewReplicaID, 0)...)
-	case r.LogContinuesState(): // already the only voter, so only rename; a log reset would lose the writes acknowledged since
-		steps = append(steps, r.State.Close)
+	case r.LogContinuesState(): // already the only voter, so only rename the files; a log reset would lose the writes acknowledged as sole voter
+		steps = append(steps, r.StateStore.Close)
 		steps = append(steps, r.RenameSteps(intent.NewReplicaID)...)
 	default:
 		steps = r.ChangeIDSteps(intent.NewReplicaID, 0)
@@ -71,31 +73,31 @@ func (b Recoverer) BeginEraSteps(r *replicadir.Replica, intent EraIntent) (steps
 	})
 }
 
-// enterEra makes the replica the only voter of its raft group, which begins a new era of the shard.
-// It applies the first entry of that era directly to the replica's state. No raft log contains this
-// entry.
+// enterEra makes the replica the only voter of its raft group. Such a forced restart begins a new
+// period of the group's history, called an era. The method applies the first entry of that era,
+// which changes the membership, directly to the replica's state. No raft log contains this entry.
 func (b Recoverer) enterEra(r *replicadir.Replica, intent EraIntent) error {
-	hs, _, err := r.Log.InitialState()
+	hs, _, err := r.RaftLog.InitialState()
 	if err != nil {
 		return err
 	}
-	index, term := r.State.AppliedPosition()
+	index, term := r.StateStore.AppliedPosition()
 	mem := confstate.SingleVoter(intent.NewReplicaID, b.Box, intent.Era)
 	// Derive the new term from the random replica ID. If both sides of a partition continue on
 	// their own from the same log, they then use different raft terms.
 	termOffset := 1 + uint64(intent.NewReplicaID)%(1<<24)
 	past := confstate.EndedEra{Era: r.Membership().Era, LastTerm: term, LastIndex: index, NextEraFirstTerm: max(term, hs.GetTerm()) + termOffset}
 	return r.ForceApply(entry.Position{Index: index + 1, Term: past.NextEraFirstTerm}, mem, func(tx kv.Writer) error {
-		if r.Shard != ident.CircleShard && (catalog.View{Reader: tx}).Level() >= 2 {
+		if r.Shard != ident.CircleShard && (catalog.View{Reader: tx}).FormatLevel() >= 2 {
 			past.AppendToState(tx)
 		}
 		if intent.NewCircleRosterChange != nil {
 			return b.applyNewCircle(tx, index+1, intent)
 		}
-		if intent.Command == nil {
+		if intent.FirstCircleCommand == nil {
 			return nil
 		}
-		c, err := circlestate.DecodeCommand(intent.Command)
+		c, err := circlestate.DecodeCommand(intent.FirstCircleCommand)
 		if err != nil {
 			return err
 		}
@@ -114,15 +116,16 @@ func RandomReplicaID(next ident.ReplicaID) ident.ReplicaID {
 	return next + ident.ReplicaID(rand.Uint64N(1<<40))
 }
 
-// DryRunTakeover simulates, without changing anything, the roster change that sign returns. That
-// change either continues the circle without its lost boxes (a takeover) or starts a separate
-// circle for this box. The method returns the [EraIntent] that would carry out the change, and the
-// index of the last log entry that the simulation took into account.
+// DryRunTakeover simulates a change to the circle's membership list without modifying anything. The
+// sign function creates and signs that change, which either continues the circle without its lost
+// boxes (a takeover) or starts a separate circle for this box. The method returns the [EraIntent]
+// that would carry out the change, and the index of the last log entry that the simulation took
+// into account.
 func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate.View) (roster.Change, error)) (intent EraIntent, last uint64, err error) {
-	if last, err = rep.Log.LastIndex(); err != nil {
+	if last, err = rep.RaftLog.LastIndex(); err != nil {
 		return intent, 0, err
 	}
-	err = rep.State.ViewWithIndex(func(r kv.Reader, applied uint64) error {
+	err = rep.StateStore.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		layer := kv.NewLayer(r)
 		err := rep.ForEachUnappliedEntry(func(e *pb.Entry) error { return b.dryRunEntry(layer, applied, e) })
 		if err != nil {
@@ -139,9 +142,9 @@ func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate
 			intent.NewCircleRosterChange = roster.Encode(change)
 			return b.applyNewCircle(layer, last+1, intent)
 		}
-		c := circlestate.Command{Proposer: b.Box, Time: b.Now().UnixMilli(), Takeover: &circlestate.Takeover{Change: change, Replica: intent.NewReplicaID}}
+		c := circlestate.Command{ProposerBox: b.Box, Time: b.Now().UnixMilli(), Takeover: &circlestate.Takeover{RosterChange: change, ReplicaID: intent.NewReplicaID}}
 		crand.Read(c.ID[:])
-		if intent.Command, err = circlestate.EncodeCommand(c); err != nil {
+		if intent.FirstCircleCommand, err = circlestate.EncodeCommand(c); err != nil {
 			return err
 		}
 		out, err := b.Applier.CircleStateMachine.Apply(layer, last+1, c)
@@ -153,7 +156,8 @@ func (b Recoverer) DryRunTakeover(rep *replicadir.Replica, sign func(circlestate
 	return intent, last, err
 }
 
-// applyNewCircle applies the roster change by which the box starts a circle of its own.
+// applyNewCircle applies intent.NewCircleRosterChange, the membership change by which this box
+// leaves its circle and starts one of its own, to the circle state in tx.
 func (b Recoverer) applyNewCircle(tx kv.Writer, index uint64, intent EraIntent) error {
 	change, err := roster.Decode(intent.NewCircleRosterChange)
 	if err != nil {
@@ -162,8 +166,9 @@ func (b Recoverer) applyNewCircle(tx kv.Writer, index uint64, intent EraIntent) 
 	return b.Applier.CircleStateMachine.RefoundAsSeparateCircle(tx, index, change, intent.NewReplicaID)
 }
 
-// dryRunEntry applies the command in a log entry to layer. It skips entries that are already
-// applied or hold no command.
+// dryRunEntry applies the circle command in a raft entry to layer, an in-memory overlay that leaves
+// the real state unchanged. It skips entries up to the index applied, and entries that hold no
+// command.
 func (b Recoverer) dryRunEntry(layer *kv.Layer, applied uint64, e *pb.Entry) error {
 	if e.GetIndex() <= applied || e.GetType() != pb.EntryNormal || len(e.GetData()) == 0 {
 		return nil
@@ -180,8 +185,8 @@ func (b Recoverer) dryRunEntry(layer *kv.Layer, applied uint64, e *pb.Entry) err
 	return err
 }
 
-// readEraIntent returns the saved [EraIntent] of a shard, or nil if there is none or it is
-// unreadable.
+// readEraIntent returns the saved record that a shard's replica is about to continue as the only
+// voter. It returns nil if there is no such record or it is unreadable.
 func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 	var intent EraIntent
 	data, err := atomicfile.ReadWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent), maxEraIntentSize)
@@ -192,14 +197,14 @@ func (b Recoverer) readEraIntent(shard ident.ShardID) *EraIntent {
 		return &intent
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
-		b.Logger.Warn("cannot read era intent file", "shard", shard, "err", err) // inferEraIntent can reconstruct the intent from the replica's state
+		b.Logger.Warn("cannot read era intent file", "shard", shard, "err", err) // not fatal: inferEraIntent can reconstruct the file's contents from the replica's state
 	}
 	return nil
 }
 
-// resumeEraTransition completes the operation in the shard's saved [EraIntent], if a power cut
-// interrupted it. It runs before the replica is opened, and returns the replica's ID after that
-// operation.
+// resumeEraTransition finishes making a replica the only voter of its raft group, if the shard's
+// saved [EraIntent] shows that a power cut interrupted this operation. It runs before the replica
+// is opened, and returns the replica's ID, which the operation changes.
 func (b Recoverer) resumeEraTransition(shard ident.ShardID, id ident.ReplicaID) (_ ident.ReplicaID, err error) {
 	intent := b.readEraIntent(shard)
 	if intent == nil || intent.OldReplicaID != id { // no change of replica ID is pending, so only a leftover intent file remains to be removed

@@ -31,7 +31,7 @@ const (
 	DiskEmpty            DiskState = iota
 	DiskPartialBootstrap           // creating a circle was interrupted; only its first, empty replica exists
 	DiskPartialJoin                // joining was interrupted before the replica received the circle state
-	DiskHasCircle                  // any data beyond a partial bootstrap or join
+	DiskHasCircle                  // the disk holds more than an interrupted attempt to create or join a circle leaves behind
 )
 
 // InspectStateDir determines the [DiskState] of a state directory, without changing anything. No
@@ -85,8 +85,9 @@ func isPostBootstrapFile(name string) bool {
 		slices.ContainsFunc([]string{statedir.SuffixQuarantined, statedir.SuffixLogLost, statedir.SuffixBranch}, func(suffix string) bool { return strings.Contains(name, suffix) })
 }
 
-// hasLogHistory reports whether the raft log contains, or once contained, real data. The empty
-// entries that a box's leader elections leave before it creates a circle do not count.
+// hasLogHistory reports whether the raft log contains, or once contained, real data. Entries
+// without data in the circle's own raft group do not count, because leader elections append them
+// even while the creation of a circle is unfinished.
 func hasLogHistory(log *raftlog.Log) bool {
 	return slices.ContainsFunc(log.Shards(), func(shard ident.ShardID) bool {
 		s := log.ShardStorage(shard)

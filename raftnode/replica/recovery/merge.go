@@ -19,9 +19,9 @@ import (
 
 // The two sides of a partitioned circle may each continue without the other. To reunite them, one
 // side is chosen as the winner, and the boxes of the other side merge into it. Each of those boxes
-// adopts the winner's circle state and sets its own replica states aside as branches. It then saves
-// the changes that exist only on a branch to its journals, as pending writes. A branch is kept
-// until the winner has committed all of its changes.
+// adopts the winner's circle state and sets its own diverged replica states aside in files called
+// branches. It then saves the changes that exist only in a branch to its journals of pending
+// writes, to be proposed again. A branch is kept until the winner has committed all of its changes.
 
 // mergeIntent records on disk that this box is giving up its version of the circle and adopting
 // that of other boxes, so that the merge can be resumed after a power cut. It is written before the
@@ -29,8 +29,9 @@ import (
 type mergeIntent struct {
 	OldReplicaID ident.ReplicaID `cbor:"1,keyasint"` // this box's replica ID in the circle state that it gives up
 	NewReplicaID ident.ReplicaID `cbor:"2,keyasint"` // this box's replica ID in the circle state that it adopts
-	// KeepSpaces is true if the merge leaves the box's replicas of spaces as they are instead of
-	// setting them aside. The adopted circle state then decides which of them the box keeps.
+	// KeepSpaces is true if the box keeps using its replicas of spaces when it adopts the other
+	// boxes' circle state, instead of setting them aside as diverged. The adopted circle state then
+	// decides which of them the box keeps.
 	KeepSpaces bool `cbor:"3,keyasint,omitempty"`
 	// FromCircle is the circle that the box is leaving, if that circle was merged into the new one.
 	// For each space that existed in both circles, the box sets its state aside as a branch, whose
@@ -56,9 +57,10 @@ func (b Recoverer) ScheduleCircleMove(old, id ident.ReplicaID, from ident.Circle
 	return atomicfile.WriteWithBackup(b.Path(statedir.PendingMergeFile), wire.MustMarshal(mergeIntent{OldReplicaID: old, NewReplicaID: id, KeepSpaces: true, FromCircle: from}))
 }
 
-// MergeSteps returns the first steps of [Recoverer.Start]. They perform the merge that
-// [Recoverer.ScheduleMerge] or [Recoverer.ScheduleCircleMove] scheduled. If there is none, they
-// remove any state files that were fetched from peers in preparation for a merge.
+// MergeSteps returns the first steps of [Recoverer.Start]. They replace this box's circle state
+// with one fetched from a peer, if [Recoverer.ScheduleMerge] or [Recoverer.ScheduleCircleMove]
+// scheduled that. Otherwise they remove any state files that were fetched from peers in preparation
+// for such a replacement.
 func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 	b.SendWrites = func(ident.ShardID, []*outbox.PendingWrite) {}
 	cleanup := []func() error{func() error { return atomicfile.RemoveWithBackup(b.Path(statedir.PendingMergeFile)) }, b.removePeerStates}
@@ -82,9 +84,9 @@ func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 	return append(append(steps, func() error { return b.installPeerCircleState(intent.NewReplicaID) }), cleanup...), err
 }
 
-// spacesInBothCircles returns the spaces that existed in both circles before the circle from was
-// merged into another one, according to the circle state fetched from that other circle. For these
-// spaces, the other circle's version is the one that continues.
+// spacesInBothCircles is used when the circle from has been merged into another circle. It returns
+// the spaces that existed in both circles before the merge, according to the circle state fetched
+// from the other circle. For these spaces, the other circle's version is the one that continues.
 func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.ShardID, err error) {
 	if from == "" {
 		return nil, nil
@@ -100,10 +102,10 @@ func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.Shar
 	return shared, err
 }
 
-// convertToBranchSteps returns the steps that apply a replica's whole raft log to its state and set
-// the state aside as a branch, to be merged back later. Changes that only this state has are saved
-// to the journal first, so that readers at this box still see them once another state has replaced
-// it.
+// convertToBranchSteps returns the steps that apply a diverged replica's whole raft log to its
+// state and set the state aside as a branch, a file whose changes are merged back later. Changes
+// that only this state has are first saved to the journal of pending writes. Readers at this box
+// see pending writes, so they still see these changes once another state has replaced this one.
 func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 	return []func() error{
 		func() error { return b.catchUpStateForBranch(r) },
@@ -118,7 +120,7 @@ func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 		},
 		func() error {
 			b.Logger.Info("converting state to a branch", "shard", r.Shard, "replica", r.ID)
-			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.StatePath) { // an earlier, rolled-back merge already saved the data in the branch file
+			if replicadir.FileExists(r.BranchPath()) && isEmptyState(r.StatePath) { // an earlier attempt, which was rolled back, already set the data aside, so do not overwrite it with an empty state
 				return atomicfile.Remove(r.StatePath)
 			}
 			return atomicfile.Rename(r.StatePath, r.BranchPath())
@@ -136,10 +138,11 @@ func isEmptyState(path string) bool {
 	return state.Close() == nil && index == 0
 }
 
-// catchUpStateForBranch applies the rest of the raft log to a replica's state before that state is
-// set aside as a branch. A damaged state is left as it is and reported later, and the writes in its
-// log are saved to the journal instead. In that case the method fails, and with it startup, only if
-// those writes cannot be saved, because the log is about to be discarded.
+// catchUpStateForBranch applies the rest of the raft log to a diverged replica's state before that
+// state is set aside to be merged back later. The log is about to be discarded. If the state is
+// damaged, it is left as it is and reported later, and the writes in the log are saved to the
+// journal of pending writes instead. In that case the method fails, and with it startup, only if
+// those writes cannot be saved.
 func (b Recoverer) catchUpStateForBranch(r *replicadir.Replica) error {
 	err := loadOrUnquarantineState(r)
 	if errors.Is(err, kv.ErrDamaged) {
@@ -153,11 +156,11 @@ func (b Recoverer) catchUpStateForBranch(r *replicadir.Replica) error {
 	if r.LogContinuesState() {
 		err = r.ApplyLogTail()
 	}
-	err = errors.Join(err, r.State.Flush())
+	err = errors.Join(err, r.StateStore.Flush())
 	if err == nil && r.Shard != ident.CircleShard {
 		b.journalBranchChanges(r)
 	}
-	return errors.Join(err, r.State.Close())
+	return errors.Join(err, r.StateStore.Close())
 }
 
 // loadOrUnquarantineState opens the replica's state file. If that state is empty because no
@@ -168,16 +171,17 @@ func loadOrUnquarantineState(r *replicadir.Replica) error {
 	if err := r.OpenWithoutRepair(); err != nil || r.AppliedIndex() > 0 || len(quarantined) == 0 {
 		return err
 	}
-	if err := errors.Join(r.State.Close(), atomicfile.Rename(quarantined[0], r.StatePath)); err != nil {
+	if err := errors.Join(r.StateStore.Close(), atomicfile.Rename(quarantined[0], r.StatePath)); err != nil {
 		return err
 	}
 	return r.OpenWithoutRepair()
 }
 
-// journalBranchChanges saves to the journal the changes that replica r has and the state fetched
-// from a peer lacks. It takes the names of houses from the circle state that the box is adopting.
-// If no state was fetched or the comparison fails, the changes stay in r's state, which is kept as
-// a branch and compared later.
+// journalBranchChanges compares the diverged replica r with the state that was fetched from a peer,
+// and saves the changes that only r has to the journal of pending writes. The names of houses,
+// which are only for display, come from the circle state that the box is adopting. If no state was
+// fetched or the comparison fails, nothing is lost, because r's state is kept and compared again
+// later.
 func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	if !replicadir.FileExists(b.ShardPath(r.Shard, statedir.SuffixPeerState)) {
 		return
@@ -253,9 +257,10 @@ func (b Recoverer) peerStateAssignsID(id ident.ReplicaID) (assigned bool) {
 	return err == nil && assigned
 }
 
-// removeDamagedPeerStates removes the state files fetched from peers that cannot be opened. The
-// merge can proceed without the fetched state of a space, because it can compare the local changes
-// with the space later.
+// removeDamagedPeerStates removes the state files that were fetched from peers and cannot be
+// opened. The fetched state of a space serves only to find the changes that exist on this box
+// alone. The box can rejoin the other boxes without it, because it can compare its own state with
+// the space later.
 func (b Recoverer) removeDamagedPeerStates() {
 	files, _ := statedir.Glob(b.Path("*" + statedir.SuffixPeerState)) // the glob pattern is valid
 	for _, path := range files {

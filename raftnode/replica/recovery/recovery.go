@@ -27,12 +27,13 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// Recoverer builds and runs the recovery steps. It holds what they need from this box: its
-// replicas, its outboxes and its chunks.
+// Recoverer builds and runs the on-disk operations that recover replicas after a failure or after
+// their state has diverged. It holds what they need from this box: its replicas, its queues of
+// uncommitted writes and its chunks.
 type Recoverer struct {
 	*replicadir.Folder
-	// Outbox returns the queue of this box's uncommitted writes for a space.
-	Outbox func(ident.ShardID) *outbox.Outbox
+	// OutboxForSpace returns the queue of this box's uncommitted writes for a space.
+	OutboxForSpace func(ident.ShardID) *outbox.Outbox
 	// HasContent reports whether this box has the data of a file.
 	HasContent func(*manifest.Content) bool
 	// SendWrites is called with the writes that recovery has queued, so that they are proposed to
@@ -43,22 +44,23 @@ type Recoverer struct {
 	OnBranchCreated func(path string) error
 }
 
-// JournalOwnWrites saves this box's own unresolved writes to the journal. It is called before the
-// raft log is discarded.
+// JournalOwnWrites saves the uncommitted writes that this box accepted for a shard to the on-disk
+// journal. It is called before the raft log is discarded, because that log may be their only
+// durable record.
 func (b Recoverer) JournalOwnWrites(shard ident.ShardID) error {
 	if shard == ident.CircleShard {
 		return nil
 	}
-	return b.Outbox(shard).PersistAll()
+	return b.OutboxForSpace(shard).PersistAll()
 }
 
-// JournalWrites saves writes to the journal and passes them to SendWrites. It skips writes that are
-// already in the outbox.
+// JournalWrites saves writes to the shard's on-disk journal of pending writes, and passes them to
+// SendWrites so that they are proposed to raft. It skips writes that are already queued.
 func (b Recoverer) JournalWrites(shard ident.ShardID, ws []catalog.Write) error {
 	if shard == ident.CircleShard {
 		return nil
 	}
-	out := b.Outbox(shard)
+	out := b.OutboxForSpace(shard)
 	known := out.PendingIDs()
 	ws = slices.DeleteFunc(slices.Clone(ws), func(w catalog.Write) bool { return known[w.ID] })
 	for batch := range slices.Chunk(ws, maxBranchBatchWrites) {
@@ -102,7 +104,7 @@ func (b Recoverer) JournalLoggedWrites(rep *replicadir.Replica, path string) err
 // so that they keep their order when they are proposed again. It skips writes whose file data is
 // missing from this box, because those files have since been removed.
 func (b Recoverer) writesInLog(r *replicadir.Replica) (ws []catalog.Write, err error) {
-	first, err := r.Log.FirstIndex()
+	first, err := r.RaftLog.FirstIndex()
 	if err != nil {
 		return nil, err
 	}

@@ -15,11 +15,11 @@ func TestStart_ResumesEraTransitionAfterAnyStep(t *testing.T) {
 		steps := b.BeginEraSteps(r, intent)
 		all = len(steps)
 		var found replicadir.OpenResult
-		err := errors.Join(b.SaveEraIntent(r.Shard, intent), replicadir.RunSteps(steps[:done]), r.State.Close(),
+		err := errors.Join(b.SaveEraIntent(r.Shard, intent), replicadir.RunSteps(steps[:done]), r.StateStore.Close(),
 			b.Start(DiskHasCircle, func(opened *replicadir.Replica, c replicadir.OpenResult) { r, found = opened, c }))
 		if err != nil || found != (replicadir.OpenResult{}) || r.ID != 9 || !r.IsSoleVoter() || r.Membership().Era != 1 || r.AppliedIndex() != 3 {
 			t.Errorf("after %d steps: replica %d at entry %d of %v, %+v, %v", done, r.ID, r.AppliedIndex(), r.Membership(), found, err)
 		}
-		r.State.Close()
+		r.StateStore.Close()
 	}
 }

@@ -28,9 +28,10 @@ type startup struct {
 }
 
 // Start completes the operations that the previous run left unfinished. It then opens every replica
-// and passes it to onOpen. The replica of the circle shard comes first, and
-// [replicadir.Folder.Circle] must read from that replica from then on. The outboxes must already be
-// loaded.
+// and passes it to onOpen. The replica that holds the circle state comes first, and
+// [replicadir.Folder.CircleInfo] must read from it from then on, because opening the other replicas
+// may need the circle state. The queues of uncommitted writes (outboxes) must already be loaded
+// from disk.
 func (b Recoverer) Start(diskState DiskState, onOpen func(*replicadir.Replica, replicadir.OpenResult)) error {
 	merge, err := b.MergeSteps()
 	if err != nil {
@@ -100,7 +101,7 @@ func (b startup) openMissingCircleReplica() error {
 			id = max(id, f.ID)
 		}
 	}
-	if term, _ := b.Log.ShardStorage(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the circle's first replica has the first entry
+	if term, _ := b.RaftLog.ShardStorage(ident.CircleShard).Term(1); id == 0 && term == 1 { // only the circle's first replica has the first entry
 		id = 1
 	}
 	// mutant: treat a missing circle state file as never created
@@ -114,14 +115,14 @@ func (b startup) openMissingCircleReplica() error {
 // placed on this box and the raft log has entries for them. Spaces without log entries are left for
 // later, because their replicas may have been removed on purpose.
 func (b startup) openMissingSpaceReplicas() error {
-	for _, shard := range b.Log.Shards() {
+	for _, shard := range b.RaftLog.Shards() {
 		var p circlestate.Placement
-		_ = b.Circle.ViewCircleState(func(v circlestate.View) error { // an error means that the box has no circle, so no replica is assigned to it
+		_ = b.CircleInfo.ViewCircleState(func(v circlestate.View) error { // an error means that the box has no circle, so no replica is assigned to it
 			p, _ = v.Placement(shard)
 			return nil
 		})
 		id := p.ReplicaIDOnBox(b.Folder.Box)
-		last, _ := b.Log.ShardStorage(shard).LastIndex()
+		last, _ := b.RaftLog.ShardStorage(shard).LastIndex()
 		used := b.HighestUsedReplicaID(shard)
 		if b.openedReplicas[shard] != 0 || id == 0 || last == 0 || used != 0 && used != id || replicadir.FileExists(b.Replica(shard, id).BranchPath()) {
 			continue
@@ -134,7 +135,7 @@ func (b startup) openMissingSpaceReplicas() error {
 }
 
 func (b startup) openMissingReplica(shard ident.ShardID, id ident.ReplicaID) error {
-	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent)), b.MarkReplicaIDUsed(shard, id)); err != nil { // an EraIntent cannot be carried out without a state, so remove it
+	if err := errors.Join(atomicfile.RemoveWithBackup(b.ShardPath(shard, statedir.SuffixPendingEraIntent)), b.MarkReplicaIDUsed(shard, id)); err != nil { // a pending restart as sole voter needs the missing state, so cancel it
 		return err
 	}
 	return b.openReplica(shard, id)
@@ -165,7 +166,9 @@ func (b startup) removePartialBootstrap() error {
 }
 
 // markUsedIDsLost writes a marker file if the box has lost its record of the replica IDs that it
-// has used. It must run before the circle shard is restored, which would hide the loss.
+// has used, which it needs to avoid voting twice under one ID. The loss shows as a missing circle
+// state file together with a missing record. The method must therefore run before the circle state
+// is restored.
 func (b startup) markUsedIDsLost() error {
 	states, err := b.FindReplicas(statedir.SuffixDB)
 	if err != nil || b.diskState != DiskHasCircle || len(states) > 0 && states[0].Shard == ident.CircleShard || b.HighestUsedReplicaID(ident.CircleShard) > 0 {
@@ -174,8 +177,9 @@ func (b startup) markUsedIDsLost() error {
 	return atomicfile.Replace(b.Path(statedir.ReplicaIDsLostFile), []byte("this box does not know which numbers it has used\n"))
 }
 
-// removeSupersededReplicas removes the states of abandoned replicas that already have a successor
-// with a higher ID. Such states remain if the power failed before they were removed.
+// removeSupersededReplicas removes the state file of each replica for which the box has a newer
+// replica of the same shard, with a higher ID. Such files remain if the power failed before they
+// were removed.
 func (b startup) removeSupersededReplicas() error {
 	states, err := b.FindReplicas(statedir.SuffixDB)
 	last := map[ident.ShardID]ident.ReplicaID{}

@@ -21,13 +21,13 @@ func (r *Replica) Apply(e *pb.Entry) (cc *pb.ConfChangeV2, res entry.Result, err
 		return cc, res, err
 	}
 	if len(e.GetData()) == 0 { // a new leader's empty first entry
-		return nil, res, r.State.Apply(e.GetIndex(), e.GetTerm(), func(kv.Writer) error { return nil })
+		return nil, res, r.StateStore.Apply(e.GetIndex(), e.GetTerm(), func(kv.Writer) error { return nil })
 	}
 	body, err := entry.Decode(e.GetData())
 	if err != nil {
 		return nil, res, err
 	}
-	err = r.State.Apply(e.GetIndex(), e.GetTerm(), func(tx kv.Writer) (err error) {
+	err = r.StateStore.Apply(e.GetIndex(), e.GetTerm(), func(tx kv.Writer) (err error) {
 		res, err = r.Applier.Apply(tx, r.Shard, r.Membership(), e.GetIndex(), body)
 		return err
 	})
@@ -43,7 +43,7 @@ func (r *Replica) applyConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.State.Apply(e.GetIndex(), e.GetTerm(), next.Write); err != nil {
+	if err := r.StateStore.Apply(e.GetIndex(), e.GetTerm(), next.Write); err != nil {
 		return nil, err
 	}
 	r.membership.Store(&next)
@@ -51,9 +51,9 @@ func (r *Replica) applyConfChange(e *pb.Entry) (*pb.ConfChangeV2, error) {
 }
 
 // ApplyLogTail applies all remaining entries of the raft log, whether or not they are committed. It
-// does not notify the callers that are waiting for these entries, because they would conclude from
-// the membership that a write is stored in two houses when it may exist in only one. These callers
-// propose their writes again.
+// does not notify the clients that are waiting for these entries. If the voters are in several
+// houses, a notified client would conclude that its write is stored in two houses, although an
+// uncommitted entry may exist in only one. The writes of these clients are proposed again instead.
 func (r *Replica) ApplyLogTail() error {
 	return r.ForEachUnappliedEntry(func(e *pb.Entry) error {
 		_, _, err := r.Apply(e)
@@ -82,7 +82,7 @@ func (r *Replica) ReplayIntoBackup(ctx context.Context, backup *kv.Store, upTo u
 // ForceApply applies an entry that is in no raft log. The entry sets the membership to m. The
 // function argument is called in the same transaction to make further changes.
 func (r *Replica) ForceApply(at entry.Position, m confstate.Membership, also func(kv.Writer) error) error {
-	err := r.State.Apply(at.Index, at.Term, func(tx kv.Writer) error {
+	err := r.StateStore.Apply(at.Index, at.Term, func(tx kv.Writer) error {
 		if err := m.Write(tx); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 // replica that has both its state and its log.
 type OpenResult struct {
 	IsStateMissing bool // the state is empty and must be fetched from another box
-	IsLogLost      bool // the replica does not know what it voted for or acknowledged
+	IsLogLost      bool // the raft log is lost, so the replica does not know what it voted for or acknowledged
 
 	WasStateRestored bool     // the damaged state was rebuilt from local data without loss
 	RestoreErr       error    // why a damaged state could not be restored from local data
@@ -45,8 +45,8 @@ func (f *Folder) OpenLazy(shard ident.ShardID, id ident.ReplicaID) (*Replica, Op
 		return f.Open(shard, id, nil)
 	}
 	r, result, err := f.openReplica(&replicaOpener{Replica: f.Replica(shard, id), openStore: kv.OpenLazy})
-	if err == nil && !r.State.IsFullyVerified() && (result.IsLogLost || result.IsStateMissing || r.Membership().ReplicaOnBox(f.Box) > id) {
-		r.State.Close() // there is nothing to flush
+	if err == nil && !r.StateStore.IsFullyVerified() && (result.IsLogLost || result.IsStateMissing || r.Membership().ReplicaOnBox(f.Box) > id) {
+		r.StateStore.Close() // there is nothing to flush
 	} else if !errors.Is(err, kv.ErrDamaged) {
 		return r, result, err
 	}
@@ -54,7 +54,7 @@ func (f *Folder) OpenLazy(shard ident.ShardID, id ident.ReplicaID) (*Replica, Op
 }
 
 func (f *Folder) openReplica(r *replicaOpener) (*Replica, OpenResult, error) {
-	r.Log = f.Log.ShardStorage(r.Shard)
+	r.RaftLog = f.RaftLog.ShardStorage(r.Shard)
 	err := RunSteps([]func() error{r.openState, r.loadMembership, r.reconcileLog})
 	if err == nil && r.IsLogLost {
 		err = r.MarkLogLost()
@@ -63,8 +63,8 @@ func (f *Folder) openReplica(r *replicaOpener) (*Replica, OpenResult, error) {
 		return r.Replica, r.OpenResult, nil
 	}
 	for _, replica := range []*Replica{r.Replica, r.SalvagedReplica} {
-		if replica != nil && replica.State != nil {
-			replica.State.Close()
+		if replica != nil && replica.StateStore != nil {
+			replica.StateStore.Close()
 		}
 	}
 	return nil, OpenResult{}, fmt.Errorf("shard %s: %w", r.Shard, err)
@@ -76,7 +76,7 @@ func (r *replicaOpener) openState() (err error) {
 	missing := !FileExists(r.StatePath) && (r.ID <= r.folder.HighestUsedReplicaID(r.Shard) || r.LastLogPosition().Index > 0)
 	cause := errors.New("state file is missing")
 	if !missing {
-		if r.State, cause = r.openStore(r.StatePath); cause == nil {
+		if r.StateStore, cause = r.openStore(r.StatePath); cause == nil {
 			cause = r.closeIfOutdated()
 		}
 		if !errors.Is(cause, kv.ErrDamaged) {
@@ -93,7 +93,7 @@ func (r *replicaOpener) openState() (err error) {
 	if r.RestoreErr = r.restoreState(claimed); r.RestoreErr != nil {
 		r.folder.Logger.Warn("cannot restore state", "shard", r.Shard, "err", r.RestoreErr)
 	}
-	if r.State, err = kv.Open(r.StatePath); err != nil {
+	if r.StateStore, err = kv.Open(r.StatePath); err != nil {
 		return err
 	}
 	if r.AppliedIndex() == 0 {
@@ -104,16 +104,17 @@ func (r *replicaOpener) openState() (err error) {
 	return nil
 }
 
-// closeIfOutdated closes the state and returns [kv.ErrDamaged] if the raft log, the backup copy or
-// a marker file shows that a later state once existed. It also removes such a state if it is empty.
+// closeIfOutdated closes the state and returns [kv.ErrDamaged] if the state file has been rolled
+// back, that is, if the raft log, the backup copy or a marker file shows that a later state once
+// existed. If the rolled-back state is empty, the method also removes its file.
 func (r *Replica) closeIfOutdated() error {
 	at, backup := r.AppliedPosition(), unverifiedAppliedPosition(r.backupPath())
 	switch {
 	case at.Index == 0 && (!r.logReachesBackTo(0) || backup.Index > 0 || r.isMarkedLogLost()):
-		return errors.Join(fmt.Errorf("%w: it is empty", kv.ErrDamaged), r.State.Close(), atomicfile.Remove(r.StatePath))
+		return errors.Join(fmt.Errorf("%w: it is empty", kv.ErrDamaged), r.StateStore.Close(), atomicfile.Remove(r.StatePath))
 	case r.isMarkedLogLost() || r.hasResetMarker(at.Index): // the log is lost or being reset, so it cannot show that the state is outdated
 	case !r.logReachesBackTo(at.Index), backup.Index > at.Index && r.logHasEntry(backup):
-		return errors.Join(fmt.Errorf("%w: it was rolled back to entry %d", kv.ErrDamaged, at.Index), r.State.Close())
+		return errors.Join(fmt.Errorf("%w: it was rolled back to entry %d", kv.ErrDamaged, at.Index), r.StateStore.Close())
 	}
 	return nil
 }
@@ -128,12 +129,12 @@ func (r *Replica) closeIfOutdated() error {
 //   - A state that ends before the log begins is not the state that the log continues. This happens
 //     if the state was quarantined and the power failed before another house sent a new one.
 func (r *replicaOpener) reconcileLog() error {
-	index, term := r.State.AppliedPosition()
-	first, err := r.Log.FirstIndex()
+	index, term := r.StateStore.AppliedPosition()
+	first, err := r.RaftLog.FirstIndex()
 	if err != nil {
 		return err
 	}
-	last, err := r.Log.LastIndex()
+	last, err := r.RaftLog.LastIndex()
 	if err != nil {
 		return err
 	}
@@ -155,6 +156,6 @@ func (r *replicaOpener) reconcileLog() error {
 			return err
 		}
 	}
-	r.Log.RaiseCommitIndex(r.State.DurableIndex())
+	r.RaftLog.RaiseCommitIndex(r.StateStore.DurableIndex())
 	return r.FinishLogReset()
 }

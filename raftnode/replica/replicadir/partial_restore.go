@@ -74,12 +74,12 @@ func (p *partialRestore) repair(tx kv.Writer) error {
 	} else if p.lostItems, err = r.folder.Applier.CircleStateMachine.Repair(tx, max(p.salvagedPosition.Index, 1), r.folder.Box, nil); err != nil {
 		return err
 	}
-	first, _ := r.Log.FirstIndex() // ForEachEntry reports a log that cannot be read
+	first, _ := r.RaftLog.FirstIndex() // ForEachEntry reports a log that cannot be read
 	if err := r.ForEachEntry(max(first, p.salvagedPosition.Index+1), func(e *pb.Entry) error { return p.applyEntry(tx, &m, e) }); err != nil {
 		return err
 	}
 	if r.Shard != ident.CircleShard {
-		p.isSoleHolder = r.folder.Circle.IsSoleHolder(r.Shard, m) || r.peerDamagedStateFiles != nil && m.BoxByReplica[r.ID] != "" && r.logReachesBackTo(p.salvagedPosition.Index)
+		p.isSoleHolder = r.folder.CircleInfo.IsSoleHolder(r.Shard, m) || r.peerDamagedStateFiles != nil && m.BoxByReplica[r.ID] != "" && r.logReachesBackTo(p.salvagedPosition.Index)
 	} else if err := p.finishCircleState(tx, &m); err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 		return nil
 	}
 	for _, w := range entry.ExtractStandaloneWrites(e) {
-		if w.FormatLevel == catalog.Level && w.Op.Precondition == (catalog.Condition{}) {
+		if w.FormatLevel == catalog.LatestFormatLevel && w.Op.Precondition == (catalog.Precondition{}) {
 			w.EarlyAck = true // treats the write as acknowledged, so that its file stays visible even if its directory is lost
 		}
 		if _, err := catalog.Apply(tx, e.GetIndex(), w, nil); err != nil {
@@ -123,8 +123,8 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 // that the box holds.
 func (p *partialRestore) finishCircleState(tx kv.Writer, m *confstate.Membership) error {
 	f, v := p.opener.folder, p.opener.folder.Applier.CircleStateMachine.View(tx)
-	boxes, known := v.Roster(), f.Circle.OtherMembers()
-	others := slices.DeleteFunc(boxes.Members(), func(b roster.Box) bool { return b.ID == f.Box })
+	boxes, known := v.Roster(), f.CircleInfo.OtherMembers()
+	others := slices.DeleteFunc(boxes.ActiveBoxes(), func(b roster.Box) bool { return b.ID == f.Box })
 	missingFromRoster := slices.ContainsFunc(known, func(id ident.BoxID) bool { _, ok := boxes.Box(id); return !ok })
 	if missingFromRoster || slices.ContainsFunc(others, func(b roster.Box) bool { return !slices.Contains(known, b.ID) }) {
 		return circlestate.ErrNoRoster
@@ -167,9 +167,9 @@ func (f *Folder) ReadLossReport(shard ident.ShardID) (when string, lost []string
 
 // useSalvagedState stores a partly restored state in [OpenResult.SalvagedReplica], where it serves
 // as a temporary substitute for this replica's damaged state. The readable argument tells whether
-// the applied position of the damaged file could be read. If it could not, and the restored state
-// of a space has no files, the method closes the state instead, because clients would mistake an
-// empty directory listing for the real contents.
+// the index of the last applied entry could be read from the damaged file. If it could not, and the
+// restored state of a space has no files, the method closes the state instead, because clients
+// would mistake an empty directory listing for the real contents.
 func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 	o, err := r.WithState(state)
 	if err == nil && !readable {
@@ -188,7 +188,7 @@ func (r *replicaOpener) useSalvagedState(state *kv.Store, readable bool) error {
 // placementEra returns the era number that the circle state records for a shard. The number
 // increases each time the shard continues without its lost voters.
 func (f *Folder) placementEra(shard ident.ShardID) (era uint64) {
-	_ = f.Circle.ViewCircleState(func(v circlestate.View) error { // without a circle, the era is 0
+	_ = f.CircleInfo.ViewCircleState(func(v circlestate.View) error { // without a circle, the era is 0
 		p, _ := v.Placement(shard)
 		era = p.Era
 		return nil

@@ -20,12 +20,12 @@ import (
 // Replica gives access to the files of one replica. Only one goroutine at a time may modify it, but
 // any number may read it.
 type Replica struct {
-	Shard     ident.ShardID
-	ID        ident.ReplicaID
-	StatePath string           // path of the state file; marker files add a suffix to it
-	State     *kv.Store        // nil until the replica is opened
-	Log       *raftlog.Storage // nil until the replica is opened
-	Applier   entry.Applier
+	Shard      ident.ShardID
+	ID         ident.ReplicaID
+	StatePath  string           // path of the state file; marker files add a suffix to it
+	StateStore *kv.Store        // nil until the replica is opened
+	RaftLog    *raftlog.Storage // nil until the replica is opened
+	Applier    entry.Applier
 
 	folder     *Folder
 	membership atomic.Pointer[confstate.Membership]
@@ -34,12 +34,12 @@ type Replica struct {
 // OpenWithoutRepair opens the replica's files as they are. Unlike [Folder.Open], it repairs
 // nothing. The Log field is set even if an error is returned.
 func (r *Replica) OpenWithoutRepair() (err error) {
-	r.Log = r.folder.Log.ShardStorage(r.Shard)
-	if r.State, err = kv.Open(r.StatePath); err != nil {
+	r.RaftLog = r.folder.RaftLog.ShardStorage(r.Shard)
+	if r.StateStore, err = kv.Open(r.StatePath); err != nil {
 		return err
 	}
 	if err := r.loadMembership(); err != nil {
-		return errors.Join(err, r.State.Close())
+		return errors.Join(err, r.StateStore.Close())
 	}
 	return nil
 }
@@ -48,12 +48,12 @@ func (r *Replica) OpenWithoutRepair() (err error) {
 // caller remains responsible for closing that state.
 func (r *Replica) WithState(state *kv.Store) (*Replica, error) {
 	o := r.folder.Replica(r.Shard, r.ID)
-	o.Log, o.State = r.Log, state
+	o.RaftLog, o.StateStore = r.RaftLog, state
 	return o, o.loadMembership()
 }
 
 func (r *Replica) loadMembership() error {
-	return r.State.View(func(rd kv.Reader) error {
+	return r.StateStore.View(func(rd kv.Reader) error {
 		m, err := confstate.ReadMembership(rd)
 		r.membership.Store(&m)
 		return err
@@ -68,13 +68,13 @@ func (r *Replica) AppliedIndex() uint64 { return r.AppliedPosition().Index }
 
 // AppliedPosition returns the index and term of the last applied entry.
 func (r *Replica) AppliedPosition() (end entry.Position) {
-	end.Index, end.Term = r.State.AppliedPosition()
+	end.Index, end.Term = r.StateStore.AppliedPosition()
 	return end
 }
 
 // LastLogPosition returns the index and term of the last entry in the raft log.
 func (r *Replica) LastLogPosition() (end entry.Position) {
-	end.Index, _ = r.Log.LastIndex()
+	end.Index, _ = r.RaftLog.LastIndex()
 	end.Term = r.termAt(end.Index)
 	return end
 }
@@ -82,9 +82,9 @@ func (r *Replica) LastLogPosition() (end entry.Position) {
 // termAt returns the term of a log entry. If the log does not have the entry, it returns the term
 // of the last applied entry.
 func (r *Replica) termAt(index uint64) uint64 {
-	term, err := r.Log.Term(index)
+	term, err := r.RaftLog.Term(index)
 	if err != nil {
-		_, term = r.State.AppliedPosition()
+		_, term = r.StateStore.AppliedPosition()
 	}
 	return term
 }
@@ -92,9 +92,9 @@ func (r *Replica) termAt(index uint64) uint64 {
 // LogContinuesState reports whether the raft log connects to the state. The log must contain the
 // last applied entry or begin directly after it.
 func (r *Replica) LogContinuesState() bool {
-	index, term := r.State.AppliedPosition()
-	first, err := r.Log.FirstIndex()
-	last, err2 := r.Log.LastIndex()
+	index, term := r.StateStore.AppliedPosition()
+	first, err := r.RaftLog.FirstIndex()
+	last, err2 := r.RaftLog.LastIndex()
 	return errors.Join(err, err2) == nil && first <= index+1 && last >= index && r.termAt(index) == term
 }
 
@@ -108,12 +108,12 @@ func (r *Replica) ForEachUnappliedEntry(fn func(*pb.Entry) error) error {
 
 // ForEachEntry calls fn for each log entry from the index next onward, in order.
 func (r *Replica) ForEachEntry(next uint64, fn func(*pb.Entry) error) error {
-	last, err := r.Log.LastIndex()
+	last, err := r.RaftLog.LastIndex()
 	if err != nil {
 		return err
 	}
 	for next <= last {
-		entries, err := r.Log.Entries(next, last+1, entry.MaxSize)
+		entries, err := r.RaftLog.Entries(next, last+1, entry.MaxSize)
 		if err != nil {
 			return err
 		}
@@ -127,8 +127,8 @@ func (r *Replica) ForEachEntry(next uint64, fn func(*pb.Entry) error) error {
 	return nil
 }
 
-// BranchPath returns the path that the state file has once it has been set aside as a branch: a
-// diverged state whose changes are merged back later.
+// BranchPath returns the path to which the state file is moved when the state has diverged from the
+// other replicas. Such a file is called a branch, and its changes are merged back later.
 func (r *Replica) BranchPath() string {
 	return strings.TrimSuffix(r.StatePath, statedir.SuffixDB) + statedir.SuffixBranch
 }
@@ -136,7 +136,7 @@ func (r *Replica) BranchPath() string {
 // ConvertToBranch closes the state and renames its file to [Replica.BranchPath], where it is kept
 // until its changes are merged back.
 func (r *Replica) ConvertToBranch() error {
-	if err := errors.Join(r.folder.MarkReplicaIDUsed(r.Shard, r.ID), r.State.Close()); err != nil {
+	if err := errors.Join(r.folder.MarkReplicaIDUsed(r.Shard, r.ID), r.StateStore.Close()); err != nil {
 		return err
 	}
 	return errors.Join(atomicfile.Remove(r.backupPath()), atomicfile.Rename(r.StatePath, r.BranchPath()), atomicfile.Remove(r.logLostMarkerPath()))

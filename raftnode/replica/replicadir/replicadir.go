@@ -30,13 +30,13 @@ import (
 // Folder is the directory in which a box stores its replicas, with the dependencies needed to open
 // them. All fields are required.
 type Folder struct {
-	Dir     string // shards/ in the state directory
-	Log     *raftlog.Log
-	Box     ident.BoxID
-	Applier entry.Applier
-	Circle  CircleInfo
-	Logger  *slog.Logger
-	Now     func() time.Time
+	Dir        string // shards/ in the state directory
+	RaftLog    *raftlog.Log
+	Box        ident.BoxID
+	Applier    entry.Applier
+	CircleInfo CircleInfo
+	Logger     *slog.Logger
+	Now        func() time.Time
 }
 
 // CircleInfo provides what the box knows about its circle. It is used to restore a damaged state.

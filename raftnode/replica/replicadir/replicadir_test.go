@@ -23,14 +23,14 @@ func TestOpen_ReportsReplicaCondition(t *testing.T) {
 	} {
 		f := replicatest.NewFolder(t)
 		r := replicatest.NewReplica(t, f)
-		if err := errors.Join(r.State.UpdateBackup(func(int64) bool { return true }, nil), r.State.Close(), tt.setup(f, r)); err != nil {
+		if err := errors.Join(r.StateStore.UpdateBackup(func(int64) bool { return true }, nil), r.StateStore.Close(), tt.setup(f, r)); err != nil {
 			t.Fatal(err)
 		}
 		r, got, err := f.Open(r.Shard, r.ID, nil)
 		if err != nil || got != tt.want {
 			t.Fatalf("%s: %+v, %v; want %+v", name, got, err, tt.want)
 		}
-		r.State.Close()
+		r.StateStore.Close()
 	}
 }
 
@@ -40,7 +40,7 @@ func TestChangeIDSteps_LogStaysLostUntilIDChanges(t *testing.T) {
 		r := replicatest.NewReplica(t, f)
 		steps := r.ChangeIDSteps(9, 0)
 		all = len(steps)
-		err := errors.Join(r.MarkLogLost(), replicadir.RunSteps(steps[:done]), r.State.Close())
+		err := errors.Join(r.MarkLogLost(), replicadir.RunSteps(steps[:done]), r.StateStore.Close())
 		found, _ := f.FindReplicas(statedir.SuffixDB)
 		if err != nil || len(found) != 1 {
 			t.Fatalf("after %d steps: %d states, %v", done, len(found), err)
@@ -49,6 +49,6 @@ func TestChangeIDSteps_LogStaysLostUntilIDChanges(t *testing.T) {
 		if err != nil || got.IsLogLost != (r.ID == 1) || r.AppliedIndex() != 1 || done == all && (r.ID != 9 || f.HighestUsedReplicaID(r.Shard) != 9) {
 			t.Fatalf("after %d steps: replica %d, %+v, %v", done, found[0].ID, got, err)
 		}
-		r.State.Close()
+		r.StateStore.Close()
 	}
 }

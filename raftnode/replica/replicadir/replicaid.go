@@ -39,9 +39,10 @@ func (f *Folder) HighestUsedReplicaID(shard ident.ShardID) ident.ReplicaID {
 	return ident.ReplicaID(binary.BigEndian.Uint64(b))
 }
 
-// RepairHighestUsedReplicaID sets the highest used replica ID to that of r, unless the recorded value is known to
-// be correct. A value that is too low would let a replica vote twice. A value that is too high
-// would prevent any replica from starting.
+// RepairHighestUsedReplicaID records the ID of r as the highest replica ID that this box has used
+// for the shard, unless the existing record is intact and at least as high. A value that is too low
+// would let the box start a used ID as a new replica, which could then vote twice. A corrupt value
+// that is too high would make every ID look used, so that no replica could start.
 func (f *Folder) RepairHighestUsedReplicaID(r *Replica) {
 	path := f.ShardPath(r.Shard, statedir.SuffixUsedReplicaID)
 	if _, ok := atomicfile.ReadVerified(path, 8); ok && f.HighestUsedReplicaID(r.Shard) >= r.ID {
@@ -69,8 +70,8 @@ func (r *Replica) isMarkedLogLost() bool {
 
 func (r *Replica) logLostMarkerPath() string { return r.StatePath + statedir.SuffixLogLost }
 
-// DiscardLog discards the raft log of a shard and waits until that is done. A [raftlog.Storage]
-// obtained earlier is not the one that the shard uses afterwards.
+// DiscardLog discards the raft log of a shard and waits until that is done. Callers must obtain the
+// shard's [raftlog.Storage] again afterwards, instead of using one that they obtained earlier.
 func (f *Folder) DiscardLog(shard ident.ShardID) error { return f.discardLogAtTerm(shard, 0) }
 
 // discardLogAtTerm is like [Folder.DiscardLog], but also records a term up to which the replica
@@ -81,7 +82,7 @@ func (f *Folder) discardLogAtTerm(shard ident.ShardID, term uint64) error {
 	if term > 0 {
 		w.HardState = &pb.HardState{Term: &term, Vote: new(raft.None), Commit: new(uint64(0))}
 	}
-	f.Log.Submit(w)
+	f.RaftLog.Submit(w)
 	return <-done
 }
 
@@ -91,7 +92,7 @@ func (f *Folder) discardLogAtTerm(shard ident.ShardID, term uint64) error {
 func (r *Replica) ChangeIDSteps(id ident.ReplicaID, term uint64) []func() error {
 	f := r.folder
 	return append([]func() error{
-		r.State.Close,
+		r.StateStore.Close,
 		r.quarantineBackupIfEmpty,
 		func() error { return f.MarkReplicaIDUsed(r.Shard, id) },
 		func() error { return f.discardLogAtTerm(r.Shard, term) },
@@ -112,10 +113,10 @@ func (r *Replica) RenameSteps(id ident.ReplicaID) []func() error {
 	}
 }
 
-// quarantineBackupIfEmpty quarantines the backup copy of the state file if the state is empty,
-// before the replica gets a new ID. An empty state means that restoring from that backup has
-// failed. An empty state next to a nonempty backup counts as damaged, so keeping the backup would
-// trigger another restore under each new ID.
+// quarantineBackupIfEmpty quarantines the backup copy of the state file if the state is empty. It
+// runs before the replica gets a new ID. An empty state means that restoring from that backup has
+// already failed. If the backup were kept, the next open would treat the empty state next to a
+// nonempty backup as damaged and attempt the same restore again, after every change of ID.
 func (r *Replica) quarantineBackupIfEmpty() error {
 	if r.AppliedIndex() > 0 || !FileExists(r.backupPath()) {
 		return nil

@@ -13,24 +13,24 @@ import (
 	"redhen/raftnode/storage/raftlog"
 )
 
-// A replica's initial state and a snapshot do not come from its raft log. The log must then be
-// reset to begin after that state. The order is: write the reset marker, install the state, reset
-// the log, and remove the marker. Without the marker, a log that ends before its state counts as
-// lost.
+// A replica's initial state and an installed snapshot are not produced by applying its raft log, so
+// the log must be reset to begin after such a state. The order is: write a marker file that
+// announces the reset, install the state, reset the log, and remove the marker. After a power cut,
+// the marker explains why the log ends before the state. Without it, the log would count as lost.
 
 // Bootstrap gives a new replica its initial membership, which must be the same at every replica
 // that starts with it. The state and the log then begin after index 1 of term 1.
 func (r *Replica) Bootstrap(m confstate.Membership) error {
-	if index, _ := r.State.AppliedPosition(); index > 0 {
+	if index, _ := r.StateStore.AppliedPosition(); index > 0 {
 		return nil
 	}
 	if err := r.beginLogReset(1); err != nil {
 		return err
 	}
-	if err := r.State.Apply(1, 1, m.Write); err != nil {
+	if err := r.StateStore.Apply(1, 1, m.Write); err != nil {
 		return err
 	}
-	if err := r.State.Flush(); err != nil {
+	if err := r.StateStore.Flush(); err != nil {
 		return err
 	}
 	r.membership.Store(&m)
@@ -47,7 +47,7 @@ func (r *Replica) InstallSnapshot(path string, index uint64) error {
 	if err := r.beginLogReset(index); err != nil {
 		return err
 	}
-	if err := r.State.Replace(path); err != nil {
+	if err := r.StateStore.Replace(path); err != nil {
 		return err
 	}
 	return r.loadMembership()
@@ -85,7 +85,7 @@ func (r *Replica) resetMarkerPath() string { return r.StatePath + statedir.Suffi
 
 // resetLog durably resets the raft log so that it begins after the given index and term.
 func (r *Replica) resetLog(index, term uint64, conf *pb.ConfState) error {
-	hs, _, err := r.Log.InitialState()
+	hs, _, err := r.RaftLog.InitialState()
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (r *Replica) resetLog(index, term uint64, conf *pb.ConfState) error {
 		next.Vote = proto.Uint64(hs.GetVote())
 	}
 	done := make(chan error, 1)
-	r.folder.Log.Submit(raftlog.Write{
+	r.folder.RaftLog.Submit(raftlog.Write{
 		Shard:     r.Shard,
 		HardState: next,
 		Snapshot:  &pb.SnapshotMetadata{Index: proto.Uint64(index), Term: proto.Uint64(term), ConfState: conf},

@@ -43,7 +43,7 @@ func (r *Replica) quarantinedStateIsAhead() bool {
 
 // logReachesBackTo reports whether compaction has removed no log entry after index.
 func (r *Replica) logReachesBackTo(index uint64) bool {
-	first, err := r.Log.FirstIndex()
+	first, err := r.RaftLog.FirstIndex()
 	return err == nil && first <= index+1
 }
 
@@ -52,14 +52,14 @@ func (r *Replica) logReachesBackTo(index uint64) bool {
 // exception is a disk that has lost synced data, which the box detects by comparing its state with
 // those of other boxes.
 func (r *Replica) logHasEntry(at entry.Position) bool {
-	term, err := r.Log.Term(at.Index)
+	term, err := r.RaftLog.Term(at.Index)
 	return err == nil && at.Index > 0 && term == at.Term
 }
 
 // logContradicts reports whether the raft log has a different entry at the given position, or an
 // earlier entry with a later term.
 func (r *Replica) logContradicts(at entry.Position) bool {
-	term, err := r.Log.Term(min(at.Index, r.LastLogPosition().Index))
+	term, err := r.RaftLog.Term(min(at.Index, r.LastLogPosition().Index))
 	return err == nil && !r.hasResetMarker(at.Index) && (term > at.Term || term < at.Term && at.Index <= r.LastLogPosition().Index)
 }
 
@@ -84,12 +84,12 @@ func (r *Replica) PruneQuarantinedFiles(keep int) (err error) {
 	return err
 }
 
-// restoreState tries to rebuild the state file from local data. claimed is the applied position
-// that the damaged file recorded.
+// restoreState tries to rebuild a damaged state file from local data. claimed is the index and term
+// of the last applied entry according to the damaged file.
 func (r *replicaOpener) restoreState(claimed entry.Position) error {
 	logComplete := claimed.Index <= r.LastLogPosition().Index && !r.quarantinedStateIsAhead()
 	if logComplete && r.logHasEntry(verifiedAppliedPosition(r.backupPath())) {
-		return r.installRestoredState(r.backupPath(), "second copy") // a rename needs no free space
+		return r.installRestoredState(r.backupPath(), "second copy") // install the backup by renaming it, which works even on a full disk
 	}
 	path := r.StatePath + statedir.SuffixSnapshot + "salvaged" // startup removes this file
 	defer os.Remove(path)
@@ -113,7 +113,7 @@ func (r *replicaOpener) restoreState(claimed entry.Position) error {
 		return err
 	case !got.IsExact || at.Index == 0 || !r.logReachesBackTo(at.Index) || r.logContradicts(at):
 		return r.restorePartially(path)
-	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.Circle.OtherMembers()) == 0: // later entries may be lost and no other box has them, so install the state with a loss report
+	case at != claimed && !(logComplete && r.logHasEntry(at)) && len(r.folder.CircleInfo.OtherMembers()) == 0: // later entries may be lost and no other box has them, so install the state and record the possible loss
 		return RunSteps([]func() error{func() error { return r.writeLossReport(nil) }, func() error { return atomicfile.Rename(path, r.StatePath) }})
 	}
 	return r.installRestoredState(path, "what could be read")
@@ -149,7 +149,7 @@ func (r *Replica) initialMembership() (*confstate.Membership, error) {
 	first := []placement.Replica{{ID: 1, Box: r.folder.Box, Role: placement.Voter}}
 	if r.Shard != ident.CircleShard {
 		first = nil
-		err := r.folder.Circle.ViewCircleState(func(v circlestate.View) error {
+		err := r.folder.CircleInfo.ViewCircleState(func(v circlestate.View) error {
 			s, _ := v.Space(r.Shard)
 			first = s.InitialReplicas
 			return nil
@@ -172,18 +172,18 @@ func writeInitialState(path string, m confstate.Membership) error {
 }
 
 // replayCommitted applies the log entries that are known to be committed to a state that was just
-// restored. claimed is the applied position that the damaged state file recorded.
+// restored. claimed is the last applied entry according to the damaged state file.
 //
-// The method runs before any reader sees the state, and before the rest of the box is notified of
-// applied writes, because the replayed entries are old and the chunks that they refer to may have
-// been garbage collected since. Errors are only logged, because the regular apply loop will run
-// into them again.
+// The replayed entries are old, and the chunks that they refer to may have been garbage collected
+// since. The method therefore runs before any reader can see the state, and before the rest of the
+// box starts to be notified of applied writes. Errors are only logged, because the regular apply
+// loop will run into them again.
 func (r *Replica) replayCommitted(claimed entry.Position) {
 	if r.logHasEntry(claimed) {
-		r.Log.RaiseCommitIndex(claimed.Index)
+		r.RaftLog.RaiseCommitIndex(claimed.Index)
 	}
-	hs, _, _ := r.Log.InitialState() // after an error, no entry counts as committed
-	o, err := r.WithState(r.State)
+	hs, _, _ := r.RaftLog.InitialState() // after an error, no entry counts as committed
+	o, err := r.WithState(r.StateStore)
 	if err != nil || !r.logHasEntry(r.AppliedPosition()) {
 		return
 	}
@@ -194,7 +194,7 @@ func (r *Replica) replayCommitted(claimed entry.Position) {
 		}
 		return err
 	})
-	if err = errors.Join(err, r.State.Flush()); err != nil {
+	if err = errors.Join(err, r.StateStore.Flush()); err != nil {
 		r.folder.Logger.Warn("cannot replay raft log", "shard", r.Shard, "err", err)
 	}
 }

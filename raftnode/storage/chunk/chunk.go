@@ -37,7 +37,8 @@ var (
 	ErrDamaged = errors.New("chunk is damaged")
 	// ErrDiskFull means that the disk is full. Existing chunks are unaffected.
 	ErrDiskFull = errors.New("disk is full")
-	// ErrLeased means that a chunk cannot be removed because it has an active lease.
+	// ErrLeased means that a chunk cannot be removed because the store has promised to keep it
+	// until a time that has not yet passed (a lease).
 	ErrLeased = errors.New("chunk is leased")
 	// ErrStopped means that syncing a directory failed. The store accepts no more chunks until it
 	// is reopened, but reads still work.
@@ -53,8 +54,9 @@ type Config struct {
 	FS vfs.FS
 	// Dir is the store's own directory. It is created if it does not exist.
 	Dir string
-	// Now is the clock by which leases expire. If it is nil, [time.Now] is used. With a clock that
-	// counts only running time, leases survive a jump of the wall clock.
+	// Now is the clock that determines when leases (promises to keep a chunk until a given time)
+	// expire. If it is nil, [time.Now] is used. With a clock that counts only running time, leases
+	// survive a jump of the wall clock.
 	Now func() time.Time
 	// Logger receives reports of corruption. If it is nil, [slog.Default] is used.
 	Logger *slog.Logger
@@ -86,7 +88,7 @@ type Store struct {
 	recentlyAdded    recentChunkSet
 	writtenSinceOpen atomic.Pointer[sync.Map] // chunks written since Open; nil once RecentlyWritten has been called
 
-	reservationMu sync.RWMutex // see reserveSpace
+	reservationMu sync.RWMutex // serializes chunk writes while the disk is nearly full; see reserveSpace
 	reservedBytes atomic.Int64 // bytes that are being written
 
 	garbage    *garbageList // has its own lock
@@ -303,7 +305,8 @@ func (s *Store) quarantine(h Hash) ([]byte, error) {
 }
 
 // Has reports whether a file exists for the chunk, without verifying its contents. The caller is
-// assumed to rely on the chunk from then on, so Has also clears the chunk's garbage mark.
+// assumed to rely on the chunk from then on, so if the chunk is marked for garbage collection, Has
+// also clears that mark.
 func (s *Store) Has(h Hash) bool {
 	if err := s.MarkInUse(h); err != nil {
 		s.cfg.Logger.Warn("cannot clear garbage mark of chunk", "chunk", h.String(), "err", err)

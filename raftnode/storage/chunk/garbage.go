@@ -132,9 +132,10 @@ func (s *Store) MarkInUse(hs ...Hash) error {
 	return nil
 }
 
-// discardAll deletes the whole list when it cannot be written, for example on a full disk. This
-// ensures that a crash cannot restore a mark that was cleared. It returns nil if the list was
-// deleted.
+// discardAll deletes the whole list of chunks that are marked as garbage. It is called when a
+// change cannot be written to the list's file, for example on a full disk, and cause is that write
+// error. Otherwise a mark that was cleared only in memory would return after a crash. The method
+// returns nil if the list was deleted.
 func (c *garbageList) discardAll(cause error) error {
 	err := c.fs.Remove(c.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -212,7 +213,8 @@ func (c *garbageList) appendRecords(hs []Hash, since int64) error {
 	return nil
 }
 
-// rewrite replaces the file with one that contains only the current marks.
+// rewrite replaces the garbage list's file with one that has records only for the chunks that are
+// currently marked as garbage.
 func (c *garbageList) rewrite() error {
 	if err := c.close(); err != nil {
 		return err

@@ -16,10 +16,11 @@ type GatedWriter struct {
 	gate  WriteGate
 }
 
-// WithGate returns a writer that consults gate before it writes a new chunk to the store.
+// WithGate returns a writer that calls gate before it writes a new chunk to the store, so that gate
+// can reject the chunk.
 func (s *Store) WithGate(gate WriteGate) GatedWriter { return GatedWriter{s, gate} }
 
-// Put is like [Store.Put], but consults the gate.
+// Put is like [Store.Put], but stores a new chunk only if the writer's [WriteGate] allows it.
 func (e GatedWriter) Put(b []byte) (Hash, error) {
 	c := computeContentCRC(b)
 	h := Sum(b)
@@ -36,7 +37,8 @@ func (e GatedWriter) Put(b []byte) (Hash, error) {
 	return h, nil
 }
 
-// PutWithHash is like [Store.PutWithHash], but consults the gate.
+// PutWithHash is like [Store.PutWithHash], but stores a new chunk only if the writer's [WriteGate]
+// allows it.
 func (e GatedWriter) PutWithHash(h Hash, b []byte) error {
 	c := computeContentCRC(b)
 	if Sum(b) != h {

@@ -76,7 +76,8 @@ func (s *Store) LeaseHolders(h Hash) LeaseHolderSet {
 	return s.leases.activeHolders(h, s.cfg.Now())
 }
 
-// IsLeased reports whether a chunk has an active lease.
+// IsLeased reports whether a chunk has an active lease, which is a guarantee to keep it until a
+// time that has not yet passed.
 func (s *Store) IsLeased(h Hash) bool {
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()
@@ -111,7 +112,7 @@ type leaseTable struct {
 	fileSize      int64    // current size of the file
 	compactedSize int64    // size of the file after its last rewrite
 	expiryByHash  map[Hash]int64
-	holdersByHash map[Hash]LeaseHolderSet // not stored in the file
+	holdersByHash map[Hash]LeaseHolderSet // who requested each chunk's lease; not stored in the file
 }
 
 func openLeaseTable(cfg Config) (leaseTable, error) {

@@ -22,7 +22,7 @@ type prefixDir struct {
 	mu               sync.Mutex
 	isCreated        bool
 	tempFilesRemoved bool   // temporary files from earlier runs have been removed
-	renameCount      uint64 // starts at 1, because a killed process may have left renames unsynced
+	renameCount      uint64 // counts renames, to tell when a sync is needed; starts at 1, because a killed process may have left some unsynced
 	usageKnown       bool   // chunkCount and totalBytes are valid
 
 	// chunkCount and totalBytes may be read without mu, which is held during disk access.

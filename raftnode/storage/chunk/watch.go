@@ -30,7 +30,8 @@ type UsageWatch struct {
 	usedChunks map[Hash]bool // guarded by garbageList.mu
 }
 
-// WatchUsage starts a [UsageWatch]. The caller must stop it.
+// WatchUsage starts recording which chunks come into use, so that the caller can safely remove the
+// unused ones with [UsageWatch.RemoveChunk]. The caller must call [UsageWatch.Stop].
 func (store *Store) WatchUsage() *UsageWatch {
 	w := &UsageWatch{store, map[Hash]bool{}}
 	store.garbage.mu.Lock()
@@ -39,21 +40,22 @@ func (store *Store) WatchUsage() *UsageWatch {
 	return w
 }
 
-// Stop ends the watch. The watch cannot remove chunks afterwards.
+// Stop ends the recording of chunk use. [UsageWatch.RemoveChunk] removes no chunks afterwards.
 func (w *UsageWatch) Stop() {
 	w.store.garbage.mu.Lock()
 	defer w.store.garbage.mu.Unlock()
 	delete(w.store.garbage.watches, w)
 }
 
-// Remove removes a chunk. A missing chunk is not an error. unresponsive is the set of lease holders
-// that have not confirmed, since the watch began, that they do not need the chunk. If one of them
-// has an active lease on it, Remove returns [ErrLeased]. The leases of all other holders are
-// ignored.
+// RemoveChunk removes a chunk. A missing chunk is not an error. Parties may hold a lease on the
+// chunk, which is a guarantee that it is kept until a given time. unresponsive is the set of those
+// that have not confirmed, since [Store.WatchUsage] was called, that they do not need the chunk. If
+// one of them has an active lease on it, Remove returns [ErrLeased]. The leases of all other
+// parties are ignored.
 //
 // Invariant: a chunk is never removed if [Store.Put], [Store.Has] or [Store.Lease] has reported it
-// since the watch began. Remove returns [ErrNotGarbage] for such a chunk.
-func (w *UsageWatch) Remove(h Hash, unresponsive LeaseHolderSet) error {
+// as present since the call of WatchUsage. Remove returns [ErrNotGarbage] for such a chunk.
+func (w *UsageWatch) RemoveChunk(h Hash, unresponsive LeaseHolderSet) error {
 	s := w.store
 	s.leaseMu.Lock()
 	defer s.leaseMu.Unlock()

@@ -41,12 +41,13 @@ func (c *backupCopy) close() {
 	c.appliedIndex.Store(0)
 }
 
-// backupBacklog lists the keys that have changed since the state had a given raft position and a
-// given sum of record checksums. A backup copy at that position lacks exactly these changes.
+// backupBacklog lists the keys that have changed in the primary store since a base state, which is
+// identified by its raft position and the sum of its record checksums. Writing these keys to a
+// backup copy that holds the base state brings it up to date.
 type backupBacklog struct {
 	basePosition    raftPosition
 	baseChecksumSum uint64
-	changedKeys     map[string]struct{} // nil if there are too many
+	changedKeys     map[string]struct{} // nil if more than maxBacklogKeys keys have changed
 }
 
 func newBackupBacklog(at raftPosition, sum uint64) backupBacklog {
@@ -74,12 +75,12 @@ type ReplayFunc func(backup *Store, upTo uint64) error
 
 // UpdateBackup flushes the store and brings the backup copy to the same state by writing the
 // changed records. If the backup was already behind when the store was opened, as after a power
-// cut, replay supplies the missing entries, unless it is nil.
+// cut, replay is first called to apply the missing raft entries to it. replay may be nil.
 //
 // A backup that is missing, damaged or of a different state is rewritten in full, provided that
-// hasSpace returns true for the required number of bytes. After an error there is no backup, unless
-// it is the primary file that is broken. [Store.Apply], [Store.Flush] and [Store.View] can run in
-// the meantime.
+// hasSpace returns true for the required number of bytes. An error leaves the store without a
+// backup, except that the backup is kept if the primary file is the one that is broken.
+// [Store.Apply], [Store.Flush] and [Store.View] can run in the meantime.
 func (s *Store) UpdateBackup(hasSpace func(bytes int64) bool, replay ReplayFunc) error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -145,7 +146,7 @@ func (s *Store) updateBackupIncrementally(replay ReplayFunc) error {
 	changed := new(changeSet)
 	err = recoverBoltPanics(func() error {
 		for k := range backlog.changedKeys {
-			changed.Set(k, bytes.Clone(primary.records.Get([]byte(k))))
+			changed.Set(k, bytes.Clone(primary.recordReader.Get([]byte(k))))
 		}
 		return nil
 	})
@@ -178,8 +179,9 @@ func (s *Store) resetBacklog() backupBacklog {
 	return s.backupBacklog
 }
 
-// writeBackupChanges is called on a backup copy. It writes the changes, provided that the sum of
-// the record checksums then equals want.
+// writeBackupChanges is called on a backup copy. It writes the changes c and sets the applied
+// position to at. If the sum of all record checksums would then differ from want, the sum in the
+// primary file, it writes nothing and returns errBackupMismatch.
 func (s *Store) writeBackupChanges(c *changeSet, at raftPosition, want uint64) error {
 	if at == s.appliedPosition {
 		return nil
@@ -247,8 +249,8 @@ func (s *Store) CheckBackup(ctx context.Context) error {
 	})
 }
 
-// trimBackup releases the unused pages of the backup copy, as was done for the primary file. If
-// that fails, it removes the backup.
+// trimBackup returns the unused pages of the backup copy to the file system. It is called after the
+// same has been done for the primary file. If that fails, it removes the backup.
 func (s *Store) trimBackup(ctx context.Context) {
 	_ = s.withBackup(func(c *Store) error { // if the removal fails, the next UpdateBackup reports it
 		if s.updateBackupIncrementally(nil) != nil || c.trimFile(ctx) != nil {

@@ -116,11 +116,12 @@ func (s *Store) checkNotRolledBack() error {
 }
 
 // update runs fn in a write transaction, like bbolt's Update. It does not use Update, because after
-// a panic Update walks the damaged file in a place where a second panic cannot be recovered.
+// a panic on a damaged file, Update reads that file again to roll back. That can cause a second
+// panic in a place where it cannot be recovered.
 func (s *Store) update(fn func(*bolt.Tx) error) error { return s.commitTx(fn, minLargeFileSize) }
 
-// commitTx implements update. It also writes the free page list if the file has at least
-// freeListMinSize bytes.
+// commitTx runs fn in a write transaction and commits it. The commit includes bbolt's list of free
+// pages if the file has at least freeListMinSize bytes.
 func (s *Store) commitTx(fn func(*bolt.Tx) error, freeListMinSize int64) error {
 	if err := s.checkNotRolledBack(); err != nil {
 		return err

@@ -64,8 +64,8 @@ func quickVerify(file *os.File) (sum uint64, ok bool) {
 		return 0, false
 	}
 	// The checksum of the root page and free page list is written just after the transaction, so it
-	// is zero if the power failed in between. That is accepted, because pages written so recently
-	// have had no time to become corrupt.
+	// is zero if the power failed in between. A zero checksum is accepted, because these pages were
+	// then written just before the power failed and have had no time to become corrupt.
 	if checksum, err := computeRootChecksum(file, m); err != nil || m.rootChecksum != 0 && m.rootChecksum != checksum {
 		return 0, false
 	}
@@ -122,10 +122,10 @@ func parseFreeList(b []byte) (freeList, bool) {
 	return ids[:8*count], true
 }
 
-func (l freeList) len() int              { return len(l) / 8 }
+func (l freeList) pageCount() int        { return len(l) / 8 }
 func (l freeList) pageIDAt(i int) uint64 { return binary.LittleEndian.Uint64(l[8*i:]) }
 
 func (l freeList) contains(id uint64) bool {
-	i := sort.Search(l.len(), func(i int) bool { return l.pageIDAt(i) >= id })
-	return i < l.len() && l.pageIDAt(i) == id
+	i := sort.Search(l.pageCount(), func(i int) bool { return l.pageIDAt(i) >= id })
+	return i < l.pageCount() && l.pageIDAt(i) == id
 }

@@ -217,14 +217,14 @@ func TestFileReader_VerifiesPagesOnRead(t *testing.T) {
 	}
 	rnd := rand.New(rand.NewPCG(5, 6))
 	for level, at := range w.path[:w.reader.leafLevel+1] {
-		head := pageHeaderSize + at.index*elementHeaderSize
+		head := pageHeaderSize + at.elementIndex*elementHeaderSize
 		for i := range pageHeaderSize + elementHeaderSize {
 			if i >= pageHeaderSize {
 				i += head - pageHeaderSize
 			}
 			try(at.treePage, i, at.data[i]^1<<rnd.IntN(8))
 		}
-		from, _, to := at.elementOffsets(at.index)
+		from, _, to := at.elementOffsets(at.elementIndex)
 		try(at.treePage, 10, byte(at.elementCount-1))
 		try(at.treePage, int(from)+2, '0')
 		try(at.treePage, int(from)+2, '9')

@@ -11,7 +11,8 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// maxLeavesAfterAbort is how many leaves a scan may read after [Store.AbortLongScans].
+// maxLeavesAfterAbort is how many B+tree leaf pages a scan may read after [Store.AbortLongScans]
+// before it is aborted, so that short scans still complete.
 const maxLeavesAfterAbort = 32
 
 // fileReader reads the records of a transaction from the memory-mapped file, and validates each
@@ -174,13 +175,13 @@ type treeCursor struct {
 // pathStep is a page on a treeCursor's path, with the index of the selected element.
 type pathStep struct {
 	treePage
-	index int
+	elementIndex int
 }
 
 // childAt returns the child page that the path selects at the given level.
 func (w *treeCursor) childAt(level int) treePage {
-	p := w.reader.childPage(w.path[level].treePage, w.path[level].index)
-	if p.isLeaf != (level+1 == w.reader.leafLevel) { // the key check misses a skipped level, because a branch and its first child share their first key
+	p := w.reader.childPage(w.path[level].treePage, w.path[level].elementIndex)
+	if p.isLeaf != (level+1 == w.reader.leafLevel) { // catches a corrupt pointer that skips a level; comparing keys would not, as a branch and its first child share their first key
 		panicCorrupt("level of page %d", p.id())
 	}
 	return p
@@ -204,20 +205,20 @@ func (w *treeCursor) seek(key []byte, toEnd bool) {
 // existing keys, but the search then ends next to the corrupt key, so this check detects it.
 func (w *treeCursor) verifySeekPosition() bool {
 	at := &w.path[w.reader.leafLevel]
-	if at.index > 0 {
-		verifiedRecord(at.treePage, at.index-1)
+	if at.elementIndex > 0 {
+		verifiedRecord(at.treePage, at.elementIndex-1)
 	}
-	if at.index == at.elementCount && !w.step(w.reader.leafLevel, +1) {
+	if at.elementIndex == at.elementCount && !w.step(w.reader.leafLevel, +1) {
 		return false
 	}
-	verifiedRecord(at.treePage, at.index)
+	verifiedRecord(at.treePage, at.elementIndex)
 	return true
 }
 
 func (w *treeCursor) get(key []byte) []byte {
 	w.seek(key, false)
-	if at := w.path[w.reader.leafLevel]; at.index < at.elementCount && bytes.Equal(at.keyAt(at.index), key) {
-		_, value := verifiedRecord(at.treePage, at.index)
+	if at := w.path[w.reader.leafLevel]; at.elementIndex < at.elementCount && bytes.Equal(at.keyAt(at.elementIndex), key) {
+		_, value := verifiedRecord(at.treePage, at.elementIndex)
 		return value
 	}
 	neighbor := *w
@@ -229,12 +230,12 @@ func (w *treeCursor) get(key []byte) []byte {
 // -1. If there is no such element, it returns false and does not move.
 func (w *treeCursor) step(level, by int) bool {
 	top := level
-	for i := w.path[top].index + by; i < 0 || i >= w.path[top].elementCount; i = w.path[top].index + by {
+	for i := w.path[top].elementIndex + by; i < 0 || i >= w.path[top].elementCount; i = w.path[top].elementIndex + by {
 		if top--; top < 0 {
 			return false
 		}
 	}
-	w.path[top].index += by
+	w.path[top].elementIndex += by
 	if top < level {
 		w.leavesCrossed++
 	}
@@ -253,7 +254,7 @@ func (w *treeCursor) scan(prefix []byte, by int, yield func(k, v []byte) bool) {
 		if w.leavesCrossed > maxLeavesAfterAbort && w.reader.aborting != nil && w.reader.aborting.Load() {
 			panic(scanAbortedPanic{})
 		}
-		if k, v := verifiedRecord(at.treePage, at.index); !bytes.HasPrefix(k, prefix) || !yield(k, v) {
+		if k, v := verifiedRecord(at.treePage, at.elementIndex); !bytes.HasPrefix(k, prefix) || !yield(k, v) {
 			return
 		}
 	}

@@ -22,9 +22,9 @@ type SalvageResult struct {
 // the same state. They may be of any age, damaged or missing.
 //
 // The newest copy takes precedence, and a single wrong byte in a record is corrected. Missing
-// records are taken from older copies, and as a last resort from unreferenced pages. If the result
-// is not exact, Salvage prefers an earlier state that is exact, provided that acceptable returns
-// true for it.
+// records are taken from older copies, and as a last resort from unreferenced pages. If the newest
+// state cannot be recovered exactly, Salvage prefers an earlier state that can, provided that
+// acceptable returns true for the index and term of that state's last applied entry.
 func Salvage(to string, acceptable func(index, term uint64) bool, from ...string) (SalvageResult, error) {
 	var files []damagedFile
 	var trees []salvageTree
@@ -89,8 +89,8 @@ func compareNewestFirst(a, b salvageTree) int {
 	return cmp.Compare(b.appliedPosition().index, a.appliedPosition().index)
 }
 
-// findTrees returns the trees of the last two transactions, newest first. It finds them through the
-// meta pages, or else by searching all pages.
+// findTrees returns the B+trees that the last two bbolt transactions wrote to the damaged file,
+// newest first. It finds them through the meta pages, or else by searching all pages.
 func (f damagedFile) findTrees() (list []salvageTree) {
 	m, _ := readNewestMetaPage(f.file) // on error m is zero, and the page search below still finds trees
 	newest, referenced := f.readTreeAt(m.rootID)
@@ -119,8 +119,9 @@ type salvager struct {
 	err    error
 }
 
-// collectRecords copies the readable records of trees[0] to the new file. It fills key ranges that
-// were unreadable from the other trees, and then from all leaf pages in files.
+// collectRecords copies the readable records of trees[0] to the new state file. For key ranges that
+// are unreadable in that B+tree, it takes records from the other trees, and then from all leaf
+// pages in files.
 func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) SalvageResult {
 	var newest salvageTree
 	if len(trees) > 0 {
@@ -133,7 +134,7 @@ func (s *salvager) collectRecords(trees []salvageTree, files []damagedFile) Salv
 		s.fillGapsFromTree(t)
 		exact = hasSum && s.writer.checksumSum == want || !hasSum && len(s.gaps) == 0 && t.referencedByMeta && t.appliedPosition() == at && s.writer.maxKey != nil
 		if len(s.gaps) == 0 && hasSum && !exact && t.appliedPosition() == at {
-			s.gaps = []keyGap{{}} // the checksum sum is wrong although all pages were readable, so records may be missing anywhere
+			s.gaps = []keyGap{{}} // all pages were readable but the sum of the record checksums is wrong, so records may be missing anywhere
 		}
 		if exact || len(s.gaps) == 0 {
 			return SalvageResult{at.index, at.term, exact}
@@ -181,7 +182,7 @@ func (s *salvager) fillGapsFromTree(t salvageTree) {
 	}
 }
 
-// intersectGaps returns the ranges that lie in a gap of both lists.
+// intersectGaps returns the intersection of two lists of key ranges.
 func intersectGaps(a, b []keyGap) (both []keyGap) {
 	for len(a) > 0 && len(b) > 0 {
 		if a[0].before == nil || !isBelowBound(a[0].before, b[0].before) {

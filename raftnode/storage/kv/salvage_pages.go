@@ -14,8 +14,8 @@ type damagedFile struct {
 	pageCount uint64
 }
 
-// salvagedRecord is an element read from a leaf. A record without a key stands for any number of
-// unreadable records.
+// salvagedRecord is a key and value read from a leaf page of a damaged file. A salvagedRecord
+// without a key is a placeholder for any number of unreadable records.
 type salvagedRecord struct{ key, value []byte }
 
 // readPage returns a page, with as many overflow pages as its elements claim to need. Unreadable
@@ -46,8 +46,9 @@ func looksLikePage(b []byte, id uint64) bool {
 	return binary.LittleEndian.Uint64(b) == id || (flags == leafPageFlag || flags == branchPageFlag) && count == elementCountFromFirstKeyOffset(b, flags == leafPageFlag)
 }
 
-// looksLikeBranch reports whether b is a branch page, by a majority of three indicators. These are
-// the page flags and the first word of each of the first two elements, which is 0 or 1 in a leaf.
+// looksLikeBranch guesses whether the possibly corrupt page b is a B+tree branch page rather than a
+// leaf, by a majority of three indicators. These are the page flags and the first 32-bit word of
+// each of the first two elements, which is 0 or 1 in a leaf and larger in a branch.
 func looksLikeBranch(b []byte) bool {
 	le := binary.LittleEndian
 	if len(b) < pageHeaderSize+2*elementHeaderSize {

@@ -53,9 +53,9 @@ func (s *Store) writeSnapshot(path string) (Snapshot, error) {
 // flushedView is a read-only view of the file as it was directly after a flush. It is valid until
 // tx ends.
 type flushedView struct {
-	tx          *bolt.Tx
-	records     *fileReader
-	checksumSum uint64
+	tx           *bolt.Tx
+	recordReader *fileReader
+	checksumSum  uint64
 }
 
 // copyTo writes the records to a new state file at path, and checks that the sum of their checksums
@@ -65,7 +65,7 @@ func (m flushedView) copyTo(path string) (at raftPosition, err error) {
 		if at, err = readPosition(m.tx); err != nil {
 			return err
 		}
-		got, err := writeStateFile(path, m.records, at)
+		got, err := writeStateFile(path, m.recordReader, at)
 		if err == nil && got != m.checksumSum {
 			return errSumMismatch
 		}
@@ -91,8 +91,8 @@ func (s *Store) flushAndView(afterFlush func()) (m flushedView, err error) {
 	afterFlush()
 	err = recoverBoltPanics(func() (err error) {
 		if m.tx, err = s.db.Begin(false); err == nil {
-			m.records, m.checksumSum = newFileReader(m.tx), s.checksumSum
-			m.records.aborting = &s.abortingScans
+			m.recordReader, m.checksumSum = newFileReader(m.tx), s.checksumSum
+			m.recordReader.aborting = &s.abortingScans
 		}
 		return err
 	})
@@ -175,7 +175,8 @@ func (w *fileWriter) put(k, v []byte) (err error) {
 	return err
 }
 
-// finish records the applied position and the checksum sum, and then syncs and closes the file.
+// finish records the position of the last applied entry and the sum of all record checksums, and
+// then syncs and closes the file.
 func (w *fileWriter) finish(at raftPosition) error {
 	if w.tx != nil {
 		if err := w.tx.Commit(); err != nil {

@@ -150,7 +150,8 @@ func openLocked(path string) (*os.File, error) {
 }
 
 // verifyOnOpen verifies the file and returns the sum of its record checksums. If lazy is true, it
-// verifies only the topmost pages where that is sufficient.
+// first tries quickVerify, which checks only the meta page, root page and free page list of a large
+// file. It verifies the whole file only if that does not succeed.
 func (s *Store) verifyOnOpen(file *os.File, lazy bool) (uint64, error) {
 	if lazy {
 		if sum, ok := quickVerify(file); ok {

@@ -25,11 +25,12 @@ func storedChecksum(stored []byte) uint64 {
 	return uint64(binary.LittleEndian.Uint32(stored[len(stored)-checksumSize:]))
 }
 
-// fileMetadata holds the encoded applied position and checksum sum from a file's meta bucket, as
-// far as they have been read.
+// fileMetadata holds two encoded values from a file's meta bucket: the position of the last applied
+// raft entry, and the sum of all record checksums. A field is nil until its record has been read.
 type fileMetadata struct{ appliedValue, sumValue []byte }
 
-// addRecord stores a record of the meta bucket if it is the applied position or the checksum sum.
+// addRecord takes a record of the file's meta bucket and keeps its value if it is the position of
+// the last applied raft entry or the sum of all record checksums. It ignores other records.
 func (n *fileMetadata) addRecord(key, value []byte) {
 	switch {
 	case bytes.Equal(key, appliedKey) && len(value) == 16:

@@ -45,7 +45,8 @@ func (s *Store) trimFile(ctx context.Context) error {
 	return nil
 }
 
-// lockAndWriteFreeList acquires the locks and calls writeFreeList, unless the store is closed.
+// lockAndWriteFreeList acquires dbMu and flushMu and writes bbolt's free page list to the file (see
+// writeFreeList). It does nothing if the store is closed.
 func (s *Store) lockAndWriteFreeList() error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -92,8 +93,8 @@ func (s *Store) blockWriters(ctx context.Context) (tx *bolt.Tx, file *os.File, e
 	return tx, file, nil
 }
 
-// punchUnusedPages verifies the whole file and punches holes for all pages that the verification
-// does not visit.
+// punchUnusedPages verifies the whole file, which visits every page that is in use. It then returns
+// all other pages to the file system by punching holes.
 func punchUnusedPages(ctx context.Context, file *os.File) error {
 	m, err := readNewestMetaPage(file)
 	if err != nil {

@@ -66,7 +66,8 @@ func verifyFile(file io.ReaderAt) (sum uint64, err error) {
 	return v.checksumSum, err
 }
 
-// verifyTree checks both buckets, and checks that the records add up to the stored checksum sum.
+// verifyTree checks the file's meta bucket and data bucket, and checks that the checksums of the
+// records add up to the sum that the file stores.
 func (v *fileVerifier) verifyTree(m metaPage) error {
 	if err := v.verifyTopLevel(m); err != nil {
 		return err
@@ -98,7 +99,7 @@ func (v *fileVerifier) verifyFreeList(id uint64) error {
 		return err
 	}
 	free, ok := parseFreeList(b)
-	for i, last := 0, uint64(1); ok && i < free.len(); i++ {
+	for i, last := 0, uint64(1); ok && i < free.pageCount(); i++ {
 		ok, last = last < free.pageIDAt(i) && free.pageIDAt(i) < v.pageCount, free.pageIDAt(i)
 	}
 	if !ok {
@@ -117,7 +118,7 @@ func damageErrorf(format string, args ...any) error {
 type metaPage struct {
 	rootID, freeListID, pageCount, txID uint64
 	rootChecksum                        uint64 // checksum of the root page and free list; see lazyopen.go
-	previousRootID                      uint64 // root page of the other meta page
+	previousRootID                      uint64 // root page ID in the older of the file's two meta pages
 }
 
 // parseMetaPage parses a meta page. It returns false if the page is invalid.

@@ -219,7 +219,7 @@ func TestOpen_ReportsOnlyAffectedShards(t *testing.T) {
 	must(t, d.FlipBit("state/raftlog/"+file, end-pageSize+100, 1))
 	_, err := Open(testConfig(d))
 	damaged, ok := errors.AsType[*DamagedError](err)
-	if !ok || damaged.File != file || !slices.Equal(damaged.Shards, []ident.ShardID{1}) {
+	if !ok || damaged.SegmentFileName != file || !slices.Equal(damaged.Shards, []ident.ShardID{1}) {
 		t.Errorf("%v: %+v", err, damaged)
 	}
 }

@@ -9,13 +9,14 @@ import (
 	"slices"
 )
 
-// eraseBlockSize is the number of bytes that are overwritten between two checks of the write queue.
+// eraseBlockSize is the number of bytes of a segment file that Erase overwrites at a time, before
+// it checks whether log writes are waiting.
 const eraseBlockSize = 1 << 20
 
-// Erase overwrites all entries that were compacted before the call, so that the segment files no
+// EraseCompactedEntries overwrites all entries that were compacted before the call, so that the segment files no
 // longer contain them. Writes continue while Erase is in progress. Erase requires that Run is
 // running.
-func (l *Log) Erase(ctx context.Context) error {
+func (l *Log) EraseCompactedEntries(ctx context.Context) error {
 	done := make(chan error, 1)
 	select {
 	case l.eraseRequests <- done:
@@ -67,10 +68,11 @@ func (l *Log) eraseSegments(ctx context.Context, done chan<- error) (err error) 
 	return nil
 }
 
-// evictSegment turns s into a spare segment by rotating the log to a new segment. It then appends a
-// batch that records that the new segment's checkpoint was synced. Without that record, recovery
-// would mistake a corrupt checkpoint for an interrupted write and fall back to the older segments,
-// which are about to be overwritten.
+// evictSegment frees the segment file s, so that it can be overwritten, by switching the log to a
+// new segment. The first batch of the new segment, its checkpoint, takes over the entries of s that
+// are still needed. The method then appends a batch that records that this checkpoint was synced.
+// Without that record, recovery would mistake a corrupt checkpoint for an interrupted write and
+// fall back to the older segments, which are about to be overwritten.
 func (l *Log) evictSegment(s *segment) error {
 	l.evictingSegment = s
 	defer func() { l.evictingSegment = nil }()

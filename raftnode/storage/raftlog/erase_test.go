@@ -42,7 +42,7 @@ func TestErase_OverwritesCompactedEntries(t *testing.T) {
 	if !logFilesContain(t, d, written[compactIndex-1].Data) {
 		t.Fatal("compaction alone has removed the entry")
 	}
-	must(t, l.Erase(t.Context()))
+	must(t, l.EraseCompactedEntries(t.Context()))
 	stop()
 	for i, e := range written {
 		if got := logFilesContain(t, d, e.Data[:100]); got != (i >= compactIndex) {

@@ -57,7 +57,7 @@
 // or every older segment is more than a quarter full of live bytes. The number of files thus never
 // exceeds 4·(peak live bytes)/SegmentBytes + 4, and the write amplification is at most 4/3.
 //
-// Compacted entries remain readable in the files until their segment is reused. [Log.Erase]
+// Compacted entries remain readable in the files until their segment is reused. [Log.EraseCompactedEntries]
 // overwrites them immediately.
 //
 // # Recovery
@@ -165,14 +165,14 @@ type Log struct {
 	// Open uses them.
 	activeSegment      *segment
 	checkpointEnd      int64      // end offset of the checkpoint in activeSegment
-	retainedSegments   []*segment // older segments that the newest checkpoint lists
+	retainedSegments   []*segment // older segment files that are still needed, as listed at the start of activeSegment
 	spareSegments      []*segment
 	maxSegmentSeq      uint64 // highest segment sequence number seen so far
 	maxFileNumber      int    // highest number in a segment file name
 	pendingBatch       batchBuilder
 	unsyncedHardStates map[ident.ShardID]bool // shards whose hard state the next batch must write
 	syncMarkerWritten  bool                   // false until an extra batch records that the last batch was synced
-	evictingSegment    *segment               // segment being freed for Erase; the next checkpoint must not list it
+	evictingSegment    *segment               // segment that Erase is freeing; the next rotation must copy its entries instead of keeping it
 
 	eraseRequests chan chan<- error // carries requests from Erase to Run
 

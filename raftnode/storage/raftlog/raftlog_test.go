@@ -296,7 +296,7 @@ func TestLog_SyncsOncePerBatch(t *testing.T) {
 	stop := startLog(t, l)
 	must(t, submitAndWait(l, Write{Shard: 1, HardState: makeHardState(1, 1, 1)}))
 	after := d.Stats()
-	if after.Syncs-before.Syncs != 1 || after.Writes-before.Writes != 1 || after.BytesWritten-before.BytesWritten != 2*pageSize {
+	if after.SyncCount-before.SyncCount != 1 || after.WriteCount-before.WriteCount != 1 || after.BytesWritten-before.BytesWritten != 2*pageSize {
 		t.Errorf("16 shards in one batch: %+v, before %+v", after, before)
 	}
 	stop()

@@ -32,11 +32,12 @@ const (
 	kindSnapshot recordKind = 3
 	// kindDeleteShard deletes all data of a shard. It uses Shard.
 	kindDeleteShard recordKind = 4
-	// kindShardIndexRange gives a shard's index range in a checkpoint. It uses Shard and LastIndex, and
-	// Index and Term for the position before the first entry.
+	// kindShardIndexRange gives the range of a shard's log entries in a checkpoint, the first batch
+	// of a segment file. It uses Shard and LastIndex, and Index and Term for the position before
+	// the first entry.
 	kindShardIndexRange recordKind = 5
-	// kindSegmentRef lists, in a checkpoint, a segment that is still needed. It uses SegmentSeq,
-	// SegmentID and SegmentEnd.
+	// kindSegmentRef names an older segment file that is still needed. It occurs in a checkpoint,
+	// the first batch of a segment, and uses SegmentSeq, SegmentID and SegmentEnd.
 	kindSegmentRef recordKind = 6
 	// kindCarriedEntry is an entry that a checkpoint copied from an older segment, so that the
 	// older segment can be reused. It uses the same fields as kindEntry, but drops no other
@@ -46,18 +47,18 @@ const (
 
 // record is the unit of data in a batch. Its Kind determines which of the other fields are used.
 type record struct {
-	Kind       recordKind    `cbor:"1,keyasint"`
-	Shard      ident.ShardID `cbor:"2,keyasint,omitempty"`
-	Index      uint64        `cbor:"3,keyasint,omitempty"`
-	Term       uint64        `cbor:"4,keyasint,omitempty"`
-	EntryType  uint8         `cbor:"5,keyasint,omitempty"`
-	Data       []byte        `cbor:"6,keyasint,omitempty"`
-	Vote       uint64        `cbor:"7,keyasint,omitempty"`
-	Commit     uint64        `cbor:"8,keyasint,omitempty"`
-	LastIndex  uint64        `cbor:"9,keyasint,omitempty"`
-	SegmentSeq uint64        `cbor:"10,keyasint,omitempty"`
-	SegmentID  segmentID     `cbor:"11,keyasint,omitempty"`
-	SegmentEnd int64         `cbor:"12,keyasint,omitempty"`
+	Kind        recordKind    `cbor:"1,keyasint"`
+	Shard       ident.ShardID `cbor:"2,keyasint,omitempty"`
+	Index       uint64        `cbor:"3,keyasint,omitempty"`
+	Term        uint64        `cbor:"4,keyasint,omitempty"`
+	EntryType   uint8         `cbor:"5,keyasint,omitempty"`
+	Data        []byte        `cbor:"6,keyasint,omitempty"`
+	Vote        uint64        `cbor:"7,keyasint,omitempty"`
+	CommitIndex uint64        `cbor:"8,keyasint,omitempty"`
+	LastIndex   uint64        `cbor:"9,keyasint,omitempty"`
+	SegmentSeq  uint64        `cbor:"10,keyasint,omitempty"`
+	SegmentID   segmentID     `cbor:"11,keyasint,omitempty"`
+	SegmentEnd  int64         `cbor:"12,keyasint,omitempty"`
 }
 
 // decodeRecord decodes a record and performs the checks that need no other record.

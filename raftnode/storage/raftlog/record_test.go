@@ -16,7 +16,7 @@ func encodeSampleBatch() ([]byte, batchHeader) {
 	var b batchBuilder
 	b.reset()
 	b.addRecord(record{Kind: kindEntry, Shard: 9, Index: 5, Term: 2, Data: []byte("hello")})
-	b.addRecord(record{Kind: kindHardState, Shard: 9, Term: 2, Vote: 1, Commit: 4})
+	b.addRecord(record{Kind: kindHardState, Shard: 9, Term: 2, Vote: 1, CommitIndex: 4})
 	b.seal(h)
 	return b.buf, h
 }
@@ -46,7 +46,7 @@ func TestBatch_RoundTrip(t *testing.T) {
 		t.Fatalf("header %+v, want %+v", h, want)
 	}
 	recs, end, ok := parseBatch(b, h, crc)
-	if !ok || len(recs) != 2 || string(recs[0].Data) != "hello" || recs[1].Commit != 4 {
+	if !ok || len(recs) != 2 || string(recs[0].Data) != "hello" || recs[1].CommitIndex != 4 {
 		t.Fatalf("records %+v", recs)
 	}
 	for _, r := range recs {

@@ -17,28 +17,30 @@ var ErrDamaged = errors.New("raft log damaged")
 
 // DamagedError describes which part of a log is corrupt or missing. It wraps ErrDamaged.
 type DamagedError struct {
-	File   string // name of the segment file; empty if a segment is missing
-	Offset int64  // offset of the first invalid batch or entry in File
+	SegmentFileName string // name of the segment file; empty if a segment is missing
+	Offset          int64  // offset of the first invalid batch or entry in File
 	// Shards is the sorted list of shards that may have lost data. All other shards are intact. A
 	// nil list means that any shard may be affected.
 	Shards []ident.ShardID
 }
 
 func (e *DamagedError) Error() string {
-	if e.File == "" {
+	if e.SegmentFileName == "" {
 		return fmt.Sprintf("%v: a segment is missing", ErrDamaged)
 	}
-	return fmt.Sprintf("%v: segment %s from byte %d", ErrDamaged, e.File, e.Offset)
+	return fmt.Sprintf("%v: segment %s from byte %d", ErrDamaged, e.SegmentFileName, e.Offset)
 }
 
 // Unwrap returns ErrDamaged.
 func (e *DamagedError) Unwrap() error { return ErrDamaged }
 
-// Open recovers the log in Config.Dir, or creates an empty log, and continues in a new segment.
+// Open recovers the log in Config.Dir, or creates an empty log, and continues in a new segment
+// file.
 //
-// Open discards a torn tail, which was never acknowledged. If acknowledged data is corrupt or
-// missing, Open returns a *DamagedError and changes nothing. Open creates a file if no spare
-// segment is left, so it may fail because the disk is full (see [vfs.IsDiskFull]).
+// Open discards a torn tail, the partial write that a crash left at the end of the log, which was
+// never acknowledged. If acknowledged data is corrupt or missing, Open returns a *DamagedError and
+// changes nothing. Open creates a file if no spare segment is left, so it may fail because the disk
+// is full (see [vfs.IsDiskFull]).
 //
 // The Log owns the files until Run returns or Close is called. Nothing else may open the directory
 // in the meantime.
@@ -158,7 +160,7 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 	var syncedPosFile string
 	for _, s := range newestFirst {
 		if s.seq > 0 && newest != nil {
-			continue // an older segment is read only if the checkpoint lists it
+			continue // skip older segments; replay reads them only if the newest one lists them as still needed
 		}
 		sc, err := l.scanSegment(s)
 		if err != nil {
@@ -175,11 +177,11 @@ func (l *Log) findNewestSegment() (*segmentScan, error) {
 	case newest == nil && maxSyncedPos == logPosition{}:
 		return nil, nil
 	case newest == nil:
-		return nil, &DamagedError{File: syncedPosFile}
+		return nil, &DamagedError{SegmentFileName: syncedPosFile}
 	case maxSyncedPos.segmentSeq > newest.seq: // a newer segment was synced, but its checkpoint is unreadable
-		return nil, &DamagedError{File: syncedPosFile}
+		return nil, &DamagedError{SegmentFileName: syncedPosFile}
 	case maxSyncedPos.isAfter(logPosition{newest.seq, newest.contiguousEndOffset}):
-		return nil, &DamagedError{File: newest.name, Offset: newest.contiguousEndOffset, Shards: newest.referencedShards()}
+		return nil, &DamagedError{SegmentFileName: newest.name, Offset: newest.contiguousEndOffset, Shards: newest.referencedShards()}
 	}
 	newest.batches = slices.DeleteFunc(newest.batches, func(b scannedBatch) bool { return !b.isContiguous })
 	l.spareSegments = slices.DeleteFunc(l.spareSegments, func(s *segment) bool { return s == newest.segment })
@@ -204,8 +206,8 @@ func (sc *segmentScan) referencedShards() []ident.ShardID {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-// retainSegment moves s from the spare segments to the retained segments, unless it is already
-// retained.
+// retainSegment moves s from the spare segment files, which may be overwritten, to the retained
+// ones, which are still needed. It does nothing if s is already retained.
 func (l *Log) retainSegment(s *segment) {
 	if slices.Contains(l.retainedSegments, s) {
 		return
@@ -229,7 +231,7 @@ func (l *Log) replay(newest *segmentScan) error {
 		case kindShardIndexRange:
 			l.shardStorageLocked(r.Shard).restoreFromCheckpoint(&r.record, slots[r.Shard], damage)
 		case kindHardState:
-			l.shardStorageLocked(r.Shard).hardState = hardState{r.Term, r.Vote, r.Commit}
+			l.shardStorageLocked(r.Shard).hardState = hardState{r.Term, r.Vote, r.CommitIndex}
 		}
 	}
 	if damage.DamagedError != nil {
@@ -239,7 +241,7 @@ func (l *Log) replay(newest *segmentScan) error {
 		for _, r := range b.records {
 			slot := entrySlot{segment: newest.segment, term: r.Term, recordLocation: r.recordLocation}
 			if err := l.shardStorageLocked(r.Shard).applyRecord(&r.record, slot); err != nil {
-				return &DamagedError{File: newest.name, Offset: b.offset, Shards: []ident.ShardID{r.Shard}}
+				return &DamagedError{SegmentFileName: newest.name, Offset: b.offset, Shards: []ident.ShardID{r.Shard}}
 			}
 		}
 	}
@@ -256,8 +258,9 @@ type replayDamage struct {
 	maxDamagedSeq uint64
 }
 
-// replayListedSegments reads the segments that a checkpoint lists and adds the locations of their
-// entries to slots.
+// replayListedSegments reads the older segment files that a checkpoint (the first batch of a
+// segment) lists as still needed, and adds the locations of their entries to slots. The result
+// describes the segments that are corrupt or missing.
 func (l *Log) replayListedSegments(checkpoint []locatedRecord, slots entrySlotsByShard) (*replayDamage, error) {
 	d := &replayDamage{}
 	for _, r := range checkpoint {
@@ -276,7 +279,7 @@ func (l *Log) replayListedSegments(checkpoint []locatedRecord, slots entrySlotsB
 			return nil, err
 		}
 		if sc.contiguousEndOffset < r.SegmentEnd {
-			d.DamagedError, d.maxDamagedSeq = &DamagedError{File: s.name, Offset: sc.contiguousEndOffset}, r.SegmentSeq
+			d.DamagedError, d.maxDamagedSeq = &DamagedError{SegmentFileName: s.name, Offset: sc.contiguousEndOffset}, r.SegmentSeq
 		}
 		for _, b := range sc.batches {
 			if b.endOffset() <= r.SegmentEnd {
@@ -320,7 +323,8 @@ func (l *Log) findSegment(match func(*segment) bool) *segment {
 	return nil
 }
 
-// listsSegment reports whether r is a checkpoint record that lists the segment s.
+// listsSegment reports whether r is a record that names the segment file s as still needed
+// (kindSegmentRef).
 func (r *record) listsSegment(s *segment) bool {
 	return r.Kind == kindSegmentRef && s.seq == r.SegmentSeq && s.id == r.SegmentID
 }

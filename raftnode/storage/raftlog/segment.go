@@ -43,8 +43,9 @@ func (l *Log) allocateSegment() (*segment, error) {
 			return nil, wrapDiskFull(err)
 		}
 	}
-	// Prefer a file that has never been used. Such a file looks like a segment whose first header
-	// is corrupt, so every Open has to read it in full for as long as it stays unused.
+	// Prefer a spare file that has never been used. Open cannot tell such a file from a segment
+	// whose first header is corrupt, and so has to read it in full at every start. Using the file
+	// ends that cost.
 	at := max(0, slices.IndexFunc(l.spareSegments, func(s *segment) bool { return s.seq == 0 }))
 	s := l.spareSegments[at]
 	if err := l.resizeSpare(s); err != nil {

@@ -27,7 +27,7 @@ type Storage struct {
 	baseIndex    uint64 // index before the first entry
 	baseTerm     uint64
 	entrySlots   []entrySlot // for the entries baseIndex+1, baseIndex+2, …
-	cachedCount  int         // number of trailing slots that hold their entry
+	cachedCount  int         // number of slots at the end of entrySlots whose entry is cached in memory
 	cachedBytes  int
 	confState    *raftpb.ConfState
 	snapshotFunc func() (*raftpb.Snapshot, error)
@@ -175,7 +175,7 @@ func (s *Storage) readEntry(i uint64) (*raftpb.Entry, error) {
 	body, _, ok := verifyRecord(raw, slot.prevCRC)
 	r, err := decodeRecord(body)
 	if !ok || err != nil || r.Shard != s.shard || r.Index != i || r.Term != slot.term {
-		return nil, &DamagedError{File: slot.segment.name, Offset: int64(slot.offset), Shards: []ident.ShardID{s.shard}}
+		return nil, &DamagedError{SegmentFileName: slot.segment.name, Offset: int64(slot.offset), Shards: []ident.ShardID{s.shard}}
 	}
 	return r.toRaftEntry(), nil
 }
@@ -197,7 +197,7 @@ func (s *Storage) applyRecord(r *record, slot entrySlot) error {
 		s.truncateFrom(r.Index)
 		s.appendSlot(slot)
 	case kindHardState:
-		s.hardState = hardState{r.Term, r.Vote, r.Commit}
+		s.hardState = hardState{r.Term, r.Vote, r.CommitIndex}
 	case kindSnapshot:
 		s.truncateFrom(s.baseIndex + 1)
 		s.baseIndex, s.baseTerm = r.Index, r.Term

@@ -133,7 +133,7 @@ func (l *Log) stageWrites(ws []Write) (staged []stagedRecord, errs []error, must
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for _, id := range slices.Sorted(maps.Keys(l.unsyncedHardStates)) {
-		l.pendingBatch.addRecord(l.shards[id].hardState.toRecord(id)) // not staged, because this hard state is already applied in memory
+		l.pendingBatch.addRecord(l.shards[id].hardState.toRecord(id)) // write a hard state that was not synced earlier; it is already applied in memory, so it is left out of staged
 	}
 	states := map[ident.ShardID]stagedShardState{}
 	errs = make([]error, len(ws))
@@ -160,7 +160,7 @@ func (l *Log) stageWrites(ws []Write) (staged []stagedRecord, errs []error, must
 }
 
 func (h hardState) toRecord(id ident.ShardID) record {
-	return record{Kind: kindHardState, Shard: id, Term: h.term, Vote: h.vote, Commit: h.commit}
+	return record{Kind: kindHardState, Shard: id, Term: h.term, Vote: h.vote, CommitIndex: h.commit}
 }
 
 // addWrite checks that w is a valid continuation of the shard's log, updates v, and returns the
@@ -199,9 +199,10 @@ func (v *stagedShardState) addWrite(w Write) ([]stagedRecord, error) {
 	return staged, nil
 }
 
-// applyStagedRecords applies the staged records to the Storage of their shards. A batch that was
-// not synced contains only hard states. Their shards are marked so that the next batch includes
-// those hard states.
+// applyStagedRecords applies the records of a finished batch to the Storage of their shards. synced
+// is false if the batch was not written to disk, which happens only if it has nothing but hard
+// states. Their shards are then added to unsyncedHardStates, so that the next batch writes those
+// hard states.
 func (l *Log) applyStagedRecords(staged []stagedRecord, synced bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -227,7 +228,7 @@ func (l *Log) applyStagedRecords(staged []stagedRecord, synced bool) {
 // segment file grows.
 func (l *Log) appendPendingBatch() error {
 	if l.activeSegment.endOffset+l.pendingBatch.paddedSize() > l.activeSegment.size {
-		if l.activeSegment.endOffset > l.checkpointEnd { // rotate only if the segment holds more than its checkpoint; otherwise a new one would be too small too
+		if l.activeSegment.endOffset > l.checkpointEnd { // switch segments only if this one holds more than its first batch; otherwise a new one would have no more room
 			if err := l.rotate(logPosition{l.activeSegment.seq, l.activeSegment.endOffset}); err != nil {
 				return err
 			}
@@ -379,11 +380,12 @@ func (l *Log) buildCheckpoint(b *batchBuilder, syncedEnd int64) ([]carriedEntry,
 	return carried, listed, nil
 }
 
-// chooseRetainedSegments returns the segments that the next checkpoint keeps. The entries that are
-// still needed from all other segments are copied into the checkpoint. Those other segments are the
-// ones with the fewest bytes still needed, up to a total of a quarter of the segment size, a
-// segment that is being evicted, and the active segment if none of it is known to be synced
-// (syncedEnd is 0).
+// chooseRetainedSegments returns the segment files that stay in use when the log switches to a new
+// segment. The entries that are still needed from all other segments are copied into the new
+// segment's first batch, the checkpoint. Those other segments are:
+//   - the ones with the fewest bytes still needed, up to a total of a quarter of the segment size;
+//   - a segment that Erase is freeing;
+//   - the active segment, if none of it is known to be synced (syncedEnd is 0).
 func (l *Log) chooseRetainedSegments(syncedEnd int64) map[*segment]bool {
 	listed := map[*segment]bool{}
 	candidates := slices.Clone(l.retainedSegments)

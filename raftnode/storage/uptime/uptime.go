@@ -16,7 +16,7 @@ import (
 
 const (
 	tickInterval = time.Minute
-	saveInterval = 10 * time.Minute           // a power cut loses at most this much
+	saveInterval = 10 * time.Minute           // how often the uptime is saved; a power cut loses at most this much of the count
 	maxUptime    = 100 * 365 * 24 * time.Hour // a larger stored value is invalid
 )
 

@@ -21,8 +21,8 @@ import (
 	"redhen/provision/ident"
 )
 
-// Disk is a removable disk that is open for reading.
-type Disk interface {
+// RemovableDisk is a removable disk that is open for reading.
+type RemovableDisk interface {
 	sourcefs.Source
 	io.Closer
 	// IsPluggedIn reports whether the disk is still plugged in.
@@ -39,7 +39,7 @@ type Config struct {
 	// OpenSpace returns an account's view of a space.
 	OpenSpace func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 	// OpenDisk opens a disk. It returns fs.ErrNotExist if the disk is not plugged in.
-	OpenDisk func(id string) (Disk, error)
+	OpenDisk func(id string) (RemovableDisk, error)
 	Now      func() time.Time // in the box's time zone; nil means time.Now
 	Logger   *slog.Logger     // nil discards the log
 }
@@ -122,7 +122,7 @@ type Manager struct {
 
 	mu           sync.Mutex // guards the fields below and the jobs themselves
 	jobs         []*scheduledJob
-	active       *scheduledJob
+	activeJob    *scheduledJob
 	cancelActive func() // cancels the work on the active job
 
 	planCache cachedPlan // used only by Run
@@ -191,7 +191,7 @@ func (p *Manager) JobForUser(account ident.AccountID) (Job, bool) {
 		return Job{}, false
 	}
 	snapshot := j.Job
-	snapshot.IsQueued = j.Stage.IsActive() && p.active != nil && p.active.Account != account
+	snapshot.IsQueued = j.Stage.IsActive() && p.activeJob != nil && p.activeJob.Account != account
 	return snapshot, true
 }
 
@@ -239,9 +239,9 @@ func (p *Manager) StartUndo(o Request, id importer.ID) bool {
 	return p.replaceJob(Job{Request: o, Stage: StageUndoing, Stats: importer.Stats{ID: id}})
 }
 
-// Confirm starts copying a scanned source or resumes a stopped import. It returns false unless id
+// StartOrResumeCopy starts copying a scanned source or resumes a stopped import. It returns false unless id
 // identifies such an import.
-func (p *Manager) Confirm(account ident.AccountID, id importer.ID) bool {
+func (p *Manager) StartOrResumeCopy(account ident.AccountID, id importer.ID) bool {
 	return p.updateJob(account, func(j *scheduledJob) bool {
 		if j == nil || j.Stats.ID != id || j.Stage != StageAwaitingConfirmation && j.Stage != StageStopped {
 			return false
@@ -274,7 +274,7 @@ func (p *Manager) StopJob(account ident.AccountID) {
 		default:
 			p.removeJob(j)
 		}
-		if p.active == j {
+		if p.activeJob == j {
 			p.cancelActive()
 		}
 		return true

@@ -43,13 +43,13 @@ func newTestEnv(t *testing.T) *testEnv {
 	b := &testEnv{t: t}
 	b.freeBytes.Store(1 << 30)
 	b.pluggedDisk.Store(diskWithPhotos("a.jpg", "b.jpg"))
-	files := space.New(space.Config{Store: spacetest.New(t), Account: "anna", Usage: func(context.Context) (space.Usage, error) {
-		return space.Usage{Available: b.freeBytes.Load(), IsMeasured: true}, nil
+	files := space.New(space.Config{Store: spacetest.New(t), Account: "anna", MeasureUsage: func(context.Context) (space.Usage, error) {
+		return space.Usage{AvailableBytes: b.freeBytes.Load(), IsMeasured: true}, nil
 	}})
 	b.startManager(Config{
 		StateFile: filepath.Join(t.TempDir(), "imports"),
 		OpenSpace: func(context.Context, ident.AccountID, string) (*space.FS, error) { return files, nil },
-		OpenDisk: func(string) (Disk, error) {
+		OpenDisk: func(string) (RemovableDisk, error) {
 			if s := b.pluggedDisk.Load(); s != nil {
 				return s, nil
 			}
@@ -82,14 +82,14 @@ func (b *testEnv) expectStage(want Stage, imported int) Job {
 
 func (b *testEnv) confirmJob() bool {
 	j, _ := b.JobForUser("anna")
-	return b.Confirm("anna", j.Stats.ID)
+	return b.StartOrResumeCopy("anna", j.Stats.ID)
 }
 
 func TestManager_ResumesAfterRestartReplugAndFreedSpace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newTestEnv(t)
 		s := b.pluggedDisk.Swap(nil)
-		if b.Confirm("anna", "another") || !b.confirmJob() {
+		if b.StartOrResumeCopy("anna", "another") || !b.confirmJob() {
 			t.Fatal("a yes is not for what was looked at")
 		}
 		b.expectStage(StageDiskUnplugged, 0)
@@ -107,7 +107,7 @@ func TestManager_ResumesAfterRestartReplugAndFreedSpace(t *testing.T) {
 		b.confirmJob()
 		j := b.expectStage(StageDone, 2)
 		b.StartUndo(j.Request, j.Stats.ID)
-		if undone := b.expectStage(StageUndone, 0); undone.UndoResult.Removed != 2 || j.ReportPath != "/Photos/Brought in from stick.txt" {
+		if undone := b.expectStage(StageUndone, 0); undone.UndoResult.RemovedFileCount != 2 || j.ReportPath != "/Photos/Brought in from stick.txt" {
 			t.Errorf("got %+v after %+v", undone, j)
 		}
 	})

@@ -29,7 +29,7 @@ const (
 // belongs to.
 type cachedPlan struct {
 	*importer.Plan
-	owner     *scheduledJob
+	job       *scheduledJob
 	expiresAt time.Time
 }
 
@@ -65,7 +65,7 @@ func (p *Manager) runIfDue(runCtx context.Context, j *scheduledJob) bool {
 	w := attempt{Manager: p, job: j, jobAtStart: j.Job, requiredBytes: j.requiredBytes}
 	due := j.Stage.IsActive() && slices.Contains(p.jobs, j) && !time.Now().Before(j.retryAt)
 	if due {
-		p.active, p.cancelActive = j, stop
+		p.activeJob, p.cancelActive = j, stop
 	}
 	p.mu.Unlock()
 	if !due {
@@ -74,7 +74,7 @@ func (p *Manager) runIfDue(runCtx context.Context, j *scheduledJob) bool {
 	stage, err := w.execute(runCtx, ctx)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.active, j.IsComparing, j.TimeRemaining = nil, false, 0
+	p.activeJob, j.IsComparing, j.TimeRemaining = nil, false, 0
 	if ctx.Err() == nil {
 		p.recordOutcome(j, stage, err)
 		j.requiredBytes = w.requiredBytes
@@ -115,7 +115,7 @@ type attempt struct {
 	// jobAtStart is a snapshot of the job from the start of the attempt.
 	jobAtStart    Job
 	requiredBytes int64
-	files         *space.FS
+	spaceFS       *space.FS
 }
 
 func (w *attempt) updateProgress(fn func(*Job)) {
@@ -127,13 +127,13 @@ func (w *attempt) updateProgress(fn func(*Job)) {
 // execute performs the attempt and returns the job's next stage. The context ctx is cancelled when
 // the job is stopped, and runCtx when the box stops.
 func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
-	if w.files, err = w.cfg.OpenSpace(ctx, w.jobAtStart.Account, w.jobAtStart.Space); err != nil {
+	if w.spaceFS, err = w.cfg.OpenSpace(ctx, w.jobAtStart.Account, w.jobAtStart.Space); err != nil {
 		return "", err
 	}
-	store := importer.NewSpaceStore(w.files)
+	store := importer.NewSpaceStore(w.spaceFS)
 	if w.jobAtStart.Stage == StageUndoing {
 		onProgress := func(u importer.UndoResult) { w.updateProgress(func(j *Job) { j.UndoResult = u }) }
-		done, err := store.Undo(ctx, w.jobAtStart.Stats.ID, onProgress)
+		done, err := store.UndoImport(ctx, w.jobAtStart.Stats.ID, onProgress)
 		onProgress(done)
 		return StageUndone, err
 	}
@@ -147,7 +147,7 @@ func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
 		return "", err
 	}
 	defer closeSource()
-	cfg.Store, cfg.Zone, cfg.ID = store, w.cfg.Now().Location(), w.jobAtStart.Stats.ID
+	cfg.DestinationStore, cfg.DefaultTimeZone, cfg.ID = store, w.cfg.Now().Location(), w.jobAtStart.Stats.ID
 	plan, err := w.loadOrScanPlan(ctx, cfg)
 	// The user confirmed the contents that the disk had at the time of the scan. If the disk comes
 	// back with different photos, the user must confirm again.
@@ -159,7 +159,7 @@ func (w *attempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
 
 func (w *attempt) openSource(ctx context.Context) (cfg importer.Config, done func(), err error) {
 	if w.jobAtStart.DiskID == "" {
-		return importer.Config{Source: importer.NewSpaceSource(ctx, w.files), Paths: w.jobAtStart.SourcePaths, SourceIsStore: true}, func() {}, nil
+		return importer.Config{Source: importer.NewSpaceSource(ctx, w.spaceFS), SourcePaths: w.jobAtStart.SourcePaths, SourceIsStore: true}, func() {}, nil
 	}
 	disk, err := w.cfg.OpenDisk(w.jobAtStart.DiskID)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -177,14 +177,14 @@ func (w *attempt) openSource(ctx context.Context) (cfg importer.Config, done fun
 }
 
 func (w *attempt) dropCachedPlan() {
-	if w.planCache.owner == w.job {
+	if w.planCache.job == w.job {
 		w.planCache = cachedPlan{}
 	}
 }
 
 // loadOrScanPlan returns the job's cached plan, or scans the source if there is none.
 func (w *attempt) loadOrScanPlan(ctx context.Context, cfg importer.Config) (*importer.Plan, error) {
-	if w.planCache.owner == w.job {
+	if w.planCache.job == w.job {
 		return w.planCache.Plan, nil
 	}
 	w.planCache = cachedPlan{}
@@ -200,7 +200,7 @@ func (w *attempt) loadOrScanPlan(ctx context.Context, cfg importer.Config) (*imp
 		if !cfg.SourceIsStore {
 			break
 		}
-		if info, err := w.files.Stat(ctx, zip); err == nil {
+		if info, err := w.spaceFS.Stat(ctx, zip); err == nil {
 			zips[info.Path] = info.ETag()
 		}
 	}
@@ -236,7 +236,7 @@ func (w *attempt) copyAndReport(runCtx, ctx context.Context, plan *importer.Plan
 	if err != nil && plan.ImportedCount == first.ImportedCount {
 		return err
 	}
-	report, reportErr := plan.SaveReport(runCtx, cfg.Store, cmp.Or(i18n.ForLanguage(w.jobAtStart.ReportLanguage), i18n.English()), w.jobAtStart.Title)
+	report, reportErr := plan.SaveReport(runCtx, cfg.DestinationStore, cmp.Or(i18n.ForLanguage(w.jobAtStart.ReportLanguage), i18n.English()), w.jobAtStart.Title)
 	w.updateProgress(func(j *Job) {
 		j.Stats, j.UnreadableFiles, j.ReportPath = plan.Stats, firstUnreadable(plan), cmp.Or(report, j.ReportPath)
 	})

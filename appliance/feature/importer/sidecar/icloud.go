@@ -116,7 +116,7 @@ func (c *icloudIndex) lookup(file string) Metadata {
 	n := c.metadataByFile[path.Dir(file)+"/"+name]
 	n.Trashed = n.Trashed || folderKey(file) == "recently deleted"
 	if c.nameCounts[name] == 1 { // albums list only file names, so skip a name that several photos share
-		n.Albums = c.albumsByFileName[name]
+		n.AlbumTitles = c.albumsByFileName[name]
 	}
 	return n
 }

@@ -26,8 +26,8 @@ type Metadata struct {
 	// Favourite is true if the photo has a star or a heart. Trashed is true if the photo was in the
 	// trash.
 	Favourite, Trashed bool
-	// Albums are the titles of the albums that contain the photo.
-	Albums []string
+	// AlbumTitles are the titles of the albums that contain the photo.
+	AlbumTitles []string
 	// Caption is the photo's caption, at most MaxCaptionBytes long.
 	Caption string
 	// SidecarMissing is true if the photo is in a folder in which Google gives every photo a

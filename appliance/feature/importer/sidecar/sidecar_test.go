@@ -56,7 +56,7 @@ func TestLookup_PrefersSidecarFromSameTakeout(t *testing.T) {
 	b.AddFile("hers/1.zip/Photos from 2014/a.jpg.json", importertest.TakeoutSidecar("a.jpg", julyDay(1)))
 	b.AddFile("his/1.zip/Photos from 2014/a.jpg.json", importertest.TakeoutSidecar("a.jpg", julyDay(2)))
 	b.AddFile("his/1.zip/Photos from 2014/metadata.json", []byte(`{"title":"Photos from 2014","access":"protected"}`))
-	if got := b.Lookup("his/2.zip/Photos from 2014/a.jpg"); !got.TakenAt.Equal(julyDay(2)) || got.Albums != nil {
+	if got := b.Lookup("his/2.zip/Photos from 2014/a.jpg"); !got.TakenAt.Equal(julyDay(2)) || got.AlbumTitles != nil {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -72,7 +72,7 @@ func TestLookup_ReadsICloudTables(t *testing.T) {
 			t.Fatalf("%q: tables are not told from others", text)
 		}
 		one, two := b.Lookup("1/Photos/IMG_1.HEIC"), b.Lookup("1/Photos/IMG_2.HEIC")
-		if !one.TakenAt.Equal(julyDay(1)) || !one.Favourite || !slices.Equal(one.Albums, []string{"Hens"}) || !two.Trashed || !two.TakenAt.Equal(julyDay(2).Add(-12*time.Hour)) {
+		if !one.TakenAt.Equal(julyDay(1)) || !one.Favourite || !slices.Equal(one.AlbumTitles, []string{"Hens"}) || !two.Trashed || !two.TakenAt.Equal(julyDay(2).Add(-12*time.Hour)) {
 			t.Errorf("%q: got %+v and %+v", text, one, two)
 		}
 		if other := b.Lookup("2/Photos/IMG_1.HEIC"); !other.TakenAt.IsZero() {

@@ -179,7 +179,7 @@ func (t takeoutIndex) lookup(file string) (Metadata, bool) {
 	}
 	n := Metadata{SidecarMissing: googlePhotosPathPattern.MatchString(file)}
 	if f.albumTitle != "" {
-		n.Albums = []string{f.albumTitle}
+		n.AlbumTitles = []string{f.albumTitle}
 	}
 	if c, ok := f.findEntry(file); ok {
 		n.IsUploadTime, n.Favourite, n.Trashed = c.isUploadTime, c.favourite, c.trashed

@@ -91,16 +91,16 @@ func (r *Reader) newDecompressor() io.Reader {
 // final read returns an error instead of the last bytes. A caller that stops reading at the
 // expected length therefore cannot miss the error.
 func (r *Reader) FullContent() io.Reader {
-	return &verifyingReader{owner: r, src: r.newDecompressor(), remaining: r.file.Size}
+	return &verifyingReader{parentReader: r, src: r.newDecompressor(), remaining: r.file.Size}
 }
 
 // verifyingReader reads a file sequentially and checks its length and, in a zip file, its CRC-32.
 type verifyingReader struct {
-	owner     *Reader
-	src       io.Reader
-	remaining int64
-	crc       uint32
-	err       error
+	parentReader *Reader
+	src          io.Reader
+	remaining    int64
+	crc          uint32
+	err          error
 }
 
 func (w *verifyingReader) Read(b []byte) (n int, err error) {
@@ -112,15 +112,15 @@ func (w *verifyingReader) Read(b []byte) (n int, err error) {
 	}
 	n, err = w.src.Read(b[:min(int64(len(b)), w.remaining)])
 	w.remaining -= int64(n)
-	if w.owner.file.ZipPath() != "" {
-		if w.crc = crc32.Update(w.crc, crc32.IEEETable, b[:n]); w.remaining == 0 && w.crc != w.owner.file.zipEntry.crc {
+	if w.parentReader.file.ZipPath() != "" {
+		if w.crc = crc32.Update(w.crc, crc32.IEEETable, b[:n]); w.remaining == 0 && w.crc != w.parentReader.file.zipEntry.crc {
 			n, err = 0, ErrCorruptZip
 		}
 	}
 	if err == io.EOF && w.remaining > 0 {
 		err = io.ErrUnexpectedEOF
 	}
-	w.err = w.owner.recordError(err)
+	w.err = w.parentReader.recordError(err)
 	return n, w.err
 }
 

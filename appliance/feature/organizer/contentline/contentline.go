@@ -14,8 +14,8 @@ type Component struct {
 	Name     string
 	Props    []Property
 	Children []*Component
-	// Truncated is true if the END line is missing.
-	Truncated bool
+	// IsEndLineMissing is true if the END line is missing.
+	IsEndLineMissing bool
 }
 
 // Property is one content line, unfolded and in UTF-8.
@@ -56,9 +56,9 @@ func (p *Component) GetAll(name string) (all []Property) {
 	return all
 }
 
-// Set sets the value of the first property with the given name and removes its parameters. It adds
+// SetProperty sets the value of the first property with the given name and removes its parameters. It adds
 // the property if there is none.
-func (p *Component) Set(name, value string) {
+func (p *Component) SetProperty(name, value string) {
 	if i := slices.IndexFunc(p.Props, func(l Property) bool { return l.Name == name }); i >= 0 {
 		p.Props[i] = Property{Name: name, Value: value}
 		return
@@ -127,9 +127,9 @@ func indexOutsideQuotes(s string, c byte) int {
 // keeping it does not keep the text of the parsed file in memory.
 func (l Property) Text() string { return unescapeFields(l.Value, false)[0] }
 
-// Fields splits the value at semicolons and unescapes each field. It pads the result with empty
+// SplitValue splits the value at semicolons and unescapes each field. It pads the result with empty
 // strings to at least n fields.
-func (l Property) Fields(n int) []string {
+func (l Property) SplitValue(n int) []string {
 	all := unescapeFields(l.Value, true)
 	return append(all, make([]string, max(n-len(all), 0))...)
 }

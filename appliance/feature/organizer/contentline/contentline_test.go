@@ -11,7 +11,7 @@ import (
 // END lines.
 func roundTrip(t *testing.T, lines string) string {
 	parts, err := Parse([]byte("BEGIN:VCARD\r\n"+lines+"\r\nEND:VCARD\r\n"), 100)
-	if err != nil || len(parts) != 1 || parts[0].Truncated {
+	if err != nil || len(parts) != 1 || parts[0].IsEndLineMissing {
 		t.Fatalf("%q: %d parts, %v", lines, len(parts), err)
 	}
 	return strings.TrimSuffix(strings.TrimPrefix(string(parts[0].Bytes()), "BEGIN:VCARD\r\n"), "\r\nEND:VCARD\r\n")
@@ -40,7 +40,7 @@ func TestParse_AcceptsRealWorldVariants(t *testing.T) {
 
 func TestParse_MissingEndTruncatesOneComponent(t *testing.T) {
 	parts, _ := Parse([]byte("BEGIN:VCARD\nFN:a\nBEGIN:VCARD\nAGENT:\nBEGIN:VCARD\nEND:VCARD\nEND:VCARDBEGIN:VCARD\nEND:VCARD"), 100)
-	if len(parts) != 3 || !parts[0].Truncated || parts[1].Truncated || len(parts[1].Children) != 1 || parts[2].Truncated {
+	if len(parts) != 3 || !parts[0].IsEndLineMissing || parts[1].IsEndLineMissing || len(parts[1].Children) != 1 || parts[2].IsEndLineMissing {
 		t.Errorf("got %+v", parts)
 	}
 }
@@ -53,8 +53,8 @@ func TestParse_EnforcesLineLimit(t *testing.T) {
 
 func TestFields_ReversesEscape(t *testing.T) {
 	const text = "a\\n;b,\nc"
-	if l := (Property{Value: Escape(text) + `;C:\temp`}); strings.Join(l.Fields(3), "|") != text+`|C:\temp|` {
-		t.Errorf("got %q", l.Fields(3))
+	if l := (Property{Value: Escape(text) + `;C:\temp`}); strings.Join(l.SplitValue(3), "|") != text+`|C:\temp|` {
+		t.Errorf("got %q", l.SplitValue(3))
 	}
 }
 

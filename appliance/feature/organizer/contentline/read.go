@@ -63,13 +63,13 @@ func (n *componentStack) beginComponent(name string) {
 		*n = (*n)[:n.lastIndexOf("VCALENDAR")+1]
 	}
 	*n = (*n)[:min(len(*n), maxNestingDepth)]
-	p := &Component{Name: name, Truncated: true}
+	p := &Component{Name: name, IsEndLineMissing: true}
 	parent = (*n)[len(*n)-1]
 	parent.Children, *n = append(parent.Children, p), append(*n, p)
 }
 
 func (n *componentStack) endComponent(name string) {
 	if at := n.lastIndexOf(name); at > 0 {
-		(*n)[at].Truncated, *n = false, (*n)[:at]
+		(*n)[at].IsEndLineMissing, *n = false, (*n)[:at]
 	}
 }

@@ -112,7 +112,7 @@ func newEntryParser(calendar *contentline.Component, zones *ZoneCache) *entryPar
 func zonesByTZID(calendar *contentline.Component) map[string]*contentline.Component {
 	all := map[string]*contentline.Component{}
 	for _, p := range calendar.Children {
-		if p.Name == "VTIMEZONE" && !p.Truncated {
+		if p.Name == "VTIMEZONE" && !p.IsEndLineMissing {
 			all[strings.Trim(p.Get("TZID").Text(), `"`)] = p
 		}
 	}

@@ -106,7 +106,7 @@ func TestLoadLocation_ResolvesAllWindowsZones(t *testing.T) {
 
 func TestSplit_SeparatesDistinctEventsWithSameUID(t *testing.T) {
 	var got []string
-	for _, p := range Split([]*contentline.Component{parseCompactCalendar("SUMMARY:Paper DTSTART:2026-03-02 | SUMMARY:Paper DTSTART:20260309 | SUMMARY:Glass DTSTART:20260302 | " +
+	for _, p := range SplitByEvent([]*contentline.Component{parseCompactCalendar("SUMMARY:Paper DTSTART:2026-03-02 | SUMMARY:Paper DTSTART:20260309 | SUMMARY:Glass DTSTART:20260302 | " +
 		"SUMMARY:Paper DTSTART:20260303 SEQUENCE:1 | SUMMARY:Odd DTSTART:03/04/2026 | SUMMARY:Odder DTSTART:20260304 RRULE:W1")}, &ZoneCache{}) {
 		if p.Err != nil {
 			got = append(got, fmt.Sprint(p.Title, " ", p.Err))
@@ -132,7 +132,7 @@ func FuzzTimesTouchTheirSpan(f *testing.F) {
 	zones, from := &ZoneCache{}, time.Date(2026, 3, 26, 0, 0, 0, 0, time.UTC)
 	f.Fuzz(func(t *testing.T, file []byte) {
 		parts, _ := contentline.Parse(file, 1000)
-		for _, p := range Split(parts, zones) {
+		for _, p := range SplitByEvent(parts, zones) {
 			if p.Err != nil {
 				continue
 			}

@@ -114,10 +114,10 @@ func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry)
 	}
 }
 
-// exclusion is a time at which no occurrence of a recurring event may be recorded, because that
+// excludedOccurrenceTime is a time at which no occurrence of a recurring event may be recorded, because that
 // occurrence is excluded, is overridden or has already been recorded. It is either a wall-clock day
 // or an instant.
-type exclusion struct {
+type excludedOccurrenceTime struct {
 	unixTime   int64
 	isWholeDay bool
 }
@@ -126,22 +126,22 @@ func midnight(wall time.Time) time.Time { return wall.Truncate(day) }
 
 // collectExclusions returns the times at which the recurring entry n has no regular occurrence: its
 // EXDATE values and the RECURRENCE-ID values of entries. It may omit times before first.
-func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry, first time.Time) map[exclusion]bool {
+func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry, first time.Time) map[excludedOccurrenceTime]bool {
 	all := slices.Clip(n.excludedDates)
 	for _, other := range entries {
 		if other.recurrenceID != nil {
 			all = append(all, *other.recurrenceID)
 		}
 	}
-	excluded := map[exclusion]bool{}
+	excluded := map[excludedOccurrenceTime]bool{}
 	for _, t := range all {
 		switch {
 		case t.wallClock.Before(first) && len(n.extraDates) == 0 || t.wallClock.After(s.to.Add(2*maxZoneOffset)):
 		case t.isDateOnly || n.start.isDateOnly:
-			excluded[exclusion{intendedDay(t).Unix(), true}] = true
+			excluded[excludedOccurrenceTime{intendedDay(t).Unix(), true}] = true
 		default:
 			t.tz = cmp.Or(t.tz, n.start.tz)
-			excluded[exclusion{unixTime: s.toInstant(t).Unix()}] = true
+			excluded[excludedOccurrenceTime{unixTime: s.toInstant(t).Unix()}] = true
 		}
 	}
 	return excluded
@@ -159,18 +159,18 @@ func intendedDay(t dateTime) time.Time {
 // addIfInRange records the occurrence x of the entry n if it overlaps the searched range and is not
 // in excluded. It then adds the start time to excluded, so that the occurrence is not recorded
 // twice.
-func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, excluded map[exclusion]bool) {
+func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, excluded map[excludedOccurrenceTime]bool) {
 	if first, last := s.startWindow(n); x.start.wallClock.After(last) || x.start.wallClock.Before(first) && x.end == nil && x.duration == nil {
 		return
 	}
 	start := s.toInstant(x.start)
 	end := s.occurrenceEnd(n, x, start)
 	if !start.Before(s.to) || !end.After(s.from) && start.Before(s.from) || s.budget.IsExhausted() ||
-		excluded[exclusion{midnight(x.start.wallClock).Unix(), true}] || excluded[exclusion{unixTime: start.Unix()}] {
+		excluded[excludedOccurrenceTime{midnight(x.start.wallClock).Unix(), true}] || excluded[excludedOccurrenceTime{unixTime: start.Unix()}] {
 		return
 	}
 	if excluded != nil {
-		excluded[exclusion{unixTime: start.Unix()}] = true
+		excluded[excludedOccurrenceTime{unixTime: start.Unix()}] = true
 	}
 	if s.limitReached = len(s.found) >= s.maxOccurrences; !s.limitReached {
 		s.found = append(s.found, Occurrence{n.EventText, start.In(s.viewerZone.loc), end.In(s.viewerZone.loc), x.start.isDateOnly, n.cancelled})

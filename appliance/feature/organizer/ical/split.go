@@ -21,7 +21,7 @@ var (
 	ErrInvalidDate = errors.New("ical: no date")
 )
 
-// ExtractedEvent is one event that [Split] extracted from an exported calendar file.
+// ExtractedEvent is one event that [SplitByEvent] extracted from an exported calendar file.
 type ExtractedEvent struct {
 	// Title identifies the event to users. It may be empty.
 	Title string
@@ -32,14 +32,14 @@ type ExtractedEvent struct {
 	Err error
 }
 
-// Split splits the VCALENDAR components of an export into one calendar per event. It modifies its
+// SplitByEvent splits the VCALENDAR components of an export into one calendar per event. It modifies its
 // input. An entry that has no UID, or has the UID of a different event, gets a UID derived from its
 // content. The METHOD property is dropped.
-func Split(calendars []*contentline.Component, zones *ZoneCache) (events []ExtractedEvent) {
-	s := splitter{zones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, groups: map[string][]*contentline.Component{},
+func SplitByEvent(calendars []*contentline.Component, zones *ZoneCache) (events []ExtractedEvent) {
+	s := splitter{timeZones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, componentsByUID: map[string][]*contentline.Component{},
 		isoDatePattern: regexp.MustCompile(`(\d{4})-(\d\d)-(\d\d)(?:(T\d\d):(\d\d):(\d\d))?`)}
 	for _, c := range calendars {
-		maps.Copy(s.zones, zonesByTZID(c))
+		maps.Copy(s.timeZones, zonesByTZID(c))
 		r := newEntryParser(c, zones)
 		for _, p := range c.Children {
 			if !IsEntry(p) {
@@ -54,13 +54,13 @@ func Split(calendars []*contentline.Component, zones *ZoneCache) (events []Extra
 		}
 	}
 	for _, uid := range s.uidOrder {
-		events = append(events, s.buildEvent(s.groups[uid]))
+		events = append(events, s.buildEvent(s.componentsByUID[uid]))
 	}
 	return events
 }
 
 func (r *entryParser) validateEntry(p *contentline.Component) error {
-	if p.Truncated {
+	if p.IsEndLineMissing {
 		return ErrTruncated
 	}
 	if e := r.parseEntry(p); e.hasInvalidRule || !e.hasStart && p.Name == "VEVENT" || e.end == nil && p.Get("DTEND").Text() != "" {
@@ -71,11 +71,11 @@ func (r *entryParser) validateEntry(p *contentline.Component) error {
 
 // splitter groups the events, to-dos and journal entries of an exported calendar file by UID.
 type splitter struct {
-	zones          map[string]*contentline.Component
-	uidOrder       []string // in order of first appearance
-	groups         map[string][]*contentline.Component
-	indexInGroup   map[[2]string]int // an entry's index in groups[UID], keyed by UID and RECURRENCE-ID
-	isoDatePattern *regexp.Regexp    // matches dates like 2024-01-31T10:00:00, which scripts write but iCalendar forbids
+	timeZones       map[string]*contentline.Component
+	uidOrder        []string // in order of first appearance
+	componentsByUID map[string][]*contentline.Component
+	indexInGroup    map[[2]string]int // an entry's index in groups[UID], keyed by UID and RECURRENCE-ID
+	isoDatePattern  *regexp.Regexp    // matches dates like 2024-01-31T10:00:00, which scripts write but iCalendar forbids
 }
 
 // normalizeEntry rewrites an event, to-do or journal entry into the form that calendar clients
@@ -94,10 +94,10 @@ func (s *splitter) normalizeEntry(p *contentline.Component) {
 		p.Props[i] = l
 	}
 	if p.Get("UID").Text() == "" {
-		p.Set("UID", p.ContentHash())
+		p.SetProperty("UID", p.ContentHash())
 	}
 	if p.Get("DTSTAMP").Text() == "" {
-		p.Set("DTSTAMP", cmp.Or(p.Get("LAST-MODIFIED").Text(), "19700101T000000Z"))
+		p.SetProperty("DTSTAMP", cmp.Or(p.Get("LAST-MODIFIED").Text(), "19700101T000000Z"))
 	}
 }
 
@@ -105,11 +105,11 @@ func (s *splitter) normalizeEntry(p *contentline.Component) {
 // is kept.
 func (s *splitter) addEntry(p *contentline.Component) {
 	uid := p.Get("UID").Text()
-	key, group := [2]string{uid, p.Get("RECURRENCE-ID").Value}, s.groups[uid]
+	key, group := [2]string{uid, p.Get("RECURRENCE-ID").Value}, s.componentsByUID[uid]
 	i, taken := s.indexInGroup[key]
 	switch {
 	case len(group) > 0 && group[0].Name != p.Name, taken && !isSameEvent(group[i], p):
-		p.Set("UID", contentline.HashLines(uid, p.Name, p.Get("DTSTART").Value, p.Get("SUMMARY").Text()))
+		p.SetProperty("UID", contentline.HashLines(uid, p.Name, p.Get("DTSTART").Value, p.Get("SUMMARY").Text()))
 		s.addEntry(p)
 	case taken:
 		if compareRevisions(p, group[i]) >= 0 {
@@ -119,7 +119,7 @@ func (s *splitter) addEntry(p *contentline.Component) {
 		if len(group) == 0 {
 			s.uidOrder = append(s.uidOrder, uid)
 		}
-		s.indexInGroup[key], s.groups[uid] = len(group), append(group, p)
+		s.indexInGroup[key], s.componentsByUID[uid] = len(group), append(group, p)
 	}
 }
 
@@ -147,8 +147,8 @@ func (s *splitter) buildEvent(group []*contentline.Component) ExtractedEvent {
 	c := &contentline.Component{Name: "VCALENDAR", Props: []contentline.Property{{Name: "VERSION", Value: "2.0"}, {Name: "PRODID", Value: "-//redhen//import//EN"}}}
 	for _, p := range group {
 		for _, l := range p.Props {
-			if id := l.ParamValue("TZID"); id != "" && s.zones[id] != nil && !slices.Contains(c.Children, s.zones[id]) {
-				c.Children = append(c.Children, s.zones[id])
+			if id := l.ParamValue("TZID"); id != "" && s.timeZones[id] != nil && !slices.Contains(c.Children, s.timeZones[id]) {
+				c.Children = append(c.Children, s.timeZones[id])
 			}
 		}
 	}

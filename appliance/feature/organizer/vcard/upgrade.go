@@ -26,10 +26,10 @@ func Normalize(p *contentline.Component) {
 	p.Children = nil // drops the nested card of an AGENT
 	p.Props = slices.Insert(slices.DeleteFunc(p.Props, func(l contentline.Property) bool { return l.Name == "VERSION" }), 0, version)
 	if p.Get("FN").Text() == "" {
-		p.Set("FN", contentline.Escape(ParseCard(p).Name))
+		p.SetProperty("FN", contentline.Escape(ParseCard(p).Name))
 	}
 	if p.Get("N").Name == "" && version.Value == "3.0" {
-		p.Set("N", ";;;;")
+		p.SetProperty("N", ";;;;")
 	}
 }
 
@@ -41,7 +41,7 @@ func upgradeProperty(l contentline.Property) contentline.Property {
 	case l.Name == "GEO":
 		l.Value = strings.Replace(l.Value, ",", ";", 1)
 	case slices.Contains([]string{"N", "ADR", "ORG"}, l.Name):
-		fields := l.Fields(map[string]int{"N": 5, "ADR": 7}[l.Name])
+		fields := l.SplitValue(map[string]int{"N": 5, "ADR": 7}[l.Name])
 		for i, f := range fields {
 			fields[i] = contentline.Escape(f)
 		}
@@ -91,11 +91,11 @@ func PrepareImport(cards []*contentline.Component) (all []*contentline.Component
 	for _, p := range cards {
 		Normalize(p)
 		if p.Get("UID").Text() == "" {
-			p.Set("UID", p.ContentHash())
+			p.SetProperty("UID", p.ContentHash())
 		}
 		i, taken := indexByUID[p.Get("UID").Text()]
 		if taken && all[i].ContentHash() != p.ContentHash() {
-			p.Set("UID", p.ContentHash())
+			p.SetProperty("UID", p.ContentHash())
 			_, taken = indexByUID[p.Get("UID").Text()]
 		}
 		if !taken {

@@ -48,14 +48,14 @@ type Birthday struct {
 // ParseCard extracts the displayed fields from a VCARD of any version.
 func ParseCard(p *contentline.Component) Card {
 	c := Card{
-		Organisation: joinNonEmpty(", ", p.Get("ORG").Fields(0)...),
+		Organisation: joinNonEmpty(", ", p.Get("ORG").SplitValue(0)...),
 		Phones:       contactMethods(p, "TEL", func(l contentline.Property) string { return strings.TrimPrefix(l.Text(), "tel:") }),
 		Emails:       contactMethods(p, "EMAIL", contentline.Property.Text),
 		Addresses:    contactMethods(p, "ADR", formatAddress),
 		Birthday:     parseBirthday(p.Get("BDAY")),
 		IsGroup:      strings.EqualFold(cmp.Or(p.Get("KIND").Text(), p.Get("X-ADDRESSBOOKSERVER-KIND").Text()), "group"),
 	}
-	n := p.Get("N").Fields(5)
+	n := p.Get("N").SplitValue(5)
 	c.Name = cmp.Or(p.Get("FN").Text(), joinNonEmpty(" ", n[3], n[1], n[2], n[0], n[4]), p.Get("NICKNAME").Text(), c.Organisation)
 	for _, d := range slices.Concat(c.Emails, c.Phones) {
 		c.Name = cmp.Or(c.Name, d.Value)
@@ -98,7 +98,7 @@ func contactMethodKind(l contentline.Property) string {
 // formatAddress formats an ADR property with the street first and the postal code before the town.
 // No single order is correct in all countries.
 func formatAddress(l contentline.Property) string {
-	f := l.Fields(7)
+	f := l.SplitValue(7)
 	return joinNonEmpty(", ", strings.Split(joinNonEmpty("\n", f[2], f[1], f[0], joinNonEmpty(" ", f[5], f[3]), f[4], f[6]), "\n")...)
 }
 

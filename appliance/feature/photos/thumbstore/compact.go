@@ -26,7 +26,7 @@ func (s *Store) Sweep(now time.Time, exists func(Key) bool, mayBeRestored func(k
 			missingSince = cmp.Or(e.missingSince, uint32(now.Unix()/60), 1)
 			if !mayBeRestored(key, time.Unix(int64(missingSince)*60, 0)) {
 				s.files.wipeThumbnail(key, e.thumbnailExtent)
-				s.setEntry(key, Entry{State: stateTombstone})
+				s.setEntry(key, Entry{ThumbnailState: stateTombstone})
 				continue
 			}
 			spared++
@@ -65,7 +65,7 @@ func (s *Store) Compact(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		next.close()
-		s.forEachFile(func(name string) error { return s.cfg.Disk.Remove(name + statedir.SuffixNew) })
+		s.forEachFile(func(name string) error { return s.cfg.FileSystem.Remove(name + statedir.SuffixNew) })
 		return fmt.Errorf("compact thumbnails: %w", err)
 	}
 	return nil
@@ -143,7 +143,7 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 	if err := next.records.append(records); err != nil {
 		return err
 	}
-	if err := s.forEachFile(func(name string) error { return s.cfg.Disk.Rename(name+statedir.SuffixNew, name) }); err != nil {
+	if err := s.forEachFile(func(name string) error { return s.cfg.FileSystem.Rename(name+statedir.SuffixNew, name) }); err != nil {
 		return err
 	}
 	s.files.close()

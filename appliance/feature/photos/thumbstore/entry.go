@@ -22,15 +22,15 @@ func KeyForVersion(v catalog.WriteID) Key {
 // String returns the key as 16 hex digits.
 func (k Key) String() string { return fmt.Sprintf("%016x", uint64(k)) }
 
-// State describes whether the thumbnail of a file version exists.
-type State uint8
+// ThumbnailState describes whether the thumbnail of a file version exists.
+type ThumbnailState uint8
 
 // The thumbnail states. Their values are stored on disk and sent to other boxes.
 const (
-	StatePending     State = iota // the thumbnail has yet to be generated
-	StateGenerated                // the thumbnail has been generated
-	StateUnavailable              // no thumbnail can be generated
-	stateTombstone                // only in a disk record: the entry was deleted
+	StatePending     ThumbnailState = iota // the thumbnail has yet to be generated
+	StateGenerated                         // the thumbnail has been generated
+	StateUnavailable                       // no thumbnail can be generated
+	stateTombstone                         // only in a disk record: the entry was deleted
 )
 
 // Entry holds the metadata extracted from the content of one file version. It is kept small because
@@ -50,16 +50,16 @@ type Entry struct {
 	missingSince    uint32 // when the file version was first found missing from the space, in minutes since 1970; 0 if present
 
 	// IsUTC reports whether TakenUnix is in UTC rather than local wall-clock time.
-	IsUTC bool
-	State State
-	// DecoderVersion is the version of the image decoders that failed on the file and thus set
+	IsUTC          bool
+	ThumbnailState ThumbnailState
+	// FailedDecoderVersion is the version of the image decoders that failed on the file and thus set
 	// State to StateUnavailable. It is zero if no decoder handles the file.
-	DecoderVersion uint8
+	FailedDecoderVersion uint8
 }
 
 // withoutThumbnail returns a copy of e that is in StatePending and has no stored thumbnail.
 func (e Entry) withoutThumbnail() Entry {
-	e.State, e.thumbnailExtent = StatePending, fileExtent{}
+	e.ThumbnailState, e.thumbnailExtent = StatePending, fileExtent{}
 	return e
 }
 
@@ -83,12 +83,12 @@ func AppendEntry(b []byte, key Key, e Entry) []byte {
 func ParseEntry(b []byte) (key Key, e Entry, ok bool) {
 	key, e, ok = parseRecord(b)
 	e.thumbnailExtent, e.missingSince = fileExtent{}, 0
-	return key, e, ok && e.State != stateTombstone
+	return key, e, ok && e.ThumbnailState != stateTombstone
 }
 
 func appendRecord(b []byte, key Key, e Entry) []byte {
 	r := make([]byte, 4, RecordSize)
-	if r[0], r[1], r[2] = recordFormatVersion, byte(e.State), e.DecoderVersion; e.IsUTC {
+	if r[0], r[1], r[2] = recordFormatVersion, byte(e.ThumbnailState), e.FailedDecoderVersion; e.IsUTC {
 		r[3] = 1
 	}
 	r = bigEndian.AppendUint64(bigEndian.AppendUint64(bigEndian.AppendUint64(r, uint64(key)), e.ContentHash), uint64(e.TakenUnix))
@@ -102,11 +102,11 @@ func appendRecord(b []byte, key Key, e Entry) []byte {
 // only on this box and are never sent to others. It returns false if the record is truncated,
 // corrupt or in an unknown format.
 func parseRecord(b []byte) (key Key, e Entry, ok bool) {
-	if len(b) < RecordSize || b[0] != recordFormatVersion || State(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
+	if len(b) < RecordSize || b[0] != recordFormatVersion || ThumbnailState(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
 		return 0, Entry{}, false
 	}
 	e = Entry{
-		State: State(b[1]), DecoderVersion: b[2], IsUTC: b[3]&1 == 1, ContentHash: bigEndian.Uint64(b[12:]), TakenUnix: int64(bigEndian.Uint64(b[20:])),
+		ThumbnailState: ThumbnailState(b[1]), FailedDecoderVersion: b[2], IsUTC: b[3]&1 == 1, ContentHash: bigEndian.Uint64(b[12:]), TakenUnix: int64(bigEndian.Uint64(b[20:])),
 		DurationMillis: bigEndian.Uint32(b[28:]), Width: bigEndian.Uint16(b[32:]), Height: bigEndian.Uint16(b[34:]),
 		thumbnailExtent: fileExtent{bigEndian.Uint32(b[36:]), bigEndian.Uint32(b[40:])}, missingSince: bigEndian.Uint32(b[44:]),
 	}

@@ -29,8 +29,8 @@ type Config struct {
 	// Path is the path of the store's files without their extensions. The files are created when
 	// the first entry is written.
 	Path string
-	// Disk is the file system that holds the files. Nil means the operating system's file system.
-	Disk vfs.FS
+	// FileSystem is the file system that holds the files. Nil means the operating system's file system.
+	FileSystem vfs.FS
 	// HasFreeSpace reports whether more data may be written. Nil means that writing is always
 	// allowed.
 	HasFreeSpace func() bool
@@ -50,8 +50,8 @@ type Store struct {
 
 // Open opens a store and loads its entries. Entries that cannot be read are treated as absent.
 func Open(cfg Config) *Store {
-	if cfg.Disk == nil {
-		cfg.Disk = vfs.OS{}
+	if cfg.FileSystem == nil {
+		cfg.FileSystem = vfs.OS{}
 	}
 	if cfg.HasFreeSpace == nil {
 		cfg.HasFreeSpace = func() bool { return true }
@@ -72,14 +72,14 @@ func (s *Store) openFiles(suffix string, flag int) (p storeFiles, err error) {
 		return storeFiles{records: appendFile{randomAccessFile: &memoryFile{}}, thumbnails: appendFile{randomAccessFile: &memoryFile{}}}, nil
 	}
 	if flag&os.O_CREATE != 0 {
-		if err := s.cfg.Disk.MkdirAll(path.Dir(s.cfg.Path)); err != nil {
+		if err := s.cfg.FileSystem.MkdirAll(path.Dir(s.cfg.Path)); err != nil {
 			return storeFiles{}, err
 		}
 	}
-	if p.records, err = openAppendFile(s.cfg.Disk, s.cfg.Path+statedir.SuffixPhotoMetadata+suffix, flag, RecordSize); err != nil {
+	if p.records, err = openAppendFile(s.cfg.FileSystem, s.cfg.Path+statedir.SuffixPhotoMetadata+suffix, flag, RecordSize); err != nil {
 		return storeFiles{}, err
 	}
-	if p.thumbnails, err = openAppendFile(s.cfg.Disk, s.cfg.Path+statedir.SuffixThumbnails+suffix, flag|os.O_CREATE, thumbAlignment); err != nil {
+	if p.thumbnails, err = openAppendFile(s.cfg.FileSystem, s.cfg.Path+statedir.SuffixThumbnails+suffix, flag|os.O_CREATE, thumbAlignment); err != nil {
 		p.records.Close()
 		return storeFiles{}, err
 	}
@@ -99,9 +99,9 @@ func (s *Store) loadEntries() {
 			key, e, ok := parseRecord(b)
 			switch {
 			case !ok:
-			case e.State == stateTombstone:
+			case e.ThumbnailState == stateTombstone:
 				delete(s.entries, key)
-			case e.State == StateGenerated && e.thumbnailExtent.endOffset() > s.files.thumbnails.appendOffset:
+			case e.ThumbnailState == StateGenerated && e.thumbnailExtent.endOffset() > s.files.thumbnails.appendOffset:
 				s.entries[key] = e.withoutThumbnail()
 			default:
 				s.entries[key] = e
@@ -177,7 +177,7 @@ func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 		return nil
 	}
 	if e.thumbnailExtent, e.missingSince = (fileExtent{}), 0; jpeg != nil {
-		e.State = StateGenerated
+		e.ThumbnailState = StateGenerated
 		if err = s.ensureWritable(); err == nil {
 			e.thumbnailExtent, err = s.files.appendThumbnail(key, jpeg)
 		}
@@ -194,7 +194,7 @@ func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 // setEntry updates an entry in memory and, on a best-effort basis, on disk. The caller must hold
 // mu.
 func (s *Store) setEntry(key Key, e Entry) {
-	if s.changeCount++; e.State == stateTombstone {
+	if s.changeCount++; e.ThumbnailState == stateTombstone {
 		delete(s.entries, key)
 	} else {
 		s.entries[key] = e

@@ -49,11 +49,11 @@ func countIntactThumbnails(t *testing.T, s *thumbstore.Store, n, size int) (inta
 		jpeg := s.Thumbnail(key)
 		e, known := s.Get(key)
 		want := fakeEntry(key)
-		if want.State = e.State; known && !bytes.Equal(thumbstore.AppendEntry(nil, key, e), thumbstore.AppendEntry(nil, key, want)) {
+		if want.ThumbnailState = e.ThumbnailState; known && !bytes.Equal(thumbstore.AppendEntry(nil, key, e), thumbstore.AppendEntry(nil, key, want)) {
 			t.Fatalf("entry %d is %+v", key, e)
 		}
-		if (jpeg != nil) != (e.State == thumbstore.StateGenerated) || jpeg != nil && !bytes.Equal(jpeg, fakeJPEG(key, size)) {
-			t.Fatalf("print %d is %q, in state %d", key, jpeg, e.State)
+		if (jpeg != nil) != (e.ThumbnailState == thumbstore.StateGenerated) || jpeg != nil && !bytes.Equal(jpeg, fakeJPEG(key, size)) {
+			t.Fatalf("print %d is %q, in state %d", key, jpeg, e.ThumbnailState)
 		}
 		if jpeg != nil {
 			intact++
@@ -139,7 +139,7 @@ func (limitedFile) Sync() error { panic("prints are never synced") }
 func TestStore_FullDiskKeepsStoredThumbnails(t *testing.T) {
 	for freeBytes := 0; freeBytes < 200; freeBytes += 17 {
 		d := &faultyDisk{freeBytes: 1 << 20}
-		cfg := thumbstore.Config{Disk: d}
+		cfg := thumbstore.Config{FileSystem: d}
 		s := newFilledStore(t, &cfg, 2, 100)
 		d.freeBytes = freeBytes
 		if err := s.Put(3, fakeEntry(3), fakeJPEG(3, 100)); errors.Is(err, thumbstore.ErrNotStored) != (freeBytes < 112) {
@@ -185,7 +185,7 @@ func TestStore_SweepWipesAndCompactReclaimsSpace(t *testing.T) {
 }
 
 func TestCompact_PartialRenameReturnsNoWrongThumbnail(t *testing.T) {
-	cfg := thumbstore.Config{Disk: &faultyDisk{freeBytes: 1 << 20, failRenameSuffix: ".facts"}}
+	cfg := thumbstore.Config{FileSystem: &faultyDisk{freeBytes: 1 << 20, failRenameSuffix: ".facts"}}
 	s := newFilledStore(t, &cfg, 6, 100)
 	s.Sweep(time.Now(), func(k thumbstore.Key) bool { return k != 3 }, func(thumbstore.Key, time.Time) bool { return false })
 	if s.Compact(t.Context()) == nil {

@@ -26,7 +26,7 @@ type gridItem struct {
 	durationMillis               uint32
 	width, height                uint16
 	identicalFileCount           uint16
-	thumbState                   thumbstore.State
+	thumbState                   thumbstore.ThumbnailState
 	dateSource                   DateSource
 	starred                      bool
 }
@@ -93,7 +93,7 @@ func (b *timelineBuilder) addFolder(f *folderNode, metadata MetadataSource, zone
 		}
 		m := gridItem{
 			dir: f, fileIndex: int32(i), liveVideoIndex: -1, rawFileIndex: -1, identicalFileCount: 1, starred: x.starred,
-			durationMillis: e.DurationMillis, width: e.Width, height: e.Height, thumbState: e.State,
+			durationMillis: e.DurationMillis, width: e.Width, height: e.Height, thumbState: e.ThumbnailState,
 		}
 		m.takenUnix, m.dateSource = captureDate(x, e, zone)
 		b.representativeOfFile = append(b.representativeOfFile, int32(len(b.fileItems)))

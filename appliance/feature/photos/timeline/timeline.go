@@ -35,9 +35,9 @@ type Photo struct {
 	// VersionTag identifies the file version in 16 hex digits. A URL that contains it can be cached
 	// forever.
 	VersionTag string
-	// Taken is the local wall-clock time at the place of capture, stored as if it were UTC.
+	// TakenAt is the local wall-clock time at the place of capture, stored as if it were UTC.
 	// DateSource is the origin of that time.
-	Taken      time.Time
+	TakenAt    time.Time
 	DateSource DateSource
 	// Width and Height are the dimensions of the upright image. They are zero while unknown.
 	Width, Height int
@@ -116,7 +116,7 @@ func (o *Timeline) At(i int) Photo {
 		return m.dir.fileAt(file).Path
 	}
 	return Photo{
-		Path: path(m.fileIndex), VersionTag: f.key.String(), Taken: time.Unix(m.takenUnix, 0).UTC(), DateSource: m.dateSource,
+		Path: path(m.fileIndex), VersionTag: f.key.String(), TakenAt: time.Unix(m.takenUnix, 0).UTC(), DateSource: m.dateSource,
 		Width: int(m.width), Height: int(m.height), Size: f.size,
 		IsVideo: f.kind == photometa.Video, Duration: time.Duration(m.durationMillis) * time.Millisecond, Favourite: m.starred,
 		LiveVideoPath: path(m.liveVideoIndex), RawPath: path(m.rawFileIndex), IdenticalFileCount: int(m.identicalFileCount), HasThumbnail: m.thumbState == thumbstore.StateGenerated, ThumbnailUnavailable: m.thumbState == thumbstore.StateUnavailable,

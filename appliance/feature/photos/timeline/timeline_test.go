@@ -56,7 +56,7 @@ func (w *testEnv) putFile(path string, metadata ...thumbstore.Entry) {
 	must(w.fs.EnsureFolder(w.t.Context(), dir))
 	a := must(w.fs.Put(w.t.Context(), path, strings.NewReader("ten bytes."), space.PutOptions{ModTime: parseTime("2000-12-31 23")}))
 	for _, e := range metadata {
-		w.metadata.Put(thumbstore.KeyForVersion(a.Info.Version), e, nil)
+		w.metadata.Put(thumbstore.KeyForVersion(a.Info.VersionID), e, nil)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestReadTree_RelistsOnlyChangedFolders(t *testing.T) {
 
 func TestReadTree_DetectsChangesWithoutDigests(t *testing.T) {
 	w := newTestEnv(t)
-	w.Level = 1
+	w.FormatLevel = 1
 	w.putFile("/a/1.jpg")
 	w.buildTimeline()
 	w.buildTimeline()
@@ -169,7 +169,7 @@ func TestBuild_AppliesLocalZoneOnlyToZonelessTimes(t *testing.T) {
 	w.putFile("/c.jpg")
 	o := w.buildTimeline()
 	for i, want := range []string{"2024-07-13 15", "2024-07-13 08", "2024-06-30 23", "2001-01-01 01"} {
-		w.assertEqual(parseTime(want), o.At(i).Taken)
+		w.assertEqual(parseTime(want), o.At(i).TakenAt)
 	}
 	w.assertEqual([]timeline.MonthRange{{Year: 2024, Month: 7, FirstIndex: 0, Count: 2}, {Year: 2024, Month: 6, FirstIndex: 2, Count: 1}, {Year: 2001, Month: 1, FirstIndex: 3, Count: 1}}, o.Months())
 }

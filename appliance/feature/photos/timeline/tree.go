@@ -59,7 +59,7 @@ func ReadTree(ctx context.Context, fs *space.FS, earlier *Tree) (*Tree, error) {
 	}
 	var old *folderNode
 	if earlier != nil {
-		if old = earlier.root; old.digest == info.Digest && (old.hasDigest() || earlier.spaceChanged == changed) {
+		if old = earlier.root; old.digest == info.DirDigest && (old.hasDigest() || earlier.spaceChanged == changed) {
 			return earlier, nil
 		}
 	}
@@ -78,10 +78,10 @@ func (t *Tree) HasDigests() bool { return t.root.hasDigest() }
 func (f *folderNode) hasDigest() bool { return f.digest != catalog.Digest{} }
 
 func readFolder(ctx context.Context, fs *space.FS, dir space.Info, old *folderNode) (*folderNode, error) {
-	if old != nil && old.hasDigest() && old.digest == dir.Digest {
+	if old != nil && old.hasDigest() && old.digest == dir.DirDigest {
 		return old, nil
 	}
-	f := &folderNode{path: dir.Path, digest: dir.Digest}
+	f := &folderNode{path: dir.Path, digest: dir.DirDigest}
 	subdirs, err := f.loadFiles(ctx, fs)
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrNotDirectory) {
 		return &folderNode{path: dir.Path}, nil // the folder was deleted just now
@@ -129,7 +129,7 @@ func newMediaFile(info space.Info, k photometa.MediaKind) mediaFile {
 	_, star, _ := strings.Cut(string(info.Props[FavouriteProp]), "\n")
 	star = strings.TrimSpace(star)
 	f := mediaFile{
-		name: info.Name, key: thumbstore.KeyForVersion(info.Version), size: info.Size, companionPhotoIndex: -1, kind: k,
+		name: info.Name, key: thumbstore.KeyForVersion(info.VersionID), size: info.Size, companionPhotoIndex: -1, kind: k,
 		dateUnix: info.ModTime.Unix(), dateSource: DateFromModTime, starred: star == "1" || star == "true",
 	}
 	if t, ok := photometa.ParseTakenAt(info.Props[photometa.TakenAtProp]); ok {
@@ -137,7 +137,7 @@ func newMediaFile(info space.Info, k photometa.MediaKind) mediaFile {
 	} else if t, ok := photometa.DateFromName(info.Name); ok {
 		f.dateUnix, f.dateSource = t.Unix(), DateFromFileName
 	} else if info.ModTime.IsZero() {
-		f.dateUnix = info.Created.Unix()
+		f.dateUnix = info.CreatedAt.Unix()
 	}
 	return f
 }

@@ -28,13 +28,13 @@ var largeSiteFileCount = flag.Int("files", 50, "how many files the site has of w
 // 50 ms.
 func TestPublisher_ThreeHouses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 25 * time.Millisecond}, EnableWebUI: true})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 25 * time.Millisecond}, EnableWebUI: true})
 		cable := w.Net.AddMachine()
 		oak, mill, elm := w.StartBox("oak", "Oak Street", w.Net.AddMachine()), w.StartBox("mill", "Mill Lane", cable), w.StartBox("elm", "Elm Road", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		mill.Join(oak, "bert")
 		elm.Join(oak, "cleo")
-		w.WaitUntil("the level has risen", 10*time.Minute, func() bool { return oak.Node().Level() >= sharedspace.MinFormatLevel })
+		w.WaitUntil("the level has risen", 10*time.Minute, func() bool { return oak.RaftNode().Level() >= sharedspace.MinFormatLevel })
 		id := func(login string) ident.AccountID { acc, _ := oak.Circle().Account(login); return acc.ID }
 		editorAt := func(b *appliancetest.Box, login string) (m testEditor) {
 			w.WaitUntil(login+" is a maker", time.Minute, func() bool {
@@ -59,7 +59,7 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 			ada.assertNoLeftovers(site.PublicDir)
 			ada.mustResult(ada.PublishSource(ada.ctx, siteWithText("one").source()))
 		})
-		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.Member{Account: id("bert"), Permission: circlestate.PermissionManage}))
+		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.SpaceMember{Account: id("bert"), Permission: circlestate.PermissionManage}))
 		w.WaitForReplication(3, 5*time.Minute)
 		bert := editorAt(mill, "bert")
 		assertWithin("a starter at another house", time.Second, func() { bert.mustResult(bert.PublishSource(bert.ctx, siteWithText("two").source())) })
@@ -76,7 +76,7 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 		time.Sleep(time.Second)
 		last := ada.readFolder(site.PublicDir)["index.md"]
 		bert.assertFolder(site.PublicDir, siteWithText(last))
-		assertWithin("undo", time.Second, func() { bert.mustResult(bert.Undo(bert.ctx, bert.mustState().VersionToken)) })
+		assertWithin("undo", time.Second, func() { bert.mustResult(bert.UndoPublish(bert.ctx, bert.mustState().VersionToken)) })
 		bert.assertFolder(site.PublicDir, siteWithText(map[string]string{"ada": "bert", "bert": "ada"}[last]))
 		bert.assertNoLeftovers(site.PublicDir)
 
@@ -89,7 +89,7 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 		assertWithin("a draft of them", timeLimit, func() { bert.must(bert.BeginDraft(bert.ctx)) })
 
 		cable.SetUnplugged(true)
-		w.WaitUntil("the house knows that it is alone", time.Minute, mill.Node().Partitioned)
+		w.WaitUntil("the house knows that it is alone", time.Minute, mill.RaftNode().Partitioned)
 		bert.putFile("/next/index.md", "alone")
 		if _, err := bert.Publish(bert.ctx); !strings.Contains(space.ExplainError(err).Problem, "needs the other houses") {
 			t.Errorf("publishing alone: %v", err)
@@ -105,9 +105,9 @@ func TestPublisher_ThreeHouses(t *testing.T) {
 		ada.must(err)
 		checkWebDAVAccess(t, oak)
 
-		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.Member{Account: id("bert")}))
+		ada.must(oak.Sites().SetMemberPermission(ada.ctx, id("ada"), "eggs", circlestate.SpaceMember{Account: id("bert")}))
 		time.Sleep(time.Second)
-		if _, err := bert.Undo(bert.ctx, ""); !errors.Is(err, space.ErrNotFound) {
+		if _, err := bert.UndoPublish(bert.ctx, ""); !errors.Is(err, space.ErrNotFound) {
 			t.Errorf("who is no maker any more: %v", err)
 		}
 	})

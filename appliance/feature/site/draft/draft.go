@@ -40,7 +40,7 @@ type State struct {
 	// CanUndo reports that the previous version of the site still exists. PreviousWasEmpty reports
 	// that the previous version had no files.
 	CanUndo, PreviousWasEmpty bool
-	// VersionToken identifies the published version. It is passed to [Publisher.Undo].
+	// VersionToken identifies the published version. It is passed to [Publisher.UndoPublish].
 	VersionToken string
 	// HasDraft reports that a draft exists. DraftDiffers reports that the draft differs from the
 	// published files.
@@ -58,14 +58,14 @@ type State struct {
 type Result struct {
 	// Unchanged reports that the same content was already published, so nothing was changed.
 	Unchanged bool
-	// Copies is the number of houses that store the change durably.
-	Copies int
+	// HousesWithCopyCount is the number of houses that store the change durably.
+	HousesWithCopyCount int
 	// FileCount and Bytes describe the site or the draft after the change. HasIndexPage reports
 	// whether the files include an index page.
 	FileCount    int
 	Bytes        int64
 	HasIndexPage bool
-	// UndoneVersionBecameDraft reports that [Publisher.Undo] kept the version that it unpublished
+	// UndoneVersionBecameDraft reports that [Publisher.UndoPublish] kept the version that it unpublished
 	// as the site's draft.
 	UndoneVersionBecameDraft bool
 	// RestoredVisitorRecordCount is the number of visitor records (data that visitors stored in the
@@ -78,7 +78,7 @@ type Result struct {
 	// MergedFiles lists the files that were changed directly in [site.PublicDir] after the draft
 	// was created and whose changes were merged into the draft. OverwrittenFiles lists the files
 	// that were changed in both places. For those the draft's version is published, and
-	// [Publisher.Undo] restores the overwritten versions.
+	// [Publisher.UndoPublish] restores the overwritten versions.
 	MergedFiles, OverwrittenFiles []string
 }
 

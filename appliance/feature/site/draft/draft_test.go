@@ -136,7 +136,7 @@ func (m testEditor) assertNoLeftovers(top ...string) {
 
 func TestPublisher_RepeatedPublishAndUndo(t *testing.T) {
 	m := editorForStore(t, spacetest.New(t), "ada")
-	if _, err := m.Undo(m.ctx, ""); !strings.Contains(space.ExplainError(err).Problem, "No earlier version") {
+	if _, err := m.UndoPublish(m.ctx, ""); !strings.Contains(space.ExplainError(err).Problem, "No earlier version") {
 		t.Errorf("nothing to undo: %v", err)
 	}
 	one, two := siteWithText("one"), siteWithText("one").with("index.md", "two")
@@ -159,11 +159,11 @@ func TestPublisher_RepeatedPublishAndUndo(t *testing.T) {
 		if !s.CanUndo || s.HasDraft || s.LastChangeWasUndo != (i > 0) {
 			t.Fatalf("%d: %+v", i, s)
 		}
-		m.mustResult(m.Undo(m.ctx, s.VersionToken))
-		m.mustResult(m.Undo(m.ctx, s.VersionToken))
+		m.mustResult(m.UndoPublish(m.ctx, s.VersionToken))
+		m.mustResult(m.UndoPublish(m.ctx, s.VersionToken))
 		m.assertFolder(site.PublicDir, []siteFiles{one, two}[i%2])
 	}
-	if _, err := m.Undo(m.ctx, first); !errors.Is(err, space.ErrPrecondition) {
+	if _, err := m.UndoPublish(m.ctx, first); !errors.Is(err, space.ErrPrecondition) {
 		t.Errorf("an old form: %v", err)
 	}
 	m.assertNoLeftovers(site.PublicDir)
@@ -189,7 +189,7 @@ func TestPublish_MergesChangesToPublishedFiles(t *testing.T) {
 	if diff := cmp.Diff([][]string{{"new/deep/a", "theirs", "they removed"}, {"both", "Case"}}, [][]string{r.MergedFiles, r.OverwrittenFiles}); diff != "" {
 		t.Error(diff)
 	}
-	m.mustResult(m.Undo(m.ctx, ""))
+	m.mustResult(m.UndoPublish(m.ctx, ""))
 	m.assertFolder(site.PublicDir, before)
 
 	m.mustResult(m.ReplaceDraft(m.ctx, siteWithText("laid").source()))
@@ -228,7 +228,7 @@ func interfereAtEveryWrite(t *testing.T, interfere func(other testEditor, operat
 	}{
 		"replace": {func(m testEditor, _ string) error { return errOf(m.PublishSource(m.ctx, siteWithText("new").source())) }, "new"},
 		"publish": {func(m testEditor, _ string) error { return errOf(m.Publish(m.ctx)) }, "draft"},
-		"undo":    {func(m testEditor, versionToken string) error { return errOf(m.Undo(m.ctx, versionToken)) }, "old"},
+		"undo":    {func(m testEditor, versionToken string) error { return errOf(m.UndoPublish(m.ctx, versionToken)) }, "old"},
 		"lay":     {func(m testEditor, _ string) error { return errOf(m.ReplaceDraft(m.ctx, siteWithText("new").source())) }, "now"},
 		"begin":   {func(m testEditor, _ string) error { return m.BeginDraft(m.ctx) }, "now"},
 	} {
@@ -283,7 +283,7 @@ func TestPublisher_ConcurrentDuplicateRequestAppliesOnce(t *testing.T) {
 			m.t.Errorf("%+v", s)
 		}
 		if want["index.md"] != "now" {
-			m.mustResult(m.Undo(m.ctx, ""))
+			m.mustResult(m.UndoPublish(m.ctx, ""))
 			m.assertFolder(site.PublicDir, siteWithText("now"))
 		}
 	})
@@ -305,7 +305,7 @@ func TestPublisher_ConcurrentPublishKeepsBothVersions(t *testing.T) {
 		}
 		m.must(err)
 		m.assertFolder(site.PublicDir, want)
-		m.mustResult(m.Undo(m.ctx, ""))
+		m.mustResult(m.UndoPublish(m.ctx, ""))
 		m.assertFolder(site.PublicDir, siteWithText("bert"))
 	})
 }
@@ -320,7 +320,7 @@ func TestPublish_KeepsFileWrittenDuringPublish(t *testing.T) {
 		if m.must(err); want["index.md"] == "draft" {
 			m.assertFolder(site.PublicDir, want.with("news/late", "1"))
 			m.assertNoLeftovers(site.PublicDir)
-			m.mustResult(m.Undo(m.ctx, ""))
+			m.mustResult(m.UndoPublish(m.ctx, ""))
 			m.assertFolder(site.PublicDir, siteWithText("now").with("news/late", "1"))
 		}
 	})

@@ -25,7 +25,7 @@ type SourceFolder struct {
 	// folder again.
 	ChosenBy ident.AccountID `json:"by"`
 	Space    ident.ShardID   `json:"space,string"`
-	Node     string          `json:"node"`
+	NodeID   string          `json:"node"`
 }
 
 func readSourceFolder(top space.Info) *SourceFolder {
@@ -39,7 +39,7 @@ func readSourceFolder(top space.Info) *SourceFolder {
 // Locate returns the folder from which the site was created, wherever it has been moved. from must
 // be a view of the space o.Space.
 func (o SourceFolder) Locate(ctx context.Context, from *space.FS) (space.Info, error) {
-	node, ok := parseNodeID(o.Node)
+	node, ok := parseNodeID(o.NodeID)
 	if !ok {
 		return from.Stat(ctx, "/")
 	}

@@ -61,7 +61,7 @@ func (d Publisher) loadMergeBase(ctx context.Context, draft, public folderTree) 
 	}
 	b = mergeBase{}
 	for name, info := range public.files {
-		if !info.Created.After(draft.root.Created) {
+		if !info.CreatedAt.After(draft.root.CreatedAt) {
 			b[name] = publishedAndDraftVersions{public.fileVersion(name)}
 		}
 	}

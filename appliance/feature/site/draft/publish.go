@@ -41,12 +41,12 @@ func (d Publisher) Publish(ctx context.Context) (r Result, err error) {
 	return r, err
 }
 
-// Undo restores the previously published version. An undo can itself be undone.
+// UndoPublish restores the previously published version. An undo can itself be undone.
 //
 // versionToken is the State.VersionToken that the editor saw. It ensures that a form that is
 // submitted twice undoes only once, and that no request undoes a version that its sender has not
 // seen. An empty token matches whatever is published.
-func (d Publisher) Undo(ctx context.Context, versionToken string) (r Result, err error) {
+func (d Publisher) UndoPublish(ctx context.Context, versionToken string) (r Result, err error) {
 	ctx = site.WithPublishing(ctx)
 	public, err := d.readTree(ctx, site.PublicDir)
 	if err != nil {
@@ -68,10 +68,10 @@ func (d Publisher) Undo(ctx context.Context, versionToken string) (r Result, err
 	return r, err
 }
 
-// UndoToDraft is like [Publisher.Undo] but also turns the undone version into the draft, so that
+// UndoToDraft is like [Publisher.UndoPublish] but also turns the undone version into the draft, so that
 // its editor can continue working on it. An existing draft is left alone.
 func (d Publisher) UndoToDraft(ctx context.Context, versionToken string) (Result, error) {
-	r, err := d.Undo(ctx, versionToken)
+	r, err := d.UndoPublish(ctx, versionToken)
 	if err != nil {
 		return r, err
 	}
@@ -198,7 +198,7 @@ func (d Publisher) tryPublish(ctx context.Context, s publishOp, r *Result) (done
 	if err != nil || a.IsConflictCopy {
 		return false, err
 	}
-	if r.Copies = a.Copies; s.mergeBase != nil && seen.exists() {
+	if r.HousesWithCopyCount = a.DurableCopyCount; s.mergeBase != nil && seen.exists() {
 		err = d.mergeLateChanges(ctx, s.mergeBase, seen, r)
 	}
 	return true, err
@@ -223,7 +223,7 @@ func (d Publisher) mergePublished(ctx context.Context, s publishOp, public folde
 // listing, and b is the base for the three-way merge.
 func (d Publisher) mergeLateChanges(ctx context.Context, b mergeBase, seen folderTree, r *Result) error {
 	trashed, err := d.findInTrash(ctx, seen.root.NodeID)
-	if err != nil || trashed.Digest == seen.root.Digest {
+	if err != nil || trashed.DirDigest == seen.root.DirDigest {
 		return ignoreError(err, space.ErrNotFound)
 	}
 	old, err := d.restoreToStaging(ctx, seen.root.NodeID.String())

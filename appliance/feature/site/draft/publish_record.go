@@ -93,7 +93,7 @@ func marshalJSON(v any) []byte {
 func parseNodeID(text string) (n catalog.NodeID, ok bool) {
 	b, err := hex.DecodeString(text)
 	copy(n[:], b)
-	return n, err == nil && len(b) == len(n) && n != catalog.Root
+	return n, err == nil && len(b) == len(n) && n != catalog.RootNodeID
 }
 
 // canRestore reports whether a previously published folder can be restored with all its files.

@@ -78,7 +78,7 @@ func (d Publisher) stageDraft(ctx context.Context, p folderPlan, r *Result) erro
 		}
 		staged.fillResult(r)
 		a, err := d.forceMove(ctx, staged.path, site.DraftDir)
-		r.Copies = a.Copies
+		r.HousesWithCopyCount = a.DurableCopyCount
 		return err
 	})
 }
@@ -185,7 +185,7 @@ func (d Publisher) sweepStale(ctx context.Context) {
 		inUse[mergeBasePath(info)] = !strings.HasPrefix(info.Path, site.StagingPathPrefix)
 	}
 	_ = forEachConcurrently(ctx, top, func(ctx context.Context, info space.Info) error {
-		if strings.HasPrefix(info.Path, site.StagingPathPrefix) && !inUse[info.Path] && time.Since(info.Created) > maxStagingAge {
+		if strings.HasPrefix(info.Path, site.StagingPathPrefix) && !inUse[info.Path] && time.Since(info.CreatedAt) > maxStagingAge {
 			d.cleanUpFolder(ctx, info.NodeID, site.PublicDir, site.DraftDir)
 		}
 		return nil

@@ -61,7 +61,7 @@ func walkFolder(ctx context.Context, fs *space.FS, top, dir string, visit func(n
 	return nil
 }
 
-func (t folderTree) exists() bool                { return t.root.NodeID != catalog.Root }
+func (t folderTree) exists() bool                { return t.root.NodeID != catalog.RootNodeID }
 func (t folderTree) fullPath(name string) string { return t.path + "/" + name }
 func (t folderTree) sortedNames() []string       { return slices.Sorted(maps.Keys(t.files)) }
 func (t folderTree) hasIndexPage() bool          { return slices.ContainsFunc(t.sortedNames(), isIndexPage) }

@@ -52,10 +52,10 @@ type CertStore interface {
 // Config holds the dependencies of a Manager. The fields up to and including OrderTemplate are
 // required.
 type Config struct {
-	Domain PublicDomain
-	Sites  SiteLookup
-	Certs  CertStore
-	Vault  domain.Vault
+	PublicDomain PublicDomain
+	Sites        SiteLookup
+	Certs        CertStore
+	Vault        domain.Vault
 	// HasSubdomainCert reports whether this box has a certificate for a subdomain of the circle's
 	// domain.
 	HasSubdomainCert func(name string) bool
@@ -93,13 +93,13 @@ func New(cfg Config) *Manager {
 
 // CircleDomain returns the circle's public domain. If it is empty, the circle has no domain and no
 // site has a host name.
-func (h *Manager) CircleDomain() string { return h.cfg.Domain.PublicDomain() }
+func (h *Manager) CircleDomain() string { return h.cfg.PublicDomain.PublicDomain() }
 
 // ClaimingSite returns the site that is configured to use a host name, which must be in lower case
 // and have no port. It does not verify a custom domain: an editor can enter any domain, including
 // one that belongs to someone else.
 func (h *Manager) ClaimingSite(host string) (s site.Site, ok bool) {
-	if label, isSubdomain := h.cfg.Domain.SiteLabel(host); isSubdomain {
+	if label, isSubdomain := h.cfg.PublicDomain.SiteLabel(host); isSubdomain {
 		s, err := h.cfg.Sites.ByName(label)
 		return s, err == nil
 	}
@@ -136,15 +136,15 @@ func (h *Manager) HasCertificate(host string) bool {
 // of preference: its custom domains, then its subdomain of the circle's domain.
 func (h *Manager) HostsForSite(s site.Site) (list []string) {
 	circleDomain := h.CircleDomain()
-	if t := h.cfg.Domain.LatestReport().Problem; circleDomain == "" || t == domain.ProblemNoHouseReachable || t == domain.ProblemResolvesElsewhere {
+	if t := h.cfg.PublicDomain.LatestReport().Problem; circleDomain == "" || t == domain.ProblemNoHouseReachable || t == domain.ProblemResolvesElsewhere {
 		return nil
 	}
-	for _, d := range s.Domains {
+	for _, d := range s.CustomDomains {
 		if h.DomainState(d).IsReachable {
 			list = append(list, d)
 		}
 	}
-	if subdomain := s.Name + "." + circleDomain; h.cfg.Domain.HasWildcard() && h.cfg.HasSubdomainCert(subdomain) {
+	if subdomain := s.Name + "." + circleDomain; h.cfg.PublicDomain.HasWildcard() && h.cfg.HasSubdomainCert(subdomain) {
 		list = append(list, subdomain)
 	}
 	return list
@@ -159,7 +159,7 @@ func (h *Manager) ServedHosts() []string {
 	}
 	all = slices.DeleteFunc(all, func(s site.Site) bool { return s.IsDisabledOnThisBox || !s.DeletedAt.IsZero() })
 	list := maintainedDomains(all, circleDomain)
-	if !h.cfg.Domain.HasWildcard() {
+	if !h.cfg.PublicDomain.HasWildcard() {
 		return list
 	}
 	for _, s := range all {
@@ -172,9 +172,9 @@ func (h *Manager) ServedHosts() []string {
 // certificates. These are the domains of the sites that are not deleted, oldest site first, up to
 // MaxCustomDomains.
 func maintainedDomains(all []site.Site, circleDomain string) (list []string) {
-	byAge := func(a, b site.Site) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name)) }
+	byAge := func(a, b site.Site) int { return cmp.Or(a.CreatedAt.Compare(b.CreatedAt), cmp.Compare(a.Name, b.Name)) }
 	for _, s := range slices.SortedFunc(slices.Values(all), byAge) {
-		for _, d := range s.Domains {
+		for _, d := range s.CustomDomains {
 			if s.DeletedAt.IsZero() && !isWithinDomain(d, circleDomain) && len(list) < MaxCustomDomains {
 				list = append(list, d)
 			}

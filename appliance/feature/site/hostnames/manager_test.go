@@ -58,7 +58,7 @@ func (w *testEnv) ByName(name string) (site.Site, error) {
 	return w.findSite(func(s site.Site) bool { return s.Name == name })
 }
 func (w *testEnv) ByDomain(d string) (site.Site, error) {
-	return w.findSite(func(s site.Site) bool { return slices.Contains(s.Domains, d) })
+	return w.findSite(func(s site.Site) bool { return slices.Contains(s.CustomDomains, d) })
 }
 func (w *testEnv) findSite(matches func(site.Site) bool) (site.Site, error) {
 	defer w.lock()()
@@ -118,9 +118,9 @@ func (w *testEnv) lookupIP(_ context.Context, name string) (list []netip.Addr, e
 }
 
 func newTestEnv(t *testing.T) *testEnv {
-	w := &testEnv{t: t, sites: []site.Site{{Name: "eggs", Domains: []string{customDomain}}}, vaultValues: map[string][]byte{}, certsByDomain: map[string]certs.CertInfo{}}
+	w := &testEnv{t: t, sites: []site.Site{{Name: "eggs", CustomDomains: []string{customDomain}}}, vaultValues: map[string][]byte{}, certsByDomain: map[string]certs.CertInfo{}}
 	w.Manager = New(Config{
-		Domain: w, Sites: w, Certs: w, Vault: w, LookupIP: w.lookupIP, HasSubdomainCert: func(string) bool { return true },
+		PublicDomain: w, Sites: w, Certs: w, Vault: w, LookupIP: w.lookupIP, HasSubdomainCert: func(string) bool { return true },
 		OrderTemplate: func(context.Context) (certs.Order, bool) {
 			defer w.lock()()
 			return certs.Order{Domain: testCircleDomain, KeyGeneration: w.era}, true
@@ -166,8 +166,8 @@ func TestManager_DomainLifecycle(t *testing.T) {
 		w.advanceAndCheck(day, func() { w.dnsDown = true }, StageWorking, true, 1)
 		w.advanceAndCheck(5*day+time.Hour, func() { w.dnsDown = false }, StageWorking, true, 2)
 		w.advanceAndCheck(11*time.Minute, func() { w.era = "7" }, StageWorking, true, 3)
-		w.advanceAndCheck(time.Hour, func() { w.sites[0].Domains = nil }, StageNoAddress, false, 3)
-		w.advanceAndCheck(11*time.Minute, func() { w.sites[0].Domains = []string{customDomain} }, StageWorking, true, 3)
+		w.advanceAndCheck(time.Hour, func() { w.sites[0].CustomDomains = nil }, StageNoAddress, false, 3)
+		w.advanceAndCheck(11*time.Minute, func() { w.sites[0].CustomDomains = []string{customDomain} }, StageWorking, true, 3)
 		w.advanceAndCheck(11*time.Minute, func() { w.domainAddrs = []string{foreignIP} }, StageWrongAddress, false, 3)
 		if what, do := w.DomainState(customDomain).Translate(nil, time.Now()); !w.DomainState(customDomain).HasProblem || !strings.Contains(what, "since") || !strings.Contains(do, "“www”") {
 			t.Errorf("a domain that has left: %s %s", what, do)
@@ -185,8 +185,8 @@ func TestManager_BacksOffAfterRefusedOrders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newTestEnv(t)
 		w.advanceAndCheck(time.Minute, func() { w.domainAddrs, w.caRefuses = []string{circleIP}, true }, StageCertRefused, false, 1)
-		w.advanceAndCheck(time.Minute, func() { w.sites[0].Domains = nil }, StageCertRefused, false, 1)
-		w.advanceAndCheck(11*time.Minute, func() { w.sites[0].Domains = []string{customDomain} }, StageCertRefused, false, 1)
+		w.advanceAndCheck(time.Minute, func() { w.sites[0].CustomDomains = nil }, StageCertRefused, false, 1)
+		w.advanceAndCheck(11*time.Minute, func() { w.sites[0].CustomDomains = []string{customDomain} }, StageCertRefused, false, 1)
 		w.advanceAndCheck(time.Minute, func() { w.domainAddrs = nil }, StageNoAddress, false, 1)
 		w.advanceAndCheck(time.Minute, func() { w.domainAddrs = []string{circleIP} }, StageCertRefused, false, 1)
 		w.advanceAndCheck(time.Hour, noChange, StageCertRefused, false, 3)

@@ -160,7 +160,7 @@ func (h *Manager) checkDNS(ctx context.Context, name, circleDomain string) (stag
 		return "", false
 	}
 	ours, known := h.resolve(ctx, circleDomain)
-	t := h.cfg.Domain.LatestReport().Problem
+	t := h.cfg.PublicDomain.LatestReport().Problem
 	switch {
 	case !known:
 		return "", false

@@ -35,12 +35,12 @@ type Store struct {
 	// DurableCopies is the number of houses in which each write is reported to be durable. New sets
 	// it to 1.
 	DurableCopies int
-	// Level is the format level of the circle, which is the version of the data formats that all
+	// FormatLevel is the format level of the circle, which is the version of the data formats that all
 	// boxes can read. New sets it to the latest level. The first write at a new level converts the
 	// space to that level.
-	Level uint64
+	FormatLevel uint64
 
-	chunks *chunk.Store
+	chunkStore *chunk.Store
 
 	mu                sync.Mutex // guards the fields below
 	catalogState      *kv.Layer
@@ -66,7 +66,7 @@ func New(t testing.TB) *Store {
 			t.Error(err)
 		}
 	})
-	return &Store{DurableCopies: 1, Level: catalog.Level, chunks: chunks, catalogState: kv.NewLayer(kv.EmptyReader{}), changeSignal: make(chan struct{})}
+	return &Store{DurableCopies: 1, FormatLevel: catalog.LatestFormatLevel, chunkStore: chunks, catalogState: kv.NewLayer(kv.EmptyReader{}), changeSignal: make(chan struct{})}
 }
 
 // Now returns the store's time, which is the wall clock time plus all durations passed to
@@ -202,7 +202,7 @@ func (s *Store) Locks(context.Context) (locks []catalog.Lock, err error) {
 }
 
 // Versions implements [space.Store].
-func (s *Store) Versions(_ context.Context, path string) (versions []catalog.Version, err error) {
+func (s *Store) Versions(_ context.Context, path string) (versions []catalog.FileVersion, err error) {
 	s.withView(func(v catalog.View) {
 		var e catalog.Entry
 		if e, err = v.Stat(path); err == nil {
@@ -234,7 +234,7 @@ func (s *Store) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 	if err != nil {
 		return manifest.Content{}, err
 	}
-	return manifest.Build(ctx, r, func(_ context.Context, b []byte) (chunk.Hash, error) { return s.chunks.Put(b) })
+	return manifest.Build(ctx, r, func(_ context.Context, b []byte) (chunk.Hash, error) { return s.chunkStore.Put(b) })
 }
 
 // Open implements [space.Store].
@@ -246,7 +246,7 @@ func (s *Store) Open(ctx context.Context, c manifest.Content) *manifest.Reader {
 		if unavailable {
 			return nil, chunk.ErrMissing
 		}
-		return s.chunks.Get(h)
+		return s.chunkStore.Get(h)
 	})
 }
 
@@ -275,7 +275,7 @@ func (s *Store) Write(_ context.Context, author ident.AccountID, op catalog.Op, 
 func (s *Store) applyWrite(w catalog.Write) (catalog.Outcome, error) {
 	w.ID = catalog.WriteID{Box: BoxID, Incarnation: 1, Seq: s.appliedIndex + 1}
 	w.DedupFloor, w.LeaderTime = w.ID.Seq, w.Time
-	b, err := catalog.EncodeWrite(w.ForLevel(s.Level))
+	b, err := catalog.EncodeWrite(w.ForLevel(s.FormatLevel))
 	if err != nil {
 		return catalog.Outcome{}, err
 	}

@@ -16,10 +16,10 @@ func (s *server) handleListAccounts(*http.Request) (any, error) {
 		return nil, err
 	}
 	boxes := map[ident.AccountID][]string{}
-	for _, b := range s.Circle.Roster().Members() {
-		boxes[b.Keeper] = append(boxes[b.Keeper], b.Name)
+	for _, b := range s.Circle.Roster().ActiveBoxes() {
+		boxes[b.KeeperID] = append(boxes[b.KeeperID], b.Name)
 	}
-	spaces, err := s.Spaces.AllSpaces()
+	spaces, err := s.SpaceProvider.AllSpaces()
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +27,7 @@ func (s *server) handleListAccounts(*http.Request) (any, error) {
 	for _, a := range all {
 		item := api.Account{
 			Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID],
-			AppPasswordCount: len(a.AppPasswords), Created: time.UnixMilli(a.CreatedAt),
+			AppPasswordCount: len(a.AppPasswords), CreatedAt: time.UnixMilli(a.CreatedAt),
 		}
 		for _, sp := range spaces {
 			if sp.ID == a.PersonalSpace {
@@ -58,8 +58,8 @@ func (s *server) handleAddAccount(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.Circle.AddAccount(r.Context(), by, circle.UserDetails{Login: n.Login, FullName: n.FullName, Password: n.Password})
-	return api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, Space: a.LoginName, Created: time.UnixMilli(a.CreatedAt)}, err
+	a, err := s.Circle.AddAccount(r.Context(), by, circle.UserDetails{LoginName: n.Login, FullName: n.FullName, Password: n.Password})
+	return api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, Space: a.LoginName, CreatedAt: time.UnixMilli(a.CreatedAt)}, err
 }
 
 func (s *server) handleRemoveAccount(r *http.Request) (any, error) {
@@ -82,9 +82,9 @@ func (s *server) handleListAppPasswords(r *http.Request) (any, error) {
 	a, err := s.Circle.Account(r.PathValue("login"))
 	list := []api.AppPassword{}
 	for _, d := range a.AppPasswords {
-		list = append(list, api.AppPassword{ID: d.ID, Label: d.Name, Created: time.UnixMilli(d.CreatedAt)})
+		list = append(list, api.AppPassword{ID: d.ID, Label: d.Name, CreatedAt: time.UnixMilli(d.CreatedAt)})
 	}
-	slices.SortFunc(list, func(a, b api.AppPassword) int { return a.Created.Compare(b.Created) })
+	slices.SortFunc(list, func(a, b api.AppPassword) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	return list, err
 }
 
@@ -94,7 +94,7 @@ func (s *server) handleAddAppPassword(r *http.Request) (any, error) {
 		return nil, err
 	}
 	id, password, err := s.Circle.AddAppPassword(r.Context(), r.PathValue("login"), d.Label)
-	return api.AppPassword{ID: id, Label: d.Label, Created: time.Now(), Password: password}, err
+	return api.AppPassword{ID: id, Label: d.Label, CreatedAt: time.Now(), Password: password}, err
 }
 
 func (s *server) handleRemoveAppPassword(r *http.Request) (any, error) {

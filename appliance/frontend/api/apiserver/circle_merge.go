@@ -26,7 +26,7 @@ func (s *server) registerMergeRoutes(handle func(string, func(*http.Request) (an
 		handle(pattern, func(r *http.Request) (any, error) {
 			out, err := handler(r)
 			if h, ok := errors.AsType[*circlemerge.RefusedError](err); ok {
-				err = &api.Error{Code: h.Reason, Message: h.Translate(i18n.English())}
+				err = &api.Error{Code: h.ReasonCode, Message: h.Translate(i18n.English())}
 			}
 			return out, err
 		})
@@ -49,7 +49,7 @@ func (s *server) handleMergeStatus(*http.Request) (any, error) {
 	for _, applicant := range s.CircleMergeCoordinator.Applicants() {
 		head, lines := applicant.Describe(w)
 		m.Applicants = append(m.Applicants, api.MergeApplicant{
-			Circle:            applicant.CircleName,
+			CircleName:        applicant.CircleName,
 			Box:               applicant.Box,
 			Messages:          append([]string{head}, lines...),
 			VerificationWords: api.NewVerificationWords(applicant.VerificationWords),
@@ -69,7 +69,7 @@ func (s *server) handlePreviewMerge(r *http.Request) (any, error) {
 	if err = errors.Join(err, decodeRequest(r, &m)); err != nil {
 		return nil, err
 	}
-	preview, err := s.CircleMergeCoordinator.Preview(r.Context(), m.Ticket)
+	preview, err := s.CircleMergeCoordinator.Preview(r.Context(), m.TicketText)
 	if err != nil {
 		return nil, err
 	}
@@ -81,10 +81,10 @@ func (s *server) handleSignMerge(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &m); err != nil {
 		return nil, err
 	}
-	if m.Ticket == "" {
-		return nil, s.CircleMergeCoordinator.Agree(r.Context(), m.TargetCircle, m.Keeper, m.Password)
+	if m.TicketText == "" {
+		return nil, s.CircleMergeCoordinator.Agree(r.Context(), m.TargetCircle, m.KeeperLogin, m.Password)
 	}
-	return nil, s.CircleMergeCoordinator.Propose(r.Context(), m.Ticket, m.Keeper, m.Password)
+	return nil, s.CircleMergeCoordinator.Propose(r.Context(), m.TicketText, m.KeeperLogin, m.Password)
 }
 
 func (s *server) handleCancelMerge(r *http.Request) (any, error) {
@@ -99,7 +99,7 @@ func (s *server) handleCancelMerge(r *http.Request) (any, error) {
 // request identifies that circle by its name or by the ID of the box that sent the application.
 func (s *server) handleDecideApplicant(r *http.Request) (any, error) {
 	name := r.PathValue("circle")
-	matches := slices.DeleteFunc(s.CircleMergeCoordinator.Applicants(), func(c circlemerge.Applicant) bool { return c.CircleName != name && string(c.Box) != name })
+	matches := slices.DeleteFunc(s.CircleMergeCoordinator.Applicants(), func(c circlemerge.ApplicantCircle) bool { return c.CircleName != name && string(c.Box) != name })
 	switch {
 	case len(matches) == 0:
 		return nil, &api.Error{Code: "not-waiting", Message: "No such circle is waiting to be let in. Nothing was changed. Look who waits with redhen merge."}

@@ -29,7 +29,7 @@ func (s *server) splitHandler(do func(context.Context, api.SplitRequest, ident.A
 		if err := decodeRequest(r, &p); err != nil {
 			return nil, err
 		}
-		keeper, err := s.Circle.Account(p.Keeper)
+		keeper, err := s.Circle.Account(p.KeeperLogin)
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func (s *server) signSplit(ctx context.Context, p api.SplitRequest, keeper ident
 	if o.HasOneSidedData() && !p.AllowOneSidedFiles {
 		return nil, &api.Error{Code: "lopsided", Message: "Some files would be on one side only. Nothing was changed. Have them copied first with --copy, or part all the same with --anyway."}
 	}
-	return s.CircleSplitManager.Sign(ctx, p.LeavingBoxes, p.Keeper, p.Password)
+	return s.CircleSplitManager.Sign(ctx, p.LeavingBoxes, p.KeeperLogin, p.Password)
 }
 
 func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
@@ -84,12 +84,12 @@ func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
 			with = append(with, b.ID)
 		}
 	}
-	existing, err := s.CircleSplitManager.ContinueAsNewCircle(r.Context(), req.Name, with, req.Keeper, req.Password)
+	existing, err := s.CircleSplitManager.ContinueAsNewCircle(r.Context(), req.Name, with, req.KeeperLogin, req.Password)
 	switch {
 	case err != nil:
 		return nil, toSplitAPIError(err)
 	case existing != nil:
-		return api.RecreateCircleResult{Circle: existing.Name, JoinsExistingCircle: true}, nil
+		return api.RecreateCircleResult{CircleName: existing.Name, JoinsExistingCircle: true}, nil
 	}
-	return api.RecreateCircleResult{Circle: s.Circle.Roster().Name()}, nil
+	return api.RecreateCircleResult{CircleName: s.Circle.Roster().Name()}, nil
 }

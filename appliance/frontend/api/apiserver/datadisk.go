@@ -49,5 +49,5 @@ func (s *server) handleChooseDisk(r *http.Request) (any, error) {
 }
 
 func dataDiskFromTarget(t datadisk.CandidateDisk) api.DataDisk {
-	return api.DataDisk{Device: t.Device, Name: t.Name, Description: t.Description, MayHoldBoxData: t.HasDataPartition}
+	return api.DataDisk{Device: t.DevicePath, Name: t.Name, Description: t.Description, MayHoldBoxData: t.HasDataPartition}
 }

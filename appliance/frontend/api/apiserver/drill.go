@@ -24,19 +24,19 @@ var _ DrillRunner = (*drill.Runner)(nil)
 
 func newDrillBoxResult(p drill.ProbeResult) api.DrillBoxResult {
 	return api.DrillBoxResult{
-		Box:             p.Box,
+		BoxName:         p.BoxName,
 		LoginOK:         p.LoginOK,
 		ReadOK:          p.ReadOK,
 		WriteOK:         p.WriteOK,
-		TestWriteCopies: p.Copies,
+		TestWriteCopies: p.HousesWithCopyCount,
 		DurationSeconds: float64(p.DurationMillis) / 1000,
-		FailureReason:   p.Failure,
+		FailureReason:   p.FailureMessage,
 	}
 }
 
 func newDrillReport(r drill.Report) *api.DrillReport {
 	out := &api.DrillReport{
-		House: r.House, Keeper: r.Keeper, StartedAt: time.UnixMilli(r.StartedAt), EndedAt: time.UnixMilli(r.EndedAt), HouseWasSilent: r.WentOffline, HouseCameBack: r.CameBackOnline,
+		HouseName: r.HouseName, KeeperName: r.KeeperName, StartedAt: time.UnixMilli(r.StartedAt), EndedAt: time.UnixMilli(r.EndedAt), HouseWasSilent: r.WentOffline, HouseCameBack: r.CameBackOnline,
 		Passed: r.Passed(), BoxResults: []api.DrillBoxResult{}, Message: r.Summary(nil), SignedReport: base64.StdEncoding.EncodeToString(wire.MustMarshal(r)),
 	}
 	for _, p := range r.ProbeResults {
@@ -59,7 +59,7 @@ func (s *server) handleRunDrill(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	send := startProgressStream[api.DrillProgress](w)
-	report, err := s.Drills.Run(r.Context(), o.House, o.Keeper, o.Password, func(step drill.Progress) {
+	report, err := s.DrillRunner.Run(r.Context(), o.HouseName, o.KeeperLogin, o.Password, func(step drill.Progress) {
 		out := api.DrillProgress{Stage: step.Stage}
 		if step.ProbeResult != nil {
 			p := newDrillBoxResult(*step.ProbeResult)
@@ -75,7 +75,7 @@ func (s *server) handleRunDrill(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *server) handleLastDrill(*http.Request) (any, error) {
-	r, ok := s.Drills.LastReport()
+	r, ok := s.DrillRunner.LastReport()
 	if !ok {
 		return nil, &api.Error{Code: "no-drill", Message: "This box knows of no fire drill. Nothing was changed. Begin one with redhen drill HOUSE."}
 	}
@@ -87,5 +87,5 @@ func (s *server) handleDrillConsent(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &c); err != nil {
 		return nil, err
 	}
-	return nil, s.Drills.SetConsent(r.Context(), c.Consents)
+	return nil, s.DrillRunner.SetConsent(r.Context(), c.Consents)
 }

@@ -18,14 +18,14 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &o); err != nil {
 		return nil, err
 	}
-	order := circle.GiftOptions{Location: circle.BoxLocation{House: o.House, Box: o.Box}, RecipientLogin: o.RecipientLogin, PreApproved: o.AutoApprove}
+	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: o.HouseName, BoxName: o.BoxName}, RecipientLogin: o.RecipientLogin, PreApproved: o.AutoApprove}
 	for _, w := range o.WifiNetworks {
 		n, problem := bootconfig.NewWifi(w.SSID, w.Password, w.Country)
-		if problem != "" || len(order.Wifi) == bootconfig.MaxNetworks {
+		if problem != "" || len(order.WifiNetworks) == bootconfig.MaxNetworks {
 			return nil, &api.Error{Code: api.CodeBadRequest, Message: i18n.English().Translate("wifi.wrong." + stringOrDefault(string(problem), "many"))}
 		}
 		n.Hidden = w.Hidden
-		order.Wifi = append(order.Wifi, n)
+		order.WifiNetworks = append(order.WifiNetworks, n)
 	}
 	target, err := s.checkTargetDevice(o)
 	if err != nil {
@@ -38,18 +38,18 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if o.TargetDevice != "" {
 		if err := s.SDCardWriter.WriteCard(r.Context(), target, p.FirstBootSettings); err != nil {
 			s.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
-			return nil, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().Revoke(p.TicketID)))} // the SD card was not written, so revoke the circle invitation that it would have carried
+			return nil, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().RevokeTicket(p.TicketID)))} // the SD card was not written, so revoke the circle invitation that it would have carried
 		}
 	}
 	card := giftcard.Card{
-		House: o.House, Circle: s.Circle.Roster().Name(), Giver: s.keeperDisplayName(), ClaimCode: p.ClaimCode, Expires: p.Expires, PreApproved: o.AutoApprove,
+		HouseName: o.HouseName, CircleName: s.Circle.Roster().Name(), GiverName: s.keeperDisplayName(), ClaimCode: p.ClaimCode, Expires: p.Expires, PreApproved: o.AutoApprove,
 		HotspotName: p.FirstBootSettings.HotspotSSID(), HotspotPassword: string(p.FirstBootSettings.HotspotPassword),
 	}
-	if len(order.Wifi) > 0 {
-		card.WifiName = order.Wifi[0].SSID
+	if len(order.WifiNetworks) > 0 {
+		card.WifiName = order.WifiNetworks[0].SSID
 	}
 	page, err := giftcard.RenderHTML(card, i18n.English())
-	g := api.GiftResponse{WrittenDevice: target.Description, ClaimCode: p.ClaimCode, Ticket: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
+	g := api.GiftResponse{WrittenDevice: target.Description, ClaimCode: p.ClaimCode, TicketID: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
 	if o.TargetDevice == "" {
 		g.SettingsTOML, g.VersionHint = string(bootconfig.EncodeTOML(p.FirstBootSettings)), s.versionHint()
 	}

@@ -33,7 +33,7 @@ func (s *server) registerImportRoutes(mux *http.ServeMux) {
 	handle := func(pattern string, handler func(*http.Request, *space.FS, *importer.SpaceStore) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			var out any
-			fs, err := s.Spaces.OwnerView(r.PathValue("space"))
+			fs, err := s.SpaceProvider.OwnerView(r.PathValue("space"))
 			if err == nil {
 				out, err = handler(r, fs, cache.storeFor(r.PathValue("space"), fs))
 			}
@@ -53,7 +53,7 @@ func (s *server) registerImportRoutes(mux *http.ServeMux) {
 	handle("GET /v1/spaces/{space}/imports", handleListImports)
 	handle("PUT /v1/spaces/{space}/imports/{id}", handleWriteImportReport)
 	handle("DELETE /v1/spaces/{space}/imports/{id}", func(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
-		return f.Undo(r.Context(), importer.ID(r.PathValue("id")), nil)
+		return f.UndoImport(r.Context(), importer.ID(r.PathValue("id")), nil)
 	})
 }
 
@@ -71,7 +71,7 @@ func (d *importStoreCache) storeFor(name string, fs *space.FS) *importer.SpaceSt
 func (s *server) handleImportTarget(r *http.Request, fs *space.FS, f *importer.SpaceStore) (_ any, err error) {
 	var d api.ImportTarget
 	if s.LanguagePrefs != nil {
-		if w := s.LanguagePrefs.Preferred(r.Context(), fs.Account()); w != nil {
+		if w := s.LanguagePrefs.PreferredTranslator(r.Context(), fs.Account()); w != nil {
 			d.Language = w.Lang()
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 func toUserDetails(k api.KeeperCredentials) circle.UserDetails {
-	return circle.UserDetails{Login: k.Login, FullName: k.FullName, Password: k.Password}
+	return circle.UserDetails{LoginName: k.Login, FullName: k.FullName, Password: k.Password}
 }
 
 func (s *server) handleCreateCircle(r *http.Request) (any, error) {
@@ -22,7 +22,7 @@ func (s *server) handleCreateCircle(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &f); err != nil {
 		return nil, err
 	}
-	err := s.Circle.Create(r.Context(), f.Circle, circle.BoxLocation{House: f.House, Box: f.Box}, toUserDetails(f.Keeper))
+	err := s.Circle.Create(r.Context(), f.CircleName, circle.BoxLocation{HouseName: f.HouseName, BoxName: f.BoxName}, toUserDetails(f.KeeperCredentials))
 	return nil, err
 }
 
@@ -36,7 +36,7 @@ func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	send := startProgressStream[api.JoinProgress](w)
-	err := s.Circle.Join(r.Context(), j.Ticket, circle.BoxLocation{House: j.House, Box: j.Box, IsExistingHouse: j.JoinsExistingHouse}, toUserDetails(j.Keeper),
+	err := s.Circle.Join(r.Context(), j.TicketText, circle.BoxLocation{HouseName: j.HouseName, BoxName: j.BoxName, IsExistingHouse: j.JoinsExistingHouse}, toUserDetails(j.KeeperCredentials),
 		func(p pair.JoinProgress) { send(newJoinProgress(p)) })
 	if err != nil {
 		send(api.JoinProgress{Error: s.streamError("join", err)})
@@ -46,7 +46,7 @@ func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
 }
 
 func newJoinProgress(p pair.JoinProgress) api.JoinProgress {
-	step := api.JoinProgress{Stage: api.StageConnecting, Circle: p.CircleName, InvitingBoxName: p.InviterName, VerificationWords: api.NewVerificationWords(p.VerificationWords)}
+	step := api.JoinProgress{Stage: api.StageConnecting, CircleName: p.CircleName, InvitingBoxName: p.InviterName, VerificationWords: api.NewVerificationWords(p.VerificationWords)}
 	switch p.Stage {
 	case pair.StageWaiting:
 		step.Stage, step.CircleKeepers, step.KeeperHasAccount = api.StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.RequestedAccount != nil
@@ -117,19 +117,19 @@ func (s *server) keeperAccountID() (ident.AccountID, error) {
 		return "", circle.ErrNoCircle
 	}
 	me, _ := roster.Box(s.BoxInfo().ID)
-	return me.Keeper, nil
+	return me.KeeperID, nil
 }
 
 func (s *server) handleListInvites(*http.Request) (any, error) {
 	list := api.InviteList{PendingBoxes: []api.PendingBox{}, Tickets: []api.IssuedTicket{}, OutdatedBoxes: rules.OutdatedJoinerFaults(i18n.English(), s.Circle.Inviter().Tickets())}
 	for _, p := range s.Circle.Inviter().PendingJoins() {
 		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{
-			Box: p.Application.BoxName, ID: p.Box, House: p.Application.HouseName, Keeper: p.Application.KeeperName,
-			Ticket: p.TicketID, IsGift: p.Application.Gift, VerificationWords: api.NewVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
+			BoxName: p.Application.BoxName, ID: p.Box, HouseName: p.Application.HouseName, KeeperName: p.Application.KeeperName,
+			TicketID: p.TicketID, IsGift: p.Application.IsGift, VerificationWords: api.NewVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
 		})
 	}
 	for _, r := range s.RejoinManager.PendingRequests() {
-		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{Box: r.Name, ID: r.Box, House: r.House, WaitingSince: r.Since, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
+		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{BoxName: r.Name, ID: r.Box, HouseName: r.HouseName, WaitingSince: r.Since, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	for _, t := range s.Circle.Inviter().Tickets() {
 		list.Tickets = append(list.Tickets, api.IssuedTicket{
@@ -161,7 +161,7 @@ func ticketStateName(t pair.IssuedTicket) string {
 }
 
 func (s *server) handleRevokeTicket(r *http.Request) (any, error) {
-	return nil, s.Circle.Inviter().Revoke(r.PathValue("ticket"))
+	return nil, s.Circle.Inviter().RevokeTicket(r.PathValue("ticket"))
 }
 
 func (s *server) handleApproveBox(r *http.Request) (any, error) {
@@ -221,9 +221,9 @@ func (s *server) handleChooseSide(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &k); err != nil {
 		return nil, err
 	}
-	key, err := s.Circle.KeeperKey(r.Context(), k.Keeper, k.Password)
+	key, err := s.Circle.KeeperKey(r.Context(), k.KeeperLogin, k.Password)
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.RejoinManager.ChooseSide(k.House, key)
+	return nil, s.RejoinManager.ChooseSide(k.HouseName, key)
 }

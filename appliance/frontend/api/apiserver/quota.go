@@ -27,8 +27,8 @@ func (s *server) handleGetQuota(r *http.Request) (any, error) {
 	quota := api.BoxQuota{LimitBytes: box.QuotaBytes, BytesUsedByNonKeepers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []api.UserQuota{}}
 	quota.Message = stringOrDefault(report.DescribeBoxQuota(w, box.ID), w.Translate("room.given.all"))
 	for _, a := range accounts {
-		if p, known := report.Quotas.Users[a.ID]; known {
-			userQuota := api.UserQuota{Login: a.LoginName, Name: names[a.ID], UsedBytes: p.Used, CircleLimitBytes: p.Limit, Message: report.Quotas.DescribeUsage(w, a.ID)}
+		if p, known := report.Quotas.ByUser[a.ID]; known {
+			userQuota := api.UserQuota{Login: a.LoginName, Name: names[a.ID], UsedBytes: p.UsedBytes, CircleLimitBytes: p.LimitBytes, Message: report.Quotas.DescribeUsage(w, a.ID)}
 			if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
 				userQuota.BoxLimitBytes = &limit
 			}
@@ -48,8 +48,8 @@ func (s *server) handleSetQuota(r *http.Request) (any, error) {
 		return nil, err
 	}
 	bytes := int64(-1)
-	if g.Bytes != nil {
-		if bytes = *g.Bytes; bytes < 0 {
+	if g.LimitBytes != nil {
+		if bytes = *g.LimitBytes; bytes < 0 {
 			return nil, &api.Error{Code: api.CodeBadRequest, Message: "Room cannot be less than none. Nothing was changed. Give 0 or more."}
 		}
 	}

@@ -26,14 +26,14 @@ func (s *server) handleLostBoxPreview(r *http.Request) (any, error) {
 	case !ok && !stolen:
 		return nil, circle.ErrBoxNotFound
 	case !ok:
-		b = status.FormerBoxPreview(w, lost.Box.Name, lost.House)
+		b = status.FormerBoxPreview(w, lost.Box.Name, lost.HouseName)
 	}
 	if stolen {
 		b = b.ForTheft(w)
 	}
 	return api.LostBoxPreview{
-		Box: b.Box, House: b.House, Keeper: b.Keeper, Online: b.Reachable, LastSeen: b.LastSeen, DataSafeElsewhere: b.SpacesSafeElsewhere, DataAtRisk: b.SpacesAtRisk,
-		SignaturesNeeded: lost.SignaturesNeeded, KnownFactsMessage: b.StatusText, LossMessage: b.DataLossText, NameToType: lost.House,
+		BoxName: b.BoxName, HouseName: b.HouseName, KeeperName: b.KeeperName, Online: b.Reachable, LastSeen: b.LastSeen, DataSafeElsewhere: b.SpacesSafeElsewhere, DataAtRisk: b.SpacesAtRisk,
+		SignaturesNeeded: lost.SignaturesNeeded, KnownFactsMessage: b.StatusText, LossMessage: b.DataLossText, NameToType: lost.HouseName,
 	}, nil
 }
 
@@ -44,21 +44,21 @@ func (s *server) handleDeclareLost(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &g); err != nil {
 		return nil, err
 	}
-	lost, err := s.Circle.PreviewLoss(g.Box, g.IsStolen)
+	lost, err := s.Circle.PreviewLoss(g.BoxNameOrID, g.IsStolen)
 	if err != nil {
 		return nil, err
 	}
-	if g.TypedHouseName != lost.House {
+	if g.TypedHouseName != lost.HouseName {
 		return nil, circle.ErrWrongConfirmation
 	}
 	signaturesNeeded := 0
 	switch {
 	case g.IsStolen:
-		signaturesNeeded, err = s.Circle.DeclareStolen(r.Context(), g.Box, g.ReplacementBox, g.Keeper, g.Password)
+		signaturesNeeded, err = s.Circle.DeclareStolen(r.Context(), g.BoxNameOrID, g.ReplacementBox, g.KeeperLogin, g.Password)
 	case g.ReplacementBox != "":
-		signaturesNeeded, err = s.Circle.ReplaceBox(r.Context(), g.Box, g.ReplacementBox, g.Keeper, g.Password)
+		signaturesNeeded, err = s.Circle.ReplaceBox(r.Context(), g.BoxNameOrID, g.ReplacementBox, g.KeeperLogin, g.Password)
 	default:
-		signaturesNeeded, err = s.Circle.DeclareLost(r.Context(), g.Box, g.Keeper, g.Password)
+		signaturesNeeded, err = s.Circle.DeclareLost(r.Context(), g.BoxNameOrID, g.KeeperLogin, g.Password)
 	}
 	return api.SignatureResult{SignaturesNeeded: signaturesNeeded}, err
 }
@@ -75,7 +75,7 @@ func (s *server) handleRetire(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	send := startProgressStream[api.RetireProgress](w)
-	err = s.Circle.Retire(r.Context(), func(l circle.RetireProgress) {
+	err = s.Circle.RetireThisBox(r.Context(), func(l circle.RetireProgress) {
 		send(api.RetireProgress{UnreplicatedChanges: l.PendingChanges, RemainingSpaces: l.RemainingSpaces, NeededForQuorum: l.StillVoter})
 	})
 	if err != nil {

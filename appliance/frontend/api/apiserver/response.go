@@ -71,13 +71,13 @@ func toAPIError(err error) (*api.Error, int) {
 		err = pair.ErrNotPending
 	}
 	if w, ok := rejoin.Explain(err); ok {
-		return &api.Error{Code: w.Code, Message: w.English}, http.StatusConflict
+		return &api.Error{Code: w.Code, Message: w.EnglishText}, http.StatusConflict
 	}
 	if w, ok := circle.Explain(err); ok {
-		return &api.Error{Code: w.Code, Message: w.English}, http.StatusConflict
+		return &api.Error{Code: w.Code, Message: w.EnglishText}, http.StatusConflict
 	}
 	if w, ok := drill.Explain(err); ok {
-		return &api.Error{Code: w.Code, Message: w.English}, http.StatusConflict
+		return &api.Error{Code: w.Code, Message: w.EnglishText}, http.StatusConflict
 	}
 	if errors.Is(err, context.Canceled) {
 		return &api.Error{Code: api.CodeInterrupted, Message: "The request was broken off. What it asked for may have been done or not: look before you try again."}, http.StatusServiceUnavailable

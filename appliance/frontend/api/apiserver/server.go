@@ -57,14 +57,14 @@ type Config struct {
 	Circle             *circle.Circle
 	RejoinManager      RejoinManager
 	CircleSplitManager *circlesplit.Manager
-	Handover           *handover.Manager // nil disables transferring boxes to other keepers
+	HandoverManager    *handover.Manager // nil disables transferring boxes to other keepers
 	Status             StatusSource
-	Spaces             SpaceProvider
+	SpaceProvider      SpaceProvider
 	Sites              site.Sites
 	Maintenance        Maintenance
-	Drills             DrillRunner
+	DrillRunner        DrillRunner
 	SDCardWriter       SDCardWriter    // nil if the box does not run from an SD card
-	Updates            UpdateInstaller // nil if the box takes no updates
+	UpdateInstaller    UpdateInstaller // nil if the box takes no updates
 	DataDisks          DataDiskManager // nil if the box does not run from an SD card
 	// VersionHint returns a sentence, shown with an invitation to join the circle, that says which
 	// redhen version the joining box needs. A nil function or an empty result means that any
@@ -74,7 +74,7 @@ type Config struct {
 	SetPublicDHT func(on bool) error
 	// MarkRestoredFromBackup records that the box's data was restored from an old backup.
 	MarkRestoredFromBackup func(context.Context) error
-	Domain                 api.DomainManager
+	DomainManager          api.DomainManager
 	CircleMergeCoordinator *circlemerge.Coordinator // nil disables circle merges
 	LanguagePrefs          *langpref.Store          // nil means that no user has chosen a language
 	Logger                 *slog.Logger
@@ -188,7 +188,7 @@ func (s *server) handleRename(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.Circle.Rename(r.Context(), by, to.House, to.Box)
+	return nil, s.Circle.RenameBoxAndHouse(r.Context(), by, to.HouseName, to.BoxName)
 }
 
 func (s *server) handleEventLog(r *http.Request) (any, error) {
@@ -204,7 +204,7 @@ func (s *server) handleEventLog(r *http.Request) (any, error) {
 }
 
 func (s *server) handleListSpaces(*http.Request) (any, error) {
-	all, err := s.Spaces.AllSpaces()
+	all, err := s.SpaceProvider.AllSpaces()
 	if err != nil {
 		return nil, err
 	}
@@ -212,18 +212,18 @@ func (s *server) handleListSpaces(*http.Request) (any, error) {
 	list := []api.Space{}
 	for _, sp := range all {
 		list = append(list, api.Space{
-			Name:   sp.Name,
-			Title:  sp.Title,
-			Owner:  owners[sp.Owner],
-			Copies: sp.WantedCopies(),
-			IsSite: sp.Site != nil,
+			Name:       sp.Name,
+			Title:      sp.Title,
+			OwnerLogin: owners[sp.OwnerID],
+			CopyCount:  sp.WantedCopies(),
+			IsSite:     sp.Site != nil,
 		})
 	}
 	return list, err
 }
 
 func (s *server) handleListDir(r *http.Request) (any, error) {
-	fs, err := s.Spaces.OwnerView(r.PathValue("space"))
+	fs, err := s.SpaceProvider.OwnerView(r.PathValue("space"))
 	if err != nil {
 		return nil, err
 	}
@@ -234,7 +234,7 @@ func (s *server) handleListDir(r *http.Request) (any, error) {
 	infos, err := fs.List(readContext(r), p)
 	list := []api.FileEntry{}
 	for _, i := range infos {
-		list = append(list, api.FileEntry{Path: i.Path, Name: i.Name, IsDir: i.IsDir, Size: i.Size, ModTime: i.ModTime, Version: i.ETag()})
+		list = append(list, api.FileEntry{Path: i.Path, Name: i.Name, IsDir: i.IsDir, Size: i.Size, ModTime: i.ModTime, VersionID: i.ETag()})
 	}
 	return list, err
 }
@@ -256,7 +256,7 @@ func (s *server) handleDownloadFile(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *server) openRequestedFile(r *http.Request) (*space.File, error) {
-	fs, err := s.Spaces.OwnerView(r.PathValue("space"))
+	fs, err := s.SpaceProvider.OwnerView(r.PathValue("space"))
 	if err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func runBoxWithCircle(t *testing.T) (dir string, client *api.Client) {
 	t.Helper()
 	dir, client = runBox(t)
 	err := client.CreateCircle(t.Context(), api.CreateCircleRequest{
-		Circle: "Hens", House: "Mill Lane", Box: "hen", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: testPassword},
+		CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: testPassword},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestAPI_NewBoxHasNoCircle(t *testing.T) {
 	assertAPIError(t, "invite", err, "no-circle")
 	_, err = c.Spaces(t.Context())
 	assertAPIError(t, "spaces", err, "no-circle")
-	err = c.JoinCircle(t.Context(), api.JoinRequest{Ticket: "garbage", House: "x", Box: "y", Keeper: api.KeeperCredentials{Login: "ben", Password: testPassword}}, func(api.JoinProgress) {})
+	err = c.JoinCircle(t.Context(), api.JoinRequest{TicketText: "garbage", HouseName: "x", BoxName: "y", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: testPassword}}, func(api.JoinProgress) {})
 	assertAPIError(t, "join", err, "no-ticket")
 }
 
@@ -158,7 +158,7 @@ func TestAPI_StatusAndMetrics(t *testing.T) {
 
 func TestAPI_MissingSpaceOrFile(t *testing.T) {
 	_, c := runBoxWithCircle(t)
-	if spaces, err := c.Spaces(t.Context()); err != nil || len(spaces) != 1 || spaces[0].Name != "anna" || spaces[0].Owner != "anna" {
+	if spaces, err := c.Spaces(t.Context()); err != nil || len(spaces) != 1 || spaces[0].Name != "anna" || spaces[0].OwnerLogin != "anna" {
 		t.Errorf("spaces: %+v, %v", spaces, err)
 	}
 	if list, err := c.ListDir(t.Context(), "anna", "/"); err != nil || len(list) != 0 {
@@ -175,7 +175,7 @@ func TestAPI_MissingSpaceOrFile(t *testing.T) {
 // with a message, and that their size is limited.
 func TestAPI_RejectsBadRequests(t *testing.T) {
 	dir, _ := runBox(t)
-	huge, err := json.Marshal(api.CreateCircleRequest{Circle: strings.Repeat("x", 100<<10)})
+	huge, err := json.Marshal(api.CreateCircleRequest{CircleName: strings.Repeat("x", 100<<10)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,7 +46,7 @@ func (s *server) handleListSites(*http.Request) (any, error) {
 func (s *server) toAPISite(st site.Site) api.Site {
 	logins, _ := s.loginNamesByID() // unlikely to fail: the site's record was just read from the same replicated state
 	out := api.Site{Name: st.Name, Title: st.Title, Audience: api.AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], EditorLogins: []string{}, Path: access.SitePath(st.Name)}
-	for _, id := range st.Editors {
+	for _, id := range st.EditorIDs {
 		if logins[id] != "" {
 			out.EditorLogins = append(out.EditorLogins, logins[id])
 		}
@@ -80,7 +80,7 @@ func (s *server) findSite(r *http.Request) (found site.Site, user ident.AccountI
 	if i < 0 {
 		return found, user, err
 	}
-	if found, user = all[i], cmp.Or(user, all[i].Editors[0]); !found.HasEditor(user) {
+	if found, user = all[i], cmp.Or(user, all[i].EditorIDs[0]); !found.HasEditor(user) {
 		err = &api.Error{Code: "no-maker", Message: fmt.Sprintf("Only its makers change the site %s. Nothing was changed. Name one of them with --as, or choose another name for a new site.", found.Name)}
 	}
 	return found, user, err
@@ -108,7 +108,7 @@ func (s *server) handlePublishSite(r *http.Request) (any, error) {
 	}
 	if found.ID == 0 {
 		if found, err = s.createSite(r.Context(), user, r.PathValue("site")); err == nil {
-			user = found.Editors[0]
+			user = found.EditorIDs[0]
 		}
 	}
 	if err != nil {
@@ -138,7 +138,7 @@ func (s *server) handleUndoSitePublish(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) { return d.Undo(r.Context(), "") })
+	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) { return d.UndoPublish(r.Context(), "") })
 }
 
 func (s *server) applySiteChange(found site.Site, user ident.AccountID, change func(draft.Publisher) (draft.Result, error)) (any, error) {
@@ -150,7 +150,7 @@ func (s *server) applySiteChange(found site.Site, user ident.AccountID, change f
 	return api.PublishResult{
 		Site:                       s.toAPISite(found),
 		Unchanged:                  r.Unchanged,
-		Copies:                     r.Copies,
+		DurableCopyCount:           r.HousesWithCopyCount,
 		FileCount:                  r.FileCount,
 		Bytes:                      r.Bytes,
 		HasFrontPage:               r.HasIndexPage,

@@ -24,13 +24,13 @@ func (s *server) handleTakeoverPreviews(r *http.Request) (any, error) {
 	offline := report.PreviewOfflineHouses(i18n.FromContext(r.Context()))
 	list := []api.TakeoverPreview{}
 	for _, house := range r.URL.Query()["house"] {
-		i := slices.IndexFunc(offline, func(b status.RemovalPreview) bool { return b.House == house })
+		i := slices.IndexFunc(offline, func(b status.RemovalPreview) bool { return b.HouseName == house })
 		if i < 0 {
 			return nil, houseNotOfflineError(report, house)
 		}
 		b := offline[i]
 		list = append(list, api.TakeoverPreview{
-			House:             b.House,
+			HouseName:         b.HouseName,
 			LastSeen:          b.LastSeen,
 			DataSafeElsewhere: b.SpacesSafeElsewhere,
 			DataAtRisk:        b.SpacesAtRisk,
@@ -57,5 +57,5 @@ func (s *server) handleTakeover(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &k); err != nil {
 		return nil, err
 	}
-	return nil, s.Circle.TakeOver(r.Context(), k.LostHouses, k.Keeper, k.Password)
+	return nil, s.Circle.TakeOver(r.Context(), k.LostHouses, k.KeeperLogin, k.Password)
 }

@@ -30,12 +30,12 @@ const maxPostponeHours = 90 * 24
 var errUpdatesDisabled = &api.Error{Code: api.CodeUpdate, Message: "This box takes no updates: its program is of no signed release, or runs without --updates. Nothing was changed. Install the package or the program of a release on this machine, once."}
 
 func (s *server) handleUpdateStatus(*http.Request) (any, error) {
-	if s.Updates == nil {
+	if s.UpdateInstaller == nil {
 		return nil, errUpdatesDisabled
 	}
-	u := api.UpdateStatus{Release: s.Updates.RunningRelease().Release, ReleaseNumber: s.Updates.RunningRelease().Number, PostponedUntil: s.Updates.PostponedUntil()}
+	u := api.UpdateStatus{Release: s.UpdateInstaller.RunningRelease().ReleaseName, ReleaseNumber: s.UpdateInstaller.RunningRelease().ReleaseNumber, PostponedUntil: s.UpdateInstaller.PostponedUntil()}
 	var err error
-	if u.IsReleaseOnTrial, err = s.Updates.OnTrial(); err != nil {
+	if u.IsReleaseOnTrial, err = s.UpdateInstaller.OnTrial(); err != nil {
 		return nil, err
 	}
 	if s.Circle.IsClaimed() {
@@ -53,14 +53,14 @@ func (s *server) handleUpdateRequest(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &o); err != nil {
 		return nil, err
 	}
-	if s.Updates == nil {
+	if s.UpdateInstaller == nil {
 		return nil, errUpdatesDisabled
 	}
 	if o.PostponeHours != nil {
 		if *o.PostponeHours < 0 || *o.PostponeHours > maxPostponeHours {
 			return nil, &api.Error{Code: api.CodeBadRequest, Message: "Updates can be put off by 90 days at most. Nothing was changed. Choose a shorter time, or pin the box."}
 		}
-		if err := s.Updates.Postpone(time.Now().Add(time.Duration(*o.PostponeHours) * time.Hour)); err != nil {
+		if err := s.UpdateInstaller.Postpone(time.Now().Add(time.Duration(*o.PostponeHours) * time.Hour)); err != nil {
 			return nil, err
 		}
 	}
@@ -74,7 +74,7 @@ func (s *server) handleUpdateRequest(r *http.Request) (any, error) {
 		}
 	}
 	if o.FromURL != "" {
-		if _, err := s.Updates.InstallFromURL(r.Context(), o.FromURL); err != nil {
+		if _, err := s.UpdateInstaller.InstallFromURL(r.Context(), o.FromURL); err != nil {
 			s.Logger.Warn("update refused", "err", err)
 			return nil, &api.Error{Code: api.CodeUpdate, Message: update.DescribeError(nil, err)}
 		}
@@ -85,11 +85,11 @@ func (s *server) handleUpdateRequest(r *http.Request) (any, error) {
 // handleUploadUpdate accepts an update file from a client on this machine. It responds with a plain
 // text sentence, like the update endpoint for keepers.
 func (s *server) handleUploadUpdate(w http.ResponseWriter, r *http.Request) {
-	if s.Updates == nil {
+	if s.UpdateInstaller == nil {
 		http.Error(w, errUpdatesDisabled.Message, http.StatusUnprocessableEntity)
 		return
 	}
-	s.Updates.UploadHandler(func(http.ResponseWriter, *http.Request) bool { return true }).ServeHTTP(w, r)
+	s.UpdateInstaller.UploadHandler(func(http.ResponseWriter, *http.Request) bool { return true }).ServeHTTP(w, r)
 }
 
 // UpdateOnlyHandler restricts the API of a box whose software is too old for its circle. The

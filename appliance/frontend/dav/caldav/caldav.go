@@ -34,8 +34,8 @@ type UserRequest struct {
 	Request *http.Request
 	// Login is the user's name in paths. FullName is the name that clients display.
 	Login, FullName string
-	// Files is the user's space.
-	Files *space.FS
+	// UserFS is the user's space.
+	UserFS *space.FS
 	// Translator provides messages in the user's language.
 	Translator *i18n.Translator
 }
@@ -104,7 +104,7 @@ func (q *requestState) methodNotAllowed() error {
 // newStatusError returns an error with an HTTP status and, optionally, the XML of a failed
 // precondition.
 func newStatusError(status int, condition string) error {
-	return &davxml.StatusError{Status: status, Condition: condition}
+	return &davxml.StatusError{Status: status, PreconditionXML: condition}
 }
 
 // mapOrganizerError maps the errors of package organizer to the precondition errors that CalDAV and
@@ -119,7 +119,7 @@ func (q *requestState) mapOrganizerError(err error) error {
 	case errors.Is(err, organizer.ErrUnknownSyncToken):
 		return newStatusError(http.StatusForbidden, "<d:valid-sync-token/>")
 	case cause == organizer.ReasonTooLarge:
-		return &davxml.StatusError{Status: http.StatusRequestEntityTooLarge, Condition: "<" + d.xmlPrefix + "max-resource-size/>", Err: cause}
+		return &davxml.StatusError{Status: http.StatusRequestEntityTooLarge, PreconditionXML: "<" + d.xmlPrefix + "max-resource-size/>", Err: cause}
 	case cause == organizer.ReasonNotSingleItem && q.target.kind == organizer.KindCalendar:
 		return newStatusError(http.StatusForbidden, "<cal:valid-calendar-object-resource/>")
 	case cause != "":
@@ -132,7 +132,7 @@ func (q *requestState) mapOrganizerError(err error) error {
 // write conflicted with a concurrent change and was saved under another name, a second header gives
 // the path of that conflict copy.
 func (q *requestState) setWriteHeaders(a space.WriteResult) {
-	q.Writer.Header().Set("Redhen-Kept", strconv.Itoa(a.Copies))
+	q.Writer.Header().Set("Redhen-Kept", strconv.Itoa(a.DurableCopyCount))
 	if a.IsConflictCopy {
 		q.Writer.Header().Set("Redhen-Beside", (&url.URL{Path: a.Info.Path}).EscapedPath())
 	}

@@ -57,13 +57,13 @@ func (a *testClient) send(method, target, body string, headers ...string) testRe
 		r.Header.Set(pair[0], pair[1])
 	}
 	w := httptest.NewRecorder()
-	err := a.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: "robin", FullName: "Robin <Test>", Files: a.files, Translator: a.translator})
+	err := a.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: "robin", FullName: "Robin <Test>", UserFS: a.files, Translator: a.translator})
 	if err != nil && w.Body.Len() > 0 {
 		a.t.Errorf("%s %s: %v behind an answer", method, target, err)
 	}
 	if refusal, ok := errors.AsType[*davxml.StatusError](err); ok {
 		w.Code = refusal.Status
-		w.Body.WriteString(refusal.Condition)
+		w.Body.WriteString(refusal.PreconditionXML)
 	} else if err != nil {
 		w.Code = space.ExplainError(err).Status
 	}

@@ -34,9 +34,9 @@ type queryFilter struct {
 // componentFilter matches one type of calendar component. If hasTimeRange is set, the component
 // must also overlap the time range.
 type componentFilter struct {
-	component    string
-	from, to     time.Time
-	hasTimeRange bool
+	componentType string
+	from, to      time.Time
+	hasTimeRange  bool
 }
 
 func (q *requestState) parseFilter(c organizer.Collection, body *davxml.Element) (f queryFilter, err error) {
@@ -60,7 +60,7 @@ func (q *requestState) parseFilter(c organizer.Collection, body *davxml.Element)
 		if err != nil {
 			return f, err
 		}
-		if w.component != "" {
+		if w.componentType != "" {
 			f.components = append(f.components, w)
 		}
 		if !complete {
@@ -128,14 +128,14 @@ func (q *requestState) matchesFilter(c organizer.Collection, it organizer.Item, 
 		return false, err
 	}
 	for _, w := range f.components {
-		if it.ComponentName() != "" && it.ComponentName() != w.component || w.hasTimeRange && !it.MayOverlap(q.recurrenceBudget, w.from, w.to, f.timeZone) {
+		if it.ComponentName() != "" && it.ComponentName() != w.componentType || w.hasTimeRange && !it.MayOverlap(q.recurrenceBudget, w.from, w.to, f.timeZone) {
 			return false, nil
 		}
 	}
 	if f.fullFilter == nil {
 		return true, nil
 	}
-	_, file, err := q.organizer.Read(q.ctx(), q.Files, c, it.Name)
+	_, file, err := q.organizer.Read(q.ctx(), q.UserFS, c, it.Name)
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrContentUnavailable) {
 		return errors.Is(err, space.ErrContentUnavailable), nil
 	}

@@ -37,7 +37,7 @@ func (q *requestState) handleGet() error {
 	if err != nil {
 		return err
 	}
-	it, content, err := q.organizer.Read(q.ctx(), q.Files, c, q.target.itemName)
+	it, content, err := q.organizer.Read(q.ctx(), q.UserFS, c, q.target.itemName)
 	if err != nil {
 		return err
 	}
@@ -75,14 +75,14 @@ func (q *requestState) handlePut() error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", space.ErrUploadTruncated, err)
 	}
-	a, err := q.organizer.Put(q.ctx(), q.Files, c, q.target.itemName, content, organizer.Preconditions{IfMatch: q.headerETags("If-Match"), IfNoneMatch: q.headerETags("If-None-Match")})
+	a, err := q.organizer.Put(q.ctx(), q.UserFS, c, q.target.itemName, content, organizer.Preconditions{IfMatch: q.headerETags("If-Match"), IfNoneMatch: q.headerETags("If-None-Match")})
 	if err != nil {
 		return err
 	}
 	if !a.IsConflictCopy { // after a conflict, omit the ETag so that the client refetches the item
 		q.Writer.Header().Set("ETag", a.Info.ETag())
 	}
-	return q.respondToWrite(a, a.Created)
+	return q.respondToWrite(a, a.WasCreated)
 }
 
 func (q *requestState) handleDelete() error {
@@ -96,11 +96,11 @@ func (q *requestState) handleDelete() error {
 	var a space.WriteResult
 	switch tags := q.headerETags("If-Match"); {
 	case q.target.level == levelItem:
-		a, err = q.organizer.Remove(q.ctx(), q.Files, c, q.target.itemName, tags)
+		a, err = q.organizer.Remove(q.ctx(), q.UserFS, c, q.target.itemName, tags)
 	case len(tags) > 0 && !slices.Contains(tags, "*"): // this server gives collections no ETag, so none can match
 		err = space.ErrPrecondition
 	default:
-		a, err = q.Files.Remove(q.ctx(), c.Path, space.WriteOptions{})
+		a, err = q.UserFS.Remove(q.ctx(), c.Path, space.WriteOptions{})
 	}
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (q *requestState) handleMove() error {
 	if err != nil {
 		return err
 	}
-	a, err := q.organizer.Move(q.ctx(), q.Files, organizer.ItemLocation{Collection: from, Name: q.target.itemName}, to, space.MoveOptions{
+	a, err := q.organizer.Move(q.ctx(), q.UserFS, organizer.ItemLocation{Collection: from, Name: q.target.itemName}, to, space.MoveOptions{
 		WriteOptions: space.WriteOptions{IfMatch: q.headerETags("If-Match")}, Overwrite: !strings.EqualFold(q.Request.Header.Get("Overwrite"), "F")})
 	if errors.Is(err, space.ErrExists) {
 		return space.ErrPrecondition
@@ -130,7 +130,7 @@ func (q *requestState) handleMove() error {
 		q.target.collectionName = to.Collection.Name // make a UID conflict error point into the destination collection
 		return err
 	}
-	return q.respondToWrite(a, a.Created)
+	return q.respondToWrite(a, a.WasCreated)
 }
 
 // resolveDestination resolves the Destination header. It uses only the path, because proxies
@@ -144,7 +144,7 @@ func (q *requestState) resolveDestination() (organizer.ItemLocation, error) {
 	if err != nil || to.level != levelItem || to.kind != q.target.kind {
 		return organizer.ItemLocation{}, newStatusError(http.StatusForbidden, "")
 	}
-	c, err := q.organizer.Collection(q.ctx(), q.Files, to.kind, to.collectionName)
+	c, err := q.organizer.Collection(q.ctx(), q.UserFS, to.kind, to.collectionName)
 	if errors.Is(err, space.ErrNotFound) {
 		err = space.ErrNoParent
 	}

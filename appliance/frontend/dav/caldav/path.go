@@ -90,5 +90,5 @@ func (a resourcePath) href() string {
 // loadCollection returns the collection that the request addresses or that contains the addressed
 // item.
 func (q *requestState) loadCollection() (organizer.Collection, error) {
-	return q.organizer.Collection(q.ctx(), q.Files, q.target.kind, q.target.collectionName)
+	return q.organizer.Collection(q.ctx(), q.UserFS, q.target.kind, q.target.collectionName)
 }

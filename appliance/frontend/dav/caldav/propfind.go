@@ -31,8 +31,8 @@ func (r davResource) defaultPropNames(requested davxml.PropRequest) []xml.Name {
 // multistatusWriter writes a multistatus response.
 type multistatusWriter struct {
 	*davxml.MultistatusWriter
-	requested   davxml.PropRequest
-	commonProps map[xml.Name]string // properties that all resources have
+	requestedProps davxml.PropRequest
+	commonProps    map[xml.Name]string // properties that all resources have
 }
 
 // beginMultistatus starts a 207 Multi-Status response. XML namespaces are declared on the root
@@ -47,8 +47,8 @@ func (q *requestState) beginMultistatus(requested davxml.PropRequest, resources 
 }
 
 func (a multistatusWriter) writeResource(r davResource) {
-	defaults := r.defaultPropNames(a.requested)
-	if len(a.requested.Names) == 0 {
+	defaults := r.defaultPropNames(a.requestedProps)
+	if len(a.requestedProps.Names) == 0 {
 		defaults = append(defaults, davName("current-user-principal"))
 	}
 	a.WriteResponse(r.href, defaults, func(n xml.Name) (string, bool) {
@@ -97,25 +97,25 @@ func (q *requestState) loadResources(requested davxml.PropRequest, withChildren 
 		return nil, nil, err
 	}
 	if q.target.level == levelItem {
-		it, _, err := q.organizer.Read(q.ctx(), q.Files, c, q.target.itemName)
+		it, _, err := q.organizer.Read(q.ctx(), q.UserFS, c, q.target.itemName)
 		return nil, []organizer.Item{it}, err
 	}
 	var state organizer.Snapshot
 	if withChildren || needsSyncToken(requested) {
-		state, err = q.organizer.TakeSnapshot(q.ctx(), q.Files, c)
+		state, err = q.organizer.TakeSnapshot(q.ctx(), q.UserFS, c)
 	}
 	if !withChildren {
 		state.Items = nil
 	}
-	return []davResource{q.collectionResource(c, state.Token)}, state.Items, err
+	return []davResource{q.collectionResource(c, state.SyncToken)}, state.Items, err
 }
 
 func (q *requestState) loadHomeResources(requested davxml.PropRequest, withChildren bool) ([]davResource, error) {
-	collections, err := q.organizer.Collections(q.ctx(), q.Files, q.target.kind)
+	collections, err := q.organizer.Collections(q.ctx(), q.UserFS, q.target.kind)
 	if err != nil {
 		return nil, err
 	}
-	home, err := q.organizer.EnsureCollectionsFolder(q.ctx(), q.Files, q.target.kind)
+	home, err := q.organizer.EnsureCollectionsFolder(q.ctx(), q.UserFS, q.target.kind)
 	all := []davResource{q.homeResource(home)}
 	if err != nil || !withChildren {
 		return all, err
@@ -123,11 +123,11 @@ func (q *requestState) loadHomeResources(requested davxml.PropRequest, withChild
 	for _, c := range collections {
 		var state organizer.Snapshot
 		if needsSyncToken(requested) {
-			if state, err = q.organizer.TakeSnapshot(q.ctx(), q.Files, c); err != nil {
+			if state, err = q.organizer.TakeSnapshot(q.ctx(), q.UserFS, c); err != nil {
 				return nil, err
 			}
 		}
-		all = append(all, q.collectionResource(c, state.Token))
+		all = append(all, q.collectionResource(c, state.SyncToken))
 	}
 	return all, nil
 }

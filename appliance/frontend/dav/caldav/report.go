@@ -72,9 +72,9 @@ func (q *requestState) handleMultiget(c organizer.Collection, body *davxml.Eleme
 		if err != nil { // the client did not escape a percent sign
 			u = &url.URL{Path: href.Text()}
 		}
-		r := reportRow{href: u.Path, status: http.StatusNotFound}
+		r := reportRow{href: u.Path, errorStatus: http.StatusNotFound}
 		if target, err := parseResourcePath(u.Path, q.Login); err == nil && target.level == levelItem && target.kind == c.Kind && target.collectionName == c.Name {
-			r.status, r.item.Name, r.needsLoad = 0, target.itemName, true
+			r.errorStatus, r.item.Name, r.needsLoad = 0, target.itemName, true
 		}
 		rows = append(rows, r)
 	}
@@ -87,18 +87,18 @@ func (q *requestState) handleSyncCollection(c organizer.Collection, body *davxml
 	var state organizer.Snapshot
 	var deleted []string
 	if since := body.Child(davxml.NamespaceDAV, "sync-token").Text(); since == "" {
-		state, err = q.organizer.TakeSnapshot(q.ctx(), q.Files, c)
+		state, err = q.organizer.TakeSnapshot(q.ctx(), q.UserFS, c)
 	} else {
-		state, deleted, err = q.organizer.ChangesSince(q.ctx(), q.Files, c, strings.TrimPrefix(since, syncTokenPrefix))
+		state, deleted, err = q.organizer.ChangesSince(q.ctx(), q.UserFS, c, strings.TrimPrefix(since, syncTokenPrefix))
 	}
 	if err != nil {
 		return err
 	}
 	var rows []reportRow
 	for _, name := range deleted { // list deletions first, because a changed item may reuse a deleted item's UID
-		rows = append(rows, reportRow{href: q.target.collectionHref(c.Name) + name, status: http.StatusNotFound})
+		rows = append(rows, reportRow{href: q.target.collectionHref(c.Name) + name, errorStatus: http.StatusNotFound})
 	}
-	return q.writeReport(c, davxml.ParsePropRequest(body), append(rows, q.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.Token+"</d:sync-token>")
+	return q.writeReport(c, davxml.ParsePropRequest(body), append(rows, q.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.SyncToken+"</d:sync-token>")
 }
 
 func (q *requestState) handleQuery(c organizer.Collection, body *davxml.Element) error {
@@ -106,7 +106,7 @@ func (q *requestState) handleQuery(c organizer.Collection, body *davxml.Element)
 	if err != nil {
 		return err
 	}
-	items, err := q.organizer.Items(q.ctx(), q.Files, c)
+	items, err := q.organizer.Items(q.ctx(), q.UserFS, c)
 	if err != nil {
 		return err
 	}
@@ -136,5 +136,5 @@ func (q *requestState) applyResultLimit(rows []reportRow, body *davxml.Element) 
 	if err != nil || limit <= 0 || len(rows) <= limit {
 		return rows
 	}
-	return append(rows[:limit], reportRow{href: q.target.href(), status: http.StatusInsufficientStorage})
+	return append(rows[:limit], reportRow{href: q.target.href(), errorStatus: http.StatusInsufficientStorage})
 }

@@ -16,11 +16,11 @@ const readAheadBytes = 8 << 20
 
 // reportRow is one response element of a report.
 type reportRow struct {
-	href      string
-	status    int // 0 if the row describes an item
-	item      organizer.Item
-	needsLoad bool // only the item's name is known so far
-	content   []byte
+	href        string
+	errorStatus int // 0 if the row describes an item
+	item        organizer.Item
+	needsLoad   bool // only the item's name is known so far
+	content     []byte
 }
 
 func (q *requestState) rowsForItems(items []organizer.Item) []reportRow {
@@ -50,8 +50,8 @@ func (q *requestState) writeReport(c organizer.Collection, requested davxml.Prop
 		if i >= loaded && q.loadRow(c, &r, withData) != nil {
 			panic(http.ErrAbortHandler)
 		}
-		if r.status != 0 {
-			a.WriteStatus(r.href, r.status)
+		if r.errorStatus != 0 {
+			a.WriteStatus(r.href, r.errorStatus)
 			continue
 		}
 		props := q.itemResource(r.item).props
@@ -67,15 +67,15 @@ func (q *requestState) writeReport(c organizer.Collection, requested davxml.Prop
 // loadRow reads the event or contact that the report row r refers to, if the client asked for its
 // content (withData) or if only its name is known so far.
 func (q *requestState) loadRow(c organizer.Collection, r *reportRow, withData bool) (err error) {
-	if r.status != 0 || !withData && !r.needsLoad {
+	if r.errorStatus != 0 || !withData && !r.needsLoad {
 		return nil
 	}
-	r.item, r.content, err = q.organizer.Read(q.ctx(), q.Files, c, r.item.Name)
+	r.item, r.content, err = q.organizer.Read(q.ctx(), q.UserFS, c, r.item.Name)
 	switch {
 	case errors.Is(err, space.ErrNotFound):
-		r.status = http.StatusNotFound
+		r.errorStatus = http.StatusNotFound
 	case errors.Is(err, space.ErrContentLost): // report only this item as failed, so that the others still sync
-		r.status = http.StatusInternalServerError
+		r.errorStatus = http.StatusInternalServerError
 	default:
 		return err
 	}

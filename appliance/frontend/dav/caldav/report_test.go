@@ -11,9 +11,9 @@ import (
 )
 
 func TestSyncCollection_ReportsChanges(t *testing.T) {
-	for _, level := range []uint64{1, catalog.Level} {
+	for _, level := range []uint64{1, catalog.LatestFormatLevel} {
 		a := newTestClient(t)
-		a.store.Level = level
+		a.store.FormatLevel = level
 		for _, uid := range []string{"stays", "changes", "goes", "long-gone", "breaks"} {
 			a.createItem(personalCalendar+uid+".ics", eventObject(uid, "1"))
 		}

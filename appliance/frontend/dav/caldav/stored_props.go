@@ -142,7 +142,7 @@ func (q *requestState) handleProppatch() error {
 	}
 	status := http.StatusFailedDependency
 	if len(c.rejected) == 0 {
-		result, err := q.Files.SetProps(q.ctx(), folder, c.props, space.WriteOptions{})
+		result, err := q.UserFS.SetProps(q.ctx(), folder, c.props, space.WriteOptions{})
 		if err != nil {
 			return err
 		}
@@ -160,7 +160,7 @@ func (q *requestState) handleProppatch() error {
 func (q *requestState) folderPath() (string, error) {
 	switch q.target.level {
 	case levelHomeCollection:
-		home, err := q.organizer.EnsureCollectionsFolder(q.ctx(), q.Files, q.target.kind)
+		home, err := q.organizer.EnsureCollectionsFolder(q.ctx(), q.UserFS, q.target.kind)
 		return home.Path, err
 	case levelCollection:
 		c, err := q.loadCollection()
@@ -187,9 +187,9 @@ func (q *requestState) handleMakeCollection() error {
 	if err != nil {
 		return err
 	}
-	a, err := q.organizer.CreateCollection(q.ctx(), q.Files, q.target.kind, q.target.collectionName, props)
+	a, err := q.organizer.CreateCollection(q.ctx(), q.UserFS, q.target.kind, q.target.collectionName, props)
 	if errors.Is(err, space.ErrExists) {
-		return &davxml.StatusError{Status: http.StatusMethodNotAllowed, Condition: "<d:resource-must-be-null/>", Err: err}
+		return &davxml.StatusError{Status: http.StatusMethodNotAllowed, PreconditionXML: "<d:resource-must-be-null/>", Err: err}
 	}
 	if err != nil {
 		return err

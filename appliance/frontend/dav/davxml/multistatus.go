@@ -16,10 +16,10 @@ type PropLookup func(xml.Name) (value string, ok bool)
 // MultistatusWriter writes a multistatus response. Everything that can fail must be read before the
 // response is started, because a client cannot tell a truncated listing from a short one.
 type MultistatusWriter struct {
-	out          *bufio.Writer
-	requested    PropRequest
-	prefixes     map[string]string // XML prefix of each namespace
-	missingProps []xml.Name        // properties that the last resource lacked; reused to avoid allocations
+	out            *bufio.Writer
+	requestedProps PropRequest
+	prefixes       map[string]string // XML prefix of each namespace
+	missingProps   []xml.Name        // properties that the last resource lacked; reused to avoid allocations
 }
 
 // BeginMultistatus starts a 207 response. extraNames must include every property name that will be
@@ -27,7 +27,7 @@ type MultistatusWriter struct {
 func BeginMultistatus(w http.ResponseWriter, requested PropRequest, extraNames ...xml.Name) *MultistatusWriter {
 	w.Header().Set("Content-Type", ContentType)
 	w.WriteHeader(http.StatusMultiStatus)
-	a := &MultistatusWriter{out: bufio.NewWriterSize(w, 32<<10), requested: requested, prefixes: map[string]string{"": ""}}
+	a := &MultistatusWriter{out: bufio.NewWriterSize(w, 32<<10), requestedProps: requested, prefixes: map[string]string{"": ""}}
 	a.write(xmlDeclaration, "<d:multistatus")
 	for _, p := range fixedPrefixes() {
 		a.declareNamespace(p[0], p[1])
@@ -57,7 +57,7 @@ func (a *MultistatusWriter) write(parts ...string) {
 // WriteResponse writes the properties of one path. It writes the requested properties or, if none
 // were named, those in defaults that the resource has.
 func (a *MultistatusWriter) WriteResponse(path string, defaults []xml.Name, props PropLookup) {
-	names, named := a.requested.Names, len(a.requested.Names) > 0
+	names, named := a.requestedProps.Names, len(a.requestedProps.Names) > 0
 	if !named {
 		names = defaults
 	}
@@ -65,7 +65,7 @@ func (a *MultistatusWriter) WriteResponse(path string, defaults []xml.Name, prop
 	a.write("<d:response>", HrefElement(path), "<d:propstat><d:prop>")
 	for _, n := range names {
 		switch value, ok := props(n); {
-		case ok && a.requested.OnlyNames:
+		case ok && a.requestedProps.OnlyNames:
 			a.writeElement(n, "")
 		case ok:
 			a.writeElement(n, value)
@@ -133,9 +133,9 @@ func statusXML(code int) string {
 // StatusError is an error with the HTTP status that the protocol defines for it.
 type StatusError struct {
 	Status int
-	// Condition is XML that names the failed precondition, such as "<d:valid-sync-token/>". It may
+	// PreconditionXML is XML that names the failed precondition, such as "<d:valid-sync-token/>". It may
 	// be empty.
-	Condition string
+	PreconditionXML string
 	// Err is the cause, for which package space has a user-facing message. Nil means that the
 	// client sent a request that cannot be fulfilled.
 	Err error
@@ -143,7 +143,7 @@ type StatusError struct {
 
 // Error returns a message that contains the status and the condition.
 func (r *StatusError) Error() string {
-	return "refused with " + strconv.Itoa(r.Status) + " " + r.Condition
+	return "refused with " + strconv.Itoa(r.Status) + " " + r.PreconditionXML
 }
 
 // Unwrap returns the cause.

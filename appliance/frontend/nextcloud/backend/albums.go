@@ -36,7 +36,7 @@ func (p userAlbums) Mounts() (list []mounts.Mount, _ error) {
 			if !ok {
 				continue
 			}
-			owner, _ := v.Account(a.Owner)
+			owner, _ := v.Account(a.OwnerID)
 			list = append(list, mounts.Mount{
 				Space: a.ID, Files: albums.RestrictedFS(sp, p.user, a.UserPermission), ReadState: readTokenAdapter{p.node.Space(a.ID)},
 				OwnerLogin: owner.LoginName, OwnerName: page.FullName(owner), Title: a.FolderName,
@@ -53,7 +53,7 @@ func (p userAlbums) Barrier(ctx context.Context) error {
 	if p.node.Partitioned() {
 		return space.ErrBoxBehindClient
 	}
-	return p.node.Barrier(ctx)
+	return p.node.ReadBarrier(ctx)
 }
 
 // ReadToken returns a token that records how recent this box's list of the user's albums is. The
@@ -82,7 +82,7 @@ func (p userAlbums) CheckReadToken(_ context.Context, token string) error {
 
 func latestSpaceVersion(spaces []circlestate.Space) (version uint64) {
 	for _, sp := range spaces {
-		version = max(version, sp.Version)
+		version = max(version, sp.ModifiedAtIndex)
 	}
 	return version
 }

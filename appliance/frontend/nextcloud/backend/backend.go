@@ -19,9 +19,9 @@ import (
 
 // Authenticator authenticates the users of the Nextcloud frontend by password.
 type Authenticator struct {
-	Accounts *account.Authenticator
-	Node     *raftnode.Node
-	Spaces   spaceprovider.Provider
+	AccountAuthenticator *account.Authenticator
+	Node                 *raftnode.Node
+	SpaceProvider        spaceprovider.Provider
 	// RestoreToken identifies the last restore of a box from a backup. It returns "" if there was none.
 	RestoreToken func(context.Context) string
 }
@@ -31,7 +31,7 @@ type Authenticator struct {
 // as [raftnode.ErrPartitioned] and not as wrong, because an app discards a password that the server
 // rejects as wrong.
 func (u Authenticator) Authenticate(ctx context.Context, name, password string) (nextcloud.User, error) {
-	id, err := u.Accounts.CheckPassword(ctx, name, password)
+	id, err := u.AccountAuthenticator.CheckPassword(ctx, name, password)
 	if errors.Is(err, account.ErrWrongCredentials) && account.IsAppPassword(password) && u.Node.Partitioned() {
 		err = raftnode.ErrPartitioned
 	}
@@ -48,10 +48,10 @@ func (u Authenticator) Authenticate(ctx context.Context, name, password string) 
 	}); err != nil {
 		return nextcloud.User{}, err
 	}
-	files, err := u.Spaces.Space(ctx, id, acc.LoginName)
+	files, err := u.SpaceProvider.Space(ctx, id, acc.LoginName)
 	return nextcloud.User{
 		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: page.FullName(acc), Space: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{u.Node.Space(acc.PersonalSpace)},
-		Albums:              userAlbums{u.Node, u.Spaces, id},
+		AlbumSource:         userAlbums{u.Node, u.SpaceProvider, id},
 		DataLossFingerprint: func() string { return u.historyFingerprint(ctx, id) },
 	}, err
 }

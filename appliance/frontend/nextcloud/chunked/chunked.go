@@ -28,7 +28,7 @@ const (
 
 // Registry tracks the chunked uploads that are in progress at a box. It is safe for concurrent use.
 type Registry struct {
-	uploads *upload.Manager
+	uploadManager *upload.Manager
 
 	mu      sync.Mutex // guards byOwner
 	byOwner map[ident.AccountID][]*Upload
@@ -36,7 +36,7 @@ type Registry struct {
 
 // New returns an empty Registry whose uploads store their bytes through uploads.
 func New(uploads *upload.Manager) *Registry {
-	return &Registry{uploads: uploads, byOwner: map[ident.AccountID][]*Upload{}}
+	return &Registry{uploadManager: uploads, byOwner: map[ident.AccountID][]*Upload{}}
 }
 
 // Find returns the owner's upload with the given client ID, or [space.ErrNotFound] if there is
@@ -75,11 +75,11 @@ func (fs *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 		active = active[1:]
 	}
 	uploadCtx := context.WithoutCancel(ctx) // lasts until the upload is discarded
-	uploadID, _, err := fs.uploads.Begin(uploadCtx, upload.FileSpec{Owner: owner, Size: upload.UnknownSize, DisambiguationKey: id}, unnamedStore{to})
+	uploadID, _, err := fs.uploadManager.Begin(uploadCtx, upload.FileSpec{Owner: owner, Size: upload.UnknownSize, DisambiguationKey: id}, unnamedStore{to})
 	if err != nil {
 		return mapUploadError(err)
 	}
-	fs.byOwner[owner] = append(active, &Upload{uploads: fs.uploads, owner: owner, clientUploadID: id, uploadID: uploadID, writeLock: make(chan struct{}, 1)})
+	fs.byOwner[owner] = append(active, &Upload{uploadManager: fs.uploadManager, owner: owner, clientUploadID: id, uploadID: uploadID, writeLock: make(chan struct{}, 1)})
 	return nil
 }
 
@@ -110,8 +110,8 @@ func mapUploadError(err error) error {
 // Body is the content of a part.
 type Body struct {
 	io.Reader
-	// Interrupt makes a blocked Read return an error.
-	Interrupt func()
+	// InterruptRead makes a blocked Read return an error.
+	InterruptRead func()
 }
 
 // RequestBody returns the body of an HTTP request as a Body.

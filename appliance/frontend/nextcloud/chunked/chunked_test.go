@@ -128,7 +128,7 @@ func TestUpload_NewPartInterruptsStalledPart(t *testing.T) {
 	reader, phone := io.Pipe()
 	hung := make(chan error)
 	go func() {
-		hung <- f.Put(t.Context(), "1", chunked.Body{Reader: reader, Interrupt: func() { phone.CloseWithError(errors.New("broken")) }})
+		hung <- f.Put(t.Context(), "1", chunked.Body{Reader: reader, InterruptRead: func() { phone.CloseWithError(errors.New("broken")) }})
 	}()
 	io.WriteString(phone, "ab")
 	if err := w.putPart(f, "1", "abcd"); err != nil || !errors.Is(<-hung, space.ErrUploadTruncated) {

@@ -18,7 +18,7 @@ import (
 
 // Upload is a chunked upload of one file that is in progress.
 type Upload struct {
-	uploads                  *upload.Manager
+	uploadManager            *upload.Manager
 	owner                    ident.AccountID
 	clientUploadID, uploadID string // IDs of this upload in the app and in upload.Manager
 
@@ -54,13 +54,13 @@ func (p *checksummedOffset) Write(b []byte) (int, error) {
 
 // isActive reports whether the underlying upload still exists and has not failed.
 func (f *Upload) isActive() bool {
-	_, err := f.uploads.Progress(f.owner, f.uploadID)
+	_, err := f.uploadManager.Progress(f.owner, f.uploadID)
 	return err == nil
 }
 
 // Discard ends the upload and discards its parts.
 func (f *Upload) Discard() {
-	_ = f.uploads.Abort(f.owner, f.uploadID) // it may have been stopped already
+	_ = f.uploadManager.Abort(f.owner, f.uploadID) // it may have been stopped already
 }
 
 // Parts returns the completely received parts, in order.
@@ -100,7 +100,7 @@ func (f *Upload) acquireLock(ctx context.Context, interrupt func()) (release fun
 // If a part is out of order, or its bytes differ from those sent before, Put discards the upload
 // and returns [space.ErrUploadPartsMismatch].
 func (f *Upload) Put(ctx context.Context, name string, body Body) error {
-	release, err := f.acquireLock(ctx, body.Interrupt)
+	release, err := f.acquireLock(ctx, body.InterruptRead)
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (f *Upload) storePart(ctx context.Context, from checksummedOffset, body io.
 	case from != f.storedEnd:
 		return from, space.ErrUploadPartsMismatch
 	}
-	state, err := f.uploads.WritePiece(ctx, f.owner, f.uploadID, f.storedEnd.offset, io.TeeReader(body, &f.storedEnd))
+	state, err := f.uploadManager.WritePiece(ctx, f.owner, f.uploadID, f.storedEnd.offset, io.TeeReader(body, &f.storedEnd))
 	if state.Offset != f.storedEnd.offset { // the store has lost its bytes, or has failed
 		f.Discard()
 	}
@@ -185,7 +185,7 @@ func (f *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Co
 	if end != f.storedEnd || size >= 0 && size != end.offset || size < 0 && len(f.completeParts) == 0 {
 		return space.ErrUploadPartsMismatch
 	}
-	c, err := f.uploads.StageReceivedBytes(f.owner, f.uploadID)
+	c, err := f.uploadManager.StageReceivedBytes(f.owner, f.uploadID)
 	if err == nil && c.Size != end.offset {
 		err = space.ErrUploadPartsMismatch
 	}

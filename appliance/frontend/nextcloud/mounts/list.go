@@ -88,7 +88,7 @@ func (t *Tree) ListRoot(ctx context.Context, opts ListOptions, now time.Time) ([
 		folders[i] = albums[i].albumFolderEntry(ctx, opts.WithChildren && opts.WithSizes, now)
 	})
 	for _, e := range folders { // change the root's ETag whenever an album's content or folder name changes
-		list[0].Digest = list[0].Digest.Extend(fmt.Append(nil, e.Mount.Space, e.Mount.Title, e.Digest))
+		list[0].DirDigest = list[0].DirDigest.Extend(fmt.Append(nil, e.Mount.Space, e.Mount.Title, e.DirDigest))
 	}
 	if opts.WithChildren {
 		list = append(list, folders...)
@@ -104,8 +104,8 @@ func (m Mount) albumFolderEntry(ctx context.Context, sizes bool, now time.Time) 
 	if err == nil {
 		return list[0]
 	}
-	placeholder := space.Info{Path: "/", IsDir: true, ModTime: m.Files.RootFolderTime(), Created: m.Files.RootFolderTime()}
-	placeholder.Digest = placeholder.Digest.Extend(fmt.Append(nil, now.Unix()/60))
+	placeholder := space.Info{Path: "/", IsDir: true, ModTime: m.Files.RootFolderTime(), CreatedAt: m.Files.RootFolderTime()}
+	placeholder.DirDigest = placeholder.DirDigest.Extend(fmt.Append(nil, now.Unix()/60))
 	return m.NewEntry(placeholder)
 }
 

@@ -32,8 +32,8 @@ type Mount struct {
 	// Title is the title of an album as a folder name. It is unique among the user's albums, and
 	// empty for the user's own space.
 	Title string
-	// Hearts holds the user's favourites in an album.
-	Hearts HeartStore
+	// FavoriteStore holds the user's favourites in an album.
+	FavoriteStore HeartStore
 
 	folderName string // name in the root folder; empty for the user's own space
 }
@@ -184,7 +184,7 @@ func (e Entry) TreePath() string {
 func (m Mount) NewEntry(info space.Info) Entry {
 	if m.IsAlbum() && info.Path == "/" {
 		info.Name = cmp.Or(m.folderName, m.Title)
-		info.Digest = info.Digest.Extend(fmt.Append(nil, m.Files.ReadOnly(), m.Files.CanModify(""), m.OwnerLogin))
+		info.DirDigest = info.DirDigest.Extend(fmt.Append(nil, m.Files.ReadOnly(), m.Files.CanModify(""), m.OwnerLogin))
 	}
 	return Entry{Info: info, Mount: m}
 }

@@ -190,7 +190,7 @@ func timeCondition(prop, operator string, unixTime int64) (c condition, _ error)
 	case "creation_time", "creationdate":
 		timeOf = space.Info.ClientCreationTime
 	case "upload_time":
-		timeOf = func(i space.Info) time.Time { return i.Created }
+		timeOf = func(i space.Info) time.Time { return i.CreatedAt }
 	default:
 		ok = false
 	}

@@ -74,8 +74,8 @@ func FavouritesQuery(asked davxml.PropRequest) *Query {
 // drop anyway.
 func (s *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (found []space.Info, err error) {
 	var hearts map[catalog.NodeID]bool
-	if in.Hearts != nil {
-		if hearts, err = in.Hearts.HeartedFiles(ctx); err != nil {
+	if in.FavoriteStore != nil {
+		if hearts, err = in.FavoriteStore.HeartedFiles(ctx); err != nil {
 			return nil, err
 		}
 	}

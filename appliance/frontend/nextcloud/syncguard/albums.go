@@ -87,7 +87,7 @@ func (j *tokenJar) albumJars() (jars []*tokenJar) {
 // useCounter returns the counter in an album's cookie that orders the albums by when the client
 // last used them. The most recently used album has the highest value.
 func (j *tokenJar) useCounter() int {
-	n, _ := strconv.Atoi(j.state.detail) // zero on error, which sorts as the oldest
+	n, _ := strconv.Atoi(j.state.readTokensHash) // zero on error, which sorts as the oldest
 	return n
 }
 
@@ -105,13 +105,13 @@ func (v *Guard) touchAlbum(uncommitted bool) {
 	others := slices.DeleteFunc(v.accountJar.albumJars(), func(o *tokenJar) bool { return o.cookieName == v.jar.cookieName })
 	use := v.jar.useCounter()
 	for i, o := range others {
-		if use = max(use, o.useCounter()+1); i+1 >= maxUncommittedAlbums || i+1 >= maxAlbumsInCookies && o.state.risk != riskUncommitted {
+		if use = max(use, o.useCounter()+1); i+1 >= maxUncommittedAlbums || i+1 >= maxAlbumsInCookies && o.state.dataLossRisk != riskUncommitted {
 			o.deleteCookies(v.Header())
 		}
 	}
-	s := clientState{tokensComplete: v.state.tokensComplete, detail: strconv.Itoa(use)}
+	s := clientState{tokensComplete: v.state.tokensComplete, readTokensHash: strconv.Itoa(use)}
 	if uncommitted {
-		s.risk = riskUncommitted
+		s.dataLossRisk = riskUncommitted
 	}
 	v.jar.setState(v.Header(), s)
 }
@@ -139,9 +139,9 @@ func uncoveredTokens(ctx context.Context, s ReadState, tokens []string) []string
 // albumTokenCheck is the result of comparing the writes that a client has seen in its albums, as
 // recorded in its read tokens, with the writes that this box has.
 type albumTokenCheck struct {
-	tokens         []string // the current read tokens of the albums at this box
-	hasUncommitted bool     // an album has uncommitted writes or could not be checked
-	lostTokens     []string // the client's read tokens for writes that the houses lack
+	currentReadTokens []string // the current read tokens of the albums at this box
+	hasUncommitted    bool     // an album has uncommitted writes or could not be checked
+	lostTokens        []string // the client's read tokens for writes that the houses lack
 }
 
 // checkAlbums checks, when a desktop app starts a sync run, whether each album still has all the
@@ -170,12 +170,12 @@ func (v *Guard) checkAlbums() (all albumTokenCheck) {
 	}
 	wg.Wait()
 	for i, s := range checks {
-		if len(s.tokens) > 0 || byName[jars[i].cookieName] == nil {
-			v.rootListing.renewedTokens[jars[i]] = s.tokens
+		if len(s.currentReadTokens) > 0 || byName[jars[i].cookieName] == nil {
+			v.rootListing.renewedTokens[jars[i]] = s.currentReadTokens
 		}
-		all = albumTokenCheck{append(all.tokens, s.tokens...), all.hasUncommitted || s.hasUncommitted, append(all.lostTokens, s.lostTokens...)}
+		all = albumTokenCheck{append(all.currentReadTokens, s.currentReadTokens...), all.hasUncommitted || s.hasUncommitted, append(all.lostTokens, s.lostTokens...)}
 	}
-	slices.Sort(all.tokens)
+	slices.Sort(all.currentReadTokens)
 	slices.Sort(all.lostTokens)
 	return all
 }

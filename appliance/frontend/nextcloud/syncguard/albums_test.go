@@ -32,7 +32,7 @@ func (p *syncClient) assertSyncRun(b *fakeBox, want string) {
 		v.IncludeAlbums(b)
 		err := v.AdmitListing(syncguard.SyncRunStart)
 		if err == nil {
-			got = v.Fingerprint()
+			got = v.DataFingerprint()
 		}
 		return err
 	})()

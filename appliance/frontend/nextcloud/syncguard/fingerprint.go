@@ -29,15 +29,15 @@ const (
 // again.
 const DefaultFingerprint = "redhen"
 
-// Fingerprint returns the oc:data-fingerprint value to report to this client. When the value
+// DataFingerprint returns the oc:data-fingerprint value to report to this client. When the value
 // changes, a desktop app uploads the files that the server lacks instead of deleting its local
 // copies.
-func (v *Guard) Fingerprint() string {
-	switch v.state.risk {
+func (v *Guard) DataFingerprint() string {
+	switch v.state.dataLossRisk {
 	case riskPartitioned:
 		return string(riskPartitioned)
 	case riskWritesLost:
-		return string(riskWritesLost) + "-" + v.state.detail
+		return string(riskWritesLost) + "-" + v.state.readTokensHash
 	}
 	return DefaultFingerprint
 }
@@ -50,13 +50,13 @@ func (v *Guard) Fingerprint() string {
 // by then, that run gets a different oc:data-fingerprint value, which keeps the app from deleting
 // its local copy.
 func (v *Guard) AcknowledgeWrite(copies int) error {
-	if copies > 1 || !v.jar.isDesktop || v.state.risk == riskPartitioned || v.state.risk == riskWritesLost {
+	if copies > 1 || !v.jar.isDesktop || v.state.dataLossRisk == riskPartitioned || v.state.dataLossRisk == riskWritesLost {
 		return nil
 	}
 	if _, uncommitted, err := v.readState.ReadToken(v.ctx); err == nil && !uncommitted { // the write is committed although only one house has it
 		return nil
 	}
-	v.state.risk, v.ackWithheld = riskUnacknowledgedWrite, true
+	v.state.dataLossRisk, v.ackWithheld = riskUnacknowledgedWrite, true
 	return space.ErrNotYetReplicated
 }
 
@@ -71,19 +71,19 @@ func (v *Guard) AcknowledgeWrite(copies int) error {
 // fingerprint therefore returns to the default only if nothing has changed since the previous run.
 func (v *Guard) beginSyncRun(connected bool, albums albumTokenCheck) {
 	if len(albums.lostTokens) > 0 {
-		v.state.risk, v.state.detail = riskWritesLost, shortDigest(append(albums.lostTokens, v.state.detail)...)
+		v.state.dataLossRisk, v.state.readTokensHash = riskWritesLost, shortDigest(append(albums.lostTokens, v.state.readTokensHash)...)
 	}
-	if v.state.risk != riskUnacknowledgedWrite && v.state.risk != riskPartitioned {
+	if v.state.dataLossRisk != riskUnacknowledgedWrite && v.state.dataLossRisk != riskPartitioned {
 		return
 	}
 	token, uncommitted, err := v.readState.ReadToken(v.ctx)
-	tokenDigest := shortDigest(append(albums.tokens, token)...)
+	tokenDigest := shortDigest(append(albums.currentReadTokens, token)...)
 	switch {
 	case !connected || uncommitted || albums.hasUncommitted || err != nil:
-		v.state.risk, v.state.detail = riskPartitioned, ""
-	case v.state.risk == riskUnacknowledgedWrite || v.state.detail == tokenDigest:
-		v.state.risk, v.state.detail = riskNone, ""
+		v.state.dataLossRisk, v.state.readTokensHash = riskPartitioned, ""
+	case v.state.dataLossRisk == riskUnacknowledgedWrite || v.state.readTokensHash == tokenDigest:
+		v.state.dataLossRisk, v.state.readTokensHash = riskNone, ""
 	default:
-		v.state.detail = tokenDigest
+		v.state.readTokensHash = tokenDigest
 	}
 }

@@ -27,8 +27,8 @@ type tokenJar struct {
 // that record which writes it has seen.
 type clientState struct {
 	tokensComplete bool // the read tokens cover everything that the client has seen
-	risk           lossRisk
-	detail         string // hash of the read tokens that were lost, or of those that were current at the last sync run
+	dataLossRisk   lossRisk
+	readTokensHash string // hash of the read tokens that were lost, or of those that were current at the last sync run
 }
 
 // IsDesktopApp reports whether a request comes from the Nextcloud or ownCloud desktop app.
@@ -82,7 +82,7 @@ func (j *tokenJar) setState(h http.Header, s clientState) {
 	if s.tokensComplete {
 		sure = "sure"
 	}
-	j.setCookie(h, j.cookieName, sure+"."+string(s.risk)+"."+s.detail)
+	j.setCookie(h, j.cookieName, sure+"."+string(s.dataLossRisk)+"."+s.readTokensHash)
 }
 
 // setCookie sets a session cookie, which expires when the client exits. An empty value deletes the

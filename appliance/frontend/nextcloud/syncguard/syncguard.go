@@ -108,7 +108,7 @@ func (v *Guard) AdmitListing(kind ListingKind) error {
 		return space.ErrBoxBehindClient
 	case covered:
 	case kind == SyncRunStart:
-		v.state.risk, v.state.detail, v.uncoveredTokens = riskWritesLost, shortDigest(v.uncoveredTokens...), nil
+		v.state.dataLossRisk, v.state.readTokensHash, v.uncoveredTokens = riskWritesLost, shortDigest(v.uncoveredTokens...), nil
 	case kind == ChangePoll:
 		return nil
 	case v.allTokensLost && v.jar.isDesktop, !v.allTokensLost:

@@ -89,7 +89,7 @@ func (p *syncClient) sendRequest(h *fakeHouse, fn func(*syncguard.Guard) error) 
 func (p *syncClient) assertListing(h *fakeHouse, kind syncguard.ListingKind, want string) (got string) {
 	p.t.Helper()
 	err := p.sendRequest(h, func(v *syncguard.Guard) error {
-		defer func() { got = v.Fingerprint() }()
+		defer func() { got = v.DataFingerprint() }()
 		return v.AdmitListing(kind)
 	})()
 	if errors.Is(err, space.ErrBoxBehindClient) {

@@ -116,7 +116,7 @@ type siteRequest struct {
 
 	site site.Site
 	parsedPath
-	user account.Session // zero for anonymous visitors
+	userSession account.Session // zero for anonymous visitors
 }
 
 // resolveSite looks up the site with the given name, and parses rest, which is the escaped URL path
@@ -148,8 +148,8 @@ func (k *siteRequest) isValidLinkKey(key string) bool {
 // serveSite passes the request to the site server, without the browser's cookies and Authorization
 // header.
 func (k *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
-	v.Site, v.Path, v.Origin, v.User, v.Translator = k.site, k.path, requestOrigin(k.r), k.user.Account, k.translator()
-	if v.User != "" {
+	v.Site, v.Path, v.Origin, v.UserID, v.Translator = k.site, k.path, requestOrigin(k.r), k.userSession.Account, k.translator()
+	if v.UserID != "" {
 		v.DisplayName = k.visitorDisplayName()
 	}
 	r := k.r.Clone(k.r.Context())
@@ -163,8 +163,8 @@ func (k *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 
 // visitorDisplayName returns the visitor's display name.
 func (k *siteRequest) visitorDisplayName() (name string) {
-	_ = k.cfg.Sites.Circle.ViewCircleState(func(v circlestate.View) error { // the circle state was readable a moment ago; on error the name stays empty
-		user, _ := v.Account(k.user.Account)
+	_ = k.cfg.Sites.CircleState.ViewCircleState(func(v circlestate.View) error { // the circle state was readable a moment ago; on error the name stays empty
+		user, _ := v.Account(k.userSession.Account)
 		name = account.FullName(user)
 		return nil
 	})

@@ -96,7 +96,7 @@ func (c *testEnv) checkTickets() {
 	c.setAudience(circlestate.AudienceMembers)
 	c.assertSandboxed("a ticket is no right", getSubresource(nobody, his), 403, "Only the people who make")
 	c.setAudience(circlestate.AudienceCircle)
-	bert.Post("/logout")
+	bert.PostForm("/logout")
 	time.Sleep(2 * time.Second)
 	c.assertSandboxed("a ticket ends with the log-out", getSubresource(nobody, his), 403, "for one visit")
 }

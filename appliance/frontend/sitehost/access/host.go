@@ -63,14 +63,14 @@ func (k *siteRequest) serveAtSiteHost(name string) {
 }
 
 func (k *siteRequest) authorizeAtSiteHost() {
-	k.user, _ = k.cfg.TicketIssuer.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // on error, the visitor is anonymous
-	if k.user.Account != "" || !k.site.IsVisibleTo("") {
+	k.userSession, _ = k.cfg.TicketIssuer.VerifyScopedTicket(k.hostCookie(visitorCookie), ticketScope("host", k.site, k.host()), account.SessionLifetime) // on error, the visitor is anonymous
+	if k.userSession.Account != "" || !k.site.IsVisibleTo("") {
 		h := k.w.Header() // other sites of the circle count as same-site, so forbid them to embed this response with the visitor's cookies
 		h.Set("Cross-Origin-Resource-Policy", "same-origin")
 		h.Set("Content-Security-Policy", "frame-ancestors 'self'")
 	}
 	switch key := k.hostCookie(linkKeyCookie); {
-	case k.site.IsVisibleTo(k.user.Account) || k.isValidLinkKey(key):
+	case k.site.IsVisibleTo(k.userSession.Account) || k.isValidLinkKey(key):
 		k.serveSite(k.w, site.Visit{BasePath: "/", LoginURL: "/" + credentialSegment(credentialIdentify)})
 	case k.kind() != kindSubresource:
 		k.redirectToSiteLogin("")

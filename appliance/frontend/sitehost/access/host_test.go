@@ -36,7 +36,7 @@ func (echoServer) ServeSite(w http.ResponseWriter, r *http.Request, v site.Visit
 // login page for sites, and responds with "the circle" to everything else.
 func (c *testEnv) publicHandler(b *appliancetest.Box) http.Handler {
 	g := access.New(access.Config{
-		Sites: b.Sites(), Server: echoServer{}, TicketIssuer: b.Accounts(), ShareLinks: b.ShareLinks(),
+		Sites: b.Sites(), Server: echoServer{}, TicketIssuer: b.Authenticator(), ShareLinks: b.ShareLinks(),
 		IsCircleHost: func(host string) bool { return host == "hens.example" || host == "oak.hens.example" },
 		SiteForHost: func(host string) (string, bool) {
 			name, ok := strings.CutSuffix(host, ".hens.example")
@@ -53,7 +53,7 @@ func (c *testEnv) publicHandler(b *appliancetest.Box) http.Handler {
 	return g.Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		q := pages.NewRequest(w, r)
 		if token, ok := cookie.SessionToken(r); ok {
-			q.User, _ = b.Accounts().VerifySession(token)
+			q.UserSession, _ = b.Authenticator().VerifySession(token)
 		}
 		if r.URL.Path != access.SiteLoginPath {
 			io.WriteString(w, "the circle")
@@ -79,9 +79,9 @@ func (c *testEnv) newBrowser(login string, houses ...http.Handler) *testBrowser 
 	if login != "" {
 		who, err := c.oak.Circle().Account(login)
 		c.must(err)
-		v.token, _, err = c.oak.Accounts().IssueSession(who.ID)
+		v.token, _, err = c.oak.Authenticator().IssueSession(who.ID)
 		c.must(err)
-		v.token, _, err = c.oak.Accounts().BindSessionToHost(v.token, "hens.example")
+		v.token, _, err = c.oak.Authenticator().BindSessionToHost(v.token, "hens.example")
 		c.must(err)
 		v.client.Jar.SetCookies(&url.URL{Scheme: "https", Host: "hens.example"}, []*http.Cookie{{Name: cookie.SessionName, Value: v.token}})
 	}
@@ -164,11 +164,11 @@ func (c *testEnv) checkSiteHostName() {
 	bert.assertBody("a sandbox's form", "POST", eggsSiteURL+"/", "another site", "Origin", "null")
 	bert.assertBody("its own form", "POST", eggsSiteURL+"/", "for [The person bert", "Origin", eggsSiteURL)
 	for _, k := range bert.client.Jar.Cookies(&url.URL{Scheme: "https", Host: "eggs.hens.example"}) {
-		if s, _ := c.oak.Accounts().VerifySession(k.Value); s != (account.Session{}) {
+		if s, _ := c.oak.Authenticator().VerifySession(k.Value); s != (account.Session{}) {
 			c.t.Errorf("%s is a session", k.Name)
 		}
 	}
-	c.oak.Accounts().Logout(c.t.Context(), bert.token)
+	c.oak.Authenticator().Logout(c.t.Context(), bert.token)
 	bert.assertBody("he has logged out", "GET", eggsSiteURL+"/list", "for the people of a circle")
 
 	c.setAudience(circlestate.AudienceLinkHolders)

@@ -56,10 +56,10 @@ func RefusalMessageKey(s site.Site, withLink bool) string {
 }
 
 func (k *siteRequest) translator() *i18n.Translator {
-	if k.user.Account == "" {
+	if k.userSession.Account == "" {
 		return i18n.ForRequest(k.r)
 	}
-	return k.cfg.LanguagePrefs.ForRequest(k.r, k.user.Account)
+	return k.cfg.LanguagePrefs.ForRequest(k.r, k.userSession.Account)
 }
 
 // messagePage is the template data of a page that a Gate sends in place of a site's content, such

@@ -100,7 +100,7 @@ func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
 		return false
 	}
 	if !k.canView(user) {
-		k.user = user
+		k.userSession = user
 		k.refuse(http.StatusForbidden, "gate.makers")
 		return true
 	}
@@ -124,12 +124,12 @@ func (k *siteRequest) redirectToTicketURL(user account.Session) bool {
 func (k *siteRequest) authorizeSandboxed() {
 	var err error
 	if k.hasTicket() {
-		k.user, err = k.cfg.TicketIssuer.VerifyScopedTicket(k.urlTicket(), k.urlTicketScope(), urlTicketTTL)
+		k.userSession, err = k.cfg.TicketIssuer.VerifyScopedTicket(k.urlTicket(), k.urlTicketScope(), urlTicketTTL)
 	}
 	switch {
 	case err != nil:
 		k.refuseAnonymous("gate.over")
-	case k.canView(k.user) || k.isValidLinkKey(k.credential):
+	case k.canView(k.userSession) || k.isValidLinkKey(k.credential):
 		root := SitePath(k.site.Name)
 		v := site.Visit{BasePath: root + k.currentCredentialSegment(), IsDraft: k.isDraft(), LoginURL: root + credentialSegment(credentialIdentify)}
 		w := &sandboxWriter{ResponseWriter: k.w, siteBasePath: v.BasePath, isHEAD: k.r.Method == http.MethodHead}
@@ -139,7 +139,7 @@ func (k *siteRequest) authorizeSandboxed() {
 		}
 		k.serveSite(w, v)
 		w.finish()
-	case k.user.Account != "":
+	case k.userSession.Account != "":
 		k.refuse(http.StatusForbidden, "gate.makers")
 	case k.isDraft():
 		k.refuseAnonymous("gate.makers")

@@ -27,11 +27,11 @@ type testEnv struct {
 func withTestEnv(t *testing.T, fn func(*testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC))) // synctest time starts in the year 2000
-		c := &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})}
+		c := &testEnv{t: t, Env: appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})}
 		c.oak, c.mill = c.StartBox("oak", "Oak Street", c.Net.AddMachine()), c.StartBox("mill", "Mill Lane", c.Net.AddMachine())
 		c.oak.CreateCircle("Henhouse", "ada")
 		c.mill.Join(c.oak, "bert")
-		c.WaitUntil("the level has risen", 10*time.Minute, func() bool { return c.oak.Node().Level() >= sharedspace.MinFormatLevel })
+		c.WaitUntil("the level has risen", 10*time.Minute, func() bool { return c.oak.RaftNode().Level() >= sharedspace.MinFormatLevel })
 		ada, err := c.oak.Circle().Account("ada")
 		c.must(err)
 		c.ada = ada.ID

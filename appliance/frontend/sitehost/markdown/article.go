@@ -25,9 +25,9 @@ const maxLeadParagraphChars = 240 // a longer first paragraph is not styled as a
 
 // Article is a Markdown document rendered as HTML.
 type Article struct {
-	// Preamble is the HTML above the Headline. Intro is the HTML that belongs to the headline,
+	// HTMLAboveHeadline is the HTML above the Headline. Intro is the HTML that belongs to the headline,
 	// namely a lead paragraph and buttons. Body is the rest.
-	Preamble, Headline, Intro, Body string
+	HTMLAboveHeadline, Headline, Intro, Body string
 	// PreviewImageURL is the URL of the first image that messaging apps can show in a link preview.
 	PreviewImageURL string
 	// IsRawSource means that the document exceeds the limits on size or complexity. Body then holds
@@ -37,7 +37,7 @@ type Article struct {
 
 // Size returns the memory use of the article in bytes.
 func (a *Article) Size() int {
-	return len(a.Preamble) + len(a.Headline) + len(a.Intro) + len(a.Body) + len(a.PreviewImageURL)
+	return len(a.HTMLAboveHeadline) + len(a.Headline) + len(a.Intro) + len(a.Body) + len(a.PreviewImageURL)
 }
 
 // RenderArticle renders a Markdown document. The source cannot inject its own HTML elements or
@@ -112,7 +112,7 @@ func (s *articleBuilder) build() *Article {
 	}
 	n := s.root.FirstChild()
 	if h := s.document.firstHeadline(); h != nil {
-		s.Preamble = s.capture(func() { s.renderBlocks(n, h) })
+		s.HTMLAboveHeadline = s.capture(func() { s.renderBlocks(n, h) })
 		s.Headline = s.capture(func() { s.renderChildren(h) })
 		n = h.NextSibling()
 		s.Intro = s.capture(func() { n = s.renderIntro(n) })

@@ -29,7 +29,7 @@ func TestRenderArticle_Layout(t *testing.T) {
 		{"", "---\nNote: no front matter\n\n---", "<hr><p>Note: no front matter</p><hr>"},
 	} {
 		a := m.RenderArticle(c.text, c.lang, LinkResolver{BaseURL: "/~s/", SourcePath: "/in/page.md"})
-		if got := strings.ReplaceAll(a.Preamble+a.Headline+a.Intro+a.Body, "\n", ""); got != c.want {
+		if got := strings.ReplaceAll(a.HTMLAboveHeadline+a.Headline+a.Intro+a.Body, "\n", ""); got != c.want {
 			t.Errorf("%q:\n got %s\nwant %s", c.text, got, c.want)
 		}
 	}
@@ -78,7 +78,7 @@ func FuzzMarkdown(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		m.Summarize(text, "a.md")
 		a := m.RenderArticle(text, "", LinkResolver{BaseURL: "/", SourcePath: "/a.md"})
-		for z := markup.NewTokenizer(strings.NewReader(a.Preamble + a.Headline + a.Intro + a.Body)); z.Next() != markup.ErrorToken; {
+		for z := markup.NewTokenizer(strings.NewReader(a.HTMLAboveHeadline + a.Headline + a.Intro + a.Body)); z.Next() != markup.ErrorToken; {
 			if token := z.Token(); token.Type != markup.TextToken {
 				tag := token.Data
 				for _, attr := range token.Attr {

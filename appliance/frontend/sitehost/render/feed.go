@@ -81,7 +81,7 @@ func (e *siteView) feedEntry(ctx context.Context, l outlineEntry, baseURL, lang 
 	}
 	a, err := e.loadArticle(ctx, l.file, baseURL, lang)
 	if err == nil && a.Size() <= 2*maxCachedFileBytes {
-		entry.Content = &atomHTML{"html", a.Preamble + a.Intro + a.Body}
+		entry.Content = &atomHTML{"html", a.HTMLAboveHeadline + a.Intro + a.Body}
 	}
 	return entry, err
 }

@@ -19,7 +19,7 @@ type noticePage struct {
 }
 
 func (p *Renderer) noticeResponse(v site.Visit, status int, n noticePage) response {
-	return response{responseBody: p.executeLayout(n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: p.defaultStyleURL(v.BasePath)}, v)), status: status}
+	return response{responseBody: p.executeLayout(n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: p.defaultStyleURL(v.BasePath)}, v)), errorStatus: status}
 }
 
 // applyTo fills in the template data s with the title and text of n, in the language of the visitor
@@ -43,7 +43,7 @@ func (e *siteView) respondNotFound(ctx context.Context) (a response, err error) 
 	}
 	if custom, ok := root.findPage("404"); ok {
 		a, err = e.respondWithFileOrPage(ctx, custom, root.canonicalPath(custom))
-		a.status = http.StatusNotFound
+		a.errorStatus = http.StatusNotFound
 		return a, err
 	}
 	v := e.visit
@@ -57,7 +57,7 @@ func (e *siteView) respondNotFound(ctx context.Context) (a response, err error) 
 		}
 		return e.executeLayout(noticePage{Title: v.Translator.Translate("press.missing"), Text: v.Translator.Translate("press.missing.text"), ShowHomeLink: true}.applyTo(s, v)), nil
 	})
-	a.status = http.StatusNotFound
+	a.errorStatus = http.StatusNotFound
 	return a, err
 }
 
@@ -74,7 +74,7 @@ func (e *siteView) respondNoHomePage(ctx context.Context) (response, error) {
 		n.Text = v.Translator.Translate("press.pages")
 	}
 	s := n.applyTo(&pageData{SiteTitle: v.Site.Title, StyleURL: e.defaultStyleURL(v.BasePath)}, v)
-	if v.IsDraft || v.User != "" && v.Site.HasEditor(v.User) {
+	if v.IsDraft || v.UserID != "" && v.Site.HasEditor(v.UserID) {
 		advice := v.Translator.Translate("press.no-index")
 		if e.root.path == "" && !v.IsDraft {
 			advice = v.Translator.Translate("press.unpublished")
@@ -86,5 +86,5 @@ func (e *siteView) respondNoHomePage(ctx context.Context) (response, error) {
 			s.List = append(s.List, e.newLinkItem(s, l))
 		}
 	}
-	return response{responseBody: e.executeLayout(s), status: http.StatusNotFound}, nil
+	return response{responseBody: e.executeLayout(s), errorStatus: http.StatusNotFound}, nil
 }

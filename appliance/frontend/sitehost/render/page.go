@@ -33,19 +33,19 @@ func newLayout() *template.Template { return template.Must(template.New("page").
 
 // pageData is the data of the page layout template.
 type pageData struct {
-	Translator                      *i18n.Translator
-	Lang, Colour                    string
-	SiteTitle, Title, Description   string
-	StyleURL, IconURL, FeedURL      string
-	CanonicalURL, PreviewImage      string // absolute URLs for link previews in messaging apps
-	Menu, OverflowMenu              []linkItem
-	Date                            linkItem
-	Preamble, Headline, Intro, Body template.HTML
-	HasLongHeadline                 bool // the headline needs a smaller font
-	IsSubpage                       bool // the page is not the home page
-	ListTitle                       string
-	List                            []linkItem
-	OlderNewsLink                   linkItem
+	Translator                               *i18n.Translator
+	Lang, Colour                             string
+	SiteTitle, Title, Description            string
+	StyleURL, IconURL, FeedURL               string
+	CanonicalURL, PreviewImage               string // absolute URLs for link previews in messaging apps
+	Menu, OverflowMenu                       []linkItem
+	DateItem                                 linkItem
+	HTMLAboveHeadline, Headline, Intro, Body template.HTML
+	HasLongHeadline                          bool // the headline needs a smaller font
+	IsSubpage                                bool // the page is not the home page
+	ListTitle                                string
+	List                                     []linkItem
+	OlderNewsLink                            linkItem
 }
 
 // linkItem is a link in the menu or in a list of pages.
@@ -115,7 +115,7 @@ func (e *siteView) buildPageData(ctx context.Context, n dirEntry, urlPath string
 			own.Date = markdown.DateFromName(name)
 		}
 	}
-	s.Date = e.newLinkItem(s, outlineEntry{Summary: own})
+	s.DateItem = e.newLinkItem(s, outlineEntry{Summary: own})
 	if !n.isDir {
 		a, err := e.loadArticle(ctx, n, e.visit.BasePath, s.Lang)
 		if err != nil {
@@ -130,7 +130,7 @@ func (e *siteView) buildPageData(ctx context.Context, n dirEntry, urlPath string
 // setArticle copies an article into the page data. Its HTML is trusted, because the Markdown
 // renderer lets no HTML from the source through.
 func (s *pageData) setArticle(a *markdown.Article, origin string) {
-	s.Preamble, s.Headline, s.Intro, s.Body = template.HTML(a.Preamble), template.HTML(a.Headline), template.HTML(a.Intro), template.HTML(a.Body)
+	s.HTMLAboveHeadline, s.Headline, s.Intro, s.Body = template.HTML(a.HTMLAboveHeadline), template.HTML(a.Headline), template.HTML(a.Intro), template.HTML(a.Body)
 	if a.IsRawSource {
 		s.Intro = template.HTML(`<p class="note">` + html.EscapeString(s.Translator.Translate("press.typed")) + "</p>")
 	}

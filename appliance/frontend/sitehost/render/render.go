@@ -79,7 +79,7 @@ func (p *Renderer) buildResponse(r *http.Request, v site.Visit) (response, error
 		}
 		a, err := e.route(ctx, r)
 		if err == nil {
-			err = e.validate(ctx, attempt < maxStrictReadAttempts)
+			err = e.checkSiteUnchanged(ctx, attempt < maxStrictReadAttempts)
 		}
 		if err == nil {
 			return a, nil

@@ -66,11 +66,11 @@ type response struct {
 	*responseBody
 	// file is the open file to send if the body has no uncompressed bytes.
 	file *space.File
-	// status is the HTTP error status, or zero if the requested resource exists.
-	status int
+	// errorStatus is the HTTP error status, or zero if the requested resource exists.
+	errorStatus int
 	// isRedirect means that the response is a permanent redirect to location.
-	isRedirect bool
-	location   string
+	isRedirect  bool
+	redirectURL string
 	// immutable means that the content at this URL never changes. variesByAccept means that the
 	// content depends on the Accept header.
 	immutable, variesByAccept bool
@@ -86,7 +86,7 @@ func (a response) send(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	h := w.Header()
 	a.setCacheHeaders(h, v)
 	if a.isRedirect {
-		to := v.BasePath + escapePath(a.location)
+		to := v.BasePath + escapePath(a.redirectURL)
 		if r.URL.RawQuery != "" {
 			to += "?" + r.URL.RawQuery
 		}
@@ -97,7 +97,7 @@ func (a response) send(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	h.Set("Content-Type", a.mediaType)
 	h.Set("X-Content-Type-Options", "nosniff")
 	content, length, tag := a.selectEncoding(h, r)
-	if a.status == 0 {
+	if a.errorStatus == 0 {
 		h.Set("ETag", `"`+tag+`"`)
 		if strings.Count(r.Header.Get("Range"), ",") >= maxRanges {
 			r = r.Clone(r.Context())
@@ -106,11 +106,11 @@ func (a response) send(w http.ResponseWriter, r *http.Request, v site.Visit) {
 		download.ServeContent(w, r, time.Time{}, content)
 		return
 	}
-	if a.status == http.StatusMethodNotAllowed {
+	if a.errorStatus == http.StatusMethodNotAllowed {
 		h.Set("Allow", "GET, HEAD")
 	}
 	h.Set("Content-Length", strconv.FormatInt(length, 10))
-	if w.WriteHeader(a.status); r.Method != http.MethodHead {
+	if w.WriteHeader(a.errorStatus); r.Method != http.MethodHead {
 		io.Copy(w, content) // fails only if the client has disconnected
 	}
 }
@@ -135,10 +135,10 @@ func (a response) selectEncoding(h http.Header, r *http.Request) (content io.Rea
 func (a response) setCacheHeaders(h http.Header, v site.Visit) {
 	isPublic := v.Site.Audience == circlestate.AudiencePublic && !v.IsDraft
 	cacheControl := "no-cache"
-	if a.immutable && a.status == 0 && !v.IsDraft {
+	if a.immutable && a.errorStatus == 0 && !v.IsDraft {
 		cacheControl = "max-age=31536000, immutable"
 	}
-	if !isPublic || a.status != 0 { // error pages depend on the visitor's language, and differ for editors
+	if !isPublic || a.errorStatus != 0 { // error pages depend on the visitor's language, and differ for editors
 		cacheControl = "private, " + cacheControl
 	}
 	h.Set("Cache-Control", cacheControl)

@@ -122,11 +122,11 @@ func (e *siteView) route(ctx context.Context, r *http.Request) (response, error)
 	if sub.isDir && (slash || !isFile) {
 		a, err := e.respondWithFolder(ctx, sub, in.canonicalPath(sub))
 		switch {
-		case err != nil || a.status == 0 && slash:
+		case err != nil || a.errorStatus == 0 && slash:
 			return a, err
-		case a.status == 0:
+		case a.errorStatus == 0:
 			a.close()
-			return response{location: in.canonicalPath(sub), isRedirect: true}, nil
+			return response{redirectURL: in.canonicalPath(sub), isRedirect: true}, nil
 		}
 		a.close()
 	}
@@ -151,7 +151,7 @@ func (e *siteView) respondWithEntry(ctx context.Context, r *http.Request, in *fo
 	case hasMarkdownExt && !strings.Contains(r.Header.Get("Accept"), "text/html"):
 		a, err = e.respondWithFile(ctx, n)
 	case !isCanonical:
-		a = response{location: urlPath, isRedirect: true}
+		a = response{redirectURL: urlPath, isRedirect: true}
 	default:
 		a, err = e.respondWithFileOrPage(ctx, n, urlPath)
 		a.immutable = !n.isPage() && r.URL.RawQuery != "" && r.URL.Query().Has("v")

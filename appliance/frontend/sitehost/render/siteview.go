@@ -42,7 +42,7 @@ type dirEntry struct {
 	path string
 	// version is the version of a file, or the digest of a folder.
 	version string
-	node    catalog.NodeID
+	nodeID  catalog.NodeID
 	isDir   bool
 	size    int64
 }
@@ -52,7 +52,7 @@ func (n dirEntry) Size() int { return 100 + len(n.path) + len(n.version) }
 func (n dirEntry) name() string { return n.path[strings.LastIndexByte(n.path, '/')+1:] }
 
 func newDirEntry(path string, i space.Info) dirEntry {
-	return dirEntry{path: path, version: i.ETag(), node: i.NodeID, isDir: i.IsDir, size: i.Size}
+	return dirEntry{path: path, version: i.ETag(), nodeID: i.NodeID, isDir: i.IsDir, size: i.Size}
 }
 
 func (p *Renderer) openView(ctx context.Context, fs *space.FS, v site.Visit) (*siteView, error) {
@@ -60,7 +60,7 @@ func (p *Renderer) openView(ctx context.Context, fs *space.FS, v site.Visit) (*s
 	if err != nil {
 		return nil, err
 	}
-	e := &siteView{Renderer: p, fs: fs, visit: v, spaceDigest: root.Digest}
+	e := &siteView{Renderer: p, fs: fs, visit: v, spaceDigest: root.DirDigest}
 	e.root, err = cachedFromListings(e, cacheKey{kind: "top", version: string(e.spaceDigest[:]), path: v.RootDir()}, func() (dirEntry, error) { return e.statSiteRoot(ctx) })
 	return e, err
 }
@@ -73,11 +73,11 @@ func (e *siteView) statSiteRoot(ctx context.Context) (dirEntry, error) {
 	return newDirEntry("/", info), err
 }
 
-// validate returns errSiteChanged if the site's space has changed since this request began to read
+// checkSiteUnchanged returns errSiteChanged if the site's space has changed since this request began to read
 // directory listings from it. If strict is false, it tolerates any change other than publishing the
 // site. It adds the values that the request computed from the listings to the shared cache only if
 // the space is unchanged.
-func (e *siteView) validate(ctx context.Context, strict bool) error {
+func (e *siteView) checkSiteUnchanged(ctx context.Context, strict bool) error {
 	if len(e.pendingCacheEntries) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (e *siteView) validate(ctx context.Context, strict bool) error {
 	switch {
 	case err != nil:
 		return err
-	case root.Digest == e.spaceDigest && e.spaceDigest != catalog.Digest{}:
+	case root.DirDigest == e.spaceDigest && e.spaceDigest != catalog.Digest{}:
 		for k, value := range e.pendingCacheEntries {
 			e.cache.put(k, value)
 		}
@@ -94,7 +94,7 @@ func (e *siteView) validate(ctx context.Context, strict bool) error {
 		return errSiteChanged
 	}
 	top, err := e.statSiteRoot(ctx)
-	if err == nil && top.node != e.root.node {
+	if err == nil && top.nodeID != e.root.nodeID {
 		err = errSiteChanged
 	}
 	return err

@@ -33,7 +33,7 @@ type rateEstimator struct {
 	visitorBytes, totalBytes atomic.Int64 // bytes sent since the last sample, to visitors and to all internet clients
 
 	mu                              sync.Mutex // guards the fields below
-	rate                            int64
+	allowedBytesPerSecond           int64
 	lastSampleTime, lastRateCutTime time.Time
 	recentRates                     [5]int64 // bytes per second between recent samples, newest first
 	isBacklogged                    bool     // a visitor has had to wait for the rate limit since the last sample
@@ -54,7 +54,7 @@ func (g *rateEstimator) updateRate(backlogged bool) int64 {
 		g.adjustRate(g.isCongested())
 		g.lastSampleTime, g.isBacklogged = time.Now(), false
 	}
-	return g.rate
+	return g.allowedBytesPerSecond
 }
 
 // isCongested reports whether the latest heartbeats to all other houses were delayed.
@@ -92,9 +92,9 @@ func (g *rateEstimator) adjustRate(congested bool) {
 	if !congested || !g.isBacklogged || since < queueDrainTime {
 		g.consecutiveCongestedSamples = 0
 	} else if g.consecutiveCongestedSamples++; g.consecutiveCongestedSamples > 1 { // require two congested samples in a row, because load on the machine can delay a single one
-		g.rate, g.lastRateCutTime, g.consecutiveCongestedSamples = min(max(g.peakRate()/2, minRate), g.rate+g.rate/8, maxRate), time.Now(), 0
+		g.allowedBytesPerSecond, g.lastRateCutTime, g.consecutiveCongestedSamples = min(max(g.peakRate()/2, minRate), g.allowedBytesPerSecond+g.allowedBytesPerSecond/8, maxRate), time.Now(), 0
 	}
 	if !congested && g.isBacklogged && since > rateGrowthDelay {
-		g.rate = min(g.rate+g.rate/20, maxRate)
+		g.allowedBytesPerSecond = min(g.allowedBytesPerSecond+g.allowedBytesPerSecond/20, maxRate)
 	}
 }

@@ -80,7 +80,7 @@ func New(cfg Config) *Shaper {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	return &Shaper{
-		cfg: cfg, quota: loadMonthlyQuota(cfg), estimator: &rateEstimator{roundTripTimes: cfg.RoundTripTimes, rate: initialRate},
+		cfg: cfg, quota: loadMonthlyQuota(cfg), estimator: &rateEstimator{roundTripTimes: cfg.RoundTripTimes, allowedBytesPerSecond: initialRate},
 		LargeFileSlots: NewSemaphore(16), computeSlots: NewSemaphore(2), responseSlots: NewSemaphore(96), videoSlots: NewSemaphore(3),
 	}
 }

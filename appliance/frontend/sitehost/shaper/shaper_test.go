@@ -54,7 +54,7 @@ func newRequest(from, target string) (*httptest.ResponseRecorder, *http.Request)
 func timedGet(l *Shaper, from, target string, who ident.AccountID) timedResponse {
 	w, r := newRequest(from, target)
 	start := time.Now()
-	l.WrapSiteServer(fakeSiteServer{}).ServeSite(w, r, site.Visit{User: who})
+	l.WrapSiteServer(fakeSiteServer{}).ServeSite(w, r, site.Visit{UserID: who})
 	return timedResponse{w, time.Since(start)}
 }
 

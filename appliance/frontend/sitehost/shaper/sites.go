@@ -68,7 +68,7 @@ type shapedResponse struct {
 // acquireSlots waits for a slot in each of three semaphores, which limit the concurrent responses
 // per source address, the concurrent responses in total, and the responses that are being computed.
 func (a *shapedResponse) acquireSlots(r *http.Request) error {
-	if a.visit.User == "" && a.shaper.MonthlyUsage().IsExhausted() {
+	if a.visit.UserID == "" && a.shaper.MonthlyUsage().IsExhausted() {
 		return ErrMonthlyQuotaExceeded
 	}
 	sourceSlots, release, err := a.shaper.requests.admit(clientAddr(r))

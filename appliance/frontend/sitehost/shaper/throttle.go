@@ -46,9 +46,9 @@ func (l *Shaper) Throttle(w http.ResponseWriter, r *http.Request, checkAllowed f
 // limit before it sends each part.
 type throttledWriter struct {
 	http.ResponseWriter
-	ctx      context.Context
-	quantum  int // maximum number of bytes to send after each wait for the rate limit
-	waitTurn func(ctx context.Context, n int) error
+	ctx             context.Context
+	maxBytesPerWait int // maximum number of bytes to send after each wait for the rate limit
+	waitTurn        func(ctx context.Context, n int) error
 }
 
 // Unwrap returns the underlying writer for http.ResponseController.
@@ -56,7 +56,7 @@ func (p *throttledWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter
 
 // Write sends b in parts of at most p.quantum bytes, and waits for the rate limit before each part.
 func (p *throttledWriter) Write(b []byte) (sent int, err error) {
-	for part := range slices.Chunk(b, p.quantum) {
+	for part := range slices.Chunk(b, p.maxBytesPerWait) {
 		if err := p.waitTurn(p.ctx, len(part)); err != nil {
 			return sent, err
 		}

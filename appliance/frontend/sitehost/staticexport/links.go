@@ -13,7 +13,7 @@ import (
 // linkRewriter rewrites the links of one page or stylesheet so that they refer to the exported
 // files.
 type linkRewriter struct {
-	base        string
+	basePath    string
 	source      exportItem
 	resolveFile func(name string) string
 }
@@ -38,7 +38,7 @@ func (l linkRewriter) rewriteLink(link string) string {
 
 // sitePath returns the target of a link as a path relative to the root of the site.
 func (l linkRewriter) sitePath(u *url.URL) string {
-	if name, ok := strings.CutPrefix(u.Path, l.base); ok {
+	if name, ok := strings.CutPrefix(u.Path, l.basePath); ok {
 		u = &url.URL{Path: "/" + name}
 	}
 	return strings.TrimPrefix((&url.URL{Path: "/" + l.source.urlPath}).ResolveReference(u).Path, "/")

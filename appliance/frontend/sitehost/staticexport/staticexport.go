@@ -137,7 +137,7 @@ func (w *exporter) rewrittenBody(ctx context.Context, t exportItem, resp *http.R
 	if err != nil || len(b) == maxRewriteBytes {
 		return io.MultiReader(strings.NewReader(string(b)), resp.Body), err
 	}
-	l := linkRewriter{base: w.BasePath, source: t, resolveFile: func(name string) string { return w.resolveAndQueue(ctx, name) }}
+	l := linkRewriter{basePath: w.BasePath, source: t, resolveFile: func(name string) string { return w.resolveAndQueue(ctx, name) }}
 	if media == "text/css" {
 		return strings.NewReader(l.rewriteCSS(string(b))), nil
 	}

@@ -83,7 +83,7 @@ func (a *appCheckCache) isApp(ctx context.Context, files *space.FS, root string)
 	a.mu.Lock()
 	previous := a.byFolder[root]
 	a.mu.Unlock()
-	if sameDigest(previous.digest, info.Digest) {
+	if sameDigest(previous.digest, info.DirDigest) {
 		return previous.isApp, nil
 	}
 	found, err := IsApp(ctx, files, root)
@@ -95,7 +95,7 @@ func (a *appCheckCache) isApp(ctx context.Context, files *space.FS, root string)
 	if a.byFolder == nil {
 		a.byFolder = map[string]appCheckResult{}
 	}
-	a.byFolder[root] = appCheckResult{info.Digest, found}
+	a.byFolder[root] = appCheckResult{info.DirDigest, found}
 	return found, nil
 }
 
@@ -103,7 +103,7 @@ func (a *appCheckCache) isApp(ctx context.Context, files *space.FS, root string)
 // site can neither store webxdc updates nor read the data that an earlier app on the site left
 // behind.
 func (s *Server) requireApp(ctx context.Context, v site.Visit) *errorResponse {
-	switch found, err := s.indexFor(v.Site.ID).appChecks.isApp(ctx, s.cfg.Sites.ReadOnlyView(v.Site), v.RootDir()); {
+	switch found, err := s.indexFor(v.Site.ID).appChecks.isApp(ctx, s.cfg.SiteOpener.ReadOnlyView(v.Site), v.RootDir()); {
 	case err != nil:
 		return storageErrorResponse(v, err)
 	case !found:

@@ -14,7 +14,7 @@ import (
 
 // Author is a visitor who has sent webxdc updates to a site.
 type Author struct {
-	Address VisitorAddress
+	VisitorAddress VisitorAddress
 	// Name is the display name in the author's latest update. It may be empty for an anonymous
 	// visitor.
 	Name           string
@@ -30,10 +30,10 @@ type Author struct {
 func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Author, more bool, err error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
 	indexByAddress := map[VisitorAddress]int{}
-	for _, p := range slices.Backward(snapshot.order) {
+	for _, p := range slices.Backward(snapshot.orderedUpdates) {
 		if _, known := indexByAddress[p.author]; !known {
 			indexByAddress[p.author] = len(authors)
-			authors = append(authors, Author{Address: p.author, LastUpdateTime: time.UnixMilli(min(p.timestamp, p.storedAt)), lastKey: p.updateKey})
+			authors = append(authors, Author{VisitorAddress: p.author, LastUpdateTime: time.UnixMilli(min(p.modTime, p.storedAt)), lastKey: p.updateKey})
 		}
 		authors[indexByAddress[p.author]].UpdateCount++
 	}
@@ -49,7 +49,7 @@ func ListAuthors(ctx context.Context, files *space.FS, limit int) (authors []Aut
 // returns the number of those updates. Their files stay in the trash for 30 days.
 func RemoveUpdatesBy(ctx context.Context, files *space.FS, matches func(VisitorAddress) bool) (int, error) {
 	snapshot, err := newUpdateIndex(time.Now).snapshot(ctx, files)
-	toRemove := snapshot.order.filter(func(e *indexEntry) bool { return matches(e.author) })
+	toRemove := snapshot.orderedUpdates.filter(func(e *indexEntry) bool { return matches(e.author) })
 	if err != nil || len(toRemove) == 0 {
 		return 0, err
 	}

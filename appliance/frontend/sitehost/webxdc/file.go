@@ -29,7 +29,7 @@ func (s *Server) serveFile(w http.ResponseWriter, r *http.Request, v site.Visit)
 	}
 	err := space.ErrNotFound
 	if id := strings.TrimPrefix(v.Path, "/_file/"); fileIDPattern.MatchString(id) {
-		err = s.sendFile(w, r, s.cfg.Sites.ReadOnlyView(v.Site), appFilesDir+id)
+		err = s.sendFile(w, r, s.cfg.SiteOpener.ReadOnlyView(v.Site), appFilesDir+id)
 	}
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrIsDirectory) {
 		s.next.ServeSite(w, r, v) // the next handler has no such path and responds "not found"
@@ -51,7 +51,7 @@ func (s *Server) sendFile(w http.ResponseWriter, r *http.Request, files *space.F
 	}
 	body, contentType, etag := io.ReadSeeker(f), sniffed.MediaType(), f.Info().ETag()
 	if width, _ := strconv.Atoi(r.URL.Query().Get("w")); width > 0 {
-		thumb, err := s.cfg.Thumbnails.Generate(r.Context(), f, thumbnail.Size{Width: min(width, thumbnail.MaxSidePixels)})
+		thumb, err := s.cfg.ThumbnailGenerator.Generate(r.Context(), f, thumbnail.Size{Width: min(width, thumbnail.MaxSidePixels)})
 		if err == nil {
 			body, contentType, etag = bytes.NewReader(thumb), "image/jpeg", strings.TrimSuffix(etag, `"`)+"-"+strconv.Itoa(width)+`"`
 		} else if !errors.Is(err, thumbnail.ErrNoThumbnail) {

@@ -29,16 +29,16 @@ type indexEntry struct {
 	updateKey
 	version catalog.WriteID
 	size    int64
-	// timestamp is the modification time of the update's file. The house that accepted the update
+	// modTime is the modification time of the update's file. The house that accepted the update
 	// chose it to be later than that of every update that it knew. storedAt is when the file was
 	// created. Both are in Unix milliseconds.
-	timestamp, storedAt int64
+	modTime, storedAt int64
 }
 
 // compareEntries orders webxdc updates by timestamp and then by ID, so that an update sorts after
 // every update that its author could have seen before sending it.
 func compareEntries(a, b *indexEntry) int {
-	return cmp.Or(cmp.Compare(a.timestamp, b.timestamp), cmp.Compare(a.id, b.id))
+	return cmp.Or(cmp.Compare(a.modTime, b.modTime), cmp.Compare(a.id, b.id))
 }
 
 // bucket is the cached listing of one of the 32 subfolders that hold the updates.
@@ -49,7 +49,7 @@ type bucket struct {
 
 // indexSnapshot is the set of updates that a site has at one moment.
 type indexSnapshot struct {
-	order updateOrder
+	orderedUpdates updateOrder
 	// resetTime is the modification time of resetMarkerFile in Unix milliseconds, or zero if that
 	// file does not exist.
 	resetTime int64
@@ -100,7 +100,7 @@ func (l *updateIndex) snapshot(ctx context.Context, files *space.FS) (indexSnaps
 	for e, until := range l.deferredUntil {
 		if l.now().After(until) {
 			delete(l.deferredUntil, e)
-			l.order = l.order.withAppended(e)
+			l.orderedUpdates = l.orderedUpdates.withAppended(e)
 		}
 	}
 	return l.indexSnapshot, nil
@@ -126,7 +126,7 @@ func (l *updateIndex) rescan(ctx context.Context, files *space.FS) error {
 	}
 	top, resetTime := data[updatesDir], max(data[resetMarkerFile].ModTime.UnixMilli(), 0)
 	buckets := l.buckets
-	if !sameDigest(top.Digest, l.digest) {
+	if !sameDigest(top.DirDigest, l.digest) {
 		if buckets, err = l.readBuckets(ctx, files); err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func (l *updateIndex) rescan(ctx context.Context, files *space.FS) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.replaceBuckets(buckets)
-	l.digest, l.resetTime = top.Digest, resetTime
+	l.digest, l.resetTime = top.DirDigest, resetTime
 	return nil
 }
 
@@ -155,7 +155,7 @@ func (l *updateIndex) readBuckets(ctx context.Context, files *space.FS) (map[str
 		found := map[string]bucket{}
 		stable = true
 		for p, dir := range dirs {
-			if found[p] = known[p]; sameDigest(dir.Digest, known[p].digest) || !dir.IsDir {
+			if found[p] = known[p]; sameDigest(dir.DirDigest, known[p].digest) || !dir.IsDir {
 				continue
 			}
 			stable = false
@@ -172,13 +172,13 @@ func (l *updateIndex) readBuckets(ctx context.Context, files *space.FS) (map[str
 // of that folder, whose entries are reused for files that have not changed.
 func readBucket(ctx context.Context, files *space.FS, dir space.Info, before bucket) (bucket, error) {
 	all, err := listByPath(ctx, files, dir.Path)
-	s := bucket{dir.Digest, make(map[updateKey]*indexEntry, len(all))}
+	s := bucket{dir.DirDigest, make(map[updateKey]*indexEntry, len(all))}
 	for _, file := range all {
 		k, ok := parseUpdateKey(file)
-		if e := before.entries[k]; e != nil && e.version == file.Version {
+		if e := before.entries[k]; e != nil && e.version == file.VersionID {
 			s.entries[k] = e
 		} else if ok {
-			s.entries[k] = &indexEntry{k, file.Version, file.Size, file.ModTime.UnixMilli(), file.Created.UnixMilli()}
+			s.entries[k] = &indexEntry{k, file.VersionID, file.Size, file.ModTime.UnixMilli(), file.CreatedAt.UnixMilli()}
 		}
 	}
 	return s, err
@@ -192,11 +192,11 @@ func (l *updateIndex) replaceBuckets(buckets map[string]bucket) {
 		removed[e] = true
 	}
 	if len(removed) > 0 {
-		l.order = l.order.filter(func(e *indexEntry) bool { return !removed[e] })
+		l.orderedUpdates = l.orderedUpdates.filter(func(e *indexEntry) bool { return !removed[e] })
 		maps.DeleteFunc(l.deferredUntil, func(e *indexEntry, _ time.Time) bool { return removed[e] })
 	}
 	for _, e := range slices.SortedFunc(slices.Values(entriesNotIn(buckets, l.buckets)), compareEntries) {
-		l.order = l.order.withAppended(e)
+		l.orderedUpdates = l.orderedUpdates.withAppended(e)
 	}
 	l.buckets = buckets
 }
@@ -224,8 +224,8 @@ func entriesNotIn(some, others map[string]bucket) (entries []*indexEntry) {
 func (l *updateIndex) deferUpdate(e *indexEntry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if rest := l.order.filter(func(o *indexEntry) bool { return o != e }); len(rest) < len(l.order) {
-		l.order, l.deferredUntil[e] = rest, l.now().Add(unreadableRetryDelay)
+	if rest := l.orderedUpdates.filter(func(o *indexEntry) bool { return o != e }); len(rest) < len(l.orderedUpdates) {
+		l.orderedUpdates, l.deferredUntil[e] = rest, l.now().Add(unreadableRetryDelay)
 	}
 }
 

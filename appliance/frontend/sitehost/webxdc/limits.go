@@ -47,7 +47,7 @@ const (
 
 // maxUpdateSizeFor returns the largest update, in bytes, that the visitor may send.
 func maxUpdateSizeFor(v site.Visit) int {
-	if v.User == "" {
+	if v.UserID == "" {
 		return maxAnonymousUpdateBytes
 	}
 	return maxUpdateBytes
@@ -60,7 +60,7 @@ type usageCounts struct{ updates, updatesToday, totalBytes int64 }
 func (a *usageCounts) add(e *indexEntry, now time.Time) {
 	a.updates++
 	a.totalBytes += e.size
-	if now.Sub(time.UnixMilli(min(e.timestamp, e.storedAt))).Abs() < 24*time.Hour {
+	if now.Sub(time.UnixMilli(min(e.modTime, e.storedAt))).Abs() < 24*time.Hour {
 		a.updatesToday++
 	}
 }
@@ -68,26 +68,26 @@ func (a *usageCounts) add(e *indexEntry, now time.Time) {
 // siteUsage holds the counts of a site's stored webxdc updates that are needed to decide whether
 // one more update fits the site's quotas.
 type siteUsage struct {
-	total, anonymous usageCounts
+	totalCounts, anonymousCounts usageCounts
 	// alreadyStored reports that the site already has the update that a visitor is sending.
 	// timestamp is the modification time that the update's file has or will get, in Unix
 	// milliseconds.
-	alreadyStored bool
-	timestamp     int64
+	alreadyStored       bool
+	updateModTimeMillis int64
 }
 
 // measureUsage counts the stored webxdc updates in o and adds up their sizes, so that the caller
 // can decide whether a new update with the key k fits the site's quotas.
 func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
-	t := siteUsage{timestamp: now.UnixMilli()}
+	t := siteUsage{updateModTimeMillis: now.UnixMilli()}
 	for _, p := range o {
 		if p.updateKey == k {
-			return siteUsage{alreadyStored: true, timestamp: p.timestamp}
+			return siteUsage{alreadyStored: true, updateModTimeMillis: p.modTime}
 		}
-		t.timestamp = max(t.timestamp, p.timestamp+1) // the new update must sort after all known updates, even if the boxes' clocks differ
-		t.total.add(p.indexEntry, now)
+		t.updateModTimeMillis = max(t.updateModTimeMillis, p.modTime+1) // the new update must sort after all known updates, even if the boxes' clocks differ
+		t.totalCounts.add(p.indexEntry, now)
 		if p.author.IsAnonymous() {
-			t.anonymous.add(p.indexEntry, now)
+			t.anonymousCounts.add(p.indexEntry, now)
 		}
 	}
 	return t
@@ -96,9 +96,9 @@ func measureUsage(o updateOrder, k updateKey, now time.Time) siteUsage {
 // checkQuota returns an error response if an update of the given size would exceed a quota of the
 // site.
 func (t siteUsage) checkQuota(v site.Visit, k updateKey, size int) *errorResponse {
-	used := t.total
+	used := t.totalCounts
 	if k.author.IsAnonymous() {
-		used = usageCounts{max(used.updates, 2*t.anonymous.updates), max(used.updatesToday, 2*t.anonymous.updatesToday), max(used.totalBytes, 2*t.anonymous.totalBytes)}
+		used = usageCounts{max(used.updates, 2*t.anonymousCounts.updates), max(used.updatesToday, 2*t.anonymousCounts.updatesToday), max(used.totalBytes, 2*t.anonymousCounts.totalBytes)}
 	}
 	switch {
 	case used.updates >= maxUpdatesPerSite || used.totalBytes+int64(size) > maxBytesPerSite:
@@ -112,23 +112,23 @@ func (t siteUsage) checkQuota(v site.Visit, k updateKey, size int) *errorRespons
 // limitKey identifies the site, user or network to which a limit on webxdc updates or long polls
 // applies. Fields that the limit does not depend on are zero.
 type limitKey struct {
-	site      ident.ShardID
-	accountID ident.AccountID
-	network   netip.Prefix
-	anonymous bool
+	site        ident.ShardID
+	accountID   ident.AccountID
+	network     netip.Prefix
+	isAnonymous bool
 }
 
 // visitorLimitKey returns the key of a single visitor. A user is identified by account. An
 // anonymous visitor is identified by IPv4 address, or by the IPv6 /64 prefix, which is what one
 // household gets.
 func visitorLimitKey(r *http.Request, v site.Visit) limitKey {
-	if v.User != "" {
-		return limitKey{accountID: v.User}
+	if v.UserID != "" {
+		return limitKey{accountID: v.UserID}
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero address is limited like any other
 	addr := from.Addr().Unmap().WithZone("")
 	network, _ := addr.Prefix(min(addr.BitLen(), 64))
-	return limitKey{network: network, anonymous: true}
+	return limitKey{network: network, isAnonymous: true}
 }
 
 // rateLimiter limits how fast webxdc updates are accepted. For each site or network, it records the
@@ -150,9 +150,9 @@ func (p *rateLimiter) admit(r *http.Request, v site.Visit, now time.Time) *error
 		maps.DeleteFunc(p.exhaustedUntil, func(_ limitKey, until time.Time) bool { return until.Before(now) || until.Sub(now) > time.Minute })
 		p.lastSweep = now
 	}
-	all, one := limitKey{site: v.Site.ID, anonymous: v.User == ""}, visitorLimitKey(r, v)
+	all, one := limitKey{site: v.Site.ID, isAnonymous: v.UserID == ""}, visitorLimitKey(r, v)
 	allUntil, wait := p.nextAllowance(all, now, maxSiteUpdatesPerSecond, time.Second)
-	if one.anonymous {
+	if one.isAnonymous {
 		oneUntil, oneWait := p.nextAllowance(one, now, maxAnonymousUpdatesPerMinute, time.Minute)
 		if wait = max(wait, oneWait); wait <= 0 {
 			p.exhaustedUntil[one] = oneUntil
@@ -190,7 +190,7 @@ func newLongPollLimiter() *longPollLimiter {
 func (w *longPollLimiter) acquire(r *http.Request, v site.Visit) (shutdown <-chan struct{}, release func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	all, one := limitKey{anonymous: v.User == ""}, visitorLimitKey(r, v)
+	all, one := limitKey{isAnonymous: v.UserID == ""}, visitorLimitKey(r, v)
 	one.site = v.Site.ID
 	if w.activePolls[all] >= maxLongPolls || w.activePolls[one] >= maxLongPollsPerVisitor {
 		return nil, nil

@@ -70,7 +70,7 @@ func (s *Server) serveUpdates(w http.ResponseWriter, r *http.Request, v site.Vis
 // awaitUpdates returns the next page of updates. If there is nothing new and the request has the
 // "wait" parameter, it first waits up to longPollTimeout for a change.
 func (s *Server) awaitUpdates(r *http.Request, v site.Visit) (updatesPage, error) {
-	q, files := r.URL.Query(), s.cfg.Sites.ReadOnlyView(v.Site)
+	q, files := r.URL.Query(), s.cfg.SiteOpener.ReadOnlyView(v.Site)
 	knownReset, _ := strconv.ParseInt(q.Get("begun"), 10, 64) // zero means that the client knows of no time at which editors removed updates
 	p, err := s.pageAfter(r.Context(), v, files, q.Get("after"))
 	hasResult := func() bool { return err != nil || len(p.Updates) > 0 || p.HasMore || p.ResetTime > knownReset }
@@ -109,15 +109,15 @@ func (s *Server) pageAfter(ctx context.Context, v site.Visit, files *space.FS, c
 	if err != nil {
 		return updatesPage{}, err
 	}
-	from := snapshot.order.receivedCount(cursor)
+	from := snapshot.orderedUpdates.receivedCount(cursor)
 	to := from
-	for size := int64(0); to < len(snapshot.order) && to-from < maxUpdatesPerPage && size < maxBytesPerPage; to++ {
-		size += snapshot.order[to].size
+	for size := int64(0); to < len(snapshot.orderedUpdates) && to-from < maxUpdatesPerPage && size < maxBytesPerPage; to++ {
+		size += snapshot.orderedUpdates[to].size
 	}
-	updates, err := s.readUpdates(ctx, l, files, snapshot.order[from:to])
+	updates, err := s.readUpdates(ctx, l, files, snapshot.orderedUpdates[from:to])
 	to = from + len(updates)
 	updates = slices.DeleteFunc(updates, func(g deliveredUpdate) bool { return g.Update == nil })
-	return updatesPage{Updates: updates, Cursor: snapshot.order[:to].cursor(), HasMore: to < len(snapshot.order), ResetTime: snapshot.resetTime}, err
+	return updatesPage{Updates: updates, Cursor: snapshot.orderedUpdates[:to].cursor(), HasMore: to < len(snapshot.orderedUpdates), ResetTime: snapshot.resetTime}, err
 }
 
 // readUpdates reads the wanted updates in parallel. If one of them cannot be read at the moment, it

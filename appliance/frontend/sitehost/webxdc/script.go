@@ -24,10 +24,10 @@ type scriptConfig struct {
 	Base           string         `json:"base"`
 	SelfAddr       VisitorAddress `json:"addr"`
 	SelfName       string         `json:"name"`
-	// Secret is a new random value from which an anonymous visitor's pseudonym is derived, if the
+	// PseudonymSecret is a new random value from which an anonymous visitor's pseudonym is derived, if the
 	// browser has not stored such a value yet. LoginURL is where a user of the circle can log in.
-	Secret   string `json:"secret,omitempty"`
-	LoginURL string `json:"ask,omitempty"`
+	PseudonymSecret string `json:"secret,omitempty"`
+	LoginURL        string `json:"ask,omitempty"`
 
 	ResetTime          int64             `json:"begun"`
 	SendIntervalMillis int               `json:"interval"`
@@ -40,14 +40,14 @@ type scriptConfig struct {
 // serveScript responds with webxdc.js, configured for this visitor.
 func (s *Server) serveScript(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	cfg := scriptConfig{
-		SiteStorageKey: shortHash("site", v.Site.ID.String()), Base: v.BasePath, SelfAddr: userAddress(v.Site, v.User), SelfName: v.DisplayName,
+		SiteStorageKey: shortHash("site", v.Site.ID.String()), Base: v.BasePath, SelfAddr: userAddress(v.Site, v.UserID), SelfName: v.DisplayName,
 		SendIntervalMillis: 1000, MaxUpdateBytes: maxUpdateSizeFor(v), MaxNameLength: maxNameLength, Lang: v.Translator.Lang(), Messages: scriptMessages(v),
 	}
-	if v.User == "" {
-		cfg.Secret, cfg.LoginURL, cfg.SendIntervalMillis = rand.Text(), v.LoginURL, 60_000/maxAnonymousUpdatesPerMinute
-		cfg.SelfAddr = anonymousAddress(v.Site, cfg.Secret)
+	if v.UserID == "" {
+		cfg.PseudonymSecret, cfg.LoginURL, cfg.SendIntervalMillis = rand.Text(), v.LoginURL, 60_000/maxAnonymousUpdatesPerMinute
+		cfg.SelfAddr = anonymousAddress(v.Site, cfg.PseudonymSecret)
 	}
-	snapshot, _ := s.indexFor(v.Site.ID).snapshot(r.Context(), s.cfg.Sites.ReadOnlyView(v.Site)) // on error, the page learns from its first poll when updates were last removed
+	snapshot, _ := s.indexFor(v.Site.ID).snapshot(r.Context(), s.cfg.SiteOpener.ReadOnlyView(v.Site)) // on error, the page learns from its first poll when updates were last removed
 	cfg.ResetTime = snapshot.resetTime
 	script := []byte("((setup) => {\n\"use strict\";\nif (window.webxdc) return;\n")
 	names, _ := fs.Glob(scriptFiles, "script/*.js") // never fails: the files are embedded

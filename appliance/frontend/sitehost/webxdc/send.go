@@ -23,9 +23,9 @@ type sendRequest struct {
 	IdempotencyKey string `json:"key"`
 	// Author is the pseudonym under which the page sends the update. An anonymous visitor proves
 	// that it is theirs with Secret, from which it is derived, and supplies a display name in Name.
-	Author VisitorAddress `json:"as"`
-	Secret string         `json:"secret"`
-	Name   string         `json:"name"`
+	Author          VisitorAddress `json:"as"`
+	PseudonymSecret string         `json:"secret"`
+	Name            string         `json:"name"`
 
 	Update json.RawMessage `json:"update"`
 }
@@ -33,10 +33,10 @@ type sendRequest struct {
 // sendResponse is the response to a sendRequest.
 type sendResponse struct {
 	ID string `json:"id"`
-	// Copies is the number of houses that have the update. [sendResponse.IsReplicating] reports
+	// DurableCopyCount is the number of houses that have the update. [sendResponse.IsReplicating] reports
 	// that the circle has several houses, but only one has the update so far.
-	Copies        int  `json:"kept"`
-	IsReplicating bool `json:"onItsWay,omitempty"`
+	DurableCopyCount int  `json:"kept"`
+	IsReplicating    bool `json:"onItsWay,omitempty"`
 }
 
 const (
@@ -121,9 +121,9 @@ func isSameOrigin(r *http.Request, v site.Visit) bool {
 // returns false if the request does not come from the author that it names.
 func (in sendRequest) verifyAuthor(v site.Visit) (who ident.AccountID, name string, ok bool) {
 	if in.Author.IsAnonymous() {
-		return "", sanitizeName(in.Name), in.Secret != "" && in.Author == anonymousAddress(v.Site, in.Secret)
+		return "", sanitizeName(in.Name), in.PseudonymSecret != "" && in.Author == anonymousAddress(v.Site, in.PseudonymSecret)
 	}
-	return v.User, v.DisplayName, v.User != "" && in.Author == userAddress(v.Site, v.User)
+	return v.UserID, v.DisplayName, v.UserID != "" && in.Author == userAddress(v.Site, v.UserID)
 }
 
 // sanitizeName collapses whitespace, control and bidirectional formatting characters into single
@@ -141,20 +141,20 @@ func (s *Server) storeUpdate(ctx context.Context, v site.Visit, in sendRequest) 
 	if !ok {
 		return sendResponse{}, &errorResponse{status: http.StatusConflict, Message: v.Translator.Translate("shared.who"), RetryAfterSeconds: 30}
 	}
-	files, k := s.cfg.Sites.VisitorDataView(v.Site, who), updateKey{in.Author, shortHash("update", in.IdempotencyKey, string(in.Update))}
+	files, k := s.cfg.SiteOpener.VisitorDataView(v.Site, who), updateKey{in.Author, shortHash("update", in.IdempotencyKey, string(in.Update))}
 	snapshot, err := s.indexFor(v.Site.ID).snapshot(ctx, files)
 	if err != nil {
 		return sendResponse{}, storageErrorResponse(v, err)
 	}
-	body, usage := encodeJSON(updateRecord{name, in.Update}), measureUsage(snapshot.order, k, s.cfg.Now())
+	body, usage := encodeJSON(updateRecord{name, in.Update}), measureUsage(snapshot.orderedUpdates, k, s.cfg.Now())
 	if apiErr := usage.checkQuota(v, k, len(body)); apiErr != nil {
 		return sendResponse{}, apiErr
 	}
-	copies, err := writeRecord(ctx, files, k.path(), body, time.UnixMilli(usage.timestamp))
+	copies, err := writeRecord(ctx, files, k.path(), body, time.UnixMilli(usage.updateModTimeMillis))
 	if err != nil {
 		return sendResponse{}, storageErrorResponse(v, err)
 	}
-	return sendResponse{ID: k.id, Copies: copies, IsReplicating: copies < 2 && s.cfg.HouseCount() > 1}, nil
+	return sendResponse{ID: k.id, DurableCopyCount: copies, IsReplicating: copies < 2 && s.cfg.HouseCount() > 1}, nil
 }
 
 // writeRecord writes body to the file at p with the modification time at, and creates the parent
@@ -170,5 +170,5 @@ func writeRecord(ctx context.Context, files *space.FS, p string, body []byte, at
 			a, err = try()
 		}
 	}
-	return a.Copies, err
+	return a.DurableCopyCount, err
 }

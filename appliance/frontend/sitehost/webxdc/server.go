@@ -28,14 +28,14 @@ type SiteOpener interface {
 
 // Config holds the dependencies of a Server.
 type Config struct {
-	// Sites opens the files of sites. It is required.
-	Sites SiteOpener
+	// SiteOpener opens the files of sites. It is required.
+	SiteOpener SiteOpener
 	// HouseCount returns the number of houses in the circle. If it is nil, the circle is assumed to
 	// have several.
 	HouseCount func() int
-	// Thumbnails scales images down. If it is nil, the Server creates its own
+	// ThumbnailGenerator scales images down. If it is nil, the Server creates its own
 	// [thumbnail.Generator].
-	Thumbnails *thumbnail.Generator
+	ThumbnailGenerator *thumbnail.Generator
 	// Now returns the current time. If it is nil, time.Now is used.
 	Now func() time.Time
 }
@@ -64,8 +64,8 @@ func New(cfg Config, next site.Server) *Server {
 	if cfg.HouseCount == nil {
 		cfg.HouseCount = func() int { return 2 }
 	}
-	if cfg.Thumbnails == nil {
-		cfg.Thumbnails = thumbnail.New(thumbnail.Config{})
+	if cfg.ThumbnailGenerator == nil {
+		cfg.ThumbnailGenerator = thumbnail.New(thumbnail.Config{})
 	}
 	return &Server{cfg: cfg, next: next, longPolls: newLongPollLimiter(), rateLimits: newRateLimiter(), cache: &updateCache{}, indexes: map[ident.ShardID]*updateIndex{}}
 }

@@ -27,7 +27,7 @@ func TestSend_StoresUpdateOnceUnderAuthorAccount(t *testing.T) {
 	large := strings.Repeat("<", 127_900)
 	first := ann.sendUpdates("milk")
 	bob.sendUpdates(large, "eggs")
-	if again := ann.sendUpdates("milk"); again != first || first.Copies != 3 || first.IsReplicating {
+	if again := ann.sendUpdates("milk"); again != first || first.DurableCopyCount != 3 || first.IsReplicating {
 		t.Errorf("got %+v, then %+v", first, again)
 	}
 	bob.wantPayloads("milk " + large + " eggs")
@@ -57,9 +57,9 @@ func TestSend_OrdersAfterKnownUpdatesDespiteClockSkew(t *testing.T) {
 	ann := h.newVisitor("ann")
 	h.server.cfg.Now = func() time.Time { return time.Now().AddDate(5, 0, 0) }
 	ann.sendUpdates("1")
-	h.server = New(Config{Sites: h}, h)
+	h.server = New(Config{SiteOpener: h}, h)
 	ann.sendUpdates("2", "3", "4")
-	h.server = New(Config{Sites: h}, h)
+	h.server = New(Config{SiteOpener: h}, h)
 	ann.wantPayloads("1 2 3 4")
 }
 
@@ -121,7 +121,7 @@ func TestPoll_UnreadableUpdateDoesNotBlockOthers(t *testing.T) {
 	h.MakeChunksUnavailable()
 	ann.wantPayloads("1 2")
 	h.AdvanceClock(unreadableRetryDelay + time.Second)
-	if now, err := h.server.indexFor(7).snapshot(t.Context(), h.editorFS); err != nil || now.order[len(now.order)-1].size < maxInlineUpdateBytes {
+	if now, err := h.server.indexFor(7).snapshot(t.Context(), h.editorFS); err != nil || now.orderedUpdates[len(now.orderedUpdates)-1].size < maxInlineUpdateBytes {
 		t.Errorf("it is not tried again: %v", err)
 	}
 }
@@ -194,7 +194,7 @@ func TestSend_RejectsUnauthorizedAndInvalidRequests(t *testing.T) {
 	h.wantErrorResponse(guest.post(ann.newSendRequest("k", "x")), http.StatusConflict, "who you are")
 	h.wantErrorResponse(h.newVisitor("bob").post(ann.newSendRequest("k", "x")), http.StatusConflict, "who you are")
 	other := guest.newSendRequest("k", "x")
-	other.Secret = "guessed"
+	other.PseudonymSecret = "guessed"
 	h.wantErrorResponse(guest.post(other), http.StatusConflict, "who you are")
 	h.wantErrorResponse(guest.post(guest.newSendRequest("k", strings.Repeat("x", maxAnonymousUpdateBytes))), http.StatusRequestEntityTooLarge, "128")
 	h.wantErrorResponse(ann.post(ann.newSendRequest("k", strings.Repeat("x", 2*maxUpdateBytes))), http.StatusRequestEntityTooLarge, "larger")
@@ -266,7 +266,7 @@ func TestSiteUsage_EnforcesQuotas(t *testing.T) {
 		{"c", 2, maxBytesPerSite / 2, 0, 507, 507},
 	} {
 		at := now.Add(-tt.age).UnixMilli()
-		has := slices.Repeat(updateOrder{{indexEntry: &indexEntry{updateKey: updateKey{tt.author, "there"}, size: tt.size, timestamp: at, storedAt: at}}}, tt.n)
+		has := slices.Repeat(updateOrder{{indexEntry: &indexEntry{updateKey: updateKey{tt.author, "there"}, size: tt.size, modTime: at, storedAt: at}}}, tt.n)
 		for k, want := range map[updateKey]int{{"c", "new"}: tt.userStatus, {"s", "new"}: tt.anonymousStatus, {tt.author, "there"}: 0} {
 			if apiErr := measureUsage(has, k, now).checkQuota(site.Visit{}, k, 100); (apiErr == nil) != (want == 0) || apiErr != nil && apiErr.status != want {
 				t.Errorf("%+v, for %v: got %+v", tt, k, apiErr)
@@ -286,7 +286,7 @@ func TestScript_ExposesOnlyNameAndPseudonym(t *testing.T) {
 	ann.visit.DisplayName = `Ann "</script>`
 	ann.sendUpdates("x")
 	here, script := fetchConfig(ann)
-	if polled := ann.do(http.MethodGet, "/_updates", "").Body.String(); here.SelfName != ann.visit.DisplayName || here.Secret != "" || strings.Contains(script+polled, "account-1") {
+	if polled := ann.do(http.MethodGet, "/_updates", "").Body.String(); here.SelfName != ann.visit.DisplayName || here.PseudonymSecret != "" || strings.Contains(script+polled, "account-1") {
 		t.Errorf("got %+v and %s", here, polled)
 	}
 	ann.testEnv = newTestEnv(t)

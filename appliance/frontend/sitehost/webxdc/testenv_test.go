@@ -33,7 +33,7 @@ type testEnv struct {
 func newTestEnv(t testing.TB) *testEnv {
 	h := &testEnv{TB: t, Store: spacetest.New(t)}
 	h.DurableCopies = 3
-	h.server, h.editorFS = New(Config{Sites: h, Now: h.Now}, h), h.VisitorDataView(site.Site{}, "maker")
+	h.server, h.editorFS = New(Config{SiteOpener: h, Now: h.Now}, h), h.VisitorDataView(site.Site{}, "maker")
 	h.writeFile("/public/index.html", `<script src="webxdc.js"></script>`)
 	return h
 }
@@ -89,7 +89,7 @@ type testVisitor struct {
 
 // newVisitor returns a browser of the given user, or of an anonymous visitor if who is empty.
 func (h *testEnv) newVisitor(who ident.AccountID) *testVisitor {
-	return &testVisitor{testEnv: h, visit: site.Visit{Site: site.Site{ID: 7}, BasePath: "/", Origin: testOrigin, User: who, DisplayName: strings.ToUpper(string(who))}, pageOrigin: testOrigin}
+	return &testVisitor{testEnv: h, visit: site.Visit{Site: site.Site{ID: 7}, BasePath: "/", Origin: testOrigin, UserID: who, DisplayName: strings.ToUpper(string(who))}, pageOrigin: testOrigin}
 }
 
 func (v *testVisitor) do(method, target, body string) *httptest.ResponseRecorder {
@@ -103,9 +103,9 @@ func (v *testVisitor) do(method, target, body string) *httptest.ResponseRecorder
 }
 
 func (v *testVisitor) newSendRequest(key, payload string) sendRequest {
-	in := sendRequest{IdempotencyKey: key, Author: userAddress(v.visit.Site, v.visit.User), Update: encodeJSON(map[string]string{"payload": payload})}
-	if v.visit.User == "" {
-		in.Author, in.Secret, in.Name = anonymousAddress(v.visit.Site, "secret"+v.remoteAddr), "secret"+v.remoteAddr, " A\u202e\nguest "
+	in := sendRequest{IdempotencyKey: key, Author: userAddress(v.visit.Site, v.visit.UserID), Update: encodeJSON(map[string]string{"payload": payload})}
+	if v.visit.UserID == "" {
+		in.Author, in.PseudonymSecret, in.Name = anonymousAddress(v.visit.Site, "secret"+v.remoteAddr), "secret"+v.remoteAddr, " A\u202e\nguest "
 	}
 	return in
 }

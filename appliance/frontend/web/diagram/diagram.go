@@ -52,7 +52,7 @@ func RenderSpace(r status.Report, s status.Space, w *i18n.Translator) template.H
 		list[i].possibleCopies, list[i].completeCopies = 0, 0
 		if slices.Contains(s.HousesWithCompleteCopy, h.Name) {
 			list[i].possibleCopies, list[i].completeCopies = 1, 1
-		} else if slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.House == h.Name }) {
+		} else if slices.ContainsFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.HouseName == h.Name }) {
 			list[i].possibleCopies = 1
 		}
 	}

@@ -53,9 +53,9 @@ type SessionVerifier interface {
 // Config holds the dependencies of the handler. All fields except [Config.LanguagePrefs] are
 // required.
 type Config struct {
-	Store    PasskeyStore
-	Sessions SessionVerifier
-	Passkeys *account.PasskeyAuthenticator
+	Store                PasskeyStore
+	SessionVerifier      SessionVerifier
+	PasskeyAuthenticator *account.PasskeyAuthenticator
 	// RelyingParty returns the WebAuthn relying party. It returns false while the circle has no
 	// public domain name.
 	RelyingParty func() (account.RelyingParty, bool)
@@ -137,7 +137,7 @@ func (d *passkeyHandler) currentSession(r *http.Request) (account.Session, bool)
 	if !ok {
 		return account.Session{}, false
 	}
-	s, err := d.Sessions.VerifySession(token)
+	s, err := d.SessionVerifier.VerifySession(token)
 	return s, err == nil && s.Host == page.NormalizeHost(r.Host)
 }
 
@@ -238,7 +238,7 @@ func readCeremonyResponse(r *http.Request) (state string, body []byte, err error
 
 func (d *passkeyHandler) handleBeginLogin(w http.ResponseWriter, r *http.Request) {
 	party, _ := d.RelyingParty()
-	options, state, err := d.Passkeys.BeginLogin(party)
+	options, state, err := d.PasskeyAuthenticator.BeginLogin(party)
 	d.writeCeremonyOptions(w, r, options, state, err)
 }
 
@@ -248,10 +248,10 @@ func (d *passkeyHandler) handleFinishLogin(w http.ResponseWriter, r *http.Reques
 	var token string
 	var s account.Session
 	if err == nil {
-		token, _, err = d.Passkeys.FinishLogin(party, state, body)
+		token, _, err = d.PasskeyAuthenticator.FinishLogin(party, state, body)
 	}
 	if err == nil {
-		token, s, err = d.Sessions.BindSessionToHost(token, page.NormalizeHost(r.Host))
+		token, s, err = d.SessionVerifier.BindSessionToHost(token, page.NormalizeHost(r.Host))
 	}
 	if err != nil {
 		d.writeError(w, r, err)
@@ -268,7 +268,7 @@ func (d *passkeyHandler) handleBeginRegistration(w http.ResponseWriter, r *http.
 		return
 	}
 	party, _ := d.RelyingParty()
-	options, state, err := d.Passkeys.BeginRegistration(party, user.Account)
+	options, state, err := d.PasskeyAuthenticator.BeginRegistration(party, user.Account)
 	d.writeCeremonyOptions(w, r, options, state, err)
 }
 
@@ -282,7 +282,7 @@ func (d *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 	state, body, err := readCeremonyResponse(r)
 	var add circlestate.AddPasskey
 	if err == nil {
-		add, err = d.Passkeys.FinishRegistration(party, user.Account, state, body, sanitizePasskeyName(r.FormValue("name")))
+		add, err = d.PasskeyAuthenticator.FinishRegistration(party, user.Account, state, body, sanitizePasskeyName(r.FormValue("name")))
 	}
 	if err == nil {
 		err = d.Store.AddPasskey(r.Context(), add)

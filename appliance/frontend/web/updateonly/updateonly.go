@@ -59,7 +59,7 @@ func (p pages) handleUpdateUpload(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	link := "<p><a href=/>" + html.EscapeString(tr.Translate("nothing.link")) + "</a>"
-	writeMinimalPage(w, tr, http.StatusOK, tr.Translate("update.done", "release", installed.Release), tr.Translate("update.restarts"), link)
+	writeMinimalPage(w, tr, http.StatusOK, tr.Translate("update.done", "release", installed.ReleaseName), tr.Translate("update.restarts"), link)
 }
 
 // firstFormPart returns the first part of a multipart form, which is the uploaded file. It returns

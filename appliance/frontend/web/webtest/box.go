@@ -25,19 +25,19 @@ import (
 
 // Box stands in for a box whose only account is Ada's. It has in-memory spaces and no circle.
 type Box struct {
-	T        testing.TB
-	Renderer *page.Renderer // set by Mount
-	routes   []page.Routes
-	stores   map[string]*spacetest.Store
+	T           testing.TB
+	Renderer    *page.Renderer // set by Mount
+	routes      []page.Routes
+	spaceStores map[string]*spacetest.Store
 }
 
 // NewBox returns a Box whose spaces are empty.
-func NewBox(t testing.TB) *Box { return &Box{T: t, stores: map[string]*spacetest.Store{}} }
+func NewBox(t testing.TB) *Box { return &Box{T: t, spaceStores: map[string]*spacetest.Store{}} }
 
-// Mount makes the box serve the handlers in routes that require a login. The calling test must be
+// MountRoutes makes the box serve the handlers in routes that require a login. The calling test must be
 // in a directory two levels below package web, because the template of the error page is loaded
 // from "../..".
-func (b *Box) Mount(routes ...page.Routes) {
+func (b *Box) MountRoutes(routes ...page.Routes) {
 	folders := []fs.FS{os.DirFS("../..")}
 	for _, r := range routes {
 		folders = append(folders, r.Templates)
@@ -59,7 +59,7 @@ func (b *Box) NewBrowser(login string) *Browser {
 		for pattern, fn := range r.Authenticated {
 			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 				q := b.Renderer.NewRequest(w, r)
-				q.User = account.Session{Account: AccountID(login), LoginName: login}
+				q.UserSession = account.Session{Account: AccountID(login), LoginName: login}
 				q.Serve(fn)
 			})
 		}
@@ -91,19 +91,19 @@ func (b *Box) Space(_ context.Context, id ident.AccountID, name string) (*space.
 	if id != AccountID(name) {
 		return nil, space.ErrNotFound
 	}
-	return space.New(space.Config{Store: b.Store(name), Account: id}), nil
+	return space.New(space.Config{Store: b.SpaceStore(name), Account: id}), nil
 }
 
 // AccountID returns the ID of the account with the given login name.
 func AccountID(login string) ident.AccountID { return ident.AccountID(fmt.Sprintf("%016x", login)) }
 
-// Store returns the store of the named space, which it creates on first use.
-func (b *Box) Store(name string) *spacetest.Store {
-	s := b.stores[name]
+// SpaceStore returns the store of the named space, which it creates on first use.
+func (b *Box) SpaceStore(name string) *spacetest.Store {
+	s := b.spaceStores[name]
 	if s == nil {
 		s = spacetest.New(b.T)
 		s.DurableCopies = 2
-		b.stores[name] = s
+		b.spaceStores[name] = s
 	}
 	return s
 }

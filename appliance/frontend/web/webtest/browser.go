@@ -89,13 +89,13 @@ func (b *Browser) ReadBody(res *http.Response) string {
 	return string(text)
 }
 
-// Post submits a form as a browser does, and returns the resulting page and its status code.
-func (b *Browser) Post(path string, pairs ...string) (string, int) {
+// PostForm submits a form as a browser does, and returns the resulting page and its status code.
+func (b *Browser) PostForm(path string, pairs ...string) (string, int) {
 	values := url.Values{}
 	for i := 0; i+1 < len(pairs); i += 2 {
 		values.Add(pairs[i], pairs[i+1])
 	}
-	return b.Submit(path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
+	return b.PostBody(path, "application/x-www-form-urlencoded", strings.NewReader(values.Encode()))
 }
 
 // Upload submits files, which are given as pairs of name and content.
@@ -113,11 +113,11 @@ func (b *Browser) Upload(path, field string, pairs ...string) (string, int) {
 		io.WriteString(part, pairs[i+1])
 	}
 	mw.Close()
-	return b.Submit(path, mw.FormDataContentType(), &body)
+	return b.PostBody(path, mw.FormDataContentType(), &body)
 }
 
-// Submit posts a body, and returns the resulting page and its status code.
-func (b *Browser) Submit(path, contentType string, body io.Reader) (string, int) {
+// PostBody posts a body, and returns the resulting page and its status code.
+func (b *Browser) PostBody(path, contentType string, body io.Reader) (string, int) {
 	r := httptest.NewRequest("POST", path, body)
 	r.RemoteAddr = cmp.Or(b.FormRemoteAddr, HomeClientAddr)
 	r.Header.Set("Referer", b.Referer)

@@ -25,7 +25,7 @@ type Writer struct {
 	zip                 *zip.Writer
 	compressCurrentFile bool // whether the current file is worth compressing
 	deflaters           map[bool]*flate.Writer
-	root                *Folder
+	rootFolder          *Folder
 
 	output           *countingWriter
 	entryCount       int
@@ -35,7 +35,7 @@ type Writer struct {
 // New returns a Writer that writes an archive to w.
 func New(w io.Writer) *Writer {
 	z := &Writer{output: &countingWriter{w: w}, deflaters: map[bool]*flate.Writer{}, discardedEntries: map[int]bool{}}
-	z.zip, z.root = zip.NewWriter(bufio.NewWriterSize(z.output, outputBufferSize)), &Folder{z: z}
+	z.zip, z.rootFolder = zip.NewWriter(bufio.NewWriterSize(z.output, outputBufferSize)), &Folder{archive: z}
 	z.zip.RegisterCompressor(zip.Deflate, z.selectCompressor)
 	return z
 }
@@ -74,13 +74,13 @@ func (z *Writer) selectCompressor(w io.Writer) (io.WriteCloser, error) {
 
 // Folder is a folder in the archive.
 type Folder struct {
-	z    *Writer
-	path string // empty, or ends in "/"
+	archive *Writer
+	path    string // empty, or ends in "/"
 	NameAllocator
 }
 
 // Root returns the top level of the archive.
-func (z *Writer) Root() *Folder { return z.root }
+func (z *Writer) Root() *Folder { return z.rootFolder }
 
 // maxFolderPathBytes is the maximum length of a folder path, in bytes. macOS allows 1,024 bytes,
 // which must also cover the file name and the directory into which the archive is extracted.
@@ -96,16 +96,16 @@ func (f *Folder) Path() string { return f.path }
 // CreateFolder adds a subfolder, which may remain empty.
 func (f *Folder) CreateFolder(name string, modTime time.Time) (*Folder, error) {
 	folderPath := f.path + f.Allocate(name) + "/"
-	_, err := f.z.createEntry(newFileHeader(folderPath, modTime))
-	return &Folder{z: f.z, path: folderPath}, err
+	_, err := f.archive.createEntry(newFileHeader(folderPath, modTime))
+	return &Folder{archive: f.archive, path: folderPath}, err
 }
 
 // CreateFile adds a file and returns the writer for its content. The writer is valid until the next
 // entry is added. compress says that the content is text and is worth compressing.
 func (f *Folder) CreateFile(name string, modTime time.Time, compress bool) (io.Writer, error) {
 	h := newFileHeader(f.path+f.Allocate(name), modTime)
-	h.Method, f.z.compressCurrentFile = zip.Deflate, compress
-	return f.z.createEntry(h)
+	h.Method, f.archive.compressCurrentFile = zip.Deflate, compress
+	return f.archive.createEntry(h)
 }
 
 // newFileHeader returns the header of an entry. It clamps modTime to the range that the zip format

@@ -18,11 +18,11 @@ var (
 	//go:embed small.265
 	thumbnailStream string
 
-	// Video is a 10-bit video of 64 by 32 pixels with the colours of a tile. Its metadata asks for
+	// SampleVideo is a 10-bit video of 64 by 32 pixels with the colours of a tile. Its metadata asks for
 	// a clockwise quarter turn.
 	//
 	//go:embed film.mov
-	Video string
+	SampleVideo string
 )
 
 // HEICImage describes a HEIC image that is a grid of identical tiles, cropped to Width and Height.
@@ -69,7 +69,7 @@ const zeroVersionAndFlags = "\x00\x00\x00\x00" // the version and flags of a Ful
 
 // itemTables accumulates the entries of the iinf, iloc and ipma atoms.
 type itemTables struct {
-	count                          uint16
+	itemCount                      uint16
 	infos, locations, associations []byte
 }
 
@@ -77,11 +77,11 @@ type itemTables struct {
 // offset at, which refers to the idat atom if inline is 1 and to the file if it is 0. The
 // properties are indexes into the file's list of item properties.
 func (l *itemTables) addItem(kind string, inline uint16, at, length int, properties ...byte) uint16 {
-	l.count++
-	l.infos = append(l.infos, Atom("infe", "\x02\x00\x00\x00", l.count, uint16(0), kind, "\x00")...)
-	l.locations = append(l.locations, encodeBigEndian(l.count, inline, uint16(0), uint16(1), uint32(at), uint32(length))...)
-	l.associations = append(l.associations, encodeBigEndian(l.count, uint8(len(properties)), properties)...)
-	return l.count
+	l.itemCount++
+	l.infos = append(l.infos, Atom("infe", "\x02\x00\x00\x00", l.itemCount, uint16(0), kind, "\x00")...)
+	l.locations = append(l.locations, encodeBigEndian(l.itemCount, inline, uint16(0), uint16(1), uint32(at), uint32(length))...)
+	l.associations = append(l.associations, encodeBigEndian(l.itemCount, uint8(len(properties)), properties)...)
+	return l.itemCount
 }
 
 // Bytes returns the encoded HEIC file.
@@ -109,8 +109,8 @@ func (s HEICImage) Bytes() []byte {
 	}
 	return encodeBigEndian(head, Atom("mdat", tileSample, thumbSample), Atom("meta", zeroVersionAndFlags,
 		Atom("hdlr", zeroVersionAndFlags, zeroVersionAndFlags, "pict", make([]byte, 13)), Atom("pitm", zeroVersionAndFlags, main),
-		Atom("iinf", zeroVersionAndFlags, l.count, l.infos), Atom("iref", zeroVersionAndFlags, references),
-		Atom("iprp", Atom("ipco", properties), Atom("ipma", zeroVersionAndFlags, uint32(l.count), l.associations)),
+		Atom("iinf", zeroVersionAndFlags, l.itemCount, l.infos), Atom("iref", zeroVersionAndFlags, references),
+		Atom("iprp", Atom("ipco", properties), Atom("ipma", zeroVersionAndFlags, uint32(l.itemCount), l.associations)),
 		Atom("idat", "\x00\x00", uint8(rows-1), uint8(columns-1), uint16(s.Width), uint16(s.Height)),
-		Atom("iloc", "\x01\x00\x00\x00\x44\x00", l.count, l.locations)))
+		Atom("iloc", "\x01\x00\x00\x00\x44\x00", l.itemCount, l.locations)))
 }

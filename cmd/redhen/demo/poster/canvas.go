@@ -13,7 +13,7 @@ import (
 // the width is the aspect ratio. The y axis points down.
 type canvas struct {
 	palette
-	light         Lighting
+	lighting      Lighting
 	img           *image.RGBA
 	aspectRatio   float64
 	pixelsPerUnit float64 // the image height in pixels
@@ -29,7 +29,7 @@ type shape []point
 
 func newCanvas(p Picture) *canvas {
 	return &canvas{
-		palette: p.Lighting.palette(), light: p.Lighting,
+		palette: p.Lighting.palette(), lighting: p.Lighting,
 		img: image.NewRGBA(image.Rect(0, 0, p.Width, p.Height)), maskBuf: make([]byte, p.Width*p.Height),
 		aspectRatio: float64(p.Width) / float64(p.Height), pixelsPerUnit: float64(p.Height),
 		rng: rand.New(rand.NewPCG(p.Seed, uint64(p.Scene))),
@@ -46,7 +46,7 @@ func (c *canvas) objectCountForWidth(n float64) int { return int(n * c.aspectRat
 // litColour returns the colour of an object whose own colour is rgb, tinted by the lighting of the
 // picture.
 func (c *canvas) litColour(rgb uint32) colour {
-	return hexColour(rgb).blend(c.midLandColour, [...]float64{LightDawn: .18, LightDay: 0, LightGoldenHour: .14, LightDusk: .36, LightMist: .08, LightNight: .55}[c.light])
+	return hexColour(rgb).blend(c.midLandColour, [...]float64{LightDawn: .18, LightDay: 0, LightGoldenHour: .14, LightDusk: .36, LightMist: .08, LightNight: .55}[c.lighting])
 }
 
 // pixelBounds returns the pixel rectangle that covers the area between the corners a and b, clipped

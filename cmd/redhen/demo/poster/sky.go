@@ -9,7 +9,7 @@ func (c *canvas) drawSky(horizon, sunY, radius float64) float64 {
 		t := y / horizon
 		return c.zenithColour.blend(c.skyColour, t*1.6).blend(c.skyColour.blend(c.horizonColour, t*2-1), t*1.5-.3), 1
 	})
-	if starry := map[Lighting]float64{LightDusk: .4, LightNight: .9}[c.light]; starry > 0 {
+	if starry := map[Lighting]float64{LightDusk: .4, LightNight: .9}[c.lighting]; starry > 0 {
 		for range c.objectCountForWidth(130) {
 			y := c.randBetween(0, horizon)
 			c.fillShape(circleShape(c.randBetween(0, c.aspectRatio), y, c.randBetween(.0006, .0019)), fadeOutFill(c.sunColour, c.randBetween(.4, 1), 0, horizon*starry))

@@ -27,7 +27,7 @@ func (c *canvas) drawSea(horizon, x float64) {
 func (c *canvas) drawSeaScene() {
 	const horizon = .6
 	sunX := c.drawSky(horizon, .5, .085)
-	if c.light == LightDay {
+	if c.lighting == LightDay {
 		c.drawCumulusClouds(sunX, .25, .45)
 	} else {
 		c.drawStreakClouds(.2, .52)

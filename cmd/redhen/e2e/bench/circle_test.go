@@ -36,7 +36,7 @@ func newCircle(t *testing.T, dirs ...string) testCircle {
 	c := testCircle{testNetwork: newTestNetwork(t, len(dirs))}
 	for i, h := range c.houses {
 		b := &testBox{houseNamespace: h, Box: &boxproc.Box{Config: boxproc.Config{
-			Program: *programFlag, StateDir: filepath.Join(dirs[i], "state"), LogFile: filepath.Join(t.TempDir(), "log"),
+			BinaryPath: *programFlag, StateDir: filepath.Join(dirs[i], "state"), LogFile: filepath.Join(t.TempDir(), "log"),
 			HTTPAddr: h.lanAddr + ":8080", P2PPort: 4717, NetNamespace: h.name,
 		}}}
 		dumpLogOnFailure(t, b.LogFile)
@@ -65,12 +65,12 @@ func (b *testBox) process() processID { return processID(b.PID()) }
 func (c testCircle) addBox(t *testing.T, b *testBox) {
 	keeper := api.KeeperCredentials{Login: "keeper-" + b.name, Password: testPassword}
 	if b == c.boxes[0] {
-		must(t, b.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Hens", House: b.name, Box: "box-" + b.name, Keeper: keeper}))
+		must(t, b.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}))
 		return
 	}
 	ticket, err := c.boxes[0].InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
 	must(t, err)
-	must(t, b.JoinCircle(t.Context(), api.JoinRequest{Ticket: ticket.Text, House: b.name, Box: "box-" + b.name, Keeper: keeper}, func(api.JoinProgress) {}))
+	must(t, b.JoinCircle(t.Context(), api.JoinRequest{TicketText: ticket.Text, HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
 }
 
 // waitUntilReplicated waits until every box reports that all spaces are replicated to all houses

@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 	case *programFlag == "":
 		os.Exit(m.Run())
 	}
-	os.Exit(homenet.Main(m.Run))
+	os.Exit(homenet.RunTestsInNamespaces(m.Run))
 }
 
 // requireTools fails the test unless the redhen binary, network namespaces and the given programs

@@ -21,7 +21,7 @@ const (
 // through its router's queue at the rate of its uplink. The receive rate is unlimited. A WAN is
 // safe for concurrent use.
 type WAN struct {
-	houses map[netip.Addr]io.ReadWriter
+	houseLinks map[netip.Addr]io.ReadWriter
 
 	mu          sync.Mutex // guards the fields below
 	unthrottled bool
@@ -39,14 +39,14 @@ type inFlightPacket struct {
 // NewWAN connects the given houses, which are keyed by IP address. Each Read from a house must
 // return one packet, and each Write to a house delivers one packet.
 func NewWAN(houses map[netip.Addr]io.ReadWriter) *WAN {
-	return &WAN{houses: houses, blackholed: map[netip.Addr]bool{}, bytesSent: map[[2]netip.Addr]int64{}}
+	return &WAN{houseLinks: houses, blackholed: map[netip.Addr]bool{}, bytesSent: map[[2]netip.Addr]int64{}}
 }
 
 // Run forwards packets until a read has failed for every house. When ctx is cancelled, packets in
 // flight are dropped.
 func (l *WAN) Run(ctx context.Context) {
 	var wg sync.WaitGroup
-	for from := range l.houses {
+	for from := range l.houseLinks {
 		inFlight := make(chan inFlightPacket, maxPacketsInFlight)
 		wg.Go(func() { l.runRouter(from, inFlight) })
 		wg.Go(func() { deliverPackets(ctx, inFlight) })
@@ -84,7 +84,7 @@ func (l *WAN) runRouter(from netip.Addr, inFlight chan<- inFlightPacket) {
 	buf := make([]byte, 1<<16)
 	var busyUntil time.Time // when the uplink will have sent all queued packets
 	for {
-		n, err := l.houses[from].Read(buf)
+		n, err := l.houseLinks[from].Read(buf)
 		if err != nil {
 			return
 		}
@@ -114,7 +114,7 @@ func (l *WAN) routePacket(from netip.Addr, packet []byte) (house io.Writer, unth
 	if l.blackholed[from] || l.blackholed[to] {
 		return nil, false
 	}
-	return l.houses[to], l.unthrottled
+	return l.houseLinks[to], l.unthrottled
 }
 
 // deliverPackets writes each packet to its destination at its arrival time.

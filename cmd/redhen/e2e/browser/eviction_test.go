@@ -116,9 +116,9 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 	join := func(at *testBox, name string, keeper api.KeeperCredentials) {
 		ticket, err := mill.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true})
 		must(nil, err)
-		must(nil, at.JoinCircle(ctx, api.JoinRequest{Ticket: ticket.Text, House: name, Box: name, Keeper: keeper}, func(api.JoinProgress) {}))
+		must(nil, at.JoinCircle(ctx, api.JoinRequest{TicketText: ticket.Text, HouseName: name, BoxName: name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
 	}
-	must(nil, mill.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "Mill Lane", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: annaPassword}}))
+	must(nil, mill.CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: annaPassword}}))
 	join(oak, "Oak Street", api.KeeperCredentials{Login: "ben", FullName: "Ben", Password: benPassword})
 	join(hill, "Hill Farm", api.KeeperCredentials{Login: "dora", FullName: "Dora", Password: benPassword})
 	must(mill.AddAccount(ctx, api.AddAccountRequest{Login: "clara", FullName: "Clara", Password: claraPassword}))

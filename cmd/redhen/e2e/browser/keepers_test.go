@@ -103,14 +103,14 @@ func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 			t.Fatal(err)
 		}
 	}
-	must(mill.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "Mill Lane", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	must(mill.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
 	for h, j := range map[*testBox]api.JoinRequest{
-		oak:  {House: "Oak Street", Keeper: api.KeeperCredentials{Login: "ben", FullName: "Ben Carter", Password: benPassword}},
-		hill: {House: "Hill Top", Keeper: api.KeeperCredentials{Login: "clara", FullName: "Clara Dale", Password: claraPassword}},
+		oak:  {HouseName: "Oak Street", KeeperCredentials: api.KeeperCredentials{Login: "ben", FullName: "Ben Carter", Password: benPassword}},
+		hill: {HouseName: "Hill Top", KeeperCredentials: api.KeeperCredentials{Login: "clara", FullName: "Clara Dale", Password: claraPassword}},
 	} {
 		ticket, err := mill.InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
 		must(err)
-		j.Ticket, j.Box = ticket.Text, j.House
+		j.TicketText, j.BoxName = ticket.Text, j.HouseName
 		must(h.JoinCircle(t.Context(), j, func(api.JoinProgress) {}))
 	}
 	return mill, oak, hill

@@ -48,7 +48,7 @@ func (h *memoryCircle) applyCommand(c circlestate.Command) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.index++
-	c.ID[0], c.Proposer, c.Time = byte(h.index), h.key.BoxID(), time.Now().UnixMilli()
+	c.ID[0], c.ProposerBox, c.Time = byte(h.index), h.key.BoxID(), time.Now().UnixMilli()
 	out, err := h.machine.Apply(h.state, h.index, c)
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("refused: %s", out.Code)
@@ -77,9 +77,9 @@ func (h *memoryCircle) createCircle(t testing.TB) (*account.Authenticator, circl
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = h.applyCommand(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: mia, Change: roster.NewCreateCircle(roster.CreateCircleBody{
-		CircleName: "Hens", Box: h.key.BoxID(), BoxName: "mill", House: ident.NewHouseID(), HouseName: "Mill Lane",
-		Keeper: mia.ID, KeeperKey: mia.KeeperKey,
+	err = h.applyCommand(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: mia, RosterChange: roster.NewCreateCircle(roster.CreateCircleBody{
+		CircleName: "Hens", Box: h.key.BoxID(), BoxName: "mill", HouseID: ident.NewHouseID(), HouseName: "Mill Lane",
+		KeeperID: mia.ID, KeeperKey: mia.KeeperKey,
 	}, h.key)}})
 	if err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ func (h *memoryCircle) startServer(t testing.TB) *httptest.Server {
 	site := httptest.NewTLSServer(mux)
 	t.Cleanup(site.Close)
 	site.URL = strings.Replace(site.URL, "127.0.0.1", "localhost", 1)
-	handler, err := passkey.New(passkey.Config{Store: h, Sessions: accounts, Passkeys: accounts.NewPasskeyAuthenticator(), Logger: slog.New(slog.DiscardHandler),
+	handler, err := passkey.New(passkey.Config{Store: h, SessionVerifier: accounts, PasskeyAuthenticator: accounts.NewPasskeyAuthenticator(), Logger: slog.New(slog.DiscardHandler),
 		RelyingParty: func() (account.RelyingParty, bool) {
 			return account.RelyingParty{Domain: "localhost", DisplayName: "Hens", Origins: []string{site.URL}}, true
 		}})

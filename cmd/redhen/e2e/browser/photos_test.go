@@ -74,7 +74,7 @@ func writeDatedPhotos(t testing.TB, n int, newest time.Time, interval time.Durat
 	for i := range n {
 		when, shape := newest.Add(-interval*time.Duration(i)), shapes[i%len(shapes)]
 		paths = append(paths, filepath.Join(dir, fmt.Sprintf("IMG_%d.jpg", 1000+i)))
-		if err := os.WriteFile(paths[i], phototest.Photo{Width: shape[0], Height: shape[1], Seed: i, TakenAt: when}.JPEG(), 0o600); err != nil {
+		if err := os.WriteFile(paths[i], phototest.Photo{Width: shape[0], Height: shape[1], ColourSeed: i, TakenAt: when}.JPEG(), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

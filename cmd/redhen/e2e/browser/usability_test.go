@@ -19,7 +19,7 @@ import (
 // folders onto the page, and they never close a tab.
 func TestDesktop_DropsFolderAndOpensManyTabs(t *testing.T) {
 	box := newTestBox(t, t.TempDir(), "mill")
-	if err := box.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "mill", Keeper: api.KeeperCredentials{Login: "anna", Password: annaPassword}}); err != nil {
+	if err := box.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: api.KeeperCredentials{Login: "anna", Password: annaPassword}}); err != nil {
 		t.Fatal(err)
 	}
 	p := newPhoneBrowser(t, "Anna", "")
@@ -84,7 +84,7 @@ func TestLayout_FitsGermanAndLongNames(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	join := api.JoinRequest{Ticket: ticket.Text, House: "Дом бабушки у широкой реки", Box: "far", Keeper: api.KeeperCredentials{Login: "ben", Password: benPassword}}
+	join := api.JoinRequest{TicketText: ticket.Text, HouseName: "Дом бабушки у широкой реки", BoxName: "far", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: benPassword}}
 	if err := far.JoinCircle(t.Context(), join, func(api.JoinProgress) {}); err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,9 @@ func (s *webxdcHost) VisitorDataView(_ site.Site, who ident.AccountID) *space.FS
 
 // restart replaces the webxdc server with a new one. This imitates switching to another house,
 // which has the same app updates but orders them by their timestamps.
-func (s *webxdcHost) restart() { s.server.Store(webxdc.New(webxdc.Config{Sites: s}, render.New(s))) }
+func (s *webxdcHost) restart() {
+	s.server.Store(webxdc.New(webxdc.Config{SiteOpener: s}, render.New(s)))
+}
 
 func newWebxdcHost(t testing.TB, app fs.FS, sandbox bool, w *i18n.Translator) *webxdcHost {
 	s := &webxdcHost{Store: spacetest.New(t)}
@@ -68,7 +70,7 @@ func newWebxdcHost(t testing.TB, app fs.FS, sandbox bool, w *i18n.Translator) *w
 			out = httptest.NewRecorder()
 			defer panic(http.ErrAbortHandler)
 		}
-		s.server.Load().ServeSite(out, r, site.Visit{Site: site.Site{ID: id}, Path: "/" + path, BasePath: "/=" + who + "/", Origin: "http://" + r.Host, User: ident.AccountID(who), DisplayName: who, LoginURL: "/=Anna/", Translator: w})
+		s.server.Load().ServeSite(out, r, site.Visit{Site: site.Site{ID: id}, Path: "/" + path, BasePath: "/=" + who + "/", Origin: "http://" + r.Host, UserID: ident.AccountID(who), DisplayName: who, LoginURL: "/=Anna/", Translator: w})
 	}))
 	t.Cleanup(func() { httpServer.CloseClientConnections(); httpServer.Close() })
 	s.url = httpServer.URL

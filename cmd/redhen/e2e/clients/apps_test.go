@@ -182,7 +182,7 @@ func (c *testCircle) checkJoinNotification(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go fresh.JoinCircle(t.Context(), api.JoinRequest{Ticket: ticket.Text, House: "Hill Farm", Box: "lark", Keeper: api.KeeperCredentials{Login: "dora", Password: testPassword}}, func(api.JoinProgress) {}) // runs until the test ends
+	go fresh.JoinCircle(t.Context(), api.JoinRequest{TicketText: ticket.Text, HouseName: "Hill Farm", BoxName: "lark", KeeperCredentials: api.KeeperCredentials{Login: "dora", Password: testPassword}}, func(api.JoinProgress) {}) // runs until the test ends
 	const list = "/ocs/v2.php/apps/notifications/api/v2/notifications?format=json"
 	c.eventually("the keeper's app hears of it", func(context.Context) error {
 		if _, text := c.appRequest(t, 0, "anna", testPassword, "GET", list); !strings.Contains(text, "Hill Farm") || !strings.Contains(text, c.boxes[0].URL()+"/invite/box") {

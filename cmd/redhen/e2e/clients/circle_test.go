@@ -125,11 +125,11 @@ func (c *testCircle) bootstrap() {
 		return api.KeeperCredentials{Login: keepers[i], Password: testPassword}
 	}
 	first := c.boxes[0]
-	err := first.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Hens", House: houseNames()[0], Box: boxNames()[0], Keeper: keeper(0)})
+	err := first.CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Hens", HouseName: houseNames()[0], BoxName: boxNames()[0], KeeperCredentials: keeper(0)})
 	for i := 1; err == nil && i < len(c.boxes); i++ {
 		var ticket api.Ticket
 		if ticket, err = first.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true}); err == nil {
-			join := api.JoinRequest{Ticket: ticket.Text, House: houseNames()[i], Box: boxNames()[i], Keeper: keeper(i)}
+			join := api.JoinRequest{TicketText: ticket.Text, HouseName: houseNames()[i], BoxName: boxNames()[i], KeeperCredentials: keeper(i)}
 			err = c.boxes[i].JoinCircle(ctx, join, func(api.JoinProgress) {})
 		}
 	}

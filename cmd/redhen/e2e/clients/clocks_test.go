@@ -166,7 +166,7 @@ func TestCircle_ToleratesWrongClocks(t *testing.T) {
 		})
 		t.Run(name+"/is set right with a ticket out", func(t *testing.T) {
 			c := startBoxesWithClocks(t, wrong, wrong)
-			noError(t, c.boxes[0].CreateCircle(c.ctx, api.CreateCircleRequest{Circle: "Hens", House: "Mill Lane", Box: "hen", Keeper: api.KeeperCredentials{Login: "anna", Password: testPassword}}))
+			noError(t, c.boxes[0].CreateCircle(c.ctx, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: api.KeeperCredentials{Login: "anna", Password: testPassword}}))
 			ticket, err := c.boxes[0].InviteBox(c.ctx, api.InviteBoxRequest{AutoApprove: true})
 			noError(t, err)
 			c.setClock(0, time.Now())

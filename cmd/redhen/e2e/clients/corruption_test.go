@@ -67,13 +67,13 @@ func flipBitInMatches(t testing.TB, pattern string, needle []byte) string {
 
 // faultText joins the four messages of a fault report.
 func faultText(f status.Fault) string {
-	return fmt.Sprintf("%s %s %s %s", f.Description, f.DataLossText, f.SelfHealingText, f.Action)
+	return fmt.Sprintf("%s %s %s %s", f.Description, f.DataLossText, f.SelfHealingText, f.SuggestedAction)
 }
 
 // faultCLIText formats a fault as "redhen status" prints it: the description, followed by labelled
 // lines that say what is lost, what heals by itself and what the user should do.
 func faultCLIText(f status.Fault) string {
-	return fmt.Sprintf("%s\n    Is anything lost? %s\n    What heals by itself: %s\n    The one thing to do: %s\n", f.Description, f.DataLossText, f.SelfHealingText, f.Action)
+	return fmt.Sprintf("%s\n    Is anything lost? %s\n    What heals by itself: %s\n    The one thing to do: %s\n", f.Description, f.DataLossText, f.SelfHealingText, f.SuggestedAction)
 }
 
 // wantFault waits until box i reports the fault. It checks the exact text, both in the status

@@ -96,7 +96,7 @@ func (c damageFixture) checkRow(row corrupt.DamageTableRow, h corrupt.Damage) {
 	for i, b := range c.boxes {
 		c.replaceDir(b.StateDir, filepath.Join(c.snapshotDir, boxNames()[i]))
 	}
-	if _, err := (corrupt.Disk{Dir: c.boxes[0].StateDir, EarlierCopyDir: c.yesterdayDir(), BitFlipMarker: corruptionMarker}).ApplyDamage(h, row.CombinedFileGroup().Kinds); err != nil {
+	if _, err := (corrupt.StateDir{Dir: c.boxes[0].StateDir, EarlierCopyDir: c.yesterdayDir(), BitFlipMarker: corruptionMarker}).ApplyDamage(h, row.CombinedFileGroup().FileKinds); err != nil {
 		c.t.Fatal(err)
 	}
 	files := maps.Clone(c.replicatedFiles)

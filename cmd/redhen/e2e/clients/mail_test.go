@@ -166,11 +166,11 @@ func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 	c.boxes[2] = fresh
 	ticket, err := c.boxes[0].InviteBox(c.ctx, api.InviteBoxRequest{AutoApprove: true})
 	if err == nil {
-		err = fresh.JoinCircle(c.ctx, api.JoinRequest{Ticket: ticket.Text, House: "Dale Farm", Box: "dale", Keeper: api.KeeperCredentials{Login: "cleo", Password: testPassword}}, func(api.JoinProgress) {})
+		err = fresh.JoinCircle(c.ctx, api.JoinRequest{TicketText: ticket.Text, HouseName: "Dale Farm", BoxName: "dale", KeeperCredentials: api.KeeperCredentials{Login: "cleo", Password: testPassword}}, func(api.JoinProgress) {})
 	}
 	for _, keeper := range []string{"anna", "bela"} {
 		if err == nil {
-			_, err = c.boxes[0].DeclareLost(c.ctx, api.DeclareLostRequest{Box: "wren", ReplacementBox: "dale", Keeper: keeper, Password: testPassword, TypedHouseName: "Elm Road"})
+			_, err = c.boxes[0].DeclareLost(c.ctx, api.DeclareLostRequest{BoxNameOrID: "wren", ReplacementBox: "dale", KeeperLogin: keeper, Password: testPassword, TypedHouseName: "Elm Road"})
 		}
 	}
 	if err != nil {

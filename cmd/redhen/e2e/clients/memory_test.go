@@ -29,7 +29,7 @@ func TestMemory_LargeRequestsDoNotKillASmallBox(t *testing.T) {
 	if out, err := runProgram(t, t.TempDir(), "", "install", capped+".new", capped); err != nil { // copy the script in a subprocess, so that no other test's child inherits it open for writing (ETXTBSY)
 		t.Fatal(err, out)
 	}
-	c.boxes[0].Program = capped
+	c.boxes[0].BinaryPath = capped
 	c.restartBox(0)
 
 	const book = "/remote.php/dav/addressbooks/users/" + testUser + "/Personal/"

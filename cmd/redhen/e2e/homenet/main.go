@@ -17,10 +17,10 @@ const (
 	namespaceStatusReady = "ready"
 )
 
-// Main re-executes the test binary in new network, mount and PID namespaces, and runs the tests
+// RunTestsInNamespaces re-executes the test binary in new network, mount and PID namespaces, and runs the tests
 // there. If the machine does not allow namespaces, the tests run in the current process and [New]
 // fails them.
-func Main(tests func() int) int {
+func RunTestsInNamespaces(tests func() int) int {
 	if os.Getenv(namespaceStatusEnv) != "" {
 		if err := setUpNamespaces(); err != nil {
 			os.Setenv(namespaceStatusEnv, err.Error())

@@ -13,5 +13,5 @@ import (
 const screenshotDir = "../../../../out/screens"
 
 func TestMain(m *testing.M) {
-	os.Exit(boxproc.RunTestsWithRedhenBinary(func() int { return Main(m.Run) }))
+	os.Exit(boxproc.RunTestsWithRedhenBinary(func() int { return RunTestsInNamespaces(m.Run) }))
 }

@@ -3,7 +3,7 @@
 // real house. The homes can reach each other and nothing else.
 //
 // Everything is built from Linux namespaces, and disappears when the test binary exits for any
-// reason. See [Main].
+// reason. See [RunTestsInNamespaces].
 package homenet
 
 import (

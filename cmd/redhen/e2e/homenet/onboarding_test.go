@@ -76,7 +76,7 @@ func (b *testBox) createInviteLink() string {
 func (h *Home) startGiftBox(from *testBox) string {
 	t := h.network.t
 	t.Helper()
-	g, err := from.CreateGift(t.Context(), api.GiftRequest{House: "Hill Farm", Box: "Hill Farm", RecipientLogin: "clara", AutoApprove: true})
+	g, err := from.CreateGift(t.Context(), api.GiftRequest{HouseName: "Hill Farm", BoxName: "Hill Farm", RecipientLogin: "clara", AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func (b *testBox) publishProbeSites() {
 			t.Fatal(err)
 		}
 	}
-	must(nil, b.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Riverside", House: "Mill Lane", Box: "Mill Lane", Keeper: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	must(nil, b.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
 	must(b.AddAccount(t.Context(), api.AddAccountRequest{Login: "eve", FullName: "Eve Fox", Password: benPassword}))
 	for _, name := range []string{"nosy", "choir"} {
 		must(b.PublishFolder(t.Context(), name, "eve", sandboxprobe.Files()))

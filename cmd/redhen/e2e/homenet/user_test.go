@@ -35,7 +35,7 @@ func (h *Home) startBox(name string, flags ...string) *testBox {
 	t.Helper()
 	dir, at := t.TempDir(), h.AddHost(name)
 	b, err := boxproc.Start(t.Context(), boxproc.Config{
-		Program: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"),
+		BinaryPath: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"),
 		HTTPAddr: "127.0.0.1:80", ServeOnLAN: true, P2PPort: 4717, NetNamespace: at.Namespace, ExtraFlags: append([]string{"--no-lan=false", "--promote-after=0"}, flags...),
 	})
 	if err != nil {
@@ -71,7 +71,7 @@ func (h *Home) addUser(k webdriver.BrowserKind, name string, cfg webdriver.Confi
 func (h *Home) addUserOnHost(at Host, k webdriver.BrowserKind, cfg webdriver.Config) *browserUser {
 	t := h.network.t
 	t.Helper()
-	cfg.Command, cfg.Dial = at.Command, at.Dial
+	cfg.NewCommand, cfg.Dial = at.Command, at.Dial
 	return &browserUser{Browser: k.Start(t, cfg), t: t, browserKind: k, noJS: cfg.DisableJavaScript}
 }
 
@@ -185,7 +185,7 @@ func (p *browserUser) fillFields(pairs ...string) {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		field, err := p.FindElement("//main//*[@name=" + strconv.Quote(pairs[i]) + "]")
 		p.mustSucceed("find "+pairs[i], err)
-		p.mustSucceed("fill in "+pairs[i], field.Type(pairs[i+1]))
+		p.mustSucceed("fill in "+pairs[i], field.ReplaceText(pairs[i+1]))
 	}
 }
 

@@ -99,7 +99,7 @@ func startBox(t *testing.T, namespace string) *boxproc.Box {
 	t.Helper()
 	dir := t.TempDir()
 	b, err := boxproc.Start(t.Context(), boxproc.Config{
-		Program: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"),
+		BinaryPath: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"),
 		HTTPAddr: "127.0.0.1:8080", P2PPort: 4717, NetNamespace: namespace,
 	})
 	if err != nil {
@@ -123,11 +123,11 @@ func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 	keeper := func(i int) api.KeeperCredentials {
 		return api.KeeperCredentials{Login: fmt.Sprint("keeper", i), Password: password}
 	}
-	err := boxes[0].CreateCircle(ctx, api.CreateCircleRequest{Circle: "Hens", House: "House 0", Box: "box0", Keeper: keeper(0)})
+	err := boxes[0].CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: keeper(0)})
 	for i := 1; err == nil && i < len(boxes); i++ {
 		var ticket api.Ticket
 		if ticket, err = boxes[0].InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true}); err == nil {
-			join := api.JoinRequest{Ticket: ticket.Text, House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: keeper(i)}
+			join := api.JoinRequest{TicketText: ticket.Text, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: keeper(i)}
 			err = boxes[i].JoinCircle(ctx, join, func(api.JoinProgress) {})
 		}
 	}

@@ -74,7 +74,7 @@ func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
 
 	dir := t.TempDir()
 	b, err := boxproc.Start(t.Context(), boxproc.Config{
-		Program: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"),
+		BinaryPath: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"),
 		HTTPAddr: "127.0.0.1:80", ServeOnLAN: true, P2PPort: 4717, NetNamespace: h.BoxNamespace, ExtraFlags: []string{"--no-lan=false", "--https", ":443"},
 	})
 	if err != nil {
@@ -82,12 +82,12 @@ func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
 	}
 	defer b.Stop()
 	awaitPorts("unclaimed", "4717")
-	if err := b.CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Hens", House: "House", Box: "box", Keeper: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
+	if err := b.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "House", BoxName: "box", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(15 * time.Second) // longer than the box takes to change its mappings
 	awaitPorts("without a name", "4717")
-	name := domain.Settings{Domain: "hens.example.org", Provider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir", Resolvers: []string{"127.0.0.1:1"}}
+	name := domain.Settings{Domain: "hens.example.org", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir", Resolvers: []string{"127.0.0.1:1"}}
 	if err := b.SetDomain(t.Context(), name); err != nil {
 		t.Fatal(err)
 	}

@@ -122,7 +122,7 @@ func newEmptyTestEnv(t testing.TB, certValidity time.Duration) *testEnv {
 func (v *testEnv) startBox(h houseConfig, dir string) {
 	v.t.Helper()
 	cfg := boxproc.Config{
-		Program: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"), HTTPAddr: h.ip + ":80", P2PPort: 4717, NetNamespace: h.namespace,
+		BinaryPath: os.Getenv(boxproc.ProgramEnvVar), StateDir: filepath.Join(dir, "state"), LogFile: filepath.Join(dir, "log"), HTTPAddr: h.ip + ":80", P2PPort: 4717, NetNamespace: h.namespace,
 		ExtraFlags: []string{"--listen", h.ip, "--https", "", "--renew-look", "3s", "--log", "debug"},
 	}
 	if h.listensHTTPS {
@@ -151,7 +151,7 @@ func (v *testEnv) createCircle() {
 	v.t.Helper()
 	ctx := v.t.Context()
 	gate := v.boxes["gate"]
-	err := gate.CreateCircle(ctx, api.CreateCircleRequest{Circle: "Hens", House: "Gate", Box: "gatebox", Keeper: api.KeeperCredentials{Login: "gina", Password: password}})
+	err := gate.CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Gate", BoxName: "gatebox", KeeperCredentials: api.KeeperCredentials{Login: "gina", Password: password}})
 	if err != nil {
 		v.t.Fatal(err)
 	}
@@ -167,7 +167,7 @@ func (v *testEnv) joinCircle(name, keeper, inviter string) {
 	v.t.Helper()
 	ticket, err := v.boxes[inviter].InviteBox(v.t.Context(), api.InviteBoxRequest{AutoApprove: true})
 	if err == nil {
-		join := api.JoinRequest{Ticket: ticket.Text, House: strings.ToUpper(name[:1]) + name[1:], Box: name + "box", Keeper: api.KeeperCredentials{Login: keeper, Password: password}}
+		join := api.JoinRequest{TicketText: ticket.Text, HouseName: strings.ToUpper(name[:1]) + name[1:], BoxName: name + "box", KeeperCredentials: api.KeeperCredentials{Login: keeper, Password: password}}
 		err = v.boxes[name].JoinCircle(v.t.Context(), join, func(api.JoinProgress) {})
 	}
 	if err != nil {
@@ -185,7 +185,7 @@ func (v *testEnv) setPublicNameAt(box string) {
 		v.t.Fatal(err)
 	}
 	err = v.boxes[box].SetDomain(v.t.Context(), domain.Settings{
-		Domain: CircleDomain, Zone: DNSZone, Provider: domain.ProviderRFC2136, NameServer: DNSServerAddr, TSIGKeyName: TSIGKeyName, TSIGSecret: TSIGKey,
+		Domain: CircleDomain, Zone: DNSZone, DNSProvider: domain.ProviderRFC2136, NameServer: DNSServerAddr, TSIGKeyName: TSIGKeyName, TSIGSecret: TSIGKey,
 		ACMEDirectoryURL: ACMEDirectoryURL, RootCAs: string(roots), Resolvers: []string{DNSServerAddr},
 	})
 	if err != nil {

@@ -211,7 +211,7 @@ func (v *testEnv) checkRevocationAfterTheft(oldCert *x509.Certificate) {
 	v.t.Helper()
 	for i, keeper := range []string{"mill", "oak"} { // two of the four houses must report the theft
 		time.Sleep(2 * time.Second) // let the second box learn of the first report
-		agreed, err := v.boxes[keeper].DeclareLost(v.t.Context(), api.DeclareLostRequest{Box: "gatebox", IsStolen: true, Keeper: keeper, Password: password, TypedHouseName: "Gate"})
+		agreed, err := v.boxes[keeper].DeclareLost(v.t.Context(), api.DeclareLostRequest{BoxNameOrID: "gatebox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Gate"})
 		if err != nil || agreed.SignaturesNeeded != 1-i {
 			v.t.Fatalf("%s says that it was stolen: %+v, %v", keeper, agreed, err)
 		}

@@ -101,7 +101,7 @@ func (v *testEnv) createCircleWithSlowHouse() {
 		v.startBox(h, filepath.Join(v.dir, h.name))
 	}
 	mill := v.boxes["mill"]
-	if err := mill.CreateCircle(v.t.Context(), api.CreateCircleRequest{Circle: "Hens", House: "Mill", Box: "millbox", Keeper: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
+	if err := mill.CreateCircle(v.t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill", BoxName: "millbox", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
 		v.t.Fatal(err)
 	}
 	v.joinCircle("oak", "oak", "mill")

@@ -147,7 +147,7 @@ func (c *testCircle) waitForRelease(b *boxproc.Box, number uint64) {
 func (c *testCircle) waitForOutput(b *boxproc.Box, text string, args ...string) {
 	c.t.Helper()
 	c.retryUntilOK(func() error {
-		output, _ := exec.Command(b.Program, append([]string{"--state", b.StateDir}, args...)...).CombinedOutput()
+		output, _ := exec.Command(b.BinaryPath, append([]string{"--state", b.StateDir}, args...)...).CombinedOutput()
 		if !strings.Contains(string(output), text) {
 			return fmt.Errorf("redhen %v at %s does not say %q:\n%s", args, b.StateDir, text, output)
 		}

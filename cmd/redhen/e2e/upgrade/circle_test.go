@@ -43,7 +43,7 @@ func createCircle(t *testing.T, program string, houses int) *testCircle {
 	c := &testCircle{t: t, dir: t.TempDir()}
 	t.Cleanup(c.stopAndCheckLogs)
 	c.startNewBox(program)
-	must(t, c.boxes[0].CreateCircle(t.Context(), api.CreateCircleRequest{Circle: "Hens", House: "House 0", Box: "box0", Keeper: api.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
+	must(t, c.boxes[0].CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: api.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
 	for range houses - 1 {
 		must(t, c.joinBox(c.startNewBox(program), c.createInvite(0).Text))
 	}
@@ -90,7 +90,7 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
 	defer cancel()
 	who := api.KeeperCredentials{Login: keeperLogin(i), Password: password}
-	return c.boxes[i].JoinCircle(ctx, api.JoinRequest{Ticket: ticket, House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), Keeper: who}, func(api.JoinProgress) {})
+	return c.boxes[i].JoinCircle(ctx, api.JoinRequest{TicketText: ticket, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: who}, func(api.JoinProgress) {})
 }
 
 // startGiftBox has box 0 prepare the SD card settings for a gift box, which joins the circle by
@@ -98,7 +98,7 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	c.t.Helper()
 	i, bootDir := c.startNewBox(program), c.t.TempDir()
-	g, err := c.boxes[0].CreateGift(c.t.Context(), api.GiftRequest{House: fmt.Sprint("House ", i), Box: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
+	g, err := c.boxes[0].CreateGift(c.t.Context(), api.GiftRequest{HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
 	must(c.t, err)
 	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.SettingsTOML), 0o600))
 	c.restartBox(i, program, append(flags, "--boot", bootDir)...)
@@ -110,7 +110,7 @@ func (c *testCircle) restartBox(i int, program string, flags ...string) {
 	c.t.Helper()
 	c.boxes[i].Stop()
 	cfg := c.boxes[i].Config
-	cfg.Program, cfg.ExtraFlags = program, flags
+	cfg.BinaryPath, cfg.ExtraFlags = program, flags
 	b, err := boxproc.Start(c.t.Context(), cfg)
 	must(c.t, err)
 	c.boxes[i] = b
@@ -165,7 +165,7 @@ func (c *testCircle) takeOver() {
 	c.t.Helper()
 	c.boxes[1].Stop()
 	c.retryUntilOK(func() error {
-		return c.boxes[0].TakeOver(c.t.Context(), api.TakeoverRequest{LostHouses: []string{"House 1"}, Keeper: keeperLogin(0), Password: password})
+		return c.boxes[0].TakeOver(c.t.Context(), api.TakeoverRequest{LostHouses: []string{"House 1"}, KeeperLogin: keeperLogin(0), Password: password})
 	})
 }
 

@@ -94,7 +94,7 @@ func TestFirstRelease_LetsNewerBoxRejoin(t *testing.T) {
 // renameHouse renames the house of box i and waits until all boxes report the new name.
 func (c *testCircle) renameHouse(i int, house string) {
 	c.t.Helper()
-	if err := c.boxes[i].Rename(c.t.Context(), api.RenameRequest{House: house}); err != nil {
+	if err := c.boxes[i].Rename(c.t.Context(), api.RenameRequest{HouseName: house}); err != nil {
 		c.t.Fatal(err)
 	}
 	for _, b := range c.boxes {
@@ -141,5 +141,5 @@ func (c *testCircle) addBox(inviter int, program string) {
 	c.t.Helper()
 	parsed, err := ticket.Parse(c.createInvite(inviter).Text)
 	must(c.t, err)
-	must(c.t, c.joinBox(c.startNewBox(program), parsed.LinkWithSender(ticket.Sender{Person: "Anna Brown", Circle: "Hens", House: "Straße 12"})))
+	must(c.t, c.joinBox(c.startNewBox(program), parsed.LinkWithSender(ticket.Sender{PersonName: "Anna Brown", Circle: "Hens", House: "Straße 12"})))
 }

@@ -70,7 +70,7 @@ func checkAllNamesConverted(t *testing.T, path string, fileCount int) {
 	defer store.Close()
 	must(t, store.View(func(r kv.Reader) error {
 		v, found := catalog.View{Reader: r}, 0
-		for _, dir := range v.List(catalog.Root, "", fileCount) {
+		for _, dir := range v.List(catalog.RootNodeID, "", fileCount) {
 			for _, e := range v.List(dir.Node, "", fileCount) {
 				if same, _ := v.LookupFolded(dir.Node, strings.ReplaceAll(e.Name, "ß", "SS")); same.Node == e.Node {
 					found++

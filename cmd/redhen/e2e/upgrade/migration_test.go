@@ -90,7 +90,7 @@ func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
 	l.stopFuncs[2]()
 	for i, more := 0, 1; more > 0; i++ {
 		c.retryUntilOK(func() error {
-			result, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{Box: "box2", TypedHouseName: "House 2", Keeper: keeperLogin(i), Password: password})
+			result, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{BoxNameOrID: "box2", TypedHouseName: "House 2", KeeperLogin: keeperLogin(i), Password: password})
 			more = result.SignaturesNeeded
 			return err
 		})
@@ -181,7 +181,7 @@ func (l *workload) checkMigrated(boxes ...*boxproc.Box) {
 func (l *workload) checkRejoinRefusedAsTooOld(i int) {
 	c := l.circle
 	c.t.Helper()
-	c.restartBox(i, c.boxes[i].Program)
+	c.restartBox(i, c.boxes[i].BinaryPath)
 	at := c.waitForRejoinRequest(i, true)
 	c.checkContains(fmt.Sprint(at.ApproveBox(c.t.Context(), fmt.Sprint("box", i))), "too old for this circle")
 	c.waitForOutput(at, "needs a newer redhen before it can come home", "status")

@@ -80,7 +80,7 @@ func (c *testCircle) restartWithoutUpdates(i int) {
 	for _, name := range []string{"programs", "update.json"} {
 		must(c.t, os.RemoveAll(filepath.Join(b.StateDir, name)))
 	}
-	c.restartBox(i, b.Program, "--updates")
+	c.restartBox(i, b.BinaryPath, "--updates")
 }
 
 // uploadUpdate uploads an update file in the same way as the form on a box that is too old.

@@ -38,7 +38,7 @@ func TestSecondRelease_SharesACircleAndUpgrades(t *testing.T) {
 	defer stolen.Stop()
 	for i, missing := 0, 1; missing > 0; i++ {
 		c.retryUntilOK(func() error {
-			agreed, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{Box: "box3", IsStolen: true, Keeper: keeperLogin(i), Password: password, TypedHouseName: "House 3"})
+			agreed, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{BoxNameOrID: "box3", IsStolen: true, KeeperLogin: keeperLogin(i), Password: password, TypedHouseName: "House 3"})
 			missing = agreed.SignaturesNeeded
 			return err
 		})

@@ -19,7 +19,7 @@ func (c *testCircle) publishWebxdcApp(i int) error {
 	c.t.Helper()
 	dir := c.t.TempDir()
 	must(c.t, os.WriteFile(filepath.Join(dir, "index.html"), []byte(`<script src="webxdc.js"></script>`), 0o600))
-	_, err := boxproc.RunCommand(c.t.Context(), c.boxes[i].Program, c.boxes[i].StateDir, "", "site", "list", "--from", dir, "--as", keeperLogin(i), "--for", "everybody")
+	_, err := boxproc.RunCommand(c.t.Context(), c.boxes[i].BinaryPath, c.boxes[i].StateDir, "", "site", "list", "--from", dir, "--as", keeperLogin(i), "--for", "everybody")
 	return err
 }
 

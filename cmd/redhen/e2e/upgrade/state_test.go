@@ -57,12 +57,12 @@ func (c *testCircle) readStateFile(shard, path, marker string) (stateSummary, er
 	err = store.ViewWithIndex(func(r kv.Reader, applied uint64) error {
 		s.appliedIndex, s.hash = applied, kv.HashState(r)
 		if shard == ident.CircleShard.String() {
-			s.level = new(circlestate.StateMachine).View(r).Level()
+			s.level = new(circlestate.StateMachine).View(r).FormatLevel()
 			return nil
 		}
 		v := catalog.View{Reader: r}
-		_, s.hasMarker = v.Lookup(catalog.Root, marker)
-		s.level = v.Level()
+		_, s.hasMarker = v.Lookup(catalog.RootNodeID, marker)
+		s.level = v.FormatLevel()
 		return nil
 	})
 	return s, err
@@ -90,7 +90,7 @@ func (l *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 				other, hasOther := seen[shard]
 				level := level
 				if shard != ident.CircleShard.String() {
-					level = min(level, catalog.Level) // spaces may stay at a lower format level than the circle, since not every level changes their format
+					level = min(level, catalog.LatestFormatLevel) // spaces may stay at a lower format level than the circle, since not every level changes their format
 				}
 				switch {
 				case err != nil:

@@ -29,10 +29,10 @@ type BrowserKind struct {
 
 // Config configures how a browser runs.
 type Config struct {
-	// Command creates the commands that run the WebDriver server and its helper programs, and Dial
+	// NewCommand creates the commands that run the WebDriver server and its helper programs, and Dial
 	// connects to that server. A test sets them to run the browser on a simulated host, such as a
 	// network namespace. If they are nil, the local machine is used.
-	Command           func(ctx context.Context, name string, args ...string) *exec.Cmd
+	NewCommand        func(ctx context.Context, name string, args ...string) *exec.Cmd
 	Dial              func(ctx context.Context, network, addr string) (net.Conn, error)
 	DisableJavaScript bool // only Firefox can be driven without JavaScript
 	// TrustedCAs lists the certificate authorities that Chromium trusts. If the list is not empty,
@@ -115,7 +115,7 @@ func (b *Browser) startSession(capabilities map[string]any) error {
 // its child processes.
 func startProcess(t testing.TB, cfg Config, env []string, logPath string, extra *os.File, name string, args ...string) {
 	t.Helper()
-	command := cfg.Command
+	command := cfg.NewCommand
 	if command == nil {
 		command = exec.CommandContext
 	}

@@ -134,8 +134,8 @@ func (b *Browser) FindElement(xpath string) (Element, error) {
 // Click clicks the centre of the element.
 func (e Element) Click() error { return e.browser.post("/element/"+e.id+"/click", emptyParams{}) }
 
-// Type replaces the content of an input field with text.
-func (e Element) Type(text string) error {
+// ReplaceText replaces the content of an input field with text.
+func (e Element) ReplaceText(text string) error {
 	if err := e.browser.post("/element/"+e.id+"/clear", emptyParams{}); err != nil {
 		return err
 	}

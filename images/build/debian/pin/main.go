@@ -21,7 +21,7 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	text, err := debian.GeneratePinsFile(ctx, &debian.PackageStore{Log: os.Stderr})
+	text, err := debian.GeneratePinsFile(ctx, &debian.PackageStore{LogWriter: os.Stderr})
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func SigningKey() ed25519.PrivateKey {
 // given number. The release is named "0.NUMBER" and trusts [SigningKey].
 func NewStamp(number uint64) selfupdate.Stamp {
 	return selfupdate.Stamp{
-		ReleaseInfo: layout.ReleaseInfo{Board: layout.AMD64, Release: fmt.Sprint("0.", number), Number: number, FormatLevel: layout.FormatLevel},
+		ReleaseInfo: layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: fmt.Sprint("0.", number), ReleaseNumber: number, FormatLevel: layout.FormatLevel},
 		TrustedKeys: []ed25519.PublicKey{SigningKey().Public().(ed25519.PublicKey)},
 	}
 }
@@ -55,7 +55,7 @@ func BuildUpdate(t testing.TB, number uint64, stamped []byte) []byte {
 // BuildUpdateWithStamp is like [BuildUpdate], but takes the release information from s.
 func BuildUpdateWithStamp(t testing.TB, s selfupdate.Stamp, stamped []byte) []byte {
 	t.Helper()
-	h := bundle.Header{Board: s.Board, Release: s.Release, Number: s.Number, Level: s.FormatLevel, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "a", UEFISlotB: "b"}}
+	h := bundle.Header{Board: s.Board, ReleaseName: s.ReleaseName, ReleaseNumber: s.ReleaseNumber, MaxFormatLevel: s.FormatLevel, Cmdlines: bundle.KernelCmdlines{UEFISlotA: "a", UEFISlotB: "b"}}
 	files := map[string][]byte{bundle.RootFileName: buildSquashfs(t, stamped), bundle.BootFilePrefix + layout.KernelFile: []byte("kernel")}
 	for name, b := range files {
 		h.Files = append(h.Files, bundle.File{Name: name, Size: int64(len(b)), SHA256: sha256.Sum256(b)})

@@ -76,7 +76,7 @@ func (s *simulator) handleRequest(o wifilab.Request) (a wifilab.Response) {
 	case "lookup":
 		a.Names, err = s.resolver.LookupHost(context.Background(), o.URL)
 	case "get", "post":
-		err = s.browse(o, &a)
+		err = s.sendHTTPRequest(o, &a)
 	case "kill":
 		err = killBoxProcess(o.URL)
 	case "read":
@@ -225,9 +225,9 @@ func (s *simulator) disconnectPhone() {
 	ifaddr.ClearIPv4(fmt.Sprint("wlan", wifilab.PhoneRadio))
 }
 
-// browse sends the GET or POST request that o describes from the simulated phone, and stores the
+// sendHTTPRequest sends the GET or POST request that o describes from the simulated phone, and stores the
 // response in a.
-func (s *simulator) browse(o wifilab.Request, a *wifilab.Response) error {
+func (s *simulator) sendHTTPRequest(o wifilab.Request, a *wifilab.Response) error {
 	method, body := http.MethodGet, io.Reader(nil)
 	if o.Do == "post" {
 		form := url.Values{}

@@ -34,7 +34,7 @@ func NewFolder(t testing.TB) *replicadir.Folder {
 	running.Go(func() { log.Run(t.Context()) })
 	t.Cleanup(running.Wait)
 	return &replicadir.Folder{
-		Dir: t.TempDir(), Log: log, Box: "here", Circle: emptyCircleInfo{}, Logger: slog.New(slog.DiscardHandler), Now: time.Now,
+		Dir: t.TempDir(), RaftLog: log, Box: "here", CircleInfo: emptyCircleInfo{}, Logger: slog.New(slog.DiscardHandler), Now: time.Now,
 		Applier: entry.Applier{CircleStateMachine: new(circlestate.StateMachine), HouseOf: func(ident.BoxID) ident.HouseID { return "" }},
 	}
 }
@@ -47,10 +47,10 @@ func NewReplica(t testing.TB, f *replicadir.Folder) *replicadir.Replica {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { r.State.Close() })
+	t.Cleanup(func() { r.StateStore.Close() })
 	err = r.Bootstrap(*confstate.InitialMembership([]placement.Replica{{ID: 1, Box: f.Box, Role: placement.Voter}, {ID: 2, Box: "there", Role: placement.Voter}}, 1))
 	logged := make(chan error, 1)
-	f.Log.Submit(raftlog.Write{Shard: SpaceID, Entries: []*pb.Entry{{Index: new(uint64(2)), Term: new(uint64(1))}}, OnDone: func(err error) { logged <- err }})
+	f.RaftLog.Submit(raftlog.Write{Shard: SpaceID, Entries: []*pb.Entry{{Index: new(uint64(2)), Term: new(uint64(1))}}, OnDone: func(err error) { logged <- err }})
 	if err := errors.Join(err, <-logged); err != nil {
 		t.Fatal(err)
 	}

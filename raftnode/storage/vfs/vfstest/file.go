@@ -253,7 +253,7 @@ func (f *fileHandle) WriteAt(b []byte, off int64) (int, error) {
 		}
 	}
 	f.inode.write(part, int(off))
-	d.stats.Writes++
+	d.stats.WriteCount++
 	d.stats.BytesWritten += int64(len(part))
 	return len(part), err
 }
@@ -277,7 +277,7 @@ func (f *fileHandle) Sync() error {
 	case !d.ignoreSyncs:
 		f.inode.markSynced()
 	}
-	d.stats.Syncs++
+	d.stats.SyncCount++
 	return nil
 }
 

@@ -61,8 +61,8 @@ var _ vfs.FS = (*Disk)(nil)
 
 // Stats counts the writes and syncs on a Disk since it was created.
 type Stats struct {
-	Writes, Syncs, DirSyncs int
-	BytesWritten            int64 // not rounded up to sectors
+	WriteCount, SyncCount, DirSyncCount int
+	BytesWritten                        int64 // not rounded up to sectors
 }
 
 // New returns an empty disk of unlimited capacity. The seed determines the random outcome of all
@@ -408,7 +408,7 @@ func (d *Disk) SyncDir(name string) error {
 	}
 	cut, err := d.beginOperation("syncdir", name)
 	if err == nil {
-		d.stats.DirSyncs++
+		d.stats.DirSyncCount++
 	}
 	if (err == nil || cut && d.rng.IntN(2) == 0) && !d.ignoreSyncs {
 		d.syncDirOps(name)

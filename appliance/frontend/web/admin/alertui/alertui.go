@@ -31,8 +31,8 @@ type AccountLister interface {
 
 // Pages serves the alert settings page. All fields are required.
 type Pages struct {
-	Alerts   *alert.Notifier
-	Accounts AccountLister
+	Notifier      *alert.Notifier
+	AccountLister AccountLister
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -74,29 +74,29 @@ type settingsBody struct {
 }
 
 func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) error {
-	server, err := p.Alerts.MailSettings()
+	server, err := p.Notifier.MailSettings()
 	if errors.Is(err, vault.ErrSecretNotReceived) {
 		title := q.Translate("tell.title")
 		return q.Render("message", page.Page{Title: title, ActiveTab: "me", Body: page.Message{Title: title, Text: q.Translate("tell.locked"), Link: "/me", LinkText: q.Translate("back.me")}})
 	}
-	to, addressErr := p.Alerts.Contact(q.User.Account)
-	accounts, accountsErr := p.Accounts.Accounts()
+	to, addressErr := p.Notifier.Contact(q.UserSession.Account)
+	accounts, accountsErr := p.AccountLister.Accounts()
 	if err = errors.Join(err, addressErr, accountsErr); err != nil {
 		return err
 	}
 	for _, acc := range accounts {
-		if acc.ID == q.User.Account {
+		if acc.ID == q.UserSession.Account {
 			b.AppPasswordCount = len(acc.AppPasswords)
 		}
 	}
-	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.From, page.DisplayNames(accounts)[server.ConfiguredBy]
-	if _, text, ok := DescribeMailProblem(q, p.Alerts); ok {
+	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.FromAddress, page.DisplayNames(accounts)[server.ConfiguredBy]
+	if _, text, ok := DescribeMailProblem(q, p.Notifier); ok {
 		b.MailProblem = text
 	}
-	if b.IsKeeper && server.From != "" {
+	if b.IsKeeper && server.FromAddress != "" {
 		b.MailServerAddress, b.MailServerLogin, b.RootCAs = server.HostPort(), server.Login, server.RootCertsPEM
 	}
-	b.MetricsURL, b.MetricsUser, b.HasMetricsPassword = "http://"+q.R.Host+"/metrics", q.User.LoginName, p.Alerts.HasMetricsKey(q.User.Account)
+	b.MetricsURL, b.MetricsUser, b.HasMetricsPassword = "http://"+q.R.Host+"/metrics", q.UserSession.LoginName, p.Notifier.HasMetricsKey(q.UserSession.Account)
 	if q.R.TLS != nil {
 		b.MetricsURL = "https://" + q.R.Host + "/metrics"
 	}
@@ -111,9 +111,9 @@ func DescribeMailProblem(q *page.Request, a *alert.Notifier) (head, text string,
 	case err != nil || server.Host == "":
 		return "", "", false
 	case q.IsKeeper() && a.IsPasswordExposed(server):
-		return q.Translate("tell.exposed"), q.Translate("tell.exposed.text", "address", server.From), true
+		return q.Translate("tell.exposed"), q.Translate("tell.exposed.text", "address", server.FromAddress), true
 	}
-	t := a.DeliveryFailure(q.User.Account)
+	t := a.DeliveryFailure(q.UserSession.Account)
 	return q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text") + " " + describeMailFailure(q, t), t != ""
 }
 
@@ -145,7 +145,7 @@ func (p *Pages) handleSetEmailAddress(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	switch err := p.Alerts.SetEmailAddress(q.R.Context(), q.User.Account, f.Get("mail")); {
+	switch err := p.Notifier.SetEmailAddress(q.R.Context(), q.UserSession.Account, f.Get("mail")); {
 	case errors.Is(err, mail.ErrInvalidAddress):
 		f.AddError("mail", "tell.wrong.address")
 		return p.renderSettings(q, f, settingsBody{FailedForm: "address"})
@@ -153,12 +153,12 @@ func (p *Pages) handleSetEmailAddress(q *page.Request) error {
 		return err
 	}
 	q.WaitUntilVisible(func(context.Context) bool {
-		to, _ := p.Alerts.Contact(q.User.Account)
+		to, _ := p.Notifier.Contact(q.UserSession.Account)
 		want, _ := mail.CleanAddress(f.Get("mail"))
 		return to.EmailAddress == want
 	})
 	flash := page.Flash{Text: q.Translate("tell.address.done")}
-	if server, _ := p.Alerts.MailSettings(); f.Get("mail") == "" {
+	if server, _ := p.Notifier.MailSettings(); f.Get("mail") == "" {
 		flash.Text = q.Translate("tell.address.none")
 	} else if server.Host == "" {
 		flash.Details = []string{q.Translate("tell.server.none")}
@@ -168,7 +168,7 @@ func (p *Pages) handleSetEmailAddress(q *page.Request) error {
 }
 
 func (p *Pages) handleSendTestMail(q *page.Request) error {
-	err := p.Alerts.SendTestMail(q.R.Context(), q.User.Account)
+	err := p.Notifier.SendTestMail(q.R.Context(), q.UserSession.Account)
 	flash := page.Flash{Text: q.Translate("tell.tried")}
 	if text, ok := describeTestMailError(q, err); ok {
 		flash = page.Flash{Text: q.Translate("tell.untried"), Details: []string{text}, IsError: true}
@@ -189,7 +189,7 @@ func (p *Pages) handleSetMailServer(q *page.Request) error {
 	}
 	s, err := mail.NewServer(f.Get("mail-server"), f.Get("mail-from"), f.Get("mail-login"), f.Get("mail-password"), f.Get("mail-roots"))
 	if err == nil {
-		err = p.Alerts.SetMailServer(q.R.Context(), q.User.Account, s)
+		err = p.Notifier.SetMailServer(q.R.Context(), q.UserSession.Account, s)
 	}
 	switch text, ok := describeTestMailError(q, err); {
 	case err == nil:
@@ -210,7 +210,7 @@ func (p *Pages) handleSetMailServer(q *page.Request) error {
 }
 
 func (p *Pages) handleRemoveMailServer(q *page.Request) error {
-	if err := p.Alerts.RemoveMailServer(q.R.Context()); err != nil {
+	if err := p.Notifier.RemoveMailServer(q.R.Context()); err != nil {
 		return err
 	}
 	q.RedirectFlash(Path, page.Flash{Text: q.Translate("tell.server.stopped")})
@@ -225,13 +225,13 @@ func (p *Pages) handleMetricsPassword(q *page.Request) error {
 		return err
 	}
 	if f.Get("end") != "" {
-		if err := p.Alerts.RevokeMetricsKey(q.R.Context(), q.User.Account); err != nil {
+		if err := p.Notifier.RevokeMetricsKey(q.R.Context(), q.UserSession.Account); err != nil {
 			return err
 		}
 		q.RedirectFlash(Path, page.Flash{Text: q.Translate("tell.figures.ended")})
 		return nil
 	}
-	key, err := p.Alerts.CreateMetricsKey(q.R.Context(), q.User.Account)
+	key, err := p.Notifier.CreateMetricsKey(q.R.Context(), q.UserSession.Account)
 	if err != nil {
 		return err
 	}

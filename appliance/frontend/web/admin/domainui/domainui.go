@@ -121,10 +121,10 @@ func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, err
 
 // settingsFromForm reads the domain settings from a form. Each DNS provider has its own fields.
 func settingsFromForm(f *page.Form) domain.Settings {
-	s := domain.Settings{Domain: f.Get("domain"), Provider: f.Get("way"), Email: f.Get("email")}
-	switch s.Provider {
+	s := domain.Settings{Domain: f.Get("domain"), DNSProvider: f.Get("way"), ACMEContactEmail: f.Get("email")}
+	switch s.DNSProvider {
 	case domain.ProviderDeSEC:
-		s.Token = f.Get("token")
+		s.DesecToken = f.Get("token")
 	case domain.ProviderRFC2136:
 		s.NameServer, s.TSIGKeyName, s.TSIGAlgorithm, s.TSIGSecret, s.Zone = f.Get("server"), f.Get("key-name"), f.Get("key-alg"), f.Get("key"), f.Get("zone")
 	}
@@ -172,7 +172,7 @@ func (p *Pages) handleSetDomain(q *page.Request) error {
 }
 
 func (p *Pages) verifyKeeperPassword(q *page.Request, f *page.Form) error {
-	_, err := p.KeeperKeys.KeeperKey(q.R.Context(), q.User.LoginName, f.Get("password"))
+	_, err := p.KeeperKeys.KeeperKey(q.R.Context(), q.UserSession.LoginName, f.Get("password"))
 	return err
 }
 

@@ -50,7 +50,7 @@ func (p *Pages) freeDomainRoutes() map[string]page.Handler {
 
 // handleCaptchaImage serves the CAPTCHA image that the registration form shows.
 func (p *Pages) handleCaptchaImage(q *page.Request) error {
-	captcha, ok := page.GetFlash[domain.Captcha](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	captcha, ok := page.GetFlash[domain.Captcha](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
 	if !ok {
 		http.NotFound(q.W, q.R)
 		return nil
@@ -69,14 +69,14 @@ func (p *Pages) fetchCaptcha(q *page.Request) string {
 	if err != nil {
 		return ""
 	}
-	return q.Flashes.Put(q.User.Account, captcha, time.Hour)
+	return q.FlashStore.Put(q.UserSession.Account, captcha, time.Hour)
 }
 
 // handleRegisterWithNewAccount requests a free domain name together with a new desec.io account.
 func (p *Pages) handleRegisterWithNewAccount(q *page.Request) error {
 	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, methodNewAccount) }
 	return p.submitFreeDomainForm(q, rerender, []string{"domain", "email", "letters", "password"}, func(ctx context.Context, f *page.Form) error {
-		captcha, _ := page.GetFlash[domain.Captcha](q.Flashes, q.User.Account, f.Get("picture")) // if it has expired, desec.io rejects the solution
+		captcha, _ := page.GetFlash[domain.Captcha](q.FlashStore, q.UserSession.Account, f.Get("picture")) // if it has expired, desec.io rejects the solution
 		return p.Registrar.StartSignup(ctx, domain.SignupRequest{Domain: f.Get("domain"), Email: f.Get("email"), CaptchaID: captcha.ID, CaptchaSolution: f.Get("letters")})
 	})
 }

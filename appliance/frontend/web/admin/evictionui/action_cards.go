@@ -12,14 +12,14 @@ import (
 
 // ActionCard is a message on a user's home page, with one button for the action to take.
 type ActionCard struct {
-	// Key identifies the issue that the card is about. It does not depend on the language or the
+	// IssueKey identifies the issue that the card is about. It does not depend on the language or the
 	// date.
-	Key, Head, Text, Path, Button string
+	IssueKey, Heading, Text, ButtonPath, ButtonLabel string
 	// FaultCode is the kind of fault in the status report that is hidden while this card is shown,
 	// because the card covers the same problem. The fault is hidden only for the spaces in the
 	// Spaces field.
-	FaultCode status.FaultCode
-	Spaces    []string
+	FaultCode  status.FaultCode
+	SpaceNames []string
 }
 
 // ActionCards returns the home page cards for the current user. They cover the user's spaces of
@@ -27,20 +27,20 @@ type ActionCard struct {
 // whose box is about to delete the last copy of someone else's space.
 func ActionCards(q *page.Request, r status.Report) (list []ActionCard) {
 	for _, s := range slices.Concat(r.Spaces, r.SplitOffSpaces) {
-		if s.Lost && s.Owner == q.User.Account {
+		if s.Lost && s.OwnerID == q.UserSession.Account {
 			list = append(list, lostSpaceCard(q, s))
 		}
 	}
-	for _, s := range spacesPendingEviction(r, q.User.LoginName) {
+	for _, s := range spacesPendingEviction(r, q.UserSession.LoginName) {
 		list = addOrMergeCard(list, s, evictionCard(q, r, s))
 	}
 	for _, s := range r.Spaces {
-		if g, ok := evictionAtOwnBox(q, s); ok && s.AllEvicted && !s.HasMember(q.User.LoginName) {
+		if g, ok := evictionAtOwnBox(q, s); ok && s.AllEvicted && !s.HasMember(q.UserSession.LoginName) {
 			list = addOrMergeCard(list, s, lastCopyCard(q, s, g))
 		}
 	}
 	for i, c := range list {
-		list[i].Head = i18n.Capitalize(q.Translate(c.Head, "spaces", formatSpaceNames(q, r, c.Spaces)))
+		list[i].Heading = i18n.Capitalize(q.Translate(c.Heading, "spaces", formatSpaceNames(q, r, c.SpaceNames)))
 	}
 	return list
 }
@@ -48,12 +48,12 @@ func ActionCards(q *page.Request, r status.Report) (list []ActionCard) {
 // addOrMergeCard adds space s to the card in list that has the same heading and text as c. If there
 // is no such card, it appends c for s.
 func addOrMergeCard(list []ActionCard, s status.Space, c ActionCard) []ActionCard {
-	i := slices.IndexFunc(list, func(o ActionCard) bool { return o.Head == c.Head && o.Text == c.Text })
+	i := slices.IndexFunc(list, func(o ActionCard) bool { return o.Heading == c.Heading && o.Text == c.Text })
 	if i < 0 {
-		c.Key = c.Head + " " + s.Name
+		c.IssueKey = c.Heading + " " + s.Name
 		i, list = len(list), append(list, c)
 	}
-	list[i].Spaces = append(list[i].Spaces, s.Name)
+	list[i].SpaceNames = append(list[i].SpaceNames, s.Name)
 	return list
 }
 
@@ -66,10 +66,10 @@ func formatSpaceNames(q *page.Request, r status.Report, spaces []string) string 
 	var list []string
 	for _, name := range spaces {
 		switch s, _ := r.SpaceByName(name); {
-		case name == q.User.LoginName:
+		case name == q.UserSession.LoginName:
 			list = append(list, q.Translate("going.yours"))
-		case s.PrivateTitleFor(q.User.LoginName) != "":
-			list = append(list, q.Translate("going.titled", "title", s.PrivateTitleFor(q.User.LoginName)))
+		case s.PrivateTitleFor(q.UserSession.LoginName) != "":
+			list = append(list, q.Translate("going.titled", "title", s.PrivateTitleFor(q.UserSession.LoginName)))
 		case !slices.Contains(list, s.Title):
 			list = append(list, s.Title)
 		}
@@ -81,8 +81,8 @@ func formatSpaceNames(q *page.Request, r status.Report, spaces []string) string 
 }
 
 func lostSpaceCard(q *page.Request, s status.Space) ActionCard {
-	return ActionCard{Key: "lost " + s.Name, Head: lostSpaceHeadingKey(s), Text: describeLossCause(q, s), Path: lostSpacePath(s), Button: q.Translate("going.lost.look"),
-		FaultCode: status.CodeNoCopyLeft, Spaces: []string{s.Name}}
+	return ActionCard{IssueKey: "lost " + s.Name, Heading: lostSpaceHeadingKey(s), Text: describeLossCause(q, s), ButtonPath: lostSpacePath(s), ButtonLabel: q.Translate("going.lost.look"),
+		FaultCode: status.CodeNoCopyLeft, SpaceNames: []string{s.Name}}
 }
 
 func lostSpacePath(s status.Space) string { return "/lost/" + url.PathEscape(s.Name) }
@@ -107,13 +107,13 @@ func describeLossCause(q *page.Request, s status.Space) string {
 }
 
 func evictionCard(q *page.Request, r status.Report, s status.Space) ActionCard {
-	c := ActionCard{Head: "going.head", Path: downloadAllPath, Button: q.Translate("going.download"), FaultCode: status.CodeEvictionPending}
+	c := ActionCard{Heading: "going.head", ButtonPath: downloadAllPath, ButtonLabel: q.Translate("going.download"), FaultCode: status.CodeEvictionPending}
 	after := q.Translate("going.then", "n", len(s.StayingHouses), "houses", q.Translator.JoinList(s.StayingHouses))
 	if s.AllEvicted {
-		c.Head, c.FaultCode, after = "going.head.last", status.CodeLastCopyEvictionPending, q.Translate("going.then.nothing")
+		c.Heading, c.FaultCode, after = "going.head.last", status.CodeLastCopyEvictionPending, q.Translate("going.then.nothing")
 	}
 	ask := keeperNames(r, s.UnwillingHouses)
-	c.Text = status.DescribeEvictions(q.Translator, s.Evictions) + " " + after + " " + q.Translate("going.ask", "n", len(ask), "keepers", q.Translator.JoinList(ask))
+	c.Text = status.DescribeEvictions(q.Translator, s.PendingEvictions) + " " + after + " " + q.Translate("going.ask", "n", len(ask), "keepers", q.Translator.JoinList(ask))
 	return c
 }
 
@@ -121,8 +121,8 @@ func evictionCard(q *page.Request, r status.Report, s status.Space) ActionCard {
 func keeperNames(r status.Report, houses []string) (list []string) {
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
-			if slices.Contains(houses, h.Name) && !slices.Contains(list, b.Keeper) {
-				list = append(list, b.Keeper)
+			if slices.Contains(houses, h.Name) && !slices.Contains(list, b.KeeperName) {
+				list = append(list, b.KeeperName)
 			}
 		}
 	}
@@ -132,7 +132,7 @@ func keeperNames(r status.Report, houses []string) (list []string) {
 // evictionAtOwnBox returns the scheduled deletion of a copy of the space s from a box that the
 // current user keeps, if there is one.
 func evictionAtOwnBox(q *page.Request, s status.Space) (status.PendingEviction, bool) {
-	for _, g := range s.Evictions {
+	for _, g := range s.PendingEvictions {
 		if isKeeperOfBox(q, g.Box) {
 			return g, true
 		}
@@ -142,19 +142,19 @@ func evictionAtOwnBox(q *page.Request, s status.Space) (status.PendingEviction, 
 
 func isKeeperOfBox(q *page.Request, box ident.BoxID) bool {
 	b, _ := q.Circle.Roster().Box(box)
-	return b.Keeper == q.User.Account
+	return b.KeeperID == q.UserSession.Account
 }
 
 // lastCopyCard returns the home page card that warns a keeper that their box is about to delete one
 // of the last copies of s, which is someone else's space. g is the scheduled deletion.
 func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) ActionCard {
 	head, text := "going.keeper.head", "going.keeper"
-	if len(s.Evictions) > 1 {
+	if len(s.PendingEvictions) > 1 {
 		head, text = "going.keeper.among.head", "going.keeper.among"
 	}
-	c := ActionCard{Head: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), Path: "/box", Button: q.Translate("box.title"), FaultCode: status.CodeLastCopyEvictionPending}
+	c := ActionCard{Heading: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), ButtonPath: "/box", ButtonLabel: q.Translate("box.title"), FaultCode: status.CodeLastCopyEvictionPending}
 	if g.Box != q.BoxID { // another box is deleting the copy, and the keeper can prevent that only on that box's settings page
-		c.Path, c.Button, c.FaultCode = status.FaultsPath, q.Translate("home.do.help"), ""
+		c.ButtonPath, c.ButtonLabel, c.FaultCode = status.FaultsPath, q.Translate("home.do.help"), ""
 	}
 	return c
 }
@@ -165,18 +165,18 @@ func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) Act
 // to store the user's files. It is empty if neither applies.
 func DescribeUserEvictions(q *page.Request, r status.Report, user ident.AccountID) (text string) {
 	for _, s := range r.Spaces {
-		i := slices.IndexFunc(s.Evictions, func(g status.PendingEviction) bool { return g.Box == q.BoxID })
+		i := slices.IndexFunc(s.PendingEvictions, func(g status.PendingEviction) bool { return g.Box == q.BoxID })
 		switch {
-		case s.Owner != user:
+		case s.OwnerID != user:
 		case s.Lost && len(s.StayingHouses) == 0 && text == "":
 			text = q.Translate("going.box.lost", "spaces", s.Title)
 		case i < 0:
-		case s.AllEvicted && len(s.Evictions) > 1:
-			return q.Translate("going.box.last.among", "spaces", s.Title, "when", s.Evictions[i].DescribeDeadline(q.Translator))
+		case s.AllEvicted && len(s.PendingEvictions) > 1:
+			return q.Translate("going.box.last.among", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
 		case s.AllEvicted:
-			return q.Translate("going.box.last", "spaces", s.Title, "when", s.Evictions[i].DescribeDeadline(q.Translator))
+			return q.Translate("going.box.last", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
 		case text == "":
-			text = q.Translate("going.box", "spaces", s.Title, "when", s.Evictions[i].DescribeDeadline(q.Translator))
+			text = q.Translate("going.box", "spaces", s.Title, "when", s.PendingEvictions[i].DescribeDeadline(q.Translator))
 		}
 	}
 	return text

@@ -45,9 +45,9 @@ var _ RaftNode = (*raftnode.Node)(nil)
 // Pages serves the download of the spaces whose copy a box is about to delete, and the page for a
 // space of which no box has a copy.
 type Pages struct {
-	Node   RaftNode
-	Status StatusReporter
-	Files  *filesui.Pages
+	Node      RaftNode
+	Status    StatusReporter
+	FilePages *filesui.Pages
 }
 
 // downloadAllPath is the URL path that downloads all of a user's spaces whose copy a box is about
@@ -66,7 +66,7 @@ func (p *Pages) Routes() page.Routes {
 // spacesPendingEviction returns the user's spaces whose copy a box is about to delete, with the
 // user's personal space first.
 func spacesPendingEviction(r status.Report, login string) []status.Space {
-	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s status.Space) bool { return len(s.Evictions) == 0 || !s.HasMember(login) })
+	list := slices.DeleteFunc(slices.Clone(r.Spaces), func(s status.Space) bool { return len(s.PendingEvictions) == 0 || !s.HasMember(login) })
 	if i := slices.IndexFunc(list, func(s status.Space) bool { return s.Name == login }); i > 0 {
 		list[0], list[i] = list[i], list[0]
 	}
@@ -88,13 +88,13 @@ func (p *Pages) MarkNoticesRead(q *page.Request, r status.Report) {
 	ctx, cancel := context.WithTimeout(q.R.Context(), markNoticeReadTimeout)
 	defer cancel()
 	marked := map[ident.BoxID]bool{}
-	for _, s := range spacesPendingEviction(r, q.User.LoginName) {
-		for _, g := range s.Evictions {
-			if s.Owner != q.User.Account || g.NoticeRead || g.EarliestDeadline.IsZero() || marked[g.Box] {
+	for _, s := range spacesPendingEviction(r, q.UserSession.LoginName) {
+		for _, g := range s.PendingEvictions {
+			if s.OwnerID != q.UserSession.Account || g.NoticeRead || g.EarliestDeadline.IsZero() || marked[g.Box] {
 				continue
 			}
 			marked[g.Box] = true
-			if _, err := p.Node.ProposeCommand(ctx, circlestate.Command{MarkEvictionNoticeRead: &circlestate.MarkEvictionNoticeRead{Box: g.Box, Account: s.Owner}}); err != nil {
+			if _, err := p.Node.ProposeCommand(ctx, circlestate.Command{MarkEvictionNoticeRead: &circlestate.MarkEvictionNoticeRead{Box: g.Box, Account: s.OwnerID}}); err != nil {
 				q.Logger.Info("cannot start eviction notice period", "box", g.Box.Short(), "err", err)
 				return
 			}
@@ -110,11 +110,11 @@ func (p *Pages) handleDownloadAll(q *page.Request) error {
 		return err
 	}
 	var parts []filesui.ZipSpace
-	for _, s := range spacesPendingEviction(r, q.User.LoginName) {
-		parts = append(parts, filesui.ZipSpace{Space: s.Name, Folder: cmp.Or(s.PrivateTitleFor(q.User.LoginName), s.Name)})
+	for _, s := range spacesPendingEviction(r, q.UserSession.LoginName) {
+		parts = append(parts, filesui.ZipSpace{Space: s.Name, Folder: cmp.Or(s.PrivateTitleFor(q.UserSession.LoginName), s.Name)})
 	}
 	if len(parts) == 0 { // no deletion is pending any more since the page was shown; send the user's personal space
-		parts = []filesui.ZipSpace{{Space: q.User.LoginName, Folder: q.User.LoginName}}
+		parts = []filesui.ZipSpace{{Space: q.UserSession.LoginName, Folder: q.UserSession.LoginName}}
 	}
-	return p.Files.SendSpacesAsZip(q, q.User.LoginName, parts)
+	return p.FilePages.SendSpacesAsZip(q, q.UserSession.LoginName, parts)
 }

@@ -26,7 +26,7 @@ type lostSpaceBody struct {
 func (p *Pages) findOwnSpace(q *page.Request) (status.Report, status.Space, error) {
 	r, err := p.Status.Report(q.R.Context())
 	s, _ := r.SpaceByName(q.R.PathValue("space"))
-	if err == nil && s.Owner != q.User.Account {
+	if err == nil && s.OwnerID != q.UserSession.Account {
 		err = space.ErrNotFound
 	}
 	return r, s, err

@@ -76,7 +76,7 @@ func (p *Pages) handleStartFlash(q *page.Request) error {
 		q.Logger.Info("card refused", "onto", f.Get("onto"), "err", err)
 		return rerender("bake.no-card")
 	}
-	started := p.flashJob.Start(q, cardFlashState{q.R.PathValue("id"), g.House, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
+	started := p.flashJob.Start(q, cardFlashState{q.R.PathValue("id"), g.HouseName, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
 		err := p.Flasher.WriteCard(ctx, target, g.BootConfig)
 		if err != nil {
 			q.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)

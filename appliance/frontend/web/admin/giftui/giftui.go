@@ -48,7 +48,7 @@ type TicketLister interface {
 // Pages serves the pages on which a keeper preconfigures a box for a friend.
 type Pages struct {
 	Preparer              GiftPreparer
-	Tickets               TicketLister
+	TicketLister          TicketLister
 	Flasher               CardFlasher                   // nil if this box cannot flash SD cards
 	DescribeRequiredImage func(*i18n.Translator) string // describes the system image that the new box needs; returns "" if any will do
 
@@ -87,7 +87,7 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 		return q.RenderKeepersOnly()
 	}
 	var body giftFormBody
-	for _, t := range p.Tickets.Tickets() {
+	for _, t := range p.TicketLister.Tickets() {
 		if t.GiftRecipient != "" && t.State == pair.TicketOpen && t.ExpiresAt.After(q.Now()) {
 			body.Open = append(body.Open, pendingGift{t.ID, t.GiftRecipient, q.FormatTime(t.ExpiresAt)})
 		}
@@ -98,10 +98,10 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 // giftPackage holds everything that a keeper needs to give a preconfigured box to a friend,
 // including the settings for its SD card and a printable card for the friend.
 type giftPackage struct {
-	House, Recipient, ClaimCode, Expires, TicketID string
-	PreApproved                                    bool
-	SettingsFile, GiftCardHTML                     []byte
-	BootConfig                                     bootconfig.Settings
+	HouseName, Recipient, ClaimCode, Expires, TicketID string
+	PreApproved                                        bool
+	SettingsFile, GiftCardHTML                         []byte
+	BootConfig                                         bootconfig.Settings
 }
 
 // handleCreateGift creates the settings of a box that is preconfigured for a friend, and redirects
@@ -116,24 +116,24 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 		return rerender(f)
 	}
 	opts := circle.GiftOptions{
-		Location:       circle.BoxLocation{House: f.Get("house"), Box: stringOrDefault(f.Get("box"), f.Get("house"))},
+		Location:       circle.BoxLocation{HouseName: f.Get("house"), BoxName: stringOrDefault(f.Get("box"), f.Get("house"))},
 		RecipientLogin: recipientLogin(f.Get("invitee")), PreApproved: f.Get("waived") != "",
 	}
 	if f.Get("wifi") != "" {
 		n, invalidPart := bootconfig.NewWifi(f.Get("wifi"), f.Get("wifi-password"), strings.ToUpper(f.Get("country")))
 		if invalidPart != "" {
-			f.Errors["wifi"] = q.Translate("gift.wifi.wrong", "why", q.Translate("wifi.wrong."+string(invalidPart)))
+			f.FieldErrors["wifi"] = q.Translate("gift.wifi.wrong", "why", q.Translate("wifi.wrong."+string(invalidPart)))
 			return rerender(f)
 		}
-		opts.Wifi = []bootconfig.Wifi{n}
+		opts.WifiNetworks = []bootconfig.WifiNetwork{n}
 	}
 	prepared, err := p.Preparer.PrepareGift(opts)
 	switch {
 	case errors.Is(err, roster.ErrInvalidName), errors.Is(err, roster.ErrNameTaken):
-		_, f.Errors["house"], _ = page.FormErrorMessage(q.Translator, err)
+		_, f.FieldErrors["house"], _ = page.FormErrorMessage(q.Translator, err)
 		return rerender(f)
 	case errors.Is(err, account.ErrInvalidLoginName), errors.Is(err, account.ErrReservedLoginName):
-		_, f.Errors["invitee"], _ = page.FormErrorMessage(q.Translator, err)
+		_, f.FieldErrors["invitee"], _ = page.FormErrorMessage(q.Translator, err)
 		return rerender(f)
 	case err != nil:
 		return q.RenderFormError(f, err, rerender)
@@ -143,7 +143,7 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 		return err
 	}
 	gift.Recipient = f.Get("invitee")
-	q.Redirect("/invite/gift/" + q.Flashes.Put(q.User.Account, gift, giftDownloadTTL))
+	q.Redirect("/invite/gift/" + q.FlashStore.Put(q.UserSession.Account, gift, giftDownloadTTL))
 	return nil
 }
 
@@ -160,15 +160,15 @@ func recipientLogin(input string) string {
 // and the printable card that goes with the box.
 func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepared circle.PreparedGift) (giftPackage, error) {
 	card := giftcard.Card{
-		House: opts.Location.House, Circle: q.LocalBoxNames().Circle, Giver: p.giverName(q), ClaimCode: prepared.ClaimCode, Expires: prepared.Expires, PreApproved: opts.PreApproved,
+		HouseName: opts.Location.HouseName, CircleName: q.LocalBoxNames().Circle, GiverName: p.giverName(q), ClaimCode: prepared.ClaimCode, Expires: prepared.Expires, PreApproved: opts.PreApproved,
 		HotspotName: prepared.FirstBootSettings.HotspotSSID(), HotspotPassword: string(prepared.FirstBootSettings.HotspotPassword),
 	}
-	if len(opts.Wifi) > 0 {
-		card.WifiName = opts.Wifi[0].SSID
+	if len(opts.WifiNetworks) > 0 {
+		card.WifiName = opts.WifiNetworks[0].SSID
 	}
 	cardHTML, err := giftcard.RenderHTML(card, q.Translator)
 	return giftPackage{
-		House: opts.Location.House, ClaimCode: prepared.ClaimCode, Expires: q.Translator.FormatDate(prepared.Expires), TicketID: prepared.TicketID, PreApproved: opts.PreApproved,
+		HouseName: opts.Location.HouseName, ClaimCode: prepared.ClaimCode, Expires: q.Translator.FormatDate(prepared.Expires), TicketID: prepared.TicketID, PreApproved: opts.PreApproved,
 		SettingsFile: bootconfig.EncodeTOML(prepared.FirstBootSettings), GiftCardHTML: cardHTML, BootConfig: prepared.FirstBootSettings,
 	}, err
 }
@@ -177,9 +177,9 @@ func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepa
 func (p *Pages) giverName(q *page.Request) string {
 	accounts, err := p.Preparer.Accounts()
 	if err != nil {
-		return q.User.LoginName
+		return q.UserSession.LoginName
 	}
-	return stringOrDefault(page.DisplayNames(accounts)[q.User.Account], q.User.LoginName)
+	return stringOrDefault(page.DisplayNames(accounts)[q.UserSession.Account], q.UserSession.LoginName)
 }
 
 func stringOrDefault(s, fallback string) string {
@@ -192,7 +192,7 @@ func stringOrDefault(s, fallback string) string {
 // loadGift returns the files and details of the preconfigured box whose ID is in the URL. If they
 // have expired, it redirects to the form that prepares such a box, and returns false.
 func loadGift(q *page.Request) (giftPackage, bool) {
-	g, ok := page.GetFlash[giftPackage](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	g, ok := page.GetFlash[giftPackage](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
 	if !ok {
 		q.Redirect("/invite/gift")
 	}
@@ -234,7 +234,7 @@ func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.
 		}
 		b.FlashProgress, _ = p.currentFlashProgress(q)
 	}
-	return page.Page{Title: q.Translate("present.title", "house", b.House), ActiveTab: "circle", Body: b, AutoUpdates: b.FlashProgress.Running}
+	return page.Page{Title: q.Translate("present.title", "house", b.HouseName), ActiveTab: "circle", Body: b, AutoUpdates: b.FlashProgress.Running}
 }
 
 // handleSettingsFile sends the settings file for the SD card of the new box.
@@ -285,7 +285,7 @@ func (p *Pages) handleImagerManifest(q *page.Request) error {
 	if err != nil {
 		return p.renderGiftDownloadPage(q, q.Translate("present.imager.wrong"))
 	}
-	img.House = g.House
+	img.HouseName = g.HouseName
 	out, err := imager.EncodeManifest(img)
 	if err != nil {
 		return err

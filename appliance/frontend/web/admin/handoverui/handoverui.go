@@ -27,8 +27,8 @@ type PresenceCodeChecker interface {
 
 // Pages serves the pages that transfer a box to another keeper or replace a keeper's signing key.
 type Pages struct {
-	Handover    *handover.Manager
-	CodeChecker PresenceCodeChecker
+	HandoverManager *handover.Manager
+	CodeChecker     PresenceCodeChecker
 	// CodeInTerminal is true if this box runs as a program on someone's computer. The code that
 	// proves that a user is physically at the box is then printed by a command.
 	CodeInTerminal bool
@@ -67,7 +67,7 @@ func (p *Pages) withSubmittedForm(fn func(*page.Request, *page.Form, handover.St
 		if err != nil {
 			return err
 		}
-		s, err := p.Handover.State()
+		s, err := p.HandoverManager.State()
 		if err != nil {
 			return err
 		}
@@ -91,16 +91,16 @@ type ActionCard struct{ Key, Head, Text, Path, Button string }
 // ActionCards returns the cards that the current user's home page shows about transfers of boxes
 // between keepers and about replacing signing keys.
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
-	s, err := p.Handover.State()
+	s, err := p.HandoverManager.State()
 	if err != nil {
 		return nil // show no cards; the home page itself reports that the circle state is unavailable
 	}
-	me := q.User.Account
+	me := q.UserSession.Account
 	k, isKeeper := s.FindKeeper(me)
 	if isKeeper && k.KeyStatus.Step != handover.StepKeyValid {
 		list = append(list, rekeyCard(q, s, k))
 	}
-	for _, m := range s.Transfers {
+	for _, m := range s.PendingTransfers {
 		if s.IsInvolved(m, me) && (m.Kind != handover.KindRekey || m.To.ID != me) {
 			list = append(list, transferCard(q, m))
 		}
@@ -116,7 +116,7 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 }
 
 func transferCard(q *page.Request, m handover.PendingTransfer) ActionCard {
-	me := q.User.Account
+	me := q.UserSession.Account
 	c := ActionCard{Key: "keeper " + m.ID, Head: m.Heading(q.Translator, me), Text: m.DescribeProgress(q.Translator, me, q.Now()), Path: transferPath(m), Button: q.Translate("torch.look")}
 	if m.NeedsSignatureFrom(me) {
 		c.Button = q.Translate("deed.answer")
@@ -137,24 +137,24 @@ type keeperListBody struct {
 }
 
 type keeperRow struct {
-	Name, Boxes, KeyStatusText string
-	IsCurrentUser, NeedsRekey  bool
-	Links                      []actionLink
+	Name, BoxLocationsText, KeyStatusText string
+	IsCurrentUser, NeedsRekey             bool
+	Links                                 []actionLink
 }
 
 type actionLink struct{ Path, Text string }
 
 func (p *Pages) handleKeeperList(q *page.Request) error {
-	s, err := p.Handover.State()
+	s, err := p.HandoverManager.State()
 	if err != nil {
 		return err
 	}
 	body := keeperListBody{OutdatedBoxesText: s.DescribeOutdatedBoxes(q.Translator)}
-	if k, isKeeper := s.FindKeeper(q.User.Account); isKeeper && k.KeyStatus.Step != handover.StepKeyValid {
+	if k, isKeeper := s.FindKeeper(q.UserSession.Account); isKeeper && k.KeyStatus.Step != handover.StepKeyValid {
 		body.ActionCards = append(body.ActionCards, rekeyCard(q, s, k))
 	}
-	for _, m := range s.Transfers {
-		if m.Kind != handover.KindRekey || m.To.ID != q.User.Account {
+	for _, m := range s.PendingTransfers {
+		if m.Kind != handover.KindRekey || m.To.ID != q.UserSession.Account {
 			body.ActionCards = append(body.ActionCards, transferCard(q, m))
 		}
 	}
@@ -165,7 +165,7 @@ func (p *Pages) handleKeeperList(q *page.Request) error {
 }
 
 func newKeeperRow(q *page.Request, k handover.Keeper) keeperRow {
-	row := keeperRow{Name: k.Name, Boxes: handover.FormatBoxes(q.Translator, k.Boxes), KeyStatusText: k.DescribeKeyStatus(q.Translator), IsCurrentUser: k.ID == q.User.Account, NeedsRekey: k.KeyStatus.Step != handover.StepKeyValid}
+	row := keeperRow{Name: k.Name, BoxLocationsText: handover.FormatBoxes(q.Translator, k.Boxes), KeyStatusText: k.DescribeKeyStatus(q.Translator), IsCurrentUser: k.ID == q.UserSession.Account, NeedsRekey: k.KeyStatus.Step != handover.StepKeyValid}
 	for _, b := range k.Boxes {
 		switch box := "?box=" + url.QueryEscape(string(b.ID)); {
 		case b.IsUnclaimedGift:
@@ -197,7 +197,7 @@ type signingBlocker struct {
 }
 
 func (p *Pages) findSigningBlocker(q *page.Request, s handover.State, kind handover.TransferKind) signingBlocker {
-	if refusal := p.Handover.CheckCanSign(s, kind, q.User.Account); refusal != nil {
+	if refusal := p.HandoverManager.CheckCanSign(s, kind, q.UserSession.Account); refusal != nil {
 		return signingBlocker{refusal.Translate(q.Translator), refusal.Code() == "word"}
 	}
 	return signingBlocker{}

@@ -18,38 +18,38 @@ type boxOfferBody struct {
 }
 
 func (p *Pages) renderOfferForm(q *page.Request, f *page.Form) error {
-	s, err := p.Handover.State()
+	s, err := p.HandoverManager.State()
 	if err != nil {
 		return err
 	}
-	me := q.User.Account
+	me := q.UserSession.Account
 	b, ok := requestedBox(q, s)
 	if !ok || b.Keeper.ID != me {
 		q.RedirectFlash("/keepers", page.Flash{IsError: true, Text: q.Translate("torch.no.not-yours")})
 		return nil
 	}
-	for _, m := range s.Transfers {
+	for _, m := range s.PendingTransfers {
 		if m.Kind == handover.KindHandover && m.Boxes[0].ID == b.ID && !f.Failed() {
 			q.Redirect(transferPath(m))
 			return nil
 		}
 	}
 	k, _ := s.FindKeeper(me)
-	body := boxOfferBody{signingBlocker: p.findSigningBlocker(q, s, handover.KindHandover), Box: b, BoxLocation: q.Translator.FormatBoxAndHouse(b.Name, b.House), IsLastBox: len(k.Boxes) == 1}
+	body := boxOfferBody{signingBlocker: p.findSigningBlocker(q, s, handover.KindHandover), Box: b, BoxLocation: q.Translator.FormatBoxAndHouse(b.Name, b.HouseName), IsLastBox: len(k.Boxes) == 1}
 	body.CandidateKeepers = slices.DeleteFunc(s.Users, func(p handover.User) bool { return p.ID == me })
 	return q.Render("keepers-hand", page.Page{Title: q.Translate("torch.hand"), ActiveTab: "me", Form: f, Body: body})
 }
 
 // handleOfferBox offers to make the user who was selected in the form the new keeper of a box.
 func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) error {
-	i := slices.IndexFunc(s.Users, func(p handover.User) bool { return p.Login == f.Get("taker") })
+	i := slices.IndexFunc(s.Users, func(p handover.User) bool { return p.LoginName == f.Get("taker") })
 	if i < 0 {
 		f.AddError("taker", "need.taker")
 	}
 	if !f.Require("password") || i < 0 {
 		return p.renderOfferForm(q, f)
 	}
-	if _, err := p.Handover.OfferBox(q.R.Context(), q.User.Account, ident.BoxID(f.Get("box")), s.Users[i].ID, f.Get("password")); err != nil {
+	if _, err := p.HandoverManager.OfferBox(q.R.Context(), q.UserSession.Account, ident.BoxID(f.Get("box")), s.Users[i].ID, f.Get("password")); err != nil {
 		return renderFormError(q, f, err, p.renderOfferForm)
 	}
 	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.hand.done", "to", s.Users[i].Name)})
@@ -67,12 +67,12 @@ type inheritBody struct {
 }
 
 func (p *Pages) renderInheritForm(q *page.Request, f *page.Form) error {
-	s, err := p.Handover.State()
+	s, err := p.HandoverManager.State()
 	if err != nil {
 		return err
 	}
 	b, ok := requestedBox(q, s)
-	if !ok || b.Keeper.ID == q.User.Account {
+	if !ok || b.Keeper.ID == q.UserSession.Account {
 		q.Redirect("/keepers")
 		return nil
 	}
@@ -81,7 +81,7 @@ func (p *Pages) renderInheritForm(q *page.Request, f *page.Form) error {
 	for _, k := range s.Keepers {
 		if k.ID == b.Keeper.ID {
 			body.BoxLocations = handover.FormatBoxes(q.Translator, k.Boxes)
-		} else if k.ID != q.User.Account {
+		} else if k.ID != q.UserSession.Account {
 			others = append(others, k.User)
 		}
 	}
@@ -97,7 +97,7 @@ func (p *Pages) handleClaimInheritance(q *page.Request) error {
 	if !f.Require("password") {
 		return p.renderInheritForm(q, f)
 	}
-	if _, err := p.Handover.ClaimInheritance(q.R.Context(), q.User.Account, ident.BoxID(f.Get("box")), f.Get("password")); err != nil {
+	if _, err := p.HandoverManager.ClaimInheritance(q.R.Context(), q.UserSession.Account, ident.BoxID(f.Get("box")), f.Get("password")); err != nil {
 		return renderFormError(q, f, err, p.renderInheritForm)
 	}
 	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.signed")})

@@ -49,7 +49,7 @@ func describeNextRekeyStep(q *page.Request, s handover.State, k handover.Keeper)
 // isKeeperOfThisBox reports whether the current user is the keeper of this box.
 func isKeeperOfThisBox(q *page.Request, s handover.State) bool {
 	here, ok := s.FindBox(q.BoxID)
-	return ok && here.Keeper.ID == q.User.Account
+	return ok && here.Keeper.ID == q.UserSession.Account
 }
 
 func rekeyCard(q *page.Request, s handover.State, k handover.Keeper) ActionCard {
@@ -61,17 +61,17 @@ func rekeyCard(q *page.Request, s handover.State, k handover.Keeper) ActionCard 
 }
 
 func (p *Pages) renderRekeyPage(q *page.Request, f *page.Form) error {
-	s, err := p.Handover.State()
+	s, err := p.HandoverManager.State()
 	if err != nil {
 		return err
 	}
-	k, isKeeper := s.FindKeeper(q.User.Account)
+	k, isKeeper := s.FindKeeper(q.UserSession.Account)
 	w := k.KeyStatus
 	if !isKeeper || w.Step == handover.StepKeyValid {
 		q.Redirect("/keepers")
 		return nil
 	}
-	body := rekeyBody{NextStepText: describeNextRekeyStep(q, s, k), Login: k.Login, NeedsPresenceCode: w.Step == handover.StepProvePresence, NeedsPasswordReset: w.Step == handover.StepResetPasswordAgain, HasOtherKeepers: len(s.Keepers) > 1}
+	body := rekeyBody{NextStepText: describeNextRekeyStep(q, s, k), Login: k.LoginName, NeedsPresenceCode: w.Step == handover.StepProvePresence, NeedsPasswordReset: w.Step == handover.StepResetPasswordAgain, HasOtherKeepers: len(s.Keepers) > 1}
 	canRequest := w.Step == handover.StepProvePresence || w.Step == handover.StepRequestRekey
 	body.ShowForm = canRequest && isKeeperOfThisBox(q, s)
 	if canRequest && len(w.ConfirmingKeepers) > 0 {
@@ -85,7 +85,7 @@ func (p *Pages) renderRekeyPage(q *page.Request, f *page.Form) error {
 	case w.Step == handover.StepAwaitConfirmation && w.PasswordResetHelper.ID != "":
 		body.AlternativeHeading = q.Translate("torch.word.nobody")
 	}
-	for _, m := range s.Transfers {
+	for _, m := range s.PendingTransfers {
 		if m.Kind == handover.KindRekey && m.To.ID == k.ID {
 			body.PendingTransferID = m.ID
 		}
@@ -94,7 +94,7 @@ func (p *Pages) renderRekeyPage(q *page.Request, f *page.Form) error {
 }
 
 func (p *Pages) handleRequestRekey(q *page.Request, f *page.Form, s handover.State) error {
-	k, _ := s.FindKeeper(q.User.Account)
+	k, _ := s.FindKeeper(q.UserSession.Account)
 	byCode := k.KeyStatus.Step == handover.StepProvePresence && isKeeperOfThisBox(q, s)
 	if byCode {
 		f.Require("code")
@@ -111,7 +111,7 @@ func (p *Pages) handleRequestRekey(q *page.Request, f *page.Form, s handover.Sta
 			return renderFormError(q, f, err, p.renderRekeyPage)
 		}
 	}
-	remaining, err := p.Handover.RequestRekey(q.R.Context(), q.User.Account, f.Get("password"), byCode)
+	remaining, err := p.HandoverManager.RequestRekey(q.R.Context(), q.UserSession.Account, f.Get("password"), byCode)
 	switch {
 	case err != nil:
 		return renderFormError(q, f, err, p.renderRekeyPage)

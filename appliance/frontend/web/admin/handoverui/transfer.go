@@ -15,7 +15,7 @@ type transferBody struct {
 }
 
 func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
-	s, err := p.Handover.State()
+	s, err := p.HandoverManager.State()
 	if err != nil {
 		return err
 	}
@@ -24,7 +24,7 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 		q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.no.over")})
 		return nil
 	}
-	me := q.User.Account
+	me := q.UserSession.Account
 	body := transferBody{ID: m.ID, Heading: m.Heading(q.Translator, me), ProgressText: m.DescribeProgress(q.Translator, me, q.Now()), SignedBy: handover.FormatUserNames(q.Translator, m.SignedBy)}
 	switch {
 	case m.NeedsSignatureFrom(me):
@@ -44,7 +44,7 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 func signingPrompt(q *page.Request, m handover.PendingTransfer) (warnings []string, signLabel string) {
 	args := []any{"from", m.From.Name, "to", m.To.Name, "helper", m.PasswordResetHelper.Name}
 	switch {
-	case m.To.ID == q.User.Account:
+	case m.To.ID == q.UserSession.Account:
 		return []string{q.Translate("torch.ask.take"), q.Translate("torch.ask.take.files")}, q.Translate("torch.yes.take")
 	case m.Kind == handover.KindHandover:
 		return []string{q.Translate("torch.hand.reads")}, q.Translate("torch.hand")
@@ -63,7 +63,7 @@ func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.Sta
 	if !ok || !f.Require("password") {
 		return p.renderTransfer(q, f)
 	}
-	remaining, err := p.Handover.Sign(q.R.Context(), q.User.Account, m.ID, f.Get("password"))
+	remaining, err := p.HandoverManager.Sign(q.R.Context(), q.UserSession.Account, m.ID, f.Get("password"))
 	if err != nil {
 		return renderFormError(q, f, err, p.renderTransfer)
 	}
@@ -72,7 +72,7 @@ func (p *Pages) handleSignTransfer(q *page.Request, f *page.Form, s handover.Sta
 	case remaining > 0 || m.Kind == handover.KindInheritance:
 	case m.Kind == handover.KindRekey:
 		n.Text = q.Translate("torch.done.regain", args...)
-	case m.To.ID == q.User.Account:
+	case m.To.ID == q.UserSession.Account:
 		n.Text, n.Details = q.Translate("torch.done.take", args...), []string{q.Translate("torch.done.take.next")}
 		if q.IsKeeperOfThisBox() {
 			n.Link, n.LinkText = "/box", q.Translate("box.title")
@@ -86,7 +86,7 @@ func (p *Pages) handleCancelTransfer(q *page.Request, f *page.Form, s handover.S
 	if _, ok := s.FindTransfer(f.Get("which")); !ok {
 		return p.renderTransfer(q, f) // the transfer may have completed in the meantime
 	}
-	if err := p.Handover.Cancel(q.R.Context(), q.User.Account, f.Get("which")); err != nil {
+	if err := p.HandoverManager.Cancel(q.R.Context(), q.UserSession.Account, f.Get("which")); err != nil {
 		return renderFormError(q, f, err, p.renderTransfer)
 	}
 	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.done.end")})

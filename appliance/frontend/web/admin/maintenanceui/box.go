@@ -26,7 +26,7 @@ type maintenanceBody struct {
 	page.BoxNames
 	FailedForm            string // topic of the form that has an error
 	CorruptJournalsText   string // describes the corrupt logs of writes that no other house has yet; empty if there are none
-	Scrub                 scrubProgress
+	ScrubProgress         scrubProgress
 	RunningRelease        string         // the running release; empty if this box does not update itself
 	UpdateFileName        string         // name of the update file for this kind of box
 	ReleasePinned         bool           // the box does not install updates from other boxes
@@ -66,12 +66,12 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	body := maintenanceBody{BoxNames: q.LocalBoxNames(), FailedForm: failedForm, RetireWarning: r.DescribeLeaveRisk(q.Translator), PublicDHT: r.Discovery, CircleKey: r.CircleID, RentedRelays: formatRentedRelays(p.ExternalPeers.RentedRelays())}
 	if corrupt := p.Scrubber.QuarantinedJournals(); len(corrupt) > 0 {
 		body.CorruptJournalsText = status.DescribeQuarantined(q.Translator, corrupt, func(id ident.ShardID) bool {
-			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.User.LoginName })
+			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.UserSession.LoginName })
 		})
 	}
-	body.Scrub, _ = p.currentScrubProgress(q)
-	if c := lastScrubResult(r, q); c != nil && body.Scrub.LastResult == "" {
-		body.Scrub.LastResult = c.Description
+	body.ScrubProgress, _ = p.currentScrubProgress(q)
+	if c := lastScrubResult(r, q); c != nil && body.ScrubProgress.LastResult == "" {
+		body.ScrubProgress.LastResult = c.Description
 	}
 	for _, fault := range r.Faults {
 		if fault.Code == status.CodeBoxOutdated {
@@ -79,7 +79,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 		}
 	}
 	if p.Updater != nil {
-		body.RunningRelease, body.UpdateFileName = p.Updater.RunningRelease().Release, p.Updater.RunningRelease().Board.ReleaseFileName(".update")
+		body.RunningRelease, body.UpdateFileName = p.Updater.RunningRelease().ReleaseName, p.Updater.RunningRelease().Board.ReleaseFileName(".update")
 		if until := p.Updater.PostponedUntil(); until.After(q.Now()) {
 			body.UpdatesPostponedUntil = q.Translator.FormatDate(until.In(q.Now().Location()))
 		}
@@ -95,7 +95,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	progress, _ := p.retireJob.Snapshot()
 	body.IsRetiring, body.IsOnlyBox = progress.Running, p.Retirer.IsOnlyMember()
 	body.DiskMove, _ = p.currentDiskMoveProgress(q)
-	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "me", Form: f, Body: body, AutoUpdates: body.Scrub.Running || body.DiskMove.Running})
+	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "me", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DiskMove.Running})
 }
 
 // currentScrubProgress returns the progress of the scrub, and a channel that is closed at its next
@@ -237,7 +237,7 @@ func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request) error {
 		if string(b.ID) != f.Get("which") {
 			continue
 		}
-		err := p.BoxSettings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) {
+		err := p.BoxSettings.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
 			s.BoxesInOtherHouses = append(slices.Clone(s.BoxesInOtherHouses), b.ID)
 		})
 		if err != nil {
@@ -260,7 +260,7 @@ func (p *Pages) handleUploadUpdate(q *page.Request) error {
 	}
 	rerender := func(text string) error {
 		f := q.NewForm()
-		f.Errors["update"] = text
+		f.FieldErrors["update"] = text
 		return p.renderMaintenancePage(q, f, "update")
 	}
 	part, err := updateFilePart(q)
@@ -296,7 +296,7 @@ func (p *Pages) handleFetchUpdate(q *page.Request) error {
 	release, err := p.Updater.InstallFromURL(ctx, f.Get("update-from"))
 	if err != nil {
 		q.Logger.Warn("update refused", "err", err)
-		f.Errors["update-from"] = update.DescribeError(q.Translator, err)
+		f.FieldErrors["update-from"] = update.DescribeError(q.Translator, err)
 		return p.renderMaintenancePage(q, f, "update-from")
 	}
 	return p.renderUpdateInstalled(q, release)
@@ -325,7 +325,7 @@ func (p *Pages) handleSetUpdatePolicy(q *page.Request) error {
 	default:
 		choice = "now"
 	}
-	err = p.BoxSettings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) { s.NoAutoUpdate = pinned })
+	err = p.BoxSettings.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) { s.NoAutoUpdate = pinned })
 	if err == nil {
 		err = p.Updater.Postpone(until)
 	}
@@ -390,7 +390,7 @@ func (p *Pages) handleRetirePage(q *page.Request) error {
 	}
 	b, _ := p.currentRetireBody(q)
 	switch {
-	case q.User.Account == "":
+	case q.UserSession.Account == "":
 		q.RedirectToLogin()
 		return nil
 	case !q.IsKeeperOfThisBox():
@@ -432,7 +432,7 @@ func (p *Pages) handleStartRetire(q *page.Request) error {
 		return rerender(f)
 	}
 	p.retireJob.Start(q, retireState{}, func(ctx context.Context, report func(func(*retireState))) error {
-		return p.Retirer.Retire(ctx, func(progress circle.RetireProgress) {
+		return p.Retirer.RetireThisBox(ctx, func(progress circle.RetireProgress) {
 			report(func(l *retireState) { *l = retireState{progress, true} })
 		})
 	})

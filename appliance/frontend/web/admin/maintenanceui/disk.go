@@ -18,12 +18,12 @@ type diskMoveProgress struct {
 }
 
 func (p *Pages) currentDiskMoveProgress(q *page.Request) (progress diskMoveProgress, changed <-chan struct{}) {
-	if p.Disks == nil {
+	if p.DataDiskSelector == nil {
 		return progress, nil
 	}
 	progress.JobState, changed = p.diskMoveJob.Snapshot()
 	if !progress.Started || progress.Err != nil {
-		progress.AvailableDisks = p.Disks.CandidateDisks()
+		progress.AvailableDisks = p.DataDiskSelector.CandidateDisks()
 	}
 	if r, ok := errors.AsType[*flash.RefusedError](progress.Err); ok && r.Code != "" {
 		progress.ErrorText = q.Translate("disk.wrong."+r.Code, r.Details...)
@@ -36,7 +36,7 @@ func (p *Pages) currentDiskMoveProgress(q *page.Request) (progress diskMoveProgr
 // handleStartDiskMove erases the disk whose name the user typed, and makes the box move its data
 // there.
 func (p *Pages) handleStartDiskMove(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.Disks == nil {
+	if !q.IsKeeperOfThisBox() || p.DataDiskSelector == nil {
 		return q.RenderNotYourBox()
 	}
 	f, err := q.ParseForm()
@@ -47,7 +47,7 @@ func (p *Pages) handleStartDiskMove(q *page.Request) error {
 	if !f.Require("disk-name") {
 		return rerender(f)
 	}
-	matches := slices.DeleteFunc(slices.Clone(p.Disks.CandidateDisks()), func(t datadisk.CandidateDisk) bool { return !t.MatchesName(f.Get("disk-name")) })
+	matches := slices.DeleteFunc(slices.Clone(p.DataDiskSelector.CandidateDisks()), func(t datadisk.CandidateDisk) bool { return !t.MatchesName(f.Get("disk-name")) })
 	switch len(matches) {
 	case 0:
 		f.AddError("disk-name", "disk.name")
@@ -58,7 +58,7 @@ func (p *Pages) handleStartDiskMove(q *page.Request) error {
 		return rerender(f)
 	}
 	p.diskMoveJob.Start(q, matches[0].Name, func(ctx context.Context, _ func(func(*string))) error {
-		_, err := p.Disks.FormatAndAssign(ctx, matches[0].Device, f.Get("disk-name"))
+		_, err := p.DataDiskSelector.FormatAndAssign(ctx, matches[0].DevicePath, f.Get("disk-name"))
 		return err
 	})
 	q.Redirect("/box/care#disk")
@@ -66,7 +66,7 @@ func (p *Pages) handleStartDiskMove(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveDiskMove(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.Disks == nil {
+	if !q.IsKeeperOfThisBox() || p.DataDiskSelector == nil {
 		return q.RenderNotYourBox()
 	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {

@@ -12,7 +12,7 @@ import (
 // drillState is the state of a running or finished drill, a test in which one house simulates an
 // outage.
 type drillState struct {
-	House        string
+	HouseName    string
 	Stage        string
 	ProbeResults []drill.ProbeResult
 	Report       *drill.Report
@@ -67,7 +67,7 @@ func (p *Pages) renderDrillPage(q *page.Request, f *page.Form) error {
 	}
 	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), ConsentsToDrills: p.consentsToDrills(), BoxName: q.LocalBoxNames().Box}
 	body.Progress, _ = p.currentDrillProgress(q)
-	if last, ok := p.Drills.LastReport(); ok && !body.Progress.Started {
+	if last, ok := p.DrillRunner.LastReport(); ok && !body.Progress.Started {
 		body.LastDrill = &drillSummary{q.FormatTime(time.UnixMilli(last.EndedAt)), last.Summary(q.Translator), last.Passed(), last.ProbeResults}
 	}
 	return q.Render("drill", page.Page{Title: q.Translate("drill.title"), ActiveTab: "circle", Form: f, Body: body, AutoUpdates: body.Progress.Running})
@@ -111,9 +111,9 @@ func (p *Pages) handleStartDrill(q *page.Request) error {
 	if !q.IsKeeper() || !f.Require("house", "password") {
 		return p.renderDrillPage(q, f)
 	}
-	house, keeper, password := f.Get("house"), q.User.LoginName, f.Get("password")
-	p.drillJob.Start(q, drillState{House: house}, func(ctx context.Context, report func(func(*drillState))) error {
-		result, err := p.Drills.Run(ctx, house, keeper, password, func(s drill.Progress) {
+	house, keeper, password := f.Get("house"), q.UserSession.LoginName, f.Get("password")
+	p.drillJob.Start(q, drillState{HouseName: house}, func(ctx context.Context, report func(func(*drillState))) error {
+		result, err := p.DrillRunner.Run(ctx, house, keeper, password, func(s drill.Progress) {
 			report(func(d *drillState) {
 				d.Stage = s.Stage
 				if s.ProbeResult != nil {
@@ -155,7 +155,7 @@ func (p *Pages) handleSetDrillConsent(q *page.Request) error {
 	if consents {
 		messageKey = "drill.consent.yes"
 	}
-	if err := p.Drills.SetConsent(q.R.Context(), consents); err != nil {
+	if err := p.DrillRunner.SetConsent(q.R.Context(), consents); err != nil {
 		return err
 	}
 	q.RedirectFlash("/circle/drill", page.Flash{Text: q.Translate(messageKey, "box", q.LocalBoxNames().Box)})
@@ -168,7 +168,7 @@ func lastScrubResult(r status.Report, q *page.Request) (c *status.ScrubResult) {
 	for _, h := range r.Houses {
 		for _, b := range h.Boxes {
 			if b.ID == q.BoxID {
-				c = b.Scrub
+				c = b.ScrubResult
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func (p *Pages) handleFactoryReset(q *page.Request) error {
 // resetOnlyBox handles a factory reset of a box whose files no other box has. The keeper must
 // confirm with the box's name and their password.
 func (p *Pages) resetOnlyBox(q *page.Request, f *page.Form) error {
-	if q.User.Account == "" {
+	if q.UserSession.Account == "" {
 		q.RedirectToLogin()
 		return nil
 	}
@@ -48,7 +48,7 @@ func (p *Pages) resetOnlyBox(q *page.Request, f *page.Form) error {
 		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
 		return rerender(f)
 	}
-	if err := q.User.ConfirmPassword(q.R.Context(), p.Authenticator.Login, f.Get("password")); err != nil {
+	if err := q.UserSession.ConfirmPassword(q.R.Context(), p.Authenticator.Login, f.Get("password")); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	return p.FactoryReset(q)
@@ -57,7 +57,7 @@ func (p *Pages) resetOnlyBox(q *page.Request, f *page.Form) error {
 // FactoryReset resets the box and responds with a confirmation page. The caller must have checked
 // that the user is authorized.
 func (p *Pages) FactoryReset(q *page.Request) error {
-	if err := p.Resetter.FactoryReset(); err != nil {
+	if err := p.FactoryResetter.FactoryReset(); err != nil {
 		return err
 	}
 	return q.Render("message", page.Page{Title: q.Translate("anew.done"), Body: page.Message{

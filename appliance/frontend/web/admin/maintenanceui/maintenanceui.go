@@ -55,7 +55,7 @@ type Scrubber interface {
 
 // Retirer takes this box out of its circle. [circle.Circle] implements it.
 type Retirer interface {
-	Retire(ctx context.Context, report func(circle.RetireProgress)) error
+	RetireThisBox(ctx context.Context, report func(circle.RetireProgress)) error
 	CancelRetire(ctx context.Context) error
 	// HasRetired reports whether the box has left its circle.
 	HasRetired() bool
@@ -138,16 +138,16 @@ var (
 
 // Pages serves the maintenance pages.
 type Pages struct {
-	Drills              DrillRunner
+	DrillRunner         DrillRunner
 	Scrubber            Scrubber
 	Retirer             Retirer
 	Updater             Updater          // nil if the box does not install updates
-	Disks               DataDiskSelector // nil if the host computer decides where the data is stored
+	DataDiskSelector    DataDiskSelector // nil if the host computer decides where the data is stored
 	ExternalPeers       ExternalPeerConfig
 	NearbyBoxes         NearbyBoxLister
 	BoxSettings         BoxSettingsStore
 	Status              StatusReporter
-	Resetter            FactoryResetter
+	FactoryResetter     FactoryResetter
 	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
 	ClaimGuard          ClaimGuard
 	Authenticator       Authenticator
@@ -164,7 +164,7 @@ type Pages struct {
 // that has left its circle has no accounts to log in with.
 func (p *Pages) Routes() page.Routes {
 	public := map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": p.handleFactoryReset}
-	return page.Routes{Templates: Templates, Public: public, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, LoginOptional: public, Authenticated: map[string]page.Handler{
 		"GET /circle/drill":          p.handleDrillPage,
 		"POST /circle/drill":         p.handleStartDrill,
 		"POST /circle/drill/consent": page.WithCommitTimeout(p.handleSetDrillConsent),

@@ -18,7 +18,7 @@ type updateStatusBody struct {
 // the restart and then shows whether the update succeeded.
 func (p *Pages) renderUpdateInstalled(q *page.Request, release layout.ReleaseInfo) error {
 	p.pendingRelease.Store(&release)
-	body, err := p.updateStatus(q, release.Number)
+	body, err := p.updateStatus(q, release.ReleaseNumber)
 	if err != nil {
 		return err
 	}
@@ -49,12 +49,12 @@ func (p *Pages) updateStatus(q *page.Request, number uint64) (updateStatusBody, 
 	running, next := p.Updater.RunningRelease(), p.pendingRelease.Load()
 	onTrial, err := p.Updater.OnTrial()
 	switch {
-	case next != nil && next.Number > running.Number:
-		return updateStatusBody{number, q.Translate("update.done", "release", next.Release), q.Translate("update.restarts"), false}, nil
-	case running.Number < number:
-		return updateStatusBody{number, q.Translate("update.back", "release", running.Release), q.Translate("update.back.text"), true}, nil
+	case next != nil && next.ReleaseNumber > running.ReleaseNumber:
+		return updateStatusBody{number, q.Translate("update.done", "release", next.ReleaseName), q.Translate("update.restarts"), false}, nil
+	case running.ReleaseNumber < number:
+		return updateStatusBody{number, q.Translate("update.back", "release", running.ReleaseName), q.Translate("update.back.text"), true}, nil
 	case onTrial:
-		return updateStatusBody{number, q.Translate("update.trial", "release", running.Release), q.Translate("update.trial.text"), false}, err
+		return updateStatusBody{number, q.Translate("update.trial", "release", running.ReleaseName), q.Translate("update.trial.text"), false}, err
 	}
-	return updateStatusBody{number, q.Translate("update.text", "release", running.Release), q.Translate("update.well"), true}, err
+	return updateStatusBody{number, q.Translate("update.text", "release", running.ReleaseName), q.Translate("update.well"), true}, err
 }

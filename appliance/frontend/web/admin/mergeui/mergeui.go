@@ -40,7 +40,7 @@ type JoiningCircleActions interface {
 // TargetCircleActions holds the actions with which a keeper answers other circles that ask to merge
 // into the keeper's circle.
 type TargetCircleActions interface {
-	Applicants() []circlemerge.Applicant
+	Applicants() []circlemerge.ApplicantCircle
 	DecideApplicant(box ident.BoxID, approve bool) error
 }
 
@@ -129,7 +129,7 @@ func (p *Pages) renderPreview(q *page.Request, f *page.Form) error {
 		ticketForm := q.NewFormWithValues(map[string]string{"ticket": f.Get("ticket")})
 		return renderFormError(q, ticketForm, err, func(f *page.Form) error { return renderMergeForm(q, f) }, "ticket")
 	}
-	previewText, err := p.Coordinator.DescribePreview(q.Translator, preview, q.User.Account)
+	previewText, err := p.Coordinator.DescribePreview(q.Translator, preview, q.UserSession.Account)
 	if err != nil {
 		return err
 	}
@@ -144,8 +144,8 @@ func (p *Pages) handleProposeMerge(q *page.Request) error {
 	if !f.Require("password") {
 		return p.renderPreview(q, f)
 	}
-	err = p.Coordinator.Propose(q.R.Context(), f.Get("ticket"), q.User.LoginName, f.Get("password"))
-	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.Reason == circlemerge.ReasonAlreadyPending { // the form was submitted twice
+	err = p.Coordinator.Propose(q.R.Context(), f.Get("ticket"), q.UserSession.LoginName, f.Get("password"))
+	if h, ok := errors.AsType[*circlemerge.RefusedError](err); err == nil || ok && h.ReasonCode == circlemerge.ReasonAlreadyPending { // the form was submitted twice
 		q.Redirect(mergeProgressPath)
 		return nil
 	}

@@ -30,17 +30,17 @@ type mergeProgressBody struct {
 // needsConsentFrom reports whether the circle merge with status s is waiting for the consent of
 // user, as the keeper of a box.
 func needsConsentFrom(s circlemerge.Status, user ident.AccountID) bool {
-	return slices.ContainsFunc(s.BoxesAwaitingConsent, func(b roster.Box) bool { return b.Keeper == user })
+	return slices.ContainsFunc(s.BoxesAwaitingConsent, func(b roster.Box) bool { return b.KeeperID == user })
 }
 
 func (p *Pages) buildProgressBody(q *page.Request) (mergeProgressBody, circlemerge.Status) {
 	s := p.Coordinator.Status()
 	b := mergeProgressBody{
-		TargetCircleName: s.PendingMerge.Preview.InvitingCircleName, TargetCircleID: s.PendingMerge.Preview.InvitingCircleID, NeedsConsent: needsConsentFrom(s, q.User.Account),
+		TargetCircleName: s.PendingMerge.Preview.InvitingCircleName, TargetCircleID: s.PendingMerge.Preview.InvitingCircleID, NeedsConsent: needsConsentFrom(s, q.UserSession.Account),
 		IsMerged: s.Stage == circlemerge.StageMerged, IsCancelled: s.Stage == circlemerge.StageCancelled,
 		CanCancel: q.IsKeeper() && s.PendingRejoin == nil && (s.Stage == circlemerge.StageAwaitingApproval || s.Stage == circlemerge.StageAwaitingConsent || s.IsTransferStalled),
 	}
-	b.Heading, b.StatusLines = p.Coordinator.DescribeStatus(q.Translator, s, q.User.Account)
+	b.Heading, b.StatusLines = p.Coordinator.DescribeStatus(q.Translator, s, q.UserSession.Account)
 	if s.Stage == circlemerge.StageAwaitingApproval && q.IsKeeper() {
 		b.VerificationWords = s.VerificationWords
 	}
@@ -61,7 +61,7 @@ func (p *Pages) handleProgressPage(q *page.Request) error {
 func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 	b, s := p.buildProgressBody(q)
 	if b.Heading == "" {
-		if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok { // a merge renamed the user's login, and this box was already in the target circle
+		if l, ok := p.Coordinator.RecentLoginChange(q.UserSession.Account); ok { // a merge renamed the user's login, and this box was already in the target circle
 			q.RedirectFlash("/me", page.Flash{Text: q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName)})
 			return nil
 		}
@@ -69,7 +69,7 @@ func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 		return nil
 	}
 	if s.PendingMerge.IsActive() && s.Stage != circlemerge.StageTransferring && (b.NeedsConsent || !q.IsKeeper()) {
-		previewText, err := p.Coordinator.DescribePreview(q.Translator, s.PendingMerge.Preview, q.User.Account)
+		previewText, err := p.Coordinator.DescribePreview(q.Translator, s.PendingMerge.Preview, q.UserSession.Account)
 		if err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (p *Pages) handleConsent(q *page.Request) error {
 	if !f.Require("password") {
 		return rerender(f)
 	}
-	if err := p.Coordinator.Agree(q.R.Context(), ident.CircleID(f.Get("into")), q.User.LoginName, f.Get("password")); err != nil {
+	if err := p.Coordinator.Agree(q.R.Context(), ident.CircleID(f.Get("into")), q.UserSession.LoginName, f.Get("password")); err != nil {
 		return renderFormError(q, f, err, rerender, "password")
 	}
 	q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.Translate("marry.agreed")})
@@ -106,7 +106,7 @@ func (p *Pages) handleConsent(q *page.Request) error {
 }
 
 func (p *Pages) handleCancelMerge(q *page.Request) error {
-	err := p.Coordinator.Cancel(q.R.Context(), q.User.Account)
+	err := p.Coordinator.Cancel(q.R.Context(), q.UserSession.Account)
 	switch h, refused := errors.AsType[*circlemerge.RefusedError](err); {
 	case refused:
 		q.RedirectFlash(mergeProgressPath, page.Flash{Text: h.Translate(q.Translator), IsError: true})
@@ -130,27 +130,27 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 		}
 	}
 	if s := p.Coordinator.Status(); s.PendingMerge.IsActive() || s.PendingRejoin != nil {
-		head, lines := p.Coordinator.DescribeStatus(q.Translator, s, q.User.Account)
+		head, lines := p.Coordinator.DescribeStatus(q.Translator, s, q.UserSession.Account)
 		card := ActionCard{fmt.Sprint("engaged ", s.PendingMerge.StartedAt, s.PendingRejoin != nil), head, lines[0], mergeProgressPath, viewLabel}
-		if needsConsentFrom(s, q.User.Account) && s.PendingRejoin == nil {
+		if needsConsentFrom(s, q.UserSession.Account) && s.PendingRejoin == nil {
 			card.Text, card.Button = q.Translate("marry.call"), q.Translate("deed.answer")
 		}
 		list = append(list, card)
 	}
-	if l, ok := p.Coordinator.RecentLoginChange(q.User.Account); ok {
+	if l, ok := p.Coordinator.RecentLoginChange(q.UserSession.Account); ok {
 		list = append(list, ActionCard{"login " + l.NewName, q.Translate("marry.yours", "now", l.NewName), q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName), "/me", q.Translate("marry.yours.link")})
 	}
-	return append(list, postMergeCards(q, p.Coordinator.NoticeFor(q.User.Account))...)
+	return append(list, postMergeCards(q, p.Coordinator.NoticeFor(q.UserSession.Account))...)
 }
 
 // postMergeCards returns the cards that tell a user about the effects of a completed merge.
 func postMergeCards(q *page.Request, n circlemerge.UserNotice) (list []ActionCard) {
 	for _, o := range n.LoginConflicts {
-		names := []any{"was", o.OldName, "now", o.NewName, "theirs", o.Circle}
+		names := []any{"was", o.OldName, "now", o.NewName, "theirs", o.CircleName}
 		list = append(list, ActionCard{"namesake " + o.NewName, q.Translate("marry.namesake", names...), q.Translate("marry.namesake.text", names...), "/me#password", q.Translate("me.password")})
 	}
 	if n.FilesReunited {
-		list = append(list, ActionCard{"one again", q.Translate("marry.again"), q.Translate("marry.again.text"), "/removed/" + url.PathEscape(q.User.LoginName), q.Translate("removed.title")})
+		list = append(list, ActionCard{"one again", q.Translate("marry.again"), q.Translate("marry.again.text"), "/removed/" + url.PathEscape(q.UserSession.LoginName), q.Translate("removed.title")})
 	}
 	return list
 }

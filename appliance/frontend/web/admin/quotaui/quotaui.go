@@ -34,8 +34,8 @@ type StatusReporter interface {
 
 // Pages serves the quota page.
 type Pages struct {
-	Circle QuotaStore
-	Status StatusReporter
+	QuotaStore QuotaStore
+	Status     StatusReporter
 }
 
 const quotaPagePath = "/box/room"
@@ -68,11 +68,11 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
-	settings, err := p.Circle.BoxSettings()
+	settings, err := p.QuotaStore.BoxSettings()
 	if err != nil {
 		return err
 	}
-	accounts, err := p.Circle.Accounts()
+	accounts, err := p.QuotaStore.Accounts()
 	if err != nil {
 		return err
 	}
@@ -82,10 +82,10 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 	}
 	b, names := quotaBody{BoxNames: q.LocalBoxNames(), UnavailableReason: r.Quotas.DescribePendingUpdates(q.Translator)}, page.DisplayNames(accounts)
 	for _, a := range accounts {
-		if a.ID == q.User.Account {
+		if a.ID == q.UserSession.Account {
 			continue
 		}
-		row := userQuotaRow{FieldName: quotaFieldName(a.ID), Name: names[a.ID], UsedBytesText: q.Translator.FormatBytes(r.Quotas.Users[a.ID].Used)}
+		row := userQuotaRow{FieldName: quotaFieldName(a.ID), Name: names[a.ID], UsedBytesText: q.Translator.FormatBytes(r.Quotas.ByUser[a.ID].UsedBytes)}
 		if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
 			row.QuotaGB = circle.FormatGigabytes(limit)
 		}
@@ -103,15 +103,15 @@ func (p *Pages) handleSaveQuotas(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	accounts, err := p.Circle.Accounts()
+	accounts, err := p.QuotaStore.Accounts()
 	if err != nil {
 		return err
 	}
-	quotas := parseQuotas(f, accounts, q.User.Account)
+	quotas := parseQuotas(f, accounts, q.UserSession.Account)
 	if r, err := p.Status.Report(q.R.Context()); err != nil || f.Failed() || r.Quotas.DescribePendingUpdates(q.Translator) != "" {
 		return p.renderQuotaPage(q, f)
 	}
-	if err := p.Circle.UpdateBoxSettings(q.R.Context(), q.User.Account, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas }); err != nil {
+	if err := p.QuotaStore.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas }); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderQuotaPage(q, f) })
 	}
 	q.RedirectFlash(quotaPagePath, page.Flash{Text: q.Translate("box.done")})

@@ -48,19 +48,19 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 	body.SignaturesNeeded, body.LostBoxID = found.SignaturesNeeded, string(found.Box.ID)
 	body.CanSplitOff = found.Box.Status == roster.StatusActive || found.Box.Status == roster.StatusLost
 	if body.RemovalPreview, ok = r.PreviewRemoval(q.Translator, found.Box.ID); !ok {
-		body.RemovalPreview, body.IsFormerMember = status.FormerBoxPreview(q.Translator, found.Box.Name, found.House), true
+		body.RemovalPreview, body.IsFormerMember = status.FormerBoxPreview(q.Translator, found.Box.Name, found.HouseName), true
 	}
 	body.TheftConsequences = body.RemovalPreview.ForTheft(q.Translator).DataLossText
 	if pet, ok := findPetition(r, found.Box.ID); ok {
 		key := "deed.gone.said"
-		if pet.Stolen {
+		if pet.DeclaresStolen {
 			key = "deed.stolen.said"
 		}
 		body.PetitionText, body.SignaturesNeeded = q.Translate(key, "by", q.Translator.JoinList(pet.SignedBy), "since", q.FormatTime(pet.Since)), pet.SignaturesNeeded
 	}
-	me := q.User.Account
-	body.SignersText, body.CanSign, body.NeedsRekey = found.Signers.Describe(q.Translator, me, body.SignaturesNeeded), found.Signers.CanSign(me), found.Signers.HasLostKey(me)
-	for _, b := range q.Circle.Roster().Members() {
+	me := q.UserSession.Account
+	body.SignersText, body.CanSign, body.NeedsRekey = found.EligibleSigners.Describe(q.Translator, me, body.SignaturesNeeded), found.EligibleSigners.CanSign(me), found.EligibleSigners.HasLostKey(me)
+	for _, b := range q.Circle.Roster().ActiveBoxes() {
 		if b.ID != found.Box.ID {
 			body.ReplacementCandidates = append(body.ReplacementCandidates, b.Name)
 		}
@@ -71,11 +71,11 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 // findPetition returns the pending request to remove a box from the circle, which some keepers have
 // signed and others still must sign. It returns false if there is none.
 func findPetition(r status.Report, box ident.BoxID) (status.Petition, bool) {
-	i := slices.IndexFunc(r.Petitions, func(p status.Petition) bool { return p.ID == box })
+	i := slices.IndexFunc(r.RemovalPetitions, func(p status.Petition) bool { return p.ID == box })
 	if i < 0 {
 		return status.Petition{}, false
 	}
-	return r.Petitions[i], true
+	return r.RemovalPetitions[i], true
 }
 
 // handleDeclareLostPage shows the form for declaring a box lost. The form is prefilled with what
@@ -88,8 +88,8 @@ func (p *Pages) handleDeclareLostPage(q *page.Request) error {
 		return p.renderDeclareLost(q, f) // renderDeclareLost reports the error, or redirects if the box is unknown
 	}
 	if pet, pending := findPetition(r, ident.BoxID(body.LostBoxID)); pending {
-		f.Values["replacement"] = pet.Replacement
-		if pet.Stolen {
+		f.Values["replacement"] = pet.ReplacementBoxName
+		if pet.DeclaresStolen {
 			f.Values["fate"] = "stolen"
 		}
 	}
@@ -128,7 +128,7 @@ func (p *Pages) handleDeclareLost(q *page.Request) error {
 	if !q.IsKeeper() || !ok || !f.Require("confirm", "password") {
 		return rerender(f)
 	}
-	if !translit.NamesMatch(f.Get("confirm"), body.House) {
+	if !translit.NamesMatch(f.Get("confirm"), body.HouseName) {
 		return q.RenderFormError(f, circle.ErrWrongConfirmation, rerender, "confirm")
 	}
 	stolen := body.IsFormerMember || f.Get("fate") == "stolen" // otherwise the box burned or broke
@@ -136,12 +136,12 @@ func (p *Pages) handleDeclareLost(q *page.Request) error {
 	if err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	n := page.Flash{Text: q.Translate("gone.done", "box", body.Box)}
+	n := page.Flash{Text: q.Translate("gone.done", "box", body.BoxName)}
 	switch {
 	case remaining > 0:
 		n.Text = q.Translate("gone.more", "n", remaining)
 	case stolen:
-		n.Text = q.Translate("gone.done.stolen", "box", body.Box)
+		n.Text = q.Translate("gone.done.stolen", "box", body.BoxName)
 	}
 	q.RedirectFlash("/circle", n)
 	return nil
@@ -150,7 +150,7 @@ func (p *Pages) handleDeclareLost(q *page.Request) error {
 // signRemoval submits the keeper's signature that the box was stolen, replaced or lost. It returns
 // the number of signatures that are still needed.
 func (p *Pages) signRemoval(q *page.Request, f *page.Form, box string, stolen bool) (remaining int, err error) {
-	ctx, by, password, replacement := q.R.Context(), q.User.LoginName, f.Get("password"), f.Get("replacement")
+	ctx, by, password, replacement := q.R.Context(), q.UserSession.LoginName, f.Get("password"), f.Get("replacement")
 	switch {
 	case stolen:
 		return p.LossManager.DeclareStolen(ctx, box, replacement, by, password)

@@ -30,7 +30,7 @@ func (p *Pages) handleForkPage(q *page.Request) error { return p.renderForkPage(
 // other group may be using this box, and only the submitted password shows whether the user may
 // choose a group.
 func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
-	fork := p.Rejoin.Fork()
+	fork := p.RejoinManager.Fork()
 	if fork == nil {
 		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("sides.none")})
 		return nil
@@ -56,12 +56,12 @@ func (p *Pages) handleChooseSide(q *page.Request) error {
 	if f.Get("house") == "" {
 		f.AddError("house", "sides.which")
 	}
-	if !f.Require("password") || len(f.Errors) > 0 {
+	if !f.Require("password") || len(f.FieldErrors) > 0 {
 		return rerender(f)
 	}
-	key, err := p.LossManager.KeeperKey(q.R.Context(), q.User.LoginName, f.Get("password"))
+	key, err := p.LossManager.KeeperKey(q.R.Context(), q.UserSession.LoginName, f.Get("password"))
 	if err == nil {
-		err = p.Rejoin.ChooseSide(f.Get("house"), key)
+		err = p.RejoinManager.ChooseSide(f.Get("house"), key)
 	}
 	if err != nil {
 		return q.RenderFormError(f, err, rerender, "password")

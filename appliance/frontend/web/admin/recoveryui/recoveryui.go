@@ -42,7 +42,7 @@ type LossManager interface {
 	TakeOver(ctx context.Context, houses []string, keeper, password string) error
 	// SubstituteSigners reports whether the keeper of this box has lost their signing key. If so,
 	// it also returns the keepers who may sign [LossManager.TakeOver] in that keeper's place.
-	SubstituteSigners() (s circle.Signers, needed bool)
+	SubstituteSigners() (s circle.EligibleSigners, needed bool)
 	// ExposedCredentials lists the credentials that a stolen box created or knew. CredentialsAtRisk
 	// returns what a theft puts at risk for one account. ReviewExposedCredentials records a
 	// keeper's decisions to keep or revoke exposed credentials.
@@ -81,9 +81,9 @@ var (
 
 // Pages serves the recovery pages.
 type Pages struct {
-	LossManager LossManager
-	Rejoin      RejoinManager
-	Status      StatusReporter
+	LossManager   LossManager
+	RejoinManager RejoinManager
+	Status        StatusReporter
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -107,7 +107,7 @@ func (p *Pages) Routes() page.Routes {
 func isPartitioned(r status.Report) bool {
 	for _, s := range r.Spaces {
 		if s.Name == "" {
-			return s.Partitioned
+			return s.LacksQuorum
 		}
 	}
 	return false
@@ -118,7 +118,7 @@ func (p *Pages) handleRejoinRequestsPage(q *page.Request) error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
 	}
-	return q.Render("returns", page.Page{Title: q.Translate("returns.title"), ActiveTab: "circle", Body: p.Rejoin.PendingRequests(), AutoUpdates: true})
+	return q.Render("returns", page.Page{Title: q.Translate("returns.title"), ActiveTab: "circle", Body: p.RejoinManager.PendingRequests(), AutoUpdates: true})
 }
 
 // handleDecideRejoin approves or rejects a box's request to rejoin.
@@ -131,16 +131,16 @@ func (p *Pages) handleDecideRejoin(q *page.Request) error {
 		return err
 	}
 	box, name := ident.BoxID(f.Get("which")), ""
-	for _, r := range p.Rejoin.PendingRequests() {
+	for _, r := range p.RejoinManager.PendingRequests() {
 		if r.Box == box {
 			name = r.Name
 		}
 	}
 	messageKey := "returns.no"
 	if f.Get("say") == "yes" {
-		messageKey, err = "returns.yes", p.Rejoin.Approve(q.R.Context(), box)
+		messageKey, err = "returns.yes", p.RejoinManager.Approve(q.R.Context(), box)
 	} else {
-		err = p.Rejoin.Reject(box)
+		err = p.RejoinManager.Reject(box)
 	}
 	switch {
 	case errors.Is(err, rejoin.ErrNoSuchRequest):

@@ -18,8 +18,8 @@ type replacementBody struct {
 // handleReplacementPage explains how to replace a lost box with a new one.
 func (p *Pages) handleReplacementPage(q *page.Request) error {
 	r, body := q.Circle.Roster(), replacementBody{}
-	for _, b := range r.Boxes() {
-		if b.Keeper != q.User.Account || b.ID == q.BoxID || b.Status != roster.StatusActive && b.Status != roster.StatusLost && b.Status != roster.StatusStolen {
+	for _, b := range r.AllBoxes() {
+		if b.KeeperID != q.UserSession.Account || b.ID == q.BoxID || b.Status != roster.StatusActive && b.Status != roster.StatusLost && b.Status != roster.StatusStolen {
 			continue
 		}
 		if active := b.Status == roster.StatusActive; body.LostBoxLocation == "" || active {
@@ -33,8 +33,8 @@ func (p *Pages) handleReplacementPage(q *page.Request) error {
 	}
 	for _, h := range report.Houses {
 		for _, b := range h.Boxes {
-			if box, _ := r.Box(b.ID); box.Keeper != q.User.Account && !slices.Contains(body.HelpingKeepers, b.Keeper) {
-				body.HelpingKeepers = append(body.HelpingKeepers, b.Keeper)
+			if box, _ := r.Box(b.ID); box.KeeperID != q.UserSession.Account && !slices.Contains(body.HelpingKeepers, b.KeeperName) {
+				body.HelpingKeepers = append(body.HelpingKeepers, b.KeeperName)
 			}
 		}
 	}

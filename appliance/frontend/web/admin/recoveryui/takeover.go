@@ -63,7 +63,7 @@ func (p *Pages) canTakeOver(q *page.Request) (referral page.Message, ok bool) {
 	default:
 		referral.Title, referral.Text = q.Translate("signs.instead.head"), q.Translate("signs.instead.ask", "names", q.Translator.JoinList(substitutes.PendingNames(true)))
 	}
-	return referral, substitutes.CanSign(q.User.Account)
+	return referral, substitutes.CanSign(q.UserSession.Account)
 }
 
 func (p *Pages) renderTakeoverPage(q *page.Request, f *page.Form) error {
@@ -99,13 +99,13 @@ func (p *Pages) handleTakeover(q *page.Request) error {
 	for _, h := range offline {
 		switch {
 		case h.TypedName == "":
-		case translit.NamesMatch(h.TypedName, h.House):
-			houses = append(houses, h.House)
+		case translit.NamesMatch(h.TypedName, h.HouseName):
+			houses = append(houses, h.HouseName)
 		default:
-			f.AddError(h.FieldName, "takeover.wrong", "house", h.House)
+			f.AddError(h.FieldName, "takeover.wrong", "house", h.HouseName)
 		}
 	}
-	if len(f.Errors) > 0 || !f.Require("password") {
+	if len(f.FieldErrors) > 0 || !f.Require("password") {
 		return rerender(f)
 	}
 	if len(houses) == 0 {
@@ -118,12 +118,12 @@ func (p *Pages) handleTakeover(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	if err := p.LossManager.TakeOver(ctx, houses, q.User.LoginName, f.Get("password")); err != nil {
+	if err := p.LossManager.TakeOver(ctx, houses, q.UserSession.LoginName, f.Get("password")); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.WaitUntilVisible(func(ctx context.Context) bool { // wait until the users' spaces have a quorum again, which happens a moment after the circle state has one
 		r, err := p.Status.Report(ctx)
-		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.Partitioned })
+		return err != nil || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.LacksQuorum })
 	})
 	q.RedirectFlash("/circle", page.Flash{
 		Text: q.Translate("takeover.done", "houses", strings.Join(houses, ", ")), Details: []string{before.DescribeTakeoverGap(q.Translator), q.Translate("takeover.next")},

@@ -82,11 +82,11 @@ func (p *Pages) handleTheftReview(q *page.Request) error {
 	for _, it := range p.reviewItems(q) {
 		for _, ref := range it.credentials {
 			if choice := f.Get(it.FieldName); choice == "keep" || choice == "revoke" && it.RevokeLabel != "" {
-				decisions = append(decisions, circlestate.ReviewCredential{Ref: ref, Revoke: choice == "revoke"})
+				decisions = append(decisions, circlestate.ReviewCredential{Ref: ref, ShouldRevoke: choice == "revoke"})
 			}
 		}
 	}
-	if err := p.LossManager.ReviewExposedCredentials(q.R.Context(), q.User.LoginName, f.Get("password"), decisions); err != nil {
+	if err := p.LossManager.ReviewExposedCredentials(q.R.Context(), q.UserSession.LoginName, f.Get("password"), decisions); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.RedirectFlash(TheftReviewPath, page.Flash{Text: q.Translate("review.done")})
@@ -102,8 +102,8 @@ type ActionCard struct{ Key, Head, Text, Path, Button string }
 func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 	r := q.Circle.Roster()
 	var last roster.Box
-	for _, b := range r.Boxes() {
-		if b.Status == roster.StatusStolen && b.Rev > last.Rev {
+	for _, b := range r.AllBoxes() {
+		if b.Status == roster.StatusStolen && b.StatusRevision > last.StatusRevision {
 			last = b
 		}
 	}
@@ -117,7 +117,7 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 		return list
 	}
 	house, _ := r.House(last.House)
-	risk := p.LossManager.CredentialsAtRisk(q.User.Account, last)
+	risk := p.LossManager.CredentialsAtRisk(q.UserSession.Account, last)
 	if text := p.describeOwnExposure(q, risk); text != "" {
 		head := q.Translate("theft.head", "place", q.Translator.FormatBoxAndHouse(last.Name, house.Name))
 		list = append(list, ActionCard{"theft " + string(last.ID), head, text, "/me", q.Translate("theft.button")})
@@ -132,7 +132,7 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 // stolen, and what the user should check.
 func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk) string {
 	own := map[circlestate.CredentialKind][]string{}
-	for _, e := range slices.DeleteFunc(p.LossManager.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.User.Account }) {
+	for _, e := range slices.DeleteFunc(p.LossManager.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.UserSession.Account }) {
 		own[e.Ref.Kind] = append(own[e.Ref.Kind], "“"+e.Title+"”")
 	}
 	var sentences []string

@@ -44,7 +44,7 @@ func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string 
 // otherwise redirects to the home page. If keeperOnly is true, only the box's keeper may see the
 // page.
 func (p *Pages) withExclusion(q *page.Request, keeperOnly bool, show func(*circlesplit.Exclusion) error) error {
-	switch exclusion := p.Splits.Exclusion(); {
+	switch exclusion := p.SplitManager.Exclusion(); {
 	case exclusion == nil:
 		q.Redirect("/")
 		return nil
@@ -57,7 +57,7 @@ func (p *Pages) withExclusion(q *page.Request, keeperOnly bool, show func(*circl
 
 func (p *Pages) handleExcludedPage(q *page.Request) error {
 	return p.withExclusion(q, false, func(exclusion *circlesplit.Exclusion) error {
-		spaces, err := p.Splits.UserSpaces(q.R.Context(), q.User.Account)
+		spaces, err := p.SplitManager.UserSpaces(q.R.Context(), q.UserSession.Account)
 		if err != nil {
 			return err
 		}
@@ -82,7 +82,7 @@ func (p *Pages) handleExcludedPage(q *page.Request) error {
 // newCircleBody is the template data of the form with which a box that has been excluded from its
 // circle starts a new circle.
 type newCircleBody struct {
-	Successor       *circlesplit.SuccessorCircle
+	SuccessorCircle *circlesplit.SuccessorCircle
 	CompanionBoxes  []boxCheckbox
 	MissingDataText string
 	SuggestedName   string
@@ -94,17 +94,17 @@ func (p *Pages) handleNewCirclePage(q *page.Request) error {
 
 func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form) error {
 	return p.withExclusion(q, true, func(exclusion *circlesplit.Exclusion) error {
-		missing, _, err := p.Splits.MissingAndSoleCopyOwners(q.R.Context())
+		missing, _, err := p.SplitManager.MissingAndSoleCopyOwners(q.R.Context())
 		if err != nil {
 			return err
 		}
-		body := newCircleBody{Successor: exclusion.Successor, SuggestedName: q.LocalBoxNames().House}
+		body := newCircleBody{SuccessorCircle: exclusion.SuccessorCircle, SuggestedName: q.LocalBoxNames().House}
 		if len(missing) > 0 {
 			body.MissingDataText = q.Translate("own.lacks", "names", circlesplit.FormatUserNames(q.Translator, missing), "houses", exclusion.RemainingBoxes.Translate(q.Translator))
 		}
 		for _, b := range exclusion.CoDepartedBoxes {
 			on := q.R.Method == "GET" || slices.Contains(q.R.Form["with"], string(b.ID))
-			body.CompanionBoxes = append(body.CompanionBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatBoxAndHouse(b.Box, b.House), Checked: on})
+			body.CompanionBoxes = append(body.CompanionBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), Checked: on})
 		}
 		return q.Render("own", page.Page{Title: q.Translate("out.own"), ActiveTab: "circle", Form: f, Body: body})
 	})
@@ -128,7 +128,7 @@ func (p *Pages) handleCreateCircle(q *page.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), newCircleTimeout)
 	defer cancel()
-	successor, err := p.Splits.ContinueAsNewCircle(ctx, f.Get("circle"), companions, q.User.LoginName, f.Get("password"))
+	successor, err := p.SplitManager.ContinueAsNewCircle(ctx, f.Get("circle"), companions, q.UserSession.LoginName, f.Get("password"))
 	switch {
 	case errors.Is(err, roster.ErrInvalidName):
 		f.AddError("circle", "error.name")
@@ -149,7 +149,7 @@ func (p *Pages) handleFactoryResetPage(q *page.Request) error {
 
 func (p *Pages) renderFactoryResetPage(q *page.Request, f *page.Form) error {
 	return p.withExclusion(q, true, func(*circlesplit.Exclusion) error {
-		_, onlyHere, err := p.Splits.MissingAndSoleCopyOwners(q.R.Context())
+		_, onlyHere, err := p.SplitManager.MissingAndSoleCopyOwners(q.R.Context())
 		if err != nil {
 			return err
 		}
@@ -167,14 +167,14 @@ func (p *Pages) handleFactoryReset(q *page.Request) error {
 		return err
 	}
 	rerender := func(f *page.Form) error { return p.renderFactoryResetPage(q, f) }
-	if p.Splits.Exclusion() == nil || !q.IsKeeperOfThisBox() || !f.Require("box-name", "password") {
+	if p.SplitManager.Exclusion() == nil || !q.IsKeeperOfThisBox() || !f.Require("box-name", "password") {
 		return rerender(f)
 	}
 	if !translit.NamesMatch(f.Get("box-name"), q.LocalBoxNames().Box) {
 		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
 		return rerender(f)
 	}
-	if err := q.User.ConfirmPassword(q.R.Context(), p.Authenticator.Login, f.Get("password")); err != nil {
+	if err := q.UserSession.ConfirmPassword(q.R.Context(), p.Authenticator.Login, f.Get("password")); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	return p.FactoryReset(q)

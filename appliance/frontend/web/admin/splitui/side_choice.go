@@ -31,14 +31,14 @@ func (p *Pages) handleSideChoicePage(q *page.Request) error {
 }
 
 func (p *Pages) renderSideChoicePage(q *page.Request, f *page.Form) error {
-	s, ok := p.Splits.SplitForUser(q.User.Account)
+	s, ok := p.SplitManager.SplitForUser(q.UserSession.Account)
 	if !ok || len(s.OtherSideBoxes) == 0 {
 		q.Redirect("/")
 		return nil
 	}
-	body := sideChoiceBody{UserSplit: s, Login: q.User.LoginName, LocalHousesText: s.ThisSideBoxes.Translate(q.Translator), RemoteHousesText: s.OtherSideBoxes.Translate(q.Translator), DaysUntilRemoval: daysUntilRemoval(s), LeavesThisSide: s.Choice == circlestate.StayOnOtherSide}
+	body := sideChoiceBody{UserSplit: s, Login: q.UserSession.LoginName, LocalHousesText: s.ThisSideBoxes.Translate(q.Translator), RemoteHousesText: s.OtherSideBoxes.Translate(q.Translator), DaysUntilRemoval: daysUntilRemoval(s), LeavesThisSide: s.ChosenSide == circlestate.StayOnOtherSide}
 	houses := []any{"here", body.LocalHousesText, "there", body.RemoteHousesText}
-	chosen := cmp.Or(sideChoiceFromForm(f), s.Choice, circlestate.StayOnBothSides)
+	chosen := cmp.Or(sideChoiceFromForm(f), s.ChosenSide, circlestate.StayOnBothSides)
 	for _, o := range []sideOption{
 		{Value: circlestate.StayOnBothSides, Heading: q.Translate("side.both"), Text: q.Translate("side.both.text")},
 		{Value: circlestate.StayOnThisSide, Heading: q.Translate("side.here", houses...), Text: q.Translate("side.here.text", houses...)},
@@ -66,10 +66,10 @@ func (p *Pages) handleChooseSide(q *page.Request) error {
 	if choice != circlestate.StayOnBothSides && !f.Require("password") {
 		return rerender(f)
 	}
-	if err := p.Splits.ChooseSide(q.R.Context(), q.User.LoginName, choice, f.Get("password")); err != nil {
+	if err := p.SplitManager.ChooseSide(q.R.Context(), q.UserSession.LoginName, choice, f.Get("password")); err != nil {
 		return renderFormError(q, f, err, rerender, "password")
 	}
-	s, _ := p.Splits.SplitForUser(q.User.Account)
+	s, _ := p.SplitManager.SplitForUser(q.UserSession.Account)
 	n := page.Flash{Text: q.Translate("side.done.both"), Link: sideChoicePath, LinkText: q.Translate("side.change")}
 	switch choice {
 	case circlestate.StayOnThisSide:

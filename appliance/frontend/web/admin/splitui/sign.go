@@ -60,7 +60,7 @@ func (p *Pages) handleSplitPage(q *page.Request) error {
 // renderBoxSelection renders the form that asks which boxes leave the circle in a split.
 func (p *Pages) renderBoxSelection(q *page.Request, f *page.Form) error {
 	switch {
-	case p.Splits.Exclusion() != nil:
+	case p.SplitManager.Exclusion() != nil:
 		q.Redirect(ExcludedPagePath)
 		return nil
 	case !q.IsKeeper():
@@ -68,16 +68,16 @@ func (p *Pages) renderBoxSelection(q *page.Request, f *page.Form) error {
 	}
 	r := q.Circle.Roster()
 	var boxes []boxCheckbox
-	for _, b := range r.Members() {
+	for _, b := range r.ActiveBoxes() {
 		h, _ := r.House(b.House)
-		boxes = append(boxes, boxCheckbox{b.ID, q.Translator.FormatBoxAndHouse(b.Name, h.Name), b.Keeper == q.User.Account, slices.Contains(q.R.Form["box"], string(b.ID))})
+		boxes = append(boxes, boxCheckbox{b.ID, q.Translator.FormatBoxAndHouse(b.Name, h.Name), b.KeeperID == q.UserSession.Account, slices.Contains(q.R.Form["box"], string(b.ID))})
 	}
 	collation.Sort(boxes, func(t boxCheckbox) string { return t.Location })
 	return q.Render("part-which", page.Page{Title: q.Translate("part.title"), ActiveTab: "circle", Form: f, Body: boxes})
 }
 
 func (p *Pages) previewSplit(q *page.Request) (circlesplit.Preview, error) {
-	return p.Splits.Preview(q.R.Context(), q.R.Form["box"], q.User.Account)
+	return p.SplitManager.Preview(q.R.Context(), q.R.Form["box"], q.UserSession.Account)
 }
 
 func (p *Pages) renderSplitPreview(q *page.Request, f *page.Form) error {
@@ -87,7 +87,7 @@ func (p *Pages) renderSplitPreview(q *page.Request, f *page.Form) error {
 	}
 	body := splitBody{
 		Preview: o, LeavingText: o.LeavingBoxes.Translate(q.Translator), StayingText: o.StayingBoxes.Translate(q.Translator), SignersText: o.DescribeSigners(q.Translator),
-		NeedsUserSignature: o.NeedsSignatureFrom(q.User.Account), UserHasSigned: o.IsSignedBy(q.User.Account), FilesOnOneSideOnly: newFilesOnOneSideOnly(q, o),
+		NeedsUserSignature: o.NeedsSignatureFrom(q.UserSession.Account), UserHasSigned: o.IsSignedBy(q.UserSession.Account), FilesOnOneSideOnly: newFilesOnOneSideOnly(q, o),
 	}
 	if refusal, ok := errors.AsType[*i18n.Error](o.CheckCanSign(q.Translator)); ok {
 		body.BlockedReason = refusal.Translate(q.Translator)
@@ -151,7 +151,7 @@ func (p *Pages) handleSignSplit(q *page.Request) error {
 		if !f.Require("password") || f.Failed() {
 			return p.renderSplitPreview(q, f)
 		}
-		result, err := p.Splits.Sign(q.R.Context(), q.R.Form["box"], q.User.LoginName, f.Get("password"))
+		result, err := p.SplitManager.Sign(q.R.Context(), q.R.Form["box"], q.UserSession.LoginName, f.Get("password"))
 		switch {
 		case err != nil:
 			return err
@@ -176,7 +176,7 @@ func (p *Pages) handleCopyOneSidedData(q *page.Request) error {
 		for _, id := range q.R.Form["person"] {
 			users = append(users, ident.AccountID(id))
 		}
-		err := p.Splits.CopyOneSidedData(q.R.Context(), q.R.Form["box"], q.User.Account, users)
+		err := p.SplitManager.CopyOneSidedData(q.R.Context(), q.R.Form["box"], q.UserSession.Account, users)
 		if err == nil {
 			q.Redirect(splitPreviewPath(o))
 		}
@@ -186,7 +186,7 @@ func (p *Pages) handleCopyOneSidedData(q *page.Request) error {
 
 func (p *Pages) handleWithdrawSignature(q *page.Request) error {
 	return p.withSplitPreview(q, func(*page.Form, circlesplit.Preview) error {
-		err := p.Splits.Withdraw(q.R.Context(), q.R.Form["box"], q.User.Account)
+		err := p.SplitManager.Withdraw(q.R.Context(), q.R.Form["box"], q.UserSession.Account)
 		if err == nil {
 			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.withdrawn")})
 		}

@@ -29,7 +29,7 @@ type Authenticator interface {
 
 // Pages serves the circle split pages. All fields are required.
 type Pages struct {
-	Splits        *circlesplit.Manager
+	SplitManager  *circlesplit.Manager
 	Authenticator Authenticator
 	// FactoryReset erases the box and responds to the request.
 	FactoryReset page.Handler
@@ -67,16 +67,16 @@ const sideReminderPeriod = 30 * 24 * time.Hour
 
 // ActionCards returns the cards about circle splits for the current user.
 func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
-	if exclusion := p.Splits.Exclusion(); exclusion != nil {
+	if exclusion := p.SplitManager.Exclusion(); exclusion != nil {
 		return []ActionCard{{"out", exclusionHeading(q, exclusion), q.Translate("out.call.text"), ExcludedPagePath, q.Translate("out.call")}}
 	}
-	for _, o := range p.Splits.PendingSplits() {
+	for _, o := range p.SplitManager.PendingSplits() {
 		c := ActionCard{Key: "part " + splitPreviewPath(o), Head: q.Translate("part.call", "houses", o.LeavingBoxes.Translate(q.Translator)), Path: splitPreviewPath(o)}
 		c.Text, c.Button = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))+" "+o.DescribeSigners(q.Translator), q.Translate("part.call.look")
-		if o.NeedsSignatureFrom(q.User.Account) {
+		if o.NeedsSignatureFrom(q.UserSession.Account) {
 			c.Button = q.Translate("deed.answer")
 		}
-		if o.NeedsSignatureFrom(q.User.Account) || o.IsSignedBy(q.User.Account) {
+		if o.NeedsSignatureFrom(q.UserSession.Account) || o.IsSignedBy(q.UserSession.Account) {
 			list = append(list, c)
 		}
 	}
@@ -87,14 +87,14 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 }
 
 func (p *Pages) sideChoiceCard(q *page.Request) (c ActionCard, ok bool) {
-	s, ok := p.Splits.SplitForUser(q.User.Account)
+	s, ok := p.SplitManager.SplitForUser(q.UserSession.Account)
 	otherSide := s.OtherSideBoxes.Translate(q.Translator)
 	switch {
 	case !ok || len(s.OtherSideBoxes) == 0:
 		return c, false
-	case s.Choice == circlestate.StayOnOtherSide:
+	case s.ChosenSide == circlestate.StayOnOtherSide:
 		return ActionCard{"leaves", q.Translate("side.leaves", "n", daysUntilRemoval(s)), q.Translate("side.leaves.text", "there", otherSide), sideChoicePath, q.Translate("side.call.undo")}, true
-	case s.Choice != 0 || q.Now().Sub(s.Since) > sideReminderPeriod:
+	case s.ChosenSide != 0 || q.Now().Sub(s.Since) > sideReminderPeriod:
 		return c, false
 	case s.FilesOnlyOnOtherSide:
 		return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.only-there", "there", otherSide), sideChoicePath, q.Translate("side.call.choose")}, true

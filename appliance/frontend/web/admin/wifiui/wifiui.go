@@ -46,8 +46,8 @@ type ClaimGuard interface {
 
 // Pages serves the Wi-Fi page. All fields are required.
 type Pages struct {
-	Wifi       WifiController
-	ClaimGuard ClaimGuard
+	WifiController WifiController
+	ClaimGuard     ClaimGuard
 }
 
 // wifiBody is the template data of the Wi-Fi page.
@@ -75,8 +75,8 @@ func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 	if !p.canConfigure(q) {
 		return p.denyAccess(q)
 	}
-	s, ok := p.Wifi.State()
-	b := wifiBody{State: s, ProblemText: describeWifiProblem(q, s), NoRadio: !ok, SavedNetworks: p.Wifi.KnownNetworks(), Country: p.Wifi.Country(), NeedsSetupCode: p.needsClaimCode(q), IsUnclaimed: !q.Circle.IsClaimed()}
+	s, ok := p.WifiController.State()
+	b := wifiBody{State: s, ProblemText: describeWifiProblem(q, s), NoRadio: !ok, SavedNetworks: p.WifiController.KnownNetworks(), Country: p.WifiController.Country(), NeedsSetupCode: p.needsClaimCode(q), IsUnclaimed: !q.Circle.IsClaimed()}
 	for _, seen := range s.VisibleNetworks {
 		if seen.Security != wifi.SecurityEnterprise {
 			chosen := s.Link.SSID
@@ -93,15 +93,15 @@ func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 // the box's keeper, for clients on the box's setup hotspot, and for anyone while the box has no
 // keeper yet.
 func (p *Pages) canConfigure(q *page.Request) bool {
-	return p.Wifi.IsHotspotRequest(q.R) || !q.Circle.IsClaimed() || q.User.Account != "" && q.IsKeeperOfThisBox()
+	return p.WifiController.IsHotspotRequest(q.R) || !q.Circle.IsClaimed() || q.UserSession.Account != "" && q.IsKeeperOfThisBox()
 }
 
 func (p *Pages) needsClaimCode(q *page.Request) bool {
-	return !p.Wifi.IsHotspotRequest(q.R) && !q.Circle.IsClaimed() && p.ClaimGuard.NeedsCode(q.ClientAddr())
+	return !p.WifiController.IsHotspotRequest(q.R) && !q.Circle.IsClaimed() && p.ClaimGuard.NeedsCode(q.ClientAddr())
 }
 
 func (p *Pages) denyAccess(q *page.Request) error {
-	if q.User.Account == "" {
+	if q.UserSession.Account == "" {
 		q.RedirectToLogin()
 		return nil
 	}
@@ -124,12 +124,12 @@ func (p *Pages) HandleChange(q *page.Request) error {
 		}
 	}
 	if name := f.Get("forget"); name != "" {
-		p.Wifi.ForgetNetwork(name)
+		p.WifiController.ForgetNetwork(name)
 		q.RedirectFlash("/wifi", page.Flash{Text: q.Translate("wifi.forgotten", "name", name)})
 		return nil
 	}
 	if country, sent := f.Values["country"]; sent {
-		if p.Wifi.SetCountry(country) != "" {
+		if p.WifiController.SetCountry(country) != "" {
 			f.AddError("country", "wifi.wrong.country")
 			return rerender(f)
 		}
@@ -144,12 +144,12 @@ func (p *Pages) HandleChange(q *page.Request) error {
 		f.AddError("other", "need.other")
 		return rerender(f)
 	}
-	if invalid := p.Wifi.JoinNetwork(name, f.Get("wifi-password"), f.Get("hidden") != ""); invalid != "" {
+	if invalid := p.WifiController.JoinNetwork(name, f.Get("wifi-password"), f.Get("hidden") != ""); invalid != "" {
 		f.Error = q.Translate("wifi.wrong." + string(invalid))
 		return rerender(f)
 	}
 	key := "wifi.joins"
-	if p.Wifi.IsHotspotRequest(q.R) {
+	if p.WifiController.IsHotspotRequest(q.R) {
 		key = "wifi.joins.setup" // the hotspot, and with it this page, is about to disappear
 	}
 	return q.Render("message", page.Page{Title: q.Translate("wifi.title"), ActiveTab: "me", Body: page.Message{

@@ -29,11 +29,11 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 		ada.post("/photo/ada/a.jpg", "what", "like", "on", "yes")
 		ada.get("/print/ada/a.jpg")
 		ada.wantText(ada.get("/albums/show?photos&pick=/a.jpg"), "Who sees it?", "keepers can read", `value="add" selected`)
-		made := ada.Photos().GeneratedCount()
+		made := ada.PhotoLibrary().GeneratedCount()
 		name := ada.shareAlbum("Wedding <b>", []string{"/a.jpg", "/b.jpg"}, bert)
 		photo, grid := "/photo/"+name+"/a.jpg", "/albums/"+name
-		if ada.get("/print/" + name + "/a.jpg"); ada.lastStatus != http.StatusOK || ada.Photos().GeneratedCount() != made {
-			t.Errorf("the print in the album: %d, and made anew: %v", ada.lastStatus, ada.Photos().GeneratedCount() != made)
+		if ada.get("/print/" + name + "/a.jpg"); ada.lastStatus != http.StatusOK || ada.PhotoLibrary().GeneratedCount() != made {
+			t.Errorf("the print in the album: %d, and made anew: %v", ada.lastStatus, ada.PhotoLibrary().GeneratedCount() != made)
 		}
 		if took := bert.pollUntilContains("/live/home/things", "Wedding &lt;b&gt;") + bert.pollUntilContains("/live"+grid, "2 photos"); took > 2*time.Second {
 			t.Errorf("Bert sees it after %v", took)
@@ -65,7 +65,7 @@ func TestAlbum_SurvivesLossOfCreatorsHouse(t *testing.T) {
 		}
 
 		houses[2].Machine.SetUnplugged(true)
-		w.WaitUntil("Bert's house is alone", time.Minute, func() bool { return bert.Node().Partitioned() })
+		w.WaitUntil("Bert's house is alone", time.Minute, func() bool { return bert.RaftNode().Partitioned() })
 		bert.wantText(bert.upload(grid+"/add", "c.jpg", testPhoto(3)), "3 photos")
 		bert.post("/photo/"+name+"/c.jpg", "what", "like", "on", "yes")
 		bert.wantText(bert.post("/photo/"+name+"/c.jpg", "what", "say", "comment", "alone"), "A heart from The person bert", "1 comment")
@@ -139,7 +139,7 @@ func TestAlbum_MemberActionsAndPermissions(t *testing.T) {
 		carl.wantText(carl.post(photo, "what", "say", "comment", long+"x"), "letters at most", long+"x</textarea>")
 		carl.wantText(carl.post(photo, "what", "say", "comment", long), "1 comment")
 		for i := range album.MaxReactionsPerHour - 2 {
-			carl.browser.Submit("/photo/"+name+"/b.jpg", "application/x-www-form-urlencoded", strings.NewReader("what=like&on=yes"))
+			carl.browser.PostBody("/photo/"+name+"/b.jpg", "application/x-www-form-urlencoded", strings.NewReader("what=like&on=yes"))
 			carl.post("/photo/"+name+"/b.jpg", "what", "like", "on", fmt.Sprint("no", i))
 		}
 		carl.wantText(carl.post(photo, "what", "like", "on", "yes"), "in an hour")

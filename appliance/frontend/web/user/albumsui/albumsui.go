@@ -75,9 +75,11 @@ func (p *Pages) Routes() page.Routes {
 		"GET /albums/{space}/people":  p.withAlbum((*albumRequest).handleMembersPage),
 		"POST /albums/{space}/people": p.withAlbum((*albumRequest).handleAlbumSettings),
 
-		"POST /albums/{space}/add":           p.withAlbum(func(a *albumRequest) error { return p.photoPages.Files.ReceiveFormUpload(a.Request, a.uploadTarget()) }),
-		"POST /albums/{space}/add/{path...}": p.withAlbum(func(a *albumRequest) error { return p.photoPages.Files.BeginUpload(a.Request, a.uploadTarget()) }),
-		"POST /albums/{space}/added":         p.withAlbum(func(a *albumRequest) error { return p.photoPages.Files.FinishUploads(a.Request, a.uploadTarget()) }),
+		"POST /albums/{space}/add": p.withAlbum(func(a *albumRequest) error {
+			return p.photoPages.FilePages.ReceiveFormUpload(a.Request, a.uploadTarget())
+		}),
+		"POST /albums/{space}/add/{path...}": p.withAlbum(func(a *albumRequest) error { return p.photoPages.FilePages.BeginUpload(a.Request, a.uploadTarget()) }),
+		"POST /albums/{space}/added":         p.withAlbum(func(a *albumRequest) error { return p.photoPages.FilePages.FinishUploads(a.Request, a.uploadTarget()) }),
 	}}
 }
 
@@ -100,11 +102,11 @@ type albumRequest struct {
 
 // openAlbum looks up the current user's album by the name of its space, and opens its files.
 func (q *pageRequest) openAlbum(name string) (*albumRequest, error) {
-	a, err := q.albums.FindByName(q.User.Account, name)
+	a, err := q.albums.FindByName(q.UserSession.Account, name)
 	if err != nil {
 		return nil, err
 	}
-	fs, err := q.albums.UserFS(q.User.Account, name)
+	fs, err := q.albums.UserFS(q.UserSession.Account, name)
 	return &albumRequest{q, a, fs}, err
 }
 
@@ -134,7 +136,7 @@ func (a *albumRequest) albumPath() string { return "/albums/" + a.SpaceName }
 
 // openPersonalSpace returns the current user's own files.
 func (q *pageRequest) openPersonalSpace() (*space.FS, error) {
-	return q.photoPages.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
+	return q.photoPages.SpaceOpener.Space(q.R.Context(), q.UserSession.Account, q.UserSession.LoginName)
 }
 
 // describeUnavailability explains why albums cannot be created or changed at the moment: too few
@@ -146,7 +148,7 @@ func (q *pageRequest) describeUnavailability(err error) string {
 	case errors.Is(err, sharedspace.ErrPartitioned):
 		return q.Translate("albums.apart")
 	case errors.Is(err, space.ErrBoxOutdated):
-		if boxes, _ := q.photoPages.Files.DescribeOutdatedBoxes(q.Request); len(boxes) > 0 {
+		if boxes, _ := q.photoPages.FilePages.DescribeOutdatedBoxes(q.Request); len(boxes) > 0 {
 			return q.Translate("albums.old", "n", len(boxes), "boxes", q.Translator.JoinList(boxes))
 		}
 		return q.Translate("albums.old.soon")

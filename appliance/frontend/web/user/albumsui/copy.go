@@ -72,7 +72,7 @@ func (all *copyJobList) statusMessages(q *page.Request, name string) (messages [
 	defer all.mu.Unlock()
 	for _, e := range all.jobs {
 		switch d, _ := e.Snapshot(); {
-		case e.user != q.User.Account || name != "" && e.spaceName != name:
+		case e.user != q.UserSession.Account || name != "" && e.spaceName != name:
 		case d.Running:
 			messages = append(messages, page.Flash{Text: q.Translate("album.putting", "title", e.albumTitle)})
 		case d.Err != nil && q.MonotonicNow().Sub(e.startedAt) < failedJobTTL:
@@ -91,7 +91,7 @@ func copyFailedMessage(q *page.Request, title string, cause error) page.Flash {
 // ends within copyWaitTimeout, the user is redirected to next with a flash message. Otherwise the
 // user is redirected to a page that shows the job's status.
 func (q *pageRequest) runCopyJob(a album.Album, work func(context.Context) (album.CopyResult, error), next string, successMessage func(album.CopyResult) page.Flash) error {
-	e := &copyJob{user: q.User.Account, spaceName: a.SpaceName, albumTitle: a.Title, startedAt: q.MonotonicNow()}
+	e := &copyJob{user: q.UserSession.Account, spaceName: a.SpaceName, albumTitle: a.Title, startedAt: q.MonotonicNow()}
 	if !q.copyJobs.add(e) {
 		return space.ErrTooManyUploads
 	}
@@ -198,7 +198,7 @@ func (q *pageRequest) handleCopyToOwnFiles() error {
 	}
 	return q.runCopyJob(a.Album, work, back, func(count album.CopyResult) page.Flash {
 		n := page.Flash{Text: q.Translate(stringIf(count.CopiedCount > 0, "album.kept", "album.kept.same"), "folder", dir[1:])}
-		n.Link, n.LinkText = escapePath("/files/"+q.User.LoginName+dir), q.Translate("album.kept.look")
+		n.Link, n.LinkText = escapePath("/files/"+q.UserSession.LoginName+dir), q.Translate("album.kept.look")
 		return n
 	})
 }

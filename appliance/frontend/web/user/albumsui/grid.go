@@ -30,7 +30,7 @@ type albumGridBody struct {
 
 func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
 	b = albumGridBody{
-		SpaceName: a.SpaceName, Title: a.Title, AlbumURL: a.albumPath(), LiveUpdateURL: "/live" + a.albumPath() + "?" + a.R.URL.RawQuery, MembersText: a.photoPages.Files.DescribeAlbumSharing(a.Request, a.Album),
+		SpaceName: a.SpaceName, Title: a.Title, AlbumURL: a.albumPath(), LiveUpdateURL: "/live" + a.albumPath() + "?" + a.R.URL.RawQuery, MembersText: a.photoPages.FilePages.DescribeAlbumSharing(a.Request, a.Album),
 		CanAdd: a.UserPermission >= circlestate.PermissionAdd, CanManage: a.UserPermission == circlestate.PermissionManage, MaxSelectedPhotos: photosui.MaxSelectedPhotos, CopyJobMessages: a.copyJobs.statusMessages(a.Request, a.SpaceName),
 	}
 	if b.GridPage, err = a.photoPages.LoadGridPage(a.Request, a.SpaceName); err != nil {
@@ -38,7 +38,7 @@ func (a *albumRequest) buildGridBody() (b albumGridBody, err error) {
 	}
 	a.annotateReactions(b.Months)
 	b.NonPhotoCount = a.nonPhotoCount()
-	all, err := a.albums.GetOrLoad(a.User.Account)
+	all, err := a.albums.GetOrLoad(a.UserSession.Account)
 	b.IsOnlyAlbum = len(all) == 1
 	return b, err
 }
@@ -161,7 +161,7 @@ func (a *albumRequest) handlePhotoPickerPage() error {
 	if a.fs.ReadOnly() {
 		return space.ErrReadOnly
 	}
-	rows, err := a.photoPages.LoadGridPage(a.Request, a.User.LoginName)
+	rows, err := a.photoPages.LoadGridPage(a.Request, a.UserSession.LoginName)
 	if err != nil {
 		return err
 	}

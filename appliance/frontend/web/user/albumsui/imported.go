@@ -79,7 +79,7 @@ func (q *pageRequest) handleImportedAlbumsPage() error {
 	if err != nil {
 		return err
 	}
-	existing, err := q.albums.GetOrLoad(q.User.Account)
+	existing, err := q.albums.GetOrLoad(q.UserSession.Account)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (q *pageRequest) handleCreateImportedAlbums() error {
 		q.RedirectFlash(here, page.Flash{IsError: true, Text: q.Translate("several.none")})
 		return nil
 	}
-	p, user := q.Pages, q.User.Account
+	p, user := q.Pages, q.UserSession.Account
 	work := func(ctx context.Context) (_ album.CopyResult, err error) {
 		for i := 0; i < len(titles) && err == nil; i++ {
 			err = p.fillPrivateAlbum(ctx, own, user, titles[i], found[titles[i]])

@@ -45,9 +45,9 @@ func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 	defer cancel()
 	users, _ := q.albums.Users() // an error is unlikely, because list was just read from the same store
 	for _, a := range list {
-		t := AlbumTile{AlbumLink: filesui.NewAlbumLink(a), IsSharedFolder: a.IsSharedFolder, SharingText: q.Translate("album.whose", "name", users.DisplayNames[a.Owner])}
-		if a.Owner == q.User.Account {
-			t.SharingText = q.photoPages.Files.DescribeAlbumSharing(q.Request, a)
+		t := AlbumTile{AlbumLink: filesui.NewAlbumLink(a), IsSharedFolder: a.IsSharedFolder, SharingText: q.Translate("album.whose", "name", users.DisplayNames[a.OwnerID])}
+		if a.OwnerID == q.UserSession.Account {
+			t.SharingText = q.photoPages.FilePages.DescribeAlbumSharing(q.Request, a)
 		}
 		if c := q.loadCover(ctx, a); c.photoCount > 0 {
 			at := url.URL{Path: "/print/" + a.SpaceName + c.coverPhotoPath}
@@ -61,7 +61,7 @@ func (q *pageRequest) buildTiles(list []album.Album) (tiles []AlbumTile) {
 // loadCover returns the photo count and cover photo of an album. If they cannot be loaded before
 // ctx is done, it returns the cached values, or else the zero value. A shared folder has no cover.
 func (q *pageRequest) loadCover(ctx context.Context, a album.Album) albumCover {
-	fs, err := q.albums.UserFS(q.User.Account, a.SpaceName)
+	fs, err := q.albums.UserFS(q.UserSession.Account, a.SpaceName)
 	if err != nil || a.IsSharedFolder {
 		return albumCover{}
 	}
@@ -85,8 +85,8 @@ type SharedAlbums struct {
 
 // SharedWithUser returns the albums that are shared with the current user, for the home page.
 func (p *Pages) SharedWithUser(q *page.Request) SharedAlbums {
-	list, _ := p.albums.GetOrLoad(q.User.Account) // ignore the error, because the home page already reports when the circle state is unreadable
-	list = slices.DeleteFunc(list, func(a album.Album) bool { return a.Owner == q.User.Account })
+	list, _ := p.albums.GetOrLoad(q.UserSession.Account) // ignore the error, because the home page already reports when the circle state is unreadable
+	list = slices.DeleteFunc(list, func(a album.Album) bool { return a.OwnerID == q.UserSession.Account })
 	return SharedAlbums{(&pageRequest{p, q}).buildTiles(list[:min(len(list), maxHomePageAlbums)]), len(list) > 0 && q.Now().Sub(list[0].CreatedAt) < newAlbumMaxAge}
 }
 
@@ -104,17 +104,17 @@ type albumListBody struct {
 type deletedAlbum struct{ SpaceName, Title, RestorableUntil string }
 
 func (q *pageRequest) buildAlbumListBody() (b albumListBody, err error) {
-	all, err := q.albums.GetOrLoad(q.User.Account)
+	all, err := q.albums.GetOrLoad(q.UserSession.Account)
 	list := all
 	if b.Query = q.R.URL.Query().Get("q"); err == nil && b.Query != "" {
-		list, err = q.albums.Search(q.User.Account, b.Query)
+		list, err = q.albums.Search(q.UserSession.Account, b.Query)
 	}
 	if err != nil {
 		return b, err
 	}
 	b.LiveUpdateURL, b.ShowSearch, b.Tiles = "/live/albums?q="+url.QueryEscape(b.Query), len(all) > 8 || b.Query != "", q.buildTiles(list)
 	b.UnavailableReason, b.CopyJobMessages = q.describeUnavailability(q.albums.CheckCanCommit()), q.copyJobs.statusMessages(q.Request, "")
-	deleted, err := q.albums.ListRestorable(q.User.Account)
+	deleted, err := q.albums.ListRestorable(q.UserSession.Account)
 	for _, a := range deleted {
 		b.DeletedAlbums = append(b.DeletedAlbums, deletedAlbum{a.SpaceName, a.Title, q.Translator.FormatLongDate(a.EndedAt.Add(deletedAlbumRetention).In(q.Now().Location()))})
 	}
@@ -146,9 +146,9 @@ func (q *pageRequest) handleRestoreAlbum() error {
 	if err != nil {
 		return err
 	}
-	if err := q.albums.Undelete(q.R.Context(), q.User.Account, f.Get("album")); err != nil {
+	if err := q.albums.Undelete(q.R.Context(), q.UserSession.Account, f.Get("album")); err != nil {
 		return q.redirectWithResult(err, "/albums", "", page.Flash{})
 	}
-	a, err := q.albums.FindByName(q.User.Account, f.Get("album"))
+	a, err := q.albums.FindByName(q.UserSession.Account, f.Get("album"))
 	return q.redirectWithResult(err, "/albums", filesui.NewAlbumLink(a).URL, page.Flash{Text: q.Translate("album.back.done", "title", a.Title)})
 }

@@ -47,12 +47,12 @@ func (q *pageRequest) permissionLabel(perm circlestate.Permission) string {
 }
 
 // selectedMembers returns the users who are selected in the form, each with the chosen permission.
-func (q *pageRequest) selectedMembers() (list []circlestate.Member) {
+func (q *pageRequest) selectedMembers() (list []circlestate.SpaceMember) {
 	users, _ := q.albums.Users() // if users cannot be read, the membership change cannot be committed either
 	for _, id := range users.ActiveIDs {
 		if slices.Contains(q.R.PostForm["who"], string(id)) {
 			perm := parsePermission(q.R.PostForm.Get("may-" + string(id)))
-			list = append(list, circlestate.Member{Account: id, Permission: max(perm, circlestate.PermissionView)})
+			list = append(list, circlestate.SpaceMember{Account: id, Permission: max(perm, circlestate.PermissionView)})
 		}
 	}
 	return list
@@ -60,11 +60,11 @@ func (q *pageRequest) selectedMembers() (list []circlestate.Member) {
 
 // userRows returns a row for every user of the circle, except the album's owner and the current
 // user.
-func (q *pageRequest) userRows(a album.Album, selected []circlestate.Member) (list []userRow, _ error) {
+func (q *pageRequest) userRows(a album.Album, selected []circlestate.SpaceMember) (list []userRow, _ error) {
 	all, err := q.albums.Users()
 	in := circlestate.Space{Members: selected}
 	for _, id := range all.ActiveIDs {
-		if id == a.Owner || id == q.User.Account {
+		if id == a.OwnerID || id == q.UserSession.Account {
 			continue
 		}
 		perm := in.PermissionOf(id)
@@ -105,7 +105,7 @@ func (a *albumRequest) renderMembersPage(f *page.Form) error {
 		return err
 	}
 	for _, m := range a.Members {
-		if !b.CanManage || m.Account == a.Owner || m.Account == a.User.Account {
+		if !b.CanManage || m.Account == a.OwnerID || m.Account == a.UserSession.Account {
 			b.Users = append(b.Users, userRow{Name: all.DisplayNames[m.Account], ReadOnly: true, PermissionText: a.permissionLabel(m.Permission)})
 		}
 	}
@@ -126,7 +126,7 @@ func (a *albumRequest) handleAlbumSettings() error {
 	if err != nil {
 		return err
 	}
-	ctx, user, here, albumURL := a.R.Context(), a.User.Account, a.albumPath()+"/people", filesui.NewAlbumLink(a.Album).URL
+	ctx, user, here, albumURL := a.R.Context(), a.UserSession.Account, a.albumPath()+"/people", filesui.NewAlbumLink(a.Album).URL
 	switch f.Get("what") {
 	case "people":
 		return a.redirectWithResult(a.applyMemberChanges(), here, albumURL, page.Flash{Text: a.Translate("album.people.done")})
@@ -158,13 +158,13 @@ func (a *albumRequest) applyMemberChanges() error {
 	var before circlestate.Space
 	for _, field := range a.R.PostForm["was"] {
 		id, perm, _ := strings.Cut(field, " ")
-		before.Members = append(before.Members, circlestate.Member{Account: ident.AccountID(id), Permission: parsePermission(perm)})
+		before.Members = append(before.Members, circlestate.SpaceMember{Account: ident.AccountID(id), Permission: parsePermission(perm)})
 	}
 	all, err := a.albums.Users()
 	after := circlestate.Space{Members: a.selectedMembers()}
 	for _, id := range all.ActiveIDs {
-		if err == nil && after.PermissionOf(id) != before.PermissionOf(id) && id != a.Owner && id != a.User.Account {
-			err = a.albums.SetMemberPermission(a.R.Context(), a.User.Account, a.SpaceName, circlestate.Member{Account: id, Permission: after.PermissionOf(id)})
+		if err == nil && after.PermissionOf(id) != before.PermissionOf(id) && id != a.OwnerID && id != a.UserSession.Account {
+			err = a.albums.SetMemberPermission(a.R.Context(), a.UserSession.Account, a.SpaceName, circlestate.SpaceMember{Account: id, Permission: after.PermissionOf(id)})
 		}
 	}
 	return err

@@ -47,10 +47,10 @@ func (q *pageRequest) handleOrphansPage() error {
 	}
 	var b orphanedAlbumsBody
 	for _, a := range list {
-		b.Albums = append(b.Albums, orphanedAlbum{a.SpaceName, a.Title, users.DisplayNames[a.Owner]})
+		b.Albums = append(b.Albums, orphanedAlbum{a.SpaceName, a.Title, users.DisplayNames[a.OwnerID]})
 	}
 	for _, id := range users.ActiveIDs {
-		b.NewOwnerCandidates = append(b.NewOwnerCandidates, userRow{ID: id, Name: users.DisplayNames[id], Selected: id == q.User.Account})
+		b.NewOwnerCandidates = append(b.NewOwnerCandidates, userRow{ID: id, Name: users.DisplayNames[id], Selected: id == q.UserSession.Account})
 	}
 	return q.Render("album-left", page.Page{Title: q.Translate("orphan.title"), ActiveTab: "home", Body: b, ExtraStylesheet: "albums.css"})
 }
@@ -67,7 +67,7 @@ func (q *pageRequest) handleResolveOrphan() error {
 		return err
 	}
 	const here = "/albums/left"
-	a, err := q.albums.Orphan(f.Get("album"))
+	a, err := q.albums.FindOrphan(f.Get("album"))
 	if errors.Is(err, space.ErrNotFound) {
 		q.RedirectFlash(here, page.Flash{Text: q.Translate("orphan.answered")})
 		return nil
@@ -90,8 +90,8 @@ func (q *pageRequest) handleResolveOrphan() error {
 }
 
 func (q *pageRequest) deleteOrphan(a album.Album) error {
-	if err := q.albums.AssignOrphan(q.R.Context(), a.SpaceName, q.User.Account); err != nil {
+	if err := q.albums.AssignOrphan(q.R.Context(), a.SpaceName, q.UserSession.Account); err != nil {
 		return err
 	}
-	return q.albums.SoftDelete(q.R.Context(), q.User.Account, a.SpaceName)
+	return q.albums.SoftDelete(q.R.Context(), q.UserSession.Account, a.SpaceName)
 }

@@ -38,8 +38,8 @@ func (q *pageRequest) parseSelection() (c fileSelection, err error) {
 	if c.form, err = q.ParseForm(); err != nil {
 		return c, err
 	}
-	c.spaceName, c.isPhotoSelection = cmp.Or(c.form.Get("space"), q.User.LoginName), q.R.Form.Has("photos")
-	if c.fs, err = q.photoPages.Spaces.Space(q.R.Context(), q.User.Account, c.spaceName); err != nil {
+	c.spaceName, c.isPhotoSelection = cmp.Or(c.form.Get("space"), q.UserSession.LoginName), q.R.Form.Has("photos")
+	if c.fs, err = q.photoPages.SpaceOpener.Space(q.R.Context(), q.UserSession.Account, c.spaceName); err != nil {
 		return c, err
 	}
 	if len(q.R.Form["pick"]) > photosui.MaxSelectedPhotos {
@@ -91,7 +91,7 @@ func (q *pageRequest) handleShare() error {
 	}
 	isPost := q.R.Method == http.MethodPost
 	switch {
-	case c.spaceName != q.User.LoginName || slices.Contains(c.pickedPaths, "/"):
+	case c.spaceName != q.UserSession.LoginName || slices.Contains(c.pickedPaths, "/"):
 		return space.ErrNotFound
 	case isPost && q.R.PostForm.Has("into"):
 		a, err := q.openAlbum(c.form.Get("into"))
@@ -117,12 +117,12 @@ func (q *pageRequest) renderSharePage(c fileSelection) error {
 	if b.UnavailableReason, b.NeedsBoxUpdate = q.describeUnavailability(readyErr), errors.Is(readyErr, space.ErrBoxOutdated); b.UnavailableReason == c.form.Error {
 		b.UnavailableReason = ""
 	}
-	all, err := q.albums.GetOrLoad(q.User.Account)
+	all, err := q.albums.GetOrLoad(q.UserSession.Account)
 	if err == nil {
 		err = q.describeSelection(c, &b)
 	}
 	if err == nil {
-		b.Users, err = q.userRows(album.Album{Owner: q.User.Account}, q.selectedMembers())
+		b.Users, err = q.userRows(album.Album{OwnerID: q.UserSession.Account}, q.selectedMembers())
 	}
 	if err != nil {
 		return err
@@ -130,7 +130,7 @@ func (q *pageRequest) renderSharePage(c fileSelection) error {
 	b.IsFirstAlbum = len(all) == 0
 	for _, a := range all {
 		if a.UserPermission >= circlestate.PermissionAdd && len(c.pickedPaths) > 0 {
-			b.TargetAlbums = append(b.TargetAlbums, targetAlbum{a.SpaceName, a.Title, q.photoPages.Files.DescribeAlbumSharing(q.Request, a)})
+			b.TargetAlbums = append(b.TargetAlbums, targetAlbum{a.SpaceName, a.Title, q.photoPages.FilePages.DescribeAlbumSharing(q.Request, a)})
 		}
 	}
 	title := q.Translate("show.title")
@@ -208,7 +208,7 @@ func (q *pageRequest) createAlbumFromSelection(c fileSelection) error {
 		return err
 	}
 	opts := album.CreateOptions{Title: c.form.Get("title"), IsSharedFolder: c.form.Get("listed") != "", Members: q.selectedMembers(), IdempotencyKey: c.form.Get("key")}
-	created, err := q.albums.CreateAlbum(q.R.Context(), q.User.Account, opts)
+	created, err := q.albums.CreateAlbum(q.R.Context(), q.UserSession.Account, opts)
 	switch reason := q.describeUnavailability(err); {
 	case errors.Is(err, sharedspace.ErrInvalidTitle):
 		c.form.AddError("title", "album.title.wrong", "most", sharedspace.MaxTitleLength)

@@ -33,7 +33,7 @@ import (
 // box that runs the full software. The boxes belong to Ada, Bert, Carl and Dora, in that order.
 func runInCircle(t *testing.T, houses int, fn func(*testing.T, *appliancetest.Env, []*testHouse)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		var list []*testHouse
 		for i, keeper := range []string{"ada", "bert", "carl", "dora"}[:houses] {
 			b := w.StartBox(keeper+"s", keeper+" street", w.Net.AddMachine())
@@ -60,15 +60,15 @@ type testHouse struct {
 func newTestHouse(t *testing.T, b *appliancetest.Box) *testHouse {
 	h := &testHouse{Box: b, t: t}
 	c, albums, monitor := b.Circle(), b.Albums(), b.StatusMonitor()
-	files := filesui.New(filesui.Config{Spaces: h, Accounts: c, Status: monitor, Trash: trash.Purger{Circle: b.Node()}, Albums: &albums, MonotonicNow: time.Now})
-	photos := &photosui.Pages{Library: b.Photos(), Spaces: h, Files: files, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
+	files := filesui.New(filesui.Config{SpaceOpener: h, AccountLister: c, Status: monitor, TrashPurger: trash.Purger{CircleState: b.RaftNode()}, Albums: &albums, MonotonicNow: time.Now})
+	photos := &photosui.Pages{Library: b.PhotoLibrary(), SpaceOpener: h, FilePages: files, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
 	var err error
 	h.server, err = web.New(web.Config{
-		BoxID: b.ID(), Circle: c, Accounts: c, Invitations: c, Settings: c, Inviter: c.Inviter(), Sessions: b.Accounts(), Status: monitor, Spaces: h, ClaimGuard: web.NewClaimPolicy("", 0, nil),
+		BoxID: b.ID(), Circle: c, AccountService: c, InvitationService: c, SettingsService: c, BoxInviter: c.Inviter(), SessionService: b.Authenticator(), Status: monitor, SpaceOpener: h, ClaimGuard: web.NewClaimPolicy("", 0, nil),
 	}, web.Features{
-		Files: files, Photos: photos, Albums: albumsui.New(photos, time.Now),
-		Connect:  &connectui.Pages{}, // no test opens these pages
-		Recovery: &recoveryui.Pages{LossManager: c, Rejoin: b.Rejoiner(), Status: monitor},
+		FilePages: files, PhotoPages: photos, AlbumPages: albumsui.New(photos, time.Now),
+		ConnectPages:  &connectui.Pages{}, // no test opens these pages
+		RecoveryPages: &recoveryui.Pages{LossManager: c, RejoinManager: b.RejoinManager(), Status: monitor},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -93,10 +93,10 @@ func (h *testHouse) newBrowser(login string) *testBrowser {
 	acc, err := h.Circle().Account(login)
 	token := ""
 	if err == nil {
-		token, _, err = h.Accounts().IssueSession(acc.ID)
+		token, _, err = h.Authenticator().IssueSession(acc.ID)
 	}
 	if err == nil {
-		token, _, err = h.Accounts().BindSessionToHost(token, "localhost")
+		token, _, err = h.Authenticator().BindSessionToHost(token, "localhost")
 	}
 	if err != nil {
 		h.t.Fatal(err)
@@ -121,7 +121,7 @@ func bodyOnly(body string, _ int) string { return body }
 func (b *testBrowser) get(path string) string { return bodyOnly(b.browser.Get(path)) }
 
 func (b *testBrowser) post(path string, pairs ...string) string {
-	return bodyOnly(b.browser.Post(path, pairs...))
+	return bodyOnly(b.browser.PostForm(path, pairs...))
 }
 
 func (b *testBrowser) upload(path, name string, content []byte) string {
@@ -181,5 +181,5 @@ func (b *testBrowser) wantNoText(body string, texts ...string) {
 
 // testPhoto returns a JPEG photo taken in July 2024. Each seed produces different bytes.
 func testPhoto(seed int) []byte {
-	return phototest.Photo{Seed: seed, TakenAt: time.Date(2024, 7, seed, 12, 0, 0, 0, time.UTC)}.JPEG()
+	return phototest.Photo{ColourSeed: seed, TakenAt: time.Date(2024, 7, seed, 12, 0, 0, 0, time.UTC)}.JPEG()
 }

@@ -32,8 +32,8 @@ type SpaceOpener interface {
 
 // Pages serves the calendar, contacts and import pages. All fields are required.
 type Pages struct {
-	Spaces    SpaceOpener
-	Organizer *organizer.Organizer
+	SpaceOpener SpaceOpener
+	Organizer   *organizer.Organizer
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -56,7 +56,7 @@ type organizerRequest struct {
 
 func (p *Pages) wrapHandler(fn func(*organizerRequest) error) page.Handler {
 	return func(q *page.Request) error {
-		files, err := p.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
+		files, err := p.SpaceOpener.Space(q.R.Context(), q.UserSession.Account, q.UserSession.LoginName)
 		if err != nil {
 			return err
 		}
@@ -86,6 +86,6 @@ func (q *organizerRequest) displayTitle(title string) string {
 
 // filePageURL returns the URL of a file's page, which also lists its older versions.
 func (q *organizerRequest) filePageURL(filePath string) string {
-	u := url.URL{Path: path.Join("/files", q.User.LoginName, filePath)}
+	u := url.URL{Path: path.Join("/files", q.UserSession.LoginName, filePath)}
 	return u.EscapedPath()
 }

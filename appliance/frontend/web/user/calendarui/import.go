@@ -94,7 +94,7 @@ func (q *organizerRequest) handleImport() error {
 	}
 	r, err := q.Organizer.Import(q.R.Context(), q.userFiles, file, organizer.ImportTarget{Calendar: f.Values["calendar"], AddressBook: f.Values["book"]})
 	if cause, ok := errors.AsType[organizer.RejectReason](err); ok && r.EventCount+r.ContactCount == 0 {
-		f.Errors["export"] = q.describeImportError(cause) + " " + q.describeRemedy(cause)
+		f.FieldErrors["export"] = q.describeImportError(cause) + " " + q.describeRemedy(cause)
 		return q.renderImportForm(f)
 	}
 	if err != nil && r.AddedCount+r.UpdatedCount == 0 {
@@ -104,12 +104,12 @@ func (q *organizerRequest) handleImport() error {
 	if err != nil {
 		summary.ErrorText = q.ErrorMessage(err)
 	}
-	q.Redirect("/import/" + q.Flashes.Put(q.User.Account, summary, time.Hour))
+	q.Redirect("/import/" + q.FlashStore.Put(q.UserSession.Account, summary, time.Hour))
 	return nil
 }
 
 func (q *organizerRequest) handleImportResultPage() error {
-	r, ok := page.GetFlash[importSummary](q.Flashes, q.User.Account, q.R.PathValue("id"))
+	r, ok := page.GetFlash[importSummary](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
 	if !ok {
 		q.Redirect("/import")
 		return nil
@@ -137,7 +137,7 @@ func (q *organizerRequest) summarizeImport(r organizer.ImportResult) importSumma
 		summary.Lines = append(summary.Lines, q.Translate("import.into", "names", q.Translator.JoinList(titles)))
 	}
 	switch {
-	case r.MinHouseCopies == 1 && len(q.Circle.Roster().Houses()) == 1:
+	case r.MinHouseCopies == 1 && len(q.Circle.Roster().ActiveHouses()) == 1:
 		summary.Lines = append(summary.Lines, q.Translate("kept.here"))
 	case r.MinHouseCopies > 0:
 		summary.Lines = append(summary.Lines, q.Translate("kept", "n", r.MinHouseCopies))

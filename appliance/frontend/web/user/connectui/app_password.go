@@ -51,7 +51,7 @@ func (p *Pages) handleCreateAppPassword(q *page.Request) error {
 	if !f.Require("device") {
 		return rerender(f)
 	}
-	_, password, err := p.AppPasswords.AddAppPassword(q.R.Context(), q.User.LoginName, f.Get("device"))
+	_, password, err := p.AppPasswords.AddAppPassword(q.R.Context(), q.UserSession.LoginName, f.Get("device"))
 	switch {
 	case isRefusedWith(err, circlestate.LimitReached):
 		f.Error = q.Translate("device.full", "n", circlestate.MaxAppPasswords)
@@ -59,8 +59,8 @@ func (p *Pages) handleCreateAppPassword(q *page.Request) error {
 	case err != nil:
 		return q.RenderFormError(f, err, rerender, "device")
 	}
-	s := newAppPassword{Label: f.Get("device"), Login: q.User.LoginName, Password: password, kind: kind}
-	q.Redirect("/me/devices/" + q.Flashes.Put(q.User.Account, s, newPasswordTTL))
+	s := newAppPassword{Label: f.Get("device"), Login: q.UserSession.LoginName, Password: password, kind: kind}
+	q.Redirect("/me/devices/" + q.FlashStore.Put(q.UserSession.Account, s, newPasswordTTL))
 	return nil
 }
 
@@ -72,13 +72,13 @@ func isRefusedWith(err error, code circlestate.ResultCode) bool {
 
 func (p *Pages) handleNewPasswordPage(q *page.Request) error {
 	id := q.R.PathValue("id")
-	s, ok := page.GetFlash[newAppPassword](q.Flashes, q.User.Account, id)
+	s, ok := page.GetFlash[newAppPassword](q.FlashStore, q.UserSession.Account, id)
 	if !ok {
 		q.RedirectFlash("/connect", page.Flash{Text: q.Translate("device.gone"), Details: []string{q.Translate("device.gone.text")}})
 		return nil
 	}
 	if q.R.Method == http.MethodGet {
-		q.Flashes.Delete(id)
+		q.FlashStore.Delete(id)
 	}
 	b := p.buildConnectBody(q, s.kind)
 	b.NewPassword = &s
@@ -107,7 +107,7 @@ func (p *Pages) handleRevokeAppPassword(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	acc, err := p.Accounts.Account(q.User.LoginName)
+	acc, err := p.AccountFinder.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}

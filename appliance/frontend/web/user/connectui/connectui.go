@@ -54,10 +54,10 @@ type StatusReporter interface {
 
 // Pages serves the pages for connecting clients. All fields are required.
 type Pages struct {
-	AppPasswords AppPasswordStore
-	Accounts     AccountFinder
-	LoginFlows   LoginFlowService
-	Status       StatusReporter
+	AppPasswords  AppPasswordStore
+	AccountFinder AccountFinder
+	LoginFlows    LoginFlowService
+	Status        StatusReporter
 	// PublicDomain returns the public domain name of the circle, or an empty string while the
 	// circle has no working domain name.
 	PublicDomain func() string
@@ -125,7 +125,7 @@ func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress
 		r.IsIPAddress = err == nil
 	}
 	if kind == kindNetworkFolder {
-		r.Address += "/dav/" + url.PathEscape(q.User.LoginName) + "/"
+		r.Address += "/dav/" + url.PathEscape(q.UserSession.LoginName) + "/"
 	}
 	return r
 }
@@ -143,23 +143,23 @@ func (p *Pages) summarizeReplication(q *page.Request) replicationSummary {
 		q.Logger.Warn("cannot build status report", "err", err)
 		return replicationSummary{StatusText: q.Translate("calm.unknown")}
 	}
-	s, _ := r.SpaceByName(q.User.LoginName)
-	return replicationSummary{StatusText: r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()).Text, SafeToDeleteFromPhone: len(s.HousesWithCompleteCopy) > 1 && !s.Partitioned}
+	s, _ := r.SpaceByName(q.UserSession.LoginName)
+	return replicationSummary{StatusText: r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()).Text, SafeToDeleteFromPhone: len(s.HousesWithCompleteCopy) > 1 && !s.LacksQuorum}
 }
 
 // connectBody is the template data of the "Connect" page. If NewPassword is set, it is the data of
 // the page that shows a new app password.
 type connectBody struct {
 	serverAddress
-	ClientKind  clientKind
-	Replication replicationSummary
-	NewPassword *newAppPassword
+	ClientKind         clientKind
+	ReplicationSummary replicationSummary
+	NewPassword        *newAppPassword
 }
 
 func (p *Pages) buildConnectBody(q *page.Request, kind clientKind) connectBody {
 	b := connectBody{serverAddress: p.serverAddressFor(q, kind), ClientKind: kind}
 	if kind == kindPhone {
-		b.Replication = p.summarizeReplication(q)
+		b.ReplicationSummary = p.summarizeReplication(q)
 	}
 	return b
 }

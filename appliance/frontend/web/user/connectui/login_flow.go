@@ -79,7 +79,7 @@ func (p *Pages) handleApprovalPage(q *page.Request) error {
 	if err != nil && !errors.Is(err, account.ErrCodeExpired) {
 		return renderInvalidLink(q, err)
 	}
-	switch answered, mine, lookupErr := p.AppPasswords.LoginFlowStatus(q.User.LoginName, flow); {
+	switch answered, mine, lookupErr := p.AppPasswords.LoginFlowStatus(q.UserSession.LoginName, flow); {
 	case lookupErr != nil:
 		return lookupErr
 	case mine:
@@ -93,11 +93,11 @@ func (p *Pages) handleApprovalPage(q *page.Request) error {
 }
 
 func (p *Pages) renderApprovalPage(q *page.Request, flow account.LoginFlow, f *page.Form) error {
-	acc, err := p.Accounts.Account(q.User.LoginName)
+	acc, err := p.AccountFinder.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
 	}
-	b := clientApprovalBody{ClientName: flow.AppName, UserName: page.FullName(acc), IsCirclePartitioned: p.Accounts.Partitioned() && !f.Failed(), AtAppPasswordLimit: len(acc.AppPasswords) >= circlestate.MaxAppPasswords}
+	b := clientApprovalBody{ClientName: flow.AppName, UserName: page.FullName(acc), IsCirclePartitioned: p.AccountFinder.Partitioned() && !f.Failed(), AtAppPasswordLimit: len(acc.AppPasswords) >= circlestate.MaxAppPasswords}
 	all := ListConnectedClients(q, acc)
 	b.ReplaceableClients = slices.DeleteFunc(slices.Clone(all), func(d ConnectedClient) bool { return d.Name != flow.AppName })
 	// Propose to replace a connected client that has the same name as the new one. If there are
@@ -125,7 +125,7 @@ func (p *Pages) handleApproveClient(q *page.Request) error {
 		return err
 	}
 	// If the account has too many app passwords, the next page asks which one to replace.
-	switch err := p.AppPasswords.ApproveLoginFlow(q.R.Context(), q.User.LoginName, flow, f.Get("instead")); {
+	switch err := p.AppPasswords.ApproveLoginFlow(q.R.Context(), q.UserSession.LoginName, flow, f.Get("instead")); {
 	case err == nil, errors.Is(err, account.ErrCodeUsed), isRefusedWith(err, circlestate.LimitReached):
 		q.Redirect(q.R.URL.Path)
 		return nil

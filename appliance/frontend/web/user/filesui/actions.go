@@ -64,7 +64,7 @@ func (p pathRequest) redirectToEntry(dir, name string, n page.Flash) error {
 }
 
 func (p pathRequest) redirectToListing(dir, param, value string, n page.Flash) error {
-	p.listings.clear()
+	p.listingCache.clear()
 	to := p.urlFor("/files", dir)
 	if value != "" {
 		to += "?" + param + "=" + url.QueryEscape(value)
@@ -91,7 +91,7 @@ func (p pathRequest) describeCopies(copies int) string {
 // store the write, and whether a concurrent change caused it to be saved as a conflict copy under
 // another name.
 func (p pathRequest) writeResultMessage(key string, a space.WriteResult, pairs ...any) page.Flash {
-	n := page.Flash{Text: p.Translate(key, append(pairs, "name", a.Info.Name)...), Details: []string{p.describeCopies(a.Copies)}}
+	n := page.Flash{Text: p.Translate(key, append(pairs, "name", a.Info.Name)...), Details: []string{p.describeCopies(a.DurableCopyCount)}}
 	if a.IsConflictCopy {
 		n.Details = append(n.Details, p.Translate("beside", "name", a.Info.Name))
 	}
@@ -104,12 +104,12 @@ func (p pathRequest) handleMkdir(f *page.Form) error {
 		return p.renderFolderPage(f)
 	}
 	if err := space.CheckName(name); err != nil {
-		f.Errors["folder"] = p.explainErrorWithAdvice(err)
+		f.FieldErrors["folder"] = p.explainErrorWithAdvice(err)
 		return p.renderFolderPage(f)
 	}
 	a, err := p.fs.Mkdir(p.R.Context(), space.Join(p.path, name), space.WriteOptions{})
 	if err != nil {
-		f.Errors["folder"] = p.explainErrorWithAdvice(err)
+		f.FieldErrors["folder"] = p.explainErrorWithAdvice(err)
 		return p.renderFolderPage(f)
 	}
 	return p.redirectToEntry(p.path, a.Info.Name, p.writeResultMessage("did.mkdir", a))
@@ -131,7 +131,7 @@ func (p pathRequest) handleRename(f *page.Form) error {
 		name = p.preserveExtension(dir, old, name)
 	}
 	if err := space.CheckName(name); err != nil {
-		f.Errors["name"] = p.explainErrorWithAdvice(err)
+		f.FieldErrors["name"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
 	if name == old {
@@ -142,7 +142,7 @@ func (p pathRequest) handleRename(f *page.Form) error {
 		return p.redirectAfterConcurrentChange()
 	}
 	if err != nil {
-		f.Errors["name"] = p.explainErrorWithAdvice(err)
+		f.FieldErrors["name"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
 	n := p.writeResultMessage("did.rename", a, "old", old)
@@ -181,7 +181,7 @@ func (p pathRequest) handleMove(f *page.Form) error {
 		return p.redirectAfterConcurrentChange()
 	}
 	if err != nil {
-		f.Errors["to"] = p.explainErrorWithAdvice(err)
+		f.FieldErrors["to"] = p.explainErrorWithAdvice(err)
 		return p.rerenderWithErrors(f)
 	}
 	n := p.writeResultMessage("did.move", a, "to", folderDisplayName(to, p.rootTitle()))

@@ -23,10 +23,10 @@ func NewAlbumLink(a album.Album) AlbumLink {
 // FindAlbum returns the current user's album that is stored in the named space. It returns nil for
 // the user's own files.
 func (p *Pages) FindAlbum(q *page.Request, name string) (*album.Album, error) {
-	if p.cfg.Albums == nil || name == q.User.LoginName {
+	if p.cfg.Albums == nil || name == q.UserSession.LoginName {
 		return nil, nil
 	}
-	a, err := p.cfg.Albums.FindByName(q.User.Account, name)
+	a, err := p.cfg.Albums.FindByName(q.UserSession.Account, name)
 	return &a, err
 }
 
@@ -35,7 +35,7 @@ func (p *Pages) SearchAlbums(q *page.Request, query string) (list []AlbumLink, _
 	if p.cfg.Albums == nil || query == "" {
 		return nil, nil
 	}
-	found, err := p.cfg.Albums.Search(q.User.Account, query)
+	found, err := p.cfg.Albums.Search(q.UserSession.Account, query)
 	for _, a := range found {
 		list = append(list, NewAlbumLink(a))
 	}
@@ -60,7 +60,7 @@ func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
 	users, _ := p.cfg.Albums.Users() // an error is unlikely, because the album was just read from the same store
 	var names []string
 	for _, m := range a.Members {
-		if m.Account != q.User.Account {
+		if m.Account != q.UserSession.Account {
 			names = append(names, users.DisplayNames[m.Account])
 		}
 	}
@@ -77,13 +77,13 @@ func (p *Pages) describeOtherMembers(q *page.Request, a album.Album) string {
 // and permanent deletion, because they support only the first version of the circle's data format
 // (level 1). Each description names the box and the keeper to ask for an update.
 func (p *Pages) DescribeOutdatedBoxes(q *page.Request) (names []string, _ error) {
-	boxes, err := p.cfg.Trash.OutdatedBoxes()
+	boxes, err := p.cfg.TrashPurger.OutdatedBoxes()
 	if len(boxes) == 0 {
 		return nil, err
 	}
 	users := (&pageRequest{p, q}).userNames()
 	for _, b := range boxes {
-		names = append(names, q.Translate("removed.old.box", "place", q.Translator.FormatBoxAndHouse(b.Name, b.House), "keeper", users[b.Keeper]))
+		names = append(names, q.Translate("removed.old.box", "place", q.Translator.FormatBoxAndHouse(b.Name, b.HouseName), "keeper", users[b.KeeperID]))
 	}
 	return names, nil
 }

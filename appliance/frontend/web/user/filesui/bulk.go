@@ -70,8 +70,8 @@ func (t *bulkResult) add(p pathRequest, info space.Info, a space.WriteResult, er
 		t.failureMessages = append(t.failureMessages, p.Translate("upload.failed", "name", info.Name, "why", space.ExplainErrorIn(p.Translator, err).String()))
 		return
 	}
-	if len(t.succeededNames) == 0 || a.Copies < t.minCopies {
-		t.minCopies = a.Copies
+	if len(t.succeededNames) == 0 || a.DurableCopyCount < t.minCopies {
+		t.minCopies = a.DurableCopyCount
 	}
 	t.succeededNames = append(t.succeededNames, a.Info.Name)
 }

@@ -36,7 +36,7 @@ func unzip(t *testing.T, b []byte) map[string]string {
 
 func TestZip_DownloadsFolderTree(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	b.Upload("/files/ada/Garden?do=upload", "files", "Rüben & Äpfel.txt", "a list")
 	res := b.Do(httptest.NewRequest("GET", "/zip/ada/", nil))
@@ -58,29 +58,29 @@ func TestZip_DownloadsFolderTree(t *testing.T) {
 
 func TestBulkAction_MoveZipDeleteAndUndo(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "1", "b.txt", "2", "c.txt", "3")
 	body, _ := b.Get("/files/ada?pick=b.txt")
 	webtest.AssertContains(t, body, `value="b.txt" checked`, `value="a.txt">`, `<option value="/Garden">`)
-	body, _ = b.Post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
+	body, _ = b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
 	webtest.AssertContains(t, body, "2 things are in “Garden” now.", `name="picks" value="a.txt/b.txt"`)
 	if strings.Contains(body, `href="/files/ada/a.txt"`) {
 		t.Error("it is still there")
 	}
-	body, _ = b.Post("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/")
+	body, _ = b.PostForm("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/")
 	webtest.AssertContains(t, body, "2 things are in “Files” now.")
 	got := postForZip(b, "/files/ada?do=several", "pick", "a.txt", "pick", "c.txt", "what", "zip")
 	if names := slices.Sorted(mapKeys(got)); !slices.Equal(names, []string{"a.txt", "c.txt"}) {
 		t.Errorf("%q", names)
 	}
-	body, _ = b.Post("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove")
+	body, _ = b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove")
 	webtest.AssertContains(t, body, "2 things are removed.")
 	nodes := substringBetween(body, `name="node" value="`, `"`)
-	body, _ = b.Post("/files/ada?do=undo", "node", nodes)
+	body, _ = b.PostForm("/files/ada?do=undo", "node", nodes)
 	webtest.AssertContains(t, body, "2 things are back.", "a.txt", "b.txt")
-	body, _ = b.Post("/files/ada?do=several", "what", "remove")
+	body, _ = b.PostForm("/files/ada?do=several", "what", "remove")
 	webtest.AssertContains(t, body, "Nothing was ticked")
-	if body, _ := b.Post("/files/ada?do=several", "pick", "../x", "what", "remove"); !strings.Contains(body, "No file can have that name") {
+	if body, _ := b.PostForm("/files/ada?do=several", "pick", "../x", "what", "remove"); !strings.Contains(body, "No file can have that name") {
 		t.Error("a path is a name")
 	}
 }
@@ -106,7 +106,7 @@ func substringBetween(s, from, to string) string {
 // postForZip submits a form whose response is a ZIP archive, and returns the archive's files.
 func postForZip(b *webtest.Browser, path string, pairs ...string) map[string]string {
 	b.T.Helper()
-	body, code := b.Post(path, pairs...)
+	body, code := b.PostForm(path, pairs...)
 	if code != 200 {
 		b.T.Fatalf("%d: %s", code, body)
 	}

@@ -42,7 +42,7 @@ type uploadBundleEntry struct {
 type bundleEntryResult struct {
 	Index              int    `json:"n"`
 	Name               string `json:"name,omitempty"` // the name under which the file was stored
-	Copies             int    `json:"kept,omitempty"`
+	DurableCopyCount   int    `json:"kept,omitempty"`
 	IsDuplicate        bool   `json:"same,omitempty"` // an identical file already existed
 	ErrorText          string `json:"why,omitempty"`
 	ThumbnailUploadURL string `json:"draw,omitempty"` // where the browser may send a thumbnail; see UploadTarget
@@ -74,7 +74,7 @@ func (p pathRequest) receiveUploadBundle(key string) error {
 	for i, m := range list {
 		members[i] = p.resolveBundleEntry(m, folders)
 	}
-	outcomes, err := p.uploads.StoreBundle(p.R.Context(), p.User.Account, strings.Clone(key), members, body)
+	outcomes, err := p.uploadManager.StoreBundle(p.R.Context(), p.UserSession.Account, strings.Clone(key), members, body)
 	if errors.Is(err, space.ErrUploadTruncated) {
 		return p.writeUploadError(err)
 	}
@@ -83,7 +83,7 @@ func (p pathRequest) receiveUploadBundle(key string) error {
 	}
 	a := uploadResponse{ID: key, Done: true}
 	for _, n := range slices.Sorted(maps.Keys(outcomes)) {
-		a.Files = append(a.Files, p.newBundleEntryResult(key, n, outcomes[n]))
+		a.FileResults = append(a.FileResults, p.newBundleEntryResult(key, n, outcomes[n]))
 	}
 	return p.writeUploadResponse(http.StatusOK, a)
 }
@@ -167,7 +167,7 @@ func (p pathRequest) newBundleEntryResult(key string, n int, o upload.FileResult
 	if o.Err != nil {
 		return bundleEntryResult{Index: n, ErrorText: p.explainUploadError(o.Err).String()}
 	}
-	a := bundleEntryResult{Index: n, Name: o.Result.Info.Name, Copies: o.Result.Copies, IsDuplicate: o.Result.SameContentExisted}
+	a := bundleEntryResult{Index: n, Name: o.Result.Info.Name, DurableCopyCount: o.Result.DurableCopyCount, IsDuplicate: o.Result.SameContentExisted}
 	if p.uploadTarget != nil && !o.Result.Info.IsDir {
 		a.ThumbnailUploadURL = p.uploadTarget.ThumbnailUploadURL(a.Name, key+"."+strconv.Itoa(n))
 	}
@@ -177,11 +177,11 @@ func (p pathRequest) newBundleEntryResult(key string, n int, o upload.FileResult
 // completedUploads returns the files that the current user has uploaded under id. The ID is that of
 // a resumable upload, of a bundle (a request with many small files), or of one file in a bundle.
 func (q *pageRequest) completedUploads(id string) (files []space.WriteResult) {
-	if st, err := q.uploads.Progress(q.User.Account, id); err == nil && st.Done {
+	if st, err := q.uploadManager.Progress(q.UserSession.Account, id); err == nil && st.Done {
 		return []space.WriteResult{st.Result}
 	}
 	key, index, hasIndex := strings.Cut(id, ".")
-	arrived := q.uploads.BundleResults(q.R.Context(), q.User.Account, key)
+	arrived := q.uploadManager.BundleResults(q.R.Context(), q.UserSession.Account, key)
 	for _, n := range slices.Sorted(maps.Keys(arrived)) {
 		if a := arrived[n].Result; !a.Info.IsDir && (!hasIndex || index == strconv.Itoa(n)) {
 			files = append(files, a)

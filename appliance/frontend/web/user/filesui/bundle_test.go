@@ -38,23 +38,23 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 		"a/empty/", "", "../out.txt", "x", "\x01", "x", strings.Repeat("d/", 70)+"x", "x")
 	for range 2 { // the retry simulates a lost response
 		a, code := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", body)
-		if code != http.StatusOK || len(a.Files) != 9 {
+		if code != http.StatusOK || len(a.FileResults) != 9 {
 			t.Fatalf("%d %+v", code, a)
 		}
-		for i, want := range []bundleEntryResult{{Name: "new.txt", Copies: 2}, {Index: 1, Name: "taken (2).txt", Copies: 2}, {Index: 2, Name: "same.txt", IsDuplicate: true}} {
-			if a.Files[i] != want {
-				t.Errorf("%+v, want %+v", a.Files[i], want)
+		for i, want := range []bundleEntryResult{{Name: "new.txt", DurableCopyCount: 2}, {Index: 1, Name: "taken (2).txt", DurableCopyCount: 2}, {Index: 2, Name: "same.txt", IsDuplicate: true}} {
+			if a.FileResults[i] != want {
+				t.Errorf("%+v, want %+v", a.FileResults[i], want)
 			}
 		}
-		for i, f := range a.Files {
+		for i, f := range a.FileResults {
 			if refused := f.ErrorText != ""; refused != (i >= 6) {
 				t.Errorf("%+v", f)
 			}
 		}
 	}
-	page, _ := b.Post("/files/ada?do=uploaded", "id", "k")
+	page, _ := b.PostForm("/files/ada?do=uploaded", "id", "k")
 	webtest.AssertContains(t, page, "4 files are here.", "Kept in 2 houses.", "One other was here already", "the new one is called “taken (2).txt”")
-	page, _ = b.Post("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
+	page, _ = b.PostForm("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
 	webtest.AssertContains(t, page, "104 files are here.", "One other was here already", "You stopped it")
 	fs, _ := w.Space(t.Context(), webtest.AccountID("ada"), "ada")
 	top, _ := fs.List(t.Context(), "/")
@@ -85,12 +85,12 @@ func TestBundle_UsesUploadTarget(t *testing.T) {
 	var uploadedFile space.Info
 	b.Handler.(*http.ServeMux).HandleFunc("POST /add/{path...}", func(rw http.ResponseWriter, r *http.Request) {
 		q := w.Renderer.NewRequest(rw, r)
-		q.User = account.Session{Account: webtest.AccountID("ada"), LoginName: "ada"}
+		q.UserSession = account.Session{Account: webtest.AccountID("ada"), LoginName: "ada"}
 		q.Serve(func(q *page.Request) error { return w.pages.BeginUpload(q, target) })
 		uploadedFile, _ = w.pages.UploadedFile(q, "k.1")
 	})
 	a, code := sendUploadRequest(b, "POST", "/add/?bundle=k", buildBundleBody("one/image.jpg", "1", "two/image.jpg", "2", "empty/", ""))
-	if code != http.StatusOK || len(a.Files) != 3 || a.Files[1].ThumbnailUploadURL != "k.1" || a.Files[2].ThumbnailUploadURL != "" || uploadedFile.Path != "/Photos/2026/image (2).jpg" {
+	if code != http.StatusOK || len(a.FileResults) != 3 || a.FileResults[1].ThumbnailUploadURL != "k.1" || a.FileResults[2].ThumbnailUploadURL != "" || uploadedFile.Path != "/Photos/2026/image (2).jpg" {
 		t.Errorf("%d %+v; the second is at %q", code, a, uploadedFile.Path)
 	}
 }
@@ -109,8 +109,8 @@ func TestBundle_RejectsInvalidRequests(t *testing.T) {
 	if a, code := sendUploadRequest(w.NewBrowser("ben"), "POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); code != http.StatusNotFound {
 		t.Errorf("into another's space: %d %+v", code, a)
 	}
-	w.Store("ada").InjectError(space.ErrFull)
-	if a, _ := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); len(a.Files) != 1 || !strings.Contains(a.Files[0].ErrorText, "room") {
+	w.SpaceStore("ada").InjectError(space.ErrFull)
+	if a, _ := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); len(a.FileResults) != 1 || !strings.Contains(a.FileResults[0].ErrorText, "room") {
 		t.Errorf("without room: %+v", a)
 	}
 	page, _ := b.Get("/files/ada")

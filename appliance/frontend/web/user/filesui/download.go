@@ -50,12 +50,12 @@ func (q *pageRequest) handleDownload() error {
 		return err // an error page is better than half a file
 	}
 	dispositionType := "inline"
-	if !sniffed.Kind.CanDisplayInline() || q.R.URL.Query().Has("save") {
+	if !sniffed.FileType.CanDisplayInline() || q.R.URL.Query().Has("save") {
 		dispositionType = "attachment"
 	}
 	h := q.W.Header()
 	h.Set("Content-Type", safeContentType(sniffed))
-	h.Set("Content-Disposition", contentDisposition(dispositionType, sniffed.Kind.NameWithExtension(info.Name)))
+	h.Set("Content-Disposition", contentDisposition(dispositionType, sniffed.FileType.NameWithExtension(info.Name)))
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set("Cache-Control", "private, no-cache")
 	h.Set("ETag", info.ETag())
@@ -67,12 +67,12 @@ func (q *pageRequest) handleDownload() error {
 // plain text, and no type is sent that could make the browser execute stored content.
 func safeContentType(s space.SniffResult) string {
 	switch {
-	case s.Kind.Category == filetype.Text:
+	case s.FileType.Category == filetype.Text:
 		return "text/plain; charset=" + s.Charset.Name
-	case !s.Kind.CanDisplayInline() && s.Kind.MediaType != "application/pdf" && s.Kind.Category != filetype.Image:
+	case !s.FileType.CanDisplayInline() && s.FileType.MediaType != "application/pdf" && s.FileType.Category != filetype.Image:
 		return "application/octet-stream"
-	case s.Kind.MediaType == "image/svg+xml":
+	case s.FileType.MediaType == "image/svg+xml":
 		return "application/octet-stream"
 	}
-	return s.Kind.MediaType
+	return s.FileType.MediaType
 }

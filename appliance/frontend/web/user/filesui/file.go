@@ -35,7 +35,7 @@ func (q *pageRequest) resolvePath() (p pathRequest, err error) {
 	if p.path, err = space.Clean("/" + q.R.PathValue("path")); err != nil {
 		return p, err
 	}
-	if p.fs, err = q.cfg.Spaces.Space(q.R.Context(), q.User.Account, p.spaceName); err != nil {
+	if p.fs, err = q.cfg.SpaceOpener.Space(q.R.Context(), q.UserSession.Account, p.spaceName); err != nil {
 		return p, err
 	}
 	if p.site = q.Pages.findSiteLink(p.spaceName); p.site == nil {
@@ -51,7 +51,7 @@ func (p pathRequest) urlFor(prefix, filePath string) string {
 }
 
 func (q *pageRequest) handleOwnFilesRedirect() error {
-	q.Redirect("/files/" + url.PathEscape(q.User.LoginName))
+	q.Redirect("/files/" + url.PathEscape(q.UserSession.LoginName))
 	return nil
 }
 
@@ -135,7 +135,7 @@ func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 		k, known := filetype.FromName(info.Name)
 		l.SizeText, l.Kind = p.Translator.FormatBytes(info.Size), string(k.Category)
 		if thumbnail.MayHaveThumbnail(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= safeimage.MaxBytes { // without a known extension, only the content tells the type
-			l.ThumbnailURL = p.urlFor("/small", info.Path) + "?version=" + url.QueryEscape(info.Version.String())
+			l.ThumbnailURL = p.urlFor("/small", info.Path) + "?version=" + url.QueryEscape(info.VersionID.String())
 		}
 	}
 	if info.ModTime.IsZero() {
@@ -172,14 +172,14 @@ type fileBody struct {
 	Versions          []versionRow
 	MoveTargetFolders []string // folders to which the file can be moved
 	ParentDir         string   // the folder that contains the file
-	Author            string
+	AuthorName        string
 	FullScreenURL     string // the full-screen page of a photo or video
 	Replication       replicationBody
 }
 
 type versionRow struct {
-	ID, ModifiedText, SizeText, Author, ContentURL string
-	IsCurrent                                      bool
+	ID, ModifiedText, SizeText, AuthorName, ContentURL string
+	IsCurrent                                          bool
 }
 
 func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
@@ -187,22 +187,22 @@ func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	body := fileBody{entryRow: p.newEntryRow(info, false), Breadcrumbs: p.breadcrumbs(), ParentDir: dir, Replication: p.buildReplicationBody()}
 	body.Breadcrumbs[len(body.Breadcrumbs)-2].URL += "?at=" + url.QueryEscape(info.Name) // link back to the file's position in the listing
 	sniffed := p.sniffContent()
-	if body.Kind = string(sniffed.Kind.Category); sniffed.Kind.CanDisplayInline() {
-		body.MediaType, body.TextPreview, body.PreviewTruncated = sniffed.Kind.MediaType, sniffed.TextPreview, sniffed.Truncated
+	if body.Kind = string(sniffed.FileType.Category); sniffed.FileType.CanDisplayInline() {
+		body.MediaType, body.TextPreview, body.PreviewTruncated = sniffed.FileType.MediaType, sniffed.TextPreview, sniffed.Truncated
 	}
 	if photometa.IsPhotoOrVideo(info.Name) {
 		body.FullScreenURL = p.urlFor("/photo", info.Path)
 	}
 	users := p.userNames()
-	body.Author = users[info.Author]
+	body.AuthorName = users[info.Author]
 	versions, err := p.fs.Versions(p.R.Context(), p.path)
 	if err != nil {
 		return err
 	}
 	for _, v := range versions {
-		id := v.Version.String()
+		id := v.VersionID.String()
 		body.Versions = append(body.Versions, versionRow{ID: id, ModifiedText: p.FormatTime(v.ModTime), SizeText: p.Translator.FormatBytes(v.Size),
-			Author: users[v.Author], IsCurrent: v.Version == info.Version, ContentURL: body.ContentURL + "?version=" + url.QueryEscape(id)})
+			AuthorName: users[v.Author], IsCurrent: v.VersionID == info.VersionID, ContentURL: body.ContentURL + "?version=" + url.QueryEscape(id)})
 	}
 	if body.MoveTargetFolders, err = p.listMoveTargets(); err != nil {
 		return err
@@ -214,7 +214,7 @@ func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 // cannot be read at the moment, it derives the type from the name.
 func (p pathRequest) sniffContent() (s space.SniffResult) {
 	_, name := space.Split(p.path)
-	s.Kind, _ = filetype.FromName(name)
+	s.FileType, _ = filetype.FromName(name)
 	if file, err := p.fs.Open(p.R.Context(), p.path); err == nil {
 		defer file.Close()
 		if seen, err := file.Sniff(); err == nil {
@@ -231,7 +231,7 @@ func (p pathRequest) listMoveTargets() (list []string, err error) {
 	for i := 0; i < len(list) && len(list) < maxMoveTargets; i++ {
 		in := p
 		in.path = list[i]
-		infos, err := p.listings.getStale(in)
+		infos, err := p.listingCache.getStale(in)
 		if errors.Is(err, space.ErrNotFound) {
 			continue // deleted in the meantime
 		}

@@ -50,45 +50,45 @@ type StatusReporter interface {
 // Config holds the dependencies of the file pages. Albums, Sites, Thumbnails and Uploads are
 // optional. All other fields are required.
 type Config struct {
-	Spaces       SpaceOpener
-	Accounts     AccountLister
-	Status       StatusReporter
-	Trash        trash.Purger
-	MonotonicNow func() time.Time // clock for the expiry of cached listings and uploads
+	SpaceOpener   SpaceOpener
+	AccountLister AccountLister
+	Status        StatusReporter
+	TrashPurger   trash.Purger
+	MonotonicNow  func() time.Time // clock for the expiry of cached listings and uploads
 
 	// Albums holds the albums of the circle. If it is nil, users have only their own files.
 	Albums *album.Albums
 	// Sites holds the sites of the circle, which their authors can also browse as folders. It may
 	// be nil.
 	Sites *site.Sites
-	// Thumbnails is the thumbnail generator that the whole box shares. If it is nil, the pages
+	// ThumbnailGenerator is the thumbnail generator that the whole box shares. If it is nil, the pages
 	// create their own.
-	Thumbnails *thumbnail.Generator
-	// Uploads is the upload tracker that the whole box shares. If it is nil, the pages create their
+	ThumbnailGenerator *thumbnail.Generator
+	// UploadManager is the upload tracker that the whole box shares. If it is nil, the pages create their
 	// own.
-	Uploads *upload.Manager
+	UploadManager *upload.Manager
 }
 
 // Pages serves the file pages. It is safe for concurrent use.
 type Pages struct {
-	cfg      Config
-	uploads  *upload.Manager
-	listings *listingCache
+	cfg           Config
+	uploadManager *upload.Manager
+	listingCache  *listingCache
 }
 
 // New returns the file pages for cfg.
 func New(cfg Config) *Pages {
-	if cfg.Thumbnails == nil {
-		cfg.Thumbnails = thumbnail.New(thumbnail.Config{})
+	if cfg.ThumbnailGenerator == nil {
+		cfg.ThumbnailGenerator = thumbnail.New(thumbnail.Config{})
 	}
-	if cfg.Uploads == nil {
-		cfg.Uploads = upload.NewManager(cfg.MonotonicNow)
+	if cfg.UploadManager == nil {
+		cfg.UploadManager = upload.NewManager(cfg.MonotonicNow)
 	}
-	return &Pages{cfg: cfg, uploads: cfg.Uploads, listings: &listingCache{now: cfg.MonotonicNow}}
+	return &Pages{cfg: cfg, uploadManager: cfg.UploadManager, listingCache: &listingCache{now: cfg.MonotonicNow}}
 }
 
 // Close aborts the uploads that are in progress.
-func (p *Pages) Close() { p.uploads.Close() }
+func (p *Pages) Close() { p.uploadManager.Close() }
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
@@ -128,7 +128,7 @@ func (p *Pages) wrapHandler(fn func(*pageRequest) error) page.Handler {
 
 // userNames returns the display name of each account.
 func (q *pageRequest) userNames() map[ident.AccountID]string {
-	accounts, err := q.cfg.Accounts.Accounts()
+	accounts, err := q.cfg.AccountLister.Accounts()
 	if err != nil {
 		return nil // a listing is still useful without user names
 	}

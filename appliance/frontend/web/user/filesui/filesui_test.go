@@ -21,7 +21,7 @@ func TestUploadAndDownload(t *testing.T) {
 	webtest.AssertContains(t, body, "2 files are here.", "Kept in 2 houses.", "hens.txt", "eggs.txt")
 	body, _ = b.Upload("/files/ada?do=upload", "files", "hens.txt", "brown hens")
 	webtest.AssertContains(t, body, "“hens (2).txt” is here.", "There was another “hens.txt” here before.", "Replace the older one")
-	body, _ = b.Post("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt")
+	body, _ = b.PostForm("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt")
 	webtest.AssertContains(t, body, "“hens.txt” is the new one now.", "kept as an older version")
 	if strings.Contains(body, "hens (2).txt") {
 		t.Error("it is there twice")
@@ -88,13 +88,13 @@ func TestDownload_SupportsVideoSeeking(t *testing.T) {
 func TestFileAction_StaleFormChangesNothing(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
-	b.Post("/files/ada/hens.txt?do=rename", "name", "our hens.txt")
+	b.PostForm("/files/ada/hens.txt?do=rename", "name", "our hens.txt")
 	for _, old := range [][3]string{{"rename", "name", "the hens.txt"}, {"move", "to", "/"}, {"remove", "", ""}} {
 		if old[0] == "move" {
-			b.Post("/files/ada?do=mkdir", "folder", "Garden")
+			b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 			old[2] = "/Garden"
 		}
-		body, code := b.Post("/files/ada/hens.txt?do="+old[0], old[1], old[2])
+		body, code := b.PostForm("/files/ada/hens.txt?do="+old[0], old[1], old[2])
 		if code != http.StatusOK {
 			t.Errorf("%s: %d", old[0], code)
 		}
@@ -107,25 +107,25 @@ func TestFileAction_StaleFormChangesNothing(t *testing.T) {
 
 func TestFolder_CreateRenameMoveAndSearch(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	body, _ := b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	webtest.AssertContains(t, body, "The folder “Garden” is made.")
-	body, code := b.Post("/files/ada?do=mkdir", "folder", "Garden")
+	body, code := b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	if code != http.StatusUnprocessableEntity {
 		t.Errorf("%d", code)
 	}
 	webtest.AssertContains(t, body, "Something of that name is here already.", `value="Garden"`)
-	body, _ = b.Post("/files/ada?do=mkdir", "folder", " ")
+	body, _ = b.PostForm("/files/ada?do=mkdir", "folder", " ")
 	webtest.AssertContains(t, body, "Please give the folder a name.")
-	body, _ = b.Post("/files/ada?do=mkdir", "folder", "a/b")
+	body, _ = b.PostForm("/files/ada?do=mkdir", "folder", "a/b")
 	webtest.AssertContains(t, body, "No file can have that name here.")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	body, _ = b.Post("/files/ada/a.txt?do=rename", "name", "b.txt")
+	body, _ = b.PostForm("/files/ada/a.txt?do=rename", "name", "b.txt")
 	webtest.AssertContains(t, body, "“a.txt” is called “b.txt” now.", "Undo")
-	body, _ = b.Post("/files/ada/b.txt?do=rename", "name", "Garden")
+	body, _ = b.PostForm("/files/ada/b.txt?do=rename", "name", "Garden")
 	webtest.AssertContains(t, body, "Something of that name is here already.")
-	body, _ = b.Post("/files/ada/b.txt?do=rename", "name", "x/y")
+	body, _ = b.PostForm("/files/ada/b.txt?do=rename", "name", "x/y")
 	webtest.AssertContains(t, body, "No file can have that name here.")
-	body, _ = b.Post("/files/ada/b.txt?do=move", "to", "/Garden")
+	body, _ = b.PostForm("/files/ada/b.txt?do=move", "to", "/Garden")
 	webtest.AssertContains(t, body, "“b.txt” is in “Garden” now.")
 	body, _ = b.Get("/files/ada/Garden")
 	webtest.AssertContains(t, body, "b.txt", `href="/files/ada"`)
@@ -141,7 +141,7 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "first")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "second")
-	b.Post("/files/ada?do=replace", "new", "a (2).txt", "old", "a.txt")
+	b.PostForm("/files/ada?do=replace", "new", "a (2).txt", "old", "a.txt")
 	body, _ := b.Get("/files/ada/a.txt")
 	webtest.AssertContains(t, body, "<pre class=\"preview\">second</pre>", "Older versions", "the newest", "by Ada Brown")
 	v := versionFieldPattern.FindStringSubmatch(body)
@@ -152,7 +152,7 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	if got := b.ReadBody(res); got != "first" {
 		t.Errorf("the old version: %q", got)
 	}
-	body, _ = b.Post("/files/ada/a.txt?do=restore", "version", v[1])
+	body, _ = b.PostForm("/files/ada/a.txt?do=restore", "version", v[1])
 	webtest.AssertContains(t, body, "<pre class=\"preview\">first</pre>", "is the newest again")
 	if _, code := b.Get("/get/ada/a.txt?version=nonsense"); code != http.StatusNotFound {
 		t.Errorf("a version of nothing: %d", code)
@@ -163,11 +163,11 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 // explanation for users, and never as a Go error.
 func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
-	w.Store("ada").InjectError(space.ErrFull)
+	w.SpaceStore("ada").InjectError(space.ErrFull)
 	body, _ := b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
 	webtest.AssertContains(t, body, "No file could be stored.", "There is no room left for this.", "they make room at once", "What others have removed keeps its room")
-	w.Store("ada").InjectError(os.ErrInvalid)
-	body, _ = b.Post("/files/ada?do=mkdir", "folder", "x")
+	w.SpaceStore("ada").InjectError(os.ErrInvalid)
+	body, _ = b.PostForm("/files/ada?do=mkdir", "folder", "x")
 	if strings.Contains(body, "invalid argument") {
 		t.Errorf("an error of the program is shown: %s", body)
 	}
@@ -176,7 +176,7 @@ func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 
 func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.Submit("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
+	body, _ := b.PostBody("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
 	webtest.AssertContains(t, body, "No file could be stored.")
 	if body, _ = b.Get("/files/ada"); strings.Contains(body, "a.txt") {
 		t.Error("half a file is there")

@@ -109,7 +109,7 @@ type listingBody struct {
 	Entries                              []entryRow
 	JunkEntries                          []entryRow   // files that operating systems leave behind, shown collapsed
 	RowRenderer                          *rowRenderer // renders Entries and JunkEntries
-	Query                                string       // the search query
+	SearchQuery                          string       // the search query
 	MayHaveMoreResults                   bool         // the search may have more matches than it returned
 	Replication                          replicationBody
 	SortLinks                            []viewLink
@@ -158,15 +158,15 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 		body.FolderName = p.rootTitle()
 	}
 	params := p.R.URL.Query()
-	body.Query = strings.TrimSpace(params.Get("q"))
-	body.SelectionMode = params.Has("pick") && body.Query == ""
+	body.SearchQuery = strings.TrimSpace(params.Get("q"))
+	body.SelectionMode = params.Has("pick") && body.SearchQuery == ""
 	by := p.requestedSortOrder()
-	list, more, err := p.listOrSearch(body.Query, by)
+	list, more, err := p.listOrSearch(body.SearchQuery, by)
 	if err == nil && p.isPersonalSpace() {
-		body.MatchingAlbums, err = p.SearchAlbums(p.Request, body.Query)
+		body.MatchingAlbums, err = p.SearchAlbums(p.Request, body.SearchQuery)
 	}
 	if err == nil && p.isPersonalSpace() {
-		body.MatchingSites, err = p.searchSites(p.Request, body.Query)
+		body.MatchingSites, err = p.searchSites(p.Request, body.SearchQuery)
 	}
 	if err != nil {
 		return body, err
@@ -176,8 +176,8 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 	shown := list[offset:min(offset+rowsPerPage, len(list))]
 	body.Entries = make([]entryRow, 0, len(shown))
 	for _, info := range shown {
-		l := p.newEntryRow(info, body.Query != "")
-		if l.PageNumber = body.PageNumber; body.Query == "" {
+		l := p.newEntryRow(info, body.SearchQuery != "")
+		if l.PageNumber = body.PageNumber; body.SearchQuery == "" {
 			l.ListingURL, l.Selected = body.URL, body.SelectionMode && params.Get("pick") == info.Name
 		}
 		if sortGroup(info) == 2 {
@@ -201,7 +201,7 @@ func (p pathRequest) buildListingBody() (listingBody, error) {
 // result more says that the search may have more matches.
 func (p pathRequest) listOrSearch(query string, by sortOrder) (list []space.Info, more bool, err error) {
 	if query == "" {
-		list, err = p.listings.get(p, by)
+		list, err = p.listingCache.get(p, by)
 		return list, false, err
 	}
 	list, more, err = p.fs.Search(p.R.Context(), query, maxSearchResults)

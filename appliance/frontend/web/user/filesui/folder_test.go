@@ -68,7 +68,7 @@ func TestListing_PaginationShowsEveryFileOnce(t *testing.T) {
 			t.Errorf("%s: %d of %d are on a page", from, len(seen), len(files))
 		}
 	}
-	body, _ := b.Post("/files/ada/IMG%20399.txt?do=rename", "name", "IMG 399b.txt")
+	body, _ := b.PostForm("/files/ada/IMG%20399.txt?do=rename", "name", "IMG 399b.txt")
 	if names := listedNames(body); len(names) != rowsPerPage || names[len(names)-1] != "IMG 399b.txt" {
 		t.Error("whoever renames a file is led to another page of the list")
 	}
@@ -84,13 +84,13 @@ func TestListingCache_RefreshesAfterChange(t *testing.T) {
 	}
 	w.writeFiles(t, files)
 	b.Get("/files/ada")
-	if len(w.pages.listings.listings) != 1 {
-		t.Fatalf("%d lists are kept", len(w.pages.listings.listings))
+	if len(w.pages.listingCache.listings) != 1 {
+		t.Fatalf("%d lists are kept", len(w.pages.listingCache.listings))
 	}
 	w.writeFiles(t, map[string]string{"A new one.txt": ""})
 	body, _ := b.Get("/files/ada")
-	if got := listedNames(body); got[0] != "A new one.txt" || len(w.pages.listings.listings) != 1 {
-		t.Errorf("%s is first; %d lists", got[0], len(w.pages.listings.listings))
+	if got := listedNames(body); got[0] != "A new one.txt" || len(w.pages.listingCache.listings) != 1 {
+		t.Errorf("%s is first; %d lists", got[0], len(w.pages.listingCache.listings))
 	}
 }
 
@@ -139,7 +139,7 @@ func TestListing_BidiOverrideCannotHideExtension(t *testing.T) {
 func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"Opa im Garten": testJPEG(), "IMG_1007.JPG": testJPEG()})
-	body, _ := b.Post("/files/ada/IMG_1007.JPG?do=rename", "name", "Oma am See")
+	body, _ := b.PostForm("/files/ada/IMG_1007.JPG?do=rename", "name", "Oma am See")
 	webtest.AssertContains(t, body, "“IMG_1007.JPG” is called “Oma am See.JPG” now.", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
 	res := b.Do(httptest.NewRequest("GET", "/small/ada/Opa%20im%20Garten", nil))
 	if res.Header.Get("Content-Type") != "image/jpeg" {
@@ -151,7 +151,7 @@ func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	if h.Get("Content-Type") != "image/jpeg" || !strings.HasSuffix(h.Get("Content-Disposition"), "Opa%20im%20Garten.jpg") {
 		t.Errorf("downloaded: %v", h)
 	}
-	body, _ = b.Post("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See")
+	body, _ = b.PostForm("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See")
 	webtest.AssertContains(t, body, "is called “Oma am See” now.")
 }
 

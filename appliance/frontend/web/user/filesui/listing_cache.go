@@ -44,9 +44,9 @@ func (k cachedListing) isFresh(now time.Time) bool {
 }
 
 type listingKey struct {
-	owner       ident.AccountID
-	space, path string
-	order       sortOrder
+	owner           ident.AccountID
+	spaceName, path string
+	order           sortOrder
 }
 
 // get returns all entries of a folder. The caller must not modify the slice.
@@ -60,7 +60,7 @@ func (l *listingCache) getStale(p pathRequest) ([]space.Info, error) {
 }
 
 func (l *listingCache) getOrLoad(p pathRequest, by sortOrder, isUsable func(cachedListing, time.Time) bool) ([]space.Info, error) {
-	key := listingKey{p.User.Account, p.spaceName, p.path, by}
+	key := listingKey{p.UserSession.Account, p.spaceName, p.path, by}
 	if k, ok := l.find(key); ok && isUsable(k, l.now()) {
 		return k.entries, nil
 	}

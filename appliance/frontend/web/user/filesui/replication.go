@@ -21,8 +21,8 @@ type replicationBody struct {
 }
 
 type houseCopyRow struct {
-	House, StatusText string
-	HasCopy           bool
+	HouseName, StatusText string
+	HasCopy               bool
 }
 
 // buildReplicationBody says which houses have a complete copy of the requested space. Each file of
@@ -71,7 +71,7 @@ func (p pathRequest) newHouseCopyRow(s status.Space, h status.House) (houseCopyR
 	if slices.Contains(s.HousesWithCompleteCopy, h.Name) {
 		return houseCopyRow{h.Name, p.Translate("where.has"), true}, true
 	}
-	i := slices.IndexFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.House == h.Name })
+	i := slices.IndexFunc(s.LaggingReplicas, func(l status.LaggingReplica) bool { return l.HouseName == h.Name })
 	switch {
 	case i < 0:
 		return houseCopyRow{}, false

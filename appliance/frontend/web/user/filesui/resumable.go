@@ -36,12 +36,12 @@ type uploadResponse struct {
 	FolderUploadURL    string `json:"begin,omitempty"`
 	Offset             int64  `json:"at"`
 	Done               bool   `json:"done,omitempty"`
-	Copies             int    `json:"kept,omitempty"`
+	DurableCopyCount   int    `json:"kept,omitempty"`
 	ErrorText          string `json:"why,omitempty"`
 	ShouldRetry        bool   `json:"again,omitempty"`
 	ThumbnailUploadURL string `json:"draw,omitempty"` // where the browser may send a thumbnail; see UploadTarget
 
-	Files []bundleEntryResult `json:"files,omitempty"` // the result of each file, if the request carried many small files
+	FileResults []bundleEntryResult `json:"files,omitempty"` // the result of each file, if the request carried many small files
 }
 
 func (q *pageRequest) writeUploadResponse(code int, a uploadResponse) error {
@@ -55,7 +55,7 @@ func (q *pageRequest) writeUploadResponse(code int, a uploadResponse) error {
 
 // writeUploadState responds with the state of an upload, or with its error.
 func (q *pageRequest) writeUploadState(id string, st upload.Progress, err error) error {
-	a := uploadResponse{ID: id, Offset: st.Offset, Done: st.Done, Copies: st.Result.Copies}
+	a := uploadResponse{ID: id, Offset: st.Offset, Done: st.Done, DurableCopyCount: st.Result.DurableCopyCount}
 	switch {
 	case err == nil:
 		return q.writeUploadResponse(http.StatusOK, a)
@@ -148,7 +148,7 @@ func (p pathRequest) beginFileUpload() error {
 	if err := p.checkUploadDestination(); err != nil { // fail before the whole file has been sent
 		return q.writeUploadError(err)
 	}
-	f := upload.FileSpec{Owner: q.User.Account, Space: p.spaceName, Path: p.path, Size: size, DisambiguationKey: q.R.FormValue("key")}
+	f := upload.FileSpec{Owner: q.UserSession.Account, Space: p.spaceName, Path: p.path, Size: size, DisambiguationKey: q.R.FormValue("key")}
 	a := uploadFileStore{FS: p.fs, path: p.path, uploadTarget: p.uploadTarget, folderCreator: p.fs.NewFolderCreator()}
 	if p.uploadTarget != nil {
 		f.Space = "" // the folder is chosen later, so keep this upload from resuming an ordinary upload to the same path
@@ -157,7 +157,7 @@ func (p pathRequest) beginFileUpload() error {
 		f.ModTimeMillis, a.modTime = ms, time.UnixMilli(ms)
 	}
 	uploadCtx := context.WithoutCancel(q.R.Context()) // the upload outlives this request
-	id, at, err := q.uploads.Begin(uploadCtx, f, a)
+	id, at, err := q.uploadManager.Begin(uploadCtx, f, a)
 	if err == nil {
 		err = p.fs.CheckFreeSpace(q.R.Context(), size-at)
 	}
@@ -189,7 +189,7 @@ func (p pathRequest) checkUploadDestination() error {
 
 func (q *pageRequest) handleUploadStatus() error {
 	id := q.R.PathValue("id")
-	st, err := q.uploads.Progress(q.User.Account, id)
+	st, err := q.uploadManager.Progress(q.UserSession.Account, id)
 	return q.writeUploadState(id, st, err)
 }
 
@@ -199,13 +199,13 @@ func (q *pageRequest) handleUploadPiece() error {
 	if err != nil {
 		return q.writeUploadState(id, upload.Progress{}, upload.ErrWrongOffset)
 	}
-	st, err := q.uploads.WritePiece(q.R.Context(), q.User.Account, id, at, &idleTimeoutReader{q.R.Body, http.NewResponseController(q.W)})
+	st, err := q.uploadManager.WritePiece(q.R.Context(), q.UserSession.Account, id, at, &idleTimeoutReader{q.R.Body, http.NewResponseController(q.W)})
 	return q.writeUploadState(id, st, err)
 }
 
 func (q *pageRequest) handleAbortUpload() error {
 	id := q.R.PathValue("id")
-	err := q.uploads.Abort(q.User.Account, id)
+	err := q.uploadManager.Abort(q.UserSession.Account, id)
 	return q.writeUploadState(id, upload.Progress{}, err)
 }
 

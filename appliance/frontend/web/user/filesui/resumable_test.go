@@ -51,10 +51,10 @@ func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	p, code := sendUploadRequest(b, "PUT", "/uploads/"+a.ID+"?at=1000000", video[1_000_000:])
-	if code != http.StatusOK || !p.Done || p.Copies != 2 {
+	if code != http.StatusOK || !p.Done || p.DurableCopyCount != 2 {
 		t.Fatalf("%d %+v", code, p)
 	}
-	body, _ := b.Post("/files/ada?do=uploaded", "id", a.ID, "failed", "Dogs.mp4", "why", "There is no room left for this.")
+	body, _ := b.PostForm("/files/ada?do=uploaded", "id", a.ID, "failed", "Dogs.mp4", "why", "There is no room left for this.")
 	webtest.AssertContains(t, body, "“Hens.mp4” is here.", "Kept in 2 houses.", "Dogs.mp4: There is no room left for this.")
 	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada/Hens.mp4", nil))); got != video {
 		t.Errorf("%d bytes are not those that were sent", len(got))
@@ -81,7 +81,7 @@ func TestResumableUpload_RejectsInvalidRequests(t *testing.T) {
 	if p, code := sendUploadRequest(b, "POST", "/uploads/"+a.ID+"/stop", ""); code != http.StatusOK {
 		t.Errorf("stop: %d %+v", code, p)
 	}
-	w.Store("ada").InjectError(space.ErrFull)
+	w.SpaceStore("ada").InjectError(space.ErrFull)
 	f, _ := sendUploadRequest(b, "POST", "/upload/ada/large?size=10000000000", "")
 	p, code := sendUploadRequest(b, "PUT", "/uploads/"+f.ID+"?at=0", strings.Repeat("x", 1<<20))
 	if code != http.StatusInsufficientStorage || !strings.Contains(p.ErrorText, "no room left") || p.ShouldRetry {

@@ -40,7 +40,7 @@ func (p *Pages) searchSites(q *page.Request, query string) (list []SiteLink, _ e
 	all, err := p.cfg.Sites.List()
 	wanted := collation.ParseQuery(query)
 	for _, s := range all {
-		if s.DeletedAt.IsZero() && s.IsVisibleTo(q.User.Account) && wanted.Matches(s.Title) {
+		if s.DeletedAt.IsZero() && s.IsVisibleTo(q.UserSession.Account) && wanted.Matches(s.Title) {
 			list = append(list, NewSiteLink(s))
 		}
 	}

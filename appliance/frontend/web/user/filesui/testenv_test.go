@@ -20,9 +20,9 @@ type testEnv struct {
 func newEnvWithBrowser(t *testing.T) (*testEnv, *webtest.Browser) {
 	t.Helper()
 	w := &testEnv{Box: webtest.NewBox(t)}
-	w.pages = New(Config{Spaces: w, Accounts: w, Status: w, MonotonicNow: time.Now})
+	w.pages = New(Config{SpaceOpener: w, AccountLister: w, Status: w, MonotonicNow: time.Now})
 	t.Cleanup(w.pages.Close)
-	w.Mount(w.pages.Routes())
+	w.MountRoutes(w.pages.Routes())
 	return w, w.NewBrowser("ada")
 }
 

@@ -35,7 +35,7 @@ func (q *pageRequest) handleThumbnail() error {
 	h := q.W.Header()
 	h.Set("Cache-Control", "private, max-age=2592000, immutable") // the URL includes the file's version
 	h.Set("Content-Type", "image/jpeg")
-	b, err := q.cfg.Thumbnails.Generate(ctx, file, thumbnail.Size{Width: thumbnailSize, Height: thumbnailSize, Crop: true})
+	b, err := q.cfg.ThumbnailGenerator.Generate(ctx, file, thumbnail.Size{Width: thumbnailSize, Height: thumbnailSize, CropToFill: true})
 	if err != nil {
 		class, final := iconClassOf(file, errors.Is(err, thumbnail.ErrNoThumbnail))
 		if !final { // a thumbnail may become available later

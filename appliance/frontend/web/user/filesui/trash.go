@@ -55,7 +55,7 @@ func (q *pageRequest) handleTrashPage() error {
 	}
 	body.RootTitle, body.CanPurge = p.rootTitle(), body.PurgeBlockedReason == "" && p.canManage()
 	if p.isPersonalSpace() {
-		if body.AutoPurgeEvents, err = q.cfg.Status.EarlyPurgeEvents(q.User.Account, q.Translator, maxAutoPurgeEvents); err != nil {
+		if body.AutoPurgeEvents, err = q.cfg.Status.EarlyPurgeEvents(q.UserSession.Account, q.Translator, maxAutoPurgeEvents); err != nil {
 			return err
 		}
 	}
@@ -96,14 +96,14 @@ type remainingReference struct{ Text, ActionLabel, Key string }
 // handles the confirmation.
 func (q *pageRequest) handlePurge() error {
 	p, err := q.resolvePath()
-	node := catalog.Root
+	node := catalog.RootNodeID
 	if which := q.R.PathValue("which"); err == nil && which != "all" {
 		node, err = parseNodeID(which)
 	}
 	if err != nil {
 		return err
 	}
-	preview, err := q.cfg.Trash.Preview(q.R.Context(), q.User.Account, p.spaceName, node)
+	preview, err := q.cfg.TrashPurger.Preview(q.R.Context(), q.UserSession.Account, p.spaceName, node)
 	switch {
 	case errors.Is(err, space.ErrBoxOutdated):
 		q.Redirect(p.urlFor("/removed", "")) // return to the trash page, which says whose boxes are outdated
@@ -129,7 +129,7 @@ func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
 	if f.Get("seen") != preview.ConfirmationKey() {
 		return p.renderPurgeConfirmation(preview, true)
 	}
-	if err := p.cfg.Trash.Purge(p.R.Context(), preview, p.R.PostForm["also"]); err != nil {
+	if err := p.cfg.TrashPurger.Purge(p.R.Context(), preview, p.R.PostForm["also"]); err != nil {
 		return err
 	}
 	p.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: p.Translate("forgood.done", "n", len(preview.Items), "name", collation.DisplayName(preview.Items[0].Entry.Name))})

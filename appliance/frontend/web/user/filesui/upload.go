@@ -44,7 +44,7 @@ func (p pathRequest) handleFormUpload() error {
 		return errors.Join(page.ErrFormTooLarge, err)
 	}
 	var u uploadSummary
-	batch, folders := p.uploads.NewBatch(), p.fs.NewFolderCreator()
+	batch, folders := p.uploadManager.NewBatch(), p.fs.NewFolderCreator()
 	part, err := mr.NextPart()
 	for ; err == nil; part, err = mr.NextPart() {
 		if part.FileName() != "" {
@@ -109,8 +109,8 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 		u.duplicateCount++
 		return
 	}
-	if u.newCount == 0 || a.Copies < u.minCopies {
-		u.minCopies = a.Copies
+	if u.newCount == 0 || a.DurableCopyCount < u.minCopies {
+		u.minCopies = a.DurableCopyCount
 	}
 	if u.newCount++; !remembered {
 		u.renamedFiles = nil // too many files to track, so do not offer to replace existing files: one of them might be from this same upload

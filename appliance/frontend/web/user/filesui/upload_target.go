@@ -90,7 +90,7 @@ func (p *Pages) SendZip(q *page.Request, fs *space.FS, name string, infos []spac
 }
 
 func (p *Pages) resolveUploadTarget(q *page.Request, target *UploadTarget) (pathRequest, error) {
-	q.R.SetPathValue("space", cmp.Or(q.R.PathValue("space"), q.User.LoginName))
+	q.R.SetPathValue("space", cmp.Or(q.R.PathValue("space"), q.UserSession.LoginName))
 	req, err := (&pageRequest{p, q}).resolvePath()
 	req.uploadTarget = target
 	return req, err
@@ -103,6 +103,6 @@ func (p pathRequest) respondViaTarget(u *uploadSummary) error {
 	if !u.isEmpty() {
 		a.Message = u.flashMessage(p)
 	}
-	p.listings.clear()
+	p.listingCache.clear()
 	return p.uploadTarget.Respond(p.Request, a)
 }

@@ -223,7 +223,7 @@ func (z *zipArchiver) addTextFile(into *zipstream.Folder, name, text string, lin
 // modification time.
 func modTimeOrCreated(info space.Info) time.Time {
 	if info.ModTime.IsZero() {
-		return info.Created
+		return info.CreatedAt
 	}
 	return info.ModTime
 }

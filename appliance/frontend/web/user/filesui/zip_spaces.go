@@ -41,7 +41,7 @@ func (z *zipArchiver) addSpace(folder string) {
 	if z.writeErr = err; err != nil {
 		return
 	}
-	if z.fs, err = z.cfg.Spaces.Space(ctx, z.User.Account, z.spaceName); err != nil {
+	if z.fs, err = z.cfg.SpaceOpener.Space(ctx, z.UserSession.Account, z.spaceName); err != nil {
 		z.recordMissing(root, err)
 	} else {
 		z.addAll(ctx, z.listFolder(ctx, root), into)

@@ -32,7 +32,7 @@ func TestZip_OmitsUnreadableFilesAndWaitsOnce(t *testing.T) {
 	b.Upload("/files/ada?do=upload", "files", "a.bin", strings.Repeat("\x00", zipBufferSize+4*chunk.MaxSize), "b.bin", small, "c.bin", small, "hens.txt", "red hens")
 	r := httptest.NewRequest("GET", "/zip/ada/", nil)
 	synctest.Test(t, func(t *testing.T) {
-		start, recorder := time.Now(), hookedRecorder{httptest.NewRecorder(), w.Store("ada").MakeChunksUnavailable}
+		start, recorder := time.Now(), hookedRecorder{httptest.NewRecorder(), w.SpaceStore("ada").MakeChunksUnavailable}
 		b.Handler.ServeHTTP(recorder, r)
 		got := unzip(t, recorder.Body.Bytes())
 		if len(got) != 2 || got["hens.txt"] != "red hens" || !bytes.Contains(recorder.Body.Bytes()[:100], []byte("a.bin")) {
@@ -48,10 +48,10 @@ func TestZip_OmitsUnreadableFilesAndWaitsOnce(t *testing.T) {
 func TestZip_RelocatesTooDeepFolders(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	deepPath := strings.Repeat("/"+strings.Repeat("n", 30), 40)
-	b.Post("/upload/ada/a"+deepPath, "folder", "yes")
-	b.Post("/upload/ada/b"+deepPath, "folder", "yes")
+	b.PostForm("/upload/ada/a"+deepPath, "folder", "yes")
+	b.PostForm("/upload/ada/b"+deepPath, "folder", "yes")
 	b.Upload("/files/ada/b"+deepPath+"?do=upload", "files", "egg.txt", "an egg")
-	b.Post("/files/ada/b?do=move", "to", "/a"+deepPath)
+	b.PostForm("/files/ada/b?do=move", "to", "/a"+deepPath)
 	if body, _ := b.Get("/get/ada/a" + deepPath + "/b" + deepPath + "/egg.txt"); body != "an egg" {
 		t.Errorf("it cannot be opened: %.80s", body)
 	}

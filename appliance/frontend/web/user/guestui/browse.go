@@ -68,7 +68,7 @@ func (r photoSequence) index(path string) (int, bool) {
 func (v *guestRequest) visibleAlbumPhotos() (r photoSequence, err error) {
 	ctx := v.R.Context()
 	err = v.limits.browseSlots.Do(ctx, func() error {
-		all, err := v.library.LoadTimeline(ctx, v.linkVisit.Files())
+		all, err := v.library.LoadTimeline(ctx, v.linkVisit.SpaceFS())
 		if err != nil || v.linkVisit.AllowView {
 			r.timeline = all
 			return err
@@ -149,8 +149,8 @@ func (v *guestRequest) renderAlbumGrid(status int, flash *page.Flash) error {
 		if !v.linkVisit.IsSharedPath(ph.Path) {
 			continue
 		}
-		if id := ph.Taken.Format("2006-01"); len(b.Months) == 0 || b.Months[len(b.Months)-1].ID != id {
-			b.Months = append(b.Months, photosui.MonthGroup{ID: id, Name: v.Translate(fmt.Sprint("month.long.", int(ph.Taken.Month()))), Year: id[:len(id)-3]})
+		if id := ph.TakenAt.Format("2006-01"); len(b.Months) == 0 || b.Months[len(b.Months)-1].ID != id {
+			b.Months = append(b.Months, photosui.MonthGroup{ID: id, Name: v.Translate(fmt.Sprint("month.long.", int(ph.TakenAt.Month()))), Year: id[:len(id)-3]})
 		}
 		m := &b.Months[len(b.Months)-1]
 		m.Tiles = append(m.Tiles, v.photoTile(ph))
@@ -296,7 +296,7 @@ func (v *guestRequest) renderPhotoViewer(path string) error {
 	}
 	title := displayName(ph.Path)
 	if v.linkVisit.SupportsUploads() {
-		title, b.Subtitle, b.BackURL = v.Translator.FormatLongDate(ph.Taken), v.linkVisit.AlbumTitle, fmt.Sprint(back, "?from=", i-i%pageSize, "#", b.ID)
+		title, b.Subtitle, b.BackURL = v.Translator.FormatLongDate(ph.TakenAt), v.linkVisit.AlbumTitle, fmt.Sprint(back, "?from=", i-i%pageSize, "#", b.ID)
 	}
 	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // GIF and AVIF may be transparent, so a placeholder would show through
 		b.PlaceholderURL = b.ThumbnailURL

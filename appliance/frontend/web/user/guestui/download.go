@@ -34,7 +34,7 @@ func (v *guestRequest) handleThumbnail() error {
 	defer cancel()
 	var jpeg []byte
 	err = v.limits.browseSlots.Do(ctx, func() (err error) {
-		if jpeg, err = v.library.GeneratedThumbnail(ctx, v.linkVisit.Files(), path); err == nil {
+		if jpeg, err = v.library.GeneratedThumbnail(ctx, v.linkVisit.SpaceFS(), path); err == nil {
 			jpeg, err = redact.RedactBytes(jpeg) // remove private metadata, regardless of which box generated the thumbnail
 		}
 		return err
@@ -54,7 +54,7 @@ func (v *guestRequest) fullScreenImage(path string) (jpeg []byte, err error) {
 	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
 	err = v.limits.cpuSlots.Do(ctx, func() (err error) {
-		if jpeg, err = v.library.FullScreenImage(ctx, v.linkVisit.Files(), path); err == nil {
+		if jpeg, err = v.library.FullScreenImage(ctx, v.linkVisit.SpaceFS(), path); err == nil {
 			jpeg, err = redact.RedactBytes(jpeg)
 		}
 		return err
@@ -110,7 +110,7 @@ func (v *guestRequest) openDownload(path string) (*sharelink.Download, error) {
 		name += k.Extension
 	}
 	r := bytes.NewReader(jpeg)
-	return &sharelink.Download{SectionReader: io.NewSectionReader(r, 0, r.Size()), Closer: io.NopCloser(r), Info: space.Info{Name: name, ModTime: v.Now()}, Kind: k}, nil
+	return &sharelink.Download{SectionReader: io.NewSectionReader(r, 0, r.Size()), Closer: io.NopCloser(r), Info: space.Info{Name: name, ModTime: v.Now()}, FileType: k}, nil
 }
 
 // handleDownload serves a file or a byte range of it. It never declares a content type that a
@@ -127,14 +127,14 @@ func (v *guestRequest) handleDownload() error {
 		}
 		defer file.Close()
 		contentType, dispositionType := "application/octet-stream", "attachment"
-		if file.Kind.CanDisplayInline() && file.Kind.Category != filetype.Text {
-			if contentType = file.Kind.MediaType; !v.R.URL.Query().Has("save") {
+		if file.FileType.CanDisplayInline() && file.FileType.Category != filetype.Text {
+			if contentType = file.FileType.MediaType; !v.R.URL.Query().Has("save") {
 				dispositionType = "inline"
 			}
 		}
 		h := v.W.Header()
 		h.Set("Content-Type", contentType)
-		h.Set("Content-Disposition", contentDisposition(dispositionType, file.Kind.NameWithExtension(file.Info.Name)))
+		h.Set("Content-Disposition", contentDisposition(dispositionType, file.FileType.NameWithExtension(file.Info.Name)))
 		h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 		if h.Set("Cache-Control", "private, no-cache"); file.ETag != "" {
 			h.Set("ETag", file.ETag)

@@ -44,7 +44,7 @@ func New(links *sharelink.Manager, library *photos.Library, l *shaper.Shaper) *P
 // Routes returns the handlers and templates of the pages. They are served without a session, even
 // if a user is logged in.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Anonymous: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Sessionless: map[string]page.Handler{
 		"GET /s/{key}":                p.pageHandler((*guestRequest).handleLandingPage),
 		"POST /s/{key}/password":      p.linkHandler((*guestRequest).handlePassword, (*guestRequest).renderError),
 		"GET /s/{key}/folder/{token}": p.pageHandler((*guestRequest).handleFolder),

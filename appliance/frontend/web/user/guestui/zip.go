@@ -100,7 +100,7 @@ func (z *zipDownload) addFolder(dir string, parent *zipstream.Folder) {
 	for _, info := range list {
 		inner := parent
 		if info.IsDir && !z.isAborted() && !z.linkVisit.SupportsUploads() && parent.CanAddFolder(info.Name) {
-			inner, z.writeErr = parent.CreateFolder(info.Name, cmp.Or(info.ModTime, info.Created).In(z.Now().Location()))
+			inner, z.writeErr = parent.CreateFolder(info.Name, cmp.Or(info.ModTime, info.CreatedAt).In(z.Now().Location()))
 		}
 		switch {
 		case z.isAborted():
@@ -129,7 +129,7 @@ func (z *zipDownload) addFile(filePath string, parent *zipstream.Folder) {
 	}
 	defer src.Close()
 	var w io.Writer
-	w, z.writeErr = parent.CreateFile(src.Kind.NameWithExtension(src.Info.Name), cmp.Or(src.Info.ModTime, src.Info.Created).In(z.Now().Location()), src.Kind.Category == filetype.Text)
+	w, z.writeErr = parent.CreateFile(src.FileType.NameWithExtension(src.Info.Name), cmp.Or(src.Info.ModTime, src.Info.CreatedAt).In(z.Now().Location()), src.FileType.Category == filetype.Text)
 	for b := make([]byte, 64<<10); z.writeErr == nil && err == nil; {
 		var n int
 		n, err = src.Read(b)

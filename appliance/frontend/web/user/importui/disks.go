@@ -57,7 +57,7 @@ func (p *Pages) accessibleVolumes(q *page.Request) []removable.Volume {
 		return nil
 	}
 	return slices.DeleteFunc(p.ListVolumes(), func(v removable.Volume) bool {
-		return !q.IsKeeperOfThisBox() && p.diskLoans.currentBorrower(v.ID, q.MonotonicNow()) != q.User.Account
+		return !q.IsKeeperOfThisBox() && p.diskLoans.currentBorrower(v.ID, q.MonotonicNow()) != q.UserSession.Account
 	})
 }
 
@@ -94,7 +94,7 @@ func (p *Pages) loadDiskSection(q *page.Request) diskSectionData {
 	names := map[ident.AccountID]string{}
 	if accounts, err := p.Users.Accounts(); err == nil && d.IsKeeper { // on error, no borrowers are offered
 		names = page.DisplayNames(accounts)
-		delete(names, q.User.Account)
+		delete(names, q.UserSession.Account)
 	}
 	for id, name := range names {
 		d.BorrowerOptions = append(d.BorrowerOptions, userOption{id, name})

@@ -28,11 +28,11 @@ type jobView struct {
 type progressStep struct{ State, Text, Detail string }
 
 func (p *Pages) handleLiveJob(q *page.Request) error {
-	if _, ok := p.Jobs.JobForUser(q.User.Account); !ok && q.RedirectScriptPoll(basePath) {
+	if _, ok := p.Jobs.JobForUser(q.UserSession.Account); !ok && q.RedirectScriptPoll(basePath) {
 		return nil
 	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		job, _ := p.Jobs.JobForUser(q.User.Account)
+		job, _ := p.Jobs.JobForUser(q.UserSession.Account)
 		html, err := q.RenderFragment("bring-job", "now", p.newJobView(q, job))
 		return html, nil, err
 	})
@@ -41,7 +41,7 @@ func (p *Pages) handleLiveJob(q *page.Request) error {
 func (p *Pages) newJobView(q *page.Request, job jobs.Job) jobView {
 	v := jobView{Job: job}
 	if job.Stage == jobs.StageDone || job.Stage == jobs.StageUndone {
-		p.Jobs.MarkResultSeen(q.User.Account, q.Now())
+		p.Jobs.MarkResultSeen(q.UserSession.Account, q.Now())
 	}
 	switch w, t := q.Translator, job.Stats; job.Stage {
 	case jobs.StageScanning:
@@ -77,7 +77,7 @@ func describeUnreadableFiles(q *page.Request, job jobs.Job) (lines []string) {
 	for _, m := range job.UnreadableFiles {
 		lines = append(lines, m.Describe(q.Translator))
 	}
-	if more := job.Stats.Unreadable - len(lines); more > 0 {
+	if more := job.Stats.UnreadableCount - len(lines); more > 0 {
 		lines = append(lines, importer.TranslateCount(q.Translator, "bring.report.more", more))
 	}
 	return lines
@@ -122,7 +122,7 @@ func (v *jobView) describeCopying(q *page.Request) {
 
 func (p *Pages) describeFinished(q *page.Request, v *jobView) {
 	v.Heading, v.DetailLines, v.Missed = q.Translate("bring.done"), v.Stats.ResultMessages(q.Translator), describeUnreadableFiles(q, v.Job)
-	if v.Stats.Unreadable > 0 {
+	if v.Stats.UnreadableCount > 0 {
 		v.Heading = q.Translate("bring.done.but")
 	} else if v.Stats.IsExportIncomplete() {
 		v.Heading = q.Translate("bring.done.part")
@@ -135,18 +135,18 @@ func (p *Pages) describeFinished(q *page.Request, v *jobView) {
 		first.Detail = q.Translate("bring.unplug")
 	}
 	r, err := p.Status.Report(q.R.Context())
-	safe := err == nil && importer.IsReplicated(r, q.User.LoginName)
+	safe := err == nil && importer.IsReplicated(r, q.UserSession.LoginName)
 	if safe {
 		second = progressStep{State: "done", Text: q.Translate("bring.step.second.done")}
 	} else if err == nil && importer.IsSingleHouse(r) {
 		second = progressStep{Text: q.Translate("bring.step.alone")}
 	} else if err == nil {
-		second.Detail = replicationStatusText(r.SummaryFor(q.Translator, q.User.LoginName, q.IsKeeper()))
+		second.Detail = replicationStatusText(r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()))
 	}
 	second.Detail += v.Stats.EraseAdvice(q.Translator, safe)
 	v.Steps = []progressStep{first, second}
 	if zips := p.deletableSourceArchives(q, v.Job); len(zips) > 0 {
-		v.ZipRemovalOffer = zipRemovalOffer(q, zips, v.Stats.Skipped)
+		v.ZipRemovalOffer = zipRemovalOffer(q, zips, v.Stats.SkippedCount)
 	}
 }
 

@@ -66,11 +66,11 @@ func (p *Pages) Routes() page.Routes {
 }
 
 func (p *Pages) userFS(q *page.Request) (*space.FS, error) {
-	return p.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
+	return p.Spaces.Space(q.R.Context(), q.UserSession.Account, q.UserSession.LoginName)
 }
 
 func newJobSpec(q *page.Request, title string) jobs.Request {
-	return jobs.Request{Account: q.User.Account, Space: q.User.LoginName, Title: title, ReportLanguage: q.Translator.Lang()}
+	return jobs.Request{Account: q.UserSession.Account, Space: q.UserSession.LoginName, Title: title, ReportLanguage: q.Translator.Lang()}
 }
 
 func newPage(q *page.Request, body any) page.Page {
@@ -81,7 +81,7 @@ func newPage(q *page.Request, body any) page.Page {
 // possible sources.
 func (p *Pages) handleImportPage(q *page.Request) error {
 	from := q.R.URL.Query().Get("from")
-	job, ok := p.Jobs.JobForUser(q.User.Account)
+	job, ok := p.Jobs.JobForUser(q.UserSession.Account)
 	if !ok || from != "" && !job.Stage.IsActive() || isResultStale(job, q.Now()) && !q.R.URL.Query().Has("last") {
 		return p.renderSourcePicker(q, from)
 	}
@@ -145,18 +145,18 @@ func (p *Pages) handleConfirm(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	job, _ := p.Jobs.JobForUser(q.User.Account)
+	job, _ := p.Jobs.JobForUser(q.UserSession.Account)
 	if job.Stage.IsActive() { // the button was pressed twice
 		return redirectToImportPage(q, true, "")
 	}
 	if _, ok := p.findReadableVolume(q, job.DiskID); job.DiskID != "" && !ok {
 		return redirectToImportPage(q, false, "bring.disk.gone")
 	}
-	return redirectToImportPage(q, p.Jobs.Confirm(q.User.Account, importer.ID(f.Get("id"))), "bring.stale")
+	return redirectToImportPage(q, p.Jobs.StartOrResumeCopy(q.UserSession.Account, importer.ID(f.Get("id"))), "bring.stale")
 }
 
 func (p *Pages) handleStop(q *page.Request) error {
-	p.Jobs.StopJob(q.User.Account)
+	p.Jobs.StopJob(q.UserSession.Account)
 	return redirectToImportPage(q, true, "")
 }
 
@@ -165,7 +165,7 @@ func (p *Pages) handleStop(q *page.Request) error {
 // imported and no archive of a multi-part export is missing.
 func (p *Pages) deletableSourceArchives(q *page.Request, job jobs.Job) (zips []space.Info) {
 	files, err := p.userFS(q)
-	if err != nil || job.Stage != jobs.StageDone || job.Stats.Unreadable > 0 || job.Stats.IsExportIncomplete() {
+	if err != nil || job.Stage != jobs.StageDone || job.Stats.UnreadableCount > 0 || job.Stats.IsExportIncomplete() {
 		return nil
 	}
 	for zipPath, etag := range job.ZipETags {
@@ -181,7 +181,7 @@ func (p *Pages) handleRemoveZips(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	job, _ := p.Jobs.JobForUser(q.User.Account)
+	job, _ := p.Jobs.JobForUser(q.UserSession.Account)
 	zips := p.deletableSourceArchives(q, job)
 	if len(zips) == 0 {
 		return redirectToImportPage(q, false, "bring.stale")
@@ -191,7 +191,7 @@ func (p *Pages) handleRemoveZips(q *page.Request) error {
 			return err
 		}
 	}
-	q.RedirectFlash(basePath, page.Flash{Text: q.Translate("bring.zips.removed", "n", len(zips)), Link: "/removed/" + q.User.LoginName, LinkText: q.Translate("files.removed")})
+	q.RedirectFlash(basePath, page.Flash{Text: q.Translate("bring.zips.removed", "n", len(zips)), Link: "/removed/" + q.UserSession.LoginName, LinkText: q.Translate("files.removed")})
 	return nil
 }
 
@@ -199,7 +199,7 @@ func (p *Pages) handleRemoveZips(q *page.Request) error {
 // [space.ErrNotFound] if the user has no import with that ID.
 func (p *Pages) importFromURL(q *page.Request) (id importer.ID, title string, _ error) {
 	id = importer.ID(q.R.PathValue("id"))
-	if job, ok := p.Jobs.JobForUser(q.User.Account); ok && job.Stats.ID == id {
+	if job, ok := p.Jobs.JobForUser(q.UserSession.Account); ok && job.Stats.ID == id {
 		return id, q.Translate("bring.report.name", "source", job.Title), nil
 	}
 	files, err := p.userFS(q)

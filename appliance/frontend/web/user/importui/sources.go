@@ -55,7 +55,7 @@ func (p *Pages) renderSourcePicker(q *page.Request, from string) error {
 		return err
 	}
 	c := sourcePickerData{Disks: p.loadDiskSection(q)}
-	if job, _ := p.Jobs.JobForUser(q.User.Account); job.Stage == jobs.StageDone {
+	if job, _ := p.Jobs.JobForUser(q.UserSession.Account); job.Stage == jobs.StageDone {
 		c.LastImportTitle = job.Title
 	}
 	if from != "" {
@@ -90,7 +90,7 @@ func (p *Pages) renderSourcePicker(q *page.Request, from string) error {
 func importTitle(i importer.PastImport) string { return strings.TrimSuffix(i.ReportFile.Name, ".txt") }
 
 func fileURL(q *page.Request, path string) string {
-	return (&url.URL{Path: "/files/" + q.User.LoginName + path}).EscapedPath()
+	return (&url.URL{Path: "/files/" + q.UserSession.LoginName + path}).EscapedPath()
 }
 
 // findExports returns the most recent photo exports among the user's files. An export consists of

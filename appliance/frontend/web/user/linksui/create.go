@@ -84,7 +84,7 @@ func parseSettings(f *page.Form) sharelink.Settings {
 // unavailableReason explains why links cannot be created or changed at the moment. It returns "" if
 // they can.
 func (v *request) unavailableReason() string {
-	switch err := v.Links.CheckCanCommit(); {
+	switch err := v.LinkManager.CheckCanCommit(); {
 	case err == nil:
 		return ""
 	case !errors.Is(err, space.ErrBoxOutdated):
@@ -135,7 +135,7 @@ func (v *request) handleCreatePage() error {
 }
 
 func (v *request) renderCreateForm(f *page.Form) error {
-	link, target, err := v.Links.PrepareLink(v.R.Context(), v.User.Account, f.Get("space"), "/"+f.Values["path"])
+	link, target, err := v.LinkManager.PrepareLink(v.R.Context(), v.UserSession.Account, f.Get("space"), "/"+f.Values["path"])
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (v *request) createLink(f *page.Form, rerender func(*page.Form) error, reso
 	var link sharelink.Link
 	var err error
 	if opts.Space, err = resolveSpace(); err == nil {
-		link, err = v.Links.Create(v.R.Context(), v.User.Account, opts)
+		link, err = v.LinkManager.Create(v.R.Context(), v.UserSession.Account, opts)
 	}
 	if err == nil {
 		v.RedirectFlash(linkPageURL(link.KeyHash), page.Flash{Text: v.Translate("links.made")})
@@ -180,7 +180,7 @@ func (v *request) handlePhotoRequestPage() error {
 }
 
 func (v *request) renderPhotoRequestForm(f *page.Form) error {
-	albums, err := v.Albums.GetOrLoad(v.User.Account)
+	albums, err := v.Albums.GetOrLoad(v.UserSession.Account)
 	if err != nil {
 		return err
 	}
@@ -206,7 +206,7 @@ func (v *request) handleCreatePhotoRequest() error {
 		if name := f.Get("space"); name != "" {
 			return name, nil
 		}
-		a, err := v.Albums.CreateAlbum(v.R.Context(), v.User.Account, album.CreateOptions{Title: f.Get("title"), IdempotencyKey: f.Get("once")})
+		a, err := v.Albums.CreateAlbum(v.R.Context(), v.UserSession.Account, album.CreateOptions{Title: f.Get("title"), IdempotencyKey: f.Get("once")})
 		return a.SpaceName, err
 	})
 }
@@ -217,7 +217,7 @@ func (v *request) handleUpdate() error {
 		return err
 	}
 	if t := parseSettings(f); !f.Failed() {
-		err = v.Links.Update(v.R.Context(), v.User.Account, v.linkHash(), t, f.Get("unlock") != "")
+		err = v.LinkManager.Update(v.R.Context(), v.UserSession.Account, v.linkHash(), t, f.Get("unlock") != "")
 		if err == nil {
 			v.RedirectFlash(linkPageURL(v.linkHash()), page.Flash{Text: v.Translate("links.changed")})
 			return nil

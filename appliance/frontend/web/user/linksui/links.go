@@ -39,8 +39,8 @@ type BaseURLs struct {
 
 // Pages serves the link pages. All fields are required. It is safe for concurrent use.
 type Pages struct {
-	Links  *sharelink.Manager
-	Albums album.Albums
+	LinkManager *sharelink.Manager
+	Albums      album.Albums
 	// WorkingDomain returns the public domain of the circle, or "" while it has none that works.
 	WorkingDomain func() string
 	// OutdatedBoxes lists the boxes that must be updated before links can be used, each with the
@@ -108,14 +108,14 @@ type linkSummary struct {
 const targetLookupTimeout = 3 * time.Second
 
 func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSummary {
-	target, err := v.Links.ResolveTarget(ctx, link)
+	target, err := v.LinkManager.ResolveTarget(ctx, link)
 	l := linkSummary{Title: collation.DisplayName(cmp.Or(target.Name, link.AlbumTitle, v.Translate("links.something"))), URL: linkPageURL(link.KeyHash), RevocationPending: link.RevocationPending}
 	until := v.Translator.FormatLongDate(time.UnixMilli(link.ExpiresAt).In(v.Now().Location()))
 	switch {
 	case link.RevocationPending:
 		l.Details = []string{v.Translate("links.ending")}
 		return l
-	case v.Links.IsExpired(link):
+	case v.LinkManager.IsExpired(link):
 		l.Details = []string{v.Translate("links.over", "day", until)}
 	case errors.Is(err, space.ErrNotFound):
 		l.Details = []string{v.Translate("links.removed")}
@@ -127,7 +127,7 @@ func (v *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSu
 	for _, fact := range []struct {
 		applies bool
 		key     string
-	}{{link.AllowUpload, "links.takes"}, {len(link.PasswordRecord) > 0, "links.locked"}, {link.KeepGeotags, "links.placed"}, {link.CreatedBy != v.User.Account, "links.by"}} {
+	}{{link.AllowUpload, "links.takes"}, {len(link.PasswordRecord) > 0, "links.locked"}, {link.KeepGeotags, "links.placed"}, {link.CreatedBy != v.UserSession.Account, "links.by"}} {
 		if fact.applies {
 			l.Details = append(l.Details, v.Translate(fact.key, "name", link.CreatorName))
 		}
@@ -143,11 +143,11 @@ type linkListData struct {
 }
 
 func (v *request) handleList() error {
-	all, err := v.Links.ListForUser(v.User.Account)
+	all, err := v.LinkManager.ListForUser(v.UserSession.Account)
 	if err != nil {
 		return err
 	}
-	b := linkListData{BaseURLs: NewBaseURLs(v.Request, v.WorkingDomain()), LinksSuspended: len(all) > 0 && v.Links.IsSuspended(v.R.Context())}
+	b := linkListData{BaseURLs: NewBaseURLs(v.Request, v.WorkingDomain()), LinksSuspended: len(all) > 0 && v.LinkManager.IsSuspended(v.R.Context())}
 	ctx, cancel := context.WithTimeout(v.R.Context(), targetLookupTimeout)
 	defer cancel()
 	for _, link := range all {
@@ -176,17 +176,17 @@ type linkDetailData struct {
 }
 
 func (v *request) loadLinkDetail() (b linkDetailData, err error) {
-	link, err := v.Links.Get(v.User.Account, v.linkHash())
+	link, err := v.LinkManager.Get(v.UserSession.Account, v.linkHash())
 	if err != nil {
 		return b, err
 	}
 	ctx, cancel := context.WithTimeout(v.R.Context(), targetLookupTimeout)
 	defer cancel()
-	b = linkDetailData{linkSummary: v.summarizeLink(ctx, link), Settings: v.settingsFromLink(link), CreatorName: link.CreatorName, HouseName: v.LocalBoxNames().House, LinksSuspended: v.Links.IsSuspended(v.R.Context())}
+	b = linkDetailData{linkSummary: v.summarizeLink(ctx, link), Settings: v.settingsFromLink(link), CreatorName: link.CreatorName, HouseName: v.LocalBoxNames().House, LinksSuspended: v.LinkManager.IsSuspended(v.R.Context())}
 	if link.AlbumTitle != "" && link.IsWholeSpace() {
 		b.AlbumURL = "/albums/" + link.SpaceName
 	}
-	key, known := v.Links.URLKey(link)
+	key, known := v.LinkManager.URLKey(link)
 	baseURLs := NewBaseURLs(v.Request, v.WorkingDomain())
 	if !known || !b.IsActive {
 		return b, nil
@@ -231,7 +231,7 @@ func (v *request) handlePrintCards() error {
 }
 
 func (v *request) handleRevoke() error {
-	everywhere, err := v.Links.Revoke(v.R.Context(), v.User.Account, v.linkHash())
+	everywhere, err := v.LinkManager.Revoke(v.R.Context(), v.UserSession.Account, v.linkHash())
 	if err != nil {
 		return err
 	}

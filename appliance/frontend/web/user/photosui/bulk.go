@@ -71,7 +71,7 @@ func (v *request) toggleFavourites(list []photos.Photo, back string) error {
 		if ph.Favourite == on {
 			continue
 		}
-		if err := v.Library.SetFavourite(v.R.Context(), v.fs, ph.Path, on); err != nil {
+		if err := v.Library.SetFavourite(v.R.Context(), v.spaceFS, ph.Path, on); err != nil {
 			return err
 		}
 	}
@@ -93,7 +93,7 @@ func (v *request) sendZip(list []photos.Photo) error {
 			if path == "" {
 				continue
 			}
-			info, err := v.fs.Stat(v.R.Context(), path)
+			info, err := v.spaceFS.Stat(v.R.Context(), path)
 			if err != nil {
 				return err
 			}
@@ -111,21 +111,21 @@ func (v *request) sendZip(list []photos.Photo) error {
 	if v.album != nil {
 		name = v.album.FolderName
 	}
-	return v.Files.SendZip(v.Request, v.fs, name, infos)
+	return v.FilePages.SendZip(v.Request, v.spaceFS, name, infos)
 }
 
 // removalResult collects the outcome of removing files.
 type removalResult struct {
-	removedNodeIDs []string // node IDs of the removed files
-	failures       []string // one message for each file that was not removed
+	removedNodeIDs  []string // node IDs of the removed files
+	failureMessages []string // one message for each file that was not removed
 }
 
 // removeFiles removes the files at paths concurrently. The returned map is true for each file that
 // could not be removed.
 func (r *removalResult) removeFiles(v *request, paths []string) (remaining map[string]bool) {
 	results, errs := space.WriteConcurrently(paths, func(path string) (a space.WriteResult, err error) {
-		if a.Info, err = v.fs.Stat(v.R.Context(), path); err == nil {
-			_, err = v.fs.Remove(v.R.Context(), path, space.WriteOptions{})
+		if a.Info, err = v.spaceFS.Stat(v.R.Context(), path); err == nil {
+			_, err = v.spaceFS.Remove(v.R.Context(), path, space.WriteOptions{})
 		}
 		return a, err
 	})
@@ -142,10 +142,10 @@ func (r *removalResult) recordOutcome(v *request, path string, info space.Info, 
 	case err == nil:
 		r.removedNodeIDs = append(r.removedNodeIDs, info.NodeID.String())
 	case errors.Is(err, space.ErrReadOnly):
-		r.failures = append(r.failures, v.Translate("album.out.theirs", "name", v.displayPath(path)))
+		r.failureMessages = append(r.failureMessages, v.Translate("album.out.theirs", "name", v.displayPath(path)))
 		return false
 	case !errors.Is(err, space.ErrNotFound):
-		r.failures = append(r.failures, v.Translate("upload.failed", "name", v.displayPath(path), "why", space.ExplainErrorIn(v.Translator, err).String()))
+		r.failureMessages = append(r.failureMessages, v.Translate("upload.failed", "name", v.displayPath(path), "why", space.ExplainErrorIn(v.Translator, err).String()))
 		return false
 	}
 	return true
@@ -154,7 +154,7 @@ func (r *removalResult) recordOutcome(v *request, path string, info space.Info, 
 // flashMessage returns a flash message that reports the removal of n photos. Its undo button
 // restores them and redirects to back.
 func (r *removalResult) flashMessage(v *request, text string, n int, back string) page.Flash {
-	flash := page.Flash{Text: text, Details: r.failures, IsError: len(r.failures) > 0}
+	flash := page.Flash{Text: text, Details: r.failureMessages, IsError: len(r.failureMessages) > 0}
 	if n == 0 {
 		flash.Text = v.Translate("several.failed")
 	}
@@ -214,7 +214,7 @@ func (v *request) undoRemoval(f *page.Form, back string) error {
 			return space.WriteResult{}, space.ErrNotFound
 		}
 		copy(node[:], b)
-		return v.fs.RestoreFromTrash(v.R.Context(), node, space.WriteOptions{})
+		return v.spaceFS.RestoreFromTrash(v.R.Context(), node, space.WriteOptions{})
 	})
 	restored := 0
 	for _, err := range errs {

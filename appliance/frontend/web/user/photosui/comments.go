@@ -43,11 +43,11 @@ type rejectedComment string
 // addSharingData fills in the fields of b that concern sharing the photo ph: its caption, the URLs
 // that copy it into or out of an album, who added it, and its likes and comments.
 func (v *request) addSharingData(ph photos.Photo, b *photoViewerData) error {
-	info, err := v.fs.Stat(v.R.Context(), ph.Path)
+	info, err := v.spaceFS.Stat(v.R.Context(), ph.Path)
 	if err != nil {
 		return err
 	}
-	b.CaptionText, b.ReadOnly = string(info.Props[album.CaptionProp]), !v.fs.CanModify(info.Author)
+	b.CaptionText, b.ReadOnly = string(info.Props[album.CaptionProp]), !v.spaceFS.CanModify(info.Author)
 	selectionQuery := "?photos&space=" + url.QueryEscape(v.spaceName) + "&pick=" + url.QueryEscape(ph.Path)
 	if v.album == nil {
 		if v.Albums != nil {
@@ -57,7 +57,7 @@ func (v *request) addSharingData(ph photos.Photo, b *photoViewerData) error {
 	}
 	b.Discussion, b.SaveCopyURL = v.loadDiscussion(info), "/albums/keep"+selectionQuery
 	b.IsFavourite, b.AddedBy = b.Discussion.likedByUser, v.addedByText(info)
-	draftText, _ := page.GetFlash[rejectedComment](v.Flashes, v.User.Account, v.R.URL.Query().Get("talk"))
+	draftText, _ := page.GetFlash[rejectedComment](v.FlashStore, v.UserSession.Account, v.R.URL.Query().Get("talk"))
 	b.Discussion.IsExpanded, b.Discussion.DraftText, b.Discussion.FormIssuedAt, b.Discussion.MaxCommentLength = v.R.URL.Query().Has("talk"), string(draftText), v.Now().UnixMilli(), album.MaxCommentLength
 	return nil
 }
@@ -80,21 +80,21 @@ func (v *request) addedByText(info space.Info) string {
 func (v *request) loadDiscussion(photo space.Info) *discussionData {
 	t := &discussionData{URL: v.fileURL("/photo", photo.Path), LiveUpdateURL: v.fileURL("/live/photo", photo.Path), CaptionText: string(photo.Props[album.CaptionProp])}
 	users, errUsers := v.Albums.Users()
-	thread, err := v.Reactions.ForFile(v.R.Context(), v.User.Account, v.spaceName, photo.Path)
+	thread, err := v.Reactions.ForFile(v.R.Context(), v.UserSession.Account, v.spaceName, photo.Path)
 	var reactions album.ReactionList
 	if err == nil {
 		reactions, err = thread.ListReactions(v.R.Context())
 	}
-	t.Unavailable, t.likedByUser = err != nil || errUsers != nil, slices.Contains(reactions.Hearts, v.User.Account)
+	t.Unavailable, t.likedByUser = err != nil || errUsers != nil, slices.Contains(reactions.HeartedBy, v.UserSession.Account)
 	var names []string
-	for _, user := range reactions.Hearts {
+	for _, user := range reactions.HeartedBy {
 		names = append(names, users.DisplayNames[user])
 	}
 	if len(names) > 0 {
 		t.LikesText = v.Translate("talk.hearts", "n", len(names), "names", v.Translator.JoinList(names))
 	}
 	for _, c := range reactions.Comments {
-		t.LatestComment = &commentEntry{c, users.DisplayNames[c.Author], v.FormatTime(c.CreatedAt)}
+		t.LatestComment = &commentEntry{c, users.DisplayNames[c.AuthorID], v.FormatTime(c.CreatedAt)}
 		t.Comments = append(t.Comments, *t.LatestComment)
 	}
 	return t
@@ -105,11 +105,11 @@ func (v *request) handleLiveDiscussion() error {
 		return space.ErrNotFound
 	}
 	return v.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		changed := v.fs.Changed()
-		if _, err := v.Files.FindAlbum(v.Request, v.spaceName); err != nil { // access may be revoked while the stream is open
+		changed := v.spaceFS.Changed()
+		if _, err := v.FilePages.FindAlbum(v.Request, v.spaceName); err != nil { // access may be revoked while the stream is open
 			return "", nil, err
 		}
-		info, err := v.fs.Stat(v.R.Context(), v.path)
+		info, err := v.spaceFS.Stat(v.R.Context(), v.path)
 		if err != nil {
 			return "", nil, err
 		}
@@ -121,7 +121,7 @@ func (v *request) handleLiveDiscussion() error {
 // applyReaction adds or removes a like or a comment.
 func (v *request) applyReaction(ph photos.Photo, f *page.Form) error {
 	ctx, photoURL := v.R.Context(), v.fileURL("/photo", ph.Path)
-	thread, err := v.Reactions.ForFile(ctx, v.User.Account, v.spaceName, ph.Path)
+	thread, err := v.Reactions.ForFile(ctx, v.UserSession.Account, v.spaceName, ph.Path)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (v *request) applyReaction(ph photos.Photo, f *page.Form) error {
 		photoURL, err = photoURL+"?talk=", thread.DeleteComment(ctx, f.Get("said"))
 	default:
 		if photoURL, err = photoURL+"?talk=", thread.AddComment(ctx, f.Get("comment"), v.formIssuedAt(f)); err != nil {
-			photoURL += v.Flashes.Put(v.User.Account, rejectedComment(f.Get("comment")), time.Hour)
+			photoURL += v.FlashStore.Put(v.UserSession.Account, rejectedComment(f.Get("comment")), time.Hour)
 		}
 	}
 	switch {

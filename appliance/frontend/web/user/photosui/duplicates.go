@@ -40,7 +40,7 @@ func (v *request) handleDuplicates() error {
 		}
 		i, _ := o.IndexOf(g.Paths[0]) // the lookup cannot fail, because the groups come from the timeline o
 		ph := o.At(i)
-		t := duplicateGroup{Tile: v.newTile(ph, v.Translator.FormatLongDate(ph.Taken)), KeptPath: v.displayPath(g.Paths[0])}
+		t := duplicateGroup{Tile: v.newTile(ph, v.Translator.FormatLongDate(ph.TakenAt)), KeptPath: v.displayPath(g.Paths[0])}
 		for _, path := range g.Paths[1 : 1+shown] {
 			t.Duplicates = append(t.Duplicates, duplicateFile{path, v.displayPath(path)})
 		}
@@ -62,7 +62,7 @@ func (v *request) removeDuplicates(o *photos.Timeline, paths []string, back stri
 				continue
 			}
 			if i, ok := o.IndexOf(path); ok && o.At(i).Favourite && slices.Contains(o.FavouritePaths(path), path) {
-				if err := v.Library.SetFavourite(v.R.Context(), v.fs, g.Paths[0], true); err != nil {
+				if err := v.Library.SetFavourite(v.R.Context(), v.spaceFS, g.Paths[0], true); err != nil {
 					return err
 				}
 			}

@@ -20,16 +20,16 @@ const pageSize = 200
 
 // gridData is the template data for one page of the photo grid.
 type gridData struct {
-	Title, Space, Query string
-	IsEmpty             bool // the space has no photos at all
-	OnlyFavourites      bool // the grid shows only favourites
-	PhotoCount          int  // the number of photos on all pages
-	MaxSelectedPhotos   int  // how many photos can be selected at once
-	Months              []MonthGroup
-	YearLinks           []dateLink
-	NewerURL, OlderURL  string
-	AlbumsEnabled       bool                // albums are available
-	MatchingAlbums      []filesui.AlbumLink // the albums that match the search
+	Title, SpaceName, Query string
+	IsEmpty                 bool // the space has no photos at all
+	OnlyFavourites          bool // the grid shows only favourites
+	PhotoCount              int  // the number of photos on all pages
+	MaxSelectedPhotos       int  // how many photos can be selected at once
+	Months                  []MonthGroup
+	YearLinks               []dateLink
+	NewerURL, OlderURL      string
+	AlbumsEnabled           bool                // albums are available
+	MatchingAlbums          []filesui.AlbumLink // the albums that match the search
 }
 
 // dateLink is a navigation link to a year or a month.
@@ -45,9 +45,9 @@ func (v *request) handleGrid() error {
 		return err
 	}
 	o, filter := searchTimeline(all, v.searchQuery)
-	b := gridData{Title: v.Translate("photos.title"), Space: v.spaceName, Query: v.searchQuery, IsEmpty: all.Len() == 0, PhotoCount: o.Len(), MaxSelectedPhotos: maxSelectedPhotos}
+	b := gridData{Title: v.Translate("photos.title"), SpaceName: v.spaceName, Query: v.searchQuery, IsEmpty: all.Len() == 0, PhotoCount: o.Len(), MaxSelectedPhotos: maxSelectedPhotos}
 	b.AlbumsEnabled = v.Albums != nil
-	if b.MatchingAlbums, err = v.Files.SearchAlbums(v.Request, v.searchQuery); err != nil {
+	if b.MatchingAlbums, err = v.FilePages.SearchAlbums(v.Request, v.searchQuery); err != nil {
 		return err
 	}
 	switch filter {
@@ -59,7 +59,7 @@ func (v *request) handleGrid() error {
 	from := pageOffset(o, v.R.URL.Query())
 	to := min(from+pageSize, o.Len())
 	if b.Months = v.groupByMonth(o, from, to); from < to {
-		b.YearLinks = v.yearLinks(o, o.At(from).Taken)
+		b.YearLinks = v.yearLinks(o, o.At(from).TakenAt)
 	}
 	if from > 0 {
 		b.NewerURL = v.withQuery(v.gridURL(), "before", photoCursor(o.At(from)))
@@ -103,7 +103,7 @@ func pageOffset(o *photos.Timeline, params url.Values) (i int) {
 
 // photoCursor returns a pagination cursor for ph, such as "1720884612/Photos/IMG_1.jpg". The cursor
 // stays valid when photos are added or removed.
-func photoCursor(ph photos.Photo) string { return strconv.FormatInt(ph.Taken.Unix(), 10) + ph.Path }
+func photoCursor(ph photos.Photo) string { return strconv.FormatInt(ph.TakenAt.Unix(), 10) + ph.Path }
 
 // seekCursor returns the index at which the cursor's photo is, or would be if it existed. It
 // returns 0 for a malformed cursor.
@@ -117,7 +117,7 @@ func seekCursor(o *photos.Timeline, cursor string) int {
 	return sort.Search(o.Len(), func(i int) bool {
 		ph := o.At(i)
 		photoDir, photoName := space.Split(ph.Path)
-		return cmp.Or(cmp.Compare(ph.Taken.Unix(), taken), cmp.Compare(photoName, name), cmp.Compare(photoDir, dir)) <= 0
+		return cmp.Or(cmp.Compare(ph.TakenAt.Unix(), taken), cmp.Compare(photoName, name), cmp.Compare(photoDir, dir)) <= 0
 	})
 }
 

@@ -80,7 +80,7 @@ func TestSearch_MatchesDatesKeywordsAndPaths(t *testing.T) {
 	w.writeFile("/Ostsee/a.jpg", testJPEG(1, "2024-07-13"))
 	w.writeFile("/Aunt May/IMG_2019.jpg", testJPEG(2, "2023-07-01"))
 	w.writeFile("/Ostsee/wave.mp4", phototest.Video{TakenAt: time.Date(2024, 3, 9, 12, 0, 0, 0, time.UTC), Duration: time.Minute}.MP4())
-	b.Post("/photo/ada/Ostsee/a.jpg", "what", "like", "on", "yes")
+	b.PostForm("/photo/ada/Ostsee/a.jpg", "what", "like", "on", "yes")
 	a, aunt, wave := "/Ostsee/a.jpg", "/Aunt May/IMG_2019.jpg", "/Ostsee/wave.mp4"
 	for query, want := range map[string][]string{
 		"july 2024": {a}, "Juli 2024": {a}, "2024-07": {a}, "jul": {a, aunt}, "MÄRZ": {wave}, "2024": {a, wave}, "ostsee": {a, wave},
@@ -130,9 +130,9 @@ func TestLoadSummary_ReturnsNewestAndPastYears(t *testing.T) {
 		w.writeFile("/"+day+".jpg", testJPEG(i, day))
 	}
 	q := w.Renderer.NewRequest(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
-	q.User = account.Session{Account: webtest.AccountID("ada"), LoginName: "ada"}
+	q.UserSession = account.Session{Account: webtest.AccountID("ada"), LoginName: "ada"}
 	g, err := w.pages.LoadSummary(q, 2, 5)
-	if err != nil || g.Count != 3 || len(g.Months) != 2 || len(g.ThisWeekInPastYears) != 1 {
+	if err != nil || g.Count != 3 || len(g.RecentMonths) != 2 || len(g.ThisWeekInPastYears) != 1 {
 		t.Fatalf("%+v, %v", g, err)
 	}
 	strip, err := q.RenderFragment("photos", "photo-strip", g.ThisWeekInPastYears)

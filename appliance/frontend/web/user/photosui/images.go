@@ -22,7 +22,7 @@ const imageGenerationTimeout = time.Minute
 func (v *request) handleThumbnail() error {
 	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
-	jpeg, final, err := v.Library.Thumbnail(ctx, v.fs, v.path)
+	jpeg, final, err := v.Library.Thumbnail(ctx, v.spaceFS, v.path)
 	switch {
 	case errors.Is(err, space.ErrNotFound):
 		return err
@@ -37,7 +37,7 @@ func (v *request) handleThumbnail() error {
 func (v *request) handleFullScreenImage() error {
 	ctx, cancel := context.WithTimeout(v.R.Context(), imageGenerationTimeout)
 	defer cancel()
-	jpeg, err := v.Library.FullScreenImage(ctx, v.fs, v.path)
+	jpeg, err := v.Library.FullScreenImage(ctx, v.spaceFS, v.path)
 	switch {
 	case err == nil:
 		return v.writeImage("image/jpeg", jpeg, true)
@@ -67,7 +67,7 @@ func (v *request) isUndisplayable(ph photos.Photo) bool {
 }
 
 func (v *request) sniffFileType() (filetype.Type, error) {
-	file, err := v.fs.Open(v.R.Context(), v.path)
+	file, err := v.spaceFS.Open(v.R.Context(), v.path)
 	if err != nil {
 		return filetype.Type{}, err
 	}
@@ -103,7 +103,7 @@ func placeholderSVG(path string) []byte {
 
 // handleThumbnailUpload accepts a thumbnail that a browser has rendered.
 func (v *request) handleThumbnailUpload() error {
-	err := v.Library.UploadThumbnail(v.R.Context(), v.fs, v.path, v.R.Body)
+	err := v.Library.UploadThumbnail(v.R.Context(), v.spaceFS, v.path, v.R.Body)
 	switch {
 	case errors.Is(err, photos.ErrInvalidUpload), errors.Is(err, photos.ErrNoThumbnail):
 		v.W.WriteHeader(http.StatusUnprocessableEntity)
@@ -119,7 +119,7 @@ func (v *request) handleThumbnailUpload() error {
 // identifies the file by its upload ID, because the uploader does not know the path at which the
 // file was stored.
 func (v *request) handleThumbnailForUploadID() error {
-	info, err := v.Files.UploadedFile(v.Request, v.R.PathValue("id"))
+	info, err := v.FilePages.UploadedFile(v.Request, v.R.PathValue("id"))
 	if err != nil {
 		return err
 	}

@@ -32,10 +32,10 @@ var Templates embed.FS
 // Pages serves the photo pages. All fields except Albums and Reactions are required. It is safe for
 // concurrent use.
 type Pages struct {
-	Library *photos.Library
-	Spaces  filesui.SpaceOpener
-	// Files handles uploads and creates zip archives.
-	Files *filesui.Pages
+	Library     *photos.Library
+	SpaceOpener filesui.SpaceOpener
+	// FilePages handles uploads and creates zip archives.
+	FilePages *filesui.Pages
 	// Albums and Reactions are nil if shared albums are not available, so that users see only their
 	// own photos.
 	Albums    *album.Albums
@@ -56,9 +56,9 @@ func (p *Pages) Routes() page.Routes {
 		"POST /print/{space}/{path...}":     p.handler((*request).handleThumbnailUpload),
 		"GET /screen/{space}/{path...}":     p.handler((*request).handleFullScreenImage),
 
-		"POST /photos/add":           func(q *page.Request) error { return p.Files.ReceiveFormUpload(q, newPhotoUploadTarget(q)) },
-		"POST /photos/add/{path...}": func(q *page.Request) error { return p.Files.BeginUpload(q, newPhotoUploadTarget(q)) },
-		"POST /photos/added":         func(q *page.Request) error { return p.Files.FinishUploads(q, newPhotoUploadTarget(q)) },
+		"POST /photos/add":           func(q *page.Request) error { return p.FilePages.ReceiveFormUpload(q, newPhotoUploadTarget(q)) },
+		"POST /photos/add/{path...}": func(q *page.Request) error { return p.FilePages.BeginUpload(q, newPhotoUploadTarget(q)) },
+		"POST /photos/added":         func(q *page.Request) error { return p.FilePages.FinishUploads(q, newPhotoUploadTarget(q)) },
 		"POST /photos/drawn/{id}":    p.handler((*request).handleThumbnailForUploadID),
 	}}
 }
@@ -70,14 +70,14 @@ type request struct {
 	*page.Request
 	spaceName   string
 	path        string // a cleaned path
-	fs          *space.FS
+	spaceFS     *space.FS
 	album       *album.Album // nil for the user's own photos
 	searchQuery string       // the search query, which links preserve
 }
 
 func (p *Pages) handler(fn func(*request) error) page.Handler {
 	return func(q *page.Request) error {
-		v, err := p.newRequest(q, cmp.Or(q.R.PathValue("space"), q.R.URL.Query().Get("space"), q.User.LoginName))
+		v, err := p.newRequest(q, cmp.Or(q.R.PathValue("space"), q.R.URL.Query().Get("space"), q.UserSession.LoginName))
 		if err != nil {
 			return err
 		}
@@ -90,12 +90,12 @@ func (p *Pages) handler(fn func(*request) error) page.Handler {
 }
 
 func (p *Pages) newRequest(q *page.Request, name string) (*request, error) {
-	fs, err := p.Spaces.Space(q.R.Context(), q.User.Account, name)
+	fs, err := p.SpaceOpener.Space(q.R.Context(), q.UserSession.Account, name)
 	if err != nil {
 		return nil, err
 	}
-	a, err := p.Files.FindAlbum(q, name)
-	return &request{Pages: p, Request: q, spaceName: name, fs: fs, album: a}, err
+	a, err := p.FilePages.FindAlbum(q, name)
+	return &request{Pages: p, Request: q, spaceName: name, spaceFS: fs, album: a}, err
 }
 
 // gridURL returns the URL of the page that shows all photos of the space.
@@ -107,7 +107,7 @@ func (v *request) gridURL() string {
 }
 
 func (v *request) loadTimeline() (*photos.Timeline, error) {
-	return v.Library.LoadTimeline(v.R.Context(), v.fs)
+	return v.Library.LoadTimeline(v.R.Context(), v.spaceFS)
 }
 
 // fileURL returns the URL of a cleaned path under a route, such as "/photo".

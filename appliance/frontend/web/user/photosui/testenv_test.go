@@ -26,15 +26,15 @@ type testEnv struct {
 func newTestEnv(t testing.TB) (*testEnv, *webtest.Browser) {
 	t.Helper()
 	w := &testEnv{Box: webtest.NewBox(t)}
-	w.pages = &Pages{Library: photos.New(photos.Config{}), Spaces: w, Files: filesui.New(filesui.Config{Spaces: w, Accounts: w, Status: w, MonotonicNow: time.Now})}
-	t.Cleanup(w.pages.Files.Close)
-	w.Mount(w.pages.Routes(), w.pages.Files.Routes())
+	w.pages = &Pages{Library: photos.New(photos.Config{}), SpaceOpener: w, FilePages: filesui.New(filesui.Config{SpaceOpener: w, AccountLister: w, Status: w, MonotonicNow: time.Now})}
+	t.Cleanup(w.pages.FilePages.Close)
+	w.MountRoutes(w.pages.Routes(), w.pages.FilePages.Routes())
 	return w, w.NewBrowser("ada")
 }
 
 // adaFS returns Ada's view of her own space.
 func (w *testEnv) adaFS() *space.FS {
-	return space.New(space.Config{Store: w.Store("ada"), Account: webtest.AccountID("ada")})
+	return space.New(space.Config{Store: w.SpaceStore("ada"), Account: webtest.AccountID("ada")})
 }
 
 // writeFile writes a file to Ada's space.
@@ -94,7 +94,7 @@ func submitUndo(b *webtest.Browser, body string) string {
 	for _, m := range regexp.MustCompile(`name="(\w+)" value="([^"]*)"`).FindAllStringSubmatch(form, -1) {
 		pairs = append(pairs, m[1], html.UnescapeString(m[2]))
 	}
-	body, _ = b.Post("/photos/several", pairs...)
+	body, _ = b.PostForm("/photos/several", pairs...)
 	return body
 }
 
@@ -102,5 +102,5 @@ func submitUndo(b *webtest.Browser, body string) string {
 // bytes.
 func testJPEG(seed int, day string) []byte {
 	when, _ := time.Parse(time.DateTime, day+" 12:00:00")
-	return phototest.Photo{Seed: seed, TakenAt: when}.JPEG()
+	return phototest.Photo{ColourSeed: seed, TakenAt: when}.JPEG()
 }

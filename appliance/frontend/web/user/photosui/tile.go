@@ -47,8 +47,8 @@ type MonthGroup struct {
 type PhotoSummary struct {
 	// Count is the total number of photos.
 	Count int
-	// Months holds the newest photos, grouped by month.
-	Months []MonthGroup
+	// RecentMonths holds the newest photos, grouped by month.
+	RecentMonths []MonthGroup
 	// ThisWeekInPastYears holds some photos that were taken in this week of earlier years. Each has
 	// its year as a caption.
 	ThisWeekInPastYears []Tile
@@ -57,7 +57,7 @@ type PhotoSummary struct {
 // LoadSummary returns up to maxNewest of the requesting user's newest photos, and up to
 // maxPastYears photos from this week in earlier years.
 func (p *Pages) LoadSummary(q *page.Request, maxNewest, maxPastYears int) (PhotoSummary, error) {
-	v, err := p.newRequest(q, q.User.LoginName)
+	v, err := p.newRequest(q, q.UserSession.LoginName)
 	if err != nil {
 		return PhotoSummary{}, err
 	}
@@ -65,10 +65,10 @@ func (p *Pages) LoadSummary(q *page.Request, maxNewest, maxPastYears int) (Photo
 	if err != nil {
 		return PhotoSummary{}, err
 	}
-	g := PhotoSummary{Count: o.Len(), Months: v.groupByMonth(o, 0, min(maxNewest, o.Len()))}
+	g := PhotoSummary{Count: o.Len(), RecentMonths: v.groupByMonth(o, 0, min(maxNewest, o.Len()))}
 	for _, ph := range o.ThisWeekInPastYears(q.Now(), maxPastYears) {
-		s := v.newTile(ph, q.Translator.FormatLongDate(ph.Taken))
-		s.ID, s.Caption = "", strconv.Itoa(ph.Taken.Year())
+		s := v.newTile(ph, q.Translator.FormatLongDate(ph.TakenAt))
+		s.ID, s.Caption = "", strconv.Itoa(ph.TakenAt.Year())
 		g.ThisWeekInPastYears = append(g.ThisWeekInPastYears, s)
 	}
 	return g, nil
@@ -80,10 +80,10 @@ func (v *request) groupByMonth(o *photos.Timeline, from, to int) (list []MonthGr
 	var dateText string
 	for i := from; i < to; i++ {
 		ph := o.At(i)
-		if i == from || ph.Taken.Month() != day.Month() || ph.Taken.Year() != day.Year() {
-			list = append(list, MonthGroup{ID: ph.Taken.Format("2006-01"), Name: v.monthName(ph.Taken.Month()), Year: strconv.Itoa(ph.Taken.Year())})
+		if i == from || ph.TakenAt.Month() != day.Month() || ph.TakenAt.Year() != day.Year() {
+			list = append(list, MonthGroup{ID: ph.TakenAt.Format("2006-01"), Name: v.monthName(ph.TakenAt.Month()), Year: strconv.Itoa(ph.TakenAt.Year())})
 		}
-		if photoDay := ph.Taken.Truncate(24 * time.Hour); i == from || !photoDay.Equal(day) {
+		if photoDay := ph.TakenAt.Truncate(24 * time.Hour); i == from || !photoDay.Equal(day) {
 			day, dateText = photoDay, v.Translator.FormatLongDate(photoDay)
 		}
 		m := &list[len(list)-1]
@@ -113,7 +113,7 @@ func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 	if s.IsFavourite {
 		s.Alt = v.Translate("photos.favourite") + ", " + s.Alt
 	}
-	if !ph.HasThumbnail && !v.fs.ReadOnly() && needsBrowserThumbnail(name) {
+	if !ph.HasThumbnail && !v.spaceFS.ReadOnly() && needsBrowserThumbnail(name) {
 		s.BrowserThumbnailSourceURL = v.fileURL("/get", ph.Path)
 	}
 	return s

@@ -58,14 +58,14 @@ func TestUpload_ResumesVideoAndAcceptsThumbnail(t *testing.T) {
 	if resumed.ID != first.ID || resumed.At != 20 || !uploadRequest(b, "PUT", "/uploads/"+resumed.ID+"?at=20", video[20:]).Done {
 		t.Fatalf("it does not go on: %+v", resumed)
 	}
-	if _, code := w.NewBrowser("ben").Submit(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, ""))); code != http.StatusNotFound {
+	if _, code := w.NewBrowser("ben").PostBody(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, ""))); code != http.StatusNotFound {
 		t.Errorf("somebody else's print: %d", code)
 	}
-	b.Submit(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, "")))
+	b.PostBody(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, "")))
 	if h := b.Do(httptest.NewRequest("GET", "/print/ada/Photos/2024/07/clip.mp4", nil)).Header; h.Get("Content-Type") != "image/jpeg" {
 		t.Errorf("its print: %v", h)
 	}
-	body, _ := b.Post("/photos/added", "id", resumed.ID)
+	body, _ := b.PostForm("/photos/added", "id", resumed.ID)
 	if webtest.AssertContains(t, body, "“clip.mp4” is here."); w.hasFile("/DCIM #1") {
 		t.Error("the folder that it had is made here")
 	}

@@ -61,7 +61,7 @@ var errNotAPhoto = fmt.Errorf("not a photo: %w", space.ErrNotFound)
 func (v *request) handlePhoto() error {
 	o, i, err := v.findPhoto()
 	if err == errNotAPhoto {
-		if _, err := v.fs.Stat(v.R.Context(), v.path); err == nil {
+		if _, err := v.spaceFS.Stat(v.R.Context(), v.path); err == nil {
 			v.Redirect(v.fileURL("/files", v.path))
 			return nil
 		}
@@ -81,9 +81,9 @@ func (v *request) handlePhoto() error {
 func (v *request) newViewerData(ph photos.Photo) photoViewerData {
 	dir, name := space.Split(ph.Path)
 	k, _ := filetype.FromName(name)
-	day := v.Translator.FormatLongDate(ph.Taken)
+	day := v.Translator.FormatLongDate(ph.TakenAt)
 	b := photoViewerData{
-		Tile: v.newTile(ph, day), TakenAt: ph.Taken, DateText: day, FileName: collation.DisplayName(name), FolderPath: v.displayPath(dir), MetadataText: v.metadataText(ph),
+		Tile: v.newTile(ph, day), TakenAt: ph.TakenAt, DateText: day, FileName: collation.DisplayName(name), FolderPath: v.displayPath(dir), MetadataText: v.metadataText(ph),
 		OriginalURL: v.fileURL("/get", ph.Path), FolderURL: v.fileURL("/files", dir) + "?at=" + url.QueryEscape(name), FullScreenURL: v.fullScreenURL(ph), IsPlayable: ph.IsVideo && k.CanDisplayInline(),
 	}
 	if v.album != nil && dir != "/" {
@@ -156,7 +156,7 @@ func (v *request) handlePhotoAction() error {
 	case v.album != nil && (action == "like" || action == "say" || action == "unsay"):
 		return v.applyReaction(ph, f)
 	case action == "like":
-		if err := v.Library.SetFavourite(v.R.Context(), v.fs, ph.Path, f.Get("on") == "yes"); err != nil {
+		if err := v.Library.SetFavourite(v.R.Context(), v.spaceFS, ph.Path, f.Get("on") == "yes"); err != nil {
 			return err
 		}
 		v.Redirect(photoURL)
@@ -190,8 +190,8 @@ func (v *request) setCaptureDate(ph photos.Photo, f *page.Form, photoURL string)
 		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("photo.date.wrong")})
 		return nil
 	}
-	when = when.Add(time.Duration(ph.Taken.Second()) * time.Second) // the form has no seconds, so keep the old ones to preserve the order of photos taken within one minute
-	if err := v.Library.SetDateTaken(v.R.Context(), v.fs, ph.Path, when); err != nil {
+	when = when.Add(time.Duration(ph.TakenAt.Second()) * time.Second) // the form has no seconds, so keep the old ones to preserve the order of photos taken within one minute
+	if err := v.Library.SetDateTaken(v.R.Context(), v.spaceFS, ph.Path, when); err != nil {
 		return err
 	}
 	v.RedirectFlash(photoURL, page.Flash{Text: v.Translate("photo.date.done", "day", v.Translator.FormatLongDate(when))})

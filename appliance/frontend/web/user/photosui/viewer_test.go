@@ -45,13 +45,13 @@ func TestViewer_SetsFavouriteAndDate(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
 	for _, c := range [][2]string{{"yes", "true"}, {"no", "false"}} {
-		body, _ := b.Post("/photo/ada/a.jpg?q=favourites", "what", "like", "on", c[0])
+		body, _ := b.PostForm("/photo/ada/a.jpg?q=favourites", "what", "like", "on", c[0])
 		webtest.AssertContains(t, body, `aria-pressed="`+c[1]+`"`)
 	}
-	body, _ := b.Post("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "")
+	body, _ := b.PostForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "")
 	webtest.AssertContains(t, body, "It stands under 20 May 1961 now.", "<h1>20 May 1961 <span>12:00</span>")
 	for _, day := range []string{"", "0061-05-20", "2024-02-30"} {
-		body, _ = b.Post("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00")
+		body, _ = b.PostForm("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00")
 		webtest.AssertContains(t, body, "Nothing was changed.", "<h1>20 May 1961")
 	}
 }
@@ -64,14 +64,14 @@ func TestRemove_CoversAllFilesAndCanBeUndone(t *testing.T) {
 	w.writeFile("/a.mov", testVideo(14, time.Second))
 	w.writeFile("/Old/copy.jpg", testJPEG(1, "2024-07-14"))
 	w.writeFile("/b.jpg", testJPEG(2, "2024-07-13"))
-	body, _ := b.Post("/photo/ada/a.jpg", "what", "remove")
+	body, _ := b.PostForm("/photo/ada/a.jpg", "what", "remove")
 	webtest.AssertContains(t, body, "The photo is removed.", "One extra copy is removed.", "<h1>13 July 2024")
 	if grid, _ := b.Get("/photos"); !slices.Equal(gridPaths(grid), []string{"/b.jpg"}) {
 		t.Errorf("still shown: %q", gridPaths(grid))
 	}
 	webtest.AssertContains(t, submitUndo(b, body), "The photo is back.", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
 	webtest.AssertContains(t, submitUndo(b, body), "<h1>14 July 2024") // undoing twice is harmless
-	body, _ = b.Post("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
+	body, _ = b.PostForm("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
 	webtest.AssertContains(t, body, "2 photos are removed.", "No photos yet")
 	if webtest.AssertContains(t, submitUndo(b, body), "2 photos are back."); !w.hasFile("/Old/copy.jpg") {
 		t.Error("the copy is not back")
@@ -83,17 +83,17 @@ func TestBulkAction_FavouritesAndZip(t *testing.T) {
 	w.writeFile("/x/a.jpg", testJPEG(1, "2024-07-14"))
 	w.writeFile("/y/A.jpg", testJPEG(2, "2024-07-13"))
 	both := []string{"pick", "/x/a.jpg", "pick", "/y/A.jpg", "back", "/photos?q=favourites", "what"}
-	if body, _ := b.Post("/photos/several", append(both, "like")...); len(gridPaths(body)) != 2 {
+	if body, _ := b.PostForm("/photos/several", append(both, "like")...); len(gridPaths(body)) != 2 {
 		t.Errorf("favourites: %q", gridPaths(body))
 	}
-	body, _ := b.Post("/photos/several", append(both, "like")...)
+	body, _ := b.PostForm("/photos/several", append(both, "like")...)
 	webtest.AssertContains(t, body, "2 photos are no favourites any more.", "No favourites yet")
-	body, _ = b.Post("/photos/several", append(both, "zip")...)
+	body, _ = b.PostForm("/photos/several", append(both, "zip")...)
 	z, err := zip.NewReader(strings.NewReader(body), int64(len(body)))
 	if err != nil || len(z.File) != 2 || z.File[0].Name != "a.jpg" || z.File[1].Name != "A (2).jpg" {
 		t.Errorf("the zip: %+v, %v", z, err)
 	}
-	if b.Post("/photos/several", "what", "like", "back", "//elsewhere.example/"); !strings.HasPrefix(b.Path, "/?") {
+	if b.PostForm("/photos/several", "what", "like", "back", "//elsewhere.example/"); !strings.HasPrefix(b.Path, "/?") {
 		t.Errorf("led to %s", b.Path)
 	}
 }
@@ -111,7 +111,7 @@ func TestDuplicates_AlwaysKeepsOneCopy(t *testing.T) {
 	}
 	body, _ := b.Get("/photos/duplicates")
 	webtest.AssertContains(t, body, "One photo lies in more than one place.", "It frees no room", `value="/Old/a copy.jpg" checked`)
-	body, _ = b.Post("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
+	body, _ = b.PostForm("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
 	webtest.AssertContains(t, body, "2 extra copies are removed.", "No photo lies in more than one place.")
 	if liked, _ := b.Get("/photos?q=favourites"); !slices.Equal(gridPaths(liked), []string{"/a.jpg"}) || !w.hasFile("/b.jpg") {
 		t.Errorf("favourites are %q, or the only one of a photo is gone", gridPaths(liked))
@@ -138,10 +138,10 @@ func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
 	checkImage("/print/ada/c.mp4?v=1", "image/svg+xml", false)
 	body, _ := b.Get("/photos")
 	webtest.AssertContains(t, body, `data-draw="/get/ada/c.mp4" data-film`)
-	if _, code := b.Submit("/print/ada/c.mp4", "application/octet-stream", strings.NewReader("<svg/>")); code != http.StatusUnprocessableEntity {
+	if _, code := b.PostBody("/print/ada/c.mp4", "application/octet-stream", strings.NewReader("<svg/>")); code != http.StatusUnprocessableEntity {
 		t.Errorf("what is no JPEG: %d", code)
 	}
-	b.Submit("/print/ada/c.mp4", "application/octet-stream", bytes.NewReader(testJPEG(3, "")))
+	b.PostBody("/print/ada/c.mp4", "application/octet-stream", bytes.NewReader(testJPEG(3, "")))
 	checkImage("/print/ada/c.mp4?v=1", "image/jpeg", true)
 	if body, _ = b.Get("/photos"); strings.Contains(body, "data-draw") {
 		t.Error("it is drawn once more")
@@ -160,7 +160,7 @@ func TestPhotos_RequireAccessToSpace(t *testing.T) {
 			t.Errorf("%s: %d", address, code)
 		}
 	}
-	if body, _ := ben.Post("/photos/several", "what", "remove", "pick", "/../ada/a.jpg", "pick", "/a.jpg", "back", "/photos"); len(gridPaths(body)) > 0 || !w.hasFile("/a.jpg") {
+	if body, _ := ben.PostForm("/photos/several", "what", "remove", "pick", "/../ada/a.jpg", "pick", "/a.jpg", "back", "/photos"); len(gridPaths(body)) > 0 || !w.hasFile("/a.jpg") {
 		t.Error("Ben sees or removes Ada's photo")
 	}
 }

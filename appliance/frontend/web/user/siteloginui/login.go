@@ -33,7 +33,7 @@ const (
 // Routes returns the handlers and templates with which users log in to the websites behind g.
 func Routes(g *access.Gate) page.Routes {
 	login := func(q *page.Request) error { return HandleSiteLogin(g, q) }
-	return page.Routes{Templates: Templates, Public: map[string]page.Handler{"GET " + access.SiteLoginPath: login, "POST " + access.SiteLoginPath: login}}
+	return page.Routes{Templates: Templates, LoginOptional: map[string]page.Handler{"GET " + access.SiteLoginPath: login, "POST " + access.SiteLoginPath: login}}
 }
 
 // HandleSiteLogin logs a user in to a website that the circle hosts. It handles requests for
@@ -45,7 +45,7 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	if err != nil {
 		return renderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("gate.nothing")})
 	}
-	user, s := q.User.Account, loginReq.Site
+	user, s := q.UserSession.Account, loginReq.Site
 	switch {
 	case user == "" && s.IsVisibleTo(""):
 		q.RedirectToLogin()
@@ -61,7 +61,7 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	case !s.HasEditor(user) && !slices.Contains(readConsentTokens(q), consentToken(q, loginReq)):
 		return renderConsentPage(q, loginReq)
 	}
-	to, err := loginReq.CallbackURL(q.User)
+	to, err := loginReq.CallbackURL(q.UserSession)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func renderRefusal(q *page.Request, status int, m page.Message) error {
 // consentToken returns the short hash that stands for the requesting user and the site in the
 // consent cookie.
 func consentToken(q *page.Request, loginReq access.LoginRequest) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", q.User.Account, uint64(loginReq.Site.ID)))
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", q.UserSession.Account, uint64(loginReq.Site.ID)))
 	return base64.RawURLEncoding.EncodeToString(sum[:6])
 }
 

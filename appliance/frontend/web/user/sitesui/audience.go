@@ -34,7 +34,7 @@ func audienceInfos() []audienceInfo {
 type noDomainNotice struct{ IsKeeper bool }
 
 func (q *siteRequest) missingDomainNotice() *noDomainNotice {
-	if q.WorkingDomain() != "" || len(q.Hostnames.HostsForSite(q.site)) > 0 {
+	if q.WorkingDomain() != "" || len(q.HostnameManager.HostsForSite(q.site)) > 0 {
 		return nil
 	}
 	return &noDomainNotice{q.IsKeeper()}
@@ -69,7 +69,7 @@ func (q *siteRequest) linkKey() string {
 	if q.site.Audience != circlestate.AudienceLinkHolders {
 		return ""
 	}
-	key, _ := q.SiteAccessGate.LinkKey(q.User.Account, q.site) // on error, the page offers to create a new link
+	key, _ := q.SiteAccessGate.LinkKey(q.UserSession.Account, q.site) // on error, the page offers to create a new link
 	return key
 }
 
@@ -126,11 +126,11 @@ func (q *siteRequest) handleSetAudience() error {
 	ctx, pageURL, next := q.R.Context(), q.overviewURL()+"/who", q.overviewURL()
 	to, n := circlestate.SiteAudience(i), page.Flash{Text: q.Translate(audienceInfos()[i].statusKey)}
 	if err = q.Sites.CheckCanCommit(); err == nil && to == circlestate.AudienceLinkHolders {
-		_, err = q.SiteAccessGate.EnsureLinkKey(ctx, q.User.Account, q.site)
+		_, err = q.SiteAccessGate.EnsureLinkKey(ctx, q.UserSession.Account, q.site)
 		next = pageURL
 	}
 	if err == nil {
-		err = q.Sites.SetAudience(ctx, q.User.Account, q.site.Name, to)
+		err = q.Sites.SetAudience(ctx, q.UserSession.Account, q.site.Name, to)
 	}
 	if to == circlestate.AudiencePublic && to != q.site.Audience {
 		n.SetUndo(pageURL, q.Translate("undo"), "for", audienceInfos()[q.site.Audience].formValue)
@@ -147,10 +147,10 @@ func (q *siteRequest) handleRotateSecretLink() error {
 	}
 	ctx, pageURL := q.R.Context(), q.overviewURL()+"/who"
 	if err = q.Sites.CheckCanCommit(); err == nil && f.Get("seen") == fingerprint(q.linkKey()) {
-		_, err = q.SiteAccessGate.RevokeLinkKey(ctx, q.User.Account, q.site)
+		_, err = q.SiteAccessGate.RevokeLinkKey(ctx, q.UserSession.Account, q.site)
 	}
 	if err == nil {
-		_, err = q.SiteAccessGate.EnsureLinkKey(ctx, q.User.Account, q.site)
+		_, err = q.SiteAccessGate.EnsureLinkKey(ctx, q.UserSession.Account, q.site)
 	}
 	return q.redirectWithResult(err, pageURL, pageURL, page.Flash{Text: q.Translate("sites.link.anew.done")})
 }

@@ -54,7 +54,7 @@ func (q *request) renderCreateForm(f *page.Form) error {
 			f.Values["title"] = sharedspace.TruncateTitle(dir.Name)
 		}
 	}
-	return q.Render("site-new", page.Page{Title: title, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheet})
+	return q.Render("site-new", page.Page{Title: title, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheetName})
 }
 
 // hasNoPages reports whether dir is known to contain no Markdown or HTML page.
@@ -82,7 +82,7 @@ func (q *request) handleStarterImage() error {
 }
 
 func (q *request) openUserSpace() (*space.FS, error) {
-	return q.Spaces.Space(q.R.Context(), q.User.Account, q.User.LoginName)
+	return q.SpaceOpener.Space(q.R.Context(), q.UserSession.Account, q.UserSession.LoginName)
 }
 
 // findUserFolder looks up a folder in the user's own space. It rejects the root folder.
@@ -108,7 +108,7 @@ func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []file
 			continue
 		}
 		state, _ := siteReq.draftPublisher.State(ctx) // on error, skip the site; its overview page reports the error
-		if o := state.SourceFolder; o != nil && o.Space == userFS.Identity().Shard && o.Node == dir.NodeID.String() {
+		if o := state.SourceFolder; o != nil && o.Space == userFS.Identity().Shard && o.NodeID == dir.NodeID.String() {
 			list = append(list, filesui.NewSiteLink(s))
 		}
 	}
@@ -146,7 +146,7 @@ func (q *request) createEmptySite(title, key, sourceName string) (*siteRequest, 
 	if key != "" {
 		key += "\n" + title + "\n" + sourceName
 	}
-	s, err := q.Sites.Create(q.R.Context(), q.User.Account, site.CreateOptions{Title: title, IdempotencyKey: key})
+	s, err := q.Sites.Create(q.R.Context(), q.UserSession.Account, site.CreateOptions{Title: title, IdempotencyKey: key})
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +181,7 @@ func (q *siteRequest) publishInitialContent(src draft.Source) error {
 // renderEmptySite renders the overview page of a site that has no files yet.
 func (q *siteRequest) renderEmptySite() error {
 	a := q.newSiteHeader()
-	return q.Render("site-new", page.Page{Title: a.Title, ActiveTab: "files", Form: q.NewForm(), ExtraStylesheet: stylesheet, Body: createPageData{
+	return q.Render("site-new", page.Page{Title: a.Title, ActiveTab: "files", Form: q.NewForm(), ExtraStylesheet: stylesheetName, Body: createPageData{
 		ActionURL: a.URL + "/begin", Site: &a, UnavailableReason: a.UnavailableReason, StarterTemplates: templates.Starters(), UploadForm: uploadFormData{ActionURL: a.URL + "/drop"}}})
 }
 

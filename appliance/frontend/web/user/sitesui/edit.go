@@ -46,17 +46,17 @@ func (q *request) newEditFormData(file, text, base string) editFormData {
 	name := q.R.PathValue("site")
 	b := editFormData{
 		PageName: q.displayName(file), ActionURL: "/site/" + url.PathEscape(name) + "/edit?file=" + url.QueryEscape(file), Text: text, BaseFingerprint: base,
-		IsMarkdown: isMarkdown(file), AllowsImages: isPage(file), LoggedOut: q.User.Account == "", BrowserStorageKey: q.browserStorageKey(file), SavedBrowserStorageKey: q.savedStorageKey(),
+		IsMarkdown: isMarkdown(file), AllowsImages: isPage(file), LoggedOut: q.UserSession.Account == "", BrowserStorageKey: q.browserStorageKey(file), SavedBrowserStorageKey: q.savedStorageKey(),
 	}
 	b.Name, b.Title, b.URL = name, name, "/site/"+url.PathEscape(name)
 	return b
 }
 
 func (q *request) browserStorageKey(file string) string {
-	if q.User.Account == "" {
+	if q.UserSession.Account == "" {
 		return ""
 	}
-	return string(q.User.Account) + " " + q.R.PathValue("site") + "/" + file
+	return string(q.UserSession.Account) + " " + q.R.PathValue("site") + "/" + file
 }
 
 // savedStorageKey returns the key under which the browser stored the unsaved text of the file that
@@ -122,7 +122,7 @@ func (q *siteRequest) renderNewPageForm(heading string, news bool) error {
 // contains such pages, or else a new folder.
 func (q *siteRequest) newsFolderPrefix() string {
 	root, _ := q.draftOrPublishedRoot(q.R.Context()) // the caller repeats this lookup in isPageNameTaken and reports the error
-	for info, err := range q.fs.Find(q.R.Context(), root, catalog.FileQuery{Extensions: []string{".md"}}) {
+	for info, err := range q.spaceFS.Find(q.R.Context(), root, catalog.FileQuery{Extensions: []string{".md"}}) {
 		if _, parseErr := time.Parse(time.DateOnly, info.Name[:min(len(info.Name), len(time.DateOnly))]); err == nil && parseErr == nil {
 			return strings.TrimSuffix(strings.TrimPrefix(info.Path, root+"/"), info.Name)
 		}
@@ -137,7 +137,7 @@ func (q *siteRequest) isPageNameTaken(name string) (bool, error) {
 		return false, err
 	}
 	for _, ext := range []string{".md", ".html", ".htm", ""} {
-		if _, err := q.fs.Stat(q.R.Context(), root+"/"+name+ext); !errors.Is(err, space.ErrNotFound) {
+		if _, err := q.spaceFS.Stat(q.R.Context(), root+"/"+name+ext); !errors.Is(err, space.ErrNotFound) {
 			return true, err
 		}
 	}
@@ -152,7 +152,7 @@ func (q *request) handleSave() error {
 		return err
 	}
 	limit := maxSubmittedTextBytes
-	if q.User.Account == "" { // accept a smaller form from a client that is not logged in
+	if q.UserSession.Account == "" { // accept a smaller form from a client that is not logged in
 		limit = maxTextBytes
 	}
 	p, err := q.readFormFields(int64(limit))
@@ -175,7 +175,7 @@ func (q *request) handleSave() error {
 	default:
 		return siteReq.saveToDraft(file, f, b, p)
 	}
-	return q.Render("site-edit", page.Page{Title: b.PageName, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheet})
+	return q.Render("site-edit", page.Page{Title: b.PageName, ActiveTab: "files", Form: f, Body: b, ExtraStylesheet: stylesheetName})
 }
 
 // saveToDraft writes an editor's text to file in the site's unpublished draft, together with the
@@ -207,7 +207,7 @@ func (q *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *
 	case f.Get("what") == "look":
 		return q.redirectToPreview(file)
 	default:
-		if a.Copies == 1 && q.Sites.Circle.Partitioned() {
+		if a.DurableCopyCount == 1 && q.Sites.CircleState.Partitioned() {
 			n.Details = []string{q.Translate("kept", "n", 1)}
 		}
 		q.RedirectFlash(q.overviewURL()+"?"+saved, n)

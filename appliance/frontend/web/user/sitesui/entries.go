@@ -30,23 +30,23 @@ type entryAuthor struct {
 
 // isWebxdcApp reports whether the published site is a webxdc app, in which visitors can make entries.
 func (q *siteRequest) isWebxdcApp(ctx context.Context) bool {
-	is, _ := webxdc.IsApp(ctx, q.fs, site.PublicDir) // on error, assume no app; the site's overview page reports read errors
+	is, _ := webxdc.IsApp(ctx, q.spaceFS, site.PublicDir) // on error, assume no app; the site's overview page reports read errors
 	return is
 }
 
 func (q *siteRequest) handleAppEntriesPage() error {
-	writers, more, err := webxdc.ListAuthors(q.R.Context(), q.fs, maxListedAuthors)
+	writers, more, err := webxdc.ListAuthors(q.R.Context(), q.spaceFS, maxListedAuthors)
 	if err != nil {
 		return err
 	}
 	b := appEntriesData{siteHeader: q.newSiteHeader(), Truncated: more, HasGuestEntries: more}
 	for _, w := range writers {
 		name := cmp.Or(w.Name, q.Translate("shared.guest"))
-		if w.Address.IsAnonymous() && w.Name != "" {
+		if w.VisitorAddress.IsAnonymous() && w.Name != "" {
 			name = q.Translate("entries.guest", "name", name)
 		}
-		b.HasGuestEntries = b.HasGuestEntries || w.Address.IsAnonymous()
-		b.Authors = append(b.Authors, entryAuthor{w.Address, name, q.Translate("entries.count", "n", w.UpdateCount, "when", q.FormatTime(w.LastUpdateTime))})
+		b.HasGuestEntries = b.HasGuestEntries || w.VisitorAddress.IsAnonymous()
+		b.Authors = append(b.Authors, entryAuthor{w.VisitorAddress, name, q.Translate("entries.count", "n", w.UpdateCount, "when", q.FormatTime(w.LastUpdateTime))})
 	}
 	return q.renderSitePage("site-entries", q.Translate("entries"), nil, b)
 }
@@ -60,11 +60,11 @@ func (q *siteRequest) handleRemoveAppEntries() error {
 	}
 	switch author := webxdc.VisitorAddress(f.Get("who")); {
 	case f.Get("what") == "anew":
-		err = webxdc.ResetUpdates(q.R.Context(), q.fs)
+		err = webxdc.ResetUpdates(q.R.Context(), q.spaceFS)
 	case f.Get("what") == "guests":
-		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, webxdc.VisitorAddress.IsAnonymous)
+		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.spaceFS, webxdc.VisitorAddress.IsAnonymous)
 	case author.IsAnonymous():
-		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.fs, func(a webxdc.VisitorAddress) bool { return a == author })
+		_, err = webxdc.RemoveUpdatesBy(q.R.Context(), q.spaceFS, func(a webxdc.VisitorAddress) bool { return a == author })
 	default:
 		return space.ErrNotFound
 	}

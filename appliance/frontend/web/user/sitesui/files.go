@@ -27,7 +27,7 @@ const maxListedFiles = 200
 // there is one.
 type fileListData struct {
 	siteHeader
-	Pages, Files          []fileEntry
+	PageFiles, Files      []fileEntry
 	OmittedFileCount      int
 	HasUnpublishedChanges bool
 	PreviewURL            string
@@ -40,7 +40,7 @@ type fileEntry struct{ Path, Name, Detail, URL, Kind, ThumbnailURL, RemoveURL st
 // draftOrPublishedRoot returns the folder that editors work on: the draft, or the published folder if there
 // is no draft.
 func (q *siteRequest) draftOrPublishedRoot(ctx context.Context) (string, error) {
-	_, err := q.fs.Stat(ctx, site.DraftDir)
+	_, err := q.spaceFS.Stat(ctx, site.DraftDir)
 	if errors.Is(err, space.ErrNotFound) {
 		return site.PublicDir, nil
 	}
@@ -58,7 +58,7 @@ func (q *siteRequest) handleFileList() error {
 		root = site.DraftDir
 	}
 	var all []space.Info
-	for info, err := range q.fs.Find(ctx, root, catalog.FileQuery{}) {
+	for info, err := range q.spaceFS.Find(ctx, root, catalog.FileQuery{}) {
 		if errors.Is(err, space.ErrNotFound) {
 			break
 		} else if err != nil {
@@ -71,9 +71,9 @@ func (q *siteRequest) handleFileList() error {
 	for _, info := range all {
 		switch e := q.newFileEntry(root, info); {
 		case isFrontPage(e.Path):
-			b.Pages = slices.Insert(b.Pages, 0, e)
-		case isPage(e.Path) && len(b.Pages) < maxListedFiles:
-			b.Pages = append(b.Pages, e)
+			b.PageFiles = slices.Insert(b.PageFiles, 0, e)
+		case isPage(e.Path) && len(b.PageFiles) < maxListedFiles:
+			b.PageFiles = append(b.PageFiles, e)
 		case !isPage(e.Path) && len(b.Files) < maxListedFiles:
 			b.Files = append(b.Files, e)
 		default:
@@ -97,7 +97,7 @@ func (q *siteRequest) newFileEntry(root string, info space.Info) fileEntry {
 		e.Detail = q.FormatTime(info.ModTime)
 	}
 	if thumbnail.MayHaveThumbnail(info.Name, info.Size) {
-		e.ThumbnailURL = "/small" + escapedPath + "?version=" + url.QueryEscape(info.Version.String())
+		e.ThumbnailURL = "/small" + escapedPath + "?version=" + url.QueryEscape(info.VersionID.String())
 	}
 	return e
 }
@@ -117,7 +117,7 @@ func (q *request) displayName(file string) string {
 // page if the front page is Markdown. For any other site, such as an app, it is the list of pages.
 func (q *siteRequest) frontPageEditURL(ctx context.Context) string {
 	root, _ := q.draftOrPublishedRoot(ctx)
-	list, _ := q.fs.List(ctx, root) // on error, link to the list of pages, which reports it
+	list, _ := q.spaceFS.List(ctx, root) // on error, link to the list of pages, which reports it
 	frontPages := slices.DeleteFunc(list, func(info space.Info) bool { return !isFrontPage(info.Name) })
 	if len(frontPages) == 1 && isMarkdown(frontPages[0].Name) {
 		return q.editURL(frontPages[0].Name)
@@ -144,14 +144,14 @@ func (q *siteRequest) handleRemoveFile() error {
 	n := page.Flash{Text: q.Translate("sites.page.removed", "name", q.displayName(file))}
 	var info space.Info
 	if err = q.draftPublisher.BeginDraft(ctx); err == nil {
-		info, err = q.fs.Stat(ctx, site.DraftDir+"/"+file)
+		info, err = q.spaceFS.Stat(ctx, site.DraftDir+"/"+file)
 	}
 	switch {
 	case errors.Is(err, space.ErrNotFound):
 		err = nil // the file is already gone, because the form was submitted twice
 	case err == nil:
-		_, err = q.fs.Remove(ctx, info.Path, space.WriteOptions{})
-		root, _ := q.fs.Stat(ctx, site.DraftDir) // on error, the undo button will report that the draft is gone
+		_, err = q.spaceFS.Remove(ctx, info.Path, space.WriteOptions{})
+		root, _ := q.spaceFS.Stat(ctx, site.DraftDir) // on error, the undo button will report that the draft is gone
 		n.SetUndo(q.overviewURL()+"/back", q.Translate("undo"), "node", info.NodeID.String(), "draft", root.NodeID.String())
 	}
 	return q.redirectWithResult(err, pageURL, pageURL, n)
@@ -169,12 +169,12 @@ func (q *siteRequest) handleRestoreFile() error {
 	if err != nil || len(node) != len(catalog.NodeID{}) {
 		return space.ErrNotFound
 	}
-	if root, err := q.fs.Stat(ctx, site.DraftDir); err != nil || root.NodeID.String() != f.Get("draft") {
+	if root, err := q.spaceFS.Stat(ctx, site.DraftDir); err != nil || root.NodeID.String() != f.Get("draft") {
 		q.RedirectFlash(pageURL, page.Flash{IsError: true, Text: q.Translate("sites.undo.late")})
 		return nil
 	}
-	if _, err = q.fs.Locate(ctx, node); err != nil {
-		_, err = q.fs.RestoreFromTrash(ctx, catalog.NodeID(node), space.WriteOptions{})
+	if _, err = q.spaceFS.Locate(ctx, node); err != nil {
+		_, err = q.spaceFS.RestoreFromTrash(ctx, catalog.NodeID(node), space.WriteOptions{})
 	}
 	return q.redirectWithResult(err, pageURL, pageURL, page.Flash{Text: q.Translate("sites.page.back")})
 }

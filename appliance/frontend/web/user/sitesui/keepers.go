@@ -20,7 +20,7 @@ type keeperSiteEntry struct {
 
 // visibleTitle returns the title of s if the user may view the site, and a placeholder otherwise.
 func (q *request) visibleTitle(s site.Site) string {
-	if s.IsVisibleTo(q.User.Account) {
+	if s.IsVisibleTo(q.UserSession.Account) {
 		return s.Title
 	}
 	return q.Translate("sites.box.unshown")
@@ -41,7 +41,7 @@ func (q *request) handleBoxSitesPage() error {
 			list = append(list, keeperSiteEntry{s.Name, q.visibleTitle(s), q.editorsByline(s, names) + " · " + q.Translate(audienceInfos()[s.Audience].statusKey), s.IsDisabledOnThisBox})
 		}
 	}
-	return q.Render("sites-box", page.Page{Title: q.Translate("sites.box"), ActiveTab: "me", Body: list, ExtraStylesheet: stylesheet})
+	return q.Render("sites-box", page.Page{Title: q.Translate("sites.box"), ActiveTab: "me", Body: list, ExtraStylesheet: stylesheetName})
 }
 
 // handleToggleSite disables or enables serving a site from this box.
@@ -65,7 +65,7 @@ func (q *request) handleToggleSite() error {
 	if off {
 		messageKey = "sites.box.off.done"
 	}
-	err = q.BoxSettings.UpdateBoxSettings(q.R.Context(), q.User.Account, func(b *circlestate.BoxSettings) {
+	err = q.BoxSettings.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(b *circlestate.BoxSettings) {
 		b.HiddenSites = slices.DeleteFunc(slices.Clone(b.HiddenSites), func(id ident.ShardID) bool {
 			return id == s.ID || !slices.ContainsFunc(all, func(existing site.Site) bool { return existing.ID == id })
 		})
@@ -81,8 +81,8 @@ func (q *request) handleToggleSite() error {
 func (q *siteRequest) disabledNotice() string {
 	r := q.Circle.Roster()
 	var places []string
-	err := q.Sites.Circle.ViewCircleState(func(v circlestate.View) error {
-		for _, b := range r.Members() {
+	err := q.Sites.CircleState.ViewCircleState(func(v circlestate.View) error {
+		for _, b := range r.ActiveBoxes() {
 			if house, _ := r.House(b.House); slices.Contains(v.BoxSettings(b.ID).HiddenSites, q.site.ID) {
 				places = append(places, q.Translator.FormatBoxAndHouse(b.Name, house.Name))
 			}
@@ -92,7 +92,7 @@ func (q *siteRequest) disabledNotice() string {
 	switch {
 	case err != nil || len(places) == 0:
 		return ""
-	case len(places) == len(r.Members()):
+	case len(places) == len(r.ActiveBoxes()):
 		return q.Translate("sites.off.all")
 	}
 	return q.Translate("sites.off", "places", q.Translator.JoinList(places))
@@ -125,14 +125,14 @@ func (q *request) handleOrphansPage() error {
 	if err != nil {
 		return err
 	}
-	b := orphanedSitesPageData{CurrentUser: q.User.Account}
+	b := orphanedSitesPageData{CurrentUser: q.UserSession.Account}
 	for _, sp := range list {
-		b.Sites = append(b.Sites, keeperSiteEntry{Name: sp.Name, Title: sp.Title, Description: q.Translate("orphan.whose", "name", users.DisplayNames[sp.Owner]) + " " + q.Translate(audienceInfos()[sp.Site.SiteAudience].statusKey)})
+		b.Sites = append(b.Sites, keeperSiteEntry{Name: sp.Name, Title: sp.Title, Description: q.Translate("orphan.whose", "name", users.DisplayNames[sp.OwnerID]) + " " + q.Translate(audienceInfos()[sp.Site.SiteAudience].statusKey)})
 	}
 	for _, id := range users.ActiveIDs {
 		b.Users = append(b.Users, userEntry{ID: id, Name: users.DisplayNames[id]})
 	}
-	return q.Render("sites-left", page.Page{Title: q.Translate("sites.left"), ActiveTab: "home", Body: b, ExtraStylesheet: stylesheet})
+	return q.Render("sites-left", page.Page{Title: q.Translate("sites.left"), ActiveTab: "home", Body: b, ExtraStylesheet: stylesheetName})
 }
 
 // handleResolveOrphan transfers a site that has no editor left to a user, or deletes it. A site
@@ -156,8 +156,8 @@ func (q *request) handleResolveOrphan() error {
 	}
 	ctx := q.R.Context()
 	if f.Get("what") == "end" {
-		if err = q.Sites.AssignOrphan(ctx, sp.Name, q.User.Account); err == nil {
-			err = q.Sites.SoftDelete(ctx, q.User.Account, sp.Name)
+		if err = q.Sites.AssignOrphan(ctx, sp.Name, q.UserSession.Account); err == nil {
+			err = q.Sites.SoftDelete(ctx, q.UserSession.Account, sp.Name)
 		}
 		return q.redirectWithResult(err, OrphansPath, OrphansPath, page.Flash{Text: q.Translate("album.end.done", "title", sp.Title)})
 	}
@@ -177,7 +177,7 @@ func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) stri
 	for _, s := range all {
 		switch {
 		case !s.DeletedAt.IsZero() || !s.HasEditor(user):
-		case len(s.Editors) > 1:
+		case len(s.EditorIDs) > 1:
 			shared = append(shared, q.visibleTitle(s))
 		default:
 			soleEditor = append(soleEditor, q.visibleTitle(s))

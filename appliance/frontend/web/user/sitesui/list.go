@@ -36,9 +36,9 @@ func (q *request) loadSiteList() (b siteListData, err error) {
 	b.LiveUpdateURL = "/live/sites?q=" + url.QueryEscape(b.Query)
 	matcher, names := collation.ParseQuery(b.Query), q.userNames()
 	for _, s := range all {
-		isEditor := s.HasEditor(q.User.Account)
+		isEditor := s.HasEditor(q.UserSession.Account)
 		switch {
-		case !s.IsVisibleTo(q.User.Account) || b.Query != "" && !matcher.Matches(s.Title):
+		case !s.IsVisibleTo(q.UserSession.Account) || b.Query != "" && !matcher.Matches(s.Title):
 		case !s.DeletedAt.IsZero() && isEditor:
 			b.DeletedSites = append(b.DeletedSites, deletedSite{s.Name, s.Title, q.Translator.FormatLongDate(s.DeletedAt.Add(deletedSiteRetention).In(q.Now().Location()))})
 		case !s.DeletedAt.IsZero():
@@ -56,7 +56,7 @@ func (q *request) loadSiteList() (b siteListData, err error) {
 // view the site. For other users it lists the editors by the display names in names.
 func (q *request) siteListEntry(s site.Site, names map[ident.AccountID]string) filesui.SiteLink {
 	l := filesui.NewSiteLink(s)
-	if l.Description = q.editorsByline(s, names); s.HasEditor(q.User.Account) {
+	if l.Description = q.editorsByline(s, names); s.HasEditor(q.UserSession.Account) {
 		l.Description = q.Translate(audienceInfos()[s.Audience].statusKey)
 	}
 	return l
@@ -64,7 +64,7 @@ func (q *request) siteListEntry(s site.Site, names map[ident.AccountID]string) f
 
 func (q *request) editorsByline(s site.Site, names map[ident.AccountID]string) string {
 	var editors []string
-	for _, id := range s.Editors {
+	for _, id := range s.EditorIDs {
 		editors = append(editors, names[id])
 	}
 	if more := len(editors) - 3; more > 1 {
@@ -78,7 +78,7 @@ func (q *request) handleList() error {
 	if err != nil {
 		return err
 	}
-	return q.Render("sites", page.Page{Title: q.Translate("sites.title"), ActiveTab: "files", Body: b, IsWide: true, AutoUpdates: true, ExtraStylesheet: stylesheet})
+	return q.Render("sites", page.Page{Title: q.Translate("sites.title"), ActiveTab: "files", Body: b, IsWide: true, AutoUpdates: true, ExtraStylesheet: stylesheetName})
 }
 
 func (q *request) handleLiveList() error {
@@ -98,12 +98,12 @@ func (p *Pages) HomePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	q := &request{p, r}
 	list, _ := p.Sites.List() // ignore the error, because the home page already reports when the circle state is unreadable
 	list = slices.DeleteFunc(list, func(s site.Site) bool {
-		return !s.DeletedAt.IsZero() || s.IsDisabledOnThisBox || !s.IsVisibleTo(q.User.Account)
+		return !s.DeletedAt.IsZero() || s.IsDisabledOnThisBox || !s.IsVisibleTo(q.UserSession.Account)
 	})
 	if len(list) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(list, func(a, b site.Site) int { return b.Created.Compare(a.Created) })
+	slices.SortStableFunc(list, func(a, b site.Site) int { return b.CreatedAt.Compare(a.CreatedAt) })
 	names := q.userNames()
 	for _, s := range list[:min(len(list), maxSitesOnHomePage)] {
 		entries = append(entries, q.siteListEntry(s, names))
@@ -116,7 +116,7 @@ func (q *request) handleRestoreSite() error {
 	if err != nil {
 		return err
 	}
-	if err := q.Sites.Undelete(q.R.Context(), q.User.Account, f.Get("site")); err != nil {
+	if err := q.Sites.Undelete(q.R.Context(), q.UserSession.Account, f.Get("site")); err != nil {
 		return q.redirectWithResult(err, "/sites", "", page.Flash{})
 	}
 	s, err := q.Sites.ByName(f.Get("site"))

@@ -49,7 +49,7 @@ type conflictCopy struct{ Name, CreatedText string }
 // the site to the site itself.
 func (q *request) handleSite() error {
 	s, err := q.Sites.ByName(q.R.PathValue("site"))
-	if err == nil && !s.HasEditor(q.User.Account) && s.IsVisibleTo(q.User.Account) {
+	if err == nil && !s.HasEditor(q.UserSession.Account) && s.IsVisibleTo(q.UserSession.Account) {
 		q.Redirect(access.SitePath(s.Name))
 		return nil
 	}
@@ -64,7 +64,7 @@ func (q *siteRequest) renderOverview() error {
 		return q.renderEmptySite()
 	}
 	b := overviewData{
-		siteHeader: q.newSiteHeader(), AudienceText: q.Translate(audienceInfos()[q.site.Audience].statusKey), DisabledNotice: q.disabledNotice(), ReplicationText: q.Files.DescribeSpaceCopies(q.Request, q.site.Name),
+		siteHeader: q.newSiteHeader(), AudienceText: q.Translate(audienceInfos()[q.site.Audience].statusKey), DisabledNotice: q.disabledNotice(), ReplicationText: q.FilePages.DescribeSpaceCopies(q.Request, q.site.Name),
 		OpenURL: access.SitePath(q.site.Name), IsPublic: q.site.Audience == circlestate.AudiencePublic, NoDomainNotice: q.missingDomainNotice(), UploadForm: uploadFormData{ActionURL: q.overviewURL() + "/drop"}, SavedBrowserStorageKey: q.savedStorageKey(),
 	}
 	if err != nil {
@@ -99,7 +99,7 @@ func (q *siteRequest) addDraftState(ctx context.Context, state draft.State, b *o
 		b.PublishedText = q.Translate(messageKey, "name", q.userNames()[state.PublishedBy], "when", q.FormatTime(state.PublishedAt))
 	}
 	for _, info := range state.ConflictCopies {
-		b.ConflictCopies = append(b.ConflictCopies, conflictCopy{info.Name, q.FormatTime(info.Created)})
+		b.ConflictCopies = append(b.ConflictCopies, conflictCopy{info.Name, q.FormatTime(info.CreatedAt)})
 	}
 	if _, dir, err := q.sourceFolder(ctx, state); err == nil {
 		b.SourceFolder = dir.Name

@@ -41,16 +41,16 @@ func (q *siteRequest) renderSettings(f *page.Form) error {
 		return err
 	}
 	b := settingsPageData{siteHeader: q.newSiteHeader(), NoDomainNotice: q.missingDomainNotice()}
-	for i, id := range q.site.Editors {
-		b.Editors = append(b.Editors, userEntry{id, users.DisplayNames[id], i == 0 && len(q.site.Editors) > 1, i > 0 && id != q.User.Account})
+	for i, id := range q.site.EditorIDs {
+		b.Editors = append(b.Editors, userEntry{id, users.DisplayNames[id], i == 0 && len(q.site.EditorIDs) > 1, i > 0 && id != q.UserSession.Account})
 	}
 	for _, id := range users.ActiveIDs {
-		if !slices.Contains(q.site.Editors, id) {
+		if !slices.Contains(q.site.EditorIDs, id) {
 			b.EditorCandidates = append(b.EditorCandidates, userEntry{ID: id, Name: users.DisplayNames[id]})
 		}
 	}
-	for _, name := range q.site.Domains {
-		statusText, advice := q.Hostnames.DomainState(name).Translate(q.Translator, q.Now())
+	for _, name := range q.site.CustomDomains {
+		statusText, advice := q.HostnameManager.DomainState(name).Translate(q.Translator, q.Now())
 		b.Domains = append(b.Domains, customDomain{name, hostnames.DisplayDomain(name), statusText, advice})
 	}
 	return q.renderSitePage("site-more", q.Translate("sites.more"), f, b)
@@ -62,7 +62,7 @@ func (q *siteRequest) handleSettingsAction() error {
 	if err != nil {
 		return err
 	}
-	ctx, user, name, pageURL := q.R.Context(), q.User.Account, q.site.Name, q.overviewURL()+"/more"
+	ctx, user, name, pageURL := q.R.Context(), q.UserSession.Account, q.site.Name, q.overviewURL()+"/more"
 	switch f.Get("what") {
 	case "add":
 		return q.setEditorAccess(f, circlestate.PermissionManage, "sites.makers.added")
@@ -104,10 +104,10 @@ func (q *request) siteDeletedFlash(name, title string) page.Flash {
 func (q *siteRequest) setEditorAccess(f *page.Form, right circlestate.Permission, messageKey string) error {
 	pageURL := q.overviewURL() + "/more"
 	id, name, err := q.lookupUser(f.Get("who"))
-	if err == nil && id != q.User.Account {
-		err = q.Sites.SetMemberPermission(q.R.Context(), q.User.Account, q.site.Name, circlestate.Member{Account: id, Permission: right})
+	if err == nil && id != q.UserSession.Account {
+		err = q.Sites.SetMemberPermission(q.R.Context(), q.UserSession.Account, q.site.Name, circlestate.SpaceMember{Account: id, Permission: right})
 	}
-	if errors.Is(err, sharedspace.ErrOwnerPermissionImmutable) || id == q.User.Account { // the page never offers to change the owner or oneself, so the form is stale
+	if errors.Is(err, sharedspace.ErrOwnerPermissionImmutable) || id == q.UserSession.Account { // the page never offers to change the owner or oneself, so the form is stale
 		q.Redirect(pageURL)
 		return nil
 	}
@@ -115,13 +115,13 @@ func (q *siteRequest) setEditorAccess(f *page.Form, right circlestate.Permission
 }
 
 func (q *siteRequest) addDomain(f *page.Form) error {
-	name, err := q.Hostnames.ParseDomain(f.Get("domain"))
+	name, err := q.HostnameManager.ParseDomain(f.Get("domain"))
 	if err == nil {
-		err = q.Sites.AddDomain(q.R.Context(), q.User.Account, q.site.Name, name)
+		err = q.Sites.AddDomain(q.R.Context(), q.UserSession.Account, q.site.Name, name)
 	}
 	switch refusal, refused := errors.AsType[*i18n.Error](err); {
 	case refused:
-		f.Errors["domain"] = refusal.Translate(q.Translator)
+		f.FieldErrors["domain"] = refusal.Translate(q.Translator)
 	case errors.Is(err, site.ErrDomainTaken):
 		f.AddError("domain", "sites.domain.taken")
 	case errors.Is(err, space.ErrLimitExceeded):
@@ -129,7 +129,7 @@ func (q *siteRequest) addDomain(f *page.Form) error {
 	default:
 		pageURL := q.overviewURL() + "/more"
 		n := page.Flash{Text: q.Translate("sites.domain.added", "domain", hostnames.DisplayDomain(name))}
-		if _, advice := q.Hostnames.DomainState(name).Translate(q.Translator, q.Now()); advice != "" {
+		if _, advice := q.HostnameManager.DomainState(name).Translate(q.Translator, q.Now()); advice != "" {
 			n.Details = []string{advice}
 		}
 		return q.redirectWithResult(err, pageURL, pageURL, n)

@@ -32,7 +32,7 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-const stylesheet = "sites.css"
+const stylesheetName = "sites.css"
 
 // OrphansPath is the URL path at which keepers decide who takes over a site that has no editor
 // left.
@@ -40,17 +40,17 @@ const OrphansPath = "/sites/left"
 
 // Config holds the services that the box provides to these pages. All fields are required.
 type Config struct {
-	Sites       *site.Sites
-	Hostnames   *hostnames.Manager
-	Thumbnailer *thumbnail.Generator
+	Sites           *site.Sites
+	HostnameManager *hostnames.Manager
+	Thumbnailer     *thumbnail.Generator
 }
 
 // FrontendDeps holds the dependencies that the rest of the web frontend provides. All fields are
 // required.
 type FrontendDeps struct {
 	SiteAccessGate *access.Gate
-	Files          *filesui.Pages
-	Spaces         filesui.SpaceOpener
+	FilePages      *filesui.Pages
+	SpaceOpener    filesui.SpaceOpener
 	BoxSettings    BoxSettingsUpdater
 	// WorkingDomain returns the public domain of the circle, or "" while it has none that works.
 	WorkingDomain func() string
@@ -78,7 +78,7 @@ func New(cfg Config, deps FrontendDeps) *Pages {
 // user whose session expired while typing gets the text back.
 func (p *Pages) Routes() page.Routes {
 	public := map[string]page.Handler{"POST /site/{site}/edit": p.handler((*request).handleSave)}
-	return page.Routes{Templates: Templates, Public: public, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, LoginOptional: public, Authenticated: map[string]page.Handler{
 		"GET /sites":               p.handler((*request).handleList),
 		"GET /live/sites":          p.handler((*request).handleLiveList),
 		"POST /sites/back":         p.handler((*request).handleRestoreSite),
@@ -124,7 +124,7 @@ func (p *Pages) handler(fn func(*request) error) page.Handler {
 type siteRequest struct {
 	*request
 	site           site.Site
-	fs             *space.FS
+	spaceFS        *space.FS
 	draftPublisher draft.Publisher
 }
 
@@ -135,10 +135,10 @@ func (q *request) openSiteAsEditor(name string) (*siteRequest, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !s.HasEditor(q.User.Account) {
+	if !s.HasEditor(q.UserSession.Account) {
 		return nil, space.ErrNotFound
 	}
-	fs, err := q.Sites.EditorView(q.User.Account, s.Name)
+	fs, err := q.Sites.EditorView(q.UserSession.Account, s.Name)
 	return &siteRequest{q, s, fs, draft.NewPublisher(fs)}, err
 }
 
@@ -158,7 +158,7 @@ func (p *Pages) siteHandler(fn func(*siteRequest) error) page.Handler {
 // renderSiteNotFound gives the same response for a site that never existed and for a site that the
 // user does not edit. The editors of a deleted site are offered a button that restores it instead.
 func (q *request) renderSiteNotFound() error {
-	if sp, err := q.Sites.LookupSpace(q.User.Account, q.R.PathValue("site"), circlestate.PermissionManage); err == nil && sp.DeletedAt != 0 {
+	if sp, err := q.Sites.LookupSpace(q.UserSession.Account, q.R.PathValue("site"), circlestate.PermissionManage); err == nil && sp.DeletedAt != 0 {
 		q.RedirectFlash("/sites", q.siteDeletedFlash(sp.Name, sp.Title))
 		return nil
 	}
@@ -182,7 +182,7 @@ func (q *siteRequest) renderSitePage(name, heading string, f *page.Form, body an
 	if heading != "" {
 		title = heading + ": " + title
 	}
-	return q.Render(name, page.Page{Title: title, ActiveTab: "files", Form: f, Body: body, ExtraStylesheet: stylesheet})
+	return q.Render(name, page.Page{Title: title, ActiveTab: "files", Form: f, Body: body, ExtraStylesheet: stylesheetName})
 }
 
 // userNames returns the display names of users by account ID.
@@ -209,7 +209,7 @@ func (q *request) unavailableReason(err error) string {
 	case errors.Is(err, sharedspace.ErrPartitioned):
 		return q.Translate("sites.apart")
 	case errors.Is(err, space.ErrBoxOutdated):
-		if boxes, _ := q.Files.DescribeOutdatedBoxes(q.Request); len(boxes) > 0 {
+		if boxes, _ := q.FilePages.DescribeOutdatedBoxes(q.Request); len(boxes) > 0 {
 			return q.Translate("sites.old", "n", len(boxes), "boxes", q.Translator.JoinList(boxes))
 		}
 		return q.Translate("albums.old.soon")

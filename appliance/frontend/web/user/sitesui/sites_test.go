@@ -316,7 +316,7 @@ func checkPartitionedBoxExplainsLimits(c testEnv) {
 	c.WaitForReplication(3, 5*time.Minute)
 	c.bert.TargetBox.Stop()
 	c.carl.TargetBox.Stop()
-	c.WaitUntil("the house is alone", 2*time.Minute, c.ada.TargetBox.Node().Partitioned)
+	c.WaitUntil("the house is alone", 2*time.Minute, c.ada.TargetBox.RaftNode().Partitioned)
 	const partitionMessage = "Too few houses are in reach"
 	c.ada.savePage(eggsFrontEditPath, "alone").assertContains("It is saved", "Kept in one house", partitionMessage)
 	c.ada.postForm(eggsOverviewPath, "what", "publish").assertContains("Publishing needs the other houses", "visitors do not see yet")

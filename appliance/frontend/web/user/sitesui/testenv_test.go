@@ -30,7 +30,7 @@ type testEnv struct {
 
 func runInTestEnv(t *testing.T, fn func(testEnv)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := appliancetest.New(t, appliancetest.Config{Net: p2ptest.Config{Latency: 20 * time.Millisecond}, EnableWebUI: true})
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
 		for _, keeper := range []string{"ada", "bert", "carl"} {
 			if b := w.StartBox(keeper+"s", keeper+" street", w.Net.AddMachine()); keeper == "ada" {
 				b.CreateCircle("Henhouse", keeper)
@@ -82,7 +82,7 @@ func (p testUser) get(path string) testResponse { p.t.Helper(); return testRespo
 
 func (p testUser) postForm(path string, fields ...string) testResponse {
 	p.t.Helper()
-	return testResponse{p.Post(path, fields...), p.t}
+	return testResponse{p.PostForm(path, fields...), p.t}
 }
 
 // postMultipart posts a multipart form, given as pairs of field name and value. A field name of the

@@ -56,7 +56,7 @@ func (q *siteRequest) readTextFile(file string) (textFile, error) {
 	if err != nil {
 		return textFile{}, err
 	}
-	f, err := q.fs.Open(q.R.Context(), root+"/"+file)
+	f, err := q.spaceFS.Open(q.R.Context(), root+"/"+file)
 	switch {
 	case !isEditableText(file) || errors.Is(err, space.ErrIsDirectory):
 		return textFile{}, errNotEditable
@@ -126,9 +126,9 @@ func (q *siteRequest) putDraftFile(file string, r io.Reader, opt space.PutOption
 	}
 	dir := path.Dir(draftPath)
 	if dir != site.DraftDir {
-		if _, err := q.fs.EnsureFolder(ctx, dir); err != nil {
+		if _, err := q.spaceFS.EnsureFolder(ctx, dir); err != nil {
 			return space.WriteResult{}, err
 		}
 	}
-	return q.fs.Put(ctx, draftPath, r, opt)
+	return q.spaceFS.Put(ctx, draftPath, r, opt)
 }
