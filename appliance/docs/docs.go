@@ -19,9 +19,6 @@ const URLPrefix = "/help/"
 //go:embed *.md operator reference images layout.html manual.css
 var files embed.FS
 
-// FaultPath returns the URL path of the section that explains a fault code of the status report.
-func FaultPath(code string) string { return URLPrefix + "reference/faults#" + code }
-
 // parsedManual holds the parsed manual.
 type parsedManual struct {
 	layout          *template.Template

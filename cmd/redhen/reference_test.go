@@ -14,6 +14,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"net/http"
+	"net/http/httptest"
+
+	"redhen/appliance/docs"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
@@ -41,6 +45,17 @@ func TestReference_FaultCodes(t *testing.T) {
 	checkSameNames(t, "faults.md", findAll("(?m)^### (.+)\n\nSeverity: `(\\w+)`", page), want)
 	if headings := findAll(`(?m)^### (.+)`, page); len(headings) != len(want) {
 		t.Errorf("faults.md has %d headings for %d codes", len(headings), len(want))
+	}
+}
+
+func TestReference_FaultsLinkToTheirSections(t *testing.T) {
+	for _, f := range rules.FaultCatalog(nil) {
+		path, id, _ := strings.Cut(f.Code.ManualPath(), "#")
+		w := httptest.NewRecorder()
+		docs.WithManual(http.NotFoundHandler()).ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		if !strings.Contains(w.Body.String(), `<h3 id="`+id+`">`) {
+			t.Errorf("the manual has no section %s (status %d)", f.Code.ManualPath(), w.Code)
+		}
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/docs"
 	"redhen/appliance/i18n"
 )
 
@@ -13,7 +12,7 @@ import (
 type FaultCode string
 
 // ManualPath returns the URL path, on any box, of the section of the manual that explains the fault.
-func (c FaultCode) ManualPath() string { return docs.FaultPath(string(c)) }
+func (c FaultCode) ManualPath() string { return "/help/reference/faults#" + string(c) }
 
 // Severity says how serious a fault is.
 type Severity int

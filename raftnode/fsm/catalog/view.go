@@ -259,7 +259,7 @@ func (v View) Versions(n NodeID) []FileVersion {
 }
 
 // PathsWithContent returns the paths of the files whose current version is one of the given
-// contents. It only considers contents that have chunks.
+// contents. It skips small files that are stored in the catalog itself instead of in chunks.
 func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []string) {
 	for top := range v.dirEntries(RootNodeID) {
 		for path, e := range v.walkFiles(top) {

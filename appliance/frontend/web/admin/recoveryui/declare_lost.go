@@ -54,7 +54,7 @@ func (p *Pages) buildDeclareLostBody(q *page.Request) (body declareLostBody, r s
 	if pet, ok := findPetition(r, found.Box.ID); ok {
 		key := "deed.gone.said"
 		if pet.DeclaresStolen {
-			key = "deed.stolen.said"
+			key, body.StatusText = "deed.stolen.said", body.RemovalPreview.ForTheft(q.Translator).StatusText
 		}
 		body.PetitionText, body.SignaturesNeeded = q.Translate(key, "by", q.Translator.JoinList(pet.SignedBy), "since", q.FormatTime(pet.Since)), pet.SignaturesNeeded
 	}
