@@ -18,7 +18,7 @@ func entryWithAllFields() Entry {
 func TestEntryDecoder_ReadsAllStoredFields(t *testing.T) {
 	want := entryWithAllFields()
 	for field, value := range reflect.ValueOf(want).Fields() {
-		if value.IsZero() && field.Name != "Content" && field.Name != "Digest" {
+		if value.IsZero() && field.Name != "Content" && field.Name != "SubtreeDigest" {
 			t.Errorf("%s is not tried", field.Name)
 		}
 	}
