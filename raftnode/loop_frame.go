@@ -81,7 +81,7 @@ type stateChecksum struct {
 type progressReport struct {
 	Shard             ident.ShardID   `cbor:"1,keyasint"`
 	FromReplica       ident.ReplicaID `cbor:"2,keyasint"`
-	CompleteTo        uint64          `cbor:"3,keyasint,omitempty"` // equal to Applied if nothing is missing
+	CompleteTo        uint64          `cbor:"3,keyasint,omitempty"` // equal to AppliedIndex if nothing is missing
 	AppliedIndex      uint64          `cbor:"4,keyasint,omitempty"`
 	ReceivingSnapshot bool            `cbor:"5,keyasint,omitempty"` // a snapshot is being fetched or installed
 	StateChecksum     stateChecksum   `cbor:"6,keyasint,omitzero"`  // set if it was requested

@@ -47,7 +47,7 @@ type ShardStatus struct {
 
 	// StateRepairs counts corrupt state files that were fetched again from another box. LogRepairs
 	// counts the times that the replica lost its Raft log and therefore needed a new replica ID.
-	// Both are included in Repairs.
+	// Both are included in RepairCount.
 	StateRepairs int `cbor:"16,keyasint,omitempty"`
 	LogRepairs   int `cbor:"17,keyasint,omitempty"`
 

@@ -35,7 +35,7 @@ type appPasswordRecord struct {
 	// PasswordHash verifies the password itself, for Basic authentication.
 	PasswordHash [32]byte `cbor:"2,keyasint"`
 	// DigestRealm, MD5 and SHA256 serve HTTP Digest authentication. MD5 and SHA256 are the hashes of
-	// name:realm:password. If Realm is empty, there are no such hashes, as for an app password that
+	// name:realm:password. If DigestRealm is empty, there are no such hashes, as for an app password that
 	// was created through a LoginFlow.
 	DigestRealm string   `cbor:"3,keyasint"`
 	MD5         [16]byte `cbor:"4,keyasint"`

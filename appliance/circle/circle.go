@@ -125,7 +125,7 @@ type UserDetails struct {
 	LoginName string // see [account.CheckLoginName]
 	FullName  string
 	Password  string
-	// IsLoginGenerated means that the user did not choose Login. It was derived from their full name,
+	// IsLoginGenerated means that the user did not choose LoginName. It was derived from their full name,
 	// under which they may already have an account.
 	IsLoginGenerated bool
 }
@@ -134,7 +134,7 @@ type UserDetails struct {
 type BoxLocation struct {
 	HouseName string // name of a new or an existing house
 	BoxName   string
-	// IsExistingHouse means that House names an existing house of the circle, which the box is added
+	// IsExistingHouse means that HouseName names an existing house of the circle, which the box is added
 	// to.
 	IsExistingHouse bool
 }

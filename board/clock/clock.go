@@ -77,7 +77,7 @@ func medianTime(clocks []time.Time) (mid time.Time, valid []time.Time) {
 // time, which is more reliable. Without that rule, two boxes could pass a wrong time back and forth
 // forever.
 //
-// Now and Set are required.
+// Now and SetClock are required.
 type PeerSyncer struct {
 	Now      func() time.Time
 	SetClock func(time.Time) error

@@ -32,7 +32,7 @@ type Config struct {
 	MemoryMiB     int      // in MiB; 0 means 1024
 	Dir           string   // existing directory for the console log and similar files
 	HouseNetwork  *House   // network to join; if nil, only the machine's web pages are reachable
-	HostPeerAddr  string   // host:port of a box on the host; a VM without a House reaches it at peerGuestAddr
+	HostPeerAddr  string   // host:port of a box on the host; a VM without a HouseNetwork reaches it at peerGuestAddr
 	ExtraArgs     []string // additional QEMU arguments
 	ExtraCmdline  string   // additional kernel parameters; requires DirectBoot
 	// DirectBoot makes QEMU boot the kernel of A/B slot "a" without the boot loader, which halves

@@ -87,13 +87,13 @@ func (w InviterRoute) String() string { return string(w.Box) + "@" + w.Addr.Stri
 
 // Settings holds the initial settings of a box. Every field is optional.
 type Settings struct {
-	CircleName      string // the circle to create if there is no Ticket for joining an existing one
+	CircleName      string // the circle to create if there is no JoinTicket for joining an existing one
 	HouseName       string // like CircleName and BoxName, it satisfies [roster.ValidateName]
 	BoxName         string
 	KeeperLogin     string         // 1–32 characters from a–z 0–9 . - _
 	KeeperPassword  Secret         // for creating CircleName; if empty, the keeper chooses it in the web UI
 	JoinTicket      Secret         // an invitation to join a circle, in the form of [ticket.Ticket.Text]
-	InviterRoutes   []InviterRoute // routes to the issuer of Ticket, in addition to those in the ticket
+	InviterRoutes   []InviterRoute // routes to the issuer of JoinTicket, in addition to those in the ticket
 	ClaimCodeHash   string         // HashClaimCode of the printed code that a gift's recipient enters to become keeper
 	TimeZone        string         // such as "Europe/Berlin"
 	WifiCountry     string         // Wi-Fi regulatory country, as two capital letters

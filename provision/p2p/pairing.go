@@ -20,7 +20,7 @@ type PairingTarget struct {
 	Box       ident.BoxID
 	Addrs     []netip.AddrPort
 	RelayBox  ident.BoxID    // empty if there is no relay
-	RelayAddr netip.AddrPort // the address of Relay
+	RelayAddr netip.AddrPort // the address of RelayBox
 }
 
 // pairingDialTimeout limits a dial to the known addresses of a box outside the circle. After a

@@ -35,7 +35,7 @@ var (
 	ErrNoTicket = errors.New("no such open ticket")
 )
 
-// Config holds the dependencies of an Inviter. Host, Key, Roster and Admit are required.
+// Config holds the dependencies of an Inviter. Host, Key, Roster and AdmitBox are required.
 type Config struct {
 	Host      *p2p.Host
 	Key       ident.Key // this box's key, which co-signs the admission of new boxes

@@ -32,7 +32,7 @@ type Box struct {
 	House           ident.HouseID
 	KeeperID        ident.AccountID
 	KeeperKey       ed25519.PublicKey
-	IsUnclaimedGift bool        // a box prepared for a friend; until the friend takes over, Keeper is the giver
+	IsUnclaimedGift bool        // a box prepared for a friend; until the friend takes over, KeeperID is the giver
 	InviterBox      ident.BoxID // empty for the box that created the circle
 	AdmittedAt      int64       // latest admission, in Unix milliseconds by the joiner's clock
 	Status          Status

@@ -24,7 +24,7 @@ type TakeoverBody struct {
 	LostBoxes      []BoxRevision  `cbor:"5,keyasint"` // in ascending order
 	Time           int64          `cbor:"6,keyasint"`
 	// SubstituteKeeper is another keeper, possibly of a lost box, who signs in place of the keeper
-	// of Box. It is used if the keeper of Box has lost their password and with it their signing
+	// of SurvivingBox. It is used if the keeper of SurvivingBox has lost their password and with it their signing
 	// key, because a key cannot be replaced while the circle has no quorum. Only programs that
 	// support format level 2 understand this field.
 	SubstituteKeeper ident.AccountID `cbor:"20,keyasint,omitempty"`

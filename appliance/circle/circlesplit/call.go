@@ -23,7 +23,7 @@ const (
 )
 
 // splitRequest asks a box that split off together with this one whether it has created a new
-// circle. If Choice is set, it instead informs the other side of a user's choice.
+// circle. If SideChoice is set, it instead informs the other side of a user's choice.
 type splitRequest struct {
 	RequesterCircleID ident.CircleID `cbor:"1,keyasint"` // the requester's circle
 	SideChoice        *sideChoice    `cbor:"2,keyasint,omitempty"`
@@ -31,7 +31,7 @@ type splitRequest struct {
 
 // splitResponse is the response to a [splitRequest].
 type splitResponse struct {
-	// CircleName, Replica and Boxes are set if the box has created a new circle that includes the
+	// CircleName, ReplicaID and Boxes are set if the box has created a new circle that includes the
 	// requester. They hold the name of that circle, the requester's replica ID in it, and its
 	// members.
 	CircleName string          `cbor:"1,keyasint,omitempty"`

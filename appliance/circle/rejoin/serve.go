@@ -44,7 +44,7 @@ type syncResponse struct {
 	RosterHead         [32]byte        `cbor:"2,keyasint"`           // hash of the membership history up to the end of RosterChanges
 	Forked             bool            `cbor:"3,keyasint,omitempty"` // the membership histories of the two boxes have diverged
 	RequesterReplicaID ident.ReplicaID `cbor:"4,keyasint,omitempty"` // the requester's Raft ID in the circle's Raft group, if it is a member
-	MemberBoxIDs       []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members of the circle; set together with Replica
+	MemberBoxIDs       []ident.BoxID   `cbor:"5,keyasint,omitempty"` // the members of the circle; set together with RequesterReplicaID
 	AwaitingApproval   bool            `cbor:"6,keyasint,omitempty"` // a user has to approve the admission
 
 	HasMajority     bool          `cbor:"7,keyasint,omitempty"` // the responding box is in contact with a majority of the circle

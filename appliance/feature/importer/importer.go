@@ -112,7 +112,7 @@ type Store interface {
 	WriteReport(ctx context.Context, id ID, name, text string) (string, error)
 }
 
-// Config specifies the source and the destination of an import. Source and Store are required.
+// Config specifies the source and the destination of an import. Source and DestinationStore are required.
 type Config struct {
 	Source sourcefs.Source
 	// SourcePaths are the folders and files of the source to import. If it is empty, the entire source is
@@ -121,7 +121,7 @@ type Config struct {
 	// ID is the ID of an import to resume, even if its source has changed since. If it is empty,
 	// [Plan.SourceContentID] is used.
 	ID ID
-	// SourceIsStore is true if the source consists of the Store's own files.
+	// SourceIsStore is true if the source consists of the DestinationStore's own files.
 	SourceIsStore bool
 	// IsSourcePresent reports whether the source is still available. It is called after a read
 	// error. If it is nil, the source is always available.
@@ -150,7 +150,7 @@ func (c *Config) applyDefaults() {
 }
 
 // Stats holds the counters of an import. A file that occurs twice in the source is counted once,
-// and its extra copy is counted in Duplicates.
+// and its extra copy is counted in DuplicateCount.
 type Stats struct {
 	ID ID `json:"id"`
 	// ScannedCount counts all files that have been examined.
@@ -165,7 +165,7 @@ type Stats struct {
 	TotalBytes int64 `json:"bytes"`
 	// ExistingCount counts the photos and videos that were in the store before the import.
 	// ImportedCount counts those copied by this run or an earlier one, and PendingCount those still
-	// to be copied. A file that is in none of these has failed and is counted in Unreadable.
+	// to be copied. A file that is in none of these has failed and is counted in UnreadableCount.
 	ExistingCount int `json:"here"`
 	ImportedCount int `json:"came"`
 	PendingCount  int `json:"waits"`

@@ -7,12 +7,12 @@ const MaxSidePixels = 4096
 // standard lengths, so the thumbnail may be larger than requested. It is never larger than the
 // original.
 //
-// A side of zero or less is unspecified. Without Crop, such a side does not constrain the image.
-// With Crop, it is as long as the other side.
+// A side of zero or less is unspecified. Without CropToFill, such a side does not constrain the image.
+// With CropToFill, it is as long as the other side.
 type Size struct {
 	Width, Height int
 	// CropToFill makes the thumbnail fill the bounding box, by cutting the image down to its centre so
-	// that it has the aspect ratio of the bounding box. Without Crop, the entire image is scaled to
+	// that it has the aspect ratio of the bounding box. Without CropToFill, the entire image is scaled to
 	// fit inside.
 	CropToFill bool
 }

@@ -82,7 +82,7 @@ type Store interface {
 
 // Usage is the storage usage of a space in bytes.
 type Usage struct {
-	// UsedBytes is the size of the files, and Available is how much more may be added.
+	// UsedBytes is the size of the files, and AvailableBytes is how much more may be added.
 	UsedBytes, AvailableBytes int64
 	// IsMeasured is false if the usage has not been measured.
 	IsMeasured bool

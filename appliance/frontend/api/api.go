@@ -106,7 +106,7 @@ type CreateCircleRequest struct {
 type JoinRequest struct {
 	TicketText string `json:"ticket"`
 	HouseName  string `json:"house"`
-	// JoinsExistingHouse reports that House names a house that already belongs to the circle, and
+	// JoinsExistingHouse reports that HouseName names a house that already belongs to the circle, and
 	// that the joining box is located there too.
 	JoinsExistingHouse bool   `json:"sameHouse,omitempty"`
 	BoxName            string `json:"box"`
@@ -209,7 +209,7 @@ type PendingBox struct {
 	HouseName         string             `json:"house"`
 	KeeperName        string             `json:"keeper"`
 	TicketID          string             `json:"ticket"`
-	IsGift            bool               `json:"gift,omitempty"` // the box was prepared for a friend; the giver is its keeper until Keeper receives it
+	IsGift            bool               `json:"gift,omitempty"` // the box was prepared for a friend; the giver is its keeper until KeeperName receives it
 	VerificationWords []VerificationWord `json:"words"`
 	WaitingSince      time.Time          `json:"since"`
 	// KeeperHasAccount reports that the keeper of the joining box already has an account in the

@@ -10,7 +10,7 @@ import (
 )
 
 // MergeRequest is a keeper's signed approval for this circle to merge into another one. Ticket is
-// an invitation from the other circle. If this circle has already applied to merge, Ticket is empty
+// an invitation from the other circle. If this circle has already applied to merge, TicketText is empty
 // and TargetCircle identifies the other circle.
 type MergeRequest struct {
 	TicketText   string         `json:"ticket,omitempty"`

@@ -64,11 +64,11 @@ type SpaceProvider interface {
 
 // Config holds the dependencies and settings of a Handler.
 type Config struct {
-	// Auth and Spaces are required.
+	// Auth and SpaceProvider are required.
 	Auth          Authenticator
 	SpaceProvider SpaceProvider
 	// AlbumLister lists the albums that appear in /dav/ next to the user's own spaces. The files of an
-	// album are opened through the Spaces field. Nil means that there are no albums.
+	// album are opened through the SpaceProvider field. Nil means that there are no albums.
 	AlbumLister AlbumLister
 	// SiteLister lists the hosted websites, which appear as folders to their editors. Nil means that
 	// there are no sites.

@@ -150,7 +150,7 @@ func (f *Form) InvalidFields() []Field { return f.invalidFields }
 type Field struct {
 	Name, Label, Hint, Value, Error string
 	Type, Autocomplete, Accept      string
-	// Optional, Multiline and Verbatim select the kind of input. Verbatim turns off automatic
+	// Optional, Multiline and DisableAutocorrect select the kind of input. Verbatim turns off automatic
 	// capitalization and spell checking.
 	Optional, Multiline, DisableAutocorrect bool
 	// Autofocus is set on the first invalid field, where the user continues.

@@ -67,7 +67,7 @@ type State struct {
 	KeyRecoveryCode, KeeperName string
 }
 
-// Presenter shows the state of a box on a [Panel]. Only Wifi may be nil.
+// Presenter shows the state of a box on a [Panel]. Only WifiController may be nil.
 type Presenter struct {
 	Panel          Panel
 	FirstBoot      *firstboot.Setup

@@ -30,7 +30,7 @@ type Config struct {
 	SpaceOpener       SpaceOpener
 	ClaimGuard        ClaimGuard
 
-	// LanguagePrefs holds each user's language. If it is nil, the preferences are stored in Spaces.
+	// LanguagePrefs holds each user's language. If it is nil, the preferences are stored in SpaceOpener.
 	LanguagePrefs *langpref.Store
 	// SetupCodeGuard guards the actions that always need the box's setup code: becoming the keeper
 	// of a box that was preconfigured for the user, and resetting the keeper's password. If it is

@@ -14,7 +14,7 @@ import (
 type Hardware struct {
 	BoardReport board.HardwareReport
 	StateVolume disk.Volume // the volume that holds the state directory
-	HasVolume   bool        // whether Volume is valid
+	HasVolume   bool        // whether StateVolume is valid
 }
 
 // Wifi describes the Wi-Fi network that a box uses and the state of the connection.

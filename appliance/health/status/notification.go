@@ -58,7 +58,7 @@ func (r Report) Notifications(visible []Fault) (list []Notification) {
 type Alert struct {
 	Fault
 	// Key identifies the underlying problem. It does not change with the language or the date.
-	// Alerts with the same Family are sent together and are resolved together.
+	// Alerts with the same GroupKey are sent together and are resolved together.
 	Key, GroupKey string
 	Policy        AlertPolicy
 	// LocalOnly is set if only this box can detect the fault. ForAllUsers is set if the alert goes

@@ -142,7 +142,7 @@ type Box struct {
 	// quota before quotas became binding, so that the quota is not enforced yet.
 	OthersBytes      int64 `json:"others,omitempty"`
 	QuotaUnconfirmed bool  `json:"unconfirmed,omitempty"`
-	// StatusKnown is false if the box did not answer the status request. UsedBytes and Scrub are
+	// StatusKnown is false if the box did not answer the status request. UsedBytes and ScrubResult are
 	// then unknown.
 	StatusKnown bool         `json:"known"`
 	ScrubResult *ScrubResult `json:"check,omitempty"`

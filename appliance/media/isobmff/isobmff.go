@@ -5,8 +5,8 @@ package isobmff
 
 import "iter"
 
-// Box is the type and the position of a box. Its header occupies the offsets from Start to Body,
-// and its payload those from Body to End.
+// Box is the type and the position of a box. Its header occupies the offsets from Start to BodyOffset,
+// and its payload those from BodyOffset to End.
 type Box struct {
 	Type                   string
 	Start, BodyOffset, End int64

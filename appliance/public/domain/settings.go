@@ -47,7 +47,7 @@ type Settings struct {
 	Resolvers        []string `json:"resolvers,omitempty"` // DNS servers (host:port) queried for ACME challenge records; empty means the system's
 
 	MinTTL           int   `json:"minTTL,omitempty"` // lowest record TTL that the DNS provider allows, in seconds
-	CredentialsSetAt int64 `json:"since,omitempty"`  // when Token and TSIGSecret were set, in Unix milliseconds
+	CredentialsSetAt int64 `json:"since,omitempty"`  // when DesecToken and TSIGSecret were set, in Unix milliseconds
 }
 
 // newSettingError returns an [*i18n.Error] that describes a problem with the settings. Its message

@@ -70,7 +70,7 @@ type Route struct {
 	IsSite bool
 }
 
-// Config configures a [Proxy]. BoxKey and Route are required.
+// Config configures a [Proxy]. BoxKey and RouteForHost are required.
 type Config struct {
 	BoxKey ident.Key // identifies this box in reachability probes
 	// RouteForHost returns the route for the host name that a client requested.

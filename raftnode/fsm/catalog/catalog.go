@@ -179,7 +179,7 @@ type Op struct {
 	// created.
 	LastWriterWins bool `cbor:"15,keyasint,omitempty"`
 	// ChangedProps lists the properties to change. All others keep the values that they have when
-	// the write is applied. A listed property that is missing from Props is deleted. Props still
+	// the write is applied. A listed property that is missing from DeadProps is deleted. Props still
 	// contains all properties that the author saw, because format level 1 has no ChangedProps and
 	// replaces the properties as a whole.
 	ChangedProps []string `cbor:"16,keyasint,omitempty"`
@@ -259,7 +259,7 @@ func (s Status) String() string {
 	return names[s]
 }
 
-// Outcome is the result of applying a write. Node, Version, Dir and Name say where the write took
+// Outcome is the result of applying a write. Node, VersionID, Dir and Name say where the write took
 // effect. For a rejected Put, Node is the ID under which its content is stored in the trash.
 type Outcome struct {
 	Status    Status  `cbor:"1,keyasint"`
@@ -359,7 +359,7 @@ type SearchResult struct {
 // Stats holds the totals of a space. Chunks that several files share are counted once for each
 // file.
 type Stats struct {
-	// FileCount, DirCount and Bytes count the live tree. The contents of a removed directory are
+	// FileCount, DirCount and TotalBytes count the live tree. The contents of a removed directory are
 	// included until the directory is purged.
 	FileCount  int64 `cbor:"1,keyasint,omitempty"`
 	DirCount   int64 `cbor:"2,keyasint,omitempty"`

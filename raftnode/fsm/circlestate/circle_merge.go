@@ -74,7 +74,7 @@ type MergePreview struct {
 }
 
 // JoiningBoxPlan says how a box will be admitted when its circle merges into another. It holds the
-// name that the box will have, the name of its house, and Rev. Rev is the revision of the box's
+// name that the box will have, the name of its house, and BoxRevision. BoxRevision is the revision of the box's
 // entry in the inviting circle's membership list, and the signed change that admits the box must
 // state it.
 type JoiningBoxPlan struct {

@@ -30,7 +30,7 @@ type ShareLink struct {
 	PasswordRecord []byte `cbor:"8,keyasint,omitempty"`
 	// CreatedBy is the user who created the link, and who managed the space at that time.
 	CreatedBy ident.AccountID `cbor:"9,keyasint"`
-	// CreatedAt and Version are set by Apply.
+	// CreatedAt and ModifiedAtIndex are set by Apply.
 	CreatedAt       int64  `cbor:"10,keyasint,omitempty"`
 	ModifiedAtIndex uint64 `cbor:"11,keyasint,omitempty"`
 	// KeySalt is random and is never revealed to visitors. The share link's key can be derived again

@@ -53,7 +53,7 @@ type ChooseSplitSide struct {
 }
 
 // AdvanceLeaveTimer counts down the grace period of a user who chose the other side of a circle
-// split. It reports that Elapsed more milliseconds have passed for the SideChoice whose Version
+// split. It reports that ElapsedMillis more milliseconds have passed for the SideChoice whose Version
 // equals IfVersion. The leader measures them in its own running time, so that a wrong clock cannot
 // shorten the period in which the user can undo the choice. After LeaveGracePeriod, the account is
 // removed together with all its spaces that no member inherits.

@@ -6,7 +6,7 @@ import (
 	"redhen/provision/ident"
 )
 
-// SoftDeleteSpace hides a space or, if Undo is set, restores it unchanged. A soft-deleted space
+// SoftDeleteSpace hides a space or, if IsUndo is set, restores it unchanged. A soft-deleted space
 // keeps its name, members and replicas. A personal space can be soft-deleted only after its account
 // has been removed.
 type SoftDeleteSpace struct {

@@ -76,7 +76,7 @@ type ReviewCredential struct {
 	// ShouldRevoke invalidates the credential. An account, passkey or share link is removed. For a
 	// password, the command clears the password, ends the account's sessions, and removes the app
 	// passwords and passkeys that were created since the password was set. A box cannot be revoked
-	// this way. If Revoke is false, the credential stays valid.
+	// this way. If ShouldRevoke is false, the credential stays valid.
 	ShouldRevoke bool `cbor:"3,keyasint,omitempty"`
 }
 

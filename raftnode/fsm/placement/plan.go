@@ -50,7 +50,7 @@ type Box struct {
 }
 
 // Space describes a shard and its current placement. It also describes the circle shard, for which
-// Owner, Copies and Bytes are ignored.
+// Owner, DesiredReplicaCount and ReplicaSizeBytes are ignored.
 type Space struct {
 	ID             ident.ShardID
 	OwnerAccountID ident.AccountID

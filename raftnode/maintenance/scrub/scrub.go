@@ -54,7 +54,7 @@ type ChunkStore interface {
 
 var _ ChunkStore = (*chunk.Store)(nil)
 
-// Config configures a [Scrubber]. CheckpointPath, Chunks, VerifyStateFiles, Repair and Logger are
+// Config configures a [Scrubber]. CheckpointPath, ChunkStore, VerifyStateFiles, RepairCorruptChunks and Logger are
 // required.
 type Config struct {
 	CheckpointPath string // file that stores the progress

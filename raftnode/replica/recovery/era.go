@@ -39,7 +39,7 @@ type EraIntent struct {
 	NewReplicaID          ident.ReplicaID `cbor:"2,keyasint"`
 	Era                   uint64          `cbor:"3,keyasint"`
 	FirstCircleCommand    []byte          `cbor:"4,keyasint,omitempty"` // only for the circle's own raft group: encoded circlestate.Command to apply first as sole voter
-	NewCircleRosterChange []byte          `cbor:"5,keyasint,omitempty"` // set instead of Command if the box starts a separate circle: the encoded roster.Change
+	NewCircleRosterChange []byte          `cbor:"5,keyasint,omitempty"` // set instead of FirstCircleCommand if the box starts a separate circle: the encoded roster.Change
 }
 
 // maxEraIntentSize is the maximum size in bytes of the file that stores an [EraIntent].

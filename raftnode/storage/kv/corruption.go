@@ -47,7 +47,7 @@ type scanAbortedPanic struct{}
 // correctly. Every copy of the state has the same record.
 type invalidRecordPanic struct{ reason string }
 
-// errInvalidRecord wraps [ErrDamaged] for an invalid record that is not the disk's fault.
+// errInvalidRecord wraps [ErrDamaged] for an invalid record that every replica has, so that a repair would not help.
 var errInvalidRecord = fmt.Errorf("%w", ErrDamaged)
 
 // PanicInvalidRecord aborts the enclosing [Store.View] or [Store.Apply] call with [ErrDamaged]. It

@@ -18,7 +18,7 @@ var ErrDamaged = errors.New("raft log damaged")
 // DamagedError describes which part of a log is corrupt or missing. It wraps ErrDamaged.
 type DamagedError struct {
 	SegmentFileName string // name of the segment file; empty if a segment is missing
-	Offset          int64  // offset of the first invalid batch or entry in File
+	Offset          int64  // offset of the first invalid batch or entry in SegmentFileName
 	// Shards is the sorted list of shards that may have lost data. All other shards are intact. A
 	// nil list means that any shard may be affected.
 	Shards []ident.ShardID

@@ -29,7 +29,7 @@ const HouseName = "Oak Street"
 // BoxID is the ID of the box that the store simulates.
 const BoxID ident.BoxID = "12D3KooWtest"
 
-// Store is an in-memory [space.Store]. Set DurableCopies and Level before the store is used, or
+// Store is an in-memory [space.Store]. Set DurableCopies and FormatLevel before the store is used, or
 // between requests.
 type Store struct {
 	// DurableCopies is the number of houses in which each write is reported to be durable. New sets

@@ -22,7 +22,7 @@ type sendRequest struct {
 	// IdempotencyKey is a random idempotency key. It is the same in every retry.
 	IdempotencyKey string `json:"key"`
 	// Author is the pseudonym under which the page sends the update. An anonymous visitor proves
-	// that it is theirs with Secret, from which it is derived, and supplies a display name in Name.
+	// that it is theirs with PseudonymSecret, from which it is derived, and supplies a display name in Name.
 	Author          VisitorAddress `json:"as"`
 	PseudonymSecret string         `json:"secret"`
 	Name            string         `json:"name"`

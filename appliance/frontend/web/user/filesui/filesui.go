@@ -47,7 +47,7 @@ type StatusReporter interface {
 	EarlyPurgeEvents(owner ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 
-// Config holds the dependencies of the file pages. Albums, Sites, Thumbnails and Uploads are
+// Config holds the dependencies of the file pages. Albums, Sites, ThumbnailGenerator and UploadManager are
 // optional. All other fields are required.
 type Config struct {
 	SpaceOpener   SpaceOpener
