@@ -28,7 +28,7 @@ type Request struct {
 	//   - get, post: request the page at URL.
 	//   - kill: kill the box's program whose name is in URL.
 	//   - read: read the box's file whose path is in URL.
-	//   - log: return the log of the box's program whose path is in URL.
+	//   - log: return the log of a program; URL is the path of its executable, such as /user/redhen.
 	//   - radio: return the state of the box's radio as the kernel reports it.
 	//   - doze: enable power saving on the box's radio, which real radios do by default.
 	Do    string
