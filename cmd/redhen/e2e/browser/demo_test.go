@@ -18,6 +18,7 @@ import (
 
 // TestDemo_ServesSitesAtThreeHouses opens the sites of the demo at three houses. It also saves the
 // picture for the README, appliance/frontend/web/home.png, as out/screens/demo-home.png.
+// The committed file is compressed with pngquant.
 func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	siteURLs := startDemo(t)
 	choir, shopping := siteURLs["choir"], siteURLs["shopping"]
@@ -48,7 +49,7 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	robin.checkedPages["login"] = true
 	robin.logInAtURL(strings.TrimSuffix(choir[0], "/~choir/"), "robin", "robin likes eggs")
 	robin.setDesktopMode(true)
-	robin.runActions("screen", chromedp.EmulateViewport(830, 745))
+	robin.runActions("screen", chromedp.EmulateViewport(830, 570))
 	robin.waitForText("Backed up in 3 houses")
 	evalJS[bool](robin, waitForImagesJS)
 	robin.saveScreenshot("demo-home")
