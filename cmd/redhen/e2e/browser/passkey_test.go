@@ -19,6 +19,9 @@ import (
 	"github.com/chromedp/cdproto/webauthn"
 	"github.com/chromedp/chromedp"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/network"
+
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/cmd/redhen/e2e/chromium"
@@ -165,7 +168,8 @@ func TestPasskeys_WorkWithoutWebAuthnJSONMethods(t *testing.T) {
 	if old, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("!PublicKeyCredential.prototype.toJSON")); err != nil || !old {
 		t.Fatalf("the browser is no older one: %v", err)
 	}
-	_, err = chromedp.Run(ctx, chromedp.Evaluate[string](`document.cookie = "redhen_session=; path=/; max-age=0"`))
+	// A write to document.cookie would be asynchronous, so the next request could still have the cookie.
+	_, err = chromedp.Call(ctx, network.ClearBrowserCookies, cdp.Empty{})
 	must(err)
 	must(chromedp.Do(ctx, chromedp.Navigate(site.URL+"/passkey?to=/who"), chromedp.Click("#login button"), chromedp.WaitVisible("#who")))
 	if who, err := chromedp.Run(ctx, chromedp.Evaluate[string]("document.body.innerText")); err != nil || !strings.HasPrefix(who, "mia") {
