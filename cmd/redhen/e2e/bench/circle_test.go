@@ -130,7 +130,7 @@ func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
 	log, err := os.ReadFile(b.LogFile)
 	must(t, err)
 	leaders := map[string]*testBox{}
-	for _, m := range regexp.MustCompile(`msg=leader .*shard=(\w+) .*box=(\w+)`).FindAllStringSubmatch(string(log), -1) {
+	for _, m := range regexp.MustCompile(`msg="leader changed" .*shard=(\w+) .*box=(\w+)`).FindAllStringSubmatch(string(log), -1) {
 		leaders[m[1]] = boxes[m[2]]
 	}
 	return leaders
