@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
 	"redhen/provision/ident"
+	"redhen/provision/sleep"
 	"redhen/raftnode"
 )
 
@@ -155,10 +156,8 @@ func isReadOrLoginRequest(r *http.Request) bool {
 // file, or nil when ctx is done.
 func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
 	for !a.boxIdentity.KeyFiles.HasChanged() {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, a.cfg.RetryDelay) != nil {
 			return nil
-		case <-time.After(a.cfg.RetryDelay):
 		}
 	}
 	return raftnode.ErrRestartRequired

@@ -11,6 +11,7 @@ import (
 	"redhen/images/layout"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/roster"
+	"redhen/provision/sleep"
 )
 
 // identityRefreshInterval is the longest time between two updates of the identity record, the file
@@ -58,10 +59,8 @@ func (a *Appliance) reportKeyRepair(ctx context.Context) error {
 		if info := a.BoxInfo(); info.IsClaimed && a.statusMonitor.LogEvent(ctx, eventlog.KeyRepairEvent(key, info.Name, info.HouseName)) == nil {
 			break
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, monitor.EventRetryDelay) != nil {
 			return nil
-		case <-time.After(monitor.EventRetryDelay):
 		}
 	}
 	return nil
@@ -84,10 +83,8 @@ func (a *Appliance) reportPreviousHang(ctx context.Context) error {
 		if a.statusMonitor.LogEvent(ctx, eventlog.HangEvent(key, info.Name, info.HouseName)) == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, monitor.EventRetryDelay) != nil {
 			return nil
-		case <-time.After(monitor.EventRetryDelay):
 		}
 	}
 }

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 
-	"time"
-
 	"redhen/appliance/circle"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/reset"
 	"redhen/provision/bootconfig"
+	"redhen/provision/sleep"
 	"redhen/raftnode"
 )
 
@@ -85,10 +84,8 @@ func (m *machine) handleSDCardResetRequest(ctx context.Context, reason func() de
 	if m.cfg.BootDir == "" {
 		return nil
 	}
-	select {
-	case <-ctx.Done():
+	if sleep.For(ctx, 2*m.cfg.RetryDelay) != nil {
 		return nil
-	case <-time.After(2 * m.cfg.RetryDelay):
 	}
 	requested, err := bootconfig.ConsumeBoxResetFlag(bootconfig.DirVolume(m.cfg.BootDir))
 	if requested && err == nil {

@@ -116,7 +116,9 @@ func (a *Appliance) Run(ctx context.Context) error {
 func (a *Appliance) updateOnlyFrontends() []service {
 	list := []service{a.httpService(a.socketListener, apiserver.UpdateOnlyHandler(a.localAPIHandler()))}
 	if a.httpListener != nil {
-		pages := docs.WithManual(updateonly.NewHandler(a.releaseManager.Updater, a.keeperAuthCheck(keeperWriteAccess), a.log))
+		checkKeeper := a.keeperAuthCheck(keeperWriteAccess)
+		forKeeper := func(next http.Handler) http.Handler { return guardKeeperRoute(checkKeeper, next) }
+		pages := docs.WithManual(updateonly.NewHandler(a.releaseManager.Updater, checkKeeper, forKeeper, a.log))
 		list = append(list, a.httpService(a.httpListener, gateway.RejectInternetPlaintext(a.withCaptivePortal(pages, a.circle.WasEverClaimed))))
 	}
 	return list
