@@ -90,6 +90,16 @@ func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
 			}
 		}
 	}
+	manualPath, section, _ := strings.Cut(degraded.Reason{Code: code}.Fault(nil).Code.ManualPath(), "#")
+	for path, want := range map[string]string{"/": `href="` + manualPath + "#" + section + `"`, manualPath: `id="` + section + `"`} {
+		resp, err := http.Get("http://" + webAddr + path)
+		must(t, err)
+		text, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if !strings.Contains(string(text), want) {
+			t.Errorf("GET %s lacks %s: %d %.300s", path, want, resp.StatusCode, text)
+		}
+	}
 	_, err := api.NewClient(dir).Status(t.Context())
 	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != string(code) {
 		t.Errorf("status: %v, want %s", err, code)

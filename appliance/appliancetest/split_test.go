@@ -143,7 +143,9 @@ func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 		}
 		anna.postWithPassword("/circle/gone", "anna", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").mustContain("One more keeper")
 		time.Sleep(time.Second)
-		v.logIn(oak, "bela").postWithPassword("/circle/gone", "bela", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").mustContain("shut out")
+		bela := v.logIn(oak, "bela")
+		bela.getPage("/circle/gone?box=elm").mustContain("As soon as enough keepers say that it was stolen")
+		bela.postWithPassword("/circle/gone", "bela", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").mustContain("shut out")
 
 		time.Sleep(10 * time.Second)
 		elm.Crash()

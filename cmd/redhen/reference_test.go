@@ -155,3 +155,11 @@ func readSource(t *testing.T, packages string) string {
 	}
 	return b.String()
 }
+
+func TestPrintFaults_NamesTheManualSection(t *testing.T) {
+	var out strings.Builder
+	printFaults(&out, []status.Fault{{Code: status.CodeOverheating}})
+	if !strings.Contains(out.String(), "/help/reference/faults#hot\n") {
+		t.Errorf("got %q", out.String())
+	}
+}

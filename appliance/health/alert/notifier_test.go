@@ -225,3 +225,16 @@ func TestSendTestMail_IsRateLimited(t *testing.T) {
 		}
 	})
 }
+
+func TestComposeMessage_LinksToTheManual(t *testing.T) {
+	for publicURL, want := range map[string]string{"": "http://redhen.local", "https://hens.example": "https://hens.example"} {
+		cfg := (&testEnv{t: t}).notifierConfig("a")
+		cfg.PublicURL = func() string { return publicURL }
+		var hot status.Alert
+		hot.Code = status.CodeOverheating
+		m := New(cfg).composeMessage(localizedStatus{translator: i18n.English()}, recipient{}, notification{newAlerts: []status.Alert{hot}})
+		if want += "/help/reference/faults#hot\n"; !strings.Contains(m.Text, want) {
+			t.Errorf("the email lacks %q:\n%s", want, m.Text)
+		}
+	}
+}
