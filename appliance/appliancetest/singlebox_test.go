@@ -129,7 +129,7 @@ func TestSingleBox_FileStaysLostAfterPeerJoins(t *testing.T) {
 
 // TestSingleBox_ReportsLostCatalog deletes the catalog (the index of a space's files) on the only
 // box of a circle. While the box cannot rebuild the catalog, it must report it as damaged. If the
-// Raft log is lost too, so that the catalog is gone for good, the box must not report the files as
+// Raft log is lost too, so that the catalog is permanently lost, the box must not report the files as
 // safe.
 func TestSingleBox_ReportsLostCatalog(t *testing.T) {
 	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {

@@ -226,7 +226,7 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 		return circlestate.Done, nil
 	}
 	parts, merge, drop := d.Commands(r.cfg.Key, c.TicketID, limit)
-	for _, part := range parts { // uploads the joining circle's state in parts; a rejected part is ignored here, because the merge command then fails for good
+	for _, part := range parts { // uploads the joining circle's state in parts; a rejected part is ignored here, because the merge command then fails permanently
 		if _, err := r.cfg.RaftNode.ProposeCommand(ctx, part); err != nil {
 			return "", err
 		}
