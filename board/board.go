@@ -91,6 +91,15 @@ func (c RealTimeClock) KeepsTimeWhileOff(now time.Time) bool {
 	return c.RTCDriverName != "" && !stopped && (!c.RTCBattery.Known || c.RTCBattery.Microvolts >= 2_000_000)
 }
 
+// SerialNumbers returns the serial numbers of the board and its disks. An unknown number is "".
+func (r HardwareReport) SerialNumbers() []string {
+	numbers := []string{r.Serial}
+	for _, d := range r.Disks {
+		numbers = append(numbers, d.Serial)
+	}
+	return numbers
+}
+
 // Read inspects the board through a file system rooted at /. It never fails: a value whose file is
 // missing is reported as unknown.
 func Read(fsys fs.FS) HardwareReport {

@@ -97,3 +97,17 @@ func Warnings(records []Record, n int) []Record {
 	found := slices.DeleteFunc(slices.Clone(records), func(r Record) bool { return r.Level > LevelWarning })
 	return found[max(0, len(found)-n):]
 }
+
+// Escape spells s as /dev/kmsg does, with \xNN for a backslash and for unprintable bytes.
+func Escape(s string) string {
+	const hex = "0123456789abcdef"
+	var b strings.Builder
+	for _, c := range []byte(s) {
+		if c < ' ' || c > '~' || c == '\\' {
+			b.Write([]byte{'\\', 'x', hex[c>>4], hex[c&15]})
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
+}

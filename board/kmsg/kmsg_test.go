@@ -75,6 +75,32 @@ func TestAnonymize(t *testing.T) {
 	}
 }
 
+// The input has the format of ip_handle_martian_source in net/ipv4/route.c of Linux. Older kernels
+// append the bytes as text.
+func TestAnonymize_RemovesHexDump(t *testing.T) {
+	const dump = "ll header: 00000000: ff ff ff ff ff ff b8 27 eb 12 34 56 08 00"
+	for _, in := range []string{dump, dump + "        .......'..4V.."} {
+		if got, want := Anonymize(in), "ll header: 00000000: (data)"; got != want {
+			t.Errorf("Anonymize(%q) = %q, want %q", in, got, want)
+		}
+	}
+}
+
+func TestNewAnonymizer_RemovesNamesAndAddresses(t *testing.T) {
+	anonymize := NewAnonymizer([]string{"", "a", "Ed", "12", "Ed Lee", "Jörg", "Miller 10.0.0.1"})
+	for in, want := range map[string]string{
+		"from b8:27:eb:ed:34:56 and 203.0.113.12": "from (address) and (address)",
+		"ed Ed ED, Ed Lee":                        "(removed) (removed) (removed), (removed)",
+		`J\xc3\xb6rg opened /home/someone/x`:      "(removed) opened (removed)",
+		"cannot join Miller 10.0.0.1":             "cannot join (removed)",
+		"a read failed at sector 512":             "a read failed at sector 512",
+	} {
+		if got := anonymize(in); got != want {
+			t.Errorf("anonymize(%q) = %q, want %q", in, got, want)
+		}
+	}
+}
+
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"4,1,2,-;text\n A=b\n", "4,1;", ";", "4,1,99999999999999999999,-;x", "0,0,0;\x1b[2J\xff" + strings.Repeat("é", 400)} {
 		f.Add(seed)

@@ -32,7 +32,7 @@ func newTestReporter(dir string) *startReporter {
 			"sys/class/net/lo/carrier":       {Data: []byte("1\n")},
 		},
 		readKernelLog: func() ([]kmsg.Record, error) {
-			return []kmsg.Record{{Level: 6, Text: "routine"}, {Level: 4, Text: "eth0: 192.168.1.7 is taken"}}, nil
+			return []kmsg.Record{{Level: 6, Text: "routine"}, {Level: 4, Text: "eth0: 192.168.1.7 is taken by c0ffee42"}}, nil
 		},
 		hasAddress:  func(string) bool { return false },
 		probeRedhen: func() (startStage, string) { return stageServing, "" },
@@ -71,7 +71,7 @@ func TestStartReport_ExplainsFailureWithoutPersonalData(t *testing.T) {
 		"Progress: stopped before redhen could run\nProblem: The disk (name) is not plugged in.\nProblem: disk-faulty\n",
 		"Slot: b\nBoard: Raspberry Pi 4 Model B Rev 1.4", "Memory: 1024 MiB",
 		"Data: not mounted\nNetwork eth0: connected, no IP address\nNetwork wlan0: not connected\n",
-		"Kernel warnings: 1, newest first\n[    0.000000] eth0: (address) is taken\n",
+		"Kernel warnings: 1, newest first\n[    0.000000] eth0: (address) is taken by (removed)\n",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the report lacks %q:\n%s", want, got)

@@ -59,7 +59,7 @@ func (r *startReporter) format(now startProgress, previous startStage, shortStar
 		fmt.Sprintf("Board: %s (%s), %d processors", cmp.Or(hardware.Model, "unknown"), hardware.BoardKind, hardware.NumCPU),
 		fmt.Sprintf("Memory: %d MiB, %d MiB available", hardware.TotalMemory>>20, hardware.AvailableMemory>>20),
 	)
-	return strings.Join(slices.Concat(lines, r.diskLines(hardware.Disks), r.networkLines(), r.kernelLines()), "\n") + "\n"
+	return strings.Join(slices.Concat(lines, r.diskLines(hardware.Disks), r.networkLines(), r.kernelLines(hardware.SerialNumbers())), "\n") + "\n"
 }
 
 // formatProblem makes one anonymous line of a message. Messages put the name of a disk, which may
@@ -126,15 +126,17 @@ func hasRoutableAddress(name string) bool {
 	})
 }
 
-func (r *startReporter) kernelLines() []string {
+// kernelLines lists the kernel's warnings, without addresses and without the given serial numbers.
+func (r *startReporter) kernelLines(serialNumbers []string) []string {
 	records, err := r.readKernelLog()
 	if err != nil {
 		return []string{"", "Kernel warnings: " + err.Error()}
 	}
-	all := kmsg.Warnings(records, len(records))
+	all, anonymize := kmsg.Warnings(records, len(records)), kmsg.NewAnonymizer(serialNumbers)
 	lines := []string{"", fmt.Sprintf("Kernel warnings: %d, newest first", len(all))}
 	for _, w := range slices.Backward(kmsg.Warnings(all, maxReportedWarnings)) { // a report that is too long loses its end
-		lines = append(lines, kmsg.Anonymize(w.String()))
+		w.Text = anonymize(w.Text)
+		lines = append(lines, w.String())
 	}
 	return lines
 }

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -25,49 +24,14 @@ const maxKernelWarnings = 60
 func (t *Tester) addKernelWarnings(r *Report) {
 	records, err := t.cfg.KernelLog()
 	r.KernelLogRead = r.KernelLogRead || err == nil
-	names := t.privateNames()
+	anonymize := kmsg.NewAnonymizer(slices.Concat(t.cfg.PrivateNames(), board.Read(t.cfg.MachineFS).SerialNumbers()))
 	for _, w := range kmsg.Warnings(records, maxKernelWarnings) {
-		for range 2 { // two adjacent names share the character between them
-			w.Text = names.ReplaceAllString(w.Text, "${1}(removed)${2}")
-		}
-		w.Text = kmsg.Anonymize(w.Text)
+		w.Text = anonymize(w.Text)
 		if !slices.ContainsFunc(r.KernelWarnings, func(line string) bool { return strings.HasSuffix(line, "] "+w.Text) }) {
 			r.KernelWarnings = append(r.KernelWarnings, w.String())
 		}
 	}
 	r.KernelWarnings = r.KernelWarnings[max(0, len(r.KernelWarnings)-maxKernelWarnings):]
-}
-
-// privateNames returns a pattern for the names and serial numbers that the box knows, which
-// [kmsg.Anonymize] cannot recognize by their form. Its two groups match the adjacent characters.
-func (t *Tester) privateNames() *regexp.Regexp {
-	hardware := board.Read(t.cfg.MachineFS)
-	names := append(t.cfg.PrivateNames(), hardware.Serial)
-	for _, d := range hardware.Disks {
-		names = append(names, d.Serial)
-	}
-	slices.SortFunc(names, func(a, b string) int { return len(b) - len(a) }) // "Anna Lee" before "Anna"
-	alternatives := []string{`(?:/home|/Users)/\S+`}
-	for _, name := range names {
-		if len(name) > 1 {
-			alternatives = append(alternatives, regexp.QuoteMeta(kernelEscape(name)))
-		}
-	}
-	return regexp.MustCompile(`(?i)(^|[^a-z0-9])(?:` + strings.Join(alternatives, "|") + `)($|[^a-z0-9])`)
-}
-
-// kernelEscape spells s as /dev/kmsg does, with \xNN for a backslash and for unprintable bytes.
-func kernelEscape(s string) string {
-	const hex = "0123456789abcdef"
-	var b strings.Builder
-	for _, c := range []byte(s) {
-		if c < ' ' || c > '~' || c == '\\' {
-			b.Write([]byte{'\\', 'x', hex[c>>4], hex[c&15]})
-		} else {
-			b.WriteByte(c)
-		}
-	}
-	return b.String()
 }
 
 // describeError names the cause of an error without its text, whose paths may contain a user's name.
@@ -192,5 +156,5 @@ func formatFile(name, content string) string {
 	case strings.Contains(text, "\n") || strings.Contains(text, ": "):
 		return name + ":\n  " + strings.ReplaceAll(text, "\n", "\n  ") + "\n"
 	}
-	return name + ": " + strings.NewReplacer(`\x00`, `\0`, ":", `\x3a`, ">", `\x3e`).Replace(kernelEscape(text)) + "\n"
+	return name + ": " + strings.NewReplacer(`\x00`, `\0`, ":", `\x3a`, ">", `\x3e`).Replace(kmsg.Escape(text)) + "\n"
 }
