@@ -193,3 +193,68 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 		}
 	}
 }
+
+// setFreeInodes changes the inode limit of the tmpfs at dir so that the given number is free.
+func setFreeInodes(t testing.TB, dir string, free uint64) {
+	t.Helper()
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(dir, &st); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT, fmt.Sprint("nr_inodes=", st.Files-st.Ffree+free)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestFullDisk_OutOfInodes uploads files to a single box until its mostly empty disk runs out of
+// inodes. The box must reject the upload, name the cause in its status, restart with all
+// acknowledged files, and accept files again when inodes are free.
+func TestFullDisk_OutOfInodes(t *testing.T) {
+	t.Parallel()
+	const otherFiles, freeInodes, size = 3000, 160, 20_000 // a file above 16 KiB needs an inode
+	dir := t.TempDir()
+	disk := filepath.Join(dir, "box-1")
+	mountSmallDisk(t, disk, 1024)
+	c := startUnclaimedBoxes(t, dir, 1)
+	c.bootstrap()
+	for range otherFiles { // the box reserves a share of all inodes
+		if _, err := os.MkdirTemp(disk, "something else"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	acknowledged := map[string]fileHash{}
+	var last davResponse
+	upload := func(ctx context.Context) (err error) {
+		name, content := fmt.Sprint("photo ", len(acknowledged)), newSeededReader(uint64(len(acknowledged)), size)
+		if last, err = c.davRequest(ctx, 0, http.MethodPut, name, content); err != nil || last.statusCode/100 != 2 {
+			return fmt.Errorf("PUT %s: %v, %v", name, last, err)
+		}
+		acknowledged[name] = content.hash()
+		return nil
+	}
+	c.eventually("the box accepts files", upload)
+
+	setFreeInodes(t, disk, freeInodes)
+	var err error
+	for err == nil && len(acknowledged) <= 2*freeInodes {
+		err = upload(c.ctx)
+	}
+	if last.statusCode != http.StatusInsufficientStorage || !strings.Contains(last.body, "Nothing was changed or lost.") {
+		t.Fatalf("after %d files: error %v, want status 507 with an explanation", len(acknowledged), err)
+	}
+	var st syscall.Statfs_t
+	if err := syscall.Statfs(disk, &st); err != nil || st.Ffree < st.Files/100 { // half of the reserve
+		t.Errorf("uploads have left %d of %d inodes for the box's own files (%v)", st.Ffree, st.Files, err)
+	}
+	c.boxes[0].Kill()
+	c.restartBox(0)
+	c.waitForStatus(0, "the disk is out of inodes", func(r status.Report) bool {
+		return slices.ContainsFunc(r.Faults, func(f status.Fault) bool { return f.Code == status.CodeInodesExhausted })
+	})
+	for name, hash := range acknowledged {
+		c.wantFile(0, name, hash)
+	}
+
+	setFreeInodes(t, disk, otherFiles)
+	c.eventually("the box accepts files again", upload)
+}
