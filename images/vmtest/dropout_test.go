@@ -42,12 +42,7 @@ func TestDiskDropout_Alone(t *testing.T) {
 		t.Errorf("the box rebooted %d times", n)
 	}
 
-	runMonitorCommands(t, m, "system_powerdown")
-	select {
-	case <-m.exited:
-	case <-time.After(2 * time.Minute):
-		t.Fatal("the power button does not switch the box off")
-	}
+	pressPowerButton(t, m)
 	checkCleanFileSystem(t, ssd, 1<<20)
 	checkCleanFileSystem(t, c.DiskImagePath, layout.DataPartitionOffset)
 	c.DirectBoot = true
@@ -237,6 +232,17 @@ func (d *dropoutFixture) expectFault(text string) {
 		}
 	}
 	d.t.Errorf("no fault says %q: %+v", text, status.Faults)
+}
+
+// pressPowerButton presses the power button and waits until the machine is off.
+func pressPowerButton(t *testing.T, m *Machine) {
+	t.Helper()
+	runMonitorCommands(t, m, "system_powerdown")
+	select {
+	case <-m.exited:
+	case <-time.After(2 * time.Minute):
+		t.Fatal("the power button does not switch the box off")
+	}
 }
 
 // checkCleanFileSystem checks that the ext4 file system at a byte offset of a disk image was
