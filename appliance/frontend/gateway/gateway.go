@@ -89,12 +89,7 @@ func (g *Gateway) open() (err error) {
 	if g.CertManager, err = certs.New(certs.Config{Vault: g.Vault, RenewCheckInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger}); err != nil {
 		return err
 	}
-	g.DomainManager, err = domain.New(domain.Config{
-		Self: g.cfg.Key.BoxID(), Vault: g.Vault, Roster: g.cfg.Circle.LatestRoster, LeaderStatus: g.isCircleLeader, PeerLinks: g.cfg.Host.LinkStatuses,
-		BoxAddrs: g.cfg.Host.AddrsOf, OpenStream: g.cfg.Host.Open, ProbeListener: ingress.Probe, RentedRelays: g.cfg.Host.ActiveRentedRelays, Logger: g.cfg.Logger,
-		PendingSignupPath: filepath.Join(g.cfg.Dir, statedir.RequestedDomainFile), SitesEnabled: g.supportsSites, IsSiteName: func(name string) bool { return g.SiteHosts.WasSiteNameUsed(name) }, IsVisitorTrafficUsedUp: g.isTrafficAllowanceUsedUp,
-	})
-	if err != nil {
+	if g.DomainManager, err = domain.New(g.domainConfig()); err != nil {
 		return err
 	}
 	g.SiteHosts = g.newSiteHostnames()
