@@ -1,6 +1,7 @@
 package domain
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"encoding/base64"
@@ -26,7 +27,21 @@ const (
 	// ProviderManual means that someone points the domain at the houses manually. Redhen only
 	// serves it.
 	ProviderManual = "none"
+	// ProviderRelay means that the domain is in the zone of a relay that has invited the circle.
+	ProviderRelay = "relay"
 )
+
+// The ports on which a circle can serve its public domain.
+const (
+	DefaultPort   = 443
+	AlternatePort = 8443 // for routers that refuse to forward ports below 1024
+)
+
+// MaxFormerNames is the maximum length of [Settings.Former].
+const MaxFormerNames = 2
+
+// CTSearchOff is the value of [Settings.CTSearch] that disables the search.
+const CTSearchOff = "off"
 
 // Settings holds the circle's public domain and the credentials that are needed to keep it pointing
 // at the houses. The settings are stored encrypted in the circle state.
@@ -48,6 +63,43 @@ type Settings struct {
 
 	MinTTL           int   `json:"minTTL,omitempty"` // lowest record TTL that the DNS provider allows, in seconds
 	CredentialsSetAt int64 `json:"since,omitempty"`  // when DesecToken and TSIGSecret were set, in Unix milliseconds
+
+	// The remaining fields need format level 3.
+
+	// Port is the HTTPS port. In stored settings, 0 means [DefaultPort].
+	Port uint16 `json:"port,omitempty"`
+	// CTSearch is the base URL of the Certificate Transparency search service, or [CTSearchOff].
+	// Empty means the default service.
+	CTSearch string `json:"ctSearch,omitempty"`
+	// Former lists the earlier names that still work, newest first. An entry differs from the
+	// current name in its domain, its port or both.
+	Former []Settings `json:"former,omitempty"`
+}
+
+// HTTPSPort returns the port on which the name is served.
+func (s Settings) HTTPSPort() uint16 { return cmp.Or(s.Port, DefaultPort) }
+
+// HostPort returns the domain, followed by the port unless that is [DefaultPort].
+func (s Settings) HostPort() string { return s.withPort(s.Domain) }
+
+// URL returns the HTTPS URL of the name, without a trailing slash.
+func (s Settings) URL() string { return s.URLForHost(s.Domain) }
+
+// URLForHost is like [Settings.URL] for another host on the same port, such as a subdomain.
+func (s Settings) URLForHost(host string) string { return "https://" + s.withPort(host) }
+
+func (s Settings) withPort(host string) string {
+	if s.HTTPSPort() == DefaultPort {
+		return host
+	}
+	return fmt.Sprintf("%s:%d", host, s.Port)
+}
+
+// AllNames returns the current name followed by the former names. Former is nil in each of them.
+func (s Settings) AllNames() []Settings {
+	names := append([]Settings{s}, s.Former...)
+	names[0].Former = nil
+	return names
 }
 
 // newSettingError returns an [*i18n.Error] that describes a problem with the settings. Its message
