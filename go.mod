@@ -20,8 +20,9 @@ require (
 	github.com/gokrazy/kernel.rpi v0.0.0-20261122104422-a4a58496f7f6 // the kernel of the image for Raspberry Pis
 	github.com/gokrazy/tools v0.0.0-20260109180632-8ed49b4fafc7 // gok, which builds an image's root file system; systemd-boot
 	github.com/google/go-cmp v0.7.0 // readable diffs in tests
-	github.com/huin/goupnp v1.3.0 // lists a router's UPnP port mappings, which go-libp2p cannot do; go-libp2p already depends on it
+	github.com/huin/goupnp v1.3.0 // asks a UPnP router for an exact port, which go-libp2p cannot do; go-libp2p already depends on it
 	github.com/insomniacslk/dhcp v0.0.0-20260901064844-234b97448fae // DHCP server for the Wi-Fi access point that a box opens
+	github.com/jackpal/go-nat-pmp v1.0.2 // asks a NAT-PMP router for an exact port; go-libp2p already depends on it
 	github.com/letsencrypt/pebble/v2 v2.10.1 // a real ACME certificate authority for tests
 	github.com/libdns/desec v1.0.1 // ACME DNS-01 challenges for domains hosted at desec.io
 	github.com/libdns/libdns v1.1.1 // the common interface of the DNS providers
@@ -114,7 +115,6 @@ require (
 	github.com/ipfs/go-datastore v0.9.2 // indirect
 	github.com/ipfs/go-log/v2 v2.9.2 // indirect
 	github.com/ipld/go-ipld-prime v0.24.0 // indirect
-	github.com/jackpal/go-nat-pmp v1.0.2 // indirect
 	github.com/jbenet/go-temp-err-catcher v0.1.0 // indirect
 	github.com/josharian/native v1.1.0 // indirect
 	github.com/kenshaw/evdev v0.1.0 // indirect

@@ -5,9 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"net"
-	"strconv"
-
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/apiserver"
@@ -107,21 +104,6 @@ func guardKeeperRoute(allowed func(http.ResponseWriter, *http.Request) bool, nex
 
 // PageRoutes returns the sorted route patterns of the web UI.
 func (a *Appliance) PageRoutes() []string { return a.webServer.RoutePatterns() }
-
-// webPortsToForward returns the TCP ports that the router should forward for visitors while the
-// circle has a public name.
-func (a *Appliance) webPortsToForward() (ports []int) {
-	if a.cfg.HTTPSAddr == "" {
-		return nil
-	}
-	for _, at := range []string{a.cfg.HTTPSAddr, a.cfg.HTTPAddr} {
-		_, port, err := net.SplitHostPort(at)
-		if n, parseErr := strconv.Atoi(port); err == nil && parseErr == nil && (n == 443 || n == 80) {
-			ports = append(ports, n)
-		}
-	}
-	return ports
-}
 
 // passkeyConfig returns the configuration for passkey logins at the public name.
 func (a *Appliance) passkeyConfig() passkey.Config {

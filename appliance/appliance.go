@@ -29,7 +29,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -94,7 +93,6 @@ type Appliance struct {
 	releaseManager     *release.Manager
 	selfTester         *selftest.Tester
 	gateway            *gateway.Gateway // access from the internet under the circle's public name
-	hasPublicName      atomic.Bool      // remote access is set up, so the router may forward the web ports
 
 	frontends
 }
@@ -218,7 +216,7 @@ func freeSpaceFunc(dir string) func() (int64, error) {
 func (a *Appliance) openNetworkAndRaftNode() (err error) {
 	hostConfig := p2p.Config{
 		Key: a.boxIdentity.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, AddrBookDir: a.cfg.StateDir,
-		EnableMDNS: a.cfg.EnableMDNSAndPortMapping, EnablePortMapping: a.cfg.EnableMDNSAndPortMapping, ExtraTCPPorts: a.webPortsToForward(), WantsExtraTCPPorts: a.hasPublicName.Load, Logger: a.log,
+		EnableMDNS: a.cfg.EnableMDNSAndPortMapping, EnablePortMapping: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
 		EnableDHTFallback: a.cfg.EnableMDNSAndPortMapping && isPublicDHTEnabled(a.cfg.StateDir),
 	}
 	if a.boxIdentity.IsKeyless {
@@ -286,7 +284,7 @@ func (a *Appliance) openCircle() (err error) {
 func (a *Appliance) openGateway() (err error) {
 	a.gateway, err = gateway.Open(gateway.Config{
 		Key: a.boxIdentity.Key, Box: a.boxIdentity.ID, Dir: a.cfg.StateDir, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.IsHTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
-		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites(), OnPublicName: a.hasPublicName.Store, Logger: a.log,
+		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites(), MapsPorts: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
 		UploadBytesPerSecond: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
 	})
 	return err

@@ -55,17 +55,15 @@ var (
 
 // Config configures a [Host]. Zero values select the defaults.
 type Config struct {
-	Key                ident.Key     // the box's key; required
-	Port               int           // port for both TCP and UDP; 0 picks a free one
-	ListenIP           netip.Addr    // the only address to listen on; zero means all
-	AdvertiseLoopback  bool          // advertise loopback, for circles on one machine; implied by a loopback ListenIP
-	AddrBookDir        string        // directory of the address book; "" keeps it in memory only
-	EnableMDNS         bool          // discover members on the local network
-	EnablePortMapping  bool          // ask the router to forward the port
-	ExtraTCPPorts      []int         // more TCP ports to forward, for other listeners on this machine
-	WantsExtraTCPPorts func() bool   // reports whether ExtraTCPPorts are wanted now; nil means never
-	HeartbeatInterval  time.Duration // default 1 s; three misses close a connection; see [Host.RecordActivity]
-	Logger             *slog.Logger  // nil disables logging
+	Key               ident.Key     // the box's key; required
+	Port              int           // port for both TCP and UDP; 0 picks a free one
+	ListenIP          netip.Addr    // the only address to listen on; zero means all
+	AdvertiseLoopback bool          // advertise loopback, for circles on one machine; implied by a loopback ListenIP
+	AddrBookDir       string        // directory of the address book; "" keeps it in memory only
+	EnableMDNS        bool          // discover members on the local network
+	EnablePortMapping bool          // ask the router to forward the port
+	HeartbeatInterval time.Duration // default 1 s; three misses close a connection; see [Host.RecordActivity]
+	Logger            *slog.Logger  // nil disables logging
 
 	// FindRouter discovers the router to ask for port mappings. If it is nil, [portmap.Discover]
 	// searches the local network.

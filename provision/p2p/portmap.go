@@ -9,7 +9,7 @@ import (
 
 // runPortMapper keeps the port of this host forwarded by the router until ctx is done.
 func (h *Host) runPortMapper(ctx context.Context) {
-	portmap.Manager{FindRouter: h.cfg.FindRouter, Port: h.Port(), ExtraTCPPorts: h.cfg.ExtraTCPPorts, WantsExtraPorts: h.cfg.WantsExtraTCPPorts, OnStatus: h.updatePortMapStatus, Log: h.log}.Run(ctx)
+	portmap.Manager{FindRouter: h.cfg.FindRouter, Port: h.Port(), OnStatus: h.updatePortMapStatus, Log: h.log}.Run(ctx)
 }
 
 // updatePortMapStatus records the router's current port mapping status and the mapped external

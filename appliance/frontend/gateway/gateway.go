@@ -25,6 +25,7 @@ import (
 	"redhen/appliance/public/certs"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/ingress"
+	"redhen/appliance/public/webports"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -42,6 +43,7 @@ type Config struct {
 
 	HTTPSAddr         string        // "host:port" of the public listener; "" disables it
 	HTTPSOptional     bool          // continue without a public listener if HTTPSAddr is not available
+	MapsPorts         bool          // ask the router to forward the web ports while they are needed
 	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
 
 	Node   *raftnode.Node
@@ -49,8 +51,7 @@ type Config struct {
 	Circle *circle.Circle
 	Sites  site.Sites
 
-	UploadBytesPerSecond func() int64     // returns the upload rate limit that the box's keeper has set; 0 means unlimited
-	OnPublicName         func(isSet bool) // called periodically with whether the circle has a public domain name
+	UploadBytesPerSecond func() int64 // returns the upload rate limit that the box's keeper has set; 0 means unlimited
 	Logger               *slog.Logger
 }
 
@@ -59,6 +60,7 @@ type Gateway struct {
 	Vault                  *vault.Vault // the circle's shared secrets, such as certificates and the DNS token
 	DomainManager          *domain.Manager
 	CertManager            *certs.Manager
+	WebPorts               *webports.Manager // nil unless the box asks its router to forward the web ports
 	SiteHosts              *hostnames.Manager
 	VisitorBandwidthShaper *shaper.Shaper // limits the bandwidth for visitors of share links and sites
 
@@ -75,6 +77,9 @@ var ErrListen = errors.New("open public listener")
 // Open opens the public HTTPS listener and the components behind it.
 func Open(cfg Config) (*Gateway, error) {
 	g := &Gateway{cfg: cfg}
+	if cfg.MapsPorts && cfg.HTTPSAddr != "" {
+		g.WebPorts = webports.New(cfg.Key, g.wantedWebPorts, cfg.Logger)
+	}
 	if err := g.open(); err != nil {
 		g.Close()
 		return nil, err
@@ -177,6 +182,9 @@ func (g *Gateway) boxesByProximity() []ident.BoxID {
 func (g *Gateway) Run(ctx context.Context) error {
 	defer g.CertManager.Close()
 	group, ctx := errgroup.WithContext(ctx)
+	if g.WebPorts != nil {
+		group.Go(func() error { return g.WebPorts.Run(ctx) })
+	}
 	group.Go(func() error { return g.Vault.Run(ctx) })
 	group.Go(func() error { return g.DomainManager.Run(ctx) })
 	group.Go(func() error { return g.CertManager.Run(ctx) })

@@ -39,9 +39,6 @@ func (g *Gateway) maintainPublicName(ctx context.Context) error {
 
 func (g *Gateway) requestCertificates(ctx context.Context) error {
 	s, ok, err := g.DomainManager.Settings()
-	if err == nil {
-		g.cfg.OnPublicName(ok)
-	}
 	switch {
 	case errors.Is(err, vault.ErrSecretNotReceived):
 		return nil // the settings are encrypted, and another box has yet to send this box the key

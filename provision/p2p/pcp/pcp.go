@@ -86,6 +86,20 @@ func (c *Client) AddMapping(ctx context.Context, protocol string, port int) erro
 	return err
 }
 
+// MapTCP asks the router of a route once to map a TCP port, preferably to the same external port.
+// It returns the external address and the lifetime that the router has granted. A lifetime of zero
+// deletes the mapping. Only a request with the same nonce can renew or delete a mapping. If the
+// router refuses, the error is a [ResultCode].
+func MapTCP(ctx context.Context, route Route, nonce [12]byte, port uint16, lifetime time.Duration) (netip.AddrPort, time.Duration, error) {
+	c := Client{gateway: netip.AddrPortFrom(route.Gateway, ServerPort), localAddr: route.LocalAddr, nonce: nonce}
+	if lifetime == 0 {
+		return netip.AddrPort{}, 0, c.deleteMapping(ctx, internalPort{ProtocolTCP, port})
+	}
+	suggested := netip.AddrPortFrom(unspecifiedAddr(c.localAddr), port)
+	got, err := c.roundTrip(ctx, mapMessage{lifetime: lifetime, protocol: ProtocolTCP, internalPort: port, externalAddr: suggested})
+	return got.externalAddr, got.lifetime, err
+}
+
 // unspecifiedAddr returns the unspecified address of the same family as like. In a request, it lets
 // the router choose the external address.
 func unspecifiedAddr(like netip.Addr) netip.Addr {

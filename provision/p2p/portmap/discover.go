@@ -15,7 +15,7 @@ import (
 // Discover searches the local network for the router until ctx is done. It tries all supported
 // protocols concurrently: UPnP and NAT-PMP, PCP for IPv4, and PCP for the IPv6 firewall.
 func Discover(ctx context.Context) (Mapper, error) {
-	initialRoutes := internetRoutes()
+	initialRoutes := InternetRoutes()
 	var mu sync.Mutex
 	var found multiMapper
 	var wg sync.WaitGroup
@@ -40,7 +40,7 @@ func Discover(ctx context.Context) (Mapper, error) {
 	if len(found) == 0 {
 		return nil, errors.New("no router answers")
 	}
-	return discoveredMapper{found, func() bool { return internetRoutes() != initialRoutes }}, nil
+	return discoveredMapper{found, func() bool { return InternetRoutes() != initialRoutes }}, nil
 }
 
 // routeProbeAddrs returns one internet address of each family, for route lookups. No packets are
@@ -49,7 +49,9 @@ func routeProbeAddrs() [2]netip.Addr {
 	return [2]netip.Addr{netip.MustParseAddr("8.8.8.8"), netip.MustParseAddr("2000::1")}
 }
 
-func internetRoutes() (routes [2]pcp.Route) {
+// InternetRoutes returns this machine's IPv4 and IPv6 routes to the internet, in that order. A
+// family without a router has the zero Route.
+func InternetRoutes() (routes [2]pcp.Route) {
 	for i, dst := range routeProbeAddrs() {
 		routes[i], _ = pcp.RouteTo(dst) // an address family may have no route
 	}

@@ -54,12 +54,10 @@ const (
 
 // Manager keeps a port forwarded by the router.
 type Manager struct {
-	FindRouter      func(context.Context) (Mapper, error) // discovers the router; usually [Discover]
-	Port            int
-	ExtraTCPPorts   []int                          // TCP ports of other listeners; their status is not reported
-	WantsExtraPorts func() bool                    // reports whether ExtraTCPPorts are wanted now; nil means never
-	OnStatus        func(Status, []netip.AddrPort) // called repeatedly with the status and the mapped addresses
-	Log             *slog.Logger
+	FindRouter func(context.Context) (Mapper, error) // discovers the router; usually [Discover]
+	Port       int
+	OnStatus   func(Status, []netip.AddrPort) // called repeatedly with the status and the mapped addresses
+	Log        *slog.Logger
 }
 
 // Run maintains the mappings until ctx is done. It repeats discovery as needed, because routers
@@ -79,32 +77,14 @@ func (m Manager) Run(ctx context.Context) {
 	}
 }
 
-// staleMappingRemover is a [Mapper] that can remove mappings that an earlier run left behind.
-type staleMappingRemover interface {
-	removeStaleMappings(ctx context.Context, ports []int) error
-}
-
-func (m Manager) wantsExtraPorts() bool { return m.WantsExtraPorts != nil && m.WantsExtraPorts() }
-
 // maintainMappings requests the port mappings from r and reports their status periodically. It
-// returns when ctx is done, the machine's routes change, or the result of WantsExtraPorts changes.
-// It also returns when the router has refused the mappings for rediscoveryInterval, so that the
-// caller searches again in case the router has been replaced.
+// returns when ctx is done or the machine's routes change. It also returns when the router has
+// refused the mappings for rediscoveryInterval, so that the caller searches again in case the
+// router has been replaced.
 func (m Manager) maintainMappings(ctx context.Context, r Mapper) {
 	for _, protocol := range []string{"udp", "tcp"} {
 		if err := r.AddMapping(ctx, protocol, m.Port); err != nil {
 			m.Log.Debug("port not mapped", "protocol", protocol, "err", err)
-		}
-	}
-	if s, ok := r.(staleMappingRemover); ok && len(m.ExtraTCPPorts) > 0 {
-		if err := s.removeStaleMappings(ctx, m.ExtraTCPPorts); err != nil {
-			m.Log.Debug("old mappings not removed", "err", err)
-		}
-	}
-	wantExtra := m.wantsExtraPorts()
-	for i := 0; wantExtra && i < len(m.ExtraTCPPorts); i++ {
-		if err := r.AddMapping(ctx, "tcp", m.ExtraTCPPorts[i]); err != nil {
-			m.Log.Debug("port not mapped", "port", m.ExtraTCPPorts[i], "err", err)
 		}
 	}
 	for refusedFor := time.Duration(0); refusedFor < rediscoveryInterval; refusedFor += statusPollInterval {
@@ -116,7 +96,7 @@ func (m Manager) maintainMappings(ctx context.Context, r Mapper) {
 		if sleep.For(ctx, statusPollInterval) != nil {
 			return
 		}
-		if p, ok := r.(discoveredMapper); ok && p.hasRouteChanged() || m.wantsExtraPorts() != wantExtra {
+		if p, ok := r.(discoveredMapper); ok && p.hasRouteChanged() {
 			return // the caller closes r, which releases all mappings
 		}
 	}

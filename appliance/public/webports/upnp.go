@@ -1,0 +1,212 @@
+package webports
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/huin/goupnp"
+	igd "github.com/huin/goupnp/dcps/internetgateway2"
+	"github.com/huin/goupnp/soap"
+
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/pcp"
+)
+
+const (
+	mappingDescription = "redhen" // routers show it in their list of forwarded ports
+	maxMappingEntries  = 1000     // read from a router's list
+	discoveryLifetime  = 5 * time.Second
+
+	onlyPermanentLeasesSupported = 725 // a UPnP error code (WANIPConnection:1, section 2.4.16)
+)
+
+// upnpConnection is a router's WANIPConnection or WANPPPConnection service.
+type upnpConnection interface {
+	GetExternalIPAddressCtx(ctx context.Context) (string, error)
+	GetSpecificPortMappingEntryCtx(ctx context.Context, remote string, externalPort uint16, protocol string) (internalPort uint16, client string, enabled bool, description string, lease uint32, err error)
+	GetGenericPortMappingEntryCtx(ctx context.Context, index uint16) (remote string, externalPort uint16, protocol string, internalPort uint16, client string, enabled bool, description string, lease uint32, err error)
+	AddPortMappingCtx(ctx context.Context, remote string, externalPort uint16, protocol string, internalPort uint16, client string, enabled bool, description string, lease uint32) error
+	DeletePortMappingCtx(ctx context.Context, remote string, externalPort uint16, protocol string) error
+}
+
+// upnpClient talks to the UPnP Internet Gateway Devices on the local network.
+type upnpClient struct {
+	mu           sync.Mutex
+	devices      []goupnp.MaybeRootDevice
+	discoveredAt time.Time
+}
+
+// discover returns the gateway devices. Concurrent requests share one search. The result is not
+// kept for long, because a router may listen on another port after a restart.
+func (c *upnpClient) discover(ctx context.Context) []goupnp.MaybeRootDevice {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.discoveredAt) < discoveryLifetime {
+		return c.devices
+	}
+	var found [2][]goupnp.MaybeRootDevice
+	var wg sync.WaitGroup
+	for i, version := range []string{"2", "1"} {
+		wg.Go(func() { // an error means that no device was found
+			found[i], _ = goupnp.DiscoverDevicesCtx(ctx, "urn:schemas-upnp-org:device:InternetGatewayDevice:"+version)
+		})
+	}
+	wg.Wait()
+	c.devices, c.discoveredAt = nil, time.Now()
+	for _, d := range slices.Concat(found[:]...) {
+		isSame := func(other goupnp.MaybeRootDevice) bool { return *other.Location == *d.Location }
+		if d.Err == nil && !slices.ContainsFunc(c.devices, isSame) {
+			c.devices = append(c.devices, d)
+		}
+	}
+	return c.devices
+}
+
+// connections returns the connection services of all gateway devices.
+func (c *upnpClient) connections(ctx context.Context) (list []upnpConnection) {
+	for _, d := range c.discover(ctx) {
+		list = slices.Concat(list,
+			asConnections(igd.NewWANIPConnection2ClientsFromRootDevice(d.Root, d.Location)),
+			asConnections(igd.NewWANIPConnection1ClientsFromRootDevice(d.Root, d.Location)),
+			asConnections(igd.NewWANPPPConnection1ClientsFromRootDevice(d.Root, d.Location)))
+	}
+	return list
+}
+
+// asConnections ignores the error, which only says that a device lacks this kind of service.
+func asConnections[T upnpConnection](found []T, _ error) (list []upnpConnection) {
+	for _, conn := range found {
+		list = append(list, conn)
+	}
+	return list
+}
+
+func (c *upnpClient) mapByUPnP(ctx context.Context, route pcp.Route, port uint16) mapping {
+	return mapAtBestConnection(ctx, c.connections(ctx), route.LocalAddr, port)
+}
+
+// mapAtBestConnection maps the port at the connection that has a public address. Routers also list
+// connections that are down.
+func mapAtBestConnection(ctx context.Context, conns []upnpConnection, local netip.Addr, port uint16) mapping {
+	var fallback upnpConnection
+	for _, conn := range conns {
+		text, err := conn.GetExternalIPAddressCtx(ctx)
+		external, _ := netip.ParseAddr(text) // miniupnpd sends an empty string for a private address
+		switch {
+		case netaddr.IsPublic(external):
+			return addPortMapping(ctx, conn, local, port)
+		case err == nil && (fallback == nil || external.IsGlobalUnicast()):
+			fallback = conn
+		}
+	}
+	if fallback == nil {
+		return mapping{result: NoRouter}
+	}
+	m := addPortMapping(ctx, fallback, local, port) // an outer router may forward the port too
+	m.result = BehindNAT
+	return m
+}
+
+// addPortMapping maps an external port to the same port of the address local. It never replaces or
+// deletes a mapping that a person or another device has made.
+func addPortMapping(ctx context.Context, conn upnpConnection, local netip.Addr, port uint16) mapping {
+	internalPort, client, enabled, description, secondsLeft, err := conn.GetSpecificPortMappingEntryCtx(ctx, "", port, "TCP")
+	switch {
+	case err != nil:
+	case client != local.String() || internalPort != port:
+		return mapping{result: Taken}
+	case !enabled:
+		return mapping{result: Refused}
+	case description != mappingDescription && secondsLeft == 0: // a permanent rule of the keeper
+		return mapping{result: Granted, lifetime: leaseDuration}
+	}
+	add := func(lease time.Duration) error {
+		return conn.AddPortMappingCtx(ctx, "", port, "TCP", port, local.String(), true, mappingDescription, uint32(lease.Seconds()))
+	}
+	err = add(leaseDuration)
+	if fault, ok := errors.AsType[*soap.SOAPFaultError](err); ok && fault.Detail.UPnPError.Errorcode == onlyPermanentLeasesSupported {
+		err = add(0)
+	}
+	if err != nil {
+		return failedMapping(err)
+	}
+	return mapping{Granted, leaseDuration, func(ctx context.Context) {
+		if _, client, _, _, _, err := conn.GetSpecificPortMappingEntryCtx(ctx, "", port, "TCP"); err != nil || client == local.String() {
+			conn.DeletePortMappingCtx(ctx, "", port, "TCP")
+		}
+	}}
+}
+
+func failedMapping(err error) mapping {
+	if _, answered := errors.AsType[*soap.SOAPFaultError](err); answered {
+		return mapping{result: Refused}
+	}
+	return mapping{result: NoRouter}
+}
+
+// addPinhole opens the port in the router's IPv6 firewall. Repeating the request renews the pinhole
+// (WANIPv6FirewallControl:1, action AddPinhole).
+func (c *upnpClient) addPinhole(ctx context.Context, route pcp.Route, port uint16) mapping {
+	m := mapping{result: NoRouter}
+	for _, d := range c.discover(ctx) {
+		firewalls, _ := igd.NewWANIPv6FirewallControl1ClientsFromRootDevice(d.Root, d.Location)
+		for _, firewall := range firewalls {
+			firewall.SOAPClient.HTTPClient.Transport = ipv6Transport(route)
+			id, err := firewall.AddPinholeCtx(ctx, "", 0, route.LocalAddr.String(), port, uint16(pcp.ProtocolTCP), uint32(leaseDuration.Seconds()))
+			if err == nil {
+				return mapping{Granted, leaseDuration, func(ctx context.Context) { firewall.DeletePinholeCtx(ctx, id) }}
+			}
+			m = failedMapping(err)
+		}
+	}
+	return m
+}
+
+// ipv6Transport connects to the router over IPv6 if it can, although discovery yields an IPv4 URL.
+// miniupnpd opens a pinhole only for the address that the request comes from (PinholeVerification
+// in upnpsoap.c).
+func ipv6Transport(route pcp.Route) *http.Transport {
+	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
+		_, port, _ := net.SplitHostPort(addr)
+		d := net.Dialer{Timeout: time.Second, LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(route.LocalAddr, 0))}
+		if conn, err := d.DialContext(ctx, network, net.JoinHostPort(route.Gateway.String(), port)); err == nil {
+			return conn, nil
+		}
+		return new(net.Dialer).DialContext(ctx, network, addr)
+	}
+	return &http.Transport{DialContext: dial, DisableKeepAlives: true}
+}
+
+// removeLeftovers covers only UPnP, whose mappings never expire on a router without leases.
+func (c *upnpClient) removeLeftovers(ctx context.Context, route pcp.Route, keep []uint16) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for _, conn := range c.connections(ctx) {
+		for _, port := range findLeftovers(ctx, conn, route.LocalAddr, keep) {
+			conn.DeletePortMappingCtx(ctx, "", port, "TCP")
+		}
+	}
+}
+
+// findLeftovers returns the external ports that earlier runs have mapped to web ports of the address
+// local. Older releases mapped ports 80 and 443 through go-libp2p, which has its own description.
+func findLeftovers(ctx context.Context, conn upnpConnection, local netip.Addr, keep []uint16) (externalPorts []uint16) {
+	for i := range uint16(maxMappingEntries) {
+		_, externalPort, protocol, port, client, _, description, _, err := conn.GetGenericPortMappingEntryCtx(ctx, i)
+		if err != nil {
+			break // the end of the list is also reported as an error
+		}
+		isLeftover := description == "libp2p" && (port == 80 || port == 443) ||
+			description == mappingDescription && !slices.Contains(keep, port)
+		if isLeftover && protocol == "TCP" && client == local.String() {
+			externalPorts = append(externalPorts, externalPort)
+		}
+	}
+	return externalPorts
+}

@@ -1,0 +1,120 @@
+package webports
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/p2p/pcp"
+)
+
+// testNetwork records what a running Manager asks of the router. It has no IPv6.
+type testNetwork struct {
+	*Manager
+	t    *testing.T
+	stop func()
+
+	mu           sync.Mutex
+	localIP      string
+	wanted       []uint16
+	minPort      uint16
+	mapped       map[string]bool
+	requestCount int
+}
+
+func startManager(t *testing.T) *testNetwork {
+	n := &testNetwork{t: t, localIP: boxIP, mapped: map[string]bool{}}
+	n.Manager = &Manager{log: slog.New(slog.DiscardHandler), router: n, trials: make(chan trial), ports: map[uint16]*portState{}}
+	n.wantedPorts = func() (ports []uint16) {
+		n.locked(func() { ports = n.wanted })
+		return ports
+	}
+	n.routes = func() (routes [2]pcp.Route) {
+		n.locked(func() {
+			routes[0] = pcp.Route{Gateway: netip.MustParseAddr("192.168.1.1"), LocalAddr: netip.MustParseAddr(n.localIP)}
+		})
+		return routes
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	n.stop = stop
+	go n.Run(ctx)
+	return n
+}
+
+func (n *testNetwork) locked(f func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f()
+}
+
+func (n *testNetwork) open(_ context.Context, route pcp.Route, port uint16) mapping {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.requestCount++; port < n.minPort {
+		return mapping{result: Refused}
+	}
+	target := netip.AddrPortFrom(route.LocalAddr, port).String()
+	n.mapped[target] = true
+	return mapping{Granted, leaseDuration, func(context.Context) { n.locked(func() { delete(n.mapped, target) }) }}
+}
+
+func (*testNetwork) removeLeftovers(context.Context, pcp.Route, []uint16) {}
+
+// expectAfter makes a change, waits, and compares the targets of the router's mappings with want.
+func (n *testNetwork) expectAfter(change func(), wait time.Duration, want string) {
+	n.t.Helper()
+	n.locked(change)
+	time.Sleep(wait + pollInterval)
+	synctest.Wait()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if got := strings.Join(slices.Sorted(maps.Keys(n.mapped)), " "); got != want {
+		n.t.Errorf("the router maps %q, want %q", got, want)
+	}
+}
+
+func TestManager_FollowsWantedPortsAndNetworkChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startManager(t)
+		n.expectAfter(func() {}, time.Hour, "")
+		n.expectAfter(func() { n.wanted = []uint16{443, 80} }, 0, boxIP+":443 "+boxIP+":80")
+		n.expectAfter(func() { n.wanted = []uint16{443} }, 0, boxIP+":443")
+		n.expectAfter(func() { clear(n.mapped) }, 2*time.Minute, boxIP+":443") // the router restarts
+		n.expectAfter(func() { n.localIP = otherIP }, 0, otherIP+":443")
+		n.expectAfter(n.stop, 0, "")
+	})
+}
+
+func TestManager_BacksOffUntilTheKeeperTriesAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startManager(t)
+		n.expectAfter(func() { n.wanted, n.minPort = []uint16{443}, 1024 }, time.Hour, "")
+		if got := n.Status(); n.requestCount != 10 || !slices.Equal(got, []PortStatus{{443, Refused, NotRequested}}) {
+			t.Errorf("got %v after %d requests in an hour, want a refusal after 10", got, n.requestCount)
+		}
+		n.locked(func() { n.minPort = 0 })
+		want := []PortStatus{{443, Granted, NotRequested}, {8443, Granted, NotRequested}}
+		if got := n.Try(t.Context(), 8443, 443); !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		n.expectAfter(func() {}, time.Minute, boxIP+":443 "+boxIP+":8443")
+		n.expectAfter(func() {}, time.Minute, boxIP+":443")
+	})
+}
+
+func TestRequirePort_DeletesAMappingToAnotherPort(t *testing.T) {
+	for external, want := range map[string]Result{"8.0.0.1:443": Granted, "100.64.0.9:443": BehindNAT, "8.0.0.1:1024": Refused} {
+		released := false
+		m := mapping{release: func(context.Context) { released = true }}
+		if m = m.requirePort(t.Context(), netip.MustParseAddrPort(external), 443); m.result != want || released != (want == Refused) {
+			t.Errorf("%s: got %q, released: %v; want %q", external, m.result, released, want)
+		}
+	}
+}
