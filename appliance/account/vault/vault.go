@@ -163,19 +163,41 @@ func (v *Vault) decrypt(name string, raw []byte) ([]byte, error) {
 
 // Put encrypts a value and stores it for all boxes.
 func (v *Vault) Put(ctx context.Context, name string, value []byte) error {
-	if len(value) > MaxValueSize {
-		return fmt.Errorf("vault: %s: %d bytes: %w", name, len(value), wire.ErrTooLarge)
+	newValue := func(circlestate.SealedValue) ([]byte, error) { return value, nil }
+	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, newValue) })
+}
+
+// Update replaces a value with the result of modify, which receives the current value, or nil if
+// there is none. If another box writes the value in between, Update starts again, so no change is
+// lost. The function modify must be idempotent, because it may also receive its own result.
+func (v *Vault) Update(ctx context.Context, name string, modify func(old []byte) ([]byte, error)) error {
+	newValue := func(old circlestate.SealedValue) ([]byte, error) {
+		if old.Value == nil {
+			return modify(nil)
+		}
+		plaintext, err := v.decrypt(name, old.Value)
+		if err != nil {
+			return nil, err
+		}
+		return modify(plaintext)
 	}
-	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, value) })
+	return retryOnConflict(ctx, func() error { return v.putWithNewestRing(ctx, name, newValue) })
 }
 
 // putWithNewestRing stores a value encrypted with the newest generation of the vault's key. It
 // returns errConflict, so that the caller retries, if another box changed the value first or
 // rotated the key during the write.
-func (v *Vault) putWithNewestRing(ctx context.Context, name string, value []byte) error {
+func (v *Vault) putWithNewestRing(ctx context.Context, name string, newValue func(old circlestate.SealedValue) ([]byte, error)) error {
 	old, err := v.readRecord(valueNamePrefix + name) // read the version before the key, so that a rotation that rewrites the value causes a conflict
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
+	}
+	value, err := newValue(old)
+	if err != nil {
+		return err
+	}
+	if len(value) > MaxValueSize {
+		return fmt.Errorf("vault: %s: %d bytes: %w", name, len(value), wire.ErrTooLarge)
 	}
 	ringNumber, secret, err := v.ensureNewestSecret(ctx)
 	if err != nil {

@@ -353,3 +353,19 @@ func TestLease_ExpiresDespiteWrongHolderClock(t *testing.T) {
 		}
 	})
 }
+
+func TestUpdate_KeepsConcurrentChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, node := newFakeCircle(t)
+		v := newTestVault(t, node)
+		err := v.Update(t.Context(), "list", func(old []byte) ([]byte, error) {
+			if old == nil { // another writer gets in first
+				return []byte("b"), v.Put(t.Context(), "list", []byte("a"))
+			}
+			return append(old, 'b'), nil
+		})
+		if got, _ := v.Get("list"); err != nil || string(got) != "ab" {
+			t.Errorf("got %q, %v; want both changes", got, err)
+		}
+	})
+}
