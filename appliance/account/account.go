@@ -184,8 +184,11 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 			return "", err
 		}
 		if !matchesAppPassword(user.AppPasswords, secret) {
-			return a.candidateWithAppPassword(name, secret)
+			if user, err = a.candidateWithAppPassword(name, secret); err != nil {
+				return "", err
+			}
 		}
+		notifyAppPasswordObserver(ctx, user, func(r appPasswordRecord) bool { return r.PasswordHash == hashAppPassword(secret) })
 		return user.ID, nil
 	}
 	user, err := a.authenticate(ctx, name, password, preferOriginalLoginNameOwner)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -90,13 +89,13 @@ func (s Session) ConfirmPassword(ctx context.Context, login func(ctx context.Con
 
 // candidateWithAppPassword returns the account that has the given app password, among the accounts
 // that an ambiguous login name may refer to.
-func (a *Authenticator) candidateWithAppPassword(name, secret string) (ident.AccountID, error) {
+func (a *Authenticator) candidateWithAppPassword(name, secret string) (circlestate.Account, error) {
 	if len(name) <= maxPasswordBytes {
 		for _, p := range a.accountsForAmbiguousLogin(name) {
 			if matchesAppPassword(p.AppPasswords, secret) {
-				return p.ID, nil
+				return p, nil
 			}
 		}
 	}
-	return "", ErrWrongCredentials
+	return circlestate.Account{}, ErrWrongCredentials
 }

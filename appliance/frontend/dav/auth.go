@@ -145,11 +145,22 @@ func (p *PasswordAuthenticator) verifyDigest(r *http.Request, params map[string]
 			if age := p.now().Sub(issued); age > nonceLifetime || age < -time.Minute {
 				return "", false, true
 			}
+			if s, ok := p.credentialStore.(digestLoginReporter); ok {
+				s.ReportDigestLogin(r.Context(), id, ha1)
+			}
 			return id, true, false
 		}
 	}
 	return "", false, false
 }
+
+// digestLoginReporter is implemented by a CredentialStore that wants to know which of its hashes
+// authenticated a request.
+type digestLoginReporter interface {
+	ReportDigestLogin(ctx context.Context, id ident.AccountID, ha1 string)
+}
+
+var _ digestLoginReporter = (*account.Authenticator)(nil)
 
 // formerNameResolver is implemented by a CredentialStore that supports logging in under a former
 // name. RenamedLogins returns the current login names of the users who used to be called name.
