@@ -45,13 +45,13 @@ func (g *Gateway) requestCertificates(ctx context.Context) error {
 	case err != nil:
 		return err
 	case !ok:
-		return g.CertManager.SetOrder(ctx, certs.Order{})
+		return g.CertManager.SetOrders(ctx)
 	}
 	settingsJSON, err := json.Marshal(s)
 	if err != nil {
 		return err
 	}
-	return g.CertManager.SetOrder(ctx, certs.Order{
+	return g.CertManager.SetOrders(ctx, certs.Order{
 		Domain: s.Domain, DNSProvider: domain.NewProvider(s).ChallengeProvider(), DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs,
 		Email: s.ACMEContactEmail, Resolvers: s.Resolvers, SettingsFingerprint: string(settingsJSON),
 	})

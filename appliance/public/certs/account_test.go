@@ -37,15 +37,15 @@ func TestRotateKeys_DeactivatesACMEAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 	roots := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: authority.Certificate().Raw})
-	magic, cache, err := c.newCertmagicConfig(Order{Domain: "hens.example", DirectoryURL: authority.URL + "/dir", RootCAs: string(roots)})
+	d, err := c.newManagedDomain(t.Context(), Order{Domain: "hens.example", DirectoryURL: authority.URL + "/dir", RootCAs: string(roots)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cache.Stop()
-	c.certmagicConfig, c.cache = magic, cache
+	defer d.cache.Stop()
+	c.domains = []*managedDomain{d}
 	private, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // never fails
 	key, _ := certmagic.PEMEncodePrivateKey(private)
-	base := "acme/" + certmagic.StorageKeys.Safe(magic.Issuers[0].IssuerKey()) + "/users/default/default"
+	base := "acme/" + certmagic.StorageKeys.Safe(d.issuer.IssuerKey()) + "/users/default/default"
 	for suffix, value := range map[string][]byte{".key": key, ".json": fmt.Appendf(nil, `{"status": "valid", "location": %q}`, authority.URL+"/account/1")} {
 		if err := c.storage.Store(t.Context(), base+suffix, value); err != nil {
 			t.Fatal(err)

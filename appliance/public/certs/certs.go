@@ -9,13 +9,11 @@ package certs
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/caddyserver/certmagic"
@@ -36,7 +34,12 @@ type Order struct {
 	// DNSProvider proves control of the domain and all its subdomains through DNS. If it is nil,
 	// the TLS-ALPN challenge on the circle's own HTTPS listener is used, and the certificate covers
 	// only the domain itself.
-	DNSProvider  DNSChallengeProvider
+	DNSProvider DNSChallengeProvider
+	// IsRelayZone reports that the name servers of Domain are relays. They serve a record as soon
+	// as DNSProvider has returned, and their zone forbids certificates until CAA is written.
+	IsRelayZone bool
+	// CAA writes the domain's CAA records. If it is nil, none are written.
+	CAA          CAAWriter
 	DirectoryURL string   // ACME directory URL; empty means Let's Encrypt
 	RootCAs      string   // PEM roots of a private CA; empty means the system roots
 	Email        string   // optional
@@ -61,6 +64,16 @@ type Config struct {
 	Vault              Vault
 	RenewCheckInterval time.Duration // 0 means 10 minutes
 	Logger             *slog.Logger  // nil discards logs
+
+	// SupportsCAA reports whether every box of the circle updates the CAA records and records the
+	// hash of the key before it orders a certificate. Until then this box does neither: the records
+	// could block an older box's order, and the list of keys would be incomplete. Nil means false.
+	SupportsCAA func() bool
+	// IsLeader reports whether this box keeps the CAA records current between orders.
+	// KeyGeneration returns the current value for [Order.KeyGeneration]. Both are required if
+	// SupportsCAA is set.
+	IsLeader      func(context.Context) bool
+	KeyGeneration func() (string, error)
 }
 
 // Manager obtains, renews and serves certificates. It is safe for concurrent use.
@@ -70,16 +83,11 @@ type Manager struct {
 	storage       *vaultStorage
 	customDomains *CustomDomainCerts
 
-	mu              sync.Mutex // guards the fields below
-	order           Order
-	certmagicConfig *certmagic.Config // nil while no Order is set
-	cache           *certmagic.Cache
-	cancelOrder     context.CancelFunc // stops obtaining and renewing the current Order's certificates
-	lastObtainErr   error              // latest failure to obtain a certificate
-	failingSince    time.Time          // when attempts to obtain a certificate began to fail
+	mu      sync.Mutex       // guards domains
+	domains []*managedDomain // the current name first; the slice is replaced, never modified
 }
 
-// New returns a Manager that manages no certificates until [Manager.SetOrder] is called.
+// New returns a Manager that manages no certificates until [Manager.SetOrders] is called.
 func New(cfg Config) (*Manager, error) {
 	if cfg.Vault == nil {
 		return nil, errors.New("certs: vault is required")
@@ -90,108 +98,69 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.RenewCheckInterval == 0 {
 		cfg.RenewCheckInterval = certmagic.DefaultRenewCheckInterval
 	}
-	return &Manager{cfg: cfg, log: newZapLogger(cfg.Logger), storage: newVaultStorage(cfg.Vault), customDomains: &CustomDomainCerts{cfg: cfg, parsedCerts: map[string]*customDomainCert{}}}, nil
+	if cfg.SupportsCAA == nil {
+		cfg.SupportsCAA = func() bool { return false }
+	}
+	m := &Manager{cfg: cfg, log: newZapLogger(cfg.Logger), storage: newVaultStorage(cfg.Vault)}
+	m.customDomains = &CustomDomainCerts{cfg: cfg, manager: m, parsedCerts: map[string]*customDomainCert{}}
+	return m, nil
 }
 
-// SetOrder starts obtaining, renewing and serving the certificates that o specifies, and stops
-// doing so for the previous [Order]. An empty Order stops all certificate management. The
-// background work runs until ctx is done.
-func (m *Manager) SetOrder(ctx context.Context, o Order) error {
+// SetOrders starts obtaining, renewing and serving the certificates that the orders specify, and
+// stops doing so for all others. The first order is for the circle's current name, and the rest are
+// for its former names. If a domain occurs twice, its first order applies. The background work runs
+// until ctx is done.
+func (m *Manager) SetOrders(ctx context.Context, orders ...Order) (errs error) {
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	if o.Domain == m.order.Domain && o.SettingsFingerprint == m.order.SettingsFingerprint {
-		return nil
-	}
-	m.stopLocked()
-	if o.Domain == "" {
-		return nil
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	magic, cache, err := m.newCertmagicConfig(o)
-	if err == nil {
-		err = magic.ManageAsync(ctx, o.hostNames())
-	}
-	if err != nil {
-		cancel()
-		if cache != nil {
-			cache.Stop()
+	previous := m.domains
+	m.domains = nil
+	for _, o := range orders {
+		hasDomain := func(d *managedDomain) bool { return d.order.Domain == o.Domain }
+		if slices.ContainsFunc(m.domains, hasDomain) {
+			continue
 		}
-		return fmt.Errorf("certs: %w", err)
+		if i := slices.IndexFunc(previous, hasDomain); i >= 0 && previous[i].order.SettingsFingerprint == o.SettingsFingerprint {
+			m.domains = append(m.domains, previous[i])
+		} else if d, err := m.startDomain(ctx, o); err == nil {
+			m.domains = append(m.domains, d)
+		} else {
+			errs = errors.Join(errs, err)
+		}
 	}
-	m.order, m.certmagicConfig, m.cache, m.cancelOrder = o, magic, cache, cancel
-	return nil
-}
-
-// stopLocked stops obtaining, renewing and serving the certificates of the current [Order]. The
-// caller must hold mu.
-func (m *Manager) stopLocked() {
-	if m.certmagicConfig == nil {
-		return
+	current := m.domains
+	m.mu.Unlock()
+	for _, d := range previous {
+		if !slices.Contains(current, d) {
+			d.stop()
+		}
 	}
-	m.cancelOrder()
-	m.cache.Stop()
-	m.order, m.certmagicConfig, m.cache, m.lastObtainErr = Order{}, nil, nil, nil
+	return errs
 }
 
 // Close stops all background work.
 func (m *Manager) Close() {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.stopLocked()
+	_ = m.SetOrders(context.Background()) // only starting an order can fail
 }
 
-// newCertmagicConfig creates the certmagic configuration and cache that manage the certificates of an
-// order.
-func (m *Manager) newCertmagicConfig(o Order) (*certmagic.Config, *certmagic.Cache, error) {
-	var roots *x509.CertPool
-	if o.RootCAs != "" {
-		roots = x509.NewCertPool()
-		if !roots.AppendCertsFromPEM([]byte(o.RootCAs)) {
-			return nil, nil, errors.New("no valid root CA certificate")
-		}
-	}
-	var configRef atomic.Pointer[certmagic.Config]
-	cache := certmagic.NewCache(certmagic.CacheOptions{
-		GetConfigForCert:   func(certmagic.Certificate) (*certmagic.Config, error) { return configRef.Load(), nil },
-		RenewCheckInterval: m.cfg.RenewCheckInterval, Logger: m.log,
-	})
-	magic := certmagic.New(cache, certmagic.Config{
-		Storage: m.storage, Logger: m.log, OnEvent: m.handleEvent, OCSP: certmagic.OCSPConfig{DisableStapling: true},
-	})
-	template := certmagic.ACMEIssuer{
-		CA: o.DirectoryURL, Email: o.Email, Agreed: true, TrustedRoots: roots, Logger: m.log, DisableHTTPChallenge: true,
-	}
-	if template.CA == "" {
-		template.CA = certmagic.LetsEncryptProductionCA
-	}
-	if o.DNSProvider != nil {
-		template.DisableTLSALPNChallenge = true
-		template.DNS01Solver = &certmagic.DNS01Solver{DNSManager: certmagic.DNSManager{
-			DNSProvider: o.DNSProvider, Resolvers: o.Resolvers, TTL: time.Minute, Logger: m.log,
-		}}
-	}
-	magic.Issuers = []certmagic.Issuer{certmagic.NewACMEIssuer(magic, template)}
-	configRef.Store(magic)
-	return magic, cache, nil
-}
-
-// handleEvent logs a certmagic event and records the latest failure.
-func (m *Manager) handleEvent(_ context.Context, event string, data map[string]any) error {
+func (m *Manager) managedDomains() []*managedDomain {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	switch event {
-	case "cert_obtained":
-		m.lastObtainErr = nil
-		m.cfg.Logger.Info("certificate obtained", "name", data["identifier"], "renewal", data["renewal"])
-	case "cert_failed":
-		err, _ := data["error"].(error)
-		if m.lastObtainErr == nil {
-			m.failingSince = time.Now()
+	return m.domains
+}
+
+// domainForHost returns the managed domain that equals host or is its parent, or nil.
+func (m *Manager) domainForHost(host string) (found *managedDomain) {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	_, parent, _ := strings.Cut(host, ".")
+	for _, d := range m.managedDomains() {
+		switch d.order.Domain {
+		case host:
+			return d
+		case parent:
+			found = d
 		}
-		m.lastObtainErr = err
-		m.cfg.Logger.Warn("certificate not obtained", "name", data["identifier"], "err", err)
 	}
-	return nil
+	return found
 }
 
 // TLSConfig returns the TLS configuration for connections to the public host names.
@@ -202,13 +171,11 @@ func (m *Manager) TLSConfig() *tls.Config {
 			if cert, err := m.customDomains.getCertificate(hello); cert != nil || err != nil {
 				return cert, err
 			}
-			m.mu.Lock()
-			magic := m.certmagicConfig
-			m.mu.Unlock()
-			if magic == nil {
-				return nil, errors.New("certs: this box serves no public name")
+			d := m.domainForHost(hello.ServerName)
+			if d == nil {
+				return nil, errors.New("certs: this box does not serve the requested name")
 			}
-			return magic.GetCertificateWithContext(hello.Context(), hello)
+			return d.magic.GetCertificateWithContext(hello.Context(), hello)
 		},
 	}
 }
@@ -225,16 +192,12 @@ type CertStatus struct {
 
 // Status returns the status of the certificate for a host name.
 func (m *Manager) Status(name string) (h CertStatus) {
-	m.mu.Lock()
-	cache, lastErr, failingSince := m.cache, m.lastObtainErr, m.failingSince
-	m.mu.Unlock()
-	if lastErr != nil {
-		h.LastObtainErr, h.FailingSince = lastErr, failingSince
-	}
-	if cache == nil {
+	d := m.domainForHost(name)
+	if d == nil {
 		return h
 	}
-	for _, cert := range cache.AllMatchingCertificates(name) {
+	h.FailingSince, h.LastObtainErr = d.lastFailure()
+	for _, cert := range d.cache.AllMatchingCertificates(name) {
 		if leaf := cert.Leaf; leaf != nil && leaf.NotAfter.After(h.ExpiresAt) && slices.ContainsFunc(cert.Names, func(n string) bool { return certmagic.MatchWildcard(name, n) }) {
 			h.ExpiresAt = leaf.NotAfter
 			h.RenewalOverdue = time.Until(leaf.NotAfter) < leaf.NotAfter.Sub(leaf.NotBefore)/6 // renewal starts when a third of the lifetime is left

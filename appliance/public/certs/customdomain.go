@@ -35,7 +35,8 @@ func domainEntryName(folder, domain string) string {
 // [CustomDomainCerts.Obtain] orders a certificate. None is ordered in the background or in response
 // to a visitor's connection. It is safe for concurrent use.
 type CustomDomainCerts struct {
-	cfg Config
+	cfg     Config
+	manager *Manager
 
 	mu          sync.Mutex // guards parsedCerts
 	parsedCerts map[string]*customDomainCert

@@ -32,6 +32,7 @@ type storedAccount struct {
 	KeyGeneration string `json:"era,omitempty"`
 }
 
+// newACMEClient returns a client for the certificate authority of the order.
 func (dc *CustomDomainCerts) newACMEClient(order Order) *acmez.Client {
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{}, DisableKeepAlives: true}
 	if order.RootCAs != "" {
@@ -73,7 +74,9 @@ func (dc *CustomDomainCerts) orderCertificate(ctx context.Context, order Order) 
 	if err != nil {
 		return c, err
 	}
-	key, keyPEM, err := generateKey()
+	// A custom domain inherits the CAA records of the name that its CNAME record points to.
+	dc.manager.updateOutdatedCAA(ctx)
+	key, keyPEM, err := dc.manager.generateCertKey(ctx)
 	if err != nil {
 		return c, err
 	}
@@ -112,15 +115,16 @@ func (dc *CustomDomainCerts) loadOrCreateAccount(ctx context.Context, client *ac
 	if err != nil || account.Location != "" {
 		return account, err
 	}
-	key, keyPEM, err := generateKey()
+	lease, err := dc.cfg.Vault.AcquireLease(ctx, accountLeaseName)
 	if err != nil {
 		return account, err
 	}
-	account = acme.Account{PrivateKey: key, TermsOfServiceAgreed: true}
-	if order.Email != "" {
-		account.Contact = []string{"mailto:" + order.Email}
+	defer releaseLease(ctx, lease)
+	if account, err = dc.loadAccount(ctx, order); err != nil || account.Location != "" {
+		return account, err
 	}
-	if account, err = client.NewAccount(ctx, account); err != nil {
+	account, keyPEM, err := registerAccount(ctx, client, order.Email)
+	if err != nil {
 		return account, err
 	}
 	return account, dc.putJSON(ctx, customDomainAccountVaultEntry, storedAccount{order.DirectoryURL, account.Location, string(keyPEM), order.KeyGeneration})

@@ -18,6 +18,7 @@ import (
 type Vault interface {
 	Get(name string) ([]byte, error)
 	Put(ctx context.Context, name string, value []byte) error
+	Update(ctx context.Context, name string, modify func(old []byte) ([]byte, error)) error
 	Delete(ctx context.Context, name string) error
 	Names(prefix string) ([]string, error)
 	Stat(name string) (at time.Time, size int64, err error)

@@ -44,6 +44,16 @@ func (v *memVault) Put(_ context.Context, name string, value []byte) error {
 	return nil
 }
 
+func (v *memVault) Update(_ context.Context, name string, modify func([]byte) ([]byte, error)) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	value, err := modify(v.entries[name])
+	if err == nil {
+		v.entries[name] = value
+	}
+	return err
+}
+
 func (v *memVault) Delete(_ context.Context, name string) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -150,7 +160,7 @@ func TestManager_ServesNothingWithoutOrder(t *testing.T) {
 	if c.HasValidCert("hens.dedyn.io") || !c.Status("hens.dedyn.io").ExpiresAt.IsZero() {
 		t.Error("a certificate from nowhere")
 	}
-	if err := c.SetOrder(t.Context(), Order{}); err != nil {
+	if err := c.SetOrders(t.Context()); err != nil {
 		t.Error(err)
 	}
 	if err := c.RotateKeys(t.Context()); err != nil {

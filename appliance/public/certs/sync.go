@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/pem"
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/caddyserver/certmagic"
@@ -12,11 +13,17 @@ import (
 )
 
 // Run loads the certificates that other boxes obtain, as soon as they are replicated to this box.
-// It returns when ctx is done.
+// On the leader it also keeps the CAA records and the list of keys current. It returns when ctx is
+// done.
 func (m *Manager) Run(ctx context.Context) error {
+	var group sync.WaitGroup
+	defer group.Wait()
+	group.Go(func() { m.maintainCAAAndKeys(ctx) })
 	for {
 		changed := m.cfg.Vault.CircleChanged()
-		m.reloadFromStorage(ctx)
+		for _, d := range m.managedDomains() {
+			m.reloadFromStorage(ctx, d)
+		}
 		select {
 		case <-ctx.Done():
 			return nil
@@ -31,14 +38,9 @@ func (m *Manager) Run(ctx context.Context) error {
 }
 
 // reloadFromStorage replaces the cached certificates with the stored ones wherever they differ.
-func (m *Manager) reloadFromStorage(ctx context.Context) {
-	m.mu.Lock()
-	magic, cache, names := m.certmagicConfig, m.cache, m.order.hostNames()
-	m.mu.Unlock()
-	if magic == nil {
-		return
-	}
-	for _, name := range names {
+func (m *Manager) reloadFromStorage(ctx context.Context, d *managedDomain) {
+	magic, cache := d.magic, d.cache
+	for _, name := range d.order.hostNames() {
 		stored := m.loadStoredCert(ctx, magic, name)
 		if stored == nil {
 			continue
@@ -60,9 +62,7 @@ func (m *Manager) reloadFromStorage(ctx context.Context) {
 				continue
 			}
 			m.cfg.Logger.Info("loaded a certificate obtained by another box", "name", name)
-			m.mu.Lock()
-			m.lastObtainErr = nil
-			m.mu.Unlock()
+			d.recordResult(nil)
 		}
 		cache.Remove(old)
 	}
@@ -95,33 +95,44 @@ func (m *Manager) loadStoredCert(ctx context.Context, magic *certmagic.Config, n
 
 // RotateKeys obtains new certificates with new keys and revokes the old ones, because someone else
 // may have the keys. Visitors are served the old certificates until the new ones arrive. The ACME
-// account is deactivated too.
-func (m *Manager) RotateKeys(ctx context.Context) error {
-	m.mu.Lock()
-	magic, names := m.certmagicConfig, m.order.hostNames()
-	m.mu.Unlock()
-	if magic == nil {
-		return nil
-	}
-	var errs error
-	for _, name := range names {
-		old := m.loadStoredCert(ctx, magic, name)
-		if old == nil {
-			continue // the certificate is still being obtained
+// accounts are deactivated too, after which [Manager.Run] registers new ones and rewrites the CAA
+// records.
+func (m *Manager) RotateKeys(ctx context.Context) (errs error) {
+	domains := m.managedDomains()
+	for i, d := range domains {
+		for _, name := range d.order.hostNames() {
+			errs = errors.Join(errs, m.rotateKey(ctx, d, name, i > 0))
 		}
-		if err := magic.RenewCertSync(ctx, name, true); err != nil {
-			errs = errors.Join(errs, err)
-			continue
-		}
-		if r, ok := magic.Issuers[0].(certmagic.Revoker); ok {
-			if err := r.Revoke(ctx, certmagic.CertificateResource{CertificatePEM: old.chainPEM}, acme.ReasonKeyCompromise); err != nil {
-				m.cfg.Logger.Warn("old certificate not revoked", "name", name, "err", err)
-			}
+		m.reloadFromStorage(ctx, d)
+		if errs != nil {
+			return errs
 		}
 	}
-	if issuer, ok := magic.Issuers[0].(*certmagic.ACMEIssuer); ok && errs == nil {
-		errs = m.deactivateAccounts(ctx, issuer)
+	for _, d := range domains {
+		errs = errors.Join(errs, m.deactivateAccounts(ctx, d.issuer))
 	}
-	m.reloadFromStorage(ctx)
 	return errs
+}
+
+// rotateKey replaces and revokes one certificate. The DNS provider of a former name may be gone for
+// good, which must not hold up the rotation, so its certificate is revoked even if it cannot be
+// replaced.
+func (m *Manager) rotateKey(ctx context.Context, d *managedDomain, name string, isFormerName bool) error {
+	old := m.loadStoredCert(ctx, d.magic, name)
+	if old == nil {
+		return nil // the certificate is still being obtained
+	}
+	if isFormerName {
+		renewCtx, cancel := context.WithTimeout(ctx, 2*obtainTimeout)
+		defer cancel()
+		if err := d.magic.RenewCertSync(renewCtx, name, true); err != nil {
+			m.cfg.Logger.Warn("cannot replace the certificate of a former name", "name", name, "err", err)
+		}
+	} else if err := d.magic.RenewCertSync(ctx, name, true); err != nil {
+		return err
+	}
+	if err := d.issuer.Revoke(ctx, certmagic.CertificateResource{CertificatePEM: old.chainPEM}, acme.ReasonKeyCompromise); err != nil {
+		m.cfg.Logger.Warn("old certificate not revoked", "name", name, "err", err)
+	}
+	return nil
 }
