@@ -40,6 +40,7 @@ type accessPolicy struct {
 	departedBoxes        map[ident.BoxID]bool
 	pairingPartners      map[ident.BoxID]bool
 	rentedRelays         map[ident.BoxID]bool // relay servers outside the circle
+	relayRequestCounts   map[ident.BoxID]int  // running calls of Host.CallRelay, by relay server
 	publicRelays         map[ident.BoxID]bool // public DHT peers used as relays; they may connect but open no streams
 	pairingUntil         time.Time            // unknown peers may connect for pairing until this time
 	simulatedOutageUntil time.Time            // end of the simulated outage
@@ -53,6 +54,7 @@ var (
 func newAccessPolicy(self ident.BoxID) *accessPolicy {
 	return &accessPolicy{
 		self: self, members: map[ident.BoxID]bool{}, pairingPartners: map[ident.BoxID]bool{}, publicRelays: map[ident.BoxID]bool{},
+		relayRequestCounts:         map[ident.BoxID]int{},
 		hasMemberOpenPairingWindow: func(ident.BoxID, time.Time) bool { return false },
 		onRejected:                 func(ident.BoxID) {},
 	}
@@ -107,7 +109,7 @@ func (a *accessPolicy) canOpenStream(b ident.BoxID, access ProtocolAccess) bool 
 		return a.isMemberOrPairingPartner(b) || a.isPairingWindowOpen()
 	case allowRelayTenants:
 		return a.relayTenants.IsBoxOfTenantCircle(b)
-	case allowAllRelayClients:
+	case AllowAllRelayClients:
 		return a.relayTenants != nil
 	case AllowDeparted:
 		return a.isMember(b) || a.isDeparted(b)
@@ -125,14 +127,14 @@ func (a *accessPolicy) isDeparted(b ident.BoxID) bool {
 
 // canStayConnected reports whether a connection to b is allowed to exist.
 func (a *accessPolicy) canStayConnected(b ident.BoxID) bool {
-	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(b) || a.isDeparted(b) || a.isPublicRelay(b) || a.isRentedRelay(b) || a.relayTenants != nil || a.isAnyPairingWindowOpen())
+	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(b) || a.isDeparted(b) || a.isPublicRelay(b) || a.mayDialRelayServer(b) || a.relayTenants != nil || a.isAnyPairingWindowOpen())
 }
 
 // InterceptPeerDial allows dials to members, boxes that this box is pairing with, former members,
 // and the relays in use. While this box accepts unknown peers for pairing, it allows dials to any
 // peer, so that the host can hole-punch to an unknown peer that has connected.
 func (a *accessPolicy) InterceptPeerDial(p peer.ID) bool {
-	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(toBoxID(p)) || a.isDeparted(toBoxID(p)) || a.isPublicRelay(toBoxID(p)) || a.isRentedRelay(toBoxID(p)) || a.isPairingWindowOpen())
+	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(toBoxID(p)) || a.isDeparted(toBoxID(p)) || a.isPublicRelay(toBoxID(p)) || a.mayDialRelayServer(toBoxID(p)) || a.isPairingWindowOpen())
 }
 
 // InterceptAddrDial applies the same rule as InterceptPeerDial.
@@ -212,6 +214,22 @@ func (a *accessPolicy) isRentedRelay(b ident.BoxID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.rentedRelays[b]
+}
+
+// mayDialRelayServer reports whether b is a rented relay in use, or the target of a running request.
+func (a *accessPolicy) mayDialRelayServer(b ident.BoxID) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.rentedRelays[b] || a.relayRequestCounts[b] > 0
+}
+
+// adjustRelayRequestCount adds delta to the number of running requests to the relay server b.
+func (a *accessPolicy) adjustRelayRequestCount(b ident.BoxID, delta int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.relayRequestCounts[b] += delta; a.relayRequestCounts[b] == 0 {
+		delete(a.relayRequestCounts, b)
+	}
 }
 
 // setRentedRelays replaces the set of allowed rented relays, which are relay servers that belong to

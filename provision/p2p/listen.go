@@ -257,6 +257,9 @@ func (h *Host) startServices() error {
 	res.MaxReservationsPerIP = 2 * MaxMembers
 	res.MaxReservationsPerASN = 2 * MaxMembers
 	res.MaxCircuits = MaxMembers
+	if h.accessPolicy.relayTenants != nil {
+		res.MaxReservations = maxRelayReservations
+	}
 	var err error
 	if h.relayService, err = relay.New(h.libp2pHost, relay.WithResources(res), relay.WithACL(h.accessPolicy)); err != nil {
 		return fmt.Errorf("start relay: %w", err)

@@ -131,11 +131,10 @@ const (
 	// AllowPairing admits members, the boxes passed to [Host.ConnectPairingPartner] and, for the period
 	// set by [Host.OpenPairingWindow], unknown peers.
 	AllowPairing
-	// allowRelayTenants and allowAllRelayClients apply to a host that is a standalone relay server.
-	// allowRelayTenants admits the boxes of the circles that the server relays for, and
-	// allowAllRelayClients admits every peer that has connected to it.
+	// allowRelayTenants admits the boxes of the circles that a standalone relay server serves.
 	allowRelayTenants
-	allowAllRelayClients
+	// AllowAllRelayClients admits every peer that has connected to a standalone relay server.
+	AllowAllRelayClients
 	// AllowDeparted admits members and the boxes passed to [Host.SetDeparted].
 	AllowDeparted
 	// AllowRentedRelays admits members and known rented relays (relay servers outside the circle).
@@ -211,7 +210,7 @@ func New(cfg Config) (*Host, error) {
 		reachabilitySignal:   make(chan struct{}, 1),
 	}
 	h.accessPolicy, h.dhtFallback = newAccessPolicy(h.self), newDHTFallback(cfg.EnableDHTFallback)
-	h.rentedRelayState = rentedRelayState{reservedUntil: map[addrbook.RentedRelay]time.Time{}, nextReservationAttemptAt: map[addrbook.RentedRelay]time.Time{}, sentHostnames: map[addrbook.RentedRelay]string{}, wake: make(chan struct{}, 1)}
+	h.rentedRelayState = newRentedRelayState()
 	if cfg.RelayForCircles != nil {
 		h.accessPolicy.relayTenants = relayauth.New(cfg.RelayForCircles, cfg.RelayDailyByteLimit)
 	}
@@ -249,7 +248,7 @@ func (h *Host) Run(ctx context.Context) error {
 	wg.Go(func() { h.runAddrRecordPublisher(ctx) })
 	wg.Go(func() { h.runReachabilityChecks(ctx) })
 	wg.Go(func() { h.runDHTFallback(ctx) })
-	wg.Go(func() { h.runRentedRelayLoop(ctx) })
+	wg.Go(func() { h.runRentedRelayLoop(ctx, &wg) })
 	if h.cfg.RelayForCircles != nil {
 		wg.Go(func() { h.enforceRelayLimits(ctx) })
 	}
@@ -306,8 +305,8 @@ func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
 	h.Handle(addrBookProtocol, AllowMembers, h.handleAddrRecords)
 	h.Handle(dialBackProtocol, AllowMembers, h.handleDialBack)
 	if h.cfg.RelayForCircles != nil {
-		h.Handle(heartbeatProtocol, allowRelayTenants, h.handleHeartbeats)
-		h.Handle(rosterChainProtocol, allowAllRelayClients, h.handleRosterChain)
+		h.Handle(heartbeatProtocol, allowRelayTenants, h.handleTenantHeartbeats)
+		h.Handle(rosterChainProtocol, AllowAllRelayClients, h.handleRosterChain)
 		h.Handle(hostnamesProtocol, allowRelayTenants, h.handleHostnames)
 	}
 	install := func(hd streamHandler) {

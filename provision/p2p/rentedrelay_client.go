@@ -3,8 +3,10 @@ package p2p
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -24,8 +26,9 @@ import (
 const (
 	maxKnownRentedRelays        = 4 // maximum number of relay servers that one box uses
 	rentedRelayPollInterval     = 5 * time.Second
-	rentedRelayIdlePollInterval = 5 * time.Minute  // poll interval while no relay server is known
-	rentedRelayRetryDelay       = 30 * time.Second // after a reservation failed
+	rentedRelayIdlePollInterval = 5 * time.Minute // poll interval while no relay server is known
+	rentedRelayMinRetryDelay    = time.Second     // after a reservation failed; doubles with each failure
+	rentedRelayMaxRetryDelay    = 30 * time.Second
 )
 
 // rentedRelayState is the state that a box keeps about rented relays, which are relay servers
@@ -36,8 +39,21 @@ type rentedRelayState struct {
 	getVisitorHostnames      func() []string // returns the hostnames that this box serves to web visitors; may be nil
 	reservedUntil            map[addrbook.RentedRelay]time.Time
 	nextReservationAttemptAt map[addrbook.RentedRelay]time.Time
-	sentHostnames            map[addrbook.RentedRelay]string // per relay, the newline-separated hostnames that it last accepted or rejected
-	wake                     chan struct{}                   // capacity 1: a relay may have been added or lost
+	retryDelay               map[addrbook.RentedRelay]time.Duration // the delay after the last failed attempt
+	sentChainLength          map[addrbook.RentedRelay]int           // length of the roster chain in the last attempt
+	sentHostnames            map[addrbook.RentedRelay]string        // per relay, the newline-separated hostnames that it last accepted or rejected
+	wake                     chan struct{}                          // capacity 1: a relay may have been added or lost
+}
+
+func newRentedRelayState() rentedRelayState {
+	return rentedRelayState{
+		reservedUntil:            map[addrbook.RentedRelay]time.Time{},
+		nextReservationAttemptAt: map[addrbook.RentedRelay]time.Time{},
+		retryDelay:               map[addrbook.RentedRelay]time.Duration{},
+		sentChainLength:          map[addrbook.RentedRelay]int{},
+		sentHostnames:            map[addrbook.RentedRelay]string{},
+		wake:                     make(chan struct{}, 1),
+	}
 }
 
 // SetRentedRelays makes this box reachable through the given rented relays, which are relay servers
@@ -61,29 +77,58 @@ func (h *Host) SetVisitorHostnames(names func() []string) {
 	trySignal(h.rentedRelayState.wake)
 }
 
+// RefreshRentedRelays makes the host announce changed hostnames and retry failed reservations now,
+// instead of at the next poll. It does not block.
+func (h *Host) RefreshRentedRelays() {
+	h.mu.Lock()
+	for r := range h.rentedRelayState.retryDelay {
+		delete(h.rentedRelayState.nextReservationAttemptAt, r)
+	}
+	clear(h.rentedRelayState.retryDelay)
+	h.mu.Unlock()
+	trySignal(h.rentedRelayState.wake)
+}
+
 // ActiveRentedRelays returns the rented relays (relay servers outside the circle) at which this box
-// currently holds a reservation.
+// currently holds a reservation. If there are more than an address record can list, the relays that
+// are configured on this box take precedence.
 func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var out []addrbook.RentedRelay
+	var configured, learned []addrbook.RentedRelay
 	for r, until := range h.rentedRelayState.reservedUntil {
-		if time.Now().Before(until) {
-			out = append(out, r)
+		switch {
+		case !time.Now().Before(until):
+		case slices.Contains(h.rentedRelayState.configuredRelays, r):
+			configured = append(configured, r)
+		default:
+			learned = append(learned, r)
 		}
 	}
-	slices.SortFunc(out, func(a, b addrbook.RentedRelay) int { return strings.Compare(a.String(), b.String()) })
+	byName := func(a, b addrbook.RentedRelay) int { return strings.Compare(a.String(), b.String()) }
+	slices.SortFunc(configured, byName)
+	slices.SortFunc(learned, byName)
+	out := append(configured, learned...)
 	return out[:min(len(out), addrbook.MaxRentedRelays)]
 }
 
 // knownRentedRelays returns the rented relays (relay servers outside the circle) that are
-// configured on this box, followed by those that other boxes list in their address records.
-func (h *Host) knownRentedRelays() []addrbook.RentedRelay {
+// configured on this box, followed by those that other boxes list in their address records. Once a
+// relay works at its configured address, other boxes' addresses for it are ignored. Otherwise the
+// boxes would pass the old address of a relay that has moved back and forth forever.
+func (h *Host) knownRentedRelays() (out []addrbook.RentedRelay) {
+	working := map[ident.BoxID]bool{}
 	h.mu.Lock()
-	out := slices.Clone(h.rentedRelayState.configuredRelays)
+	candidates := slices.Clone(h.rentedRelayState.configuredRelays)
+	reserved := maps.Clone(h.rentedRelayState.reservedUntil)
 	h.mu.Unlock()
-	for _, r := range h.addrBook.AllRentedRelays() {
-		if !slices.Contains(out, r) {
+	for _, r := range candidates {
+		if _, ok := reserved[r]; ok && slices.Contains(h.RemoteAddrs(r.Box), r.Addr) {
+			working[r.Box] = true
+		}
+	}
+	for i, r := range slices.Concat(candidates, h.addrBook.AllRentedRelays()) {
+		if !slices.Contains(out, r) && (i < len(candidates) || !working[r.Box]) {
 			out = append(out, r)
 		}
 	}
@@ -91,14 +136,13 @@ func (h *Host) knownRentedRelays() []addrbook.RentedRelay {
 }
 
 // runRentedRelayLoop maintains reservations at rented relays (relay servers outside the circle)
-// until ctx is done.
-func (h *Host) runRentedRelayLoop(ctx context.Context) {
+// until ctx is done. Each relay has its own worker, so that a dead relay does not delay the others.
+func (h *Host) runRentedRelayLoop(ctx context.Context, wg *sync.WaitGroup) {
+	workers := map[addrbook.RentedRelay]chan struct{}{}
 	for ctx.Err() == nil {
 		known := h.knownRentedRelays()
 		h.accessPolicy.setRentedRelays(known)
-		for _, r := range known {
-			h.maintainRentedRelay(ctx, r)
-		}
+		h.wakeRentedRelayWorkers(ctx, wg, workers, known)
 		wait := rentedRelayPollInterval
 		if len(known) == 0 {
 			wait = rentedRelayIdlePollInterval
@@ -111,19 +155,61 @@ func (h *Host) runRentedRelayLoop(ctx context.Context) {
 		}
 		t.Stop()
 	}
+	h.wakeRentedRelayWorkers(ctx, wg, workers, nil)
 }
 
-// maintainRentedRelay renews the reservation at the relay server r if that is due, and registers
-// there the hostnames that this box serves to web visitors.
-func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) {
-	if h.libp2pHost.Network().Connectedness(toPeerID(r.Box)) != network.Connected {
-		h.dropRentedReservation(r)
+// wakeRentedRelayWorkers starts or wakes the worker of each known relay and stops all other workers.
+// The map workers holds the channel that wakes each of them.
+func (h *Host) wakeRentedRelayWorkers(ctx context.Context, wg *sync.WaitGroup, workers map[addrbook.RentedRelay]chan struct{}, known []addrbook.RentedRelay) {
+	for r, wake := range workers {
+		if !slices.Contains(known, r) {
+			close(wake)
+			delete(workers, r)
+		}
 	}
+	for _, r := range known {
+		if workers[r] == nil {
+			wake := make(chan struct{}, 1)
+			workers[r] = wake
+			wg.Go(func() { h.runRentedRelayWorker(ctx, wg, r, wake) })
+		}
+		trySignal(workers[r])
+	}
+}
+
+// runRentedRelayWorker maintains the reservation at the relay server r until wake is closed.
+func (h *Host) runRentedRelayWorker(ctx context.Context, wg *sync.WaitGroup, r addrbook.RentedRelay, wake <-chan struct{}) {
+	defer h.dropRentedReservation(r)
+	var conns []network.Conn
+	for range wake {
+		if ctx.Err() != nil {
+			return
+		}
+		// The relay forgets a reservation when the connection ends, even if another caller has
+		// reconnected since.
+		if !slices.ContainsFunc(conns, func(c network.Conn) bool { return !c.IsClosed() }) {
+			h.dropRentedReservation(r)
+		}
+		h.maintainRentedRelay(ctx, r)
+		conns = h.libp2pHost.Network().ConnsToPeer(toPeerID(r.Box))
+		for _, c := range conns {
+			h.startHeartbeats(ctx, wg, c) // CallRelay may have connected before the relay was in use
+		}
+	}
+}
+
+// maintainRentedRelay renews the reservation at the relay server r if that is due or the circle's
+// membership has changed, and registers there the hostnames that this box serves to web visitors.
+func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) {
 	h.mu.Lock()
-	chain, next := h.rentedRelayState.getRosterChain, h.rentedRelayState.nextReservationAttemptAt[r]
+	getChain, next := h.rentedRelayState.getRosterChain, h.rentedRelayState.nextReservationAttemptAt[r]
+	sentLength := h.rentedRelayState.sentChainLength[r]
 	h.mu.Unlock()
-	if chain != nil && time.Now().After(next) {
-		h.reserveAtRentedRelay(ctx, r, chain())
+	if getChain == nil {
+		return
+	}
+	if chain := getChain(); !time.Now().Before(next) || len(chain) != sentLength {
+		h.reserveAtRentedRelay(ctx, r, chain)
 	}
 	h.syncHostnames(ctx, r)
 }
@@ -155,10 +241,13 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 		until, err = h.reserveAtLegacyRelay(ctx, r, chain)
 	}
 	h.mu.Lock()
+	h.rentedRelayState.sentChainLength[r] = len(chain)
 	if err != nil {
-		h.rentedRelayState.nextReservationAttemptAt[r] = time.Now().Add(rentedRelayRetryDelay)
+		delay := min(max(2*h.rentedRelayState.retryDelay[r], rentedRelayMinRetryDelay), rentedRelayMaxRetryDelay)
+		h.rentedRelayState.retryDelay[r], h.rentedRelayState.nextReservationAttemptAt[r] = delay, time.Now().Add(delay)
 		delete(h.rentedRelayState.reservedUntil, r)
 	} else {
+		delete(h.rentedRelayState.retryDelay, r)
 		delete(h.rentedRelayState.sentHostnames, r) // register the hostnames again, or they expire on the relay
 		h.rentedRelayState.nextReservationAttemptAt[r], h.rentedRelayState.reservedUntil[r] = time.Now().Add(reservationRenewInterval), until
 	}
@@ -193,7 +282,7 @@ func (h *Host) reserveAtLegacyRelay(ctx context.Context, r addrbook.RentedRelay,
 
 func (h *Host) authenticateAndReserve(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) (until time.Time, err error) {
 	info := peer.AddrInfo{ID: toPeerID(r.Box), Addrs: netaddr.Multiaddrs(r.Addr)}
-	if err := h.libp2pHost.Connect(ctx, info); err != nil {
+	if err := h.connectToRelayServer(ctx, info); err != nil {
 		return until, err
 	}
 	s, err := h.libp2pHost.NewStream(ctx, info.ID, rosterChainProtocol)

@@ -37,7 +37,7 @@ func TestRentedRelay_FallsBackToLegacyChainPrefix(t *testing.T) {
 	part := roster.NewSplitChange(roster.SplitBody{CircleID: circle, LeavingBoxes: []roster.BoxRevision{{Box: newTestKey(t).BoxID()}}}, key)
 	relay, box := newTestHost(t, Config{RelayForCircles: []ident.CircleID{circle}}), newTestHost(t, Config{Key: key})
 	startHost(t, relay)
-	relay.Handle(rosterChainProtocol, allowAllRelayClients, func(_ context.Context, _ ident.BoxID, s Stream) {
+	relay.Handle(rosterChainProtocol, AllowAllRelayClients, func(_ context.Context, _ ident.BoxID, s Stream) {
 		var shown [][]byte
 		wire.Write(s, rosterChainReply{Authorized: wire.Read(s, maxRosterChainSize, &shown) == nil && len(shown) == 1 && relay.accessPolicy.relayTenants.AddRosterChain(shown) == nil})
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -14,8 +15,8 @@ import (
 	relayproto "github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/relayauth"
-	"redhen/provision/roster"
 	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
@@ -31,12 +32,53 @@ const (
 	maxHostnamesMessageSize = relayauth.MaxHostnamesPerBox * 256 // bytes
 	relayRequestTimeout     = 20 * time.Second
 	relayAuthTimeout        = 15 * time.Second // a peer must prove its circle membership within this time
+	maxRelayConnsPerCircle  = 2 * MaxMembers   // connections from the boxes of one circle
+	maxRelayReservations    = 512              // boxes of all circles
 )
 
 // rosterChainReply is a relay server's reply to a box that has presented its circle's signed
 // membership log (the roster chain) to get access.
 type rosterChainReply struct {
 	Authorized bool `cbor:"1,keyasint"` // the box is a member of an allowed circle
+}
+
+// RelayTenants returns the registry of the circles that this host serves as a standalone relay
+// server. It returns nil if the host is an ordinary box.
+func (h *Host) RelayTenants() *relayauth.Registry { return h.accessPolicy.relayTenants }
+
+// RemoteAddrs returns the remote addresses of the direct connections to a peer.
+func (h *Host) RemoteAddrs(box ident.BoxID) (addrs []netip.AddrPort) {
+	for _, c := range h.libp2pHost.Network().ConnsToPeer(toPeerID(box)) {
+		if isDirectConn(c) {
+			addrs = append(addrs, netaddr.AddrPort(c.RemoteMultiaddr()))
+		}
+	}
+	return addrs
+}
+
+// handleTenantHeartbeats answers a box's heartbeats on a relay server, and closes the connection
+// when they stop. That ends the visitors' connections to a box that has lost power, so browsers
+// reconnect to another box within seconds. A live box gives the connection up after the same time.
+func (h *Host) handleTenantHeartbeats(ctx context.Context, from ident.BoxID, s Stream) {
+	if ns, ok := s.(network.Stream); ok {
+		s = watchdogStream{ns, (maxMissedHeartbeats + 1) * h.cfg.HeartbeatInterval}
+	}
+	h.handleHeartbeats(ctx, from, s)
+}
+
+// watchdogStream is a stream that closes its whole connection if a read takes longer than timeout.
+type watchdogStream struct {
+	network.Stream
+	timeout time.Duration
+}
+
+func (s watchdogStream) Read(b []byte) (int, error) {
+	s.SetReadDeadline(time.Now().Add(s.timeout))
+	n, err := s.Stream.Read(b)
+	if isTimeout(err) {
+		s.Conn().Close()
+	}
+	return n, err
 }
 
 // TenantStats returns usage statistics for the circles that this host serves as a standalone relay
@@ -64,16 +106,13 @@ func (h *Host) handleRosterChain(_ context.Context, from ident.BoxID, s Stream) 
 	s.SetDeadline(time.Now().Add(relayRequestTimeout))
 	var chain [][]byte
 	err := wire.Read(s, maxRosterChainSize, &chain)
-	if err == nil && len(chain) > roster.MaxChainLength {
-		err = relayauth.ErrNotAllowed
-	}
 	if err == nil {
-		err = r.AddRosterChain(chain)
+		err = r.Authenticate(from, chain)
 	}
 	if err != nil {
 		h.log.Info("rejected roster chain", "box", from.Short(), "err", err)
 	}
-	wire.Write(s, rosterChainReply{Authorized: err == nil && r.IsBoxOfTenantCircle(from)})
+	wire.Write(s, rosterChainReply{Authorized: err == nil})
 }
 
 type hostnamesReply struct {
@@ -91,6 +130,10 @@ func (h *Host) handleHostnames(_ context.Context, from ident.BoxID, s Stream) {
 	}
 	if err != nil {
 		h.log.Info("rejected host names", "box", from.Short(), "err", err)
+	}
+	if err != nil && !errors.Is(err, relayauth.ErrInvalidHostnames) {
+		s.Reset() // a box repeats an unanswered request, but not a rejected one
+		return
 	}
 	wire.Write(s, hostnamesReply{OK: err == nil})
 }
@@ -162,16 +205,21 @@ func (m meteredStream) chargeBytes(n int) error {
 }
 
 // enforceRelayLimits runs on a relay server until ctx is done. It periodically disconnects peers
-// that have not proved membership of an allowed circle, and resets the relayed connections of
-// circles that have used up their daily byte quota.
+// that have not proved membership of an allowed circle, closes a circle's excess connections, and
+// resets the relayed connections of circles that have used up their daily byte quota.
 func (h *Host) enforceRelayLimits(ctx context.Context) {
 	for sleep.For(ctx, relayAuthTimeout/3) == nil {
+		connCounts := map[ident.CircleID]int{}
 		for _, c := range h.libp2pHost.Network().Conns() {
 			box := toBoxID(c.RemotePeer())
+			circle, isTenant := h.accessPolicy.relayTenants.CircleOf(box)
+			connCounts[circle]++
 			switch {
+			case isTenant && connCounts[circle] > maxRelayConnsPerCircle:
+				c.Close()
 			case h.accessPolicy.relayTenants.IsOverQuota(box, time.Now()):
 				resetRelayStreams(c)
-			case !h.accessPolicy.relayTenants.IsBoxOfTenantCircle(box) && time.Since(c.Stat().Opened) > relayAuthTimeout:
+			case !isTenant && time.Since(c.Stat().Opened) > relayAuthTimeout:
 				h.logRejection(box, "a relay")
 				c.Close()
 			}

@@ -30,16 +30,30 @@ type hostnameOwner struct {
 }
 
 // RegisterHostnames records the hostnames for which the relay should forward web visitors to box,
-// replacing the box's earlier registration. A hostname belongs to the circle that registered it
-// first, for as long as one of that circle's boxes keeps it registered.
+// replacing the box's earlier registration. Names of other circles are skipped. Unless
+// [Registry.ClaimHostnames] is set, a hostname belongs to the circle that registered it first, for
+// as long as one of that circle's boxes keeps it registered.
 func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.Time) error {
-	if len(names) > MaxHostnamesPerBox || slices.ContainsFunc(names, func(n string) bool { return !isValidHostname(n) }) {
+	if len(names) > MaxHostnamesPerBox || slices.ContainsFunc(names, func(n string) bool { return !IsValidHostname(n) }) {
 		return ErrInvalidHostnames
 	}
+	circle, ok := r.CircleOf(box)
+	if !ok {
+		return ErrNotAllowed
+	}
+	if r.ClaimHostnames != nil {
+		var err error
+		if names, err = r.ClaimHostnames(circle, box, names); err != nil {
+			return err
+		}
+	}
+	return r.replaceRegistration(circle, box, names, now)
+}
+
+func (r *Registry) replaceRegistration(circle ident.CircleID, box ident.BoxID, names []string, now time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	circle, ok := r.circleOf(box)
-	if !ok {
+	if r.tenants[circle] == nil { // the circle was removed in the meantime
 		return ErrNotAllowed
 	}
 	for name, c := range r.hostnameOwners {
@@ -51,7 +65,7 @@ func (r *Registry) RegisterHostnames(box ident.BoxID, names []string, now time.T
 	}
 	for _, name := range names {
 		c := r.hostnameOwners[name]
-		if c == nil {
+		if c == nil || c.circleID != circle && r.ClaimHostnames != nil {
 			c = &hostnameOwner{circle, map[ident.BoxID]time.Time{}}
 			r.hostnameOwners[name] = c
 		}
@@ -144,19 +158,9 @@ func (r *Registry) isRegistrationActive(c *hostnameOwner, box ident.BoxID, now t
 	return now.Before(c.expiryByBox[box]) && r.tenants[c.circleID].roster.IsActive(box)
 }
 
-// circleOf returns the circle that a box belongs to. The caller must hold r.mu.
-func (r *Registry) circleOf(box ident.BoxID) (ident.CircleID, bool) {
-	for id, t := range r.tenants {
-		if t.roster.IsActive(box) {
-			return id, true
-		}
-	}
-	return "", false
-}
-
-// isValidHostname reports whether s is a lower-case hostname with at least two labels (RFC 1123
+// IsValidHostname reports whether s is a lower-case hostname with at least two labels (RFC 1123
 // §2.1).
-func isValidHostname(s string) bool {
+func IsValidHostname(s string) bool {
 	labels := strings.Split(s, ".")
 	return len(s) <= 253 && len(labels) > 1 && !slices.ContainsFunc(labels, func(l string) bool {
 		return l == "" || len(l) > 63 || l[0] == '-' || l[len(l)-1] == '-' ||

@@ -5,9 +5,6 @@
 package relayauth
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -19,16 +16,24 @@ import (
 
 const (
 	maxCircuitsPerMinute          = 600 // relayed connections that one circle may open per minute
-	maxConcurrentRosterChainReads = 2
+	maxConcurrentRosterChainReads = 8   // all boxes of a circle present a changed chain at once
 )
 
 // Registry holds what a standalone relay server knows about the circles that it serves: their
 // members, their usage and their hostnames.
 type Registry struct {
-	allowedCircles map[ident.CircleID]bool
-	dailyByteLimit int64 // bytes forwarded per circle and day; 0 means no limit
+	// SaveRosterChain, if not nil, stores a verified chain before the registry starts to use it.
+	// Calls do not overlap. The field must be set before the relay accepts connections.
+	SaveRosterChain func(circle ident.CircleID, chain [][]byte) error
+	// ClaimHostnames, if not nil, decides who owns a hostname. It returns those of the names that
+	// belong to the circle of box. The field must be set before the relay accepts connections.
+	ClaimHostnames func(circle ident.CircleID, box ident.BoxID, names []string) ([]string, error)
 
-	mu                   sync.Mutex // guards the fields below
+	rosterUpdateMu sync.Mutex // serializes changes of tenants and their rosters; locked before mu
+
+	mu                   sync.Mutex               // guards the fields below
+	dailyByteLimits      map[ident.CircleID]int64 // has an entry for each allowed circle; 0 means no limit
+	tenantByBox          map[ident.BoxID]*tenantState
 	tenants              map[ident.CircleID]*tenantState
 	hostnameOwners       map[string]*hostnameOwner // keyed by the hostnames that web visitors may request through the relay
 	rosterChainReadCount int
@@ -49,11 +54,37 @@ type tenantState struct {
 // New creates the registry of a relay that the given circles may use. daily is the number of bytes
 // per day that the relay forwards for each circle; 0 means no limit.
 func New(circles []ident.CircleID, daily int64) *Registry {
-	r := &Registry{dailyByteLimit: daily, allowedCircles: map[ident.CircleID]bool{}, tenants: map[ident.CircleID]*tenantState{}, hostnameOwners: map[string]*hostnameOwner{}}
+	r := &Registry{dailyByteLimits: map[ident.CircleID]int64{}, tenants: map[ident.CircleID]*tenantState{}, hostnameOwners: map[string]*hostnameOwner{}}
 	for _, c := range circles {
-		r.allowedCircles[c] = true
+		r.dailyByteLimits[c] = daily
 	}
 	return r
+}
+
+// SetAllowedCircles replaces the circles that may use the relay. The map holds the daily byte limit
+// of each, where 0 means no limit. The registry forgets all other circles and their hostnames.
+func (r *Registry) SetAllowedCircles(dailyByteLimits map[ident.CircleID]int64) {
+	r.rosterUpdateMu.Lock()
+	defer r.rosterUpdateMu.Unlock()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.dailyByteLimits = maps.Clone(dailyByteLimits)
+	maps.DeleteFunc(r.tenants, func(id ident.CircleID, _ *tenantState) bool {
+		_, allowed := dailyByteLimits[id]
+		return !allowed
+	})
+	maps.DeleteFunc(r.hostnameOwners, func(_ string, o *hostnameOwner) bool { return r.tenants[o.circleID] == nil })
+	r.indexBoxes()
+}
+
+// CircleOf returns the circle that a box belongs to, if the relay serves that circle.
+func (r *Registry) CircleOf(box ident.BoxID) (ident.CircleID, bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t := r.tenantByBox[box]; t != nil {
+		return t.roster.Circle(), true
+	}
+	return "", false
 }
 
 // IsBoxOfTenantCircle reports whether the box is a member of a circle that the relay serves. It returns false
@@ -62,14 +93,8 @@ func (r *Registry) IsBoxOfTenantCircle(b ident.BoxID) bool {
 	if r == nil {
 		return false
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, t := range r.tenants {
-		if t.roster.IsActive(b) {
-			return true
-		}
-	}
-	return false
+	_, ok := r.CircleOf(b)
+	return ok
 }
 
 // AllowCircuit reports whether one box may open a relayed connection to another, and counts the
@@ -81,21 +106,19 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, t := range r.tenants {
-		if !t.roster.IsActive(from) || !t.roster.IsActive(to) {
-			continue
-		}
-		if now.Sub(t.rateLimitMinuteStart) >= time.Minute {
-			t.rateLimitMinuteStart, t.circuitsThisMinute = now, 0
-		}
-		if t.circuitsThisMinute >= maxCircuitsPerMinute || r.isOverQuota(t, now) {
-			t.refusedCircuitCount++
-			return false
-		}
-		t.circuitsThisMinute++
-		return true
+	t := r.tenantByBox[to]
+	if t == nil || !t.roster.IsActive(from) {
+		return false
 	}
-	return false
+	if now.Sub(t.rateLimitMinuteStart) >= time.Minute {
+		t.rateLimitMinuteStart, t.circuitsThisMinute = now, 0
+	}
+	if t.circuitsThisMinute >= maxCircuitsPerMinute || r.isOverQuota(t, now) {
+		t.refusedCircuitCount++
+		return false
+	}
+	t.circuitsThisMinute++
+	return true
 }
 
 // isOverQuota reports whether a circle has used up its daily quota. It starts a new quota period if
@@ -104,20 +127,18 @@ func (r *Registry) isOverQuota(t *tenantState, now time.Time) bool {
 	if now.Sub(t.quotaDayStart) >= 24*time.Hour {
 		t.quotaDayStart, t.bytesToday = now, 0
 	}
-	return r.dailyByteLimit > 0 && t.bytesToday >= r.dailyByteLimit
+	limit := r.dailyByteLimits[t.roster.Circle()]
+	return limit > 0 && t.bytesToday >= limit
 }
 
 // RecordTraffic charges bytes that were forwarded to a box to the circle of that box.
 func (r *Registry) RecordTraffic(to ident.BoxID, bytes int64, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, t := range r.tenants {
-		if t.roster.IsActive(to) {
-			r.isOverQuota(t, now) // starts a new quota period if one is due
-			t.bytesToday += bytes
-			t.totalBytes += bytes
-			return
-		}
+	if t := r.tenantByBox[to]; t != nil {
+		r.isOverQuota(t, now) // starts a new quota period if one is due
+		t.bytesToday += bytes
+		t.totalBytes += bytes
 	}
 }
 
@@ -125,50 +146,21 @@ func (r *Registry) RecordTraffic(to ident.BoxID, bytes int64, now time.Time) {
 func (r *Registry) IsOverQuota(box ident.BoxID, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, t := range r.tenants {
-		if t.roster.IsActive(box) {
-			return r.isOverQuota(t, now)
-		}
-	}
-	return false
+	t := r.tenantByBox[box]
+	return t != nil && r.isOverQuota(t, now)
 }
 
-// ErrNotAllowed indicates that the relay's operator has not allowed the circle.
-var ErrNotAllowed = errors.New("circle is not allowed here")
-
-// AddRosterChain verifies raw, the encoded log of a circle's signed membership changes. If the
-// relay's operator has allowed that circle and the log is the longest seen for it, the relay uses
-// it from then on to decide which boxes are members.
-func (r *Registry) AddRosterChain(raw [][]byte) error {
-	var changes []roster.Change
-	var circle ident.CircleID // the log's newest circle ID; boxes that broke away have a new ID, which needs its own permission
-	for _, b := range raw {
-		c, err := roster.Decode(b)
-		if err != nil {
-			return fmt.Errorf("roster chain: %w", err)
-		}
-		changes, circle = append(changes, c), cmp.Or(c.CreatedCircleID(), circle)
-	}
-	if !r.allowedCircles[circle] { // checked before the costly signature verification
-		return ErrNotAllowed
-	}
-	s, err := roster.Replay(changes)
-	if err != nil {
-		return fmt.Errorf("roster chain: %w", err)
-	}
-	if s == nil {
-		return ErrNotAllowed
-	}
+// DailyUsage returns the bytes that a circle has used in its current quota period, its limit (0 if
+// it has none), and the end of the period.
+func (r *Registry) DailyUsage(circle ident.CircleID, now time.Time) (used, limit int64, resetsAt time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.tenants[s.Circle()]
-	switch {
-	case t == nil:
-		r.tenants[s.Circle()] = &tenantState{roster: s}
-	case s.ChangeCount() > t.roster.ChangeCount():
-		t.roster = s // if two membership logs have diverged, the longer one wins
+	t := r.tenants[circle]
+	if t == nil {
+		return 0, 0, time.Time{}
 	}
-	return nil
+	r.isOverQuota(t, now) // starts a new quota period if one is due
+	return t.bytesToday, r.dailyByteLimits[circle], t.quotaDayStart.Add(24 * time.Hour)
 }
 
 // AdjustRosterChainReadCount adds delta to the number of membership logs (roster chains) that the relay is
