@@ -21,6 +21,10 @@ const (
 	// would send resolvers back to the parent zone for most queries.
 	nameServerTTL = 3600
 
+	// challengeTTL keeps TXT records out of caches. A name and its wildcard are validated seconds
+	// apart, with different values under the same name.
+	challengeTTL = 0
+
 	maxTXTStringBytes = 255 // RFC 1035 §3.3
 )
 
@@ -165,6 +169,7 @@ func (r Records) toRRs(owner string) []dns.RR {
 	}
 	for _, text := range r.TXT {
 		txt := &dns.TXT{Hdr: header(owner, dns.TypeTXT)}
+		txt.Hdr.Ttl = challengeTTL
 		for ; len(text) > maxTXTStringBytes; text = text[maxTXTStringBytes:] {
 			txt.Txt = append(txt.Txt, escape(text[:maxTXTStringBytes]))
 		}

@@ -62,7 +62,7 @@ func TestRespond_Answers(t *testing.T) {
 		"hens.eggs.test. CAA":                 `NOERROR 30 0 issue "ca.test; accounturi=https://ca.test/1"`,
 		"hens.eggs.test. ANY":                 "NOERROR 30 192.0.2.1",
 		"hens.eggs.test. HTTPS":               "NOERROR",
-		"_acme-challenge.hens.eggs.test. TXT": `NOERROR 30 "one" 30 "t\\wo"`,
+		"_acme-challenge.hens.eggs.test. TXT": `NOERROR 0 "one" 0 "t\\wo"`,
 		"blog.hens.eggs.test. A":              "NOERROR 30 192.0.2.2",
 		"a.blog.hens.eggs.test. A":            "NOERROR 30 192.0.2.2",
 		"blog.hens.eggs.test. CAA":            "NOERROR",
