@@ -14,12 +14,17 @@ import (
 
 // loadOrCreateKey reads the relay's key from dir. It generates the key on the first start.
 func loadOrCreateKey(dir string) (ident.Key, error) {
+	key, err := loadKey(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return createKey(dir)
+	}
+	return key, err
+}
+
+func loadKey(dir string) (ident.Key, error) {
 	path := filepath.Join(dir, statedir.KeyFile)
 	b, err := atomicfile.Read(path, 4<<10)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return createKey(path)
-	case err != nil:
+	if err != nil {
 		return ident.Key{}, fmt.Errorf("read box key: %w", err)
 	}
 	key, err := keyfile.Decode(b)
@@ -29,12 +34,12 @@ func loadOrCreateKey(dir string) (ident.Key, error) {
 	return key, nil
 }
 
-func createKey(path string) (ident.Key, error) {
+func createKey(dir string) (ident.Key, error) {
 	key, err := ident.NewKey(nil)
 	if err != nil {
 		return ident.Key{}, err
 	}
-	if err := atomicfile.Replace(path, keyfile.Encode(key)); err != nil {
+	if err := replaceFile(dir, statedir.KeyFile, keyfile.Encode(key)); err != nil {
 		return ident.Key{}, fmt.Errorf("make box key: %w", err)
 	}
 	return key, nil

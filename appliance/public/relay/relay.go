@@ -1,6 +1,13 @@
 // Package relay implements the program that runs on a rented server. It relays traffic between
 // boxes that are behind NAT routers, and forwards visitors from the internet to those boxes. A
-// relay belongs to no circle and cannot decrypt any of the traffic that it forwards.
+// relay belongs to no circle and holds no key for the traffic that it forwards.
+//
+// The operator admits circles by their IDs or by invitation (see [Admin] and package relayapi). A
+// relay can also be the name server of a zone, in which it gives each invited circle a name. Whoever
+// controls that zone can obtain certificates for those names.
+//
+// The state directory holds the key, the state file with invitations, grants, name claims and DNS
+// records, and the roster chain of each circle. Traffic counters are kept in memory.
 package relay
 
 import (
@@ -11,6 +18,8 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,41 +27,70 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"golang.org/x/sync/errgroup"
 
+	"redhen/appliance/public/ingress"
+	"redhen/appliance/public/relay/dnszone"
+	"redhen/appliance/public/relay/relayapi"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/relayauth"
 	"redhen/provision/statedir"
 )
 
 // metricsHeaderTimeout is the time allowed for reading the headers of a metrics request.
 const metricsHeaderTimeout = 15 * time.Second
 
-// Config configures a relay. StateDir and AllowedCircles are required.
+// Config configures a relay. StateDir is required.
 type Config struct {
-	StateDir                string           // holds the relay's key
+	StateDir                string           // holds the relay's key and state
 	P2PPort                 int              // TCP and UDP; 0 picks a free port
 	ListenIP                netip.Addr       // zero listens on all addresses of the machine
-	AllowedCircles          []ident.CircleID // the circles that the operator lets use the relay
-	DailyByteLimitPerCircle int64            // bytes forwarded per circle and day; 0 means no limit
+	AllowedCircles          []ident.CircleID // the circles that need no invitation
+	DailyByteLimitPerCircle int64            // for each of AllowedCircles; 0 means no limit
+	InvitedDailyByteLimit   int64            // 0 means DefaultInvitedDailyByteLimit, negative means no limit
+	Identity                Identity         // the zone, host name and public addresses
+	DNSAddr                 string           // host:port of the name server, if there is a zone; "" disables it
 	MetricsAddr             string           // host:port for Prometheus metrics; "" disables them
 	HTTPSAddr               string           // host:port for visitors; "" disables it
+	AltHTTPSAddr            string           // a second host:port for visitors, usually port 8443; "" disables it
 	HTTPAddr                string           // host:port that redirects visitors to HTTPS; "" disables it
+	Resolver                Resolver         // nil means net.DefaultResolver
 	Logger                  *slog.Logger     // nil discards logs
 }
 
-// Relay forwards traffic between the boxes of the allowed circles. It is not a member of any
+// Resolver looks up DNS records. [net.Resolver] implements it.
+type Resolver interface {
+	LookupTXT(ctx context.Context, name string) ([]string, error)
+	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+// Relay forwards traffic for the circles that its operator has admitted. It is not a member of any
 // circle.
 type Relay struct {
 	cfg              Config
+	key              ident.Key
 	host             *p2p.Host
+	tenants          *relayauth.Registry
+	limits           circleLimits
+	probeListener    func(context.Context, netip.AddrPort, ident.BoxID) error
+	nameServer       *dnszone.Server // nil if the relay serves no zone
 	metricsListener  net.Listener
 	visitorListeners visitorListeners
 	unlockStateDir   func()
+
+	reloadMu sync.Mutex // serializes writes to current
+	current  atomic.Pointer[snapshot]
+
+	announcementsMu sync.Mutex
+	announcements   map[ident.BoxID]announcement
 }
 
 // Open creates a relay and opens its listeners.
 func Open(cfg Config) (*Relay, error) {
-	if cfg.StateDir == "" || len(cfg.AllowedCircles) == 0 {
-		return nil, errors.New("a relay needs a state directory and a circle")
+	if cfg.StateDir == "" {
+		return nil, errors.New("a relay needs a state directory")
+	}
+	if cfg.Resolver == nil {
+		cfg.Resolver = net.DefaultResolver
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -61,7 +99,7 @@ func Open(cfg Config) (*Relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{cfg: cfg, unlockStateDir: unlock}
+	r := &Relay{cfg: cfg, unlockStateDir: unlock, limits: newCircleLimits(), probeListener: ingress.Probe, announcements: map[ident.BoxID]announcement{}}
 	if err := r.openListeners(); err != nil {
 		r.close()
 		return nil, err
@@ -69,15 +107,33 @@ func Open(cfg Config) (*Relay, error) {
 	return r, nil
 }
 
-func (r *Relay) openListeners() error {
-	key, err := loadOrCreateKey(r.cfg.StateDir)
-	if err != nil {
+// openHost opens the peer-to-peer port and restores the circles from the state directory.
+func (r *Relay) openHost() (err error) {
+	if r.key, err = loadOrCreateKey(r.cfg.StateDir); err != nil {
 		return err
 	}
 	r.host, err = p2p.New(p2p.Config{
-		Key: key, Port: r.cfg.P2PPort, ListenIP: r.cfg.ListenIP, RelayForCircles: r.cfg.AllowedCircles, RelayDailyByteLimit: r.cfg.DailyByteLimitPerCircle, Logger: r.cfg.Logger,
+		Key: r.key, Port: r.cfg.P2PPort, ListenIP: r.cfg.ListenIP, Logger: r.cfg.Logger,
+		RelayForCircles: []ident.CircleID{}, // reload sets the circles
 	})
 	if err != nil {
+		return err
+	}
+	r.tenants = r.host.RelayTenants()
+	if err := r.storeConfig(r.localAddrs()); err != nil {
+		return err
+	}
+	r.loadRosterChains()
+	r.tenants.SaveRosterChain, r.tenants.ClaimHostnames = r.saveRosterChain, r.claimHostnames
+	r.host.Handle(relayapi.Protocol, p2p.AllowAllRelayClients, r.handleRequest)
+	return nil
+}
+
+func (r *Relay) openListeners() (err error) {
+	if err := r.openHost(); err != nil {
+		return err
+	}
+	if err := r.openNameServer(); err != nil {
 		return err
 	}
 	if r.cfg.MetricsAddr != "" {
@@ -85,7 +141,7 @@ func (r *Relay) openListeners() error {
 			return err
 		}
 	}
-	return r.openVisitorListeners(key)
+	return r.openVisitorListeners()
 }
 
 // IDAndPort returns the ID by which boxes address the relay, and its peer-to-peer port.
@@ -96,6 +152,11 @@ func (r *Relay) Run(ctx context.Context) error {
 	defer r.unlockStateDir()
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return r.host.Run(ctx) })
+	group.Go(func() error { r.watchState(ctx); return nil })
+	group.Go(func() error { r.maintainIdentity(ctx); return nil })
+	if r.nameServer != nil {
+		group.Go(func() error { return r.nameServer.Run(ctx) })
+	}
 	if r.metricsListener != nil {
 		srv := &http.Server{Handler: r.metricsHandler(), ReadHeaderTimeout: metricsHeaderTimeout}
 		stop := context.AfterFunc(ctx, func() { srv.Close() })
@@ -117,6 +178,9 @@ func (r *Relay) close() {
 	}
 	if r.metricsListener != nil {
 		r.metricsListener.Close()
+	}
+	if r.nameServer != nil {
+		r.nameServer.Close()
 	}
 	r.visitorListeners.close()
 	r.unlockStateDir()

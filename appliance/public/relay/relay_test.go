@@ -51,7 +51,7 @@ func TestRelay_KeepsIDAndServesMetrics(t *testing.T) {
 	if names[0] != names[1] {
 		t.Errorf("names %v", names)
 	}
-	if _, err := Open(Config{StateDir: t.TempDir()}); err == nil {
-		t.Error("a relay for nobody")
+	if _, err := Open(Config{}); err == nil {
+		t.Error("a relay opened without a state directory")
 	}
 }

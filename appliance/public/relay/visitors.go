@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -16,14 +17,16 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/ingress"
 	"redhen/provision/ident"
+	"redhen/provision/p2p"
 )
 
 // visitorListeners holds the listeners on which a relay accepts visitors of the circles. The relay
 // reads the TLS server name and forwards the encrypted bytes.
 type visitorListeners struct {
-	httpsListener, httpListener net.Listener // nil if not listening
-	listenFailures              []ListenFailure
-	proxy                       *ingress.Proxy
+	httpsListeners []net.Listener
+	httpListener   net.Listener // nil if not listening
+	listenFailures []ListenFailure
+	proxy          *ingress.Proxy
 }
 
 // ListenFailure describes a listener that the relay could not open, and the reason.
@@ -40,25 +43,71 @@ const (
 
 // openVisitorListeners opens the listeners for visitors. If a port is in use or the relay is not
 // permitted to bind it, the relay runs without that listener.
-func (r *Relay) openVisitorListeners(key ident.Key) (err error) {
-	if r.cfg.HTTPSAddr == "" {
-		return nil
-	}
+func (r *Relay) openVisitorListeners() (err error) {
 	v := &r.visitorListeners
-	if v.httpsListener = v.listen(r.cfg.HTTPSAddr); v.httpsListener == nil {
-		return nil
+	if l := v.listen(r.cfg.HTTPSAddr); l != nil {
+		v.httpsListeners, v.httpListener = []net.Listener{l}, v.listen(r.cfg.HTTPAddr)
 	}
-	if r.cfg.HTTPAddr != "" {
-		v.httpListener = v.listen(r.cfg.HTTPAddr)
+	if l := v.listen(r.cfg.AltHTTPSAddr); l != nil {
+		v.httpsListeners = append(v.httpsListeners, l)
+	}
+	if len(v.httpsListeners) == 0 {
+		return nil
 	}
 	v.proxy, err = ingress.NewProxy(ingress.Config{
-		BoxKey: key, RouteForHost: r.routeHost, OpenStream: r.host.Open, Logger: r.cfg.Logger,
-		OnConnectionFlood: r.reportConnectionFlood,
+		BoxKey: r.key, RouteForHost: r.routeHost, OpenStream: r.openVisitorStream, Logger: r.cfg.Logger,
+		OnConnectionFlood: r.reportConnectionFlood, Limits: ingress.Limits{MaxConns: maxVisitorConns},
 	})
 	return err
 }
 
+// errTooManyVisitors means that a circle has used up its share of the relay's connections.
+var errTooManyVisitors = errors.New("the circle has too many connections from visitors")
+
+// openVisitorStream opens a stream to a box. The stream counts against the circle's connection limit
+// until it is closed or reset.
+func (r *Relay) openVisitorStream(ctx context.Context, box ident.BoxID, protocol string) (p2p.Stream, error) {
+	circle, _ := r.tenants.CircleOf(box)
+	release, ok := r.limits.visitors.acquire(circle)
+	if !ok {
+		return nil, errTooManyVisitors
+	}
+	s, err := r.host.Open(ctx, box, protocol)
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return countedStream{s, release}, nil
+}
+
+// countedStream is a stream that calls release when it ends.
+type countedStream struct {
+	p2p.Stream
+	release func()
+}
+
+func (s countedStream) Close() error {
+	s.release()
+	return s.Stream.Close()
+}
+
+func (s countedStream) Reset() error {
+	s.release()
+	return s.Stream.Reset()
+}
+
+func (v *visitorListeners) httpsPorts() (ports []uint16) {
+	for _, l := range v.httpsListeners {
+		ports = append(ports, l.Addr().(*net.TCPAddr).AddrPort().Port())
+	}
+	return ports
+}
+
+// listen returns nil if addr is empty or cannot be bound.
 func (v *visitorListeners) listen(addr string) net.Listener {
+	if addr == "" {
+		return nil
+	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		v.listenFailures = append(v.listenFailures, ListenFailure{addr, err})
@@ -68,18 +117,18 @@ func (v *visitorListeners) listen(addr string) net.Listener {
 }
 
 func (v *visitorListeners) close() {
-	for _, l := range []net.Listener{v.httpsListener, v.httpListener} {
+	for _, l := range append([]net.Listener{v.httpListener}, v.httpsListeners...) {
 		if l != nil {
 			l.Close()
 		}
 	}
 }
 
-// VisitorAddr returns the address of the HTTPS listener for visitors, or "" if there is none. It
-// also returns the listeners that could not be opened.
+// VisitorAddr returns the address of the first HTTPS listener for visitors, or "" if there is none.
+// It also returns the listeners that could not be opened.
 func (r *Relay) VisitorAddr() (addr string, failures []ListenFailure) {
-	if r.visitorListeners.httpsListener != nil {
-		addr = r.visitorListeners.httpsListener.Addr().String()
+	if len(r.visitorListeners.httpsListeners) > 0 {
+		addr = r.visitorListeners.httpsListeners[0].Addr().String()
 	}
 	return addr, r.visitorListeners.listenFailures
 }
@@ -101,14 +150,18 @@ func (r *Relay) routeHost(name string) ingress.Route {
 			return ingress.Route{} // a name below a house's own subdomain is not routed to any box
 		}
 	}
+	// A TXT record may have moved the name to another circle since the boxes registered it.
+	owner := r.tenants.Roster(r.current.Load().ownerOf(name))
+	isForeign := func(b ident.BoxID) bool { return !owner.IsActive(b) }
+	house, others = slices.DeleteFunc(house, isForeign), slices.DeleteFunc(others, isForeign)
 	return ingress.Route{IsKnownHost: known, Boxes: append(house, others...), NumPreferredBoxes: len(house), IsSite: !r.host.IsCircleHostname(name)}
 }
 
 // serveVisitors accepts visitors until ctx is done.
 func (r *Relay) serveVisitors(ctx context.Context, group *errgroup.Group) {
 	v := &r.visitorListeners
-	if v.httpsListener != nil {
-		group.Go(func() error { return v.proxy.Serve(ctx, v.httpsListener) })
+	for _, l := range v.httpsListeners {
+		group.Go(func() error { return v.proxy.Serve(ctx, l) })
 	}
 	if v.httpListener == nil {
 		return

@@ -28,8 +28,8 @@ const (
 	minLabelLength = 3
 	maxLabelLength = 30
 
-	grantPurpose     = "relay grant"
-	relayListPurpose = "relay list"
+	grantPurpose     = "redhen relay grant"
+	relayListPurpose = "redhen relay list"
 )
 
 // ErrInvalidAdmission means that a grant or a relay list is malformed or has a wrong signature.
