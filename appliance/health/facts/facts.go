@@ -68,6 +68,14 @@ type Translatable interface {
 	Translate(*i18n.Translator) string
 }
 
+// CertificateAlarm holds the signs that someone else can impersonate the circle under a domain.
+type CertificateAlarm struct {
+	Domain       string
+	UnknownKey   string    // hash of a certified key that is not the circle's; "" if none was found
+	IssuedAt     time.Time // of the certificate for UnknownKey
+	IsCAAChanged bool
+}
+
 // PublicName is what a box knows about the domain name under which its circle is reachable from the
 // internet.
 type PublicName struct {
@@ -80,6 +88,8 @@ type PublicName struct {
 	// began.
 	ProblemCode  string
 	ProblemSince time.Time
+	// CertificateAlarms covers the current name and the former names.
+	CertificateAlarms []CertificateAlarm
 	// CertExpiry is when the certificate on this box expires, or zero if there is none.
 	// IsCertRenewalOverdue is set if the certificate should have been renewed some time ago.
 	CertExpiry           time.Time

@@ -28,6 +28,32 @@ func findPublicNameProblem(problem string) func(*ruleContext) []finding {
 	}
 }
 
+func findUnknownCertificates(s *ruleContext) (findings []finding) {
+	if s.PublicName == nil {
+		return nil
+	}
+	for _, alarm := range s.PublicName.CertificateAlarms {
+		if alarm.UnknownKey != "" {
+			f := newFinding("domain", alarm.Domain, "date", s.Translator.FormatDate(alarm.IssuedAt.In(s.Now.Location())))
+			f.technicalDetails = []string{"SHA-256 of the public key: " + alarm.UnknownKey}
+			findings = append(findings, f)
+		}
+	}
+	return findings
+}
+
+func findChangedCAA(s *ruleContext) (findings []finding) {
+	if s.PublicName == nil {
+		return nil
+	}
+	for _, alarm := range s.PublicName.CertificateAlarms {
+		if alarm.IsCAAChanged {
+			findings = append(findings, newFinding("domain", alarm.Domain))
+		}
+	}
+	return findings
+}
+
 func findOverdueCertRenewal(s *ruleContext) []finding {
 	if s.PublicName == nil || s.PublicName.CertExpiry.IsZero() || !s.PublicName.IsCertRenewalOverdue {
 		return nil

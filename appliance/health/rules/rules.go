@@ -98,6 +98,7 @@ func criticalRules() []faultRule {
 		{code: status.CodeIgnoredByPeer, severity: status.SeverityCritical, find: findBoxesIgnoringThisBox},
 		{code: status.CodeIsolated, severity: status.SeverityCritical, find: findIsolation},
 		{code: status.CodePartitioned, severity: status.SeverityCritical, find: findPartitionedSpaces},
+		{code: status.CodeUnknownCertificate, severity: status.SeverityCritical, find: findUnknownCertificates},
 	}
 }
 
@@ -191,6 +192,7 @@ func hardwareInfoRules() []faultRule {
 // publicNameRules returns the fault rules for the public name and its certificate.
 func publicNameRules() []faultRule {
 	return []faultRule{
+		{code: status.CodeCAAChanged, severity: status.SeverityWarning, find: findChangedCAA},
 		{code: status.CodeDNSTokenStolen, severity: status.SeverityWarning, find: findPublicNameProblem("stolen")},
 		{code: status.CodeDNSTokenRefused, severity: status.SeverityWarning, find: findPublicNameProblem("token")},
 		{code: status.CodeDNSUpdateFailed, severity: status.SeverityWarning, find: findPublicNameProblem("server")},

@@ -390,6 +390,12 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	return map[status.FaultCode]rules.Facts{
 		status.CodeDNSTokenRefused: withProblem("token"), status.CodeDNSTokenStolen: withProblem("stolen"), status.CodeDNSUpdateFailed: withProblem("server"),
 		status.CodeDomainUnreachable: withProblem("nobody"), status.CodeDomainPointsElsewhere: withProblem("elsewhere"),
+		status.CodeUnknownCertificate: named(func(n *facts.PublicName) {
+			n.CertificateAlarms = []facts.CertificateAlarm{{Domain: n.Domain, UnknownKey: "8bd1da95", IssuedAt: healthtest.Noon}}
+		}),
+		status.CodeCAAChanged: named(func(n *facts.PublicName) {
+			n.CertificateAlarms = []facts.CertificateAlarm{{Domain: n.Domain, IsCAAChanged: true}}
+		}),
 		status.CodeCertRenewalOverdue: named(func(n *facts.PublicName) {
 			n.CertExpiry, n.IsCertRenewalOverdue = healthtest.Noon.AddDate(0, 0, 9), true
 		}),

@@ -187,6 +187,8 @@ const (
 	CodeDNSUpdateFailed       FaultCode = "name-not-written"
 	CodeDomainUnreachable     FaultCode = "name-not-reached"
 	CodeDomainPointsElsewhere FaultCode = "name-elsewhere"
+	CodeUnknownCertificate    FaultCode = "unknown-certificate"
+	CodeCAAChanged            FaultCode = "caa-changed"
 	CodeCertRenewalOverdue    FaultCode = "certificate"
 	CodeNoCertificate         FaultCode = "no-certificate"
 )
