@@ -27,11 +27,12 @@ type Provider struct {
 	raftNode   *raftnode.Node
 	box        ident.BoxID
 	chunkStore *chunk.Store
+	nameLocks  *space.NameLocks
 }
 
 // New returns the provider for the box with the given ID, whose chunks are in the given store.
 func New(node *raftnode.Node, box ident.BoxID, chunks *chunk.Store) Provider {
-	return Provider{node, box, chunks}
+	return Provider{node, box, chunks, &space.NameLocks{}}
 }
 
 // Albums returns the albums and shared folders of the circle.
@@ -150,7 +151,7 @@ func (p Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (
 func (p Provider) fullAccessConfig(sp circlestate.Space, who ident.AccountID) space.Config {
 	files := p.raftNode.Space(sp.ID)
 	st := localContentStore{raftSpaceStore{files, p.raftNode, who}, p}
-	return space.Config{Store: st, CheckFreeSpace: st.checkFreeSpace, Account: who, RootFolderTime: time.UnixMilli(sp.CreatedAt), MeasureUsage: p.usageFunc(files), TrashedContent: files.TrashedContent}
+	return space.Config{Store: st, NameLocks: p.nameLocks, CheckFreeSpace: st.checkFreeSpace, Account: who, RootFolderTime: time.UnixMilli(sp.CreatedAt), MeasureUsage: p.usageFunc(files), TrashedContent: files.TrashedContent}
 }
 
 // usageFunc returns a function that reports the used and available bytes of a space.

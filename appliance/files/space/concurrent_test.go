@@ -2,6 +2,7 @@ package space_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -49,4 +50,39 @@ func TestTreeWrites_RunConcurrently(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestConcurrentWrites_CreateOnlyOneOfTwoEquivalentNames covers every kind of write that refuses an
+// equivalent name. Each write has its own view, as each request does.
+func TestConcurrentWrites_CreateOnlyOneOfTwoEquivalentNames(t *testing.T) {
+	ctx, names := context.Background(), []string{"/MASSE", "/Maße"}
+	put := func(fs *space.FS, _, to string) (space.WriteResult, error) {
+		return fs.Put(ctx, to, strings.NewReader(to), space.PutOptions{RejectNameCollision: true})
+	}
+	for kind, write := range map[string]func(fs *space.FS, from, to string) (space.WriteResult, error){
+		"put": put,
+		"mkdir": func(fs *space.FS, _, to string) (space.WriteResult, error) {
+			return fs.Mkdir(ctx, to, space.WriteOptions{})
+		},
+		"move": func(fs *space.FS, from, to string) (space.WriteResult, error) {
+			return fs.Move(ctx, from, to, space.MoveOptions{})
+		},
+		"copy": func(fs *space.FS, from, to string) (space.WriteResult, error) {
+			return fs.Copy(ctx, from, to, space.CopyOptions{})
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := space.Config{Store: slowStore{spacetest.New(t)}, Account: "00000000000000aa", NameLocks: &space.NameLocks{}}
+			_, errs := space.WriteConcurrently([]int{0, 1}, func(i int) (space.WriteResult, error) {
+				fs, source := space.New(cfg), fmt.Sprint("/source", i)
+				if _, err := put(fs, "", source); err != nil {
+					t.Error(err)
+				}
+				return write(fs, source, names[i])
+			})
+			if (errs[0] == nil) == (errs[1] == nil) || !errors.Is(errors.Join(errs...), space.ErrNameCollision) {
+				t.Errorf("%s: got %v, want one success and one name collision", kind, errs)
+			}
+		})
+	}
 }

@@ -19,7 +19,7 @@ func (f *FS) Move(ctx context.Context, from, to string, opt MoveOptions) (WriteR
 	if dst.collidingEntry != nil && dst.collidingEntry.Node == src.entry.Node { // only the letter case changes
 		dst.collidingEntry = nil
 	}
-	if err := dst.checkNoCollision(); err != nil {
+	if err := dst.rejectCollision(); err != nil {
 		return WriteResult{}, err
 	}
 	op := catalog.Op{Kind: catalog.Move, Dir: src.parent.Node, Name: src.name, Node: src.entry.Node, BaseVersion: src.entry.LocationVersion,
@@ -67,7 +67,7 @@ func (f *FS) Copy(ctx context.Context, from, to string, opt CopyOptions) (WriteR
 
 // copyReplacing copies an entry to dst and replaces whatever is there.
 func (f *FS) copyReplacing(ctx context.Context, from string, e catalog.Entry, dst resolvedPath, opt CopyOptions) (WriteResult, error) {
-	if err := dst.checkNoCollision(); err != nil {
+	if err := dst.rejectCollision(); err != nil {
 		return WriteResult{}, err
 	}
 	if dst.entry != nil && !f.CanModify(dst.entry.Author) { // checked before any content is fetched

@@ -107,6 +107,8 @@ type Config struct {
 	// TrashedContent returns the content of a file in the trash, or false if this box does not know
 	// it. If it is nil, files in the trash cannot be opened.
 	TrashedContent func(catalog.NodeID) (manifest.Content, bool)
+	// NameLocks is shared by all views on a box. If it is nil, the view has its own.
+	NameLocks *NameLocks
 	// RootFolderTime is the timestamp of the root folder.
 	RootFolderTime time.Time
 	// Now returns the current time. Nil means time.Now.
@@ -123,6 +125,9 @@ type FS struct {
 func New(cfg Config) *FS {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.NameLocks == nil {
+		cfg.NameLocks = &NameLocks{}
 	}
 	return &FS{cfg, make(chan struct{}, maxConcurrentFetches)}
 }

@@ -96,6 +96,7 @@ type resolvedPath struct {
 	parent         catalog.Entry  // the parent directory
 	entry          *catalog.Entry // nil if the path does not exist
 	collidingEntry *catalog.Entry // an entry with a different but equivalent name; nil if none
+	mustNotCollide bool           // set by rejectCollision
 }
 
 // resolvePath resolves a path for a write. The parent directory must exist.
@@ -155,8 +156,10 @@ func (f *FS) missingParentError(ctx context.Context, dir string) error {
 	return ErrNoParent
 }
 
-// checkNoCollision returns an error if an entry with a different but equivalent name exists.
-func (p resolvedPath) checkNoCollision() error {
+// rejectCollision returns an error if an entry with a different but equivalent name exists.
+// Otherwise it makes the write to p repeat the check.
+func (p *resolvedPath) rejectCollision() error {
+	p.mustNotCollide = true
 	if p.collidingEntry != nil {
 		return &NameCollisionError{p.name, p.collidingEntry.Name}
 	}
@@ -214,8 +217,10 @@ func (f *FS) put(ctx context.Context, p string, opt PutOptions, content func() (
 	if err != nil {
 		return WriteResult{}, err
 	}
-	if err := s.checkNoCollision(); err != nil && opt.RejectNameCollision {
-		return WriteResult{}, err
+	if opt.RejectNameCollision {
+		if err := s.rejectCollision(); err != nil {
+			return WriteResult{}, err
+		}
 	}
 	op := catalog.Op{Kind: catalog.Put, Dir: s.parent.Node, Name: s.name, DeadProps: opt.Props, ModTime: f.catalogMillis(opt.ModTime), LastWriterWins: opt.LastWriterWins}
 	if s.entry != nil {
@@ -342,7 +347,7 @@ func (f *FS) Mkdir(ctx context.Context, p string, opt WriteOptions) (WriteResult
 	if s.entry != nil {
 		return WriteResult{}, ErrExists
 	}
-	if err := s.checkNoCollision(); err != nil {
+	if err := s.rejectCollision(); err != nil {
 		return WriteResult{}, err
 	}
 	return f.mkdir(ctx, s, nil, opt)
@@ -376,6 +381,13 @@ func (f *FS) Remove(ctx context.Context, p string, opt WriteOptions) (WriteResul
 
 // write applies an operation and returns its result.
 func (f *FS) write(ctx context.Context, s resolvedPath, op catalog.Op, minCopies int) (WriteResult, error) {
+	if s.mustNotCollide && s.entry == nil {
+		unlock, err := f.reserveName(ctx, s, op.Node)
+		if err != nil {
+			return WriteResult{}, err
+		}
+		defer unlock()
+	}
 	out, copies, err := f.cfg.Store.Write(ctx, f.cfg.Account, op, minCopies)
 	if err != nil {
 		return WriteResult{}, mapStoreError(err)
