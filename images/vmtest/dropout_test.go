@@ -56,9 +56,13 @@ func TestDiskDropout_Alone(t *testing.T) {
 func TestDiskDropout_WithFriend(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	houses, ssd := newHouses(t, 2), newUSBDisk(t)
-	_, m := startClaimedBox(t, Config{HouseNetwork: houses[0], ExtraQEMUArgs: usbArgs(ssd, "")})
+	c, m := startClaimedBox(t, Config{HouseNetwork: houses[0], ExtraQEMUArgs: usbArgs(ssd, "")})
 	d := &dropoutFixture{testUser: newUser(t, m, "anna", testPassword), image: ssd}
 	d.moveDataToDisk()
+	pressPowerButton(t, m) // only a direct boot can shorten the ten minutes before a second house counts
+	c.DirectBoot, c.ExtraKernelParams = true, layout.VoterPromotionDelayKernelArg(2*time.Second)
+	d.machine = startMachine(t, c)
+	d.waitAtMost(3*time.Minute, "the box starts", d.isHealthy)
 	d.logIn().waitForPublicAddr(houses[0])
 	d.addPeerProcess(houses[1])
 	d.dropOutUnderLoad(d.expectDisconnectedPage)

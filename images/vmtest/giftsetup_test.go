@@ -79,7 +79,7 @@ func TestGift_JoinsWhenCableArrivesLate(t *testing.T) {
 func (u *testUser) addPeerProcess(h *House) {
 	u.t.Helper()
 	program, dir := filepath.Join(rootTreePath(u.t, layout.AMD64), "user/redhen"), u.t.TempDir()
-	box := h.Command(context.WithoutCancel(u.t.Context()), program, "run", "--state", dir, "--http", "", "--with-parent")
+	box := h.Command(context.WithoutCancel(u.t.Context()), program, "run", "--state", dir, "--http", "", "--promote-after", "2s", "--with-parent")
 	in, err := box.StdinPipe()
 	if err == nil {
 		err = box.Start()
