@@ -286,6 +286,7 @@ func (a *Appliance) openGateway() (err error) {
 		Key: a.boxIdentity.Key, Box: a.boxIdentity.ID, Dir: a.cfg.StateDir, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.IsHTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
 		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites(), MapsPorts: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
 		UploadBytesPerSecond: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
+		OnRelaysChanged:      a.applyRelays,
 	})
 	return err
 }
@@ -294,9 +295,7 @@ func (a *Appliance) openGateway() (err error) {
 func (a *Appliance) openCircleServices() (err error) {
 	a.openHandover()
 	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.circle.WasEverClaimed)
-	if !a.boxIdentity.IsKeyless {
-		a.applyRelays()
-	}
+	a.applyRelays()
 	a.rejoinManager = rejoin.New(rejoin.Config{BoxKey: a.boxIdentity.Key, Dir: a.cfg.StateDir, Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, ProposeAdmission: a.circle.AdmitBox, SupportedFormatLevel: a.releaseManager.GuaranteedFormatLevel, Logger: a.log})
 	a.openRestoreDetector()
 	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})

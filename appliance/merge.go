@@ -7,7 +7,7 @@ import (
 func (a *Appliance) openMergeCoordinator() {
 	a.mergeCoordinator = circlemerge.New(circlemerge.Config{
 		BoxKey: a.boxIdentity.Key, RaftNode: a.raftNode, Host: a.p2pHost, Circle: a.circle, RejoinManager: a.rejoinManager, Vault: a.gateway.Vault, Logger: a.log,
-		HasRentedRelay: func() bool { return len(a.cfg.RentedRelays)+len(a.RentedRelays()) > 0 },
+		HasRentedRelay: func() bool { return len(a.allRentedRelays()) > 0 },
 		PublicName: func() string {
 			names := a.gateway.DomainManager.HostNames()
 			return append(names, "")[0]

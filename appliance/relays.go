@@ -50,6 +50,19 @@ func (a *Appliance) SetRentedRelays(relays []addrbook.RentedRelay) error {
 	return nil
 }
 
+// applyRelays makes the box use the relays that have invited the circle, those in Config and those
+// that a keeper has entered. A box without its key cannot prove to a relay that it is a member.
 func (a *Appliance) applyRelays() {
-	a.p2pHost.SetRentedRelays(slices.Concat(a.cfg.RentedRelays, a.RentedRelays()), a.circle.EncodedRosterChain)
+	if !a.boxIdentity.IsKeyless {
+		a.p2pHost.SetRentedRelays(a.allRentedRelays(), a.circle.EncodedRosterChain)
+	}
+}
+
+func (a *Appliance) allRentedRelays() (list []addrbook.RentedRelay) {
+	for _, r := range slices.Concat(a.gateway.DomainManager.InvitedRelayAddrs(), a.cfg.RentedRelays, a.RentedRelays()) {
+		if !slices.Contains(list, r) {
+			list = append(list, r)
+		}
+	}
+	return list
 }

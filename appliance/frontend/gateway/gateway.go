@@ -52,6 +52,7 @@ type Config struct {
 	Sites  site.Sites
 
 	UploadBytesPerSecond func() int64 // returns the upload rate limit that the box's keeper has set; 0 means unlimited
+	OnRelaysChanged      func()       // called when the relays that have invited the circle change
 	Logger               *slog.Logger
 }
 
@@ -107,6 +108,7 @@ func (g *Gateway) open() (err error) {
 	g.cfg.Host.Handle(ingress.ForwardProtocol, p2p.AllowRentedRelays, g.localListener.HandleStream)
 	g.cfg.Host.Handle(ingress.ConnectionFloodProtocol, p2p.AllowRentedRelays, g.HandleRelayFloodReport)
 	g.cfg.Host.Handle(domain.ProbeProtocol, p2p.AllowMembers, g.DomainManager.HandleProbeRequest)
+	g.cfg.Host.Handle(domain.SurveyProtocol, p2p.AllowMembers, g.DomainManager.HandleSurveyMessage)
 	if g.cfg.HTTPSAddr == "" {
 		return nil
 	}

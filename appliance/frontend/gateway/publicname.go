@@ -10,7 +10,6 @@ import (
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/public/certs"
-	"redhen/appliance/public/domain"
 )
 
 // maintainPublicName requests certificates for the circle's public domain name, and rotates the
@@ -52,7 +51,7 @@ func (g *Gateway) requestCertificates(ctx context.Context) error {
 		return err
 	}
 	return g.CertManager.SetOrders(ctx, certs.Order{
-		Domain: s.Domain, DNSProvider: domain.NewProvider(s).ChallengeProvider(), DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs,
+		Domain: s.Domain, DNSProvider: g.DomainManager.ChallengeProvider(s), DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs,
 		Email: s.ACMEContactEmail, Resolvers: s.Resolvers, SettingsFingerprint: string(settingsJSON),
 	})
 }

@@ -2,6 +2,7 @@ package domain
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,13 +18,17 @@ import (
 const (
 	desecAPIURL           = "https://desec.io/api/v1"
 	desecRequestTimeout   = 30 * time.Second
+	desecDefaultTTL       = 3600 // in seconds
 	maxDesecResponseBytes = 256 << 10
 )
 
 // desecProvider is a client for the desec.io API (https://desec.readthedocs.io). It sets address
 // records itself, because libdns/desec does not let a record change faster than once an hour.
 type desecProvider struct {
-	zone, token, baseURL string
+	zone, token        string
+	baseURL, updateURL string // of the REST API and the dynDNS endpoint
+	minTTL             int    // for the REST API, in seconds
+	limiter            *dynDNSLimiter
 }
 
 type desecDomain struct {
@@ -62,43 +67,39 @@ func (d *desecProvider) Prepare(ctx context.Context, s *Settings) error {
 	return nil
 }
 
-// SetAddresses reads the current records and writes only those that differ. desec.io allows 300
-// writes per day for a domain, but hardly limits reads.
-func (d *desecProvider) SetAddresses(ctx context.Context, hosts []HostRecord, ttl time.Duration) error {
-	current, err := d.fetchAddressSets(ctx)
+// UpdateCAA writes the CAA record set only if it differs, because desec.io allows 300 writes per day
+// for a domain.
+func (d *desecProvider) UpdateCAA(ctx context.Context, domain string, values, obsolete []string) error {
+	sets, err := d.fetchRRSets(ctx, "CAA")
 	if err != nil {
 		return err
 	}
-	var changed []desecRRSet
-	for _, h := range hosts {
-		for _, want := range rrSetsForHost(h, relativeName(h.Name, d.zone), ttl) {
-			if !current[want.key()].equal(want) {
-				changed = append(changed, want)
-			}
+	want := desecRRSet{Subname: relativeName(domain, d.zone), Type: "CAA"}
+	current := sets[want.key()]
+	want.TTL, want.Records = cmp.Or(max(current.TTL, d.minTTL), desecDefaultTTL), issueRecords(values)
+	for _, record := range current.Records {
+		if !slices.Contains(want.Records, record) && !slices.Contains(issueRecords(obsolete), record) {
+			want.Records = append(want.Records, record)
 		}
 	}
-	if len(changed) == 0 {
+	if current.equal(want) {
 		return nil
 	}
-	code, err := d.doJSON(ctx, "PATCH", "/domains/"+url.PathEscape(d.zone)+"/rrsets/", changed, nil)
+	code, err := d.doJSON(ctx, "PATCH", "/domains/"+url.PathEscape(d.zone)+"/rrsets/", []desecRRSet{want}, nil)
 	if err == nil && code != http.StatusOK {
 		err = fmt.Errorf("domain: desec.io answered %d", code)
 	}
 	return err
 }
 
-// rrSetsForHost returns the A and AAAA record sets of a host. Writing an empty set deletes it.
-func rrSetsForHost(h HostRecord, subname string, ttl time.Duration) []desecRRSet {
-	v4 := desecRRSet{subname, "A", int(ttl / time.Second), []string{}}
-	v6 := desecRRSet{subname, "AAAA", v4.TTL, []string{}}
-	for _, a := range h.Addrs {
-		if a.Is4() {
-			v4.Records = append(v4.Records, a.String())
-		} else {
-			v6.Records = append(v6.Records, a.String())
-		}
+// issueRecords returns CAA issue records in presentation format. The result is not nil, because
+// deleting a record set takes an empty JSON array.
+func issueRecords(values []string) []string {
+	records := []string{}
+	for _, v := range values {
+		records = append(records, `0 issue "`+v+`"`)
 	}
-	return []desecRRSet{v4, v6}
+	return records
 }
 
 // key returns the subname and type, which identify the set within its zone.
@@ -113,10 +114,10 @@ func (s desecRRSet) equal(t desecRRSet) bool {
 	return s.TTL == t.TTL && slices.Equal(slices.Sorted(slices.Values(s.Records)), slices.Sorted(slices.Values(t.Records)))
 }
 
-// fetchAddressSets returns the current A and AAAA record sets of the zone.
-func (d *desecProvider) fetchAddressSets(ctx context.Context) (map[[2]string]desecRRSet, error) {
+// fetchRRSets returns the zone's current record sets of the given types.
+func (d *desecProvider) fetchRRSets(ctx context.Context, types ...string) (map[[2]string]desecRRSet, error) {
 	all := map[[2]string]desecRRSet{}
-	for _, kind := range []string{"A", "AAAA"} {
+	for _, kind := range types {
 		var list []desecRRSet
 		code, err := d.doJSON(ctx, "GET", "/domains/"+url.PathEscape(d.zone)+"/rrsets/?type="+kind, nil, &list)
 		if err == nil && code != http.StatusOK {
@@ -132,14 +133,14 @@ func (d *desecProvider) fetchAddressSets(ctx context.Context) (map[[2]string]des
 	return all, nil
 }
 
-// parseRetryAfter parses a Retry-After header and clamps the result to between one minute and one
+// parseRetryAfter parses a Retry-After header and clamps the result to between one second and one
 // day. It returns one hour if the header is invalid.
 func parseRetryAfter(header string) time.Duration {
 	n, err := strconv.Atoi(header)
 	if err != nil {
 		return time.Hour
 	}
-	return min(max(time.Duration(n)*time.Second, time.Minute), 24*time.Hour)
+	return min(max(time.Duration(n)*time.Second, time.Second), 24*time.Hour)
 }
 
 // doJSON sends a request and decodes a successful response into out. Authorization failures and
@@ -159,6 +160,10 @@ func (d *desecProvider) doJSON(ctx context.Context, method, path string, in, out
 // doRequest is like doJSON but returns the raw body, so that the caller can also read error
 // responses.
 func (d *desecProvider) doRequest(ctx context.Context, method, path string, in any) (code int, respBody []byte, err error) {
+	return d.send(ctx, method, d.baseURL+path, in)
+}
+
+func (d *desecProvider) send(ctx context.Context, method, target string, in any) (code int, respBody []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, desecRequestTimeout)
 	defer cancel()
 	var body io.Reader
@@ -169,7 +174,7 @@ func (d *desecProvider) doRequest(ctx context.Context, method, path string, in a
 		}
 		body = bytes.NewReader(b)
 	}
-	req, err := http.NewRequestWithContext(ctx, method, d.baseURL+path, body)
+	req, err := http.NewRequestWithContext(ctx, method, target, body)
 	if err != nil {
 		return 0, nil, fmt.Errorf("domain: send request to desec.io: %w", err)
 	}

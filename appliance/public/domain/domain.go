@@ -1,14 +1,19 @@
 // Package domain keeps the DNS records of a circle's public domain pointing at its houses (dynamic
 // DNS).
 //
-// One box at a time, the Raft leader of the circle state, probes the addresses at which the houses
-// may be reachable from the internet. It publishes the addresses that respond through the DNS
-// provider. There are records for the domain itself, for one subdomain per house, and for a
-// wildcard that covers the subdomains of sites. Any surviving box can take over this job, because
-// every box stores the settings in encrypted form.
+// One box at a time, normally the Raft leader of the circle state, runs a survey: it has outsiders
+// probe the addresses at which the houses may be reachable from the internet. An outsider is a
+// rented relay, or a box in another house on another network. The box publishes the addresses that
+// respond through the DNS provider, and sends the survey to the other boxes for their [Reachability]
+// reports. There are records for the domain itself, for two subdomains per house, and for a wildcard
+// that covers the subdomains of sites. Any surviving box can take over this job without a quorum,
+// because every box stores the settings in encrypted form.
+//
+// The package also redeems relay invitations, writes CAA records and keeps former names working.
 package domain
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,10 +21,14 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+	"golang.org/x/sync/singleflight"
+
+	"redhen/appliance/public/relay/relayapi"
+	"redhen/appliance/public/webports"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
@@ -27,16 +36,31 @@ import (
 	"redhen/provision/roster"
 )
 
+// MinFormatLevel is the format level that a circle needs for relay invitations, [AlternatePort],
+// former names, home names and CAA records.
+const MinFormatLevel = 3
+
+// Router opens the web ports at this box's router. [webports.Manager] implements it.
+type Router interface {
+	Status() []webports.PortStatus
+	Try(ctx context.Context, ports ...uint16) []webports.PortStatus
+}
+
 // Config configures a [Manager]. The fields in the first group are required.
 type Config struct {
-	Self   ident.BoxID
-	Vault  Vault
-	Roster func() *roster.State
+	Self        ident.BoxID
+	Vault       AtomicVault
+	Roster      func() *roster.State
+	FormatLevel func() int // of the circle
+	Router      Router
+	RelayClient RelayClient
 	// LeaderStatus reports whether this box is the leader of the circle state, and whether there is a
 	// leader at all.
 	LeaderStatus func(ctx context.Context) (isLeader, hasLeader bool)
 	// PeerLinks returns the state of this box's connections to the other boxes.
 	PeerLinks func() []p2p.LinkStatus
+	// LinksChanged returns a channel that is closed at the next change of a link or an address.
+	LinksChanged func() <-chan struct{}
 	// BoxAddrs returns the known addresses of a box, both public and private.
 	BoxAddrs func(ident.BoxID) []netip.AddrPort
 	// OpenStream opens a stream to another box. It is used to ask that box whether a public address
@@ -57,15 +81,21 @@ type Config struct {
 	// RentedRelays returns the rented relays that forward visitors to the circle. If it is nil, there are
 	// none.
 	RentedRelays func() []addrbook.RentedRelay
+	// OnRelaysChanged, if set, is called when the result of [Manager.InvitedRelayAddrs] has changed.
+	OnRelaysChanged func()
+	// LANAddr, if set, returns this box's address in its home network, or the zero value.
+	LANAddr func() netip.Addr
+	// HasCertificate, if set, reports whether the circle has a valid certificate for a domain.
+	HasCertificate func(domain string) bool
 	// LookupIP resolves a host name. If it is nil, the system resolver is used.
 	LookupIP    func(ctx context.Context, name string) ([]netip.Addr, error)
-	NewProvider func(Settings) DNSProvider // nil means the package-level function NewProvider
+	NewProvider func(Settings) DNSProvider // nil means the provider that the settings select
 	// PendingSignupPath is the path of the file that stores this box's pending signup for a free domain.
 	// It is empty if the box does not sign up for domains.
 	PendingSignupPath string
 	DeSECURL          string // empty means the official API
+	DeSECUpdateURL    string // the dynDNS endpoint; empty means the official one
 
-	HTTPSPort     uint16           // port of the public listeners; 0 means 443
 	CheckInterval time.Duration    // 0 means 20 seconds
 	Now           func() time.Time // nil means time.Now
 	Logger        *slog.Logger     // nil discards logs
@@ -73,35 +103,39 @@ type Config struct {
 
 // Manager maintains the circle's public domain. It is safe for concurrent use.
 type Manager struct {
-	cfg              Config
-	peerProbeLimiter probeLimiter
+	cfg           Config
+	peerRequests  *semaphore.Weighted // limits the work that other boxes can start on this one
+	routerTests   singleflight.Group
+	dynDNSLimiter dynDNSLimiter
+	visits        chan visit
 
-	mu                 sync.Mutex // guards the fields below
-	probeFailureCounts map[endpoint]int
-	lastDNSUpdate      dnsUpdate
-	lastUpdateFailure  updateFailure
+	// Each of these fields is used by only one of the goroutines that Run starts.
+	updaters         map[string]*updater // by domain
+	lastSignupPollAt time.Time
 
-	lastSignupPollAt time.Time // when the free-domain signup was last polled; used only by Run
-}
-
-// endpoint is an IP address at which the public listener of a box may be reachable.
-type endpoint struct {
-	box ident.BoxID
-	ip  netip.Addr
-}
-
-// dnsUpdate is the last successful DNS update.
-type dnsUpdate struct {
-	hostRecords []HostRecord
-	settings    Settings
-	updatedAt   time.Time
+	mu            sync.Mutex // guards the fields below
+	survey        survey
+	relayStatuses map[ident.BoxID]relayapi.RelayStatus
 }
 
 // New returns a Manager. It maintains the DNS records only while [Manager.Run] is running.
 func New(cfg Config) (*Manager, error) {
-	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.LeaderStatus == nil || cfg.PeerLinks == nil || cfg.BoxAddrs == nil || cfg.OpenStream == nil || cfg.ProbeListener == nil {
+	if cfg.Self == "" || cfg.Vault == nil || cfg.Roster == nil || cfg.LeaderStatus == nil || cfg.PeerLinks == nil || cfg.BoxAddrs == nil || cfg.OpenStream == nil || cfg.ProbeListener == nil ||
+		cfg.FormatLevel == nil || cfg.Router == nil || cfg.RelayClient == nil || cfg.LinksChanged == nil {
 		return nil, errors.New("domain: incomplete config")
 	}
+	cfg.applyDefaults()
+	m := &Manager{
+		cfg: cfg, peerRequests: semaphore.NewWeighted(maxConcurrentPeerRequests), visits: make(chan visit, 1),
+		relayStatuses: map[ident.BoxID]relayapi.RelayStatus{},
+	}
+	if cfg.NewProvider == nil {
+		m.cfg.NewProvider = m.newProvider
+	}
+	return m, nil
+}
+
+func (cfg *Config) applyDefaults() {
 	if cfg.RentedRelays == nil {
 		cfg.RentedRelays = func() []addrbook.RentedRelay { return nil }
 	}
@@ -111,31 +145,31 @@ func New(cfg Config) (*Manager, error) {
 	if cfg.IsVisitorTrafficUsedUp == nil {
 		cfg.IsVisitorTrafficUsedUp = func(ident.BoxID) bool { return false }
 	}
-	if cfg.NewProvider == nil {
-		cfg.NewProvider = NewProvider
+	if cfg.OnRelaysChanged == nil {
+		cfg.OnRelaysChanged = func() {}
+	}
+	if cfg.LANAddr == nil {
+		cfg.LANAddr = func() netip.Addr { return netip.Addr{} }
+	}
+	if cfg.HasCertificate == nil {
+		cfg.HasCertificate = func(string) bool { return false }
 	}
 	if cfg.LookupIP == nil {
 		cfg.LookupIP = func(ctx context.Context, name string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", name)
 		}
 	}
-	if cfg.DeSECURL == "" {
-		cfg.DeSECURL = desecAPIURL
-	}
-	if cfg.HTTPSPort == 0 {
-		cfg.HTTPSPort = 443
-	}
-	if cfg.CheckInterval == 0 {
-		cfg.CheckInterval = 20 * time.Second
-	}
+	cfg.DeSECURL, cfg.DeSECUpdateURL = cmp.Or(cfg.DeSECURL, desecAPIURL), cmp.Or(cfg.DeSECUpdateURL, desecUpdateURL)
+	cfg.CheckInterval = cmp.Or(cfg.CheckInterval, 20*time.Second)
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Manager{cfg: cfg, probeFailureCounts: map[endpoint]int{}}, nil
 }
+
+func (m *Manager) hasFormatLevel() bool { return m.cfg.FormatLevel() >= MinFormatLevel }
 
 // PublicDomain returns the circle's public domain. It returns "" if the circle has none, or if this box
 // cannot read the settings yet.
@@ -147,58 +181,52 @@ func (m *Manager) PublicDomain() string {
 	return s.Domain
 }
 
-// HostNames returns all host names at which the web UI may be requested from the internet: the
-// circle's domain, the name of each house, and the aliases of the houses.
-func (m *Manager) HostNames() []string {
-	primary, aliases := m.primaryAndAliasNames()
-	names := append(primary, aliases...)
+// HostNames returns all host names at which the web UI may be requested: the circle's domain, and
+// the name, aliases and home name of each house. The same hosts under the former names follow.
+func (m *Manager) HostNames() (names []string) {
+	if s, ok, _ := m.Settings(); ok {
+		for _, name := range s.distinctDomains() {
+			primary, aliases := m.primaryAndAliasNames(name)
+			names = slices.Concat(names, primary, aliases)
+		}
+	}
 	return names[:min(len(names), relayauth.MaxHostnamesPerBox)]
 }
 
 // PrimaryHostNames returns the host names to show to users: the circle's domain and one name for
 // each house.
-func (m *Manager) PrimaryHostNames() []string {
-	primary, _ := m.primaryAndAliasNames()
-	return primary
+func (m *Manager) PrimaryHostNames() (names []string) {
+	if s, ok, _ := m.Settings(); ok {
+		names, _ = m.primaryAndAliasNames(s)
+	}
+	return names
 }
 
-func (m *Manager) primaryAndAliasNames() (primary, aliases []string) {
-	name := m.PublicDomain()
-	if name == "" {
-		return nil, nil
-	}
-	for _, labels := range m.houseLabels(m.cfg.Roster()) {
-		for i, label := range labels {
-			if i == 0 {
-				primary = append(primary, label+"."+name)
-			} else {
-				aliases = append(aliases, label+"."+name)
-			}
+func (m *Manager) primaryAndAliasNames(s Settings) (primary, aliases []string) {
+	for _, labels := range m.servedLabels(s) {
+		primary = append(primary, labels[0]+"."+s.Domain)
+		for _, label := range labels[1:] {
+			aliases = append(aliases, label+"."+s.Domain)
 		}
 	}
 	slices.Sort(primary)
 	slices.Sort(aliases)
-	return append([]string{name}, primary...), aliases
+	return append([]string{s.Domain}, primary...), aliases
 }
 
 // BoxesForHost returns the boxes that should preferably serve a host name, which for a house's
 // subdomain are the boxes in that house. It returns no boxes for the circle's domain itself. The
-// result known reports whether the name belongs to the circle or to one of its houses.
-func (m *Manager) BoxesForHost(name string) (boxes []ident.BoxID, known bool) {
-	circleDomain := m.PublicDomain()
-	if circleDomain == "" {
-		return nil, false
+// result known reports whether the host belongs to the circle or to one of its houses, under the
+// current name or a former one.
+func (m *Manager) BoxesForHost(host string) (boxes []ident.BoxID, known bool) {
+	s, _, _ := m.Settings()
+	name, label, ok := s.splitHost(host)
+	if !ok || label == "" {
+		return nil, ok
 	}
-	if name == circleDomain {
-		return nil, true
-	}
-	label, ok := strings.CutSuffix(name, "."+circleDomain)
-	if !ok {
-		return nil, false
-	}
-	r := m.cfg.Roster()
-	for id, labels := range m.houseLabels(r) {
-		if h, _ := r.House(id); slices.Contains(labels, label) {
+	for id, labels := range m.servedLabels(name) {
+		if slices.Contains(labels, label) {
+			h, _ := m.cfg.Roster().House(id)
 			return h.ActiveBoxIDs, len(h.ActiveBoxIDs) > 0
 		}
 	}
@@ -242,10 +270,9 @@ func (m *Manager) publishReport(ctx context.Context, t Problem) {
 	if previous := m.LatestReport(); previous.ProblemSince != 0 && previous.Problem == t {
 		return
 	}
-	raw, err := json.Marshal(StatusReport{t, m.cfg.Now().UnixMilli(), m.cfg.Self})
-	if err == nil {
-		err = m.cfg.Vault.Put(ctx, statusReportVaultEntry, raw)
-	}
+	ctx, cancel := context.WithTimeout(ctx, statusWriteTimeout)
+	defer cancel()
+	err := writeEntry(ctx, m.cfg.Vault, statusReportVaultEntry, StatusReport{t, m.cfg.Now().UnixMilli(), m.cfg.Self})
 	if err != nil && ctx.Err() == nil {
 		m.cfg.Logger.Warn("cannot publish domain status", "trouble", string(t), "err", err)
 	}

@@ -1,18 +1,12 @@
 package domain
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
-	"io"
-	"io/fs"
+	"fmt"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,198 +19,6 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/roster"
 )
-
-// memVault is an in-memory vault that all boxes share.
-type memVault struct {
-	mu      sync.Mutex
-	entries map[string][]byte
-	changed chan struct{}
-}
-
-func (v *memVault) Get(name string) ([]byte, error) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if b, ok := v.entries[name]; ok {
-		return b, nil
-	}
-	return nil, fs.ErrNotExist
-}
-
-func (v *memVault) Put(_ context.Context, name string, value []byte) error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	v.entries[name] = value
-	close(v.changed)
-	v.changed = make(chan struct{})
-	return nil
-}
-
-func (v *memVault) Delete(_ context.Context, name string) error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	delete(v.entries, name)
-	return nil
-}
-
-func (v *memVault) CircleChanged() <-chan struct{} {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.changed
-}
-
-// testEnv is a circle of three houses, as seen from the first box.
-type testEnv struct {
-	t      *testing.T
-	vault  *memVault
-	roster *roster.State
-	boxes  []ident.BoxID
-
-	mu             sync.Mutex
-	isLeader       bool
-	hasLeader      bool
-	linkStates     map[ident.BoxID]p2p.LinkState
-	addrs          map[ident.BoxID][]netip.AddrPort
-	reachable      map[netip.Addr]bool
-	lookupResult   []netip.Addr
-	updates        [][]HostRecord
-	updateAttempts int // number of attempted DNS updates
-	providerErr    error
-}
-
-func testKey(t *testing.T, b byte) ident.Key {
-	k, err := ident.KeyFromSeed([]byte(strings.Repeat(string(rune(b)), 32)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
-
-func newTestEnv(t *testing.T) *testEnv {
-	w := &testEnv{t: t, vault: &memVault{entries: map[string][]byte{}, changed: make(chan struct{})}, isLeader: true, hasLeader: true,
-		linkStates: map[ident.BoxID]p2p.LinkState{}, addrs: map[ident.BoxID][]netip.AddrPort{}, reachable: map[netip.Addr]bool{}}
-	first := testKey(t, 1)
-	changes := []roster.Change{roster.NewCreateCircleChange(roster.CreateCircleBody{
-		CircleName: "Hens", Box: first.BoxID(), BoxName: "a", HouseID: "0000000000000001", HouseName: "Mill Lane",
-		KeeperID: "0000000000000001", KeeperKey: testKey(t, 101).Public(), Time: 1,
-	}, first)}
-	for i, house := range []string{"Oak Street", "Hill Farm"} {
-		r, err := roster.Replay(changes)
-		if err != nil {
-			t.Fatal(err)
-		}
-		k := testKey(t, byte(i+2))
-		changes = append(changes, roster.NewAdmitChange(roster.AdmitBody{
-			Circle: r.Circle(), InviterBox: first.BoxID(), JoiningBox: k.BoxID(), BoxName: house, House: ident.HouseID(strings.Repeat("0", 15) + string(rune('2'+i))),
-			HouseName: house, KeeperID: ident.AccountID(strings.Repeat("0", 15) + string(rune('2'+i))), KeeperKey: testKey(t, byte(i+102)).Public(), Time: 2,
-		}, first, k))
-	}
-	var err error
-	if w.roster, err = roster.Replay(changes); err != nil {
-		t.Fatal(err)
-	}
-	for i := range 3 {
-		b := testKey(t, byte(i+1)).BoxID()
-		w.boxes = append(w.boxes, b)
-		w.addrs[b] = []netip.AddrPort{netip.AddrPortFrom(testAddr(i+1), 4717), netip.MustParseAddrPort("192.168.1.5:4717")}
-		w.linkStates[b] = p2p.LinkDirect
-	}
-	return w
-}
-
-func testAddr(n int) netip.Addr { return netip.AddrFrom4([4]byte{198, 51, 100, byte(n)}) }
-
-func (e *testEnv) peerLinks() (list []p2p.LinkStatus) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, b := range e.boxes[1:] {
-		list = append(list, p2p.LinkStatus{Box: b, State: e.linkStates[b]})
-	}
-	return list
-}
-
-func (e *testEnv) probe(_ context.Context, at netip.AddrPort, _ ident.BoxID) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if at.Port() != 443 || !e.reachable[at.Addr()] {
-		return errors.New("closed")
-	}
-	return nil
-}
-
-// openStream connects to the probe handler of another box that shares the same test environment.
-func (e *testEnv) openStream(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.linkStates[to] == p2p.LinkDown || protocol != ProbeProtocol {
-		return nil, errors.New("no link")
-	}
-	a, b := net.Pipe()
-	go func() {
-		e.newManager(to).HandleProbeRequest(ctx, e.boxes[0], pipeStream{b})
-		b.Close()
-	}()
-	return pipeStream{a}, nil
-}
-
-type pipeStream struct{ net.Conn }
-
-func (s pipeStream) Reset() error      { return s.Close() }
-func (s pipeStream) CloseWrite() error { return nil }
-
-func (e *testEnv) newManager(self ident.BoxID) *Manager {
-	d, err := New(Config{
-		Self: self, Vault: e.vault, Roster: func() *roster.State { return e.roster },
-		LeaderStatus: func(context.Context) (bool, bool) { e.mu.Lock(); defer e.mu.Unlock(); return e.isLeader, e.hasLeader },
-		PeerLinks:    e.peerLinks,
-		BoxAddrs:     func(b ident.BoxID) []netip.AddrPort { e.mu.Lock(); defer e.mu.Unlock(); return e.addrs[b] },
-		OpenStream:   e.openStream, ProbeListener: e.probe,
-		LookupIP:    func(context.Context, string) ([]netip.Addr, error) { return e.lookupResult, nil },
-		NewProvider: func(Settings) DNSProvider { return (*fakeProvider)(e) },
-	})
-	if err != nil {
-		e.t.Fatal(err)
-	}
-	return d
-}
-
-// fakeProvider is a DNS provider that records the updates that it receives.
-type fakeProvider testEnv
-
-func (p *fakeProvider) Prepare(context.Context, *Settings) error { return p.providerErr }
-func (p *fakeProvider) ChallengeProvider() DNSChallengeProvider  { return nil }
-func (p *fakeProvider) SetAddresses(_ context.Context, hosts []HostRecord, ttl time.Duration) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.updateAttempts++
-	if p.providerErr == nil {
-		p.updates = append(p.updates, hosts)
-		p.lookupResult = hosts[0].Addrs
-	}
-	return p.providerErr
-}
-
-func (e *testEnv) setDomain() {
-	e.t.Helper()
-	if err := e.newManager(e.boxes[0]).SetSettings(e.t.Context(), Settings{Domain: "Hens.Dedyn.io.", DNSProvider: ProviderDeSEC, DesecToken: "t"}); err != nil {
-		e.t.Fatal(err)
-	}
-}
-
-// runFor runs d for the given duration.
-func (e *testEnv) runFor(d *Manager, duration time.Duration) {
-	ctx, cancel := context.WithTimeout(e.t.Context(), duration)
-	defer cancel()
-	d.Run(ctx)
-}
-
-func (e *testEnv) lastUpdate() []HostRecord {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if len(e.updates) == 0 {
-		return nil
-	}
-	return e.updates[len(e.updates)-1]
-}
 
 func addrComparer() cmp.Option {
 	return cmp.Comparer(func(a, b netip.Addr) bool { return a == b })
@@ -232,7 +34,7 @@ func TestManager_PublishesReachableHouses(t *testing.T) {
 		d := w.newManager(w.boxes[0])
 		w.runFor(d, 50*time.Second)
 		both := []netip.Addr{testAddr(1), testAddr(2)}
-		want := []HostRecord{{"hens.dedyn.io", both}, {"hill-farm.hens.dedyn.io", both}, {"mill-lane.hens.dedyn.io", both[:1]}, {"oak-street.hens.dedyn.io", both[1:]}}
+		want := []HostRecord{{Name: "hens.dedyn.io", Addrs: both}, {Name: "hill-farm.hens.dedyn.io", Addrs: both}, {Name: "mill-lane.hens.dedyn.io", Addrs: both[:1]}, {Name: "oak-street.hens.dedyn.io", Addrs: both[1:]}}
 		if diff := cmp.Diff(want, w.lastUpdate(), addrComparer()); diff != "" || len(w.updates) != 1 {
 			t.Errorf("written %d times: %s", len(w.updates), diff)
 		}
@@ -269,7 +71,7 @@ func TestManager_FollowsHouseRename(t *testing.T) {
 		all := []netip.Addr{testAddr(1)}
 		rename("Mill Road")
 		w.runFor(d, 50*time.Second)
-		want := []HostRecord{{"hens.dedyn.io", all}, {"hill-farm.hens.dedyn.io", all}, {"mill-lane.hens.dedyn.io", all}, {"mill-road.hens.dedyn.io", all}, {"oak-street.hens.dedyn.io", all}}
+		want := []HostRecord{{Name: "hens.dedyn.io", Addrs: all}, {Name: "hill-farm.hens.dedyn.io", Addrs: all}, {Name: "mill-lane.hens.dedyn.io", Addrs: all}, {Name: "mill-road.hens.dedyn.io", Addrs: all}, {Name: "oak-street.hens.dedyn.io", Addrs: all}}
 		if diff := cmp.Diff(want, w.lastUpdate(), addrComparer()); diff != "" {
 			t.Error(diff)
 		}
@@ -425,6 +227,8 @@ func TestSettings_RejectsInvalidValues(t *testing.T) {
 		"bad key":       func(s *Settings) { s.TSIGSecret = "%" },
 		"line break":    func(s *Settings) { s.ACMEContactEmail = "a@b\nc" },
 		"authority":     func(s *Settings) { s.ACMEDirectoryURL = "http://x/" },
+		"port":          func(s *Settings) { s.Port = 8080 },
+		"search":        func(s *Settings) { s.CTSearch = "certspotter" },
 		"authority key": func(s *Settings) { s.RootCAs = "x" },
 	} {
 		s := good
@@ -470,63 +274,6 @@ func TestProbe_AllowsOnlyAnnouncedPublicAddresses(t *testing.T) {
 	}
 }
 
-// TestDeSECProvider_CreatesZoneAndSetsAddresses tests against a fake that follows the desec.io
-// documentation. A free domain is registered, and its addresses are replaced.
-func TestDeSECProvider_CreatesZoneAndSetsAddresses(t *testing.T) {
-	var requests []string
-	var sets []desecRRSet
-	taken := false
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		requests = append(requests, r.Method+" "+r.URL.Path)
-		body, _ := io.ReadAll(r.Body)
-		switch {
-		case r.Header.Get("Authorization") != "Token right":
-			w.WriteHeader(http.StatusUnauthorized)
-		case r.Method == "GET" && !taken:
-			w.WriteHeader(http.StatusNotFound)
-		case r.Method == "POST" && strings.Contains(string(body), "foxes"):
-			w.WriteHeader(http.StatusBadRequest)
-		case r.Method == "POST":
-			taken = true
-			w.WriteHeader(http.StatusCreated)
-			io.WriteString(w, `{"name":"hens.dedyn.io","minimum_ttl":120}`)
-		case strings.HasSuffix(r.URL.Path, "/rrsets/") && r.Method == "GET":
-			io.WriteString(w, `[{"subname":"oak","type":"A","ttl":120,"records":["198.51.100.2"]}]`)
-		case r.Method == "GET":
-			io.WriteString(w, `{"name":"hens.dedyn.io","minimum_ttl":120}`)
-		case r.Method == "PATCH":
-			if err := json.Unmarshal(body, &sets); err != nil {
-				w.WriteHeader(http.StatusBadRequest)
-			}
-		}
-	}))
-	defer srv.Close()
-	s := Settings{}
-	p := &desecProvider{zone: "hens.dedyn.io", token: "right", baseURL: srv.URL}
-	for range 2 {
-		if err := p.Prepare(t.Context(), &s); err != nil || s.MinTTL != 120 {
-			t.Fatalf("%v, %d s", err, s.MinTTL)
-		}
-	}
-	if want := []string{"GET /domains/hens.dedyn.io/", "POST /domains/", "GET /domains/hens.dedyn.io/"}; !slices.Equal(requests, want) {
-		t.Errorf("asked %q", requests)
-	}
-	if err := p.SetAddresses(t.Context(), []HostRecord{{"hens.dedyn.io", []netip.Addr{testAddr(1)}}, {"oak.hens.dedyn.io", nil}}, 2*time.Minute); err != nil {
-		t.Fatal(err)
-	}
-	want := []desecRRSet{{"", "A", 120, []string{"198.51.100.1"}}, {"oak", "A", 120, []string{}}}
-	if d := cmp.Diff(want, sets); d != "" {
-		t.Error(d)
-	}
-	taken = false
-	if err := (&desecProvider{"foxes.dedyn.io", "right", srv.URL}).Prepare(t.Context(), &s); !errors.Is(err, ErrDomainUnavailable) {
-		t.Errorf("a name of others: %v", err)
-	}
-	if err := (&desecProvider{"hens.dedyn.io", "wrong", srv.URL}).Prepare(t.Context(), &s); !errors.Is(err, ErrTokenRejected) {
-		t.Errorf("a wrong token: %v", err)
-	}
-}
-
 // TestRFC2136Provider_SendsSignedUpdate checks that all changes are sent in one signed update, and
 // that a wrong key is distinguished from an unreachable server.
 func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
@@ -551,8 +298,8 @@ func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
 	defer srv.Shutdown()
 	s := Settings{Domain: "hens.example.org", DNSProvider: ProviderRFC2136, NameServer: l.Addr().String(), TSIGKeyName: "k", TSIGSecret: secret}
 	s.normalize()
-	p := NewProvider(s)
-	if err := p.SetAddresses(t.Context(), []HostRecord{{"hens.example.org", []netip.Addr{testAddr(1), netip.MustParseAddr("2001:db8::1")}}}, time.Minute); err != nil {
+	p := &rfc2136Provider{s}
+	if err := p.SetAddresses(t.Context(), []HostRecord{{Name: "hens.example.org", Addrs: []netip.Addr{testAddr(1), netip.MustParseAddr("2001:db8::1")}}}, time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	var lines []string
@@ -569,12 +316,19 @@ func TestRFC2136Provider_SendsSignedUpdate(t *testing.T) {
 	if !slices.Equal(lines, want) {
 		t.Errorf("update: %q", lines)
 	}
+	if err := p.UpdateCAA(t.Context(), s.Domain, []string{"new"}, []string{"old"}); err != nil {
+		t.Fatal(err)
+	}
+	// Class NONE deletes a single record, and leaves the owner's (RFC 2136, section 2.5.4).
+	if update := fmt.Sprint((<-got).Ns); strings.ReplaceAll(update, "\t", " ") != `[hens.example.org. 0 NONE CAA 0 issue "old" hens.example.org. 60 IN CAA 0 issue "new"]` {
+		t.Errorf("CAA update: %s", update)
+	}
 	s.TSIGSecret = "eHh4eHh4eHh4eHh4eHh4eHh4eHh4eHh4"
-	if err := NewProvider(s).Prepare(t.Context(), &s); !errors.Is(err, ErrTokenRejected) {
+	if err := (&rfc2136Provider{s}).Prepare(t.Context(), &s); !errors.Is(err, ErrTokenRejected) {
 		t.Errorf("a wrong key: %v", err)
 	}
 	s.NameServer = "127.0.0.1:1"
-	if err := NewProvider(s).Prepare(t.Context(), &s); err == nil || errors.Is(err, ErrTokenRejected) {
+	if err := (&rfc2136Provider{s}).Prepare(t.Context(), &s); err == nil || errors.Is(err, ErrTokenRejected) {
 		t.Errorf("no server: %v", err)
 	}
 }

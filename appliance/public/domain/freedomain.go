@@ -37,6 +37,8 @@ type PendingSignup struct {
 	Domain    string    `json:"domain"`
 	Email     string    `json:"email"`
 	StartedAt time.Time `json:"since"`
+	// Port is [AlternatePort] if the router test before the signup chose it, and otherwise 0.
+	Port uint16 `json:"port,omitempty"`
 	// Expired reports that the link in the confirmation email was not opened while it was valid.
 	Expired bool `json:"late,omitempty"`
 
@@ -74,8 +76,13 @@ func (m *Manager) StartSignup(ctx context.Context, f SignupRequest) error {
 	if !isValidDomain(name) {
 		return newSettingError("no-name", "name", f.Domain)
 	}
-	w := PendingSignup{Domain: name, Email: strings.TrimSpace(f.Email), StartedAt: m.cfg.Now(), Password: rand.Text()}
-	err := m.accountClient().register(ctx, registrationRequest{
+	old, _, _ := m.Settings()
+	planned, err := m.replaceName(old, Settings{Domain: name})
+	if err != nil {
+		return err
+	}
+	w := PendingSignup{Domain: name, Port: planned.Port, Email: strings.TrimSpace(f.Email), StartedAt: m.cfg.Now(), Password: rand.Text()}
+	err = m.accountClient().register(ctx, registrationRequest{
 		Email: w.Email, Password: w.Password, Domain: name, CaptchaSolution: captchaSolution{f.CaptchaID, strings.TrimSpace(f.CaptchaSolution)},
 	})
 	if err != nil {
@@ -161,7 +168,7 @@ func (m *Manager) pollSignup(ctx context.Context) {
 		return
 	}
 	m.lastSignupPollAt = now
-	ctx, cancel := context.WithTimeout(ctx, domainCheckTimeout)
+	ctx, cancel := context.WithTimeout(ctx, desecRequestTimeout)
 	defer cancel()
 	if w.APIToken == "" {
 		token, err := m.accountClient().createToken(ctx, w.Email, w.Password)
@@ -177,7 +184,7 @@ func (m *Manager) pollSignup(ctx context.Context) {
 			m.cfg.Logger.Warn("cannot complete free domain signup", "err", err)
 		}
 	}
-	err := m.SetSettings(ctx, Settings{Domain: w.Domain, DNSProvider: ProviderDeSEC, DesecToken: w.APIToken, ACMEContactEmail: w.Email})
+	err := m.SetSettings(ctx, Settings{Domain: w.Domain, Port: w.Port, DNSProvider: ProviderDeSEC, DesecToken: w.APIToken, ACMEContactEmail: w.Email})
 	if err == nil {
 		err = m.ClearSignup()
 	}

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,25 +15,17 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// fakeDeSEC imitates desec.io as its documentation describes it. It has one account, which becomes
-// active when its email address is confirmed.
+// fakeDeSEC imitates the account API of desec.io (desec-io/desec-stack, docs/auth/account.rst). It
+// has one account, which becomes active when its email address is confirmed.
 type fakeDeSEC struct {
 	confirmed, requiresTwoFactor bool
 	email, password              string
 	domains                      []string
 	loginCount                   int
-	writeCount, readCount        int
-	rrSets                       []desecRRSet
-	retryAfterHeader             string // if set, every request gets a 429 with this Retry-After
 }
 
 func (f *fakeDeSEC) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	respond := func(code int, text string) { w.WriteHeader(code); io.WriteString(w, text) }
-	if f.retryAfterHeader != "" {
-		w.Header().Set("Retry-After", f.retryAfterHeader)
-		respond(429, "")
-		return
-	}
 	body, _ := io.ReadAll(r.Body)
 	var in struct {
 		Email, Password, Domain string
@@ -74,19 +65,7 @@ func (f *fakeDeSEC) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			respond(404, "{}")
 			return
 		}
-		respond(200, `{"name":"hens.dedyn.io","minimum_ttl":60}`)
-	case "GET /domains/hens.dedyn.io/rrsets/":
-		f.readCount++
-		list := []desecRRSet{}
-		for _, s := range f.rrSets {
-			if s.Type == r.URL.Query().Get("type") {
-				list = append(list, s)
-			}
-		}
-		json.NewEncoder(w).Encode(list)
-	case "PATCH /domains/hens.dedyn.io/rrsets/":
-		f.writeCount++
-		json.Unmarshal(body, &f.rrSets)
+		respond(200, `{"name":"hens.dedyn.io","minimum_ttl":3600}`)
 	default:
 		respond(204, "")
 	}
@@ -191,29 +170,6 @@ func TestUseExistingAccount_CreatesToken(t *testing.T) {
 	}
 	if s, _, _ := d.Settings(); s.DesecToken != "kept" {
 		t.Errorf("%+v", s)
-	}
-}
-
-// TestDeSECProvider_SkipsUnchangedRecords checks that records that are already correct are not
-// written again, because desec.io allows only 300 writes per day.
-func TestDeSECProvider_SkipsUnchangedRecords(t *testing.T) {
-	o := &fakeDeSEC{domains: []string{"hens.dedyn.io"}}
-	srv := httptest.NewServer(o)
-	defer srv.Close()
-	p := &desecProvider{"hens.dedyn.io", "kept", srv.URL}
-	hosts := []HostRecord{{"hens.dedyn.io", []netip.Addr{testAddr(1), testAddr(2)}}, {"oak.hens.dedyn.io", nil}}
-	for range 3 {
-		if err := p.SetAddresses(t.Context(), hosts, time.Minute); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if o.writeCount != 1 || len(o.rrSets) != 1 {
-		t.Errorf("%d writes of %+v, want one of what is new", o.writeCount, o.rrSets)
-	}
-	o.retryAfterHeader = "90"
-	var rateLimit *RateLimitError
-	if err := p.SetAddresses(t.Context(), hosts, time.Minute); !errors.As(err, &rateLimit) || rateLimit.RetryAfter != 90*time.Second {
-		t.Errorf("told to wait: %v", err)
 	}
 }
 

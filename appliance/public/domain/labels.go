@@ -28,6 +28,15 @@ func (m *Manager) houseLabels(r *roster.State) map[ident.HouseID][]string {
 	return byHouse
 }
 
+// servedLabels returns the labels of each house under a name, followed by that of its home name.
+func (m *Manager) servedLabels(s Settings) map[ident.HouseID][]string {
+	labels := m.houseLabels(m.cfg.Roster())
+	for house, label := range m.homeLabels(s) {
+		labels[house] = append(labels[house], label)
+	}
+	return labels
+}
+
 // HasWildcard reports whether all subdomains of the circle's domain resolve to the circle and are
 // covered by its certificate.
 func (m *Manager) HasWildcard() bool {

@@ -1,7 +1,6 @@
 package domain
 
 import (
-	"net/netip"
 	"slices"
 	"testing"
 
@@ -21,9 +20,11 @@ func TestManager_PublishesWildcardAndYieldsLabelsToSites(t *testing.T) {
 	if err := d.SetSettings(t.Context(), s); err != nil {
 		t.Fatal(err)
 	}
+	w.formatLevel, w.reachable[testAddr(1)], w.reachable[testAddr(2)] = 2, true, true
+	sv := d.runSurvey(t.Context(), inspectRequest{Ports: s.ports()})
 	records := func() map[string]int {
 		all := map[string]int{}
-		for _, h := range d.desiredHostRecords(s, map[ident.BoxID][]netip.Addr{w.boxes[0]: {testAddr(1)}, w.boxes[1]: {testAddr(2)}}) {
+		for _, h := range d.desiredHostRecords(s, sv) {
 			all[relativeName(h.Name, s.Domain)] = len(h.Addrs)
 		}
 		return all

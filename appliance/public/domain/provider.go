@@ -33,11 +33,14 @@ func (e *RateLimitError) Error() string {
 	return fmt.Sprintf("domain: the provider asks to retry after %v", e.RetryAfter)
 }
 
-// HostRecord is a host name with all of its addresses. An empty Addrs means that the name has no
-// address records.
+// HostRecord is a host name with all of its addresses. A record with only a name means that the
+// name has no address records.
 type HostRecord struct {
 	Name  string // fully qualified, without the trailing dot
 	Addrs []netip.Addr
+	// RelayIPv4 and RelayIPv6 add the relay's addresses of that family. Only [ProviderRelay]
+	// receives them, because each of its relays answers with its own addresses.
+	RelayIPv4, RelayIPv6 bool
 }
 
 // DNSProvider manages the DNS records of a domain.
@@ -46,9 +49,12 @@ type DNSProvider interface {
 	// domain if the provider offers it for free. It fills in the settings that the provider
 	// dictates.
 	Prepare(ctx context.Context, s *Settings) error
-	// SetAddresses replaces all address records of the hosts. An error either wraps
-	// [ErrTokenRejected] or describes a failure to communicate with the provider.
+	// SetAddresses replaces all address records of the hosts, the first of which is the domain
+	// itself. An error either wraps [ErrTokenRejected] or describes why the provider was not updated.
 	SetAddresses(ctx context.Context, hosts []HostRecord, ttl time.Duration) error
+	// UpdateCAA gives the domain a CAA issue record for each of values, and deletes those for the
+	// obsolete values. It keeps the CAA records that others have written.
+	UpdateCAA(ctx context.Context, domain string, values, obsolete []string) error
 	// ChallengeProvider returns the client that creates the records for ACME DNS-01 challenges. It
 	// returns nil if the provider cannot do that.
 	ChallengeProvider() DNSChallengeProvider
@@ -61,11 +67,19 @@ type DNSChallengeProvider interface {
 	libdns.RecordDeleter
 }
 
-// NewProvider returns the provider that the settings select.
-func NewProvider(s Settings) DNSProvider {
+// ChallengeProvider returns the client that creates the records for the ACME DNS-01 challenges of a
+// current or former name. It returns nil if the name's provider cannot do that.
+func (m *Manager) ChallengeProvider(s Settings) DNSChallengeProvider {
+	return m.cfg.NewProvider(s).ChallengeProvider()
+}
+
+// newProvider returns the provider that the settings select.
+func (m *Manager) newProvider(s Settings) DNSProvider {
 	switch s.DNSProvider {
 	case ProviderDeSEC:
-		return &desecProvider{zone: s.Zone, token: s.DesecToken, baseURL: desecAPIURL}
+		return &desecProvider{zone: s.Zone, token: s.DesecToken, baseURL: m.cfg.DeSECURL, updateURL: m.cfg.DeSECUpdateURL, minTTL: s.MinTTL, limiter: &m.dynDNSLimiter}
+	case ProviderRelay:
+		return relayProvider{m.cfg.RelayClient, s.Domain, m.admissionFor}
 	case ProviderRFC2136:
 		return &rfc2136Provider{s}
 	}
@@ -77,6 +91,7 @@ type manualProvider struct{}
 
 func (manualProvider) Prepare(context.Context, *Settings) error                        { return nil }
 func (manualProvider) SetAddresses(context.Context, []HostRecord, time.Duration) error { return nil }
+func (manualProvider) UpdateCAA(context.Context, string, []string, []string) error     { return nil }
 func (manualProvider) ChallengeProvider() DNSChallengeProvider                         { return nil }
 
 // rfc2136Provider is a name server that accepts TSIG-signed dynamic updates (RFC 2136, RFC 8945).
@@ -111,6 +126,19 @@ func (p *rfc2136Provider) SetAddresses(ctx context.Context, hosts []HostRecord, 
 		if len(rrs) > 0 {
 			msg.Insert(rrs)
 		}
+	}
+	return p.sendUpdate(ctx, msg)
+}
+
+func (p *rfc2136Provider) UpdateCAA(ctx context.Context, domain string, values, obsolete []string) error {
+	header := dns.RR_Header{Name: dns.Fqdn(domain), Rrtype: dns.TypeCAA, Ttl: uint32(p.settings.recordTTL() / time.Second)}
+	msg := new(dns.Msg)
+	msg.SetUpdate(dns.Fqdn(p.settings.Zone))
+	for _, v := range obsolete {
+		msg.Remove([]dns.RR{&dns.CAA{Hdr: header, Tag: "issue", Value: v}})
+	}
+	for _, v := range values {
+		msg.Insert([]dns.RR{&dns.CAA{Hdr: header, Tag: "issue", Value: v}})
 	}
 	return p.sendUpdate(ctx, msg)
 }

@@ -2,13 +2,10 @@ package domain
 
 import (
 	"cmp"
-	"context"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -36,6 +33,16 @@ const (
 	DefaultPort   = 443
 	AlternatePort = 8443 // for routers that refuse to forward ports below 1024
 )
+
+func isWebPort(port uint16) bool { return port == DefaultPort || port == AlternatePort }
+
+// omitDefaultPort returns the form in which a port is stored and sent.
+func omitDefaultPort(port uint16) uint16 {
+	if port == DefaultPort {
+		return 0
+	}
+	return port
+}
 
 // MaxFormerNames is the maximum length of [Settings.Former].
 const MaxFormerNames = 2
@@ -74,6 +81,8 @@ type Settings struct {
 	// Former lists the earlier names that still work, newest first. An entry differs from the
 	// current name in its domain, its port or both.
 	Former []Settings `json:"former,omitempty"`
+	// ReplacedAt is when a former name stopped being the current one, in Unix milliseconds.
+	ReplacedAt int64 `json:"replacedAt,omitempty"`
 }
 
 // HTTPSPort returns the port on which the name is served.
@@ -110,6 +119,7 @@ const (
 	settingsVaultEntry     = "domain/settings"
 	statusReportVaultEntry = "domain/report"
 	maxDomainLength        = 100 // in bytes; certificate names are derived from the domain
+	maxLabelLength         = 63
 	maxSettingsFieldLength = 4 << 10
 )
 
@@ -118,7 +128,7 @@ func isValidDomain(s string) bool {
 		return false
 	}
 	for label := range strings.SplitSeq(s, ".") {
-		if label == "" || len(label) > 63 || strings.HasPrefix(label, "-") || strings.HasSuffix(label, "-") ||
+		if label == "" || len(label) > maxLabelLength || strings.HasPrefix(label, "-") || strings.HasSuffix(label, "-") ||
 			strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
 			return false
 		}
@@ -132,6 +142,9 @@ func (s *Settings) normalize() {
 	name := func(s string) string { return strings.ToLower(strings.TrimSuffix(strings.TrimSpace(s), ".")) }
 	s.Domain, s.Zone, s.TSIGKeyName, s.TSIGAlgorithm = name(s.Domain), name(s.Zone), name(s.TSIGKeyName), name(s.TSIGAlgorithm)
 	s.DesecToken, s.TSIGSecret, s.NameServer = strings.TrimSpace(s.DesecToken), strings.TrimSpace(s.TSIGSecret), strings.TrimSpace(s.NameServer)
+	if s.CTSearch = strings.TrimRight(strings.TrimSpace(s.CTSearch), "/"); strings.EqualFold(s.CTSearch, CTSearchOff) {
+		s.CTSearch = CTSearchOff
+	}
 	if s.Zone == "" {
 		s.Zone = s.Domain
 	}
@@ -147,7 +160,7 @@ func (s *Settings) normalize() {
 
 // validate returns an [i18n.Error] if the settings are invalid.
 func (s *Settings) validate() error {
-	for _, f := range append([]string{s.DesecToken, s.NameServer, s.TSIGKeyName, s.TSIGSecret, s.ACMEDirectoryURL, s.ACMEContactEmail}, s.Resolvers...) {
+	for _, f := range append([]string{s.DesecToken, s.NameServer, s.TSIGKeyName, s.TSIGSecret, s.ACMEDirectoryURL, s.ACMEContactEmail, s.CTSearch}, s.Resolvers...) {
 		if len(f) > maxSettingsFieldLength || strings.ContainsAny(f, "\r\n\x00") {
 			return newSettingError("long")
 		}
@@ -160,6 +173,10 @@ func (s *Settings) validate() error {
 		return newSettingError("no-name", "name", s.Domain)
 	case s.Domain != s.Zone && !strings.HasSuffix(s.Domain, "."+s.Zone):
 		return newSettingError("zone", "name", s.Domain, "zone", s.Zone)
+	case !isWebPort(s.HTTPSPort()):
+		return newSettingError("port")
+	case !isValidCTSearch(s.CTSearch):
+		return newSettingError("ct-search", "address", s.CTSearch)
 	}
 	if err := s.validateCA(); err != nil {
 		return err
@@ -173,11 +190,16 @@ func (s *Settings) validate() error {
 		if _, err := base64.StdEncoding.DecodeString(s.TSIGSecret); err != nil || s.NameServer == "" || s.TSIGKeyName == "" || s.TSIGSecret == "" {
 			return newSettingError("key")
 		}
-	case ProviderManual:
+	case ProviderManual, ProviderRelay:
 	default:
 		return newSettingError("provider", "provider", s.DNSProvider, "known", strings.Join([]string{ProviderDeSEC, ProviderRFC2136, ProviderManual}, ", "))
 	}
 	return nil
+}
+
+func isValidCTSearch(value string) bool {
+	u, err := url.Parse(value)
+	return value == "" || value == CTSearchOff || err == nil && (u.Scheme == "https" || u.Scheme == "http") && u.Host != ""
 }
 
 func (s *Settings) validateCA() error {
@@ -190,64 +212,10 @@ func (s *Settings) validateCA() error {
 	return nil
 }
 
-// Vault is the encrypted store that holds the settings. *vault.Vault implements it.
-type Vault interface {
-	Get(name string) ([]byte, error)
-	Put(ctx context.Context, name string, value []byte) error
-	Delete(ctx context.Context, name string) error
-	CircleChanged() <-chan struct{}
-}
-
-// Settings returns the stored settings, including secrets. The result ok is false if no domain is
-// set.
-func (m *Manager) Settings() (s Settings, ok bool, err error) {
-	raw, err := m.cfg.Vault.Get(settingsVaultEntry)
-	if errors.Is(err, fs.ErrNotExist) {
-		return s, false, nil
-	}
-	if err != nil {
-		return s, false, err
-	}
-	if err := json.Unmarshal(raw, &s); err != nil {
-		return s, false, fmt.Errorf("domain: settings: %w", err)
-	}
-	return s, true, nil
-}
-
-// SetSettings verifies the credentials with the provider and stores the settings. If the provider
-// offers the domain for free, the domain is registered. The error is an *i18n.Error or an error
-// from writing the circle state.
-func (m *Manager) SetSettings(ctx context.Context, s Settings) error {
-	s.normalize()
-	if err := s.validate(); err != nil {
-		return err
-	}
-	p := m.cfg.NewProvider(s)
-	if err := p.Prepare(ctx, &s); err != nil {
-		m.cfg.Logger.Info("cannot set up domain at the provider", "name", s.Domain, "err", err)
-		return toSettingError(s, err)
-	}
-	s.CredentialsSetAt = m.cfg.Now().UnixMilli()
-	raw, err := json.Marshal(s)
-	if err != nil {
-		return fmt.Errorf("domain: settings: %w", err)
-	}
-	if err := m.cfg.Vault.Delete(ctx, statusReportVaultEntry); err != nil {
-		return err
-	}
-	return m.cfg.Vault.Put(ctx, settingsVaultEntry, raw)
-}
-
-// ClearSettings deletes the domain settings. The records at the provider are left unchanged.
-func (m *Manager) ClearSettings(ctx context.Context) error {
-	if err := m.cfg.Vault.Delete(ctx, statusReportVaultEntry); err != nil {
-		return err
-	}
-	return m.cfg.Vault.Delete(ctx, settingsVaultEntry)
-}
-
 func toSettingError(s Settings, err error) error {
 	switch {
+	case errors.Is(err, errNoAdmission):
+		return newSettingError("needs-invitation", "name", s.Domain)
 	case errors.Is(err, ErrCreateNotPermitted):
 		return newSettingError("may-not-take", "provider", s.ProviderName(), "name", s.Domain)
 	case errors.Is(err, ErrTokenRejected):
@@ -260,8 +228,11 @@ func toSettingError(s Settings, err error) error {
 
 // ProviderName returns the provider's name for display, or "" if there is no provider.
 func (s *Settings) ProviderName() string {
-	if s.DNSProvider == ProviderDeSEC {
+	switch s.DNSProvider {
+	case ProviderDeSEC:
 		return "desec.io"
+	case ProviderRelay:
+		return s.Zone
 	}
 	return s.NameServer
 }
