@@ -72,9 +72,6 @@ func (s *state) claim(circle ident.CircleID, names, proved []string) {
 	}
 }
 
-// announcement is the last list of host names from a box, and the part that the relay accepted.
-type announcement struct{ names, accepted []string }
-
 // claimHostnames stores the claims that follow from a box's announcement, and returns the names that
 // belong to the box's circle.
 func (r *Relay) claimHostnames(circle ident.CircleID, box ident.BoxID, names []string) ([]string, error) {
@@ -92,10 +89,10 @@ func (r *Relay) claimHostnames(circle ident.CircleID, box ident.BoxID, names []s
 	accepted := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return s.ownerOf(n) != circle })
 	r.announcementsMu.Lock()
 	defer r.announcementsMu.Unlock()
-	if len(accepted) < len(names) && !slices.Equal(names, r.announcements[box].names) {
+	if len(accepted) < len(names) && !slices.Equal(names, r.announcements[box]) {
 		r.cfg.Logger.Warn("refused host names that do not belong to the circle", "circle", circle, "names", s.foreignNames(circle, names))
 	}
-	r.announcements[box] = announcement{names, accepted}
+	r.announcements[box] = names
 	return accepted, nil
 }
 
@@ -105,17 +102,22 @@ func (s *state) foreignNames(circle ident.CircleID, names []string) []string {
 }
 
 // retryRefusedNames registers a box's names again if some were refused, because a grant or a TXT
-// record may have appeared since. It returns the names that are still refused.
+// record may have appeared since. It does the same if the relay has dropped the names, because the
+// circle was removed for a moment. It returns the names that are still refused.
 func (r *Relay) retryRefusedNames(circle ident.CircleID, box ident.BoxID, now time.Time) []string {
 	r.announcementsMu.Lock()
-	last := r.announcements[box]
+	names := r.announcements[box]
 	r.announcementsMu.Unlock()
-	if len(last.accepted) < len(last.names) {
-		if err := r.tenants.RegisterHostnames(box, last.names, now); err != nil {
+	isDropped := func(name string) bool {
+		house, others := r.tenants.BoxesForHostname(name, now)
+		return !slices.Contains(house, box) && !slices.Contains(others, box)
+	}
+	if slices.ContainsFunc(names, isDropped) {
+		if err := r.tenants.RegisterHostnames(box, names, now); err != nil {
 			r.cfg.Logger.Info("cannot register host names", "box", box.Short(), "err", err)
 		}
 	}
-	return r.current.Load().foreignNames(circle, last.names)
+	return r.current.Load().foreignNames(circle, names)
 }
 
 // proveOwnership returns the names that another circle has claimed but a TXT record assigns to this

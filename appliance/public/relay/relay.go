@@ -81,7 +81,7 @@ type Relay struct {
 	current  atomic.Pointer[snapshot]
 
 	announcementsMu sync.Mutex
-	announcements   map[ident.BoxID]announcement
+	announcements   map[ident.BoxID][]string // the host names that each box announced last
 }
 
 // Open creates a relay and opens its listeners.
@@ -99,7 +99,7 @@ func Open(cfg Config) (*Relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{cfg: cfg, unlockStateDir: unlock, limits: newCircleLimits(), probeListener: ingress.Probe, announcements: map[ident.BoxID]announcement{}}
+	r := &Relay{cfg: cfg, unlockStateDir: unlock, limits: newCircleLimits(), probeListener: ingress.Probe, announcements: map[ident.BoxID][]string{}}
 	if err := r.openListeners(); err != nil {
 		r.close()
 		return nil, err

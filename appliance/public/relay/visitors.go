@@ -55,7 +55,7 @@ func (r *Relay) openVisitorListeners() (err error) {
 		return nil
 	}
 	v.proxy, err = ingress.NewProxy(ingress.Config{
-		BoxKey: r.key, RouteForHost: r.routeHost, OpenStream: r.openVisitorStream, Logger: r.cfg.Logger,
+		BoxKey: r.key, RouteForHost: r.routeVisitor, OpenStream: r.openVisitorStream, Logger: r.cfg.Logger,
 		OnConnectionFlood: r.reportConnectionFlood, Limits: ingress.Limits{MaxConns: maxVisitorConns},
 	})
 	return err
@@ -136,6 +136,14 @@ func (r *Relay) VisitorAddr() (addr string, failures []ListenFailure) {
 // ServesHost reports whether a circle has asked the relay to forward visitors for the host name.
 func (r *Relay) ServesHost(name string) bool {
 	return r.routeHost(name).IsKnownHost
+}
+
+// routeVisitor is like routeHost, but also knows a circle's names while no box has registered them,
+// as after a restart. The proxy would otherwise block the circle's users for their retries.
+func (r *Relay) routeVisitor(name string) ingress.Route {
+	route := r.routeHost(name)
+	route.IsKnownHost = route.IsKnownHost || r.tenants.Roster(r.current.Load().ownerOf(name)) != nil
+	return route
 }
 
 // routeHost returns the boxes that serve a host name. The boxes of the house that the name refers
