@@ -29,6 +29,7 @@ const (
 	rentedRelayIdlePollInterval = 5 * time.Minute // poll interval while no relay server is known
 	rentedRelayMinRetryDelay    = time.Second     // after a reservation failed; doubles with each failure
 	rentedRelayMaxRetryDelay    = 30 * time.Second
+	removedRelayIgnoreTime      = time.Minute // see rentedRelayState.ignoredUntil
 )
 
 // rentedRelayState is the state that a box keeps about rented relays, which are relay servers
@@ -43,6 +44,10 @@ type rentedRelayState struct {
 	sentChainLength          map[addrbook.RentedRelay]int           // length of the roster chain in the last attempt
 	sentHostnames            map[addrbook.RentedRelay]string        // per relay, the newline-separated hostnames that it last accepted or rejected
 	wake                     chan struct{}                          // capacity 1: a relay may have been added or lost
+
+	// ignoredUntil holds the relays that were just removed from configuredRelays. The box does not
+	// learn them from other boxes for a while, or a circle could never stop using a relay.
+	ignoredUntil map[ident.BoxID]time.Time
 }
 
 func newRentedRelayState() rentedRelayState {
@@ -52,6 +57,7 @@ func newRentedRelayState() rentedRelayState {
 		retryDelay:               map[addrbook.RentedRelay]time.Duration{},
 		sentChainLength:          map[addrbook.RentedRelay]int{},
 		sentHostnames:            map[addrbook.RentedRelay]string{},
+		ignoredUntil:             map[ident.BoxID]time.Time{},
 		wake:                     make(chan struct{}, 1),
 	}
 }
@@ -62,6 +68,12 @@ func newRentedRelayState() rentedRelayState {
 // address record of this box and use them too.
 func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]byte) {
 	h.mu.Lock()
+	for _, r := range h.rentedRelayState.configuredRelays {
+		h.rentedRelayState.ignoredUntil[r.Box] = time.Now().Add(removedRelayIgnoreTime)
+	}
+	for _, r := range relays {
+		delete(h.rentedRelayState.ignoredUntil, r.Box)
+	}
 	h.rentedRelayState.configuredRelays, h.rentedRelayState.getRosterChain = slices.Clone(relays), chain
 	h.mu.Unlock()
 	trySignal(h.rentedRelayState.wake)
@@ -117,18 +129,21 @@ func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 // relay works at its configured address, other boxes' addresses for it are ignored. Otherwise the
 // boxes would pass the old address of a relay that has moved back and forth forever.
 func (h *Host) knownRentedRelays() (out []addrbook.RentedRelay) {
-	working := map[ident.BoxID]bool{}
+	ignored := map[ident.BoxID]bool{}
 	h.mu.Lock()
-	candidates := slices.Clone(h.rentedRelayState.configuredRelays)
+	for relay := range h.rentedRelayState.ignoredUntil {
+		ignored[relay] = true
+	}
+	configured := slices.Clone(h.rentedRelayState.configuredRelays)
 	reserved := maps.Clone(h.rentedRelayState.reservedUntil)
 	h.mu.Unlock()
-	for _, r := range candidates {
+	for _, r := range configured {
 		if _, ok := reserved[r]; ok && slices.Contains(h.RemoteAddrs(r.Box), r.Addr) {
-			working[r.Box] = true
+			ignored[r.Box] = true
 		}
 	}
-	for i, r := range slices.Concat(candidates, h.addrBook.AllRentedRelays()) {
-		if !slices.Contains(out, r) && (i < len(candidates) || !working[r.Box]) {
+	for i, r := range slices.Concat(configured, h.addrBook.AllRentedRelays()) {
+		if !slices.Contains(out, r) && (i < len(configured) || !ignored[r.Box]) {
 			out = append(out, r)
 		}
 	}
@@ -140,11 +155,15 @@ func (h *Host) knownRentedRelays() (out []addrbook.RentedRelay) {
 func (h *Host) runRentedRelayLoop(ctx context.Context, wg *sync.WaitGroup) {
 	workers := map[addrbook.RentedRelay]chan struct{}{}
 	for ctx.Err() == nil {
+		expired, pending := h.expireIgnoredRelays()
 		known := h.knownRentedRelays()
 		h.accessPolicy.setRentedRelays(known)
+		if expired {
+			h.closeDisallowedConns() // until now, the relay carried the news of its own removal
+		}
 		h.wakeRentedRelayWorkers(ctx, wg, workers, known)
 		wait := rentedRelayPollInterval
-		if len(known) == 0 {
+		if len(known) == 0 && !pending {
 			wait = rentedRelayIdlePollInterval
 		}
 		t := time.NewTimer(wait)
@@ -158,8 +177,19 @@ func (h *Host) runRentedRelayLoop(ctx context.Context, wg *sync.WaitGroup) {
 	h.wakeRentedRelayWorkers(ctx, wg, workers, nil)
 }
 
-// wakeRentedRelayWorkers starts or wakes the worker of each known relay and stops all other workers.
-// The map workers holds the channel that wakes each of them.
+// expireIgnoredRelays deletes the expired entries of ignoredUntil. It reports whether there were
+// any, and whether others remain.
+func (h *Host) expireIgnoredRelays() (expired, pending bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	ignored := h.rentedRelayState.ignoredUntil
+	before := len(ignored)
+	maps.DeleteFunc(ignored, func(_ ident.BoxID, until time.Time) bool { return time.Now().After(until) })
+	return len(ignored) < before, len(ignored) > 0
+}
+
+// wakeRentedRelayWorkers starts or wakes the worker of each known relay and stops all other
+// workers. The map workers holds the channel that wakes each of them.
 func (h *Host) wakeRentedRelayWorkers(ctx context.Context, wg *sync.WaitGroup, workers map[addrbook.RentedRelay]chan struct{}, known []addrbook.RentedRelay) {
 	for r, wake := range workers {
 		if !slices.Contains(known, r) {

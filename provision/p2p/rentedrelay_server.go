@@ -98,11 +98,12 @@ func (h *Host) TenantStats() []relayauth.TenantStats {
 // membership log of its circle, and replies whether the box may use the relay.
 func (h *Host) handleRosterChain(_ context.Context, from ident.BoxID, s Stream) {
 	r := h.accessPolicy.relayTenants
-	if r == nil || !r.AdjustRosterChainReadCount(1) {
+	done, ok := r.BeginRosterChainRead(from)
+	if !ok {
 		s.Reset()
 		return
 	}
-	defer r.AdjustRosterChainReadCount(-1)
+	defer done()
 	s.SetDeadline(time.Now().Add(relayRequestTimeout))
 	var chain [][]byte
 	err := wire.Read(s, maxRosterChainSize, &chain)

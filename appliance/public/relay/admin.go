@@ -88,8 +88,8 @@ func (inv invitationState) info(hash string) InvitationInfo {
 	return InvitationInfo{hash[:min(len(hash), invitationIDLength)], inv.Expires, inv.UsesLeft, inv.ForRelay}
 }
 
-// Invite creates an invitation that is valid for 14 days. The relay stores only a hash of its secret.
-// If the relay list is full, inviting a relay fails with [relayapi.ErrTooManyRelays].
+// Invite creates an invitation that is valid for 14 days. The relay stores only a hash of its
+// secret. If the relay list is full, inviting a relay fails with [relayapi.ErrTooManyRelays].
 func (a Admin) Invite(opt InviteOptions) (relayapi.Invitation, InvitationInfo, error) {
 	inv, now := relayapi.Invitation{ForRelay: opt.ForRelay}, time.Now()
 	rand.Read(inv.Secret[:]) // never fails

@@ -19,7 +19,7 @@ import (
 //
 //   - A name in the zone belongs to the circle that has a grant for its label.
 //   - Any other name belongs to the circle that first claimed it or the nearest name above it.
-//     Nobody can claim a public suffix such as "dedyn.io".
+//     Nobody can claim a public suffix such as "dedyn.io", or the host name of a relay.
 //   - The TXT record of [relayapi.OwnerRecord] overrides another circle's claim.
 const (
 	maxClaimsPerCircle = 1024
@@ -37,6 +37,9 @@ func selfAndParents(name string) iter.Seq[string] {
 
 // ownerOf returns the circle that a host name belongs to, or "".
 func (s *state) ownerOf(name string) ident.CircleID {
+	if s.isRelayHost(name) {
+		return ""
+	}
 	if relayapi.IsWithin(name, s.Zone) {
 		below := strings.TrimSuffix(strings.TrimSuffix(name, s.Zone), ".")
 		return s.Labels[below[strings.LastIndex(below, ".")+1:]].Circle
@@ -51,7 +54,13 @@ func (s *state) ownerOf(name string) ident.CircleID {
 
 func (s *state) isClaimable(name string) bool {
 	suffix, _ := publicsuffix.PublicSuffix(name)
-	return name != suffix && !relayapi.IsWithin(name, s.Zone)
+	return name != suffix && !relayapi.IsWithin(name, s.Zone) && !s.isRelayHost(name)
+}
+
+// isRelayHost reports whether name is the host name of a relay. That name points to the relay, so a
+// circle that received its visitors could obtain a certificate for it.
+func (s *state) isRelayHost(name string) bool {
+	return slices.ContainsFunc(s.RelayList.Relays, func(r relayapi.Relay) bool { return r.Host == name })
 }
 
 // claim gives a circle the names that are free, and the names for which it has proved ownership.
@@ -72,8 +81,8 @@ func (s *state) claim(circle ident.CircleID, names, proved []string) {
 	}
 }
 
-// claimHostnames stores the claims that follow from a box's announcement, and returns the names that
-// belong to the box's circle.
+// claimHostnames stores the claims that follow from a box's announcement, and returns the names
+// that belong to the box's circle.
 func (r *Relay) claimHostnames(circle ident.CircleID, box ident.BoxID, names []string) ([]string, error) {
 	s := r.current.Load()
 	proved := r.proveOwnership(s.state, circle, names)

@@ -24,7 +24,8 @@ const (
 // ErrZoneChanged means that the relay has granted names in a zone other than the configured one.
 var ErrZoneChanged = errors.New("the relay has given out names in another zone")
 
-// Identity says how boxes and resolvers find a relay. Names are in lower case and have no final dot.
+// Identity says how boxes and resolvers find a relay. Names are in lower case and have no final
+// dot.
 type Identity struct {
 	// Zone is the DNS zone in which the relay gives out names, or "". A secondary relay ignores it and
 	// serves the zone of its primary.
@@ -81,8 +82,9 @@ func (id Identity) validate() error {
 	return nil
 }
 
-// localAddrs returns the relay's addresses as far as they are known without DNS. The result complete
-// is false on a server behind its provider's NAT, where only the host name reveals the IPv4 address.
+// localAddrs returns the relay's addresses as far as they are known without DNS. The result
+// complete is false on a server behind its provider's NAT, where only the host name reveals the
+// IPv4 address.
 func (r *Relay) localAddrs() (addrs []netip.Addr, complete bool) {
 	if len(r.cfg.Identity.Addrs) > 0 {
 		return r.cfg.Identity.Addrs, true

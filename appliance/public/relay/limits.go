@@ -17,6 +17,7 @@ const maxVisitorConns = 2048
 const (
 	maxVisitorConnsPerCircle = 512
 	maxConcurrentRequests    = 64  // all peers that belong to no circle share one such allowance
+	maxConcurrentChainReads  = 8   // all holders of invitations share one such allowance
 	maxChangesPerMinute      = 120 // requests that write to disk
 	maxOwnerChecksPerMinute  = 30  // registrations that look up TXT records
 	maxProbesPerMinute       = 600
@@ -24,14 +25,15 @@ const (
 
 // circleLimits keeps one circle from using up the relay.
 type circleLimits struct {
-	visitors, requests           *concurrencyLimiter
-	changes, ownerChecks, probes *rateLimiter
+	visitors, requests, chainReads *concurrencyLimiter
+	changes, ownerChecks, probes   *rateLimiter
 }
 
 func newCircleLimits() circleLimits {
 	return circleLimits{
 		visitors:    newConcurrencyLimiter(maxVisitorConnsPerCircle),
 		requests:    newConcurrencyLimiter(maxConcurrentRequests),
+		chainReads:  newConcurrencyLimiter(maxConcurrentChainReads),
 		changes:     &rateLimiter{perMinute: maxChangesPerMinute},
 		ownerChecks: &rateLimiter{perMinute: maxOwnerChecksPerMinute},
 		probes:      &rateLimiter{perMinute: maxProbesPerMinute},

@@ -3,8 +3,8 @@
 // relay belongs to no circle and holds no key for the traffic that it forwards.
 //
 // The operator admits circles by their IDs or by invitation (see [Admin] and package relayapi). A
-// relay can also be the name server of a zone, in which it gives each invited circle a name. Whoever
-// controls that zone can obtain certificates for those names.
+// relay can also be the name server of a zone, in which it gives each invited circle a name.
+// Whoever controls that zone can obtain certificates for those names.
 //
 // The state directory holds the key, the state file with invitations, grants, name claims and DNS
 // records, and the roster chain of each circle. Traffic counters are kept in memory.

@@ -92,6 +92,7 @@ func (r *Relay) redeem(q request) (resp relayapi.Response, err error) {
 	if _, err := r.current.Load().findInvitation(q.Secret, q.now); err != nil {
 		return resp, err // only the holder of an invitation can make the relay verify a chain
 	}
+	q.Grant = relayapi.Grant{} // an unverified grant must not select whose allowance is used
 	err = r.admit(q, func(s *state, members *roster.State) error {
 		id := members.Circle()
 		if err := s.redeem(q.Secret, id, members.Name(), q.now); err != nil {
@@ -107,10 +108,10 @@ func (r *Relay) redeem(q request) (resp relayapi.Response, err error) {
 	return resp, err
 }
 
-// admit asks the box for its roster chain and checks that the box is a member. It then calls record,
-// which must add the circle to the state or fail.
+// admit asks the box for its roster chain and checks that the box is a member. It then calls
+// record, which must add the circle to the state or fail.
 func (r *Relay) admit(q request, record func(*state, *roster.State) error) error {
-	chain, members, err := r.requestRosterChain(q.stream)
+	chain, members, err := r.requestRosterChain(q)
 	if err != nil {
 		return err
 	}
@@ -134,12 +135,13 @@ func (r *Relay) admit(q request, record func(*state, *roster.State) error) error
 	return r.tenants.Authenticate(q.from, chain)
 }
 
-func (r *Relay) requestRosterChain(stream io.ReadWriter) (chain [][]byte, members *roster.State, err error) {
-	if !r.tenants.AdjustRosterChainReadCount(1) {
+func (r *Relay) requestRosterChain(q request) (chain [][]byte, members *roster.State, err error) {
+	release, ok := r.limits.chainReads.acquire(q.Grant.Circle)
+	if !ok {
 		return nil, nil, relayapi.ErrBusy
 	}
-	defer r.tenants.AdjustRosterChainReadCount(-1)
-	if relayapi.WriteMessage(stream, relayapi.Response{SendChain: true}) != nil || wire.Read(stream, wire.MaxFrameSize, &chain) != nil {
+	defer release()
+	if relayapi.WriteMessage(q.stream, relayapi.Response{SendChain: true}) != nil || wire.Read(q.stream, wire.MaxFrameSize, &chain) != nil {
 		return nil, nil, relayapi.ErrBadRequest
 	}
 	if members, err = relayauth.VerifyRosterChain(chain); err != nil {

@@ -120,7 +120,7 @@ func TestRelay_KeepsNameClaimsUnlessTXTRecordOverrides(t *testing.T) {
 	}
 	foxes := foxCircle.newClient(t, 0)
 	a := must(foxes.Redeem(t.Context(), inv, ""))
-	foreign := []string{"hens.test", "www.hens.test", "hens.eggs.test", "www.hens.eggs.test", "free.eggs.test", "eggs.test", "dedyn.io"}
+	foreign := []string{"hens.test", "www.hens.test", "hens.eggs.test", "www.hens.eggs.test", "free.eggs.test", "eggs.test", "dedyn.io", "relay.test"}
 	foxes.announce(t, r, append([]string{"foxes.test"}, foreign...)...)
 	got := foxes.status(t, a).RefusedNames
 	if !slices.Equal(got, foreign) || slices.ContainsFunc(foreign, func(n string) bool { return foxes.serves(r, n) }) {

@@ -18,7 +18,8 @@ func (s *state) secondaries() []relayapi.Relay {
 	return slices.Clone(s.RelayList.Relays[min(1, len(s.RelayList.Relays)):])
 }
 
-// signRelayList makes this relay and the secondaries the new relay list, unless nothing has changed.
+// signRelayList makes this relay and the secondaries the new relay list, unless nothing has
+// changed.
 func (s *state) signRelayList(key ident.Key, secondaries []relayapi.Relay, now time.Time) {
 	relays := append([]relayapi.Relay{s.Self}, secondaries...)
 	if !slices.EqualFunc(relays, s.RelayList.Relays, relayapi.Relay.Equal) {

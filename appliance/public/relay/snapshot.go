@@ -91,7 +91,8 @@ func (r *Relay) invitedDailyByteLimit() int64 {
 }
 
 // loadRosterChains restores the circles' rosters, so that a stolen box cannot get in with an old
-// chain after a restart. A damaged chain is skipped, because the next box that connects replaces it.
+// chain after a restart. A damaged chain is skipped, because the next box that connects replaces
+// it.
 func (r *Relay) loadRosterChains() {
 	for id := range r.dailyByteLimits(r.current.Load().state) {
 		var chain [][]byte

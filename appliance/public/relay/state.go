@@ -152,8 +152,8 @@ func (s *state) countLabels(matches func(labelState) bool) (n int) {
 	return n
 }
 
-// checkGrant returns a refusal if the relay does not honor a grant. Otherwise it reports whether the
-// state already reflects the grant.
+// checkGrant returns a refusal if the relay does not honor a grant. Otherwise it reports whether
+// the state already reflects the grant.
 func (s *state) checkGrant(g relayapi.Grant) (known bool, err error) {
 	circle, admitted := s.Circles[g.Circle]
 	owner := s.Labels[g.Label].Circle

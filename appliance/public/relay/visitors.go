@@ -64,8 +64,8 @@ func (r *Relay) openVisitorListeners() (err error) {
 // errTooManyVisitors means that a circle has used up its share of the relay's connections.
 var errTooManyVisitors = errors.New("the circle has too many connections from visitors")
 
-// openVisitorStream opens a stream to a box. The stream counts against the circle's connection limit
-// until it is closed or reset.
+// openVisitorStream opens a stream to a box. The stream counts against the circle's connection
+// limit until it is closed or reset.
 func (r *Relay) openVisitorStream(ctx context.Context, box ident.BoxID, protocol string) (p2p.Stream, error) {
 	circle, _ := r.tenants.CircleOf(box)
 	release, ok := r.limits.visitors.acquire(circle)
@@ -202,8 +202,8 @@ func (r *Relay) redirectHandler() http.Handler {
 	})
 }
 
-// reportConnectionFlood records a connection flood in the event log of each circle that receives visitors
-// through this relay. It is enough to reach one box per circle.
+// reportConnectionFlood records a connection flood in the event log of each circle that receives
+// visitors through this relay. It is enough to reach one box per circle.
 func (r *Relay) reportConnectionFlood(f ingress.FloodReport) {
 	r.cfg.Logger.Warn("refused public connections during a flood", "number", f.RefusedCount)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)

@@ -4,8 +4,11 @@ package p2ptest
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -150,6 +153,86 @@ func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 		}
 		if _, err := relay.Open(t.Context(), a.Self(), echoProtocol); err == nil || errors.Is(err, p2p.ErrNoLink) || errors.Is(err, p2p.ErrNotMember) {
 			t.Errorf("a visitor beyond the day: %v", err)
+		}
+	})
+}
+
+func startRentedRelay(t *testing.T, machine *Machine, circle ident.CircleID) (*Box, addrbook.RentedRelay) {
+	cfg := boxConfig(t, 1)
+	cfg.RelayForCircles = []ident.CircleID{circle}
+	relay := StartBox(t, machine, cfg)
+	synctest.Wait()
+	return relay, addrbook.RentedRelay{Box: relay.Self(), Addr: machine.Addr()}
+}
+
+// TestRentedRelay_DropsOnlySilentBoxes checks that a visitor's stream survives idleness and a
+// saturated uplink with a long queue, but ends within five seconds once the box's packets are lost.
+func TestRentedRelay_DropsOnlySilentBoxes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const downloadProtocol, size = "/test/download", 4 << 20
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
+		circle, chain := newRosterChain(t, 2)
+		relay, rented := startRentedRelay(t, n.AddMachine(), circle)
+		router := n.AddRouter(Symmetric)
+		router.LimitBandwidth(1e6, 0, 125_000) // the queue holds one second of traffic
+		box := StartBox(t, router.AddMachine(), boxConfig(t, 2))
+		box.Handle(downloadProtocol, p2p.AllowRentedRelays, func(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
+			s.Write(make([]byte, size))
+			<-ctx.Done()
+		})
+		dead := addrbook.RentedRelay{Box: boxConfig(t, 9).Key.BoxID(), Addr: n.AddMachine().Addr()}
+		box.SetVisitorHostnames(func() []string { return []string{"hens.test"} })
+		box.SetRentedRelays([]addrbook.RentedRelay{dead, rented}, chain)
+		time.Sleep(time.Second)
+		if _, boxes, _ := relay.BoxesForHostname("hens.test"); len(boxes) != 1 {
+			t.Fatal("a dead relay delayed the registration at a live one")
+		}
+		s, err := relay.Open(t.Context(), box.Self(), downloadProtocol)
+		if err == nil {
+			_, err = io.CopyN(io.Discard, s, size)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		fire := time.Now().Add(time.Minute)
+		time.AfterFunc(time.Minute, func() { router.SetUnplugged(true) })
+		s.Read(make([]byte, 1))
+		synctest.Wait()
+		_, boxes, _ := relay.BoxesForHostname("hens.test")
+		if took := time.Since(fire); took < 0 || took > 4500*time.Millisecond || len(boxes) > 0 {
+			t.Errorf("the stream ended %v after the fire, and the relay routes to %v", took, boxes)
+		}
+	})
+}
+
+// TestRentedRelay_IsForgottenAfterMoveAndRemoval checks that boxes do not keep an old address or a
+// removed relay alive by learning it from each other.
+func TestRentedRelay_IsForgottenAfterMoveAndRemoval(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New(Config{OneWayLatency: 20 * time.Millisecond})
+		circle, chain := newRosterChain(t, 2, 3)
+		a, b := startEchoBox(t, n.AddMachine(), 2), startEchoBox(t, n.AddMachine(), 3)
+		use := func(relays ...addrbook.RentedRelay) {
+			t.Helper()
+			for _, box := range []*Box{a, b} {
+				box.SetMembers([]p2p.Member{{Box: a.Self()}, {Box: b.Self()}})
+				box.SetRentedRelays(relays, chain)
+			}
+			time.Sleep(90 * time.Second)
+			if got := a.ActiveRentedRelays(); !slices.Equal(got, relays) {
+				t.Fatalf("the box uses %v, want %v", got, relays)
+			}
+		}
+		relay, rented := startRentedRelay(t, n.AddMachine(), circle)
+		use(rented)
+		exchangeRecords(t, a, b)
+		waitForMutualState(t, a, b, p2p.LinkDirect, time.Minute)
+		relay.Stop()
+		relay, rented = startRentedRelay(t, n.AddMachine(), circle)
+		use(rented)
+		use()
+		if got := relay.TenantStats()[0].ConnectedMemberCount; got != 0 {
+			t.Errorf("%d boxes are still connected to the removed relay", got)
 		}
 	})
 }

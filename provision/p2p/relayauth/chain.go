@@ -75,7 +75,8 @@ func (r *Registry) Authenticate(box ident.BoxID, raw [][]byte) error {
 	return nil
 }
 
-// updateRoster stores s, the roster that results from the chain raw, if it supersedes the known one.
+// updateRoster stores s, the roster that results from the chain raw, if it supersedes the known
+// one.
 func (r *Registry) updateRoster(s *roster.State, raw [][]byte) error {
 	r.rosterUpdateMu.Lock()
 	defer r.rosterUpdateMu.Unlock()

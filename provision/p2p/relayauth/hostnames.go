@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// MaxHostnamesPerBox is the maximum number of hostnames that one box may register at a relay server.
-	// A box registers the hostname of its circle, one for each house, and those of the websites
-	// that the circle hosts.
+	// MaxHostnamesPerBox is the maximum number of hostnames that one box may register at a relay
+	// server. A box registers the hostname of its circle, one for each house, and those of the
+	// websites that the circle hosts.
 	MaxHostnamesPerBox      = 128
 	hostnameRegistrationTTL = time.Hour // a box must register its hostnames again within this time
 )

@@ -31,18 +31,19 @@ type Registry struct {
 
 	rosterUpdateMu sync.Mutex // serializes changes of tenants and their rosters; locked before mu
 
-	mu                   sync.Mutex               // guards the fields below
-	dailyByteLimits      map[ident.CircleID]int64 // has an entry for each allowed circle; 0 means no limit
-	tenantByBox          map[ident.BoxID]*tenantState
-	tenants              map[ident.CircleID]*tenantState
-	hostnameOwners       map[string]*hostnameOwner // keyed by the hostnames that web visitors may request through the relay
-	rosterChainReadCount int
+	mu                     sync.Mutex               // guards the fields below
+	dailyByteLimits        map[ident.CircleID]int64 // has an entry for each allowed circle; 0 means no limit
+	tenantByBox            map[ident.BoxID]*tenantState
+	tenants                map[ident.CircleID]*tenantState
+	hostnameOwners         map[string]*hostnameOwner // keyed by the hostnames that web visitors may request through the relay
+	strangerChainReadCount int                       // roster chains that are being read from unknown peers
 }
 
 // tenantState holds the membership list (roster) and the usage counters of one circle that the
 // relay serves.
 type tenantState struct {
 	roster               *roster.State
+	chainReadCount       int // roster chains that are being read from the circle's boxes
 	rateLimitMinuteStart time.Time
 	circuitsThisMinute   int // connections opened since rateLimitMinuteStart
 	refusedCircuitCount  int // total connections refused because of a limit
@@ -87,8 +88,8 @@ func (r *Registry) CircleOf(box ident.BoxID) (ident.CircleID, bool) {
 	return "", false
 }
 
-// IsBoxOfTenantCircle reports whether the box is a member of a circle that the relay serves. It returns false
-// if r is nil.
+// IsBoxOfTenantCircle reports whether the box is a member of a circle that the relay serves. It
+// returns false if r is nil.
 func (r *Registry) IsBoxOfTenantCircle(b ident.BoxID) bool {
 	if r == nil {
 		return false
@@ -163,17 +164,25 @@ func (r *Registry) DailyUsage(circle ident.CircleID, now time.Time) (used, limit
 	return t.bytesToday, r.dailyByteLimits[circle], t.quotaDayStart.Add(24 * time.Hour)
 }
 
-// AdjustRosterChainReadCount adds delta to the number of membership logs (roster chains) that the relay is
-// currently receiving from boxes. Callers pass 1 before reading a log and -1 afterwards. It refuses
-// an increase and returns false if maxConcurrentRosterChainReads has been reached.
-func (r *Registry) AdjustRosterChainReadCount(delta int) bool {
+// BeginRosterChainRead reserves the memory for reading a roster chain from box, until done is
+// called. It returns false if too many reads are running. Each circle has its own allowance and all
+// unknown peers share another, so strangers cannot keep known boxes from authenticating.
+func (r *Registry) BeginRosterChainRead(box ident.BoxID) (done func(), ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if delta > 0 && r.rosterChainReadCount >= maxConcurrentRosterChainReads {
-		return false
+	count := &r.strangerChainReadCount
+	if t := r.tenantByBox[box]; t != nil {
+		count = &t.chainReadCount
 	}
-	r.rosterChainReadCount += delta
-	return true
+	if *count >= maxConcurrentRosterChainReads {
+		return nil, false
+	}
+	*count++
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		*count--
+	}, true
 }
 
 // TenantStats holds the usage statistics of a circle that the relay serves.

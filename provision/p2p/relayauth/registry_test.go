@@ -145,3 +145,22 @@ func FuzzRelayLearns(f *testing.F) {
 		}
 	})
 }
+
+func TestRegistry_StrangersDoNotBlockKnownBoxes(t *testing.T) {
+	member, stranger := keyFromSeed(t, 1), keyFromSeed(t, 2).BoxID()
+	s, chain := newRosterChain(t, member)
+	r := New([]ident.CircleID{s.Circle()}, 0)
+	if err := r.AddRosterChain(chain); err != nil {
+		t.Fatal(err)
+	}
+	for i := range maxConcurrentRosterChainReads + 1 {
+		if _, ok := r.BeginRosterChainRead(stranger); ok != (i < maxConcurrentRosterChainReads) {
+			t.Errorf("read %d of a stranger: allowed = %t", i, ok)
+		}
+		done, ok := r.BeginRosterChainRead(member.BoxID())
+		if !ok {
+			t.Fatalf("a member was refused after %d reads of a stranger", i+1)
+		}
+		done()
+	}
+}

@@ -1,10 +1,11 @@
 // Package relayapi defines how a box talks to a relay about invitations, names and DNS records, and
 // implements the box's side in [Client].
 //
-// The operator of a relay hands out an [Invitation]. A box redeems it with its circle's roster chain
-// and receives an [Admission], which is signed by the relay and holds no secret. From then on, the
-// relay recognizes every box of the circle by its key. A secondary relay accepts the grants of the
-// primary relay. The two do not replicate: boxes bring their grant and their records to both.
+// The operator of a relay hands out an [Invitation]. A box redeems it with its circle's roster
+// chain and receives an [Admission], which is signed by the relay and holds no secret. From then
+// on, the relay recognizes every box of the circle by its key. A secondary relay accepts the grants
+// of the primary relay. The two do not replicate: boxes bring their grant and their records to
+// both.
 package relayapi
 
 import (

@@ -17,12 +17,12 @@ import (
 // slowRelayGrace is how long a change of records waits for the other relay once one has stored it.
 const slowRelayGrace = 3 * time.Second
 
-// Client sends requests to relays. It keeps no state and is safe for concurrent use. Its errors wrap
-// a [Refusal], [ErrUnreachable], [ErrRelayTooOld] or [ErrInvalidAdmission].
+// Client sends requests to relays. It keeps no state and is safe for concurrent use. Its errors
+// wrap a [Refusal], [ErrUnreachable], [ErrRelayTooOld] or [ErrInvalidAdmission].
 //
 // The methods that change DNS records contact all relays of the admission. They succeed if at least
-// one relay has stored the change and no relay that serves the circle has refused it. Callers repeat
-// them periodically for the sake of a relay that was down.
+// one relay has stored the change and no relay that serves the circle has refused it. Callers
+// repeat them periodically for the sake of a relay that was down.
 type Client struct {
 	Transport Transport
 	// RosterChain returns the circle's encoded roster chain. Describe and Join do not need it.
@@ -159,8 +159,8 @@ func (c Client) publish(ctx context.Context, a Admission, q Request) error {
 	})...)
 }
 
-// Probe asks a relay whether it can reach the public listener of a box of this circle at target. The
-// port must be 443 or 8443. An IPv4 address must be one from which that box is connected to the
+// Probe asks a relay whether it can reach the public listener of a box of this circle at target.
+// The port must be 443 or 8443. An IPv4 address must be one from which that box is connected to the
 // relay. An error means that there is no verdict.
 func (c Client) Probe(ctx context.Context, relay addrbook.RentedRelay, box ident.BoxID, target netip.AddrPort) (reachable bool, err error) {
 	resp, _, err := c.call(ctx, relayAt(relay), Request{Op: OpProbe, Box: box, Target: target})
