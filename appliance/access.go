@@ -109,14 +109,6 @@ func (a *Appliance) PageRoutes() []string { return a.webServer.RoutePatterns() }
 func (a *Appliance) passkeyConfig() passkey.Config {
 	return passkey.Config{
 		Store: a.circle, SessionVerifier: a.authenticator, PasskeyAuthenticator: a.authenticator.NewPasskeyAuthenticator(), LanguagePrefs: a.languagePrefs, Logger: a.log,
-		RelyingParty: func() (p account.RelyingParty, ok bool) {
-			for i, name := range a.gateway.DomainManager.HostNames() {
-				if i == 0 {
-					p.Domain, p.DisplayName, ok = name, a.circle.Roster().Name(), true
-				}
-				p.Origins = append(p.Origins, "https://"+name)
-			}
-			return p, ok
-		},
+		RelyingParty: a.gateway.RelyingParty,
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -170,7 +171,17 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.withSystemAPI(a.statusIfKnown, a.newKeeperAuthCheck(keeperWriteAccess), a.webServer))
 	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, docs.WithManual(mux))))
-	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon))))
+	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest)))
+}
+
+// isAppRequest reports whether a request is for an interface that programs use, as opposed to a page.
+func (a *Appliance) isAppRequest(r *http.Request) bool {
+	first, _, _ := strings.Cut(strings.TrimLeft(r.URL.Path, "/"), "/")
+	switch first {
+	case "dav", "v1", "metrics", "update", "healthz":
+		return true
+	}
+	return a.nextcloudHandler.Handles(r)
 }
 
 // routeDAVDiscovery sends OPTIONS and PROPFIND requests to the WebDAV handler, whatever their path.

@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"path/filepath"
@@ -34,14 +33,14 @@ import (
 	"redhen/raftnode"
 )
 
-// Config configures a [Gateway]. All fields but HTTPSAddr, HTTPSOptional and CertCheckInterval are
-// required.
+// Config configures a [Gateway]. The fields from HTTPSAddr to CertCheckInterval are optional.
 type Config struct {
 	Key ident.Key
 	Box ident.BoxID // normally derived from Key; differs on a box that has lost its original key
 	Dir string      // state directory
 
 	HTTPSAddr         string        // "host:port" of the public listener; "" disables it
+	HTTPAddr          string        // "host:port" of the box's plain HTTP listener, which the caller opens
 	HTTPSOptional     bool          // continue without a public listener if HTTPSAddr is not available
 	MapsPorts         bool          // ask the router to forward the web ports while they are needed
 	CertCheckInterval time.Duration // time between certificate checks; 0 means 10 minutes
@@ -68,7 +67,8 @@ type Gateway struct {
 	cfg                Config
 	localListener      *ingress.Listener // accepts the visitor connections that this box serves
 	proxy              *ingress.Proxy    // routes visitors to a box; nil if this box has no public listener
-	httpsListener      net.Listener      // the listener of proxy
+	httpsListeners     []net.Listener    // the listeners of proxy
+	appNames           *appNameLog
 	floodReportLimiter connectionFloodReportLimiter
 }
 
@@ -92,12 +92,13 @@ func (g *Gateway) open() (err error) {
 	if g.Vault, err = vault.New(vault.Config{BoxKey: g.cfg.Key, RaftNode: g.cfg.Node, Logger: g.cfg.Logger}); err != nil {
 		return err
 	}
-	if g.CertManager, err = certs.New(certs.Config{Vault: g.Vault, RenewCheckInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger}); err != nil {
+	if g.CertManager, err = certs.New(g.certsConfig()); err != nil {
 		return err
 	}
 	if g.DomainManager, err = domain.New(g.domainConfig()); err != nil {
 		return err
 	}
+	g.appNames = newAppNameLog(g.Vault, g.accounts, g.cfg.Logger)
 	g.SiteHosts = g.newSiteHostnames()
 	g.VisitorBandwidthShaper = shaper.New(shaper.Config{
 		UploadBytesPerSecond: g.cfg.UploadBytesPerSecond, RoundTripTimes: g.remoteHouseRTTs, RequestFreshRoundTripTimes: g.cfg.Host.ForceHeartbeats, UsageFile: filepath.Join(g.cfg.Dir, statedir.VisitorTrafficFile), Logger: g.cfg.Logger,
@@ -109,16 +110,8 @@ func (g *Gateway) open() (err error) {
 	g.cfg.Host.Handle(ingress.ConnectionFloodProtocol, p2p.AllowRentedRelays, g.HandleRelayFloodReport)
 	g.cfg.Host.Handle(domain.ProbeProtocol, p2p.AllowMembers, g.DomainManager.HandleProbeRequest)
 	g.cfg.Host.Handle(domain.SurveyProtocol, p2p.AllowMembers, g.DomainManager.HandleSurveyMessage)
-	if g.cfg.HTTPSAddr == "" {
-		return nil
-	}
-	g.httpsListener, err = net.Listen("tcp", g.cfg.HTTPSAddr)
-	switch {
-	case err != nil && g.cfg.HTTPSOptional:
-		g.cfg.Logger.Info("cannot open public listener", "err", err)
-		return nil
-	case err != nil:
-		return fmt.Errorf("%w: %w", ErrListen, err)
+	if err := g.listen(); err != nil || len(g.httpsListeners) == 0 {
+		return err
 	}
 	g.proxy, err = ingress.NewProxy(ingress.Config{
 		BoxKey: g.cfg.Key, RouteForHost: g.routePublicName, OpenStream: g.cfg.Host.Open, LocalListener: g.localListener, Throttle: g.meterForwardedBytes, OnConnectionFlood: g.logLocalConnectionFlood, Logger: g.cfg.Logger,
@@ -148,7 +141,7 @@ func (g *Gateway) relayedHostNames() []string {
 	if !isServingVisitors(g.cfg.Dir) {
 		return nil
 	}
-	names := append(g.DomainManager.HostNames(), g.SiteHosts.ServedHosts()...)
+	names := slices.Concat(g.DomainManager.HostNames(), g.SiteHosts.ServedHosts(), g.formerSiteHosts())
 	return names[:min(len(names), relayauth.MaxHostnamesPerBox)]
 }
 
@@ -193,8 +186,9 @@ func (g *Gateway) Run(ctx context.Context) error {
 	group.Go(func() error { return g.SiteHosts.Run(ctx) })
 	group.Go(func() error { return g.VisitorBandwidthShaper.Run(ctx) })
 	group.Go(func() error { return g.maintainPublicName(ctx) })
-	if g.proxy != nil {
-		group.Go(func() error { return g.proxy.Serve(ctx, g.httpsListener) })
+	group.Go(func() error { return g.appNames.run(ctx) })
+	for _, l := range g.httpsListeners {
+		group.Go(func() error { return g.proxy.Serve(ctx, l) })
 	}
 	return group.Wait()
 }
@@ -231,17 +225,17 @@ func (g *Gateway) TLSListener() net.Listener {
 	return tls.NewListener(g.localListener, g.CertManager.TLSConfig())
 }
 
-// Close releases the public port. It may be called after Run has returned, or without Run.
+// Close releases the public ports. It may be called after Run has returned, or without Run.
 func (g *Gateway) Close() {
-	if g.httpsListener != nil {
-		g.httpsListener.Close() // already closed if it was serving
+	for _, l := range g.httpsListeners {
+		l.Close() // already closed if it was serving
 	}
 }
 
-// Addr returns the address of the public listener, or "" if the box has none.
+// Addr returns the address of the first public listener, or "" if the box has none.
 func (g *Gateway) Addr() string {
-	if g.httpsListener == nil {
+	if len(g.httpsListeners) == 0 {
 		return ""
 	}
-	return g.httpsListener.Addr().String()
+	return g.httpsListeners[0].Addr().String()
 }

@@ -15,8 +15,9 @@ import (
 // hostRouter inspects the host name of a request before the web UI does. It redirects to HTTPS any
 // plaintext request that is for a public name or comes from the internet.
 type hostRouter struct {
-	publicNames     func() []string        // the public names of the web UI, the circle's own name first
-	hasCert         func(name string) bool // reports whether this box has a certificate for name
+	publicNames     func() []string          // the public names of the web UI, the circle's own name first
+	hasCert         func(name string) bool   // reports whether this box has a certificate for name
+	originFor       func(host string) string // returns the HTTPS origin of a public host name
 	classifySite    func(host string) siteHostStatus
 	next            http.Handler
 	notReadyHandler http.Handler // explains that the name is still being set up
@@ -35,15 +36,19 @@ const (
 )
 
 // RouteByHost returns a handler that redirects or refuses requests that must not use plain HTTP, and
-// passes the others to next. It uses notReady while a public name has no certificate yet.
-func (g *Gateway) RouteByHost(next, notReady http.Handler) http.Handler {
-	return &hostRouter{publicNames: g.DomainManager.HostNames, hasCert: g.CertManager.HasValidCert, classifySite: g.classifySiteHost, next: next, notReadyHandler: notReady}
+// passes the others to next. It uses notReady while a public name has no certificate yet. At a
+// former name it also redirects to the current name, unless isAppRequest returns true.
+func (g *Gateway) RouteByHost(next, notReady http.Handler, isAppRequest func(*http.Request) bool) http.Handler {
+	return &hostRouter{
+		publicNames: g.DomainManager.HostNames, hasCert: g.CertManager.HasValidCert, originFor: g.OriginForHost, classifySite: g.classifySiteHost,
+		next: g.handleFormerNames(next, isAppRequest), notReadyHandler: notReady,
+	}
 }
 
 func (g *Gateway) classifySiteHost(host string) siteHostStatus {
 	h := g.SiteHosts
 	if _, ok := h.SiteClaimingHost(host); !ok {
-		if _, below := g.DomainManager.SiteLabel(host); below {
+		if _, below := g.siteLabel(host); below {
 			return hostUnassignedSubdomain
 		}
 		return hostNotSite
@@ -74,7 +79,7 @@ func (h *hostRouter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.TLS != nil:
 		h.serveEncrypted(w, r, host, site)
 	case site == hostSiteReady || site == hostSiteServedElsewhere:
-		http.Redirect(w, r, "https://"+host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+		http.Redirect(w, r, h.originFor(host)+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 	case site == hostAwaitingCert || site == hostUnverifiedCustomDomain && fromInternet:
 		writePlainError(w, r, http.StatusServiceUnavailable, "hosts.soon")
 	case len(names) == 0:
@@ -102,7 +107,7 @@ func (h *hostRouter) servePlaintext(w http.ResponseWriter, r *http.Request, name
 	}
 	switch {
 	case h.hasCert(host):
-		http.Redirect(w, r, "https://"+host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
+		http.Redirect(w, r, h.originFor(host)+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 	case fromInternet && !strings.HasPrefix(r.URL.Path, "/static/"): // no password may cross the internet unencrypted
 		h.notReadyHandler.ServeHTTP(w, r)
 	default:

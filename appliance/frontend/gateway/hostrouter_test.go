@@ -46,6 +46,7 @@ func TestHostRouter_RoutesByHostAndScheme(t *testing.T) {
 		d := &hostRouter{
 			publicNames: func() []string { return []string{"hens.dedyn.io", "mill.hens.dedyn.io", "oak.hens.dedyn.io"} },
 			hasCert:     func(string) bool { return c.hasCert }, next: respondWith("pages"), notReadyHandler: respondWith("soon"),
+			originFor: nameList{{Domain: "hens.dedyn.io"}}.originForHost,
 			classifySite: func(host string) siteHostStatus {
 				return map[string]siteHostStatus{
 					"eggs.hens.dedyn.io": hostSiteReady, "off.hens.dedyn.io": hostSiteServedElsewhere, "new.hens.dedyn.io": hostAwaitingCert,

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/public/certs"
+	"redhen/appliance/public/domain"
 )
 
 // maintainPublicName requests certificates for the circle's public domain name, and rotates the
@@ -46,14 +47,63 @@ func (g *Gateway) requestCertificates(ctx context.Context) error {
 	case !ok:
 		return g.CertManager.SetOrders(ctx)
 	}
-	settingsJSON, err := json.Marshal(s)
-	if err != nil {
-		return err
+	var orders []certs.Order
+	for _, name := range s.AllNames() {
+		orders = append(orders, g.certOrder(name))
 	}
-	return g.CertManager.SetOrders(ctx, certs.Order{
-		Domain: s.Domain, DNSProvider: g.DomainManager.ChallengeProvider(s), DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs,
-		Email: s.ACMEContactEmail, Resolvers: s.Resolvers, SettingsFingerprint: string(settingsJSON),
-	})
+	return g.CertManager.SetOrders(ctx, orders...)
+}
+
+// certOrder returns the certificate order for the current name or a former one.
+func (g *Gateway) certOrder(s domain.Settings) certs.Order {
+	order := certs.Order{
+		Domain: s.Domain, DNSProvider: g.DomainManager.ChallengeProvider(s), IsRelayZone: s.DNSProvider == domain.ProviderRelay,
+		DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Email: s.ACMEContactEmail, Resolvers: s.Resolvers,
+	}
+	if s.DNSProvider != domain.ProviderManual {
+		order.CAA = caaWriter{g.DomainManager, s}
+	}
+	// A new fingerprint interrupts orders and reloads the certificates, so it leaves out the settings
+	// that have no effect on them.
+	s.Former, s.ReplacedAt, s.Port, s.CTSearch = nil, 0, 0, ""
+	fingerprint, _ := json.Marshal(s) // the settings were decoded from JSON
+	order.SettingsFingerprint = string(fingerprint)
+	return order
+}
+
+// caaWriter implements [certs.CAAWriter] with the DNS provider of one name.
+type caaWriter struct {
+	manager *domain.Manager
+	name    domain.Settings
+}
+
+func (w caaWriter) SetCAA(ctx context.Context, issuer string, accountURLs []string) error {
+	return w.manager.SetCAA(ctx, w.name, issuer, accountURLs)
+}
+
+func (w caaWriter) WrittenCAA() []string { return w.manager.ExpectedCAA(w.name.Domain) }
+
+// hasRemoteAccessFormats reports whether every box maintains the CAA records, the list of
+// certificate keys and the record of the names that apps use.
+func (g *Gateway) hasRemoteAccessFormats() bool {
+	return g.cfg.Node.CircleFormatLevel() >= domain.MinFormatLevel
+}
+
+func (g *Gateway) certsConfig() certs.Config {
+	return certs.Config{
+		Vault: g.Vault, RenewCheckInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger,
+		SupportsCAA: g.hasRemoteAccessFormats, KeyGeneration: g.keyGeneration,
+		IsLeader: func(ctx context.Context) bool { return g.CircleLeader(ctx) == g.cfg.Box },
+	}
+}
+
+// keyGeneration returns a string that changes whenever rotateSecretsAfterTheft has finished.
+func (g *Gateway) keyGeneration() (string, error) {
+	raw, err := g.Vault.Get(lastSecretRotationVaultKey)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return string(raw), err
 }
 
 // lastSecretRotationVaultKey names the entry in the vault (the circle's encrypted key-value store)
@@ -86,11 +136,11 @@ func (g *Gateway) rotateSecretsAfterTheft(ctx context.Context) error {
 // secretsRotatedSince reports whether the circle's secrets were rotated after the theft that the
 // roster (the membership list) recorded at revision rev, or after a later theft.
 func (g *Gateway) secretsRotatedSince(rev uint64) (bool, error) {
-	raw, err := g.Vault.Get(lastSecretRotationVaultKey)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	generation, err := g.keyGeneration()
+	if err != nil {
 		return false, err
 	}
-	done, err := strconv.ParseUint(string(raw), 10, 64)
+	done, err := strconv.ParseUint(generation, 10, 64)
 	return err == nil && done >= rev, nil
 }
 
@@ -106,11 +156,19 @@ func (g *Gateway) IsSecretRotationDue() bool {
 	return !done
 }
 
-// PublicURL returns the URL at which the web UI is reachable from the internet. It returns "" if
-// the circle has no public name or this box has no certificate for the name.
+// PublicURL returns the URL at which the web UI is reachable from the internet. That is the URL of
+// a former name until the current one works. It returns "" if no name has both been verified from
+// outside and received its certificate.
 func (g *Gateway) PublicURL() string {
-	if names := g.DomainManager.HostNames(); len(names) > 0 && g.CertManager.HasValidCert(names[0]) {
-		return "https://" + names[0]
+	verified, ok := g.DomainManager.VerifiedName()
+	if !ok {
+		return ""
+	}
+	// A new name may be verified before its certificate arrives.
+	for _, name := range append([]domain.Settings{verified}, g.publicNames().former()...) {
+		if g.CertManager.HasValidCert(name.Domain) {
+			return name.URL()
+		}
 	}
 	return ""
 }

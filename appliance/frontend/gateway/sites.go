@@ -2,8 +2,6 @@ package gateway
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"net/netip"
 	"slices"
 	"time"
@@ -22,7 +20,7 @@ import (
 
 func (g *Gateway) newSiteHostnames() *hostnames.Manager {
 	return hostnames.New(hostnames.Config{
-		PublicDomain: g.DomainManager, Sites: g.cfg.Sites, Certs: g.CertManager.CustomDomains(), Vault: g.Vault, HasSubdomainCert: g.CertManager.HasValidCert, CertOrderTemplate: g.customDomainCertOrder,
+		PublicDomain: siteDomains{g.DomainManager, g}, Sites: g.cfg.Sites, Certs: g.CertManager.CustomDomains(), Vault: g.Vault, HasSubdomainCert: g.CertManager.HasValidCert, CertOrderTemplate: g.customDomainCertOrder,
 		DNSPollInterval: g.cfg.CertCheckInterval, Logger: g.cfg.Logger,
 	})
 }
@@ -43,10 +41,10 @@ func (g *Gateway) customDomainCertOrder(ctx context.Context) (certs.Order, bool)
 	if err != nil || !ok || !g.supportsSites() {
 		return certs.Order{}, false
 	}
-	era, err := g.Vault.Get(lastSecretRotationVaultKey)
+	generation, err := g.keyGeneration()
 	leads, _ := g.isCircleLeader(ctx)
-	order := certs.Order{Domain: s.Domain, DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Email: s.ACMEContactEmail, KeyGeneration: string(era)}
-	return order, leads && (err == nil || errors.Is(err, fs.ErrNotExist))
+	order := certs.Order{Domain: s.Domain, DirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Email: s.ACMEContactEmail, KeyGeneration: generation}
+	return order, leads && err == nil
 }
 
 // servesSiteName is the part of servesPublicName that handles the host name of a site, or an
@@ -56,7 +54,7 @@ func (g *Gateway) servesSiteName(name string, acme bool) bool {
 	if acme {
 		return claimed && g.CertManager.CustomDomains().HasChallengeResponse(name)
 	}
-	_, below := g.DomainManager.SiteLabel(name)
+	_, below := g.siteLabel(name)
 	return (claimed || below) && isServingVisitors(g.cfg.Dir) && g.SiteHosts.HasCertificate(name)
 }
 
@@ -75,7 +73,7 @@ func (g *Gateway) declinesSite(name string) bool {
 func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Route {
 	s, ok := g.SiteHosts.SiteClaimingHost(name)
 	if !ok {
-		_, below := g.DomainManager.SiteLabel(name)
+		_, below := g.siteLabel(name)
 		return ingress.Route{IsKnownHost: below, Boxes: reachable, IsSite: true}
 	}
 	holders, hiders := g.siteHoldersAndHiders(s, reachable)

@@ -150,6 +150,12 @@ func (f *Frontend) Middleware(next http.Handler) http.Handler {
 	})
 }
 
+// Handles reports whether [Frontend.Middleware] would serve the request itself.
+func (f *Frontend) Handles(r *http.Request) bool {
+	q := &request{Frontend: f, r: r, path: path.Clean("/" + r.URL.Path)}
+	return q.route() != nil
+}
+
 // route returns the handler for the request, or nil if the request is not for this frontend.
 func (q *request) route() func() error {
 	switch {

@@ -29,6 +29,7 @@ const MaxCustomDomains = 64
 type PublicDomain interface {
 	PublicDomain() string
 	HasWildcard() bool
+	IsVerified() bool
 	SiteLabel(host string) (label string, ok bool)
 	LatestReport() domain.StatusReport
 }
@@ -112,13 +113,23 @@ func (m *Manager) SiteClaimingHost(host string) (s site.Site, ok bool) {
 
 func isWithinDomain(host, name string) bool { return host == name || strings.HasSuffix(host, "."+name) }
 
+// isCustomDomain reports whether host is neither within the circle's domain nor the subdomain of a
+// site under one of the circle's former domains.
+func (m *Manager) isCustomDomain(host string) bool {
+	if isWithinDomain(host, m.CircleDomain()) {
+		return false
+	}
+	_, isSubdomain := m.cfg.PublicDomain.SiteLabel(host)
+	return !isSubdomain
+}
+
 // SiteNameForHost returns the name of the site that is served at a host name. A custom domain
 // counts only after a certificate authority has verified that it resolves to the circle. Otherwise
 // an editor could take over a name under which users on the local network open the circle's web
 // interface.
 func (m *Manager) SiteNameForHost(host string) (name string, ok bool) {
 	s, ok := m.SiteClaimingHost(host)
-	if !ok || !isWithinDomain(host, m.CircleDomain()) && m.cfg.Certs.CertInfo(host).Expires.IsZero() {
+	if !ok || m.isCustomDomain(host) && m.cfg.Certs.CertInfo(host).Expires.IsZero() {
 		return "", false
 	}
 	return s.Name, true
@@ -126,7 +137,7 @@ func (m *Manager) SiteNameForHost(host string) (name string, ok bool) {
 
 // HasCertificate reports whether this box currently has a valid certificate for a site's host name.
 func (m *Manager) HasCertificate(host string) bool {
-	if isWithinDomain(host, m.CircleDomain()) {
+	if !m.isCustomDomain(host) {
 		return m.cfg.HasSubdomainCert(host)
 	}
 	return time.Now().Before(m.cfg.Certs.CertInfo(host).Expires)
@@ -144,7 +155,7 @@ func (m *Manager) HostsForSite(s site.Site) (list []string) {
 			list = append(list, d)
 		}
 	}
-	if subdomain := s.Name + "." + circleDomain; m.cfg.PublicDomain.HasWildcard() && m.cfg.HasSubdomainCert(subdomain) {
+	if subdomain := s.Name + "." + circleDomain; m.cfg.PublicDomain.HasWildcard() && m.cfg.PublicDomain.IsVerified() && m.cfg.HasSubdomainCert(subdomain) {
 		list = append(list, subdomain)
 	}
 	return list

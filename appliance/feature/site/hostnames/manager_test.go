@@ -48,6 +48,7 @@ func (e *testEnv) lock() func() { e.mu.Lock(); return e.mu.Unlock }
 
 func (e *testEnv) PublicDomain() string              { return testCircleDomain }
 func (e *testEnv) HasWildcard() bool                 { return true }
+func (e *testEnv) IsVerified() bool                  { return true }
 func (e *testEnv) LatestReport() domain.StatusReport { return domain.StatusReport{} }
 func (e *testEnv) SiteLabel(host string) (string, bool) {
 	return strings.CutSuffix(host, "."+testCircleDomain)

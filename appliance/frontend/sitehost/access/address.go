@@ -116,7 +116,7 @@ func (u SiteURL) WithLinkKey(key string) string {
 // URL with the origin of r.
 func (g *Gate) SiteURLs(r *http.Request, s site.Site, localBases ...string) (list []SiteURL) {
 	for _, host := range g.cfg.SiteHosts(s) {
-		list = append(list, SiteURL{URL: httpsOrigin(host, r) + "/", HasOwnHost: true})
+		list = append(list, SiteURL{URL: g.httpsOrigin(host, r) + "/", HasOwnHost: true})
 	}
 	if r.TLS == nil {
 		localBases = append(slices.Clone(localBases), requestOrigin(r))
@@ -132,12 +132,12 @@ func (g *Gate) SiteURLs(r *http.Request, s site.Site, localBases ...string) (lis
 }
 
 // httpsOrigin returns the HTTPS origin of a public host name. It uses the port of the request if
-// the request came over HTTPS.
-func httpsOrigin(host string, r *http.Request) string {
+// the request came over HTTPS and names a port.
+func (g *Gate) httpsOrigin(host string, r *http.Request) string {
 	if _, port, err := net.SplitHostPort(r.Host); err == nil && r.TLS != nil {
 		return "https://" + net.JoinHostPort(host, port)
 	}
-	return "https://" + host
+	return g.cfg.OriginForHost(host)
 }
 
 func (sr *siteRequest) host() string { return page.NormalizeHost(sr.r.Host) }

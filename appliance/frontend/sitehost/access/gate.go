@@ -52,7 +52,9 @@ type Config struct {
 	SiteHosts func(site.Site) []string
 	// CircleHosts returns the public host names of the circle's pages, with the circle's own name
 	// first. Nil means none.
-	CircleHosts   func() []string
+	CircleHosts func() []string
+	// OriginForHost returns the HTTPS origin of a public host name. Nil means that all use port 443.
+	OriginForHost func(host string) string
 	ShareLinks    *sharelink.Manager // nil disables share links
 	LanguagePrefs *langpref.Store    // nil means the browser's language
 	Logger        *slog.Logger       // nil disables logging
@@ -72,6 +74,9 @@ func New(cfg Config) *Gate {
 	}
 	if cfg.CircleHosts == nil {
 		cfg.CircleHosts = func() []string { return nil }
+	}
+	if cfg.OriginForHost == nil {
+		cfg.OriginForHost = func(host string) string { return "https://" + host }
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -169,7 +174,7 @@ func (sr *siteRequest) homeURL() string {
 		return requestOrigin(sr.r) + path
 	}
 	if hosts := sr.cfg.CircleHosts(); len(hosts) > 0 {
-		return httpsOrigin(hosts[0], sr.r) + path
+		return sr.httpsOrigin(hosts[0], sr.r) + path
 	}
 	return ""
 }

@@ -52,7 +52,7 @@ func (sr *siteRequest) serveAtSiteHost(name string) {
 		sr.refuse(http.StatusForbidden, "gate.elsewhere")
 	case !sr.resolveSite(name, sr.r.URL.EscapedPath()):
 	case sr.r.TLS == nil && (sr.hasCredential || !sr.site.IsVisibleTo("")):
-		sr.redirect(httpsOrigin(sr.host(), sr.r) + sr.r.URL.RequestURI())
+		sr.redirect(sr.httpsOrigin(sr.host(), sr.r) + sr.r.URL.RequestURI())
 	case sr.hasCredential && sr.kind() != kindSubresource:
 		sr.redeemCredential()
 	case sr.hasCredential:
@@ -102,12 +102,16 @@ func (sr *siteRequest) redeemCredential() {
 
 // redirectToSiteLogin redirects the browser to the circle's page that identifies a visitor to a
 // hosted site. loginHost is the circle's host name at which the user may already be logged in. If
-// it is not one of the circle's public host names, the first of those is used.
+// it is not one of the circle's public host names, the name of which the site is a subdomain is
+// used, which may be a former name, or else the first of them.
 func (sr *siteRequest) redirectToSiteLogin(loginHost string) {
 	names := sr.cfg.CircleHosts()
 	if len(names) == 0 {
 		sr.refuse(http.StatusForbidden, RefusalMessageKey(sr.site, false))
 		return
+	}
+	if !slices.Contains(names, loginHost) {
+		_, loginHost, _ = strings.Cut(sr.host(), ".")
 	}
 	if !slices.Contains(names, loginHost) {
 		loginHost = names[0]
@@ -117,7 +121,7 @@ func (sr *siteRequest) redirectToSiteLogin(loginHost string) {
 		nonce = rand.Text()
 	}
 	sr.setHostCookie(loginNonceCookie, nonce, loginNonceTTL)
-	sr.redirect(httpsOrigin(loginHost, sr.r) + SiteLoginPath + "?" + url.Values{"site": {sr.site.Name}, "at": {sr.host()}, "n": {nonce}, "to": {sr.urlBelow("/")}}.Encode())
+	sr.redirect(sr.httpsOrigin(loginHost, sr.r) + SiteLoginPath + "?" + url.Values{"site": {sr.site.Name}, "at": {sr.host()}, "n": {nonce}, "to": {sr.urlBelow("/")}}.Encode())
 }
 
 // finishSiteLogin redeems the signed token with which the browser returns from the circle's login
@@ -170,7 +174,7 @@ func (g *Gate) ParseLoginRequest(r *http.Request) (LoginRequest, error) {
 	if err != nil {
 		return LoginRequest{}, err
 	}
-	q := LoginRequest{Site: s, gate: g, siteOrigin: httpsOrigin(v.Get("at"), r), host: v.Get("at"), nonce: v.Get("n"), returnPath: page.SafeRedirectPath(v.Get("to"))}
+	q := LoginRequest{Site: s, gate: g, siteOrigin: g.httpsOrigin(v.Get("at"), r), host: v.Get("at"), nonce: v.Get("n"), returnPath: page.SafeRedirectPath(v.Get("to"))}
 	if name, ok := g.cfg.SiteForHost(q.host); !ok || name != s.Name || q.nonce == "" || !isHostName(q.host) {
 		return LoginRequest{}, space.ErrNotFound
 	}

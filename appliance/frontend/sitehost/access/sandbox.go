@@ -73,7 +73,7 @@ func (sr *siteRequest) redirectIfNeeded(rest string) bool {
 	user, loggedIn := sr.circleSession()
 	switch hosts := sr.cfg.SiteHosts(sr.site); {
 	case len(hosts) > 0 && sr.r.TLS != nil && !sr.isDraft():
-		sr.redirectCrossHost(sr.urlBelow(httpsOrigin(hosts[0], sr.r) + "/" + sr.siteHostCredentialSegment(loggedIn)))
+		sr.redirectCrossHost(sr.urlBelow(sr.httpsOrigin(hosts[0], sr.r) + "/" + sr.siteHostCredentialSegment(loggedIn)))
 	case sr.rawPath == "" && !strings.HasSuffix(rest, "/"):
 		sr.redirect(sr.urlBelow(root + sr.currentCredentialSegment()))
 	case loggedIn:

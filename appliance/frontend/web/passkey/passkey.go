@@ -56,9 +56,9 @@ type Config struct {
 	Store                PasskeyStore
 	SessionVerifier      SessionVerifier
 	PasskeyAuthenticator *account.PasskeyAuthenticator
-	// RelyingParty returns the WebAuthn relying party. It returns false while the circle has no
-	// public domain name.
-	RelyingParty func() (account.RelyingParty, bool)
+	// RelyingParty returns the WebAuthn relying party for the host of a request. It returns false
+	// if the host is not under a public name of the circle.
+	RelyingParty func(*http.Request) (account.RelyingParty, bool)
 	// LanguagePrefs holds the languages that users have chosen. If it is nil, the browser's preference
 	// applies.
 	LanguagePrefs *langpref.Store
@@ -112,7 +112,7 @@ func (p *passkeyHandler) requirePublicOrigin(next http.Handler) http.Handler {
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
-		party, ok := p.RelyingParty()
+		party, ok := p.RelyingParty(r)
 		origin := "https://" + strings.ToLower(r.Host)
 		isOwnOrigin := false
 		for _, o := range party.Origins {
@@ -160,7 +160,7 @@ type passkeyPageData struct {
 type passkeyRow struct{ ID, Name string }
 
 func (p *passkeyHandler) handlePage(w http.ResponseWriter, r *http.Request) {
-	party, _ := p.RelyingParty()
+	party, _ := p.RelyingParty(r)
 	s := passkeyPageData{Translator: p.translator(r), CircleName: party.DisplayName, RedirectTo: safeRedirectPath(r.FormValue("to"))}
 	if user, ok := p.currentSession(r); ok {
 		s.LoggedIn, s.LoginName = true, user.LoginName
@@ -237,13 +237,13 @@ func readCeremonyResponse(r *http.Request) (state string, body []byte, err error
 }
 
 func (p *passkeyHandler) handleBeginLogin(w http.ResponseWriter, r *http.Request) {
-	party, _ := p.RelyingParty()
+	party, _ := p.RelyingParty(r)
 	options, state, err := p.PasskeyAuthenticator.BeginLogin(party)
 	p.writeCeremonyOptions(w, r, options, state, err)
 }
 
 func (p *passkeyHandler) handleFinishLogin(w http.ResponseWriter, r *http.Request) {
-	party, _ := p.RelyingParty()
+	party, _ := p.RelyingParty(r)
 	state, body, err := readCeremonyResponse(r)
 	var token string
 	var s account.Session
@@ -267,7 +267,7 @@ func (p *passkeyHandler) handleBeginRegistration(w http.ResponseWriter, r *http.
 		p.writeError(w, r, account.ErrInvalidSession)
 		return
 	}
-	party, _ := p.RelyingParty()
+	party, _ := p.RelyingParty(r)
 	options, state, err := p.PasskeyAuthenticator.BeginRegistration(party, user.Account)
 	p.writeCeremonyOptions(w, r, options, state, err)
 }
@@ -278,7 +278,7 @@ func (p *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 		p.writeError(w, r, account.ErrInvalidSession)
 		return
 	}
-	party, _ := p.RelyingParty()
+	party, _ := p.RelyingParty(r)
 	state, body, err := readCeremonyResponse(r)
 	var add circlestate.AddPasskey
 	if err == nil {

@@ -32,7 +32,7 @@ func (noSessionBackend) BindSessionToHost(string, string) (string, account.Sessi
 // TestHandler_RequiresPublicOriginAndTLS checks that the handler accepts only requests that use the
 // public domain name and TLS, and only POST requests from its own pages.
 func TestHandler_RequiresPublicOriginAndTLS(t *testing.T) {
-	h, err := New(Config{Store: noSessionBackend{}, SessionVerifier: noSessionBackend{}, Logger: slog.New(slog.DiscardHandler), RelyingParty: func() (account.RelyingParty, bool) {
+	h, err := New(Config{Store: noSessionBackend{}, SessionVerifier: noSessionBackend{}, Logger: slog.New(slog.DiscardHandler), RelyingParty: func(*http.Request) (account.RelyingParty, bool) {
 		return account.RelyingParty{Domain: "hens.test", DisplayName: "Hens", Origins: []string{"https://hens.test", "https://oak.hens.test"}}, true
 	}})
 	if err != nil {

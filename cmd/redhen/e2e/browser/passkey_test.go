@@ -104,7 +104,7 @@ func (m *memoryCircle) startServer(t testing.TB) *httptest.Server {
 	t.Cleanup(site.Close)
 	site.URL = strings.Replace(site.URL, "127.0.0.1", "localhost", 1)
 	handler, err := passkey.New(passkey.Config{Store: m, SessionVerifier: accounts, PasskeyAuthenticator: accounts.NewPasskeyAuthenticator(), Logger: slog.New(slog.DiscardHandler),
-		RelyingParty: func() (account.RelyingParty, bool) {
+		RelyingParty: func(*http.Request) (account.RelyingParty, bool) {
 			return account.RelyingParty{Domain: "localhost", DisplayName: "Hens", Origins: []string{site.URL}}, true
 		}})
 	if err != nil {
