@@ -45,7 +45,7 @@ require (
 	github.com/quic-go/quic-go v0.64.1 // the types needed to run QUIC over a simulated network in tests
 	github.com/rogpeppe/go-internal v1.16.0 // testscript, for tests of the command line
 	github.com/spf13/cobra v1.10.2 // command-line parsing
-	github.com/spf13/pflag v1.0.10 // the flags of cobra, from which a test generates the command reference
+	github.com/spf13/pflag v1.0.10 // the flags of cobra
 	github.com/tidwall/btree v1.8.2 // sorted copy-on-write overlays on a shard's state file
 	github.com/ulikunitz/xz v0.5.15 // decompresses downloaded images
 	github.com/vishvananda/netlink v1.3.1 // configures network interfaces and their addresses

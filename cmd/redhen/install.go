@@ -19,6 +19,7 @@ func (a *app) installCommand() *cobra.Command {
 	c := install.Config{}
 	var relay bool
 	var r relayFlags
+	var cloud cloudInitFlags
 	cmd := &cobra.Command{
 		Use: "install", Short: "Install redhen as a systemd service that starts at boot (needs root)", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
@@ -28,12 +29,20 @@ func (a *app) installCommand() *cobra.Command {
 			if c.SourceBinaryPath, err = os.Executable(); err != nil {
 				return fmt.Errorf("install: %w", err)
 			}
-			if relay {
-				r.p2pPort = c.P2PPort
-				return a.installRelay(cmd.Context(), c, r)
-			}
-			if len(r.allowedCircles) > 0 || r.dailyLimitGB != 0 || r.metricsAddr != "" {
-				return &usageError{fmt.Errorf("--allow, --daily-gb and --metrics require --relay")}
+			r.p2pPort = c.P2PPort
+			switch {
+			case relay && c.HTTPAddr != "":
+				return &usageError{errors.New("--http cannot be used with --relay: a relay has no web interface")}
+			case !cloud.enabled && cloud != cloudInitFlags{}:
+				return &usageError{errors.New("--program and --sha256 require --cloud-init")}
+			case relay && cloud.enabled:
+				return a.printCloudInit(cmd.Context(), c.SourceBinaryPath, r, cloud)
+			case relay:
+				return a.installRelay(cmd.Context(), a.withLocalMachine(c), r)
+			case len(r.allowedCircles) > 0 || r.dailyLimitGB != 0 || r.metricsAddr != "":
+				return &usageError{errors.New("--allow, --daily-gb and --metrics require --relay")}
+			case r.usesInvitations() || r.host != "" || len(r.publicIPs) > 0 || cloud.enabled:
+				return &usageError{errors.New("--zone, --host, --public-ip, --join, --invite-only and --cloud-init require --relay")}
 			}
 			return explainInstallError(install.Install(cmd.Context(), a.withLocalMachine(c)))
 		},
@@ -41,22 +50,11 @@ func (a *app) installCommand() *cobra.Command {
 	cmd.Flags().StringVar(&c.HTTPAddr, "http", "", "host:port of the web pages (default :80)")
 	cmd.Flags().IntVar(&c.P2PPort, "p2p", 0, "TCP and UDP port for the other boxes (default 4717)")
 	cmd.Flags().BoolVar(&relay, "relay", false, "install a relay (see redhen relay) instead of a box")
-	r.addSharedFlags(cmd)
+	cmd.Flags().BoolVar(&cloud.enabled, "cloud-init", false, "change nothing here, and print a cloud-init file that installs the relay on a new server")
+	cmd.Flags().StringVar(&cloud.programURL, "program", "", "URL from which the new server downloads redhen, for --cloud-init")
+	cmd.Flags().StringVar(&cloud.checksum, "sha256", "", "SHA-256 of the file at --program (default that of this program)")
+	r.addSharedFlags(cmd.Flags())
 	return cmd
-}
-
-// installRelay validates the flags as "redhen relay" does and installs the relay. Any flag may be
-// omitted to keep its previous value.
-func (a *app) installRelay(ctx context.Context, c install.Config, f relayFlags) error {
-	if c.HTTPAddr != "" {
-		return &usageError{fmt.Errorf("--http cannot be used with --relay: a relay has no web interface")}
-	}
-	if len(f.allowedCircles) > 0 {
-		if _, err := f.config("", a.stderr); err != nil {
-			return err
-		}
-	}
-	return explainInstallError(install.InstallRelay(ctx, a.withLocalMachine(c), install.RelayOptions{AllowedCircles: f.allowedCircles, DailyLimitGBPerCircle: f.dailyLimitGB, MetricsAddr: f.metricsAddr}))
 }
 
 func (a *app) uninstallCommand() *cobra.Command {
@@ -102,7 +100,7 @@ func explainInstallError(err error) error {
 	case errors.Is(err, install.ErrDebianPackageInstalled):
 		return newError("packaged", "redhen was installed as a Debian package. Nothing was changed. Use apt to install or remove it.")
 	case errors.Is(err, install.ErrNoAllowedCircles):
-		return newError("no-circle", "The relay has no allowed circles. Nothing was changed. Add --allow with the circle's key, which redhen doctor shows.")
+		return newError("no-circle", "The relay has no allowed circles. Nothing was changed. Add --zone or --invite-only to admit circles by invitation, or --allow with a circle's key, which redhen doctor shows.")
 	case errors.Is(err, install.ErrNotInstalled):
 		return newError("not-installed", "No box is installed on this machine. Nothing was changed. To stop a box started with redhen run, press Ctrl-C.")
 	case errors.Is(err, install.ErrPortInUse):

@@ -5,120 +5,174 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"net"
 	"net/netip"
-	"regexp"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"redhen/appliance"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/public/relay"
-	"redhen/provision/ident"
+	"redhen/appliance/public/relay/dnszone"
+	"redhen/appliance/public/relay/relayapi"
+	"redhen/appliance/public/relay/relaycheck"
+	"redhen/provision/p2p"
+	"redhen/provision/statedir"
 )
 
-// relayFlags holds the flags of "redhen relay".
-type relayFlags struct {
-	allowedCircles        []string
-	p2pPort, dailyLimitGB int
-	listenIP, metricsAddr string
-	httpsAddr, httpAddr   string
-}
+const relayTrustNotice = `The relay forwards traffic without decrypting it. But whoever controls this server can get a
+certificate for a name in its zone, or for a name without CAA records that points here, and can
+then impersonate that circle. Keep the server secure.`
 
 func (a *app) relayCommand() *cobra.Command {
 	var f relayFlags
 	cmd := &cobra.Command{
-		Use: "relay", Short: "Run a relay, which forwards traffic between boxes from a server with a public address", Args: cobra.NoArgs,
+		Use: "relay", Short: "Run a relay, which gives circles remote access from a server with a public address", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.runRelay(cmd.Context(), f) },
 	}
 	cmd.Flags().IntVar(&f.p2pPort, "p2p", appliance.DefaultP2PPort, "TCP and UDP port for the boxes (0 = any free one)")
 	cmd.Flags().StringVar(&f.listenIP, "listen", "", "IP address on which to listen for boxes (default all)")
 	cmd.Flags().StringVar(&f.httpsAddr, "https", autoHTTPSFlagValue, `host:port for HTTPS visitors of the circles ("" = off; auto = port 443)`)
 	cmd.Flags().StringVar(&f.httpAddr, "http", autoHTTPSFlagValue, `host:port that redirects visitors to HTTPS ("" = off; auto = port 80 if --https uses port 443)`)
-	f.addSharedFlags(cmd)
+	cmd.Flags().StringVar(&f.altHTTPSAddr, "https-alt", autoHTTPSFlagValue, `second host:port for HTTPS visitors ("" = off; auto = port 8443 if --https uses port 443)`)
+	cmd.Flags().StringVar(&f.dnsAddr, "dns", autoHTTPSFlagValue, `host:port of the zone's DNS server ("" = off; auto = port 53)`)
+	f.addSharedFlags(cmd.Flags())
+	cmd.AddCommand(a.relayInviteCommand(), a.relayListCommand(), a.relayRemoveCommand(), a.relayCheckCommand())
 	return cmd
 }
 
-// addSharedFlags adds the flags that "redhen relay" shares with "redhen install --relay".
-func (f *relayFlags) addSharedFlags(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&f.allowedCircles, "allow", nil, "key of a circle that may use the relay, as shown by redhen doctor")
-	cmd.Flags().IntVar(&f.dailyLimitGB, "daily-gb", 0, "daily traffic limit for each circle, in gigabytes (0 = unlimited)")
-	cmd.Flags().StringVar(&f.metricsAddr, "metrics", "", "host:port for the relay's Prometheus metrics (default off)")
-}
-
-func (f relayFlags) config(dir string, logOutput io.Writer) (relay.Config, error) {
-	cfg := relay.Config{StateDir: dir, P2PPort: f.p2pPort, MetricsAddr: f.metricsAddr, Logger: slog.New(slog.NewTextHandler(logOutput, nil))}
-	if len(f.allowedCircles) == 0 {
-		return cfg, &usageError{fmt.Errorf("--allow is required: specify the circles that may use the relay")}
-	}
-	key := regexp.MustCompile(`^[0-9a-f]{32}$`)
-	for _, c := range f.allowedCircles {
-		if !key.MatchString(c) {
-			return cfg, &usageError{fmt.Errorf("--allow %q: must be the 32-character key that redhen doctor prints", c)}
-		}
-		cfg.AllowedCircles = append(cfg.AllowedCircles, ident.CircleID(c))
-	}
-	if f.p2pPort < 0 || f.p2pPort > 65535 {
-		return cfg, &usageError{fmt.Errorf("--p2p %d: invalid port", f.p2pPort)}
-	}
-	if f.dailyLimitGB < 0 || f.dailyLimitGB > 1_000_000 {
-		return cfg, &usageError{fmt.Errorf("--daily-gb %d: must be 0 to 1000000", f.dailyLimitGB)}
-	}
-	cfg.DailyByteLimitPerCircle = int64(f.dailyLimitGB) * 1_000_000_000
-	if f.listenIP != "" {
-		ip, err := netip.ParseAddr(f.listenIP)
-		if err != nil {
-			return cfg, &usageError{fmt.Errorf("--listen %q: must be an IP address", f.listenIP)}
-		}
-		cfg.ListenIP = ip
-	}
-	cfg.HTTPSAddr, cfg.HTTPAddr = f.visitorAddrs()
-	return cfg, nil
-}
-
-// visitorAddrs returns the address at which the relay accepts HTTPS connections from visitors to
-// the circles' public websites, and the address of the HTTP listener that redirects to it. An empty
-// address means that there is no such listener.
-func (f relayFlags) visitorAddrs() (https, http string) {
-	https, http = f.httpsAddr, f.httpAddr
-	if https == autoHTTPSFlagValue {
-		https = net.JoinHostPort(f.listenIP, "443")
-	}
-	if http != autoHTTPSFlagValue {
-		return https, http
-	}
-	if host, port, err := net.SplitHostPort(https); err == nil && port == "443" {
-		return https, net.JoinHostPort(host, "80")
-	}
-	return https, ""
-}
-
 func (a *app) runRelay(ctx context.Context, f relayFlags) error {
-	cfg, err := f.config(a.stateDir, a.stderr)
+	if err := f.requireCircles(); err != nil {
+		return err
+	}
+	cfg, join, err := f.parse(a.stateDir, a.stderr)
 	if err != nil {
 		return err
 	}
+	id := withDetectedAddrs(cfg)
+	if join != nil {
+		if err := initRelayState(ctx, relay.Admin{StateDir: a.stateDir}, id, f.p2pPort, join); err != nil {
+			return explainRelayError(err)
+		}
+	}
 	r, err := relay.Open(cfg)
 	if err != nil {
-		return explainStartError(err, runFlags{p2pPort: f.p2pPort, httpAddr: f.metricsAddr})
+		return explainRelayStartError(err, f)
 	}
+	id.Zone = r.Zone()
+	if err := a.printRelayStart(r, id, f); err != nil {
+		return err
+	}
+	return r.Run(ctx)
+}
+
+// withDetectedAddrs returns the relay's identity, with this machine's addresses unless the operator
+// has stated some.
+func withDetectedAddrs(cfg relay.Config) relay.Identity {
+	id := cfg.Identity
+	switch {
+	case len(id.Addrs) > 0:
+	case cfg.ListenIP.IsValid() && !cfg.ListenIP.IsUnspecified():
+		id.Addrs = []netip.Addr{cfg.ListenIP}
+	default:
+		id.Addrs = relay.PublicAddrs()
+	}
+	return id
+}
+
+// initRelayState prepares a state directory. If join is not nil, it also registers at the first relay.
+func initRelayState(ctx context.Context, admin relay.Admin, id relay.Identity, port int, join *relayapi.Invitation) error {
+	if err := admin.Init(id, uint16(port)); err != nil || join == nil {
+		return err
+	}
+	return admin.Join(ctx, *join)
+}
+
+func (a *app) printRelayStart(r *relay.Relay, id relay.Identity, f relayFlags) error {
 	name, port := r.IDAndPort()
 	visitors, closed := r.VisitorAddr()
-	info := map[string]any{"name": name, "port": port, "visitors": visitors, "closed": explainListenFailures(closed)}
-	err = a.printResult(info, func(w io.Writer) {
-		fmt.Fprintf(w, "This relay cannot read the traffic that it forwards. On one box of each circle, run this with the server's address as ADDRESS:\n    redhen run --relay %s@ADDRESS:%d\n", name, port)
+	setup := newRelaySetup(id, port)
+	info := map[string]any{
+		"name": name, "port": port, "visitors": visitors, "closed": explainListenFailures(closed),
+		"zone": setup.Zone, "records": setup.Records, "ports": setup.Ports,
+	}
+	return a.printResult(info, func(w io.Writer) {
+		if len(f.allowedCircles) > 0 {
+			fmt.Fprintf(w, "On one box of each allowed circle, run this with the server's address as ADDRESS:\n    redhen run --relay %s@ADDRESS:%d\n", name, port)
+		}
 		if visitors != "" {
 			fmt.Fprintf(w, "Listening for visitors of the circles' public names on %s.\n", visitors)
 		}
 		for _, message := range explainListenFailures(closed) {
 			fmt.Fprintln(w, message)
 		}
+		setup.print(w)
 	})
-	if err != nil {
-		return err
+}
+
+// relaySetup tells the operator what remains to be done outside the server.
+type relaySetup struct {
+	Zone       string           `json:"zone"`
+	Records    []string         `json:"records"` // for the parent zone
+	Ports      []string         `json:"ports"`   // as the internet must see them, such as "53/udp"
+	Invitation *relayInvitation `json:"invitation,omitempty"`
+	CloudInit  string           `json:"cloudInit,omitempty"`
+}
+
+func newRelaySetup(id relay.Identity, p2pPort int) relaySetup {
+	s := relaySetup{Zone: id.Zone, Records: []string{}}
+	if id.Zone != "" {
+		s.Records, s.Ports = []string{relaycheck.NSRecord(id.Zone, id.Host)}, []string{"53/tcp", "53/udp"}
 	}
-	return r.Run(ctx)
+	s.Ports = append(s.Ports, "80/tcp", "443/tcp", "8443/tcp", fmt.Sprint(p2pPort, "/tcp"), fmt.Sprint(p2pPort, "/udp"))
+	if id.Host == "" {
+		return s
+	}
+	if !slices.ContainsFunc(id.Addrs, netip.Addr.Is4) {
+		s.Records = append(s.Records, id.Host+". A <the server's public IPv4 address>")
+	}
+	if len(id.Addrs) == 0 {
+		s.Records = append(s.Records, id.Host+". AAAA <the server's IPv6 address, if it has one>")
+	}
+	for _, ip := range id.Addrs {
+		s.Records = append(s.Records, relaycheck.AddressRecord(id.Host, ip))
+	}
+	return s
+}
+
+func (s relaySetup) print(w io.Writer) {
+	fmt.Fprintf(w, "\n%s\n", relayTrustNotice)
+	if len(s.Records) > 0 {
+		fmt.Fprintf(w, "\nAdd these records at your DNS provider, preferably in a domain that you use for nothing else:\n    %s\n", strings.Join(s.Records, "\n    "))
+	}
+	fmt.Fprintf(w, "\nAllow these incoming ports in the firewalls of the server and its hosting provider:\n    %s\n\n", strings.Join(s.Ports, " "))
+	if s.Invitation != nil {
+		s.Invitation.print(w)
+	} else {
+		fmt.Fprintln(w, "Create invitations on the first relay with redhen relay invite, and test one from another machine\nwith redhen relay check.")
+	}
+}
+
+// explainRelayStartError converts an error of [relay.Open] into a message for the operator.
+func explainRelayStartError(err error, f relayFlags) error {
+	code, advice := "no-start", "Check the file or setting in the error, then try again."
+	switch isDNS := errors.Is(err, dnszone.ErrListen); {
+	case errors.Is(err, relay.ErrZoneChanged):
+		return explainRelayError(err)
+	case errors.Is(err, p2p.ErrPortInUse):
+		return explainStartError(err, runFlags{p2pPort: f.p2pPort})
+	case errors.Is(err, statedir.ErrInUse):
+		code, advice = "in-use", "Stop the running relay or box, or choose another directory with --state."
+	case errors.Is(err, syscall.EADDRINUSE) && isDNS:
+		code, advice = "port-taken", "Stop the other DNS server, or choose another address with --dns."
+	case errors.Is(err, syscall.EADDRINUSE):
+		code, advice = "port-taken", "Stop the other program, or choose another address with --metrics."
+	case errors.Is(err, syscall.EACCES), errors.Is(err, syscall.EPERM):
+		code, advice = "not-allowed", "Run the relay under systemd (sudo redhen install --relay)."
+	}
+	return &api.Error{Code: code, Message: fmt.Sprintf("The relay could not start: %v. %s", err, advice)}
 }
 
 // explainListenFailures returns a message for each of the relay's HTTP and HTTPS listeners that

@@ -29,12 +29,23 @@ var (
 // RelayOptions says which circles a relay serves and how much traffic it forwards.
 type RelayOptions struct {
 	AllowedCircles        []string // keys of the circles that may use the relay
-	DailyLimitGBPerCircle int      // per circle; 0 keeps the existing setting, by default unlimited
+	DailyLimitGBPerCircle int      // per circle; 0 keeps the existing setting
 	MetricsAddr           string   // host:port; "" keeps the existing setting, by default off
+
+	// Zone, Host and PublicIPs must be valid values of the relay's flags. An empty value keeps the
+	// existing setting.
+	Zone, Host, PublicIPs string
+
+	// UsesInvitations permits a first installation without AllowedCircles.
+	UsesInvitations bool
+
+	// PrepareState, if not nil, is called with the state directory before anything is installed.
+	// systemd gives the directory and its files to the relay's user when it starts the service.
+	PrepareState func(dir string) error
 }
 
-// ErrNoAllowedCircles means that neither the options nor the existing settings allow any circle to
-// use the relay.
+// ErrNoAllowedCircles means that the options of a first installation would let no circle use the
+// relay.
 var ErrNoAllowedCircles = errors.New("the relay has no allowed circles")
 
 // InstallRelay installs a relay on this machine, or reconfigures an existing one. Existing settings
@@ -47,6 +58,11 @@ func InstallRelay(ctx context.Context, c Config, r RelayOptions) error {
 	values, err := c.renderRelaySettings(r)
 	if err != nil {
 		return err
+	}
+	if r.PrepareState != nil {
+		if err := r.PrepareState(c.rootedPath(RelayStateDir)); err != nil {
+			return err
+		}
 	}
 	if err := c.copyBinary(); err != nil {
 		return err
@@ -66,7 +82,6 @@ func InstallRelay(ctx context.Context, c Config, r RelayOptions) error {
 			return err
 		}
 	}
-	c.printLine("The relay is running and will start at boot. The boxes need its name, which journalctl -u redhen-relay shows.")
 	return nil
 }
 
@@ -85,28 +100,38 @@ func (c *Config) checkCanInstallRelay() error {
 func (c *Config) renderRelaySettings(r RelayOptions) (string, error) {
 	existing, err := os.ReadFile(c.rootedPath(RelaySettingsPath))
 	if errors.Is(err, fs.ErrNotExist) {
+		if len(r.AllowedCircles) == 0 && !r.UsesInvitations {
+			return "", ErrNoAllowedCircles
+		}
 		existing, err = []byte(defaultRelaySettings), nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("install: %w", err)
 	}
 	values := string(existing)
-	if len(r.AllowedCircles) > 0 {
-		values = withSetting(values, "REDHEN_ALLOW", strings.Join(r.AllowedCircles, ","))
-	}
-	if strings.Contains("\n"+values, "\nREDHEN_ALLOW=\n") {
-		return "", ErrNoAllowedCircles
-	}
-	if c.P2PPort != 0 {
-		values = withSetting(values, "REDHEN_P2P", strconv.Itoa(c.P2PPort))
-	}
-	if r.DailyLimitGBPerCircle != 0 {
-		values = withSetting(values, "REDHEN_DAILY_GB", strconv.Itoa(r.DailyLimitGBPerCircle))
-	}
-	if r.MetricsAddr != "" {
-		values = withSetting(values, "REDHEN_METRICS", r.MetricsAddr)
+	for _, s := range []struct{ name, value string }{
+		{"REDHEN_ALLOW", strings.Join(r.AllowedCircles, ",")}, {"REDHEN_P2P", strconv.Itoa(c.P2PPort)},
+		{"REDHEN_DAILY_GB", strconv.Itoa(r.DailyLimitGBPerCircle)}, {"REDHEN_METRICS", r.MetricsAddr},
+		{"REDHEN_ZONE", r.Zone}, {"REDHEN_HOST", r.Host}, {"REDHEN_PUBLIC_IP", r.PublicIPs},
+	} {
+		if s.value != "" && s.value != "0" {
+			values = withSetting(values, s.name, s.value)
+		}
 	}
 	return values, nil
+}
+
+// RelaySettings returns the variables in the settings file of the installed relay. The map is empty
+// if the file cannot be read.
+func RelaySettings(c Config) map[string]string {
+	content, _ := os.ReadFile(c.rootedPath(RelaySettingsPath)) // InstallRelay reports the error
+	settings := map[string]string{}
+	for line := range strings.Lines(string(content)) {
+		if name, value, ok := strings.Cut(line, "="); ok {
+			settings[strings.TrimSpace(name)] = strings.Trim(value, " \t\r\n\"'")
+		}
+	}
+	return settings
 }
 
 // UninstallRelay stops and removes the relay. It leaves the relay's key, so that a reinstalled
@@ -125,6 +150,6 @@ func UninstallRelay(ctx context.Context, c Config) error {
 	if err := c.removeService(ctx, "redhen-relay.service", files); err != nil {
 		return err
 	}
-	c.printLine("Uninstalled the relay. Its key is still in %s, so the boxes will recognize it if you reinstall it.", RelayStateDir)
+	c.printLine("Uninstalled the relay. Its key and its list of circles are still in %s, so the boxes will recognize it if you reinstall it.", RelayStateDir)
 	return nil
 }

@@ -67,7 +67,7 @@ func TestRelayUnitTemplate_IsHardened(t *testing.T) {
 	}
 	for _, line := range []string{
 		"User=redhen", "StateDirectory=redhen-relay", "StateDirectoryMode=0700", "EnvironmentFile=/etc/default/redhen-relay",
-		"ExecStart=@PROGRAM@ relay --state /var/lib/redhen-relay --allow ${REDHEN_ALLOW} --p2p ${REDHEN_P2P} --daily-gb ${REDHEN_DAILY_GB} --metrics ${REDHEN_METRICS}",
+		"ExecStart=@PROGRAM@ relay --state /var/lib/redhen-relay --allow ${REDHEN_ALLOW} --p2p ${REDHEN_P2P} --daily-gb ${REDHEN_DAILY_GB} --metrics ${REDHEN_METRICS} --invite-only --zone ${REDHEN_ZONE} --host ${REDHEN_HOST} --public-ip ${REDHEN_PUBLIC_IP}",
 	} {
 		if !strings.Contains(relayUnitTemplate, "\n"+line+"\n") {
 			t.Errorf("no line %s", line)

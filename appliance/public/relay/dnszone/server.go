@@ -24,6 +24,9 @@ const (
 	freePortAttempts  = 10
 )
 
+// ErrListen is wrapped by every error of [Listen].
+var ErrListen = errors.New("listen for DNS queries")
+
 // Server answers DNS queries over UDP and TCP.
 //
 // The server binds each address separately. The wildcard address is not available on machines where
@@ -50,7 +53,7 @@ type listener struct {
 func Listen(cfg Config) (*Server, error) {
 	addr, err := net.ResolveTCPAddr("tcp", cfg.Addr)
 	if err != nil {
-		return nil, fmt.Errorf("listen for DNS queries: %w", err)
+		return nil, fmt.Errorf("%w: %w", ErrListen, err)
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -62,7 +65,7 @@ func Listen(cfg Config) (*Server, error) {
 	}
 	if err := s.updateListeners(); err != nil {
 		if len(s.listeners) == 0 {
-			return nil, fmt.Errorf("listen for DNS queries: %w", err)
+			return nil, fmt.Errorf("%w: %w", ErrListen, err)
 		}
 		cfg.Logger.Warn("cannot listen for DNS queries on every address", "err", err)
 	}
