@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/files/space"
+	"redhen/appliance/public/domain"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/text/translit"
@@ -98,9 +99,13 @@ func isNameUnavailable(v circlestate.View, name string) bool {
 
 // isHouseLabel reports whether name is reserved as the DNS label of a house under the circle's
 // domain. That covers the current and former labels of houses. It also covers such a label followed
-// by localname.HouseLabelConflictSuffix, which a house gets if a site has its usual label.
+// by localname.HouseLabelConflictSuffix, which a house gets if a site has its usual label, and the
+// label of the house's home name.
 func isHouseLabel(v circlestate.View, name string) bool {
 	labels := localname.LabelsFor(v.Roster())
+	if house, ok := strings.CutSuffix(name, domain.HomeLabelSuffix); ok && isHouseLabel(v, house) {
+		return true
+	}
 	for more := true; more; name, more = strings.CutSuffix(name, localname.HouseLabelConflictSuffix) {
 		if labels.BoxesForHouseLabel(name) != nil || slices.Contains(labels.DepartedHouseLabels(), name) {
 			return true

@@ -25,10 +25,11 @@ const (
 // desecProvider is a client for the desec.io API (https://desec.readthedocs.io). It sets address
 // records itself, because libdns/desec does not let a record change faster than once an hour.
 type desecProvider struct {
-	zone, token        string
-	baseURL, updateURL string // of the REST API and the dynDNS endpoint
-	minTTL             int    // for the REST API, in seconds
-	limiter            *dynDNSLimiter
+	zone, token string
+	baseURL     string       // of the REST API
+	minTTL      int          // for the REST API, in seconds
+	client      *http.Client // nil means http.DefaultClient
+	limiter     *dynDNSLimiter
 }
 
 type desecDomain struct {
@@ -182,7 +183,7 @@ func (d *desecProvider) send(ctx context.Context, method, target string, in any)
 		req.Header.Set("Authorization", "Token "+d.token)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := cmp.Or(d.client, http.DefaultClient).Do(req)
 	if err != nil {
 		return 0, nil, fmt.Errorf("domain: send request to desec.io: %w", err)
 	}

@@ -73,7 +73,7 @@ func (d *desecProvider) SetAddresses(ctx context.Context, hosts []HostRecord, _ 
 		return &postponedError{delay}
 	}
 	query, complete := d.dynDNSQuery(changed)
-	code, _, err := d.send(ctx, "GET", d.updateURL+"/?"+query, nil)
+	code, _, err := d.send(ctx, "GET", desecUpdateURL+"/?"+query, nil)
 	if err != nil {
 		return err
 	}

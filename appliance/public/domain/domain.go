@@ -94,7 +94,6 @@ type Config struct {
 	// It is empty if the box does not sign up for domains.
 	PendingSignupPath string
 	DeSECURL          string // empty means the official API
-	DeSECUpdateURL    string // the dynDNS endpoint; empty means the official one
 
 	CheckInterval time.Duration    // 0 means 20 seconds
 	Now           func() time.Time // nil means time.Now
@@ -159,7 +158,7 @@ func (cfg *Config) applyDefaults() {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", name)
 		}
 	}
-	cfg.DeSECURL, cfg.DeSECUpdateURL = cmp.Or(cfg.DeSECURL, desecAPIURL), cmp.Or(cfg.DeSECUpdateURL, desecUpdateURL)
+	cfg.DeSECURL = cmp.Or(cfg.DeSECURL, desecAPIURL)
 	cfg.CheckInterval = cmp.Or(cfg.CheckInterval, 20*time.Second)
 	if cfg.Now == nil {
 		cfg.Now = time.Now

@@ -62,6 +62,10 @@ func (m *Manager) updateRecords(ctx context.Context, s Settings, sv survey) Prob
 	if err == nil && s.DNSProvider == ProviderRelay {
 		err = m.republishCAA(ctx, s)
 	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		u.attempted = nil // the outcome is unknown, so the next round writes again
+		return u.problem
+	}
 	if err == nil && !reflect.DeepEqual(u.written, hosts) {
 		m.cfg.Logger.Info("updated DNS records", "name", s.Domain, "at", hosts[0].Addrs, "relay", hosts[0].RelayIPv4)
 	}

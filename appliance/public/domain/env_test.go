@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/relay/relayapi"
 	"redhen/appliance/public/webports"
 	"redhen/provision/ident"
@@ -88,6 +89,7 @@ type testEnv struct {
 	vault  *memVault
 	roster *roster.State
 	boxes  []ident.BoxID
+	chain  [][]byte // the encoded changes of roster
 
 	mu             sync.Mutex
 	isLeader       bool
@@ -139,6 +141,9 @@ func newTestEnv(t *testing.T) *testEnv {
 			Circle: r.Circle(), InviterBox: first.BoxID(), JoiningBox: k.BoxID(), BoxName: house, House: ident.HouseID(strings.Repeat("0", 15) + string(rune('2'+i))),
 			HouseName: house, KeeperID: ident.AccountID(strings.Repeat("0", 15) + string(rune('2'+i))), KeeperKey: testKey(t, byte(i+102)).Public(), Time: 2,
 		}, first, k))
+	}
+	for _, c := range changes {
+		w.chain = append(w.chain, roster.Encode(c))
 	}
 	var err error
 	if w.roster, err = roster.Replay(changes); err != nil {
@@ -312,4 +317,31 @@ func (e *testEnv) lastUpdate() []HostRecord {
 		return nil
 	}
 	return e.updates[len(e.updates)-1]
+}
+
+// setName sets a name at deSEC on the first box, and runs a round there.
+func (e *testEnv) setName(domain string, port uint16) *Manager {
+	e.t.Helper()
+	m := e.managers[e.boxes[0]]
+	if err := m.SetSettings(e.t.Context(), Settings{Domain: domain, Port: port, DNSProvider: ProviderDeSEC, DesecToken: "t"}); err != nil {
+		e.t.Fatal(err)
+	}
+	m.checkAndUpdate(e.t.Context())
+	return m
+}
+
+func (e *testEnv) expectRecords(host string, want ...netip.Addr) {
+	e.t.Helper()
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if got := e.zone[host]; !slices.Equal(got, want) {
+		e.t.Errorf("%s has the addresses %v, want %v", host, got, want)
+	}
+}
+
+func expectErrorCode(t *testing.T, err error, code string) {
+	t.Helper()
+	if e, ok := errors.AsType[*i18n.Error](err); !ok || e.Code() != code || !strings.HasSuffix(e.Error(), "Nothing was changed.") {
+		t.Errorf("got the error %v, want the message for %q", err, code)
+	}
 }

@@ -45,9 +45,10 @@ func (m *Manager) maintainRecords(ctx context.Context) {
 		sleep.For(ctx, startupDelay)
 	}
 	var fastUntil time.Time
+	var interrupted bool
 	for ctx.Err() == nil {
 		before, interval := m.networkFingerprint(), m.cfg.CheckInterval
-		m.checkAndUpdate(ctx)
+		interrupted = m.runRound(ctx, !interrupted) // a flapping link must not stop every round
 		if time.Now().Before(fastUntil) {
 			interval = min(interval, fastCheckInterval)
 		}
@@ -55,6 +56,25 @@ func (m *Manager) maintainRecords(ctx context.Context) {
 			fastUntil = time.Now().Add(fastCheckPeriod)
 		}
 	}
+}
+
+// runRound calls checkAndUpdate. If mayInterrupt is set, a dropped link ends the round early, so
+// that a slow probe or provider does not delay the round that removes the lost house.
+func (m *Manager) runRound(ctx context.Context, mayInterrupt bool) (interrupted bool) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	if mayInterrupt {
+		links := len(m.connectedBoxes())
+		wg.Go(func() {
+			if interrupted = m.waitForChange(ctx, time.Minute, func() bool { return len(m.connectedBoxes()) < links }); interrupted {
+				cancel()
+			}
+		})
+	}
+	m.checkAndUpdate(ctx)
+	cancel()
+	wg.Wait()
+	return interrupted
 }
 
 // networkFingerprint returns a string that changes when the DNS records may have to.

@@ -77,7 +77,7 @@ func (m *Manager) ChallengeProvider(s Settings) DNSChallengeProvider {
 func (m *Manager) newProvider(s Settings) DNSProvider {
 	switch s.DNSProvider {
 	case ProviderDeSEC:
-		return &desecProvider{zone: s.Zone, token: s.DesecToken, baseURL: m.cfg.DeSECURL, updateURL: m.cfg.DeSECUpdateURL, minTTL: s.MinTTL, limiter: &m.dynDNSLimiter}
+		return &desecProvider{zone: s.Zone, token: s.DesecToken, baseURL: m.cfg.DeSECURL, minTTL: s.MinTTL, limiter: &m.dynDNSLimiter}
 	case ProviderRelay:
 		return relayProvider{m.cfg.RelayClient, s.Domain, m.admissionFor}
 	case ProviderRFC2136:

@@ -98,7 +98,7 @@ func (sv survey) relayAddrs(port uint16) (list []netip.Addr) {
 		for _, p := range sv.probesOf(port, r.ID) {
 			// A relay that works over IPv4 is trusted with an IPv6 address that no house can probe.
 			trusted := p.At.IsZero() && slices.ContainsFunc(sv.probesOf(port, r.ID), probeResult.isOpen)
-			if r.Connected && (p.isOpen() || trusted) {
+			if r.forwardsVisitors() && (p.isOpen() || trusted) {
 				list = append(list, p.Addr.Addr())
 			}
 		}

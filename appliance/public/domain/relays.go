@@ -132,10 +132,13 @@ type knownRelay struct {
 	ID        ident.BoxID  `json:"id"`
 	Name      string       `json:"name"`
 	Addrs     []netip.Addr `json:"addrs"`
-	Connected bool         `json:"connected"` // the relay currently serves this box
+	Connected bool         `json:"connected"`          // the relay currently serves this box
+	Refusing  bool         `json:"refusing,omitempty"` // see [RelayReachability.Refusing]
 
 	dialAddr netip.AddrPort // for libp2p; invalid if only the host name is known so far
 }
+
+func (r knownRelay) forwardsVisitors() bool { return r.Connected && !r.Refusing }
 
 // invitedRelays returns the relays of all admissions, newest first.
 func (m *Manager) invitedRelays() (list []knownRelay) {
@@ -159,6 +162,7 @@ func (m *Manager) describeRelay(r relayapi.Relay) knownRelay {
 		known.Addrs = append([]netip.Addr{ip}, r.Addrs...)
 	}
 	known.Name = cmp.Or(r.Host, known.dialAddr.Addr().String())
+	known.Refusing = status.Usage.Exhausted() || slices.Contains(status.RefusedNames, m.PublicDomain())
 	active := m.cfg.RentedRelays()
 	known.Connected = slices.ContainsFunc(active, func(a addrbook.RentedRelay) bool { return a.Box == r.ID }) ||
 		len(active) == addrbook.MaxRentedRelays && status.Addr.IsValid() && status.Err == nil // active may be truncated
@@ -178,7 +182,7 @@ func (m *Manager) knownRelays() []knownRelay {
 		ip := r.Addr.Addr().Unmap()
 		switch i := slices.IndexFunc(list, func(k knownRelay) bool { return k.ID == r.Box }); {
 		case i < 0:
-			list = append(list, knownRelay{r.Box, ip.String(), []netip.Addr{ip}, true, r.Addr})
+			list = append(list, knownRelay{ID: r.Box, Name: ip.String(), Addrs: []netip.Addr{ip}, Connected: true, dialAddr: r.Addr})
 		case !slices.Contains(list[i].Addrs, ip):
 			list[i].Addrs = append(list[i].Addrs, ip)
 		}

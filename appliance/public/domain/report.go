@@ -69,9 +69,12 @@ type RelayReachability struct {
 	Relay     ident.BoxID `json:"relay"`
 	Name      string      `json:"name"` // host name or IP address
 	Connected bool        `json:"connected"`
-	IPv4      Check       `json:"ipv4"`
-	IPv6      Check       `json:"ipv6"`
-	Action    Action      `json:"action,omitempty"`
+	// Refusing reports that the relay turns the circle's visitors away, because today's traffic limit
+	// is used up or another circle has claimed the name.
+	Refusing bool   `json:"refusing,omitempty"`
+	IPv4     Check  `json:"ipv4"`
+	IPv6     Check  `json:"ipv6"`
+	Action   Action `json:"action,omitempty"`
 }
 
 // Check is the result of probing a house or relay over one address family.
@@ -106,7 +109,7 @@ const (
 	ActionUseRelay         Action = "use-relay"      // the house is behind carrier-grade NAT
 	ActionTryFromPhone     Action = "try-from-phone" // open the name on a phone with mobile data
 	ActionUseLocalName     Action = "use-local-name" // the public address fails inside the house
-	ActionTellOperator     Action = "tell-operator"  // the relay is down, or its port is closed
+	ActionTellOperator     Action = "tell-operator"  // the relay is down, closed or refusing
 )
 
 // RelayStatus describes a relay that has admitted the circle by invitation.

@@ -76,9 +76,10 @@ func (sv survey) probesOf(port uint16, boxes ...ident.BoxID) (list []probeResult
 	return list
 }
 
+// isConnected reports whether id is a connected box, or a relay that forwards visitors.
 func (sv survey) isConnected(id ident.BoxID) bool {
 	_, ok := sv.Boxes[id]
-	return ok || slices.ContainsFunc(sv.Relays, func(r knownRelay) bool { return r.ID == id && r.Connected })
+	return ok || slices.ContainsFunc(sv.Relays, func(r knownRelay) bool { return r.ID == id && r.forwardsVisitors() })
 }
 
 // seemsOpen reports whether no outsider has probed the endpoint, but its router appears to forward

@@ -1,7 +1,6 @@
 package domain
 
 import (
-	"cmp"
 	"net/netip"
 	"slices"
 
@@ -48,13 +47,11 @@ func (m *Manager) bestPort(sv survey) uint16 {
 		return DefaultPort
 	}
 	for _, inFamily := range []func(netip.Addr) bool{netip.Addr.Is4, netip.Addr.Is6} {
-		switch cmp.Compare(m.countOpenHouses(sv, AlternatePort, inFamily), m.countOpenHouses(sv, DefaultPort, inFamily)) {
-		case 1:
+		onDefault := m.countOpenHouses(sv, DefaultPort, inFamily)
+		if m.countOpenHouses(sv, AlternatePort, inFamily) > onDefault {
 			return AlternatePort
-		case -1:
-			return DefaultPort
 		}
-		if m.countOpenHouses(sv, DefaultPort, inFamily) > 0 {
+		if onDefault > 0 {
 			break
 		}
 	}
@@ -96,9 +93,9 @@ func (sv survey) houseRow(s Settings, h roster.House) HouseReachability {
 }
 
 func (sv survey) relayRow(port uint16, r knownRelay) RelayReachability {
-	row := RelayReachability{Relay: r.ID, Name: r.Name, Connected: r.Connected}
+	row := RelayReachability{Relay: r.ID, Name: r.Name, Connected: r.Connected, Refusing: r.Refusing}
 	row.IPv4, row.IPv6 = bestChecks(sv.probesOf(port, r.ID))
-	if !r.Connected || row.IPv4.Result == Unreachable || row.IPv6.Result == Unreachable {
+	if !r.forwardsVisitors() || row.IPv4.Result == Unreachable || row.IPv6.Result == Unreachable {
 		row.Action = ActionTellOperator
 	}
 	return row
@@ -158,10 +155,13 @@ func (r Reachability) judge() (v Verdict, onlyHouse string) {
 	var overIPv4 []string
 	var overIPv6, unchecked bool
 	for _, relay := range r.Relays {
-		if relay.Connected && relay.IPv4.Result == Reachable {
+		if !relay.Connected || relay.Refusing {
+			continue
+		}
+		if relay.IPv4.Result == Reachable {
 			return VerdictEverywhere, ""
 		}
-		overIPv6 = overIPv6 || relay.Connected && relay.IPv6.Result == Reachable
+		overIPv6 = overIPv6 || relay.IPv6.Result == Reachable
 	}
 	for _, h := range r.Houses {
 		if h.IPv4.Result == Reachable {
