@@ -21,7 +21,7 @@ const SurveyProtocol = "/redhen/reachability/1"
 const (
 	maxSurveyMessageSize = 256 << 10
 	maxLocalStatusSize   = 4 << 10
-	localProbeTimeout    = 2 * time.Second // for a probe that stays inside the house
+	localProbeTimeout    = 4 * time.Second // for a probe that stays inside the house
 	inspectTimeout       = 6 * time.Second
 	openPortsTimeout     = 11 * time.Second
 	shareTimeout         = 3 * time.Second
