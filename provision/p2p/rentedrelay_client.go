@@ -36,6 +36,7 @@ const (
 // outside the circle. It is guarded by Host.mu.
 type rentedRelayState struct {
 	configuredRelays         []addrbook.RentedRelay
+	excludedRelays           []ident.BoxID   // never learned from other boxes
 	getRosterChain           func() [][]byte // returns the circle's signed membership log; nil disables reservations
 	getVisitorHostnames      func() []string // returns the hostnames that this box serves to web visitors; may be nil
 	reservedUntil            map[addrbook.RentedRelay]time.Time
@@ -75,6 +76,16 @@ func (h *Host) SetRentedRelays(relays []addrbook.RentedRelay, chain func() [][]b
 		delete(h.rentedRelayState.ignoredUntil, r.Box)
 	}
 	h.rentedRelayState.configuredRelays, h.rentedRelayState.getRosterChain = slices.Clone(relays), chain
+	h.mu.Unlock()
+	trySignal(h.rentedRelayState.wake)
+}
+
+// SetExcludedRentedRelays sets the relays that this box does not use merely because another box's
+// address record lists them. The record of a box that is offline can list a relay long after the
+// circle has left it. Relays passed to [Host.SetRentedRelays] are used regardless.
+func (h *Host) SetExcludedRentedRelays(ids []ident.BoxID) {
+	h.mu.Lock()
+	h.rentedRelayState.excludedRelays = slices.Clone(ids)
 	h.mu.Unlock()
 	trySignal(h.rentedRelayState.wake)
 }
@@ -131,6 +142,9 @@ func (h *Host) ActiveRentedRelays() []addrbook.RentedRelay {
 func (h *Host) knownRentedRelays() (out []addrbook.RentedRelay) {
 	ignored := map[ident.BoxID]bool{}
 	h.mu.Lock()
+	for _, relay := range h.rentedRelayState.excludedRelays {
+		ignored[relay] = true
+	}
 	for relay := range h.rentedRelayState.ignoredUntil {
 		ignored[relay] = true
 	}

@@ -234,6 +234,10 @@ func TestRentedRelay_IsForgottenAfterMoveAndRemoval(t *testing.T) {
 		if got := relay.TenantStats()[0].ConnectedMemberCount; got != 0 {
 			t.Errorf("%d boxes are still connected to the removed relay", got)
 		}
+		a.SetExcludedRentedRelays([]ident.BoxID{rented.Box})
+		use(rented)
+		b.Stop() // its last address record lists the relay
+		use()
 	})
 }
 
