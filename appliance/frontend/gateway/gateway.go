@@ -22,6 +22,7 @@ import (
 	"redhen/appliance/feature/site/hostnames"
 	"redhen/appliance/frontend/sitehost/shaper"
 	"redhen/appliance/public/certs"
+	"redhen/appliance/public/certwatch"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/ingress"
 	"redhen/appliance/public/webports"
@@ -65,6 +66,7 @@ type Gateway struct {
 	VisitorBandwidthShaper *shaper.Shaper // limits the bandwidth for visitors of share links and sites
 
 	cfg                Config
+	certWatcher        *certwatch.Watcher
 	localListener      *ingress.Listener // accepts the visitor connections that this box serves
 	proxy              *ingress.Proxy    // routes visitors to a box; nil if this box has no public listener
 	httpsListeners     []net.Listener    // the listeners of proxy
@@ -99,6 +101,7 @@ func (g *Gateway) open() (err error) {
 		return err
 	}
 	g.appNames = newAppNameLog(g.Vault, g.accounts, g.cfg.Logger)
+	g.certWatcher = g.newCertWatcher()
 	g.SiteHosts = g.newSiteHostnames()
 	g.VisitorBandwidthShaper = shaper.New(shaper.Config{
 		UploadBytesPerSecond: g.cfg.UploadBytesPerSecond, RoundTripTimes: g.remoteHouseRTTs, RequestFreshRoundTripTimes: g.cfg.Host.ForceHeartbeats, UsageFile: filepath.Join(g.cfg.Dir, statedir.VisitorTrafficFile), Logger: g.cfg.Logger,
@@ -183,6 +186,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	group.Go(func() error { return g.Vault.Run(ctx) })
 	group.Go(func() error { return g.DomainManager.Run(ctx) })
 	group.Go(func() error { return g.CertManager.Run(ctx) })
+	group.Go(func() error { return g.certWatcher.Run(ctx) })
 	group.Go(func() error { return g.SiteHosts.Run(ctx) })
 	group.Go(func() error { return g.VisitorBandwidthShaper.Run(ctx) })
 	group.Go(func() error { return g.maintainPublicName(ctx) })

@@ -23,6 +23,7 @@ func (g *Gateway) PublicNameStatus() *facts.PublicName {
 	}
 	cert := g.CertManager.Status(s.Domain)
 	n.CertExpiry, n.IsCertRenewalOverdue = cert.ExpiresAt, cert.RenewalOverdue
+	n.CertificateAlarms = certificateAlarms(g.CertWatchStatus())
 	return n
 }
 
