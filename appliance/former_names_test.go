@@ -38,6 +38,7 @@ func startRenamedBox(t *testing.T) *renamedBox {
 
 	b := &renamedBox{testBox: startBox(t, t.TempDir(), func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" }), t: t}
 	b.createCircle(t)
+	waitUntil(t, "the circle reaches its format level", func() bool { return b.raftNode.CircleFormatLevel() >= domain.MinFormatLevel })
 	anna, err := b.circle.Account("anna")
 	b.check(err)
 	_, err = b.Sites().Create(t.Context(), anna.ID, site.CreateOptions{Title: "eggs"})
