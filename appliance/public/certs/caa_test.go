@@ -132,6 +132,21 @@ func TestOrders_FollowCAAAndKeyRecordsThroughRotation(t *testing.T) {
 	}
 }
 
+func TestOrders_NameComesBeforeWildcard(t *testing.T) {
+	e, ctx := newOrderEnv(t), t.Context()
+	e.supportsCAA.Store(true)
+	e.domain.magic.OnEvent = func(ctx context.Context, event string, data map[string]any) error {
+		err := e.domain.handleEvent(ctx, event, data)
+		if data["identifier"] == "*.hens.test" && e.checkedOrders.Load() == 0 {
+			t.Errorf("%s for the wildcard came before the name's order was complete", event)
+		}
+		return err
+	}
+	wildcard := make(chan error, 1)
+	go func() { wildcard <- e.domain.magic.ObtainCertSync(ctx, "*.hens.test") }()
+	check(t, errors.Join(e.domain.magic.ObtainCertSync(ctx, "hens.test"), <-wildcard))
+}
+
 func TestCAA_StartsWhenAllBoxesSupportIt(t *testing.T) {
 	e, ctx := newOrderEnv(t), t.Context()
 	check(t, e.domain.magic.ManageSync(ctx, []string{"hens.test"}))

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/caddyserver/certmagic"
+
+	"redhen/provision/sleep"
 )
 
 // managedDomain holds the certmagic instance that obtains, renews and serves the certificates of
@@ -103,8 +105,10 @@ func (m *Manager) issuerTemplate(o Order) (certmagic.ACMEIssuer, error) {
 	case o.IsRelayZone:
 		template.DNS01Solver = &relaySolver{order: o, vault: m.cfg.Vault}
 	default:
+		// The TTL is short so that the CA's resolver does not answer the wildcard's challenge with
+		// the cached value of the name's challenge. The deSEC client raises it to deSEC's minimum.
 		template.DNS01Solver = &certmagic.DNS01Solver{DNSManager: certmagic.DNSManager{
-			DNSProvider: o.DNSProvider, Resolvers: o.Resolvers, TTL: time.Minute, Logger: m.log,
+			DNSProvider: o.DNSProvider, Resolvers: o.Resolvers, TTL: time.Second, Logger: m.log,
 		}}
 	}
 	return template, nil
@@ -115,6 +119,9 @@ func (d *managedDomain) handleEvent(ctx context.Context, event string, data map[
 	log := d.manager.cfg.Logger.With("name", data["identifier"])
 	switch event {
 	case "cert_obtaining":
+		if data["identifier"] != d.order.Domain {
+			d.waitForMainCert(ctx)
+		}
 		if err := d.prepareOrder(ctx); err != nil {
 			d.recordResult(err)
 			log.Warn("certificate not obtained", "err", err)
@@ -129,6 +136,19 @@ func (d *managedDomain) handleEvent(ctx context.Context, event string, data map[
 		log.Warn("certificate not obtained", "err", err)
 	}
 	return nil
+}
+
+// waitForMainCert delays the wildcard's order until the name itself has a certificate, for at most
+// a minute. Both orders use the same TXT record name, so a DNS cache can make the second one fail.
+// Users are waiting for the name itself.
+func (d *managedDomain) waitForMainCert(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for d.manager.loadStoredCert(ctx, d.magic, d.order.Domain) == nil {
+		if sleep.For(ctx, 200*time.Millisecond) != nil {
+			return
+		}
+	}
 }
 
 // recordResult records the result of an attempt to obtain a certificate.
