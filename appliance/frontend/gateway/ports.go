@@ -34,8 +34,8 @@ func (g *Gateway) listen() error {
 	return nil
 }
 
-// ListeningPorts returns those of the ports 443 and 8443 on which this box accepts visitors.
-func (g *Gateway) ListeningPorts() (ports []uint16) {
+// listeningPorts returns those of the ports 443 and 8443 on which this box accepts visitors.
+func (g *Gateway) listeningPorts() (ports []uint16) {
 	for _, l := range g.httpsListeners {
 		if port := l.Addr().(*net.TCPAddr).Port; port == domain.DefaultPort || port == domain.AlternatePort {
 			ports = append(ports, uint16(port))
@@ -53,7 +53,7 @@ func (g *Gateway) wantedWebPorts() []uint16 {
 	}
 	sites, _ := g.cfg.Sites.List() // on error, no site is known to have a custom domain
 	hasCustomDomains := slices.ContainsFunc(sites, func(s site.Site) bool { return len(s.CustomDomains) > 0 })
-	ports := slices.DeleteFunc(g.ListeningPorts(), func(port uint16) bool { return !names.needsPort(port, hasCustomDomains) })
+	ports := slices.DeleteFunc(g.listeningPorts(), func(port uint16) bool { return !names.needsPort(port, hasCustomDomains) })
 	hasCert := slices.ContainsFunc(names, func(s domain.Settings) bool { return g.CertManager.HasValidCert(s.Domain) })
 	if hasCert && strings.HasSuffix(g.cfg.HTTPAddr, ":80") {
 		ports = append(ports, 80)
