@@ -129,8 +129,11 @@ func (a *app) printCloudInit(ctx context.Context, ownPath string, f relayFlags, 
 	var setup relaySetup
 	if join != nil {
 		file.Flags = append(file.Flags, "--join="+join.Link())
-		cfg.Identity.Zone = "<the first relay's zone>"
+		if cfg.Identity.Host != "" {
+			cfg.Identity.Zone = "<the first relay's zone>"
+		}
 		setup = newRelaySetup(cfg.Identity, f.p2pPort)
+		setup.Zone = "" // the link does not contain the zone
 	} else if setup, file.StateFiles, err = seedRelay(ctx, cfg.Identity, f); err != nil {
 		return explainRelayError(err)
 	}

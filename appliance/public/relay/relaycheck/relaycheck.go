@@ -18,14 +18,8 @@ import (
 	"redhen/provision/p2p"
 )
 
-const (
-	// stageTimeout bounds each of the three stages: the offer, the parallel checks, and CAA.
-	stageTimeout = 8 * time.Second
-
-	// The relay chooses the addresses, so their number must be bounded.
-	maxRelays        = 2
-	maxAddrsPerRelay = 8
-)
+// stageTimeout bounds each of the three stages: the offer, the parallel checks, and CAA.
+const stageTimeout = 8 * time.Second
 
 // Options configures the checks. The zero value is valid.
 type Options struct {
@@ -114,7 +108,6 @@ func (c checker) judgeInvitation(relay relayapi.Relay, offer relayapi.Offer, err
 }
 
 func (c checker) checkOffer(ctx context.Context, offer relayapi.Offer) Report {
-	offer.Relays = offer.Relays[:min(len(offer.Relays), maxRelays)]
 	var tasks []task
 	for i, relay := range offer.Relays {
 		listening := c.httpsPorts
@@ -140,7 +133,7 @@ func (c checker) checkRelay(ctx context.Context, relay relayapi.Relay, zone stri
 			return Report{Finding{Check: CheckHost, Target: relay.Host}.with(Failed, "relaycheck.host-unknown")}
 		}
 	}
-	relay.Addrs = relay.Addrs[:min(len(relay.Addrs), maxAddrsPerRelay)]
+	relay.Addrs = relay.Addrs[:min(len(relay.Addrs), relayapi.MaxRelayAddrs)]
 	var tasks []task
 	if relay.Host != "" {
 		tasks = append(tasks, func(ctx context.Context) Report { return c.checkHost(ctx, relay) })
