@@ -54,6 +54,7 @@ func (a *Appliance) SetRentedRelays(relays []addrbook.RentedRelay) error {
 // that a keeper has entered. A box without its key cannot prove to a relay that it is a member.
 func (a *Appliance) applyRelays() {
 	if !a.boxIdentity.IsKeyless {
+		a.p2pHost.SetExcludedRentedRelays(a.gateway.DomainManager.RemovedRelays())
 		a.p2pHost.SetRentedRelays(a.allRentedRelays(), a.circle.EncodedRosterChain)
 	}
 }

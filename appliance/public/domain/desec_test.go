@@ -132,8 +132,10 @@ func newDeSECEnv(t *testing.T) (*testEnv, *fakeDeSECZone) {
 	for _, m := range e.managers {
 		m.cfg.SitesEnabled = func() bool { return true }
 		m.cfg.NewProvider = func(s Settings) DNSProvider {
-			p := m.newProvider(s).(*desecProvider)
-			p.client = &http.Client{Transport: f}
+			p := m.newProvider(s)
+			if desec, ok := p.(*desecProvider); ok {
+				desec.client = &http.Client{Transport: f}
+			}
 			return p
 		}
 	}
@@ -247,6 +249,14 @@ func TestSetCAA_ReplacesOnlyTheRecordsOfTheCircle(t *testing.T) {
 			t.Errorf("ExpectedCAA is %q: %v", m.ExpectedCAA(testZone), err)
 		}
 		f.expect(t, "", "CAA", 7200, report, prefix+`3"`, owners)
+		if err := m.SetSettings(t.Context(), Settings{Domain: testZone, DNSProvider: ProviderManual}); err != nil {
+			t.Fatal(err)
+		}
+		f.expect(t, "", "CAA", 7200, report, owners)
+		e.setName(testZone, 0)
+		if err := set(s, "4"); err != nil {
+			t.Fatal(err)
+		}
 		if err := m.ClearSettings(t.Context()); err != nil || len(e.vault.entries) != 0 {
 			t.Errorf("%d vault entries remain: %v", len(e.vault.entries), err)
 		}

@@ -81,7 +81,8 @@ type Config struct {
 	// RentedRelays returns the rented relays that forward visitors to the circle. If it is nil, there are
 	// none.
 	RentedRelays func() []addrbook.RentedRelay
-	// OnRelaysChanged, if set, is called when the result of [Manager.InvitedRelayAddrs] has changed.
+	// OnRelaysChanged, if set, is called when the result of [Manager.InvitedRelayAddrs] or
+	// [Manager.RemovedRelays] has changed.
 	OnRelaysChanged func()
 	// LANAddr, if set, returns this box's address in its home network, or the zero value.
 	LANAddr func() netip.Addr

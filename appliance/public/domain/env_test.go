@@ -85,11 +85,12 @@ func (v *memVault) CircleChanged() <-chan struct{} {
 
 // testEnv is a circle of three houses with one box each, on a simulated network.
 type testEnv struct {
-	t      *testing.T
-	vault  *memVault
-	roster *roster.State
-	boxes  []ident.BoxID
-	chain  [][]byte // the encoded changes of roster
+	t        *testing.T
+	vault    *memVault
+	roster   *roster.State
+	boxes    []ident.BoxID
+	chain    [][]byte       // the encoded changes of roster
+	handlers sync.WaitGroup // the running stream handlers
 
 	mu             sync.Mutex
 	isLeader       bool
@@ -223,10 +224,10 @@ func (e *testEnv) openStream(ctx context.Context, to ident.BoxID, protocol strin
 		handle = e.managers[to].HandleSurveyMessage
 	}
 	a, b := net.Pipe()
-	go func() {
+	e.handlers.Go(func() {
 		handle(ctx, "", pipeStream{b})
 		b.Close()
-	}()
+	})
 	return pipeStream{a}, nil
 }
 
@@ -308,6 +309,7 @@ func (e *testEnv) runFor(d *Manager, duration time.Duration) {
 	ctx, cancel := context.WithTimeout(e.t.Context(), duration)
 	defer cancel()
 	d.Run(ctx)
+	e.handlers.Wait()
 }
 
 func (e *testEnv) lastUpdate() []HostRecord {

@@ -129,13 +129,18 @@ func (m *Manager) RemoveRelay(ctx context.Context, relay ident.BoxID) error {
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(m.admissions(), listsRelay) {
+	admissions := m.admissions()
+	i := slices.IndexFunc(admissions, listsRelay)
+	if i < 0 {
 		return newSettingError("relay-not-used")
 	}
 	for _, name := range s.distinctDomains() {
 		if a, _ := m.admissionFor(name.Domain); name.DNSProvider == ProviderRelay && listsRelay(a) {
 			return newSettingError("relay-has-name", "name", name.Domain)
 		}
+	}
+	if err := m.recordRemovedRelays(ctx, admissions[i].RelayList.Relays); err != nil {
+		return err
 	}
 	return m.updateAdmissions(ctx, func(list []relayapi.Admission) []relayapi.Admission { return slices.DeleteFunc(list, listsRelay) })
 }

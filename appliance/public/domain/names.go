@@ -38,7 +38,23 @@ func (m *Manager) SetSettings(ctx context.Context, s Settings) error {
 	if err := m.cfg.Vault.Delete(ctx, statusReportVaultEntry); err != nil {
 		return err
 	}
-	return updateEntry(ctx, m.cfg.Vault, settingsVaultEntry, func(old Settings) (Settings, error) { return m.replaceName(old, s) })
+	before, _, _ := m.Settings()
+	err := updateEntry(ctx, m.cfg.Vault, settingsVaultEntry, func(old Settings) (Settings, error) { return m.replaceName(old, s) })
+	if after, ok, _ := m.Settings(); err == nil && ok {
+		m.removeAbandonedCAA(ctx, before, after)
+	}
+	return err
+}
+
+// removeAbandonedCAA deletes the circle's CAA records at the providers that it no longer uses for a
+// domain. Nobody would update them, so they would block later certificate orders.
+func (m *Manager) removeAbandonedCAA(ctx context.Context, before, after Settings) {
+	for _, old := range before.distinctDomains() {
+		kept := slices.ContainsFunc(after.distinctDomains(), func(s Settings) bool { return s.Domain == old.Domain && s.DNSProvider == old.DNSProvider })
+		if old.Domain != "" && !kept {
+			m.removeRecords(ctx, old, nil)
+		}
+	}
 }
 
 // checkSettings returns the errors that can be found before a provider is asked for the name.
@@ -113,17 +129,13 @@ func (m *Manager) updateSettings(ctx context.Context, modify func(*Settings) err
 // unchanged. The circle's CAA records are removed if possible, because they would keep the owner of
 // the domain from getting certificates.
 func (m *Manager) ClearSettings(ctx context.Context) error {
-	s, ok, _ := m.Settings() // unreadable settings can still be deleted
+	s, _, _ := m.Settings() // unreadable settings can still be deleted
 	for _, entry := range []string{statusReportVaultEntry, verifiedVaultDir, settingsVaultEntry} {
 		if err := m.cfg.Vault.Delete(ctx, entry); err != nil {
 			return err
 		}
 	}
-	if ok {
-		for _, name := range s.distinctDomains() {
-			m.removeRecords(ctx, name, nil)
-		}
-	}
+	m.removeAbandonedCAA(ctx, s, Settings{})
 	return nil
 }
 

@@ -15,8 +15,10 @@ import (
 )
 
 const (
-	admissionsVaultEntry = "domain/relays"
-	relaySyncInterval    = 30 * time.Second
+	admissionsVaultEntry    = "domain/relays"
+	removedRelaysVaultEntry = "domain/removed-relays"
+	maxRemovedRelays        = 16 // older entries are forgotten
+	relaySyncInterval       = 30 * time.Second
 	// relayIdleInterval applies while the circle has no admission. A new one ends the wait.
 	relayIdleInterval = 10 * time.Minute
 )
@@ -55,12 +57,32 @@ func (m *Manager) updateAdmissions(ctx context.Context, modify func([]relayapi.A
 	})
 }
 
+// RemovedRelays returns the relays that a keeper has removed and that have not admitted the circle
+// again. Boxes must not learn them from each other's address records.
+func (m *Manager) RemovedRelays() []ident.BoxID {
+	ids, _ := readEntry[[]ident.BoxID](m.cfg.Vault, removedRelaysVaultEntry) // see admissions
+	invited := m.invitedRelays()
+	return slices.DeleteFunc(ids, func(id ident.BoxID) bool { return containsRelay(invited, id) })
+}
+
+func (m *Manager) recordRemovedRelays(ctx context.Context, relays []relayapi.Relay) error {
+	return updateEntry(ctx, m.cfg.Vault, removedRelaysVaultEntry, func(ids []ident.BoxID) ([]ident.BoxID, error) {
+		for _, r := range relays {
+			if !slices.Contains(ids, r.ID) {
+				ids = append(ids, r.ID)
+			}
+		}
+		return ids[max(0, len(ids)-maxRemovedRelays):], nil
+	})
+}
+
 // maintainRelays keeps this box in contact with the relays of all admissions until ctx is done.
 func (m *Manager) maintainRelays(ctx context.Context) {
 	var announced []addrbook.RentedRelay
+	var excluded []ident.BoxID
 	announce := func() {
-		if relays := m.InvitedRelayAddrs(); !slices.Equal(relays, announced) {
-			announced = relays
+		if relays, removed := m.InvitedRelayAddrs(), m.RemovedRelays(); !slices.Equal(relays, announced) || !slices.Equal(removed, excluded) {
+			announced, excluded = relays, removed
 			m.cfg.OnRelaysChanged()
 		}
 	}

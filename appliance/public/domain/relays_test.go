@@ -136,8 +136,11 @@ func TestRedeemInvitation_WithoutANameOnlyAddsTheRelay(t *testing.T) {
 			t.Errorf("at %d %% of the limit: verdict %s, status %+v", used, got, m.Relays())
 		}
 	}
-	if err := m.RemoveRelay(ctx, status.Relay); err != nil || m.InvitedRelayAddrs() != nil {
+	if err := m.RemoveRelay(ctx, status.Relay); err != nil || m.InvitedRelayAddrs() != nil || !slices.Contains(m.RemovedRelays(), status.Relay) {
 		t.Errorf("after the removal, the relays are %v: %v", m.InvitedRelayAddrs(), err)
+	}
+	if err := m.RedeemInvitation(ctx, r.invite(relay.InviteOptions{}), Settings{}); err != nil || len(m.RemovedRelays()) != 0 {
+		t.Errorf("after a new invitation, %v are still excluded: %v", m.RemovedRelays(), err)
 	}
 }
 
