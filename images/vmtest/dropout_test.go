@@ -154,7 +154,7 @@ func (d *dropoutFixture) moveDataToDisk() {
 	boots, begin := bootCount(d.machine, layout.SlotA), time.Now()
 	d.callAPI(http.MethodPost, "/v1/disks", map[string]string{"device": disks[0].Device, "typed": disks[0].Name}, &struct{}{})
 	d.t.Logf("the disk was formatted in %.1f s", time.Since(begin).Seconds())
-	d.waitAtMost(4*time.Minute, "the box runs from the disk", func() bool { return bootCount(d.machine, layout.SlotA) >= boots+2 && d.isHealthy() })
+	d.waitAtMost(stepTimeout, "the box runs from the disk", func() bool { return bootCount(d.machine, layout.SlotA) >= boots+2 && d.isHealthy() })
 	if console := d.machine.ConsoleOutput(); strings.Contains(console, "recovery complete") {
 		d.t.Error("a reboot has left a journal to replay")
 	}

@@ -119,7 +119,7 @@ func (u *testUser) writeGiftToStick(house, to string) (code string) {
 		u.t.Fatalf("no stick is offered: %.2000s", visibleText(page))
 	}
 	code = parseGiftCode(u.openPage(at + "card"))
-	u.submitForm(at+"bake", url.Values{"onto": {onto[1]}, "gone": {"yes"}})
+	u.submitForm(at+"bake", url.Values{"onto": {onto[1]}, "gone": {"yes"}, "password": {u.password}})
 	begin := time.Now()
 	for page = ""; !strings.Contains(page, "is ready for"); time.Sleep(2 * time.Second) {
 		if page = visibleText(u.openPage(strings.TrimSuffix(at, "/"))); time.Since(begin) > 2*stepTimeout {
