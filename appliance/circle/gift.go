@@ -84,7 +84,7 @@ func checkNamesAvailable(r *roster.State, p BoxLocation) error {
 }
 
 // inviterRoutesForGift lists addresses, beyond those in the invitation ticket t, through which a box that is
-// prepared for a friend can reach this box. It lists the members that currently relay to this box,
+// prepared for a friend can reach this box. It lists the rented relays and members that relay to it,
 // then this box itself, and then the other members, which may have become relays by the time the
 // friend plugs the box in, perhaps a month later.
 func (c *Circle) inviterRoutesForGift(t ticket.Ticket) (list []bootconfig.InviterRoute) {
@@ -98,6 +98,9 @@ func (c *Circle) inviterRoutesForGift(t ticket.Ticket) (list []bootconfig.Invite
 				list = append(list, w)
 			}
 		}
+	}
+	for _, r := range c.cfg.Host.PairingRelays() {
+		add(r.Box, []netip.AddrPort{r.Addr})
 	}
 	relays := c.cfg.Host.MemberRelays()
 	for _, box := range relays {

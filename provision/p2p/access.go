@@ -23,8 +23,8 @@ import (
 //   - Members of the circle may always connect.
 //   - Departed boxes have left the circle and may want to rejoin. They may connect and use
 //     protocols registered with [AllowDeparted].
-//   - Pairing partners are the boxes that this box dials for pairing (joining a circle), and their
-//     relays.
+//   - Pairing partners are the boxes that this box dials for pairing (joining a circle). Their
+//     relays may connect too.
 //   - Unknown peers may connect only during a pairing window, the period in which a box expects
 //     invited boxes. The window must be open either on this box or on a member that they may want
 //     to reach through this box.
@@ -39,6 +39,7 @@ type accessPolicy struct {
 	members              map[ident.BoxID]bool
 	departedBoxes        map[ident.BoxID]bool
 	pairingPartners      map[ident.BoxID]bool
+	pairingRelays        map[ident.BoxID]bool // the relays through which pairingPartners are dialled
 	rentedRelays         map[ident.BoxID]bool // relay servers outside the circle
 	relayRequestCounts   map[ident.BoxID]int  // running calls of Host.CallRelay, by relay server
 	publicRelays         map[ident.BoxID]bool // public DHT peers used as relays; they may connect but open no streams
@@ -54,6 +55,7 @@ var (
 func newAccessPolicy(self ident.BoxID) *accessPolicy {
 	return &accessPolicy{
 		self: self, members: map[ident.BoxID]bool{}, pairingPartners: map[ident.BoxID]bool{}, publicRelays: map[ident.BoxID]bool{},
+		pairingRelays:              map[ident.BoxID]bool{},
 		relayRequestCounts:         map[ident.BoxID]int{},
 		hasMemberOpenPairingWindow: func(ident.BoxID, time.Time) bool { return false },
 		onRejected:                 func(ident.BoxID) {},
@@ -199,6 +201,7 @@ func (a *accessPolicy) setMembers(members []ident.BoxID) (removed, added []ident
 		if !next[m] {
 			removed = append(removed, m)
 			delete(a.pairingPartners, m)
+			delete(a.pairingRelays, m)
 		}
 	}
 	for m := range next {
@@ -216,11 +219,12 @@ func (a *accessPolicy) isRentedRelay(b ident.BoxID) bool {
 	return a.rentedRelays[b]
 }
 
-// mayDialRelayServer reports whether b is a rented relay in use, or the target of a running request.
+// mayDialRelayServer reports whether b is a rented relay in use, the relay of a pairing partner, or
+// the target of a running request.
 func (a *accessPolicy) mayDialRelayServer(b ident.BoxID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.rentedRelays[b] || a.relayRequestCounts[b] > 0
+	return a.rentedRelays[b] || a.pairingRelays[b] || a.relayRequestCounts[b] > 0
 }
 
 // adjustRelayRequestCount adds delta to the number of running requests to the relay server b.
@@ -286,6 +290,16 @@ func (a *accessPolicy) removePairingPartner(b ident.BoxID) {
 	a.mu.Lock()
 	delete(a.pairingPartners, b)
 	a.mu.Unlock()
+}
+
+func (a *accessPolicy) setPairingRelay(b ident.BoxID, allowed bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if allowed {
+		a.pairingRelays[b] = true
+	} else {
+		delete(a.pairingRelays, b)
+	}
 }
 
 func (a *accessPolicy) setPairingWindowEnd(until time.Time) {

@@ -308,6 +308,7 @@ func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
 		h.Handle(heartbeatProtocol, allowRelayTenants, h.handleTenantHeartbeats)
 		h.Handle(rosterChainProtocol, AllowAllRelayClients, h.handleRosterChain)
 		h.Handle(hostnamesProtocol, allowRelayTenants, h.handleHostnames)
+		h.Handle(pairingWindowProtocol, allowRelayTenants, h.handlePairingWindow)
 	}
 	install := func(hd streamHandler) {
 		h.libp2pHost.SetStreamHandler(protocol.ID(hd.protocol), func(s network.Stream) {

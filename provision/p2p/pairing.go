@@ -29,8 +29,8 @@ type PairingTarget struct {
 const pairingDialTimeout = 8 * time.Second
 
 // ConnectPairingPartner dials a box that is not a member in order to pair with it. Until
-// [Host.DisconnectPairingPartner] is called, that box and its relay may connect to this box and open
-// streams for protocols registered with [AllowPairing].
+// [Host.DisconnectPairingPartner] is called, that box may connect to this box and open streams for
+// protocols registered with [AllowPairing]. Its relay may connect, but may open no streams.
 func (h *Host) ConnectPairingPartner(ctx context.Context, to PairingTarget) error {
 	p, err := peer.Decode(string(to.Box))
 	if err != nil {
@@ -42,7 +42,7 @@ func (h *Host) ConnectPairingPartner(ctx context.Context, to PairingTarget) erro
 		addrs = append(addrs, netaddr.Multiaddrs(a)...)
 	}
 	if to.RelayBox != "" && to.RelayAddr.IsValid() {
-		h.accessPolicy.addPairingPartner(to.RelayBox)
+		h.accessPolicy.setPairingRelay(to.RelayBox, true)
 		circuit, err := ma.NewMultiaddr("/p2p/" + string(to.RelayBox) + "/p2p-circuit")
 		if err != nil {
 			return fmt.Errorf("connect through %q: %w", to.RelayBox, ident.ErrInvalidBoxID)
@@ -105,19 +105,19 @@ func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 // connections, except to boxes that have become members.
 func (h *Host) DisconnectPairingPartner(to PairingTarget) {
 	h.stopPairingLookup(to.Box)
-	for _, b := range []ident.BoxID{to.Box, to.RelayBox} {
-		h.accessPolicy.removePairingPartner(b)
-	}
+	h.accessPolicy.removePairingPartner(to.Box)
+	h.accessPolicy.setPairingRelay(to.RelayBox, false)
 	h.closeDisallowedConns()
 }
 
 // OpenPairingWindow lets unknown peers connect until the given time, directly or through members
-// that relay to this box. They may use protocols registered with [AllowPairing]. A later call
+// and rented relays. They may use protocols registered with [AllowPairing]. A later call
 // replaces the deadline.
 func (h *Host) OpenPairingWindow(until time.Time) {
 	h.accessPolicy.setPairingWindowEnd(until)
 	trySignal(h.dhtFallback.wake)
 	trySignal(h.republishAddrsSignal)
+	trySignal(h.rentedRelayState.wake)
 }
 
 // ClosePairingWindow ends the period that [Host.OpenPairingWindow] started: it stops accepting
@@ -126,4 +126,5 @@ func (h *Host) ClosePairingWindow() {
 	h.accessPolicy.setPairingWindowEnd(time.Time{})
 	h.closeDisallowedConns()
 	trySignal(h.republishAddrsSignal)
+	trySignal(h.rentedRelayState.wake)
 }

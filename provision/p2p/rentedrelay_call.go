@@ -47,9 +47,6 @@ func (h *Host) connectToRelayServer(ctx context.Context, info peer.AddrInfo) err
 	if h.libp2pHost.Network().Connectedness(info.ID) == network.Connected {
 		return nil
 	}
-	// libp2p would prefer an IPv6 address that it remembers from an earlier connection, and the
-	// relay would then not see the IPv4 address of this box.
-	h.libp2pHost.Peerstore().ClearAddrs(info.ID)
-	// The callers pace their own attempts, so libp2p's dial backoff of up to five minutes is skipped.
-	return h.libp2pHost.Connect(network.WithForceDirectDial(ctx, "relay server"), info)
+	// The callers pace their own attempts, so libp2p's dial backoff is skipped.
+	return connectAt(network.WithForceDirectDial(ctx, "relay server"), h.libp2pHost, info.ID, info.Addrs)
 }

@@ -43,8 +43,9 @@ type rentedRelayState struct {
 	nextReservationAttemptAt map[addrbook.RentedRelay]time.Time
 	retryDelay               map[addrbook.RentedRelay]time.Duration // the delay after the last failed attempt
 	sentChainLength          map[addrbook.RentedRelay]int           // length of the roster chain in the last attempt
-	sentHostnames            map[addrbook.RentedRelay]string        // per relay, the newline-separated hostnames that it last accepted or rejected
-	wake                     chan struct{}                          // capacity 1: a relay may have been added or lost
+	sentPairingWindow        map[addrbook.RentedRelay]pairingWindowReport
+	sentHostnames            map[addrbook.RentedRelay]string // per relay, the newline-separated hostnames that it last accepted or rejected
+	wake                     chan struct{}                   // capacity 1: a relay may have been added or lost
 
 	// ignoredUntil holds the relays that were just removed from configuredRelays. The box does not
 	// learn them from other boxes for a while, or a circle could never stop using a relay.
@@ -57,6 +58,7 @@ func newRentedRelayState() rentedRelayState {
 		nextReservationAttemptAt: map[addrbook.RentedRelay]time.Time{},
 		retryDelay:               map[addrbook.RentedRelay]time.Duration{},
 		sentChainLength:          map[addrbook.RentedRelay]int{},
+		sentPairingWindow:        map[addrbook.RentedRelay]pairingWindowReport{},
 		sentHostnames:            map[addrbook.RentedRelay]string{},
 		ignoredUntil:             map[ident.BoxID]time.Time{},
 		wake:                     make(chan struct{}, 1),
@@ -256,6 +258,7 @@ func (h *Host) maintainRentedRelay(ctx context.Context, r addrbook.RentedRelay) 
 		h.reserveAtRentedRelay(ctx, r, chain)
 	}
 	h.syncHostnames(ctx, r)
+	h.syncPairingWindow(ctx, r)
 }
 
 // dropRentedReservation forgets the reservation at the relay server r after the connection to it
@@ -265,6 +268,7 @@ func (h *Host) dropRentedReservation(r addrbook.RentedRelay) {
 	_, held := h.rentedRelayState.reservedUntil[r]
 	delete(h.rentedRelayState.reservedUntil, r)
 	delete(h.rentedRelayState.sentHostnames, r)
+	delete(h.rentedRelayState.sentPairingWindow, r)
 	if held {
 		delete(h.rentedRelayState.nextReservationAttemptAt, r)
 	}

@@ -210,6 +210,7 @@ func (m meteredStream) chargeBytes(n int) error {
 // resets the relayed connections of circles that have used up their daily byte quota.
 func (h *Host) enforceRelayLimits(ctx context.Context) {
 	for sleep.For(ctx, relayAuthTimeout/3) == nil {
+		h.accessPolicy.relayTenants.ExpireGuests(h.hasCircuit, time.Now())
 		connCounts := map[ident.CircleID]int{}
 		for _, c := range h.libp2pHost.Network().Conns() {
 			box := toBoxID(c.RemotePeer())
@@ -220,7 +221,7 @@ func (h *Host) enforceRelayLimits(ctx context.Context) {
 				c.Close()
 			case h.accessPolicy.relayTenants.IsOverQuota(box, time.Now()):
 				resetRelayStreams(c)
-			case !isTenant && time.Since(c.Stat().Opened) > relayAuthTimeout:
+			case !isTenant && !h.accessPolicy.relayTenants.IsGuest(box) && time.Since(c.Stat().Opened) > relayAuthTimeout:
 				h.logRejection(box, "a relay")
 				c.Close()
 			}
@@ -241,8 +242,7 @@ func isRelayProtocol(p protocol.ID) bool {
 }
 
 // relayTrafficReporter is a [metrics.Reporter] that counts the bytes that a relay forwards. Each
-// byte is sent exactly once, to one box, so only sent bytes are counted. All other reports are
-// ignored.
+// byte is sent exactly once, to one box, so only sent bytes count against a circle's quota.
 type relayTrafficReporter struct{ tenantRegistry *relayauth.Registry }
 
 var _ metrics.Reporter = relayTrafficReporter{}
@@ -251,6 +251,7 @@ var _ metrics.Reporter = relayTrafficReporter{}
 func (r relayTrafficReporter) LogSentMessageStream(bytes int64, proto protocol.ID, to peer.ID) {
 	if isRelayProtocol(proto) {
 		r.tenantRegistry.RecordTraffic(toBoxID(to), bytes, time.Now())
+		r.tenantRegistry.RecordGuestTraffic(toBoxID(to), bytes)
 	}
 }
 
@@ -260,8 +261,12 @@ func (relayTrafficReporter) LogSentMessage(int64) {}
 // LogRecvMessage does nothing.
 func (relayTrafficReporter) LogRecvMessage(int64) {}
 
-// LogRecvMessageStream does nothing.
-func (relayTrafficReporter) LogRecvMessageStream(int64, protocol.ID, peer.ID) {}
+// LogRecvMessageStream counts the bytes that a box sends while it is joining a circle.
+func (r relayTrafficReporter) LogRecvMessageStream(bytes int64, proto protocol.ID, from peer.ID) {
+	if isRelayProtocol(proto) {
+		r.tenantRegistry.RecordGuestTraffic(toBoxID(from), bytes)
+	}
+}
 
 // GetBandwidthForPeer returns zero statistics.
 func (relayTrafficReporter) GetBandwidthForPeer(peer.ID) (s metrics.Stats) { return s }

@@ -27,14 +27,17 @@ func prioritizeAddrs(addrs []netip.AddrPort) []netip.AddrPort {
 	return ordered
 }
 
-// pickRelay picks, among the members that relay to this box, the one that a non-member is most
-// likely to reach.
+// pickRelay picks, among the members and rented relays that relay to this box, the one that a
+// non-member is most likely to reach.
 func (inviter *Inviter) pickRelay() (best *ticket.Relay) {
 	bestNAT := natPortChanging
 	for _, box := range inviter.cfg.Host.MemberRelays() {
 		if a, w := bestPublicAddr(inviter.cfg.Host.AddrsOf(box)); a.IsValid() && (best == nil || w < bestNAT) {
 			best, bestNAT = &ticket.Relay{Box: box, Addr: a}, w
 		}
+	}
+	if rented := inviter.cfg.Host.PairingRelays(); len(rented) > 0 && bestNAT != natNone {
+		return &ticket.Relay{Box: rented[0].Box, Addr: rented[0].Addr}
 	}
 	return best
 }

@@ -58,7 +58,7 @@ type Joiner struct {
 }
 
 // RouteToInviter is a box with its addresses, through which the inviter may be reached. The box is either
-// the inviter itself or a member that relays to the inviter.
+// the inviter itself or a member or rented relay that relays to the inviter.
 type RouteToInviter struct {
 	Box   ident.BoxID
 	Addrs []netip.AddrPort

@@ -36,7 +36,9 @@ type Registry struct {
 	tenantByBox            map[ident.BoxID]*tenantState
 	tenants                map[ident.CircleID]*tenantState
 	hostnameOwners         map[string]*hostnameOwner // keyed by the hostnames that web visitors may request through the relay
-	strangerChainReadCount int                       // roster chains that are being read from unknown peers
+	pairingBoxes           map[ident.BoxID]bool      // boxes whose pairing window is open
+	inviterByGuest         map[ident.BoxID]ident.BoxID
+	strangerChainReadCount int // roster chains that are being read from unknown peers
 }
 
 // tenantState holds the membership list (roster) and the usage counters of one circle that the
@@ -50,12 +52,16 @@ type tenantState struct {
 	quotaDayStart        time.Time
 	bytesToday           int64 // bytes forwarded since quotaDayStart
 	totalBytes           int64 // bytes forwarded since the relay started
+
+	guestCircuitsThisMinute int
+	guestBytesToday         int64
 }
 
 // New creates the registry of a relay that the given circles may use. daily is the number of bytes
 // per day that the relay forwards for each circle; 0 means no limit.
 func New(circles []ident.CircleID, daily int64) *Registry {
 	r := &Registry{dailyByteLimits: map[ident.CircleID]int64{}, tenants: map[ident.CircleID]*tenantState{}, hostnameOwners: map[string]*hostnameOwner{}}
+	r.pairingBoxes, r.inviterByGuest = map[ident.BoxID]bool{}, map[ident.BoxID]ident.BoxID{}
 	for _, c := range circles {
 		r.dailyByteLimits[c] = daily
 	}
@@ -100,7 +106,7 @@ func (r *Registry) IsBoxOfTenantCircle(b ident.BoxID) bool {
 
 // AllowCircuit reports whether one box may open a relayed connection to another, and counts the
 // attempt. Both must belong to the same circle, which must be within its rate limit and daily
-// quota.
+// quota. The exception is a guest: see [Registry.SetPairingWindow].
 func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	if r == nil {
 		return false
@@ -108,11 +114,14 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := r.tenantByBox[to]
-	if t == nil || !t.roster.IsActive(from) {
+	if t == nil {
 		return false
 	}
 	if now.Sub(t.rateLimitMinuteStart) >= time.Minute {
-		t.rateLimitMinuteStart, t.circuitsThisMinute = now, 0
+		t.rateLimitMinuteStart, t.circuitsThisMinute, t.guestCircuitsThisMinute = now, 0, 0
+	}
+	if !t.roster.IsActive(from) {
+		return r.admitGuest(t, from, to, now)
 	}
 	if t.circuitsThisMinute >= maxCircuitsPerMinute || r.isOverQuota(t, now) {
 		t.refusedCircuitCount++
@@ -126,7 +135,7 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 // 24 hours have passed. The caller must hold r.mu.
 func (r *Registry) isOverQuota(t *tenantState, now time.Time) bool {
 	if now.Sub(t.quotaDayStart) >= 24*time.Hour {
-		t.quotaDayStart, t.bytesToday = now, 0
+		t.quotaDayStart, t.bytesToday, t.guestBytesToday = now, 0, 0
 	}
 	limit := r.dailyByteLimits[t.roster.Circle()]
 	return limit > 0 && t.bytesToday >= limit

@@ -164,3 +164,38 @@ func TestRegistry_StrangersDoNotBlockKnownBoxes(t *testing.T) {
 		done()
 	}
 }
+
+func TestRegistry_LimitsGuests(t *testing.T) {
+	a, b := keyFromSeed(t, 1), keyFromSeed(t, 2)
+	s, chain := newRosterChain(t, a, b)
+	r, inviter, now := New([]ident.CircleID{s.Circle()}, 0), a.BoxID(), time.Now()
+	if err := r.AddRosterChain(chain); err != nil {
+		t.Fatal(err)
+	}
+	check := func(what string, from, to ident.BoxID, want bool) {
+		t.Helper()
+		if got := r.AllowCircuit(from, to, now); got != want {
+			t.Fatalf("%s: allowed = %t", what, got)
+		}
+	}
+	check("closed window", "guest", inviter, false)
+	r.SetPairingWindow(inviter, true)
+	check("another box", "guest", b.BoxID(), false)
+	for i := range maxGuests + 1 {
+		check("number of guests", ident.BoxID(fmt.Sprint(i)), inviter, i < maxGuests)
+	}
+	r.ExpireGuests(func(ident.BoxID) bool { return false }, now)
+	for i := maxGuests; i <= maxGuestCircuitsPerMinute; i++ {
+		check("connections per minute", "guest", inviter, i < maxGuestCircuitsPerMinute)
+	}
+	r.RecordGuestTraffic("guest", maxGuestBytesPerDay)
+	check("member", b.BoxID(), inviter, true)
+	now = now.Add(time.Hour)
+	check("traffic used up", "guest", inviter, false)
+	now = now.Add(24 * time.Hour)
+	check("next day", "guest", inviter, true)
+	r.SetPairingWindow(inviter, false)
+	if r.ExpireGuests(func(ident.BoxID) bool { return true }, now); r.IsGuest("guest") {
+		t.Error("a guest outlasts the pairing window")
+	}
+}

@@ -49,7 +49,7 @@ func NewSecret() (s Secret) {
 // Format implements [fmt.Formatter]. It never prints the secret, whatever the verb.
 func (s Secret) Format(f fmt.State, _ rune) { fmt.Fprint(f, "secret") }
 
-// Relay is a member of the circle through which the inviter can be reached.
+// Relay is a member of the circle, or a rented relay, through which the inviter can be reached.
 type Relay struct {
 	Box  ident.BoxID
 	Addr netip.AddrPort
