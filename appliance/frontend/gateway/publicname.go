@@ -19,6 +19,7 @@ import (
 func (g *Gateway) maintainPublicName(ctx context.Context) error {
 	for {
 		changed := g.cfg.Node.CircleChanged()
+		g.cfg.Host.SetVisitorHostnames(g.relayedHostNames) // announces a new name without waiting for a poll
 		if err := g.requestCertificates(ctx); err != nil {
 			g.cfg.Logger.Warn("cannot request certificates", "err", err)
 		}

@@ -79,7 +79,7 @@ func runRelay(t *testing.T, relay *Relay) *testRelay {
 	t.Cleanup(r.stop)
 	stranger := newTestCircle(1).newClient(t, 0)
 	waitFor(t, "the relay accepts connections", func() bool {
-		_, err := stranger.Usage(ctx, r.addr())
+		_, err := stranger.Probe(ctx, r.addr(), "", netip.AddrPort{})
 		return errors.Is(err, relayapi.ErrNotAdmitted)
 	})
 	return r

@@ -175,13 +175,9 @@ func (r *Relay) status(q request) (resp relayapi.Response, err error) {
 		return resp, err
 	}
 	s := r.current.Load()
-	records := s.Labels[q.Grant.Label].Records
-	used, limit, resetsAt := r.tenants.DailyUsage(circle, q.now)
+	used, limit := r.tenants.DailyUsage(circle, q.now)
 	return relayapi.Response{RelayList: s.RelayList, Status: relayapi.CircleStatus{
-		Ports:        r.visitorListeners.httpsPorts(),
-		Usage:        relayapi.Usage{BytesToday: used, DailyByteLimit: limit, ResetsAt: resetsAt},
-		HasAddresses: len(records.Hosts) > 0,
-		HasCAA:       len(records.CAA) > 0,
+		Usage:        relayapi.Usage{BytesToday: used, DailyByteLimit: limit},
 		RefusedNames: r.retryRefusedNames(circle, q.from, q.now),
 	}}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/public/relay/relayapi"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/addrbook"
 	"redhen/provision/roster"
 )
 
@@ -42,8 +43,11 @@ func TestRelay_ServesRecordsOfInvitedCircleAcrossRestart(t *testing.T) {
 	r.wantDNS(t, "ip", "hens.eggs.test", "127.0.0.1")
 	r.wantDNS(t, "ip", "blog.hens.eggs.test", "127.0.0.1 ::1")
 	r.wantDNS(t, "txt", challenge, "one two")
-	if s := box.status(t, a); s.Err != nil || !s.HasAddresses || !s.HasCAA || s.Addr != r.addr().Addr {
+	if s := box.status(t, a); s.Err != nil || s.Addr != r.addr().Addr {
 		t.Errorf("got status %+v", s)
+	}
+	if names, _ := r.lookupLabel("hens"); len(names["hens.eggs.test"].CAA) != 1 {
+		t.Errorf("the CAA record is missing from %v", names)
 	}
 	wantErr(t, "remove challenge", box.RemoveChallenge(ctx, a, challenge, "one"), nil)
 	r.wantDNS(t, "txt", challenge, "two")
@@ -78,7 +82,7 @@ func TestRelay_RefusesStolenBoxAfterRestart(t *testing.T) {
 	owner := circle.newClient(t, 0)
 	owner.announce(t, r, "hens.eggs.test")
 	afterTheft := circle.withStolen(1)
-	owner.host.SetRentedRelays(a.RentedRelays(), func() [][]byte { return afterTheft.chain })
+	owner.host.SetRentedRelays([]addrbook.RentedRelay{r.addr()}, func() [][]byte { return afterTheft.chain })
 	waitFor(t, "the relay learns of the theft", func() bool { return !r.tenants.IsBoxOfTenantCircle(circle.boxes[1].BoxID()) })
 	owner.host.Close()
 
@@ -205,15 +209,15 @@ func TestRelay_LimitsTrafficOfInvitedCirclesOnly(t *testing.T) {
 	r, hens, foxes := startRelay(t, cfg), newTestCircle(1).newClient(t, 0), allowed.newClient(t, 0)
 	a := must(hens.Redeem(ctx, r.invite(t, InviteOptions{}), "hens"))
 	foxes.announce(t, r, "foxes.test")
-	for _, step := range []struct {
-		box             testClient
-		bytes           int64
-		near, exhausted bool
-	}{{hens, 40e9 - 1, false, false}, {hens, 1, true, false}, {hens, 10e9, true, true}, {foxes, 1e12, false, false}} {
-		r.tenants.RecordTraffic(step.box.host.Self(), step.bytes, time.Now())
-		if u := must(step.box.Usage(ctx, r.addr())); u.NearLimit() != step.near || u.Exhausted() != step.exhausted {
-			t.Errorf("after %d more bytes, got %+v", step.bytes, u)
+	for _, want := range []int64{25e9, 50e9} {
+		r.tenants.RecordTraffic(hens.host.Self(), 25e9, time.Now())
+		if u := hens.status(t, a).Usage; u.BytesToday != want || u.Exhausted() != (want == 50e9) {
+			t.Errorf("after %d bytes, got %+v", want, u)
 		}
+	}
+	r.tenants.RecordTraffic(foxes.host.Self(), 1e12, time.Now())
+	if !r.tenants.IsOverQuota(hens.host.Self(), time.Now()) || r.tenants.IsOverQuota(foxes.host.Self(), time.Now()) {
+		t.Error("the limit must apply to the invited circle and not to the allowed one")
 	}
 	wantErr(t, "publish beyond the quota", hens.SetAddresses(ctx, a, viaRelay), nil)
 	r.wantDNS(t, "ip", "hens.eggs.test", "127.0.0.1")

@@ -160,17 +160,17 @@ func (r *Registry) IsOverQuota(box ident.BoxID, now time.Time) bool {
 	return t != nil && r.isOverQuota(t, now)
 }
 
-// DailyUsage returns the bytes that a circle has used in its current quota period, its limit (0 if
-// it has none), and the end of the period.
-func (r *Registry) DailyUsage(circle ident.CircleID, now time.Time) (used, limit int64, resetsAt time.Time) {
+// DailyUsage returns the bytes that a circle has used in its current quota period, and its limit,
+// which is 0 if it has none.
+func (r *Registry) DailyUsage(circle ident.CircleID, now time.Time) (used, limit int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := r.tenants[circle]
 	if t == nil {
-		return 0, 0, time.Time{}
+		return 0, 0
 	}
 	r.isOverQuota(t, now) // starts a new quota period if one is due
-	return t.bytesToday, r.dailyByteLimits[circle], t.quotaDayStart.Add(24 * time.Hour)
+	return t.bytesToday, r.dailyByteLimits[circle]
 }
 
 // BeginRosterChainRead reserves the memory for reading a roster chain from box, until done is

@@ -164,14 +164,3 @@ func (a Admission) Verify() error {
 	}
 	return a.RelayList.Verify(a.Grant.Issuer)
 }
-
-// RentedRelays returns the first listed address of each relay. [Client.Sync] finds out which
-// addresses work.
-func (a Admission) RentedRelays() (relays []addrbook.RentedRelay) {
-	for _, r := range a.RelayList.Relays {
-		if len(r.Addrs) > 0 {
-			relays = append(relays, addrbook.RentedRelay{Box: r.ID, Addr: netip.AddrPortFrom(r.Addrs[0], r.Port)})
-		}
-	}
-	return relays
-}

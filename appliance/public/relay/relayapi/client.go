@@ -73,13 +73,11 @@ func (c Client) Join(ctx context.Context, inv Invitation, self Relay) (zone stri
 
 // RelayStatus is the result of [Client.Sync] for one relay. If Err is set, only Relay is valid.
 type RelayStatus struct {
-	Relay                Relay
-	Addr                 netip.AddrPort // the address at which the relay answered
-	Ports                []uint16       // this field and the next four are those of [CircleStatus]
-	Usage                Usage
-	HasAddresses, HasCAA bool
-	RefusedNames         []string
-	Err                  error
+	Relay        Relay
+	Addr         netip.AddrPort // the address at which the relay answered
+	Usage        Usage
+	RefusedNames []string
+	Err          error
 }
 
 // Sync presents the grant to each relay. It returns the admission with the newest relay list, and
@@ -104,7 +102,7 @@ func (c Client) queryStatuses(ctx context.Context, a Admission) (newest RelayLis
 		wg.Go(func() {
 			resp, addr, err := c.call(ctx, relay, Request{Op: OpStatus, Grant: a.Grant})
 			s := resp.Status
-			statuses[i], lists[i] = RelayStatus{relay, addr, s.Ports, s.Usage, s.HasAddresses, s.HasCAA, s.RefusedNames, err}, resp.RelayList
+			statuses[i], lists[i] = RelayStatus{relay, addr, s.Usage, s.RefusedNames, err}, resp.RelayList
 		})
 	}
 	wg.Wait()
@@ -163,17 +161,7 @@ func (c Client) publish(ctx context.Context, a Admission, q Request) error {
 // The port must be 443 or 8443. An IPv4 address must be one from which that box is connected to the
 // relay. An error means that there is no verdict.
 func (c Client) Probe(ctx context.Context, relay addrbook.RentedRelay, box ident.BoxID, target netip.AddrPort) (reachable bool, err error) {
-	resp, _, err := c.call(ctx, relayAt(relay), Request{Op: OpProbe, Box: box, Target: target})
+	at := Relay{ID: relay.Box, Addrs: []netip.Addr{relay.Addr.Addr()}, Port: relay.Addr.Port()}
+	resp, _, err := c.call(ctx, at, Request{Op: OpProbe, Box: box, Target: target})
 	return resp.Reachable, err
-}
-
-// Usage returns the circle's traffic at a relay. It needs no admission, so it also works for a
-// circle that the operator has allowed by its ID.
-func (c Client) Usage(ctx context.Context, relay addrbook.RentedRelay) (Usage, error) {
-	resp, _, err := c.call(ctx, relayAt(relay), Request{Op: OpStatus})
-	return resp.Status.Usage, err
-}
-
-func relayAt(r addrbook.RentedRelay) Relay {
-	return Relay{ID: r.Box, Addrs: []netip.Addr{r.Addr.Addr()}, Port: r.Addr.Port()}
 }

@@ -26,7 +26,7 @@ const (
 	OpDescribe        Op = "describe"         // Secret
 	OpRedeem          Op = "redeem"           // Secret, Label
 	OpJoin            Op = "join"             // Relay, and Secret unless that relay has joined before
-	OpStatus          Op = "status"           // Grant, if the circle has one
+	OpStatus          Op = "status"           // Grant
 	OpSetAddresses    Op = "set-addresses"    // Grant, Hosts
 	OpSetCAA          Op = "set-caa"          // Grant, CAA
 	OpAddChallenge    Op = "add-challenge"    // Grant, Challenge
@@ -72,26 +72,17 @@ type Offer struct {
 
 // CircleStatus is what a relay tells a box about the box's circle.
 type CircleStatus struct {
-	Ports        []uint16 `json:"ports"` // the HTTPS ports on which the relay listens for visitors
 	Usage        Usage    `json:"usage"`
-	HasAddresses bool     `json:"hasAddresses"` // the relay has address records for the grant's label
-	HasCAA       bool     `json:"hasCAA"`
 	RefusedNames []string `json:"refusedNames,omitempty"` // the box's host names that are not routed
 }
 
 // Usage is a circle's traffic at one relay in the current 24-hour period.
 type Usage struct {
-	BytesToday     int64     `json:"bytesToday"`
-	DailyByteLimit int64     `json:"dailyByteLimit"` // 0 means no limit
-	ResetsAt       time.Time `json:"resetsAt"`
+	BytesToday     int64 `json:"bytesToday"`
+	DailyByteLimit int64 `json:"dailyByteLimit"` // 0 means no limit
 }
 
-// NearLimit reports whether the circle has used at least 80 % of its limit.
-func (u Usage) NearLimit() bool {
-	return u.DailyByteLimit > 0 && u.BytesToday >= u.DailyByteLimit-u.DailyByteLimit/5
-}
-
-// Exhausted reports whether the relay has stopped forwarding the circle's traffic until ResetsAt.
+// Exhausted reports whether the relay has stopped forwarding the circle's traffic for this period.
 func (u Usage) Exhausted() bool { return u.DailyByteLimit > 0 && u.BytesToday >= u.DailyByteLimit }
 
 // WriteMessage writes a request or a response as one frame.
