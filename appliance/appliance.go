@@ -312,6 +312,7 @@ func (a *Appliance) openCircleServices() (err error) {
 		SecretsExposed:        a.gateway.IsSecretRotationDue,
 		IssuedTickets:         a.circle.Inviter().Tickets,
 		PublicName:            a.gateway.PublicNameStatus,
+		RelaysNearLimit:       a.gateway.RelaysNearLimit,
 		NodeActivity:          a.raftNode.NextActivity,
 		LANBoxes: func() []ident.BoxID {
 			return lanPeersOnOtherMachines(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces())

@@ -74,7 +74,10 @@ func (a *Appliance) openWebFeatures(claimGuard web.ClaimGuard) web.Features {
 // box without its key offers no photo import, share links or site editing.
 func (a *Appliance) addUserPages(f *web.Features) {
 	shared, albums, sites := a.frontendServices, a.Albums(), a.Sites()
-	workingDomain := func() string { return domainui.DomainStatusIfWorking(a.gateway).Domain }
+	workingDomain := func() string {
+		n, _ := a.gateway.PublicName() // on error there is no working name
+		return n.WorkingHost()
+	}
 	if !a.boxIdentity.IsKeyless {
 		a.shareLinks = a.newShareLinks()
 	}

@@ -21,6 +21,8 @@ type doctorReport struct {
 
 	PublicDHT status.DiscoveryStatus `json:"strangers"`
 	CircleKey string                 `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
+
+	RemoteAccess *api.DomainStatus `json:"remoteAccess,omitempty"` // nil if the box cannot read the settings
 }
 
 func (a *app) doctorCommand() *cobra.Command {
@@ -45,6 +47,9 @@ func (a *app) doctorCommand() *cobra.Command {
 					return err
 				}
 				f.Houses, f.Faults, f.PublicDHT, f.CircleKey = r.Houses, r.Faults, r.Discovery, r.CircleID
+				if n, err := a.apiClient().DomainStatus(cmd.Context()); err == nil { // the rest of the diagnosis is useful without it
+					f.RemoteAccess = &n
+				}
 			}
 			return a.printResult(f, f.writeText)
 		},
@@ -84,6 +89,10 @@ func (r doctorReport) writeText(w io.Writer) {
 	}
 	if r.PublicDHT.Description != "" {
 		fmt.Fprintf(w, "\n%s\n", r.PublicDHT.Description)
+	}
+	if r.RemoteAccess != nil {
+		printRemoteAccess(w, *r.RemoteAccess)
+		printPhoneTest(w, *r.RemoteAccess)
 	}
 	printFaults(w, r.Faults)
 	if r.BoxInfo.IsClaimed && len(r.Faults) == 0 {

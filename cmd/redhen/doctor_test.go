@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/appliance/public/domain"
 )
 
 // The output explains why there is no better route to a house, and what would help.
@@ -26,6 +27,9 @@ func TestDoctorReport_ExplainsReachability(t *testing.T) {
 				ConnectivityDiagnosis: status.ConnectivityDiagnosis{Reason: "The routers let no direct way be found."}},
 			{Name: "Hill Farm", Connection: status.Connection{Kind: status.ConnOffline, Description: "not since 14:02", Since: at}},
 		},
+		RemoteAccess: &api.DomainStatus{Domain: "hens.example.org", Port: 8443, Works: true, CertExpiry: at, Reachability: domain.Reachability{
+			Verdict: domain.VerdictOneHouse, OnlyHouse: "Oak Street",
+			Houses: []domain.HouseReachability{{Name: "Oak Street", IPv4: domain.Check{Result: domain.Reachable, By: "Mill Lane", At: at}}}}},
 		PublicDHT: status.DiscoveryStatus{Description: "A relay passes it on."}, CircleKey: "0a0b",
 		Faults: []status.Fault{{Description: "It rains.", DataLossText: "Nothing is lost.", SelfHealingText: "It will stop.", SuggestedAction: "Wait."}},
 	}
@@ -36,6 +40,7 @@ func TestDoctorReport_ExplainsReachability(t *testing.T) {
 		"Possible public addresses: 93.184.216.34:4717.", "Oak Street: direct. Since 14:02 on 12 November.",
 		"Mill Lane: this house.\n    Its router lets nobody in.\n    Suggested fix: Switch on “UPnP”.",
 		"Elm Road: through oak.\n    The routers let no direct way be found.\n", "A relay passes it on.", "redhen relay --allow 0a0b",
+		"Can we be reached? Yes, but only while Oak Street is online.\n  Oak Street\n    IPv4: Reachable (checked by Mill Lane,", "https://hens.example.org:8443", "█",
 		"Hill Farm: not since 14:02.\n", "It rains.\n  Is anything lost? Nothing is lost.\n  What happens automatically: It will stop.\n  What to do: Wait.\n",
 	} {
 		if !strings.Contains(out.String(), want) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -25,7 +24,8 @@ func (a *app) domainCommand() *cobra.Command {
 			return a.printResult(n, func(w io.Writer) { printDomainStatus(w, n) })
 		},
 	}
-	cmd.AddCommand(a.domainSetCommand(), &cobra.Command{
+	cmd.AddCommand(a.routerTestCommand(), a.domainSetCommand(), a.acceptRelayCommand(), a.leaveRelayCommand(), a.endFormerNameCommand(), a.ctSearchCommand())
+	cmd.AddCommand(&cobra.Command{
 		Use: "remove", Short: "Remove the public name; its records at the DNS provider stay", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.apiClient().RemoveDomain(cmd.Context()); err != nil {
@@ -59,6 +59,26 @@ type domainFlags struct {
 	rootCAFile string
 }
 
+func (f *domainFlags) addCertificateFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.settings.ACMEContactEmail, "email", "", "contact email address for the certificate authority")
+	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "URL of the certificate authority's ACME directory (default Let's Encrypt)")
+	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "file with the root certificate of a private certificate authority")
+	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of the DNS resolvers that check whether a record is visible (default this machine's)")
+}
+
+// readRootCAs reads the file that --roots names, if any, into the settings.
+func (f *domainFlags) readRootCAs() error {
+	if f.rootCAFile == "" {
+		return nil
+	}
+	pem, err := os.ReadFile(f.rootCAFile)
+	if err != nil {
+		return &usageError{fmt.Errorf("--roots: %w", err)}
+	}
+	f.settings.RootCAs = string(pem)
+	return nil
+}
+
 func (a *app) domainSetCommand() *cobra.Command {
 	var f domainFlags
 	cmd := &cobra.Command{
@@ -70,7 +90,9 @@ func (a *app) domainSetCommand() *cobra.Command {
 			"  redhen name set hens.dedyn.io\n\n" +
 			"With your own DNS server, pass its TSIG key in base64 on standard input:\n\n" +
 			"  redhen name set hens.example.org --server ns.example.org --key-name redhen\n\n" +
-			"With --by-hand, redhen writes no DNS records, and you point the name at a house yourself.",
+			"With --by-hand, redhen writes no DNS records, and you point the name at a house yourself.\n" +
+			"Otherwise it also writes a CAA record. Other servers that get certificates for NAME or its\n" +
+			"subdomains then need a CAA record of their own.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.settings.Domain = args[0]
 			return a.setDomain(cmd.Context(), f)
@@ -81,23 +103,19 @@ func (a *app) domainSetCommand() *cobra.Command {
 	cmd.Flags().StringVar(&f.settings.TSIGKeyName, "key-name", "", "TSIG key name for --server")
 	cmd.Flags().StringVar(&f.settings.TSIGAlgorithm, "key-alg", "", "TSIG algorithm for --server (default hmac-sha256)")
 	cmd.Flags().BoolVar(&f.manualDNS, "by-hand", false, "do not update DNS; you maintain the records yourself")
-	cmd.Flags().StringVar(&f.settings.ACMEContactEmail, "email", "", "contact email address for the certificate authority")
-	cmd.Flags().StringVar(&f.settings.ACMEDirectoryURL, "authority", "", "URL of the certificate authority's ACME directory (default Let's Encrypt)")
-	cmd.Flags().StringVar(&f.rootCAFile, "roots", "", "file with the root certificate of a private certificate authority")
-	cmd.Flags().StringSliceVar(&f.settings.Resolvers, "resolver", nil, "host:port of the DNS resolvers that check whether a record is visible (default this machine's)")
+	cmd.Flags().Uint16Var(&f.settings.Port, "port", 0, "HTTPS port of the name, 443 or 8443 (default: chosen by testing the routers)")
+	f.addCertificateFlags(cmd)
 	return cmd
 }
 
 func (a *app) setDomain(ctx context.Context, f domainFlags) error {
-	if f.rootCAFile != "" {
-		pem, err := os.ReadFile(f.rootCAFile)
-		if err != nil {
-			return &usageError{fmt.Errorf("--roots: %w", err)}
-		}
-		f.settings.RootCAs = string(pem)
+	err := f.readRootCAs()
+	if err != nil {
+		return err
 	}
-	var err error
 	switch {
+	case f.settings.Port != 0 && f.settings.Port != domain.DefaultPort && f.settings.Port != domain.AlternatePort:
+		return &usageError{fmt.Errorf("--port %d: must be 443 or 8443", f.settings.Port)}
 	case f.manualDNS && f.settings.NameServer != "":
 		return &usageError{fmt.Errorf("--by-hand and --server cannot be used together")}
 	case f.manualDNS:
@@ -115,34 +133,116 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 	if err := a.apiClient().SetDomain(ctx, f.settings); err != nil {
 		return err
 	}
-	return a.printSuccess("Set the circle's public name to %s. https://%s/ will work in a few minutes if a house is reachable from the internet. Check with redhen name.", f.settings.Domain, f.settings.Domain)
+	return a.printNewName(ctx)
 }
 
-// printDomainStatus prints the status of the circle's public domain name and its certificate.
-func printDomainStatus(w io.Writer, n api.DomainStatus) {
-	if n.Domain == "" {
-		fmt.Fprintln(w, "The circle has no public name. Local access works without one. To get a free name, see redhen name set --help")
-		return
+// printNewName confirms the name that the box has stored, with the port that it has chosen.
+func (a *app) printNewName(ctx context.Context) error {
+	n, err := a.apiClient().DomainStatus(ctx)
+	if err != nil {
+		return err
 	}
-	fmt.Fprintf(w, "Web address: https://%s/\n", n.Domain)
-	if len(n.HostNames) > 1 {
-		fmt.Fprintf(w, "Addresses of the houses: %s.\n", strings.Join(n.HostNames[1:], ", "))
+	return a.printSuccess("Set the circle's public name to %s. https://%s/ will work in a few minutes if a house or relay is reachable from the internet. Check with redhen name.", n.Domain, n.WithPort(n.Domain))
+}
+
+func (a *app) routerTestCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "test", Short: "Test the routers and suggest the easiest way to remote access", Args: cobra.NoArgs,
+		Long: "Test which houses and relays can be reached from the internet. This takes up to 30 seconds.\n" +
+			"Without a public name, each box asks its router to open ports 443 and 8443 for two minutes.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			result, err := a.apiClient().TestRouters(cmd.Context())
+			if err != nil {
+				return err
+			}
+			n, err := a.apiClient().DomainStatus(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if n.Domain == "" {
+				return a.printResult(result, func(w io.Writer) { printRouterTest(w, result) })
+			}
+			n.Reachability = result
+			return a.printResult(result, func(w io.Writer) { printRemoteAccess(w, n) })
+		},
 	}
-	switch {
-	case !n.CertExpiry.IsZero():
-		fmt.Fprintf(w, "This box's certificate is valid until %s and renews automatically.\n", n.CertExpiry.Local().Format("2 January 2006"))
-	case n.CertError != "":
-		fmt.Fprintf(w, "This box could not get a certificate yet and will keep trying. The certificate authority said: %s\n", n.CertError)
-	default:
-		fmt.Fprintln(w, "This box has no certificate for the name yet.")
+}
+
+func (a *app) acceptRelayCommand() *cobra.Command {
+	var f domainFlags
+	cmd := &cobra.Command{
+		Use: "relay LINK [LABEL]", Short: "Accept a relay's invitation, with or without a name in its zone", Args: cobra.RangeArgs(1, 2),
+		Long: "Accept a relay's invitation. To test the relay first, run redhen relay check LINK.\n\n" +
+			"With LABEL, the circle's public name becomes LABEL.ZONE. The relay's operator controls that name,\n" +
+			"and could impersonate the circle, collect passwords and read files with them.\n\n" +
+			"Without LABEL, the circle only uses the relay. With a name at desec.io, the operator cannot\n" +
+			"impersonate it. An operator always sees names, addresses, times and amounts of traffic.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				f.settings.Domain = args[1]
+			}
+			return a.acceptRelayInvitation(cmd.Context(), args[0], f)
+		},
 	}
-	if !n.HasPublicListener {
-		fmt.Fprintln(w, "This box does not listen for visitors. Other houses forward them to it.")
+	f.addCertificateFlags(cmd)
+	return cmd
+}
+
+func (a *app) acceptRelayInvitation(ctx context.Context, link string, f domainFlags) error {
+	if err := f.readRootCAs(); err != nil {
+		return err
 	}
-	if !n.ServesVisitors {
-		fmt.Fprintln(w, "This box does not serve visitors: its keeper turned that off.")
+	s := f.settings
+	err := a.apiClient().AcceptRelayInvitation(ctx, api.RelayInvitationRequest{
+		Invitation: link, Label: s.Domain, ACMEDirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, ACMEContactEmail: s.ACMEContactEmail, Resolvers: s.Resolvers,
+	})
+	if err != nil {
+		return err
 	}
-	if n.ProblemCode != "" {
-		fmt.Fprintln(w, "There is a problem with remote access. Run redhen doctor for details.")
+	if s.Domain == "" {
+		return a.printSuccess("The circle now uses the relay. If it has no public name yet, get one with redhen name set.")
+	}
+	return a.printNewName(ctx)
+}
+
+func (a *app) leaveRelayCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "leave RELAY", Short: "Stop using a relay whose invitation the circle accepted", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.apiClient().LeaveRelay(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			return a.printSuccess("The circle no longer uses the relay %s.", args[0])
+		},
+	}
+}
+
+func (a *app) endFormerNameCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "end NAME", Short: "Stop serving a former name, and log out the apps that still use it", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.apiClient().RemoveFormerName(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			return a.printSuccess("Ended the former name %s. Apps that still used it must be connected again.", args[0])
+		},
+	}
+}
+
+func (a *app) ctSearchCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "ct-search URL|default|off", Short: "Choose the Certificate Transparency search that watches the public name", Args: cobra.ExactArgs(1),
+		Long: "Choose where the circle searches daily for certificates that others have obtained for its name.\n" +
+			"URL is the base URL of a service with the API of Cert Spotter, which is the default.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			request := api.CTSearchRequest{CTSearch: args[0]}
+			if args[0] == "default" {
+				request.CTSearch = ""
+			}
+			if err := a.apiClient().SetCTSearch(cmd.Context(), request); err != nil {
+				return err
+			}
+			return a.printSuccess("Set the Certificate Transparency search to %s.", args[0])
+		},
 	}
 }

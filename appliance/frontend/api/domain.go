@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"net/url"
+	"strings"
 	"time"
 
 	"redhen/appliance/public/domain"
@@ -24,9 +26,65 @@ type DomainStatus struct {
 	CertError         string `json:"noCertificate,omitempty"`
 	ServesVisitors    bool   `json:"serves"` // this box serves visitors of the public domain itself
 	HasPublicListener bool   `json:"door"`   // this box accepts connections from visitors of the public domain
+
+	Port uint16 `json:"port,omitempty"` // the HTTPS port of the name
+	// IsVerified reports that the name has been reached from outside at least once.
+	IsVerified bool `json:"verified"`
+	// Works reports that the name is verified, has a certificate and is not known to be unreachable.
+	Works bool `json:"works"`
+	// URL is the base of links that work away from home. It has a former name until the current name
+	// works, and is empty if no name works.
+	URL string `json:"url,omitempty"`
+	// HomeURL leads to this box from its own network only. It is empty if the router does not
+	// resolve it.
+	HomeURL string `json:"homeUrl,omitempty"`
+	// Reachability is the latest check from outside. Without a name it is the latest router test.
+	Reachability domain.Reachability  `json:"reach"`
+	Relays       []domain.RelayStatus `json:"relays,omitempty"`   // the relays that have admitted the circle by invitation
+	FormerNames  []FormerName         `json:"former,omitempty"`   // earlier names that are still served, newest first
+	CTSearch     string               `json:"ctSearch,omitempty"` // the Certificate Transparency search: a URL, "off", or empty for the default
 }
 
-// DomainManager manages the circle's public domain name. Package appliance implements it.
+// WorkingHost returns the host[:port] of s.URL, or "" if no name works.
+func (s DomainStatus) WorkingHost() string { return strings.TrimPrefix(s.URL, "https://") }
+
+// WithPort appends the port of the name to a host name, unless it is the default port of HTTPS.
+func (s DomainStatus) WithPort(host string) string {
+	return domain.Settings{Domain: host, Port: s.Port}.HostPort()
+}
+
+// FormerName is an earlier public name of the circle that is still served.
+type FormerName struct {
+	Name string         `json:"name"`           // the host name, with its port unless that is 443
+	Apps []ConnectedApp `json:"apps,omitempty"` // the apps that last connected at this name
+}
+
+// ConnectedApp identifies an app that logs in with an app password.
+type ConnectedApp struct {
+	Name      string `json:"name"`  // the name of the app password
+	LoginName string `json:"login"` // the user who owns it
+}
+
+// RelayInvitationRequest accepts a relay's invitation. Certificate settings that are left out are
+// taken from the current name.
+type RelayInvitationRequest struct {
+	Invitation string `json:"invitation"` // the link, or the code after its "#"
+	// Label is the first part of the new name in the relay's zone. If it is empty, the circle uses
+	// the relay without changing its name.
+	Label            string   `json:"label,omitempty"`
+	ACMEDirectoryURL string   `json:"authority,omitempty"` // the certificate authority's ACME directory
+	RootCAs          string   `json:"roots,omitempty"`     // PEM, for a private certificate authority
+	ACMEContactEmail string   `json:"email,omitempty"`     // contact address for the certificate authority
+	Resolvers        []string `json:"resolvers,omitempty"` // DNS servers (host:port) that check whether a record is visible
+}
+
+// CTSearchRequest selects the service that is searched for certificates of the circle's name.
+type CTSearchRequest struct {
+	CTSearch string `json:"ctSearch"` // the base URL of a Cert Spotter API, "off", or empty for the default
+}
+
+// DomainManager manages the circle's public domain name. The gateway implements it. Errors that a
+// keeper can correct are of type *i18n.Error.
 type DomainManager interface {
 	PublicName() (DomainStatus, error)
 	SetPublicName(ctx context.Context, s domain.Settings) error
@@ -34,6 +92,14 @@ type DomainManager interface {
 	// SetServeVisitors sets whether this box serves visitors of the circle's public domain itself
 	// or only forwards their connections.
 	SetServeVisitors(on bool) error
+	// TestRouters checks which houses and relays can be reached from the internet now.
+	TestRouters(ctx context.Context) (domain.Reachability, error)
+	AcceptRelayInvitation(ctx context.Context, r RelayInvitationRequest) error
+	// LeaveRelay stops using the invited relay with the given name or ID.
+	LeaveRelay(ctx context.Context, name string) error
+	// RemoveFormerName stops serving a former name, and logs out the apps that still use it.
+	RemoveFormerName(ctx context.Context, name string) error
+	SetCTSearch(ctx context.Context, service string) error
 }
 
 // DomainStatus returns the status of the circle's public domain name.
@@ -55,4 +121,29 @@ func (c *Client) RemoveDomain(ctx context.Context) error {
 // only forwards their connections.
 func (c *Client) SetServeVisitors(ctx context.Context, on bool) error {
 	return c.call(ctx, "PUT", "/v1/name/here", ToggleRequest{on}, nil)
+}
+
+// TestRouters checks which houses and relays can be reached from the internet now.
+func (c *Client) TestRouters(ctx context.Context) (domain.Reachability, error) {
+	return fetchJSON[domain.Reachability](ctx, c, "POST", "/v1/name/test", nil)
+}
+
+// AcceptRelayInvitation has a relay admit the circle. It returns before a new name works.
+func (c *Client) AcceptRelayInvitation(ctx context.Context, r RelayInvitationRequest) error {
+	return c.call(ctx, "POST", "/v1/name/relay", r, nil)
+}
+
+// LeaveRelay stops using the invited relay with the given name or ID.
+func (c *Client) LeaveRelay(ctx context.Context, name string) error {
+	return c.call(ctx, "DELETE", "/v1/name/relay?name="+url.QueryEscape(name), nil, nil)
+}
+
+// RemoveFormerName stops serving a former name, and logs out the apps that still use it.
+func (c *Client) RemoveFormerName(ctx context.Context, name string) error {
+	return c.call(ctx, "DELETE", "/v1/name/former?name="+url.QueryEscape(name), nil, nil)
+}
+
+// SetCTSearch selects the service that is searched for certificates of the circle's name.
+func (c *Client) SetCTSearch(ctx context.Context, r CTSearchRequest) error {
+	return c.call(ctx, "PUT", "/v1/name/ct-search", r, nil)
 }

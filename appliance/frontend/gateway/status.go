@@ -1,10 +1,10 @@
 package gateway
 
 import (
-	"context"
+	"net/netip"
+	"net/url"
 	"time"
 
-	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/public/domain"
@@ -31,7 +31,7 @@ func (g *Gateway) PublicNameStatus() *facts.PublicName {
 func (g *Gateway) PublicName() (n api.DomainStatus, err error) {
 	s, ok, err := g.DomainManager.Settings()
 	if err != nil || !ok {
-		return n, err
+		return api.DomainStatus{Reachability: g.DomainManager.Reachability(), Relays: g.DomainManager.Relays()}, err
 	}
 	n = api.DomainStatus{
 		Domain: s.Domain, DNSProvider: s.DNSProvider, DNSZone: s.Zone, DNSServer: s.NameServer, TSIGKeyName: s.TSIGKeyName, ACMEContactEmail: s.ACMEContactEmail, CertAuthority: s.ACMEDirectoryURL,
@@ -43,18 +43,63 @@ func (g *Gateway) PublicName() (n api.DomainStatus, err error) {
 	if cert.LastObtainErr != nil {
 		n.CertError = cert.LastObtainErr.Error()
 	}
-	return n, nil
+	n.Port, n.CTSearch, n.IsVerified, n.URL = s.HTTPSPort(), s.CTSearch, g.DomainManager.IsVerified(), g.workingURL(s)
+	n.Works = n.URL == s.URL()
+	n.Reachability, n.Relays, n.HomeURL = g.DomainManager.Reachability(), g.DomainManager.Relays(), g.urlIfCertified(g.DomainManager.HomeURL())
+	n.FormerNames, err = g.describeFormerNames(s)
+	return n, err
 }
 
-// SetPublicName sets the circle's public name and has the DNS provider point it to the circle.
-func (g *Gateway) SetPublicName(ctx context.Context, s domain.Settings) error {
-	if !g.cfg.Circle.IsClaimed() {
-		return circle.ErrNoCircle
+// dnsCacheGracePeriod is how long the name may resolve to other addresses before links stop using
+// it. Resolvers return the old addresses for a while after every change.
+const dnsCacheGracePeriod = 5 * time.Minute
+
+// workingURL returns the base for new links. That is [Gateway.PublicURL], unless it has the current
+// name and that name is known not to lead to the circle at the moment.
+func (g *Gateway) workingURL(current domain.Settings) string {
+	base, report := g.PublicURL(), g.DomainManager.LatestReport()
+	pointsElsewhere := report.Problem == domain.ProblemResolvesElsewhere && time.Since(time.UnixMilli(report.ProblemSince)) > dnsCacheGracePeriod
+	if base == current.URL() && (report.Problem == domain.ProblemNoHouseReachable || pointsElsewhere) {
+		return ""
 	}
-	return g.DomainManager.SetSettings(ctx, s)
+	return base
 }
 
-// RemovePublicName removes the circle's public name.
-func (g *Gateway) RemovePublicName(ctx context.Context) error {
-	return g.DomainManager.ClearSettings(ctx)
+func (g *Gateway) describeFormerNames(s domain.Settings) (names []api.FormerName, err error) {
+	for _, former := range s.Former {
+		apps, err := g.AppsAtFormerName(former)
+		if err != nil {
+			return nil, err
+		}
+		name := api.FormerName{Name: former.HostPort()}
+		for _, app := range apps {
+			name.Apps = append(name.Apps, api.ConnectedApp{Name: app.AppName, LoginName: app.LoginName})
+		}
+		names = append(names, name)
+	}
+	return names, nil
+}
+
+// HomeURLForVisitor returns the HTTPS URL of the box on the home network of a visitor with the
+// given public IP address, or "" if there is none.
+func (g *Gateway) HomeURLForVisitor(client netip.Addr) string {
+	return g.urlIfCertified(g.DomainManager.HomeURLForVisitor(client))
+}
+
+// urlIfCertified returns rawURL if the circle has a certificate for its host, and "" otherwise.
+func (g *Gateway) urlIfCertified(rawURL string) string {
+	if u, err := url.Parse(rawURL); err != nil || u.Host == "" || !g.CertManager.HasValidCert(u.Hostname()) {
+		return ""
+	}
+	return rawURL
+}
+
+// RelaysNearLimit lists the relays at which the circle has used 80 % of today's traffic limit.
+func (g *Gateway) RelaysNearLimit() (limits []facts.RelayLimit) {
+	for _, r := range g.DomainManager.Relays() {
+		if r.IsNearLimit() {
+			limits = append(limits, facts.RelayLimit{Name: r.Name, DailyLimitBytes: r.DailyLimitBytes})
+		}
+	}
+	return limits
 }

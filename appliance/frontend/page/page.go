@@ -45,7 +45,7 @@ type Config struct {
 	}
 	HostNames     func() []string // host names of this box, in order of preference
 	LookupSession func(*Request) (account.Session, bool)
-	PublicDomain  func() string // the public domain of the circle; empty if it has none
+	PublicDomain  func() string // the circle's public host[:port]; empty until it works
 	Logger        *slog.Logger
 	Now           func() time.Time // clock for the dates on pages
 	MonotonicNow  func() time.Time // clock for the expiry of in-memory entries
@@ -75,6 +75,8 @@ type Renderer struct {
 	liveStreams     eventStreamSet           // event streams of live fragments
 
 	jobQueue chan func(context.Context)
+	// qrDecodeSlot lets one photo of a QR code be decoded at a time, because that takes much memory.
+	qrDecodeSlot chan struct{}
 }
 
 // Page is the template data of a page. It has the fields that all pages share, and a page-specific
@@ -149,6 +151,7 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("page: %w", err)
 	}
+	s.qrDecodeSlot = make(chan struct{}, 1)
 	s.gzippedAssets = map[string]func() []byte{}
 	sum := sha256.New() // one hash in the URLs of all static files, because scripts refer to each other
 	for _, f := range files {

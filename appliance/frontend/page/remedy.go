@@ -21,6 +21,8 @@ func remedyLinks() map[status.FaultCode]RemedyLink {
 		status.CodeBoxStolen:              {"/me", "go.me"},
 		status.CodeWifiJoinFailed:         {"/wifi", "go.wifi"},
 		status.CodeBoxesSeemInSameHouse:   {"/box/care", "go.same"},
+		status.CodeDomainUnreachable:      {"/circle/name", "go.name"},
+		status.CodeRelayNearLimit:         {"/circle/name", "go.name"},
 		status.CodeDNSTokenStolen:         {"/circle/name", "go.name"},
 		status.CodeDNSTokenRefused:        {"/circle/name", "go.name"},
 		status.CodeDomainPointsElsewhere:  {"/circle/name", "go.name"},

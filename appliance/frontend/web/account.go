@@ -48,8 +48,10 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 			body.Language = chosen.Lang()
 		}
 	}
-	if name := q.publicDomain(); name != "" {
+	if name := q.workingHost(); name != "" {
 		body.PasskeysURL = "https://" + name + "/passkey"
+	} else if q.R.TLS != nil {
+		body.PasskeysURL = "/passkey"
 	}
 	for n := range circlestate.MaxCopies {
 		body.CopyCountOptions = append(body.CopyCountOptions, n+1)

@@ -26,7 +26,7 @@ type setupProgress struct {
 	HasAppUploaded        bool // an app has uploaded a file
 	HasSecondHouse        bool
 	CanHaveDomain         bool // this box can set up remote access
-	HasDomain             bool
+	HasDomain             bool // remote access works
 	EmergencyCardDone     bool
 	StorageAtRisk         bool // the user's files are being evicted or left with one house, or this box is out of the circle
 }
@@ -60,8 +60,8 @@ func (p setupProgress) checklist(tr *i18n.Translator) *setupChecklist {
 		}
 	}
 	add(p.IsKeeper, setupStep{tr.Translate("checklist.box"), tr.Translate("checklist.box.text"), "/invite/box", p.HasSecondHouse})
-	add(true, setupStep{tr.Translate("checklist.phone"), tr.Translate("checklist.phone.text"), "/connect", p.HasAppUploaded})
 	add(p.IsKeeper && p.CanHaveDomain, setupStep{tr.Translate("checklist.remote"), tr.Translate("checklist.remote.text"), "/circle/name", p.HasDomain})
+	add(true, setupStep{tr.Translate("checklist.phone"), tr.Translate("checklist.phone.text"), "/connect", p.HasAppUploaded})
 	add(p.IsKeeper || p.HasSecondHouse, setupStep{tr.Translate("checklist.card"), tr.Translate("checklist.card.text"), "", p.EmergencyCardDone})
 	if !slices.ContainsFunc(c.Steps, func(s setupStep) bool { return !s.IsDone }) {
 		return nil
@@ -75,7 +75,7 @@ func (q *request) loadSetupProgress(content homeContent, files recent.Files) set
 		IsChecklistDismissed: props[checklistDismissedProp] != nil, EmergencyCardDone: props[emergencyCardDoneProp] != nil, HasAppUploaded: props[space.AppHasUploadedProp] != nil,
 		OnlyViewsSharedAlbums: content.Grid.PhotoCount == 0 && len(files.NewestFiles) == 0 && len(content.SharedAlbums) > 0,
 		IsKeeper:              q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().ActiveHouses()) > 1,
-		CanHaveDomain: q.cfg.DomainManager != nil, HasDomain: q.publicDomain() != "",
+		CanHaveDomain: q.cfg.DomainManager != nil, HasDomain: q.workingHost() != "",
 	}
 	if r, ok := q.statusReport(); ok {
 		own, _ := r.SpaceByName(q.UserSession.LoginName)

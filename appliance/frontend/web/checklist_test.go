@@ -19,9 +19,9 @@ func TestChecklist_FitsThePerson(t *testing.T) {
 		progress setupProgress
 		want     string // the path of each step, or "card"; steps that are done are in brackets
 	}{
-		{"a new keeper", setupProgress{IsKeeper: true, CanHaveDomain: true}, "/invite/box /connect /circle/name card"},
+		{"a new keeper", setupProgress{IsKeeper: true, CanHaveDomain: true}, "/invite/box /circle/name /connect card"},
 		{"a box without remote access", setupProgress{IsKeeper: true}, "/invite/box /connect card"},
-		{"a keeper who has begun", setupProgress{IsKeeper: true, CanHaveDomain: true, HasDomain: true, HasSecondHouse: true}, "[/invite/box] /connect [/circle/name] card"},
+		{"a keeper who has begun", setupProgress{IsKeeper: true, CanHaveDomain: true, HasDomain: true, HasSecondHouse: true}, "[/invite/box] [/circle/name] /connect card"},
 		{"a keeper who is done", setupProgress{IsKeeper: true, HasSecondHouse: true, HasAppUploaded: true, EmergencyCardDone: true}, ""},
 		{"a keeper who only views", setupProgress{IsKeeper: true, OnlyViewsSharedAlbums: true}, "/invite/box /connect card"},
 		{"a member", setupProgress{CanHaveDomain: true, HasSecondHouse: true, HasAppUploaded: true}, "[/connect] card"},

@@ -133,7 +133,7 @@ func (q *request) handleManageCirclePage() error {
 	report, _ := q.statusReport() // without a report, the page only omits the result of the last drill (a simulated outage of one house)
 	return q.renderCircleSubpage("circle-manage", q.Translate("circle.manage"), manageCircleBody{
 		Report: report, IsKeeper: q.IsKeeper(), KeepsThisBox: q.IsKeeperOfThisBox(), HasSeveralBoxes: len(q.cfg.Circle.Roster().ActiveBoxes()) > 1,
-		CanMerge: q.features.MergePages != nil, CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.publicDomain(),
+		CanMerge: q.features.MergePages != nil, CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.workingHost(),
 		UserCount: len(q.userDisplayNames()), InvitedCount: len(invitations), MaxUsers: circle.MaxUsers,
 	})
 }
@@ -151,18 +151,6 @@ func (q *request) renderCircleSubpage(name, title string, body any) error {
 		return nil
 	}
 	return q.Render(name, page.Page{Title: title, ActiveTab: "more", Body: body, ExtraStylesheet: "circle.css"})
-}
-
-// publicDomain returns the public domain of the circle, or "" if it has none.
-func (s *Server) publicDomain() string {
-	if s.cfg.DomainManager == nil {
-		return ""
-	}
-	n, err := s.cfg.DomainManager.PublicName()
-	if err != nil {
-		s.cfg.Logger.Warn("cannot read public name", "err", err)
-	}
-	return n.Domain
 }
 
 // userDisplayNames returns the display name of each account.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redhen/appliance/account/langpref"
-	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/sitehost/shaper"
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/degraded"
@@ -75,7 +74,7 @@ type Config struct {
 	WifiController wifiui.WifiController
 	// DomainManager reports the public domain of the circle. If it is nil, the pages do not offer
 	// to set one up.
-	DomainManager api.DomainManager
+	DomainManager DomainReporter
 	// Shaper limits the bandwidth that all visitors of sites and share links share. It may be nil.
 	Shaper *shaper.Shaper
 	// LoadNotices returns the licence notices of the box's software. Nil means [notices.Load].

@@ -3,6 +3,7 @@ package web
 import (
 	"html/template"
 	"slices"
+	"strings"
 
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair/qr"
@@ -15,7 +16,7 @@ import (
 type emergencyCard struct {
 	Name, Login, CircleName, PrintDate string
 	LocalHostName                      string // the host name at which every box answers in its own house
-	PublicDomain                       string // the public domain of the circle; empty if it has none
+	PublicDomain                       string // the circle's public address as it must be typed; empty until it works
 	QR                                 template.HTML
 	Contacts                           []emergencyContact
 	HasSingleHouse                     bool // the circle has only one house
@@ -31,13 +32,16 @@ type emergencyContact struct {
 func (q *request) handleEmergencyCardPage() error {
 	names, r := q.userDisplayNames(), q.cfg.Circle.Roster()
 	card := emergencyCard{Name: names[q.UserSession.Account], Login: q.UserSession.LoginName, CircleName: r.Name(), PrintDate: q.Translator.FormatLongDate(q.cfg.Now()),
-		LocalHostName: page.SharedLocalHostName, PublicDomain: q.publicDomain(), HasSingleHouse: len(r.ActiveHouses()) < 2, IsKeeper: q.IsKeeper()}
+		LocalHostName: page.SharedLocalHostName, PublicDomain: q.workingHost(), HasSingleHouse: len(r.ActiveHouses()) < 2, IsKeeper: q.IsKeeper()}
 	if card.PublicDomain != "" { // link to the circle's domain rather than this house, which may be the one that is lost
 		code, err := qr.Encode("https://" + card.PublicDomain + "/")
 		if err != nil {
 			return err
 		}
 		card.QR = template.HTML(code.SVG())
+		if strings.Contains(card.PublicDomain, ":") { // browsers try plain HTTP for a typed address with a port
+			card.PublicDomain = "https://" + card.PublicDomain
+		}
 	}
 	for _, b := range r.ActiveBoxes() {
 		house, _ := r.House(b.House)

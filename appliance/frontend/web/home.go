@@ -23,7 +23,7 @@ func (q *request) handleRoot() error {
 		q.Redirect("/receive")
 		return nil
 	case page.NormalizeHost(q.R.Host) == page.SharedLocalHostName:
-		return q.Render("landing", page.Page{Title: q.Translate("landing.title"), Body: landingBody{q.LocalBoxNames(), q.BaseURL(), q.listNearbyBoxes()}})
+		return q.Render("landing", page.Page{Title: q.Translate("landing.title"), Body: landingBody{q.LocalBoxNames(), q.BaseURL(), q.listNearbyBoxes(), q.findHomeLink()}})
 	case q.UserSession.Account == "":
 		q.Redirect("/login")
 		return nil
@@ -40,6 +40,7 @@ type landingBody struct {
 	page.BoxNames
 	HomeURL     string
 	NearbyBoxes []nearbyBoxLink
+	HomeLink    *homeLink
 }
 
 // nearbyBoxLink is a link to another box on the same network.
@@ -70,6 +71,9 @@ type homeBody struct {
 type homeStatus struct {
 	Summary     status.Summary
 	ActionCards []actionCard
+	// IsHomeOnly means that the circle cannot be used away from home. IsKeeper means that the user
+	// can change that.
+	IsHomeOnly, IsKeeper bool
 }
 
 func (q *request) loadHomeStatus() homeStatus {
@@ -95,7 +99,7 @@ func (q *request) loadHomeStatus() homeStatus {
 		}
 		cards = append(cards, d)
 	}
-	return homeStatus{summary, cards}
+	return homeStatus{summary, cards, q.lacksRemoteAccess() && !q.isOutOfCircle(), q.IsKeeper()}
 }
 
 // renderHome renders the home page, which is the Photos tab. If photos is nil, it loads them,

@@ -22,6 +22,7 @@ func (q *request) renderInviteUser(f *page.Form) error {
 }
 
 func (q *request) renderInviteUserWithMatches(f *page.Form, b inviteUserBody) error {
+	b.IsHomeOnly = q.lacksRemoteAccess()
 	return q.Render("invite-person", page.Page{Title: q.Translate("invite.person.title"), ActiveTab: "more", Form: f, Body: b})
 }
 

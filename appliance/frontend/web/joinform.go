@@ -5,16 +5,13 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"mime/multipart"
 	"net/http"
 	"strings"
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair"
-	"redhen/provision/pair/qr"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
 )
@@ -130,63 +127,14 @@ func (q *request) handleTicketPhoto() error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.renderAlreadyClaimed()
 	}
-	select {
-	case q.qrDecodeSlot <- struct{}{}: // decode one photo at a time, because that takes a lot of memory
-		defer func() { <-q.qrDecodeSlot }()
-	case <-q.R.Context().Done():
-		return q.R.Context().Err()
+	f, text := q.ParseQRPhotoForm()
+	if f.Failed() {
+		return q.renderJoin(f)
 	}
-	values, text, err := q.readQRPhotoForm()
-	f := q.NewFormWithValues(q.RestoreSavedPasswords(values))
-	switch {
-	case errors.Is(err, errNoPhoto):
-		f.AddError("photo", "need.photo")
-	case err != nil && (!f.SetError(err, "photo") || f.Error != ""):
-		f.Error = ""
-		f.AddError("photo", "error.no-code")
-	case err == nil:
-		if _, err := ticket.Parse(text); err != nil {
-			f.AddError("photo", "error.no-ticket")
-			break
-		}
+	if _, err := ticket.Parse(text); err != nil {
+		f.AddError("photo", "error.no-ticket")
+	} else {
 		f.Values["ticket"] = text
 	}
 	return q.renderJoin(f)
-}
-
-var errNoPhoto = errors.New("no photo was chosen")
-
-// readQRPhotoForm reads a multipart form that has a photo of a QR code. It returns the other fields
-// and the decoded text.
-func (q *request) readQRPhotoForm() (values map[string]string, text string, err error) {
-	values, err = map[string]string{}, errNoPhoto
-	q.R.Body = http.MaxBytesReader(q.W, q.R.Body, qr.MaxPhotoBytes+page.MaxFormBytes)
-	mr, readErr := q.R.MultipartReader()
-	if readErr != nil {
-		return values, "", errNoPhoto
-	}
-	bytesLeft := int64(page.MaxFormBytes)
-	for {
-		part, readErr := mr.NextPart()
-		if readErr != nil {
-			return values, text, err // the form has ended, or was cut short
-		}
-		if part.FileName() != "" {
-			if err = budget.Reserve(q.R.Context(), budget.TotalBytes); err == nil { // memory for the photo and its decoded pixels
-				text, err = qr.Decode(part)
-			}
-			continue
-		}
-		bytesLeft -= readTextField(part, values, bytesLeft)
-	}
-}
-
-// readTextField reads up to limit bytes of a field that is not a file, and stores them in values.
-// It returns the number of bytes read.
-func readTextField(part *multipart.Part, values map[string]string, limit int64) int64 {
-	b, err := io.ReadAll(io.LimitReader(part, limit))
-	if err == nil && part.FormName() != "photo" {
-		values[part.FormName()] = string(b)
-	}
-	return int64(len(b))
 }

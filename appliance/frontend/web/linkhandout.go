@@ -27,12 +27,12 @@ type linkHandout struct {
 // valid. The message begins with the translation of messageKey.
 func (q *request) newLinkHandout(name, path, messageKey string, ttl time.Duration) (linkHandout, error) {
 	h := linkHandout{RecipientName: name, ValidUntil: q.FormatTime(q.cfg.Now().Add(ttl)), HouseName: q.LocalBoxNames().House, HasOtherHouses: len(q.otherHouseNames()) > 0}
-	localBase, publicBase := q.LocalBaseURL(), q.publicBaseURL()
+	localBase, publicBase := q.LocalBaseURL(), q.domainStatus().URL
 	if localBase != "" {
 		h.ShortURL = localBase + "/c/" + q.shortLinks.add(path, q.cfg.MonotonicNow().Add(ttl))
 	}
 	link := cmp.Or(localBase, publicBase)
-	if q.R.TLS != nil {
+	if q.R.TLS != nil || !q.publicNameFailsAtHome() {
 		link = cmp.Or(publicBase, localBase)
 	}
 	if link != publicBase {

@@ -82,7 +82,7 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	}
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
 	body, _ = b.PostForm("/me/another")
-	if webtest.AssertContains(t, body, "From anywhere:\nhttps://mill-lane.hens.dedyn.io/enter/"); strings.Contains(body, "only works on the following Wi-Fi") {
+	if webtest.AssertContains(t, body, "From anywhere:\nhttps://hens.dedyn.io/enter/"); strings.Contains(body, "only works on the following Wi-Fi") {
 		t.Error("an address for everywhere opens on one Wi-Fi only")
 	}
 }

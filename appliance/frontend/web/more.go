@@ -9,6 +9,8 @@ type moreBody struct {
 	HasSites     bool
 	KeepersToAsk string // who can invite, if the user cannot
 	KeepsThisBox bool
+	CanSetDomain bool
+	HomeLink     *homeLink
 }
 
 func (q *request) handleMorePage() error {
@@ -16,7 +18,8 @@ func (q *request) handleMorePage() error {
 	body := moreBody{
 		UserName: q.userDisplayNames()[q.UserSession.Account], HasSites: q.features.SitePages != nil,
 		KeepersToAsk: q.KeepersToAsk(), KeepsThisBox: box.KeeperID == q.UserSession.Account,
-		StorageText: q.features.FilePages.DescribeStorage(q.Request),
+		StorageText:  q.features.FilePages.DescribeStorage(q.Request),
+		CanSetDomain: q.IsKeeper() && q.cfg.DomainManager != nil, HomeLink: q.findHomeLink(),
 	}
 	return q.Render("more", page.Page{Title: q.Translate("nav.more"), ActiveTab: "more", Body: body})
 }

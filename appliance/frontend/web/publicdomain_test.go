@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"reflect"
 	"strings"
 	"testing"
@@ -14,20 +15,34 @@ import (
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
+	"redhen/appliance/public/relay/relaycheck"
 )
 
 // fakePublicDomain stores a public domain in memory. Its provider accepts only the token "right".
 type fakePublicDomain struct {
 	settings         *domain.Settings
 	visitorsDisabled bool // the box serves no visitors
+	isUnverified     bool
+	status           api.DomainStatus // the parts of the status that do not follow from settings
+
+	routerTestResults chan domain.Reachability
+	relayCheck        relaycheck.Report
+	inspectionCount   int
+	homeURLs          map[netip.Addr]string // by the visitor's address
+	hasOldPasskey     string                // a login name
 }
 
 func (d *fakePublicDomain) PublicName() (api.DomainStatus, error) {
-	if d.settings == nil {
-		return api.DomainStatus{}, nil
+	n, s := d.status, d.settings
+	if s == nil {
+		return n, nil
 	}
-	return api.DomainStatus{Domain: d.settings.Domain, DNSProvider: d.settings.DNSProvider, HostNames: []string{d.settings.Domain, "mill-lane." + d.settings.Domain},
-		CertExpiry: time.Date(2027, 1, 30, 0, 0, 0, 0, time.UTC), ServesVisitors: !d.visitorsDisabled, HasPublicListener: true}, nil
+	n.Domain, n.Port, n.DNSProvider, n.HostNames = s.Domain, s.HTTPSPort(), s.DNSProvider, []string{s.Domain, "mill-lane." + s.Domain}
+	n.CertExpiry, n.ServesVisitors, n.HasPublicListener = time.Date(2027, 1, 30, 0, 0, 0, 0, time.UTC), !d.visitorsDisabled, true
+	if !d.isUnverified {
+		n.IsVerified, n.Works, n.URL = true, true, s.URL()
+	}
+	return n, nil
 }
 
 func (d *fakePublicDomain) SetPublicName(_ context.Context, s domain.Settings) error {
@@ -47,7 +62,7 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 	body, _ := b.Get("/circle/manage")
 	webtest.AssertContains(t, body, `href="/circle/name"`, "Remote access")
 	body, _ = b.Get("/circle/name")
-	webtest.AssertContains(t, body, "reach your circle securely from anywhere", "Free web address", "Manual setup")
+	webtest.AssertContains(t, body, "only works at home so far", "Free web address", "Manual setup")
 	body, _ = b.Get("/circle/name?way=desec")
 	webtest.AssertContains(t, body, "Token management", `type="password" value=""`)
 	for _, c := range []struct{ token, password, want string }{
@@ -99,7 +114,7 @@ func TestPublicDomain_RequiresKeeper(t *testing.T) {
 	page, _ := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
 	clara.PostForm(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
-	for _, path := range []string{"/circle/name", "/circle/name/forget"} {
+	for _, path := range []string{"/circle/name", "/circle/name/forget", "/circle/name/test", "/circle/name/former/end", "/circle/name/relay/leave", "/n", "/n/look", "/n/photo"} {
 		body, _ := clara.PostForm(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
 		if webtest.AssertContains(t, body, "Ask a keeper"); w.publicDomain.settings != nil {
 			t.Error("she set it")

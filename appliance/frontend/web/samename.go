@@ -13,6 +13,7 @@ type inviteUserBody struct {
 	Name                string // the name that was searched for
 	MatchingAccounts    []matchingAccount
 	MatchingInvitations []pendingInvitation
+	IsHomeOnly          bool // the invitation will not work away from home
 }
 
 // HasMatches reports whether the name may refer to someone who already has an account or an invitation.

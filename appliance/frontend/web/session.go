@@ -73,13 +73,17 @@ type loginBody struct {
 	IsResetRequested, CanUsePasskeys bool
 	IsSessionLost                    bool // the browser had a session that ended without a logout here
 	IsFromApp                        bool // an app sent the user to this page
+	HomeLink                         *homeLink
 }
 
 func (q *request) renderLogin(f *page.Form) error {
-	body := loginBody{BoxNames: q.LocalBoxNames(), IsResetRequested: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword, CanUsePasskeys: q.R.TLS != nil && q.publicDomain() != ""}
+	body := loginBody{BoxNames: q.LocalBoxNames(), IsResetRequested: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword, CanUsePasskeys: q.R.TLS != nil && q.domainStatus().Domain != ""}
 	_, cookieErr := q.R.Cookie(sessionCookieName)
 	body.IsSessionLost = cookieErr == nil && !f.Failed()
 	body.IsFromApp = connectui.IsApprovalPath(f.Get("to"))
+	if f.Get("to") == "" { // the link would lose the page that the user wants to open
+		body.HomeLink = q.findHomeLink()
+	}
 	p := page.Page{Title: q.Translate("login.title"), Form: f, Body: body}
 	if q.R.URL.Query().Get("out") == "here" {
 		p.Flash = &page.Flash{Text: q.Translate("login.out.here")}
@@ -110,6 +114,10 @@ func (q *request) handleLogin() error {
 	}
 	if stats, warn := q.failedLogins.takeFailures(q.UserSession.LoginName); warn {
 		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.Translate("guessed.do")}})
+		return nil
+	}
+	if offer, ok := q.newPasskeyOffer(); ok {
+		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), offer)
 		return nil
 	}
 	q.Redirect(page.SafeRedirectPath(f.Get("to")))

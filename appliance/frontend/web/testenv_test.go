@@ -259,7 +259,7 @@ type testConfig struct {
 // newServer returns a Server whose features are connected as package appliance connects them.
 func (te *testEnv) newServer(c testConfig) *Server {
 	te.t.Helper()
-	m, workingDomain := te.maintenance, func() string { return domainui.DomainStatusIfWorking(c.DomainManager).Domain }
+	m, workingDomain := te.maintenance, func() string { return te.server.workingHost() }
 	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te, Status: te.monitor, TrashPurger: te.newTrash(), Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
 	f := Features{
 		FilePages:     files,
@@ -269,7 +269,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 		OtherRoutes: []page.Routes{
 			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
 			(&giftui.Pages{Preparer: te, TicketLister: te.inviter, Flasher: c.CardWriter, Login: c.SessionService.Login, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
-			(&domainui.Pages{DomainManager: c.DomainManager, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
+			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
 			(&quotaui.Pages{QuotaStore: te, StatusReporter: te.monitor}).Routes(),
 			(&maintenanceui.Pages{
 				DrillRunner: m, Scrubber: m, Retirer: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, NearbyBoxLister: te.monitor, BoxSettingsStore: te, StatusReporter: te.monitor,

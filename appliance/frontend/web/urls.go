@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/domainui"
-	"redhen/provision/p2p/localname"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -18,10 +16,11 @@ import (
 type labeledURL struct{ Label, URL string }
 
 // reachableURLs lists the URLs for a path. The first is the public URL that works from everywhere,
-// if there is one. Next is the local URL of this house. The last is the redhen.local URL, at which
-// the box of any other house answers on its own network.
+// if there is one. It has the circle's name, which outlives this house. Next is the local URL of
+// this house. The last is the redhen.local URL, at which the box of any other house answers on its
+// own network.
 func (q *request) reachableURLs(path string) (list []labeledURL) {
-	if publicBase := q.publicBaseURL(); publicBase != "" {
+	if publicBase := q.domainStatus().URL; publicBase != "" {
 		list = append(list, labeledURL{q.Translate("door.world"), publicBase + path})
 	}
 	here := q.LocalBoxNames().House
@@ -48,27 +47,6 @@ func (q *request) otherHouseNames() (names []string) {
 	}
 	slices.SortFunc(names, collation.Compare)
 	return names
-}
-
-// publicBaseURL returns the base of URLs that work from everywhere, or "" while there is none. It
-// prefers this house's subdomain of the circle's domain, because that name leads to this box, which
-// already knows the target of any link that it has just created. The subdomain falls back to other
-// boxes when this one is offline.
-func (q *request) publicBaseURL() string {
-	n := domainui.DomainStatusIfWorking(q.cfg.DomainManager)
-	if n.Domain == "" {
-		return ""
-	}
-	r := q.cfg.Circle.Roster()
-	self, _ := r.Box(q.cfg.BoxID)
-	for _, label := range localname.LabelsFor(r).HouseLabels(self.House) {
-		for _, own := range []string{label + "." + n.Domain, label + localname.HouseLabelConflictSuffix + "." + n.Domain} {
-			if slices.Contains(n.HostNames, own) {
-				return "https://" + own
-			}
-		}
-	}
-	return "https://" + n.Domain
 }
 
 // pendingInvitation is the template data for an invitation to a user that is still valid.

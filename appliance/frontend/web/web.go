@@ -46,8 +46,6 @@ type Server struct {
 	mux           *http.ServeMux
 	routePatterns []string // the patterns of all routes
 	joinTracker   *joinTracker
-	// qrDecodeSlot is a semaphore that lets one photo of a QR code be decoded at a time.
-	qrDecodeSlot chan struct{}
 
 	shortLinks   *shortLinkStore
 	failedLogins *failedLoginTracker
@@ -65,7 +63,7 @@ func New(cfg Config, features Features) (*Server, error) {
 	if err := cmp.Or(cfg.validate(), features.validate()); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, features: features, mux: http.NewServeMux(), joinTracker: newJoinTracker(), qrDecodeSlot: make(chan struct{}, 1), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
+	s := &Server{cfg: cfg, features: features, mux: http.NewServeMux(), joinTracker: newJoinTracker(), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
 	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // the photo cache has a maximum age of 0, because the photo library knows when it has to reload
 	folders := []fs.FS{templates, wifiui.Templates}
 	for _, r := range features.routes() {
@@ -74,7 +72,7 @@ func New(cfg Config, features Features) (*Server, error) {
 	}
 	var err error
 	s.renderer, err = page.New(page.Config{
-		BoxID: cfg.BoxID, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.publicDomain, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
+		BoxID: cfg.BoxID, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.workingHost, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
 		DegradedReason: cfg.ReadOnlyReason, HasUnreadActivity: features.hasUnread, UserNames: s.userDisplayNames,
 	}, folders...)
 	if err != nil {

@@ -97,6 +97,12 @@ type PublicName struct {
 	ConfiguredAt         time.Time // when the name was configured
 }
 
+// RelayLimit is the traffic that a relay forwards for the circle in one day.
+type RelayLimit struct {
+	Name            string // the relay's host name or IP address
+	DailyLimitBytes int64
+}
+
 // Departure is what a box knows after it has split from its circle or was declared stolen.
 type Departure struct {
 	Since          time.Time

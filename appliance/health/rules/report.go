@@ -66,6 +66,8 @@ type Facts struct {
 	// PublicName describes the domain name under which the circle is reachable from the internet.
 	// It is nil if the circle has none.
 	PublicName *facts.PublicName
+	// RelaysNearLimit lists the relays at which the circle has used 80 % of today's traffic limit.
+	RelaysNearLimit []facts.RelayLimit
 	// SecretsExposed is set while a box that has left the circle still knows the key that encrypts
 	// the circle's stored secrets, or the private keys of its certificates.
 	SecretsExposed bool

@@ -198,6 +198,7 @@ func publicNameRules() []faultRule {
 		{code: status.CodeDNSUpdateFailed, severity: status.SeverityWarning, find: findPublicNameProblem("server")},
 		{code: status.CodeDomainUnreachable, severity: status.SeverityWarning, find: findPublicNameProblem("nobody")},
 		{code: status.CodeDomainPointsElsewhere, severity: status.SeverityWarning, find: findPublicNameProblem("elsewhere")},
+		{code: status.CodeRelayNearLimit, severity: status.SeverityWarning, find: findRelaysNearLimit},
 		{code: status.CodeCertRenewalOverdue, severity: status.SeverityWarning, find: findOverdueCertRenewal},
 		{code: status.CodeNoCertificate, severity: status.SeverityWarning, find: findNoCertificate},
 	}

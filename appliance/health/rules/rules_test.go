@@ -387,7 +387,10 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 		return f
 	}
 	withProblem := func(t string) rules.Facts { return named(func(n *facts.PublicName) { n.ProblemCode = t }) }
+	nearLimit := healthtest.HealthyFacts(3)
+	nearLimit.RelaysNearLimit = []facts.RelayLimit{{Name: "relay.example.org", DailyLimitBytes: 50e9}}
 	return map[status.FaultCode]rules.Facts{
+		status.CodeRelayNearLimit:  nearLimit,
 		status.CodeDNSTokenRefused: withProblem("token"), status.CodeDNSTokenStolen: withProblem("stolen"), status.CodeDNSUpdateFailed: withProblem("server"),
 		status.CodeDomainUnreachable: withProblem("nobody"), status.CodeDomainPointsElsewhere: withProblem("elsewhere"),
 		status.CodeUnknownCertificate: named(func(n *facts.PublicName) {

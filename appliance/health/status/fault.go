@@ -191,4 +191,5 @@ const (
 	CodeCAAChanged            FaultCode = "caa-changed"
 	CodeCertRenewalOverdue    FaultCode = "certificate"
 	CodeNoCertificate         FaultCode = "no-certificate"
+	CodeRelayNearLimit        FaultCode = "relay-limit"
 )

@@ -80,6 +80,7 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.createAndRevokeGift(base)
 	p.visitAndCheckPage(base, "drill", "/circle/drill", "goes offline for a minute")
 	p.visitAndCheckPage(base, "name", "/circle/name", "Free web address")
+	p.visitAndCheckPage(base, "relay-invitation", "/n", "Invitation link")
 	p.visitAndCheckPage(base, "name-free", "/circle/name?way=desec", "desec.io token")
 	p.visitAndCheckPage(base, "name-server", "/circle/name?way=rfc2136", "Key name")
 	p.visitAndCheckPage(base, "returns", "/circle/home", "No boxes are waiting to rejoin")

@@ -1,6 +1,6 @@
 // Package domainui serves the page for the circle's public domain name, at which the circle is
-// reachable from the internet. Keepers use the page to set the name, check its status, and remove
-// it.
+// reachable from the internet. Keepers use the page to test their routers, accept a relay's
+// invitation, set the name, check its status, and remove it.
 package domainui
 
 import (
@@ -15,6 +15,8 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
+	"redhen/appliance/public/relay/relayapi"
+	"redhen/appliance/public/relay/relaycheck"
 	"redhen/provision/ident"
 )
 
@@ -29,11 +31,23 @@ type KeeperKeyOpener interface {
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
 }
 
+// DomainManager manages the circle's public domain name and its relays. The gateway implements it.
+type DomainManager interface {
+	api.DomainManager
+	// InspectRelay asks the relay what an invitation offers, and tests the relay's setup. It does
+	// not use up the invitation.
+	InspectRelay(context.Context, relayapi.Invitation) (relayapi.Offer, relaycheck.Report, error)
+	// TestRoutersBeforeFirstName runs the router test if the port of a first name depends on it.
+	TestRoutersBeforeFirstName(context.Context)
+}
+
 // Pages serves the domain name page and its forms.
 type Pages struct {
-	DomainManager api.DomainManager
+	DomainManager DomainManager
 	Registrar     FreeDomainRegistrar // if nil, a free name requires an API token
 	KeeperKeys    KeeperKeyOpener
+
+	routerTest page.Job[struct{}]
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -43,6 +57,18 @@ func (p *Pages) Routes() page.Routes {
 		"POST /circle/name":          p.handleSetDomain,
 		"POST /circle/name/forget":   p.handleRemoveDomain,
 		"POST /circle/name/visitors": p.handleSetServesVisitors,
+
+		"GET /live/name":                keepersOnly(p.handleLiveDomainStatus),
+		"POST /circle/name/test":        keepersOnly(p.handleTestRouters),
+		"GET /circle/name/former/end":   keepersOnly(p.handleEndFormerName),
+		"POST /circle/name/former/end":  keepersOnly(p.handleEndFormerName),
+		"GET /circle/name/relay/leave":  keepersOnly(p.handleLeaveRelay),
+		"POST /circle/name/relay/leave": keepersOnly(p.handleLeaveRelay),
+
+		"GET /n":        keepersOnly(p.handleInvitationPage),
+		"POST /n/look":  keepersOnly(p.handlePastedInvitation),
+		"POST /n/photo": keepersOnly(p.handleInvitationPhoto),
+		"POST /n":       keepersOnly(p.handleAcceptInvitation),
 	}
 	if p.Registrar != nil {
 		maps.Copy(routes, p.freeDomainRoutes())
@@ -50,18 +76,43 @@ func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Authenticated: routes}
 }
 
-// dnsProviderTimeout is how long a page waits for the DNS provider.
-const dnsProviderTimeout = 30 * time.Second
+// keepersOnly wraps a handler so that other users are told to ask a keeper.
+func keepersOnly(handle page.Handler) page.Handler {
+	return func(q *page.Request) error {
+		if !q.IsKeeper() {
+			return q.RenderKeepersOnly()
+		}
+		return handle(q)
+	}
+}
+
+// renderSettingError shows a form again with the message for err. It returns err instead if the
+// keeper cannot correct it.
+func renderSettingError(q *page.Request, f *page.Form, err error, render func(*page.Form) error) error {
+	if settingErr, ok := errors.AsType[*i18n.Error](err); ok {
+		f.Error = settingErr.Translate(q.Translator)
+		return render(f)
+	}
+	return q.RenderFormError(f, err, render)
+}
+
+const stylesheet = "remote-access.css"
+
+// dnsProviderTimeout is how long a page waits for the DNS provider or a relay, including the router
+// test that chooses the port of a first name.
+const dnsProviderTimeout = time.Minute
 
 // domainBody is the template data of the domain name page.
 type domainBody struct {
 	page.BoxNames
 	api.DomainStatus
-	HouseSubdomains     []string // the houses' subdomains of the circle's domain
-	CertExpiryText      string   // expiry date of this box's certificate; empty if it has none
-	IsBoxKeeper         bool     // the user is the keeper of this box
-	SetupMethod         string   // selects the form: a DNS provider, methodNewAccount, methodExistingAccount, "forget" (removal), or empty
-	CanRegisterFreeName bool     // the box can register a free domain name, and an account at the DNS provider for it
+	HouseSubdomains []string // the houses' subdomains of the circle's domain
+	CertExpiryText  string   // expiry date of this box's certificate; empty if it has none
+	IsBoxKeeper     bool     // the user is the keeper of this box
+	SetupMethod     string   // selects the form: a DNS provider, methodNewAccount, methodExistingAccount, "forget" (removal), or empty
+	FreeNameMethod  string   // the simplest setup method for a name at desec.io
+	Check           reachabilityView
+	RelayViews      []relayView
 	// CaptchaID identifies the stored CAPTCHA that the user must solve to create an account at the
 	// DNS provider. It is empty if no CAPTCHA is available.
 	CaptchaID           string
@@ -84,30 +135,33 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 		b.CaptchaID = p.fetchCaptcha(q)
 		f.Values["letters"] = "" // clear the typed solution, which belonged to the previous CAPTCHA
 	}
-	if b.Domain != "" && f.Values["domain"] == "" {
+	if b.Domain != "" && b.DNSProvider != domain.ProviderRelay && f.Values["domain"] == "" {
 		f.Values["domain"] = b.Domain
 	}
-	return q.Render("name", page.Page{Title: q.Translate("name.title"), ActiveTab: "more", Form: f, Body: b, AutoUpdates: b.PendingRegistration != nil})
+	return q.Render("name", page.Page{Title: q.Translate("name.title"), ActiveTab: "more", Form: f, Body: b, AutoUpdates: b.SetupMethod == "", ExtraStylesheet: stylesheet})
 }
 
 // buildDomainBody returns the template data with the status of the domain name. An unknown setup
 // method is treated as no method.
 func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, error) {
 	n, err := p.DomainManager.PublicName()
-	b := domainBody{BoxNames: q.LocalBoxNames(), DomainStatus: n, IsBoxKeeper: q.IsKeeperOfThisBox(), SetupMethod: method, CanRegisterFreeName: p.Registrar != nil}
+	if err != nil {
+		return domainBody{}, err
+	}
+	b := domainBody{BoxNames: q.LocalBoxNames(), DomainStatus: n, IsBoxKeeper: q.IsKeeperOfThisBox(), SetupMethod: method, FreeNameMethod: p.freeNameMethod(), RelayViews: buildRelayViews(q, n)}
 	if len(n.HostNames) > 1 {
 		b.HouseSubdomains = n.HostNames[1:]
 	}
 	if !n.CertExpiry.IsZero() {
 		b.CertExpiryText = q.Translator.FormatLongDate(n.CertExpiry.In(q.Now().Location()))
 	}
-	if b.CanRegisterFreeName {
+	if p.Registrar != nil {
 		if w, ok := p.Registrar.PendingSignup(); ok {
 			b.PendingRegistration = &w
 		}
 	}
 	known := []string{domain.ProviderDeSEC, domain.ProviderRFC2136, domain.ProviderManual}
-	if b.CanRegisterFreeName {
+	if p.Registrar != nil {
 		known = append(known, methodNewAccount, methodExistingAccount)
 	}
 	if n.Domain != "" {
@@ -116,12 +170,14 @@ func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, err
 	if !slices.Contains(known, method) {
 		b.SetupMethod = ""
 	}
+	b.Check, err = p.buildReachabilityView(q, n)
 	return b, err
 }
 
 // settingsFromForm reads the domain settings from a form. Each DNS provider has its own fields.
 func settingsFromForm(f *page.Form) domain.Settings {
 	s := domain.Settings{Domain: f.Get("domain"), DNSProvider: f.Get("way"), ACMEContactEmail: f.Get("email")}
+	s.Port = map[string]uint16{"443": domain.DefaultPort, "8443": domain.AlternatePort}[f.Get("port")]
 	switch s.DNSProvider {
 	case domain.ProviderDeSEC:
 		s.DesecToken = f.Get("token")
@@ -159,15 +215,10 @@ func (p *Pages) handleSetDomain(q *page.Request) error {
 	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
 	defer cancel()
 	s := settingsFromForm(f)
-	err = p.DomainManager.SetPublicName(ctx, s)
-	if settingErr, ok := errors.AsType[*i18n.Error](err); ok {
-		f.Error = settingErr.Translate(q.Translator)
-		return rerender(f)
+	if err := p.DomainManager.SetPublicName(ctx, s); err != nil {
+		return renderSettingError(q, f, err, rerender)
 	}
-	if err != nil {
-		return q.RenderFormError(f, err, rerender)
-	}
-	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.set", "name", s.Domain), Details: []string{q.Translate("name.set.soon")}})
+	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.set", "name", s.Domain)})
 	return nil
 }
 
@@ -214,17 +265,4 @@ func (p *Pages) handleSetServesVisitors(q *page.Request) error {
 	messageKey := map[bool]string{true: "name.serves.on", false: "name.serves.off"}[on]
 	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate(messageKey, "box", q.LocalBoxNames().Box)})
 	return nil
-}
-
-// DomainStatusIfWorking returns the status of the circle's public domain name. The result is zero if m is
-// nil, if the circle has no such name, or if the name does not work.
-func DomainStatusIfWorking(m api.DomainManager) api.DomainStatus {
-	if m == nil {
-		return api.DomainStatus{}
-	}
-	n, err := m.PublicName()
-	if err != nil || n.CertExpiry.IsZero() || n.ProblemCode != "" {
-		return api.DomainStatus{}
-	}
-	return n
 }

@@ -2,17 +2,15 @@ package domainui
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"time"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
 
 // FreeDomainRegistrar registers a free domain name at desec.io, together with the account that the
-// name needs. [domain.Manager] implements it. Its methods return an *[i18n.Error] for input
+// name needs. [domain.Manager] implements it. Its methods return an *i18n.Error for input
 // that the user can correct.
 type FreeDomainRegistrar interface {
 	NewCaptcha(ctx context.Context) (domain.Captcha, error)
@@ -34,6 +32,14 @@ const (
 	methodExistingAccount = "account"
 )
 
+// freeNameMethod returns the simplest setup method that this box offers for a name at desec.io.
+func (p *Pages) freeNameMethod() string {
+	if p.Registrar == nil {
+		return domain.ProviderDeSEC
+	}
+	return methodNewAccount
+}
+
 // captchaTimeout is how long a page waits for the CAPTCHA image.
 const captchaTimeout = 8 * time.Second
 
@@ -44,7 +50,6 @@ func (p *Pages) freeDomainRoutes() map[string]page.Handler {
 		"POST /circle/name/account":     p.handleRegisterWithExistingAccount,
 		"POST /circle/name/free/end":    p.handleCancelRegistration,
 		"GET /circle/name/letters/{id}": p.handleCaptchaImage,
-		"GET /live/name":                p.handleLiveDomainStatus,
 	}
 }
 
@@ -105,13 +110,9 @@ func (p *Pages) submitFreeDomainForm(q *page.Request, rerender func(*page.Form) 
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
 	defer cancel()
-	err = action(ctx, f)
-	if settingErr, ok := errors.AsType[*i18n.Error](err); ok {
-		f.Error = settingErr.Translate(q.Translator)
-		return rerender(f)
-	}
-	if err != nil {
-		return q.RenderFormError(f, err, rerender)
+	p.DomainManager.TestRoutersBeforeFirstName(ctx)
+	if err := action(ctx, f); err != nil {
+		return renderSettingError(q, f, err, rerender)
 	}
 	q.Redirect("/circle/name")
 	return nil
@@ -126,19 +127,4 @@ func (p *Pages) handleCancelRegistration(q *page.Request) error {
 	}
 	q.Redirect("/circle/name?way=" + methodNewAccount)
 	return nil
-}
-
-// handleLiveDomainStatus serves live updates of the page while a domain registration is pending.
-func (p *Pages) handleLiveDomainStatus(q *page.Request) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		b, err := p.buildDomainBody(q, "")
-		if err != nil {
-			return "", nil, err
-		}
-		html, err := q.RenderFragment("name", "now", b)
-		return html, nil, err
-	})
 }

@@ -58,7 +58,7 @@ type Pages struct {
 	AccountFinder AccountFinder
 	LoginFlows    LoginFlowService
 	Status        StatusReporter
-	// PublicDomain returns the public domain name of the circle, or an empty string while the
+	// PublicDomain returns the public host[:port] of the circle, or an empty string while the
 	// circle has no working domain name.
 	PublicDomain func() string
 }
@@ -114,7 +114,7 @@ func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress
 	case r.PublicDomain != "":
 		r.Address = "https://" + r.PublicDomain
 	case q.R.TLS != nil: // a TLS request used the public domain name, so the name works even if PublicDomain is empty
-		r.PublicDomain = host
+		r.PublicDomain = q.R.Host
 	case (kind == kindPhone || kind == kindCalendar) && strings.HasSuffix(host, ".local") && ipURL != "":
 		r.Address, r.IsIPAddress = ipURL, true
 	default:

@@ -1,0 +1,235 @@
+package web
+
+import (
+	"context"
+	"crypto/tls"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/i18n"
+	"redhen/appliance/public/domain"
+	"redhen/appliance/public/relay/relayapi"
+	"redhen/appliance/public/relay/relaycheck"
+	"redhen/provision/pair/qr"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func (d *fakePublicDomain) TestRouters(context.Context) (domain.Reachability, error) {
+	d.status.Reachability = <-d.routerTestResults
+	return d.status.Reachability, nil
+}
+
+func (d *fakePublicDomain) InspectRelay(context.Context, relayapi.Invitation) (relayapi.Offer, relaycheck.Report, error) {
+	d.inspectionCount++
+	return relayapi.Offer{Zone: "eggs.example.org", DailyByteLimit: 50e9, UsesLeft: 1}, d.relayCheck, nil
+}
+
+func (d *fakePublicDomain) AcceptRelayInvitation(_ context.Context, r api.RelayInvitationRequest) error {
+	if r.Label == "taken" {
+		return i18n.NewError("domain.taken", "name", r.Label, "provider", "the relay")
+	}
+	d.status.Relays = []domain.RelayStatus{{Name: "relay.example.org", Zone: "eggs.example.org", Connected: true, DailyLimitBytes: 50e9}}
+	if r.Label != "" {
+		d.settings, d.isUnverified = &domain.Settings{Domain: r.Label + ".eggs.example.org", DNSProvider: domain.ProviderRelay}, true
+	}
+	return nil
+}
+
+func (d *fakePublicDomain) LeaveRelay(context.Context, string) error {
+	d.status.Relays = nil
+	return nil
+}
+
+func (d *fakePublicDomain) RemoveFormerName(context.Context, string) error {
+	d.status.FormerNames = nil
+	return nil
+}
+
+func (d *fakePublicDomain) TestRoutersBeforeFirstName(context.Context) {}
+func (d *fakePublicDomain) SetCTSearch(context.Context, string) error  { return nil }
+func (d *fakePublicDomain) HomeURLForVisitor(client netip.Addr) string { return d.homeURLs[client] }
+func (d *fakePublicDomain) NeedsNewPasskey(a circlestate.Account) bool {
+	return a.LoginName == d.hasOldPasskey
+}
+
+func relayInvitationLink() string {
+	relay := relayapi.Relay{ID: testBoxKey(9).BoxID(), Host: "relay.example.org", Port: 4717}
+	return relayapi.Invitation{Relay: relay, Secret: [16]byte{1}}.Link()
+}
+
+// newHTTPSBrowser returns a browser whose requests arrive over TLS.
+func newHTTPSBrowser(w *testEnv) *testBrowser {
+	b := w.newBrowser()
+	b.Handler = http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		r.TLS = &tls.ConnectionState{}
+		w.server.ServeHTTP(rw, r)
+	})
+	return b
+}
+
+func TestRelayInvitation_TakesOneForm(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	link := relayInvitationLink()
+	body, _ := b.PostForm("/n/look", "invitation", " "+link[:40]+"\r\n"+link[40:]+"\n")
+	webtest.AssertContains(t, body, "through relay.example.org", ".eggs.example.org", "collect passwords", "desec.io", `name="label"`, "found no problems")
+	_, preview, _ := strings.Cut(body, `name="preview" value="`)
+	preview, _, _ = strings.Cut(preview, `"`)
+	for _, c := range []struct{ label, password, want string }{
+		{"", testPassword, "Choose a name"},
+		{"hens", "wrong horse", "Wrong password."},
+		{"taken", testPassword, "already taken"},
+	} {
+		body, code := b.PostForm("/n", "invitation", link, "preview", preview, "label", c.label, "password", c.password)
+		webtest.AssertContains(t, body, c.want, `type="text" value="`+c.label+`"`, link)
+		if code != http.StatusUnprocessableEntity || w.publicDomain.status.Relays != nil {
+			t.Errorf("%+v: status %d, relays %v", c, code, w.publicDomain.status.Relays)
+		}
+	}
+	if n := w.publicDomain.inspectionCount; n != 1 {
+		t.Errorf("the relay was tested %d times, want once", n)
+	}
+	body, _ = b.PostForm("/n", "invitation", link, "label", "hens", "password", testPassword)
+	webtest.AssertContains(t, body, "Setting up hens.eggs.example.org", `data-live="/live/name"`)
+	assertNotContains(t, body, "data-verified", "/relay/leave")
+	w.publicDomain.isUnverified = false
+	body, _ = b.Get("/circle/name")
+	webtest.AssertContains(t, body, `href="https://hens.eggs.example.org/" data-verified`)
+}
+
+func TestRelayInvitation_CanBeUsedWithAnotherName(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.PostForm("/n", "invitation", relayInvitationLink(), "only", "relay", "label", "hens", "password", testPassword)
+	if webtest.AssertContains(t, body, "Invitation accepted.", `action="/circle/name/free"`); w.publicDomain.settings != nil {
+		t.Error("the circle took the name that the keeper had declined")
+	}
+	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
+	body, _ = b.PostForm("/n/look", "invitation", relayInvitationLink())
+	webtest.AssertContains(t, body, "Keep hens.dedyn.io", `value="relay" checked`)
+
+	w.publicDomain.status.Relays[0].UsedBytes = 40e9
+	body, _ = b.Get("/circle/name")
+	webtest.AssertContains(t, body, "At the limit", "/relay/leave?name=relay.example.org")
+	body, _ = b.PostForm("/circle/name/relay/leave", "name", "relay.example.org", "password", testPassword)
+	assertNotContains(t, body, `id="relays"`, "Remove relay")
+}
+
+func TestRelayInvitation_ReadsPhotoAndShowsFailedChecks(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.publicDomain.relayCheck = relaycheck.Report{{Result: relaycheck.Failed, Key: "<a finding>"}}
+	code, err := qr.Encode(relayInvitationLink())
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, _ := b.Upload("/n/photo", "photo", "code.png", string(code.PNG(6)))
+	webtest.AssertContains(t, body, "This relay may not work yet.", "&lt;a finding&gt;", "Accept invitation")
+	body, _ = b.Upload("/n/photo", "photo", "sunset.jpg", sampleJPEG())
+	webtest.AssertContains(t, body, "No QR code found.")
+}
+
+func TestRelayInvitation_RejectsOtherText(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	for _, text := range []string{"", "<b>hello</b>", relayInvitationLink()[:60]} {
+		body, code := b.PostForm("/n/look", "invitation", text)
+		webtest.AssertContains(t, body, `class="error`, `action="/n/look"`)
+		if code != http.StatusUnprocessableEntity || w.publicDomain.inspectionCount != 0 {
+			t.Errorf("%q: status %d after %d requests to a relay", text, code, w.publicDomain.inspectionCount)
+		}
+	}
+}
+
+func TestRouterTest_OffersTheSimplestWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, b := newSingleBoxEnv(t)
+		w.publicDomain.routerTestResults = make(chan domain.Reachability)
+		go w.server.Run(t.Context())
+		for advice, want := range map[domain.Advice][]string{
+			domain.AdviceName:     {"only need a web address", "?way=free"},
+			domain.AdviceTryName:  {"probably", "?way=free"},
+			domain.AdviceOpenPort: {"Forward port 8443", `href="/n"`},
+			domain.AdviceRelay:    {"won’t work without a relay", `href="/n"`},
+		} {
+			body, _ := b.PostForm("/circle/name/test")
+			webtest.AssertContains(t, body, "Checking the connection.")
+			w.publicDomain.routerTestResults <- domain.Reachability{Advice: advice, Port: 8443, CheckedAt: time.Now()}
+			synctest.Wait()
+			body, _ = b.Get("/circle/name")
+			webtest.AssertContains(t, textBetween(body, "data-advice", "</div>"), want...)
+		}
+	})
+}
+
+func TestPublicName_IsHandedOutOnlyOnceVerified(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org", Port: 8443}
+	for invitee, isVerified := range map[string]bool{"Clara": false, "Otto": true} {
+		w.publicDomain.isUnverified = !isVerified
+		check := func(page, body, text string, want bool) {
+			if strings.Contains(body, text) != want {
+				t.Errorf("verified %v: %s has %q: %v, want %v", isVerified, page, text, !want, want)
+			}
+		}
+		for _, path := range []string{"/connect", "/connect/computer", "/me/card", "/me"} {
+			body, _ := b.Get(path)
+			check(path, body, "hens.example.org", isVerified)
+			check(path, body, "https://hens.example.org:8443", isVerified)
+		}
+		for path, warning := range map[string]string{"/": "At home only", "/invite/person": "Without remote access"} {
+			body, _ := b.Get(path)
+			check(path, body, warning, !isVerified)
+		}
+		body, _ := b.PostForm("/invite/person", "person", invitee)
+		check("the invitation", body, "https://hens.example.org:8443/welcome/", isVerified)
+		check("the invitation", body, "QR code only work", !isVerified)
+	}
+}
+
+func TestFormerName_ListsAppsAndEndsWithPassword(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}
+	w.publicDomain.status.FormerNames = []api.FormerName{{Name: "old.example.org:8443", Apps: []api.ConnectedApp{{Name: "<Laptop>", LoginName: "ben"}}}}
+	body, _ := w.newLoggedInBrowser("ben").Get("/")
+	webtest.AssertContains(t, body, "Still using old.example.org:8443: &lt;Laptop&gt;")
+	body, _ = b.Get("/")
+	assertNotContains(t, body, "Laptop")
+	body, _ = b.Get("/circle/name")
+	webtest.AssertContains(t, body, "Still used by &lt;Laptop&gt; (ben)")
+	body, _ = b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", "wrong horse")
+	webtest.AssertContains(t, body, "Wrong password.", "will be logged out", "&lt;Laptop&gt;")
+	body, _ = b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", testPassword)
+	webtest.AssertContains(t, body, "old.example.org:8443 was removed.")
+	assertNotContains(t, body, "Old addresses")
+}
+
+func TestLogin_OffersNewPasskeyAfterNameChange(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	w.publicDomain.settings, w.publicDomain.hasOldPasskey = &domain.Settings{Domain: "hens.example.org"}, "ada"
+	body, _ := newHTTPSBrowser(w).PostForm("/login", "login", "ada", "password", testPassword)
+	webtest.AssertContains(t, body, "Create a new passkey")
+	body, _ = newHTTPSBrowser(w).PostForm("/login", "login", "ben", "password", testPassword)
+	assertNotContains(t, body, "Create a new passkey")
+	body, _ = w.newBrowser().PostForm("/login", "login", "ada", "password", testPassword)
+	assertNotContains(t, body, "Create a new passkey")
+}
+
+func TestHomeLink_LeadsToTheBoxBesideTheUser(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.Get("/more")
+	assertNotContains(t, body, "data-home-link")
+	w.publicDomain.status.HomeURL = "https://mill-lane-home.hens.example.org"
+	body, _ = b.Get("/more")
+	webtest.AssertContains(t, body, `href="https://mill-lane-home.hens.example.org/" data-home-link`)
+
+	w.publicDomain.homeURLs = map[netip.Addr]string{netip.MustParseAddr("203.0.113.7"): "https://oak-street-home.hens.example.org"}
+	visitor := newHTTPSBrowser(w)
+	body, _ = visitor.Get("/login")
+	assertNotContains(t, body, "data-home-link")
+	visitor.RemoteAddr = "203.0.113.7:4711"
+	body, _ = visitor.Get("/login")
+	webtest.AssertContains(t, body, `href="https://oak-street-home.hens.example.org/" data-home-link`)
+}

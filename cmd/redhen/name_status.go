@@ -1,0 +1,132 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/reachability"
+	"redhen/appliance/i18n"
+	"redhen/appliance/public/domain"
+	"redhen/provision/pair/qr"
+)
+
+// printDomainStatus prints the status of the circle's public domain name and its certificate.
+func printDomainStatus(w io.Writer, n api.DomainStatus) {
+	if n.Domain == "" {
+		fmt.Fprintln(w, "The circle has no public name, so it works at home only. To find the easiest way to get one, run redhen name test")
+		printRelayUsage(w, n.Relays)
+		return
+	}
+	printAddresses(w, n)
+	switch {
+	case !n.CertExpiry.IsZero():
+		fmt.Fprintf(w, "This box's certificate is valid until %s and renews automatically.\n", n.CertExpiry.Local().Format("2 January 2006"))
+	case n.CertError != "":
+		fmt.Fprintf(w, "This box could not get a certificate yet and will keep trying. The certificate authority said: %s\n", n.CertError)
+	default:
+		fmt.Fprintln(w, "This box has no certificate for the name yet.")
+	}
+	if !n.HasPublicListener {
+		fmt.Fprintln(w, "This box does not listen for visitors. Other houses forward them to it.")
+	}
+	if !n.ServesVisitors {
+		fmt.Fprintln(w, "This box does not serve visitors: its keeper turned that off.")
+	}
+	if n.ProblemCode != "" {
+		fmt.Fprintln(w, "There is a problem with remote access. Run redhen doctor for details.")
+	}
+	printFormerNames(w, n.FormerNames)
+	printRemoteAccess(w, n)
+}
+
+func printAddresses(w io.Writer, n api.DomainStatus) {
+	fmt.Fprintf(w, "Web address: https://%s/\n", n.WithPort(n.Domain))
+	if !n.Works {
+		fmt.Fprintln(w, "The address is not known to work from outside, so invitations and links do not use it.")
+	}
+	var houses []string
+	for _, host := range n.HostNames {
+		if host != n.Domain {
+			houses = append(houses, n.WithPort(host))
+		}
+	}
+	if len(houses) > 0 {
+		fmt.Fprintf(w, "Addresses of the houses: %s.\n", strings.Join(houses, ", "))
+	}
+	if n.HomeURL != "" {
+		fmt.Fprintf(w, "Direct address on this house's network: %s/\n", n.HomeURL)
+	}
+}
+
+func printFormerNames(w io.Writer, names []api.FormerName) {
+	for _, former := range names {
+		fmt.Fprintf(w, "\nFormer name: %s. To end it, run redhen name end %[1]s\n", former.Name)
+		for _, app := range former.Apps {
+			fmt.Fprintf(w, "    Still used by %s (%s)\n", app.Name, app.LoginName)
+		}
+	}
+}
+
+// printRemoteAccess prints the section "Can we be reached?".
+func printRemoteAccess(w io.Writer, n api.DomainStatus) {
+	tr := i18n.English()
+	if n.Domain == "" {
+		fmt.Fprintf(w, "\n%s No. Without a public name, the circle works at home only. Start with redhen name test\n", tr.Translate("reach.title"))
+	} else {
+		fmt.Fprintf(w, "\n%s %s\n", tr.Translate("reach.title"), reachability.Summary(tr, n.Reachability, n.Works))
+		printReachabilityRows(w, n.Reachability)
+	}
+	printRelayUsage(w, n.Relays)
+}
+
+// printPhoneTest prints a QR code of the public name, once the name has a certificate.
+func printPhoneTest(w io.Writer, n api.DomainStatus) {
+	host := n.WithPort(n.Domain)
+	if code, err := qr.Encode("https://" + host + "/"); err == nil && !n.CertExpiry.IsZero() {
+		fmt.Fprintf(w, "\n%s\n%s", i18n.English().Translate("remote.phone.text", "name", host), code.TerminalText())
+	}
+}
+
+// printRouterTest prints the simplest way to remote access for a circle without a public name.
+func printRouterTest(w io.Writer, r domain.Reachability) {
+	heading, text := reachability.Advice(i18n.English(), r)
+	if heading == "" {
+		fmt.Fprintln(w, "The test did not finish. Check the circle with redhen doctor, and try again.")
+		return
+	}
+	fmt.Fprintf(w, "%s. %s\n", heading, text)
+	printReachabilityRows(w, r)
+	if r.Advice == domain.AdviceName || r.Advice == domain.AdviceTryName {
+		fmt.Fprintln(w, "To get a name, see redhen name set --help")
+	} else {
+		fmt.Fprintln(w, "To accept a relay's invitation, see redhen name relay --help")
+	}
+}
+
+func printReachabilityRows(w io.Writer, r domain.Reachability) {
+	for _, row := range reachability.Rows(i18n.English(), r, time.Now()) {
+		fmt.Fprintf(w, "  %s\n", row.Name)
+		for _, check := range row.Checks {
+			if check.CheckedBy != "" {
+				check.ResultText += " (" + check.CheckedBy + ")"
+			}
+			fmt.Fprintf(w, "    %s: %s\n", check.Label, check.ResultText)
+		}
+		if row.Action != "" {
+			fmt.Fprintf(w, "    Suggested fix: %s\n", row.Action)
+		}
+	}
+}
+
+func printRelayUsage(w io.Writer, relays []domain.RelayStatus) {
+	for _, r := range relays {
+		text := reachability.RelayUsage(i18n.English(), r)
+		if r.IsNearLimit() {
+			text += " " + i18n.English().Translate("remote.relay.near-limit")
+		}
+		fmt.Fprintf(w, "Relay %s: %s\n", r.Name, text)
+	}
+}
