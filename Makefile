@@ -167,8 +167,9 @@ night-clients: ## Use the Nextcloud desktop app, wrong clocks and damaged disks;
 night-browsers: ## Go through every page in light and dark, on phone and desktop; see out/screens
 	$(NIGHT) -p 1 ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/homenet
 
-night-network: ## Run boxes behind the kernel's NAT, and with a public name and certificates
+night-network: ## Run boxes behind the kernel's NAT, with public names, certificates and relays
 	$(NIGHT) -p 1 ./cmd/redhen/e2e/nat ./cmd/redhen/e2e/publicname
+	$(NIGHT) -parallel 4 ./cmd/redhen/e2e/remote
 
 night-vm: ## Install the Debian package; boot, update and damage the images in virtual machines
 	GO=$(GO) .ci/try-install
@@ -179,6 +180,7 @@ night-wifi: ## Join simulated Wi-Fi networks from a virtual machine
 
 night-limits: ## Check the time and memory limits of real boxes; needs a quiet machine
 	$(NIGHT) -p 1 -run '^$$' -bench . -benchtime 1x ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/publicname ./provision/bootconfig
+	$(NIGHT) -v -parallel 1 -run '^Test(Friend|Fire|SecondRelay|NameChange)_' ./cmd/redhen/e2e/remote -limits
 
 ##@ Other measurements
 

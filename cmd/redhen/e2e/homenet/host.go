@@ -20,6 +20,7 @@ import (
 type Host struct {
 	Namespace string
 	Address   netip.Addr
+	DNSServer string // optional IP address of the resolver for names outside .local
 }
 
 // Command returns a command that runs a program on the host.
@@ -29,7 +30,7 @@ func (h Host) Command(ctx context.Context, name string, args ...string) *exec.Cm
 
 // Dial connects as a program on the host would. The address must be numeric, not a host name.
 func (h Host) Dial(ctx context.Context, network, addr string) (c net.Conn, err error) {
-	nsErr := h.runInNamespace(func() { c, err = new(net.Dialer).DialContext(ctx, network, addr) })
+	nsErr := h.RunInNamespace(func() { c, err = new(net.Dialer).DialContext(ctx, network, addr) })
 	if nsErr != nil {
 		return nil, nsErr
 	}
@@ -42,7 +43,7 @@ func (h Host) Dial(ctx context.Context, network, addr string) (c net.Conn, err e
 func (h Host) disableDuplicateAddressDetection(t testing.TB) {
 	t.Helper()
 	var err error
-	nsErr := h.runInNamespace(func() { err = os.WriteFile("/proc/sys/net/ipv6/conf/eth0/accept_dad", []byte("0"), 0) })
+	nsErr := h.RunInNamespace(func() { err = os.WriteFile("/proc/sys/net/ipv6/conf/eth0/accept_dad", []byte("0"), 0) })
 	if errors.Is(err, fs.ErrNotExist) { // the kernel has no IPv6
 		err = nil
 	}
@@ -51,8 +52,8 @@ func (h Host) disableDuplicateAddressDetection(t testing.TB) {
 	}
 }
 
-// waitForLink waits until the kernel reports the host's link as up, which it may delay by a second.
-func (h Host) waitForLink(t testing.TB) {
+// WaitForLink waits until the kernel reports the host's link as up, which it may delay by a second.
+func (h Host) WaitForLink(t testing.TB) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		out, err := exec.Command("ip", "-n", h.Namespace, "link", "show", "eth0").CombinedOutput()
@@ -65,9 +66,9 @@ func (h Host) waitForLink(t testing.TB) {
 	}
 }
 
-// runInNamespace calls fn in the network namespace of the host. Sockets that fn opens stay in that
+// RunInNamespace calls fn in the network namespace of the host. Sockets that fn opens stay in that
 // namespace.
-func (h Host) runInNamespace(fn func()) error {
+func (h Host) RunInNamespace(fn func()) error {
 	originalNS, err := os.Open("/proc/thread-self/ns/net")
 	if err != nil {
 		return err

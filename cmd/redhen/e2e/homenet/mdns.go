@@ -15,12 +15,12 @@ var mdnsGroupAddr = net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: 5353}
 
 // StartMDNSResolver lets the host resolve NAME.local by multicast DNS, as phones do. Programs on
 // the host query a name server at 127.0.0.1, which forwards the query to the local network. All
-// other names fail to resolve.
+// other queries go to the DNSServer of the host, or fail if it has none.
 func (h Host) StartMDNSResolver(t testing.TB) {
 	t.Helper()
 	var c net.PacketConn
 	var err error
-	if nsErr := h.runInNamespace(func() { c, err = net.ListenPacket("udp4", "127.0.0.1:53") }); nsErr != nil || err != nil {
+	if nsErr := h.RunInNamespace(func() { c, err = net.ListenPacket("udp4", "127.0.0.1:53") }); nsErr != nil || err != nil {
 		t.Fatal("listen for names: ", nsErr, err)
 	}
 	server := &dns.Server{PacketConn: c, Handler: dns.HandlerFunc(h.serveDNS)}
@@ -37,7 +37,13 @@ func (h Host) serveDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply := new(dns.Msg).SetReply(query)
 	defer w.WriteMsg(reply)
 	if len(query.Question) != 1 || !strings.HasSuffix(strings.ToLower(query.Question[0].Name), ".local.") {
-		reply.Rcode = dns.RcodeNameError
+		if h.DNSServer == "" {
+			reply.Rcode = dns.RcodeNameError
+		} else if answer, err := h.QueryDNS(query, h.DNSServer); err != nil {
+			reply.Rcode = dns.RcodeServerFailure
+		} else {
+			*reply = *answer
+		}
 		return
 	}
 	q := query.Question[0]
@@ -52,12 +58,20 @@ func (h Host) serveDNS(w dns.ResponseWriter, query *dns.Msg) {
 	reply.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET, Ttl: 1}, A: found.AsSlice()}}
 }
 
+// QueryDNS sends a query from the host to the DNS server at an IP address.
+func (h Host) QueryDNS(query *dns.Msg, server string) (answer *dns.Msg, err error) {
+	if nsErr := h.RunInNamespace(func() { answer, err = dns.Exchange(query, net.JoinHostPort(server, "53")) }); nsErr != nil {
+		return nil, nsErr
+	}
+	return answer, err
+}
+
 // queryMDNS sends a multicast query up to three times, as RFC 6762 describes, and returns the first
 // answer.
 func (h Host) queryMDNS(name string) (found netip.Addr, ok bool) {
 	var c net.PacketConn
 	var err error
-	if h.runInNamespace(func() { c, err = net.ListenPacket("udp4", h.Address.String()+":0") }) != nil || err != nil {
+	if h.RunInNamespace(func() { c, err = net.ListenPacket("udp4", h.Address.String()+":0") }) != nil || err != nil {
 		return found, false
 	}
 	defer c.Close()

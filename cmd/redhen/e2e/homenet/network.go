@@ -53,7 +53,7 @@ func (n *Network) AddHome() *Home {
 func (h *Home) AddHost(name string) Host {
 	h.network.t.Helper()
 	h.hostCount++
-	p := Host{name, netip.AddrFrom4([4]byte{192, 168, byte(h.subnetThirdOctet), byte(h.hostCount)})}
+	p := Host{Namespace: name, Address: netip.AddrFrom4([4]byte{192, 168, byte(h.subnetThirdOctet), byte(h.hostCount)})}
 	port := fmt.Sprintf("h%dp%d", h.subnetThirdOctet, h.hostCount)
 	h.network.mustRun("ip netns add "+name,
 		"ip link add "+port+" type veth peer name eth0 netns "+name,
@@ -64,7 +64,7 @@ func (h *Home) AddHost(name string) Host {
 		fmt.Sprintf("ip -n %s addr add %s/24 dev eth0", name, p.Address),
 		fmt.Sprintf("ip -n %s route add default via 192.168.%d.1", name, h.subnetThirdOctet))
 	h.network.t.Cleanup(func() { h.network.mustRun("ip netns del " + name) })
-	p.waitForLink(h.network.t)
+	p.WaitForLink(h.network.t)
 	return p
 }
 

@@ -77,7 +77,7 @@ func SetUpNamespace(dir string) error {
 
 const knotConfigTemplate = `
 server:
-    listen: 127.0.0.53@53
+    listen: %[3]s@53
     rundir: "%[1]s"
     pidfile: "%[1]s/knot.pid"
     udp-workers: 1
@@ -97,7 +97,7 @@ acl:
     key: redhen
     action: update
 zone:
-  - domain: test
+  - domain: "%[4]s"
     storage: "%[1]s"
     file: hens.zone
     acl: updates
@@ -116,10 +116,17 @@ ns A 127.0.0.53
 // StartDNSServer starts the DNS server and waits until it answers. The server runs until ctx is
 // done.
 func StartDNSServer(ctx context.Context, dir string) error {
-	if err := os.WriteFile(filepath.Join(dir, "knot.conf"), fmt.Appendf(nil, knotConfigTemplate, dir, TSIGKey), 0o600); err != nil {
+	return ServeZone(ctx, dir, "127.0.0.53", DNSZone, zoneFile)
+}
+
+// ServeZone starts Knot on port 53 of an IP address, with one zone that has the given records, and
+// waits until it answers. The server accepts updates signed with [TSIGKey], and runs until ctx is
+// done.
+func ServeZone(ctx context.Context, dir, ip, zone, records string) error {
+	if err := os.WriteFile(filepath.Join(dir, "knot.conf"), fmt.Appendf(nil, knotConfigTemplate, dir, TSIGKey, ip, zone), 0o600); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "hens.zone"), []byte(zoneFile), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "hens.zone"), []byte(records), 0o600); err != nil {
 		return err
 	}
 	logFile, err := os.Create(filepath.Join(dir, "knot.log"))
@@ -135,7 +142,8 @@ func StartDNSServer(ctx context.Context, dir string) error {
 	}
 	go cmd.Wait() // returns when ctx is done
 	for range 200 {
-		if _, err := LookupIPv4("ns." + DNSZone); err == nil {
+		in, err := dns.Exchange(new(dns.Msg).SetQuestion(dns.Fqdn(zone), dns.TypeSOA), net.JoinHostPort(ip, "53"))
+		if err == nil && len(in.Answer) > 0 {
 			return nil
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -161,34 +169,42 @@ func LookupIPv4(name string) (list []string, err error) {
 }
 
 // AddDNSRecord adds a record to the zone, as the owner of a domain would.
-func AddDNSRecord(record string) error {
+func AddDNSRecord(record string) error { return AddZoneRecord(DNSServerAddr, DNSZone, record) }
+
+// AddZoneRecord adds a record to a zone that [ServeZone] serves. The server is given as host:port.
+func AddZoneRecord(server, zone, record string) error {
 	rr, err := dns.NewRR(record)
 	if err != nil {
 		return err
 	}
-	msg := new(dns.Msg).SetUpdate(dns.Fqdn(DNSZone))
+	msg := new(dns.Msg).SetUpdate(dns.Fqdn(zone))
 	msg.Insert([]dns.RR{rr})
 	msg.SetTsig(dns.Fqdn(TSIGKeyName), dns.HmacSHA256, 300, time.Now().Unix())
-	in, _, err := (&dns.Client{TsigSecret: map[string]string{dns.Fqdn(TSIGKeyName): TSIGKey}}).Exchange(msg, DNSServerAddr)
+	in, _, err := (&dns.Client{TsigSecret: map[string]string{dns.Fqdn(TSIGKeyName): TSIGKey}}).Exchange(msg, server)
 	if err == nil && in.Rcode != dns.RcodeSuccess {
 		err = fmt.Errorf("add DNS record %s: %s", record, dns.RcodeToString[in.Rcode])
 	}
 	return err
 }
 
-// PebbleCA is a running Pebble ACME certificate authority.
+// PebbleCA is a Pebble ACME certificate authority.
 type PebbleCA struct {
 	EndpointCertFile string              // PEM file for trusting the authority's own HTTPS endpoint
 	RootCert         *x509.Certificate   // root of the certificates that the authority issues
 	Chain            []*x509.Certificate // the intermediate certificate that signs issued ones, then RootCert
 	LogFile          string              // log of all requests to the authority
+	Handler          http.Handler        // serves the ACME API, with the directory at /dir
+	logger           *log.Logger
 	server           *http.Server
 	pebbleDB         *db.MemoryStore
 }
 
-// StartPebbleCA starts the certificate authority. The certificates that it issues are valid for the
-// given duration.
-func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
+// CAAIdentity is the issuer domain by which CAA records name the certificate authority.
+const CAAIdentity = "pebble.test"
+
+// NewPebbleCA returns a certificate authority that does not listen. It looks up challenges at the
+// resolver (host:port), and issues certificates that are valid for the given duration.
+func NewPebbleCA(dir, resolver string, validity time.Duration) (*PebbleCA, error) {
 	for k, v := range map[string]string{"PEBBLE_VA_NOSLEEP": "1", "PEBBLE_WFE_NONCEREJECT": "0"} {
 		if err := os.Setenv(k, v); err != nil {
 			return nil, err
@@ -200,15 +216,26 @@ func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
 	}
 	store := db.NewMemoryStore()
 	authority := ca.New(logger, store, "", "ecdsa", 0, 1, map[string]ca.Profile{"default": {Description: "short", ValidityPeriod: uint64(validity / time.Second)}})
-	validator := va.New(logger, 80, 443, false, DNSServerAddr, store)
-	frontend := wfe.New(logger, store, validator, authority, []string{"pebble"}, false, false, 1, 1)
-	cert, err := newSelfSignedCert()
+	validator := va.New(logger, 80, 443, false, resolver, store)
+	frontend := wfe.New(logger, store, validator, authority, []string{CAAIdentity}, false, false, 1, 1)
+	p := &PebbleCA{Handler: withPaddedSerials(store, frontend.Handler()), logger: logger, RootCert: authority.GetRootCert(0).Cert}
+	p.LogFile, p.pebbleDB = filepath.Join(dir, "pebble.log"), store
+	p.Chain = []*x509.Certificate{authority.GetIntermediateCert(0).Cert, p.RootCert}
+	return p, nil
+}
+
+// StartPebbleCA starts a certificate authority at [ACMEDirectoryURL]. The certificates that it
+// issues are valid for the given duration.
+func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
+	p, err := NewPebbleCA(dir, DNSServerAddr, validity)
 	if err != nil {
 		return nil, err
 	}
-	p := &PebbleCA{EndpointCertFile: filepath.Join(dir, "authority.pem"), RootCert: authority.GetRootCert(0).Cert}
-	p.LogFile, p.pebbleDB = filepath.Join(dir, "pebble.log"), store
-	p.Chain = []*x509.Certificate{authority.GetIntermediateCert(0).Cert, p.RootCert}
+	cert, err := NewSelfSignedCert()
+	if err != nil {
+		return nil, err
+	}
+	p.EndpointCertFile = filepath.Join(dir, "authority.pem")
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]})
 	if err := os.WriteFile(p.EndpointCertFile, text, 0o600); err != nil {
 		return nil, err
@@ -217,7 +244,7 @@ func StartPebbleCA(dir string, validity time.Duration) (*PebbleCA, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.server = &http.Server{Handler: withPaddedSerials(store, frontend.Handler()), ErrorLog: logger}
+	p.server = &http.Server{Handler: p.Handler, ErrorLog: p.logger}
 	go p.server.Serve(tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}})) // returns on Close
 	return p, nil
 }
@@ -227,5 +254,5 @@ func (p *PebbleCA) IsRevoked(c *x509.Certificate) bool {
 	return p.pebbleDB.GetRevokedCertificateByDER(c.Raw) != nil
 }
 
-// Close stops the certificate authority.
+// Close stops a certificate authority that [StartPebbleCA] started.
 func (p *PebbleCA) Close() { p.server.Close() }
