@@ -29,6 +29,9 @@ func printDomainStatus(w io.Writer, n api.DomainStatus) {
 	default:
 		fmt.Fprintln(w, "This box has no certificate for the name yet.")
 	}
+	for _, sentence := range n.CertWatch.Sentences(i18n.English()) {
+		fmt.Fprintln(w, sentence)
+	}
 	if !n.HasPublicListener {
 		fmt.Fprintln(w, "This box does not listen for visitors. Other houses forward them to it.")
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/public/certwatch"
 	"redhen/appliance/public/domain"
 )
 
@@ -43,6 +44,8 @@ type DomainStatus struct {
 	Relays       []domain.RelayStatus `json:"relays,omitempty"`   // the relays that have admitted the circle by invitation
 	FormerNames  []FormerName         `json:"former,omitempty"`   // earlier names that are still served, newest first
 	CTSearch     string               `json:"ctSearch,omitempty"` // the Certificate Transparency search: a URL, "off", or empty for the default
+	// CertWatch has the results of the search for unknown certificates, for each name.
+	CertWatch certwatch.Status `json:"certWatch,omitempty"`
 }
 
 // WorkingHost returns the host[:port] of s.URL, or "" if no name works.

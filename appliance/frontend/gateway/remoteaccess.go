@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"redhen/appliance/circle"
@@ -59,9 +60,11 @@ func (g *Gateway) TestRouters(ctx context.Context) (domain.Reachability, error) 
 }
 
 // TestRoutersBeforeFirstName runs the router test if the circle has no name and the keeper has
-// skipped the test. Its result decides the port of the name.
+// skipped the test. Its result decides the port of the name. A box that does not listen on port 8443
+// leaves the port at 443.
 func (g *Gateway) TestRoutersBeforeFirstName(ctx context.Context) {
-	if g.DomainManager.PublicDomain() == "" && g.DomainManager.Reachability().CheckedAt.IsZero() {
+	hasChoice := slices.Contains(g.listeningPorts(), domain.AlternatePort)
+	if hasChoice && g.DomainManager.PublicDomain() == "" && g.DomainManager.Reachability().CheckedAt.IsZero() {
 		g.DomainManager.TestRouters(ctx)
 	}
 }

@@ -44,7 +44,7 @@ func (g *Gateway) PublicName() (n api.DomainStatus, err error) {
 		n.CertError = cert.LastObtainErr.Error()
 	}
 	n.Port, n.CTSearch, n.IsVerified, n.URL = s.HTTPSPort(), s.CTSearch, g.DomainManager.IsVerified(), g.workingURL(s)
-	n.Works = n.URL == s.URL()
+	n.Works, n.CertWatch = n.URL == s.URL(), g.CertWatchStatus()
 	n.Reachability, n.Relays, n.HomeURL = g.DomainManager.Reachability(), g.DomainManager.Relays(), g.urlIfCertified(g.DomainManager.HomeURL())
 	n.FormerNames, err = g.describeFormerNames(s)
 	return n, err

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ type fakePublicDomain struct {
 	status           api.DomainStatus // the parts of the status that do not follow from settings
 
 	routerTestResults chan domain.Reachability
+	lastRouterTest    atomic.Pointer[domain.Reachability]
 	relayCheck        relaycheck.Report
 	inspectionCount   int
 	homeURLs          map[netip.Addr]string // by the visitor's address
@@ -34,6 +36,9 @@ type fakePublicDomain struct {
 
 func (d *fakePublicDomain) PublicName() (api.DomainStatus, error) {
 	n, s := d.status, d.settings
+	if result := d.lastRouterTest.Load(); result != nil {
+		n.Reachability = *result
+	}
 	if s == nil {
 		return n, nil
 	}

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"redhen/appliance/frontend/api"
@@ -21,8 +20,9 @@ import (
 )
 
 func (d *fakePublicDomain) TestRouters(context.Context) (domain.Reachability, error) {
-	d.status.Reachability = <-d.routerTestResults
-	return d.status.Reachability, nil
+	result := <-d.routerTestResults
+	d.lastRouterTest.Store(&result)
+	return result, nil
 }
 
 func (d *fakePublicDomain) InspectRelay(context.Context, relayapi.Invitation) (relayapi.Offer, relaycheck.Report, error) {
@@ -144,24 +144,21 @@ func TestRelayInvitation_RejectsOtherText(t *testing.T) {
 }
 
 func TestRouterTest_OffersTheSimplestWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w, b := newSingleBoxEnv(t)
-		w.publicDomain.routerTestResults = make(chan domain.Reachability)
-		go w.server.Run(t.Context())
-		for advice, want := range map[domain.Advice][]string{
-			domain.AdviceName:     {"only need a web address", "?way=free"},
-			domain.AdviceTryName:  {"probably", "?way=free"},
-			domain.AdviceOpenPort: {"Forward port 8443", `href="/n"`},
-			domain.AdviceRelay:    {"won’t work without a relay", `href="/n"`},
-		} {
-			body, _ := b.PostForm("/circle/name/test")
-			webtest.AssertContains(t, body, "Checking the connection.")
-			w.publicDomain.routerTestResults <- domain.Reachability{Advice: advice, Port: 8443, CheckedAt: time.Now()}
-			synctest.Wait()
-			body, _ = b.Get("/circle/name")
-			webtest.AssertContains(t, textBetween(body, "data-advice", "</div>"), want...)
-		}
-	})
+	w, b := newSingleBoxEnv(t)
+	w.publicDomain.routerTestResults = make(chan domain.Reachability)
+	w.runInBackground()
+	for advice, want := range map[domain.Advice][]string{
+		domain.AdviceName:     {"only need a web address", "?way=free"},
+		domain.AdviceTryName:  {"probably", "?way=free"},
+		domain.AdviceOpenPort: {"Forward port 8443", `href="/n"`},
+		domain.AdviceRelay:    {"won’t work without a relay", `href="/n"`},
+	} {
+		body, _ := b.PostForm("/circle/name/test")
+		webtest.AssertContains(t, body, "Checking the connection.")
+		w.publicDomain.routerTestResults <- domain.Reachability{Advice: advice, Port: 8443, CheckedAt: time.Now()}
+		body = b.waitForText("/circle/name", "data-advice")
+		webtest.AssertContains(t, textBetween(body, "data-advice", "</div>"), want...)
+	}
 }
 
 func TestPublicName_IsHandedOutOnlyOnceVerified(t *testing.T) {

@@ -106,13 +106,14 @@ const dnsProviderTimeout = time.Minute
 type domainBody struct {
 	page.BoxNames
 	api.DomainStatus
-	HouseSubdomains []string // the houses' subdomains of the circle's domain
-	CertExpiryText  string   // expiry date of this box's certificate; empty if it has none
-	IsBoxKeeper     bool     // the user is the keeper of this box
-	SetupMethod     string   // selects the form: a DNS provider, methodNewAccount, methodExistingAccount, "forget" (removal), or empty
-	FreeNameMethod  string   // the simplest setup method for a name at desec.io
-	Check           reachabilityView
-	RelayViews      []relayView
+	HouseSubdomains  []string // the houses' subdomains of the circle's domain
+	CertExpiryText   string   // expiry date of this box's certificate; empty if it has none
+	IsBoxKeeper      bool     // the user is the keeper of this box
+	SetupMethod      string   // selects the form: a DNS provider, methodNewAccount, methodExistingAccount, "forget" (removal), or empty
+	FreeNameMethod   string   // the simplest setup method for a name at desec.io
+	Check            reachabilityView
+	RelayViews       []relayView
+	CertWatchResults []string
 	// CaptchaID identifies the stored CAPTCHA that the user must solve to create an account at the
 	// DNS provider. It is empty if no CAPTCHA is available.
 	CaptchaID           string
@@ -144,6 +145,7 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 // buildDomainBody returns the template data with the status of the domain name. An unknown setup
 // method is treated as no method.
 func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, error) {
+	test, _ := p.routerTest.Snapshot() // read first, so that a finished test is shown with its own result
 	n, err := p.DomainManager.PublicName()
 	if err != nil {
 		return domainBody{}, err
@@ -170,7 +172,8 @@ func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, err
 	if !slices.Contains(known, method) {
 		b.SetupMethod = ""
 	}
-	b.Check, err = p.buildReachabilityView(q, n)
+	b.CertWatchResults = n.CertWatch.Sentences(q.Translator)
+	b.Check, err = buildReachabilityView(q, n, test.Running)
 	return b, err
 }
 

@@ -31,10 +31,9 @@ type relayView struct {
 	CanLeave        bool // none of the circle's names is in the relay's zone
 }
 
-func (p *Pages) buildReachabilityView(q *page.Request, n api.DomainStatus) (reachabilityView, error) {
-	test, _ := p.routerTest.Snapshot()
+func buildReachabilityView(q *page.Request, n api.DomainStatus, isTesting bool) (reachabilityView, error) {
 	v := reachabilityView{
-		IsTesting: test.Running,
+		IsTesting: isTesting,
 		Summary:   reachability.Summary(q.Translator, n.Reachability, n.Works),
 		Rows:      reachability.Rows(q.Translator, n.Reachability, q.Now()),
 	}
