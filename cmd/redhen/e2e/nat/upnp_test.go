@@ -91,7 +91,7 @@ func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
 	if err := b.SetDomain(t.Context(), name); err != nil {
 		t.Fatal(err)
 	}
-	awaitPorts("with a name", "443", "4717", "80")
+	awaitPorts("with a name but no certificate", "443", "4717")
 	if err := b.RemoveDomain(t.Context()); err != nil {
 		t.Fatal(err)
 	}

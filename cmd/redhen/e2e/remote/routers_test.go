@@ -116,7 +116,7 @@ func TestRouter_ClosedIPv6FirewallIsNotPublished(t *testing.T) {
 		mill.home.openPairingRoute()
 		oak.join(mill)
 		oak.waitForName("a certificate", hasCertificate)
-		checkUnpublished("No house or relay can be reached")
+		checkUnpublished("IPv6: Not reachable (checked by Oak")
 
 		mill.home.router.shell("nft add rule inet filter forward ip6 daddr %s tcp dport 443 accept", mill.ipv6)
 		mill.run("name", "test")
