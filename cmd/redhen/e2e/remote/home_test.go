@@ -116,6 +116,9 @@ func (h *home) startMiniupnpd() {
 	if h.highPortsOnly { // as in the miniupnpd.conf that miniupnpd ships
 		config += "allow 1024-65535 192.168.0.0/16 1024-65535\ndeny 0-65535 0.0.0.0/0 0-65535\n"
 	}
+	if !h.pcp { // miniupnpd 2.3.1 answers PCP over IPv6 even with enable_natpmp=no
+		h.router.shell("nft add rule inet filter input udp dport 5351 reject")
+	}
 	path := h.n.writeFile(filepath.Join(h.n.TempDir(), "miniupnpd.conf"), config)
 	h.n.startDaemon(h.router.Namespace+"-miniupnpd", h.router.Command(h.n.Context(), "miniupnpd", "-d", "-f", path, "-P", path+".pid"))
 }

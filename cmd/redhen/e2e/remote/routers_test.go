@@ -113,7 +113,7 @@ func TestRouter_ClosedIPv6FirewallIsNotPublished(t *testing.T) {
 		checkUnpublished("Not checked")
 
 		oak := n.addHouse("oak", closed)
-		mill.home.openPairingRoute()
+		mill.home.router.shell("nft 'add rule inet filter forward meta l4proto { tcp, udp } th dport %d accept'", p2pPort)
 		oak.join(mill)
 		oak.waitForName("a certificate", hasCertificate)
 		checkUnpublished("IPv6: Not reachable (checked by Oak")
