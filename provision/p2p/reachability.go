@@ -120,7 +120,8 @@ func (h *Host) dialBackCandidates(ownAddrs []netip.AddrPort) (list []ident.BoxID
 		_, conns := h.connectionsTo(toPeerID(l.Box))
 		for _, c := range conns {
 			ip := netaddr.AddrPort(c.RemoteMultiaddr()).Addr()
-			sameRouter := slices.ContainsFunc(ownAddrs, func(a netip.AddrPort) bool { return a.Addr() == ip })
+			home := netip.PrefixFrom(ip, min(ip.BitLen(), 64)) // one IPv4 address or one IPv6 subnet
+			sameRouter := slices.ContainsFunc(ownAddrs, func(a netip.AddrPort) bool { return home.Contains(a.Addr()) })
 			if isDirectConn(c) && netaddr.IsPublic(ip) && !sameRouter {
 				list = append(list, l.Box)
 				break

@@ -112,6 +112,10 @@ func TestRouter_ClosedIPv6FirewallIsNotPublished(t *testing.T) {
 		attic.waitForName("a certificate", hasCertificate)
 		checkUnpublished("Not checked")
 
+		if n.logContains("mill", "external reachability changed", mill.ipv6) == nil {
+			n.Error("the neighbour's connection counted as proof that the p2p port is open")
+		}
+
 		oak := n.addHouse("oak", closed)
 		mill.home.router.shell("nft 'add rule inet filter forward meta l4proto { tcp, udp } th dport %d accept'", p2pPort)
 		oak.join(mill)
