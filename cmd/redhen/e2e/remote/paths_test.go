@@ -117,8 +117,8 @@ func TestFire_OnlyPublishedHouseBurnsDuringSync(t *testing.T) {
 		stopSync() // nextcloudcmd waits five minutes for the responses that are outstanding
 		laptop.syncUntilSuccess()
 		n.measure("fire to finished sync", fire, dnsFailoverGoal)
-		// An open Chromium misses the goal. It reconnects to the address in its own cache, and waits
-		// until the kernel gives up on that connection.
+		// An open Chromium can miss the goal. If the old address is still in its own cache, it
+		// connects there and waits until the kernel gives up.
 		n.waitFor("the files in the browser", func() error {
 			return errors.Join(browser.Navigate(hensURL+"/files"), containsAll(browser.text(), "part-0.bin"))
 		})
