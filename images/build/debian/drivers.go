@@ -30,9 +30,10 @@ func BootModules(arch string) []string {
 }
 
 // SystemModules returns the patterns, for [Kernel.Modules], of the modules in a root file system.
-// They cover disks, wired networks, file systems with encryption, watchdogs, clocks, cooling and
-// the power button. If wifi is true, they also cover the Wi-Fi adapters whose firmware
-// [adapterFirmwareFiles] lists or that need none, and Broadcom's, whose firmware a user can add.
+// They cover disks, wired networks, file systems with encryption, watchdogs, clocks, cooling, the
+// power button and a hypervisor's memory balloon. If wifi is true, they also cover the Wi-Fi
+// adapters whose firmware [adapterFirmwareFiles] lists or that need none, and Broadcom's, whose
+// firmware a user can add.
 func SystemModules(arch string, wifi bool) []string {
 	patterns := slices.Concat(BootModules(arch), strings.Fields(`
 		fs/ext4 fs/fat fs/exfat fs/hfsplus fs/nls/nls_cp437 fs/nls/nls_ascii fs/nls/nls_utf8
@@ -44,7 +45,7 @@ func SystemModules(arch string, wifi bool) []string {
 		drivers/cpufreq drivers/thermal drivers/acpi/thermal drivers/acpi/fan
 		drivers/hwmon/coretemp drivers/hwmon/k10temp drivers/hwmon/pwm-fan drivers/hwmon/gpio-fan
 		drivers/leds/leds-gpio drivers/input/evdev drivers/acpi/button
-		drivers/input/keyboard/gpio_keys drivers/input/misc/rk805-pwrkey`))
+		drivers/input/keyboard/gpio_keys drivers/input/misc/rk805-pwrkey drivers/virtio/virtio_balloon`))
 	if !wifi {
 		return patterns
 	}
