@@ -34,17 +34,25 @@ func TestEthernet_AnyPortWorks(t *testing.T) {
 	mustRunMonitorCommands(t, first, "set_link other on")
 	waitForPage(t, second, "/", "Hello")
 	checkClock(t, second)
+	firstName, secondName := "eth0", "eth1" // the names depend on the order in which the drivers load
+	if strings.Contains(first.ConsoleOutput(), "e1000: eth0") {
+		firstName, secondName = secondName, firstName
+	}
 
 	mustRunMonitorCommands(t, first, "set_link other off", "set_link net on")
 	waitForPage(t, first, "/", "Hello")
-	waitUntil(t, first, "the second port is given up", func() bool { return strings.Contains(first.ConsoleOutput(), "ethernet cable unplugged port=eth1") })
+	waitUntil(t, first, "the second port is given up", func() bool {
+		return strings.Contains(first.ConsoleOutput(), "ethernet cable unplugged port="+secondName)
+	})
 
 	mustRunMonitorCommands(t, first, "set_link other on")
 	waitForPage(t, second, "/", "Hello")
 	waitForPage(t, first, "/", "Hello")
 
 	mustRunMonitorCommands(t, first, "set_link net off")
-	waitUntil(t, first, "the first port is given up", func() bool { return strings.Contains(first.ConsoleOutput(), "ethernet cable unplugged port=eth0") })
+	waitUntil(t, first, "the first port is given up", func() bool {
+		return strings.Contains(first.ConsoleOutput(), "ethernet cable unplugged port="+firstName)
+	})
 	waitForPage(t, second, "/", "Hello")
 }
 

@@ -72,7 +72,9 @@ func (u updateFixture) buildOfficialUpdate(name string) []byte {
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	u.runMkimage("../..", "-key", u.writeKeyFile("PRIVATE KEY", der), "-release", name, "-stale")
+	keyPath := u.writeKeyFile("PRIVATE KEY", der)
+	u.dir = filepath.Join(u.dir, "release") // a release needs a directory of its own
+	u.runMkimage("../..", "-key", keyPath, "-release", name, "-stale")
 	b, err := os.ReadFile(build.UpdateFilePath(u.dir, u.targetBoard()))
 	if err != nil {
 		u.t.Fatal(err)
