@@ -18,7 +18,7 @@ func (g *Gateway) PublicNameStatus() *facts.PublicName {
 		return nil
 	}
 	n := &facts.PublicName{Domain: s.Domain, DNSProviderName: s.ProviderName(), ConfiguredAt: time.UnixMilli(s.CredentialsSetAt)}
-	if r := g.DomainManager.LatestReport(); r.ProblemSince != 0 {
+	if r := g.DomainManager.LatestReport(); r.ProblemSince != 0 && !isConnectingToRelay(s, g.DomainManager.IsVerified(), time.Now()) {
 		n.ProblemCode, n.ProblemSince = string(r.Problem), time.UnixMilli(r.ProblemSince)
 	}
 	cert := g.CertManager.Status(s.Domain)
@@ -46,8 +46,18 @@ func (g *Gateway) PublicName() (n api.DomainStatus, err error) {
 	n.Port, n.CTSearch, n.IsVerified, n.URL = s.HTTPSPort(), s.CTSearch, g.DomainManager.IsVerified(), g.workingURL(s)
 	n.Works, n.CertWatch = n.URL == s.URL(), g.CertWatchStatus()
 	n.Reachability, n.Relays, n.HomeURL = g.DomainManager.Reachability(), g.DomainManager.Relays(), g.urlIfCertified(g.DomainManager.HomeURL())
+	if isConnectingToRelay(s, n.IsVerified, time.Now()) {
+		n.ProblemCode, n.Reachability = "", domain.Reachability{Verdict: domain.VerdictNotChecked}
+	}
 	n.FormerNames, err = g.describeFormerNames(s)
 	return n, err
+}
+
+// isConnectingToRelay reports whether a name from a relay is too new to be judged. The first checks
+// fail, because they run before the boxes have registered at the relay.
+func isConnectingToRelay(s domain.Settings, isVerified bool, now time.Time) bool {
+	age := now.Sub(time.UnixMilli(s.CredentialsSetAt)).Abs() // another box's clock may be ahead
+	return s.DNSProvider == domain.ProviderRelay && !isVerified && age < time.Minute
 }
 
 // dnsCacheGracePeriod is how long the name may resolve to other addresses before links stop using
