@@ -4,6 +4,7 @@ package reachability
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"redhen/appliance/i18n"
@@ -14,7 +15,7 @@ import (
 type Row struct {
 	Name   string
 	Checks []Check
-	Action string // the one thing to do, or "" if nothing needs to be done
+	Action string // the one thing to do, or why a failed check needs no action; may be empty
 }
 
 // Check describes one way of reaching a house or relay.
@@ -75,12 +76,18 @@ func Advice(tr *i18n.Translator, r domain.Reachability) (heading, text string) {
 // Rows describes each house and then each relay. Times are formatted relative to now.
 func Rows(tr *i18n.Translator, r domain.Reachability, now time.Time) (rows []Row) {
 	check := func(label string, c domain.Check) Check { return describeCheck(tr, label, c, now) }
+	hasWorkingRelay := slices.ContainsFunc(r.Relays, func(relay domain.RelayReachability) bool {
+		return relay.IPv4.Result == domain.Reachable && relay.Action == "" && !relay.Refusing
+	})
 	for _, h := range r.Houses {
 		row := Row{Name: h.Name, Action: describeAction(tr, h.Action, r.Port)}
 		if h.Offline {
 			row.Name = tr.Translate("reach.offline", "name", h.Name)
 		} else {
 			row.Checks = []Check{check("IPv4", h.IPv4), check("IPv6", h.IPv6), check(tr.Translate("reach.own-wifi"), domain.Check{Result: h.OwnWiFi})}
+		}
+		if hasWorkingRelay && !h.Offline && row.Action == "" && h.IPv4.Result == domain.Unreachable {
+			row.Action = tr.Translate("reach.do.nothing")
 		}
 		rows = append(rows, row)
 	}

@@ -51,3 +51,18 @@ func TestRows_NameTheWitnessAndOneAction(t *testing.T) {
 		t.Errorf("rows (-want +got):\n%s", diff)
 	}
 }
+
+func TestRows_ExplainAClosedHouseOnlyWhileARelayWorks(t *testing.T) {
+	for result, want := range map[domain.Result]string{
+		domain.Reachable:   "There’s nothing to fix. With the relay, this house doesn’t need to be reachable directly.",
+		domain.Unreachable: "",
+	} {
+		rows := Rows(i18n.English(), domain.Reachability{
+			Houses: []domain.HouseReachability{{IPv4: domain.Check{Result: domain.Unreachable}}},
+			Relays: []domain.RelayReachability{{IPv4: domain.Check{Result: result}}},
+		}, time.Time{})
+		if rows[0].Action != want {
+			t.Errorf("relay %s: got %q, want %q", result, rows[0].Action, want)
+		}
+	}
+}
