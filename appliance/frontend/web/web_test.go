@@ -60,7 +60,7 @@ func TestSetupPages_ShowPrivacyNotice(t *testing.T) {
 	b := newTestEnv(t).newBrowser()
 	for _, path := range []string{"/claim", "/p"} {
 		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, "Anyone who has a box in this circle can access the files stored on that box.")
+		webtest.AssertContains(t, body, "Anyone who has a box in this circle can access the files stored on any of its boxes.")
 	}
 }
 
