@@ -45,6 +45,28 @@ func TestFlash_CardBootsWithSettings(t *testing.T) {
 	m := startMachine(t, Config{Board: layout.AMD64, DiskImagePath: disk, Dir: dir, ExtraQEMUArgs: []string{"-device", "VGA"}})
 	waitForPage(t, m, "/", "The SD card’s settings don’t include a password")
 	waitForPage(t, m, "/claim", "Mill Lane")
+	waitForAddressOnScreen(t, m)
+	claimBox(t, m)
+	m.CutPower()
+	if bootPartitionContains(t, disk, "cluck cluck") {
+		t.Error("the Wi-Fi's password is still on the card")
+	}
+}
+
+// TestDisplay_MakesSetupCodeRequired boots a PC whose graphics chip reports a connected display.
+func TestDisplay_MakesSetupCodeRequired(t *testing.T) {
+	requireEmulator(t, layout.AMD64)
+	t.Parallel()
+	m := startMachine(t, Config{Board: layout.AMD64, DiskImagePath: newFlashedCard(t), Dir: t.TempDir(), ExtraQEMUArgs: []string{"-device", "virtio-vga"}})
+	waitForPage(t, m, "/", "Hello")
+	page, _ := m.GetPage(t.Context(), "/claim")
+	requireContains(t, "the page", page, "Setup code")
+	waitForAddressOnScreen(t, m)
+}
+
+// waitForAddressOnScreen waits until the QR code on the screen leads to the box.
+func waitForAddressOnScreen(t *testing.T, m *Machine) {
+	t.Helper()
 	waitUntil(t, m, "the code on its screen leads to it", func() bool {
 		picture, err := m.Screenshot()
 		if err != nil {
@@ -53,11 +75,6 @@ func TestFlash_CardBootsWithSettings(t *testing.T) {
 		decoded, err := qr.Decode(bytes.NewReader(picture))
 		return err == nil && decoded == "http://10.0.2.15/" // the address that QEMU's router assigns
 	})
-	claimBox(t, m)
-	m.CutPower()
-	if bootPartitionContains(t, disk, "cluck cluck") {
-		t.Error("the Wi-Fi's password is still on the card")
-	}
 }
 
 // bootPartitionContains reports whether text occurs anywhere in the raw bytes of the card's boot

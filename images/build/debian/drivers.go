@@ -46,6 +46,9 @@ func SystemModules(arch string, wifi bool) []string {
 		drivers/hwmon/coretemp drivers/hwmon/k10temp drivers/hwmon/pwm-fan drivers/hwmon/gpio-fan
 		drivers/leds/leds-gpio drivers/input/evdev drivers/acpi/button
 		drivers/input/keyboard/gpio_keys drivers/input/misc/rk805-pwrkey drivers/virtio/virtio_balloon`))
+	if arch == "amd64" { // a box requires its setup code if one of these drivers reports a display
+		patterns = append(patterns, "drivers/gpu/drm/i915/i915", "drivers/gpu/drm/virtio")
+	}
 	if !wifi {
 		return patterns
 	}
