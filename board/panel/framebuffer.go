@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"image"
 	"os"
+	"slices"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -132,10 +133,16 @@ func readPixelFormat(file *os.File) (PixelFormat, error) {
 // Size returns the size of the screen in pixels.
 func (f *Framebuffer) Size() (width, height int) { return f.format.Width, f.format.Height }
 
-// Show draws img on the screen.
+// Show draws img on the screen. Each write covers two rows, because a graphics driver with a shadow
+// buffer does not display a write of exactly one row (drm_fb_helper_memory_range_to_clip in Linux).
 func (f *Framebuffer) Show(img *image.RGBA) error {
-	for y := range f.format.Height {
-		if _, err := f.file.WriteAt(f.format.EncodeRow(img, y), int64(f.format.StartOffset+y*f.format.Stride)); err != nil {
+	for next := 0; next < f.format.Height; next += 2 {
+		y := max(0, min(next, f.format.Height-2)) // with an odd height, the last two writes overlap
+		rows := f.format.EncodeRow(img, y)
+		if y+1 < f.format.Height {
+			rows = slices.Concat(rows, make([]byte, f.format.Stride-len(rows)), f.format.EncodeRow(img, y+1))
+		}
+		if _, err := f.file.WriteAt(rows, int64(f.format.StartOffset+y*f.format.Stride)); err != nil {
 			return fmt.Errorf("draw the screen: %w", err)
 		}
 	}
