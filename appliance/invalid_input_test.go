@@ -111,7 +111,7 @@ func TestRoutes_InvalidInputNeverCauses500(t *testing.T) {
 // newPasskeyHandler returns the passkey handler of a box whose public name is localhost.
 func newPasskeyHandler(t *testing.T, b *testBox) http.Handler {
 	cfg := b.passkeyConfig()
-	cfg.RelyingParty = func() (account.RelyingParty, bool) {
+	cfg.RelyingParty = func(*http.Request) (account.RelyingParty, bool) {
 		return account.RelyingParty{Domain: "localhost", DisplayName: "Hens", Origins: []string{"https://localhost"}}, true
 	}
 	handler, err := passkey.New(cfg)
