@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"redhen/appliance/account"
@@ -48,6 +49,10 @@ func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 // TestLogin_ThrottlesAndWarnsOfFailures checks that wrong passwords are rejected and then
 // throttled, and that the owner of the account is warned at the next login.
 func TestLogin_ThrottlesAndWarnsOfFailures(t *testing.T) {
+	synctest.Test(t, testLoginThrottling) // in real time, the delay could end before the last guess
+}
+
+func testLoginThrottling(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	thief := w.newBrowser()
