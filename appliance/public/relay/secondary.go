@@ -51,7 +51,7 @@ func (s *state) checkJoin(q request) (isListed bool, err error) {
 // admitSecondary runs on the primary relay. It adds a relay to the list or updates its entry.
 func (r *Relay) admitSecondary(q request) (resp relayapi.Response, err error) {
 	if _, err := r.current.Load().checkJoin(q); err != nil {
-		return resp, err // strangers must not make the relay lock and read its state file
+		return resp, err // unknown peers must not make the relay lock and read its state file
 	}
 	err = r.update(func(s *state) error {
 		isListed, err := s.checkJoin(q)

@@ -175,7 +175,7 @@ func (r *Registry) DailyUsage(circle ident.CircleID, now time.Time) (used, limit
 
 // BeginRosterChainRead reserves the memory for reading a roster chain from box, until done is
 // called. It returns false if too many reads are running. Each circle has its own allowance and all
-// unknown peers share another, so strangers cannot keep known boxes from authenticating.
+// unknown peers share another, so they cannot keep known boxes from authenticating.
 func (r *Registry) BeginRosterChainRead(box ident.BoxID) (done func(), ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
