@@ -1,6 +1,7 @@
 // Package filetype determines the type of a file from its name extension. It uses the first bytes
 // of the file if the extension is unknown or contradicts the content. All frontends use this
-// package.
+// package. It also holds the table of photo and video formats ([FormatOf]) and the table of folders
+// that are not part of a photo library ([SkipFolder]).
 package filetype
 
 import (
@@ -45,7 +46,14 @@ func unknownType() Type { return Type{MediaType: "application/octet-stream", Cat
 // FromName determines the type from the file name alone, because a directory listing must not fetch
 // file content. It returns false if the extension is unknown.
 func FromName(name string) (Type, bool) {
-	ext := strings.ToLower(path.Ext(name))
+	if FormatOf(name).Kind.IsPhotoOrVideo() && KindOf(name) == NotMedia {
+		return unknownType(), false // the extension is ambiguous
+	}
+	return fromExtension(extensionOf(name))
+}
+
+func fromExtension(ext string) (Type, bool) {
+	ext = strings.ToLower(ext)
 	mediaType := mediaTypesByExtension()[ext]
 	if mediaType == "" && !executableExtensions()[ext] {
 		return unknownType(), false
@@ -62,10 +70,16 @@ func Detect(name string, head []byte) Type {
 	if len(head) == 0 {
 		return byName
 	}
+	if f := FormatOf(name); f.Ambiguous && f.Kind.IsPhotoOrVideo() {
+		byName, _ = fromExtension(extensionOf(name))
+		known = f.matchesContent(head)
+	}
 	sniffed, sure := sniffContent(head)
 	switch {
 	case !known:
 		return sniffed
+	case byName.IsRaw() && (sniffed.MediaType == "image/tiff" || sniffed.Category != Image):
+		return byName // raw formats use the containers of TIFF and MP4
 	case !sure || sniffed.Category == Text || byName.Category == sniffed.Category && byName.Category != Image:
 		return byName
 	case sniffed.Category == Image, sniffed.isAudioOrVideo() && !byName.isAudioOrVideo():
@@ -93,10 +107,11 @@ func (t Type) CanDisplayInline() bool {
 // the final decision.
 func (t Type) CanThumbnail() bool {
 	switch t.MediaType {
-	case "image/jpeg", "image/png", "image/gif", "image/webp", "image/heic", "image/heif", "video/mp4", "video/quicktime":
+	case "image/jpeg", "image/png", "image/gif", "image/webp", "image/heic", "image/heif",
+		"image/tiff", "image/bmp", "image/vnd.adobe.photoshop", "video/mp4", "video/quicktime":
 		return true
 	}
-	return false
+	return t.IsRaw()
 }
 
 // sniffContent determines the type of a file from its leading bytes. The result sure is false if
@@ -213,12 +228,9 @@ var executableExtensions = sync.OnceValue(func() map[string]bool {
 var mediaTypesByExtension = sync.OnceValue(func() map[string]string {
 	const office = "application/vnd.openxmlformats-officedocument."
 	const open = "application/vnd.oasis.opendocument."
-	return map[string]string{
+	types := map[string]string{
 		".txt": "text/plain", ".log": "text/plain", ".md": "text/markdown", ".csv": "text/csv", ".ics": "text/calendar", ".vcf": "text/vcard", ".srt": "text/plain", ".ini": "text/plain", ".nfo": "text/plain",
-		".jpg": "image/jpeg", ".jpeg": "image/jpeg", ".jpe": "image/jpeg", ".jfif": "image/jpeg", ".png": "image/png", ".gif": "image/gif", ".webp": "image/webp", ".avif": "image/avif", ".svg": "image/svg+xml",
-		".heic": "image/heic", ".heif": "image/heif", ".bmp": "image/bmp", ".tif": "image/tiff", ".tiff": "image/tiff", ".ico": "image/x-icon", ".jxl": "image/jxl", ".psd": "image/vnd.adobe.photoshop",
-		".dng": "image/x-adobe-dng", ".cr2": "image/x-canon-cr2", ".nef": "image/x-nikon-nef", ".arw": "image/x-sony-arw",
-		".mp4": "video/mp4", ".m4v": "video/mp4", ".mov": "video/quicktime", ".webm": "video/webm", ".mkv": "video/x-matroska", ".avi": "video/x-msvideo", ".3gp": "video/3gpp", ".mpg": "video/mpeg", ".mpeg": "video/mpeg", ".mts": "video/mp2t", ".wmv": "video/x-ms-wmv",
+		".svg": "image/svg+xml", ".ico": "image/x-icon",
 		".mp3": "audio/mpeg", ".m4a": "audio/mp4", ".aac": "audio/aac", ".ogg": "audio/ogg", ".oga": "audio/ogg", ".opus": "audio/ogg", ".flac": "audio/flac", ".wav": "audio/wav", ".amr": "audio/amr", ".wma": "audio/x-ms-wma", ".mid": "audio/midi",
 		".zip": "application/zip", ".gz": "application/gzip", ".tar": "application/x-tar", ".7z": "application/x-7z-compressed", ".rar": "application/vnd.rar",
 		".pdf": "application/pdf", ".epub": "application/epub+zip", ".doc": "application/msword", ".xls": "application/vnd.ms-excel", ".ppt": "application/vnd.ms-powerpoint", ".rtf": "application/rtf",
@@ -227,6 +239,12 @@ var mediaTypesByExtension = sync.OnceValue(func() map[string]string {
 		".woff2": "font/woff2", ".woff": "font/woff", ".ttf": "font/ttf",
 		".exe": "application/vnd.microsoft.portable-executable", ".apk": "application/vnd.android.package-archive", ".js": "text/javascript", ".html": "text/html", ".htm": "text/html", ".xhtml": "application/xhtml+xml", ".mjs": "text/javascript", ".css": "text/css", ".xml": "text/xml", ".json": "application/json", ".wasm": "application/wasm",
 	}
+	for ext, f := range formatsByExtension() {
+		if f.Kind.IsPhotoOrVideo() {
+			types[ext] = f.MediaType
+		}
+	}
+	return types
 })
 
 // IsKnownFormat reports whether the leading bytes of a file belong to a known format or are text.

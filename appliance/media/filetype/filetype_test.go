@@ -101,6 +101,8 @@ func FuzzOf(f *testing.F) {
 			t.Errorf("%q is shown: %+v", name, k)
 		}
 		PreserveExtension(name, string(head))
-		IsSystemFile(name)
+		DetectKind(name, head)
+		SkippedAncestor(name)
+		SkipFile(name)
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"redhen/appliance/media/filetype"
 )
 
 // MediaKind distinguishes photos from videos and other files.
@@ -24,12 +26,12 @@ func KindOf(name string) MediaKind {
 	if strings.HasPrefix(path.Base(name), ".") {
 		return NotMedia
 	}
-	switch strings.ToLower(path.Ext(name)) {
-	case ".jpg", ".jpeg", ".jpe", ".jfif", ".heic", ".heif", ".hif", ".avif", ".webp", ".png", ".gif", ".tif", ".tiff":
+	switch filetype.KindOf(name) {
+	case filetype.StillPhoto:
 		return StillPhoto
-	case ".dng", ".cr2", ".cr3", ".nef", ".nrw", ".arw", ".orf", ".rw2", ".raf", ".pef", ".srw":
+	case filetype.RawPhoto:
 		return RawPhoto
-	case ".mp4", ".m4v", ".mov", ".3gp", ".3g2", ".webm", ".mkv", ".avi", ".mts", ".m2ts", ".mpg", ".mpeg", ".wmv":
+	case filetype.VideoClip:
 		return Video
 	}
 	return NotMedia
