@@ -16,13 +16,14 @@ import (
 // gzippedPlaceTable is a gzip-compressed table with tab-separated fields. Every line begins with an
 // English name, a German name if that differs, and the search keys separated by "|". The lines
 // of countries and regions come first and have no other fields. The line of a town continues with
-// these numbers:
+// these fields:
 //
 //   - the latitude, in thousandths of a degree north of the previous town
 //   - the longitude, in thousandths of a degree
 //   - the population, in thousands
 //   - the line numbers of its country and its region, counted from 1; 0 means none
 //   - for a district, the number of lines from it to its city; otherwise 0
+//   - the IANA name of its time zone, unless the previous town of its region has the same zone
 //
 //go:embed places.tsv.gz
 var gzippedPlaceTable string
@@ -62,6 +63,7 @@ type town struct {
 	population          int
 	parent              *town // the city of a district; otherwise the town itself
 	region, country     *names
+	timeZone            string // the IANA name
 	*names
 }
 
@@ -92,7 +94,7 @@ var loadTownsByLatitudeBand = sync.OnceValue(func() [][]*town {
 func parseTowns(text string) []town {
 	lineCount := strings.Count(text, "\n")
 	allNames, towns := make([]names, 0, lineCount), make([]town, 0, lineCount)
-	areas, latitude := []*names{nil}, 0
+	areas, latitude, zoneOfRegion := []*names{nil}, 0, map[[2]int]string{}
 	for line := range strings.Lines(text) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		allNames = append(allNames, names{f[0], f[1], f[2]})
@@ -106,9 +108,14 @@ func parseTowns(text string) []town {
 			return v
 		}
 		latitude += number(3)
+		region := [2]int{number(6), number(7)}
+		if len(f) > 9 {
+			zoneOfRegion[region] = f[9]
+		}
 		towns = append(towns, town{
 			names: n, latitude: float64(latitude) / 1000, longitude: float64(number(4)) / 1000, population: number(5), radiusKm: TownRadiusKm(1000 * number(5)),
 			country: areas[number(6)], region: areas[number(7)], parent: &towns[:cap(towns)][len(towns)+number(8)],
+			timeZone: zoneOfRegion[region],
 		})
 	}
 	return towns

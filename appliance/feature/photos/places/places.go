@@ -1,4 +1,5 @@
-// Package places names the town, region and country at a position, without using the internet.
+// Package places names the town, region and country at a position and finds its time zone, without
+// using the internet.
 //
 // The data is the list of towns with at least 15,000 inhabitants from GeoNames
 // (https://www.geonames.org), which is licensed under CC BY 4.0. Pages that show a place must credit

@@ -41,6 +41,7 @@ type town struct {
 	population          int
 	featureCode         string
 	country, region     string // such as "DE" and "DE.02"
+	timeZone            string // such as "Europe/Berlin"
 }
 
 func main() {
@@ -74,7 +75,7 @@ func readTable(dir, name string) (rows [][]string) {
 // readTowns returns the towns from south to north.
 func readTowns(dir string) (towns []town) {
 	for _, row := range readTable(dir, "cities15000.txt") {
-		t := town{name: row[1], featureCode: row[7], country: row[8], region: row[8] + "." + row[10]}
+		t := town{name: row[1], featureCode: row[7], country: row[8], region: row[8] + "." + row[10], timeZone: row[17]}
 		var errs [3]error
 		t.latitude, errs[0] = strconv.ParseFloat(row[4], 64)
 		t.longitude, errs[1] = strconv.ParseFloat(row[5], 64)
@@ -128,11 +129,15 @@ func writeCountriesAndRegions(w io.Writer, dir string, towns []town) map[string]
 }
 
 func writeTowns(w io.Writer, towns []town, lineOf map[string]int) {
-	previous := 0
+	previous, zoneOfRegion := 0, map[[2]int]string{}
 	for i, t := range towns {
 		latitude := int(math.Round(1000 * t.latitude))
-		fmt.Fprintf(w, "%s\t%d\t%.0f\t%d\t%d\t%d\t%d\n", nameFields(t.country, t.name, t.aliases...),
-			latitude-previous, 1000*t.longitude, max(1, t.population/1000), lineOf[t.country], lineOf[t.region], cityOf(towns, i)-i)
+		region, zone := [2]int{lineOf[t.country], lineOf[t.region]}, ""
+		if zoneOfRegion[region] != t.timeZone {
+			zoneOfRegion[region], zone = t.timeZone, "\t"+t.timeZone
+		}
+		fmt.Fprintf(w, "%s\t%d\t%.0f\t%d\t%d\t%d\t%d%s\n", nameFields(t.country, t.name, t.aliases...),
+			latitude-previous, 1000*t.longitude, max(1, t.population/1000), lineOf[t.country], lineOf[t.region], cityOf(towns, i)-i, zone)
 		previous = latitude
 	}
 }
