@@ -18,7 +18,46 @@ const (
 	LocationProp = "redhen:location"
 	// RotationProp holds the [Rotation] that a user has set.
 	RotationProp = "redhen:rotation"
+	// VisibilityProp holds the [Visibility] of a photo that is archived or hidden.
+	VisibilityProp = "redhen:visibility"
 )
+
+// VisibilityMinFormatLevel is the format level from which [VisibilityProp] may be set. A box that
+// supports only a lower level would show the photo in its timeline.
+const VisibilityMinFormatLevel = 3
+
+// Visibility is the section of a photo library in which a photo appears. Higher values are stricter.
+type Visibility uint8
+
+// The sections of a photo library.
+const (
+	Visible Visibility = iota // the main timeline
+	Archived
+	Hidden
+)
+
+// FormatVisibility encodes a value of [VisibilityProp]. The result for Visible is nil, which removes
+// the property.
+func FormatVisibility(v Visibility) []byte {
+	switch v {
+	case Visible:
+		return nil
+	case Archived:
+		return []byte("archived")
+	}
+	return []byte("hidden")
+}
+
+// ParseVisibility decodes a value of [VisibilityProp]. An unknown value counts as Hidden.
+func ParseVisibility(value []byte) Visibility {
+	switch string(value) {
+	case "":
+		return Visible
+	case "archived":
+		return Archived
+	}
+	return Hidden
+}
 
 // Rotation counts the clockwise quarter turns that users have given a photo, in addition to its Exif
 // orientation. The count keeps growing past a full turn. An image URL that contains the count is
