@@ -40,52 +40,71 @@ func KindOf(name string) MediaKind {
 // IsPhotoOrVideo reports whether the file name is that of a photo or a video.
 func IsPhotoOrVideo(name string) bool { return KindOf(name) != NotMedia }
 
-// DateFromName returns the date in a file name, such as "IMG_20240713_153012.jpg" or "2024-07-13
-// 15.30.12.jpg". The year must come first. A date without a time, as in "IMG-20240713-WA0004.jpg",
-// is taken to mean noon.
+// DateFromName returns the time of [NameDate].
 func DateFromName(name string) (time.Time, bool) {
+	d := NameDate(name)
+	return d.Time(), d.Source != NoDate
+}
+
+// NameDate returns the date in a file name, such as "IMG_20240713_153012.jpg", "2024-07-13
+// 15.30.12.jpg" or "IMG-20240713-WA0004.jpg". The year must come first.
+func NameDate(name string) Date {
 	name = path.Base(name)
 	for i := range len(name) {
 		if !isDigit(name[i]) || i > 0 && isDigit(name[i-1]) {
 			continue
 		}
-		if t, ok := parseLeadingDate(nameScanner(name[i:])); ok {
-			return t, true
+		if d := parseLeadingDate(nameScanner(name[i:])); d.Source != NoDate {
+			d.IsUTC = d.Source == DateFromNameTime && isNamedInUTC(name[:i], name[i:])
+			return d
 		}
 	}
 	return parseUnixMilliName(strings.TrimSuffix(name, path.Ext(name)))
 }
 
+// isNamedInUTC reports whether a file was named by a Pixel phone or by OneDrive's camera upload for
+// iOS, which both use UTC. The name is split at the start of its date.
+func isNamedInUTC(prefix, rest string) bool {
+	const timeLength = len("20240713_153012345")
+	return strings.HasSuffix(prefix, "PXL_") || strings.HasSuffix(prefix, "pxl_") || strings.Index(rest, "_iOS") == timeLength
+}
+
 // parseLeadingDate parses the date, and the time of day if there is one, at the start of s.
-func parseLeadingDate(s nameScanner) (time.Time, bool) {
+func parseLeadingDate(s nameScanner) Date {
 	year := s.readNumber(4)
 	separator := s.skipChars("-_. ", 1)
 	month := s.readNumber(2)
 	if s.skipChars("-_. ", 1) != separator {
-		return time.Time{}, false
+		return Date{}
 	}
 	day := s.readNumber(2)
 	noon := time.Date(year, time.Month(month), day, 12, 0, 0, 0, time.UTC)
 	if year < 1900 || year > 2099 || int(noon.Month()) != month || noon.Day() != day || separator == "" && year < 1990 {
-		return time.Time{}, false
+		return Date{}
 	}
-	more := s.countDigits()
-	if since, ok := s.parseTimeOfDay(); ok {
-		return noon.Add(since - 12*time.Hour), true
+	since, hasTime := s.parseTimeOfDay()
+	switch t := noon.Add(since - 12*time.Hour); {
+	case hasTime && isPlausibleDate(t):
+		return Date{Unix: t.Unix(), Source: DateFromNameTime}
+	case hasTime || s.countDigits() > 0:
+		return Date{}
 	}
-	return noon, more == 0
+	return Date{Unix: noon.Unix(), Source: DateFromNameDay}
 }
 
 // parseUnixMilliName parses a file name that consists of Unix milliseconds. Some messaging apps
 // create such names.
-func parseUnixMilliName(stem string) (time.Time, bool) {
+func parseUnixMilliName(stem string) Date {
 	for _, prefix := range []string{"FB_IMG_", "mmexport", "wx_camera_", "IMG_", ""} {
 		digits, ok := strings.CutPrefix(stem, prefix)
-		if ms, err := strconv.ParseInt(digits, 10, 64); ok && err == nil && len(digits) == 13 && 12e11 < ms && ms < 21e11 {
-			return time.Unix(ms/1000, 0).UTC(), true
+		if !ok || len(digits) != 13 {
+			continue
+		}
+		if ms, err := strconv.ParseInt(digits, 10, 64); err == nil && 12e11 < ms && ms < 21e11 {
+			return Date{Unix: ms / 1000, Source: DateFromNameTime, IsUTC: true}
 		}
 	}
-	return time.Time{}, false
+	return Date{}
 }
 
 // nameScanner is the unparsed remainder of a file name.

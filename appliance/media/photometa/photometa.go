@@ -8,6 +8,7 @@ package photometa
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"time"
 )
@@ -44,6 +45,10 @@ type Metadata struct {
 	// TakenAtIsUTC reports that TakenAt is true UTC rather than local time. Most videos do not record
 	// their time zone.
 	TakenAtIsUTC bool
+	// DateSource says what kind of date TakenAt is. It may be weaker than a capture time.
+	DateSource DateSource
+	// UTCOffset is the offset of TakenAt from UTC.
+	UTCOffset UTCOffset
 	// Width and Height are the size of the upright image in pixels.
 	Width, Height int
 	// Duration is the playing time of a video.
@@ -57,6 +62,25 @@ type Metadata struct {
 	Location Location
 	// Camera is the manufacturer and model of the camera, such as "Apple iPhone 15".
 	Camera string
+	// ContentID is the identifier that the photo and the video of an Apple Live Photo share.
+	ContentID string
+	// EmbeddedVideo is the location of the MP4 video in the file of a motion photo.
+	EmbeddedVideo ByteRange
+	// Codec is the compression format of a video.
+	Codec VideoCodec
+}
+
+// Date returns the date of the file as a candidate for [BestDate]. A TakenAt without a DateSource
+// counts as the capture time.
+func (m Metadata) Date() Date {
+	if m.TakenAt.IsZero() {
+		return Date{}
+	}
+	return Date{m.TakenAt.Unix(), cmp.Or(m.DateSource, DateFromCapture), m.TakenAtIsUTC, m.UTCOffset}
+}
+
+func (m *Metadata) setDate(d Date) {
+	m.TakenAt, m.DateSource, m.TakenAtIsUTC, m.UTCOffset = d.Time(), d.Source, d.IsUTC, d.UTCOffset
 }
 
 // ByteRange is a range of bytes in a file.
@@ -67,8 +91,7 @@ type ByteRange struct{ Offset, Size int64 }
 // in the file name is used.
 func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	var f Metadata
-	readsLeft := maxReadsPerFile
-	file := fileSection{r: r, size: max(size, 0), readsLeft: &readsLeft}
+	file := newFileSection(r, size)
 	switch head := file.readBytes(0, 12); {
 	case head == nil:
 	case bytes.HasPrefix(head, []byte("\xff\xd8")):
@@ -87,8 +110,8 @@ func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	if min(f.Width, f.Height) <= 0 || max(f.Width, f.Height) > maxDimension {
 		f.Width, f.Height = 0, 0
 	}
-	nameDate, _ := DateFromName(name)
-	return f.WithFileNameDate(nameDate)
+	f.setDate(BestDate(f.Duration, f.Date(), NameDate(name)))
+	return f
 }
 
 // WithFileNameDate returns m with its capture time replaced by nameDate, the date in the file name,
@@ -116,11 +139,4 @@ func (m *Metadata) applyOrientation() {
 	if m.Orientation >= 5 {
 		m.Width, m.Height = m.Height, m.Width
 	}
-}
-
-// isPlausibleDate reports whether t can be a real capture time. It rejects the dates that cameras
-// write when their clock was never set.
-func isPlausibleDate(t time.Time) bool {
-	unset := t.Year() == 1904 || t.Year() == 1970 && t.YearDay() == 1
-	return t.Year() >= 1826 && t.Year() < 2100 && !unset
 }

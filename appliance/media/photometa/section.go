@@ -23,6 +23,11 @@ type fileSection struct {
 	readsLeft    *int // how many more reads are allowed; shared by all sections of the file
 }
 
+// newFileSection returns the section that spans a whole file.
+func newFileSection(r io.ReaderAt, size int64) fileSection {
+	return fileSection{r: r, size: max(size, 0), readsLeft: new(maxReadsPerFile)}
+}
+
 // readBytes returns the n bytes at offset at, or nil if they cannot all be read.
 func (s fileSection) readBytes(at, n int64) []byte {
 	if at < 0 || n <= 0 || n > maxReadSize || at > s.size-n || *s.readsLeft <= 0 {
@@ -39,6 +44,19 @@ func (s fileSection) readBytes(at, n int64) []byte {
 
 // readAll returns the content of the section, or nil if it is longer than maxReadSize.
 func (s fileSection) readAll() []byte { return s.readBytes(0, s.size) }
+
+// readPrefix returns up to limit bytes from the start of the section, in several reads if necessary.
+func (s fileSection) readPrefix(limit int64) (b []byte) {
+	for at, end := int64(0), min(s.size, limit); at < end; at += maxReadSize {
+		b = append(b, s.readBytes(at, min(end-at, maxReadSize))...)
+	}
+	return b
+}
+
+// hasPrefix reports whether the section starts with prefix.
+func (s fileSection) hasPrefix(prefix string) bool {
+	return string(s.readBytes(0, int64(len(prefix)))) == prefix
+}
 
 // readText returns the text at the start of the section, from at most maxTextTagBytes bytes.
 func (s fileSection) readText() string {
