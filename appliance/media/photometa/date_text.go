@@ -112,10 +112,3 @@ func isPlausibleDate(t time.Time) bool {
 
 // isPlausibleYear rejects years before the first photograph and in the far future.
 func isPlausibleYear(year int) bool { return 1826 <= year && year < 2100 }
-
-// isResetClock reports whether t is a time at which cameras start their clock after a battery
-// change. Users also give such a date to scans, so it is ranked low instead of rejected.
-func isResetClock(t time.Time) bool {
-	hour, minute, second := t.Clock()
-	return t.YearDay() == 1 && (t.Year() == 1980 || t.Year() == 2000 || t.Year() > 2000 && hour+minute+second == 0)
-}

@@ -1,7 +1,7 @@
 package photometa
 
 import (
-	"strings"
+	"cmp"
 	"time"
 
 	"redhen/appliance/media/tiff"
@@ -65,55 +65,90 @@ func (d tiffIFD) textTag(tag uint16) string {
 	return ""
 }
 
-func (d tiffIFD) dateTag(tag uint16) time.Time {
-	at, n := d.lookupTag(tag)
-	if n < 19 {
-		return time.Time{}
+// tagData returns the values of a tag as a section of p, the TIFF structure that contains d.
+func (d tiffIFD) tagData(p fileSection, tag uint16) fileSection {
+	for _, e := range d.Entries {
+		if e.Tag == tag {
+			return p.subsection(e.ValueRange())
+		}
 	}
-	return parseDateTime(string(d.r.Read(at, 19)))
+	return p.subsection(0, 0)
 }
 
-// parseDateTime parses a date and time of 19 characters and ignores the separators between the
-// numbers. It returns the zero time if the text is invalid or the date is implausible.
+// parseDateTime returns the wall-clock time of parseDate, or the zero time if the text has no time
+// of day.
 func parseDateTime(text string) time.Time {
-	if len(text) < 19 {
-		return time.Time{}
-	}
-	digits := strings.Join([]string{text[:4], text[5:7], text[8:10], text[11:13], text[14:16], text[17:19]}, "")
-	if t, err := time.Parse("20060102150405", digits); err == nil && isPlausibleDate(t) {
-		return t
+	if d := parseDate(text); d.hasTimeOfDay() {
+		return d.Time()
 	}
 	return time.Time{}
 }
 
-// parseExif reads the date, the orientation, the camera, the GPS position and the byte range of the
-// thumbnail from Exif data. It returns the data's first image file directory (IFD).
-func (m *Metadata) parseExif(p fileSection) tiffIFD {
-	if string(p.readBytes(0, 6)) == "Exif\x00\x00" {
+// dates returns the dates in the IFD with their UTC offsets (CIPA DC-008, 4.6.5).
+func (d tiffIFD) dates() embeddedDates {
+	read := func(tag, offsetTag uint16) Date {
+		date := parseDate(d.textTag(tag))
+		if date.hasTimeOfDay() {
+			date.UTCOffset = cmp.Or(parseUTCOffset(d.textTag(offsetTag)), date.UTCOffset)
+		}
+		return date
+	}
+	return embeddedDates{
+		original: read(tiff.TagDateTimeOriginal, tiff.TagOffsetTimeOriginal),
+		created:  read(tiff.TagDateTimeDigitized, tiff.TagOffsetTimeDigitized),
+		modified: read(tiff.TagDateTimeModified, tiff.TagOffsetTime),
+	}
+}
+
+// gpsDate returns the time of the fix in a GPS IFD (CIPA DC-008, 4.6.6).
+func (d tiffIFD) gpsDate() Date {
+	day, hours := parseDate(d.textTag(tiff.TagGPSDateStamp)), d.sexagesimalTag(tiff.TagGPSTimeStamp)
+	if isValid := hours < 24; !isValid || day.Source != DateFromCaptureDay || day.Time().Year() <= 1980 {
+		return Date{} // a receiver without a fix reports the epoch of Unix or GPS
+	}
+	return Date{Unix: day.Unix - 12*3600 + int64(hours*3600+0.5), Source: DateFromCapture, IsUTC: true}
+}
+
+// appleContentID returns the Live Photo identifier in a maker note, or "". Apple's maker note is a
+// header and a big-endian IFD whose offsets are relative to the note (ExifTool, Apple tags).
+func appleContentID(note fileSection) string {
+	const headerSize, tagContentIdentifier = 14, 0x11
+	if !note.hasPrefix("Apple iOS\x00") {
+		return ""
+	}
+	d := tiffIFD{r: tiff.Reader{Read: note.readBytes, ByteOrder: bigEndian, MaxEntries: maxTagsPerIFD}}
+	return d.ifdAt(headerSize).textTag(tagContentIdentifier)
+}
+
+// addExif reads Exif data, and the XMP and IPTC data inside it. It returns the first image file
+// directory (IFD).
+func (s *stillParser) addExif(p fileSection) tiffIFD {
+	if p.hasPrefix(exifIdentifier) {
 		p = p.sliceFrom(6)
 	}
 	main := firstIFD(p)
-	exifIFD := main.ifdAt(main.intTag(tiff.TagExifIFD))
-	for _, t := range []time.Time{main.dateTag(tiff.TagDateTimeModified), exifIFD.dateTag(tiff.TagDateTimeDigitized), main.dateTag(tiff.TagDateTimeOriginal), exifIFD.dateTag(tiff.TagDateTimeOriginal)} {
-		if !t.IsZero() {
-			m.TakenAt = t
-		}
+	exifIFD, gps := main.ifdAt(main.intTag(tiff.TagExifIFD)), main.ifdAt(main.intTag(tiff.TagGPSIFD))
+	s.exifDates = s.exifDates.merge(exifIFD.dates()).merge(main.dates()).merge(embeddedDates{gps: gps.gpsDate()})
+	if orientation := main.intTag(tiff.TagOrientation); orientation <= 8 {
+		s.Orientation = cmp.Or(s.Orientation, int(orientation))
 	}
-	if orientation := main.intTag(tiff.TagOrientation); 1 <= orientation && orientation <= 8 {
-		m.Orientation = int(orientation)
-	}
-	m.Camera = cameraName(main.textTag(tiff.TagMake), main.textTag(tiff.TagModel))
-	m.Location = main.ifdAt(main.intTag(tiff.TagGPSIFD)).gpsLocation()
+	s.Camera = cmp.Or(s.Camera, cameraName(main.textTag(tiff.TagMake), main.textTag(tiff.TagModel)))
+	s.Location = cmp.Or(s.Location, gps.gpsLocation())
+	s.ContentID = cmp.Or(s.ContentID, appleContentID(exifIFD.tagData(p, tiff.TagMakerNote)))
 	second := main.ifdAt(main.NextOffset)
 	if thumbnail := p.subsection(second.intTag(tiff.TagThumbnailOffset), second.intTag(tiff.TagThumbnailLength)); thumbnail.size > 0 {
-		m.ThumbnailRange = ByteRange{thumbnail.offset, thumbnail.size}
+		s.ThumbnailRange = cmp.Or(s.ThumbnailRange, ByteRange{thumbnail.offset, thumbnail.size})
 	}
+	s.addXMP(main.tagData(p, tiff.TagXMP))
+	s.addIPTC(main.tagData(p, tiff.TagIPTC))
+	s.addPhotoshopResources(main.tagData(p, tiff.TagPhotoshopResources))
 	return main
 }
 
-// parseTIFF parses a TIFF file and records the size of the largest image in it.
-func (m *Metadata) parseTIFF(p fileSection) {
-	main := m.parseExif(p)
+// parseTIFF parses a TIFF file or a raw file based on TIFF, and records the size of the largest
+// image in it.
+func (s *stillParser) parseTIFF(p fileSection) {
+	main := s.addExif(p)
 	all := []tiffIFD{main}
 	if at, n := main.lookupTag(tiff.TagSubIFDs); n == 1 {
 		all = append(all, main.ifdAt(at))
@@ -123,9 +158,8 @@ func (m *Metadata) parseTIFF(p fileSection) {
 		}
 	}
 	for _, d := range all {
-		if w, h := d.intTag(tiff.TagWidth), d.intTag(tiff.TagHeight); w > int64(m.Width) && max(w, h) <= maxDimension {
-			m.Width, m.Height = int(w), int(h)
+		if w, h := d.intTag(tiff.TagWidth), d.intTag(tiff.TagHeight); w > int64(s.Width) && max(w, h) <= maxDimension {
+			s.Width, s.Height = int(w), int(h)
 		}
 	}
-	m.applyOrientation()
 }

@@ -152,12 +152,7 @@ func (s nameScanner) parseTimeOfDay() (time.Duration, bool) {
 	if s.countDigits() > 3 { // too many digits for milliseconds, so this is not a time
 		return 0, false
 	}
-	suffix := strings.ToUpper(strings.TrimLeft(string(s), " _-\u202f"))
-	if strings.HasPrefix(suffix, "PM") && 0 < hour && hour < 12 {
-		hour += 12
-	} else if strings.HasPrefix(suffix, "AM") && hour == 12 {
-		hour = 0
-	}
+	hour = to24Hour(hour, strings.TrimLeft(string(s), " _-\u202f"))
 	ok := min(hour, minute, second) >= 0 && hour < 24 && minute < 60 && second < 60
 	return time.Duration((hour*60+minute)*60+second) * time.Second, ok
 }

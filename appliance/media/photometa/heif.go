@@ -1,13 +1,34 @@
 package photometa
 
-// parseHEIF reads the size of the primary image and the Exif data, which may be anywhere in the
-// file (ISO/IEC 23008-12). The Exif orientation does not affect the size, because a HEIF image has
-// its own rotation property.
+import "strings"
+
+// parseHEIF parses a HEIC or AVIF image, given the content of its meta box. The Exif and XMP data
+// may be anywhere in the file (ISO/IEC 23008-12). Depth and gain maps have XMP items of their own.
 func (m *Metadata) parseHEIF(file, meta fileSection) {
-	if id, ok := exifItemID(meta.findBox("iinf")); ok {
-		item := locateItem(file, meta, id)
-		m.parseExif(item.sliceFrom(4 + item.readFields(4).Int64(4)))
+	m.readHEIFSize(meta)
+	s, iinf := stillParser{Metadata: m}, meta.findBox("iinf")
+	// The list has an entry for each tile, so separate reads could use up the file's limit.
+	list := newMemorySection(iinf.sliceFrom(iinf.readFields(1).ItemInfoOffset()).readPrefix(maxReadSize))
+	for _, infe := range list.isoBoxes() {
+		f := infe.readFields(infe.size)
+		switch version, id, itemType := f.ItemInfo(); {
+		case version < 2:
+		case itemType == "Exif":
+			item := locateItem(file, meta, id)
+			s.addExif(item.sliceFrom(4 + item.bigEndianAt(0, 4)))
+		case itemType == "mime" && strings.Contains(string(f.Unread), "application/rdf+xml"):
+			s.addXMP(locateItem(file, meta, id))
+		}
 	}
+	s.finish()
+	if m.Width != 0 {
+		s.findEmbeddedVideo(file)
+	}
+}
+
+// readHEIFSize reads the size of the primary image. The Exif orientation does not affect the size,
+// because a HEIF image has its own rotation property.
+func (m *Metadata) readHEIFSize(meta fileSection) {
 	primaryID, iprp := meta.readBoxFields("pitm").PrimaryItemID(), meta.findBox("iprp")
 	isPrimaryProperty := map[int]bool{}
 	for id, indexes := range iprp.readBoxFields("ipma").ItemProperties() {
@@ -33,16 +54,6 @@ func (m *Metadata) parseHEIF(file, meta fileSection) {
 	if transposed {
 		m.Width, m.Height = m.Height, m.Width
 	}
-}
-
-// exifItemID returns the ID of the item that holds the Exif data.
-func exifItemID(iinf fileSection) (id int64, ok bool) {
-	for _, infe := range iinf.sliceFrom(iinf.readFields(1).ItemInfoOffset()).isoBoxes() {
-		if version, id, itemType := infe.readFields(min(infe.size, 14)).ItemInfo(); version >= 2 && itemType == "Exif" {
-			return id, true
-		}
-	}
-	return 0, false
 }
 
 // locateItem returns the first extent of an item (ISO/IEC 14496-12, 8.11.3).

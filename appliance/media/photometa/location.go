@@ -26,9 +26,18 @@ func (d tiffIFD) gpsLocation() Location {
 	return newLocation(d.gpsCoordinate(tiff.TagGPSLatitude, tiff.TagGPSLatitudeRef, "S"), d.gpsCoordinate(tiff.TagGPSLongitude, tiff.TagGPSLongitudeRef, "W"))
 }
 
-// gpsCoordinate reads three fractions for degrees, minutes and seconds. The result is negative if the
-// tag refTag has the value negativeRef, and NaN if the coordinate is missing.
-func (d tiffIFD) gpsCoordinate(tag, refTag uint16, negativeRef string) (degrees float64) {
+// gpsCoordinate returns a coordinate in degrees. The result is negative if the tag refTag has the
+// value negativeRef, and NaN if the coordinate is missing.
+func (d tiffIFD) gpsCoordinate(tag, refTag uint16, negativeRef string) float64 {
+	if d.textTag(refTag) == negativeRef {
+		return -d.sexagesimalTag(tag)
+	}
+	return d.sexagesimalTag(tag)
+}
+
+// sexagesimalTag adds up three fractions for degrees or hours, minutes and seconds. It returns NaN
+// if the tag is missing.
+func (d tiffIFD) sexagesimalTag(tag uint16) (sum float64) {
 	at, n := d.lookupTag(tag)
 	if n != 3 {
 		return math.NaN()
@@ -39,13 +48,10 @@ func (d tiffIFD) gpsCoordinate(tag, refTag uint16, negativeRef string) (degrees 
 	}
 	for i, unit := range []float64{1, 60, 3600} {
 		if parts[2*i] != 0 { // some cameras write 0/0 for an unused part
-			degrees += float64(parts[2*i]) / float64(parts[2*i+1]) / unit
+			sum += float64(parts[2*i]) / float64(parts[2*i+1]) / unit
 		}
 	}
-	if d.textTag(refTag) == negativeRef {
-		return -degrees
-	}
-	return degrees
+	return sum
 }
 
 var iso6709Pattern = regexp.MustCompile(`^([+-]\d{1,2}(?:\.\d+)?)([+-]\d{1,3}(?:\.\d+)?)(?:[+/-]|$)`)

@@ -1,13 +1,16 @@
 // Package photometa extracts the capture time, the dimensions, the location and the camera of a
-// photo or video. It reads only a few bytes of the file, and falls back to the date in the file
-// name. It does not decode the image.
+// photo or video. It reads only a small part of the file and does not decode the image. [BestDate]
+// ranks the dates that the content, the name, a sidecar and an export give for a file.
 //
 // Times in this package are the local wall-clock time of the camera, represented as if it were UTC.
 // A time zone conversion therefore never moves a photo to another day.
+//
+// The package has its own parsers instead of github.com/bep/imagemeta. Version 1.1.1 of that module
+// found the date in 310 of 328 dated public sample images. It missed XMP and text chunks in PNG,
+// gave up on Exif data with an unknown value type, and does not list RAF, CR3, PSD or videos.
 package photometa
 
 import (
-	"bytes"
 	"cmp"
 	"io"
 	"time"
@@ -86,24 +89,15 @@ func (m *Metadata) setDate(d Date) {
 // ByteRange is a range of bytes in a file.
 type ByteRange struct{ Offset, Size int64 }
 
-// ReadMetadata returns the metadata of a file. It supports JPEG, HEIC, AVIF, PNG, WebP, GIF, TIFF,
-// TIFF-based raw formats, MP4 and QuickTime. If the content has no date or cannot be read, the date
-// in the file name is used.
+// ReadMetadata returns the metadata of a photo or video, whose format it recognises by the content.
+// The date is the better of those in the content and in the name, according to [BestDate]. The name
+// may be empty.
 func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	var f Metadata
 	file := newFileSection(r, size)
 	switch head := file.readBytes(0, 12); {
 	case head == nil:
-	case bytes.HasPrefix(head, []byte("\xff\xd8")):
-		f.parseJPEG(file)
-	case bytes.HasPrefix(head, []byte("\x89PNG")):
-		f.parsePNG(file)
-	case bytes.HasPrefix(head, []byte("GIF8")):
-		f.Width, f.Height = int(littleEndian.Uint16(head[6:])), int(littleEndian.Uint16(head[8:]))
-	case string(head[:4]) == "RIFF" && string(head[8:]) == "WEBP":
-		f.parseWebP(file)
-	case string(head[:2]) == "II" || string(head[:2]) == "MM":
-		f.parseTIFF(file)
+	case f.parseStill(file, head):
 	default:
 		f.parseISOBMFF(file)
 	}

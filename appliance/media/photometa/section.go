@@ -1,6 +1,7 @@
 package photometa
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 )
@@ -28,6 +29,11 @@ func newFileSection(r io.ReaderAt, size int64) fileSection {
 	return fileSection{r: r, size: max(size, 0), readsLeft: new(maxReadsPerFile)}
 }
 
+// newMemorySection returns a section for data that was decoded from a file.
+func newMemorySection(data []byte) fileSection {
+	return newFileSection(bytes.NewReader(data), int64(len(data)))
+}
+
 // readBytes returns the n bytes at offset at, or nil if they cannot all be read.
 func (s fileSection) readBytes(at, n int64) []byte {
 	if at < 0 || n <= 0 || n > maxReadSize || at > s.size-n || *s.readsLeft <= 0 {
@@ -51,6 +57,22 @@ func (s fileSection) readPrefix(limit int64) (b []byte) {
 		b = append(b, s.readBytes(at, min(end-at, maxReadSize))...)
 	}
 	return b
+}
+
+// bigEndianAt returns the unsigned integer of n bytes at offset at, or zero if it cannot be read.
+func (s fileSection) bigEndianAt(at, n int64) (v int64) {
+	for _, b := range s.readBytes(at, n) {
+		v = v<<8 | int64(b)
+	}
+	return v
+}
+
+// littleEndianAt is like bigEndianAt for the opposite byte order.
+func (s fileSection) littleEndianAt(at, n int64) (v int64) {
+	for i, b := range s.readBytes(at, n) {
+		v |= int64(b) << (8 * i)
+	}
+	return v
 }
 
 // hasPrefix reports whether the section starts with prefix.

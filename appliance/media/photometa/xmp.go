@@ -12,8 +12,9 @@ import (
 
 // Limits on the parsing of one XMP packet. The start of a longer packet is still used.
 const (
-	maxXMPBytes = 1 << 20
-	maxXMPDepth = 64
+	maxXMPBytes      = 1 << 20
+	maxXMPDepth      = 64
+	maxXMPProperties = 1024
 )
 
 const rdfNamespace = "http://www.w3.org/1999/02/22-rdf-syntax-ns#"
@@ -38,47 +39,33 @@ type xmpPacket struct {
 }
 
 // ReadXMPSidecar returns the date, the location and the camera in an XMP sidecar, the ".xmp" file
-// that photo programs write next to a photo. Only a date that is explicitly that of the capture gets
-// the rank of a sidecar. The sidecar's modification date is ignored.
+// that photo programs write next to a photo. The sidecar's modification date is ignored, because
+// it changes with every rating or keyword.
 func ReadXMPSidecar(r io.ReaderAt, size int64) Metadata {
-	var m Metadata
-	x := readXMP(newFileSection(r, size))
-	m.fillFromXMP(x)
+	var x xmpPacket
+	x.read(newFileSection(r, size))
 	dates := x.dates()
-	d := dates.original
-	switch d.Source {
-	case NoDate:
-		d = dates.created
-	case DateFromCapture:
+	d := embeddedDates{original: dates.original, created: dates.created}.best()
+	switch {
+	case d.Source == NoDate:
+	case d.hasTimeOfDay():
 		d.Source = DateFromSidecar
 	default:
 		d.Source = DateFromSidecarDay
 	}
+	m := Metadata{Location: x.location(), Camera: x.camera()}
 	m.setDate(d)
 	return m
 }
 
-// parseXMP adds the information in an XMP packet to m. It keeps a date that is at least as good.
-func (m *Metadata) parseXMP(p fileSection) {
-	x := readXMP(p)
-	m.fillFromXMP(x)
-	m.setDate(BestDate(m.Duration, m.Date(), bestEmbeddedDate(x.dates())))
-}
-
-// fillFromXMP sets the location and the camera, unless m already has them.
-func (m *Metadata) fillFromXMP(x xmpPacket) {
-	m.Location = cmp.Or(m.Location, newLocation(x.coordinate("exif:GPSLatitude"), x.coordinate("exif:GPSLongitude")))
-	m.Camera = cmp.Or(m.Camera, cameraName(x.values["tiff:Make"], x.values["tiff:Model"]))
-}
-
-// readXMP parses an XMP packet. If the XML is invalid, it returns the properties before the error.
-func readXMP(p fileSection) xmpPacket {
+// read adds the properties of a packet that x lacks. It stops at the first error in the XML.
+func (x *xmpPacket) read(p fileSection) {
 	// Removing zero bytes drops padding, and turns the ASCII characters of UTF-16 into UTF-8.
 	text := bytes.ToValidUTF8(bytes.ReplaceAll(p.readPrefix(maxXMPBytes), []byte{0}, nil), nil)
-	decoder := xml.NewDecoder(bytes.NewReader(bytes.Map(func(r rune) rune { return max(r, ' ') }, text)))
+	text = bytes.Map(func(r rune) rune { return max(r, ' ') }, text) // XML forbids control characters
+	decoder := xml.NewDecoder(bytes.NewReader(text))
 	decoder.Strict = false
 	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
-	x := xmpPacket{values: map[string]string{}}
 	var open []xml.Name
 	for len(open) < maxXMPDepth {
 		token, err := decoder.Token()
@@ -99,7 +86,6 @@ func readXMP(p fileSection) xmpPacket {
 			}
 		}
 	}
-	return x
 }
 
 // addProperty records an attribute, or the text of an element, that occurs inside parents.
@@ -111,15 +97,31 @@ func (x *xmpPacket) addProperty(parents []xml.Name, name xml.Name, value []byte)
 	value = bytes.TrimSpace(value)
 	key, text := prefix+":"+name.Local, cleanText(value[:min(len(value), maxTextTagBytes)])
 	if key == "Item:Length" {
-		if n, err := strconv.ParseUint(text, 10, 32); err == nil {
+		if n, err := strconv.ParseUint(text, 10, 32); err == nil && len(x.itemLengths) < maxTrailerItems {
 			x.itemLengths = append(x.itemLengths, int64(n))
 		}
 	} else if n := len(parents); n >= 2 && parents[n-2] == (xml.Name{Space: rdfNamespace, Local: "RDF"}) {
-		x.values[key] = cmp.Or(x.values[key], text)
+		x.setDefault(key, text)
 	}
 }
 
-func (x xmpPacket) dates() embeddedDates {
+// setDefault sets a property unless it already has a value.
+func (x *xmpPacket) setDefault(key, value string) {
+	if x.values == nil {
+		x.values = map[string]string{}
+	}
+	if len(x.values) < maxXMPProperties {
+		x.values[key] = cmp.Or(x.values[key], value)
+	}
+}
+
+func (x *xmpPacket) camera() string { return cameraName(x.values["tiff:Make"], x.values["tiff:Model"]) }
+
+func (x *xmpPacket) location() Location {
+	return newLocation(x.coordinate("exif:GPSLatitude"), x.coordinate("exif:GPSLongitude"))
+}
+
+func (x *xmpPacket) dates() embeddedDates {
 	either := func(a, b string) Date { return firstDate(parseDate(x.values[a]), parseDate(x.values[b])) }
 	return embeddedDates{
 		original: either("exif:DateTimeOriginal", "photoshop:DateCreated"),
@@ -130,7 +132,7 @@ func (x xmpPacket) dates() embeddedDates {
 
 // coordinate returns a GPS coordinate in degrees, or NaN if it is missing. The standard forms are
 // "48,51.5N" and "48,51,30N". Apple Photos writes "48.858", with the hemisphere in a second property.
-func (x xmpPacket) coordinate(key string) (degrees float64) {
+func (x *xmpPacket) coordinate(key string) (degrees float64) {
 	text, unit := x.values[key], 1.0
 	for part := range strings.SplitSeq(strings.TrimRight(text, "NSEW"), ",") {
 		n, err := strconv.ParseFloat(strings.TrimSpace(part), 64)

@@ -33,12 +33,25 @@ const (
 	TagDNGVersion        = 50706
 )
 
+// Tags for the UTC offsets of the Exif dates, and tags that hold other kinds of metadata.
+const (
+	TagXMP                 = 700
+	TagIPTC                = 33723
+	TagPhotoshopResources  = 34377
+	TagOffsetTime          = 36880
+	TagOffsetTimeOriginal  = 36881
+	TagOffsetTimeDigitized = 36882
+	TagMakerNote           = 37500
+)
+
 // Tags of the GPS IFD of Exif 2.32.
 const (
 	TagGPSLatitudeRef  = 1
 	TagGPSLatitude     = 2
 	TagGPSLongitudeRef = 3
 	TagGPSLongitude    = 4
+	TagGPSTimeStamp    = 7
+	TagGPSDateStamp    = 29
 )
 
 // Sizes in bytes of the file header and of an IFD entry.
