@@ -42,18 +42,18 @@ func (s fileSection) findBox(name string) fileSection {
 	return s.subsection(0, 0)
 }
 
-// parseISOBMFF parses an ISO-BMFF file. The file is either a HEIC or AVIF image, which has a
-// top-level meta box, or a video.
-func (m *Metadata) parseISOBMFF(p fileSection) {
+// parseISOImage parses a HEIC or AVIF image, and reports whether the file is one. Such a file
+// describes its image in a top-level meta box.
+func (m *Metadata) parseISOImage(p fileSection) bool {
 	for name, body := range p.isoBoxes() {
 		switch name {
 		case "meta":
 			if m.parseHEIF(p, body.sliceFrom(4)); m.Width != 0 {
-				return
+				return true
 			}
 		case "moov":
-			m.parseVideo(body)
-			return
+			return false
 		}
 	}
+	return !m.TakenAt.IsZero()
 }

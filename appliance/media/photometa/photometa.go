@@ -99,7 +99,7 @@ func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	case head == nil:
 	case f.parseStill(file, head):
 	default:
-		f.parseISOBMFF(file)
+		f.parseContainer(file)
 	}
 	if min(f.Width, f.Height) <= 0 || max(f.Width, f.Height) > maxDimension {
 		f.Width, f.Height = 0, 0

@@ -19,3 +19,22 @@ const (
 // IsUnplayable reports whether browsers are known not to play the video. Other videos can still
 // fail in some browsers: HEVC, for example, needs a hardware decoder.
 func (c VideoCodec) IsUnplayable() bool { return c == CodecUnplayable }
+
+// codecForID returns the codec for the type of an MP4 sample entry or for a Matroska codec ID.
+func codecForID(id string) VideoCodec {
+	switch id {
+	case "":
+		return CodecUnknown
+	case "avc1", "avc3", "dva1", "dvav", "V_MPEG4/ISO/AVC":
+		return CodecH264
+	case "hvc1", "hev1", "dvh1", "dvhe", "V_MPEGH/ISO/HEVC":
+		return CodecHEVC
+	case "vp08", "V_VP8":
+		return CodecVP8
+	case "vp09", "V_VP9":
+		return CodecVP9
+	case "av01", "V_AV1":
+		return CodecAV1
+	}
+	return CodecUnplayable
+}
