@@ -120,7 +120,7 @@ func (v *videoParser) parseEmbeddedXMP(packet fileSection) {
 // chooseDate returns the date of the most reliable source, refined by the others where they agree.
 func (v *videoParser) chooseDate() (best Date) {
 	for _, d := range v.times {
-		if d = v.toLocalTime(d); d.Source == DateFromCapture && isResetClock(d.Time()) {
+		if d = v.toLocalTime(d); d.isResetClock() {
 			d.Source = DateFromResetClock
 		}
 		// A day in local time and a time in UTC can agree although their dates differ.

@@ -123,12 +123,13 @@ func (v *videoParser) parseSonyXML(document []byte) {
 // directory has its own box (https://github.com/lclevy/canon_cr3).
 func (v *videoParser) parseCanonBoxes(boxes fileSection) {
 	var exif Metadata
-	main := exif.parseExif(boxes.findBox("CMT1"))
+	exif.parseExif(boxes.findBox("CMT1"))
 	exif.parseExif(boxes.findBox("CMT2"))
 	exif.Location = firstIFD(boxes.findBox("CMT4")).gpsLocation()
 	v.addEmbedded(timeFromCamera, exif)
 	v.parseMakerBox("CNTH", boxes.findBox("CNTH"))
 	if boxes.findBox("CNCV").hasPrefix("CanonCR3") {
+		main := firstIFD(boxes.findBox("CMT1"))
 		v.setSize(float64(main.intTag(tiff.TagWidth)), float64(main.intTag(tiff.TagHeight)))
 		v.Orientation = exif.Orientation
 		v.applyOrientation()
