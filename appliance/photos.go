@@ -15,6 +15,7 @@ const minFreeSpaceForThumbnails = 128 << 20
 // neither stores thumbnails on disk nor exchanges them with peers.
 func (a *Appliance) newPhotoLibrary() *photos.Library {
 	cfg := photos.Config{ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime, Logger: a.log}
+	cfg.FormatLevel = func() uint64 { return a.raftNode.CircleFormatLevel() }
 	if !a.boxIdentity.IsKeyless {
 		cfg.ThumbnailDir, cfg.HasFreeSpace = filepath.Join(a.cfg.StateDir, statedir.ThumbnailsDir), func() bool { return a.chunkStore.AvailableBytes() > minFreeSpaceForThumbnails }
 		cfg.SpaceLocator, cfg.Box, cfg.Net = a.spaceProvider.SpaceLocator(), a.boxIdentity.ID, a.peerTransport

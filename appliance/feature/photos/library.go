@@ -66,6 +66,8 @@ type Config struct {
 	// SpaceLocator is set.
 	Box ident.BoxID
 	Net thumbsync.Network
+	// FormatLevel returns the format level of the circle. If it is nil, all features are available.
+	FormatLevel func() uint64
 	// Now returns the current time in the time zone of the house. If it is nil, time.Now is used.
 	Now func() time.Time
 	// Logger may be nil.
@@ -144,7 +146,7 @@ type spaceState struct {
 	cachedTimeline      *Timeline
 	storeChangeCount    uint64    // thumbStore's ChangeCount when cachedTimeline was built
 	metadataRequestedAt time.Time // when missing metadata was last requested
-	detailsRequestedAt  time.Time // when missing locations and cameras were last requested
+	outdatedRequestedAt time.Time // when outdated metadata was last requested again
 }
 
 // acquireSpace returns the cached photo timeline and thumbnail store of a space, and keeps them in

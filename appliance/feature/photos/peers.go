@@ -124,16 +124,15 @@ func (l *Library) fetchFromHolders(ctx context.Context, c *spaceState, files []t
 		missing[f.Key] = true
 	}
 	accept := func(item thumbsync.ResponseItem) {
-		if missing[item.Key] && item.Entry.HasDetails {
-			c.thumbStore().AddDetails(item.Key, item.Entry.Details)
-			if _, known := c.thumbStore().Get(item.Key); known && want == thumbsync.OpGetMetadata {
-				delete(missing, item.Key)
-			}
-		}
-		if _, known := c.thumbStore().Get(item.Key); !missing[item.Key] || known && item.JPEG == nil {
+		if !missing[item.Key] {
 			return
 		}
-		if l.storeEntry(c, item); want == thumbsync.OpGetMetadata || item.JPEG != nil {
+		if _, known := c.thumbStore().Get(item.Key); known && item.JPEG == nil {
+			c.thumbStore().PutMetadata(item.Key, item.Entry)
+		} else {
+			l.storeEntry(c, item)
+		}
+		if item.JPEG != nil || want == thumbsync.OpGetMetadata && !item.Entry.IsMetadataOutdated() {
 			delete(missing, item.Key)
 		}
 	}

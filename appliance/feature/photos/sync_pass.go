@@ -79,9 +79,9 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 	if err != nil && !errors.Is(err, errNoFreeSpace) {
 		return r, err
 	}
-	withoutDetails, detailsErr := l.backfillLocationsAndCameras(ctx, c, fs, all, r) // last, so that new photos do not wait for an old library
-	err = cmp.Or(detailsErr, err)
-	r.isComplete = err == nil && failed+withoutDetails+retained+all.CountWithoutMetadata() == 0
+	outdated, backfillErr := l.backfillMetadata(ctx, c, fs, all, r) // last, so that new photos do not wait for an old library
+	err = cmp.Or(backfillErr, err)
+	r.isComplete = err == nil && failed+outdated+retained+all.CountWithoutMetadata() == 0
 	return r, err
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -18,7 +17,6 @@ import (
 	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
-	"redhen/appliance/media/photometa"
 )
 
 // Image sizes in pixels. An image is never larger than the original photo.
@@ -52,7 +50,7 @@ func currentVersion(ctx context.Context, c *spaceState, fs *space.FS, path strin
 	if err != nil {
 		return fileVersion{}, err
 	}
-	if info.IsDir || !photometa.IsPhotoOrVideo(info.Name) {
+	if info.IsDir || !timeline.KindByName(info.Name).IsPhotoOrVideo() {
 		return fileVersion{}, ErrNoThumbnail
 	}
 	return fileVersion{c, timelineFileOf(info), fs}, nil
@@ -177,45 +175,6 @@ func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 // file that a metadata entry describes.
 func isUndecodable(e thumbstore.Entry, path string, size int64) bool {
 	return e.ThumbnailState == thumbstore.StateUnavailable && (e.FailedDecoderVersion >= decoderVersion || !thumbnail.MayHaveThumbnail(path, size))
-}
-
-// loadMetadata returns the metadata entry of a file version. If the entry is unknown, it is read
-// from the file, provided that the content is on this box.
-func (l *Library) loadMetadata(ctx context.Context, j fileVersion) (thumbstore.Entry, error) {
-	if e, known := j.thumbStore().Get(j.Key); known {
-		return e, nil
-	}
-	file, err := j.openFile(ctx)
-	if err != nil {
-		return thumbstore.Entry{}, err
-	}
-	defer file.Close()
-	if !file.StartsLocally() {
-		return thumbstore.Entry{}, space.ErrContentUnavailable
-	}
-	return j.readMetadata(ctx, file)
-}
-
-// readMetadata reads the metadata entry of a file version from its content and stores it.
-func (v fileVersion) readMetadata(ctx context.Context, file *space.File) (thumbstore.Entry, error) {
-	content, info, err := v.fs.StatWithFingerprint(ctx, v.Path)
-	if err != nil {
-		return thumbstore.Entry{}, err
-	} else if info.VersionID != file.Info().VersionID {
-		return thumbstore.Entry{}, space.ErrNotFound
-	}
-	meta, err := v.parseFile(file)
-	if err != nil {
-		return thumbstore.Entry{}, fmt.Errorf("read a photo: %w", err)
-	}
-	e := thumbstore.Entry{
-		ContentHash: binary.BigEndian.Uint64(content.Sum[:]), IsTakenTimeUTC: meta.TakenAtIsUTC, DurationMillis: uint32(meta.Duration / time.Millisecond),
-		Details: thumbstore.NewDetails(meta), HasDetails: true,
-	}
-	if e.Width, e.Height = clampDimensions(meta.Width, meta.Height); !meta.TakenAt.IsZero() {
-		e.TakenUnix = meta.TakenAt.Unix()
-	}
-	return e, v.thumbStore().Put(v.Key, e, nil)
 }
 
 // clampDimensions converts dimensions to the 16-bit values of a metadata entry. It scales a huge

@@ -33,13 +33,14 @@ const (
 	maxEagerMetadataReads    = 64                     // with more unread photos than this, a page is shown without reading their metadata first
 	eagerMetadataReadTimeout = 300 * time.Millisecond // how long a page waits while the metadata of new photos is read
 	refetchInterval          = 10 * time.Second       // delay before missing metadata or a listing is requested again
-	detailsRefetchInterval   = 5 * time.Minute        // delay before locations and cameras are requested again; boxes with an earlier release do not supply them
+	outdatedRefetchInterval  = 5 * time.Minute        // delay before metadata from an earlier release is requested again
 	metadataFetchTimeout     = 5 * time.Second        // how long a page waits for metadata that no background scan will load
 )
 
-// LoadTimeline returns the current photos of a space. It lists only the folders that have changed
-// since the previous call. A photo whose content has not been read yet is dated by its name or its
-// modification time, and may move in a later timeline.
+// LoadTimeline returns the current photos of a space, except those that are hidden or archived (see
+// [timeline.Timeline.Section]). It lists only the folders that have changed since the previous call.
+// A photo whose content has not been read yet is dated by its name or its modification time, and may
+// move in a later timeline.
 func (l *Library) LoadTimeline(ctx context.Context, fs *space.FS) (*Timeline, error) {
 	c, done := l.acquireSpace(fs)
 	defer done()
@@ -77,8 +78,8 @@ func (l *Library) refreshTimeline(ctx context.Context, c *spaceState, fs *space.
 		l.loadMetadataNow(ctx, c, fs, c.cachedTimeline.FilesWithoutMetadata(), c.cachedTimeline.CountWithoutMetadata())
 		l.rebuildIfStale(c)
 	}
-	if forDisplay && !c.hasReplica && c.cachedTimeline.CountWithoutDetails() > 0 && time.Since(c.detailsRequestedAt) > detailsRefetchInterval {
-		l.fetchDetailsNow(ctx, c)
+	if forDisplay && !c.hasReplica && c.cachedTimeline.CountWithOutdatedMetadata() > 0 && time.Since(c.outdatedRequestedAt) > outdatedRefetchInterval {
+		l.refetchOutdated(ctx, c)
 	}
 	return c.cachedTimeline, c.tree, nil
 }
@@ -112,13 +113,12 @@ func (l *Library) loadMetadataNow(ctx context.Context, c *spaceState, fs *space.
 	}
 }
 
-// fetchDetailsNow asks the boxes that store the space for the photo locations and cameras that were
-// missing from the metadata they sent earlier. A box that does not store the space has no
-// background scan that would fetch them.
-func (l *Library) fetchDetailsNow(ctx context.Context, c *spaceState) {
+// refetchOutdated asks the boxes that store the space for newer metadata than they sent earlier. A
+// box that does not store the space has no background scan that would fetch it.
+func (l *Library) refetchOutdated(ctx context.Context, c *spaceState) {
 	ctx, cancel := context.WithTimeout(ctx, metadataFetchTimeout)
 	defer cancel()
-	l.fetchFromHolders(ctx, c, slices.Collect(c.cachedTimeline.FilesWithoutDetails()), thumbsync.OpGetMetadata)
-	c.detailsRequestedAt = time.Now()
+	l.fetchFromHolders(ctx, c, slices.Collect(c.cachedTimeline.FilesWithOutdatedMetadata()), thumbsync.OpGetMetadata)
+	c.outdatedRequestedAt = time.Now()
 	l.rebuildIfStale(c)
 }

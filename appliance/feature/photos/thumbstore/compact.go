@@ -50,14 +50,14 @@ func (s *Store) NeedsCompaction() bool {
 	defer s.mu.RUnlock()
 	live := int64(0)
 	for _, e := range s.entries {
-		live += RecordSize + e.thumbnailExtent.paddedSize()
+		live += maxEntryBytes + e.thumbnailExtent.paddedSize()
 	}
 	all := s.files.records.appendOffset + s.files.thumbnails.appendOffset
-	return all > live+live/2+deadBytesAllowance || s.files.records.appendOffset > 4*RecordSize*int64(len(s.entries))+deadBytesAllowance || live == 0 && all > 0
+	return all > live+live/2+deadBytesAllowance || s.files.records.appendOffset > 4*maxEntryBytes*int64(len(s.entries))+deadBytesAllowance || live == 0 && all > 0
 }
 
 // Compact rewrites the store's files without their deleted or superseded data. The store remains
-// usable meanwhile. Only one call to Compact or Sweep may run at a time.
+// usable meanwhile. Only one call to Compact, Sweep or UpdateThumbnail may run at a time.
 func (s *Store) Compact(ctx context.Context) (err error) {
 	next, err := s.openFiles(statedir.SuffixNew, os.O_CREATE|os.O_TRUNC)
 	if err == nil {
@@ -138,7 +138,7 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 		} else if e.thumbnailExtent.size > 0 {
 			e.thumbnailExtent = moved[key]
 		}
-		entries[key], records = e, appendRecord(records, key, e)
+		entries[key], records = e, appendDiskRecords(records, key, e)
 	}
 	if err := next.records.append(records); err != nil {
 		return err

@@ -3,6 +3,7 @@ package thumbstore
 import (
 	"hash/crc32"
 	"math"
+	"strings"
 
 	"redhen/appliance/media/photometa"
 )
@@ -49,14 +50,9 @@ func parseDetails(b []byte) Details {
 	return Details{Position{int32(bigEndian.Uint32(b)), int32(bigEndian.Uint32(b[4:]))}, CameraID(bigEndian.Uint32(b[8:]))}
 }
 
-// AddDetails adds the location and the camera to an entry that an earlier release stored without
-// them, and keeps the entry's thumbnail. It does nothing if there is no entry for key or if the
-// entry already has them.
-func (s *Store) AddDetails(key Key, d Details) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if e, known := s.entries[key]; known && !e.HasDetails {
-		e.Details, e.HasDetails = d, true
-		s.setEntry(key, e)
-	}
-}
+// ShotID is a hash of the content identifier that an iPhone writes into both files of a live photo.
+// Zero means that a file has none.
+type ShotID uint32
+
+// ShotIDFor returns the ID for a content identifier, which is a UUID in either case.
+func ShotIDFor(contentID string) ShotID { return ShotID(checksum([]byte(strings.ToUpper(contentID)))) }

@@ -1,11 +1,11 @@
 package thumbstore
 
 import (
+	"cmp"
 	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 
+	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -45,16 +45,29 @@ type Entry struct {
 	DurationMillis uint32
 	// Width and Height are the dimensions of the upright image. They are zero if unknown.
 	Width, Height uint16
-	// Details is valid if HasDetails is true. Earlier releases create entries without details.
+	// Details and Shot are zero if the file does not contain them.
 	Details Details
+	Shot    ShotID
 
 	thumbnailExtent         fileExtent
 	missingSinceUnixMinutes uint32 // when the file version was first found missing from the space, in minutes since 1970; 0 if present
 
 	// IsTakenTimeUTC reports whether TakenUnix is in UTC rather than local wall-clock time.
 	IsTakenTimeUTC bool
-	HasDetails     bool
-	ThumbnailState ThumbnailState
+	// DateSource and UTCOffset also describe TakenUnix. [Entry.Date] combines these fields.
+	DateSource photometa.DateSource
+	UTCOffset  photometa.UTCOffset
+	// ParserVersion is the [CurrentParserVersion] of the release that read the file.
+	ParserVersion uint8
+	// IsNotMedia reports that the content is no photo or video, whatever the name suggests.
+	IsNotMedia bool
+	// HasEmbeddedVideo is true for a motion photo, and IsUnplayable for a video that no browser plays.
+	HasEmbeddedVideo, IsUnplayable bool
+
+	// NeedsThumbnailCheck reports that the thumbnail comes from a release that ignored some colour
+	// profiles and orientations. See [Store.UpdateThumbnail].
+	NeedsThumbnailCheck bool
+	ThumbnailState      ThumbnailState
 	// FailedDecoderVersion is the version of the image decoders that failed on the file and thus
 	// set ThumbnailState to StateUnavailable. It is zero if no decoder handles the file.
 	FailedDecoderVersion uint8
@@ -62,66 +75,32 @@ type Entry struct {
 
 // withoutThumbnail returns a copy of e that is in StatePending and has no stored thumbnail.
 func (e Entry) withoutThumbnail() Entry {
-	e.ThumbnailState, e.thumbnailExtent = StatePending, fileExtent{}
+	e.ThumbnailState, e.thumbnailExtent, e.NeedsThumbnailCheck = StatePending, fileExtent{}, false
 	return e
 }
 
-// RecordSize is the size in bytes of an encoded entry and its key, both on disk and between boxes.
-const RecordSize = 64
+// CurrentParserVersion is incremented when a release extracts more or better metadata than the
+// previous one. Files are then read again. Entries from releases at format level 2 have version 0.
+const CurrentParserVersion = 1
 
-const recordFormatVersion = 1
+// IsMetadataOutdated reports whether an earlier release has read the file.
+func (e Entry) IsMetadataOutdated() bool { return e.ParserVersion < CurrentParserVersion }
 
-// The flags of a record.
-const (
-	flagIsUTC = 1 << iota
-	flagHasDetails
-)
-
-var bigEndian = binary.BigEndian
-
-func checksum(b []byte) uint32 { return crc32.ChecksumIEEE(b) }
-
-// AppendEntry appends to b the record of an entry for transfer to another box. It omits the fields
-// that are local to this box.
-func AppendEntry(b []byte, key Key, e Entry) []byte {
-	e.thumbnailExtent, e.missingSinceUnixMinutes = fileExtent{}, 0
-	return appendRecord(b, key, e)
+// Date returns the date in the file's content. It is zero if there is none.
+func (e Entry) Date() photometa.Date {
+	if e.TakenUnix == 0 {
+		return photometa.Date{}
+	}
+	source := cmp.Or(e.DateSource, photometa.DateFromCapture) // parser version 0 recorded no source
+	return photometa.Date{Unix: e.TakenUnix, Source: source, IsUTC: e.IsTakenTimeUTC, UTCOffset: e.UTCOffset}
 }
 
-// ParseEntry decodes a record written by [AppendEntry].
-func ParseEntry(b []byte) (key Key, e Entry, ok bool) {
-	key, e, ok = parseRecord(b)
-	e.thumbnailExtent, e.missingSinceUnixMinutes = fileExtent{}, 0
-	return key, e, ok && e.ThumbnailState != stateTombstone
-}
-
-func appendRecord(b []byte, key Key, e Entry) []byte {
-	r := make([]byte, 4, RecordSize)
-	if r[0], r[1], r[2] = recordFormatVersion, byte(e.ThumbnailState), e.FailedDecoderVersion; e.IsTakenTimeUTC {
-		r[3] |= flagIsUTC
+// withMetadataOf returns an entry with the metadata of other and the thumbnail of e.
+func (e Entry) withMetadataOf(other Entry) Entry {
+	other.ThumbnailState, other.FailedDecoderVersion, other.NeedsThumbnailCheck = e.ThumbnailState, e.FailedDecoderVersion, e.NeedsThumbnailCheck
+	other.thumbnailExtent, other.missingSinceUnixMinutes = e.thumbnailExtent, e.missingSinceUnixMinutes
+	if other.Width == 0 { // the dimensions of e may be those of its thumbnail
+		other.Width, other.Height = e.Width, e.Height
 	}
-	if e.HasDetails {
-		r[3] |= flagHasDetails
-	}
-	r = bigEndian.AppendUint64(bigEndian.AppendUint64(bigEndian.AppendUint64(r, uint64(key)), e.ContentHash), uint64(e.TakenUnix))
-	r = bigEndian.AppendUint16(bigEndian.AppendUint16(bigEndian.AppendUint32(r, e.DurationMillis), e.Width), e.Height)
-	r = bigEndian.AppendUint32(bigEndian.AppendUint32(bigEndian.AppendUint32(r, e.thumbnailExtent.blockOffset), e.thumbnailExtent.size), e.missingSinceUnixMinutes)
-	r = e.Details.appendTo(r)
-	return append(b, bigEndian.AppendUint32(r, checksum(r))...)
-}
-
-// parseRecord decodes the record of one photo's metadata, including the fields that are meaningful
-// only on this box and are never sent to others. It returns false if the record is truncated,
-// corrupt or in an unknown format.
-func parseRecord(b []byte) (key Key, e Entry, ok bool) {
-	if len(b) < RecordSize || b[0] != recordFormatVersion || ThumbnailState(b[1]) > stateTombstone || checksum(b[:RecordSize-4]) != bigEndian.Uint32(b[RecordSize-4:]) {
-		return 0, Entry{}, false
-	}
-	e = Entry{
-		ThumbnailState: ThumbnailState(b[1]), FailedDecoderVersion: b[2], IsTakenTimeUTC: b[3]&flagIsUTC != 0, ContentHash: bigEndian.Uint64(b[12:]), TakenUnix: int64(bigEndian.Uint64(b[20:])),
-		DurationMillis: bigEndian.Uint32(b[28:]), Width: bigEndian.Uint16(b[32:]), Height: bigEndian.Uint16(b[34:]),
-		thumbnailExtent: fileExtent{bigEndian.Uint32(b[36:]), bigEndian.Uint32(b[40:])}, missingSinceUnixMinutes: bigEndian.Uint32(b[44:]),
-		Details: parseDetails(b[48:]), HasDetails: b[3]&flagHasDetails != 0,
-	}
-	return Key(bigEndian.Uint64(b[4:])), e, e.thumbnailExtent.size <= MaxThumbnailBytes
+	return other
 }

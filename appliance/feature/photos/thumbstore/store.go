@@ -96,17 +96,30 @@ func (s *Store) loadEntries() {
 			continue
 		}
 		for b := block[:n]; len(b) >= RecordSize; b = b[RecordSize:] {
-			key, e, ok := parseRecord(b)
-			switch {
-			case !ok:
-			case e.ThumbnailState == stateTombstone:
-				delete(s.entries, key)
-			case e.ThumbnailState == StateGenerated && e.thumbnailExtent.endOffset() > s.files.thumbnails.appendOffset:
-				s.entries[key] = e.withoutThumbnail()
-			default:
-				s.entries[key] = e
-			}
+			s.loadRecord(b)
 		}
+	}
+}
+
+// loadRecord applies one record. An entry whose extension record is lost counts as outdated, so its
+// file is read again.
+func (s *Store) loadRecord(b []byte) {
+	if key, e, fields, ok := parseRecord(b, extensionRecord); ok {
+		if base, known := s.entries[key]; known {
+			s.entries[key] = base.withMetadataOf(e.withExtensionFields(fields))
+		}
+		return
+	}
+	key, e, fields, ok := parseRecord(b, baseRecord)
+	e.thumbnailExtent, e.missingSinceUnixMinutes = fileExtent{fields[0], fields[1]}, fields[2]
+	switch {
+	case !ok:
+	case e.ThumbnailState == stateTombstone:
+		delete(s.entries, key)
+	case e.ThumbnailState == StateGenerated && e.thumbnailExtent.endOffset() > s.files.thumbnails.appendOffset:
+		s.entries[key] = e.withoutThumbnail()
+	default:
+		s.entries[key] = e
 	}
 }
 
@@ -135,12 +148,12 @@ func (s *Store) ChangeCount() uint64 {
 }
 
 // FindByContentHash returns the key of a file version that has the given content hash and a
-// thumbnail in this store.
+// thumbnail in this store that needs no check.
 func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for key, e := range s.entries {
-		if e.ContentHash == content && e.thumbnailExtent.size > 0 {
+		if e.ContentHash == content && e.thumbnailExtent.size > 0 && !e.NeedsThumbnailCheck {
 			return key, true
 		}
 	}
@@ -176,8 +189,11 @@ func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 	if old.thumbnailExtent.size > 0 {
 		return nil
 	}
-	if !e.HasDetails { // the entry may come from a box with an earlier release
-		e.Details, e.HasDetails = old.Details, old.HasDetails
+	if e.ParserVersion < old.ParserVersion { // the entry comes from a box with an earlier release
+		e = e.withMetadataOf(old)
+	}
+	if jpeg == nil && e.ThumbnailState != StateGenerated {
+		e.NeedsThumbnailCheck = false
 	}
 	if e.thumbnailExtent, e.missingSinceUnixMinutes = (fileExtent{}), 0; jpeg != nil {
 		e.ThumbnailState = StateGenerated
@@ -194,6 +210,40 @@ func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 	return err
 }
 
+// PutMetadata stores the metadata in e, unless the store has metadata from the same or a later
+// parser. It leaves the thumbnail and its state unchanged, and returns the resulting entry.
+func (s *Store) PutMetadata(key Key, e Entry) Entry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if old, known := s.entries[key]; !known || old.ParserVersion < e.ParserVersion {
+		s.setEntry(key, old.withMetadataOf(e))
+	}
+	return s.entries[key]
+}
+
+// UpdateThumbnail completes the check of a thumbnail from an earlier release. It replaces the
+// thumbnail with jpeg, or keeps it if jpeg is nil. After an error, the entry is unchanged.
+func (s *Store) UpdateThumbnail(key Key, jpeg []byte) (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.entries[key]
+	if !e.NeedsThumbnailCheck {
+		return nil
+	}
+	if old := e.thumbnailExtent; jpeg != nil {
+		if err = s.ensureWritable(); err == nil {
+			e.thumbnailExtent, err = s.files.appendThumbnail(key, jpeg)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrNotStored, err)
+		}
+		s.files.wipeThumbnail(key, old)
+	}
+	e.NeedsThumbnailCheck = false
+	s.setEntry(key, e)
+	return nil
+}
+
 // setEntry updates an entry in memory and, on a best-effort basis, on disk. The caller must hold
 // mu.
 func (s *Store) setEntry(key Key, e Entry) {
@@ -203,7 +253,7 @@ func (s *Store) setEntry(key Key, e Entry) {
 		s.entries[key] = e
 	}
 	if s.cfg.Path != "" && s.ensureWritable() == nil {
-		s.files.records.append(appendRecord(nil, key, e)) // on failure, the entry is merely missing after a restart
+		s.files.records.append(appendDiskRecords(nil, key, e)) // on failure, the entry is merely missing after a restart
 	}
 }
 

@@ -2,13 +2,13 @@ package timeline
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"redhen/appliance/feature/photos/thumbstore"
+	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 )
 
@@ -25,26 +25,40 @@ type gridItem struct {
 	takenUnix                    int64
 	contentHash                  uint64 // zero if unknown
 	details                      thumbstore.Details
-	fileIndex                    int32 // index in dir.files, as are liveVideoIndex and rawFileIndex
+	fileIndex                    int32 // index in dir.files, as are the next three fields
 	liveVideoIndex, rawFileIndex int32 // -1 if there is none
+	originalIndex                int32 // -1 unless the file is an edited copy
 	durationMillis               uint32
 	width, height                uint16
 	identicalFileCount           uint16
 	thumbState                   thumbstore.ThumbnailState
-	dateSource                   DateSource
+	dateSource                   photometa.DateSource
+	isUTC                        bool // takenUnix has yet to be converted to wall-clock time
+	utcOffset                    photometa.UTCOffset
+	visibility                   photometa.Visibility
+	hasEmbeddedVideo             bool
+	isUnplayable                 bool
 	starred                      bool
 }
+
+// noItem replaces an index for a file that belongs to no item: a sidecar without a photo, or a file
+// whose content is no photo or video.
+const noItem = -1
 
 // photoIndex holds the sorted items for all photos of a space. Filtered timelines share it.
 type photoIndex struct {
 	tree                 *Tree
 	items                []gridItem
+	sections             [photometa.Hidden + 1]*Timeline
+	folders              []*folderNode         // the folders that have files, in the order of firstFileIndex
 	firstFileIndex       map[*folderNode]int32 // index of each folder's first file among all files of the tree
 	itemIndexOfFile      []int32               // for each file of the tree, the index in items of the tile that shows it
-	duplicateGroups      [][]fileRef           // groups of files with identical content
-	filesWithoutMetadata []fileRef             // files without metadata, newest first
-	filesWithoutDetails  []fileRef             // files with metadata from an earlier release
-	places               func() placeIndex     // looks up the places on the first call
+	nextFileOfItem       []int32               // for each file, the next one in a list that starts at the shown file, or -1
+	roleOfFile           []FileRole
+	duplicateGroups      [][]fileRef       // groups of files with identical content
+	filesWithoutMetadata []fileRef         // files without metadata, newest first
+	outdatedFiles        []fileRef         // files with metadata from an earlier release
+	places               func() placeIndex // looks up the places on the first call
 }
 
 // fileRef refers to a file by its folder and its index in that folder.
@@ -55,147 +69,131 @@ type fileRef struct {
 
 func (g *gridItem) primaryFile() fileRef { return fileRef{g.dir, g.fileIndex} }
 func (r fileRef) resolve() *mediaFile    { return &r.dir.files[r.fileIndex] }
+func (r fileRef) path() string           { return r.dir.fileAt(r.fileIndex).Path }
 
-// timelineBuilder builds a Timeline. It creates one gridItem per file and then merges duplicates,
-// Live Photo videos and raw files into the item of their photo.
+// timelineBuilder builds a Timeline. It creates one gridItem per file and then merges the files of
+// each shot into one item.
 type timelineBuilder struct {
 	photoIndex
-	fileItems            []gridItem
-	representativeOfFile []int32 // for each file, the file whose tile shows it, possibly itself
+	fileItems []gridItem
+	files     []groupingState // has the same indexes as fileItems
 }
 
-// Build sorts the photos of a tree into a timeline. File modification times, and the times of
-// videos that do not record their time zone, are converted to wall-clock time in zone.
+// groupingState holds the data about a file that is needed only while a timeline is built.
+type groupingState struct {
+	clock       cameraTime
+	shot        thumbstore.ShotID
+	parent      int32 // the file into which this one was merged, the file itself, or noItem
+	hasMetadata bool
+}
+
+// Build sorts the photos of a tree into a timeline, and returns the section with the visible ones.
+// File modification times, and times in UTC for which no other zone can be found, are converted to
+// wall-clock time in zone.
 func Build(t *Tree, metadata MetadataSource, zone *time.Location) *Timeline {
-	b := &timelineBuilder{photoIndex: photoIndex{tree: t, firstFileIndex: map[*folderNode]int32{}}}
-	n := 0
-	for f := range t.photoFolders() {
-		b.firstFileIndex[f] = int32(n)
-		n += len(f.files)
-	}
-	b.fileItems, b.representativeOfFile = make([]gridItem, 0, n), make([]int32, 0, n)
-	for f := range t.photoFolders() {
+	b := newTimelineBuilder(t)
+	for _, f := range b.folders {
 		b.addFolder(f, metadata, zone)
-		b.attachCompanions(f)
+	}
+	resolveUTCTimes(b.fileItems, zone)
+	b.hideUnreadRelatives()
+	for _, f := range b.folders {
+		b.groupFolder(f)
 	}
 	slices.SortFunc(b.filesWithoutMetadata, func(x, y fileRef) int {
 		return compareNewestFirst(&b.fileItems[b.globalFileIndex(x)], &b.fileItems[b.globalFileIndex(y)])
 	})
-	slices.Reverse(b.filesWithoutDetails) // paths tend to sort by date, so newer photos come first
+	slices.Reverse(b.outdatedFiles) // paths tend to sort by date, so newer photos come first
 	b.mergeDuplicates()
 	b.sortItems()
+	b.linkFilesToItems()
 	all := b.photoIndex // copy, so that the rest of the builder can be garbage collected
 	all.places = sync.OnceValue(func() placeIndex { return t.placeCache.lookUp(all.items) })
-	return newTimeline(&all, nil)
+	all.splitSections()
+	return all.sections[photometa.Visible]
+}
+
+func newTimelineBuilder(t *Tree) *timelineBuilder {
+	b := &timelineBuilder{photoIndex: photoIndex{tree: t, folders: slices.Collect(t.photoFolders()), firstFileIndex: map[*folderNode]int32{}}}
+	n := 0
+	for _, f := range b.folders {
+		b.firstFileIndex[f] = int32(n)
+		n += len(f.files)
+	}
+	b.fileItems, b.files, b.roleOfFile = make([]gridItem, 0, n), make([]groupingState, 0, n), make([]FileRole, n)
+	return b
 }
 
 // globalFileIndex returns the index of a file among all files of the tree.
 func (pi *photoIndex) globalFileIndex(r fileRef) int32 { return pi.firstFileIndex[r.dir] + r.fileIndex }
 
 func (b *timelineBuilder) addFolder(f *folderNode, metadata MetadataSource, zone *time.Location) {
-	for i, x := range f.files {
+	sidecars := f.sidecarValues(metadata)
+	for i := range int32(len(f.files)) {
+		x, r := &f.files[i], fileRef{f, i}
 		e, known := metadata.Get(x.key)
 		if !known {
-			b.filesWithoutMetadata = append(b.filesWithoutMetadata, fileRef{f, int32(i)})
-		} else if !e.HasDetails {
-			b.filesWithoutDetails = append(b.filesWithoutDetails, fileRef{f, int32(i)})
+			b.filesWithoutMetadata = append(b.filesWithoutMetadata, r)
+		} else if e.IsMetadataOutdated() {
+			b.outdatedFiles = append(b.outdatedFiles, r)
 		}
-		m := gridItem{
-			dir: f, fileIndex: int32(i), liveVideoIndex: -1, rawFileIndex: -1, identicalFileCount: 1, starred: x.starred,
-			durationMillis: e.DurationMillis, width: e.Width, height: e.Height, thumbState: e.ThumbnailState, contentHash: e.ContentHash, details: e.Details,
-		}
-		m.details.Position = cmp.Or(m.details.Position, x.importedPosition)
-		m.takenUnix, m.dateSource = captureDate(x, e, zone)
-		b.representativeOfFile = append(b.representativeOfFile, int32(len(b.fileItems)))
-		b.fileItems = append(b.fileItems, m)
-	}
-}
-
-// captureDate returns the date of a file and the source of that date. In order of preference, it
-// uses a date set explicitly, the embedded metadata, the file name, and the modification time.
-func captureDate(x mediaFile, e thumbstore.Entry, zone *time.Location) (int64, DateSource) {
-	switch {
-	case x.dateSource == DateFromModTime && e.TakenUnix == 0:
-		return toWallClock(x.dateUnix, zone), DateFromModTime
-	case x.dateSource == DateSetExplicitly || e.TakenUnix == 0:
-		return x.dateUnix, x.dateSource
-	case !e.IsTakenTimeUTC:
-		return e.TakenUnix, DateFromMetadata
-	}
-	facts := photometa.Metadata{TakenAt: time.Unix(e.TakenUnix, 0), TakenAtIsUTC: true, Duration: time.Duration(e.DurationMillis) * time.Millisecond}
-	if x.dateSource == DateFromFileName && !facts.WithFileNameDate(time.Unix(x.dateUnix, 0)).TakenAtIsUTC {
-		return x.dateUnix, DateFromMetadata
-	}
-	return toWallClock(e.TakenUnix, zone), DateFromMetadata
-}
-
-const (
-	maxLiveVideoMillis   = 7000      // length of the longest video that can be part of a Live Photo
-	maxZoneOffsetSeconds = 26 * 3600 // seconds; the largest difference between any two time zones
-)
-
-// attachCompanions attaches Live Photo videos and raw files to the photos with the same base name.
-// Cameras reuse file numbers, so matching names may be a coincidence. A long video, or a file from
-// another day, therefore remains a separate item.
-func (b *timelineBuilder) attachCompanions(f *folderNode) {
-	first := b.firstFileIndex[f]
-	for i, x := range f.files {
-		if x.companionPhotoIndex < 0 {
+		if x.kind == filetype.Sidecar || e.IsNotMedia || x.isAmbiguous && !known {
+			b.files, b.fileItems = append(b.files, groupingState{parent: noItem}), append(b.fileItems, gridItem{dir: f, fileIndex: i})
 			continue
 		}
-		part, photo := &b.fileItems[first+int32(i)], &b.fileItems[first+x.companionPhotoIndex]
-		slot := &photo.liveVideoIndex
-		if x.kind == photometa.RawPhoto {
-			slot = &photo.rawFileIndex
-		}
-		otherDay := part.dateSource == DateFromMetadata && photo.dateSource == DateFromMetadata && max(part.takenUnix-photo.takenUnix, photo.takenUnix-part.takenUnix) > maxZoneOffsetSeconds
-		if *slot < 0 && !otherDay && part.durationMillis <= maxLiveVideoMillis {
-			*slot, b.representativeOfFile[first+int32(i)] = int32(i), first+x.companionPhotoIndex
-			photo.starred = photo.starred || part.starred
-		}
+		b.files = append(b.files, groupingState{cameraTimeOf(x, e), e.Shot, int32(len(b.files)), known})
+		b.fileItems = append(b.fileItems, newGridItem(r, e, sidecars[i], zone))
 	}
 }
 
-// mergeDuplicates finds the groups of files with identical content and lets one file represent each
-// group.
-func (b *timelineBuilder) mergeDuplicates() {
-	firstWithContent, groups := make(map[uint64]int32, len(b.fileItems)), map[int32][]int32{}
-	for i := range int32(len(b.fileItems)) {
-		content := b.fileItems[i].contentHash
-		if first, ok := firstWithContent[content]; ok {
-			groups[first] = append(groups[first], i)
-		} else if content != 0 {
-			firstWithContent[content] = i
-		}
+func newGridItem(r fileRef, e thumbstore.Entry, sidecar sidecarValues, zone *time.Location) gridItem {
+	x := r.resolve()
+	m := gridItem{
+		dir: r.dir, fileIndex: r.fileIndex, liveVideoIndex: -1, rawFileIndex: -1, originalIndex: -1, identicalFileCount: 1,
+		starred: x.starred, visibility: x.visibility, hasEmbeddedVideo: e.HasEmbeddedVideo, isUnplayable: e.IsUnplayable,
+		durationMillis: e.DurationMillis, width: e.Width, height: e.Height, thumbState: e.ThumbnailState, contentHash: e.ContentHash, details: e.Details,
 	}
-	for _, first := range slices.Sorted(maps.Keys(groups)) {
-		b.mergeDuplicateGroup(append(groups[first], first))
-	}
+	m.details.Position = cmp.Or(sidecar.position, m.details.Position, x.importedPosition)
+	m.setDate(zone, x.date(), sidecar.date, e.Date())
+	return m
 }
 
-func (b *timelineBuilder) mergeDuplicateGroup(duplicates []int32) {
-	slices.SortFunc(duplicates, b.compareDuplicates)
-	best, group := &b.fileItems[duplicates[0]], make([]fileRef, len(duplicates))
-	for i, n := range duplicates {
-		group[i] = b.fileItems[n].primaryFile()
-		if i > 0 && b.representativeOfFile[n] == n {
-			b.representativeOfFile[n] = duplicates[0]
-			best.starred = best.starred || b.fileItems[n].starred
-		}
-	}
-	best.identicalFileCount = uint16(min(len(duplicates), 1<<16-1))
-	b.duplicateGroups = append(b.duplicateGroups, group)
+// sidecarValues holds what the XMP sidecars of a file say about it.
+type sidecarValues struct {
+	date     photometa.Date
+	position thumbstore.Position
 }
 
-// compareDuplicates orders two files with identical content so that the one that the timeline
-// should show comes first. It prefers, in this order, the file that is a companion (Live Photo
-// video or raw file) of a photo, has the more reliable date, has more companions, and is older.
-func (b *timelineBuilder) compareDuplicates(i, j int32) int {
-	x, y := &b.fileItems[i], &b.fileItems[j]
-	alone := func(n int32) int { return boolToInt(b.representativeOfFile[n] == n) }
-	parts := func(m *gridItem) int { return boolToInt(m.liveVideoIndex >= 0) + boolToInt(m.rawFileIndex >= 0) }
-	return cmp.Or(alone(i)-alone(j), int(x.dateSource)-int(y.dateSource), parts(y)-parts(x), cmp.Compare(x.takenUnix, y.takenUnix),
-		len(x.primaryFile().resolve().name)-len(y.primaryFile().resolve().name), cmp.Compare(i, j))
+// sidecarValues returns the values of the folder's sidecars by the index of the described file. A
+// sidecar has a metadata entry of its own, so a new version is read like any new file.
+func (f *folderNode) sidecarValues(metadata MetadataSource) map[int32]sidecarValues {
+	values := map[int32]sidecarValues{}
+	for _, c := range f.candidates {
+		if c.match == sidecarName {
+			e, _ := metadata.Get(f.files[c.file].key)
+			other := values[c.target]
+			values[c.target] = sidecarValues{photometa.BestDate(0, other.date, e.Date()), cmp.Or(other.position, e.Details.Position)}
+		}
+	}
+	return values
+}
+
+// isShown reports whether a file has an item of its own so far.
+func (b *timelineBuilder) isShown(file int32) bool { return b.files[file].parent == file }
+
+// root returns the shown file of the item to which a file belongs so far, or noItem.
+func (b *timelineBuilder) root(file int32) int32 {
+	for file != noItem && !b.isShown(file) {
+		file = b.files[file].parent
+	}
+	return file
+}
+
+// merge makes the item of the shown file from a part of the item of the shown file into.
+func (b *timelineBuilder) merge(from, into int32) {
+	part, item := &b.fileItems[from], &b.fileItems[into]
+	item.starred, item.visibility = item.starred || part.starred, max(item.visibility, part.visibility)
+	b.files[from].parent = into
 }
 
 func boolToInt(is bool) int {
@@ -206,16 +204,16 @@ func boolToInt(is bool) int {
 }
 
 // sortItems fills b.items, newest first, with the items that were not merged into another item. It
-// also records in b.itemIndexOfFile which item shows each file.
+// also records in b.itemIndexOfFile the item of each shown file.
 func (b *timelineBuilder) sortItems() {
 	type sortKey struct { // much smaller than an item, so that sorting stays in the processor's cache
 		takenUnix int64
 		file      int32
 	}
 	shown := make([]sortKey, 0, len(b.fileItems))
-	for i, of := range slices.Backward(b.representativeOfFile) {
-		if of == int32(i) {
-			shown = append(shown, sortKey{b.fileItems[i].takenUnix, of})
+	for i := int32(len(b.files)) - 1; i >= 0; i-- {
+		if b.isShown(i) {
+			shown = append(shown, sortKey{b.fileItems[i].takenUnix, i})
 		}
 	}
 	slices.SortFunc(shown, func(x, y sortKey) int {
@@ -228,11 +226,24 @@ func (b *timelineBuilder) sortItems() {
 	for at, key := range shown {
 		b.items[at], b.itemIndexOfFile[key.file] = b.fileItems[key.file], int32(at)
 	}
-	for i, n := range b.representativeOfFile {
-		for b.representativeOfFile[n] != n { // follow chains, such as from a Live Photo video to its photo to that photo's duplicate
-			n = b.representativeOfFile[n]
+}
+
+// linkFilesToItems records the item and the final role of every file that is not shown.
+func (b *timelineBuilder) linkFilesToItems() {
+	b.nextFileOfItem = slices.Repeat([]int32{-1}, len(b.files))
+	for file := range int32(len(b.files)) {
+		switch shown := b.root(file); shown {
+		case noItem:
+			b.itemIndexOfFile[file] = noItem
+		case file:
+			b.roleOfFile[file] = RoleShown
+		default:
+			b.itemIndexOfFile[file] = b.itemIndexOfFile[shown]
+			b.nextFileOfItem[file], b.nextFileOfItem[shown] = b.nextFileOfItem[shown], file
+			if b.roleOfFile[file] == RoleShown { // every other kind of merged file has its role by now
+				b.roleOfFile[file] = RoleOtherEdit
+			}
 		}
-		b.itemIndexOfFile[i] = b.itemIndexOfFile[n]
 	}
 }
 

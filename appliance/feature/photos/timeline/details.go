@@ -92,13 +92,13 @@ func (o *Timeline) PlaceCounts() map[places.Place]int {
 // Place returns the place at which the photo was taken. It is zero if the photo has no location.
 func (ph Photo) Place() places.Place { return cellAt(ph.Location).place() }
 
-// NewestFilePerCamera iterates over the cameras of all items, including those that a filter has excluded.
+// NewestFilePerCamera iterates over the cameras of the items.
 // It yields the newest file from each camera, and begins with the camera that was used last.
 func (o *Timeline) NewestFilePerCamera() iter.Seq2[thumbstore.CameraID, File] {
 	return func(yield func(thumbstore.CameraID, File) bool) {
 		seen, previous := map[thumbstore.CameraID]bool{0: true}, thumbstore.CameraID(0)
-		for i := range o.index.items {
-			m := &o.index.items[i]
+		for i := range o.Len() {
+			m := o.itemAt(i)
 			if id := m.details.Camera; id != previous && !seen[id] {
 				if seen[id] = true; !yield(id, m.dir.fileAt(m.fileIndex)) {
 					return
@@ -109,12 +109,11 @@ func (o *Timeline) NewestFilePerCamera() iter.Seq2[thumbstore.CameraID, File] {
 	}
 }
 
-// FilesWithoutDetails iterates over the files whose metadata was read by an earlier release, which
-// did not read the location and the camera.
-func (o *Timeline) FilesWithoutDetails() iter.Seq[File] { return filesOf(o.index.filesWithoutDetails) }
+// FilesWithOutdatedMetadata iterates over the files whose metadata was read by an earlier release.
+func (o *Timeline) FilesWithOutdatedMetadata() iter.Seq[File] { return filesOf(o.index.outdatedFiles) }
 
-// CountWithoutDetails returns the number of files in [Timeline.FilesWithoutDetails].
-func (o *Timeline) CountWithoutDetails() int { return len(o.index.filesWithoutDetails) }
+// CountWithOutdatedMetadata returns the number of files in [Timeline.FilesWithOutdatedMetadata].
+func (o *Timeline) CountWithOutdatedMetadata() int { return len(o.index.outdatedFiles) }
 
 func filesOf(list []fileRef) iter.Seq[File] {
 	return func(yield func(File) bool) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"redhen/appliance/media/photometa"
 )
 
 // ThisWeekInPastYears returns one item from each of up to n earlier years, newest first. Each was
@@ -28,7 +30,7 @@ func (o *Timeline) ThisWeekInPastYears(now time.Time, n int) (list []Photo) {
 func (o *Timeline) itemsInWeek(now time.Time, year int) (week []int) {
 	day := time.Date(year, now.Month(), now.Day(), 0, 0, 0, 0, time.UTC)
 	for i, end := o.IndexBefore(day.AddDate(0, 0, 4)), o.IndexBefore(day.AddDate(0, 0, -3)); i < end; i++ {
-		if o.itemAt(i).dateSource != DateFromModTime {
+		if o.itemAt(i).dateSource != photometa.DateFromFileTime {
 			week = append(week, i)
 		}
 	}
@@ -61,9 +63,11 @@ func (o *Timeline) Duplicates() (groups []DuplicateGroup, bytes int64) {
 	for _, duplicates := range o.index.duplicateGroups {
 		g := DuplicateGroup{Size: duplicates[0].resolve().size}
 		for _, r := range duplicates {
-			g.Paths = append(g.Paths, r.dir.fileAt(r.fileIndex).Path)
+			if _, shown := o.IndexOf(r.path()); shown {
+				g.Paths = append(g.Paths, r.path())
+			}
 		}
-		if _, shown := o.IndexOf(g.Paths[0]); shown {
+		if len(g.Paths) > 1 {
 			groups, bytes = append(groups, g), bytes+wastedBytes(g)
 		}
 	}
@@ -71,29 +75,4 @@ func (o *Timeline) Duplicates() (groups []DuplicateGroup, bytes int64) {
 		return cmp.Or(cmp.Compare(wastedBytes(b), wastedBytes(a)), strings.Compare(a.Paths[0], b.Paths[0]))
 	})
 	return groups, bytes
-}
-
-// ItemPaths returns the paths of all files in the item that shows path: the photo, its video, its
-// raw file, and their duplicates. Deleting an item means deleting these files.
-func (o *Timeline) ItemPaths(path string) []string { return o.collectPaths(path, false) }
-
-// FavouritePaths is like [Timeline.ItemPaths] but returns only the files that are marked as
-// favourites.
-func (o *Timeline) FavouritePaths(path string) []string { return o.collectPaths(path, true) }
-
-func (o *Timeline) collectPaths(path string, onlyStarred bool) (paths []string) {
-	r, ok := o.index.findFile(path)
-	if !ok {
-		return nil
-	}
-	at := o.index.itemIndexOfFile[o.index.globalFileIndex(r)]
-	for f, first := range o.index.firstFileIndex {
-		for i := range int32(len(f.files)) {
-			if o.index.itemIndexOfFile[first+i] == at && (f.files[i].starred || !onlyStarred) {
-				paths = append(paths, f.fileAt(i).Path)
-			}
-		}
-	}
-	slices.Sort(paths)
-	return paths
 }

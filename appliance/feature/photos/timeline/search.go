@@ -7,7 +7,7 @@ import (
 
 	"redhen/appliance/feature/photos/places"
 	"redhen/appliance/feature/photos/thumbstore"
-	"redhen/appliance/media/photometa"
+	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )
 
@@ -56,7 +56,7 @@ func (o *Timeline) Search(f Filter, labels SearchLabels) *Timeline {
 	anyDay, selected := f.Period == Period{}, []int32{}
 	for i := range o.Len() {
 		at, m := o.unfilteredIndex(i), o.itemAt(i)
-		if f.OnlyFavourites && !m.starred || f.OnlyVideos && m.primaryFile().resolve().kind != photometa.Video {
+		if f.OnlyFavourites && !m.starred || f.OnlyVideos && m.primaryFile().resolve().kind != filetype.VideoClip {
 			continue
 		}
 		if byLiteral != nil && byLiteral[at] || (byText == nil || byText[at]) && (anyDay || f.contains(time.Unix(m.takenUnix, 0).UTC(), m.details.Location().Latitude < 0)) {
@@ -137,10 +137,13 @@ func (pi *photoIndex) matchText(q textQuery, labels SearchLabels, withFileNames 
 	for f, first := range pi.firstFileIndex {
 		inPath := q.wordsIn(collation.SearchForms(f.path))
 		for i, x := range f.files {
+			at := pi.itemIndexOfFile[int(first)+i]
+			if at == noItem {
+				continue
+			}
 			if withFileNames {
 				inPath = q.wordsIn(collation.SearchForms(f.path + "/" + x.name))
 			}
-			at := pi.itemIndexOfFile[int(first)+i]
 			if found[at] |= inPath &^ q.numericWords; inPath&q.requiredWords == q.requiredWords {
 				found[at] = q.requiredWords
 			}

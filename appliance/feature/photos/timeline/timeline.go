@@ -1,5 +1,6 @@
 // Package timeline sorts the photos and videos of a space (a tree of files) by capture time. A
-// photo, its Live Photo video, its raw file and their duplicates form a single item.
+// photo, its Live Photo video, its raw file, its edited copies, their XMP sidecars and their
+// duplicates form a single item.
 //
 // The package uses only file names and the metadata that it is given. It never reads file content.
 package timeline
@@ -13,18 +14,8 @@ import (
 
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
-)
-
-// DateSource is the origin of a photo's date. Lower values are more reliable.
-type DateSource uint8
-
-// The date sources.
-const (
-	DateSetExplicitly DateSource = iota // set by a user or an import
-	DateFromMetadata                    // embedded in the file content
-	DateFromFileName                    // parsed from the file name
-	DateFromModTime                     // fallback: the file's modification time
 )
 
 // Photo is one item of a timeline: a photo or video with its companion files (Live Photo video and
@@ -40,7 +31,7 @@ type Photo struct {
 	// TakenAt is the local wall-clock time at the place of capture, stored as if it were UTC.
 	// DateSource is the origin of that time.
 	TakenAt    time.Time
-	DateSource DateSource
+	DateSource photometa.DateSource
 	// Width and Height are the dimensions of the upright image after Rotation. They are zero while
 	// unknown.
 	Width, Height int
@@ -60,12 +51,23 @@ type Photo struct {
 	// LiveVideoPath is the path of the Live Photo video, and RawPath is the path of the raw file.
 	// Each is empty if there is no such file.
 	LiveVideoPath, RawPath string
+	// OriginalPath is the path of the unedited original if Path is an edited copy, and otherwise empty.
+	OriginalPath string
+	// HasEmbeddedVideo reports whether the photo or its original is a motion photo with a video inside.
+	HasEmbeddedVideo bool
+	// IsUnplayable reports that no browser plays the video.
+	IsUnplayable bool
+	// Visibility is the section that contains the item.
+	Visibility photometa.Visibility
 	// IdenticalFileCount is the number of files with this content. It is at least 1.
 	IdenticalFileCount int
 	// HasThumbnail reports whether the thumbnail has been generated. ThumbnailUnavailable reports
 	// that no box can generate one, although a browser may be able to.
 	HasThumbnail, ThumbnailUnavailable bool
 }
+
+// IsLive reports whether a short video belongs to the photo, in a file of its own or embedded.
+func (ph Photo) IsLive() bool { return ph.LiveVideoPath != "" || ph.HasEmbeddedVideo }
 
 // MonthRange describes the range of a timeline that falls in one calendar month.
 type MonthRange struct {
@@ -76,8 +78,8 @@ type MonthRange struct {
 	FirstIndex, Count int
 }
 
-// Timeline is a list of photos and videos, newest first. It is immutable and safe for concurrent
-// use.
+// Timeline is a list of photos and videos, newest first, that all have the same visibility. It is
+// immutable and safe for concurrent use.
 type Timeline struct {
 	index           *photoIndex
 	selectedIndexes []int32 // ascending indexes into index.items; nil selects all
@@ -130,7 +132,8 @@ func (o *Timeline) At(i int) Photo {
 	return Photo{
 		Path: file.Path, VersionTag: file.VersionTag(), ContentHash: m.contentHash, TakenAt: time.Unix(m.takenUnix, 0).UTC(), DateSource: m.dateSource,
 		Width: int(width), Height: int(height), Size: f.size, Rotation: f.rotation, Location: m.details.Location(), Camera: m.details.Camera,
-		IsVideo: f.kind == photometa.Video, Duration: time.Duration(m.durationMillis) * time.Millisecond, Favourite: m.starred,
+		IsVideo: f.kind == filetype.VideoClip, Duration: time.Duration(m.durationMillis) * time.Millisecond, Favourite: m.starred,
+		OriginalPath: path(m.originalIndex), HasEmbeddedVideo: m.hasEmbeddedVideo, IsUnplayable: m.isUnplayable, Visibility: m.visibility,
 		LiveVideoPath: path(m.liveVideoIndex), RawPath: path(m.rawFileIndex), IdenticalFileCount: int(m.identicalFileCount), HasThumbnail: m.thumbState == thumbstore.StateGenerated, ThumbnailUnavailable: m.thumbState == thumbstore.StateUnavailable,
 	}
 }
@@ -138,15 +141,24 @@ func (o *Timeline) At(i int) Photo {
 // IndexOf returns the index of the item that shows the file at path. For a duplicate, a Live Photo
 // video or a raw file, that is the item of the photo that represents the file.
 func (o *Timeline) IndexOf(path string) (int, bool) {
-	r, ok := o.index.findFile(path)
+	at, ok := o.index.findItem(path)
 	if !ok {
 		return 0, false
 	}
-	at := o.index.itemIndexOfFile[o.index.globalFileIndex(r)]
 	if o.selectedIndexes != nil {
 		return slices.BinarySearch(o.selectedIndexes, at)
 	}
 	return int(at), true
+}
+
+// findItem returns the index in pi.items of the item to which the file at path belongs.
+func (pi *photoIndex) findItem(path string) (int32, bool) {
+	r, ok := pi.findFile(path)
+	if !ok {
+		return noItem, false
+	}
+	at := pi.itemIndexOfFile[pi.globalFileIndex(r)]
+	return at, at != noItem
 }
 
 func (pi *photoIndex) findFile(path string) (fileRef, bool) {
@@ -189,11 +201,11 @@ func (o *Timeline) FilesWithoutMetadata() iter.Seq[File] {
 func (o *Timeline) CountWithoutMetadata() int { return len(o.index.filesWithoutMetadata) }
 
 // FilesWithoutThumbnail iterates over the items that had no thumbnail when the timeline was built,
-// newest first. It yields each item's file and the size of that file.
+// newest first and in all sections. It yields each item's file and the size of that file.
 func (o *Timeline) FilesWithoutThumbnail() iter.Seq2[File, int64] {
 	return func(yield func(File, int64) bool) {
-		for i := range o.Len() {
-			if m := o.itemAt(i); m.thumbState != thumbstore.StateGenerated && !yield(m.dir.fileAt(m.fileIndex), m.primaryFile().resolve().size) {
+		for i := range o.index.items {
+			if m := &o.index.items[i]; m.thumbState != thumbstore.StateGenerated && !yield(m.dir.fileAt(m.fileIndex), m.primaryFile().resolve().size) {
 				return
 			}
 		}

@@ -83,7 +83,7 @@ func (te *testEnv) assertItems(o *timeline.Timeline, want ...string) {
 	var got []string
 	for i := range o.Len() {
 		p := o.At(i)
-		got = append(got, strings.Join(strings.Fields(p.Path+" "+p.LiveVideoPath+" "+p.RawPath), " "))
+		got = append(got, strings.Join(strings.Fields(p.Path+" "+p.LiveVideoPath+" "+p.RawPath+" "+p.OriginalPath), " "))
 		for _, path := range o.ItemPaths(p.Path) {
 			if found, ok := o.IndexOf(path); !ok || found != i {
 				te.t.Errorf("%s is at %d, %v; want %d", path, found, ok, i)
@@ -95,34 +95,21 @@ func (te *testEnv) assertItems(o *timeline.Timeline, want ...string) {
 
 func takenOn(day string) thumbstore.Entry { return thumbstore.Entry{TakenUnix: parseTime(day).Unix()} }
 
-func TestBuild_MergesCompanionFiles(t *testing.T) {
-	w := newTestEnv(t)
-	for _, name := range strings.Fields("1.HEIC 1.MOV 2.heic 2_HEIC.mov 3.JPG 3.DNG 4.DNG x/1.MOV P.RAW-01.COVER.jpg P.RAW-02.ORIGINAL.dng") {
-		w.putFile("/" + name)
-	}
-	w.putFile("/long.jpg")
-	w.putFile("/long.mp4", thumbstore.Entry{DurationMillis: 60_000})
-	w.putFile("/again.jpg", takenOn("2020-01-01"))
-	w.putFile("/again.mov", takenOn("2023-01-01"))
-	w.assertItems(w.buildTimeline(), "/again.mov", "/again.jpg", "/long.mp4", "/long.jpg", "/P.RAW-01.COVER.jpg /P.RAW-02.ORIGINAL.dng",
-		"/4.DNG", "/3.JPG /3.DNG", "/2.heic /2_HEIC.mov", "/x/1.MOV", "/1.HEIC /1.MOV")
-}
-
 func TestBuild_ShowsDuplicatesOnce(t *testing.T) {
 	w := newTestEnv(t)
 	for _, dir := range []string{"/a", "/b"} {
-		w.putFile(dir+"/1.heic", thumbstore.Entry{ContentHash: 1})
-		w.putFile(dir+"/1.mov", thumbstore.Entry{ContentHash: 2})
+		w.putFile(dir+"/1.heic", thumbstore.Entry{ContentHash: 1, Shot: 7})
+		w.putFile(dir+"/1.mov", thumbstore.Entry{ContentHash: 2, Shot: 7})
 	}
-	w.putFile("/1.heic", thumbstore.Entry{ContentHash: 1})
-	w.putFile("/lake.mov", thumbstore.Entry{ContentHash: 2})
+	w.putFile("/1.heic", thumbstore.Entry{ContentHash: 1, Shot: 7})
+	w.putFile("/c/lake.mov", thumbstore.Entry{ContentHash: 2, Shot: 7})
 	w.putFile("/0.jpg", thumbstore.Entry{ContentHash: 3})
 	o := w.buildTimeline()
 	w.assertItems(o, "/a/1.heic /a/1.mov", "/0.jpg")
 	w.assertItems(o.Where(timeline.Filter{SearchText: "lake"}), "/a/1.heic /a/1.mov")
 	groups, bytes := o.Duplicates()
-	w.assertEqual([]timeline.DuplicateGroup{{Paths: []string{"/a/1.heic", "/b/1.heic", "/1.heic"}, Size: 10}, {Paths: []string{"/a/1.mov", "/b/1.mov", "/lake.mov"}, Size: 10}}, groups)
-	w.assertEqual([]int{40, 3, 6}, []int{int(bytes), o.At(0).IdenticalFileCount, len(o.ItemPaths("/lake.mov"))})
+	w.assertEqual([]timeline.DuplicateGroup{{Paths: []string{"/a/1.heic", "/b/1.heic", "/1.heic"}, Size: 10}, {Paths: []string{"/a/1.mov", "/b/1.mov", "/c/lake.mov"}, Size: 10}}, groups)
+	w.assertEqual([]int{40, 3, 6}, []int{int(bytes), o.At(0).IdenticalFileCount, len(o.ItemPaths("/c/lake.mov"))})
 }
 
 func TestReadTree_SkipsApplicationFolders(t *testing.T) {

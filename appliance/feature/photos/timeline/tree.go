@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 	"unique"
 
 	"redhen/appliance/feature/photos/thumbstore"
@@ -35,21 +34,26 @@ type Tree struct {
 type folderNode struct {
 	path       string
 	digest     catalog.Digest
-	files      []mediaFile   // photos and videos, sorted by name
+	files      []mediaFile   // sorted by name
+	candidates []candidate   // files that may belong together
 	subfolders []*folderNode // sorted by path
 }
 
-// mediaFile is a photo or video in a Tree. It is kept small because there is one for every photo.
+// mediaFile is a file in a Tree whose name is that of a photo, a video or an XMP sidecar. It is
+// kept small because there is one for every photo.
 type mediaFile struct {
 	name                  string
 	searchableDescription unique.Handle[string] // the caption and the imported albums, for searching; may be zero
 	key                   thumbstore.Key
 	size                  int64
 	importedPosition      thumbstore.Position // applies if the content has no location
-	dateUnix              int64               // in seconds since 1970
-	companionPhotoIndex   int32               // for a possible Live Photo video or raw file, its photo's index in the folder; otherwise -1
-	kind                  photometa.MediaKind
-	dateSource            DateSource // DateSetExplicitly, DateFromFileName or DateFromModTime
+	dateUnix              int64               // with dateSource and isDateUTC, the result of listedDate
+	dateSource            photometa.DateSource
+	isDateUTC             bool
+	kind                  filetype.Kind
+	isAmbiguous           bool // the file is not shown until its content has been read
+	isEdited              bool // the name is that of an edited copy
+	visibility            photometa.Visibility
 	starred               bool
 	rotation              photometa.Rotation
 }
@@ -112,75 +116,50 @@ func readFolder(ctx context.Context, fs *space.FS, dir space.Info, old *folderNo
 func (f *folderNode) loadFiles(ctx context.Context, fs *space.FS) (subdirs []space.Info, _ error) {
 	all, err := fs.List(ctx, f.path)
 	for _, info := range all {
-		if k := photometa.KindOf(info.Name); info.IsDir && !isIgnoredFolder(info) {
+		if k := KindByName(info.Name); info.IsDir && !isIgnoredFolder(info) {
 			subdirs = append(subdirs, info)
-		} else if !info.IsDir && k != photometa.NotMedia && info.Size > 0 {
+		} else if !info.IsDir && k != filetype.NotMedia && info.Size > 0 && filetype.SkipFile(info.Path) == filetype.NotSkipped {
 			f.files = append(f.files, newMediaFile(info, k))
 		}
 	}
 	f.files = slices.Clone(f.files) // drop the spare capacity
 	slices.SortFunc(f.files, func(a, b mediaFile) int { return strings.Compare(a.name, b.name) })
-	f.linkCompanions()
+	f.findCandidates()
 	return subdirs, err
 }
 
 // isIgnoredFolder reports whether a folder cannot contain a user's photos because it is hidden or
 // belongs to an application.
 func isIgnoredFolder(dir space.Info) bool {
-	name := strings.ToLower(dir.Name)
-	return strings.HasPrefix(name, ".") || filetype.IsSystemFile(name) || dir.Path == "/Calendars" || dir.Path == "/Contacts" ||
-		strings.HasSuffix(name, ".lrdata") || strings.HasPrefix(name, "appdata_") ||
-		slices.Contains([]string{"#recycle", "#snapshot", "@recycle", "@__thumb", "node_modules", "ipod photo cache"}, name) ||
-		strings.HasSuffix(strings.ToLower(dir.Path), ".photoslibrary/resources")
+	return strings.HasPrefix(dir.Name, ".") || dir.Path == "/Calendars" || dir.Path == "/Contacts" ||
+		filetype.SkipFolder(dir.Path) != filetype.NotSkipped
 }
 
-func newMediaFile(info space.Info, k photometa.MediaKind) mediaFile {
+// KindByName returns the kind that a file has in a timeline, unless its content turns out to be
+// something else. The only sidecars that a timeline uses are XMP files.
+func KindByName(name string) filetype.Kind {
+	switch kind := filetype.FormatOf(name).Kind; {
+	case strings.HasPrefix(name, "."), kind == filetype.Sidecar && !strings.EqualFold(path.Ext(name), ".xmp"):
+		return filetype.NotMedia
+	case kind == filetype.NotMedia && isMotionVideoName(name):
+		return filetype.VideoClip
+	default:
+		return kind
+	}
+}
+
+func newMediaFile(info space.Info, k filetype.Kind) mediaFile {
+	date := listedDate(info)
+	_, isEdited := photometa.OriginalStem(info.Name)
 	_, star, _ := strings.Cut(string(info.Props[FavouriteProp]), "\n")
 	star = strings.TrimSpace(star)
-	f := mediaFile{
-		name: info.Name, key: thumbstore.KeyForVersion(info.VersionID), size: info.Size, companionPhotoIndex: -1, kind: k,
-		dateUnix: info.ModTime.Unix(), dateSource: DateFromModTime, starred: star == "1" || star == "true",
+	return mediaFile{
+		name: info.Name, key: thumbstore.KeyForVersion(info.VersionID), size: info.Size, kind: k, isEdited: isEdited,
+		isAmbiguous: filetype.KindOf(info.Name) != k, visibility: photometa.ParseVisibility(info.Props[photometa.VisibilityProp]),
+		dateUnix: date.Unix, dateSource: date.Source, isDateUTC: date.IsUTC, starred: star == "1" || star == "true",
 		searchableDescription: searchableDescription(info), rotation: photometa.ParseRotation(info.Props[photometa.RotationProp], info.Size),
 		importedPosition: thumbstore.NewPosition(photometa.ParseISO6709(string(info.Props[photometa.LocationProp]))),
 	}
-	if t, ok := photometa.ParseTakenAt(info.Props[photometa.TakenAtProp]); ok {
-		f.dateUnix, f.dateSource = t.Unix(), DateSetExplicitly
-	} else if t, ok := photometa.DateFromName(info.Name); ok {
-		f.dateUnix, f.dateSource = t.Unix(), DateFromFileName
-	} else if info.ModTime.IsZero() {
-		f.dateUnix = info.CreatedAt.Unix()
-	}
-	return f
-}
-
-// maxLiveVideoBytes is the size in bytes of the largest video that can be part of a Live Photo.
-const maxLiveVideoBytes = 32 << 20
-
-// linkCompanions links videos and raw files to the photo with the same base name. For example,
-// IMG_1.MOV and IMG_1_HEIC.MOV belong to IMG_1.HEIC, and IMG_1.DNG belongs to IMG_1.JPG.
-func (f *folderNode) linkCompanions() {
-	if !slices.ContainsFunc(f.files, func(x mediaFile) bool { return x.kind != photometa.StillPhoto }) {
-		return
-	}
-	stills := map[string]int32{}
-	for i, x := range slices.Backward(f.files) {
-		if x.kind == photometa.StillPhoto {
-			stills[fileStem(x.name)] = int32(i)
-			stills[strings.ToLower(strings.ReplaceAll(x.name, ".", "_"))] = int32(i)
-		}
-	}
-	for i, x := range f.files {
-		if still, ok := stills[fileStem(x.name)]; ok && (x.kind == photometa.RawPhoto || x.kind == photometa.Video && x.size <= maxLiveVideoBytes) {
-			f.files[i].companionPhotoIndex = still
-		}
-	}
-}
-
-// fileStem returns a name in lower case, without its extension and without the suffix that Pixel
-// phones put before the extension, such as ".RAW-01.COVER".
-func fileStem(name string) string {
-	name, _, _ = strings.Cut(strings.ToLower(strings.TrimSuffix(name, path.Ext(name))), ".raw-0")
-	return name
 }
 
 // subfolder returns the direct subfolder of f that has the given path, or nil if there is none. f
@@ -258,10 +237,4 @@ func (t *Tree) Keys() (keys []thumbstore.Key) {
 	}
 	slices.Sort(keys)
 	return keys
-}
-
-// toWallClock converts a Unix time to the wall-clock time in zone, expressed in seconds as if it
-// were UTC.
-func toWallClock(seconds int64, zone *time.Location) int64 {
-	return photometa.WallClockAsUTC(time.Unix(seconds, 0).In(zone)).Unix()
 }

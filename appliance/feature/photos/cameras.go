@@ -6,52 +6,11 @@ import (
 	"time"
 
 	"redhen/appliance/feature/photos/thumbstore"
-	"redhen/appliance/feature/photos/thumbsync"
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 )
-
-// backfillLocationsAndCameras adds the location and the camera to the photo metadata entries that
-// an earlier release stored without them. It takes them from other boxes if possible, and otherwise
-// from the files. It returns the number of entries that still lack them.
-func (l *Library) backfillLocationsAndCameras(ctx context.Context, c *spaceState, fs *space.FS, all *Timeline, r syncPass) (failed int, err error) {
-	err = forEachBatch(all.FilesWithoutDetails(), metadataBatchSize, func(files []timeline.File) error {
-		l.fetchFromHolders(ctx, c, files, thumbsync.OpGetMetadata)
-		for _, f := range files {
-			j := fileVersion{c, f, fs}
-			if l.scheduler.runBackground(ctx, j.cacheKey(false), j.loadLocationAndCamera) != nil {
-				failed++
-			}
-			if err := r.checkInterrupted(ctx); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return failed, err
-}
-
-// loadLocationAndCamera reads the location and the camera into the entry of a file version, unless the entry
-// has them. The content must be on this box.
-func (v fileVersion) loadLocationAndCamera(ctx context.Context) error {
-	if e, _ := v.thumbStore().Get(v.Key); e.HasDetails {
-		return nil
-	}
-	file, err := v.openFile(ctx)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if !file.StartsLocally() {
-		return space.ErrContentUnavailable
-	}
-	meta, err := v.parseFile(file)
-	if err == nil {
-		v.thumbStore().AddDetails(v.Key, thumbstore.NewDetails(meta))
-	}
-	return err
-}
 
 const (
 	maxCameraNamesPerSpace = 200             // camera names that are kept for one space
@@ -115,7 +74,12 @@ func (v fileVersion) cameraName(ctx context.Context, id thumbstore.CameraID) str
 // parseFile reads the metadata in the content of an open file, and remembers the camera's name.
 func (v fileVersion) parseFile(file *space.File) (photometa.Metadata, error) {
 	reader := &errorTrackingReader{file: file}
-	meta := photometa.ReadMetadata("", reader, file.Info().Size) // pass no file name, so that the metadata stays valid after a rename
+	var meta photometa.Metadata
+	if timeline.KindByName(file.Info().Name) == filetype.Sidecar {
+		meta = photometa.ReadXMPSidecar(reader, file.Info().Size)
+	} else {
+		meta = photometa.ReadMetadata("", reader, file.Info().Size) // pass no file name, so that the metadata stays valid after a rename
+	}
 	if reader.err != nil {
 		return photometa.Metadata{}, reader.err
 	}

@@ -38,7 +38,7 @@ func TestRun_AddsDetailsToEntriesOfEarlierRelease(t *testing.T) {
 		}
 		mill.stop()
 		mill.start()
-		if n := mill.mustTimeline().CountWithoutDetails(); n != 0 || countFound(mill) != 1 {
+		if n := mill.mustTimeline().CountWithOutdatedMetadata(); n != 0 || countFound(mill) != 1 {
 			t.Errorf("after a restart, %d entries lack details and %d photos are found", n, countFound(mill))
 		}
 	})

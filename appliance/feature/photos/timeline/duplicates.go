@@ -1,0 +1,85 @@
+package timeline
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// mergeDuplicates finds the groups of files with identical content and shows each content once.
+func (b *timelineBuilder) mergeDuplicates() {
+	groups := b.findDuplicates()
+	rootBefore := map[int32]int32{}
+	for _, group := range groups {
+		slices.SortFunc(group, b.compareDuplicates)
+		for _, file := range group {
+			rootBefore[file] = b.root(file)
+		}
+	}
+	for _, group := range groups {
+		for _, file := range group[1:] {
+			b.mergeDuplicate(file, group[0])
+		}
+	}
+	for _, group := range groups {
+		// Removing duplicates keeps the first file of each group. That must be the file in the folder
+		// of the shown photo, or the photo would lose its original or its live video.
+		rank := func(file int32) int { return boolToInt(!b.isShown(rootBefore[file])) }
+		slices.SortStableFunc(group, func(x, y int32) int { return rank(x) - rank(y) })
+		b.recordDuplicates(group)
+	}
+}
+
+func (b *timelineBuilder) findDuplicates() (groups [][]int32) {
+	firstWithContent, others := make(map[uint64]int32, len(b.fileItems)), map[int32][]int32{}
+	for i := range int32(len(b.fileItems)) {
+		content := b.fileItems[i].contentHash
+		if first, ok := firstWithContent[content]; ok {
+			others[first] = append(others[first], i)
+		} else if content != 0 {
+			firstWithContent[content] = i
+		}
+	}
+	for _, first := range slices.Sorted(maps.Keys(others)) {
+		groups = append(groups, append(others[first], first))
+	}
+	return groups
+}
+
+// mergeDuplicate merges the item of a file into the item of the identical file best. Two different
+// photos stay separate even if their live videos or raw files are identical.
+func (b *timelineBuilder) mergeDuplicate(file, best int32) {
+	from, into := b.root(file), b.root(best)
+	if from == into || b.roleOfFile[file].isCompanion() {
+		return
+	}
+	if !b.roleOfFile[best].isCompanion() {
+		b.fileItems[into].inheritDetails(&b.fileItems[from])
+	}
+	b.merge(from, into)
+}
+
+func (b *timelineBuilder) recordDuplicates(group []int32) {
+	refs := make([]fileRef, len(group))
+	for i, file := range group {
+		refs[i] = b.fileItems[file].primaryFile()
+		b.fileItems[file].identicalFileCount = uint16(min(len(group), 1<<16-1))
+		if i > 0 && b.root(file) == b.root(group[0]) {
+			b.roleOfFile[file] = RoleCopy
+		}
+	}
+	b.duplicateGroups = append(b.duplicateGroups, refs)
+}
+
+// compareDuplicates orders two files with identical content so that the one that the timeline
+// should use comes first. It prefers, in this order, the file that belongs to another file, has the
+// more reliable date, has more companions, and is older.
+func (b *timelineBuilder) compareDuplicates(i, j int32) int {
+	x, y := &b.fileItems[i], &b.fileItems[j]
+	parts := func(m *gridItem) int {
+		return boolToInt(m.liveVideoIndex >= 0) + boolToInt(m.rawFileIndex >= 0) + boolToInt(m.originalIndex >= 0)
+	}
+	return cmp.Or(boolToInt(b.isShown(i))-boolToInt(b.isShown(j)), cmp.Compare(y.dateSource, x.dateSource),
+		parts(y)-parts(x), cmp.Compare(x.takenUnix, y.takenUnix),
+		len(x.primaryFile().resolve().name)-len(y.primaryFile().resolve().name), cmp.Compare(i, j))
+}

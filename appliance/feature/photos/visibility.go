@@ -1,0 +1,45 @@
+package photos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
+)
+
+// CanHide reports whether photos can be hidden or archived. That requires every box of the circle
+// to know those sections, because an older box would go on showing the photos.
+func (l *Library) CanHide() bool {
+	return l.cfg.FormatLevel == nil || l.cfg.FormatLevel() >= photometa.VisibilityMinFormatLevel
+}
+
+// SetVisibility moves the items to which the files at paths belong into a section. It marks every
+// file of an item, so that the others stay hidden when one of them is moved or deleted.
+//
+// It returns [space.ErrNotFound] if a path belongs to no item. Unless v is Visible, it returns
+// [space.ErrBoxOutdated] if [Library.CanHide] is false. After an error, some items may have moved.
+func (l *Library) SetVisibility(ctx context.Context, fs *space.FS, paths []string, v photometa.Visibility) error {
+	if v != photometa.Visible && !l.CanHide() {
+		return space.ErrBoxOutdated
+	}
+	all, err := l.LoadTimeline(ctx, fs)
+	if err != nil {
+		return err
+	}
+	props := map[string][]byte{photometa.VisibilityProp: photometa.FormatVisibility(v)}
+	for _, path := range paths {
+		files := all.ItemFiles(path)
+		if len(files) == 0 {
+			return space.ErrNotFound
+		}
+		for _, f := range files {
+			_, err := fs.SetProps(ctx, f.Path, props, space.WriteOptions{})
+			if err != nil && (f.Path == path || !errors.Is(err, space.ErrNotFound)) {
+				return fmt.Errorf("set visibility: %w", err)
+			}
+		}
+	}
+	return nil
+}
