@@ -61,6 +61,9 @@ func (v *videoParser) parseUnplayable(head string, file fileSection) bool {
 		v.parseASF(file)
 	case head[:4] == "FLV\x01":
 		v.parseFLV(file)
+	case head[:3] == dvFrameStart:
+		v.parseDVFrame(file)
+	case head[:4] == "\x06\x0e\x2b\x34", head[:4] == "OggS": // the metadata of MXF and Ogg is not read
 	case head[:4] == mpegPackHeader || head[:4] == mpegSequenceHeader:
 		v.parseMPEG(file, demuxProgramStream)
 	default:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // maxAVIDepth is the deepest nesting of lists that is read. Cameras use two levels.
@@ -20,8 +21,10 @@ func (v *videoParser) parseAVI(list fileSection, depth int) {
 		switch body := list.subsection(8, size); {
 		case string(head[:4]) != "LIST":
 			v.parseAVIChunk(string(head[:4]), body)
-		case string(body.readBytes(0, 4)) == "movi":
-			v.parseDVFrame(body)
+		case body.hasPrefix("movi"):
+			if v.isDV {
+				v.parseDVFrame(body)
+			}
 		case depth < maxAVIDepth:
 			v.parseAVI(body.sliceFrom(4), depth+1)
 		}
@@ -30,12 +33,7 @@ func (v *videoParser) parseAVI(list fileSection, depth int) {
 }
 
 func (v *videoParser) parseAVIChunk(name string, body fileSection) {
-	field := func(at int64) float64 {
-		if b := body.readBytes(at, 4); b != nil {
-			return float64(littleEndian.Uint32(b))
-		}
-		return 0
-	}
+	field := func(at int64) float64 { return float64(body.littleEndianAt(at, 4)) }
 	switch name {
 	case "avih":
 		v.setDuration(field(0) * field(16) / 1e6) // microseconds per frame and number of frames
@@ -46,7 +44,7 @@ func (v *videoParser) parseAVIChunk(name string, body fileSection) {
 			v.isDV = bytes.Contains(bytes.ToLower(body.readBytes(4, 4)), []byte("dv"))
 		}
 	case "IDIT":
-		v.addTime(timeFromCamera, body.readText())
+		v.addTime(timeFromCamera, strings.ReplaceAll(body.readText(), "/ ", " ")) // Casio writes "2005/11/28/ 09:19"
 	case "ICRD":
 		v.addTime(timeFromTag, body.readText())
 	case "strd", "nctg", "hymn", "mknt": // the data of Fujifilm, Nikon and Pentax
@@ -60,16 +58,15 @@ func (v *videoParser) parseAVIChunk(name string, body fileSection) {
 	}
 }
 
+const dvFrameStart = "\x1f\x07\x00"
+
 // parseDVFrame reads the recording time of a MiniDV tape from the first frame (IEC 61834-4). A frame
 // consists of blocks of 80 bytes. The three VAUX blocks that follow the header block and two
 // subcode blocks hold packs of five bytes.
 func (v *videoParser) parseDVFrame(frames fileSection) {
 	const blockSize, datePack, timePack = 80, 0x62, 0x63
-	if !v.isDV {
-		return
-	}
 	data := frames.readPrefix(maxReadSize)
-	start := bytes.Index(data, []byte{0x1f, 0x07, 0x00})
+	start := bytes.Index(data, []byte(dvFrameStart))
 	if start < 0 || len(data)-start < 6*blockSize {
 		return
 	}

@@ -189,6 +189,8 @@ func (v *videoParser) addTag(name, value string) {
 		v.noteWriter(value)
 	case "@inf", "@fmt", "@too", "@swr", "@enc":
 		v.noteWriter(value)
+	case "@cmt", "@des", "comment": // FFmpeg copies a camera's description into the comment
+		v.hasLocalClock = v.hasLocalClock || strings.Contains(value, "DIGITAL CAMERA")
 	case "content.identifier":
 		v.ContentID = cmp.Or(v.ContentID, value)
 	}

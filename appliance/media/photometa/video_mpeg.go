@@ -43,17 +43,16 @@ func (v *videoParser) parseMPEG(file fileSection, demux func([]byte) mpegBlock) 
 		last = demux(file.sliceFrom(max(0, file.size-i*maxReadSize)).readPrefix(maxReadSize)).timestamps
 	}
 	if len(first) > 0 && len(last) > 0 { // the duration stays unknown if the timestamps run backwards
-		v.setDuration(float64(slices.Max(last)-slices.Min(first)+shortestGap(last)) / mpegTicksPerSecond)
+		v.setDuration(float64(slices.Max(last)-slices.Min(first)+frameTicks(last)) / mpegTicksPerSecond)
 	}
 }
 
-// shortestGap returns the duration of a frame, or zero if there is only one timestamp.
-func shortestGap(timestamps []int64) (gap int64) {
-	sorted := slices.Sorted(slices.Values(timestamps))
+// frameTicks estimates the duration of a frame. Not every frame has a timestamp, so the result is
+// limited to a fifth of a second.
+func frameTicks(timestamps []int64) int64 {
+	sorted, gap := slices.Sorted(slices.Values(timestamps)), int64(mpegTicksPerSecond/5)
 	for i := 1; i < len(sorted); i++ {
-		if d := sorted[i] - sorted[i-1]; gap == 0 || d < gap {
-			gap = d
-		}
+		gap = min(gap, sorted[i]-sorted[i-1])
 	}
 	return gap
 }
@@ -62,7 +61,7 @@ func shortestGap(timestamps []int64) (gap int64) {
 // distance between packets. AVCHD puts four more bytes before each packet. The distance is zero if
 // data is not part of a transport stream.
 func findTSPackets(data []byte) (start, stride int) {
-	const packetsChecked = 4
+	const minPackets, enoughPackets = 4, 64
 	for _, stride := range [...]int{tsPacketSize, tsPacketSize + 4} {
 		// The search runs backwards because the leading bytes of AVCHD can equal the sync byte.
 		for start := stride - 1; start >= 0; start-- {
@@ -70,7 +69,7 @@ func findTSPackets(data []byte) (start, stride int) {
 			for at := start; at < len(data) && data[at] == tsSyncByte; at += stride {
 				n++
 			}
-			if n >= packetsChecked && (n > 64 || start+n*stride >= len(data)) {
+			if n >= minPackets && (n >= enoughPackets || start+n*stride >= len(data)) {
 				return start, stride
 			}
 		}
