@@ -33,7 +33,7 @@ type gridItem struct {
 	identicalFileCount           uint16
 	thumbState                   thumbstore.ThumbnailState
 	dateSource                   photometa.DateSource
-	isUTC                        bool // takenUnix has yet to be converted to wall-clock time
+	isUTC                        bool // the file records only UTC, which resolveUTCTimes converts
 	utcOffset                    photometa.UTCOffset
 	visibility                   photometa.Visibility
 	hasEmbeddedVideo             bool
