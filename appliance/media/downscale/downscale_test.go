@@ -13,6 +13,7 @@ import (
 	"os"
 	"testing"
 
+	"redhen/appliance/media/downscale/raster"
 	"redhen/appliance/media/resample"
 )
 
@@ -76,7 +77,7 @@ func TestThumbnail_FullyDecodedFormats(t *testing.T) {
 	if err != nil || err2 != nil {
 		t.Fatal(err, err2)
 	}
-	tiff := extractJPEGExif(withExif(rgb, binary.BigEndian, 6, nil))
+	tiff := exifWithOrientation(6)
 	turned := append(binary.LittleEndian.AppendUint32(append(bytes.Clone(webp), "EXIF"...), uint32(len(tiff))), tiff...)
 	for name, c := range map[string]struct {
 		file []byte
@@ -222,13 +223,19 @@ func FuzzOf(f *testing.F) {
 	f.Add(withExif(img, binary.BigEndian, 6, encodeJPEG(f, redBlueImage(100, 100))))
 	f.Add(withExif(img, binary.LittleEndian, 3, nil))
 	f.Add([]byte("RIFF\x00\x00\x00\x00WEBPEXIF\x01\x00\x00\x00M"))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		if orientation := exifOrientation(extractJPEGExif(b)); orientation < 1 || orientation > 8 {
-			t.Errorf("turn %d", orientation)
+	for _, cases := range []map[string]formatCase{tiffCases(f), rawCases(f), bitmapCases(f), pngAndWebPCases(f)} {
+		for _, c := range cases {
+			f.Add(c.file)
 		}
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		IsOutdated(newSectionReader(b))
 		findWebPChunk(b, "ICCP") // must not panic or hang
 		if c, _, err := image.DecodeConfig(bytes.NewReader(b)); err == nil && c.Width*c.Height > 1<<18 {
 			return // valid, but too slow for fuzzing
+		}
+		if versions, err := raster.Open(newSectionReader(b)); err == nil && versions[0].Width*versions[0].Height > 1<<18 {
+			return
 		}
 		squareThumbnail(b) // must not panic or hang
 	})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"image"
 	"io"
-	"math"
 	"runtime"
 	"slices"
 
@@ -70,6 +69,9 @@ func thumbnailFromTiles(p, primary *heif.Picture, size resample.Size) ([]byte, e
 	}
 	if colours.ICCProfile == nil {
 		colours.ICCProfile = primary.ColourSpace.ICCProfile
+	}
+	if len(m.planeLayouts) == 1 {
+		colours.Model = srgb.Gray
 	}
 	return f.EncodeJPEG(colours), nil
 }
@@ -144,12 +146,4 @@ func convertTo8Bit(dst []byte, src []uint16, shift uint) {
 	for x, v := range src {
 		dst[x] = byte(min((v+half)>>shift, 255))
 	}
-}
-
-// isUsableThumbnail reports whether an embedded thumbnail of size thumb is large enough for the
-// output of f and has the same aspect ratio as the full image, of size full. The aspect ratio is
-// checked because many cameras pad their thumbnails with black bars.
-func isUsableThumbnail(thumb, full image.Point, f *resample.Scaler) bool {
-	x, y := float64(thumb.X)/float64(full.X), float64(thumb.Y)/float64(full.Y)
-	return x >= minResolutionFraction*f.ScaleFactor() && math.Abs(x/y-1) < 0.02
 }

@@ -4,7 +4,73 @@ import (
 	"bytes"
 	"encoding/binary"
 	"image"
+	"image/color"
+	"slices"
+
+	"redhen/appliance/media/srgb"
+	"redhen/provision/safeimage"
 )
+
+const (
+	webPHeaderBytes      = 10 // the payload of a VP8X chunk
+	webPFrameHeaderBytes = 16 // the start of an ANMF chunk: position, size, duration and flags
+)
+
+func webPColorSpace(b []byte) srgb.ColorSpace {
+	return srgb.ColorSpace{ICCProfile: findWebPChunk(b, "ICCP")}
+}
+
+// decodeWebP decodes a still WebP image or the first frame of an animation.
+func decodeWebP(b []byte) (image.Image, error) {
+	header, frame := findWebPChunk(b, "VP8X"), findWebPChunk(b, "ANMF")
+	isAnimated := len(header) >= webPHeaderBytes && len(frame) >= webPFrameHeaderBytes
+	if isAnimated {
+		b = frameAsStillWebP(frame)
+	}
+	img, err := safeimage.Decode(b)
+	if err != nil {
+		return nil, err
+	}
+	if expandToFullRange(img); !isAnimated {
+		return img, nil
+	}
+	canvas := image.Rect(0, 0, 1+uint24(header[4:]), 1+uint24(header[7:]))
+	if max(canvas.Dx(), canvas.Dy()) > 1<<14 || canvas.Dx()*canvas.Dy() > safeimage.MaxPixels {
+		return nil, safeimage.ErrTooLarge
+	}
+	return frameOnCanvas{img, canvas.Sub(image.Pt(2*uint24(frame), 2*uint24(frame[3:])))}, nil
+}
+
+func uint24(b []byte) int { return int(b[0]) | int(b[1])<<8 | int(b[2])<<16 }
+
+// frameAsStillWebP converts the payload of an ANMF chunk to a WebP file, because the decoder does
+// not support animations.
+func frameAsStillWebP(frame []byte) []byte {
+	const hasAlpha = 1 << 4
+	flags, size, chunks := make([]byte, 4), frame[6:12], frame[webPFrameHeaderBytes:]
+	if bytes.HasPrefix(chunks, []byte("ALPH")) {
+		flags[0] = hasAlpha
+	}
+	b := slices.Concat([]byte("RIFFsizeWEBPVP8X\x0a\x00\x00\x00"), flags, size, chunks)
+	binary.LittleEndian.PutUint32(b[4:], uint32(len(b)-8))
+	return b
+}
+
+// frameOnCanvas extends a frame to the canvas of its animation with transparent pixels.
+type frameOnCanvas struct {
+	frame  image.Image
+	canvas image.Rectangle // in the coordinates of the frame
+}
+
+func (f frameOnCanvas) ColorModel() color.Model { return color.RGBAModel }
+func (f frameOnCanvas) Bounds() image.Rectangle { return f.canvas }
+
+func (f frameOnCanvas) At(x, y int) color.Color {
+	if !image.Pt(x, y).In(f.frame.Bounds()) {
+		return color.Transparent
+	}
+	return f.frame.At(x, y)
+}
 
 // findWebPChunk returns the payload of the named RIFF chunk of a WebP file (RFC 9649), or nil if
 // there is none.

@@ -10,7 +10,7 @@ import (
 const zigzagOrder = "\x00\x01\x08\x10\x09\x02\x03\x0a\x11\x18\x20\x19\x12\x0b\x04\x05\x0c\x13\x1a\x21\x28\x30\x29\x22\x1b\x14\x0d\x06\x07\x0e\x15\x1c" +
 	"\x23\x2a\x31\x38\x39\x32\x2b\x24\x1d\x16\x0f\x17\x1e\x25\x2c\x33\x3a\x3b\x34\x2d\x26\x1f\x27\x2e\x35\x3c\x3d\x36\x2f\x37\x3e\x3f"
 
-// component is one colour component of the image: Y, Cb or Cr.
+// component is one colour component of the image, such as Y, Cb or Cr.
 type component struct {
 	id, quantTableID     byte
 	hSampling, vSampling int // blocks per minimum coded unit (MCU), horizontally and vertically
@@ -24,9 +24,9 @@ type component struct {
 	writeRow     func(row []byte)
 }
 
-// RowSink returns the function that receives the rows of one plane: Y (0), Cb (1) or Cr (2). The
-// samples of that plane are stepX and stepY pixels apart. Both the length and the number of the
-// rows may exceed the size of the image.
+// RowSink returns the function that receives the rows of one plane of the colour model, such as
+// Y (0), Cb (1) or Cr (2). The samples of that plane are stepX and stepY pixels apart. Both the
+// length and the number of the rows may exceed the size of the image.
 type RowSink func(plane int, stepX, stepY float64) func(row []byte)
 
 // Decode decodes the image and passes its rows to the functions that rows returns. It may be called
@@ -46,13 +46,30 @@ func (d *Decoder) Decode(scale float64, memory int, rows RowSink) error {
 		return err
 	}
 	if singleScan {
-		return d.readScan(s, func() { d.emitMCURow(0) })
+		return d.streamScan(s)
 	}
 	if err := d.readAllScans(); err != nil {
 		return err
 	}
 	for y := range d.mcuRows {
 		d.emitMCURow(y)
+	}
+	return nil
+}
+
+// streamScan decodes an image that has a single scan. It tolerates corrupt or missing data in the
+// last tenth of the image, which becomes grey, because such a photo is still worth showing.
+func (d *Decoder) streamScan(s scanHeader) error {
+	remaining := d.mcuRows
+	err := d.readScan(s, func() {
+		d.emitMCURow(0)
+		remaining--
+	})
+	if remaining > d.mcuRows/10 {
+		return err
+	}
+	for range remaining {
+		d.emitMCURow(0)
 	}
 	return nil
 }

@@ -11,15 +11,19 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"image"
+	"image/jpeg"
 	"io"
+
+	"redhen/appliance/media/srgb"
 )
 
 // Errors for images that the decoder rejects.
 var (
 	ErrCorrupt  = errors.New("jpeg: corrupt data")
 	ErrTooLarge = errors.New("jpeg: too large")
-	// ErrUnsupported is returned for JPEG variants that cameras do not produce: CMYK, RGB, 12-bit
-	// samples and arithmetic coding.
+	// ErrUnsupported is returned for JPEG variants that browsers do not display either: 12-bit
+	// samples, lossless coding and arithmetic coding.
 	ErrUnsupported = errors.New("jpeg: not supported")
 )
 
@@ -34,6 +38,7 @@ const (
 	markerStartOfScan      = 0xda
 	markerQuantTables      = 0xdb
 	markerRestartInterval  = 0xdd
+	markerJFIF             = 0xe0
 	markerExif             = 0xe1
 	markerICCProfile       = 0xe2
 	markerAdobe            = 0xee
@@ -47,24 +52,26 @@ const (
 // Decoder decodes one JPEG image. [Open] has already read all headers before the first scan.
 type Decoder struct {
 	Width, Height int
-	// Exif is the TIFF structure that holds the Exif metadata. ICCProfile is the first segment of
-	// the ICC profile. Each is nil if the image has none.
+	// Exif is the TIFF structure that holds the Exif metadata. ICCProfile is the colour profile.
+	// Each is nil if the image has none.
 	Exif, ICCProfile []byte
 
-	bitReader                  bitReader
-	nextScanHeader             []byte // the header of the next scan; nil after the last scan
-	components                 []component
-	progressive                bool
-	isRGB                      bool
-	maxHSampling, maxVSampling int
-	mcuColumns                 int // an MCU (minimum coded unit) is a group of blocks
-	mcuRows                    int
-	restartInterval            int
-	quantTables                [4][64]uint16      // in zigzag order
-	huffmanTables              [2][4]huffmanTable // DC tables, then AC tables
-	decodedBlockSize           int                // side length of a decoded block: 1, 2, 4 or 8
-	coeffIndex                 [64]int8           // maps a zigzag index to a position in a block, or to -1 if downscaling drops it
-	endOfBandRun               int                // the number of further blocks with no new coefficients in this scan (EOBRUN in T.81)
+	bitReader                     bitReader
+	nextScanHeader                []byte // the header of the next scan; nil after the last scan
+	components                    []component
+	progressive                   bool
+	hasJFIFMarker, hasAdobeMarker bool
+	adobeTransform                byte // 0 for RGB or CMYK, 1 for YCbCr, 2 for YCCK
+	profileSegments               byte // the number of segments in ICCProfile
+	maxHSampling, maxVSampling    int
+	mcuColumns                    int // an MCU (minimum coded unit) is a group of blocks
+	mcuRows                       int
+	restartInterval               int
+	quantTables                   [4][64]uint16      // in zigzag order
+	huffmanTables                 [2][4]huffmanTable // DC tables, then AC tables
+	decodedBlockSize              int                // side length of a decoded block: 1, 2, 4 or 8
+	coeffIndex                    [64]int8           // maps a zigzag index to a position in a block, or to -1 if downscaling drops it
+	endOfBandRun                  int                // the number of further blocks with no new coefficients in this scan (EOBRUN in T.81)
 }
 
 // Open reads the headers of a JPEG image and returns a decoder for it.
@@ -79,10 +86,35 @@ func Open(r io.Reader) (*Decoder, error) {
 	if p.nextScanHeader == nil || p.components == nil {
 		return nil, fmt.Errorf("%w: missing frame or scan header", ErrCorrupt)
 	}
-	if p.isRGB && len(p.components) == 3 {
-		return nil, fmt.Errorf("%w: RGB color space", ErrUnsupported)
+	if !p.progressive && p.huffmanTables[0][0].symbols == nil && p.huffmanTables[0][1].symbols == nil {
+		p.useStandardHuffmanTables()
 	}
 	return p, nil
+}
+
+// useStandardHuffmanTables installs the tables of annex K.3, which webcams and frames of Motion
+// JPEG use without including them. The encoder of the standard library writes the same tables.
+func (d *Decoder) useStandardHuffmanTables() {
+	var b bytes.Buffer
+	jpeg.Encode(&b, image.NewRGBA(image.Rect(0, 0, 1, 1)), nil) // writing to a buffer never fails
+	if standard, err := Open(&b); err == nil {
+		d.huffmanTables = standard.huffmanTables
+	}
+}
+
+// Model returns the colour model of the planes (Adobe Technical Note 5116, section 18).
+func (d *Decoder) Model() srgb.Model {
+	switch n := len(d.components); {
+	case n == 1:
+		return srgb.Gray
+	case n == 4 && d.adobeTransform != 0:
+		return srgb.YCCK
+	case n == 4:
+		return srgb.InvertedCMYK
+	case !d.hasJFIFMarker && d.adobeTransform == 0 && (d.hasAdobeMarker || d.components[0].id == 'R'):
+		return srgb.RGB
+	}
+	return srgb.YCbCr
 }
 
 // readToNextScan reads segments up to and including the header of the next scan, or up to the end
@@ -121,10 +153,14 @@ func (d *Decoder) parseSegment(marker byte, b []byte) error {
 		d.restartInterval = int(binary.BigEndian.Uint16(b))
 	case marker == markerExif && d.Exif == nil && bytes.HasPrefix(b, []byte("Exif\x00\x00")):
 		d.Exif = b[6:]
-	case marker == markerICCProfile && len(b) > 14 && bytes.HasPrefix(b, []byte("ICC_PROFILE\x00\x01")):
-		d.ICCProfile = b[14:]
+	case marker == markerICCProfile && len(b) > 14 && bytes.HasPrefix(b, []byte("ICC_PROFILE\x00")):
+		if b[12] == d.profileSegments+1 && len(d.ICCProfile) < srgb.MaxProfileBytes {
+			d.ICCProfile, d.profileSegments = append(d.ICCProfile, b[14:]...), b[12]
+		}
+	case marker == markerJFIF && bytes.HasPrefix(b, []byte("JFIF\x00")):
+		d.hasJFIFMarker = true
 	case marker == markerAdobe && len(b) >= 12 && bytes.HasPrefix(b, []byte("Adobe")):
-		d.isRGB = b[11] == 0
+		d.hasAdobeMarker, d.adobeTransform = true, b[11]
 	}
 	return nil
 }
@@ -134,7 +170,7 @@ func (d *Decoder) parseFrame(marker byte, b []byte) error {
 	if d.components != nil || len(b) < 9 || len(b) != 6+3*int(b[5]) {
 		return fmt.Errorf("%w: header of the frame", ErrCorrupt)
 	}
-	if marker > markerProgressiveFrame || b[0] != 8 || b[5] != 1 && b[5] != 3 {
+	if marker > markerProgressiveFrame || b[0] != 8 || b[5] == 2 || b[5] > 4 {
 		return fmt.Errorf("%w: kind %x with %d components of %d bits", ErrUnsupported, marker, b[5], b[0])
 	}
 	d.Height, d.Width, d.progressive = int(binary.BigEndian.Uint16(b[1:])), int(binary.BigEndian.Uint16(b[3:])), marker == markerProgressiveFrame
@@ -151,7 +187,6 @@ func (d *Decoder) parseFrame(marker byte, b []byte) error {
 		}
 		d.components, d.maxHSampling, d.maxVSampling = append(d.components, c), max(d.maxHSampling, c.hSampling), max(d.maxVSampling, c.vSampling)
 	}
-	d.isRGB = d.isRGB || b[6] == 'R'
 	d.mcuColumns, d.mcuRows = ceilDiv(d.Width, 8*d.maxHSampling), ceilDiv(d.Height, 8*d.maxVSampling)
 	return nil
 }

@@ -31,7 +31,7 @@ func loadSamples(t testing.TB) map[string][]byte {
 
 // decodePlanes decodes b and returns the rows of each plane and the distance in pixels between two
 // Y samples.
-func decodePlanes(b []byte, scale float64, memory int) (planes [3][][]byte, step int, err error) {
+func decodePlanes(b []byte, scale float64, memory int) (planes [4][][]byte, step int, err error) {
 	p, err := Open(bytes.NewReader(b))
 	if err != nil {
 		return planes, 0, err

@@ -28,6 +28,7 @@ type Scaler struct {
 	srcWidth, srcHeight   float64 // size of the source image as stored
 	cropWidth, cropHeight float64 // size of the centred source area that is used
 	output                *image.YCbCr
+	channels              [4][]byte // the scaled channels of an image that is neither YCbCr nor grey
 }
 
 // New returns a Scaler for a source image with the given stored width and height, which must be
@@ -64,6 +65,11 @@ func (s *Scaler) ScaleFactor() float64 {
 // The samples of that plane are stepX and stepY source pixels apart.
 func (s *Scaler) NewPlaneScaler(i int, stepX, stepY float64) *PlaneScaler {
 	pix, w := planePixels(s.output, i)
+	return s.scaleInto(pix, w, stepX, stepY)
+}
+
+// scaleInto returns a scaler whose output is pix, in rows of w samples.
+func (s *Scaler) scaleInto(pix []byte, w int, stepX, stepY float64) *PlaneScaler {
 	xTaps := computeTaps(s.srcWidth/stepX, s.cropWidth/stepX, w)
 	yTaps := computeTaps(s.srcHeight/stepY, s.cropHeight/stepY, len(pix)/w)
 	return newPlaneScaler(pix, xTaps, yTaps)
@@ -81,6 +87,9 @@ func planePixels(img *image.YCbCr, i int) (pix []byte, width int) {
 // the colour space of the source image. The method may be called only once, because it converts the
 // pixels in place.
 func (s *Scaler) EncodeJPEG(from srgb.ColorSpace) []byte {
+	if s.channels[0] != nil {
+		s.mergeChannels(from.ToRGB())
+	}
 	from.ConvertToSRGB(s.output)
 	var b bytes.Buffer
 	jpeg.Encode(&b, s.orientation.apply(s.output), &jpeg.Options{Quality: jpegQuality}) // writing to a buffer never fails

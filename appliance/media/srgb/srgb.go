@@ -4,7 +4,6 @@
 package srgb
 
 import (
-	"encoding/binary"
 	"image"
 	"image/color"
 	"math"
@@ -23,28 +22,84 @@ const (
 // ColorSpace describes how the samples of an image are to be interpreted. The zero value is the
 // colour space of a plain JPEG. Unknown code points are treated like zero.
 type ColorSpace struct {
+	Model Model
 	// Primaries, Transfer and Matrix are code points of ITU-T H.273.
 	Primaries, Transfer, Matrix int
 	// LimitedRange reports that black is 16 and white is 235.
 	LimitedRange bool
-	// ICCProfile is an optional ICC profile. Its primaries take precedence over the Primaries
-	// field. Its tone curves are assumed to be those of sRGB.
+	// ICCProfile is an optional ICC profile. It takes precedence over Primaries and Chromaticities,
+	// and over Transfer unless that is an HDR curve. A profile for another model is ignored.
 	ICCProfile []byte
+	// Chromaticities, if not zero, takes precedence over Primaries.
+	Chromaticities Chromaticities
+	// Gamma, if not zero, is the exponent that converts samples to linear light. It takes
+	// precedence over all other tone curves.
+	Gamma float64
 }
 
-type matrix3x3 [3][3]float32
+// profile returns the ICC profile, or nil if it does not fit the colour model.
+func (s ColorSpace) profile() iccProfile {
+	p := iccProfile(s.ICCProfile)
+	if s.Model == Lab || (p.deviceSpace() == "CMYK") != (s.Model.Channels() == 4) || p.deviceSpace() == "GRAY" && s.Model != Gray {
+		return nil
+	}
+	return p
+}
 
-func identityMatrix() matrix3x3 { return matrix3x3{{1, 0, 0}, {0, 1, 0}, {0, 0, 1}} }
+// toneCurves returns the curves that convert red, green and blue to linear light. isCustom reports
+// that they come from Gamma or the profile and differ from the curve of sRGB.
+func (s ColorSpace) toneCurves() (curves [3]toneCurve, isCustom bool) {
+	standard, p := [3]toneCurve{s.linearize, s.linearize, s.linearize}, s.profile()
+	for i, name := range []string{"rTRC", "gTRC", "bTRC"} {
+		if p.deviceSpace() == "GRAY" {
+			name = "kTRC"
+		}
+		if s.Gamma != 0 {
+			curves[i] = gammaCurve(s.Gamma)
+		} else if curves[i], _ = parseCurve(p.tag(name)); curves[i] == nil || s.isHDR() || curves[i](0) >= curves[i](1) {
+			return standard, false
+		}
+		isCustom = isCustom || !curves[i].matchesSRGB()
+	}
+	if !isCustom {
+		return standard, false
+	}
+	return curves, true
+}
 
-func (m *matrix3x3) mulVector(a, b, c float32) (x, y, z float32) {
-	return m[0][0]*a + m[0][1]*b + m[0][2]*c, m[1][0]*a + m[1][1]*b + m[1][2]*c, m[2][0]*a + m[2][1]*b + m[2][2]*c
+// rgbLookupTransform returns the transform of an RGB profile that has no colorants, or nil.
+func (s ColorSpace) rgbLookupTransform() colorStage {
+	if p := s.profile(); p.deviceSpace() == "RGB " && p.tag("rXYZ") == nil && !s.isHDR() {
+		return p.lookupTransform(3)
+	}
+	return nil
+}
+
+// HasCustomCurves reports whether Gamma or the ICC profile define other tone curves than sRGB.
+func (s ColorSpace) HasCustomCurves() bool {
+	_, isCustom := s.toneCurves()
+	return isCustom || s.rgbLookupTransform() != nil
+}
+
+// IsLinear reports whether the samples are proportional to light.
+func (s ColorSpace) IsLinear() bool {
+	curves, isCustom := s.toneCurves()
+	return isCustom && math.Abs(curves[1](0.25)-0.25) < 0.002
+}
+
+// IsSRGB reports whether [ColorSpace.ConvertToSRGB] leaves an image unchanged.
+func (s ColorSpace) IsSRGB() bool {
+	return s.gamutMatrix() == identityMatrix() && s.yCbCrToRGBMatrix(1) == (ColorSpace{}).yCbCrToRGBMatrix(1) && !s.isHDR() && !s.HasCustomCurves()
 }
 
 // gamutMatrix returns the matrix that converts linear light from the image's primaries to the sRGB
 // primaries.
 func (s ColorSpace) gamutMatrix() matrix3x3 {
-	if m, ok := gamutFromProfile(s.ICCProfile); ok {
+	if m, ok := s.profile().gamut(); ok {
 		return m
+	}
+	if s.Chromaticities != (Chromaticities{}) {
+		return s.Chromaticities.gamut()
 	}
 	switch s.Primaries {
 	case primaries2020: // from ITU-R BT.2407
@@ -53,38 +108,6 @@ func (s ColorSpace) gamutMatrix() matrix3x3 {
 		return matrix3x3{{1.2249, -0.2249, 0}, {-0.0421, 1.0421, 0}, {-0.0196, -0.0786, 1.0982}}
 	}
 	return identityMatrix()
-}
-
-// gamutFromProfile computes the gamut matrix from the three colorants of an ICC profile (ICC.1,
-// 7.3). It returns the identity if the colorants are close to those of sRGB.
-func gamutFromProfile(profile []byte) (m matrix3x3, ok bool) {
-	fromXYZ := matrix3x3{{3.1339, -1.6169, -0.4906}, {-0.9788, 1.9161, 0.0335}, {0.0719, -0.2290, 1.4052}} // for the D50 white point
-	for i, name := range []string{"rXYZ", "gXYZ", "bXYZ"} {
-		b := findICCTag(profile, name)
-		if b == nil {
-			return m, false
-		}
-		at := func(n int) float32 { return float32(int32(binary.BigEndian.Uint32(b[n:]))) / 65536 }
-		m[0][i], m[1][i], m[2][i] = fromXYZ.mulVector(at(8), at(12), at(16))
-	}
-	if off := func(i int) float64 { return math.Abs(float64(m[i][i] - 1)) }; off(0)+off(1)+off(2) < 0.02 {
-		return identityMatrix(), true
-	}
-	return m, true
-}
-
-// findICCTag returns the first 20 bytes of the named element of an ICC profile, or nil if there is
-// none.
-func findICCTag(profile []byte, name string) []byte {
-	if len(profile) < 132 {
-		return nil
-	}
-	for n, b := binary.BigEndian.Uint32(profile[128:]), profile[132:]; n > 0 && len(b) >= 12; n, b = n-1, b[12:] {
-		if at := uint64(binary.BigEndian.Uint32(b[4:])); string(b[:4]) == name && at+20 <= uint64(len(profile)) {
-			return profile[at:][:20]
-		}
-	}
-	return nil
 }
 
 // yCbCrToRGBMatrix returns the matrix that converts Y, Cb and Cr, with their offsets removed, to
@@ -130,40 +153,62 @@ const (
 
 // converter holds the matrices and lookup tables for converting from one colour space.
 type converter struct {
-	toRGB, toSRGBGamut  matrix3x3
-	blackLevel          float32
-	signalToLinearTable [signalLevelCount]float32
-	linearToSRGBTable   []uint8 // sRGB value, indexed by linear light
+	toRGB, toSRGBGamut matrix3x3
+	blackLevel         float32
+	toLinearTables     [3][signalLevelCount]float32
+	linearToSRGBTable  []uint8   // sRGB value, indexed by linear light
+	lookup             PixelFunc // if not nil, replaces the tables and the gamut matrix
 }
 
 func (s ColorSpace) newConverter() *converter {
-	c := &converter{toRGB: s.yCbCrToRGBMatrix(signalLevelCount - 1), toSRGBGamut: s.gamutMatrix(), linearToSRGBTable: make([]uint8, linearLightLevelCount+1)}
+	c := &converter{toRGB: s.yCbCrToRGBMatrix(signalLevelCount - 1), toSRGBGamut: s.gamutMatrix(), linearToSRGBTable: newEncodingTable(s.isHDR())}
 	if s.LimitedRange {
 		c.blackLevel = 16
 	}
-	if s.isHDR() {
-		c.linearToSRGBTable = make([]uint8, 8*linearLightLevelCount)
+	if toXYZ := s.rgbLookupTransform(); toXYZ != nil {
+		c.lookup = newPixelFunc(toXYZ)
 	}
-	for i := range c.signalToLinearTable {
-		c.signalToLinearTable[i] = float32(s.linearize(float64(i)/(signalLevelCount-1)) * linearLightLevelCount)
-	}
-	for i := range c.linearToSRGBTable {
-		l := float64(i) / linearLightLevelCount
-		if s.isHDR() && l > 0.5 {
-			l = 1 - 0.25/l // tone mapping: compress HDR highlights smoothly towards white
+	curves, _ := s.toneCurves()
+	for channel, curve := range curves {
+		for i := range signalLevelCount {
+			c.toLinearTables[channel][i] = float32(curve(float64(i)/(signalLevelCount-1)) * linearLightLevelCount)
 		}
-		v := 12.92 * l
-		if l > 0.0031308 {
-			v = 1.055*math.Pow(l, 1/2.4) - 0.055
-		}
-		c.linearToSRGBTable[i] = uint8(255*v + 0.5)
 	}
 	return c
 }
 
+// newEncodingTable returns the sRGB value for each level of linear light.
+func newEncodingTable(isHDR bool) []uint8 {
+	table := make([]uint8, linearLightLevelCount+1)
+	if isHDR {
+		table = make([]uint8, 8*linearLightLevelCount)
+	}
+	for i := range table {
+		l := float64(i) / linearLightLevelCount
+		if isHDR && l > 0.5 {
+			l = 1 - 0.25/l // tone mapping: compress HDR highlights smoothly towards white
+		}
+		table[i] = uint8(255*encodeSRGB(l) + 0.5)
+	}
+	return table
+}
+
+// encodeSRGB converts linear light to an sRGB value between 0 and 1.
+func encodeSRGB(l float64) float64 {
+	if l > 0.0031308 {
+		return 1.055*math.Pow(l, 1/2.4) - 0.055
+	}
+	return 12.92 * l
+}
+
 func (c *converter) convertPixel(y, cb, cr uint8) (_, _, _ uint8) {
 	r, g, b := c.toRGB.mulVector(float32(y)-c.blackLevel, float32(cb)-128, float32(cr)-128)
-	r, g, b = c.toSRGBGamut.mulVector(c.signalToLinearTable[clampIndex(r, signalLevelCount)], c.signalToLinearTable[clampIndex(g, signalLevelCount)], c.signalToLinearTable[clampIndex(b, signalLevelCount)])
+	red, green, blue := clampIndex(r, signalLevelCount), clampIndex(g, signalLevelCount), clampIndex(b, signalLevelCount)
+	if c.lookup != nil {
+		const step = signalLevelCount / 256
+		return color.RGBToYCbCr(c.lookup([4]uint8{uint8(red / step), uint8(green / step), uint8(blue / step)}))
+	}
+	r, g, b = c.toSRGBGamut.mulVector(c.toLinearTables[0][red], c.toLinearTables[1][green], c.toLinearTables[2][blue])
 	n := len(c.linearToSRGBTable)
 	return color.RGBToYCbCr(c.linearToSRGBTable[clampIndex(r, n)], c.linearToSRGBTable[clampIndex(g, n)], c.linearToSRGBTable[clampIndex(b, n)])
 }
@@ -173,7 +218,7 @@ func clampIndex(v float32, n int) int { return min(max(int(v+0.5), 0), n-1) }
 // ConvertToSRGB converts img in place from the colour space s to sRGB. The image must use 4:2:0
 // subsampling, and its bounds must start at the origin.
 func (s ColorSpace) ConvertToSRGB(img *image.YCbCr) {
-	if s.gamutMatrix() == identityMatrix() && s.yCbCrToRGBMatrix(1) == (ColorSpace{}).yCbCrToRGBMatrix(1) && !s.isHDR() {
+	if s.IsSRGB() {
 		return
 	}
 	c, w, h := s.newConverter(), img.Rect.Dx(), img.Rect.Dy()

@@ -64,5 +64,11 @@ func TestConvertToSRGB_MatchesReferenceColors(t *testing.T) {
 
 func FuzzProfile(f *testing.F) {
 	f.Add(displayP3Profile())
-	f.Fuzz(func(t *testing.T, b []byte) { convertToRGB(ColorSpace{ICCProfile: b}, 200, 30, 250) })
+	for _, profile := range cmykProfiles() {
+		f.Add(profile)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		convertToRGB(ColorSpace{ICCProfile: b}, 200, 30, 250)
+		ColorSpace{Model: CMYK, ICCProfile: b}.ToRGB()([4]uint8{0, 255, 30, 200})
+	})
 }
