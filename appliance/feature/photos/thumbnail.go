@@ -31,7 +31,7 @@ const (
 
 // decoderVersion is incremented when a release can decode files that the previous release could
 // not. Files without a thumbnail are then tried again.
-const decoderVersion = 1
+const decoderVersion = 2
 
 // fileVersion is one version of one photo or video in a space.
 type fileVersion struct {

@@ -3,6 +3,7 @@ package thumbnail
 import (
 	"bytes"
 	"context"
+	"errors"
 
 	"redhen/appliance/media/filetype"
 )
@@ -17,8 +18,8 @@ func (g *Generator) GenerateFromBytes(ctx context.Context, name string, data []b
 		return nil, err
 	}
 	defer releaseSlot(g.decodeLock)
-	jpeg, err = g.decode(ctx, &errorAndTimeTrackingFile{file: bytes.NewReader(data), size: int64(len(data))}, size.roundedUp())
-	if jpeg == nil && err == nil {
+	jpeg, err = g.decode(ctx, &errorTrackingFile{file: bytes.NewReader(data), size: int64(len(data))}, size.roundedUp(), g.cfg.ChildTimeout)
+	if jpeg == nil && err == nil || errors.Is(err, errChildCrashed) {
 		return nil, ErrNoThumbnail
 	}
 	return jpeg, err

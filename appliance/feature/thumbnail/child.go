@@ -53,16 +53,15 @@ func selfExecutable() string {
 }
 
 // decodeInChild generates a thumbnail in a child process. A nil result without an error means that
-// the file will never have a thumbnail: the child reported that, crashed on the file, or needed too
-// much memory or time.
-func (g *Generator) decodeInChild(ctx context.Context, src *errorAndTimeTrackingFile, size Size) ([]byte, error) {
-	limited, cancel := context.WithTimeout(ctx, g.cfg.ChildTimeout)
+// the child found the file undecodable. If the child gives no answer, the error is [ErrRetryLater].
+func (g *Generator) decodeInChild(ctx context.Context, src *errorTrackingFile, size Size, timeout time.Duration) ([]byte, error) {
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(limited, g.cfg.ChildProgram, ChildCommand)
 	cmd.Args[0], cmd.Env, cmd.Dir = "redhen", []string{}, "/"
 	stdin, stdout, err := startWithPipes(cmd)
 	if err != nil {
-		return nil, fmt.Errorf("start thumbnail process: %w", err)
+		return nil, fmt.Errorf("%w: start the process: %v", ErrRetryLater, err)
 	}
 	jpeg, err := exchangeWithChild(stdin, stdout, src, size)
 	stdin.Close()
@@ -73,12 +72,12 @@ func (g *Generator) decodeInChild(ctx context.Context, src *errorAndTimeTracking
 		return jpeg, nil
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case limited.Err() != nil && src.readTime < g.cfg.ChildTimeout/4:
-		return nil, nil
+	case limited.Err() != nil:
+		return nil, fmt.Errorf("%w: no result after %v", ErrRetryLater, timeout)
 	case src.wasRead && cmd.ProcessState.ExitCode() > 0:
-		return nil, nil
+		return nil, errChildCrashed
 	}
-	return nil, fmt.Errorf("generate thumbnail: %w", errors.Join(err, waitErr)) // may be temporary: the box was low on memory, or the file was slow to read
+	return nil, fmt.Errorf("%w: %v", ErrRetryLater, errors.Join(err, waitErr))
 }
 
 func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, err error) {
@@ -94,7 +93,7 @@ func startWithPipes(cmd *exec.Cmd) (stdin io.WriteCloser, stdout io.ReadCloser, 
 // exchangeWithChild sends the thumbnail child process its job and then the byte ranges of src that
 // it requests, and returns the JPEG that the child produces. For a video, the requested ranges are
 // only a small part of the file.
-func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorAndTimeTrackingFile, size Size) ([]byte, error) {
+func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorTrackingFile, size Size) ([]byte, error) {
 	if err := binary.Write(stdin, binary.BigEndian, childJob{src.size, int32(size.Width), int32(size.Height), size.CropToFill}); err != nil {
 		return nil, err
 	}
@@ -119,21 +118,18 @@ func exchangeWithChild(stdin io.Writer, stdout io.Reader, src *errorAndTimeTrack
 	}
 }
 
-// errorAndTimeTrackingFile is a file that records read errors and the time spent reading. They are
-// needed because a decode that fails due to a read error or a slow read must not be cached as a
-// file that has no thumbnail.
-type errorAndTimeTrackingFile struct {
-	file     io.ReaderAt
-	size     int64
-	wasRead  bool
-	readTime time.Duration
-	readErr  error
+// errorTrackingFile is a file that records read errors, because a decode that fails due to a read
+// error must not be cached as a file that has no thumbnail.
+type errorTrackingFile struct {
+	file    io.ReaderAt
+	size    int64
+	wasRead bool
+	readErr error
 }
 
-func (f *errorAndTimeTrackingFile) ReadAt(b []byte, at int64) (int, error) {
-	began := time.Now()
+func (f *errorTrackingFile) ReadAt(b []byte, at int64) (int, error) {
 	n, err := f.file.ReadAt(b, at)
-	f.wasRead, f.readTime = true, f.readTime+time.Since(began)
+	f.wasRead = true
 	if err != nil && !errors.Is(err, io.EOF) {
 		f.readErr = err
 	}

@@ -30,7 +30,7 @@ func RunChild(in io.Reader, out io.Writer) error {
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(2 * defaultChildTimeout): // the parent must have died, or it would have killed this process by now
+	case <-time.After(2 * maxTimeoutFactor * defaultChildTimeout): // the parent must have died, or it would have killed this process by now
 		return errors.New("generate thumbnail: timed out")
 	}
 }

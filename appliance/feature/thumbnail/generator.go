@@ -2,7 +2,7 @@
 // It caches the most recent results and decodes one file at a time. Each file is decoded in a child
 // process, because the input is untrusted and the memory must be returned to the system afterwards.
 //
-// Package downscale chooses how a file is decoded. Package jfif, or package heif together with
+// Package downscale chooses how a file is decoded. Package raster, or package heif together with
 // hevc, passes the decoded rows to package resample, which scales them. Package srgb converts them
 // to sRGB.
 package thumbnail
@@ -30,6 +30,7 @@ const (
 	defaultCacheBytes   = 16 << 20
 	defaultChildTimeout = time.Minute
 	maxPhotoBytes       = 100 << 20 // maximum size of a JPEG or HEIC file
+	maxStreamedBytes    = 2 << 30   // maximum size of a TIFF, BMP, Photoshop or raw file
 	maxOpenFiles        = 4
 )
 
@@ -41,7 +42,7 @@ type Config struct {
 	// ChildCommand. If it is empty and the running program is redhen, that program is used. Any
 	// other program, such as a test, then decodes in its own process.
 	ChildProgram string
-	// ChildTimeout is how long a child process may run. Zero means one minute.
+	// ChildTimeout is how long a child process may run at the first attempt. Zero means one minute.
 	ChildTimeout time.Duration
 }
 
@@ -52,12 +53,13 @@ type Generator struct {
 	cache         *lruCache
 	openFileSlots chan struct{} // semaphore for files whose first chunk is in memory, so some can load while another is decoded
 	decodeLock    chan struct{} // held while a file is decoded
+	retries       retryTracker
 }
 
 // New returns a Generator, which does not need to be closed.
 func New(cfg Config) *Generator {
 	cfg.ChildProgram, cfg.ChildTimeout = cmp.Or(cfg.ChildProgram, selfExecutable()), cmp.Or(cfg.ChildTimeout, defaultChildTimeout)
-	return &Generator{cfg, newLRUCache(cmp.Or(cfg.CacheBytes, defaultCacheBytes)), make(chan struct{}, maxOpenFiles), make(chan struct{}, 1)}
+	return &Generator{cfg, newLRUCache(cmp.Or(cfg.CacheBytes, defaultCacheBytes)), make(chan struct{}, maxOpenFiles), make(chan struct{}, 1), retryTracker{}}
 }
 
 // MayHaveThumbnail reports whether a file with the given name and size in bytes may have a
@@ -78,12 +80,22 @@ func isSupported(k filetype.Type, size int64) bool {
 		return downscale.SupportsHEVC && size <= maxPhotoBytes
 	case k.MediaType == "image/jpeg":
 		return size <= maxPhotoBytes
+	case k.MediaType == "image/png", k.MediaType == "image/gif", k.MediaType == "image/webp":
+		return size <= safeimage.MaxFileBytes
 	}
-	return size <= safeimage.MaxFileBytes
+	return size <= maxStreamedBytes
+}
+
+// IsOutdated reports whether the thumbnail that an earlier release generated of a file has the
+// wrong colours or rotation. It reads only metadata, and fails only if the file cannot be read.
+func IsOutdated(file io.ReaderAt, size int64) (bool, error) {
+	src := &errorTrackingFile{file: file, size: size}
+	isOutdated := downscale.IsOutdated(io.NewSectionReader(src, 0, size))
+	return isOutdated, src.readErr
 }
 
 // Generate returns the thumbnail of a file, upright and without metadata. Callers must not modify
-// the returned bytes. After any error other than [ErrNoThumbnail], such as a context error or
+// the returned bytes. After any error other than [ErrNoThumbnail], such as [ErrRetryLater] or
 // [space.ErrContentUnavailable], a later call may succeed.
 func (g *Generator) Generate(ctx context.Context, file *space.File, size Size) (jpeg []byte, err error) {
 	k := cacheKey{file.Info().ETag(), size.roundedUp()}
@@ -102,6 +114,9 @@ func (g *Generator) generateAndCache(ctx context.Context, file *space.File, k ca
 	if _, known := filetype.FromName(file.Info().Name); !known && !file.StartsLocally() {
 		return nil, space.ErrContentUnavailable // a listing must not fetch files from other houses to detect their type
 	}
+	if _, err := g.retries.check(k.retryKey(), time.Now()); err != nil {
+		return nil, err
+	}
 	if err := acquireSlot(ctx, g.openFileSlots); err != nil {
 		return nil, err
 	}
@@ -116,14 +131,24 @@ func (g *Generator) generateAndCache(ctx context.Context, file *space.File, k ca
 		return nil, err
 	}
 	defer releaseSlot(g.decodeLock)
+	return g.decodeAndCache(ctx, file, k)
+}
+
+// decodeAndCache makes one attempt to decode a file, if one is due. The caller holds decodeLock.
+func (g *Generator) decodeAndCache(ctx context.Context, file *space.File, k cacheKey) ([]byte, error) {
 	if jpeg, known := g.cache.get(k); known { // another request generated it while this one waited
 		return jpeg, nil
 	}
-	jpeg, err := g.decode(ctx, &errorAndTimeTrackingFile{file: file, size: file.Info().Size}, k.size)
-	if err == nil {
-		g.cache.put(k, jpeg)
+	factor, err := g.retries.check(k.retryKey(), time.Now())
+	if err != nil {
+		return nil, err
 	}
-	return jpeg, err
+	jpeg, err := g.decode(ctx, &errorTrackingFile{file: file, size: file.Info().Size}, k.size, time.Duration(factor)*g.cfg.ChildTimeout)
+	if isFinal := g.retries.record(k.retryKey(), time.Now(), err); !isFinal {
+		return nil, err
+	}
+	g.cache.put(k, jpeg)
+	return jpeg, nil
 }
 
 func acquireSlot(ctx context.Context, slots chan<- struct{}) error {
@@ -149,9 +174,9 @@ func looksDecodable(file *space.File) (bool, error) {
 
 // decode generates the thumbnail of src, in a child process if one is configured. It returns nil
 // and no error for a file that has no thumbnail.
-func (g *Generator) decode(ctx context.Context, src *errorAndTimeTrackingFile, size Size) (jpeg []byte, err error) {
+func (g *Generator) decode(ctx context.Context, src *errorTrackingFile, size Size, timeout time.Duration) (jpeg []byte, err error) {
 	if g.cfg.ChildProgram != "" {
-		jpeg, err = g.decodeInChild(ctx, src, size)
+		jpeg, err = g.decodeInChild(ctx, src, size, timeout)
 	} else {
 		jpeg, _ = downscale.Thumbnail(io.NewSectionReader(src, 0, src.size), resample.Size(size)) // the reason for a failure does not matter
 	}

@@ -166,25 +166,63 @@ func TestGenerate_SerializesAndDeduplicatesRequests(t *testing.T) {
 	}
 }
 
-func TestGenerate_CachesOnlyPermanentFailures(t *testing.T) {
+func TestGenerate_RetriesInterruptedChild(t *testing.T) {
 	file := newTestSpace(t).putAndOpen(t, "a.jpg", noisyJPEG(16, 16))
 	for name, c := range map[string]struct {
-		child     string
-		timeout   time.Duration
-		permanent bool
+		child   string
+		timeout time.Duration
 	}{
-		"it crashes over the file": {requestOneByteScript + "exit 2", 0, true},
-		"it takes too long":        {"exec sleep 60", 100 * time.Millisecond, true},
-		"it cannot begin":          {"exit 2", 0, false},
-		"the kernel kills it":      {requestOneByteScript + "kill -9 $$", 0, false},
-		"it wants what is not":     {`printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0\0'; cat >/dev/null`, 0, false},
+		"it crashes over the file": {requestOneByteScript + "exit 2", 0},
+		"it takes too long":        {"exec sleep 60", 100 * time.Millisecond},
+		"it cannot begin":          {"exit 2", 0},
+		"the kernel kills it":      {requestOneByteScript + "kill -9 $$", 0},
+		"it wants what is not":     {`printf '\0\0\0\0\0\0\0\0\0\0\0\0\0\1\0\0'; cat >/dev/null`, 0},
 	} {
 		program, _ := writeChildScript(t, c.child)
 		m := New(Config{ChildProgram: program, ChildTimeout: c.timeout})
 		_, err := m.Generate(t.Context(), file, Size{64, 64, true})
-		_, cached := m.cache.get(cacheKey{file.Info().ETag(), Size{128, 128, true}})
-		if err == nil || errors.Is(err, ErrNoThumbnail) != c.permanent || cached != c.permanent {
-			t.Errorf("%s: %v; remembered: %v", name, err, cached)
+		if !errors.Is(err, ErrRetryLater) {
+			t.Errorf("%s: got %v, want ErrRetryLater", name, err)
+		}
+		m.cfg.ChildProgram = ""
+		if _, err := m.Generate(t.Context(), file, Size{64, 64, true}); err != nil {
+			t.Errorf("%s: the retry failed: %v", name, err)
+		}
+	}
+}
+
+func TestGenerate_DoesNotStartChildDuringBackOff(t *testing.T) {
+	file := newTestSpace(t).putAndOpen(t, "a.jpg", noisyJPEG(16, 16))
+	program, starts := writeChildScript(t, "kill -9 $$")
+	m := New(Config{ChildProgram: program})
+	for range 5 {
+		if _, err := m.Generate(t.Context(), file, Size{}); !errors.Is(err, ErrRetryLater) {
+			t.Errorf("got %v, want ErrRetryLater", err)
+		}
+	}
+	if starts() != 2 {
+		t.Errorf("started %d children, want 2", starts())
+	}
+}
+
+func TestRetryTracker_BacksOffWithoutGivingUp(t *testing.T) {
+	var tracker retryTracker
+	k, now := retryKey{fileVersion: "a"}, time.Unix(0, 0)
+	for i, minutes := range []time.Duration{0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 360, 360} {
+		if factor, err := tracker.check(k, now); err != nil || factor != min(i+1, 4) {
+			t.Fatalf("attempt %d: time limit factor %d, %v", i, factor, err)
+		}
+		if tracker.record(k, now, ErrRetryLater) {
+			t.Fatalf("timeout %d is final", i)
+		}
+		now = now.Add(minutes * time.Minute)
+		if _, err := tracker.check(k, now.Add(-time.Second)); err == nil {
+			t.Fatalf("attempt %d is retried too early", i)
+		}
+	}
+	for i, want := range []bool{false, false, true} {
+		if got := tracker.record(k, now, errChildCrashed); got != want {
+			t.Errorf("crash %d: final is %v, want %v", i, got, want)
 		}
 	}
 }
@@ -218,7 +256,7 @@ func TestDecode_UnavailableContentIsTemporaryError(t *testing.T) {
 	program, _ := writeChildScript(t, realChildScript)
 	b := noisyJPEG(300, 300)
 	for _, m := range []*Generator{New(Config{}), New(Config{ChildProgram: program})} {
-		if _, err := m.decode(t.Context(), &errorAndTimeTrackingFile{file: halfAvailableFile(b), size: int64(len(b))}, Size{64, 64, true}); !errors.Is(err, space.ErrContentUnavailable) {
+		if _, err := m.decode(t.Context(), &errorTrackingFile{file: halfAvailableFile(b), size: int64(len(b))}, Size{64, 64, true}, time.Minute); !errors.Is(err, space.ErrContentUnavailable) {
 			t.Errorf("with %q: %v", m.cfg.ChildProgram, err)
 		}
 	}
@@ -241,6 +279,7 @@ func TestMayHaveThumbnail(t *testing.T) {
 		want bool
 	}{
 		{"a.JPG", 60 << 20, true}, {"a.jpg", 101 << 20, false}, {"a.jpg", 0, false}, {"a.png", 60 << 20, false},
+		{"a.tif", 300 << 20, true}, {"a.CR3", 80 << 20, true}, {"a.tif", 3 << 30, false},
 		{"a.heic", 2 << 20, downscale.SupportsHEVC}, {"a.mov", 8 << 30, downscale.SupportsHEVC}, {"a.pdf", 9, false}, {"a", 9, false},
 	} {
 		if MayHaveThumbnail(c.name, c.size) != c.want {
