@@ -94,8 +94,12 @@ func (d Date) refines(best Date, videoDuration time.Duration) bool {
 	isLocalTime := !d.IsUTC && (d.Source == DateFromNameTime || d.Source == DateFromCapture)
 	difference := d.Time().Sub(best.Time()).Abs()
 	switch best.Source {
-	case DateFromCaptureYear:
-		return d.Source >= DateFromNameDay && d.Time().Year() == best.Time().Year()
+	case DateFromSidecar: // some programs convert the capture time to UTC when they write a sidecar
+		east, isKnown := d.UTCOffset.Duration()
+		return isLocalTime && isKnown && best.UTCOffset == NewUTCOffset(0) && d.Time().Add(-east).Equal(best.Time())
+	case DateFromCaptureYear: // a year without a month is stored as January
+		year, month, _ := best.Time().Date()
+		return d.Source >= DateFromNameDay && d.Time().Year() == year && (month == time.January || d.Time().Month() == month)
 	case DateFromNameDay, DateFromCaptureDay, DateFromSidecarDay:
 		return d.hasTimeOfDay() && d.Time().Truncate(24*time.Hour).Equal(best.Time().Truncate(24*time.Hour))
 	case DateFromExport: // an export records UTC, so the caller had to guess the time zone

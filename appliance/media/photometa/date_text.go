@@ -11,8 +11,8 @@ var (
 	// datePattern matches the dates of Exif, IPTC and ISO 8601, with the separators and the missing
 	// zeros that some writers use. The groups are the six numbers and the remaining text.
 	datePattern = regexp.MustCompile(`^(\d{4})(?:[-:/. ]? ?(\d\d?)(?:[-:/. ]? ?(\d\d?)` +
-		`(?:[-:_T ]*(\d\d?)[-:. ]? ?(\d\d?)(?:[:. ]? ?(\d\d?)(?:[.,]\d+)?)?)?)?)?(.*)$`)
-	utcOffsetPattern = regexp.MustCompile(`^([+-])(\d\d?):?(\d\d)?$`)
+		`(?:[-:_T ]*(\d\d?)[-:. ]? ?(\d\d?)(?:[-:. ]? ?(\d\d?)(?:[.,]\d+)?)?)?)?)?(.*)$`)
+	utcOffsetPattern = regexp.MustCompile(`([+-])(\d\d):?(\d\d)$`)
 )
 
 // wordDateLayouts are the forms of a date with an English month name. PNG recommends the first two.
@@ -24,7 +24,8 @@ var wordDateLayouts = []string{
 // source of the result says how precise the date is. parseDate returns the zero Date if the text is
 // invalid or a placeholder.
 func parseDate(text string) Date {
-	match := datePattern.FindStringSubmatch(rewriteWordDate(strings.TrimSpace(text)))
+	text, offset := cutUTCOffset(rewriteWordDate(strings.TrimSpace(text)))
+	match := datePattern.FindStringSubmatch(text)
 	if match == nil {
 		return Date{}
 	}
@@ -37,7 +38,7 @@ func parseDate(text string) Date {
 	d := Date{Source: DateFromCapture}
 	switch {
 	case month == 0 || day == 0: // IPTC writes an unknown month or day as 00
-		if strings.Trim(suffix, ": ") != "" && parseUTCOffset(suffix) == 0 {
+		if strings.Trim(suffix, ": ") != "" {
 			return Date{}
 		}
 		d.Source, month, day, hour, minute, second = DateFromCaptureYear, max(month, 1), 1, 12, 0, 0
@@ -45,7 +46,7 @@ func parseDate(text string) Date {
 		d.Source, hour, minute, second = DateFromCaptureDay, 12, 0, 0
 	default:
 		// Some Android phones write the hour after midnight as 24.
-		d.UTCOffset, hour = parseUTCOffset(suffix), to24Hour(hour%24, suffix)
+		d.UTCOffset, hour = offset, to24Hour(hour%24, suffix)
 	}
 	t := time.Date(year, time.Month(month), day, hour, minute, min(second, 59), 0, time.UTC)
 	// A clock always gives a time of day, so a date such as "1970" is not a placeholder.
@@ -81,17 +82,24 @@ func to24Hour(hour int, suffix string) int {
 	return hour
 }
 
-// parseUTCOffset parses an offset such as "+02:00", "-0530" or "Z". It returns zero for other text.
-func parseUTCOffset(text string) UTCOffset {
-	if text == "Z" {
-		return NewUTCOffset(0)
+// cutUTCOffset removes an offset such as "+02:00", "-0530" or "Z" from the end of text. The offset
+// is zero if there is none.
+func cutUTCOffset(text string) (rest string, offset UTCOffset) {
+	if before, ok := strings.CutSuffix(text, "Z"); ok {
+		return before, NewUTCOffset(0)
 	}
 	match := utcOffsetPattern.FindStringSubmatch(text)
 	if match == nil {
-		return 0
+		return text, 0
 	}
-	east, _ := time.ParseDuration(match[1] + match[2] + "h0" + match[3] + "m") // always valid
-	return NewUTCOffset(east)
+	east, _ := time.ParseDuration(match[1] + match[2] + "h" + match[3] + "m") // always valid
+	return strings.TrimSuffix(text, match[0]), NewUTCOffset(east)
+}
+
+// parseUTCOffset returns the offset at the end of text, or zero if there is none.
+func parseUTCOffset(text string) UTCOffset {
+	_, offset := cutUTCOffset(text)
+	return offset
 }
 
 // androidPlaceholder is the constant that the camera drivers of many Android phones write as a date

@@ -103,10 +103,19 @@ func (d tiffIFD) dates() embeddedDates {
 // gpsDate returns the time of the fix in a GPS IFD (CIPA DC-008, 4.6.6).
 func (d tiffIFD) gpsDate() Date {
 	day, hours := parseDate(d.textTag(tiff.TagGPSDateStamp)), d.sexagesimalTag(tiff.TagGPSTimeStamp)
-	if isValid := hours < 24; !isValid || day.Source != DateFromCaptureDay || day.Time().Year() <= 1980 {
-		return Date{} // a receiver without a fix reports the epoch of Unix or GPS
+	if isValid := hours < 24; !isValid || day.Source != DateFromCaptureDay { // hours may be NaN
+		return Date{}
 	}
-	return Date{Unix: day.Unix - 12*3600 + int64(hours*3600+0.5), Source: DateFromCapture, IsUTC: true}
+	return newGPSDate(day.Time().Add(time.Duration((hours - 12) * float64(time.Hour))))
+}
+
+// newGPSDate returns the date of a GPS fix. It rejects the epochs of Unix and GPS, which a receiver
+// without a signal reports.
+func newGPSDate(t time.Time) Date {
+	if t.Year() <= 1980 || !isPlausibleDate(t.Round(time.Second)) {
+		return Date{}
+	}
+	return Date{Unix: t.Round(time.Second).Unix(), Source: DateFromCapture, IsUTC: true}
 }
 
 // appleContentID returns the Live Photo identifier in a maker note, or "". Apple's maker note is a

@@ -1,6 +1,7 @@
 package photometa
 
 import (
+	"cmp"
 	"path"
 	"strconv"
 	"strings"
@@ -140,10 +141,30 @@ func (s *nameScanner) skipChars(chars string, limit int) nameScanner {
 	return skipped
 }
 
+// timeWords lists the words between the date and the time in the names of screenshots and WhatsApp
+// downloads, in several languages. The value is "AM" or "PM" if the word has that meaning.
+var timeWords = map[string]string{
+	"": "", "T": "", "t": "", "at": "", "um": "", "om": "", "alle": "", "ore": "", "a las": "", "a la(s)": "",
+	"à": "", "a\u0300": "", "às": "", "a\u0300s": "", "à(s)": "", "kl": "", "klo": "", "o": "", "v": "", "в": "", "о": "", "saat": "",
+	"上午": "AM", "下午": "PM", "午前": "AM", "午後": "PM", "오전": "AM", "오후": "PM",
+}
+
+// skipTimeWord consumes the text before the next digit if it consists of separators and one of the
+// timeWords. It returns the word.
+func (s *nameScanner) skipTimeWord() string {
+	n := max(0, strings.IndexAny(string(*s), "0123456789"))
+	word := strings.Trim(string((*s)[:n]), "-_., \u00a0")
+	if _, ok := timeWords[word]; !ok {
+		return ""
+	}
+	*s = (*s)[n:]
+	return word
+}
+
 // parseTimeOfDay parses the time that follows a date, such as "_153012", " at 3.30.12 PM", " um
 // 15.30.12" or "-15h30m12s".
 func (s nameScanner) parseTimeOfDay() (time.Duration, bool) {
-	s.skipChars("-_., Tatum", 4)
+	word := s.skipTimeWord()
 	hour := s.readNumber(min(2, s.countDigits()))
 	s.skipChars("-_.: h", 1)
 	minute := s.readNumber(2)
@@ -152,7 +173,7 @@ func (s nameScanner) parseTimeOfDay() (time.Duration, bool) {
 	if s.countDigits() > 3 { // too many digits for milliseconds, so this is not a time
 		return 0, false
 	}
-	hour = to24Hour(hour, strings.TrimLeft(string(s), " _-\u202f"))
+	hour = to24Hour(hour, cmp.Or(timeWords[word], strings.TrimLeft(string(s), " _-\u202f")))
 	ok := min(hour, minute, second) >= 0 && hour < 24 && minute < 60 && second < 60
 	return time.Duration((hour*60+minute)*60+second) * time.Second, ok
 }

@@ -1,13 +1,14 @@
 package photometa_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/media/photometa"
 )
 
-func TestDateFromName_ParsesCommonNames(t *testing.T) {
+func TestNameDate_ParsesCommonNames(t *testing.T) {
 	const moment, noon = "2024-07-13 15:30:12", "2024-07-13 12:00:00"
 	for want, names := range map[string][]string{
 		moment: {
@@ -21,6 +22,7 @@ func TestDateFromName_ParsesCommonNames(t *testing.T) {
 			"Bildschirmfoto 2024-07-13 um 15.30.12.png", "Screenshot from 2024-07-13 15-30-12.png", "WhatsApp Image 2024-07-13 at 15.30.12.jpeg",
 			"signal-2024-07-13-153012.jpg", "signal-2024-07-13-15-30-12-345.jpg", "photo_2024-07-13_15-30-12.jpg", "PHOTO-2024-07-13-15-30-12.jpg",
 			"threema-20240713-153012345.jpg", "WIN_20240713_15_30_12_Pro.jpg", "WP_20240713_15_30_12_Pro.jpg", "vlcsnap-2024-07-13-15h30m12s345.png",
+			"Capture d’écran 2024-07-13 à 15.30.12.png", "Captura de pantalla 2024-07-13 a las 3.30.12 p.m..png", "截屏2024-07-13 下午3.30.12.png",
 			"1720884612345.jpg", "FB_IMG_1720884612345.jpg", "mmexport1720884612345.jpg", "/1999-01-01/IMG_20240713_153012.jpg",
 		},
 		noon: {
@@ -31,17 +33,31 @@ func TestDateFromName_ParsesCommonNames(t *testing.T) {
 		"1965-05-01 12:00:00": {"1965-05-01 wedding.jpg"},
 		"": {
 			"IMG_1007.JPG", "DSC01234.JPG", "P1010001.JPG", "20249913.jpg", "2023-02-29.jpg", "2024-0713.jpg", "13.07.2024.jpg", "2024.jpg", "19650501.jpg",
-			"120240713.jpg", "202407131.jpg", "20240713999999_n.jpg", "4006381333931.jpg", "/2024-07-13/a.jpg", "",
+			"1970-01-01 01.00.00.jpg", "120240713.jpg", "202407131.jpg", "20240713999999_n.jpg", "4006381333931.jpg", "/2024-07-13/a.jpg", "",
 		},
 	} {
 		for _, name := range names {
 			got := ""
-			if when, ok := photometa.DateFromName(name); ok {
-				got = when.Format(time.DateTime)
+			if d := photometa.NameDate(name); d.Source != photometa.NoDate {
+				got = d.Time().Format(time.DateTime)
+				if (d.Source == photometa.DateFromNameDay) != strings.HasSuffix(want, "12:00:00") {
+					t.Errorf("%s: got source %d", name, d.Source)
+				}
 			}
 			if got != want {
 				t.Errorf("%s: got %q, want %q", name, got, want)
 			}
+		}
+	}
+}
+
+func TestNameDate_RecognisesNamesInUTC(t *testing.T) {
+	for name, want := range map[string]bool{
+		"PXL_20240713_153012345.TS.mp4": true, "20240713_153012000_iOS.MOV": true, "FB_IMG_1720884612345.jpg": true,
+		"VID_20240713_153012.mp4": false, "PXL_20240713.mp4": false,
+	} {
+		if got := photometa.NameDate(name).IsUTC; got != want {
+			t.Errorf("%s: IsUTC is %v", name, got)
 		}
 	}
 }

@@ -9,11 +9,12 @@ func (m *Metadata) parseHEIF(file, meta fileSection) {
 	s, iinf := stillParser{Metadata: m}, meta.findBox("iinf")
 	// The list has an entry for each tile, so separate reads could use up the file's limit.
 	list := newMemorySection(iinf.sliceFrom(iinf.readFields(1).ItemInfoOffset()).readPrefix(maxReadSize))
+	*list.readsLeft = int(list.size)
 	for _, infe := range list.isoBoxes() {
 		f := infe.readFields(infe.size)
 		switch version, id, itemType := f.ItemInfo(); {
-		case version < 2:
-		case itemType == "Exif":
+		case version < 2 || s.blockCount >= maxBlocksPerFile:
+		case itemType == "Exif" && s.admitBlock(infe):
 			item := locateItem(file, meta, id)
 			s.addExif(item.sliceFrom(4 + item.bigEndianAt(0, 4)))
 		case itemType == "mime" && strings.Contains(string(f.Unread), "application/rdf+xml"):

@@ -85,7 +85,9 @@ func (c *countingReader) ReadAt(b []byte, at int64) (int, error) {
 func TestReadMetadata_ReadsFewBytes(t *testing.T) {
 	for _, s := range buildSamples(1 << 20) {
 		r := &countingReader{Reader: bytes.NewReader(s.content)}
-		if got := photometa.ReadMetadata(s.name, r, r.Size()); got != s.want || r.bytesRead > 1024 {
+		got := photometa.ReadMetadata(s.name, r, r.Size())
+		got.DateSource, got.UTCOffset = 0, 0 // the tests of dates check these
+		if got != s.want || r.bytesRead > 1024 {
 			t.Errorf("%s, from %d bytes:\n got %+v\nwant %+v", s.name, r.bytesRead, got, s.want)
 		}
 	}

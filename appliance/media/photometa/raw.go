@@ -44,7 +44,7 @@ func (s *stillParser) parseMRW(p fileSection) {
 	p = p.subsection(8, p.bigEndianAt(4, 4))
 	for range maxRawEntries {
 		size := p.bigEndianAt(4, 4)
-		if p.hasPrefix("\x00\x00TTW") {
+		if p.hasPrefix("\x00TTW") {
 			s.parseTIFF(p.subsection(8, size))
 			return
 		}
@@ -55,7 +55,7 @@ func (s *stillParser) parseMRW(p fileSection) {
 // parseX3F parses a Sigma file. Newer models write a JPEG preview with Exif data, and older models
 // only a list of properties in UTF-16.
 func (s *stillParser) parseX3F(p fileSection) {
-	const imageHeaderSize, timeProperty = 28, "\x00T\x00I\x00M\x00E\x00\x00\x00"
+	const imageHeaderSize, timeProperty = 28, "\x00\x00T\x00I\x00M\x00E\x00\x00\x00"
 	directory := p.sliceFrom(p.littleEndianAt(p.size-4, 4))
 	for i := range min(directory.littleEndianAt(8, 4), maxRawEntries) {
 		body := p.subsection(directory.littleEndianAt(12+12*i, 4), directory.littleEndianAt(16+12*i, 4))

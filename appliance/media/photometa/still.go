@@ -5,8 +5,8 @@ import (
 	"cmp"
 )
 
-// maxBlocksPerFile limits the number of XMP packets, IPTC blocks and PNG texts that are parsed.
-const maxBlocksPerFile = 16
+// maxBlocksPerFile limits the number of blocks, such as XMP packets and PNG texts, that are parsed.
+const maxBlocksPerFile = 32
 
 // stillParser collects the blocks of metadata in a still image, which may come in any order. The
 // first block that has a value supplies it.

@@ -123,7 +123,13 @@ func (x *xmpPacket) location() Location {
 
 func (x *xmpPacket) dates() embeddedDates {
 	either := func(a, b string) Date { return firstDate(parseDate(x.values[a]), parseDate(x.values[b])) }
+	var gps Date
+	if d := parseDate(x.values["exif:GPSTimeStamp"]); d.hasTimeOfDay() {
+		east, _ := d.UTCOffset.Duration()
+		gps = newGPSDate(d.Time().Add(-east))
+	}
 	return embeddedDates{
+		gps:      gps,
 		original: either("exif:DateTimeOriginal", "photoshop:DateCreated"),
 		created:  either("exif:DateTimeDigitized", "xmp:CreateDate"),
 		modified: either("xmp:ModifyDate", "tiff:DateTime"),
