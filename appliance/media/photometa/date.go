@@ -50,8 +50,8 @@ func (d Date) Time() time.Time {
 //
 //   - An export's date replaces a capture time from which it differs by more than time zones can
 //     explain, because a user has then corrected the date in the exporting service.
-//   - A candidate of lower rank is preferred if it agrees with the winner and is more precise. It may
-//     add the time to a day, or give the local time of a moment that is known only in UTC.
+//   - A candidate of lower rank is preferred if it agrees with the winner and is more precise. It
+//     may add the time to a day, or give the local time of a moment that is known only in UTC.
 //
 // The order of the candidates matters only among those with the same source, where the first wins.
 // videoDuration is zero for a photo. BestDate does not allocate.

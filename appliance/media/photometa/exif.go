@@ -75,15 +75,6 @@ func (d tiffIFD) tagData(p fileSection, tag uint16) fileSection {
 	return p.subsection(0, 0)
 }
 
-// parseDateTime returns the wall-clock time of parseDate, or the zero time if the text has no time
-// of day.
-func parseDateTime(text string) time.Time {
-	if d := parseDate(text); d.hasTimeOfDay() {
-		return d.Time()
-	}
-	return time.Time{}
-}
-
 // dates returns the dates in the IFD with their UTC offsets (CIPA DC-008, 4.6.5).
 func (d tiffIFD) dates() embeddedDates {
 	read := func(tag, offsetTag uint16) Date {

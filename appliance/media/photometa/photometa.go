@@ -108,23 +108,6 @@ func ReadMetadata(name string, r io.ReaderAt, size int64) Metadata {
 	return f
 }
 
-// WithFileNameDate returns m with its capture time replaced by nameDate, the date in the file name,
-// if that is the better value. It is better if m has no time, or if m has only a UTC time and
-// nameDate is the same moment in some time zone, and thus the local time. A zero nameDate leaves m
-// unchanged.
-func (m Metadata) WithFileNameDate(nameDate time.Time) Metadata {
-	diff := nameDate.Sub(m.TakenAt).Abs()
-	// Time zone offsets are multiples of 15 minutes. The comparison also tolerates the duration of
-	// a video, because phones name a video after the time when the recording starts, but store the
-	// time when it ends in its metadata.
-	const quarter, slack = 15 * time.Minute, time.Minute
-	inZone := diff <= 14*time.Hour+m.Duration+slack && (diff-diff.Round(quarter)).Abs() <= m.Duration+slack
-	if !nameDate.IsZero() && (m.TakenAt.IsZero() || m.TakenAtIsUTC && inZone) {
-		m.TakenAt, m.TakenAtIsUTC = nameDate, false
-	}
-	return m
-}
-
 const maxDimension = 1 << 20
 
 // applyOrientation swaps the width and height if the orientation requires it, so that they describe

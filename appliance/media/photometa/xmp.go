@@ -137,7 +137,7 @@ func (x *xmpPacket) dates() embeddedDates {
 }
 
 // coordinate returns a GPS coordinate in degrees, or NaN if it is missing. The standard forms are
-// "48,51.5N" and "48,51,30N". Apple Photos writes "48.858", with the hemisphere in a second property.
+// "48,51.5N" and "48,51,30N". Apple Photos writes "48.858", with the hemisphere in another field.
 func (x *xmpPacket) coordinate(key string) (degrees float64) {
 	text, unit := x.values[key], 1.0
 	for part := range strings.SplitSeq(strings.TrimRight(text, "NSEW"), ",") {
