@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/photos/thumbstore"
 	"redhen/appliance/feature/photos/thumbsync"
 	"redhen/appliance/feature/photos/timeline"
+	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/fsm/catalog"
 )
@@ -21,6 +22,8 @@ type syncPass struct {
 	rootFolderDigest catalog.Digest  // hash that changes with any content of the space
 	startedAt        time.Time
 	scanDuration     time.Duration // how long the scan took
+	failedCount      int           // files whose thumbnail could not be obtained or whose entry could not be corrected
+	retryReason      error         // a failure that may go away without a change to the space
 	isComplete       bool          // no metadata or thumbnail is missing, and no thumbnail awaits erasure
 }
 
@@ -71,18 +74,34 @@ func (l *Library) runSyncPass(ctx context.Context, fs *space.FS, last syncPass) 
 	if err := l.loadAllMetadata(ctx, c, fs, all, r); err != nil {
 		return r, err
 	}
-	if all, _, err = l.refreshTimeline(ctx, c, fs, false); err != nil { // rebuild, because the new metadata determines the order and the duplicates
+	all, tree, err := l.refreshTimeline(ctx, c, fs, false) // rebuild, because the new metadata determines the order and the duplicates
+	if err != nil {
 		return r, err
 	}
 	all.LookUpPlaces()
-	failed, err := l.obtainAllThumbnails(ctx, c, fs, all, r)
-	if err != nil && !errors.Is(err, errNoFreeSpace) {
+	if err = l.obtainAllThumbnails(ctx, c, fs, all, &r); err != nil && !errors.Is(err, errNoFreeSpace) {
 		return r, err
 	}
-	outdated, backfillErr := l.backfillMetadata(ctx, c, fs, all, r) // last, so that new photos do not wait for an old library
-	err = cmp.Or(backfillErr, err)
-	r.isComplete = err == nil && failed+outdated+retained+all.CountWithoutMetadata() == 0
+	backfillErr := l.backfill(ctx, c, fs, tree, &r) // last, so that new photos do not wait for an old library
+	if backfillErr == nil && err == nil && all.CountWithOutdatedMetadata() > 0 {
+		// The new metadata may have separated files, which now need thumbnails of their own.
+		if all, _, err = l.refreshTimeline(ctx, c, fs, false); err == nil {
+			err = l.obtainAllThumbnails(ctx, c, fs, all, &r)
+		}
+	}
+	err = cmp.Or(backfillErr, err, r.retryReason)
+	r.isComplete = err == nil && r.failedCount+retained+all.CountWithoutMetadata() == 0
 	return r, err
+}
+
+// recordFailure notes that the work on one file has to be repeated, unless err is nil or permanent.
+func (p *syncPass) recordFailure(err error) {
+	if err != nil && !errors.Is(err, ErrNoThumbnail) {
+		p.failedCount++
+	}
+	if errors.Is(err, thumbnail.ErrRetryLater) || errors.Is(err, errNoFreeSpace) {
+		p.retryReason = err
+	}
 }
 
 // scanSpace returns the photo timeline of a space and erases obsolete thumbnails from its thumbnail
@@ -113,7 +132,7 @@ func (l *Library) scanSpace(ctx context.Context, c *spaceState, fs *space.FS, r 
 
 // checkInterrupted returns an error if this pass of loading a space's photo metadata and thumbnails
 // should stop, because ctx is done or because the space has changed and is due for a new scan.
-func (p syncPass) checkInterrupted(ctx context.Context) error {
+func (p *syncPass) checkInterrupted(ctx context.Context) error {
 	select {
 	case <-p.spaceChanged:
 		if time.Since(p.startedAt) > max(minPassDurationBeforeRescan, scanPauseFactor*p.scanDuration) {
@@ -143,9 +162,8 @@ func (l *Library) loadAllMetadata(ctx context.Context, c *spaceState, fs *space.
 	})
 }
 
-// obtainAllThumbnails obtains the thumbnails that a timeline lacks, and returns the number that it
-// could not obtain.
-func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *space.FS, all *Timeline, r syncPass) (failed int, err error) {
+// obtainAllThumbnails obtains the thumbnails that a timeline lacks, and records failures in r.
+func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *space.FS, all *Timeline, r *syncPass) error {
 	wanted := func(yield func(timeline.File) bool) {
 		for f, size := range all.FilesWithoutThumbnail() {
 			if e, _ := c.thumbStore().Get(f.Key); e.ThumbnailState != thumbstore.StateGenerated && !isUndecodable(e, f.Path, size) && !yield(f) {
@@ -153,7 +171,7 @@ func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *sp
 			}
 		}
 	}
-	err = forEachBatch(wanted, thumbnailBatchSize, func(files []timeline.File) error {
+	return forEachBatch(wanted, thumbnailBatchSize, func(files []timeline.File) error {
 		if l.cfg.HasFreeSpace() {
 			l.fetchFromHolders(ctx, c, files, thumbsync.OpGetThumbnails)
 		}
@@ -165,16 +183,14 @@ func (l *Library) obtainAllThumbnails(ctx context.Context, c *spaceState, fs *sp
 			jpeg, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerate)
 			if e, _ := c.thumbStore().Get(f.Key); err == nil && e.ThumbnailState != thumbstore.StateGenerated { // the thumbnail was only cached in memory, because the disk was full
 				l.storeThumbnail(j, e, jpeg)
-			} else if err != nil && !errors.Is(err, ErrNoThumbnail) {
-				failed++
 			}
+			r.recordFailure(err)
 			if err := r.checkInterrupted(ctx); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return failed, err
 }
 
 // forEachBatch calls fn with batches of up to n files, and stops at the first error.

@@ -78,6 +78,8 @@ func (v fileVersion) openFile(ctx context.Context) (*space.File, error) {
 // it returns the thumbnail that is embedded in the photo and sets final to false. Such a result
 // must not be cached. If there is no embedded thumbnail, it generates the thumbnail immediately.
 //
+// A thumbnail from an earlier release is not final until the background scan has checked it.
+//
 // The thumbnail has the rotation that users have given the photo.
 //
 // Callers must not modify the returned bytes. After any error other than [ErrNoThumbnail] and
@@ -90,6 +92,7 @@ func (l *Library) Thumbnail(ctx context.Context, fs *space.FS, path string) (jpe
 		return nil, false, err
 	}
 	if jpeg, final, err = l.unrotatedThumbnail(ctx, j); err == nil {
+		final = final && !j.awaitsThumbnailCheck()
 		jpeg, err = l.rotate(ctx, j, jpeg, false, final)
 	}
 	return jpeg, final && err == nil, err
@@ -124,7 +127,7 @@ func (l *Library) GeneratedThumbnail(ctx context.Context, fs *space.FS, path str
 	if err != nil {
 		return nil, err
 	}
-	return l.rotate(ctx, j, jpeg, false, true)
+	return l.rotate(ctx, j, jpeg, false, !j.awaitsThumbnailCheck())
 }
 
 // TrashThumbnail returns the thumbnail that was stored for a file before it was deleted, or nil if

@@ -70,17 +70,20 @@ func (b *timelineBuilder) isCompanion(file, photo int32, match nameMatch) bool {
 // knownToDiffer reports whether two hashes are both known and are not equal.
 func knownToDiffer[Hash ~uint32](a, b Hash) bool { return a != 0 && b != 0 && a != b }
 
-// attachCompanion makes a file the live video or the raw file of a photo, unless the photo has one.
+// attachCompanion makes a file the live video or the raw file of a photo. If the photo has one
+// already, the file is attached only if it has the photo's content identifier.
 func (b *timelineBuilder) attachCompanion(file, photo int32) {
 	part, item := &b.fileItems[file], &b.fileItems[photo]
 	slot, role := &item.liveVideoIndex, RoleLiveVideo
 	if part.primaryFile().resolve().kind == filetype.RawPhoto {
 		slot, role = &item.rawFileIndex, RoleRaw
 	}
-	if *slot >= 0 {
+	if shot := b.files[file].shot; *slot < 0 {
+		*slot = part.fileIndex
+	} else if shot == 0 || shot != b.files[photo].shot {
 		return
 	}
-	*slot, b.roleOfFile[file] = part.fileIndex, role
+	b.roleOfFile[file] = role
 	if role == RoleRaw {
 		item.inheritDetails(part)
 	}

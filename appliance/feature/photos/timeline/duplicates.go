@@ -24,8 +24,8 @@ func (b *timelineBuilder) mergeDuplicates() {
 	for _, group := range groups {
 		// Removing duplicates keeps the first file of each group. That must be the file in the folder
 		// of the shown photo, or the photo would lose its original or its live video.
-		rank := func(file int32) int { return boolToInt(!b.isShown(rootBefore[file])) }
-		slices.SortStableFunc(group, func(x, y int32) int { return rank(x) - rank(y) })
+		wasMerged := func(file int32) int { return boolToInt(!b.isShown(rootBefore[file])) }
+		slices.SortStableFunc(group, func(x, y int32) int { return wasMerged(x) - wasMerged(y) })
 		b.recordDuplicates(group)
 	}
 }

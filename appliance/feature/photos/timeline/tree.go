@@ -222,10 +222,25 @@ func (f *folderNode) fileAt(i int32) File {
 
 // VersionTag returns the [Photo.VersionTag] of the file.
 func (f File) VersionTag() string {
+	// The suffix changes when a release corrects images that browsers have cached.
+	tag := f.Key.String() + "v2"
 	if f.Rotation == 0 {
-		return f.Key.String()
+		return tag
 	}
-	return f.Key.String() + "r" + strconv.Itoa(int(f.Rotation))
+	return tag + "r" + strconv.Itoa(int(f.Rotation))
+}
+
+// Files iterates over all files in reverse order of path, which tends to be newest first.
+func (t *Tree) Files() iter.Seq[File] {
+	return func(yield func(File) bool) {
+		for _, f := range slices.Backward(slices.Collect(t.photoFolders())) {
+			for i := range slices.Backward(f.files) {
+				if !yield(f.fileAt(int32(i))) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // Keys returns the keys of all files in sorted order.
