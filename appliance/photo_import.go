@@ -31,6 +31,7 @@ func (a *Appliance) openImporter() importui.Config {
 	}
 	a.importJobs = jobs.Open(jobs.Config{
 		StateFile: filepath.Join(a.cfg.StateDir, statedir.PhotoImportJobsFile), OpenSpace: a.spaceProvider.Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
+		FormatLevel: a.raftNode.CircleFormatLevel,
 	})
 	pages.Jobs = a.importJobs
 	return pages

@@ -126,7 +126,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	cfg := importer.Config{Source: sourcefs.LocalDir("/"), SourcePaths: paths, IsSourcePresent: sourcesPresentFunc(paths), DestinationStore: i.photoStore}
+	cfg := importer.Config{Source: sourcefs.LocalDir("/"), SourcePaths: paths, IsSourcePresent: sourcesPresentFunc(paths), DestinationStore: i.photoStore, CannotHide: !destination.CanHide}
 	cfg.OnProgress = i.throttledProgress(func(t importer.Stats, _ time.Duration) string {
 		return importer.TranslateCount(i.translator, "bring.looked", t.ScannedCount)
 	})
@@ -232,7 +232,7 @@ func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, r
 		importer.Stats
 		Report string `json:"report"`
 		Safe   bool   `json:"safe"`
-	}{plan.Stats, report, safe}, func(w io.Writer) { fmt.Fprintln(w, text) })
+	}{plan.Stats, report, safe && !plan.IsExportIncomplete()}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
 func (i *photoImporter) describeUnreadable(plan *importer.Plan) string {

@@ -13,6 +13,7 @@ import (
 
 	"redhen/appliance/feature/importer/sourcefs"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
 )
 
 // These constants limit how many files are copied in parallel. Copies run in parallel because each
@@ -114,12 +115,20 @@ func (c *copier) copyBatch(ctx context.Context, items []*mediaItem) error {
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
-	var storeErr error
-	readErr := c.withReader(it, func(r *sourcefs.Reader) error {
-		storeErr = c.DestinationStore.Put(ctx, c.incomingFile(it), r.FullContent())
+// copyFile copies one file to the store. If readErr is set, storeErr is only its consequence.
+func (c *copier) copyFile(ctx context.Context, from sourcefs.File, to IncomingFile) (readErr, storeErr error) {
+	readErr = c.withReader(from, func(r *sourcefs.Reader) error {
+		storeErr = c.DestinationStore.Put(ctx, to, r.FullContent())
 		return r.Err()
 	})
+	return readErr, storeErr
+}
+
+func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
+	readErr, storeErr := c.copyFile(ctx, it.File, c.incomingFile(it))
+	if readErr == nil && storeErr == nil {
+		storeErr = c.copyAttachments(ctx, it)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -144,17 +153,17 @@ func (c *copier) copyItem(ctx context.Context, it *mediaItem) error {
 const maxAlbumsPerPhoto, maxAlbumTitleBytes, maxSourceFolderBytes = 40, 200, 1000
 
 // sidecarMetadata returns an IncomingFile with the item's metadata that is not in the photo itself
-// but comes from the photo service's export: favourite mark, caption, albums and, if necessary, the
-// date and the location.
+// but comes from the photo service's export: favourite mark, caption, albums, visibility and, if
+// necessary, the date and the location.
 func (it *mediaItem) sidecarMetadata() IncomingFile {
-	a := IncomingFile{Path: it.destPath, Size: it.Size, IsFavourite: it.metadata.IsFavourite, Caption: it.metadata.Caption}
+	a := IncomingFile{Path: it.destPath, Size: it.Size, IsFavourite: it.metadata.IsFavourite, Caption: it.metadata.Caption, Visibility: it.metadata.Visibility}
 	for _, title := range it.metadata.AlbumTitles[:min(len(it.metadata.AlbumTitles), maxAlbumsPerPhoto)] {
 		a.AlbumTitles = append(a.AlbumTitles, strings.ToValidUTF8(title[:min(len(title), maxAlbumTitleBytes)], ""))
 	}
 	if it.isDateExternal {
-		a.TakenAt = it.takenAt
+		a.TakenAt, a.IsDateGuessed = it.takenAt, !it.hasReliableDate()
 	}
-	if !it.hasOwnLocation {
+	if it.ownLocation == (photometa.Location{}) {
 		a.Location = it.metadata.Location.ISO6709()
 	}
 	return a
@@ -163,7 +172,9 @@ func (it *mediaItem) sidecarMetadata() IncomingFile {
 func (c *copier) incomingFile(it *mediaItem) IncomingFile {
 	a := it.sidecarMetadata()
 	a.ModTime, a.ImportID, a.IsContentStored = it.ModTime, c.Stats.ImportID, c.isContentStored(it)
-	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero()) { // in an export the file's mtime is when it was packed, so use the photo's date
+	// In an export, the modification time is when the file was packed. A file without a date is shown
+	// at its modification time, which therefore carries the date of its companion.
+	if w := it.takenAt; !w.IsZero() && (it.ZipPath() != "" || !it.metadata.TakenAt.IsZero() || it.date.Source == photometa.NoDate) {
 		a.ModTime = time.Date(w.Year(), w.Month(), w.Day(), w.Hour(), w.Minute(), w.Second(), 0, c.DefaultTimeZone)
 	}
 	if !space.IsValidFileTime(a.ModTime) {

@@ -9,6 +9,7 @@ import (
 
 	"redhen/appliance/feature/importer/sourcefs"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/manifest"
 )
@@ -17,14 +18,16 @@ import (
 // has, and assigns destination paths to the rest. It reads a file only if another file has the same
 // size.
 func (s *scanner) dedupeAndAssignPaths(ctx context.Context) error {
-	s.groupCompanionFiles()
+	s.groupShots()
 	bySize := map[int64][]*mediaItem{}
 	for _, it := range s.items {
 		bySize[it.Size] = append(bySize[it.Size], it)
 	}
-	existingBySize, names := map[int64][]ExistingFile{}, newPathAllocator()
+	existingBySize, attachments, names := map[int64][]ExistingFile{}, map[string]ExistingFile{}, newPathAllocator()
 	err := s.DestinationStore.WalkExisting(ctx, func(h ExistingFile) {
-		if names.markTaken(h.Path); bySize[h.Size] != nil && !s.isUnsortedSourceFile(h.Path) {
+		if names.markTaken(h.Path); isAttachmentName(h.Path) {
+			attachments[foldCase(h.Path)] = h
+		} else if bySize[h.Size] != nil && (h.Visibility != photometa.Visible || !s.isUnsortedSourceFile(h.Path)) {
 			existingBySize[h.Size] = append(existingBySize[h.Size], h)
 		}
 	})
@@ -33,19 +36,23 @@ func (s *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 	}
 	for _, it := range s.items { // reading in the order of the scan is fastest on a disk
 		if len(bySize[it.Size]) > 1 || existingBySize[it.Size] != nil {
-			if err := s.dropOnError(it, s.withReader(it, func(r *sourcefs.Reader) error { return it.computeFingerprint(ctx, r) })); err != nil {
+			if err := s.dropOnError(it, s.withReader(it.File, func(r *sourcefs.Reader) error { return it.computeFingerprint(ctx, r) })); err != nil {
 				return err
 			}
 			s.ScannedCount++
 			s.OnProgress(s.Stats)
 		}
 	}
+	s.spreadVisibility()
 	s.mergeDuplicates()
 	if err := s.markItemsAlreadyInStore(ctx, existingBySize); err != nil {
 		return err
 	}
+	if err := s.resolveVisibility(); err != nil {
+		return err
+	}
 	s.assignPaths(names)
-	return nil
+	return s.planUpdates(attachments)
 }
 
 var monthFolderPattern = regexp.MustCompile(`(?i)^` + PhotosDir + `/\d{4}/\d\d/[^/]*$`)
@@ -94,15 +101,14 @@ func (s *scanner) mergeDuplicates() {
 // prefers the item with more files that the camera wrote together with it, such as the video of a
 // live photo, and then the one with the shorter name.
 func isPreferredDuplicate(a, b *mediaItem) bool {
-	return cmp.Or(len(b.companionFiles)-len(a.companionFiles), len(a.destName)-len(b.destName), strings.Compare(a.Path, b.Path)) < 0
+	return cmp.Or(len(b.shot.files)-len(a.shot.files), len(a.destName)-len(b.destName), strings.Compare(a.Path, b.Path)) < 0
 }
 
 // mergeDuplicate drops a duplicate from the plan and merges its metadata into the item.
 func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
 	duplicate.state = stateDropped
-	if it.takenAt.IsZero() || duplicate.isDateExternal && !it.isDateExternal && !duplicate.metadata.IsUploadTime {
-		it.takenAt, it.isDateExternal = duplicate.takenAt, !duplicate.takenAt.IsZero()
-	}
+	it.mergeDate(duplicate)
+	it.attachments = append(it.attachments, duplicate.attachments...)
 	it.metadata.IsFavourite = it.metadata.IsFavourite || duplicate.metadata.IsFavourite
 	it.metadata.Caption, it.metadata.IsSidecarMissing = cmp.Or(it.metadata.Caption, duplicate.metadata.Caption), it.metadata.IsSidecarMissing && duplicate.metadata.IsSidecarMissing
 	it.metadata.Location = cmp.Or(it.metadata.Location, duplicate.metadata.Location)
@@ -113,25 +119,38 @@ func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
 
 // markItemsAlreadyInStore marks the items whose content the store already has.
 func (s *scanner) markItemsAlreadyInStore(ctx context.Context, existingBySize map[int64][]ExistingFile) error {
-	byFingerprint := map[manifest.Fingerprint]ExistingFile{}
+	byFingerprint := map[manifest.Fingerprint]*mediaItem{}
+	for _, it := range s.items {
+		byFingerprint[it.fingerprint] = it
+	}
 	for _, list := range existingBySize {
 		for _, h := range list {
 			sum, err := s.DestinationStore.Fingerprint(ctx, h.Path)
 			if err != nil {
 				return err
 			}
-			if sum.Size > 0 && byFingerprint[sum].ImportID != s.Stats.ImportID {
-				byFingerprint[sum] = h
+			if it := byFingerprint[sum]; it != nil && sum.Size > 0 {
+				s.addStoredCopy(it, h)
 			}
-		}
-	}
-	for _, it := range s.items {
-		if h, ok := byFingerprint[it.fingerprint]; ok {
-			if it.destPath, it.state = h.Path, stateAlreadyInStore; h.ImportID == s.Stats.ImportID {
-				it.state = stateImported
-			}
-			it.matchInStore, it.needsMetadata = &h, len(h.missingProps(it.metadataUpdate())) > 0
 		}
 	}
 	return nil
+}
+
+// addStoredCopy records a file in the store that has the item's content. Of several such files, the
+// one that this import created is the item's match.
+func (s *scanner) addStoredCopy(it *mediaItem, h ExistingFile) {
+	switch {
+	case s.isUnsortedSourceFile(h.Path):
+		it.metadata.Visibility = max(it.metadata.Visibility, h.Visibility)
+		return
+	case it.state == stateImported:
+		it.relatedInStore = append(it.relatedInStore, h)
+		return
+	case it.matchInStore != nil:
+		it.relatedInStore = append(it.relatedInStore, *it.matchInStore)
+	}
+	if it.matchInStore, it.destPath, it.state = &h, h.Path, stateAlreadyInStore; h.ImportID == s.Stats.ImportID {
+		it.state = stateImported
+	}
 }

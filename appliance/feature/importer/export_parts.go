@@ -8,15 +8,45 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/media/filetype"
 )
 
+// partEnding matches what follows the name of a part: the number that a browser adds to a repeated
+// download, and the extension, which a folder with the extracted part lacks.
+const partEnding = `(?: ?\(\d+\))?(?:\.zip|\.tgz)?$`
+
 var (
-	googlePartPattern = regexp.MustCompile(`(?i)^(takeout-\d{8}T\d{6}Z(?:-\d+)?)-(\d{3})(?: ?\(\d+\))?\.(?:zip|tgz)$`)
-	applePartPattern  = regexp.MustCompile(`(?i)^(.*) (?:Part|Teil) (\d{1,3}) (?:of|von) (\d{1,3})(?: ?\(\d+\))?\.zip$`)
+	googlePartPattern = regexp.MustCompile(`(?i)^(takeout-\d{8}T\d{6}Z(?:-\d+)?)-(\d{3})` + partEnding)
+	// Apple translates "iCloud Photos Part 1 of 3". Some languages put the total first.
+	applePartPattern = regexp.MustCompile(`(?i)^(\D*icloud\D*)(\d{1,3})(?:\D*\pL\D*|\s*[_:／]\s*)(\d{1,3})\D*?` + partEnding)
+	// renamedPartPattern matches such a part after a user has replaced the start of its name.
+	renamedPartPattern = regexp.MustCompile(`(?i)^(.* (?:Part|Teil|Partie|Parte|Deel|Del) )(\d{1,3}) \pL+ (\d{1,3})(?: ?\(\d+\))?\.zip$`)
 	// Google Takeout delivers a video that is too large for a zip file as a separate numbered part
 	// of the export. This pattern matches the name of such a video.
-	videoPartPattern = regexp.MustCompile(`(?i)-(\d{3})\.(?:mp4|mov|m4v|avi|mts|mkv)$`)
+	videoPartPattern = regexp.MustCompile(`-(\d{3})\.\w+$`)
 )
+
+// parseApplePart parses the name of one part of an iCloud export. All parts have the same title.
+func parseApplePart(name string) (title string, part, total int, ok bool) {
+	m := renamedPartPattern.FindStringSubmatch(name)
+	if m == nil {
+		m = applePartPattern.FindStringSubmatch(name)
+	}
+	if m == nil {
+		return "", 0, 0, false
+	}
+	const separators = " \u00a0-–,(（"
+	title = strings.TrimRight(norm.NFC.String(m[1]), separators)
+	if at := strings.LastIndexAny(title, separators); at > 0 && !strings.Contains(strings.ToLower(title[at:]), "icloud") {
+		title = strings.TrimRight(title[:at], separators) // drop the word for "Part"
+	}
+	a, b := parsePartNumber(m[2]), parsePartNumber(m[3])
+	return title, min(a, b), max(a, b), true
+}
 
 // maxListedMissingParts is the maximum number of missing parts that are listed by number.
 const maxListedMissingParts = 20
@@ -26,7 +56,7 @@ const maxListedMissingParts = 20
 type exportPartTracker struct {
 	exports    map[string]*exportPartSet
 	videoParts map[videoPartKey]bool
-	lastFile   string // the most recently observed file
+	lastFolder string // the folder of the most recently observed file
 }
 
 // exportPartSet records which parts of one multi-part export have been found.
@@ -43,23 +73,40 @@ type videoPartKey struct {
 	partNumber int
 }
 
-// observeFile records a file if its name shows that it is one of the numbered parts of a Google or
-// Apple photo export.
+// observeFile records the numbered part of a Google or Apple export that a path is in, or is. A part
+// is a zip file, the folder into which it was extracted, or a large video.
 func (t *exportPartTracker) observeFile(file string) {
-	if file == t.lastFile {
-		return
-	}
-	if t.lastFile = file; t.exports == nil {
+	if t.exports == nil {
 		t.exports, t.videoParts = map[string]*exportPartSet{}, map[videoPartKey]bool{}
 	}
 	folder, name := path.Split(file)
-	if m := googlePartPattern.FindStringSubmatch(name); m != nil {
-		t.addPart(m[1], exportPartSet{folder: folder, numberFormat: "%03d"}, parsePartNumber(m[2]), 0)
-	} else if m := applePartPattern.FindStringSubmatch(name); m != nil {
-		t.addPart(m[1], exportPartSet{folder: folder, numberFormat: "%d"}, parsePartNumber(m[2]), parsePartNumber(m[3]))
-	} else if m := videoPartPattern.FindStringSubmatch(name); m != nil {
+	if m := videoPartPattern.FindStringSubmatch(name); m != nil && filetype.KindOf(name) == filetype.VideoClip {
 		t.videoParts[videoPartKey{folder, parsePartNumber(m[1])}] = true
 	}
+	if sourcefs.IsArchive(name) && t.observePart(folder, name) || folder == t.lastFolder {
+		return
+	}
+	t.lastFolder = folder
+	end := 0
+	for name := range strings.SplitSeq(folder, "/") {
+		if t.observePart(folder[:end], name) && sourcefs.IsArchive(name) {
+			return // the folder in the zip file repeats the name, perhaps in another spelling
+		}
+		end += len(name) + 1
+	}
+}
+
+// observePart records name if it is that of a part, and reports whether it is.
+func (t *exportPartTracker) observePart(folder, name string) bool {
+	if m := googlePartPattern.FindStringSubmatch(name); m != nil {
+		t.addPart(m[1], exportPartSet{folder: folder, numberFormat: "%03d"}, parsePartNumber(m[2]), 0)
+		return true
+	}
+	title, part, total, ok := parseApplePart(name)
+	if ok {
+		t.addPart(fmt.Sprint(title, "/", total), exportPartSet{folder: folder, numberFormat: "%d"}, part, total)
+	}
+	return ok
 }
 
 func parsePartNumber(digits string) int {

@@ -35,6 +35,12 @@ const (
 	// ImportedStarProp records that an import marked the photo as a favourite. If the user removes
 	// the mark, a later import does not set it again.
 	ImportedStarProp = "redhen:star"
+	// ImportedVisibilityProp records that an import hid or archived the photo. If the user moves the
+	// photo back to the timeline, a later import leaves it there.
+	ImportedVisibilityProp = "redhen:imported-visibility"
+	// GuessedDateProp repeats the value of [photometa.TakenAtProp] if an import guessed that date, for
+	// example from the upload time. The two differ once a user has set the date.
+	GuessedDateProp = "redhen:guessed-date"
 	// SourceFolderProp holds the folder in which the photo was found in the import source. It is
 	// set only if the source has no sidecar (metadata file) for the photo.
 	SourceFolderProp = "redhen:folder"
@@ -55,6 +61,9 @@ var (
 	errEmptyFile = errors.New("an empty file")
 	errTrashed   = errors.New("file is in the trash")
 	errNotMedia  = errors.New("not a photo or video")
+
+	errOtherSidecarExists = errors.New("the photo already has a different sidecar")
+	errCannotHide         = errors.New("the circle does not support hidden photos")
 )
 
 // ID identifies an import. It is derived from the contents of the source, so the same source gives
@@ -67,7 +76,7 @@ type ExistingFile struct {
 	Size int64  `json:"size"`
 	// ImportID identifies the import that created the file. It is empty for other files.
 	ImportID ID `json:"from,omitempty"`
-	// HasDate is true if the file name, a user or an import has given the file a date.
+	// HasDate is true if the file name, a user or an import has given the file an exact date.
 	// IsOrWasFavourite is true if the file is a favourite or an import once made it one.
 	HasDate          bool `json:"dated,omitempty"`
 	IsOrWasFavourite bool `json:"starred,omitempty"`
@@ -75,6 +84,12 @@ type ExistingFile struct {
 	// HasLocation is true if an import has given the file a location.
 	HasLocation bool     `json:"located,omitempty"`
 	AlbumTitles []string `json:"albums,omitempty"`
+	// HasGuessedDate is true if an import has guessed the date.
+	HasGuessedDate bool `json:"guessed,omitempty"`
+	// Visibility is 1 if the file is archived and 2 if it is hidden.
+	Visibility photometa.Visibility `json:"visibility,omitempty"`
+	// ImportedVisibility is the last visibility that an import set.
+	ImportedVisibility photometa.Visibility `json:"importedVisibility,omitempty"`
 }
 
 // IncomingFile describes a file that is to be added to the user's files.
@@ -96,12 +111,16 @@ type IncomingFile struct {
 	// IsContentStored is true if the box already stores the content, so that the file needs no free
 	// space.
 	IsContentStored bool `json:"shared,omitempty"`
+	// IsDateGuessed is true if a later import may replace the date.
+	IsDateGuessed bool `json:"guessed,omitempty"`
+	// Visibility is 1 to archive the file and 2 to hide it.
+	Visibility photometa.Visibility `json:"visibility,omitempty"`
 }
 
 // Store is the destination of an import. It is implemented by [SpaceStore] and by a client that
 // reaches a SpaceStore through the API of a box.
 type Store interface {
-	// WalkExisting calls each for every photo and video in the store.
+	// WalkExisting calls each for every photo, video and sidecar in the store.
 	WalkExisting(ctx context.Context, each func(ExistingFile)) error
 	// Fingerprint returns the fingerprint of a file's content, or zero if there is no such file.
 	Fingerprint(ctx context.Context, path string) (manifest.Fingerprint, error)
@@ -110,8 +129,8 @@ type Store interface {
 	// Put stores a file without overwriting another. It returns [space.ErrFull] if the file would
 	// use up the remaining free space.
 	Put(ctx context.Context, a IncomingFile, content io.Reader) error
-	// AddMissingMetadata adds the date, favourite mark, albums, caption and location that the file
-	// at a.Path lacks. It skips a file that no longer exists or has a different size.
+	// AddMissingMetadata adds the metadata in a that the file at a.Path lacks. It skips a file that
+	// no longer exists or has a different size.
 	AddMissingMetadata(ctx context.Context, a IncomingFile) error
 	// WriteReport stores the report of an import, replacing an earlier report of the same import,
 	// and returns its path.
@@ -133,6 +152,9 @@ type Config struct {
 	// error. If it is nil, the source is always available.
 	IsSourcePresent  func() bool
 	DestinationStore Store
+	// CannotHide is true if the circle is below [photometa.VisibilityMinFormatLevel]. Hidden and
+	// archived photos are then not imported, and are counted in UnreadableCount.
+	CannotHide bool
 	// DefaultTimeZone is the time zone for dates that do not specify one. If it is nil, the machine's zone is
 	// used.
 	DefaultTimeZone *time.Location
@@ -185,6 +207,11 @@ type Stats struct {
 	UnreadableCount int `json:"unread"`
 	SkippedCount    int `json:"left"`
 	UndatedCount    int `json:"undated"`
+	// SkippedFolderCount counts the folders among the skipped items, such as trash folders and caches.
+	SkippedFolderCount int `json:"skippedFolders,omitempty"`
+	// HiddenCount and ArchivedCount count the files that go to Hidden and Archive, or are there already.
+	HiddenCount   int `json:"hidden,omitempty"`
+	ArchivedCount int `json:"archived,omitempty"`
 	// MetadataPendingCount counts the existing files that still have to receive metadata from their
 	// sidecars. MetadataUpdatedCount counts those that have received it.
 	MetadataPendingCount int `json:"gains,omitempty"`

@@ -256,6 +256,7 @@ func TestImport_SortsOwnFolderOnlyOnce(t *testing.T) {
 func TestSourceTitle_SameForAllExportParts(t *testing.T) {
 	for name, want := range map[string]string{
 		"takeout-20260304T120000Z-002.zip": "Google Takeout 2026-03-04", "takeout-20260304T120000Z-3-001 (1).zip": "Google Takeout 2026-03-04",
+		"Photos iCloud - partie 2 sur 7.zip": "Photos iCloud", "Фото iCloud, часть 1 из 2 (1).zip": "Фото iCloud",
 		"iCloud Photos Part 2 of 7.zip": "iCloud Photos", "Rome-2014.zip": "Rome-2014.zip", "-001.zip": "-001.zip",
 	} {
 		if got := SourceTitle(name); got != want {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/importer/sourcefs"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/text/collation"
@@ -63,7 +64,8 @@ func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) 
 // before confirming the import. They cover missing parts, duplicates, skipped files and free space.
 func (s Stats) PreviewMessages(tr *i18n.Translator) []string {
 	lines := append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", s.ExistingCount + s.ImportedCount}, countMessage{"bring.gains", s.MetadataPendingCount}, countMessage{"bring.twice", s.DuplicateCount},
-		countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount}, countMessage{"bring.left", s.SkippedCount})...)
+		countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount}, countMessage{"bring.left", s.skippedFileCount()},
+		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.will-hide", s.HiddenCount}, countMessage{"bring.will-archive", s.ArchivedCount})...)
 	switch {
 	case s.ShortfallBytes > 0:
 		return append(lines, tr.Translate("bring.room.lacks", "bytes", tr.FormatBytes(s.ShortfallBytes)))
@@ -77,8 +79,11 @@ func (s Stats) PreviewMessages(tr *i18n.Translator) []string {
 func (s Stats) ResultMessages(tr *i18n.Translator) []string {
 	return append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.came", s.ImportedCount}, countMessage{"bring.were-here", s.ExistingCount}, countMessage{"bring.gained", s.MetadataUpdatedCount},
 		countMessage{"bring.twice", s.DuplicateCount}, countMessage{"bring.waits", s.PendingCount}, countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount},
-		countMessage{"bring.described", s.WithAlbumOrCaptionCount}, countMessage{"bring.left", s.SkippedCount})...)
+		countMessage{"bring.described", s.WithAlbumOrCaptionCount}, countMessage{"bring.left", s.skippedFileCount()},
+		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.hidden", s.HiddenCount}, countMessage{"bring.archived", s.ArchivedCount})...)
 }
+
+func (s Stats) skippedFileCount() int { return s.SkippedCount - s.SkippedFolderCount }
 
 // incompleteExportMessages returns messages that describe what is missing from an export and what
 // the user can do.
@@ -156,7 +161,10 @@ func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator,
 	}
 	section("bring.report.unread", describeSkipped(tr, p.UnreadableFiles), p.UnreadableCount)
 	section("bring.report.undated", p.reportLines((*mediaItem).isUndated), p.UndatedCount)
-	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.SkippedCount)
+	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.skippedFileCount())
+	section("bring.report.folders", describeSkipped(tr, p.SkippedFolders), p.SkippedFolderCount)
+	section("bring.report.hidden", p.reportLines((*mediaItem).isHidden), p.HiddenCount)
+	section("bring.report.archived", p.reportLines((*mediaItem).isArchived), p.ArchivedCount)
 	section("bring.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateAlreadyInStore }), p.ExistingCount)
 	section("bring.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.ImportedCount)
 	return store.WriteReport(ctx, p.ImportID, head+".txt", strings.Join(lines, "\r\n")+"\r\n")
@@ -201,12 +209,15 @@ func (u UndoResult) Describe(tr *i18n.Translator) []string {
 
 var takeoutNamePattern = regexp.MustCompile(`^takeout-(\d{4})(\d\d)(\d\d)T\d{6}Z$`)
 
-var partSuffixPattern = regexp.MustCompile(`(?i)((-\d+)?-\d{3}| (Part|Teil) \d+ (of|von) \d+)?( ?\(\d+\))?\.(zip|tgz)$`)
+var partSuffixPattern = regexp.MustCompile(`(?i)((-\d+)?-\d{3})?( ?\(\d+\))?\.(zip|tgz)$`)
 
 // SourceTitle derives the display name of a source from the name of a folder or zip file. All parts
 // of an export get the same title.
 func SourceTitle(name string) string {
 	name = strings.ToValidUTF8(name, "")
+	if title, _, _, ok := parseApplePart(name); ok && title != "" && sourcefs.IsArchive(name) {
+		return title
+	}
 	if loc := partSuffixPattern.FindStringSubmatchIndex(name); loc != nil && loc[2] > 0 {
 		return takeoutNamePattern.ReplaceAllString(name[:loc[0]], "Google Takeout $1-$2-$3")
 	}

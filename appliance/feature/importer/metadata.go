@@ -12,9 +12,12 @@ import (
 )
 
 func existingFileFromInfo(i space.Info) ExistingFile {
-	_, hasDateInName := photometa.DateFromName(i.Name)
+	takenAt := string(i.Props[photometa.TakenAtProp])
+	isGuess := takenAt != "" && takenAt == string(i.Props[GuessedDateProp])
 	h := ExistingFile{
-		Path: i.Path, Size: i.Size, HasDate: hasDateInName || len(i.Props[photometa.TakenAtProp]) > 0, HasCaption: len(i.Props[CaptionProp]) > 0,
+		HasDate: takenAt != "" && !isGuess || photometa.NameDate(i.Name).Source == photometa.DateFromNameTime, HasGuessedDate: isGuess,
+		Visibility: photometa.ParseVisibility(i.Props[photometa.VisibilityProp]), ImportedVisibility: photometa.ParseVisibility(i.Props[ImportedVisibilityProp]),
+		Path: i.Path, Size: i.Size, HasCaption: len(i.Props[CaptionProp]) > 0,
 		IsOrWasFavourite: len(i.Props[favouriteProp])+len(i.Props[ImportedStarProp]) > 0, HasLocation: len(i.Props[photometa.LocationProp]) > 0,
 	}
 	h.ImportID, _ = parseImportMarker(i)
@@ -28,8 +31,17 @@ func existingFileFromInfo(i space.Info) ExistingFile {
 // f lacks.
 func (f ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 	props := map[string][]byte{}
-	if !a.TakenAt.IsZero() && !f.HasDate {
+	if !a.TakenAt.IsZero() && !f.HasDate && !(a.IsDateGuessed && f.HasGuessedDate) {
 		props[photometa.TakenAtProp] = photometa.FormatTakenAt(a.TakenAt)
+		if a.IsDateGuessed {
+			props[GuessedDateProp] = props[photometa.TakenAtProp]
+		} else if f.HasGuessedDate {
+			props[GuessedDateProp] = nil
+		}
+	}
+	if f.needsVisibility(a.Visibility) {
+		value := photometa.FormatVisibility(a.Visibility)
+		props[photometa.VisibilityProp], props[ImportedVisibilityProp] = value, value
 	}
 	if a.IsFavourite && !f.IsOrWasFavourite {
 		props[favouriteProp], props[ImportedStarProp] = []byte(favouriteValue), []byte("1")
@@ -53,17 +65,41 @@ func (f ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 }
 
 // metadataUpdate returns the metadata that may be added to the existing copy of an item. It
-// includes a date only if the file has none of its own.
+// includes a date only if the file has no exact one of its own.
 func (it *mediaItem) metadataUpdate() IncomingFile {
 	a := it.sidecarMetadata()
-	if it.hasOwnDate {
+	if it.hasExactOwnDate {
 		a.TakenAt = time.Time{}
 	}
 	return a
 }
 
+// planUpdates determines the attachments to copy and the stored files that need metadata. The map
+// holds the stored attachments by case-folded path.
+func (s *scanner) planUpdates(attachments map[string]ExistingFile) error {
+	for _, it := range s.items {
+		if err := s.planAttachments(it, attachments); err != nil {
+			return err
+		}
+		it.relatedInStore = slices.DeleteFunc(it.relatedInStore, func(h ExistingFile) bool { return !h.needsVisibility(it.metadata.Visibility) })
+		if h := it.matchInStore; h != nil {
+			it.needsMetadata = len(h.missingProps(it.metadataUpdate()))+len(it.relatedInStore)+len(it.attachments) > 0
+		}
+	}
+	return nil
+}
+
 func (c *copier) updateMetadata(ctx context.Context, it *mediaItem) error {
-	if err := c.DestinationStore.AddMissingMetadata(ctx, it.metadataUpdate()); err != nil {
+	updates := []IncomingFile{it.metadataUpdate()}
+	for _, h := range it.relatedInStore {
+		updates = append(updates, IncomingFile{Path: h.Path, Size: h.Size, Visibility: it.metadata.Visibility})
+	}
+	for _, update := range updates {
+		if err := c.DestinationStore.AddMissingMetadata(ctx, update); err != nil {
+			return err
+		}
+	}
+	if err := c.copyAttachments(ctx, it); err != nil {
 		return err
 	}
 	c.mu.Lock()
@@ -73,9 +109,8 @@ func (c *copier) updateMetadata(ctx context.Context, it *mediaItem) error {
 	return nil
 }
 
-// AddMissingMetadata adds the date, favourite mark, albums, caption and location that the file at
-// a.Path lacks. It does not mark the file as imported. It skips a file that no longer exists or has
-// a different size.
+// AddMissingMetadata adds the metadata in a that the file at a.Path lacks. It does not mark the file
+// as imported. It skips a file that no longer exists or has a different size.
 func (s *SpaceStore) AddMissingMetadata(ctx context.Context, a IncomingFile) error {
 	i, err := s.fs.Stat(ctx, a.Path)
 	if props := existingFileFromInfo(i).missingProps(a); err == nil && !i.IsDir && i.Size == a.Size && len(props) > 0 {

@@ -5,16 +5,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"redhen/appliance/feature/importer/sidecar"
 	"redhen/appliance/feature/importer/sourcefs"
+	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/storage/manifest"
@@ -23,9 +22,9 @@ import (
 // Plan holds the result of [Scan] and the work that remains. It is not safe for concurrent use.
 type Plan struct {
 	Stats
-	// UnreadableFiles and SkippedFiles list the files that are counted in UnreadableCount and
-	// SkippedCount, up to MaxListedFiles each.
-	UnreadableFiles, SkippedFiles []SkippedFile
+	// UnreadableFiles lists the files that are counted in UnreadableCount. SkippedFiles and
+	// SkippedFolders list the items in SkippedCount. Each list has up to MaxListedFiles entries.
+	UnreadableFiles, SkippedFiles, SkippedFolders []SkippedFile
 	// SourceContentID is derived from the names and sizes of the photos in the source.
 	SourceContentID ID
 	// ZipPaths lists the zip files of the source that contain photos. For a Google Takeout export
@@ -42,21 +41,29 @@ const MaxListedFiles = 10_000
 // mediaItem is one photo or video of the source.
 type mediaItem struct {
 	sourcefs.File
-	destName                   string // file name at the destination
-	isVideo                    bool
+	destName    string // file name at the destination
+	kind        filetype.Kind
+	isEdited    bool // the name is that of an edited copy
+	duration    time.Duration
+	contentID   string             // shared by the two files of an Apple Live Photo
+	ownLocation photometa.Location // from the file's content
+	metadata    sidecar.Metadata
+
+	date                       photometa.Date // the date in the content until chooseDate replaces it with the best one
+	xmpDate                    photometa.Date
 	takenAt                    time.Time // local wall-clock time expressed as UTC; zero if unknown
-	isDateExternal             bool      // takenAt is not from the file's own content or name, but from a sidecar or related file
-	hasOwnDate                 bool      // the file's content or name has a date, even if takenAt comes from elsewhere
-	hasOwnLocation             bool      // the file's content has a location
+	isDateExternal             bool      // the timeline cannot derive takenAt from the stored files
+	hasExactOwnDate            bool      // the content, the name or an XMP sidecar gives a capture time
 	mayHaveDateBeyondReadLimit bool      // the search for a date stopped at maxDateSearchBytes
-	metadata                   sidecar.Metadata
 
 	fingerprint    manifest.Fingerprint // zero if no other file has the same size
-	companionFiles []*mediaItem         // files that the camera wrote together, including this one; nil if there are no others
-	destPath       string               // current or planned path in the store
+	shot           *shot
+	attachments    []*attachment  // those that are still to be copied
+	destPath       string         // current or planned path in the store
+	matchInStore   *ExistingFile  // the matching file in the store, if there is one
+	relatedInStore []ExistingFile // further copies and attachments, which get the item's visibility
 	state          itemState
-	matchInStore   *ExistingFile // the matching file in the store, if there is one
-	needsMetadata  bool          // the copy in the store lacks metadata that the export provides
+	needsMetadata  bool // the store has the file, but lacks metadata or attachments
 }
 
 type itemState uint8
@@ -67,11 +74,6 @@ const (
 	stateImported
 	stateDropped
 )
-
-// maxDateSearchBytes limits how much of a compressed file is decompressed to find the date in its
-// content. If no date is found within the limit and the export's metadata files have none either,
-// the file is read again without a limit.
-const maxDateSearchBytes = 16 << 20
 
 // Scan examines a source and returns the plan for importing it. It fails only if the Store fails,
 // if the source is gone, or with [ErrTooManyPhotos]. Unreadable files are recorded in the plan.
@@ -96,6 +98,7 @@ type scanner struct {
 	Config
 	*Plan
 	sidecars    sidecar.Index
+	attachments []*attachment // not yet matched to items
 	exportParts exportPartTracker
 }
 
@@ -123,28 +126,33 @@ func (s *scanner) onSkipped(name string, reason error) error {
 func (s *scanner) scanFile(f sourcefs.File, open func() (*sourcefs.Reader, error)) error {
 	s.ScannedCount++
 	s.OnProgress(s.Stats)
-	s.exportParts.observeFile(cmp.Or(f.ZipPath(), f.Path))
-	class, sure := classifyByName(f.Name())
+	s.exportParts.observeFile(f.Path)
+	format := filetype.FormatOf(f.Name())
+	_, isKnownType := filetype.FromName(f.Name())
+	isMedia := filetype.KindOf(f.Name()).IsPhotoOrVideo()
 	isSidecar := sidecar.HasSidecarExtension(f.Name()) && f.Size <= sidecar.MaxFileSize
+	scan := s.scanMedia
 	switch {
 	case sidecar.IsTakeoutIndexPage(f.Path):
 		return nil
-	case class == filetype.Other && (sure && !isSidecar || f.Size == 0):
-		return s.onSkipped(f.Path, errNotMedia)
-	case f.Size == 0:
+	case f.Size == 0 && isMedia:
 		return s.onSkipped(f.Path, errEmptyFile)
-	case len(s.items) >= MaxPhotosPerImport:
-		return ErrTooManyPhotos
+	case f.Size == 0:
+		return s.onSkipped(f.Path, errNotMedia)
+	case isSidecar:
+		scan = s.readSidecar
+	case isAttachmentName(f.Name()) && f.Size <= sidecar.MaxFileSize && len(s.attachments) < MaxPhotosPerImport:
+		scan = s.scanAttachment
+	case !isMedia && (isKnownType || format.Kind == filetype.Sidecar):
+		return s.onSkipped(f.Path, errNotMedia)
 	}
 	r, err := open()
-	if err != nil {
-		return s.onSkipped(f.Path, err)
+	if err == nil {
+		defer r.Close()
+		err = scan(f, r)
 	}
-	defer r.Close()
-	if isSidecar {
-		err = s.readSidecar(f, r)
-	} else {
-		err = s.scanMedia(f, r, class)
+	if len(s.items) > MaxPhotosPerImport {
+		return ErrTooManyPhotos
 	}
 	if err != nil {
 		return s.onSkipped(f.Path, err)
@@ -163,58 +171,39 @@ func (s *scanner) readSidecar(f sourcefs.File, r *sourcefs.Reader) error {
 	return err
 }
 
-func (s *scanner) scanMedia(f sourcefs.File, r *sourcefs.Reader, class filetype.Category) error {
-	it := &mediaItem{File: f, destName: f.Name()}
-	if class == filetype.Other {
-		head := make([]byte, filetype.SniffLen)
-		n, _ := r.ReadAt(head, 0)
-		detected := filetype.Detect(it.destName, head[:n])
-		if class, _ = classifyByName(detected.Extension); class == filetype.Other {
-			return cmp.Or(r.Err(), errNotMedia)
-		}
-		it.destName = detected.NameWithExtension(it.destName)
+func (s *scanner) scanMedia(f sourcefs.File, r *sourcefs.Reader) error {
+	it := &mediaItem{File: f, destName: space.SanitizePath(f.Name())}
+	if err := it.classify(r); err != nil {
+		return err
 	}
-	it.isVideo, r.RemainingDecompressBytes = class == filetype.Video, maxDateSearchBytes
-	if err := s.readDate(it, r); err != nil {
+	_, it.isEdited = photometa.OriginalStem(it.destName)
+	r.RemainingDecompressBytes = maxDateSearchBytes
+	if err := it.readContentMetadata(r); err != nil {
 		return err
 	}
 	s.items = append(s.items, it)
 	return nil
 }
 
-// readDate sets the item's date from its content and its name.
-func (s *scanner) readDate(it *mediaItem, r *sourcefs.Reader) error {
-	facts := photometa.ReadMetadata(it.destName, r, it.Size)
-	it.hasOwnLocation = facts.Location != photometa.Location{}
-	if it.takenAt = facts.TakenAt; facts.TakenAtIsUTC {
-		it.takenAt = photometa.WallClockAsUTC(facts.TakenAt.In(s.DefaultTimeZone))
-	}
-	if it.mayHaveDateBeyondReadLimit = errors.Is(r.Err(), sourcefs.ErrDecompressLimit); it.mayHaveDateBeyondReadLimit {
+// classify sets the item's kind. If the extension is unknown or ambiguous, the content decides, and
+// the name gets the extension that the timeline needs to find the file.
+func (it *mediaItem) classify(r *sourcefs.Reader) error {
+	format := filetype.FormatOf(it.destName)
+	if it.kind = format.Kind; it.kind.IsPhotoOrVideo() && !format.Ambiguous {
 		return nil
 	}
-	return r.Err()
+	head := make([]byte, filetype.SniffLen)
+	n, _ := r.ReadAt(head, 0) // r.Err reports a failure
+	if it.kind = filetype.DetectKind(it.destName, head[:n]); !it.kind.IsPhotoOrVideo() {
+		return cmp.Or(r.Err(), errNotMedia)
+	}
+	if it.kind != format.Kind {
+		it.destName += filetype.Detect(it.destName, head[:n]).Extension
+	}
+	return nil
 }
 
-// classifyByName classifies a file by its name. The result sure is false if the name has no
-// meaningful extension.
-func classifyByName(name string) (class filetype.Category, sure bool) {
-	ext := strings.ToLower(path.Ext(name))
-	switch ext {
-	case ".cr3", ".crw", ".orf", ".rw2", ".raf", ".pef", ".srw", ".nrw", ".sr2", ".x3f", ".raw", ".hif", ".mpo":
-		return filetype.Image, true
-	case ".m2ts", ".3g2", ".flv", ".vob", ".dv", ".asf", ".mp":
-		return filetype.Video, true
-	case ".ico":
-		return filetype.Other, true
-	}
-	k, known := filetype.FromName(name)
-	if k.Category == filetype.Image || k.Category == filetype.Video {
-		return k.Category, true
-	}
-	return filetype.Other, known || len(ext) > 1 && len(ext) <= 5 && !strings.ContainsAny(ext[1:2], "0123456789 ")
-}
-
-// applySidecars attaches the export's metadata to each item.
+// applySidecars attaches the export's metadata to each item, and chooses its date.
 func (s *scanner) applySidecars(ctx context.Context) error {
 	for _, it := range s.items {
 		it.metadata = s.sidecars.Lookup(it.Path)
@@ -224,20 +213,24 @@ func (s *scanner) applySidecars(ctx context.Context) error {
 			return ctx.Err()
 		case it.metadata.IsTrashed:
 			err = errTrashed
-		case it.mayHaveDateBeyondReadLimit && it.metadata.TakenAt.IsZero():
-			err = s.withReader(it, func(r *sourcefs.Reader) error { return s.readDate(it, r) })
+		case it.needsFullRead():
+			err = s.withReader(it.File, it.readContentMetadata)
 		}
 		if err := s.dropOnError(it, err); err != nil {
 			return err
 		}
-		it.hasOwnDate = !it.takenAt.IsZero()
-		it.applySidecarDate(s.DefaultTimeZone)
 	}
 	if s.UnreadableCount == 0 { // otherwise an unmatched metadata file may belong to an unreadable photo
 		s.OrphanSidecarCount = s.sidecars.CountUnmatchedSidecars()
 	}
 	s.sidecars = sidecar.Index{}
 	s.removeDroppedItems()
+	if err := s.matchAttachments(); err != nil {
+		return err
+	}
+	for _, it := range s.items {
+		it.chooseDate(s.DefaultTimeZone)
+	}
 	return nil
 }
 
@@ -255,26 +248,9 @@ func (s *scanner) removeDroppedItems() {
 	s.items = slices.DeleteFunc(s.items, func(it *mediaItem) bool { return it.state == stateDropped })
 }
 
-// maxTimeZoneDifference exceeds the difference between any two time zones.
-const maxTimeZoneDifference = 27 * time.Hour
-
-// applySidecarDate uses the date from the export's metadata file (the sidecar) if the photo has
-// none of its own. It also does so if the two dates differ by more than a time zone can explain and
-// the sidecar's is not just the upload time, which means that a user has corrected the date.
-// Otherwise the photo's own date is better, because it is the local wall-clock time.
-func (it *mediaItem) applySidecarDate(zone *time.Location) {
-	if it.metadata.TakenAt.IsZero() {
-		return
-	}
-	sidecarDate := photometa.WallClockAsUTC(it.metadata.TakenAt.In(zone))
-	if it.takenAt.IsZero() || !it.metadata.IsUploadTime && sidecarDate.Sub(it.takenAt).Abs() > maxTimeZoneDifference {
-		it.takenAt, it.isDateExternal = sidecarDate, true
-	}
-}
-
-// withReader opens an item, calls fn with its reader, and closes it.
-func (c Config) withReader(it *mediaItem, fn func(*sourcefs.Reader) error) error {
-	r, err := sourcefs.Open(c.Source, it.File)
+// withReader opens a file, calls fn with its reader, and closes it.
+func (c Config) withReader(f sourcefs.File, fn func(*sourcefs.Reader) error) error {
+	r, err := sourcefs.Open(c.Source, f)
 	if err != nil {
 		return err
 	}
@@ -285,7 +261,7 @@ func (c Config) withReader(it *mediaItem, fn func(*sourcefs.Reader) error) error
 // computeStats fills in the plan's counters from its items.
 func (p *Plan) computeStats() {
 	for _, it := range p.items {
-		if p.TotalBytes += it.Size; it.isVideo {
+		if p.TotalBytes += it.Size; it.isVideo() {
 			p.VideoCount++
 		} else {
 			p.PhotoCount++
@@ -309,6 +285,12 @@ func (p *Plan) countMetadata(it *mediaItem) {
 	if it.isUndated() {
 		p.UndatedCount++
 	}
+	if it.isHidden() {
+		p.HiddenCount++
+	}
+	if it.isArchived() {
+		p.ArchivedCount++
+	}
 	if it.needsMetadata {
 		p.MetadataPendingCount++
 	}
@@ -321,7 +303,7 @@ func (p *Plan) countMetadata(it *mediaItem) {
 }
 
 func (it *mediaItem) isUndated() bool {
-	return it.takenAt.IsZero() && (it.matchInStore == nil || !it.matchInStore.HasDate)
+	return it.takenAt.IsZero() && (it.matchInStore == nil || !it.matchInStore.HasDate && !it.matchInStore.HasGuessedDate)
 }
 
 // computeShortfall sets ShortfallBytes to the free space that is lacking for the pending items.

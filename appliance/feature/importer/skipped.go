@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/feature/importer/sourcefs"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/filetype"
 )
 
 // recordSkipped records a file that is not imported. It returns an error if the cause is not the
@@ -17,7 +18,10 @@ func (p *Plan) recordSkipped(cfg Config, name string, cause error) error {
 	}
 	key, intentional := skipReason(cause)
 	count, names := &p.UnreadableCount, &p.UnreadableFiles
-	if intentional {
+	if skip, _ := errors.AsType[sourcefs.SkipError](cause); skip.IsFolder {
+		p.SkippedFolderCount++
+		count, names = &p.SkippedCount, &p.SkippedFolders
+	} else if intentional {
 		count, names = &p.SkippedCount, &p.SkippedFiles
 	} else if !cfg.IsSourcePresent() {
 		return ErrSourceGone
@@ -31,6 +35,9 @@ func (p *Plan) recordSkipped(cfg Config, name string, cause error) error {
 // skipReason returns the message key for an error, and whether the file was skipped on purpose
 // rather than unreadable.
 func skipReason(err error) (key string, intentional bool) {
+	if skip, ok := errors.AsType[sourcefs.SkipError](err); ok {
+		err = sourcefs.SkipError{Reason: skip.Reason} // files and folders have the same messages
+	}
 	for _, r := range []struct {
 		err         error
 		key         string
@@ -39,7 +46,12 @@ func skipReason(err error) (key string, intentional bool) {
 		{errNotMedia, "bring.why.no-photo", true},
 		{errTrashed, "bring.why.removed", true},
 		{sourcefs.ErrNotRegularFile, "bring.why.link", true},
-		{sourcefs.ErrApplicationFolder, "bring.why.programs", true},
+		{sourcefs.SkipError{Reason: filetype.SkipProgram}, "bring.why.programs", true},
+		{sourcefs.SkipError{Reason: filetype.SkipTrash}, "bring.why.trash", true},
+		{sourcefs.SkipError{Reason: filetype.SkipVersions}, "bring.why.versions", true},
+		{sourcefs.SkipError{Reason: filetype.SkipCache}, "bring.why.cache", true},
+		{errOtherSidecarExists, "bring.why.other-sidecar", true},
+		{errCannotHide, "bring.why.cannot-hide", false},
 		{errEmptyFile, "bring.why.empty", false},
 		{sourcefs.ErrUnsupportedArchive, "bring.why.archive", false},
 		{sourcefs.ErrCorruptZip, "bring.why.broken", false},

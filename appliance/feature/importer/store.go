@@ -38,11 +38,17 @@ var _ Store = (*SpaceStore)(nil)
 // NewSpaceStore returns a Store that imports into a space.
 func NewSpaceStore(fs *space.FS) *SpaceStore { return &SpaceStore{fs: fs} }
 
-// WalkExisting calls each for every photo and video in the space.
+// WalkExisting calls each for every photo, video and sidecar in the space. It omits skipped folders,
+// because the timeline does not show a photo whose only copy is there.
 func (s *SpaceStore) WalkExisting(ctx context.Context, each func(ExistingFile)) error {
+	checkedDir, reason := "", filetype.NotSkipped
 	return s.walkFiles(ctx, "/", func(i space.Info) {
-		id, _ := parseImportMarker(i)
-		if class, _ := classifyByName(i.Name); class != filetype.Other || id != "" {
+		if dir, _ := space.Split(i.Path); dir != checkedDir {
+			checkedDir = dir
+			_, reason = filetype.SkippedAncestor(i.Path)
+		}
+		isMedia := filetype.FormatOf(i.Name).Kind.IsPhotoOrVideo() || isAttachmentName(i.Name)
+		if id, _ := parseImportMarker(i); id != "" || isMedia && reason == filetype.NotSkipped && filetype.SkipFile(i.Path) == filetype.NotSkipped {
 			each(existingFileFromInfo(i))
 		}
 	})

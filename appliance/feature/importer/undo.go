@@ -58,25 +58,31 @@ func (s *SpaceStore) UndoImport(ctx context.Context, id ID, onProgress func(Undo
 // findImportedFiles returns the files that the import id created and whose content is unchanged,
 // and the number of those whose content has changed. It recognizes them by [ImportMarkerProp],
 // which holds the import's ID and a checksum of the content. A copy of an imported file has the
-// same property, so only the oldest file with each checksum counts as imported.
+// same property, so only the oldest file with each checksum counts as imported. The sidecars of
+// different photos may be identical, so every sidecar in a month folder counts.
 func (s *SpaceStore) findImportedFiles(ctx context.Context, id ID) (files []space.Info, changed int, _ error) {
-	oldest := map[string]space.Info{}
+	type fileKey struct{ sum, sidecarPath string }
+	oldest := map[fileKey]space.Info{}
 	err := s.walkFiles(ctx, "/", func(i space.Info) {
 		from, sum := parseImportMarker(i)
-		if first, ok := oldest[sum]; from == id && id != "" && (!ok || i.CreatedAt.Before(first.CreatedAt)) {
+		key := fileKey{sum: sum}
+		if isAttachmentName(i.Name) && monthFolderPattern.MatchString(i.Path) {
+			key.sidecarPath = i.Path
+		}
+		if first, ok := oldest[key]; from == id && id != "" && (!ok || i.CreatedAt.Before(first.CreatedAt)) {
 			i.Props = nil
-			oldest[sum] = i
+			oldest[key] = i
 		}
 	})
 	if err != nil {
 		return nil, 0, err
 	}
-	for sum, i := range oldest {
+	for key, i := range oldest {
 		now, err := s.Fingerprint(ctx, i.Path)
 		switch {
 		case err != nil:
 			return nil, 0, err
-		case shortChecksum(now) == sum:
+		case shortChecksum(now) == key.sum:
 			files = append(files, i)
 		default:
 			changed++

@@ -26,6 +26,8 @@ type ImportTargetInfo struct {
 	// Language is the language that the owner of the space chose. It is empty if the owner chose
 	// none.
 	Language string `json:"language,omitempty"`
+	// CanHide is true if the circle supports hidden and archived photos.
+	CanHide bool `json:"canHide,omitempty"`
 }
 
 // PastImport describes an import that can be undone.
@@ -60,7 +62,7 @@ func (c ImportClient) FreeSpace(ctx context.Context) (int64, error) {
 	return d.FreeBytes, err
 }
 
-// WalkExisting calls each for every photo and video in the space.
+// WalkExisting calls each for every photo, video and sidecar in the space.
 func (c ImportClient) WalkExisting(ctx context.Context, each func(importer.ExistingFile)) error {
 	list, err := fetchJSON[[]importer.ExistingFile](ctx, c.client, "GET", c.spacePath+"/photos", nil)
 	for _, h := range list {

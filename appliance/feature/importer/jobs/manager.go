@@ -40,8 +40,10 @@ type Config struct {
 	OpenSpace func(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 	// OpenDisk opens a disk. It returns fs.ErrNotExist if the disk is not plugged in.
 	OpenDisk func(id string) (RemovableDisk, error)
-	Now      func() time.Time // in the box's time zone; nil means time.Now
-	Logger   *slog.Logger     // nil discards the log
+	// FormatLevel returns the format level of the circle. Nil means the newest level.
+	FormatLevel func() uint64
+	Now         func() time.Time // in the box's time zone; nil means time.Now
+	Logger      *slog.Logger     // nil discards the log
 }
 
 // Request specifies what to import and for which user.

@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
+	"redhen/appliance/media/photometa"
 )
 
 const (
@@ -148,6 +149,7 @@ func (a *jobAttempt) execute(runCtx, ctx context.Context) (_ Stage, err error) {
 	}
 	defer closeSource()
 	cfg.DestinationStore, cfg.DefaultTimeZone, cfg.ResumeImportID = store, a.cfg.Now().Location(), a.jobAtStart.Stats.ImportID
+	cfg.CannotHide = a.cfg.FormatLevel != nil && a.cfg.FormatLevel() < photometa.VisibilityMinFormatLevel
 	plan, err := a.loadOrScanPlan(ctx, cfg)
 	// The user confirmed the contents that the disk had at the time of the scan. If the disk comes
 	// back with different photos, the user must confirm again.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/media/photometa"
 	"redhen/provision/text/charset"
 )
 
@@ -18,17 +19,24 @@ type icloudIndex struct {
 	metadataByFile   map[string]Metadata // keyed by folder and normalized name
 	photoCountByName map[string]int      // number of photos with each normalized name
 	albumsByFileName map[string][]string // album titles, keyed by normalized name
+	hiddenNames      map[string]bool     // normalized names of the hidden photos in all folders
+	unmatchedNames   map[string]bool     // normalized names of the listed photos that were not looked up
 }
 
 func (ii *icloudIndex) addFile(file string, content []byte) bool {
 	header, rows := parseCSV(charset.Detect(content).Decode(content))
 	if ii.metadataByFile == nil {
 		ii.metadataByFile, ii.photoCountByName, ii.albumsByFileName = map[string]Metadata{}, map[string]int{}, map[string][]string{}
+		ii.hiddenNames, ii.unmatchedNames = map[string]bool{}, map[string]bool{}
 	}
 	switch {
 	case slices.Contains(header, "imgname") && slices.Contains(header, "originalcreationdate"):
 		for _, row := range rows {
 			ii.addDetailsRow(path.Dir(file), header, row)
+		}
+	case len(header) == 1 && isListed(strings.TrimSuffix(normalizeName(path.Base(file)), ".csv"), hiddenAlbumNames):
+		for _, row := range rows {
+			ii.hiddenNames[normalizeName(row[0])] = true
 		}
 	case slices.Equal(header, []string{"images"}):
 		title := strings.TrimSuffix(path.Base(file), path.Ext(file))
@@ -79,10 +87,19 @@ func (ii *icloudIndex) addDetailsRow(folder string, header, row []string) {
 		return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(cell(column)))
 	}
 	name := normalizeName(cell("imgname"))
-	if _, exists := ii.metadataByFile[folder+"/"+name]; !exists {
+	earlier, exists := ii.metadataByFile[folder+"/"+name]
+	if !exists {
 		ii.photoCountByName[name]++
 	}
-	ii.metadataByFile[folder+"/"+name] = Metadata{TakenAt: parseAppleTime(cell("originalcreationdate")), IsFavourite: isTrue("favorite"), IsTrashed: isTrue("deleted")}
+	// If two rows have the same name and one is hidden, it is unknown which file that row describes.
+	m := Metadata{TakenAt: parseAppleTime(cell("originalcreationdate")), IsFavourite: isTrue("favorite"), IsTrashed: isTrue("deleted"), Visibility: earlier.Visibility}
+	if isTrue("hidden") {
+		m.Visibility, ii.hiddenNames[name] = photometa.Hidden, true
+	}
+	if !m.IsTrashed && photometa.IsPhotoOrVideo(name) {
+		ii.unmatchedNames[name] = true
+	}
+	ii.metadataByFile[folder+"/"+name] = m
 }
 
 var appleDatePattern = regexp.MustCompile(`^\w+ (\w+ \d+), ?(\d{4}) (\d\d?):(\d\d) ?([AP]M)? GMT$`)
@@ -108,12 +125,32 @@ func parseAppleTime(text string) time.Time {
 	return t
 }
 
-func (ii *icloudIndex) lookup(file string) Metadata {
-	if len(ii.photoCountByName) == 0 {
-		return Metadata{}
+// copyNumberPattern matches the number with which an export makes a file name unique.
+var copyNumberPattern = regexp.MustCompile(`(?:-\d{1,2}| ?\(\d+\))(\.\w+)$`)
+
+// isHiddenElsewhere reports whether something other than a photo's own row marks it as hidden: its
+// folder, the Hidden album, or a row in another part of the export.
+func (ii *icloudIndex) isHiddenElsewhere(file, name string, hasRow bool) bool {
+	switch {
+	case isListed(folderKey(file), hiddenAlbumNames) && (hasRow || strings.Contains(strings.ToLower(file), "icloud")):
+		return true
+	case hasRow:
+		return ii.hiddenNames[name] && ii.photoCountByName[name] == 1
 	}
+	return len(ii.hiddenNames) > 0 && (ii.hiddenNames[name] || ii.hiddenNames[copyNumberPattern.ReplaceAllString(name, "$1")])
+}
+
+func (ii *icloudIndex) lookup(file string) Metadata {
 	name := normalizeName(path.Base(file))
-	n := ii.metadataByFile[path.Dir(file)+"/"+name]
+	n, hasRow := ii.metadataByFile[path.Dir(file)+"/"+name]
+	if ii.isHiddenElsewhere(file, name, hasRow) {
+		n.Visibility = photometa.Hidden
+	}
+	if len(ii.photoCountByName) == 0 {
+		return n
+	}
+	delete(ii.unmatchedNames, name)
+	delete(ii.unmatchedNames, copyNumberPattern.ReplaceAllString(name, "$1"))
 	n.IsTrashed = n.IsTrashed || folderKey(file) == "recently deleted"
 	if ii.photoCountByName[name] == 1 { // albums list only file names, so skip a name that several photos share
 		n.AlbumTitles = ii.albumsByFileName[name]

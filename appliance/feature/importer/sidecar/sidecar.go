@@ -28,6 +28,9 @@ type Metadata struct {
 	// IsFavourite is true if the photo has a star or a heart. Trashed is true if the photo was in the
 	// trash.
 	IsFavourite, IsTrashed bool
+	// Visibility is Hidden for Google's locked folder and Apple's hidden photos, and Archived for
+	// Google's archive.
+	Visibility photometa.Visibility
 	// AlbumTitles are the titles of the albums that contain the photo.
 	AlbumTitles []string
 	// Caption is the photo's caption, at most MaxCaptionBytes long.
@@ -64,17 +67,20 @@ func (index *Index) AddFile(file string, content []byte) bool {
 
 // Lookup returns the metadata of the photo or video at a path. The result is zero if there is none.
 func (index *Index) Lookup(file string) Metadata {
-	if n, ok := index.takeout.lookup(file); ok {
+	n, ok := index.takeout.lookup(file)
+	if ok {
 		return n
 	}
-	n := index.icloud.lookup(file)
-	n.IsSidecarMissing = googlePhotosPathPattern.MatchString(file)
-	return n
+	apple := index.icloud.lookup(file)
+	apple.IsSidecarMissing, apple.Visibility = n.IsSidecarMissing, max(apple.Visibility, n.Visibility)
+	return apple
 }
 
-// CountUnmatchedSidecars returns the number of Takeout sidecars that Lookup has not matched to any photo.
-func (index *Index) CountUnmatchedSidecars() (n int) {
-	for _, f := range index.takeout {
+// CountUnmatchedSidecars returns the number of Takeout sidecars and of rows in iCloud's tables that
+// Lookup has not matched to any photo.
+func (index *Index) CountUnmatchedSidecars() int {
+	n := len(index.icloud.unmatchedNames)
+	for _, f := range index.takeout.folders {
 		for _, matched := range f.isMatchedByName {
 			if !*matched {
 				n++

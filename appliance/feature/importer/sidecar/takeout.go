@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"redhen/appliance/media/photometa"
 	"redhen/provision/text/charset"
@@ -28,9 +29,12 @@ import (
 // truncated a file name.
 const minTruncatedNameBytes = 46
 
-// takeoutIndex holds the folders of a Google Takeout export. The key is only the folder's base
-// name, because the same folder has a different parent path in each zip file of the export.
-type takeoutIndex map[string]*takeoutFolder
+// takeoutIndex holds the folders of a Google Takeout export. The keys are normalized base names,
+// because the same folder has a different parent path in each zip file of the export.
+type takeoutIndex struct {
+	folders    map[string]*takeoutFolder
+	photoRoots map[string]bool // the folders whose subfolders contain sidecars
+}
 
 // takeoutFolder holds the album title and the sidecars of one folder of a Takeout.
 type takeoutFolder struct {
@@ -46,6 +50,7 @@ type takeoutEntry struct {
 	dir                                  string // the folder that contains the sidecar file
 	takenUnix                            int64  // Unix seconds
 	isUploadTime, isFavourite, isTrashed bool
+	visibility                           photometa.Visibility
 	caption                              string
 	location                             photometa.Location
 	isMatched                            *bool
@@ -80,12 +85,31 @@ type takeoutJSON struct {
 	Uploaded  *jsonTimestamp  `json:"creationTime"`
 	Favourite bool            `json:"favorited"`
 	Trashed   bool            `json:"trashed"`
+	Archived  bool            `json:"archived"`
+	Locked    bool            `json:"inLockedFolder"`
 	Location  json.RawMessage `json:"geoData"`
 	// The sidecar of an album, unlike that of a photo, has one of the fields Date, Access and
 	// Album.
 	Date   *jsonTimestamp `json:"date"`
 	Access *string        `json:"access"`
 	Album  *takeoutJSON   `json:"albumData"`
+}
+
+func (j takeoutJSON) visibility() photometa.Visibility {
+	switch {
+	case j.Locked:
+		return photometa.Hidden
+	case j.Archived:
+		return photometa.Archived
+	}
+	return photometa.Visible
+}
+
+// describesAlbum reports whether j is the sidecar of the album in which the file is. The name of
+// such a file depends on the language.
+func (t *takeoutIndex) describesAlbum(file string, j takeoutJSON) bool {
+	isNamedAfterFolder := normalizeName(j.Title) == folderKey(file) && !yearPattern.MatchString(j.Title)
+	return j.Date != nil || j.Access != nil || (albumMetadataFilePattern.MatchString(file) || isNamedAfterFolder) && t.isInGooglePhotos(file)
 }
 
 // location returns the photo's location, which is zero if it is missing or malformed. A malformed
@@ -99,8 +123,7 @@ func (j takeoutJSON) location() (at photometa.Location) {
 
 var (
 	yearFolderPattern        = regexp.MustCompile(`^(Photos (from|de)|Fotos (von|aus|de|del|fra)|Foto (da|del|dal)|Foto.s (uit|van)|Foton från|Zdjęcia z) \d{4}$`)
-	googlePhotosPathPattern  = regexp.MustCompile(`(^|/)Google[ \x{a0}_](Ph|F)oto[^/]{0,4}/`)
-	indexPagePattern         = regexp.MustCompile(`(^|/)Takeout/(?i:archiv)[^/]*\.html$`)
+	indexPagePattern         = regexp.MustCompile(`(^|/)Takeout/[^/]*\.html$`)
 	albumMetadataFilePattern = regexp.MustCompile(`(?i)/metadat(a|en)(\(\d+\))?\.json$`)
 	duplicateNumberPattern   = regexp.MustCompile(`^(.*)\((\d{1,6})\)$`)
 )
@@ -108,7 +131,7 @@ var (
 func (t *takeoutIndex) addFile(file string, content []byte) bool {
 	var j takeoutJSON
 	if json.Unmarshal(content, &j) != nil && json.Unmarshal([]byte(charset.Detect(content).Decode(content)), &j) != nil {
-		return googlePhotosPathPattern.MatchString(file) && json.Valid(content)
+		return t.isInGooglePhotos(file) && json.Valid(content)
 	}
 	if j.Album != nil {
 		j = *j.Album
@@ -116,8 +139,11 @@ func (t *takeoutIndex) addFile(file string, content []byte) bool {
 	switch {
 	case j.Taken != nil:
 		t.ensureFolder(file).addEntry(file, j)
-	case j.Date == nil && j.Access == nil && !(albumMetadataFilePattern.MatchString(file) && googlePhotosPathPattern.MatchString(file)):
-		return googlePhotosPathPattern.MatchString(file) // ignore Google's other JSON files, such as print orders, but count them as recognized
+		if root, isInTakeout := rootOf(file); isInTakeout {
+			t.photoRoots[root] = true
+		}
+	case !t.describesAlbum(file, j):
+		return t.isInGooglePhotos(file) // ignore Google's other JSON files, such as print orders, but count them as recognized
 	case !yearFolderPattern.MatchString(j.Title) && len(j.Title) <= 1000:
 		t.ensureFolder(file).albumTitle = j.Title
 	}
@@ -127,21 +153,21 @@ func (t *takeoutIndex) addFile(file string, content []byte) bool {
 func folderKey(file string) string { return normalizeName(path.Base(path.Dir(file))) }
 
 func (t *takeoutIndex) ensureFolder(file string) *takeoutFolder {
-	if *t == nil {
-		*t = takeoutIndex{}
+	if t.folders == nil {
+		t.folders, t.photoRoots = map[string]*takeoutFolder{}, map[string]bool{}
 	}
 	key := folderKey(file)
-	if (*t)[key] == nil {
-		(*t)[key] = &takeoutFolder{isMatchedByName: map[photoName]*bool{}}
+	if t.folders[key] == nil {
+		t.folders[key] = &takeoutFolder{isMatchedByName: map[photoName]*bool{}}
 	}
-	return (*t)[key]
+	return t.folders[key]
 }
 
 // addEntry indexes the JSON metadata file (sidecar) of a photo under the photo's name, which is
 // j.Title. If the sidecar's own file name suggests a different photo name, it is indexed under that
 // name too.
 func (f *takeoutFolder) addEntry(file string, j takeoutJSON) {
-	c := takeoutEntry{photoName: splitName(normalizeName(j.Title)), dir: path.Dir(file), takenUnix: j.Taken.unixSeconds(), isFavourite: j.Favourite, isTrashed: j.Trashed, location: j.location()}
+	c := takeoutEntry{photoName: splitName(normalizeName(j.Title)), dir: path.Dir(file), takenUnix: j.Taken.unixSeconds(), isFavourite: j.Favourite, isTrashed: j.Trashed, location: j.location(), visibility: j.visibility()}
 	c.isUploadTime = max(c.takenUnix-j.Uploaded.unixSeconds(), j.Uploaded.unixSeconds()-c.takenUnix) < 60
 	if last := len(f.sidecars) - 1; last >= 0 && f.sidecars[last].dir == c.dir {
 		c.dir = f.sidecars[last].dir // reuse the previous entry's folder string, to save memory
@@ -168,6 +194,7 @@ func (f *takeoutFolder) addEntry(file string, j takeoutJSON) {
 
 // splitName splits off the extension and removes the ".mp" marker of a Pixel motion photo.
 func splitName(fileName string) photoName {
+	fileName = strings.Replace(fileName, ".mp~", "~", 1)
 	ext := path.Ext(fileName)
 	if len(ext) > 5 || strings.ContainsAny(ext, " ()") {
 		ext = ""
@@ -184,18 +211,25 @@ func cutDuplicateNumber(s string) (string, int) {
 	return m[1], n
 }
 
-func (t takeoutIndex) lookup(file string) (Metadata, bool) {
-	f := t[folderKey(file)]
-	if f == nil || len(f.sidecars) == 0 {
-		return Metadata{}, false
+// lookup returns the metadata of a photo, and whether its folder has any sidecars.
+func (t *takeoutIndex) lookup(file string) (Metadata, bool) {
+	name := folderKey(file)
+	f, n := t.folders[name], Metadata{IsSidecarMissing: t.isInGooglePhotos(file)}
+	folderVisibility := takeoutFolderVisibility(name, f != nil && f.albumTitle != "")
+	if n.IsSidecarMissing {
+		n.Visibility = folderVisibility
 	}
-	n := Metadata{IsSidecarMissing: googlePhotosPathPattern.MatchString(file)}
+	if f == nil || len(f.sidecars) == 0 {
+		return n, false
+	}
+	n.IsSidecarMissing = n.IsSidecarMissing || yearFolderPattern.MatchString(path.Base(path.Dir(file)))
 	if f.albumTitle != "" {
 		n.AlbumTitles = []string{f.albumTitle}
 	}
 	if c, ok := f.findEntry(file); ok {
 		n.IsUploadTime, n.IsFavourite, n.IsTrashed = c.isUploadTime, c.isFavourite, c.isTrashed
 		n.Caption, n.Location, n.IsSidecarMissing, *c.isMatched = c.caption, c.location, false, true
+		n.Visibility = max(c.visibility, folderVisibility)
 		if c.takenUnix != 0 {
 			n.TakenAt = time.Unix(c.takenUnix, 0)
 		}
@@ -285,18 +319,16 @@ func commonPrefixLen(a, b string) (n int) {
 	return n
 }
 
-// cutEditedSuffix removes the suffix that Google adds to the name of an edited copy, in the
-// language of the account. If the name is truncated, it also removes a partial suffix.
+// cutEditedSuffix removes the suffix that Google adds to the name of an edited copy, or of a
+// creation that shares the sidecar of its source. If the name is truncated, it also removes a partial
+// suffix.
 func cutEditedSuffix(stem string, truncated bool) (string, bool) {
 	at := strings.LastIndexByte(stem, '-')
 	if at < 0 {
 		return "", false
 	}
-	const suffixes = "edited|effects|smile|mix|bearbeitet|modifié|modificato|editado|ha editado|editada|editat|bewerkt|edytowane|redigerad|redigert|redigeret|muokattu|upraveno|upravené|szerkesztve|düzenlendi|измененный|изменено|змінено|編集済み|已修改|已編輯|编辑|수정됨"
-	for suffix := range strings.SplitSeq(suffixes, "|") {
-		if rest := stem[at+1:]; rest == suffix || truncated && strings.HasPrefix(suffix, rest) {
-			return stem[:at], true
-		}
-	}
-	return "", false
+	word := stem[at+1:]
+	_, isEdited := photometa.OriginalStem(stem + ".jpg")
+	isPartial := truncated && !strings.ContainsFunc(word, func(r rune) bool { return !unicode.IsLetter(r) && r != ' ' })
+	return stem[:at], isEdited && !strings.HasSuffix(word, ")") || isPartial || isListed(word, "effects|smile|mix")
 }

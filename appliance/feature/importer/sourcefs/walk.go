@@ -51,8 +51,6 @@ var (
 	// ErrNotRegularFile means that an entry is neither a regular file nor a folder. Links are not
 	// followed.
 	ErrNotRegularFile = errors.New("not a regular file or folder")
-	// ErrApplicationFolder means that a folder is one in which applications store their own images.
-	ErrApplicationFolder = errors.New("folder belongs to an application")
 )
 
 const maxFolderDepth = 100
@@ -162,12 +160,13 @@ func (w walker) walkFolder(ctx context.Context, sourceName, displayPath string) 
 	}
 	for _, e := range entries {
 		childPath := path.Join(displayPath, nameToUTF8(e.Name()))
-		switch {
-		case filetype.IsSystemFile(e.Name()):
-			continue
-		case e.IsDir() && isApplicationFolder(childPath):
-			err = w.OnSkip(childPath, ErrApplicationFolder)
-		default:
+		reason := filetype.SkipFile(childPath)
+		if e.IsDir() {
+			reason = filetype.SkipFolder(childPath)
+		}
+		if reason != filetype.NotSkipped {
+			err = w.reportSkip(childPath, SkipError{reason, e.IsDir()})
+		} else {
 			err = w.walkEntry(ctx, path.Join(sourceName, e.Name()), childPath, e)
 		}
 		if err != nil {
@@ -187,21 +186,6 @@ func IsArchive(name string) bool { return IsZip(name) || isNonZipArchive(name) }
 func isNonZipArchive(name string) bool {
 	name = strings.ToLower(name)
 	return slices.Contains([]string{".tgz", ".tbz", ".tar", ".7z", ".rar"}, path.Ext(name)) || path.Ext(strings.TrimSuffix(name, path.Ext(name))) == ".tar"
-}
-
-// isApplicationFolder recognizes the application folders on an old computer's disk, which contain
-// thousands of icons and thumbnails.
-func isApplicationFolder(folder string) bool {
-	parent, name := path.Split(strings.ToLower(folder))
-	switch name {
-	case "appdata", "program files", "program files (x86)", "programdata", ".cache", "node_modules":
-		return true
-	case "windows":
-		return parent == ""
-	case "resources", "thumbnails", "previews", "private":
-		return strings.HasSuffix(parent, ".photoslibrary/") || strings.HasSuffix(parent, "iphoto library/")
-	}
-	return strings.HasSuffix(name, ".app") || strings.HasSuffix(name, ".lrdata")
 }
 
 // nameToUTF8 converts a file name from a disk to UTF-8.

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/encoding/japanese"
 
 	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/media/filetype"
 )
 
 // readSource walks a source and returns the content of each readable file and the error for each
@@ -55,9 +56,9 @@ func TestWalk_ReportsUnreadableItemsWithReason(t *testing.T) {
 	flipped := bytes.Clone(good)
 	flipped[2000]++
 	files, skipped := readSource(t, fstest.MapFS{
-		"good.zip": {Data: good}, "cut.zip": {Data: good[:3000]}, "flipped.zip": {Data: flipped}, "takeout.tgz": {}, "x/AppData/i.png": {}, "Thumbs.db": {},
+		"good.zip": {Data: good}, "cut.zip": {Data: good[:3000]}, "flipped.zip": {Data: flipped}, "takeout.tgz": {}, "x/AppData/Local/i.png": {}, "Thumbs.db": {},
 	})
-	want := map[string]error{"good.zip/in.zip": ErrNestedArchive, "flipped.zip/in.zip": ErrNestedArchive, "cut.zip": ErrCorruptZip, "flipped.zip/a.jpg": ErrCorruptZip, "takeout.tgz": ErrUnsupportedArchive, "x/AppData": ErrApplicationFolder}
+	want := map[string]error{"good.zip/in.zip": ErrNestedArchive, "flipped.zip/in.zip": ErrNestedArchive, "cut.zip": ErrCorruptZip, "flipped.zip/a.jpg": ErrCorruptZip, "takeout.tgz": ErrUnsupportedArchive, "x/AppData/Local": SkipError{filetype.SkipProgram, true}}
 	if len(files) != 1 || files["good.zip/a.jpg"] != string(photo) || len(skipped) != len(want) {
 		t.Errorf("%d files; missed: %v", len(files), skipped)
 	}

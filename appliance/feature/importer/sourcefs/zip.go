@@ -7,10 +7,7 @@ import (
 	"io"
 	"math"
 	"path"
-	"slices"
 	"strings"
-
-	"redhen/appliance/media/filetype"
 )
 
 // maxCentralDirectoryBytes limits the size of a zip file's central directory. For comparison, a 50
@@ -36,8 +33,14 @@ func (w walker) walkZip(ctx context.Context, archive File) error {
 	if err != nil {
 		return w.OnSkip(archive.Path, err)
 	}
+	filter := zipFilter{walker: w, zipPath: archive.Path, reported: map[string]bool{}}
 	for i, name := range decodeEntryNames(entries) {
-		if strings.HasSuffix(name, "/") || slices.ContainsFunc(strings.Split(name, "/"), filetype.IsSystemFile) {
+		if strings.HasSuffix(name, "/") {
+			continue
+		}
+		if skipped, err := filter.skip(name); err != nil {
+			return err
+		} else if skipped {
 			continue
 		}
 		f, err := fileFromZipEntry(archive, entries[i], name)

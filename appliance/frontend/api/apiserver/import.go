@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 )
 
@@ -45,8 +46,8 @@ func (s *server) registerImportRoutes(mux *http.ServeMux) {
 	}
 	handle("GET /v1/spaces/{space}/room", s.handleImportTarget)
 	handle("GET /v1/spaces/{space}/photos", handleListPhotos)
-	handle("PUT /v1/spaces/{space}/photos", handlePutPhoto)
-	handle("PUT /v1/spaces/{space}/notes", handleAddPhotoMetadata)
+	handle("PUT /v1/spaces/{space}/photos", s.handlePutPhoto)
+	handle("PUT /v1/spaces/{space}/notes", s.handleAddPhotoMetadata)
 	handle("GET /v1/spaces/{space}/fingerprint", func(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
 		return f.Fingerprint(r.Context(), r.FormValue("path"))
 	})
@@ -69,7 +70,7 @@ func (c *importStoreCache) storeFor(name string, fs *space.FS) *importer.SpaceSt
 }
 
 func (s *server) handleImportTarget(r *http.Request, fs *space.FS, f *importer.SpaceStore) (_ any, err error) {
-	var d api.ImportTargetInfo
+	d := api.ImportTargetInfo{CanHide: s.checkVisibility(photometa.Hidden) == nil}
 	if s.LanguagePrefs != nil {
 		if w := s.LanguagePrefs.PreferredTranslator(r.Context(), fs.Account()); w != nil {
 			d.Language = w.Lang()
@@ -85,21 +86,38 @@ func handleListPhotos(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any
 	return list, err
 }
 
-func handlePutPhoto(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+func (s *server) handlePutPhoto(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
 	var a importer.IncomingFile
 	err := json.Unmarshal([]byte(r.URL.Query().Get("arrival")), &a)
 	if err != nil || a.Size != r.ContentLength || a.Size <= 0 || !a.ModTime.IsZero() && !space.IsValidFileTime(a.ModTime) {
 		return nil, badImportRequestError()
 	}
+	if err := s.checkVisibility(a.Visibility); err != nil {
+		return nil, err
+	}
 	return nil, f.Put(r.Context(), a, r.Body)
 }
 
-func handleAddPhotoMetadata(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
+func (s *server) handleAddPhotoMetadata(r *http.Request, _ *space.FS, f *importer.SpaceStore) (any, error) {
 	var a importer.IncomingFile
 	if json.NewDecoder(io.LimitReader(r.Body, api.MaxRequestBodyBytes)).Decode(&a) != nil {
 		return nil, badImportRequestError()
 	}
+	if err := s.checkVisibility(a.Visibility); err != nil {
+		return nil, err
+	}
 	return nil, f.AddMissingMetadata(r.Context(), a)
+}
+
+// checkVisibility returns an error if v is invalid, or if a box of the circle would ignore it.
+func (s *server) checkVisibility(v photometa.Visibility) error {
+	switch {
+	case v > photometa.Hidden:
+		return badImportRequestError()
+	case v != photometa.Visible && s.BoxInfo().CircleFormatLevel < photometa.VisibilityMinFormatLevel:
+		return space.ErrBoxOutdated
+	}
+	return nil
 }
 
 // badImportRequestError returns the error for an unreadable or invalid description of an imported

@@ -1,0 +1,68 @@
+package importer
+
+import (
+	"redhen/appliance/media/photometa"
+	"redhen/raftnode/storage/manifest"
+)
+
+// spreadVisibility gives each item the strictest visibility among its companions and duplicates.
+// It repeats until nothing changes, because a duplicate may have companions of its own.
+func (s *scanner) spreadVisibility() {
+	byContent, byShot := map[manifest.Fingerprint]photometa.Visibility{}, map[*shot]photometa.Visibility{}
+	for changed := true; changed; {
+		changed = false
+		for _, it := range s.items {
+			v := max(it.metadata.Visibility, byContent[it.fingerprint], byShot[it.shot])
+			it.metadata.Visibility = v
+			if v > byShot[it.shot] {
+				byShot[it.shot], changed = v, true
+			}
+			if it.fingerprint.Size > 0 && v > byContent[it.fingerprint] {
+				byContent[it.fingerprint], changed = v, true
+			}
+		}
+	}
+}
+
+// visibility returns the section to which the files of the shot go. If an earlier import has already
+// applied the export's choice, only the stored files count, because the user may have moved them.
+func (sh *shot) visibility() photometa.Visibility {
+	var exported, applied, stored photometa.Visibility
+	for _, it := range sh.files {
+		exported = max(exported, it.metadata.Visibility)
+		if h := it.matchInStore; h != nil {
+			applied, stored = max(applied, h.ImportedVisibility), max(stored, h.Visibility)
+		}
+	}
+	if applied >= exported {
+		return stored
+	}
+	return max(exported, stored)
+}
+
+// resolveVisibility sets the final visibility of each item. If the destination cannot hide photos,
+// it drops the items that must not appear in the timeline.
+func (s *scanner) resolveVisibility() error {
+	for _, it := range s.items {
+		it.metadata.Visibility = it.shot.visibility()
+		if it.metadata.Visibility == photometa.Hidden {
+			it.metadata.AlbumTitles = nil
+		}
+		if it.metadata.Visibility != photometa.Visible && s.CannotHide {
+			if err := s.dropOnError(it, errCannotHide); err != nil {
+				return err
+			}
+		}
+	}
+	s.removeDroppedItems()
+	return nil
+}
+
+// needsVisibility reports whether an import has to move the file to the section v.
+func (f ExistingFile) needsVisibility(v photometa.Visibility) bool {
+	return v > max(f.Visibility, f.ImportedVisibility)
+}
+
+func (it *mediaItem) isHidden() bool { return it.metadata.Visibility == photometa.Hidden }
+
+func (it *mediaItem) isArchived() bool { return it.metadata.Visibility == photometa.Archived }
