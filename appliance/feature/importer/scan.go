@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path"
 	"slices"
 	"time"
@@ -127,29 +129,19 @@ func (s *scanner) scanFile(f sourcefs.File, open func() (*sourcefs.Reader, error
 	s.ScannedCount++
 	s.OnProgress(s.Stats)
 	s.exportParts.observeFile(f.Path)
-	format := filetype.FormatOf(f.Name())
-	_, isKnownType := filetype.FromName(f.Name())
-	isMedia := filetype.KindOf(f.Name()).IsPhotoOrVideo()
-	isSidecar := sidecar.HasSidecarExtension(f.Name()) && f.Size <= sidecar.MaxFileSize
-	scan := s.scanMedia
-	switch {
-	case sidecar.IsTakeoutIndexPage(f.Path):
+	if sidecar.IsTakeoutIndexPage(f.Path) {
 		return nil
-	case f.Size == 0 && isMedia:
-		return s.onSkipped(f.Path, errEmptyFile)
-	case f.Size == 0:
-		return s.onSkipped(f.Path, errNotMedia)
-	case isSidecar:
-		scan = s.readSidecar
-	case isAttachmentName(f.Name()) && f.Size <= sidecar.MaxFileSize && len(s.attachments) < MaxPhotosPerImport:
-		scan = s.scanAttachment
-	case !isMedia && (isKnownType || format.Kind == filetype.Sidecar):
-		return s.onSkipped(f.Path, errNotMedia)
+	}
+	scan, err := s.chooseScanFunc(f)
+	if err != nil {
+		return s.onSkipped(f.Path, err)
 	}
 	r, err := open()
 	if err == nil {
 		defer r.Close()
 		err = scan(f, r)
+	} else if errors.Is(err, fs.ErrPermission) && path.Ext(f.Path) != "" && filetype.FormatOf(f.Path).Kind == filetype.NotMedia {
+		err = errNotMedia // a computer's disk has many locked files, such as "pagefile.sys"
 	}
 	if len(s.items) > MaxPhotosPerImport {
 		return ErrTooManyPhotos
@@ -157,10 +149,30 @@ func (s *scanner) scanFile(f sourcefs.File, open func() (*sourcefs.Reader, error
 	if err != nil {
 		return s.onSkipped(f.Path, err)
 	}
-	if zip := f.ZipPath(); zip != "" && (!isSidecar || googlePartPattern.MatchString(path.Base(zip))) && (len(s.ZipPaths) == 0 || s.ZipPaths[len(s.ZipPaths)-1] != zip) {
+	if zip := f.ZipPath(); zip != "" && (filetype.FormatOf(f.Path).Kind != filetype.Sidecar || googlePartPattern.MatchString(path.Base(zip))) && (len(s.ZipPaths) == 0 || s.ZipPaths[len(s.ZipPaths)-1] != zip) {
 		s.ZipPaths = append(s.ZipPaths, zip)
 	}
 	return nil
+}
+
+// chooseScanFunc returns the function that reads a file, or the reason for not opening it.
+func (s *scanner) chooseScanFunc(f sourcefs.File) (func(sourcefs.File, *sourcefs.Reader) error, error) {
+	name := f.Name()
+	_, isKnownType := filetype.FromName(name)
+	isMedia, isSmall := filetype.KindOf(name).IsPhotoOrVideo(), f.Size <= sidecar.MaxFileSize
+	switch {
+	case f.Size == 0 && isMedia:
+		return nil, errEmptyFile
+	case f.Size == 0:
+		return nil, errNotMedia
+	case isSmall && sidecar.HasSidecarExtension(name):
+		return s.readSidecar, nil
+	case isSmall && isAttachmentName(name) && len(s.attachments) < MaxPhotosPerImport:
+		return s.scanAttachment, nil
+	case !isMedia && (isKnownType || filetype.FormatOf(name).Kind == filetype.Sidecar):
+		return nil, errNotMedia
+	}
+	return s.scanMedia, nil
 }
 
 func (s *scanner) readSidecar(f sourcefs.File, r *sourcefs.Reader) error {

@@ -35,7 +35,7 @@ func (e *testEnv) setProp(file, prop string, value []byte) {
 	e.must(err)
 }
 
-// The flags and columns are those that simulot/immich-go and other importers read from real exports.
+// exportsWithHiddenPhotos returns a German Takeout, an iCloud export and an ordinary folder.
 func exportsWithHiddenPhotos() map[string][]byte {
 	const top = "Takeout/Google Fotos/"
 	files := map[string][]byte{
@@ -52,6 +52,7 @@ func exportsWithHiddenPhotos() map[string][]byte {
 	add("See/", "archived.jpg", 2, "archived", true)
 	add("Gesperrter Ordner/", "passport.jpg", 3)
 	add("Archiv/", "receipt.jpg", 4)
+	add("Papierkorb/", "deleted.jpg", 5)
 	return files
 }
 

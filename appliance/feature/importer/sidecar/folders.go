@@ -20,6 +20,7 @@ const (
 		"ロックされたフォルダ|已锁定的文件夹|已上鎖的資料夾|잠긴 폴더|잠금 폴더"
 	archiveFolderNames = "archive|archives|archiv|archivo|archivar|archivio|arquivo|arxiu|archief|archiwum|arkiv|arkisto|archív|" +
 		"archívum|arhivă|arhiva|arşiv|arsip|архив|архів|αρχείο|ארכיון|الأرشيف|アーカイブ|归档|封存|보관함"
+	trashFolderNames = "trash|bin|papierkorb|corbeille|papelera|cestino|lixeira|prullenbak|kosz|papperskorg|корзина|ゴミ箱|휴지통"
 	hiddenAlbumNames = "hidden|ausgeblendet|masqués|masquées|oculto|ocultos|ocultas|nascosti|verborgen|ukryte|gömda|skjult|" +
 		"kätketyt|skryté|скрытые|非表示|已隐藏|已隱藏|가려진 항목"
 )

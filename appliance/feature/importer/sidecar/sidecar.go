@@ -73,6 +73,7 @@ func (index *Index) Lookup(file string) Metadata {
 	}
 	apple := index.icloud.lookup(file)
 	apple.IsSidecarMissing, apple.Visibility = n.IsSidecarMissing, max(apple.Visibility, n.Visibility)
+	apple.IsTrashed = apple.IsTrashed || n.IsTrashed
 	return apple
 }
 

@@ -215,9 +215,10 @@ func cutDuplicateNumber(s string) (string, int) {
 func (t *takeoutIndex) lookup(file string) (Metadata, bool) {
 	name := folderKey(file)
 	f, n := t.folders[name], Metadata{IsSidecarMissing: t.isInGooglePhotos(file)}
-	folderVisibility := takeoutFolderVisibility(name, f != nil && f.albumTitle != "")
+	isAlbum := f != nil && f.albumTitle != ""
+	folderVisibility := takeoutFolderVisibility(name, isAlbum)
 	if n.IsSidecarMissing {
-		n.Visibility = folderVisibility
+		n.Visibility, n.IsTrashed = folderVisibility, !isAlbum && isListed(name, trashFolderNames)
 	}
 	if f == nil || len(f.sidecars) == 0 {
 		return n, false
@@ -227,7 +228,7 @@ func (t *takeoutIndex) lookup(file string) (Metadata, bool) {
 		n.AlbumTitles = []string{f.albumTitle}
 	}
 	if c, ok := f.findEntry(file); ok {
-		n.IsUploadTime, n.IsFavourite, n.IsTrashed = c.isUploadTime, c.isFavourite, c.isTrashed
+		n.IsUploadTime, n.IsFavourite, n.IsTrashed = c.isUploadTime, c.isFavourite, c.isTrashed || n.IsTrashed
 		n.Caption, n.Location, n.IsSidecarMissing, *c.isMatched = c.caption, c.location, false, true
 		n.Visibility = max(c.visibility, folderVisibility)
 		if c.takenUnix != 0 {
