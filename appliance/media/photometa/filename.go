@@ -41,12 +41,6 @@ func KindOf(name string) MediaKind {
 // IsPhotoOrVideo reports whether the file name is that of a photo or a video.
 func IsPhotoOrVideo(name string) bool { return KindOf(name) != NotMedia }
 
-// DateFromName returns the time of [NameDate].
-func DateFromName(name string) (time.Time, bool) {
-	d := NameDate(name)
-	return d.Time(), d.Source != NoDate
-}
-
 // NameDate returns the date in a file name, such as "IMG_20240713_153012.jpg", "2024-07-13
 // 15.30.12.jpg" or "IMG-20240713-WA0004.jpg". The year must come first.
 func NameDate(name string) Date {
