@@ -57,7 +57,7 @@ require (
 	go.uber.org/zap v1.28.0 // the logger that certmagic requires
 	go.yaml.in/yaml/v3 v3.0.5 // parses the settings that Raspberry Pi Imager writes to an SD card
 	golang.org/x/crypto v0.58.0 // argon2id and XChaCha20-Poly1305, for password hashes and encrypted keys
-	golang.org/x/image v0.47.0 // fonts for the screen attached to a box; image scaling and WebP decoding
+	golang.org/x/image v0.47.0 // fonts for the screen attached to a box; image scaling, WebP decoding and TIFF decompression
 	golang.org/x/net v0.62.0 // WebDAV XML and properties
 	golang.org/x/sync v0.24.0 // errgroup
 	golang.org/x/sys v0.49.0 // statfs and access to the board's devices

@@ -174,6 +174,11 @@ func tiffCases(t testing.TB) map[string]formatCase {
 		w.Close()
 		lzwRows = append(lzwRows, b.Bytes())
 	}
+	var subsampled []byte
+	for i := range 32 * 16 {
+		c := color.YCbCrModel.Convert(quarters(32).At(i%32, i/32)).(color.YCbCr)
+		subsampled = append(subsampled, c.Y, c.Y, c.Y, c.Y, c.Cb, c.Cr)
+	}
 	big := be("MM\x00+\x00\x08\x00\x00", uint64(16+3*64*32), pixels(asRGB), uint64(6))
 	for _, e := range [][2]uint16{{tagWidth, 64}, {tagHeight, 32}, {tagBits, 8}, {tagPhotometric, 2}, {tagStrips, 16}, {tagSamples, 3}} {
 		big = be(big, e[0], uint16(16), uint64(1), uint64(e[1]))
@@ -194,6 +199,9 @@ func tiffCases(t testing.TB) map[string]formatCase {
 		"CMYK":       {tiffWith(tags{tagSamples: 4, tagPhotometric: 5, tagStrips: strip(func(r, g, b byte) []byte { return []byte{^r, ^g, ^b, 0} })}), upright},
 		"infrared":   {tiffWith(tags{tagSamples: 4, tagExtraSamples: 0, tagStrips: strip(func(r, g, b byte) []byte { return []byte{r, g, b, 9} })}), upright},
 		"alpha":      {tiffWith(tags{tagSamples: 4, tagExtraSamples: 2, tagStrips: strip(func(_, _, _ byte) []byte { return []byte{0, 0, 0, 35} })}), "64x32 wwww"},
+		"YCbCr":      {tiffWith(tags{tagPhotometric: 6, tagStrips: [][]byte{subsampled}}), upright},
+		// Each row is an end-of-line code, 32 white pixels and 32 black ones (ITU-T T.4, table 2).
+		"padded fax": {tiffWith(tags{tagSamples: 1, tagBits: 1, tagPhotometric: 0, tagCompression: 3, 292: 4, tagStrips: [][]byte{bytes.Repeat([]byte{0, 1, 0x1b, 0x06, 0xa0}, 32)}}), "64x32 [255 255 255][0 0 0][255 255 255][0 0 0]"},
 		// In Group 4, a single 1 repeats a white row.
 		"blank fax": {tiffWith(tags{tagSamples: 1, tagBits: 1, tagPhotometric: 0, tagCompression: 4, tagStrips: [][]byte{{255, 255, 255, 255, 0, 16, 1}}}), "64x32 [255 255 255][255 255 255][255 255 255][255 255 255]"},
 		"too large": {tiffWith(tags{tagWidth: 30000, tagHeight: 30000}), "raster: not supported: 30000 by 30000 pixels"},
@@ -215,9 +223,10 @@ func TestThumbnail_DoesNotHoldTIFFInMemory(t *testing.T) {
 	}
 }
 
-// rawCases follows the layouts in ExifTool's tag documentation (exiftool.org/TagNames: EXIF,
-// Canon, FujiFilm, Olympus and PanasonicRaw) and in the DNG 1.7 specification.
+// rawCases imitates where each raw format keeps its previews, as ExifTool documents it
+// (exiftool.org/TagNames: EXIF, Canon, FujiFilm, Olympus and PanasonicRaw).
 func rawCases(t testing.TB) map[string]formatCase {
+	const canonUUID = "\x85\xc0\xb6\x87\x82\x0f\x11\xe0\x81\x11\xf4\xce\x46\x2b\x6a\x48"
 	preview, tiny := encodeJPEG(t, quarters(128)), encodeJPEG(t, redBlueImage(16, 8))
 	rotated := withExif(preview, binary.BigEndian, 6, tiny)
 	sensor := tags{tagWidth: 4000, tagHeight: 2000, tagPhotometric: 32803, tagStrips: [][]byte{encodeJPEG(t, redBlueImage(256, 128))}}
@@ -227,7 +236,7 @@ func rawCases(t testing.TB) map[string]formatCase {
 		"ORF": {buildTIFF("IIRO", tags{tagOrientation: 6, tagMakerNote: le("OLYMPUS\x00", tiny, preview)}), turnedRight},
 		"RW2": {buildTIFF("IIU\x00", tags{tagOrientation: 6, 0x2e: rotated}), turnedRight},
 		"RAF": {be("FUJIFILMCCD-RAW ", make([]byte, 68), 92, len(rotated), rotated), turnedRight},
-		"CR3": {be(12, "ftypcrx ", 34, "CMT1", exifWithOrientation(6), 8+len(tiny), "THMB", tiny, 8+len(preview), "PRVW", preview), turnedRight},
+		"CR3": {be(16, "ftypcrx ", 1, 82, "moov", 74, "uuid", canonUUID, 16, "CNCVCanonCR3", 34, "CMT1", exifWithOrientation(6), 8+len(tiny), "THMB", tiny, 8+len(preview), "PRVW", preview), turnedRight},
 		"DNG": {tiffWith(tags{tagSubfile: 1, tagDNGVersion: 1, tagOrientation: 6, tagCompression: 7, tagStrips: [][]byte{preview}, tagSubIFD: sensor}), turnedRight},
 
 		"uncompressed preview": {tiffWith(tags{tagSubfile: 1, tagDNGVersion: 1, tagSubIFD: sensor}), upright},

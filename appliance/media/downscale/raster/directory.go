@@ -18,6 +18,7 @@ const (
 	tagSamplesPerPixel = 277
 	tagRowsPerStrip    = 278
 	tagPlanarConfig    = 284
+	tagGroup3Options   = 292
 	tagPredictor       = 317
 	tagColorMap        = 320
 	tagTileWidth       = 322
@@ -26,6 +27,7 @@ const (
 	tagSampleFormat    = 339
 	tagJPEGTables      = 347
 	tagSubsampling     = 530
+	tagReferenceLevels = 532
 	tagICCProfile      = 34675
 )
 
@@ -113,9 +115,9 @@ func (f tiffFile) parseInt(b []byte) (v int64) {
 
 func (d directory) has(tag uint16) bool { return d.entries[tag] != nil }
 
-// valueBytes returns the size of one value of a tag. It is 1 unless the type is a wider integer.
+// valueBytes returns the size of one value of a tag. It is 1 unless the type is a wider number.
 func (d directory) valueBytes(tag uint16) int64 {
-	sizes := [...]int64{3: 2, 4: 4, 8: 2, 9: 4, 13: 4, 16: 8, 18: 8}
+	sizes := [...]int64{3: 2, 4: 4, 5: 8, 8: 2, 9: 4, 13: 4, 16: 8, 18: 8}
 	if e := d.entries[tag]; e != nil && int(d.order.Uint16(e[2:])) < len(sizes) {
 		return max(1, sizes[d.order.Uint16(e[2:])])
 	}

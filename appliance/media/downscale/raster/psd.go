@@ -94,7 +94,7 @@ func (h psdHeader) openComposite(data *io.SectionReader, profile []byte) (*Image
 		if string(compression) == packBits {
 			rowLengthBytes := 2 * int64(h.Version) * int64(h.Channels) * int64(h.Height)
 			buffered.Reset(tail(data, 2+rowLengthBytes))
-			r = &packBitsReader{r: buffered}
+			r = newPackBitsReader(buffered)
 		}
 		for c := 0; c < model.Channels() && err == nil; c++ {
 			err = f.decode(r, img.Width, img.Height, c, rows)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"redhen/appliance/media/jfif"
+	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/tiff"
 )
 
@@ -51,19 +52,12 @@ type previewFinder struct {
 
 func openRawContainer(file *io.SectionReader) ([]*Image, error) {
 	const rafPreviewOffset = 84
-	f, orientation := previewFinder{file: file}, 0
-	switch head := readAt(file, 0, min(file.Size(), 64<<10)); {
-	case hasPrefix(head, "FUJIFILM") && len(head) >= rafPreviewOffset+4:
+	f := previewFinder{file: file}
+	if head := readAt(file, 0, rafPreviewOffset+4); hasPrefix(head, "FUJIFILM") {
 		f.addJPEG(int64(binary.BigEndian.Uint32(head[rafPreviewOffset:])))
-	case IsCR3(head):
-		_, exif, _ := bytes.Cut(head, []byte("CMT1")) // the box that holds the main directory
-		orientation = ExifOrientation(exif)
-	case hasPrefix(head, "\x00MRM"):
-		_, block, _ := bytes.Cut(head, []byte("\x00TTW")) // a length and a TIFF structure follow
-		orientation = ExifOrientation(block[min(4, len(block)):])
 	}
 	f.search()
-	return f.result(orientation)
+	return f.result(photometa.ReadMetadata("", file, file.Size()).Orientation)
 }
 
 func openRawTIFF(file *io.SectionReader, dirs []directory) ([]*Image, error) {

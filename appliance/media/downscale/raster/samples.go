@@ -147,38 +147,3 @@ func (f *sampleFormat) extractChannel(out, samples []byte, c int, flipBits byte)
 }
 
 func overWhite(v, alpha byte) byte { return ^byte(uint(^v) * uint(alpha) / 255) }
-
-// packBitsReader decompresses PackBits run-length encoding (TIFF 6.0, section 9).
-type packBitsReader struct {
-	r       io.Reader
-	buffer  [128]byte
-	pending []byte
-}
-
-func (p *packBitsReader) Read(b []byte) (int, error) {
-	for len(p.pending) == 0 {
-		if err := p.readRun(); err != nil {
-			return 0, err
-		}
-	}
-	n := copy(b, p.pending)
-	p.pending = p.pending[n:]
-	return n, nil
-}
-
-func (p *packBitsReader) readRun() error {
-	const noOperation = 128
-	if _, err := io.ReadFull(p.r, p.buffer[:1]); err != nil || p.buffer[0] == noOperation {
-		return err
-	}
-	code := int(int8(p.buffer[0]))
-	literals, length := 1+max(code, 0), 1+max(code, -code)
-	if _, err := io.ReadFull(p.r, p.buffer[:literals]); err != nil {
-		return err
-	}
-	for i := literals; i < length; i++ {
-		p.buffer[i] = p.buffer[0]
-	}
-	p.pending = p.buffer[:length]
-	return nil
-}

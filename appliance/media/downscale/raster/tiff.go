@@ -7,7 +7,6 @@ import (
 	"compress/zlib"
 	"fmt"
 	"io"
-	"math/bits"
 	"slices"
 
 	"golang.org/x/image/ccitt"
@@ -86,6 +85,7 @@ type tiffDecoder struct {
 	tileWidth, tileHeight int
 	planes                int // the number of separately stored channels, or 1 if they are interleaved
 	hasReversedBits       bool
+	subsampling           []int64 // of Cb and Cr, horizontally and vertically; nil for none and for JPEG
 	jpegTables            []byte
 }
 
@@ -143,8 +143,9 @@ func (t *tiffDecoder) readColorModel() error {
 		t.Colors.Model = srgb.CMYK
 	case p == photometricLab:
 		t.Colors.Model, t.format.flipBits = srgb.Lab, [4]byte{0, 0x80, 0x80}
-	case p == photometricYCbCr && (t.compression == compressionJPEG || t.dir.value(tagSubsampling, 2) == 1):
+	case p == photometricYCbCr:
 		t.Colors.Model = srgb.YCbCr
+		return t.readYCbCrLayout()
 	case p == photometricPalette && t.format.bits <= 8:
 		t.Colors.Model, t.format.palette = srgb.RGB, new([256][3]byte)
 		n := 1 << t.format.bits
@@ -154,6 +155,24 @@ func (t *tiffDecoder) readColorModel() error {
 	default:
 		return fmt.Errorf("%w: photometric interpretation %d", errUnsupported, p)
 	}
+	return nil
+}
+
+func (t *tiffDecoder) readYCbCrLayout() error {
+	if t.compression == compressionJPEG {
+		return nil
+	}
+	if black := t.dir.bytes(tagReferenceLevels, 4); t.dir.parseInt(black) != 0 {
+		t.Colors.LimitedRange = true
+	}
+	s := append(t.dir.values(tagSubsampling, 2), 2, 2)[:2]
+	if slices.Max(s) == 1 {
+		return nil
+	}
+	if slices.Min(s) < 1 || slices.Max(s) > 4 || t.format.bits != 8 || t.format.predictor > 1 || t.dir.value(tagPlanarConfig, 1) != 1 {
+		return fmt.Errorf("%w: this layout of subsampled YCbCr", errUnsupported)
+	}
+	t.subsampling = s
 	return nil
 }
 
@@ -188,13 +207,18 @@ func (t *tiffDecoder) decodeTile(r io.Reader, s *stitcher, plane int, scale floa
 	switch t.compression {
 	case compressionNone:
 	case compressionGroup3:
+		const hasFillBits = 4
+		if t.dir.value(tagGroup3Options, 0) == hasFillBits {
+			r = newPaddedFaxReader(r, t.tileWidth)
+			break
+		}
 		r = ccitt.NewReader(r, ccitt.MSB, ccitt.Group3, t.tileWidth, s.tileHeight, &ccitt.Options{Invert: true})
 	case compressionGroup4:
 		r = ccitt.NewReader(r, ccitt.MSB, ccitt.Group4, t.tileWidth, s.tileHeight, &ccitt.Options{Invert: true})
 	case compressionLZW:
 		r = lzw.NewReader(r, lzw.MSB, 8)
 	case compressionPackBits:
-		r = &packBitsReader{r: r}
+		r = newPackBitsReader(r)
 	case compressionDeflate, compressionOldDeflate:
 		if r, err = zlib.NewReader(r); err != nil {
 			return err
@@ -203,6 +227,9 @@ func (t *tiffDecoder) decodeTile(r io.Reader, s *stitcher, plane int, scale floa
 		return t.decodeJPEGTile(r, s, plane, scale, memory)
 	default:
 		return fmt.Errorf("%w: compression %d", errUnsupported, t.compression)
+	}
+	if t.subsampling != nil {
+		r = newUpsamplingReader(r, t.tileWidth, int(t.subsampling[0]), int(t.subsampling[1]))
 	}
 	return t.format.decode(r, t.tileWidth, s.tileHeight, plane, s.startChannel)
 }
@@ -228,15 +255,4 @@ func (t *tiffDecoder) decodeJPEGTile(r io.Reader, s *stitcher, plane int, scale 
 			write(row)
 		}
 	})
-}
-
-// bitReverser reverses the order of the bits in each byte.
-type bitReverser struct{ r io.Reader }
-
-func (r bitReverser) Read(b []byte) (int, error) {
-	n, err := r.r.Read(b)
-	for i, v := range b[:n] {
-		b[i] = bits.Reverse8(v)
-	}
-	return n, err
 }
