@@ -20,7 +20,8 @@ func (v fileVersion) awaitsThumbnailCheck() bool {
 }
 
 // backfill corrects the metadata and the thumbnails that an earlier release has produced, on this
-// box or on another. It takes new metadata from other boxes if possible, and otherwise from the files.
+// box or on another. It takes new metadata from other boxes if possible, and otherwise from the
+// files.
 func (l *Library) backfill(ctx context.Context, c *spaceState, fs *space.FS, tree *timeline.Tree, r *syncPass) error {
 	wanted := func(yield func(timeline.File) bool) {
 		for f := range tree.Files() {
@@ -68,8 +69,8 @@ func (l *Library) backfillFile(ctx context.Context, j fileVersion) error {
 	return j.thumbStore().UpdateThumbnail(j.Key, jpeg)
 }
 
-// correctedThumbnail generates a new thumbnail if an earlier release gave this file the wrong colours
-// or orientation. Otherwise it returns nil.
+// correctedThumbnail generates a new thumbnail if an earlier release gave this file the wrong
+// colours or orientation. Otherwise it returns nil.
 func (l *Library) correctedThumbnail(ctx context.Context, j fileVersion, file *space.File) ([]byte, error) {
 	if isOutdated, err := thumbnail.IsOutdated(file, file.Info().Size); err != nil || !isOutdated {
 		return nil, err

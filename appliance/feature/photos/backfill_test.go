@@ -53,7 +53,8 @@ func TestRun_AddsDetailsToEntriesOfEarlierRelease(t *testing.T) {
 	})
 }
 
-// rotatedPNG returns a PNG image that is stored in landscape format and is upright in portrait format.
+// rotatedPNG returns a PNG image that is stored in landscape format and is upright in portrait
+// format.
 func rotatedPNG(takenAt time.Time) []byte {
 	var b bytes.Buffer
 	png.Encode(&b, image.NewGray(image.Rect(0, 0, 64, 48)))
@@ -62,8 +63,8 @@ func rotatedPNG(takenAt time.Time) []byte {
 	return slices.Insert(b.Bytes(), b.Len()-12, slices.Concat(length, chunk, sum)...)
 }
 
-// TestRun_CorrectsResultsOfEarlierRelease gives a holder wrong dates and thumbnails, once in its own
-// store and once through a box that has not been updated.
+// TestRun_CorrectsResultsOfEarlierRelease gives a holder wrong dates and thumbnails, once in its
+// own store and once through a box that has not been updated.
 func TestRun_CorrectsResultsOfEarlierRelease(t *testing.T) {
 	oldThumbnail := phototest.Photo{ColourSeed: 5}.JPEG()
 	oldEntry := func(key thumbstore.Key) thumbstore.Entry {

@@ -29,8 +29,8 @@ func (l *Library) loadMetadata(ctx context.Context, j fileVersion) (thumbstore.E
 	return j.readMetadata(ctx, file)
 }
 
-// openLocalFile is like openFile, but returns [space.ErrContentUnavailable] if the content would have
-// to be fetched from another house.
+// openLocalFile is like openFile, but returns [space.ErrContentUnavailable] if the content would
+// have to be fetched from another house.
 func (v fileVersion) openLocalFile(ctx context.Context) (*space.File, error) {
 	file, err := v.openFile(ctx)
 	if err == nil && !file.StartsLocally() {
@@ -73,8 +73,8 @@ func newEntry(meta photometa.Metadata) thumbstore.Entry {
 	return e
 }
 
-// OpenEmbeddedVideo opens the MP4 video inside a motion photo. For an edited copy without a video, it
-// opens that of the original. It returns [space.ErrNotFound] if there is none.
+// OpenEmbeddedVideo opens the MP4 video inside a motion photo. For an edited copy without a video,
+// it opens that of the original. It returns [space.ErrNotFound] if there is none.
 //
 // The video may contain a location, so it must not be served through a link that hides locations.
 func (l *Library) OpenEmbeddedVideo(ctx context.Context, fs *space.FS, path string) (io.ReadSeekCloser, error) {

@@ -38,9 +38,9 @@ const (
 )
 
 // LoadTimeline returns the current photos of a space, except those that are hidden or archived (see
-// [timeline.Timeline.Section]). It lists only the folders that have changed since the previous call.
-// A photo whose content has not been read yet is dated by its name or its modification time, and may
-// move in a later timeline.
+// [timeline.Timeline.Section]). It lists only the folders that have changed since the previous
+// call. A photo whose content has not been read yet is dated by its name or its modification time,
+// and may move in a later timeline.
 func (l *Library) LoadTimeline(ctx context.Context, fs *space.FS) (*Timeline, error) {
 	c, done := l.acquireSpace(fs)
 	defer done()

@@ -2,14 +2,14 @@ package timeline
 
 import "redhen/appliance/media/photometa"
 
-// Section returns all items that have the given visibility, regardless of the filter and the section
-// of o. An item has the strictest visibility of any of its files.
+// Section returns all items that have the given visibility, regardless of the filter and the
+// section of o. An item has the strictest visibility of any of its files.
 func (o *Timeline) Section(v photometa.Visibility) *Timeline {
 	return o.index.sections[min(v, photometa.Hidden)]
 }
 
-// VisibilityOf returns the section of the item to which the file at path belongs. It returns Visible
-// if there is no such item.
+// VisibilityOf returns the section of the item to which the file at path belongs. It returns
+// Visible if there is no such item.
 func (o *Timeline) VisibilityOf(path string) photometa.Visibility {
 	if at, ok := o.index.findItem(path); ok {
 		return o.index.items[at].visibility
@@ -33,9 +33,9 @@ func (pi *photoIndex) splitSections() {
 	}
 }
 
-// hideUnreadRelatives covers the time until new files have been read and can be grouped. A file that
-// may turn out to be a copy or a companion of a hidden or archived file, judging by its size or its
-// name, gets that file's visibility meanwhile.
+// hideUnreadRelatives covers the time until new files have been read and can be grouped. A file
+// that may turn out to be a copy or a companion of a hidden or archived file, judging by its size
+// or its name, gets that file's visibility meanwhile.
 func (b *timelineBuilder) hideUnreadRelatives() {
 	if len(b.filesWithoutMetadata) == 0 {
 		return

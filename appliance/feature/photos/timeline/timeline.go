@@ -51,9 +51,11 @@ type Photo struct {
 	// LiveVideoPath is the path of the Live Photo video, and RawPath is the path of the raw file.
 	// Each is empty if there is no such file.
 	LiveVideoPath, RawPath string
-	// OriginalPath is the path of the unedited original if Path is an edited copy, and otherwise empty.
+	// OriginalPath is the path of the unedited original if Path is an edited copy, and otherwise
+	// empty.
 	OriginalPath string
-	// HasEmbeddedVideo reports whether the photo or its original is a motion photo with a video inside.
+	// HasEmbeddedVideo reports whether the photo or its original is a motion photo with a video
+	// inside.
 	HasEmbeddedVideo bool
 	// IsUnplayable reports that no browser plays the video.
 	IsUnplayable bool
