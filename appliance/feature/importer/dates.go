@@ -79,6 +79,8 @@ func (it *mediaItem) alignDate(main *mediaItem) {
 		// pair two files that have nothing in common but their names.
 		it.takenAt = main.takenAt
 	case it.isDateExternal && main.hasReliableDate() && it.metadata.TakenAt.Equal(main.metadata.TakenAt):
-		it.takenAt = main.takenAt // the export has no time zone, but the original has the local time
+		// The export has no time zone, but the original has the local time. An edited copy inherits
+		// that time in the timeline.
+		it.takenAt, it.isDateExternal = main.takenAt, main.isDateExternal || !it.isEdited
 	}
 }

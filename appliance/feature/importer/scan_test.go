@@ -84,7 +84,7 @@ func TestImport_CopiesAndUndoesIdenticalXMPSidecars(t *testing.T) {
 }
 
 func TestImport_StoresExportTimeOnlyWhereItIsBetter(t *testing.T) {
-	h, files := newTestEnv(t), map[string][]byte{"zone-edited.jpg": fakePhoto(99, time.Time{})}
+	h, files := newTestEnv(t), map[string][]byte{"zone-edited.jpg": fakePhoto(99, time.Time{}), "zone.MP4": []byte(mp4Header)}
 	add := func(name string, own time.Time, more ...any) {
 		files[name] = fakePhoto(len(files), own)
 		files[name+".json"] = importertest.TakeoutSidecar(name, julyDay(1).Add(-5*time.Hour), more...)
@@ -98,7 +98,7 @@ func TestImport_StoresExportTimeOnlyWhereItIsBetter(t *testing.T) {
 	h.runImport(h.configWithFiles(files))
 	h.assertProp(photometa.TakenAtProp, map[string]string{
 		"IMG-20140701-WA0001.jpg": "2014-07-01T07:00:00", "IMG-20140701-WA0002.jpg": "2014-07-01T07:00:00",
-		"tokyo.jpg": "2014-07-01T16:00:00", "zone-edited.jpg": "2014-07-01T12:00:00",
+		"tokyo.jpg": "2014-07-01T16:00:00", "zone.MP4": "2014-07-01T12:00:00",
 	})
 }
 

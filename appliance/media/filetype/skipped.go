@@ -99,6 +99,9 @@ func SkipFolder(folder string) SkipReason {
 // endsInAny reports whether the last elements of p match one of the "|"-separated patterns.
 func endsInAny(p, patterns string) bool {
 	for pattern := range strings.SplitSeq(patterns, "|") {
+		if last := pattern[len(pattern)-1:]; last != "*" && last != "?" && last != "]" && !strings.HasSuffix(p, last) {
+			continue // much faster than path.Match
+		}
 		slash := len(p)
 		for n := strings.Count(pattern, "/"); n >= 0 && slash >= 0; n-- {
 			slash = strings.LastIndexByte(p[:slash], '/')
