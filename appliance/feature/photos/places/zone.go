@@ -21,7 +21,7 @@ func TimeZone(latitude, longitude float64) *time.Location {
 		return nil
 	}
 	var buffer [256]nearbyTown
-	for _, km := range [...]float64{maxTownRadiusKm, maxRegionDistanceKm, maxZoneDistanceKm} { // small ranges are faster
+	for _, km := range [...]float64{nearTownMarginKm, maxTownRadiusKm, maxRegionDistanceKm, maxZoneDistanceKm} { // small ranges are faster
 		around := townsAround(buffer[:0], latitude, longitude, km)
 		if nearest := lowestScoringTown(around, func(n nearbyTown) float64 { return n.distanceKm }); nearest.town != nil {
 			return loadZone(nearest.timeZone)
