@@ -39,11 +39,16 @@ func (s *analyzer) parsePNG(file byteSpan) bool {
 }
 
 // redactPNGChunk removes the metadata in a PNG chunk by turning it into a zero-filled ancillary
-// chunk of an unknown type, which readers ignore. A valid Exif chunk is kept instead, with its
+// chunk of an unknown type, which readers ignore. An Exif or XMP chunk is kept instead, with its
 // private tags removed. In both cases the chunk gets the checksum of its redacted content.
 func (s *analyzer) redactPNGChunk(name string, extent byteSpan) {
 	body, keptBefore, patchesBefore := byteSpan{extent.start + 8, extent.end - 4}, len(s.keptSpans), len(s.patches)
-	if name != "eXIf" || !s.parseExif(body) {
+	const xmpHeader = "XML:com.adobe.xmp\x00\x00\x00\x00\x00" // uncompressed, without a language
+	if name == "iTXt" && s.hasPrefix(body, xmpHeader) {
+		packet := body.sliceFrom(int64(len(xmpHeader)))
+		s.keepSpan(byteSpan{body.start, packet.start})
+		s.redactXMP(packet)
+	} else if name != "eXIf" || !s.parseExif(body) {
 		name = "voId"
 	}
 	inner := &analyzer{size: s.size, keptSpans: slices.Clone(s.keptSpans[keptBefore:]), patches: slices.Clone(s.patches[patchesBefore:])}
@@ -110,8 +115,8 @@ func (s *analyzer) parseBMP(file byteSpan) bool {
 	return fits && p.size() > 34
 }
 
-// parseGIF keeps the frames of a GIF file, their timing and the loop count. Every other extension
-// is replaced by an empty comment.
+// parseGIF keeps the frames of a GIF file, their timing and the loop count, and filters its XMP
+// data. Every other extension is replaced by an empty comment.
 func (s *analyzer) parseGIF(file byteSpan) bool {
 	colorTableSize := func(flags byte) int64 { return int64(flags>>7) * 3 << (flags&7 + 1) }
 	screen := s.peek(file, 11)
@@ -134,7 +139,7 @@ func (s *analyzer) parseGIF(file byteSpan) bool {
 			if extent.end = s.gifBlocksEnd(p.sliceFrom(2)); needed {
 				s.keepSpan(extent)
 			} else if extent.size() <= maxXMPSize {
-				s.addPatch(extent.start, emptyGIFComment(int(extent.size())))
+				s.redactGIFExtension(extent)
 			} else {
 				return false
 			}
@@ -143,6 +148,24 @@ func (s *analyzer) parseGIF(file byteSpan) bool {
 		}
 		p.start = extent.end
 	}
+}
+
+// redactGIFExtension filters an XMP extension, and blanks any other. An XMP packet is followed by a
+// fixed trailer that leads GIF decoders to its end (XMP Specification Part 3, GIF).
+func (s *analyzer) redactGIFExtension(extent byteSpan) {
+	const xmpHeader = "!\xff\x0bXMP DataXMP"
+	trailer := [258]byte{1}
+	packet := byteSpan{extent.start + int64(len(xmpHeader)), extent.end - int64(len(trailer))}
+	if packet.size() <= 0 || !s.hasPrefix(extent, xmpHeader) {
+		s.addPatch(extent.start, emptyGIFComment(int(extent.size())))
+		return
+	}
+	for i := range 256 {
+		trailer[1+i] = byte(255 - i)
+	}
+	s.keepSpan(byteSpan{extent.start, packet.start})
+	s.redactXMP(packet)
+	s.addPatch(packet.end, trailer[:])
 }
 
 // gifBlocksEnd returns the offset at which the GIF data sub-blocks at the start of p end.

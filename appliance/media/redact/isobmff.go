@@ -93,7 +93,8 @@ func (s *analyzer) parseISOBMFF(file byteSpan) bool {
 		return false
 	}
 	fragmented := slices.ContainsFunc(list, func(b isoBox) bool { return b.boxType == "moof" })
-	hasMedia := false
+	isVideo, isImage := false, false
+	var removedFromMovie, removed []isoBox
 	for _, b := range list {
 		ok := true
 		switch s.keepBoxHeader(b); {
@@ -101,26 +102,34 @@ func (s *analyzer) parseISOBMFF(file byteSpan) bool {
 			s.keepSpan(b.bodySpan)
 		case b.boxType == "mdat":
 		case b.boxType == "moov":
-			ok, hasMedia = s.parseMovie(file, b.bodySpan, fragmented), true
+			var boxes []isoBox
+			boxes, ok = s.parseMovie(file, b.bodySpan, fragmented)
+			removedFromMovie, isVideo = append(removedFromMovie, boxes...), true
 		case b.boxType == "moof":
 			ok = s.filterBoxes(b.bodySpan, "mfhd,tfhd,tfdt,trun,sbgp,sgpd,sdtp", "traf")
 		case b.boxType == "meta" && s.isImageMetaBox(b.bodySpan):
-			ok, hasMedia = s.parseHEIFItems(file, b.bodySpan), true
+			ok, isImage = s.parseHEIFItems(file, b.bodySpan), true
 		case b.boxType == "mpvd" && s.tryParse(func() bool { return s.parseISOBMFF(b.bodySpan) }): // the video of a motion photo
 		default:
-			s.replaceWithFreeBox(b)
+			removed = append(removed, b)
 		}
-		if !ok {
+		if !ok || len(removedFromMovie) > maxSiblingBoxes {
 			return false
 		}
 	}
-	return hasMedia
+	if removed = append(removedFromMovie, removed...); isVideo && !isImage {
+		removed = s.writeVideoDate(file, removed)
+	}
+	for _, b := range removed {
+		s.replaceWithFreeBox(b)
+	}
+	return isVideo || isImage
 }
 
 // parseMovie keeps the video and audio tracks of a moov box. Other tracks hold data such as
 // subtitles or the camera's GPS track, and are removed. A track cannot be removed from a fragmented
-// video, so such a file is rejected.
-func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
+// video, so such a file is rejected. The caller must overwrite the returned boxes.
+func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) (removed []isoBox, ok bool) {
 	list, complete := s.listBoxes(moov)
 	hasTrack := false
 	for _, b := range list {
@@ -137,12 +146,12 @@ func (s *analyzer) parseMovie(file, moov byteSpan, fragmented bool) bool {
 			s.keepBoxHeader(b)
 			complete, hasTrack = complete && s.parseTrack(file, b.bodySpan, handler != "soun"), true
 		case b.boxType == "trak" && fragmented:
-			return false
+			return nil, false
 		default:
-			s.replaceWithFreeBox(b)
+			removed = append(removed, b)
 		}
 	}
-	return complete && hasTrack
+	return removed, complete && hasTrack
 }
 
 // parseTrack marks the bytes of one video or audio track that survive redaction. It returns false
@@ -185,7 +194,8 @@ func (s *analyzer) pcmAudioFrameSize(codec isoBox, isVideo bool) int64 {
 
 // keepSamples marks the media data of a track to be kept in the redacted file, chunk by chunk (ISO
 // 14496-12 §8.7). The span tables is the track's sample table (stbl) box, and frame is the sample
-// size in bytes to use if that table gives the size as 1.
+// size in bytes to use if that table gives the size as 1. A track whose first frame contains a
+// position is rejected.
 func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
 	sizes, runs, chunks, width := s.readBoxFields(tables, "stsz"), s.readBoxFields(tables, "stsc"), s.readBoxFields(tables, "stco"), 4
 	if len(chunks.Unread) == 0 {
@@ -208,7 +218,7 @@ func (s *analyzer) keepSamples(file, tables byteSpan, frame int64) bool {
 			size += sizes.Int64(4)
 		}
 		p, fits := file.subspan(chunks.Int64(width), size)
-		if !fits || sizes.Truncated || chunks.Truncated {
+		if !fits || sizes.Truncated || chunks.Truncated || i == 1 && frameHasGPS(s.peek(p, 4<<10)) {
 			return false
 		}
 		s.keepSpan(p)

@@ -9,7 +9,8 @@
 // and byte ranges stay valid.
 //
 // The supported formats are JPEG (including an appended gain map and video), HEIC, AVIF, PNG, WebP,
-// GIF, BMP, TIFF, DNG, MP4, QuickTime and XMP. The encoded frames of a video are not inspected.
+// GIF, BMP, TIFF, DNG, MP4, QuickTime and XMP. [IsMedia], [IsSidecarName] and [ClassifyText] recognize
+// other files that may reveal a location.
 package redact
 
 import (
@@ -58,7 +59,7 @@ type bytePatch struct {
 func (p bytePatch) end() int64 { return p.offset + int64(len(p.data)) }
 
 // Analyze reads a photo or video and returns the plan for redacting its private metadata. For a
-// video it reads only the headers and sample tables, not the media data. The error is
+// video it reads only the headers, the sample tables and the start of each track. The error is
 // [ErrUnsupportedFormat] or an error from r.
 func Analyze(r io.ReaderAt, size int64) (*Plan, error) {
 	s := newAnalyzer(r, size)

@@ -17,6 +17,8 @@ func isAllowedTag(tag uint16) bool {
 		return false
 	case 50735, 50740, 50781, 50827, 50828, 50933, 50971: // serial number, private vendor data and the original raw file
 		return false
+	case 50838, 50839, 50844, 50909: // ImageJ's copy of the metadata, and georeferencing
+		return false
 	case 347, 33421, 33422, 33434, 33437, 34675, 34850, 34855, 34864, 36864, 36867, 36868, 37121, 37122, 42034, 42035, 42036, 42080, tiff.TagExifIFD, tiff.TagInteropIFD:
 		return true
 	}

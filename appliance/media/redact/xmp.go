@@ -20,7 +20,8 @@ var xmlAttributePattern = regexp.MustCompile(`([^\s=<>"']+)\s*=\s*("[^"]*"|'[^']
 func isAllowedXMPProperty(name string) bool {
 	for _, prefix := range []string{
 		"hdrgm:", "HDRGainMap:", "HDRToneMap:", "apdi:", "Container:", "Item:", "GContainer:", "GContainerItem:", "GPano:",
-		"GCamera:MotionPhoto", "GCamera:MicroVideo", "Camera:MotionPhoto", "tiff:Orientation", "xmp:CreateDate",
+		"GCamera:MotionPhoto", "GCamera:MicroVideo", "Camera:MotionPhoto", "tiff:Orientation",
+		"xmp:CreateDate", "xap:CreateDate", "exif:DateTimeOriginal", "exif:DateTimeDigitized", "photoshop:DateCreated",
 	} {
 		if strings.HasPrefix(name, prefix) {
 			return true
