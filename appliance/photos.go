@@ -1,9 +1,11 @@
 package appliance
 
 import (
+	"context"
 	"path/filepath"
 
 	"redhen/appliance/feature/photos"
+	"redhen/appliance/files/space"
 	"redhen/provision/statedir"
 )
 
@@ -16,6 +18,9 @@ const minFreeSpaceForThumbnails = 128 << 20
 func (a *Appliance) newPhotoLibrary() *photos.Library {
 	cfg := photos.Config{ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Now: a.localTime, Logger: a.log}
 	cfg.FormatLevel = func() uint64 { return a.raftNode.CircleFormatLevel() }
+	cfg.SetCopiesHidden = func(ctx context.Context, fs *space.FS, paths []string, hidden bool) error {
+		return a.Albums().SetCopiesHidden(ctx, fs, paths, hidden)
+	}
 	if !a.boxIdentity.IsKeyless {
 		cfg.ThumbnailDir, cfg.HasFreeSpace = filepath.Join(a.cfg.StateDir, statedir.ThumbnailsDir), func() bool { return a.chunkStore.AvailableBytes() > minFreeSpaceForThumbnails }
 		cfg.SpaceLocator, cfg.Box, cfg.Net = a.spaceProvider.SpaceLocator(), a.boxIdentity.ID, a.peerTransport

@@ -15,6 +15,8 @@ type CopyResult struct {
 	// CopiedCount is the number of files that were copied. SkippedCount is the number that already
 	// existed with the same name and content.
 	CopiedCount, SkippedCount int
+	// HiddenCount is the number of files that were left out because they are hidden photos.
+	HiddenCount int
 	// DestPaths maps the source path of each copied file to its destination path.
 	DestPaths map[string]string
 }
@@ -22,7 +24,8 @@ type CopyResult struct {
 // CopyFiles copies files and folders from one space into a folder of another, either into an album
 // or from an album into a user's own space. It never overwrites anything and skips files that are
 // already present, so it can be repeated after an error. Dates, captions and rotations are copied.
-// Hearts and properties that apps have set are not.
+// Hearts and properties that apps have set are not. Hidden photos are left out, and the copy of an
+// archived photo is not archived.
 func CopyFiles(ctx context.Context, to *space.FS, dir string, from *space.FS, paths ...string) (CopyResult, error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(space.MaxConcurrentWrites)
@@ -50,6 +53,12 @@ type copyJob struct {
 }
 
 func (j *copyJob) copyEntry(ctx context.Context, info space.Info, dir string) (err error) {
+	if photometa.IsHidden(info.Props) {
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.result.HiddenCount++
+		return nil
+	}
 	if isReactionsPath(info.Name) {
 		info.Name = "_" + info.Name
 	}

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -151,7 +152,7 @@ func (s EventSource) walk(ctx context.Context, dir string, fn func(string, catal
 		list, err := s.cfg.Store.List(ctx, dir[1:], from, pageSize)
 		for i := 0; i < len(list) && err == nil; i++ {
 			switch e := list[i]; {
-			case strings.HasPrefix(e.Name, ".") || filetype.IsSystemFile(e.Name):
+			case strings.HasPrefix(e.Name, ".") || filetype.IsSystemFile(e.Name) || photometa.IsHidden(e.DeadProps):
 			case e.IsDir:
 				err = s.walk(ctx, path.Join(dir, e.Name), fn)
 			default:

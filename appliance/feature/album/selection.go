@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -109,7 +110,9 @@ func fileStamps(ctx context.Context, fs *space.FS, paths []string) (map[fileStam
 	stamps := map[fileStamp]bool{}
 	for i := 0; i < len(entries) && err == nil; i++ {
 		if info := entries[i]; !info.IsDir {
-			stamps[fileStamp{info.Size, info.ModTime.UnixMilli()}] = true
+			if !photometa.IsHidden(info.Props) {
+				stamps[fileStamp{info.Size, info.ModTime.UnixMilli()}] = true
+			}
 			continue
 		}
 		var children []space.Info

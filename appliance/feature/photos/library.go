@@ -68,6 +68,9 @@ type Config struct {
 	Net thumbsync.Network
 	// FormatLevel returns the format level of the circle. If it is nil, all features are available.
 	FormatLevel func() uint64
+	// SetCopiesHidden hides or shows the copies in albums of files that a user has just hidden or
+	// unhidden. It may be nil.
+	SetCopiesHidden func(ctx context.Context, fs *space.FS, paths []string, hidden bool) error
 	// Now returns the current time in the time zone of the house. If it is nil, time.Now is used.
 	Now func() time.Time
 	// Logger may be nil.

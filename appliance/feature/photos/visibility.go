@@ -29,10 +29,14 @@ func (l *Library) SetVisibility(ctx context.Context, fs *space.FS, paths []strin
 		return err
 	}
 	props := map[string][]byte{photometa.VisibilityProp: photometa.FormatVisibility(v)}
+	var hiddenOrUnhidden []string
 	for _, path := range paths {
 		files := all.ItemFiles(path)
 		if len(files) == 0 {
 			return space.ErrNotFound
+		}
+		if v == photometa.Hidden || all.VisibilityOf(path) == photometa.Hidden {
+			hiddenOrUnhidden = append(hiddenOrUnhidden, all.ItemPaths(path)...)
 		}
 		for _, f := range files {
 			_, err := fs.SetProps(ctx, f.Path, props, space.WriteOptions{})
@@ -41,5 +45,8 @@ func (l *Library) SetVisibility(ctx context.Context, fs *space.FS, paths []strin
 			}
 		}
 	}
-	return nil
+	if l.cfg.SetCopiesHidden == nil || len(hiddenOrUnhidden) == 0 {
+		return nil
+	}
+	return l.cfg.SetCopiesHidden(ctx, fs, hiddenOrUnhidden, v == photometa.Hidden)
 }

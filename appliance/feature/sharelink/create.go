@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -102,7 +103,10 @@ func (l Link) SupportsUploads() bool { return l.IsWholeSpace() && !l.IsSharedFol
 
 // Create creates a link.
 func (m *Manager) Create(ctx context.Context, user ident.AccountID, opts CreateOptions) (Link, error) {
-	k, _, err := m.PrepareLink(ctx, user, opts.Space, opts.Path)
+	k, target, err := m.PrepareLink(ctx, user, opts.Space, opts.Path)
+	if photometa.IsHidden(target.Props) {
+		return Link{}, ErrHiddenPhoto
+	}
 	if err == nil {
 		err = m.CheckCanCommit()
 	}

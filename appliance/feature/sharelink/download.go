@@ -1,14 +1,9 @@
 package sharelink
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
-	"path"
-	"slices"
-	"strings"
 	"sync"
 
 	"redhen/appliance/files/space"
@@ -18,10 +13,6 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// ErrCannotRedactLocation indicates that a photo or video is in a format from which the location
-// metadata cannot be removed.
-var ErrCannotRedactLocation = errors.New("sharelink: cannot remove location metadata")
-
 // Download is a file in the form in which it is served to a visitor.
 type Download struct {
 	*io.SectionReader
@@ -30,6 +21,8 @@ type Download struct {
 	FileType filetype.Type
 	// ETag is the HTTP entity tag of the served bytes, including the quotes.
 	ETag string
+
+	original io.ReaderAt // the file before redaction
 }
 
 // OpenDownload opens a file for download. The path must come from [Visit.ResolveToken] or
@@ -48,63 +41,59 @@ func (v *Visit) OpenDownload(ctx context.Context, path string) (*Download, error
 
 func (v *Visit) newDownload(ctx context.Context, file *space.File) (*Download, error) {
 	info := file.Info()
+	if photometa.IsHidden(info.Props) {
+		return nil, space.ErrNotFound
+	}
 	head, err := io.ReadAll(io.NewSectionReader(file, 0, min(info.Size, filetype.SniffLen)))
 	if err != nil {
 		return nil, err
 	}
 	tag := computeMAC(v.pathTokenCipher.secret, "version", info.ETag()) // hashed because the file's own ETag would tell visitors which box accepted the write
-	out := &Download{io.NewSectionReader(file, 0, info.Size), file, info, filetype.Detect(info.Name, head), `"` + linkKey(tag).encode() + `"`}
+	out := &Download{io.NewSectionReader(file, 0, info.Size), file, info, filetype.Detect(info.Name, head), `"` + linkKey(tag).encode() + `"`, file}
 	if v.KeepGeotags {
 		return out, nil
 	}
+	if redact.IsSidecarName(info.Name) {
+		return nil, ErrSidecar
+	}
 	redaction, err := v.manager.redactionCache.getOrCompute(ctx, file)
-	switch {
-	case err == nil:
-		out.SectionReader, out.ETag = redaction.NewReader(file), `"v`+out.ETag[1:]
-	case !errors.Is(err, redact.ErrUnsupportedFormat):
+	if err == nil {
+		out.SectionReader, out.ETag = redaction.NewReader(file), `"`+redactionVersion+out.ETag[1:]
+	} else if errors.Is(err, redact.ErrUnsupportedFormat) {
+		err = v.checkSafeUnredacted(ctx, file)
+	}
+	if err != nil {
 		return nil, err
-	case mayContainLocation(info.Name, head):
-		return nil, ErrCannotRedactLocation
-	case !filetype.IsKnownFormat(head):
-		if head, err = io.ReadAll(io.NewSectionReader(file, 0, min(info.Size, cameraScanBytes))); err != nil || hasCameraData(head) {
-			return nil, cmp.Or(err, ErrCannotRedactLocation)
-		}
 	}
 	return out, nil
 }
 
-// mayContainLocation reports whether a file is a photo, a video or a metadata sidecar, judging by
-// its name or its first bytes.
-func mayContainLocation(name string, head []byte) bool {
-	named, _ := filetype.FromName(name)
-	return photometa.IsPhotoOrVideo(name) || isImageOrVideoKind(named) || isImageOrVideoKind(filetype.Detect("", head)) || filetype.IsImageOrVideo(head) ||
-		slices.Contains(strings.Fields(cameraFileExtensions), strings.ToLower(path.Ext(name)))
-}
+// redactionVersion starts the ETag of a redacted file. It must change whenever package redact produces
+// other bytes, so that a resumed download does not mix the output of two releases.
+const redactionVersion = "v2-"
 
-// cameraFileExtensions lists the extensions of the raw formats that ExifTool reads, and that of XMP
-// sidecars. The extension ".raw" is also used for other data, so such files are judged by their
-// content.
-const cameraFileExtensions = `.3fr .ari .arq .arw .bay .cap .cr2 .cr3 .crm .crw .cs1 .dcr .dcs .drf .eip .erf .fff .gpr .iiq .k25 .kdc .lfp .lri .mdc
-	.mef .mos .mrw .nef .nrw .orf .ori .pef .ptx .pxn .r3d .raf .rw2 .rwl .rwz .sr2 .srf .srw .x3f .xmp`
-
-// cameraScanBytes is the number of bytes of a file in an unknown format that are searched for
-// camera data.
-const cameraScanBytes = 256 << 10
-
-// hasCameraData reports whether the first bytes of a file in an unknown format look like the output
-// of a camera. Nearly all raw formats are TIFF with a vendor-specific magic number, or contain a
-// TIFF, Exif or JPEG header near their start.
-func hasCameraData(head []byte) bool {
-	if len(head) >= 8 && (string(head[:2]) == "II" && head[7] == 0 || string(head[:2]) == "MM" && head[4] == 0) {
-		return true
+// OpenEmbeddedVideo is like [Visit.OpenDownload] for the video inside a motion photo. It returns
+// [space.ErrNotFound] if there is none.
+func (v *Visit) OpenEmbeddedVideo(ctx context.Context, path string) (*Download, error) {
+	d, err := v.OpenDownload(ctx, path)
+	if err != nil {
+		return nil, err
 	}
-	return slices.ContainsFunc([]string{
-		"II*\x00\x08\x00", "MM\x00*\x00\x00", "Exif\x00\x00", "\xff\xd8\xff\xdb\x00", "\xff\xd8\xff\xe0\x00", "<x:xmpmeta", "HEAPCCDR",
-	}, func(signature string) bool { return bytes.Contains(head, []byte(signature)) })
-}
-
-func isImageOrVideoKind(k filetype.Type) bool {
-	return k.Category == filetype.Image || k.Category == filetype.Video
+	at := photometa.ReadMetadata("", d.original, d.Size()).EmbeddedVideo // redaction removes Samsung's index
+	d.SectionReader = io.NewSectionReader(d.SectionReader, at.Offset, at.Size)
+	var head [8]byte
+	if _, err = d.ReadAt(head[:], 0); at.Size == 0 {
+		err = space.ErrNotFound
+	} else if err == nil && string(head[4:]) != "ftyp" { // redaction has zeroed the video
+		err = ErrCannotRedactLocation
+	}
+	if err != nil {
+		d.Close()
+		return nil, err
+	}
+	d.Info.Name += ".mp4"
+	d.FileType, _ = filetype.FromName(d.Info.Name)
+	return d, nil
 }
 
 // maxRedactionCacheBytes limits the size in bytes of the cache of plans for removing location

@@ -56,6 +56,9 @@ func CleanGuestName(typed string) string {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || strings.ContainsRune(`<>:"/\|?*`, r)
 	}
 	short := strings.Trim(fmt.Sprintf("%.*s", MaxGuestNameLength, space.SanitizePath(strings.Join(strings.FieldsFunc(typed, isSeparator), " "))), ". ")
+	if short != "" && !isHiddenName(short) && filetype.SkipFolder(short) != filetype.NotSkipped {
+		return fmt.Sprintf("_%.*s_", MaxGuestNameLength-2, short) // a skipped folder is recognized by its start or its end
+	}
 	if isHiddenName(short) || short == "Calendars" || short == "Contacts" { // the photo timeline skips folders with these names
 		return strings.TrimRight(fmt.Sprintf("_%.*s", MaxGuestNameLength-1, short), ". ")
 	}
@@ -210,7 +213,7 @@ func (g guestUpload) Stage(ctx context.Context, r io.Reader) (manifest.Content, 
 // format, it trusts a name that denotes a raw file or a video.
 func isPhotoOrVideo(name string, head []byte) bool {
 	k := filetype.Detect("", head)
-	return isImageOrVideoKind(k) || len(head) > 0 && k.Extension == "" && photometa.KindOf(name) != photometa.StillPhoto
+	return k.Category == filetype.Image || k.Category == filetype.Video || len(head) > 0 && k.Extension == "" && photometa.KindOf(name) != photometa.StillPhoto
 }
 
 // CreateFile adds the uploaded file to the guest's folder. If the name is taken by a file with

@@ -39,6 +39,8 @@ var (
 	ErrTimeUnknown = errors.New("sharelink: the current time is unknown")
 	// ErrNoPermissions indicates that the link would allow neither viewing nor uploading.
 	ErrNoPermissions = errors.New("sharelink: link grants no permissions")
+	// ErrHiddenPhoto indicates that the link would point to a hidden photo.
+	ErrHiddenPhoto = errors.New("sharelink: photo is hidden")
 	// ErrPartitioned indicates that too few houses are reachable to create or change a link.
 	ErrPartitioned = fmt.Errorf("sharelink: %w", space.ErrTooFewHousesOnline)
 )

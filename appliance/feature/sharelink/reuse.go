@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 )
 
@@ -12,7 +13,10 @@ import (
 // already created one with the same target and settings. It never changes an existing link, and
 // never reuses a link if that link or opts has a password.
 func (m *Manager) FindOrCreate(ctx context.Context, user ident.AccountID, opts CreateOptions) (k Link, existed bool, err error) {
-	wanted, _, err := m.PrepareLink(ctx, user, opts.Space, opts.Path)
+	wanted, target, err := m.PrepareLink(ctx, user, opts.Space, opts.Path)
+	if photometa.IsHidden(target.Props) {
+		err = ErrHiddenPhoto
+	}
 	if err != nil {
 		return Link{}, false, err
 	}

@@ -8,6 +8,8 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/photometa"
+	"redhen/appliance/media/redact"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -25,6 +27,7 @@ type Visit struct {
 	manager         *Manager
 	pathTokenCipher pathCipher
 	spaceFS         *space.FS
+	photoNames      folderPhotoNames
 }
 
 // Open returns a Visit for the share link whose URL contains the key text. If this box cannot serve
@@ -83,12 +86,12 @@ func (v *Visit) CheckStillValid() error {
 }
 
 // LoadTarget finds the file or folder that the link points to. It returns [ErrLinkGone] if the
-// target was deleted.
+// target was deleted or is a hidden photo.
 func (v *Visit) LoadTarget(ctx context.Context) (err error) {
 	if v.spaceFS, err = v.manager.cfg.SpaceOpener.ReadOnlySpace(v.Space); err == nil {
 		v.Target, err = v.manager.ResolveTarget(ctx, v.Link)
 	}
-	if errors.Is(err, space.ErrNotFound) {
+	if errors.Is(err, space.ErrNotFound) || photometa.IsHidden(v.Target.Props) {
 		return ErrLinkGone
 	}
 	return err
@@ -109,23 +112,36 @@ func (v *Visit) ResolveToken(ctx context.Context, token string) (string, error) 
 	if !ok || !v.IsSharedPath(path) {
 		return "", space.ErrNotFound
 	}
-	if v.AllowView {
-		return path, nil
-	}
 	info, err := v.spaceFS.Stat(ctx, path)
-	if err == nil && (v.Guest.ID == "" || string(info.Props[guestTagProp]) != v.guestTag()) {
+	switch {
+	case v.AllowView && errors.Is(err, space.ErrNotFound):
+		return path, nil // a ZIP download reports a deleted file and continues
+	case err != nil:
+	case photometa.IsHidden(info.Props), !v.AllowView && (v.Guest.ID == "" || string(info.Props[guestTagProp]) != v.guestTag()):
 		err = space.ErrNotFound
 	}
 	return path, err
 }
 
 // IsSharedPath reports whether a clean path is the link's target, or lies inside the target and is
-// not hidden.
+// neither a dot file nor part of another program's trash, old versions or cache.
 func (v *Visit) IsSharedPath(path string) bool {
 	if path == "" || !space.IsWithin(path, v.Target.Path) || !v.Target.IsDir && path != v.Target.Path {
 		return false
 	}
+	for dir, _ := space.Split(path); len(dir) > len(v.Target.Path); dir, _ = space.Split(dir) {
+		if isSkippedFolder(dir) {
+			return false
+		}
+	}
 	return !slices.ContainsFunc(strings.Split(path[len(v.Target.Path):], "/"), isHiddenName)
+}
+
+// isSkippedFolder reports whether links leave out a folder. Unlike the photo timeline, they include
+// the folders of programs, which people share on purpose.
+func isSkippedFolder(dir string) bool {
+	reason := filetype.SkipFolder(dir)
+	return reason != filetype.NotSkipped && reason != filetype.SkipProgram
 }
 
 func isHiddenName(name string) bool {
@@ -134,9 +150,20 @@ func isHiddenName(name string) bool {
 
 // List returns the entries of a folder that a visitor may see.
 func (v *Visit) List(ctx context.Context, dir string) ([]space.Info, error) {
-	if !v.AllowView || !v.IsSharedPath(dir) {
+	if !v.AllowView || !v.IsSharedPath(dir) || dir != v.Target.Path && isSkippedFolder(dir) {
 		return nil, space.ErrNotFound
 	}
 	list, err := v.spaceFS.List(ctx, dir)
-	return slices.DeleteFunc(list, func(info space.Info) bool { return isHiddenName(info.Name) }), err
+	return slices.DeleteFunc(list, v.isUnlisted), err
+}
+
+// isUnlisted reports whether listings and ZIP downloads leave out an entry of a shared folder.
+func (v *Visit) isUnlisted(info space.Info) bool {
+	switch {
+	case isHiddenName(info.Name):
+		return true
+	case info.IsDir:
+		return isSkippedFolder(info.Path)
+	}
+	return photometa.IsHidden(info.Props) || filetype.SkipFile(info.Path) != filetype.NotSkipped || !v.KeepGeotags && redact.IsSidecarName(info.Name)
 }

@@ -14,6 +14,9 @@ import (
 	"testing/iotest"
 
 	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
 )
 
 // The requests in this file, and the required contents of the responses, were taken from the source
@@ -214,6 +217,30 @@ func TestAndroid_Search(t *testing.T) {
 	found := phone.expectStatus(200, "GET", "/ocs/v2.php/search/providers/files/search?format=json&term=old", "")
 	if found.jsonValue("ocs/data/entries/0/attributes/path") != "/Photos/old.JPG" || found.jsonValue("ocs/data/entries/0/attributes/fileId") != id {
 		t.Errorf("the search field: %s", found.Body)
+	}
+}
+
+func TestAndroid_SearchOmitsHiddenPhotos(t *testing.T) {
+	env := newTestEnv(t)
+	phone := env.newClient(androidAgent)
+	phone.uploadSampleFiles()
+	for path, v := range map[string]photometa.Visibility{"/new.png": photometa.Hidden, "/Photos/old.JPG": photometa.Archived} {
+		if _, err := env.userFS.SetProps(t.Context(), path, map[string][]byte{photometa.VisibilityProp: photometa.FormatVisibility(v)}, space.WriteOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for where, want := range map[string]string{
+		mediaTypeCondition: "/Photos/2024/Küken.heic /Photos/2024/film.mov",
+		comparisonXML("like", "d:displayname", "%new%"): "",
+		comparisonXML("like", "d:displayname", "%old%"): "/Photos/old.JPG",
+	} {
+		got := rowPaths(phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody(androidProps, "/files/mia", where, orderNewestFirst), "Content-Type", "text/xml").androidRows(t))
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: %q, want %q", where, got, want)
+		}
+	}
+	if found := phone.expectStatus(200, "GET", "/ocs/v2.php/search/providers/files/search?format=json&term=new", ""); strings.Contains(found.Body.String(), "new.png") {
+		t.Errorf("the search field finds a hidden photo: %s", found.Body)
 	}
 }
 

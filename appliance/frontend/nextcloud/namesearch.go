@@ -3,10 +3,12 @@ package nextcloud
 import (
 	"context"
 	"net/url"
+	"slices"
 
 	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/nextcloud/mounts"
+	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -23,7 +25,7 @@ func (q *request) searchByName() (any, error) {
 	term := q.r.URL.Query().Get("term")
 	found, err := q.queryMounts(true, func(ctx context.Context, m mounts.Mount) ([]space.Info, error) {
 		found, _, err := m.Files.Search(ctx, term, maxNameSearchResults)
-		return found, err
+		return slices.DeleteFunc(found, func(i space.Info) bool { return photometa.IsHidden(i.Props) }), err
 	})
 	entries := []any{}
 	for _, info := range found[:min(len(found), maxNameSearchResults)] {

@@ -59,6 +59,9 @@ func ParseVisibility(value []byte) Visibility {
 	return Hidden
 }
 
+// IsHidden reports whether the properties of a file mark it as a hidden photo.
+func IsHidden(props map[string][]byte) bool { return ParseVisibility(props[VisibilityProp]) == Hidden }
+
 // Rotation counts the clockwise quarter turns that users have given a photo, in addition to its Exif
 // orientation. The count keeps growing past a full turn. An image URL that contains the count is
 // therefore not reused for another orientation.

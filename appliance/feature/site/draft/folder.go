@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/redact"
 	"redhen/provision/ident"
 	"redhen/raftnode/storage/manifest"
@@ -98,7 +99,7 @@ type folderCopier struct {
 
 func (c *folderCopier) listFiles(ctx context.Context, top string) (all []plannedFile, err error) {
 	err = walkFolder(ctx, c.sourceFS, top, "", func(name string, info space.Info) (bool, error) {
-		admitted := c.checkServableOrRecordSkip(name)
+		admitted := !photometa.IsHidden(info.Props) && c.checkServableOrRecordSkip(name)
 		if admitted && !info.IsDir {
 			all = append(all, plannedFile{name, info.Size, func(ctx context.Context, p string) error { return c.copyFile(ctx, info, name, p) }})
 		}

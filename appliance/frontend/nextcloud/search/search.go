@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/frontend/nextcloud/mounts"
+	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -87,7 +88,7 @@ func (q *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (f
 		if in.IsAlbum() {
 			info = mounts.WithFavourite(info, hearts)
 		}
-		if in, _ := space.Split(info.Path); !space.IsWithin(in, dir) || q.Shallow && in != dir || !q.where.matches(info) {
+		if in, _ := space.Split(info.Path); !space.IsWithin(in, dir) || q.Shallow && in != dir || !q.where.matches(info) || q.excludes(info) {
 			continue
 		}
 		if found = append(found, info); len(found) == needed && !q.oldestFirst {
@@ -101,6 +102,14 @@ func (q *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (f
 		slices.Reverse(found)
 	}
 	return found, nil
+}
+
+// excludes reports whether the query leaves out a hidden or archived photo. An archived photo is left
+// out only of the apps' media view, which searches by file type. A lookup by file ID finds any file.
+func (q *Query) excludes(info space.Info) bool {
+	v, w := photometa.ParseVisibility(info.Props[photometa.VisibilityProp]), q.where
+	isMediaView := w.extensions != nil && w.nameQuery == "" && w.requiredProp == ""
+	return w.fileID == "" && (v == photometa.Hidden || v == photometa.Archived && isMediaView)
 }
 
 // Paginate returns the requested page of results. found is the concatenation of the results of

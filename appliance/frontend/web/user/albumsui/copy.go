@@ -122,6 +122,8 @@ func (pr *pageRequest) runCopyJob(a album.Album, work func(context.Context) (alb
 		return context.Canceled
 	case d.Err != nil:
 		pr.RedirectFlash(next, copyFailedMessage(pr.Request, a.Title, d.Err))
+	case d.Progress.HiddenCount > 0 && d.Progress.CopiedCount+d.Progress.SkippedCount == 0:
+		pr.RedirectFlash(next, page.Flash{IsError: true, Text: pr.Translate("links.hidden")})
 	default:
 		pr.RedirectFlash(next, successMessage(d.Progress))
 	}
@@ -136,6 +138,7 @@ func (p *Pages) copyWithThumbnails(ctx context.Context, to *space.FS, dir string
 		for src, dst := range count.DestPaths {
 			p.photoPages.Library.CopyThumbnail(ctx, from, src, to, dst)
 		}
+		all.HiddenCount += count.HiddenCount
 		if all.CopiedCount, all.SkippedCount = all.CopiedCount+count.CopiedCount, all.SkippedCount+count.SkippedCount; err != nil {
 			return all, err
 		}

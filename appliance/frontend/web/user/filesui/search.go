@@ -2,10 +2,12 @@ package filesui
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/space"
+	"redhen/appliance/media/photometa"
 )
 
 const (
@@ -35,6 +37,7 @@ func (p pathRequest) search(query string, by sortOrder) (found listing, err erro
 	if found.entries, found.mayHaveMore, err = p.fs.Search(p.R.Context(), query, maxSearchResults); err != nil {
 		return found, err
 	}
+	found.entries = withoutHiddenPhotos(found.entries)
 	found.sharedFolderByEntry = make([]*pathRequest, len(found.entries))
 	if p.isPersonalSpace() {
 		p.addSharedResults(&found, query)
@@ -42,6 +45,10 @@ func (p pathRequest) search(query string, by sortOrder) (found listing, err erro
 	order := sortedIndexes(found.entries, by)
 	found.entries, found.sharedFolderByEntry = reorder(found.entries, order), reorder(found.sharedFolderByEntry, order)
 	return found, nil
+}
+
+func withoutHiddenPhotos(entries []space.Info) []space.Info {
+	return slices.DeleteFunc(entries, func(i space.Info) bool { return photometa.IsHidden(i.Props) })
 }
 
 // addSharedResults adds the matches in the user's shared folders to found, and a warning about the
@@ -117,7 +124,7 @@ func (r *pageRequest) searchSharedFolder(ctx context.Context, a *album.Album, qu
 	if err != nil {
 		return sharedFolderMatches{}
 	}
-	return sharedFolderMatches{&pathRequest{pageRequest: r, spaceName: a.SpaceName, path: "/", fs: fs, album: a}, entries, more}
+	return sharedFolderMatches{&pathRequest{pageRequest: r, spaceName: a.SpaceName, path: "/", fs: fs, album: a}, withoutHiddenPhotos(entries), more}
 }
 
 // newListingRow returns the row for entry i of l.

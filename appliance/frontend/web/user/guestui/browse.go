@@ -93,11 +93,12 @@ func photosForPaths(all *photos.Timeline, paths []string) (list []photos.Photo) 
 		}
 		ph := all.At(i)
 		if _, included := slices.BinarySearch(paths, ph.Path); !included {
-			ph.Path, ph.IsVideo = path, photometa.KindOf(path) == photometa.Video
+			ph.Path, ph.IsVideo, ph.HasEmbeddedVideo = path, photometa.KindOf(path) == photometa.Video, false
 		}
 		if _, included := slices.BinarySearch(paths, ph.LiveVideoPath); !included {
 			ph.LiveVideoPath = ""
 		}
+		ph.OriginalPath, ph.RawPath = "", ""
 		byIndex[i], indexes = ph, append(indexes, i)
 	}
 	slices.Sort(indexes)
@@ -166,7 +167,7 @@ func displayName(path string) string {
 func (gr *guestRequest) photoTile(ph photos.Photo) photosui.Tile {
 	s := photosui.Tile{
 		ID: "p" + ph.VersionTag, URL: gr.fileURL("photo", ph.Path), ThumbnailURL: gr.fileURL("print", ph.Path) + "?v=" + ph.VersionTag, Alt: displayName(ph.Path),
-		AspectClass: photosui.AspectRatioClass(ph.Width, ph.Height), IsVideo: ph.IsVideo, IsLivePhoto: ph.LiveVideoPath != "", ThumbnailPending: !ph.HasThumbnail && !ph.ThumbnailUnavailable,
+		AspectClass: photosui.AspectRatioClass(ph.Width, ph.Height), IsVideo: ph.IsVideo, IsLivePhoto: ph.IsLive(), ThumbnailPending: !ph.HasThumbnail && !ph.ThumbnailUnavailable,
 	}
 	if ph.IsVideo {
 		s.Alt = gr.Translate("photo.film") + ", " + s.Alt
@@ -244,6 +245,8 @@ type photoViewerData struct {
 	Subtitle                            string // shown below the heading
 	BackURL, OriginalURL, FullScreenURL string
 	PlaceholderURL, LiveVideoURL        string
+	VideoDownloadURL                    string
+	IsWithheld                          bool // the location cannot be removed from the video
 	IsPlayable                          bool
 	NewerPhoto, OlderPhoto              *adjacentPhoto
 }
@@ -292,7 +295,7 @@ func (gr *guestRequest) renderPhotoViewer(path string) error {
 	k, _ := filetype.FromName(ph.Path)
 	b := photoViewerData{
 		Tile: gr.photoTile(ph), Subtitle: gr.Translate("visit.from", "name", gr.linkVisit.CreatorName), BackURL: back, OriginalURL: gr.fileURL("get", ph.Path), FullScreenURL: gr.fullScreenURL(ph),
-		IsPlayable: ph.IsVideo && k.CanDisplayInline(), NewerPhoto: gr.adjacentPhotoAt(r, i-1), OlderPhoto: gr.adjacentPhotoAt(r, i+1),
+		NewerPhoto: gr.adjacentPhotoAt(r, i-1), OlderPhoto: gr.adjacentPhotoAt(r, i+1),
 	}
 	title := displayName(ph.Path)
 	if gr.linkVisit.SupportsUploads() {
@@ -306,10 +309,24 @@ func (gr *guestRequest) renderPhotoViewer(path string) error {
 	if ph.HasThumbnail && k.MediaType != "image/gif" && k.MediaType != "image/avif" { // GIF and AVIF may be transparent, so a placeholder would show through
 		b.PlaceholderURL = b.ThumbnailURL
 	}
-	if ph.LiveVideoPath != "" {
-		b.LiveVideoURL = gr.fileURL("get", ph.LiveVideoPath)
-	}
+	gr.setVideoFields(&b, ph)
 	return gr.renderPage(http.StatusOK, pageData{Title: title, Viewer: &b})
+}
+
+// setVideoFields completes b for a video, a Live Photo or a motion photo.
+func (gr *guestRequest) setVideoFields(b *photoViewerData, ph photos.Photo) {
+	switch {
+	case ph.IsVideo:
+		k, _ := filetype.FromName(ph.Path)
+		b.VideoDownloadURL, b.IsWithheld = b.OriginalURL+"?save", gr.isWithheld(ph.Path)
+		b.IsPlayable = k.CanDisplayInline() && !ph.IsUnplayable && !b.IsWithheld
+	case ph.LiveVideoPath != "":
+		b.LiveVideoURL = gr.fileURL("get", ph.LiveVideoPath)
+		b.VideoDownloadURL = b.LiveVideoURL + "?save"
+	case ph.HasEmbeddedVideo:
+		b.LiveVideoURL = b.OriginalURL + "?motion"
+		b.VideoDownloadURL = b.LiveVideoURL + "&save"
+	}
 }
 
 // fullScreenURL returns the URL of the full-screen image. That is the original file if the image

@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download"
 	"redhen/appliance/frontend/web/user/photosui"
@@ -73,7 +74,7 @@ func (gr *guestRequest) handleFullScreenImage() error {
 	switch k, _ := filetype.FromName(path); {
 	case err == nil:
 		return gr.writeImage("image/jpeg", jpeg, true)
-	case errors.Is(err, photos.ErrNoThumbnail) && k.Category == filetype.Image && k.CanDisplayInline():
+	case (errors.Is(err, photos.ErrNoThumbnail) || errors.Is(err, thumbnail.ErrRetryLater)) && k.Category == filetype.Image && k.CanDisplayInline():
 		return gr.handleDownload()
 	}
 	return gr.handleThumbnail()
@@ -113,15 +114,42 @@ func (gr *guestRequest) openDownload(path string) (*sharelink.Download, error) {
 	return &sharelink.Download{SectionReader: io.NewSectionReader(r, 0, r.Size()), Closer: io.NopCloser(r), Info: space.Info{Name: name, ModTime: gr.Now()}, FileType: k}, nil
 }
 
+// withheldCheckTimeout limits how long a page waits to learn whether its video can be served.
+const withheldCheckTimeout = 2 * time.Second
+
+// isWithheld reports whether the link refuses to serve a file because its location cannot be
+// removed. It returns false if it cannot find that out in time.
+func (gr *guestRequest) isWithheld(path string) bool {
+	if gr.linkVisit.KeepGeotags {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(gr.R.Context(), withheldCheckTimeout)
+	defer cancel()
+	err := gr.limits.browseSlots.Do(ctx, func() error {
+		file, err := gr.linkVisit.OpenDownload(ctx, path)
+		if err != nil {
+			return err
+		}
+		return file.Close()
+	})
+	return errors.Is(err, sharelink.ErrCannotRedactLocation)
+}
+
 // handleDownload serves a file or a byte range of it. It never declares a content type that a
-// browser could execute.
+// browser could execute. The query parameter "motion" selects the video inside a motion photo.
 func (gr *guestRequest) handleDownload() error {
 	path, err := gr.requestedPath()
 	if err != nil {
 		return err
 	}
+	open := gr.openDownload
+	if gr.R.URL.Query().Has("motion") {
+		open = func(path string) (*sharelink.Download, error) {
+			return gr.linkVisit.OpenEmbeddedVideo(gr.R.Context(), path)
+		}
+	}
 	return gr.limits.LargeFileSlots.Do(gr.R.Context(), func() error {
-		file, err := gr.openDownload(path)
+		file, err := open(path)
 		if err != nil {
 			return err
 		}

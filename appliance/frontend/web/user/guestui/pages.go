@@ -304,6 +304,7 @@ func (gr *guestRequest) userError(err error) space.UserError {
 		{shaper.ErrMonthlyQuotaExceeded, http.StatusServiceUnavailable, "visit.rests", "visit.spent.do"},
 		{errPasswordRequired, http.StatusForbidden, "visit.password", "visit.locked.do"},
 		{sharelink.ErrCannotRedactLocation, http.StatusConflict, "visit.place", "visit.place.do"},
+		{sharelink.ErrSidecar, http.StatusConflict, "visit.place", "visit.sidecar.do"},
 		{sharelink.ErrNotPhotoOrVideo, http.StatusUnsupportedMediaType, "visit.no-photo", "visit.no-photo.do"},
 		{sharelink.ErrUploadLimitReached, http.StatusInsufficientStorage, "visit.enough", "visit.enough.do"},
 		{sharelink.ErrGuestNameMissing, http.StatusBadRequest, "visit.no-name", "visit.no-name.do"},

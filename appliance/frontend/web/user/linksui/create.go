@@ -104,6 +104,8 @@ func (r *request) recordFormError(f *page.Form, err error) error {
 		f.AddError("title", "links.ask.title.wrong")
 	case errors.Is(err, sharelink.ErrNoPermissions):
 		f.Error = r.Translate("links.nothing")
+	case errors.Is(err, sharelink.ErrHiddenPhoto):
+		f.Error = r.Translate("links.hidden")
 	case errors.Is(err, sharelink.ErrTimeUnknown):
 		f.Error = r.Translate("links.no-time")
 	case errors.Is(err, space.ErrBoxOutdated), errors.Is(err, space.ErrTooFewHousesOnline):

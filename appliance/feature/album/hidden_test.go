@@ -1,0 +1,28 @@
+//go:build !race || long
+
+package album_test
+
+import (
+	"testing"
+
+	"redhen/appliance/media/photometa"
+)
+
+func TestSetCopiesHidden_AffectsOnlyOwnIdenticalFiles(t *testing.T) {
+	withTestEnv(t, func(f testEnv) {
+		name := f.createAlbum("Summer").SpaceName
+		own, shared := f.userFS("owner", "owner"), f.userFS("owner", name)
+		f.writeFile(own, "/a.jpg", "photo")
+		f.writeFile(shared, "/renamed.jpg", "photo")
+		f.writeFile(shared, "/a.jpg", "other")
+		f.writeFile(f.userFS("adder", name), "/theirs.jpg", "photo")
+		for _, hidden := range []bool{true, false} {
+			f.must(f.Albums().SetCopiesHidden(f.t.Context(), own, []string{"/a.jpg"}, hidden))
+			for path, want := range map[string]bool{"/renamed.jpg": hidden, "/a.jpg": false, "/theirs.jpg": false} {
+				if info, err := shared.Stat(f.t.Context(), path); err != nil || photometa.IsHidden(info.Props) != want {
+					f.t.Errorf("%s: properties %q, error %v; want hidden: %t", path, info.Props, err, want)
+				}
+			}
+		}
+	})
+}
