@@ -26,6 +26,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
+	"redhen/appliance/media/filetype"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 )
@@ -240,8 +241,21 @@ func (s *Renderer) templateFuncs(w *i18n.Translator) template.FuncMap {
 			}
 			return s.assetURL(name), nil
 		},
+		"photoFileTypes": photoFileTypes,
 	}
 }
+
+// photoFileTypes returns the accept attribute of a picker for photos and videos. It lists every
+// extension, because "image/*" and "video/*" cover only the formats that the device knows.
+var photoFileTypes = sync.OnceValue(func() string {
+	types := "image/*,video/*"
+	for _, ext := range filetype.Extensions(func(string) bool { return true }) {
+		if filetype.FormatOf(ext).Kind.IsPhotoOrVideo() {
+			types += "," + ext
+		}
+	}
+	return types
+})
 
 // AssetURLs returns the URLs of the stylesheets, scripts and icons.
 func (s *Renderer) AssetURLs() (list []string) {

@@ -81,6 +81,7 @@ func New(cfg Config, features Features) (*Server, error) {
 	features.PhotoPages.RenderFirstPage = func(r *page.Request, photos photosui.PhotoSummary) error {
 		return (&request{s, r}).renderHome(&photos)
 	}
+	features.PhotoPages.OnVisibilityChange = s.recentPhotos.InvalidateUser
 	s.registerRoutes()
 	return s, nil
 }

@@ -82,7 +82,7 @@ const showPage = async ({ url, page }) => {
   const stage = document.importNode(fetchedStage, true);
   stage.querySelector("video[controls]")?.load();
   await Promise.race([stage.querySelector(".view img:last-of-type")?.decode().catch(() => {}), new Promise((resolve) => setTimeout(resolve, 80))]);
-  const focus = [".talk textarea", ".turn[rel=next]", ".turn[rel=prev]", ".back", ".like button", ".rotate button", ".pause", ".menu > summary"].find((name) => inViewer(name) === document.activeElement);
+  const focus = [".talk textarea", ".turn[rel=next]", ".turn[rel=prev]", ".back", ".like button", ".rotate button", ".pause", ".edit-toggle", ".menu > summary"].find((name) => inViewer(name) === document.activeElement);
   main.querySelector(".note")?.remove();
   main.querySelector(".stage").replaceWith(...[page.querySelector(".note"), stage].filter(Boolean));
   if (focus) (inViewer(focus) ?? inViewer(".back")).focus();
@@ -130,7 +130,7 @@ const closeViewer = () => {
 main.addEventListener("click", (event) => {
   if (event.button || event.ctrlKey || event.metaKey || event.shiftKey) return;
   if (event.target.matches(".view img") && !inViewer(".menu[open]")) main.classList.toggle("bare");
-  const a = event.target.closest(".turn, .back, .live, .play, .pause, .info .close");
+  const a = event.target.closest(".turn, .back, .live, .play, .pause, .edit-toggle, .info .close");
   if (!a) return;
   event.preventDefault();
   if (a.matches(".turn")) inViewer(".menu[open]") || stepToPhoto(a.rel);

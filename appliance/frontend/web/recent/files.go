@@ -9,6 +9,7 @@ import (
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/photometa"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -71,6 +72,9 @@ func isListable(i space.Info) bool {
 	names := strings.Split(i.Path[1:], "/")
 	if len(names) > 1 && (names[0] == string(organizer.KindCalendar) || names[0] == string(organizer.KindAddressBook)) {
 		return false
+	}
+	if photometa.ParseVisibility(i.Props[photometa.VisibilityProp]) != photometa.Visible {
+		return false // a file of a hidden or archived photo, such as its sidecar
 	}
 	k, _ := filetype.FromName(i.Name)
 	return (isDocument(k.MediaType) || k.MediaType == "image/svg+xml") &&

@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/web/user/filesui"
 	"redhen/appliance/frontend/web/user/linksui"
+	"redhen/appliance/frontend/web/user/photosui"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/text/collation"
@@ -75,12 +76,12 @@ func (pr *pageRequest) loadSubject(c fileSelection) (s *shareSubject, err error)
 	case len(c.expandedPaths) == 0:
 		return nil, errNothingSelected
 	}
-	if c.IsPhotoSelection { // leave out the photos that were deleted after the user selected them
+	if c.IsPhotoSelection { // leave out the photos that were deleted or hidden after the user selected them
 		timeline, err := c.loadTimeline()
 		if err != nil {
 			return nil, err
 		}
-		s.PickedPaths = slices.DeleteFunc(slices.Clone(c.PickedPaths), func(p string) bool { _, ok := timeline.IndexOf(p); return !ok })
+		s.PickedPaths = slices.DeleteFunc(slices.Clone(c.PickedPaths), func(p string) bool { _, ok := photosui.FindShareable(timeline, p); return !ok })
 		if len(s.PickedPaths) == 0 {
 			return nil, errNothingSelected
 		}
@@ -163,8 +164,8 @@ func (pr *pageRequest) describeDates(s *shareSubject) (string, error) {
 	}
 	var times []time.Time
 	for _, p := range s.PickedPaths {
-		if i, ok := timeline.IndexOf(p); ok {
-			times = append(times, timeline.At(i).TakenAt)
+		if ph, ok := photosui.FindShareable(timeline, p); ok {
+			times = append(times, ph.TakenAt)
 		}
 	}
 	if len(times) == 0 {

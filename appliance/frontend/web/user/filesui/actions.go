@@ -240,15 +240,19 @@ func (p pathRequest) handleDelete() error {
 	a.Info.Name = name
 	n := p.writeResultMessage("did.remove", a)
 	n.Details = nil // the number of copies is of little use for a deletion
-	n.SetUndo(p.urlFor("/files", dir)+"?do=undo", p.Translate("undo"), "node", info.NodeID.String())
+	n.SetUndo(p.urlFor("/files", dir)+"?do=undo", p.Translate("undo"), "node", info.NodeID.String(), "exact", "yes")
 	return p.redirectToFolder(dir, n)
 }
 
-// handleRestoreFromTrash restores one or more files or folders from the trash.
+// handleRestoreFromTrash restores one or more files or folders from the trash. A single photo
+// returns with the files that belong to it, unless the form has the field "exact".
 func (p pathRequest) handleRestoreFromTrash(f *page.Form) error {
 	ids := strings.Fields(f.Get("node"))
 	if len(ids) > maxSelectedEntries {
 		return space.ErrLimitExceeded
+	}
+	if len(ids) == 1 && f.Get("exact") == "" {
+		return p.restoreWithCompanions(ids[0])
 	}
 	results, errs := space.WriteConcurrently(ids, func(id string) (space.WriteResult, error) {
 		node, err := parseNodeID(id)

@@ -113,7 +113,7 @@ func (p pathRequest) deleteSelected(infos []space.Info) error {
 	}
 	n := p.bulkResultMessage(t, p.Translate("several.removed", "n", len(t.succeededNames), "name", t.firstName()))
 	if len(nodes) > 0 {
-		n.SetUndo(p.urlFor("/files", p.path)+"?do=undo", p.Translate("undo"), "node", strings.Join(nodes, " "))
+		n.SetUndo(p.urlFor("/files", p.path)+"?do=undo", p.Translate("undo"), "exact", "yes", "node", strings.Join(nodes, " "))
 	}
 	return p.redirectToFolder(p.path, n)
 }

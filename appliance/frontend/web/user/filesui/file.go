@@ -1,12 +1,14 @@
 package filesui
 
 import (
+	"context"
 	"errors"
 	"net/url"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/photos"
@@ -138,8 +140,9 @@ func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 	if !info.IsDir {
 		k, known := filetype.FromName(info.Name)
 		l.SizeText, l.Kind = p.Translator.FormatBytes(info.Size), string(k.Category)
-		if thumbnail.MayHaveThumbnail(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= safeimage.MaxFileBytes { // without a known extension, only the content tells the type
-			l.ThumbnailURL = p.urlFor("/small", info.Path) + "?version=" + url.QueryEscape(info.VersionID.String())
+		mayHaveThumbnail := thumbnail.MayHaveThumbnail(info.Name, info.Size) || !known && info.Size > 0 && info.Size <= safeimage.MaxFileBytes // without a known extension, only the content tells the type
+		if mayHaveThumbnail && !photometa.IsHidden(info.Props) {
+			l.ThumbnailURL = p.urlFor("/small", info.Path) + "?version=" + url.QueryEscape(info.VersionID.String()) + "&r=" + thumbnailRevision
 			if r := photos.RotationOf(info); r != 0 { // browsers cache thumbnails by URL
 				l.ThumbnailURL += "&turns=" + strconv.Itoa(int(r))
 			}
@@ -198,9 +201,13 @@ func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	if body.Kind = string(sniffed.FileType.Category); sniffed.FileType.CanDisplayInline() {
 		body.MediaType, body.TextPreview, body.PreviewTruncated = sniffed.FileType.MediaType, sniffed.TextPreview, sniffed.Truncated
 	}
+	if sniffed.FileType.Category == filetype.Video && body.MediaType != "" && p.hasUnplayableCodec() {
+		body.MediaType = ""
+	}
 	if photometa.IsPhotoOrVideo(info.Name) {
 		body.FullScreenURL = p.urlFor("/photo", info.Path)
-		if body.MediaType == "" && sniffed.FileType.Category == filetype.Image && sniffed.FileType.CanThumbnail() {
+		needsRendition := body.MediaType == "" || body.MediaType == "image/bmp" // a BMP file is uncompressed and slow to load
+		if needsRendition && sniffed.FileType.Category == filetype.Image && sniffed.FileType.CanThumbnail() {
 			body.RenditionURL = p.urlFor("/screen", info.Path)
 		}
 	}
@@ -233,6 +240,21 @@ func (p pathRequest) sniffContent() (s space.SniffResult) {
 		}
 	}
 	return s
+}
+
+// codecCheckTimeout limits how long the page of a video waits for content from another house.
+const codecCheckTimeout = 2 * time.Second
+
+// hasUnplayableCodec reports whether the file is a video that browsers are known not to play.
+func (p pathRequest) hasUnplayableCodec() bool {
+	ctx, cancel := context.WithTimeout(p.R.Context(), codecCheckTimeout)
+	defer cancel()
+	file, err := p.fs.Open(ctx, p.path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	return photometa.ReadMetadata("", file, file.Info().Size).Codec.IsUnplayable()
 }
 
 // listMoveTargets returns the folders to which a file can be moved. It returns at most

@@ -18,6 +18,10 @@ import (
 const (
 	thumbnailSize    = 128              // width and height of a thumbnail in a listing, in pixels
 	thumbnailTimeout = 15 * time.Second // limit for generating one thumbnail
+
+	// thumbnailRevision is part of every thumbnail URL. Changing it makes browsers replace the
+	// thumbnails and icons that they have cached.
+	thumbnailRevision = "2"
 )
 
 // handleThumbnail responds with the thumbnail of a file. If no thumbnail can be generated, for

@@ -31,16 +31,24 @@ func (v *request) handleBulkAction() error {
 	if len(paths) > maxSelectedPhotos {
 		return space.ErrLimitExceeded
 	}
+	if v.visibility, err = v.parseSection(f.Get("section")); err != nil {
+		return err
+	}
 	o, err := v.loadTimeline()
 	if err != nil {
 		return err
 	}
+	move, isMove := v.findMove(f.Get("what"))
 	switch list, action := selectedPhotos(o, paths), f.Get("what"); {
+	case action == "undo-move":
+		return v.undoMove(o, f, back)
 	case len(list) == 0:
 		v.RedirectFlash(back, page.Flash{IsError: true, Text: v.Translate("several.none")})
 		return nil
 	case action == "like" && v.album == nil:
 		return v.toggleFavourites(list, back)
+	case isMove:
+		return v.movePhotos(list, move, back, back)
 	case action == "zip":
 		return v.sendZip(list)
 	case action == "remove":
@@ -83,13 +91,13 @@ func (v *request) toggleFavourites(list []photos.Photo, back string) error {
 	return nil
 }
 
-// sendZip sends the original photos with their live videos and raw files. Files that have the same
-// name are numbered.
+// sendZip sends the photos with their unedited originals, live videos and raw files. Files that
+// have the same name are numbered.
 func (v *request) sendZip(list []photos.Photo) error {
 	var infos []space.Info
 	usedNames := map[string]bool{}
 	for _, ph := range list {
-		for _, path := range []string{ph.Path, ph.LiveVideoPath, ph.RawPath} {
+		for _, path := range []string{ph.Path, ph.OriginalPath, ph.LiveVideoPath, ph.RawPath} {
 			if path == "" {
 				continue
 			}
@@ -183,20 +191,18 @@ func (v *request) removePhotos(o *photos.Timeline, list []photos.Photo, next, ba
 		}
 	}
 	var r removalResult
-	removed, copies := 0, 0
+	removed := 0
 	remaining := r.removeFiles(v, slices.Concat(files...))
-	for i, paths := range files {
+	for _, paths := range files {
 		if !slices.ContainsFunc(paths, func(path string) bool { return remaining[path] }) {
-			removed, copies = removed+1, copies+list[i].IdenticalFileCount-1
+			removed++
 		}
 	}
 	n := r.flashMessage(v, v.Translate("photos.removed", "n", removed), removed, back)
 	if v.album != nil && removed > 0 {
 		n.Text = v.Translate("album.out.done", "n", removed)
 	}
-	if copies > 0 {
-		n.Details = append(n.Details, v.Translate("twins.removed", "n", copies))
-	}
+	n.Details = append(n.Details, v.describeRemovedCompanions(o, list, remaining)...)
 	v.RedirectFlash(next, n)
 	return nil
 }

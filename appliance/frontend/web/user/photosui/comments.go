@@ -52,7 +52,7 @@ func (v *request) addSharingData(ph photos.Photo, b *photoViewerData) error {
 	b.Info = v.newPhotoInfo(ph, info)
 	b.CaptionText, b.ReadOnly = string(info.Props[photometa.CaptionProp]), !v.spaceFS.CanModify(info.Author)
 	selectionQuery := "?photos&space=" + url.QueryEscape(v.spaceName) + "&pick=" + url.QueryEscape(ph.Path)
-	if v.Albums != nil && (v.album == nil || v.album.UserPermission == circlestate.PermissionManage) {
+	if v.Albums != nil && ph.Visibility != photometa.Hidden && (v.album == nil || v.album.UserPermission == circlestate.PermissionManage) {
 		b.ShareURL = "/share" + selectionQuery
 	}
 	if v.album == nil {

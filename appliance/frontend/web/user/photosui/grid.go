@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/appliance/media/photometa"
 )
 
 // pageSize is the number of photos on one page.
@@ -28,8 +29,9 @@ type Grid struct {
 	Months                  []MonthGroup
 	YearLinks               []dateLink
 	NewerURL, OlderURL      string
-	AlbumsEnabled           bool                // albums are available
+	AlbumsEnabled           bool                // the photos can be shared and added to albums
 	MatchingAlbums          []filesui.AlbumLink // the albums that match the search
+	Section                 section
 }
 
 // dateLink is a navigation link to a year or a month.
@@ -62,7 +64,7 @@ func (v *request) handleGrid() error {
 // EmptyGrid returns the grid of the requesting user without any photos. It has all the data that
 // the header and the selection bar need.
 func (p *Pages) EmptyGrid(q *page.Request) Grid {
-	return Grid{Title: q.Translate("photos.title"), SpaceName: q.UserSession.LoginName, MaxSelectedPhotos: maxSelectedPhotos, AlbumsEnabled: p.Albums != nil}
+	return Grid{Title: q.Translate("photos.title"), SpaceName: q.UserSession.LoginName, MaxSelectedPhotos: maxSelectedPhotos, AlbumsEnabled: p.Albums != nil, Section: sections[photometa.Visible]}
 }
 
 // newGrid returns the page of the search results that params select.
@@ -70,6 +72,7 @@ func (v *request) newGrid(all *photos.Timeline, params url.Values) Grid {
 	o, filter := v.searchTimeline(all)
 	b := v.EmptyGrid(v.Request)
 	b.SpaceName, b.Query, b.IsEmpty, b.PhotoCount = v.spaceName, v.searchQuery, all.Len() == 0, o.Len()
+	b.Section, b.AlbumsEnabled = sections[v.visibility], b.AlbumsEnabled && v.visibility != photometa.Hidden
 	switch filter {
 	case photos.Filter{OnlyFavourites: true}:
 		b.Title, b.OnlyFavourites = v.Translate("photos.favourites"), true

@@ -33,7 +33,11 @@ func (p *Pages) LoadGridPage(q *page.Request, name string) (GridPage, error) {
 	}
 	v.searchQuery = normalizeQuery(q.R.URL.Query().Get("q"))
 	o, _ := v.searchTimeline(all)
-	from := pageOffset(o, q.R.URL.Query())
+	return v.newGridPage(o), nil
+}
+
+func (v *request) newGridPage(o *photos.Timeline) GridPage {
+	from := pageOffset(o, v.R.URL.Query())
 	to := min(from+pageSize, o.Len())
 	r := GridPage{PhotoCount: o.Len(), Months: v.groupByMonth(o, from, to)}
 	if from > 0 {
@@ -42,20 +46,7 @@ func (p *Pages) LoadGridPage(q *page.Request, name string) (GridPage, error) {
 	if to < o.Len() {
 		r.OlderPageQuery = v.withQuery("", "from", photoCursor(o.At(to)))
 	}
-	return r, nil
-}
-
-// PathsWithCompanions returns the paths of all files that belong to the photos at paths: each
-// photo, its live video and its raw file. Photos that no longer exist are skipped.
-func PathsWithCompanions(o *photos.Timeline, paths []string) (all []string) {
-	for _, ph := range selectedPhotos(o, paths) {
-		for _, path := range []string{ph.Path, ph.LiveVideoPath, ph.RawPath} {
-			if path != "" {
-				all = append(all, path)
-			}
-		}
-	}
-	return all
+	return r
 }
 
 // ThumbnailUploadURLFunc returns a function for [filesui.UploadTarget.ThumbnailUploadURL] for

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
@@ -41,7 +42,7 @@ func (v *request) handleFullScreenImage() error {
 	switch {
 	case err == nil:
 		return v.writeImage("image/jpeg", jpeg, true)
-	case errors.Is(err, photos.ErrNoThumbnail) && v.isBrowserImage():
+	case (errors.Is(err, photos.ErrNoThumbnail) || errors.Is(err, thumbnail.ErrRetryLater)) && v.isBrowserImage():
 		v.Redirect(v.fileURL("/get", v.path))
 		return nil
 	}
@@ -53,6 +54,17 @@ func (v *request) handleFullScreenImage() error {
 func (v *request) isBrowserImage() bool {
 	k, err := v.sniffFileType()
 	return err == nil && k.Category == filetype.Image && k.CanDisplayInline()
+}
+
+// isAnimatedWebP reports whether ph has the animation flag of the extended WebP format (RFC 9649,
+// section 2.7). A generated image would show only its first frame.
+func (v *request) isAnimatedWebP(ph photos.Photo) bool {
+	if filetype.FormatOf(ph.Path).MediaType != "image/webp" {
+		return false
+	}
+	const flagsOffset, animationFlag = 20, 0x02
+	head, _ := v.readHead(ph.Path) // on error, the generated image is shown
+	return len(head) > flagsOffset && string(head[8:16]) == "WEBPVP8X" && head[flagsOffset]&animationFlag != 0
 }
 
 // isUndisplayable reports whether neither a box nor a browser can display ph. A photo that no box
@@ -67,13 +79,17 @@ func (v *request) isUndisplayable(ph photos.Photo) bool {
 }
 
 func (v *request) sniffFileType() (filetype.Type, error) {
-	file, err := v.spaceFS.Open(v.R.Context(), v.path)
+	head, err := v.readHead(v.path)
+	return filetype.Detect("", head), err
+}
+
+func (v *request) readHead(path string) ([]byte, error) {
+	file, err := v.spaceFS.Open(v.R.Context(), path)
 	if err != nil {
-		return filetype.Type{}, err
+		return nil, err
 	}
 	defer file.Close()
-	head, err := io.ReadAll(io.LimitReader(file, filetype.SniffLen))
-	return filetype.Detect("", head), err
+	return io.ReadAll(io.LimitReader(file, filetype.SniffLen))
 }
 
 // writeImage writes an image response. The browser may cache the image only if final is true,

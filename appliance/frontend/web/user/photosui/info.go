@@ -25,6 +25,31 @@ type photoInfo struct {
 	Coordinates      string     // empty if the photo has no location
 	Camera           searchLink // empty if the camera is unknown
 	ImportedAlbums   []searchLink
+	DateSourceText   string
+	Companions       []companionLink
+}
+
+// dateSourceKey returns the key of the message that says where a date comes from.
+func dateSourceKey(source photometa.DateSource) string {
+	switch source {
+	case photometa.DateSetByUser:
+		return "photo.date.from.user"
+	case photometa.DateFromSidecar, photometa.DateFromSidecarDay:
+		return "photo.date.from.sidecar"
+	case photometa.DateFromCapture:
+		return "photo.date.from.capture"
+	case photometa.DateFromCaptureDay, photometa.DateFromCaptureYear:
+		return "photo.date.from.partial"
+	case photometa.DateFromNameTime:
+		return "photo.date.from.name"
+	case photometa.DateFromNameDay:
+		return "photo.date.from.name-day"
+	case photometa.DateFromResetClock:
+		return "photo.date.from.reset"
+	case photometa.DateFromLastEdit:
+		return "photo.date.from.edit"
+	}
+	return "photo.date.from.file"
 }
 
 // rejectedCaption is the text of a caption that was not accepted. It is kept so that the form can
@@ -37,6 +62,7 @@ func (v *request) newPhotoInfo(ph photos.Photo, file space.Info) photoInfo {
 	b := photoInfo{
 		IsExpanded: params.Has("info"), CaptionDraft: cmp.Or(string(draft), string(file.Props[photometa.CaptionProp])), MaxCaptionLength: photos.MaxCaptionBytes,
 		Camera: v.searchLinkInSpace(v.Library.CameraName(v.R.Context(), v.spaceFS, ph)), Coordinates: formatCoordinates(ph.Location),
+		DateSourceText: v.Translate(dateSourceKey(ph.DateSource)),
 	}
 	for _, title := range timeline.ImportedAlbums(file) {
 		b.ImportedAlbums = append(b.ImportedAlbums, v.searchLinkInSpace(title))
@@ -55,7 +81,9 @@ func (v *request) newPhotoInfo(ph photos.Photo, file space.Info) photoInfo {
 // searchLinkInSpace returns a link that searches the album or the library that is being viewed.
 func (v *request) searchLinkInSpace(query string) searchLink {
 	link := newSearchLink(query)
-	link.URL = v.gridURL() + strings.TrimPrefix(link.URL, "/photos")
+	if v.album != nil {
+		link.URL = v.gridURL() + strings.TrimPrefix(link.URL, "/photos")
+	}
 	return link
 }
 

@@ -1,6 +1,6 @@
 // Package photosui serves the photo pages: a grid of all photos by month, a full-screen viewer,
-// uploads, and the list of duplicates. Package web authenticates the user before these handlers
-// run.
+// the Archive and Hidden sections, uploads, and the list of duplicates. Package web authenticates
+// the user before these handlers run.
 //
 // Any other page can show photos in the same grid. Its handler calls [Pages.LoadSummary]. Its
 // template includes "photo-needs" once, followed by any of these:
@@ -22,6 +22,8 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
 )
 
 // Templates holds the HTML templates of the photo pages.
@@ -43,6 +45,9 @@ type Pages struct {
 	// RenderFirstPage renders the first page of all of a user's photos, which is also the home page.
 	// Package web sets it. If it is nil, that page looks like all others.
 	RenderFirstPage func(*page.Request, PhotoSummary) error
+	// OnVisibilityChange is called after a user has moved photos into or out of Archive or Hidden.
+	// Package web sets it to drop its cached home page. It may be nil.
+	OnVisibilityChange func(ident.AccountID)
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -53,12 +58,18 @@ func (p *Pages) Routes() page.Routes {
 		"POST /photos/several":   p.handler((*request).handleBulkAction),
 		"GET /photos/duplicates": p.handler((*request).handleDuplicates),
 
+		"GET /photos/archive":        p.sectionHandler(photometa.Archived, (*request).renderSection),
+		"GET /photos/archive/select": p.sectionHandler(photometa.Archived, (*request).renderSectionPicker),
+		"GET /photos/hidden":         p.sectionHandler(photometa.Hidden, (*request).renderSection),
+		"GET /photos/hidden/select":  p.sectionHandler(photometa.Hidden, (*request).renderSectionPicker),
+
 		"GET /photo/{space}/{path...}":      p.handler((*request).handlePhoto),
 		"POST /photo/{space}/{path...}":     p.handler((*request).handlePhotoAction),
 		"GET /live/photo/{space}/{path...}": p.handler((*request).handleLiveDiscussion),
 		"GET /print/{space}/{path...}":      p.handler((*request).handleThumbnail),
 		"POST /print/{space}/{path...}":     p.handler((*request).handleThumbnailUpload),
 		"GET /screen/{space}/{path...}":     p.handler((*request).handleFullScreenImage),
+		"GET /motion/{space}/{path...}":     p.handler((*request).handleEmbeddedVideo),
 
 		"POST /photos/add":           func(q *page.Request) error { return p.FilePages.ReceiveFormUpload(q, newPhotoUploadTarget(q)) },
 		"POST /photos/add/{path...}": func(q *page.Request) error { return p.FilePages.BeginUpload(q, newPhotoUploadTarget(q)) },
@@ -75,8 +86,9 @@ type request struct {
 	spaceName   string
 	path        string // a cleaned path
 	spaceFS     *space.FS
-	album       *album.Album // nil for the user's own photos
-	searchQuery string       // the search query, which links preserve
+	album       *album.Album         // nil for the user's own photos
+	searchQuery string               // the search query, which links preserve
+	visibility  photometa.Visibility // the section that the request concerns
 }
 
 func (p *Pages) handler(fn func(*request) error) page.Handler {
@@ -102,16 +114,21 @@ func (p *Pages) newRequest(q *page.Request, name string) (*request, error) {
 	return &request{Pages: p, Request: q, spaceName: name, spaceFS: fs, album: a}, err
 }
 
-// gridURL returns the URL of the page that shows all photos of the space.
+// gridURL returns the URL of the page that shows all photos of the album or section.
 func (v *request) gridURL() string {
 	if v.album != nil {
 		return "/albums/" + v.spaceName
 	}
-	return "/photos"
+	return sections[v.visibility].URL
 }
 
+// loadTimeline returns the photos of the current section.
 func (v *request) loadTimeline() (*photos.Timeline, error) {
-	return v.Library.LoadTimeline(v.R.Context(), v.spaceFS)
+	all, err := v.Library.LoadTimeline(v.R.Context(), v.spaceFS)
+	if err != nil {
+		return nil, err
+	}
+	return all.Section(v.visibility), nil
 }
 
 // fileURL returns the URL of a cleaned path under a route, such as "/photo".

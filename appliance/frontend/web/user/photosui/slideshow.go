@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/photos"
+	"redhen/appliance/media/photometa"
 )
 
 // How long a slideshow shows a photo, and how long it plays a video at most.
@@ -24,9 +25,10 @@ func (v *request) slideshowURL(ph photos.Photo) string {
 }
 
 // addSlideshow fills in the fields of b that start or continue a slideshow at index i. A slideshow
-// moves to older photos and starts again after the oldest. It needs at least two photos.
+// moves to older photos and starts again after the oldest. It needs at least two photos. Archive and
+// Hidden have no slideshow.
 func (v *request) addSlideshow(o *photos.Timeline, i int, b *photoViewerData) {
-	if o.Len() < 2 {
+	if o.Len() < 2 || v.visibility != photometa.Visible {
 		return
 	}
 	if b.SlideshowURL = v.slideshowURL(o.At(i)); !v.R.URL.Query().Has("slideshow") {

@@ -101,7 +101,7 @@ func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 	_, name := space.Split(ph.Path)
 	s := Tile{
 		ID: "p" + ph.VersionTag, URL: v.withQuery(v.fileURL("/photo", ph.Path)), ThumbnailURL: v.fileURL("/print", ph.Path) + "?v=" + ph.VersionTag,
-		Alt: dateText + ", " + collation.DisplayName(name), AspectClass: nearestAspectClass(ph.Width, ph.Height), IsVideo: ph.IsVideo, IsLivePhoto: ph.LiveVideoPath != "", IsFavourite: ph.Favourite && v.album == nil,
+		Alt: dateText + ", " + collation.DisplayName(name), AspectClass: nearestAspectClass(ph.Width, ph.Height), IsVideo: ph.IsVideo, IsLivePhoto: ph.IsLive(), IsFavourite: ph.Favourite && v.album == nil,
 		ThumbnailPending: !ph.HasThumbnail && !ph.ThumbnailUnavailable, Path: ph.Path,
 	}
 	switch {
@@ -113,7 +113,7 @@ func (v *request) newTile(ph photos.Photo, dateText string) Tile {
 	if s.IsFavourite {
 		s.Alt = v.Translate("photos.favourite") + ", " + s.Alt
 	}
-	if !ph.HasThumbnail && !v.spaceFS.ReadOnly() && needsBrowserThumbnail(name) {
+	if !ph.HasThumbnail && !ph.IsUnplayable && !v.spaceFS.ReadOnly() && needsBrowserThumbnail(name) {
 		s.BrowserThumbnailSourceURL = v.fileURL("/get", ph.Path)
 	}
 	return s

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/feature/photos/places"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/filesui"
@@ -57,7 +58,7 @@ func captureTime(ctx context.Context, fs *space.FS, name string, c manifest.Cont
 	case meta.TakenAt.IsZero():
 		return modified
 	case meta.TakenAtIsUTC:
-		return meta.TakenAt.In(modified.Location())
+		return places.LocalTime(meta.TakenAt, meta.Location.Latitude, meta.Location.Longitude, modified.Location())
 	}
 	return meta.TakenAt
 }

@@ -33,9 +33,12 @@ type photoViewerData struct {
 	Discussion                                   *discussionData // nil outside of albums
 	Info                                         photoInfo
 	CanRotate, IsRotated                         bool
-	NextQuarterTurns                             int    // the rotation after the next tap on Rotate
-	SlideshowURL                                 string // starts a slideshow; empty if there is no other photo
-	Slide                                        *slide // nil unless a slideshow is running
+	NextQuarterTurns                             int     // the rotation after the next tap on Rotate
+	SlideshowURL                                 string  // starts a slideshow; empty if there is no other photo
+	Slide                                        *slide  // nil unless a slideshow is running
+	Section                                      section // zero unless the photo is in the user's own space
+	UneditedPageURL                              string  // the page that shows the original of an edited photo
+	ShowsUnedited                                bool    // this is that page
 }
 
 // adjacentPhoto holds the page URL and the image URL of the previous or next photo.
@@ -43,7 +46,7 @@ type adjacentPhoto struct{ URL, ImageURL string }
 
 // findPhoto returns the timeline of the photos that match the current search, and the index of the
 // requested photo in it. If that photo does not match the search, findPhoto clears the search and
-// returns the timeline of all photos.
+// returns all photos of its section, which becomes the section of the request.
 func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
 	all, err := v.loadTimeline()
 	if err != nil {
@@ -54,6 +57,10 @@ func (v *request) findPhoto() (o *photos.Timeline, i int, err error) {
 		return o, i, nil
 	}
 	v.searchQuery = ""
+	if v.isOwnSpace() {
+		v.visibility = all.VisibilityOf(v.path)
+		all = all.Section(v.visibility)
+	}
 	if i, ok := all.IndexOf(v.path); ok {
 		return all, i, nil
 	}
@@ -79,10 +86,17 @@ func (v *request) handlePhoto() error {
 	b.IsUndisplayable = v.isUndisplayable(o.At(i))
 	b.NewerPhoto, b.OlderPhoto = v.adjacentPhotoAt(o, i-1), v.adjacentPhotoAt(o, i+1)
 	b.CanRotate, b.IsRotated, b.NextQuarterTurns = canRotate(o.At(i)) && !b.IsUndisplayable, o.At(i).Rotation.QuarterTurns() != 0, (o.At(i).Rotation + 1).QuarterTurns()
+	if v.isAnimatedWebP(o.At(i)) {
+		b.FullScreenURL, b.PlaceholderURL, b.CanRotate = b.OriginalURL, "", false
+	}
 	v.addSlideshow(o, i, &b)
+	if err := v.addEditData(o.At(i), &b); err != nil {
+		return err
+	}
 	if err := v.addSharingData(o.At(i), &b); err != nil {
 		return err
 	}
+	b.Info.Companions = v.companionLinks(o, o.At(i))
 	return v.Render("photo", page.Page{Title: b.DateText, ActiveTab: "photos", Body: b, IsWide: true, ExtraStylesheet: "gallery.css"})
 }
 
@@ -92,7 +106,7 @@ func (v *request) newViewerData(ph photos.Photo) photoViewerData {
 	day := v.Translator.FormatLongDate(ph.TakenAt)
 	b := photoViewerData{
 		Tile: v.newTile(ph, day), TakenAt: ph.TakenAt, DateText: day, FileName: collation.DisplayName(name), FolderPath: v.displayPath(dir), MetadataText: v.metadataText(ph),
-		OriginalURL: v.fileURL("/get", ph.Path), FolderURL: v.fileURL("/files", dir) + "?at=" + url.QueryEscape(name), FullScreenURL: v.fullScreenURL(ph), IsPlayable: ph.IsVideo && k.CanDisplayInline(),
+		OriginalURL: v.fileURL("/get", ph.Path), FolderURL: v.fileURL("/files", dir) + "?at=" + url.QueryEscape(name), FullScreenURL: v.fullScreenURL(ph), IsPlayable: ph.IsVideo && k.CanDisplayInline() && !ph.IsUnplayable,
 	}
 	if v.album != nil && dir != "/" {
 		b.FolderPath = v.album.Title + " / " + b.FolderPath
@@ -103,6 +117,11 @@ func (v *request) newViewerData(ph photos.Photo) photoViewerData {
 	}
 	if ph.LiveVideoPath != "" {
 		b.LiveVideoURL = v.fileURL("/get", ph.LiveVideoPath)
+	} else if ph.HasEmbeddedVideo {
+		b.LiveVideoURL = v.fileURL("/motion", ph.Path)
+	}
+	if v.isOwnSpace() {
+		b.Section = sections[v.visibility]
 	}
 	return b
 }
@@ -155,7 +174,7 @@ func (v *request) metadataText(ph photos.Photo) string {
 }
 
 // handlePhotoAction handles the forms of the photo viewer: like, comment, set the date or the
-// caption, rotate, and remove.
+// caption, rotate, archive, hide, and remove.
 func (v *request) handlePhotoAction() error {
 	f, err := v.ParseForm()
 	if err != nil {
@@ -167,6 +186,9 @@ func (v *request) handlePhotoAction() error {
 	}
 	ph := o.At(i)
 	photoURL := v.withQuery(v.fileURL("/photo", ph.Path))
+	if move, ok := v.findMove(f.Get("what")); ok {
+		return v.movePhotos([]photos.Photo{ph}, move, v.urlAfterRemoval(o, i), photoURL)
+	}
 	switch action := f.Get("what"); {
 	case v.album != nil && (action == "like" || action == "say" || action == "unsay"):
 		return v.applyReaction(ph, f)
