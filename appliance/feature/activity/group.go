@@ -86,7 +86,7 @@ func (b *groupBuilder) add(e album.Event) {
 func arePartsOfSamePhoto(a, b string) bool {
 	kindA, kindB := photometa.KindOf(a), photometa.KindOf(b)
 	return kindA != kindB && kindA != photometa.NotMedia && kindB != photometa.NotMedia &&
-		strings.EqualFold(strings.TrimSuffix(a, path.Ext(a)), strings.TrimSuffix(b, path.Ext(b)))
+		path.Dir(a) == path.Dir(b) && photometa.Stem(path.Base(a)) == photometa.Stem(path.Base(b))
 }
 
 // albumActivity is the immutable activity of one album, for all its members.

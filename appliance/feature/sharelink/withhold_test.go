@@ -74,7 +74,8 @@ func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 			var events string
 			c.must(c.oak.Albums().EventSource(shared.Identity().Shard).ForEach(ctx, func(e album.Event) { events += e.FilePath }))
 			for place, text := range map[string]string{
-				"activity": events, "album": ada.Get("/albums/" + c.albumName).Body, "album link": visitor.Get(albumLink.publicURL).Body, "search": ada.Get("/files/ada?q=priv").Body,
+				"album download": ada.Get("/zip/" + c.albumName + "/").Body, "activity": events,
+				"album": ada.Get("/albums/" + c.albumName).Body, "album link": visitor.Get(albumLink.publicURL).Body, "search": ada.Get("/files/ada?q=priv").Body,
 			} {
 				if strings.Contains(text, "private.jpg") != want {
 					c.t.Errorf("%s mentions the photo: %t, want %t", place, !want, want)

@@ -128,6 +128,9 @@ func (z *zipArchiver) listFolder(ctx context.Context, dir space.Info) (list []sp
 	if err != nil {
 		z.recordMissing(dir, err)
 	}
+	if z.album != nil && !z.album.IsSharedFolder {
+		return withoutHiddenPhotos(list)
+	}
 	return list
 }
 
