@@ -199,6 +199,8 @@ func (fi *factIndex) addReplica(s *status.Space, m raftnode.MemberStatus) {
 		return // the replica's box has left the circle, so the replica is about to be removed
 	}
 	house := fi.houseName(b.HouseID)
+	// A box knows that it lacks chunks before its leader does.
+	m.HasMissingChunks = m.HasMissingChunks || fi.shardStatus(m.Box, s.ID).HasMissingChunks
 	switch {
 	case m.Online && m.IsComplete():
 		s.CompleteCopies++

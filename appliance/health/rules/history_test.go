@@ -173,6 +173,16 @@ func TestSummary_DiscountsRolledBackAndDivergedReplicas(t *testing.T) {
 	}
 }
 
+func TestReport_BelievesBoxThatLacksChunksOverItsLeader(t *testing.T) {
+	for _, lacksChunks := range []bool{false, true} {
+		f := healthtest.HealthyFacts(3)
+		f.BoxStatuses[1].Shards = []raftnode.ShardStatus{{Shard: healthtest.AdaShard, HasMissingChunks: lacksChunks}}
+		if r := rules.BuildReport(f); r.IsFullyReplicated() == lacksChunks {
+			t.Errorf("a box lacks chunks: %t; spaces: %+v", lacksChunks, r.Spaces)
+		}
+	}
+}
+
 // ignoredByPeerFacts returns the facts of two houses in which the other box is running but ignores
 // this one.
 func ignoredByPeerFacts() rules.Facts {
