@@ -166,15 +166,26 @@ func (c *testCircle) statusReport(i int) status.Report {
 	return r
 }
 
-// waitUntilReplicated waits until box i reports that every house has a complete copy of every
-// space.
-func (c *testCircle) waitUntilReplicated(i int) status.Report {
+// waitUntilReplicated waits until every box has applied all writes of the test user and has their
+// content. It starts with box i. One report is not enough: a replica counts as complete once its log
+// has every entry, and it learns only when it applies an entry that it lacks the content.
+func (c *testCircle) waitUntilReplicated(i int) {
 	c.t.Helper()
-	return c.waitForStatus(i, "everything is safe", func(r status.Report) bool {
-		complete := !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return !s.IsComplete() })
-		return complete && len(r.Houses) == len(c.boxes) && len(r.Spaces) == len(c.boxes)+2 &&
-			(r.IsFullyReplicated() || len(c.boxes) == 1)
-	})
+	c.waitForStatus(i, "everything is replicated", c.isReplicated)
+	for j := range c.boxes {
+		c.waitUntilBoxesAgree(i, j)
+	}
+	for j := range c.boxes {
+		c.waitUntilBoxesAgree(i, j) // box i may have advanced since it was last compared with box j
+		c.waitForStatus(j, "everything is replicated", c.isReplicated)
+	}
+}
+
+// isReplicated reports whether every house has a complete copy of every space according to r.
+func (c *testCircle) isReplicated(r status.Report) bool {
+	complete := !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return !s.IsComplete() })
+	return complete && len(r.Houses) == len(c.boxes) && len(r.Spaces) == len(c.boxes)+2 &&
+		(r.IsFullyReplicated() || len(c.boxes) == 1)
 }
 
 // waitForStatus waits until the status report of box i satisfies cond.

@@ -58,6 +58,7 @@ func TestCrash_OfReceivingBoxDuringUpload(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
 	before := c.putFile(1, "kept before.bin", 1, 3<<20)
+	c.waitUntilReplicated(1)
 	up := c.startPausedUpload(0, "film.mkv", 2)
 	<-up.halfSent
 	c.boxes[0].Kill()
