@@ -56,7 +56,7 @@ func (r *startReporter) format(now startProgress, previous startStage, shortStar
 	lines = append(lines, "",
 		fmt.Sprintf("Release: %s (number %d, image %s)", cmp.Or(release.ReleaseName, "unknown"), release.ReleaseNumber, release.Board),
 		"Slot: "+string((&bootState{rootFS: r.rootFS}).runningSlot()),
-		fmt.Sprintf("Board: %s (%s), %d processors", cmp.Or(hardware.Model, "unknown"), hardware.BoardKind, hardware.NumCPU),
+		fmt.Sprintf("Board: %s (%s), processor cores: %d", cmp.Or(hardware.Model, "unknown"), hardware.BoardKind, hardware.NumCPU),
 		fmt.Sprintf("Memory: %d MiB, %d MiB available", hardware.TotalMemory>>20, hardware.AvailableMemory>>20),
 	)
 	return strings.Join(slices.Concat(lines, r.diskLines(hardware.Disks), r.networkLines(), r.kernelLines(hardware.SerialNumbers())), "\n") + "\n"

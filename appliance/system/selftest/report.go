@@ -128,13 +128,17 @@ func (r Report) ProblemCount() (n int) {
 	return n
 }
 
-// Summary says in one sentence which part is being checked, or how many problems were found.
+// Summary says in one sentence which part is being checked, how many problems were found, or that
+// the test was interrupted.
 func (r Report) Summary(tr *i18n.Translator) string {
 	if i := slices.IndexFunc(Parts(), func(p Part) bool { return r.resultOf(p).Verdict == "" }); r.Running && i >= 0 {
 		return tr.Translate("selftest.running", "part", Parts()[i].Title(tr))
 	}
 	if n := r.ProblemCount(); n > 0 {
 		return tr.Translate("selftest.problems", "n", n)
+	}
+	if slices.ContainsFunc(r.Results, func(result Result) bool { return result.MessageKey == "selftest.skip.stopped" }) {
+		return tr.Translate("selftest.skip.stopped")
 	}
 	return tr.Translate("selftest.no-problems")
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
 )
@@ -159,6 +160,10 @@ func TestRun_ShutdownIsNoProblem(t *testing.T) {
 		defer cancel()
 		b.must(b.tester.Run(ctx))
 		b.startProgram()
-		b.checkResults(b.runUntilSettled(), map[Part]string{PartDisk: "skip.stopped", PartWatchdog: "skip.stopped"})
+		report := b.runUntilSettled()
+		b.checkResults(report, map[Part]string{PartDisk: "skip.stopped", PartWatchdog: "skip.stopped"})
+		if got, want := report.Summary(i18n.English()), "The test was interrupted."; got != want {
+			b.t.Errorf("summary %q, want %q", got, want)
+		}
 	})
 }
