@@ -3,6 +3,7 @@
 package vmtest
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,7 +21,7 @@ import (
 // power.
 func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
-	disk := buildDebianDisk(t)
+	disk := buildDebianDisk(t, "/root/redhen install", nil, func(string) {})
 	houses := newHouses(t, 2)
 	mill, weir := houses[0], houses[1]
 
@@ -31,10 +32,7 @@ func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
 	anna.waitForPublicAddr(mill)
 	putFile(t, imageBox, "before.txt", "written before there was a second house")
 
-	installedBox := startMachine(t, Config{
-		Board: layout.AMD64, DiskImagePath: disk, Dir: dirWithMonolithicKernel(t), HouseNetwork: weir, DirectBoot: true,
-		ExtraKernelParams: "root=/dev/vda rootfstype=ext4 rw init=/lib/systemd/systemd net.ifnames=0",
-	})
+	installedBox := startDebian(t, disk, weir)
 	waitForPage(t, installedBox, "/", "Hello")
 	clara := newUser(t, installedBox, "clara", testPassword)
 	clara.submitJoinForm(anna.createInvite(), "The Weir", "weir")
@@ -61,6 +59,15 @@ func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
 	checkFile(t, installedBox, "dark.txt", "written while the other house is dark")
 }
 
+// startDebian boots a disk from buildDebianDisk. The house may be nil.
+func startDebian(t *testing.T, disk string, house *House) *Machine {
+	t.Helper()
+	return startMachine(t, Config{
+		Board: layout.AMD64, DiskImagePath: disk, Dir: dirWithMonolithicKernel(t), HouseNetwork: house, DirectBoot: true,
+		ExtraKernelParams: "root=/dev/vda rootfstype=ext4 rw init=/lib/systemd/systemd net.ifnames=0",
+	})
+}
+
 // dirWithMonolithicKernel returns a directory that contains gokrazy's kernel for PCs, which boots
 // Debian without an initramfs or modules.
 func dirWithMonolithicKernel(t *testing.T) (dir string) {
@@ -76,9 +83,9 @@ func dirWithMonolithicKernel(t *testing.T) (dir string) {
 	return dir
 }
 
-// buildDebianDisk returns a disk image of a Debian system that runs "redhen install" at its first
-// boot.
-func buildDebianDisk(t *testing.T) (disk string) {
+// buildDebianDisk returns a disk image of a Debian system that has the program at /root/redhen, and
+// that runs command at boot until redhen is installed. customize may change the system's files.
+func buildDebianDisk(t *testing.T, command string, packages []string, customize func(root string)) (disk string) {
 	t.Helper()
 	for _, tool := range []string{"debootstrap", "mke2fs"} {
 		if _, err := exec.LookPath(tool); err != nil || os.Geteuid() != 0 {
@@ -86,22 +93,30 @@ func buildDebianDisk(t *testing.T) (disk string) {
 		}
 	}
 	root, disk := filepath.Join(t.TempDir(), "root"), filepath.Join(t.TempDir(), "disk")
-	mustRun(t, exec.Command("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,udev", "bookworm", root))
+	mustRun(t, exec.Command("debootstrap", "--variant=minbase", "--include="+strings.Join(append(packages, "systemd,systemd-sysv,dbus,udev"), ","), "bookworm", root))
 	if _, err := selfupdate.ExtractExecutable(imagePath(t, layout.AMD64)+".root", filepath.Join(root, "root/redhen")); err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string]string{
+	writeFiles(t, root, map[string]string{
 		"etc/systemd/network/eth0.network":  "[Match]\nName=eth0\n[Network]\nDHCP=yes\n",
-		"etc/systemd/system/person.service": "[Unit]\nConditionPathExists=!/usr/local/bin/redhen\nWants=network-online.target\nAfter=network-online.target\n[Service]\nType=oneshot\nExecStart=/root/redhen install\nStandardOutput=journal+console\n",
-	} {
-		if err := os.WriteFile(filepath.Join(root, name), []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
+		"etc/systemd/system/person.service": "[Unit]\nConditionPathExists=!/usr/local/bin/redhen\nWants=network-online.target\nAfter=network-online.target\n[Service]\nExecStart=" + command + "\nStandardOutput=journal+console\n",
+	})
+	customize(root)
 	mustRun(t, exec.Command("chroot", root, "systemctl", "enable", "systemd-networkd", "systemd-networkd-wait-online"))
 	mustRun(t, exec.Command("chroot", root, "systemctl", "add-wants", "multi-user.target", "person.service"))
 	mustRun(t, exec.Command("mke2fs", "-q", "-t", "ext4", "-d", root, disk, "2G"))
 	return disk
+}
+
+// writeFiles writes texts to the given paths below root.
+func writeFiles(t *testing.T, root string, texts map[string]string) {
+	t.Helper()
+	for name, text := range texts {
+		path := filepath.Join(root, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 // mustRun runs cmd and fails the test if it fails.
