@@ -176,7 +176,7 @@ func TestPublicName_IsHandedOutOnlyOnceVerified(t *testing.T) {
 			check(path, body, "hens.example.org", isVerified)
 			check(path, body, "https://hens.example.org:8443", isVerified)
 		}
-		for path, warning := range map[string]string{"/": "At home only", "/invite/person": "Without remote access"} {
+		for path, warning := range map[string]string{"/": "No remote access", "/invite/person": "Without remote access"} {
 			body, _ := b.Get(path)
 			check(path, body, warning, !isVerified)
 		}

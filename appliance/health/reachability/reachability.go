@@ -84,7 +84,10 @@ func Rows(tr *i18n.Translator, r domain.Reachability, now time.Time) (rows []Row
 		if h.Offline {
 			row.Name = tr.Translate("reach.offline", "name", h.Name)
 		} else {
-			row.Checks = []Check{check("IPv4", h.IPv4), check("IPv6", h.IPv6), check(tr.Translate("reach.own-wifi"), domain.Check{Result: h.OwnWiFi})}
+			row.Checks = []Check{check("IPv4", h.IPv4), check("IPv6", h.IPv6)}
+			if h.OwnWiFi == domain.Reachable || h.OwnWiFi == domain.Unreachable { // checked only where a port is open
+				row.Checks = append(row.Checks, check(tr.Translate("reach.own-wifi"), domain.Check{Result: h.OwnWiFi}))
+			}
 		}
 		if hasWorkingRelay && !h.Offline && row.Action == "" && h.IPv4.Result == domain.Unreachable {
 			row.Action = tr.Translate("reach.do.nothing")

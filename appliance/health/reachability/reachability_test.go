@@ -37,13 +37,18 @@ func TestRows_NameTheWitnessAndOneAction(t *testing.T) {
 	closed := domain.Check{Result: domain.Unreachable, By: "Oak Street", At: now}
 	got := Rows(i18n.English(), domain.Reachability{Port: 8443, Houses: []domain.HouseReachability{
 		{Name: "Mill Lane", IPv4: closed, IPv6: domain.Check{Result: domain.NoAddress}, Action: domain.ActionForwardPort},
+		{Name: "Elm Road", OwnWiFi: domain.Reachable},
 		{Name: "Hill Farm", Offline: true, IPv4: domain.Check{Result: domain.Reachable}},
 	}}, now)
 	want := []Row{
 		{Name: "Mill Lane", Action: "In the router’s settings, turn on UPnP or forward TCP port 8443 to the box.", Checks: []Check{
 			{"IPv4", domain.Unreachable, "Not reachable", "checked by Oak Street, 14:02"},
 			{"IPv6", domain.NoAddress, "No public address", ""},
-			{"Own Wi-Fi", "", "Not checked", ""},
+		}},
+		{Name: "Elm Road", Checks: []Check{
+			{"IPv4", "", "Not checked", ""},
+			{"IPv6", "", "Not checked", ""},
+			{"Own Wi-Fi", domain.Reachable, "Reachable", ""},
 		}},
 		{Name: "Hill Farm (offline)"},
 	}
