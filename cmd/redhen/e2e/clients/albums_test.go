@@ -286,10 +286,13 @@ func (c *testCircle) checkHundredAlbums(t testing.TB) {
 	l := c.newLaptop(t, "nextcloudcmd", 1, "")
 	l.resetCookieJar()
 	l.syncUntilSuccess()
-	l.syncUntilSuccess() // sync again, because a newly created album changes once without any client write
-	if idle := l.mustSync(); idle.countPrefix("PROPFIND ") != 1 {
-		t.Errorf("a run without changes: %q", idle)
-	}
+	// A new album changes once without any client write, at a time that the test cannot predict.
+	c.eventually("a sync without changes lists only the top folder", func(context.Context) error {
+		if idle := l.mustSync(); idle.countPrefix("PROPFIND ") != 1 {
+			return fmt.Errorf("requests: %q", idle)
+		}
+		return nil
+	})
 	began := time.Now()
 	_, list := c.appRequest(t, 1, testUser, c.appPassword, "PROPFIND", "/remote.php/webdav/")
 	took, bytes := time.Since(began), 0
