@@ -9,7 +9,6 @@ import (
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/dav/davxml"
 	"redhen/appliance/frontend/nextcloud/mounts"
-	"redhen/appliance/frontend/nextcloud/syncguard"
 )
 
 // serveFiles serves the user's files. This package produces directory listings itself. All other
@@ -150,10 +149,10 @@ func (q *request) afterWrite(p string, a space.WriteResult) error {
 }
 
 // recordAppUpload sets [space.AppHasUploadedProp] on the root folder of the user's space, so that the
-// web interface can show that an app uploads files there. To avoid a lookup on every upload, the
+// web interface can show that a phone uploads files there. To avoid a lookup on every upload, the
 // box remembers the users for whom it has checked the property.
 func (q *request) recordAppUpload() {
-	if !q.isPhoneApp() && !syncguard.IsDesktopApp(q.r) {
+	if !q.isPhoneApp() {
 		return
 	}
 	if _, checked := q.accountsWithAppUploads.LoadOrStore(q.user.ID, true); checked {

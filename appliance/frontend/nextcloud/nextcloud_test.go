@@ -140,6 +140,7 @@ func TestPut_RecordsAppUploadInSpace(t *testing.T) {
 	}
 	w.newClient(androidAgent).expectStatus(201, "MKCOL", userFilesPath+"/Camera", "")
 	w.newClient("rclone/v1.60").expectStatus(201, "PUT", userFilesPath+"/a.jpg", "a")
+	w.newClient("Mozilla/5.0 (Linux) mirall/3.7.3").expectStatus(201, "PUT", userFilesPath+"/laptop.jpg", "a")
 	before := isMarked()
 	w.newClient(androidAgent).expectStatus(201, "PUT", userFilesPath+"/b.jpg", "b")
 	if before || !isMarked() {
