@@ -16,6 +16,8 @@ type Row struct {
 	Name   string
 	Checks []Check
 	Action string // the one thing to do, or why a failed check needs no action; may be empty
+	// IsCoveredByRelay reports that failed checks are no cause for alarm, because a relay works.
+	IsCoveredByRelay bool
 }
 
 // Check describes one way of reaching a house or relay.
@@ -91,6 +93,7 @@ func Rows(tr *i18n.Translator, r domain.Reachability, now time.Time) (rows []Row
 		}
 		if hasWorkingRelay && !h.Offline && row.Action == "" && h.IPv4.Result == domain.Unreachable {
 			row.Action = tr.Translate("reach.do.nothing")
+			row.IsCoveredByRelay = true
 		}
 		rows = append(rows, row)
 	}

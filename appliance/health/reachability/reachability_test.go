@@ -66,6 +66,9 @@ func TestRows_ExplainAClosedHouseOnlyWhileARelayWorks(t *testing.T) {
 			Houses: []domain.HouseReachability{{IPv4: domain.Check{Result: domain.Unreachable}}},
 			Relays: []domain.RelayReachability{{IPv4: domain.Check{Result: result}}},
 		}, time.Time{})
+		if got := rows[0].IsCoveredByRelay; got != (want != "") {
+			t.Errorf("relay %s: IsCoveredByRelay = %t", result, got)
+		}
 		if rows[0].Action != want {
 			t.Errorf("relay %s: got %q, want %q", result, rows[0].Action, want)
 		}
