@@ -21,7 +21,7 @@ import (
 // power.
 func TestInstalledBox_JoinsCircleAndUpdates(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
-	disk := buildDebianDisk(t, "/root/redhen install", nil, func(string) {})
+	disk := buildDebianDisk(t, "/root/redhen install", func(string) {})
 	houses := newHouses(t, 2)
 	mill, weir := houses[0], houses[1]
 
@@ -85,7 +85,7 @@ func dirWithMonolithicKernel(t *testing.T) (dir string) {
 
 // buildDebianDisk returns a disk image of a Debian system that has the program at /root/redhen, and
 // that runs command at boot until redhen is installed. customize may change the system's files.
-func buildDebianDisk(t *testing.T, command string, packages []string, customize func(root string)) (disk string) {
+func buildDebianDisk(t *testing.T, command string, customize func(root string)) (disk string) {
 	t.Helper()
 	for _, tool := range []string{"debootstrap", "mke2fs"} {
 		if _, err := exec.LookPath(tool); err != nil || os.Geteuid() != 0 {
@@ -93,7 +93,7 @@ func buildDebianDisk(t *testing.T, command string, packages []string, customize 
 		}
 	}
 	root, disk := filepath.Join(t.TempDir(), "root"), filepath.Join(t.TempDir(), "disk")
-	mustRun(t, exec.Command("debootstrap", "--variant=minbase", "--include="+strings.Join(append(packages, "systemd,systemd-sysv,dbus,udev"), ","), "bookworm", root))
+	mustRun(t, exec.Command("debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,udev", "bookworm", root))
 	if _, err := selfupdate.ExtractExecutable(imagePath(t, layout.AMD64)+".root", filepath.Join(root, "root/redhen")); err != nil {
 		t.Fatal(err)
 	}
@@ -123,6 +123,6 @@ func writeFiles(t *testing.T, root string, texts map[string]string) {
 func mustRun(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%.3000s", filepath.Base(cmd.Path), err, out)
+		t.Fatalf("%s: %v\n%s", filepath.Base(cmd.Path), err, out[max(0, len(out)-3000):])
 	}
 }

@@ -12,6 +12,13 @@ import (
 	"redhen/images/layout"
 )
 
+// installServerPackages uses apt, because debootstrap cannot install cloud-init's dependencies.
+// policy-rc.d keeps the packages from starting services on the host.
+const installServerPackages = `printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
+DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \
+	cloud-init curl busybox bind9-dnsutils systemd-resolved
+`
+
 // relayOperatorScript runs in the virtual machine. It offers the program for download, waits for
 // cloud-init, and prints what the relay answers. QEMU gives the machine the address 10.0.2.15.
 const relayOperatorScript = `busybox httpd -p 127.0.0.1:8000 -h /root
@@ -32,8 +39,8 @@ sleep infinity
 // systemd-resolved also uses port 53. The machine has no route to other hosts.
 func TestInstalledRelay_StartsFromCloudInit(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
-	packages := []string{"cloud-init", "curl", "busybox", "bind9-dnsutils", "systemd-resolved"}
-	disk := buildDebianDisk(t, "/bin/bash /root/operator.sh", packages, func(root string) {
+	disk := buildDebianDisk(t, "/bin/bash /root/operator.sh", func(root string) {
+		mustRun(t, exec.Command("chroot", root, "sh", "-ec", installServerPackages))
 		cmd := exec.Command(filepath.Join(root, "root/redhen"), "install", "--relay", "--zone", "eggs.example.org",
 			"--public-ip", "203.0.113.7", "--cloud-init", "--program", "http://127.0.0.1:8000/redhen")
 		cmd.Stderr = os.Stderr
