@@ -72,7 +72,8 @@ const initViewer = () => {
     video.onerror = video.onloadedmetadata = updatePlaybackError;
     updatePlaybackError();
   }
-  if (inViewer(".live") && !reducedMotion.matches && !("rotated" in stage.dataset)) playLivePhoto(false); // the video is not rotated
+  const differsFromVideo = "rotated" in stage.dataset || inViewer(".edit-toggle"); // the video may lack the rotation or the edit
+  if (inViewer(".live") && !reducedMotion.matches && !differsFromVideo) playLivePhoto(false);
   scheduleSlide(stage.dataset);
 };
 

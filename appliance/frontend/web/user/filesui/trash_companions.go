@@ -101,8 +101,9 @@ func (p pathRequest) selectCompanions(item space.TrashItem, nearby []space.Trash
 	})
 }
 
-// findTrashedDuplicates returns the paths of the candidates that have the size of item and either
-// its name or its first bytes. Only a box that stores the space can compare the bytes.
+// findTrashedDuplicates returns the paths of the candidates that have the size and the first bytes
+// of item. It compares names instead of bytes if this box does not store the space, and after
+// maxComparedDuplicates files.
 func (p pathRequest) findTrashedDuplicates(item space.TrashItem, candidates []space.TrashItem) (paths []string) {
 	prefix, compared := sync.OnceValue(func() []byte { return p.readTrashedPrefix(item) }), 0
 	for _, c := range candidates {
