@@ -62,6 +62,7 @@ type exportPartTracker struct {
 // exportPartSet records which parts of one multi-part export have been found.
 type exportPartSet struct {
 	folder, numberFormat string
+	isTakeout            bool
 	foundPartNumbers     map[int]bool
 	minPartCount         int // lower bound on the number of parts
 }
@@ -99,7 +100,7 @@ func (t *exportPartTracker) observeFile(file string) {
 // observePart records name if it is that of a part, and reports whether it is.
 func (t *exportPartTracker) observePart(folder, name string) bool {
 	if m := googlePartPattern.FindStringSubmatch(name); m != nil {
-		t.addPart(m[1], exportPartSet{folder: folder, numberFormat: "%03d"}, parsePartNumber(m[2]), 0)
+		t.addPart(m[1], exportPartSet{folder: folder, numberFormat: "%03d", isTakeout: true}, parsePartNumber(m[2]), 0)
 		return true
 	}
 	title, part, total, ok := parseApplePart(name)
@@ -121,6 +122,22 @@ func (t *exportPartTracker) addPart(name string, first exportPartSet, part, tota
 	}
 	e := t.exports[name]
 	e.foundPartNumbers[part], e.minPartCount = true, max(e.minPartCount, part, total)
+}
+
+// countTakeoutParts returns the number of Google Takeout parts that were found, including large
+// videos that continue the numbering of the zip files.
+func (t *exportPartTracker) countTakeoutParts() (count int) {
+	for _, e := range t.exports {
+		if !e.isTakeout {
+			continue
+		}
+		for part := 1; part <= e.minPartCount || t.videoParts[videoPartKey{e.folder, part}]; part++ {
+			if e.foundPartNumbers[part] || t.videoParts[videoPartKey{e.folder, part}] {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 // missingParts returns the number of missing parts and a comma-separated list of the first few part

@@ -222,6 +222,9 @@ type Stats struct {
 	// missing. MissingPartNumbers lists the first few of their numbers.
 	MissingPartCount   int    `json:"missing,omitempty"`
 	MissingPartNumbers string `json:"missingNames,omitempty"`
+	// TakeoutPartCount counts the parts of Google Takeout exports that were found. Their names do not
+	// give the total, so only the user can confirm that the last part is among them.
+	TakeoutPartCount int `json:"takeoutParts,omitempty"`
 	// MissingSidecarCount counts the photos of a Google Takeout export that have no sidecar (metadata
 	// file), and OrphanSidecarCount counts the sidecars that have no photo. If the last zip file of an
 	// export is missing, the numbering has no gap, so these counts are the only sign of it.

@@ -130,15 +130,19 @@ func IsSingleHouse(r status.Report) bool { return len(r.Houses) < 2 }
 // were imported. The argument replicated is true if a second house has everything that was
 // imported.
 func (s Stats) SourceEraseAdvice(tr *i18n.Translator, replicated bool) string {
+	key := "bring.erase"
 	switch {
 	case s.UnreadableCount > 0 || s.HasWork() || s.IsExportIncomplete():
 		return tr.Translate("bring.erase.lacks")
 	case !replicated:
-		return tr.Translate("bring.erase.not-yet")
+		key = "bring.erase.not-yet"
 	case s.SkippedCount > 0:
-		return tr.Translate("bring.erase.photos")
+		key = "bring.erase.photos"
 	}
-	return tr.Translate("bring.erase")
+	if s.TakeoutPartCount > 0 {
+		return tr.Translate("bring.erase.check-parts", "n", s.TakeoutPartCount) + " " + tr.Translate(key)
+	}
+	return tr.Translate(key)
 }
 
 // Describe returns the file's path and the translated reason.

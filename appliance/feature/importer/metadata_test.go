@@ -94,6 +94,32 @@ func TestPartTracker_FindsMissingParts(t *testing.T) {
 	}
 }
 
+func TestSourceEraseAdvice_StartsWithNumberOfTakeoutParts(t *testing.T) {
+	for want, names := range map[string][]string{
+		"1 part of the export":  {takeoutPrefix + "001.zip"},
+		"2 parts of the export": {takeoutPrefix + "001.zip", takeoutPrefix + "002.zip", takeoutPrefix + "002 (1).zip"},
+		"You can now delete":    {"iCloud Photos Part 1 of 1.zip"},
+	} {
+		h, zips := newTestEnv(t), map[string][]byte{}
+		for _, name := range names {
+			zips[name] = importertest.Zip(map[string][]byte{"a.jpg": fakePhoto(1, julyDay(1))})
+		}
+		if got := h.runImport(h.configWithFiles(zips)).SourceEraseAdvice(i18n.English(), true); !strings.HasPrefix(got, want) {
+			t.Errorf("%q: got %q, want the prefix %q", names, got, want)
+		}
+	}
+}
+
+func TestPartTracker_CountsLargeVideosAsTakeoutParts(t *testing.T) {
+	var tracker exportPartTracker
+	for _, name := range []string{"a-001.mp4", takeoutPrefix + "002.zip", "b-003.mp4", "unrelated-120.mp4"} {
+		tracker.observeFile(name)
+	}
+	if got := tracker.countTakeoutParts(); got != 3 {
+		t.Errorf("got %d parts, want 3", got)
+	}
+}
+
 func TestImport_KeepsCaptionsAndIgnoresTakeoutIndexFiles(t *testing.T) {
 	h := newTestEnv(t)
 	p := h.runImport(h.configWithFiles(map[string][]byte{takeoutPrefix + "001.zip": importertest.Zip(map[string][]byte{

@@ -109,6 +109,7 @@ func (s *scanner) walkSource(ctx context.Context) error {
 		return err
 	}
 	s.MissingPartCount, s.MissingPartNumbers = s.exportParts.missingParts()
+	s.TakeoutPartCount = s.exportParts.countTakeoutParts()
 	sum := sha256.New()
 	for _, it := range s.items {
 		fmt.Fprintf(sum, "%q %d\n", it.Name(), it.Size)
