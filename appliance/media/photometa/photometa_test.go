@@ -93,6 +93,14 @@ func TestReadMetadata_ReadsFewBytes(t *testing.T) {
 	}
 }
 
+func TestReadMetadata_LimitsTotalBytes(t *testing.T) {
+	meta := phototest.ISOBox("meta", make([]byte, 4), phototest.ISOBox("pitm", make([]byte, 256<<10)))
+	r := &countingReader{Reader: bytes.NewReader(bytes.Repeat(meta, 80))}
+	if photometa.ReadMetadata("", r, r.Size()); r.bytesRead > 17<<20 {
+		t.Errorf("read %d bytes", r.bytesRead)
+	}
+}
+
 func FuzzOf(f *testing.F) {
 	for _, s := range buildSamples(3) {
 		f.Add(s.name, s.content[:len(s.content)/2])

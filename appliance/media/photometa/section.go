@@ -15,6 +15,9 @@ var (
 const (
 	maxReadsPerFile = 2048
 	maxReadSize     = 256 << 10
+	// A read counts once more for every bytesPerExtraRead bytes. This limits the total to 16 MiB, even
+	// if many offsets in a file point to the same large block.
+	bytesPerExtraRead = 8 << 10
 )
 
 // fileSection is a byte range of a file. Reads outside the range return nothing.
@@ -39,7 +42,7 @@ func (s fileSection) readBytes(at, n int64) []byte {
 	if at < 0 || n <= 0 || n > maxReadSize || at > s.size-n || *s.readsLeft <= 0 {
 		return nil
 	}
-	*s.readsLeft--
+	*s.readsLeft -= 1 + int(n/bytesPerExtraRead)
 	b := make([]byte, n)
 	if got, _ := s.r.ReadAt(b, s.offset+at); got < len(b) {
 		*s.readsLeft = 0
