@@ -47,13 +47,15 @@ type Tile struct {
 
 // Open returns the primary picture of a HEIC image, or the first frame of a video.
 func Open(file *io.SectionReader) (*Picture, error) {
+	seenMeta := false
 	for name, body := range iterateAtoms(file) {
-		switch name {
-		case "meta":
+		switch {
+		case name == "meta" && !seenMeta: // a valid file has only one, and each is costly to parse
+			seenMeta = true
 			if p, err := parseStillImage(file, readPayload(body, maxMetadataBytes)); err == nil {
 				return p, nil
 			}
-		case "moov":
+		case name == "moov":
 			return parseVideo(file, body)
 		}
 	}

@@ -56,6 +56,25 @@ func TestOpen_RejectsOtherCodecsAndTruncatedFiles(t *testing.T) {
 	}
 }
 
+func TestOpen_ParsesOnlyFirstMetaAtom(t *testing.T) {
+	file := sampleHEIC()
+	copy(file[4:], "meta") // turn the ftyp atom into a meta atom, so that all offsets stay valid
+	if _, err := openBytes(file); !errors.Is(err, ErrNoPicture) {
+		t.Errorf("got %v, want ErrNoPicture", err)
+	}
+}
+
+func TestParseProperties_LimitsPropertiesPerItem(t *testing.T) {
+	const itemID, count = 1, 255
+	iprp := append(heiftest.Atom("ipco", heiftest.Atom("free")),
+		heiftest.Atom("ipma", []uint32{0, 1}, uint16(itemID), uint8(count), bytes.Repeat([]byte{1}, count))...)
+	all := itemTable{}
+	all.parseProperties(io.NewSectionReader(bytes.NewReader(iprp), 0, int64(len(iprp))))
+	if got := len(all[itemID].properties); got != maxPropertiesPerItem {
+		t.Errorf("got %d properties, want %d", got, maxPropertiesPerItem)
+	}
+}
+
 func FuzzOpen(f *testing.F) {
 	f.Add(sampleHEIC())
 	f.Add([]byte(heiftest.SampleVideo))

@@ -10,7 +10,10 @@ import (
 	"redhen/appliance/media/resample"
 )
 
-const maxEmbeddedThumbnails = 8
+const (
+	maxEmbeddedThumbnails = 8
+	maxPropertiesPerItem  = 64 // the list is searched once for every tile that refers to the item
+)
 
 // item is one item of a HEIC file, such as a tile, a grid or Exif data.
 type item struct {
@@ -123,7 +126,7 @@ func (all itemTable) parseProperties(iprp *io.SectionReader) {
 		}
 		it := all.getOrCreate(int(id))
 		for _, i := range indexes {
-			if 0 < i && i <= len(list) {
+			if 0 < i && i <= len(list) && len(it.properties) < maxPropertiesPerItem {
 				it.properties = append(it.properties, list[i-1])
 			}
 		}
