@@ -6,17 +6,24 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
+
+	"redhen/appliance/media/photometa"
 )
 
-const pngSignature = "\x89PNG\r\n\x1a\n"
+const (
+	pngSignature = "\x89PNG\r\n\x1a\n"
+	pngXMPHeader = "XML:com.adobe.xmp\x00\x00\x00\x00\x00" // uncompressed, without a language
+)
 
 // isInCommaList reports whether a four-character code is in a comma-separated list.
 func isInCommaList(name, list string) bool { return slices.Contains(strings.Split(list, ","), name) }
 
-// parsePNG keeps the PNG chunks that are needed to render the image. All other chunks are passed to
-// redactPNGChunk.
+// parsePNG keeps the PNG chunks that are needed to render the image. It writes the capture date
+// over one text chunk, and passes all other chunks to redactPNGChunk.
 func (s *analyzer) parsePNG(file byteSpan) bool {
 	s.keepSpan(byteSpan{file.start, file.start + 8})
+	dateText := encodePNGDate(s.captureDate(file))
 	for p := file.sliceFrom(8); ; {
 		head := s.peek(p, 8)
 		if len(head) < 8 {
@@ -29,6 +36,8 @@ func (s *analyzer) parsePNG(file byteSpan) bool {
 			return false
 		case isInCommaList(name, "IDAT,IHDR,PLTE,IEND,tRNS,gAMA,cHRM,sRGB,iCCP,cICP,mDCV,cLLI,sBIT,pHYs,bKGD,acTL,fcTL,fdAT,CgBI"):
 			s.keepSpan(extent)
+		case dateText != "" && isInCommaList(name, "tEXt,zTXt,iTXt") && s.overwritePNGText(extent, dateText):
+			dateText = ""
 		default:
 			s.redactPNGChunk(name, extent)
 		}
@@ -38,14 +47,39 @@ func (s *analyzer) parsePNG(file byteSpan) bool {
 	}
 }
 
+// encodePNGDate returns the content of a tEXt chunk for a local capture date, or "" for any other
+// date. It leaves out the UTC offset, which may have been derived from GPS data.
+func encodePNGDate(d photometa.Date) string {
+	const keyword = "Creation Time\x00"
+	switch {
+	case d.Source == photometa.DateFromCaptureDay:
+		return keyword + d.Time().Format(time.DateOnly)
+	case d.Source == photometa.DateFromCapture && !d.IsUTC:
+		return keyword + d.Time().Format("2006:01:02 15:04:05")
+	}
+	return ""
+}
+
+// overwritePNGText replaces a text chunk with a tEXt chunk that holds text, padded with spaces. It
+// returns false and changes nothing if the chunk has an unsuitable size or holds uncompressed XMP.
+func (s *analyzer) overwritePNGText(extent byteSpan, text string) bool {
+	body := byteSpan{extent.start + 8, extent.end - 4}
+	if body.size() < int64(len(text)) || body.size() > maxXMPSize || s.hasPrefix(body, pngXMPHeader) {
+		return false
+	}
+	chunk := []byte("tEXt" + text + strings.Repeat(" ", int(body.size())-len(text)))
+	s.keepSpan(byteSpan{extent.start, extent.start + 4})
+	s.addPatch(extent.start+4, bigEndian.AppendUint32(chunk, crc32.ChecksumIEEE(chunk)))
+	return true
+}
+
 // redactPNGChunk removes the metadata in a PNG chunk by turning it into a zero-filled ancillary
 // chunk of an unknown type, which readers ignore. An Exif or XMP chunk is kept instead, with its
 // private tags removed. In both cases the chunk gets the checksum of its redacted content.
 func (s *analyzer) redactPNGChunk(name string, extent byteSpan) {
 	body, keptBefore, patchesBefore := byteSpan{extent.start + 8, extent.end - 4}, len(s.keptSpans), len(s.patches)
-	const xmpHeader = "XML:com.adobe.xmp\x00\x00\x00\x00\x00" // uncompressed, without a language
-	if name == "iTXt" && s.hasPrefix(body, xmpHeader) {
-		packet := body.sliceFrom(int64(len(xmpHeader)))
+	if name == "iTXt" && s.hasPrefix(body, pngXMPHeader) {
+		packet := body.sliceFrom(int64(len(pngXMPHeader)))
 		s.keepSpan(byteSpan{body.start, packet.start})
 		s.redactXMP(packet)
 	} else if name != "eXIf" || !s.parseExif(body) {

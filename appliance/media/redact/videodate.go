@@ -16,8 +16,7 @@ const boxHeaderSize = 8
 // a proprietary format. The time is therefore parsed and encoded again, so that no byte of the
 // original metadata is copied.
 func (s *analyzer) writeVideoDate(video byteSpan, boxes []isoBox) []isoBox {
-	date := photometa.ReadMetadata("", io.NewSectionReader(s, video.start, video.size()), video.size()).Date()
-	for _, encoded := range encodeVideoDate(date) {
+	for _, encoded := range encodeVideoDate(s.captureDate(video)) {
 		if i := slices.IndexFunc(boxes, func(b isoBox) bool { return b.extent.size() >= int64(len(encoded)) && b.extent.size() < 1<<32 }); i >= 0 {
 			s.overwriteBox(boxes[i], encoded)
 			return slices.Delete(boxes, i, i+1)
@@ -69,6 +68,11 @@ func encodeAppleDate(text string) []byte {
 func encodeBox(boxType string, parts ...[]byte) []byte {
 	body := slices.Concat(parts...)
 	return slices.Concat(bigEndian.AppendUint32(nil, uint32(boxHeaderSize+len(body))), []byte(boxType), body)
+}
+
+// captureDate returns the date in the metadata of the photo or video that occupies p.
+func (s *analyzer) captureDate(p byteSpan) photometa.Date {
+	return photometa.ReadMetadata("", io.NewSectionReader(s, p.start, p.size()), p.size()).Date()
 }
 
 // ReadAt lets another parser read the file within the analyzer's work budget. A read error fails the

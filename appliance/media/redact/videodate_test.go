@@ -3,6 +3,8 @@ package redact
 import (
 	"bytes"
 	"errors"
+	"image"
+	"image/png"
 	"slices"
 	"testing"
 	"time"
@@ -70,6 +72,31 @@ func TestRedact_KeepsXMPDateInPNG(t *testing.T) {
 	out, err := RedactBytes(append(bigEndian.AppendUint32([]byte(pngSignature), uint32(len(chunk)-4)), chunk+"CRC.\x00\x00\x00\x00IENDCRC."...))
 	if got := readDate(out).Time(); err != nil || findPrivateData(out) != "" || got.Year() != 2019 {
 		t.Errorf("date %v, private data %q, error %v", got, findPrivateData(out), err)
+	}
+}
+
+func TestRedact_KeepsTextDateInPNG(t *testing.T) {
+	const headerEnd = 33
+	var plain bytes.Buffer
+	if err := png.Encode(&plain, image.NewGray(image.Rect(0, 0, 1, 1))); err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]string{
+		"Creation Time\x002019:02:12 15:27:00":              "2019-02-12 15:27:00",
+		"Creation Time\x00Tue, 12 Feb 2019 15:27:00 SECRET": "2019-02-12 15:27:00",
+		"photoshop:DateCreated\x002019-02-12":               "2019-02-12 12:00:00",
+	} {
+		var chunks []byte
+		for _, body := range []string{"Title\x00SECRET", text, "Comment\x00a SECRET that is longer than a date"} {
+			chunks = append(bigEndian.AppendUint32(chunks, uint32(len(body))), "tEXt"+body+"CRC."...)
+		}
+		out, err := RedactBytes(slices.Concat(plain.Bytes()[:headerEnd], chunks, plain.Bytes()[headerEnd:]))
+		if got := readDate(out).Time().Format(time.DateTime); err != nil || got != want || findPrivateData(out) != "" {
+			t.Errorf("%q: date %s, private data %q, error %v", text, got, findPrivateData(out), err)
+		}
+		if _, err := png.Decode(bytes.NewReader(out)); err != nil {
+			t.Errorf("%q: the result is malformed: %v", text, err)
+		}
 	}
 }
 
