@@ -115,6 +115,10 @@ func isPlausibleDate(t time.Time) bool {
 			return false
 		}
 	}
+	// Converting a zero timestamp between the two epochs once too often gives a time in January 2036.
+	if t.Sub(time.Unix(-quickTimeEpoch, 0)).Abs() <= time.Minute {
+		return false
+	}
 	return isPlausibleYear(t.Year()) && !t.Equal(androidPlaceholder)
 }
 

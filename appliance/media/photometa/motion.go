@@ -1,6 +1,7 @@
 package photometa
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,8 @@ const (
 	// smallPhotoBytes is the size up to which the end of any photo is searched for a video. The end of
 	// a larger file may have to be fetched from another box, so its metadata must suggest a video.
 	smallPhotoBytes = 1 << 20
+	// maxVideoSearchBytes limits the search for a video whose position is not recorded.
+	maxVideoSearchBytes = 8 << 20
 )
 
 // findEmbeddedVideo locates the video of a motion photo (Android's "Motion Photo format 1.0", its
@@ -32,6 +35,24 @@ func (s *stillParser) findEmbeddedVideo(file fileSection) {
 			return
 		}
 	}
+	if isDeclared || file.size <= smallPhotoBytes {
+		s.acceptVideo(searchAppendedVideo(file))
+	}
+}
+
+// searchAppendedVideo returns an MP4 file that follows a JPEG image, or an empty section. It finds
+// the video if the metadata with its position is missing or wrong.
+func searchAppendedVideo(file fileSection) fileSection {
+	const startOfImage, endOfImage = "\xff\xd8", "\xff\xd9"
+	if file.hasPrefix(startOfImage) && !file.sliceFrom(file.size-2).hasPrefix(endOfImage) {
+		tail := file.sliceFrom(max(0, file.size-maxVideoSearchBytes))
+		if at := bytes.Index(tail.readPrefix(tail.size), []byte("ftyp")); at >= 4 {
+			if video := tail.sliceFrom(int64(at) - 4); video.findBox("moov").size > 0 {
+				return video
+			}
+		}
+	}
+	return file.subsection(0, 0)
 }
 
 // acceptVideo records p as the embedded video if it starts like one, and reports whether it does.

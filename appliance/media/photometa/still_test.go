@@ -121,6 +121,24 @@ func TestReadMetadata_FindsVideoOfMotionPhoto(t *testing.T) {
 	}
 }
 
+func TestReadMetadata_SearchesForVideoWithoutRecordedPosition(t *testing.T) {
+	header := imageBox("ftyp", "mp42")
+	video := header + imageBox("moov", zeroBytes(8)) + imageBox("mdat", "frames")
+	for name, image := range map[string]string{
+		"no directory": jpegWith(jpegXMP(buildXMP(`Camera:MotionPhoto="1"`, ""))) + zeroBytes(maxVideoSearchBytes),
+		"wrong offset": jpegWith(jpegXMP(buildXMP(`Camera:MicroVideoOffset="7"`, ""))),
+		"marker only":  jpegWith("") + "MotionPhoto_Data",
+	} {
+		want := ByteRange{int64(len(image)), int64(len(video))}
+		if got := readStill(image + video).EmbeddedVideo; got != want {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+		if got := readStill(image + header).EmbeddedVideo; got != (ByteRange{}) {
+			t.Errorf("%s: got %v for a video without a moov box", name, got)
+		}
+	}
+}
+
 func TestReadXMPSidecar_ReadsDateAndLocation(t *testing.T) {
 	taken, position := dateAt(DateFromSidecar, "1987-06-20 14:05:00"), Location{-33.5, 70.25}
 	for _, c := range []struct {
