@@ -2,9 +2,11 @@ package sharelink
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"path"
+	"regexp"
 	"strings"
 
 	"redhen/appliance/files/space"
@@ -28,7 +30,7 @@ func (v *Visit) checkSafeUnredacted(ctx context.Context, file *space.File) error
 	if err != nil {
 		return err
 	}
-	if redact.IsMedia(info.Name, head) {
+	if redact.IsMedia(info.Name, head) || isPhotoExport(info.Name, head) {
 		return ErrCannotRedactLocation
 	}
 	class := redact.ClassifyText(info.Name, head)
@@ -41,6 +43,20 @@ func (v *Visit) checkSafeUnredacted(ctx context.Context, file *space.File) error
 	}
 	return err
 }
+
+// isPhotoExport reports whether a file is a ZIP file from Google Takeout or iCloud, judging by its name
+// or that of its first entry. The import page uploads such files into the Photos folder.
+func isPhotoExport(name string, head []byte) bool {
+	const nameLengthOffset, nameOffset = 26, 30 // PKWARE's APPNOTE, section 4.3.7
+	if len(head) < nameOffset || string(head[:4]) != "PK\x03\x04" {
+		return false
+	}
+	nameEnd := nameOffset + int(binary.LittleEndian.Uint16(head[nameLengthOffset:]))
+	isZipName := strings.EqualFold(path.Ext(name), ".zip") // office documents are ZIP files too
+	return isZipName && exportNamePattern.MatchString(name) || exportNamePattern.Match(head[nameOffset:min(nameEnd, len(head))])
+}
+
+var exportNamePattern = regexp.MustCompile(`^(?:takeout-\d{8}T|Takeout/|[^/]*iCloud)`)
 
 // folderPhotoNames holds the names of the photos and videos in one folder, in lower case, with and
 // without their extensions.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/importer/importertest"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"
 )
@@ -41,6 +42,17 @@ func TestLink_WithholdsSidecars(t *testing.T) {
 			c.assertPage(visitor.Get(c.findMatches(page, `href="([^"]*/get/[^"]*)"`)[0]), 409, "belongs to a photo or video")
 		}
 		c.assertPage(visitor.Get(c.createLink(ada, "space", "ada", "path", "/Trip/a.avi").publicURL), 200, "can’t be removed from this format")
+	})
+}
+
+func TestLink_WithholdsPhotoExports(t *testing.T) {
+	runInCircle(t, 1, func(c *testEnv) {
+		for name, entry := range map[string]string{
+			"renamed.zip": "Takeout/Google Fotos/a.jpg", "Photos iCloud.zip": "Photos/a.jpg", "letters.zip": "a.txt", "iCloud.docx": "word/document.xml",
+		} {
+			c.putFile("ada", "/Trip/"+name, importertest.Zip(map[string][]byte{entry: []byte("content")}))
+		}
+		c.assertZipHas(c.createLink(c.oak.LoggedInBrowser("ada"), "space", "ada", "path", "/Trip"), "Not in here.txt,iCloud.docx,letters.zip")
 	})
 }
 
