@@ -57,6 +57,9 @@ type copier struct {
 // run in parallel, so without batches an older file could take the last free space from a newer
 // one.
 func (c *copier) copyAll(ctx context.Context) error {
+	if err := c.hideSources(ctx); err != nil {
+		return err
+	}
 	for c.HasWork() {
 		freeBytes, err := c.DestinationStore.FreeSpace(ctx)
 		if err != nil {

@@ -44,6 +44,7 @@ func (s *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 		}
 	}
 	s.spreadVisibility()
+	s.findHiddenSources()
 	s.mergeDuplicates()
 	if err := s.markItemsAlreadyInStore(ctx, existingBySize); err != nil {
 		return err

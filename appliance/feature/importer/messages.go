@@ -171,7 +171,12 @@ func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator,
 	section("bring.report.archived", p.reportLines((*mediaItem).isArchived), p.ArchivedCount)
 	section("bring.report.here", p.reportLines(func(it *mediaItem) bool { return it.state == stateAlreadyInStore }), p.ExistingCount)
 	section("bring.report.came", p.reportLines(func(it *mediaItem) bool { return it.state == stateImported }), p.ImportedCount)
-	return store.WriteReport(ctx, p.ImportID, head+".txt", strings.Join(lines, "\r\n")+"\r\n")
+	text := strings.Join(lines, "\r\n") + "\r\n"
+	reportPath, err := store.WriteReport(ctx, p.ImportID, head+".txt", text)
+	if err == nil && p.HiddenCount > 0 { // the report names the hidden photos
+		err = hideFile(ctx, store, reportPath, int64(len(text)))
+	}
+	return reportPath, err
 }
 
 func describeSkipped(tr *i18n.Translator, all []SkippedFile) (lines []string) {

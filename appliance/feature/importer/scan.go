@@ -33,8 +33,9 @@ type Plan struct {
 	// it also lists those that contain only the photos' metadata files.
 	ZipPaths []string
 
-	items             []*mediaItem // newest first
-	requiredFreeBytes int64        // size of the file for which there was no free space
+	items             []*mediaItem    // newest first
+	hiddenSources     map[string]bool // the files in the destination store from which hidden photos are read
+	requiredFreeBytes int64           // size of the file for which there was no free space
 }
 
 // MaxListedFiles limits the length of each list of file names.

@@ -1,6 +1,11 @@
 package importer
 
 import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode/storage/manifest"
 )
@@ -22,6 +27,36 @@ func (s *scanner) spreadVisibility() {
 			}
 		}
 	}
+}
+
+// findHiddenSources records the uploaded files and zip files that contain hidden photos. It must run
+// before duplicates are dropped.
+func (s *scanner) findHiddenSources() {
+	s.hiddenSources = map[string]bool{}
+	for _, it := range s.items {
+		if it.isHidden() && s.IsSourceInDestinationStore && !s.CannotHide {
+			s.hiddenSources[it.SourceName()] = true
+		}
+	}
+}
+
+// hideSources marks the files in hiddenSources as hidden. They stay among the user's files after the
+// import, where a link to their folder would otherwise reveal the hidden photos.
+func (c *copier) hideSources(ctx context.Context) error {
+	for name := range c.hiddenSources {
+		info, err := fs.Stat(c.Source, name)
+		if err == nil {
+			err = hideFile(ctx, c.DestinationStore, name, info.Size())
+		}
+		if err != nil && !errors.Is(err, space.ErrNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
+func hideFile(ctx context.Context, store Store, path string, size int64) error {
+	return store.AddMissingMetadata(ctx, IncomingFile{Path: path, Size: size, Visibility: photometa.Hidden})
 }
 
 // visibility returns the section to which the files of the shot go. If an earlier import has already

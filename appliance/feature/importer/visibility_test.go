@@ -61,7 +61,7 @@ func TestImport_HidesAndArchivesWithCompanions(t *testing.T) {
 	p := h.runImport(h.configWithFiles(exportsWithHiddenPhotos()))
 	h.assertProp(photometa.VisibilityProp, map[string]string{
 		"locked.jpg": "hidden", "locked-bearbeitet.jpg": "hidden", "passport.jpg": "hidden", "archived.jpg": "archived", "receipt.jpg": "archived",
-		"IMG_1.HEIC": "hidden", "IMG_1-1.MOV": "hidden", "IMG_1.AAE": "hidden",
+		"IMG_1.HEIC": "hidden", "IMG_1-1.MOV": "hidden", "IMG_1.AAE": "hidden", reportPath: "hidden",
 	})
 	h.assertProp(AlbumsProp, map[string]string{"archived.jpg": `["See"]`})
 	assertContains(t, h.readAllFiles()[reportPath].Bytes, "5 hidden or locked items are in “Hidden”", "2 archived items are in “Archive”")
@@ -76,13 +76,13 @@ func TestImport_HidesExistingCopiesOnlyOnce(t *testing.T) {
 	h.writeFile("/b.jpg", photo)
 	files := map[string][]byte{"a.jpg": photo, "a.jpg.json": importertest.TakeoutSidecar("a.jpg", julyDay(1), "inLockedFolder", true)}
 	h.runImport(h.configWithFiles(files))
-	h.assertProp(photometa.VisibilityProp, map[string]string{"/a.jpg": "hidden", "/b.jpg": "hidden"})
+	h.assertProp(photometa.VisibilityProp, map[string]string{"/a.jpg": "hidden", "/b.jpg": "hidden", reportPath: "hidden"})
 
 	h.setProp("/a.jpg", photometa.VisibilityProp, nil)
 	h.setProp("/b.jpg", photometa.VisibilityProp, nil)
 	files["a.MP4"] = fakePhoto(2, time.Time{})
 	h.runImport(h.configWithFiles(files))
-	h.assertProp(photometa.VisibilityProp, map[string]string{})
+	h.assertProp(photometa.VisibilityProp, map[string]string{reportPath: "hidden"})
 }
 
 func TestImport_CopyOfOwnHiddenPhotoIsHidden(t *testing.T) {
@@ -90,7 +90,21 @@ func TestImport_CopyOfOwnHiddenPhotoIsHidden(t *testing.T) {
 	h.writeFile("/Old/a.jpg", fakePhoto(1, julyDay(1)))
 	h.setProp("/Old/a.jpg", photometa.VisibilityProp, []byte("hidden"))
 	h.runImport(Config{Source: NewSpaceSource(t.Context(), h.fs), SourcePaths: []string{"/Old"}, IsSourceInDestinationStore: true, DestinationStore: h.SpaceStore})
-	h.assertProp(photometa.VisibilityProp, map[string]string{"/Old/a.jpg": "hidden", "a.jpg": "hidden"})
+	h.assertProp(photometa.VisibilityProp, map[string]string{"/Old/a.jpg": "hidden", "a.jpg": "hidden", reportPath: "hidden"})
+}
+
+func TestImport_HidesUploadsThatContainHiddenPhotos(t *testing.T) {
+	h := newTestEnv(t)
+	locked := func(name string) []byte { return importertest.TakeoutSidecar(name, julyDay(1), "inLockedFolder", true) }
+	h.writeFile("/Old/1.zip", importertest.Zip(map[string][]byte{"a.jpg": fakePhoto(1, julyDay(1)), "a.jpg.json": locked("a.jpg")}))
+	h.writeFile("/Old/2.zip", importertest.Zip(map[string][]byte{"duplicate.jpg": fakePhoto(1, julyDay(1))}))
+	h.writeFile("/Old/3.zip", importertest.Zip(map[string][]byte{"visible.jpg": fakePhoto(2, julyDay(1))}))
+	h.writeFile("/Old/b.jpg", fakePhoto(3, julyDay(1)))
+	h.writeFile("/Old/b.jpg.json", locked("b.jpg"))
+	h.runImport(Config{Source: NewSpaceSource(t.Context(), h.fs), SourcePaths: []string{"/Old"}, IsSourceInDestinationStore: true, DestinationStore: h.SpaceStore})
+	h.assertProp(photometa.VisibilityProp, map[string]string{
+		"/Old/1.zip": "hidden", "/Old/2.zip": "hidden", "/Old/b.jpg": "hidden", "a.jpg": "hidden", "b.jpg": "hidden", reportPath: "hidden",
+	})
 }
 
 func TestImport_LeavesOutHiddenPhotosInOutdatedCircle(t *testing.T) {

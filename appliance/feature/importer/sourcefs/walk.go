@@ -70,6 +70,9 @@ type File struct {
 // Name returns the last element of the file's path.
 func (f File) Name() string { return path.Base(f.Path) }
 
+// SourceName returns the name in the source of f, or of the zip file that contains f.
+func (f File) SourceName() string { return f.sourceName }
+
 // ZipPath returns the name in the source of the zip file that contains f, or "" if f is not in a
 // zip file.
 func (f File) ZipPath() string {

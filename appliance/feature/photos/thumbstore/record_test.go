@@ -12,7 +12,7 @@ import (
 )
 
 // rewriteAtLevel2 returns the records that the level 2 release writes after it has read the given
-// ones. It follows parse and appendRecord in appliance/photos/prints/entry.go of commit 581f3db.
+// ones. It follows parse and appendRecord in package prints of commit 581f3db.
 func rewriteAtLevel2(records []byte, isTransfer bool) (out []byte) {
 	for ; len(records) >= 64; records = records[64:] {
 		r := bytes.Clone(records[:60])
