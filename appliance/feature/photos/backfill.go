@@ -71,7 +71,8 @@ func (l *Library) backfillFile(ctx context.Context, j fileVersion) error {
 
 // correctedThumbnail generates a new thumbnail if an earlier release gave this file the wrong
 // colours or orientation. Otherwise it returns nil.
-func (l *Library) correctedThumbnail(ctx context.Context, j fileVersion, file *space.File) ([]byte, error) {
+func (l *Library) correctedThumbnail(ctx context.Context, j fileVersion, file *space.File) (_ []byte, err error) {
+	defer recoverAsError(&err)
 	if isOutdated, err := thumbnail.IsOutdated(file, file.Info().Size); err != nil || !isOutdated {
 		return nil, err
 	}

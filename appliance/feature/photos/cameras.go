@@ -72,7 +72,8 @@ func (v fileVersion) cameraName(ctx context.Context, id thumbstore.CameraID) str
 }
 
 // parseFile reads the metadata in the content of an open file, and remembers the camera's name.
-func (v fileVersion) parseFile(file *space.File) (photometa.Metadata, error) {
+func (v fileVersion) parseFile(file *space.File) (_ photometa.Metadata, err error) {
+	defer recoverAsError(&err)
 	reader := &errorTrackingReader{file: file}
 	var meta photometa.Metadata
 	if timeline.KindByName(file.Info().Name) == filetype.Sidecar {
