@@ -13,10 +13,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
@@ -120,7 +121,8 @@ type Config struct {
 	// restart. If it is empty, the history is not saved.
 	HistoryFile string
 
-	// ReportMaxAge is how long a report is cached. The default is one second.
+	// ReportMaxAge is how long a report is cached while nothing changes on this box. The default is
+	// one second.
 	ReportMaxAge time.Duration
 	// OfflineEventDelay is how long a house must be offline before an event is logged. The default
 	// is two minutes.
@@ -132,12 +134,7 @@ type Monitor struct {
 	cfg       Config
 	startedAt time.Time
 
-	mu                      sync.Mutex // guards the fields below and serializes report requests
-	cachedFacts             rules.Facts
-	cachedAt                time.Time
-	cachedCircleFingerprint string                             // the result of circleFingerprint when cachedFacts were collected
-	cachedReports           map[*i18n.Translator]status.Report // the reports built from cachedFacts, one for each requested language
-
+	reportCache     reportCache
 	lastPolledFacts atomic.Pointer[rules.Facts] // the facts that Run collected last
 	cachedStatuses  atomic.Pointer[statusCache]
 
@@ -171,7 +168,7 @@ func New(cfg Config) (*Monitor, error) {
 	if cfg.OfflineEventDelay == 0 {
 		cfg.OfflineEventDelay = 2 * time.Minute
 	}
-	m := &Monitor{cfg: cfg, startedAt: cfg.Now()}
+	m := &Monitor{cfg: cfg, startedAt: cfg.Now(), reportCache: reportCache{lock: semaphore.NewWeighted(1)}}
 	if cfg.HistoryFile != "" {
 		var err error
 		if m.replicationHistory, err = loadHistory(cfg.HistoryFile); err != nil {
@@ -182,30 +179,6 @@ func New(cfg Config) (*Monitor, error) {
 	return m, nil
 }
 
-// Report queries all reachable boxes and returns the state of the circle in the language of ctx. It
-// fails on a box that is in no circle.
-func (m *Monitor) Report(ctx context.Context) (status.Report, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	fingerprint := m.circleFingerprint()
-	if now := m.cfg.Now(); m.cachedAt.IsZero() || fingerprint != m.cachedCircleFingerprint || now.Sub(m.cachedAt).Abs() >= m.cfg.ReportMaxAge {
-		f, err := m.collectFacts(ctx, 0)
-		if err != nil {
-			return status.Report{}, err
-		}
-		m.cachedFacts, m.cachedAt, m.cachedCircleFingerprint, m.cachedReports = f, m.cfg.Now(), fingerprint, map[*i18n.Translator]status.Report{}
-	}
-	tr := i18n.FromContext(ctx)
-	r, ok := m.cachedReports[tr]
-	if !ok {
-		f := m.cachedFacts
-		f.Translator = tr
-		r = rules.BuildReport(f)
-		m.cachedReports[tr] = r
-	}
-	return r, nil
-}
-
 // ObserveFacts returns the facts about the circle's health. It reuses the facts that
 // [Monitor.Run] collected last if they are younger than maxAge. Otherwise it collects new facts.
 func (m *Monitor) ObserveFacts(ctx context.Context, maxAge time.Duration) (rules.Facts, error) {
@@ -213,28 +186,6 @@ func (m *Monitor) ObserveFacts(ctx context.Context, maxAge time.Duration) (rules
 		return *f, nil
 	}
 	return m.collectFacts(ctx, min(10*maxAge, idleStatusMaxAge))
-}
-
-// SuspectedSameHouseBoxes returns the boxes that seem to be in this house although they are
-// registered in another; see [rules.Facts.SuspectedSameHouseBoxes].
-func (m *Monitor) SuspectedSameHouseBoxes(ctx context.Context) ([]facts.Box, error) {
-	if _, err := m.Report(ctx); err != nil {
-		return nil, err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.cachedFacts.SuspectedSameHouseBoxes(), nil
-}
-
-// circleFingerprint returns a string that changes whenever the circle's membership, the settings of
-// this box, or the set of users whose files other boxes refuse to store changes. Such a change
-// invalidates the cached report.
-func (m *Monitor) circleFingerprint() (sum string) {
-	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // ignore the error: if the box is in no circle, collectFacts reports that
-		sum = fmt.Sprint(v.Roster().ChangeCount(), v.BoxSettings(m.cfg.Box), storageRefusalsFingerprint(v))
-		return nil
-	})
-	return sum
 }
 
 // collectFacts collects the facts from all sources. While the circle is idle, it reuses statuses of

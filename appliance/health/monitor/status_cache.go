@@ -40,9 +40,8 @@ func (m *Monitor) CachedReport(ctx context.Context) (status.Report, error) {
 // this box has seen no activity since.
 func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list []raftnode.Status, queried bool, err error) {
 	now := m.cfg.Now()
-	if last := m.cachedStatuses.Load(); last != nil && m.cfg.LocalStatus != nil && now.Sub(last.queriedAt).Abs() < maxAge && allIdle(last.boxStatuses) {
-		local, err := m.cfg.LocalStatus(ctx)
-		if err == nil && reflect.DeepEqual(withoutVolatileFields(local), withoutVolatileFields(last.boxStatuses[0])) {
+	if last := m.cachedStatuses.Load(); last != nil && now.Sub(last.queriedAt).Abs() < maxAge && allIdle(last.boxStatuses) {
+		if local, unchanged := m.compareLocalStatus(ctx, last.boxStatuses[0]); unchanged {
 			return last.withLocalStatus(local), false, nil
 		}
 	}
@@ -50,6 +49,16 @@ func (m *Monitor) boxStatuses(ctx context.Context, maxAge time.Duration) (list [
 		m.cachedStatuses.Store(&statusCache{now, list})
 	}
 	return list, true, err
+}
+
+// compareLocalStatus returns the status of this box, and reports whether the box is known to have
+// seen no activity since it had the status before.
+func (m *Monitor) compareLocalStatus(ctx context.Context, before raftnode.Status) (current raftnode.Status, unchanged bool) {
+	if m.cfg.LocalStatus == nil {
+		return current, false
+	}
+	current, err := m.cfg.LocalStatus(ctx)
+	return current, err == nil && reflect.DeepEqual(withoutVolatileFields(current), withoutVolatileFields(before))
 }
 
 // withLocalStatus returns the cached statuses of all boxes, with that of this box replaced by the

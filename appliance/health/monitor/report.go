@@ -1,0 +1,92 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/rules"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// reportCache holds the facts behind the latest report.
+type reportCache struct {
+	requestCount atomic.Uint64
+
+	lock        *semaphore.Weighted // guards the fields below, and is held while the boxes are queried
+	facts       rules.Facts
+	lastRequest uint64                             // the last request that arrived before the facts were collected
+	fingerprint string                             // the result of circleFingerprint at that time
+	reports     map[*i18n.Translator]status.Report // built from the facts, one for each requested language
+}
+
+// Report queries all reachable boxes and returns the state of the circle in the language of ctx. The
+// report accounts for every write that this box knew of before the call. Report fails on a box that
+// is in no circle.
+func (m *Monitor) Report(ctx context.Context) (r status.Report, err error) {
+	tr := i18n.FromContext(ctx)
+	err = m.withCurrentFacts(ctx, func(c *reportCache) {
+		if _, ok := c.reports[tr]; !ok {
+			f := c.facts
+			f.Translator = tr
+			c.reports[tr] = rules.BuildReport(f)
+		}
+		r = c.reports[tr]
+	})
+	return r, err
+}
+
+// SuspectedSameHouseBoxes returns the boxes that seem to be in this house although they are
+// registered in another; see [rules.Facts.SuspectedSameHouseBoxes].
+func (m *Monitor) SuspectedSameHouseBoxes(ctx context.Context) (boxes []facts.Box, err error) {
+	err = m.withCurrentFacts(ctx, func(c *reportCache) { boxes = c.facts.SuspectedSameHouseBoxes() })
+	return boxes, err
+}
+
+// withCurrentFacts refreshes the cache if necessary and calls use while it is locked. Requests that
+// wait at the same time share one query.
+func (m *Monitor) withCurrentFacts(ctx context.Context, use func(*reportCache)) error {
+	c := &m.reportCache
+	request := c.requestCount.Add(1)
+	if err := c.lock.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer c.lock.Release(1)
+	if request > c.lastRequest && !m.isReportCacheCurrent(ctx) {
+		lastRequest, fingerprint := c.requestCount.Load(), m.circleFingerprint()
+		f, err := m.collectFacts(ctx, 0)
+		if err != nil {
+			return err
+		}
+		c.facts, c.lastRequest, c.fingerprint, c.reports = f, lastRequest, fingerprint, map[*i18n.Translator]status.Report{}
+	}
+	use(c)
+	return nil
+}
+
+// isReportCacheCurrent reports whether the cached facts are recent and nothing has changed on this
+// box since. Age alone is not enough: a report from just before a write would call it replicated.
+func (m *Monitor) isReportCacheCurrent(ctx context.Context) bool {
+	c := &m.reportCache
+	if len(c.facts.BoxStatuses) == 0 || m.cfg.Now().Sub(c.facts.Now).Abs() >= m.cfg.ReportMaxAge || m.circleFingerprint() != c.fingerprint {
+		return false
+	}
+	_, unchanged := m.compareLocalStatus(ctx, c.facts.BoxStatuses[0])
+	return unchanged
+}
+
+// circleFingerprint returns a string that changes whenever the circle's membership, the settings of
+// this box, or the set of users whose files other boxes refuse to store changes. Such a change
+// invalidates the cached report.
+func (m *Monitor) circleFingerprint() (sum string) {
+	_ = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error { // ignore the error: if the box is in no circle, collectFacts reports that
+		sum = fmt.Sprint(v.Roster().ChangeCount(), v.BoxSettings(m.cfg.Box), storageRefusalsFingerprint(v))
+		return nil
+	})
+	return sum
+}
