@@ -83,17 +83,20 @@ GO_TEST = $(GO) test -count=1 -vet=off -timeout 85m $(TEST_FLAGS)
 ALL_TAGS := long,e2e,night,bench
 
 # $(call tagged,TAG,FOLDERS) lists the packages whose tests the tag changes.
-tagged = $(shell grep -rlE --include='*_test.go' '^//go:build $(1)$$|testtier\.(Long|Night)' $(2) | xargs dirname | sort -u | sed 's|^|./|')
+tagged = $(shell grep -rlE --include='*_test.go' '^//go:build $(1)( && linux)?$$|testtier\.(Long|Night)' $(2) | xargs dirname | sort -u | sed 's|^|./|')
 
 # Simulations fsync thousands of small files, so they use memory where the machine offers it.
 SIMULATE := GOGC=400 TMPDIR=$(shell [ -w /dev/shm ] && echo /dev/shm || echo /tmp)
 
 # The race detector of Go 1.26 crashes when two processors run timers of one synctest bubble
 # (golang/go#78156). It finds races by happens-before order, so one processor is enough.
-RACE = CGO_ENABLED=1 $(GO_TEST) -race -cpu 1
+# By default, it also makes every test program sleep for a second before it exits.
+RACE = CGO_ENABLED=1 GOGC=400 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -cpu 1
 
 setup: ## Install the Debian packages and tools that these steps need
 	@.ci/setup
+
+lint macos: export GOGC := 400
 
 lint: ## Check formatting, vet, staticcheck and go.mod
 	@test -z "$$(gofmt -l .)" || { gofmt -d . | head -40; echo "gofmt: see above"; exit 1; }
@@ -102,11 +105,19 @@ lint: ## Check formatting, vet, staticcheck and go.mod
 	$(GO) tool staticcheck -tags $(ALL_TAGS) ./...
 	$(GO) mod tidy -diff
 
+# The slowest package starts first, so that it does not run alone at the end.
 race: ## Run the default tests under the race detector
-	$(RACE) ./...
+	$(RACE) ./raftnode ./...
+
+# LONG_TESTS matches the tests that the tag "long" adds, and all tests of the packages in which it
+# changes their size. "make test" has run the others.
+LONG_FILES = $$(grep -rl --include='*_test.go' '^//go:build long' $(SOURCES); \
+  grep -rl --include='*_test.go' 'testtier\.Long' $(SOURCES) | sed 's|[^/]*$$|*_test.go|')
+LONG_TESTS = ^($$(grep -ohP '^func \K(Test|Fuzz)\w+' $(LONG_FILES) | sort -u | paste -sd'|'))$$
+SOURCES   := raftnode appliance board images provision cmd/redhen/*.go
 
 long: ## Run the slower tests, four quick mutants and 20 power cuts
-	GOGC=400 $(GO_TEST) -tags long $(call tagged,long,raftnode appliance board images provision) ./cmd/redhen
+	@GOGC=400 $(GO_TEST) -run "$(LONG_TESTS)" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
 
 seeds: ## Run 201 random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
 	$(GO) test -c -vet=off -tags seeded -overlay "$$($(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay)" -o $(OUT)/seeded.test ./raftnode
