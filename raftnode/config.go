@@ -45,6 +45,10 @@ type Config struct {
 	KeeperDiskReserveDivisor int64            // 1/n of the disk is reserved for the keeper; 0 reserves nothing
 	EvictionNoticeHourLength time.Duration    // uptime that counts as one hour of the notice period before an eviction; default one hour
 	NameIndexThreshold       int64            // names that a search must scan before the space gets a name index; default 30,000
+
+	// VisitResumableUploads calls visit for the chunks of unfinished uploads that outlast a
+	// restart. Garbage collection keeps these chunks. Nil means that there are none.
+	VisitResumableUploads func(visit func(chunk.Hash))
 }
 
 // Defaults for the zero values of [Config].

@@ -49,6 +49,7 @@ func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)
 	if replicadir.FileExists(rs.replicaDir.Path(statedir.ReplicaIDsLostFile)) || rs.cfg.CircleTracesOnDisk == recovery.DiskHasCircle && rs.replicas.get(ident.CircleShard) == nil {
 		return ErrNoCircle // without a circle state, it is unknown which spaces, and thus which chunks, the box should keep
 	}
+	rs.visitResumableUploads(visit)
 	// mutant: garbage collection ignores uploads
 	rs.spaces.uploads.forEachChunk(false, visit)
 	if err := rs.branchMerger.visitNeededChunks(ctx, visit); err != nil {
@@ -71,6 +72,13 @@ func (rs *gcRoots) visitNeededChunks(ctx context.Context, visit func(chunk.Hash)
 		}
 	}
 	return nil
+}
+
+// visitResumableUploads calls [Config.VisitResumableUploads] if it is set.
+func (rs *gcRoots) visitResumableUploads(visit func(chunk.Hash)) {
+	if rs.cfg.VisitResumableUploads != nil {
+		rs.cfg.VisitResumableUploads(visit)
+	}
 }
 
 // visitPendingWriteChunks calls visit for the chunks of the writes that this box has accepted and

@@ -70,6 +70,7 @@ func (rs *gcRoots) syncResolvedWrites(reps map[ident.ShardID]*replica) (err erro
 // visitInFlightChunks calls visit for the chunks of this box's uploads, pending writes and
 // unapplied log entries, which no file catalog refers to yet.
 func (rs *gcRoots) visitInFlightChunks(ctx context.Context, visit func(chunk.Hash)) error {
+	rs.visitResumableUploads(visit)
 	rs.spaces.uploads.forEachChunk(true, visit)
 	if err := rs.visitPendingWriteChunks(ctx, visit); err != nil {
 		return err

@@ -55,6 +55,7 @@ const (
 	ChunksDir         = "chunks"
 	ThumbnailsDir     = "prints"
 	UpdatesDir        = "update"
+	UploadsDir        = "uploads"
 	ProgramsDir       = "programs"
 	PreResetDirPrefix = "former-" // followed by a date
 )
@@ -71,6 +72,12 @@ const (
 	ChunkLeasesFile        = "leases"
 	UnreferencedChunksFile = "condemned"
 	CorruptChunksDir       = "damaged"
+)
+
+// Prefixes of the files in [UploadsDir]. Each is followed by the ID of an upload.
+const (
+	UserUploadPrefix  = "user-"
+	GuestUploadPrefix = "guest-"
 )
 
 // Files in [UpdatesDir].

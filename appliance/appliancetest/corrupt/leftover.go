@@ -83,6 +83,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"arriving":      {pathTemplate: path.Join(statedir.UpdatesDir, statedir.IncomingUpdatePrefix+"1"), content: "half an update"},
 		"program":       {pathTemplate: path.Join(statedir.ProgramsDir, "redhen-1"), content: "an old executable"},
 		"import spool":  {pathTemplate: statedir.ImportSpoolPrefix + "1", content: "half a calendar"},
+		"upload":        {pathTemplate: path.Join(statedir.UploadsDir, statedir.UserUploadPrefix+"1"), content: "half a checkpoint"},
 		"crash":         {content: "panic: on another day\n"},
 		"self-test":     {pathTemplate: statedir.SelfTestFile, content: `{"started":"1999-01-01T00:00:00Z"}`},
 		"socket":        {content: "no socket"},

@@ -151,6 +151,9 @@ func (b *builder) acquireBuffer(ctx context.Context) ([]byte, error) {
 // storeChunk stores buf as a chunk, records its hash in dataHashes[i] and frees the buffer.
 func (b *builder) storeChunk(ctx context.Context, i int, buf []byte) error {
 	h, err := b.putChunk(ctx, buf)
+	if observe, ok := ctx.Value(chunkObserverKey{}).(ChunkObserver); ok && len(buf) == chunk.MaxSize {
+		observe(len(b.listChunkHashes)*HashesPerList+i, h, err)
+	}
 	if err != nil {
 		return err
 	}
