@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -25,12 +26,20 @@ type reportCache struct {
 	reports     map[*i18n.Translator]status.Report // built from the facts, one for each requested language
 }
 
-// Report queries all reachable boxes and returns the state of the circle in the language of ctx. The
-// report accounts for every write that this box knew of before the call. Report fails on a box that
-// is in no circle.
-func (m *Monitor) Report(ctx context.Context) (r status.Report, err error) {
+// Report returns the state of the circle in the language of ctx. It accounts for every write that
+// this box knew of before the call, but what only another box knows may be as old as
+// [Config.ReportMaxAge]. Report fails on a box that is in no circle.
+func (m *Monitor) Report(ctx context.Context) (status.Report, error) {
+	return m.report(ctx, m.cfg.ReportMaxAge)
+}
+
+// FreshReport is like [Monitor.Report], but always queries the other boxes. A script needs that when
+// it writes at one box and then checks the status at another.
+func (m *Monitor) FreshReport(ctx context.Context) (status.Report, error) { return m.report(ctx, 0) }
+
+func (m *Monitor) report(ctx context.Context, maxAge time.Duration) (r status.Report, err error) {
 	tr := i18n.FromContext(ctx)
-	err = m.withCurrentFacts(ctx, func(c *reportCache) {
+	err = m.withCurrentFacts(ctx, maxAge, func(c *reportCache) {
 		if _, ok := c.reports[tr]; !ok {
 			f := c.facts
 			f.Translator = tr
@@ -44,20 +53,20 @@ func (m *Monitor) Report(ctx context.Context) (r status.Report, err error) {
 // SuspectedSameHouseBoxes returns the boxes that seem to be in this house although they are
 // registered in another; see [rules.Facts.SuspectedSameHouseBoxes].
 func (m *Monitor) SuspectedSameHouseBoxes(ctx context.Context) (boxes []facts.Box, err error) {
-	err = m.withCurrentFacts(ctx, func(c *reportCache) { boxes = c.facts.SuspectedSameHouseBoxes() })
+	err = m.withCurrentFacts(ctx, m.cfg.ReportMaxAge, func(c *reportCache) { boxes = c.facts.SuspectedSameHouseBoxes() })
 	return boxes, err
 }
 
 // withCurrentFacts refreshes the cache if necessary and calls use while it is locked. Requests that
 // wait at the same time share one query.
-func (m *Monitor) withCurrentFacts(ctx context.Context, use func(*reportCache)) error {
+func (m *Monitor) withCurrentFacts(ctx context.Context, maxAge time.Duration, use func(*reportCache)) error {
 	c := &m.reportCache
 	request := c.requestCount.Add(1)
 	if err := c.lock.Acquire(ctx, 1); err != nil {
 		return err
 	}
 	defer c.lock.Release(1)
-	if request > c.lastRequest && !m.isReportCacheCurrent(ctx) {
+	if request > c.lastRequest && !m.isReportCacheCurrent(ctx, maxAge) {
 		lastRequest, fingerprint := c.requestCount.Load(), m.circleFingerprint()
 		f, err := m.collectFacts(ctx, 0)
 		if err != nil {
@@ -71,9 +80,9 @@ func (m *Monitor) withCurrentFacts(ctx context.Context, use func(*reportCache)) 
 
 // isReportCacheCurrent reports whether the cached facts are recent and nothing has changed on this
 // box since. Age alone is not enough: a report from just before a write would call it replicated.
-func (m *Monitor) isReportCacheCurrent(ctx context.Context) bool {
+func (m *Monitor) isReportCacheCurrent(ctx context.Context, maxAge time.Duration) bool {
 	c := &m.reportCache
-	if len(c.facts.BoxStatuses) == 0 || m.cfg.Now().Sub(c.facts.Now).Abs() >= m.cfg.ReportMaxAge || m.circleFingerprint() != c.fingerprint {
+	if len(c.facts.BoxStatuses) == 0 || m.cfg.Now().Sub(c.facts.Now).Abs() >= maxAge || m.circleFingerprint() != c.fingerprint {
 		return false
 	}
 	_, unchanged := m.compareLocalStatus(ctx, c.facts.BoxStatuses[0])

@@ -58,6 +58,10 @@ func TestReport_IsNotCachedAcrossWrites(t *testing.T) {
 				t.Errorf("after %s: %d queries, %v; want %d", step.after, node.queries, err, step.wantQueries)
 			}
 		}
+		node.queries = 0
+		if _, err := m.FreshReport(t.Context()); err != nil || node.queries != 1 {
+			t.Errorf("a fresh report: %d queries, %v; want 1", node.queries, err)
+		}
 	})
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 func (s *server) handleGetQuota(r *http.Request) (any, error) {
-	report, err := s.Status.Report(r.Context())
+	report, err := s.Status.FreshReport(r.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (s *server) setUserQuota(ctx context.Context, by ident.AccountID, login str
 	if err != nil {
 		return err
 	}
-	report, err := s.Status.Report(ctx)
+	report, err := s.Status.FreshReport(ctx)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ func (s *server) handleLostBoxPreview(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	report, err := s.Status.Report(r.Context())
+	report, err := s.Status.FreshReport(r.Context())
 	if err != nil {
 		return nil, err
 	}

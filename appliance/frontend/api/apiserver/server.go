@@ -36,6 +36,7 @@ import (
 // StatusSource reports the status and the event log of the circle. [monitor.Monitor] implements it.
 type StatusSource interface {
 	status.Reporter
+	FreshReport(ctx context.Context) (status.Report, error)
 	EventLog(in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 
@@ -171,7 +172,7 @@ func (s *server) handleStatus(r *http.Request) (any, error) {
 	if !s.Circle.IsClaimed() {
 		return nil, circle.ErrNoCircle
 	}
-	return s.Status.Report(r.Context())
+	return s.Status.FreshReport(r.Context())
 }
 
 func (s *server) handleSetPublicDHT(r *http.Request) (any, error) {

@@ -17,7 +17,7 @@ func (s *server) handleTakeoverPreviews(r *http.Request) (any, error) {
 	if !s.Circle.IsClaimed() {
 		return nil, circle.ErrNoCircle
 	}
-	report, err := s.Status.Report(r.Context())
+	report, err := s.Status.FreshReport(r.Context())
 	if err != nil {
 		return nil, err
 	}
