@@ -122,15 +122,22 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 	}
 	var stderr bytes.Buffer
 	m.cmd.Stderr = &stderr
-	if err := m.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("start machine: %w", err)
-	}
+	// A test that times out runs no cleanup, so the kernel must end QEMU. It does that when the thread
+	// that started QEMU exits, which is why the goroutine holds on to its thread.
+	m.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	started := make(chan error)
 	go func() { // exits when QEMU does
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		started <- m.cmd.Start()
 		if err := m.cmd.Wait(); err != nil && stderr.Len() > 0 {
 			os.WriteFile(filepath.Join(c.Dir, "qemu.log"), stderr.Bytes(), 0o644)
 		}
 		close(m.exited)
 	}()
+	if err := <-started; err != nil {
+		return nil, fmt.Errorf("start machine: %w", err)
+	}
 	return m, nil
 }
 
