@@ -3,6 +3,7 @@ package organizer
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -68,10 +69,13 @@ func findConflictPair(duplicates []Item) (conflictCopy, original Item, ok bool) 
 // because the disk is full or because another house is performing the same merge. It is then
 // retried the next time the collection is listed.
 func (o *Organizer) resolveConflicts(ctx context.Context, files *space.FS, c Collection, all []Item) (tried bool) {
+	if files.ReadOnly() {
+		return false
+	}
 	for _, duplicates := range groupDuplicates(all) {
 		if _, _, ok := findConflictPair(duplicates); ok {
 			tried = true
-			o.conflictMergeSingleflight.Do(string(files.Account())+c.Path+"\n"+duplicates[0].uid(), func() (any, error) {
+			o.conflictMergeSingleflight.Do(fmt.Sprintln(files.Identity().Shard, c.Path, duplicates[0].uid()), func() (any, error) {
 				return nil, o.mergeDuplicates(ctx, files, c, duplicates)
 			})
 		}

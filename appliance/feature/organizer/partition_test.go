@@ -35,6 +35,7 @@ func TestPartition_HousesConvergeAfterReconnect(t *testing.T) {
 		cond["blind"] = organizer.Preconditions{}
 		w.WaitForReplication(2, time.Minute)
 
+		token := houses[0].calendarSnapshot().SyncToken
 		mill.Machine.SetUnplugged(true)
 		for uid, last := range map[string]int{"oak-last": 0, "mill-last": 1, "blind": 0, "new": 1} {
 			put(1-last, uid, "older", cond[uid])
@@ -50,6 +51,9 @@ func TestPartition_HousesConvergeAfterReconnect(t *testing.T) {
 			assertEqual(t, d.agendaTitles(), slices.Concat(slices.Repeat(conflictTitles[:1], 4), slices.Repeat(conflictTitles[1:], 4)))
 			w.WaitForReplication(2, time.Minute)
 			assertEqual(t, len(d.listNames("/Calendars/Personal")), 8)
+			changes, _, err := d.changesAfterRestart(token)
+			assertEqual(t, len(must(changes, err).Items), 8)
+			assertEqual(t, changes.SyncToken, houses[0].calendarSnapshot().SyncToken)
 			assertEqual(t, d.listNames("/Contacts"), []string{"Personal"})
 			assertEqual(t, len(d.listNames("/Contacts/Personal")), 2)
 		}

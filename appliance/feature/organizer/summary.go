@@ -11,7 +11,6 @@ import (
 	"redhen/appliance/feature/organizer/ical"
 	"redhen/appliance/feature/organizer/vcard"
 	"redhen/appliance/files/space"
-	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -34,7 +33,7 @@ type itemSummary struct {
 
 // versionKey identifies one version of a file, whose content never changes.
 type versionKey struct {
-	account ident.AccountID
+	space   space.Identity
 	kind    CollectionKind
 	nodeID  catalog.NodeID
 	writeID catalog.WriteID
@@ -83,7 +82,7 @@ func (o *Organizer) summarize(kind CollectionKind, file []byte) (*itemSummary, e
 }
 
 func (o *Organizer) cachedSummary(files *space.FS, kind CollectionKind, info space.Info) (*itemSummary, bool) {
-	return o.summaryCache.Get(versionKey{files.Account(), kind, info.NodeID, info.VersionID})
+	return o.summaryCache.Get(versionKey{files.Identity(), kind, info.NodeID, info.VersionID})
 }
 
 func (o *Organizer) cacheSummary(files *space.FS, kind CollectionKind, info space.Info, g *itemSummary) {
@@ -93,7 +92,7 @@ func (o *Organizer) cacheSummary(files *space.FS, kind CollectionKind, info spac
 	} else if g.card != nil {
 		weight += g.card.MemorySize()
 	}
-	o.summaryCache.Add(versionKey{files.Account(), kind, info.NodeID, info.VersionID}, g, weight)
+	o.summaryCache.Add(versionKey{files.Identity(), kind, info.NodeID, info.VersionID}, g, weight)
 }
 
 // loadFile returns the content of a file and the version that was read. The content is nil if the

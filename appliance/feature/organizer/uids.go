@@ -31,10 +31,13 @@ type recentUIDCache struct {
 }
 
 // folderVersion identifies the state of a folder by its ETag. The zero value matches no folder.
-type folderVersion struct{ account, path, etag string }
+type folderVersion struct {
+	space      space.Identity
+	path, etag string
+}
 
 func folderVersionOf(files *space.FS, c Collection) folderVersion {
-	return folderVersion{string(files.Account()), c.Path, c.etag}
+	return folderVersion{files.Identity(), c.Path, c.etag}
 }
 
 // isKnownAbsent reports whether the folder is known not to contain the UID.
@@ -60,7 +63,7 @@ func (r *recentUIDCache) reset(at folderVersion, items []Item) {
 func (r *recentUIDCache) recordWrite(before folderVersion, etag, uid string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.folderVersion.account == before.account && r.folderVersion.path == before.path {
+	if r.folderVersion.space == before.space && r.folderVersion.path == before.path {
 		r.uidHashes[hashString(uid)] = true
 	}
 	if r.folderVersion == before {

@@ -116,8 +116,6 @@ func (s *requestState) mapOrganizerError(err error) error {
 		return newStatusError(http.StatusConflict, "<"+d.xmlPrefix+"no-uid-conflict>"+href+"</"+d.xmlPrefix+"no-uid-conflict>")
 	}
 	switch cause, _ := errors.AsType[organizer.RejectReason](err); {
-	case errors.Is(err, organizer.ErrUnknownSyncToken):
-		return newStatusError(http.StatusForbidden, "<d:valid-sync-token/>")
 	case cause == organizer.ReasonTooLarge:
 		return &davxml.StatusError{Status: http.StatusRequestEntityTooLarge, PreconditionXML: "<" + d.xmlPrefix + "max-resource-size/>", Err: cause}
 	case cause == organizer.ReasonNotSingleItem && s.target.kind == organizer.KindCalendar:

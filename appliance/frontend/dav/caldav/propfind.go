@@ -107,7 +107,7 @@ func (s *requestState) loadResources(requested davxml.PropRequest, withChildren 
 	if !withChildren {
 		state.Items = nil
 	}
-	return []davResource{s.collectionResource(c, state.SyncToken)}, state.Items, err
+	return []davResource{s.collectionResource(c, state)}, state.Items, err
 }
 
 func (s *requestState) loadHomeResources(requested davxml.PropRequest, withChildren bool) ([]davResource, error) {
@@ -127,7 +127,7 @@ func (s *requestState) loadHomeResources(requested davxml.PropRequest, withChild
 				return nil, err
 			}
 		}
-		all = append(all, s.collectionResource(c, state.SyncToken))
+		all = append(all, s.collectionResource(c, state))
 	}
 	return all, nil
 }

@@ -84,13 +84,13 @@ func (s *requestState) homeResource(home space.Info) davResource {
 	return davResource{s.target.basePath, props}
 }
 
-func (s *requestState) collectionResource(c organizer.Collection, token string) davResource {
+func (s *requestState) collectionResource(c organizer.Collection, state organizer.Snapshot) davResource {
 	d, props := protocolNamesFor(c.Kind), decodeStoredProps(c.Props)
 	props[davName("resourcetype")] = "<d:collection/><" + d.xmlPrefix + d.collectionType + "/>"
 	props[davName("displayname")] = davxml.EscapeText(s.collectionDisplayName(c))
-	props[davName("sync-token")] = syncTokenPrefix + token
+	props[davName("sync-token")] = syncTokenPrefix + state.SyncToken
 	props[davName("supported-report-set")] = supportedReportsXML("d:sync-collection", d.xmlPrefix+d.collectionType+"-multiget", d.xmlPrefix+d.collectionType+"-query")
-	props[davxml.Name(davxml.NamespaceCalendarServer, "getctag")] = syncTokenPrefix + token
+	props[davxml.Name(davxml.NamespaceCalendarServer, "getctag")] = syncTokenPrefix + state.CTag
 	props[davxml.Name(d.namespace, "max-resource-size")] = strconv.Itoa(organizer.MaxItemBytes)
 	props[davxml.Name(d.namespace, "supported-collation-set")] = wrapEach("<"+d.xmlPrefix+"supported-collation>", supportedCollations(), "</"+d.xmlPrefix+"supported-collation>")
 	if c.Kind == organizer.KindAddressBook {

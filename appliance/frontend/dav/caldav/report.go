@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
@@ -79,26 +78,6 @@ func (s *requestState) handleMultiget(c organizer.Collection, body *davxml.Eleme
 		rows = append(rows, r)
 	}
 	return s.writeReport(c, davxml.ParsePropRequest(body), rows, "")
-}
-
-// handleSyncCollection handles the sync-collection report. It returns all changes and ignores any
-// limit in the request.
-func (s *requestState) handleSyncCollection(c organizer.Collection, body *davxml.Element) (err error) {
-	var state organizer.Snapshot
-	var deleted []string
-	if since := body.Child(davxml.NamespaceDAV, "sync-token").Text(); since == "" {
-		state, err = s.organizer.TakeSnapshot(s.ctx(), s.UserFS, c)
-	} else {
-		state, deleted, err = s.organizer.ChangesSince(s.ctx(), s.UserFS, c, strings.TrimPrefix(since, syncTokenPrefix))
-	}
-	if err != nil {
-		return err
-	}
-	var rows []reportRow
-	for _, name := range deleted { // list deletions first, because a changed item may reuse a deleted item's UID
-		rows = append(rows, reportRow{href: s.target.collectionHref(c.Name) + name, errorStatus: http.StatusNotFound})
-	}
-	return s.writeReport(c, davxml.ParsePropRequest(body), append(rows, s.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.SyncToken+"</d:sync-token>")
 }
 
 func (s *requestState) handleQuery(c organizer.Collection, body *davxml.Element) error {

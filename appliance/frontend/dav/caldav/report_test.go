@@ -31,8 +31,7 @@ func TestSyncCollection_ReportsChanges(t *testing.T) {
 
 		a.handler = caldav.NewHandler(organizer.New()) // simulates another house, or this box after a restart
 		assertEqual(t, a.syncCollection(personalCalendar, r.syncToken()).responseNames(), "")
-		a.syncCollection(personalCalendar, token).expect(403, "valid-sync-token")
-		a.syncCollection(personalAddressBook, r.syncToken()).expect(403, "valid-sync-token")
+		a.syncCollection(personalAddressBook, r.syncToken()).expect(400, "valid-sync-token")
 	}
 }
 
