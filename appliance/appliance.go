@@ -103,6 +103,7 @@ type storage struct {
 	unlockStateDir     func()
 	repairedStateFiles []string // corrupt state files that were repaired at startup
 	raftLog            *raftlog.Log
+	uploads            uploadManagers
 	chunkStore         *chunk.Store
 
 	isP2PHostStarted     bool            // host.Run has been started
@@ -235,10 +236,11 @@ func (a *Appliance) openNetworkAndRaftNode() (err error) {
 	ctx, a.stopNodeDependencies = context.WithCancel(context.Background())
 	a.nodeDependencyGroup = &errgroup.Group{}
 	a.nodeDependencyGroup.Go(func() error { return a.raftLog.Run(ctx) })
+	a.uploads = openUploadManagers(a.cfg.StateDir)
 	a.raftNode, err = raftnode.Open(raftnode.Config{
 		Box: a.boxIdentity.ID, Dir: a.cfg.StateDir, RaftLog: a.raftLog, ChunkStore: a.chunkStore, Net: a.peerTransport,
 		Logger: a.log, SecondVoterDelay: a.cfg.SecondVoterDelay, FallbackPeers: a.boxIdentity.LastKnownMemberIDs(), SalvageRaftLog: a.readQuarantinedRaftLog, CircleTracesOnDisk: a.boxIdentity.DiskStateAtStartup,
-		KeeperDiskReserveDivisor: keeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour,
+		KeeperDiskReserveDivisor: keeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour, VisitResumableUploads: a.uploads.visitChunks,
 	})
 	if err != nil {
 		return err

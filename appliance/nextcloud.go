@@ -25,7 +25,7 @@ type sharedServices struct {
 }
 
 func (a *Appliance) openSharedServices() {
-	a.frontendServices = sharedServices{uploadManager: upload.NewManager(nil), thumbnailGenerator: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
+	a.frontendServices = sharedServices{uploadManager: a.uploads.users, thumbnailGenerator: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
 	a.frontendServices.organizer.TempDir = a.cfg.StateDir
 	a.frontendServices.organizer.OnEditConflict = func(ctx context.Context, who ident.AccountID, title string) {
 		if a.raftNode.Partitioned() { // skip the event log while the circle is unreachable; the conflict copy of the file informs the user

@@ -23,8 +23,11 @@ type guestUploadState struct {
 	trafficByLink map[KeyHash]*uploadTrafficCounter
 }
 
-func newGuestUploadState() *guestUploadState {
-	return &guestUploadState{uploadManager: upload.NewManager(nil), addToAlbumLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*uploadTrafficCounter{}}
+func newGuestUploadState(uploads *upload.Manager) *guestUploadState {
+	if uploads == nil {
+		uploads = upload.NewManager(nil)
+	}
+	return &guestUploadState{uploadManager: uploads, addToAlbumLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*uploadTrafficCounter{}}
 }
 
 // lockAddToAlbum acquires addToAlbumLock and returns a function that releases it.

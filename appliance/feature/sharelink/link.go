@@ -14,6 +14,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/files/space"
+	"redhen/appliance/files/upload"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -77,7 +78,9 @@ type Config struct {
 	// RevocationsFile is the path of the file that lists the share links that were revoked at this
 	// box and whose revocation the circle has not committed yet.
 	RevocationsFile string
-	Logger          *slog.Logger
+	// UploadManager tracks the uploads of guests. If it is nil, they do not survive a restart.
+	UploadManager *upload.Manager
+	Logger        *slog.Logger
 }
 
 // Manager creates, opens and revokes the links of a circle at one box. It is safe for concurrent
@@ -95,7 +98,7 @@ type Manager struct {
 // make the box confirm that it is in contact with a majority of the circle, and it suspends all
 // links when the last confirmation is too old.
 func New(cfg Config) *Manager {
-	return &Manager{cfg: cfg, quorumTracker: newQuorumTracker(cfg), revocationQueue: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactionCache: newRedactionCache(), guestUploads: newGuestUploadState()}
+	return &Manager{cfg: cfg, quorumTracker: newQuorumTracker(cfg), revocationQueue: openRevocationQueue(cfg.RevocationsFile, cfg.Logger), redactionCache: newRedactionCache(), guestUploads: newGuestUploadState(cfg.UploadManager)}
 }
 
 // KeyHash is the hash of the secret key in a share link's URL. It serves as the link's ID when a

@@ -1,10 +1,12 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"redhen/appliance/files/space"
@@ -17,9 +19,12 @@ import (
 type session struct {
 	file  FileSpec
 	id    string
-	store Store
+	store Store           // nil for a restored upload until attachStore sets it and ctx
 	ctx   context.Context // lifetime of the box, not of a request
 	now   func() time.Time
+
+	checkpoints *checkpointFiles
+	discarded   atomic.Bool // the upload must not be resumed after a restart
 
 	pieceMu sync.Mutex // held while receiving a piece or suspending
 
@@ -29,6 +34,7 @@ type session struct {
 	worker               *storeWorker // nil while no worker is running
 	stagedPartial        *manifest.Content
 	releaseStagedPartial context.CancelFunc // lets the store discard the bytes of stagedPartial
+	onlyInCheckpoint     bool               // the received bytes date from before a restart
 	aborted              bool               // no worker may start any more
 	finished             bool               // result and err are final
 	result               space.WriteResult
@@ -37,9 +43,10 @@ type session struct {
 
 // storeWorker is a goroutine that streams one upload into the store.
 type storeWorker struct {
-	pipe   *io.PipeWriter
-	cancel context.CancelFunc
-	done   chan struct{} // closed when the goroutine exits
+	pipe    *io.PipeWriter
+	tracker *chunkTracker
+	cancel  context.CancelFunc
+	done    chan struct{} // closed when the goroutine exits
 }
 
 // startWorker starts a worker that stores the bytes received so far, followed by the pieces that
@@ -47,34 +54,37 @@ type storeWorker struct {
 func (s *session) startWorker() (*storeWorker, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.aborted {
-		return nil, ErrUnknownUpload
+	switch {
+	case s.aborted, s.finished:
+		return nil, cmp.Or(s.err, ErrUnknownUpload)
+	case s.store == nil: // this error makes a browser begin the upload again, which attaches the store
+		return nil, ErrWrongOffset
 	}
 	r, w := io.Pipe()
 	ctx, stop := context.WithCancel(s.ctx)
-	s.worker = &storeWorker{pipe: w, cancel: stop, done: make(chan struct{})}
-	go s.runWorker(ctx, s.worker, r, s.stagedPartial) // exits after the last piece, on suspension, or when ctx is done
+	s.worker = &storeWorker{pipe: w, tracker: &chunkTracker{changed: make(chan struct{}, 1)}, cancel: stop, done: make(chan struct{})}
+	go s.runWorker(ctx, s.worker, r) // exits after the last piece, on suspension, or when ctx is done
 	return s.worker, nil
 }
 
 // runWorker stages the bytes of an upload, which stores them without a file name, and creates the
-// file if all bytes have arrived. It reads partial first, which holds the bytes received before the
-// upload was suspended and may be nil, and then the new bytes from r.
-func (s *session) runWorker(ctx context.Context, worker *storeWorker, r *io.PipeReader, partial *manifest.Content) {
+// file if all bytes have arrived. It first reads the bytes that were received earlier, and then the
+// new bytes from r.
+func (s *session) runWorker(ctx context.Context, worker *storeWorker, r *io.PipeReader) {
 	defer close(worker.done)
 	defer context.AfterFunc(ctx, func() { r.CloseWithError(space.ErrUploadTruncated) })()
 	content := io.Reader(r)
 	var partialReader *errorRecordingReader
-	if partial != nil {
-		old := s.store.OpenStaged(ctx, *partial)
+	if old := s.openReceivedBytes(ctx); old != nil {
 		defer old.Close()
 		partialReader = &errorRecordingReader{r: old}
 		content = io.MultiReader(partialReader, r)
 	}
+	content = io.TeeReader(content, worker.tracker)
 	if s.file.Size != UnknownSize {
 		content = space.WithSizeHint(content, s.file.Size)
 	}
-	c, err := s.store.Stage(ctx, content)
+	c, err := s.store.Stage(manifest.WithChunkObserver(ctx, worker.tracker.observeChunk), content)
 	var result space.WriteResult
 	complete := err == nil && c.Size == s.file.Size
 	if complete {
@@ -83,7 +93,7 @@ func (s *session) runWorker(ctx context.Context, worker *storeWorker, r *io.Pipe
 	r.CloseWithError(errors.Join(space.ErrUploadTruncated, err))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.worker, s.lastActivity = nil, s.now()
+	s.worker, s.lastActivity, s.onlyInCheckpoint = nil, s.now(), false
 	s.releasePartial()
 	switch {
 	case partialReader != nil && partialReader.err != nil: // the bytes stored earlier are unreadable, so restart at offset 0
@@ -92,6 +102,9 @@ func (s *session) runWorker(ctx context.Context, worker *storeWorker, r *io.Pipe
 		s.stagedPartial, s.receivedBytes = &c, c.Size
 	default:
 		s.stagedPartial, s.finished, s.result, s.err = nil, true, result, err
+	}
+	if s.stagedPartial == nil && (!s.aborted || err == nil) { // a failure that the shutdown caused keeps the checkpoint
+		s.checkpoints.remove(s.id)
 	}
 	if s.releaseStagedPartial = worker.cancel; s.stagedPartial == nil || s.aborted {
 		s.releasePartial()
@@ -148,7 +161,7 @@ func (s *session) partialContent() (c manifest.Content, err error) {
 	return c, s.err
 }
 
-// abort cancels the upload and waits for its worker to exit.
+// abort stops the upload and waits for its worker to exit. It keeps the checkpoint.
 func (s *session) abort() {
 	s.mu.Lock()
 	worker := s.worker
@@ -169,7 +182,7 @@ func (s *session) writePiece(worker *storeWorker, body io.Reader) error {
 	for {
 		n, err := body.Read(buf)
 		if int64(n) > remaining {
-			s.abort()
+			s.discard()
 			return space.ErrUploadTruncated
 		}
 		written, writeErr := worker.pipe.Write(buf[:n])

@@ -4,8 +4,11 @@
 // The bytes are streamed into one store as they arrive, using a bounded amount of memory. The file
 // gets its name only after the last byte has arrived. An idle upload is suspended when another
 // upload needs its slot. The bytes received so far stay in the store, and the upload resumes from
-// there. A box that restarts forgets its partial uploads, and those files start again from the
-// beginning.
+// there.
+//
+// Before a piece is acknowledged, a checkpoint on the box's disk records the bytes received so far.
+// After a restart, the upload reads and verifies those bytes and then continues. See [OpenManager].
+// Other boxes do not know the upload, so the file starts from the beginning there.
 //
 // Small files are sent many to a request and are stored concurrently. See [Batch] and
 // [Manager.StoreBundle].
@@ -93,7 +96,8 @@ const UnknownSize = math.MaxInt64
 
 // Manager tracks the uploads of a box. It is safe for concurrent use.
 type Manager struct {
-	now func() time.Time
+	now         func() time.Time
+	checkpoints *checkpointFiles
 
 	batchMemorySem *semaphore.Weighted // memory budget of all batches, in bytes
 	workerSlotMu   sync.Mutex          // held while checking the limit on active uploads and starting one
@@ -101,15 +105,19 @@ type Manager struct {
 	mu       sync.Mutex // guards the fields below
 	sessions map[string]*session
 	bundles  map[bundleKey]*bundleState
+	restored []RestoredUpload
 	closed   bool
 }
 
-// NewManager returns a Manager that has no uploads. If now is nil, time.Now is used.
+// NewManager returns a Manager that tracks uploads only in memory. If now is nil, time.Now is used.
 func NewManager(now func() time.Time) *Manager {
 	if now == nil {
 		now = time.Now
 	}
-	return &Manager{now: now, batchMemorySem: semaphore.NewWeighted(maxBatchMemoryBytes), sessions: map[string]*session{}, bundles: map[bundleKey]*bundleState{}}
+	return &Manager{
+		now: now, checkpoints: &checkpointFiles{now: now, saved: map[string]savedCheckpoint{}},
+		batchMemorySem: semaphore.NewWeighted(maxBatchMemoryBytes), sessions: map[string]*session{}, bundles: map[bundleKey]*bundleState{},
+	}
 }
 
 // Begin starts an upload, or finds the unfinished upload of the same file. It returns the ID of the
@@ -126,10 +134,11 @@ func (u *Manager) Begin(ctx context.Context, f FileSpec, store Store) (id string
 	u.evictSessions()
 	for _, e := range u.sessions {
 		if e.file == f && !e.isFinished() {
+			e.attachStore(ctx, store)
 			return e.id, e.offset(), nil
 		}
 	}
-	e := &session{file: f, id: rand.Text(), store: store, ctx: ctx, now: u.now, lastActivity: u.now()}
+	e := &session{file: f, id: rand.Text(), store: store, ctx: ctx, now: u.now, checkpoints: u.checkpoints, lastActivity: u.now()}
 	u.sessions[e.id] = e
 	return e.id, 0, nil
 }
@@ -142,7 +151,7 @@ func (u *Manager) evictSessions() {
 		idle := e.idleTime()
 		if idle > ResumeTimeout || e.isFinished() && idle > resultRetention {
 			delete(u.sessions, id)
-			go e.abort() // in a goroutine, because abort waits for the store to stop
+			go e.discard() // in a goroutine, because discard waits for the store to stop
 			continue
 		}
 		if idlest == nil || idle > idlest.idleTime() {
@@ -151,7 +160,7 @@ func (u *Manager) evictSessions() {
 	}
 	if len(u.sessions) >= maxTrackedUploads {
 		delete(u.sessions, idlest.id)
-		go idlest.abort()
+		go idlest.discard()
 	}
 }
 
@@ -185,7 +194,8 @@ func (u *Manager) Progress(owner ident.AccountID, id string) (Progress, error) {
 
 // WritePiece appends body to the upload. The offset from must be where the previous piece ended. If
 // the piece is truncated, the bytes that did arrive still count. After the last byte of the file,
-// WritePiece waits until the store has finished or ctx is done.
+// WritePiece waits until the store has finished or ctx is done. After any other complete piece, it
+// saves a checkpoint, unless the size is [UnknownSize].
 func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id string, from int64, body io.Reader) (Progress, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {
@@ -209,7 +219,10 @@ func (u *Manager) WritePiece(ctx context.Context, owner ident.AccountID, id stri
 		return Progress{Offset: e.offset()}, err
 	}
 	if e.offset() < e.file.Size {
-		return Progress{Offset: e.offset()}, nil
+		if e.file.Size != UnknownSize {
+			err = e.saveCheckpoint(worker, e.offset(), nil)
+		}
+		return Progress{Offset: e.offset()}, err
 	}
 	worker.pipe.Close() // signals the end of the file
 	select {
@@ -277,10 +290,15 @@ func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *sessio
 // StageReceivedBytes finishes storing the bytes that an upload has received so far, without
 // creating a file, and returns a reference to them. They are retained until [Manager.Abort] is
 // called, and more pieces may follow. It returns [ErrWrongOffset] while a piece is arriving.
-func (u *Manager) StageReceivedBytes(owner ident.AccountID, id string) (manifest.Content, error) {
+func (u *Manager) StageReceivedBytes(ctx context.Context, owner ident.AccountID, id string) (manifest.Content, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {
 		return manifest.Content{}, err
+	}
+	if c, _ := e.partialContent(); c.Size < e.offset() { // a restored upload has not staged its bytes yet
+		if _, err := u.ensureWorker(ctx, e); err != nil {
+			return manifest.Content{}, err
+		}
 	}
 	if !e.trySuspend() {
 		return manifest.Content{}, ErrWrongOffset
@@ -297,11 +315,11 @@ func (u *Manager) Abort(owner ident.AccountID, id string) error {
 	u.mu.Lock()
 	delete(u.sessions, id)
 	u.mu.Unlock()
-	e.abort()
+	e.discard()
 	return nil
 }
 
-// Close aborts all uploads in progress and waits for their stores to return.
+// Close stops all uploads in progress and waits for their stores to return. Their checkpoints stay.
 func (u *Manager) Close() {
 	u.mu.Lock()
 	open := slices.Collect(maps.Values(u.sessions))

@@ -67,6 +67,11 @@ func (h *Handler) PutStaged(w http.ResponseWriter, r *http.Request, m *Mount, p 
 	})
 }
 
+// RepeatWriteResponse sends the response to an earlier write again. p is the path within the space.
+func (h *Handler) RepeatWriteResponse(w http.ResponseWriter, r *http.Request, m *Mount, p string, result space.WriteResult) error {
+	return h.newMountRequest(w, r, m).respondToWrite(p, result, result.WasCreated)
+}
+
 func (h *Handler) newMountRequest(w http.ResponseWriter, r *http.Request, m *Mount) *requestState {
 	return &requestState{handler: h, w: w, r: r, account: m.Account, mount: m}
 }

@@ -1,8 +1,11 @@
 package nextcloud
 
 import (
+	"crypto/sha256"
 	"encoding/xml"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -26,14 +29,16 @@ func (q *request) serveUploads() error {
 	}
 	file, err := q.chunkedUploads.Find(q.user.ID, id)
 	switch {
+	case err != nil && q.r.Method == "MOVE" && part == ".file":
+		return q.repeatFinishResponse(id)
 	case err != nil:
 		return err
 	case q.r.Method == "PROPFIND" && part == "":
 		return q.listParts(file)
 	case q.r.Method == http.MethodPut && space.CheckName(part) == nil:
-		return q.respondCreated(file.Put(q.r.Context(), part, chunked.RequestBody(q.w, q.r)))
+		return q.respondCreated(q.receivePart(file, id, part))
 	case q.r.Method == "MOVE" && part == ".file":
-		return q.finishUpload(file)
+		return q.finishUpload(file, id)
 	case q.r.Method == http.MethodDelete:
 		file.Discard()
 		q.w.WriteHeader(http.StatusNoContent)
@@ -61,15 +66,9 @@ func (q *request) totalUploadBytes() int64 {
 
 // beginUpload starts a chunked upload with the ID that the app chose. It checks the free storage
 // first, so that a large file such as a video is rejected immediately instead of after an hour of
-// uploading. If the Destination header points into an album, the bytes are stored in that album's
-// space instead of the user's own.
+// uploading.
 func (q *request) beginUpload(id string) error {
-	files := q.user.Files
-	if _, p, err := q.parseDestination(); err == nil {
-		if in, _, err := q.resolveMount(p); err == nil {
-			files = in.Files
-		}
-	}
+	files := q.uploadSpace()
 	if files.ReadOnly() {
 		return space.ErrReadOnly
 	}
@@ -79,6 +78,39 @@ func (q *request) beginUpload(id string) error {
 		}
 	}
 	return q.respondCreated(q.chunkedUploads.Begin(q.r.Context(), files, id))
+}
+
+// uploadSpace returns the space that stores the bytes of an upload. That is the user's own space,
+// unless the Destination header points into an album.
+func (q *request) uploadSpace() *space.FS {
+	if _, p, err := q.parseDestination(); err == nil {
+		if in, _, err := q.resolveMount(p); err == nil {
+			return in.Files
+		}
+	}
+	return q.user.Files
+}
+
+// receivePart stores one part of an upload.
+//
+// The iPhone app never asks which parts the server has. It repeats a rejected part forever, and
+// starts from the beginning only after the final MOVE has failed (NextcloudKit, uploadChunkAsync).
+// If earlier parts are missing, the box therefore accepts the part, drops it and leaves the upload
+// empty, so that the MOVE fails. Other apps use the same library, and all send the total length.
+func (q *request) receivePart(file *chunked.Upload, id, part string) error {
+	ctx, files := q.r.Context(), q.uploadSpace()
+	if err := file.Resume(ctx, files); err != nil {
+		return err
+	}
+	err := file.Put(ctx, part, chunked.RequestBody(q.w, q.r))
+	restartsAfterMove := q.totalUploadBytes() >= 0 || strings.Contains(q.r.UserAgent(), "Nextcloud-iOS")
+	if !errors.Is(err, chunked.ErrMissingParts) || !restartsAfterMove {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, q.r.Body); err != nil {
+		return errors.Join(space.ErrUploadTruncated, err)
+	}
+	return q.chunkedUploads.Begin(ctx, files, id)
 }
 
 // listParts lists the parts received so far, so that an app knows where to resume.
@@ -106,7 +138,7 @@ func (q *request) listParts(file *chunked.Upload) error {
 }
 
 // finishUpload completes a chunked upload by storing the file at its destination.
-func (q *request) finishUpload(file *chunked.Upload) error {
+func (q *request) finishUpload(file *chunked.Upload, id string) error {
 	root, p, err := q.parseDestination()
 	if err != nil {
 		return err
@@ -118,14 +150,48 @@ func (q *request) finishUpload(file *chunked.Upload) error {
 	if q.r.Header.Get("Overwrite") == "F" {
 		q.r.Header.Set("If-None-Match", "*")
 	}
+	if err := file.Resume(q.r.Context(), q.targetMount.Files); err != nil {
+		return err
+	}
+	mount := q.davMount(root)
+	mount.AfterWrite = func(p string, result space.WriteResult) error {
+		q.chunkedUploads.AddReceipt(q.user.ID, chunked.Receipt{UploadID: id, RequestHash: q.finishRequestHash(), Result: result})
+		return q.afterWrite(p, result)
+	}
 	err = file.Finish(q.r.Context(), q.totalUploadBytes(), func(c manifest.Content) error {
 		if err := q.autoCreateParents(inside); err != nil {
 			return err
 		}
-		return q.davHandler.PutStaged(q.w, q.r, q.davMount(root), p, c)
+		return q.davHandler.PutStaged(q.w, q.r, mount, p, c)
 	})
 	if errors.Is(err, space.ErrUploadPartsMismatch) {
 		return &davxml.StatusError{Status: http.StatusBadRequest, Err: err}
 	}
 	return err
+}
+
+// finishRequestHash identifies the file version that the final MOVE of an upload describes.
+func (q *request) finishRequestHash() [sha256.Size]byte {
+	h := q.r.Header
+	return sha256.Sum256(fmt.Appendf(nil, "%q %q %q %d", h.Get("Destination"), h.Get("X-OC-Mtime"), h.Get("OC-Checksum"), q.totalUploadBytes()))
+}
+
+// repeatFinishResponse answers a final MOVE that an app repeats because the response was lost. It
+// returns [space.ErrNotFound] unless the destination still has the version that the upload wrote.
+func (q *request) repeatFinishResponse(id string) error {
+	receipt, ok := q.chunkedUploads.FindReceipt(q.user.ID, id)
+	root, p, err := q.parseDestination()
+	if !ok || err != nil || receipt.RequestHash != q.finishRequestHash() {
+		return space.ErrNotFound
+	}
+	if p, err = q.enterMount(p); err != nil {
+		return err
+	}
+	if info, err := q.targetMount.Files.Stat(q.r.Context(), p); err != nil || info.VersionID != receipt.Result.Info.VersionID {
+		return space.ErrNotFound
+	}
+	if q.r.Header.Get("X-OC-Mtime") != "" {
+		q.w.Header().Set("X-OC-Mtime", "accepted")
+	}
+	return q.davHandler.RepeatWriteResponse(q.w, q.r, q.davMount(root), p, receipt.Result)
 }

@@ -3,8 +3,8 @@
 // phone is still sending. Finishing the upload only creates the file entry that refers to the
 // stored bytes.
 //
-// The state of an upload exists only in the memory of one box. An app that finds no parts starts
-// the upload again.
+// Acknowledged parts survive a restart, but only the box that received them knows them. At another
+// box, the app has to start the upload again.
 package chunked
 
 import (
@@ -12,6 +12,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,19 +26,33 @@ import (
 const (
 	maxUploadsPerUser = 64      // beyond it, the oldest upload is discarded
 	maxPartsPerUpload = 100_000 // 1 TB with the smallest parts that an app sends
+	maxPartNameBytes  = 64
 )
 
 // Registry tracks the chunked uploads that are in progress at a box. It is safe for concurrent use.
 type Registry struct {
 	uploadManager *upload.Manager
 
-	mu             sync.Mutex // guards uploadsByOwner
-	uploadsByOwner map[ident.AccountID][]*Upload
+	mu              sync.Mutex // guards the fields below
+	uploadsByOwner  map[ident.AccountID][]*Upload
+	receiptsByOwner map[ident.AccountID][]Receipt
 }
 
-// New returns an empty Registry whose uploads store their bytes through uploads.
+// New returns a Registry whose uploads store their bytes through uploads. It contains the chunked
+// uploads that the manager has restored.
 func New(uploads *upload.Manager) *Registry {
-	return &Registry{uploadManager: uploads, uploadsByOwner: map[ident.AccountID][]*Upload{}}
+	r := &Registry{uploadManager: uploads, uploadsByOwner: map[ident.AccountID][]*Upload{}, receiptsByOwner: map[ident.AccountID][]Receipt{}}
+	r.restoreUploads()
+	return r
+}
+
+// fileSpec identifies a chunked upload to the upload manager.
+func fileSpec(owner ident.AccountID, id string) upload.FileSpec {
+	return upload.FileSpec{Owner: owner, Size: upload.UnknownSize, DisambiguationKey: id}
+}
+
+func (r *Registry) newUpload(f upload.FileSpec, uploadID string) *Upload {
+	return &Upload{uploadManager: r.uploadManager, owner: f.Owner, clientUploadID: f.DisambiguationKey, uploadID: uploadID, writeLock: make(chan struct{}, 1)}
 }
 
 // Find returns the owner's upload with the given client ID, or [space.ErrNotFound] if there is
@@ -76,12 +91,14 @@ func (r *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 		active = active[1:]
 	}
 	uploadCtx := context.WithoutCancel(ctx) // lasts until the upload is discarded
-	uploadID, _, err := r.uploadManager.Begin(uploadCtx, upload.FileSpec{Owner: owner, Size: upload.UnknownSize, DisambiguationKey: id}, contentOnlyStore{to})
+	uploadID, _, err := r.uploadManager.Begin(uploadCtx, fileSpec(owner, id), contentOnlyStore{to})
 	if err != nil {
 		return mapUploadError(err)
 	}
-	r.uploadsByOwner[owner] = append(active, &Upload{uploadManager: r.uploadManager, owner: owner, clientUploadID: id, uploadID: uploadID, writeLock: make(chan struct{}, 1)})
-	return nil
+	r.uploadsByOwner[owner] = append(active, r.newUpload(fileSpec(owner, id), uploadID))
+	r.receiptsByOwner[owner] = slices.DeleteFunc(r.receiptsByOwner[owner], func(x Receipt) bool { return x.UploadID == id })
+	// rclone sends its first part again after a restart, but does not create the folder again.
+	return mapUploadError(r.uploadManager.Checkpoint(ctx, owner, uploadID, []byte("{}")))
 }
 
 // contentOnlyStore is the upload.Store of a chunked upload. It only stores the bytes. The file is

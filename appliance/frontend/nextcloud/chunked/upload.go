@@ -3,6 +3,7 @@ package chunked
 import (
 	"context"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"slices"
@@ -15,6 +16,10 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/storage/manifest"
 )
+
+// ErrMissingParts indicates that the box lacks the parts that precede a part, for example because
+// they went to another house. It matches [space.ErrUploadPartsMismatch].
+var ErrMissingParts = fmt.Errorf("chunked: earlier parts are missing: %w", space.ErrUploadPartsMismatch)
 
 // Upload is a chunked upload of one file that is in progress.
 type Upload struct {
@@ -32,23 +37,22 @@ type Upload struct {
 
 // Part is a part of an upload that has been received completely.
 type Part struct {
-	Name string
-	Size int64
-
-	number int64
-	end    checksummedOffset
+	Name   string            `json:"name"`
+	Size   int64             `json:"size"`
+	Number int64             `json:"n"` // the number with which Name begins
+	End    checksummedOffset `json:"end"`
 }
 
 // checksummedOffset is an offset in the file, together with the checksum of all bytes before it. The
 // checksum is used to verify bytes that are sent again.
 type checksummedOffset struct {
-	offset   int64
-	checksum uint32
+	Offset   int64  `json:"at"`
+	Checksum uint32 `json:"crc"`
 }
 
 // Write advances the offset by len(b) and adds b to the checksum.
 func (o *checksummedOffset) Write(b []byte) (int, error) {
-	o.offset, o.checksum = o.offset+int64(len(b)), crc32.Update(o.checksum, crc32.IEEETable, b)
+	o.Offset, o.Checksum = o.Offset+int64(len(b)), crc32.Update(o.Checksum, crc32.IEEETable, b)
 	return len(b), nil
 }
 
@@ -95,7 +99,8 @@ func (u *Upload) acquireLock(ctx context.Context, interrupt func()) (release fun
 }
 
 // Put receives a part, which must be the next part or a repetition of an earlier one. After an
-// interrupted part, the next attempt may have a different size.
+// interrupted part, the next attempt may have a different size. The part is durable when Put
+// returns nil.
 //
 // If a part is out of order, or its bytes differ from those sent before, Put discards the upload
 // and returns [space.ErrUploadPartsMismatch].
@@ -114,27 +119,27 @@ func (u *Upload) Put(ctx context.Context, name string, body PartBody) error {
 func (u *Upload) receivePart(ctx context.Context, name string, body io.Reader) error {
 	digits, _, _ := strings.Cut(name, "-") // some apps name a part by its first and last byte
 	number, err := strconv.ParseInt(digits, 10, 64)
-	if err != nil {
+	if err != nil || len(name) > maxPartNameBytes {
 		return space.ErrUploadPartsMismatch
 	}
 	var last Part // the previous part; zero if there is none, so the first part may have number 0 or 1
 	for _, p := range u.completeParts {
-		if p.number == number {
-			return verifyRepeatedPart(last.end, p.end, body)
+		if p.Number == number {
+			return verifyRepeatedPart(last.End, p.End, body)
 		}
 		last = p
 	}
-	if number != last.number+1 && number != last.end.offset || len(u.completeParts) == maxPartsPerUpload { // parts are numbered in sequence or by offset
+	if number != last.Number+1 && number != last.End.Offset { // parts are numbered in sequence or by offset
+		return ErrMissingParts
+	}
+	if len(u.completeParts) == maxPartsPerUpload {
 		return space.ErrUploadPartsMismatch
 	}
-	end, err := u.storePart(ctx, last.end, body)
+	end, err := u.storePart(ctx, last.End, body)
 	if err != nil {
 		return err
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.completeParts = append(u.completeParts, Part{name, end.offset - last.end.offset, number, end})
-	return nil
+	return u.commitPart(ctx, Part{name, end.Offset - last.End.Offset, number, end})
 }
 
 // verifyRepeatedPart checks that a part that the app sends again has the same bytes as before. from
@@ -154,7 +159,7 @@ func verifyRepeatedPart(from, end checksummedOffset, body io.Reader) error {
 // position. If an interrupted attempt has already stored some of the bytes, it verifies and skips
 // those.
 func (u *Upload) storePart(ctx context.Context, from checksummedOffset, body io.Reader) (checksummedOffset, error) {
-	switch _, err := io.CopyN(&from, body, u.storedEnd.offset-from.offset); {
+	switch _, err := io.CopyN(&from, body, u.storedEnd.Offset-from.Offset); {
 	case err == io.EOF: // a resent part ends within the bytes already stored; the next part resends the rest
 		return from, nil
 	case err != nil:
@@ -162,8 +167,8 @@ func (u *Upload) storePart(ctx context.Context, from checksummedOffset, body io.
 	case from != u.storedEnd:
 		return from, space.ErrUploadPartsMismatch
 	}
-	state, err := u.uploadManager.WritePiece(ctx, u.owner, u.uploadID, u.storedEnd.offset, io.TeeReader(body, &u.storedEnd))
-	if state.Offset != u.storedEnd.offset { // the store has lost its bytes, or has failed
+	state, err := u.uploadManager.WritePiece(ctx, u.owner, u.uploadID, u.storedEnd.Offset, io.TeeReader(body, &u.storedEnd))
+	if state.Offset != u.storedEnd.Offset { // the store has lost its bytes, or has failed
 		u.Discard()
 	}
 	return u.storedEnd, mapUploadError(err)
@@ -180,13 +185,16 @@ func (u *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Co
 	defer release()
 	var end checksummedOffset
 	if len(u.completeParts) > 0 {
-		end = u.completeParts[len(u.completeParts)-1].end
+		end = u.completeParts[len(u.completeParts)-1].End
 	}
-	if end != u.storedEnd || size >= 0 && size != end.offset || size < 0 && len(u.completeParts) == 0 {
+	if end != u.storedEnd || size >= 0 && size != end.Offset || size < 0 && len(u.completeParts) == 0 {
 		return space.ErrUploadPartsMismatch
 	}
-	c, err := u.uploadManager.StageReceivedBytes(u.owner, u.uploadID)
-	if err == nil && c.Size != end.offset {
+	c, err := u.uploadManager.StageReceivedBytes(ctx, u.owner, u.uploadID)
+	if errors.Is(err, upload.ErrBusy) || err != nil && ctx.Err() != nil {
+		return mapUploadError(err) // keep the upload for the next attempt
+	}
+	if err == nil && c.Size != end.Offset {
 		err = space.ErrUploadPartsMismatch
 	}
 	if err == nil {

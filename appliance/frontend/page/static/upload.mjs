@@ -1,7 +1,7 @@
 // Resumable uploads. An upload starts when files are selected or dropped, and is sent in pieces, so
-// that it can resume after a lost connection or a phone's sleep. It also continues when the user
-// navigates to another page (see kept.mjs). Small files share a request (see bundle.mjs). Without
-// JavaScript, the same form sends all files in one request.
+// that it can resume after a lost connection, a phone's sleep or a restart of the box. It also
+// continues when the user navigates to another page (see kept.mjs). Small files share a request
+// (see bundle.mjs). Without JavaScript, the same form sends all files in one request.
 import * as uploadStore from "./kept.mjs";
 import { bundleSmallFiles, expandBundles, encodeBundle, encodeUnsentMembers } from "./bundle.mjs";
 import { itemsFromFiles, itemsFromDrop } from "./chosen.mjs";
@@ -13,6 +13,7 @@ const messages = panel.dataset;
 const form = document.querySelector("form.upload");
 const guestUploadsURL = document.body.dataset.uploads; // guests have their own endpoint, which checks each file separately
 const uploadsURL = guestUploadsURL ?? "/uploads";
+const pieceBytes = 8 << 20; // pieces end at multiples of the box's chunk size, which keeps its checkpoints small
 const stallTimeoutMs = 8000;
 const items = []; // this page's uploads: { key, batch, order, who, begin, done, dir, name, size, modified, [file], [saved], [members], [state, id, why] }
 
@@ -29,8 +30,12 @@ const requestJSON = (method, url, body, progress, request = new XMLHttpRequest()
   request.onloadend = () => clearTimeout(idleTimer);
   request.onload = () => {
     let answer;
-    try { answer = JSON.parse(request.responseText); } catch { return location.reload(); } // not JSON: the user was logged out
-    request.status < 300 ? resolve(answer) : reject(answer);
+    try { answer = JSON.parse(request.responseText); } catch {
+      // A proxy, or a box that is starting, answers with an error page. Any other page means that
+      // the user was logged out.
+      return request.status >= 502 && request.status <= 504 ? rejectAsOffline() : location.reload();
+    }
+    request.status < 300 ? resolve(answer) : reject({ ...answer, unavailable: request.status === 503 });
   };
   request.onerror = request.onabort = rejectAsOffline;
   request.open(method, url);
@@ -56,12 +61,13 @@ const pendingItems = () => items.filter((item) => !item.state);
 const encode = (name) => encodeURIComponent(name.toWellFormed?.() ?? name);
 
 // withRetry calls fn, with exponential backoff, until it succeeds or fails with a permanent error.
+// A box that has just restarted may be unavailable for a moment, so that error gets a few attempts.
 const withRetry = async (fn) => {
-  for (let tries = 0; ; tries++) {
+  for (let tries = 0, unavailableCount = 0; ; tries++) {
     try {
       return await fn(() => { tries = 0; });
     } catch (why) {
-      if (!why.again) throw why;
+      if (!why.again && !(why.unavailable && unavailableCount++ < 6)) throw why;
       renderProgress(why.broken);
       await pause(Math.min(15000, 250 * 2 ** tries));
     }
@@ -141,10 +147,11 @@ const sendItem = async (item) => {
     if (previous?.done) return item.id;
   }
   return withRetry(async (resetBackoff) => {
+    if (item.state) return undefined; // the user stopped the upload
     let { id, at, draw } = await requestJSON("POST", `${folderURL}/${encode(item.name)}?size=${item.size}&modified=${item.modified}&key=${key}`);
     item.id = id;
     for (;;) {
-      const bytes = await readItem(item, at);
+      const bytes = await readItem(item, at, pieceBytes - at % pieceBytes);
       const answer = await requestJSON("PUT", `${uploadsURL}/${id}?at=${at}`, bytes, (n) => { item.sent = Math.min(item.size, at + n); renderProgress(); });
       if (answer.done) await maybeUploadThumbnail(item.file, item.name, draw);
       if (answer.done) return id;

@@ -25,7 +25,7 @@ import (
 //     URL at which uploads into the folder start.
 //   - GET /uploads/ID returns the progress as {"id", "at", "done"}.
 //   - PUT /uploads/ID?at=N sends the bytes from offset N. The status is 409 if N is not the current
-//     offset.
+//     offset, or if the box has restarted and the first request must be repeated.
 //   - POST /uploads/ID/stop aborts the upload.
 //   - POST /files/SPACE/FOLDER?do=uploaded takes the IDs of finished uploads, and leads to the page
 //     that shows their outcome.
@@ -67,6 +67,7 @@ func (r *pageRequest) writeUploadState(id string, st upload.Progress, err error)
 		return r.writeUploadResponse(http.StatusServiceUnavailable, a)
 	case errors.Is(err, upload.ErrUnknownUpload):
 		a.ErrorText = r.Translate("upload.unknown")
+		a.ShouldRetry = r.R.Method == http.MethodPut // the upload may have begun at another box
 		return r.writeUploadResponse(http.StatusNotFound, a)
 	}
 	explanation := r.explainUploadError(err)

@@ -42,7 +42,7 @@ func (gr *guestRequest) writeUploadResponse(status int, a uploadResponse) {
 // A retried upload resumes where it stopped.
 func (gr *guestRequest) writeUploadError(err error) {
 	switch {
-	case errors.Is(err, upload.ErrUnknownUpload): // the upload began at another box, or this box has restarted
+	case errors.Is(err, upload.ErrUnknownUpload): // the upload began at another box, or has expired
 		gr.writeUploadResponse(http.StatusNotFound, uploadResponse{ShouldRetry: gr.R.Method == http.MethodPut})
 	case errors.Is(err, upload.ErrWrongOffset), errors.Is(err, upload.ErrBusy):
 		gr.writeUploadResponse(http.StatusConflict, uploadResponse{ShouldRetry: true})
