@@ -156,7 +156,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	davHandler := dav.NewHandler(dav.Config{
 		Auth:          dav.NewPasswordAuthenticator(a.authenticator, account.DigestRealm, nil),
-		SpaceProvider: a.spaceProvider, AlbumLister: a.Albums(), SiteLister: a.Sites(), LanguagePrefs: a.languagePrefs, Logger: a.log,
+		SpaceProvider: a.spaceProvider, AlbumLister: a.Albums(), SiteLister: a.Sites(), Organizer: a.frontendServices.organizer, LanguagePrefs: a.languagePrefs, Logger: a.log,
 	})
 	mux.Handle("/dav", davHandler)
 	mux.Handle("/dav/", davHandler)

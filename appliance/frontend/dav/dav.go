@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -73,6 +74,9 @@ type Config struct {
 	// SiteLister lists the hosted websites, which appear as folders to their editors. Nil means that
 	// there are no sites.
 	SiteLister SiteLister
+	// Organizer identifies calendars and address books, which WebDAV clients must not change. If it
+	// is nil, they are ordinary files.
+	Organizer *organizer.Organizer
 	// LanguagePrefs holds the languages that users have chosen. If it is nil, the client's request
 	// determines the language.
 	LanguagePrefs *langpref.Store

@@ -63,7 +63,7 @@ func (h *Handler) PutStaged(w http.ResponseWriter, r *http.Request, m *Mount, p 
 		return err
 	}
 	return q.storeFile(func(opt space.PutOptions) (space.WriteResult, error) {
-		return q.fs.PutStaged(r.Context(), q.path, c, opt)
+		return q.putStaged(c, opt)
 	})
 }
 

@@ -21,7 +21,14 @@ func (rs *requestState) handlePut() error {
 	}
 	expected, _ := strconv.ParseInt(rs.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the only length that the macOS Finder sends
 	return rs.storeFile(func(opt space.PutOptions) (space.WriteResult, error) {
-		return rs.fs.Put(rs.r.Context(), rs.path, space.WithSizeHint(rs.r.Body, expected), opt)
+		if !rs.calendarGuard(rs.location).MayBeItem(rs.path) {
+			return rs.fs.Put(rs.r.Context(), rs.path, space.WithSizeHint(rs.r.Body, expected), opt)
+		}
+		c, err := rs.fs.Stage(rs.r.Context(), space.WithSizeHint(rs.r.Body, max(expected, opt.Size)))
+		if err != nil {
+			return space.WriteResult{}, err
+		}
+		return rs.putStaged(c, opt)
 	})
 }
 
@@ -34,6 +41,9 @@ func (rs *requestState) storeFile(put func(space.PutOptions) (space.WriteResult,
 	}
 	_, err = rs.fs.Stat(rs.r.Context(), rs.path)
 	if err := rs.checkPreconditions(writeTarget{path: rs.path, addsOrRemovesEntry: errors.Is(err, space.ErrNotFound)}); err != nil {
+		return err
+	}
+	if err := rs.checkNotCalendarData(rs.location); err != nil {
 		return err
 	}
 	a, err := put(opt)
@@ -124,6 +134,9 @@ func (rs *requestState) handleDelete() error {
 	if err := rs.checkPreconditions(writeTarget{path: rs.path, recursive: true, addsOrRemovesEntry: true}); err != nil {
 		return err
 	}
+	if err := rs.checkNotCalendarData(rs.location); err != nil {
+		return err
+	}
 	a, err := rs.fs.Remove(rs.r.Context(), rs.path, opt)
 	if err != nil {
 		return err
@@ -155,8 +168,11 @@ func (rs *requestState) parseDestination() (to location, overwrite bool, err err
 
 // checkSourceAndDest checks the If header and the locks for a COPY or MOVE. sources are the source
 // paths that the request changes. The destination to counts as changed together with everything
-// below it.
+// below it, and must not be calendar or address book data.
 func (rs *requestState) checkSourceAndDest(to location, sources ...writeTarget) error {
+	if err := rs.checkCalendarDestination(to); err != nil {
+		return err
+	}
 	dest := writeTarget{path: to.path, recursive: true, addsOrRemovesEntry: true}
 	if rs.inSameSpace(to) {
 		return rs.checkPreconditions(append(sources, dest)...)
@@ -215,6 +231,9 @@ func (rs *requestState) handleMove() error {
 	}
 	opt, err := rs.parseWriteOptions()
 	if err != nil {
+		return err
+	}
+	if err := rs.checkNotCalendarData(rs.location); err != nil {
 		return err
 	}
 	if err := rs.checkSourceAndDest(to, writeTarget{path: rs.path, recursive: true, addsOrRemovesEntry: true}); err != nil {

@@ -75,6 +75,10 @@ func (q *request) listingKind(asked davxml.PropRequest, withChildren bool) syncg
 // storageUsageTimeout limits how long one listing waits for the used and free space to be computed.
 const storageUsageTimeout = 3 * time.Second
 
+// calendarReadTimeout limits how long one listing reads files to tell events and contacts from
+// ordinary files. The remaining candidates are listed as read-only.
+const calendarReadTimeout = 10 * time.Second
+
 // writeMultistatus writes a multistatus response with the requested properties of the entries.
 func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list []mounts.Entry) error {
 	ctx, cancel := context.WithTimeout(q.r.Context(), storageUsageTimeout)
@@ -82,11 +86,25 @@ func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list [
 	l := propResolver{request: q, loadStorageUsage: sync.OnceValues(func() (space.Usage, error) { return q.targetMount.Files.Usage(ctx) })}
 	a := davxml.BeginMultistatus(q.w, asked)
 	defaults := defaultProps()
+	readCtx, cancelReads := context.WithTimeout(q.r.Context(), calendarReadTimeout)
+	defer cancelReads()
 	for _, e := range list {
+		e = q.markCalendarData(readCtx, e)
 		a.WriteResponse(entryHref(root+e.TreePath(), e.IsDir), defaults, func(n xml.Name) (string, bool) { return l.propValue(e, n) })
 	}
 	a.End()
 	return nil
+}
+
+// markCalendarData marks an entry that belongs to a calendar or address book. A marked folder gets
+// a different ETag. Otherwise an app that synced the folder from an older release would keep the
+// permissions that it has cached, and would repeat a refused deletion forever.
+func (q *request) markCalendarData(ctx context.Context, e mounts.Entry) mounts.Entry {
+	e.IsCalendarData = !e.Mount.IsAlbum() && q.cfg.Organizer.FileGuard(e.Mount.Files).IsProtected(ctx, e.Info)
+	if e.IsCalendarData && e.IsDir {
+		e.DirDigest = e.DirDigest.Extend([]byte("protected"))
+	}
+	return e
 }
 
 // entryHref returns p as an href. The href of a folder ends with exactly one slash.

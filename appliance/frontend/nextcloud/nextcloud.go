@@ -126,7 +126,7 @@ func New(cfg Config) *Frontend {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Frontend{cfg: cfg, davHandler: dav.NewHandler(dav.Config{LanguagePrefs: cfg.LanguagePrefs, Logger: cfg.Logger}), caldavHandler: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
+	return &Frontend{cfg: cfg, davHandler: dav.NewHandler(dav.Config{Organizer: cfg.Organizer, LanguagePrefs: cfg.LanguagePrefs, Logger: cfg.Logger}), caldavHandler: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
 }
 
 // Middleware returns a handler that serves the requests of apps and passes all other requests to

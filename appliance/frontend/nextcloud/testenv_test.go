@@ -41,6 +41,7 @@ type testEnv struct {
 	handler        http.Handler
 	store          *spacetest.Store
 	userFS         *space.FS
+	uploadsDir     string
 	partitioned    bool
 	hasUncommitted bool // reads include uncommitted writes
 	// authErr is returned by every authentication attempt if it is set.
@@ -50,26 +51,31 @@ type testEnv struct {
 }
 
 func newTestEnv(t testing.TB) *testEnv {
-	w := &testEnv{t: t, store: spacetest.New(t)}
+	w := &testEnv{t: t, store: spacetest.New(t), uploadsDir: t.TempDir()}
 	w.store.DurableCopies = 2
 	w.userFS = space.New(space.Config{Store: w.store, Account: "a1", MeasureUsage: func(context.Context) (space.Usage, error) {
 		return space.Usage{UsedBytes: 25, AvailableBytes: 75, IsMeasured: true}, nil
 	}})
-	uploads := upload.NewManager(nil)
-	t.Cleanup(uploads.Close)
-	w.handler = nextcloud.New(nextcloud.Config{
-		Authenticator: w, AppPasswords: w, UploadManager: uploads, ThumbnailGenerator: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), PurgeTrash: w.purge, Now: w.store.Now,
+	w.restart()
+	if _, err := w.userFS.Mkdir(t.Context(), "/Photos", space.WriteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+// restart replaces the frontend with a new one that has only the state on the disk.
+func (e *testEnv) restart() {
+	uploads := upload.OpenManager(e.uploadsDir, "", nil)
+	e.t.Cleanup(uploads.Close)
+	e.handler = nextcloud.New(nextcloud.Config{
+		Authenticator: e, AppPasswords: e, UploadManager: uploads, ThumbnailGenerator: thumbnail.New(thumbnail.Config{}), Organizer: organizer.New(), PurgeTrash: e.purge, Now: e.store.Now,
 		ListNotifications: func(*http.Request, ident.AccountID, string) ([]status.Notification, error) {
-			return append([]status.Notification(nil), w.notices...), nil
+			return append([]status.Notification(nil), e.notices...), nil
 		},
 	}).Middleware(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusTeapot)
 		io.Copy(w, r.Body)
 	}))
-	if _, err := w.userFS.Mkdir(t.Context(), "/Photos", space.WriteOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	return w
 }
 
 func (e *testEnv) Authenticate(_ context.Context, name, secret string) (nextcloud.User, error) {

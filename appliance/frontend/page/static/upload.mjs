@@ -142,11 +142,11 @@ const sendItem = async (item) => {
   const key = item.empty ? "" : await resumeKey(item); // read first, so that an unreadable file creates no folder
   const folderURL = await ensureFolder(item);
   if (item.empty) return undefined;
-  if (item.id) { // an earlier page started this upload and may have missed its completion
-    const previous = await withRetry(() => requestJSON("GET", `${uploadsURL}/${item.id}`)).catch(() => null);
-    if (previous?.done) return item.id;
-  }
   return withRetry(async (resetBackoff) => {
+    if (item.id) { // an earlier page or attempt started this upload and may have missed its completion
+      const previous = await requestJSON("GET", `${uploadsURL}/${item.id}`).catch((why) => why.broken ? Promise.reject(why) : null);
+      if (previous?.done) return item.id;
+    }
     if (item.state) return undefined; // the user stopped the upload
     let { id, at, draw } = await requestJSON("POST", `${folderURL}/${encode(item.name)}?size=${item.size}&modified=${item.modified}&key=${key}`);
     item.id = id;

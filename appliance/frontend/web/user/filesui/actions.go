@@ -140,7 +140,7 @@ func (p pathRequest) handleRename(f *page.Form) error {
 	if name == old {
 		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("did.nothing")})
 	}
-	a, err := p.fs.Move(p.R.Context(), p.path, space.Join(dir, name), space.MoveOptions{})
+	a, err := p.moveEntry(p.path, space.Join(dir, name))
 	if isConcurrentChange(err) {
 		return p.redirectAfterConcurrentChange()
 	}
@@ -179,7 +179,7 @@ func (p pathRequest) handleMove(f *page.Form) error {
 	if to == dir {
 		return p.redirectToFolder(dir, page.Flash{Text: p.Translate("did.nothing")})
 	}
-	a, err := p.fs.Move(p.R.Context(), p.path, space.Join(to, name), space.MoveOptions{})
+	a, err := p.moveEntry(p.path, space.Join(to, name))
 	if isConcurrentChange(err) {
 		return p.redirectAfterConcurrentChange()
 	}
@@ -233,7 +233,7 @@ func (p pathRequest) handleDelete() error {
 	if err != nil {
 		return err
 	}
-	a, err := p.fs.Remove(p.R.Context(), p.path, space.WriteOptions{})
+	a, err := p.removeEntry(p.path)
 	if err != nil {
 		return err
 	}

@@ -85,7 +85,7 @@ func (p pathRequest) moveSelected(infos []space.Info, dir string) error {
 		return p.redirectToFolder(p.path, page.Flash{Text: p.Translate("did.nothing")})
 	}
 	results, errs := space.WriteConcurrently(infos, func(info space.Info) (space.WriteResult, error) {
-		return p.fs.Move(p.R.Context(), info.Path, space.Join(to, info.Name), space.MoveOptions{})
+		return p.moveEntry(info.Path, space.Join(to, info.Name))
 	})
 	var t bulkResult
 	for i, info := range infos {
@@ -102,7 +102,7 @@ func (p pathRequest) deleteSelected(infos []space.Info) error {
 	var t bulkResult
 	var nodes []string
 	results, errs := space.WriteConcurrently(infos, func(info space.Info) (space.WriteResult, error) {
-		return p.fs.Remove(p.R.Context(), info.Path, space.WriteOptions{})
+		return p.removeEntry(info.Path)
 	})
 	for i, info := range infos {
 		results[i].Info.Name = info.Name

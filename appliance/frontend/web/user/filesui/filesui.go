@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/feature/thumbnail"
@@ -71,6 +72,9 @@ type Config struct {
 	// PhotoLibrary has the thumbnails that were stored for photos before they were deleted. If it is
 	// nil, the trash page generates all of its thumbnails.
 	PhotoLibrary *photos.Library
+	// Organizer identifies calendars and address books, which these pages must not delete or move.
+	// If it is nil, they are ordinary files.
+	Organizer *organizer.Organizer
 	// Storage measures used and free storage. If it is nil, there is no storage bar or page.
 	Storage StorageMeter
 }

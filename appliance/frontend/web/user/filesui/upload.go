@@ -230,6 +230,9 @@ func (p pathRequest) replaceFile(from, to string) (info space.Info, a space.Writ
 		if existing.IsDir {
 			return info, a, space.ErrIsDirectory
 		}
+		if err := p.checkNotCalendarData(at); err != nil {
+			return info, a, err
+		}
 	}
 	if a, err = p.fs.Copy(p.R.Context(), from, to, space.CopyOptions{Overwrite: true}); err == nil {
 		_, err = p.fs.Remove(p.R.Context(), from, space.WriteOptions{})

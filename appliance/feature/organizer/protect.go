@@ -1,0 +1,149 @@
+package organizer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"redhen/appliance/files/budget"
+	"redhen/appliance/files/space"
+)
+
+// FileGuard keeps the file frontends from deleting, moving and overwriting the calendars and
+// address books in a user's own space. It protects:
+//   - a file that is an event, a to-do or a contact of a collection;
+//   - a collection that contains such a file, has settings, or is the default collection;
+//   - the folders Calendars and Contacts, if they contain a protected collection.
+//
+// Everything else in these folders is an ordinary file. The zero value protects nothing. All paths
+// must be clean.
+type FileGuard struct {
+	organizer *Organizer
+	files     *space.FS
+}
+
+// FileGuard returns the guard for a user's own space. If o is nil, the guard protects nothing.
+func (o *Organizer) FileGuard(files *space.FS) FileGuard { return FileGuard{o, files} }
+
+// The number of path elements of a collection and of an item.
+const (
+	collectionDepth = 2
+	itemDepth       = 3
+)
+
+// classify returns what a path may be, judging by its names alone. The depth is 0 for a path that
+// is never protected.
+func (g FileGuard) classify(p string) (kind CollectionKind, depth int) {
+	names := strings.SplitN(strings.TrimPrefix(p, "/"), "/", itemDepth+1)
+	for _, k := range []CollectionKind{KindCalendar, KindAddressBook} {
+		if strings.EqualFold(names[0], string(k)) { // an existing folder "contacts" serves as "Contacts"
+			kind = k
+		}
+	}
+	switch depth = len(names); {
+	case g.organizer == nil, kind == "", depth > itemDepth,
+		depth >= collectionDepth && isHiddenName(names[1]),
+		depth == itemDepth && !(Collection{Kind: kind}).IsValidItemName(names[2]):
+		return "", 0
+	}
+	return kind, depth
+}
+
+// MayBeItem reports whether a file at p would be an event or contact if it had suitable content.
+func (g FileGuard) MayBeItem(p string) bool {
+	_, depth := g.classify(p)
+	return depth == itemDepth
+}
+
+// IsProtected reports whether a file or folder is protected. An entry that cannot be read at the
+// moment counts as protected.
+func (g FileGuard) IsProtected(ctx context.Context, info space.Info) bool {
+	kind, depth := g.classify(info.Path)
+	switch {
+	case depth == 0, info.IsDir == (depth == itemDepth):
+		return false
+	case depth == itemDepth:
+		return g.isItem(ctx, kind, info)
+	case depth == collectionDepth && (info.Name == DefaultCollectionName || hasCollectionProps(info)):
+		return true
+	}
+	children, err := g.files.List(ctx, info.Path)
+	for _, child := range children {
+		if g.IsProtected(ctx, child) {
+			return true
+		}
+	}
+	return err != nil
+}
+
+// hasCollectionProps reports whether a folder has settings of a collection, such as a title.
+func hasCollectionProps(folder space.Info) bool {
+	for name := range folder.Props {
+		if strings.HasPrefix(name, "organizer.") || name == SupportedComponentsProp {
+			return true
+		}
+	}
+	return false
+}
+
+func (g FileGuard) isItem(ctx context.Context, kind CollectionKind, info space.Info) bool {
+	if summary, ok := g.organizer.cachedSummary(g.files, kind, info); ok {
+		return Item{Info: info, summary: summary}.isListed()
+	}
+	if ctx.Err() != nil {
+		return true
+	}
+	it, _, err := g.organizer.readItem(ctx, g.files, kind, info.Path)
+	return err != nil || it.isListed()
+}
+
+// CheckChange returns an error that matches [space.ErrReadOnly] if the entry at p is protected.
+func (g FileGuard) CheckChange(ctx context.Context, p string) error {
+	if _, depth := g.classify(p); depth == 0 {
+		return nil
+	}
+	info, err := g.files.Stat(ctx, p)
+	if err == nil && g.IsProtected(ctx, info) {
+		return &space.CodedError{Cause: space.ErrReadOnly, Code: "calendar-protected"}
+	}
+	return ignoreError(ignoreError(err, space.ErrNotFound), space.ErrNotDirectory)
+}
+
+// CheckNewFile returns an error that matches [space.ErrReadOnly] if a new file at p would be a
+// different version of an existing item. Of two files with the same UID only the newer one is
+// listed, so adding such a file would overwrite the item. content yields the file's size bytes.
+func (g FileGuard) CheckNewFile(ctx context.Context, p string, content io.Reader, size int64) error {
+	kind, depth := g.classify(p)
+	if depth != itemDepth || size > MaxItemBytes {
+		return nil
+	}
+	dir, name := space.Split(p)
+	folder, err := g.files.Stat(ctx, dir)
+	if err != nil {
+		return ignoreError(err, space.ErrNotFound) // the write reports a missing folder
+	}
+	if err := budget.Reserve(ctx, budget.EstimateParseMemory(size)); err != nil {
+		return err
+	}
+	file := make([]byte, size)
+	if _, err := io.ReadFull(content, file); err != nil {
+		return err
+	}
+	return g.checkNotOtherVersion(ctx, collectionFromInfo(kind, folder), name, file)
+}
+
+func (g FileGuard) checkNotOtherVersion(ctx context.Context, c Collection, name string, file []byte) error {
+	summary, _ := g.organizer.summarize(c.Kind, file) // an ordinary file has no UID
+	err := g.organizer.checkUIDUnused(ctx, g.files, c, summary.uid, name)
+	conflict, ok := errors.AsType[*UIDConflictError](err)
+	if !ok {
+		return err
+	}
+	existing, _, err := loadFile(ctx, g.files, space.Join(c.Path, conflict.Name))
+	if err != nil || bytes.Equal(existing, file) {
+		return err
+	}
+	return &space.CodedError{Cause: space.ErrReadOnly, Code: "calendar-duplicate"}
+}
