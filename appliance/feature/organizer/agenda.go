@@ -32,10 +32,12 @@ type Occurrence struct {
 	// CalendarTitle is the title of the event's calendar. Colour is that calendar's colour, as
 	// "#RRGGBB".
 	CalendarTitle, CalendarColour string
-	// FilePath is the path of the event's file.
+	// FilePath is the path of the event's file. It is empty if another user owns the calendar.
 	FilePath string
 	// Ref identifies the occurrence for [Organizer.OpenEvent].
 	Ref EventRef
+	// CanEdit is true if the user may change the event.
+	CanEdit bool
 }
 
 // Agenda lists the events in a time range.
@@ -53,7 +55,7 @@ type Agenda struct {
 func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.Time, loc *time.Location) (Agenda, error) {
 	var a Agenda
 	var work ical.ExpansionBudget
-	err := o.forEachItem(ctx, files, KindCalendar, func(c Collection, it Item) {
+	skipped, err := o.forEachItem(ctx, files, KindCalendar, func(c Collection, it Item) {
 		if a.IsIncomplete = a.IsIncomplete || it.summary == nil; it.ComponentName() != "VEVENT" {
 			return
 		}
@@ -61,10 +63,11 @@ func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.T
 		a.IsIncomplete = a.IsIncomplete || !complete
 		for _, t := range times {
 			if !t.Cancelled {
-				a.Occurrences = append(a.Occurrences, Occurrence{t.Title, t.Location, t.Notes, t.Start, t.End, t.AllDay, c.Title, c.Colour, it.Path, EventRef{c.Name, it.Name, t.ID}})
+				a.Occurrences = append(a.Occurrences, Occurrence{t.Title, t.Location, t.Notes, t.Start, t.End, t.AllDay, c.Title, c.Colour, c.pathInOwnSpace(it), EventRef{c.Name, it.Name, t.ID}, c.CanEdit()})
 			}
 		}
 	})
+	a.IsIncomplete = a.IsIncomplete || skipped
 	collation.Sort(a.Occurrences, func(x Occurrence) string { return x.Title })
 	rank := map[bool]int{true: -1}
 	slices.SortStableFunc(a.Occurrences, func(x, y Occurrence) int {
@@ -73,25 +76,39 @@ func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.T
 	return a, err
 }
 
-// forEachItem calls fn for each item of every collection of the given kind.
-func (o *Organizer) forEachItem(ctx context.Context, files *space.FS, kind CollectionKind, fn func(Collection, Item)) error {
-	all, err := o.Collections(ctx, files, kind)
+// pathInOwnSpace returns the path of an item, or "" if it is in the space of another user.
+func (c Collection) pathInOwnSpace(it Item) string {
+	if !c.IsOwn() {
+		return ""
+	}
+	return it.Path
+}
+
+// forEachItem calls fn for each item of every collection of the given kind. It reports whether it
+// skipped a shared collection that cannot be read at the moment.
+func (o *Organizer) forEachItem(ctx context.Context, files *space.FS, kind CollectionKind, fn func(Collection, Item)) (skipped bool, err error) {
+	all, err := o.ListCollections(ctx, files, kind)
 	if err != nil {
-		return err
+		return false, err
 	}
 	for _, c := range all {
-		items, err := o.Items(ctx, files, c)
-		if ignoreError(err, space.ErrNotFound) != nil {
-			return err
+		if c.IsUnavailable {
+			skipped = true
+			continue
 		}
+		items, err := o.Items(ctx, c.Files, c)
+		if err = ignoreError(err, space.ErrNotFound); err != nil && c.IsOwn() {
+			return false, err
+		}
+		skipped = skipped || err != nil
 		for _, it := range items {
 			if err := ctx.Err(); err != nil {
-				return err
+				return false, err
 			}
 			fn(c, it)
 		}
 	}
-	return nil
+	return skipped, nil
 }
 
 // Contact is a vCard in an address book. Its slices are shared and must not be modified.
@@ -99,18 +116,18 @@ type Contact struct {
 	vcard.Card
 	// AddressBookTitle is the title of the contact's address book.
 	AddressBookTitle string
-	// FilePath is the path of the contact's file.
+	// FilePath is the path of the contact's file. It is empty if another user owns the address book.
 	FilePath string
 }
 
 // Contacts returns the contacts of all address books, sorted by name. It omits groups. The result
 // partial is true if no reachable box has the content of some contacts.
 func (o *Organizer) Contacts(ctx context.Context, files *space.FS) (all []Contact, partial bool, err error) {
-	err = o.forEachItem(ctx, files, KindAddressBook, func(c Collection, it Item) {
+	skipped, err := o.forEachItem(ctx, files, KindAddressBook, func(c Collection, it Item) {
 		if partial = partial || it.summary == nil; it.summary != nil && !it.summary.card.IsGroup {
-			all = append(all, Contact{*it.summary.card, c.Title, it.Path})
+			all = append(all, Contact{*it.summary.card, c.Title, c.pathInOwnSpace(it)})
 		}
 	})
 	collation.Sort(all, func(c Contact) string { return c.Name })
-	return all, partial, err
+	return all, partial || skipped, err
 }

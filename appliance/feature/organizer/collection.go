@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"redhen/appliance/files/space"
 	"redhen/provision/text/collation"
+	"redhen/raftnode/fsm/catalog"
 )
 
 // CollectionKind distinguishes calendars from address books. Its value is the name of the top-level
@@ -46,18 +48,37 @@ const (
 	SupportedComponentsProp = "caldav.components"
 )
 
-// Collection is a calendar or an address book.
+// Collection is a calendar or an address book, as one user sees it.
 type Collection struct {
 	Kind CollectionKind
-	// Name is the name of the collection's folder, and Path is the folder's path. Clients choose
-	// names that are not meant for display.
-	Name, Path string
+	// Name identifies the collection among those of the user, and is not meant for display. For the
+	// owner it is the name of the collection's folder.
+	Name string
+	// Files is the owner's entire space, with the user's rights to the collection. It must be used
+	// only below Path, which is the path of the collection's folder.
+	Files *space.FS
+	Path  string
+	// NodeID identifies the collection's folder. It is the same for all users.
+	NodeID catalog.NodeID
 	// Title is the display name.
 	Title string
 	// Colour is always "#" followed by six hex digits, whatever value is stored.
 	Colour string
 	// Props are the collection's stored properties.
 	Props map[string][]byte
+	// Access is what the user may do with the collection.
+	Access Access
+
+	// The following fields are set only for a member of a shared collection.
+
+	Owner User
+	// OwnerHasLeft is true if the owner's account was removed. The members then keep their access
+	// for as long as the circle stores the owner's files.
+	OwnerHasLeft bool
+	// SharedAt is when the user became a member.
+	SharedAt time.Time
+	// IsUnavailable is true if the owner's space cannot be read at the moment. Files is then nil.
+	IsUnavailable bool
 
 	sortOrder int
 	etag      string
@@ -75,27 +96,45 @@ func (c Collection) SupportedComponents() []string {
 	return chosen
 }
 
-func collectionFromInfo(kind CollectionKind, info space.Info) Collection {
-	order, err := strconv.Atoi(string(info.Props[SortOrderProp]))
+// collectionFromInfo returns the owner's view of the collection in a folder of files.
+func collectionFromInfo(files *space.FS, kind CollectionKind, info space.Info) Collection {
+	c := Collection{Kind: kind, Name: info.Name, Files: files, Path: info.Path, NodeID: info.NodeID, Access: AccessOwner, etag: info.ETag()}
+	c.applyProps(info.Props)
+	return c
+}
+
+// applyProps sets c.Props and the fields that are derived from it.
+func (c *Collection) applyProps(props map[string][]byte) {
+	order, err := strconv.Atoi(string(props[SortOrderProp]))
 	if err != nil {
 		order = math.MaxInt
 	}
-	return Collection{Kind: kind, Name: info.Name, Path: info.Path, Title: cmp.Or(string(info.Props[TitleProp]), info.Name),
-		Colour: collectionColour(info), Props: info.Props, sortOrder: order, etag: info.ETag()}
+	c.Props, c.sortOrder = props, order
+	c.Title, c.Colour = cmp.Or(string(props[TitleProp]), c.Name), collectionColour(c.Name, string(props[ColourProp]))
 }
 
-// collectionColour returns the stored colour. If none is valid, it derives a colour from the name.
-func collectionColour(info space.Info) string {
-	if c := string(info.Props[ColourProp]); len(c) >= 7 && c[0] == '#' && strings.Trim(c[1:7], "0123456789abcdefABCDEF") == "" {
-		return c[:7]
+// Colours returns the standard colours of collections. The first is that of the default collection.
+func Colours() []string {
+	return []string{"#B5402A", "#2A6FB5", "#2E7D4F", "#8A4FB0", "#B06A12", "#167C85", "#B03A73"}
+}
+
+// isColour reports whether text starts with "#" and six hex digits.
+func isColour(text string) bool {
+	return len(text) >= 7 && text[0] == '#' && strings.Trim(text[1:7], "0123456789abcdefABCDEF") == ""
+}
+
+// collectionColour returns the stored colour. If that is invalid, it derives a colour from the name.
+func collectionColour(name, stored string) string {
+	if isColour(stored) {
+		return stored[:7]
 	}
-	if info.Name == DefaultCollectionName {
-		return "#B5402A"
+	if name == DefaultCollectionName {
+		return Colours()[0]
 	}
 	h := fnv.New32a()
-	h.Write([]byte(info.Name))
-	colours := []string{"#2A6FB5", "#2E7D4F", "#8A4FB0", "#B06A12", "#167C85", "#B03A73"}
-	return colours[h.Sum32()%uint32(len(colours))]
+	h.Write([]byte(name))
+	others := Colours()[1:]
+	return others[h.Sum32()%uint32(len(others))]
 }
 
 // EnsureCollectionsFolder returns the folder that contains the collections of a kind, and creates it if
@@ -108,10 +147,58 @@ func (o *Organizer) EnsureCollectionsFolder(ctx context.Context, files *space.FS
 	return files.Stat(ctx, homeDir)
 }
 
-// Collections returns the calendars or the address books in the order that the user chose, and
-// otherwise by title. If there are none, it creates the default collection. In that case a user
-// without write access gets an empty list.
+// Collections returns the calendars or the address books of the user whose space is files: first
+// the user's own, and then those that others share with the user.
 func (o *Organizer) Collections(ctx context.Context, files *space.FS, kind CollectionKind) ([]Collection, error) {
+	own, err := o.OwnCollections(ctx, files, kind)
+	if err != nil {
+		return nil, err
+	}
+	return o.appendShared(ctx, own, files, kind)
+}
+
+// ListCollections is like [Organizer.Collections], but never creates the default collection.
+func (o *Organizer) ListCollections(ctx context.Context, files *space.FS, kind CollectionKind) ([]Collection, error) {
+	var own []Collection
+	home, err := findCollectionsFolder(ctx, files, kind)
+	if err == nil {
+		own, err = listCollections(ctx, files, kind, home.Path)
+	}
+	if ignoreError(err, space.ErrNotFound) != nil {
+		return nil, err
+	}
+	return o.appendShared(ctx, own, files, kind)
+}
+
+// findCollectionsFolder is like [Organizer.EnsureCollectionsFolder], but returns
+// [space.ErrNotFound] instead of creating the folder. The folder's name may differ in case, and it
+// has a number if a file has the usual name.
+func findCollectionsFolder(ctx context.Context, files *space.FS, kind CollectionKind) (space.Info, error) {
+	if home, err := files.Stat(ctx, "/"+string(kind)); home.IsDir || ignoreError(err, space.ErrNotFound) != nil {
+		return home, err
+	}
+	top, err := files.List(ctx, "/")
+	for n := 1; ; n++ {
+		name := space.NumberedName(string(kind), n)
+		i := slices.IndexFunc(top, func(entry space.Info) bool { return strings.EqualFold(entry.Name, name) })
+		if i < 0 {
+			return space.Info{}, cmp.Or(err, space.ErrNotFound)
+		}
+		if top[i].IsDir {
+			return top[i], nil
+		}
+	}
+}
+
+func (o *Organizer) appendShared(ctx context.Context, own []Collection, files *space.FS, kind CollectionKind) ([]Collection, error) {
+	shared, err := o.SharedCollections(ctx, files, kind)
+	sortCollections(shared)
+	return append(own, shared...), err
+}
+
+// OwnCollections returns the calendars or the address books that the user owns. If there are none,
+// it creates the default collection. In that case a user without write access gets an empty list.
+func (o *Organizer) OwnCollections(ctx context.Context, files *space.FS, kind CollectionKind) ([]Collection, error) {
 	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {
 		return nil, ignoreError(err, space.ErrReadOnly)
@@ -138,12 +225,17 @@ func listCollections(ctx context.Context, files *space.FS, kind CollectionKind, 
 	infos, err := files.List(ctx, homeDir)
 	for _, info := range infos {
 		if info.IsDir && !isHiddenName(info.Name) {
-			all = append(all, collectionFromInfo(kind, info))
+			all = append(all, collectionFromInfo(files, kind, info))
 		}
 	}
+	sortCollections(all)
+	return all, err
+}
+
+// sortCollections sorts collections in the order that the user chose, and otherwise by title.
+func sortCollections(all []Collection) {
 	collation.Sort(all, func(c Collection) string { return c.Title })
 	slices.SortStableFunc(all, func(a, b Collection) int { return cmp.Compare(a.sortOrder, b.sortOrder) })
-	return all, err
 }
 
 // isHiddenName reports whether name is that of a hidden file that an operating system creates for
@@ -152,7 +244,12 @@ func isHiddenName(name string) bool { return strings.HasPrefix(name, ".") }
 
 // Collection returns the collection with the given name, or [space.ErrNotFound] if there is none.
 func (o *Organizer) Collection(ctx context.Context, files *space.FS, kind CollectionKind, name string) (Collection, error) {
-	all, err := o.Collections(ctx, files, kind)
+	if folder, ok := parseSharedName(name); ok {
+		if c, err := o.sharedCollection(ctx, files, kind, folder); !errors.Is(err, space.ErrNotFound) {
+			return c, err
+		}
+	}
+	all, err := o.OwnCollections(ctx, files, kind)
 	if err != nil {
 		return Collection{}, err
 	}
@@ -168,6 +265,9 @@ func (o *Organizer) Collection(ctx context.Context, files *space.FS, kind Collec
 func (o *Organizer) CreateCollection(ctx context.Context, files *space.FS, kind CollectionKind, name string, props map[string][]byte) (space.WriteResult, error) {
 	if space.CheckName(name) != nil || isHiddenName(name) {
 		return space.WriteResult{}, space.ErrBadName
+	}
+	if _, isReserved := parseSharedName(name); isReserved {
+		return space.WriteResult{}, space.ErrExists
 	}
 	homeDir, err := files.EnsureFolder(ctx, "/"+string(kind))
 	if err != nil {

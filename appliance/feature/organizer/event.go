@@ -39,7 +39,7 @@ type EditableEvent struct {
 // CreateEvent leaves it unchanged and succeeds, so that a request can be repeated.
 func (o *Organizer) CreateEvent(ctx context.Context, files *space.FS, c Collection, uid string, f ical.EventFields, opt ical.EditOptions) error {
 	content := ical.NewEvent(uid, f, &o.timeZoneCache, opt).Bytes()
-	_, err := o.Put(ctx, files, c, uid+KindCalendar.FileExtension(), content, Preconditions{IfNoneMatch: []string{"*"}})
+	_, err := o.Put(ctx, c.Files, c, uid+KindCalendar.FileExtension(), content, Preconditions{IfNoneMatch: []string{"*"}})
 	return ignoreError(err, space.ErrPrecondition)
 }
 
@@ -62,7 +62,7 @@ func (o *Organizer) OpenEvent(ctx context.Context, files *space.FS, ref EventRef
 
 // readEvent reads the current version of an event. The result has no Editor.
 func (o *Organizer) readEvent(ctx context.Context, files *space.FS, c Collection, ref EventRef) (*EditableEvent, error) {
-	it, file, err := o.Read(ctx, files, c, ref.ItemName)
+	it, file, err := o.Read(ctx, c.Files, c, ref.ItemName)
 	if err != nil {
 		return nil, err
 	}
@@ -104,23 +104,24 @@ func (e *EditableEvent) moveTo(ctx context.Context, calendar string) error {
 	if err != nil {
 		return err
 	}
-	moved, err := e.organizer.Move(ctx, e.files, ItemLocation{e.collection, e.Ref.ItemName}, ItemLocation{to, e.Ref.ItemName},
+	moved, err := e.organizer.Move(ctx, e.collection.Files, ItemLocation{e.collection, e.Ref.ItemName}, ItemLocation{to, e.Ref.ItemName},
 		space.MoveOptions{WriteOptions: space.WriteOptions{IfMatch: []string{e.ETag}}})
 	if err == nil {
 		e.collection, e.Ref.CalendarName, e.Ref.ItemName = to, to.Name, moved.Info.Name
+		e.ETag = cmp.Or(moved.Info.ETag(), e.ETag) // a move to another space creates a new version
 	}
 	return err
 }
 
 func (e *EditableEvent) write(ctx context.Context) error {
-	_, err := e.organizer.Put(ctx, e.files, e.collection, e.Ref.ItemName, e.content.Bytes(), Preconditions{IfMatch: []string{e.ETag}})
+	_, err := e.organizer.Put(ctx, e.collection.Files, e.collection, e.Ref.ItemName, e.content.Bytes(), Preconditions{IfMatch: []string{e.ETag}})
 	return err
 }
 
 // Delete deletes the occurrence or the whole event. [Organizer.RestoreEvent] undoes it.
 func (e *EditableEvent) Delete(ctx context.Context, scope ical.EditScope) error {
 	if e.DeletesWholeEvent(scope) {
-		_, err := e.organizer.Remove(ctx, e.files, e.collection, e.Ref.ItemName, []string{e.ETag})
+		_, err := e.organizer.Remove(ctx, e.collection.Files, e.collection, e.Ref.ItemName, []string{e.ETag})
 		return err
 	}
 	e.DeleteOccurrence()
@@ -141,7 +142,10 @@ func (o *Organizer) RestoreEvent(ctx context.Context, files *space.FS, ref Event
 	case restored != nil:
 		return restored.write(ctx)
 	}
-	_, err = files.RestoreFromTrash(ctx, trashed.NodeID, space.WriteOptions{})
+	c, err := o.Collection(ctx, files, KindCalendar, ref.CalendarName)
+	if err == nil {
+		_, err = c.Files.RestoreFromTrash(ctx, trashed.NodeID, space.WriteOptions{})
+	}
 	return err
 }
 
@@ -163,13 +167,13 @@ func (o *Organizer) findDeletedEvent(ctx context.Context, files *space.FS, ref E
 	path := space.Join(c.Path, ref.ItemName)
 	restored, err = o.readEvent(ctx, files, c, ref)
 	if errors.Is(err, space.ErrNotFound) {
-		trashed, err = findInTrash(ctx, files, path, etag)
+		trashed, err = findInTrash(ctx, c.Files, path, etag)
 		return trashed, nil, err
 	}
 	if err != nil {
 		return trashed, nil, err
 	}
-	before, err := readVersionByETag(ctx, files, path, etag)
+	before, err := readVersionByETag(ctx, c.Files, path, etag)
 	if err != nil {
 		return trashed, nil, err
 	}

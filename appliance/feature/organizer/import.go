@@ -244,5 +244,5 @@ func (im *importJob) ensureCalendarByTitle(ctx context.Context, title, colour st
 		}
 	}
 	info, err := im.spaceFS.Stat(ctx, at)
-	return collectionFromInfo(KindCalendar, info), err
+	return collectionFromInfo(im.spaceFS, KindCalendar, info), err
 }

@@ -86,7 +86,7 @@ func (o *Organizer) Items(ctx context.Context, files *space.FS, c Collection) ([
 			older[it.Name] = true
 		}
 	}
-	return slices.DeleteFunc(all, func(it Item) bool { return older[it.Name] }), err
+	return slices.DeleteFunc(all, func(it Item) bool { return older[it.Name] || c.hides(it) }), err
 }
 
 // scanFolder returns the events or contacts in a folder, including those that share a UID. It reads
@@ -148,7 +148,7 @@ func (o *Organizer) Read(ctx context.Context, files *space.FS, c Collection, nam
 	if err != nil {
 		return Item{}, nil, err
 	}
-	if !it.isListed() {
+	if !it.isListed() || c.hides(it) {
 		return Item{}, nil, space.ErrNotFound
 	}
 	if contentline.IsCleanUTF8(file) && !it.summary.isLegacyCard {

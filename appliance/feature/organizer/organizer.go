@@ -8,6 +8,9 @@
 // events through [Organizer.OpenEvent], and pass uploaded files to [Organizer.Import]. Clients reach
 // [Organizer.Items] and [Organizer.Put] through package caldav.
 //
+// A collection can be shared with other users, and then stays in its owner's space. Methods that
+// take a space and a [Collection] to read or write items must be given [Collection.Files].
+//
 // Other frontends can write anything into these folders. Files that a client could not have written
 // (another extension, a folder, an entire export, a corrupt file) are left unchanged and are not
 // listed. If several files have the same UID, only the newest is listed. If the others exist
@@ -39,6 +42,8 @@ type Organizer struct {
 	// TempDir is the folder for files that are being imported. If it is empty, the system's
 	// temporary folder is used.
 	TempDir string
+	// Circle gives access to the other users. If it is nil, no collections are shared.
+	Circle Circle
 	// OnEditConflict is called, unless it is nil, when two concurrent edits of an event or contact
 	// changed the same field, so that the older edit was saved as a separate item. It receives the
 	// item's title.

@@ -131,7 +131,7 @@ func (g FileGuard) CheckNewFile(ctx context.Context, p string, content io.Reader
 	if _, err := io.ReadFull(content, file); err != nil {
 		return err
 	}
-	return g.checkNotOtherVersion(ctx, collectionFromInfo(kind, folder), name, file)
+	return g.checkNotOtherVersion(ctx, collectionFromInfo(g.files, kind, folder), name, file)
 }
 
 func (g FileGuard) checkNotOtherVersion(ctx context.Context, c Collection, name string, file []byte) error {

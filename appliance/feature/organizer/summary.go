@@ -29,6 +29,7 @@ type itemSummary struct {
 	event        *ical.Event
 	card         *vcard.Card
 	isLegacyCard bool // the vCard version is one that clients do not accept
+	isPrivate    bool // the item is withheld from users who may only view its calendar
 }
 
 // versionKey identifies one version of a file, whose content never changes.
@@ -78,7 +79,7 @@ func (o *Organizer) summarize(kind CollectionKind, file []byte) (*itemSummary, e
 	if err != nil {
 		return &itemSummary{}, ReasonNotSingleItem
 	}
-	return &itemSummary{uid: e.UID, event: e}, nil
+	return &itemSummary{uid: e.UID, event: e, isPrivate: hasPrivateEntry(p)}, nil
 }
 
 func (o *Organizer) cachedSummary(files *space.FS, kind CollectionKind, info space.Info) (*itemSummary, bool) {

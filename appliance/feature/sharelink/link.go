@@ -153,7 +153,9 @@ func (m *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
 				continue
 			}
 			for _, record := range v.ShareLinks(sp.ID) {
-				list = append(list, m.linkFromRecord(v, record))
+				if !isCalendarLink(record) {
+					list = append(list, m.linkFromRecord(v, record))
+				}
 			}
 		}
 		return nil
@@ -169,7 +171,7 @@ func (m *Manager) ListForUser(user ident.AccountID) (list []Link, err error) {
 func (m *Manager) Get(user ident.AccountID, hash KeyHash) (k Link, err error) {
 	err = m.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		record, ok := v.ShareLink(hash)
-		if sp, _ := v.Space(record.Space); !ok || sp.PermissionOf(user) < circlestate.PermissionManage || sp.Site != nil {
+		if sp, _ := v.Space(record.Space); !ok || sp.PermissionOf(user) < circlestate.PermissionManage || sp.Site != nil || isCalendarLink(record) {
 			return ErrLinkGone
 		}
 		k = m.linkFromRecord(v, record)

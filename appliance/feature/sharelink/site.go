@@ -85,6 +85,13 @@ func (m *Manager) CreateForSite(ctx context.Context, editor ident.AccountID, sit
 // RevokeForSite revokes all links of a site, in the same way as [Manager.Revoke].
 func (m *Manager) RevokeForSite(ctx context.Context, editor ident.AccountID, site ident.ShardID) (everywhere bool, err error) {
 	list, err := m.ListForSite(editor, site)
+	if err != nil {
+		return false, err
+	}
+	return m.revokeAll(ctx, list)
+}
+
+func (m *Manager) revokeAll(ctx context.Context, list []Link) (everywhere bool, err error) {
 	everywhere = true
 	for _, k := range list {
 		committed, err := m.revoke(ctx, k)
@@ -93,5 +100,5 @@ func (m *Manager) RevokeForSite(ctx context.Context, editor ident.AccountID, sit
 		}
 		everywhere = everywhere && committed
 	}
-	return everywhere, err
+	return everywhere, nil
 }
