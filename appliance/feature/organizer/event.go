@@ -104,7 +104,7 @@ func (e *EditableEvent) moveTo(ctx context.Context, calendar string) error {
 	if err != nil {
 		return err
 	}
-	moved, err := e.organizer.Move(ctx, e.collection.Files, ItemLocation{e.collection, e.Ref.ItemName}, ItemLocation{to, e.Ref.ItemName},
+	moved, err := e.organizer.Move(ctx, ItemLocation{e.collection, e.Ref.ItemName}, ItemLocation{to, e.Ref.ItemName},
 		space.MoveOptions{WriteOptions: space.WriteOptions{IfMatch: []string{e.ETag}}})
 	if err == nil {
 		e.collection, e.Ref.CalendarName, e.Ref.ItemName = to, to.Name, moved.Info.Name

@@ -70,11 +70,7 @@ func (o *Organizer) TakeSnapshot(ctx context.Context, files *space.FS, c Collect
 // newSyncPoint returns a syncPoint without items. It must be called before the items are listed, so
 // that the next sync finds a concurrent deletion in the trash.
 func newSyncPoint(ctx context.Context, files *space.FS, c Collection) (p syncPoint, err error) {
-	folder, err := files.Stat(ctx, c.Path)
-	if err != nil {
-		return p, err
-	}
-	p.FolderID = hashString(folder.NodeID.String())
+	p.FolderID = hashString(c.NodeID.String())
 	newest, _, err := files.ListTrash(ctx, "", 1)
 	if len(newest) > 0 {
 		p.LastTrashed = hashTrashItem(newest[0])

@@ -108,8 +108,12 @@ type ItemLocation struct {
 }
 
 // Move renames an item or moves it to another collection of the same kind. The version history
-// moves with it.
-func (o *Organizer) Move(ctx context.Context, files *space.FS, from, to ItemLocation, opt space.MoveOptions) (space.WriteResult, error) {
+// moves with it if both collections have the same owner.
+func (o *Organizer) Move(ctx context.Context, from, to ItemLocation, opt space.MoveOptions) (space.WriteResult, error) {
+	files, targetFiles := from.Collection.Files, to.Collection.Files
+	if files.ReadOnly() || targetFiles.ReadOnly() {
+		return space.WriteResult{}, space.ErrReadOnly
+	}
 	if from.Collection.Kind != to.Collection.Kind || !to.Collection.IsValidItemName(to.Name) {
 		return space.WriteResult{}, space.ErrBadName
 	}
@@ -121,17 +125,24 @@ func (o *Organizer) Move(ctx context.Context, files *space.FS, from, to ItemLoca
 		return space.WriteResult{}, space.ErrPrecondition
 	}
 	target := space.Join(to.Collection.Path, to.Name)
-	if existing, err := files.Stat(ctx, target); err == nil && existing.IsDir {
+	if existing, err := targetFiles.Stat(ctx, target); err == nil && existing.IsDir {
 		return space.WriteResult{}, space.ErrIsDirectory
 	}
-	if from.Collection.Path != to.Collection.Path {
-		if err := o.checkUIDUnused(ctx, files, to.Collection, it.uid(), to.Name); err != nil {
+	if from.Collection.Name != to.Collection.Name {
+		if err := o.checkUIDUnused(ctx, targetFiles, to.Collection, it.uid(), to.Name); err != nil {
 			return space.WriteResult{}, err
 		}
 	}
-	a, err := files.Move(ctx, it.Path, target, opt)
+	var a space.WriteResult
+	if files.Identity() == targetFiles.Identity() {
+		a, err = files.Move(ctx, it.Path, target, opt)
+		all = slices.DeleteFunc(all, func(duplicate Item) bool { return duplicate.Path == a.Info.Path })
+	} else {
+		opt.IfMatch = nil // the source was checked above
+		a, err = targetFiles.MoveFrom(ctx, files, it.Path, target, opt)
+	}
 	if err != nil {
 		return a, err
 	}
-	return a, removeOlderDuplicates(ctx, files, it, slices.DeleteFunc(all, func(duplicate Item) bool { return duplicate.Path == a.Info.Path }))
+	return a, removeOlderDuplicates(ctx, files, it, all)
 }

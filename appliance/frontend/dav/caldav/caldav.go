@@ -9,9 +9,10 @@
 //	/remote.php/dav/calendars/LOGIN/NAME/FILE           /Calendars/NAME/FILE in the user's space
 //	/remote.php/dav/addressbooks/users/LOGIN/NAME/FILE  /Contacts/NAME/FILE in the user's space
 //
-// Invitations, free-busy queries, sharing, push, locks and COPY are not supported. An event or
-// contact is always returned in full and exactly as it was stored. The package does not expand or
-// limit recurrences, select individual properties, or convert between vCard versions.
+// The homes also list the collections that other users share with the user.
+//
+// Invitations, free-busy queries, push, locks and COPY are not supported, and clients cannot change
+// who a collection is shared with. See docs/reference/calendars.md.
 package caldav
 
 import (
@@ -20,6 +21,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/organizer/ical"
@@ -66,10 +68,13 @@ func (s *requestState) ctx() context.Context { return s.Request.Context() }
 // [http.ErrAbortHandler].
 func (h *Handler) Serve(c UserRequest) error {
 	target, err := parseResourcePath(c.Request.URL.Path, c.Login)
+	q := &requestState{h, c, target, new(ical.ExpansionBudget)}
+	if errors.Is(err, space.ErrNotFound) && c.Request.Method == "PROPFIND" && strings.HasPrefix(c.Request.URL.Path, principalsPath) {
+		return q.handleOwnerPropfind()
+	}
 	if err != nil {
 		return err
 	}
-	q := &requestState{h, c, target, new(ical.ExpansionBudget)}
 	return q.mapOrganizerError(q.serve())
 }
 
@@ -96,7 +101,7 @@ func (s *requestState) serve() error {
 }
 
 func (s *requestState) methodNotAllowed() error {
-	allow := map[pathLevel]string{levelCollection: ", DELETE", levelItem: ", GET, HEAD, PUT, DELETE, MOVE"}[s.target.level]
+	allow := map[pathLevel]string{levelCollection: ", GET, HEAD, DELETE", levelItem: ", GET, HEAD, PUT, DELETE, MOVE"}[s.target.level]
 	s.Writer.Header().Set("Allow", "OPTIONS, PROPFIND, PROPPATCH, REPORT"+allow)
 	return newStatusError(http.StatusMethodNotAllowed, "")
 }

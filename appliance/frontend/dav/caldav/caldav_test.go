@@ -57,7 +57,7 @@ func (c *testClient) send(method, target, body string, headers ...string) testRe
 		r.Header.Set(pair[0], pair[1])
 	}
 	w := httptest.NewRecorder()
-	err := c.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: "robin", FullName: "Robin <Test>", UserFS: c.files, Translator: c.translator})
+	err := c.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: string(c.files.Account()), FullName: "Robin <Test>", UserFS: c.files, Translator: c.translator})
 	if err != nil && w.Body.Len() > 0 {
 		c.t.Errorf("%s %s: %v behind an answer", method, target, err)
 	}

@@ -135,7 +135,7 @@ func (s *requestState) matchesFilter(c organizer.Collection, it organizer.Item, 
 	if f.fullFilter == nil {
 		return true, nil
 	}
-	_, file, err := s.organizer.Read(s.ctx(), s.UserFS, c, it.Name)
+	_, file, err := s.organizer.Read(s.ctx(), c.Files, c, it.Name)
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrContentUnavailable) {
 		return errors.Is(err, space.ErrContentUnavailable), nil
 	}

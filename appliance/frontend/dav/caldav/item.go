@@ -1,9 +1,8 @@
 package caldav
 
 import (
-	"redhen/appliance/files/budget"
-
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,7 +12,9 @@ import (
 	"time"
 
 	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/download/collectionfile"
 )
 
 // headerETags returns the ETags in a request header, including their quotes. It strips the weak
@@ -30,14 +31,17 @@ func (s *requestState) headerETags(header string) (all []string) {
 }
 
 func (s *requestState) handleGet() error {
-	if s.target.level != levelItem {
+	if s.target.level < levelCollection {
 		return s.methodNotAllowed()
 	}
 	c, err := s.loadCollection()
 	if err != nil {
 		return err
 	}
-	it, content, err := s.organizer.Read(s.ctx(), s.UserFS, c, s.target.itemName)
+	if s.target.level == levelCollection {
+		return collectionfile.Serve(s.Writer, s.Request, s.organizer, c)
+	}
+	it, content, err := s.organizer.Read(s.ctx(), c.Files, c, s.target.itemName)
 	if err != nil {
 		return err
 	}
@@ -66,6 +70,9 @@ func (s *requestState) handlePut() error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkWritable(c, "write"); err != nil {
+		return err
+	}
 	content, err := budget.ReserveAndReadBody(s.ctx(), s.Request.Body, s.Request.ContentLength, organizer.MaxItemBytes)
 	switch {
 	case errors.Is(err, budget.ErrBodyTooLarge):
@@ -75,7 +82,7 @@ func (s *requestState) handlePut() error {
 	case err != nil:
 		return fmt.Errorf("%w: %w", space.ErrUploadTruncated, err)
 	}
-	a, err := s.organizer.Put(s.ctx(), s.UserFS, c, s.target.itemName, content, organizer.Preconditions{IfMatch: s.headerETags("If-Match"), IfNoneMatch: s.headerETags("If-None-Match")})
+	a, err := s.organizer.Put(s.ctx(), c.Files, c, s.target.itemName, content, organizer.Preconditions{IfMatch: s.headerETags("If-Match"), IfNoneMatch: s.headerETags("If-None-Match")})
 	if err != nil {
 		return err
 	}
@@ -96,11 +103,14 @@ func (s *requestState) handleDelete() error {
 	var a space.WriteResult
 	switch tags := s.headerETags("If-Match"); {
 	case s.target.level == levelItem:
-		a, err = s.organizer.Remove(s.ctx(), s.UserFS, c, s.target.itemName, tags)
-	case len(tags) > 0 && !slices.Contains(tags, "*"): // this server gives collections no ETag, so none can match
+		if err := s.checkWritable(c, "unbind"); err != nil {
+			return err
+		}
+		a, err = s.organizer.Remove(s.ctx(), c.Files, c, s.target.itemName, tags)
+	case len(tags) > 0 && !slices.Contains(tags, "*"): // collections have no getetag property, so none can match
 		err = space.ErrPrecondition
 	default:
-		a, err = s.UserFS.Remove(s.ctx(), c.Path, space.WriteOptions{})
+		a, err = s.organizer.DeleteCollection(s.ctx(), s.UserFS, c, nil)
 	}
 	if err != nil {
 		return err
@@ -121,7 +131,10 @@ func (s *requestState) handleMove() error {
 	if err != nil {
 		return err
 	}
-	a, err := s.organizer.Move(s.ctx(), s.UserFS, organizer.ItemLocation{Collection: from, Name: s.target.itemName}, to, space.MoveOptions{
+	if err := cmp.Or(s.checkWritable(from, "unbind"), s.checkWritable(to.Collection, "bind")); err != nil {
+		return err
+	}
+	a, err := s.organizer.Move(s.ctx(), organizer.ItemLocation{Collection: from, Name: s.target.itemName}, to, space.MoveOptions{
 		WriteOptions: space.WriteOptions{IfMatch: s.headerETags("If-Match")}, Overwrite: !strings.EqualFold(s.Request.Header.Get("Overwrite"), "F")})
 	if errors.Is(err, space.ErrExists) {
 		return space.ErrPrecondition

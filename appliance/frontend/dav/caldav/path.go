@@ -90,5 +90,9 @@ func (p resourcePath) href() string {
 // loadCollection returns the collection that the request addresses or that contains the addressed
 // item.
 func (s *requestState) loadCollection() (organizer.Collection, error) {
-	return s.organizer.Collection(s.ctx(), s.UserFS, s.target.kind, s.target.collectionName)
+	c, err := s.organizer.Collection(s.ctx(), s.UserFS, s.target.kind, s.target.collectionName)
+	if err == nil && !c.IsOwn() {
+		c.Files.CatchUp(s.ctx(), true) // the caller of Serve waits only for the user's own space
+	}
+	return c, err
 }

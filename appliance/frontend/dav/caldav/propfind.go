@@ -67,7 +67,13 @@ func (s *requestState) handlePropfind() error {
 		return err
 	}
 	requested := davxml.ParsePropRequest(body)
-	all, items, err := s.loadResources(requested, s.Request.Header.Get("Depth") != "0")
+	var c organizer.Collection
+	if s.target.level >= levelCollection {
+		if c, err = s.loadCollection(); err != nil {
+			return err
+		}
+	}
+	all, items, err := s.loadResources(c, requested, s.Request.Header.Get("Depth") != "0")
 	if err != nil {
 		return err
 	}
@@ -76,33 +82,28 @@ func (s *requestState) handlePropfind() error {
 		a.writeResource(r)
 	}
 	for _, it := range items {
-		a.writeResource(s.itemResource(it))
+		a.writeResource(s.itemResource(c, it))
 	}
 	a.End()
 	return nil
 }
 
 // loadResources returns the resource at the request path and, if withChildren is set, its direct
-// children.
-func (s *requestState) loadResources(requested davxml.PropRequest, withChildren bool) ([]davResource, []organizer.Item, error) {
+// children. c is the collection in the request path, if there is one.
+func (s *requestState) loadResources(c organizer.Collection, requested davxml.PropRequest, withChildren bool) (_ []davResource, _ []organizer.Item, err error) {
 	switch s.target.level {
 	case levelAncestor, levelPrincipal:
 		return []davResource{s.principalResource()}, nil, nil
 	case levelHomeCollection:
 		all, err := s.loadHomeResources(requested, withChildren)
 		return all, nil, err
-	}
-	c, err := s.loadCollection()
-	if err != nil {
-		return nil, nil, err
-	}
-	if s.target.level == levelItem {
-		it, _, err := s.organizer.Read(s.ctx(), s.UserFS, c, s.target.itemName)
+	case levelItem:
+		it, _, err := s.organizer.Read(s.ctx(), c.Files, c, s.target.itemName)
 		return nil, []organizer.Item{it}, err
 	}
 	var state organizer.Snapshot
 	if withChildren || needsSyncToken(requested) {
-		state, err = s.organizer.TakeSnapshot(s.ctx(), s.UserFS, c)
+		state, err = s.organizer.TakeSnapshot(s.ctx(), c.Files, c)
 	}
 	if !withChildren {
 		state.Items = nil
@@ -122,8 +123,9 @@ func (s *requestState) loadHomeResources(requested davxml.PropRequest, withChild
 	}
 	for _, c := range collections {
 		var state organizer.Snapshot
-		if needsSyncToken(requested) {
-			if state, err = s.organizer.TakeSnapshot(s.ctx(), s.UserFS, c); err != nil {
+		if needsSyncToken(requested) && !c.IsUnavailable {
+			// A failure in another user's space must not stop the user's other collections from syncing.
+			if state, err = s.organizer.TakeSnapshot(s.ctx(), c.Files, c); err != nil && c.IsOwn() {
 				return nil, err
 			}
 		}

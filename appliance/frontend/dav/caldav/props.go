@@ -36,7 +36,7 @@ func privilegesXML(names string) string {
 }
 
 func (s *requestState) principalHref() string {
-	return davxml.HrefElement(principalsPath + "/" + s.Login + "/")
+	return davxml.HrefElement(principalPathOf(s.Login))
 }
 
 // commonProps returns the properties that every resource has. Apple clients ask for the principal
@@ -46,7 +46,7 @@ func (s *requestState) commonProps() map[xml.Name]string {
 		davName("current-user-principal"):     s.principalHref(),
 		davName("owner"):                      s.principalHref(),
 		davName("principal-collection-set"):   davxml.HrefElement(principalsPath + "/"),
-		davName("current-user-privilege-set"): privilegesXML("read read-current-user-privilege-set write write-properties write-content bind unbind"),
+		davName("current-user-privilege-set"): privilegesXML(readPrivileges + " write write-properties write-content bind unbind"),
 	}
 }
 
@@ -60,7 +60,7 @@ func (s *requestState) principalResource() davResource {
 	props := map[xml.Name]string{
 		davName("resourcetype"):                                      "<d:collection/>",
 		davName("principal-URL"):                                     s.principalHref(),
-		davName("current-user-privilege-set"):                        privilegesXML("read read-current-user-privilege-set"),
+		davName("current-user-privilege-set"):                        privilegesXML(readPrivileges),
 		davName("supported-report-set"):                              supportedReportsXML("d:expand-property", "d:principal-property-search", "d:principal-search-property-set"),
 		calDAVName("calendar-home-set"):                              home(organizer.KindCalendar),
 		davxml.Name(davxml.NamespaceCardDAV, "addressbook-home-set"): home(organizer.KindAddressBook),
@@ -88,9 +88,12 @@ func (s *requestState) collectionResource(c organizer.Collection, state organize
 	d, props := protocolNamesFor(c.Kind), decodeStoredProps(c.Props)
 	props[davName("resourcetype")] = "<d:collection/><" + d.xmlPrefix + d.collectionType + "/>"
 	props[davName("displayname")] = davxml.EscapeText(s.collectionDisplayName(c))
-	props[davName("sync-token")] = syncTokenPrefix + state.SyncToken
 	props[davName("supported-report-set")] = supportedReportsXML("d:sync-collection", d.xmlPrefix+d.collectionType+"-multiget", d.xmlPrefix+d.collectionType+"-query")
-	props[davxml.Name(davxml.NamespaceCalendarServer, "getctag")] = syncTokenPrefix + state.CTag
+	addAccessProps(props, c)
+	if state.SyncToken != "" {
+		props[davName("sync-token")] = syncTokenPrefix + state.SyncToken
+		props[davxml.Name(davxml.NamespaceCalendarServer, "getctag")] = syncTokenPrefix + state.CTag
+	}
 	props[davxml.Name(d.namespace, "max-resource-size")] = strconv.Itoa(organizer.MaxItemBytes)
 	props[davxml.Name(d.namespace, "supported-collation-set")] = wrapEach("<"+d.xmlPrefix+"supported-collation>", supportedCollations(), "</"+d.xmlPrefix+"supported-collation>")
 	if c.Kind == organizer.KindAddressBook {
@@ -117,14 +120,16 @@ func (s *requestState) collectionDisplayName(c organizer.Collection) string {
 	return c.Title
 }
 
-func (s *requestState) itemResource(it organizer.Item) davResource {
-	return davResource{s.target.collectionHref(s.target.collectionName) + it.Name, map[xml.Name]string{
+func (s *requestState) itemResource(c organizer.Collection, it organizer.Item) davResource {
+	props := map[xml.Name]string{
 		davName("resourcetype"):     "",
 		davName("getetag"):          davxml.EscapeText(it.ETag()),
 		davName("getcontenttype"):   s.itemContentType(it),
 		davName("getcontentlength"): strconv.FormatInt(it.Size, 10),
 		davName("getlastmodified"):  it.ModTime.UTC().Format(http.TimeFormat),
-	}}
+	}
+	addAccessProps(props, c)
+	return davResource{s.target.collectionHref(s.target.collectionName) + it.Name, props}
 }
 
 func (s *requestState) itemContentType(it organizer.Item) string {

@@ -85,7 +85,7 @@ func (s *requestState) handleQuery(c organizer.Collection, body *davxml.Element)
 	if err != nil {
 		return err
 	}
-	items, err := s.organizer.Items(s.ctx(), s.UserFS, c)
+	items, err := s.organizer.Items(s.ctx(), c.Files, c)
 	if err != nil {
 		return err
 	}

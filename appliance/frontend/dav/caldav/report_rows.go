@@ -54,7 +54,7 @@ func (s *requestState) writeReport(c organizer.Collection, requested davxml.Prop
 			a.WriteStatus(r.href, r.errorStatus)
 			continue
 		}
-		props := s.itemResource(r.item).props
+		props := s.itemResource(c, r.item).props
 		if withData {
 			props[data] = davxml.EscapeText(string(r.content))
 		}
@@ -70,7 +70,7 @@ func (s *requestState) loadRow(c organizer.Collection, r *reportRow, withData bo
 	if r.errorStatus != 0 || !withData && !r.needsLoad {
 		return nil
 	}
-	r.item, r.content, err = s.organizer.Read(s.ctx(), s.UserFS, c, r.item.Name)
+	r.item, r.content, err = s.organizer.Read(s.ctx(), c.Files, c, r.item.Name)
 	switch {
 	case errors.Is(err, space.ErrNotFound):
 		r.errorStatus = http.StatusNotFound

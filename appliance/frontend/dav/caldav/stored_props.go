@@ -118,16 +118,12 @@ func (s *requestState) handleProppatch() error {
 	if len(c.acceptedNames)+len(c.rejectedNames) == 0 {
 		return newStatusError(http.StatusBadRequest, "")
 	}
-	folder, err := s.folderPath()
-	if err != nil {
-		return err
-	}
-	if folder == "" {
+	if s.target.level != levelHomeCollection && s.target.level != levelCollection {
 		c.acceptedNames, c.rejectedNames = nil, append(c.acceptedNames, c.rejectedNames...)
 	}
 	status := http.StatusFailedDependency
 	if len(c.rejectedNames) == 0 {
-		result, err := s.UserFS.SetProps(s.ctx(), folder, c.props, space.WriteOptions{})
+		result, err := s.storeProps(c.props)
 		if err != nil {
 			return err
 		}
@@ -140,18 +136,21 @@ func (s *requestState) handleProppatch() error {
 	return nil
 }
 
-// folderPath returns the path in the user's space of the calendar, address book or home collection
-// that the request addresses. It returns "" for any other resource.
-func (s *requestState) folderPath() (string, error) {
-	switch s.target.level {
-	case levelHomeCollection:
+// storeProps changes properties of the calendar, address book or home collection that the request
+// addresses. A member of a shared collection changes them only for themselves.
+func (s *requestState) storeProps(props map[string][]byte) (space.WriteResult, error) {
+	if s.target.level == levelHomeCollection {
 		home, err := s.organizer.EnsureCollectionsFolder(s.ctx(), s.UserFS, s.target.kind)
-		return home.Path, err
-	case levelCollection:
-		c, err := s.loadCollection()
-		return c.Path, err
+		if err != nil {
+			return space.WriteResult{}, err
+		}
+		return s.UserFS.SetProps(s.ctx(), home.Path, props, space.WriteOptions{})
 	}
-	return "", nil
+	c, err := s.loadCollection()
+	if err != nil {
+		return space.WriteResult{}, err
+	}
+	return s.organizer.SetCollectionProps(s.ctx(), s.UserFS, c, props)
 }
 
 // handleMakeCollection creates a calendar or an address book, depending on the home collection in

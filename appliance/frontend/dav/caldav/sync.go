@@ -16,9 +16,9 @@ func (s *requestState) handleSyncCollection(c organizer.Collection, body *davxml
 	var state organizer.Snapshot
 	var deleted []string
 	if since := body.Child(davxml.NamespaceDAV, "sync-token").Text(); since == "" {
-		state, err = s.organizer.TakeSnapshot(s.ctx(), s.UserFS, c)
+		state, err = s.organizer.TakeSnapshot(s.ctx(), c.Files, c)
 	} else {
-		state, deleted, err = s.organizer.ChangesSince(s.ctx(), s.UserFS, c, strings.TrimPrefix(since, syncTokenPrefix))
+		state, deleted, err = s.organizer.ChangesSince(s.ctx(), c.Files, c, strings.TrimPrefix(since, syncTokenPrefix))
 	}
 	if errors.Is(err, organizer.ErrUnknownSyncToken) {
 		return s.requestFullSync(c)
@@ -46,7 +46,7 @@ func (s *requestState) requestFullSync(c organizer.Collection) error {
 	switch {
 	case c.Kind == organizer.KindCalendar, s.userAgentContains("iOS/", "iPadOS/", "macOS/", "AddressBook"):
 		return newStatusError(http.StatusForbidden, "<d:valid-sync-token/>")
-	case s.UserFS.ReadOnly() && s.userAgentContains("Thunderbird/", "Betterbird/"):
+	case c.Files.ReadOnly() && s.userAgentContains("Thunderbird/", "Betterbird/"):
 		s.beginMultistatus(davxml.PropRequest{}).End("<d:sync-token/>")
 		return nil
 	}
