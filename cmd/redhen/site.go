@@ -155,6 +155,9 @@ func printPublished(w io.Writer, p api.PublishResult, undo bool) {
 	if len(p.SkippedFiles) > 0 {
 		fmt.Fprintf(w, "Skipped: %s.\n", collation.DisplayName(strings.Join(p.SkippedFiles, ", ")))
 	}
+	for _, warning := range p.Warnings {
+		fmt.Fprintln(w, warning)
+	}
 	if !p.HasFrontPage && p.FileCount > 0 {
 		fmt.Fprintln(w, "The site has no home page. Add a file named index.html or index.md.")
 	}

@@ -42,6 +42,7 @@ type PublishResult struct {
 	HasFrontPage               bool     `json:"front"`
 	RestoredVisitorRecordCount int      `json:"records,omitempty"` // records of visitor data restored from a site export
 	SkippedFiles               []string `json:"left_out,omitempty"`
+	Warnings                   []string `json:"warnings,omitempty"` // what visitors cannot see or use, in English
 }
 
 // SetAudienceRequest sets who can see a site. The audience is one of [AudienceNames].

@@ -39,8 +39,8 @@ func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error
 	ctx = site.WithPublishing(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error {
 		err := d.withStagedFolder(ctx, b.pages, func(staged folderTree) error { return d.publishFolder(ctx, publishOp{folder: staged}, r) })
-		if err == nil && r.Unchanged && b.pages.sourceFolderJSON != nil {
-			err = d.setProps(ctx, site.PublicDir, map[string][]byte{sourceFolderProp: b.pages.sourceFolderJSON})
+		if err == nil && r.Unchanged && len(b.pages.props()) > 0 {
+			err = d.setProps(ctx, site.PublicDir, b.pages.props())
 		}
 		if _, errNext := d.fs.Stat(ctx, site.DraftDir); err == nil && len(b.draft.files) > 0 && errors.Is(errNext, space.ErrNotFound) {
 			err = d.stageDraft(ctx, b.draft, &Result{})
@@ -59,6 +59,10 @@ func (d Publisher) withSource(ctx context.Context, src Source, use func(*sourceC
 	if err != nil {
 		return r, err
 	}
+	if b.pages.serveUnderscore, err = d.mayServeUnderscore(ctx, b); err != nil {
+		return r, err
+	}
+	b.draft.serveUnderscore = b.pages.serveUnderscore
 	r.SkippedHidden, r.RestoredVisitorRecordCount = b.skippedHidden, len(filesUnder(b.visitorRecords.files, site.DataDir[1:]))
 	if err = d.writePlan(ctx, "/", b.visitorRecords); err == nil {
 		err = use(b, &r)
@@ -88,6 +92,19 @@ type folderPlan struct {
 	files            []plannedFile
 	dirs             []string // may omit the directories that contain files
 	sourceFolderJSON []byte   // the value of sourceFolderProp
+	serveUnderscore  bool     // the folder gets [site.ServeUnderscoreProp]
+}
+
+// props returns the properties that the folder should get.
+func (p folderPlan) props() map[string][]byte {
+	props := map[string][]byte{}
+	if p.sourceFolderJSON != nil {
+		props[sourceFolderProp] = p.sourceFolderJSON
+	}
+	if p.serveUnderscore {
+		props[site.ServeUnderscoreProp] = []byte{'1'}
+	}
+	return props
 }
 
 // plannedFile is a file in a folderPlan.
@@ -101,7 +118,7 @@ type plannedFile struct {
 // planCopy plans a copy of one of the site's folders. The copy shares the file contents, so no
 // bytes are copied.
 func (d Publisher) planCopy(t folderTree) folderPlan {
-	p := folderPlan{dirs: t.dirs, sourceFolderJSON: t.rootInfo.Props[sourceFolderProp]}
+	p := folderPlan{dirs: t.dirs, sourceFolderJSON: t.rootInfo.Props[sourceFolderProp], serveUnderscore: t.servesUnderscore()}
 	for _, name := range t.sortedNames() {
 		p.files = append(p.files, plannedFile{name: name, writeTo: func(ctx context.Context, to string) error {
 			_, err := d.fs.Copy(ctx, t.fullPath(name), to, space.CopyOptions{})
@@ -126,8 +143,8 @@ func (d Publisher) withStagedFolder(ctx context.Context, p folderPlan, use func(
 	var all errgroup.Group
 	all.Go(func() error { return d.writePlan(ctx, at, p) })
 	all.Go(func() error { d.deleteStaleStagingFiles(ctx); return nil })
-	if p.sourceFolderJSON != nil {
-		all.Go(func() error { return d.setProps(ctx, at, map[string][]byte{sourceFolderProp: p.sourceFolderJSON}) })
+	if len(p.props()) > 0 {
+		all.Go(func() error { return d.setProps(ctx, at, p.props()) })
 	}
 	if err := all.Wait(); err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/sitehost/render"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -114,7 +115,7 @@ func (s *server) handlePublishSite(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) {
+	return s.applySiteChange(r.Context(), found, user, func(d draft.Publisher) (draft.Result, error) {
 		return d.PublishSource(r.Context(), draft.FromZip(space.WithSizeHint(body, r.ContentLength)))
 	})
 }
@@ -138,15 +139,18 @@ func (s *server) handleUndoSitePublish(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.applySiteChange(found, user, func(d draft.Publisher) (draft.Result, error) { return d.UndoPublish(r.Context(), "") })
+	return s.applySiteChange(r.Context(), found, user, func(d draft.Publisher) (draft.Result, error) { return d.UndoPublish(r.Context(), "") })
 }
 
-func (s *server) applySiteChange(found site.Site, user ident.AccountID, change func(draft.Publisher) (draft.Result, error)) (any, error) {
+func (s *server) applySiteChange(ctx context.Context, found site.Site, user ident.AccountID, change func(draft.Publisher) (draft.Result, error)) (any, error) {
 	files, err := s.Sites.EditorView(user, found.Name)
 	if err != nil {
 		return nil, err
 	}
 	r, err := change(draft.NewPublisher(files))
+	if err != nil {
+		return nil, err
+	}
 	return api.PublishResult{
 		Site:                       s.toAPISite(found),
 		Unchanged:                  r.Unchanged,
@@ -156,7 +160,25 @@ func (s *server) applySiteChange(found site.Site, user ident.AccountID, change f
 		HasFrontPage:               r.HasIndexPage,
 		RestoredVisitorRecordCount: r.RestoredVisitorRecordCount,
 		SkippedFiles:               r.SkippedHidden,
-	}, err
+		Warnings:                   s.siteWarnings(ctx, found),
+	}, nil
+}
+
+// siteWarnings explains which parts of a published site visitors cannot see or use.
+func (s *server) siteWarnings(ctx context.Context, st site.Site) (texts []string) {
+	tr := i18n.English()
+	report, err := render.New(s.Sites).Check(ctx, st)
+	if err != nil {
+		return []string{tr.Translate("sites.check.failed")}
+	}
+	for _, w := range report.Warnings(tr, st.CustomDomains) {
+		texts = append(texts, w.Text)
+	}
+	if sandbox := report.SandboxWarnings(tr); len(sandbox) > 0 {
+		texts = append(texts, tr.Translate("sites.check.sandbox", "path", access.SitePath(st.Name)))
+		texts = append(append(texts, sandbox...), tr.Translate("sites.check.sandbox.remedy"))
+	}
+	return texts
 }
 
 func (s *server) handleSetSiteAudience(r *http.Request) (any, error) {

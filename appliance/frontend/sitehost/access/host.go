@@ -50,7 +50,7 @@ func (sr *siteRequest) serveAtSiteHost(name string) {
 	switch {
 	case !sr.isGetOrHead() && (!sr.isFromOrigin(requestOrigin(sr.r)) || cookie.IsCrossOrigin(sr.r)):
 		sr.refuse(http.StatusForbidden, "gate.elsewhere")
-	case !sr.resolveSite(name, sr.r.URL.EscapedPath()):
+	case !sr.resolveSite(name, trimSitePath(sr.r.URL.EscapedPath(), name)):
 	case sr.r.TLS == nil && (sr.hasCredential || !sr.site.IsVisibleTo("")):
 		sr.redirect(sr.httpsOrigin(sr.host(), sr.r) + sr.r.URL.RequestURI())
 	case sr.hasCredential && sr.kind() != kindSubresource:
@@ -60,6 +60,15 @@ func (sr *siteRequest) serveAtSiteHost(name string) {
 	default:
 		sr.authorizeAtSiteHost()
 	}
+}
+
+// trimSitePath removes the named site's /~NAME from the start of an escaped path, so that a site
+// that was built for that path also works at its own host name.
+func trimSitePath(path, name string) string {
+	if found, rest, ok := cutSiteName(path); ok && found == name {
+		return rest
+	}
+	return path
 }
 
 func (sr *siteRequest) authorizeAtSiteHost() {

@@ -135,6 +135,8 @@ func (e *testEnv) checkSiteHostName() {
 	if h := ada.assertBody("and back", "GET", ada.history[2], eggsSiteURL+"/=", "Sec-Fetch-Site", "same-origin"); h.Get("Refresh") == "" {
 		e.t.Errorf("after the log-in she stays at %s", ada.lastURL())
 	}
+	ada.assertBody("a site that was built for /~eggs/", "GET", eggsSiteURL+"/~eggs", "eggs/ for")
+	ada.assertBody("the path of another site is kept", "GET", eggsSiteURL+"/~choir/a", "eggs/~choir/a for")
 	ada.assertBody("the draft stays in the sandbox", "GET", circleURL+access.DraftPath("eggs"), "eggs/ for [The person ada")
 	if !strings.HasPrefix(ada.lastURL(), circleURL+"/~eggs/=draft.") {
 		e.t.Errorf("the draft is at %s", ada.lastURL())

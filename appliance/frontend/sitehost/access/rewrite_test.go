@@ -2,6 +2,7 @@ package access
 
 import (
 	"bytes"
+	"cmp"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -21,6 +22,22 @@ func TestRebasePage_RewritesRootRelativeURLs(t *testing.T) {
 		"\xef\xbb\xbf<p>Gr\xfc\xdfe\r\n<a\r\nhref = \"§\xe4\">&amp;<a href=\"/half",
 	} {
 		if got := rebasePage([]byte(strings.ReplaceAll(want, "§", "/")), testBase); string(got) != strings.ReplaceAll(want, "§", testBase) {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
+
+func TestRebasePage_KeepsGeneratedSitesWorking(t *testing.T) {
+	for page, want := range map[string]string{ // § stands for the base path, and an empty value means no change
+		`<link rel="preload stylesheet" href=/a.css integrity="x" crossorigin>`: `<link rel="preload stylesheet" href=§a.css  crossorigin>`,
+		`<script src="a.js" INTEGRITY=x>`:                                       `<script src="a.js" crossorigin="anonymous" INTEGRITY=x>`,
+		`<script src="a.js" integrity=x crossorigin=use-credentials>`:           `<script src="a.js" integrity=x crossorigin="anonymous">`,
+		`<script type="importmap">{"imports": {"a": "/a.js"}}`:                  `{"imports": {"a": "§a.js"}}`,
+		`<img src="/~eggs/a.png"><a href="/~eggs/=/"><a href="/~eggs2/">`:       `<img src="§a.png"><a href="/~eggs/=/"><a href="/~eggs2/">`,
+		`<link rel=stylesheet href="//cdn.example/a.css" integrity=x>`:          "",
+	} {
+		want = cmp.Or(strings.ReplaceAll(want, "§", testBase), page)
+		if got := string(rebasePage([]byte(page), testBase)); !strings.HasSuffix(got, want) {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -64,13 +81,13 @@ func TestSandboxWriter_EnforcesHeadersAndKeepsBodyIntact(t *testing.T) {
 }
 
 // FuzzRebase checks that prefixing the root-relative URLs of a page with the base path "/" changes
-// nothing, provided that the page has no scripts.
+// nothing, provided that the page has no scripts and no link elements.
 func FuzzRebase(f *testing.F) {
 	for _, seed := range []string{`<a href="/a"><style>url(/b)</style>`, "<a\x00 src=/", `<img srcset=", /`, "<noscript><plaintext>"} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, page []byte) {
-		if got := rebasePage(page, "/"); !bytes.Equal(got, page) && !bytes.Contains(got, []byte(rebaseScript)) {
+		if got := rebasePage(page, "/"); !bytes.Equal(got, page) && !bytes.Contains(got, []byte(rebaseScript)) && !bytes.Contains(bytes.ToLower(page), []byte("<link")) {
 			t.Errorf("%q became %q", page, got)
 		}
 	})

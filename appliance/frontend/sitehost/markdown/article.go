@@ -8,7 +8,6 @@ import (
 	"html"
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -40,8 +39,8 @@ func (a *Article) Size() int {
 	return len(a.HTMLAboveHeadline) + len(a.Headline) + len(a.Intro) + len(a.Body) + len(a.PreviewImageURL)
 }
 
-// RenderArticle renders a Markdown document. The source cannot inject its own HTML elements or
-// scripts.
+// RenderArticle renders a Markdown document. HTML in the source is sanitized, so the source cannot
+// inject scripts, styles, forms or frames.
 func (r *Renderer) RenderArticle(source, lang string, l LinkResolver) *Article {
 	_, source = cutFrontMatter(source)
 	if t, err := r.parse(source, lang); err == nil {
@@ -260,10 +259,8 @@ func (b *articleBuilder) renderTable(t *extast.Table) {
 	b.w.WriteString("</div>\n")
 }
 
-var brTagPattern = regexp.MustCompile(`(?i)^<br\s*/?>$`)
-
-// prepareTree removes raw HTML, resolves links, and gives headings an id. It reports false if the
-// links alone exceed maxHTMLBytes.
+// prepareTree sanitizes raw HTML, resolves links, and gives headings an id. It reports false if the
+// links and the raw HTML alone exceed maxHTMLBytes.
 func (b *articleBuilder) prepareTree() bool {
 	var raw []ast.Node
 	remaining := maxHTMLBytes
@@ -290,13 +287,15 @@ func (b *articleBuilder) prepareTree() bool {
 		}
 		return ast.WalkContinue, nil
 	})
+	clean := sanitizer{links: b.LinkResolver}
 	for _, n := range raw {
-		if tag, ok := n.(*ast.RawHTML); ok && brTagPattern.Match(tag.Segments.Value(b.source)) {
-			br := ast.NewText()
-			br.SetHardLineBreak(true)
-			n.Parent().InsertBefore(n.Parent(), n, br)
+		remaining -= clean.replace(n, b.source)
+		if b.out.isFull = remaining < 0; b.out.isFull {
+			break
 		}
-		n.Parent().RemoveChild(n.Parent(), n)
+	}
+	if endTags := clean.closeTo(0); endTags != "" {
+		b.root.AppendChild(b.root, &sanitizedHTML{html: endTags})
 	}
 	return !b.out.isFull
 }

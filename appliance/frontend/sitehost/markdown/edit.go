@@ -155,6 +155,11 @@ func (p *EditablePage) Source(f Fields, w *i18n.Translator) string {
 	if f.Colour == "" || slices.Contains(Colours(), f.Colour) {
 		set("press.set.colour", p.Colour, f.Colour)
 	}
+	// The editor shows malformed front matter as text. Reformatting that text, or adding a title
+	// above it, must not publish a draft.
+	if IsDraft(p.frontMatterSource+p.headlineSource+p.Body) && !IsDraft(joinLines(joinLines(front, headline), body)) {
+		set("press.set.draft", "", "true")
+	}
 	return joinLines(joinLines(front, headline), body)
 }
 

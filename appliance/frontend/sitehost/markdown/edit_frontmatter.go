@@ -2,6 +2,8 @@ package markdown
 
 import (
 	"cmp"
+	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +16,9 @@ import (
 // are preserved. An existing setting keeps its name, and a new one is named in the language of w.
 func withSetting(front, key, value string, w *i18n.Translator) string {
 	settings, _ := cutFrontMatter(front)
+	if front = strings.TrimLeft(front, leadingSpace); strings.HasPrefix(front, "{") {
+		return withJSONSetting(front, key, value)
+	}
 	lines := strings.Split(strings.Trim(cmp.Or(front, "---\n---"), "\n"), "\n")
 	isTOML := strings.HasPrefix(lines[0], "+")
 	name, language := settings.findName(key)
@@ -41,6 +46,22 @@ func withSetting(front, key, value string, w *i18n.Translator) string {
 		lines = slices.Insert(lines, 1, withValue(settingLine("layout", isTOML), "page"))
 	}
 	return strings.Join(lines, "\n") + "\n"
+}
+
+// withJSONSetting is withSetting for JSON front matter. It reformats the object.
+func withJSONSetting(front, key, value string) string {
+	var object map[string]json.RawMessage
+	if json.Unmarshal([]byte(front), &object) != nil {
+		return front
+	}
+	maps.DeleteFunc(object, func(name string, _ json.RawMessage) bool { return indexInWordList(key, name) >= 0 })
+	if name, _, _ := strings.Cut(i18n.English().Translate(key), ", "); value != "" {
+		object[name], _ = json.Marshal(value) // a string always encodes
+	} else if object["layout"] == nil { // without a known setting, the object would be shown as text
+		object["layout"] = json.RawMessage(`"page"`)
+	}
+	text, _ := json.MarshalIndent(object, "", "  ") // all values are valid JSON
+	return string(text) + "\n"
 }
 
 // lastSettingLine returns the index of the line that determines the named setting, or -1.

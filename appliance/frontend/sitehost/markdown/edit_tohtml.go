@@ -50,7 +50,7 @@ func (p *EditablePage) blocks(l LinkResolver) (blocks []editableBlock) {
 			return wholeBody
 		}
 		block := editableBlock{p.Body[start:end], out.buf.String()}
-		if converted, err := htmlToBlocks(block.html); !isSupported || err != nil || len(converted) != 1 {
+		if converted, err := htmlToBlocks(block.html); !isSupported || err != nil || len(converted) != 1 || footnoteLabelPattern.MatchString(block.source) {
 			block.html = sourceHTML(block.source)
 		}
 		blocks, start = append(blocks, block), end

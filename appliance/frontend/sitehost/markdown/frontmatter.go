@@ -1,6 +1,9 @@
 package markdown
 
 import (
+	"encoding/json"
+	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,8 +21,8 @@ type frontMatter map[string]string
 var (
 	// frontMatterDelimiterPattern matches the line that opens or closes the front matter. Besides
 	// "---", it accepts long dashes, because phone keyboards turn two hyphens into one, and "+++",
-	// which Hugo uses.
-	frontMatterDelimiterPattern = regexp.MustCompile(`^(-{3,}|[-–—]*[–—][-–—]*|\+\+\+)\s*$`)
+	// which Hugo uses. Eleventy may name the format after the dashes, and Hexo uses ";;;".
+	frontMatterDelimiterPattern = regexp.MustCompile(`^(-{3,}|---(?:yaml|toml|json)|;;;|[-–—]*[–—][-–—]*|\+\+\+)\s*$`)
 	frontMatterSettingPattern   = regexp.MustCompile(`^([\pL_][\pL\d_-]*)\s*[:=]\s*(.*?)\s*$`)
 	langTagPattern              = regexp.MustCompile(`^[a-zA-Z]{2,3}(-[a-zA-Z0-9]{2,8}){0,3}$`)
 	datePrefixPattern           = regexp.MustCompile(`^\d{4}-\d\d?-\d\d?`)
@@ -29,16 +32,19 @@ var (
 // parsed as YAML, so a colon in a title is harmless. Lines between dashes that contain no known
 // setting count as ordinary text.
 func cutFrontMatter(text string) (m frontMatter, rest string) {
-	first, rest, _ := strings.Cut(strings.TrimLeft(text, "\n"), "\n")
+	first, rest := cutFirstLine(text)
+	if strings.HasPrefix(first, "{") {
+		return cutJSONFrontMatter(text)
+	}
 	if !frontMatterDelimiterPattern.MatchString(first) {
 		return nil, text
 	}
 	m = frontMatter{}
-	for range 200 {
+	for rest != "" && len(text)-len(rest) < MaxFrontMatterBytes {
 		var line string
-		if line, rest, _ = strings.Cut(rest, "\n"); frontMatterDelimiterPattern.MatchString(line) && m.hasKnownSetting() {
+		if line, rest, _ = strings.Cut(rest, "\n"); closesFrontMatter(line) && m.hasKnownSetting() {
 			return m, rest
-		} else if frontMatterDelimiterPattern.MatchString(line) {
+		} else if closesFrontMatter(line) {
 			break
 		}
 		if s := frontMatterSettingPattern.FindStringSubmatch(line); s != nil {
@@ -46,6 +52,41 @@ func cutFrontMatter(text string) (m frontMatter, rest string) {
 		}
 	}
 	return nil, text
+}
+
+// cutFirstLine returns the first line that is not blank, and the text after it.
+func cutFirstLine(text string) (first, rest string) {
+	first, rest, _ = strings.Cut(strings.TrimLeft(text, leadingSpace), "\n")
+	return first, rest
+}
+
+// leadingSpace holds the characters that may precede front matter.
+const leadingSpace = "\ufeff \t\n"
+
+// closesFrontMatter reports whether a line is a delimiter or YAML's end-of-document marker.
+func closesFrontMatter(line string) bool {
+	return line == "..." || frontMatterDelimiterPattern.MatchString(line)
+}
+
+// cutJSONFrontMatter is cutFrontMatter for a document that starts with a JSON object, as in Hugo.
+func cutJSONFrontMatter(text string) (m frontMatter, rest string) {
+	rest = strings.TrimLeft(text, leadingSpace)
+	decoder := json.NewDecoder(strings.NewReader(rest[:min(len(rest), MaxFrontMatterBytes)]))
+	var object map[string]any
+	if decoder.Decode(&object) != nil {
+		return nil, text
+	}
+	m = frontMatter{}
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		switch value := object[name].(type) {
+		case string, bool, float64:
+			m[strings.ToLower(name)] = fmt.Sprint(value)
+		}
+	}
+	if !m.hasKnownSetting() {
+		return nil, text
+	}
+	return m, strings.TrimPrefix(rest[decoder.InputOffset():], "\n")
 }
 
 func unquote(s string) string {
@@ -60,7 +101,7 @@ func unquote(s string) string {
 
 func (m frontMatter) hasKnownSetting() bool {
 	return slices.ContainsFunc([]string{m.title(), m.description(), m.lookup("press.set.date"), m.lookup("press.set.lang"),
-		m.lookup("press.set.colour"), m.menuLabel(), m["layout"], m["tags"]}, func(s string) bool { return s != "" })
+		m.lookup("press.set.colour"), m.menuLabel(), m.lookup("press.set.draft"), m.lookup("press.set.published"), m["layout"], m["tags"]}, func(s string) bool { return s != "" })
 }
 
 // lookup returns the value of a front matter setting. Authors may write the name of a setting in

@@ -14,8 +14,10 @@ import (
 	"github.com/yuin/goldmark/ast"
 	"github.com/yuin/goldmark/extension"
 	"github.com/yuin/goldmark/parser"
+	"github.com/yuin/goldmark/renderer"
 	goldhtml "github.com/yuin/goldmark/renderer/html"
 	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/util"
 
 	"redhen/appliance/i18n"
 )
@@ -26,6 +28,7 @@ const (
 	maxSyntaxElements        = 100_000 // lines, cells and markup characters; about 300 bytes each while parsing
 	maxDelimiterMatchingCost = 100e6   // delimiter matching: markup characters times bytes, summed over paragraphs
 	maxNestingDepth          = 40      // block quotes and lists that start on one line
+	maxFootnoteLabels        = 4000    // footnotes and references to them; sorting them takes quadratic time
 	maxHTMLBytes             = 3 << 20 // size of the output
 	// maxParseTime guards against slow cases that the other limits miss.
 	maxParseTime = 2 * time.Second
@@ -49,11 +52,12 @@ func New() *Renderer {
 		q := strings.Fields(w.Translate("press.quotes"))
 		m.enginesByLang[w.Lang()] = goldmark.New(
 			goldmark.WithExtensions(extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute)),
-				extension.Strikethrough, extension.Linkify, extension.TaskList,
+				extension.Strikethrough, extension.Linkify, extension.TaskList, extension.Footnote,
 				extension.NewTypographer(extension.WithTypographicSubstitutions(map[extension.TypographicPunctuation]string{
 					extension.LeftDoubleQuote: q[0], extension.RightDoubleQuote: q[1], extension.LeftSingleQuote: q[2], extension.RightSingleQuote: q[3],
 				}))),
-			goldmark.WithRendererOptions(goldhtml.WithHardWraps()))
+			goldmark.WithParserOptions(parser.WithASTTransformers(util.Prioritized(textKeeper{}, 500))),
+			goldmark.WithRendererOptions(goldhtml.WithHardWraps(), renderer.WithNodeRenderers(util.Prioritized(sanitizedHTMLRenderer{}, 500))))
 	}
 	return m
 }
@@ -101,7 +105,7 @@ func isTooComplex(source string) bool {
 			return true
 		}
 	}
-	return false
+	return strings.Count(source, "[^") > maxFootnoteLabels
 }
 
 func countMarkupChars(line string) (n int) {
@@ -163,6 +167,12 @@ func (d document) plainText(n ast.Node) string {
 			}
 		case *ast.String:
 			w.Write(n.Value)
+		case *ast.RawHTML:
+			if tag := n.Segments.Value(d.source); isUnknownTag(tag) {
+				w.Write(tag)
+			} else if brTagPattern.Match(tag) {
+				w.WriteByte(' ')
+			}
 		case *ast.AutoLink:
 			goldhtml.DefaultWriter.RawWrite(w, n.Label(d.source))
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,12 +26,29 @@ func TestRenderArticle_Layout(t *testing.T) {
 		{"", "- [x] eggs", `<ul><li class="task"><input checked="" disabled="" type="checkbox"> eggs</li></ul>`},
 		{"", "## Öl & Eier\n## Öl & Eier", `<h2 id="öl--eier">Öl &amp; Eier</h2><h2 id="öl--eier-1">Öl &amp; Eier</h2>`},
 		{"", "| | |\n|-|-|\n|a|b|", `<div class="table"><table class="pairs"><thead hidden=""><tr><th></th><th></th></tr></thead><tbody><tr><td>a</td><td>b</td></tr></tbody></table></div>`},
-		{"", "<script>x</script>\n\na <b onclick=x>b</b> [c](javascript:x) [d](java&#115;cript:x)", `<p>a b <a href="">c</a> <a href="">d</a></p>`},
+		{"", "<script>x</script>\n\na <b onclick=x>b</b> [c](javascript:x) [d](java&#115;cript:x)", `<p>a <b>b</b> <a href="">c</a> <a href="">d</a></p>`},
+		{"", "<details open><summary>Parking</summary>\n\n*Barn*\n\n</details>", `<details open=""><summary>Parking</summary><p><em>Barn</em></p></details>`},
+		{"", `</div></main><p align=center style="x"><img src=_a.jpg onerror=x><!-- private --><a href=" JavaScript:x">Free`, `<p align="center"><img src="/~s/in/_a.jpg"><a href="">Free</a></p>`},
+		{"", `<div style="display: none">a</div><iframe src="https://e.example/map"></iframe>`, `<div hidden="">a</div><a href="https://e.example/map">https://e.example/map</a> `},
+		{"", "Dear <your name>, H<sub>2</sub>O", "<p>Dear &lt;your name&gt;, H<sub>2</sub>O</p>"},
+		{"", "|a|\n|-|\n| b | c |\n| d |", `<div class="table"><table><thead><tr><th>a</th></tr></thead><tbody><tr><td>b | c</td></tr><tr><td>d</td></tr></tbody></table></div>`},
+		{"", "{\"draft\": false}\nText", "<p>Text</p>"},
 		{"", "---\nNote: no front matter\n\n---", "<hr><p>Note: no front matter</p><hr>"},
 	} {
 		a := m.RenderArticle(c.text, c.lang, LinkResolver{BaseURL: "/~s/", SourcePath: "/in/page.md"})
 		if got := strings.ReplaceAll(a.HTMLAboveHeadline+a.Headline+a.Intro+a.Body, "\n", ""); got != c.want {
 			t.Errorf("%q:\n got %s\nwant %s", c.text, got, c.want)
+		}
+	}
+}
+
+func TestFootnotes_AreLinkedAndSurviveEditing(t *testing.T) {
+	p := NewEditor().Open("Dogs welcome![^a] Cats too.[^b]\n\n[^a]: On a lead.\n\n[^b]: Indoors\n\n[^c]: No reference.\n", "a.md")
+	edited, err := p.BodyFromHTML(strings.Replace(p.BodyHTML(LinkResolver{}), "Dogs", "Hens", 1))
+	body := New().RenderArticle(edited, "", LinkResolver{}).Body
+	for _, want := range []string{"Hens welcome!", `href="#fn:1"`, `href="#fn:2"`, `id="fn:2"`, "On a lead.", "Indoors", "No reference."} {
+		if err != nil || !strings.Contains(body, want) || strings.Contains(body, "[^") {
+			t.Errorf("want %q, got %s, %v", want, body, err)
 		}
 	}
 }
@@ -67,14 +85,19 @@ func TestRenderArticle_EnforcesCostLimits(t *testing.T) {
 	}
 }
 
-// FuzzMarkdown checks that no document can inject its own element, attribute or script into a page.
+// FuzzMarkdown checks that no document can inject a script, or any markup that is not allowed.
 func FuzzMarkdown(f *testing.F) {
 	for _, text := range pathologicalInputs(3) {
 		f.Add(text)
 	}
 	f.Add("---\ntitle: \"a\ndate: 1.1.1\nlang: x\n---\n# <i>\n[a](tel:\"><x> \"t\")\n\n![\"<x>](\"x.mp4)\n<javascript:x>\n- [ ] a\n\n|a|\n|:-|\n```\"><x>\n")
+	f.Add("<div onclick=x><svg><script>x</script><textarea><img src=x onerror=x>\n\n![<b title='\"'><x \"y>](a)[^1]\n\n[^1]: <form>")
+	for _, text := range draftSources {
+		f.Add(text)
+	}
 	m := New()
-	allowed := regexp.MustCompile(`^(p|a|br|hr|h[1-6]|em|strong|del|code|pre|ul|ol|li|blockquote|div|table|thead|tbody|tr|th|td|figure|figcaption|img|video|audio|input)( (class|id|href|src|alt|title|loading|start|align|hidden|checked|disabled|type|controls|preload|aria-label|data-paper))*$`)
+	elements := strings.Join(slices.Concat(allowedElements, allowedVoidElements), "|")
+	allowed := regexp.MustCompile(`^(input|` + elements + `)( (class|role|href|src|poster|loading|checked|disabled|preload|aria-label|data-paper|` + strings.Join(allowedAttributes, "|") + `))*$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		m.Summarize(text, "a.md")
 		a := m.RenderArticle(text, "", LinkResolver{BaseURL: "/", SourcePath: "/a.md"})

@@ -14,6 +14,8 @@ type cacheKey struct {
 	// kind names the kind of cached value. version is the file version or folder digest that the
 	// value was computed from. path is the path or URL that the value is for.
 	kind, version, path string
+	// visibility is set for values that are derived from directory listings.
+	visibility visibility
 }
 
 // cacheable is a value that can be cached.

@@ -41,7 +41,7 @@ func (sv *siteView) respondWithFile(ctx context.Context, n dirEntry) (response, 
 // and ETag. The body includes the content of a small file, and the gzip encoding of a compressible
 // file that fits within limit.
 func (sv *siteView) loadBody(ctx context.Context, n dirEntry, limit int64) (*responseBody, error) {
-	fingerprint, info, err := sv.fs.StatWithFingerprint(ctx, sv.visit.RootDir()+n.path)
+	fingerprint, info, err := sv.fs.StatWithFingerprint(ctx, sv.rootDir+n.path)
 	if err != nil {
 		return nil, mapChangeError(err)
 	}

@@ -41,7 +41,11 @@ func (sv *siteView) respondNotFound(ctx context.Context) (a response, err error)
 	if err != nil {
 		return a, err
 	}
-	if custom, ok := root.findPage("404"); ok {
+	custom, ok, err := sv.findVisibleFile(ctx, root, "404")
+	if err != nil {
+		return a, err
+	}
+	if ok {
 		a, err = sv.respondWithFileOrPage(ctx, custom, root.canonicalPath(custom))
 		a.errorStatus = http.StatusNotFound
 		return a, err

@@ -15,15 +15,17 @@ import (
 // exceeds them, folders closer to the root have priority, and within a folder the names that sort
 // last.
 const (
-	maxOutlinePages       = 1000
-	maxOutlineFolders     = 200
-	maxSummarySourceBytes = 4 << 10 // bytes of each page that are read for its summary
-	maxConcurrentReads    = 8       // pages are read in parallel, because they may be at another house
+	maxOutlinePages    = 1000
+	maxOutlineFolders  = 200
+	maxConcurrentReads = 8 // pages are read in parallel, because they may be at another house
 )
 
 func (sv *siteView) loadSummary(ctx context.Context, n dirEntry) (markdown.Summary, error) {
 	return getOrComputeFromFile(ctx, sv, cacheKey{kind: "summary", version: n.version, path: n.name()}, nil, func() (markdown.Summary, error) {
-		source, err := sv.readText(ctx, n, maxSummarySourceBytes)
+		source, err := sv.readText(ctx, n, markdown.SummarySourceBytes)
+		if err == nil && n.size > markdown.SummarySourceBytes && markdown.MayHaveFrontMatter(source) {
+			source, err = sv.readText(ctx, n, markdown.MaxFrontMatterBytes)
+		}
 		if err != nil {
 			return markdown.Summary{}, err
 		}
@@ -89,19 +91,24 @@ func (sv *siteView) loadOutline(ctx context.Context) (*siteOutline, error) {
 		if err != nil {
 			return nil, err
 		}
-		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(maxConcurrentReads)
-		for i := range pages {
-			group.Go(func() (err error) {
-				pages[i].Summary, err = sv.loadSummary(ctx, pages[i].sourceFile)
-				return err
-			})
-		}
-		if err := group.Wait(); err != nil {
+		if err := sv.loadSummaries(ctx, pages); err != nil {
 			return nil, err
 		}
-		return newOutline(pages), nil
+		return newOutline(slices.DeleteFunc(pages, func(e outlineEntry) bool { return e.IsDraft && !sv.visibility.draftPages })), nil
 	})
+}
+
+// loadSummaries fills in the summary of each page from its source file.
+func (sv *siteView) loadSummaries(ctx context.Context, pages []outlineEntry) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxConcurrentReads)
+	for i := range pages {
+		group.Go(func() (err error) {
+			pages[i].Summary, err = sv.loadSummary(ctx, pages[i].sourceFile)
+			return err
+		})
+	}
+	return group.Wait()
 }
 
 func (sv *siteView) findPages(ctx context.Context) (pages []outlineEntry, err error) {

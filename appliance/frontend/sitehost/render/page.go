@@ -44,6 +44,7 @@ type pageData struct {
 	HasLongHeadline                          bool // the headline needs a smaller font
 	IsSubpage                                bool // the page is not the home page
 	IsEditorPreview                          bool // the page is shown in the editor, where its links lead nowhere
+	IsDraft                                  bool // the front matter hides the page from visitors
 	ListTitle                                string
 	ListedPages                              []linkItem
 	OlderNewsLink                            linkItem
@@ -132,13 +133,13 @@ func (sv *siteView) pageDataFor(ctx context.Context, own markdown.Summary, urlPa
 			own.Date = markdown.DateFromName(name)
 		}
 	}
-	s.DateItem = sv.newLinkItem(s, outlineEntry{Summary: own})
+	s.DateItem, s.IsDraft = sv.newLinkItem(s, outlineEntry{Summary: own}), own.IsDraft
 	sv.fillPageList(s, o, urlPath)
 	return s, nil
 }
 
 // setArticle copies an article into the page data. Its HTML is trusted, because the Markdown
-// renderer lets no HTML from the source through.
+// renderer sanitizes the HTML in the source.
 func (d *pageData) setArticle(a *markdown.Article, origin string) {
 	d.HTMLAboveHeadline, d.Headline, d.Intro, d.Body = template.HTML(a.HTMLAboveHeadline), template.HTML(a.Headline), template.HTML(a.Intro), template.HTML(a.Body)
 	if a.IsRawSource {

@@ -13,7 +13,7 @@ import (
 )
 
 // Preview returns the page that visitors would get if the Markdown file at v.Path contained source.
-// The file need not exist. The page has no scripts and none of the source's own HTML. Its links
+// The file need not exist. The page has no scripts, and the source's HTML is sanitized. Its links
 // target a new window, so they do nothing in a sandboxed frame.
 func (p *Renderer) Preview(ctx context.Context, v site.Visit, source string) (page []byte, err error) {
 	for range maxStrictReadAttempts {
@@ -34,7 +34,7 @@ func (p *Renderer) renderPreview(ctx context.Context, v site.Visit, source strin
 	if strings.EqualFold(n.stem(), "index") {
 		urlPath = strings.TrimSuffix(urlPath, n.stem())
 	}
-	s, err := e.pageDataFor(ctx, p.markdownRenderer.Summarize(source[:min(len(source), maxSummarySourceBytes)], n.name()), urlPath)
+	s, err := e.pageDataFor(ctx, p.markdownRenderer.Summarize(source, n.name()), urlPath)
 	if err == nil {
 		err = e.checkSiteUnchanged(ctx, false)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode"
 
+	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 )
@@ -21,28 +22,18 @@ const (
 )
 
 // isPublicEntryName reports whether visitors may fetch the file or folder called name in dir,
-// assuming that they may access dir. Names that start with a dot or an underscore are private to
-// the site's editors, except for those that web standards or site generators use.
-func isPublicEntryName(dir, name string) bool {
+// assuming that they may access dir. Names that start with a dot are private to the site's editors,
+// and so are some that start with an underscore.
+func (sv *siteView) isPublicEntryName(dir, name string) bool {
 	switch {
 	case dir == wellKnownDir && strings.EqualFold(name, "acme-challenge"): // the boxes handle certificates themselves
 		return false
 	case name[0] == '.':
 		return space.Join(dir, name) == wellKnownDir
-	case name[0] == '_':
-		return slices.ContainsFunc(strings.Split(space.Join(dir, name), "/"), isBuildAssetName)
+	case site.IsPrivatePath(space.Join(dir, name), sv.visibility.underscoreNames):
+		return false
 	}
 	return !filetype.IsSystemFile(name)
-}
-
-// isBuildAssetName reports whether name is one that Next, Nuxt, Astro, SvelteKit, Sphinx, Vite or
-// webxdc apps use for the assets of their pages.
-func isBuildAssetName(name string) bool {
-	switch name {
-	case "_next", "_nuxt", "_astro", "_app", "_static", "_images", "__external":
-		return true
-	}
-	return strings.HasSuffix(name, ".js") && (strings.HasPrefix(name, "_commonjs") || strings.HasPrefix(name, "_plugin-"))
 }
 
 // findPage returns the file that serves a name: the file with exactly that name, or else one with
@@ -117,7 +108,10 @@ func (sv *siteView) route(ctx context.Context, r *http.Request) (response, error
 	if err != nil {
 		return response{}, err
 	}
-	file, isFile := in.findPage(name)
+	file, isFile, err := sv.findVisibleFile(ctx, in, name)
+	if err != nil {
+		return response{}, err
+	}
 	sub, slash := in.lookup(name), strings.HasSuffix(sv.visit.Path, "/")
 	if sub.isDir && (slash || !isFile) {
 		a, err := sv.respondWithFolder(ctx, sub, in.canonicalPath(sub))
@@ -173,7 +167,10 @@ func (sv *siteView) respondWithFolder(ctx context.Context, dir dirEntry, urlPath
 	if err != nil {
 		return response{}, err
 	}
-	if index, ok := f.findIndex(); ok {
+	index, ok := f.findIndex()
+	if hidden, err := sv.isHiddenDraft(ctx, index); err != nil {
+		return response{}, err
+	} else if ok && !hidden {
 		return sv.respondWithFileOrPage(ctx, index, urlPath)
 	}
 	if urlPath == "" {

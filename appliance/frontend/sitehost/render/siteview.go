@@ -28,8 +28,7 @@ type siteView struct {
 	visit site.Visit
 	// spaceDigest is the digest of the space when the request began.
 	spaceDigest catalog.Digest
-	// root is the root folder of the site. Its path is empty if the folder does not exist.
-	root dirEntry
+	siteRoot
 	// pendingCacheEntries holds the values that this request has computed from directory listings.
 	// checkSiteUnchanged adds them to the shared cache once it has checked that the site's files
 	// did not change in the meantime.
@@ -61,16 +60,37 @@ func (p *Renderer) openView(ctx context.Context, fs *space.FS, v site.Visit) (*s
 		return nil, err
 	}
 	e := &siteView{Renderer: p, fs: fs, visit: v, spaceDigest: root.DirDigest}
-	e.root, err = getOrComputeFromListings(e, cacheKey{kind: "top", version: string(e.spaceDigest[:]), path: v.RootDir()}, func() (dirEntry, error) { return e.statSiteRoot(ctx) })
+	e.siteRoot, err = getOrComputeFromListings(e, cacheKey{kind: "top", version: string(e.spaceDigest[:]), path: v.RootDir()}, func() (siteRoot, error) { return e.statSiteRoot(ctx) })
 	return e, err
 }
 
-func (sv *siteView) statSiteRoot(ctx context.Context) (dirEntry, error) {
-	info, err := sv.fs.Stat(ctx, sv.visit.RootDir())
-	if errors.Is(err, space.ErrNotFound) || err == nil && !info.IsDir {
-		return dirEntry{}, nil
+// siteRoot describes the folder from which a request is served.
+type siteRoot struct {
+	// root is the root folder of the site. Its path is empty if the folder does not exist.
+	root dirEntry
+	// rootDir is the path of that folder in the space.
+	rootDir    string
+	visibility visibility
+}
+
+// visibility says which of the files that can be hidden are served.
+type visibility struct{ draftPages, underscoreNames bool }
+
+func (r siteRoot) Size() int { return r.root.Size() }
+
+// statSiteRoot finds the folder to serve. If the site has no unpublished changes, an editor's
+// preview shows the published folder, including the pages that are marked as drafts.
+func (sv *siteView) statSiteRoot(ctx context.Context) (siteRoot, error) {
+	dir := sv.visit.RootDir()
+	info, err := sv.fs.Stat(ctx, dir)
+	if errors.Is(err, space.ErrNotFound) && sv.visit.IsDraft {
+		dir = site.PublicDir
+		info, err = sv.fs.Stat(ctx, dir)
 	}
-	return newDirEntry("/", info), err
+	if errors.Is(err, space.ErrNotFound) || err == nil && !info.IsDir {
+		return siteRoot{}, nil
+	}
+	return siteRoot{newDirEntry("/", info), dir, visibility{draftPages: sv.visit.IsDraft, underscoreNames: info.Props[site.ServeUnderscoreProp] != nil}}, err
 }
 
 // checkSiteUnchanged returns errSiteChanged if the site's space has changed since this request began to read
@@ -94,7 +114,7 @@ func (sv *siteView) checkSiteUnchanged(ctx context.Context, strict bool) error {
 		return errSiteChanged
 	}
 	top, err := sv.statSiteRoot(ctx)
-	if err == nil && top.nodeID != sv.root.nodeID {
+	if err == nil && top.root.nodeID != sv.root.nodeID {
 		err = errSiteChanged
 	}
 	return err
@@ -104,7 +124,7 @@ func (sv *siteView) checkSiteUnchanged(ctx context.Context, strict bool) error {
 // that are derived from directory listings. Such a value enters the shared cache only after
 // siteView.checkSiteUnchanged has checked that the site's files did not change during the request.
 func getOrComputeFromListings[T cacheable](e *siteView, k cacheKey, compute func() (T, error)) (T, error) {
-	k.site = e.visit.Site.ID
+	k.site, k.visibility = e.visit.Site.ID, e.visibility
 	if value, ok := e.cache.get(k).(T); ok {
 		return value, nil
 	}
@@ -185,10 +205,10 @@ func (sv *siteView) listFolder(ctx context.Context, dir dirEntry) (*folder, erro
 		return &folder{}, nil
 	}
 	return getOrComputeFromListings(sv, cacheKey{kind: "list", version: dir.version, path: dir.path}, func() (*folder, error) {
-		infos, err := sv.fs.List(ctx, sv.visit.RootDir()+dir.path)
+		infos, err := sv.fs.List(ctx, sv.rootDir+dir.path)
 		f := &folder{entryIndexByName: map[string]int{}}
 		for _, info := range infos {
-			if !isPublicEntryName(dir.path, info.Name) {
+			if !sv.isPublicEntryName(dir.path, info.Name) {
 				continue
 			}
 			if _, taken := f.entryIndexByName[strings.ToLower(info.Name)]; !taken {
@@ -203,7 +223,7 @@ func (sv *siteView) listFolder(ctx context.Context, dir dirEntry) (*folder, erro
 
 // openFile opens exactly the version of the file that was listed, or returns errSiteChanged.
 func (sv *siteView) openFile(ctx context.Context, n dirEntry) (*space.File, error) {
-	f, err := sv.fs.Open(ctx, sv.visit.RootDir()+n.path)
+	f, err := sv.fs.Open(ctx, sv.rootDir+n.path)
 	if err != nil {
 		return nil, mapChangeError(err)
 	}

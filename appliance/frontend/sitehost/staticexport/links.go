@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -107,7 +108,19 @@ func (l *linkRewriter) rewriteTag(tag *html.Token) (changed bool) {
 		}
 		changed, tag.Attr[i].Val = changed || to != a.Val, to
 	}
-	return changed
+	return removeCORSAttributes(tag) || changed
+}
+
+// removeCORSAttributes removes integrity and crossorigin from a tag that refers to an exported file,
+// because browsers do not load a file from disk with either. It reports whether it changed the tag.
+func removeCORSAttributes(tag *html.Token) bool {
+	count := len(tag.Attr)
+	if !slices.ContainsFunc(tag.Attr, func(a html.Attribute) bool {
+		return (a.Key == "href" || a.Key == "src") && strings.Contains(a.Val, "//")
+	}) {
+		tag.Attr = slices.DeleteFunc(tag.Attr, func(a html.Attribute) bool { return a.Key == "integrity" || a.Key == "crossorigin" })
+	}
+	return len(tag.Attr) < count
 }
 
 // rewriteSrcset rewrites a srcset value such as "a.jpg 1x, b.jpg 2x".

@@ -37,6 +37,7 @@ func TestExport_RewritesLinksToRelativeFiles(t *testing.T) {
 	var names []string
 	for name, text := range map[string]string{
 		"index.md": "# Eggs\n\nSee [when](open/hours).", "a b.png": "picture", "_private.md": "secret", "open/hours.md": "# At six",
+		"soon.md": "---\ndraft: true\n---\nsecret", "hugo.html": `<link href="/open/look.css" integrity="x" crossorigin>`,
 		"open/look.css":   `p{background:url("/a%20b.png")}`,
 		"open/index.html": `<P>Grüße <a href="/">a</a><a href='hours.md#six'>b</a><img srcset="../a%20b.png 2x"><A HREF=gone><a href="//hens.example/">`,
 	} {
@@ -60,6 +61,7 @@ func TestExport_RewritesLinksToRelativeFiles(t *testing.T) {
 	}}.Export(t.Context(), root, names)
 	read := func(name string) string { b, _ := fs.ReadFile(root.FS(), name); return string(b) }
 	for name, want := range map[string]string{
+		"soon.md": "", "soon.html": "", "hugo.html": `<link href="open/look.css">`,
 		"a b.png": "picture", "_private.html": "", "open/look.css": `p{background:url("../a%20b.png")}`,
 		"open/index.html": "\ufeff" + `<P>Grüße <a href="../index.html">a</a><a href="hours.html#six">b</a><img srcset="../a%20b.png 2x"><A HREF=gone><a href="//hens.example/">`,
 	} {

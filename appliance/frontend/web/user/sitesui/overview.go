@@ -37,6 +37,7 @@ type overviewData struct {
 	LastActionWasUndo      bool
 	ConflictCopies         []conflictCopy
 	SourceFolder           string // the requesting user's folder that the site was copied from
+	Warnings               warningsData
 	UploadForm             uploadFormData
 	SavedBrowserStorageKey string
 }
@@ -71,6 +72,7 @@ func (s *siteRequest) renderOverview() error {
 		b.ReadErrorText = s.ErrorMessage(err)
 	} else {
 		s.addDraftState(ctx, state, &b)
+		b.Warnings = s.checkPublishedSite(ctx, state.VersionToken)
 	}
 	all := s.shareableAddresses()
 	b.PrimaryURL, b.ReachabilityHint = all[0].URL, all[0].reachabilityHint
@@ -139,6 +141,8 @@ func (s *siteRequest) handleOverviewAction() error {
 			return s.redirectWithResult(err, overviewURL, overviewURL, s.publishResultFlash("sites.undone.draft", r))
 		}
 		return s.redirectWithResult(err, overviewURL, overviewURL, s.withUndoButton(s.publishResultFlash("sites.undone", r), "sites.redo"))
+	case "underscore":
+		return s.redirectWithResult(s.draftPublisher.PublishUnderscoreFiles(ctx, f.Get("version")), overviewURL, overviewURL, page.Flash{Text: s.Translate("sites.published")})
 	case "discard":
 		return s.redirectWithResult(s.draftPublisher.DiscardDraft(ctx), overviewURL, overviewURL, page.Flash{Text: s.Translate("sites.discarded"), Details: []string{s.Translate("sites.discarded.where")}})
 	case "resume":

@@ -22,9 +22,8 @@ func (q *request) assetBaseURL() string {
 
 // previewVisit returns the site.Visit (the description of a page request) that the site renderer
 // needs to show file to the requesting editor.
-func (s *siteRequest) previewVisit(file string) (site.Visit, error) {
-	root, err := s.draftOrPublishedRoot(s.R.Context())
-	return site.Visit{Site: s.site, Path: "/" + file, BasePath: s.assetBaseURL(), IsDraft: root == site.DraftDir, Translator: s.Translator}, err
+func (s *siteRequest) previewVisit(file string) site.Visit {
+	return site.Visit{Site: s.site, Path: "/" + file, BasePath: s.assetBaseURL(), IsDraft: true, Translator: s.Translator}
 }
 
 // handlePreview renders the submitted edit form as visitors would see it, and stores nothing. The
@@ -44,11 +43,7 @@ func (s *siteRequest) handlePreview() error {
 	if err := budget.Reserve(s.R.Context(), budget.EstimateParseMemory(int64(len(text)))); err != nil {
 		return err
 	}
-	v, err := s.previewVisit(file)
-	if err != nil {
-		return err
-	}
-	rendered, err := s.SiteRenderer.Preview(s.R.Context(), v, text)
+	rendered, err := s.SiteRenderer.Preview(s.R.Context(), s.previewVisit(file), text)
 	if err == nil {
 		s.writeJSON(http.StatusOK, map[string]string{"page": string(rendered)})
 	}
@@ -57,11 +52,8 @@ func (s *siteRequest) handlePreview() error {
 
 // handlePreviewAsset serves an image or stylesheet of the site to its editors.
 func (s *siteRequest) handlePreviewAsset() error {
-	v, err := s.previewVisit(s.R.PathValue("path"))
-	if err == nil {
-		s.SiteRenderer.ServePreviewAsset(s.W, s.R, v)
-	}
-	return err
+	s.SiteRenderer.ServePreviewAsset(s.W, s.R, s.previewVisit(s.R.PathValue("path")))
+	return nil
 }
 
 func (q *request) writeJSON(status int, body any) {

@@ -26,7 +26,7 @@ func TestSites_FullLifecycle(t *testing.T) {
 		for _, step := range []func(testEnv){
 			checkStarterIsPublishedImmediately, checkAudiencesAreEnforced, checkPublishAndUndo, checkUnsavedTextIsPreserved, checkImageMetadataIsStripped, checkAddAndRemovePages,
 			checkInvitationAsksForDetails, checkInvitationIsEditedWithFields, checkPhotoIsPickedWithoutLocation, checkOnlyOneUndoIsOffered, checkFileEncodingIsPreserved, checkPreviewIsInert, checkAppLinksBack,
-			checkUploadsArePublished, checkSourceFolderStaysPrivate, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkPartitionedBoxExplainsLimits,
+			checkUploadsArePublished, checkUploadShowsWarnings, checkSourceFolderStaysPrivate, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkPartitionedBoxExplainsLimits,
 		} {
 			step(c)
 			c.waitForReplication()
@@ -326,4 +326,15 @@ func checkPartitionedBoxExplainsLimits(c testEnv) {
 	c.ada.postForm(eggsOverviewPath+"/who", "for", "all").assertContains("This action isn’t available right now.", partitionMessage)
 	c.ada.postForm("/sites/new", "title", "Hens", "starter", "empty").assertContains(partitionMessage).mustMatch(`name="title" value="(Hens)"`)
 	c.ada.get(eggsVisitorPath).assertContains("still here")
+}
+
+func checkUploadShowsWarnings(c testEnv) {
+	p := c.ada.postMultipart("/sites/drop", "title", "Blog", "key", c.ada.get("/sites/new").hiddenFieldValue("key"), "files=blog.zip", makeZip(
+		"index.html", "Home", "app.js", "localStorage.clear()", "soon.md", "---\ndraft: true\n---\nSurprise", "_config.yml", "a: b", "_a.txt", "Underscore"))
+	p.assertContains("marked as drafts: “soon.md”", "hidden from visitors: “_a.txt”", "/~blog/", "“app.js”", "own address")
+	c.ada.get("/~blog/soon").assertContains("Page not found")
+	c.ada.get("/~blog/=draft/soon").assertContains("Surprise")
+	c.ada.postForm("/site/blog", "what", "underscore", "version", p.hiddenFieldValue("version")).assertOmits("_a.txt")
+	c.ada.get("/~blog/_a.txt").assertContains("Underscore")
+	c.ada.postForm("/site/blog/more", "what", "end")
 }

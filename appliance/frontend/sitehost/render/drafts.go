@@ -1,0 +1,42 @@
+package render
+
+import (
+	"context"
+	"slices"
+)
+
+// canBeDraft reports whether site generators read front matter from files of this type.
+func (e dirEntry) canBeDraft() bool {
+	return e.isPage() || !e.isDir && slices.Contains([]string{".mdx", ".mdown", ".mkd", ".qmd", ".rmd", ".adoc"}, e.extension())
+}
+
+// isHiddenDraft reports whether n is a page that is marked as a draft, and that this visitor
+// therefore must not see.
+func (sv *siteView) isHiddenDraft(ctx context.Context, n dirEntry) (bool, error) {
+	if sv.visibility.draftPages || !n.canBeDraft() {
+		return false, nil
+	}
+	summary, err := sv.loadSummary(ctx, n)
+	return summary.IsDraft, err
+}
+
+// findVisibleFile is like folder.findPage, but does not find a draft or the files of a draft.
+func (sv *siteView) findVisibleFile(ctx context.Context, in *folder, name string) (dirEntry, bool, error) {
+	n, ok := in.findPage(name)
+	if !ok {
+		return n, false, nil
+	}
+	hidden, err := sv.isHiddenDraft(ctx, in.owningPage(n))
+	return n, !hidden && err == nil, err
+}
+
+// owningPage returns the page that decides whether the file n is visible. If the only page in a
+// subfolder is a Markdown index page, the other files there belong to it, as in Hugo's page bundles.
+// Otherwise the result is n.
+func (f *folder) owningPage(n dirEntry) dirEntry {
+	index, _ := f.findIndex()
+	if !index.isMarkdown() || n.path == "/"+n.name() || slices.ContainsFunc(f.entries, func(e dirEntry) bool { return e != index && e.canBeDraft() }) {
+		return n
+	}
+	return index
+}
