@@ -60,7 +60,7 @@ func makeJPEG(width, height int) string {
 func TestAndroid_Login(t *testing.T) {
 	phone := newTestEnv(t).newClient(androidAgent)
 	server := phone.withPassword("").expectStatus(200, "GET", "/status.php", "")
-	if server.jsonValue("installed") != true || server.jsonValue("maintenance") != false || server.jsonValue("version") != "31.0.0.0" {
+	if server.jsonValue("installed") != true || server.jsonValue("maintenance") != false || server.jsonValue("version") != "32.0.0.0" {
 		t.Errorf("status: %s", server.Body)
 	}
 	if got := phone.withPassword("").expectStatus(204, "GET", "/index.php/204", ""); got.Body.Len() > 0 {
@@ -76,6 +76,9 @@ func TestAndroid_Login(t *testing.T) {
 		if caps.jsonValue("ocs/"+key) == nil {
 			t.Errorf("no %s: the app reads no capability at all", key)
 		}
+	}
+	if server.jsonValue("extendedSupport") != true || caps.jsonValue("ocs/data/version/extendedSupport") != true {
+		t.Error("extendedSupport is not set, so a later app will report that the server has reached its end of life")
 	}
 	phone.expectStatus(304, "GET", capabilities, "", "If-None-Match", caps.Header().Get("ETag"))
 

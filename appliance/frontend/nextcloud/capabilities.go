@@ -7,10 +7,18 @@ import (
 	"redhen/appliance/i18n"
 )
 
-// advertisedNextcloudMajorVersion is the major version of Nextcloud that the server reports to apps. Apps warn
-// about a server version that appears to be two years old, and later refuse it. Raise the version
-// once a year, after reading what the apps expect of it.
-const advertisedNextcloudMajorVersion = 31
+// advertisedNextcloudMajorVersion is the major version of Nextcloud that the server reports. The
+// apps choose their behaviour by this version, so read their sources before changing it.
+//
+//   - Android (commit 36277a1022, August 2026) calls version 30 and older "end of life", and that
+//     limit keeps rising. The flag extendedSupport turns the warning off for every version
+//     (CapabilityUtils.checkOutdatedWarning). The app's minimum version is 20.
+//   - For versions 30 and 31, Android applies Windows' rules to the names of uploads. From version
+//     32 it does so only at the server's request (OCCapability.checkWCFRestrictions).
+//   - From version 33, the iOS app expects the server to create the folders for automatic uploads
+//     (autoMkcol in NCAutoUpload.swift).
+//   - The desktop app 33.0 supports version 20 and later (VERSION.cmake).
+const advertisedNextcloudMajorVersion = 32
 
 // maxUploadPartBytes is the size in bytes of the largest upload part that the desktop app is asked
 // to send.
@@ -20,7 +28,7 @@ const maxUploadPartBytes = 32 << 20
 func serverStatus() jsonObject {
 	version := strconv.Itoa(advertisedNextcloudMajorVersion) + ".0.0"
 	return jsonObject{
-		"installed": true, "maintenance": false, "needsDbUpgrade": false, "extendedSupport": false,
+		"installed": true, "maintenance": false, "needsDbUpgrade": false, "extendedSupport": true,
 		"version": version + ".0", "versionstring": version, "edition": "", "productname": "redhen",
 	}
 }
@@ -37,7 +45,7 @@ func (q *request) serveStatus() error {
 func capabilities(origin string, w *i18n.Translator) jsonObject {
 	status := serverStatus()
 	return jsonObject{
-		"version": jsonObject{"major": advertisedNextcloudMajorVersion, "minor": 0, "micro": 0, "string": status["versionstring"], "edition": "", "extendedSupport": false},
+		"version": jsonObject{"major": advertisedNextcloudMajorVersion, "minor": 0, "micro": 0, "string": status["versionstring"], "edition": "", "extendedSupport": status["extendedSupport"]},
 		"capabilities": jsonObject{
 			"core":          jsonObject{"pollinterval": 60, "webdav-root": legacyFilesRoot[1:], "status": status},
 			"dav":           jsonObject{"chunking": "1.0"},
