@@ -276,7 +276,7 @@ func TestDailyEmail_SentOnceADay(t *testing.T) {
 		restartTomorrow()
 		wantEmails(2)
 		bert = c.logIn(survivors[0], "bert")
-		bert.getPage("/shared/email").mustContain("konnte nicht gesendet werden")
+		bert.getPage("/shared/email").mustContain("konnte nicht gesendet werden", "Service not available")
 		bert.postForm("/shared/email", "off", "yes").mustContain("ist deaktiviert")
 		c.setDown(false)
 		restartTomorrow()

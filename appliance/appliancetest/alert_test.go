@@ -21,6 +21,9 @@ import (
 // day of complete boxes would take minutes. Package alert is tested with real hours.
 const alertHour = 12 * time.Second
 
+// errMailServerDown is the reply of a server that is shutting down (RFC 5321, section 3.8).
+var errMailServerDown = mail.Failure{Reason: mail.ErrMessageRefused, Reply: "421 <smtp.example.org> Service not available"}
+
 // fakeMailServer records the emails that the boxes of a test send.
 type fakeMailServer struct {
 	mu     sync.Mutex
@@ -32,7 +35,7 @@ func (m *fakeMailServer) send(_ context.Context, _ mail.Server, l mail.Message) 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.isDown {
-		return mail.ErrServerUnreachable
+		return errMailServerDown
 	}
 	m.emails = append(m.emails, l)
 	return nil
@@ -109,7 +112,7 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 		c.setDown(true)
 		mill.Destroy()
 		c.WaitUntil("the page tells of mail that is not sent", 5*alertHour, func() bool {
-			return oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]) == mail.ErrServerUnreachable
+			return oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]) == errMailServerDown
 		})
 		c.setDown(false)
 		sleepAlertHours(1)
@@ -126,7 +129,7 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 		c.WaitForReplication(2, 5*time.Minute)
 		sleepAlertHours(2)
 		c.mustHaveEmails("ada", "can’t connect to any other house", "Problem resolved.")
-		if sendErr := oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]); sendErr != "" {
+		if sendErr := oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]); sendErr != (mail.Failure{}) {
 			t.Errorf("the page still says: %v", sendErr)
 		}
 	})

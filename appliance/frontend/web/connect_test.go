@@ -336,6 +336,24 @@ func TestConnectPage_ConnectsThisPhone(t *testing.T) {
 	}
 }
 
+func TestConnectPage_CreatesAppPasswordForComputer(t *testing.T) {
+	w, b := newSingleBoxEnv(t)
+	body, _ := b.Get("/connect/computer")
+	webtest.AssertContains(t, body, "Create app password", `name="way" value="computer"`)
+
+	body, _ = b.PostForm("/me/devices", "way", "computer", "device", "")
+	webtest.AssertContains(t, body, "Sync files with your computer")
+
+	body, _ = b.PostForm("/me/devices", "way", "computer", "device", "Laptop")
+	var values []string // the server address, the username, the password and the WebDAV address
+	for _, line := range strings.Split(body, `<div class="line"`)[1:] {
+		values = append(values, textBetween(line, `<span class="mono">`, "<"))
+	}
+	if len(values) != 4 || !w.acceptsPassword(values[1], values[2]) || values[3] != values[0]+"/dav/ada/" {
+		t.Errorf("the page shows %q", values)
+	}
+}
+
 func TestConnectPage_ChoosesServerAddress(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	b := w.newBrowser()

@@ -19,6 +19,8 @@ type CircleInfo struct {
 	// the circle's boxes. LastBoxExclusionRevision is the revision at which a box was last removed
 	// because it was reported stolen or because the circle split in two.
 	RosterRevision, LastBoxExclusionRevision uint64
+	// CanStoreMailReply is true if the circle's format level allows storing a mail server's reply.
+	CanStoreMailReply bool
 }
 
 // User is a user of the circle.
@@ -39,6 +41,7 @@ func ReadCircleInfo(v circlestate.View, box ident.BoxID) CircleInfo {
 	self, _ := r.Box(box)
 	house, _ := r.House(self.House)
 	c := CircleInfo{Name: r.Name(), LocalHouseName: house.Name, RosterRevision: uint64(r.ChangeCount()), LastBoxExclusionRevision: r.LastLockoutRev()}
+	c.CanStoreMailReply = v.FormatLevel() >= mailReplyFormatLevel
 	for _, acc := range v.Accounts() {
 		keepsBox := slices.ContainsFunc(r.ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == acc.ID })
 		if keepsThisBox := acc.ID == self.KeeperID; !acc.IsRemoved {

@@ -40,7 +40,7 @@ func (a *Notifier) poll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r := &pollRound{Notifier: a, snapshot: snapshot, byLanguage: map[*i18n.Translator]localizedStatus{}}
+	r := &pollRound{Notifier: a, circle: circle, snapshot: snapshot, byLanguage: map[*i18n.Translator]localizedStatus{}}
 	a.tracker.alertDelays = a.delays
 	a.tracker.observe(r.statusInLanguage(i18n.English()).alerts, time.Now())
 	leader := a.cfg.CircleLeader(ctx)
@@ -96,6 +96,7 @@ func (a *Notifier) sendsForWholeCircle(leader ident.BoxID, c CircleInfo, r statu
 // each language in which they were rendered.
 type pollRound struct {
 	*Notifier
+	circle     CircleInfo
 	snapshot   StatusSnapshot
 	byLanguage map[*i18n.Translator]localizedStatus
 }
@@ -207,8 +208,8 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 		f.firstFailedAt = time.Now()
 	}
 	r.sendFailures[p.ID] = sendFailure{f.firstFailedAt, time.Now()}
-	if reason, ok := errors.AsType[mail.FailureReason](err); ok && time.Since(f.firstFailedAt) >= r.delays.severeFaultDelay {
-		before.MailFailure = reason
+	if failure := mail.FailureOf(err); failure.Reason != "" && time.Since(f.firstFailedAt) >= r.delays.severeFaultDelay {
+		before = before.withMailFailure(failure, r.circle)
 	}
 	return before, err
 }

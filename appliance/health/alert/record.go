@@ -35,6 +35,24 @@ type notificationRecord struct {
 	// MailFailure is the reason why mail to the user cannot be sent. It is set once sending has
 	// been failing for an hour.
 	MailFailure mail.FailureReason `json:"trouble,omitempty"`
+	// MailServerReply is the mail server's own explanation of MailFailure, if it gave one.
+	MailServerReply string `json:"reply,omitempty"`
+}
+
+// mailReplyFormatLevel is the format level from which a record can hold the mail server's reply and
+// the reason [mail.ErrPasswordLoginDisabled].
+const mailReplyFormatLevel = 3
+
+// withMailFailure returns a copy of r that records as much of f as the circle's format allows.
+func (r notificationRecord) withMailFailure(f mail.Failure, c CircleInfo) notificationRecord {
+	if !c.CanStoreMailReply {
+		f.Reply = ""
+		if f.Reason == mail.ErrPasswordLoginDisabled {
+			f.Reason = mail.ErrLoginRejected
+		}
+	}
+	r.MailFailure, r.MailServerReply = f.Reason, f.Reply
+	return r
 }
 
 // sentAlert is an alert that was sent to a user. Times are in Unix milliseconds.

@@ -68,13 +68,13 @@ func (a *Notifier) Contact(user ident.AccountID) (to UserContact, err error) {
 }
 
 // DeliveryFailure returns the reason why mail to a user has been failing for an hour or more. It
-// returns "" if there is no such failure.
-func (a *Notifier) DeliveryFailure(user ident.AccountID) mail.FailureReason {
+// returns the zero value if there is no such failure.
+func (a *Notifier) DeliveryFailure(user ident.AccountID) mail.Failure {
 	var t notificationRecord
 	if a.loadFromVault(recordVaultKey(user), &t); t.MailFailure == "" { // an unreadable record reports no failure
 		t = a.localRecordFor(user)
 	}
-	return t.MailFailure
+	return mail.Failure{Reason: t.MailFailure, Reply: t.MailServerReply}
 }
 
 // SetMailServer makes s the circle's mail server, provided that s accepts a test email. The

@@ -6,10 +6,9 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
+	"io"
 	"net"
-	"net/textproto"
 	"strings"
 	"time"
 	"unicode"
@@ -20,6 +19,10 @@ import (
 // sendTimeout limits the time for sending one message, from the first packet until the server
 // accepts it.
 const sendTimeout = 20 * time.Second
+
+// maxReceivedBytes limits what a server can send in one session. The SMTP library holds each reply
+// in memory.
+const maxReceivedBytes = 1 << 20
 
 // maxHeaderLength is the maximum length of a sender name or a subject, in characters.
 const maxHeaderLength = 150
@@ -36,25 +39,8 @@ type Message struct {
 	ID string
 }
 
-// FailureReason says why a message was not accepted. Its values are stored and must never change.
-type FailureReason string
-
-// These are the reasons why sending can fail.
-const (
-	ErrServerUnreachable    FailureReason = "unreached"
-	ErrUntrustedCertificate FailureReason = "untrusted" // the server's certificate failed verification
-	ErrTLSUnavailable       FailureReason = "unlocked"  // the server does not offer TLS
-	ErrLoginRejected        FailureReason = "login"
-	ErrSenderRejected       FailureReason = "sender"
-	ErrRecipientRejected    FailureReason = "reader"
-	ErrMessageRefused       FailureReason = "refused"
-)
-
-// Error returns the reason's string value, prefixed with "mail: ".
-func (r FailureReason) Error() string { return "mail: " + string(r) }
-
 // Send submits a message to the server s and returns nil once the server has accepted it. Every
-// error wraps a [FailureReason].
+// error wraps a [FailureReason]. [FailureOf] also returns the server's reply.
 func Send(ctx context.Context, s Server, message Message) error {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
@@ -68,7 +54,7 @@ func Send(ctx context.Context, s Server, message Message) error {
 		return fmt.Errorf("%w: %w", ErrServerUnreachable, err)
 	}
 	if err := client.DialAndSendWithContext(ctx, msg); err != nil && !msg.IsDelivered() {
-		return fmt.Errorf("%w: %w", session.classifyError(err), err)
+		return session.wrapError(err)
 	}
 	return nil
 }
@@ -96,18 +82,23 @@ func buildMessage(s Server, message Message) (*gomail.Msg, error) {
 // sanitizeHeader converts arbitrary text into a single line that is safe in a header and that mail
 // clients display unchanged.
 func sanitizeHeader(text string) string {
+	// Mail clients would decode "=?" as the start of an encoded word (RFC 2047).
+	return strings.ReplaceAll(singleLine(text, maxHeaderLength), "=?", "= ?")
+}
+
+// singleLine returns text as one line of valid UTF-8 with at most maxLength characters.
+func singleLine(text string, maxLength int) string {
 	text = strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, ""), func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
-	if runes := []rune(text); len(runes) > maxHeaderLength {
-		text = string(runes[:maxHeaderLength-1]) + "…"
+	if runes := []rune(text); len(runes) > maxLength {
+		return string(runes[:maxLength-1]) + "…"
 	}
-	return strings.ReplaceAll(text, "=?", "= ?") // mail clients would decode "=?" as the start of an encoded word (RFC 2047)
+	return text
 }
 
 // smtpSession is the SMTP connection for one message.
 type smtpSession struct {
-	server         Server
-	ctx            context.Context // the connection is closed when this is done
-	tlsEstablished bool            // TLS has been established with a valid certificate
+	server Server
+	ctx    context.Context // the connection is closed when this is done
 }
 
 func (ss *smtpSession) clientOptions() []gomail.Option {
@@ -129,7 +120,6 @@ func (ss *smtpSession) clientOptions() []gomail.Option {
 
 func (ss *smtpSession) tlsConfig() *tls.Config {
 	cfg := &tls.Config{ServerName: ss.server.Host, MinVersion: tls.VersionTLS12}
-	cfg.VerifyConnection = func(tls.ConnectionState) error { ss.tlsEstablished = true; return nil } // called after the standard verification
 	if ss.server.RootCertsPEM != "" {
 		cfg.RootCAs = x509.NewCertPool()
 		cfg.RootCAs.AppendCertsFromPEM([]byte(ss.server.RootCertsPEM)) // if none can be parsed, no server is trusted
@@ -143,34 +133,17 @@ func (ss *smtpSession) dial(ctx context.Context, network, address string) (net.C
 		return nil, err
 	}
 	context.AfterFunc(ss.ctx, func() { c.Close() })
+	limited := limitedConn{c, io.LimitReader(c, maxReceivedBytes)}
 	if ss.server.ImplicitTLS {
-		return tls.Client(c, ss.tlsConfig()), nil
+		return tls.Client(limited, ss.tlsConfig()), nil
 	}
-	return c, nil
+	return limited, nil
 }
 
-// classifyError determines the failure reason from err and from how far the SMTP session
-// progressed.
-func (ss *smtpSession) classifyError(err error) FailureReason {
-	_, isCertErr := errors.AsType[*tls.CertificateVerificationError](err)
-	reply, hasReply := errors.AsType[*textproto.Error](err)
-	sendErr, isSendErr := errors.AsType[*gomail.SendError](err)
-	_, isNetErr := errors.AsType[net.Error](err)
-	switch {
-	case isCertErr:
-		return ErrUntrustedCertificate
-	case isSendErr && sendErr.ErrorCode() == 530:
-		return ErrLoginRejected
-	case isSendErr && !sendErr.IsTemp() && sendErr.Reason == gomail.ErrSMTPMailFrom:
-		return ErrSenderRejected
-	case isSendErr && !sendErr.IsTemp() && sendErr.Reason == gomail.ErrSMTPRcptTo:
-		return ErrRecipientRejected
-	case isSendErr, hasReply && (reply.Code < 500 || !ss.tlsEstablished):
-		return ErrMessageRefused
-	case ss.tlsEstablished && !isNetErr:
-		return ErrLoginRejected
-	case strings.Contains(err.Error(), "STARTTLS"): // the library has no error value for this case
-		return ErrTLSUnavailable
-	}
-	return ErrServerUnreachable
+// limitedConn is a connection that reports the end of its input after a fixed number of bytes.
+type limitedConn struct {
+	net.Conn
+	limited io.Reader
 }
+
+func (c limitedConn) Read(b []byte) (int, error) { return c.limited.Read(b) }

@@ -85,6 +85,8 @@ type sentRecord struct {
 	ReportedEntriesMark []byte `json:"mark"`
 	// HasLastSendFailed is true if the mail server did not accept the latest attempt.
 	HasLastSendFailed bool `json:"failed,omitempty"`
+	// MailServerReply is the mail server's explanation of that failure, if it gave one.
+	MailServerReply string `json:"reply,omitempty"`
 }
 
 func subscriptionVaultName(user ident.AccountID) string {
@@ -107,6 +109,8 @@ type Status struct {
 	NeedsSoftwareUpdate bool
 	// HasLastSendFailed is true if the latest email could not be sent.
 	HasLastSendFailed bool
+	// MailServerReply is the mail server's explanation of that failure, if it gave one.
+	MailServerReply string
 }
 
 // Status returns the state of a user's daily email.
@@ -117,6 +121,7 @@ func (m *Mailer) Status(user ident.AccountID) (Status, error) {
 	contact, errContact := m.cfg.AlertNotifier.Contact(user)
 	return Status{
 		EmailAddress: sub.EmailAddress, AlertAddress: contact.EmailAddress, HasMailServer: server.Host != "", NeedsSoftwareUpdate: m.needsSoftwareUpdate(), HasLastSendFailed: sent.HasLastSendFailed && sub.EmailAddress != "",
+		MailServerReply: sent.MailServerReply,
 	}, errors.Join(errSub, errSent, errServer, errContact)
 }
 

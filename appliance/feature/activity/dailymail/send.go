@@ -117,7 +117,9 @@ func (m *Mailer) sendIfDue(ctx context.Context, circleName string, user ident.Ac
 	if err := m.cfg.SendMail(ctx, p.mailServer, p.compose(tr, circleName, m.cfg.PublicURL(), user)); err != nil {
 		m.cfg.Logger.Warn("cannot send daily email", "err", err)
 		m.lastFailureAtByUser[user] = time.Now()
-		return saveVaultJSON(ctx, m.cfg.Vault, sentRecordVaultName(user), sentRecord{p.previousSentRecord.LastSentDay, p.previousSentRecord.ReportedEntriesMark, true})
+		record := p.previousSentRecord
+		record.HasLastSendFailed, record.MailServerReply = true, mail.FailureOf(err).Reply
+		return saveVaultJSON(ctx, m.cfg.Vault, sentRecordVaultName(user), record)
 	}
 	m.unsavedSentRecords[user] = sentRecord{LastSentDay: p.day, ReportedEntriesMark: activity.ParseReadMark(p.previousSentRecord.ReportedEntriesMark).WithEntriesSeen(p.entries, m.cfg.Now()).Encode()}
 	return m.flushSentRecord(ctx, user)

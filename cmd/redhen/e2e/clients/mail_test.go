@@ -209,7 +209,7 @@ func (c *testCircle) configureMail(m *mailServer, post func(string, ...string) s
 		}
 	}
 	post("/me/tell", "mail", "nobody@example.org")
-	if page := post("/me/tell/try"); !strings.Contains(page, "rejected your address") {
+	if page := post("/me/tell/try"); !strings.Contains(page, "rejected your address") || !strings.Contains(page, "550 no such mailbox") {
 		c.t.Errorf("to nobody:\n%s", page)
 	}
 	post("/me/tell", "mail", "")

@@ -106,25 +106,31 @@ func DescribeMailProblem(q *page.Request, a *alert.Notifier) (head, text string,
 	case q.IsKeeper() && a.IsPasswordExposed(server):
 		return q.Translate("tell.exposed"), q.Translate("tell.exposed.text", "address", server.FromAddress), true
 	}
-	t := a.DeliveryFailure(q.UserSession.Account)
-	return q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text") + " " + describeMailFailure(q, t), t != ""
+	failure := a.DeliveryFailure(q.UserSession.Account)
+	return q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text") + " " + describeMailFailure(q, failure), failure.Reason != ""
 }
 
-// describeMailFailure returns the translated explanation of a mail delivery failure.
-func describeMailFailure(q *page.Request, t mail.FailureReason) string {
-	return q.Translate(cmp.Or(map[mail.FailureReason]string{
+// describeMailFailure returns the translated explanation of a mail delivery failure, followed by
+// the server's own reply.
+func describeMailFailure(q *page.Request, failure mail.Failure) string {
+	text := q.Translate(cmp.Or(map[mail.FailureReason]string{
 		mail.ErrServerUnreachable: "tell.why.unreached", mail.ErrUntrustedCertificate: "tell.why.untrusted", mail.ErrTLSUnavailable: "tell.why.unlocked",
 		mail.ErrLoginRejected: "tell.why.login", mail.ErrSenderRejected: "tell.why.sender", mail.ErrRecipientRejected: "tell.why.reader",
-	}[t], "tell.why.refused"))
+		mail.ErrPasswordLoginDisabled: "tell.why.no-passwords",
+	}[failure.Reason], "tell.why.refused"))
+	if failure.Reply != "" {
+		text += " " + q.Translate("tell.why.reply", "reply", failure.Reply)
+	}
+	return text
 }
 
 // describeTestMailError returns the translated reason why a test email was not sent. The result ok
 // is false if err is unrelated to sending mail.
 func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
-	switch t, is := errors.AsType[mail.FailureReason](err); {
-	case is:
+	switch failure := mail.FailureOf(err); {
+	case failure.Reason != "":
 		q.Logger.Info("cannot send test mail", "err", err)
-		return describeMailFailure(q, t), true
+		return describeMailFailure(q, failure), true
 	case errors.Is(err, alert.ErrTooManyTestMails):
 		return q.Translate("tell.often"), true
 	case errors.Is(err, alert.ErrNoMailServer):

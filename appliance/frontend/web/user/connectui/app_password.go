@@ -46,7 +46,7 @@ func (p *Pages) handleCreateAppPassword(q *page.Request) error {
 		return err
 	}
 	kind := clientKind(f.Get("way"))
-	if kind != kindPhone && kind != kindCalendar {
+	if kind != kindPhone && kind != kindComputer && kind != kindCalendar {
 		kind = kindNetworkFolder
 	}
 	rerender := func(f *page.Form) error { return p.renderConnectPage(q, kind, f) }

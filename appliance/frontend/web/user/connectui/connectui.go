@@ -97,11 +97,12 @@ func (kind clientKind) pagePath() string {
 
 // serverAddress is the server address to enter in a client, and says from where that address works.
 type serverAddress struct {
-	Address      string
-	PublicDomain string // the circle's domain name, if Address uses it; empty if Address works only in this house
-	HouseName    string
-	IsIPAddress  bool   // Address has an IP address, which the router may change
-	KeepersToAsk string // who can set up a domain name for the circle, if the user cannot
+	Address       string
+	WebDAVAddress string // the URL of the user's files
+	PublicDomain  string // the circle's domain name, if Address uses it; empty if Address works only in this house
+	HouseName     string
+	IsIPAddress   bool   // Address has an IP address, which the router may change
+	KeepersToAsk  string // who can set up a domain name for the circle, if the user cannot
 }
 
 // serverAddressFor returns the address for a kind of client. It prefers the domain name of the
@@ -124,8 +125,9 @@ func (p *Pages) serverAddressFor(q *page.Request, kind clientKind) serverAddress
 		_, err := netip.ParseAddr(page.NormalizeHost(strings.TrimPrefix(r.Address, "http://")))
 		r.IsIPAddress = err == nil
 	}
+	r.WebDAVAddress = r.Address + "/dav/" + url.PathEscape(q.UserSession.LoginName) + "/"
 	if kind == kindNetworkFolder {
-		r.Address += "/dav/" + url.PathEscape(q.UserSession.LoginName) + "/"
+		r.Address = r.WebDAVAddress
 	}
 	return r
 }
