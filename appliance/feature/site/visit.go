@@ -19,7 +19,8 @@ type Visit struct {
 	BasePath string
 	// Origin is the part of the URL before BasePath, such as "https://eggs.hens.example".
 	Origin string
-	// IsDraft reports that an editor is viewing DraftDir instead of PublicDir.
+	// IsDraft reports that an editor is viewing DraftDir instead of PublicDir. The editor also sees
+	// pages that are marked as drafts, and sees PublicDir if there is no DraftDir.
 	IsDraft bool
 	// UserID is the user of the circle who has logged in to the site, and DisplayName is that user's
 	// display name. Both are empty for all other visitors.

@@ -3,6 +3,8 @@ package render
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path"
 	"slices"
 
 	"redhen/appliance/feature/site"
@@ -19,7 +21,7 @@ func (p *Renderer) Check(ctx context.Context, s site.Site) (sitecheck.Report, er
 		if err != nil || !sv.root.isDir {
 			return nil, err
 		}
-		report, err := getOrComputeFromListings(sv, cacheKey{kind: "check", version: sv.root.version}, func() (sitecheck.Report, error) { return sv.check(ctx) })
+		report, err := getOrComputeFromListings(sv, cacheKey{kind: fmt.Sprint("check ", s.Audience), version: sv.root.version}, func() (sitecheck.Report, error) { return sv.check(ctx) })
 		if err == nil {
 			err = sv.checkSiteUnchanged(ctx, false)
 		}
@@ -41,7 +43,7 @@ func (sv *siteView) check(ctx context.Context) (sitecheck.Report, error) {
 		case site.IsPrivatePath(n.path, true):
 			report.Add(sitecheck.PrivateFiles, n.path[1:])
 		case site.IsPrivatePath(n.path, sv.visibility.underscoreNames):
-			report.Add(sitecheck.UnderscoreFiles, n.path[1:])
+			report.Add(sitecheck.UnderscoreFiles, outermostHiddenPath(n.path)[1:])
 		case sv.isPublicEntryName(space.Split(n.path)):
 			served[n.path[1:]], names = n, append(names, n.path[1:])
 		}
@@ -54,7 +56,16 @@ func (sv *siteView) check(ctx context.Context) (sitecheck.Report, error) {
 		return nil, err
 	}
 	defer sv.largeFileReadSlots.release()
-	return report, report.Scan(sv.visit.Site.Name, names, func(name string, limit int64) ([]byte, error) { return sv.readPrefix(ctx, served[name], limit) })
+	return report, report.Scan(sv.visit.Site, names, func(name string, limit int64) ([]byte, error) { return sv.readPrefix(ctx, served[name], limit) })
+}
+
+// outermostHiddenPath returns the folder whose underscore hides the file p, or else p. Listing
+// folders keeps the files of a large one from crowding the other names out of a warning.
+func outermostHiddenPath(p string) string {
+	for site.NeedsUnderscoreProp(path.Dir(p)) {
+		p = path.Dir(p)
+	}
+	return p
 }
 
 func (sv *siteView) reportDrafts(ctx context.Context, report sitecheck.Report, names []string, files map[string]dirEntry) error {

@@ -46,6 +46,7 @@ func TestRenderer_HidesJekyllSources(t *testing.T) {
 	w.publish("index.md", "_config.yml", "_data/members.csv")
 	w.get("_config.yml").assertStatus(404)
 	w.get("_data/members.csv").assertStatus(404)
+	w.assertReport(sitecheck.Report{sitecheck.PrivateFiles: {"_config.yml"}, sitecheck.UnderscoreFiles: {"_data"}})
 }
 
 func TestRenderer_OlderSiteHidesUnderscoreNamesUntilEditorAgrees(t *testing.T) {

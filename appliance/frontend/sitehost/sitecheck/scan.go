@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"redhen/appliance/feature/site"
 )
 
 // Limits on a scan. Files closer to the root of the site have priority.
@@ -46,6 +48,7 @@ type ReadFunc func(name string, limit int64) ([]byte, error)
 type scanner struct {
 	report      Report
 	sandboxPath string
+	isPublic    bool     // visitors have no ticket in their URLs
 	names       []string // sorted by depth
 	exists      map[string]bool
 	read        ReadFunc
@@ -55,8 +58,8 @@ type scanner struct {
 
 // Scan adds the problems in the files of a site to r. names are the paths of the files that are
 // served, without a leading slash.
-func (r Report) Scan(siteName string, names []string, read ReadFunc) error {
-	s := &scanner{report: r, sandboxPath: "/~" + siteName + "/", names: slices.Clone(names), exists: map[string]bool{}, read: read}
+func (r Report) Scan(st site.Site, names []string, read ReadFunc) error {
+	s := &scanner{report: r, sandboxPath: "/~" + st.Name + "/", isPublic: st.IsVisibleTo(""), names: slices.Clone(names), exists: map[string]bool{}, read: read}
 	slices.SortStableFunc(s.names, func(a, b string) int { return strings.Count(a, "/") - strings.Count(b, "/") })
 	for _, name := range names {
 		s.exists[name] = true
@@ -65,9 +68,6 @@ func (r Report) Scan(siteName string, names []string, read ReadFunc) error {
 	err := cmp.Or(s.scanFiles(s.readSitemap, "sitemap.xml"), s.scanFiles(s.checkPage, ".html", ".htm"), s.scanFiles(s.checkScript, ".js", ".mjs"))
 	if s.isWebxdcApp { // webxdc.js provides a substitute for browser storage
 		delete(r, Storage)
-	}
-	if len(r[NextJS]) > 0 { // that warning covers the framework's router
-		delete(r, Router)
 	}
 	return err
 }
@@ -108,6 +108,9 @@ func (s *scanner) readSitemap(_ string, content []byte) {
 
 func (s *scanner) checkScript(name string, code []byte) {
 	for kind, patterns := range scriptPatterns {
+		if strings.HasPrefix(name, "_next/") && (kind == Router || kind == RootURLs) {
+			continue // the framework's own code always matches, and has a warning of its own
+		}
 		if slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.Match(code) }) {
 			s.report.Add(kind, name)
 		}
@@ -141,7 +144,7 @@ func (s *scanner) checkURL(page, element, link string) {
 	case element != "script":
 	case path.Base(u.Path) == "webxdc.js":
 		s.isWebxdcApp = true
-	case strings.Contains(u.Path, "_next/static/"):
+	case strings.Contains(u.Path, "_next/static/") && !(s.isPublic && strings.HasPrefix(u.Path, s.sandboxPath)):
 		s.report.Add(NextJS, page)
 	case slices.Contains([]string{".ts", ".tsx", ".jsx"}, path.Ext(u.Path)):
 		s.report.Add(SourceProject, page)

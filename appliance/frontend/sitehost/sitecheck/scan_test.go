@@ -8,13 +8,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"redhen/appliance/feature/site"
 	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 func scanWithHomePage(t *testing.T, page string) Report {
 	files := map[string]string{"index.html": page, "css/a.css": "", "a.js": "", "posts/index.html": "", "sitemap.xml": "<loc>https://old.example/</loc>"}
 	r := Report{}
-	if err := r.Scan("eggs", slices.Sorted(maps.Keys(files)), func(name string, _ int64) ([]byte, error) { return []byte(files[name]), nil }); err != nil {
+	if err := r.Scan(site.Site{Name: "eggs", Audience: circlestate.AudiencePublic}, slices.Sorted(maps.Keys(files)), func(name string, _ int64) ([]byte, error) { return []byte(files[name]), nil }); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -27,6 +29,7 @@ var reportsByPage = map[string]Report{
 	`<link rel=stylesheet href=https://example.org/css/a.css>`:                                     {OtherBaseURL: {"https://example.org/"}},
 	`<a href="https://old.example/posts/">`:                                                        {OtherBaseURL: {"https://old.example/"}},
 	`<script src="/repo/a.js"></script><base href="/app/">`:                                        {OtherBaseURL: {"/app/", "/repo/"}},
+	`<script src="/~eggs/_next/static/b.js"></script>`:                                             {},
 	`<script src="/_next/static/b.js"></script>`:                                                   {NextJS: {"index.html"}},
 	`<script type="module" src="/src/main.tsx"></script>`:                                          {SourceProject: {"index.html"}},
 	`<script>navigator.serviceWorker.register("sw.js")</script>`:                                   {Workers: {"index.html"}},
