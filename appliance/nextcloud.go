@@ -62,3 +62,6 @@ func (a *Appliance) purgeFromTrash(ctx context.Context, who nextcloud.User, node
 	}
 	return a.spaceProvider.TrashPurger(a.localTime).Purge(ctx, plan, nil)
 }
+
+// Organizer returns the calendars and address books of the circle, or nil if HTTP is disabled.
+func (a *Appliance) Organizer() *organizer.Organizer { return a.frontendServices.organizer }

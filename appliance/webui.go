@@ -105,7 +105,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	f.OtherRoutes = append(f.OtherRoutes,
 		(&importui.Pages{Config: a.openImporter(), Spaces: a.spaceProvider, Users: a.circle, Status: a.statusMonitor}).Routes(),
 		linkPages.Routes(),
-		guestui.New(a.shareLinks, shared.photoLibrary, a.gateway.VisitorBandwidthShaper).Routes(),
+		guestui.New(a.shareLinks, shared.photoLibrary, shared.organizer, a.gateway.VisitorBandwidthShaper).Routes(),
 	)
 }
 

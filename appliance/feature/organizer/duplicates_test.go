@@ -61,7 +61,7 @@ func (s hookedStore) Write(ctx context.Context, by ident.AccountID, op catalog.O
 // withWriteHook returns a second environment on the same store that calls the hook before each
 // write.
 func (e *testEnv) withWriteHook(before func(catalog.Op) error) *testEnv {
-	return &testEnv{organizer.New(), e.t, e.store, space.New(space.Config{Store: hookedStore{e.store, before}, Account: "robin", Now: e.store.Now})}
+	return &testEnv{organizer.New(), e.t, e.store, space.New(space.Config{Store: &hookedStore{e.store, before}, Account: "robin", Now: e.store.Now})}
 }
 
 // putWhilePartitioned simulates a client's write at a house that is cut off from the others. The

@@ -136,3 +136,10 @@ func (m *Manager) OpenCalendar(ctx context.Context, text string) (Link, *space.F
 	files, err := m.cfg.SpaceOpener.ReadOnlySpace(k.Space)
 	return k, files, err
 }
+
+// CheckOpenable returns nil as long as this box may serve a link. Long downloads call it to notice
+// a revocation.
+func (m *Manager) CheckOpenable(k Link) error {
+	_, err := m.findOpenableLink(k.KeyHash)
+	return err
+}

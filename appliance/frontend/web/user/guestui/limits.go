@@ -6,11 +6,12 @@ import "redhen/appliance/frontend/sitehost/shaper"
 // at one time.
 type visitorLimits struct {
 	*shaper.Shaper
-	browseSlots shaper.Semaphore // for listings and thumbnails
-	cpuSlots    shaper.Semaphore // for full-screen images and password checks
-	zipSlots    shaper.Semaphore
+	browseSlots   shaper.Semaphore // for listings and thumbnails
+	cpuSlots      shaper.Semaphore // for full-screen images and password checks
+	zipSlots      shaper.Semaphore
+	calendarSlots shaper.Semaphore
 }
 
 func newVisitorLimits(l *shaper.Shaper) *visitorLimits {
-	return &visitorLimits{Shaper: l, browseSlots: shaper.NewSemaphore(4), cpuSlots: shaper.NewSemaphore(1), zipSlots: shaper.NewSemaphore(3)}
+	return &visitorLimits{Shaper: l, browseSlots: shaper.NewSemaphore(4), cpuSlots: shaper.NewSemaphore(1), zipSlots: shaper.NewSemaphore(3), calendarSlots: shaper.NewSemaphore(2)}
 }

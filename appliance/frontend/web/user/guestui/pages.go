@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
@@ -31,14 +32,15 @@ const PathPrefix = "/s/"
 
 // Pages serves the guest pages. It is safe for concurrent use.
 type Pages struct {
-	links   *sharelink.Manager
-	library *photos.Library
-	limits  *visitorLimits
+	links     *sharelink.Manager
+	library   *photos.Library
+	organizer *organizer.Organizer
+	limits    *visitorLimits
 }
 
 // New returns the guest pages for the given share links. The traffic of visitors is limited by l.
-func New(links *sharelink.Manager, library *photos.Library, l *shaper.Shaper) *Pages {
-	return &Pages{links, library, newVisitorLimits(l)}
+func New(links *sharelink.Manager, library *photos.Library, o *organizer.Organizer, l *shaper.Shaper) *Pages {
+	return &Pages{links, library, o, newVisitorLimits(l)}
 }
 
 // Routes returns the handlers and templates of the pages. They are served without a session, even
@@ -54,6 +56,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET /s/{key}/get/{token}":    p.pageHandler((*guestRequest).handleDownload),
 		"GET /s/{key}/zip/{token}":    p.pageHandler((*guestRequest).handleZipAll),
 		"POST /s/{key}/zip":           p.pageHandler((*guestRequest).handleZipSelected),
+		"GET /s/{key}/calendar.ics":   p.handleCalendar,
 
 		"POST /s/{key}/add":                   p.pageHandler((*guestRequest).handleFormUpload),
 		"POST /s/{key}/added":                 p.pageHandler((*guestRequest).handleUploadReport),
@@ -82,6 +85,13 @@ type guestRequest struct {
 	linkVisit *sharelink.Visit // nil until the link has been opened
 }
 
+// newGuestRequest sets the headers that keep a link's URL secret, and wraps the request.
+func (p *Pages) newGuestRequest(q *page.Request) *guestRequest {
+	q.W.Header().Set("Referrer-Policy", "no-referrer")
+	q.W.Header().Set("X-Robots-Tag", "noindex, nofollow, noarchive")
+	return &guestRequest{Pages: p, Request: q}
+}
+
 // errPasswordRequired means that the link has a password and that the browser has not proved that
 // it knows the password.
 var errPasswordRequired = errors.New("guestui: password required")
@@ -98,9 +108,7 @@ func (p *Pages) uploadHandler(fn func(*guestRequest) error) page.Handler {
 // and log the link key.
 func (p *Pages) linkHandler(fn func(*guestRequest) error, onError func(*guestRequest, error)) page.Handler {
 	return func(q *page.Request) error {
-		q.W.Header().Set("Referrer-Policy", "no-referrer")
-		q.W.Header().Set("X-Robots-Tag", "noindex, nofollow, noarchive")
-		v := &guestRequest{Pages: p, Request: q}
+		v := p.newGuestRequest(q)
 		link, err := p.links.Open(q.R.Context(), q.R.PathValue("key"))
 		if v.linkVisit = link; err == nil {
 			v.W, err = p.limits.Throttle(v.W, v.R, link.CheckStillValid)
