@@ -12,10 +12,12 @@ import (
 	"redhen/provision/ident"
 )
 
-// openActivityFeed creates the activity feed and its daily email. a.alerter must be set.
+// openActivityFeed creates the activity feed and its daily email. a.alertNotifier and
+// a.frontendServices must be set.
 func (a *Appliance) openActivityFeed() {
 	a.activityService = activity.New(activity.Config{
 		Albums: a.Albums(), OpenSpace: a.spaceProvider.As, LocalSpaces: a.spaceProvider.SpaceLocator().LocalSpaces, CircleChanged: a.raftNode.CircleChanged, Now: time.Now,
+		Organizer: a.frontendServices.organizer,
 	})
 	a.dailyMail = dailymail.New(dailymail.Config{
 		ActivityService: a.activityService, CircleState: a.raftNode, Vault: a.gateway.Vault, AlertNotifier: a.alertNotifier, UserLanguage: a.languagePrefs.PreferredTranslator,

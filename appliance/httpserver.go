@@ -86,8 +86,8 @@ func (a *Appliance) openFrontends() (err error) {
 	}
 	a.languagePrefs = langpref.New(a.spaceProvider, time.Now)
 	a.alertNotifier = a.newAlerter()
-	a.openActivityFeed()
 	a.openSharedServices()
+	a.openActivityFeed()
 	a.nextcloudHandler = a.newNextcloudHandler()
 	if a.cfg.HTTPAddr == "" {
 		return nil

@@ -89,9 +89,10 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	})
 	f.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: f.FilePages, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
 	f.AlbumPages = albumsui.New(f.PhotoPages, time.Now)
-	f.SharedPages = &sharedui.Pages{Activity: a.activityService, AlbumPages: f.AlbumPages}
+	calendarPages := &calendarui.Pages{SpaceOpener: a.spaceProvider, Organizer: shared.organizer, LinkManager: a.shareLinks, WorkingPublicDomain: workingDomain}
+	f.SharedPages = &sharedui.Pages{Activity: a.activityService, AlbumPages: f.AlbumPages, CalendarPages: calendarPages}
 	f.ConnectPages = &connectui.Pages{AppPasswords: a.circle, AccountFinder: a.circle, LoginFlows: a.authenticator, Status: a.statusMonitor, PublicDomain: workingDomain}
-	f.OtherRoutes = append(f.OtherRoutes, (&calendarui.Pages{SpaceOpener: a.spaceProvider, Organizer: shared.organizer}).Routes(), siteloginui.Routes(a.siteGate))
+	f.OtherRoutes = append(f.OtherRoutes, calendarPages.Routes(), siteloginui.Routes(a.siteGate))
 	if a.boxIdentity.IsKeyless {
 		return
 	}
@@ -99,7 +100,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 		sitesui.Config{Sites: &sites, HostnameManager: a.gateway.SiteHosts, Thumbnailer: shared.thumbnailGenerator, PhotoLibrary: shared.photoLibrary, SiteRenderer: a.siteRenderer},
 		sitesui.FrontendDeps{SiteAccessGate: a.siteGate, FilePages: f.FilePages, SpaceOpener: a.spaceProvider, BoxSettings: a.circle, WorkingDomain: workingDomain},
 	)
-	linkPages := &linksui.Pages{LinkManager: a.shareLinks, Albums: albums, OutdatedBoxes: f.FilePages.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain}
+	linkPages := &linksui.Pages{LinkManager: a.shareLinks, Albums: albums, OutdatedBoxes: f.FilePages.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain, CalendarLinks: calendarPages.CalendarLinks}
 	f.SharedPages.LinkPages, f.SharedPages.DailyMail = linkPages, a.dailyMail
 	f.AlbumPages.ShareLinkPages = linkPages
 	f.OtherRoutes = append(f.OtherRoutes,

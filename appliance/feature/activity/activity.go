@@ -1,5 +1,6 @@
 // Package activity tells users what others have done in their albums and shared folders: shares,
-// added files, hearts, comments and the uploads of guests.
+// added files, hearts, comments and the uploads of guests. It also reports shared calendars and
+// address books.
 //
 // There is no activity log. The entries are derived from what the albums store, so they disappear
 // with the comment, photo or membership that they describe. Only each user's [ReadMark] is stored.
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
@@ -43,7 +45,8 @@ const (
 
 // Config holds the dependencies of a Service. All fields are required.
 type Config struct {
-	Albums album.Albums
+	Albums    album.Albums
+	Organizer *organizer.Organizer
 	// OpenSpace returns a user's view of a space.
 	OpenSpace func(ident.AccountID, ident.ShardID) (*space.FS, error)
 	// LocalSpaces returns the spaces of which this box has a replica.
@@ -65,6 +68,7 @@ type Service struct {
 	goroutines         sync.WaitGroup
 	albumWatchers      map[ident.ShardID]*watcher[albumActivity]
 	readMarkWatchers   map[ident.ShardID]*watcher[ReadMark] // keyed by the ID of the user's own space
+	collectionWatchers map[ident.ShardID]*watcher[[]Entry]  // keyed like readMarkWatchers
 	readMarkWriteLocks map[ident.AccountID]*sync.Mutex      // held while a user's [ReadMark] is written
 }
 
@@ -73,6 +77,7 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cfg: cfg, albumScanSlots: make(chan struct{}, maxConcurrentAlbumScans),
 		albumWatchers: map[ident.ShardID]*watcher[albumActivity]{}, readMarkWatchers: map[ident.ShardID]*watcher[ReadMark]{}, readMarkWriteLocks: map[ident.AccountID]*sync.Mutex{},
+		collectionWatchers: map[ident.ShardID]*watcher[[]Entry]{},
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.maxGroupsPerAlbum.Store(MaxFeedEntries)
@@ -120,12 +125,14 @@ func (s *Service) reconcileWatchers() {
 			s.albumWatcher(id)
 		} else if owners[id] != "" {
 			s.readMarkWatcher(owners[id], id)
+			s.collectionWatcher(owners[id], id)
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	pruneWatchers(s.albumWatchers, albums, local)
 	pruneWatchers(s.readMarkWatchers, owners, local)
+	pruneWatchers(s.collectionWatchers, owners, local)
 }
 
 // pruneWatchers stops the watchers whose spaces are not in existing. It tells each other watcher
@@ -199,13 +206,17 @@ func (s *Service) readMarkWatcher(user ident.AccountID, ownSpace ident.ShardID) 
 		_, mark, err := s.loadReadMark(ctx, user, ownSpace)
 		return &mark, err
 	}
-	changed := func() <-chan struct{} {
+	return ensureWatcher(s, s.readMarkWatchers, ownSpace, func() *watcher[ReadMark] { return newWatcher(load, s.spaceChanged(user, ownSpace)) })
+}
+
+// spaceChanged returns the function with which a watcher waits for changes to a user's own space.
+func (s *Service) spaceChanged(user ident.AccountID, ownSpace ident.ShardID) func() <-chan struct{} {
+	return func() <-chan struct{} {
 		if fs, err := s.cfg.OpenSpace(user, ownSpace); err == nil {
 			return fs.Changed()
 		}
 		return nil
 	}
-	return ensureWatcher(s, s.readMarkWatchers, ownSpace, func() *watcher[ReadMark] { return newWatcher(load, changed) })
 }
 
 // loadReadMark returns a user's own space and the [ReadMark] stored in it, which records the

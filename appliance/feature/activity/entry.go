@@ -1,11 +1,13 @@
 package activity
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"time"
 
 	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/organizer"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 )
@@ -13,7 +15,9 @@ import (
 // Entry is one line of a user's activity, such as "Ben added 12 photos to Summer".
 type Entry struct {
 	Group
-	Album album.Album
+	// Either Album or Collection is set.
+	Album      album.Album
+	Collection SharedCollection
 	// ActorName is the display name of the user or guest who acted.
 	ActorName string
 	// IsUploadViaReadersLink is true if a guest uploaded through a link of the user who reads the entry.
@@ -31,11 +35,15 @@ func (e Entry) VersionKey() string {
 
 // Describe returns the sentence that says what happened, without a full stop.
 func (e Entry) Describe(tr *i18n.Translator) string {
-	return tr.Translate(e.messageKey(), "name", e.ActorName, "title", e.Album.Title, "n", e.EventCount)
+	return tr.Translate(e.messageKey(), "name", e.ActorName, "title", cmp.Or(e.Collection.Title, e.Album.Title), "n", e.EventCount)
 }
 
 func (e Entry) messageKey() string {
 	switch {
+	case e.Collection.Kind == organizer.KindCalendar:
+		return "activity.shared.calendar"
+	case e.Collection.Kind == organizer.KindAddressBook:
+		return "activity.shared.book"
 	case e.Kind == album.EventShare && e.Album.IsSharedFolder:
 		return "activity.shared.folder"
 	case e.Kind == album.EventShare:
@@ -58,6 +66,10 @@ func (e Entry) messageKey() string {
 func (e Entry) URL() string {
 	isPhoto := photometa.IsPhotoOrVideo(e.FilePath)
 	switch {
+	case e.Collection.Kind == organizer.KindCalendar:
+		return "/calendar"
+	case e.Collection.Kind == organizer.KindAddressBook:
+		return "/contacts"
 	case e.Kind == album.EventComment && isPhoto:
 		return e.fileURL("/photo/") + "?talk="
 	case e.Kind != album.EventShare && isPhoto && (e.EventCount == 1 || e.Kind == album.EventHeart):

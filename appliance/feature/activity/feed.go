@@ -30,12 +30,12 @@ func (f Feed) Unread() []Entry {
 // Feed returns the current activity of a user. It waits for the albums until ctx is done, and then
 // uses what it knows. The only errors are those of reading the circle state.
 func (s *Service) Feed(ctx context.Context, user ident.AccountID) (Feed, error) {
-	albums, mark, err := s.albumsAndReadMarkWatcher(user)
-	if err != nil || len(albums) == 0 {
+	src, err := s.sourcesOf(user)
+	if err != nil {
 		return Feed{}, err
 	}
-	waits := []func(context.Context){mark.refresh()}
-	for _, a := range albums {
+	waits := []func(context.Context){src.readMark.refresh(), src.collections.refresh()}
+	for _, a := range src.albums {
 		waits = append(waits, s.albumWatcher(a.ID).refresh())
 	}
 	for _, wait := range waits {
@@ -45,9 +45,12 @@ func (s *Service) Feed(ctx context.Context, user ident.AccountID) (Feed, error) 
 	if err != nil {
 		return Feed{}, err
 	}
-	b := feedBuilder{user: user, displayNames: users.DisplayNames, readMark: mark.peek(), now: s.cfg.Now()}
-	for _, a := range albums {
+	b := feedBuilder{user: user, displayNames: users.DisplayNames, readMark: src.readMark.peek(), now: s.cfg.Now()}
+	for _, a := range src.albums {
 		b.addAlbum(a, s.albumWatcher(a.ID).peek())
+	}
+	for _, e := range src.collectionEntries() {
+		b.addEntry(e)
 	}
 	return b.build(), nil
 }
@@ -55,12 +58,13 @@ func (s *Service) Feed(ctx context.Context, user ident.AccountID) (Feed, error) 
 // HasUnread reports whether the user has an unread entry, as far as this box already knows. It
 // neither waits for a space nor writes.
 func (s *Service) HasUnread(user ident.AccountID) (found bool) {
-	albums, markWatcher, err := s.albumsAndReadMarkWatcher(user)
-	if err != nil || len(albums) == 0 {
+	src, err := s.sourcesOf(user)
+	if err != nil {
 		return false
 	}
-	mark := markWatcher.peek()
-	for _, a := range albums { // visit every album even after a match, because a remote album is polled only while its watcher is being used
+	mark := src.readMark.peek()
+	found = mark != nil && slices.ContainsFunc(src.collectionEntries(), func(e Entry) bool { return !mark.Covers(e) })
+	for _, a := range src.albums { // visit every album even after a match, because a remote album is polled only while its watcher is being used
 		forEachGroup(user, a, s.albumWatcher(a.ID).peek(), func(g Group) {
 			found = found || mark != nil && !mark.Covers(Entry{Group: g})
 		})
@@ -68,17 +72,31 @@ func (s *Service) HasUnread(user ident.AccountID) (found bool) {
 	return found
 }
 
-// albumsAndReadMarkWatcher returns a user's albums and, if there are any, the watcher of the user's read mark.
-func (s *Service) albumsAndReadMarkWatcher(user ident.AccountID) ([]album.Album, *watcher[ReadMark], error) {
+// feedSources holds what the feed of one user is built from.
+type feedSources struct {
+	albums      []album.Album
+	collections *watcher[[]Entry]
+	readMark    *watcher[ReadMark]
+}
+
+func (s *Service) sourcesOf(user ident.AccountID) (feedSources, error) {
 	albums, err := s.cfg.Albums.ListForUser(user)
-	if err != nil || len(albums) == 0 {
-		return nil, nil, err
+	if err != nil {
+		return feedSources{}, err
 	}
 	ownSpace, err := s.ownSpaceOf(user)
 	if err != nil {
-		return nil, nil, err
+		return feedSources{}, err
 	}
-	return albums, s.readMarkWatcher(user, ownSpace), nil
+	return feedSources{albums, s.collectionWatcher(user, ownSpace), s.readMarkWatcher(user, ownSpace)}, nil
+}
+
+// collectionEntries returns the entries for shared calendars and address books that are loaded.
+func (src feedSources) collectionEntries() []Entry {
+	if entries := src.collections.peek(); entries != nil {
+		return *entries
+	}
+	return nil
 }
 
 // forEachGroup calls fn for the groups of an album that concern user, which excludes the user's own
@@ -116,15 +134,20 @@ func (b *feedBuilder) addAlbum(a album.Album, activity *albumActivity) {
 	b.feed.IsIncomplete = b.feed.IsIncomplete || activity == nil || b.readMark == nil
 	forEachGroup(b.user, a, activity, func(g Group) {
 		e := Entry{Group: g, Album: a, ActorName: cmp.Or(g.guestName, b.displayNames[g.actor]), IsUploadViaReadersLink: g.guestName != "" && g.actor == b.user}
-		if wasClockSet(g.newestEventMillis) && g.newestEventMillis <= b.now.Add(maxEventTimeInFuture).UnixMilli() {
-			e.Time = time.UnixMilli(min(g.newestEventMillis, b.now.UnixMilli()))
-		}
-		e.IsUnread = b.readMark != nil && !b.readMark.Covers(e)
-		b.feed.Entries = append(b.feed.Entries, e)
+		b.addEntry(e)
 	})
 	if len(b.feed.Entries) > 2*MaxFeedEntries {
 		b.build() // trim the feed after each album, to limit memory use for a user with many albums
 	}
+}
+
+// addEntry sets the time and the read state of an entry, and adds the entry to the feed.
+func (b *feedBuilder) addEntry(e Entry) {
+	if wasClockSet(e.newestEventMillis) && e.newestEventMillis <= b.now.Add(maxEventTimeInFuture).UnixMilli() {
+		e.Time = time.UnixMilli(min(e.newestEventMillis, b.now.UnixMilli()))
+	}
+	e.IsUnread = b.readMark != nil && !b.readMark.Covers(e)
+	b.feed.Entries = append(b.feed.Entries, e)
 }
 
 // build sorts the entries and drops those beyond MaxFeedEntries.

@@ -69,7 +69,7 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	for _, path := range []string{
 		"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/files/ada/nothing", "/removed/ada", "/circle", "/circle/help?who=ben", "/circle/end?who=ben", "/circle/drill", "/circle/home",
 		"/circle/sides", "/circle/takeover", "/circle/name", "/circle/name?way=desec", "/n", "/circle/gone?box=Olive", "/me", "/box", "/box/care", "/box/log", "/box/restart", "/invite/box", "/invite/person", "/invite/gift", "/forgot", "/p", "/nothing",
-		"/connect", "/connect/computer", "/connect/calendar", "/connect/folder", "/calendar", "/calendar?day=", "/calendar/new", "/contacts", "/import",
+		"/connect", "/connect/computer", "/connect/calendar", "/connect/folder", "/calendar", "/calendar?day=", "/calendar/new", "/calendar/create", "/contacts/create", "/contacts", "/import",
 	} {
 		bodies[path], _ = b.Get(path)
 	}

@@ -19,10 +19,11 @@ type calendarBody struct {
 	// PreviousURL, TodayURL and NextURL lead to other months or weeks. MonthURL and WeekURL switch
 	// between the two views.
 	PreviousURL, TodayURL, NextURL, MonthURL, WeekURL, NewEventURL string
-	Month                                                          *monthView      // nil in the week view
-	Days                                                           []dayView       // the days of the week, or the month's selected day
-	Calendars                                                      []calendarLabel // the calendars that have events
-	TimeZone, TimeZoneLabel                                        string          // the IANA name of the time zone, and its display name
+	Month                                                          *monthView // nil in the week view
+	Days                                                           []dayView  // the days of the week, or the month's selected day
+	Calendars                                                      collectionList
+	HasEvents                                                      bool   // some calendar has an event, on any day
+	TimeZone, TimeZoneLabel                                        string // the IANA name of the time zone, and its display name
 	IsIncomplete                                                   bool
 	NoEventsThisWeek                                               bool
 }
@@ -39,10 +40,13 @@ type calendarLabel struct{ Title, Colour string }
 // eventView is an occurrence of an event as it is shown on one of its days.
 type eventView struct {
 	calendarLabel
-	Name, Location, Notes, FileURL, EditURL string
-	TimeText                                string // the time on this day
-	DateRangeText                           string // the full date range, if the event spans several days
-	AllDay                                  bool   // the event fills the whole day
+	Name, Location, Notes string
+	FileURL               string // empty in another user's calendar
+	EditURL               string // empty if the user can only view the event
+	ShowsCalendar         bool   // the summary line names the calendar
+	TimeText              string // the time on this day
+	DateRangeText         string // the full date range, if the event spans several days
+	AllDay                bool   // the event fills the whole day
 }
 
 // isWeekView reports whether the request comes from the week view or asks for it. The query
@@ -69,16 +73,19 @@ func (or *organizerRequest) shownDay(now time.Time) time.Time {
 	return or.requestedDay("date", now)
 }
 
-func (or *organizerRequest) handleCalendarPage() (err error) {
+func (or *organizerRequest) handleCalendarPage() error {
 	now := or.Now().In(or.userTimeZone())
 	day := or.shownDay(now)
 	b := &calendarBody{
 		MonthURL: monthURL(day), WeekURL: weekURL(day), NewEventURL: or.eventURL("/calendar/new", organizer.EventRef{}),
 		TimeZone: now.Location().String(), TimeZoneLabel: timeZoneLabel(now),
 	}
-	if b.Calendars, err = or.nonEmptyCalendars(); err != nil {
+	calendars, err := or.listCollections(organizer.KindCalendar)
+	if err != nil {
 		return err
 	}
+	b.Calendars, b.HasEvents = or.newCollectionList(calendarSection, calendars), slices.ContainsFunc(calendars, or.mayHaveEvents)
+	or.hasSeveralCalendars = len(calendars) > 1
 	fill := or.fillMonth
 	if or.isWeekView() {
 		fill = or.fillWeek
@@ -92,7 +99,7 @@ func (or *organizerRequest) handleCalendarPage() (err error) {
 // loadOccurrences returns the occurrences in the range [from, to), and records in b whether some
 // may be missing.
 func (or *organizerRequest) loadOccurrences(b *calendarBody, from, to time.Time) ([]organizer.Occurrence, error) {
-	if len(b.Calendars) == 0 { // Organizer.Agenda would create a default calendar, which viewing a page must not do
+	if !b.HasEvents {
 		return nil, nil
 	}
 	all, err := or.Organizer.Agenda(or.R.Context(), or.userFiles, from, to, from.Location())
@@ -100,22 +107,14 @@ func (or *organizerRequest) loadOccurrences(b *calendarBody, from, to time.Time)
 	return all.Occurrences, err
 }
 
-// nonEmptyCalendars returns the calendars that have at least one item.
-func (or *organizerRequest) nonEmptyCalendars() (list []calendarLabel, err error) {
-	all, err := or.listCollections(organizer.KindCalendar)
-	if err != nil {
-		return nil, err
+// mayHaveEvents reports whether a calendar has an event, or content that cannot be read at the
+// moment. To-dos do not count.
+func (or *organizerRequest) mayHaveEvents(c organizer.Collection) bool {
+	if c.IsUnavailable {
+		return true
 	}
-	for _, c := range all {
-		items, err := or.Organizer.Items(or.R.Context(), or.userFiles, c)
-		if err != nil {
-			return nil, err
-		}
-		if len(items) > 0 {
-			list = append(list, calendarLabel{or.displayTitle(c.Title), c.Colour})
-		}
-	}
-	return list, nil
+	items, err := or.Organizer.Items(or.R.Context(), c.Files, c)
+	return err != nil || slices.ContainsFunc(items, func(it organizer.Item) bool { return it.ComponentName() == "VEVENT" || it.ComponentName() == "" })
 }
 
 // occurrencesOn returns the occurrences that overlap the day that begins at start. Those that fill
@@ -153,7 +152,10 @@ func (or *organizerRequest) newEventView(o organizer.Occurrence, start, end time
 	e := eventView{
 		calendarLabel: calendarLabel{or.displayTitle(o.CalendarTitle), o.CalendarColour},
 		Name:          cmp.Or(o.Title, or.Translate("agenda.untitled")), Location: o.Location, Notes: o.Notes, FileURL: or.filePageURL(o.FilePath),
-		EditURL: or.eventURL("/calendar/event", o.Ref),
+		ShowsCalendar: or.hasSeveralCalendars,
+	}
+	if o.CanEdit {
+		e.EditURL = or.eventURL("/calendar/event", o.Ref)
 	}
 	before, after := o.Start.Before(start), o.End.After(end)
 	switch {

@@ -1,16 +1,19 @@
 // Package calendarui serves a user's calendar and contacts: the month and week views, the form
-// that adds and edits events, the address book, and the import of data exported from another
-// service. Contacts are edited only in client apps.
+// that adds and edits events, the list of contacts, the settings and sharing of each collection (a
+// calendar or an address book), and import and export. Contacts are edited only in client apps.
 package calendarui
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"errors"
 	"net/url"
 	"path"
+	"slices"
 
 	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
@@ -30,10 +33,15 @@ type SpaceOpener interface {
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
 }
 
-// Pages serves the calendar, contacts and import pages. All fields are required.
+// Pages serves the calendar, contacts and import pages.
 type Pages struct {
 	SpaceOpener SpaceOpener
 	Organizer   *organizer.Organizer
+	// LinkManager may be nil, which turns off subscription links.
+	LinkManager *sharelink.Manager
+	// WorkingPublicDomain returns the public domain of the circle, or "" while it has none that
+	// works. It is required if LinkManager is set.
+	WorkingPublicDomain func() string
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -50,6 +58,20 @@ func (p *Pages) Routes() page.Routes {
 		"GET /import":            p.wrapHandler((*organizerRequest).handleImportPage),
 		"POST /import":           p.wrapHandler((*organizerRequest).handleImport),
 		"GET /import/{id}":       p.wrapHandler((*organizerRequest).handleImportResultPage),
+
+		"GET /calendar/create":    p.sectionHandler(calendarSection, (*organizerRequest).handleNewCollectionPage),
+		"POST /calendar/create":   p.sectionHandler(calendarSection, (*organizerRequest).handleCreateCollection),
+		"POST /calendar/undelete": p.sectionHandler(calendarSection, (*organizerRequest).handleRestoreCollection),
+		"GET /calendar/settings":  p.collectionHandler(calendarSection, (*collectionRequest).handleSettingsPage),
+		"POST /calendar/settings": p.collectionHandler(calendarSection, (*collectionRequest).handleSettingsChange),
+		"GET /calendar/export":    p.collectionHandler(calendarSection, (*collectionRequest).handleExport),
+
+		"GET /contacts/create":    p.sectionHandler(contactsSection, (*organizerRequest).handleNewCollectionPage),
+		"POST /contacts/create":   p.sectionHandler(contactsSection, (*organizerRequest).handleCreateCollection),
+		"POST /contacts/undelete": p.sectionHandler(contactsSection, (*organizerRequest).handleRestoreCollection),
+		"GET /contacts/settings":  p.collectionHandler(contactsSection, (*collectionRequest).handleSettingsPage),
+		"POST /contacts/settings": p.collectionHandler(contactsSection, (*collectionRequest).handleSettingsChange),
+		"GET /contacts/export":    p.collectionHandler(contactsSection, (*collectionRequest).handleExport),
 	}}
 }
 
@@ -59,6 +81,8 @@ type organizerRequest struct {
 	*page.Request
 	userFiles *space.FS
 	query     url.Values
+	// hasSeveralCalendars makes the month and week views name the calendar of each event.
+	hasSeveralCalendars bool
 }
 
 func (p *Pages) wrapHandler(fn func(*organizerRequest) error) page.Handler {
@@ -67,19 +91,32 @@ func (p *Pages) wrapHandler(fn func(*organizerRequest) error) page.Handler {
 		if err != nil {
 			return err
 		}
-		return fn(&organizerRequest{p, q, files, q.R.URL.Query()})
+		or := &organizerRequest{Pages: p, Request: q, userFiles: files, query: q.R.URL.Query()}
+		if err = fn(or); errors.Is(err, errViewOnly) {
+			or.RedirectFlash(or.returnURL(), page.Flash{Text: or.Translate("event.view-only"), IsError: true})
+			return nil
+		}
+		return err
 	}
 }
 
-// listCollections returns the user's calendars or address books, depending on kind. If the folder
-// for that kind does not exist, it returns nil without calling [organizer.Organizer.Collections].
-// That call would create a first calendar or address book, and viewing a page must not add a folder
-// to the user's files.
+func (p *Pages) sectionHandler(s section, fn func(*organizerRequest, section) error) page.Handler {
+	return p.wrapHandler(func(or *organizerRequest) error { return fn(or, s) })
+}
+
+// listCollections returns the user's calendars or address books, and those shared with the user. It
+// creates no default collection, because viewing a page must not add a folder to the user's files.
 func (or *organizerRequest) listCollections(kind organizer.CollectionKind) ([]organizer.Collection, error) {
-	if _, err := or.userFiles.Stat(or.R.Context(), "/"+string(kind)); errors.Is(err, space.ErrNotFound) {
-		return nil, nil
+	return or.Organizer.ListCollections(or.R.Context(), or.userFiles, kind)
+}
+
+// findCollection returns the named entry of listCollections, or [space.ErrNotFound].
+func (or *organizerRequest) findCollection(kind organizer.CollectionKind, name string) (organizer.Collection, error) {
+	all, err := or.listCollections(kind)
+	if i := slices.IndexFunc(all, func(c organizer.Collection) bool { return c.Name == name }); i >= 0 {
+		return all[i], nil
 	}
-	return or.Organizer.Collections(or.R.Context(), or.userFiles, kind)
+	return organizer.Collection{}, cmp.Or(err, space.ErrNotFound)
 }
 
 // displayTitle returns the title to show for a calendar or address book. The default calendar and
@@ -91,8 +128,12 @@ func (or *organizerRequest) displayTitle(title string) string {
 	return title
 }
 
-// filePageURL returns the URL of a file's page, which also lists its older versions.
+// filePageURL returns the URL of a file's page, which also lists its older versions. It returns ""
+// for an empty path, which stands for a file of another user.
 func (or *organizerRequest) filePageURL(filePath string) string {
+	if filePath == "" {
+		return ""
+	}
 	u := url.URL{Path: path.Join("/files", or.UserSession.LoginName, filePath)}
 	return u.EscapedPath()
 }

@@ -29,6 +29,7 @@ type contactsBody struct {
 	LetterLinks                 []letterLink // links to each initial, if there is more than one page
 	RangeText                   string
 	PreviousURL, NextURL        string // empty if there is no such page
+	AddressBooks                collectionList
 	ExpandCards                 bool
 	IsIncomplete, HasNoContacts bool
 }
@@ -40,6 +41,7 @@ type letterLink struct {
 
 type contactCard struct {
 	Name, Initial, Organisation, FileURL string
+	AddressBookTitle                     string
 	Details                              []contactDetail
 }
 
@@ -60,6 +62,7 @@ func (or *organizerRequest) handleContactsPage() error {
 	if err != nil {
 		return err
 	}
+	b.AddressBooks = or.newCollectionList(contactsSection, books)
 	b.HasNoContacts = len(all) == 0 && !b.IsIncomplete
 	if b.Query != "" {
 		all = filterContacts(all, b.Query)
@@ -159,6 +162,7 @@ func dialableNumber(number string) string {
 
 func (or *organizerRequest) newContactCard(c organizer.Contact) contactCard {
 	out := contactCard{Name: cmp.Or(collation.DisplayName(c.Name), or.Translate("contacts.nameless")), Initial: indexLetter(c.Name), FileURL: or.filePageURL(c.FilePath)}
+	out.AddressBookTitle = or.displayTitle(c.AddressBookTitle)
 	if c.Organisation != c.Name {
 		out.Organisation = c.Organisation
 	}

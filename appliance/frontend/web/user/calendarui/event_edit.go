@@ -12,10 +12,18 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// openEvent opens an event, or returns [space.ErrNotFound]. It never creates a calendar.
+// errViewOnly means that the user has tried to edit an event in a calendar that they can only view.
+var errViewOnly = errors.New("calendarui: the calendar is view-only")
+
+// openEvent opens an event for editing. It returns [space.ErrNotFound] if there is none, and
+// errViewOnly if the user can only view its calendar. It never creates a calendar.
 func (or *organizerRequest) openEvent(ref organizer.EventRef) (*organizer.EditableEvent, error) {
-	if _, err := or.userFiles.Stat(or.R.Context(), "/"+string(organizer.KindCalendar)); err != nil {
+	c, err := or.findCollection(organizer.KindCalendar, ref.CalendarName)
+	if err != nil {
 		return nil, err
+	}
+	if !c.CanEdit() && !c.IsUnavailable { // OpenEvent reports why a calendar is unavailable
+		return nil, errViewOnly
 	}
 	return or.Organizer.OpenEvent(or.R.Context(), or.userFiles, ref, or.editOptions())
 }
@@ -68,6 +76,9 @@ func (or *organizerRequest) handleSaveEvent() error {
 	}
 	if form.Failed() {
 		return or.renderEventForm(form, e)
+	}
+	if _, err := or.ensureCalendar(form.Values["calendar"]); err != nil {
+		return err
 	}
 	switch err := e.Save(or.R.Context(), f, chosenOccurrenceScope(form), form.Values["calendar"]); {
 	case err == nil:

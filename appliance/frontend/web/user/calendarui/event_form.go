@@ -95,19 +95,25 @@ func (or *organizerRequest) renderEventForm(form *page.Form, e *organizer.Editab
 	return or.Render("event", page.Page{Title: title, ActiveTab: "more", ExtraStylesheet: stylesheet, Form: form, Body: b})
 }
 
-// calendarOptions returns the calendars that are meant for events, and the one named current. If
-// there is none, it returns the default calendar, which the first event creates.
-func (or *organizerRequest) calendarOptions(current string) (list []option, err error) {
+// calendarOptions returns the calendars to which the user can add events, and the one named current.
+// Private calendars come first, and the others are marked as shared. If there is no private one, it
+// offers the default calendar, which the first event creates.
+func (or *organizerRequest) calendarOptions(current string) ([]option, error) {
 	all, err := or.listCollections(organizer.KindCalendar)
+	var private, shared []option
 	for _, c := range all {
-		if c.Name == current || slices.Contains(c.SupportedComponents(), "VEVENT") {
-			list = append(list, option{c.Name, or.displayTitle(c.Title)})
+		switch title := or.displayTitle(c.Title); {
+		case !c.CanEdit(), c.Name != current && !slices.Contains(c.SupportedComponents(), "VEVENT"):
+		case c.IsShared() || or.hasLink(c):
+			shared = append(shared, option{c.Name, or.Translate("event.calendar.shared", "title", title)})
+		default:
+			private = append(private, option{c.Name, title})
 		}
 	}
-	if len(list) == 0 {
-		list = []option{{organizer.DefaultCollectionName, or.displayTitle(organizer.DefaultCollectionName)}}
+	if len(private) == 0 && !hasOption(shared, organizer.DefaultCollectionName) {
+		private = []option{{organizer.DefaultCollectionName, or.displayTitle(organizer.DefaultCollectionName)}}
 	}
-	return list, err
+	return append(private, shared...), err
 }
 
 // hasOption reports whether one of the options has the value.

@@ -37,7 +37,8 @@ type BaseURLs struct {
 	Public, AnyHouse, ThisHouse string
 }
 
-// Pages serves the link pages. All fields are required. It is safe for concurrent use.
+// Pages serves the link pages. All fields except CalendarLinks are required. It is safe for
+// concurrent use.
 type Pages struct {
 	LinkManager *sharelink.Manager
 	Albums      album.Albums
@@ -46,6 +47,8 @@ type Pages struct {
 	// OutdatedBoxes lists the boxes that must be updated before links can be used, each with the
 	// person to ask.
 	OutdatedBoxes func(*page.Request) ([]string, error)
+	// CalendarLinks returns the subscription links of the current user's calendars.
+	CalendarLinks func(*page.Request) []CalendarLink
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -98,6 +101,7 @@ func (r *request) linkHash() (h sharelink.KeyHash) {
 // linkSummary describes a link in the user's language.
 type linkSummary struct {
 	Title, URL        string
+	RevokeURL         string
 	Details           []string
 	IsActive          bool
 	RevocationPending bool
@@ -111,7 +115,7 @@ const targetLookupTimeout = 3 * time.Second
 
 func (r *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSummary {
 	target, err := r.LinkManager.ResolveTarget(ctx, link)
-	l := linkSummary{Title: collation.DisplayName(cmp.Or(target.Name, link.SpaceTitle, r.Translate("links.something"))), URL: linkPageURL(link.KeyHash), RevocationPending: link.RevocationPending, target: target}
+	l := linkSummary{Title: collation.DisplayName(cmp.Or(target.Name, link.SpaceTitle, r.Translate("links.something"))), URL: linkPageURL(link.KeyHash), RevokeURL: linkPageURL(link.KeyHash) + "/end", RevocationPending: link.RevocationPending, target: target}
 	until := r.Translator.FormatLongDate(time.UnixMilli(link.ExpiresAt).In(r.Now().Location()))
 	switch {
 	case link.RevocationPending:
@@ -137,6 +141,23 @@ func (r *request) summarizeLink(ctx context.Context, link sharelink.Link) linkSu
 	return l
 }
 
+// CalendarLink is the subscription link of a calendar. The calendar's own page manages the link.
+type CalendarLink struct {
+	Title string
+	// URL is the page that shows the link. A POST request to RevokeURL turns the link off.
+	URL, RevokeURL string
+}
+
+func (r *request) summarizeCalendarLinks() (list []linkSummary) {
+	if r.CalendarLinks == nil {
+		return nil
+	}
+	for _, l := range r.CalendarLinks(r.Request) {
+		list = append(list, linkSummary{Title: l.Title, URL: l.URL, RevokeURL: l.RevokeURL, IsActive: true, Details: []string{r.Translate("agenda.title"), r.Translate("links.forever")}})
+	}
+	return list
+}
+
 // linkListData is the template data for the list of a user's links.
 type linkListData struct {
 	Links          []linkSummary
@@ -155,6 +176,7 @@ func (r *request) handleList() error {
 	for _, link := range all {
 		b.Links = append(b.Links, r.summarizeLink(ctx, link))
 	}
+	b.Links = append(b.Links, r.summarizeCalendarLinks()...)
 	return r.renderPage("links", r.Translate("links.title"), nil, b)
 }
 
@@ -167,18 +189,11 @@ type linkDetailData struct {
 	CreatorName   string
 	BackURL       string // the page from which the user shared, if known
 	LeadsToCopies bool   // the link leads to copies of the items that the user selected
-	// ShareURL is the URL that visitors open. It is empty if the link is not active or if this box
-	// cannot derive the secret key that the URL must contain.
-	ShareURL string
-	QRCode   template.HTML
-	// LANOnly is true if the link opens only on the Wi-Fi of the circle's houses. If it opens at a
-	// single house, OnlyAtHouse names that house. FallbackURL is an alternative URL that works only
-	// in this box's house, whose name is HouseName.
-	LANOnly                bool
-	OnlyAtHouse            string
-	FallbackURL, HouseName string
-	LinksSuspended         bool
-	KeepersToAsk           string // who can set up remote access, if the user cannot
+	// Address is zero if the link is not active or if this box cannot derive the secret key that
+	// the URL must contain.
+	Address
+	QRCode         template.HTML
+	LinksSuspended bool
 }
 
 func (r *request) loadLinkDetail() (b linkDetailData, err error) {
@@ -188,8 +203,7 @@ func (r *request) loadLinkDetail() (b linkDetailData, err error) {
 	}
 	ctx, cancel := context.WithTimeout(r.R.Context(), targetLookupTimeout)
 	defer cancel()
-	b = linkDetailData{linkSummary: r.summarizeLink(ctx, link), Settings: r.settingsFromLink(link), CreatorName: link.CreatorName, HouseName: r.LocalBoxNames().House, LinksSuspended: r.LinkManager.IsSuspended(r.R.Context())}
-	b.KeepersToAsk = r.KeepersToAsk()
+	b = linkDetailData{linkSummary: r.summarizeLink(ctx, link), Settings: r.settingsFromLink(link), CreatorName: link.CreatorName, LinksSuspended: r.LinkManager.IsSuspended(r.R.Context())}
 	if title := guestui.PhotoTitle(r.Translator, b.target, link.CreatorName); title != "" {
 		b.Title, b.FileName = title, b.Title
 	}
@@ -202,18 +216,10 @@ func (r *request) loadLinkDetail() (b linkDetailData, err error) {
 		b.AlbumURL = "/albums/" + link.SpaceName
 	}
 	key, known := r.LinkManager.URLKey(link)
-	baseURLs := NewBaseURLs(r.Request, r.WorkingPublicDomain())
 	if !known || !b.IsActive {
 		return b, nil
 	}
-	b.ShareURL, b.LANOnly = cmp.Or(baseURLs.Public, baseURLs.AnyHouse, baseURLs.ThisHouse, r.BaseURL())+guestui.PathPrefix+key, baseURLs.Public == ""
-	switch {
-	case !b.LANOnly:
-	case baseURLs.AnyHouse == "":
-		b.OnlyAtHouse = b.HouseName
-	case baseURLs.ThisHouse != "":
-		b.FallbackURL = baseURLs.ThisHouse + guestui.PathPrefix + key
-	}
+	b.Address = NewAddress(r.Request, r.WorkingPublicDomain(), guestui.PathPrefix+key)
 	code, err := qr.Encode(b.ShareURL)
 	if err == nil {
 		b.QRCode = template.HTML(code.SVG())

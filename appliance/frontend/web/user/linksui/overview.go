@@ -11,7 +11,7 @@ import (
 // link targets. It is shorter than targetLookupTimeout because that tab has other content to show.
 const overviewLookupTimeout = 500 * time.Millisecond
 
-// Overview is what the Shared tab shows of a user's links, newest first.
+// Overview is what the Shared tab shows of a user's links, newest first. Calendar links come last.
 type Overview struct {
 	// PhotoRequests are the links through which guests upload, and Links are all others.
 	Links, PhotoRequests []linkSummary
@@ -31,5 +31,7 @@ func (p *Pages) Overview(q *page.Request, limit int) (o Overview, _ error) {
 			*list = append(*list, (&request{p, q}).summarizeLink(ctx, link))
 		}
 	}
+	o.Links = append(o.Links, (&request{p, q}).summarizeCalendarLinks()...)
+	o.Links = o.Links[:min(len(o.Links), limit)]
 	return o, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/feature/activity"
 	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/organizer"
 	"redhen/appliance/frontend/page"
 )
 
@@ -77,6 +78,10 @@ func newActivityRow(q *page.Request, e activity.Entry) activityRow {
 		row.TimeText, row.DateTime = q.FormatTime(e.Time), e.Time.UTC().Format(time.RFC3339)
 	}
 	switch {
+	case e.Collection.Kind == organizer.KindCalendar:
+		row.Icon = "calendar"
+	case e.Collection.Kind == organizer.KindAddressBook:
+		row.Icon = "contacts"
 	case e.Kind == album.EventHeart:
 		row.Badge = "heart"
 	case e.Kind == album.EventComment:

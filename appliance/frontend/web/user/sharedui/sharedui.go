@@ -1,6 +1,6 @@
 // Package sharedui serves the Shared tab: an overview of a user's activity, albums, shared folders,
-// links and photo requests, the list of all activity, and the settings of the daily email. Package
-// web authenticates the requests.
+// calendars, address books, links and photo requests, the list of all activity, and the settings of
+// the daily email. Package web authenticates the requests.
 package sharedui
 
 import (
@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/activity/dailymail"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/albumsui"
+	"redhen/appliance/frontend/web/user/calendarui"
 	"redhen/appliance/frontend/web/user/linksui"
 )
 
@@ -26,8 +27,9 @@ const (
 
 // Pages serves the pages of the Shared tab. It is safe for concurrent use.
 type Pages struct {
-	Activity   *activity.Service
-	AlbumPages *albumsui.Pages
+	Activity      *activity.Service
+	AlbumPages    *albumsui.Pages
+	CalendarPages *calendarui.Pages
 	// LinkPages and DailyMail are nil on a box that has lost its key.
 	LinkPages *linksui.Pages
 	DailyMail *dailymail.Mailer
@@ -51,18 +53,19 @@ func (p *Pages) HasUnread(q *page.Request) bool { return p.Activity.HasUnread(q.
 
 // overviewBody is the template data of the Shared tab's first page.
 type overviewBody struct {
-	Activity activityList
-	Albums   albumsui.Overview
-	Links    linksui.Overview
+	Activity    activityList
+	Albums      albumsui.Overview
+	Links       linksui.Overview
+	Collections []calendarui.CollectionRow
 }
 
 // IsEmpty reports whether the user has nothing to list.
 func (b overviewBody) IsEmpty() bool {
-	return len(b.Albums.Albums)+len(b.Albums.Folders)+len(b.Links.Links)+len(b.Links.PhotoRequests) == 0
+	return len(b.Albums.Albums)+len(b.Albums.Folders)+len(b.Links.Links)+len(b.Links.PhotoRequests)+len(b.Collections) == 0
 }
 
 func (p *Pages) handleOverview(q *page.Request) (err error) {
-	var b overviewBody
+	b := overviewBody{Collections: p.CalendarPages.SharedCollections(q)}
 	if b.Albums, err = p.AlbumPages.Overview(q, maxOverviewAlbums); err != nil {
 		return err
 	}

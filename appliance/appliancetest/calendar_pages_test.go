@@ -1,0 +1,57 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"html"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/web/webtest"
+)
+
+// A shared calendar is announced to its member, and its link is listed with the owner's other links.
+func TestCalendarPages_ListSharesAndLinks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		box := env.StartBox("mabel", "Mill Lane", env.Net.AddMachine())
+		box.CreateCircle("Riverside", "ada")
+		box.AddAccount("ben")
+		env.WaitUntil("sharing is available", time.Minute, func() bool { return box.Albums().CheckCanCommit() == nil })
+		ada, ben := box.LoggedInBrowser("ada"), box.LoggedInBrowser("ben")
+		find := func(page appliancetest.Response, pattern string) string {
+			t.Helper()
+			m := regexp.MustCompile(pattern).FindStringSubmatch(page.Body)
+			if m == nil {
+				t.Fatalf("%s does not match %s:\n%s", page.FinalPath, pattern, page.Body)
+			}
+			return html.UnescapeString(m[1])
+		}
+		hasDot := func() bool { return strings.Contains(ben.Get("/more").Body, `class="unread"`) }
+
+		created := ada.PostForm("/calendar/create", "id", "1", "title", "Family")
+		settings := find(created, `action="(/calendar/settings[^"]*)"`)
+		ada.PostForm(settings, "what", "people", "who", find(created, `name="who" value="([^"]*)"`))
+		env.WaitUntil("the member's Shared tab has a dot", time.Minute, hasDot)
+		webtest.AssertContains(t, ben.Get("/shared").Body, "shared the calendar “Family” with you", "Calendars and contacts", "Can view")
+		if hasDot() {
+			t.Error("the dot remains after the member has seen the entry")
+		}
+
+		linked := ada.PostForm(settings, "what", "link")
+		webtest.AssertContains(t, linked.Body, "This link only works on the Wi‑Fi", "can’t subscribe without remote access")
+		feed := find(linked, `>http://[^/]*(/[^<]*)</textarea>`)
+		webtest.AssertContains(t, box.NewBrowser().Get(feed).Body, "X-WR-CALNAME:Family")
+		webtest.AssertContains(t, ada.Get("/shared").Body, "anyone with the link", "Calendar · Never expires")
+		revoked := ada.PostForm(find(ada.Get("/links"), `action="(/calendar/[^"]*)"`))
+		webtest.AssertContains(t, revoked.Body, "Link turned off.", "Create link")
+		if box.NewBrowser().Get(feed).StatusCode == http.StatusOK {
+			t.Error("the link works after it was turned off")
+		}
+	})
+}

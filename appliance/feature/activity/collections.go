@@ -1,0 +1,44 @@
+package activity
+
+import (
+	"context"
+	"hash/crc32"
+
+	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/organizer"
+	"redhen/provision/ident"
+)
+
+// SharedCollection is a calendar or an address book that another user has shared.
+type SharedCollection struct {
+	Kind  organizer.CollectionKind
+	Title string
+}
+
+// collectionWatcher returns the watcher of the entries for the collections that are shared with a
+// user. It watches the user's own space, in which each new share stores a reference.
+func (s *Service) collectionWatcher(user ident.AccountID, ownSpace ident.ShardID) *watcher[[]Entry] {
+	load := func(ctx context.Context, _ *[]Entry) (*[]Entry, error) {
+		entries, err := s.loadCollectionEntries(ctx, user, ownSpace)
+		return &entries, err
+	}
+	return ensureWatcher(s, s.collectionWatchers, ownSpace, func() *watcher[[]Entry] { return newWatcher(load, s.spaceChanged(user, ownSpace)) })
+}
+
+func (s *Service) loadCollectionEntries(ctx context.Context, user ident.AccountID, ownSpace ident.ShardID) (entries []Entry, _ error) {
+	fs, err := s.cfg.OpenSpace(user, ownSpace)
+	if err != nil {
+		return nil, err
+	}
+	for _, kind := range []organizer.CollectionKind{organizer.KindCalendar, organizer.KindAddressBook} {
+		shared, err := s.cfg.Organizer.SharedCollections(ctx, fs, kind)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range shared {
+			g := Group{Kind: album.EventShare, EventCount: 1, key: crc32.ChecksumIEEE([]byte(c.Name)), newestEventMillis: c.SharedAt.UnixMilli(), actor: c.Owner.ID}
+			entries = append(entries, Entry{Group: g, Collection: SharedCollection{kind, c.Title}, ActorName: c.Owner.Name})
+		}
+	}
+	return entries, nil
+}

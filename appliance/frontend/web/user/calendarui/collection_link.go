@@ -1,0 +1,67 @@
+package calendarui
+
+import (
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/user/linksui"
+)
+
+// linkView is the template data for the subscription link of a calendar.
+type linkView struct {
+	Title string
+	// Address is zero if there is no link, or if this box cannot derive its secret key.
+	linksui.Address
+	Exists, IsSuspended bool
+}
+
+// linkTarget returns the target of c's subscription link. It reports false if c cannot have one.
+func (or *organizerRequest) linkTarget(c organizer.Collection) (sharelink.CalendarRef, bool) {
+	return sharelink.CalendarRef{Owner: or.UserSession.Account, Folder: c.NodeID}, or.LinkManager != nil && c.IsOwn() && c.Kind == organizer.KindCalendar
+}
+
+func (or *organizerRequest) hasLink(c organizer.Collection) bool {
+	target, ok := or.linkTarget(c)
+	if !ok {
+		return false
+	}
+	_, exists, _ := or.LinkManager.CalendarKey(target) // the settings page reports the error
+	return exists
+}
+
+// loadLink returns nil if the collection cannot have a subscription link.
+func (cr *collectionRequest) loadLink() (*linkView, error) {
+	target, ok := cr.linkTarget(cr.collection)
+	if !ok {
+		return nil, nil
+	}
+	key, exists, err := cr.LinkManager.CalendarKey(target)
+	link := &linkView{Title: cr.title(), Exists: exists, IsSuspended: exists && cr.LinkManager.IsSuspended(cr.R.Context())}
+	if key != "" {
+		link.Address = linksui.NewAddress(cr.Request, cr.WorkingPublicDomain(), sharelink.CalendarPath(key))
+	}
+	return link, err
+}
+
+func (cr *collectionRequest) createLink() error {
+	target, ok := cr.linkTarget(cr.collection)
+	if !ok {
+		return space.ErrReadOnly
+	}
+	_, err := cr.LinkManager.CreateForCalendar(cr.R.Context(), target)
+	return cr.redirectToSettings(err, page.Flash{Text: cr.Translate("links.made")})
+}
+
+func (cr *collectionRequest) revokeLink() error {
+	target, ok := cr.linkTarget(cr.collection)
+	if !ok {
+		return space.ErrReadOnly
+	}
+	everywhere, err := cr.LinkManager.RevokeForCalendar(cr.R.Context(), target)
+	done := page.Flash{Text: cr.Translate("links.ended"), Details: []string{cr.Translate("collection.link.ended")}}
+	if !everywhere {
+		done = page.Flash{IsError: true, Text: cr.Translate("links.ended.here"), Details: []string{cr.Translate("links.ended.here.text")}}
+	}
+	return cr.redirectToSettings(err, done)
+}
