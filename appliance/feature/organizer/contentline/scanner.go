@@ -52,6 +52,10 @@ func (s *lineScanner) nextRawLine() []byte {
 func (s *lineScanner) nextUnfoldedLine() string {
 	s.unreadInput = bytes.TrimLeft(s.unreadInput, " \t\r\n")
 	line := slices.Clip(s.nextRawLine())
+	// Samsung breaks a long label with soft line breaks before the colon.
+	for len(line) < 4*maxLineHeaderBytes && len(s.unreadInput) > 0 && hasSoftLineBreak(line) && bytes.Contains(line, []byte("X-CUSTOM(")) && !bytes.Contains(line, []byte(":")) {
+		line = slices.Concat(line[:bytes.LastIndexByte(line, '=')], bytes.TrimLeft(s.nextRawLine(), " "))
+	}
 	head, _ := parseLine(string(line))
 	for soft := isQuotedPrintable(head); ; {
 		ahead := lineScanner{bytes.TrimLeft(s.unreadInput, "\r\n")}
@@ -127,7 +131,24 @@ func parseLine(line string) (l Property, ok bool) {
 	if colon == len(line) || !IsValidName(name) || grouped && !IsValidName(group) {
 		return l, false
 	}
+	if params, value, ok := repairZoneParam(line[end:colon], line[colon+1:]); ok {
+		return Property{Group: group, Name: strings.ToUpper(name), RawParams: params, Value: value}, true
+	}
 	return Property{Group: group, Name: strings.ToUpper(name), RawParams: line[end:colon], Value: line[colon+1:]}, true
+}
+
+// repairZoneParam adds the missing quotes in a line such as "DTSTART;TZID=UTC+01:00:20260101T100000",
+// which has been split at the colon in the zone name. It returns false for other lines.
+func repairZoneParam(params, value string) (newParams, newValue string, ok bool) {
+	before, zone, hasZone := strings.Cut(params, ";TZID=")
+	if !hasZone || len(value) < 3 || !slices.Contains([]string{"00", "30", "45"}, value[:2]) || !strings.ContainsAny(value[2:3], ":) ") {
+		return "", "", false
+	}
+	colon := strings.LastIndexByte(value, ':')
+	if colon < 0 || strings.ContainsAny(zone, `;"`) || strings.Contains(value, `"`) {
+		return "", "", false
+	}
+	return before + `;TZID="` + zone + ":" + strings.ReplaceAll(value[:colon], `\`, "") + `"`, value[colon+1:], true
 }
 
 // IsValidName reports whether s is a valid name for a property or a parameter.

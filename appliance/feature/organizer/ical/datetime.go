@@ -1,6 +1,7 @@
 package ical
 
 import (
+	"errors"
 	"strings"
 	"time"
 
@@ -84,15 +85,20 @@ func parseDuration(text string) (l eventDuration, ok bool) {
 // maxDurationDays is the upper limit for the days of a duration.
 const maxDurationDays = 10_000 * 366
 
-// parseRecurrenceRules parses the RRULE properties of a component. It converts each UNTIL to wall-clock time
-// in the zone tz, which may be nil. The result ok is false if a rule cannot be parsed.
-func parseRecurrenceRules(p *contentline.Component, tz *timeZone) (all []rrule.Rule, ok bool) {
-	ok = true
-	lines := p.AllProperties("RRULE")
-	for _, l := range lines[:min(len(lines), maxRecurrenceRules)] {
+// parseRecurrenceRules parses RRULE or EXRULE properties. It converts each UNTIL to wall-clock time
+// in the zone tz, which may be nil. It returns a doubt for the rules that it leaves out.
+func parseRecurrenceRules(lines []contentline.Property, tz *timeZone) (all []rrule.Rule, doubts []Doubt) {
+	for i, l := range lines[:min(len(lines), maxRecurrenceRules+1)] {
+		if l.Text() == "" {
+			continue
+		}
 		r, err := rrule.Parse(l.Value)
-		if err != nil {
-			ok = ok && l.Text() == ""
+		if unsupported, ok := errors.AsType[*rrule.UnsupportedScaleError](err); ok {
+			doubts = append(doubts, Doubt{DoubtUnsupportedScale, unsupported.Scale})
+			continue
+		}
+		if err != nil || i == maxRecurrenceRules {
+			doubts = append(doubts, Doubt{DoubtUnreadableRule, l.Value})
 			continue
 		}
 		if r.UntilIsUTC && tz != nil {
@@ -100,7 +106,7 @@ func parseRecurrenceRules(p *contentline.Component, tz *timeZone) (all []rrule.R
 		}
 		all = append(all, r)
 	}
-	return all, ok
+	return all, doubts
 }
 
 // maxRecurrenceRules is the maximum number of recurrence rules (RRULE) that are read from one component. RFC

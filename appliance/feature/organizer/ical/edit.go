@@ -67,8 +67,12 @@ type Editor struct {
 	// selectedComponent is the component that describes the occurrence being edited: the one that
 	// overrides that occurrence, or else main.
 	selectedComponent *contentline.Component
-	occurrence        Occurrence
-	isRecurring       bool // the event has a recurrence rule or additional dates
+	// source supplies the details of the occurrence. It differs from selectedComponent if an earlier
+	// exception with RANGE=THISANDFUTURE applies.
+	source      *contentline.Component
+	original    *Event // the event before the change
+	occurrence  Occurrence
+	isRecurring bool // the event has a recurrence rule or additional dates
 }
 
 // NewEvent returns a VCALENDAR with one new event.
@@ -91,6 +95,7 @@ func NewEvent(uid string, f EventFields, zones *ZoneCache, opt EditOptions) *con
 // [Occurrence.ID]. If it is empty, the editor starts from the first occurrence, and every change
 // applies to the whole event.
 func NewEditor(calendar *contentline.Component, id string, zones *ZoneCache, opt EditOptions) (*Editor, error) {
+	ApplyDefaultZone(calendar, zones)
 	event, err := ParseEvent(calendar, zones)
 	if err != nil || event.ComponentName != "VEVENT" {
 		return nil, ErrNoOccurrence
@@ -111,12 +116,13 @@ func NewEditor(calendar *contentline.Component, id string, zones *ZoneCache, opt
 	if e.selectedComponent == nil && !e.selectRegularOccurrence(event, id) {
 		return nil, ErrNoOccurrence
 	}
+	e.original, e.source = event, e.eventComponents()[e.occurrence.entry.index]
 	return e, nil
 }
 
 // eventComponents returns the main component and the exceptions, in file order.
 func (e *Editor) eventComponents() []*contentline.Component {
-	return slices.DeleteFunc(slices.Clone(e.calendar.Children), func(p *contentline.Component) bool { return !IsEntry(p) })
+	return entryComponents(e.calendar)
 }
 
 // exceptions returns the components that override single occurrences.
@@ -129,7 +135,7 @@ func (e *Editor) exceptions() []*contentline.Component {
 func (e *Editor) firstOccurrence(n *eventEntry) Occurrence {
 	s := occurrenceSearch{viewerZone: &timeZone{loc: e.opt.ViewerZone}, budget: maxExpansionStepsPerEvent}
 	start := s.toInstant(n.start)
-	return s.newOccurrence(n, n.start, start, s.occurrenceEnd(n, recurrenceDate{start: n.start}, start))
+	return s.newOccurrence(n, n.start, n.originalStart(), start, s.occurrenceEnd(n, recurrenceDate{start: n.start}, start))
 }
 
 // selectRegularOccurrence selects the occurrence with the given ID among those that no separate
@@ -139,7 +145,14 @@ func (e *Editor) selectRegularOccurrence(event *Event, id string) bool {
 	if !ok || e.main == nil {
 		return false
 	}
-	start := (&occurrenceSearch{viewerZone: &timeZone{loc: e.opt.ViewerZone}}).toInstant(at)
+	s := &occurrenceSearch{viewerZone: &timeZone{loc: e.opt.ViewerZone}, budget: maxExpansionStepsPerEvent}
+	series, start := e.entryParser.parseEntry(e.main), s.toInstant(at)
+	wall := s.inSeriesZone(&series, at).wallClock
+	for _, g := range s.segments(&series, event.mainAndExceptions) {
+		if g.entry.changesFuture && !wall.Before(g.first) {
+			start = s.toInstant(dateTime{wallClock: wall.Add(g.shift()), tz: g.newStart.tz})
+		}
+	}
 	all, _ := event.Occurrences(start, start.Add(time.Second), e.opt.ViewerZone, maxExpansionStepsPerEvent/100)
 	i := slices.IndexFunc(all, func(o Occurrence) bool { return o.ID == id })
 	if i >= 0 {
@@ -157,7 +170,7 @@ func (e *Editor) CanEditRecurrence() bool { return e.isRecurring || e.selectedCo
 
 // EventFields returns the values of the occurrence.
 func (e *Editor) EventFields() EventFields {
-	f := readDetails(e.selectedComponent)
+	f := readDetails(e.source)
 	f.Start, f.End, f.IsAllDay = e.occurrence.Start, e.occurrence.End, e.occurrence.AllDay
 	if e.isRecurring {
 		f.Repeat = e.readRepeat()
@@ -181,6 +194,8 @@ func (e *Editor) Update(f EventFields, scope EditScope) error {
 			e.keepOnlySelectedOccurrence()
 		case e.isRecurring && e.selectedComponent == e.main:
 			e.selectedComponent = e.addException()
+		default:
+			e.detachFromFuture()
 		}
 		setDetails(e.selectedComponent, old, f)
 		startsRepeating := !e.isRecurring && f.Repeat != RepeatNever
@@ -194,9 +209,9 @@ func (e *Editor) Update(f EventFields, scope EditScope) error {
 	})
 }
 
-// copyOccurrence returns a copy of the main component that describes only the occurrence.
+// copyOccurrence returns a copy of the source component that describes only the occurrence.
 func (e *Editor) copyOccurrence() *contentline.Component {
-	p := e.main.Clone()
+	p := e.source.Clone()
 	p.RemoveProperties("RRULE", "RDATE", "EXRULE", "EXDATE")
 	e.setTimes(p, e.EventFields())
 	return p
@@ -237,6 +252,7 @@ func (e *Editor) DeletesWholeEvent(scope EditScope) bool {
 // DeleteOccurrence excludes the occurrence from its series and removes its exception, if any.
 func (e *Editor) DeleteOccurrence() {
 	sequence := e.nextSequence()
+	e.detachFromFuture()
 	if e.selectedComponent != e.main {
 		e.removeEntry(e.selectedComponent)
 	}

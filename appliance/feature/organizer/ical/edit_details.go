@@ -21,7 +21,7 @@ type Reminder struct {
 // readDetails returns the text and the reminder of a component.
 func readDetails(p *contentline.Component) EventFields {
 	_, reminder := findReminder(p)
-	return EventFields{EventText: EventText{p.FirstProperty("SUMMARY").Text(), p.FirstProperty("LOCATION").Text(), p.FirstProperty("DESCRIPTION").Text()}, Reminder: reminder}
+	return EventFields{EventText: EventText{p.FirstProperty("SUMMARY").Text(), p.FirstProperty("LOCATION").Text(), plainNotes(p)}, Reminder: reminder}
 }
 
 // setDetails writes to p the text and the reminder of f where they differ from old, the values

@@ -99,7 +99,11 @@ func (e *Editor) restartSeries(f EventFields) {
 	e.setTimesAt(e.main, format, start, f.length())
 	setRepeat(e.main, f.Repeat)
 	rule, err := rrule.Parse(e.main.FirstProperty("RRULE").Value)
+	if e.occurrence.entry.changesFuture {
+		setDetails(e.main, readDetails(e.main), f)
+	}
 	for _, p := range e.exceptions() {
+		p.ReplaceProperty(p.FirstProperty("RECURRENCE-ID").WithoutParams("RANGE")) // it would shift the new series
 		at := old.wallClockOf(*e.entryParser.parseTimeProperty(p.FirstProperty("RECURRENCE-ID")))
 		if err == nil && !at.Equal(start) && len(slices.Collect(rule.Between(start, at, at, newZoneConversionBudget()))) == 0 {
 			e.removeEntry(p)

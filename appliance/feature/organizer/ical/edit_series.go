@@ -32,7 +32,7 @@ func (e *Editor) updateSeries(old, f EventFields) error {
 func (e *Editor) setSeriesDetails(old, f EventFields) {
 	series := readDetails(e.main)
 	for _, p := range e.eventComponents() {
-		own, force := readDetails(p), p == e.selectedComponent
+		own, force := readDetails(p), p == e.source
 		next := own
 		applySeriesChange(&next.Title, series.Title, old.Title, f.Title, force)
 		applySeriesChange(&next.Location, series.Location, old.Location, f.Location, force)
@@ -137,6 +137,9 @@ func (e *Editor) moveSeries(old, f EventFields) error {
 		slot := m.oldStart.wallClockOf(*n.recurrenceID)
 		if p == e.selectedComponent {
 			e.setTimes(p, f)
+		} else if p == e.source { // the selected occurrence follows this exception at a fixed distance
+			distance := m.apply(m.oldStart.wallClockOf(e.occurrence.originalStart)).Sub(m.apply(slot))
+			e.setTimesAt(p, m.newFormat, m.newFormat.wallClock(f.Start).Add(-distance), f.length())
 		} else if n.start.isDateOnly == m.oldStart.allDay && m.oldStart.wallClockOf(n.start).Equal(slot) && e.lengthOf(&n) == length {
 			e.setTimesAt(p, m.newFormat, m.apply(slot), f.length())
 		}

@@ -2,13 +2,14 @@
 // creates and edits events, and splits the export of an entire calendar into one file per event
 // (RFC 4791 §4.1).
 //
-// EXRULE is not supported. RANGE=THISANDFUTURE is not supported either: such an exception changes
-// only the single occurrence that it names.
+// What the package cannot interpret is reported as a [Doubt].
 package ical
 
 import (
 	"errors"
+	"slices"
 	"strings"
+	"time"
 
 	"redhen/appliance/feature/organizer/contentline"
 	"redhen/appliance/feature/organizer/rrule"
@@ -33,6 +34,8 @@ type Event struct {
 	ComponentName string
 	// MemorySize is the approximate memory use of the event in bytes.
 	MemorySize int
+	// Doubts lists what could not be interpreted, with at most one element for each cause.
+	Doubts []Doubt
 
 	mainAndExceptions []eventEntry
 }
@@ -45,6 +48,9 @@ type EventText struct{ Title, Location, Notes string }
 // single occurrence of a recurring event.
 type eventEntry struct {
 	EventText
+	index             int        // the position among the entries of the file
+	todo              *todoTimes // nil unless the entry is a to-do
+	changesFuture     bool       // the RECURRENCE-ID has RANGE=THISANDFUTURE
 	cancelled         bool
 	hasStart          bool // whether the start time could be parsed
 	hasInvalidRule    bool // a recurrence rule could not be parsed
@@ -52,6 +58,7 @@ type eventEntry struct {
 	end, recurrenceID *dateTime // recurrenceID is the occurrence that an exception replaces
 	duration          eventDuration
 	recurrenceRules   []rrule.Rule
+	exclusionRules    []rrule.Rule
 	extraDates        []recurrenceDate
 	excludedDates     []dateTime
 }
@@ -74,10 +81,27 @@ func IsEntry(p *contentline.Component) bool {
 	return p.Name == "VEVENT" || p.Name == "VTODO" || p.Name == "VJOURNAL"
 }
 
+// entryComponents returns the events, to-dos and journal entries of a calendar in a new slice.
+func entryComponents(calendar *contentline.Component) []*contentline.Component {
+	return slices.DeleteFunc(slices.Clone(calendar.Children), func(p *contentline.Component) bool { return !IsEntry(p) })
+}
+
+// originalStart returns the start of the entry before any exception moved it.
+func (e *eventEntry) originalStart() dateTime {
+	if e.recurrenceID != nil {
+		return *e.recurrenceID
+	}
+	return e.start
+}
+
 // ParseEvent returns the single event in a VCALENDAR. Times that cannot be parsed are not an error.
 // Such an event has no occurrences.
 func ParseEvent(calendar *contentline.Component, zones *ZoneCache) (*Event, error) {
 	r := newEntryParser(calendar, zones)
+	if calendar.FirstProperty("X-WR-TIMEZONE").Value != "" {
+		calendar = calendar.Clone()
+		r.applyDefaultZone(calendar)
+	}
 	e := &Event{}
 	for _, p := range calendar.Children {
 		if !IsEntry(p) {
@@ -91,13 +115,15 @@ func ParseEvent(calendar *contentline.Component, zones *ZoneCache) (*Event, erro
 			return nil, ErrNotSingleEvent
 		}
 		n := r.parseEntry(p)
+		n.index = len(e.mainAndExceptions)
 		e.mainAndExceptions = append(e.mainAndExceptions, n)
-		e.MemorySize += 400 + len(n.Title) + len(n.Location) + len(n.Notes) + 400*len(n.recurrenceRules) + 100*(len(n.extraDates)+len(n.excludedDates))
+		e.MemorySize += 400 + len(n.Title) + len(n.Location) + len(n.Notes) + 400*(len(n.recurrenceRules)+len(n.exclusionRules)) + 100*(len(n.extraDates)+len(n.excludedDates))
 	}
 	if len(e.mainAndExceptions) == 0 {
 		return nil, ErrNotSingleEvent
 	}
-	e.MemorySize += len(e.UID) + r.zoneMemorySize
+	e.Doubts = r.doubts
+	e.MemorySize += len(e.UID) + r.zoneMemorySize + 2*maxDoubtDetailBytes*len(e.Doubts)
 	return e, nil
 }
 
@@ -107,6 +133,7 @@ type entryParser struct {
 	// embeddedZones holds the calendar's VTIMEZONE components, keyed by TZID.
 	embeddedZones  map[string]*contentline.Component
 	resolvedZones  map[string]*timeZone
+	doubts         []Doubt
 	zoneMemorySize int // approximate bytes used by the zones built from VTIMEZONE components
 }
 
@@ -126,24 +153,44 @@ func zonesByTZID(calendar *contentline.Component) map[string]*contentline.Compon
 }
 
 // resolveZone returns the time zone that the TZID parameter of a property names, or nil if there is
-// none that can be resolved. A well-known zone name takes precedence over the file's own VTIMEZONE
-// rules, because those miss any change to the zone since the file was written.
+// none that can be resolved. It records a doubt if the value depends on an uncertain zone.
 func (ep *entryParser) resolveZone(l contentline.Property) *timeZone {
 	id := l.ParamValue("TZID")
-	z, ok := ep.resolvedZones[id]
-	if ok {
-		return z
+	z := ep.resolveZoneID(id)
+	if id != "" && (z == nil || z.isUncertain) && strings.ContainsAny(l.Value, "Tt") && !strings.ContainsAny(l.Value, "Zz") {
+		ep.addDoubt(DoubtUnknownZone, id)
 	}
-	if loc := ep.zones.Lookup(id); loc != nil {
-		z = &timeZone{loc: loc}
-	} else if p := ep.embeddedZones[id]; p != nil {
+	return z
+}
+
+func (ep *entryParser) resolveZoneID(id string) *timeZone {
+	z, ok := ep.resolvedZones[id]
+	if !ok {
+		z = ep.loadZone(id)
+		ep.resolvedZones[id] = z
+	}
+	return z
+}
+
+// loadZone returns the zone for a TZID, or nil. The name of a region takes precedence over the
+// file's own VTIMEZONE rules, because those miss any change to the zone since the file was written.
+// For all other names, the file's rules take precedence.
+func (ep *entryParser) loadZone(id string) *timeZone {
+	loc := ep.zones.Lookup(id)
+	if p := ep.embeddedZones[id]; p != nil && (loc == nil || !isRegionName(id)) {
 		if observances := parseObservances(p); len(observances) > 0 {
-			z = &timeZone{observances: observances}
 			ep.zoneMemorySize += 4 * len(p.Bytes())
+			return &timeZone{observances: observances}
 		}
 	}
-	ep.resolvedZones[id] = z
-	return z
+	if loc != nil {
+		// The IANA zones EST and MST have no daylight saving time, but most writers mean it.
+		return &timeZone{loc: loc, isUncertain: id == "EST" || id == "MST"}
+	}
+	if offset, _, ok := cutZoneOffset(id); ok {
+		return &timeZone{loc: time.FixedZone("", offset), isUncertain: true}
+	}
+	return nil
 }
 
 // parseTimeProperty returns the date or time in a property, or nil if it has none.
@@ -151,15 +198,22 @@ func (ep *entryParser) parseTimeProperty(l contentline.Property) *dateTime {
 	if s, ok := parseDateTime(l.Value, ep.resolveZone(l)); ok {
 		return &s
 	}
+	if l.Value != "" {
+		ep.addDoubt(DoubtInvalidDate, l.Value)
+	}
 	return nil
 }
 
 func (ep *entryParser) parseEntry(p *contentline.Component) eventEntry {
 	e := eventEntry{
-		EventText:    EventText{truncatedText(p.FirstProperty("SUMMARY"), maxTitleBytes), truncatedText(p.FirstProperty("LOCATION"), maxTitleBytes), truncatedText(p.FirstProperty("DESCRIPTION"), maxNotesBytes)},
+		EventText:    EventText{truncatedText(p.FirstProperty("SUMMARY"), maxTitleBytes), truncatedText(p.FirstProperty("LOCATION"), maxTitleBytes), truncate(plainNotes(p), maxNotesBytes)},
 		cancelled:    strings.EqualFold(p.FirstProperty("STATUS").Text(), "CANCELLED"),
 		recurrenceID: ep.parseTimeProperty(p.FirstProperty("RECURRENCE-ID")),
 		end:          ep.parseTimeProperty(p.FirstProperty("DTEND")),
+	}
+	e.changesFuture = e.recurrenceID != nil && strings.EqualFold(p.FirstProperty("RECURRENCE-ID").ParamValue("RANGE"), "THISANDFUTURE")
+	if p.Name == "VTODO" {
+		e.todo = parseTodoTimes(p)
 	}
 	start := ep.parseTimeProperty(p.FirstProperty("DTSTART"))
 	if due := ep.parseTimeProperty(p.FirstProperty("DUE")); due != nil {
@@ -185,15 +239,21 @@ func (ep *entryParser) parseEntry(p *contentline.Component) eventEntry {
 // parseRecurrence reads the recurrence rules, the additional dates and the excluded dates of an
 // entry.
 func (ep *entryParser) parseRecurrence(p *contentline.Component, e *eventEntry) {
-	rules, ok := parseRecurrenceRules(p, e.start.tz)
-	e.recurrenceRules, e.hasInvalidRule = rules, !ok
+	rules, doubts := parseRecurrenceRules(p.AllProperties("RRULE"), e.start.tz)
+	exclusions, exclusionDoubts := parseRecurrenceRules(p.AllProperties("EXRULE"), e.start.tz)
+	e.recurrenceRules, e.exclusionRules, e.hasInvalidRule = rules, exclusions, len(doubts) > 0
+	for _, d := range append(doubts, exclusionDoubts...) {
+		ep.addDoubt(d.Cause, d.Detail)
+	}
 	for _, l := range append(p.AllProperties("RDATE"), p.AllProperties("EXDATE")...) {
 		tz := ep.resolveZone(l)
 		for text := range strings.SplitSeq(l.Value, ",") {
 			text, until, _ := strings.Cut(text, "/")
 			start, ok := parseDateTime(text, tz)
 			switch {
+			case strings.TrimSpace(text) == "":
 			case !ok || len(e.extraDates)+len(e.excludedDates) >= maxExpansionStepsPerEvent/10:
+				ep.addDoubt(DoubtInvalidDate, text)
 			case l.Name == "EXDATE":
 				e.excludedDates = append(e.excludedDates, start)
 			default:
@@ -214,7 +274,10 @@ func newRecurrenceDate(start dateTime, until string) recurrenceDate {
 }
 
 func truncatedText(l contentline.Property, maxBytes int) string {
-	text := l.Text()
+	return truncate(l.Text(), maxBytes)
+}
+
+func truncate(text string, maxBytes int) string {
 	if len(text) <= maxBytes {
 		return text
 	}

@@ -3,7 +3,6 @@ package ical
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"redhen/appliance/feature/organizer/contentline"
@@ -70,7 +69,7 @@ func (j *Joiner) addZone(zone *contentline.Component) string {
 		return name
 	}
 	name := id
-	if loc := j.zones.Lookup(id); j.taken[id] && loc != nil && strings.ContainsAny(id, "/ ") {
+	if loc := j.zones.Lookup(id); j.taken[id] && loc != nil && isRegionName(id) {
 		j.useDatabaseRules(id, loc)
 	} else {
 		for n := 2; j.taken[name]; n++ {

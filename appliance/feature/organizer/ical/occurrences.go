@@ -24,7 +24,8 @@ type Occurrence struct {
 	// exception has moved it. It is empty if the event does not recur.
 	ID string
 
-	originalStart dateTime // the start that the recurrence rule gives the occurrence
+	originalStart dateTime    // the start that the recurrence rule gives the occurrence
+	entry         *eventEntry // the entry that supplies the details
 }
 
 // HasStart reports whether the event has a start time. A to-do does not need one.
@@ -53,19 +54,25 @@ const (
 
 // Occurrences is like [Event.Occurrences], but charges the work to the budget.
 func (b *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Location, limit int) (times []Occurrence, complete bool) {
-	granted := max(minExpansionStepsPerEvent, min(maxExpansionStepsPerEvent, maxTotalExpansionSteps-b.stepsSpent))
-	s := occurrenceSearch{rangeStart: from, rangeEnd: to, viewerZone: &timeZone{loc: loc}, maxOccurrences: limit, budget: rrule.Budget(granted)}
-	defer func() { b.stepsSpent += granted - max(int(s.budget), 0) }()
+	s, charge := b.newSearch(from, to, loc, limit)
+	defer charge()
 	for i := range e.mainAndExceptions {
 		switch n := &e.mainAndExceptions[i]; {
 		case !n.hasStart:
 		case n.recurrenceID != nil || len(n.recurrenceRules)+len(n.extraDates)+len(n.excludedDates) == 0 && len(e.mainAndExceptions) == 1:
-			s.addIfInRange(n, recurrenceDate{start: n.start}, nil)
+			s.addIfInRange(n, recurrenceDate{start: n.start}, n.originalStart(), nil)
 		default:
 			s.expandRecurrence(n, e.mainAndExceptions)
 		}
 	}
 	return s.found, !s.limitReached && !s.budget.IsExhausted()
+}
+
+// newSearch starts the search for one event. The caller calls charge when the search has ended.
+func (b *ExpansionBudget) newSearch(from, to time.Time, loc *time.Location, limit int) (s *occurrenceSearch, charge func()) {
+	granted := max(minExpansionStepsPerEvent, min(maxExpansionStepsPerEvent, maxTotalExpansionSteps-b.stepsSpent))
+	s = &occurrenceSearch{rangeStart: from, rangeEnd: to, viewerZone: &timeZone{loc: loc}, maxOccurrences: limit, budget: rrule.Budget(granted)}
+	return s, func() { b.stepsSpent += granted - max(int(s.budget), 0) }
 }
 
 // occurrenceSearch collects the occurrences of one event.
@@ -98,25 +105,50 @@ func (s *occurrenceSearch) startWindow(n *eventEntry) (first, last time.Time) {
 // expandRecurrence adds to s.found the occurrences of the recurring entry n, except those that an
 // exception (an element of entries with a RECURRENCE-ID) replaces.
 func (s *occurrenceSearch) expandRecurrence(n *eventEntry, entries []eventEntry) {
-	if !s.budget.Spend(len(entries) + len(n.excludedDates)) {
-		return
+	for i, g := range s.segments(n, entries) {
+		if s.limitReached || !s.budget.Spend(len(entries)+len(n.excludedDates)+min(i, 1)*len(n.extraDates)) {
+			return
+		}
+		s.expandSegment(n, g, entries)
 	}
-	first, last := s.startWindow(n)
-	excluded := s.collectExclusions(n, entries, first.Add(-2*maxZoneOffset))
-	s.addIfInRange(n, recurrenceDate{start: n.start}, excluded)
+}
+
+func (s *occurrenceSearch) expandSegment(n *eventEntry, g seriesSegment, entries []eventEntry) {
+	first, last := s.startWindow(g.entry)
+	if first = first.Add(-g.shift()); first.Before(g.first) {
+		first = g.first
+	}
+	if last = last.Add(-g.shift()); last.After(g.last) {
+		last = g.last
+	}
+	excluded := s.collectExclusions(n, entries, first.Add(-2*maxZoneOffset), last.Add(maxZoneOffset))
+	s.addFromSegment(n, g, recurrenceDate{start: n.start}, excluded)
 	for _, x := range n.extraDates {
 		if x.start.isDateOnly && !n.start.isDateOnly { // a date without a time uses the event's time of day
 			x.start = dateTime{wallClock: x.start.wallClock.Add(n.start.wallClock.Sub(midnight(n.start.wallClock))), tz: n.start.tz}
 		}
-		s.addIfInRange(n, x, excluded)
+		if !x.start.isDateOnly {
+			x.start.tz = cmp.Or(x.start.tz, n.start.tz)
+		}
+		s.addFromSegment(n, g, x, excluded)
 	}
 	for _, r := range n.recurrenceRules {
 		for wall := range r.Between(n.start.wallClock, first, last, &s.budget) {
-			if s.addIfInRange(n, recurrenceDate{start: dateTime{wall, n.start.tz, n.start.isDateOnly}}, excluded); s.limitReached {
+			if s.isExcludedByRule(n, wall) {
+				continue
+			}
+			if s.addFromSegment(n, g, recurrenceDate{start: dateTime{wall, n.start.tz, n.start.isDateOnly}}, excluded); s.limitReached {
 				return
 			}
 		}
 	}
+}
+
+// isExcludedByRule reports whether an EXRULE (RFC 2445 §4.8.5.2) of n matches a wall-clock time.
+func (s *occurrenceSearch) isExcludedByRule(n *eventEntry, wall time.Time) bool {
+	return slices.ContainsFunc(n.exclusionRules, func(r rrule.Rule) bool {
+		return len(slices.Collect(r.Between(n.start.wallClock, wall, wall, &s.budget))) > 0
+	})
 }
 
 // excludedOccurrenceTime is a time at which no occurrence of a recurring event may be recorded, because that
@@ -130,8 +162,8 @@ type excludedOccurrenceTime struct {
 func midnight(wall time.Time) time.Time { return wall.Truncate(day) }
 
 // collectExclusions returns the times at which the recurring entry n has no regular occurrence: its
-// EXDATE values and the RECURRENCE-ID values of entries. It may omit times before first.
-func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry, first time.Time) map[excludedOccurrenceTime]bool {
+// EXDATE values and the RECURRENCE-ID values of entries. It may omit times outside [first, last].
+func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry, first, last time.Time) map[excludedOccurrenceTime]bool {
 	all := slices.Clip(n.excludedDates)
 	for _, other := range entries {
 		if other.recurrenceID != nil {
@@ -141,7 +173,7 @@ func (s *occurrenceSearch) collectExclusions(n *eventEntry, entries []eventEntry
 	excluded := map[excludedOccurrenceTime]bool{}
 	for _, t := range all {
 		switch {
-		case t.wallClock.Before(first) && len(n.extraDates) == 0 || t.wallClock.After(s.rangeEnd.Add(2*maxZoneOffset)):
+		case t.wallClock.Before(first) && len(n.extraDates) == 0 || t.wallClock.After(last):
 		case t.isDateOnly || n.start.isDateOnly:
 			excluded[excludedOccurrenceTime{intendedDay(t).Unix(), true}] = true
 		default:
@@ -161,34 +193,34 @@ func intendedDay(t dateTime) time.Time {
 	return midnight(t.wallClock)
 }
 
-// addIfInRange records the occurrence x of the entry n if it overlaps the searched range and is not
-// in excluded. It then adds the start time to excluded, so that the occurrence is not recorded
-// twice.
-func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, excluded map[excludedOccurrenceTime]bool) {
+// addIfInRange records the occurrence x of the entry n if it overlaps the searched range and its
+// original start is not in excluded. It then adds that start to excluded, so that the occurrence is
+// not recorded twice.
+func (s *occurrenceSearch) addIfInRange(n *eventEntry, x recurrenceDate, original dateTime, excluded map[excludedOccurrenceTime]bool) {
 	if first, last := s.startWindow(n); x.start.wallClock.After(last) || x.start.wallClock.Before(first) && x.end == nil && x.duration == nil {
 		return
 	}
 	start := s.toInstant(x.start)
 	end := s.occurrenceEnd(n, x, start)
-	if !start.Before(s.rangeEnd) || !end.After(s.rangeStart) && start.Before(s.rangeStart) || s.budget.IsExhausted() ||
-		excluded[excludedOccurrenceTime{midnight(x.start.wallClock).Unix(), true}] || excluded[excludedOccurrenceTime{unixTime: start.Unix()}] {
+	slot := excludedOccurrenceTime{unixTime: start.Unix()}
+	if original != x.start {
+		slot.unixTime = s.toInstant(original).Unix()
+	}
+	if !s.overlaps(n, start, end) || s.budget.IsExhausted() || excluded[slot] || excluded[excludedOccurrenceTime{midnight(original.wallClock).Unix(), true}] {
 		return
 	}
 	if excluded != nil {
-		excluded[excludedOccurrenceTime{unixTime: start.Unix()}] = true
+		excluded[slot] = true
 	}
 	if s.limitReached = len(s.found) >= s.maxOccurrences; !s.limitReached {
-		s.found = append(s.found, s.newOccurrence(n, x.start, start, end))
+		s.found = append(s.found, s.newOccurrence(n, x.start, original, start, end))
 	}
 }
 
 // newOccurrence returns the occurrence of the entry n that is scheduled at the given time and lasts
 // from start to end.
-func (s *occurrenceSearch) newOccurrence(n *eventEntry, at dateTime, start, end time.Time) Occurrence {
-	o := Occurrence{EventText: n.EventText, Start: start.In(s.viewerZone.loc), End: end.In(s.viewerZone.loc), AllDay: at.isDateOnly, Cancelled: n.cancelled, originalStart: at}
-	if n.recurrenceID != nil {
-		o.originalStart = *n.recurrenceID
-	}
+func (s *occurrenceSearch) newOccurrence(n *eventEntry, at, original dateTime, start, end time.Time) Occurrence {
+	o := Occurrence{EventText: n.EventText, Start: start.In(s.viewerZone.loc), End: end.In(s.viewerZone.loc), AllDay: at.isDateOnly, Cancelled: n.cancelled, originalStart: original, entry: n}
 	if n.recurrenceID != nil || n.recurs() {
 		o.ID = o.originalStart.occurrenceID()
 	}

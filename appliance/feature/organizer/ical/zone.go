@@ -1,7 +1,6 @@
 package ical
 
 import (
-	_ "embed"
 	"strings"
 	"sync"
 	"time"
@@ -10,8 +9,8 @@ import (
 	"redhen/appliance/feature/organizer/rrule"
 )
 
-//go:embed windows.txt
-var windowsZones string
+// maxZoneNameBytes is the length of the longest TZID that is looked up.
+const maxZoneNameBytes = 200
 
 // maxCachedZones limits the size of the cache. It exceeds the number of IANA zone names.
 const maxCachedZones = 1000
@@ -24,12 +23,13 @@ type ZoneCache struct {
 }
 
 // Lookup returns the time zone for a TZID, or nil if it is unknown. It accepts Windows names and
-// IANA names, also after a path prefix as in "/mozilla.org/20050126_1/Europe/Berlin".
+// IANA names, also after a path prefix as in "/mozilla.org/20050126_1/Europe/Berlin". It also accepts
+// offsets such as "GMT-0500" and Outlook's display names such as "(UTC+01:00) Amsterdam, Berlin".
 func (z *ZoneCache) Lookup(id string) *time.Location {
 	z.mu.Lock()
 	defer z.mu.Unlock()
 	loc, ok := z.byName[id]
-	if ok || len(id) > 200 {
+	if ok || len(id) > maxZoneNameBytes {
 		return loc
 	}
 	if z.byName == nil || len(z.byName) >= maxCachedZones {
@@ -40,24 +40,11 @@ func (z *ZoneCache) Lookup(id string) *time.Location {
 	return loc
 }
 
-func loadLocation(id string) *time.Location {
-	if _, rest, ok := strings.Cut(windowsZones, "\n"+id+"="); ok {
-		id, _, _ = strings.Cut(rest, "\n")
-	}
-	names := strings.Split(id, "/")
-	for n := min(len(names), 3); n >= min(len(names), 2); n-- {
-		name := strings.Join(names[len(names)-n:], "/")
-		if loc, err := time.LoadLocation(strings.Clone(name)); err == nil && name != "" && name != "Local" {
-			return loc
-		}
-	}
-	return nil
-}
-
 // timeZone is either a zone that is known by name or a set of rules from the file's VTIMEZONE.
 type timeZone struct {
 	loc         *time.Location
 	observances []observance
+	isUncertain bool // the name gives an offset, but leaves daylight saving time open
 }
 
 // observance is a STANDARD or DAYLIGHT component of a VTIMEZONE.
@@ -131,7 +118,7 @@ func parseObservances(p *contentline.Component) (all []observance) {
 			continue
 		}
 		s := observance{offsetFrom: from, offsetTo: to, start: start.wallClock}
-		s.rules, _ = parseRecurrenceRules(child, &timeZone{loc: time.FixedZone("", int(from.Seconds()))})
+		s.rules, _ = parseRecurrenceRules(child.AllProperties("RRULE"), &timeZone{loc: time.FixedZone("", int(from.Seconds()))})
 		for _, l := range child.AllProperties("RDATE") {
 			for text := range strings.SplitSeq(l.Value, ",") {
 				if d, ok := parseDateTime(text, nil); ok {

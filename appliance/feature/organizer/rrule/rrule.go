@@ -18,6 +18,15 @@ import (
 // ErrInvalidRule means that a text is not a valid recurrence rule.
 var ErrInvalidRule = errors.New("rrule: invalid recurrence rule")
 
+// UnsupportedScaleError means that a rule cannot be computed in its calendar system (RFC 7529).
+type UnsupportedScaleError struct {
+	// Scale is the RSCALE value in upper case.
+	Scale string
+}
+
+// Error names the calendar system.
+func (e *UnsupportedScaleError) Error() string { return "rrule: unsupported RSCALE " + e.Scale }
+
 type frequency int
 
 const (
@@ -54,19 +63,17 @@ type nthWeekday struct {
 }
 
 // Parse parses an RRULE value and ignores unknown parts. Non-Gregorian calendars (RFC 7529) are not
-// supported: for such a rule, Parse returns one that has only the first occurrence.
+// supported: for such a rule, Parse returns an [UnsupportedScaleError].
 func Parse(text string) (Rule, error) {
 	r := Rule{interval: 1, weekStart: time.Monday}
-	nonGregorian := false
 	for part := range strings.SplitSeq(strings.ToUpper(strings.NewReplacer(" ", "", `\`, "").Replace(text)), ";") {
 		name, value, _ := strings.Cut(part, "=")
-		nonGregorian = nonGregorian || name == "RSCALE" && value != "GREGORIAN"
-		if value != "" && !nonGregorian && !r.parsePart(name, value) {
+		if name == "RSCALE" && value != "GREGORIAN" {
+			return Rule{}, &UnsupportedScaleError{value}
+		}
+		if value != "" && !r.parsePart(name, value) {
 			return Rule{}, ErrInvalidRule
 		}
-	}
-	if nonGregorian {
-		return Rule{freq: daily, interval: 1, count: 1}, nil
 	}
 	if r.freq == 0 {
 		return Rule{}, ErrInvalidRule

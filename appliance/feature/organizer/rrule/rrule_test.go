@@ -40,7 +40,6 @@ func TestBetween_RFCExamples(t *testing.T) {
 		{"19600229T0000", "freq=yearly;", years, "19640229 19680229"},
 		{"19690102T2200", "FREQ=HOURLY;INTERVAL=5;BYDAY=SA", hours, "04T0400 04T0900 04T1400 04T1900 11T0100"},
 		{"20260131T0900", "FREQ=MONTHLY;X-NAME=1", days, "0331 0531"},
-		{"20260131T0900", "RSCALE=CHINESE;FREQ=YEARLY;BYMONTH=5L", days, "."},
 	} {
 		r, err := Parse(c.rule)
 		start, want := mustParseTime(c.start), strings.Fields(c.want)

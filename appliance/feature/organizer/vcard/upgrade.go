@@ -19,9 +19,7 @@ func Normalize(p *contentline.Component) {
 	version := contentline.Property{Name: "VERSION", Value: p.FirstProperty("VERSION").Text()}
 	if IsLegacyVersion(p) {
 		version.Value = "3.0"
-		for i, l := range p.Props {
-			p.Props[i] = upgradeProperty(l)
-		}
+		p.Props = upgradeProperties(p)
 	}
 	p.Children = nil // drops the nested card of an AGENT
 	p.Props = slices.Insert(slices.DeleteFunc(p.Props, func(l contentline.Property) bool { return l.Name == "VERSION" }), 0, version)
@@ -33,11 +31,26 @@ func Normalize(p *contentline.Component) {
 	}
 }
 
+// upgradeProperties converts the properties of a vCard 2.1 to vCard 3.0.
+func upgradeProperties(card *contentline.Component) []contentline.Property {
+	list := newPropertyList(card)
+	for _, l := range card.Props {
+		if l.Name == "X-ANDROID-CUSTOM" {
+			list.add(convertAndroidCustom(upgradeProperty(l)))
+		} else {
+			list.add(upgradeProperty(l), androidLabel(l))
+		}
+	}
+	return list.props
+}
+
 // upgradeProperty converts a vCard 2.1 property to vCard 3.0.
 func upgradeProperty(l contentline.Property) contentline.Property {
 	switch {
 	case contentline.IsBase64(l):
 		l.Value = strings.Join(strings.Fields(l.Value), "")
+	case l.Name == "BDAY" && strings.HasPrefix(l.Value, "--"):
+		l = dateToVersion3(l)
 	case l.Name == "GEO":
 		l.Value = strings.Replace(l.Value, ",", ";", 1)
 	case slices.Contains([]string{"N", "ADR", "ORG"}, l.Name):
@@ -68,6 +81,8 @@ func upgradeParam(p contentline.Param) (contentline.Param, bool) {
 		return p, false
 	case (p.Name == "" || p.Name == "VALUE") && value == "URL":
 		return contentline.Param{Name: "VALUE", Value: "uri"}, true
+	case p.Name == "TYPE" && strings.HasPrefix(value, "X-CUSTOM("):
+		return p, false
 	case p.Name == "":
 		return contentline.Param{Name: "TYPE", Value: strings.TrimSpace(p.Value)}, !strings.ContainsAny(value, `"()`)
 	}

@@ -1,6 +1,6 @@
 // Package vcard interprets vCard data. It extracts the fields of a contact that are displayed to
 // users, and converts cards from old phones (vCard 2.1) to the version that current clients accept
-// (3.0, RFC 2426).
+// (3.0, RFC 2426). It also converts between 3.0 and 4.0 (RFC 6350).
 package vcard
 
 import (
@@ -36,6 +36,8 @@ type ContactMethod struct {
 	// label and is not displayed itself.
 	Kind  string
 	Value string
+	// Label is a custom label, which is displayed instead of Kind. It may be empty.
+	Label string
 }
 
 // Birthday is a date of birth. Year is 0 if it is unknown.
@@ -49,7 +51,7 @@ type Birthday struct {
 func ParseCard(p *contentline.Component) Card {
 	c := Card{
 		Organisation: joinNonEmpty(", ", p.FirstProperty("ORG").SplitValue(0)...),
-		Phones:       contactMethods(p, "TEL", func(l contentline.Property) string { return strings.TrimPrefix(l.Text(), "tel:") }),
+		Phones:       contactMethods(p, "TEL", func(l contentline.Property) string { return trimScheme(l.Text(), "tel:") }),
 		Emails:       contactMethods(p, "EMAIL", contentline.Property.Text),
 		Addresses:    contactMethods(p, "ADR", formatAddress),
 		Birthday:     parseBirthday(p.FirstProperty("BDAY")),
@@ -67,7 +69,7 @@ func ParseCard(p *contentline.Component) Card {
 func (c Card) MemorySize() int {
 	n := 200 + len(c.Name) + len(c.Organisation)
 	for _, d := range slices.Concat(c.Phones, c.Emails, c.Addresses) {
-		n += 50 + len(d.Value)
+		n += 66 + len(d.Value) + len(d.Label)
 	}
 	return n
 }
@@ -77,12 +79,32 @@ func joinNonEmpty(sep string, texts ...string) string {
 }
 
 func contactMethods(p *contentline.Component, name string, text func(contentline.Property) string) (all []ContactMethod) {
+	labels := groupLabels(p)
 	for _, l := range p.AllProperties(name) {
 		if value := text(l); value != "" {
-			all = append(all, ContactMethod{contactMethodKind(l), value})
+			all = append(all, newContactMethod(l, value, cmp.Or(labels[strings.ToLower(l.Group)], androidLabel(l))))
 		}
 	}
 	return all
+}
+
+// maxLabelBytes limits the length of a displayed label.
+const maxLabelBytes = 100
+
+// newContactMethod turns a label that only names a standard kind into that kind.
+func newContactMethod(l contentline.Property, value, label string) ContactMethod {
+	m := ContactMethod{Kind: contactMethodKind(l), Value: value}
+	label = strings.Clone(strings.ToValidUTF8(label[:min(len(label), maxLabelBytes)], ""))
+	switch kind := strings.ToLower(label); kind {
+	case "mobile", "home", "work":
+		m.Kind = kind
+	case "homefax", "workfax", "otherfax":
+		m.Kind = "fax"
+	case "other":
+	default:
+		m.Label = label
+	}
+	return m
 }
 
 func contactMethodKind(l contentline.Property) string {

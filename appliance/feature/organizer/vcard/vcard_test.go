@@ -30,7 +30,8 @@ VERSION:3.0
 N:Müster;Änne;;;
 FN:Änne Müster
 TEL;TYPE=CELL;TYPE=PREF:+49 151 0000001
-TEL:030 000002
+item1.TEL:030 000002
+item1.X-ABLABEL:Büro
 EMAIL;TYPE=HOME:aenne@example.com
 ADR;TYPE=HOME:;;Große Straße 1\nHinterhaus;Köln;;50667;
 NOTE:Tea\, no milk
