@@ -54,16 +54,12 @@ func (it Item) ComponentName() string {
 	return it.summary.event.ComponentName
 }
 
-// MayOverlap reports whether an event may occur in the range [from, to). Dates without a zone are
+// MayOverlap reports whether an item may occur in the range [from, to). Dates without a zone are
 // interpreted in loc, and work limits the effort spent on expanding recurrence rules. In case of
 // doubt it returns true, because a CalDAV client deletes its own copy of any item that is missing
 // from the result.
 func (it Item) MayOverlap(work *ical.ExpansionBudget, from, to time.Time, loc *time.Location) bool {
-	if it.summary == nil || it.summary.event == nil || !it.summary.event.HasStart() {
-		return true
-	}
-	_, none := work.Occurrences(it.summary.event, from, to, loc, 0)
-	return !none
+	return it.summary == nil || it.summary.event == nil || work.Overlaps(it.summary.event, from, to, loc)
 }
 
 // IsValidItemName reports whether an item of the collection may have this name. A name without an

@@ -101,12 +101,19 @@ func parseComponentFilter(e *davxml.Element) (w componentFilter, complete bool, 
 		return w, false, nil
 	}
 	span := e.Child(davxml.NamespaceCalDAV, "time-range")
-	from, err1 := time.Parse("20060102T150405Z", cmp.Or(span.Attr("start"), "00010101T000000Z"))
-	to, err2 := time.Parse("20060102T150405Z", cmp.Or(span.Attr("end"), "99991231T000000Z"))
-	if err1 != nil || err2 != nil {
+	from, to, ok := parseTimeRange(span)
+	if !ok {
 		return w, false, newStatusError(http.StatusForbidden, "<cal:valid-filter/>")
 	}
 	return componentFilter{kinds[i], from, to, span != nil}, len(e.Children) == len(e.ChildrenNamed(davxml.NamespaceCalDAV, "time-range")), nil
+}
+
+// parseTimeRange parses the start and end attributes of e. A missing attribute leaves that side of
+// the range open.
+func parseTimeRange(e *davxml.Element) (from, to time.Time, ok bool) {
+	from, errFrom := time.Parse("20060102T150405Z", cmp.Or(e.Attr("start"), "00010101T000000Z"))
+	to, errTo := time.Parse("20060102T150405Z", cmp.Or(e.Attr("end"), "99991231T000000Z"))
+	return from, to, errFrom == nil && errTo == nil
 }
 
 // queryTimeZone returns the time zone in which dates without a time are interpreted. It uses the

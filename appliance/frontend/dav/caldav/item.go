@@ -46,6 +46,10 @@ func (s *requestState) handleGet() error {
 		return err
 	}
 	header := s.Writer.Header()
+	if c.Kind == organizer.KindAddressBook {
+		content = vCardConverter(s.acceptedVCardVersion()).apply(content)
+		header.Add("Vary", "Accept")
+	}
 	header.Set("ETag", it.ETag())
 	header.Set("Content-Type", s.itemContentType(it))
 	header.Set("X-Content-Type-Options", "nosniff")

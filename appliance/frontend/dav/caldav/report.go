@@ -77,7 +77,7 @@ func (s *requestState) handleMultiget(c organizer.Collection, body *davxml.Eleme
 		}
 		rows = append(rows, r)
 	}
-	return s.writeReport(c, davxml.ParsePropRequest(body), rows, "")
+	return s.writeReport(c, body, rows, "")
 }
 
 func (s *requestState) handleQuery(c organizer.Collection, body *davxml.Element) error {
@@ -105,7 +105,7 @@ func (s *requestState) handleQuery(c organizer.Collection, body *davxml.Element)
 	if s.target.level == levelItem && !slices.ContainsFunc(items, func(it organizer.Item) bool { return it.Name == s.target.itemName }) {
 		return space.ErrNotFound
 	}
-	return s.writeReport(c, davxml.ParsePropRequest(body), s.applyResultLimit(s.rowsForItems(found), body), "")
+	return s.writeReport(c, body, s.applyResultLimit(s.rowsForItems(found), body), "")
 }
 
 // applyResultLimit truncates the results of an address book query to the limit that the query

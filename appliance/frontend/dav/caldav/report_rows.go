@@ -34,8 +34,12 @@ func (s *requestState) rowsForItems(items []organizer.Item) []reportRow {
 // writeReport writes the response to a report. If the content of any item is currently unavailable,
 // the whole report fails. Otherwise a client would skip that item, save the sync token, and never
 // request the item again.
-func (s *requestState) writeReport(c organizer.Collection, requested davxml.PropRequest, rows []reportRow, trailerXML string) error {
-	d := protocolNamesFor(c.Kind)
+func (s *requestState) writeReport(c organizer.Collection, body *davxml.Element, rows []reportRow, trailerXML string) error {
+	convert, err := s.reportConverter(c, body)
+	if err != nil {
+		return err
+	}
+	d, requested := protocolNamesFor(c.Kind), davxml.ParsePropRequest(body)
 	data := davxml.Name(d.namespace, d.itemDataPropName)
 	withData := slices.Contains(requested.Names, data)
 	loaded := 0
@@ -47,7 +51,7 @@ func (s *requestState) writeReport(c organizer.Collection, requested davxml.Prop
 	}
 	a := s.beginMultistatus(requested)
 	for i, r := range rows {
-		if i >= loaded && s.loadRow(c, &r, withData) != nil {
+		if s.ctx().Err() != nil || i >= loaded && s.loadRow(c, &r, withData) != nil {
 			panic(http.ErrAbortHandler)
 		}
 		if r.errorStatus != 0 {
@@ -56,7 +60,7 @@ func (s *requestState) writeReport(c organizer.Collection, requested davxml.Prop
 		}
 		props := s.itemResource(c, r.item).props
 		if withData {
-			props[data] = davxml.EscapeText(string(r.content))
+			props[data] = davxml.EscapeText(string(convert.apply(r.content)))
 		}
 		a.writeResource(davResource{r.href, props})
 	}

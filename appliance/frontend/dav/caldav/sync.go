@@ -30,7 +30,7 @@ func (s *requestState) handleSyncCollection(c organizer.Collection, body *davxml
 	for _, name := range deleted { // list deletions first, because a changed item may reuse a deleted item's UID
 		rows = append(rows, reportRow{href: s.target.collectionHref(c.Name) + name, errorStatus: http.StatusNotFound})
 	}
-	return s.writeReport(c, davxml.ParsePropRequest(body), append(rows, s.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.SyncToken+"</d:sync-token>")
+	return s.writeReport(c, body, append(rows, s.rowsForItems(state.Items)...), "<d:sync-token>"+syncTokenPrefix+state.SyncToken+"</d:sync-token>")
 }
 
 // requestFullSync makes the client discard its sync token and compare the whole collection.
