@@ -87,12 +87,15 @@ const maxDurationDays = 10_000 * 366
 
 // parseRecurrenceRules parses RRULE or EXRULE properties. It converts each UNTIL to wall-clock time
 // in the zone tz, which may be nil. It returns a doubt for the rules that it leaves out.
-func parseRecurrenceRules(lines []contentline.Property, tz *timeZone) (all []rrule.Rule, doubts []Doubt) {
+func parseRecurrenceRules(lines []contentline.Property, start time.Time, tz *timeZone) (all []rrule.Rule, doubts []Doubt) {
 	for i, l := range lines[:min(len(lines), maxRecurrenceRules+1)] {
 		if l.Text() == "" {
 			continue
 		}
 		r, err := rrule.Parse(l.Value)
+		if err == nil {
+			err = r.CheckStart(start)
+		}
 		if unsupported, ok := errors.AsType[*rrule.UnsupportedScaleError](err); ok {
 			doubts = append(doubts, Doubt{DoubtUnsupportedScale, unsupported.Scale})
 			continue

@@ -202,7 +202,7 @@ func (m seriesMove) moveRule(l contentline.Property) (string, error) {
 	}
 	_, isDailyOrRarer := repeatIntervals[parts.frequency()]
 	rule, err := rrule.Parse(l.Value)
-	if err != nil || !isDailyOrRarer || m.changesDay() && parts.index("BY") >= 0 || max(parts.index("BYHOUR"), parts.index("BYMINUTE"), parts.index("BYSECOND")) >= 0 {
+	if err != nil || !isDailyOrRarer || m.changesDay() && max(parts.index("BY"), parts.index("RSCALE")) >= 0 || max(parts.index("BYHOUR"), parts.index("BYMINUTE"), parts.index("BYSECOND")) >= 0 {
 		return "", ErrStartFixedByRecurrenceRule
 	}
 	if i := parts.index("UNTIL="); i >= 0 && !rule.Until.IsZero() {

@@ -239,8 +239,8 @@ func (ep *entryParser) parseEntry(p *contentline.Component) eventEntry {
 // parseRecurrence reads the recurrence rules, the additional dates and the excluded dates of an
 // entry.
 func (ep *entryParser) parseRecurrence(p *contentline.Component, e *eventEntry) {
-	rules, doubts := parseRecurrenceRules(p.AllProperties("RRULE"), e.start.tz)
-	exclusions, exclusionDoubts := parseRecurrenceRules(p.AllProperties("EXRULE"), e.start.tz)
+	rules, doubts := parseRecurrenceRules(p.AllProperties("RRULE"), e.start.wallClock, e.start.tz)
+	exclusions, exclusionDoubts := parseRecurrenceRules(p.AllProperties("EXRULE"), e.start.wallClock, e.start.tz)
 	e.recurrenceRules, e.exclusionRules, e.hasInvalidRule = rules, exclusions, len(doubts) > 0
 	for _, d := range append(doubts, exclusionDoubts...) {
 		ep.addDoubt(d.Cause, d.Detail)

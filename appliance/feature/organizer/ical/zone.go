@@ -118,7 +118,7 @@ func parseObservances(p *contentline.Component) (all []observance) {
 			continue
 		}
 		s := observance{offsetFrom: from, offsetTo: to, start: start.wallClock}
-		s.rules, _ = parseRecurrenceRules(child.AllProperties("RRULE"), &timeZone{loc: time.FixedZone("", int(from.Seconds()))})
+		s.rules, _ = parseRecurrenceRules(child.AllProperties("RRULE"), s.start, &timeZone{loc: time.FixedZone("", int(from.Seconds()))})
 		for _, l := range child.AllProperties("RDATE") {
 			for text := range strings.SplitSeq(l.Value, ",") {
 				if d, ok := parseDateTime(text, nil); ok {

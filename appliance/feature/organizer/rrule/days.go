@@ -19,9 +19,13 @@ func (r *Rule) matchesWeekday(t time.Time) bool {
 	if r.freq == yearly && len(r.months) == 0 {
 		n, periodDays = t.YearDay(), daysInYear
 	}
-	today := t.Weekday()
+	return r.allowsWeekday(t.Weekday(), n, periodDays(t))
+}
+
+// allowsWeekday reports whether BYDAY selects day n of a month or year that has periodDays days.
+func (r *Rule) allowsWeekday(today time.Weekday, n, periodDays int) bool {
 	return slices.ContainsFunc(r.weekdays, func(d nthWeekday) bool {
-		return d.day == today && (d.nth == 0 || r.freq < monthly || d.nth == (n+6)/7 || d.nth == -((periodDays(t)-n)/7+1))
+		return d.day == today && (d.nth == 0 || r.freq < monthly || d.nth == (n+6)/7 || d.nth == -((periodDays-n)/7+1))
 	})
 }
 

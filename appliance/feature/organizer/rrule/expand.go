@@ -58,7 +58,9 @@ func (r Rule) withDefaults(start time.Time) Rule {
 		}
 	}
 	if len(r.weekdays)+len(r.monthDays)+len(r.yearDays) == 0 {
-		if r.freq == weekly || len(r.weekNumbers) > 0 {
+		if r.scale != nil {
+			r.setScaledDefaults(start)
+		} else if r.freq == weekly || len(r.weekNumbers) > 0 {
 			r.weekdays = []nthWeekday{{day: start.Weekday()}}
 		} else {
 			setDefault(&r.months, r.freq == yearly, int(start.Month()))
@@ -81,6 +83,9 @@ type expander struct {
 // occurrences yields the occurrences, in Unix seconds, in all periods from the one that contains
 // from to the one that contains to.
 func (e expander) occurrences(from, to int64) iter.Seq[int64] {
+	if e.scale != nil {
+		return e.scaledOccurrences(from, to)
+	}
 	return func(yield func(int64) bool) {
 		offsets := e.timeOffsets()
 		for n := e.periodIndex(from); e.budget.Spend(1); n++ {

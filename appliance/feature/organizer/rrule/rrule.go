@@ -1,4 +1,4 @@
-// Package rrule expands recurrence rules (RFC 5545 §3.3.10) with a bounded amount of work.
+// Package rrule expands recurrence rules (RFC 5545 §3.3.10, RFC 7529) with bounded work.
 //
 // The package does not handle time zones. All times are wall-clock times expressed as UTC.
 //
@@ -53,6 +53,12 @@ type Rule struct {
 	weekdays        []nthWeekday
 	// The values of the BYxxx parts, sorted. Negative values count from the end.
 	seconds, minutes, hours, monthDays, yearDays, weekNumbers, months, setPositions []int
+
+	// The parts of RFC 7529. The scale is nil if the rule can be expanded without one.
+	scaleName  string
+	scale      *calendarScale
+	skip       skipMode
+	leapMonths []int // the BYMONTH values with the suffix L
 }
 
 // nthWeekday is a BYDAY value: the nth such weekday of its month or year, or every such weekday if
@@ -62,15 +68,12 @@ type nthWeekday struct {
 	nth int
 }
 
-// Parse parses an RRULE value and ignores unknown parts. Non-Gregorian calendars (RFC 7529) are not
-// supported: for such a rule, Parse returns an [UnsupportedScaleError].
+// Parse parses an RRULE value. It ignores unknown parts unless they select dates, as BYEASTER does.
+// The error is [ErrInvalidRule] or an [UnsupportedScaleError].
 func Parse(text string) (Rule, error) {
 	r := Rule{interval: 1, weekStart: time.Monday}
 	for part := range strings.SplitSeq(strings.ToUpper(strings.NewReplacer(" ", "", `\`, "").Replace(text)), ";") {
 		name, value, _ := strings.Cut(part, "=")
-		if name == "RSCALE" && value != "GREGORIAN" {
-			return Rule{}, &UnsupportedScaleError{value}
-		}
 		if value != "" && !r.parsePart(name, value) {
 			return Rule{}, ErrInvalidRule
 		}
@@ -78,7 +81,8 @@ func Parse(text string) (Rule, error) {
 	if r.freq == 0 {
 		return Rule{}, ErrInvalidRule
 	}
-	return r, nil
+	err := r.selectScale()
+	return r, err
 }
 
 func (r *Rule) parsePart(name, value string) (ok bool) {
@@ -93,6 +97,11 @@ func (r *Rule) parsePart(name, value string) (ok bool) {
 			r.interval = max(int(n), 1)
 		}
 		return err == nil
+	case "RSCALE":
+		r.scaleName = value
+	case "SKIP":
+		r.skip = skipMode(slices.Index([]string{"OMIT", "BACKWARD", "FORWARD"}, value))
+		return r.skip >= 0
 	case "UNTIL":
 		return r.parseUntil(value)
 	case "WKST":
@@ -143,18 +152,22 @@ func (r *Rule) parseNumberList(name, value string) bool {
 	}{
 		"BYSECOND": {&r.seconds, 0, 59}, "BYMINUTE": {&r.minutes, 0, 59}, "BYHOUR": {&r.hours, 0, 23},
 		"BYMONTHDAY": {&r.monthDays, -31, 31}, "BYYEARDAY": {&r.yearDays, -366, 366}, "BYWEEKNO": {&r.weekNumbers, -53, 53},
-		"BYMONTH": {&r.months, 1, 12}, "BYSETPOS": {&r.setPositions, -366, 366},
+		"BYMONTH": {&r.months, 1, 13}, "BYSETPOS": {&r.setPositions, -366, 366},
 	}[name]
 	if !known {
-		return true
+		return !strings.HasPrefix(name, "BY")
 	}
 	for s := range strings.SplitSeq(strings.Trim(value, ","), ",") {
+		list := part.to
+		if number, isLeap := strings.CutSuffix(s, "L"); isLeap && name == "BYMONTH" {
+			s, list = number, &r.leapMonths
+		}
 		n, err := strconv.Atoi(s)
 		if err != nil || n < part.low || n > part.high {
 			return false
 		}
-		if at, found := slices.BinarySearch(*part.to, n); !found {
-			*part.to = slices.Insert(*part.to, at, n)
+		if at, found := slices.BinarySearch(*list, n); !found {
+			*list = slices.Insert(*list, at, n)
 		}
 	}
 	return true

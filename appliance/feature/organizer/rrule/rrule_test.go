@@ -56,7 +56,7 @@ func TestBetween_RFCExamples(t *testing.T) {
 }
 
 func TestParse_RejectsInvalidRules(t *testing.T) {
-	for _, text := range []string{"", "W1 MO #0", "FREQ=OFTEN", "FREQ=DAILY;BYHOUR=24", "FREQ=WEEKLY;BYDAY=M", "FREQ=DAILY;UNTIL=soon", "FREQ=DAILY;COUNT=99999999999"} {
+	for _, text := range []string{"", "W1 MO #0", "FREQ=YEARLY;BYMONTH=13", "FREQ=YEARLY;BYEASTER=0", "FREQ=OFTEN", "FREQ=DAILY;BYHOUR=24", "FREQ=WEEKLY;BYDAY=M", "FREQ=DAILY;UNTIL=soon", "FREQ=DAILY;COUNT=99999999999"} {
 		if _, err := Parse(text); err == nil {
 			t.Errorf("%q was taken", text)
 		}
@@ -76,6 +76,7 @@ func TestBetween_CostIndependentOfRuleAge(t *testing.T) {
 // from the start finds in that range.
 func FuzzASpanHasTheTimesOfTheWalk(f *testing.F) {
 	for _, rule := range []string{"FREQ=SECONDLY;COUNT=2000000000", "FREQ=HOURLY;INTERVAL=2;BYHOUR=1", "FREQ=YEARLY;BYMONTH=2;BYMONTHDAY=30",
+		"RSCALE=HEBREW;FREQ=YEARLY;BYMONTH=5L,12L;BYMONTHDAY=30,-30;SKIP=FORWARD", "RSCALE=CHINESE;FREQ=MONTHLY;INTERVAL=5;SKIP=BACKWARD",
 		"FREQ=YEARLY;INTERVAL=2147483647", "FREQ=WEEKLY;INTERVAL=3;WKST=FR;BYDAY=MO,FR;BYSETPOS=-1", "FREQ=YEARLY;BYWEEKNO=-1,1", "FREQ=MONTHLY;INTERVAL=5;BYDAY=-2WE"} {
 		f.Add(rule, int32(0), uint16(400))
 		f.Add(rule, int32(-1_000_000_000), uint16(90))
