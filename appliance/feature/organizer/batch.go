@@ -38,15 +38,17 @@ type byteRange struct{ offset, size int64 }
 // where each entry is in the file and which entries share a UID.
 type exportIndex struct {
 	file                 *spoolFile
-	calendarProps        []contentline.Property            // properties of the first calendar
+	calendarProps        map[string][]contentline.Property // properties of each calendar, keyed by their hash
+	currentCalendar      string                            // key of the calendar that is being indexed
+	calendarPerUID       []string                          // for each element of rangesPerUID, the key of its calendar
 	timeZones            map[string]*contentline.Component // keyed by TZID
 	rangesPerUID         [][]byteRange                     // for each UID, the file ranges of the events or contacts that have it
-	rangesIndexByUIDHash map[string]int                    // index into rangesPerUID, keyed by a hash of the UID
+	rangesIndexByUIDHash map[string]int                    // index into rangesPerUID, keyed by a hash of the calendar and the UID
 	lacksEndLine         bool                              // the last calendar has no END line
 	// charsetSample holds lines from throughout the file that are not valid UTF-8. It is prepended
 	// to every batch, so that all batches are decoded with the same charset.
 	charsetSample []byte
-	timeZoneBytes int64 // total size of the time zones, which every batch includes
+	headerBytes   int64 // total size of the time zones and calendar properties, which stay in memory
 }
 
 // readBatches yields the contents of a file that is not a zip archive, one batch at a time. The
@@ -62,13 +64,15 @@ func (o *Organizer) readBatches(ctx context.Context, file *spoolFile) iter.Seq2[
 			yield(e, err)
 			return
 		}
-		file, err := o.transcodeUTF16(file)
+		decoded, err := o.transcodeUTF16(file)
 		if err != nil {
 			yield(exportBatch{}, err)
 			return
 		}
-		defer file.Close()
-		x := &exportIndex{file: file, timeZones: map[string]*contentline.Component{}, rangesIndexByUIDHash: map[string]int{}}
+		if decoded != file {
+			defer decoded.Close()
+		}
+		x := &exportIndex{file: decoded, calendarProps: map[string][]contentline.Property{}, timeZones: map[string]*contentline.Component{}, rangesIndexByUIDHash: map[string]int{}}
 		if err := x.build(ctx); err != nil {
 			yield(exportBatch{}, err)
 			return
@@ -195,30 +199,37 @@ func (ei *exportIndex) indexRange(ctx context.Context, begin, end int64) error {
 		return nil
 	}
 	switch p := parts[0]; {
-	case p.Name == "VCALENDAR" && ei.calendarProps == nil && sp.size < targetBatchBytes:
-		ei.calendarProps = p.Props
-	case p.Name == "VTIMEZONE" && ei.timeZones[p.FirstProperty("TZID").Text()] == nil:
-		if ei.timeZoneBytes += sp.size; ei.timeZoneBytes > targetBatchBytes {
-			return ReasonTooLarge
+	case p.Name == "VCALENDAR":
+		if ei.currentCalendar = p.ContentHash(); ei.calendarProps[ei.currentCalendar] == nil && sp.size < targetBatchBytes {
+			ei.calendarProps[ei.currentCalendar] = p.Props
+			ei.headerBytes += sp.size
 		}
+	case p.Name == "VTIMEZONE" && ei.timeZones[p.FirstProperty("TZID").Text()] == nil:
+		ei.headerBytes += sp.size
 		ei.timeZones[p.FirstProperty("TZID").Text()] = p
-	case p.Name != "VCALENDAR" && p.Name != "VTIMEZONE":
-		key := contentline.HashLines(cmp.Or(p.FirstProperty("UID").Text(), p.ContentHash()))
+	case p.Name != "VTIMEZONE":
+		key := contentline.HashLines(ei.currentCalendar, cmp.Or(p.FirstProperty("UID").Text(), p.ContentHash()))
 		if _, known := ei.rangesIndexByUIDHash[key]; !known {
 			ei.rangesIndexByUIDHash[key], ei.rangesPerUID = len(ei.rangesPerUID), append(ei.rangesPerUID, nil)
+			ei.calendarPerUID = append(ei.calendarPerUID, ei.currentCalendar)
 		}
 		ei.rangesPerUID[ei.rangesIndexByUIDHash[key]] = append(ei.rangesPerUID[ei.rangesIndexByUIDHash[key]], sp)
+	}
+	if ei.headerBytes > targetBatchBytes {
+		return ReasonTooLarge
 	}
 	return ctx.Err()
 }
 
-// nextBatch parses the next batch of entries. If the entries of one UID are larger than
+// nextBatch parses the next entries of one calendar. If the entries of one UID are larger than
 // targetBatchBytes, they form a batch of their own.
 func (ei *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error) {
-	ranges, size := slices.Clone(ei.rangesPerUID[0]), totalSize(ei.rangesPerUID[0])
-	for ei.rangesPerUID = ei.rangesPerUID[1:]; len(ei.rangesPerUID) > 0 && size+totalSize(ei.rangesPerUID[0]) <= targetBatchBytes; ei.rangesPerUID = ei.rangesPerUID[1:] {
-		ranges, size = append(ranges, ei.rangesPerUID[0]...), size+totalSize(ei.rangesPerUID[0])
+	calendar, size, n := ei.calendarPerUID[0], totalSize(ei.rangesPerUID[0]), 1
+	for ; n < len(ei.rangesPerUID) && ei.calendarPerUID[n] == calendar && size+totalSize(ei.rangesPerUID[n]) <= targetBatchBytes; n++ {
+		size += totalSize(ei.rangesPerUID[n])
 	}
+	ranges := slices.Concat(ei.rangesPerUID[:n]...)
+	ei.rangesPerUID, ei.calendarPerUID = ei.rangesPerUID[n:], ei.calendarPerUID[n:]
 	if size > MaxItemBytes {
 		return ei.oversizedBatch(ctx, ranges[0])
 	}
@@ -230,7 +241,7 @@ func (ei *exportIndex) nextBatch(ctx context.Context) (e exportBatch, err error)
 		return ei.oversizedBatch(ctx, ranges[0])
 	}
 	for _, c := range e.calendars {
-		c.Props, c.IsEndLineMissing = ei.calendarProps, ei.lacksEndLine && len(ei.rangesPerUID) == 0
+		c.Props, c.IsEndLineMissing = ei.calendarProps[calendar], ei.lacksEndLine && len(ei.rangesPerUID) == 0
 		c.Children = append(slices.Collect(maps.Values(ei.timeZones)), c.Children...)
 	}
 	return e, err

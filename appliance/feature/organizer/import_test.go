@@ -63,7 +63,7 @@ func TestImport_IgnoresEncodingAndFormatting(t *testing.T) {
 		d := newTestEnv(t)
 		d.mustImport(readTestdata(name))
 		for variant, transform := range fileVariants() {
-			r, err := d.Import(t.Context(), d.files, strings.NewReader(transform(readTestdata(name))), organizer.ImportTarget{Calendar: organizer.DefaultCollectionName})
+			r, err := d.Import(t.Context(), d.files, strings.NewReader(transform(readTestdata(name))), organizer.ImportTarget{})
 			if err != nil || r.UnchangedCount != 2 || r.AddedCount+r.UpdatedCount+r.FailedCount != 0 {
 				t.Errorf("%s, %s: %+v, %v", name, variant, r, err)
 			}
@@ -75,7 +75,7 @@ func TestImport_StoresEventWithExceptionsAndZones(t *testing.T) {
 	d := newTestEnv(t)
 	d.mustImport(readTestdata("google.ics"))
 	var got []string
-	for _, it := range must(d.Items(t.Context(), d.files, d.defaultCollection(organizer.KindCalendar))) {
+	for _, it := range must(d.Items(t.Context(), d.files, must(d.Collection(t.Context(), d.files, organizer.KindCalendar, "Family")))) {
 		got = append(got, strings.Join(regexp.MustCompile(`BEGIN:V\w+|METHOD|RECURRENCE-ID`).FindAllString(d.readFileText(it.Path), -1), " "))
 	}
 	slices.Sort(got)
@@ -88,8 +88,8 @@ func TestImport_UpdatesOnlyOlderItems(t *testing.T) {
 	d.mustImport(first)
 	later := strings.ReplaceAll(first, "DTSTAMP:202603", "DTSTAMP:202604") // Google sets DTSTAMP to the time of the export
 	later = strings.Replace(later, "20260220T100000Z\r\nSUMMARY:Reise nach Köln", "20260310T100000Z\r\nSUMMARY:Reise nach Bonn", 1)
-	assertEqual(t, d.mustImport(later), organizer.ImportResult{EventCount: 2, UnchangedCount: 1, UpdatedCount: 1, CollectionTitles: []string{"Personal"}, MinHouseCopies: 1})
-	assertEqual(t, d.mustImport(first), organizer.ImportResult{EventCount: 2, UnchangedCount: 2, CollectionTitles: []string{"Personal"}})
+	assertEqual(t, outcomeOf(d.mustImport(later)), importOutcome{Updated: 1, Unchanged: 1})
+	assertEqual(t, outcomeOf(d.mustImport(first)), importOutcome{Unchanged: 2, Kept: 1})
 	trip := must(d.Agenda(t.Context(), d.files, time.Date(2026, 3, 29, 0, 0, 0, 0, time.UTC), time.Date(2026, 3, 30, 0, 0, 0, 0, time.UTC), time.UTC)).Occurrences[0]
 	assertEqual(t, d.versionTitles(trip.FilePath), []string{"Reise nach Bonn", "Reise nach Köln"})
 }
@@ -100,8 +100,11 @@ func TestImport_KeepsZipCalendarsSeparate(t *testing.T) {
 		"All Contacts.vcf", readTestdata("icloud.vcf"), "photo.jpg", "x", "odd.ics", "<html>")
 	want := organizer.ImportResult{EventCount: 4, ContactCount: 2, AddedCount: 6, FailedCount: 1, Rejected: []organizer.RejectedEntry{{Name: "odd.ics", Reason: organizer.ReasonWrongFormat}},
 		CollectionTitles: []string{"Family", "../Work", "Personal"}, MinHouseCopies: 1}
-	assertEqual(t, d.mustImport(file), want)
+	got := d.mustImport(file)
+	want.ID = got.ID
+	assertEqual(t, got, want)
 	must(d.files.SetProps(t.Context(), "/Calendars/Family", map[string][]byte{organizer.TitleProp: []byte("Us")}, space.WriteOptions{}))
+	want.ID = ""
 	want.AddedCount, want.UnchangedCount, want.MinHouseCopies, want.CollectionTitles[0] = 0, 6, 0, "Us"
 	assertEqual(t, d.mustImport(file), want)
 }
@@ -112,9 +115,9 @@ func TestImport_ReportsBadEntriesAndImportsTheRest(t *testing.T) {
 	file := strings.Replace(makeEvent("a", "No date"), "20260325T100000Z", "25.3.2026", 1) + "BEGIN:VCARD\nFN:Half\n" + makeEvent("b", "Fine") +
 		"BEGIN:VCARD\nFN:Large\nNOTE:" + strings.Repeat("x", organizer.MaxItemBytes) + "\nEND:VCARD\n" + google[:strings.Index(google, "DESCRIPTION:Schl")]
 	r := d.mustImport(file)
-	assertEqual(t, r.Rejected, []organizer.RejectedEntry{{"No date", organizer.ReasonBadDate}, {"Half", organizer.ReasonTruncated}, {"Large", organizer.ReasonTooLarge}, {"Reise nach Köln", organizer.ReasonTruncated}})
+	assertEqual(t, r.Rejected, []organizer.RejectedEntry{{Name: "No date", Reason: organizer.ReasonBadDate}, {Name: "Half", Reason: organizer.ReasonTruncated}, {Name: "Large", Reason: organizer.ReasonTooLarge}, {Name: "Reise nach Köln", Reason: organizer.ReasonTruncated}})
 	assertEqual(t, r.AddedCount, 2)
-	assertEqual(t, d.mustImport(strings.TrimSuffix(google, "END:VCALENDAR\r\n")).Rejected, []organizer.RejectedEntry{{"", organizer.ReasonTruncated}})
+	assertEqual(t, d.mustImport(strings.TrimSuffix(google, "END:VCALENDAR\r\n")).Rejected, []organizer.RejectedEntry{{Name: "", Reason: organizer.ReasonTruncated}})
 }
 
 func TestImport_RejectsOtherFormatsWithReason(t *testing.T) {
@@ -122,8 +125,8 @@ func TestImport_RejectsOtherFormatsWithReason(t *testing.T) {
 	for file, want := range map[string]organizer.RejectReason{
 		"":                               organizer.ReasonEmpty,
 		"BEGIN:VCALENDAR\nEND:VCALENDAR": organizer.ReasonEmpty,
-		"First Name,Last Name\nAnn,Test": organizer.ReasonSpreadsheet,
-		fileVariants()["UTF-16"]("Betreff;Beginn;Ende\r\n"): organizer.ReasonSpreadsheet,
+		"Item,Price\nTea,3":              organizer.ReasonUnknownColumns,
+		fileVariants()["UTF-16"]("Betreff;Beginn;Ende\r\n"): organizer.ReasonEmpty,
 		makeZip("xl/workbook.xml", ""):                      organizer.ReasonSpreadsheet,
 		"Dear Ann, dear Ben, hello.":                        organizer.ReasonWrongFormat,
 		"<!doctype html><p>a,b,c":                           organizer.ReasonWrongFormat,
@@ -169,7 +172,7 @@ func FuzzNoImportMakesDoubles(f *testing.F) {
 		if _, refused := errors.AsType[organizer.RejectReason](err); refused {
 			return
 		}
-		if again := d.mustImport(file); err != nil || again.AddedCount != 0 || again.UnchangedCount+again.UpdatedCount != first.EventCount+first.ContactCount {
+		if again := d.mustImport(file); err != nil || again.AddedCount != 0 || again.EventCount+again.ContactCount < first.EventCount+first.ContactCount {
 			t.Errorf("%v; first %+v, again %+v", err, first, again)
 		}
 		d.agendaLines()

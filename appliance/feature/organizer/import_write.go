@@ -4,115 +4,134 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/feature/organizer/contentline"
-	"redhen/appliance/feature/organizer/ical"
+	"redhen/appliance/feature/organizer/importmerge"
 	"redhen/appliance/feature/organizer/vcard"
 	"redhen/appliance/files/space"
 )
 
-// importEntry is one imported event or contact. Its component is the content of the file in which
-// it will be stored.
-type importEntry struct {
-	title     string
-	component *contentline.Component
-}
+// maxImportAttempts limits how often an entry is merged again after a concurrent write, and how many
+// file names are tried for it.
+const maxImportAttempts = 20
 
-// writeEntries writes entries into a collection. The entries must have distinct UIDs.
-func (im *importJob) writeEntries(ctx context.Context, c Collection, all []importEntry) error {
-	pathsByUID := im.existingPaths[c.Path]
-	if pathsByUID == nil {
-		items, err := im.organizer.Items(ctx, im.spaceFS, c)
-		if err != nil {
-			return err
-		}
-		pathsByUID = make(map[string]string, len(items))
-		for _, it := range items {
-			pathsByUID[it.uid()] = it.Path
-		}
-		im.existingPaths[c.Path] = pathsByUID
-	}
-	if !slices.Contains(im.result.CollectionTitles, c.Title) {
-		im.result.CollectionTitles = append(im.result.CollectionTitles, c.Title)
-	}
+func (im *importJob) writeEntries(ctx context.Context, d *importDestination, entries []importEntry) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(space.MaxConcurrentWrites)
-	for _, a := range all {
+	for _, e := range entries {
 		g.Go(func() error {
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			return im.writeEntry(ctx, c, a, pathsByUID)
+			err := im.writeEntry(ctx, d, e)
+			if cause, ok := errors.AsType[RejectReason](err); ok {
+				im.reject(RejectedEntry{Name: e.title, Reason: cause})
+				return nil
+			}
+			return err
 		})
 	}
 	return g.Wait()
 }
 
-// writeEntry creates a file for an entry, or updates the existing file with the same UID.
-func (im *importJob) writeEntry(ctx context.Context, c Collection, a importEntry, pathsByUID map[string]string) error {
-	file := a.component.Bytes()
-	g, err := im.organizer.summarize(c.Kind, file)
-	if cause, ok := errors.AsType[RejectReason](err); ok {
-		im.rejectEntry(a.title, cause)
-		return nil
+// writeEntry merges an entry into its stored item, or creates a file for it.
+func (im *importJob) writeEntry(ctx context.Context, d *importDestination, e importEntry) (err error) {
+	if d.possibleDuplicates[e.uid] {
+		im.addNotice(NoticePossibleDuplicate, e.title, "")
 	}
-	if path, ok := pathsByUID[g.uid]; ok {
-		return im.replaceIfNewer(ctx, c.Kind, path, a.component, file)
-	}
-	// The file name is derived from the UID, so that two houses that import the same export create
-	// the same files.
-	name := contentline.HashLines(g.uid) + c.Kind.FileExtension()
-	for n := 1; ; n++ {
-		path := space.Join(c.Path, space.NumberedName(name, n))
-		written, err := im.spaceFS.Put(ctx, path, bytes.NewReader(file), space.PutOptions{IfNoneMatch: []string{"*"}, LastWriterWins: true, Size: int64(len(file))})
-		if err == nil {
-			im.organizer.cacheSummary(im.spaceFS, c.Kind, written.Info, g)
-			im.countEntry(c.Kind, &im.result.AddedCount, written.DurableCopyCount)
-		}
-		if !errors.Is(err, space.ErrPrecondition) && !errors.Is(err, space.ErrIsDirectory) {
+	if ref := d.find(e.uid); ref.path != "" {
+		if err := im.writeAt(ctx, ref, e, true); !errors.Is(err, space.ErrExists) {
 			return err
 		}
-		if it, _, err := im.organizer.readItem(ctx, im.spaceFS, c.Kind, path); it.uid() == g.uid || ignoreError(err, space.ErrNotFound) != nil {
-			return im.replaceIfNewer(ctx, c.Kind, path, a.component, file)
+	}
+	c := d.collections[0]
+	for n := range maxImportAttempts {
+		path := space.Join(c.Path, space.NumberedName(importedFileName(c.Kind, e.uid), n+1))
+		if err = im.writeAt(ctx, storedItemRef{c, path}, e, false); !errors.Is(err, space.ErrExists) && !errors.Is(err, space.ErrIsDirectory) {
+			break
 		}
-	}
-}
-
-// replaceIfNewer overwrites the event or contact at path with the imported one, which has the same
-// UID, if the two differ and the imported one is not older. The argument file is the encoding of
-// incoming. The write does not set [space.PutOptions.LastWriterWins], so the version history keeps
-// the previous content.
-func (im *importJob) replaceIfNewer(ctx context.Context, kind CollectionKind, path string, incoming *contentline.Component, file []byte) error {
-	old, _, err := loadFile(ctx, im.spaceFS, path)
-	if ignoreError(ignoreError(err, space.ErrContentLost), space.ErrNotFound) != nil {
-		return err
-	}
-	replaces := map[CollectionKind]func(incoming, existing *contentline.Component) bool{KindCalendar: ical.ShouldReplace, KindAddressBook: vcard.ShouldReplace}[kind]
-	if existing, err := parseItem(kind, old); err == nil && (bytes.Equal(old, file) || !replaces(incoming, existing)) {
-		im.countEntry(kind, &im.result.UnchangedCount, 0)
-		return nil
-	}
-	written, err := im.spaceFS.Put(ctx, path, bytes.NewReader(file), space.PutOptions{Size: int64(len(file))})
-	if err == nil {
-		im.countEntry(kind, &im.result.UpdatedCount, written.DurableCopyCount)
 	}
 	return err
 }
 
-// countEntry increments the counter n of the result. The argument copies is the number of houses
-// that stored the write, or 0 if nothing was written.
-func (im *importJob) countEntry(kind CollectionKind, n *int, copies int) {
-	im.mu.Lock()
-	defer im.mu.Unlock()
-	if *n++; kind == KindCalendar {
-		im.result.EventCount++
-	} else {
-		im.result.ContactCount++
+// writeAt stores an entry in the given file. It returns [space.ErrExists] if that file holds
+// something else. If isMatched is true, the item in the file may have another UID.
+func (im *importJob) writeAt(ctx context.Context, ref storedItemRef, e importEntry, isMatched bool) error {
+	for range maxImportAttempts {
+		it, err := loadStoredItem(ctx, ref.collection.Collection, ref.path)
+		if errors.Is(err, space.ErrContentLost) { // the import restores the item
+			it = storedItem{}
+			it.Info, err = ref.collection.Files.Stat(ctx, ref.path)
+		} else if err == nil && (it.component == nil || !isMatched && it.uid != e.uid) {
+			return space.ErrExists
+		}
+		if ignoreError(err, space.ErrNotFound) != nil {
+			return err
+		}
+		if err := im.mergeAndStore(ctx, ref, it, e); !errors.Is(err, space.ErrPrecondition) {
+			return err
+		}
 	}
-	if copies > 0 && (im.result.MinHouseCopies == 0 || copies < im.result.MinHouseCopies) {
-		im.result.MinHouseCopies = copies
+	return space.ErrPrecondition
+}
+
+func (im *importJob) mergeAndStore(ctx context.Context, ref storedItemRef, it storedItem, e importEntry) error {
+	stored := importmerge.Stored{Component: it.component, History: it.state.History, WrittenAt: it.ModTime.Unix()}
+	if it.component != nil {
+		stored.IsUneditedImport = it.isUneditedLegacyImport(ctx, ref.collection.Collection, e)
+		if ref.collection.Kind == KindAddressBook {
+			vcard.Normalize(it.component)
+			e.Component = vcard.Convert(e.Component, it.component.FirstProperty("VERSION").Text())
+		}
 	}
+	merged, err := importmerge.Merge(stored, e.Entry, &im.organizer.timeZoneCache)
+	if err != nil {
+		return ReasonNoEvent
+	}
+	outcome, written := &im.result.UnchangedCount, space.WriteResult{}
+	if merged.Changed {
+		file := merged.Component.Bytes()
+		if written, err = im.store(ctx, ref, it, file, merged.History); err != nil {
+			return err
+		}
+		if it.Path == "" {
+			outcome = &im.result.AddedCount
+		} else if !bytes.Equal(file, it.file) {
+			outcome = &im.result.UpdatedCount
+		}
+	}
+	if merged.KeptStored {
+		im.addNotice(NoticeKeptStored, entryTitle(merged.Component), "")
+	} else if merged.Changed && e.Method == "CANCEL" {
+		im.addNotice(NoticeCancelled, entryTitle(merged.Component), "")
+	}
+	im.countEntry(e, ref.collection, outcome, written.DurableCopyCount)
+	return nil
+}
+
+// store replaces the version old, which is zero for a new item. The content and the information for
+// undoing the change are one write, so an interrupted import can be undone too.
+func (im *importJob) store(ctx context.Context, ref storedItemRef, old storedItem, file []byte, history importmerge.History) (space.WriteResult, error) {
+	c := ref.collection
+	summary, err := im.organizer.summarize(c.Kind, file)
+	if err != nil {
+		return space.WriteResult{}, err
+	}
+	opt := space.PutOptions{IfNoneMatch: []string{"*"}, LastWriterWins: true, Props: map[string][]byte{}}
+	if old.Path != "" {
+		opt = replaceVersionOptions(old.Info)
+	}
+	opt.Size, opt.Props[importStateProp] = int64(len(file)), old.nextState(im.stamp, file, history).encode()
+	written, err := c.Files.Put(ctx, ref.path, bytes.NewReader(file), opt)
+	if err == nil {
+		im.organizer.cacheSummary(c.Files, c.Kind, written.Info, summary)
+	}
+	return written, err
+}
+
+// replaceVersionOptions returns the options of a write that replaces exactly the given version and
+// keeps it in the version history.
+func replaceVersionOptions(version space.Info) space.PutOptions {
+	return space.PutOptions{WriteOptions: space.WriteOptions{IfMatch: []string{version.ETag()}}, Props: nextVersionProps(version)}
 }

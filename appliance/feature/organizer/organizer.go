@@ -74,8 +74,7 @@ type RejectReason string
 const (
 	// ReasonEmpty means that the file contains no event and no contact.
 	ReasonEmpty RejectReason = "empty"
-	// ReasonSpreadsheet means that the file is a CSV file or a spreadsheet. The service that
-	// produced it can export vCard or iCalendar instead.
+	// ReasonSpreadsheet means that the file is an office document, such as an Excel workbook.
 	ReasonSpreadsheet RejectReason = "table"
 	// ReasonWrongFormat means that the file is neither iCalendar nor vCard, nor a zip archive of
 	// such files.
@@ -90,8 +89,7 @@ const (
 	ReasonTooLarge RejectReason = "too-large"
 	// ReasonTruncated means that the data ends prematurely.
 	ReasonTruncated RejectReason = "cut-short"
-	// ReasonBadDate means that the start, the end or the recurrence rule of an event cannot be
-	// parsed.
+	// ReasonBadDate means that the start or the end of an event cannot be parsed.
 	ReasonBadDate RejectReason = "bad-date"
 )
 

@@ -61,11 +61,14 @@ func parseExport(file []byte) (e exportBatch, err error) {
 	return e, nil
 }
 
-// classifyRejectedFile determines why a file contains no entries. It assumes a spreadsheet if there
+// classifyRejectedFile determines why a file contains no entries. It assumes a CSV file if there
 // is no markup and one of the first lines is split into columns.
 func classifyRejectedFile(file []byte) RejectReason {
 	head := file[:min(len(file), 4<<10)]
 	text := strings.TrimSpace(charset.Detect(head).Decode(head))
+	if bytes.HasPrefix(file, []byte("\xd0\xcf\x11\xe0")) { // Excel 97 to 2003
+		return ReasonSpreadsheet
+	}
 	if text == "" {
 		return ReasonEmpty
 	}
@@ -75,7 +78,7 @@ func classifyRejectedFile(file []byte) RejectReason {
 	lines := strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 	for _, line := range lines[:min(len(lines), 5)] {
 		if strings.Count(line, ",")-strings.Count(line, ", ") >= 1 || strings.Count(line, ";") >= 2 || strings.Count(line, "\t") >= 2 {
-			return ReasonSpreadsheet
+			return ReasonUnknownColumns
 		}
 	}
 	return ReasonWrongFormat
@@ -97,21 +100,23 @@ func importableZipFiles(file *spoolFile) ([]*zip.File, error) {
 	if z == nil || ignoreError(err, zip.ErrInsecurePath) != nil {
 		return nil, ReasonCorruptZip
 	}
-	var all []*zip.File
+	var all, tables []*zip.File
 	cause, size := ReasonWrongFormat, uint64(0)
 	for _, f := range z.File {
 		switch ext := strings.ToLower(path.Ext(f.Name)); {
 		case isHiddenName(path.Base(f.Name)):
 		case slices.Contains([]string{".ics", ".ical", ".vcs", ".vcf", ".vcard"}, ext):
 			all, size = append(all, f), size+min(f.UncompressedSize64, MaxImportBytes)
-		case ext == ".csv" || f.Name == "xl/workbook.xml":
+		case ext == ".csv":
+			tables, size = append(tables, f), size+min(f.UncompressedSize64, MaxImportBytes)
+		case f.Name == "xl/workbook.xml" || f.Name == "content.xml":
 			cause = ReasonSpreadsheet
 		}
 	}
 	if size > maxUnpackedBytes {
 		return nil, ReasonTooLarge
 	}
-	if len(all) == 0 {
+	if all = append(all, tables...); len(all) == 0 {
 		return nil, cause
 	}
 	return all, nil
@@ -179,9 +184,9 @@ func (o *Organizer) spoolToDisk(r io.Reader) (*spoolFile, error) {
 	return nil, err
 }
 
-// firstBytes returns the first 4 KiB of the file.
+// firstBytes returns the first 16 KiB of the file.
 func (s *spoolFile) firstBytes() []byte {
-	b := make([]byte, 4<<10)
+	b := make([]byte, 16<<10)
 	n, _ := s.ReadAt(b, 0) // an error here will recur and be reported when the whole file is read
 	return b[:n]
 }

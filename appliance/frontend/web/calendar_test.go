@@ -185,9 +185,9 @@ func TestContacts_Paginate(t *testing.T) {
 func TestOrganizerImport_ReportsResult(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	const choir = "Choir|DTSTART:20260303T190000"
-	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "1 entry couldn’t be read", "Dentist", "The date or repeat rule")
+	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "1 entry was skipped", "Dentist", "The date or time")
 	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "1 item is new.", "1 item already existed.")
-	for file, want := range map[string]string{"Name,Phone\nClara,123\n": "CSV files aren’t supported", "\x89PNG\x00": "isn’t a calendar or contacts file", "PK\x03\x04 cut": "can’t be unzipped"} {
+	for file, want := range map[string]string{"\xd0\xcf\x11\xe0": "Excel workbooks", "\x89PNG\x00": "isn’t a calendar or contacts file", "PK\x03\x04 cut": "can’t be unzipped"} {
 		webtest.AssertContains(t, b.importOrganizerFile(file), want, "Export your data again")
 	}
 	body, _ := b.Upload("/import", "export")

@@ -115,7 +115,7 @@ func TestSplit_SeparatesDistinctEventsWithSameUID(t *testing.T) {
 		start := p.Calendar.Children[0].FirstProperty("DTSTART")
 		got = append(got, fmt.Sprint(p.Title, start.RawParams, ":", start.Value, " ", len(p.Calendar.Children[0].FirstProperty("UID").Value)))
 	}
-	want := []string{"Odd ical: no date", "Odder ical: no date", "Paper;VALUE=DATE:20260303 1", "Paper;VALUE=DATE:20260309 32", "Glass;VALUE=DATE:20260302 32"}
+	want := []string{"Odd ical: no date", "Paper;VALUE=DATE:20260303 1", "Paper;VALUE=DATE:20260309 32", "Glass;VALUE=DATE:20260302 32", "Odder;VALUE=DATE:20260304 32"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}

@@ -17,7 +17,7 @@ import (
 var (
 	// ErrTruncated means that the entry's END line is missing.
 	ErrTruncated = errors.New("ical: truncated input")
-	// ErrInvalidDate means that the entry's start, end or recurrence rule cannot be parsed.
+	// ErrInvalidDate means that the entry's start or end cannot be parsed.
 	ErrInvalidDate = errors.New("ical: no date")
 )
 
@@ -28,6 +28,8 @@ type ExtractedEvent struct {
 	// Calendar is a standalone VCALENDAR with the event, its exceptions and the time zones that
 	// they refer to.
 	Calendar *contentline.Component
+	// HasDerivedUID is true if the UID is derived from the content instead of taken from the file.
+	HasDerivedUID bool
 	// Err is ErrTruncated or ErrInvalidDate if Calendar is nil.
 	Err error
 }
@@ -37,33 +39,45 @@ type ExtractedEvent struct {
 // content. The METHOD property is dropped.
 func SplitByEvent(calendars []*contentline.Component, zones *ZoneCache) (events []ExtractedEvent) {
 	s := splitter{timeZones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, componentsByUID: map[string][]*contentline.Component{},
+		defaultZones: map[*contentline.Component]string{}, derivedUIDs: map[string]bool{},
 		isoDatePattern: regexp.MustCompile(`(\d{4})-(\d\d)-(\d\d)(?:(T\d\d):(\d\d):(\d\d))?`)}
 	for _, c := range calendars {
 		maps.Copy(s.timeZones, zonesByTZID(c))
-		r := newEntryParser(c, zones)
+		r, method, defaultZone := newEntryParser(c, zones), SchedulingMethod(c), c.FirstProperty("X-WR-TIMEZONE").Text()
 		for _, p := range c.Children {
 			if !IsEntry(p) {
 				continue
 			}
 			s.normalizeEntry(p)
-			if err := r.validateEntry(p); err != nil {
+			if err := r.validateEntry(p, method); err != nil {
 				events = append(events, ExtractedEvent{Title: truncatedText(p.FirstProperty("SUMMARY"), maxTitleBytes), Err: err})
 			} else {
+				s.defaultZones[p] = defaultZone
 				s.addEntry(p)
 			}
 		}
 	}
 	for _, uid := range s.uidOrder {
-		events = append(events, s.buildExtractedEvent(s.componentsByUID[uid]))
+		events = append(events, s.buildExtractedEvent(s.componentsByUID[uid], zones))
 	}
 	return events
 }
 
-func (ep *entryParser) validateEntry(p *contentline.Component) error {
+// SchedulingMethod returns the METHOD of a scheduling message (RFC 5546), or "" for an export.
+func SchedulingMethod(calendar *contentline.Component) string {
+	method := strings.ToUpper(calendar.FirstProperty("METHOD").Text())
+	if slices.Contains([]string{"REQUEST", "REPLY", "CANCEL", "ADD", "REFRESH", "COUNTER", "DECLINECOUNTER"}, method) {
+		return method
+	}
+	return ""
+}
+
+func (ep *entryParser) validateEntry(p *contentline.Component, method string) error {
 	if p.IsEndLineMissing {
 		return ErrTruncated
 	}
-	if e := ep.parseEntry(p); e.hasInvalidRule || !e.hasStart && p.Name == "VEVENT" || e.end == nil && p.FirstProperty("DTEND").Text() != "" {
+	needsStart := p.Name == "VEVENT" && method != "CANCEL" && method != "REPLY"
+	if e := ep.parseEntry(p); !e.hasStart && needsStart || e.end == nil && p.FirstProperty("DTEND").Text() != "" {
 		return ErrInvalidDate
 	}
 	return nil
@@ -72,7 +86,9 @@ func (ep *entryParser) validateEntry(p *contentline.Component) error {
 // splitter groups the events, to-dos and journal entries of an exported calendar file by UID.
 type splitter struct {
 	timeZones       map[string]*contentline.Component
-	uidOrder        []string // in order of first appearance
+	derivedUIDs     map[string]bool
+	defaultZones    map[*contentline.Component]string // the X-WR-TIMEZONE of each entry's calendar
+	uidOrder        []string                          // in order of first appearance
 	componentsByUID map[string][]*contentline.Component
 	indexInGroup    map[[2]string]int // an entry's index in componentsByUID[UID], keyed by UID and RECURRENCE-ID
 	isoDatePattern  *regexp.Regexp    // matches dates like 2024-01-31T10:00:00, which scripts write but iCalendar forbids
@@ -94,11 +110,20 @@ func (s *splitter) normalizeEntry(p *contentline.Component) {
 		p.Props[i] = l
 	}
 	if p.FirstProperty("UID").Text() == "" {
-		p.SetProperty("UID", p.ContentHash())
+		s.setDerivedUID(p, p.ContentHash())
+	}
+	if id := p.FirstProperty("RECURRENCE-ID"); p.Name == "VEVENT" && id.Value != "" && p.FirstProperty("DTSTART").Name == "" {
+		id.Name = "DTSTART"
+		p.ReplaceProperty(id.WithoutParams("RANGE"))
 	}
 	if p.FirstProperty("DTSTAMP").Text() == "" {
 		p.SetProperty("DTSTAMP", cmp.Or(p.FirstProperty("LAST-MODIFIED").Text(), "19700101T000000Z"))
 	}
+}
+
+func (s *splitter) setDerivedUID(p *contentline.Component, uid string) {
+	p.SetProperty("UID", uid)
+	s.derivedUIDs[uid] = true
 }
 
 // addEntry adds an entry to the group of its UID. Of two versions of the same entry, the newer one
@@ -109,7 +134,7 @@ func (s *splitter) addEntry(p *contentline.Component) {
 	i, taken := s.indexInGroup[key]
 	switch {
 	case len(group) > 0 && group[0].Name != p.Name, taken && !isSameEvent(group[i], p):
-		p.SetProperty("UID", contentline.HashLines(uid, p.Name, p.FirstProperty("DTSTART").Value, p.FirstProperty("SUMMARY").Text()))
+		s.setDerivedUID(p, contentline.HashLines(uid, p.Name, p.FirstProperty("DTSTART").Value, p.FirstProperty("SUMMARY").Text()))
 		s.addEntry(p)
 	case taken:
 		if compareRevisions(p, group[i]) >= 0 {
@@ -140,7 +165,7 @@ func lastModified(p *contentline.Component) string {
 	return cmp.Or(p.FirstProperty("LAST-MODIFIED").Text(), p.FirstProperty("DTSTAMP").Text())
 }
 
-func (s *splitter) buildExtractedEvent(group []*contentline.Component) ExtractedEvent {
+func (s *splitter) buildExtractedEvent(group []*contentline.Component, zones *ZoneCache) ExtractedEvent {
 	slices.SortStableFunc(group, func(a, b *contentline.Component) int {
 		return cmp.Compare(a.FirstProperty("RECURRENCE-ID").Value, b.FirstProperty("RECURRENCE-ID").Value)
 	})
@@ -153,21 +178,9 @@ func (s *splitter) buildExtractedEvent(group []*contentline.Component) Extracted
 		}
 	}
 	c.Children = append(c.Children, group...)
-	return ExtractedEvent{Title: truncatedText(group[0].FirstProperty("SUMMARY"), maxTitleBytes), Calendar: c}
-}
-
-// ShouldReplace reports whether an incoming event should replace an existing one with the same UID.
-// That is the case if the content differs and the existing event was not modified later.
-func ShouldReplace(incoming, existing *contentline.Component) bool {
-	entries := func(c *contentline.Component) *contentline.Component {
-		return &contentline.Component{Children: slices.DeleteFunc(slices.Clone(c.Children), func(p *contentline.Component) bool { return !IsEntry(p) })}
+	if id := s.defaultZones[group[0]]; id != "" {
+		c.SetProperty("X-WR-TIMEZONE", contentline.Escape(id))
+		ApplyDefaultZone(c, zones)
 	}
-	last := func(c *contentline.Component) (at string) {
-		for _, p := range c.Children {
-			at = max(at, lastModified(p))
-		}
-		return at
-	}
-	incoming, existing = entries(incoming), entries(existing)
-	return incoming.ContentHash() != existing.ContentHash() && last(incoming) >= last(existing)
+	return ExtractedEvent{Title: truncatedText(group[0].FirstProperty("SUMMARY"), maxTitleBytes), Calendar: c, HasDerivedUID: s.derivedUIDs[group[0].FirstProperty("UID").Text()]}
 }

@@ -89,15 +89,6 @@ func upgradeParam(p contentline.Param) (contentline.Param, bool) {
 	return p, contentline.IsValidName(p.Name)
 }
 
-// ShouldReplace reports whether an incoming card should replace an existing one with the same UID.
-// That is the case if the content differs and the existing card was not modified later.
-func ShouldReplace(incoming, existing *contentline.Component) bool {
-	revision := func(p *contentline.Component) string {
-		return strings.NewReplacer("-", "", ":", "").Replace(p.FirstProperty("REV").Text())
-	}
-	return incoming.ContentHash() != existing.ContentHash() && revision(incoming) >= revision(existing)
-}
-
 // PrepareImport returns the cards of an exported vCard file, normalized and each with a unique UID.
 // It modifies its input. A card that has no UID, or has the UID of a different card, gets a UID
 // derived from its content.

@@ -56,6 +56,7 @@ func (p *Pages) Routes() page.Routes {
 		"POST /calendar/restore": p.wrapHandler((*organizerRequest).handleRestoreEvent),
 		"GET /contacts":          p.wrapHandler((*organizerRequest).handleContactsPage),
 		"GET /import":            p.wrapHandler((*organizerRequest).handleImportPage),
+		"POST /import/undo":      p.wrapHandler((*organizerRequest).handleUndoImport),
 		"POST /import":           p.wrapHandler((*organizerRequest).handleImport),
 		"GET /import/{id}":       p.wrapHandler((*organizerRequest).handleImportResultPage),
 

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"io"
 	"mime/multipart"
-	"time"
+	"slices"
 
 	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/organizer/csvimport"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 )
@@ -16,26 +17,33 @@ import (
 // in the import form.
 const maxCollectionNameLen = 1024
 
-// importFormBody is the template data of the import form. A user with several calendars or address
-// books can choose the destination.
-type importFormBody struct{ Calendars, AddressBooks []collectionOption }
+// importFormBody is the template data of the import form. The destinations are the calendars and
+// address books that the user may edit.
+type importFormBody struct {
+	Calendars, AddressBooks []collectionOption
+	RecentImports           []recentImport
+}
 
 type collectionOption struct{ Name, Title string }
 
-// importSummary is the translated outcome of importing a file.
-type importSummary struct {
-	Heading                string
-	Lines                  []string
-	ErrorText              string // why the import was aborted
-	FailedCount            int
-	FailedEntries          []failedEntry
-	UnlistedFailureCount   int // failed entries that are not listed
-	HasEvents, HasContacts bool
+// recentImport is an import that can be undone.
+type recentImport struct{ ID, When, Description string }
+
+func (or *organizerRequest) handleImportPage() error {
+	f := or.NewForm()
+	f.Values["calendar"], f.Values["book"] = or.query.Get("calendar"), or.query.Get("book")
+	return or.renderImportForm(f)
 }
 
-type failedEntry struct{ Name, Reason string }
-
-func (or *organizerRequest) handleImportPage() error { return or.renderImportForm(or.NewForm()) }
+func (or *organizerRequest) recentImports() (list []recentImport, err error) {
+	all, err := or.Organizer.RecentImports(or.R.Context(), or.userFiles, or.Now())
+	for _, p := range all {
+		at := p.Time.In(or.userTimeZone())
+		list = append(list, recentImport{p.ID, or.Translator.FormatDate(at) + ", " + at.Format("15:04"),
+			or.Translate("import.recent.items", "n", p.ItemCount, "names", or.quotedTitles(p.CollectionTitles))})
+	}
+	return list, err
+}
 
 func (or *organizerRequest) renderImportForm(f *page.Form) (err error) {
 	var b importFormBody
@@ -45,18 +53,22 @@ func (or *organizerRequest) renderImportForm(f *page.Form) (err error) {
 	if b.AddressBooks, err = or.collectionOptions(organizer.KindAddressBook); err != nil {
 		return err
 	}
+	if b.RecentImports, err = or.recentImports(); err != nil {
+		return err
+	}
 	return or.Render("import", page.Page{Title: or.Translate("import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: b})
 }
 
 func (or *organizerRequest) collectionOptions(kind organizer.CollectionKind) (list []collectionOption, err error) {
 	all, err := or.listCollections(kind)
-	if len(all) < 2 {
-		return nil, err
+	for _, c := range slices.DeleteFunc(all, func(c organizer.Collection) bool { return !c.CanEdit() }) {
+		title := or.displayTitle(c.Title)
+		if !c.IsOwn() {
+			title += " (" + c.Owner.Name + ")"
+		}
+		list = append(list, collectionOption{c.Name, title})
 	}
-	for _, c := range all {
-		list = append(list, collectionOption{c.Name, or.displayTitle(c.Title)})
-	}
-	return list, nil
+	return list, err
 }
 
 // readImportForm reads the form up to the file, which is its last field. The returned file is nil
@@ -67,7 +79,7 @@ func (or *organizerRequest) readImportForm() (file *multipart.Part, f *page.Form
 	if err != nil {
 		return nil, f, nil
 	}
-	for range 3 {
+	for range 4 {
 		part, err := parts.NextPart()
 		switch {
 		case errors.Is(err, io.EOF):
@@ -92,78 +104,39 @@ func (or *organizerRequest) handleImport() error {
 		f.AddError("export", "need.export")
 		return or.renderImportForm(f)
 	}
-	r, err := or.Organizer.Import(or.R.Context(), or.userFiles, file, organizer.ImportTarget{Calendar: f.Values["calendar"], AddressBook: f.Values["book"]})
-	if cause, ok := errors.AsType[organizer.RejectReason](err); ok && r.EventCount+r.ContactCount == 0 {
+	r, err := or.Organizer.Import(or.R.Context(), or.userFiles, file, or.importTarget(f))
+	if cause, ok := errors.AsType[organizer.RejectReason](err); ok && r.ID == "" {
 		f.FieldErrors["export"] = or.describeImportError(cause) + " " + or.describeRemedy(cause)
 		return or.renderImportForm(f)
 	}
-	if err != nil && r.AddedCount+r.UpdatedCount == 0 {
+	if err != nil && r.ID == "" {
 		return err
 	}
 	summary := or.summarizeImport(r)
 	if err != nil {
 		summary.ErrorText = or.ErrorMessage(err)
 	}
-	or.Redirect("/import/" + or.FlashStore.Put(or.UserSession.Account, summary, time.Hour))
+	or.redirectToImportSummary(summary)
 	return nil
 }
 
-func (or *organizerRequest) handleImportResultPage() error {
-	r, ok := page.GetFlash[importSummary](or.FlashStore, or.UserSession.Account, or.R.PathValue("id"))
-	if !ok {
-		or.Redirect("/import")
-		return nil
+// importTarget returns the choices in the form. The times of a CSV file are in the user's zone. They
+// are floating if that zone is unknown.
+func (or *organizerRequest) importTarget(f *page.Form) organizer.ImportTarget {
+	target := organizer.ImportTarget{Calendar: f.Values["calendar"], AddressBook: f.Values["book"], DateOrder: csvimport.DateOrder(f.Values["dates"]), Now: or.Now()}
+	if zone := or.userTimeZone(); !isUTC(zone) && zone.String() != "Local" {
+		target.Zone = zone
 	}
-	return or.Render("imported", page.Page{Title: or.Translate("import.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Body: r})
-}
-
-func (or *organizerRequest) summarizeImport(r organizer.ImportResult) importSummary {
-	summary := importSummary{Heading: or.importHeading(r), FailedCount: r.FailedCount, UnlistedFailureCount: r.FailedCount - len(r.Rejected), HasEvents: r.EventCount > 0, HasContacts: r.ContactCount > 0}
-	if r.AddedCount != r.EventCount+r.ContactCount {
-		for _, c := range []struct {
-			key string
-			n   int
-		}{{"import.came", r.AddedCount}, {"import.already", r.UnchangedCount}, {"import.changed", r.UpdatedCount}} {
-			if c.n > 0 {
-				summary.Lines = append(summary.Lines, or.Translate(c.key, "n", c.n))
-			}
-		}
-	}
-	if len(r.CollectionTitles) > 1 {
-		var titles []string
-		for _, t := range r.CollectionTitles {
-			titles = append(titles, or.Translate("import.named", "name", or.displayTitle(t)))
-		}
-		summary.Lines = append(summary.Lines, or.Translate("import.into", "names", or.Translator.JoinList(titles)))
-	}
-	switch {
-	case r.MinHouseCopies == 1 && len(or.Circle.Roster().ActiveHouses()) == 1:
-		summary.Lines = append(summary.Lines, or.Translate("kept.here"))
-	case r.MinHouseCopies > 0:
-		summary.Lines = append(summary.Lines, or.Translate("kept", "n", r.MinHouseCopies))
-	}
-	for _, u := range r.Rejected {
-		summary.FailedEntries = append(summary.FailedEntries, failedEntry{cmp.Or(u.Name, or.Translate("agenda.untitled")), or.describeImportError(u.Reason)})
-	}
-	return summary
-}
-
-func (or *organizerRequest) importHeading(r organizer.ImportResult) string {
-	switch {
-	case r.EventCount > 0 && r.ContactCount > 0:
-		return or.Translate("import.both", "events", or.Translator.FormatCount(r.EventCount, "event"), "cards", or.Translator.FormatCount(r.ContactCount, "contact"))
-	case r.EventCount > 0:
-		return or.Translate("import.events", "n", r.EventCount)
-	case r.ContactCount > 0:
-		return or.Translate("import.cards", "n", r.ContactCount)
-	}
-	return or.Translate("import.nothing")
+	return target
 }
 
 // describeRemedy says what the user can do about a rejected file.
 func (or *organizerRequest) describeRemedy(c organizer.RejectReason) string {
-	if c == organizer.ReasonTooLarge {
-		return or.Translate("import.smaller", "most", or.Translator.FormatBytes(organizer.MaxImportBytes))
+	switch c {
+	case organizer.ReasonTooLarge:
+		return or.Translate("import.smaller", "most", or.Translator.FormatBytes(organizer.MaxImportBytes), "csv", or.Translator.FormatBytes(organizer.MaxCSVBytes))
+	case organizer.ReasonUnknownColumns:
+		return or.Translate("import.headings")
 	}
 	return or.Translate("import.instead")
 }
@@ -171,11 +144,15 @@ func (or *organizerRequest) describeRemedy(c organizer.RejectReason) string {
 // describeImportError says what is wrong with a file or with one of its entries.
 func (or *organizerRequest) describeImportError(c organizer.RejectReason) string {
 	return or.Translate(cmp.Or(map[organizer.RejectReason]string{
-		organizer.ReasonEmpty:       "import.why.empty",
-		organizer.ReasonSpreadsheet: "import.why.table",
-		organizer.ReasonCorruptZip:  "import.why.damaged",
-		organizer.ReasonTooLarge:    "import.why.large",
-		organizer.ReasonTruncated:   "import.why.cut",
-		organizer.ReasonBadDate:     "import.why.date",
+		organizer.ReasonEmpty:          "import.why.empty",
+		organizer.ReasonSpreadsheet:    "import.why.table",
+		organizer.ReasonCorruptZip:     "import.why.damaged",
+		organizer.ReasonTooLarge:       "import.why.large",
+		organizer.ReasonTruncated:      "import.why.cut",
+		organizer.ReasonBadDate:        "import.why.date",
+		organizer.ReasonUnknownColumns: "import.why.columns",
+		organizer.ReasonBadRow:         "import.why.row",
+		organizer.ReasonNoEvent:        "import.why.no-event",
+		organizer.ReasonProposal:       "import.why.proposal",
 	}[c], "import.why.other"))
 }

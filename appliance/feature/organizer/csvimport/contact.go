@@ -1,0 +1,140 @@
+package csvimport
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/organizer/contentline"
+)
+
+// valueSeparator separates several values in one cell of a Google export.
+const valueSeparator = ":::"
+
+const maxValuesPerCell = 50
+
+var roundedNumberPattern = regexp.MustCompile(`^[+-]?\d([.,]\d+)?[eE]\+?\d+$|^#`)
+
+// labelTypes maps Google's labels to vCard types. Other labels become custom labels.
+var labelTypes = map[string]string{
+	"": "", "other": "", "smtp": "", "ex": "", "home": "HOME", "privat": "HOME", "work": "WORK", "arbeit": "WORK", "geschaftlich": "WORK",
+	"mobile": "CELL", "mobil": "CELL", "main": "MAIN", "pager": "PAGER", "homefax": "HOME,FAX", "workfax": "WORK,FAX",
+}
+
+func isContactDate(field string) bool {
+	return field == "BDAY" || field == "X-ANNIVERSARY" || field == "X-ABDATE"
+}
+
+func (t *Table) convertContact(r record, row *Row) {
+	c := &contentline.Component{Name: "VCARD"}
+	name := joinNonEmpty(" ", r.text("given"), r.text("middle"), r.text("family"), r.text("suffix"))
+	row.Title = cmp.Or(r.text("FN"), name, r.text("NICKNAME"), r.text("company"), r.text("EMAIL"))
+	c.SetProperty("VERSION", "3.0")
+	c.SetProperty("FN", contentline.Escape(row.Title))
+	c.SetProperty("N", structuredValue(r.text("family"), r.text("given"), r.text("middle"), r.text("prefix"), r.text("suffix")))
+	if org := joinNonEmpty(";", contentline.Escape(r.join("company", ", ")), contentline.Escape(r.text("department"))); org != "" {
+		c.SetProperty("ORG", org)
+	}
+	copyText(c, r, "NICKNAME", "TITLE", "ROLE", "NOTE", "X-SPOUSE", "X-PHONETIC-FIRST-NAME", "X-PHONETIC-LAST-NAME")
+	copyCategories(c, r)
+	for _, cell := range r {
+		for _, p := range t.cellProperties(r, cell, row) {
+			addLabelled(c, p, r.label(cell.group))
+		}
+	}
+	addAddresses(c, r)
+	if row.Title != "" || c.FirstProperty("TEL").Value != "" {
+		row.Component = c
+	}
+}
+
+func (r record) label(group string) string {
+	if group == "" {
+		return ""
+	}
+	return strings.TrimSpace(strings.TrimPrefix(r.inGroup(group).text("label"), "*"))
+}
+
+func structuredValue(parts ...string) string {
+	for i := range parts {
+		parts[i] = contentline.Escape(parts[i])
+	}
+	return strings.Join(parts, ";")
+}
+
+// cellProperties converts a cell that holds phone numbers, email addresses, links or dates.
+func (t *Table) cellProperties(r record, c cell, row *Row) (all []contentline.Property) {
+	name, _, _ := strings.Cut(c.field, ";")
+	for _, value := range strings.SplitN(c.value, valueSeparator, maxValuesPerCell) {
+		switch value = strings.TrimSpace(value); {
+		case value == "", isContactDate(name) && isEmptyDate(value):
+		case name == "TEL" && roundedNumberPattern.MatchString(value):
+			row.DamagedPhones = append(row.DamagedPhones, value)
+		case name == "TEL", name == "EMAIL", name == "URL", name == "X-ABRELATEDNAMES":
+			all = append(all, contentline.Property{Name: name, RawParams: c.field[len(name):], Value: contentline.Escape(value)})
+		case isContactDate(name):
+			if p, ok := t.dateProperty(r, name, value); ok {
+				all = append(all, p)
+			} else {
+				row.BadDates = append(row.BadDates, value)
+			}
+		}
+	}
+	return all
+}
+
+func (t *Table) dateProperty(r record, name, value string) (contentline.Property, bool) {
+	text, _ := splitDateTime(value)
+	if month := r.text("birth month"); name == "BDAY" && month != "" && len(value) <= 2 { // Thunderbird uses three columns
+		text = fold("--" + month + "-" + value + " " + r.text("birth year"))
+	}
+	date, ok := t.parseDate(text, max(t.options.Now.Year(), 2000))
+	p := contentline.Property{Name: name, Value: date.Format(time.DateOnly)}
+	if date.Year() == unknownYear {
+		p.RawParams = fmt.Sprint(";X-APPLE-OMIT-YEAR=", unknownYear)
+	}
+	return p, ok
+}
+
+// addLabelled adds a property with the type or the custom label that label stands for.
+func addLabelled(c *contentline.Component, p contentline.Property, label string) {
+	types, isStandard := labelTypes[normalize(label)]
+	if types != "" {
+		p.RawParams += ";TYPE=" + types
+	}
+	if isStandard {
+		c.Props = append(c.Props, p)
+		return
+	}
+	p.Group = fmt.Sprint("item", len(c.AllProperties("X-ABLABEL"))+1)
+	c.Props = append(c.Props, p, contentline.Property{Group: p.Group, Name: "X-ABLABEL", Value: contentline.Escape(label)})
+}
+
+func addAddresses(c *contentline.Component, r record) {
+	var done []string
+	for _, cell := range r {
+		kind, _, _ := strings.Cut(cell.field, " ")
+		if kind != "home" && kind != "work" && kind != "other" || slices.Contains(done, kind+cell.group) {
+			continue
+		}
+		done = append(done, kind+cell.group)
+		for i := range min(strings.Count(cell.value, valueSeparator)+1, maxValuesPerCell) {
+			addLabelled(c, addressProperty(r.inGroup(cell.group), kind, i), cmp.Or(r.label(cell.group), kind))
+		}
+	}
+}
+
+// addressProperty returns the address of a kind that has the given index within its cells.
+func addressProperty(r record, kind string, index int) contentline.Property {
+	part := func(name string) string {
+		if values := strings.SplitN(r.join(kind+" "+name, "\n"), valueSeparator, maxValuesPerCell); index < len(values) {
+			return strings.TrimSpace(values[index])
+		}
+		return ""
+	}
+	street := cmp.Or(part("street"), part("formatted"))
+	return contentline.Property{Name: "ADR", Value: structuredValue(part("box"), part("extended"), street, part("city"), part("region"), part("code"), part("country"))}
+}
