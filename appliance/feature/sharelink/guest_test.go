@@ -213,3 +213,18 @@ func FuzzAGuestsNameIsAFolderThatIsSeen(f *testing.F) {
 		}
 	})
 }
+
+func TestGuestUpload_ResumesAfterRestart(t *testing.T) {
+	runInCircle(t, 3, func(c *testEnv) {
+		p := c.oak.LoggedInBrowser("ada").PostForm("/links/ask", "space", c.albumName)
+		may := c.newGuest(c.oak, testLink{c.findMatches(p, `>http://localhost(/s/\w+)</textarea>`)[0], p.FinalPath}, "May")
+		video := append(c.readSampleWithSecrets("film.mp4"), make([]byte, 1_200_000)...)
+		may.sendRemainder(may.beginUpload("dance.mp4", len(video)), video[:1_100_000])
+		c.oak.Stop()
+		c.oak.Start()
+		time.Sleep(30 * time.Second)
+		if a := may.beginUpload("dance.mp4", len(video)); a.At != 1_100_000 || !may.sendRemainder(a, video).Done {
+			c.t.Fatalf("the upload did not resume: %+v", a)
+		}
+	})
+}

@@ -73,8 +73,7 @@ func (u *Manager) Checkpoint(ctx context.Context, owner ident.AccountID, id stri
 func (s *session) saveCheckpoint(worker *storeWorker, size int64, metadata []byte) error {
 	c, ok := worker.tracker.awaitDurable(size, worker.done)
 	if !ok {
-		worker.pipe.Close() // the store returns its error only when it has stopped waiting for input
-		<-worker.done
+		s.suspend() // the store returns its error only when it has stopped waiting for input
 		_, err := s.progress()
 		return cmp.Or(err, ErrWrongOffset)
 	}

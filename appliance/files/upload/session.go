@@ -143,11 +143,16 @@ func (s *session) trySuspend() bool {
 		return false
 	}
 	defer s.pieceMu.Unlock()
+	s.suspend()
+	return true
+}
+
+// suspend ends the input of the worker and waits for it to exit. The caller must hold s.pieceMu.
+func (s *session) suspend() {
 	if worker := s.currentWorker(); worker != nil {
 		worker.pipe.Close()
 		<-worker.done
 	}
-	return true
 }
 
 // partialContent returns a reference to the bytes that a suspended upload has stored so far, and

@@ -289,20 +289,20 @@ func (u *Manager) findSuspendCandidate(owner ident.AccountID) (candidate *sessio
 
 // StageReceivedBytes finishes storing the bytes that an upload has received so far, without
 // creating a file, and returns a reference to them. They are retained until [Manager.Abort] is
-// called, and more pieces may follow. It returns [ErrWrongOffset] while a piece is arriving.
+// called, and more pieces may follow. It first waits for a piece that is arriving.
 func (u *Manager) StageReceivedBytes(ctx context.Context, owner ident.AccountID, id string) (manifest.Content, error) {
 	e, err := u.findSession(owner, id)
 	if err != nil {
 		return manifest.Content{}, err
 	}
+	e.pieceMu.Lock()
+	defer e.pieceMu.Unlock()
 	if c, _ := e.partialContent(); c.Size < e.offset() { // a restored upload has not staged its bytes yet
 		if _, err := u.ensureWorker(ctx, e); err != nil {
 			return manifest.Content{}, err
 		}
 	}
-	if !e.trySuspend() {
-		return manifest.Content{}, ErrWrongOffset
-	}
+	e.suspend()
 	return e.partialContent()
 }
 

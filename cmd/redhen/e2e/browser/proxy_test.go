@@ -158,3 +158,33 @@ func TestUpload_ResumesAfterConnectionBreak(t *testing.T) {
 		t.Errorf("%d bytes are not those of the film", len(got))
 	}
 }
+
+// TestUpload_ResumesAfterBoxIsKilled checks that the page continues an upload by itself, and does
+// not send the acknowledged pieces again.
+func TestUpload_ResumesAfterBoxIsKilled(t *testing.T) {
+	box := newTestBox(t, t.TempDir(), "mill")
+	p := newPhoneBrowser(t, "Anna", "")
+	p.createCircle(box)
+	const size, breakAt = 30 << 20, 20 << 20
+	proxy := newFlakyProxy(t, box.HTTPAddr, breakAt, time.Hour)
+	video := make([]byte, size)
+	rand.NewChaCha8([32]byte{}).Read(video)
+	path := filepath.Join(t.TempDir(), "video.mp4")
+	if err := os.WriteFile(path, video, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.navigate(proxy.URL() + "/files")
+	p.waitForText("No files yet")
+	p.uploadFiles([]string{path})
+	p.waitForText("Connection lost.")
+	box.Kill()
+	proxy.breakConnections(0) // ends the outage
+	box.restart(t)
+	p.waitForText("“video.mp4” uploaded.")
+	if sent := proxy.bytesSent.Load(); sent > size+9<<20 {
+		t.Errorf("%d bytes were sent for a video of %d", sent, size)
+	}
+	if got := p.download(box, "/get/anna/video.mp4"); !bytes.Equal(got, video) {
+		t.Errorf("the downloaded %d bytes differ from the video", len(got))
+	}
+}

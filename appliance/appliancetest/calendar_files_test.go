@@ -1,0 +1,37 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"redhen/appliance/appliancetest"
+)
+
+func TestContacts_CannotBeChangedThroughWebDAVOrFilesPage(t *testing.T) {
+	withSmallBox(t, func(t *testing.T, box *appliancetest.Box) {
+		const file, refusal = "/Contacts/Personal/ben.vcf", "can’t be deleted, moved or changed as files"
+		card := []byte("BEGIN:VCARD\r\nVERSION:3.0\r\nUID:1\r\nFN:Ben\r\nEND:VCARD\r\n")
+		mustRespondWith(t, requestAsZoe(box, "PUT", "/remote.php/dav/addressbooks/users/zoe/Personal/ben.vcf", card), http.StatusCreated, "")
+		mustRespondWith(t, requestAsZoe(box, "DELETE", "/dav/zoe/Contacts", nil), http.StatusForbidden, refusal)
+		mustRespondWith(t, requestAsZoe(box, "PUT", "/dav/zoe"+file, nil), http.StatusForbidden, refusal)
+
+		box.MustWrite("zoe", "/other", []byte("other"))
+		browser := box.LoggedInBrowser("zoe")
+		for _, form := range [][]string{
+			{"/Contacts?do=remove"},
+			{"/Contacts/Personal?do=rename", "name", "Old"},
+			{file + "?do=move", "to", "/"},
+			{"/?do=several", "what", "remove", "pick", "Contacts"},
+			{"/Contacts?do=several", "what", "move", "pick", "Personal", "to", "/"},
+			{"/?do=replace", "new", "other", "old", file[1:]},
+		} {
+			if got := browser.PostForm("/files/zoe"+form[0], form[1:]...); !strings.Contains(got.Body, refusal) {
+				t.Errorf("%q: status %d without the explanation", form, got.StatusCode)
+			}
+		}
+		box.MustHaveFile("zoe", file, card)
+	})
+}
