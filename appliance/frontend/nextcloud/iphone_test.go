@@ -40,7 +40,7 @@ func TestIPhone_LoginAndLogout(t *testing.T) {
 		t.Errorf("the user: %s", user.Body)
 	}
 	caps := phone.expectStatus(200, "GET", "/ocs/v1.php/cloud/capabilities", "", "Accept", "application/json")
-	if caps.jsonValue("ocs/meta/statuscode") != 100.0 || caps.jsonValue("ocs/data/version/major") != 31.0 || caps.jsonValue("ocs/data/capabilities/files/undelete") != true {
+	if caps.jsonValue("ocs/meta/statuscode") != 100.0 || caps.jsonValue("ocs/data/version/major") != 32.0 || caps.jsonValue("ocs/data/capabilities/files/undelete") != true {
 		t.Errorf("the capabilities: %s", caps.Body)
 	}
 
