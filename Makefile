@@ -172,7 +172,7 @@ night-race: ## Run the slower tests under the race detector, too
 night-fuzz: ## Fuzz every decoder; FUZZTIME=10s each
 	@.ci/fuzz
 
-night-clients: ## Use the Nextcloud desktop app, wrong clocks and damaged disks; upgrade a million files
+night-clients: ## Use the Nextcloud desktop app, Thunderbird, wrong clocks and damaged disks; upgrade a million files
 	$(NIGHT) -p 1 -parallel 4 ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/upgrade
 
 night-browsers: ## Go through every page in light and dark, on phone and desktop; see out/screens

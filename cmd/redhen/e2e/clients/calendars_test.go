@@ -23,7 +23,7 @@ func TestCalendarsAndContacts_SyncWithVdirsyncer(t *testing.T) {
 		testtier.RequireTool(t, name)
 	}
 	c := newCircle(t, 2)
-	a, b := c.newVdirsyncerClient(t, 0), c.newVdirsyncerClient(t, 1)
+	a, b := newVdirsyncerClient(t, c.testAccount(c.boxes[0].URL())), newVdirsyncerClient(t, c.testAccount(c.boxes[1].URL()))
 	syncBoth := func(what string, from, to *vdirsyncerClient, files int) {
 		t.Helper()
 		from.runTool("", "vdirsyncer", "sync", "--force-delete") // allow deleting the last item of a collection
@@ -58,9 +58,17 @@ type vdirsyncerClient struct {
 	dataDir, homeDir string
 }
 
-// newVdirsyncerClient configures a computer for box i, and has it discover the test user's
-// calendars and address books there.
-func (c *testCircle) newVdirsyncerClient(t testing.TB, i int) *vdirsyncerClient {
+// davAccount is what a user enters in a CalDAV or CardDAV client.
+type davAccount struct{ baseURL, login, password string }
+
+// testAccount returns the test user's account at the given address.
+func (c *testCircle) testAccount(baseURL string) davAccount {
+	return davAccount{baseURL, testUser, c.appPassword}
+}
+
+// newVdirsyncerClient configures a computer and has it discover the account's calendars and address
+// books.
+func newVdirsyncerClient(t testing.TB, account davAccount) *vdirsyncerClient {
 	d := &vdirsyncerClient{t, t.TempDir(), t.TempDir()}
 	pairs := fmt.Sprintf("[general]\nstatus_path = %q\n", filepath.Join(d.homeDir, "status"))
 	for _, p := range [][3]string{{"calendars", "caldav", ".ics"}, {"contacts", "carddav", ".vcf"}} {
@@ -78,7 +86,7 @@ type = %[2]q
 url = %[5]q
 username = %[6]q
 password = %[7]q
-`, p[0], p[1], p[2], filepath.Join(d.dataDir, p[0]), c.boxes[i].URL()+"/", testUser, c.appPassword)
+`, p[0], p[1], p[2], filepath.Join(d.dataDir, p[0]), account.baseURL+"/", account.login, account.password)
 	}
 	for name, text := range map[string]string{
 		"vdirsyncer/config": pairs,
@@ -90,7 +98,7 @@ password = %[7]q
 		d.must(os.MkdirAll(filepath.Join(d.homeDir, filepath.Dir(name)), 0o755))
 		d.must(os.WriteFile(filepath.Join(d.homeDir, name), []byte(text), 0o600))
 	}
-	d.runTool("y\ny\n", "vdirsyncer", "discover") // confirm creating the two local folders
+	d.runTool(strings.Repeat("y\n", 10), "vdirsyncer", "discover") // confirm creating each local folder
 	return d
 }
 
