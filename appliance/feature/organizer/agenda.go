@@ -48,6 +48,32 @@ type Agenda struct {
 	// IsIncomplete is true if occurrences may be missing, because there are too many or because no
 	// reachable box has the content of an event.
 	IsIncomplete bool
+	// DoubtfulCount is the number of events whose times in the range may be wrong or missing.
+	// DoubtfulEvents holds the first maxDoubtfulEvents of them.
+	DoubtfulCount  int
+	DoubtfulEvents []DoubtfulEvent
+}
+
+const maxDoubtfulEvents = 20
+
+// DoubtfulEvent is an event that could not be interpreted completely.
+type DoubtfulEvent struct {
+	Title, CalendarTitle string
+	Doubts               []ical.Doubt
+}
+
+// addDoubts records an event if its doubts concern the agenda's range. An event whose start or
+// recurrence rule is not understood may belong in any range.
+func (a *Agenda) addDoubts(c Collection, e *ical.Event, occursInRange bool) {
+	concernsRange := func(d ical.Doubt) bool {
+		return occursInRange || !e.HasStart() || d.Cause == ical.DoubtUnreadableRule || d.Cause == ical.DoubtUnsupportedScale
+	}
+	if !slices.ContainsFunc(e.Doubts, concernsRange) {
+		return
+	}
+	if a.DoubtfulCount++; a.DoubtfulCount <= maxDoubtfulEvents {
+		a.DoubtfulEvents = append(a.DoubtfulEvents, DoubtfulEvent{e.Title(), c.Title, e.Doubts})
+	}
 }
 
 // Agenda returns the events of all calendars that overlap the range [from, to), as seen in the time
@@ -61,6 +87,7 @@ func (o *Organizer) Agenda(ctx context.Context, files *space.FS, from, to time.T
 		}
 		times, complete := work.Occurrences(it.summary.event, from, to, loc, min(maxOccurrencesPerEvent, maxAgendaOccurrences-len(a.Occurrences)))
 		a.IsIncomplete = a.IsIncomplete || !complete
+		a.addDoubts(c, it.summary.event, len(times) > 0)
 		for _, t := range times {
 			if !t.Cancelled {
 				a.Occurrences = append(a.Occurrences, Occurrence{t.Title, t.Location, t.Notes, t.Start, t.End, t.AllDay, c.Title, c.Colour, c.pathInOwnSpace(it), EventRef{c.Name, it.Name, t.ID}, c.CanEdit()})

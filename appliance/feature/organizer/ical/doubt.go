@@ -40,3 +40,13 @@ func (ep *entryParser) addDoubt(cause DoubtCause, detail string) {
 
 // Doubts returns the [Event.Doubts] of the event as it was opened.
 func (e *Editor) Doubts() []Doubt { return e.original.Doubts }
+
+// Title returns a title by which to report the doubts of an event that may have no occurrence.
+func (e *Event) Title() string {
+	for _, entry := range e.mainAndExceptions {
+		if entry.Title != "" {
+			return entry.Title
+		}
+	}
+	return ""
+}

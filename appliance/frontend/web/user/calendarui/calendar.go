@@ -25,6 +25,8 @@ type calendarBody struct {
 	HasEvents                                                      bool   // some calendar has an event, on any day
 	TimeZone, TimeZoneLabel                                        string // the IANA name of the time zone, and its display name
 	IsIncomplete                                                   bool
+	DoubtfulCount                                                  int
+	DoubtfulEvents                                                 []doubtfulEventView // may be fewer than DoubtfulCount
 	NoEventsThisWeek                                               bool
 }
 
@@ -97,13 +99,14 @@ func (or *organizerRequest) handleCalendarPage() error {
 }
 
 // loadOccurrences returns the occurrences in the range [from, to), and records in b whether some
-// may be missing.
+// may be missing or wrong.
 func (or *organizerRequest) loadOccurrences(b *calendarBody, from, to time.Time) ([]organizer.Occurrence, error) {
 	if !b.HasEvents {
 		return nil, nil
 	}
 	all, err := or.Organizer.Agenda(or.R.Context(), or.userFiles, from, to, from.Location())
 	b.IsIncomplete = all.IsIncomplete
+	b.DoubtfulCount, b.DoubtfulEvents = all.DoubtfulCount, or.newDoubtfulEventViews(all.DoubtfulEvents)
 	return all.Occurrences, err
 }
 

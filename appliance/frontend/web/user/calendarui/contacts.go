@@ -186,6 +186,9 @@ func (or *organizerRequest) newContactCard(c organizer.Contact) contactCard {
 }
 
 func (or *organizerRequest) detailLabel(key string, d vcard.ContactMethod) string {
+	if d.Label != "" {
+		return d.Label
+	}
 	switch d.Kind {
 	case "mobile":
 		return or.Translate("contacts.mobile")

@@ -23,6 +23,8 @@ type eventFormBody struct {
 	LongNotesPreview     string // the beginning of notes that are too long to edit here
 	// Conflicts are the values that an app has saved for parts that the user has changed too.
 	Conflicts []option
+	// Doubts says which parts of the event could not be interpreted.
+	Doubts []string
 	// Repeats is empty if the event cannot repeat.
 	Calendars, RepeatOptions, ReminderOptions, AllDayReminderOptions []option
 }
@@ -82,6 +84,7 @@ func (or *organizerRequest) renderEventForm(form *page.Form, e *organizer.Editab
 	if e != nil {
 		title, stored, calendar = or.Translate("event.edit"), e.EventFields(), e.Ref.CalendarName
 		b.Action, b.DeleteURL, b.AsksWhichOccurrences = or.eventURL("/calendar/event", e.Ref), or.eventURL("/calendar/delete", e.Ref), e.OffersScopeChoice()
+		b.Doubts = or.describeDoubts(e.Doubts())
 	}
 	if notes := []rune(stored.Notes); len(notes) > maxEventNotesChars {
 		b.LongNotesPreview = string(notes[:maxEventNotesChars]) + "…"
