@@ -48,6 +48,10 @@ func TestCalendarPages_ListSharesAndLinks(t *testing.T) {
 		feed := find(linked, `>http://[^/]*(/[^<]*)</textarea>`)
 		webtest.AssertContains(t, box.NewBrowser().Get(feed).Body, "X-WR-CALNAME:Family")
 		webtest.AssertContains(t, ada.Get("/shared").Body, "anyone with the link", "Calendar · Never expires")
+		memberPage := ben.Get(find(ben.Get("/calendar"), `href="(/calendar/settings[^"]*)"`)).Body
+		if !strings.Contains(memberPage, "Anyone with the link") || strings.Contains(memberPage, feed) {
+			t.Error("the member's page must mention the link without revealing it")
+		}
 		revoked := ada.PostForm(find(ada.Get("/links"), `action="(/calendar/[^"]*)"`))
 		webtest.AssertContains(t, revoked.Body, "Link turned off.", "Create link")
 		if box.NewBrowser().Get(feed).StatusCode == http.StatusOK {

@@ -26,7 +26,7 @@ func TestDemo_SharesCalendar(t *testing.T) {
 	robin.press(`input[value="people"] ~ .act button`)
 	robin.waitForText("Shared with Anna")
 	robin.tap("Create link")
-	robin.waitForText("Link created.", "Copy link")
+	robin.waitForText("Copy link")
 	robin.checkPage("calendar-settings")
 	robin.visitAndCheckPage(base, "calendar-list", "/calendar", "anyone with the link")
 	robin.visitAndCheckPage(base, "address-books", "/contacts", "New address book")

@@ -1,6 +1,8 @@
 package calendarui
 
 import (
+	"cmp"
+
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
@@ -16,16 +18,17 @@ type linkView struct {
 	Exists, IsSuspended bool
 }
 
-// linkTarget returns the target of c's subscription link. It reports false if c cannot have one.
+// linkTarget returns the target of c's subscription link, and whether the user can manage one.
 func (or *organizerRequest) linkTarget(c organizer.Collection) (sharelink.CalendarRef, bool) {
 	return sharelink.CalendarRef{Owner: or.UserSession.Account, Folder: c.NodeID}, or.LinkManager != nil && c.IsOwn() && c.Kind == organizer.KindCalendar
 }
 
+// hasLink reports whether c has a subscription link. Members may know this, but not the link's key.
 func (or *organizerRequest) hasLink(c organizer.Collection) bool {
-	target, ok := or.linkTarget(c)
-	if !ok {
+	if or.LinkManager == nil {
 		return false
 	}
+	target := sharelink.CalendarRef{Owner: cmp.Or(c.Owner.ID, or.UserSession.Account), Folder: c.NodeID}
 	_, exists, _ := or.LinkManager.CalendarKey(target) // the settings page reports the error
 	return exists
 }
@@ -49,8 +52,11 @@ func (cr *collectionRequest) createLink() error {
 	if !ok {
 		return space.ErrReadOnly
 	}
-	_, err := cr.LinkManager.CreateForCalendar(cr.R.Context(), target)
-	return cr.redirectToSettings(err, page.Flash{Text: cr.Translate("links.made")})
+	if _, err := cr.LinkManager.CreateForCalendar(cr.R.Context(), target); err != nil {
+		return cr.redirectToSettings(err, page.Flash{})
+	}
+	cr.Redirect(cr.section.collectionURL("settings", cr.collection) + "#link")
+	return nil
 }
 
 func (cr *collectionRequest) revokeLink() error {

@@ -129,7 +129,7 @@ func (p *Pages) SharedCollections(q *page.Request) (rows []CollectionRow) {
 func (p *Pages) CalendarLinks(q *page.Request) (links []linksui.CalendarLink) {
 	or := &organizerRequest{Pages: p, Request: q}
 	for _, c := range p.overviewCollections(q, calendarSection) {
-		if or.hasLink(c) {
+		if c.IsOwn() && or.hasLink(c) {
 			settings := calendarSection.collectionURL("settings", c)
 			links = append(links, linksui.CalendarLink{Title: or.displayTitle(c.Title), URL: settings + "#link", RevokeURL: settings + "&what=unlink"})
 		}

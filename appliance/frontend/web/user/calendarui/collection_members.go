@@ -62,6 +62,9 @@ func (cr *collectionRequest) memberRows() (rows []memberRow, _ error) {
 			rows = append(rows, memberRow{Name: m.Name, ReadOnly: true, PermissionText: cr.accessLabel(m.Access)})
 		}
 	}
+	if !c.IsOwn() && cr.hasLink(c) {
+		rows = append(rows, memberRow{Name: cr.Translate("collection.link.readers"), ReadOnly: true, PermissionText: cr.accessLabel(organizer.AccessView)})
+	}
 	return rows, err
 }
 

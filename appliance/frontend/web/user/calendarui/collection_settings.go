@@ -72,6 +72,11 @@ func (or *organizerRequest) handleCreateCollection(s section) error {
 	if err != nil {
 		return err
 	}
+	// Create the default collection first. Otherwise the new collection, which may be shared, would
+	// be the only place where the user's phone can save private events or contacts.
+	if _, err := or.Organizer.OwnCollections(or.R.Context(), or.userFiles, s.kind); err != nil {
+		return err
+	}
 	c, err := or.Organizer.AddCollection(or.R.Context(), or.userFiles, s.kind, form.Get("title"), form.Get("colour"), form.Get("id"))
 	if err != nil {
 		or.addCollectionError(form, err)

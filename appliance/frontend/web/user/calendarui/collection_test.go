@@ -83,6 +83,7 @@ func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 	if n := strings.Count(e.get("/calendar"), "<bdi>Club</bdi>"); n != 1 {
 		t.Errorf("submitting the form twice created %d calendars", n)
 	}
+	webtest.AssertContains(t, e.get("/calendar"), "<bdi>Personal</bdi>")
 	club := e.collection(calendarSection, "Club")
 	settings := calendarSection.collectionURL("settings", club)
 	e.newForm().submit("Event added", "title", "Match", "calendar", club.Name)
