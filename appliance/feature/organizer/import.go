@@ -25,8 +25,8 @@ type ImportTarget struct {
 	Now time.Time
 }
 
-// importJob holds the state of one running import. An import reads its file more than once: first to
-// decide where each entry belongs, and then to write the entries.
+// importJob holds the state of one running import. An import reads its file more than once: first
+// to decide where each entry belongs, and then to write the entries.
 type importJob struct {
 	organizer *Organizer
 	userFiles *space.FS

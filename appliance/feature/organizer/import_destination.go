@@ -242,8 +242,9 @@ func folderNameForTitle(title string) string {
 	return name
 }
 
-// createCalendar creates a calendar, and numbers its title if another calendar has the same one. The
-// folder is named after the title, so that two houses that import one file create the same folder.
+// createCalendar creates a calendar, and numbers its title if another calendar has the same one.
+// The folder is named after the title, so that two houses that import one file create the same
+// folder.
 func (im *importJob) createCalendar(ctx context.Context, key sourceKey, existing []*importCollection) (*importCollection, error) {
 	for n, suffix := 2, ""; ; n, suffix = n+1, fmt.Sprintf(" (%d)", n) {
 		name, title := folderNameForTitle(key.title)+suffix, key.title+suffix
@@ -265,7 +266,8 @@ func (im *importJob) createCalendar(ctx context.Context, key sourceKey, existing
 	}
 }
 
-// importedColour converts hex digits or a CSS colour name (RFC 7986 §5.9) to a value for ColourProp.
+// importedColour converts hex digits or a CSS colour name (RFC 7986 §5.9) to a value for
+// ColourProp.
 func importedColour(text string) string {
 	if c, ok := colornames.Map[strings.ToLower(text)]; ok {
 		return fmt.Sprintf("#%02X%02X%02X", c.R, c.G, c.B)

@@ -126,8 +126,8 @@ func (it storedItem) isLegacyImport(kind CollectionKind) bool {
 	return it.Props[importStateProp] == nil && it.Name == importedFileName(kind, it.uid)
 }
 
-// isUneditedLegacyImport reports whether such a release imported the item from an earlier version of
-// the entry, and nobody has changed the item since.
+// isUneditedLegacyImport reports whether such a release imported the item from an earlier version
+// of the entry, and nobody has changed the item since.
 func (it storedItem) isUneditedLegacyImport(ctx context.Context, c Collection, e importEntry) bool {
 	if !it.isLegacyImport(c.Kind) {
 		return false

@@ -12,8 +12,8 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// maxImportAttempts limits how often an entry is merged again after a concurrent write, and how many
-// file names are tried for it.
+// maxImportAttempts limits how often an entry is merged again after a concurrent write, and how
+// many file names are tried for it.
 const maxImportAttempts = 20
 
 func (im *importJob) writeEntries(ctx context.Context, d *importDestination, entries []importEntry) error {

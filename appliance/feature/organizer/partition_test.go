@@ -57,5 +57,12 @@ func TestPartition_HousesConvergeAfterReconnect(t *testing.T) {
 			assertEqual(t, d.listNames("/Contacts"), []string{"Personal"})
 			assertEqual(t, len(d.listNames("/Contacts/Personal")), 2)
 		}
+
+		// One house undoes the import of the other.
+		before := houses[0].storedValues("FN|SUMMARY")
+		imported := houses[0].mustImport(vcfFile("FN:New") + icsFile("", "UID:new|SEQUENCE:9|SUMMARY:Imported|DTSTART:20260325T100000Z"))
+		w.WaitForReplication(2, time.Minute)
+		assertEqual(t, must(houses[1].UndoImport(t.Context(), houses[1].files, imported.ID)), organizer.UndoResult{RemovedCount: 1, RestoredCount: 1})
+		assertEqual(t, houses[1].storedValues("FN|SUMMARY"), before)
 	})
 }

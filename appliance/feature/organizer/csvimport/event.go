@@ -17,8 +17,8 @@ type dateTime struct {
 	hasDate, hasClock, isUTC bool
 }
 
-// readDateTime reads the columns of "start", "end", "reminder", "due" or "completed". A time without
-// a date is on the day of defaultDay. It adds unreadable cells to row.BadDates.
+// readDateTime reads the columns of "start", "end", "reminder", "due" or "completed". A time
+// without a date is on the day of defaultDay. It adds unreadable cells to row.BadDates.
 func (t *Table) readDateTime(r record, name string, defaultDay time.Time, row *Row) dateTime {
 	date, clock := splitDateTime(r.text(name + " date"))
 	if otherDate, otherClock := splitDateTime(r.text(name)); date == "" {

@@ -34,9 +34,9 @@ type ExtractedEvent struct {
 	Err error
 }
 
-// SplitByEvent splits the VCALENDAR components of an export into one calendar per event. It modifies its
-// input. An entry that has no UID, or has the UID of a different event, gets a UID derived from its
-// content. The METHOD property is dropped.
+// SplitByEvent splits the VCALENDAR components of an export into one calendar per event. It
+// modifies its input. An entry that has no UID, or has the UID of a different event, gets a UID
+// derived from its content. The METHOD property is dropped.
 func SplitByEvent(calendars []*contentline.Component, zones *ZoneCache) (events []ExtractedEvent) {
 	s := splitter{timeZones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, componentsByUID: map[string][]*contentline.Component{},
 		defaultZones: map[*contentline.Component]string{}, derivedUIDs: map[string]bool{},

@@ -38,8 +38,8 @@ func (s *Series) TimeKey(l contentline.Property) string {
 	return l.Value
 }
 
-// OccurrenceKey identifies the occurrence that a component overrides. Keys sort by time, and the key
-// of the main component is empty.
+// OccurrenceKey identifies the occurrence that a component overrides. Keys sort by time, and the
+// key of the main component is empty.
 func (s *Series) OccurrenceKey(p *contentline.Component) string {
 	if t := s.originalStart(p, s.start); t != nil {
 		return t.occurrenceID()

@@ -80,7 +80,8 @@ func fieldProperties(p contentline.Property) (all []contentline.Property) {
 	return all
 }
 
-// fieldKey names the field of a property. Each value of a repeatable property is a field of its own.
+// fieldKey names the field of a property. Each value of a repeatable property is a field of its
+// own.
 func (m *merger) fieldKey(p contentline.Property) string {
 	switch p.Name {
 	case "DTSTART", "DTEND", "DURATION", "DUE":

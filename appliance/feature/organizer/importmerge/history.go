@@ -18,8 +18,8 @@ const (
 	maxRecordedFields = 800
 )
 
-// History records what earlier imports said about an item. It holds hashes instead of values, and is
-// stored as JSON with the item. The zero value describes an item that was never imported.
+// History records what earlier imports said about an item. It holds hashes instead of values, and
+// is stored as JSON with the item. The zero value describes an item that was never imported.
 type History struct {
 	// Imports holds the last imported version for each source and occurrence.
 	Imports map[digest]importRecord `json:"imports,omitempty"`

@@ -97,12 +97,17 @@ func (m *merger) update(occurrence string, target, incoming *contentline.Compone
 		m.remember(occurrence, incoming)
 		return true
 	}
-	isRepeat := m.hasSeen(occurrence, got) || m.entry.HasDerivedUID && incoming.FirstProperty("UID").Text() == target.FirstProperty("UID").Text()
+	// Without a record, an equal derived UID shows that the item was created from this entry.
+	isOrigin := last.Fields == nil && m.entry.HasDerivedUID && incoming.FirstProperty("UID").Text() == target.FirstProperty("UID").Text()
+	isRepeat := isOrigin || m.hasSeen(occurrence, got)
 	isLaterExport := isUnedited && revisionOf(incoming).stamp > revisionOf(target).stamp
 	base, hasBase := m.baseFor(have, last, order, isUnedited)
 	if order == older || !hasBase || order != newer && (isRepeat && !isLaterExport || m.entry.Method != "" && isCancelled(target)) {
 		m.KeptStored = m.KeptStored || !have.contains(got)
 		return false
+	}
+	if m.stored.IsUneditedImport {
+		m.remember(occurrence, target)
 	}
 	merged := mergeFields(base, have, got, mergePolicy{
 		incomingWins:   order == newer && m.isAfterLocalEdit(revisionOf(incoming), revisionOf(target), last),
@@ -118,8 +123,8 @@ func (m *merger) update(occurrence string, target, incoming *contentline.Compone
 	return true
 }
 
-// baseFor returns the common ancestor for a three-way merge. It returns false if nothing shows which
-// side has changed.
+// baseFor returns the common ancestor for a three-way merge. It returns false if nothing shows
+// which side has changed.
 func (m *merger) baseFor(have fieldList, last importRecord, order ordering, isUnedited bool) (fieldHashes, bool) {
 	switch {
 	case isUnedited:

@@ -120,8 +120,8 @@ func (or *organizerRequest) handleImport() error {
 	return nil
 }
 
-// importTarget returns the choices in the form. The times of a CSV file are in the user's zone. They
-// are floating if that zone is unknown.
+// importTarget returns the choices in the form. The times of a CSV file are in the user's zone.
+// They are floating if that zone is unknown.
 func (or *organizerRequest) importTarget(f *page.Form) organizer.ImportTarget {
 	target := organizer.ImportTarget{Calendar: f.Values["calendar"], AddressBook: f.Values["book"], DateOrder: csvimport.DateOrder(f.Values["dates"]), Now: or.Now()}
 	if zone := or.userTimeZone(); !isUTC(zone) && zone.String() != "Local" {
