@@ -8,6 +8,7 @@ package ical
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -51,6 +52,7 @@ type eventEntry struct {
 	index             int        // the position among the entries of the file
 	todo              *todoTimes // nil unless the entry is a to-do
 	changesFuture     bool       // the RECURRENCE-ID has RANGE=THISANDFUTURE
+	sequence          int
 	cancelled         bool
 	hasStart          bool // whether the start time could be parsed
 	hasInvalidRule    bool // a recurrence rule could not be parsed
@@ -177,7 +179,7 @@ func (ep *entryParser) resolveZoneID(id string) *timeZone {
 // For all other names, the file's rules take precedence.
 func (ep *entryParser) loadZone(id string) *timeZone {
 	loc := ep.zones.Lookup(id)
-	if p := ep.embeddedZones[id]; p != nil && (loc == nil || !isRegionName(id)) {
+	if p := ep.embeddedZones[id]; p != nil && (loc == nil || !isRegionName(id, loc)) {
 		if observances := parseObservances(p); len(observances) > 0 {
 			ep.zoneMemorySize += 4 * len(p.Bytes())
 			return &timeZone{observances: observances}
@@ -211,6 +213,7 @@ func (ep *entryParser) parseEntry(p *contentline.Component) eventEntry {
 		recurrenceID: ep.parseTimeProperty(p.FirstProperty("RECURRENCE-ID")),
 		end:          ep.parseTimeProperty(p.FirstProperty("DTEND")),
 	}
+	e.sequence, _ = strconv.Atoi(p.FirstProperty("SEQUENCE").Text()) // an invalid number counts as zero
 	e.changesFuture = e.recurrenceID != nil && strings.EqualFold(p.FirstProperty("RECURRENCE-ID").ParamValue("RANGE"), "THISANDFUTURE")
 	if p.Name == "VTODO" {
 		e.todo = parseTodoTimes(p)

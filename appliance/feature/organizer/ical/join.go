@@ -69,7 +69,7 @@ func (j *Joiner) addZone(zone *contentline.Component) string {
 		return name
 	}
 	name := id
-	if loc := j.zones.Lookup(id); j.taken[id] && loc != nil && isRegionName(id) {
+	if loc := j.zones.Lookup(id); j.taken[id] && loc != nil && isRegionName(id, loc) {
 		j.useDatabaseRules(id, loc)
 	} else {
 		for n := 2; j.taken[name]; n++ {

@@ -56,9 +56,10 @@ const (
 func (b *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Location, limit int) (times []Occurrence, complete bool) {
 	s, charge := b.newSearch(from, to, loc, limit)
 	defer charge()
+	main := e.mainEntry()
 	for i := range e.mainAndExceptions {
 		switch n := &e.mainAndExceptions[i]; {
-		case !n.hasStart:
+		case !n.hasStart || s.isDeletedException(main, n):
 		case n.recurrenceID != nil || len(n.recurrenceRules)+len(n.extraDates)+len(n.excludedDates) == 0 && len(e.mainAndExceptions) == 1:
 			s.addIfInRange(n, recurrenceDate{start: n.start}, n.originalStart(), nil)
 		default:
@@ -66,6 +67,14 @@ func (b *ExpansionBudget) Occurrences(e *Event, from, to time.Time, loc *time.Lo
 		}
 	}
 	return s.found, !s.limitReached && !s.budget.IsExhausted()
+}
+
+// mainEntry returns the entry that is not an exception, or nil if there is none.
+func (e *Event) mainEntry() *eventEntry {
+	if i := slices.IndexFunc(e.mainAndExceptions, func(n eventEntry) bool { return n.recurrenceID == nil }); i >= 0 {
+		return &e.mainAndExceptions[i]
+	}
+	return nil
 }
 
 // newSearch starts the search for one event. The caller calls charge when the search has ended.
@@ -142,6 +151,20 @@ func (s *occurrenceSearch) expandSegment(n *eventEntry, g seriesSegment, entries
 			}
 		}
 	}
+}
+
+// isDeletedException reports whether n is an exception near the searched range whose occurrence a
+// later revision of the series excludes. Some programs leave such exceptions in the file.
+func (s *occurrenceSearch) isDeletedException(main, n *eventEntry) bool {
+	if main == nil || n.recurrenceID == nil || n.sequence >= main.sequence {
+		return false
+	}
+	if first, last := s.startWindow(n); n.start.wallClock.Before(first) || n.start.wallClock.After(last) || !s.budget.Spend(len(main.excludedDates)) {
+		return false
+	}
+	return slices.ContainsFunc(main.excludedDates, func(t dateTime) bool {
+		return t.wallClock.Sub(n.recurrenceID.wallClock).Abs() < maxZoneOffset && s.inSeriesZone(main, t).wallClock.Equal(s.inSeriesZone(main, *n.recurrenceID).wallClock)
+	})
 }
 
 // isExcludedByRule reports whether an EXRULE (RFC 2445 §4.8.5.2) of n matches a wall-clock time.

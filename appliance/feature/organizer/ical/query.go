@@ -139,10 +139,9 @@ func (b *ExpansionBudget) LimitRecurrenceSet(calendar *contentline.Component, zo
 	if err != nil || len(e.Doubts) > 0 || !e.HasStart() {
 		return calendar
 	}
-	all := e.mainAndExceptions
-	main := slices.IndexFunc(all, func(n eventEntry) bool { return n.recurrenceID == nil })
+	all, main := e.mainAndExceptions, e.mainEntry()
 	// RANGE=THISANDFUTURE can shift the place of every later exception.
-	if main < 0 || slices.ContainsFunc(all, func(n eventEntry) bool { return n.changesFuture }) {
+	if main == nil || slices.ContainsFunc(all, func(n eventEntry) bool { return n.changesFuture }) {
 		return calendar
 	}
 	s, charge := b.newSearch(from, to, loc, 0)
@@ -153,7 +152,7 @@ func (b *ExpansionBudget) LimitRecurrenceSet(calendar *contentline.Component, zo
 	}
 	limited := &contentline.Component{Name: calendar.Name, Props: calendar.Props, Children: slices.DeleteFunc(slices.Clone(calendar.Children), IsEntry)}
 	for i, p := range entryComponents(calendar) {
-		if n := &all[i]; n.recurrenceID == nil || isInRange(n, n.start) || isInRange(&all[main], s.inSeriesZone(&all[main], *n.recurrenceID)) {
+		if n := &all[i]; n.recurrenceID == nil || isInRange(n, n.start) || isInRange(main, s.inSeriesZone(main, *n.recurrenceID)) {
 			limited.Children = append(limited.Children, p)
 		}
 	}

@@ -152,7 +152,8 @@ func (s *splitter) addEntry(p *contentline.Component) {
 // programs give all events the same UID.
 func isSameEvent(a, b *contentline.Component) bool {
 	same := func(name string) bool { return a.FirstProperty(name).Text() == b.FirstProperty(name).Text() }
-	return a.FirstProperty("RECURRENCE-ID").Name != "" || same("SUMMARY") && (same("DTSTART") || !same("SEQUENCE"))
+	return a.FirstProperty("RECURRENCE-ID").Name != "" || same("SUMMARY") && (same("DTSTART") || !same("SEQUENCE")) ||
+		a.FirstProperty("RRULE").Name != "" && same("RRULE") && same("DTSTART") && !same("SEQUENCE") // a renamed series
 }
 
 // compareRevisions orders two entries by SEQUENCE and then by their modification time.

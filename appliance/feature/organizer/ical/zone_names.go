@@ -36,10 +36,11 @@ var zoneAliases = sync.OnceValue(func() map[string]string {
 	return aliases
 })
 
-// isRegionName reports whether a TZID has the form of an IANA region or is a Windows name. Other
+// isRegionName reports whether a TZID is the exact IANA or Windows name of the region loc. Other
 // names, such as EST or GMT+1, mean different things to different programs.
-func isRegionName(id string) bool {
-	return strings.Contains(id, "/") && !strings.Contains(id, "GMT") && !strings.HasPrefix(id, "(") || strings.Contains(windowsZones, "\n"+id+"=")
+func isRegionName(id string, loc *time.Location) bool {
+	name := loc.String()
+	return strings.HasSuffix(id, name) && strings.Contains(name, "/") && !strings.HasPrefix(name, "Etc/GMT") || strings.Contains(windowsZones, "\n"+id+"=")
 }
 
 // loadLocation implements [ZoneCache.Lookup].

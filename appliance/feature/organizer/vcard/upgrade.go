@@ -81,7 +81,7 @@ func upgradeParam(p contentline.Param) (contentline.Param, bool) {
 		return p, false
 	case (p.Name == "" || p.Name == "VALUE") && value == "URL":
 		return contentline.Param{Name: "VALUE", Value: "uri"}, true
-	case p.Name == "TYPE" && strings.HasPrefix(value, "X-CUSTOM("):
+	case (p.Name == "" || p.Name == "TYPE") && strings.HasPrefix(value, "X-") && !contentline.IsValidName(strings.ReplaceAll(value, ",", "")):
 		return p, false
 	case p.Name == "":
 		return contentline.Param{Name: "TYPE", Value: strings.TrimSpace(p.Value)}, !strings.ContainsAny(value, `"()`)
