@@ -117,6 +117,9 @@ func (e *Export) forEachItem(ctx context.Context, fn func(*contentline.Component
 		if err != nil {
 			return err
 		}
+		if e.collection.Kind == KindCalendar { // the item's own X-WR-TIMEZONE does not reach the file
+			ical.ApplyDefaultZone(item, &e.organizer.timeZoneCache)
+		}
 		if err := errors.Join(fn(item), ctx.Err()); err != nil {
 			return err
 		}

@@ -31,12 +31,13 @@ func TestExport_CalendarSurvivesImport(t *testing.T) {
 		eventInFixedZone("winter", "Europe/Berlin", "+0100"), eventInFixedZone("summer", "Europe/Berlin", "+0200"),
 		eventWithLine("private", "Private", "CLASS:PRIVATE\nX-UNKNOWN;X-P=1:kept"),
 		strings.ReplaceAll(makeEvent("todo", "Milk"), "VEVENT", "VTODO"),
+		strings.NewReplacer("VERSION:2.0", "VERSION:2.0\nX-WR-TIMEZONE:Asia/Tokyo", "T100000Z", "T100000").Replace(makeEvent("tokyo", "Tokyo")),
 	}
 	for i, item := range items {
 		requireErrorIs(t, from.putInCollection(c, fmt.Sprint(i, ".ics"), item), nil)
 	}
 	file := from.exportText(c)
-	assertEqual(t, strings.Count(file, "BEGIN:VTIMEZONE"), 3)
+	assertEqual(t, strings.Count(file, "BEGIN:VTIMEZONE"), 4)
 	assertEqual(t, strings.LastIndex(file, "BEGIN:VTIMEZONE") < strings.Index(file, "BEGIN:VEVENT"), true)
 	assertEqual(t, to.mustImport(file).AddedCount, len(items))
 	assertEqual(t, to.agendaLines(), from.agendaLines())
