@@ -3,6 +3,7 @@ package ical
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"redhen/appliance/feature/organizer/contentline"
@@ -50,7 +51,7 @@ func (j *Joiner) Components(calendar *contentline.Component) []*contentline.Comp
 	names := map[string]string{}
 	for _, child := range calendar.Children {
 		if child.Name == "VTIMEZONE" {
-			names[child.FirstProperty("TZID").Text()] = j.addZone(child)
+			names[definedTZID(child)] = j.addZone(child)
 		} else {
 			entries = append(entries, child)
 		}
@@ -63,7 +64,7 @@ func (j *Joiner) Components(calendar *contentline.Component) []*contentline.Comp
 
 // addZone records a VTIMEZONE and returns its TZID in the result.
 func (j *Joiner) addZone(zone *contentline.Component) string {
-	id := zone.FirstProperty("TZID").Text()
+	id := definedTZID(zone)
 	variant := zoneVariant{id, (&contentline.Component{Children: zone.Children}).ContentHash()}
 	if name, ok := j.names[variant]; ok {
 		return name
@@ -86,7 +87,7 @@ func (j *Joiner) addPending(zone *contentline.Component, name string) {
 	text := zone.Bytes()
 	copies, _ := contentline.Parse(text, len(text)) // unlike a clone, this does not keep the event's whole file in memory
 	for _, c := range copies {
-		if c.FirstProperty("TZID").Text() != name {
+		if definedTZID(c) != name {
 			c.SetProperty("TZID", contentline.Escape(name))
 		}
 		j.pending = append(j.pending, c)
@@ -96,7 +97,7 @@ func (j *Joiner) addPending(zone *contentline.Component, name string) {
 
 // useDatabaseRules replaces the rules of a time zone that has not been written yet by those of loc.
 func (j *Joiner) useDatabaseRules(id string, loc *time.Location) {
-	if i := slices.IndexFunc(j.pending, func(z *contentline.Component) bool { return z.FirstProperty("TZID").Text() == id }); i >= 0 {
+	if i := slices.IndexFunc(j.pending, func(z *contentline.Component) bool { return definedTZID(z) == id }); i >= 0 {
 		j.pending[i].Children = newVTimezone(loc, time.Date(1971, 1, 1, 0, 0, 0, 0, time.UTC)).Children
 	}
 }
@@ -111,4 +112,9 @@ func replaceTZIDs(components []*contentline.Component, names map[string]string) 
 		}
 		replaceTZIDs(c.Children, names)
 	}
+}
+
+// definedTZID returns the name of a VTIMEZONE, without the quotes that some programs add.
+func definedTZID(zone *contentline.Component) string {
+	return strings.Trim(zone.FirstProperty("TZID").Text(), `"`)
 }
