@@ -168,15 +168,6 @@ func (o *Organizer) checkAccessChanges(c Collection, changes map[ident.AccountID
 	return nil
 }
 
-// StopSharing removes all members of a collection, which its owner must have opened.
-func (o *Organizer) StopSharing(ctx context.Context, c Collection) error {
-	changes := map[ident.AccountID]Access{}
-	for _, id := range c.memberIDs() {
-		changes[id] = AccessNone
-	}
-	return o.SetAccess(ctx, c, changes)
-}
-
 // leave ends a user's membership of a collection.
 func (o *Organizer) leave(ctx context.Context, c Collection, user ident.AccountID) (space.WriteResult, error) {
 	ownerFiles, err := o.Circle.PersonalSpace(c.Owner.ID, user, false)

@@ -66,7 +66,7 @@ func TestSetAccess_GrantsChangesAndEndsAccess(t *testing.T) {
 	requireErrorIs(t, bob.putInCollection(shared, "golf.ics", makeEvent("golf", "Golf")), nil)
 	requireErrorIs(t, bob.grantAccess(shared, bob, organizer.AccessView), space.ErrReadOnly)
 
-	requireErrorIs(t, ann.StopSharing(t.Context(), ann.defaultCollection(organizer.KindCalendar)), nil)
+	ann.shareDefaultCalendar(bob, organizer.AccessNone)
 	_, err := bob.Collection(t.Context(), bob.files, organizer.KindCalendar, shared.Name)
 	requireErrorIs(t, err, space.ErrNotFound)
 	assertEqual(t, ann.agendaTitles(), []string{"Dinner", "Golf"})
