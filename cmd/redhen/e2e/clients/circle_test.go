@@ -237,6 +237,17 @@ func (c *testCircle) statusOutput(i int) string {
 	return string(out)
 }
 
+// waitForStatusOutput waits until the output of "redhen status" for box i contains text.
+func (c *testCircle) waitForStatusOutput(i int, text string) {
+	c.t.Helper()
+	c.eventually(fmt.Sprintf("the status of %s contains %q", boxNames()[i], text), func(context.Context) error {
+		if output := c.statusOutput(i); !strings.Contains(output, text) {
+			return missingTextError(output)
+		}
+		return nil
+	})
+}
+
 // runProgram runs a program with the given home directory, so that it finds no other configuration.
 // It returns the combined output.
 func runProgram(t testing.TB, home, stdin, name string, args ...string) (string, error) {

@@ -123,9 +123,7 @@ func TestCorruption_RepairsChunk(t *testing.T) {
 	c.wantFile(1, "film.mkv", video.hash)
 	c.wantFault(1, status.CodeChunksRepaired, "One part of Mia’s files was damaged on finch and restored from another house. "+
 		"Nothing is lost. Already repaired. If this keeps happening, replace the SD card or disk in finch.")
-	if output := c.statusOutput(2); !strings.Contains(output, "was damaged on finch") {
-		t.Errorf("another box does not say it:\n%s", output)
-	}
+	c.waitForStatusOutput(2, "was damaged on finch")
 	b, err := os.ReadFile(chunks[1])
 	if sum := hashString(string(b)); err != nil || hex.EncodeToString(sum[:]) != filepath.Base(chunks[1]) {
 		t.Errorf("the piece is not whole again: %v", err)

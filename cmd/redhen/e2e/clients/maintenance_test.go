@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,9 +85,7 @@ func TestDrillCommand_OtherHousesKeepWorking(t *testing.T) {
 			return err
 		})
 	}
-	if output := c.statusOutput(2); !strings.Contains(output, "Last fire drill: Oak Street") {
-		t.Errorf("status does not tell it:\n%s", output)
-	}
+	c.waitForStatusOutput(2, "Last fire drill: Oak Street")
 	c.waitUntilReplicated(2)
 }
 
@@ -104,6 +103,12 @@ func TestDrill_EndsAfterInitiatorIsKilled(t *testing.T) {
 	if err == nil {
 		t.Fatal("the drill went on without the box that ordered it")
 	}
+	// Each box detects the outage by itself, so this one may do so later than the initiator.
+	c.waitForStatus(1, "Mill Lane is offline", func(r status.Report) bool {
+		return slices.ContainsFunc(r.Houses, func(h status.House) bool {
+			return h.Name == houseNames()[0] && h.Connection.Kind == status.ConnOffline
+		})
+	})
 	c.waitForStatus(1, "Mill Lane is back", func(r status.Report) bool {
 		for _, h := range r.Houses {
 			if h.Name == houseNames()[0] {

@@ -50,6 +50,10 @@ func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	l.syncUntilSuccess()
 	localFiles := l.fileHashes()
 
+	// A slow commit leaves an acknowledged upload in the journal, which would change the count below.
+	c.waitForStatus(1, "the uploads are committed", func(r status.Report) bool {
+		return !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.UnreplicatedWrites > 0 })
+	})
 	killAndWaitForStatus(2, "Only one copy is available right now")
 	c.putFile(1, "alone.txt", 4, 100)
 	c.waitForStatus(1, "the write is counted", func(r status.Report) bool { return strings.Contains(r.SummaryText, "1 change isn’t backed up yet") })
