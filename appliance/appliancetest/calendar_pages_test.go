@@ -57,5 +57,11 @@ func TestCalendarPages_ListSharesAndLinks(t *testing.T) {
 		if box.NewBrowser().Get(feed).StatusCode == http.StatusOK {
 			t.Error("the link works after it was turned off")
 		}
+
+		ada.PostForm(settings, "what", "remove")
+		trash := ada.Get("/removed/ada")
+		webtest.AssertContains(t, trash.Body, "Family")
+		ada.PostForm("/files/ada?do=undo", "node", find(trash, `name="node" value="([^"]*)"`))
+		webtest.AssertContains(t, ben.Get("/calendar").Body, "Family")
 	})
 }
