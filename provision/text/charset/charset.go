@@ -177,7 +177,11 @@ func mostLikelyEncoding(text []byte) Encoding {
 	if len(text) < 20 {
 		hintWeight = 0 // too short for statistical detection
 	}
+	hasMacLineEndings := bytes.Contains(text, []byte("\r")) && !bytes.Contains(text, []byte("\n"))
 	for _, c := range list {
+		if hasMacLineEndings && c.codec == charmap.Macintosh { // as in Excel's "CSV (Macintosh)"
+			c.rarityPenalty = 0
+		}
 		decoded := c.decodeRaw(text)
 		score := plausibilityScore(decoded) + bestLanguageScore(decoded, c.languages) - c.rarityPenalty + hintWeight*hints[encodingFamily(c.Name)]
 		if score > bestScore {

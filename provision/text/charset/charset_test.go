@@ -109,3 +109,15 @@ func FuzzOf(f *testing.F) {
 		}
 	})
 }
+
+func TestDetect_UsesMacLineEndingsAsHint(t *testing.T) {
+	for text, want := range map[string]string{
+		"Vorname;Nachname\rJ\x9arg;M\x9fller\r": "Vorname;Nachname\rJörg;Müller\r",
+		"Vorname;Nachname\rHans;M\x9fller\r":    "Vorname;Nachname\rHans;Müller\r",
+		"Vorname;Nachname\rJ\xf6rg;M\xfcller\r": "Vorname;Nachname\rJörg;Müller\r", // Windows-1252 after all
+	} {
+		if got := Detect([]byte(text)).Decode([]byte(text)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
