@@ -5,10 +5,12 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"strings"
 
 	"redhen/appliance/feature/organizer/contentline"
 	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/files/space"
+	"redhen/provision/text/collation"
 )
 
 // ErrInvalidColour means that a colour does not have the form "#RRGGBB".
@@ -22,7 +24,7 @@ func (o *Organizer) AddCollection(ctx context.Context, files *space.FS, kind Col
 	if err != nil {
 		return Collection{}, err
 	}
-	name := contentline.HashLines(cmp.Or(idempotencyKey, rand.Text()), title)
+	name := newFolderName(title, cmp.Or(idempotencyKey, rand.Text()))
 	folder, err := files.EnsureFolder(ctx, "/"+string(kind)+"/"+name)
 	if err != nil {
 		return Collection{}, err
@@ -31,6 +33,15 @@ func (o *Organizer) AddCollection(ctx context.Context, files *space.FS, kind Col
 		return Collection{}, err
 	}
 	return o.Collection(ctx, files, kind, name)
+}
+
+// newFolderName returns a name such as "family-3f9c01d2ab47". Users can recognize it among their
+// files, and it needs no escaping in a URL.
+func newFolderName(title, key string) string {
+	const maxTitleBytes, hashBytes = 30, 12
+	words := strings.FieldsFunc(collation.FoldForSearch(title), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') })
+	name := strings.Join(words, "-")
+	return strings.TrimPrefix(name[:min(len(name), maxTitleBytes)]+"-"+contentline.HashLines(key, title)[:hashBytes], "-")
 }
 
 // UpdateCollection sets a title and a colour that a user has entered, in the same way as

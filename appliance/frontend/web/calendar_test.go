@@ -187,6 +187,7 @@ func TestOrganizerImport_ReportsResult(t *testing.T) {
 	const choir = "Choir|DTSTART:20260303T190000"
 	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "1 entry was skipped", "Dentist", "The date or time")
 	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "1 item is new.", "1 item already existed.")
+	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir)), "Nothing was imported.", "1 item already existed.")
 	for file, want := range map[string]string{"\xd0\xcf\x11\xe0": "Excel workbooks", "\x89PNG\x00": "isn’t a calendar or contacts file", "PK\x03\x04 cut": "can’t be unzipped"} {
 		webtest.AssertContains(t, b.importOrganizerFile(file), want, "Export your data again")
 	}

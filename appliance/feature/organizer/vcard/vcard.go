@@ -26,6 +26,8 @@ type Card struct {
 	Phones, Emails, Addresses []ContactMethod
 	// Birthday is zero if the card has none.
 	Birthday Birthday
+	// Notes is the start of the card's notes. It ends with an ellipsis if they are longer.
+	Notes string
 	// IsGroup is true if the card is a list of contacts rather than a contact.
 	IsGroup bool
 }
@@ -55,6 +57,7 @@ func ParseCard(p *contentline.Component) Card {
 		Emails:       contactMethods(p, "EMAIL", contentline.Property.Text),
 		Addresses:    contactMethods(p, "ADR", formatAddress),
 		Birthday:     parseBirthday(p.FirstProperty("BDAY")),
+		Notes:        shortenNotes(p.FirstProperty("NOTE").Text()),
 		IsGroup:      strings.EqualFold(cmp.Or(p.FirstProperty("KIND").Text(), p.FirstProperty("X-ADDRESSBOOKSERVER-KIND").Text()), "group"),
 	}
 	n := p.FirstProperty("N").SplitValue(5)
@@ -65,9 +68,18 @@ func ParseCard(p *contentline.Component) Card {
 	return c
 }
 
+// shortenNotes limits the notes of a card, because the cards of an address book are held in memory.
+func shortenNotes(notes string) string {
+	const maxBytes = 500
+	if len(notes) <= maxBytes {
+		return notes
+	}
+	return strings.ToValidUTF8(notes[:maxBytes], "") + "…"
+}
+
 // MemorySize returns the approximate memory use of the card in bytes.
 func (c Card) MemorySize() int {
-	n := 200 + len(c.Name) + len(c.Organisation)
+	n := 200 + len(c.Name) + len(c.Organisation) + len(c.Notes)
 	for _, d := range slices.Concat(c.Phones, c.Emails, c.Addresses) {
 		n += 66 + len(d.Value) + len(d.Label)
 	}

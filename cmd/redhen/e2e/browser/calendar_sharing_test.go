@@ -25,8 +25,9 @@ func TestDemo_SharesCalendar(t *testing.T) {
 	robin.tap("Anna")
 	robin.press(`input[value="people"] ~ .act button`)
 	robin.waitForText("Shared with Anna")
-	robin.tap("Create link")
-	robin.waitForText("Copy link")
+	robin.tap("Bela")
+	robin.tap("Create link") // also saves the choice of Bela
+	robin.waitForText("Copy link", "Shared with Anna, Bela")
 	robin.checkPage("calendar-settings")
 	robin.visitAndCheckPage(base, "calendar-list", "/calendar", "anyone with the link")
 	robin.visitAndCheckPage(base, "address-books", "/contacts", "New address book")

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"redhen/appliance/feature/organizer"
-	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 )
 
@@ -102,5 +101,5 @@ func (cr *collectionRequest) saveMembers() error {
 			changes[m.ID] = chosen
 		}
 	}
-	return cr.redirectToSettings(cr.Organizer.SetAccess(cr.R.Context(), cr.collection, changes), page.Flash{Text: cr.Translate("album.people.done")})
+	return cr.Organizer.SetAccess(cr.R.Context(), cr.collection, changes)
 }

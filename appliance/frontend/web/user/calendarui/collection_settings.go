@@ -151,9 +151,10 @@ func (cr *collectionRequest) handleSettingsChange() error {
 		return err
 	}
 	switch form.Get("what") {
-	case "people":
-		return cr.saveMembers()
-	case "link":
+	case "people", "link": // "Create link" submits the list of people too, so that unsaved choices are not lost
+		if err := cr.saveMembers(); err != nil || !slices.Contains(cr.R.PostForm["what"], "link") {
+			return cr.redirectToSettings(err, page.Flash{Text: cr.Translate("album.people.done")})
+		}
 		return cr.createLink()
 	case "unlink":
 		return cr.revokeLink()

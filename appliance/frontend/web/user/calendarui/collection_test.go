@@ -85,6 +85,9 @@ func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 	}
 	webtest.AssertContains(t, e.get("/calendar"), "<bdi>Personal</bdi>")
 	club := e.collection(calendarSection, "Club")
+	if !strings.HasPrefix(club.Name, "club-") {
+		t.Errorf("the folder name %q does not show the title", club.Name)
+	}
 	settings := calendarSection.collectionURL("settings", club)
 	e.newForm().submit("Event added", "title", "Match", "calendar", club.Name)
 	e.post(settings, "Enter a name", "what", "rename", "title", "")

@@ -182,6 +182,9 @@ func (or *organizerRequest) newContactCard(c organizer.Contact) contactCard {
 	if b := c.Birthday; b.Day != 0 {
 		out.Details = append(out.Details, contactDetail{Label: or.Translate("contacts.birthday"), Text: or.formatBirthday(b)})
 	}
+	if c.Notes != "" {
+		out.Details = append(out.Details, contactDetail{Label: or.Translate("event.notes"), Text: c.Notes})
+	}
 	return out
 }
 

@@ -36,10 +36,10 @@ func TestCalendar_DoesNotCountTodosAsEvents(t *testing.T) {
 	webtest.AssertContains(t, e.get("/calendar"), "No events yet")
 }
 
-func TestContacts_ShowsCustomLabels(t *testing.T) {
+func TestContacts_ShowsCustomLabelsAndNotes(t *testing.T) {
 	e := newTestEnv(t)
 	e.create(contactsSection, "Friends")
-	card := "BEGIN:VCARD|VERSION:3.0|UID:a|FN:Clara|TEL;TYPE=X-Boat:123|item1.EMAIL:c@example.org|item1.X-ABLabel:Choir|END:VCARD|"
+	card := "BEGIN:VCARD|VERSION:3.0|UID:a|FN:Clara|TEL;TYPE=X-Boat:123|item1.EMAIL:c@example.org|item1.X-ABLabel:Choir|NOTE:Likes <tea>" + strings.Repeat("é", 500) + "|END:VCARD|"
 	must(e.organizer.Put(t.Context(), e.files, e.collection(contactsSection, "Friends"), "a.vcf", []byte(strings.ReplaceAll(card, "|", "\r\n")), organizer.Preconditions{}))
-	webtest.AssertContains(t, e.get("/contacts"), "<dt>Boat</dt>", "<dt>Choir</dt>")
+	webtest.AssertContains(t, e.get("/contacts"), "<dt>Boat</dt>", "<dt>Choir</dt>", "Likes &lt;tea&gt;", "é…</bdi>")
 }

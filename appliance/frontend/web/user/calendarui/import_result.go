@@ -60,7 +60,7 @@ func (or *organizerRequest) handleImportResultPage() error {
 func (or *organizerRequest) summarizeImport(r organizer.ImportResult) importSummary {
 	summary := importSummary{Heading: or.Translate("import.nothing"), Lines: or.importLines(r), ImportID: r.ID, HasEvents: r.EventCount > 0, HasContacts: r.ContactCount > 0}
 	if counts := slices.Concat(or.countText("count.event", r.EventCount), or.countText("import.count.todo", r.TodoCount),
-		or.countText("import.count.journal", r.JournalCount), or.countText("count.contact", r.ContactCount)); len(counts) > 0 {
+		or.countText("import.count.journal", r.JournalCount), or.countText("count.contact", r.ContactCount)); len(counts) > 0 && r.AddedCount+r.UpdatedCount > 0 {
 		summary.Heading = or.Translate("import.done", "items", or.Translator.JoinList(counts))
 	}
 	if r.FailedCount > 0 {
