@@ -44,6 +44,30 @@ func IsDraft(source string) bool {
 	return hasDraftLine(rest)
 }
 
+// RemoveDraftMark replaces the line that marks a document as a draft with "draft: false". Deleting
+// the line could leave front matter without a known setting, which would be displayed as text. It
+// returns the unchanged document and false if there are several marks or the front matter is JSON.
+func RemoveDraftMark(source string) (string, bool) {
+	if first, _ := cutFirstLine(source); strings.HasPrefix(first, "{") || !IsDraft(source) {
+		return source, false
+	}
+	offset := 0
+	for line := range strings.Lines(source) {
+		if !strings.ContainsAny(line[:1], " \t{\"") && isDraftSetting(strings.TrimSpace(line)) {
+			setting := "draft: false\n"
+			if line[strings.IndexAny(line, ":=")] == '=' {
+				setting = "draft = false\n"
+			}
+			if unmarked := source[:offset] + setting + source[offset+len(line):]; !IsDraft(unmarked) {
+				return unmarked, true
+			}
+			break
+		}
+		offset += len(line)
+	}
+	return source, false
+}
+
 // hasDraftLine reports whether a top-level setting before the next delimiter marks a draft.
 func hasDraftLine(text string) bool {
 	parentIndent := len(text) // lines that are indented further belong to another setting

@@ -234,6 +234,9 @@ func (p pathRequest) handleDelete() error {
 		return err
 	}
 	a, err := p.removeEntry(p.path)
+	if isCalendarDataError(err) {
+		return p.renderDeleteRefused()
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,14 @@
 package filesui
 
-import "redhen/appliance/files/space"
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+)
 
 // checkNotCalendarData returns an error if the entry at filePath is, or contains, calendar or
 // address book data.
@@ -26,4 +34,22 @@ func (p pathRequest) removeEntry(filePath string) (space.WriteResult, error) {
 		return space.WriteResult{}, err
 	}
 	return p.fs.Remove(p.R.Context(), filePath, space.WriteOptions{})
+}
+
+// isCalendarDataError reports whether err is the refusal of checkNotCalendarData.
+func isCalendarDataError(err error) bool {
+	coded, ok := errors.AsType[*space.CodedError](err)
+	return ok && coded.Code == "calendar-protected"
+}
+
+// renderDeleteRefused explains that calendars and contacts cannot be deleted as files, and links to
+// the page that manages them.
+func (p pathRequest) renderDeleteRefused() error {
+	body := page.Message{Title: p.Translate("files.protected.title"), Text: p.Translate("trouble.calendar-protected.what"),
+		Link: "/calendar", LinkText: p.Translate("files.protected.calendar")}
+	if top, _, _ := strings.Cut(strings.TrimPrefix(p.path, "/"), "/"); strings.EqualFold(top, string(organizer.KindAddressBook)) {
+		body.Link, body.LinkText = "/contacts", p.Translate("files.protected.contacts")
+	}
+	p.W.WriteHeader(http.StatusForbidden)
+	return p.Render("message", page.Page{Title: body.Title, ActiveTab: "files", Body: body})
 }

@@ -134,8 +134,8 @@ func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 	if l.ShareURL = p.shareURL(info.Path); p.album != nil {
 		l.CopyToOwnURL = "/albums/keep" + p.selectionQuery(info.Path)
 	}
-	if info.IsDir && p.cfg.Sites != nil && p.isPersonalSpace() {
-		l.NewSiteURL = "/sites/new?folder=" + url.QueryEscape(info.Path)
+	if info.IsDir {
+		l.NewSiteURL = p.newSiteURL(info.Path)
 	}
 	if !info.IsDir {
 		k, known := filetype.FromName(info.Name)

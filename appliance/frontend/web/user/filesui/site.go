@@ -53,11 +53,11 @@ func (p *Pages) DescribeSpaceCopies(q *page.Request, name string) string {
 	return pathRequest{pageRequest: &pageRequest{p, q}, spaceName: name, path: "/"}.buildReplicationBody().SummaryText
 }
 
-// newSiteURL returns the URL of the page that creates a website from this folder, or "" if the
+// newSiteURL returns the URL of the page that creates a website from the folder dir, or "" if the
 // folder cannot be published.
-func (p pathRequest) newSiteURL() string {
-	if p.cfg.Sites == nil || !p.isPersonalSpace() || p.path == "/" {
+func (p pathRequest) newSiteURL(dir string) string {
+	if p.cfg.Sites == nil || !p.isPersonalSpace() || dir == "/" || p.checkNotCalendarData(dir) != nil {
 		return ""
 	}
-	return "/sites/new?folder=" + url.QueryEscape(p.path)
+	return "/sites/new?folder=" + url.QueryEscape(dir)
 }

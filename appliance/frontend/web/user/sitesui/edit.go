@@ -201,6 +201,10 @@ func (s *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *
 		f.Error = s.Translate("sites.long", "most", s.Translator.FormatBytes(maxTextBytes))
 		return s.renderEditForm(f, b)
 	}
+	unmark := f.Get("what") == "unmark"
+	if unmark {
+		b.Text, _ = markdown.RemoveDraftMark(b.Text) // the site's page warns about a mark that remains
+	}
 	n, keepEditing := page.Flash{Text: s.Translate("sites.saved")}, f.Get("what") == "picture"
 	if p.firstFile != nil && b.AllowsImages {
 		keepEditing = true
@@ -218,7 +222,7 @@ func (s *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *
 	switch saved := "saved=" + url.QueryEscape(file); {
 	case a.IsConflictCopy:
 		s.RedirectFlash(s.overviewURL()+"/pages", page.Flash{IsError: true, Text: s.Translate("sites.saved.beside", "name", a.Info.Name)})
-	case f.Get("what") == "publish" && !n.IsError:
+	case (f.Get("what") == "publish" || unmark) && !n.IsError:
 		r, err := s.draftPublisher.Publish(s.R.Context())
 		return s.redirectAfterPublishTo(s.overviewURL()+"?"+saved, r, err)
 	case f.Get("what") == "photos" && !keepEditing:
@@ -228,7 +232,7 @@ func (s *siteRequest) saveToDraft(file string, f *page.Form, b editFormData, p *
 	case keepEditing:
 		s.RedirectFlash(b.ActionURL+"&"+saved, n)
 	case f.Get("what") == "look":
-		return s.redirectToPreview(file)
+		return s.redirectToPreview(file, b.IsMarkedAsDraft())
 	default:
 		if a.DurableCopyCount == 1 && s.Sites.CircleState.Partitioned() {
 			n.Details = []string{s.Translate("kept", "n", 1)}
@@ -255,13 +259,13 @@ func (s *siteRequest) addImage(p *streamingForm, file, text string) (string, pag
 
 // redirectToPreview redirects to the preview of a page in the draft. If file is not a page, it
 // redirects to the front page.
-func (s *siteRequest) redirectToPreview(file string) error {
+func (s *siteRequest) redirectToPreview(file string, isMarkedAsDraft bool) error {
 	root, err := s.draftOrPublishedRoot(s.R.Context())
 	if err != nil {
 		return err
 	}
 	to := access.DraftPath(s.site.Name)
-	if root != site.DraftDir {
+	if root != site.DraftDir && !isMarkedAsDraft {
 		to = access.SitePath(s.site.Name)
 	}
 	if isPage(file) && !isFrontPage(file) {

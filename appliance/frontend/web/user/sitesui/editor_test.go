@@ -167,3 +167,25 @@ func checkAppLinksBack(c testEnv) {
 	c.browserAt(0, "").get("/~party/webxdc.js").assertOmits("/sites")
 	c.ada.postForm(partyOverviewPath+"/more", "what", "end")
 }
+
+func checkDraftPageCanBeMadeVisible(c testEnv) {
+	const editPath, button, label = "/site/diary/edit?file=", "Make visible and publish", "Draft (hidden)"
+	c.ada.postMultipart("/sites/drop", "title", "Diary", "key", c.ada.get("/sites/new").hiddenFieldValue("key"), "files=diary.zip", makeZip(
+		"index.md", "Home", "yaml.md", "---\ndraft: true\n---\nSurprise", "toml.md", "+++\r\ntitle = 'Soon'\r\ndraft = true\r\n+++\r\nSurprise",
+		"twice.md", "---\ndraft: true\npublished: false\n---\nSurprise"))
+	c.ada.get(editPath + "index.md").assertOmits("marked as a draft")
+	c.ada.get(editPath + "twice.md").assertContains("change every setting").assertOmits(button)
+	for i, name := range []string{"yaml", "toml"} {
+		if got := strings.Count(c.ada.get("/site/diary/pages").Body, label); got != 3-i {
+			c.t.Errorf("%d pages are labelled as drafts, want %d", got, 3-i)
+		}
+		to := editPath + name + ".md"
+		form := c.ada.get(to).assertContains("marked as a draft", button).assertOmits("Visitors see your changes")
+		c.ada.postFields(to, form, "what", "look").assertContains("Surprise")
+		c.ada.postFields(to, form, "what", "publish").assertContains("marked as drafts")
+		c.ada.get("/~diary/" + name).assertContains("Page not found")
+		c.ada.postFields(to, form, "body", "Surprise party", "what", "unmark").assertContains("Website published.")
+		c.ada.get("/~diary/"+name).assertContains("Surprise party").assertOmits("<hr", "+++")
+	}
+	c.ada.postForm("/site/diary/more", "what", "end")
+}

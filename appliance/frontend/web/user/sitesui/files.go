@@ -80,6 +80,7 @@ func (s *siteRequest) handleFileList() error {
 			b.OmittedFileCount++
 		}
 	}
+	s.labelDraftPages(ctx, root, b.PageFiles)
 	return s.renderSitePage("site-pages", s.Translate("sites.pages"), nil, b)
 }
 

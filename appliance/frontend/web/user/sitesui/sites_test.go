@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/heif/heiftest"
@@ -26,7 +27,7 @@ func TestSites_FullLifecycle(t *testing.T) {
 		for _, step := range []func(testEnv){
 			checkStarterIsPublishedImmediately, checkAudiencesAreEnforced, checkPublishAndUndo, checkUnsavedTextIsPreserved, checkImageMetadataIsStripped, checkAddAndRemovePages,
 			checkInvitationAsksForDetails, checkInvitationIsEditedWithFields, checkPhotoIsPickedWithoutLocation, checkOnlyOneUndoIsOffered, checkFileEncodingIsPreserved, checkPreviewIsInert, checkAppLinksBack,
-			checkUploadsArePublished, checkUploadShowsWarnings, checkSourceFolderStaysPrivate, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkPartitionedBoxExplainsLimits,
+			checkUploadsArePublished, checkUploadShowsWarnings, checkDraftPageCanBeMadeVisible, checkSourceFolderStaysPrivate, checkCalendarFoldersAreProtected, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkPartitionedBoxExplainsLimits,
 		} {
 			step(c)
 			c.waitForReplication()
@@ -337,4 +338,21 @@ func checkUploadShowsWarnings(c testEnv) {
 	c.ada.postForm("/site/blog", "what", "underscore", "version", p.hiddenFieldValue("version")).assertOmits("_a.txt")
 	c.ada.get("/~blog/_a.txt").assertContains("Underscore")
 	c.ada.postForm("/site/blog/more", "what", "end")
+}
+
+func checkCalendarFoldersAreProtected(c testEnv) {
+	for folder, link := range map[string]string{"Calendars": `href="/calendar">Open Calendar`, "Contacts": `href="/contacts">Open Contacts`} {
+		folderPath, publishLink := "/files/ada/"+folder, "/sites/new?folder=%2F"+folder
+		c.ada.postForm("/files/ada?do=mkdir", "folder", folder)
+		c.ada.get(folderPath).assertContains("Publish as website") // an empty folder is an ordinary one
+		c.ada.postForm(folderPath+"?do=mkdir", "folder", organizer.DefaultCollectionName)
+		for _, listing := range []string{"/files/ada", folderPath, folderPath + "/" + organizer.DefaultCollectionName} {
+			c.ada.get(listing).assertOmits(publishLink)
+		}
+		p := c.ada.postForm(folderPath + "?do=remove").assertContains("all your devices")
+		p.mustMatch(`(?s)<h1>(Can’t delete this here)</h1>.*` + link)
+		if p.StatusCode != http.StatusForbidden {
+			c.t.Errorf("deleting %s has status %d", folder, p.StatusCode)
+		}
+	}
 }
