@@ -2,6 +2,7 @@ package render
 
 import (
 	"context"
+	"path"
 	"slices"
 )
 
@@ -26,17 +27,28 @@ func (sv *siteView) findVisibleFile(ctx context.Context, in *folder, name string
 	if !ok {
 		return n, false, nil
 	}
-	hidden, err := sv.isHiddenDraft(ctx, in.owningPage(n))
+	owner, err := sv.owningPage(ctx, in, n)
+	if err != nil {
+		return n, false, err
+	}
+	hidden, err := sv.isHiddenDraft(ctx, owner)
 	return n, !hidden && err == nil, err
 }
 
-// owningPage returns the page that decides whether the file n is visible. If the only page in a
-// subfolder is a Markdown index page, the other files there belong to it, as in Hugo's page bundles.
-// Otherwise the result is n.
-func (f *folder) owningPage(n dirEntry) dirEntry {
-	index, _ := f.findIndex()
-	if !index.isMarkdown() || n.path == "/"+n.name() || slices.ContainsFunc(f.entries, func(e dirEntry) bool { return e != index && e.canBeDraft() }) {
-		return n
+// owningPage returns the page that decides whether the file n in the folder in is visible. If the
+// only page in a subfolder is a Markdown index page, the other files there and in its folders without
+// pages belong to it, as in Hugo's page bundles. Otherwise the result is n.
+func (sv *siteView) owningPage(ctx context.Context, in *folder, n dirEntry) (_ dirEntry, err error) {
+	for dir := path.Dir(n.path); dir != "/" && err == nil; {
+		index, _ := in.findIndex()
+		if slices.ContainsFunc(in.entries, func(e dirEntry) bool { return e.canBeDraft() && (e != index || !e.isMarkdown()) }) {
+			break
+		}
+		if index.isMarkdown() {
+			return index, nil
+		}
+		dir = path.Dir(dir)
+		in, err = sv.findFolder(ctx, dir)
 	}
-	return index
+	return n, err
 }

@@ -71,9 +71,9 @@ func TestRenderer_ShowsDraftPagesOnlyInPreview(t *testing.T) {
 	const marked = "\ufeff---\r\ndraft: true\r\n---\r\n# Secret"
 	w := newTestEnv(t, fileContents{
 		"index.md": "# Home", "news/2026-01-01-a.md": "# Open", "news/2026-01-02-b.md": marked, "404.md": marked, "c.html": marked,
-		"trip/index.md": marked, "trip/a.jpg": "Secret", "long.md": "---\nx: " + strings.Repeat("x", 9000) + "\npublished: false\n---\n# Secret",
+		"trip/index.md": marked, "trip/a.jpg": "Secret", "trip/images/b.jpg": "Secret", "long.md": "---\nx: " + strings.Repeat("x", 9000) + "\npublished: false\n---\n# Secret",
 	})
-	hidden, lists := []string{"news/2026-01-02-b", "c", "trip/", "trip/a.jpg", "long"}, []string{"", "news/", "feed.xml"}
+	hidden, lists := []string{"news/2026-01-02-b", "c", "trip/", "trip/a.jpg", "trip/images/b.jpg", "long"}, []string{"", "news/", "feed.xml"}
 	w.visit.IsDraft = true // the preview comes first, so that it fills the cache
 	for _, address := range append(hidden, lists...) {
 		w.get(address).assertStatus(200).assertContains("Secret")
