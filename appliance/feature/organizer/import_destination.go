@@ -204,8 +204,11 @@ func assignExistingCalendars(destinations []*importDestination, existing []*impo
 			id := string(c.Props[importSourceIDProp])
 			return !taken[c] && d.hasTitleOf(c) && c.IsOwn() && (id == "" || d.id == "" || id == d.id)
 		},
-		// The calendar was renamed, or an earlier import put its events into another one.
-		func(d *importDestination, c *importCollection) bool { return !taken[c] && d.storedShare(c) > 0.5 },
+		// The calendar was renamed, or an earlier import put its events into another one. New events
+		// must not end up in someone else's calendar on such a guess.
+		func(d *importDestination, c *importCollection) bool {
+			return !taken[c] && (c.IsOwn() && d.storedShare(c) > 0.5 || d.storedShare(c) == 1)
+		},
 	} {
 		for _, d := range destinations {
 			if d.title == "" {

@@ -203,3 +203,33 @@ func TestImport_ReadsCSVTimesInTheUsersZone(t *testing.T) {
 	assertEqual(t, d.activeStarts(), []string{"4 18:00"})
 	assertEqual(t, d.storedValues("TZID"), "Europe/Berlin")
 }
+
+func TestImport_KeepsPrivateEventsPrivate(t *testing.T) {
+	for _, class := range []string{"", "|CLASS:PUBLIC"} {
+		d := newTestEnv(t)
+		d.writeRawFile("/Calendars/Work/a.ics", icsFile("", weeklyChoir+"|CLASS:PRIVATE"))
+		d.mustImport(icsFile("METHOD:REQUEST", weeklyChoir+"|LOCATION:Hall|SEQUENCE:1"+class))
+		assertEqual(t, d.storedValues("LOCATION|CLASS"), "Hall,PRIVATE")
+	}
+}
+
+func TestImport_OldCancellationLeavesNewerOccurrences(t *testing.T) {
+	for stored, want := range map[string][]string{
+		icsFile("", weeklyChoir+"|SEQUENCE:5"): {"3 18:00", "10 18:00", "17 18:00", "24 18:00"},
+		icsFile("", weeklyChoir, "UID:c|SEQUENCE:5|RECURRENCE-ID:20310324T180000Z|DTSTART:20310325T180000Z"): {"3 18:00", "25 18:00"},
+	} {
+		d := newTestEnv(t)
+		d.mustImport(stored)
+		d.mustImport(icsFile("METHOD:CANCEL", "UID:c|SEQUENCE:1|RECURRENCE-ID;RANGE=THISANDFUTURE:20310310T180000Z"))
+		assertEqual(t, d.activeStarts(), want)
+	}
+}
+
+func TestImport_DoesNotGuessSomeoneElsesCalendar(t *testing.T) {
+	_, ann, bob := newSharingEnv(t)
+	const a, b, secret = "UID:a|DTSTART:20310303T180000Z", "UID:b|DTSTART:20310304T180000Z", "UID:s|DTSTART:20310305T180000Z"
+	ann.mustImport(icsFile("", a, b))
+	ann.shareDefaultCalendar(bob, organizer.AccessEdit)
+	bob.mustImport(icsFile("X-WR-CALNAME:Mine", a, b, secret))
+	assertEqual(t, ann.activeStarts(), []string{"3 18:00", "4 18:00"})
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"redhen/appliance/feature/organizer/contentline"
+	"redhen/appliance/feature/organizer/ical"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 )
@@ -181,12 +182,9 @@ func (o *Organizer) leave(ctx context.Context, c Collection, user ident.AccountI
 	return result, err
 }
 
-// hasPrivateEntry reports whether a VCALENDAR has an entry whose CLASS is not PUBLIC. RFC 5545
-// §3.8.1.3 requires that an unknown class is treated as PRIVATE.
+// hasPrivateEntry reports whether a VCALENDAR has an entry whose CLASS is not PUBLIC.
 func hasPrivateEntry(calendar *contentline.Component) bool {
 	return slices.ContainsFunc(calendar.Children, func(entry *contentline.Component) bool {
-		return slices.ContainsFunc(entry.Props, func(p contentline.Property) bool {
-			return p.Name == "CLASS" && p.Text() != "" && !strings.EqualFold(p.Text(), "PUBLIC")
-		})
+		return slices.ContainsFunc(entry.Props, ical.IsPrivateClass)
 	})
 }

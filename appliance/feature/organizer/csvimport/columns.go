@@ -127,7 +127,3 @@ func (r record) isTrue(field string) bool {
 func (r record) inGroup(group string) record {
 	return slices.DeleteFunc(slices.Clone(r), func(c cell) bool { return c.group != group })
 }
-
-func joinNonEmpty(sep string, texts ...string) string {
-	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), sep)
-}

@@ -14,7 +14,13 @@ import (
 // valueSeparator separates several values in one cell of a Google export.
 const valueSeparator = ":::"
 
-const maxValuesPerCell = 50
+const (
+	maxValuesPerCell = 50
+	// maxValuesPerContact and maxLabelBytes limit the size of a card, in which every value repeats
+	// its label.
+	maxValuesPerContact = 1000
+	maxLabelBytes       = 100
+)
 
 var roundedNumberPattern = regexp.MustCompile(`^[+-]?\d([.,]\d+)?[eE]\+?\d+$|^#`)
 
@@ -30,12 +36,15 @@ func isContactDate(field string) bool {
 
 func (t *Table) convertContact(r record, row *Row) {
 	c := &contentline.Component{Name: "VCARD"}
-	name := joinNonEmpty(" ", r.text("given"), r.text("middle"), r.text("family"), r.text("suffix"))
+	name := contentline.JoinNonEmpty(" ", r.text("given"), r.text("middle"), r.text("family"), r.text("suffix"))
 	row.Title = cmp.Or(r.text("FN"), name, r.text("NICKNAME"), r.text("company"), r.text("EMAIL"))
+	if r.valueCount() > maxValuesPerContact {
+		return
+	}
 	c.SetProperty("VERSION", "3.0")
 	c.SetProperty("FN", contentline.Escape(row.Title))
 	c.SetProperty("N", structuredValue(r.text("family"), r.text("given"), r.text("middle"), r.text("prefix"), r.text("suffix")))
-	if org := joinNonEmpty(";", contentline.Escape(r.join("company", ", ")), contentline.Escape(r.text("department"))); org != "" {
+	if org := contentline.JoinNonEmpty(";", contentline.Escape(r.join("company", ", ")), contentline.Escape(r.text("department"))); org != "" {
 		c.SetProperty("ORG", org)
 	}
 	copyText(c, r, "NICKNAME", "TITLE", "ROLE", "NOTE", "X-SPOUSE", "X-PHONETIC-FIRST-NAME", "X-PHONETIC-LAST-NAME")
@@ -51,11 +60,18 @@ func (t *Table) convertContact(r record, row *Row) {
 	}
 }
 
+func (r record) valueCount() (n int) {
+	for _, cell := range r {
+		n += min(strings.Count(cell.value, valueSeparator)+1, maxValuesPerCell)
+	}
+	return n
+}
+
 func (r record) label(group string) string {
 	if group == "" {
 		return ""
 	}
-	return strings.TrimSpace(strings.TrimPrefix(r.inGroup(group).text("label"), "*"))
+	return contentline.Truncate(strings.TrimSpace(strings.TrimPrefix(r.inGroup(group).text("label"), "*")), maxLabelBytes)
 }
 
 func structuredValue(parts ...string) string {

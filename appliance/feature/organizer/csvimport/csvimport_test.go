@@ -85,3 +85,16 @@ func FuzzRows(f *testing.F) {
 		}
 	})
 }
+
+func TestRows_LimitTheSizeOfAContact(t *testing.T) {
+	file := func(columns int) string {
+		return "Name,Phone 1 - Label" + strings.Repeat(",Phone 1 - Value", columns) + "\nAnn," + strings.Repeat("x", 10_000) +
+			strings.Repeat(",1"+strings.Repeat(":::2", 49), columns)
+	}
+	if got := describe(file(1)); strings.Count(got, "TEL:") != 50 || len(got) > 10_000 {
+		t.Errorf("50 numbers with a long label gave %d numbers in %d bytes", strings.Count(got, "TEL:"), len(got))
+	}
+	if got := describe(file(30)); !strings.Contains(got, "skipped 2") {
+		t.Errorf("a row with 1,500 numbers was not skipped: %.100s", got)
+	}
+}

@@ -40,7 +40,7 @@ func (t *Table) readDateTime(r record, name string, defaultDay time.Time, row *R
 	}
 	sinceMidnight, isUTC, isClock := parseClock(cmp.Or(clock, "0:00"))
 	if !isDay || !isClock || day.Year() == unknownYear {
-		row.BadDates = append(row.BadDates, joinNonEmpty(" ", r.text(name+" date"), r.text(name), r.text(name+" time")))
+		row.BadDates = append(row.BadDates, contentline.JoinNonEmpty(" ", r.text(name+" date"), r.text(name), r.text(name+" time")))
 		return dateTime{}
 	}
 	d.wallClock, d.isUTC = day.Add(sinceMidnight), isUTC

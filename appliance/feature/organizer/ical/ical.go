@@ -208,7 +208,7 @@ func (ep *entryParser) parseTimeProperty(l contentline.Property) *dateTime {
 
 func (ep *entryParser) parseEntry(p *contentline.Component) eventEntry {
 	e := eventEntry{
-		EventText:    EventText{truncatedText(p.FirstProperty("SUMMARY"), maxTitleBytes), truncatedText(p.FirstProperty("LOCATION"), maxTitleBytes), truncate(plainNotes(p), maxNotesBytes)},
+		EventText:    EventText{truncatedText(p.FirstProperty("SUMMARY"), maxTitleBytes), truncatedText(p.FirstProperty("LOCATION"), maxTitleBytes), contentline.Truncate(plainNotes(p), maxNotesBytes)},
 		cancelled:    strings.EqualFold(p.FirstProperty("STATUS").Text(), "CANCELLED"),
 		recurrenceID: ep.parseTimeProperty(p.FirstProperty("RECURRENCE-ID")),
 		end:          ep.parseTimeProperty(p.FirstProperty("DTEND")),
@@ -277,12 +277,11 @@ func newRecurrenceDate(start dateTime, until string) recurrenceDate {
 }
 
 func truncatedText(l contentline.Property, maxBytes int) string {
-	return truncate(l.Text(), maxBytes)
+	return contentline.Truncate(l.Text(), maxBytes)
 }
 
-func truncate(text string, maxBytes int) string {
-	if len(text) <= maxBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxBytes], "") + "…"
+// IsPrivateClass reports whether p is a CLASS other than PUBLIC. RFC 5545 §3.8.1.3 requires that an
+// unknown class is treated as PRIVATE.
+func IsPrivateClass(p contentline.Property) bool {
+	return p.Name == "CLASS" && p.Text() != "" && !strings.EqualFold(p.Text(), "PUBLIC")
 }

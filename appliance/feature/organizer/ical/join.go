@@ -20,6 +20,7 @@ type Joiner struct {
 	zones      *ZoneCache
 	names      map[zoneVariant]string // the TZID in the result
 	taken      map[string]bool        // the values of names
+	renamed    map[string]int         // how many numbered names have been tried for each TZID
 	pending    []*contentline.Component
 	memorySize int
 }
@@ -29,7 +30,7 @@ type zoneVariant struct{ id, rules string }
 
 // NewJoiner returns a Joiner that has seen no calendar.
 func NewJoiner(zones *ZoneCache) *Joiner {
-	return &Joiner{zones: zones, names: map[zoneVariant]string{}, taken: map[string]bool{}}
+	return &Joiner{zones: zones, names: map[zoneVariant]string{}, taken: map[string]bool{}, renamed: map[string]int{}}
 }
 
 // MemorySize estimates the number of bytes that the Joiner holds.
@@ -73,8 +74,8 @@ func (j *Joiner) addZone(zone *contentline.Component) string {
 	if loc := j.zones.Lookup(id); j.taken[id] && loc != nil && isRegionName(id, loc) {
 		j.useDatabaseRules(id, loc)
 	} else {
-		for n := 2; j.taken[name]; n++ {
-			name = fmt.Sprintf("%s (%d)", id, n)
+		for ; j.taken[name]; j.renamed[id]++ {
+			name = fmt.Sprintf("%s (%d)", id, j.renamed[id]+2)
 		}
 		j.addPending(zone, name)
 	}

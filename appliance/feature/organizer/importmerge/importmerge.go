@@ -116,7 +116,11 @@ func (m *merger) update(occurrence string, target, incoming *contentline.Compone
 	m.KeptStored = m.KeptStored || !merged.contains(got)
 	if merged.hash() != have.hash() {
 		m.Changed = true
+		class := target.FirstProperty("CLASS")
 		merged.writeTo(target)
+		if ical.IsPrivateClass(class) { // an import must not reveal an event to viewers and subscribers
+			target.ReplaceProperty(class)
+		}
 		copyRevision(target, incoming)
 	}
 	m.remember(occurrence, incoming)

@@ -95,7 +95,8 @@ func (m *merger) applyMain(have, got componentSet) bool {
 	} else if before = before.Clone(); !m.update(mainKey, have[mainKey], got[mainKey]) {
 		return false
 	}
-	for key, c := range have {
+	for _, key := range slices.Sorted(maps.Keys(have)) { // the order matters because MayInclude has a budget
+		c := have[key]
 		if !m.Changed || got[key] != nil {
 			continue
 		}
@@ -120,7 +121,11 @@ func (m *merger) isOutdatedException(main *contentline.Component, key string, ex
 // applyCancellation marks one occurrence or the whole event as cancelled (RFC 5546 §3.2.5). The
 // component stays, so that an older invitation that is imported later cannot bring it back.
 func (m *merger) applyCancellation(have componentSet, key string, message *contentline.Component) {
+	id := message.FirstProperty("RECURRENCE-ID")
 	switch {
+	case id.ParamValue("RANGE") != "" && have[mainKey] != nil && hasLowerSequence(message, have[mainKey]):
+		m.KeptStored = m.KeptStored || have[key] == nil || !isCancelled(have[key])
+		return
 	case have[key] != nil && m.isOutdatedCancellation(key, have[key], message):
 		m.KeptStored = m.KeptStored || !isCancelled(have[key])
 		return
@@ -130,13 +135,15 @@ func (m *merger) applyCancellation(have componentSet, key string, message *conte
 	case have[mainKey] == nil && message.FirstProperty("DTSTART").Value != "":
 		m.add(have, key, message)
 	}
-	id := message.FirstProperty("RECURRENCE-ID")
 	includesLater := key == mainKey || id.ParamValue("RANGE") != ""
 	if c := have[key]; c != nil && id.ParamValue("RANGE") != "" && c.FirstProperty("RECURRENCE-ID") != id {
 		m.Changed = true
 		c.ReplaceProperty(id)
 	}
 	for other, c := range have {
+		if other != key && key != mainKey && hasLowerSequence(message, c) {
+			continue
+		}
 		if (other == key || includesLater && other > key) && (!isCancelled(c) || revisionOf(message).sequence > revisionOf(c).sequence) {
 			m.Changed = true
 			c.SetProperty("STATUS", "CANCELLED")
@@ -144,6 +151,11 @@ func (m *merger) applyCancellation(have componentSet, key string, message *conte
 			m.forget(other)
 		}
 	}
+}
+
+// hasLowerSequence reports whether a message states a lower SEQUENCE than c has.
+func hasLowerSequence(message, c *contentline.Component) bool {
+	return message.FirstProperty("SEQUENCE").Value != "" && revisionOf(message).sequence < revisionOf(c).sequence
 }
 
 // forget drops the merge base of an occurrence, so that only a newer invitation replaces it.

@@ -52,30 +52,24 @@ type Birthday struct {
 // ParseCard extracts the displayed fields from a VCARD of any version.
 func ParseCard(p *contentline.Component) Card {
 	c := Card{
-		Organisation: joinNonEmpty(", ", p.FirstProperty("ORG").SplitValue(0)...),
+		Organisation: contentline.JoinNonEmpty(", ", p.FirstProperty("ORG").SplitValue(0)...),
 		Phones:       contactMethods(p, "TEL", func(l contentline.Property) string { return trimScheme(l.Text(), "tel:") }),
 		Emails:       contactMethods(p, "EMAIL", contentline.Property.Text),
 		Addresses:    contactMethods(p, "ADR", formatAddress),
 		Birthday:     parseBirthday(p.FirstProperty("BDAY")),
-		Notes:        shortenNotes(p.FirstProperty("NOTE").Text()),
+		Notes:        contentline.Truncate(p.FirstProperty("NOTE").Text(), maxNotesBytes),
 		IsGroup:      strings.EqualFold(cmp.Or(p.FirstProperty("KIND").Text(), p.FirstProperty("X-ADDRESSBOOKSERVER-KIND").Text()), "group"),
 	}
 	n := p.FirstProperty("N").SplitValue(5)
-	c.Name = cmp.Or(p.FirstProperty("FN").Text(), joinNonEmpty(" ", n[3], n[1], n[2], n[0], n[4]), p.FirstProperty("NICKNAME").Text(), c.Organisation)
+	c.Name = cmp.Or(p.FirstProperty("FN").Text(), contentline.JoinNonEmpty(" ", n[3], n[1], n[2], n[0], n[4]), p.FirstProperty("NICKNAME").Text(), c.Organisation)
 	for _, d := range slices.Concat(c.Emails, c.Phones) {
 		c.Name = cmp.Or(c.Name, d.Value)
 	}
 	return c
 }
 
-// shortenNotes limits the notes of a card, because the cards of an address book are held in memory.
-func shortenNotes(notes string) string {
-	const maxBytes = 500
-	if len(notes) <= maxBytes {
-		return notes
-	}
-	return strings.ToValidUTF8(notes[:maxBytes], "") + "…"
-}
+// maxNotesBytes limits the notes of a card, because the cards of an address book are held in memory.
+const maxNotesBytes = 500
 
 // MemorySize returns the approximate memory use of the card in bytes.
 func (c Card) MemorySize() int {
@@ -84,10 +78,6 @@ func (c Card) MemorySize() int {
 		n += 66 + len(d.Value) + len(d.Label)
 	}
 	return n
-}
-
-func joinNonEmpty(sep string, texts ...string) string {
-	return strings.Join(slices.DeleteFunc(texts, func(s string) bool { return s == "" }), sep)
 }
 
 func contactMethods(p *contentline.Component, name string, text func(contentline.Property) string) (all []ContactMethod) {
@@ -133,7 +123,7 @@ func contactMethodKind(l contentline.Property) string {
 // No single order is correct in all countries.
 func formatAddress(l contentline.Property) string {
 	f := l.SplitValue(7)
-	return joinNonEmpty(", ", strings.Split(joinNonEmpty("\n", f[2], f[1], f[0], joinNonEmpty(" ", f[5], f[3]), f[4], f[6]), "\n")...)
+	return contentline.JoinNonEmpty(", ", strings.Split(contentline.JoinNonEmpty("\n", f[2], f[1], f[0], contentline.JoinNonEmpty(" ", f[5], f[3]), f[4], f[6]), "\n")...)
 }
 
 // parseBirthday parses 1980-04-12, 19800412 and --0412, optionally followed by a time. Apple writes
