@@ -84,7 +84,7 @@ func (or *organizerRequest) importLines(r organizer.ImportResult) (lines []strin
 	if r.UnchangedCount+r.UpdatedCount > 0 {
 		lines = slices.Concat(or.countText("import.came", r.AddedCount), or.countText("import.already", r.UnchangedCount), or.countText("import.changed", r.UpdatedCount))
 	}
-	if len(r.CollectionTitles) > 0 {
+	if len(r.CollectionTitles) > 0 && r.AddedCount+r.UpdatedCount > 0 {
 		lines = append(lines, or.Translate("import.into", "names", or.quotedTitles(r.CollectionTitles)))
 	}
 	if r.TodoCount+r.JournalCount > 0 {
