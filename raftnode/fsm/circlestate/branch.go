@@ -24,6 +24,7 @@ const maxLoginLen = 32
 //   - passwords that were changed more often in source than in target
 //   - the settings of box, which is the box that performs the merge
 //   - members, owners, sites, share links and soft deletions, if both sides have format level 2
+//   - buckets, services, access keys and runner tokens, if both sides have format level 3
 //
 // If source kept committing changes on its own, anything that it lacks was removed there. That is
 // the case after a takeover, in which a minority of the boxes declared that it continues without
@@ -101,7 +102,7 @@ func (b *branchDiff) targetLacksSpace(id ident.ShardID) bool {
 // level1SpaceSpec returns a SpaceSpec for s without the fields that boxes at format level 1 cannot
 // decode.
 func level1SpaceSpec(s Space) *SpaceSpec {
-	s.Members, s.DeletedAt, s.Site, s.IsSharedFolder, s.Selection = nil, 0, nil, false, nil
+	s.Members, s.DeletedAt, s.Site, s.IsSharedFolder, s.Selection, s.Bucket = nil, 0, nil, false, nil, nil
 	return &SpaceSpec{Space: s}
 }
 
@@ -138,6 +139,7 @@ func (b *branchDiff) mergeAccount(a Account) {
 }
 
 func (b *branchDiff) mergeNewAccount(a Account) {
+	a.AppPasswords = nil // a later call merges those that the target's format level allows
 	put := &PutAccount{Account: a}
 	put.Account.LoginName = b.uniqueName(a.LoginName, func(name string) bool { _, taken := b.target.AccountByName(name); return taken })
 	if s, ok := b.source.Space(a.PersonalSpace); ok && s.OwnerID == a.ID && b.targetLacksSpace(s.ID) {
@@ -169,8 +171,8 @@ func (b *branchDiff) mergePassword(a, t Account) {
 func (b *branchDiff) mergeAppPasswords(a, t Account) {
 	createdAfter, removedUntil := b.appPasswordCutoffs(a, t)
 	for _, d := range a.AppPasswords {
-		if t.appPasswordIndex(d.ID) < 0 && d.CreatedAt > createdAfter {
-			b.addCommand(Command{AddAppPassword: &AddAppPassword{Account: a.ID, AppPassword: d}})
+		if t.appPasswordIndex(d.ID) < 0 && d.CreatedAt > createdAfter && d.requiredLevel() <= b.target.FormatLevel() {
+			b.addCommand(Command{AddAppPassword: &AddAppPassword{Account: a.ID, AppPassword: b.source.withExposure(a.ID, d)}})
 		}
 	}
 	for _, d := range t.AppPasswords {
@@ -185,7 +187,7 @@ func (b *branchDiff) mergeAppPasswords(a, t Account) {
 // space passes to the member that [Space.NextOwner] names, or else to the keeper of the merging box, so
 // that its content is kept.
 func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
-	if !b.targetLacksSpace(s.ID) {
+	if !b.targetLacksSpace(s.ID) || s.Bucket != nil && b.target.FormatLevel() < BucketMinFormatLevel {
 		return
 	}
 	sourceOwner, _ := b.source.Account(s.OwnerID)
@@ -205,6 +207,7 @@ func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 	}
 	s.Name = b.uniqueSpaceName(s.Name)
 	spec := level1SpaceSpec(s) // create the space without its sharing settings; a later call of BranchMergeCommands merges them
+	spec.Space.Bucket = s.Bucket
 	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.FormatLevel() >= 2
 	if b.target.FormatLevel() >= SelectionMinFormatLevel {
 		spec.Space.Selection = s.Selection

@@ -37,6 +37,7 @@ func (b *branchDiff) mergeSharing(t Space) {
 	before := len(b.commands)
 	b.mergeSite(m, t) // must come first, because SetSite fails if an earlier command has changed the space's ModifiedAtIndex
 	b.mergeSoftDelete(t, m.DeletedAt != 0)
+	b.mergeBucket(m, t)
 	b.mergeDroppedLinks(t.ID)
 	b.mergeMembers(m, t)
 	// The owner and the share links depend on who manages the space. They are therefore merged only
@@ -108,7 +109,7 @@ func (b *branchDiff) mergeSite(m, t Space) {
 	if changes == nil || m.Site == nil || b.target.IsPersonalSpace(t) || CheckSiteName(t.Name) != nil {
 		return
 	}
-	site := Site{SiteAudience: m.Site.SiteAudience}
+	site := Site{SiteAudience: m.Site.SiteAudience, Service: m.Site.Service}
 	for _, d := range m.Site.Domains {
 		switch {
 		case !b.target.isDomainTaken(d, t.ID):
@@ -118,7 +119,7 @@ func (b *branchDiff) mergeSite(m, t Space) {
 		}
 	}
 	if concurrent && t.Site != nil {
-		site = Site{SiteAudience: min(site.SiteAudience, t.Site.SiteAudience), Domains: t.Site.Domains}
+		site = Site{SiteAudience: min(site.SiteAudience, t.Site.SiteAudience), Domains: t.Site.Domains, Service: t.Site.Service}
 	}
 	b.addCommand(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.ModifiedAtIndex, Site: site, BranchHistory: changes}})
 }

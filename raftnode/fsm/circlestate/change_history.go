@@ -38,6 +38,7 @@ func (b *BranchHistory) check() error {
 // The settings of a space that have a change history. A history is kept after its member or share
 // link is removed.
 const (
+	settingBucket     = 'b'
 	settingSoftDelete = 'e'
 	settingLink       = 'l' // followed by the link's hash
 	settingMember     = 'm' // followed by the account ID

@@ -77,7 +77,7 @@ func (t *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	s.Name = t.uniqueName(s.Name, func(name string) bool { return t.has(spaceNameKey(name)) })
 	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m SpaceMember) bool { return !t.isActiveAccount(m.Account) })
 	if s.Site != nil {
-		site := Site{SiteAudience: s.Site.SiteAudience}
+		site := Site{SiteAudience: s.Site.SiteAudience, Service: s.Site.Service}
 		for _, domain := range s.Site.Domains {
 			if !t.isDomainTaken(domain, s.ID) {
 				site.Domains = append(site.Domains, domain)
@@ -99,6 +99,9 @@ func (t *circleMergeTxn) combineSpaces(s, incoming Space) Space {
 	}
 	if t.IsPersonalSpace(s) {
 		return s
+	}
+	if s.Bucket != nil && !s.IsService() && incoming.IsProtectedBucket() {
+		s.Bucket = incoming.Bucket // a bucket stays protected if either circle protects it
 	}
 	if !t.isActiveAccount(s.OwnerID) && t.isActiveAccount(incoming.OwnerID) {
 		s.OwnerID = incoming.OwnerID

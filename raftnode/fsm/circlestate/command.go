@@ -70,6 +70,7 @@ type Command struct {
 
 	// The following commands require the circle to be at format level 3 or higher.
 	ReviewCredential *ReviewCredential `cbor:"80,keyasint,omitempty"`
+	SetBucket        *SetBucket        `cbor:"81,keyasint,omitempty"`
 }
 
 // CreateCircle creates the circle with its first membership change, its first account and that
@@ -285,6 +286,7 @@ func (c *Command) payload() (commandPayload, error) {
 	set(c.DropShareLink != nil, c.DropShareLink)
 	set(c.MarkEvictionNoticeRead != nil, c.MarkEvictionNoticeRead)
 	set(c.ReviewCredential != nil, c.ReviewCredential)
+	set(c.SetBucket != nil, c.SetBucket)
 	if n != 1 {
 		return nil, ErrUnknownCommand
 	}

@@ -29,9 +29,9 @@ func (c *Command) RequiredLevel() uint64 {
 	act, _ := c.payload()
 	switch a := act.(type) {
 	case *CreateCircle:
-		return a.Space.requiredLevel()
+		return max(a.Account.requiredLevel(), a.Space.requiredLevel())
 	case *AdmitBox:
-		return max(level2If(a.SupportedLevel != 0), a.Space.requiredLevel())
+		return max(level2If(a.SupportedLevel != 0), a.Account.requiredLevel(), a.Space.requiredLevel())
 	case *RosterChange:
 		return a.Change.ChangeKind.RequiredFormatLevel()
 	case *SignPetition:
@@ -40,6 +40,12 @@ func (c *Command) RequiredLevel() uint64 {
 		return a.RosterChange.RequiredFormatLevel()
 	case *ReviewCredential:
 		return CredentialOriginLevel
+	case *SetBucket:
+		return BucketMinFormatLevel
+	case *AddAppPassword:
+		return a.AppPassword.requiredLevel()
+	case *SetSite:
+		return (&Space{Site: &a.Site}).requiredLevel()
 	case *ResetKeeperPassword, *DropPetition:
 		return 2
 	case *ChooseSplitSide, *AdvanceLeaveTimer:
@@ -49,16 +55,16 @@ func (c *Command) RequiredLevel() uint64 {
 	case *AdvanceEvictionNotice, *MarkSpaceLost, *ResetLostSpace:
 		return 2
 	case *PutAccount:
-		return a.Space.requiredLevel()
+		return max(a.Account.requiredLevel(), a.Space.requiredLevel())
 	case *UseInvite:
-		return a.Space.requiredLevel()
+		return max(a.Account.requiredLevel(), a.Space.requiredLevel())
 	case *SpaceSpec:
 		return a.requiredLevel()
 	case *UpdateSpace:
 		return a.Space.requiredLevel()
 	case *SetBoxSettings:
 		return a.Settings.requiredLevel()
-	case *SetMember, *SetOwner, *SoftDeleteSpace, *PurgeSpace, *SetSite, *PutShareLink, *DropShareLink, *MarkEvictionNoticeRead:
+	case *SetMember, *SetOwner, *SoftDeleteSpace, *PurgeSpace, *PutShareLink, *DropShareLink, *MarkEvictionNoticeRead:
 		return 2
 	}
 	return 1
@@ -71,7 +77,24 @@ func level2If(needed bool) uint64 {
 	return 1
 }
 
+func (p AppPassword) requiredLevel() uint64 {
+	if p.IsPassword() {
+		return 1
+	}
+	return BucketMinFormatLevel
+}
+
+func (a *Account) requiredLevel() uint64 {
+	if a != nil && slices.ContainsFunc(a.AppPasswords, func(p AppPassword) bool { return !p.IsPassword() }) {
+		return BucketMinFormatLevel
+	}
+	return 1
+}
+
 func (s *Space) requiredLevel() uint64 {
+	if s != nil && (s.Bucket != nil || s.IsService()) {
+		return BucketMinFormatLevel
+	}
 	if s != nil && s.Selection != nil {
 		return SelectionMinFormatLevel
 	}

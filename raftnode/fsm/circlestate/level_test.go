@@ -25,7 +25,7 @@ func level2Commands(m testMember) []Command {
 		{SetOwner: &SetOwner{siteID, m.account, history}},
 		{SoftDeleteSpace: &SoftDeleteSpace{siteID, true, history}},
 		{PurgeSpace: &PurgeSpace{siteID, 1}},
-		{SetSite: &SetSite{siteID, 1, Site{AudienceLinkHolders, []string{"eggs.example"}}, history}},
+		{SetSite: &SetSite{siteID, 1, Site{SiteAudience: AudienceLinkHolders, Domains: []string{"eggs.example"}}, history}},
 		{PutShareLink: &PutShareLink{ShareLink{KeyHash: [32]byte{1}, Space: siteID, CatalogNodeID: [16]byte{1}, AllowView: true, CreatedBy: m.account}, 1, history}},
 		{DropShareLink: &DropShareLink{siteID, [32]byte{1}}},
 		{MarkEvictionNoticeRead: &MarkEvictionNoticeRead{m.boxID(), m.account}},
@@ -91,7 +91,7 @@ func TestCommand_EveryFieldHasLevel(t *testing.T) {
 		}
 	}
 	count(reflect.TypeFor[Command]())
-	if want := 276; got != want {
+	if want := 293; got != want {
 		t.Errorf("%d fields, want %d: tell Command.Level and ofLevelTwo of the new ones, then count them here", got, want)
 	}
 }

@@ -139,6 +139,8 @@ func (t *txn) logSpaceEvent(s Space, eventSuffix string) {
 	kind, attrs := "album-", map[string]string{"name": owner.LoginName}
 	if t.IsPersonalSpace(s) {
 		kind = "files-"
+	} else if s.Bucket != nil {
+		kind, attrs = "bucket-", map[string]string{"bucket": s.Name}
 	} else if s.Site != nil {
 		kind, attrs = "site-", map[string]string{"site": s.Name}
 	}

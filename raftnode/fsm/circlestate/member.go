@@ -82,9 +82,9 @@ func (v View) IsPersonalSpace(s Space) bool {
 	return ok && a.PersonalSpace == s.ID
 }
 
-// IsAlbum reports whether a space is an album or a shared folder, which means that it is neither a
-// personal space nor a site.
-func (v View) IsAlbum(s Space) bool { return s.Site == nil && !v.IsPersonalSpace(s) }
+// IsAlbum reports whether a space is an album or a shared folder, which means that it is not a
+// personal space, a site or a bucket.
+func (v View) IsAlbum(s Space) bool { return s.Site == nil && s.Bucket == nil && !v.IsPersonalSpace(s) }
 
 // SpacesOf returns the spaces in which a user has any permission, ordered by shard ID. It includes
 // the user's personal space and soft-deleted spaces.
@@ -193,10 +193,10 @@ func (t *txn) removeFromAllSpaces(a Account) {
 
 // NextOwner returns the user who inherits the space when its owner is removed: the first member with
 // PermissionManage or else, for an album, the first member. A member never becomes an editor of a
-// site automatically.
+// site or a manager of a bucket automatically.
 func (s Space) NextOwner() (ident.AccountID, bool) {
 	i := slices.IndexFunc(s.Members, func(m SpaceMember) bool { return m.Permission == PermissionManage })
-	if i < 0 && (s.Site != nil || len(s.Members) == 0) {
+	if i < 0 && (s.Site != nil || s.Bucket != nil || len(s.Members) == 0) {
 		return "", false
 	}
 	return s.Members[max(i, 0)].Account, true

@@ -75,6 +75,9 @@ func (v View) MergeBundle() MergeBundle {
 	}
 	for _, a := range v.Accounts() {
 		a.Passkeys = nil // passkeys are bound to this circle's DNS name, which the merge gives up
+		for i, p := range a.AppPasswords {
+			a.AppPasswords[i] = v.withExposure(a.ID, p)
+		}
 		d.Accounts = append(d.Accounts, a)
 		if k, ok := v.PendingKeeperKey(a.ID); ok {
 			d.PendingKeeperKeys[a.ID] = k

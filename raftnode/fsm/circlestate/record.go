@@ -64,13 +64,19 @@ type Account struct {
 	Passkeys []Passkey `cbor:"41,keyasint,omitempty"`
 }
 
-// AppPassword is a separate password for one client or device of an account.
+// AppPassword is a separate password for one client or device of an account. S3 access keys and
+// runner tokens are stored in the same record, so that they are revoked and merged in the same way.
 type AppPassword struct {
 	// ID consists of 1 to 32 of the characters that are allowed in a login name.
 	ID             string `cbor:"1,keyasint"`
 	Name           string `cbor:"2,keyasint,omitempty"`
 	PasswordRecord []byte `cbor:"3,keyasint,omitempty"`
 	CreatedAt      int64  `cbor:"4,keyasint,omitempty"`
+
+	// At most one of AccessKey and RunnerToken is set, and PasswordRecord is then empty. Both
+	// require BucketMinFormatLevel.
+	AccessKey   *AccessKey   `cbor:"5,keyasint,omitempty"`
+	RunnerToken *RunnerToken `cbor:"6,keyasint,omitempty"`
 }
 
 // Space describes a tree of files that belongs to one account or is shared by a group.
@@ -99,7 +105,7 @@ type Space struct {
 	// DeletedAt is the time at which the space was soft-deleted, in Unix milliseconds. It is zero
 	// while the space is in use.
 	DeletedAt int64 `cbor:"10,keyasint,omitempty"`
-	// Site is nil unless the space is a website.
+	// Site is nil unless the space is a website or a service.
 	Site *Site `cbor:"11,keyasint,omitempty"`
 	// IsSharedFolder turns an album into a shared folder, whose first page is a directory listing.
 	IsSharedFolder bool `cbor:"12,keyasint,omitempty"`
@@ -107,6 +113,9 @@ type Space struct {
 	// Selection is nil unless the space is an album that was created automatically to share some
 	// files. It requires SelectionMinFormatLevel and can be set only when the space is created.
 	Selection *Selection `cbor:"13,keyasint,omitempty"`
+	// Bucket is nil unless the space was created as a bucket or a service. It requires
+	// BucketMinFormatLevel.
+	Bucket *Bucket `cbor:"14,keyasint,omitempty"`
 }
 
 // SpaceSpec describes a space to create, with its initial replicas. Their IDs count from 1.
@@ -323,14 +332,14 @@ func (a *Account) check() error {
 }
 
 func (p *AppPassword) check() error {
-	return errors.Join(CheckName(p.ID), checkText(p.Name), checkSecretSizes(p.PasswordRecord))
+	return errors.Join(CheckName(p.ID), checkText(p.Name), checkSecretSizes(p.PasswordRecord), p.checkKind())
 }
 
 func (s *Space) check() error {
 	if s.ID <= ident.CircleShard || s.DesiredCopyCount < 0 || s.DesiredCopyCount > MaxCopies {
 		return fmt.Errorf("space %v with %d copies", s.ID, s.DesiredCopyCount)
 	}
-	return errors.Join(CheckName(s.Name), checkText(s.Title), checkHexID(string(s.OwnerID)), s.checkMembers(), s.Site.check())
+	return errors.Join(CheckName(s.Name), checkText(s.Title), checkHexID(string(s.OwnerID)), s.checkMembers(), s.Site.check(), s.checkBucket())
 }
 
 func (s *SpaceSpec) check() error {

@@ -85,7 +85,7 @@ func (c *testCircle) stepCommand(by testMember, id ident.ShardID, w []string) Co
 	case "remove":
 		return Command{PurgeSpace: &PurgeSpace{id, s.ModifiedAtIndex}}
 	case "for":
-		return Command{SetSite: &SetSite{Space: id, IfVersion: s.ModifiedAtIndex, Site: Site{SiteAudience(w[1][0] - '0'), w[2:]}}}
+		return Command{SetSite: &SetSite{Space: id, IfVersion: s.ModifiedAtIndex, Site: Site{SiteAudience: SiteAudience(w[1][0] - '0'), Domains: w[2:]}}}
 	case "drop":
 		return Command{DropShareLink: &DropShareLink{id, [32]byte{w[1][0]}}}
 	case "link":

@@ -28,6 +28,8 @@ type Site struct {
 	SiteAudience SiteAudience `cbor:"1,keyasint,omitempty"`
 	// Domains must each satisfy CheckDomain. No two sites have the same domain.
 	Domains []string `cbor:"2,keyasint,omitempty"`
+	// Service is set if, and only if, the space is also a bucket. It requires BucketMinFormatLevel.
+	Service *Service `cbor:"3,keyasint,omitempty"`
 }
 
 // SetSite replaces the Site of the space whose ModifiedAtIndex equals IfVersion. It permanently
@@ -90,7 +92,7 @@ func (s *Site) check() error {
 			return fmt.Errorf("domain %q twice", d)
 		}
 	}
-	return nil
+	return s.Service.check()
 }
 
 func (s *SetSite) check() error {
@@ -111,7 +113,9 @@ func (c *SetSite) apply(t *txn) ResultCode {
 		return Invalid
 	}
 	t.releaseDomains(s)
-	s.Site = &c.Site
+	if s.Site = &c.Site; s.checkBucket() != nil {
+		return Invalid
+	}
 	t.putSpace(s)
 	return t.registerSite(s, c.BranchHistory)
 }

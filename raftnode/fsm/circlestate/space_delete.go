@@ -64,6 +64,9 @@ func (p *PurgeSpace) apply(t *txn) ResultCode {
 		return Invalid
 	}
 	t.purgeSpace(s)
+	if s.Bucket != nil {
+		t.revokeCredentialsFor(s.ID)
+	}
 	return Done
 }
 

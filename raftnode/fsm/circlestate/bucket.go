@@ -1,0 +1,179 @@
+package circlestate
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"redhen/provision/ident"
+)
+
+// BucketMinFormatLevel is the format level from which a circle can have buckets, services, access
+// keys and runner tokens.
+const BucketMinFormatLevel = 3
+
+// Limits on the redirect URIs of one service.
+const (
+	MaxRedirectURIs   = 8
+	MaxRedirectURILen = 512 // bytes
+)
+
+// Bucket holds the settings of a space that stores S3 objects instead of files.
+type Bucket struct {
+	// IsProtected makes the bucket keep replaced and deleted objects for 30 days. The bucket of a
+	// service cannot be protected.
+	IsProtected bool `cbor:"1,keyasint,omitempty"`
+}
+
+// Service holds the OpenID Connect client settings of a service. A service is a space that is both
+// a bucket and a site, and whose visitors are answered by an external program.
+type Service struct {
+	// RedirectURIs consist of printable ASCII characters other than the space.
+	RedirectURIs []string `cbor:"1,keyasint,omitempty"`
+	// ClientSecretHash is zero while the service has no client secret.
+	ClientSecretHash [32]byte `cbor:"2,keyasint"`
+}
+
+// AccessKey is a credential for signing S3 requests.
+type AccessKey struct {
+	// Bucket is the only bucket that the key is valid for. Zero means all buckets of the account.
+	Bucket ident.ShardID `cbor:"1,keyasint,omitempty"`
+	// Secret is not hashed, because a box needs the secret itself to verify an S3 signature.
+	Secret     string `cbor:"2,keyasint"`
+	IsReadOnly bool   `cbor:"3,keyasint,omitempty"`
+	// IsExposed records that the key was already exposed when it arrived from another circle or
+	// from a branch. Readers should call [View.IsAccessKeyExposed] instead.
+	IsExposed bool `cbor:"4,keyasint,omitempty"`
+}
+
+// RunnerToken is the credential of a machine that runs the program of a service.
+type RunnerToken struct {
+	Service    ident.ShardID `cbor:"1,keyasint"`
+	SecretHash [32]byte      `cbor:"2,keyasint"`
+}
+
+// SetBucket replaces the settings of an existing bucket.
+type SetBucket struct {
+	Space         ident.ShardID  `cbor:"1,keyasint"`
+	Bucket        Bucket         `cbor:"2,keyasint"`
+	BranchHistory *BranchHistory `cbor:"3,keyasint,omitempty"`
+}
+
+// IsService reports whether the space is a service.
+func (s Space) IsService() bool { return s.Site != nil && s.Site.Service != nil }
+
+// IsProtectedBucket reports whether the space is a bucket that keeps replaced and deleted objects.
+func (s Space) IsProtectedBucket() bool { return s.Bucket != nil && s.Bucket.IsProtected }
+
+// IsPassword reports whether p is an ordinary app password, rather than an access key or a runner
+// token.
+func (p AppPassword) IsPassword() bool { return p.AccessKey == nil && p.RunnerToken == nil }
+
+// IsAccessKeyExposed reports whether p is an access key whose secret is known to a box that was
+// stolen or has split from the circle.
+func (v View) IsAccessKeyExposed(account ident.AccountID, p AppPassword) bool {
+	if p.AccessKey == nil {
+		return false
+	}
+	origin, _ := v.CredentialOrigin(CredentialRef{CredAppPassword, account, []byte(p.ID)})
+	return p.AccessKey.IsExposed || v.Roster().LastLockoutRev() > origin.RosterLenAtCreation
+}
+
+// withExposure prepares p for transfer to another circle state, which does not know this state's
+// thefts. It sets IsExposed if p is an exposed access key.
+func (v View) withExposure(account ident.AccountID, p AppPassword) AppPassword {
+	if v.IsAccessKeyExposed(account, p) {
+		key := *p.AccessKey
+		key.IsExposed, p.AccessKey = true, &key
+	}
+	return p
+}
+
+// CheckBucketName returns an error unless s is a space name that S3 also allows for a bucket: at
+// least three characters that form a lower-case host name and not an IP address.
+func CheckBucketName(s string) error {
+	_, err := netip.ParseAddr(s)
+	if len(s) < 3 || err == nil || slices.ContainsFunc(strings.Split(s, "."), func(l string) bool { return !isDNSLabel(l) }) {
+		return fmt.Errorf("%.32q is not a valid bucket name", s)
+	}
+	return CheckName(s)
+}
+
+// checkBucket rejects settings that contradict each other about whether s is a bucket or a service.
+func (s *Space) checkBucket() error {
+	switch {
+	case s.IsService() != (s.Bucket != nil && s.Site != nil):
+		return errors.New("a service, and only a service, is both a bucket and a site")
+	case s.IsService() && s.IsProtectedBucket():
+		return errors.New("the bucket of a service cannot be protected")
+	}
+	return nil
+}
+
+func (s *Service) check() error {
+	if s == nil {
+		return nil
+	}
+	if len(s.RedirectURIs) > MaxRedirectURIs {
+		return errOutOfBounds
+	}
+	for _, uri := range s.RedirectURIs {
+		if uri == "" || len(uri) > MaxRedirectURILen || strings.ContainsFunc(uri, func(r rune) bool { return r <= ' ' || r > '~' }) {
+			return fmt.Errorf("%.64q is not a valid redirect URI", uri)
+		}
+	}
+	return nil
+}
+
+// checkKind ensures that a credential is of only one kind, so that an access key or a runner token
+// can never be used as a password.
+func (p *AppPassword) checkKind() error {
+	switch {
+	case !p.IsPassword() && len(p.PasswordRecord) > 0, p.AccessKey != nil && p.RunnerToken != nil:
+		return errors.New("credential is of more than one kind")
+	case p.AccessKey != nil && (p.AccessKey.Secret == "" || checkText(p.AccessKey.Secret) != nil):
+		return errors.New("access key has an invalid secret")
+	}
+	return nil
+}
+
+func (c *SetBucket) check() error { return c.BranchHistory.check() }
+
+func (c *SetBucket) apply(t *txn) ResultCode {
+	s, ok := t.Space(c.Space)
+	if !ok || s.Bucket == nil {
+		return NotFound
+	}
+	if s.Bucket = &c.Bucket; s.checkBucket() != nil {
+		return Invalid
+	}
+	t.putSpace(s)
+	return t.recordChange(historyKey(s.ID, settingBucket, ""), c.BranchHistory)
+}
+
+// revokeCredentialsFor removes the access keys and runner tokens that are valid only for the given
+// bucket or service.
+func (t *txn) revokeCredentialsFor(id ident.ShardID) {
+	matches := func(p AppPassword) bool {
+		return p.AccessKey != nil && p.AccessKey.Bucket == id || p.RunnerToken != nil && p.RunnerToken.Service == id
+	}
+	for _, a := range t.Accounts() {
+		if slices.ContainsFunc(a.AppPasswords, matches) {
+			a.AppPasswords = slices.DeleteFunc(a.AppPasswords, matches)
+			t.putAccount(a)
+		}
+	}
+}
+
+// mergeBucket merges the settings of a bucket from a diverged circle state. If both sides changed
+// them, the bucket is protected unless both turned protection off.
+func (b *branchDiff) mergeBucket(source, target Space) {
+	changes, concurrent := b.unmergedChanges(historyKey(target.ID, settingBucket, ""))
+	if changes == nil || target.Bucket == nil || target.IsService() {
+		return
+	}
+	settings := Bucket{IsProtected: source.IsProtectedBucket() || concurrent && target.IsProtectedBucket()}
+	b.addCommand(Command{SetBucket: &SetBucket{Space: target.ID, Bucket: settings, BranchHistory: changes}})
+}
