@@ -286,7 +286,7 @@ func (a *Appliance) openCircle() (err error) {
 func (a *Appliance) openGateway() (err error) {
 	a.gateway, err = gateway.Open(gateway.Config{
 		Key: a.boxIdentity.Key, Box: a.boxIdentity.ID, Dir: a.cfg.StateDir, HTTPAddr: a.cfg.HTTPAddr, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.IsHTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
-		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites(), MapsPorts: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
+		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites().WithServices(), MapsPorts: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
 		UploadBytesPerSecond: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
 		OnRelaysChanged:      a.applyRelays,
 	})

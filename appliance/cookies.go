@@ -26,7 +26,7 @@ func (a *Appliance) acceptsUnprefixedSessionCookie(token string) bool {
 	if !a.authenticator.IsFormatLevelOneToken(token) {
 		return false
 	}
-	sites, err := a.Sites().List()
+	sites, err := a.Sites().WithServices().List()
 	return err == nil && len(sites) == 0
 }
 

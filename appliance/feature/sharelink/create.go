@@ -69,7 +69,7 @@ func (m *Manager) CheckCanCommit() error {
 func (m *Manager) PrepareLink(ctx context.Context, user ident.AccountID, name, path string) (k Link, target space.Info, err error) {
 	err = m.cfg.CircleState.ViewCircleState(func(v circlestate.View) error {
 		switch sp, ok := v.SpaceByName(name); {
-		case !ok || sp.PermissionOf(user) == circlestate.PermissionNone || sp.Site != nil:
+		case !ok || sp.PermissionOf(user) == circlestate.PermissionNone || sp.Site != nil || sp.Bucket != nil:
 			return space.ErrNotFound
 		case sp.PermissionOf(user) < circlestate.PermissionManage:
 			return space.ErrReadOnly

@@ -82,7 +82,7 @@ func (s Sites) AvailableNameForTitle(title string) (name string, err error) {
 	}
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		name = first
-		for n := 2; isNameUnavailable(v, name); n++ {
+		for n := 2; IsNameUnavailable(v, name); n++ {
 			number := "-" + strconv.Itoa(n)
 			name = strings.TrimRight(first[:min(len(first), maxNameBytes-len(number))], "-") + number
 		}
@@ -91,7 +91,8 @@ func (s Sites) AvailableNameForTitle(title string) (name string, err error) {
 	return name, err
 }
 
-func isNameUnavailable(v circlestate.View, name string) bool {
+// IsNameUnavailable reports whether name is invalid, reserved or taken as the name of a new site.
+func IsNameUnavailable(v circlestate.View, name string) bool {
 	_, accountExists := v.AccountByName(name)
 	_, spaceExists := v.SpaceByName(name)
 	return accountExists || spaceExists || isHouseLabel(v, name) || circlestate.CheckSiteName(name) != nil || account.CheckLoginName(name) != nil
@@ -152,7 +153,7 @@ func (s Sites) RemoveDomain(ctx context.Context, editor ident.AccountID, name, d
 
 func (s Sites) updateSettings(ctx context.Context, editor ident.AccountID, name string, change func(*circlestate.Site) error) error {
 	return s.UpdateSpace(ctx, editor, name, func(sp circlestate.Space) (*circlestate.Command, error) {
-		site := circlestate.Site{SiteAudience: sp.Site.SiteAudience, Domains: slices.Clone(sp.Site.Domains)}
+		site := circlestate.Site{SiteAudience: sp.Site.SiteAudience, Domains: slices.Clone(sp.Site.Domains), Service: sp.Site.Service}
 		if err := change(&site); err != nil || site.SiteAudience == sp.Site.SiteAudience && slices.Equal(site.Domains, sp.Site.Domains) {
 			return nil, err
 		}

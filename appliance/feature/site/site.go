@@ -50,7 +50,14 @@ func New(cfg Config) Sites {
 	return Sites{sharedspace.Spaces{CircleState: cfg.CircleState, MatchesKind: isSite}, cfg}
 }
 
-func isSite(_ circlestate.View, sp circlestate.Space) bool { return sp.Site != nil }
+func isSite(_ circlestate.View, sp circlestate.Space) bool { return sp.Site != nil && !sp.IsService() }
+
+// WithServices returns a manager that also treats services as sites. A service has a host name and
+// an audience like a website, but it has no files.
+func (s Sites) WithServices() Sites {
+	s.MatchesKind = func(_ circlestate.View, sp circlestate.Space) bool { return sp.Site != nil }
+	return s
+}
 
 // Site describes a site as it is recorded in the circle state.
 type Site struct {
@@ -68,13 +75,15 @@ type Site struct {
 	// IsDisabledOnThisBox reports that the keeper (owner) of this box has disabled the site on this
 	// box.
 	IsDisabledOnThisBox bool
+	// IsService reports that an external program answers the visitors; see [Sites.WithServices].
+	IsService bool
 
 	spaceRecord circlestate.Space
 }
 
 func (s Sites) siteFromRecord(v circlestate.View, sp circlestate.Space) Site {
 	site := Site{
-		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.SiteAudience, CustomDomains: sp.Site.Domains,
+		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.SiteAudience, CustomDomains: sp.Site.Domains, IsService: sp.IsService(),
 		EditorIDs: []ident.AccountID{sp.OwnerID}, CreatedAt: time.UnixMilli(sp.CreatedAt), IsDisabledOnThisBox: slices.Contains(v.BoxSettings(s.cfg.Box).HiddenSites, sp.ID), spaceRecord: sp,
 	}
 	for _, m := range sp.Members {
@@ -103,7 +112,7 @@ func (s Site) IsVisibleTo(user ident.AccountID) bool {
 func (s Sites) List() (list []Site, err error) {
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.Spaces() {
-			if sp.Site != nil {
+			if s.MatchesKind(v, sp) {
 				list = append(list, s.siteFromRecord(v, sp))
 			}
 		}
@@ -136,7 +145,7 @@ func (s Sites) IsDomainClaimed(domain string) (claimed bool) {
 func (s Sites) findActive(lookup func(circlestate.View) (circlestate.Space, bool)) (site Site, err error) {
 	err = s.CircleState.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := lookup(v)
-		if !ok || sp.Site == nil || sp.DeletedAt != 0 {
+		if !ok || !s.MatchesKind(v, sp) || sp.DeletedAt != 0 {
 			return space.ErrNotFound
 		}
 		site = s.siteFromRecord(v, sp)

@@ -21,7 +21,7 @@ type spaceLocator struct {
 func (l spaceLocator) LocalSpaces() (held []ident.ShardID, _ error) {
 	err := l.ViewCircleState(func(v circlestate.View) error {
 		for _, sp := range v.Spaces() {
-			if sp.Site == nil && slices.Contains(replicaHolders(v, sp.ID), l.box) {
+			if sp.Site == nil && sp.Bucket == nil && slices.Contains(replicaHolders(v, sp.ID), l.box) {
 				held = append(held, sp.ID)
 			}
 		}

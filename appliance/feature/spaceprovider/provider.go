@@ -122,14 +122,14 @@ func spaceByID(id ident.ShardID) spaceLookup {
 
 // openView returns a view of the space that find selects. The function accessFor returns the
 // account for which the view acts, and that account's permission in the space. The error is
-// [space.ErrNotFound] if the space does not exist or was deleted, or if the account has no
-// permission.
+// [space.ErrNotFound] if the space does not exist, was deleted or is a bucket, or if the account
+// has no permission.
 func (p Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (ident.AccountID, circlestate.Permission)) (fs *space.FS, err error) {
 	err = p.raftNode.ViewCircleState(func(v circlestate.View) error {
 		sp, ok := find(v)
 		who, right := accessFor(sp)
 		switch {
-		case !ok || right == circlestate.PermissionNone || sp.DeletedAt != 0:
+		case !ok || right == circlestate.PermissionNone || sp.DeletedAt != 0 || sp.Bucket != nil:
 			return space.ErrNotFound
 		case v.IsAlbum(sp):
 			fs = p.Albums().RestrictedFS(sp, who, right)

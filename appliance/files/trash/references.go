@@ -55,7 +55,7 @@ func (p Purger) findAffectedAlbumsAndLinks(ctx context.Context, q *PurgePreview,
 			if sp.PermissionOf(q.user) == circlestate.PermissionManage {
 				s.shareLinks = slices.DeleteFunc(v.ShareLinks(sp.ID), func(l circlestate.ShareLink) bool { return !l.AllowView || l.IsExpired(p.Now().UnixMilli()) })
 			}
-			if sp.DeletedAt == 0 && (s.isAlbum || len(s.shareLinks) > 0) {
+			if sp.DeletedAt == 0 && sp.Bucket == nil && (s.isAlbum || len(s.shareLinks) > 0) {
 				searches = append(searches, s)
 			}
 		}

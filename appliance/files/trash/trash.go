@@ -83,7 +83,7 @@ type PurgePreview struct {
 func (p Purger) Preview(ctx context.Context, user ident.AccountID, name string, node catalog.NodeID) (*PurgePreview, error) {
 	q := &PurgePreview{user: user}
 	err := p.CircleState.ViewCircleState(func(v circlestate.View) error {
-		if q.space, _ = v.SpaceByName(name); q.space.PermissionOf(user) < circlestate.PermissionManage || q.space.DeletedAt != 0 {
+		if q.space, _ = v.SpaceByName(name); q.space.PermissionOf(user) < circlestate.PermissionManage || q.space.DeletedAt != 0 || q.space.Bucket != nil {
 			return space.ErrNotFound
 		}
 		if v.FormatLevel() < MinPurgeFormatLevel {

@@ -64,7 +64,7 @@ func (a Authenticator) dataLossFingerprint(ctx context.Context, who ident.Accoun
 	var resets, eras uint64
 	_ = a.Node.ViewCircleState(func(v circlestate.View) error { // ignore the error: without the circle state, the client gets no directory listing anyway
 		for _, s := range v.SpacesOf(who) {
-			if p, _ := v.Placement(s.ID); s.Site == nil { // skip hosted websites, which Nextcloud apps do not see
+			if p, _ := v.Placement(s.ID); s.Site == nil && s.Bucket == nil { // skip websites and buckets, which Nextcloud apps do not see
 				resets, eras = resets+p.LastResetEra, eras+uint64(p.EraFirstReplica)
 			}
 		}

@@ -1,0 +1,76 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func requiredPermission(write bool) circlestate.Permission {
+	if write {
+		return circlestate.PermissionAdd
+	}
+	return circlestate.PermissionView
+}
+
+func (k Key) isValidFor(b Bucket) bool { return k.Bucket == 0 || k.Bucket == b.ID }
+
+func (k Key) managesBuckets() bool { return k.Bucket == 0 && !k.IsReadOnly }
+
+// Authorize returns the named bucket if the key may read it or, if write is set, write to it.
+// Otherwise it returns [ErrNoSuchBucket] or [ErrAccessDenied].
+func (b Buckets) Authorize(ctx context.Context, k Key, name string, write bool) (Bucket, error) {
+	found, err := b.Lookup(ctx, k.Account, name, requiredPermission(write))
+	if err == nil && (!k.isValidFor(found) || write && k.IsReadOnly) {
+		return Bucket{}, ErrAccessDenied
+	}
+	return found, err
+}
+
+// ListForKey returns the buckets that the key may read, sorted by name.
+func (b Buckets) ListForKey(ctx context.Context, k Key) ([]Bucket, error) {
+	b.catchUp(ctx) // a box that is cut off lists the buckets that it knows
+	list, err := b.List(k.Account)
+	return slices.DeleteFunc(list, func(x Bucket) bool { return !k.isValidFor(x) || !x.DeletedAt.IsZero() }), err
+}
+
+// CreateWithKey creates an unprotected bucket. It returns [ErrAlreadyOwned] to any key that can
+// write to a bucket of that name, because some clients try to create the bucket before each upload.
+func (b Buckets) CreateWithKey(ctx context.Context, k Key, name string) (Bucket, error) {
+	if k.managesBuckets() {
+		return b.Create(ctx, k.Account, name, false)
+	}
+	found, err := b.Authorize(ctx, k, name, true)
+	if errors.Is(err, ErrNoSuchBucket) {
+		err = ErrAccessDenied
+	}
+	return found, cmp.Or(err, ErrAlreadyOwned)
+}
+
+// DeleteWithKey permanently deletes a bucket, which the caller must have found to be empty. It
+// returns [ErrProtected] for a protected bucket, whose history no key may destroy.
+func (b Buckets) DeleteWithKey(ctx context.Context, k Key, name string) error {
+	switch found, err := b.Lookup(ctx, k.Account, name, circlestate.PermissionManage); {
+	case err != nil:
+		return err
+	case found.IsProtected:
+		return ErrProtected
+	case found.IsService || !k.managesBuckets():
+		return ErrAccessDenied
+	}
+	ctx = context.WithoutCancel(ctx) // a client that disconnects must not leave the name reserved
+	if err := b.SoftDelete(ctx, k.Account, name); err != nil {
+		return err
+	}
+	sp, err := b.LookupSpace(k.Account, name, circlestate.PermissionManage)
+	if err != nil {
+		return err
+	}
+	if sp.IsProtectedBucket() { // a manager turned protection on after the first check
+		return cmp.Or(b.Undelete(ctx, k.Account, name), ErrProtected)
+	}
+	return b.CommitCommand(ctx, circlestate.Command{PurgeSpace: &circlestate.PurgeSpace{Space: sp.ID, IfVersion: sp.ModifiedAtIndex}})
+}
