@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/feature/album"
+	serviceregistry "redhen/appliance/feature/service"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/gateway"
@@ -55,6 +56,11 @@ func (a *Appliance) Space(ctx context.Context, account ident.AccountID, name str
 
 // Gateway returns the component that makes the box reachable under the circle's public name.
 func (a *Appliance) Gateway() *gateway.Gateway { return a.gateway }
+
+// Services returns the registry of the external programs that use the circle.
+func (a *Appliance) Services() serviceregistry.Registry {
+	return serviceregistry.NewRegistry(a.Sites(), a.boxIdentity.ID)
+}
 
 // Albums returns the albums and shared folders of the circle.
 func (a *Appliance) Albums() album.Albums { return a.spaceProvider.Albums() }

@@ -28,6 +28,7 @@ import (
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/nextcloud"
 	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/frontend/sitehost/oidc"
 	"redhen/appliance/frontend/sitehost/render"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/passkey"
@@ -59,6 +60,7 @@ type frontends struct {
 	languagePrefs    *langpref.Store // each user's preferred language
 	alertNotifier    *alert.Notifier
 	activityService  *activity.Service
+	oidcProvider     *oidc.Provider
 	dailyMail        *dailymail.Mailer
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
@@ -86,6 +88,7 @@ func (a *Appliance) openFrontends() (err error) {
 	}
 	a.languagePrefs = langpref.New(a.spaceProvider, time.Now)
 	a.alertNotifier = a.newAlerter()
+	a.openOIDCProvider()
 	a.openSharedServices()
 	a.openActivityFeed()
 	a.nextcloudHandler = a.newNextcloudHandler()
@@ -161,6 +164,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.Handle("/dav", davHandler)
 	mux.Handle("/dav/", davHandler)
 	a.registerKeeperRoutes(mux)
+	a.oidcProvider.Register(mux)
 	if keys, err := passkey.New(a.passkeyConfig()); err != nil {
 		a.log.Error("cannot set up passkeys", "err", err)
 	} else {

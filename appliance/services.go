@@ -65,6 +65,7 @@ func (a *Appliance) services() []service {
 		{name: "daily email", run: a.dailyMail.Run},
 		{name: "photos", run: a.frontendServices.photoLibrary.Run},
 		{name: "public name", run: a.gateway.Run},
+		{name: "OpenID Connect key", run: a.oidcProvider.Run},
 		{name: "update", run: a.releaseManager.Run, restrictedModes: modeUpdateOnly},
 		{name: "updates from peers", run: a.releaseManager.RunAutoUpdateFromPeers, restrictedModes: modeUpdateOnly},
 		{name: "self-test", run: a.selfTester.Run},

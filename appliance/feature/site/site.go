@@ -97,6 +97,9 @@ func (s Sites) siteFromRecord(v circlestate.View, sp circlestate.Space) Site {
 	return site
 }
 
+// ServiceSettings returns the login settings of a service. IsService must be true.
+func (s Site) ServiceSettings() circlestate.Service { return *s.spaceRecord.Site.Service }
+
 // HasEditor reports whether a user is an editor of the site.
 func (s Site) HasEditor(user ident.AccountID) bool {
 	return s.spaceRecord.PermissionOf(user) == circlestate.PermissionManage

@@ -1,0 +1,160 @@
+// Package oidc is an OpenID Connect provider for the circle's accounts. Its clients are the circle's
+// services. It implements the authorization code flow for clients with a secret (OpenID Connect Core
+// §3.1), discovery, PKCE (RFC 7636) and the iss response parameter (RFC 9207).
+//
+// Any box answers any request, and a login writes nothing to the circle state. An authorization code
+// lives in the memory of the box that issued it, and other boxes forward the token request there.
+// All boxes sign ID tokens with one key from the vault.
+//
+// The pages of the authorization endpoint are in package siteloginui.
+package oidc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/account/vault"
+	"redhen/appliance/feature/service"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// The paths of the endpoints below the issuer.
+const (
+	DiscoveryPath = "/.well-known/openid-configuration"
+	AuthorizePath = "/oidc/authorize"
+	TokenPath     = "/oidc/token"
+	UserInfoPath  = "/oidc/userinfo"
+	KeysPath      = "/oidc/keys"
+)
+
+// Lifetimes and limits.
+const (
+	CodeLifetime        = time.Minute
+	IDTokenLifetime     = 10 * time.Minute
+	AccessTokenLifetime = time.Hour
+	// MaxRequestBytes limits the encoded parameters of a request.
+	MaxRequestBytes = 8 << 10
+	// requestTimeout limits the wait for a request body, another box or the signing key.
+	requestTimeout = 10 * time.Second
+)
+
+// Config holds the dependencies of a Provider. All fields are required.
+type Config struct {
+	Box ident.BoxID
+	// Issuer returns the origin of the circle's public name, or "" if the circle has none.
+	Issuer          func() string
+	Services        service.Registry
+	Authenticator   *account.Authenticator
+	Vault           *vault.Vault
+	ViewCircleState func(func(circlestate.View) error) error
+	// IsLeader reports whether this box leads the circle shard.
+	IsLeader func(context.Context) bool
+	// PeerTransport returns a transport to [Provider.ServeForwardedToken] at another box.
+	PeerTransport func(ident.BoxID) http.RoundTripper
+	// Now returns the time on which the boxes agree.
+	Now    func() time.Time
+	Logger *slog.Logger
+}
+
+// Provider is the OpenID Connect provider of one box. It is safe for concurrent use.
+type Provider struct {
+	cfg   Config
+	codes codeStore
+}
+
+// New returns a Provider. The circle has a signing key only if [Provider.Run] runs on its boxes.
+func New(cfg Config) *Provider { return &Provider{cfg: cfg} }
+
+// Register adds the endpoints that need no browser session to mux.
+func (p *Provider) Register(mux *http.ServeMux) {
+	mux.Handle("GET "+DiscoveryPath, p.endpoint(p.handleDiscovery))
+	mux.Handle("GET "+KeysPath, p.endpoint(p.handleKeys))
+	mux.Handle("POST "+AuthorizePath, p.endpoint(redirectPostToGet))
+	mux.Handle(TokenPath, p.endpoint(p.handleToken))
+	mux.Handle(UserInfoPath, p.endpoint(p.handleUserInfo))
+}
+
+// IsAvailable reports whether the provider answers a request. That needs HTTPS and a public name.
+func (p *Provider) IsAvailable(r *http.Request) bool { return r.TLS != nil && p.cfg.Issuer() != "" }
+
+func (p *Provider) endpoint(handle func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if !p.IsAvailable(r) {
+			writeJSON(w, http.StatusNotFound, invalidRequest("OpenID Connect is available only over HTTPS at the circle's public name."))
+		} else if err := handle(w, r); err != nil {
+			p.writeError(w, err)
+		}
+	}
+}
+
+func (p *Provider) handleDiscovery(w http.ResponseWriter, _ *http.Request) error {
+	issuer := p.cfg.Issuer()
+	writeJSON(w, http.StatusOK, map[string]any{
+		"issuer":                 issuer,
+		"authorization_endpoint": issuer + AuthorizePath,
+		"token_endpoint":         issuer + TokenPath,
+		"userinfo_endpoint":      issuer + UserInfoPath,
+		"jwks_uri":               issuer + KeysPath,
+
+		"scopes_supported":         supportedScopes(),
+		"claims_supported":         []string{"sub", "preferred_username", "name", "email", "email_verified", "groups", "auth_time"},
+		"response_types_supported": []string{"code"},
+		"response_modes_supported": []string{"query"},
+		"grant_types_supported":    []string{"authorization_code"},
+		"subject_types_supported":  []string{"public"},
+
+		"id_token_signing_alg_values_supported":          []string{"RS256"},
+		"token_endpoint_auth_methods_supported":          []string{"client_secret_basic", "client_secret_post"},
+		"code_challenge_methods_supported":               []string{"S256"},
+		"request_uri_parameter_supported":                false,
+		"authorization_response_iss_parameter_supported": true,
+	})
+	return nil
+}
+
+// supportedScopes returns the scopes that every login grants, whichever the client asked for.
+func supportedScopes() []string { return []string{"openid", "profile", "email", "groups"} }
+
+// Error is an OAuth error response (RFC 6749 §4.1.2.1 and §5.2).
+type Error struct {
+	Code        string `json:"error"`
+	Description string `json:"error_description"`
+}
+
+// Error returns the code and the description.
+func (e *Error) Error() string { return e.Code + ": " + e.Description }
+
+func invalidRequest(description string) *Error { return &Error{"invalid_request", description} }
+
+func (p *Provider) writeError(w http.ResponseWriter, err error) {
+	e, ok := errors.AsType[*Error](err)
+	status := http.StatusBadRequest
+	switch {
+	case !ok:
+		p.cfg.Logger.Warn("cannot answer an OpenID Connect request", "err", err)
+		status, e = http.StatusServiceUnavailable, &Error{"temporarily_unavailable", "The circle cannot complete logins at the moment."}
+	case e.Code == "invalid_client":
+		status = http.StatusUnauthorized
+		w.Header().Set("WWW-Authenticate", `Basic realm="redhen services"`)
+	case e.Code == "invalid_token":
+		status = http.StatusUnauthorized
+		w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
+	}
+	writeJSON(w, status, e)
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Cache-Control", "no-store")
+	h.Set("Pragma", "no-cache")
+	w.WriteHeader(status)
+	json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
+}
