@@ -117,8 +117,10 @@ func (n *Node) InitialReplicas(space ident.ShardID, owner ident.AccountID, copie
 // AgreedTime returns the time to use for timestamps that one box sets and another checks, such as
 // those of a session. It is the local time, unless the clocks of the other boxes overrule it (see
 // [clock.MajorityTime]). The result can jump, so it must not be used to measure durations.
-func (n *Node) AgreedTime() time.Time {
-	return clock.MajorityTime(n.core.now().Round(0), n.core.peerTracker.PeerClocks())
+func (n *Node) AgreedTime() time.Time { return n.core.agreedTime() }
+
+func (c *nodeCore) agreedTime() time.Time {
+	return clock.MajorityTime(c.now().Round(0), c.peerTracker.PeerClocks())
 }
 
 // PeerClocks returns the current time on the clock of each other reachable box, as derived from its

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/entry"
 )
 
@@ -76,7 +75,7 @@ func (r *replica) lastErasableIndex() uint64 {
 		if err != nil || len(entries) == 0 {
 			return 0 // the log was compacted in the meantime
 		}
-		if w, ok := entry.ExtractWrite(entries[0]); ok && (w.Op.Kind == catalog.Purge || r.core.now().Sub(time.UnixMilli(w.Time)) > maxLogEntryAge) {
+		if w, ok := entry.ExtractWrite(entries[0]); ok && (w.Op.IsPurge() || r.core.now().Sub(time.UnixMilli(w.Time)) > maxLogEntryAge) {
 			return i
 		}
 	}

@@ -42,6 +42,7 @@ const (
 	circlesScenario    = "TestRandomCircles"
 	twoHousesScenario  = "TestRandomTwoHouses"
 	corruptionScenario = "TestRandomRot"
+	objectsScenario    = "TestRandomObjects"
 )
 
 var mutants = []mutant{
@@ -53,6 +54,10 @@ var mutants = []mutant{
 	{name: "accept writes while the box key is missing", failingTest: "TestDegraded_WithoutKey", testPackage: "../appliance",
 		mutation: `if why.CanReadFiles() && r.Method == "PUT" { open.ServeHTTP(w, r); return }`},
 	{name: "reuse replica IDs after losing the record of used IDs", failingTest: "TestRecovery_OneOfTwoBoxesLosesAllStates", testPackage: "../appliance/appliancetest", mutation: forceCondition},
+	{name: "accept an object write from a run that has lost its lease", failingTest: objectsScenario, mutation: `if c.Name == LeaseName && op.PutName != LeaseName { continue }`},
+	{name: "read objects without a barrier", failingTest: objectsScenario, mutation: forceCondition},
+	{name: "journal an object write and deliver it after a restart", failingTest: objectsScenario, mutation: `return false`},
+	{name: "keep proposing an object write after its caller got an error", failingTest: objectsScenario, mutation: skipStatement},
 	{name: "skip the fsync of a chunk", failingTest: circlesScenario, mutation: `return name, nil`},
 	{name: "skip the fsync of the journal", failingTest: twoHousesScenario, mutation: skipStatement},
 	{name: "compact log entries that the state backup needs", failingTest: corruptionScenario, mutation: skipStatement},

@@ -45,7 +45,11 @@ func (h *replicaRepairer) applySalvagedEntries(rep *replica) (rest []catalog.Wri
 				return nil, err
 			}
 		default:
-			rest = append(rest, entry.ExtractStandaloneWrites(e)...)
+			for _, w := range entry.ExtractStandaloneWrites(e) {
+				if w, ok := w.ForRecovery(catalog.RecoverIfFree); ok {
+					rest = append(rest, w)
+				}
+			}
 		}
 	}
 	return rest, rep.StateStore.Flush()

@@ -105,13 +105,14 @@ func (r *replica) onWriteApplied(v catalog.View, index uint64, w *catalog.Write,
 	if res.IsCommitted() && !res.WriteOutcome.Status.IsRejected() && res.WriteOutcome.LogIndex == index {
 		r.lastWrite.Store(&lastWriteRef{writerIDOf(w.ID), w.ID.Seq, index})
 	}
-	if res.IsCommitted() { // a rejected write's content goes to the trash, so its chunks are needed too
+	// A rejected file goes to the trash, so its chunks are needed too. A rejected object is not kept.
+	if res.IsCommitted() && (w.Op.Kind != catalog.Objects || res.WriteOutcome.VersionID == w.ID) {
 		r.missingChunks.enqueue(index, w.Op.Content, holders)
 	}
 	if r.catalogInfo.update(v, r.core.now()) {
 		r.core.hooks.onFormatLevelUpgraded(r.Shard, v)
 	}
-	if w.Op.Kind == catalog.Purge {
+	if w.Op.IsPurge() {
 		r.hasPurgedSinceLastErase.Store(true)
 		r.onFilesPurged()
 	}

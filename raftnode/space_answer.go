@@ -69,6 +69,8 @@ func queryCatalog(v catalog.View, q readRequest, now catalog.Clock) (r readReply
 		if found, ok := v.FindByIDPrefix(q.NodeIDPrefix); ok {
 			r.SearchResults = []catalog.SearchResult{found}
 		}
+	case readKindObjects:
+		r = q.Objects.answer(v)
 	case readKindFormatState:
 		r.FormatState = v.FormatState()
 	default:

@@ -55,6 +55,8 @@ func (s *Space) restoreIfRejected(ctx context.Context, p *outbox.PendingWrite, r
 func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outcome) {
 	w := p.ForProposal(catalog.LatestFormatLevel, false)
 	switch op := w.Op; {
+	case op.Kind == catalog.Objects && out.Status == catalog.ConflictCopy:
+		s.reportSetAsideObject(out.Name)
 	case !w.EarlyAck || w.Author == "" || s.core.circleReader.isSpacePurged(s.id):
 	case out.Status == catalog.ConflictCopy:
 		s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.ConflictCopyCreated, w.Author}, s.pathOf(out.Dir, out.Name))

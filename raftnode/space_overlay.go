@@ -194,10 +194,11 @@ func (r *replica) unappliedLogWrites() ([]catalog.Write, entry.Position) {
 	return r.unappliedLogWritesCache.writes, r.unappliedLogWritesCache.logEnd
 }
 
-// ownLogTailWrites returns this box's own writes that are in the log but not in the state.
+// ownLogTailWrites returns this box's own writes that are in the log but not in the state. It
+// omits object writes, which must not be proposed again after a restart.
 func (r *replica) ownLogTailWrites() ([]catalog.Write, error) {
 	ws, err := r.readLogTailWrites()
-	return slices.DeleteFunc(ws, func(w catalog.Write) bool { return w.ID.Box != r.core.cfg.Box }), err
+	return slices.DeleteFunc(ws, func(w catalog.Write) bool { return w.ID.Box != r.core.cfg.Box || w.IsEphemeral() }), err
 }
 
 // readLogTailWrites reads the writes that are in the log but not in the state, in log order.

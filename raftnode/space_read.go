@@ -52,6 +52,8 @@ const (
 	readKindLocate      readKind = 12
 	readKindCheckToken  readKind = 13 // see Space.CheckReadToken
 	readKindOutboxQuery readKind = 14 // asks whether a write in RequiredToken is still pending on the receiver; needs no replica
+
+	readKindObjects readKind = 15 // from format level 3 on
 )
 
 // readRequest is one query about a space.
@@ -72,6 +74,8 @@ type readRequest struct {
 	RequiredToken     []byte            `cbor:"12,keyasint,omitempty"` // an encoded read token that the reply must cover
 	ShownToken        []byte            `cbor:"13,keyasint,omitempty"` // read token for the data that the asker has seen; if set, the receiver fills in ShownToken, CoversShownToken and Partitioned in its reply
 
+	Objects objectRead `cbor:"14,keyasint,omitzero"` // for readKindObjects
+
 	needsCaughtUpReplica bool // not sent; accept only a reply from a replica that has first caught up with the leader
 }
 
@@ -91,6 +95,10 @@ type readReply struct {
 	ShownToken       []byte                 `cbor:"11,keyasint,omitempty"` // an encoded read token for the view that the reply was read from
 	CoversShownToken bool                   `cbor:"12,keyasint,omitempty"` // the data that the reply was read from includes all that the request's ShownToken covers
 	Partitioned      bool                   `cbor:"13,keyasint,omitempty"` // the answering box is partitioned
+
+	// The following fields answer readKindObjects.
+	Objects            *catalog.ObjectPage `cbor:"14,keyasint,omitempty"`
+	ObjectHistoryStart int64               `cbor:"15,keyasint,omitempty"`
 }
 
 // truncateToFrame truncates the lists until the reply fits in a frame. The properties of entries

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"redhen/provision/ident"
@@ -197,6 +196,9 @@ func (s *Space) proposeWrite(ctx context.Context, w catalog.Write) (entry.Result
 	if s.core.circleReader.isSpacePurged(s.id) {
 		return entry.Result{WriteOutcome: catalog.Outcome{Status: catalog.NotFound}}, nil
 	}
+	if w.Op.Kind == catalog.Objects && s.checkObjectsSupported() != nil { // a branch may have a higher level than the circle
+		return entry.Result{}, ErrOutdatedBox
+	}
 	holders, err := s.replicateChunks(ctx, w.Op.Content)
 	if errors.Is(err, chunk.ErrMissing) && !s.outbox.IsCurrentIncarnation(w.ID.Incarnation) {
 		holders, err = nil, nil
@@ -264,11 +266,12 @@ func (s *Space) localStateLacks(id catalog.WriteID) (lacks bool) {
 
 // uncommittedBytes returns the total size of this box's writes that the local state lacks. It uses
 // a single read transaction, because hundreds of writes may be pending.
+// Object writes do not count, because their uploads reserve quota until the writes have ended.
 func (s *Space) uncommittedBytes() (bytes int64) {
 	if rep, ps := s.localReplica(), s.outbox.PendingWrites(); rep != nil {
 		_ = rep.StateStore.View(func(r kv.Reader) error { // an unreadable state is treated like no state
 			for _, p := range ps {
-				if p.Op.Content != nil && !(catalog.View{Reader: r}).IsCommitted(p.ID) {
+				if p.Op.Content != nil && !p.IsEphemeral() && !(catalog.View{Reader: r}).IsCommitted(p.ID) {
 					bytes += p.Op.Content.Size
 				}
 			}
@@ -316,6 +319,15 @@ func (s *Space) currentEra() uint64 {
 // proposeRecoveredWrites proposes again writes that were recovered from the Raft log, and that no
 // local caller has seen or is waiting for. It skips those whose file content is not stored locally.
 func (s *Space) proposeRecoveredWrites(ws []catalog.Write) {
-	ws = slices.DeleteFunc(ws, func(w catalog.Write) bool { return !s.core.contentStore.hasContent(w.Op.Content) })
-	s.startSending(s.outbox.AddRecoveredWrites(ws, false)...)
+	var recovered []catalog.Write
+	pending := s.outbox.PendingIDs()
+	for _, w := range ws {
+		if w.IsEphemeral() && pending[w.ID] { // this box is still proposing or canceling the original
+			continue
+		}
+		if w, ok := w.ForRecovery(catalog.RecoverUncommitted); ok && s.core.contentStore.hasContent(w.Op.Content) {
+			recovered = append(recovered, w)
+		}
+	}
+	s.startSending(s.outbox.AddRecoveredWrites(recovered, false)...)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,7 +46,16 @@ func (s *Space) Upload(ctx context.Context, r io.Reader) (manifest.Content, erro
 // [ErrCannotReclaimNow] or [ErrReclaimedTooLittle] where they apply. An upload that exceeds the
 // quota of the space's owner fails with a [QuotaExceededError].
 func (s *Space) UploadAsAuthor(ctx context.Context, author ident.AccountID, r io.Reader, size int64) (manifest.Content, error) {
-	u := &upload{space: s, forwarder: chunkForwarder{space: s}, author: author, expectedSize: size, body: r, prePusher: &prePusher{space: s}, chunkStoreSemaphore: semaphore.NewWeighted(manifest.MaxChunksInFlight)}
+	return s.newUpload(author, r, size).run(ctx)
+}
+
+func (s *Space) newUpload(author ident.AccountID, r io.Reader, size int64) *upload {
+	return &upload{space: s, forwarder: chunkForwarder{space: s}, author: author, expectedSize: size, body: r, prePusher: newPrePusher(s), chunkStoreSemaphore: semaphore.NewWeighted(manifest.MaxChunksInFlight)}
+}
+
+// run stores the body, and keeps its chunks for the write that follows.
+func (u *upload) run(ctx context.Context) (manifest.Content, error) {
+	s := u.space
 	defer u.prePusher.stopAfterCurrentBatch()
 	s.uploads.register(u)
 	c, err := u.storeBody(ctx)
@@ -78,6 +88,7 @@ type upload struct {
 	space          *Space
 	author         ident.AccountID
 	expectedSize   int64
+	leadingChunks  iter.Seq2[chunk.Hash, error] // stored chunks that precede the body; may be nil
 	body           io.Reader
 	bodyReadFailed bool // reading the body failed
 	prePusher      *prePusher
@@ -103,7 +114,7 @@ func (u *upload) storeBody(ctx context.Context) (c manifest.Content, err error) 
 	if err := u.reserveQuota(u.expectedSize); err != nil {
 		return c, err
 	}
-	if c, err = manifest.Build(ctx, u, u.putChunk); err != nil || len(c.Chunks) > 0 || u.bodyReadFailed {
+	if c, err = manifest.BuildAfter(ctx, u.leadingChunks, u, u.putChunk); err != nil || len(c.Chunks) > 0 || u.bodyReadFailed {
 		return c, err
 	}
 	if err := u.reserveQuota(c.Size); err != nil {

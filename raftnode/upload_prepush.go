@@ -15,32 +15,43 @@ const prePushBatchSize = 32
 // little is left to send after its last byte. It is best effort: Space.replicateChunks checks every
 // chunk afterwards.
 type prePusher struct {
-	space *Space
+	space      *Space
+	maxSenders int // batches that are sent concurrently
+	batchSize  int
+	progress   chan struct{} // signaled when a batch has ended
 
-	mu      sync.Mutex         // guards the fields below
-	queue   []chunk.Hash       // chunks waiting to be sent; only hashes, never data
-	cancel  context.CancelFunc // cancels the sending task; nil while there is none
-	stopped bool
+	mu          sync.Mutex   // guards the fields below
+	queue       []chunk.Hash // chunks waiting to be sent; only hashes, never data
+	senderCount int
+	sendCtx     context.Context    // shared by the senders; valid while there are any
+	cancel      context.CancelFunc // cancels sendCtx
+	sentBytes   int64
+	stopped     bool
 }
 
+func newPrePusher(s *Space) *prePusher {
+	return &prePusher{space: s, maxSenders: 1, batchSize: prePushBatchSize, progress: make(chan struct{}, 1)}
+}
+
+// add queues a chunk of the full size.
 func (p *prePusher) add(h chunk.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped {
 		return
 	}
-	if p.queue = append(p.queue, h); p.cancel == nil {
-		ctx, cancel := context.WithCancel(p.space.core.lifetimeCtx)
-		p.cancel = cancel
-		p.space.core.spawn(func(context.Context) {
-			defer cancel()
-			p.run(ctx)
-		})
+	if p.queue = append(p.queue, h); p.senderCount == p.maxSenders {
+		return
 	}
+	if p.senderCount++; p.senderCount == 1 {
+		p.sendCtx, p.cancel = context.WithCancel(p.space.core.lifetimeCtx)
+	}
+	ctx := p.sendCtx
+	p.space.core.spawn(func(context.Context) { p.run(ctx) })
 }
 
 func (p *prePusher) run(ctx context.Context) {
-	for hs := p.nextBatch(); len(hs) > 0; hs = p.nextBatch() {
+	for hs := p.nextBatch(0); len(hs) > 0; hs = p.nextBatch(len(hs)) {
 		m := p.space.membership()
 		if _, err := p.space.pushToMajority(ctx, m, m.ReplicasOnBox(p.space.core.cfg.Box), false, p.space.largeContentPushFunc(m, hs, p.space.core.contentStore.getLocalChunk)); err != nil {
 			p.stopAfterCurrentBatch() // stop sending early; replicateChunks sends the chunks later and reports the error if it persists
@@ -48,16 +59,40 @@ func (p *prePusher) run(ctx context.Context) {
 	}
 }
 
-// nextBatch dequeues the next batch of chunks to send to the other boxes. An empty result tells the
-// sending goroutine to exit.
-func (p *prePusher) nextBatch() (hs []chunk.Hash) {
+// nextBatch counts the chunks of a sender's previous batch as sent, and dequeues its next batch. An
+// empty result tells the sender to exit.
+func (p *prePusher) nextBatch(sent int) (hs []chunk.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := min(len(p.queue), prePushBatchSize)
+	p.sentBytes += int64(sent) * chunk.MaxSize
+	select {
+	case p.progress <- struct{}{}:
+	default:
+	}
+	n := min(len(p.queue), p.batchSize)
 	if hs, p.queue = p.queue[:n:n], p.queue[n:]; n == 0 {
-		p.cancel = nil
+		if p.senderCount--; p.senderCount == 0 {
+			p.cancel()
+		}
 	}
 	return hs
+}
+
+// waitUntilSent waits until size bytes have been sent or nothing is being sent. If ctx has ended,
+// it returns the cause. Only one goroutine may call it at a time.
+func (p *prePusher) waitUntilSent(ctx context.Context, size int64) error {
+	for {
+		p.mu.Lock()
+		done := p.sentBytes >= size || p.senderCount == 0
+		p.mu.Unlock()
+		if done || ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		select {
+		case <-p.progress:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // stopAfterCurrentBatch stops further batches of the upload's chunks from being sent to other boxes. The batch

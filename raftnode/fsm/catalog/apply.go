@@ -103,6 +103,8 @@ func (t *writeTxn) execute(isRetry bool) (Outcome, error) {
 		return t.applyPurge(), nil
 	case Cleanup:
 		return t.cleanup(), nil
+	case Objects:
+		return t.applyObjects(), nil
 	}
 	return Outcome{}, fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalidWrite, t.op.Kind)
 }

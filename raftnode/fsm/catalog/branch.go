@@ -45,6 +45,7 @@ func BranchMergeWrites(source, target View, cfg BranchMergeConfig, yield func(Wr
 	b.targetFormatLevel = target.FormatLevel()
 	b.mergeLiveTree(RootNodeID)
 	b.mergeTrash()
+	b.mergeObjects()
 }
 
 // branchDiff holds the working data of one comparison between the catalog of a diverged replica

@@ -126,6 +126,7 @@ const (
 	Unlock   OpKind = 8  // release a lock
 	Purge    OpKind = 9  // delete items in the trash permanently; from format level 2 on
 	Cleanup  OpKind = 10 // do one step of purging expired data and converting name keys; from format level 2 on
+	Objects  OpKind = 11 // change the object root if all conditions hold; from format level 3 on
 )
 
 // Precondition holds the preconditions of an operation. They are evaluated when the write is applied.
@@ -156,7 +157,7 @@ type Op struct {
 	// back at its original location.
 	ToDir  NodeID `cbor:"6,keyasint,omitzero"`
 	ToName string `cbor:"7,keyasint,omitempty"`
-	// Content is the file content of a Put, for which it is never nil.
+	// Content is the file content of a Put, for which it is never nil, or the content of an object.
 	Content *manifest.Content `cbor:"8,keyasint,omitempty"`
 	// ModTime is the modification time that the author gave the content, in Unix milliseconds.
 	ModTime int64 `cbor:"9,keyasint,omitempty"`
@@ -195,6 +196,9 @@ type Op struct {
 	// removal was acknowledged before commit, a directory with a higher count is not removed. Zero
 	// removes the directory regardless of its contents.
 	SeenSubtreeWriteCount uint64 `cbor:"19,keyasint,omitempty"`
+
+	// Objects holds the arguments of an Objects operation, for which it is never nil.
+	Objects *ObjectOp `cbor:"20,keyasint,omitempty"`
 }
 
 // Write is an [Op] together with its ID, author, time and dependencies.
@@ -268,6 +272,10 @@ type Outcome struct {
 	Dir       NodeID  `cbor:"4,keyasint,omitzero"`
 	Name      string  `cbor:"5,keyasint,omitempty"`
 	LogIndex  uint64  `cbor:"6,keyasint,omitempty"` // index of the log entry that committed the write
+
+	// Only an Objects operation sets the following fields.
+	FailedCondition int `cbor:"7,keyasint,omitempty"` // index in [ObjectOp.Conditions]
+	ChangedCount    int `cbor:"8,keyasint,omitempty"` // objects that were restored or purged
 }
 
 // Entry describes the current state of a file or directory.
@@ -360,10 +368,11 @@ type SearchResult struct {
 // file.
 type Stats struct {
 	// FileCount, DirCount and TotalBytes count the live tree. The contents of a removed directory are
-	// included until the directory is purged.
+	// included until the directory is purged. FileCount also counts S3 objects, and TotalBytes
+	// everything in the object root.
 	FileCount  int64 `cbor:"1,keyasint,omitempty"`
 	DirCount   int64 `cbor:"2,keyasint,omitempty"`
 	TotalBytes int64 `cbor:"3,keyasint,omitempty"`
-	// RetainedBytes is the total size of old versions and of files in the trash.
+	// RetainedBytes is the total size of old versions, of files in the trash and of the object history.
 	RetainedBytes int64 `cbor:"4,keyasint,omitempty"`
 }

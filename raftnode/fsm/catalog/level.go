@@ -2,6 +2,7 @@ package catalog
 
 // LatestFormatLevel is the newest format level whose rules [Apply] implements. A space follows the rules of
 // level 1 until it commits a write that carries this level, and follows this level from then on.
+// Level 3 changes no rule. It only adds the kind [Objects], whose writes carry this level too.
 const LatestFormatLevel = 2
 
 // FormatState describes the format level of a state and the progress of its conversion.
@@ -33,8 +34,11 @@ func (v View) FormatLevel() uint64 { return v.FormatState().FormatLevel }
 
 // MinLevel returns the lowest format level that supports the operation kind.
 func (k OpKind) MinLevel() uint64 {
-	if k == Purge || k == Cleanup {
+	switch k {
+	case Purge, Cleanup:
 		return 2
+	case Objects:
+		return 3
 	}
 	return 1
 }

@@ -13,6 +13,9 @@ const purgeBatchSize = 32
 // performs one.
 const purgeStepsPerCleanup = 32
 
+// IsPurge reports whether the operation permanently deletes retained data before it expires.
+func (o *Op) IsPurge() bool { return o.Kind == Purge || o.Objects != nil && o.Objects.PurgeHistory }
+
 // NeedsCleanup reports whether a Cleanup write would have work to do immediately.
 func (v View) NeedsCleanup() bool {
 	m := v.readMeta()
@@ -91,6 +94,10 @@ func (t *writeTxn) deleteExpiredRow(key []byte) {
 			t.tx.Delete(key)
 			t.purgeNode(r.Entry)
 		}
+	case tableObjects:
+		t.expireObject(string(key[1:]))
+	case tableObjectHistory:
+		t.deleteHistoryRow(key)
 	case tableLocks:
 		if l, active := t.lockOn(NodeID(key[1:])); !active && l.Token != "" {
 			t.dropLock(l.Node) // delete the lock only if it has not been refreshed since this expiry was scheduled

@@ -19,6 +19,7 @@ const LostAndFoundDirName = "lost+found"
 // the argument by, so no other write may use by.Incarnation. All locks are released.
 //
 // Repair returns the paths, without the leading slash, of the files whose newest content is lost.
+// The keys of such objects follow them.
 func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
 	w := &Write{ID: by, Time: date, Op: Op{ModTime: date}}
 	r := &repairTxn{writeTxn: writeTxn{View: View{tx}, tx: tx, w: w, op: &w.Op, writeWallTime: date}}
@@ -29,6 +30,7 @@ func Repair(tx kv.Writer, by WriteID, date int64) (lost []string) {
 	r.adoptOrphanContents()
 	lost = r.recoverContents()
 	r.recomputeTotals()
+	lost = append(lost, r.repairObjects()...)
 	tx.Put(incarnationKey(tableDedupFloors, by), encode(w.ID.Seq+1))
 	return lost
 }

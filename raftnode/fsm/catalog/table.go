@@ -27,6 +27,9 @@ const (
 	tableDigests            = 0x1e // directory → Digest
 	tableRenumberedNodes    = 0x1f // node renamed by the upgrade to format level 2 → empty; kept for 30 days
 	tableSubtreeWriteCounts = 0x20 // directory → subtreeWriteCounts
+	tableObjects            = 0x21 // object name → Object
+	tableObjectHistory      = 0x22 // hash of the name, end time, start time, hash of the ending write → Object
+	tableObjectIndex        = 0x23 // object name → the fields of Object that a listing needs
 )
 
 // catalogMeta holds the clock, the totals and the format state of a catalog.
@@ -44,6 +47,10 @@ type catalogMeta struct {
 	DigestSeed           Digest `cbor:"8,keyasint,omitzero"`   // seed for the digests of directories that have no row in tableDigests
 	NameConversionCursor []byte `cbor:"9,keyasint,omitempty"`  // key of tableNames at which the upgrade to format level 2 resumes; nil when done
 	ConvertedNameCount   int64  `cbor:"10,keyasint,omitempty"` // FormatState.ConvertedNameCount
+
+	// The following fields are zero in a space that has never had objects.
+	ObjectHistoryStart int64 `cbor:"11,keyasint,omitempty"` // View.ObjectHistoryStart
+	HasHadLease        bool  `cbor:"12,keyasint,omitempty"` // a service has run in this space
 }
 
 // nodeLocation records the parent directory and name of a node.

@@ -260,12 +260,18 @@ func (v View) Versions(n NodeID) []FileVersion {
 
 // PathsWithContent returns the paths of the files whose current version is one of the given
 // contents. It skips small files that are stored in the catalog itself instead of in chunks.
+// The keys of such S3 objects follow the paths.
 func (v View) PathsWithContent(contents map[manifest.Fingerprint]bool) (paths []string) {
 	for top := range v.dirEntries(RootNodeID) {
 		for path, e := range v.walkFiles(top) {
 			if e.Size > manifest.MaxInlineSize && contents[v.contentOf(e).Fingerprint()] {
 				paths = append(paths, path)
 			}
+		}
+	}
+	for o, isCurrent := range v.allObjects {
+		if key, ok := strings.CutPrefix(o.Name, ObjectPrefix); ok && isCurrent && len(o.Content.Chunks) > 0 && contents[o.Content.Fingerprint()] {
+			paths = append(paths, key)
 		}
 	}
 	return paths
@@ -283,8 +289,8 @@ func (v View) IsCommitted(id WriteID) bool {
 	return id.Seq < v.DedupFloor(id) || v.Reader.Get(writeIDKey(tableOutcomes, id)) != nil
 }
 
-// RetainedContents yields every content that must be retained: those of files, of old versions and of the
-// trash. The same content may be yielded more than once.
+// RetainedContents yields every content that must be retained: those of files, of old versions, of
+// the trash and of objects. The same content may be yielded more than once.
 func (v View) RetainedContents() iter.Seq[manifest.Content] {
 	return func(yield func(manifest.Content) bool) {
 		for k, b := range v.Reader.Scan([]byte{tableContents}, nil) {
@@ -296,6 +302,11 @@ func (v View) RetainedContents() iter.Seq[manifest.Content] {
 		for k, b := range v.Reader.Scan([]byte{tableVersions}, nil) {
 			var old FileVersion
 			if decode(k, b, &old); !yield(old.Content) {
+				return
+			}
+		}
+		for o := range v.allObjects {
+			if o.Size > 0 && !yield(o.Content) {
 				return
 			}
 		}

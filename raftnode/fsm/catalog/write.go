@@ -181,6 +181,10 @@ func (o *Op) checkKind() error {
 		bad = o.Node == RootNodeID
 	case Purge:
 		bad = len(o.PurgeRefs) == 0 || len(o.PurgeRefs) > MaxPurgeRefs
+	case Objects:
+		if err := o.checkObjects(); err != nil {
+			return err
+		}
 	case Mkdir, Move, Remove, SetProps, Cleanup:
 	default:
 		return fmt.Errorf("%w: unknown kind %d, from a newer version", ErrInvalidWrite, o.Kind)
@@ -193,7 +197,9 @@ func (o *Op) checkKind() error {
 
 // hasFieldOfOtherKind reports whether the operation sets a field that belongs to a different kind.
 func (o *Op) hasFieldOfOtherKind() bool {
-	return o.Kind != Put && (o.Content != nil || o.LastWriterWins) ||
+	return o.Kind != Put && o.Kind != Objects && o.Content != nil ||
+		o.Kind != Put && o.LastWriterWins ||
+		o.Kind != Objects && o.Objects != nil ||
 		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||
 		o.Kind != Put && o.Kind != SetProps && len(o.ChangedProps) > 0 ||
 		o.Kind != Purge && len(o.PurgeRefs) > 0 ||

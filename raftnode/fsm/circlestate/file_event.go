@@ -31,6 +31,8 @@ const (
 	// EditConflict means that two edits changed the same field of the calendar events or contacts
 	// with these titles.
 	EditConflict FileEventKind = "edit-conflict"
+	// ObjectsSetAside means that recovered objects of a bucket could not take their keys.
+	ObjectsSetAside FileEventKind = "objects-set-aside"
 )
 
 const (
@@ -63,7 +65,7 @@ func (e FileEvent) ToEvent() *Event {
 
 // AsFileEvent decodes e as a FileEvent. It returns false for any other type of event.
 func (e Event) AsFileEvent() (r FileEvent, ok bool) {
-	if r.Kind = FileEventKind(e.Type); !slices.Contains([]FileEventKind{TrashPurgedEarly, ConflictCopyCreated, AckedWriteRejected, UnreplicatedWriteLost, EditConflict}, r.Kind) {
+	if r.Kind = FileEventKind(e.Type); !slices.Contains([]FileEventKind{TrashPurgedEarly, ConflictCopyCreated, AckedWriteRejected, UnreplicatedWriteLost, EditConflict, ObjectsSetAside}, r.Kind) {
 		return r, false
 	}
 	r.OwnerID = ident.AccountID(e.Attrs["account"])

@@ -207,12 +207,12 @@ func (o *Outbox) persistUpTo(upTo *PendingWrite, includeVisible bool) error {
 // including upTo, or all of them if upTo is nil. It skips writes with forceVisible set, because
 // they are already stored elsewhere, such as in the raft log. A caller that is about to discard
 // that log sets includeVisible, and then also gets those of the skipped writes that raft has not
-// decided yet.
+// decided yet. Object writes are never journaled (see [catalog.Write.IsEphemeral]).
 func (o *Outbox) unjournaledWrites(upTo *PendingWrite, includeVisible bool) (unjournaled []*PendingWrite) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, p := range o.writes {
-		if !p.journaled && (!p.forceVisible || includeVisible && !p.isResolved()) {
+		if !p.journaled && !p.IsEphemeral() && (!p.forceVisible || includeVisible && !p.isResolved()) {
 			unjournaled = append(unjournaled, p)
 		}
 		if p == upTo {

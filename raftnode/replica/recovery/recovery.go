@@ -111,7 +111,8 @@ func (b Recoverer) writesInLog(r *replicadir.Replica) (ws []catalog.Write, err e
 	known := map[catalog.WriteID]bool{}
 	err = r.ForEachEntry(first, func(e *pb.Entry) error {
 		for _, w := range entry.ExtractStandaloneWrites(e) {
-			if known[w.ID] || !b.HasFileContent(w.Op.Content) {
+			w, ok := w.ForRecovery(catalog.RecoverIfFree)
+			if !ok || known[w.ID] || !b.HasFileContent(w.Op.Content) {
 				continue
 			}
 			if known[w.ID] = true; len(ws) > 0 {

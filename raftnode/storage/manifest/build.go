@@ -46,7 +46,7 @@ func Build(ctx context.Context, r io.Reader, put func(context.Context, []byte) (
 		return Content{Size: int64(len(head)), Chunks: []chunk.Hash{h}}, nil
 	}
 	b := builder{putChunk: put, freeBuffers: make(chan []byte, MaxChunksInFlight)}
-	c, err := b.build(ctx, io.MultiReader(bytes.NewReader(head), r))
+	c, err := b.build(ctx, io.MultiReader(bytes.NewReader(head), r), 0)
 	if err != nil {
 		return Content{}, fmt.Errorf("build manifest: %w", err)
 	}
@@ -80,9 +80,8 @@ type builder struct {
 }
 
 // build stores all data from r. It also stores hash lists if the file has more than MaxHashesInContent
-// chunks.
-func (b *builder) build(ctx context.Context, r io.Reader) (Content, error) {
-	var size int64
+// chunks. size is the number of bytes whose hashes the builder already has.
+func (b *builder) build(ctx context.Context, r io.Reader, size int64) (Content, error) {
 	for {
 		n, atEOF, err := b.storeChunksOfOneHashList(ctx, r)
 		if err != nil {
@@ -108,7 +107,7 @@ func (b *builder) build(ctx context.Context, r io.Reader) (Content, error) {
 // the rest of the file. It returns their total size in bytes and whether the file has ended.
 func (b *builder) storeChunksOfOneHashList(ctx context.Context, r io.Reader) (size int64, atEOF bool, err error) {
 	g, ctx := errgroup.WithContext(ctx)
-	for i := 0; i < HashesPerList && !atEOF && err == nil; i++ {
+	for i := len(b.dataHashes); i < HashesPerList && !atEOF && err == nil; i++ {
 		var buf []byte
 		if buf, err = b.acquireBuffer(ctx); err != nil {
 			break
