@@ -29,6 +29,7 @@ require (
 	github.com/libdns/rfc2136 v1.0.1 // ACME DNS-01 challenges for any name server that accepts signed updates
 	github.com/libp2p/go-libp2p v0.51.0 // connections between boxes: QUIC, hole punching, relays
 	github.com/libp2p/go-libp2p-kad-dht v0.42.2 // the public DHT, through which boxes find each other when no house accepts inbound connections
+	github.com/libp2p/go-yamux/v5 v5.1.0 // multiplexes the connection between the runner of a service and its box; go-libp2p already depends on it
 	github.com/makiuchi-d/gozxing v0.1.1 // reads a QR code from a photo; unchanged since 2021, but it is pure Go for a fixed standard, and provision/pair/qr limits its input and time
 	github.com/mdlayher/genetlink v1.4.0 // joins a Wi-Fi network with a precomputed key, which mdlayher/wifi cannot do
 	github.com/mdlayher/netlink v1.11.2 // encodes the attributes of genetlink requests
@@ -131,7 +132,6 @@ require (
 	github.com/libp2p/go-libp2p-routing-helpers v0.7.5 // indirect
 	github.com/libp2p/go-msgio v0.3.0 // indirect
 	github.com/libp2p/go-reuseport v0.4.0 // indirect
-	github.com/libp2p/go-yamux/v5 v5.1.0 // indirect
 	github.com/libp2p/zeroconf/v2 v2.2.0 // indirect
 	github.com/marten-seemann/tcp v0.0.0-20210406111302-dfbc87cc63fd // indirect
 	github.com/mattn/go-isatty v0.0.22 // indirect
