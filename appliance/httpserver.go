@@ -243,7 +243,8 @@ func (a *Appliance) apiConfig() apiserver.Config {
 	cfg := apiserver.Config{
 		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
 		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, DomainManager: a.gateway, CircleSplitManager: a.splitManager, HandoverManager: a.handoverManager,
-		BoxInfo: a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor, SpaceProvider: a.spaceProvider, Maintenance: a.raftNode, DrillRunner: a.drillRunner, SelfTester: a.selfTester, Logger: a.log,
+		Services: a.serviceConsole(),
+		BoxInfo:  a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor, SpaceProvider: a.spaceProvider, Maintenance: a.raftNode, DrillRunner: a.drillRunner, SelfTester: a.selfTester, Logger: a.log,
 		Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), RequiredVersionHint: a.releaseManager.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
 	}
 	if a.releaseManager.Updater != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	serviceregistry "redhen/appliance/feature/service"
 	"redhen/appliance/frontend/sitehost/oidc"
 	"redhen/appliance/public/peerhttp"
 	"redhen/provision/ident"
@@ -32,4 +33,12 @@ func (a *Appliance) oidcIssuer() string {
 		return ""
 	}
 	return cmp.Or(a.gateway.PublicURL(), name.URL())
+}
+
+// serviceConsole returns what the Services page and the API need to administer services.
+func (a *Appliance) serviceConsole() serviceregistry.Console {
+	return serviceregistry.Console{
+		Registry: a.Services(), Hostnames: a.gateway.SiteHosts, OriginForHost: a.gateway.OriginForHost,
+		Issuer: a.oidcIssuer, ConnectedRunners: a.serviceHost.Runners,
+	}
 }

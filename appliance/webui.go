@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/frontend/web/admin/quotaui"
 	"redhen/appliance/frontend/web/admin/recoveryui"
+	"redhen/appliance/frontend/web/admin/servicesui"
 	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/appliance/frontend/web/user/albumsui"
 	"redhen/appliance/frontend/web/user/calendarui"
@@ -42,7 +43,7 @@ func (a *Appliance) webConfig() web.Config {
 		FirstBoot:      a.firstBoot, HostNames: a.allowedHostNames, RequiredImageText: a.releaseManager.RequiredReleaseHint,
 		ListNearbyBoxes: func() []ident.BoxID { return lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()) },
 		Now:             a.localTime, MonotonicNow: time.Now, Logger: a.log,
-		SystemLog: a.cfg.SystemLog, Power: a.cfg.Power, OnSetup: a.setupLanguage.save,
+		SystemLog: a.cfg.SystemLog, Power: a.cfg.Power, OnSetup: a.setupLanguage.save, OnPasswordLogin: siteloginui.RecordAuthTime(a.oidcProvider),
 	}
 	if a.boxIdentity.IsKeyless {
 		cfg.ReadOnlyReason = a.DegradedReason
@@ -106,6 +107,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	f.OtherRoutes = append(f.OtherRoutes,
 		(&importui.Pages{Config: a.openImporter(), Spaces: a.spaceProvider, Users: a.circle, Status: a.statusMonitor}).Routes(),
 		linkPages.Routes(),
+		siteloginui.AuthorizeRoutes(a.oidcProvider),
 		guestui.New(a.shareLinks, shared.photoLibrary, shared.organizer, a.gateway.VisitorBandwidthShaper).Routes(),
 	)
 }
@@ -130,6 +132,7 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 	}
 	if !a.boxIdentity.IsKeyless {
 		f.MergePages = &mergeui.Pages{Coordinator: a.mergeCoordinator}
+		f.ServicePages = &servicesui.Pages{Services: a.serviceConsole(), FindAccount: a.circle.Account}
 	}
 	f.OtherRoutes = append(f.OtherRoutes, maintenance.Routes(), domain.Routes(),
 		(&giftui.Pages{Preparer: a.circle, TicketLister: a.circle.Inviter(), Flasher: a.sdCardWriter(), Login: a.authenticator.Login, DescribeRequiredImage: a.releaseManager.RequiredReleaseHint}).Routes(),

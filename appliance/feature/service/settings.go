@@ -105,8 +105,8 @@ func (r Registry) RemoveManager(ctx context.Context, user ident.AccountID, name 
 	return explainNotFound(err)
 }
 
-// AddDomain gives a service a custom domain, which must pass [circlestate.CheckDomain].
-func (r Registry) AddDomain(ctx context.Context, user ident.AccountID, name, domain string) error {
+// addDomain gives a service a custom domain, which must pass [circlestate.CheckDomain].
+func (r Registry) addDomain(ctx context.Context, user ident.AccountID, name, domain string) error {
 	err := r.sites.AddDomain(ctx, user, name, domain)
 	if errors.Is(err, site.ErrDomainTaken) || errors.Is(err, space.ErrLimitExceeded) {
 		return invalidInput("service-domain", "most", circlestate.MaxDomainsPerSite)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/sitehost/shaper"
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/degraded"
@@ -42,6 +43,9 @@ type Config struct {
 	// OnSetup receives the language of the form with which a user becomes the keeper of this box. It
 	// may be nil.
 	OnSetup func(*i18n.Translator)
+	// OnPasswordLogin is called when a user has logged in with the login form, before the response is
+	// written. It may be nil.
+	OnPasswordLogin func(*page.Request) error
 	// SetupCodeGuard guards the actions that always need the box's setup code: becoming the keeper
 	// of a box that was preconfigured for the user, and resetting the keeper's password. If it is
 	// nil, nobody may perform them.
@@ -96,6 +100,9 @@ func (c *Config) validate() error {
 	}
 	if c.OnSetup == nil {
 		c.OnSetup = func(*i18n.Translator) {}
+	}
+	if c.OnPasswordLogin == nil {
+		c.OnPasswordLogin = func(*page.Request) error { return nil }
 	}
 	if c.HostNames == nil {
 		c.HostNames = func() []string { return nil }

@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/frontend/web/admin/handoverui"
 	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/frontend/web/admin/recoveryui"
+	"redhen/appliance/frontend/web/admin/servicesui"
 	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/appliance/frontend/web/user/albumsui"
 	"redhen/appliance/frontend/web/user/connectui"
@@ -36,6 +37,7 @@ type Features struct {
 	EvictionPages *evictionui.Pages
 	HandoverPages *handoverui.Pages
 	MergePages    *mergeui.Pages
+	ServicePages  *servicesui.Pages
 	SplitPages    *splitui.Pages
 
 	// OtherRoutes are the pages that the Server only routes requests to.
@@ -59,7 +61,7 @@ func (f Features) hasUnread(q *page.Request) bool {
 func (f Features) routes() []page.Routes {
 	return slices.Concat(
 		routesOf(f.FilePages), routesOf(f.PhotoPages), routesOf(f.ConnectPages), routesOf(f.RecoveryPages), routesOf(f.AlbumPages), routesOf(f.SharedPages), routesOf(f.SitePages),
-		routesOf(f.AlertPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.SplitPages), f.OtherRoutes,
+		routesOf(f.AlertPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.ServicePages), routesOf(f.SplitPages), f.OtherRoutes,
 	)
 }
 

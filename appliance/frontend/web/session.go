@@ -56,7 +56,7 @@ func (q *request) handleLoginPage() error {
 		q.Redirect("/box/retire")
 		return nil
 	}
-	if q.UserSession.Account != "" {
+	if q.UserSession.Account != "" && q.R.FormValue("again") == "" {
 		q.Redirect(page.SafeRedirectPath(q.R.FormValue("to")))
 		return nil
 	}
@@ -73,6 +73,7 @@ type loginBody struct {
 	IsResetRequested, CanUsePasskeys bool
 	IsSessionLost                    bool // the browser had a session that ended without a logout here
 	IsFromApp                        bool // an app sent the user to this page
+	NeedsPassword                    bool // a service requires the password, even from a user who is logged in
 	HomeLink                         *homeLink
 }
 
@@ -80,6 +81,7 @@ func (q *request) renderLogin(f *page.Form) error {
 	body := loginBody{BoxNames: q.LocalBoxNames(), IsResetRequested: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword, CanUsePasskeys: q.R.TLS != nil && q.domainStatus().Domain != ""}
 	_, cookieErr := q.R.Cookie(sessionCookieName)
 	body.IsSessionLost = cookieErr == nil && !f.Failed()
+	body.NeedsPassword = q.R.FormValue("again") != ""
 	body.IsFromApp = connectui.IsApprovalPath(f.Get("to"))
 	if f.Get("to") == "" { // the link would lose the page that the user wants to open
 		body.HomeLink = q.findHomeLink()
@@ -111,6 +113,9 @@ func (q *request) handleLogin() error {
 			return err
 		}
 		return q.renderLogin(f)
+	}
+	if err := q.cfg.OnPasswordLogin(q.Request); err != nil {
+		return err
 	}
 	if stats, warn := q.failedLogins.takeFailures(q.UserSession.LoginName); warn {
 		q.RedirectFlash(page.SafeRedirectPath(f.Get("to")), page.Flash{IsError: true, Text: q.Translate("guessed", "n", stats.failureCount, "since", q.FormatTime(stats.firstFailureTime)), Details: []string{q.Translate("guessed.do")}})

@@ -68,7 +68,9 @@ func New(cfg Config, features Features) (*Server, error) {
 	folders := []fs.FS{templates, wifiui.Templates}
 	for _, r := range features.routes() {
 		s.registerRouteGroup(r)
-		folders = append(folders, r.Templates)
+		if r.Templates != nil {
+			folders = append(folders, r.Templates)
+		}
 	}
 	var err error
 	s.renderer, err = page.New(page.Config{

@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/circle/handover"
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
@@ -63,6 +64,7 @@ type Config struct {
 	SpaceProvider      SpaceProvider
 	Sites              site.Sites
 	Maintenance        Maintenance
+	Services           service.Console
 	DrillRunner        DrillRunner
 	SelfTester         SelfTester
 	SDCardWriter       SDCardWriter    // nil if the box does not run from an SD card
@@ -122,6 +124,7 @@ func NewHandler(cfg Config) http.Handler {
 	s.registerHandoverRoutes(handle)
 	s.registerMergeRoutes(handle)
 	s.registerSplitRoutes(handle)
+	s.registerServiceRoutes(handle)
 	handle("PUT /v1/names", s.handleRename)
 	handle("GET /v1/room", s.handleGetQuota)
 	handle("PUT /v1/room", s.handleSetQuota)

@@ -1,5 +1,6 @@
 // Package siteloginui serves the consent page on which a user of the circle logs in to a website
-// that is hosted under its own host name. Logging in tells the site who the user is.
+// that is hosted under its own host name, or to a service with OpenID Connect. Logging in tells the
+// site or service who the user is.
 package siteloginui
 
 import (
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/feature/site"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/sitehost/access"
 )
@@ -57,14 +59,21 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	case !s.IsVisibleTo(user):
 		return renderRefusal(q, http.StatusForbidden, page.Message{Title: q.Translate("gate.makers"), Link: "/", LinkText: q.Translate("nothing.link")})
 	case q.R.Method == http.MethodPost:
-		saveConsentToken(q, consentToken(q, loginReq))
-	case !s.HasEditor(user) && !slices.Contains(readConsentTokens(q), consentToken(q, loginReq)):
-		return renderConsentPage(q, loginReq)
+		saveConsentToken(q, consentToken(q, s))
+	case !hasConsented(q, s) && s.IsVisibleTo(""):
+		return renderConsentPage(q, s, q.R.URL.RequestURI(), loginReq.ReturnURL)
+	case !hasConsented(q, s):
+		return renderConsentPage(q, s, q.R.URL.RequestURI(), "/")
 	}
 	to, err := loginReq.CallbackURL(q.UserSession)
 	if err != nil {
 		return err
 	}
+	return leaveToSite(q, s, to)
+}
+
+// leaveToSite sends the browser to a URL of a site or service at another host.
+func leaveToSite(q *page.Request, s site.Site, to string) error {
 	if !access.MayFollowFormPost(q.R) {
 		q.Redirect(to)
 		return nil
@@ -73,12 +82,23 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 	return q.Render("message", page.Page{Title: s.Title, Body: page.Message{Title: s.Title, Link: to, LinkText: q.Translate("gate.again")}})
 }
 
-func renderConsentPage(q *page.Request, loginReq access.LoginRequest) error {
-	body := struct{ Site, Action, Back string }{loginReq.Site.Title, q.R.URL.RequestURI(), "/"}
-	if loginReq.Site.IsVisibleTo("") {
-		body.Back = loginReq.ReturnURL
+// renderConsentPage asks for consent. The form posts to action, and a user who declines goes to back.
+func renderConsentPage(q *page.Request, s site.Site, action, back string) error {
+	body := struct{ Title, Text, Action, Back string }{q.Translate("usher.title", "site", s.Title), q.Translate("usher.text"), action, back}
+	if s.IsService {
+		var managers []string
+		names := q.UserNames()
+		for _, id := range s.EditorIDs {
+			managers = append(managers, names[id])
+		}
+		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), q.Translate("oidc.consent.text", "managers", q.Translator.JoinList(managers))
 	}
-	return q.Render("usher", page.Page{Title: q.Translate("usher.title", "site", body.Site), Body: body})
+	return q.Render("usher", page.Page{Title: body.Title, Body: body})
+}
+
+// hasConsented reports whether the user edits the site, or has agreed in this browser to log in to it.
+func hasConsented(q *page.Request, s site.Site) bool {
+	return s.HasEditor(q.UserSession.Account) || slices.Contains(readConsentTokens(q), consentToken(q, s))
 }
 
 func renderRefusal(q *page.Request, status int, m page.Message) error {
@@ -88,8 +108,8 @@ func renderRefusal(q *page.Request, status int, m page.Message) error {
 
 // consentToken returns the short hash that stands for the requesting user and the site in the
 // consent cookie.
-func consentToken(q *page.Request, loginReq access.LoginRequest) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", q.UserSession.Account, uint64(loginReq.Site.ID)))
+func consentToken(q *page.Request, s site.Site) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s %d", q.UserSession.Account, uint64(s.ID)))
 	return base64.RawURLEncoding.EncodeToString(sum[:6])
 }
 

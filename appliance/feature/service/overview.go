@@ -1,0 +1,144 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/feature/service/lease"
+	"redhen/appliance/feature/site/hostnames"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Overview is what the Services page and the API show about a service.
+type Overview struct {
+	Name string `json:"name"` // also the OpenID Connect client ID and the name of the bucket
+	// URL is the preferred address of the service. It is empty until one works.
+	URL string `json:"url,omitempty"`
+	// Issuer is the OpenID Connect issuer. It is empty if the circle has no public name.
+	Issuer          string         `json:"issuer,omitempty"`
+	Audience        string         `json:"audience"` // managers, circle or public
+	RedirectURIs    []string       `json:"redirect_uris"`
+	HasClientSecret bool           `json:"has_client_secret"`
+	Managers        []string       `json:"managers"` // login names, the owner first
+	Domains         []DomainStatus `json:"domains,omitempty"`
+	Runners         []RunnerStatus `json:"runners,omitempty"`
+	RemovedAt       time.Time      `json:"removed_at,omitzero"` // set for a removed service
+}
+
+// DomainStatus describes a custom domain of a service.
+type DomainStatus struct {
+	Domain string `json:"domain"`
+	Status string `json:"status"`           // a sentence that says whether the domain works
+	Advice string `json:"advice,omitempty"` // what to do next, such as the DNS record to create
+}
+
+// RunnerStatus describes a runner token and the runner that uses it.
+type RunnerStatus struct {
+	ID      string    `json:"id"`
+	Label   string    `json:"label"`
+	Owner   string    `json:"owner"`             // login name of the manager who created the token
+	State   string    `json:"state"`             // running, standby, failed or offline
+	House   string    `json:"house,omitempty"`   // the house in which the runner is connected
+	LastRan time.Time `json:"last_ran,omitzero"` // when a connected runner last ran the program
+	Failure string    `json:"failure,omitempty"` // how the program of a failed runner exited
+}
+
+// Console adds the host names and the live state of the runners to a Registry, for the frontends
+// with which managers administer services. All fields are required.
+type Console struct {
+	Registry
+	Hostnames     *hostnames.Manager
+	OriginForHost func(host string) string
+	Issuer        func() string
+	// ConnectedRunners asks all boxes which runners of a service are connected to them.
+	ConnectedRunners func(context.Context, ident.ShardID) []lease.RunnerStatus
+}
+
+// maxConcurrentOverviews limits the number of services about which other boxes are asked at once.
+const maxConcurrentOverviews = 8
+
+// Overviews describes the services that the user manages, or all services if user is empty.
+func (c Console) Overviews(ctx context.Context, user ident.AccountID) ([]Overview, error) {
+	services, err := c.List()
+	if err != nil {
+		return nil, err
+	}
+	services = slices.DeleteFunc(services, func(s Service) bool { return user != "" && !s.HasEditor(user) })
+	list := make([]Overview, len(services))
+	var group errgroup.Group
+	group.SetLimit(maxConcurrentOverviews)
+	for i, s := range services {
+		group.Go(func() (err error) {
+			list[i], err = c.Overview(ctx, s)
+			return err
+		})
+	}
+	return list, group.Wait()
+}
+
+// Overview describes one service in the language of ctx.
+func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
+	o := Overview{
+		Name: s.Name, Issuer: c.Issuer(), Audience: s.AudienceName(), RedirectURIs: append([]string{}, s.RedirectURIs...),
+		HasClientSecret: s.HasClientSecret(), RemovedAt: s.DeletedAt,
+	}
+	if hosts := c.Hostnames.HostsForSite(s.Site); len(hosts) > 0 {
+		o.URL = c.OriginForHost(hosts[0])
+	}
+	for _, domain := range s.CustomDomains {
+		status, advice := c.Hostnames.DomainState(domain).Translate(i18n.FromContext(ctx), time.Now())
+		o.Domains = append(o.Domains, DomainStatus{domain, status, advice})
+	}
+	runners, err := c.Runners(s)
+	if err != nil {
+		return o, err
+	}
+	var connected []lease.RunnerStatus
+	if len(runners) > 0 {
+		connected = c.ConnectedRunners(ctx, s.ID)
+	}
+	err = c.sites.CircleState.ViewCircleState(func(v circlestate.View) error {
+		for _, id := range s.EditorIDs {
+			manager, _ := v.Account(id)
+			o.Managers = append(o.Managers, manager.LoginName)
+		}
+		for _, r := range runners {
+			o.Runners = append(o.Runners, describeRunner(v, r, connected)...)
+		}
+		return nil
+	})
+	return o, err
+}
+
+// describeRunner returns one entry for each connection that uses a token, and at least one.
+func describeRunner(v circlestate.View, r Runner, connected []lease.RunnerStatus) (list []RunnerStatus) {
+	owner, _ := v.Account(r.Owner)
+	status := RunnerStatus{ID: r.ID, Label: r.Label, Owner: owner.LoginName, State: "offline"}
+	for _, c := range connected {
+		if c.RunnerID == r.ID {
+			box, _ := v.Roster().Box(c.Box)
+			house, _ := v.Roster().House(box.House)
+			status.State, status.House, status.LastRan, status.Failure = string(c.State), house.Name, c.LastRan, c.Failure
+			list = append(list, status)
+		}
+	}
+	if list == nil {
+		return []RunnerStatus{status}
+	}
+	return list
+}
+
+// AddDomain gives a service the custom domain that a user has typed. The error for an invalid domain
+// is an [*i18n.Error].
+func (c Console) AddDomain(ctx context.Context, user ident.AccountID, name, typed string) error {
+	domain, err := c.Hostnames.ParseDomain(typed)
+	if err != nil {
+		return err
+	}
+	return c.addDomain(ctx, user, name, domain)
+}

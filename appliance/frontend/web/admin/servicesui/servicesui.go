@@ -1,0 +1,157 @@
+// Package servicesui serves the Services page, on which users create and manage services: external
+// programs that use the circle's login, public name and storage.
+package servicesui
+
+import (
+	"embed"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/service"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+//go:embed templates
+var templates embed.FS
+
+const (
+	pagePath = "/services"
+	// credentialTTL is how long a new secret is stored for the page that shows it.
+	credentialTTL = 5 * time.Minute
+	// minHousesForFailover is the number of houses from which a majority survives the loss of one.
+	minHousesForFailover = 3
+)
+
+// Pages serves the Services page. All fields are required.
+type Pages struct {
+	Services    service.Console
+	FindAccount func(login string) (circlestate.Account, error)
+}
+
+// Routes returns the handlers and the template of the page.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: templates, Authenticated: map[string]page.Handler{
+		"GET " + pagePath:                 func(q *page.Request) error { return p.render(q, q.NewForm()) },
+		"POST " + pagePath:                p.handleAction,
+		"GET " + pagePath + "/{service}":  func(q *page.Request) error { return p.render(q, q.NewForm()) },
+		"POST " + pagePath + "/{service}": p.handleAction,
+	}}
+}
+
+// credential is a new client secret or runner token, which the page shows once.
+type credential struct{ ClientSecret, RunnerToken string }
+
+// serviceBody is the template data for one service.
+type serviceBody struct {
+	service.Overview
+	credential
+	RedirectText, ThisHouse string
+	CanFailOver             bool
+	FormatTime              func(time.Time) string
+}
+
+// render shows the service that the path names, or else the list of the user's services.
+func (p *Pages) render(q *page.Request, f *page.Form) error {
+	if name := q.R.PathValue("service"); name != "" {
+		return p.renderService(q, f, name)
+	}
+	list, err := p.Services.Overviews(q.R.Context(), q.UserSession.Account)
+	if err != nil {
+		return err
+	}
+	return q.Render("services", page.Page{Title: q.Translate("services.title"), ActiveTab: "more", Form: f, Body: list})
+}
+
+func (p *Pages) renderService(q *page.Request, f *page.Form, name string) error {
+	s, err := p.Services.Lookup(q.UserSession.Account, name)
+	if err != nil {
+		return err
+	}
+	body := serviceBody{
+		RedirectText: strings.Join(s.RedirectURIs, "\n"), ThisHouse: q.LocalBoxNames().House, FormatTime: q.FormatTime,
+		CanFailOver: len(q.Circle.Roster().ActiveHouses()) >= minHousesForFailover,
+	}
+	if body.Overview, err = p.Services.Overview(q.R.Context(), s); err != nil {
+		return err
+	}
+	id := q.R.URL.Query().Get("show")
+	if c, ok := page.GetFlash[credential](q.FlashStore, q.UserSession.Account, id); ok && q.R.Method == http.MethodGet {
+		body.credential = c
+		q.FlashStore.Delete(id)
+	}
+	return q.Render("service", page.Page{Title: name, ActiveTab: "more", Form: f, Body: body})
+}
+
+func (p *Pages) handleAction(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	name := q.R.PathValue("service")
+	if name == "" {
+		name = strings.ToLower(f.Get("service"))
+	}
+	created, err := p.apply(q, f, name)
+	_, lookupErr := p.Services.Lookup(q.UserSession.Account, name)
+	switch invalid, isInvalid := errors.AsType[*i18n.Error](err); {
+	case isInvalid:
+		f.Error = invalid.Translate(q.Translator)
+		return p.render(q, f)
+	case err != nil:
+		f.Error = q.ErrorMessage(err)
+		return p.render(q, f)
+	case created != credential{}:
+		q.Redirect(pagePath + "/" + name + "?show=" + q.FlashStore.Put(q.UserSession.Account, created, credentialTTL))
+	case lookupErr != nil: // the user has removed or left the service
+		q.Redirect(pagePath)
+	default:
+		q.RedirectFlash(pagePath+"/"+name, page.Flash{Text: q.Translate("services.saved")})
+	}
+	return nil
+}
+
+// apply carries out the action that a form asks for.
+func (p *Pages) apply(q *page.Request, f *page.Form, name string) (c credential, err error) {
+	ctx, user, services := q.R.Context(), q.UserSession.Account, p.Services
+	switch f.Get("do") {
+	case "create":
+		_, err = services.Create(ctx, user, name, service.Change{})
+	case "save":
+		err = services.Update(ctx, user, name, service.Change{Audience: f.Get("audience"), RedirectURIs: append([]string{}, strings.Fields(f.Get("redirects"))...)})
+	case "secret":
+		c.ClientSecret, err = services.ResetClientSecret(ctx, user, name)
+	case "token":
+		_, c.RunnerToken, err = services.AddRunner(ctx, user, name, f.Get("label"))
+	case "revoke":
+		err = services.RevokeRunner(ctx, user, name, f.Get("id"))
+	case "add-domain":
+		err = services.AddDomain(ctx, user, name, f.Get("domain"))
+	case "remove-domain":
+		err = services.RemoveDomain(ctx, user, name, f.Get("id"))
+	case "add-manager", "remove-manager":
+		err = p.changeManager(q, f, name)
+	case "remove":
+		err = services.Remove(ctx, user, name)
+	case "restore":
+		err = services.Restore(ctx, user, name)
+	default:
+		err = space.ErrNotFound
+	}
+	return c, err
+}
+
+func (p *Pages) changeManager(q *page.Request, f *page.Form, name string) error {
+	manager, err := p.FindAccount(f.Get("manager"))
+	if err != nil {
+		return err
+	}
+	if f.Get("do") == "add-manager" {
+		return p.Services.AddManager(q.R.Context(), q.UserSession.Account, name, manager.ID)
+	}
+	return p.Services.RemoveManager(q.R.Context(), q.UserSession.Account, name, manager.ID)
+}

@@ -1,0 +1,80 @@
+package siteloginui
+
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/sitehost/oidc"
+)
+
+// consentPath receives the consent form. It differs from the authorization endpoint, to which other
+// websites may post.
+const consentPath = "/oidc/consent"
+
+// AuthorizeRoutes returns the pages of the OpenID Connect authorization endpoint. They need the
+// templates of [Routes].
+func AuthorizeRoutes(p *oidc.Provider) page.Routes {
+	handle := func(q *page.Request) error { return handleAuthorize(p, q) }
+	return page.Routes{LoginOptional: map[string]page.Handler{"GET " + oidc.AuthorizePath: handle, "POST " + consentPath: handle}}
+}
+
+// RecordAuthTime returns a hook for password logins. It records the time of those that continue an
+// authorization request.
+func RecordAuthTime(p *oidc.Provider) func(*page.Request) error {
+	return func(q *page.Request) error {
+		if !strings.HasPrefix(q.R.FormValue("to"), oidc.AuthorizePath) {
+			return nil
+		}
+		return p.RecordAuthTime(q.W, q.UserSession)
+	}
+}
+
+func handleAuthorize(p *oidc.Provider, q *page.Request) error {
+	if !p.IsAvailable(q.R) {
+		return renderRefusal(q, http.StatusNotFound, page.Message{Title: q.Translate("gate.nothing")})
+	}
+	req, err := p.ParseAuthRequest(q.R.URL.RawQuery)
+	if e, ok := errors.AsType[*oidc.Error](err); ok {
+		return renderRefusal(q, http.StatusBadRequest, page.Message{Title: q.Translate("oidc.invalid"), Text: q.Translate("oidc.invalid.text", "reason", e.Error())})
+	}
+	if err != nil {
+		return err
+	}
+	return authorize(p, q, req)
+}
+
+// authorize takes the next step of an authorization request: the login, the consent, or the return
+// to the service.
+func authorize(p *oidc.Provider, q *page.Request, req oidc.AuthRequest) error {
+	s, user, authTime := req.Service.Site, q.UserSession.Account, p.AuthTime(q.R, q.UserSession)
+	fail := func(code, description string) error { return leaveToSite(q, s, req.ErrorURL(code, description)) }
+	isSilent, needsFreshLogin := req.HasPrompt("none"), req.NeedsFreshLogin(authTime)
+	switch invalid := req.Validate(); {
+	case invalid != nil:
+		return fail(invalid.Code, invalid.Description)
+	case isSilent && (user == "" || needsFreshLogin):
+		return fail("login_required", "The user has to log in.")
+	case needsFreshLogin:
+		q.Redirect("/login?again=1&to=" + url.QueryEscape(req.ResumeURL()))
+		return nil
+	case user == "":
+		q.Redirect("/login?to=" + url.QueryEscape(req.ResumeURL()))
+		return nil
+	case !s.IsVisibleTo(user):
+		return fail("access_denied", "Only the managers of this service can log in to it.")
+	case q.R.Method == http.MethodPost:
+		saveConsentToken(q, consentToken(q, s))
+	case isSilent && !hasConsented(q, s):
+		return fail("consent_required", "The user has not agreed to log in to this service.")
+	case req.HasPrompt("consent") || !hasConsented(q, s):
+		return renderConsentPage(q, s, consentPath+"?"+q.R.URL.RawQuery, req.ErrorURL("access_denied", "The user declined."))
+	}
+	to, err := req.Approve(q.UserSession, authTime)
+	if err != nil {
+		return err
+	}
+	return leaveToSite(q, s, to)
+}

@@ -1,0 +1,195 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/feature/service"
+	"redhen/appliance/frontend/api"
+)
+
+const noIssuerText = "none, because the circle has no public name (see redhen name)"
+
+func (a *app) serviceCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "service", Short: "Give another program a login, a public name and a bucket", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	cmd.AddCommand(
+		a.serviceListCommand(), a.serviceCreateCommand(), a.serviceSetCommand(), a.serviceTokenCommand(),
+		managerCommand("secret NAME", "Create a new OpenID Connect client secret, which replaces the old one", a.resetClientSecret),
+		managerCommand("revoke NAME ID", "Revoke a runner token", a.revokeRunnerToken),
+		managerCommand("remove NAME", "Turn a service off, and delete it with its bucket after 30 days", a.removeService),
+		managerCommand("restore NAME", "Restore a removed service", a.restoreService),
+	)
+	return cmd
+}
+
+// managerCommand returns a command that requires --as and the arguments that use names.
+func managerCommand(use, short string, run func(ctx context.Context, as string, args []string) error) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " "))}
+	as := cmd.Flags().String("as", "", "login name of a manager of the service (required)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(arg, "./") == "" }) { // these would change the request's path
+			return &usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
+		}
+		if err := requireFlags(cmd, "as"); err != nil {
+			return err
+		}
+		return run(cmd.Context(), *as, args)
+	}
+	return cmd
+}
+
+func (a *app) serviceListCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List the services and their runners", Args: cobra.NoArgs}
+	as := cmd.Flags().String("as", "", "list only the services that this user manages")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		list, err := a.apiClient().Services(cmd.Context(), *as)
+		if err != nil {
+			return err
+		}
+		return a.printResult(list, func(w io.Writer) {
+			if len(list) == 0 {
+				fmt.Fprintln(w, "There are no services. Create one with redhen service create NAME --as LOGIN.")
+			}
+			for _, s := range list {
+				writeService(w, s)
+			}
+		})
+	}
+	return cmd
+}
+
+func addServiceSettingsFlags(cmd *cobra.Command, s *api.ServiceSettings) {
+	cmd.Flags().StringVar(&s.Audience, "audience", "", "who can use the service: managers (as for a new service), circle or public")
+	cmd.Flags().StringArrayVar(&s.RedirectURIs, "redirect", nil, "`URL` to which a login may return; repeat the flag for several")
+}
+
+func (a *app) serviceCreateCommand() *cobra.Command {
+	var settings api.ServiceSettings
+	cmd := managerCommand("create NAME", "Create a service", func(ctx context.Context, as string, args []string) error {
+		return a.printService(a.apiClient().CreateService(ctx, args[0], as, settings))
+	})
+	addServiceSettingsFlags(cmd, &settings)
+	return cmd
+}
+
+func (a *app) serviceSetCommand() *cobra.Command {
+	var r api.UpdateServiceRequest
+	cmd := managerCommand("set NAME", "Change the settings, domains or managers of a service", func(ctx context.Context, as string, args []string) error {
+		r.RedirectURIs = slices.DeleteFunc(r.RedirectURIs, func(uri string) bool { return uri == "" })
+		return a.printService(a.apiClient().UpdateService(ctx, args[0], as, r))
+	})
+	cmd.Long = "Change the settings, one domain or one manager of a service. The URLs given with --redirect\n" +
+		"replace the previous ones, and an empty URL removes them all."
+	addServiceSettingsFlags(cmd, &r.ServiceSettings)
+	cmd.Flags().StringVar(&r.AddDomain, "add-domain", "", "custom domain to add")
+	cmd.Flags().StringVar(&r.RemoveDomain, "remove-domain", "", "custom domain to remove")
+	cmd.Flags().StringVar(&r.AddManager, "add-manager", "", "login name of a manager to add")
+	cmd.Flags().StringVar(&r.RemoveManager, "remove-manager", "", "login name of a manager to remove")
+	cmd.MarkFlagsOneRequired("audience", "redirect", "add-domain", "remove-domain", "add-manager", "remove-manager")
+	return cmd
+}
+
+func (a *app) serviceTokenCommand() *cobra.Command {
+	var r api.RunnerTokenRequest
+	cmd := managerCommand("token NAME", "Print a new token with which a runner connects to this box", func(ctx context.Context, as string, args []string) error {
+		token, err := a.apiClient().AddRunnerToken(ctx, args[0], as, r)
+		if err != nil {
+			return err
+		}
+		return a.printResult(token, func(w io.Writer) { fmt.Fprintln(w, token.Token) })
+	})
+	cmd.Flags().StringVar(&r.Label, "label", "", "name of the runner's machine")
+	return cmd
+}
+
+func (a *app) resetClientSecret(ctx context.Context, as string, args []string) error {
+	c, err := a.apiClient().ResetClientSecret(ctx, args[0], as)
+	if err != nil {
+		return err
+	}
+	return a.printResult(c, func(w io.Writer) {
+		fmt.Fprintf(w, "Issuer:        %s\nClient ID:     %s\nClient secret: %s\n", cmp.Or(c.Issuer, noIssuerText), c.ClientID, c.ClientSecret)
+		fmt.Fprintln(w, "The secret is shown only once.")
+	})
+}
+
+func (a *app) revokeRunnerToken(ctx context.Context, as string, args []string) error {
+	if err := a.apiClient().RevokeRunnerToken(ctx, args[0], as, args[1]); err != nil {
+		return err
+	}
+	return a.printSuccess("Revoked the token %s.", args[1])
+}
+
+func (a *app) removeService(ctx context.Context, as string, args []string) error {
+	if err := a.apiClient().RemoveService(ctx, args[0], as); err != nil {
+		return err
+	}
+	return a.printSuccess("Removed %s. You can undo this for 30 days with redhen service restore.", args[0])
+}
+
+func (a *app) restoreService(ctx context.Context, as string, args []string) error {
+	if err := a.apiClient().RestoreService(ctx, args[0], as); err != nil {
+		return err
+	}
+	return a.printSuccess("Restored %s. Start its runners again.", args[0])
+}
+
+// printService prints the result of a request that returns a service.
+func (a *app) printService(s service.Overview, err error) error {
+	if err != nil {
+		return err
+	}
+	return a.printResult(s, func(w io.Writer) { writeService(w, s) })
+}
+
+func writeService(w io.Writer, s service.Overview) {
+	if !s.RemovedAt.IsZero() {
+		fmt.Fprintf(w, "%s (removed on %s)\n", s.Name, s.RemovedAt.Local().Format(time.DateOnly))
+		return
+	}
+	fmt.Fprintln(w, s.Name)
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	row := func(label, value string) { fmt.Fprintf(table, "  %s\t%s\n", label, value) }
+	row("Address", cmp.Or(s.URL, "no public address yet"))
+	row("Audience", s.Audience)
+	row("Managers", strings.Join(s.Managers, ", "))
+	row("Issuer", cmp.Or(s.Issuer, noIssuerText))
+	if !s.HasClientSecret {
+		row("Client secret", "none yet (see redhen service secret)")
+	}
+	for _, uri := range s.RedirectURIs {
+		row("Redirect", uri)
+	}
+	for _, d := range s.Domains {
+		row("Domain", strings.TrimSpace(d.Domain+": "+d.Status+" "+d.Advice))
+	}
+	for _, r := range s.Runners {
+		row("Runner "+r.ID, describeRunner(r))
+	}
+	table.Flush()
+}
+
+func describeRunner(r service.RunnerStatus) string {
+	text := fmt.Sprintf("%s (%s): %s", r.Label, r.Owner, r.State)
+	if r.House != "" {
+		text += " at " + r.House
+	}
+	if r.Failure != "" {
+		text += ", " + r.Failure
+	}
+	if !r.LastRan.IsZero() && r.State != "running" {
+		text += ", last ran " + r.LastRan.Local().Format(time.DateTime)
+	}
+	return text
+}
