@@ -1,0 +1,337 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"crypto"
+	"crypto/rsa"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"html"
+	"math/big"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/service"
+	"redhen/appliance/frontend/sitehost/oidc"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const (
+	wikiCallback = "https://wiki.example/callback?from=redhen"
+	// This pair is the example of RFC 7636, appendix B.
+	pkceVerifier  = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk"
+	pkceChallenge = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM"
+)
+
+// oidcClient plays the program of a service that Anna manages and that the circle may use.
+type oidcClient struct {
+	t          *testing.T
+	id, secret string
+}
+
+func newOIDCClient(v webCircleEnv, name string) oidcClient {
+	t, box := v.t, v.Boxes()[0]
+	v.WaitUntil("level 3", time.Minute, func() bool { return box.RaftNode().CircleFormatLevel() >= circlestate.BucketMinFormatLevel })
+	anna := mustAccountID(t, box, "anna")
+	_, err := box.Services().Create(t.Context(), anna, name, service.Change{Audience: service.AudienceCircle, RedirectURIs: []string{wikiCallback}})
+	must(t, err)
+	secret, err := box.Services().ResetClientSecret(t.Context(), anna, name)
+	must(t, err)
+	time.Sleep(15 * time.Second) // the other boxes receive the service and the signing key
+	return oidcClient{t, name, secret}
+}
+
+func newHTTPSSession(t *testing.T, box *appliancetest.Box) webSession {
+	browser := box.NewBrowser()
+	browser.SimulateTLS = true
+	return webSession{t, browser}
+}
+
+// encodePairs encodes alternating names and values. A later value replaces an earlier one.
+func encodePairs(pairs ...string) string {
+	values := url.Values{}
+	for pair := range slices.Chunk(pairs, 2) {
+		values.Set(pair[0], pair[1])
+	}
+	return values.Encode()
+}
+
+// navigate sends a request that accepts HTML. The box then answers with a page that links to the
+// service, instead of with a redirect that the test's browser would follow.
+func (s webSession) navigate(method, target, form string) webPage {
+	return webPage{s.t, s.Do(method, target, strings.NewReader(form), "Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded")}
+}
+
+func (p webPage) submatch(pattern string) string {
+	p.t.Helper()
+	m := regexp.MustCompile(pattern).FindStringSubmatch(p.Body)
+	if m == nil {
+		p.t.Fatalf("%s does not match %s:\n%s", p.FinalPath, pattern, p.plainText())
+	}
+	return html.UnescapeString(m[1])
+}
+
+func (s webSession) submitLogin(p webPage, login string) webPage {
+	s.t.Helper()
+	return s.navigate("POST", "/login", encodePairs("login", login, "password", appliancetest.PasswordFor(login), "to", p.submatch(`name="to" value="(/oidc[^"]*)"`)))
+}
+
+func (s webSession) submitConsent(p webPage) webPage {
+	s.t.Helper()
+	return s.navigate("POST", p.submatch(`action="(/oidc/consent[^"]*)"`), "")
+}
+
+// callback returns a parameter with which the page sends the browser back to the service.
+func (p webPage) callback(name string) string {
+	p.t.Helper()
+	query, ok := strings.CutPrefix(p.Header.Get("Refresh"), "0; url="+wikiCallback+"&")
+	params, _ := url.ParseQuery(query)
+	if !ok || params.Get("state") != "a b&c" || params.Get("iss") != appliancetest.OIDCIssuer || !params.Has(name) {
+		p.t.Fatalf("want a callback with %s, got %q:\n%s", name, query, p.plainText())
+	}
+	return params.Get(name)
+}
+
+func (c oidcClient) authQuery(overrides ...string) string {
+	return encodePairs(append([]string{"client_id", c.id, "redirect_uri", wikiCallback, "response_type", "code", "scope", "openid", "state", "a b&c"}, overrides...)...)
+}
+
+func (c oidcClient) authorize(s webSession, overrides ...string) webPage {
+	return s.navigate("GET", oidc.AuthorizePath+"?"+c.authQuery(overrides...), "")
+}
+
+type tokenResponse struct {
+	Error       string `json:"error"`
+	IDToken     string `json:"id_token"`
+	AccessToken string `json:"access_token"`
+}
+
+func (c oidcClient) redeem(box *appliancetest.Box, code string, overrides ...string) (r tokenResponse) {
+	form := encodePairs(append([]string{"grant_type", "authorization_code", "code", code, "redirect_uri", wikiCallback}, overrides...)...)
+	header := []string{"Content-Type", "application/x-www-form-urlencoded"}
+	if !slices.Contains(overrides, "client_secret") {
+		header = append(header, "Authorization", basicAuth(c.id, c.secret))
+	}
+	got := newHTTPSSession(c.t, box).Do("POST", oidc.TokenPath, strings.NewReader(form), header...)
+	if err := json.Unmarshal([]byte(got.Body), &r); err != nil || (got.StatusCode == http.StatusOK) != (r.Error == "") {
+		c.t.Errorf("token response: %d %s", got.StatusCode, got.Body)
+	}
+	return r
+}
+
+// verify returns the claims of an ID token, or nil if no key that the box publishes has signed it.
+func (c oidcClient) verify(box *appliancetest.Box, r tokenResponse) (claims map[string]any) {
+	c.t.Helper()
+	decode := func(text string) []byte {
+		b, err := base64.RawURLEncoding.DecodeString(text)
+		must(c.t, err)
+		return b
+	}
+	parts := strings.Split(r.IDToken, ".")
+	if len(parts) != 3 {
+		c.t.Fatalf("want an ID token, got %+v", r)
+	}
+	var set struct{ Keys []struct{ N, E string } }
+	must(c.t, json.Unmarshal([]byte(newHTTPSSession(c.t, box).Get(oidc.KeysPath).Body), &set))
+	sum := sha256.Sum256([]byte(parts[0] + "." + parts[1]))
+	for _, k := range set.Keys {
+		key := &rsa.PublicKey{N: new(big.Int).SetBytes(decode(k.N)), E: int(new(big.Int).SetBytes(decode(k.E)).Int64())}
+		if rsa.VerifyPKCS1v15(key, crypto.SHA256, sum[:], decode(parts[2])) == nil {
+			must(c.t, json.Unmarshal(decode(parts[1]), &claims))
+		}
+	}
+	return claims
+}
+
+func (c oidcClient) userInfo(box *appliancetest.Box, accessToken string) webPage {
+	return webPage{c.t, newHTTPSSession(c.t, box).Do("GET", oidc.UserInfoPath, nil, "Authorization", "Bearer "+accessToken)}
+}
+
+func (c oidcClient) wantError(what, got, want string) {
+	c.t.Helper()
+	if got != want {
+		c.t.Errorf("%s: got the error %q, want %q", what, got, want)
+	}
+}
+
+func TestOIDC_WorksAcrossHouses(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		wiki, robin := newOIDCClient(v, "wiki"), newHTTPSSession(v.t, boxes[0])
+		wiki.checkTokenAtAnotherHouse(robin, boxes[1], boxes[2])
+		wiki.checkOneRedemptionWins(robin, boxes)
+		wiki.checkTheftReplacesKey(v, robin)
+		wiki.checkLoginWithoutMajority(robin, boxes[0], boxes[1])
+	})
+}
+
+func (c oidcClient) checkTokenAtAnotherHouse(robin webSession, tokenBox, keysBox *appliancetest.Box) {
+	consent := robin.submitLogin(c.authorize(robin, "nonce", "n-1"), "robin").mustContain("Log in to “wiki”?", "run by The person anna")
+	tokens := c.redeem(tokenBox, robin.submitConsent(consent).callback("code"))
+	got, id := c.verify(keysBox, tokens), string(mustAccountID(c.t, tokenBox, "robin"))
+	now := float64(time.Now().Unix())
+	want := map[string]any{
+		"iss": appliancetest.OIDCIssuer, "aud": "wiki", "nonce": "n-1", "iat": now, "exp": now + 600, "auth_time": now,
+		"sub": id, "preferred_username": "robin", "name": "The person robin", "email": id + "@hens.test", "email_verified": true, "groups": []any{},
+	}
+	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b float64) bool { return max(a-b, b-a) < 30 })); diff != "" {
+		c.t.Errorf("ID token (-want +got):\n%s", diff)
+	}
+	c.userInfo(keysBox, tokens.AccessToken).mustContain(`"sub":"` + id + `"`)
+}
+
+func (c oidcClient) checkOneRedemptionWins(robin webSession, boxes []*appliancetest.Box) {
+	for _, pair := range [][]*appliancetest.Box{boxes[:2], boxes[1:]} {
+		code, results := c.authorize(robin).callback("code"), make(chan string)
+		for _, box := range pair {
+			go func() { results <- c.redeem(box, code).Error }()
+		}
+		c.wantError("two concurrent redemptions", <-results+<-results, "invalid_grant")
+	}
+}
+
+func (c oidcClient) checkTheftReplacesKey(v webCircleEnv, robin webSession) {
+	mill, oak, elm := v.Boxes()[0], v.Boxes()[1], v.Boxes()[2]
+	robin.TargetBox = elm
+	old := c.redeem(oak, c.authorize(robin).callback("code"))
+	for _, keeper := range []string{"anna", "bela"} {
+		_, err := mill.Circle().DeclareStolen(c.t.Context(), "elm", "", keeper, appliancetest.PasswordFor(keeper))
+		must(c.t, err)
+	}
+	v.WaitUntil("mill knows of the theft", time.Minute, func() bool { return !isActiveMember(c.t, mill, elm.ID()) })
+	if c.verify(mill, old) != nil {
+		c.t.Error("the key that the stolen box knows is still published")
+	}
+	c.userInfo(mill, old.AccessToken).mustContain("invalid_token")
+	time.Sleep(30 * time.Second)
+	robin.TargetBox = mill
+	fresh := c.redeem(oak, c.authorize(robin).callback("code"))
+	if c.verify(oak, fresh) == nil || c.verify(oak, old) != nil || c.verify(elm, fresh) != nil {
+		c.t.Error("want a new key at the remaining boxes, and only there")
+	}
+}
+
+func (c oidcClient) checkLoginWithoutMajority(robin webSession, lost, survivor *appliancetest.Box) {
+	code := c.authorize(robin).callback("code")
+	lost.Crash()
+	c.wantError("a code from a lost box", c.redeem(survivor, code).Error, "invalid_grant")
+	robin.TargetBox = survivor
+	if c.verify(survivor, c.redeem(survivor, c.authorize(robin).callback("code"))) == nil {
+		c.t.Error("the last box issued an invalid ID token")
+	}
+}
+
+func TestOIDC_FollowsTheProtocol(t *testing.T) {
+	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		wiki, robin := newOIDCClient(v, "wiki"), newHTTPSSession(v.t, boxes[0])
+		robin.getPage(oidc.DiscoveryPath).mustContain(`"token_endpoint":"https://hens.test/oidc/token"`)
+		webSession{v.t, boxes[0].NewBrowser()}.getPage(oidc.DiscoveryPath).mustContain("only over HTTPS")
+		wiki.checkPromptAndMaxAge(robin)
+		wiki.checkAuthorizationErrors(robin)
+		wiki.checkTokenErrors(robin, newOIDCClient(v, "forum"))
+		wiki.checkRevocation(robin)
+	})
+}
+
+func (c oidcClient) checkPromptAndMaxAge(robin webSession) {
+	c.wantError("logged out", c.authorize(robin, "prompt", "none").callback("error"), "login_required")
+	robin.postWithPassword("/login", "robin", "login", "robin")
+	c.wantError("before the consent", c.authorize(robin, "prompt", "none").callback("error"), "consent_required")
+	robin.submitConsent(robin.navigate("POST", oidc.AuthorizePath, c.authQuery()))
+	c.authorize(robin, "prompt", "none").callback("code")
+	c.wantError("declining", c.authorize(robin, "prompt", "consent").submatch(`href="https://wiki[^"]*error=(\w+)`), "access_denied")
+	for _, params := range [][]string{{"max_age", "9999"}, {"max_age", "30"}, {"max_age", "0"}, {"prompt", "login"}} {
+		loggedIn := time.Now().Unix()
+		robin.submitLogin(c.authorize(robin, params...).mustContain("enter your password"), "robin").callback("code")
+		time.Sleep(time.Minute)
+		claims := c.verify(robin.TargetBox, c.redeem(robin.TargetBox, c.authorize(robin, "max_age", "120").callback("code")))
+		if at, _ := claims["auth_time"].(float64); int64(at) < loggedIn || int64(at) > loggedIn+30 {
+			c.t.Errorf("after %v: auth_time is %.0f, want %d", params, at, loggedIn)
+		}
+	}
+}
+
+func (c oidcClient) checkAuthorizationErrors(robin webSession) {
+	for _, query := range []string{
+		c.authQuery("client_id", "robin"), c.authQuery("redirect_uri", ""), c.authQuery("redirect_uri", wikiCallback+"x"),
+		c.authQuery() + "&redirect_uri=x", c.authQuery() + "&%", c.authQuery("state", strings.Repeat("x", oidc.MaxRequestBytes)),
+	} {
+		if got := robin.navigate("GET", oidc.AuthorizePath+"?"+query, ""); got.StatusCode != http.StatusBadRequest || got.Header.Get("Refresh") != "" {
+			c.t.Errorf("%.200s: got status %d, want an error page", query, got.StatusCode)
+		}
+	}
+	for _, tc := range []struct{ name, value, want string }{
+		{"response_type", "", "invalid_request"},
+		{"response_type", "token", "unsupported_response_type"},
+		{"response_mode", "fragment", "invalid_request"},
+		{"scope", "email", "invalid_scope"},
+		{"code_challenge", pkceChallenge, "invalid_request"}, // the default method is plain
+		{"code_challenge_method", "S256", "invalid_request"},
+		{"prompt", "none login", "invalid_request"},
+		{"max_age", "-1", "invalid_request"},
+		{"nonce", strings.Repeat("n", 513), "invalid_request"},
+		{"request", "x", "request_not_supported"},
+		{"request_uri", "x", "request_uri_not_supported"},
+	} {
+		c.wantError(tc.name, c.authorize(robin, tc.name, tc.value).callback("error"), tc.want)
+	}
+}
+
+func (c oidcClient) checkTokenErrors(robin webSession, other oidcClient) {
+	box, pkce := robin.TargetBox, []string{"code_challenge", pkceChallenge, "code_challenge_method", "S256"}
+	for _, tc := range []struct {
+		name        string
+		auth, token []string
+		want        string
+	}{
+		{"secret in the form", nil, []string{"client_id", c.id, "client_secret", c.secret}, ""},
+		{"no secret", nil, []string{"client_id", c.id, "client_secret", ""}, "invalid_client"},
+		{"wrong secret", nil, []string{"client_id", c.id, "client_secret", other.secret}, "invalid_client"},
+		{"another client", nil, []string{"client_id", other.id, "client_secret", other.secret}, "invalid_grant"},
+		{"two client IDs", nil, []string{"client_id", other.id}, "invalid_request"},
+		{"refresh", nil, []string{"grant_type", "refresh_token"}, "unsupported_grant_type"},
+		{"no code", nil, []string{"code", ""}, "invalid_request"},
+		{"unknown code", nil, []string{"code", "a.b"}, "invalid_grant"},
+		{"another redirect URI", nil, []string{"redirect_uri", "https://wiki.example/"}, "invalid_grant"},
+		{"PKCE", pkce, []string{"code_verifier", pkceVerifier}, ""},
+		{"no verifier", pkce, nil, "invalid_grant"},
+		{"no challenge", nil, []string{"code_verifier", pkceVerifier}, "invalid_grant"},
+	} {
+		c.wantError(tc.name, c.redeem(box, c.authorize(robin, tc.auth...).callback("code"), tc.token...).Error, tc.want)
+	}
+	var codes []string
+	for range oidc.MaxCodesPerUser + 1 {
+		codes = append(codes, c.authorize(robin).callback("code"))
+	}
+	c.wantError("an evicted code", c.redeem(box, codes[0]).Error, "invalid_grant")
+	token := c.redeem(box, codes[1]).AccessToken
+	c.userInfo(box, token).mustContain("robin")
+	c.userInfo(box, strings.Replace(token, c.id, other.id, 1)).mustContain("invalid_token")
+	time.Sleep(oidc.CodeLifetime)
+	c.wantError("an expired code", c.redeem(box, codes[2]).Error, "invalid_grant")
+}
+
+func (c oidcClient) checkRevocation(robin webSession) {
+	box := robin.TargetBox
+	token := c.redeem(box, c.authorize(robin).callback("code")).AccessToken
+	must(c.t, box.Services().Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, service.Change{Audience: service.AudienceManagers}))
+	c.userInfo(box, token).mustContain("invalid_token")
+	c.wantError("not a manager", c.authorize(robin).callback("error"), "access_denied")
+
+	anna := newHTTPSSession(c.t, box)
+	token = c.redeem(box, anna.submitLogin(c.authorize(anna), "anna").callback("code")).AccessToken
+	c.userInfo(box, token).mustContain(`"groups":["managers","keepers"]`)
+	code := c.authorize(anna).callback("code")
+	anna.postForm("/logout")
+	c.userInfo(box, token).mustContain("invalid_token")
+	c.wantError("after the logout", c.redeem(box, code).Error, "invalid_grant")
+}

@@ -1,0 +1,63 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/service"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
+	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		const path = "/services/wiki"
+		t, box := v.t, boxes[0]
+		v.WaitUntil("level 3", time.Minute, func() bool { return box.RaftNode().CircleFormatLevel() >= circlestate.BucketMinFormatLevel })
+		anna, robin := v.logIn(box, "anna"), v.logIn(box, "robin")
+		anna.getPage("/more").mustContain("Services")
+		anna.postForm("/services", "do", "create", "service", "a.b").mustContain("can’t be used")
+		anna.postForm("/services", "do", "create", "service", "robin").mustContain("belongs to a person")
+		anna.postForm("/services", "do", "create", "service", "Wiki").mustContain(appliancetest.OIDCIssuer, "needs three houses")
+		anna.postForm(path, "do", "save", "redirects", "javascript:alert(1)").mustContain("must be a full http or https address")
+		anna.postForm(path, "do", "save", "audience", "circle", "redirects", "https://a.example/\r\nhttp://b.example:3000/cb").mustContain("Service saved")
+		oldSecret := anna.postForm(path, "do", "secret").submatch(`id="client-secret">([^<]+)`)
+		secret := anna.postForm(path, "do", "secret").submatch(`id="client-secret">([^<]+)`)
+		for _, action := range []string{"save", "secret", "token", "revoke", "add-manager", "remove-manager", "remove-domain", "remove", "restore"} {
+			robin.postForm("/services", "service", "wiki", "do", action, "manager", "robin").mustContain("You don’t manage a service with this name")
+		}
+		s, err := box.Services().ByName("wiki")
+		if err != nil || s.AudienceName() != "circle" || len(s.RedirectURIs) != 2 || !s.MatchesClientSecret(secret) || s.MatchesClientSecret(oldSecret) {
+			t.Fatalf("the service is %+v, %v", s, err)
+		}
+
+		anna.postForm(path, "do", "add-manager", "manager", "robin")
+		token := robin.postForm(path, "do", "token", "label", "<b>attic").submatch(`id="runner-token">([^<]+)`)
+		wantToken := func(when string, want error) {
+			t.Helper()
+			if _, _, err := box.Services().AuthenticateRunner(token); !errors.Is(err, want) {
+				t.Errorf("the token %s: got %v, want %v", when, err, want)
+			}
+		}
+		wantToken("when it is new", nil)
+		overview := anna.getPage(path).mustContain("attic", "Not connected")
+		if strings.Contains(overview.Body, secret) || strings.Contains(overview.Body, "<b>attic") {
+			t.Error("the page shows the secret again, or does not escape the label")
+		}
+		anna.postForm(path, "do", "remove").mustContain("(removed)")
+		wantToken("of a removed service", service.ErrInvalidToken)
+		anna.postForm("/services", "do", "restore", "service", "wiki")
+		wantToken("of a restored service", nil)
+		anna.postForm(path, "do", "revoke", "id", overview.submatch(`name="id" value="(\w+)"`))
+		wantToken("after its revocation", service.ErrInvalidToken)
+
+		token = robin.postForm(path, "do", "token").submatch(`id="runner-token">([^<]+)`)
+		robin.postForm(path, "do", "remove-manager", "manager", "anna").mustContain("This person owns the service")
+		anna.postForm(path, "do", "remove-manager", "manager", "robin")
+		wantToken("of a former manager", service.ErrInvalidToken)
+	})
+}
