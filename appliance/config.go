@@ -70,6 +70,7 @@ type Config struct {
 	ListenAPISocket   func(dir string) (net.Listener, error)              // opens the local API socket; nil means [api.Listen]
 	ListenHTTP        func(network, address string) (net.Listener, error) // opens the listener of the web UI; nil means net.Listen
 	SendMail          alert.SendFunc                                      // nil means [mail.Send]
+	FallbackIssuer    string                                              // the OpenID Connect issuer while the circle has no public name; "" means none
 }
 
 // validate checks the required fields and fills in the defaults.

@@ -30,7 +30,7 @@ func (a *Appliance) openOIDCProvider() {
 func (a *Appliance) oidcIssuer() string {
 	name, ok, err := a.gateway.DomainManager.Settings()
 	if err != nil || !ok {
-		return ""
+		return a.cfg.FallbackIssuer
 	}
 	return cmp.Or(a.gateway.PublicURL(), name.URL())
 }
@@ -39,6 +39,6 @@ func (a *Appliance) oidcIssuer() string {
 func (a *Appliance) serviceConsole() serviceregistry.Console {
 	return serviceregistry.Console{
 		Registry: a.Services(), Hostnames: a.gateway.SiteHosts, OriginForHost: a.gateway.OriginForHost,
-		Issuer: a.oidcIssuer, ConnectedRunners: a.serviceHost.Runners,
+		Issuer: a.oidcIssuer,
 	}
 }

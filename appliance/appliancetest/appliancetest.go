@@ -135,7 +135,7 @@ func (b *Box) Start() {
 	cfg := appliance.Config{
 		HTTPAddr: map[bool]string{true: "localhost:80"}[b.env.cfg.EnableWebUI], ListenHTTP: func(_, _ string) (net.Listener, error) { return b.webListener, nil },
 		StateDir: b.StateDir, BootDir: b.BootDir, SecondVoterDelay: b.env.cfg.SecondVoterDelay, OverrideP2PConfig: b.Machine.HostConfig, SendMail: b.env.cfg.SendMail, AlertHour: b.env.cfg.AlertHour,
-		FreeSpace: b.FreeSpace, EvictionNoticeHour: b.env.cfg.EvictionNoticeHour,
+		FreeSpace: b.FreeSpace, EvictionNoticeHour: b.env.cfg.EvictionNoticeHour, FallbackIssuer: OIDCIssuer,
 		MachineFS:       fstest.MapFS{}, // keeps the host's real temperature from affecting tests
 		ListenAPISocket: func(string) (net.Listener, error) { return newIdleListener(), nil },
 		Logger:          slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),

@@ -17,6 +17,9 @@ import (
 // BrowserOrigin is the origin at which a Browser requests the web UI, whichever box answers.
 const BrowserOrigin = "http://localhost"
 
+// OIDCIssuer is the OpenID Connect issuer of a simulated circle, which has no real public name.
+const OIDCIssuer = "https://hens.test"
+
 // Browser is a simulated web browser that stores cookies and follows redirects. It requires
 // Config.EnableWebUI.
 type Browser struct {

@@ -10,6 +10,7 @@ type moreBody struct {
 	KeepersToAsk string // who can invite, if the user cannot
 	KeepsThisBox bool
 	CanSetDomain bool
+	HasServices  bool
 	HomeLink     *homeLink
 }
 
@@ -19,7 +20,7 @@ func (q *request) handleMorePage() error {
 		UserName: q.userDisplayNames()[q.UserSession.Account], HasSites: q.features.SitePages != nil,
 		KeepersToAsk: q.KeepersToAsk(), KeepsThisBox: box.KeeperID == q.UserSession.Account,
 		StorageText:  q.features.FilePages.DescribeStorage(q.Request),
-		CanSetDomain: q.IsKeeper() && q.cfg.DomainManager != nil, HomeLink: q.findHomeLink(),
+		CanSetDomain: q.IsKeeper() && q.cfg.DomainManager != nil, HomeLink: q.findHomeLink(), HasServices: q.features.ServicePages != nil,
 	}
 	return q.Render("more", page.Page{Title: q.Translate("nav.more"), ActiveTab: "more", Body: body})
 }

@@ -132,7 +132,7 @@ func (te *testEnv) logInToPrograms(t *testing.T) {
 type programEnv struct {
 	*testEnv
 	relyingParty
-	client           api.ServiceClient
+	client             api.ServiceClient
 	workDir, rootsFile string
 }
 
