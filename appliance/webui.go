@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/frontend/web/admin/servicesui"
 	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/appliance/frontend/web/user/albumsui"
+	"redhen/appliance/frontend/web/user/bucketsui"
 	"redhen/appliance/frontend/web/user/calendarui"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/filesui"
@@ -72,7 +73,7 @@ func (a *Appliance) openWebFeatures(claimGuard web.ClaimGuard) web.Features {
 }
 
 // addUserPages adds the pages for a user's files, photos, calendars, apps, sites and share links. A
-// box without its key offers no photo import, share links or site editing.
+// box without its key offers no photo import, share links, buckets or site editing.
 func (a *Appliance) addUserPages(f *web.Features) {
 	shared, albums, sites := a.frontendServices, a.Albums(), a.Sites()
 	workingDomain := func() string {
@@ -97,6 +98,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	if a.boxIdentity.IsKeyless {
 		return
 	}
+	f.BucketPages = &bucketsui.Pages{Buckets: a.Buckets(), Login: a.authenticator.Login}
 	f.SitePages = sitesui.New(
 		sitesui.Config{Sites: &sites, HostnameManager: a.gateway.SiteHosts, Thumbnailer: shared.thumbnailGenerator, PhotoLibrary: shared.photoLibrary, SiteRenderer: a.siteRenderer},
 		sitesui.FrontendDeps{SiteAccessGate: a.siteGate, FilePages: f.FilePages, SpaceOpener: a.spaceProvider, BoxSettings: a.circle, WorkingDomain: workingDomain},

@@ -42,7 +42,7 @@ func (c *Circle) IssueAppPasswordForClient(ctx context.Context, login, userAgent
 		return "", err
 	}
 	name := account.AppName(userAgent)
-	oldest := slices.IndexFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.Name == name })
+	oldest := slices.IndexFunc(acc.AppPasswords, func(d circlestate.AppPassword) bool { return d.IsPassword() && d.Name == name })
 	if oldest >= 0 && len(acc.AppPasswords) >= circlestate.MaxAppPasswords {
 		if err := c.RemoveAppPassword(ctx, acc.LoginName, acc.AppPasswords[oldest].ID); err != nil {
 			return "", err

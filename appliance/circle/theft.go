@@ -68,7 +68,7 @@ func (c *Circle) CredentialsAtRisk(id ident.AccountID, stolen roster.Box) (risk 
 		risk.IsPasswordExposed = set.RosterLenAtCreation < stolen.StatusRevision
 		a, _ := v.Account(id)
 		for _, d := range a.AppPasswords {
-			if !v.IsHTTPDigestHashExposed(id, d.ID) {
+			if !d.IsPassword() || !v.IsHTTPDigestHashExposed(id, d.ID) {
 				continue
 			}
 			risk.ExposedAppPasswordCount++

@@ -83,6 +83,7 @@ func rosterChangeSigners(v circlestate.View, c roster.Change) (list []status.Use
 type SpaceInfo struct {
 	Name              string  // the name used in URLs
 	Title             string  // empty for the user's personal files
+	IsBucket          bool    // the space has objects instead of files
 	HasLocalReplica   bool    // this box has a replica
 	OtherReplicaBoxes BoxList // the other boxes that are assigned a replica
 }
@@ -96,7 +97,7 @@ func (m *Manager) UserSpaces(ctx context.Context, user ident.AccountID) (list []
 	err = m.readState(func(v circlestate.View) error {
 		others := filterBoxes(v.Roster(), func(b roster.Box) bool { return b.ID != m.localBoxID })
 		for _, s := range v.SpacesOf(user) {
-			t := SpaceInfo{Name: s.Name, HasLocalReplica: held[s.ID], OtherReplicaBoxes: replicaBoxesOnSide(v, s.ID, others)}
+			t := SpaceInfo{Name: s.Name, IsBucket: s.Bucket != nil, HasLocalReplica: held[s.ID], OtherReplicaBoxes: replicaBoxesOnSide(v, s.ID, others)}
 			if v.IsPersonalSpace(s) {
 				list = slices.Insert(list, 0, t)
 			} else if t.Title = cmp.Or(s.Title, s.Name); s.DeletedAt == 0 {

@@ -47,14 +47,22 @@ type AffectedOwner struct {
 	ArePersonalFilesAffected bool // the user's personal files are affected
 	AlbumCount               int  // number of affected albums; their titles are hidden from other keepers
 	SiteCount                int
+	BucketCount              int
 	// IsCopyingToOtherSide means that all affected spaces are being copied to the other side.
 	IsCopyingToOtherSide bool
 
 	spacesToCopy []ident.ShardID
 }
 
-// Translate names the affected files, albums and sites.
+// Translate names the affected files, albums, sites and buckets.
 func (o AffectedOwner) Translate(w *i18n.Translator) string {
+	if o.BucketCount > 0 {
+		buckets := w.Translate("part.buckets", "name", o.Name, "n", o.BucketCount)
+		if o.BucketCount = 0; o.SiteCount+o.AlbumCount == 0 && !o.ArePersonalFilesAffected {
+			return buckets
+		}
+		return w.JoinList([]string{buckets, o.Translate(w)})
+	}
 	switch sites := w.Translate("part.sites", "name", o.Name, "n", o.SiteCount); {
 	case o.SiteCount > 0 && o.AlbumCount == 0 && !o.ArePersonalFilesAffected:
 		return sites
@@ -270,6 +278,8 @@ func ownersOnlyOnSide(v circlestate.View, report status.Report, side, other BoxL
 		switch {
 		case v.IsPersonalSpace(s):
 			h.ArePersonalFilesAffected = true
+		case s.Bucket != nil:
+			h.BucketCount++
 		case s.Site != nil:
 			h.SiteCount++
 		default:

@@ -32,6 +32,8 @@ var (
 	ErrNameTaken      = errors.New("the bucket name is taken")
 	ErrAlreadyOwned   = errors.New("the user already has this bucket")
 	ErrInvalidLabel   = errors.New("invalid access key label")
+	ErrInvalidRole    = errors.New("invalid role")
+	ErrNotProtected   = errors.New("the bucket is not protected")
 	ErrTooManyKeys    = fmt.Errorf("too many access keys: %w", space.ErrLimitExceeded)
 	ErrTooManyBuckets = fmt.Errorf("too many buckets: %w", space.ErrLimitExceeded)
 	ErrProtected      = fmt.Errorf("%w: the bucket is protected", ErrAccessDenied)
@@ -108,17 +110,31 @@ func (b Buckets) List(user ident.AccountID) ([]Bucket, error) {
 
 // Lookup returns the named bucket if the user has at least the given permission in it. Otherwise it
 // returns [ErrNoSuchBucket] or [ErrAccessDenied].
-func (b Buckets) Lookup(ctx context.Context, user ident.AccountID, name string, need circlestate.Permission) (found Bucket, err error) {
-	lookup := func(v circlestate.View) error {
-		sp, _ := v.SpaceByName(name)
+func (b Buckets) Lookup(ctx context.Context, user ident.AccountID, name string, need circlestate.Permission) (Bucket, error) {
+	return b.find(ctx, name, func(found Bucket) error {
 		switch {
-		case sp.Bucket == nil || sp.DeletedAt != 0:
+		case !found.DeletedAt.IsZero():
 			return ErrNoSuchBucket
-		case fromRecord(sp).PermissionOf(user) < need:
+		case found.PermissionOf(user) < need:
 			return ErrAccessDenied
 		}
-		found = fromRecord(sp)
 		return nil
+	})
+}
+
+// ByName returns the named bucket, even if it is soft-deleted, without checking access rights.
+func (b Buckets) ByName(ctx context.Context, name string) (Bucket, error) {
+	return b.find(ctx, name, func(Bucket) error { return nil })
+}
+
+func (b Buckets) find(ctx context.Context, name string, check func(Bucket) error) (found Bucket, err error) {
+	lookup := func(v circlestate.View) error {
+		sp, _ := v.SpaceByName(name)
+		if sp.Bucket == nil {
+			return ErrNoSuchBucket
+		}
+		found = fromRecord(sp)
+		return check(found)
 	}
 	if err = b.node.ViewCircleState(lookup); err != nil && b.catchUp(ctx) {
 		err = b.node.ViewCircleState(lookup)

@@ -33,6 +33,7 @@ type Key struct {
 	// Bucket is the only bucket that the key is valid for. If it is zero, the key is valid for all
 	// buckets of the account, and may create and delete buckets unless it is read-only.
 	Bucket     ident.ShardID
+	BucketName string
 	IsReadOnly bool
 	// IsExposed reports that a box which was stolen or has split from the circle knows the secret.
 	// The caller must then accept the key only from the local network.
@@ -102,8 +103,9 @@ func (b Buckets) Keys(user ident.AccountID) (list []Key, err error) {
 		}
 		for _, p := range acc.AppPasswords {
 			if k := p.AccessKey; k != nil {
+				sp, _ := v.Space(k.Bucket)
 				list = append(list, Key{
-					ID: formatKeyID(user, p.ID), Secret: k.Secret, Label: p.Name, Account: user, Bucket: k.Bucket,
+					ID: formatKeyID(user, p.ID), Secret: k.Secret, Label: p.Name, Account: user, Bucket: k.Bucket, BucketName: sp.Name,
 					IsReadOnly: k.IsReadOnly, IsExposed: v.IsAccessKeyExposed(user, p), CreatedAt: time.UnixMilli(p.CreatedAt),
 				})
 			}

@@ -129,8 +129,10 @@ func (p Provider) openView(find spaceLookup, accessFor func(circlestate.Space) (
 		sp, ok := find(v)
 		who, right := accessFor(sp)
 		switch {
-		case !ok || right == circlestate.PermissionNone || sp.DeletedAt != 0 || sp.Bucket != nil:
+		case !ok || right == circlestate.PermissionNone || sp.DeletedAt != 0:
 			return space.ErrNotFound
+		case sp.Bucket != nil:
+			return &space.CodedError{Cause: space.ErrNotFound, Code: "bucket-files"}
 		case v.IsAlbum(sp):
 			fs = p.Albums().RestrictedFS(sp, who, right)
 		case sp.Site != nil && right < circlestate.PermissionManage: // only managers see a website's files; visitors go through the website's own access check

@@ -74,7 +74,7 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 	if d, ok := q.mailErrorCard(); ok {
 		list = append(list, d)
 	}
-	list = slices.Concat(list, q.handoverCards(), q.formerNameCards())
+	list = slices.Concat(list, q.handoverCards(), q.formerNameCards(), q.exposedAccessKeyCards())
 	if d, ok := q.lostBoxCard(r); ok {
 		list = append(list, d)
 	}

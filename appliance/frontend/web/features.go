@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/frontend/web/admin/servicesui"
 	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/appliance/frontend/web/user/albumsui"
+	"redhen/appliance/frontend/web/user/bucketsui"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/filesui"
 	"redhen/appliance/frontend/web/user/photosui"
@@ -33,6 +34,7 @@ type Features struct {
 	AlbumPages    *albumsui.Pages
 	SharedPages   *sharedui.Pages
 	SitePages     *sitesui.Pages
+	BucketPages   *bucketsui.Pages
 	AlertPages    *alertui.Pages
 	EvictionPages *evictionui.Pages
 	HandoverPages *handoverui.Pages
@@ -61,7 +63,7 @@ func (f Features) hasUnread(q *page.Request) bool {
 func (f Features) routes() []page.Routes {
 	return slices.Concat(
 		routesOf(f.FilePages), routesOf(f.PhotoPages), routesOf(f.ConnectPages), routesOf(f.RecoveryPages), routesOf(f.AlbumPages), routesOf(f.SharedPages), routesOf(f.SitePages),
-		routesOf(f.AlertPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.ServicePages), routesOf(f.SplitPages), f.OtherRoutes,
+		routesOf(f.BucketPages), routesOf(f.AlertPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.ServicePages), routesOf(f.SplitPages), f.OtherRoutes,
 	)
 }
 

@@ -7,6 +7,7 @@ type moreBody struct {
 	UserName     string
 	StorageText  string // the used and free storage, or "" if they are unknown
 	HasSites     bool
+	HasBuckets   bool
 	KeepersToAsk string // who can invite, if the user cannot
 	KeepsThisBox bool
 	CanSetDomain bool
@@ -18,6 +19,7 @@ func (q *request) handleMorePage() error {
 	box, _ := q.cfg.Circle.Roster().Box(q.cfg.BoxID)
 	body := moreBody{
 		UserName: q.userDisplayNames()[q.UserSession.Account], HasSites: q.features.SitePages != nil,
+		HasBuckets:   q.features.BucketPages != nil && q.features.BucketPages.IsListedFor(q.Request),
 		KeepersToAsk: q.KeepersToAsk(), KeepsThisBox: box.KeeperID == q.UserSession.Account,
 		StorageText:  q.features.FilePages.DescribeStorage(q.Request),
 		CanSetDomain: q.IsKeeper() && q.cfg.DomainManager != nil, HomeLink: q.findHomeLink(), HasServices: q.features.ServicePages != nil,

@@ -45,7 +45,7 @@ func ReadCircleInfo(v circlestate.View, box ident.BoxID) CircleInfo {
 	for _, acc := range v.Accounts() {
 		keepsBox := slices.ContainsFunc(r.ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == acc.ID })
 		if keepsThisBox := acc.ID == self.KeeperID; !acc.IsRemoved {
-			c.Users = append(c.Users, User{acc.ID, acc.LoginName, keepsBox || keepsThisBox, keepsThisBox, len(acc.AppPasswords) > 0})
+			c.Users = append(c.Users, User{acc.ID, acc.LoginName, keepsBox || keepsThisBox, keepsThisBox, slices.ContainsFunc(acc.AppPasswords, circlestate.AppPassword.IsPassword)})
 		}
 	}
 	for _, b := range v.BoxesBelowLevel(2) {

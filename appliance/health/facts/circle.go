@@ -82,6 +82,8 @@ type Space struct {
 	// IsSite is set for a website. A report refers to a website by its name, because its title may
 	// be private to its authors.
 	IsSite bool
+	// IsBucket is set for an S3 bucket, including that of a service.
+	IsBucket bool
 
 	OwnerID            ident.AccountID        // the account that owns the space
 	PlacementBoxes     []ident.BoxID          // the boxes assigned to hold a replica; may include removed boxes

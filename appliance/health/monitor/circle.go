@@ -68,6 +68,8 @@ func readSpace(v circlestate.View, s circlestate.Space, names map[ident.AccountI
 		f.OwnerName = names[s.OwnerID]
 	} else if s.Name == circlestate.AlbumSpaceName(s.ID) {
 		f.Title, f.AlbumOwnerName = "", names[s.OwnerID]
+	} else if s.Bucket != nil {
+		f.Title, f.IsBucket = "", true
 	} else if s.Site != nil {
 		f.Title, f.IsSite = "", true
 	}

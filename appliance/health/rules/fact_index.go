@@ -164,6 +164,8 @@ func (fi *factIndex) buildSpaces() []status.Space {
 		fi.fillHosting(&s, sf)
 		if sf.AlbumOwnerName != "" {
 			s.Title = fi.facts.Translator.Translate("space.albums", "name", sf.AlbumOwnerName)
+		} else if sf.IsBucket {
+			s.Title = fi.facts.Translator.Translate("space.bucket", "name", sf.Name)
 		} else if sf.IsSite {
 			s.Title = fi.facts.Translator.Translate("space.site", "name", sf.Name)
 		} else if s.Title == "" {

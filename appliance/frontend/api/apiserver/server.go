@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/circle/handover"
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
@@ -64,6 +65,7 @@ type Config struct {
 	SpaceProvider      SpaceProvider
 	Sites              site.Sites
 	Maintenance        Maintenance
+	Buckets            bucket.Buckets
 	Services           service.Console
 	DrillRunner        DrillRunner
 	SelfTester         SelfTester
@@ -162,6 +164,7 @@ func NewHandler(cfg Config) http.Handler {
 	handle("GET /v1/spaces", s.handleListSpaces)
 	handle("GET /v1/spaces/{space}/tree", s.handleListDir)
 	mux.HandleFunc("GET /v1/spaces/{space}/file", s.handleDownloadFile)
+	s.registerBucketRoutes(handle)
 	s.registerImportRoutes(mux)
 	s.registerSiteRoutes(mux, handle)
 	mux.Handle("GET /metrics", metrics.Handler(cfg.Status))
@@ -218,6 +221,9 @@ func (s *server) handleListSpaces(*http.Request) (any, error) {
 	owners, err := s.loginNamesByID()
 	list := []api.Space{}
 	for _, sp := range all {
+		if sp.Bucket != nil {
+			continue // a bucket has no files
+		}
 		list = append(list, api.Space{
 			Name:       sp.Name,
 			Title:      sp.Title,

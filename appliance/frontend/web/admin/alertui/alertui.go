@@ -8,6 +8,7 @@ import (
 	"context"
 	"embed"
 	"errors"
+	"slices"
 
 	"redhen/appliance/account/vault"
 	"redhen/appliance/frontend/page"
@@ -83,7 +84,7 @@ func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) er
 	}
 	for _, acc := range accounts {
 		if acc.ID == q.UserSession.Account {
-			b.AppPasswordCount = len(acc.AppPasswords)
+			b.AppPasswordCount = len(slices.DeleteFunc(acc.AppPasswords, func(p circlestate.AppPassword) bool { return !p.IsPassword() }))
 		}
 	}
 	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.FromAddress, page.DisplayNames(accounts)[server.ConfiguredBy]

@@ -72,6 +72,8 @@ func (p *Pages) handleExcludedPage(q *page.Request) error {
 			}
 			if !t.HasLocalReplica {
 				row.DownloadURL, row.LocationText = "", q.Translate("out.not-here", "houses", t.OtherReplicaBoxes.Translate(q.Translator))
+			} else if t.IsBucket {
+				row.DownloadURL, row.LocationText = "", q.Translate("trouble.bucket-files.do")
 			}
 			body.Spaces = append(body.Spaces, row)
 		}

@@ -1,0 +1,228 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"errors"
+	"fmt"
+	"html"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/bucket"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// withBackupsBucket runs fn in a circle in which Robin owns the protected bucket "backups".
+func withBackupsBucket(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID)) {
+	withWebCircle(t, keepers, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		v.logIn(boxes[0], "robin").postForm("/buckets", "what", "create", "name", "backups", "protected", "on").mustContain("Bucket created", "Protected")
+		fn(v, boxes, mustAccountID(v.t, boxes[0], "robin"))
+	})
+}
+
+func newBucketKey(t *testing.T, box *appliancetest.Box, user ident.AccountID, o bucket.KeyOptions) bucket.Key {
+	t.Helper()
+	key, err := box.Buckets().CreateKey(t.Context(), user, o)
+	must(t, err)
+	return key
+}
+
+// putInBackups stores an object, and lets a second pass so that each write has a different time.
+func putInBackups(t *testing.T, box *appliancetest.Box, key, text string) {
+	t.Helper()
+	b, err := box.Buckets().ByName(t.Context(), "backups")
+	must(t, err)
+	sp := box.RaftNode().Space(b.ID)
+	content, err := sp.UploadObject(t.Context(), strings.NewReader(text), 0)
+	must(t, err)
+	_, err = sp.WriteObjects(t.Context(), b.OwnerID, raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.ObjectPrefix + key, Content: content}})
+	must(t, err)
+	time.Sleep(time.Second)
+}
+
+func (p webPage) mustCapture(pattern string) string {
+	p.t.Helper()
+	m := regexp.MustCompile(pattern).FindStringSubmatch(p.Body)
+	if m == nil {
+		p.t.Fatalf("the page does not match %s:\n%s", pattern, p.plainText())
+	}
+	return html.UnescapeString(m[1])
+}
+
+func TestBucketKeys_FollowCurrentRights(t *testing.T) {
+	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID) {
+		t, ctx, box, buckets := v.t, v.t.Context(), boxes[0], boxes[0].Buckets()
+		want := func(got, want error) {
+			t.Helper()
+			if !errors.Is(got, want) {
+				t.Errorf("got %v, want %v", got, want)
+			}
+		}
+		errOf := func(_ any, err error) error { return err }
+		anna := mustAccountID(t, box, "anna")
+		all, annas := newBucketKey(t, box, robin, bucket.KeyOptions{}), newBucketKey(t, box, anna, bucket.KeyOptions{})
+		one, readOnly := newBucketKey(t, box, robin, bucket.KeyOptions{Bucket: "backups"}), newBucketKey(t, box, robin, bucket.KeyOptions{IsReadOnly: true})
+
+		want(errOf(buckets.CreateWithKey(ctx, one, "scratch")), bucket.ErrAccessDenied)
+		want(errOf(buckets.CreateWithKey(ctx, readOnly, "scratch")), bucket.ErrAccessDenied)
+		want(errOf(buckets.CreateWithKey(ctx, all, "scratch")), nil)
+		want(errOf(buckets.CreateWithKey(ctx, annas, "scratch")), bucket.ErrNameTaken)
+		want(errOf(buckets.CreateWithKey(ctx, one, "backups")), bucket.ErrAlreadyOwned)
+		want(errOf(buckets.Authorize(ctx, one, "scratch", false)), bucket.ErrAccessDenied)
+		want(errOf(buckets.Authorize(ctx, readOnly, "scratch", true)), bucket.ErrAccessDenied)
+		want(errOf(buckets.Authorize(ctx, all, "robin", false)), bucket.ErrNoSuchBucket)
+		want(buckets.DeleteWithKey(ctx, all, "backups"), bucket.ErrProtected)
+		want(buckets.DeleteWithKey(ctx, readOnly, "scratch"), bucket.ErrAccessDenied)
+		want(buckets.DeleteWithKey(ctx, all, "scratch"), nil)
+		want(errOf(buckets.CreateWithKey(ctx, annas, "scratch")), nil)
+
+		for role, errs := range map[string][2]error{"write": {}, "read": {nil, bucket.ErrAccessDenied}, "none": {bucket.ErrAccessDenied, bucket.ErrAccessDenied}} {
+			must(t, buckets.SetRole(ctx, robin, "backups", anna, role))
+			want(errOf(buckets.Authorize(ctx, annas, "backups", false)), errs[0])
+			want(errOf(buckets.Authorize(ctx, annas, "backups", true)), errs[1])
+			want(buckets.PurgeHistory(ctx, anna, "backups"), bucket.ErrAccessDenied)
+			want(errOf(buckets.Rollback(ctx, anna, "backups", time.Now())), bucket.ErrAccessDenied)
+		}
+		want(buckets.RevokeKey(ctx, anna, one.ID), bucket.ErrNoSuchKey)
+		want(buckets.RevokeKey(ctx, robin, one.ID), nil)
+		want(errOf(buckets.LookupKey(ctx, one.ID)), bucket.ErrNoSuchKey)
+
+		for _, login := range []string{"robin", all.ID} {
+			if got := sendClientRequest(v.Env, box, "GET", "/dav/robin/before.txt", "", basicAuth(login, all.Secret)); got.StatusCode != http.StatusUnauthorized {
+				t.Errorf("WebDAV answered an access key with %d", got.StatusCode)
+			}
+		}
+	})
+}
+
+func TestBucketKeys_AfterTheft(t *testing.T) {
+	withBackupsBucket(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID) {
+		t, ctx, mill, o := v.t, v.t.Context(), boxes[0], bucket.KeyOptions{Bucket: "backups"}
+		thiefs, older := newBucketKey(t, boxes[2], robin, o), newBucketKey(t, mill, robin, o)
+		if k, err := boxes[1].Buckets().LookupKey(ctx, older.ID); err != nil || k.IsExposed {
+			t.Errorf("a new key at another house: %+v, %v", k, err)
+		}
+		for _, keeper := range []string{"anna", "bela"} {
+			_, err := mill.Circle().DeclareStolen(ctx, "elm", "", keeper, appliancetest.PasswordFor(keeper))
+			must(t, err)
+		}
+		v.WaitUntil("the box is locked out", time.Minute, func() bool { return !isActiveMember(t, mill, boxes[2].ID()) })
+		if _, err := mill.Buckets().LookupKey(ctx, thiefs.ID); !errors.Is(err, bucket.ErrNoSuchKey) {
+			t.Errorf("the key from the stolen box: %v", err)
+		}
+		newBucketKey(t, mill, robin, o)
+		session := v.logIn(mill, "robin")
+		session.getPage("/").mustContain("Replace your access keys")
+		session.getPage("/buckets").mustContain("only works on a home network")
+		session.postForm("/buckets", "what", "revoke", "key", older.ID).mustContain("Access key revoked")
+		if strings.Contains(session.getPage("/").Body, "Replace your access keys") {
+			t.Error("a key that was created after the theft counts as exposed")
+		}
+	})
+}
+
+func TestBucketPages_ManageKeysMembersAndDeletion(t *testing.T) {
+	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
+		t, robin, anna := v.t, v.logIn(boxes[0], "robin"), v.logIn(boxes[0], "anna")
+		wantMissing := func(s webSession, paths ...string) {
+			t.Helper()
+			for _, path := range paths {
+				if got := s.getPage(path).StatusCode; got != http.StatusNotFound {
+					t.Errorf("%s has status %d, want 404", path, got)
+				}
+			}
+		}
+		for name, want := range map[string]string{"A_b": "must look like a host name", "anna": "Choose another name", "backups": "already have"} {
+			robin.postForm("/buckets", "what", "create", "name", name).mustContain(want)
+		}
+		secret := robin.postForm("/buckets", "what", "key", "bucket", "backups", "label", "Laptop").mustCapture(`AWS_SECRET_ACCESS_KEY=(\w{40})`)
+		if strings.Contains(robin.getPage("/buckets").mustContain("Laptop").Body, secret) {
+			t.Error("the list of keys shows a secret")
+		}
+		for _, path := range []string{"/albums", "/shared", "/sites", "/files"} {
+			if strings.Contains(robin.getPage(path).Body, "/backups") {
+				t.Errorf("%s links to the bucket", path)
+			}
+		}
+		wantMissing(robin, "/files/backups", "/buckets/robin", "/buckets/backups/object?key=none")
+
+		const download = "/buckets/backups/object?key=a"
+		putInBackups(t, boxes[0], "a", "private")
+		wantMissing(anna, "/buckets/backups", download)
+		robin.postForm("/buckets/backups", "what", "member", "who", string(mustAccountID(t, boxes[0], "anna")), "role", "read").mustContain("Change saved")
+		anna.postForm("/buckets/backups", "what", "delete")
+		anna.getPage(download).mustContain("private")
+		robin.postForm("/buckets/backups", "what", "delete").mustContain("Bucket deleted")
+		wantMissing(robin, download)
+		robin.postForm("/buckets", "what", "restore", "bucket", "backups").mustContain("Bucket restored")
+		robin.getPage(download).mustContain("private")
+	})
+}
+
+func TestBucketPages_ListAndDownloadObjects(t *testing.T) {
+	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
+		t, robin := v.t, v.logIn(boxes[0], "robin")
+		for i := range 51 {
+			putInBackups(t, boxes[0], fmt.Sprintf("a&b/%02d <b>ü\"\n.html", i), fmt.Sprint("<html>", i))
+		}
+		page := robin.getPage("/buckets/backups").mustContain("51 objects")
+		for _, link := range []string{`href="([^"]*prefix=a[^"]*)"`, `href="([^"]*after=[^"]*)"`, `href="([^"]*)" download`} {
+			page = robin.getPage(page.mustCapture(link))
+		}
+		if page.Body != "<html>50" || !strings.HasPrefix(page.Header.Get("Content-Disposition"), "attachment") {
+			t.Errorf("the last object is %q with the header %v", page.Body, page.Header)
+		}
+		for _, bad := range []string{"\xff", strings.Repeat("x", 5000)} {
+			for _, query := range []string{"?prefix=", "?after=", "/object?key="} {
+				if got := robin.getPage("/buckets/backups" + query + url.QueryEscape(bad)).StatusCode; got >= 500 {
+					t.Errorf("%s%.10q has status %d", query, bad, got)
+				}
+			}
+		}
+	})
+}
+
+func TestBucketPages_RollBackUntilHistoryIsDeleted(t *testing.T) {
+	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
+		const path = "/buckets/backups"
+		t, box, robin := v.t, boxes[0], v.logIn(boxes[0], "robin")
+		rollback := func(to string) webPage {
+			time.Sleep(time.Second)
+			return robin.postForm(path, "what", "rollback", "time", to)
+		}
+		putInBackups(t, box, "a", "original")
+		time.Sleep(time.Minute)
+		before := time.Now().Format("2006-01-02T15:04")
+		time.Sleep(time.Second)
+		putInBackups(t, box, "a", "encrypted")
+		putInBackups(t, box, "ransom", "note")
+
+		_, appPassword, err := box.Circle().AddAppPassword(t.Context(), "robin", "Laptop")
+		must(t, err)
+		for _, action := range []string{"purge", "unprotect"} {
+			if got := robin.postForm(path, "what", action, "password", appPassword).StatusCode; got != http.StatusUnprocessableEntity {
+				t.Errorf("%s with an app password has status %d", action, got)
+			}
+		}
+		for _, bad := range []string{"", "1999-01-01T00:00", "2999-01-01T00:00"} {
+			rollback(bad).mustContain("doesn’t cover that time")
+		}
+		undo := rollback(before).mustContain("2 objects were restored or removed", "1 object,").mustCapture(`name="time" value="([^"]+)"`)
+		robin.getPage(path + "/object?key=a").mustContain("original")
+		rollback(undo).mustContain("2 objects,")
+		robin.getPage(path + "/object?key=a").mustContain("encrypted")
+
+		robin.postWithPassword(path, "robin", "what", "purge").mustContain("History deleted")
+		rollback(before).mustContain("doesn’t cover that time")
+		robin.postWithPassword(path, "robin", "what", "unprotect").mustContain("Turn on protection")
+		rollback(before).mustContain("isn’t protected")
+	})
+}

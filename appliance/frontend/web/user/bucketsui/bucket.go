@@ -1,0 +1,132 @@
+package bucketsui
+
+import (
+	"slices"
+	"time"
+
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// bucketBody is the template data of one bucket's page.
+type bucketBody struct {
+	bucket.Bucket
+	CanManage    bool
+	Stats        catalog.Stats
+	Listing      listing
+	ReadError    string // why Stats and Listing are missing
+	OwnerName    string
+	Users        []userRow // all users except the owner
+	HistoryStart string    // the earliest time for a rollback, or "" if it is unknown
+	Clock        string    // the current time, in the zone that the rollback form uses
+}
+
+// userRow is a user of the circle. RoleKey is the message key of the user's role in the bucket, or
+// "" if the user is not a member.
+type userRow struct {
+	ID            ident.AccountID
+	Name, RoleKey string
+}
+
+var roleKeys = map[circlestate.Permission]string{
+	circlestate.PermissionView: "bucket.role.read", circlestate.PermissionAdd: "bucket.role.write", circlestate.PermissionManage: "bucket.role.manage",
+}
+
+// lookup returns the bucket in the request's path, if the user may read it.
+func (p *Pages) lookup(q *page.Request) (bucket.Bucket, error) {
+	b, err := p.Buckets.Lookup(q.R.Context(), q.UserSession.Account, q.R.PathValue("bucket"), circlestate.PermissionView)
+	if bucket.Explain(err) != nil {
+		err = space.ErrNotFound
+	}
+	return b, err
+}
+
+func (p *Pages) renderBucket(q *page.Request, f *page.Form) error {
+	b, err := p.lookup(q)
+	if err != nil {
+		return err
+	}
+	users, err := p.Buckets.Users()
+	if err != nil {
+		return err
+	}
+	body := bucketBody{Bucket: b, CanManage: canManage(b, q.UserSession.Account), OwnerName: users.DisplayNames[b.OwnerID], Clock: q.Now().Format("15:04 MST")}
+	for _, id := range users.ActiveIDs {
+		if id != b.OwnerID {
+			body.Users = append(body.Users, userRow{id, users.DisplayNames[id], roleKeys[b.PermissionOf(id)]})
+		}
+	}
+	if body.Stats, err = p.Buckets.Stats(q.R.Context(), b); err == nil {
+		body.Listing, err = p.listObjects(q, b)
+	}
+	if start, err := p.Buckets.HistoryStart(q.R.Context(), b); err == nil {
+		start = start.In(q.Now().Location())
+		body.HistoryStart = q.Translator.FormatLongDate(start) + start.Format(", 15:04:05")
+	}
+	if err != nil { // the settings remain usable, for example to delete a bucket whose copies are lost
+		body.ReadError = q.ErrorMessage(err)
+	}
+	return q.Render("bucket", page.Page{Title: b.Name, ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: body})
+}
+
+func (p *Pages) applyBucketForm(q *page.Request, f *page.Form) error {
+	ctx, user, name, action := q.R.Context(), q.UserSession.Account, q.R.PathValue("bucket"), f.Get("what")
+	if action == "unprotect" || action == "purge" { // malware that has stolen a browser session must not be able to destroy the history
+		if _, _, err := p.Login(ctx, q.UserSession.LoginName, f.Get("password")); err != nil {
+			return err
+		}
+	}
+	switch action {
+	case "protect", "unprotect":
+		return redirectIfDone(q, p.Buckets.SetProtected(ctx, user, name, action == "protect"), Path+"/"+name, "bucket.saved")
+	case "purge":
+		return redirectIfDone(q, p.Buckets.PurgeHistory(ctx, user, name), Path+"/"+name, "bucket.purged")
+	case "delete":
+		return redirectIfDone(q, p.Buckets.SoftDelete(ctx, user, name), Path, "bucket.deleted")
+	case "member":
+		return p.setRole(q, name, ident.AccountID(f.Get("who")), f.Get("role"))
+	case "rollback":
+		return p.rollback(q, name, f.Get("time"))
+	}
+	return space.ErrNotFound
+}
+
+func (p *Pages) setRole(q *page.Request, name string, member ident.AccountID, role string) error {
+	users, err := p.Buckets.Users()
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(users.ActiveIDs, member) {
+		return space.ErrNotFound
+	}
+	next := Path + "/" + name
+	if member == q.UserSession.Account {
+		next = Path // the user may be giving up access to the bucket's page
+	}
+	return redirectIfDone(q, p.Buckets.SetRole(q.R.Context(), q.UserSession.Account, name, member, role), next, "bucket.saved")
+}
+
+// rollback accepts the value of a datetime-local input, or the exact time that the undo button
+// submits.
+func (p *Pages) rollback(q *page.Request, name, value string) error {
+	to, err := time.ParseInLocation("2006-01-02T15:04", value, q.Now().Location())
+	if err != nil {
+		to, err = time.Parse(time.RFC3339, value)
+	}
+	if err != nil {
+		return raftnode.ErrNoHistory
+	}
+	result, err := p.Buckets.Rollback(q.R.Context(), q.UserSession.Account, name, to)
+	if err != nil {
+		return err
+	}
+	flash := page.Flash{Text: q.Translate("bucket.rollback.done", "n", result.ChangedCount)}
+	flash.SetUndo(Path+"/"+name, q.Translate("bucket.rollback.undo"), "what", "rollback", "time", result.UndoTime.Format(time.RFC3339Nano))
+	q.RedirectFlash(Path+"/"+name, flash)
+	return nil
+}

@@ -1,0 +1,155 @@
+// Package bucketsui serves the pages on which users manage their S3 buckets and access keys. One
+// page lists the buckets and keys, and each bucket has a page with its objects and settings.
+package bucketsui
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+//go:embed templates
+var templates embed.FS
+
+// Path is the URL path of the list of buckets and access keys.
+const Path = "/buckets"
+
+const (
+	stylesheet = "buckets.css"
+	newKeyTTL  = 5 * time.Minute // how long a new key waits for the page that shows its secret
+)
+
+// Pages serves the bucket pages.
+type Pages struct {
+	Buckets bucket.Buckets
+	// Login checks an account password. It must not accept app passwords.
+	Login func(ctx context.Context, name, password string) (string, account.Session, error)
+}
+
+// Routes returns the routes of the bucket pages.
+func (p *Pages) Routes() page.Routes {
+	return page.Routes{Templates: templates, Authenticated: map[string]page.Handler{
+		"GET /buckets":                 func(q *page.Request) error { return p.renderList(q, q.NewForm()) },
+		"POST /buckets":                formHandler(p.applyListForm, p.renderList),
+		"GET /buckets/{bucket}":        func(q *page.Request) error { return p.renderBucket(q, q.NewForm()) },
+		"POST /buckets/{bucket}":       formHandler(p.applyBucketForm, p.renderBucket),
+		"GET /buckets/{bucket}/object": p.handleDownload,
+	}}
+}
+
+// IsListedFor reports whether the More tab links to the buckets. It does so only for keepers and for
+// users who have a bucket, because most users never need one.
+func (p *Pages) IsListedFor(q *page.Request) bool {
+	list, _ := p.Buckets.List(q.UserSession.Account) // after an error, only keepers get the link
+	return q.IsKeeper() || len(list) > 0
+}
+
+// HasExposedKeys reports whether the user has access keys to replace after a theft or a split.
+func (p *Pages) HasExposedKeys(user ident.AccountID) bool {
+	keys, _ := p.Buckets.Keys(user) // after an error, the next page load asks again
+	return slices.ContainsFunc(keys, func(k bucket.Key) bool { return k.IsExposed })
+}
+
+// formHandler returns a handler that calls apply, which redirects if it succeeds. After an error
+// that the user can correct, the handler calls render to show the form again.
+func formHandler(apply, render func(*page.Request, *page.Form) error) page.Handler {
+	return func(q *page.Request) error {
+		f, err := q.ParseForm()
+		if err != nil {
+			return err
+		}
+		err = apply(q, f)
+		if message := bucket.Explain(err); message != nil {
+			f.Error = message.Translate(q.Translator)
+		} else if err == nil || !f.SetError(err, "password") {
+			return err
+		}
+		return render(q, f)
+	}
+}
+
+// redirectIfDone returns err, or redirects to a page with a confirmation if err is nil.
+func redirectIfDone(q *page.Request, err error, to, messageKey string) error {
+	if err == nil {
+		q.RedirectFlash(to, page.Flash{Text: q.Translate(messageKey)})
+	}
+	return err
+}
+
+// listBody is the template data of the list of buckets and access keys.
+type listBody struct {
+	Buckets, Deleted []bucket.Bucket
+	Keys             []bucket.Key
+	NewKey           *copyableText
+}
+
+// copyableText is the data of the shared template "copy".
+type copyableText struct{ Label, Text string }
+
+func (p *Pages) renderList(q *page.Request, f *page.Form) error {
+	user := q.UserSession.Account
+	list, listErr := p.Buckets.List(user)
+	keys, keysErr := p.Buckets.Keys(user)
+	if err := errors.Join(listErr, keysErr); err != nil {
+		return err
+	}
+	body := listBody{Keys: keys, NewKey: takeNewKey(q)}
+	for _, b := range list {
+		if b.DeletedAt.IsZero() {
+			body.Buckets = append(body.Buckets, b)
+		} else if canManage(b, user) {
+			body.Deleted = append(body.Deleted, b)
+		}
+	}
+	return q.Render("buckets", page.Page{Title: q.Translate("bucket.title"), ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: body})
+}
+
+func canManage(b bucket.Bucket, user ident.AccountID) bool {
+	return !b.IsService && b.PermissionOf(user) == circlestate.PermissionManage
+}
+
+// takeNewKey returns the client settings for the key that the user has just created. It returns nil
+// if there is no such key, or if a page has already shown it.
+func takeNewKey(q *page.Request) *copyableText {
+	id := q.R.URL.Query().Get("new")
+	key, ok := page.GetFlash[bucket.Key](q.FlashStore, q.UserSession.Account, id)
+	if !ok || q.R.Method != http.MethodGet {
+		return nil
+	}
+	q.FlashStore.Delete(id)
+	endpoint := q.BaseURL()
+	if domain := q.PublicDomain(); domain != "" {
+		endpoint = "https://" + domain
+	}
+	return &copyableText{key.Label, "AWS_ENDPOINT_URL=" + endpoint + "\nAWS_ACCESS_KEY_ID=" + key.ID + "\nAWS_SECRET_ACCESS_KEY=" + key.Secret}
+}
+
+func (p *Pages) applyListForm(q *page.Request, f *page.Form) error {
+	ctx, user := q.R.Context(), q.UserSession.Account
+	switch f.Get("what") {
+	case "create":
+		_, err := p.Buckets.Create(ctx, user, f.Get("name"), f.Get("protected") != "")
+		return redirectIfDone(q, err, Path, "bucket.created")
+	case "restore":
+		return redirectIfDone(q, p.Buckets.Undelete(ctx, user, f.Get("bucket")), Path, "bucket.restored")
+	case "revoke":
+		return redirectIfDone(q, p.Buckets.RevokeKey(ctx, user, f.Get("key")), Path, "bucket.key.revoked")
+	case "key":
+		key, err := p.Buckets.CreateKey(ctx, user, bucket.KeyOptions{Bucket: f.Get("bucket"), Label: f.Get("label"), IsReadOnly: f.Get("read-only") != ""})
+		if err == nil {
+			q.Redirect(Path + "?new=" + q.FlashStore.Put(user, key, newKeyTTL))
+		}
+		return err
+	}
+	return space.ErrNotFound
+}

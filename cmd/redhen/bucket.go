@@ -1,0 +1,234 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/frontend/api"
+)
+
+// bucketCommands builds the subcommands of "redhen bucket", which share the flag --as.
+type bucketCommands struct {
+	*app
+	login string
+}
+
+func (a *app) bucketCommand() *cobra.Command {
+	b := &bucketCommands{app: a}
+	cmd := &cobra.Command{Use: "bucket", Short: "Manage S3 buckets and their access keys"}
+	cmd.AddCommand(b.create(), b.list(), b.key(), b.keys(), b.revoke(), b.member(), b.protect(), b.rollback(), b.purgeHistory(), b.remove(), b.restore())
+	for _, sub := range cmd.Commands() {
+		sub.Flags().StringVar(&b.login, "as", "", "login name of the user to act as")
+	}
+	return cmd
+}
+
+func (b *bucketCommands) client() api.BucketClient { return b.apiClient().BucketsAs(b.login) }
+
+func (b *bucketCommands) create() *cobra.Command {
+	var unprotected bool
+	cmd := &cobra.Command{
+		Use: "create NAME", Short: "Create a bucket", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			created, err := b.client().Create(cmd.Context(), api.CreateBucketRequest{Name: args[0], IsUnprotected: unprotected})
+			if err != nil {
+				return err
+			}
+			return b.printResult(created, func(w io.Writer) {
+				fmt.Fprintf(w, "Created the %s bucket %s. To get an access key, run:\n\n    redhen bucket key %[2]s --as %s\n", bucketState(created), created.Name, created.OwnerLogin)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&unprotected, "unprotected", false, "do not keep replaced and deleted objects for 30 days")
+	return cmd
+}
+
+func bucketState(b api.Bucket) string {
+	switch {
+	case b.IsDeleted:
+		return "deleted"
+	case b.IsService:
+		return "service"
+	case b.IsProtected:
+		return "protected"
+	}
+	return "unprotected"
+}
+
+func (b *bucketCommands) list() *cobra.Command {
+	return &cobra.Command{
+		Use: "list", Short: "List all buckets, or those of one user", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			list, err := b.client().List(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return b.printResult(list, func(w io.Writer) { printBuckets(w, list) })
+		},
+	}
+}
+
+func printBuckets(w io.Writer, list []api.Bucket) {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	defer table.Flush()
+	fmt.Fprintln(table, "NAME\tSTATE\tOWNER\tMEMBERS")
+	for _, b := range list {
+		var members []string
+		for _, login := range slices.Sorted(maps.Keys(b.Members)) {
+			members = append(members, login+" ("+b.Members[login]+")")
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", b.Name, bucketState(b), cmp.Or(b.OwnerLogin, "-"), cmp.Or(strings.Join(members, ", "), "-"))
+	}
+}
+
+func (b *bucketCommands) key() *cobra.Command {
+	var request api.AccessKeyRequest
+	var all bool
+	cmd := &cobra.Command{
+		Use: "key [NAME]", Short: "Create an access key for one bucket, or for all buckets of a user", Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if request.Bucket = strings.Join(args, ""); all == (request.Bucket != "") {
+				return &usageError{errors.New("specify either a bucket name or --all")}
+			}
+			key, err := b.client().CreateKey(cmd.Context(), request)
+			if err != nil {
+				return err
+			}
+			return b.printResult(key, func(w io.Writer) {
+				fmt.Fprintf(w, "# Copy the secret now. It is not shown again.\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key.ID, key.Secret)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "make the key valid for all buckets of the user, and let it create and delete buckets")
+	cmd.Flags().BoolVar(&request.IsReadOnly, "read-only", false, "let the key only list and download")
+	cmd.Flags().StringVar(&request.Label, "label", "", "name of the program or machine that uses the key")
+	return cmd
+}
+
+func (b *bucketCommands) keys() *cobra.Command {
+	return &cobra.Command{
+		Use: "keys", Short: "List the access keys of a user", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			list, err := b.client().Keys(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return b.printResult(list, func(w io.Writer) { printAccessKeys(w, list) })
+		},
+	}
+}
+
+func printAccessKeys(w io.Writer, list []api.AccessKey) {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	defer table.Flush()
+	fmt.Fprintln(table, "ID\tBUCKET\tACCESS\tLABEL")
+	for _, k := range list {
+		access := "read and write"
+		if k.IsReadOnly {
+			access = "read"
+		}
+		if k.IsExposed {
+			access += ", home network only"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", k.ID, cmp.Or(k.Bucket, "(all)"), access, k.Label)
+	}
+}
+
+// report returns err, or prints a success message if err is nil.
+func (b *bucketCommands) report(err error, format string, args ...any) error {
+	if err != nil {
+		return err
+	}
+	return b.printSuccess(format, args...)
+}
+
+func (b *bucketCommands) revoke() *cobra.Command {
+	return &cobra.Command{
+		Use: "revoke KEY-ID", Short: "Revoke an access key", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return b.report(b.client().RevokeKey(cmd.Context(), args[0]), "Access key revoked.")
+		},
+	}
+}
+
+func (b *bucketCommands) member() *cobra.Command {
+	return &cobra.Command{
+		Use: "member NAME LOGIN ROLE", Short: "Set a user's role in a bucket: none, read, write, manage or owner", Args: cobra.ExactArgs(3),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			err := b.client().SetRole(cmd.Context(), args[0], api.BucketMemberRequest{Login: args[1], Role: args[2]})
+			return b.report(err, "The role of %s in %s is now %q.", args[1], args[0], args[2])
+		},
+	}
+}
+
+func (b *bucketCommands) protect() *cobra.Command {
+	return &cobra.Command{
+		Use: "protect NAME on|off", Short: "Choose whether a bucket keeps replaced and deleted objects for 30 days", Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if args[1] != "on" && args[1] != "off" {
+				return &usageError{errors.New("specify on or off")}
+			}
+			return b.report(b.client().SetProtected(cmd.Context(), args[0], args[1] == "on"), "Protection of %s is %s.", args[0], args[1])
+		},
+	}
+}
+
+func (b *bucketCommands) rollback() *cobra.Command {
+	return &cobra.Command{
+		Use: "rollback NAME TIME", Short: "Return a protected bucket to its state at an earlier time", Args: cobra.ExactArgs(2),
+		Long: "Return a protected bucket to its state at a time in the last 30 days. TIME is a local time such\n" +
+			"as \"2026-03-01 18:30\", or is in RFC 3339 format. Another rollback can undo this one.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			to, err := time.Parse(time.RFC3339, args[1])
+			if err != nil {
+				to, err = time.ParseInLocation("2006-01-02 15:04", args[1], time.Local)
+			}
+			if err != nil {
+				return &usageError{errors.New(`specify a time such as "2026-03-01 18:30" or 2026-03-01T17:30:00Z`)}
+			}
+			result, err := b.client().Rollback(cmd.Context(), args[0], api.RollbackRequest{To: to})
+			if err != nil {
+				return err
+			}
+			return b.printResult(result, func(w io.Writer) {
+				fmt.Fprintf(w, "Objects changed: %d. To undo this, run:\n\n    redhen bucket rollback %s %s\n", result.ChangedCount, args[0], result.UndoTime.Format(time.RFC3339Nano))
+			})
+		},
+	}
+}
+
+func (b *bucketCommands) purgeHistory() *cobra.Command {
+	return &cobra.Command{
+		Use: "purge-history NAME", Short: "Permanently delete the replaced and deleted objects of a bucket", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return b.report(b.client().PurgeHistory(cmd.Context(), args[0]), "Deleted the history of %s. Its current objects are unchanged.", args[0])
+		},
+	}
+}
+
+func (b *bucketCommands) remove() *cobra.Command {
+	return &cobra.Command{
+		Use: "remove NAME", Short: "Delete a bucket with its objects", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return b.report(b.client().Delete(cmd.Context(), args[0]), "Deleted %s. You can undo this for 30 days with: redhen bucket restore %[1]s", args[0])
+		},
+	}
+}
+
+func (b *bucketCommands) restore() *cobra.Command {
+	return &cobra.Command{
+		Use: "restore NAME", Short: "Restore a bucket that was deleted in the last 30 days", Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return b.report(b.client().Restore(cmd.Context(), args[0]), "Restored %s.", args[0])
+		},
+	}
+}
