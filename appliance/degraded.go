@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/docs"
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/gateway"
+	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
 	"redhen/provision/ident"
@@ -134,6 +135,10 @@ func (m *machine) degradedPageHandler() func(http.ResponseWriter, *http.Request,
 		return web.NewDegradedServer(cfg)
 	})
 	return func(w http.ResponseWriter, r *http.Request, why degraded.Reason) {
+		if s3.IsRequest(r) {
+			s3.ServeUnavailable(w)
+			return
+		}
 		pages, err := server()
 		if err != nil {
 			m.log.Error("cannot load the pages of a degraded box", "err", err)

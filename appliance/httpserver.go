@@ -27,6 +27,7 @@ import (
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/sitehost/oidc"
 	"redhen/appliance/frontend/sitehost/render"
@@ -65,6 +66,7 @@ type frontends struct {
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
 	nextcloudHandler *nextcloud.Frontend // only served if HTTP is enabled
+	s3Handler        *s3.Handler
 
 	// The remaining fields are nil if HTTP is disabled.
 	webServer *web.Server
@@ -92,6 +94,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.openSharedServices()
 	a.openActivityFeed()
 	a.nextcloudHandler = a.newNextcloudHandler()
+	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), Logger: a.log})
 	if a.cfg.HTTPAddr == "" {
 		return nil
 	}
@@ -175,7 +178,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.withSystemAPI(a.statusIfKnown, a.newKeeperAuthCheck(keeperWriteAccess), a.webServer))
 	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, docs.WithManual(mux))))
-	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest)))
+	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.routeS3(a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest))))
 }
 
 // isAppRequest reports whether a request is for an interface that programs use, as opposed to a page.

@@ -1,0 +1,84 @@
+package s3
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/frontend/s3/s3error"
+	"redhen/raftnode/fsm/catalog"
+)
+
+const maxBucketsPerPage = 10_000
+
+func (q *request) listBuckets() error {
+	limit, err := q.countParam("max-buckets", maxBucketsPerPage, maxBucketsPerPage)
+	if err != nil || limit == 0 {
+		return s3error.InvalidArgument.Withf("max-buckets must be a positive integer.")
+	}
+	all, err := q.cfg.Buckets.ListForKey(q.ctx, q.accessKey)
+	if err != nil {
+		return err
+	}
+	type entry struct{ Name, CreationDate string }
+	result := struct {
+		Owner                     owner
+		Buckets                   []entry `xml:"Buckets>Bucket"`
+		Prefix, ContinuationToken string  `xml:",omitempty"`
+	}{Owner: owner{q.accessKey.Account}, Prefix: q.query.Get("prefix")}
+	for _, b := range all {
+		if b.Name <= q.query.Get("continuation-token") || !strings.HasPrefix(b.Name, result.Prefix) {
+			continue
+		}
+		if len(result.Buckets) == limit {
+			result.ContinuationToken = result.Buckets[limit-1].Name
+			break
+		}
+		result.Buckets = append(result.Buckets, entry{b.Name, formatXMLTime(b.CreatedAt)})
+	}
+	return q.sendXML("ListAllMyBucketsResult", result)
+}
+
+// createBucket succeeds for a bucket that the user already has, as S3 does in us-east-1. It ignores
+// the location in the body.
+func (q *request) createBucket() error {
+	if _, err := q.cfg.Buckets.CreateWithKey(q.ctx, q.accessKey, q.bucketName); err != nil && !errors.Is(err, bucket.ErrAlreadyOwned) {
+		return err
+	}
+	q.w.Header().Set("Location", "/"+q.bucketName)
+	return nil
+}
+
+func (q *request) deleteBucket() error {
+	page, err := q.store.list(q.ctx, catalog.ObjectQuery{Prefix: catalog.ObjectPrefix, Limit: 1})
+	if err != nil {
+		return err
+	}
+	if len(page.Objects) > 0 {
+		return s3error.BucketNotEmpty.Withf("The bucket still has objects.")
+	}
+	if err := q.cfg.Buckets.DeleteWithKey(q.ctx, q.accessKey, q.bucketName); err != nil {
+		return err
+	}
+	q.w.WriteHeader(http.StatusNoContent)
+	return nil
+}
+
+func (q *request) headBucket() error {
+	q.w.Header().Set("X-Amz-Bucket-Region", q.signature.Region)
+	return nil
+}
+
+// getBucketLocation confirms the client's own region, because every region is valid. S3 represents
+// us-east-1 as an empty element.
+func (q *request) getBucketLocation() error {
+	region := q.signature.Region
+	if region == "us-east-1" {
+		region = ""
+	}
+	return q.sendXML("LocationConstraint", region)
+}
+
+// getBucketVersioning reports that versioning has never been enabled.
+func (q *request) getBucketVersioning() error { return q.sendXML("VersioningConfiguration", "") }

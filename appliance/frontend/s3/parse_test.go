@@ -1,0 +1,84 @@
+package s3
+
+import (
+	"encoding/xml"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/frontend/s3/sigv4"
+)
+
+func FuzzParseRange(f *testing.F) {
+	for _, seed := range []string{"bytes=2-5", "bytes=-20", "bytes=10-", "bytes=0-99999999999999999999", "bytes=0-1,3-4"} {
+		f.Add(seed, uint32(10))
+	}
+	f.Fuzz(func(t *testing.T, header string, size uint32) {
+		first, last, ok := parseRange(header)
+		if r := clipRange(first, last, int64(size)); ok && r.length != 0 && (r.start < 0 || r.length < 0 || r.length > int64(size)-r.start) {
+			t.Errorf("%+v is outside the object", r)
+		}
+	})
+}
+
+func FuzzParseCopySource(f *testing.F) {
+	f.Add("a+b %25/../?versionId=1")
+	f.Fuzz(func(t *testing.T, key string) {
+		parseCopySource(key) // must not panic
+		_, got, err := parseCopySource("/eggs/" + sigv4.EscapePath(key))
+		if isValid := key != "" && checkKey(key) == nil; isValid != (err == nil) || isValid && got != key {
+			t.Errorf("got %q, %v", got, err)
+		}
+	})
+}
+
+func FuzzParseHeaders(f *testing.F) {
+	f.Add("X-Amz-Meta-Hen", "red\r\n")
+	f.Add("X-Amz-Checksum-", "AAAA")
+	f.Add("X-Amz-Trailer", "x-amz-checksum-crc32")
+	f.Add(fieldChecksum, "1")
+	f.Fuzz(func(t *testing.T, name, value string) {
+		h := http.Header{name: {value}}
+		if m, _ := parseMetadata(h); len(m) != len(m.headers()) || len(m) > 0 && strings.Contains(string(m[strings.ToLower(name)]), "\n") {
+			t.Errorf("stored %q", m)
+		}
+		if c, err := parseChecksumRequest(h); err == nil && (c.want != "" || c.isInTrailer) && c.algorithm.New() == nil {
+			t.Errorf("accepted %+v, which cannot be verified", c)
+		}
+	})
+}
+
+func FuzzXMLBodies(f *testing.F) {
+	f.Add([]byte(`<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"00"</ETag></Part></CompleteMultipartUpload>`))
+	f.Add([]byte(`<Delete><Object><Key>a</Key><Size>0</Size></Object></Delete>`))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		var parts partList
+		if xml.Unmarshal(body, &parts) == nil && parts.validate() == nil && !etagPattern.MatchString(parts.etag()) {
+			t.Errorf("invalid ETag %q", parts.etag())
+		}
+		var deletions deleteRequest
+		xml.Unmarshal(body, &deletions) // a partial result is also worth checking
+		for _, d := range deletions.Objects {
+			if p, err := d.parse(); err == nil && (p == precondition{}) && d.ETag+d.Size+d.LastModifiedTime != "" {
+				t.Errorf("the conditions of %+v were dropped", d)
+			}
+		}
+	})
+}
+
+func TestSendWhenDone_SendsSpacesAndThenTheError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := httptest.NewRecorder()
+		q := &request{ctx: t.Context(), w: w}
+		q.sendError(q.translateError(q.sendWhenDone("Result", func() (any, error) {
+			time.Sleep(2*keepAliveInterval + time.Second)
+			return nil, errNoSuchUpload
+		})))
+		if w.Code != http.StatusOK || !w.Flushed || !strings.HasPrefix(w.Body.String(), xml.Header+"  <Error><Code>NoSuchUpload<") {
+			t.Errorf("got %d %s", w.Code, w.Body)
+		}
+	})
+}

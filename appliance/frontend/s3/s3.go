@@ -1,0 +1,142 @@
+// Package s3 serves buckets over the Amazon S3 protocol, with path-style addresses.
+//
+// The package keeps no state. Objects and multipart uploads are in the bucket's replicated catalog,
+// so any box can answer any request. Each write is one conditional log entry, and is acknowledged
+// only after its commit. appliance/docs/reference/s3.md lists the operations and limits.
+package s3
+
+import (
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/frontend/s3/s3error"
+	"redhen/appliance/frontend/s3/sigv4"
+	"redhen/provision/p2p/lan"
+	"redhen/provision/p2p/netaddr"
+	"redhen/raftnode"
+)
+
+// Config holds the dependencies of a [Handler]. All fields are required.
+type Config struct {
+	Node    *raftnode.Node
+	Buckets bucket.Buckets
+	Logger  *slog.Logger
+}
+
+// Handler answers S3 requests. It must not be mounted on an [http.ServeMux], which would redirect
+// requests for keys such as "a//b".
+type Handler struct {
+	cfg Config
+	run *Run // nil except in the result of ForRun
+}
+
+// NewHandler returns a handler that accepts the access keys of the circle's users.
+func NewHandler(cfg Config) *Handler { return &Handler{cfg: cfg} }
+
+// Run is one period in which a runner holds the lease of a service.
+type Run struct {
+	ID  string     // the ETag of the lease
+	Key bucket.Key // the temporary access key of the service's program
+}
+
+// ForRun returns a handler that accepts only the key of run, and only while run holds the lease.
+func (h *Handler) ForRun(run Run) http.Handler { return &Handler{cfg: h.cfg, run: &run} }
+
+// IsRequest reports whether r is an S3 request, which is any request with an AWS signature.
+func IsRequest(r *http.Request) bool { return sigv4.IsSigned(r) }
+
+// ServeUnavailable answers an S3 request at a degraded box.
+func ServeUnavailable(w http.ResponseWriter) {
+	setCommonHeaders(w.Header())
+	(&request{w: w}).sendError(&s3error.Error{Code: s3error.ServiceUnavailable, Message: "This box is out of order. Its web page has the reason."})
+}
+
+// request holds the state of one S3 request.
+type request struct {
+	*Handler
+	ctx context.Context
+	w   http.ResponseWriter
+	r   *http.Request
+
+	signature *sigv4.Signature
+	accessKey bucket.Key
+	query     url.Values
+	header    http.Header // the request's headers and the x-amz-* parameters of its query
+
+	bucketName, key string // empty if the path does not name them
+	store           store  // the bucket, if the operation needs an existing one
+	isStatusSent    bool
+}
+
+// ServeHTTP implements [http.Handler].
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.ContentLength == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
+		// net/http omits this response for an empty body. Some versions of botocore then misread
+		// the next response on the connection.
+		w.WriteHeader(http.StatusContinue)
+	}
+	setCommonHeaders(w.Header())
+	q := &request{Handler: h, ctx: r.Context(), w: w, r: r}
+	err := q.authenticate()
+	if err == nil {
+		err = q.dispatch()
+	}
+	if err != nil {
+		q.sendError(q.translateError(err))
+	}
+}
+
+// setCommonHeaders sets the headers of every response. Objects share their origin with the web UI,
+// so a browser must not run an HTML object's scripts.
+func setCommonHeaders(h http.Header) {
+	h.Set("X-Amz-Request-Id", rand.Text())
+	h.Set("Content-Security-Policy", "sandbox")
+	h.Set("X-Content-Type-Options", "nosniff")
+}
+
+func (q *request) authenticate() (err error) {
+	if q.run == nil && q.r.TLS == nil && netaddr.IsPublic(q.clientAddr()) && !q.isFromHomeNetwork() {
+		return s3error.AccessDenied.Withf("Requests from the internet must use HTTPS.")
+	}
+	if q.signature, err = sigv4.Parse(q.r); err != nil {
+		return err
+	}
+	if q.accessKey, err = q.lookupAccessKey(q.signature.AccessKeyID); err != nil {
+		return err
+	}
+	if err := q.signature.Verify(q.accessKey.Secret, q.cfg.Node.AgreedTime()); err != nil {
+		return err
+	}
+	if q.accessKey.IsExposed && !q.isFromHomeNetwork() {
+		return s3error.AccessDenied.Withf("A stolen box knows this access key, so it works only on a home network. Create a new key.")
+	}
+	return nil
+}
+
+func (q *request) lookupAccessKey(id string) (bucket.Key, error) {
+	if q.run == nil {
+		return q.cfg.Buckets.LookupKey(q.ctx, id)
+	}
+	if id != q.run.Key.ID {
+		return bucket.Key{}, bucket.ErrNoSuchKey
+	}
+	return q.run.Key, nil
+}
+
+func (q *request) clientAddr() netip.Addr {
+	from, _ := netip.ParseAddrPort(q.r.RemoteAddr) // the zero address belongs to no network
+	return from.Addr().Unmap()
+}
+
+// isFromHomeNetwork reports whether the client is in the box's house. The client of a reverse proxy
+// may be anywhere.
+func (q *request) isFromHomeNetwork() bool {
+	isProxied := q.r.Header.Get("X-Forwarded-For") != "" || q.r.Header.Get("Forwarded") != ""
+	return !isProxied && lan.CurrentInterfaces().IsHomeAddr(q.clientAddr())
+}
