@@ -119,7 +119,7 @@ SOURCES   := raftnode appliance board images provision cmd/redhen/*.go
 long: ## Run the slower tests, four quick mutants and 20 power cuts
 	@GOGC=400 $(GO_TEST) -run "$(LONG_TESTS)" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
 
-seeds: ## Run 201 random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
+seeds: ## Run 213 random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
 	$(GO) test -c -vet=off -tags seeded -overlay "$$($(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay)" -o $(OUT)/seeded.test ./raftnode
 	cd raftnode && ../$(OUT)/seeded.test -test.list '^$(or $(STORY),Test(Random|Seed).*)$$' | grep . | $(SIMULATE) xargs -P $$(nproc) -I STORY \
 	  ../$(OUT)/seeded.test -test.run '^STORY$$' -test.timeout 85m -seed $(or $(SEED),0) -seeds $(or $(SEEDS),0) $(if $(LIES),-lies)

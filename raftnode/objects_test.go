@@ -177,8 +177,7 @@ func TestUploadObject_LimitsReadAheadAndFillsTheUplink(t *testing.T) {
 			}
 		}}, size)
 		f.must(errors.Join(err, f.putContent(a, "ok", c)))
-		f.Log("TOOK", time.Since(began))
-		if took := time.Since(began); took > (size/rate+1)*time.Second {
+		if took := time.Since(began); took > size/rate*1300*time.Millisecond {
 			f.Errorf("the put took %v", took)
 		}
 	})
@@ -308,5 +307,25 @@ func TestObjects_MergeBackAfterSplitBrain(t *testing.T) {
 		f.expect(a, raftnode.Linearizable, "ob", patternBytes(100_001))
 		f.expect(a, raftnode.Linearizable, "oboth", []byte("b"))
 		f.expect(b, raftnode.Linearizable, "sa house/2000-01-01/both", []byte("a"))
+	})
+}
+
+func TestObjects_SurviveCircleSplitAndMerge(t *testing.T) {
+	withBucket(t, 2, func(f bucketFixture) {
+		a, b := f.boxes[0], f.boxes[1]
+		f.must(f.put(a, "obefore", patternBytes(50_000)))
+		m := &mergeScenario{splitScenario: &splitScenario{T: f.T, ctx: f.ctx, circle: f.circle, stayingBoxes: f.boxes[:1], movingBoxes: f.boxes[1:]}}
+		f.must(a.SubmitCircleSplit(f.ctx, m.movingBoxes, f.boxes))
+		waitUntil(f.T, f.ctx, "the circle is split", m.isSplit)
+		waitUntil(f.T, f.ctx, "b has its own circle", func() bool { return b.StartOwnCircle(f.ctx) == nil })
+		for i, box := range f.boxes {
+			waitUntil(f.T, f.ctx, "the box writes alone", func() bool { return f.put(box, "o"+box.Name, patternBytes(60_000+i)) == nil })
+			f.expect(box, raftnode.Linearizable, "obefore", patternBytes(50_000))
+		}
+		m.mergeWithoutFaults()
+		waitUntil(f.T, f.ctx, "the branch is merged", func() bool { return len(branchFilesAt(f.T, b)) == 0 })
+		f.waitUntilReplicated()
+		f.expect(b, raftnode.Linearizable, "oa", patternBytes(60_000))
+		f.expect(a, raftnode.Linearizable, "ob", patternBytes(60_001))
 	})
 }

@@ -22,7 +22,7 @@ import (
 
 func (a *app) exportCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "export SPACE DIR", Short: "Export a space (a person's files or an album) or a site to a plain folder", Args: cobra.ExactArgs(2),
+		Use: "export SPACE DIR", Short: "Export a space (a person's files or an album), a site or a bucket to a plain folder", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e, err := newSpaceExporter(a.apiClient(), args[0], args[1])
 			if err != nil {
@@ -190,7 +190,7 @@ func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, c
 			break
 		}
 	}
-	if movedToTop := into.path == "." && path.Dir(f.Path) != "/"; err == nil && (movedToTop || filepath.Base(at) != f.Name) {
+	if movedToTop := into.path == "." && path.Dir(path.Clean(f.Path)) != "/"; err == nil && (movedToTop || filepath.Base(at) != f.Name) {
 		e.renamedReportLines = append(e.renamedReportLines, fmt.Sprintf("%s was saved as %s", collation.DisplayName(f.Path), at))
 	}
 	return at, err
@@ -207,7 +207,7 @@ func isRetryable(err error) bool {
 func (e *spaceExporter) recordMissing(f api.FileEntry, err error) {
 	name, reason := collation.DisplayName(f.Path), err.Error()
 	if f.IsDir {
-		name += "/ and its contents"
+		name = strings.TrimSuffix(name, "/") + "/ and its contents"
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		reason = fmt.Sprintf("Cannot write to this disk (%v). Free up space or choose another disk.", errno)

@@ -232,7 +232,7 @@ func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 		House: b.circle.houseID(b.HouseName), HouseName: b.HouseName, KeeperID: b.KeeperAccountID, KeeperKey: b.KeeperKey.Public(), Time: 1,
 	}, inviter.BoxKey, b.BoxKey)
 	acc := b.keeperAccount()
-	out, err := inviter.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, Account: &acc, SupportedLevel: 2}})
+	out, err := inviter.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, Account: &acc, SupportedLevel: max(2, inviter.Node.CircleFormatLevel())}})
 	if err != nil {
 		return err
 	}
@@ -434,7 +434,7 @@ func (c *Circle) Readmit(ctx context.Context, name string) (ident.ReplicaID, []i
 		Circle: circle, InviterBox: at.BoxKey.BoxID(), JoiningBox: box.ID, BoxRevision: box.StatusRevision, BoxName: box.Name,
 		House: box.House, KeeperID: box.KeeperID, KeeperKey: box.KeeperKey, Time: 4,
 	}, at.BoxKey, b.BoxKey)
-	out, err := at.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, SupportedLevel: 2}})
+	out, err := at.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, SupportedLevel: max(2, at.Node.CircleFormatLevel())}})
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("admit %s again: %s", name, out.Code)
 	}

@@ -316,4 +316,5 @@ type FileEntry struct {
 	Size      int64     `json:"size,omitempty"`
 	ModTime   time.Time `json:"modTime"`
 	VersionID string    `json:"version,omitempty"`
+	HasMore   bool      `json:"more,omitempty"` // the listing of a bucket continues after this entry
 }

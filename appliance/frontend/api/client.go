@@ -243,7 +243,13 @@ func (c *Client) Spaces(ctx context.Context) ([]Space, error) {
 // ListDir lists a directory of a space. Like [Client.DownloadFile], it does not wait for boxes that
 // are offline.
 func (c *Client) ListDir(ctx context.Context, space, path string) ([]FileEntry, error) {
-	return fetchJSON[[]FileEntry](ctx, c, "GET", "/v1/spaces/"+url.PathEscape(space)+"/tree?haste=1&path="+url.QueryEscape(path), nil)
+	var list []FileEntry
+	for after := ""; ; after = "&after=" + url.QueryEscape(list[len(list)-1].Path) {
+		page, err := fetchJSON[[]FileEntry](ctx, c, "GET", "/v1/spaces/"+url.PathEscape(space)+"/tree?haste=1&path="+url.QueryEscape(path)+after, nil)
+		if list = append(list, page...); err != nil || len(page) == 0 || !page[len(page)-1].HasMore {
+			return list, err
+		}
+	}
 }
 
 // DownloadFile writes the latest version of a file to w.

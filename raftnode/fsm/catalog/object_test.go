@@ -8,6 +8,7 @@ import (
 	"iter"
 	"maps"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -333,4 +334,36 @@ func FuzzApplyObjects(f *testing.F) {
 			t.Fatal(err)
 		}
 	})
+}
+
+// BenchmarkListObjects lists 1,000 of a million keys from a state file.
+func BenchmarkListObjects(b *testing.B) {
+	store, err := kv.Open(filepath.Join(b.TempDir(), "state"))
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer store.Close()
+	row := encode(Object{Version: WriteID{ident.BoxID(strings.Repeat("b", 52)), 1 << 60, 1}, Size: 1000, ModTime: testStartTime, ETag: strings.Repeat("e", 32)})
+	for batch := range 20 {
+		err := store.Apply(uint64(batch+1), 1, func(tx kv.Writer) error {
+			for i := batch * 50_000; i < (batch+1)*50_000; i++ {
+				tx.Put(objectIndexKey(fmt.Sprintf("o%03d/%03d", i/1000, i%1000)), row)
+			}
+			return nil
+		})
+		if err := errors.Join(err, store.Flush()); err != nil {
+			b.Fatal(err)
+		}
+	}
+	for name, q := range map[string]ObjectQuery{"keys": {Prefix: "o", After: "o500"}, "prefixes": {Prefix: "o", Delimiter: "/"}} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				var page ObjectPage
+				err := store.View(func(r kv.Reader) error { page = View{r}.ListObjects(q); return nil })
+				if n := len(page.Objects) + len(page.CommonPrefixes); err != nil || n != MaxObjectPage {
+					b.Fatalf("listed %d, %v", n, err)
+				}
+			}
+		})
+	}
 }

@@ -9,6 +9,7 @@ package apiserver
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -236,6 +237,9 @@ func (s *server) handleListSpaces(*http.Request) (any, error) {
 }
 
 func (s *server) handleListDir(r *http.Request) (any, error) {
+	if b, ok := s.requestedBucket(r); ok {
+		return s.listBucketFolder(r, b)
+	}
 	fs, err := s.SpaceProvider.OwnerView(r.PathValue("space"))
 	if err != nil {
 		return nil, err
@@ -255,36 +259,40 @@ func (s *server) handleListDir(r *http.Request) (any, error) {
 // handleDownloadFile sends the latest version of a file. If the transfer fails midway, the body is
 // shorter than its Content-Length.
 func (s *server) handleDownloadFile(w http.ResponseWriter, r *http.Request) {
-	f, err := s.openRequestedFile(r)
+	f, size, err := s.openRequestedFile(r)
 	if err != nil {
 		s.writeResponse(w, nil, err)
 		return
 	}
 	defer f.Close()
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(f.Info().Size, 10))
-	if _, err := download.Copy(w, f, f.Info().Size); err != nil && r.Context().Err() == nil {
+	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	if _, err := download.Copy(w, f, size); err != nil && r.Context().Err() == nil {
 		s.Logger.Warn("local API download interrupted", "err", err)
 	}
 }
 
-func (s *server) openRequestedFile(r *http.Request) (*space.File, error) {
+// openRequestedFile opens a file or an object and returns its size.
+func (s *server) openRequestedFile(r *http.Request) (io.ReadCloser, int64, error) {
+	if b, ok := s.requestedBucket(r); ok {
+		return s.openRequestedObject(r, b)
+	}
 	fs, err := s.SpaceProvider.OwnerView(r.PathValue("space"))
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	p, err := space.Clean(r.FormValue("path"))
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	f, err := fs.Open(contextForFileReads(r), p)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if _, err := f.ReadAt(make([]byte, min(1, f.Size())), 0); err != nil { // fail early, while an error response is still possible
-		return nil, errors.Join(err, f.Close())
+		return nil, 0, errors.Join(err, f.Close())
 	}
-	return f, nil
+	return f, f.Info().Size, nil
 }
 
 // contextForFileReads returns the context for a request that reads files. If the URL has the query

@@ -1,0 +1,91 @@
+//go:build !race || long
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance"
+	"redhen/appliance/frontend/api"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// runBoxWithBucket runs a box with the bucket "backups" until the test ends.
+func runBoxWithBucket(t *testing.T) (*api.Client, *raftnode.Space) {
+	dir := t.TempDir()
+	box, err := appliance.Open(appliance.Config{StateDir: dir, P2PListenIP: netip.MustParseAddr("127.0.0.1")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan error, 1)
+	go func() { done <- box.Run(t.Context()) }()
+	t.Cleanup(func() { <-done })
+	client, keeper := api.NewClient(dir), api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: "a good enough password"}
+	if err := client.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: keeper}); err != nil {
+		t.Fatal(err)
+	}
+	for changed := box.RaftNode().CircleChanged(); box.RaftNode().CircleFormatLevel() < catalog.Objects.MinLevel(); changed = box.RaftNode().CircleChanged() {
+		<-changed
+	}
+	if _, err := client.BucketsAs("anna").Create(t.Context(), api.CreateBucketRequest{Name: "backups"}); err != nil {
+		t.Fatal(err)
+	}
+	b, err := box.Buckets().ByName(t.Context(), "backups")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return client, box.RaftNode().Space(b.ID)
+}
+
+// putKeysAsObjects stores objects whose contents are their keys.
+func putKeysAsObjects(ctx context.Context, space *raftnode.Space, keys []string) error {
+	var puts errgroup.Group
+	for _, key := range keys {
+		puts.Go(func() error {
+			c, err := space.UploadObject(ctx, strings.NewReader(key), 0)
+			if err == nil {
+				_, err = space.WriteObjects(ctx, "", raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.ObjectPrefix + key, Content: c}})
+			}
+			return err
+		})
+	}
+	return puts.Wait()
+}
+
+func TestExport_WritesEveryObjectOfABucket(t *testing.T) {
+	keys := []string{"a", "a/", "a/b", "a//b", "a/../b", "../b", "/b", ".", "zero\x00", strings.Repeat("k", catalog.MaxObjectKeyLen)}
+	for i := range catalog.MaxObjectPage + 1 {
+		keys = append(keys, fmt.Sprint("data/", i))
+	}
+	client, space := runBoxWithBucket(t)
+	if err := putKeysAsObjects(t.Context(), space, keys); err != nil {
+		t.Fatal(err)
+	}
+	e, err := newSpaceExporter(client, "backups", t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.root.Close()
+	if err := e.exportAll(t.Context()); err != nil || e.numFiles != len(keys) || strings.Contains(e.summary(""), "/data") {
+		t.Fatalf("%s, %v", e.summary(""), err)
+	}
+	pathByKey := map[string]string{}
+	err = fs.WalkDir(e.root.FS(), ".", func(path string, _ fs.DirEntry, err error) error {
+		key, _ := e.root.ReadFile(path) // empty for a directory
+		pathByKey[string(key)] = path
+		return err
+	})
+	for _, key := range keys {
+		if path := pathByKey[key]; err != nil || path == "" || strings.HasPrefix(key, "data/") && path != key {
+			t.Errorf("%q was saved as %q, %v", key, path, err)
+		}
+	}
+}
