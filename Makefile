@@ -134,8 +134,9 @@ macos: ## Cross-compile the program and the default tests for macOS
 clients: ## Use real boxes with Nextcloud, ownCloud, rclone, vdirsyncer and litmus
 	$(GO_TEST) -tags e2e -parallel 6 ./cmd/redhen/e2e/clients
 
-fire: build ## Destroy a real box under load and check every file; N=20 repeats it
+fire: build ## Destroy a real box under load and check every file and a service; N=20 repeats it
 	$(REDHEN) fire --times $(or $(N),1)
+	REDHEN_TEST_PROGRAM=$(abspath $(REDHEN)) $(SIMULATE) $(GO_TEST) -tags e2e -v -count=$(or $(N),1) ./cmd/redhen/e2e/failover
 
 upgrade: ## Run an old release, this one and the next in one circle
 	$(GO_TEST) -tags e2e ./cmd/redhen/e2e/upgrade
@@ -178,8 +179,8 @@ night-clients: ## Use the Nextcloud desktop app, Thunderbird, wrong clocks and d
 night-browsers: ## Go through every page in light and dark, on phone and desktop; see out/screens
 	$(NIGHT) -p 1 ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/homenet
 
-night-network: ## Run boxes behind the kernel's NAT, with public names, certificates and relays
-	$(NIGHT) -p 1 ./cmd/redhen/e2e/nat ./cmd/redhen/e2e/publicname
+night-network: ## Run boxes behind the kernel's NAT, with public names, certificates, relays and services
+	$(NIGHT) -p 1 ./cmd/redhen/e2e/nat ./cmd/redhen/e2e/publicname ./cmd/redhen/e2e/failover
 	$(NIGHT) -parallel 4 ./cmd/redhen/e2e/remote
 
 night-vm: ## Install the Debian package; boot, update and damage the images in virtual machines

@@ -22,12 +22,14 @@ import (
 	"redhen/appliance/feature/activity"
 	"redhen/appliance/feature/activity/dailymail"
 	"redhen/appliance/feature/importer/jobs"
+	"redhen/appliance/feature/service/tunnel"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/nextcloud"
 	"redhen/appliance/frontend/s3"
+	"redhen/appliance/frontend/servicehost"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/sitehost/oidc"
 	"redhen/appliance/frontend/sitehost/render"
@@ -62,6 +64,7 @@ type frontends struct {
 	alertNotifier    *alert.Notifier
 	activityService  *activity.Service
 	oidcProvider     *oidc.Provider
+	serviceHost      *servicehost.Host
 	dailyMail        *dailymail.Mailer
 	dataDisks        *dataDiskManager    // nil unless the box runs from an SD card
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
@@ -95,6 +98,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.openActivityFeed()
 	a.nextcloudHandler = a.newNextcloudHandler()
 	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), Logger: a.log})
+	a.serviceHost = a.newServiceHost()
 	if a.cfg.HTTPAddr == "" {
 		return nil
 	}
@@ -174,6 +178,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 		mux.Handle("/passkey", keys)
 		mux.Handle("/passkey/", keys)
 	}
+	mux.Handle("GET "+tunnel.Path, cancelRequestsOnDone(ctx, http.HandlerFunc(a.serviceHost.ServeRunner)))
 	mux.HandleFunc("GET /healthz", a.handleHealthz)
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.withSystemAPI(a.statusIfKnown, a.newKeeperAuthCheck(keeperWriteAccess), a.webServer))
@@ -246,8 +251,8 @@ func (a *Appliance) apiConfig() apiserver.Config {
 	cfg := apiserver.Config{
 		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
 		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, DomainManager: a.gateway, CircleSplitManager: a.splitManager, HandoverManager: a.handoverManager,
-		Services: a.serviceConsole(),
-		BoxInfo:  a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor, SpaceProvider: a.spaceProvider, Maintenance: a.raftNode, DrillRunner: a.drillRunner, SelfTester: a.selfTester, Logger: a.log,
+		Services: a.serviceConsole(), MoveService: a.serviceHost.Move,
+		BoxInfo: a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor, SpaceProvider: a.spaceProvider, Maintenance: a.raftNode, DrillRunner: a.drillRunner, SelfTester: a.selfTester, Logger: a.log,
 		Buckets: a.Buckets(), Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), RequiredVersionHint: a.releaseManager.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
 	}
 	if a.releaseManager.Updater != nil {

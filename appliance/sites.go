@@ -9,7 +9,7 @@ import (
 // newSiteGate creates the access control gate in front of the hosted sites.
 func (a *Appliance) newSiteGate() *access.Gate {
 	return access.New(access.Config{
-		Sites: a.Sites().WithServices(), SiteServer: a.gateway.VisitorBandwidthShaper.WrapSiteServer(a.newSiteServer()), TicketIssuer: a.authenticator, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
+		Sites: a.Sites().WithServices(), SiteServer: a.gateway.VisitorBandwidthShaper.WrapSiteServer(a.serviceHost.WrapSiteServer(a.newSiteServer())), TicketIssuer: a.authenticator, ShareLinks: a.shareLinks, LanguagePrefs: a.languagePrefs, Logger: a.log,
 		IsCircleHost: func(host string) bool { return a.webServer.IsOwnHost(host) }, CircleHosts: a.gateway.DomainManager.HostNames, SiteForHost: a.gateway.SiteHosts.SiteNameForHost, SiteHosts: a.gateway.SiteHosts.HostsForSite,
 		OriginForHost: a.gateway.OriginForHost,
 	})

@@ -48,7 +48,7 @@ func allRoutes(t *testing.T, b *appliancetest.Box) []string {
 		"PROPFIND /remote.php/dav/", "GET /remote.php/webdav/a", "GET /index.php/core/preview", "GET /ocs/v2.php/cloud/capabilities",
 		"GET /ocs/v2.php/cloud/user", "GET /ocs/v2.php/search/providers", "GET /ocs/v2.php/apps/notifications/api/v2/notifications",
 		"GET /.well-known/openid-configuration", "GET /oidc/keys", "POST /oidc/token", "GET /oidc/userinfo",
-		"GET /ocs/v2.php/core/getapppassword")
+		"GET /ocs/v2.php/core/getapppassword", "GET /v1/runner")
 	for _, pattern := range []string{"../*.go", "../frontend/api/apiserver/*.go", "../frontend/web/passkey/*.go"} {
 		files, _ := filepath.Glob(pattern) // fails only for an invalid pattern
 		for _, name := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {

@@ -47,6 +47,9 @@ func (b *Box) NewBrowser() *Browser {
 	return br
 }
 
+// Transport returns the browser's connection to the box, for a client that builds its own requests.
+func (br *Browser) Transport() http.RoundTripper { return br.client.Transport }
+
 // LoggedInBrowser returns a new Browser in which the given user has logged in.
 func (b *Box) LoggedInBrowser(login string) *Browser {
 	b.env.T.Helper()

@@ -24,7 +24,8 @@ func (a *app) serviceCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(
-		a.serviceListCommand(), a.serviceCreateCommand(), a.serviceSetCommand(), a.serviceTokenCommand(),
+		a.serviceListCommand(), a.serviceCreateCommand(), a.serviceSetCommand(), a.serviceTokenCommand(), a.serviceRunCommand(),
+		managerCommand("move NAME", "Stop the program of a service, and let a standby runner take over", a.moveService),
 		managerCommand("secret NAME", "Create a new OpenID Connect client secret, which replaces the old one", a.resetClientSecret),
 		managerCommand("revoke NAME ID", "Revoke a runner token", a.revokeRunnerToken),
 		managerCommand("remove NAME", "Turn a service off, and delete it with its bucket after 30 days", a.removeService),

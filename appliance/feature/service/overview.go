@@ -99,7 +99,7 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 		return o, err
 	}
 	var connected []lease.RunnerStatus
-	if len(runners) > 0 && c.ConnectedRunners != nil {
+	if len(runners) > 0 {
 		connected = c.ConnectedRunners(ctx, s.ID)
 	}
 	err = c.sites.CircleState.ViewCircleState(func(v circlestate.View) error {

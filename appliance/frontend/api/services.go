@@ -61,6 +61,11 @@ func (c *Client) UpdateService(ctx context.Context, name, as string, r UpdateSer
 	return fetchJSON[service.Overview](ctx, c, "PUT", serviceURLPath(name, "", as), r)
 }
 
+// MoveService hands a service over to a standby runner, and waits until that runner has the lease.
+func (c *Client) MoveService(ctx context.Context, name, as string) (service.Overview, error) {
+	return fetchJSON[service.Overview](ctx, c, "POST", serviceURLPath(name, "/move", as), nil)
+}
+
 // RemoveService turns a service off. It is deleted with its data after 30 days.
 func (c *Client) RemoveService(ctx context.Context, name, as string) error {
 	return c.call(ctx, "DELETE", serviceURLPath(name, "", as), nil, nil)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/feature/site/hostnames"
@@ -77,6 +78,11 @@ func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Ro
 		return ingress.Route{IsKnownHost: below, Boxes: reachable, IsSite: true}
 	}
 	holders, hiders := g.siteHoldersAndHiders(s, reachable)
+	if s.IsService { // every other box would have to proxy each request to the runner's box
+		if box := lease.HolderBox(context.Background(), g.cfg.Node.Space(s.ID)); slices.Contains(reachable, box) {
+			holders = []ident.BoxID{box}
+		}
+	}
 	return buildSiteRoute(reachable, holders, hiders, g.declinesSite(name))
 }
 
@@ -125,7 +131,16 @@ func buildSiteRoute(reachable, holders, hiders []ident.BoxID, declinesSite bool)
 // because they also use this house's uplink. For site visitors on the internet it also waits for
 // the rate limit.
 func (g *Gateway) meterForwardedBytes(ctx context.Context, to netip.Addr, n int, isSiteVisitor bool) error {
-	if g.VisitorBandwidthShaper.RecordSentBytes(to, n); !isSiteVisitor || !shaper.IsInternetAddr(to) {
+	if g.VisitorBandwidthShaper.RecordSentBytes(to, n); !isSiteVisitor {
+		return nil
+	}
+	return g.ThrottleVisitor(ctx, to, n)
+}
+
+// ThrottleVisitor waits until the rate limit allows n more bytes for a visitor of a site. Visitors
+// on the home network are not limited.
+func (g *Gateway) ThrottleVisitor(ctx context.Context, visitor netip.Addr, n int) error {
+	if !shaper.IsInternetAddr(visitor) {
 		return nil
 	}
 	return g.VisitorBandwidthShaper.WaitN(ctx, n)

@@ -54,18 +54,18 @@ func Run(ctx context.Context, cfg Config) error {
 	s.execute = func(stop, kill context.Context, g grant) error {
 		cmd := exec.Command(cfg.Command[0], cfg.Command[1:]...)
 		cmd.Dir, cmd.Stdout, cmd.Stderr = s.dirs.path(g.runID), cfg.Stdout, cfg.Stderr
-		cmd.Env = append(slices.DeleteFunc(cmd.Environ(), overridesCredentials), cfg.environment(g.Reply)...)
+		cmd.Env = append(slices.DeleteFunc(cmd.Environ(), isForOtherEndpoint), cfg.environment(g.Reply)...)
 		cmd.Env = append(cmd.Env, s3Environment(s3Listener.Addr(), g.runID, s.secret)...)
 		return runProcessGroup(stop, kill, cmd)
 	}
 	return s.run(ctx)
 }
 
-// overridesCredentials reports whether an inherited variable would make an AWS SDK use another
-// endpoint or other credentials than those of the run.
-func overridesCredentials(variable string) bool {
+// isForOtherEndpoint reports whether an inherited variable would keep an AWS SDK from using the
+// run's endpoint and key. The endpoint needs no CA bundle, and Litestream 0.5 fails with one.
+func isForOtherEndpoint(variable string) bool {
 	name, _, _ := strings.Cut(variable, "=")
-	return name == "AWS_PROFILE" || name == "AWS_SESSION_TOKEN" || name == "AWS_ENDPOINT_URL_S3"
+	return slices.Contains([]string{"AWS_PROFILE", "AWS_SESSION_TOKEN", "AWS_ENDPOINT_URL_S3", "AWS_CA_BUNDLE"}, name)
 }
 
 func (cfg Config) environment(r tunnel.Reply) []string {

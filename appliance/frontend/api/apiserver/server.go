@@ -68,6 +68,7 @@ type Config struct {
 	Maintenance        Maintenance
 	Buckets            bucket.Buckets
 	Services           service.Console
+	MoveService        func(context.Context, ident.ShardID) error
 	DrillRunner        DrillRunner
 	SelfTester         SelfTester
 	SDCardWriter       SDCardWriter    // nil if the box does not run from an SD card

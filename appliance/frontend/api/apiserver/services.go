@@ -25,6 +25,7 @@ func (s *server) registerServiceRoutes(handle func(string, func(*http.Request) (
 		secret, err := s.Services.ResetClientSecret(r.Context(), user, name)
 		return api.ServiceClient{Issuer: s.Services.Issuer(), ClientID: name, ClientSecret: secret}, err
 	}))
+	handle("POST /v1/services/{service}/move", s.asManager(s.handleMoveService))
 	handle("POST /v1/services/{service}/tokens", s.asManager(s.handleAddRunnerToken))
 	handle("DELETE /v1/services/{service}/tokens/{id}", s.asManager(func(r *http.Request, user ident.AccountID, name string) (any, error) {
 		return nil, s.Services.RevokeRunner(r.Context(), user, name, r.PathValue("id"))

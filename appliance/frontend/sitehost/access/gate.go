@@ -150,20 +150,16 @@ func (sr *siteRequest) isValidLinkKey(key string) bool {
 	return sr.cfg.ShareLinks != nil && sr.site.Audience >= circlestate.AudienceLinkHolders && sr.cfg.ShareLinks.KeyOpensSite(sr.r.Context(), key, sr.site.ID)
 }
 
-// serveSite passes the request to the site server, without the browser's cookies and Authorization
-// header.
+// serveSite passes the request to the site server.
 func (sr *siteRequest) serveSite(w http.ResponseWriter, v site.Visit) {
 	v.Site, v.Path, v.Origin, v.UserID, v.Translator = sr.site, sr.path, requestOrigin(sr.r), sr.userSession.Account, sr.translator()
 	if v.UserID != "" {
 		v.DisplayName, v.HomeURL = sr.visitorDisplayName(), sr.homeURL()
 	}
-	r := sr.r.Clone(sr.r.Context())
-	r.Header.Del("Cookie")
-	r.Header.Del("Authorization")
 	if sr.site.Audience < circlestate.AudiencePublic || v.IsDraft {
 		w.Header().Set("X-Robots-Tag", "noindex")
 	}
-	sr.cfg.SiteServer.ServeSite(w, r, v)
+	sr.cfg.SiteServer.ServeSite(w, sr.requestForServer(v), v)
 }
 
 // homeURL returns the URL of the list of sites in the circle's web UI, or "" if the site has its own

@@ -48,7 +48,8 @@ func (sr *siteRequest) serveAtSiteHost(name string) {
 	h.Set("Referrer-Policy", "strict-origin-when-cross-origin")
 	h.Set("Origin-Agent-Cluster", "?1") // disables document.domain
 	switch {
-	case !sr.isGetOrHead() && (!sr.isFromOrigin(requestOrigin(sr.r)) || cookie.IsCrossOrigin(sr.r)):
+	case sr.servePublicService(name):
+	case !sr.isReadOnly() && (!sr.isFromOrigin(requestOrigin(sr.r)) || cookie.IsCrossOrigin(sr.r)):
 		sr.refuse(http.StatusForbidden, "gate.elsewhere")
 	case !sr.resolveSite(name, trimSitePath(sr.r.URL.EscapedPath(), name)):
 	case sr.r.TLS == nil && (sr.hasCredential || !sr.site.IsVisibleTo("")):

@@ -112,7 +112,9 @@ func (s *shapedResponse) WriteHeader(status int) {
 	}
 	s.wroteHeader = true
 	s.releaseComputeSlot()
-	s.longPollTimer.Stop()
+	if !strings.HasPrefix(s.Header().Get("Content-Type"), "text/event-stream") { // an event stream stays open like a long poll
+		s.longPollTimer.Stop()
+	}
 	s.shaper.quota.add(headerOverheadBytes)
 	size, _ := strconv.ParseInt(s.Header().Get("Content-Length"), 10, 64) // without a Content-Length, the response is generated text and counts as small
 	switch {

@@ -1,0 +1,266 @@
+//go:build !race || long
+
+package servicehost_test
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/lease"
+	"redhen/appliance/feature/service/tunnel"
+	"redhen/appliance/frontend/servicehost"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/provision/ident"
+	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/sleep"
+	"redhen/provision/testtier"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+func TestMain(m *testing.M) { os.Exit(testtier.RunSimulations(m)) }
+
+// testEnv is a circle in which Ada manages the public service "notes".
+type testEnv struct {
+	*appliancetest.Env
+	oak, mill  *appliancetest.Box
+	oakMachine *p2ptest.Machine
+	ada        ident.AccountID
+	service    ident.ShardID
+}
+
+func withService(t *testing.T, houses int, fn func(*testing.T, *testEnv)) {
+	synctest.Test(t, func(t *testing.T) {
+		e := &testEnv{Env: appliancetest.New(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})}
+		e.oakMachine = e.Net.AddMachine()
+		e.oak = e.StartBox("oak", "Oak Street", e.oakMachine)
+		e.oak.CreateCircle("Henhouse", "ada")
+		for _, name := range []string{"mill", "hill"}[:houses-1] {
+			e.StartBox(name, name+" lane", e.Net.AddMachine()).Join(e.oak, name+"er")
+		}
+		e.WaitUntil("format level 3", 10*time.Minute, func() bool { return e.oak.RaftNode().CircleFormatLevel() >= 3 })
+		ada, err := e.oak.Circle().Account("ada")
+		e.must(err)
+		s, err := e.oak.Services().Create(t.Context(), ada.ID, "notes", service.Change{})
+		e.must(err)
+		e.mill, e.ada, e.service = e.Boxes()[1], ada.ID, s.ID
+		e.setAudience(circlestate.AudiencePublic)
+		e.WaitForReplication(houses, 5*time.Minute)
+		fn(t, e)
+	})
+}
+
+func (e *testEnv) must(err error) {
+	e.T.Helper()
+	if err != nil {
+		e.T.Fatal(err)
+	}
+}
+
+func (e *testEnv) setAudience(a circlestate.SiteAudience) {
+	e.must(e.oak.Sites().WithServices().SetAudience(e.T.Context(), e.ada, "notes", a))
+	time.Sleep(2 * time.Second)
+}
+
+func (e *testEnv) dial(at *appliancetest.Box, pinned ident.BoxID, name, token string) (*tunnel.Conn, error) {
+	return tunnel.Dial(e.T.Context(), at.NewBrowser().Transport(), appliancetest.BrowserOrigin, pinned, tunnel.Credentials{Service: name, Token: token})
+}
+
+// startRunner connects a runner that never stops its program, so that only the box keeps visitors
+// away from it.
+func (e *testEnv) startRunner(at *appliancetest.Box) (id, token string) {
+	runner, token, err := at.Services().AddRunner(e.T.Context(), e.ada, "notes", at.Name)
+	e.must(err)
+	conn, err := e.dial(at, at.ID(), "notes", token)
+	e.must(err)
+	var running sync.WaitGroup
+	e.T.Cleanup(func() { conn.Close(); running.Wait() })
+	running.Go(func() { http.Serve(conn, testProgram(at.Name)) })
+	running.Go(func() { requestLease(e.T.Context(), conn) })
+	time.Sleep(3 * time.Second)
+	return runner.ID, token
+}
+
+func requestLease(ctx context.Context, conn *tunnel.Conn) {
+	req := lease.Request{Op: lease.OpAcquire, RunID: rand.Text(), Secret: rand.Text()}
+	for sleep.For(ctx, lease.PollInterval) == nil {
+		switch reply, err := conn.Call(req); {
+		case err != nil:
+		case reply.Lease.ShouldHandOver:
+			req.Op = lease.OpRelease
+		case reply.Lease.IsHeld:
+			req.Op = lease.OpRenew
+		default:
+			req.Op = lease.OpAcquire
+		}
+	}
+}
+
+func testProgram(name string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/socket":
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			defer conn.Close()
+			io.WriteString(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+r.Header.Get("Upgrade")+"\r\n\r\n")
+			io.Copy(conn, conn)
+		case "/old":
+			http.Redirect(w, r, "/page", http.StatusFound)
+		case "/page":
+			io.WriteString(w, `<html><a href="/old">`+strings.Repeat(" ", 10_000))
+		default:
+			body, _ := io.ReadAll(r.Body)
+			w.WriteHeader(http.StatusEarlyHints)
+			w.Header()["Set-Cookie"] = []string{"own=1", "__Host-redhen_visitor=2"}
+			w.Header().Set("Permissions-Policy", "publickey-credentials-get=*")
+			h := r.Header
+			fmt.Fprintf(w, "%s: %s://%s%s for %s, cookie %q, authorization %q\n%s", name,
+				h.Get("X-Forwarded-Proto"), r.Host, r.RequestURI, h.Get("X-Forwarded-For"), h.Get("Cookie"), h.Get("Authorization"), body)
+		}
+	}
+}
+
+// expectRunner checks which runner answers a visitor at a box. An empty name stands for none.
+func (e *testEnv) expectRunner(at *appliancetest.Box, name string) {
+	e.T.Helper()
+	got := at.NewBrowser().Get("/~notes/")
+	unavailable := got.StatusCode == http.StatusServiceUnavailable && got.Header.Get("Retry-After") != ""
+	if unavailable != (name == "") || !strings.HasPrefix(got.Body, name) {
+		e.T.Errorf("at %s: %d %q, want runner %q", at.Name, got.StatusCode, got.Body, name)
+	}
+}
+
+func TestHost_ProxiesVisitorsOfTwoHouses(t *testing.T) {
+	withService(t, 2, func(t *testing.T, e *testEnv) {
+		e.expectRunner(e.mill, "")
+		e.startRunner(e.oak)
+		e.startRunner(e.mill)
+		for _, box := range e.Boxes() {
+			e.checkSandbox(box.NewBrowser())
+			e.checkWebSocket(box.NewBrowser())
+			e.checkOwnHostName(box)
+		}
+		for _, isCut := range []bool{true, false} {
+			e.oakMachine.SetUnplugged(isCut)
+			time.Sleep(time.Minute)
+			e.expectRunner(e.oak, "oak")
+		}
+		e.setAudience(circlestate.AudienceMembers)
+		if got := e.oak.NewBrowser().Get("/~notes/"); got.StatusCode != http.StatusForbidden {
+			t.Errorf("an anonymous visitor of a private service gets status %d", got.StatusCode)
+		}
+		if got := visitOwnHostName(e.oak); got.Code != http.StatusForbidden {
+			t.Errorf("at its own host name, an anonymous visitor gets status %d", got.Code)
+		}
+		if got := e.oak.LoggedInBrowser("ada").Get("/~notes/a"); !strings.HasPrefix(got.Body, "oak: http://localhost/a ") {
+			t.Errorf("the manager gets %q", got.Body)
+		}
+	})
+}
+
+func (e *testEnv) checkSandbox(br *appliancetest.Browser) {
+	body := strings.Repeat("x", 600_000) // more than a stream's window
+	got := br.Do("POST", "/~notes/a%2Fb?c;d", strings.NewReader(body), "Cookie", "own=1", "Authorization", "Basic eDp5", "X-Forwarded-For", "192.0.2.7")
+	if want := `oak: http://localhost/a%2Fb?c;d for 192.168.1.20, cookie "", authorization ""` + "\n" + body; got.Body != want {
+		e.T.Errorf("got %d bytes %.100q, want %.100q", len(got.Body), got.Body, want)
+	}
+	if got.Header.Get("Set-Cookie") != "" || !strings.HasPrefix(got.Header.Get("Content-Security-Policy"), "sandbox") {
+		e.T.Errorf("the response is not sandboxed: %v", got.Header)
+	}
+	if got := br.Get("/~notes/old"); !strings.Contains(got.Body, `href="/~notes/old"`) {
+		e.T.Errorf("the redirect leads to %s with %.100q", got.FinalPath, got.Body)
+	}
+}
+
+func (e *testEnv) checkWebSocket(br *appliancetest.Browser) {
+	resp, err := br.SendRaw(e.T.Context(), "GET", "/~notes/socket", nil, "Connection", "Upgrade", "Upgrade", "websocket")
+	e.must(err)
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusSwitchingProtocols {
+		e.T.Fatalf("upgrade: status %d", resp.StatusCode)
+	}
+	time.Sleep(20 * time.Second) // longer than the timeouts of the servers on the way
+	io.WriteString(resp.Body.(io.Writer), "ping")
+	if echo, err := io.ReadAll(io.LimitReader(resp.Body, 4)); string(echo) != "ping" {
+		e.T.Errorf("echo = %q, %v", echo, err)
+	}
+}
+
+// visitOwnHostName sends the request of a web client on another site to the service's host name.
+func visitOwnHostName(box *appliancetest.Box) *httptest.ResponseRecorder {
+	gate := access.New(access.Config{
+		Sites: box.Sites().WithServices(), SiteServer: box.ServiceHost().WrapSiteServer(nil), TicketIssuer: box.Authenticator(),
+		IsCircleHost: func(string) bool { return false }, SiteForHost: func(string) (string, bool) { return "notes", true },
+	})
+	w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "https://notes.hens.example//a", nil)
+	r.Header = http.Header{"Origin": {"https://client.example"}, "Authorization": {"Bearer t"}, "Cookie": {"__Host-redhen_visitor=2; own=1", "redhen_session=3"}}
+	gate.Middleware(nil).ServeHTTP(w, r)
+	return w
+}
+
+func (e *testEnv) checkOwnHostName(box *appliancetest.Box) {
+	got := visitOwnHostName(box)
+	if want := `oak: https://notes.hens.example//a for 192.0.2.1, cookie "own=1", authorization "Bearer t"` + "\n"; got.Body.String() != want {
+		e.T.Errorf("got %q, want %q", got.Body, want)
+	}
+	if h := got.Header(); fmt.Sprint(h["Set-Cookie"], h["Permissions-Policy"]) != "[own=1] [publickey-credentials-get=(), publickey-credentials-create=()]" {
+		e.T.Errorf("headers = %v", h)
+	}
+}
+
+func TestHost_MovesServiceBetweenThreeHouses(t *testing.T) {
+	withService(t, 3, func(t *testing.T, e *testEnv) {
+		hill := e.Boxes()[2]
+		move := func(want error) {
+			t.Helper()
+			if err := hill.ServiceHost().Move(t.Context(), e.service); !errors.Is(err, want) {
+				t.Fatalf("Move: %v, want %v", err, want)
+			}
+			time.Sleep(time.Second)
+		}
+		move(servicehost.ErrNotRunning)
+		e.startRunner(e.mill)
+		move(servicehost.ErrNoStandby)
+		e.startRunner(e.oak)
+		move(nil)
+		e.expectRunner(hill, "oak")
+
+		e.oakMachine.SetUnplugged(true)
+		time.Sleep(10 * time.Second)
+		e.expectRunner(e.oak, "")
+		time.Sleep(30 * time.Second)
+		e.expectRunner(hill, "mill")
+	})
+}
+
+func TestHost_AuthenticatesRunners(t *testing.T) {
+	withService(t, 2, func(t *testing.T, e *testEnv) {
+		id, token := e.startRunner(e.oak)
+		expect := func(at *appliancetest.Box, name, token string, want error) {
+			t.Helper()
+			if _, err := e.dial(at, e.oak.ID(), name, token); !errors.Is(err, want) {
+				t.Errorf("Dial: %v, want %v", err, want)
+			}
+		}
+		expect(e.mill, "notes", token, tunnel.ErrWrongBox)
+		expect(e.oak, "other", token, tunnel.ErrRefused)
+		expect(e.oak, "notes", token[1:], tunnel.ErrRefused)
+		e.expectRunner(e.oak, "oak")
+		e.must(e.oak.Services().RevokeRunner(t.Context(), e.ada, "notes", id))
+		time.Sleep(lease.RenewInterval)
+		e.expectRunner(e.oak, "")
+		expect(e.oak, "notes", token, tunnel.ErrRefused)
+	})
+}
