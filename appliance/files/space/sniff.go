@@ -14,11 +14,14 @@ type SniffResult struct {
 	FileType filetype.Type
 	// Charset is the character encoding of a text file.
 	Charset charset.Encoding
-	// TextPreview is the decoded beginning of a text file. Truncated reports that the file
-	// continues after it.
-	TextPreview string
-	Truncated   bool
+	// Truncated reports that the file continues after [SniffResult.TextPreview].
+	Truncated bool
+
+	textStart []byte // the beginning of a text file, not decoded
 }
+
+// TextPreview returns the decoded beginning of a text file, and "" for other files.
+func (s SniffResult) TextPreview() string { return s.Charset.Decode(s.textStart) }
 
 const (
 	maxTextPreviewBytes = 32 << 10 // bytes of a text file that are shown
@@ -53,7 +56,7 @@ func (f *File) Sniff() (s SniffResult, err error) {
 	}
 	s.Charset = charset.Detect(sample)
 	s.Truncated = len(head) > maxTextPreviewBytes
-	s.TextPreview = s.Charset.Decode(head[:min(len(head), maxTextPreviewBytes)])
+	s.textStart = head[:min(len(head), maxTextPreviewBytes)]
 	return s, nil
 }
 

@@ -64,7 +64,7 @@ func Detect(text []byte) Encoding {
 	if isUTF8(text) {
 		return Encoding{Name: "utf-8"}
 	}
-	return mostLikelyEncoding(sampleNonASCIILines(text))
+	return cachedMostLikelyEncoding(sampleNonASCIILines(text))
 }
 
 // sampleNonASCIILines returns the most informative lines of a text: those with non-ASCII bytes. Splitting

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -63,6 +64,27 @@ func TestLists_FolderListingLatency(t *testing.T) {
 	browser := d.newWebSession(t)
 	latency, baseline = p.compareLatency(t, "note 99.dat", func(w io.Writer) error { return httpGet(browser, d.folderPageURL("notes"), w) })
 	printMeasurement("list_by_page", milliseconds(latency), "ms", milliseconds(baseline))
+}
+
+// TestText_LegacyEncodingLatency measures downloading a text of 30 kB in Windows-1252, whose
+// encoding the box has to detect for the Content-Type header.
+func TestText_LegacyEncodingLatency(t *testing.T) {
+	requireTools(t)
+	c := newCircle(t, t.TempDir())
+	d, p := c.addUser(t, c.boxes[0], "mia").clientFor(c.boxes[0]), newBaselineServer(t, c.houses[0])
+	text := strings.NewReader(strings.Repeat("Viele sch\xf6ne Gr\xfc\xdfe aus K\xf6ln!\r\n", 1000))
+	must(t, d.putFile("letter.txt", &io.LimitedReader{R: text, N: text.Size()}))
+	get := func(w io.Writer) error {
+		header, err := d.davRequest(http.MethodGet, "letter.txt", nil, w)
+		if got := header.Get("Content-Type"); err == nil && !strings.HasSuffix(got, "windows-1252") {
+			err = fmt.Errorf("the content type is %q", got)
+		}
+		return err
+	}
+	first := timeCall(func() { must(t, get(io.Discard)) })
+	latency, baseline := p.compareLatency(t, "Viele", get)
+	printMeasurement("text_not_utf8_first", milliseconds(first), "ms", milliseconds(baseline))
+	printMeasurement("text_not_utf8", milliseconds(latency), "ms", milliseconds(baseline))
 }
 
 // TestDownload_CPUTimePerGB measures the CPU time for serving 1 GB over the LAN, both on the first

@@ -199,7 +199,7 @@ func (p pathRequest) renderFilePage(info space.Info, f *page.Form) error {
 	body.Breadcrumbs[len(body.Breadcrumbs)-2].URL += "?at=" + url.QueryEscape(info.Name) // link back to the file's position in the listing
 	sniffed := p.sniffContent()
 	if body.Kind = string(sniffed.FileType.Category); sniffed.FileType.CanDisplayInline() {
-		body.MediaType, body.TextPreview, body.PreviewTruncated = sniffed.FileType.MediaType, sniffed.TextPreview, sniffed.Truncated
+		body.MediaType, body.TextPreview, body.PreviewTruncated = sniffed.FileType.MediaType, sniffed.TextPreview(), sniffed.Truncated
 	}
 	if sniffed.FileType.Category == filetype.Video && body.MediaType != "" && p.hasUnplayableCodec() {
 		body.MediaType = ""
