@@ -14,6 +14,7 @@ import (
 type catalogInfo struct {
 	mu                 sync.Mutex // guards the fields below
 	formatState        catalog.FormatState
+	nameCount          int64 // files and directories
 	lastWriteClock     catalog.Clock
 	baseCatalogTime    int64     // the catalog's time at the moment baseWallTime
 	baseWallTime       time.Time // zero before the first update
@@ -29,6 +30,8 @@ func (ci *catalogInfo) update(v catalog.View, wall time.Time) (upgraded bool) {
 	defer ci.mu.Unlock()
 	before := ci.formatState
 	ci.formatState = v.FormatState()
+	stats := v.Stats()
+	ci.nameCount = stats.FileCount + stats.DirCount
 	ci.nextCleanupAt, ci.isCleanupScheduled = v.NextCleanupTime()
 	if c := v.LastWriteClock(); c != ci.lastWriteClock || ci.formatState.FormatLevel < 2 { // at format level 1, the catalog time may stand still across writes, so always update the estimate
 		ci.setClock(c, wall)
@@ -69,6 +72,17 @@ func (r *replica) formatLevel() uint64 {
 	r.catalogInfo.mu.Lock()
 	defer r.catalogInfo.mu.Unlock()
 	return max(r.catalogInfo.formatState.FormatLevel, 1)
+}
+
+// indexableNameCount returns the number of files and directories in the space. It returns 0 until
+// the space has a format that supports a name index.
+func (r *replica) indexableNameCount() int64 {
+	r.catalogInfo.mu.Lock()
+	defer r.catalogInfo.mu.Unlock()
+	if !r.catalogInfo.formatState.IsFullyUpgraded() {
+		return 0
+	}
+	return r.catalogInfo.nameCount
 }
 
 // needsCleanupWrite reports whether the space is due for a Cleanup write, which continues a format upgrade

@@ -39,36 +39,64 @@ func (ss *spaceRegistry) requestNameIndex(shard ident.ShardID) {
 	}
 }
 
-// runNameIndexer writes the name indexes that searches request, one at a time. A space that is
-// never searched has no index.
+// nameIndexSchedule is what runNameIndexer remembers about one space.
+type nameIndexSchedule struct {
+	notBefore    time.Time // earliest time for the next rewrite
+	polledNames  int64     // number of names at the last poll
+	indexedNames int64     // number of names when the index was last known to be recent enough
+}
+
+// hasGrown records the current number of names. It reports whether the space has gained threshold
+// names since it was indexed, and is no longer growing fast. An index that is written during an
+// import would be outdated at once, and would delay the next rewrite.
+func (s *nameIndexSchedule) hasGrown(names, threshold int64) bool {
+	settled := s.polledNames == 0 || names-s.polledNames <= threshold/100
+	s.polledNames, s.indexedNames = names, min(s.indexedNames, names)
+	return settled && names-s.indexedNames >= threshold
+}
+
+// runNameIndexer writes name indexes, one at a time: those that slow searches request, and those of
+// spaces that have grown, so that their first search is fast, too.
 func (ss *spaceRegistry) runNameIndexer(ctx context.Context) {
-	notBefore := map[ident.ShardID]time.Time{}
+	schedules := map[ident.ShardID]nameIndexSchedule{}
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case shard := <-ss.nameIndexRequests:
-			if time.Now().After(notBefore[shard]) {
-				written := ss.writeNameIndex(shard)
-				notBefore[shard] = time.Now().Add(time.Minute + time.Duration(written/maxNameIndexWriteBytesPerSecond)*time.Second)
+			schedules[shard] = ss.refreshNameIndex(shard, schedules[shard], 0) // the search may have met a corrupt page
+		case <-time.After(maxIdlePollInterval):
+			for shard, rep := range ss.core.replicas.all() {
+				s := schedules[shard]
+				if s.hasGrown(rep.indexableNameCount(), ss.core.cfg.NameIndexThreshold) {
+					s = ss.refreshNameIndex(shard, s, ss.core.cfg.NameIndexThreshold)
+				}
+				schedules[shard] = s
 			}
 		}
 	}
 }
 
-func (ss *spaceRegistry) writeNameIndex(shard ident.ShardID) (written int64) {
+// refreshNameIndex rewrites the index of a space if the schedule permits and a search would have to
+// scan at least minScanCost names. It returns the new schedule.
+func (ss *spaceRegistry) refreshNameIndex(shard ident.ShardID, s nameIndexSchedule, minScanCost int64) nameIndexSchedule {
 	rep, path := ss.Space(shard).localReplica(), ss.core.replicaDir.ShardPath(shard, statedir.SuffixNameIndex)
-	if rep == nil || ss.core.cfg.ChunkStore.SpaceDeficit(nameIndexMinFreeBytes) > 0 {
-		return 0
+	if rep == nil || time.Now().Before(s.notBefore) || ss.core.cfg.ChunkStore.SpaceDeficit(nameIndexMinFreeBytes) > 0 {
+		return s
 	}
+	s.indexedNames = rep.indexableNameCount() // also if writing fails: a slow search then asks again
+	var written int64
 	err := rep.StateStore.View(func(r kv.Reader) (err error) {
-		written, err = nameindex.Rebuild(rep.replicaCtx, path, catalog.View{Reader: r})
+		if v := (catalog.View{Reader: r}); nameindex.IsOutdated(path, v, minScanCost) {
+			written, err = nameindex.Rebuild(rep.replicaCtx, path, v)
+		}
 		return err
 	})
 	if err != nil && rep.replicaCtx.Err() == nil {
 		ss.core.log.Warn("cannot build name index, search stays slow", "shard", shard, "err", err)
 	}
-	return written
+	s.notBefore = time.Now().Add(time.Minute + time.Duration(written/maxNameIndexWriteBytesPerSecond)*time.Second)
+	return s
 }
 
 // removeNameIndex deletes the file name search index of a replica that is being removed and not

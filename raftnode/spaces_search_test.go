@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"testing"
@@ -49,6 +50,44 @@ func TestSearch_BuildsNameIndexForLargeSpace(t *testing.T) {
 		}
 		if time.Sleep(2 * time.Minute); len(search(3)) <= len(first) {
 			t.Error("the file stays behind")
+		}
+	})
+}
+
+func TestNameIndexer_IndexesGrownSpaceWithoutSearch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, rep := newSpaceWithPendingWrites(t, 0)
+		s.core.cfg.NameIndexThreshold = 100
+		s.core.replicas.put(rep)
+		ss := &spaceRegistry{core: s.core, byID: map[ident.ShardID]*Space{s.id: s}}
+		ctx, stop := context.WithCancel(t.Context())
+		go ss.runNameIndexer(ctx)
+		// growAndPoll adds folders, waits for the next poll and returns the index file.
+		growAndPoll := func(folders int) os.FileInfo {
+			for range folders {
+				index := rep.AppliedIndex() + 1
+				w := catalog.Write{ID: catalog.WriteID{Box: "other", Incarnation: 1, Seq: index}, Time: 1, Op: catalog.Op{Kind: catalog.Mkdir, Name: fmt.Sprint("folder ", index)}}
+				mustApplyWrite(t, rep, index, w.ForLevel(catalog.LatestFormatLevel))
+			}
+			time.Sleep(maxIdlePollInterval)
+			synctest.Wait()
+			info, _ := os.Stat(s.core.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex))
+			return info
+		}
+		if growAndPoll(10) != nil {
+			t.Error("a small space was indexed")
+		}
+		if growAndPoll(100) != nil {
+			t.Error("the space was indexed while it grew")
+		}
+		first := growAndPoll(0)
+		if first == nil {
+			t.Fatal("the grown space was not indexed")
+		}
+		stop()
+		go ss.runNameIndexer(t.Context())
+		if !os.SameFile(first, growAndPoll(0)) {
+			t.Error("a restart rewrote a current index")
 		}
 	})
 }

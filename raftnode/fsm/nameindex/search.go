@@ -44,6 +44,34 @@ func Search(path string, v catalog.View, text string, limit int) (found []catalo
 	return v.Search(text, limit), stats.FileCount + stats.DirCount
 }
 
+// IsOutdated reports whether the index file at path cannot be opened, or is so old that the
+// scanCost of a [Search] would be at least minScanCost. It reads no more names than that.
+func IsOutdated(path string, v catalog.View, minScanCost int64) bool {
+	raw, err := os.Open(path)
+	if err != nil {
+		return true
+	}
+	defer raw.Close()
+	f, err := openIndex(raw)
+	if err != nil {
+		return true
+	}
+	var cost int64
+	differs := func(dir catalog.NodeID, digest catalog.Digest) bool {
+		if f.hasDirDigest(dir, digest) {
+			return false
+		}
+		cost += dirScanCostInNames
+		return true
+	}
+	for range v.WalkNames(differs) {
+		if cost++; cost >= minScanCost {
+			break
+		}
+	}
+	return cost >= minScanCost
+}
+
 func searchWithIndex(path string, v catalog.View, query collation.Query, limit int) ([]catalog.SearchResult, int64, error) {
 	raw, err := os.Open(path)
 	if err != nil {

@@ -54,6 +54,8 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 	baseline := milliseconds(timeInMemorySearch(t))
 	b.startProcess(t) // an unmeasured first start, because the box has never opened the generated database
 	eventually(t, func() error { return d.checkExists(folder + "/" + name) })
+	// A box indexes a space in the background once it has grown, without waiting for a search.
+	eventually(t, func() error { return b.checkShardFileExists("*" + statedir.SuffixNameIndex) })
 	b.Stop()
 	for _, after := range []string{"", "_after_power_cut"} {
 		spent, read := start(folder + "/" + name)
@@ -61,7 +63,6 @@ func TestMillion_StartSearchAndStop(t *testing.T) {
 		printMeasurement("million_start"+after+"_reads", read, "MB", baselineRead)
 		if after == "" {
 			printMeasurement("million_search_first_ever", milliseconds(timeCall(d.searchFunc(t, d.newWebSession(t), unmatchedQuery, ""))), "ms", baseline)
-			eventually(t, func() error { return b.checkShardFileExists("*" + statedir.SuffixNameIndex) })
 			d.putMany(t, "more", 300, 100, d.putFile)
 			b.Kill()
 		}
