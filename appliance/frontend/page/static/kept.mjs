@@ -66,12 +66,24 @@ export let lastSaveTime = 0; // when a part of a file was last stored
 // mayFit reports whether the limit leaves room for the content of all items.
 export const mayFit = (items) => items.reduce((sum, item) => sum + (counted.has(item) ? 0 : item.size), 0) <= freeBytes;
 
+// readFromDisk returns a range of an item's content. Opening each file of a bundle is the slowest
+// step of its upload, so storing and sending share one read. A bundle always fits into one part.
+const bundleReads = new WeakMap(); // the content of the bundles that are neither stored nor finished
+const readFromDisk = async (item, start, end) => {
+  if (!item.members) return item.file.slice(start, end).arrayBuffer();
+  if (!bundleReads.has(item)) bundleReads.set(item, item.file.arrayBuffer());
+  return (await bundleReads.get(item)).slice(start, end);
+};
+
 // saveOutcome stores the result of a finished item and deletes its content.
-export const saveOutcome = (item) => runTransaction((itemStore, partStore) => {
-  if (counted.delete(item)) freeBytes += item.size;
-  itemStore.put(toRecord(item));
-  partStore.delete(partKeyRange(item));
-}).catch(() => {});
+export const saveOutcome = (item) => {
+  bundleReads.delete(item);
+  return runTransaction((itemStore, partStore) => {
+    if (counted.delete(item)) freeBytes += item.size;
+    itemStore.put(toRecord(item));
+    partStore.delete(partKeyRange(item));
+  }).catch(() => {});
+};
 
 // saveContent stores the content of an item and then sets item.saved. It gives up if there is not
 // enough space or if the upload finishes first.
@@ -81,7 +93,7 @@ export const saveContent = async (item) => {
   counted.add(item);
   try {
     for (let n = 0; !item.saved; n++) {
-      const bytes = await item.file.slice(n * partBytes, (n + 1) * partBytes).arrayBuffer();
+      const bytes = await readFromDisk(item, n * partBytes, (n + 1) * partBytes);
       if (item.state) return;
       const isLast = (n + 1) * partBytes >= item.size;
       await runTransaction((itemStore, partStore) => {
@@ -89,6 +101,7 @@ export const saveContent = async (item) => {
         if (isLast) itemStore.put(toRecord({ ...item, saved: true }));
       });
       item.saved = isLast;
+      bundleReads.delete(item);
       lastSaveTime = Date.now();
     }
   } catch {
@@ -100,8 +113,8 @@ export const saveContent = async (item) => {
 // file has changed or disappeared on the user's disk since it was selected.
 export const readContent = async (item, offset, maxBytes = 2 * partBytes) => {
   const end = Math.min(item.size, offset + maxBytes);
-  if (item.file) {
-    const bytes = await item.file.slice(offset, end).arrayBuffer();
+  if (item.file && !(item.members && item.saved)) {
+    const bytes = await readFromDisk(item, offset, end);
     if (bytes.byteLength !== end - offset) throw new Error("changed");
     return bytes;
   }
