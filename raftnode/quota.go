@@ -100,8 +100,11 @@ func (rs *quotaEnforcer) addQuotaUsageToStatus(st *Status) {
 	st.Quota = QuotaStatus{BytesUsedByOthers: use.UsedBytes, IsNotYetEnforced: use.QuotaUnconfirmed}
 	owners := map[ident.ShardID]ident.AccountID{}
 	_ = rs.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, no space has an owner
-		for _, s := range v.Spaces() {
-			owners[s.ID] = s.OwnerID
+		for _, sh := range st.Shards {
+			if sh.LocalReplicaID != 0 {
+				s, _ := v.Space(sh.Shard)
+				owners[sh.Shard] = s.OwnerID
+			}
 		}
 		return nil
 	})
