@@ -22,9 +22,6 @@ jobs:
     container:
       image: buildpack-deps:bookworm
       options: --init --privileged --tmpfs /dev/shm:rw,exec,size=4g
-      volumes:
-        # Debian does not package geckodriver, and GitHub's runner has a static build.
-        - /usr/local/share/gecko_driver/geckodriver:/usr/local/bin/geckodriver:ro
     steps:
       - uses: actions/checkout@v4
         with:
@@ -33,6 +30,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2 # "make setup" installs programs that Debian lacks with it
       - name: Let root use the runner's checkout
         run: git config --system --add safe.directory '*'
       - run: .ci/run

@@ -91,7 +91,7 @@ func (k BrowserKind) Start(t testing.TB, cfg Config) *Browser {
 // localDriverPath returns the path at which make setup installs a driver that Debian does not
 // package. The path is resolved from the directory of a test.
 func localDriverPath(driver string) string {
-	path, _ := filepath.Abs(filepath.Join("../../../../out", driver, "bin", driver)) // fails only without a working directory; the driver is then not found
+	path, _ := filepath.Abs(filepath.Join("../../../../out/tools/bin", driver)) // fails only without a working directory; the driver is then not found
 	return path
 }
 
