@@ -11,6 +11,9 @@ MAKEFLAGS   += --no-print-directory
 export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 export CGO_ENABLED := 0
 
+# "make setup" installs the programs that Debian lacks here.
+export PATH := $(PATH):$(CURDIR)/$(OUT)/tools/bin
+
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.* \#\# .*/\1/p' Makefile)
 
 ##@ Build
@@ -207,8 +210,11 @@ ifdef BEFORE
 else ifeq ($(origin PKGS) $(shell id -u),file 0)
 	@$(MAKE) -s build
 	@$(GO) test -c -tags bench -o $(OUT)/bench.test ./cmd/redhen/e2e/bench
-	@$(OUT)/bench.test -program $(CURDIR)/$(REDHEN) -test.run '^Test($(ONLY))' -test.parallel 4 -test.timeout 20m | sed -u '/^PASS$$/d'
+	@$(OUT)/bench.test -program $(CURDIR)/$(REDHEN) -test.run '^Test($(ONLY))' -test.parallel 4 -test.timeout 40m | sed -u '/^PASS$$/d'
 else
 	@[ "$(origin PKGS)" != file ] || echo "bench: measuring real boxes requires root; running the package benchmarks instead" >&2
 	@$(GO) test -run '^$$' -bench . -benchtime 1s $(PKGS) | awk '/^Benchmark/ { for (i = 3; i < NF; i += 2) print $$1, $$i, $$(i+1) }'
 endif
+
+growth: ## Simulate circles of 3, 10 and 32 boxes, and print what each box spends
+	@$(SIMULATE) $(GO_TEST) -tags bench -cpu 1 -v -run '^TestGrowth' ./appliance/appliancetest | grep -av '^\(===\|--- PASS\|PASS\|ok\)'

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"sync"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -70,13 +71,15 @@ func growCircle(env *appliancetest.Env, size int) {
 			b.Join(env.Boxes()[0], fmt.Sprint("keeper", n))
 		}
 	}
+	var additions sync.WaitGroup // concurrent, because every box reacts to each batch of changes
 	for _, b := range env.Boxes()[first:] {
-		for n := range peoplePerBox - 1 {
-			login := fmt.Sprintf("%s-user%d", b.Name, n)
-			b.AddAccount(login)
-			b.MustWrite(login, "note.txt", []byte(login))
-		}
+		additions.Go(func() {
+			for n := range peoplePerBox - 1 {
+				b.AddAccount(fmt.Sprintf("%s-user%d", b.Name, n))
+			}
+		})
 	}
+	additions.Wait()
 	time.Sleep(3 * time.Minute)
 }
 
