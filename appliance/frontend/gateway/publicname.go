@@ -25,6 +25,7 @@ func (g *Gateway) maintainPublicName(ctx context.Context) error {
 		}
 		if err := g.rotateSecretsAfterTheft(ctx); err != nil && ctx.Err() == nil {
 			g.cfg.Logger.Warn("cannot rotate the secrets known to a stolen box yet", "err", err)
+			changed = nil // the attempt itself changes the circle state, and must not be repeated at once
 		}
 		if err := g.publishTrafficExhausted(ctx); err != nil && ctx.Err() == nil {
 			g.cfg.Logger.Warn("cannot publish whether this house's traffic quota is exhausted", "err", err)

@@ -132,6 +132,18 @@ func TestOrders_FollowCAAAndKeyRecordsThroughRotation(t *testing.T) {
 	}
 }
 
+func TestRotateKeys_WorksAfterSecondTheft(t *testing.T) {
+	e, ctx := newOrderEnv(t), t.Context()
+	e.supportsCAA.Store(true)
+	check(t, e.domain.magic.ManageSync(ctx, []string{"hens.test"}))
+	check(t, e.RotateKeys(ctx))
+	e.keyGeneration = "7"
+	check(t, e.RotateKeys(ctx))
+	if n := e.checkedOrders.Load(); n != 3 {
+		t.Errorf("got %d orders, want 3", n)
+	}
+}
+
 func TestOrders_NameComesBeforeWildcard(t *testing.T) {
 	e, ctx := newOrderEnv(t), t.Context()
 	e.supportsCAA.Store(true)

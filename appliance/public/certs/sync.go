@@ -122,13 +122,17 @@ func (m *Manager) rotateKey(ctx context.Context, d *managedDomain, name string, 
 	if old == nil {
 		return nil // the certificate is still being obtained
 	}
+	// The order must not name the certificate that it replaces (RFC 9773). A CA refuses that if the
+	// certificate belongs to an account that an earlier rotation has deactivated.
+	magic := *d.magic
+	magic.DisableARI = true
 	if isFormerName {
 		renewCtx, cancel := context.WithTimeout(ctx, 2*obtainTimeout)
 		defer cancel()
-		if err := d.magic.RenewCertSync(renewCtx, name, true); err != nil {
+		if err := magic.RenewCertSync(renewCtx, name, true); err != nil {
 			m.cfg.Logger.Warn("cannot replace the certificate of a former name", "name", name, "err", err)
 		}
-	} else if err := d.magic.RenewCertSync(ctx, name, true); err != nil {
+	} else if err := magic.RenewCertSync(ctx, name, true); err != nil {
 		return err
 	}
 	if err := d.issuer.Revoke(ctx, certmagic.CertificateResource{CertificatePEM: old.chainPEM}, acme.ReasonKeyCompromise); err != nil {
