@@ -215,7 +215,9 @@ func (l *raftLoop) checkLogHealth() {
 
 func (l *raftLoop) flushReplicasAndExpireSnapshots() {
 	for _, g := range l.groups {
-		g.localReplica.scheduleFlush()
+		if !g.isAsleep || g.localReplica.hasUnflushedEntries() { // do not wake the appliers of idle shards
+			g.localReplica.scheduleFlush()
+		}
 		g.checkSnapshotsInFlight()
 		g.localReplica.expireSnapshots(len(g.snapshotsInFlight) > 0)
 	}

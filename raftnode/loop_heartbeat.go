@@ -177,7 +177,7 @@ func (t *heartbeatTracker) handleHeartbeat(from ident.BoxID, hb heartbeat) {
 func (l *raftLoop) sleepingShardsHash(leader, other ident.BoxID) uint64 {
 	var shards []ident.ShardID
 	for shard, g := range l.groups {
-		if g.isAsleep && g.localReplica.failure() == nil && g.leaderBox() == leader && g.membership.ReplicaOnBox(other) != 0 {
+		if g.isAsleep && g.leaderBox() == leader && g.localReplica.failure() == nil && g.membership.ReplicaOnBox(other) != 0 {
 			shards = append(shards, shard)
 		}
 	}

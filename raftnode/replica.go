@@ -260,9 +260,12 @@ func (r *replica) canDeferFlush() bool {
 		r.AppliedIndex() < r.StateStore.DurableIndex()+r.core.cfg.LogCompactionThreshold
 }
 
+// hasUnflushedEntries reports whether the state file lacks entries that have been applied.
+func (r *replica) hasUnflushedEntries() bool { return r.StateStore.DurableIndex() != r.AppliedIndex() }
+
 // flushNow makes the applied entries durable in the state, and then compacts the log.
 func (r *replica) flushNow() {
-	if r.failure() != nil || r.StateStore.DurableIndex() == r.AppliedIndex() {
+	if r.failure() != nil || !r.hasUnflushedEntries() {
 		return
 	}
 	if err := r.StateStore.Flush(); err != nil {
