@@ -62,6 +62,7 @@ type raftGroup struct {
 	stateComparisons         map[ident.ReplicaID]stateComparison // on the leader: whether each replica's state checksum matched the leader's
 	deferredElectionMessages map[ident.BoxID]*pb.Message         // election messages held until their sender reports whether this box's disk lost entries
 	writeStreak              writeStreak
+	followerCommit           followerCommit
 	pendingReads             map[string]func(index uint64)
 	lastLeaderTransfer       time.Time
 	hasPendingWork           bool
@@ -222,6 +223,10 @@ func (g *raftGroup) step(from ident.BoxID, m *pb.Message) {
 	if m.GetType() != pb.MsgHeartbeatResp {
 		g.isAsleep = false // a late heartbeat response must not wake the group
 	}
+	if m.GetType() == pb.MsgReadIndex {
+		g.handleReadIndexRequest(from, m)
+		return
+	}
 	g.stepRemote(from, m)
 }
 
@@ -302,17 +307,20 @@ func (g *raftGroup) processReady() {
 			g.onReadIndex(string(rs.RequestCtx), rs.Index)
 		}
 		for _, m := range rd.Messages {
-			switch m.GetTo() {
-			case raft.LocalAppendThread:
+			switch {
+			case m.GetTo() == raft.LocalAppendThread:
 				g.handleStorageAppend(m)
-			case raft.LocalApplyThread:
+			case m.GetTo() == raft.LocalApplyThread:
 				g.localReplica.enqueueApply(m)
+			case m.GetType() == pb.MsgReadIndexResp:
+				g.sendReadIndexResponse(m)
 			default:
 				g.send(m)
 			}
 		}
 	}
 	g.hasUnloggedConfChange = false // if Raft accepted the membership change, trackAppended has recorded its log index by now
+	g.advanceFollowerCommit()
 	g.term = g.rawNode.BasicStatus().GetTerm()
 	g.localReplica.publishRaftStatus(g)
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"redhen/provision/ident"
 )
 
@@ -22,6 +24,7 @@ func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) 
 		if g := l.groups[shard]; g != nil {
 			g.wake()
 			g.pendingReads[key] = func(index uint64) { got <- index }
+			g.followerCommit.recordReadRequest(key)
 			g.rawNode.ReadIndex([]byte(key))
 		}
 	})
@@ -41,10 +44,45 @@ func (l *raftLoop) readIndex(ctx context.Context, rep *replica) (uint64, error) 
 
 // onReadIndex delivers Raft's answer to a ReadIndex request.
 func (g *raftGroup) onReadIndex(key string, index uint64) {
-	if got := g.pendingReads[key]; got != nil {
-		delete(g.pendingReads, key)
-		got(index)
+	g.followerCommit.answerRead(key, index, func(index uint64) {
+		if got := g.pendingReads[key]; got != nil {
+			delete(g.pendingReads, key)
+			got(index)
+		}
+	})
+}
+
+// handleReadIndexRequest handles the ReadIndex request of another replica. Raft would confirm its
+// leadership with a round of heartbeats. The leader of a space skips that round if it forms a
+// majority with the sender, because the sender discards the answer if it is in a later term.
+func (g *raftGroup) handleReadIndexRequest(from ident.BoxID, m *pb.Message) {
+	g.followerCommit.recordReadRequest(readRequestKey(m))
+	if g.shard == ident.CircleShard || !g.leadsMajorityWith(ident.ReplicaID(m.GetFrom())) {
+		g.stepRemote(from, m)
+		return
 	}
+	st := g.rawNode.BasicStatus()
+	g.sendReadIndexResponse(&pb.Message{
+		Type: pb.MsgReadIndexResp.Enum(), From: m.To, To: m.From, Term: new(st.GetTerm()), Index: new(st.GetCommit()), Entries: m.GetEntries(),
+	})
+	g.markPendingWork()
+}
+
+// sendReadIndexResponse sends the answer to the ReadIndex request of another replica.
+func (g *raftGroup) sendReadIndexResponse(m *pb.Message) {
+	// mutant: answer another box's read barrier without the announced entries
+	g.followerCommit.answerRead(readRequestKey(m), m.GetIndex(), func(index uint64) {
+		m.Index = &index
+		g.send(m)
+	})
+}
+
+// readRequestKey returns the request context of a ReadIndex request or response.
+func readRequestKey(m *pb.Message) string {
+	if len(m.GetEntries()) == 0 {
+		return ""
+	}
+	return string(m.GetEntries()[0].GetData())
 }
 
 const readIndexTimeout = 2 * time.Second

@@ -41,6 +41,9 @@ func (l *raftLoop) propose(shard ident.ShardID, by ident.BoxID, e entry.Entry) e
 	if err := g.rawNode.Propose(b); err != nil {
 		return err
 	}
+	if e.Kind == entry.KindWrite {
+		g.planFollowerCommit(by)
+	}
 	g.moveLeadershipToFrequentWriter(by)
 	return nil
 }

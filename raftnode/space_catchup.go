@@ -83,15 +83,19 @@ func (s *Space) CatchUp(ctx context.Context, forRead bool) error {
 	return err
 }
 
-// hasUnappliedEntries reports whether rep is a follower with log entries that it has not applied.
-// The leader may already have acknowledged those entries to a client.
+// hasUnappliedEntries reports whether rep has log entries that it has not applied, although another
+// box may already have acknowledged them to a client.
 func (s *Space) hasUnappliedEntries(ctx context.Context, rep *replica) bool {
 	if rep == nil {
 		return false
 	}
 	trails, err := callOnQueue(ctx, s.core.loopQueue, func() (bool, error) {
 		g := s.loop.groupOf(rep)
-		return g != nil && !g.isLeader() && rep.AppliedIndex() < g.lastLogIndex, nil
+		// mutant: assume that the leader has applied every acknowledged write
+		if g != nil && g.isLeader() {
+			return rep.AppliedIndex() < g.followerCommit.announcedIndex, nil
+		}
+		return g != nil && rep.AppliedIndex() < g.lastLogIndex, nil
 	})
 	return trails || err != nil
 }

@@ -49,6 +49,13 @@ const (
 	writesBeforeLeaderTransfer = 3
 )
 
+// Thresholds and limits of [followerCommit].
+const (
+	writerChangesBeforeFollowerCommit = 4           // two boxes have each taken two turns
+	concurrentWriterTimeout           = time.Minute // the count starts again if the writing box does not change for this long
+	maxRecordedReadRequests           = 1024        // beyond this, a read barrier may also wait for writes that began after it
+)
+
 // Limits and delays for verifying and replicating chunks.
 const (
 	recentChunkWindow          = 2 * time.Minute       // at startup, the chunks written within this time before the box stopped are checked for corruption
