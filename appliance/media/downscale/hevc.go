@@ -50,14 +50,19 @@ func thumbnailFromHEVC(file *io.SectionReader, size resample.Size) ([]byte, erro
 // primary itself or one of its embedded thumbnails. It keeps only one row of tiles in memory.
 func thumbnailFromTiles(p, primary *heif.Picture, size resample.Size) ([]byte, error) {
 	f := resample.New(primary.VisibleRect.Dx(), primary.VisibleRect.Dy(), primary.Orientation, size)
+	decode := hevc.Decode
+	shrinksByHalf := f.ScaleFactor()*float64(primary.VisibleRect.Dx()) <= float64(p.VisibleRect.Dx())/2
+	if shrinksByHalf {
+		decode = hevc.DecodeForDownscaling
+	}
 	var m *tileStitcher
 	for row := range slices.Chunk(p.Tiles, p.TileColumns) {
-		tiles, err := decodeTileRow(row)
+		tiles, err := decodeTileRow(row, decode)
 		if err != nil {
 			return nil, err
 		}
 		if m == nil {
-			m = newTileStitcher(f, p, primary.VisibleRect.Size(), tiles[0])
+			m = newTileStitcher(f, p, primary.VisibleRect.Size(), tiles[0], shrinksByHalf)
 		}
 		if err := m.addTileRow(tiles); err != nil {
 			return nil, err
@@ -78,7 +83,7 @@ func thumbnailFromTiles(p, primary *heif.Picture, size resample.Size) ([]byte, e
 
 // decodeTileRow decodes a row of tiles in parallel. It leaves one CPU core free for the rest of the
 // box.
-func decodeTileRow(row []heif.Tile) ([]*hevc.Picture, error) {
+func decodeTileRow(row []heif.Tile, decode func([][]byte, int) (*hevc.Picture, error)) ([]*hevc.Picture, error) {
 	var g errgroup.Group
 	g.SetLimit(min(max(runtime.GOMAXPROCS(0)-1, 1), maxDecodeWorkers))
 	tiles := make([]*hevc.Picture, len(row))
@@ -88,7 +93,7 @@ func decodeTileRow(row []heif.Tile) ([]*hevc.Picture, error) {
 			return nil, errors.Join(err, g.Wait())
 		}
 		g.Go(func() (err error) {
-			tiles[i], err = hevc.Decode(units, maxDecoderBytes/len(row))
+			tiles[i], err = decode(units, maxDecoderBytes/len(row))
 			return err
 		})
 	}
@@ -104,15 +109,20 @@ type tileStitcher struct {
 	colourInfo   hevc.ColourInfo
 	planeScalers []*resample.PlaneScaler
 	nextTileRow  int // the index of the next row of tiles
+	binShift     int // 1 if each 2x2 samples are averaged first, which saves most of the resampling; else 0
 }
 
-func newTileStitcher(f *resample.Scaler, p *heif.Picture, fullSize image.Point, first *hevc.Picture) *tileStitcher {
+func newTileStitcher(f *resample.Scaler, p *heif.Picture, fullSize image.Point, first *hevc.Picture, shrinksByHalf bool) *tileStitcher {
 	m := &tileStitcher{crop: p.VisibleRect, colourInfo: first.ColourInfo}
 	m.gridBounds.Max = image.Pt(p.TileColumns*first.Planes[0].Width, len(p.Tiles)/p.TileColumns*first.Planes[0].Height)
+	tile := first.Planes[0]
+	if shrinksByHalf && (tile.Width|tile.Height|m.crop.Min.X|m.crop.Min.Y)%4 == 0 { // no 2x2 chroma samples may straddle an edge
+		m.binShift = 1
+	}
 	for i, plane := range first.Planes {
 		plane.Pix = nil
 		m.planeLayouts = append(m.planeLayouts, plane)
-		stepX, stepY := float64(fullSize.X<<plane.SubsampleShiftX)/float64(p.VisibleRect.Dx()), float64(fullSize.Y<<plane.SubsampleShiftY)/float64(p.VisibleRect.Dy())
+		stepX, stepY := float64(fullSize.X<<plane.SubsampleShiftX<<m.binShift)/float64(p.VisibleRect.Dx()), float64(fullSize.Y<<plane.SubsampleShiftY<<m.binShift)/float64(p.VisibleRect.Dy())
 		m.planeScalers = append(m.planeScalers, f.NewPlaneScaler(i, stepX, stepY))
 	}
 	return m
@@ -127,13 +137,16 @@ func (s *tileStitcher) addTileRow(tiles []*hevc.Picture) error {
 		}
 	}
 	for c, layout := range s.planeLayouts {
-		row := make([]byte, len(tiles)*layout.Width)
-		for y := max(0, s.crop.Min.Y>>layout.SubsampleShiftY-s.nextTileRow*layout.Height); y < layout.Height; y++ {
+		row := make([]byte, len(tiles)*layout.Width>>s.binShift)
+		for y := max(0, s.crop.Min.Y>>layout.SubsampleShiftY-s.nextTileRow*layout.Height); y < layout.Height; y += 1 << s.binShift {
 			for i, t := range tiles {
-				p := &t.Planes[c]
-				convertTo8Bit(row[i*p.Width:], p.Pix[y*p.Stride:][:p.Width], uint(p.BitDepth-8)&7)
+				if p := &t.Planes[c]; s.binShift == 0 {
+					convertTo8Bit(row[i*p.Width:], p.Pix[y*p.Stride:][:p.Width], uint(p.BitDepth-8)&7)
+				} else {
+					averageTo8Bit(row[i*p.Width/2:], p, y)
+				}
 			}
-			s.planeScalers[c].WriteRow(row[s.crop.Min.X>>layout.SubsampleShiftX:])
+			s.planeScalers[c].WriteRow(row[s.crop.Min.X>>layout.SubsampleShiftX>>s.binShift:])
 		}
 	}
 	s.nextTileRow++
@@ -145,5 +158,15 @@ func convertTo8Bit(dst []byte, src []uint16, shift uint) {
 	dst, half := dst[:len(src)], uint16(1)<<shift>>1
 	for x, v := range src {
 		dst[x] = byte(min((v+half)>>shift, 255))
+	}
+}
+
+// averageTo8Bit writes the 8-bit mean of each 2x2 samples in the rows y and y+1 of p to dst.
+func averageTo8Bit(dst []byte, p *hevc.Plane, y int) {
+	upper, lower := p.Pix[y*p.Stride:][:p.Width], p.Pix[(y+1)*p.Stride:][:p.Width]
+	shift := uint(p.BitDepth-6) & 7
+	half := uint32(1) << shift >> 1
+	for x := 1; x < len(upper); x += 2 {
+		dst[x/2] = byte(min((uint32(upper[x-1]+upper[x]+lower[x-1]+lower[x])+half)>>shift, 255))
 	}
 }

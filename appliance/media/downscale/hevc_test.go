@@ -24,6 +24,8 @@ func TestThumbnail_AppliesHEICTransforms(t *testing.T) {
 	}{
 		"one tile":            {withProperties(), 64, "64x60 rgbw"},
 		"tiles, cut":          {heiftest.HEICImage{Width: 191, Height: 255}, 400, "191x255 rrbb"},
+		"odd size, halved":    {heiftest.HEICImage{Width: 191, Height: 255}, 100, "75x100 rrbb"},
+		"aperture, halved":    {withProperties(heiftest.Atom("clap", []int32{96, 1, 40, 1, 0, 1, 32, 1})), 48, "48x20 bwbw"},
 		"turned":              {withProperties(rotateLeft), 64, "60x64 gwrb"},
 		"upside down":         {withProperties(heiftest.Atom("imir", "\x00")), 64, "64x60 bwrg"},
 		"turned and mirrored": {withProperties(rotateLeft, heiftest.Atom("imir", "\x01")), 64, "60x64 wgbr"},

@@ -19,6 +19,23 @@ func (c *contextModels) reset(qp int) {
 	}
 }
 
+// nextModel holds the successors of each probability model: after the least probable symbol (LPS),
+// and after the most probable symbol (MPS).
+var nextModel = func() (next [128][2]uint8) {
+	for s := range uint8(128) {
+		next[s] = [2]uint8{nextStateAfterLPS[s>>1]<<1 | s&1 ^ uint8(boolToInt(s < 2)), s + 2*uint8(boolToInt(s < 124))}
+	}
+	return next
+}()
+
+// renormShift maps a quarter of an interval's width to the shift that makes the width 9 bits long.
+var renormShift = func() (shift [128]uint8) {
+	for i := range shift {
+		shift[i] = uint8(7 - bits.Len(uint(i)))
+	}
+	return shift
+}()
+
 // cabacDecoder is the CABAC arithmetic decoder (H.265, 9.3.4.3). It reads zeros past the end of its
 // input.
 type cabacDecoder struct {
@@ -57,17 +74,15 @@ func (c *cabacDecoder) remainingBytes() []byte { return c.data[min(c.bytesConsum
 // decodeBin decodes one bin (a binary symbol) with the probability model that context selects, and
 // updates that model.
 func (c *cabacDecoder) decodeBin(context int) int {
-	s := c.models[context]
-	lpsRange := uint64(lpsRangeTable[s>>1&63][c.currRange>>6&3])
-	newRange, bin := c.currRange-lpsRange, s&1
-	if threshold := newRange << (c.bufferedBits & 63); c.scaledOffset >= threshold {
-		c.scaledOffset -= threshold
-		newRange, bin = lpsRange, bin^1
-		c.models[context] = nextStateAfterLPS[s>>1&63]<<1 | s&1 ^ uint8(boolToInt(s < 2))
-	} else if s < 124 {
-		c.models[context] = s + 2
-	}
-	n := uint(9 - bits.Len64(newRange))
+	s := c.models[context] & 127
+	lpsRange := uint64(lpsRangeTable[s>>1][c.currRange>>6&3])
+	mpsRange := c.currRange - lpsRange
+	threshold := mpsRange << (c.bufferedBits & 63)
+	isMPS := uint64(int64(c.scaledOffset-threshold) >> 63) // a mask, because a branch would often be mispredicted
+	c.scaledOffset -= threshold &^ isMPS
+	newRange, bin := lpsRange^(lpsRange^mpsRange)&isMPS, ^(uint64(s)^isMPS)&1
+	c.models[context] = nextModel[s][isMPS&1]
+	n := uint(renormShift[newRange>>2&127])
 	c.currRange = newRange << (n & 63)
 	if c.bufferedBits -= n; c.bufferedBits < 8 {
 		c.refill()

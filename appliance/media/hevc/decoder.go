@@ -32,7 +32,7 @@ type decoder struct {
 
 	coeffs               [32 * 32]int32 // the transform coefficients of the current block; all zero between blocks
 	maxCoeffX, maxCoeffY int            // the largest coordinates of the non-zero coefficients
-	firstTransformPass   [32 * 32]int32 // the result of the first transform pass
+	firstTransformPass   [16]linePair   // the rows after the first transform pass
 }
 
 // blockInfo holds the decoding state of a block of 4 by 4 luma samples.
@@ -113,16 +113,22 @@ func (d *decoder) canFilterAcross(later, earlier *codingTreeBlock) bool {
 	return (later.sliceHeader == earlier.sliceHeader || later.sliceHeader.deblocking.filterAcrossSlices) && (later.tileIndex == earlier.tileIndex || d.pps.filterAcrossTiles)
 }
 
-// finishPicture applies the in-loop filters and crops the picture to the conformance window, which
-// removes the padding of the last blocks.
-func (d *decoder) finishPicture() *Picture {
+// applyLoopFilters applies the deblocking filter and the sample adaptive offset.
+func (d *decoder) applyLoopFilters() {
 	d.deblock(edgeLeft)
 	d.deblock(edgeAbove)
-	w := d.sps.conformanceWindow
 	for c := range d.planes {
 		if d.sps.saoEnabled {
 			d.applySAO(c)
 		}
+	}
+}
+
+// croppedPicture crops the picture to the conformance window, which removes the padding of the last
+// blocks.
+func (d *decoder) croppedPicture() *Picture {
+	w := d.sps.conformanceWindow
+	for c := range d.planes {
 		p := &d.planes[c]
 		p.Pix = p.Pix[w[2]>>p.SubsampleShiftY*p.Stride+w[0]>>p.SubsampleShiftX:]
 		p.Width -= (w[0] + w[1]) >> p.SubsampleShiftX

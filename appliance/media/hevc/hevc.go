@@ -12,6 +12,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Errors that [Decode] returns.
@@ -57,6 +58,31 @@ type Picture struct {
 // Decode decodes the first picture in a list of NAL units. The parameter sets must precede the
 // picture. Decode returns [ErrTooLarge] instead of using more than about maxBytes of memory.
 func Decode(units [][]byte, maxBytes int) (*Picture, error) {
+	d, err := decodeSlices(units, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	d.applyLoopFilters()
+	return d.croppedPicture(), nil
+}
+
+// DecodeForDownscaling is like [Decode] for a picture that is shown at half its size or less. It
+// skips the in-loop filters unless the picture is quantized so coarsely that block edges would
+// show. Intra prediction uses unfiltered samples, so the difference does not accumulate.
+func DecodeForDownscaling(units [][]byte, maxBytes int) (*Picture, error) {
+	const maxUnfilteredQP = 30 // up to here, the deblocking threshold tc is at most 3 of 255 levels
+	d, err := decodeSlices(units, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(d.blockInfos, func(b blockInfo) bool { return b.qp > maxUnfilteredQP }) {
+		d.applyLoopFilters()
+	}
+	return d.croppedPicture(), nil
+}
+
+// decodeSlices returns a decoder that holds the first picture, before the in-loop filters.
+func decodeSlices(units [][]byte, maxBytes int) (*decoder, error) {
 	s := streamState{maxBytes: maxBytes, rawSPS: map[int][]byte{}, rawPPS: map[int][]byte{}}
 	for _, u := range units {
 		if len(u) < 3 || u[0]&1 != 0 || u[1]>>3 != 0 { // too short, or not in the base layer
@@ -66,7 +92,7 @@ func Decode(units [][]byte, maxBytes int) (*Picture, error) {
 			return nil, err
 		}
 		if d := s.pictureDecoder; d != nil && d.nextCTB == len(d.ctbOrder) {
-			return d.finishPicture(), nil
+			return d, nil
 		}
 	}
 	return nil, fmt.Errorf("%w: the picture is incomplete", ErrMalformed)

@@ -63,6 +63,28 @@ func TestDecode_MatchesFFmpeg(t *testing.T) {
 	}
 }
 
+func TestDecodeForDownscaling_StaysCloseToExactPicture(t *testing.T) {
+	unfilteredCount := 0
+	for name, b := range loadTestStreams(t) {
+		exact, errExact := Decode(splitNALUnits(b), 1<<28)
+		fast, errFast := DecodeForDownscaling(splitNALUnits(b), 1<<28)
+		if err := errors.Join(errExact, errFast); err != nil {
+			t.Fatal(name, err)
+		}
+		luma, sum := exact.Planes[0], 0
+		for i, v := range luma.Pix {
+			sum += abs(int(v) - int(fast.Planes[0].Pix[i]))
+		}
+		if mean := float64(sum>>(luma.BitDepth-8)) / float64(len(luma.Pix)); mean > 1 {
+			t.Errorf("%s differs by %.2f of 255 levels", name, mean)
+		}
+		unfilteredCount += boolToInt(sum > 0)
+	}
+	if unfilteredCount == 0 {
+		t.Error("the filters were never skipped")
+	}
+}
+
 func TestDecode_RejectsTruncatedAndOversizedStreams(t *testing.T) {
 	for name, b := range loadTestStreams(t) {
 		if _, err := Decode(splitNALUnits(b[:len(b)*3/4]), 1<<28); !errors.Is(err, ErrMalformed) {

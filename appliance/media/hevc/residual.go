@@ -1,6 +1,9 @@
 package hevc
 
-import "slices"
+import (
+	"math/bits"
+	"slices"
+)
 
 // residualState is the state for parsing the coefficients of one block (H.265, 7.3.8.11).
 // Coefficients are coded in sub-blocks of 4 by 4, from the last to the first.
@@ -158,18 +161,18 @@ func (d *decoder) decodeLevels(c *residualState, isDCSubBlock bool) {
 // index of that first coefficient, or -1 if there is none (H.265, 9.3.4.2.6).
 func (d *decoder) decodeGreaterFlags(c *residualState, isDCSubBlock bool) (firstGreater1 int) {
 	set := 2*boolToInt(!isDCSubBlock && c.isChroma == 0) + boolToInt(c.prevHadGreater1) + 4*c.isChroma
-	firstGreater1 = -1
+	var flags uint8
+	context := 1 // counts up to 3, and stays 0 after the first magnitude above one
 	for i := range c.nonZeroCoeffCount {
-		if c.coeffLevels[i] = 1; i >= 8 {
-			continue
-		}
-		if d.decodeFlag(ctxLevelGreater1 + 4*set + min(i+1, 3)*boolToInt(firstGreater1 < 0)) {
-			if c.coeffLevels[i] = 2; firstGreater1 < 0 {
-				firstGreater1 = i
-			}
+		if c.coeffLevels[i] = 1; i < 8 {
+			bin := d.decodeBin(ctxLevelGreater1 + 4*set + context)
+			c.coeffLevels[i], flags = 1+bin, flags|uint8(bin)<<i
+			context = min(i+2, 3) * boolToInt(flags == 0)
 		}
 	}
-	if c.prevHadGreater1 = firstGreater1 >= 0; c.prevHadGreater1 {
+	firstGreater1 = -1
+	if c.prevHadGreater1 = flags != 0; c.prevHadGreater1 {
+		firstGreater1 = bits.TrailingZeros8(flags)
 		c.coeffLevels[firstGreater1] += d.decodeBin(ctxLevelGreater2 + set)
 	}
 	return firstGreater1

@@ -94,9 +94,6 @@ var significanceContextMap = [5][16]uint8{
 	{0, 1, 4, 5, 2, 3, 4, 5, 6, 6, 8, 8, 7, 7, 8, 8},
 }
 
-// dstMatrix is the discrete sine transform matrix for luma blocks of 4 by 4 (H.265, 8.6.4.2).
-var dstMatrix = [4][4]int32{{29, 55, 74, 84}, {74, 74, 0, -74}, {84, -29, -74, 55}, {55, -84, 74, -29}}
-
 // dctMatrix is the left half of the 32-point discrete cosine transform matrix. The right half
 // mirrors it.
 var dctMatrix = func() (m [32][16]int32) {

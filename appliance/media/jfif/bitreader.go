@@ -67,7 +67,18 @@ func (br *bitReader) readSegment() ([]byte, error) {
 // invalid code.
 func (br *bitReader) isCorrupt() bool { return br.invalidCode || br.paddingBits > br.bufferedBits }
 
+// fillBuffer reads as many bytes as fit into the bit buffer.
 func (br *bitReader) fillBuffer() {
+	if next, _ := br.r.Peek(8); len(next) == 8 && br.endMarker == 0 {
+		const lowBits, highBits = 0x0101010101010101, 0x8080808080808080
+		if v := binary.BigEndian.Uint64(next); (^v-lowBits)&v&highBits == 0 { // no byte is 0xff
+			n := (64 - br.bufferedBits) &^ 7
+			br.bitBuffer |= v >> (64 - n) << (64 - n - br.bufferedBits)
+			br.bufferedBits += n
+			br.r.Discard(n / 8) // cannot fail after Peek
+			return
+		}
+	}
 	for ; br.bufferedBits <= 56; br.bufferedBits += 8 {
 		br.bitBuffer |= uint64(br.nextScanByte()) << (uint(56-br.bufferedBits) & 63)
 	}
@@ -106,6 +117,24 @@ type huffmanTable struct {
 	codeLimit    [17]int                        // indexed by code length; one more than the last code of that length
 	symbolOffset [17]int                        // indexed by code length; added to a code to get its index in symbols
 	symbols      []byte
+	shortCoeffs  [1 << huffmanLookupBits]shortCoeff // indexed like lookup
+}
+
+// shortCoeff is a nonzero AC coefficient whose code and value together fit into huffmanLookupBits
+// bits, as most do. A bitCount of zero means that the input starts with something else.
+type shortCoeff struct {
+	value             int16
+	zeroRun, bitCount uint8
+}
+
+// fillShortCoeffs derives h.shortCoeffs from h.lookup.
+func (h *huffmanTable) fillShortCoeffs() {
+	for i, e := range &h.lookup {
+		if length, size := int(e>>8), int(e&15); size > 0 && length+size <= huffmanLookupBits {
+			afterCode := bitReader{bitBuffer: uint64(i) << (64 - huffmanLookupBits + length)}
+			h.shortCoeffs[i] = shortCoeff{int16(afterCode.readSigned(size)), uint8(e >> 4 & 15), uint8(length + size)}
+		}
+	}
 }
 
 // parse reads a table from b and returns its length in bytes. It returns zero if b does not start
@@ -129,6 +158,7 @@ func (h *huffmanTable) parse(b []byte) int {
 		}
 		code, n = code+count, n+count
 	}
+	h.fillShortCoeffs()
 	return 16 + n
 }
 

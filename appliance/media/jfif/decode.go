@@ -178,6 +178,10 @@ func (t *inverseDCT) transformBlock(out []byte, stride int, coeffs []int16) {
 		out[0] = clampSample(float32(coeffs[0]) * t.quantFactors[0] / 8)
 		return
 	}
+	if n == 4 {
+		t.transformHalfSize(out, stride, (*[16]int16)(coeffs))
+		return
+	}
 	var rowSums [8][8]float32
 	used := 0
 	for v := range n {
@@ -198,6 +202,28 @@ func (t *inverseDCT) transformBlock(out []byte, stride int, coeffs []int16) {
 			row[x] = clampSample(sum[x&7])
 		}
 	}
+}
+
+// transformHalfSize is the fast path of transformBlock for 4x4 samples, the size at which a photo
+// of 12 megapixels is decoded for a screen.
+func (t *inverseDCT) transformHalfSize(out []byte, stride int, coeffs *[16]int16) {
+	var m [16]float32
+	at := func(i int) float32 { return float32(coeffs[i]) * t.quantFactors[i] }
+	for x := range 4 {
+		m[x], m[4+x], m[8+x], m[12+x] = inverseDCT4(at(x), at(4+x), at(8+x), at(12+x))
+	}
+	for y := range 4 {
+		a, b, c, d := inverseDCT4(m[4*y], m[4*y+1], m[4*y+2], m[4*y+3])
+		row := out[y*stride:][:4]
+		row[0], row[1], row[2], row[3] = clampSample(a), clampSample(b), clampSample(c), clampSample(d)
+	}
+}
+
+// inverseDCT4 is the one-dimensional inverse DCT of four coefficients.
+func inverseDCT4(a, b, c, d float32) (_, _, _, _ float32) {
+	const cos1, cos2, cos3 = 0.46193977, math.Sqrt2 / 4, 0.19134172 // cos(k*pi/8)/2
+	even0, even1, odd0, odd1 := (a+c)*cos2, (a-c)*cos2, b*cos1+d*cos3, b*cos3-d*cos1
+	return even0 + odd0, even1 + odd1, even1 - odd1, even0 - odd0
 }
 
 // addScaled adds from, multiplied by factor, to the vector to.

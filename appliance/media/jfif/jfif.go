@@ -1,5 +1,5 @@
-// Package jfif decodes a JPEG image row by row at 1/8, 1/4, 1/2 or full size. It follows ITU-T
-// T.81, and the section numbers in the comments refer to that standard.
+// Package jfif decodes a JPEG image row by row at 1/8, 1/4, 1/2 or full size, and encodes
+// thumbnails. It follows ITU-T T.81, and the section numbers in the comments refer to that standard.
 //
 // A baseline image needs memory for only a few rows, however large it is. A progressive image needs
 // memory for all of its coefficients at the decoded size.
@@ -11,7 +11,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"image"
 	"image/jpeg"
 	"io"
 
@@ -95,11 +94,8 @@ func Open(r io.Reader) (*Decoder, error) {
 // useStandardHuffmanTables installs the tables of annex K.3, which webcams and frames of Motion
 // JPEG use without including them. The encoder of the standard library writes the same tables.
 func (d *Decoder) useStandardHuffmanTables() {
-	var b bytes.Buffer
-	jpeg.Encode(&b, image.NewRGBA(image.Rect(0, 0, 1, 1)), nil) // writing to a buffer never fails
-	if standard, err := Open(&b); err == nil {
-		d.huffmanTables = standard.huffmanTables
-	}
+	_, standard := standardHeaders(1, 1, jpeg.DefaultQuality)
+	d.huffmanTables = standard.huffmanTables
 }
 
 // Model returns the colour model of the planes (Adobe Technical Note 5116, section 18).

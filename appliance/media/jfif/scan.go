@@ -134,6 +134,9 @@ func (d *Decoder) readAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 		return
 	}
 	for k := max(s.spectralStart, 1); k <= s.spectralEnd; k++ {
+		if k = d.readShortCoeffs(s, h, b, k); k > s.spectralEnd {
+			return
+		}
 		run, size := d.bitReader.readSymbol(h)
 		if size == 0 && run < 15 {
 			d.endOfBandRun = 1<<run - 1 + d.bitReader.readBits(run)
@@ -143,6 +146,22 @@ func (d *Decoder) readAC(s *scanHeader, h *huffmanTable, b *coeffBlock) {
 			d.setCoefficient(b, k&63, d.bitReader.readSigned(size)<<(s.bitShift&15))
 		}
 	}
+}
+
+// readShortCoeffs is the fast path of readAC. It reads coefficients from index k on for as long as
+// they are buffered and take a single table lookup, and returns the next index.
+func (d *Decoder) readShortCoeffs(s *scanHeader, h *huffmanTable, b *coeffBlock, k int) int {
+	buffer, buffered := d.bitReader.bitBuffer, d.bitReader.bufferedBits
+	for ; k <= s.spectralEnd && buffered >= huffmanLookupBits; k++ {
+		c := h.shortCoeffs[buffer>>(64-huffmanLookupBits)]
+		if c.bitCount == 0 {
+			break
+		}
+		buffer, buffered, k = buffer<<(c.bitCount&63), buffered-int(c.bitCount), k+int(c.zeroRun)
+		d.setCoefficient(b, k&63, int(c.value)<<(s.bitShift&15))
+	}
+	d.bitReader.bitBuffer, d.bitReader.bufferedBits = buffer, buffered
+	return k
 }
 
 func (d *Decoder) setCoefficient(b *coeffBlock, k, v int) {

@@ -58,12 +58,18 @@ type PlaneScaler struct {
 	xTaps, yTaps     []filterTaps
 	nextSrcRowIndex  int       // index of the next source row
 	finishedRowCount int       // number of finished output rows
-	pendingRows      [][]int32 // partial sums of the unfinished output rows
-	scaledRow        []int32   // the latest source row, scaled horizontally
+	scaledRows       [][]int16 // a ring of the latest source rows, scaled horizontally
+	sums             []int32   // the partial sums of one output row; zero between rows
 }
 
 func newPlaneScaler(out []byte, xTaps, yTaps []filterTaps) *PlaneScaler {
-	return &PlaneScaler{output: out, xTaps: xTaps, yTaps: yTaps, scaledRow: make([]int32, len(xTaps))}
+	p := &PlaneScaler{output: out, xTaps: xTaps, yTaps: yTaps, sums: make([]int32, len(xTaps))}
+	for _, t := range yTaps {
+		for len(p.scaledRows) < len(t.weights) {
+			p.scaledRows = append(p.scaledRows, make([]int16, len(xTaps)))
+		}
+	}
+	return p
 }
 
 // WriteRow accepts the next source row, from top to bottom. The row must be at least as long as the
@@ -74,45 +80,52 @@ func (p *PlaneScaler) WriteRow(row []byte) {
 	if p.finishedRowCount == len(p.yTaps) || y < p.yTaps[p.finishedRowCount].firstIndex {
 		return
 	}
-	p.scaleHorizontally(row)
-	for i, t := range p.yTaps[p.finishedRowCount:] {
-		if y < t.firstIndex {
-			break
-		}
-		if i == len(p.pendingRows) {
-			p.pendingRows = append(p.pendingRows, make([]int32, len(p.scaledRow)))
-		}
-		sums, w := p.pendingRows[i][:len(p.scaledRow)], t.weights[y-t.firstIndex]
-		for x, v := range p.scaledRow {
-			sums[x] += v * w
-		}
-	}
+	scaleHorizontally(p.scaledRow(y), row, p.xTaps)
 	for p.finishedRowCount < len(p.yTaps) && y == p.yTaps[p.finishedRowCount].firstIndex+len(p.yTaps[p.finishedRowCount].weights)-1 {
 		p.flushRow()
 	}
 }
 
-func (p *PlaneScaler) scaleHorizontally(row []byte) {
+func (p *PlaneScaler) scaledRow(y int) []int16 { return p.scaledRows[y%len(p.scaledRows)] }
+
+func scaleHorizontally(out []int16, row []byte, taps []filterTaps) {
 	const shift = weightFractionBits - intermediateFractionBits
-	for x, t := range p.xTaps {
-		sum, from := int32(1<<shift/2), row[t.firstIndex:][:len(t.weights)]
-		for i, w := range t.weights {
-			sum += w * int32(from[i])
+	out = out[:len(taps)]
+	for x := range taps {
+		w := taps[x].weights
+		sum, from, i := int32(1<<shift/2), row[taps[x].firstIndex:][:len(w)], 0
+		if len(w) >= 5 { // covers most of the taps, because decoders deliver about the right size
+			sum, i = sum+w[0]*int32(from[0])+w[1]*int32(from[1])+w[2]*int32(from[2])+w[3]*int32(from[3])+w[4]*int32(from[4]), 5
 		}
-		p.scaledRow[x] = sum >> shift
+		for ; i < len(w); i++ {
+			sum += w[i] * int32(from[i])
+		}
+		out[x] = int16(sum >> shift)
 	}
 }
 
-// flushRow writes the first pending row to the output and reuses its buffer for a later row.
+// flushRow computes the next output row from the scaled source rows.
 func (p *PlaneScaler) flushRow() {
 	const shift = weightFractionBits + intermediateFractionBits
-	sums := p.pendingRows[0]
+	sums, t := p.sums, p.yTaps[p.finishedRowCount]
+	for i := 0; i < len(t.weights); i += 3 {
+		var w [3]int32
+		copy(w[:], t.weights[i:])
+		y := t.firstIndex + i
+		addWeightedRows(sums, p.scaledRow(y), p.scaledRow(y+1), p.scaledRow(y+2), w)
+	}
 	out := p.output[p.finishedRowCount*len(sums):][:len(sums)]
 	for x, v := range sums {
 		out[x] = byte(min(max((v+1<<shift/2)>>shift, 0), 255))
 	}
 	clear(sums)
-	copy(p.pendingRows, p.pendingRows[1:])
-	p.pendingRows[len(p.pendingRows)-1] = sums
 	p.finishedRowCount++
+}
+
+// addWeightedRows adds three rows to sums in one pass, which is faster than three passes.
+func addWeightedRows(sums []int32, a, b, c []int16, weights [3]int32) {
+	a, b, c = a[:len(sums)], b[:len(sums)], c[:len(sums)]
+	for x := range sums {
+		sums[x] += weights[0]*int32(a[x]) + weights[1]*int32(b[x]) + weights[2]*int32(c[x])
+	}
 }

@@ -3,11 +3,10 @@
 package resample
 
 import (
-	"bytes"
 	"image"
-	"image/jpeg"
 	"math"
 
+	"redhen/appliance/media/jfif"
 	"redhen/appliance/media/srgb"
 )
 
@@ -91,7 +90,5 @@ func (s *Scaler) EncodeJPEG(from srgb.ColorSpace) []byte {
 		s.mergeChannels(from.ToRGB())
 	}
 	from.ConvertToSRGB(s.output)
-	var b bytes.Buffer
-	jpeg.Encode(&b, s.orientation.apply(s.output), &jpeg.Options{Quality: jpegQuality}) // writing to a buffer never fails
-	return b.Bytes()
+	return jfif.Encode(s.orientation.apply(s.output), jpegQuality)
 }
