@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/photos"
+	"redhen/appliance/feature/site/draft"
 	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/nextcloud"
@@ -22,6 +23,7 @@ type sharedServices struct {
 	thumbnailGenerator *thumbnail.Generator
 	organizer          *organizer.Organizer
 	photoLibrary       *photos.Library
+	draftPreparer      *draft.Preparer
 }
 
 func (a *Appliance) openSharedServices() {
@@ -38,6 +40,7 @@ func (a *Appliance) openSharedServices() {
 		}
 	}
 	a.frontendServices.photoLibrary = a.newPhotoLibrary()
+	a.frontendServices.draftPreparer = draft.NewPreparer()
 }
 
 // newNextcloudHandler returns the frontend that speaks the Nextcloud protocols, for the apps that

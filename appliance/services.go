@@ -64,6 +64,7 @@ func (a *Appliance) services() []service {
 		{name: "activity", run: a.activityService.Run, restrictedModes: modeKeyless},
 		{name: "daily email", run: a.dailyMail.Run},
 		{name: "photos", run: a.frontendServices.photoLibrary.Run},
+		{name: "site drafts", run: a.frontendServices.draftPreparer.Run, restrictedModes: modeKeyless, outlivesRequests: true},
 		{name: "public name", run: a.gateway.Run},
 		{name: "OpenID Connect key", run: a.oidcProvider.Run},
 		{name: "update", run: a.releaseManager.Run, restrictedModes: modeUpdateOnly},

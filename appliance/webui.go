@@ -100,7 +100,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	}
 	f.BucketPages = &bucketsui.Pages{Buckets: a.Buckets(), Login: a.authenticator.Login}
 	f.SitePages = sitesui.New(
-		sitesui.Config{Sites: &sites, HostnameManager: a.gateway.SiteHosts, Thumbnailer: shared.thumbnailGenerator, PhotoLibrary: shared.photoLibrary, SiteRenderer: a.siteRenderer},
+		sitesui.Config{Sites: &sites, HostnameManager: a.gateway.SiteHosts, Thumbnailer: shared.thumbnailGenerator, PhotoLibrary: shared.photoLibrary, SiteRenderer: a.siteRenderer, DraftPreparer: shared.draftPreparer},
 		sitesui.FrontendDeps{SiteAccessGate: a.siteGate, FilePages: f.FilePages, SpaceOpener: a.spaceProvider, BoxSettings: a.circle, WorkingDomain: workingDomain},
 	)
 	linkPages := &linksui.Pages{LinkManager: a.shareLinks, Albums: albums, OutdatedBoxes: f.FilePages.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain, CalendarLinks: calendarPages.CalendarLinks}

@@ -121,13 +121,23 @@ func (d Publisher) BeginDraft(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return d.withDraftCopy(ctx, public, func(staged space.Info) error { return d.installDraft(ctx, staged) })
+}
+
+// withDraftCopy is like withStagedFolder for a copy of the published files with its merge base.
+func (d Publisher) withDraftCopy(ctx context.Context, public folderTree, use func(staged space.Info) error) error {
 	return d.withStagedFolder(ctx, d.planCopy(public), func(staged folderTree) error {
 		if err := d.saveMergeBase(ctx, staged, public, true); err != nil {
 			return err
 		}
-		_, err := d.fs.Move(ctx, staged.path, site.DraftDir, space.MoveOptions{})
-		return ignoreError(err, space.ErrExists) // another editor created a draft concurrently; all editors share it
+		return use(staged.rootInfo)
 	})
+}
+
+// installDraft makes a staging folder the draft, unless a draft exists.
+func (d Publisher) installDraft(ctx context.Context, staged space.Info) error {
+	_, err := d.fs.Move(ctx, staged.Path, site.DraftDir, space.MoveOptions{})
+	return ignoreError(err, space.ErrExists) // another editor created a draft concurrently; all editors share it
 }
 
 // DiscardDraft deletes the draft, if there is one. The draft stays in the trash for 30 days. If it

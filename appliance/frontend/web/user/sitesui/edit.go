@@ -82,7 +82,7 @@ func (q *request) savedStorageKey() string {
 	return ""
 }
 
-// handleEditPage shows the edit form for an existing file or for a new page. Nothing is written
+// handleEditPage shows the edit form for an existing file or for a new page. The site has no draft
 // until the user saves.
 func (s *siteRequest) handleEditPage() error {
 	query := s.R.URL.Query()
@@ -110,6 +110,7 @@ func (s *siteRequest) renderEditForm(f *page.Form, b editFormData) error {
 	if b.Fields != nil {
 		b.Fields.Images, b.Fields.Pages = s.listLinkTargets(b.file)
 	}
+	s.DraftPreparer.Prepare(s.R.Context(), s.draftPublisher)
 	return s.renderSitePage("site-edit", b.PageName, f, b)
 }
 

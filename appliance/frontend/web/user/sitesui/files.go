@@ -53,6 +53,7 @@ func (s *siteRequest) handleFileList() error {
 	if err != nil {
 		return err
 	}
+	s.DraftPreparer.Prepare(ctx, s.draftPublisher)
 	root := site.PublicDir
 	if state.HasDraft {
 		root = site.DraftDir
@@ -144,7 +145,7 @@ func (s *siteRequest) handleRemoveFile() error {
 	ctx, pageURL := s.R.Context(), s.overviewURL()+"/pages"
 	n := page.Flash{Text: s.Translate("sites.page.removed", "name", s.displayName(file))}
 	var info space.Info
-	if err = s.draftPublisher.BeginDraft(ctx); err == nil {
+	if err = s.DraftPreparer.BeginDraft(ctx, s.draftPublisher); err == nil {
 		info, err = s.spaceFS.Stat(ctx, site.DraftDir+"/"+file)
 	}
 	switch {

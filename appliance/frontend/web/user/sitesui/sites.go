@@ -47,6 +47,7 @@ type Config struct {
 	HostnameManager *hostnames.Manager
 	Thumbnailer     *thumbnail.Generator
 	PhotoLibrary    *photos.Library
+	DraftPreparer   *draft.Preparer // may be nil
 	SiteRenderer    *render.Renderer
 }
 

@@ -27,7 +27,7 @@ func TestSites_FullLifecycle(t *testing.T) {
 		for _, step := range []func(testEnv){
 			checkStarterIsPublishedImmediately, checkAudiencesAreEnforced, checkPublishAndUndo, checkUnsavedTextIsPreserved, checkImageMetadataIsStripped, checkAddAndRemovePages,
 			checkInvitationAsksForDetails, checkInvitationIsEditedWithFields, checkPhotoIsPickedWithoutLocation, checkOnlyOneUndoIsOffered, checkFileEncodingIsPreserved, checkPreviewIsInert, checkAppLinksBack,
-			checkUploadsArePublished, checkUploadShowsWarnings, checkDraftPageCanBeMadeVisible, checkSourceFolderStaysPrivate, checkCalendarFoldersAreProtected, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkPartitionedBoxExplainsLimits,
+			checkUploadsArePublished, checkUploadShowsWarnings, checkDraftPageCanBeMadeVisible, checkSourceFolderStaysPrivate, checkCalendarFoldersAreProtected, checkKeeperDisablesSite, checkDeleteAndRestoreSite, checkOrphanedSiteTransfer, checkFirstSaveCopiesNothing, checkPartitionedBoxExplainsLimits,
 		} {
 			step(c)
 			c.waitForReplication()

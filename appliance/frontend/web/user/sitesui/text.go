@@ -124,7 +124,7 @@ func (s *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 		case current.etag != "" && current.contentFingerprint() != base:
 			return space.WriteResult{}, &editConflictError{current}
 		case current.isPublished: // create the draft and reread, because a write with the published file's ETag would be rejected and end up in the trash
-			if err := s.draftPublisher.BeginDraft(s.R.Context()); err != nil {
+			if err := s.DraftPreparer.BeginDraft(s.R.Context(), s.draftPublisher); err != nil {
 				return space.WriteResult{}, err
 			}
 			continue
@@ -144,7 +144,7 @@ func (s *siteRequest) writeTextFile(file, newText, base string) (space.WriteResu
 // none.
 func (s *siteRequest) putDraftFile(file string, r io.Reader, opt space.PutOptions) (space.WriteResult, error) {
 	ctx, draftPath := s.R.Context(), site.DraftDir+"/"+file
-	if err := s.draftPublisher.BeginDraft(ctx); err != nil {
+	if err := s.DraftPreparer.BeginDraft(ctx, s.draftPublisher); err != nil {
 		return space.WriteResult{}, err
 	}
 	dir := path.Dir(draftPath)
