@@ -25,17 +25,16 @@ type storeWithShard struct{ *spacetest.Store }
 
 func (storeWithShard) Shard() ident.ShardID { return testShard }
 
-// newLargeLibrary returns a space with 50,000 photos in 180 folders, and a folder that holds their
+// newLargeLibrary returns a space with n photos in 180 folders, and a folder that holds their
 // metadata.
-func newLargeLibrary(b *testing.B) (*testEnv, string) {
-	const n = 50_000
+func newLargeLibrary(b testing.TB, n int) (*testEnv, string) {
 	d, dir := newTestEnv(b), b.TempDir()
 	d.fs = space.New(space.Config{Store: storeWithShard{d.store}, Account: "ada"})
 	store := thumbstore.Open(thumbstore.Config{Path: filepath.Join(dir, testShard.String())})
 	defer store.Close()
 	folders := map[string]catalog.NodeID{}
 	for i := range n {
-		at := dateUTC(2011, 5, 1).Add(15 * 365 * 24 * time.Hour / n * time.Duration(i))
+		at := dateUTC(2011, 5, 1).Add(15 * 365 * 24 * time.Hour / time.Duration(n) * time.Duration(i))
 		name := at.Format("/2006/01")
 		if _, made := folders[name]; !made {
 			folders[name] = must(d.fs.Stat(b.Context(), must(d.fs.EnsureFolder(b.Context(), name)))).NodeID
@@ -62,6 +61,7 @@ func walkFiles(ctx context.Context, fs *space.FS, dir string, each func(space.In
 }
 
 func heapMegabytes() float64 {
+	runtime.GC() // an extra collection, because the contents of a sync.Pool survive the first one
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
@@ -88,7 +88,7 @@ func runWithCPUTime(b *testing.B, name string, fn func()) {
 }
 
 func BenchmarkFiftyThousand(b *testing.B) {
-	d, dir := newLargeLibrary(b)
+	d, dir := newLargeLibrary(b, 50_000)
 	start := func() { d.Library = photos.New(photos.Config{ThumbnailDir: dir}) }
 	before := heapMegabytes()
 	start()

@@ -2,7 +2,6 @@ package thumbnail
 
 import (
 	"container/list"
-	"slices"
 	"sync"
 )
 
@@ -61,7 +60,8 @@ func (c *lruCache) get(k cacheKey) (jpeg []byte, known bool) {
 }
 
 // put caches a thumbnail. A nil thumbnail records that the file version has none. A thumbnail that
-// is larger than a quarter of the cache is not stored.
+// is larger than a quarter of the cache is not stored. The cache keeps jpeg itself, so that other
+// caches can share its memory.
 func (c *lruCache) put(k cacheKey, jpeg []byte) {
 	if jpeg == nil {
 		k = k.failureKey()
@@ -71,7 +71,7 @@ func (c *lruCache) put(k cacheKey, jpeg []byte) {
 	if _, exists := c.byKey[k]; exists || len(jpeg) > c.maxBytes/4 {
 		return
 	}
-	c.byKey[k] = c.lruList.PushFront(cacheEntry{k, slices.Clone(jpeg)}) // clone the image so that the cache does not retain spare capacity
+	c.byKey[k] = c.lruList.PushFront(cacheEntry{k, jpeg})
 	for c.usedBytes += entryOverheadBytes + len(jpeg); c.usedBytes > c.maxBytes; {
 		old := c.lruList.Remove(c.lruList.Back()).(cacheEntry)
 		delete(c.byKey, old.key)

@@ -5,6 +5,7 @@ package memtrim
 
 import (
 	"context"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
@@ -17,9 +18,14 @@ const (
 	heapSlackBytes           = 12 << 20 // an idle box's heap grows by less than this between two collections
 )
 
-// RunTrimmer polls the heap of this process and releases unused memory after each burst of work. It runs
-// until ctx is done.
-func RunTrimmer(ctx context.Context) { trimLoop(ctx, readHeapStats, releaseMemory) }
+// RunTrimmer polls the heap of this process and releases unused memory after each burst of work.
+// Unless GOGC is set, it also has a large heap collected more often. It runs until ctx is done.
+func RunTrimmer(ctx context.Context) {
+	if os.Getenv("GOGC") == "" {
+		go adjustGCPercent(ctx, readLiveHeapBytes, debug.SetGCPercent)
+	}
+	trimLoop(ctx, readHeapStats, releaseMemory)
+}
 
 // heapStats holds the heap memory obtained from the operating system and the cumulative total of
 // all allocations, both in bytes.

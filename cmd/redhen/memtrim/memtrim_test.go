@@ -49,3 +49,19 @@ func TestReleaseMemory_FreesPooledMemory(t *testing.T) {
 	}
 	runtime.KeepAlive(&pool)
 }
+
+func TestAdjustGCPercent_LowersTargetOnlyWhileHeapStaysLarge(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		liveMiB, step := []uint64{10, 200, 10, 70, 70, 70, 10}, -1
+		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(liveMiB))*pollInterval+time.Second)
+		defer cancel()
+		var got [][2]int
+		adjustGCPercent(ctx, func() uint64 { step++; return liveMiB[step] << 20 }, func(percent int) int {
+			got = append(got, [2]int{step, percent})
+			return 0
+		})
+		if want := [][2]int{{4, largeHeapGCPercent}, {6, defaultGCPercent}}; !slices.Equal(got, want) {
+			t.Errorf("the steps and percentages are %v, want %v", got, want)
+		}
+	})
+}

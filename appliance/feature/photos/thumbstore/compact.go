@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"time"
@@ -20,7 +19,7 @@ import (
 func (s *Store) Sweep(now time.Time, exists func(Key) bool, mayBeRestored func(key Key, missingSince time.Time) bool) (spared int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for key, e := range s.entries {
+	for key, e := range s.entries.all() {
 		missingSince := uint32(0)
 		if !exists(key) {
 			missingSince = cmp.Or(e.missingSinceUnixMinutes, uint32(now.Unix()/60), 1)
@@ -49,11 +48,11 @@ func (s *Store) NeedsCompaction() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	live := int64(0)
-	for _, e := range s.entries {
+	for _, e := range s.entries.all() {
 		live += maxEntryBytes + e.thumbnailExtent.paddedSize()
 	}
 	all := s.files.records.appendOffset + s.files.thumbnails.appendOffset
-	return all > live+live/2+deadBytesAllowance || s.files.records.appendOffset > 4*maxEntryBytes*int64(len(s.entries))+deadBytesAllowance || live == 0 && all > 0
+	return all > live+live/2+deadBytesAllowance || s.files.records.appendOffset > 4*maxEntryBytes*int64(s.entries.liveCount)+deadBytesAllowance || live == 0 && all > 0
 }
 
 // Compact rewrites the store's files without their deleted or superseded data. The store remains
@@ -83,8 +82,12 @@ func (s *Store) forEachStoreFileName(fn func(name string) error) error {
 // compactInto copies all live thumbnails to next and then switches the store to those files.
 func (s *Store) compactInto(ctx context.Context, next *storeFiles) error {
 	s.mu.RLock()
-	keys := slices.SortedFunc(maps.Keys(s.entries), func(a, b Key) int {
-		return cmp.Compare(s.entries[a].thumbnailExtent.blockOffset, s.entries[b].thumbnailExtent.blockOffset)
+	keys := make([]Key, 0, s.entries.liveCount)
+	for key := range s.entries.all() {
+		keys = append(keys, key)
+	}
+	slices.SortFunc(keys, func(a, b Key) int {
+		return cmp.Compare(s.entries.get(a).thumbnailExtent.blockOffset, s.entries.get(b).thumbnailExtent.blockOffset)
 	})
 	s.mu.RUnlock()
 	moved := make(map[Key]fileExtent, len(keys))
@@ -108,7 +111,7 @@ func (s *Store) copyThumbnail(key Key, next *storeFiles, moved map[Key]fileExten
 	if moved[key].size > 0 {
 		return nil
 	}
-	jpeg := s.files.readThumbnail(key, s.entries[key].thumbnailExtent)
+	jpeg := s.files.readThumbnail(key, s.entries.get(key).thumbnailExtent)
 	if jpeg == nil {
 		return nil
 	}
@@ -128,8 +131,8 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 	if s.closed {
 		return os.ErrClosed
 	}
-	entries, records := make(map[Key]Entry, len(s.entries)), []byte{}
-	for key, e := range s.entries {
+	entries, records := entryTable{}, []byte{}
+	for key, e := range s.entries.all() {
 		if err := s.copyThumbnail(key, next, moved); err != nil {
 			return err
 		}
@@ -138,7 +141,13 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 		} else if e.thumbnailExtent.size > 0 {
 			e.thumbnailExtent = moved[key]
 		}
-		entries[key], records = e, appendDiskRecords(records, key, e)
+		entries.set(key, e)
+		if records = appendDiskRecords(records, key, e); len(records) >= recordBlockBytes {
+			if err := next.records.append(records); err != nil {
+				return err
+			}
+			records = records[:0]
+		}
 	}
 	if err := next.records.append(records); err != nil {
 		return err
@@ -157,7 +166,7 @@ func (s *Store) finishCompaction(next *storeFiles, moved map[Key]fileExtent) err
 func (s *Store) HasStaleEntries(exists func(Key) bool) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for key := range s.entries {
+	for key := range s.entries.all() {
 		if !exists(key) {
 			return true
 		}

@@ -20,6 +20,9 @@ import (
 // MaxThumbnailBytes is the maximum size of a thumbnail in bytes.
 const MaxThumbnailBytes = 1 << 20
 
+// recordBlockBytes is how much of the record file is read or rewritten at a time.
+const recordBlockBytes = 1024 * RecordSize
+
 // ErrNotStored indicates that a thumbnail was not written because the disk is full or the store is
 // closed.
 var ErrNotStored = errors.New("thumbnail not stored")
@@ -42,7 +45,7 @@ type Store struct {
 	cfg Config
 
 	mu          sync.RWMutex // guards the fields below
-	entries     map[Key]Entry
+	entries     entryTable
 	files       storeFiles
 	changeCount uint64
 	closed      bool
@@ -56,7 +59,7 @@ func Open(cfg Config) *Store {
 	if cfg.HasFreeSpace == nil {
 		cfg.HasFreeSpace = func() bool { return true }
 	}
-	s := &Store{cfg: cfg, entries: map[Key]Entry{}}
+	s := &Store{cfg: cfg}
 	if cfg.Path != "" {
 		if files, err := s.openFiles("", 0); err == nil {
 			s.files = files
@@ -89,7 +92,7 @@ func (s *Store) openFiles(suffix string, flag int) (p storeFiles, err error) {
 // loadEntries reads all records into memory. If several records have the same key, the last one
 // wins.
 func (s *Store) loadEntries() {
-	block := make([]byte, 1024*RecordSize)
+	block := make([]byte, recordBlockBytes)
 	for at := int64(0); at < s.files.records.appendOffset; at += int64(len(block)) {
 		n, err := s.files.records.ReadAt(block, at)
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -105,8 +108,8 @@ func (s *Store) loadEntries() {
 // file is read again.
 func (s *Store) loadRecord(b []byte) {
 	if key, e, fields, ok := parseRecord(b, extensionRecord); ok {
-		if base, known := s.entries[key]; known {
-			s.entries[key] = base.withMetadataOf(e.withExtensionFields(fields))
+		if base, known := s.entries.lookup(key); known {
+			s.entries.set(key, base.withMetadataOf(e.withExtensionFields(fields)))
 		}
 		return
 	}
@@ -114,12 +117,10 @@ func (s *Store) loadRecord(b []byte) {
 	e.thumbnailExtent, e.missingSinceUnixMinutes = fileExtent{fields[0], fields[1]}, fields[2]
 	switch {
 	case !ok:
-	case e.ThumbnailState == stateTombstone:
-		delete(s.entries, key)
 	case e.ThumbnailState == StateGenerated && e.thumbnailExtent.endOffset() > s.files.thumbnails.appendOffset:
-		s.entries[key] = e.withoutThumbnail()
+		s.entries.set(key, e.withoutThumbnail())
 	default:
-		s.entries[key] = e
+		s.entries.set(key, e)
 	}
 }
 
@@ -136,8 +137,7 @@ func (s *Store) Close() {
 func (s *Store) Get(key Key) (Entry, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	e, ok := s.entries[key]
-	return e, ok
+	return s.entries.lookup(key)
 }
 
 // ChangeCount returns the number of times that an entry was stored or deleted.
@@ -152,7 +152,7 @@ func (s *Store) ChangeCount() uint64 {
 func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for key, e := range s.entries {
+	for key, e := range s.entries.all() {
 		if e.ContentHash == content && e.thumbnailExtent.size > 0 && !e.NeedsThumbnailCheck {
 			return key, true
 		}
@@ -164,13 +164,13 @@ func (s *Store) FindByContentHash(content uint64) (Key, bool) {
 // thumbnail is corrupt, its entry reverts to StatePending.
 func (s *Store) Thumbnail(key Key) []byte {
 	s.mu.RLock()
-	e := s.entries[key]
+	e := s.entries.get(key)
 	jpeg := s.files.readThumbnail(key, e.thumbnailExtent)
 	s.mu.RUnlock()
 	if jpeg == nil && e.thumbnailExtent.size > 0 {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.entries[key].thumbnailExtent == e.thumbnailExtent {
+		if s.entries.get(key).thumbnailExtent == e.thumbnailExtent {
 			s.setEntry(key, e.withoutThumbnail())
 		}
 	}
@@ -185,7 +185,7 @@ func (s *Store) Thumbnail(key Key) []byte {
 func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	old, known := s.entries[key]
+	old, known := s.entries.lookup(key)
 	if old.thumbnailExtent.size > 0 {
 		return nil
 	}
@@ -215,10 +215,10 @@ func (s *Store) Put(key Key, e Entry, jpeg []byte) (err error) {
 func (s *Store) PutMetadata(key Key, e Entry) Entry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if old, known := s.entries[key]; !known || old.ParserVersion < e.ParserVersion {
+	if old, known := s.entries.lookup(key); !known || old.ParserVersion < e.ParserVersion {
 		s.setEntry(key, old.withMetadataOf(e))
 	}
-	return s.entries[key]
+	return s.entries.get(key)
 }
 
 // UpdateThumbnail completes the check of a thumbnail from an earlier release. It replaces the
@@ -226,7 +226,7 @@ func (s *Store) PutMetadata(key Key, e Entry) Entry {
 func (s *Store) UpdateThumbnail(key Key, jpeg []byte) (err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.entries[key]
+	e := s.entries.get(key)
 	if !e.NeedsThumbnailCheck {
 		return nil
 	}
@@ -247,11 +247,8 @@ func (s *Store) UpdateThumbnail(key Key, jpeg []byte) (err error) {
 // setEntry updates an entry in memory and, on a best-effort basis, on disk. The caller must hold
 // mu.
 func (s *Store) setEntry(key Key, e Entry) {
-	if s.changeCount++; e.ThumbnailState == stateTombstone {
-		delete(s.entries, key)
-	} else {
-		s.entries[key] = e
-	}
+	s.changeCount++
+	s.entries.set(key, e)
 	if s.cfg.Path != "" && s.ensureWritable() == nil {
 		s.files.records.append(appendDiskRecords(nil, key, e)) // on failure, the entry is merely missing after a restart
 	}

@@ -204,7 +204,7 @@ func boolToInt(is bool) int {
 }
 
 // sortItems fills b.items, newest first, with the items that were not merged into another item. It
-// also records in b.itemIndexOfFile the item of each shown file.
+// also records in b.itemIndexOfFile the item of each shown file. It consumes b.fileItems.
 func (b *timelineBuilder) sortItems() {
 	type sortKey struct { // much smaller than an item, so that sorting stays in the processor's cache
 		takenUnix int64
@@ -222,9 +222,25 @@ func (b *timelineBuilder) sortItems() {
 		}
 		return compareNewestFirst(&b.fileItems[x.file], &b.fileItems[y.file])
 	})
-	b.items, b.itemIndexOfFile = make([]gridItem, len(shown)), make([]int32, len(b.fileItems))
+	b.itemIndexOfFile = slices.Repeat([]int32{noItem}, len(b.fileItems))
 	for at, key := range shown {
-		b.items[at], b.itemIndexOfFile[key.file] = b.fileItems[key.file], int32(at)
+		b.itemIndexOfFile[key.file] = int32(at)
+	}
+	moveItems(b.fileItems, slices.Clone(b.itemIndexOfFile))
+	b.items, b.fileItems = b.fileItems[:len(shown)], nil
+	if len(b.items) < cap(b.items)*3/4 { // many files were merged, so release their memory
+		b.items = slices.Clone(b.items)
+	}
+}
+
+// moveItems moves each items[i] to the index targets[i], unless that is noItem. It works in place,
+// because the items are the largest array of a photo library. It overwrites targets.
+func moveItems(items []gridItem, targets []int32) {
+	for i := range int32(len(items)) {
+		for to := targets[i]; to != noItem && to != i; to = targets[i] {
+			items[i], items[to] = items[to], items[i]
+			targets[i], targets[to] = targets[to], to
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"cmp"
+	"hash/maphash"
 	"maps"
 	"slices"
 )
@@ -31,13 +32,22 @@ func (b *timelineBuilder) mergeDuplicates() {
 }
 
 func (b *timelineBuilder) findDuplicates() (groups [][]int32) {
-	firstWithContent, others := make(map[uint64]int32, len(b.fileItems)), map[int32][]int32{}
+	// firstWithContent is a hash table of files with linear probing. A map would be five times as large.
+	firstWithContent, others := slices.Repeat([]int32{noItem}, 2*len(b.fileItems)), map[int32][]int32{}
+	seed := maphash.MakeSeed()
 	for i := range int32(len(b.fileItems)) {
 		content := b.fileItems[i].contentHash
-		if first, ok := firstWithContent[content]; ok {
+		if content == 0 {
+			continue
+		}
+		slot := int(maphash.Comparable(seed, content) % uint64(len(firstWithContent)))
+		for firstWithContent[slot] != noItem && b.fileItems[firstWithContent[slot]].contentHash != content {
+			slot = (slot + 1) % len(firstWithContent)
+		}
+		if first := firstWithContent[slot]; first != noItem {
 			others[first] = append(others[first], i)
-		} else if content != 0 {
-			firstWithContent[content] = i
+		} else {
+			firstWithContent[slot] = i
 		}
 	}
 	for _, first := range slices.Sorted(maps.Keys(others)) {

@@ -124,8 +124,25 @@ func (f *folderNode) loadFiles(ctx context.Context, fs *space.FS) (subdirs []spa
 	}
 	f.files = slices.Clone(f.files) // drop the spare capacity
 	slices.SortFunc(f.files, func(a, b mediaFile) int { return strings.Compare(a.name, b.name) })
+	f.packNames()
 	f.findCandidates()
 	return subdirs, err
+}
+
+// packNames copies the file names into a single string. A name from a listing is part of the file's
+// path and would keep the whole path in memory.
+func (f *folderNode) packNames() {
+	size := 0
+	for i := range f.files {
+		size += len(f.files[i].name)
+	}
+	var packed strings.Builder
+	packed.Grow(size)
+	for i := range f.files {
+		start := packed.Len()
+		packed.WriteString(f.files[i].name)
+		f.files[i].name = packed.String()[start:]
+	}
 }
 
 // isIgnoredFolder reports whether a folder cannot contain a user's photos because it is hidden or
@@ -244,7 +261,12 @@ func (t *Tree) Files() iter.Seq[File] {
 }
 
 // Keys returns the keys of all files in sorted order.
-func (t *Tree) Keys() (keys []thumbstore.Key) {
+func (t *Tree) Keys() []thumbstore.Key {
+	count := 0
+	for f := range t.photoFolders() {
+		count += len(f.files)
+	}
+	keys := make([]thumbstore.Key, 0, count)
 	for f := range t.photoFolders() {
 		for _, x := range f.files {
 			keys = append(keys, x.key)
