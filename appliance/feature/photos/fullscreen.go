@@ -9,29 +9,70 @@ import (
 	"redhen/appliance/files/space"
 )
 
-// FullScreenImage returns a screen-sized image of a photo, and schedules the images of its
-// neighbours in the timeline to be generated next. Callers must not modify the returned bytes.
-// After [ErrNoThumbnail], a browser may still be able to display the original file.
+// FullScreenImage returns a screen-sized image of a photo. Callers must not modify the returned
+// bytes. After [ErrNoThumbnail], a browser may still be able to display the original file.
 func (l *Library) FullScreenImage(ctx context.Context, fs *space.FS, path string) ([]byte, error) {
-	c, done := l.acquireSpace(fs)
-	defer done()
-	j, err := currentVersion(ctx, c, fs, path)
-	if err != nil {
-		return nil, err
+	return l.rotatedFullScreenImage(ctx, viewRequest{fs, path}, l.scheduler.runForeground)
+}
+
+// CachedFullScreenImage is like [Library.FullScreenImage] but never decodes or fetches anything. It
+// returns nil if the image is not in memory.
+func (l *Library) CachedFullScreenImage(ctx context.Context, fs *space.FS, path string) (jpeg []byte) {
+	_ = l.withFileVersion(ctx, viewRequest{fs, path}, func(j fileVersion) error { // FullScreenImage reports errors
+		jpeg = l.cachedRotatedImage(j)
+		return nil
+	})
+	return jpeg
+}
+
+func (l *Library) cachedRotatedImage(j fileVersion) []byte {
+	key := j.cacheKey(true)
+	key.quarterTurns = j.Rotation.QuarterTurns()
+	jpeg, _ := l.imageCache.get(key)
+	return jpeg
+}
+
+func (l *Library) rotatedFullScreenImage(ctx context.Context, w viewRequest, schedule scheduleFunc) (jpeg []byte, err error) {
+	err = l.withFileVersion(ctx, w, func(j fileVersion) (err error) {
+		if jpeg = l.cachedRotatedImage(j); jpeg != nil {
+			return nil
+		}
+		if jpeg, err = l.obtainFullScreenImage(ctx, j, schedule, true); err == nil {
+			jpeg, err = l.rotate(ctx, j, jpeg, true, true)
+		}
+		return err
+	})
+	return jpeg, err
+}
+
+// prefetchQueueSize is enough for three viewer pages: that of a photo and those of its neighbours,
+// which browsers load in advance.
+const prefetchQueueSize = 9
+
+// PrefetchAround has the full-screen images of photo i and of its two neighbours generated in the
+// background. The function at returns the count photos in the order of the viewer, which may be
+// that of a timeline, of search results or of a folder.
+func (l *Library) PrefetchAround(fs *space.FS, i, count int, at func(int) Photo) {
+	for _, n := range []int{i, i + 1, i - 1} {
+		if 0 <= n && n < count && !at(n).IsVideo {
+			l.enqueuePrefetch(viewRequest{fs, at(n).Path})
+		}
 	}
-	jpeg, err := l.obtainFullScreenImage(ctx, j, l.scheduler.runForeground, true)
-	if err != nil {
-		return nil, err
+}
+
+// enqueuePrefetch drops the oldest request if the queue is full, because its user has moved on.
+func (l *Library) enqueuePrefetch(w viewRequest) {
+	for {
+		select {
+		case l.prefetchQueue <- w:
+			return
+		default:
+		}
+		select {
+		case <-l.prefetchQueue:
+		default:
+		}
 	}
-	select {
-	case <-l.prefetchQueue: // the user has moved on from the previous photo
-	default:
-	}
-	select {
-	case l.prefetchQueue <- viewRequest{fs, j.Path}:
-	default:
-	}
-	return l.rotate(ctx, j, jpeg, true, true)
 }
 
 // scheduleFunc is the type of the methods runForeground and runBackground of priorityScheduler.
@@ -103,7 +144,7 @@ func (l *Library) runPrefetcher(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case w := <-l.prefetchQueue:
-			err = l.prefetchNeighbours(ctx, w)
+			_, err = l.rotatedFullScreenImage(ctx, w, l.scheduler.runBackground)
 		case w := <-l.requestedThumbnailQueue:
 			err = l.withFileVersion(ctx, w, func(j fileVersion) error {
 				_, err := l.obtainThumbnail(ctx, j, thumbsync.OpGenerate)
@@ -124,24 +165,4 @@ func (l *Library) withFileVersion(ctx context.Context, w viewRequest, fn func(fi
 		return err
 	}
 	return fn(j)
-}
-
-// prefetchNeighbours generates the screen-sized images of the next and the previous photo, unless
-// the user has already moved on.
-func (l *Library) prefetchNeighbours(ctx context.Context, w viewRequest) error {
-	all, err := l.LoadTimeline(ctx, w.fs)
-	if err != nil {
-		return err
-	}
-	at, ok := all.IndexOf(w.path)
-	for _, i := range []int{at + 1, at - 1} {
-		if !ok || i < 0 || i >= all.Len() || len(l.prefetchQueue) > 0 || all.At(i).IsVideo {
-			continue
-		}
-		err = errors.Join(err, l.withFileVersion(ctx, viewRequest{w.fs, all.At(i).Path}, func(j fileVersion) error {
-			_, err := l.obtainFullScreenImage(ctx, j, l.scheduler.runBackground, true)
-			return err
-		}))
-	}
-	return err
 }

@@ -87,7 +87,7 @@ type Library struct {
 	scheduler               *priorityScheduler
 	imageCache              *lruImageCache
 	requestedThumbnailQueue chan viewRequest // thumbnails that a user has requested
-	prefetchQueue           chan viewRequest // the photo that was most recently shown full screen
+	prefetchQueue           chan viewRequest // photos that users are about to view full screen
 
 	scanSem   chan struct{} // semaphore held while a space is scanned in the background
 	decodeSem chan struct{} // semaphore held while an image is decoded in this process
@@ -111,7 +111,7 @@ func New(cfg Config) *Library {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l := &Library{
-		cfg: cfg, scheduler: newPriorityScheduler(), imageCache: &lruImageCache{}, requestedThumbnailQueue: make(chan viewRequest, requestedThumbnailQueueSize), prefetchQueue: make(chan viewRequest, 1),
+		cfg: cfg, scheduler: newPriorityScheduler(), imageCache: &lruImageCache{}, requestedThumbnailQueue: make(chan viewRequest, requestedThumbnailQueueSize), prefetchQueue: make(chan viewRequest, prefetchQueueSize),
 		scanSem: make(chan struct{}, 1), decodeSem: make(chan struct{}, 1), spaces: map[space.Identity]*spaceState{},
 	}
 	if cfg.Net != nil {

@@ -176,7 +176,8 @@ func TestLibrary_NonHolderAndNewHolderReadNoPhotos(t *testing.T) {
 			}
 		}
 		mustDecodeJPEG(t, must(guest.FullScreenImage(t.Context(), guest.fs, "/p/3.jpg")))
-		time.Sleep(time.Minute) // let the neighbours be prefetched
+		guest.PrefetchAround(guest.fs, 9, 40, guest.mustTimeline().At)
+		time.Sleep(time.Minute) // let the images be prefetched
 		if files, _ := os.ReadDir(guest.dir); len(files) > 0 {
 			t.Errorf("without a copy it keeps %v", files)
 		}
@@ -287,12 +288,12 @@ func TestThumbnail_FallsBackToEmbeddedThumbnail(t *testing.T) {
 	})
 }
 
-func TestFullScreenImage_PrefetchesNeighbours(t *testing.T) {
+func TestPrefetchAround_GeneratesPhotoAndNeighbours(t *testing.T) {
 	withTestCluster(t, []ident.BoxID{"mill"}, func(t *testing.T, s *testCluster) {
 		s.addPhotos(5)
 		mill := s.startBox("mill")
 		time.Sleep(time.Minute)
-		must(mill.FullScreenImage(t.Context(), mill.fs, "/p/2.jpg"))
+		mill.PrefetchAround(mill.fs, 2, 5, mill.mustTimeline().At)
 		synctest.Wait()
 		s.store.MakeChunksUnavailable()
 		for i, want := range []bool{false, true, true, true, false} {

@@ -60,7 +60,7 @@ const initViewer = () => {
   if (placeholder) onImageError(inViewer(".view img:last-of-type"), () => { placeholder.hidden = false; });
   const previous = prefetched;
   prefetched = new Map();
-  for (const a of stage.querySelectorAll(".turn")) {
+  for (const a of [...stage.querySelectorAll(".turn")].reverse()) { // the next photo first
     prefetched.set(a.href, previous.get(a.href) ?? fetchPage(a.href).catch(() => {}));
     const img = Object.assign(new Image(), { className: a.rel === "next" ? "after" : "before", alt: "", fetchPriority: "low", src: a.dataset.picture });
     inViewer(".view").append(img);

@@ -291,6 +291,7 @@ func (gr *guestRequest) renderPhotoViewer(path string) error {
 	if !ok || !gr.linkVisit.IsSharedPath(r.at(i).Path) {
 		return space.ErrNotFound
 	}
+	gr.library.PrefetchAround(gr.linkVisit.SpaceFS(), i, r.len(), r.at)
 	ph := r.at(i)
 	k, _ := filetype.FromName(ph.Path)
 	b := photoViewerData{

@@ -54,6 +54,9 @@ func (gr *guestRequest) handleThumbnail() error {
 func (gr *guestRequest) fullScreenImage(path string) (jpeg []byte, err error) {
 	ctx, cancel := context.WithTimeout(gr.R.Context(), imageGenerationTimeout)
 	defer cancel()
+	if cached := gr.library.CachedFullScreenImage(ctx, gr.linkVisit.SpaceFS(), path); cached != nil {
+		return redact.RedactBytes(cached) // takes no slot, so that it does not wait while another photo is decoded
+	}
 	err = gr.limits.cpuSlots.Do(ctx, func() (err error) {
 		if jpeg, err = gr.library.FullScreenImage(ctx, gr.linkVisit.SpaceFS(), path); err == nil {
 			jpeg, err = redact.RedactBytes(jpeg)

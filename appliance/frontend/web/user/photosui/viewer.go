@@ -82,6 +82,7 @@ func (v *request) handlePhoto() error {
 	if err != nil {
 		return err
 	}
+	v.Library.PrefetchAround(v.spaceFS, i, o.Len(), o.At)
 	b := v.newViewerData(o.At(i))
 	b.IsUndisplayable = v.isUndisplayable(o.At(i))
 	b.NewerPhoto, b.OlderPhoto = v.adjacentPhotoAt(o, i-1), v.adjacentPhotoAt(o, i+1)
