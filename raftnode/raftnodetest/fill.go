@@ -28,6 +28,19 @@ const (
 // contains its own name. The state file and its backup copy are left compacted, as after a
 // snapshot.
 func AddGeneratedFilesToState(statePath string, files int) error {
+	_, err := AddNamedFilesToState(statePath, files, GeneratedFileName)
+	return err
+}
+
+// AddNamedFilesToState is like [AddGeneratedFilesToState] with the names that nameOf returns. The
+// files of a folder must be consecutive. It returns the version of each file.
+func AddNamedFilesToState(statePath string, files int, nameOf func(n int) (folder, name string)) ([]catalog.WriteID, error) {
+	f := &fileGenerator{nowMillis: time.Now().UnixMilli(), nameOf: nameOf}
+	err := f.fillState(statePath, files)
+	return f.versions, err
+}
+
+func (f *fileGenerator) fillState(statePath string, files int) error {
 	if _, err := os.Stat(statePath); err != nil {
 		return err
 	}
@@ -35,7 +48,6 @@ func AddGeneratedFilesToState(statePath string, files int) error {
 	if err != nil {
 		return err
 	}
-	f := &fileGenerator{nowMillis: time.Now().UnixMilli()}
 	index, term := s.AppliedPosition()
 	err = s.View(f.collectReusableContents)
 	for err == nil && f.fileCount < files {
@@ -80,6 +92,9 @@ type fileGenerator struct {
 	fileCount        int
 	writeSeq         uint64
 	currentDir       catalog.NodeID
+	currentDirName   string
+	nameOf           func(n int) (folder, name string)
+	versions         []catalog.WriteID
 }
 
 // collectReusableContents collects the content of every file in the catalog that is stored as chunks, so
@@ -96,8 +111,9 @@ func (f *fileGenerator) collectReusableContents(r kv.Reader) error {
 // createFiles creates files until their total number reaches upTo.
 func (f *fileGenerator) createFiles(tx kv.Writer, index uint64, upTo int) (err error) {
 	for ; f.fileCount < upTo && err == nil; f.fileCount++ {
-		folder, name := GeneratedFileName(f.fileCount)
-		if f.fileCount%filesPerFolder == 0 {
+		folder, name := f.nameOf(f.fileCount)
+		if folder != f.currentDirName {
+			f.currentDirName = folder
 			if f.currentDir, err = f.applyOp(tx, index, catalog.Op{Kind: catalog.Mkdir, Name: folder}); err != nil {
 				return err
 			}
@@ -119,6 +135,9 @@ func (f *fileGenerator) applyOp(tx kv.Writer, index uint64, op catalog.Op) (cata
 	out, err := catalog.Apply(tx, index, w.ForLevel(catalog.LatestFormatLevel), nil)
 	if err == nil && out.Status.IsRejected() {
 		err = fmt.Errorf("%q: %v", op.Name, out.Status)
+	}
+	if op.Kind == catalog.Put {
+		f.versions = append(f.versions, out.VersionID)
 	}
 	return out.Node, err
 }
