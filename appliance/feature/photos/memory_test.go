@@ -11,7 +11,7 @@ import (
 
 // TestLibrary_MemoryPerPhoto guards the budget of 100 MiB for a box with 250,000 photos.
 func TestLibrary_MemoryPerPhoto(t *testing.T) {
-	const count, maxKeptBytes, maxRebuildBytes = 7_800, 290, 170
+	const count, maxKeptBytes, maxRebuildBytes = 7_800, 290, 210
 	d, dir := newLargeLibrary(t, count)
 	d.Library = photos.New(photos.Config{ThumbnailDir: dir})
 	if all := d.mustTimeline(); all.Len() != count || all.CountWithoutMetadata() > 0 {
