@@ -59,5 +59,11 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		robin.postForm(path, "do", "remove-manager", "manager", "anna").mustContain("This person owns the service")
 		anna.postForm(path, "do", "remove-manager", "manager", "robin")
 		wantToken("of a former manager", service.ErrInvalidToken)
+
+		anna.getPage("/box/sites").mustContain("wiki")
+		anna.postForm("/box/sites", "site", "wiki", "what", "off")
+		if s, _ := box.Services().ByName("wiki"); !s.IsDisabledOnThisBox {
+			t.Error("the keeper could not turn the service off on their box")
+		}
 	})
 }

@@ -74,7 +74,7 @@ func (r Registry) Create(ctx context.Context, user ident.AccountID, name string,
 	if err := c.apply(&settings); err != nil {
 		return Service{}, err
 	}
-	err := r.sites.CreateSpace(ctx, circlestate.Space{ID: ident.NewShardID(), Name: name, OwnerID: user, Site: &settings, Bucket: &circlestate.Bucket{}})
+	err := r.sites.CreateSpace(ctx, circlestate.Space{ID: ident.NewShardID(), Name: name, Title: name, OwnerID: user, Site: &settings, Bucket: &circlestate.Bucket{}})
 	if errors.Is(err, space.ErrNameCollision) {
 		err = &space.CodedError{Cause: err, Code: "service-name-taken"}
 	}

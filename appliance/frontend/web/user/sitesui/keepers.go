@@ -30,7 +30,7 @@ func (q *request) handleBoxSitesPage() error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
-	all, err := q.Sites.List()
+	all, err := q.Sites.WithServices().List()
 	if err != nil {
 		return err
 	}
@@ -53,11 +53,11 @@ func (q *request) handleSetSiteDisabled() error {
 	if err != nil {
 		return err
 	}
-	s, err := q.Sites.ByName(f.Get("site"))
+	s, err := q.Sites.WithServices().ByName(f.Get("site"))
 	if err != nil {
 		return err
 	}
-	all, err := q.Sites.List()
+	all, err := q.Sites.WithServices().List()
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (s *siteRequest) disabledNotice() string {
 // OrphanedSiteCount returns the number of sites that have no editor left. Keepers decide about these
 // sites at [OrphansPath].
 func (p *Pages) OrphanedSiteCount() int {
-	list, _ := p.Sites.OrphanedSpaces() // on error, the sites remain and are counted next time
+	list, _ := p.Sites.WithServices().OrphanedSpaces() // on error, the sites remain and are counted next time
 	return len(list)
 }
 
@@ -117,7 +117,7 @@ func (q *request) handleOrphansPage() error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
 	}
-	list, err := q.Sites.OrphanedSpaces()
+	list, err := q.Sites.WithServices().OrphanedSpaces()
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (q *request) handleResolveOrphan() error {
 	if err != nil {
 		return err
 	}
-	sp, err := q.Sites.LookupOrphan(f.Get("site"))
+	sp, err := q.Sites.WithServices().LookupOrphan(f.Get("site"))
 	if errors.Is(err, space.ErrNotFound) {
 		q.RedirectFlash(OrphansPath, page.Flash{Text: q.Translate("orphan.answered")})
 		return nil
@@ -156,14 +156,14 @@ func (q *request) handleResolveOrphan() error {
 	}
 	ctx := q.R.Context()
 	if f.Get("what") == "end" {
-		if err = q.Sites.AssignOrphan(ctx, sp.Name, q.UserSession.Account); err == nil {
-			err = q.Sites.SoftDelete(ctx, q.UserSession.Account, sp.Name)
+		if err = q.Sites.WithServices().AssignOrphan(ctx, sp.Name, q.UserSession.Account); err == nil {
+			err = q.Sites.WithServices().SoftDelete(ctx, q.UserSession.Account, sp.Name)
 		}
 		return q.redirectWithResult(err, OrphansPath, OrphansPath, page.Flash{Text: q.Translate("album.end.done", "title", sp.Title)})
 	}
 	newOwner, name, err := q.lookupUser(f.Get("heir"))
 	if err == nil {
-		err = q.Sites.AssignOrphan(ctx, sp.Name, newOwner)
+		err = q.Sites.WithServices().AssignOrphan(ctx, sp.Name, newOwner)
 	}
 	return q.redirectWithResult(err, OrphansPath, OrphansPath, page.Flash{Text: q.Translate("orphan.given", "title", sp.Title, "name", name)})
 }
@@ -172,7 +172,7 @@ func (q *request) handleResolveOrphan() error {
 // returns "" if the user edits no sites.
 func (p *Pages) AccountClosureNotice(r *page.Request, user ident.AccountID) string {
 	q := &request{p, r}
-	all, _ := p.Sites.List() // if sites cannot be read, closing the account would fail too
+	all, _ := p.Sites.WithServices().List() // if sites cannot be read, closing the account would fail too
 	var shared, soleEditor []string
 	for _, s := range all {
 		switch {
