@@ -118,14 +118,31 @@ func (te *testEnv) logInToPrograms(t *testing.T) {
 		b.runSteps("open "+rp.name, chromedp.Navigate("http://"+rp.addr+rp.loginPath))
 		if i == 0 {
 			waitForPage(webUIOrigin+"/login", "Gate")
-			b.runSteps("log in", chromedp.SendKeys("#f-login", "mia"), chromedp.SendKeys("#f-password", password), chromedp.Click("main .act button"))
+			b.submitForm("/login", map[string]string{"login": "mia", "password": password})
 		}
 		waitForPage(webUIOrigin, "Log in to “"+rp.name+"”?")
-		b.runSteps("consent", chromedp.Click(`form[action^="/oidc/consent"] button`))
+		b.submitForm("/oidc/consent", nil)
 		waitForPage("http://"+rp.addr, rp.wantText)
 	}
 	b.runSteps("open a page that Gitea shows only after a login", chromedp.Navigate("http://"+relyingParties[0].addr+"/user/settings/account"))
 	waitForPage("http://"+relyingParties[0].addr+"/user/settings", "@"+CircleDomain)
+}
+
+// submitForm waits until the page has loaded, and submits the form whose action has the given prefix.
+// It uses a script, because chromedp's node IDs are stale for a moment after a navigation.
+func (b *passkeyBrowser) submitForm(action string, fields map[string]string) {
+	b.t.Helper()
+	submit := fmt.Sprintf(`const form = document.querySelector('form[action^=%q]');`, action)
+	for name, value := range fields {
+		submit += fmt.Sprintf("form.elements[%q].value = %q;", name, value)
+	}
+	script := `{
+		const submit = () => setTimeout(() => {` + submit + `form.requestSubmit() });
+		if (document.readyState == "complete") submit(); else addEventListener("load", submit);
+	} true`
+	if _, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](script)); err != nil {
+		b.t.Fatalf("submit %s: %v", action, err)
+	}
 }
 
 // programEnv is a relying party with its credentials and its directory.
