@@ -108,6 +108,9 @@ func requestLease(ctx context.Context, conn *tunnel.Conn) {
 	}
 }
 
+// testProgram is the program of the service. Only /page has no Content-Length, and it must not be
+// requested through another box. ReverseProxy holds a contended mutex while it writes such a
+// response, which would stop the clock of synctest and with it the simulated network.
 func testProgram(name string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
@@ -126,8 +129,10 @@ func testProgram(name string) http.HandlerFunc {
 			w.Header()["Set-Cookie"] = []string{"own=1", "__Host-redhen_visitor=2"}
 			w.Header().Set("Permissions-Policy", "publickey-credentials-get=*")
 			h := r.Header
-			fmt.Fprintf(w, "%s: %s://%s%s for %s, cookie %q, authorization %q\n%s", name,
+			text := fmt.Sprintf("%s: %s://%s%s for %s, cookie %q, authorization %q\n%s", name,
 				h.Get("X-Forwarded-Proto"), r.Host, r.RequestURI, h.Get("X-Forwarded-For"), h.Get("Cookie"), h.Get("Authorization"), body)
+			w.Header().Set("Content-Length", fmt.Sprint(len(text)))
+			io.WriteString(w, text)
 		}
 	}
 }
@@ -152,6 +157,7 @@ func TestHost_ProxiesVisitorsOfTwoHouses(t *testing.T) {
 			e.checkWebSocket(box.NewBrowser())
 			e.checkOwnHostName(box)
 		}
+		e.checkLinksAreRebased(e.oak.NewBrowser())
 		for _, isCut := range []bool{true, false} {
 			e.oakMachine.SetUnplugged(isCut)
 			time.Sleep(time.Minute)
@@ -179,6 +185,9 @@ func (e *testEnv) checkSandbox(br *appliancetest.Browser) {
 	if got.Header.Get("Set-Cookie") != "" || !strings.HasPrefix(got.Header.Get("Content-Security-Policy"), "sandbox") {
 		e.T.Errorf("the response is not sandboxed: %v", got.Header)
 	}
+}
+
+func (e *testEnv) checkLinksAreRebased(br *appliancetest.Browser) {
 	if got := br.Get("/~notes/old"); !strings.Contains(got.Body, `href="/~notes/old"`) {
 		e.T.Errorf("the redirect leads to %s with %.100q", got.FinalPath, got.Body)
 	}
