@@ -43,7 +43,7 @@ require (
 	github.com/pion/logging v0.2.4 // the logger interface that pion/mdns requires
 	github.com/pion/mdns/v2 v2.2.2 // answers mDNS queries for NAME.local
 	github.com/prometheus/client_golang v1.25.0 // Prometheus metrics
-	github.com/quic-go/quic-go v0.64.1 // the types needed to run QUIC over a simulated network in tests
+	github.com/quic-go/quic-go v0.64.1 // extra QUIC connections on lossy lines; go-libp2p already depends on it
 	github.com/rogpeppe/go-internal v1.16.0 // testscript, for tests of the command line
 	github.com/spf13/cobra v1.10.2 // command-line parsing
 	github.com/spf13/pflag v1.0.10 // the flags of cobra

@@ -11,7 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	msmux "github.com/multiformats/go-multistream"
-	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
@@ -283,12 +282,8 @@ func (h *Host) handleHeartbeats(_ context.Context, _ ident.BoxID, s Stream) {
 // changes when the connection migrates to a new path. It returns the zero value if the stream does
 // not use QUIC.
 func remoteQUICAddr(s Stream) netip.AddrPort {
-	ns, ok := s.(network.Stream)
-	if !ok {
-		return netip.AddrPort{}
-	}
-	var q *quic.Conn
-	if !ns.Conn().As(&q) {
+	q := QUICConn(s)
+	if q == nil {
 		return netip.AddrPort{}
 	}
 	udp, ok := q.RemoteAddr().(*net.UDPAddr)

@@ -154,6 +154,7 @@ const MaxDepartedBoxes = 1024
 
 // closeDisallowedConns closes all connections that the access policy does not allow.
 func (h *Host) closeDisallowedConns() {
+	h.extraConns.closeMatching(func(b ident.BoxID) bool { return !h.accessPolicy.canOpenStream(b, AllowMembers) })
 	for _, c := range h.libp2pHost.Network().Conns() {
 		if !h.accessPolicy.canStayConnected(toBoxID(c.RemotePeer())) {
 			c.Close()

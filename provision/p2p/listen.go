@@ -22,6 +22,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/protocol/holepunch"
 	"github.com/libp2p/go-libp2p/p2p/protocol/identify"
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
+	"github.com/libp2p/go-libp2p/x/rate"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
@@ -124,7 +125,11 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make peerstore: %w", err)
 	}
-	limits, err := newResourceManager()
+	var limitOpts []rcmgr.Option
+	if h.cfg.RelayForCircles == nil {
+		limitOpts = append(limitOpts, rcmgr.WithConnRateLimiters(newConnRateLimiter()))
+	}
+	limits, err := newResourceManager(limitOpts...)
 	if err != nil {
 		return nil, fmt.Errorf("set limits: %w", err)
 	}
@@ -216,7 +221,7 @@ func (f *identifyAddrFilter) filter(addrs []ma.Multiaddr) []ma.Multiaddr {
 // board with 512 MB of RAM. The memory limits count full flow-control windows, which QUIC and yamux
 // reserve up front. A stream over TCP immediately counts as 256 KiB, so the limit of 128 MiB per
 // peer allows about 500 such streams.
-func newResourceManager() (network.ResourceManager, error) {
+func newResourceManager(opts ...rcmgr.Option) (network.ResourceManager, error) {
 	const maxSystemStreams = 8192
 	cfg := rcmgr.PartialLimitConfig{
 		System: rcmgr.ResourceLimits{
@@ -234,10 +239,22 @@ func newResourceManager() (network.ResourceManager, error) {
 	}
 	perIP := []rcmgr.ConnLimitPerSubnet{{ConnCount: 256, PrefixLength: 32}}
 	perNet := []rcmgr.ConnLimitPerSubnet{{ConnCount: 256, PrefixLength: 56}}
-	return rcmgr.NewResourceManager(
-		rcmgr.NewFixedLimiter(cfg.Build(rcmgr.InfiniteLimits)),
-		rcmgr.WithMetricsDisabled(),
-		rcmgr.WithLimitPerSubnet(perIP, perNet))
+	opts = append(opts, rcmgr.WithMetricsDisabled(), rcmgr.WithLimitPerSubnet(perIP, perNet))
+	return rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(cfg.Build(rcmgr.InfiniteLimits)), opts...)
+}
+
+// newConnRateLimiter limits the rate of new connections per remote address, except for loopback.
+// libp2p's default burst of 16 is too small for a member that opens extra connections.
+func newConnRateLimiter() *rate.Limiter {
+	perHouse := rate.Limit{RPS: 1, Burst: 16 + maxExtraConnsPerMember}
+	return &rate.Limiter{
+		NetworkPrefixLimits: []rate.PrefixLimit{{Prefix: netip.MustParsePrefix("127.0.0.0/8")}, {Prefix: netip.MustParsePrefix("::1/128")}},
+		SubnetRateLimiter: rate.SubnetLimiter{
+			IPv4SubnetLimits: []rate.SubnetLimit{{PrefixLength: 32, Limit: perHouse}},
+			IPv6SubnetLimits: []rate.SubnetLimit{{PrefixLength: 56, Limit: perHouse}, {PrefixLength: 48, Limit: rate.Limit{RPS: 2, Burst: 2 * perHouse.Burst}}},
+			GracePeriod:      time.Minute,
+		},
+	}
 }
 
 // startServices starts the relay service for members and looks up the identify service that hole

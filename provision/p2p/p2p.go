@@ -157,6 +157,7 @@ type Host struct {
 	dialBackLimiter     dialBackLimiter
 	addrFilter          *identifyAddrFilter
 	addrBook            *addrbook.Book
+	extraConns          extraConns
 
 	mu                       sync.Mutex
 	streamHandlers           map[string]streamHandler             // keyed by protocol
@@ -226,6 +227,10 @@ func New(cfg Config) (*Host, error) {
 		h.libp2pHost.Close()
 		return nil, err
 	}
+	if err := h.listenForExtraConns(); err != nil {
+		h.Close()
+		return nil, err
+	}
 	return h, nil
 }
 
@@ -249,6 +254,9 @@ func (h *Host) Run(ctx context.Context) error {
 	wg.Go(func() { h.runReachabilityChecks(ctx) })
 	wg.Go(func() { h.runDHTFallback(ctx) })
 	wg.Go(func() { h.runRentedRelayLoop(ctx, &wg) })
+	for _, l := range h.extraConns.listeners {
+		wg.Go(func() { h.acceptExtraConns(ctx, &wg, l) })
+	}
 	if h.cfg.RelayForCircles != nil {
 		wg.Go(func() { h.enforceRelayLimits(ctx) })
 	}
@@ -278,6 +286,7 @@ func (h *Host) Close() error {
 		p.Close()
 	}
 	h.relayService.Close()
+	h.extraConns.close()
 	if err := h.libp2pHost.Close(); err != nil {
 		return fmt.Errorf("close p2p host: %w", err)
 	}

@@ -36,6 +36,7 @@ func (h *Host) newQUICTransport(key crypto.PrivKey, cm *quicreuse.ConnManager, p
 	if err != nil {
 		return nil, err
 	}
+	h.extraConns.manager = cm
 	return &natAwareQUIC{t, func() bool {
 		h.mu.Lock()
 		defer h.mu.Unlock()

@@ -47,7 +47,7 @@ type Network struct {
 	cfg            Config
 	bootstrapPeers []peer.AddrInfo // DHT bootstrap peers; set before boxes start
 
-	randMu sync.Mutex // guards rand; no other lock is acquired while it is held
+	randMu sync.Mutex // guards rand and cfg.PacketLossRate; no other lock is acquired while it is held
 	rand   *rand.Rand
 
 	mu                     sync.Mutex                    // must be acquired before Router.mu
@@ -98,6 +98,13 @@ func (n *Network) routePacket(p udpPacket) {
 			r.routeInbound(p)
 		}
 	})
+}
+
+// SetPacketLossRate changes [Config.PacketLossRate].
+func (n *Network) SetPacketLossRate(rate float64) {
+	n.randMu.Lock()
+	defer n.randMu.Unlock()
+	n.cfg.PacketLossRate = rate
 }
 
 // shouldDropPacket randomly decides whether a packet is lost.
