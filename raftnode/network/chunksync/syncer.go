@@ -198,7 +198,7 @@ func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*wat
 	}
 	dialCtx, cancel := context.WithTimeout(ctx, x.cfg.StallTimeout)
 	defer cancel()
-	s, err := x.cfg.Net.Dial(dialCtx, to, service)
+	s, err := x.cfg.Net.Dial(transport.WithStriping(dialCtx), to, service)
 	if err != nil {
 		release()
 		return nil, err

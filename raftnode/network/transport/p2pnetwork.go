@@ -16,6 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/wire"
+	"redhen/raftnode/network/transport/stripe"
 )
 
 // frameService carries frames. Each pair of boxes uses one stream for each direction.
@@ -63,13 +64,17 @@ type Config struct {
 // long or too many are queued, the oldest are dropped. All other streams carry bulk data, which is
 // paced so that it fills the uplink without delaying frames.
 type P2PNetwork struct {
-	cfg    Config
-	uplink sharedUplink
+	cfg            Config
+	uplink         sharedUplink
+	probeEpoch     time.Time    // the origin of the arrival times in this box's probe replies
+	stripingHost   stripingHost // nil if the host cannot open extra connections
+	stripedStreams *stripe.Registry
 
 	mu             sync.Mutex // guards the fields below
 	sendQueues     map[ident.BoxID]*frameQueue
 	pacers         map[ident.BoxID]*pacer
 	inboundStreams map[ident.BoxID]*inboundFrameStream
+	handlers       map[string]func(context.Context, ident.BoxID, p2p.Stream) // keyed by service
 	onFrame        func(ident.BoxID, []byte)
 	spawn          func(task func(context.Context)) // nil unless Run is running
 }
@@ -86,12 +91,20 @@ func New(cfg Config) (*P2PNetwork, error) {
 	}
 	p := &P2PNetwork{
 		cfg:            cfg,
+		probeEpoch:     time.Now().Add(-time.Second),
+		stripedStreams: stripe.NewRegistry(),
+		handlers:       make(map[string]func(context.Context, ident.BoxID, p2p.Stream)),
 		sendQueues:     make(map[ident.BoxID]*frameQueue),
 		pacers:         make(map[ident.BoxID]*pacer),
 		inboundStreams: make(map[ident.BoxID]*inboundFrameStream),
 	}
 	cfg.Host.Handle(protocolForService(frameService), p2p.AllowMembers, p.receiveFrames)
-	cfg.Host.Handle(protocolForService(probeService), p2p.AllowMembers, serveProbes)
+	cfg.Host.Handle(protocolForService(probeService), p2p.AllowMembers, p.serveProbes)
+	if h, ok := cfg.Host.(stripingHost); ok {
+		p.stripingHost = h
+		h.HandleExtraConns(p.serveExtraConn)
+		cfg.Host.Handle(stripedProtocol, p2p.AllowMembers, p.serveStripedStream)
+	}
 	return p, nil
 }
 
@@ -152,7 +165,7 @@ func (p *P2PNetwork) Receive(fn func(from ident.BoxID, frame []byte)) {
 
 // Dial implements [Network].
 func (p *P2PNetwork) Dial(ctx context.Context, to ident.BoxID, service string) (Stream, error) {
-	s, err := p.cfg.Host.Open(ctx, to, protocolForService(service))
+	s, err := p.openStream(ctx, to, service)
 	if err != nil {
 		return nil, translateDialError(err)
 	}
@@ -174,11 +187,15 @@ func translateDialError(err error) error {
 
 // Handle implements [Network]. Only members of the circle may use the service.
 func (p *P2PNetwork) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
-	p.cfg.Host.Handle(protocolForService(service), p2p.AllowMembers, func(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	handler := func(ctx context.Context, from ident.BoxID, s p2p.Stream) {
 		stream := newPacedStream(s, p.pacerFor(from), &p.uplink, false)
 		defer stream.Close()
 		fn(ctx, from, stream)
-	})
+	}
+	p.mu.Lock()
+	p.handlers[service] = handler
+	p.mu.Unlock()
+	p.cfg.Host.Handle(protocolForService(service), p2p.AllowMembers, handler)
 }
 
 func (p *P2PNetwork) pacerFor(box ident.BoxID) *pacer {
@@ -187,6 +204,7 @@ func (p *P2PNetwork) pacerFor(box ident.BoxID) *pacer {
 	c := p.pacers[box]
 	if c == nil {
 		c = newPacer()
+		c.stripeSender = p.newStripeSender(box, c)
 		p.pacers[box] = c
 		if p.spawn != nil {
 			p.startPacer(box, c)

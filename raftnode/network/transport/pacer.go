@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"redhen/raftnode/network/transport/stripe"
 )
 
 // These constants tune the delay-based congestion control for bulk data, which aims to fill the
@@ -18,9 +20,9 @@ import (
 // uplink (as in LEDBAT, RFC 6817).
 const (
 	targetQueueDelay      = 25 * time.Millisecond
-	saturatedQueueDelay   = targetQueueDelay * 4 / 5
-	idleQueueDelay        = targetQueueDelay / 3 // a queueing delay below this value means that the link is not saturated
-	slowStartGrowthFactor = 1.5                  // minimum factor by which the congestion window grows per round trip while the delay is below idleQueueDelay
+	minStripedQueueDelay  = 8 * time.Millisecond // lower bound on the target while data is striped
+	slowStartGrowthFactor = 1.5                  // minimum factor by which the congestion window grows per round trip while the delay is below a third of the target
+	stripedGrowthFactor   = 1.2                  // replaces slowStartGrowthFactor while data is striped
 
 	minPacedSegmentSize     = 4 << 10 // lower bound on the bytes sent at once, which are normally a sixteenth of the congestion window
 	maxPacedSegmentSize     = 32 << 10
@@ -60,6 +62,8 @@ type sentProbe struct {
 type pacer struct {
 	probeNeeded      chan struct{} // holds a token when a probe should be sent
 	writerPriorities priorityTracker
+	stripeSender     *stripe.Sender
+	epoch            time.Time // the arbitrary origin that is assumed for the other box's clock
 
 	mu                   sync.Mutex // guards the fields below
 	probeState           probeState
@@ -68,23 +72,32 @@ type pacer struct {
 	bytesSent            int64
 	bytesAcked           int64
 	pendingProbes        []sentProbe // probes that have no reply yet
+	firstPendingProbe    uint64      // the number of pendingProbes[0]; each probe stream counts from zero
 	nextSendAt           time.Time   // when the next segment may be sent
 	rtt                  time.Duration
 	baseDelays           []time.Duration // minimum one-way delays measured in the previous and in the current baseDelayPeriod
 	baseDelayPeriodStart time.Time       // when the current baseDelayPeriod began
 	queueDelays          []time.Duration // queueing delays of the latest probes
 	lastUnsaturatedAt    time.Time       // when a probe last found the link not saturated
+	longestQueueDelay    time.Duration   // since the last call of TakeQueueState
+	wasBelowTarget       bool            // a probe since that call was queued for less than stripedTargetDelay
+	singleConnWindow     int             // see SetStriping
 }
 
 func newPacer() *pacer {
-	return &pacer{probeNeeded: make(chan struct{}, 1), windowOpened: make(chan struct{}), congestionWindow: initialCongestionWindow}
+	return &pacer{epoch: time.Now(), probeNeeded: make(chan struct{}, 1), windowOpened: make(chan struct{}), congestionWindow: initialCongestionWindow}
 }
 
 // segmentSize returns the number of bytes that may be sent at once.
 func (p *pacer) segmentSize() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return min(max(int(p.congestionWindow/16), minPacedSegmentSize), maxPacedSegmentSize)
+	size := p.congestionWindow / 16
+	if p.singleConnWindow > 0 && p.rtt > 0 {
+		// Striped segments leave as bursts, which must be short compared with the target delay.
+		size = min(size, p.congestionWindow*p.stripedTargetDelay().Seconds()/p.rtt.Seconds()/2)
+	}
+	return min(max(int(size), minPacedSegmentSize), maxPacedSegmentSize)
 }
 
 // reserveSendSlot reserves a time slot for sending n bytes at the paced rate, and returns how long the
@@ -96,7 +109,13 @@ func (p *pacer) reserveSendSlot(now time.Time, n int) time.Duration {
 		p.nextSendAt = earliest
 	}
 	wait := p.nextSendAt.Sub(now)
-	p.nextSendAt = p.nextSendAt.Add(time.Duration(float64(p.rtt) * float64(n) / (pacingGain * p.congestionWindow)))
+	gain := pacingGain
+	if p.singleConnWindow > 0 && p.rtt > 0 {
+		// QUIC does not smooth the sum of the connections, so on a long path the full gain would
+		// overflow the queue within one round trip.
+		gain = min(gain, 1+2*targetQueueDelay.Seconds()/p.rtt.Seconds())
+	}
+	p.nextSendAt = p.nextSendAt.Add(time.Duration(float64(p.rtt) * float64(n) / (gain * p.congestionWindow)))
 	return wait
 }
 
@@ -137,7 +156,7 @@ func (p *pacer) queueDelay() (wait, saturatedFor time.Duration) {
 	if len(p.queueDelays) == 0 {
 		return 0, 0
 	}
-	if wait = slices.Min(p.queueDelays); wait > saturatedQueueDelay {
+	if wait = slices.Min(p.queueDelays); p.isSaturated(wait) {
 		saturatedFor = time.Since(p.lastUnsaturatedAt)
 	}
 	return wait, saturatedFor
@@ -150,6 +169,7 @@ func (p *pacer) resetMeasurements(s probeState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.probeState, p.bytesAcked, p.pendingProbes, p.baseDelays, p.queueDelays, p.baseDelayPeriodStart = s, p.bytesSent, nil, nil, nil, time.Time{}
+	p.firstPendingProbe = 0
 	p.wakeWriters()
 }
 
@@ -187,19 +207,27 @@ func (p *pacer) recordProbeSent(now time.Time) (next, drain time.Duration) {
 
 const unknownBaseDelay = time.Duration(1<<63 - 1)
 
-// handleProbeReply processes the reply to the oldest outstanding probe. The arrived argument is the
-// arrival time that the reply reports. The result is false if no probe was outstanding.
-func (p *pacer) handleProbeReply(now, arrived time.Time) bool {
+// handleProbeReply processes the reply to the probe with the given number, unless that probe or a
+// later one has already been answered. The arrived argument is the arrival time that the reply
+// reports. The result is false if no such probe was sent.
+func (p *pacer) handleProbeReply(number uint64, now, arrived time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.pendingProbes) == 0 {
+	if number < p.firstPendingProbe {
+		return true
+	}
+	i := number - p.firstPendingProbe
+	if i >= uint64(len(p.pendingProbes)) {
 		return false
 	}
-	m := p.pendingProbes[0]
-	p.pendingProbes, p.bytesAcked, p.rtt = p.pendingProbes[1:], m.bytesSent, now.Sub(m.sentAt)
+	m := p.pendingProbes[i]
+	p.firstPendingProbe = number + 1
+	p.pendingProbes, p.bytesAcked, p.rtt = p.pendingProbes[i+1:], m.bytesSent, now.Sub(m.sentAt)
 	wait := min(p.recordOneWayDelay(arrived.Sub(m.sentAt)), p.rtt)
 	p.queueDelays = append(p.queueDelays[max(0, len(p.queueDelays)+1-queueDelaySampleCount):], wait)
-	if wait <= saturatedQueueDelay {
+	p.longestQueueDelay = max(p.longestQueueDelay, slices.Min(p.queueDelays))
+	p.wasBelowTarget = p.wasBelowTarget || wait < p.stripedTargetDelay()
+	if !p.isSaturated(wait) {
 		p.lastUnsaturatedAt = now
 	}
 	p.congestionWindow = min(max(p.nextCongestionWindow(m), minCongestionWindow), maxCongestionWindow)
@@ -211,15 +239,54 @@ func (p *pacer) handleProbeReply(now, arrived time.Time) bool {
 // m. A window that was not fully used does not grow, and a window shrinks by at most half. The
 // caller must hold p.mu.
 func (p *pacer) nextCongestionWindow(m sentProbe) float64 {
-	growth := 1 + (targetQueueDelay-slices.Min(p.queueDelays)).Seconds()/max(p.rtt, targetQueueDelay).Seconds()
+	growth := 1 + (p.targetDelay()-slices.Min(p.queueDelays)).Seconds()/max(p.rtt, targetQueueDelay).Seconds()
 	target := min(m.windowBytes, float64(m.bytesInFlight))*growth + minPacedSegmentSize // the extra segment makes flows on one link converge to equal shares
 	switch {
-	case slices.Max(p.queueDelays) < idleQueueDelay:
+	case slices.Max(p.queueDelays) < p.targetDelay()/3 && p.singleConnWindow > 0:
+		return max(p.congestionWindow, target, min(m.windowBytes, float64(m.bytesInFlight))*stripedGrowthFactor)
+	case slices.Max(p.queueDelays) < p.targetDelay()/3:
 		return max(p.congestionWindow, target, min(m.windowBytes*slowStartGrowthFactor, 2*float64(m.bytesInFlight)))
 	case growth > 1:
 		return max(p.congestionWindow, target)
 	}
 	return max(target, m.windowBytes/2)
+}
+
+// targetDelay returns the queueing delay that the pacer aims for. The caller must hold p.mu.
+//
+// On a lossy line, the throughput of the household's TCP connections is inversely proportional to
+// the round-trip time, so striped data must keep the queue shorter. The normal target applies to
+// windows of up to half that of one connection, so that other traffic cannot starve the transfer.
+func (p *pacer) targetDelay() time.Duration {
+	if p.singleConnWindow > 0 && p.congestionWindow > float64(p.singleConnWindow)/2 {
+		return p.stripedTargetDelay()
+	}
+	return targetQueueDelay
+}
+
+// stripedTargetDelay returns the target for striped data. The caller must hold p.mu.
+func (p *pacer) stripedTargetDelay() time.Duration {
+	return min(max(p.rtt/10, minStripedQueueDelay), targetQueueDelay)
+}
+
+// isSaturated reports whether a queueing delay means that the link is full. The caller must hold
+// p.mu.
+func (p *pacer) isSaturated(wait time.Duration) bool { return wait > p.targetDelay()*4/5 }
+
+// SetStriping implements [stripe.Pacer].
+func (p *pacer) SetStriping(singleConnWindow int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.singleConnWindow = singleConnWindow
+}
+
+// TakeQueueState implements [stripe.Pacer].
+func (p *pacer) TakeQueueState() (standing, deep bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	standing, deep = p.longestQueueDelay > 0 && !p.wasBelowTarget, p.longestQueueDelay > 2*targetQueueDelay
+	p.longestQueueDelay, p.wasBelowTarget = 0, false
+	return standing, deep
 }
 
 // recordOneWayDelay records a one-way delay and returns the amount by which it exceeds the minimum,

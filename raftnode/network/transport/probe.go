@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"sync"
 	"time"
+
+	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -22,21 +25,40 @@ const (
 	pingProtocol     = "/ipfs/ping/1.0.0"
 	probeSize        = 32
 	probeIdleTimeout = 10 * time.Second // the probe stream ends this long after the last probe
+
+	// probeDatagramSize is the size of a probe that is sent as a datagram. Eight bytes for the arrival
+	// time are followed by the number of the probe. While data is striped, each probe is sent both on
+	// the stream and as a datagram, and the first reply counts. On the stream alone, one lost packet
+	// would delay all probes behind it, which would look like a queue.
+	probeDatagramSize = 16
 )
 
 // serveProbes answers the delay probes of another box with their arrival times, from which that box
 // computes the queueing delay. It is the handler of probeService.
-func serveProbes(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
+func (p *P2PNetwork) serveProbes(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
-	began := time.Now().Add(-time.Second)
 	for b := make([]byte, probeSize); s.SetDeadline(time.Now().Add(2*probeIdleTimeout)) == nil; {
 		if _, err := io.ReadFull(s, b); err != nil {
 			return
 		}
-		binary.BigEndian.PutUint64(b, uint64(time.Since(began)))
+		binary.BigEndian.PutUint64(b, uint64(time.Since(p.probeEpoch)))
 		if _, err := s.Write(b); err != nil {
 			return
+		}
+	}
+}
+
+// serveProbeDatagrams answers the delay probes that arrive as datagrams, until conn is closed.
+func (p *P2PNetwork) serveProbeDatagrams(conn *quic.Conn) {
+	for {
+		b, err := conn.ReceiveDatagram(conn.Context())
+		if err != nil {
+			return
+		}
+		if len(b) == probeDatagramSize {
+			binary.BigEndian.PutUint64(b, uint64(time.Since(p.probeEpoch)))
+			conn.SendDatagram(b) // an error is equivalent to a lost datagram
 		}
 	}
 }
@@ -75,18 +97,27 @@ func (p *P2PNetwork) openProbeStream(ctx context.Context, to ident.BoxID) (p2p.S
 }
 
 // sendProbes sends one probe immediately, and another whenever more bulk data has been sent. It
-// returns when the stream breaks or has been idle for probeIdleTimeout.
+// returns when the stream breaks or has been idle for probeIdleTimeout. Data can be striped only
+// during this call, because the probes are what keeps the extra connections from causing a queue.
 func (p *P2PNetwork) sendProbes(ctx context.Context, s p2p.Stream, c *pacer) {
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	stripeCtx, stopStriping := context.WithCancel(ctx)
+	defer stopStriping()
+	if p2p.QUICConn(s) != nil {
+		wg.Go(func() { c.stripeSender.Run(stripeCtx) })
+	}
 	ended := make(chan struct{})
 	go func() { // exits when the stream ends
 		defer close(ended)
 		readProbeReplies(s, c)
 	}()
 	defer func() { s.Reset(); <-ended }()
-	for zeros := make([]byte, probeSize); ; {
+	for number, zeros := uint64(0), make([]byte, probeSize); ; number++ {
 		now := time.Now()
 		next, drain := c.recordProbeSent(now)
+		c.stripeSender.SendProbe(binary.BigEndian.AppendUint64(make([]byte, 8, probeDatagramSize), number))
 		s.SetDeadline(now.Add(probeIdleTimeout)) // the write reports any error
 		if _, err := s.Write(zeros); err != nil {
 			return
@@ -108,18 +139,25 @@ func (p *P2PNetwork) sendProbes(ctx context.Context, s p2p.Stream, c *pacer) {
 // readProbeReplies passes probe replies to the pacer until the stream ends or an unsolicited reply
 // arrives.
 func readProbeReplies(s io.Reader, c *pacer) {
-	began := time.Now()
-	for b := make([]byte, probeSize); ; {
+	for number, b := uint64(0), make([]byte, probeSize); ; number++ {
 		if _, err := io.ReadFull(s, b); err != nil {
 			return
 		}
 		now := time.Now()
 		arrived := now
 		if clock := binary.BigEndian.Uint64(b); clock != 0 {
-			arrived = began.Add(time.Duration(clock))
+			arrived = c.epoch.Add(time.Duration(clock))
 		}
-		if !c.handleProbeReply(now, arrived) {
+		if !c.handleProbeReply(number, now, arrived) {
 			return
 		}
+	}
+}
+
+// HandleProbeDatagram implements stripe.Pacer.
+func (p *pacer) HandleProbeDatagram(reply []byte) {
+	if len(reply) == probeDatagramSize {
+		arrived := p.epoch.Add(time.Duration(binary.BigEndian.Uint64(reply)))
+		p.handleProbeReply(binary.BigEndian.Uint64(reply[8:]), time.Now(), arrived)
 	}
 }

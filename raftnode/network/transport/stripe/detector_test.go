@@ -1,0 +1,54 @@
+package stripe
+
+import (
+	"testing"
+	"time"
+)
+
+// stripedShare runs a detector for ten minutes and returns the fraction of the time in which it
+// striped. The function path returns the loss rate, and whether there is a standing queue.
+func stripedShare(path func(elapsed time.Duration, striping bool) (lossRate float64, queued bool)) float64 {
+	const rtt, rounds, packets = 50 * time.Millisecond, 12_000, 100
+	var d lossDetector
+	var striped, lost float64
+	for i := range rounds {
+		elapsed := time.Duration(i) * rtt
+		rate, queued := path(elapsed, d.striping)
+		lost += rate * packets
+		s := sample{rounds: 1, duration: rtt, packets: packets, bytes: 1400 * packets, lossEvents: int(lost)}
+		lost -= float64(s.lossEvents)
+		if queued {
+			s.queuedRounds = 1
+		}
+		if d.observe(time.Unix(0, 0).Add(elapsed), s); d.striping {
+			striped++
+		}
+	}
+	return striped / rounds
+}
+
+func TestLossDetector_StripesOnlyForRandomLoss(t *testing.T) {
+	bottleneck := map[bool]float64{false: 0.001, true: 0.025}
+	for _, tt := range []struct {
+		name     string
+		path     func(time.Duration, bool) (float64, bool)
+		min, max float64
+	}{
+		{"no loss", func(time.Duration, bool) (float64, bool) { return 0, false }, 0, 0},
+		{"random loss", func(_ time.Duration, striping bool) (float64, bool) { return 0.01, striping }, 0.99, 1},
+		{"random loss on a line that stays empty", func(time.Duration, bool) (float64, bool) { return 0.01, false }, 0.95, 0.98},
+		{"full deep queue", func(time.Duration, bool) (float64, bool) { return 0.01, true }, 0, 0},
+		{"heavy loss", func(time.Duration, bool) (float64, bool) { return 0.1, false }, 0, 0},
+		{"policer", func(_ time.Duration, striping bool) (float64, bool) { return bottleneck[striping], false }, 0, 0.005},
+		{"policer after a minute of random loss", func(elapsed time.Duration, striping bool) (float64, bool) {
+			if elapsed < time.Minute {
+				return 0.01, striping
+			}
+			return bottleneck[striping], false
+		}, 0.09, 0.16},
+	} {
+		if got := stripedShare(tt.path); got < tt.min || got > tt.max {
+			t.Errorf("%s: striped for %.3f of the time, want %v to %v", tt.name, got, tt.min, tt.max)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+//go:build !race || long
+
+package transport_test
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/raftnode/network/transport"
+)
+
+// lossyTestLine is a line of which one QUIC connection uses about a third.
+func lossyTestLine() testLine {
+	return testLine{bitsPerSecond: 5e6, rtt: 100 * time.Millisecond, queue: 100 * time.Millisecond, lossRate: 0.01}
+}
+
+func (e *natEnv) waitForExtraConns() {
+	e.anna.WaitFor(e.t, "extra connections", 2*time.Minute, func() bool { return e.extraConns.Load() > 0 })
+	time.Sleep(2 * time.Second)
+}
+
+// waitForUsage fails the test unless the line is used as ok demands for five seconds. The loss
+// detector is statistical and may back off by mistake, so those need not be the first five seconds.
+func (e *natEnv) waitForUsage(ok func(lineUsage) bool) {
+	e.t.Helper()
+	for began := time.Now(); ; {
+		usage := e.measure(5 * time.Second)
+		if e.t.Logf("%+v", usage); ok(usage) {
+			return
+		}
+		if time.Since(began) > 2*time.Minute {
+			e.t.Fatal("the use of the line did not reach the expected range")
+		}
+	}
+}
+
+func TestStriping_FillsLossyLineBetweenTwoNATs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newNATEnv(t, lossyTestLine(), false)
+		upload := e.startUpload()
+		e.waitForUsage(func(u lineUsage) bool {
+			return u.share > 0.85 && u.frameRTT < e.line.rtt+2*transport.TargetQueueDelay
+		})
+		upload.Reset()
+		time.Sleep(time.Minute) // a connection whose closing packet is lost has to time out
+		if n := e.extraConns.Load(); n != 0 {
+			t.Errorf("%d extra connections are open while the boxes are idle", n)
+		}
+	})
+}
+
+// TestStriping_BacksOffAtShallowQueue checks that a bottleneck that drops packets without delaying
+// them is not overloaded after the detector's trial.
+func TestStriping_BacksOffAtShallowQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newNATEnv(t, testLine{bitsPerSecond: 5e6, rtt: 50 * time.Millisecond, queue: 3 * time.Millisecond}, false)
+		e.startUpload()
+		time.Sleep(3 * time.Second)
+		e.waitForUsage(func(u lineUsage) bool { return u.share > 0.85*u.sentShare })
+	})
+}
+
+func TestStriping_StaysOffWithoutLossOrSupport(t *testing.T) {
+	for name, oldPeer := range map[string]bool{"no loss": false, "older release": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				line := lossyTestLine()
+				if !oldPeer {
+					line.lossRate, line.queue = 0, time.Second
+				}
+				e := newNATEnv(t, line, oldPeer)
+				e.startUpload()
+				if u := e.measure(4 * time.Second); u.share < 0.05 || e.extraConns.Load() != 0 {
+					t.Errorf("got %+v with %d extra connections", u, e.extraConns.Load())
+				}
+			})
+		})
+	}
+}
+
+// TestStriping_DeliversToLateReader checks that a response that nobody reads neither blocks other
+// streams nor is lost when its sender has closed the stream and become idle.
+func TestStriping_DeliversToLateReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 400 << 10
+		e := newNATEnv(t, lossyTestLine(), false)
+		sent := make(chan struct{})
+		e.anna.net.Handle("download", func(_ context.Context, _ ident.BoxID, s transport.Stream) {
+			io.CopyN(s, testData(), size)
+			close(sent)
+		})
+		upload := e.startUpload()
+		e.waitForExtraConns()
+		download, err := e.bert.net.Dial(transport.WithStriping(t.Context()), e.anna.Self(), "download")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer download.Close()
+		<-sent
+		if u := e.measure(2 * time.Second); u.share == 0 {
+			t.Error("the upload is blocked")
+		}
+		upload.Reset()
+		time.Sleep(time.Minute)
+		e.received.Store(0)
+		if err := e.readTestData(download); err != io.EOF || e.received.Load() != size {
+			t.Errorf("read %d of %d bytes: %v", e.received.Load(), size, err)
+		}
+	})
+}
+
+func TestStriping_ResumesAfterAddressChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newNATEnv(t, lossyTestLine(), false)
+		e.startUpload()
+		e.waitForExtraConns()
+		e.anna.router.ChangeWANAddr()
+		e.anna.WaitFor(t, "a new direct link without extra connections", 10*time.Minute, func() bool {
+			return e.extraConns.Load() == 0 && e.anna.LinkStateTo(e.bert.Box) == p2p.LinkDirect
+		})
+		time.Sleep(30 * time.Second) // the hosts close redundant connections
+		e.startUpload()
+		e.waitForExtraConns()
+	})
+}
