@@ -94,21 +94,23 @@ func TestReturn_CatchUpAfterDowntime(t *testing.T) {
 // checkHasLargeFile returns nil if the box lists the file and its chunks on disk add up to at least
 // largeFileSize bytes.
 func (b *testBox) checkHasLargeFile(p testUser, path string) error {
-	time.Sleep(50 * time.Millisecond) // polling takes CPU time that the boxes need
-	chunks, err := filepath.Glob(filepath.Join(b.StateDir, statedir.ChunksDir, "??", strings.Repeat("[0-9a-f]", 64)))
-	if err != nil {
-		return err
+	if bytes := b.pollChunkBytes(); bytes < largeFileSize {
+		return fmt.Errorf("%s has %d bytes", b.name, bytes)
 	}
+	return p.clientFor(b).checkExists(path)
+}
+
+// pollChunkBytes waits briefly, and returns the total size of the chunks on the disk of the box.
+func (b *testBox) pollChunkBytes() int64 {
+	time.Sleep(50 * time.Millisecond)                                                                               // polling takes CPU time that the boxes need
+	chunks, _ := filepath.Glob(filepath.Join(b.StateDir, statedir.ChunksDir, "??", strings.Repeat("[0-9a-f]", 64))) // the pattern is valid
 	var bytes int64
 	for _, c := range chunks {
 		if info, err := os.Stat(c); err == nil {
 			bytes += info.Size()
 		}
 	}
-	if bytes < largeFileSize {
-		return fmt.Errorf("%s has %d bytes", b.name, bytes)
-	}
-	return p.clientFor(b).checkExists(path)
+	return bytes
 }
 
 // startSmallWrites writes two small files per second until stop is called. The stop function

@@ -3,19 +3,33 @@ package bench
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"io"
+	"math/rand/v2"
 	"net/netip"
 	"sync"
 	"time"
 )
 
-// Parameters of the simulated network between the houses.
+// Default parameters of the simulated network between the houses.
 const (
 	UplinkBytesPerSecond       = 40e6 / 8               // upload rate of a house, IP headers included
 	RoundTripTime              = 100 * time.Millisecond // between any two houses
 	maxQueueDelay              = 100 * time.Millisecond // a router drops packets that would wait longer
 	maxPacketsInFlightPerHouse = 1 << 14                // per sending house
 )
+
+// Line describes the uplink of every house and the path behind it.
+type Line struct {
+	BytesPerSecond float64 // upload rate, IP headers included
+	RoundTripTime  time.Duration
+	MaxQueueDelay  time.Duration // the router drops packets that would wait longer
+	// Policed replaces the queue with a token bucket of the same size. The router then drops the
+	// same packets, but forwards the others without delay.
+	Policed bool
+	// LossRate is the fraction of packets that are lost at random after they have used the uplink.
+	LossRate float64
+}
 
 // WAN is a simulated wide-area network that carries IP packets between houses. Each house sends
 // through its router's queue at the rate of its uplink. The receive rate is unlimited. A WAN is
@@ -24,6 +38,7 @@ type WAN struct {
 	houseLinks map[netip.Addr]io.ReadWriter
 
 	mu                   sync.Mutex // guards the fields below
+	line                 Line
 	isUnthrottled        bool
 	blackholedHouses     map[netip.Addr]bool
 	bytesSentByHousePair map[[2]netip.Addr]int64
@@ -39,7 +54,8 @@ type inFlightPacket struct {
 // NewWAN connects the given houses, which are keyed by IP address. Each Read from a house must
 // return one packet, and each Write to a house delivers one packet.
 func NewWAN(houses map[netip.Addr]io.ReadWriter) *WAN {
-	return &WAN{houseLinks: houses, blackholedHouses: map[netip.Addr]bool{}, bytesSentByHousePair: map[[2]netip.Addr]int64{}}
+	line := Line{BytesPerSecond: UplinkBytesPerSecond, RoundTripTime: RoundTripTime, MaxQueueDelay: maxQueueDelay}
+	return &WAN{line: line, houseLinks: houses, blackholedHouses: map[netip.Addr]bool{}, bytesSentByHousePair: map[[2]netip.Addr]int64{}}
 }
 
 // Run forwards packets until a read has failed for every house. When ctx is cancelled, packets in
@@ -52,6 +68,13 @@ func (w *WAN) Run(ctx context.Context) {
 		wg.Go(func() { deliverPackets(ctx, inFlight) })
 	}
 	wg.Wait()
+}
+
+// SetLine replaces the default parameters of the network.
+func (w *WAN) SetLine(line Line) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.line = line
 }
 
 // SetBlackholed sets whether all packets from and to a house are dropped.
@@ -82,39 +105,46 @@ func (w *WAN) BytesSent(from, to netip.Addr) int64 {
 func (w *WAN) runRouter(from netip.Addr, inFlight chan<- inFlightPacket) {
 	defer close(inFlight)
 	buf := make([]byte, 1<<16)
+	random := rand.New(rand.NewPCG(uint64(binary.BigEndian.Uint32(from.AsSlice())), 0))
 	var busyUntil time.Time // when the uplink will have sent all queued packets
 	for {
 		n, err := w.houseLinks[from].Read(buf)
 		if err != nil {
 			return
 		}
-		to, unthrottled := w.routePacket(from, buf[:n])
+		to, line, unthrottled := w.routePacket(from, buf[:n])
 		now := time.Now()
 		switch queueDelay := max(0, busyUntil.Sub(now)); {
-		case to == nil || queueDelay > maxQueueDelay:
+		case to == nil || queueDelay > line.MaxQueueDelay:
 		case unthrottled:
 			inFlight <- inFlightPacket{bytes.Clone(buf[:n]), to, now}
 		default:
-			busyUntil = now.Add(queueDelay + time.Duration(n)*time.Second/UplinkBytesPerSecond)
-			inFlight <- inFlightPacket{bytes.Clone(buf[:n]), to, busyUntil.Add(RoundTripTime / 2)}
+			busyUntil = now.Add(queueDelay + time.Duration(n)*time.Second/time.Duration(line.BytesPerSecond))
+			sentAt := busyUntil
+			if line.Policed {
+				sentAt = now
+			}
+			if random.Float64() >= line.LossRate {
+				inFlight <- inFlightPacket{bytes.Clone(buf[:n]), to, sentAt.Add(line.RoundTripTime / 2)}
+			}
 		}
 	}
 }
 
 // routePacket counts a packet and returns its destination house, or nil if the packet is to be
-// dropped.
-func (w *WAN) routePacket(from netip.Addr, packet []byte) (house io.Writer, unthrottled bool) {
+// dropped. It also returns the current settings of the network.
+func (w *WAN) routePacket(from netip.Addr, packet []byte) (house io.Writer, line Line, unthrottled bool) {
 	if len(packet) < 20 || packet[0]>>4 != 4 { // not an IPv4 header (RFC 791)
-		return nil, false
+		return nil, line, false
 	}
 	to := netip.AddrFrom4([4]byte(packet[16:20]))
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.bytesSentByHousePair[[2]netip.Addr{from, to}] += int64(len(packet))
 	if w.blackholedHouses[from] || w.blackholedHouses[to] {
-		return nil, false
+		return nil, line, false
 	}
-	return w.houseLinks[to], w.isUnthrottled
+	return w.houseLinks[to], w.line, w.isUnthrottled
 }
 
 // deliverPackets writes each packet to its destination at its arrival time.

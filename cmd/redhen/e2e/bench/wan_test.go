@@ -10,7 +10,7 @@ import (
 )
 
 // TestWAN_AppliesDelayRateAndQueueLimit checks that the simulated network has the documented delay,
-// rate and queue length, and that a blackholed house receives nothing.
+// rate, queue length, policing and loss, and that a blackholed house receives nothing.
 func TestWAN_AppliesDelayRateAndQueueLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := netip.MustParseAddr("8.1.0.1"), netip.MustParseAddr("8.1.0.2")
@@ -50,6 +50,14 @@ func TestWAN_AppliesDelayRateAndQueueLimit(t *testing.T) {
 		want("to a silent house", 1, 0, 0)
 		if got := wan.BytesSent(a, b); got != 2002*1000 || wan.BytesSent(b, a) != 0 {
 			t.Errorf("counted %d bytes there and %d back", got, wan.BytesSent(b, a))
+		}
+		wan.SetUnthrottled(false)
+		wan.SetBlackholed(b, false)
+		wan.SetLine(Line{BytesPerSecond: 1e6, RoundTripTime: 50 * time.Millisecond, MaxQueueDelay: 10 * time.Millisecond, Policed: true})
+		want("through a policer", 100, 11, 25*time.Millisecond)
+		wan.SetLine(Line{BytesPerSecond: 1e8, MaxQueueDelay: time.Second, LossRate: 0.01})
+		if arrived, _ := burst(10000); arrived < 9870 || arrived > 9930 {
+			t.Errorf("at 1 %% loss, %d of 10000 packets arrived", arrived)
 		}
 	})
 }

@@ -1,0 +1,162 @@
+//go:build bench
+
+package bench
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// lossyLine returns a line of 40 Mbit/s and 50 ms that loses the given fraction of its packets.
+func lossyLine(lossRate float64) Line {
+	return Line{BytesPerSecond: UplinkBytesPerSecond, RoundTripTime: 50 * time.Millisecond, MaxQueueDelay: maxQueueDelay, LossRate: lossRate}
+}
+
+// bottleneckLine returns a line of 10 Mbit/s and 50 ms that drops packets only when it is full.
+func bottleneckLine(queue time.Duration, policed bool) Line {
+	return Line{BytesPerSecond: 10e6 / 8, RoundTripTime: 50 * time.Millisecond, MaxQueueDelay: queue, Policed: policed}
+}
+
+// payloadIn returns the bytes that the line carries in d, without IP and TCP headers.
+func (l Line) payloadIn(d time.Duration) float64 {
+	return l.BytesPerSecond * payloadBytesPerSecond / UplinkBytesPerSecond * d.Seconds()
+}
+
+// TestLoss_ShareOfLine measures how much of a lossy line the replication of a large file uses, from
+// the start of the upload until the other house has stored the file.
+func TestLoss_ShareOfLine(t *testing.T) {
+	requireTools(t)
+	for _, tt := range []struct {
+		name     string
+		line     Line
+		duration time.Duration // how long the file takes at the full rate
+	}{
+		{"loss_0.1", lossyLine(0.001), 43 * time.Second},
+		{"loss_1", lossyLine(0.01), 43 * time.Second},
+		{"loss_far", Line{BytesPerSecond: 2e6 / 8, RoundTripTime: 600 * time.Millisecond, MaxQueueDelay: maxQueueDelay, LossRate: 0.01}, 70 * time.Second},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			c := newCircle(t, t.TempDir(), t.TempDir())
+			a, b := c.boxes[0], c.boxes[1]
+			mia, ben := c.addUserLedBy(t, a, "mia"), c.addUserLedBy(t, a, "ben")
+			c.SetLine(tt.line)
+			reference := newTestNetwork(t, 2)
+			reference.SetLine(tt.line)
+			bbr := reference.measureTCP(t, tt.line, "bbr", tt.duration/2)
+
+			stopWrites := startSmallWrites(t, ben.clientFor(a))
+			size, began := int64(tt.line.payloadIn(tt.duration)), time.Now()
+			startUpload(t, a, mia, size)
+			var stored int64
+			for stored < size && time.Since(began) < tt.duration*3/2 {
+				time.Sleep(100 * time.Millisecond)
+				stored = b.pollChunkBytes()
+			}
+			printMeasurement(tt.name, 100*float64(stored)/tt.line.payloadIn(time.Since(began)), "%", bbr)
+			printMeasurement(tt.name+"_write_meanwhile", milliseconds(stopWrites()), "ms", milliseconds(tt.line.RoundTripTime))
+		})
+	}
+}
+
+// TestLoss_HouseholdTraffic measures how much of the line a TCP upload with CUBIC gets while the
+// box in the same house replicates a large file. The baseline is the same upload on a free line.
+func TestLoss_HouseholdTraffic(t *testing.T) {
+	requireTools(t)
+	for name, line := range map[string]Line{
+		"household_loss_0.1":      lossyLine(0.001),
+		"household_loss_1":        lossyLine(0.01),
+		"household_shallow_queue": bottleneckLine(5*time.Millisecond, false),
+		"household_policer":       bottleneckLine(20*time.Millisecond, true),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCircle(t, t.TempDir(), t.TempDir())
+			mia := c.addUserLedBy(t, c.boxes[0], "mia")
+			c.SetLine(line)
+			alone := c.measureTCP(t, line, "cubic", 20*time.Second)
+			startUpload(t, c.boxes[0], mia, int64(line.payloadIn(40*time.Second)))
+			printMeasurement(name, c.measureTCP(t, line, "cubic", 40*time.Second), "%", alone)
+		})
+	}
+}
+
+// startUpload uploads a file in the background. When the test ends, it kills the box to abort an
+// unfinished upload.
+func startUpload(t *testing.T, at *testBox, user testUser, size int64) {
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		if err := user.clientFor(at).putFile("video", randomData(size)); err != nil && t.Context().Err() == nil {
+			t.Error(err)
+		}
+	})
+	t.Cleanup(func() { at.Kill(); wg.Wait() })
+}
+
+// measureTCP sends from the first house to the second for d, on one TCP connection with the given
+// congestion control. It returns the percentage of the line that the connection used.
+func (n testNetwork) measureTCP(t *testing.T, line Line, congestionControl string, d time.Duration) float64 {
+	var listener net.Listener
+	must(t, n.houses[1].runInside(func() (err error) {
+		listener, err = net.Listen("tcp4", n.houses[1].publicAddr.String()+":0")
+		return err
+	}))
+	defer listener.Close()
+	var sender net.Conn
+	must(t, n.houses[0].runInside(func() (err error) {
+		sender, err = dialTCP(t.Context(), listener.Addr().String(), congestionControl)
+		return err
+	}))
+	defer sender.Close()
+	go io.Copy(sender, randomData(2*int64(line.payloadIn(d)))) // ends when sender is closed
+	receiver, err := listener.Accept()
+	must(t, err)
+	defer receiver.Close()
+	receiver.SetReadDeadline(time.Now().Add(d))
+	received, err := io.Copy(io.Discard, receiver)
+	if !os.IsTimeout(err) {
+		t.Fatalf("the TCP connection ended early: %v", err)
+	}
+	return 100 * float64(received) / line.payloadIn(d)
+}
+
+func dialTCP(ctx context.Context, addr, congestionControl string) (net.Conn, error) {
+	dialer := net.Dialer{Control: func(_, _ string, raw syscall.RawConn) (err error) {
+		raw.Control(func(fd uintptr) {
+			err = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, congestionControl)
+		})
+		return err
+	}}
+	return dialer.DialContext(ctx, "tcp4", addr)
+}
+
+// runInside calls fn on a thread in the network namespace of the house. The sockets that fn creates
+// stay in that namespace.
+func (h houseNamespace) runInside(fn func() error) error {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	original, err := os.Open("/proc/thread-self/ns/net")
+	if err != nil {
+		return err
+	}
+	defer original.Close()
+	house, err := os.Open("/run/netns/" + h.name)
+	if err != nil {
+		return err
+	}
+	defer house.Close()
+	if err := unix.Setns(int(house.Fd()), unix.CLONE_NEWNET); err != nil {
+		return err
+	}
+	return errors.Join(fn(), unix.Setns(int(original.Fd()), unix.CLONE_NEWNET))
+}
