@@ -4,7 +4,6 @@ package publicname
 
 import (
 	"fmt"
-	"net/url"
 	"strings"
 	"syscall"
 	"testing"
@@ -37,15 +36,14 @@ func TestProtectedBucket_SurvivesRansomware(t *testing.T) {
 	laptop.mustFail("unable to open config file", "restic", repo, "check")
 
 	v.bucketCommand("revoke", key.ID)
-	browser, oak := v.newHTTPClient(), v.boxes["oak"].URL()
-	v.postForm(browser, oak+"/login", url.Values{"login": {"mia"}, "password": {password}})
-	v.postForm(browser, oak+"/buckets/backups", url.Values{"what": {"rollback"}, "time": {beforeInfection.Format(time.RFC3339Nano)}})
-	laptop.mustFail("InvalidAccessKeyId", "s3cmd", "ls", "s3://backups")
+	v.bucketCommand("rollback", "backups", beforeInfection.Format(time.RFC3339Nano))
 
+	oak := v.boxes["oak"].URL()
 	clean, repo := v.newS3Machine(t, oak, v.newS3Key("backups")), "--repo=s3:"+oak+"/backups"
 	clean.run("restic", repo, "--no-lock", "check", "--read-data")
 	clean.run("restic", repo, "--no-lock", "restore", "latest", "--target", "out")
 	clean.run("diff", "-r", laptop.dir+"/in", "out/in")
+	laptop.mustFail("InvalidAccessKeyId", "s3cmd", "ls", "s3://backups")
 
 	v.bucketCommand("purge-history", "backups")
 	clean.write("new", incompressibleBytes(255, 16<<20))

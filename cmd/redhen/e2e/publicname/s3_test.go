@@ -52,10 +52,12 @@ type s3Machine struct {
 }
 
 func (te *testEnv) newS3Machine(t *testing.T, endpoint string, key s3Key) *s3Machine {
+	endpoint = strings.TrimSuffix(endpoint, ":80") // the AWS SDK signs the host without its default port
 	m := &s3Machine{t: t, dir: t.TempDir(), endpoint: endpoint}
 	scheme, host, _ := strings.Cut(endpoint, "://")
 	rootCA := m.write("ca.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: te.pebble.RootCert.Raw}))
 	m.write(".s3cfg", fmt.Appendf(nil, "[default]\nhost_base = %s\nhost_bucket = %[1]s\nuse_https = %t\nca_certs_file = %s\n", host, scheme == "https", rootCA))
+	m.write(".aws/config", []byte("[default]\ns3 =\n  signature_version = s3v4\n")) // otherwise aws may presign with Signature V2
 	m.env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + m.dir, "LC_ALL=C.UTF-8", "SSL_CERT_FILE=" + rootCA,
 		"AWS_EC2_METADATA_DISABLED=true", "AWS_ACCESS_KEY_ID=" + key.ID, "AWS_SECRET_ACCESS_KEY=" + key.Secret, "AWS_DEFAULT_REGION=us-east-1",
