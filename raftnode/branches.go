@@ -201,11 +201,13 @@ func (bs *branchMerger) mergeCircleState(ctx context.Context, b *divergedBranch)
 		return false, ErrPartitioned
 	}
 	var cs []circlestate.Command
+	var needsUpgrade bool
 	err := b.stateStore.View(func(r kv.Reader) error {
 		return bs.core.circleReader.ViewCircleState(func(theirs circlestate.View) error {
 			mine := bs.core.circleFSM.View(r)
 			m, err := confstate.ReadMembership(r)
 			cs = circlestate.BranchMergeCommands(mine, theirs, bs.core.cfg.Box, m.IsSoleVoter(b.replicaID))
+			needsUpgrade = circlestate.BranchNeedsUpgrade(mine, theirs)
 			return errors.Join(err, mine.Err())
 		})
 	})
@@ -216,6 +218,9 @@ func (bs *branchMerger) mergeCircleState(ctx context.Context, b *divergedBranch)
 		if err := bs.proposeMergeCommand(ctx, c); err != nil {
 			return false, err
 		}
+	}
+	if needsUpgrade && len(cs) == 0 {
+		return false, ErrOutdatedBox
 	}
 	return len(cs) == 0, nil
 }

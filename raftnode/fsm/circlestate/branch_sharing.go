@@ -119,7 +119,7 @@ func (b *branchDiff) mergeSite(m, t Space) {
 		}
 	}
 	if concurrent && t.Site != nil {
-		site = Site{SiteAudience: min(site.SiteAudience, t.Site.SiteAudience), Domains: t.Site.Domains, Service: t.Site.Service}
+		site = Site{SiteAudience: min(site.SiteAudience, t.Site.SiteAudience), Domains: t.Site.Domains, Service: mergeConcurrentServices(site.Service, t.Site.Service)}
 	}
 	b.addCommand(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.ModifiedAtIndex, Site: site, BranchHistory: changes}})
 }

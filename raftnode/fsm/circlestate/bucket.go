@@ -177,3 +177,19 @@ func (b *branchDiff) mergeBucket(source, target Space) {
 	settings := Bucket{IsProtected: source.IsProtectedBucket() || concurrent && target.IsProtectedBucket()}
 	b.addCommand(Command{SetBucket: &SetBucket{Space: target.ID, Bucket: settings, BranchHistory: changes}})
 }
+
+// BranchNeedsUpgrade reports whether the diverged circle state source has buckets that target cannot
+// hold at its format level. [BranchMergeCommands] leaves those out, so the branch must be kept.
+func BranchNeedsUpgrade(source, target View) bool {
+	return target.FormatLevel() < BucketMinFormatLevel && slices.ContainsFunc(source.Spaces(), func(s Space) bool { return s.Bucket != nil })
+}
+
+// mergeConcurrentServices returns the target's settings of a service that both sides have changed.
+// If the client secrets differ, either one may have been replaced because it leaked, so neither
+// stays valid.
+func mergeConcurrentServices(source, target *Service) *Service {
+	if source == nil || target == nil || source.ClientSecretHash == target.ClientSecretHash {
+		return target
+	}
+	return &Service{RedirectURIs: target.RedirectURIs}
+}

@@ -95,6 +95,9 @@ func TestBranchCommands_MergeBucketsAtLevelThree(t *testing.T) {
 		branch.applyAll(m[0], bucketCommands(m[0])...)
 		c.runScenario("person a, person b")
 		c.mergeBranch(m[0], branch, true)
+		if got := BranchNeedsUpgrade(branch.view(), c.view()); got != (level == 2) {
+			t.Errorf("at level %d, BranchNeedsUpgrade = %v", level, got)
+		}
 		if level == 3 {
 			c.wantBucketAndService(m[0], false)
 		} else if s, ok := c.view().Space(newSpaceID); ok {
@@ -144,5 +147,15 @@ func TestCheckBucketName(t *testing.T) {
 		if err := CheckBucketName(name); (err == nil) != want {
 			t.Errorf("CheckBucketName(%q) = %v", name, err)
 		}
+	}
+}
+
+func TestMergeConcurrentServices_RevokesDifferingSecrets(t *testing.T) {
+	old, replaced := &Service{ClientSecretHash: [32]byte{1}}, &Service{ClientSecretHash: [32]byte{2}}
+	if got := mergeConcurrentServices(replaced, old); got.ClientSecretHash != [32]byte{} {
+		t.Errorf("differing secrets became %x", got.ClientSecretHash)
+	}
+	if got := mergeConcurrentServices(old, old); got.ClientSecretHash != old.ClientSecretHash {
+		t.Errorf("an unchanged secret became %x", got.ClientSecretHash)
 	}
 }
