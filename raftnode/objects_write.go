@@ -120,7 +120,7 @@ func (s *Space) checkObjectsWritable() error {
 func (s *Space) isProtectedBucket() (protected bool, err error) {
 	err = s.core.circleReader.ViewCircleState(func(v circlestate.View) error {
 		space, ok := v.Space(s.id)
-		if !ok {
+		if !ok || space.DeletedAt != 0 {
 			return ErrSpaceNotFound
 		}
 		protected = space.IsProtectedBucket()

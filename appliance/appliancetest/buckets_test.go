@@ -3,6 +3,7 @@
 package appliancetest_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"html"
@@ -79,9 +80,17 @@ func TestBucketKeys_FollowCurrentRights(t *testing.T) {
 		want(errOf(buckets.Authorize(ctx, one, "scratch", false)), bucket.ErrAccessDenied)
 		want(errOf(buckets.Authorize(ctx, readOnly, "scratch", true)), bucket.ErrAccessDenied)
 		want(errOf(buckets.Authorize(ctx, all, "robin", false)), bucket.ErrNoSuchBucket)
-		want(buckets.DeleteWithKey(ctx, all, "backups"), bucket.ErrProtected)
-		want(buckets.DeleteWithKey(ctx, readOnly, "scratch"), bucket.ErrAccessDenied)
-		want(buckets.DeleteWithKey(ctx, all, "scratch"), nil)
+		empty := func(context.Context) error { return nil }
+		want(buckets.DeleteWithKey(ctx, all, "backups", empty), bucket.ErrProtected)
+		want(buckets.DeleteWithKey(ctx, readOnly, "scratch", empty), bucket.ErrAccessDenied)
+		errFilled, checks := errors.New("an upload has finished meanwhile"), 0
+		want(buckets.DeleteWithKey(ctx, all, "scratch", func(context.Context) error {
+			if checks++; checks == 1 {
+				return nil
+			}
+			return errFilled
+		}), errFilled)
+		want(buckets.DeleteWithKey(ctx, all, "scratch", empty), nil)
 		want(errOf(buckets.CreateWithKey(ctx, annas, "scratch")), nil)
 
 		for role, errs := range map[string][2]error{"write": {}, "read": {nil, bucket.ErrAccessDenied}, "none": {bucket.ErrAccessDenied, bucket.ErrAccessDenied}} {

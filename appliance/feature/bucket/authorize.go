@@ -50,9 +50,12 @@ func (b Buckets) CreateWithKey(ctx context.Context, k Key, name string) (Bucket,
 	return found, cmp.Or(err, ErrAlreadyOwned)
 }
 
-// DeleteWithKey permanently deletes a bucket, which the caller must have found to be empty. It
+// DeleteWithKey permanently deletes a bucket unless checkEmpty returns an error. It
 // returns [ErrProtected] for a protected bucket, whose history no key may destroy.
-func (b Buckets) DeleteWithKey(ctx context.Context, k Key, name string) error {
+func (b Buckets) DeleteWithKey(ctx context.Context, k Key, name string, checkEmpty func(context.Context) error) error {
+	if err := checkEmpty(ctx); err != nil {
+		return err
+	}
 	switch found, err := b.Lookup(ctx, k.Account, name, circlestate.PermissionManage); {
 	case err != nil:
 		return err
@@ -71,6 +74,9 @@ func (b Buckets) DeleteWithKey(ctx context.Context, k Key, name string) error {
 	}
 	if sp.IsProtectedBucket() { // a manager turned protection on after the first check
 		return cmp.Or(b.Undelete(ctx, k.Account, name), ErrProtected)
+	}
+	if err := checkEmpty(ctx); err != nil { // an upload may have finished after the first check
+		return cmp.Or(b.Undelete(ctx, k.Account, name), err)
 	}
 	return b.CommitCommand(ctx, circlestate.Command{PurgeSpace: &circlestate.PurgeSpace{Space: sp.ID, IfVersion: sp.ModifiedAtIndex}})
 }

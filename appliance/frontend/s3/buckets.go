@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -50,15 +51,23 @@ func (q *request) createBucket() error {
 	return nil
 }
 
+func (s store) checkEmpty(ctx context.Context) error {
+	for _, kind := range []struct{ prefix, name string }{
+		{catalog.ObjectPrefix, "objects"}, {catalog.SetAsidePrefix, "set-aside objects, which its web page lists"},
+	} {
+		page, err := s.list(ctx, catalog.ObjectQuery{Prefix: kind.prefix, Limit: 1})
+		if err != nil {
+			return err
+		}
+		if len(page.Objects) > 0 {
+			return s3error.BucketNotEmpty.Withf("The bucket still has %s.", kind.name)
+		}
+	}
+	return nil
+}
+
 func (q *request) deleteBucket() error {
-	page, err := q.store.list(q.ctx, catalog.ObjectQuery{Prefix: catalog.ObjectPrefix, Limit: 1})
-	if err != nil {
-		return err
-	}
-	if len(page.Objects) > 0 {
-		return s3error.BucketNotEmpty.Withf("The bucket still has objects.")
-	}
-	if err := q.cfg.Buckets.DeleteWithKey(q.ctx, q.accessKey, q.bucketName); err != nil {
+	if err := q.cfg.Buckets.DeleteWithKey(q.ctx, q.accessKey, q.bucketName, q.store.checkEmpty); err != nil {
 		return err
 	}
 	q.w.WriteHeader(http.StatusNoContent)
