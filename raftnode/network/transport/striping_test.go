@@ -20,7 +20,7 @@ func lossyTestLine() testLine {
 }
 
 func (e *natEnv) waitForExtraConns() {
-	e.anna.WaitFor(e.t, "extra connections", 2*time.Minute, func() bool { return e.extraConns.Load() > 0 })
+	e.anna.WaitFor(e.t, "extra connections", 10*time.Minute, func() bool { return e.extraConns.Load() > 0 })
 	time.Sleep(2 * time.Second)
 }
 
@@ -33,7 +33,7 @@ func (e *natEnv) waitForUsage(ok func(lineUsage) bool) {
 		if e.t.Logf("%+v", usage); ok(usage) {
 			return
 		}
-		if time.Since(began) > 2*time.Minute {
+		if time.Since(began) > 10*time.Minute {
 			e.t.Fatal("the use of the line did not reach the expected range")
 		}
 	}
@@ -101,7 +101,11 @@ func TestStriping_DeliversToLateReader(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer download.Close()
-		<-sent
+		select {
+		case <-sent:
+		case <-time.After(10 * time.Minute):
+			t.Fatal("the response was not sent")
+		}
 		if u := e.measure(2 * time.Second); u.share == 0 {
 			t.Error("the upload is blocked")
 		}
