@@ -36,11 +36,28 @@ func AddGeneratedFilesToState(statePath string, files int) error {
 // files of a folder must be consecutive. It returns the version of each file.
 func AddNamedFilesToState(statePath string, files int, nameOf func(n int) (folder, name string)) ([]catalog.WriteID, error) {
 	f := &fileGenerator{nowMillis: time.Now().UnixMilli(), nameOf: nameOf}
-	err := f.fillState(statePath, files)
+	err := f.fillState(statePath, files, f.createFiles)
 	return f.versions, err
 }
 
-func (f *fileGenerator) fillState(statePath string, files int) error {
+// AddGeneratedObjectsToState is like [AddGeneratedFilesToState], but adds empty S3 objects, of which
+// the nth has the key keyOf(n). The caller may copy the result to other replicas that were stopped
+// at the same log index.
+func AddGeneratedObjectsToState(statePath string, objects int, keyOf func(n int) string) error {
+	const emptyMD5 = "d41d8cd98f00b204e9800998ecf8427e"
+	f := &fileGenerator{nowMillis: time.Now().UnixMilli()}
+	return f.fillState(statePath, objects, func(tx kv.Writer, index uint64, upTo int) (err error) {
+		for ; f.fileCount < upTo && err == nil; f.fileCount++ {
+			put := &catalog.ObjectOp{PutName: catalog.ObjectPrefix + keyOf(f.fileCount), ETag: emptyMD5}
+			_, err = f.applyOp(tx, index, catalog.Op{Kind: catalog.Objects, Objects: put, Content: &manifest.Content{}})
+		}
+		return err
+	})
+}
+
+// fillState calls create in successive transactions until it has generated the given number of
+// entries, and then compacts the state file.
+func (f *fileGenerator) fillState(statePath string, files int, create func(tx kv.Writer, index uint64, upTo int) error) error {
 	if _, err := os.Stat(statePath); err != nil {
 		return err
 	}
@@ -51,7 +68,7 @@ func (f *fileGenerator) fillState(statePath string, files int) error {
 	index, term := s.AppliedPosition()
 	err = s.View(f.collectReusableContents)
 	for err == nil && f.fileCount < files {
-		err = s.ApplyRepair(index, term, func(tx kv.Writer) error { return f.createFiles(tx, index, min(files, f.fileCount+filesPerTransaction)) })
+		err = s.ApplyRepair(index, term, func(tx kv.Writer) error { return create(tx, index, min(files, f.fileCount+filesPerTransaction)) })
 	}
 	for _, to := range []string{statePath + statedir.SuffixStateBackup, statePath + statedir.SuffixNew} {
 		if err == nil {
