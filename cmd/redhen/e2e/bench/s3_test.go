@@ -225,33 +225,25 @@ func (c testCircle) stateFiles(t *testing.T) (paths []string) {
 	return paths
 }
 
-// TestS3_Multipart measures a multipart upload of 200 MiB with ten and with four connections, next
-// to Garage. Each upload mostly waits for its own simulated uplink, so all run at the same time.
+// TestS3_Multipart measures a multipart upload of 200 MiB, next to Garage. Both mostly wait for
+// their own simulated uplink, so they run at the same time.
 func TestS3_Multipart(t *testing.T) {
 	requireTools(t, "garage")
-	t.Parallel()
-	connections := []int{10, 4}
-	var clients []s3Client
-	for range connections {
-		clients = append(clients, newThreeHouseCircle(t).newBucket(t)[0], newGarageBucket(t))
-	}
 	var group errgroup.Group
-	seconds := make([]float64, len(clients))
-	for i, c := range clients {
+	var seconds [2]float64
+	for i, c := range []s3Client{newThreeHouseCircle(t).newBucket(t)[0], newGarageBucket(t)} {
 		group.Go(func() (err error) {
-			seconds[i] = timeCall(func() { err = c.putMultipart("/video", connections[i/2]) }).Seconds()
+			seconds[i] = timeCall(func() { err = c.putMultipart("/video") }).Seconds()
 			return err
 		})
 	}
 	must(t, group.Wait())
-	for i, n := range connections {
-		printMeasurement(fmt.Sprintf("s3_multipart_%d_connections", n), seconds[2*i], "s", seconds[2*i+1])
-	}
+	printMeasurement("s3_multipart", seconds[0], "s", seconds[1])
 }
 
-// putMultipart uploads largeFileSize bytes in parts of 8 MiB.
-func (c s3Client) putMultipart(path string, connections int) error {
-	const partSize = 8 << 20
+// putMultipart uploads largeFileSize bytes with the default settings of the AWS CLI.
+func (c s3Client) putMultipart(path string) error {
+	const partSize, connections = 8 << 20, 10
 	var response bytes.Buffer
 	var created struct {
 		ID string `xml:"UploadId"`
