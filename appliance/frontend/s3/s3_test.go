@@ -212,6 +212,22 @@ func TestAccessKeys_AreLimitedToTheirRights(t *testing.T) {
 	})
 }
 
+func TestAccessKeys_WorkOnlyAtHomeAfterTheft(t *testing.T) {
+	withCircle(t, 3, func(t *testing.T, at []client) {
+		c := at[0]
+		for _, keeper := range []string{"anna", "ben"} {
+			_, err := c.box.Circle().DeclareStolen(t.Context(), "cleo", "", keeper, appliancetest.PasswordFor(keeper))
+			must(t, err)
+		}
+		time.Sleep(time.Minute) // the stolen box may have been a leader
+		c.expect("200", "GET /eggs", "")
+		c.expect("403 stolen", "GET /eggs", "", "X-Forwarded-For", "203.0.113.7")
+		c.from, c.usesTLS = "203.0.113.7", true
+		c.expect("403 stolen", "GET /eggs", "")
+		c.withKey(bucket.KeyOptions{}).expect("200", "GET /eggs", "")
+	})
+}
+
 func TestForRun_AdmitsOnlyTheLeaseHolder(t *testing.T) {
 	withCircle(t, 1, func(t *testing.T, at []client) {
 		user := at[0]

@@ -1,0 +1,63 @@
+//go:build night
+
+package publicname
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"redhen/appliance/frontend/api"
+)
+
+// A program runs in the house Oak, which the internet cannot reach. Visitors reach the program over
+// HTTPS through both other houses, but only once its audience is public.
+func TestService_IsServedAtItsPublicName(t *testing.T) {
+	v := newEmptyTestEnv(t, time.Hour)
+	for _, h := range testHouses {
+		h.listensHTTPS = h.name != "oak"
+		v.startBox(h, filepath.Join(v.dir, h.name))
+	}
+	v.createCircle()
+	v.setPublicName()
+	v.waitFor("format level 3", func() (bool, any) {
+		box, err := v.boxes["gate"].BoxInfo(t.Context())
+		return box.CircleFormatLevel >= 3, err
+	})
+	p := v.registerProgram(relyingParty{name: "notes", addr: "127.0.0.1:3000", callbackPath: "/", configure: configureRunnerAtOak})
+	p.start()
+
+	const origin = "https://notes." + CircleDomain
+	waitForResponse := func(what string, ok func(*http.Response, string) bool) {
+		for _, h := range testHouses[:2] {
+			v.waitFor(what+" at "+h.name, func() (bool, any) {
+				resp, body, err := v.getViaIP(origin+"/", h.ip)
+				return err == nil && ok(resp, body), fmt.Sprint(resp, body, err)
+			})
+		}
+	}
+	waitForResponse("a request to log in", func(resp *http.Response, _ string) bool {
+		return strings.HasPrefix(resp.Header.Get("Location"), webUIOrigin)
+	})
+	_, err := v.boxes["gate"].UpdateService(t.Context(), p.name, "gina", api.UpdateServiceRequest{ServiceSettings: api.ServiceSettings{Audience: "public"}})
+	p.must(err)
+	waitForResponse("the program's page", func(_ *http.Response, body string) bool { return body == origin+" "+webUIOrigin+"\n" })
+}
+
+// configureRunnerAtOak returns a runner for a web server whose page shows its URL and its issuer.
+func configureRunnerAtOak(p *programEnv) []string {
+	oak := p.boxes["oak"]
+	var tokenFile string
+	p.waitFor("a runner token", func() (bool, any) { // Oak may not have the new service yet
+		created, err := oak.AddRunnerToken(p.t.Context(), p.name, "gina", api.RunnerTokenRequest{})
+		tokenFile = p.writeFile("token", "%s", created.Token)
+		return err == nil, err
+	})
+	return []string{
+		oak.BinaryPath, "service", "run", p.name, "--token-file", tokenFile, "--box", oak.URL(), "--port", "3000", "--",
+		"sh", "-c", `echo $REDHEN_URL $REDHEN_ISSUER >index.html; exec python3 -m http.server -b 127.0.0.1 $REDHEN_PORT`,
+	}
+}
