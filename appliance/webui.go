@@ -134,7 +134,7 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 	}
 	if !a.boxIdentity.IsKeyless {
 		f.MergePages = &mergeui.Pages{Coordinator: a.mergeCoordinator}
-		f.ServicePages = &servicesui.Pages{Services: a.serviceConsole(), FindAccount: a.circle.Account}
+		f.ServicePages = &servicesui.Pages{Services: a.serviceConsole(), FindAccount: a.circle.Account, MoveService: a.serviceHost.Move}
 	}
 	f.OtherRoutes = append(f.OtherRoutes, maintenance.Routes(), domain.Routes(),
 		(&giftui.Pages{Preparer: a.circle, TicketLister: a.circle.Inviter(), Flasher: a.sdCardWriter(), Login: a.authenticator.Login, DescribeRequiredImage: a.releaseManager.RequiredReleaseHint}).Routes(),

@@ -104,7 +104,7 @@ func (b *bucketCommands) key() *cobra.Command {
 				return err
 			}
 			return b.printResult(key, func(w io.Writer) {
-				fmt.Fprintf(w, "# Copy the secret now. It is not shown again.\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key.ID, key.Secret)
+				fmt.Fprintf(w, "# Copy the secret now. It is not shown again.\n# The S3 endpoint is the web address of any box.\nAWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", key.ID, key.Secret)
 			})
 		},
 	}

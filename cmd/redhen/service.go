@@ -162,7 +162,7 @@ func writeService(w io.Writer, s service.Overview) {
 	fmt.Fprintln(w, s.Name)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(label, value string) { fmt.Fprintf(table, "  %s\t%s\n", label, value) }
-	row("Address", cmp.Or(s.URL, "no public address yet"))
+	row("Address", cmp.Or(s.URL, "/~"+s.Name+"/ at any box (no public address yet)"))
 	row("Audience", s.Audience)
 	row("Managers", strings.Join(s.Managers, ", "))
 	row("Issuer", cmp.Or(s.Issuer, noIssuerText))

@@ -243,7 +243,12 @@ func TestHost_MovesServiceBetweenThreeHouses(t *testing.T) {
 		e.startRunner(e.mill)
 		move(servicehost.ErrNoStandby)
 		e.startRunner(e.oak)
-		move(nil)
+		browser := hill.LoggedInBrowser("ada")
+		if page := browser.Get("/services/notes").Body; !strings.Contains(page, `value="move"`) {
+			t.Errorf("the page does not offer to move the service:\n%s", page)
+		}
+		browser.PostForm("/services/notes", "do", "move")
+		time.Sleep(time.Second)
 		e.expectRunner(hill, "oak")
 
 		e.oakMachine.SetUnplugged(true)

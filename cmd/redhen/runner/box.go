@@ -24,6 +24,8 @@ const (
 type boxClient struct {
 	cfg  Config
 	conn atomic.Pointer[tunnel.Conn] // nil before the first connection
+
+	isProgramUnreachable atomic.Bool // the last call of dialProgram failed
 }
 
 // call sends a request to the box, and connects first if necessary. Calls must not overlap.
@@ -42,8 +44,17 @@ func (b *boxClient) call(req lease.Request) (tunnel.Reply, error) {
 	return conn.Call(req)
 }
 
+// dialProgram connects a visitor to the program. It logs when that begins to fail, because a
+// program that listens on the wrong port otherwise looks healthy.
 func (b *boxClient) dialProgram(ctx context.Context) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(b.cfg.Port))
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(b.cfg.Port))
+	switch wasUnreachable := b.isProgramUnreachable.Swap(err != nil); {
+	case err != nil && !wasUnreachable:
+		b.cfg.Logger.Warn("visitors cannot reach the program; unless it is still starting, check --port", "err", err)
+	case err == nil && wasUnreachable:
+		b.cfg.Logger.Info("visitors reach the program")
+	}
+	return conn, err
 }
 
 func (b *boxClient) openStream(ctx context.Context) (net.Conn, error) {

@@ -3,16 +3,20 @@
 package servicesui
 
 import (
+	"context"
 	"embed"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"redhen/appliance/feature/service"
+	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
+	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -31,6 +35,8 @@ const (
 type Pages struct {
 	Services    service.Console
 	FindAccount func(login string) (circlestate.Account, error)
+	// MoveService hands a service over to a standby runner, and waits until that runner has it.
+	MoveService func(context.Context, ident.ShardID) error
 }
 
 // Routes returns the handlers and the template of the page.
@@ -53,6 +59,11 @@ type serviceBody struct {
 	RedirectText, ThisHouse string
 	CanFailOver             bool
 	FormatTime              func(time.Time) string
+}
+
+// HasStandby reports whether a runner could take the service over.
+func (b serviceBody) HasStandby() bool {
+	return slices.ContainsFunc(b.Runners, func(r service.RunnerStatus) bool { return r.State == string(lease.StateStandby) })
 }
 
 // render shows the service that the path names, or else the list of the user's services.
@@ -129,6 +140,8 @@ func (p *Pages) apply(q *page.Request, f *page.Form, name string) (c credential,
 		_, c.RunnerToken, err = services.AddRunner(ctx, user, name, f.Get("label"))
 	case "revoke":
 		err = services.RevokeRunner(ctx, user, name, f.Get("id"))
+	case "move":
+		err = p.move(ctx, user, name)
 	case "add-domain":
 		err = services.AddDomain(ctx, user, name, f.Get("domain"))
 	case "remove-domain":
@@ -143,6 +156,14 @@ func (p *Pages) apply(q *page.Request, f *page.Form, name string) (c credential,
 		err = space.ErrNotFound
 	}
 	return c, err
+}
+
+func (p *Pages) move(ctx context.Context, user ident.AccountID, name string) error {
+	s, err := p.Services.Lookup(user, name)
+	if err != nil {
+		return err
+	}
+	return p.MoveService(ctx, s.ID)
 }
 
 func (p *Pages) changeManager(q *page.Request, f *page.Form, name string) error {

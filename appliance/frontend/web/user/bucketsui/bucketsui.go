@@ -91,6 +91,7 @@ type listBody struct {
 	Buckets, Deleted []bucket.Bucket
 	Keys             []bucket.Key
 	NewKey           *copyableText
+	FormatTime       func(time.Time) string
 }
 
 // copyableText is the data of the shared template "copy".
@@ -103,7 +104,7 @@ func (p *Pages) renderList(q *page.Request, f *page.Form) error {
 	if err := errors.Join(listErr, keysErr); err != nil {
 		return err
 	}
-	body := listBody{Keys: keys, NewKey: takeNewKey(q)}
+	body := listBody{Keys: keys, NewKey: takeNewKey(q), FormatTime: q.FormatTime}
 	for _, b := range list {
 		if b.DeletedAt.IsZero() {
 			body.Buckets = append(body.Buckets, b)
