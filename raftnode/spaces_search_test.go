@@ -69,6 +69,7 @@ func TestNameIndexer_IndexesGrownSpaceWithoutSearch(t *testing.T) {
 				w := catalog.Write{ID: catalog.WriteID{Box: "other", Incarnation: 1, Seq: index}, Time: 1, Op: catalog.Op{Kind: catalog.Mkdir, Name: fmt.Sprint("folder ", index)}}
 				mustApplyWrite(t, rep, index, w.ForLevel(catalog.LatestFormatLevel))
 			}
+			rep.loadCatalogInfo() // mustApplyWrite bypasses the replica
 			time.Sleep(maxIdlePollInterval)
 			synctest.Wait()
 			info, _ := os.Stat(s.core.replicaDir.ShardPath(s.id, statedir.SuffixNameIndex))
