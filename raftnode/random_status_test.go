@@ -1,6 +1,7 @@
 package raftnode_test
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -25,6 +26,7 @@ func (te *testEnv) runStatusChecker(rng *rand.Rand) {
 		n   uint64
 	}
 	monitors, complete := map[boxRun]*monitor.Monitor{}, map[string]time.Time{}
+	start := time.Now()
 	for {
 		select {
 		case <-te.stop:
@@ -41,7 +43,7 @@ func (te *testEnv) runStatusChecker(rng *rand.Rand) {
 				monitors[key], _ = monitor.New(monitor.Config{Box: b.BoxKey.BoxID(), RaftNode: n}) // never fails: the configuration is complete
 			}
 			if r, err := monitors[key].Report(te.ctx); err == nil {
-				te.checkStatusSummary(b, r.SummaryFor(nil, "files", true), complete)
+				te.checkStatusSummary(b, r.SummaryFor(nil, "files", true), complete, start)
 			}
 		}
 	}
@@ -49,8 +51,9 @@ func (te *testEnv) runStatusChecker(rng *rand.Rand) {
 
 // checkStatusSummary checks the number of houses that the status summary of the box at reports as
 // having a backup. The map complete holds, for each house, the last time that one of its boxes was
-// found running with every acknowledged write.
-func (te *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summary, complete map[string]time.Time) {
+// found running with every acknowledged write. A house without an entry counts from start, because
+// a fault can stop it before the first check.
+func (te *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summary, complete map[string]time.Time, start time.Time) {
 	var claimed int
 	if _, err := fmt.Sscanf(summary.Text, "Backed up in %d houses.", &claimed); err != nil && summary.Safety == status.LevelSafe {
 		te.Errorf("the status line %q: %v", summary.Text, err)
@@ -67,7 +70,7 @@ func (te *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summa
 		if _, err := b.RunningNode(); err == nil && !b.Disk.IsPoweredOff() && te.mayHaveWrites(b, due) {
 			complete[b.HouseName] = time.Now()
 		}
-		if asked.Sub(complete[b.HouseName]) < maxStatusLag {
+		if asked.Sub(cmp.Or(complete[b.HouseName], start)) < maxStatusLag {
 			houses[b.HouseName] = true
 		}
 	}
