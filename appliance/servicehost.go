@@ -15,6 +15,10 @@ func (a *Appliance) newServiceHost() *servicehost.Host {
 		S3ForRun: a.s3Handler.ForRun, Serve: a.serveListener, PublicOrigin: a.serviceOrigin, Issuer: a.oidcIssuer,
 		Bucket:   func(id ident.ShardID) lease.Bucket { return a.raftNode.Space(id) },
 		Throttle: a.gateway.ThrottleVisitor,
+		CheckPublicName: func() error {
+			_, _, err := a.gateway.DomainManager.Settings()
+			return err
+		},
 	})
 }
 

@@ -6,6 +6,7 @@ package servicehost
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -61,6 +62,8 @@ type Config struct {
 	// Both return "" if the circle has no public name.
 	PublicOrigin func(site.Site) string
 	Issuer       func() string
+	// CheckPublicName returns an error while the box cannot tell what the public name is.
+	CheckPublicName func() error
 	// Throttle waits until n more bytes for a visitor may use this house's uplink.
 	Throttle func(ctx context.Context, visitor netip.Addr, n int) error
 	Logger   *slog.Logger
@@ -159,6 +162,11 @@ func (h *Host) serveTunnel(ctx context.Context, runner *connectedRunner, conn *t
 		s, _, err := h.authenticate(runner.credentials)
 		if err != nil {
 			return tunnel.Reply{}, tunnel.ErrRefused // ends the connection
+		}
+		if req.Op == lease.OpAcquire { // a program keeps the URL and the issuer with which it starts
+			if err := h.cfg.CheckPublicName(); err != nil {
+				return tunnel.Reply{}, fmt.Errorf("read the circle's public name: %w", err)
+			}
 		}
 		reply, err := runner.agent.Handle(ctx, req)
 		if !reply.IsHeld {
