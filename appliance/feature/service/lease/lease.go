@@ -59,7 +59,7 @@ type Request struct {
 // Reply is the result of a successful [Request].
 type Reply struct {
 	// IsHeld confirms the lease for [Duration] from when the request was sent. If it is false
-	// after OpRenew, the run has ended for good.
+	// after OpRenew, the run has ended permanently.
 	IsHeld bool `cbor:"1,keyasint,omitempty"`
 	// ShouldHandOver asks the runner to stop the program and to release the lease.
 	ShouldHandOver bool `cbor:"2,keyasint,omitempty"`
