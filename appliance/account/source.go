@@ -86,3 +86,9 @@ func (a *Authenticator) isCircleBox(id ident.BoxID) bool {
 	})
 	return id == a.cfg.BoxKey.BoxID() || err == nil && known && (box.Status == roster.StatusActive || box.Status == roster.StatusLost)
 }
+
+// ThrottleAttempt describes a guess at the named secret by the client that ctx records.
+func ThrottleAttempt(ctx context.Context, secretName string) throttle.Attempt {
+	s := sourceFromContext(ctx)
+	return throttle.Attempt{SecretName: secretName, ClientAddr: s.addr, Forwarded: s.forwarded}
+}
