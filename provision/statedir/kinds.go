@@ -10,11 +10,13 @@ import (
 // FileKind describes one kind of file in the state directory.
 type FileKind struct {
 	Name         string // the name used in the table in raftnode/DESIGN.md
-	PathPattern  string // path.Match pattern for the path relative to the state directory
+	PathPattern  string // path.Match pattern for the path relative to the state directory or to [DataDir]
 	Description  string
 	ResetScope   ResetScope
 	BackupPolicy BackupPolicy
 	IsTransient  bool // losing the file loses no data, and startup does not need it
+
+	isNeededWhileLocked bool // stays unencrypted although it belongs to the circle
 }
 
 // ResetScope says whether a file belongs to the circle or to the machine, and thus whether it survives a
@@ -50,7 +52,7 @@ func FileKinds() []FileKind {
 		{Name: "key", PathPattern: KeyFile, Description: "the box's key: PKCS #8 in PEM, as openssl reads it"},
 		{Name: "spare key", PathPattern: BackupKeyFile, Description: "the same once more"},
 		{Name: "key aside", PathPattern: KeyFile + quarantined, Description: "a key file that did not hold the box's key"},
-		{Name: "plate", PathPattern: SignedBoxInfoFile, Description: "the box's names and friends, signed, for when the directory cannot be read"},
+		{Name: "plate", PathPattern: SignedBoxInfoFile, Description: "the box's names and friends, signed, for when the directory cannot be read", isNeededWhileLocked: true},
 		{Name: "former", PathPattern: PreResetDirPrefix + "*", Description: "a folder with all that the box had when it was stuck and began anew"},
 
 		{Name: "log", PathPattern: RaftLogDir + "/*" + SuffixLogSegment, Description: "a segment of the raft log of all replicas"},
@@ -94,18 +96,18 @@ func FileKinds() []FileKind {
 		{Name: "facts", PathPattern: ThumbnailsDir + "/*" + SuffixPhotoMetadata, Description: "when each photo of a space was taken, and where its print is"},
 		{Name: "prints", PathPattern: ThumbnailsDir + "/*" + SuffixThumbnails, Description: "a small picture of each photo of a space"},
 
-		{Name: "members", PathPattern: FallbackMembersFile, Description: "who the members were, for when the directory cannot be read", BackupPolicy: BackedUpPermanent},
-		{Name: "addresses", PathPattern: PeerAddressesFile, Description: "where the other boxes were reached", BackupPolicy: BackedUpPermanent},
+		{Name: "members", PathPattern: FallbackMembersFile, Description: "who the members were, for when the directory cannot be read", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
+		{Name: "addresses", PathPattern: PeerAddressesFile, Description: "where the other boxes were reached", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "tickets", PathPattern: TicketsFile, Description: "the secrets of the invites that this box made", BackupPolicy: BackedUpPermanent},
-		{Name: "last run", PathPattern: LastRunTimeFile, Description: "when the box last ran, by which it notices a restore", BackupPolicy: BackedUpRemovable},
-		{Name: "marker", PathPattern: RestoreMarkerFile, Description: "a file whose ctime shows whether the directory was copied", IsTransient: true},
+		{Name: "last run", PathPattern: LastRunTimeFile, Description: "when the box last ran, by which it notices a restore", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},
+		{Name: "marker", PathPattern: RestoreMarkerFile, Description: "a file whose ctime shows whether the directory was copied", IsTransient: true, isNeededWhileLocked: true},
 		{Name: "copies", PathPattern: HouseLastSyncTimesFile, Description: "when each house had everything last", BackupPolicy: BackedUpPermanent},
 		{Name: "logouts", PathPattern: RevokedSessionsFile, Description: "the sessions that were ended at this box; the directory has them, too", BackupPolicy: BackedUpPermanent},
 		{Name: "logins", PathPattern: LoginAddressHashesFile, Description: "hashes of the addresses at which people logged in", BackupPolicy: BackedUpPermanent},
 		{Name: "pick", PathPattern: CircleBranchChoiceFile, Description: "with which branch of the circle the keeper goes on", BackupPolicy: BackedUpPermanent},
 		{Name: "drill", PathPattern: FireDrillReportFile, Description: "the report of the last fire drill", BackupPolicy: BackedUpPermanent},
-		{Name: "relays", PathPattern: RentedRelaysFile, Description: "the rented relays that the keeper named, a line for each", BackupPolicy: BackedUpPermanent},
-		{Name: "strangers", PathPattern: PublicDHTSwitchFile, Description: "whether strangers may help the boxes to find each other", BackupPolicy: BackedUpPermanent},
+		{Name: "relays", PathPattern: RentedRelaysFile, Description: "the rented relays that the keeper named, a line for each", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
+		{Name: "strangers", PathPattern: PublicDHTSwitchFile, Description: "whether strangers may help the boxes to find each other", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "visitors", PathPattern: ServeVisitorsSwitchFile, Description: "whether this box serves visitors, or only passes them on", BackupPolicy: BackedUpPermanent},
 		{Name: "imports", PathPattern: PhotoImportJobsFile, Description: "the imports of photos that this box is doing, and how the last ones ended", BackupPolicy: BackedUpRemovable},
 		{Name: "import spool", PathPattern: ImportSpoolPrefix + "*", Description: "a temporary file for a calendar or contacts import, which is unlinked right after its creation", IsTransient: true},
@@ -115,7 +117,15 @@ func FileKinds() []FileKind {
 		{Name: "torch", PathPattern: InheritanceWaitFile, Description: "for how long inheritances have waited, and signs of life that the circle has yet to hear", BackupPolicy: BackedUpRemovable},
 		{Name: "sent", PathPattern: VisitorTrafficFile, Description: "how many bytes visitors got of this box lately", BackupPolicy: BackedUpRemovable},
 		{Name: "wish", PathPattern: RequestedDomainFile, Description: "a free name that this box has asked for", BackupPolicy: BackedUpRemovable},
-		{Name: "language", PathPattern: SetupLanguageFile, Description: "the language in which the keeper set up the box", BackupPolicy: BackedUpRemovable},
+		{Name: "language", PathPattern: SetupLanguageFile, Description: "the language in which the keeper set up the box", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},
+
+		{Name: "key slots", PathPattern: KeySlotsFile, Description: "the disk key, wrapped by each password and by the recovery code", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
+		{Name: "peer keys", PathPattern: PeerKeysFile, Description: "the disk keys of the boxes in other houses", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
+		{Name: "clear key", PathPattern: ClearKeyFile + "*", Description: "a copy of the disk key, while the box must start without help", isNeededWhileLocked: true},
+		{Name: "encryption state", PathPattern: LockStateFile, Description: "what the box remembers about unlocking between starts", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},
+		{Name: "disk key", PathPattern: DiskKeyFile, Description: "the disk key, for a process that starts while the directory is unlocked", BackupPolicy: BackedUpPermanent},
+		{Name: "encryption step", PathPattern: EncryptionStepFile, Description: "how far the migration to encrypted storage is"},
+		{Name: "wipe", PathPattern: WipeDir + "/*", Description: "free space that is reserved until it has been overwritten", IsTransient: true, isNeededWhileLocked: true},
 
 		{Name: "seed", PathPattern: BootConfigFile, Description: "the settings of the card", ResetScope: ScopeMachine, BackupPolicy: BackedUpPermanent},
 		{Name: "anew", PathPattern: PendingResetFile, Description: "says that the box begins anew, until nothing of its circle is left", ResetScope: ScopeMachine},
@@ -145,6 +155,9 @@ func backupKind(l ResetScope) FileKind {
 // KindOf returns the kind of a file, given its slash-separated path relative to the state
 // directory.
 func KindOf(file string) (k FileKind, known bool) {
+	if top, rest, _ := strings.Cut(file, "/"); top == EncryptedDir || top == EncryptedStagingDir {
+		file = rest
+	}
 	if strings.HasPrefix(file, PreResetDirPrefix) {
 		file, _, _ = strings.Cut(file, "/")
 	}
@@ -175,12 +188,14 @@ func (s ResetScope) TopLevelPatterns() []string {
 	return patterns
 }
 
-// UnknownFiles returns the files in a state directory that match no kind. It skips whatever it
-// cannot read.
+// UnknownFiles returns the files in a state directory that match no kind, or that are on the wrong
+// side of an unlocked [EncryptedDir]. It skips whatever it cannot read.
 func UnknownFiles(dir fs.FS) []string {
 	var unknown []string
+	_, err := fs.Stat(dir, EncryptedDir)
+	isEncrypted := err == nil
 	fs.WalkDir(dir, ".", func(file string, e fs.DirEntry, err error) error {
-		if _, known := KindOf(file); err == nil && !e.IsDir() && !known {
+		if _, known := KindOf(file); err == nil && !e.IsDir() && (!known || isEncrypted && isMisplaced(file)) {
 			unknown = append(unknown, file)
 		}
 		return nil

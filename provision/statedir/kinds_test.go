@@ -51,3 +51,14 @@ func TestKindOf_InstalledProgramsSurviveResetAndImportsDoNot(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownFiles_ListsFilesOnTheWrongSideOfEncryption(t *testing.T) {
+	want := []string{"box.key", "chunks/1.journal", "encrypted/key-slots", "encrypted/members.new", "encrypted/notes", "encrypted/seed.toml", "tickets.new"}
+	dir := fstest.MapFS{}
+	for _, file := range append([]string{"encrypted/box.key", "encrypted/tickets.new", "encrypted/former-1/members", "members.new", "clear-key", "chunks/0a/3", "wipe/1"}, want...) {
+		dir[file] = &fstest.MapFile{}
+	}
+	if got := statedir.UnknownFiles(dir); !slices.Equal(got, want) {
+		t.Errorf("UnknownFiles = %q; want %q", got, want)
+	}
+}

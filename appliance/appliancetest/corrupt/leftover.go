@@ -87,6 +87,14 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"crash":         {content: "panic: on another day\n"},
 		"self-test":     {pathTemplate: statedir.SelfTestFile, content: `{"started":"1999-01-01T00:00:00Z"}`},
 		"socket":        {content: "no socket"},
+
+		"key slots":        {content: record()},
+		"peer keys":        {content: record()},
+		"clear key":        {pathTemplate: statedir.ClearKeyFile, content: "half a key"},
+		"disk key":         {content: "half a key"},
+		"encryption state": {content: record()},
+		"encryption step":  {content: "done"},
+		"wipe":             {pathTemplate: path.Join(statedir.WipeDir, "1"), content: "reserved space"},
 	}
 }
 
