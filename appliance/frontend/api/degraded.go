@@ -23,7 +23,9 @@ func DegradedError(reason degraded.Reason) *Error {
 	if reason.CanReadFiles() {
 		text += " " + w.Translate("stuck.command.export")
 	}
-	if reason.IsFixedByReset() {
+	if reason.Code == degraded.CodeLocked {
+		text += " " + w.Translate("stuck.command.unlock")
+	} else if reason.IsFixedByReset() {
 		text += " " + w.Translate("stuck.command.anew")
 	}
 	if reason.Detail != "" {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
@@ -165,7 +166,7 @@ func (p Presenter) Content(ctx context.Context) (panel.ScreenContent, panel.LEDS
 func panelSummary(tr *i18n.Translator, b api.BoxInfo, r status.Report) (string, panel.LEDState) {
 	switch {
 	case !b.DegradedReason.IsZero():
-		return tr.Translate("stuck.screen", "head", b.DegradedReason.Heading(tr)), panel.LEDError
+		return tr.Translate("stuck.screen", "head", b.DegradedReason.Heading(tr)), degradedLEDState(b.DegradedReason)
 	case b.FirstBoot.Phase == firstboot.StageSearchingForGiver, b.FirstBoot.Phase == firstboot.StageJoining, b.FirstBoot.Phase == firstboot.StageCreatingCircle, b.FirstBoot.Phase == firstboot.StageResettingPassword:
 		return b.FirstBoot.Message, panel.LEDBusy
 	case b.FirstBoot.Phase != firstboot.StageIdle:
@@ -255,4 +256,16 @@ func hotspotInstructions(tr *i18n.Translator, s wifi.State, password string) str
 		return text
 	}
 	return tr.Translate("wifi.trouble."+string(s.JoinFailure), "name", s.LastTriedSSID) + " " + text
+}
+
+// degradedLEDState returns the state of the status light of a box that does not operate. Waiting for
+// the disk key and encrypting are not errors.
+func degradedLEDState(reason degraded.Reason) panel.LEDState {
+	switch {
+	case reason.NeedsApproval:
+		return panel.LEDActionNeeded
+	case reason.Code == degraded.CodeLocked, reason.Code == degraded.CodeEncrypting:
+		return panel.LEDBusy
+	}
+	return panel.LEDError
 }

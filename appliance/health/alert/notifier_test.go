@@ -160,6 +160,16 @@ func TestNotifier_LeaderlessBoxNotifiesKeeperOnce(t *testing.T) {
 	})
 }
 
+func TestNotifier_SendsImmediateAlertAtNextPoll(t *testing.T) {
+	for _, leader := range []ident.BoxID{"a", ""} {
+		runInTestEnv(t, func(w *testEnv) {
+			locked := singleAlert("locked", "locked", status.PolicyImmediate)
+			w.runForHours(2, leader, locked, locked)
+			w.assertSent("1m0s to a: Hens: locked", "1m0s to b: Hens: locked")
+		})
+	}
+}
+
 func TestNotifier_SendsLocalAlertToOwnKeeper(t *testing.T) {
 	runInTestEnv(t, func(w *testEnv) {
 		worn := singleAlert("worn", "worn", status.PolicyShortDelay)

@@ -142,7 +142,8 @@ func (r *pollRound) notifyForCircle(ctx context.Context, p recipient) error {
 
 // notifyLocalKeeper notifies this box's keeper of the alerts that no other box can send. Normally
 // these are the alerts that only this box can detect, and the circle's Raft leader sends all
-// others. Once the circle has had no leader for an hour, this method sends all alerts.
+// others. While the circle has no leader, this method also sends immediate alerts, and after an
+// hour all alerts.
 func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 	var shared notificationRecord
 	if err := r.loadFromVault(recordVaultKey(p.ID), &shared); err != nil {
@@ -155,7 +156,9 @@ func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 		shared = shared.withAlerts(stored.OpenAlerts)
 	}
 	leaderless := !r.leaderlessSince.IsZero() && time.Since(r.leaderlessSince) >= r.delays.severeFaultDelay
-	updated, err := r.notifyUser(ctx, p, before, shared, func(al status.Alert) bool { return al.LocalOnly || leaderless })
+	updated, err := r.notifyUser(ctx, p, before, shared, func(al status.Alert) bool {
+		return al.LocalOnly || leaderless || al.Policy == status.PolicyImmediate && !r.leaderlessSince.IsZero()
+	})
 	if !reflect.DeepEqual(updated, stored) {
 		err = errors.Join(err, r.saveLocalRecord(p.ID, updated))
 	}

@@ -68,6 +68,8 @@ func (at *alertTracker) isDue(a status.Alert, date time.Time) bool {
 	switch lasted := at.lastObservedAt.Sub(s.firstSeen); {
 	case !ok || a.Policy == status.PolicyNeverSend:
 		return false
+	case a.Policy == status.PolicyImmediate:
+		return true
 	case a.Policy == status.PolicyLongDelay:
 		return lasted >= at.houseOfflineDelay || lasted >= at.severeFaultDelay && !a.Since.IsZero() && date.Sub(a.Since) >= at.houseOfflineDelay
 	default:

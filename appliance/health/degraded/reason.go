@@ -30,15 +30,17 @@ const (
 	CodeDiskDisconnected          Code = "disk-disconnected" // the disk with the state directory has left its bus or stopped answering
 	CodeDiskIOError               Code = "disk-io-error"     // the disk is connected, but fails to read or write
 	CodePermissionDenied          Code = "not-allowed"
-	CodeStateDirUnusable          Code = "no-folder" // the state directory's lock or socket failed, and no more specific code applies
-	CodeStartFailed               Code = "no-start"  // startup failed, and no more specific code applies
-	CodeStoppedUnexpectedly       Code = "stopped"   // the box stopped after startup, and no more specific code applies
-	CodeSoftwareTooOld            Code = "too-old"   // the software is too old and receives no updates
+	CodeStateDirUnusable          Code = "no-folder"  // the state directory's lock or socket failed, and no more specific code applies
+	CodeStartFailed               Code = "no-start"   // startup failed, and no more specific code applies
+	CodeStoppedUnexpectedly       Code = "stopped"    // the box stopped after startup, and no more specific code applies
+	CodeSoftwareTooOld            Code = "too-old"    // the software is too old and receives no updates
+	CodeLocked                    Code = "locked"     // the box's data is encrypted, and the box waits for the key
+	CodeEncrypting                Code = "encrypting" // the box is copying its databases into the encrypted directory
 )
 
 // AllCodes returns all defined codes.
 func AllCodes() []Code {
-	return []Code{CodeNoCircleState, CodeNoCircleStateSoleBox, CodeNoCircleStatePeersUnknown, CodeNoBoxKey, CodeNoBoxKeySoleBox, CodeNoBoxKeyOrCircleState, CodeDiskReadOnly, CodeDiskFull, CodeDiskDisconnected, CodeDiskIOError, CodePermissionDenied, CodeStateDirUnusable, CodeStartFailed, CodeStoppedUnexpectedly, CodeSoftwareTooOld}
+	return []Code{CodeNoCircleState, CodeNoCircleStateSoleBox, CodeNoCircleStatePeersUnknown, CodeNoBoxKey, CodeNoBoxKeySoleBox, CodeNoBoxKeyOrCircleState, CodeDiskReadOnly, CodeDiskFull, CodeDiskDisconnected, CodeDiskIOError, CodePermissionDenied, CodeStateDirUnusable, CodeStartFailed, CodeStoppedUnexpectedly, CodeSoftwareTooOld, CodeLocked, CodeEncrypting}
 }
 
 // Reason says why a box is degraded. The zero value means that the box is operating normally.
@@ -48,6 +50,11 @@ type Reason struct {
 
 	// FilesReadable is set with [CodeDiskIOError] if only the box key is unreadable.
 	FilesReadable bool `json:"-"`
+
+	// NeedsApproval is set on a locked box that gets its key only if a keeper approves.
+	NeedsApproval bool `json:"needsApproval,omitempty"`
+	// Percent is the progress of a box that is encrypting its databases.
+	Percent int `json:"percent,omitempty"`
 }
 
 // FromError returns the Reason for err. It uses the code fallback unless err reports an I/O error,
@@ -83,7 +90,7 @@ func (r Reason) IsDiskFailure() bool {
 // IsFixedByReset reports whether a reset would make the box work again. A reset moves all of the
 // box's data out of the way, so that the box starts afresh.
 func (r Reason) IsFixedByReset() bool {
-	return !r.IsZero() && !r.IsDiskFailure() && !slices.Contains([]Code{CodeDiskReadOnly, CodeDiskFull, CodePermissionDenied, CodeStateDirUnusable, CodeSoftwareTooOld}, r.Code)
+	return !r.IsZero() && !r.IsDiskFailure() && !slices.Contains([]Code{CodeDiskReadOnly, CodeDiskFull, CodePermissionDenied, CodeStateDirUnusable, CodeSoftwareTooOld, CodeEncrypting}, r.Code)
 }
 
 // Heading returns the reason as a short heading.
@@ -112,6 +119,9 @@ func (r Reason) FullText(w *i18n.Translator) string {
 // or "do" (the advice). It uses the message that is specific to r.Code, or the generic message if
 // there is none.
 func (r Reason) translatePart(w *i18n.Translator, part string) string {
+	if key := "stuck.locked." + part + ".approval"; r.NeedsApproval && w.HasMessage(key) {
+		return w.Translate(key)
+	}
 	if specificKey := "stuck." + string(r.Code) + "." + part; w.HasMessage(specificKey) {
 		return w.Translate(specificKey)
 	}

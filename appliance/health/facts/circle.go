@@ -106,6 +106,16 @@ type SplitOffSpace struct {
 
 // Theft describes a box that was declared stolen.
 type Theft struct {
+	Box                ident.BoxID
+	WasLocked          bool // the box last reported that its disk was encrypted and did not hold the key
 	BoxName, HouseName string
 	DeclaredAt         time.Time // by the clock of the box where a keeper declared it
+}
+
+// UnlockRequest describes a locked box that gets its disk key only if a keeper approves.
+type UnlockRequest struct {
+	Box                ident.BoxID
+	BoxName, HouseName string
+	Cause              string // completes the message key "lock.request."
+	Since              time.Time
 }

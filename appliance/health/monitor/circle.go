@@ -49,7 +49,7 @@ func readCircle(v circlestate.View) (facts.Circle, error) {
 	for _, b := range r.AllBoxes() {
 		if b.Status == roster.StatusStolen {
 			h, _ := r.House(b.House)
-			c.StolenBoxes = append(c.StolenBoxes, facts.Theft{BoxName: b.Name, HouseName: h.Name, DeclaredAt: time.UnixMilli(b.LeftAt)})
+			c.StolenBoxes = append(c.StolenBoxes, facts.Theft{Box: b.ID, BoxName: b.Name, HouseName: h.Name, DeclaredAt: time.UnixMilli(b.LeftAt)})
 		}
 	}
 	eventLog := v.Events(circlestate.MaxEvents)

@@ -113,6 +113,10 @@ type Config struct {
 	// LANBoxes returns the boxes that this box reaches on its local network. If it is nil, there
 	// are none.
 	LANBoxes func() []ident.BoxID
+	// UnlockRequests returns the locked boxes that wait for a keeper's approval. WasLocked reports
+	// whether disk encryption protected a box when it last reported. Both may be nil.
+	UnlockRequests func() []facts.UnlockRequest
+	WasLocked      func(ident.BoxID) bool
 
 	Now    func() time.Time // defaults to time.Now; its location is the time zone of reports
 	Logger *slog.Logger     // nil disables logging
@@ -238,6 +242,10 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	f.Departure = callIfSet(m.cfg.Departure)
 	f.IssuedTickets = callIfSet(m.cfg.IssuedTickets)
 	f.LANBoxes = callIfSet(m.cfg.LANBoxes)
+	f.UnlockRequests = callIfSet(m.cfg.UnlockRequests)
+	for i, theft := range f.Circle.StolenBoxes {
+		f.Circle.StolenBoxes[i].WasLocked = m.cfg.WasLocked != nil && m.cfg.WasLocked(theft.Box)
+	}
 	if m.cfg.DiskSpace != nil {
 		if f.DiskSpace, err = m.cfg.DiskSpace(); err != nil {
 			m.cfg.Logger.Warn("cannot read free disk space", "err", err)

@@ -53,6 +53,8 @@ func (c *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok b
 	case status.CodeHouseOffline, status.CodeHouseLongOffline:
 		a.Key, a.Policy = "away "+found.messageArgs["house"], status.PolicyLongDelay
 		a.Since = c.houseOfflineSince(found.messageArgs["house"])
+	case status.CodeUnlockApproval:
+		a.GroupKey, a.Key, a.Policy = string(r.code), fmt.Sprint(r.code, " ", found.messageArgs["box"]), status.PolicyImmediate
 	case status.CodeRemovalPetitionPending:
 		a.Policy = status.PolicyFollowUp
 	case status.CodeSingleHouse:

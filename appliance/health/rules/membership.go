@@ -43,9 +43,24 @@ func findStolenBoxes(s *ruleContext) (list []finding) {
 			continue
 		}
 		f := newFinding("place", s.Translator.FormatBoxAndHouse(t.BoxName, t.HouseName), "since", s.Translator.FormatShortDate(t.DeclaredAt.In(s.Now.Location())))
+		if f.messageArgs["exposure"] = s.Translator.Translate("lock.stolen.readable"); t.WasLocked {
+			f.messageArgs["exposure"] = s.Translator.Translate("lock.stolen.locked")
+		}
 		if f.since = t.DeclaredAt; s.SecretsExposed {
 			f.messageVariant = "pending"
 		}
+		list = append(list, f)
+	}
+	return list
+}
+
+// findUnlockRequests reports the locked boxes that wait for a keeper's approval.
+func findUnlockRequests(s *ruleContext) (list []finding) {
+	for _, r := range s.UnlockRequests {
+		request := s.Translator.Translate("lock.request."+r.Cause, "place", s.Translator.FormatBoxAndHouse(r.BoxName, r.HouseName))
+		keeper := cmp.Or(s.index.boxes[r.Box].KeeperName, s.Translator.Translate("keeper-of", "box", r.BoxName))
+		f := newFinding("box", r.BoxName, "request", request, "name", keeper)
+		f.since = r.Since
 		list = append(list, f)
 	}
 	return list

@@ -68,6 +68,8 @@ type Facts struct {
 	PublicName *facts.PublicName
 	// RelaysNearLimit lists the relays at which the circle has used 80 % of today's traffic limit.
 	RelaysNearLimit []facts.RelayLimit
+	// UnlockRequests lists the locked boxes that wait for a keeper's approval.
+	UnlockRequests []facts.UnlockRequest
 	// SecretsExposed is set while a box that has left the circle still knows the key that encrypts
 	// the circle's stored secrets, or the private keys of its certificates.
 	SecretsExposed bool

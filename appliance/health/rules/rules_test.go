@@ -244,6 +244,9 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 	out := healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)
 	out.Departure = &facts.Departure{Since: healthtest.Noon.Add(-time.Hour)}
 	f[status.CodeBoxStolen], f[status.CodeThisBoxDeparted] = stolen, out
+	locked := healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2)
+	locked.UnlockRequests = []facts.UnlockRequest{{Box: locked.Circle.Boxes[1].ID, BoxName: "box 2", HouseName: "Mill Lane", Cause: "other-router"}}
+	f[status.CodeUnlockApproval] = locked
 	outside.AnyBoxInternetReachable = false
 	for code, scenario := range hardwareScenarios() {
 		f[code] = scenario
@@ -317,6 +320,14 @@ func TestFaults_StolenBoxIsReportedForAMonth(t *testing.T) {
 	f.Circle.RemovalPetitions = []status.Petition{{BoxName: "box 2", HouseName: "Mill Lane", SignedBy: []string{"Ada"}, DeclaresStolen: true, SignaturesNeeded: 1, Since: healthtest.Noon}}
 	if what := rules.BuildReport(f).Faults[0].Description; !strings.Contains(what, "Ada reported box 2 at Mill Lane as stolen. One more keeper") {
 		t.Errorf("%q", what)
+	}
+}
+
+func TestAlerts_UnlockRequestReachesKeepersImmediately(t *testing.T) {
+	_, alerts := faultScenarios()[status.CodeUnlockApproval].ReportAndAlerts(nil)
+	i := slices.IndexFunc(alerts, func(a status.Alert) bool { return a.Code == status.CodeUnlockApproval })
+	if i < 0 || alerts[i].Policy != status.PolicyImmediate || alerts[i].LocalOnly || alerts[i].ForAllUsers {
+		t.Errorf("alerts: %+v", alerts)
 	}
 }
 

@@ -132,6 +132,7 @@ const (
 	CodeHouseLongOffline       FaultCode = "house-silent"
 	CodeBoxesSeemInSameHouse   FaultCode = "same-house"
 	CodeBoxStolen              FaultCode = "box-stolen"
+	CodeUnlockApproval         FaultCode = "unlock-approval"
 
 	// These faults concern houses that refuse to store a replica or have no disk space for it.
 	CodeNoCopyLeft              FaultCode = "no-copy"

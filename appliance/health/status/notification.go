@@ -75,6 +75,7 @@ const (
 	PolicyLongDelay                     // for an offline house: send only after a much longer delay
 	PolicyFollowUp                      // like PolicyShortDelay, but not sent if an alert with the same GroupKey was already sent
 	PolicyNeverSend                     // never sent, but while it lasts, related alerts do not count as resolved
+	PolicyImmediate                     // send at the next poll
 )
 
 // AlertGroupHouseOutage is the [Alert.GroupKey] of all alerts that result from a house going
