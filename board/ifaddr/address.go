@@ -1,4 +1,5 @@
-// Package ifaddr adds IP addresses to a network interface and removes them.
+// Package ifaddr adds IP addresses to a network interface, removes them, and looks up the hardware
+// address of the router.
 package ifaddr
 
 import (
