@@ -23,6 +23,8 @@ import (
 //   - Members of the circle may always connect.
 //   - Departed boxes have left the circle and may want to rejoin. They may connect and use
 //     protocols registered with [AllowDeparted].
+//   - The unlock identities of members and departed boxes may connect and use protocols registered
+//     with [AllowUnlockIdentities].
 //   - Pairing partners are the boxes that this box dials for pairing (joining a circle). Their
 //     relays may connect too.
 //   - Unknown peers may connect only during a pairing window, the period in which a box expects
@@ -38,6 +40,7 @@ type accessPolicy struct {
 	mu                   sync.Mutex
 	members              map[ident.BoxID]bool
 	departedBoxes        map[ident.BoxID]bool
+	boxByUnlockIdentity  map[ident.BoxID]ident.BoxID
 	pairingPartners      map[ident.BoxID]bool
 	pairingRelays        map[ident.BoxID]bool // the relays through which pairingPartners are dialled
 	rentedRelays         map[ident.BoxID]bool // relay servers outside the circle
@@ -106,7 +109,12 @@ func (a *accessPolicy) canOpenStream(b ident.BoxID, access ProtocolAccess) bool 
 	if a.isSimulatingOutage() {
 		return false
 	}
+	if a.isUnlockIdentity(b) {
+		return access == AllowUnlockIdentities || access == allowLinkPeers && a.isLinkPeer(b)
+	}
 	switch access {
+	case allowRelayUsers:
+		return a.relayTenants.MayUseRelay(b)
 	case AllowPairing:
 		return a.isMemberOrPairingPartner(b) || a.isPairingWindowOpen()
 	case allowRelayTenants:
@@ -129,14 +137,14 @@ func (a *accessPolicy) isDeparted(b ident.BoxID) bool {
 
 // canStayConnected reports whether a connection to b is allowed to exist.
 func (a *accessPolicy) canStayConnected(b ident.BoxID) bool {
-	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(b) || a.isDeparted(b) || a.isPublicRelay(b) || a.mayDialRelayServer(b) || a.relayTenants != nil || a.isAnyPairingWindowOpen())
+	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(b) || a.isDeparted(b) || a.isUnlockIdentity(b) || a.isPublicRelay(b) || a.mayDialRelayServer(b) || a.relayTenants != nil || a.isAnyPairingWindowOpen())
 }
 
 // InterceptPeerDial allows dials to members, boxes that this box is pairing with, former members,
 // and the relays in use. While this box accepts unknown peers for pairing, it allows dials to any
 // peer, so that the host can hole-punch to an unknown peer that has connected.
 func (a *accessPolicy) InterceptPeerDial(p peer.ID) bool {
-	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(toBoxID(p)) || a.isDeparted(toBoxID(p)) || a.isPublicRelay(toBoxID(p)) || a.mayDialRelayServer(toBoxID(p)) || a.isPairingWindowOpen())
+	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(toBoxID(p)) || a.isDeparted(toBoxID(p)) || a.isUnlockIdentity(toBoxID(p)) || a.isPublicRelay(toBoxID(p)) || a.mayDialRelayServer(toBoxID(p)) || a.isPairingWindowOpen())
 }
 
 // InterceptAddrDial applies the same rule as InterceptPeerDial.
@@ -175,7 +183,7 @@ func (a *accessPolicy) InterceptUpgraded(network.Conn) (bool, control.Disconnect
 // AllowReserve allows members of the circle to make relay reservations on this host. If this host
 // is a standalone relay server, it allows the boxes of the circles that it serves.
 func (a *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
-	return !a.isSimulatingOutage() && (a.isMember(toBoxID(p)) || a.relayTenants.IsBoxOfTenantCircle(toBoxID(p)))
+	return !a.isSimulatingOutage() && (a.isLinkPeer(toBoxID(p)) || a.relayTenants.MayUseRelay(toBoxID(p)))
 }
 
 // AllowConnect allows relayed connections between members, and from unknown peers to a member that
@@ -184,7 +192,7 @@ func (a *accessPolicy) AllowReserve(p peer.ID, _ ma.Multiaddr) bool {
 // serves.
 func (a *accessPolicy) AllowConnect(src peer.ID, _ ma.Multiaddr, dest peer.ID) bool {
 	s, d := toBoxID(src), toBoxID(dest)
-	return !a.isSimulatingOutage() && (a.isMember(d) && (a.isMember(s) || a.hasMemberOpenPairingWindow(d, time.Now())) || a.relayTenants.AllowCircuit(s, d, time.Now()))
+	return !a.isSimulatingOutage() && (a.isLinkPeer(d) && (a.isLinkPeer(s) || a.hasMemberOpenPairingWindow(d, time.Now())) || a.relayTenants.AllowCircuit(s, d, time.Now()))
 }
 
 // setMembers replaces the set of members and returns the boxes that were removed and added.

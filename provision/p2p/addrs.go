@@ -178,7 +178,7 @@ func (h *Host) runAddrRecordPublisher(ctx context.Context) {
 	var lastSaved time.Time
 	for {
 		h.startHolePunching()
-		if h.addrBook.UpdateOwnRecord(h.Addrs(), h.MemberRelays(), h.accessPolicy.pairingWindowEnd(), h.ReachabilityOf(h.self)) {
+		if !h.cfg.IsLocked && h.addrBook.UpdateOwnRecord(h.Addrs(), h.MemberRelays(), h.accessPolicy.pairingWindowEnd(), h.ReachabilityOf(h.self)) {
 			h.wakeAllLinks()
 			h.notifyChanged()
 			trySignal(h.reachabilitySignal)

@@ -334,8 +334,8 @@ func (h *Host) announceInDHT(ctx context.Context, dhtClient *rendezvous.DHTClien
 	return nil
 }
 
-// dhtLookupTargets returns the members that are not connected and the boxes that this box wants to
-// pair with.
+// dhtLookupTargets returns the members that are not connected, their unlock identities, and the
+// boxes that this box wants to pair with.
 func (h *Host) dhtLookupTargets() (boxes []ident.BoxID) {
 	for _, l := range h.LinkStatuses() {
 		if l.State == LinkDown {
@@ -344,6 +344,11 @@ func (h *Host) dhtLookupTargets() (boxes []ident.BoxID) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	for id, l := range h.memberLinks {
+		if slices.Contains(boxes, l.owner) && !h.IsConnected(id) {
+			boxes = append(boxes, id)
+		}
+	}
 	return slices.AppendSeq(boxes, maps.Keys(h.dhtFallback.pairingTargets))
 }
 

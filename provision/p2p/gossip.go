@@ -19,6 +19,11 @@ const addrBookProtocol = "/redhen/book/1"
 // gossipAddrRecords sends the member of link l the signed address records of all boxes, except those
 // that it has already received over the connection c. It returns the delay until the next check.
 func (h *Host) gossipAddrRecords(ctx context.Context, l *memberLink, c network.Conn) time.Duration {
+	if h.cfg.IsLocked {
+		// The box may have signed its last record while it shut down, without relays and public
+		// addresses. That record must not replace the one with which the members will find it.
+		return linkCheckInterval
+	}
 	if l.gossipConn != c {
 		l.gossipConn, l.sentRecordSeqs, l.lastGossipAt = c, nil, time.Time{}
 	}

@@ -86,7 +86,7 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 // newConn. The member must have lost them, or it would not have dialled. They have to be closed
 // because no new hole punch is attempted while they remain open.
 func (h *Host) closeSupersededConns(newConn network.Conn) {
-	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isMember(toBoxID(newConn.RemotePeer())) {
+	if newConn.Stat().Direction != network.DirInbound || !h.accessPolicy.isLinkPeer(toBoxID(newConn.RemotePeer())) {
 		return
 	}
 	for _, c := range h.libp2pHost.Network().ConnsToPeer(newConn.RemotePeer()) {
@@ -122,7 +122,7 @@ func (h *Host) setHeartbeatSentAt(st *connHeartbeatState, sentAt time.Time) {
 // needsHeartbeats reports whether connections to box carry heartbeats. That is the case for members
 // of the circle, and for the relay servers (rented relays) through which members reach this box.
 func (h *Host) needsHeartbeats(box ident.BoxID) bool {
-	return h.accessPolicy.isMember(box) || h.accessPolicy.isRentedRelay(box)
+	return h.accessPolicy.isLinkPeer(box) || h.accessPolicy.isRentedRelay(box)
 }
 
 // startHeartbeats starts sending heartbeats on the connection, unless they are already running.
@@ -212,6 +212,9 @@ func (h *Host) runHeartbeatStream(ctx context.Context, c network.Conn, st *connH
 		}
 		h.setHeartbeatSentAt(st, time.Time{})
 		h.clearUnansweredConns(toBoxID(c.RemotePeer()))
+		if h.accessPolicy.isUnlockIdentity(toBoxID(c.RemotePeer())) {
+			e.ObservedAddr = nil // a thief must not choose the addresses that this box publishes
+		}
 		if err := h.recordHeartbeatReply(st, time.Since(sent), e.ObservedAddr); err != nil {
 			return err
 		}

@@ -62,6 +62,7 @@ type LinkStatus struct {
 // goroutine accesses the fields that no lock guards.
 type memberLink struct {
 	box    ident.BoxID
+	owner  ident.BoxID // if box is an unlock identity, the member that it belongs to
 	name   string
 	peerID peer.ID
 	wake   chan struct{} // capacity 1
@@ -117,6 +118,7 @@ func (h *Host) SetMembers(members []Member) error {
 		delete(h.memberLinks, b)
 		delete(h.relayReservationExpiries, b)
 	}
+	h.syncUnlockLinks()
 	for _, m := range members {
 		if slices.Contains(added, m.Box) {
 			p, _ := peer.Decode(string(m.Box)) // validated above
@@ -126,7 +128,7 @@ func (h *Host) SetMembers(members []Member) error {
 	}
 	h.mu.Unlock()
 	h.addrBook.Retain(func(b ident.BoxID) bool {
-		return h.accessPolicy.isMemberOrPairingPartner(b) || h.accessPolicy.isDeparted(b)
+		return h.cfg.IsLocked || h.accessPolicy.isMemberOrPairingPartner(b) || h.accessPolicy.isDeparted(b)
 	})
 	h.closeDisallowedConns()
 	if len(removed)+len(added) > 0 {
@@ -200,15 +202,18 @@ func (h *Host) wakeLink(box ident.BoxID) {
 
 // notifyNewRoute signals that a new address or relay is known for box. Unless the box is directly
 // connected, it is then dialled without backoff. A dial in progress gets a short grace period to
-// succeed and is then cancelled, so that the next dial can use all routes.
+// succeed and is then cancelled, so that the next dial can use all routes. The same applies to the
+// box's unlock identity, which shares its routes.
 func (h *Host) notifyNewRoute(box ident.BoxID) {
 	h.mu.Lock()
-	l := h.memberLinks[box]
-	if l != nil && l.cancelDial != nil {
-		time.AfterFunc(newRouteDialGracePeriod, l.cancelDial)
-	}
-	h.mu.Unlock()
-	if l != nil {
+	defer h.mu.Unlock()
+	for _, l := range h.memberLinks {
+		if l.box != box && l.owner != box {
+			continue
+		}
+		if l.cancelDial != nil {
+			time.AfterFunc(newRouteDialGracePeriod, l.cancelDial)
+		}
 		l.hasNewRoute.Store(true)
 		trySignal(l.wake)
 	}
@@ -251,6 +256,9 @@ func (h *Host) maintainLink(ctx context.Context, l *memberLink) time.Duration {
 	h.updateLinkState(l, state)
 	switch state {
 	case LinkDown:
+		if l.owner != "" && h.IsConnected(l.owner) {
+			return maxRedialDelay // a box that runs under its own key is not locked
+		}
 		return h.redial(ctx, l)
 	case LinkRelayed:
 		l.resetBackoffIfStable()
@@ -317,10 +325,15 @@ func (h *Host) updateLinkState(l *memberLink, state LinkState) {
 	l.nextDirectUpgradeAt = time.Now().Add(firstDirectUpgradeDelay) // let libp2p try its automatic hole punch first
 	if state == LinkDirect {
 		trySignal(h.reachabilitySignal)
-		h.notifyNewRelay(l.box)
+		if l.owner == "" {
+			h.notifyNewRelay(l.box)
+		}
 		return
 	}
 	l.nextDialAt = time.Time{}
+	if state == LinkDown {
+		h.redialOtherIdentity(l)
+	}
 	if state == LinkDown && time.Since(l.connectedAt) < minStableConnAge {
 		l.recordDialFailure() // the peer keeps disconnecting, so back off before redialling
 	}
@@ -339,7 +352,9 @@ func (h *Host) LinkStatuses() []LinkStatus {
 	h.mu.Lock()
 	links := make([]*memberLink, 0, len(h.memberLinks))
 	for _, l := range h.memberLinks {
-		links = append(links, l)
+		if l.owner == "" {
+			links = append(links, l)
+		}
 	}
 	h.mu.Unlock()
 	out := make([]LinkStatus, 0, len(links))

@@ -45,7 +45,7 @@ type mdnsNotifee struct{ h *Host }
 // the circle, a former member, or a box that this box is pairing with.
 func (n mdnsNotifee) HandlePeerFound(info peer.AddrInfo) {
 	box := toBoxID(info.ID)
-	if !n.h.accessPolicy.isMemberOrPairingPartner(box) && !n.h.accessPolicy.isDeparted(box) {
+	if !n.h.accessPolicy.isMemberOrPairingPartner(box) && !n.h.accessPolicy.isDeparted(box) && !n.h.accessPolicy.isUnlockIdentity(box) {
 		return
 	}
 	for _, m := range info.Addrs {

@@ -82,6 +82,10 @@ type Config struct {
 	// RelayForCircles) forwards per circle and day. Zero means no limit.
 	RelayDailyByteLimit int64
 
+	// IsLocked says that Key is the unlock identity of a locked box: see [Host.SetUnlockIdentities].
+	// Such a host shares the box's address book, but does not sign, send or remove records.
+	IsLocked bool
+
 	// TransportOverrides replaces the operating system's sockets for QUIC and TCP. Package p2ptest
 	// uses it to run hosts on a simulated internet.
 	TransportOverrides []libp2p.Option
@@ -140,6 +144,12 @@ const (
 	// AllowRentedRelays admits members and known rented relays (relay servers outside the circle).
 	// Both kinds of peer forward requests from web visitors on the internet to this box.
 	AllowRentedRelays
+	// AllowUnlockIdentities admits members, and the unlock identities of members and departed boxes.
+	AllowUnlockIdentities
+	// allowLinkPeers admits members and their unlock identities.
+	allowLinkPeers
+	// allowRelayUsers admits the same boxes as allowRelayTenants, and their unlock identities.
+	allowRelayUsers
 )
 
 // Host is the single libp2p host of a box. Its methods may be called from any goroutine before,
@@ -163,7 +173,7 @@ type Host struct {
 	streamHandlers           map[string]streamHandler             // keyed by protocol
 	installHandler           func(streamHandler)                  // nil before Run
 	connStates               map[network.Conn]*connHeartbeatState // connections that carry heartbeats
-	memberLinks              map[ident.BoxID]*memberLink          // one per member
+	memberLinks              map[ident.BoxID]*memberLink          // one per member and per member's unlock identity
 	addrHints                map[ident.BoxID][]netip.AddrPort     // unsigned addresses from pairing and mDNS
 	relayReservationExpiries map[ident.BoxID]time.Time            // expiry of our reservation at each member
 	observedAddrCounts       map[netip.AddrPort]int               // our public QUIC addresses, with the number of connections reporting each
@@ -251,7 +261,9 @@ func (h *Host) Run(ctx context.Context) error {
 	h.watchConnections(ctx, &wg)
 	wg.Go(func() { h.superviseLinks(ctx, &wg) })
 	wg.Go(func() { h.runAddrRecordPublisher(ctx) })
-	wg.Go(func() { h.runReachabilityChecks(ctx) })
+	if !h.cfg.IsLocked {
+		wg.Go(func() { h.runReachabilityChecks(ctx) })
+	}
 	wg.Go(func() { h.runDHTFallback(ctx) })
 	wg.Go(func() { h.runRentedRelayLoop(ctx, &wg) })
 	for _, l := range h.extraConns.listeners {
@@ -310,12 +322,13 @@ func (h *Host) Handle(protocol string, access ProtocolAccess, fn func(ctx contex
 // installHandlers installs the stream handlers registered so far and arranges for later ones to be
 // installed.
 func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
-	h.Handle(heartbeatProtocol, AllowMembers, h.handleHeartbeats)
-	h.Handle(addrBookProtocol, AllowMembers, h.handleAddrRecords)
+	h.Handle(heartbeatProtocol, allowLinkPeers, h.handleHeartbeats)
+	h.Handle(addrBookProtocol, allowLinkPeers, h.handleAddrRecords)
 	h.Handle(dialBackProtocol, AllowMembers, h.handleDialBack)
 	if h.cfg.RelayForCircles != nil {
-		h.Handle(heartbeatProtocol, allowRelayTenants, h.handleTenantHeartbeats)
+		h.Handle(heartbeatProtocol, allowRelayUsers, h.handleTenantHeartbeats)
 		h.Handle(rosterChainProtocol, AllowAllRelayClients, h.handleRosterChain)
+		h.Handle(relayUnlockProtocol, AllowAllRelayClients, h.handleUnlockProof)
 		h.Handle(hostnamesProtocol, allowRelayTenants, h.handleHostnames)
 		h.Handle(pairingWindowProtocol, allowRelayTenants, h.handlePairingWindow)
 	}
@@ -363,7 +376,7 @@ func (h *Host) trackHandlerGoroutine(wg *sync.WaitGroup) bool {
 // Open opens a stream of the protocol proto to a connected box. It never dials or waits for a
 // connection: if there is none, it returns [ErrNoLink] immediately.
 func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, error) {
-	if !h.accessPolicy.isMemberOrPairingPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.relayTenants.IsBoxOfTenantCircle(to) {
+	if !h.accessPolicy.isMemberOrPairingPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.isUnlockIdentity(to) && !h.accessPolicy.relayTenants.IsBoxOfTenantCircle(to) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNotMember)
 	}
 	p, err := peer.Decode(string(to))
@@ -372,7 +385,7 @@ func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, 
 	}
 	// A connection through a public DHT relay is used only for pairing and hole punching. A member
 	// that has no other connection therefore counts as disconnected.
-	if state, _ := h.connectionsTo(p); state == LinkDown && (h.accessPolicy.isMember(to) || h.libp2pHost.Network().Connectedness(p) == network.NotConnected) {
+	if state, _ := h.connectionsTo(p); state == LinkDown && (h.accessPolicy.isLinkPeer(to) || h.libp2pHost.Network().Connectedness(p) == network.NotConnected) {
 		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNoLink)
 	}
 	tenant := h.accessPolicy.relayTenants.IsBoxOfTenantCircle(to)

@@ -140,16 +140,20 @@ func (h *Host) clearUnansweredConns(box ident.BoxID) {
 
 // dialableAddrs returns every address at which to dial a box: those in its signed address record,
 // unverified hints, DHT results, and circuit addresses through its relay servers and through the
-// members that may relay to it.
+// members that may relay to it. An unlock identity is also dialled wherever its box would be.
 func (h *Host) dialableAddrs(box ident.BoxID) []ma.Multiaddr {
 	var out []ma.Multiaddr
-	own := h.Addrs()
-	for _, a := range h.AddrsOf(box) {
+	own, addrs := h.Addrs(), h.AddrsOf(box)
+	found := h.dhtAddrs(box)
+	if owner, ok := h.UnlockIdentityOwner(box); ok {
+		box, addrs = owner, append(addrs, h.AddrsOf(owner)...)
+	}
+	for _, a := range addrs {
 		if !slices.Contains(own, a) { // skip an address that has since been assigned to this box
 			out = append(out, netaddr.Multiaddrs(a)...)
 		}
 	}
-	out = append(out, h.dhtAddrs(box)...)
+	out = append(out, found...)
 	out = append(out, h.rentedRelayAddrs(box)...)
 	for _, r := range h.relayCandidates(box) {
 		out = append(out, ma.StringCast("/p2p/"+string(r)+"/p2p-circuit"))
@@ -357,7 +361,7 @@ func hasAppStreams(c network.Conn) bool {
 // maintainRelayReservation maintains a relay reservation at a directly connected member, so that other
 // boxes can reach this box through it.
 func (h *Host) maintainRelayReservation(ctx context.Context, l *memberLink) {
-	if time.Now().Before(l.nextRelayReservationAt) || !h.makeRoomForReservation(l.box) {
+	if l.owner != "" || time.Now().Before(l.nextRelayReservationAt) || !h.makeRoomForReservation(l.box) {
 		return
 	}
 	reserveCtx, cancel := context.WithTimeout(network.WithNoDial(ctx, "reserve"), dialTimeout)

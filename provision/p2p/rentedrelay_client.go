@@ -36,9 +36,10 @@ const (
 // outside the circle. It is guarded by Host.mu.
 type rentedRelayState struct {
 	configuredRelays         []addrbook.RentedRelay
-	excludedRelays           []ident.BoxID   // never learned from other boxes
-	getRosterChain           func() [][]byte // returns the circle's signed membership log; nil disables reservations
-	getVisitorHostnames      func() []string // returns the hostnames that this box serves to web visitors; may be nil
+	excludedRelays           []ident.BoxID               // never learned from other boxes
+	getRosterChain           func() [][]byte             // returns the circle's signed membership log; nil disables reservations
+	getVisitorHostnames      func() []string             // returns the hostnames that this box serves to web visitors; may be nil
+	unlockCertificate        relayauth.UnlockCertificate // set only on a locked box
 	reservedUntil            map[addrbook.RentedRelay]time.Time
 	nextReservationAttemptAt map[addrbook.RentedRelay]time.Time
 	retryDelay               map[addrbook.RentedRelay]time.Duration // the delay after the last failed attempt
@@ -290,6 +291,7 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 	}
 	h.mu.Lock()
 	h.rentedRelayState.sentChainLength[r] = len(chain)
+	_, isRenewal := h.rentedRelayState.reservedUntil[r]
 	if err != nil {
 		delay := min(max(2*h.rentedRelayState.retryDelay[r], rentedRelayMinRetryDelay), rentedRelayMaxRetryDelay)
 		h.rentedRelayState.retryDelay[r], h.rentedRelayState.nextReservationAttemptAt[r] = delay, time.Now().Add(delay)
@@ -305,6 +307,9 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 		return
 	}
 	h.log.Debug("relay accepted this box", "relay", r.Box.Short())
+	if !isRenewal && (h.cfg.IsLocked || len(h.accessPolicy.memberUnlockIdentities()) > 0) {
+		h.notifyNewRelay(r.Box) // a locked start connects twice, and must not wait for two dial timeouts
+	}
 	trySignal(h.republishAddrsSignal)
 }
 
@@ -333,13 +338,14 @@ func (h *Host) authenticateAndReserve(ctx context.Context, r addrbook.RentedRela
 	if err := h.connectToRelayServer(ctx, info); err != nil {
 		return until, err
 	}
-	s, err := h.libp2pHost.NewStream(ctx, info.ID, rosterChainProtocol)
+	proto, proof := h.membershipProof(chain)
+	s, err := h.libp2pHost.NewStream(ctx, info.ID, proto)
 	if err != nil {
 		return until, err
 	}
 	defer s.Reset()
 	s.SetDeadline(time.Now().Add(relayRequestTimeout))
-	if err := wire.Write(s, chain); err != nil {
+	if err := wire.Write(s, proof); err != nil {
 		return until, err
 	}
 	var a rosterChainReply

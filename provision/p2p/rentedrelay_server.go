@@ -97,18 +97,22 @@ func (h *Host) TenantStats() []relayauth.TenantStats {
 // handleRosterChain runs on a relay server. It handles a stream on which a box presents the signed
 // membership log of its circle, and replies whether the box may use the relay.
 func (h *Host) handleRosterChain(_ context.Context, from ident.BoxID, s Stream) {
-	r := h.accessPolicy.relayTenants
-	done, ok := r.BeginRosterChainRead(from)
+	var chain [][]byte
+	h.authenticateRelayClient(from, s, &chain, func() error { return h.RelayTenants().Authenticate(from, chain) })
+}
+
+// authenticateRelayClient reads a message into proof, and replies whether verify accepts it.
+func (h *Host) authenticateRelayClient(from ident.BoxID, s Stream, proof any, verify func() error) {
+	done, ok := h.RelayTenants().BeginRosterChainRead(from)
 	if !ok {
 		s.Reset()
 		return
 	}
 	defer done()
 	s.SetDeadline(time.Now().Add(relayRequestTimeout))
-	var chain [][]byte
-	err := wire.Read(s, maxRosterChainSize, &chain)
+	err := wire.Read(s, maxRosterChainSize, proof)
 	if err == nil {
-		err = r.Authenticate(from, chain)
+		err = verify()
 	}
 	if err != nil {
 		h.log.Info("rejected roster chain", "box", from.Short(), "err", err)
@@ -221,7 +225,7 @@ func (h *Host) enforceRelayLimits(ctx context.Context) {
 				c.Close()
 			case h.accessPolicy.relayTenants.IsOverQuota(box, time.Now()):
 				resetRelayStreams(c)
-			case !isTenant && !h.accessPolicy.relayTenants.IsGuest(box) && time.Since(c.Stat().Opened) > relayAuthTimeout:
+			case !h.accessPolicy.relayTenants.MayUseRelay(box) && !h.accessPolicy.relayTenants.IsGuest(box) && time.Since(c.Stat().Opened) > relayAuthTimeout:
 				h.logRejection(box, "a relay")
 				c.Close()
 			}

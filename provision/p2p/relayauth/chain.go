@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -58,6 +59,11 @@ func (r *Registry) AddRosterChain(raw [][]byte) error {
 // list a box, even without its consent, so the box counts as a member of the circle whose chain it
 // presented last.
 func (r *Registry) Authenticate(box ident.BoxID, raw [][]byte) error {
+	return r.admitMember(box, raw, func(t *tenantState) { r.tenantByBox[box] = t })
+}
+
+// admitMember adds the chain raw. If box is a member of that circle, it calls admit with r.mu held.
+func (r *Registry) admitMember(box ident.BoxID, raw [][]byte, admit func(*tenantState)) error {
 	s, err := verifyChain(raw, r.isAllowed)
 	if err != nil {
 		return err
@@ -71,7 +77,7 @@ func (r *Registry) Authenticate(box ident.BoxID, raw [][]byte) error {
 	if t == nil || !t.roster.IsActive(box) {
 		return ErrNotAllowed
 	}
-	r.tenantByBox[box] = t
+	admit(t)
 	return nil
 }
 
@@ -147,4 +153,7 @@ func (r *Registry) indexBoxes() {
 		}
 	}
 	r.tenantByBox = index
+	maps.DeleteFunc(r.unlockIdentities, func(_ ident.BoxID, u unlockIdentity) bool {
+		return r.tenants[u.tenant.roster.Circle()] != u.tenant || !u.tenant.roster.IsActive(u.box)
+	})
 }

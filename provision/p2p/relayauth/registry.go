@@ -34,6 +34,7 @@ type Registry struct {
 	mu                     sync.Mutex               // guards the fields below
 	dailyByteLimits        map[ident.CircleID]int64 // has an entry for each allowed circle; 0 means no limit
 	tenantByBox            map[ident.BoxID]*tenantState
+	unlockIdentities       map[ident.BoxID]unlockIdentity
 	tenants                map[ident.CircleID]*tenantState
 	hostnameOwners         map[string]*hostnameOwner // keyed by the hostnames that web visitors may request through the relay
 	pairingBoxes           map[ident.BoxID]bool      // boxes whose pairing window is open
@@ -62,6 +63,7 @@ type tenantState struct {
 func New(circles []ident.CircleID, daily int64) *Registry {
 	r := &Registry{dailyByteLimits: map[ident.CircleID]int64{}, tenants: map[ident.CircleID]*tenantState{}, hostnameOwners: map[string]*hostnameOwner{}}
 	r.pairingBoxes, r.inviterByGuest = map[ident.BoxID]bool{}, map[ident.BoxID]ident.BoxID{}
+	r.unlockIdentities = map[ident.BoxID]unlockIdentity{}
 	for _, c := range circles {
 		r.dailyByteLimits[c] = daily
 	}
@@ -113,14 +115,14 @@ func (r *Registry) AllowCircuit(from, to ident.BoxID, now time.Time) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.tenantByBox[to]
+	t := r.tenantOf(to)
 	if t == nil {
 		return false
 	}
 	if now.Sub(t.rateLimitMinuteStart) >= time.Minute {
 		t.rateLimitMinuteStart, t.circuitsThisMinute, t.guestCircuitsThisMinute = now, 0, 0
 	}
-	if !t.roster.IsActive(from) {
+	if !t.roster.IsActive(from) && r.unlockIdentities[from].tenant != t {
 		return r.admitGuest(t, from, to, now)
 	}
 	if t.circuitsThisMinute >= maxCircuitsPerMinute || r.isOverQuota(t, now) {
@@ -145,7 +147,7 @@ func (r *Registry) isOverQuota(t *tenantState, now time.Time) bool {
 func (r *Registry) RecordTraffic(to ident.BoxID, bytes int64, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t := r.tenantByBox[to]; t != nil {
+	if t := r.tenantOf(to); t != nil {
 		r.isOverQuota(t, now) // starts a new quota period if one is due
 		t.bytesToday += bytes
 		t.totalBytes += bytes
@@ -156,7 +158,7 @@ func (r *Registry) RecordTraffic(to ident.BoxID, bytes int64, now time.Time) {
 func (r *Registry) IsOverQuota(box ident.BoxID, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t := r.tenantByBox[box]
+	t := r.tenantOf(box)
 	return t != nil && r.isOverQuota(t, now)
 }
 
