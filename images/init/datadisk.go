@@ -88,6 +88,7 @@ func mountExt4(part, dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+	allowEncryption(part, dir)
 	if err := syscall.Mount(part, dir, "ext4", lowWearMountFlags, ""); err != nil {
 		return fmt.Errorf("mount %s: %w", part, err)
 	}

@@ -23,6 +23,17 @@ func (s *bootState) prepareDataPartition() {
 		s.recordFatal("The SD card's data partition could not be prepared (%v). Nothing was erased. The card may be write-protected or worn out. Try another card.", err)
 	case formattedSize > 0:
 		log.Printf("made the data partition, %d MiB, in %v", formattedSize>>20, time.Since(begin).Round(time.Millisecond))
+	default:
+		names, _ := layout.FindBootDisk(s.rootFS) // formatDataPartitionIfFresh already found the disk
+		allowEncryption(names.PartitionPath(layout.DataPartitionNumber), layout.DataPartitionMountDir)
+	}
+}
+
+// allowEncryption lets the file system on part, which is about to be mounted at dir, hold encrypted
+// directories. If that fails, the box still runs and reports that it cannot be locked.
+func allowEncryption(part, dir string) {
+	if err := datapart.AllowEncryption(part, dir); err != nil {
+		log.Printf("allow encryption on %s: %v", part, err)
 	}
 }
 

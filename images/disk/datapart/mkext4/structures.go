@@ -43,8 +43,12 @@ const (
 	flagUnsignedHash = 2 // directory hashes are the same on x86 and ARM
 	checksumCRC32C   = 1
 
+	incompatRecover      = 0x4 // needs_recovery
+	incompatEncrypt      = 0x10000
+	roCompatMetadataCsum = 0x400
+
 	featureCompat   = 0x4 | 0x8 | 0x20 | 0x200              // has_journal, ext_attr, dir_index, sparse_super2
-	featureIncompat = 0x2 | 0x40 | 0x80                     // filetype, extent, 64bit
+	featureIncompat = 0x2 | 0x40 | 0x80 | incompatEncrypt   // filetype, extent, 64bit, encrypt
 	featureROCompat = 0x1 | 0x2 | 0x8 | 0x20 | 0x40 | 0x400 // sparse_super, large_file, huge_file, dir_nlink, extra_isize, metadata_csum
 )
 
