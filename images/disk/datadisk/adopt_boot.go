@@ -16,9 +16,10 @@ import (
 
 // The files of a state directory that this package knows about.
 const (
-	settingsFileName = statedir.BootConfigFile
-	replicaFilesGlob = statedir.ShardsDir + "/*" + statedir.SuffixDB // a box has such files once it is in a circle
-	raftLogFilesGlob = statedir.RaftLogDir + "/*"                    // written on every change
+	settingsFileName   = statedir.BootConfigFile
+	replicaFilesGlob   = statedir.ShardsDir + "/*" + statedir.SuffixDB // a box has such files once it is in a circle
+	raftLogFilesGlob   = statedir.RaftLogDir + "/*"                    // written on every change
+	encryptedFilesGlob = statedir.EncryptedDir + "/*"                  // the names are unreadable while the box is locked
 )
 
 // adoptedMarkerSuffix is the suffix of a marker file next to the state directory on a data disk.
@@ -65,11 +66,12 @@ func checkHasBoxData(dir string) error {
 }
 
 // isInCircle reports whether a state directory belongs to a box that is in a circle, even if the
-// box has lost its key or its replicas.
+// box has lost its key or its replicas, or is locked.
 func isInCircle(state string) bool {
 	replicaFiles, _ := fs.Glob(os.DirFS(state), replicaFilesGlob) // fails only for a malformed pattern
+	encryptedFiles, _ := fs.Glob(os.DirFS(state), encryptedFilesGlob)
 	_, err := os.Stat(filepath.Join(state, statedir.FallbackMembersFile))
-	return len(replicaFiles) > 0 || err == nil
+	return len(replicaFiles) > 0 || len(encryptedFiles) > 0 || err == nil
 }
 
 // copyWifiSettings copies the Wi-Fi settings from a new SD card into the settings on a disk whose
@@ -89,7 +91,11 @@ func copyWifiSettings(from, to bootconfig.SettingsStore) error {
 // time if it never did.
 func StateDirLastUsedAt(state string) (last time.Time) {
 	dir := os.DirFS(state)
-	names, _ := fs.Glob(dir, raftLogFilesGlob) // fails only for a malformed pattern
+	var names []string
+	for _, pattern := range []string{raftLogFilesGlob, encryptedFilesGlob, encryptedFilesGlob + "/*"} {
+		matches, _ := fs.Glob(dir, pattern) // fails only for a malformed pattern
+		names = append(names, matches...)
+	}
 	// After a power cut, the modification times of the Raft log files on an SD card may be older
 	// than their last write. The modification time of the file in which the box records its uptime
 	// is therefore checked too.

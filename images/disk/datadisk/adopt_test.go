@@ -196,6 +196,15 @@ func TestCompleteAdoption_KeepsWifiOfNewCard(t *testing.T) {
 }
 
 // A disk with incomplete state from a damaged box still counts as holding a box's data.
+func TestAdoption_RecognizesLockedBox(t *testing.T) {
+	disk := t.TempDir()
+	writeStateFiles(t, disk, marchDate, "encrypted/k3JxW0Zq")
+	must(t, checkHasBoxData(disk))
+	if got := StateDirLastUsedAt(filepath.Join(disk, layout.DataDiskStateDir)); !got.Equal(marchDate) {
+		t.Errorf("the box was last used at %v, want %v", got, marchDate)
+	}
+}
+
 func TestCheckHasBoxData_AcceptsDamagedBox(t *testing.T) {
 	for _, left := range []string{"shards/0000000000000001-1.db", statedir.FallbackMembersFile} {
 		disk := t.TempDir()

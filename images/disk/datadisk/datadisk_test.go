@@ -214,6 +214,19 @@ func TestCopyDir_IsAtomic(t *testing.T) {
 	}
 }
 
+func TestCopyDir_SkipsTemporaryFilesOfEncryption(t *testing.T) {
+	card, to := t.TempDir(), filepath.Join(t.TempDir(), "redhen")
+	writeStateFiles(t, card, marchDate, "wipe/0", "encrypted.new/box.key", "services/wipe/data")
+	from, copied := filepath.Join(card, "redhen"), int64(0)
+	must(t, CopyDir(from, to, func(n int64) { copied = n }))
+	if got, _ := fs.Glob(os.DirFS(to), "*/*"); !cmp.Equal(got, []string{"services/wipe"}) {
+		t.Errorf("the copy has %q", got)
+	}
+	if size, err := DirSize(from); size != copied || size == 0 {
+		t.Errorf("DirSize returned %d, %v, and %d bytes were copied", size, err, copied)
+	}
+}
+
 // snapshotDir returns the mode, modification time and content of everything in dir, keyed by path.
 func snapshotDir(t *testing.T, dir string) map[string]string {
 	t.Helper()

@@ -7,11 +7,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"redhen/board/disk/fscrypt"
 )
 
-// DirSize returns the total size of the regular files below dir, in bytes.
+// DirSize returns the total size of the regular files that [CopyDir] copies from dir, in bytes.
 func DirSize(dir string) (bytes int64, err error) {
-	err = filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && isSkipped(dir, path) {
+			return fs.SkipDir
+		}
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
@@ -29,18 +34,27 @@ func DirSize(dir string) (bytes int64, err error) {
 // appears only when the copy is complete. The function progress receives the number of bytes copied
 // so far. CopyDir fails instead of overwriting to if a marker file says that a box with another SD
 // card has taken over that directory in the meantime.
+//
+// Encrypted data stays encrypted with the same key, which must be in from as the clear key.
 func CopyDir(from, to string, progress func(bytes int64)) error {
 	if _, err := os.Stat(to + adoptedMarkerSuffix); err == nil {
 		return errors.New("copy data: a box with another card has adopted this disk")
 	}
 	tempDir := to + ".part"
 	for _, leftover := range []string{tempDir, to} {
-		if err := os.RemoveAll(leftover); err != nil {
+		if err := EraseStateDir(leftover); err != nil { // it may contain the clear key
 			return fmt.Errorf("copy data: %w", err)
 		}
 	}
-	c := dirCopier{onProgress: progress, buf: make([]byte, 1<<20)}
+	keys, err := unlockForCopy(from)
+	if err != nil {
+		return fmt.Errorf("copy data: %w", err)
+	}
+	c := dirCopier{stateDir: from, keys: keys, onProgress: progress, buf: make([]byte, 1<<20)}
 	if err := c.copyDir(from, tempDir); err != nil {
+		return fmt.Errorf("copy data: %w", err)
+	}
+	if err := copyClearKey(from, tempDir); err != nil {
 		return fmt.Errorf("copy data: %w", err)
 	}
 	if err := os.Rename(tempDir, to); err != nil {
@@ -51,6 +65,8 @@ func CopyDir(from, to string, progress func(bytes int64)) error {
 
 // dirCopier holds the state of one [CopyDir] call.
 type dirCopier struct {
+	stateDir    string
+	keys        map[string]fscrypt.Key // by the path of each encrypted source directory
 	bytesCopied int64
 	onProgress  func(int64)
 	buf         []byte
@@ -66,12 +82,18 @@ func (c *dirCopier) copyDir(from, to string) error {
 	if err := os.Mkdir(to, st.Mode().Perm()); err != nil {
 		return err
 	}
+	if key, ok := c.keys[from]; ok {
+		if err := (fscrypt.Kernel{}).Encrypt(to, key); err != nil {
+			return err
+		}
+	}
 	entries, err := os.ReadDir(from)
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
 		switch src, dst := filepath.Join(from, e.Name()), filepath.Join(to, e.Name()); {
+		case isSkipped(c.stateDir, src):
 		case e.IsDir():
 			err = c.copyDir(src, dst)
 		case e.Type().IsRegular():
