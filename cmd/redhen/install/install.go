@@ -83,6 +83,7 @@ func Install(ctx context.Context, c Config) error {
 	if err := c.createUser(ctx); err != nil {
 		return err
 	}
+	c.printEncryptionHint()
 	if !c.fileExists(systemdRuntimeDir) {
 		if err := c.enableUnitBySymlink(); err != nil {
 			return err
