@@ -17,19 +17,19 @@ import (
 // RequestArchive requests a reset that moves all circle data in the state directory dir into an
 // archive directory instead of deleting it. The reset is carried out at the next start.
 func RequestArchive(dir string) error {
-	if err := errors.Join(os.MkdirAll(filepath.Join(dir, archiveStagingDir), 0o700), atomicfile.SyncDir(dir)); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Join(dir, ArchiveStagingDir), 0o700), atomicfile.SyncDir(dir)); err != nil {
 		return fmt.Errorf("archive old circle data: %w", err)
 	}
 	return nil
 }
 
-// archiveStagingDir is the directory in which the circle data is collected while it is being
+// ArchiveStagingDir is the directory in which the circle data is collected while it is being
 // archived. Its existence means that an archiving reset is pending.
-const archiveStagingDir = statedir.PreResetDirPrefix + "next"
+const ArchiveStagingDir = statedir.PreResetDirPrefix + "next"
 
 // IsArchivePending reports whether a request of [RequestArchive] has yet to be carried out.
 func IsArchivePending(dir string) bool {
-	info, err := os.Stat(filepath.Join(dir, archiveStagingDir))
+	info, err := os.Stat(filepath.Join(dir, ArchiveStagingDir))
 	return err == nil && info.IsDir()
 }
 
@@ -40,7 +40,13 @@ func finishPendingArchivingReset(dir string, log *slog.Logger) error {
 	if !IsArchivePending(dir) {
 		return nil
 	}
-	to := filepath.Join(dir, archiveStagingDir)
+	to := filepath.Join(dir, ArchiveStagingDir)
+	// An archive needs neither reserved space nor the keys of other boxes.
+	for _, name := range []string{statedir.WipeDir, statedir.EncryptedStagingDir, statedir.PeerKeysFile + statedir.SuffixNew, statedir.PeerKeysFile} {
+		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+			return fmt.Errorf("archive old circle data: %w", err)
+		}
+	}
 	for _, name := range circleFileNames(dir) {
 		if strings.HasPrefix(name, statedir.PreResetDirPrefix) {
 			continue

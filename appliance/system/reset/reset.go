@@ -12,11 +12,13 @@ import (
 	"os"
 	"path/filepath"
 
+	"redhen/appliance/system/identity"
 	"redhen/provision/atomicfile"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/ident/keyfile"
 	"redhen/provision/statedir"
+	"redhen/provision/statedir/clearkey"
 	"redhen/raftnode/replica/recovery"
 )
 
@@ -50,6 +52,9 @@ func finishPendingReset(dir string, log *slog.Logger) error {
 		log.Warn("reset marker is not valid for this box", "err", atomicfile.Remove(markerPath))
 		return nil
 	}
+	if err := discardEncryptedDir(dir); err != nil {
+		return fmt.Errorf("reset box: %w", err)
+	}
 	for _, name := range circleFileNames(dir) {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return fmt.Errorf("reset box: %w", err)
@@ -69,10 +74,21 @@ func finishPendingReset(dir string, log *slog.Logger) error {
 	return nil
 }
 
+// discardEncryptedDir takes away all encrypted data with one rename, which needs no key, and then
+// erases the clear key. An interrupted reset therefore never leaves a box locked.
+func discardEncryptedDir(dir string) error {
+	if data, staging := statedir.DataDir(dir), filepath.Join(dir, statedir.EncryptedStagingDir); data != dir {
+		if err := errors.Join(os.RemoveAll(staging), atomicfile.Rename(data, staging)); err != nil {
+			return err
+		}
+	}
+	return clearkey.Erase(dir)
+}
+
 // circleFileNames returns the names of the entries in the state directory dir that hold data of the
 // box's circle, and that a reset therefore removes. The key files come first.
 func circleFileNames(dir string) (names []string) {
-	for _, pattern := range statedir.ScopeCircle.TopLevelPatterns() {
+	for _, pattern := range append(statedir.ScopeCircle.TopLevelPatterns(), statedir.EncryptedDir) {
 		found, _ := fs.Glob(os.DirFS(dir), pattern) // fails only for a malformed pattern
 		names = append(names, found...)
 		if _, err := os.Lstat(filepath.Join(dir, pattern+statedir.SuffixNew)); err == nil {
@@ -111,19 +127,24 @@ func resetMarker(box ident.BoxID) []byte { return []byte(string(box) + ": " + re
 //
 // The box ID in the marker is normally compared with the key files. A reset deletes those first, so
 // if there are none, the reset has already begun and must continue. The exception is when a
-// replica's state file shows that the data belongs to another box, which has lost its keys.
+// replica's state file shows that the data belongs to another box, which has lost its keys. The
+// key files of an encrypted box may be locked, so its signed identity record counts as well.
 func isResetMarkerValid(dir string) bool {
 	marker, _ := atomicfile.Read(filepath.Join(dir, statedir.PendingResetFile), 1<<10) // an unreadable marker names no box
-	deletionStarted := true
+	dataDir := statedir.DataDir(dir)
+	if box := identity.ReadRecord(dir).Box; dataDir != dir && box != "" && bytes.Equal(marker, resetMarker(box)) {
+		return true
+	}
+	deletionStarted := dataDir == dir
 	for _, name := range []string{statedir.KeyFile, statedir.BackupKeyFile} {
-		b, err := atomicfile.Read(filepath.Join(dir, name), 4<<10)
+		b, err := atomicfile.Read(filepath.Join(dataDir, name), 4<<10)
 		deletionStarted = deletionStarted && errors.Is(err, fs.ErrNotExist)
 		if key, err := keyfile.Decode(b); err == nil && bytes.Equal(marker, resetMarker(key.BoxID())) {
 			return true
 		}
 	}
 	if nameless := string(marker) == resetMarkerText; nameless || !deletionStarted {
-		return nameless
+		return nameless && dataDir == dir // no release that can encrypt writes a nameless marker
 	}
 	for owner := range recovery.StateFileOwnerBoxes(dir) {
 		return bytes.Equal(marker, resetMarker(owner))

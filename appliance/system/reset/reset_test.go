@@ -12,7 +12,7 @@ import (
 
 func TestFinishPendingArchive_IgnoresRegularFile(t *testing.T) {
 	dir := t.TempDir()
-	if err := errors.Join(os.WriteFile(filepath.Join(dir, archiveStagingDir), nil, 0o600), os.Mkdir(filepath.Join(dir, statedir.ChunksDir), 0o700)); err != nil {
+	if err := errors.Join(os.WriteFile(filepath.Join(dir, ArchiveStagingDir), nil, 0o600), os.Mkdir(filepath.Join(dir, statedir.ChunksDir), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	if err := finishPendingArchivingReset(dir, slog.New(slog.DiscardHandler)); err != nil {
