@@ -17,7 +17,7 @@ import (
 func (a *Appliance) newAlerter() *alert.Notifier {
 	return alert.New(alert.Config{
 		Box: a.boxIdentity.ID, Vault: a.gateway.Vault, CircleLeader: a.gateway.CircleLeader, UserLanguage: a.languagePrefs.PreferredTranslator,
-		PublicURL: a.gateway.PublicURL, StateFile: filepath.Join(a.cfg.StateDir, statedir.ReportedAlertsFile), SendMail: a.cfg.SendMail, BaseDelay: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
+		PublicURL: a.gateway.PublicURL, StateFile: filepath.Join(a.dataPath, statedir.ReportedAlertsFile), SendMail: a.cfg.SendMail, BaseDelay: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
 		ObserveStatus: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
 			return a.statusMonitor.ObserveFacts(ctx, maxAge)
 		},

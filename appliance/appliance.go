@@ -46,6 +46,7 @@ import (
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
+	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/identity"
 	"redhen/appliance/system/release"
@@ -101,6 +102,8 @@ type Appliance struct {
 type storage struct {
 	stateDisk          *stateDisk
 	unlockStateDir     func()
+	dataDir            *datadir.Dir
+	dataPath           string   // the directory for every file that is encrypted on an encrypted box
 	repairedStateFiles []string // corrupt state files that were repaired at startup
 	raftLog            *raftlog.Log
 	uploads            uploadManagers
@@ -149,25 +152,28 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 	return a, nil
 }
 
-// openStateDir locks the state directory, repairs corrupt state files, and completes a pending
-// reset.
+// openStateDir locks the state directory, repairs corrupt state files, completes a pending reset,
+// and locates the circle's data.
 func (a *Appliance) openStateDir() error {
 	unlock, err := statedir.AcquireLock(a.cfg.StateDir)
 	if err != nil {
 		return err
 	}
 	a.unlockStateDir = unlock
-	a.repairStateFiles()
-	return reset.FinishPending(a.cfg.StateDir, a.log)
+	a.repairStateFiles(a.cfg.StateDir)
+	if err := reset.FinishPending(a.cfg.StateDir, a.log); err != nil {
+		return err
+	}
+	return a.openDataDir()
 }
 
 func (a *Appliance) openStorage() (err error) {
-	a.raftLog, err = openRaftLog(filepath.Join(a.cfg.StateDir, statedir.RaftLogDir), a.log)
+	a.raftLog, err = openRaftLog(filepath.Join(a.dataPath, statedir.RaftLogDir), a.log)
 	if err != nil {
 		return err
 	}
 	a.chunkStore, err = chunk.Open(chunk.Config{
-		Dir: filepath.Join(a.cfg.StateDir, statedir.ChunksDir), Logger: a.log, FreeSpace: a.cfg.FreeSpace, MinFreeBytes: facts.DiskReserveBytes,
+		Dir: filepath.Join(a.dataPath, statedir.ChunksDir), FS: a.dataDir.ChunkFS(), Logger: a.log, FreeSpace: a.freeSpace, MinFreeBytes: facts.DiskReserveBytes,
 	})
 	return err
 }
@@ -197,11 +203,11 @@ func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
 // readQuarantinedRaftLog returns the entries that can still be read from the Raft log that was most
 // recently set aside (quarantined) as corrupt. It returns nil if there is no such log.
 func (a *Appliance) readQuarantinedRaftLog() (raftlog.EntriesByShard, error) {
-	quarantined, err := fs.Glob(os.DirFS(a.cfg.StateDir), statedir.RaftLogDir+statedir.SuffixQuarantined+"*")
+	quarantined, err := fs.Glob(os.DirFS(a.dataPath), statedir.RaftLogDir+statedir.SuffixQuarantined+"*")
 	if err != nil || len(quarantined) == 0 {
 		return nil, err
 	}
-	return raftlog.Salvage(raftlog.Config{Dir: filepath.Join(a.cfg.StateDir, slices.Max(quarantined)), Logger: a.log})
+	return raftlog.Salvage(raftlog.Config{Dir: filepath.Join(a.dataPath, slices.Max(quarantined)), Logger: a.log})
 }
 
 // keeperReserveDivisor reserves the last tenth of the disk for the keeper's own files.
@@ -236,9 +242,9 @@ func (a *Appliance) openNetworkAndRaftNode() (err error) {
 	ctx, a.stopNodeDependencies = context.WithCancel(context.Background())
 	a.nodeDependencyGroup = &errgroup.Group{}
 	a.nodeDependencyGroup.Go(func() error { return a.raftLog.Run(ctx) })
-	a.uploads = openUploadManagers(a.cfg.StateDir)
+	a.uploads = openUploadManagers(a.dataPath)
 	a.raftNode, err = raftnode.Open(raftnode.Config{
-		Box: a.boxIdentity.ID, Dir: a.cfg.StateDir, RaftLog: a.raftLog, ChunkStore: a.chunkStore, Net: a.peerTransport,
+		Box: a.boxIdentity.ID, Dir: a.dataPath, RaftLog: a.raftLog, ChunkStore: a.chunkStore, Net: a.peerTransport,
 		Logger: a.log, SecondVoterDelay: a.cfg.SecondVoterDelay, FallbackPeers: a.boxIdentity.LastKnownMemberIDs(), SalvageRaftLog: a.readQuarantinedRaftLog, CircleTracesOnDisk: a.boxIdentity.DiskStateAtStartup,
 		KeeperDiskReserveDivisor: keeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour, VisitResumableUploads: a.uploads.visitChunks,
 	})
@@ -267,9 +273,9 @@ func (a *Appliance) uploadBandwidthLimit(time.Time) (limit int64) {
 func (a *Appliance) openCircle() (err error) {
 	a.releaseManager = release.New(release.Config{UpdaterConfig: a.cfg.UpdateConfig, Dir: a.cfg.StateDir, CanaryPeriod: a.cfg.UpdateCanaryPeriod, PollInterval: a.cfg.UpdatePollInterval, Logger: a.log})
 	hasher := account.NewHasher(a.cfg.PasswordHashCost)
-	a.sessionRevocations = revocation.Open(revocation.Config{Box: a.boxIdentity.ID, RaftNode: a.raftNode, FilePath: filepath.Join(a.cfg.StateDir, statedir.RevokedSessionsFile), Logger: a.log})
+	a.sessionRevocations = revocation.Open(revocation.Config{Box: a.boxIdentity.ID, RaftNode: a.raftNode, FilePath: filepath.Join(a.dataPath, statedir.RevokedSessionsFile), Logger: a.log})
 	a.authenticator, err = account.New(account.Config{
-		BoxKey: a.boxIdentity.Key, CircleState: a.raftNode, PasswordHasher: hasher, SessionRevocations: a.sessionRevocations, KnownLoginAddrsFile: filepath.Join(a.cfg.StateDir, statedir.LoginAddressHashesFile),
+		BoxKey: a.boxIdentity.Key, CircleState: a.raftNode, PasswordHasher: hasher, SessionRevocations: a.sessionRevocations, KnownLoginAddrsFile: filepath.Join(a.dataPath, statedir.LoginAddressHashesFile),
 		OnUserActivity: a.recordUserActivity, CircleTime: a.raftNode.AgreedTime, Logger: a.log,
 	})
 	if err != nil {
@@ -285,7 +291,7 @@ func (a *Appliance) openCircle() (err error) {
 
 func (a *Appliance) openGateway() (err error) {
 	a.gateway, err = gateway.Open(gateway.Config{
-		Key: a.boxIdentity.Key, Box: a.boxIdentity.ID, Dir: a.cfg.StateDir, HTTPAddr: a.cfg.HTTPAddr, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.IsHTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
+		Key: a.boxIdentity.Key, Box: a.boxIdentity.ID, Dir: a.dataPath, HTTPAddr: a.cfg.HTTPAddr, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.IsHTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
 		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites().WithServices(), MapsPorts: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
 		UploadBytesPerSecond: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
 		OnRelaysChanged:      a.applyRelays,
@@ -298,14 +304,14 @@ func (a *Appliance) openCircleServices() (err error) {
 	a.openHandover()
 	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.circle.WasEverClaimed)
 	a.applyRelays()
-	a.rejoinManager = rejoin.New(rejoin.Config{BoxKey: a.boxIdentity.Key, Dir: a.cfg.StateDir, Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, ProposeAdmission: a.circle.AdmitBox, SupportedFormatLevel: a.releaseManager.GuaranteedFormatLevel, Logger: a.log})
+	a.rejoinManager = rejoin.New(rejoin.Config{BoxKey: a.boxIdentity.Key, Dir: a.dataPath, Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, ProposeAdmission: a.circle.AdmitBox, SupportedFormatLevel: a.releaseManager.GuaranteedFormatLevel, Logger: a.log})
 	a.openRestoreDetector()
 	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
 	a.statusMonitor, err = monitor.New(monitor.Config{
 		Box: a.boxIdentity.ID, RaftNode: a.raftNode, LocalStatus: a.raftNode.Status, FreeBytesByBox: a.raftNode.FreeBytesByBox, QuotaSource: a.raftNode, LostFiles: a.raftNode.FilesWithMissingChunks, PeerLinks: a.p2pHost.LinkStatuses, Logger: a.log,
 		DHTStatus: a.p2pHost.DHTFallbackStatus, RentedRelays: a.p2pHost.ActiveRentedRelays,
 		AnyBoxInternetReachable: a.p2pHost.HasPublicEntryPoint, Reachability: a.p2pHost.Reachability, PeerReachability: a.p2pHost.ReachabilityOf,
-		DiskSpace:             func() (facts.DiskSpace, error) { return monitor.ReadDiskSpace(a.cfg.StateDir) },
+		DiskSpace:             a.diskSpace,
 		Hardware:              a.readHardware,
 		Wifi:                  a.wifiController.Status,
 		Now:                   a.localTime,
@@ -321,14 +327,14 @@ func (a *Appliance) openCircleServices() (err error) {
 		},
 		CardSettingsProblems: a.sdCardProblems,
 		RepairedStateFiles:   a.repairedStateFiles,
-		HistoryFile:          filepath.Join(a.cfg.StateDir, statedir.HouseLastSyncTimesFile),
+		HistoryFile:          filepath.Join(a.dataPath, statedir.HouseLastSyncTimesFile),
 	})
 	if err != nil {
 		return err
 	}
 	a.splitManager = a.newSplitManager()
 	a.drillRunner = drill.New(drill.Config{
-		LocalBoxID: a.boxIdentity.ID, ReportDir: a.cfg.StateDir, Network: a.p2pHost, RaftNode: a.raftNode, Authenticator: a.authenticator,
+		LocalBoxID: a.boxIdentity.ID, ReportDir: a.dataPath, Network: a.p2pHost, RaftNode: a.raftNode, Authenticator: a.authenticator,
 		OpenSpace: a.spaceProvider.Space, StatusReporter: a.statusMonitor, Now: a.raftNode.AgreedTime, Logger: a.log,
 	})
 	a.openMergeCoordinator()

@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/system/power"
 	"redhen/appliance/system/update"
 	"redhen/appliance/system/wifisetup"
+	"redhen/board/disk/fscrypt"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 )
@@ -63,9 +64,14 @@ type Config struct {
 	InheritanceDelay time.Duration    // uptime between a fully signed claim that the keeper has died and the transfer to the heir; 0 means 30 days
 	PasswordHashCost account.HashCost // hash cost of new passwords; zero suits a small board
 
+	// WipeFreeSpace makes the box overwrite all free space after it has encrypted its data. That fills
+	// the file system of StateDir, so the box must be its only user.
+	WipeFreeSpace bool
+
 	// The following fields let tests replace what the machine normally provides.
 	MachineFS         fs.FS                                               // /sys and /proc, rooted at /; nil means the real file system
 	FreeSpace         func() (int64, error)                               // bytes available for chunks; nil measures the disk of Dir
+	Fscrypt           fscrypt.Driver                                      // encrypts the data; nil means the kernel
 	OverrideP2PConfig func(p2p.Config) p2p.Config                         // moves peer traffic to another network; nil means the real one
 	ListenAPISocket   func(dir string) (net.Listener, error)              // opens the local API socket; nil means [api.Listen]
 	ListenHTTP        func(network, address string) (net.Listener, error) // opens the listener of the web UI; nil means net.Listen

@@ -73,7 +73,8 @@ func (d *stateDisk) isMountDead() bool {
 // was merely unmounted, the state directory is empty, and a start would create a new box in it.
 func (d *stateDisk) isRemounted() bool {
 	_, err := os.Stat(filepath.Join(d.dir, statedir.RaftLogDir))
-	return err == nil && !d.isMountDead()
+	_, encryptedErr := os.Stat(filepath.Join(d.dir, statedir.EncryptedDir)) // locked after a new mount
+	return (err == nil || encryptedErr == nil) && !d.isMountDead()
 }
 
 // watch returns an error as soon as the disk is disconnected, or nil when ctx is done.
@@ -108,7 +109,7 @@ func (d *stateDisk) cachedReadError() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.probedAt.IsZero() || time.Since(d.probedAt) >= readProbeMaxAge {
-		d.probeErr, d.probedAt = probeStateFiles(d.dir), time.Now()
+		d.probeErr, d.probedAt = probeStateFiles(statedir.DataDir(d.dir)), time.Now()
 	}
 	return d.probeErr
 }

@@ -16,7 +16,7 @@ func (a *Appliance) openHandover() {
 		return
 	}
 	a.handoverManager = handover.New(handover.Config{
-		BoxKey: a.boxIdentity.Key, StateFile: filepath.Join(a.cfg.StateDir, statedir.InheritanceWaitFile), RaftNode: a.raftNode, Circle: a.circle, Authenticator: a.authenticator,
+		BoxKey: a.boxIdentity.Key, StateFile: filepath.Join(a.dataPath, statedir.InheritanceWaitFile), RaftNode: a.raftNode, Circle: a.circle, Authenticator: a.authenticator,
 		Now: a.raftNode.AgreedTime, InheritanceDelay: a.cfg.InheritanceDelay, Logger: a.log,
 	})
 }

@@ -28,7 +28,7 @@ type sharedServices struct {
 
 func (a *Appliance) openSharedServices() {
 	a.frontendServices = sharedServices{uploadManager: a.uploads.users, thumbnailGenerator: thumbnail.New(thumbnail.Config{}), organizer: organizer.New()}
-	a.frontendServices.organizer.TempDir = a.cfg.StateDir
+	a.frontendServices.organizer.TempDir = a.dataPath
 	a.frontendServices.organizer.Circle = a.spaceProvider.OrganizerCircle()
 	a.frontendServices.organizer.OnEditConflict = func(ctx context.Context, who ident.AccountID, title string) {
 		if a.raftNode.Partitioned() { // skip the event log while the circle is unreachable; the conflict copy of the file informs the user

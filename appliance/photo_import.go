@@ -30,7 +30,7 @@ func (a *Appliance) openImporter() importui.Config {
 		open = func(id string) (jobs.RemovableDisk, error) { return removableDisks.Open(id) }
 	}
 	a.importJobs = jobs.Open(jobs.Config{
-		StateFile: filepath.Join(a.cfg.StateDir, statedir.PhotoImportJobsFile), OpenSpace: a.spaceProvider.Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
+		StateFile: filepath.Join(a.dataPath, statedir.PhotoImportJobsFile), OpenSpace: a.spaceProvider.Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
 		FormatLevel: a.raftNode.CircleFormatLevel,
 	})
 	pages.Jobs = a.importJobs

@@ -22,7 +22,7 @@ func (a *Appliance) newPhotoLibrary() *photos.Library {
 		return a.Albums().SetCopiesHidden(ctx, fs, paths, hidden)
 	}
 	if !a.boxIdentity.IsKeyless {
-		cfg.ThumbnailDir, cfg.HasFreeSpace = filepath.Join(a.cfg.StateDir, statedir.ThumbnailsDir), func() bool { return a.chunkStore.AvailableBytes() > minFreeSpaceForThumbnails }
+		cfg.ThumbnailDir, cfg.HasFreeSpace = filepath.Join(a.dataPath, statedir.ThumbnailsDir), func() bool { return a.chunkStore.AvailableBytes() > minFreeSpaceForThumbnails }
 		cfg.SpaceLocator, cfg.Box, cfg.Net = a.spaceProvider.SpaceLocator(), a.boxIdentity.ID, a.peerTransport
 	}
 	return photos.New(cfg)

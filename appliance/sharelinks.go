@@ -12,7 +12,7 @@ import (
 func (a *Appliance) newShareLinks() *sharelink.Manager {
 	return sharelink.New(sharelink.Config{
 		CircleState: a.raftNode, SpaceOpener: a.spaceProvider, SecretStore: a.gateway.Vault, PasswordHasher: account.NewHasher(account.HashCost{}),
-		KnownPastTime: a.p2pHost.TimeLowerBound, RevocationsFile: filepath.Join(a.cfg.StateDir, statedir.RevokedLinksFile), Logger: a.log,
+		KnownPastTime: a.p2pHost.TimeLowerBound, RevocationsFile: filepath.Join(a.dataPath, statedir.RevokedLinksFile), Logger: a.log,
 		UploadManager: a.uploads.guests,
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
+	"redhen/provision/statedir"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -23,7 +24,7 @@ type Host = *p2p.Host
 // openInviter creates the inviter with which this box invites other boxes.
 func (c *Circle) openInviter() (err error) {
 	c.boxInviter, err = pair.NewInviter(pair.InviterConfig{
-		Host: c.cfg.Host, Key: c.cfg.BoxKey, TicketDir: c.cfg.Dir, Roster: c.rosterForInviter, AdmitBox: c.admitBoxForPairing, CircleInfo: c.circleInfoForJoiner, Logger: c.log,
+		Host: c.cfg.Host, Key: c.cfg.BoxKey, TicketDir: statedir.DataDir(c.cfg.Dir), Roster: c.rosterForInviter, AdmitBox: c.admitBoxForPairing, CircleInfo: c.circleInfoForJoiner, Logger: c.log,
 		RequiredFormatLevel: c.formatLevel, SendRelease: c.cfg.ReleaseHooks.SendRelease, Now: c.cfg.Now,
 	})
 	return err

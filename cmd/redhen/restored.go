@@ -24,7 +24,7 @@ func (a *app) markRestoredCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := a.apiClient().MarkRestoredFromBackup(cmd.Context())
 			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeBoxNotRunning {
-				if _, statErr := os.Stat(filepath.Join(a.stateDir, statedir.KeyFile)); statErr == nil {
+				if _, statErr := os.Stat(filepath.Join(a.stateDir, statedir.KeyFile)); statErr == nil || statedir.DataDir(a.stateDir) != a.stateDir {
 					err = restore.MarkRestoredOffline(a.stateDir)
 				}
 			}

@@ -156,6 +156,7 @@ func (a *app) runBox(ctx context.Context, f runFlags) error {
 	} else if cfg.UpdateConfig = a.slotUpdateConfig(); cfg.UpdateConfig != nil && !board.Read(os.DirFS("/")).RTC.KeepsTimeWhileOff(time.Now()) {
 		cfg.ClockSync = &clocksync.Clock{SetTime: clock.Set}
 	}
+	cfg.WipeFreeSpace = a.isImageBox()
 	if f.manageWifi {
 		cfg.WifiHardware = newWifiHardware(cfg.Logger)
 	}

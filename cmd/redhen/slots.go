@@ -12,11 +12,17 @@ import (
 	"redhen/images/update/slot"
 )
 
+// isImageBox reports whether this process is the box that a redhen image boots.
+func (a *app) isImageBox() bool {
+	dir, err := filepath.Abs(a.stateDir)
+	return err == nil && dir == layout.StateDir && os.Getuid() == 0
+}
+
 // slotUpdateConfig returns the configuration for installing updates into the A/B system partitions
 // (slots) on this machine's SD card. It returns nil if there is no such card, or if this process is
 // not the box that the card boots, which runs as root in the standard state directory.
 func (a *app) slotUpdateConfig() *update.Config {
-	if dir, err := filepath.Abs(a.stateDir); err != nil || dir != layout.StateDir || os.Getuid() != 0 {
+	if !a.isImageBox() {
 		return nil
 	}
 	cfg, err := update.LocalConfig()

@@ -30,6 +30,7 @@ type Identity struct {
 	IsKeyless          bool               // the key is lost, so the box only serves its files for reading
 
 	dir        string
+	dataDir    string
 	recordFile *RecordFile
 	log        *slog.Logger
 }
@@ -38,14 +39,17 @@ type Identity struct {
 // circle. The box counts as new only if nothing on its disk indicates otherwise. If dir holds a
 // signed [Record] of this box's names and circle members, Open loads it into record.
 func Open(dir string, raftLog *raftlog.Log, chunks *chunk.Store, record *RecordFile, log *slog.Logger) (_ *Identity, err error) {
-	box := &Identity{dir: dir, recordFile: record, log: log}
-	if box.DiskStateAtStartup, err = recovery.InspectStateDir(box.dir, raftLog, chunks); err != nil {
+	box := &Identity{dir: dir, dataDir: statedir.DataDir(dir), recordFile: record, log: log}
+	if box.DiskStateAtStartup, err = recovery.InspectStateDir(box.dataDir, raftLog, chunks); err != nil {
 		return nil, err
 	}
 	if _, err := os.Lstat(filepath.Join(box.dir, statedir.FallbackMembersFile)); err == nil && box.DiskStateAtStartup != recovery.DiskPartialJoin {
 		box.DiskStateAtStartup = recovery.DiskHasCircle
 	}
-	box.KeyFiles = keyfile.Read(box.dir)
+	if box.dataDir != box.dir { // only a member of a circle encrypts its data
+		box.DiskStateAtStartup = recovery.DiskHasCircle
+	}
+	box.KeyFiles = keyfile.Read(box.dataDir)
 	// mutant: generate a new box key although circle data exists
 	if box.DiskStateAtStartup == recovery.DiskEmpty || box.DiskStateAtStartup == recovery.DiskPartialBootstrap {
 		err = box.initNewBoxKey()
@@ -71,7 +75,7 @@ func (box *Identity) initNewBoxKey() (err error) {
 // loadExistingKey selects the key that matches the circle data on the disk, and repairs the key
 // files. If the key is lost, the box enters keyless mode.
 func (box *Identity) loadExistingKey() (err error) {
-	box.Key, err = box.KeyFiles.Recover(recovery.StateFileOwnerBoxes(box.dir), box.LastKnownMemberIDs(), addrbook.ReadBoxIDs(box.dir))
+	box.Key, err = box.KeyFiles.Recover(recovery.StateFileOwnerBoxes(box.dataDir), box.LastKnownMemberIDs(), addrbook.ReadBoxIDs(box.dir))
 	if errors.Is(err, keyfile.ErrKeyLost) {
 		return box.enterKeylessMode(err)
 	}
@@ -92,7 +96,7 @@ func (box *Identity) loadExistingKey() (err error) {
 // ID. The box generates a temporary key to sign the sessions of this run. That key is never stored,
 // and no other box sees it.
 func (box *Identity) enterKeylessMode(lostErr error) (err error) {
-	for owner := range recovery.StateFileOwnerBoxes(box.dir) {
+	for owner := range recovery.StateFileOwnerBoxes(box.dataDir) {
 		box.log.Error("box key is lost, serving files read-only", "err", lostErr)
 		box.ID, box.IsKeyless = owner, true
 		box.Key, err = ident.NewKey(nil)
