@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"redhen/provision/statedir"
 	"redhen/raftnode/storage/chunk"
@@ -16,10 +17,27 @@ import (
 
 // ChunkFS returns the file system for the chunk store of an open directory.
 func (d *Dir) ChunkFS() vfs.FS {
-	if _, err := os.Lstat(d.outside(statedir.ChunksDir)); errors.Is(err, fs.ErrNotExist) || !d.hasEncryptedDir() {
+	if !d.hasEncryptedDir() {
 		return d.fs
 	}
-	return overlayFS{d.fs, d}
+	if _, err := os.Lstat(d.outside(statedir.ChunksDir)); errors.Is(err, fs.ErrNotExist) {
+		return encryptedFS{d.fs}
+	}
+	return overlayFS{encryptedFS{d.fs}, d}
+}
+
+// encryptedFS reports a chunk as missing if the encryption context in its inode is corrupt. The box
+// then reads the chunk from another house.
+type encryptedFS struct{ vfs.FS }
+
+// OpenFile implements [vfs.FS].
+func (e encryptedFS) OpenFile(path string, flag int) (vfs.File, error) {
+	const errNoKey = syscall.Errno(126) // ENOKEY, which only Linux defines
+	f, err := e.FS.OpenFile(path, flag)
+	if (errors.Is(err, syscall.EPERM) || errors.Is(err, errNoKey)) && isChunkName(path) {
+		return nil, errors.Join(err, fs.ErrNotExist)
+	}
+	return f, err
 }
 
 // overlayFS shows the chunks that have yet to be moved as if they were in the encrypted directory.

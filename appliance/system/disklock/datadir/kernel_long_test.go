@@ -1,0 +1,155 @@
+//go:build long && linux
+
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"redhen/board/disk/fscrypt/fscrypttest"
+	"redhen/provision/statedir/clearkey"
+	"redhen/raftnode/storage/chunk"
+	"redhen/raftnode/storage/vfs"
+)
+
+func newKernelBox(t testing.TB, sizeBytes int64, wipe bool) (*testBox, *fscrypttest.Volume) {
+	v := fscrypttest.Mount(t, sizeBytes)
+	b := newBox(t, Config{StateDir: filepath.Join(v.Dir, "state"), WipeFreeSpace: wipe})
+	v.Remount()
+	return b, v
+}
+
+// writeAndDeleteSecrets leaves plaintext in all free blocks.
+func writeAndDeleteSecrets(t *testing.T, v *fscrypttest.Volume) {
+	dir, content := filepath.Join(v.Dir, "deleted"), []byte(strings.Repeat(secret, 50_000))
+	restore := releaseKernelReserve(v.Dir)
+	err := os.Mkdir(dir, 0o700)
+	for n := 0; err == nil; n++ {
+		err = os.WriteFile(filepath.Join(dir, fmt.Sprint(n)), content, 0o600)
+	}
+	restore()
+	v.Remount()
+	must(t, os.RemoveAll(dir))
+	if len(v.Search(secret)) == 0 {
+		t.Fatal("the search finds nothing before the migration")
+	}
+}
+
+func (b *testBox) checkImage(v *fscrypttest.Volume) {
+	b.t.Helper()
+	must(b.t, clearkey.Erase(b.cfg.StateDir))
+	if found := v.Search(secret, string(testKey[:])); len(found) > 0 {
+		b.t.Errorf("the raw image contains %q", found)
+	}
+}
+
+func (b *testBox) reportedFreeSpace() int64 {
+	free, err := b.FreeSpace(func() (int64, error) { return vfs.FreeSpace(b.cfg.StateDir) })
+	must(b.t, err)
+	return free
+}
+
+func TestKernel_SharedDiskKeepsNoOriginals(t *testing.T) {
+	b, v := newKernelBox(t, 64<<20, false)
+	must(t, inOrder(b.encrypt, b.use, b.finish))
+	b.checkDone()
+	b.checkImage(v)
+}
+
+// A box purges deleted files when its free space drops, so the migration must never cause a drop.
+func TestKernel_NearlyFullDiskLosesNoFreeSpaceAndIsWiped(t *testing.T) {
+	b, v := newKernelBox(t, 128<<20, true)
+	for b.reportedFreeSpace() > 64<<20 { // the space that a full box keeps in reserve
+		b.addPlaintextChunks(1, 80_000)
+	}
+	writeAndDeleteSecrets(t, v)
+	before := b.reportedFreeSpace()
+	watch := func(op, path string) error {
+		if free := b.reportedFreeSpace(); free < before-256<<10 {
+			t.Fatalf("%d of %d bytes are free before %s %s", free, before, op, path)
+		}
+		return nil
+	}
+	must(t, b.encrypt())
+	b.hook = watch
+	if err := b.Run(t.Context()); !errors.Is(err, ErrRestartNeeded) {
+		t.Fatalf("Run = %v", err)
+	}
+	b.restart()
+	must(t, b.ReserveFreeSpace(t.Context()))
+	b.restart()
+	must(t, b.open())
+	b.hook = watch
+	must(t, b.Run(t.Context()))
+	b.checkDone()
+	b.checkImage(v)
+}
+
+func TestKernel_WipeYieldsToUploadsAndStartsOver(t *testing.T) {
+	b, v := newKernelBox(t, 96<<20, true)
+	writeAndDeleteSecrets(t, v)
+	must(t, errors.Join(b.encrypt(), b.moveFiles(t.Context()), b.ReserveFreeSpace(t.Context())))
+	for n := 0; b.reportedFreeSpace() > 24<<20; n++ {
+		writeFile(t, b.inside(fmt.Sprint("uploads/", n)), strings.Repeat(secret, 100_000))
+	}
+	must(t, b.finishWipe(t.Context()))
+	b.checkStage(Moving)
+	must(t, b.finish())
+	b.checkImage(v)
+}
+
+func TestKernel_ChunkWithCorruptContextCountsAsMissing(t *testing.T) {
+	b, v := newKernelBox(t, 64<<20, false)
+	must(t, inOrder(b.encrypt, b.finish))
+	var st syscall.Stat_t
+	must(t, syscall.Stat(b.inside(chunkName(b.chunks[0])), &st))
+	b.closeStore()
+	v.Remount() // the inode is now on the disk and not cached
+	const extentsWithoutEncryption = 0x80000
+	must(t, exec.Command("debugfs", "-w", "-R", fmt.Sprintf("sif <%d> flags %d", st.Ino, extentsWithoutEncryption), v.Image).Run())
+	v.Remount()
+	b.restart()
+	must(t, b.open())
+	if _, err := b.store.Get(chunk.Sum([]byte(b.chunks[0]))); !errors.Is(err, chunk.ErrMissing) {
+		t.Errorf("Get = %v; want ErrMissing", err)
+	}
+}
+
+// BenchmarkChunkStore reports how much more processor time an encrypted store needs. It alternates
+// between two stores on one volume, so that the load of the machine affects both alike. Reads come
+// from the page cache. The kernel decrypts other reads in threads that this process cannot measure.
+func BenchmarkChunkStore(b *testing.B) {
+	encrypted, v := newKernelBox(b, 1<<30, false)
+	plain := newBox(b, Config{StateDir: filepath.Join(v.Dir, "plain")})
+	plain.fs, encrypted.fs = vfs.OS{}, vfs.OS{}
+	must(b, inOrder(plain.open, encrypted.encrypt, encrypted.finish, encrypted.open))
+	cpuTime := func() float64 {
+		var usage syscall.Rusage
+		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+		return float64(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	var put, get [2]float64
+	data, random := make([]byte, chunk.MaxSize), rand.NewChaCha8([32]byte{})
+	for b.Loop() {
+		for i, store := range []*chunk.Store{plain.store, encrypted.store} {
+			random.Read(data)
+			start := cpuTime()
+			h, putErr := store.Put(data)
+			stored := cpuTime()
+			content, getErr := store.Get(h)
+			put[i], get[i] = put[i]+stored-start, get[i]+cpuTime()-stored
+			store.RecycleBuffer(content)
+			must(b, errors.Join(putErr, getErr, os.Remove(filepath.Join([]string{plain.outside(""), encrypted.inside("")}[i], chunkName(string(data))))))
+		}
+	}
+	b.ReportMetric(put[0]/float64(b.N)/1e6, "plain-put-cpu-ms")
+	b.ReportMetric(100*(put[1]/put[0]-1), "%-more-put-cpu")
+	b.ReportMetric(100*(get[1]/get[0]-1), "%-more-get-cpu")
+}
