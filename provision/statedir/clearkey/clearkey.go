@@ -61,13 +61,22 @@ func Exists(stateDir string) bool {
 func Write(stateDir string, key [keySize]byte) (err error) {
 	for _, path := range paths(stateDir) {
 		if stored, ok := readCopy(path); !ok || stored != key {
-			err = errors.Join(err, overwrite(path, os.O_CREATE, encode(key)), atomicfile.SyncDir(stateDir))
+			err = errors.Join(err, writeCopy(path, key))
 		}
 	}
 	if err != nil {
 		return fmt.Errorf("write clear key: %w", err)
 	}
 	return nil
+}
+
+func writeCopy(path string, key [keySize]byte) error {
+	err := errors.Join(overwrite(path, os.O_CREATE, encode(key)), atomicfile.SyncDir(filepath.Dir(path)))
+	if err != nil {
+		// After a failed sync, the page cache would make the next Write skip this copy.
+		_ = overwrite(path, 0, make([]byte, fileSize))
+	}
+	return err
 }
 
 // Erase overwrites both copies on the disk and then removes them. Missing copies are no error.
