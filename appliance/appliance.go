@@ -46,6 +46,7 @@ import (
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
+	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/identity"
@@ -92,6 +93,7 @@ type Appliance struct {
 	statusMonitor      *monitor.Monitor
 	drillRunner        *drill.Runner
 	releaseManager     *release.Manager
+	diskLock           *disklock.Manager
 	selfTester         *selftest.Tester
 	gateway            *gateway.Gateway // access from the internet under the circle's public name
 
@@ -120,6 +122,7 @@ func Open(cfg Config) (*Appliance, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	useClearKey(cfg)
 	return openAppliance(cfg, func() {})
 }
 
@@ -137,7 +140,7 @@ func openAppliance(cfg Config, releasePort func()) (_ *Appliance, err error) {
 			a.close()
 		}
 	}()
-	for _, step := range []func() error{a.openStateDir, a.openStorage, a.openIdentity, a.openNetworkAndRaftNode, a.openCircle, a.openGateway, a.openCircleServices, a.openFrontends} {
+	for _, step := range []func() error{a.openStateDir, a.openStorage, a.openIdentity, a.openNetworkAndRaftNode, a.openCircle, a.openDiskLock, a.openGateway, a.openCircleServices, a.openFrontends} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -221,18 +224,7 @@ func freeSpaceFunc(dir string) func() (int64, error) {
 // openNetworkAndRaftNode opens the p2p host and the Raft node. It starts the services on which the node
 // depends: the Raft log, the host and the transport.
 func (a *Appliance) openNetworkAndRaftNode() (err error) {
-	hostConfig := p2p.Config{
-		Key: a.boxIdentity.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, AddrBookDir: a.cfg.StateDir,
-		EnableMDNS: a.cfg.EnableMDNSAndPortMapping, EnablePortMapping: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
-		EnableDHTFallback: a.cfg.EnableMDNSAndPortMapping && isPublicDHTEnabled(a.cfg.StateDir),
-	}
-	if a.boxIdentity.IsKeyless {
-		hostConfig = p2p.Config{Key: a.boxIdentity.Key, Port: a.cfg.P2PPort, ListenIP: a.cfg.P2PListenIP, Logger: a.log}
-	}
-	if a.cfg.OverrideP2PConfig != nil {
-		hostConfig = a.cfg.OverrideP2PConfig(hostConfig)
-	}
-	if a.p2pHost, err = p2p.New(hostConfig); err != nil {
+	if a.p2pHost, err = p2p.New(a.cfg.hostConfig(a.boxIdentity.Key, a.boxIdentity.IsKeyless)); err != nil {
 		return permanentError{err}
 	}
 	if a.peerTransport, err = transport.New(transport.Config{Host: a.p2pHost, Logger: a.log}); err != nil {

@@ -1,6 +1,7 @@
 package appliance
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -19,6 +20,8 @@ import (
 	"redhen/appliance/system/update"
 	"redhen/appliance/system/wifisetup"
 	"redhen/board/disk/fscrypt"
+	"redhen/board/ifaddr"
+	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 )
@@ -77,6 +80,24 @@ type Config struct {
 	ListenHTTP        func(network, address string) (net.Listener, error) // opens the listener of the web UI; nil means net.Listen
 	SendMail          alert.SendFunc                                      // nil means [mail.Send]
 	FallbackIssuer    string                                              // the OpenID Connect issuer while the circle has no public name; "" means none
+	RouterAddr        func(context.Context) (net.HardwareAddr, error)     // the hardware address of the default gateway; nil asks the kernel
+	OnRunning         func(*Appliance)                                    // Serve calls it with each box that it runs, and with nil when that box has stopped
+
+	migrationErr error // set by Serve if the last step of the migration to encrypted storage failed
+}
+
+// hostConfig returns the configuration of the p2p host. An isolated host does not look for peers.
+func (c *Config) hostConfig(key ident.Key, isIsolated bool) p2p.Config {
+	host := p2p.Config{Key: key, Port: c.P2PPort, ListenIP: c.P2PListenIP, Logger: c.Logger}
+	if !isIsolated {
+		host.AddrBookDir = c.StateDir
+		host.EnableMDNS, host.EnablePortMapping = c.EnableMDNSAndPortMapping, c.EnableMDNSAndPortMapping
+		host.EnableDHTFallback = c.EnableMDNSAndPortMapping && isPublicDHTEnabled(c.StateDir)
+	}
+	if c.OverrideP2PConfig != nil {
+		return c.OverrideP2PConfig(host)
+	}
+	return host
 }
 
 // validate checks the required fields and fills in the defaults.
@@ -96,6 +117,12 @@ func (c *Config) validate() error {
 	}
 	if c.DegradedRetryDelay == 0 {
 		c.DegradedRetryDelay = 5 * time.Second
+	}
+	if c.RouterAddr == nil {
+		c.RouterAddr = ifaddr.RouterHardwareAddr
+	}
+	if c.OnRunning == nil {
+		c.OnRunning = func(*Appliance) {}
 	}
 	if c.ListenHTTP == nil {
 		c.ListenHTTP = net.Listen

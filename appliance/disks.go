@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/update"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
@@ -24,7 +25,8 @@ func (a *Appliance) sdCardWriter() apiserver.SDCardWriter {
 // during the next boot, while redhen is not running.
 type dataDiskManager struct {
 	*datadisk.Manager
-	updater *update.Updater
+	updater  *update.Updater
+	diskLock *disklock.Manager
 }
 
 var _ apiserver.DataDiskManager = (*dataDiskManager)(nil)
@@ -33,7 +35,13 @@ var _ apiserver.DataDiskManager = (*dataDiskManager)(nil)
 // while a newly installed release is not yet confirmed, because the restart might roll that release
 // back.
 func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.CandidateDisk, error) {
-	return d.applyAndRestart(func() (datadisk.CandidateDisk, error) { return d.Manager.FormatAndAssign(ctx, device, confirmation) })
+	return d.applyAndRestart(func() (disk datadisk.CandidateDisk, err error) {
+		err = d.diskLock.WithClearKey(ctx, func() (err error) { // init needs the key to move the data
+			disk, err = d.Manager.FormatAndAssign(ctx, device, confirmation)
+			return err
+		})
+		return disk, err
+	})
 }
 
 // AdoptDisk implements [web.DiskAdopter].

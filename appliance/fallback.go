@@ -45,7 +45,7 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 		f.identityRecord.Set(s.remembered.identityRecord)
 		firstBoot.ImportedSettingsStore = &s.remembered.settings
 	}
-	f.socketListener = socket
+	f.socketListener, f.unlocker = socket, &s.unlocker
 	ctx, cancel := context.WithCancel(ctx)
 	var group errgroup.Group // a service that fails does not stop the others
 	s.fallbackServer, s.stopFallback = f, sync.OnceFunc(func() {
@@ -108,7 +108,16 @@ func (f *fallbackServer) networkHandler() http.Handler {
 }
 
 // DegradedReason returns the reason why the box could not start.
-func (f *fallbackServer) DegradedReason() degraded.Reason { return *f.degradedReason.Load() }
+func (f *fallbackServer) DegradedReason() degraded.Reason {
+	reason := *f.degradedReason.Load()
+	switch reason.Code {
+	case degraded.CodeLocked:
+		reason.NeedsApproval = f.unlocker.Load().NeedsApproval()
+	case degraded.CodeEncrypting:
+		reason.Percent = f.unlocker.Load().Percent()
+	}
+	return reason
+}
 
 // BoxInfo returns the little that is known about the box.
 func (f *fallbackServer) BoxInfo() api.BoxInfo {

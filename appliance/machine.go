@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"redhen/appliance/account"
@@ -17,6 +18,7 @@ import (
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/public/ingress"
+	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/identity"
 	"redhen/appliance/system/wifisetup"
@@ -42,6 +44,7 @@ type machine struct {
 
 	voltageWatcher *monitor.VoltageWatcher
 	setupLanguage  *setupLanguage
+	unlocker       *atomic.Pointer[disklock.Unlocker] // nil except in the fallback server
 }
 
 func newMachine(cfg Config) *machine {

@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/crashlog"
+	"redhen/appliance/system/disklock"
+	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/release"
 	"redhen/appliance/system/update"
 	"redhen/provision/ident/keyfile"
@@ -22,7 +25,7 @@ import (
 // start or keep running, Serve retries, and a fallback server shows the reason on the frontends,
 // the screen and the status light. The fallback server also runs after two consecutive processes
 // have crashed soon after starting. Serve calls started for each box and each fallback server once
-// its ports are open.
+// its ports are open. A locked box waits in the fallback server until it has its disk key.
 //
 // Serve returns without retrying in these cases:
 //
@@ -43,9 +46,22 @@ func Serve(ctx context.Context, cfg Config, started func(api.BoxInfo) error) err
 			return err
 		}
 	}
+	if err := s.runTrialStart(ctx); err != nil {
+		return err
+	}
 	for ctx.Err() == nil {
 		code, err := s.runOnce(ctx)
 		switch {
+		case errors.Is(err, datadir.ErrLocked): // not a failure, so a release on trial keeps running
+			if err := s.withUnlocker(ctx, degraded.CodeLocked, s.waitForDiskKey); err != nil {
+				return err
+			}
+			continue
+		case errors.Is(err, disklock.ErrRestartToMigrate):
+			if err := s.migrate(ctx); err != nil {
+				return err
+			}
+			continue
 		case errors.Is(err, raftnode.ErrRestartRequired), code == degraded.CodeStoppedUnexpectedly && errors.Is(err, release.ErrTooOld):
 			continue
 		case err == nil || ctx.Err() != nil || s.isFatal(err):
@@ -70,6 +86,8 @@ type supervisor struct {
 	retryDelay     time.Duration    // the delay before the latest attempt to start the box
 	stateDisk      *stateDisk       // the disk as it was at the latest attempt
 	remembered     *rememberedState // set while the box has stopped because its disk is disconnected
+
+	unlocker atomic.Pointer[disklock.Unlocker] // of the latest locked start or migration
 }
 
 // permanentError marks an error that a retry cannot fix. The caller that started the box has to fix
@@ -97,12 +115,15 @@ func (s *supervisor) runOnce(ctx context.Context) (degraded.Code, error) {
 	if !s.isReleaseOnTrial() { // record no crash while a new release is on trial: a crash rolls it back, and the previous release would mistake the recorded crash for its own
 		crash.StartRecording()
 	}
+	useClearKey(s.cfg)
 	a, err := openAppliance(s.cfg, s.stopFallback)
 	if err != nil {
 		crash.StopRecording()
 		return degraded.CodeStartFailed, err
 	}
 	defer time.AfterFunc(earlyCrashWindow, crash.StopRecording).Stop()
+	s.cfg.OnRunning(a)
+	defer s.cfg.OnRunning(nil)
 	if err := s.notifyStarted(a.BoxInfo()); err != nil {
 		a.close()
 		return degraded.CodeStartFailed, err
@@ -176,12 +197,28 @@ func (s *supervisor) waitAfterFailure(ctx context.Context, reason degraded.Reaso
 // is not running. It returns when the next attempt to start the box is due. The fallback server
 // keeps running during that attempt.
 func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason) error {
-	unlock, err := statedir.AcquireLock(s.cfg.StateDir)
-	if errors.Is(err, statedir.ErrInUse) {
+	releaseDir, err := s.showFallback(ctx, reason)
+	defer releaseDir()
+	if err != nil {
 		return err
 	}
-	if err == nil {
-		defer unlock()
+	s.retryDelay = min(cmp.Or(2*s.retryDelay, s.cfg.DegradedRetryDelay), maxRetryDelayMultiple*s.cfg.DegradedRetryDelay)
+	select {
+	case <-ctx.Done():
+	case <-s.fallbackServer.factoryResetSignal:
+	case <-time.After(s.retryDelay):
+	}
+	return nil
+}
+
+// showFallback locks the state directory if it can, and makes the fallback server show reason. The
+// caller must call releaseDir, even after an error.
+func (s *supervisor) showFallback(ctx context.Context, reason degraded.Reason) (releaseDir func(), err error) {
+	if releaseDir, err = statedir.AcquireLock(s.cfg.StateDir); err != nil {
+		releaseDir = func() {}
+	}
+	if errors.Is(err, statedir.ErrInUse) {
+		return releaseDir, err
 	}
 	locked := err == nil // only the process that has locked the state directory may open the local API socket
 	var socket net.Listener
@@ -190,23 +227,19 @@ func (s *supervisor) waitInFallback(ctx context.Context, reason degraded.Reason)
 			s.stopFallback() // stop any fallback server that has no socket, so that one with the new socket replaces it
 		}
 	}
-	if err != nil && reason.IsFixedByReset() { // do not advise a reset: it would not fix the lock or socket, and the reset command needs the socket
+	if err != nil && reason.IsFixedByReset() && reason.Code != degraded.CodeLocked { // do not advise a reset: it would not fix the lock or socket, and the reset command needs the socket
 		reason = degraded.FromError(err, degraded.CodeStateDirUnusable)
 	}
-	if s.fallbackServer == nil || s.fallbackServer.DegradedReason() != reason {
+	if reason.Code == degraded.CodeLocked || reason.Code == degraded.CodeEncrypting {
+		s.cfg.Logger.Info("box is not open yet", "reason", reason.Code)
+	} else if s.fallbackServer == nil || s.fallbackServer.DegradedReason() != reason {
 		s.cfg.Logger.Error("box cannot start, retrying", "err", reason.Detail)
 	}
 	if s.fallbackServer == nil {
 		if err := s.startFallback(ctx, reason, locked, socket); err != nil {
-			return err
+			return releaseDir, err
 		}
 	}
 	s.fallbackServer.degradedReason.Store(&reason)
-	s.retryDelay = min(cmp.Or(2*s.retryDelay, s.cfg.DegradedRetryDelay), maxRetryDelayMultiple*s.cfg.DegradedRetryDelay)
-	select {
-	case <-ctx.Done():
-	case <-s.fallbackServer.factoryResetSignal:
-	case <-time.After(s.retryDelay):
-	}
-	return nil
+	return releaseDir, nil
 }

@@ -44,6 +44,7 @@ func (a *Appliance) services() []service {
 	list := []service{
 		{name: "Raft node", run: a.raftNode.Run, restrictedModes: modeKeyless, outlivesRequests: true},
 		{name: "disk", run: a.stateDisk.watch, restrictedModes: always},
+		{name: "disk lock", run: a.diskLock.Run, restrictedModes: always},
 		{name: "peer list", run: a.circle.SyncHostMembers, restrictedModes: modeUpdateOnly, outlivesRequests: true},
 		{name: "first boot", run: a.runFirstBoot, outlivesRequests: true},
 		{name: "Wi-Fi", run: a.wifiController.Run, restrictedModes: always, outlivesRequests: true},
@@ -67,7 +68,7 @@ func (a *Appliance) services() []service {
 		{name: "site drafts", run: a.frontendServices.draftPreparer.Run, restrictedModes: modeKeyless, outlivesRequests: true},
 		{name: "public name", run: a.gateway.Run},
 		{name: "OpenID Connect key", run: a.oidcProvider.Run},
-		{name: "update", run: a.releaseManager.Run, restrictedModes: modeUpdateOnly},
+		{name: "update", run: a.runUpdates, restrictedModes: modeUpdateOnly},
 		{name: "updates from peers", run: a.releaseManager.RunAutoUpdateFromPeers, restrictedModes: modeUpdateOnly},
 		{name: "self-test", run: a.selfTester.Run},
 		{name: "identity record", run: a.maintainIdentityRecord},

@@ -26,14 +26,20 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
 	"time"
 
 	"redhen/appliance"
+	"redhen/appliance/account"
 	"redhen/appliance/health/alert"
+	"redhen/appliance/system/update"
+	"redhen/board/disk/fscrypt"
+	"redhen/board/disk/fscrypt/fscrypttest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
@@ -48,6 +54,11 @@ type Config struct {
 	EnableWebUI        bool           // serve the web UI, which a Browser needs
 	SendMail           alert.SendFunc // receives all email; required if the circle has a mail server
 	AlertHour          time.Duration  // passed to each box's alerter; see [alert.Config]
+
+	// Encryption gives the boxes a simulated file system that can encrypt, and runs them under
+	// [appliance.Serve]. Such a box restarts by itself, and may be locked when Start returns.
+	// [Env.WaitUntil] and [Box.IsOpen] update its Box.Appliance.
+	Encryption bool
 
 	ModifyConfig func(*Box, *appliance.Config) // optional; adjusts a box's configuration at every start
 }
@@ -100,10 +111,13 @@ type Box struct {
 	StateDir             string
 	BootDir              string                // stands in for the SD card's boot partition; "" means none
 	FreeSpace            func() (int64, error) // see [appliance.Config]; takes effect at the next start
+	RouterNumber         atomic.Int32          // determines the hardware address of the router
 	*appliance.Appliance                       // nil while the box is stopped
 
 	env            *Env
-	shutdown       func()
+	running        atomic.Pointer[appliance.Appliance] // used with Config.Encryption
+	isLocked       atomic.Bool
+	shutdown       func() // nil while the box is stopped
 	webListener    *pipeListener
 	requestCtx     context.Context // canceled before the box itself stops
 	activeRequests sync.WaitGroup  // calls of RunAsRequest that are in progress
@@ -140,27 +154,39 @@ func (b *Box) Start() {
 		ListenAPISocket: func(string) (net.Listener, error) { return newIdleListener(), nil },
 		Logger:          slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	}
+	cfg.RouterAddr, cfg.Fscrypt = b.routerAddr, fscrypttest.Fake{Unsupported: fscrypt.ErrUnsupportedFileSystem}
+	if b.env.cfg.Encryption {
+		cfg.Fscrypt, cfg.PasswordHashCost = fscrypttest.Fake{}, account.HashCost{Passes: 1, MemoryKiB: 8}
+		cfg.ListenHTTP = func(_, _ string) (net.Listener, error) { // Serve listens again after each restart
+			return &pipeListener{conns: b.webListener.conns, closed: make(chan struct{})}, nil
+		}
+	}
 	if b.env.cfg.ModifyConfig != nil {
 		b.env.cfg.ModifyConfig(b, &cfg)
 	}
-	a, err := appliance.Open(cfg)
-	if err != nil {
-		b.env.T.Fatalf("open %s: %v", b.Name, err)
-	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- a.Run(ctx) }()
-	b.Appliance = a
+	if b.env.cfg.Encryption {
+		b.serve(ctx, cfg, done)
+	} else {
+		a, err := appliance.Open(cfg)
+		if err != nil {
+			b.env.T.Fatalf("open %s: %v", b.Name, err)
+		}
+		go func() { done <- a.Run(ctx) }()
+		b.Appliance = a
+	}
 	var cancelRequests context.CancelFunc
 	b.requestCtx, cancelRequests = context.WithCancel(ctx)
 	b.shutdown = func() {
 		cancelRequests()
 		b.activeRequests.Wait()
 		cancel()
-		if err := <-done; err != nil && !errors.Is(err, raftnode.ErrRestartRequired) {
+		if err := <-done; err != nil && !errors.Is(err, raftnode.ErrRestartRequired) && !errors.Is(err, update.ErrRestartRequired) {
 			b.env.T.Errorf("box %s: %v", b.Name, err)
 		}
-		if strays := statedir.UnknownFiles(os.DirFS(b.StateDir)); len(strays) > 0 {
+		b.webListener.Close()
+		if strays := slices.DeleteFunc(statedir.UnknownFiles(os.DirFS(b.StateDir)), fscrypttest.IsFakeFile); len(strays) > 0 {
 			b.env.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
 		}
 	}
@@ -185,9 +211,10 @@ var errBoxStopped = errors.New("box is off")
 
 // Stop shuts the box down gracefully. It does nothing if the box is already stopped.
 func (b *Box) Stop() {
-	if b.Appliance != nil {
+	if b.shutdown != nil {
 		b.shutdown()
-		b.Appliance = nil
+		b.Appliance, b.shutdown = nil, nil
+		b.forgetDiskKey()
 	}
 }
 
@@ -219,6 +246,7 @@ func (b *Box) Crash() {
 	if err := os.Rename(crashedCopy, b.StateDir); err != nil {
 		b.env.T.Fatal(err)
 	}
+	b.forgetDiskKey()
 }
 
 // Destroy simulates the loss of the box, as in a fire. It disconnects and stops the box, and
@@ -237,7 +265,7 @@ func (b *Box) Destroy() {
 func (e *Env) WaitUntil(what string, timeout time.Duration, cond func() bool) time.Duration {
 	e.T.Helper()
 	start := time.Now()
-	for !cond() {
+	for e.refreshBoxes(); !cond(); e.refreshBoxes() {
 		if time.Since(start) > timeout {
 			e.T.Fatalf("not within %v: %s", timeout, what)
 		}

@@ -1,0 +1,67 @@
+package appliance
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/system/disklock"
+	"redhen/appliance/system/disklock/datadir"
+	"redhen/appliance/system/update"
+	"redhen/images/update/selfupdate"
+)
+
+// restartTurnTTL is how long other boxes wait for a box that restarts to encrypt its data.
+const restartTurnTTL = 30 * time.Minute
+
+// DiskLock returns the manager of the box's disk key.
+func (a *Appliance) DiskLock() *disklock.Manager { return a.diskLock }
+
+func diskLockMachine(cfg Config, dir *datadir.Dir) disklock.Machine {
+	return disklock.Machine{StateDir: cfg.StateDir, DataDir: dir, Hasher: account.NewHasher(cfg.PasswordHashCost), RouterAddr: cfg.RouterAddr, Logger: cfg.Logger}
+}
+
+func (a *Appliance) openDiskLock() error {
+	a.diskLock = disklock.New(disklock.Config{
+		Machine: diskLockMachine(a.cfg, a.dataDir), Node: a.raftNode, Host: a.p2pHost, Roster: a.circle.LatestRoster,
+		IsRestricted:   func() bool { return a.boxIdentity.IsKeyless || a.releaseManager.IsReleaseTooOld },
+		SetRestartTurn: a.setRestartTurn, MigrationErr: a.cfg.migrationErr,
+	})
+	return nil
+}
+
+// setRestartTurn acquires or releases the circle's update lock for a step of the migration. It
+// refuses while an update is being installed or is on trial, because the step could outlast the trial.
+func (a *Appliance) setRestartTurn(ctx context.Context, acquire bool) error {
+	if !acquire {
+		return a.circle.SetSoftwareUpdateLock(ctx, time.Time{})
+	}
+	release := func() {}
+	if u := a.releaseManager.Updater; u != nil {
+		var err error
+		if release, err = u.Reserve(ctx); err != nil {
+			return err
+		}
+	}
+	err := a.circle.SetSoftwareUpdateLock(ctx, a.raftNode.AgreedTime().Add(restartTurnTTL)) // unlike Reserve, this needs a quorum
+	if err != nil {
+		release()
+	}
+	return err
+}
+
+// runUpdates runs the release manager, and prepares the disk key for the reboot after an update.
+func (a *Appliance) runUpdates(ctx context.Context) error {
+	err := a.releaseManager.Run(ctx)
+	if !errors.Is(err, update.ErrRestartRequired) {
+		return err
+	}
+	if _, ok := a.cfg.UpdateConfig.InstallTarget.(selfupdate.ReleaseDir); ok {
+		return err // only the process restarts, and the kernel keeps the key
+	}
+	if err := a.diskLock.PrepareUpdateRestart(ctx); err != nil {
+		a.log.Warn("cannot prepare the disk key for the restart", "err", err)
+	}
+	return err
+}

@@ -1,0 +1,167 @@
+package disklock
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"time"
+
+	"redhen/provision/ident"
+	"redhen/provision/statedir"
+	"redhen/provision/wire"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// The methods in this file carry out a keeper's commands. The caller authenticates the keeper.
+
+// Errors that a keeper can cause.
+var (
+	ErrFormatLevel = errors.New("all boxes must be updated before they can be locked")
+	ErrWrongSecret = errors.New("wrong password or recovery code")
+	ErrNoCode      = errors.New("circle has no recovery code")
+	ErrNoRequest   = errors.New("box has not asked for approval")
+	ErrNoKey       = errors.New("disk key is unknown")
+	ErrInvalidMode = errors.New("invalid lock mode")
+)
+
+// ThrottledError means that a password was not tried, because too many were wrong.
+type ThrottledError struct{ Wait time.Duration }
+
+// Error implements error.
+func (e *ThrottledError) Error() string { return fmt.Sprintf("too many attempts, wait %v", e.Wait) }
+
+func (m *Manager) updatePolicy(ctx context.Context, change func(*policy) error) error {
+	for {
+		v := m.readCircle()
+		if v.level < formatLevel {
+			return ErrFormatLevel
+		}
+		if err := change(&v.policy); err != nil {
+			return err
+		}
+		put := circlestate.PutSealedValue{Name: policyName, Value: wire.MustMarshal(v.policy), Conditional: true, IfVersion: v.policyVersion}
+		if err := m.propose(ctx, put); !errors.Is(err, errConflict) {
+			return err
+		}
+	}
+}
+
+// NewRecoveryCode generates a recovery code. The previous code keeps working until
+// [Manager.Enable] confirms the new one.
+func (m *Manager) NewRecoveryCode(ctx context.Context) (string, error) {
+	code := newCode()
+	if err := m.updatePolicy(ctx, func(p *policy) error { p.PendingCode = code; return nil }); err != nil {
+		return "", err
+	}
+	return inGroups(code, codeGroupLen), nil
+}
+
+// RecoveryCode returns the unconfirmed recovery code if there is one, and otherwise the current one.
+func (m *Manager) RecoveryCode() (string, error) {
+	p := m.readCircle().policy
+	if code := cmp.Or(p.PendingCode, p.Code); code != "" {
+		return inGroups(code, codeGroupLen), nil
+	}
+	return "", ErrNoCode
+}
+
+// Enable confirms the new or the current recovery code, given its last group or all of it. That
+// revokes all other codes. If locking is off, Enable turns it on, and the password of the keeper by
+// then opens every box.
+func (m *Manager) Enable(ctx context.Context, by ident.AccountID, lastGroup string) error {
+	return m.updatePolicy(ctx, func(p *policy) error {
+		if confirmsCode(lastGroup, p.PendingCode) {
+			p.Code = p.PendingCode
+		} else if !confirmsCode(lastGroup, p.Code) {
+			return ErrWrongSecret
+		}
+		if !p.Enabled {
+			p.IsDecided, p.Enabled, p.EnabledBy = true, true, by
+		}
+		p.PendingCode, p.CheckedAt = "", m.cfg.Node.AgreedTime().UnixMilli()
+		p.Confirmations++
+		return nil
+	})
+}
+
+// Disable turns locking off. This box writes its clear key before Disable returns, and each other
+// box when it learns of the change. Nothing is decrypted.
+func (m *Manager) Disable(ctx context.Context) error {
+	if err := m.updatePolicy(ctx, func(p *policy) error { p.IsDecided, p.Enabled = true, false; return nil }); err != nil {
+		return err
+	}
+	return m.runCommand(ctx, m.writeClearKey)
+}
+
+// SetMode sets the mode of this box. It needs no quorum.
+func (m *Manager) SetMode(ctx context.Context, mode Mode) error {
+	if mode != ModeFriends && mode != ModeNever && mode != ModeAlways {
+		return ErrInvalidMode
+	}
+	if m.readCircle().level < formatLevel {
+		return ErrFormatLevel
+	}
+	return m.runCommand(ctx, func() error {
+		if err := m.updateSettings(func(s *settings) { s.Mode = mode }); err != nil || mode != ModeNever {
+			return err
+		}
+		return m.writeClearKey()
+	})
+}
+
+// Approve lets a box in [Status.Requests] have its key once, within ten minutes. It needs no quorum.
+func (m *Manager) Approve(_ context.Context, box ident.BoxID) error { return m.peers.approve(box) }
+
+// DiskKey returns the key of a box in the form that [Unlocker.Unlock] accepts.
+func (m *Manager) DiskKey(box ident.BoxID) (string, error) {
+	key := m.readCircle().records[box].Escrow.Key
+	if len(key) == 0 {
+		key = load[peerFile](m.cfg.StateDir, statedir.PeerKeysFile).Boxes[box].Escrow.Key
+	}
+	if len(key) == 0 {
+		return "", ErrNoKey
+	}
+	return inGroups(hex.EncodeToString(key), keyGroupLen), nil
+}
+
+// CheckSecret verifies that secret is the circle's recovery code or opens a key slot of this box.
+// It records a success in [Status.CheckedAt].
+func (m *Manager) CheckSecret(ctx context.Context, secret string) error {
+	if code, ok := parseCode(secret); !ok || code != m.readCircle().policy.Code {
+		if _, err := load[keySlots](m.cfg.StateDir, statedir.KeySlotsFile).open(ctx, m.cfg.Hasher, m.throttler, secret); err != nil {
+			return err
+		}
+	}
+	return m.updatePolicy(ctx, func(p *policy) error { p.CheckedAt = m.cfg.Node.AgreedTime().UnixMilli(); return nil })
+}
+
+// WithClearKey writes the clear key, in every mode, and calls scheduleRestart. If that succeeds,
+// the key stays on the disk until the box has restarted.
+func (m *Manager) WithClearKey(ctx context.Context, scheduleRestart func() error) error {
+	return m.runCommand(ctx, func() error {
+		err := m.writeClearKey()
+		if err == nil {
+			err = scheduleRestart()
+		}
+		m.holdsClearKey = m.holdsClearKey || err == nil
+		return err
+	})
+}
+
+// PrepareUpdateRestart makes sure that the next start needs no person, because an update that
+// waits for one is rolled back. It writes the clear key unless another house answers right now.
+func (m *Manager) PrepareUpdateRestart(ctx context.Context) error {
+	return m.runCommand(ctx, func() error {
+		if m.key == nil {
+			return nil
+		}
+		m.refreshRouterTag(ctx)
+		if !m.cfg.Host.HasRelayWithoutUnlockSupport() && m.askHelpers(ctx, m.readCircle()) {
+			return nil
+		}
+		m.holdsClearKey = true
+		return m.writeClearKey()
+	})
+}
