@@ -5,9 +5,8 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
-	"time"
 
+	"redhen/appliance/account"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
@@ -27,10 +26,7 @@ var (
 )
 
 // ThrottledError means that a password was not tried, because too many were wrong.
-type ThrottledError struct{ Wait time.Duration }
-
-// Error implements error.
-func (e *ThrottledError) Error() string { return fmt.Sprintf("too many attempts, wait %v", e.Wait) }
+type ThrottledError = account.ThrottledError
 
 func (m *Manager) updatePolicy(ctx context.Context, change func(*policy) error) error {
 	for {
