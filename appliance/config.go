@@ -77,6 +77,7 @@ type Config struct {
 	Fscrypt           fscrypt.Driver                                      // encrypts the data; nil means the kernel
 	OverrideP2PConfig func(p2p.Config) p2p.Config                         // moves peer traffic to another network; nil means the real one
 	ListenAPISocket   func(dir string) (net.Listener, error)              // opens the local API socket; nil means [api.Listen]
+	ListenReason      func(dir string) (net.Listener, error)              // nil means [api.ListenDegradedReasonSocket]
 	ListenHTTP        func(network, address string) (net.Listener, error) // opens the listener of the web UI; nil means net.Listen
 	SendMail          alert.SendFunc                                      // nil means [mail.Send]
 	FallbackIssuer    string                                              // the OpenID Connect issuer while the circle has no public name; "" means none
@@ -123,6 +124,9 @@ func (c *Config) validate() error {
 	}
 	if c.OnRunning == nil {
 		c.OnRunning = func(*Appliance) {}
+	}
+	if c.ListenReason == nil {
+		c.ListenReason = api.ListenDegradedReasonSocket
 	}
 	if c.ListenHTTP == nil {
 		c.ListenHTTP = net.Listen

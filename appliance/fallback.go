@@ -56,7 +56,7 @@ func (s *supervisor) startFallback(ctx context.Context, reason degraded.Reason, 
 		f.closeListeners()
 		s.fallbackServer = nil
 	})
-	if notice, err := api.ListenDegradedReasonSocket(f.cfg.StateDir); err == nil {
+	if notice, err := f.cfg.ListenReason(f.cfg.StateDir); err == nil {
 		group.Go(func() error { api.ServeDegradedReason(ctx, notice, f.DegradedReason); return nil })
 	} else if !locked && errors.Is(err, syscall.EADDRINUSE) {
 		return statedir.ErrInUse

@@ -79,13 +79,16 @@ func (k *peerKeys) mirror(read func() circleView, self ident.BoxID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	v := read() // under the lock, so that an older view never replaces a newer one
+	me, isKnown := v.roster.Box(self)
+	if !isKnown {
+		return
+	}
 	for id, r := range v.records {
 		if id != self && r.Escrow.UnlockID != "" {
 			k.boxes[id] = peer{Escrow: r.Escrow, WrongTags: k.boxes[id].WrongTags}
 		}
 	}
-	me, isKnown := v.roster.Box(self)
-	if !isKnown || len(k.boxes) == 0 {
+	if len(k.boxes) == 0 {
 		return
 	}
 	for id, p := range k.boxes {
@@ -160,15 +163,16 @@ func (k *peerKeys) markOpen(box ident.BoxID) {
 	}
 }
 
-// pendingRequests returns the requests that wait for a keeper, and drops those that are obsolete.
-func (k *peerKeys) pendingRequests(openBoxes func() []ident.BoxID) (list []Request) {
+// pruneRequests drops obsolete requests and wrong tags, and returns the requests that wait for a
+// keeper.
+func (k *peerKeys) pruneRequests(openBoxes func() []ident.BoxID) (list []Request) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, box := range slices.Sorted(maps.Keys(k.requests)) {
-		switch r := k.requests[box]; {
-		case slices.Contains(openBoxes(), box):
+	for _, box := range slices.Sorted(maps.Keys(k.boxes)) {
+		switch r, isAsking := k.requests[box]; {
+		case (isAsking || len(k.boxes[box].WrongTags) > 0) && slices.Contains(openBoxes(), box):
 			k.markOpen(box)
-		case time.Now().Before(r.approvedUntil):
+		case !isAsking || time.Now().Before(r.approvedUntil):
 		case time.Since(r.lastAskedAt) > requestLifetime:
 			delete(k.requests, box)
 		default:

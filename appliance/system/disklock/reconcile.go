@@ -25,6 +25,7 @@ import (
 func (m *Manager) reconcile(ctx context.Context) error {
 	self := m.cfg.Host.Self()
 	m.peers.mirror(m.readCircle, self)
+	m.peers.pruneRequests(m.connectedBoxes)
 	m.cfg.Host.SetUnlockIdentities(m.peers.unlockIdentities())
 	v := m.readCircle()
 	if !v.policy.IsDecided && m.key == nil && *m.settings.Load() == (settings{}) {
@@ -46,6 +47,9 @@ func (m *Manager) reconcile(ctx context.Context) error {
 	}
 	c.err = cmp.Or(c.err, m.migrationErr(c.stage))
 	record, keyErr := m.applyClearKeyRule(c)
+	if record.Escrow.Key == nil {
+		record.Escrow = v.records[self].Escrow // this may be the last copy of the key
+	}
 	err := errors.Join(settingsErr, keyErr, m.publish(ctx, v, self, record), m.deleteStolenKeys(ctx, v), m.releaseTurn(ctx))
 	if err == nil && v.level >= formatLevel && m.isReadyToMigrate(c) {
 		return m.takeTurn(ctx)

@@ -106,7 +106,7 @@ func (m *Manager) Status() Status {
 		s.Boxes = append(s.Boxes, m.boxStatus(v, b.ID))
 		s.HasUnconfirmedCode = s.HasUnconfirmedCode || v.records[b.ID].HasFormerCode
 	}
-	for _, r := range m.peers.pendingRequests(m.connectedBoxes) {
+	for _, r := range m.peers.pruneRequests(m.connectedBoxes) {
 		b, house := v.boxAndHouse(r.Box)
 		r.BoxName, r.HouseName, r.KeeperID = b.Name, house.Name, b.KeeperID
 		s.Requests = append(s.Requests, r)
