@@ -312,6 +312,8 @@ func (a *Appliance) openCircleServices() (err error) {
 		SecretsExposed:        a.gateway.IsSecretRotationDue,
 		IssuedTickets:         a.circle.Inviter().Tickets,
 		PublicName:            a.gateway.PublicNameStatus,
+		UnlockRequests:        a.unlockRequests,
+		WasLocked:             func(box ident.BoxID) bool { return a.diskLock.BoxStatus(box).State == disklock.StateLocked },
 		RelaysNearLimit:       a.gateway.RelaysNearLimit,
 		NodeActivity:          a.raftNode.NextActivity,
 		LANBoxes: func() []ident.BoxID {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/health/facts"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/update"
@@ -64,4 +65,12 @@ func (a *Appliance) runUpdates(ctx context.Context) error {
 		a.log.Warn("cannot prepare the disk key for the restart", "err", err)
 	}
 	return err
+}
+
+// unlockRequests returns the locked boxes that wait for a keeper's approval, for the status report.
+func (a *Appliance) unlockRequests() (list []facts.UnlockRequest) {
+	for _, r := range a.diskLock.Status().Requests {
+		list = append(list, facts.UnlockRequest{Box: r.Box, BoxName: r.BoxName, HouseName: r.HouseName, Cause: string(r.Cause), Since: r.Since})
+	}
+	return list
 }

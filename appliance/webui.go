@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/frontend/web/admin/recoveryui"
 	"redhen/appliance/frontend/web/admin/servicesui"
 	"redhen/appliance/frontend/web/admin/splitui"
+	"redhen/appliance/frontend/web/encryptionui"
 	"redhen/appliance/frontend/web/user/albumsui"
 	"redhen/appliance/frontend/web/user/bucketsui"
 	"redhen/appliance/frontend/web/user/calendarui"
@@ -133,6 +134,7 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 		f.SplitPages = &splitui.Pages{SplitManager: a.splitManager, Authenticator: a.authenticator, FactoryReset: maintenance.FactoryReset}
 	}
 	if !a.boxIdentity.IsKeyless {
+		f.EncryptionPages = &encryptionui.Pages{Manager: a.diskLock, Login: a.authenticator.Login}
 		f.MergePages = &mergeui.Pages{Coordinator: a.mergeCoordinator}
 		f.ServicePages = &servicesui.Pages{Services: a.serviceConsole(), FindAccount: a.circle.Account, MoveService: a.serviceHost.Move}
 	}

@@ -53,3 +53,8 @@ func (request *Request) keeperNames() []string {
 	collation.Sort(others, func(name string) string { return name })
 	return append(local, others...)
 }
+
+// AllKeepers names the keepers of all active boxes, such as "Anna and Ben".
+func (request *Request) AllKeepers() string {
+	return request.Translator.JoinList(request.keeperNames())
+}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
@@ -14,6 +15,7 @@ import (
 )
 
 func TestPanelSummary_MatchesBoxState(t *testing.T) {
+	const lockedText = "This box is locked. Open the box’s page for help."
 	claimed := api.BoxInfo{IsClaimed: true}
 	doing := func(d firstboot.Stage) api.BoxInfo {
 		return api.BoxInfo{FirstBoot: api.FirstBootStatus{Phase: d, Message: "so it is."}}
@@ -32,6 +34,8 @@ func TestPanelSummary_MatchesBoxState(t *testing.T) {
 		{api.BoxInfo{IsClaimed: true, IsGift: true}, status.VerdictSafe, panel.LEDActionNeeded, "This box is a gift for you. Open its web page, enter the setup code from the included sheet, and choose a password."},
 		{claimed, status.VerdictSafe, panel.LEDAllSafe, "sentence"},
 		{claimed, status.VerdictNotYetSafe, panel.LEDBusy, "sentence"},
+		{api.BoxInfo{DegradedReason: degraded.Reason{Code: degraded.CodeLocked}}, "", panel.LEDBusy, lockedText},
+		{api.BoxInfo{DegradedReason: degraded.Reason{Code: degraded.CodeLocked, NeedsApproval: true}}, "", panel.LEDActionNeeded, lockedText},
 		{claimed, status.VerdictUnsafe, panel.LEDError, "sentence"},
 	} {
 		text, light := panelSummary(nil, c.box, status.Report{SafetyVerdict: c.safe, SummaryText: "sentence"})

@@ -29,6 +29,7 @@ type accountBody struct {
 	PasskeyCount     int  // the number of passkeys that the account has
 	AlertsAvailable  bool // the circle can send alerts to users
 	OffersDailyEmail bool
+	Keepers          string // the people who could read the user's files
 }
 
 func (q *request) handleAccountPage() error { return q.renderAccount(q.NewForm(), "") }
@@ -39,6 +40,7 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 		return err
 	}
 	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.features.AlertPages != nil, PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
+	body.Keepers = q.AllKeepers()
 	body.OffersDailyEmail = q.features.SharedPages != nil && q.features.SharedPages.DailyMail != nil
 	if body.WantedCopies, err = q.cfg.SettingsService.WantedCopies(acc.LoginName); err != nil {
 		return err

@@ -21,6 +21,7 @@ import (
 // boxSettingsBody is the template data of the settings page of a keeper's own box.
 type boxSettingsBody struct {
 	page.BoxNames
+	HasEncryptionPage                bool
 	HasMetricsPage                   bool         // the box has the page for the Prometheus password
 	ActionCards                      []actionCard // home page cards about transferring the box to another keeper
 	UsedBytesText, QuotaGB           string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
@@ -60,6 +61,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 		return err
 	}
 	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.handoverCards(), HasWifi: q.cfg.WifiController != nil, WasRenameFormSubmitted: q.R.URL.Path == "/box/names"}
+	body.HasEncryptionPage = q.features.EncryptionPages != nil
 	body.HasMetricsPage = q.features.AlertPages != nil
 	body.CanRestart, body.CanShutDown = q.cfg.Power.Supports(power.Restart), q.cfg.Power.Supports(power.ShutDown)
 	if body.Box != body.House {

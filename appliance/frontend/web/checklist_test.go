@@ -23,6 +23,8 @@ func TestChecklist_FitsThePerson(t *testing.T) {
 		{"a box without remote access", setupProgress{IsKeeper: true}, "/invite/box /connect card"},
 		{"a keeper who has begun", setupProgress{IsKeeper: true, CanHaveDomain: true, HasDomain: true, HasSecondHouse: true}, "[/invite/box] [/circle/name] /connect card"},
 		{"a keeper who is done", setupProgress{IsKeeper: true, HasSecondHouse: true, HasAppUploaded: true, EmergencyCardDone: true}, ""},
+		{"a keeper who can encrypt", setupProgress{IsKeeper: true, HasSecondHouse: true, CanEncrypt: true}, "[/invite/box] /connect card /circle/encryption"},
+		{"no other house to unlock the box", setupProgress{IsKeeper: true, CanEncrypt: true}, "/invite/box /connect card"},
 		{"a keeper who only views", setupProgress{IsKeeper: true, OnlyViewsSharedAlbums: true}, "/invite/box /connect card"},
 		{"a member", setupProgress{CanHaveDomain: true, HasSecondHouse: true, HasAppUploaded: true}, "[/connect] card"},
 		{"a member with no other house to go to", setupProgress{}, "/connect"},

@@ -15,12 +15,13 @@ import (
 // circleBody is the template data of the circle page. It shows how safe the data is, and lists the
 // users and the houses.
 type circleBody struct {
-	StatusPanel        *circleStatusPanel
-	Users              []userRow
-	Houses             []houseRow
-	IsKeeper           bool
-	KeepersToAsk       string // who can invite, if the user cannot
-	PendingInvitations []pendingInvitation
+	StatusPanel                       *circleStatusPanel
+	Users                             []userRow
+	Houses                            []houseRow
+	IsKeeper                          bool
+	KeepersToAsk                      string // who can invite, if the user cannot
+	PendingInvitations                []pendingInvitation
+	HasEncryptionPage, IsEncryptionOn bool
 }
 
 // userRow is one user, on the circle page and on the user's own page.
@@ -55,7 +56,8 @@ func (q *request) handleLiveCircle() error {
 }
 
 func (q *request) loadCircleBody() (body circleBody, err error) {
-	body = circleBody{StatusPanel: q.loadCircleStatus(), IsKeeper: q.IsKeeper(), KeepersToAsk: q.KeepersToAsk()}
+	body = circleBody{StatusPanel: q.loadCircleStatus(), IsKeeper: q.IsKeeper(), KeepersToAsk: q.KeepersToAsk(), HasEncryptionPage: q.features.EncryptionPages != nil}
+	body.IsEncryptionOn = q.features.EncryptionPages.Status().Enabled
 	var report status.Report
 	if body.StatusPanel != nil {
 		report = body.StatusPanel.Report

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/wifiui"
+	"redhen/appliance/frontend/web/encryptionui"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -21,10 +23,13 @@ type DegradedConfig struct {
 	BootsFromSDCard bool                  // the box boots from an SD card
 	WifiController  wifiui.WifiController // nil if the box has no Wi-Fi
 	Logger          *slog.Logger
+	// Unlock tries a password, the recovery code or the disk key. It is required if the box is locked.
+	Unlock func(ctx context.Context, secret string) error
 }
 
-// DegradedServer serves the pages of a box that cannot operate. The pages can change nothing but
-// the Wi-Fi settings, and only for clients on the Wi-Fi hotspot that the box opens for its setup.
+// DegradedServer serves the pages of a box that cannot operate. Clients on the box's setup hotspot
+// can change the Wi-Fi settings, and clients on the home network can unlock a locked box. The pages
+// change nothing else.
 type DegradedServer struct {
 	cfg      DegradedConfig
 	renderer *page.Renderer
@@ -49,7 +54,7 @@ func NewDegradedServer(cfg DegradedConfig) (*DegradedServer, error) {
 // get a page, and other clients get one sentence of plain text.
 func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	mux := http.NewServeMux()
-	explain := func(q *page.Request) error { return s.renderReason(q, reason) }
+	explain := func(q *page.Request) error { return s.renderReason(q, reason, q.NewForm()) }
 	handle := func(pattern string, fn page.Handler) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			setSecurityHeaders(w.Header())
@@ -69,8 +74,39 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 		}
 		return wifiPages.HandlePage(q)
 	})
+	handle("POST /unlock", func(q *page.Request) error { return s.handleUnlock(q, reason) })
+	handle("GET /live/encrypting", func(q *page.Request) error {
+		return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+			html, err := q.RenderFragment("stuck", "progress", reason.Percent)
+			return html, nil, err
+		})
+	})
 	handle("/", explain)
 	return mux
+}
+
+// handleUnlock unlocks a locked box with the submitted password or recovery code.
+func (s *DegradedServer) handleUnlock(q *page.Request, reason degraded.Reason) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if reason.Code != degraded.CodeLocked || !isHomeRequest(q) || !isSameOrigin(q.R) || !f.Require("password") {
+		return s.renderReason(q, reason, f)
+	}
+	if err := s.cfg.Unlock(q.R.Context(), f.Get("password")); err != nil {
+		if !encryptionui.SetFormError(q, f, err) {
+			return err
+		}
+		return s.renderReason(q, reason, f)
+	}
+	body := page.Message{Title: q.Translate("lock.unlocked"), Text: q.Translate("lock.unlocked.text"), Link: "/", LinkText: q.Translate("lock.continue"), AwaitsRestart: true}
+	return q.Render("message", page.Page{Title: body.Title, Body: body})
+}
+
+// isHomeRequest reports whether a request arrived over plain HTTP from the home network.
+func isHomeRequest(q *page.Request) bool {
+	return q.R.TLS == nil && lan.CurrentInterfaces().IsHomeAddr(q.ClientAddr())
 }
 
 // degradedBody is the template data of the page that explains why the box is degraded.
@@ -78,23 +114,29 @@ type degradedBody struct {
 	status.Fault
 	BoxName                                          string
 	BootsFromSDCard, CanReadFiles, OfferFactoryReset bool
+	OfferUnlock                                      bool
+	Percent                                          int
 }
 
 // renderReason responds with status 503 and the reason why the box cannot operate. The name of the
-// box and the technical details are shown only over plain HTTP on the home network.
-func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason) error {
+// box, the technical details and the unlock form f are shown only on the home network. If f has
+// errors, they determine the status.
+func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason, f *page.Form) error {
 	q.W.Header().Set("Retry-After", "30")
-	if !wantsHTML(q.R) {
+	if !wantsHTML(q.R) && !f.Failed() {
 		http.Error(q.W, reason.FullText(q.Translator), http.StatusServiceUnavailable)
 		return nil
 	}
 	body := degradedBody{Fault: reason.Fault(q.Translator), BoxName: s.cfg.BoxName, BootsFromSDCard: s.cfg.BootsFromSDCard, CanReadFiles: reason.CanReadFiles(), OfferFactoryReset: reason.IsFixedByReset()}
-	if q.R.TLS != nil || !lan.CurrentInterfaces().IsHomeAddr(q.ClientAddr()) {
-		body.BoxName, body.TechnicalDetails = "", nil
+	body.OfferUnlock, body.Percent = reason.Code == degraded.CodeLocked, reason.Percent
+	if !isHomeRequest(q) {
+		body.BoxName, body.TechnicalDetails, body.OfferUnlock = "", nil, false
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
-	q.W.WriteHeader(http.StatusServiceUnavailable)
-	return q.Render("stuck", page.Page{Title: reason.Heading(q.Translator), Body: body})
+	if !f.Failed() {
+		q.W.WriteHeader(http.StatusServiceUnavailable)
+	}
+	return q.Render("stuck", page.Page{Title: reason.Heading(q.Translator), Form: f, Body: body})
 }
 
 // wantsHTML reports whether the client should get an HTML page rather than plain text.

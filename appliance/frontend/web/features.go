@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/frontend/web/admin/recoveryui"
 	"redhen/appliance/frontend/web/admin/servicesui"
 	"redhen/appliance/frontend/web/admin/splitui"
+	"redhen/appliance/frontend/web/encryptionui"
 	"redhen/appliance/frontend/web/user/albumsui"
 	"redhen/appliance/frontend/web/user/bucketsui"
 	"redhen/appliance/frontend/web/user/connectui"
@@ -31,16 +32,17 @@ type Features struct {
 	ConnectPages  *connectui.Pages
 	RecoveryPages *recoveryui.Pages
 
-	AlbumPages    *albumsui.Pages
-	SharedPages   *sharedui.Pages
-	SitePages     *sitesui.Pages
-	BucketPages   *bucketsui.Pages
-	AlertPages    *alertui.Pages
-	EvictionPages *evictionui.Pages
-	HandoverPages *handoverui.Pages
-	MergePages    *mergeui.Pages
-	ServicePages  *servicesui.Pages
-	SplitPages    *splitui.Pages
+	AlbumPages      *albumsui.Pages
+	SharedPages     *sharedui.Pages
+	SitePages       *sitesui.Pages
+	BucketPages     *bucketsui.Pages
+	AlertPages      *alertui.Pages
+	EncryptionPages *encryptionui.Pages
+	EvictionPages   *evictionui.Pages
+	HandoverPages   *handoverui.Pages
+	MergePages      *mergeui.Pages
+	ServicePages    *servicesui.Pages
+	SplitPages      *splitui.Pages
 
 	// OtherRoutes are the pages that the Server only routes requests to.
 	OtherRoutes []page.Routes
@@ -63,7 +65,7 @@ func (f Features) hasUnread(q *page.Request) bool {
 func (f Features) routes() []page.Routes {
 	return slices.Concat(
 		routesOf(f.FilePages), routesOf(f.PhotoPages), routesOf(f.ConnectPages), routesOf(f.RecoveryPages), routesOf(f.AlbumPages), routesOf(f.SharedPages), routesOf(f.SitePages),
-		routesOf(f.BucketPages), routesOf(f.AlertPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.ServicePages), routesOf(f.SplitPages), f.OtherRoutes,
+		routesOf(f.BucketPages), routesOf(f.AlertPages), routesOf(f.EncryptionPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.ServicePages), routesOf(f.SplitPages), f.OtherRoutes,
 	)
 }
 

@@ -33,6 +33,7 @@ type boxRow struct {
 	IsThisBox           bool // this is the box that serves the page
 	IsKeptByCurrentUser bool
 	StatusText          string // such as "Online"; empty without a status report
+	EncryptionText      string // whether disk encryption protects the box; empty while it is off
 	IsOffline           bool
 	StorageBar          page.StorageBar // the used and free space and the limit, as far as they are known
 	HasStorageQuota     bool            // the keeper limits how much others can store
@@ -41,11 +42,16 @@ type boxRow struct {
 // listHouses returns the houses of the circle, sorted by name. The report may be empty.
 func (q *request) listHouses(report status.Report) (list []houseRow) {
 	r, names, free := q.cfg.Circle.Roster(), q.userDisplayNames(), q.freeBytesByBox()
+	encryption := q.features.EncryptionPages.Status()
 	for _, h := range r.ActiveHouses() {
 		row := houseRow{ID: h.ID, Name: h.Name}
 		for _, id := range h.ActiveBoxIDs {
 			b, _ := r.Box(id)
-			row.Boxes = append(row.Boxes, q.newBoxRow(b, names[b.KeeperID], report.BoxByID(id), free))
+			box := q.newBoxRow(b, names[b.KeeperID], report.BoxByID(id), free)
+			if encryption.Enabled {
+				box.EncryptionText = q.features.EncryptionPages.Manager.BoxStatus(id).Describe(q.Translator)
+			}
+			row.Boxes = append(row.Boxes, box)
 		}
 		collation.Sort(row.Boxes, func(b boxRow) string { return b.Name })
 		for _, house := range report.Houses {

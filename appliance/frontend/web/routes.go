@@ -23,6 +23,7 @@ func (s *Server) registerRoutes() {
 	s.routePublic("POST /receive", (*request).handleReceiveGift)
 	s.routePublic("GET /reset", (*request).handleKeeperPasswordResetPage)
 	s.routePublic("POST /reset", (*request).handleKeeperPasswordReset)
+	s.routePublic("/unlock", func(q *request) error { q.Redirect("/"); return nil }) // the box was unlocked while its form was open
 	s.routePublic("GET /claim", (*request).handleClaimPage)
 	s.routePublic("POST /claim", (*request).handleClaim)
 	s.routePublic("GET /found", (*request).handleAdoptDiskPage)

@@ -63,6 +63,15 @@ func (m *Manager) RecoveryCode() (string, error) {
 	return "", ErrNoCode
 }
 
+// EnsureRecoveryCode is like [Manager.RecoveryCode], but generates a code if the circle has none.
+// Printed copies therefore stay valid when locking is turned off and on again.
+func (m *Manager) EnsureRecoveryCode(ctx context.Context) (string, error) {
+	if code, err := m.RecoveryCode(); err == nil {
+		return code, nil
+	}
+	return m.NewRecoveryCode(ctx)
+}
+
 // Enable confirms the new or the current recovery code, given its last group or all of it. That
 // revokes all other codes. If locking is off, Enable turns it on, and the password of the keeper by
 // then opens every box.

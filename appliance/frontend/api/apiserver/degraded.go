@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"context"
 	"encoding/json"
 	"log/slog"
 	"net/http"
@@ -12,11 +13,12 @@ import (
 
 // DegradedAPI is the API of a box that cannot operate. It describes the box and resets it on
 // request. It answers all other requests with the reason for the failure. All fields except FullAPI
-// are required.
+// and Unlock are required.
 type DegradedAPI struct {
 	BoxInfo func() api.BoxInfo
 	Reset   func() error
-	FullAPI http.Handler // serves read requests if the box's files are still readable
+	FullAPI http.Handler                                   // serves read requests if the box's files are still readable
+	Unlock  func(ctx context.Context, secret string) error // required if the box is locked
 	Logger  *slog.Logger
 }
 
@@ -26,6 +28,17 @@ func (a DegradedAPI) Handler(reason degraded.Reason) http.Handler {
 	mux.HandleFunc("GET /v1/box", func(w http.ResponseWriter, _ *http.Request) { srv.writeResponse(w, a.BoxInfo(), nil) })
 	if reason.IsFixedByReset() {
 		mux.HandleFunc("POST /v1/anew", func(w http.ResponseWriter, _ *http.Request) { srv.writeResponse(w, nil, a.Reset()) })
+	}
+	if reason.Code == degraded.CodeLocked {
+		mux.HandleFunc("POST /v1/unlock", func(w http.ResponseWriter, r *http.Request) {
+			r.Body = http.MaxBytesReader(w, r.Body, api.MaxRequestBodyBytes)
+			var in api.UnlockRequest
+			err := decodeRequest(r, &in)
+			if err == nil {
+				err = a.Unlock(r.Context(), in.Secret)
+			}
+			srv.writeResponse(w, nil, err)
+		})
 	}
 	if reason.CanReadFiles() {
 		mux.Handle("GET /v1/spaces", a.FullAPI)

@@ -12,6 +12,8 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/disklock"
 	"redhen/provision/pair"
 )
 
@@ -78,6 +80,9 @@ func toAPIError(err error) (*api.Error, int) {
 	}
 	if w, ok := drill.Explain(err); ok {
 		return &api.Error{Code: w.Code, Message: w.EnglishText}, http.StatusConflict
+	}
+	if code, message := disklock.ExplainError(i18n.English(), err); code != "" {
+		return &api.Error{Code: code, Message: message}, http.StatusConflict
 	}
 	if errors.Is(err, context.Canceled) {
 		return &api.Error{Code: api.CodeInterrupted, Message: "The request was interrupted and may or may not have taken effect. Check before you try again."}, http.StatusServiceUnavailable

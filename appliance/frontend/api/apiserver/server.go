@@ -31,6 +31,7 @@ import (
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -69,6 +70,7 @@ type Config struct {
 	Buckets            bucket.Buckets
 	Services           service.Console
 	MoveService        func(context.Context, ident.ShardID) error
+	DiskLock           *disklock.Manager
 	DrillRunner        DrillRunner
 	SelfTester         SelfTester
 	SDCardWriter       SDCardWriter    // nil if the box does not run from an SD card
@@ -129,6 +131,7 @@ func NewHandler(cfg Config) http.Handler {
 	s.registerMergeRoutes(handle)
 	s.registerSplitRoutes(handle)
 	s.registerServiceRoutes(handle)
+	s.registerEncryptionRoutes(handle)
 	handle("PUT /v1/names", s.handleRename)
 	handle("GET /v1/room", s.handleGetQuota)
 	handle("PUT /v1/room", s.handleSetQuota)

@@ -1,0 +1,37 @@
+package apiserver_test
+
+import (
+	"context"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/health/degraded"
+	"redhen/appliance/system/disklock"
+)
+
+func TestDegradedAPI_UnlocksOnlyALockedBox(t *testing.T) {
+	server := apiserver.DegradedAPI{Unlock: func(_ context.Context, secret string) error {
+		if secret != "sesame" {
+			return disklock.ErrWrongSecret
+		}
+		return nil
+	}}
+	for _, c := range []struct {
+		code             degraded.Code
+		path, body, want string
+	}{
+		{degraded.CodeLocked, "/v1/unlock", `{"secret":"sesame"}`, "{}"},
+		{degraded.CodeLocked, "/v1/unlock", `{"secret":"barley"}`, `"wrong-secret"`},
+		{degraded.CodeLocked, "/v1/unlock", `sesame`, `"bad-request"`},
+		{degraded.CodeLocked, "/v1/lock/code", `{}`, "run redhen unlock"},
+		{degraded.CodeEncrypting, "/v1/unlock", `{"secret":"sesame"}`, `"encrypting"`},
+	} {
+		w := httptest.NewRecorder()
+		server.Handler(degraded.Reason{Code: c.code}).ServeHTTP(w, httptest.NewRequest("POST", c.path, strings.NewReader(c.body)))
+		if !strings.Contains(w.Body.String(), c.want) {
+			t.Errorf("%+v: got %s", c, w.Body)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package api
+
+import (
+	"context"
+
+	"redhen/provision/ident"
+)
+
+// LockStatus describes disk encryption in the circle.
+type LockStatus struct {
+	Enabled  bool            `json:"enabled"`  // a keeper has turned encryption on
+	Boxes    []BoxLockStatus `json:"boxes"`    // the active boxes, as each last reported
+	Requests []PendingUnlock `json:"requests"` // the locked boxes that wait for a keeper's approval
+}
+
+// BoxLockStatus says whether disk encryption protects a box.
+type BoxLockStatus struct {
+	ID      ident.BoxID `json:"id"`
+	Name    string      `json:"name"`
+	Mode    string      `json:"mode"`              // "friends", "always" or "never"
+	State   string      `json:"state"`             // "locked" if the box is protected, otherwise the reason why not
+	Percent int         `json:"percent,omitempty"` // progress of the migration of the box that answers
+	Message string      `json:"sentence"`          // the state and any advice, in English
+}
+
+// PendingUnlock describes a locked box that waits for a keeper's approval.
+type PendingUnlock struct {
+	ID      ident.BoxID `json:"id"`
+	Name    string      `json:"name"`
+	Cause   string      `json:"cause"`    // "other-router", "too-many-routers" or "removed"
+	Message string      `json:"sentence"` // the cause, in English
+}
+
+// LockRequest is a keeper's request concerning disk encryption. Each endpoint reads only the fields
+// that it needs.
+type LockRequest struct {
+	KeeperLogin string `json:"keeper"`
+	Password    string `json:"password"`
+	BoxNameOrID string `json:"box,omitempty"`
+	Mode        string `json:"mode,omitempty"` // "friends", "always" or "never"
+}
+
+// LockResult holds the secret that a [LockRequest] asked for, if any.
+type LockResult struct {
+	RecoveryCode string `json:"recoveryCode,omitempty"` // unlocks every box of the circle
+	DiskKey      string `json:"diskKey,omitempty"`      // unlocks one box
+}
+
+// UnlockRequest unlocks a locked box.
+type UnlockRequest struct {
+	Secret string `json:"secret"` // a password, the recovery code or the disk key
+}
+
+// LockStatus returns the state of disk encryption in the circle.
+func (c *Client) LockStatus(ctx context.Context) (LockStatus, error) {
+	return fetchJSON[LockStatus](ctx, c, "GET", "/v1/lock", nil)
+}
+
+// RunLockAction performs the action "on", "off", "code", "new-code", "mode", "approve" or "key".
+func (c *Client) RunLockAction(ctx context.Context, action string, r LockRequest) (LockResult, error) {
+	return fetchJSON[LockResult](ctx, c, "POST", "/v1/lock/"+action, r)
+}
+
+// Unlock unlocks a box that is waiting for its disk key.
+func (c *Client) Unlock(ctx context.Context, r UnlockRequest) error {
+	return c.call(ctx, "POST", "/v1/unlock", r, nil)
+}

@@ -1,0 +1,121 @@
+// Package encryptionui serves the pages for disk encryption. Every user can see which boxes are
+// protected. Keepers turn encryption on and off, print the recovery code and approve locked boxes.
+package encryptionui
+
+import (
+	"context"
+	"embed"
+	"slices"
+	"time"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/system/disklock"
+	"redhen/provision/ident"
+)
+
+//go:embed templates
+var templates embed.FS
+
+// Path is the path of the status page.
+const Path = "/circle/encryption"
+
+// secretCheckInterval is how often a keeper is asked to prove that they can still unlock a box.
+const secretCheckInterval = 365 * 24 * time.Hour
+
+// Pages serves the pages for disk encryption. All fields are required.
+type Pages struct {
+	Manager *disklock.Manager
+	Login   func(ctx context.Context, name, password string) (string, account.Session, error)
+}
+
+// Routes returns the handlers and templates of the pages.
+func (p *Pages) Routes() page.Routes {
+	handlers := map[string]page.Handler{
+		"GET " + Path:                  p.handleStatusPage,
+		"GET /live/encryption":         p.handleLiveStatus,
+		"GET " + Path + "/sheet/{id}":  p.handleSheet,
+		"POST " + Path + "/sheet/{id}": page.WithCommitTimeout(p.handleSheet),
+	}
+	for _, a := range p.actions() {
+		handle := func(q *page.Request) error { return p.handleAction(q, a) }
+		handlers["GET "+Path+"/"+a.Name], handlers["POST "+Path+"/"+a.Name] = handle, page.WithCommitTimeout(handle)
+	}
+	return page.Routes{Templates: templates, Authenticated: handlers}
+}
+
+// Status returns the state of encryption in the circle, or the zero value if p is nil.
+func (p *Pages) Status() disklock.Status {
+	if p == nil {
+		return disklock.Status{}
+	}
+	return p.Manager.Status()
+}
+
+// ActionCard is a task that needs a keeper's attention. Key does not depend on the language.
+type ActionCard struct {
+	Key, Heading, Text, ButtonPath, ButtonLabel string
+}
+
+// ActionCards returns the current user's tasks: boxes to approve, a new recovery code to save, and
+// the yearly check. It returns none if p is nil.
+func (p *Pages) ActionCards(q *page.Request) (cards []ActionCard) {
+	if !q.IsKeeper() {
+		return nil
+	}
+	add := func(action, heading, text string) {
+		cards = append(cards, ActionCard{"encryption " + action, heading, text, Path + "/" + action, q.Translate("home.waiting.link")})
+	}
+	s := p.Status()
+	for _, r := range s.Requests {
+		add("approve?box="+string(r.Box), r.Describe(q.Translator), approvalAdvice(q, r))
+	}
+	if s.Enabled && s.HasUnconfirmedCode {
+		add("code", q.Translate("lock.code.pending"), q.Translate("lock.code.new.text"))
+	}
+	if isCheckDue(s, q.BoxID, q.Now()) {
+		add("check", q.Translate("lock.check"), q.Translate("lock.check.text"))
+	}
+	return cards
+}
+
+// isCheckDue reports whether box should ask for the yearly check, for which it needs key slots.
+func isCheckDue(s disklock.Status, box ident.BoxID, now time.Time) bool {
+	return s.Enabled && now.Sub(s.CheckedAt) > secretCheckInterval &&
+		slices.ContainsFunc(s.Boxes, func(b disklock.BoxStatus) bool { return b.Box == box && b.IsEncrypted })
+}
+
+// statusBody is the template data of the status page.
+type statusBody struct {
+	disklock.Status
+	Rows         []boxRow
+	Cards        []ActionCard
+	ThisBox      disklock.BoxStatus
+	KeepersToAsk string // empty if the user is a keeper
+	KeepsThisBox bool
+}
+
+// boxRow is one box on the status page. Only keepers see Advice.
+type boxRow struct {
+	Name, Text, Advice string
+	Percent            int
+}
+
+func (p *Pages) loadStatus(q *page.Request) statusBody {
+	body := statusBody{Status: p.Status(), Cards: p.ActionCards(q), ThisBox: p.Manager.BoxStatus(q.BoxID), KeepersToAsk: q.KeepersToAsk(), KeepsThisBox: q.IsKeeperOfThisBox()}
+	for _, b := range body.Boxes {
+		body.Rows = append(body.Rows, boxRow{q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), b.Describe(q.Translator), p.Manager.Advice(q.Translator, b), p.Manager.Percent(b)})
+	}
+	return body
+}
+
+func (p *Pages) handleStatusPage(q *page.Request) error {
+	return q.Render("encryption", page.Page{Title: q.Translate("lock.title"), ActiveTab: "more", AutoUpdates: true, Body: p.loadStatus(q)})
+}
+
+func (p *Pages) handleLiveStatus(q *page.Request) error {
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		html, err := q.RenderFragment("encryption", "live", p.loadStatus(q))
+		return html, nil, err
+	})
+}

@@ -1,0 +1,74 @@
+package disklock
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"redhen/appliance/i18n"
+	"redhen/board/disk"
+)
+
+// ExplainError returns the stable code and the user-facing message of an error of this package. It
+// returns empty strings for any other error.
+func ExplainError(tr *i18n.Translator, err error) (code, message string) {
+	for known, code := range map[error]string{
+		ErrWrongSecret: "wrong-secret", ErrFormatLevel: "needs-update", ErrNoCode: "no-recovery-code",
+		ErrNoRequest: "no-unlock-request", ErrNoKey: "no-disk-key", ErrInvalidMode: "invalid-mode",
+	} {
+		if errors.Is(err, known) {
+			return code, tr.Translate("lock.error." + code)
+		}
+	}
+	return "", ""
+}
+
+// Warnings returns the paragraphs that a keeper must see before turning encryption on.
+func Warnings(tr *i18n.Translator) (paragraphs []string) {
+	for _, key := range []string{"lock.terms.how", "lock.terms.person", "lock.terms.loss", "lock.terms.readable", "lock.terms.password"} {
+		paragraphs = append(paragraphs, tr.Translate(key))
+	}
+	return paragraphs
+}
+
+// Describe says that encryption protects the box, or why it does not.
+func (b BoxStatus) Describe(tr *i18n.Translator) string {
+	if key := "lock.state." + string(b.State); tr.HasMessage(key) {
+		return tr.Translate(key)
+	}
+	return tr.Translate("lock.state.unknown") // a newer release has reported the state
+}
+
+// Advice returns what a keeper needs to know to fix the state of b, or "" if there is nothing to add
+// to [BoxStatus.Describe]. Only the box itself knows the name of its device.
+func (m *Manager) Advice(tr *i18n.Translator, b BoxStatus) string {
+	switch {
+	case b.State != StateUnsupported:
+		return b.Detail
+	case b.Detail == DetailSpansDisks:
+		return tr.Translate("lock.fix.links")
+	case b.Detail != DetailFeatureOff:
+		return tr.Translate("lock.fix.system")
+	}
+	device := "DEVICE"
+	if dir, err := filepath.Abs(m.cfg.StateDir); err == nil && b.Box == m.cfg.Host.Self() {
+		dir, err = filepath.EvalSymlinks(dir)
+		if v, _ := disk.VolumeOf(os.DirFS("/"), dir); err == nil && v.DeviceName != "" {
+			device = "/dev/" + v.DeviceName
+		}
+	}
+	return tr.Translate("lock.fix.feature") + " sudo tune2fs -O encrypt " + device
+}
+
+// Percent returns the progress of the migration if b is this box, and otherwise zero.
+func (m *Manager) Percent(b BoxStatus) (percent int) {
+	if b.Box == m.cfg.Host.Self() && (b.State == StateMigrating || b.State == StateWiping) {
+		percent, _ = m.cfg.DataDir.Progress() // an error appears as StateFailed
+	}
+	return percent
+}
+
+// Describe says which box asks for its key, and why a keeper must approve.
+func (r Request) Describe(tr *i18n.Translator) string {
+	return i18n.Capitalize(tr.Translate("lock.request."+string(r.Cause), "place", tr.FormatBoxAndHouse(r.BoxName, r.HouseName)))
+}
