@@ -70,6 +70,7 @@ func (p *phoneBrowser) checkAllKeeperPages(at *testBox) {
 	p.visitAndCheckPage("", "circle-house", evalJS[string](p, `document.querySelector("#houses a").href`), "kept by Anna Brown")
 	p.visitAndCheckPage(base, "circle-person", "/circle/people/ben", "Reset password")
 	p.visitAndCheckPage(base, "circle-manage", "/circle/manage", "Fire drill")
+	p.visitAndCheckPage(base, "encryption", "/circle/encryption", "Encryption is off")
 	p.visitAndCheckPage(base, "circle-log", "/circle/log", "joined the circle")
 	p.visitAndCheckPage(base, "circle-lost", "/circle/lost", "Select the box to report.")
 	p.visitAndCheckPage(base, "circle-new", "/circle/new", "Set up a new box")

@@ -1,0 +1,117 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/disklock"
+)
+
+func (a *app) lockCommand() *cobra.Command {
+	tr := i18n.English()
+	keepCode := tr.Translate("lock.code.keep")
+	on := a.lockActionCommand("on", "Turn on disk encryption for all boxes, and print the recovery code", tr.Translate("lock.on")+" "+keepCode)
+	on.Long = on.Short + ".\n\n" + strings.Join(disklock.Warnings(tr), "\n\n")
+	cmd := &cobra.Command{Use: "lock", Short: "Manage disk encryption, which protects the files on a stolen box"}
+	cmd.AddCommand(a.lockStatusCommand(), on,
+		a.lockActionCommand("off", "Turn off disk encryption; each box then stores its key on its own disk", tr.Translate("lock.off")),
+		a.lockActionCommand("code", "Print the recovery code again", keepCode),
+		a.lockActionCommand("new-code", "Replace the recovery code, and print the new one", "Replace all copies of the old code. "+keepCode),
+		a.lockActionCommand("mode friends|always|never", "Lock this box while friends can unlock it (the default), always or never", tr.Translate("lock.saved")),
+		a.lockActionCommand("approve BOX", "Let a locked box start once, for example behind a new router", tr.Translate("lock.approve.done")),
+		a.lockActionCommand("key BOX", "Print the disk key of a box in another house", "Enter this key on the locked box's page, or with redhen unlock."),
+	)
+	return cmd
+}
+
+// lockActionCommand returns a subcommand of "redhen lock" that needs a keeper's password. The first
+// word of use is the action of the API. On success the command prints any secret and then doneText.
+func (a *app) lockActionCommand(use, short, doneText string) *cobra.Command {
+	var r api.LockRequest
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")), Annotations: stdinHelpAnnotation("the keeper's password")}
+	cmd.Flags().StringVar(&r.KeeperLogin, "keeper", "", "login name of a keeper")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := a.completeLockRequest(cmd, args, &r); err != nil {
+			return err
+		}
+		result, err := a.apiClient().RunLockAction(cmd.Context(), cmd.Name(), r)
+		if err != nil {
+			return err
+		}
+		if secret := cmp.Or(result.RecoveryCode, result.DiskKey); secret != "" {
+			return a.printResult(result, func(w io.Writer) { fmt.Fprintf(w, "%s\n\n%s\n", secret, doneText) })
+		}
+		return a.printSuccess("%s", doneText)
+	}
+	return cmd
+}
+
+// completeLockRequest fills in r from the arguments and from standard input. For "redhen lock on",
+// it prints the warnings to standard error before it asks for the password.
+func (a *app) completeLockRequest(cmd *cobra.Command, args []string, r *api.LockRequest) (err error) {
+	if err := requireFlags(cmd, "keeper"); err != nil {
+		return err
+	}
+	switch cmd.Name() {
+	case "on":
+		fmt.Fprintf(a.stderr, "%s\n\n", strings.Join(disklock.Warnings(i18n.English()), "\n\n"))
+	case "mode":
+		if r.Mode = args[0]; !slices.Contains([]string{"friends", "always", "never"}, r.Mode) {
+			return &usageError{errors.New("the mode must be friends, always or never")}
+		}
+	case "approve", "key":
+		r.BoxNameOrID = args[0]
+	}
+	r.KeeperLogin = account.NormalizeLoginName(r.KeeperLogin)
+	r.Password, err = a.readPassword("Password of " + r.KeeperLogin)
+	return err
+}
+
+func (a *app) lockStatusCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "status", Short: "Show which boxes are protected, and which wait for approval", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, err := a.apiClient().LockStatus(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return a.printResult(s, func(w io.Writer) {
+				for _, b := range s.Boxes {
+					fmt.Fprintf(w, "%s\n  %s\n", b.Name, b.Message)
+					if b.Percent > 0 {
+						fmt.Fprintf(w, "  %d %% done\n", b.Percent)
+					}
+				}
+				for _, r := range s.Requests {
+					fmt.Fprintf(w, "\n%s\n  If its keeper still has it: redhen lock approve %s --keeper LOGIN\n", r.Message, r.ID)
+				}
+			})
+		},
+	}
+}
+
+func (a *app) unlockCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "unlock", Short: "Unlock this encrypted box without waiting for a friend's box", Args: cobra.NoArgs,
+		Annotations: stdinHelpAnnotation("a keeper's password, the recovery code or the disk key"),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			secret, err := a.readPassword("Password or recovery code")
+			if err != nil {
+				return err
+			}
+			if err := a.apiClient().Unlock(cmd.Context(), api.UnlockRequest{Secret: secret}); err != nil {
+				return err
+			}
+			return a.printSuccess("The box is unlocked and is starting.")
+		},
+	}
+}
