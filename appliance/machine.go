@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -24,7 +23,6 @@ import (
 	"redhen/appliance/system/wifisetup"
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
-	"redhen/provision/statedir"
 )
 
 // machine holds the parts of a box that work without its storage, its key and its circle: the
@@ -57,7 +55,7 @@ func newMachine(cfg Config) *machine {
 func (m *machine) openFirstBoot(cfg firstboot.Config, mayHaveKeeper func() bool) {
 	cfg.BootFaults, cfg.Logger = m.bootFaults(), m.log
 	if cfg.ImportedSettingsStore == nil { // nothing is imported into a store that the caller keeps in memory
-		cfg.ImportedSettingsStore = bootconfig.FileStore(filepath.Join(m.cfg.StateDir, statedir.BootConfigFile))
+		cfg.ImportedSettingsStore = newSettingsStore(m.cfg.StateDir)
 		if m.cfg.BootDir != "" {
 			cfg.BootPartition = bootconfig.DirVolume(m.cfg.BootDir)
 		}

@@ -1,12 +1,14 @@
 package appliance
 
 import (
+	"path/filepath"
 	"slices"
 
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/provision/atomicfile"
+	"redhen/provision/bootconfig"
 	"redhen/provision/statedir"
 )
 
@@ -53,4 +55,22 @@ func (a *Appliance) repairStateFiles(dir string) {
 		a.log.Warn("repaired corrupt state files", "files", repaired)
 	}
 	a.repairedStateFiles = append(a.repairedStateFiles, repaired...)
+}
+
+// newSettingsStore returns the store for the settings that were imported from the card.
+func newSettingsStore(stateDir string) bootconfig.SettingsStore {
+	store := bootconfig.FileStore(filepath.Join(stateDir, statedir.BootConfigFile))
+	if statedir.DataDir(stateDir) == stateDir {
+		return store
+	}
+	return erasingSettingsStore{store}
+}
+
+// erasingSettingsStore overwrites the settings that it replaces. The settings are not encrypted, and
+// during a password reset they hold a password that will unlock the box.
+type erasingSettingsStore struct{ bootconfig.FileStore }
+
+// Save implements [bootconfig.SettingsStore].
+func (s erasingSettingsStore) Save(content []byte) error {
+	return datadir.ReplaceSecretFile(string(s.FileStore), content)
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"redhen/appliance/system/disklock/datadir"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -186,7 +187,7 @@ func store[T any](dir, name string, v T) error {
 	if isStored() {
 		return nil
 	}
-	if err := atomicfile.WriteWithBackup(filepath.Join(dir, name), want); err != nil || isStored() {
+	if err := datadir.ReplaceSecretFile(filepath.Join(dir, name), want); err != nil || isStored() {
 		return err
 	}
 	return fmt.Errorf("%s reads back differently", name)

@@ -123,8 +123,8 @@ func TestKernel_ChunkWithCorruptContextCountsAsMissing(t *testing.T) {
 }
 
 // BenchmarkChunkStore reports how much more processor time an encrypted store needs. It alternates
-// between two stores on one volume, so that the load of the machine affects both alike. Reads come
-// from the page cache. The kernel decrypts other reads in threads that this process cannot measure.
+// between two stores on one volume, so that the load of the machine affects both alike. The figure
+// for uncached reads includes the kernel's worker threads, because those do the decryption.
 func BenchmarkChunkStore(b *testing.B) {
 	encrypted, v := newKernelBox(b, 1<<30, false)
 	plain := newBox(b, Config{StateDir: filepath.Join(v.Dir, "plain")})
@@ -135,7 +135,7 @@ func BenchmarkChunkStore(b *testing.B) {
 		must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
 		return float64(usage.Utime.Nano() + usage.Stime.Nano())
 	}
-	var put, get [2]float64
+	var put, get, uncached [2]float64
 	data, random := make([]byte, chunk.MaxSize), rand.NewChaCha8([32]byte{})
 	for b.Loop() {
 		for i, store := range []*chunk.Store{plain.store, encrypted.store} {
@@ -146,10 +146,40 @@ func BenchmarkChunkStore(b *testing.B) {
 			content, getErr := store.Get(h)
 			put[i], get[i] = put[i]+stored-start, get[i]+cpuTime()-stored
 			store.RecycleBuffer(content)
-			must(b, errors.Join(putErr, getErr, os.Remove(filepath.Join([]string{plain.outside(""), encrypted.inside("")}[i], chunkName(string(data))))))
+			_, verifyErr := store.Verify(h) // evicts the chunk from the page cache
+			kernelStart, start := kernelThreadTime(), cpuTime()
+			content, uncachedErr := store.Get(h)
+			uncached[i] += cpuTime() - start + max(0, kernelThreadTime()-kernelStart) // the sum drops when a thread exits
+			store.RecycleBuffer(content)
+			must(b, errors.Join(putErr, getErr, verifyErr, uncachedErr, os.Remove(filepath.Join([]string{plain.outside(""), encrypted.inside("")}[i], chunkName(string(data))))))
 		}
 	}
 	b.ReportMetric(put[0]/float64(b.N)/1e6, "plain-put-cpu-ms")
 	b.ReportMetric(100*(put[1]/put[0]-1), "%-more-put-cpu")
 	b.ReportMetric(100*(get[1]/get[0]-1), "%-more-get-cpu")
+	b.ReportMetric(uncached[0]/float64(b.N)/1e6, "plain-uncached-get-cpu-ms")
+	b.ReportMetric(100*(uncached[1]/uncached[0]-1), "%-more-uncached-get-cpu")
+}
+
+// kernelThreadTime returns the processor time of the kernel's worker threads in nanoseconds.
+func kernelThreadTime() (total float64) {
+	threads, _ := filepath.Glob("/proc/[0-9]*")
+	for _, dir := range threads {
+		if name, _ := os.ReadFile(dir + "/comm"); strings.HasPrefix(string(name), "kworker") {
+			var nanoseconds float64
+			stats, _ := os.ReadFile(dir + "/schedstat")
+			fmt.Sscan(string(stats), &nanoseconds)
+			total += nanoseconds
+		}
+	}
+	return total
+}
+
+func TestKernel_ReplaceSecretFileLeavesNoOldContent(t *testing.T) {
+	v := fscrypttest.Mount(t, 16<<20)
+	path := filepath.Join(v.Dir, "seed.toml")
+	must(t, errors.Join(ReplaceSecretFile(path, []byte(strings.Repeat(secret, 2000))), ReplaceSecretFile(path, []byte("new content"))))
+	if found := v.Search(secret, "new content"); len(found) != 1 || found[0] == secret {
+		t.Errorf("the raw image contains %q", found)
+	}
 }
