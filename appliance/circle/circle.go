@@ -99,8 +99,8 @@ type Circle struct {
 	boxInviter      *pair.Inviter
 	savedRosterHead [32]byte // hash of the roster (membership list) when its members were last saved; used only by SyncHostMembers
 
-	settingsMu           sync.Mutex // serializes changes to this box's settings
-	joinMu               sync.Mutex // serializes creating and joining a circle
+	settingsSemaphore    chan struct{} // serializes changes to this box's settings
+	joinMu               sync.Mutex    // serializes creating and joining a circle
 	ticketPreviewLock    ticketPreviewLock
 	pendingRoster        atomic.Pointer[roster.State] // a newer membership list from other boxes that the local circle state does not have yet, or nil
 	pendingRosterChanged chan struct{}                // capacity 1; signals that pendingRoster changed
@@ -115,7 +115,7 @@ func New(cfg Config) (*Circle, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
-	c := &Circle{cfg: cfg, log: cfg.Logger, pendingRosterChanged: make(chan struct{}, 1)}
+	c := &Circle{cfg: cfg, log: cfg.Logger, pendingRosterChanged: make(chan struct{}, 1), settingsSemaphore: make(chan struct{}, 1)}
 	c.wasMember.Store(cfg.WasMember)
 	return c, c.openInviter()
 }

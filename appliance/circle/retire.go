@@ -240,8 +240,8 @@ func (c *Circle) findSpacePlacedOnThisBox() (name string) {
 }
 
 func (c *Circle) setRetiring(ctx context.Context, retiring bool) error {
-	c.settingsMu.Lock()
-	defer c.settingsMu.Unlock()
+	c.settingsSemaphore <- struct{}{}
+	defer func() { <-c.settingsSemaphore }()
 	var settings circlestate.BoxSettings
 	err := c.readState(func(v circlestate.View) error {
 		settings = v.BoxSettings(c.cfg.BoxKey.BoxID())

@@ -32,8 +32,8 @@ func (c *Circle) UpdateBoxSettings(ctx context.Context, by ident.AccountID, chan
 // proposeBoxSettings applies change to the settings of this box and proposes the result. Concurrent
 // calls run one at a time.
 func (c *Circle) proposeBoxSettings(ctx context.Context, change func(*circlestate.BoxSettings)) error {
-	c.settingsMu.Lock()
-	defer c.settingsMu.Unlock()
+	c.settingsSemaphore <- struct{}{}
+	defer func() { <-c.settingsSemaphore }()
 	settings, err := c.BoxSettings()
 	if err != nil {
 		return err
