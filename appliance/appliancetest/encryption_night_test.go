@@ -52,7 +52,7 @@ func TestEncryption_KeySlotsFollowPasswords(t *testing.T) {
 func TestEncryption_BoxesOfOneHouseDoNotUnlockEachOther(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
 		shed := s.StartBox("shed", "Mill Lane", s.Net.AddMachine())
-		shed.JoinAs(s.mill, circle.BoxLocation{HouseName: "Mill Lane", BoxName: "shed"}, "bert")
+		shed.JoinAs(s.oak, circle.BoxLocation{HouseName: "Mill Lane", BoxName: "shed", IsExistingHouse: true}, "zoe")
 		shed.WaitForLockState(disklock.StateLocked)
 		s.oak.Stop()
 		s.powerCycle(s.mill, shed)
