@@ -41,6 +41,7 @@ type runFlags struct {
 	httpAddr, listenIP, logLevel     string
 	httpsAddr                        string
 	certCheckInterval                time.Duration
+	fallbackIssuer                   string
 	bootDir                          string
 	p2pPort                          int
 	relays                           []string
@@ -72,9 +73,11 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&f.voterPromotionDelay, "promote-after", 0, "continuous contact required before two houses commit writes together (default 10m)")
 	cmd.Flags().DurationVar(&f.certCheckInterval, "renew-look", 0, "interval between certificate checks (default 10m)")
 	cmd.Flags().DurationVar(&f.alertDelay, "alarm-hour", 0, "how long a critical fault must last before an alert is sent (default 1h)")
+	cmd.Flags().StringVar(&f.fallbackIssuer, "demo-issuer", "", "OpenID Connect issuer while the circle has no public name")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "exit when standard input is closed")
 	cmd.Flags().MarkHidden("promote-after") // MarkHidden cannot fail, because these flags are defined above
 	cmd.Flags().MarkHidden("with-parent")
+	cmd.Flags().MarkHidden("demo-issuer")
 	cmd.Flags().MarkHidden("started")
 	cmd.Flags().MarkHidden("renew-look")
 	cmd.Flags().MarkHidden("alarm-hour")
@@ -107,6 +110,7 @@ func (f runFlags) publicHTTPSAddr() (addr string, optional bool) {
 func (f runFlags) config(dir string, logOutput io.Writer) (appliance.Config, error) {
 	cfg := appliance.Config{StateDir: dir, HTTPAddr: f.httpAddr, CertCheckInterval: f.certCheckInterval, P2PPort: f.p2pPort, BootDir: f.bootDir, EnableMDNSAndPortMapping: !f.noLAN, SecondVoterDelay: f.voterPromotionDelay, AlertHour: f.alertDelay}
 	cfg.HTTPSAddr, cfg.IsHTTPSOptional = f.publicHTTPSAddr()
+	cfg.FallbackIssuer = f.fallbackIssuer
 	if runtime.GOOS != "linux" && (f.manageWifi || f.useScreenAndLED || f.enableUpdates) {
 		return cfg, &usageError{errors.New("--wifi, --panel and --updates work only on Linux")}
 	}

@@ -113,6 +113,7 @@ func (d *demoCircle) startBoxes(ctx context.Context) (err error) {
 		return err
 	}
 	p, flags := d.savedSettings, []string{"--promote-after=0"} // 0 selects the default delay before a box becomes a Raft voter
+	flags = append(flags, "--demo-issuer=http://"+p.HTTPAddrs[0])
 	for i := range d.NumBoxes {
 		name := filepath.Join(d.Dir, "box-"+strconv.Itoa(i+1))
 		b, err := boxproc.Start(ctx, boxproc.Config{BinaryPath: d.BinaryPath, StateDir: name, LogFile: name + ".log", HTTPAddr: p.HTTPAddrs[i], P2PPort: p.P2PPorts[i], ServeOnLAN: d.ServeOnLAN, ExtraFlags: flags})
@@ -342,8 +343,9 @@ Things to try:
   Open the app as two people at two houses, or create a website under More, Websites.
   A file manager or rclone: %s/dav/%s/   (on Windows, use this password: %s)
   Check the status:         %s status --state %s
+  Log in to other programs: %s/help/operator/services#try-the-login-in-the-demo
   A fire at %s:      kill -9 %d, then continue at another house.
 
 Press Ctrl-C to stop the demo.
-`, demoUserLogin, demoPassword, keeperLogin(0), d.boxes[last].URL(), demoUserLogin, d.savedSettings.AppPassword, d.BinaryPath, d.boxes[0].StateDir, houseName(last), d.boxes[last].PID())
+`, demoUserLogin, demoPassword, keeperLogin(0), d.boxes[last].URL(), demoUserLogin, d.savedSettings.AppPassword, d.BinaryPath, d.boxes[0].StateDir, d.boxes[0].URL(), houseName(last), d.boxes[last].PID())
 }

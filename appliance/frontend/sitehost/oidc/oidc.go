@@ -81,7 +81,11 @@ func (p *Provider) Register(mux *http.ServeMux) {
 }
 
 // IsAvailable reports whether the provider answers a request. That needs HTTPS and a public name.
-func (p *Provider) IsAvailable(r *http.Request) bool { return r.TLS != nil && p.cfg.Issuer() != "" }
+// The exception is the demo, whose issuer is a loopback address with plain HTTP.
+func (p *Provider) IsAvailable(r *http.Request) bool {
+	issuer := p.cfg.Issuer()
+	return r.TLS != nil && issuer != "" || issuer == "http://"+r.Host
+}
 
 func (p *Provider) endpoint(handle func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {

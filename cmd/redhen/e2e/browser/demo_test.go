@@ -4,16 +4,21 @@ package browser
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier"
 )
 
 // TestDemo_ServesSitesAtThreeHouses opens the sites of the demo at three houses.
@@ -44,10 +49,42 @@ func TestDemo_ServesSitesAtThreeHouses(t *testing.T) {
 	anna.waitForText("Nine voices")
 }
 
+// TestDemo_LogsInToOAuth2Proxy runs the manual's commands, on a free port.
+func TestDemo_LogsInToOAuth2Proxy(t *testing.T) {
+	testtier.RequireTool(t, "oauth2-proxy")
+	testtier.RequireTool(t, "jq")
+	manual, readErr := os.ReadFile("../../../../appliance/docs/operator/services.md")
+	port, portErr := boxproc.FreePort()
+	dir, addr := t.TempDir(), fmt.Sprint("127.0.0.1:", port)
+	startDemo(t, "--dir", dir+"/demo")
+	_, script, _ := strings.Cut(string(manual), "```sh")
+	script, _, _ = strings.Cut(script, "```")
+	proxy := exec.CommandContext(t.Context(), "sh", "-ec", strings.NewReplacer("127.0.0.1:4180", addr,
+		"\nredhen", "\n$"+boxproc.ProgramEnvVar, "\noauth2-proxy", "\nexec oauth2-proxy --http-address="+addr).Replace(script))
+	proxy.Dir, proxy.Stderr = dir, t.Output()
+	if err := errors.Join(readErr, portErr, proxy.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { proxy.Wait() })
+	for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(100 * time.Millisecond) {
+		if conn, err := net.Dial("tcp", addr); err == nil {
+			conn.Close()
+			break
+		}
+	}
+	robin := newPhoneBrowser(t, "Robin", "")
+	robin.navigate("http://" + addr)
+	robin.fillFields("login", "robin", "password", "robin likes eggs")
+	robin.tap("Log in")
+	robin.waitForText("Log in to “wiki”?")
+	robin.tap("Continue")
+	robin.waitForText("Authenticated")
+}
+
 // startDemo starts the demo as the Makefile does. It returns the URLs that the demo prints, by site
 // name.
-func startDemo(t testing.TB) map[string][]string {
-	demo := exec.Command(os.Getenv(boxproc.ProgramEnvVar), "demo")
+func startDemo(t testing.TB, flags ...string) map[string][]string {
+	demo := exec.Command(os.Getenv(boxproc.ProgramEnvVar), append([]string{"demo"}, flags...)...)
 	demo.Stderr = os.Stderr
 	out, err := demo.StdoutPipe()
 	if err == nil {
