@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -50,19 +52,45 @@ func (b Buckets) CreateWithKey(ctx context.Context, k Key, name string) (Bucket,
 	return found, cmp.Or(err, ErrAlreadyOwned)
 }
 
+// deletionMarker names the catalog entry that announces a deletion in the bucket's own Raft log. It
+// is a part of no upload, so no listing shows it, and it expires if the deletion does not finish.
+var deletionMarker = catalog.PartName("bucket-deletion", 1)
+
+// ConfirmUpload must succeed before a committed upload is acknowledged. It returns [ErrBeingDeleted]
+// if [Buckets.DeleteWithKey] may have missed the upload. That method's last check sees every upload
+// that was committed before the marker or before the soft deletion.
+func (b Buckets) ConfirmUpload(ctx context.Context, to Bucket) error {
+	if _, err := b.node.Space(to.ID).GetObject(ctx, deletionMarker, raftnode.LocalRead); errors.Is(err, catalog.ErrNotFound) {
+		return nil
+	}
+	if !b.catchUp(ctx) {
+		return raftnode.ErrPartitioned
+	}
+	return b.node.ViewCircleState(func(v circlestate.View) error {
+		if sp, ok := v.Space(to.ID); !ok || sp.DeletedAt != 0 {
+			return ErrBeingDeleted
+		}
+		return nil
+	})
+}
+
 // DeleteWithKey permanently deletes a bucket unless checkEmpty returns an error. It
 // returns [ErrProtected] for a protected bucket, whose history no key may destroy.
 func (b Buckets) DeleteWithKey(ctx context.Context, k Key, name string, checkEmpty func(context.Context) error) error {
 	if err := checkEmpty(ctx); err != nil {
 		return err
 	}
-	switch found, err := b.Lookup(ctx, k.Account, name, circlestate.PermissionManage); {
+	found, err := b.Lookup(ctx, k.Account, name, circlestate.PermissionManage)
+	switch {
 	case err != nil:
 		return err
 	case found.IsProtected:
 		return ErrProtected
 	case found.IsService || !k.managesBuckets():
 		return ErrAccessDenied
+	}
+	if _, err := b.node.Space(found.ID).WriteObjects(ctx, k.Account, raftnode.ObjectWrite{Put: &catalog.Object{Name: deletionMarker}}); err != nil {
+		return err
 	}
 	ctx = context.WithoutCancel(ctx) // a client that disconnects must not leave the name reserved
 	if err := b.SoftDelete(ctx, k.Account, name); err != nil {

@@ -27,6 +27,7 @@ const MaxBucketsPerUser = 100
 var (
 	ErrNoSuchKey      = errors.New("no such access key")
 	ErrNoSuchBucket   = errors.New("no such bucket")
+	ErrBeingDeleted   = errors.New("the bucket is being deleted")
 	ErrAccessDenied   = errors.New("access to the bucket is denied")
 	ErrInvalidName    = errors.New("invalid bucket name")
 	ErrNameTaken      = errors.New("the bucket name is taken")

@@ -133,6 +133,7 @@ var errorTranslations = []struct {
 	{[]error{budget.ErrExhausted}, s3error.SlowDown, "The box is busy. Send fewer requests at a time."},
 	{[]error{budget.ErrBodyTooLarge}, s3error.MaxMessageLengthExceeded, "The XML body is too large."},
 	{[]error{raftnode.ErrOutdatedBox, space.ErrBoxOutdated}, s3error.NotImplemented, "Buckets are available once every box of the circle has been updated."},
+	{[]error{bucket.ErrBeingDeleted}, s3error.ServiceUnavailable, "Another request is deleting the bucket."},
 	{[]error{raftnode.ErrSpaceLost}, s3error.ServiceUnavailable, "No house has a copy of the bucket."},
 	{[]error{raftnode.ErrShuttingDown, context.Canceled}, s3error.ServiceUnavailable, "The request was interrupted."},
 	{

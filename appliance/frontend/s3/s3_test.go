@@ -3,6 +3,7 @@
 package s3_test
 
 import (
+	"context"
 	"crypto/md5"
 	"fmt"
 	"io"
@@ -23,6 +24,7 @@ import (
 	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/s3/s3test"
 	"redhen/provision/ident"
+	"redhen/provision/p2p/p2ptest"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -48,7 +50,7 @@ func must(t *testing.T, err error) {
 // withCircle runs test with one client for each house of a simulated circle.
 func withCircle(t *testing.T, houses int, test func(t *testing.T, at []client)) {
 	synctest.Test(t, func(t *testing.T) {
-		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true, NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}})
 		first := env.StartBox("anna", "anna", env.Net.AddMachine())
 		first.CreateCircle("Hens", "anna")
 		for _, name := range []string{"ben", "cleo"}[:houses-1] {
@@ -209,6 +211,32 @@ func TestAccessKeys_AreLimitedToTheirRights(t *testing.T) {
 		c.expect("200", "GET /eggs", "")
 		c.key.Secret = all.key.Secret
 		c.expect("403 SignatureDoesNotMatch", "GET /eggs", "")
+	})
+}
+
+func TestDeleteBucket_LosesNoAcknowledgedObject(t *testing.T) {
+	withCircle(t, 2, func(t *testing.T, at []client) {
+		if at[0].box.Gateway().CircleLeader(t.Context()) != at[0].box.ID() {
+			slices.Reverse(at)
+		}
+		leader, follower := at[0].withKey(bucket.KeyOptions{}), at[1]
+		_, err := leader.box.RaftNode().Space(follower.key.Bucket).WriteObjects(t.Context(), leader.key.Account, raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.SetAsidePrefix + "ben/2000-01-01/a"}})
+		must(t, err)
+		leader.expect("409 BucketNotEmpty set-aside", "DELETE /eggs", "")
+
+		// The upload is committed after the last check, at a box that has not heard of the deletion.
+		checks := 0
+		err = leader.box.Buckets().DeleteWithKey(t.Context(), leader.key, "eggs", func(context.Context) error {
+			if checks++; checks == 1 {
+				return nil
+			}
+			follower.expect("503 deleting", "PUT /eggs/late", "")
+			return io.EOF
+		})
+		if err != io.EOF {
+			t.Fatal(err)
+		}
+		follower.expect("200", "PUT /eggs/a", "a failed deletion leaves the bucket writable")
 	})
 }
 

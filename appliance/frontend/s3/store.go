@@ -25,6 +25,8 @@ type store struct {
 	owner  owner
 	author ident.AccountID
 	run    *Run // nil for the keys of users
+
+	confirmUpload func(context.Context) error
 }
 
 // owner is the XML form of a bucket's owner.
@@ -37,6 +39,7 @@ func (q *request) openStore(name string, isWrite bool) (store, error) {
 		return store{}, err
 	}
 	s := store{space: q.cfg.Node.Space(b.ID), owner: owner{b.OwnerID}, author: q.accessKey.Account, run: q.run}
+	s.confirmUpload = func(ctx context.Context) error { return q.cfg.Buckets.ConfirmUpload(ctx, b) }
 	if s.run == nil || isWrite {
 		return s, nil
 	}
@@ -101,6 +104,9 @@ func (s store) checkFreeSpace(ctx context.Context) error {
 func (s store) write(ctx context.Context, w raftnode.ObjectWrite) (catalog.Object, error) {
 	w.Conditions = append([]catalog.ObjectCondition{s.fence()}, w.Conditions...)
 	o, err := s.space.WriteObjects(ctx, s.author, w)
+	if err == nil && w.Put != nil && s.run == nil { // no key can delete the bucket of a service
+		return o, s.confirmUpload(ctx)
+	}
 	failed, ok := errors.AsType[*raftnode.ConditionError](err)
 	if !ok {
 		return o, err
