@@ -6,10 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"html"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -47,15 +45,6 @@ func putInBackups(t *testing.T, box *appliancetest.Box, key, text string) {
 	_, err = sp.WriteObjects(t.Context(), b.OwnerID, raftnode.ObjectWrite{Put: &catalog.Object{Name: catalog.ObjectPrefix + key, Content: content}})
 	must(t, err)
 	time.Sleep(time.Second)
-}
-
-func (p webPage) mustCapture(pattern string) string {
-	p.t.Helper()
-	m := regexp.MustCompile(pattern).FindStringSubmatch(p.Body)
-	if m == nil {
-		p.t.Fatalf("the page does not match %s:\n%s", pattern, p.plainText())
-	}
-	return html.UnescapeString(m[1])
 }
 
 func TestBucketKeys_FollowCurrentRights(t *testing.T) {
@@ -152,7 +141,7 @@ func TestBucketPages_ManageKeysMembersAndDeletion(t *testing.T) {
 		for name, want := range map[string]string{"A_b": "must look like a host name", "anna": "Choose another name", "backups": "already have"} {
 			robin.postForm("/buckets", "what", "create", "name", name).mustContain(want)
 		}
-		secret := robin.postForm("/buckets", "what", "key", "bucket", "backups", "label", "Laptop").mustCapture(`AWS_SECRET_ACCESS_KEY=(\w{40})`)
+		secret := robin.postForm("/buckets", "what", "key", "bucket", "backups", "label", "Laptop").submatch(`AWS_SECRET_ACCESS_KEY=(\w{40})`)
 		if strings.Contains(robin.getPage("/buckets").mustContain("Laptop").Body, secret) {
 			t.Error("the list of keys shows a secret")
 		}
@@ -184,7 +173,7 @@ func TestBucketPages_ListAndDownloadObjects(t *testing.T) {
 		}
 		page := robin.getPage("/buckets/backups").mustContain("51 objects")
 		for _, link := range []string{`href="([^"]*prefix=a[^"]*)"`, `href="([^"]*after=[^"]*)"`, `href="([^"]*)" download`} {
-			page = robin.getPage(page.mustCapture(link))
+			page = robin.getPage(page.submatch(link))
 		}
 		if page.Body != "<html>50" || !strings.HasPrefix(page.Header.Get("Content-Disposition"), "attachment") {
 			t.Errorf("the last object is %q with the header %v", page.Body, page.Header)
@@ -224,7 +213,7 @@ func TestBucketPages_RollBackUntilHistoryIsDeleted(t *testing.T) {
 		for _, bad := range []string{"", "1999-01-01T00:00", "2999-01-01T00:00"} {
 			rollback(bad).mustContain("doesn’t cover that time")
 		}
-		undo := rollback(before).mustContain("2 objects were restored or removed", "1 object,").mustCapture(`name="time" value="([^"]+)"`)
+		undo := rollback(before).mustContain("2 objects were restored or removed", "1 object,").submatch(`name="time" value="([^"]+)"`)
 		robin.getPage(path + "/object?key=a").mustContain("original")
 		rollback(undo).mustContain("2 objects,")
 		robin.getPage(path + "/object?key=a").mustContain("encrypted")

@@ -294,3 +294,18 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 		hill.WaitForFile("zoe", "/new", h.photo, 5*time.Minute)
 	})
 }
+
+func TestEviction_SaysHowToCopyBucket(t *testing.T) {
+	withEvictionEnv(t, 1, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
+		zoe := h.logIn(boxes[0], "zoe")
+		h.WaitUntil("level 3", time.Minute, func() bool { return boxes[0].RaftNode().CircleFormatLevel() >= circlestate.BucketMinFormatLevel })
+		zoe.postForm("/buckets", "what", "create", "name", "backups").mustContain("Bucket created")
+		putInBackups(t, boxes[0], "a", "text")
+		h.setHostedUsers(boxes[0])
+		h.checkAfterDays(10, boxes[0], 1)
+		zoe.getPage("/").mustContain("the bucket “backups”", "How to copy a bucket")
+		if names := zipEntryNames(t, zoe.getPage("/going/zip")); slices.Contains(names, "backups/") {
+			t.Errorf("the archive has an empty folder for the bucket: %q", names)
+		}
+	})
+}

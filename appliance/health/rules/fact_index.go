@@ -160,7 +160,7 @@ func (fi *factIndex) buildSpaces() []status.Space {
 	fi.spaceHosting = map[ident.ShardID]status.SpaceHosting{}
 	var list []status.Space
 	for _, sf := range fi.facts.Circle.Spaces {
-		s := status.Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, IsSite: sf.IsSite, WantedCopies: sf.WantedCopies, HousesWithCompleteCopy: []string{}}
+		s := status.Space{ID: sf.ID, Name: sf.Name, Title: sf.Title, IsSite: sf.IsSite, IsBucket: sf.IsBucket, WantedCopies: sf.WantedCopies, HousesWithCompleteCopy: []string{}}
 		fi.fillHosting(&s, sf)
 		if sf.AlbumOwnerName != "" {
 			s.Title = fi.facts.Translator.Translate("space.albums", "name", sf.AlbumOwnerName)

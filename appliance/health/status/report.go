@@ -159,8 +159,9 @@ type Space struct {
 	// Name is the name of the space. It is empty for the shard that holds the circle's own state.
 	Name  string `json:"name"`
 	Title string `json:"title"`
-	// IsSite is set if the space holds a website.
-	IsSite bool `json:"-"`
+	// IsSite is set if the space holds a website, and IsBucket if it holds S3 objects.
+	IsSite   bool `json:"-"`
+	IsBucket bool `json:"-"`
 	// WantedCopies is the desired number of replicas. PossibleCopies is at most that number, and
 	// counts only the houses that are willing to hold the space and have room for it.
 	WantedCopies   int `json:"wanted"`

@@ -114,6 +114,10 @@ func evictionCard(q *page.Request, r status.Report, s status.Space) ActionCard {
 	}
 	ask := keeperNames(r, s.UnwillingHouses)
 	c.Text = status.DescribeEvictions(q.Translator, s.PendingEvictions) + " " + after + " " + q.Translate("going.ask", "n", len(ask), "keepers", q.Translator.JoinList(ask))
+	if s.IsBucket {
+		c.Text += " " + q.Translate("bucket.copy.text")
+		c.ButtonPath, c.ButtonLabel = "/help/operator/buckets#copy-a-bucket", q.Translate("bucket.copy")
+	}
 	return c
 }
 

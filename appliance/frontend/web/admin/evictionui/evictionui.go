@@ -111,7 +111,9 @@ func (p *Pages) handleDownloadAll(q *page.Request) error {
 	}
 	var parts []filesui.ZipSpace
 	for _, s := range spacesPendingEviction(r, q.UserSession.LoginName) {
-		parts = append(parts, filesui.ZipSpace{Space: s.Name, Folder: cmp.Or(s.PrivateTitleFor(q.UserSession.LoginName), s.Name)})
+		if !s.IsBucket { // the card of a bucket says how to copy it
+			parts = append(parts, filesui.ZipSpace{Space: s.Name, Folder: cmp.Or(s.PrivateTitleFor(q.UserSession.LoginName), s.Name)})
+		}
 	}
 	if len(parts) == 0 { // no deletion is pending any more since the page was shown; send the user's personal space
 		parts = []filesui.ZipSpace{{Space: q.UserSession.LoginName, Folder: q.UserSession.LoginName}}
