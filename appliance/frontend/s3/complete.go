@@ -106,7 +106,7 @@ func (q *request) completeOnce(list partList) (catalog.Object, error) {
 		return o, getErr
 	}
 	if o.ETag == list.etag() && string(o.Metadata[fieldUploadID]) == q.query.Get("uploadId") {
-		return o, nil
+		return o, q.store.confirmUpload(q.ctx)
 	}
 	return o, err
 }
