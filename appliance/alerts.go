@@ -19,7 +19,9 @@ func (a *Appliance) newAlerter() *alert.Notifier {
 		Box: a.boxIdentity.ID, Vault: a.gateway.Vault, CircleLeader: a.gateway.CircleLeader, UserLanguage: a.languagePrefs.PreferredTranslator,
 		PublicURL: a.gateway.PublicURL, StateFile: filepath.Join(a.dataPath, statedir.ReportedAlertsFile), SendMail: a.cfg.SendMail, BaseDelay: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
 		ObserveStatus: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
-			return a.statusMonitor.ObserveFacts(ctx, maxAge)
+			f, err := a.statusMonitor.ObserveFacts(ctx, maxAge)
+			f.DownServices = a.serviceConsole().DownServices(ctx)
+			return f, err
 		},
 		LoadCircle: func() (c alert.CircleInfo, err error) {
 			err = a.raftNode.ViewCircleState(func(v circlestate.View) error {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/service"
 	"redhen/appliance/health/mail"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -132,5 +133,23 @@ func TestAlert_LeaderlessHouseEmailsKeeperOnce(t *testing.T) {
 		if sendErr := oak.AlertNotifier().DeliveryFailure(c.accountIDs["ada"]); sendErr != (mail.Failure{}) {
 			t.Errorf("the page still says: %v", sendErr)
 		}
+	})
+}
+
+func TestAlert_EmailsManagerOfServiceThatIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newAlertEnv(t)
+		oak, zoe := c.Boxes()[0], c.accountIDs["zoe"]
+		c.WaitUntil("level 3", time.Minute, func() bool { return oak.RaftNode().CircleFormatLevel() >= 3 })
+		_, err := oak.Services().Create(t.Context(), zoe, "wiki", service.Change{})
+		must(t, err)
+		sleepAlertHours(2)
+		c.mustHaveEmails("zoe") // the service uses only the login
+		_, _, err = oak.Services().AddRunner(t.Context(), zoe, "wiki", "attic")
+		must(t, err)
+		sleepAlertHours(2)
+		must(t, oak.Services().Remove(t.Context(), zoe, "wiki"))
+		sleepAlertHours(1)
+		c.mustHaveEmails("zoe", "“wiki” isn’t responding", "Problem resolved.")
 	})
 }

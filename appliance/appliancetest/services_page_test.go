@@ -22,12 +22,13 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		anna.getPage("/more").mustContain("Services")
 		anna.postForm("/services", "do", "create", "service", "a.b").mustContain("can’t be used")
 		anna.postForm("/services", "do", "create", "service", "robin").mustContain("belongs to a person")
-		anna.postForm("/services", "do", "create", "service", "Wiki").mustContain(appliancetest.OIDCIssuer, "needs three houses")
+		anna.postForm("/services", "do", "create", "service", "Wiki").mustContain("Service created", appliancetest.OIDCIssuer, "needs three houses")
 		anna.postForm(path, "do", "save", "redirects", "javascript:alert(1)").mustContain("must be a full http or https address")
-		anna.postForm(path, "do", "save", "audience", "circle", "redirects", "https://a.example/\r\nhttp://b.example:3000/cb").mustContain("Service saved")
-		oldSecret := anna.postForm(path, "do", "secret").submatch(`id="client-secret">([^<]+)`)
-		secret := anna.postForm(path, "do", "secret").submatch(`id="client-secret">([^<]+)`)
-		for _, action := range []string{"save", "secret", "token", "revoke", "add-manager", "remove-manager", "remove-domain", "remove", "restore"} {
+		anna.postForm(path, "do", "save", "redirects", "https://a.example/\r\nhttp://b.example:3000/cb").mustContain("Change saved")
+		anna.postForm(path, "do", "audience", "audience", "circle")
+		oldSecret := anna.postForm(path, "do", "secret").submatch(`"Client secret"[^>]*>([^<]+)`)
+		secret := anna.postForm(path, "do", "secret").submatch(`"Client secret"[^>]*>([^<]+)`)
+		for _, action := range []string{"save", "audience", "secret", "token", "revoke", "add-manager", "remove-manager", "remove-domain", "remove", "restore"} {
 			robin.postForm("/services", "service", "wiki", "do", action, "manager", "robin").mustContain("You don’t manage a service with this name")
 		}
 		s, err := box.Services().ByName("wiki")
@@ -36,7 +37,7 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		}
 
 		anna.postForm(path, "do", "add-manager", "manager", "robin")
-		token := robin.postForm(path, "do", "token", "label", "<b>attic").submatch(`id="runner-token">([^<]+)`)
+		token := robin.postForm(path, "do", "token", "label", "<b>attic").mustContain("--box " + appliancetest.BrowserOrigin).submatch(`"Runner token"[^>]*>([^<]+)`)
 		wantToken := func(when string, want error) {
 			t.Helper()
 			if _, _, err := box.Services().AuthenticateRunner(token); !errors.Is(err, want) {
@@ -55,7 +56,7 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		anna.postForm(path, "do", "revoke", "id", overview.submatch(`name="id" value="(\w+)"`))
 		wantToken("after its revocation", service.ErrInvalidToken)
 
-		token = robin.postForm(path, "do", "token").submatch(`id="runner-token">([^<]+)`)
+		token = robin.postForm(path, "do", "token").submatch(`"Runner token"[^>]*>([^<]+)`)
 		robin.postForm(path, "do", "remove-manager", "manager", "anna").mustContain("This person owns the service")
 		anna.postForm(path, "do", "remove-manager", "manager", "robin")
 		wantToken("of a former manager", service.ErrInvalidToken)

@@ -186,6 +186,9 @@ func describeRunner(r service.RunnerStatus) string {
 	if r.House != "" {
 		text += " at " + r.House
 	}
+	if r.State == "running" && !r.IsListening {
+		text += ", but not listening on its port"
+	}
 	if r.Failure != "" {
 		text += ", " + r.Failure
 	}

@@ -30,6 +30,11 @@ type Overview struct {
 	RemovedAt       time.Time      `json:"removed_at,omitzero"` // set for a removed service
 }
 
+// IsDown reports whether the service has a runner token, but no reachable program that is listening.
+func (o Overview) IsDown() bool {
+	return len(o.Runners) > 0 && !slices.ContainsFunc(o.Runners, func(r RunnerStatus) bool { return r.IsListening })
+}
+
 // DomainStatus describes a custom domain of a service.
 type DomainStatus struct {
 	Domain string `json:"domain"`
@@ -46,6 +51,8 @@ type RunnerStatus struct {
 	House   string    `json:"house,omitempty"`   // the house in which the runner is connected
 	LastRan time.Time `json:"last_ran,omitzero"` // when a connected runner last ran the program
 	Failure string    `json:"failure,omitempty"` // how the program of a failed runner exited
+
+	IsListening bool `json:"listening"` // the port of the running program accepted a connection at the last check
 }
 
 // Console adds the host names and the live state of the runners to a Registry, for the frontends
@@ -115,6 +122,17 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 	return o, err
 }
 
+// DownServices returns the names of the services that are down, except for removed ones.
+func (c Console) DownServices(ctx context.Context) (names []string) {
+	list, _ := c.Overviews(ctx, "") // a service that cannot be read has no runners in the list
+	for _, o := range list {
+		if o.RemovedAt.IsZero() && o.IsDown() {
+			names = append(names, o.Name)
+		}
+	}
+	return names
+}
+
 // describeRunner returns one entry for each connection that uses a token, and at least one.
 func describeRunner(v circlestate.View, r Runner, connected []lease.RunnerStatus) (list []RunnerStatus) {
 	owner, _ := v.Account(r.Owner)
@@ -124,6 +142,7 @@ func describeRunner(v circlestate.View, r Runner, connected []lease.RunnerStatus
 			box, _ := v.Roster().Box(c.Box)
 			house, _ := v.Roster().House(box.House)
 			status.State, status.House, status.LastRan, status.Failure = string(c.State), house.Name, c.LastRan, c.Failure
+			status.IsListening = c.IsListening
 			list = append(list, status)
 		}
 	}

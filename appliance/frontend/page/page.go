@@ -378,3 +378,6 @@ func (s *Renderer) ServeStatic(w http.ResponseWriter, r *http.Request) {
 	}
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
 }
+
+// CopyableText is the data of the template "copy", which shows a text with a Copy button.
+type CopyableText struct{ Label, Text string }

@@ -3,7 +3,6 @@
 package servicehost_test
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +39,8 @@ type testEnv struct {
 	oakMachine *p2ptest.Machine
 	ada        ident.AccountID
 	service    ident.ShardID
+
+	isPortClosed atomic.Bool // as the runners report it
 }
 
 func withService(t *testing.T, houses int, fn func(*testing.T, *testEnv)) {
@@ -88,14 +90,15 @@ func (e *testEnv) startRunner(at *appliancetest.Box) (id, token string) {
 	var running sync.WaitGroup
 	e.T.Cleanup(func() { conn.Close(); running.Wait() })
 	running.Go(func() { http.Serve(conn, testProgram(at.Name)) })
-	running.Go(func() { requestLease(e.T.Context(), conn) })
+	running.Go(func() { e.requestLease(conn) })
 	time.Sleep(3 * time.Second)
 	return runner.ID, token
 }
 
-func requestLease(ctx context.Context, conn *tunnel.Conn) {
+func (e *testEnv) requestLease(conn *tunnel.Conn) {
 	req := lease.Request{Op: lease.OpAcquire, RunID: rand.Text(), Secret: rand.Text()}
-	for sleep.For(ctx, lease.PollInterval) == nil {
+	for sleep.For(e.T.Context(), lease.PollInterval) == nil {
+		req.IsListening = !e.isPortClosed.Load()
 		switch reply, err := conn.Call(req); {
 		case err != nil:
 		case reply.Lease.ShouldHandOver:
@@ -247,7 +250,9 @@ func TestHost_MovesServiceBetweenThreeHouses(t *testing.T) {
 		if page := browser.Get("/services/notes").Body; !strings.Contains(page, `value="move"`) {
 			t.Errorf("the page does not offer to move the service:\n%s", page)
 		}
-		browser.PostForm("/services/notes", "do", "move")
+		if page := browser.PostForm("/services/notes", "do", "move").Body; !strings.Contains(page, "Service moved.") {
+			t.Errorf("the page does not confirm the move:\n%s", page)
+		}
 		time.Sleep(time.Second)
 		e.expectRunner(hill, "oak")
 
@@ -276,5 +281,25 @@ func TestHost_AuthenticatesRunners(t *testing.T) {
 		time.Sleep(lease.RenewInterval)
 		e.expectRunner(e.oak, "")
 		expect(e.oak, "notes", token, tunnel.ErrRefused)
+	})
+}
+
+func TestHost_WaitsForPublicNameAndReportsClosedPort(t *testing.T) {
+	withService(t, 2, func(t *testing.T, e *testEnv) {
+		browser, vault := e.mill.LoggedInBrowser("ada"), e.oak.Gateway().Vault
+		expectStatus := func(want string) {
+			t.Helper()
+			time.Sleep(lease.RenewInterval)
+			if page := browser.Get("/services/notes").Body; !strings.Contains(page, want) {
+				t.Errorf("the page does not say %q:\n%s", want, page)
+			}
+		}
+		e.must(vault.Put(t.Context(), "domain/settings", []byte("unreadable")))
+		e.startRunner(e.oak)
+		expectStatus("On standby at Oak Street")
+		e.must(vault.Delete(t.Context(), "domain/settings"))
+		expectStatus("Running at Oak Street and accepting connections")
+		e.isPortClosed.Store(true)
+		expectStatus("Started at Oak Street, but not accepting connections")
 	})
 }

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"time"
 )
 
@@ -73,4 +74,15 @@ func findNoCertificate(s *ruleContext) []finding {
 		return nil
 	}
 	return []finding{s.publicNameFinding()}
+}
+
+func findDownServices(s *ruleContext) (found []finding) {
+	for _, space := range s.Circle.Spaces {
+		if slices.Contains(s.DownServices, space.Name) {
+			f := newFinding("service", space.Name)
+			f.affectedSpaces, f.affectedLogins = []string{space.Name}, space.MemberLogins
+			found = append(found, f)
+		}
+	}
+	return found
 }

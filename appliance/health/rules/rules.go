@@ -190,7 +190,7 @@ func hardwareInfoRules() []faultRule {
 	}
 }
 
-// publicNameRules returns the fault rules for the public name and its certificate.
+// publicNameRules returns the fault rules for the public name, its certificate and services.
 func publicNameRules() []faultRule {
 	return []faultRule{
 		{code: status.CodeCAAChanged, severity: status.SeverityWarning, find: findChangedCAA},
@@ -202,6 +202,7 @@ func publicNameRules() []faultRule {
 		{code: status.CodeRelayNearLimit, severity: status.SeverityWarning, find: findRelaysNearLimit},
 		{code: status.CodeCertRenewalOverdue, severity: status.SeverityWarning, find: findOverdueCertRenewal},
 		{code: status.CodeNoCertificate, severity: status.SeverityWarning, find: findNoCertificate},
+		{code: status.CodeServiceDown, severity: status.SeverityWarning, find: findDownServices},
 	}
 }
 

@@ -400,7 +400,10 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	withProblem := func(t string) rules.Facts { return named(func(n *facts.PublicName) { n.ProblemCode = t }) }
 	nearLimit := healthtest.HealthyFacts(3)
 	nearLimit.RelaysNearLimit = []facts.RelayLimit{{Name: "relay.example.org", DailyLimitBytes: 50e9}}
+	serviceDown := healthtest.HealthyFacts(3)
+	serviceDown.Circle.Spaces[1].Name, serviceDown.DownServices = "wiki", []string{"wiki"}
 	return map[status.FaultCode]rules.Facts{
+		status.CodeServiceDown:     serviceDown,
 		status.CodeRelayNearLimit:  nearLimit,
 		status.CodeDNSTokenRefused: withProblem("token"), status.CodeDNSTokenStolen: withProblem("stolen"), status.CodeDNSUpdateFailed: withProblem("server"),
 		status.CodeDomainUnreachable: withProblem("nobody"), status.CodeDomainPointsElsewhere: withProblem("elsewhere"),

@@ -192,5 +192,6 @@ const (
 	CodeCAAChanged            FaultCode = "caa-changed"
 	CodeCertRenewalOverdue    FaultCode = "certificate"
 	CodeNoCertificate         FaultCode = "no-certificate"
+	CodeServiceDown           FaultCode = "service-down"
 	CodeRelayNearLimit        FaultCode = "relay-limit"
 )

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	dialTimeout = 5 * time.Second
+	dialTimeout  = 5 * time.Second
+	probeTimeout = time.Second
 	// lingerTimeout is how long a response may continue after the client has closed its side.
 	lingerTimeout = 5 * time.Second
 )
@@ -25,11 +26,12 @@ type boxClient struct {
 	cfg  Config
 	conn atomic.Pointer[tunnel.Conn] // nil before the first connection
 
-	isProgramUnreachable atomic.Bool // the last call of dialProgram failed
+	hasProbeFailed bool
 }
 
 // call sends a request to the box, and connects first if necessary. Calls must not overlap.
 func (b *boxClient) call(req lease.Request) (tunnel.Reply, error) {
+	req.IsListening = req.Op == lease.OpRenew && b.probeProgram()
 	if conn := b.conn.Load(); conn != nil && !conn.IsClosed() {
 		return conn.Call(req)
 	}
@@ -44,17 +46,23 @@ func (b *boxClient) call(req lease.Request) (tunnel.Reply, error) {
 	return conn.Call(req)
 }
 
-// dialProgram connects a visitor to the program. It logs when that begins to fail, because a
-// program that listens on the wrong port otherwise looks healthy.
 func (b *boxClient) dialProgram(ctx context.Context) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(b.cfg.Port))
-	switch wasUnreachable := b.isProgramUnreachable.Swap(err != nil); {
-	case err != nil && !wasUnreachable:
-		b.cfg.Logger.Warn("visitors cannot reach the program; unless it is still starting, check --port", "err", err)
-	case err == nil && wasUnreachable:
-		b.cfg.Logger.Info("visitors reach the program")
+	return new(net.Dialer).DialContext(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(b.cfg.Port))
+}
+
+// probeProgram reports whether the program's port accepts a connection, and logs when that changes.
+func (b *boxClient) probeProgram() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	conn, err := b.dialProgram(ctx)
+	switch {
+	case err != nil && !b.hasProbeFailed:
+		b.cfg.Logger.Warn("the program is not listening; unless it is starting or stopping, check --port", "err", err)
+	case err == nil && b.hasProbeFailed:
+		b.cfg.Logger.Info("the program is listening")
 	}
-	return conn, err
+	b.hasProbeFailed = err != nil
+	return err == nil && conn.Close() == nil
 }
 
 func (b *boxClient) openStream(ctx context.Context) (net.Conn, error) {

@@ -177,7 +177,7 @@ func (a *Agent) Status() RunnerStatus {
 	}
 	switch {
 	case now.Before(a.heldUntil):
-		s.State, s.LastRan = StateRunning, now
+		s.State, s.LastRan, s.IsListening = StateRunning, now, a.lastRequest.IsListening
 	case a.lastRequest.Op == OpReportFailure:
 		s.State, s.Failure = StateFailed, a.lastRequest.Failure
 	}

@@ -54,6 +54,8 @@ type Request struct {
 	LastRan int64 `cbor:"4,keyasint,omitempty"`
 	// Failure says how the program exited. It belongs to OpReportFailure.
 	Failure string `cbor:"5,keyasint,omitempty"`
+	// IsListening says that the program's port has just accepted a connection. It belongs to OpRenew.
+	IsListening bool `cbor:"6,keyasint,omitempty"`
 }
 
 // Reply is the result of a successful [Request].
@@ -82,6 +84,8 @@ type RunnerStatus struct {
 	State    State       `json:"state"`
 	LastRan  time.Time   `json:"last_ran,omitzero"`
 	Failure  string      `json:"failure,omitempty"` // how the program exited, with StateFailed
+
+	IsListening bool `json:"listening,omitempty"` // from the last renewal, with StateRunning
 }
 
 // Bucket is the bucket of a service. [raftnode.Space] implements it.

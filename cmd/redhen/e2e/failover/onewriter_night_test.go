@@ -118,7 +118,15 @@ func TestOneWriter_HolderIsCutOff(t *testing.T) {
 	first, second := startNotes(t, 3)
 	oldDatabase := first.runFile("db")
 	reconnect := first.cutOff()
+	cut := time.Now()
 	first.addNote("isolated") // the box has not noticed yet
+	eventually(t, func() error {
+		if _, err := first.visit("GET", "/", "", ""); err == nil {
+			return errors.New("the box that is cut off still passes visitors")
+		}
+		return nil
+	})
+	t.Logf("the box passed visitors for %.1f s after the cut", time.Since(cut).Seconds())
 	second.expectNotes("first")
 	second.addNote("second")
 	if _, err := first.visit("GET", "/", "", ""); err == nil {

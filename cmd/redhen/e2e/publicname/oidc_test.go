@@ -44,17 +44,7 @@ var relyingParties = []relyingParty{
 // Gate, and the programs reach the house Mill. After the third house's box is stolen, the programs
 // accept the new signing key without a restart.
 func TestOIDC_RealProgramsLogIn(t *testing.T) {
-	v := newEmptyTestEnv(t, time.Hour)
-	for _, h := range testHouses {
-		h.listensHTTPS = h.name != "oak"
-		v.startBox(h, filepath.Join(v.dir, h.name))
-	}
-	v.createCircle()
-	v.setPublicName()
-	v.waitFor("format level 3", func() (bool, any) {
-		box, err := v.boxes["gate"].BoxInfo(t.Context())
-		return box.CircleFormatLevel >= 3, err
-	})
+	v := newServiceTestEnv(t)
 	var programs []*programEnv
 	for _, rp := range relyingParties {
 		programs = append(programs, v.registerProgram(rp))

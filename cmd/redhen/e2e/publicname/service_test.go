@@ -13,9 +13,8 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// A program runs in the house Oak, which the internet cannot reach. Visitors reach the program over
-// HTTPS through both other houses, but only once its audience is public.
-func TestService_IsServedAtItsPublicName(t *testing.T) {
+// newServiceTestEnv returns a circle with a public name at format level 3.
+func newServiceTestEnv(t *testing.T) *testEnv {
 	v := newEmptyTestEnv(t, time.Hour)
 	for _, h := range testHouses {
 		h.listensHTTPS = h.name != "oak"
@@ -27,11 +26,18 @@ func TestService_IsServedAtItsPublicName(t *testing.T) {
 		box, err := v.boxes["gate"].BoxInfo(t.Context())
 		return box.CircleFormatLevel >= 3, err
 	})
+	return v
+}
+
+// A program runs in the house Oak, which the internet cannot reach. Visitors reach the program over
+// HTTPS through both other houses, but only once its audience is public.
+func TestService_IsServedAtItsPublicName(t *testing.T) {
+	v := newServiceTestEnv(t)
 	p := v.registerProgram(relyingParty{name: "notes", addr: "127.0.0.1:3000", callbackPath: "/", configure: configureRunnerAtOak})
 	p.start()
 
 	const origin = "https://notes." + CircleDomain
-	waitForResponse := func(what string, ok func(*http.Response, string) bool) {
+	waitForResponse := func(what, origin string, ok func(*http.Response, string) bool) {
 		for _, h := range testHouses[:2] {
 			v.waitFor(what+" at "+h.name, func() (bool, any) {
 				resp, body, err := v.getViaIP(origin+"/", h.ip)
@@ -39,15 +45,33 @@ func TestService_IsServedAtItsPublicName(t *testing.T) {
 			})
 		}
 	}
-	waitForResponse("a request to log in", func(resp *http.Response, _ string) bool {
+	waitForResponse("a request to log in", origin, func(resp *http.Response, _ string) bool {
 		return strings.HasPrefix(resp.Header.Get("Location"), webUIOrigin)
 	})
 	_, err := v.boxes["gate"].UpdateService(t.Context(), p.name, "gina", api.UpdateServiceRequest{ServiceSettings: api.ServiceSettings{Audience: "public"}})
 	p.must(err)
-	waitForResponse("the program's page", func(_ *http.Response, body string) bool { return body == origin+" "+webUIOrigin+"\n" })
+	isProgramPage := func(_ *http.Response, body string) bool { return body == origin+" "+webUIOrigin+"\n" }
+	waitForResponse("the program's page", origin, isProgramPage)
+
+	const domain = "notes.eggs.test"
+	p.must(AddDNSRecord(domain + ". 60 CNAME " + CircleDomain + "."))
+	_, err = v.boxes["gate"].UpdateService(t.Context(), p.name, "gina", api.UpdateServiceRequest{AddDomain: domain})
+	p.must(err)
+	waitForResponse("the page at the custom domain", "https://"+domain, isProgramPage)
+
+	waitForRunner := func(isListening bool) {
+		v.waitFor(fmt.Sprint("a runner with listening = ", isListening), func() (bool, any) {
+			list, err := v.boxes["gate"].Services(t.Context(), "")
+			return err == nil && list[0].Runners[0].State == "running" && list[0].IsDown() != isListening, fmt.Sprint(list, err)
+		})
+	}
+	waitForRunner(true)
+	p.writeFile("close-port", "")
+	waitForRunner(false)
 }
 
 // configureRunnerAtOak returns a runner for a web server whose page shows its URL and its issuer.
+// Once the file close-port exists, the program keeps running without its server.
 func configureRunnerAtOak(p *programEnv) []string {
 	oak := p.boxes["oak"]
 	var tokenFile string
@@ -58,6 +82,7 @@ func configureRunnerAtOak(p *programEnv) []string {
 	})
 	return []string{
 		oak.BinaryPath, "service", "run", p.name, "--token-file", tokenFile, "--box", oak.URL(), "--port", "3000", "--",
-		"sh", "-c", `echo $REDHEN_URL $REDHEN_ISSUER >index.html; exec python3 -m http.server -b 127.0.0.1 $REDHEN_PORT`,
+		"sh", "-c", `echo $REDHEN_URL $REDHEN_ISSUER >index.html; python3 -m http.server -b 127.0.0.1 $REDHEN_PORT &
+			until [ -e ~/close-port ]; do sleep 1; done; kill $!; exec sleep 600`,
 	}
 }

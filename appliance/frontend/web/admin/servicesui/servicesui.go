@@ -3,6 +3,7 @@
 package servicesui
 
 import (
+	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -49,8 +50,9 @@ func (p *Pages) Routes() page.Routes {
 	}}
 }
 
-// credential is a new client secret or runner token, which the page shows once.
-type credential struct{ ClientSecret, RunnerToken string }
+// credential is a new client secret or runner token, which the page shows once. A token comes with
+// the command that starts the runner.
+type credential struct{ Secret, Command page.CopyableText }
 
 // serviceBody is the template data for one service.
 type serviceBody struct {
@@ -121,7 +123,8 @@ func (p *Pages) handleAction(q *page.Request) error {
 	case lookupErr != nil: // the user has removed or left the service
 		q.Redirect(pagePath)
 	default:
-		q.RedirectFlash(pagePath+"/"+name, page.Flash{Text: q.Translate("services.saved")})
+		key := map[string]string{"create": "services.created", "move": "services.moved", "restore": "services.restored"}[f.Get("do")]
+		q.RedirectFlash(pagePath+"/"+name, page.Flash{Text: q.Translate(cmp.Or(key, "services.saved"))})
 	}
 	return nil
 }
@@ -132,12 +135,17 @@ func (p *Pages) apply(q *page.Request, f *page.Form, name string) (c credential,
 	switch f.Get("do") {
 	case "create":
 		_, err = services.Create(ctx, user, name, service.Change{})
+	case "audience":
+		err = services.Update(ctx, user, name, service.Change{Audience: f.Get("audience")})
 	case "save":
-		err = services.Update(ctx, user, name, service.Change{Audience: f.Get("audience"), RedirectURIs: append([]string{}, strings.Fields(f.Get("redirects"))...)})
+		err = services.Update(ctx, user, name, service.Change{RedirectURIs: append([]string{}, strings.Fields(f.Get("redirects"))...)})
 	case "secret":
-		c.ClientSecret, err = services.ResetClientSecret(ctx, user, name)
+		c.Secret.Label = q.Translate("services.secret")
+		c.Secret.Text, err = services.ResetClientSecret(ctx, user, name)
 	case "token":
-		_, c.RunnerToken, err = services.AddRunner(ctx, user, name, f.Get("label"))
+		c.Secret.Label, c.Command.Label = q.Translate("services.token"), q.Translate("services.command")
+		c.Command.Text = "redhen service run " + name + " --token-file token --box " + boxURL(q) + " --port 8080 -- ./start.sh"
+		_, c.Secret.Text, err = services.AddRunner(ctx, user, name, f.Get("label"))
 	case "revoke":
 		err = services.RevokeRunner(ctx, user, name, f.Get("id"))
 	case "move":
@@ -156,6 +164,17 @@ func (p *Pages) apply(q *page.Request, f *page.Form, name string) (c credential,
 		err = space.ErrNotFound
 	}
 	return c, err
+}
+
+// boxURL returns the address at which a runner probably reaches this box.
+func boxURL(q *page.Request) string {
+	switch {
+	case q.R.TLS != nil: // the public name leads to any box
+		return "http://" + cmp.Or(q.BoxHostName(), "BOX")
+	case strings.HasSuffix(page.NormalizeHost(q.R.Host), ".local"): // servers often lack mDNS
+		return cmp.Or(q.IPBaseURL(q.R), q.BaseURL())
+	}
+	return q.BaseURL()
 }
 
 func (p *Pages) move(ctx context.Context, user ident.AccountID, name string) error {

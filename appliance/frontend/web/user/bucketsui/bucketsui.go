@@ -90,12 +90,9 @@ func redirectIfDone(q *page.Request, err error, to, messageKey string) error {
 type listBody struct {
 	Buckets, Deleted []bucket.Bucket
 	Keys             []bucket.Key
-	NewKey           *copyableText
+	NewKey           *page.CopyableText
 	FormatTime       func(time.Time) string
 }
-
-// copyableText is the data of the shared template "copy".
-type copyableText struct{ Label, Text string }
 
 func (p *Pages) renderList(q *page.Request, f *page.Form) error {
 	user := q.UserSession.Account
@@ -121,7 +118,7 @@ func canManage(b bucket.Bucket, user ident.AccountID) bool {
 
 // takeNewKey returns the client settings for the key that the user has just created. It returns nil
 // if there is no such key, or if a page has already shown it.
-func takeNewKey(q *page.Request) *copyableText {
+func takeNewKey(q *page.Request) *page.CopyableText {
 	id := q.R.URL.Query().Get("new")
 	key, ok := page.GetFlash[bucket.Key](q.FlashStore, q.UserSession.Account, id)
 	if !ok || q.R.Method != http.MethodGet {
@@ -132,7 +129,7 @@ func takeNewKey(q *page.Request) *copyableText {
 	if domain := q.PublicDomain(); domain != "" {
 		endpoint = "https://" + domain
 	}
-	return &copyableText{key.Label, "AWS_ENDPOINT_URL=" + endpoint + "\nAWS_ACCESS_KEY_ID=" + key.ID + "\nAWS_SECRET_ACCESS_KEY=" + key.Secret}
+	return &page.CopyableText{Label: key.Label, Text: "AWS_ENDPOINT_URL=" + endpoint + "\nAWS_ACCESS_KEY_ID=" + key.ID + "\nAWS_SECRET_ACCESS_KEY=" + key.Secret}
 }
 
 func (p *Pages) applyListForm(q *page.Request, f *page.Form) error {
