@@ -99,7 +99,7 @@ func (p *phoneBrowser) runActions(what string, steps ...chromedp.Action[chromedp
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, pageTimeout)
 	defer cancel()
-	if err := chromedp.Do(ctx, steps...); err != nil {
+	if err := chromium.Do(ctx, steps...); err != nil {
 		p.failWithPage(fmt.Sprintf("%s: %v", what, err))
 	}
 }

@@ -45,7 +45,7 @@ func (b *passkeyBrowser) runSteps(what string, steps ...chromedp.Action[chromedp
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, defaultTimeout)
 	defer cancel()
-	if err := chromedp.Do(ctx, steps...); err != nil {
+	if err := chromium.Do(ctx, steps...); err != nil {
 		b.t.Fatalf("%s: %v\nthe page says:\n%s", what, err, b.pageText())
 	}
 }
