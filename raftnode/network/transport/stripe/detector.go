@@ -3,9 +3,13 @@ package stripe
 import "time"
 
 const (
-	// A measurement of the baseline loss rate needs a loss event, and this much data and time.
+	// A measurement of the baseline loss rate needs this much data and time, and either a loss event
+	// or minSlowGrowthRounds.
 	minBaselineBytes    = 256 << 10
 	minBaselineDuration = time.Second
+	// minSlowGrowthRounds is the number of round trips without a queue in which the connection's
+	// window must have grown linearly to count as the bottleneck.
+	minSlowGrowthRounds = 8
 	// maxBaselinePackets ends a measurement on a path that loses too few packets to matter.
 	maxBaselinePackets = 30_000
 
@@ -33,6 +37,9 @@ type sample struct {
 	bytes        int
 	packets      int
 	lossEvents   int // all losses of one connection in one round trip count as one event
+	// slowGrowthRounds counts the round trips since the last standing queue in which the link's
+	// window grew by only about one packet. quic-go enlarges a window only while it is fully used.
+	slowGrowthRounds int
 }
 
 func (s *sample) add(other sample) {
@@ -42,6 +49,10 @@ func (s *sample) add(other sample) {
 	s.bytes += other.bytes
 	s.packets += other.packets
 	s.lossEvents += other.lossEvents
+	s.slowGrowthRounds += other.slowGrowthRounds
+	if other.queuedRounds > 0 {
+		s.slowGrowthRounds = 0
+	}
 }
 
 // lossRate estimates the loss events per packet. It adds one event, because a sample with few
@@ -54,6 +65,10 @@ func (s *sample) lossRate() float64 { return float64(s.lossEvents+1) / float64(s
 // difference is that random loss does not depend on the load, whereas the loss at a bottleneck
 // grows with about the square of the number of connections. The detector therefore measures a
 // baseline loss rate with one connection, starts striping, and stops if the rate rises.
+//
+// Jitter holds a connection back without any loss. quic-go mistakes the delays of Wi-Fi or of a busy
+// processor for a queue and leaves slow start (HyStart), after which its window may need a minute
+// to fill the path. The detector starts striping in that case, too.
 type lossDetector struct {
 	striping   bool
 	baseline   sample
@@ -76,7 +91,8 @@ func (d *lossDetector) observe(now time.Time, s sample) {
 func (d *lossDetector) measureBaseline(now time.Time, s sample) {
 	b := &d.baseline
 	b.add(s)
-	complete := b.lossEvents > 0 && b.bytes >= minBaselineBytes && b.duration >= minBaselineDuration
+	heldBack := b.lossEvents > 0 || b.slowGrowthRounds >= minSlowGrowthRounds
+	complete := heldBack && b.bytes >= minBaselineBytes && b.duration >= minBaselineDuration
 	switch {
 	case complete && b.queuedRounds <= b.rounds/2 && b.lossRate() < maxLossRate:
 		d.striping, d.excessLoss, d.expiresAt = true, 0, now.Add(baselineLifetime)

@@ -52,3 +52,24 @@ func TestLossDetector_StripesOnlyForRandomLoss(t *testing.T) {
 		}
 	}
 }
+
+// TestLossDetector_StripesIfWindowGrowsSlowly covers a connection that has left slow start because
+// of jitter. Its window also grows slowly when it fills the path, but then a queue forms.
+func TestLossDetector_StripesIfWindowGrowsSlowly(t *testing.T) {
+	for name, tt := range map[string]struct {
+		queuedEvery int
+		want        bool
+	}{"empty path": {100, true}, "full path": {1, false}, "nearly full path": {minSlowGrowthRounds, false}} {
+		var d lossDetector
+		for i := 1; i <= 20; i++ {
+			s := sample{rounds: 1, duration: 100 * time.Millisecond, packets: 60, bytes: 84_000, slowGrowthRounds: 1}
+			if i%tt.queuedEvery == 0 {
+				s.queuedRounds = 1
+			}
+			d.observe(time.Unix(0, 0).Add(time.Duration(i)*s.duration), s)
+		}
+		if d.striping != tt.want {
+			t.Errorf("%s: striping = %v, want %v", name, d.striping, tt.want)
+		}
+	}
+}

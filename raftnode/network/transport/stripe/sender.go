@@ -18,6 +18,9 @@ const (
 	idleSampleInterval = 100 * time.Millisecond
 	// minDialInterval keeps the handshakes within the other box's rate limit for new connections.
 	minDialInterval = 20 * time.Second
+	// maxLinearGrowth is the most that a congestion window grows between two samples after slow
+	// start: two packets, because a sample can last a little longer than a round trip.
+	maxLinearGrowth = 3000
 )
 
 // Pacer is the delay-based congestion control that limits the total rate of all connections.
@@ -112,6 +115,9 @@ func (s *Sender) takeSample(link *quic.Conn, interval time.Duration) sample {
 			round.packets += int(now.PacketsSent - before.PacketsSent)
 			if now.PacketsLost > before.PacketsLost {
 				round.lossEvents++
+			}
+			if growth := int(now.CongestionWindow) - int(before.CongestionWindow); conn == link && growth > 0 && growth <= maxLinearGrowth {
+				round.slowGrowthRounds++
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 // Package stripe spreads the data of a stream over several QUIC connections when random packet
-// loss keeps one connection from filling the path. quic-go shrinks its congestion window at every
-// loss and offers no way to replace that algorithm, but each connection has a window of its own.
+// loss or jitter keeps one connection from filling the path. quic-go shrinks its congestion window
+// at every loss and offers no way to replace that algorithm, but each connection has a window of
+// its own.
 //
 // The link is the regular connection between two boxes. A [Stream] consists of a main stream on the
 // link and of substreams on extra connections. The main stream carries records, each of which has
