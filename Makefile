@@ -210,7 +210,7 @@ ifdef BEFORE
 else ifeq ($(origin PKGS) $(shell id -u),file 0)
 	@$(MAKE) -s build
 	@$(GO) test -c -tags bench -o $(OUT)/bench.test ./cmd/redhen/e2e/bench
-	@$(OUT)/bench.test -program $(CURDIR)/$(REDHEN) -test.run '^Test($(ONLY))' -test.parallel 4 -test.timeout 40m | sed -u '/^PASS$$/d'
+	@$(OUT)/bench.test -program $(CURDIR)/$(REDHEN) -test.run '^Test($(ONLY))' -test.parallel 16 -test.timeout 40m | sed -u '/^PASS$$/d'
 else
 	@[ "$(origin PKGS)" != file ] || echo "bench: measuring real boxes requires root; running the package benchmarks instead" >&2
 	@$(GO) test -run '^$$' -bench . -benchtime 1s $(PKGS) | awk '/^Benchmark/ { for (i = 3; i < NF; i += 2) print $$1, $$i, $$(i+1) }'

@@ -4,6 +4,7 @@ package bench
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,6 +27,9 @@ type idleUsage struct {
 // cluster.
 func TestIdle_ResourceUsage(t *testing.T) {
 	requireTools(t, "etcd")
+	backgroundTurn.Lock()
+	endSetup := sync.OnceFunc(backgroundTurn.Unlock)
+	defer endSetup()
 	t.Parallel()
 	c, e := newThreeHouseCircle(t), newEtcdCluster(t)
 	for i := len(c.boxes); i < 100; i++ {
@@ -37,6 +41,7 @@ func TestIdle_ResourceUsage(t *testing.T) {
 	c.waitUntilReplicated(t) // every box has learned that the new spaces are idle
 	boxUsage := c.startUsageMeter(t, []processID{c.boxes[0].process(), c.boxes[1].process(), c.boxes[2].process()})
 	etcdUsage := e.startUsageMeter(t, e.members)
+	endSetup()
 	time.Sleep(idleDuration)
 	got, baseline := boxUsage(), etcdUsage()
 	printMeasurement("idle_sent", got.bytesPerSecond, "B/s", baseline.bytesPerSecond)

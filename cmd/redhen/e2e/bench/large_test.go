@@ -71,6 +71,7 @@ func TestLarge_SyncthingBaseline(t *testing.T) {
 // meantime.
 func TestReturn_CatchUpAfterDowntime(t *testing.T) {
 	requireTools(t)
+	runBesideIdle(t)
 	c := newThreeHouseCircle(t)
 	a, b, offline := c.boxes[0], c.boxes[1], c.boxes[2]
 	mia, ben := c.addUserLedBy(t, a, "mia"), c.addUserLedBy(t, a, "ben")

@@ -73,6 +73,7 @@ func TestLoss_ShareOfLine(t *testing.T) {
 // box in the same house replicates a large file. The baseline is the same upload on a free line.
 func TestLoss_HouseholdTraffic(t *testing.T) {
 	requireTools(t)
+	runBesideIdle(t)
 	for name, line := range map[string]Line{
 		"household_loss_0.1":      lossyLine(0.001),
 		"household_loss_1":        lossyLine(0.01),

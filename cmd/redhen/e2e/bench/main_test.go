@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -56,6 +57,18 @@ func requireTools(t *testing.T, programs ...string) {
 			t.Fatalf("%s is not installed: make setup-night", p)
 		}
 	}
+}
+
+// backgroundTurn is held by the one benchmark that may use the processor while the long benchmarks
+// that mostly wait are running.
+var backgroundTurn sync.Mutex
+
+// runBesideIdle shortens the whole run by postponing a benchmark that needs less than one core
+// until the Idle benchmark is waiting. Such benchmarks take turns.
+func runBesideIdle(t *testing.T) {
+	t.Parallel()
+	backgroundTurn.Lock()
+	t.Cleanup(backgroundTurn.Unlock)
 }
 
 // printMeasurement prints one line in the format "name value unit baseline".

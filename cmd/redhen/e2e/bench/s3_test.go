@@ -103,6 +103,7 @@ func medianLatency(t *testing.T, request func(s3Client) error, clients ...s3Clie
 // TestS3_SmallObjects measures the latency of writing and reading 1 kB, next to Garage.
 func TestS3_SmallObjects(t *testing.T) {
 	requireTools(t, "garage")
+	runBesideIdle(t)
 	circle := newThreeHouseCircle(t)
 	houses, garage := circle.newBucket(t), newGarageBucket(t)
 	put := func(c s3Client) error { return c.putSmall("note") }
@@ -229,6 +230,7 @@ func (c testCircle) stateFiles(t *testing.T) (paths []string) {
 // their own simulated uplink, so they run at the same time.
 func TestS3_Multipart(t *testing.T) {
 	requireTools(t, "garage")
+	runBesideIdle(t)
 	var group errgroup.Group
 	var seconds [2]float64
 	for i, c := range []s3Client{newThreeHouseCircle(t).newBucket(t)[0], newGarageBucket(t)} {
