@@ -325,7 +325,8 @@ func (c oidcClient) checkRevocation(robin webSession) {
 	token := c.redeem(box, c.authorize(robin).callback("code")).AccessToken
 	must(c.t, box.Services().Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, service.Change{Audience: service.AudienceManagers}))
 	c.userInfo(box, token).mustContain("invalid_token")
-	c.wantError("not a manager", c.authorize(robin).callback("error"), "access_denied")
+	c.authorize(robin).mustContain("Only the managers of this service can use it")
+	c.wantError("not a manager", c.authorize(robin, "prompt", "none").callback("error"), "access_denied")
 
 	anna := newHTTPSSession(c.t, box)
 	token = c.redeem(box, anna.submitLogin(c.authorize(anna), "anna").callback("code")).AccessToken

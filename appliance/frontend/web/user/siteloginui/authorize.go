@@ -63,8 +63,13 @@ func authorize(p *oidc.Provider, q *page.Request, req oidc.AuthRequest) error {
 	case user == "":
 		q.Redirect("/login?to=" + url.QueryEscape(req.ResumeURL()))
 		return nil
-	case !s.IsVisibleTo(user):
+	case isSilent && !s.IsVisibleTo(user):
 		return fail("access_denied", "Only the managers of this service can log in to it.")
+	case !s.IsVisibleTo(user): // most programs hide the description of an error from the user
+		return renderRefusal(q, http.StatusForbidden, page.Message{
+			Title: q.Translate("oidc.denied", "service", s.Title), Text: translateWithNames(q, "oidc.denied.text", s),
+			Link: "/", LinkText: q.Translate("nothing.link"),
+		})
 	case q.R.Method == http.MethodPost:
 		saveConsentToken(q, consentToken(q, s))
 	case isSilent && !hasConsented(q, s):

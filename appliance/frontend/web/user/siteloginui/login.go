@@ -86,14 +86,19 @@ func leaveToSite(q *page.Request, s site.Site, to string) error {
 func renderConsentPage(q *page.Request, s site.Site, action, back string) error {
 	body := struct{ Title, Text, Action, Back string }{q.Translate("usher.title", "site", s.Title), q.Translate("usher.text"), action, back}
 	if s.IsService {
-		var managers []string
-		names := q.UserNames()
-		for _, id := range s.EditorIDs {
-			managers = append(managers, names[id])
-		}
-		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), q.Translate("oidc.consent.text", "managers", q.Translator.JoinList(managers))
+		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), translateWithNames(q, "oidc.consent.text", s)
 	}
 	return q.Render("usher", page.Page{Title: body.Title, Body: body})
+}
+
+// translateWithNames returns a text that names the logged-in user and the managers of a service.
+func translateWithNames(q *page.Request, key string, s site.Site) string {
+	var managers []string
+	names := q.UserNames()
+	for _, id := range s.EditorIDs {
+		managers = append(managers, names[id])
+	}
+	return q.Translate(key, "name", names[q.UserSession.Account], "managers", q.Translator.JoinList(managers))
 }
 
 // hasConsented reports whether the user edits the site, or has agreed in this browser to log in to it.
