@@ -48,7 +48,7 @@ func injectAllMutants() (map[string]string, error) {
 		}
 		return err
 	}
-	err := errors.Join(filepath.WalkDir(".", visit), filepath.WalkDir("../appliance", visit))
+	err := errors.Join(filepath.WalkDir(".", visit), filepath.WalkDir("../appliance", visit), filepath.WalkDir("../provision/statedir", visit))
 	if err == nil && len(remaining) > 0 {
 		err = fmt.Errorf("no comment marks the place of %q", slices.Sorted(maps.Keys(remaining)))
 	}

@@ -52,7 +52,6 @@ type BoxStatus struct {
 	State              State
 	Detail             string // a Detail constant, or the error in StateFailed
 	IsEncrypted        bool
-	Percent            int // progress in StateMigrating and StateWiping; known only for this box
 }
 
 // Cause is the reason why a locked box needs a keeper's approval.
@@ -118,11 +117,10 @@ func (m *Manager) Status() Status {
 func (m *Manager) BoxStatus(box ident.BoxID) BoxStatus { return m.boxStatus(m.readCircle(), box) }
 
 func (m *Manager) boxStatus(v circleView, box ident.BoxID) BoxStatus {
-	r, percent := v.records[box], 0
+	r := v.records[box]
 	if own := m.report.Load(); own != nil && box == m.cfg.Host.Self() {
 		r = *own // the circle state is out of date while there is no quorum
 		r.Mode = m.settings.Load().Mode
-		percent, _ = m.cfg.DataDir.Progress()
 	}
 	if r.Mode == "" {
 		r.Mode = ModeFriends
@@ -134,5 +132,5 @@ func (m *Manager) boxStatus(v circleView, box ident.BoxID) BoxStatus {
 		r.State = StateWaiting
 	}
 	b, house := v.boxAndHouse(box)
-	return BoxStatus{Box: box, BoxName: b.Name, HouseName: house.Name, Mode: r.Mode, State: r.State, Detail: r.Detail, IsEncrypted: r.IsEncrypted, Percent: percent}
+	return BoxStatus{Box: box, BoxName: b.Name, HouseName: house.Name, Mode: r.Mode, State: r.State, Detail: r.Detail, IsEncrypted: r.IsEncrypted}
 }

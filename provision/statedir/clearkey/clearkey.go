@@ -82,6 +82,7 @@ func writeCopy(path string, key [keySize]byte) error {
 // Erase overwrites both copies on the disk and then removes them. Missing copies are no error.
 func Erase(stateDir string) error {
 	for _, path := range paths(stateDir) {
+		// mutant: remove the clear key without overwriting it
 		err := overwrite(path, 0, make([]byte, fileSize))
 		if err == nil {
 			err = atomicfile.Remove(path)

@@ -27,6 +27,7 @@ func circleEntries(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)
 	kinds := statedir.FileKinds()
 	for _, e := range entries {
+		// mutant: leave the box key outside the encrypted directory
 		if slices.ContainsFunc(kinds, func(k statedir.FileKind) bool {
 			top, _, _ := strings.Cut(k.PathPattern, "/")
 			matches, _ := filepath.Match(top, strings.TrimSuffix(e.Name(), statedir.SuffixNew)) // all patterns are valid
