@@ -2,18 +2,22 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/disklock"
+	"redhen/provision/sleep"
 )
 
 func (a *app) lockCommand() *cobra.Command {
@@ -111,7 +115,20 @@ func (a *app) unlockCommand() *cobra.Command {
 			if err := a.apiClient().Unlock(cmd.Context(), api.UnlockRequest{Secret: secret}); err != nil {
 				return err
 			}
-			return a.printSuccess("The box is unlocked and is starting.")
+			a.waitUntilStarted(cmd.Context())
+			return a.printSuccess("The box is unlocked.")
 		},
+	}
+}
+
+// waitUntilStarted waits up to a minute for a box that was just unlocked, so that the next command
+// of a script does not find the box still locked.
+func (a *app) waitUntilStarted(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for client := a.apiClient(); sleep.For(ctx, 100*time.Millisecond) == nil; {
+		if box, err := client.BoxInfo(ctx); err == nil && box.DegradedReason.Code != degraded.CodeLocked {
+			return
+		}
 	}
 }
