@@ -69,6 +69,7 @@ func (v encryptionPagesEnv) turnOn() (code string) {
 	robin := v.logIn(v.mill, "robin")
 	v.waitForPageText(robin, encryptionPath, "Oak Lane Encrypted")
 	robin.getPage("/me").mustContain("even if the boxes are encrypted: The person anna and The person ben.")
+	v.logIn(v.oak, "ben").getPage("/me").mustContain("A keeper’s password can unlock a stolen box")
 	return code
 }
 

@@ -25,11 +25,12 @@ type accountBody struct {
 	Language  string
 	// PasskeysURL is the URL of the page for adding passkeys. It is empty while the circle has no
 	// public domain.
-	PasskeysURL      string
-	PasskeyCount     int  // the number of passkeys that the account has
-	AlertsAvailable  bool // the circle can send alerts to users
-	OffersDailyEmail bool
-	Keepers          string // the people who could read the user's files
+	PasskeysURL        string
+	PasskeyCount       int  // the number of passkeys that the account has
+	AlertsAvailable    bool // the circle can send alerts to users
+	OffersDailyEmail   bool
+	PasswordUnlocksBox bool   // the user is a keeper, and disk encryption is on
+	Keepers            string // the people who could read the user's files
 }
 
 func (q *request) handleAccountPage() error { return q.renderAccount(q.NewForm(), "") }
@@ -41,6 +42,7 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	}
 	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.features.AlertPages != nil, PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
 	body.Keepers = q.AllKeepers()
+	body.PasswordUnlocksBox = q.IsKeeper() && q.features.EncryptionPages.Status().Enabled
 	body.OffersDailyEmail = q.features.SharedPages != nil && q.features.SharedPages.DailyMail != nil
 	if body.WantedCopies, err = q.cfg.SettingsService.WantedCopies(acc.LoginName); err != nil {
 		return err
