@@ -59,7 +59,7 @@ func (v encryptionPagesEnv) turnOn() (code string) {
 	anna.getPage("/circle").mustContain("Encryption is off")
 	anna.getPage(encryptionPath+"/on").mustContain("no other house is online", "new router", "You could lose everything", "Wi-Fi password")
 	sheet := anna.postWithPassword(encryptionPath+"/on", "anna").mustContain("Keep it away from the boxes")
-	code = sheet.mustCapture(recoveryCodePattern)
+	code = sheet.submatch(recoveryCodePattern)
 	v.logIn(v.mill, "ben").getPage(sheet.FinalPath).mustContain("That page has expired")
 	anna.postForm(sheet.FinalPath, "group", "").mustContain("That doesn’t match")
 	anna.getPage(encryptionPath).mustContain("Encryption is off")
@@ -90,7 +90,7 @@ func (v encryptionPagesEnv) replaceCode(oldCode string) (code string) {
 	ben := v.logIn(v.oak, "ben")
 	oldSheet := ben.postWithPassword(encryptionPath+"/code", "ben").mustContain(oldCode)
 	sheet := ben.postWithPassword(encryptionPath+"/new-code", "ben")
-	code = sheet.mustCapture(recoveryCodePattern)
+	code = sheet.submatch(recoveryCodePattern)
 	ben.getPage("/").mustContain("Save your new recovery code")
 	ben.getPage(oldSheet.FinalPath).mustContain("the code has changed")
 	ben.postForm(sheet.FinalPath, "group", code).mustContain("Recovery code confirmed")
@@ -112,11 +112,11 @@ func (v encryptionPagesEnv) restartOakBehindNewRouter() webSession {
 func (v encryptionPagesEnv) approveNewRouter() {
 	v.restartOakBehindNewRouter()
 	anna := v.logIn(v.mill, "anna")
-	link := anna.getPage("/").mustContain("has started with a different router", "The person ben still has it").mustCapture(`href="([^"]*/approve[^"]*)"`)
+	link := anna.getPage("/").mustContain("has started with a different router", "The person ben still has it").submatch(`href="([^"]*/approve[^"]*)"`)
 	if !slices.ContainsFunc(reportedFaults(v.t, v.mill), func(f status.Fault) bool { return f.Code == status.CodeUnlockApproval }) {
 		v.t.Error("the status lacks the unlock request")
 	}
-	anna.getPage(anna.getPage(link).mustCapture(`href="(/circle/gone[^"]*)"`)).mustContain("oak")
+	anna.getPage(anna.getPage(link).submatch(`href="(/circle/gone[^"]*)"`)).mustContain("oak")
 	v.logIn(v.mill, "robin").postWithPassword(link, "robin").mustContain("Only keepers")
 	anna.postWithPassword(link, "robin").mustContain("Wrong password")
 	anna.postWithPassword(link, "anna").mustContain("Approved")
