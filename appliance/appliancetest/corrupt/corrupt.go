@@ -5,12 +5,15 @@ package corrupt
 
 import (
 	"bytes"
+	"crypto/aes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"redhen/provision/statedir"
 )
@@ -81,6 +84,9 @@ func (d StateDir) damageFile(damage Damage, file string) (changed bool, err erro
 	switch damage {
 	case BitFlipped:
 		damaged = d.flipBits(original)
+		if strings.HasPrefix(file, statedir.EncryptedDir+"/") {
+			garbleCipherBlocks(damaged, original)
+		}
 	case Truncated:
 		damaged = original[:nonZeroMidpoint(original)]
 	case RevertedToEarlierCopy:
@@ -105,6 +111,18 @@ func (d StateDir) flipBits(b []byte) []byte {
 		b[nonZeroMidpoint(b)] ^= 1
 	}
 	return b
+}
+
+// garbleCipherBlocks replaces each 16-byte block of damaged that differs from original with noise.
+// That is what AES-XTS decrypts from a block with a flipped bit (IEEE 1619).
+func garbleCipherBlocks(damaged, original []byte) {
+	for block := range slices.Chunk(damaged, aes.BlockSize) {
+		if !bytes.HasPrefix(original, block) {
+			noise := sha256.Sum256(block)
+			copy(block, noise[:])
+		}
+		original = original[len(block):]
+	}
 }
 
 // nonZeroMidpoint returns the offset before which half of the non-zero bytes lie. It ignores zeros

@@ -109,6 +109,10 @@ func (d StateDir) createLeftover(kind string) (err error) {
 	if l.pathTemplate == "" {
 		l.pathTemplate = k.PathPattern
 	}
+	root := d.Path
+	if k.IsEncrypted() {
+		root = statedir.DataDir(root)
+	}
 	sources := []string{""}
 	if l.sourceKind != "" {
 		sources = filesOfKind(d.EarlierCopyDir, l.sourceKind)
@@ -116,7 +120,7 @@ func (d StateDir) createLeftover(kind string) (err error) {
 	for _, file := range sources {
 		shard, _, _ := strings.Cut(file, "-")
 		name := strings.NewReplacer("{file}", file, "{base}", path.Base(file), "{stem}", strings.TrimSuffix(file, statedir.SuffixDB), "{shard}", shard).Replace(l.pathTemplate)
-		switch to := filepath.Join(d.Path, name); {
+		switch to := filepath.Join(root, name); {
 		case l.content == "":
 			err = copySparseFile(to, filepath.Join(d.EarlierCopyDir, file))
 		case k.BackupPolicy != statedir.NoBackup:

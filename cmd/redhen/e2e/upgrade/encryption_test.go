@@ -1,0 +1,133 @@
+//go:build e2e && night
+
+package upgrade
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"redhen/appliance/frontend/api"
+	"redhen/board/disk/fscrypt/fscrypttest"
+	"redhen/cmd/redhen/boxproc"
+	"redhen/images/layout"
+	"redhen/provision/statedir"
+	"redhen/provision/statedir/clearkey"
+)
+
+// A box of the second release is upgraded and encrypted under load, on a real ext4 volume. Its raw
+// image then reveals nothing, and the old release cannot harm it.
+func TestEncryption_MigratesBoxOfSecondRelease(t *testing.T) {
+	t.Parallel()
+	v := fscrypttest.Mount(t, 1<<30)
+	old, current := buildAtCommit(t, secondReleaseCommit, "redhen"), buildCurrent(t, "")
+	c := createCircle(t, old, 1)
+	b, err := boxproc.Start(t.Context(), c.configInDir(old, filepath.Join(v.Dir, "state")))
+	must(t, err)
+	c.boxes[1] = b
+	must(t, c.joinBox(1, c.createInvite(0).Text))
+	c.waitUntilSafe(2)
+	c.restartBox(1, current)
+	if _, err := c.lockCommand("on"); err == nil {
+		t.Fatal("locking was turned on below format level 3")
+	}
+	c.restartBox(0, current)
+	c.waitForLevel(layout.FormatLevel, c.boxes...)
+	keyFile, err := os.ReadFile(filepath.Join(b.StateDir, statedir.KeyFile))
+	must(t, err)
+	secrets := append(c.storeMarkedData("before"), strings.Split(string(keyFile), "\n")[1])
+	if found := v.Search(secrets...); len(found) != len(secrets) {
+		t.Fatalf("before the migration, the search finds only %q", found)
+	}
+
+	load := c.startWorkload()
+	c.setLocking("on")
+	load.waitForProgress(c.boxes...)
+	load.stopAndVerify(c.boxes...)
+	secrets = append(secrets, c.storeMarkedData("after")...)
+	c.setLocking("off")
+	diskKey, _ := clearkey.Read(b.StateDir)
+	secrets = append(secrets, string(diskKey[:]))
+	if found := v.Search(secrets...); len(found) != 1 || found[0] != string(diskKey[:]) {
+		t.Errorf("with locking off, the image contains %q; want only the disk key", found)
+	}
+	c.setLocking("on")
+	c.boxes[1].Stop()
+	v.Remount()
+	if found := v.Search(secrets...); len(found) > 0 {
+		t.Errorf("the image of the locked box contains %q", found)
+	}
+
+	c.checkCannotBeClaimed(b.Config)
+	c.restartBox(1, current)
+	c.setLocking("on")
+	load.stopAndVerify(c.boxes...)
+	c.waitUntilSafe(2)
+}
+
+// configInDir adds a stopped box, and returns its configuration with another state directory.
+func (c *testCircle) configInDir(program, stateDir string) boxproc.Config {
+	i := c.startNewBox(program)
+	c.boxes[i].Stop()
+	cfg := c.boxes[i].Config
+	cfg.StateDir = stateDir
+	return cfg
+}
+
+func (c *testCircle) lockCommand(verb string) ([]byte, error) {
+	b := c.boxes[1]
+	return boxproc.RunCommand(c.t.Context(), b.BinaryPath, b.StateDir, password+"\n", "lock", verb, "--keeper", keeperLogin(1))
+}
+
+// setLocking turns locking "on" or "off", and waits until the disk of box 1 is in that state.
+func (c *testCircle) setLocking(verb string) {
+	c.t.Helper()
+	c.retryUntilOK(func() error {
+		_, err := c.lockCommand(verb)
+		return err
+	})
+	dir := c.boxes[1].StateDir
+	c.waitUntil("locking is "+verb, func() bool {
+		_, hasKey := clearkey.Read(dir)
+		isLocked := statedir.DataDir(dir) != dir && !clearkey.Exists(dir) && len(statedir.UnknownFiles(os.DirFS(dir))) == 0
+		return verb == "off" && hasKey || verb == "on" && isLocked
+	})
+}
+
+// storeMarkedData stores files, an event and an account at box 1, and returns texts from them.
+func (c *testCircle) storeMarkedData(tag string) []string {
+	name, small, large, event, login := "name-"+tag, "small-"+tag, "large-"+tag, "event-"+tag, "zenobia"+tag
+	d := c.newDAVClient(1, 1)
+	calendar := fmt.Sprintf("%s/remote.php/dav/calendars/%s/%s/", c.boxes[1].URL(), d.login, tag)
+	ics := "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\nBEGIN:VEVENT\r\nUID:1\r\nDTSTAMP:20260101T000000Z\r\n" +
+		"DTSTART:20260101T000000Z\r\nSUMMARY:" + event + "\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"
+	for i, r := range []davResponse{
+		d.requestFile("PUT", name, small),
+		d.requestFile("PUT", tag, strings.Repeat(large, 300_000)),
+		d.requestURL("MKCALENDAR", calendar, ""),
+		d.requestURL("PUT", calendar+"1.ics", ics, "Content-Type", "text/calendar"),
+	} {
+		if r.statusCode != http.StatusCreated {
+			c.t.Fatalf("request %d: %d %s", i, r.statusCode, r.body)
+		}
+	}
+	c.inviteUser(1, 1, login, login)
+	c.waitUntilSafe(2)
+	return []string{name, small, large, event, login}
+}
+
+// checkCannotBeClaimed runs a box that cannot read its data, and tries to create a circle on it.
+func (c *testCircle) checkCannotBeClaimed(cfg boxproc.Config) {
+	cfg.LogFile += ".old" // this box is expected to log errors
+	b, err := boxproc.Start(c.t.Context(), cfg)
+	must(c.t, err)
+	defer b.Stop()
+	who := api.KeeperCredentials{Login: "fox", Password: password}
+	err = b.CreateCircle(c.t.Context(), api.CreateCircleRequest{CircleName: "Foxes", HouseName: "Den", BoxName: "den", KeeperCredentials: who})
+	if _, statErr := os.Stat(filepath.Join(cfg.StateDir, statedir.KeyFile)); err == nil || statErr == nil {
+		c.t.Errorf("the old release treats the box as new: %v", err)
+	}
+}
