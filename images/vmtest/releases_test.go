@@ -71,6 +71,8 @@ func testUpdateFromCommit(t *testing.T, commit string) {
 	if got := strings.Count(m.ConsoleOutput(), "redhen initramfs: mounted"); got != 1 {
 		t.Errorf("%d of the three boots used an initramfs, want only the second", got)
 	}
+	checkCardCanEncrypt(t, m) // the bad release has added the ext4 feature, and the old kernel accepts it
+	checkFile(t, m, "old", "kept")
 	u.upgradeTo(m, "one", number-testReleaseNumber+2, layout.SlotB)
 	waitUntil(t, m, "its circle has the level of this release", func() bool {
 		var box struct{ Agreed uint64 }
