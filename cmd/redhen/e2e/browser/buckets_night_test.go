@@ -21,3 +21,18 @@ func TestBucketPages_CreateBucketAndKey(t *testing.T) {
 	p.tap("Turn off protection")
 	p.waitForText("Turn on protection")
 }
+
+func TestServicePage_CopiesRunnerToken(t *testing.T) {
+	mill, p := newTestBox(t, t.TempDir(), "mill"), newPhoneBrowser(t, "Anna", "")
+	p.createCircle(mill)
+	p.visitAndCheckPage(mill.URL(), "services", "/services", "Create service")
+	p.fillFields("service", "notes")
+	p.tap("Create service")
+	p.waitForText("Service created")
+	p.fillFields("label", "attic")
+	p.tap("Create runner token")
+	p.waitForText("shown only once")
+	p.checkPage("service-token")
+	p.tap("Copy")
+	p.waitForText("Copied")
+}
