@@ -188,7 +188,10 @@ night-network: ## Run boxes behind the kernel's NAT, with public names, certific
 
 night-vm: ## Install the Debian package; boot, update and damage the images in virtual machines
 	GO=$(GO) .ci/try-install
-	$(NIGHT) -parallel 2 ./images/vmtest
+	$(NIGHT) -parallel 2 -skip '^TestEncryption_' ./images/vmtest
+
+night-encryption: ## Lock and unlock each image in a virtual machine
+	$(NIGHT) -parallel 2 -run '^TestEncryption_' ./images/vmtest
 
 night-wifi: ## Join simulated Wi-Fi networks from a virtual machine
 	$(NIGHT) -p 1 ./images/build/debian ./images/vmtest/wifilab
