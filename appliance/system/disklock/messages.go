@@ -25,7 +25,7 @@ func ExplainError(tr *i18n.Translator, err error) (code, message string) {
 
 // Warnings returns the paragraphs that a keeper must see before turning encryption on.
 func Warnings(tr *i18n.Translator) (paragraphs []string) {
-	for _, key := range []string{"lock.terms.how", "lock.terms.person", "lock.terms.loss", "lock.terms.readable", "lock.terms.password"} {
+	for _, key := range []string{"lock.terms.how", "lock.terms.person", "lock.terms.loss", "lock.terms.readable", "lock.terms.installed", "lock.terms.password"} {
 		paragraphs = append(paragraphs, tr.Translate(key))
 	}
 	return paragraphs
