@@ -113,9 +113,10 @@ race: ## Run the default tests under the race detector
 	$(RACE) ./raftnode ./...
 
 # LONG_TESTS matches the tests that the tag "long" adds, and all tests of the packages in which it
-# changes their size. "make test" has run the others.
+# changes their size. In the large package raftnode, only the files that mention it count.
+# "make test" has run the others.
 LONG_FILES = $$(grep -rl --include='*_test.go' '^//go:build long' $(SOURCES); \
-  grep -rl --include='*_test.go' 'testtier\.Long' $(SOURCES) | sed 's|[^/]*$$|*_test.go|')
+  grep -rl --include='*_test.go' 'testtier\.Long' $(SOURCES) | sed '\|^raftnode/[^/]*$$|!s|[^/]*$$|*_test.go|')
 LONG_TESTS = ^($$(grep -ohP '^func \K(Test|Fuzz)\w+' $(LONG_FILES) | sort -u | paste -sd'|'))$$
 SOURCES   := raftnode appliance board images provision cmd/redhen/*.go
 
