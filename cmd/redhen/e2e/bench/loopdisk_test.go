@@ -4,12 +4,16 @@ package bench
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // loopDisk is an ext4 file system on a loop device. It stands in for an SD card, and the device
@@ -18,7 +22,7 @@ type loopDisk struct{ imagePath, mountPoint string }
 
 func newLoopDisk(t *testing.T) loopDisk {
 	c := loopDisk{filepath.Join(t.TempDir(), "image"), t.TempDir()}
-	runCommands(t, "truncate -s 32G %[1]s\nmkfs.ext4 -q -E lazy_itable_init=0,lazy_journal_init=0 %[1]s", c.imagePath)
+	runCommands(t, "truncate -s 32G %[1]s\nmkfs.ext4 -q -O encrypt -E lazy_itable_init=0,lazy_journal_init=0 %[1]s", c.imagePath)
 	c.mount(t)
 	t.Cleanup(func() { runCommands(t, "umount %s", c.mountPoint) })
 	return c
@@ -33,6 +37,26 @@ func (d loopDisk) mount(t *testing.T) {
 func (d loopDisk) dropCaches(t *testing.T) {
 	runCommands(t, "umount %s", d.mountPoint)
 	d.mount(t)
+}
+
+// bypassHostCache makes the loop device use direct I/O. Like a real disk, it then spends no processor
+// time on copying.
+func (d loopDisk) bypassHostCache(t *testing.T) {
+	device, err := exec.Command("findmnt", "-n", "-o", "SOURCE", d.mountPoint).Output()
+	must(t, err)
+	runCommands(t, "losetup --direct-io=on %s", strings.TrimSpace(string(device)))
+}
+
+// evictFromPageCache makes the next read of each file below dir come from the disk.
+func evictFromPageCache(t *testing.T, dir string) {
+	must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+		f, err := os.Open(path)
+		if err != nil {
+			return nil // the file is a socket, or the running box has removed it
+		}
+		defer f.Close()
+		return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+	}))
 }
 
 func (d loopDisk) bytesRead(t *testing.T) float64    { return d.readByteCounter(t, 2) }
