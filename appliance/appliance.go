@@ -313,7 +313,8 @@ func (a *Appliance) openCircleServices() (err error) {
 		IssuedTickets:         a.circle.Inviter().Tickets,
 		PublicName:            a.gateway.PublicNameStatus,
 		UnlockRequests:        a.unlockRequests,
-		WasLocked:             func(box ident.BoxID) bool { return a.diskLock.BoxStatus(box).State == disklock.StateLocked },
+		UnprotectedBoxes:      a.unprotectedBoxes,
+		WasLocked:             func(box ident.BoxID) bool { return a.diskLock.BoxStatus(box).IsProtected() },
 		RelaysNearLimit:       a.gateway.RelaysNearLimit,
 		NodeActivity:          a.raftNode.NextActivity,
 		LANBoxes: func() []ident.BoxID {

@@ -40,8 +40,9 @@ func (a *Appliance) setRestartTurn(ctx context.Context, acquire bool) error {
 	}
 	release := func() {}
 	if u := a.releaseManager.Updater; u != nil {
-		var err error
-		if release, err = u.Reserve(ctx); err != nil {
+		if _, err := u.OnTrial(); err != nil {
+			a.log.Warn("cannot read the boot slots, encrypting anyway", "err", err) // the migration survives a rollback
+		} else if release, err = u.Reserve(ctx); err != nil {
 			return err
 		}
 	}
@@ -73,4 +74,15 @@ func (a *Appliance) unlockRequests() (list []facts.UnlockRequest) {
 		list = append(list, facts.UnlockRequest{Box: r.Box, BoxName: r.BoxName, HouseName: r.HouseName, Cause: string(r.Cause), Since: r.Since})
 	}
 	return list
+}
+
+// unprotectedBoxes names the boxes whose encryption waits for a person, for the status report.
+func (a *Appliance) unprotectedBoxes() (names []string) {
+	s := a.diskLock.Status()
+	for _, b := range s.Boxes {
+		if s.Enabled && b.NeedsKeeper() {
+			names = append(names, b.BoxName)
+		}
+	}
+	return names
 }

@@ -126,7 +126,7 @@ func TestEncryption_StolenBoxGetsNoKey(t *testing.T) {
 			if _, err := b.DiskLock().DiskKey(id); !errors.Is(err, disklock.ErrNoKey) {
 				s.t.Errorf("%s: DiskKey returns %v", b.Name, err)
 			}
-			if err := b.DiskLock().Approve(s.t.Context(), id); !errors.Is(err, disklock.ErrNoRequest) {
+			if err := b.DiskLock().Approve("", id); !errors.Is(err, disklock.ErrNoRequest) {
 				s.t.Errorf("%s: Approve returns %v", b.Name, err)
 			}
 			if got := b.DiskLock().BoxStatus(id).State; got != disklock.StateLocked {
@@ -182,6 +182,24 @@ func TestEncryption_UpdateTrialNeedsNoPerson(t *testing.T) {
 		s.oak.Stop()
 		s.installUpdate(s.mill, 3)
 		s.mustStartWithoutHelp(s.mill)
+	})
+}
+
+// unreadableSlots is the install target of a box whose boot partition is damaged.
+type unreadableSlots struct{ trialTarget }
+
+func (*unreadableSlots) OnTrial() (bool, error) { return false, io.ErrUnexpectedEOF }
+
+func TestEncryption_DoesNotWaitForUnreadableBootSlots(t *testing.T) {
+	withLockStory(t, appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, cfg *appliance.Config) {
+		if b.Name == "mill" {
+			running := layout.ReleaseInfo{Board: layout.AMD64, ReleaseName: "0.1", ReleaseNumber: 1, FormatLevel: layout.FormatLevel}
+			cfg.UpdateConfig = &update.Config{InstallTarget: new(unreadableSlots), RunningRelease: running}
+		}
+	}}, func(s lockStory) {
+		s.EnableLocking(s.oak)
+		s.powerCycle(s.mill)
+		s.mustOpen(s.mill)
 	})
 }
 

@@ -92,7 +92,7 @@ func TestEncryption_BoxDeclaredLostNeedsApproval(t *testing.T) {
 		time.Sleep(time.Minute)
 		must(s.t, s.oak.Circle().TakeOver(s.t.Context(), []string{"Mill Lane"}, "ada", appliancetest.PasswordFor("ada")))
 		s.powerCycle(s.mill)
-		must(s.t, s.oak.DiskLock().Approve(s.t.Context(), s.waitForRequest(disklock.CauseRemoved).Box))
+		must(s.t, s.oak.DiskLock().Approve("", s.waitForRequest(disklock.CauseRemoved).Box))
 		s.mustOpen(s.mill)
 	})
 }
@@ -147,7 +147,7 @@ func TestEncryption_TurningOffWritesClearKeys(t *testing.T) {
 		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeNever))
 		s.mustStartWithoutHelp(s.mill)
 		s.WaitForReplication(2, time.Minute)
-		must(s.t, s.mill.DiskLock().Disable(s.t.Context()))
+		must(s.t, s.mill.DiskLock().Disable(s.t.Context(), ""))
 		s.oak.WaitForLockState(disklock.StateOff)
 		s.mustStartWithoutHelp(s.oak)
 	})

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/statedir"
 )
 
 const (
@@ -50,6 +53,7 @@ func TestEncryptionPages_FromTurningOnToTurningOff(t *testing.T) {
 		v.approveNewRouter()
 		v.unlockByHand(oldCode, code)
 		v.turnOff()
+		v.checkEventLog()
 	})
 }
 
@@ -63,11 +67,13 @@ func (v encryptionPagesEnv) turnOn() (code string) {
 	v.logIn(v.mill, "ben").getPage(sheet.FinalPath).mustContain("That page has expired")
 	anna.postForm(sheet.FinalPath, "group", "").mustContain("That doesn’t match")
 	anna.getPage(encryptionPath).mustContain("Encryption is off")
-	anna.postForm(sheet.FinalPath, "group", strings.ToUpper(code[len(code)-5:])).mustContain("Encryption is on", "Not protected yet")
+	anna.postForm(sheet.FinalPath, "group", strings.ToUpper(code[len(code)-5:])).mustContain("not every box is protected", "Not protected yet")
 	v.mill.WaitForLockState(disklock.StateLocked)
 	v.oak.WaitForLockState(disklock.StateLocked)
 	robin := v.logIn(v.mill, "robin")
-	v.waitForPageText(robin, encryptionPath, "Oak Lane Encrypted")
+	v.waitForPageText(robin, encryptionPath, "Oak Lane Partly protected")
+	anna.getPage(encryptionPath).mustContain("not every box is protected", "sudo redhen lock wipe")
+	v.waitForPageText(anna, "/circle", "it doesn’t fully protect")
 	robin.getPage("/me").mustContain("even if the boxes are encrypted: The person anna and The person ben.")
 	v.logIn(v.oak, "ben").getPage("/me").mustContain("A keeper’s password can unlock a stolen box")
 	return code
@@ -113,6 +119,10 @@ func (v encryptionPagesEnv) approveNewRouter() {
 	v.restartOakBehindNewRouter()
 	anna := v.logIn(v.mill, "anna")
 	link := anna.getPage("/").mustContain("has started with a different router", "The person ben still has it").submatch(`href="([^"]*/approve[^"]*)"`)
+	v.waitForPageText(anna, encryptionPath, "Offline. Last status")
+	if home := v.logIn(v.mill, "ben").getPage("/").mustContain("if you still have it"); strings.Contains(home.Body, "Get a new box") {
+		v.t.Error("the keeper of the waiting box is advised to replace it")
+	}
 	if !slices.ContainsFunc(reportedFaults(v.t, v.mill), func(f status.Fault) bool { return f.Code == status.CodeUnlockApproval }) {
 		v.t.Error("the status lacks the unlock request")
 	}
@@ -163,6 +173,8 @@ func (v encryptionPagesEnv) callLockAPI(action, keeper string, wantStatus int) (
 func TestEncryptionAPI_UnlocksAnotherBoxUntilItIsStolen(t *testing.T) {
 	withEncryptionPages(t, func(v encryptionPagesEnv) {
 		v.EnableLocking(v.mill)
+		// This is what "redhen lock wipe" leaves behind. A simulated box cannot fill its disk.
+		must(t, os.WriteFile(filepath.Join(statedir.DataDir(v.oak.StateDir), statedir.EncryptionStepFile), []byte("done"), 0o600))
 		v.callLockAPI("mode", "ben", http.StatusConflict)
 		v.restartOakBehindNewRouter()
 		v.callLockAPI("approve", "anna", http.StatusOK)
@@ -173,7 +185,15 @@ func TestEncryptionAPI_UnlocksAnotherBoxUntilItIsStolen(t *testing.T) {
 		v.WaitForReplication(2, 5*time.Minute)
 
 		anna := v.logIn(v.mill, "anna")
+		v.waitForPageText(anna, encryptionPath, "Oak Lane Encrypted")
 		anna.postWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane")
 		v.waitForPageText(anna, "/circle", "It was encrypted when it was last online")
 	})
+}
+
+func (v encryptionPagesEnv) checkEventLog() {
+	robin := v.logIn(v.mill, "robin")
+	for _, text := range []string{"anna turned on disk encryption.", "ben replaced the recovery code", "anna approved unlocking oak", "turned off disk encryption."} {
+		v.waitForPageText(robin, "/circle/log", text)
+	}
 }

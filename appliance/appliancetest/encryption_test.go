@@ -106,7 +106,7 @@ func TestEncryption_FriendUnlocksBoxAtHomeOnly(t *testing.T) {
 		s.powerCycle(s.mill)
 		request := s.waitForRequest(disklock.CauseOtherRouter)
 		s.mustStayLocked(20*time.Second, s.mill)
-		must(s.t, s.oak.DiskLock().Approve(s.t.Context(), request.Box))
+		must(s.t, s.oak.DiskLock().Approve("", request.Box))
 		s.mustOpen(s.mill)
 
 		time.Sleep(30 * time.Second) // mill publishes its new router

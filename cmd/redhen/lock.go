@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -17,16 +19,18 @@ import (
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/disklock"
+	"redhen/appliance/system/disklock/datadir"
 	"redhen/provision/sleep"
+	"redhen/provision/statedir"
 )
 
 func (a *app) lockCommand() *cobra.Command {
 	tr := i18n.English()
 	keepCode := tr.Translate("lock.code.keep")
-	on := a.lockActionCommand("on", "Turn on disk encryption for all boxes, and print the recovery code", tr.Translate("lock.on")+" "+keepCode)
+	on := a.lockActionCommand("on", "Turn on disk encryption for all boxes, and print the recovery code", keepCode+"\n\nEncryption is on. To see when each box is protected, run: redhen lock status")
 	on.Long = on.Short + ".\n\n" + strings.Join(disklock.Warnings(tr), "\n\n")
 	cmd := &cobra.Command{Use: "lock", Short: "Manage disk encryption, which protects the files on a stolen box"}
-	cmd.AddCommand(a.lockStatusCommand(), on,
+	cmd.AddCommand(a.lockStatusCommand(), on, a.lockWipeCommand(),
 		a.lockActionCommand("off", "Turn off disk encryption; each box then stores its key on its own disk", tr.Translate("lock.off")),
 		a.lockActionCommand("code", "Print the recovery code again", keepCode),
 		a.lockActionCommand("new-code", "Replace the recovery code, and print the new one", "Replace all copies of the old code. "+keepCode),
@@ -101,6 +105,48 @@ func (a *app) lockStatusCommand() *cobra.Command {
 			})
 		},
 	}
+}
+
+func (a *app) lockWipeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "wipe", Short: "Overwrite the free space of an installed box after it has encrypted its files", Args: cobra.NoArgs,
+		Long: "Overwrite the free space of the disk, which can hold data from before the encryption. No file is\n" +
+			"changed. The command needs root, and the box must be stopped. The disk is full for a moment, so\n" +
+			"also stop other programs that write to it. Boxes that run from an image do this by themselves.",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			switch err := a.wipeFreeSpace(cmd.Context()); {
+			case errors.Is(err, statedir.ErrInUse):
+				return errors.New("the disk will be full for a moment: first stop the box (sudo systemctl stop redhen) and other programs that write to this disk")
+			case errors.Is(err, datadir.ErrLocked):
+				return errors.New("the box is locked: start it, wait until it is unlocked, and stop it again")
+			case errors.Is(err, datadir.ErrUnfinished):
+				return fmt.Errorf("the files in %s are not all encrypted yet: let the box run until redhen lock status asks for this command", a.stateDir)
+			default:
+				return a.printSuccessIfOK(err, "The free space is overwritten. Start the box again: sudo systemctl start redhen")
+			}
+		},
+	}
+}
+
+func (a *app) wipeFreeSpace(ctx context.Context) error {
+	if os.Geteuid() != 0 {
+		return errors.New("only root can overwrite all free space: run sudo redhen lock wipe")
+	}
+	if _, err := os.Stat(filepath.Join(a.stateDir, statedir.LockFile)); err != nil { // the box could not open a lock file of root
+		return fmt.Errorf("no box has run in %s: name its state directory with --state", a.stateDir)
+	}
+	unlock, err := statedir.AcquireLock(a.stateDir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	next := 0
+	return datadir.New(datadir.Config{StateDir: a.stateDir}).WipeSharedDisk(ctx, func(percent int) {
+		if percent >= next {
+			fmt.Fprintf(a.stderr, "%d %% done\n", percent)
+			next = percent/10*10 + 10
+		}
+	})
 }
 
 func (a *app) unlockCommand() *cobra.Command {

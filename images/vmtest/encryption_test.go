@@ -71,7 +71,8 @@ func TestEncryption_PiImage(t *testing.T) {
 	f.checkRevealsNothing(f.box.DiskImagePath)
 }
 
-// TestEncryption_PCImage locks a PC and moves its data to a USB disk, which is then locked too.
+// TestEncryption_PCImage locks a PC, moves its data to a USB disk, which is then locked too, and
+// installs an update.
 func TestEncryption_PCImage(t *testing.T) {
 	ssd := newBlankCard(t)
 	f := newEncryptionFixture(t, newHouses(t, 2), Config{Board: layout.AMD64, ExtraQEMUArgs: usbArgs(ssd, "")})
@@ -89,6 +90,11 @@ func TestEncryption_PCImage(t *testing.T) {
 	checkConsole(t, f.box, "redhen init: moved")
 	f.waitForFile()
 	waitUntil(t, f.box, "the box is locked again", func() bool { return readLockStatus(f.clara()).State == "locked" })
+
+	u := updateFixture{t: t, dir: t.TempDir(), keeper: "clara", password: f.clara().password}
+	u.mustInstall(f.box, u.buildUpdate("next", 1, "", 10*time.Minute))
+	waitUntil(t, f.box, "the update is confirmed", func() bool { return hasBootEntry(t, f.box.DiskImagePath, "redhen-2-b.conf") })
+	f.waitForFile()
 	f.checkRevealsNothing(f.box.DiskImagePath, ssd)
 	f.checkNeedsRecoveryCode()
 }
@@ -113,7 +119,6 @@ type encryptionFixture struct {
 }
 
 // newEncryptionFixture returns an unencrypted circle whose secret file is readable on Clara's card.
-// DirectBoot must be off, because a box migrates only if it knows that no update is on trial.
 func newEncryptionFixture(t *testing.T, houses []*House, c Config) *encryptionFixture {
 	requireEmulator(t, c.Board)
 	f := &encryptionFixture{t: t, home: houses[1]}
@@ -162,7 +167,10 @@ func (f *encryptionFixture) startFriend(h *House) {
 func (f *encryptionFixture) clara() *testUser { return newUser(f.t, f.box, "clara", "seven warm eggs") }
 
 // boxLockStatus is one box in the response of GET /v1/lock.
-type boxLockStatus struct{ ID, Name, State string }
+type boxLockStatus struct {
+	ID, Name, State string
+	Unwiped         bool
+}
 
 // readLockStatus returns what the box of a keeper knows about Clara's box.
 func readLockStatus(keeper *testUser) boxLockStatus {
@@ -192,6 +200,9 @@ func (f *encryptionFixture) turnOnLocking() {
 		}
 		return last == "locked"
 	})
+	if readLockStatus(f.anna).Unwiped {
+		f.t.Error("the box has not wiped its free space")
+	}
 }
 
 // restartIn cuts the power of Clara's box and plugs it in at a house.

@@ -28,10 +28,11 @@ import (
 
 // updateFixture builds update files and sends them to a box.
 type updateFixture struct {
-	dir    string
-	t      *testing.T
-	board  layout.Board // "" means the PC board
-	keeper string       // login that sends the updates; "" means Anna
+	dir      string
+	t        *testing.T
+	board    layout.Board // "" means the PC board
+	keeper   string       // login that sends the updates; "" means Anna
+	password string       // "" means testPassword
 
 	firmwarePath string // see Config.FirmwarePath
 	kernelArgs   string // further kernel parameters of the updates
@@ -155,7 +156,7 @@ func (u updateFixture) uploadFrom(ctx context.Context, m *Machine, from io.Reade
 		return 0, "", err
 	}
 	req.ContentLength = size
-	req.SetBasicAuth(cmp.Or(u.keeper, "anna"), testPassword)
+	req.SetBasicAuth(cmp.Or(u.keeper, "anna"), cmp.Or(u.password, testPassword))
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return 0, "", err

@@ -19,6 +19,7 @@ type BoxLockStatus struct {
 	Name    string      `json:"name"`
 	Mode    string      `json:"mode"`              // "friends", "always" or "never"
 	State   string      `json:"state"`             // "locked" if the box is protected, otherwise the reason why not
+	Unwiped bool        `json:"unwiped,omitempty"` // the box is locked, but its free space may hold old data
 	Percent int         `json:"percent,omitempty"` // progress of the migration of the box that answers
 	Message string      `json:"sentence"`          // the state and any advice, in English
 }

@@ -11,6 +11,7 @@ func remedyLinks() map[status.FaultCode]RemedyLink {
 	return map[status.FaultCode]RemedyLink{
 		status.CodeSplitBrain:             {"/circle/sides", "go.sides"},
 		status.CodeRejoinRequested:        {"/circle/home", "go.home"},
+		status.CodeBoxUnprotected:         {"/circle/encryption", "home.waiting.link"},
 		status.CodeUnlockApproval:         {"/circle/encryption", "home.waiting.link"},
 		status.CodeSingleHouse:            {"/invite/box", "go.invite"},
 		status.CodeTooFewHouses:           {"/invite/box", "go.invite"},

@@ -146,7 +146,7 @@ func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 		house, _ := circle.House(b.House)
 		place := q.Translator.FormatBoxAndHouse(b.Name, house.Name)
 		switch {
-		case b.Status == roster.StatusActive && !r.IsBoxOffline(b.ID):
+		case b.Status == roster.StatusActive && (!r.IsBoxOffline(b.ID) || q.features.EncryptionPages.Status().IsAsking(b.ID)):
 			return d, false // the user still has a running box
 		case b.Status == roster.StatusActive:
 			ok = true

@@ -29,7 +29,7 @@ type setupProgress struct {
 	CanHaveDomain         bool // this box can set up remote access
 	HasDomain             bool // remote access works
 	CanEncrypt            bool // all boxes run a release with disk encryption
-	IsEncryptionOn        bool
+	AreBoxesProtected     bool
 	EmergencyCardDone     bool
 	StorageAtRisk         bool // the user's files are being evicted or left with one house, or this box is out of the circle
 }
@@ -66,7 +66,7 @@ func (p setupProgress) checklist(tr *i18n.Translator) *setupChecklist {
 	add(p.IsKeeper && p.CanHaveDomain, setupStep{tr.Translate("checklist.remote"), tr.Translate("checklist.remote.text"), "/circle/name", p.HasDomain})
 	add(true, setupStep{tr.Translate("checklist.phone"), tr.Translate("checklist.phone.text"), "/connect", p.HasAppUploaded})
 	add(p.IsKeeper || p.HasSecondHouse, setupStep{tr.Translate("checklist.card"), tr.Translate("checklist.card.text"), "", p.EmergencyCardDone})
-	add(p.IsKeeper && p.HasSecondHouse && p.CanEncrypt, setupStep{tr.Translate("lock.offer"), tr.Translate("lock.lead"), encryptionui.Path, p.IsEncryptionOn})
+	add(p.IsKeeper && p.HasSecondHouse && p.CanEncrypt, setupStep{tr.Translate("lock.offer"), tr.Translate("lock.lead"), encryptionui.Path, p.AreBoxesProtected})
 	if !slices.ContainsFunc(c.Steps, func(s setupStep) bool { return !s.IsDone }) {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (q *request) loadSetupProgress(content homeContent, files recent.Files) set
 		CanHaveDomain: q.cfg.DomainManager != nil, HasDomain: q.workingHost() != "",
 	}
 	encryption := q.features.EncryptionPages.Status()
-	p.CanEncrypt, p.IsEncryptionOn = encryption.CanEnable, encryption.Enabled
+	p.CanEncrypt, p.AreBoxesProtected = encryption.CanEnable, encryption.ProtectsAllBoxes()
 	if r, ok := q.statusReport(); ok {
 		own, _ := r.SpaceByName(q.UserSession.LoginName)
 		p.StorageAtRisk = q.isOutOfCircle() || len(own.PendingEvictions) > 0 || own.SoleHolderHouse != ""

@@ -80,6 +80,8 @@ func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 		}
 	case "box-kept", "box-handed-on", "box-rekeyed", "box-inherited", "heir-named", "heir-dropped", "review-kept", "review-revoked":
 		userAttrs = []string{"keeper", "name"}
+	case "encryption-on", "encryption-off", "encryption-never", "recovery-code-replaced", "unlock-approved":
+		userAttrs = []string{"keeper"}
 	}
 	for _, attr := range userAttrs {
 		if a, ok := v.AccountByName(e.Attrs[attr]); ok && a.FullName != "" {

@@ -117,6 +117,8 @@ type Config struct {
 	// whether disk encryption protected a box when it last reported. Both may be nil.
 	UnlockRequests func() []facts.UnlockRequest
 	WasLocked      func(ident.BoxID) bool
+	// UnprotectedBoxes provides [rules.Facts.UnprotectedBoxes]. It may be nil.
+	UnprotectedBoxes func() []string
 
 	Now    func() time.Time // defaults to time.Now; its location is the time zone of reports
 	Logger *slog.Logger     // nil disables logging
@@ -242,7 +244,7 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 	f.Departure = callIfSet(m.cfg.Departure)
 	f.IssuedTickets = callIfSet(m.cfg.IssuedTickets)
 	f.LANBoxes = callIfSet(m.cfg.LANBoxes)
-	f.UnlockRequests = callIfSet(m.cfg.UnlockRequests)
+	f.UnlockRequests, f.UnprotectedBoxes = callIfSet(m.cfg.UnlockRequests), callIfSet(m.cfg.UnprotectedBoxes)
 	for i, theft := range f.Circle.StolenBoxes {
 		f.Circle.StolenBoxes[i].WasLocked = m.cfg.WasLocked != nil && m.cfg.WasLocked(theft.Box)
 	}

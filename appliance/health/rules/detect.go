@@ -353,7 +353,10 @@ func findClockSkew(s *ruleContext) (list []finding) {
 // findNoInternetReachableBox reports that offline houses may be unable to reconnect, because no box
 // is reachable from the internet.
 func findNoInternetReachableBox(s *ruleContext) []finding {
-	if away := s.index.offlineHouses(); !s.AnyBoxInternetReachable && len(away) > 0 {
+	away := slices.DeleteFunc(s.index.offlineHouses(), func(house string) bool { // a box that asks for its key has connected
+		return slices.ContainsFunc(s.UnlockRequests, func(r facts.UnlockRequest) bool { return r.HouseName == house })
+	})
+	if !s.AnyBoxInternetReachable && len(away) > 0 {
 		return singleFinding("away", s.Translator.JoinList(away))
 	}
 	return nil

@@ -66,6 +66,13 @@ func findUnlockRequests(s *ruleContext) (list []finding) {
 	return list
 }
 
+func findUnprotectedBoxes(s *ruleContext) []finding {
+	if len(s.UnprotectedBoxes) == 0 {
+		return nil
+	}
+	return singleFinding("boxes", s.Translator.JoinList(s.UnprotectedBoxes))
+}
+
 func findExpulsion(s *ruleContext) []finding {
 	if s.Expulsion == nil {
 		return nil

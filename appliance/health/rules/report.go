@@ -70,6 +70,8 @@ type Facts struct {
 	RelaysNearLimit []facts.RelayLimit
 	// UnlockRequests lists the locked boxes that wait for a keeper's approval.
 	UnlockRequests []facts.UnlockRequest
+	// UnprotectedBoxes names the boxes that disk encryption cannot protect until a person acts.
+	UnprotectedBoxes []string
 	// DownServices is collected only for alerts, because that takes a request to every box.
 	DownServices []string
 	// SecretsExposed is set while a box that has left the circle still knows the key that encrypts

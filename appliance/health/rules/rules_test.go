@@ -246,7 +246,9 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 	f[status.CodeBoxStolen], f[status.CodeThisBoxDeparted] = stolen, out
 	locked := healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2)
 	locked.UnlockRequests = []facts.UnlockRequest{{Box: locked.Circle.Boxes[1].ID, BoxName: "box 2", HouseName: "Mill Lane", Cause: "other-router"}}
-	f[status.CodeUnlockApproval] = locked
+	unprotected := healthtest.HealthyFacts(3)
+	unprotected.UnprotectedBoxes = []string{"box 2", "box 3"}
+	f[status.CodeUnlockApproval], f[status.CodeBoxUnprotected] = locked, unprotected
 	outside.AnyBoxInternetReachable = false
 	for code, scenario := range hardwareScenarios() {
 		f[code] = scenario

@@ -133,6 +133,7 @@ const (
 	CodeBoxesSeemInSameHouse   FaultCode = "same-house"
 	CodeBoxStolen              FaultCode = "box-stolen"
 	CodeUnlockApproval         FaultCode = "unlock-approval"
+	CodeBoxUnprotected         FaultCode = "box-unprotected"
 
 	// These faults concern houses that refuse to store a replica or have no disk space for it.
 	CodeNoCopyLeft              FaultCode = "no-copy"

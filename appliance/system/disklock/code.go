@@ -70,6 +70,20 @@ func parseCode(typed string) (code string, ok bool) {
 	return code, len(code) > codeRandomLen && code == withChecksum(code[:codeRandomLen])
 }
 
+// wrongSecretError returns the most helpful error for a secret that has opened no key slot. A text
+// counts as a mistyped code if it has about the right length and, unlike most passwords, several digits.
+func wrongSecretError(typed string) error {
+	code, ok := parseCode(typed)
+	extra := len(code) - codeRandomLen - codeCheckLen
+	switch digits := slices.DeleteFunc([]rune(typed), func(r rune) bool { return !unicode.IsDigit(r) }); {
+	case ok:
+		return errOtherCode
+	case -2 <= extra && extra <= 2 && len(digits) >= 3:
+		return errMistypedCode
+	}
+	return ErrWrongSecret
+}
+
 // confirmsCode reports whether typed is the end of code, and includes at least its last group.
 func confirmsCode(typed, code string) bool {
 	typed = normalize(typed)

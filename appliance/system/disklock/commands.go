@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 
 	"redhen/appliance/account"
 	"redhen/provision/ident"
@@ -23,6 +24,12 @@ var (
 	ErrNoRequest   = errors.New("box has not asked for approval")
 	ErrNoKey       = errors.New("disk key is unknown")
 	ErrInvalidMode = errors.New("invalid lock mode")
+)
+
+// These errors say why something that looks like a recovery code is wrong.
+var (
+	errMistypedCode = fmt.Errorf("%w: the checksum does not match", ErrWrongSecret)
+	errOtherCode    = fmt.Errorf("%w: the code has no key slot", ErrWrongSecret)
 )
 
 // ThrottledError means that a password was not tried, because too many were wrong.
@@ -76,27 +83,33 @@ func (m *Manager) EnsureRecoveryCode(ctx context.Context) (string, error) {
 // revokes all other codes. If locking is off, Enable turns it on, and the password of the keeper by
 // then opens every box.
 func (m *Manager) Enable(ctx context.Context, by ident.AccountID, lastGroup string) error {
-	return m.updatePolicy(ctx, func(p *policy) error {
-		if confirmsCode(lastGroup, p.PendingCode) {
-			p.Code = p.PendingCode
+	var event string
+	err := m.updatePolicy(ctx, func(p *policy) error {
+		if event = ""; confirmsCode(lastGroup, p.PendingCode) {
+			p.Code, event = p.PendingCode, eventNewCode
 		} else if !confirmsCode(lastGroup, p.Code) {
 			return ErrWrongSecret
 		}
 		if !p.Enabled {
-			p.IsDecided, p.Enabled, p.EnabledBy = true, true, by
+			p.IsDecided, p.Enabled, p.EnabledBy, event = true, true, by, eventEnabled
 		}
 		p.PendingCode, p.CheckedAt = "", m.cfg.Node.AgreedTime().UnixMilli()
 		p.Confirmations++
 		return nil
 	})
+	if err == nil && event != "" {
+		m.queueEvent(event, by, m.cfg.Host.Self())
+	}
+	return err
 }
 
 // Disable turns locking off. This box writes its clear key before Disable returns, and each other
 // box when it learns of the change. Nothing is decrypted.
-func (m *Manager) Disable(ctx context.Context) error {
+func (m *Manager) Disable(ctx context.Context, by ident.AccountID) error {
 	if err := m.updatePolicy(ctx, func(p *policy) error { p.IsDecided, p.Enabled = true, false; return nil }); err != nil {
 		return err
 	}
+	m.queueEvent(eventDisabled, by, m.cfg.Host.Self())
 	return m.runCommand(ctx, m.writeClearKey)
 }
 
@@ -112,12 +125,20 @@ func (m *Manager) SetMode(ctx context.Context, mode Mode) error {
 		if err := m.updateSettings(func(s *settings) { s.Mode = mode }); err != nil || mode != ModeNever {
 			return err
 		}
+		me, _ := m.cfg.Roster().Box(m.cfg.Host.Self())
+		m.queueEvent(eventNever, me.KeeperID, me.ID)
 		return m.writeClearKey()
 	})
 }
 
 // Approve lets a box in [Status.Requests] have its key once, within ten minutes. It needs no quorum.
-func (m *Manager) Approve(_ context.Context, box ident.BoxID) error { return m.peers.approve(box) }
+func (m *Manager) Approve(by ident.AccountID, box ident.BoxID) error {
+	err := m.peers.approve(box)
+	if err == nil {
+		m.queueEvent(eventApproved, by, box)
+	}
+	return err
+}
 
 // DiskKey returns the key of a box in the form that [Unlocker.Unlock] accepts.
 func (m *Manager) DiskKey(box ident.BoxID) (string, error) {

@@ -202,6 +202,18 @@ func TestKeySlots_AcceptTypingVariants(t *testing.T) {
 	}
 }
 
+func TestWrongSecretError_TellsCodesFromPasswords(t *testing.T) {
+	code := inGroups(withChecksum(testCodeText), codeGroupLen)
+	for typed, want := range map[string]error{
+		code: errOtherCode, code[1:]: errMistypedCode, "x" + code[1:]: errMistypedCode, code + "7": errMistypedCode,
+		"oliver polishes all little violins": ErrWrongSecret, "summer2024": ErrWrongSecret, "": ErrWrongSecret,
+	} {
+		if got := wrongSecretError(typed); got != want {
+			t.Errorf("%q: got %v, want %v", typed, got, want)
+		}
+	}
+}
+
 func TestKeySlots_RewriteOnlyCorruptSlots(t *testing.T) {
 	k, record := testSlots(t)
 	before := wire.MustMarshal(k)

@@ -32,6 +32,7 @@ import (
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 const (
@@ -77,6 +78,7 @@ type Manager struct {
 	throttler *throttle.Throttler
 	startedAt time.Time
 	wake      chan struct{}
+	events    chan circlestate.Command
 	settings  atomic.Pointer[settings]  // changed only while busy is held
 	report    atomic.Pointer[boxRecord] // the result of the last reconcile; nil before the first
 
@@ -92,6 +94,7 @@ type Manager struct {
 	holdsClearKey bool // the next start needs the clear key
 	supportErr    error
 	probedAt      time.Time
+	nextEvent     *circlestate.Command // taken from events, but not logged yet
 }
 
 // New returns a Manager, which answers other boxes at once. The data directory must be unlocked.
@@ -100,6 +103,7 @@ func New(cfg Config) *Manager {
 		cfg: cfg, peers: openPeerKeys(cfg.StateDir, cfg.Logger), throttler: throttle.New(throttle.Config{}),
 		startedAt: time.Now(), helpedAt: time.Now(), wake: make(chan struct{}, 1), busy: make(chan struct{}, 1),
 		key: storedKey(cfg.Machine), slots: load[keySlots](cfg.StateDir, statedir.KeySlotsFile),
+		events: make(chan circlestate.Command, maxQueuedEvents),
 	}
 	m.settings.Store(new(load[settings](cfg.StateDir, statedir.LockStateFile)))
 	unlock.Serve(cfg.Host, func(r unlock.Request) unlock.Response {

@@ -12,6 +12,12 @@ import (
 // ExplainError returns the stable code and the user-facing message of an error of this package. It
 // returns empty strings for any other error.
 func ExplainError(tr *i18n.Translator, err error) (code, message string) {
+	switch {
+	case errors.Is(err, errMistypedCode):
+		return "wrong-secret", tr.Translate("lock.code.mistyped")
+	case errors.Is(err, errOtherCode):
+		return "wrong-secret", tr.Translate("lock.code.other")
+	}
 	for known, code := range map[error]string{
 		ErrWrongSecret: "wrong-secret", ErrFormatLevel: "needs-update", ErrNoCode: "no-recovery-code",
 		ErrNoRequest: "no-unlock-request", ErrNoKey: "no-disk-key", ErrInvalidMode: "invalid-mode",
@@ -25,7 +31,7 @@ func ExplainError(tr *i18n.Translator, err error) (code, message string) {
 
 // Warnings returns the paragraphs that a keeper must see before turning encryption on.
 func Warnings(tr *i18n.Translator) (paragraphs []string) {
-	for _, key := range []string{"lock.terms.how", "lock.terms.person", "lock.terms.loss", "lock.terms.readable", "lock.terms.installed", "lock.terms.password"} {
+	for _, key := range []string{"lock.terms.how", "lock.terms.person", "lock.terms.loss", "lock.terms.limits", "lock.terms.readable", "lock.terms.installed", "lock.terms.password"} {
 		paragraphs = append(paragraphs, tr.Translate(key))
 	}
 	return paragraphs
@@ -33,31 +39,41 @@ func Warnings(tr *i18n.Translator) (paragraphs []string) {
 
 // Describe says that encryption protects the box, or why it does not.
 func (b BoxStatus) Describe(tr *i18n.Translator) string {
-	if key := "lock.state." + string(b.State); tr.HasMessage(key) {
-		return tr.Translate(key)
+	key := "lock.state." + string(b.State)
+	if b.Detail == DetailUnwiped {
+		key = "lock.state.unwiped"
+	} else if !tr.HasMessage(key) {
+		key = "lock.state.unknown" // a newer release has reported the state
 	}
-	return tr.Translate("lock.state.unknown") // a newer release has reported the state
+	if b.IsOffline {
+		return tr.Translate("lock.offline", "state", tr.Translate(key))
+	}
+	return tr.Translate(key)
 }
 
-// Advice returns what a keeper needs to know to fix the state of b, or "" if there is nothing to add
-// to [BoxStatus.Describe]. Only the box itself knows the name of its device.
-func (m *Manager) Advice(tr *i18n.Translator, b BoxStatus) string {
+// Advice returns what a keeper needs to know to fix the state of b, and any command to run on its
+// computer. The text is empty if there is nothing to add to [BoxStatus.Describe].
+func (m *Manager) Advice(tr *i18n.Translator, b BoxStatus) (text, command string) {
 	switch {
+	case b.Detail == DetailUnwiped:
+		return tr.Translate("lock.fix.wipe"), "sudo redhen lock wipe"
 	case b.State != StateUnsupported:
-		return b.Detail
+		return b.Detail, ""
 	case b.Detail == DetailSpansDisks:
-		return tr.Translate("lock.fix.links")
+		return tr.Translate("lock.fix.links"), ""
 	case b.Detail != DetailFeatureOff:
-		return tr.Translate("lock.fix.system")
+		return tr.Translate("lock.fix.system"), ""
+	case b.Box != m.cfg.Host.Self(): // only the box itself knows the name of its device
+		return tr.Translate("lock.fix.there"), ""
 	}
 	device := "DEVICE"
-	if dir, err := filepath.Abs(m.cfg.StateDir); err == nil && b.Box == m.cfg.Host.Self() {
+	if dir, err := filepath.Abs(m.cfg.StateDir); err == nil {
 		dir, err = filepath.EvalSymlinks(dir)
 		if v, _ := disk.VolumeOf(os.DirFS("/"), dir); err == nil && v.DeviceName != "" {
 			device = "/dev/" + v.DeviceName
 		}
 	}
-	return tr.Translate("lock.fix.feature") + " sudo tune2fs -O encrypt " + device
+	return tr.Translate("lock.fix.feature"), "sudo tune2fs -O encrypt " + device
 }
 
 // Percent returns the progress of the migration if b is this box, and otherwise zero.

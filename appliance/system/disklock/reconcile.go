@@ -29,7 +29,7 @@ func (m *Manager) reconcile(ctx context.Context) error {
 	m.cfg.Host.SetUnlockIdentities(m.peers.unlockIdentities())
 	v := m.readCircle()
 	if !v.policy.IsDecided && m.key == nil && *m.settings.Load() == (settings{}) {
-		return m.deleteStolenKeys(ctx, v)
+		return errors.Join(m.deleteStolenKeys(ctx, v), m.logQueuedEvents(ctx))
 	}
 	isAlone := v.roster != nil && len(v.helpers(self)) == 0
 	settingsErr := m.updateSettings(func(s *settings) {
@@ -50,7 +50,7 @@ func (m *Manager) reconcile(ctx context.Context) error {
 	if record.Escrow.Key == nil {
 		record.Escrow = v.records[self].Escrow // this may be the last copy of the key
 	}
-	err := errors.Join(settingsErr, keyErr, m.publish(ctx, v, self, record), m.deleteStolenKeys(ctx, v), m.releaseTurn(ctx))
+	err := errors.Join(settingsErr, keyErr, m.publish(ctx, v, self, record), m.deleteStolenKeys(ctx, v), m.logQueuedEvents(ctx), m.releaseTurn(ctx))
 	if err == nil && v.level >= formatLevel && m.isReadyToMigrate(c) {
 		return m.takeTurn(ctx)
 	}
@@ -176,6 +176,7 @@ func (m *Manager) askHelpers(ctx context.Context, v circleView) bool {
 // applyClearKeyRule writes or erases the clear key, and returns the record that reports the result.
 func (m *Manager) applyClearKeyRule(c conditions) (r boxRecord, err error) {
 	c.isHelped, c.unhelpedFor = m.isHelped, time.Since(m.helpedAt)
+	c.isWiped = m.cfg.DataDir.IsWiped()
 	c.hasClearKey, c.holdsClearKey = clearkey.Exists(m.cfg.StateDir), m.holdsClearKey
 	r = boxRecord{Mode: c.Mode, IsEncrypted: c.stage != datadir.Unencrypted, HasFormerCode: len(m.slots.Codes) > 1}
 	if r.State, r.Detail = c.state(); r.State != StateLocked {

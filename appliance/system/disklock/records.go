@@ -129,13 +129,17 @@ func (v circleView) helpers(id ident.BoxID) []roster.Box {
 
 var errConflict = errors.New("record was changed by another box")
 
-func (m *Manager) propose(ctx context.Context, put circlestate.PutSealedValue) error {
+func (m *Manager) proposeCommand(ctx context.Context, c circlestate.Command) (circlestate.Outcome, error) {
 	if m.cfg.Node.Partitioned() {
-		return raftnode.ErrPartitioned
+		return circlestate.Outcome{}, raftnode.ErrPartitioned
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	out, err := m.cfg.Node.ProposeCommand(ctx, circlestate.Command{PutSealedValue: &put})
+	return m.cfg.Node.ProposeCommand(ctx, c)
+}
+
+func (m *Manager) propose(ctx context.Context, put circlestate.PutSealedValue) error {
+	out, err := m.proposeCommand(ctx, circlestate.Command{PutSealedValue: &put})
 	switch {
 	case err != nil || out.Code == circlestate.Done:
 		return err

@@ -13,6 +13,7 @@ type conditions struct {
 	settings
 	stage         datadir.Stage
 	err           error // why the box cannot encrypt, or cannot store its key slots
+	isWiped       bool  // the free space has been overwritten
 	isAlone       bool
 	hasOldRelay   bool
 	isHelped      bool // the last check got the right answer
@@ -45,9 +46,12 @@ func (c conditions) state() (_ State, detail string) {
 	case c.stage != datadir.Done:
 		return StateWiping, ""
 	}
+	if !c.isWiped {
+		detail = DetailUnwiped
+	}
 	// mutant: erase the clear key without proof that another house can help
 	if c.Mode == ModeAlways {
-		return StateLocked, ""
+		return StateLocked, detail
 	}
 	switch {
 	case c.hasOldRelay:
@@ -57,7 +61,7 @@ func (c conditions) state() (_ State, detail string) {
 	case c.unhelpedFor >= maxUnhelped, c.hasClearKey && !c.isHelped:
 		return StateNoHelp, ""
 	}
-	return StateLocked, ""
+	return StateLocked, detail
 }
 
 func stateForError(err error) (_ State, detail string) {

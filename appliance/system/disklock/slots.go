@@ -144,7 +144,7 @@ func (k keySlots) open(ctx context.Context, h *account.Hasher, t *throttle.Throt
 			}
 		}
 	}
-	return fscrypt.Key{}, ErrWrongSecret
+	return fscrypt.Key{}, wrongSecretError(secret)
 }
 
 // identity returns the unlock identity, or the zero key if it is lost.

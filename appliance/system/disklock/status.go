@@ -1,6 +1,7 @@
 package disklock
 
 import (
+	"slices"
 	"time"
 
 	"redhen/provision/ident"
@@ -44,6 +45,10 @@ const (
 	DetailSpansDisks = "spans-disks" // the state directory contains a link or a mount
 )
 
+// DetailUnwiped is the [BoxStatus.Detail] of a box in [StateLocked] whose free space may still hold
+// data from before the encryption.
+const DetailUnwiped = "unwiped"
+
 // BoxStatus is what a box has last reported about its encryption.
 type BoxStatus struct {
 	Box                ident.BoxID
@@ -52,6 +57,17 @@ type BoxStatus struct {
 	State              State
 	Detail             string // a Detail constant, or the error in StateFailed
 	IsEncrypted        bool
+	IsOffline          bool // the report may be out of date; set only in [Status.Boxes]
+}
+
+// IsProtected reports whether a thief would find neither a key nor old data on the box.
+func (b BoxStatus) IsProtected() bool { return b.State == StateLocked && b.Detail != DetailUnwiped }
+
+// NeedsKeeper reports whether the box stays unprotected until a person acts, although nobody has
+// chosen that.
+func (b BoxStatus) NeedsKeeper() bool {
+	return b.Detail == DetailUnwiped ||
+		slices.Contains([]State{StateUnsupported, StateNoSpace, StateUntested, StateOldRelay, StateFailed}, b.State)
 }
 
 // Cause is the reason why a locked box needs a keeper's approval.
@@ -87,6 +103,16 @@ type Status struct {
 	Requests           []Request
 }
 
+// ProtectsAllBoxes reports whether encryption is on and every box is protected.
+func (s Status) ProtectsAllBoxes() bool {
+	return s.Enabled && !slices.ContainsFunc(s.Boxes, func(b BoxStatus) bool { return !b.IsProtected() })
+}
+
+// IsAsking reports whether a box is running and waits for approval.
+func (s Status) IsAsking(box ident.BoxID) bool {
+	return slices.ContainsFunc(s.Requests, func(r Request) bool { return r.Box == box })
+}
+
 // Status returns the current status without contacting other boxes.
 func (m *Manager) Status() Status {
 	v := m.readCircle()
@@ -101,8 +127,11 @@ func (m *Manager) Status() Status {
 	if v.policy.CheckedAt != 0 {
 		s.CheckedAt = time.UnixMilli(v.policy.CheckedAt)
 	}
+	online := append(m.connectedBoxes(), m.cfg.Host.Self())
 	for _, b := range v.roster.ActiveBoxes() {
-		s.Boxes = append(s.Boxes, m.boxStatus(v, b.ID))
+		box := m.boxStatus(v, b.ID)
+		box.IsOffline = !slices.Contains(online, b.ID)
+		s.Boxes = append(s.Boxes, box)
 		s.HasUnconfirmedCode = s.HasUnconfirmedCode || v.records[b.ID].HasFormerCode
 	}
 	for _, r := range m.peers.pruneRequests(m.connectedBoxes) {

@@ -27,7 +27,7 @@ func (s *server) registerEncryptionRoutes(handle func(string, func(*http.Request
 	handle("POST /v1/lock/on", s.lockHandler(func(ctx context.Context, c lockCall) (any, error) {
 		return s.enableWithCode(ctx, c.keeper, s.DiskLock.EnsureRecoveryCode)
 	}))
-	handle("POST /v1/lock/off", s.lockHandler(func(ctx context.Context, _ lockCall) (any, error) { return nil, s.DiskLock.Disable(ctx) }))
+	handle("POST /v1/lock/off", s.lockHandler(func(ctx context.Context, c lockCall) (any, error) { return nil, s.DiskLock.Disable(ctx, c.keeper) }))
 	handle("POST /v1/lock/code", s.lockHandler(func(context.Context, lockCall) (any, error) {
 		code, err := s.DiskLock.RecoveryCode()
 		return api.LockResult{RecoveryCode: code}, err
@@ -48,8 +48,12 @@ func (s *server) handleLockStatus(*http.Request) (any, error) {
 	status, tr := s.DiskLock.Status(), i18n.English()
 	out := api.LockStatus{Enabled: status.Enabled, Boxes: []api.BoxLockStatus{}, Requests: []api.PendingUnlock{}}
 	for _, b := range status.Boxes {
-		message := strings.TrimSpace(b.Describe(tr) + " " + s.DiskLock.Advice(tr, b))
-		out.Boxes = append(out.Boxes, api.BoxLockStatus{ID: b.Box, Name: b.BoxName, Mode: string(b.Mode), State: string(b.State), Percent: s.DiskLock.Percent(b), Message: message})
+		advice, command := s.DiskLock.Advice(tr, b)
+		message := strings.TrimSpace(b.Describe(tr) + " " + advice + " " + command)
+		out.Boxes = append(out.Boxes, api.BoxLockStatus{
+			ID: b.Box, Name: b.BoxName, Mode: string(b.Mode), State: string(b.State),
+			Unwiped: b.Detail == disklock.DetailUnwiped, Percent: s.DiskLock.Percent(b), Message: message,
+		})
 	}
 	for _, r := range status.Requests {
 		out.Requests = append(out.Requests, api.PendingUnlock{ID: r.Box, Name: r.BoxName, Cause: string(r.Cause), Message: r.Describe(tr)})
@@ -103,12 +107,12 @@ func (s *server) setLockMode(ctx context.Context, c lockCall) (any, error) {
 	return nil, s.DiskLock.SetMode(ctx, disklock.Mode(c.Mode))
 }
 
-func (s *server) approveUnlock(ctx context.Context, c lockCall) (any, error) {
+func (s *server) approveUnlock(_ context.Context, c lockCall) (any, error) {
 	box, err := s.Circle.FindBox(c.BoxNameOrID)
 	if err != nil {
 		return nil, err
 	}
-	return nil, s.DiskLock.Approve(ctx, box.ID)
+	return nil, s.DiskLock.Approve(c.keeper, box.ID)
 }
 
 func (s *server) readDiskKey(_ context.Context, c lockCall) (any, error) {

@@ -31,13 +31,13 @@ func (p *Pages) actions() []action {
 		{"code", "lock.code.show", "lock.code.show.text", "lock.continue", openSheet(func(context.Context) (string, error) { return p.Manager.RecoveryCode() })},
 		{"new-code", "lock.code.new", "lock.code.new.text", "lock.continue", openSheet(p.Manager.NewRecoveryCode)},
 		{"off", "lock.disable", "lock.disable.text", "lock.disable", func(q *page.Request, _ *page.Form) error {
-			return finish(q, "lock.saved", p.Manager.Disable(q.R.Context()))
+			return finish(q, "lock.saved", p.Manager.Disable(q.R.Context(), q.UserSession.Account))
 		}},
 		{"mode", "lock.mode", "", "box.button", func(q *page.Request, f *page.Form) error {
 			return finish(q, "lock.saved", p.Manager.SetMode(q.R.Context(), disklock.Mode(f.Get("mode"))))
 		}},
 		{"approve", "lock.approve", "", "lock.approve", func(q *page.Request, f *page.Form) error {
-			return finish(q, "lock.approve.done", p.Manager.Approve(q.R.Context(), ident.BoxID(f.Get("box"))))
+			return finish(q, "lock.approve.done", p.Manager.Approve(q.UserSession.Account, ident.BoxID(f.Get("box"))))
 		}},
 		{"check", "lock.check", "lock.check.text", "lock.continue", func(q *page.Request, f *page.Form) error {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), time.Minute) // on a small board, the key slots outlast the commit timeout
@@ -119,13 +119,17 @@ func (p *Pages) renderAction(q *page.Request, a action, f *page.Form) error {
 			return finish(q, "lock.error.no-unlock-request", nil)
 		}
 		r := s.Requests[i]
-		body.Box, body.Paragraphs = r.Box, []string{r.Describe(q.Translator), approvalAdvice(q, r)}
+		since := q.Translate("lock.approve.since", "since", q.Translator.FormatRelativeTime(r.Since, q.Now()))
+		body.Box, body.Paragraphs = r.Box, []string{r.Describe(q.Translator) + " " + since, approvalAdvice(q, r)}
 	}
 	return q.Render("encryption-action", page.Page{Title: q.Translate(a.TitleKey), ActiveTab: "more", Form: f, Body: body})
 }
 
 // approvalAdvice tells a keeper what to verify before approving r.
 func approvalAdvice(q *page.Request, r disklock.Request) string {
+	if r.KeeperID == q.UserSession.Account {
+		return q.Translate("lock.approve.text.own")
+	}
 	return q.Translate("lock.approve.text", "name", cmp.Or(q.UserNames()[r.KeeperID], q.Translate("keeper-of", "box", r.BoxName)))
 }
 

@@ -95,16 +95,18 @@ type statusBody struct {
 	KeepsThisBox bool
 }
 
-// boxRow is one box on the status page. Only keepers see Advice.
+// boxRow is one box on the status page. Only keepers see Advice and Command.
 type boxRow struct {
-	Name, Text, Advice string
-	Percent            int
+	disklock.BoxStatus
+	Name, Text, Advice, Command string
+	Percent                     int
 }
 
 func (p *Pages) loadStatus(q *page.Request) statusBody {
 	body := statusBody{Status: p.Status(), Cards: p.ActionCards(q), ThisBox: p.Manager.BoxStatus(q.BoxID), KeepersToAsk: q.KeepersToAsk(), KeepsThisBox: q.IsKeeperOfThisBox()}
 	for _, b := range body.Boxes {
-		body.Rows = append(body.Rows, boxRow{q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), b.Describe(q.Translator), p.Manager.Advice(q.Translator, b), p.Manager.Percent(b)})
+		advice, command := p.Manager.Advice(q.Translator, b)
+		body.Rows = append(body.Rows, boxRow{b, q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), b.Describe(q.Translator), advice, command, p.Manager.Percent(b)})
 	}
 	return body
 }

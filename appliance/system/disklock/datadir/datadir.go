@@ -6,7 +6,8 @@
 //  2. While the box runs, [Dir.Run] moves the chunks and archives. [Dir.ChunkFS] finds a chunk on
 //     either side in the meantime.
 //  3. If the box has the file system to itself, [Dir.ReserveFreeSpace] and then [Dir.Run] overwrite
-//     the free space, which holds the files that were deleted before the migration.
+//     the free space, which holds the files that were deleted before the migration. Otherwise an
+//     administrator does that with [Dir.WipeSharedDisk].
 //
 // Steps 1 and 2 overwrite each original before they remove it.
 package datadir
@@ -40,7 +41,7 @@ var (
 // Stage says how far the migration of a directory is.
 type Stage int
 
-// The stages. Only a directory that is Done is known to have no plaintext left.
+// The stages. Only a directory that is Done is known to have no plaintext files left.
 const (
 	Unencrypted Stage = iota
 	Locked            // the progress is unknown until the directory is unlocked
@@ -129,11 +130,11 @@ func (d *Dir) Stage() (Stage, error) {
 		return Moving, nil
 	}
 	switch step := d.readStep(); {
-	case step == stepDone:
+	case step == stepDone, step == stepReserve && !d.cfg.WipeFreeSpace:
 		return Done, nil
 	case step == stepWipe:
 		return Wiping, nil
-	case step == stepReserve && d.cfg.WipeFreeSpace: // the disk may have moved to a shared machine
+	case step == stepReserve:
 		return WipePending, nil
 	}
 	return Moving, nil

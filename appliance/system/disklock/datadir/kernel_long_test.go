@@ -3,6 +3,7 @@
 package datadir
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -59,6 +60,29 @@ func (b *testBox) reportedFreeSpace() int64 {
 func TestKernel_SharedDiskKeepsNoOriginals(t *testing.T) {
 	b, v := newKernelBox(t, 64<<20, false)
 	must(t, inOrder(b.encrypt, b.use, b.finish))
+	b.checkDone()
+	b.checkImage(v)
+}
+
+func TestKernel_AdministratorWipesSharedDisk(t *testing.T) {
+	b, v := newKernelBox(t, 64<<20, false)
+	writeAndDeleteSecrets(t, v)
+	must(t, b.encrypt())
+	if err := b.WipeSharedDisk(t.Context(), func(int) {}); !errors.Is(err, ErrUnfinished) {
+		t.Errorf("before the chunks have moved: %v", err)
+	}
+	must(t, b.finish())
+	before := b.reportedFreeSpace()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	if err := b.WipeSharedDisk(ctx, func(int) { cancel() }); !errors.Is(err, context.Canceled) || b.IsWiped() || len(v.Search(secret)) == 0 {
+		t.Fatalf("after an interruption: %v, IsWiped = %v; want an error and remaining plaintext", err, b.IsWiped())
+	}
+	var percent int
+	must(t, b.WipeSharedDisk(t.Context(), func(p int) { percent = p }))
+	if free := b.reportedFreeSpace(); !b.IsWiped() || percent != 100 || free < before-1<<20 {
+		t.Errorf("IsWiped = %v at %d %%, with %d of %d bytes free", b.IsWiped(), percent, free, before)
+	}
 	b.checkDone()
 	b.checkImage(v)
 }
@@ -147,9 +171,9 @@ func BenchmarkChunkStore(b *testing.B) {
 			put[i], get[i] = put[i]+stored-start, get[i]+cpuTime()-stored
 			store.RecycleBuffer(content)
 			_, verifyErr := store.Verify(h) // evicts the chunk from the page cache
-			kernelStart, start := kernelThreadTime(), cpuTime()
+			kernelStart, start := fscrypttest.KernelWorkerTime(), cpuTime()
 			content, uncachedErr := store.Get(h)
-			uncached[i] += cpuTime() - start + max(0, kernelThreadTime()-kernelStart) // the sum drops when a thread exits
+			uncached[i] += cpuTime() - start + float64(max(0, fscrypttest.KernelWorkerTime()-kernelStart))
 			store.RecycleBuffer(content)
 			must(b, errors.Join(putErr, getErr, verifyErr, uncachedErr, os.Remove(filepath.Join([]string{plain.outside(""), encrypted.inside("")}[i], chunkName(string(data))))))
 		}
@@ -159,20 +183,6 @@ func BenchmarkChunkStore(b *testing.B) {
 	b.ReportMetric(100*(get[1]/get[0]-1), "%-more-get-cpu")
 	b.ReportMetric(uncached[0]/float64(b.N)/1e6, "plain-uncached-get-cpu-ms")
 	b.ReportMetric(100*(uncached[1]/uncached[0]-1), "%-more-uncached-get-cpu")
-}
-
-// kernelThreadTime returns the processor time of the kernel's worker threads in nanoseconds.
-func kernelThreadTime() (total float64) {
-	threads, _ := filepath.Glob("/proc/[0-9]*")
-	for _, dir := range threads {
-		if name, _ := os.ReadFile(dir + "/comm"); strings.HasPrefix(string(name), "kworker") {
-			var nanoseconds float64
-			stats, _ := os.ReadFile(dir + "/schedstat")
-			fmt.Sscan(string(stats), &nanoseconds)
-			total += nanoseconds
-		}
-	}
-	return total
 }
 
 func TestKernel_ReplaceSecretFileLeavesNoOldContent(t *testing.T) {

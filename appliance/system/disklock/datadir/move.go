@@ -66,10 +66,7 @@ func (d *Dir) moveFiles(ctx context.Context) error {
 	if err = cmp.Or(err, d.removeIfEmpty(d.outside(statedir.ChunksDir))); err != nil {
 		return err
 	}
-	if d.cfg.WipeFreeSpace {
-		return d.writeStep(stepReserve)
-	}
-	return d.writeStep(stepDone)
+	return d.writeStep(stepReserve)
 }
 
 func (d *Dir) moveDir(ctx context.Context, dir string) error {

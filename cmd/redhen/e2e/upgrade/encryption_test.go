@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,10 +40,14 @@ func TestEncryption_MigratesBoxOfSecondRelease(t *testing.T) {
 	keyFile, err := os.ReadFile(filepath.Join(b.StateDir, statedir.KeyFile))
 	must(t, err)
 	secrets := append(c.storeMarkedData("before"), strings.Split(string(keyFile), "\n")[1])
+	const deletedText = "deleted before the migration"
+	deleted := filepath.Join(v.Dir, "deleted")
+	must(t, os.WriteFile(deleted, []byte(strings.Repeat(deletedText, 10<<20)), 0o600))
 	if found := v.Search(secrets...); len(found) != len(secrets) {
 		t.Fatalf("before the migration, the search finds only %q", found)
 	}
 
+	must(t, os.Remove(deleted))
 	load := c.startWorkload()
 	c.setLocking("on")
 	load.waitForProgress(c.boxes...)
@@ -55,7 +60,16 @@ func TestEncryption_MigratesBoxOfSecondRelease(t *testing.T) {
 		t.Errorf("with locking off, the image contains %q; want only the disk key", found)
 	}
 	c.setLocking("on")
+	if c.wipeFreeSpace() == nil {
+		t.Error("the wipe filled the disk of a running box")
+	}
+	c.waitForUnwiped(true)
 	c.boxes[1].Stop()
+	secrets = append(secrets, deletedText)
+	if found := v.Search(secrets...); len(found) != 1 || found[0] != deletedText {
+		t.Errorf("before the wipe, the image contains %q; want only the deleted text", found)
+	}
+	must(t, c.wipeFreeSpace())
 	v.Remount()
 	if found := v.Search(secrets...); len(found) > 0 {
 		t.Errorf("the image of the locked box contains %q", found)
@@ -64,8 +78,27 @@ func TestEncryption_MigratesBoxOfSecondRelease(t *testing.T) {
 	c.checkCannotBeClaimed(b.Config)
 	c.restartBox(1, current)
 	c.setLocking("on")
+	c.waitForUnwiped(false)
 	load.stopAndVerify(c.boxes...)
 	c.waitUntilSafe(2)
+}
+
+func (c *testCircle) wipeFreeSpace() error {
+	_, err := boxproc.RunCommand(c.t.Context(), c.boxes[1].BinaryPath, c.boxes[1].StateDir, "", "lock", "wipe")
+	return err
+}
+
+// waitForUnwiped waits until box 0 reports box 1 as locked, with or without a pending wipe.
+func (c *testCircle) waitForUnwiped(want bool) {
+	c.t.Helper()
+	box, err := c.boxes[1].BoxInfo(c.t.Context())
+	must(c.t, err)
+	c.waitUntil(fmt.Sprint("unwiped is ", want), func() bool {
+		s, _ := c.boxes[0].LockStatus(c.t.Context())
+		return slices.ContainsFunc(s.Boxes, func(b api.BoxLockStatus) bool {
+			return b.ID == box.ID && b.State == "locked" && b.Unwiped == want && strings.Contains(b.Message, "lock wipe") == want
+		})
+	})
 }
 
 // configInDir adds a stopped box, and returns its configuration with another state directory.
