@@ -26,7 +26,8 @@ type boxClient struct {
 	cfg  Config
 	conn atomic.Pointer[tunnel.Conn] // nil before the first connection
 
-	hasProbeFailed bool
+	isProgramRunning atomic.Bool // the port is probed only while this is set
+	hasProbeFailed   bool
 }
 
 // call sends a request to the box, and connects first if necessary. Calls must not overlap.
@@ -52,6 +53,9 @@ func (b *boxClient) dialProgram(ctx context.Context) (net.Conn, error) {
 
 // probeProgram reports whether the program's port accepts a connection, and logs when that changes.
 func (b *boxClient) probeProgram() bool {
+	if !b.isProgramRunning.Load() {
+		return false
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
 	conn, err := b.dialProgram(ctx)

@@ -56,6 +56,8 @@ func Run(ctx context.Context, cfg Config) error {
 		cmd.Dir, cmd.Stdout, cmd.Stderr = s.dirs.path(g.runID), cfg.Stdout, cfg.Stderr
 		cmd.Env = append(slices.DeleteFunc(cmd.Environ(), isForOtherEndpoint), cfg.environment(g.Reply)...)
 		cmd.Env = append(cmd.Env, s3Environment(s3Listener.Addr(), g.runID, s.secret)...)
+		box.isProgramRunning.Store(true)
+		defer box.isProgramRunning.Store(false)
 		return runProcessGroup(stop, kill, cmd)
 	}
 	return s.run(ctx)
