@@ -39,6 +39,6 @@ func (a *Appliance) oidcIssuer() string {
 func (a *Appliance) serviceConsole() serviceregistry.Console {
 	return serviceregistry.Console{
 		Registry: a.Services(), Hostnames: a.gateway.SiteHosts, OriginForHost: a.gateway.OriginForHost,
-		Issuer: a.oidcIssuer, ConnectedRunners: a.serviceHost.Runners,
+		Issuer: a.oidcIssuer, ConnectedRunners: a.serviceHost.Runners, Bucket: a.leaseBucket,
 	}
 }

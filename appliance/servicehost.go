@@ -13,7 +13,7 @@ func (a *Appliance) newServiceHost() *servicehost.Host {
 	return servicehost.New(servicehost.Config{
 		BoxKey: a.boxIdentity.Key, Network: a.p2pHost, Registry: a.Services(), Sites: a.Sites().WithServices(), Logger: a.log,
 		S3ForRun: a.s3Handler.ForRun, Serve: a.serveListener, PublicOrigin: a.serviceOrigin, Issuer: a.oidcIssuer,
-		Bucket:   func(id ident.ShardID) lease.Bucket { return a.raftNode.Space(id) },
+		Bucket:   a.leaseBucket,
 		Throttle: a.gateway.ThrottleVisitor,
 		CheckPublicName: func() error {
 			_, _, err := a.gateway.DomainManager.Settings()
@@ -21,6 +21,8 @@ func (a *Appliance) newServiceHost() *servicehost.Host {
 		},
 	})
 }
+
+func (a *Appliance) leaseBucket(id ident.ShardID) lease.Bucket { return a.raftNode.Space(id) }
 
 // serviceOrigin returns the origin at which a service is meant to be reached, or "" if the circle
 // has no public name. It does not depend on what is reachable at the moment, because a program that

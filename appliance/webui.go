@@ -99,7 +99,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	if a.boxIdentity.IsKeyless {
 		return
 	}
-	f.BucketPages = &bucketsui.Pages{Buckets: a.Buckets(), Login: a.authenticator.Login}
+	f.BucketPages = &bucketsui.Pages{Buckets: a.Buckets(), StatusReport: a.statusMonitor.Report, Login: a.authenticator.Login}
 	f.SitePages = sitesui.New(
 		sitesui.Config{Sites: &sites, HostnameManager: a.gateway.SiteHosts, Thumbnailer: shared.thumbnailGenerator, PhotoLibrary: shared.photoLibrary, SiteRenderer: a.siteRenderer, DraftPreparer: shared.draftPreparer},
 		sitesui.FrontendDeps{SiteAccessGate: a.siteGate, FilePages: f.FilePages, SpaceOpener: a.spaceProvider, BoxSettings: a.circle, WorkingDomain: workingDomain},

@@ -171,7 +171,7 @@ func TestBucketPages_ListAndDownloadObjects(t *testing.T) {
 		for i := range 51 {
 			putInBackups(t, boxes[0], fmt.Sprintf("a&b/%02d <b>ü\"\n.html", i), fmt.Sprint("<html>", i))
 		}
-		page := robin.getPage("/buckets/backups").mustContain("51 objects")
+		page := robin.getPage("/buckets/backups").mustContain("51 objects", "Stored in 1 house")
 		for _, link := range []string{`href="([^"]*prefix=a[^"]*)"`, `href="([^"]*after=[^"]*)"`, `href="([^"]*)" download`} {
 			page = robin.getPage(page.submatch(link))
 		}

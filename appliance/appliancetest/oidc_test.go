@@ -86,6 +86,11 @@ func (s webSession) submitLogin(p webPage, login string) webPage {
 	return s.navigate("POST", "/login", encodePairs("login", login, "password", appliancetest.PasswordFor(login), "to", p.submatch(`name="to" value="(/oidc[^"]*)"`)))
 }
 
+func (s webSession) switchAccount(p webPage, login string) webPage {
+	s.t.Helper()
+	return s.submitLogin(s.navigate("GET", p.submatch(`href="([^"]*)">Switch account`), ""), login)
+}
+
 func (s webSession) submitConsent(p webPage) webPage {
 	s.t.Helper()
 	return s.navigate("POST", p.submatch(`action="(/oidc/consent[^"]*)"`), "")
@@ -175,7 +180,8 @@ func TestOIDC_WorksAcrossHouses(t *testing.T) {
 }
 
 func (c oidcClient) checkTokenAtAnotherHouse(robin webSession, tokenBox, keysBox *appliancetest.Box) {
-	consent := robin.submitLogin(c.authorize(robin, "nonce", "n-1"), "robin").mustContain("Log in to “wiki”?", "run by The person anna")
+	wrongAccount := robin.submitLogin(c.authorize(robin, "nonce", "n-1"), "bela")
+	consent := robin.switchAccount(wrongAccount, "robin").mustContain("Log in to “wiki”?", "run by The person anna")
 	tokens := c.redeem(tokenBox, robin.submitConsent(consent).callback("code"))
 	got, id := c.verify(keysBox, tokens), string(mustAccountID(c.t, tokenBox, "robin"))
 	now := float64(time.Now().Unix())
@@ -328,8 +334,8 @@ func (c oidcClient) checkRevocation(robin webSession) {
 	c.authorize(robin).mustContain("Only the managers of this service can use it")
 	c.wantError("not a manager", c.authorize(robin, "prompt", "none").callback("error"), "access_denied")
 
-	anna := newHTTPSSession(c.t, box)
-	token = c.redeem(box, anna.submitLogin(c.authorize(anna), "anna").callback("code")).AccessToken
+	anna := robin // Anna uses the same browser
+	token = c.redeem(box, anna.switchAccount(c.authorize(robin), "anna").callback("code")).AccessToken
 	c.userInfo(box, token).mustContain(`"groups":["managers","keepers"]`)
 	code := c.authorize(anna).callback("code")
 	anna.postForm("/logout")

@@ -25,7 +25,12 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		anna.postForm("/services", "do", "create", "service", "Wiki").mustContain("Service created", appliancetest.OIDCIssuer, "needs three houses")
 		anna.postForm(path, "do", "save", "redirects", "javascript:alert(1)").mustContain("must be a full http or https address")
 		anna.postForm(path, "do", "save", "redirects", "https://a.example/\r\nhttp://b.example:3000/cb").mustContain("Change saved")
-		anna.postForm(path, "do", "audience", "audience", "circle")
+		robin.navigate("GET", "/~wiki/", "").mustContain("Only this service’s managers")
+		const publicHint = "Anyone can visit"
+		anna.postForm(path, "do", "audience", "audience", "public").mustContain(publicHint)
+		if strings.Contains(anna.postForm(path, "do", "audience", "audience", "circle").Body, publicHint) {
+			t.Error("a private service has the hint for public ones")
+		}
 		oldSecret := anna.postForm(path, "do", "secret").submatch(`"Client secret"[^>]*>([^<]+)`)
 		secret := anna.postForm(path, "do", "secret").submatch(`"Client secret"[^>]*>([^<]+)`)
 		for _, action := range []string{"save", "audience", "secret", "token", "revoke", "add-manager", "remove-manager", "remove-domain", "remove", "restore"} {
@@ -45,7 +50,8 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 			}
 		}
 		wantToken("when it is new", nil)
-		overview := anna.getPage(path).mustContain("attic", "Not connected")
+		overview := anna.getPage(path).mustContain("attic", "Not connected", "The person robin")
+		overview.submatch(`(?s)(href="/services").*<h1>`) // the back link
 		if strings.Contains(overview.Body, secret) || strings.Contains(overview.Body, "<b>attic") {
 			t.Error("the page shows the secret again, or does not escape the label")
 		}

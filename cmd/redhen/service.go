@@ -162,7 +162,11 @@ func writeService(w io.Writer, s service.Overview) {
 	fmt.Fprintln(w, s.Name)
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(label, value string) { fmt.Fprintf(table, "  %s\t%s\n", label, value) }
-	row("Address", cmp.Or(s.URL, "/~"+s.Name+"/ at any box (no public address yet)"))
+	if len(s.Runners) == 0 {
+		row("Runners", "none (only needed to host the program; see redhen service token)")
+	} else {
+		row("Address", cmp.Or(s.URL, "/~"+s.Name+"/ at any box (no public address yet)"))
+	}
 	row("Audience", s.Audience)
 	row("Managers", strings.Join(s.Managers, ", "))
 	row("Issuer", cmp.Or(s.Issuer, noIssuerText))
@@ -188,6 +192,9 @@ func describeRunner(r service.RunnerStatus) string {
 	}
 	if r.State == "running" && !r.IsListening {
 		text += ", but not listening on its port"
+	}
+	if r.LostAtHouse != "" {
+		text += ", connection lost while running at " + r.LostAtHouse
 	}
 	if r.Failure != "" {
 		text += ", " + r.Failure

@@ -53,6 +53,9 @@ type RunnerStatus struct {
 	Failure string    `json:"failure,omitempty"` // how the program of a failed runner exited
 
 	IsListening bool `json:"listening"` // the port of the running program accepted a connection at the last check
+	// LostAtHouse is set for an offline runner that has not released the lease. It names the house
+	// in which that runner was running the program.
+	LostAtHouse string `json:"lost_at_house,omitempty"`
 }
 
 // Console adds the host names and the live state of the runners to a Registry, for the frontends
@@ -64,6 +67,7 @@ type Console struct {
 	Issuer        func() string
 	// ConnectedRunners asks all boxes which runners of a service are connected to them.
 	ConnectedRunners func(context.Context, ident.ShardID) []lease.RunnerStatus
+	Bucket           func(ident.ShardID) lease.Bucket
 }
 
 // maxConcurrentOverviews limits the number of services about which other boxes are asked at once.
@@ -106,8 +110,10 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 		return o, err
 	}
 	var connected []lease.RunnerStatus
+	var holder lease.RunnerStatus
 	if len(runners) > 0 {
 		connected = c.ConnectedRunners(ctx, s.ID)
+		holder.Box, holder.RunnerID = lease.Holder(ctx, c.Bucket(s.ID))
 	}
 	err = c.sites.CircleState.ViewCircleState(func(v circlestate.View) error {
 		for _, id := range s.EditorIDs {
@@ -115,7 +121,7 @@ func (c Console) Overview(ctx context.Context, s Service) (Overview, error) {
 			o.Managers = append(o.Managers, manager.LoginName)
 		}
 		for _, r := range runners {
-			o.Runners = append(o.Runners, describeRunner(v, r, connected)...)
+			o.Runners = append(o.Runners, describeRunner(v, r, connected, holder)...)
 		}
 		return nil
 	})
@@ -134,22 +140,29 @@ func (c Console) DownServices(ctx context.Context) (names []string) {
 }
 
 // describeRunner returns one entry for each connection that uses a token, and at least one.
-func describeRunner(v circlestate.View, r Runner, connected []lease.RunnerStatus) (list []RunnerStatus) {
+func describeRunner(v circlestate.View, r Runner, connected []lease.RunnerStatus, holder lease.RunnerStatus) (list []RunnerStatus) {
 	owner, _ := v.Account(r.Owner)
 	status := RunnerStatus{ID: r.ID, Label: r.Label, Owner: owner.LoginName, State: "offline"}
 	for _, c := range connected {
 		if c.RunnerID == r.ID {
-			box, _ := v.Roster().Box(c.Box)
-			house, _ := v.Roster().House(box.House)
-			status.State, status.House, status.LastRan, status.Failure = string(c.State), house.Name, c.LastRan, c.Failure
+			status.State, status.House, status.LastRan, status.Failure = string(c.State), houseName(v, c.Box), c.LastRan, c.Failure
 			status.IsListening = c.IsListening
 			list = append(list, status)
 		}
 	}
-	if list == nil {
-		return []RunnerStatus{status}
+	if list != nil {
+		return list
 	}
-	return list
+	if holder.RunnerID == r.ID {
+		status.LostAtHouse = houseName(v, holder.Box)
+	}
+	return []RunnerStatus{status}
+}
+
+func houseName(v circlestate.View, id ident.BoxID) string {
+	box, _ := v.Roster().Box(id)
+	house, _ := v.Roster().House(box.House)
+	return house.Name
 }
 
 // AddDomain gives a service the custom domain that a user has typed. The error for an invalid domain

@@ -79,7 +79,7 @@ func (g *Gateway) routeSiteName(name string, reachable []ident.BoxID) ingress.Ro
 	}
 	holders, hiders := g.siteHoldersAndHiders(s, reachable)
 	if s.IsService { // every other box would have to proxy each request to the runner's box
-		if box := lease.HolderBox(context.Background(), g.cfg.Node.Space(s.ID)); slices.Contains(reachable, box) {
+		if box, _ := lease.Holder(context.Background(), g.cfg.Node.Space(s.ID)); slices.Contains(reachable, box) {
 			holders = []ident.BoxID{box}
 		}
 	}

@@ -150,9 +150,17 @@ func (e *testEnv) expectRunner(at *appliancetest.Box, name string) {
 	}
 }
 
+func (e *testEnv) expectNoRunnerToken(at *appliancetest.Box) {
+	e.T.Helper()
+	got := at.NewBrowser().Get("/~notes/")
+	if got.StatusCode != http.StatusServiceUnavailable || !strings.HasPrefix(got.Body, "No program is set up") {
+		e.T.Errorf("at %s without a runner token: %d %q", at.Name, got.StatusCode, got.Body)
+	}
+}
+
 func TestHost_ProxiesVisitorsOfTwoHouses(t *testing.T) {
 	withService(t, 2, func(t *testing.T, e *testEnv) {
-		e.expectRunner(e.mill, "")
+		e.expectNoRunnerToken(e.mill)
 		e.startRunner(e.oak)
 		e.startRunner(e.mill)
 		for _, box := range e.Boxes() {
@@ -247,8 +255,8 @@ func TestHost_MovesServiceBetweenThreeHouses(t *testing.T) {
 		move(servicehost.ErrNoStandby)
 		e.startRunner(e.oak)
 		browser := hill.LoggedInBrowser("ada")
-		if page := browser.Get("/services/notes").Body; !strings.Contains(page, `value="move"`) {
-			t.Errorf("the page does not offer to move the service:\n%s", page)
+		if page := browser.Get("/services/notes").Body; !strings.Contains(page, `value="move"`) || strings.Contains(page, "is down") {
+			t.Errorf("the page does not offer to move the service, or reports it as down:\n%s", page)
 		}
 		if page := browser.PostForm("/services/notes", "do", "move").Body; !strings.Contains(page, "Service moved.") {
 			t.Errorf("the page does not confirm the move:\n%s", page)
@@ -279,7 +287,7 @@ func TestHost_AuthenticatesRunners(t *testing.T) {
 		e.expectRunner(e.oak, "oak")
 		e.must(e.oak.Services().RevokeRunner(t.Context(), e.ada, "notes", id))
 		time.Sleep(lease.RenewInterval)
-		e.expectRunner(e.oak, "")
+		e.expectNoRunnerToken(e.oak)
 		expect(e.oak, "notes", token, tunnel.ErrRefused)
 	})
 }
@@ -301,5 +309,9 @@ func TestHost_WaitsForPublicNameAndReportsClosedPort(t *testing.T) {
 		expectStatus("Running at Oak Street and accepting connections")
 		e.isPortClosed.Store(true)
 		expectStatus("Started at Oak Street, but not accepting connections")
+		e.oakMachine.SetUnplugged(true)
+		time.Sleep(time.Minute)
+		expectStatus("Connection lost while it was running at Oak Street")
+		expectStatus("This service is down")
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/i18n"
@@ -59,7 +60,11 @@ func (h *Host) localProgram(id ident.ShardID) http.RoundTripper {
 func (h *Host) serveVisitor(w http.ResponseWriter, r *http.Request, v site.Visit) {
 	transport, slots := h.localProgram(v.Site.ID), h.localSlots
 	if transport == nil {
-		if box := lease.HolderBox(r.Context(), h.cfg.Bucket(v.Site.ID)); box != "" && box != h.box {
+		if tokens, err := h.cfg.Registry.Runners(service.Service{Site: v.Site}); err == nil && len(tokens) == 0 {
+			writeNoRunner(w, r)
+			return
+		}
+		if box, _ := lease.Holder(r.Context(), h.cfg.Bucket(v.Site.ID)); box != "" && box != h.box {
 			transport, slots = peerhttp.Transport(h.cfg.Network, box, visitorEndpoint), h.forwardedSlots
 		}
 	}
@@ -116,6 +121,13 @@ func (h *Host) proxy(w http.ResponseWriter, r *http.Request, slots *semaphore.We
 	forwarded := *r
 	forwarded.Body = io.NopCloser(io.MultiReader(r.Body))
 	p.ServeHTTP(w, &forwarded)
+}
+
+// writeNoRunner answers for a service that has no runner token. The status is not 404, because other
+// servers must not conclude that content was deleted while a manager replaces a token.
+func writeNoRunner(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	http.Error(w, i18n.ForRequest(r).Translate("gate.no-runner"), http.StatusServiceUnavailable)
 }
 
 func writeUnavailable(w http.ResponseWriter, r *http.Request) {

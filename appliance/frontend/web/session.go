@@ -73,7 +73,7 @@ type loginBody struct {
 	IsResetRequested, CanUsePasskeys bool
 	IsSessionLost                    bool // the browser had a session that ended without a logout here
 	IsFromApp                        bool // an app sent the user to this page
-	NeedsPassword                    bool // a service requires the password, even from a user who is logged in
+	NeedsPassword                    bool // a service requires the password again, or the user is switching accounts
 	HomeLink                         *homeLink
 }
 

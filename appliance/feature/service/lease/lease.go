@@ -11,6 +11,7 @@ package lease
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"redhen/provision/ident"
@@ -99,11 +100,12 @@ type Bucket interface {
 // boxMetadataKey names the metadata of the lease that holds the ID of the holder's box.
 const boxMetadataKey = "box"
 
-// HolderBox returns the box whose runner holds the lease, as far as this box knows. It returns ""
-// if the lease is free or cannot be read within two seconds.
-func HolderBox(ctx context.Context, b Bucket) ident.BoxID {
+// Holder returns the runner that last took the lease and its box, as far as this box knows. Both
+// are empty if the lease is free or cannot be read within two seconds.
+func Holder(ctx context.Context, b Bucket) (box ident.BoxID, runnerID string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	o, _ := b.GetObject(ctx, catalog.LeaseName, raftnode.LocalRead)
-	return ident.BoxID(o.Metadata[boxMetadataKey])
+	runnerID, _, _ = strings.Cut(o.ETag, ".") // see Agent.ETag
+	return ident.BoxID(o.Metadata[boxMetadataKey]), runnerID
 }

@@ -50,9 +50,18 @@ func RefusalMessageKey(s site.Site, withLink bool) string {
 	case s.Audience == circlestate.AudienceLinkHolders:
 		return "gate.link"
 	case s.Audience == circlestate.AudienceMembers:
-		return "gate.makers"
+		return EditorsOnlyMessageKey(s)
 	}
 	return "gate.circle"
+}
+
+// EditorsOnlyMessageKey returns the key of the message that says that only the editors of a website,
+// or the managers of a service, may open it.
+func EditorsOnlyMessageKey(s site.Site) string {
+	if s.IsService {
+		return "gate.managers"
+	}
+	return "gate.makers"
 }
 
 func (sr *siteRequest) translator() *i18n.Translator {

@@ -101,7 +101,7 @@ func (sr *siteRequest) redirectToTicketURL(user account.Session) bool {
 	}
 	if !sr.canView(user) {
 		sr.userSession = user
-		sr.refuse(http.StatusForbidden, "gate.makers")
+		sr.refuse(http.StatusForbidden, EditorsOnlyMessageKey(sr.site))
 		return true
 	}
 	if ticketUser, err := sr.cfg.TicketIssuer.VerifyScopedTicket(sr.urlTicket(), sr.urlTicketScope(), urlTicketTTL/2); err == nil && ticketUser.Account == user.Account {
@@ -140,9 +140,9 @@ func (sr *siteRequest) authorizeSandboxed() {
 		sr.serveSite(w, v)
 		w.finish()
 	case sr.userSession.Account != "":
-		sr.refuse(http.StatusForbidden, "gate.makers")
+		sr.refuse(http.StatusForbidden, EditorsOnlyMessageKey(sr.site))
 	case sr.isDraft():
-		sr.refuseAnonymous("gate.makers")
+		sr.refuseAnonymous(EditorsOnlyMessageKey(sr.site))
 	default:
 		sr.refuseAnonymous(RefusalMessageKey(sr.site, sharelink.IsKey(sr.credential)))
 	}

@@ -61,6 +61,7 @@ type serviceBody struct {
 	RedirectText, ThisHouse string
 	CanFailOver             bool
 	FormatTime              func(time.Time) string
+	ManagerNames            map[string]string // display names by login name
 }
 
 // HasStandby reports whether a runner could take the service over.
@@ -87,10 +88,14 @@ func (p *Pages) renderService(q *page.Request, f *page.Form, name string) error 
 	}
 	body := serviceBody{
 		RedirectText: strings.Join(s.RedirectURIs, "\n"), ThisHouse: q.LocalBoxNames().House, FormatTime: q.FormatTime,
-		CanFailOver: len(q.Circle.Roster().ActiveHouses()) >= minHousesForFailover,
+		CanFailOver: len(q.Circle.Roster().ActiveHouses()) >= minHousesForFailover, ManagerNames: map[string]string{},
 	}
 	if body.Overview, err = p.Services.Overview(q.R.Context(), s); err != nil {
 		return err
+	}
+	names := q.UserNames()
+	for i, login := range body.Managers { // in the order of EditorIDs
+		body.ManagerNames[login] = cmp.Or(names[s.EditorIDs[i]], login)
 	}
 	id := q.R.URL.Query().Get("show")
 	if c, ok := page.GetFlash[credential](q.FlashStore, q.UserSession.Account, id); ok && q.R.Method == http.MethodGet {

@@ -7,6 +7,7 @@ import (
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
@@ -20,6 +21,7 @@ type bucketBody struct {
 	Stats        catalog.Stats
 	Listing      listing
 	ReadError    string // why Stats and Listing are missing
+	BackupStatus string // how many houses have a complete copy
 	OwnerName    string
 	Users        []userRow // all users except the owner
 	HistoryStart string    // the earliest time for a rollback, or "" if it is unknown
@@ -56,6 +58,7 @@ func (p *Pages) renderBucket(q *page.Request, f *page.Form) error {
 		return err
 	}
 	body := bucketBody{Bucket: b, CanManage: canManage(b, q.UserSession.Account), OwnerName: users.DisplayNames[b.OwnerID], Clock: q.Now().Format("15:04 MST")}
+	body.BackupStatus = p.describeBackup(q, b)
 	for _, id := range users.ActiveIDs {
 		if id != b.OwnerID {
 			body.Users = append(body.Users, userRow{id, users.DisplayNames[id], roleKeys[b.PermissionOf(id)]})
@@ -72,6 +75,17 @@ func (p *Pages) renderBucket(q *page.Request, f *page.Form) error {
 		body.ReadError = q.ErrorMessage(err)
 	}
 	return q.Render("bucket", page.Page{Title: b.Name, ActiveTab: "more", ExtraStylesheet: stylesheet, Form: f, Body: body})
+}
+
+// describeBackup says how many reachable houses have a complete copy of the bucket.
+func (p *Pages) describeBackup(q *page.Request, b bucket.Bucket) string {
+	report, _ := p.StatusReport(q.R.Context()) // on error, the empty report has no spaces
+	for _, s := range report.Spaces {
+		if s.ID == b.ID && !s.LacksQuorum { // the text for files would promise that changes are accepted
+			return status.DescribeBackup(q.Translator, s, len(report.Houses))
+		}
+	}
+	return q.Translate("backups.unknown")
 }
 
 func (p *Pages) applyBucketForm(q *page.Request, f *page.Form) error {

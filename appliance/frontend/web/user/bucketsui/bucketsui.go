@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -31,7 +32,8 @@ const (
 
 // Pages serves the bucket pages.
 type Pages struct {
-	Buckets bucket.Buckets
+	Buckets      bucket.Buckets
+	StatusReport func(context.Context) (status.Report, error)
 	// Login checks an account password. It must not accept app passwords.
 	Login func(ctx context.Context, name, password string) (string, account.Session, error)
 }

@@ -58,7 +58,7 @@ func authorize(p *oidc.Provider, q *page.Request, req oidc.AuthRequest) error {
 	case isSilent && (user == "" || needsFreshLogin):
 		return fail("login_required", "The user has to log in.")
 	case needsFreshLogin:
-		q.Redirect("/login?again=1&to=" + url.QueryEscape(req.ResumeURL()))
+		q.Redirect(freshLoginURL(req.ResumeURL()))
 		return nil
 	case user == "":
 		q.Redirect("/login?to=" + url.QueryEscape(req.ResumeURL()))
@@ -68,7 +68,7 @@ func authorize(p *oidc.Provider, q *page.Request, req oidc.AuthRequest) error {
 	case !s.IsVisibleTo(user): // most programs hide the description of an error from the user
 		return renderRefusal(q, http.StatusForbidden, page.Message{
 			Title: q.Translate("oidc.denied", "service", s.Title), Text: translateWithNames(q, "oidc.denied.text", s),
-			Link: "/", LinkText: q.Translate("nothing.link"),
+			Link: freshLoginURL(req.ResumeURL()), LinkText: q.Translate("oidc.switch"),
 		})
 	case q.R.Method == http.MethodPost:
 		saveConsentToken(q, consentToken(q, s))

@@ -57,7 +57,7 @@ func HandleSiteLogin(g *access.Gate, q *page.Request) error {
 			Title: q.Translate(access.RefusalMessageKey(s, false)), Link: "/login?to=" + url.QueryEscape(q.R.URL.RequestURI()), LinkText: q.Translate("gate.login"),
 		})
 	case !s.IsVisibleTo(user):
-		return renderRefusal(q, http.StatusForbidden, page.Message{Title: q.Translate("gate.makers"), Link: "/", LinkText: q.Translate("nothing.link")})
+		return renderRefusal(q, http.StatusForbidden, page.Message{Title: q.Translate(access.EditorsOnlyMessageKey(s)), Link: "/", LinkText: q.Translate("nothing.link")})
 	case q.R.Method == http.MethodPost:
 		saveConsentToken(q, consentToken(q, s))
 	case !hasConsented(q, s) && s.IsVisibleTo(""):
@@ -84,12 +84,17 @@ func leaveToSite(q *page.Request, s site.Site, to string) error {
 
 // renderConsentPage asks for consent. The form posts to action, and a user who declines goes to back.
 func renderConsentPage(q *page.Request, s site.Site, action, back string) error {
-	body := struct{ Title, Text, Action, Back string }{q.Translate("usher.title", "site", s.Title), q.Translate("usher.text"), action, back}
+	body := struct{ Title, Text, Action, Back, SwitchURL string }{q.Translate("usher.title", "site", s.Title), q.Translate("usher.text"), action, back, ""}
 	if s.IsService {
 		body.Title, body.Text = q.Translate("oidc.consent", "service", s.Title), translateWithNames(q, "oidc.consent.text", s)
+		body.SwitchURL = freshLoginURL(q.R.URL.RequestURI())
 	}
 	return q.Render("usher", page.Page{Title: body.Title, Body: body})
 }
+
+// freshLoginURL returns the URL of a login form that appears even if a user is logged in. The form
+// accepts any account, and then redirects to the given path.
+func freshLoginURL(to string) string { return "/login?again=1&to=" + url.QueryEscape(to) }
 
 // translateWithNames returns a text that names the logged-in user and the managers of a service.
 func translateWithNames(q *page.Request, key string, s site.Site) string {
