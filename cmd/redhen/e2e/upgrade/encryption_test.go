@@ -74,11 +74,15 @@ func TestEncryption_MigratesBoxOfSecondRelease(t *testing.T) {
 	if found := v.Search(secrets...); len(found) > 0 {
 		t.Errorf("the image of the locked box contains %q", found)
 	}
+	c.restartBox(1, current)
+	c.waitForUnwiped(false)
+	c.boxes[1].Stop()
+	v.Remount()
 
 	c.checkCannotBeClaimed(b.Config)
 	c.restartBox(1, current)
 	c.setLocking("on")
-	c.waitForUnwiped(false)
+	c.waitForUnwiped(true) // the old release has written plaintext
 	load.stopAndVerify(c.boxes...)
 	c.waitUntilSafe(2)
 }
@@ -91,12 +95,10 @@ func (c *testCircle) wipeFreeSpace() error {
 // waitForUnwiped waits until box 0 reports box 1 as locked, with or without a pending wipe.
 func (c *testCircle) waitForUnwiped(want bool) {
 	c.t.Helper()
-	box, err := c.boxes[1].BoxInfo(c.t.Context())
-	must(c.t, err)
 	c.waitUntil(fmt.Sprint("unwiped is ", want), func() bool {
 		s, _ := c.boxes[0].LockStatus(c.t.Context())
 		return slices.ContainsFunc(s.Boxes, func(b api.BoxLockStatus) bool {
-			return b.ID == box.ID && b.State == "locked" && b.Unwiped == want && strings.Contains(b.Message, "lock wipe") == want
+			return b.Name == "box1" && b.State == "locked" && b.Unwiped == want && strings.Contains(b.Message, "lock wipe") == want
 		})
 	})
 }
