@@ -119,7 +119,7 @@ func (v encryptionPagesEnv) approveNewRouter() {
 	v.restartOakBehindNewRouter()
 	anna := v.logIn(v.mill, "anna")
 	link := anna.getPage("/").mustContain("has started with a different router", "The person ben still has it").submatch(`href="([^"]*/approve[^"]*)"`)
-	v.waitForPageText(anna, encryptionPath, "Offline. Last status")
+	v.waitForPageText(anna, encryptionPath, "Offline or locked. Last status")
 	if home := v.logIn(v.mill, "ben").getPage("/").mustContain("if you still have it"); strings.Contains(home.Body, "Get a new box") {
 		v.t.Error("the keeper of the waiting box is advised to replace it")
 	}

@@ -118,9 +118,11 @@ func (a *app) lockWipeCommand() *cobra.Command {
 			case errors.Is(err, statedir.ErrInUse):
 				return errors.New("the disk will be full for a moment: first stop the box (sudo systemctl stop redhen) and other programs that write to this disk")
 			case errors.Is(err, datadir.ErrLocked):
-				return errors.New("the box is locked: start it, wait until it is unlocked, and stop it again")
+				return errors.New("the box is locked: let it run until it is unlocked, then stop it")
 			case errors.Is(err, datadir.ErrUnfinished):
 				return fmt.Errorf("the files in %s are not all encrypted yet: let the box run until redhen lock status asks for this command", a.stateDir)
+			case errors.Is(err, context.Canceled):
+				return errors.New("the wipe was interrupted and the space is free again: the next wipe starts over")
 			default:
 				return a.printSuccessIfOK(err, "The free space is overwritten. Start the box again: sudo systemctl start redhen")
 			}
@@ -135,13 +137,17 @@ func (a *app) wipeFreeSpace(ctx context.Context) error {
 	if _, err := os.Stat(filepath.Join(a.stateDir, statedir.LockFile)); err != nil { // the box could not open a lock file of root
 		return fmt.Errorf("no box has run in %s: name its state directory with --state", a.stateDir)
 	}
+	dir := datadir.New(datadir.Config{StateDir: a.stateDir})
+	if err := dir.CheckReadyForWipe(); err != nil { // nobody should stop the box in vain
+		return err
+	}
 	unlock, err := statedir.AcquireLock(a.stateDir)
 	if err != nil {
 		return err
 	}
 	defer unlock()
 	next := 0
-	return datadir.New(datadir.Config{StateDir: a.stateDir}).WipeSharedDisk(ctx, func(percent int) {
+	return dir.WipeSharedDisk(ctx, func(percent int) {
 		if percent >= next {
 			fmt.Fprintf(a.stderr, "%d %% done\n", percent)
 			next = percent/10*10 + 10

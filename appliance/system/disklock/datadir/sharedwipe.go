@@ -17,15 +17,23 @@ var ErrUnfinished = errors.New("data is not fully encrypted yet")
 // IsWiped reports whether the free space has been overwritten since the migration.
 func (d *Dir) IsWiped() bool { return d.readStep() == stepDone }
 
-// WipeSharedDisk overwrites the free space of a file system that the box shares with other programs.
-// The box must be stopped. The caller must be root, because ext4 withholds some blocks from other
-// users. The file system is full for a moment, and gets its space back as the wipe proceeds.
-func (d *Dir) WipeSharedDisk(ctx context.Context, progress func(percent int)) error {
+// CheckReadyForWipe returns [ErrLocked] or [ErrUnfinished] if [Dir.WipeSharedDisk] would.
+func (d *Dir) CheckReadyForWipe() error {
 	switch stage, err := d.Stage(); {
 	case stage == Locked:
 		return cmp.Or(err, ErrLocked)
 	case stage != Done:
 		return ErrUnfinished
+	}
+	return nil
+}
+
+// WipeSharedDisk overwrites the free space of a file system that the box shares with other programs.
+// The box must be stopped. The caller must be root, because ext4 withholds some blocks from other
+// users. The file system is full for a moment, and gets its space back as the wipe proceeds.
+func (d *Dir) WipeSharedDisk(ctx context.Context, progress func(percent int)) error {
+	if err := d.CheckReadyForWipe(); err != nil {
+		return err
 	}
 	// The directory belongs to an unprivileged user, so no link may lead out of it.
 	root, err := os.OpenRoot(d.cfg.StateDir)
