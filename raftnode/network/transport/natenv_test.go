@@ -44,20 +44,36 @@ type natEnv struct {
 	extraConns atomic.Int64 // the open extra connections that either box has accepted
 	received   atomic.Int64 // the bytes that readTestData has verified
 	echoes     chan struct{}
+
+	mu       sync.Mutex
+	accepted []*quic.Conn // all extra connections, including closed ones
 }
 
 // countingHost counts the open inbound extra connections of a host.
 type countingHost struct {
 	*p2p.Host
-	open *atomic.Int64
+	env *natEnv
 }
 
 func (h countingHost) HandleExtraConns(fn func(ident.BoxID, *quic.Conn)) {
 	h.Host.HandleExtraConns(func(from ident.BoxID, conn *quic.Conn) {
-		h.open.Add(1)
-		defer h.open.Add(-1)
+		h.env.mu.Lock()
+		h.env.accepted = append(h.env.accepted, conn)
+		h.env.mu.Unlock()
+		h.env.extraConns.Add(1)
+		defer h.env.extraConns.Add(-1)
 		fn(from, conn)
 	})
+}
+
+// stripedBytes returns the number of bytes that have arrived on extra connections.
+func (e *natEnv) stripedBytes() (total int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, conn := range e.accepted {
+		total += int64(conn.ConnectionStats().BytesReceived)
+	}
+	return total
 }
 
 // newNATEnv must be called in a synctest bubble. If oldBert is true, Bert's box lacks striping, as
@@ -93,7 +109,7 @@ func (e *natEnv) startBox(internet *p2ptest.Network, old bool) natBox {
 	b := natBox{router: internet.AddRouter(p2ptest.PortRestricted)}
 	b.machine = b.router.AddMachine()
 	b.Box = e.startHost(b.machine)
-	var host transport.Host = countingHost{b.Host, &e.extraConns}
+	var host transport.Host = countingHost{b.Host, e}
 	if old {
 		host = struct{ transport.Host }{b.Host}
 	}

@@ -54,14 +54,22 @@ func TestStriping_FillsLossyLineBetweenTwoNATs(t *testing.T) {
 	})
 }
 
-// TestStriping_BacksOffAtShallowQueue checks that a bottleneck that drops packets without delaying
-// them is not overloaded after the detector's trial.
+// TestStriping_BacksOffAtShallowQueue checks that the sender tries striping only briefly at a
+// bottleneck that drops packets without delaying them. With an even shorter queue, one connection
+// would lose so many packets that the trial might never begin.
 func TestStriping_BacksOffAtShallowQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newNATEnv(t, testLine{bitsPerSecond: 5e6, rtt: 50 * time.Millisecond, queue: 3 * time.Millisecond}, false)
+		const handshakeBytes, maxIdleBytes = 150_000, 200_000
+		e := newNATEnv(t, testLine{bitsPerSecond: 5e6, rtt: 50 * time.Millisecond, queue: 10 * time.Millisecond}, false)
 		e.startUpload()
-		time.Sleep(3 * time.Second)
-		e.waitForUsage(func(u lineUsage) bool { return u.share > 0.85*u.sentShare })
+		e.anna.WaitFor(t, "striped data", 10*time.Minute, func() bool { return e.stripedBytes() > handshakeBytes })
+		time.Sleep(6 * time.Second) // the trial takes about a second, and the first backoff 15 seconds
+		before := e.stripedBytes()
+		usage := e.measure(6 * time.Second)
+		striped := e.stripedBytes() - before
+		if t.Logf("%d bytes were striped; %+v", striped, usage); striped > maxIdleBytes || usage.share <= 0.85*usage.sentShare {
+			t.Error("want the upload to continue on one connection with little loss")
+		}
 	})
 }
 
