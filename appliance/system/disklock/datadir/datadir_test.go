@@ -83,7 +83,7 @@ func TestChunkFS_ReadersSeeNoCorruptionDuringTheMove(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- b.finish() }()
 	for len(done) == 0 {
-		b.checkData()
+		b.checkChunks()
 	}
 	must(t, <-done)
 	b.checkDone()

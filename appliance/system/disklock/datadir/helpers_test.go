@@ -213,6 +213,12 @@ func (b *testBox) checkData() {
 	for _, name := range outsideFiles {
 		b.checkFile(b.outside(name), name)
 	}
+	b.checkChunks()
+}
+
+// checkChunks is the part of checkData that may run while files move.
+func (b *testBox) checkChunks() {
+	b.t.Helper()
 	// The test lists only the directories that exist, which is much faster than Store.All.
 	dirs, _ := filepath.Glob(b.outside("chunks/??"))
 	insideDirs, _ := filepath.Glob(b.inside("chunks/??"))
