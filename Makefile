@@ -191,7 +191,7 @@ night-vm: ## Install the Debian package; boot, update and damage the images in v
 	GO=$(GO) .ci/try-install
 	$(NIGHT) -parallel 2 -skip '^TestEncryption_' ./images/vmtest
 
-night-encryption: ## Lock and unlock each image in a virtual machine
+night-encryption: ## Lock and unlock each image in a virtual machine; needs a quiet machine
 	$(NIGHT) -parallel 2 -run '^TestEncryption_' ./images/vmtest
 
 night-wifi: ## Join simulated Wi-Fi networks from a virtual machine
