@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"redhen/board/disk"
 	"redhen/board/disk/fscrypt/fscrypttest"
 	"redhen/provision/statedir/clearkey"
 	"redhen/raftnode/storage/chunk"
@@ -30,7 +31,7 @@ func newKernelBox(t testing.TB, sizeBytes int64, wipe bool) (*testBox, *fscryptt
 // writeAndDeleteSecrets leaves plaintext in all free blocks.
 func writeAndDeleteSecrets(t *testing.T, v *fscrypttest.Volume) {
 	dir, content := filepath.Join(v.Dir, "deleted"), []byte(strings.Repeat(secret, 50_000))
-	restore := releaseKernelReserve(v.Dir)
+	restore := disk.ReleaseKernelReserve(v.Dir)
 	err := os.Mkdir(dir, 0o700)
 	for n := 0; err == nil; n++ {
 		err = os.WriteFile(filepath.Join(dir, fmt.Sprint(n)), content, 0o600)
