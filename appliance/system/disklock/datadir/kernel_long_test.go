@@ -172,9 +172,9 @@ func BenchmarkChunkStore(b *testing.B) {
 			put[i], get[i] = put[i]+stored-start, get[i]+cpuTime()-stored
 			store.RecycleBuffer(content)
 			_, verifyErr := store.Verify(h) // evicts the chunk from the page cache
-			kernelStart, start := fscrypttest.KernelWorkerTime(), cpuTime()
+			kernelStart, start := fscrypttest.KernelWorkerTime(os.DirFS("/proc")), cpuTime()
 			content, uncachedErr := store.Get(h)
-			uncached[i] += cpuTime() - start + float64(max(0, fscrypttest.KernelWorkerTime()-kernelStart))
+			uncached[i] += cpuTime() - start + float64(max(0, fscrypttest.KernelWorkerTime(os.DirFS("/proc"))-kernelStart))
 			store.RecycleBuffer(content)
 			must(b, errors.Join(putErr, getErr, verifyErr, uncachedErr, os.Remove(filepath.Join([]string{plain.outside(""), encrypted.inside("")}[i], chunkName(string(data))))))
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"testing"
 	"time"
 
@@ -13,10 +14,17 @@ import (
 	"redhen/board/disk/fscrypt/fscrypttest"
 )
 
+// machineProc is opened before TestMain mounts the proc file system of its own PID namespace.
+var machineProc, errMachineProc = os.OpenRoot("/proc")
+
 // TestEncryption_CPUTimePerGB compares an encrypted box with an unencrypted one. The boxes take
 // turns. The times include the kernel's worker threads, because those decrypt what is read.
 func TestEncryption_CPUTimePerGB(t *testing.T) {
 	requireTools(t)
+	must(t, errMachineProc)
+	if fscrypttest.KernelWorkerTime(machineProc.FS()) == 0 {
+		t.Skip("the kernel's worker threads are not visible, as in a container")
+	}
 	const size, rounds = 100e6, 11
 	var boxes [2]*testBox
 	var clients [2]userClient
@@ -32,9 +40,9 @@ func TestEncryption_CPUTimePerGB(t *testing.T) {
 	for round := range rounds {
 		for i, b := range boxes {
 			measure := func(row int, request func() error) {
-				kernel := fscrypttest.KernelWorkerTime()
+				kernel := fscrypttest.KernelWorkerTime(machineProc.FS())
 				own := b.process().cpuTimeDuring(t, func() { must(t, request()) })
-				times[row][i] = append(times[row][i], own+max(0, fscrypttest.KernelWorkerTime()-kernel))
+				times[row][i] = append(times[row][i], own+max(0, fscrypttest.KernelWorkerTime(machineProc.FS())-kernel))
 			}
 			name := fmt.Sprint("film", round)
 			download := func() error { return clients[i].davRequestNoBody(http.MethodGet, name, io.Discard) }
