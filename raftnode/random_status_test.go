@@ -17,6 +17,24 @@ import (
 // maxStatusLag is how far the status summary may lag behind reality.
 const maxStatusLag = 30 * time.Second
 
+// maxStopLag is how long the summary may count a box that has stopped since the previous check. Such
+// a box cannot be examined, and may have caught up just before it stopped.
+const maxStopLag = 10 * time.Second
+
+// houseEvidence is what the checker has seen of the boxes.
+type houseEvidence struct {
+	start      time.Time
+	completeAt map[string]time.Time // by house: when a box was last running with every acknowledged write
+	stoppedAt  map[string]time.Time // by house: when the checker last noticed that a box had stopped
+	stopCounts map[string]uint64    // by box
+}
+
+// mayCount reports whether a summary may count a house. A house that was never seen complete counts
+// from the start, because a fault can stop it before the first check.
+func (e houseEvidence) mayCount(house string, now time.Time) bool {
+	return now.Sub(cmp.Or(e.completeAt[house], e.start)) < maxStatusLag || now.Sub(e.stoppedAt[house]) < maxStopLag
+}
+
 // runStatusChecker reads the status summary at every box, as often as a box does itself, and checks
 // it against the disks. The summary may count only houses that were running recently and have every
 // acknowledged write.
@@ -25,8 +43,8 @@ func (te *testEnv) runStatusChecker(rng *rand.Rand) {
 		box string
 		n   uint64
 	}
-	monitors, complete := map[boxRun]*monitor.Monitor{}, map[string]time.Time{}
-	start := time.Now()
+	monitors := map[boxRun]*monitor.Monitor{}
+	evidence := houseEvidence{time.Now(), map[string]time.Time{}, map[string]time.Time{}, map[string]uint64{}}
 	for {
 		select {
 		case <-te.stop:
@@ -43,17 +61,15 @@ func (te *testEnv) runStatusChecker(rng *rand.Rand) {
 				monitors[key], _ = monitor.New(monitor.Config{Box: b.BoxKey.BoxID(), RaftNode: n}) // never fails: the configuration is complete
 			}
 			if r, err := monitors[key].Report(te.ctx); err == nil {
-				te.checkStatusSummary(b, r.SummaryFor(nil, "files", true), complete, start)
+				te.checkStatusSummary(b, r.SummaryFor(nil, "files", true), evidence)
 			}
 		}
 	}
 }
 
 // checkStatusSummary checks the number of houses that the status summary of the box at reports as
-// having a backup. The map complete holds, for each house, the last time that one of its boxes was
-// found running with every acknowledged write. A house without an entry counts from start, because
-// a fault can stop it before the first check.
-func (te *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summary, complete map[string]time.Time, start time.Time) {
+// having a backup. It updates the evidence first.
+func (te *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summary, evidence houseEvidence) {
 	var claimed int
 	if _, err := fmt.Sscanf(summary.Text, "Backed up in %d houses.", &claimed); err != nil && summary.Safety == status.LevelSafe {
 		te.Errorf("the status line %q: %v", summary.Text, err)
@@ -68,9 +84,12 @@ func (te *testEnv) checkStatusSummary(at *raftnodetest.Box, summary status.Summa
 	asked := time.Now()
 	for _, b := range te.c.AllBoxes() {
 		if _, err := b.RunningNode(); err == nil && !b.Disk.IsPoweredOff() && te.mayHaveWrites(b, due) {
-			complete[b.HouseName] = time.Now()
+			evidence.completeAt[b.HouseName] = time.Now()
 		}
-		if asked.Sub(cmp.Or(complete[b.HouseName], start)) < maxStatusLag {
+		if stops := b.RunGeneration() / 2; stops != evidence.stopCounts[b.Name] {
+			evidence.stopCounts[b.Name], evidence.stoppedAt[b.HouseName] = stops, time.Now()
+		}
+		if evidence.mayCount(b.HouseName, asked) {
 			houses[b.HouseName] = true
 		}
 	}
