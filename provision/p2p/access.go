@@ -36,6 +36,7 @@ type accessPolicy struct {
 	hasMemberOpenPairingWindow func(member ident.BoxID, now time.Time) bool // reports whether a member accepts unknown peers
 	onRejected                 func(ident.BoxID)                            // called for each refused inbound peer
 	handlersReady              atomic.Bool                                  // true once the stream handlers are installed
+	dials                      dialGate
 
 	mu                   sync.Mutex
 	members              map[ident.BoxID]bool
@@ -147,9 +148,9 @@ func (a *accessPolicy) InterceptPeerDial(p peer.ID) bool {
 	return !a.isSimulatingOutage() && (a.isMemberOrPairingPartner(toBoxID(p)) || a.isDeparted(toBoxID(p)) || a.isUnlockIdentity(toBoxID(p)) || a.isPublicRelay(toBoxID(p)) || a.mayDialRelayServer(toBoxID(p)) || a.isPairingWindowOpen())
 }
 
-// InterceptAddrDial applies the same rule as InterceptPeerDial.
+// InterceptAddrDial applies the same rule as InterceptPeerDial, until the host closes.
 func (a *accessPolicy) InterceptAddrDial(p peer.ID, _ ma.Multiaddr) bool {
-	return a.InterceptPeerDial(p)
+	return a.InterceptPeerDial(p) && a.dials.allow()
 }
 
 // InterceptAccept refuses an inbound connection before the handshake if this host currently allows

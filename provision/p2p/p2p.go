@@ -294,6 +294,10 @@ func (h *Host) Close() error {
 	if closed {
 		return nil
 	}
+	// On a simulated network, waiting would let a box run on after its simulated crash.
+	if wait := h.accessPolicy.dials.close(); h.cfg.TransportOverrides == nil {
+		time.Sleep(wait)
+	}
 	if p := h.holePuncher(); p != nil {
 		p.Close()
 	}
