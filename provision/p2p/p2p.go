@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/netip"
 	"sync"
 	"time"
@@ -74,6 +75,10 @@ type Config struct {
 	// the DHT peers to contact first; nil selects the defaults of the public DHT.
 	EnableDHTFallback bool
 	BootstrapPeers    []peer.AddrInfo
+	Directories       DirectoryOptions
+
+	// LookupHost resolves a host name. If it is nil, the system's resolver is used.
+	LookupHost func(ctx context.Context, host string) ([]netip.Addr, error)
 
 	// RelayForCircles makes the host a standalone relay server (a "rented relay") that serves these
 	// circles and belongs to none of them. It is nil for a box.
@@ -106,6 +111,11 @@ func (c *Config) validate() error {
 	}
 	if c.FindRouter == nil {
 		c.FindRouter = portmap.Discover
+	}
+	if c.LookupHost == nil {
+		c.LookupHost = func(ctx context.Context, host string) ([]netip.Addr, error) {
+			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		}
 	}
 	if c.ListenIP.IsLoopback() {
 		c.AdvertiseLoopback = true

@@ -46,6 +46,7 @@ type Config struct {
 type Network struct {
 	cfg            Config
 	bootstrapPeers []peer.AddrInfo // DHT bootstrap peers; set before boxes start
+	hostAddrs      sync.Map        // the []netip.Addr of each host name
 
 	randMu sync.Mutex // guards rand and cfg.PacketLossRate; no other lock is acquired while it is held
 	rand   *rand.Rand
@@ -178,7 +179,7 @@ func (m *Machine) Addr() netip.AddrPort { return netip.AddrPortFrom(m.addr, List
 // HostConfig returns cfg with the network settings for a box on this machine filled in.
 func (m *Machine) HostConfig(cfg p2p.Config) p2p.Config {
 	cfg.ListenIP, cfg.Port, cfg.EnableMDNS, cfg.EnablePortMapping = m.addr, ListenPort, false, true
-	cfg.FindRouter = m.findRouter
+	cfg.FindRouter, cfg.LookupHost = m.findRouter, m.net.lookupHost
 	cfg.EnableDHTFallback, cfg.BootstrapPeers = len(m.net.bootstrapPeers) > 0, m.net.bootstrapPeers
 	cfg.TransportOverrides = m.transportOptions()
 	return cfg
