@@ -11,7 +11,7 @@ import (
 // newShareLinks creates the manager of the share links for people outside the circle.
 func (a *Appliance) newShareLinks() *sharelink.Manager {
 	return sharelink.New(sharelink.Config{
-		CircleState: a.raftNode, SpaceOpener: a.spaceProvider, SecretStore: a.gateway.Vault, PasswordHasher: account.NewHasher(account.HashCost{}),
+		CircleState: a.raftNode, SpaceOpener: a.spaceProvider, SecretStore: a.gateway.Vault, PasswordHasher: account.NewHasher(a.cfg.PasswordHashCost),
 		KnownPastTime: a.p2pHost.TimeLowerBound, RevocationsFile: filepath.Join(a.dataPath, statedir.RevokedLinksFile), Logger: a.log,
 		UploadManager: a.uploads.guests,
 	})

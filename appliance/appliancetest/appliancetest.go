@@ -155,8 +155,9 @@ func (b *Box) Start() {
 		Logger:          slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	}
 	cfg.RouterAddr, cfg.Fscrypt = b.routerAddr, fscrypttest.Fake{Unsupported: fscrypt.ErrUnsupportedFileSystem}
+	cfg.PasswordHashCost = account.HashCost{Passes: 1, MemoryKiB: 8} // the lowest valid cost
 	if b.env.cfg.Encryption {
-		cfg.Fscrypt, cfg.PasswordHashCost = fscrypttest.Fake{}, account.HashCost{Passes: 1, MemoryKiB: 8}
+		cfg.Fscrypt = fscrypttest.Fake{}
 		cfg.ListenHTTP = func(_, _ string) (net.Listener, error) { // Serve listens again after each restart
 			return &pipeListener{conns: b.webListener.conns, closed: make(chan struct{})}, nil
 		}

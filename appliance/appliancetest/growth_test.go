@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"redhen/appliance"
-	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
 	"redhen/provision/p2p/p2ptest"
 )
@@ -30,7 +29,6 @@ func TestGrowth_CostPerBox(t *testing.T) {
 			NetworkConfig: p2ptest.Config{OneWayLatency: 50 * time.Millisecond},
 			ModifyConfig: func(_ *appliancetest.Box, cfg *appliance.Config) {
 				cfg.Logger = slog.New(slog.DiscardHandler) // a collected log would count as memory
-				cfg.PasswordHashCost = account.HashCost{Passes: 1, MemoryKiB: 8}
 			},
 		})
 		for _, size := range []int{3, 10, 32} {
