@@ -71,9 +71,11 @@ func rankDialAddrs(addrs []ma.Multiaddr) []network.AddrDelay {
 
 // Addrs returns the addresses at which this box may be reachable, best first: addresses that
 // another box of the circle confirmed with a test dial, then other public addresses, then local
-// network addresses. Each port serves both TCP and QUIC.
+// network addresses. Within each group, typed addresses come first. Each port serves both TCP and
+// QUIC.
 func (h *Host) Addrs() []netip.AddrPort {
-	var out []netip.AddrPort
+	typed := h.ownTypedAddrs()
+	out := slices.Clone(typed)
 	all, ok := h.libp2pHost.(interface{ AllAddrs() []ma.Multiaddr })
 	if ok {
 		for _, m := range all.AllAddrs() {
@@ -92,7 +94,8 @@ func (h *Host) Addrs() []netip.AddrPort {
 	})
 	slices.SortStableFunc(out, func(a, b netip.AddrPort) int {
 		return cmp.Or(compareTrueFirst(slices.Contains(open, a), slices.Contains(open, b)),
-			cmp.Compare(addrSortKey(a.Addr()), addrSortKey(b.Addr())), a.Compare(b))
+			cmp.Compare(addrSortKey(a.Addr()), addrSortKey(b.Addr())),
+			compareTrueFirst(slices.Contains(typed, a), slices.Contains(typed, b)), a.Compare(b))
 	})
 	return slices.Compact(out)
 }

@@ -178,6 +178,7 @@ type Host struct {
 	addrFilter          *identifyAddrFilter
 	addrBook            *addrbook.Book
 	extraConns          extraConns
+	typedAddrs          typedAddrs
 
 	mu                       sync.Mutex
 	streamHandlers           map[string]streamHandler             // keyed by protocol
@@ -239,6 +240,7 @@ func New(cfg Config) (*Host, error) {
 	if h.addrBook, err = addrbook.Open(cfg.AddrBookDir, cfg.Key, cfg.Logger); err != nil {
 		return nil, err
 	}
+	h.loadTypedAddrs()
 	h.accessPolicy.hasMemberOpenPairingWindow, h.accessPolicy.onRejected = h.hasOpenPairingWindow, func(b ident.BoxID) { h.logRejection(b, "a connection") }
 	if err := h.listen(); err != nil {
 		return nil, err
@@ -274,6 +276,7 @@ func (h *Host) Run(ctx context.Context) error {
 	if !h.cfg.IsLocked {
 		wg.Go(func() { h.runReachabilityChecks(ctx) })
 	}
+	wg.Go(func() { h.runTypedAddrs(ctx) })
 	wg.Go(func() { h.runDHTFallback(ctx) })
 	wg.Go(func() { h.runRentedRelayLoop(ctx, &wg) })
 	for _, l := range h.extraConns.listeners {
@@ -339,6 +342,7 @@ func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
 	h.Handle(heartbeatProtocol, allowLinkPeers, h.handleHeartbeats)
 	h.Handle(addrBookProtocol, allowLinkPeers, h.handleAddrRecords)
 	h.Handle(dialBackProtocol, AllowMembers, h.handleDialBack)
+	h.Handle(typedAddrProtocol, AllowMembers, h.handleTypedAddr)
 	if h.cfg.RelayForCircles != nil {
 		h.Handle(heartbeatProtocol, allowRelayUsers, h.handleTenantHeartbeats)
 		h.Handle(rosterChainProtocol, AllowAllRelayClients, h.handleRosterChain)

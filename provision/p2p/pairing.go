@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -38,7 +39,7 @@ func (h *Host) ConnectPairingPartner(ctx context.Context, to PairingTarget) erro
 	}
 	h.accessPolicy.addPairingPartner(to.Box)
 	var addrs []ma.Multiaddr
-	for _, a := range to.Addrs {
+	for _, a := range slices.Concat(to.Addrs, h.resolveTypedAddr(ctx, to.Box)) {
 		addrs = append(addrs, netaddr.Multiaddrs(a)...)
 	}
 	if to.RelayBox != "" && to.RelayAddr.IsValid() {
@@ -86,7 +87,7 @@ func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 		return fmt.Errorf("visit %s: %w", box.Short(), ErrNotMember)
 	}
 	var addrs []ma.Multiaddr
-	for _, a := range h.AddrsOf(box) {
+	for _, a := range append(h.AddrsOf(box), h.resolveTypedAddr(ctx, box)...) {
 		addrs = append(addrs, netaddr.Multiaddrs(a)...)
 	}
 	addrs = append(addrs, h.dhtAddrs(box)...)

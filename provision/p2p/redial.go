@@ -85,7 +85,7 @@ func (h *Host) dialAllRoutes(ctx context.Context, l *memberLink) error {
 		h.upgradePublicRelayConn(ctx, l, c)
 		return nil
 	}
-	addrs := h.dialableAddrs(l.box)
+	addrs := h.dialableAddrs(ctx, l.box)
 	if len(addrs) == 0 {
 		return errNoKnownAddr
 	}
@@ -141,9 +141,9 @@ func (h *Host) clearUnansweredConns(box ident.BoxID) {
 // dialableAddrs returns every address at which to dial a box: those in its signed address record,
 // unverified hints, DHT results, and circuit addresses through its relay servers and through the
 // members that may relay to it. An unlock identity is also dialled wherever its box would be.
-func (h *Host) dialableAddrs(box ident.BoxID) []ma.Multiaddr {
+func (h *Host) dialableAddrs(ctx context.Context, box ident.BoxID) []ma.Multiaddr {
 	var out []ma.Multiaddr
-	own, addrs := h.Addrs(), h.AddrsOf(box)
+	own, addrs := h.Addrs(), append(h.AddrsOf(box), h.resolveTypedAddr(ctx, box)...)
 	found := h.dhtAddrs(box)
 	if owner, ok := h.UnlockIdentityOwner(box); ok {
 		box, addrs = owner, append(addrs, h.AddrsOf(owner)...)
@@ -259,7 +259,7 @@ func isInbound(c network.Conn) bool { return c.Stat().Direction == network.DirIn
 
 // dialDirect dials the direct addresses of a box while a relayed connection to it exists.
 func (h *Host) dialDirect(ctx context.Context, l *memberLink) {
-	directAddrs := slices.DeleteFunc(h.dialableAddrs(l.box), func(a ma.Multiaddr) bool { return !netaddr.AddrPort(a).IsValid() })
+	directAddrs := slices.DeleteFunc(h.dialableAddrs(ctx, l.box), func(a ma.Multiaddr) bool { return !netaddr.AddrPort(a).IsValid() })
 	if len(directAddrs) == 0 {
 		return
 	}

@@ -16,6 +16,7 @@ const (
 	SignedBoxInfoFile       = "plate"
 	FallbackMembersFile     = "members"
 	PeerAddressesFile       = "addresses"
+	TypedAddressesFile      = "typed-addresses"
 	TicketsFile             = "tickets"
 	HouseLastSyncTimesFile  = "copies"
 	LastRunTimeFile         = "last-run"
