@@ -224,7 +224,9 @@ func freeSpaceFunc(dir string) func() (int64, error) {
 // openNetworkAndRaftNode opens the p2p host and the Raft node. It starts the services on which the node
 // depends: the Raft log, the host and the transport.
 func (a *Appliance) openNetworkAndRaftNode() (err error) {
-	if a.p2pHost, err = p2p.New(a.cfg.hostConfig(a.boxIdentity.Key, a.boxIdentity.IsKeyless)); err != nil {
+	hostConfig := a.cfg.hostConfig(a.boxIdentity.Key, a.boxIdentity.IsKeyless)
+	hostConfig.Directories.DisableIPFS, hostConfig.Directories.DisableMainline = true, true // until the card has been read
+	if a.p2pHost, err = p2p.New(hostConfig); err != nil {
 		return permanentError{err}
 	}
 	if a.peerTransport, err = transport.New(transport.Config{Host: a.p2pHost, Logger: a.log}); err != nil {
@@ -295,6 +297,9 @@ func (a *Appliance) openGateway() (err error) {
 func (a *Appliance) openCircleServices() (err error) {
 	a.openHandover()
 	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.circle.WasEverClaimed)
+	if err := a.applyDirectories(); err != nil {
+		return err
+	}
 	a.applyRelays()
 	a.rejoinManager = rejoin.New(rejoin.Config{BoxKey: a.boxIdentity.Key, Dir: a.dataPath, Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, ProposeAdmission: a.circle.AdmitBox, SupportedFormatLevel: a.releaseManager.GuaranteedFormatLevel, Logger: a.log})
 	a.openRestoreDetector()

@@ -93,6 +93,7 @@ func (c *Config) hostConfig(key ident.Key, isIsolated bool) p2p.Config {
 	if !isIsolated {
 		host.AddrBookDir = c.StateDir
 		host.EnableMDNS, host.EnablePortMapping = c.EnableMDNSAndPortMapping, c.EnableMDNSAndPortMapping
+		host.Directories = loadDirectoryOptions(c.StateDir, c.Logger)
 		host.EnableDHTFallback = c.EnableMDNSAndPortMapping && isPublicDHTEnabled(c.StateDir)
 	}
 	if c.OverrideP2PConfig != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -19,19 +20,29 @@ type doctorReport struct {
 	Houses  []status.House `json:"houses,omitempty"`
 	Faults  []status.Fault `json:"faults,omitempty"`
 
-	PublicDHT status.DiscoveryStatus `json:"strangers"`
-	CircleKey string                 `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
+	PublicDHT   status.DiscoveryStatus `json:"strangers"`
+	Directories []api.Directory        `json:"directories,omitempty"`
+	CircleKey   string                 `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
 
 	RemoteAccess *api.DomainStatus `json:"remoteAccess,omitempty"` // nil if the box cannot read the settings
 }
 
 func (a *app) doctorCommand() *cobra.Command {
 	var publicDHT string
+	var change api.DirectorySettings
+	var check bool
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Diagnose the connection to each house and suggest fixes", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if publicDHT != "" {
+			switch isChanged := change != (api.DirectorySettings{}); {
+			case publicDHT != "" && (isChanged || check), isChanged && check:
+				return &usageError{errors.New("--strangers, --check-directories and the settings of single directories need separate commands")}
+			case publicDHT != "":
 				return a.setPublicDHT(cmd.Context(), publicDHT)
+			case isChanged:
+				return a.changeDirectories(cmd.Context(), change)
+			case check:
+				return a.checkDirectories(cmd.Context())
 			}
 			box, err := a.apiClient().BoxInfo(cmd.Context())
 			if err != nil {
@@ -41,6 +52,7 @@ func (a *app) doctorCommand() *cobra.Command {
 				return api.DegradedError(box.DegradedReason)
 			}
 			f := doctorReport{BoxInfo: box}
+			f.Directories, _ = a.apiClient().Directories(cmd.Context()) // a box of an older release has no such route
 			if box.IsClaimed {
 				r, err := a.apiClient().Status(cmd.Context())
 				if err != nil {
@@ -54,7 +66,12 @@ func (a *app) doctorCommand() *cobra.Command {
 			return a.printResult(f, f.writeText)
 		},
 	}
-	cmd.Flags().StringVar(&publicDHT, "strangers", "", "on or off: use the public DHT to find other boxes while no house is reachable from the internet")
+	cmd.Flags().StringVar(&publicDHT, "strangers", "", "on or off: use the public directories to find other boxes; off stops both")
+	cmd.Flags().StringVar(&change.IPFS, "ipfs", "", "on or off: use the IPFS DHT as a public directory")
+	cmd.Flags().StringVar(&change.Mainline, "mainline", "", "on or off: use the BitTorrent Mainline DHT as a public directory")
+	cmd.Flags().StringVar(&change.IPFSBootstrap, "ipfs-bootstrap", "", `first contacts in the IPFS DHT: multiaddrs separated by commas, or "default"`)
+	cmd.Flags().StringVar(&change.MainlineBootstrap, "mainline-bootstrap", "", `first contacts in the Mainline DHT: HOST:PORT separated by commas, or "default"`)
+	cmd.Flags().BoolVar(&check, "check-directories", false, "store a test record in each public directory and read it back")
 	return cmd
 }
 
@@ -68,9 +85,9 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 		return err
 	}
 	if setting == "on" {
-		return a.printSuccess("Public relays are on. This box uses them to find the other boxes while no house is reachable from the internet. They see its address but cannot read any data.")
+		return a.printSuccess("Public directories are on. This box uses them while a box is disconnected or an invitation is open. They see its address but cannot read any data.")
 	}
-	return a.printSuccess("Public relays are off for this box.")
+	return a.printSuccess("Public directories are off for this box.")
 }
 
 // writeText prints where this box can be reached, how it reaches the other houses, and any faults.
@@ -87,8 +104,10 @@ func (r doctorReport) writeText(w io.Writer) {
 	for _, h := range r.Houses {
 		fmt.Fprintf(w, "\n%s\n", describeReachability(h))
 	}
+	fmt.Fprintln(w)
+	printDirectories(w, r.Directories)
 	if r.PublicDHT.Description != "" {
-		fmt.Fprintf(w, "\n%s\n", r.PublicDHT.Description)
+		fmt.Fprintf(w, "%s\n", r.PublicDHT.Description)
 	}
 	if r.RemoteAccess != nil {
 		printRemoteAccess(w, *r.RemoteAccess)

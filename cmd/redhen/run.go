@@ -67,7 +67,7 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&f.enableUpdates, "updates", false, "accept signed updates from the keeper and from other boxes, and roll back a failed update")
 	cmd.Flags().BoolVar(&f.isSupervisedChild, "started", false, "this process was started by the update supervisor")
 	cmd.Flags().StringVar(&f.listenIP, "listen", "", "IP address on which to listen for other boxes (default all)")
-	cmd.Flags().BoolVar(&f.noLAN, "no-lan", false, "do not discover boxes or answer name queries on the local network")
+	cmd.Flags().BoolVar(&f.noLAN, "no-lan", false, "do not use mDNS, port mapping or the public directories")
 	cmd.Flags().StringSliceVar(&f.relays, "relay", nil, "relay to use, as NAME@ADDRESS:PORT printed by redhen relay; it is shared with the circle's other boxes")
 	cmd.Flags().StringVar(&f.logLevel, "log", "info", "log level: debug, info, warn or error")
 	cmd.Flags().DurationVar(&f.voterPromotionDelay, "promote-after", 0, "continuous contact required before two houses commit writes together (default 10m)")

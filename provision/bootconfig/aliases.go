@@ -24,6 +24,10 @@ var topLevelKeyAliases = sync.OnceValue(func() map[string]string {
 		time_zone zeitzone tz
 		country land
 		setup_password
+		ipfs
+		ipfs_bootstrap
+		mainline bittorrent
+		mainline_bootstrap bittorrentbootstrap
 		wifi wlan wifis network networks netzwerk
 		reset
 		seen

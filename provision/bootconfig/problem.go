@@ -39,6 +39,9 @@ const (
 	CodeUnknownKey             ProblemCode = "unknown"  // redhen has no such setting
 	CodeAmbiguousValue         ProblemCode = "unsure"   // a password or SSID can be parsed in more than one way
 	CodeDuplicateKey           ProblemCode = "twice"    // an earlier line sets a different value
+	CodeInvalidSwitch          ProblemCode = "switch"   // the value is neither on nor off
+	CodeInvalidIPFSContact     ProblemCode = "ipfs-contact"
+	CodeInvalidMainlineContact ProblemCode = "mainline-contact"
 )
 
 // Problems with Wi-Fi networks, and with the addresses (routes) of the box that issued the

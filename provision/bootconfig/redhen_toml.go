@@ -57,6 +57,10 @@ type tomlDocument struct {
 	TimeZone          string            `toml:"time_zone,omitempty"`
 	WifiCountry       string            `toml:"country,omitempty"`
 	HotspotPassword   string            `toml:"setup_password,omitempty"`
+	IPFS              string            `toml:"ipfs,omitempty"`
+	IPFSBootstrap     []string          `toml:"ipfs_bootstrap,omitempty"`
+	Mainline          string            `toml:"mainline,omitempty"`
+	MainlineBootstrap []string          `toml:"mainline_bootstrap,omitempty"`
 	ClaimBlocked      bool              `toml:"gift,omitempty"`
 	DaysSinceImport   int               `toml:"kept_days,omitzero"`
 	WifiNetworks      []tomlWifiEntry   `toml:"wifi,omitempty"`
@@ -77,6 +81,8 @@ func encodeImportedSettings(r importedSettings) []byte {
 	o := tomlDocument{
 		TOMLFormatVersion: TOMLFormatVersion, CircleName: r.CircleName, HouseName: r.HouseName, BoxName: r.BoxName, KeeperLogin: r.KeeperLogin, Password: string(r.KeeperPassword), JoinTicket: string(r.JoinTicket),
 		ClaimHash: r.ClaimCodeHash, TimeZone: r.TimeZone, WifiCountry: r.WifiCountry, HotspotPassword: string(r.HotspotPassword), ClaimBlocked: r.ClaimBlocked, DaysSinceImport: r.daysSinceImport, FileChecksums: r.fileChecksums,
+		IPFS: r.Directories.IPFS, IPFSBootstrap: strings.Fields(r.Directories.IPFSBootstrap),
+		Mainline: r.Directories.Mainline, MainlineBootstrap: strings.Fields(r.Directories.MainlineBootstrap),
 	}
 	for _, w := range r.InviterRoutes {
 		o.InviterRoutes = append(o.InviterRoutes, w.String())
@@ -131,6 +137,7 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 	t.takeString("time_zone", checkTimeZone, &r.TimeZone)
 	t.takeString("country", checkCountry, &r.WifiCountry)
 	t.takeString("setup_password", checkHotspotPassword, (*string)(&r.HotspotPassword))
+	r.Directories = t.takeDirectories()
 	networks := t.takeNetworks()
 	for _, reset := range t.takeTables("reset") {
 		reset.takeBool("wanted", &r.PasswordReset.Requested)

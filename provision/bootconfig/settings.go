@@ -101,6 +101,7 @@ type Settings struct {
 	WifiNetworks    []WifiNetwork  // in order of preference, with each SSID once
 	ClaimBlocked    bool           // nobody may become keeper: the box is a gift whose ticket or claim code is unreadable
 	HotspotPassword Secret         // 8–63 bytes; protects the Wi-Fi hotspot that the box opens while it has no network
+	Directories     Directories
 	PasswordReset   PasswordReset
 }
 
@@ -113,7 +114,7 @@ func (s Settings) IsZero() bool {
 func (s Settings) equalExceptWifi(o Settings) bool {
 	return s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
 		s.JoinTicket == o.JoinTicket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.InviterRoutes, o.InviterRoutes) && s.ClaimCodeHash == o.ClaimCodeHash && s.TimeZone == o.TimeZone &&
-		s.WifiCountry == o.WifiCountry && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
+		s.Directories == o.Directories && s.WifiCountry == o.WifiCountry && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
 }
 
 // Equal reports whether two sets of settings are the same.
@@ -138,6 +139,7 @@ func (s Settings) MergeOver(older Settings) Settings {
 	if s.JoinTicket == "" {
 		s.JoinTicket, s.InviterRoutes = older.JoinTicket, older.InviterRoutes
 	}
+	s.Directories = s.Directories.MergeOver(older.Directories)
 	if s.KeeperPassword == "" {
 		s.KeeperPassword = older.KeeperPassword
 	}

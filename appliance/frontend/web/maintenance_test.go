@@ -21,6 +21,7 @@ import (
 	"redhen/images/disk/flash"
 	"redhen/images/layout"
 	"redhen/images/update/bundle"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/roster"
@@ -40,6 +41,7 @@ type fakeMaintenance struct {
 	pickedSide       string // the house whose group was chosen to continue a diverged circle, and the key that signed the choice
 	lastDrill        string
 	blocker          chan struct{} // if not nil, a simulated outage (drill) or leaving the circle blocks on this channel
+	directories      bootconfig.Directories
 	publicDHTEnabled *bool
 	installedUpdate  string
 	runningRelease   layout.ReleaseInfo // the running release; zero means 2026-11
@@ -123,6 +125,13 @@ func (m *fakeMaintenance) QuarantinedJournals() []raftnode.QuarantinedJournal {
 func (m *fakeMaintenance) DiscardQuarantinedJournals() error { m.damagedJournals = nil; return nil }
 
 func (m *fakeMaintenance) SetPublicDHTEnabled(on bool) error { m.publicDHTEnabled = &on; return nil }
+
+func (m *fakeMaintenance) DirectorySettings() bootconfig.Directories { return m.directories }
+
+func (m *fakeMaintenance) ChangeDirectorySettings(change bootconfig.Directories) error {
+	m.directories = change.MergeOver(m.directories)
+	return nil
+}
 
 func (m *fakeMaintenance) RentedRelays() []addrbook.RentedRelay { return m.rentedRelays }
 
@@ -266,11 +275,11 @@ func TestScrub_ReportsResult(t *testing.T) {
 func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	body, _ := b.PostForm("/box/strangers", "may", "no")
-	if webtest.AssertContains(t, body, "Public relays turned off."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
+	if webtest.AssertContains(t, body, "Public directories turned off."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
 		t.Error("not switched off")
 	}
 	body, _ = b.PostForm("/box/strangers", "may", "yes")
-	if webtest.AssertContains(t, body, "Public relays turned on."); !*w.maintenance.publicDHTEnabled {
+	if webtest.AssertContains(t, body, "Public directories turned on."); !*w.maintenance.publicDHTEnabled {
 		t.Error("not switched on")
 	}
 }
@@ -468,7 +477,7 @@ func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 func TestMaintenance_RequiresKeeper(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	ben := w.newLoggedInBrowser("ben")
-	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
+	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/directories", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
 		if body, _ := ben.PostForm(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This isn’t your box") {
 			t.Errorf("%s: %s", path, body)
 		}

@@ -30,10 +30,10 @@ func withObstacles(f rules.Facts, local, remote addrbook.Obstacle) rules.Facts {
 func TestDiscoveryStatus_Descriptions(t *testing.T) {
 	relay := addrbook.RentedRelay{Box: healthtest.BoxID(9), Addr: netip.MustParseAddrPort("8.0.0.1:4717")}
 	for want, f := range map[string]rules.Facts{
-		"":                           {DHTAllowed: true, AnyBoxInternetReachable: true},
-		"Public relays are helping":  {DHTAllowed: true, DHTInUse: true},
-		"public relays are off":      {},
-		"A relay server at 8.0.0.1:": {RentedRelays: []addrbook.RentedRelay{relay}, AnyBoxInternetReachable: true},
+		"":                            {DHTAllowed: true, AnyBoxInternetReachable: true},
+		"is using public directories": {DHTAllowed: true, DHTInUse: true},
+		"public directories are off":  {},
+		"A relay server at 8.0.0.1:":  {RentedRelays: []addrbook.RentedRelay{relay}, AnyBoxInternetReachable: true},
 	} {
 		got := rules.BuildReport(f).Discovery
 		if got.DHTAllowed != f.DHTAllowed || !strings.Contains(got.Description, want) || want == "" && got.Description != "" {

@@ -112,7 +112,7 @@ func clearCircleSettings(data bootconfig.SettingsStore) error {
 // keepOnlyMachineSettings returns the settings that describe the machine rather than the circle. They
 // survive a reset.
 func keepOnlyMachineSettings(s bootconfig.Settings) bootconfig.Settings {
-	return bootconfig.Settings{TimeZone: s.TimeZone, WifiCountry: s.WifiCountry, WifiNetworks: s.WifiNetworks, HotspotPassword: s.HotspotPassword}
+	return bootconfig.Settings{TimeZone: s.TimeZone, WifiCountry: s.WifiCountry, WifiNetworks: s.WifiNetworks, HotspotPassword: s.HotspotPassword, Directories: s.Directories}
 }
 
 // resetMarkerText is the text of the marker file that orders a factory reset. Releases that support

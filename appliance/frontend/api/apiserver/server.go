@@ -71,6 +71,8 @@ type Config struct {
 	Services           service.Console
 	MoveService        func(context.Context, ident.ShardID) error
 	DiskLock           *disklock.Manager
+	DirectoryHost      DirectoryHost
+	DirectoryStore     DirectorySettingsStore
 	DrillRunner        DrillRunner
 	SelfTester         SelfTester
 	SDCardWriter       SDCardWriter    // nil if the box does not run from an SD card
@@ -126,6 +128,9 @@ func NewHandler(cfg Config) http.Handler {
 	handle("GET /v1/drill", s.handleLastDrillReport)
 	handle("PUT /v1/drill/consent", s.handleSetDrillConsent)
 	handle("PUT /v1/strangers", s.handleSetPublicDHT)
+	handle("GET /v1/directories", s.handleListDirectories)
+	handle("PUT /v1/directories", s.handleChangeDirectories)
+	handle("POST /v1/directories/check", s.handleCheckDirectories)
 	s.registerDomainRoutes(handle)
 	s.registerHandoverRoutes(handle)
 	s.registerMergeRoutes(handle)

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/update"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/raftnode/fsm/circlestate"
@@ -33,6 +34,7 @@ type maintenanceBody struct {
 	UpdatesPostponedUntil   string         // date until which updates are postponed; empty if they are not
 	OutdatedBoxFaults       []status.Fault // the boxes that keep the circle from using new features
 	DiscoveryStatus         status.DiscoveryStatus
+	Directories             bootconfig.Directories
 	CircleID                string // the circle's ID, which the keeper passes to "redhen relay --allow" on a rented server
 	RentedRelaysText        string // the relay servers outside the circle that are in use, one per line
 	DiskMoveProgress        diskMoveProgress
@@ -64,6 +66,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 		return err
 	}
 	body := maintenanceBody{BoxNames: q.LocalBoxNames(), FailedForm: failedForm, RetireWarning: r.DescribeLeaveRisk(q.Translator), DiscoveryStatus: r.Discovery, CircleID: r.CircleID, RentedRelaysText: formatRentedRelays(p.ExternalPeerConfig.RentedRelays())}
+	body.Directories = p.ExternalPeerConfig.DirectorySettings()
 	if corrupt := p.Scrubber.QuarantinedJournals(); len(corrupt) > 0 {
 		body.CorruptJournalsText = status.DescribeQuarantined(q.Translator, corrupt, func(id ident.ShardID) bool {
 			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.UserSession.LoginName })
@@ -178,6 +181,24 @@ func (p *Pages) handleSetPublicDHT(q *page.Request) error {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate(messageKey)})
+	return nil
+}
+
+// handleSetDirectories turns each public directory on or off.
+func (p *Pages) handleSetDirectories(q *page.Request) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
+	}
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	value := map[bool]string{true: bootconfig.SwitchOn, false: bootconfig.SwitchOff}
+	change := bootconfig.Directories{IPFS: value[f.Get("ipfs") == "yes"], Mainline: value[f.Get("mainline") == "yes"]}
+	if err := p.ExternalPeerConfig.ChangeDirectorySettings(change); err != nil {
+		return err
+	}
+	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("directories.saved")})
 	return nil
 }
 

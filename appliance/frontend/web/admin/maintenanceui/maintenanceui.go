@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/raftnode"
@@ -119,6 +120,8 @@ type DataDiskSelector interface {
 // relays.
 type ExternalPeerConfig interface {
 	SetPublicDHTEnabled(on bool) error
+	DirectorySettings() bootconfig.Directories
+	ChangeDirectorySettings(bootconfig.Directories) error
 	// RentedRelays returns the relays that the keeper has configured.
 	RentedRelays() []addrbook.RentedRelay
 	// SetRentedRelays replaces the configured relays.
@@ -179,6 +182,7 @@ func (p *Pages) Routes() page.Routes {
 		"POST /box/update/from":      p.handleFetchUpdate,
 		"POST /box/update/when":      page.WithCommitTimeout(p.handleSetUpdatePolicy),
 		"POST /box/strangers":        p.handleSetPublicDHT,
+		"POST /box/directories":      p.handleSetDirectories,
 		"POST /box/relays":           page.WithCommitTimeout(p.handleSetRentedRelays),
 		"POST /box/elsewhere":        page.WithCommitTimeout(p.handleConfirmNearbyBoxIsElsewhere),
 		"POST /box/disk":             p.handleStartDiskMove,

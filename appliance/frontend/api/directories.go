@@ -1,0 +1,51 @@
+package api
+
+import (
+	"context"
+	"time"
+)
+
+// DirectorySettings changes the use of the public directories. An empty field changes nothing.
+type DirectorySettings struct {
+	IPFS     string `json:"ipfs,omitempty"`     // "on" or "off"
+	Mainline string `json:"mainline,omitempty"` // "on" or "off"
+	// IPFSBootstrap is "default", or up to 16 multiaddrs separated by spaces or commas.
+	IPFSBootstrap string `json:"ipfsBootstrap,omitempty"`
+	// MainlineBootstrap is "default", or up to 16 HOST:PORT separated by spaces or commas.
+	MainlineBootstrap string `json:"mainlineBootstrap,omitempty"`
+}
+
+// Directory describes the use of a public directory, in which boxes look up each other's addresses.
+type Directory struct {
+	Name       string    `json:"name"`                // "ipfs" or "mainline"
+	IsEnabled  bool      `json:"enabled"`             // the box may contact the directory
+	IsInUse    bool      `json:"inUse"`               // a box is disconnected, or an invitation is open
+	IsSilent   bool      `json:"silent"`              // no node answered the last request
+	AnsweredAt time.Time `json:"answeredAt,omitzero"` // when a node last answered
+	Bootstrap  []string  `json:"bootstrap,omitempty"` // the contacts that replace the built-in ones
+}
+
+// DirectoryCheck is the result of storing a test record in a public directory and reading it back.
+type DirectoryCheck struct {
+	Name      string        `json:"name"`    // "ipfs" or "mainline"
+	IsEnabled bool          `json:"enabled"` // a disabled directory is not contacted
+	IsStored  bool          `json:"stored"`  // the directory accepted the record
+	IsReread  bool          `json:"reread"`  // the directory returned the record
+	Took      time.Duration `json:"took"`    // the duration of the check
+}
+
+// Directories returns the status of the public directories without contacting them.
+func (c *Client) Directories(ctx context.Context) ([]Directory, error) {
+	return fetchJSON[[]Directory](ctx, c, "GET", "/v1/directories", nil)
+}
+
+// ChangeDirectories changes the settings of the public directories.
+func (c *Client) ChangeDirectories(ctx context.Context, change DirectorySettings) error {
+	_, err := fetchJSON[struct{}](ctx, c, "PUT", "/v1/directories", change)
+	return err
+}
+
+// CheckDirectories tests each enabled public directory. It takes up to two minutes.
+func (c *Client) CheckDirectories(ctx context.Context) ([]DirectoryCheck, error) {
+	return fetchJSON[[]DirectoryCheck](ctx, c, "POST", "/v1/directories/check", nil)
+}
