@@ -26,6 +26,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
+	"redhen/provision/p2p/mainline"
 	"redhen/provision/p2p/netaddr"
 )
 
@@ -35,6 +36,7 @@ const directDialTimeout = 1500 * time.Millisecond
 
 // listen creates the libp2p host and makes it listen on one port for both TCP and QUIC.
 func (h *Host) listen() error {
+	h.mainline = mainline.NewClient(mainline.Config{LookupHost: h.cfg.LookupHost, Logger: h.log})
 	port := uint16(h.cfg.Port)
 	for try := 0; ; try++ {
 		var err error
@@ -152,6 +154,7 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 		libp2p.IPv6BlackHoleSuccessCounter(nil),
 		clockIndependentSecurity,
 		libp2p.Transport(h.newQUICTransport),
+		h.quicSockets(h.listenSharedUDP),
 	}
 	h.addrFilter = addrFilter
 	if h.accessPolicy.relayTenants != nil {
@@ -182,6 +185,7 @@ func (h *Host) newEphemeralHost(more ...libp2p.Option) (host.Host, error) {
 		libp2p.IPv6BlackHoleSuccessCounter(nil),
 		clockIndependentSecurity,
 		libp2p.Transport(newClockIndependentQUIC),
+		h.quicSockets(h.listenUDP),
 	}
 	if h.cfg.TransportOverrides != nil {
 		opts = append(opts, h.cfg.TransportOverrides...)

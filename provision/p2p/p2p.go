@@ -34,6 +34,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/mainline"
 	"redhen/provision/p2p/portmap"
 	"redhen/provision/p2p/relayauth"
 )
@@ -91,9 +92,10 @@ type Config struct {
 	// Such a host shares the box's address book, but does not sign, send or remove records.
 	IsLocked bool
 
-	// TransportOverrides replaces the operating system's sockets for QUIC and TCP. Package p2ptest
-	// uses it to run hosts on a simulated internet.
+	// TransportOverrides replaces the TCP transport, and ListenUDP the operating system's UDP
+	// sockets. Package p2ptest sets both, and ListenIP, to run hosts on a simulated internet.
 	TransportOverrides []libp2p.Option
+	ListenUDP          func(network string, addr *net.UDPAddr) (net.PacketConn, error)
 }
 
 func (c *Config) validate() error {
@@ -178,6 +180,7 @@ type Host struct {
 	addrFilter          *identifyAddrFilter
 	addrBook            *addrbook.Book
 	extraConns          extraConns
+	mainline            *mainline.Client // sends from the listening IPv4 QUIC socket
 	typedAddrs          typedAddrs
 
 	mu                       sync.Mutex

@@ -181,19 +181,17 @@ func (m *Machine) HostConfig(cfg p2p.Config) p2p.Config {
 	cfg.ListenIP, cfg.Port, cfg.EnableMDNS, cfg.EnablePortMapping = m.addr, ListenPort, false, true
 	cfg.FindRouter, cfg.LookupHost = m.findRouter, m.net.lookupHost
 	cfg.EnableDHTFallback, cfg.BootstrapPeers = len(m.net.bootstrapPeers) > 0, m.net.bootstrapPeers
-	cfg.TransportOverrides = m.transportOptions()
+	cfg.TransportOverrides, cfg.ListenUDP = []libp2p.Option{libp2p.Transport(m.newTCPTransport)}, m.listenPacket
 	return cfg
 }
 
-// transportOptions returns the options that make a libp2p host use this machine's simulated
+// transportOptions returns the options that make a plain libp2p host use this machine's simulated
 // sockets.
 func (m *Machine) transportOptions() []libp2p.Option {
 	return []libp2p.Option{
 		libp2p.QUICReuse(newQUICConnManager,
 			quicreuse.OverrideSourceIPSelector(func() (quicreuse.SourceIPSelector, error) { return fixedSourceIP(m.addr.AsSlice()), nil }),
-			quicreuse.OverrideListenUDP(func(_ string, a *net.UDPAddr) (net.PacketConn, error) {
-				return m.listenUDP(uint16(a.Port))
-			})),
+			quicreuse.OverrideListenUDP(m.listenPacket)),
 		libp2p.Transport(m.newTCPTransport),
 	}
 }

@@ -25,6 +25,11 @@ type udpSocket struct {
 
 var _ net.PacketConn = (*udpSocket)(nil)
 
+// listenPacket is listenUDP with the signature that libp2p expects.
+func (m *Machine) listenPacket(_ string, addr *net.UDPAddr) (net.PacketConn, error) {
+	return m.listenUDP(uint16(addr.Port))
+}
+
 // listenUDP opens a UDP socket on the machine. Port 0 selects a free port.
 func (m *Machine) listenUDP(port uint16) (*udpSocket, error) {
 	var sockets map[netip.AddrPort]*udpSocket

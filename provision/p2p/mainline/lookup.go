@@ -1,0 +1,314 @@
+package mainline
+
+import (
+	"context"
+	"crypto/ed25519"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"redhen/provision/p2p/mainline/krpc"
+)
+
+const (
+	// An item is stored on the replicaCount closest nodes (BEP 5's K). Further nodes are added, up
+	// to maxReplicaCount, until minBoundReplicas of them have IDs that they could not choose.
+	replicaCount     = 8
+	maxReplicaCount  = 16
+	minBoundReplicas = 3
+
+	parallelism       = 6  // queries that a lookup awaits at a time
+	searchParallelism = 32 // the same, once the first queries have all gone unanswered
+	freshNodeCount    = 4  // see [lookup.run]
+
+	maxLookupTime          = 20 * time.Second
+	maxLookupQueries       = maxQueries - 2*maxReplicaCount // leaves room for the puts
+	maxCandidatesPerSubnet = 2
+
+	bootstrapInterval    = 3 * time.Second // before the first attempt, and between attempts
+	maxBootstrapAttempts = 2
+	maxBootstrapAddrs    = 16
+
+	// The closest nodes of a target are reused for closestNodesTTL. A lookup then starts from
+	// the remembered nodes again, so that bad nodes cannot hold on to a target.
+	closestNodesTTL  = 30 * time.Minute
+	maxCachedTargets = 256
+)
+
+// closestNodes are the nodes at which the last lookup of a target ended.
+type closestNodes struct {
+	nodes   []krpc.Node
+	expires time.Time
+}
+
+// candidate is a node that a lookup has heard of.
+type candidate struct {
+	krpc.Node
+	query *query // nil until the node is asked
+}
+
+// lookup is an iterative search for the nodes that are closest to a target.
+type lookup struct {
+	*exchange
+	target krpc.ID
+	key    ed25519.PublicKey // nil if the lookup only searches for nodes
+	newest *krpc.Item        // verified
+
+	candidates   []*candidate // closest first
+	subnetCounts map[netip.Prefix]int
+	seen         map[netip.AddrPort]bool // candidates and bootstrap hosts
+
+	bootstrapAttempts int
+	nextBootstrap     time.Time
+}
+
+func (c *Client) newLookup(target krpc.ID, key ed25519.PublicKey) *lookup {
+	l := &lookup{
+		exchange: c.newExchange(), target: target, key: key,
+		subnetCounts: map[netip.Prefix]int{}, seen: map[netip.AddrPort]bool{},
+		nextBootstrap: time.Now().Add(bootstrapInterval),
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cached := c.closest[target]; time.Now().Before(cached.expires) {
+		l.addCandidates(cached.nodes)
+	}
+	l.addCandidates(c.table.startingPoints(target))
+	return l
+}
+
+func (l *lookup) addCandidates(nodes []krpc.Node) {
+	for _, n := range nodes {
+		if !isContactable(n.Addr) || isClientID(n.ID) || l.seen[n.Addr] || l.subnetCounts[subnet(n.Addr)] >= maxCandidatesPerSubnet {
+			continue
+		}
+		l.seen[n.Addr] = true
+		l.subnetCounts[subnet(n.Addr)]++
+		l.candidates = append(l.candidates, &candidate{Node: n})
+	}
+	slices.SortStableFunc(l.candidates, func(a, b *candidate) int { return l.target.CompareDistance(a.ID, b.ID) })
+}
+
+// run queries nodes until the closest ones have answered, or a limit is reached.
+//
+// It also pings a few nodes that have not been asked for a while. A Linux router may move new flows
+// to another public port while the existing flows keep theirs, and only such nodes see that port.
+func (l *lookup) run(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	begun := time.Now()
+	limited, cancel := context.WithTimeout(ctx, maxLookupTime)
+	defer cancel()
+	pings := l.sendPings(l.client.leastRecentlyAsked(freshNodeCount))
+	for limited.Err() == nil {
+		l.askClosest(begun)
+		isStuck := l.isStuck()
+		if l.needsBootstrap() && (time.Now().After(l.nextBootstrap) || isStuck) {
+			l.bootstrap(limited)
+		} else if isStuck || l.hasConverged() && countAwaited(pings, l.patience()) == 0 {
+			break
+		} else if q := l.receive(limited); q != nil && q.hasSucceeded() {
+			l.handleResponse(q)
+		}
+	}
+	l.client.cfg.Logger.Debug("Mainline DHT lookup finished", "queries", len(l.queries), "answers", l.answerCount, "found", l.newest != nil, "took", time.Since(begun))
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if l.answerCount == 0 {
+		return ErrNoNodes
+	}
+	l.cacheClosest()
+	return nil
+}
+
+// isUsable reports whether a candidate has answered in a way that lets it store the item.
+func (l *lookup) isUsable(n *candidate) bool {
+	return n.query != nil && n.query.hasSucceeded() && (l.key == nil || n.query.reply.Token != "")
+}
+
+// isOpen reports whether a candidate may still become usable in time.
+func (l *lookup) isOpen(n *candidate) bool {
+	if n.query == nil {
+		return len(l.queries) < maxLookupQueries
+	}
+	return n.query.isAwaited(l.patience())
+}
+
+// closest returns the candidates that should hold the item, among those that match.
+func (l *lookup) closest(match func(*candidate) bool) (nodes []*candidate) {
+	boundCount := 0
+	for _, n := range l.candidates {
+		if len(nodes) == maxReplicaCount || len(nodes) >= replicaCount && boundCount >= minBoundReplicas {
+			break
+		}
+		isBound := n.ID == n.ID.BoundTo(n.Addr.Addr())
+		if !match(n) || !isBound && len(nodes)-boundCount >= maxReplicaCount-minBoundReplicas {
+			continue
+		}
+		nodes = append(nodes, n)
+		if isBound {
+			boundCount++
+		}
+	}
+	return nodes
+}
+
+// frontier returns the closest candidates that are usable or may still become so.
+func (l *lookup) frontier() []*candidate {
+	return l.closest(func(n *candidate) bool { return l.isUsable(n) || l.isOpen(n) })
+}
+
+func (l *lookup) askClosest(begun time.Time) {
+	nodes, free := l.frontier(), parallelism+freshNodeCount
+	if time.Since(begun) >= minPatience {
+		free = parallelism
+		if !slices.ContainsFunc(l.candidates, l.isUsable) {
+			nodes, free = l.candidates, searchParallelism
+		}
+	}
+	free -= countAwaited(l.queries, l.patience())
+	m := krpc.Message{Method: krpc.MethodGet, Target: l.target}
+	if l.key == nil {
+		m.Method = krpc.MethodFindNode
+	}
+	for _, n := range nodes {
+		if n.query == nil && free > 0 && l.isOpen(n) {
+			n.query = l.send(n.Addr, m)
+			free--
+		}
+	}
+}
+
+// hasConverged reports whether enough nodes have answered, and no closer node is left to ask.
+func (l *lookup) hasConverged() bool {
+	nodes := l.frontier()
+	return len(nodes) >= replicaCount && !slices.ContainsFunc(nodes, l.isOpen)
+}
+
+// isStuck reports whether no node is left to ask, and no reply can be expected any more.
+func (l *lookup) isStuck() bool {
+	return countAwaited(l.queries, maxPatience) == 0 && !slices.ContainsFunc(l.frontier(), l.isOpen)
+}
+
+func (l *lookup) handleResponse(q *query) {
+	if q.method == krpc.MethodPing {
+		return
+	}
+	for _, n := range l.candidates {
+		if n.query == q {
+			n.ID = q.reply.Sender
+		}
+	}
+	l.addCandidates(q.reply.Nodes)
+	item := q.reply.Item
+	if item != nil && (l.newest == nil || item.Seq > l.newest.Seq) && item.IsSignedBy(l.key) {
+		l.newest = item
+	}
+}
+
+func (l *lookup) needsBootstrap() bool {
+	return l.bootstrapAttempts < maxBootstrapAttempts && len(l.closest(l.isUsable)) < minSubnets
+}
+
+// bootstrap asks the bootstrap hosts for nodes. It does not tell them the target.
+func (l *lookup) bootstrap(ctx context.Context) {
+	addrs := l.client.resolveBootstrapHosts(ctx)
+	l.bootstrapAttempts++
+	l.nextBootstrap = time.Now().Add(bootstrapInterval)
+	for _, addr := range addrs {
+		if ctx.Err() == nil {
+			l.seen[addr] = true
+			l.send(addr, krpc.Message{Method: krpc.MethodFindNode, Target: randomID()}).isBootstrap = true
+		}
+	}
+}
+
+// resolveBootstrapHosts returns up to two IPv4 addresses of each bootstrap host.
+func (c *Client) resolveBootstrapHosts(ctx context.Context) []netip.AddrPort {
+	ctx, cancel := context.WithTimeout(ctx, maxPatience)
+	defer cancel()
+	c.mu.Lock()
+	hosts := c.bootstrapHosts[:min(len(c.bootstrapHosts), maxBootstrapAddrs)]
+	c.mu.Unlock()
+	results := make([][]netip.AddrPort, len(hosts))
+	var wg sync.WaitGroup
+	for i, host := range hosts {
+		wg.Go(func() {
+			var err error
+			if results[i], err = c.resolve(ctx, host); err != nil {
+				c.cfg.Logger.Debug("cannot resolve a Mainline DHT bootstrap host", "host", host, "err", err)
+			}
+		})
+	}
+	wg.Wait()
+	return slices.Concat(results...)
+}
+
+func (c *Client) resolve(ctx context.Context, hostPort string) (addrs []netip.AddrPort, err error) {
+	host, portText, err := net.SplitHostPort(hostPort)
+	if err != nil {
+		return nil, err
+	}
+	port, err := strconv.ParseUint(portText, 10, 16)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := c.cfg.LookupHost(ctx, host)
+	for _, ip := range ips {
+		if ip = ip.Unmap(); ip.Is4() && len(addrs) < 2 {
+			addrs = append(addrs, netip.AddrPortFrom(ip, uint16(port)))
+		}
+	}
+	return addrs, err
+}
+
+// cacheClosest saves the closest nodes for the next lookup of the same target.
+func (l *lookup) cacheClosest() {
+	if l.key == nil {
+		return
+	}
+	c := l.client
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	entry := closestNodes{expires: c.closest[l.target].expires}
+	if !time.Now().Before(entry.expires) {
+		entry.expires = time.Now().Add(closestNodesTTL)
+	}
+	for _, n := range l.closest(l.isUsable) {
+		entry.nodes = append(entry.nodes, n.Node)
+	}
+	for target, other := range c.closest {
+		if len(c.closest) >= maxCachedTargets || time.Now().After(other.expires) {
+			delete(c.closest, target)
+		}
+	}
+	c.closest[l.target] = entry
+}
+
+// store sends the item to the closest nodes, and once more to those that do not answer.
+func (l *lookup) store(ctx context.Context, item *krpc.Item) error {
+	nodes, isStored := l.closest(l.isUsable), false
+	for attempt := 0; attempt < 2 && ctx.Err() == nil; attempt++ {
+		var puts []*query
+		for _, n := range nodes {
+			puts = append(puts, l.send(n.Addr, krpc.Message{Method: krpc.MethodPut, Token: n.query.reply.Token, Item: item}))
+		}
+		l.await(ctx, puts)
+		isStored = isStored || slices.ContainsFunc(puts, (*query).hasSucceeded)
+		nodes = slices.DeleteFunc(nodes, func(n *candidate) bool {
+			return slices.ContainsFunc(puts, func(q *query) bool { return q.addr == n.Addr && q.reply != nil })
+		})
+	}
+	switch {
+	case isStored:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return errNotStored
+}
