@@ -20,7 +20,8 @@ const (
 	maxReplicaCount  = 16
 	minBoundReplicas = 3
 
-	parallelism       = 6  // queries that a lookup awaits at a time
+	parallelism       = 10 // queries that a lookup awaits at a time
+	spareCount        = 5  // nodes beyond the closest that are asked in case those are silent
 	searchParallelism = 32 // the same, once the first queries have all gone unanswered
 	freshNodeCount    = 4  // see [lookup.run]
 
@@ -59,7 +60,7 @@ type lookup struct {
 
 	candidates   []*candidate // closest first
 	subnetCounts map[netip.Prefix]int
-	seen         map[netip.AddrPort]bool // candidates and bootstrap hosts
+	byAddr       map[netip.AddrPort]*candidate // nil for a bootstrap host
 
 	bootstrapAttempts int
 	nextBootstrap     time.Time
@@ -68,7 +69,7 @@ type lookup struct {
 func (c *Client) newLookup(target krpc.ID, key ed25519.PublicKey) *lookup {
 	l := &lookup{
 		exchange: c.newExchange(), target: target, key: key,
-		subnetCounts: map[netip.Prefix]int{}, seen: map[netip.AddrPort]bool{},
+		subnetCounts: map[netip.Prefix]int{}, byAddr: map[netip.AddrPort]*candidate{},
 		nextBootstrap: time.Now().Add(bootstrapInterval),
 	}
 	c.mu.Lock()
@@ -82,12 +83,14 @@ func (c *Client) newLookup(target krpc.ID, key ed25519.PublicKey) *lookup {
 
 func (l *lookup) addCandidates(nodes []krpc.Node) {
 	for _, n := range nodes {
-		if !isContactable(n.Addr) || isClientID(n.ID) || l.seen[n.Addr] || l.subnetCounts[subnet(n.Addr)] >= maxCandidatesPerSubnet {
-			continue
+		switch known, ok := l.byAddr[n.Addr]; {
+		case known != nil && known.query == nil && l.target.CompareDistance(n.ID, known.ID) < 0:
+			known.ID = n.ID // the ID was unknown, or another node lied about it
+		case !ok && isContactable(n.Addr) && !isClientID(n.ID) && l.subnetCounts[subnet(n.Addr)] < maxCandidatesPerSubnet:
+			l.byAddr[n.Addr] = &candidate{Node: n}
+			l.candidates = append(l.candidates, l.byAddr[n.Addr])
+			l.subnetCounts[subnet(n.Addr)]++
 		}
-		l.seen[n.Addr] = true
-		l.subnetCounts[subnet(n.Addr)]++
-		l.candidates = append(l.candidates, &candidate{Node: n})
 	}
 	slices.SortStableFunc(l.candidates, func(a, b *candidate) int { return l.target.CompareDistance(a.ID, b.ID) })
 }
@@ -158,18 +161,20 @@ func (l *lookup) closest(match func(*candidate) bool) (nodes []*candidate) {
 	return nodes
 }
 
+func (l *lookup) isViable(n *candidate) bool { return l.isUsable(n) || l.isOpen(n) }
+
 // frontier returns the closest candidates that are usable or may still become so.
-func (l *lookup) frontier() []*candidate {
-	return l.closest(func(n *candidate) bool { return l.isUsable(n) || l.isOpen(n) })
-}
+func (l *lookup) frontier() []*candidate { return l.closest(l.isViable) }
 
 func (l *lookup) askClosest(begun time.Time) {
-	nodes, free := l.frontier(), parallelism+freshNodeCount
-	if time.Since(begun) >= minPatience {
-		free = parallelism
-		if !slices.ContainsFunc(l.candidates, l.isUsable) {
-			nodes, free = l.candidates, searchParallelism
-		}
+	nodes, free := l.frontier(), parallelism
+	if time.Since(begun) >= minPatience && !slices.ContainsFunc(l.candidates, l.isUsable) {
+		nodes, free = l.candidates, searchParallelism
+	} else if slices.ContainsFunc(nodes, l.isOpen) {
+		spares := slices.DeleteFunc(slices.Clone(l.candidates), func(n *candidate) bool {
+			return slices.Contains(nodes, n) || !l.isViable(n)
+		})
+		nodes = append(nodes, spares[:min(len(spares), spareCount)]...)
 	}
 	free -= countAwaited(l.queries, l.patience())
 	m := krpc.Message{Method: krpc.MethodGet, Target: l.target}
@@ -199,10 +204,8 @@ func (l *lookup) handleResponse(q *query) {
 	if q.method == krpc.MethodPing {
 		return
 	}
-	for _, n := range l.candidates {
-		if n.query == q {
-			n.ID = q.reply.Sender
-		}
+	if n := l.byAddr[q.addr]; n != nil {
+		n.ID = q.reply.Sender
 	}
 	l.addCandidates(q.reply.Nodes)
 	item := q.reply.Item
@@ -222,7 +225,7 @@ func (l *lookup) bootstrap(ctx context.Context) {
 	l.nextBootstrap = time.Now().Add(bootstrapInterval)
 	for _, addr := range addrs {
 		if ctx.Err() == nil {
-			l.seen[addr] = true
+			l.byAddr[addr] = nil
 			l.send(addr, krpc.Message{Method: krpc.MethodFindNode, Target: randomID()}).isBootstrap = true
 		}
 	}

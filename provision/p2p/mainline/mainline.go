@@ -139,7 +139,7 @@ func (c *Client) Put(ctx context.Context, key ed25519.PrivateKey, minSeq int64, 
 // Refresh forgets the remembered nodes that no longer answer and looks for replacements. It
 // transfers about 100 kB.
 func (c *Client) Refresh(ctx context.Context) error {
-	const maxLookups = 4
+	const maxLookups = 8
 	for range maxFailures {
 		e := c.newExchange()
 		e.ping(ctx, c.leastRecentlyAsked(maxTableSize))

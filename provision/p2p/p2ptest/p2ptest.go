@@ -45,8 +45,9 @@ type Config struct {
 // Network is a simulated internet.
 type Network struct {
 	cfg            Config
-	bootstrapPeers []peer.AddrInfo // DHT bootstrap peers; set before boxes start
-	hostAddrs      sync.Map        // the []netip.Addr of each host name
+	bootstrapPeers []peer.AddrInfo             // DHT bootstrap peers; set before boxes start
+	mainlineDHT    atomic.Pointer[MainlineDHT] // nil until it is started
+	hostAddrs      sync.Map                    // the []netip.Addr of each host name
 
 	randMu sync.Mutex // guards rand and cfg.PacketLossRate; no other lock is acquired while it is held
 	rand   *rand.Rand
@@ -92,7 +93,9 @@ func (n *Network) routePacket(p udpPacket) {
 		n.mu.Lock()
 		s, r := n.publicSockets[p.dst], n.routers[p.dst.Addr()]
 		n.mu.Unlock()
-		switch {
+		switch dht := n.mainlineDHT.Load(); {
+		case dht.hasAddr(p.dst):
+			dht.receive(p)
 		case s != nil:
 			s.receive(p)
 		case r != nil:
@@ -138,6 +141,8 @@ type Machine struct {
 	addr      netip.Addr
 	unplugged atomic.Bool
 
+	mainlineBytes atomic.Int64 // see MainlineDHT.Traffic
+
 	mu                 sync.Mutex
 	udpBytesSentByAddr map[netip.Addr]int // see BytesSentTo
 }
@@ -153,7 +158,14 @@ func (m *Machine) BytesSentTo(to netip.Addr) int {
 	return m.udpBytesSentByAddr[to]
 }
 
+func (m *Machine) countMainlineBytes(remote netip.AddrPort, p udpPacket) {
+	if m.net.mainlineDHT.Load().hasAddr(remote) {
+		m.mainlineBytes.Add(int64(packetHeaderSize + len(p.body)))
+	}
+}
+
 func (m *Machine) countSentBytes(p udpPacket) {
+	m.countMainlineBytes(p.dst, p)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.udpBytesSentByAddr == nil {
@@ -176,11 +188,18 @@ func (n *Network) AddMachine() *Machine {
 // Addr returns the local address on which a box on this machine listens.
 func (m *Machine) Addr() netip.AddrPort { return netip.AddrPortFrom(m.addr, ListenPort) }
 
-// HostConfig returns cfg with the network settings for a box on this machine filled in.
+// HostConfig returns cfg with the network settings for a box on this machine filled in. It
+// disables the directories that have not been started, and replaces the default bootstrap hosts.
 func (m *Machine) HostConfig(cfg p2p.Config) p2p.Config {
 	cfg.ListenIP, cfg.Port, cfg.EnableMDNS, cfg.EnablePortMapping = m.addr, ListenPort, false, true
 	cfg.FindRouter, cfg.LookupHost = m.findRouter, m.net.lookupHost
-	cfg.EnableDHTFallback, cfg.BootstrapPeers = len(m.net.bootstrapPeers) > 0, m.net.bootstrapPeers
+	hasIPFS, mainline := len(m.net.bootstrapPeers) > 0, m.net.mainlineDHT.Load()
+	cfg.EnableDHTFallback, cfg.BootstrapPeers = hasIPFS || mainline != nil, m.net.bootstrapPeers
+	cfg.Directories.DisableIPFS = cfg.Directories.DisableIPFS || !hasIPFS
+	cfg.Directories.DisableMainline = cfg.Directories.DisableMainline || mainline == nil
+	if mainline != nil && len(cfg.Directories.MainlineBootstrap) == 0 {
+		cfg.Directories.MainlineBootstrap = mainline.BootstrapHosts()
+	}
 	cfg.TransportOverrides, cfg.ListenUDP = []libp2p.Option{libp2p.Transport(m.newTCPTransport)}, m.listenPacket
 	return cfg
 }

@@ -67,6 +67,7 @@ func (s *udpSocket) receive(p udpPacket) {
 	if s.machine.unplugged.Load() {
 		return
 	}
+	s.machine.countMainlineBytes(p.src, p)
 	select {
 	case s.receiveQueue <- p:
 	default: // the receive buffer is full, so drop the packet
