@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/netip"
 	"os"
 	"path"
 	"strconv"
@@ -90,6 +92,31 @@ func Add(iface, address string) error {
 	}
 	if err := netlink.AddrReplace(link, a); err != nil {
 		return fmt.Errorf("address of %s: %w", iface, err)
+	}
+	return nil
+}
+
+// AddLocalRoute makes the machine accept packets for an IPv4 address without assigning the address,
+// so that no program lists it as one of the machine's own. The route lasts for as long as the
+// interface has an IPv4 address.
+func AddLocalRoute(iface string, a netip.Addr) error {
+	const localTable, localType, hostScope = 255, 2, 254 // from linux/rtnetlink.h
+	return replaceRoute(iface, netlink.Route{Dst: netlink.NewIPNet(a.AsSlice()), Table: localTable, Type: localType, Scope: hostScope})
+}
+
+// SetDefaultRoute adds the default route through a router, or replaces the one with that metric.
+func SetDefaultRoute(iface string, router net.IP, metric int) error {
+	return replaceRoute(iface, netlink.Route{Gw: router, Priority: metric})
+}
+
+func replaceRoute(iface string, r netlink.Route) error {
+	link, err := netlink.LinkByName(iface)
+	if err == nil {
+		r.LinkIndex = link.Attrs().Index
+		err = netlink.RouteReplace(&r)
+	}
+	if err != nil {
+		return fmt.Errorf("add route on %s: %w", iface, err)
 	}
 	return nil
 }

@@ -52,12 +52,13 @@ func (h *fakeHotspot) snapshot() (open bool, times int) {
 // known networks and an Ethernet cable.
 type hotspotTestEnv struct {
 	*fakeRadio
-	hotspot    fakeHotspot
-	networks   []Network
-	changed    chan struct{}
-	hasCable   bool
-	leasedSSID string // the network on which an address is held
-	leaseCount int
+	hotspot             fakeHotspot
+	networks            []Network
+	changed             chan struct{}
+	hasCable            bool
+	wantsHotspotOnCable bool
+	leasedSSID          string // the network on which an address is held
+	leaseCount          int
 }
 
 // runWithHotspot runs fn in simulated time while a Manager runs in the environment. Afterwards it
@@ -72,6 +73,7 @@ func runWithHotspot(t *testing.T, env *hotspotTestEnv, fn func(t *testing.T, m *
 			KnownNetworks:        func() (n []Network) { locked(func() { n = env.networks }); return n },
 			KnownNetworksChanged: func() (c <-chan struct{}) { locked(func() { c = env.changed }); return c },
 			HasEthernetLink:      func() (c bool) { locked(func() { c = env.hasCable }); return c },
+			WantsHotspotOnCable:  func() (w bool) { locked(func() { w = env.wantsHotspotOnCable }); return w },
 			RunDHCP: func(ctx context.Context) error {
 				locked(func() { env.leasedSSID = env.joined; env.leaseCount++ })
 				<-ctx.Done()
@@ -189,5 +191,17 @@ func TestManager_WPA3NeedsPassphrase(t *testing.T) {
 		if a.numJoinAttempts() != 0 || m.State().JoinFailure == NoFailure {
 			t.Errorf("tried %q", a.joinAttempts)
 		}
+	})
+}
+
+func TestManager_OpensHotspotOnCableOnlyWhileWanted(t *testing.T) {
+	env := &hotspotTestEnv{fakeRadio: &fakeRadio{}, hasCable: true}
+	runWithHotspot(t, env, func(t *testing.T, m *Manager) {
+		env.expectAfter(t, m, time.Hour, false, "")
+		env.withLock(func() { env.wantsHotspotOnCable = true })
+		env.expectAfter(t, m, scanInterval, true, "")
+		env.expectAfter(t, m, time.Hour, true, "")
+		env.withLock(func() { env.wantsHotspotOnCable = false })
+		env.expectAfter(t, m, linkCheckInterval, false, "")
 	})
 }

@@ -32,9 +32,12 @@ type Config struct {
 	// RunDHCP obtains an address on the joined network and holds it until ctx is done. If it is
 	// nil, something else manages addresses.
 	RunDHCP         func(ctx context.Context) error
-	Hotspot         Hotspot      // nil if there is none
-	HasEthernetLink func() bool  // whether a cable leads to a network; nil means never
-	Logger          *slog.Logger // nil disables logging
+	Hotspot         Hotspot     // nil if there is none
+	HasEthernetLink func() bool // whether a cable leads to a network; nil means never
+	// WantsHotspotOnCable reports whether the hotspot should be open although a cable leads to a
+	// network. It is polled every 5 to 15 seconds. Nil means never.
+	WantsHotspotOnCable func() bool
+	Logger              *slog.Logger // nil disables logging
 }
 
 // Manager keeps a radio connected to a known network. Its State method may be called from any
@@ -226,10 +229,15 @@ func (m *Manager) releaseLease() {
 func (m *Manager) handleDisconnected(ctx context.Context, networks []Network, s State) time.Duration {
 	m.setState(s)
 	hotspotDue := len(networks) == 0 || m.networksChangedViaHotspot || time.Since(m.lastConnectedAt) >= hotspotOpenDelay
-	if m.cfg.Hotspot == nil || !hotspotDue || m.cfg.HasEthernetLink() {
+	if m.cfg.Hotspot == nil || !hotspotDue || m.cableReplacesHotspot() {
 		return scanInterval
 	}
 	return m.runHotspot(ctx, networks, s)
+}
+
+// cableReplacesHotspot reports whether the hotspot should be closed because the box has a cable.
+func (m *Manager) cableReplacesHotspot() bool {
+	return m.cfg.HasEthernetLink() && (m.cfg.WantsHotspotOnCable == nil || !m.cfg.WantsHotspotOnCable())
 }
 
 // runHotspot keeps the box's hotspot open until a user changes the known networks, a cable is
@@ -252,7 +260,7 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 			m.sleep(ctx, hotspotCloseDelay)
 			break
 		}
-		if m.cfg.HasEthernetLink() || len(networks) > 0 && time.Since(begin) >= hotspotRescanInterval && m.cfg.Hotspot.NumClients() == 0 {
+		if m.cableReplacesHotspot() || len(networks) > 0 && time.Since(begin) >= hotspotRescanInterval && m.cfg.Hotspot.NumClients() == 0 {
 			break
 		}
 		select {

@@ -14,6 +14,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/netaddr"
 )
 
@@ -90,7 +91,7 @@ func (h *Host) Addrs() []netip.AddrPort {
 	out = slices.DeleteFunc(out, func(a netip.AddrPort) bool {
 		ip := a.Addr()
 		return !ip.IsValid() || ip.IsUnspecified() || ip.IsLinkLocalUnicast() || ip.IsMulticast() ||
-			netaddr.IsCGNAT(ip) || ip.IsLoopback() && !h.cfg.AdvertiseLoopback
+			netaddr.IsCGNAT(ip) || lan.IsHotspotAddr(ip) || ip.IsLoopback() && !h.cfg.AdvertiseLoopback
 	})
 	slices.SortStableFunc(out, func(a, b netip.AddrPort) int {
 		return cmp.Or(compareTrueFirst(slices.Contains(open, a), slices.Contains(open, b)),

@@ -9,9 +9,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
-	"net"
 	"net/http"
-	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -194,11 +192,4 @@ func (c *Controller) JoinNetwork(ssid, password string, hidden bool) (invalid bo
 func (c *Controller) ForgetNetwork(ssid string) { c.cfg.FirstBoot.ForgetWifi(ssid) }
 
 // IsHotspotRequest reports whether a request arrived through the setup hotspot.
-func (c *Controller) IsHotspotRequest(r *http.Request) bool {
-	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-	if local == nil {
-		return false
-	}
-	at, err := netip.ParseAddrPort(local.String())
-	return err == nil && at.Addr().Unmap() == netip.MustParseAddr(hotspot.BoxIP)
-}
+func (c *Controller) IsHotspotRequest(r *http.Request) bool { return hotspot.IsRequest(r) }

@@ -6,12 +6,13 @@ import (
 	"net"
 	"net/netip"
 
+	"github.com/insomniacslk/dhcp/dhcpv4/server4"
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// serveDNS answers every DNS query with the box's address until ctx is done.
-func serveDNS(ctx context.Context) error {
-	conn, err := net.ListenPacket("udp4", BoxIP+":53")
+// serveDNS answers every DNS query that arrives on an interface until ctx is done.
+func serveDNS(ctx context.Context, iface string) error {
+	conn, err := server4.NewIPv4UDPConn(iface, &net.UDPAddr{IP: net.ParseIP(BoxIP), Port: 53}) // bound to the interface
 	if err != nil {
 		return err
 	}
@@ -32,7 +33,7 @@ func serveDNS(ctx context.Context) error {
 	}
 }
 
-// answerDNSQuery returns the reply to a DNS query. A query for an A record gets the box's address,
+// answerDNSQuery returns the reply to a DNS query. A query for an A record gets DNSAnswerIP,
 // and any other query gets an empty answer. The TTL is zero, so clients do not cache the answer.
 func answerDNSQuery(query []byte) ([]byte, error) {
 	var p dnsmessage.Parser
@@ -53,7 +54,7 @@ func answerDNSQuery(query []byte) ([]byte, error) {
 		return nil, err
 	}
 	if q.Type == dnsmessage.TypeA && q.Class == dnsmessage.ClassINET {
-		a := dnsmessage.AResource{A: netip.MustParseAddr(BoxIP).As4()}
+		a := dnsmessage.AResource{A: netip.MustParseAddr(DNSAnswerIP).As4()}
 		if err := b.AResource(dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}, a); err != nil {
 			return nil, err
 		}

@@ -1,6 +1,6 @@
-// Package hotspot runs the Wi-Fi access point that a box opens while it has no other network.
-// hostapd provides the access point. It acts as a captive portal: every DNS name resolves to the
-// box, so a phone opens the box's web UI by itself. The hotspot has no route to the internet.
+// Package hotspot runs the Wi-Fi access point that a box opens for its own setup. hostapd
+// provides the access point. It acts as a captive portal: every DNS name resolves to the box, so a
+// phone opens the box's web UI by itself. Clients reach no other network through the hotspot.
 package hotspot
 
 import (
@@ -21,13 +21,6 @@ import (
 	"redhen/board/ifaddr"
 	"redhen/board/subprocess"
 	"redhen/board/wifi"
-)
-
-// The addresses of the hotspot network.
-const (
-	BoxIP           = "192.168.77.1"
-	prefixLenSuffix = "/24"
-	PortalURL       = "http://" + BoxIP + "/"
 )
 
 // Config configures the hotspot. All fields except Password, Country and Logger are required.
@@ -67,6 +60,9 @@ const startTimeout = 20 * time.Second
 
 // Run implements wifi.Hotspot.
 func (ap *AccessPoint) Run(ctx context.Context) error {
+	if err := checkAddressConflict(ap.cfg.Iface); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(ap.cfg.ConfigDir, 0o700); err != nil {
 		return fmt.Errorf("open setup network: %w", err)
 	}
@@ -86,25 +82,30 @@ func (ap *AccessPoint) Run(ctx context.Context) error {
 	if err := ap.waitUntilUp(ctx, c); err != nil {
 		return fmt.Errorf("open setup network: %w", err)
 	}
-	if err := ifaddr.Add(ap.cfg.Iface, BoxIP+prefixLenSuffix); err != nil {
-		return err
-	}
-	defer ifaddr.ClearIPv4(ap.cfg.Iface) // ignore the error: the interface may be gone
 	return ap.serve(ctx, c)
 }
 
-// serve serves DHCP and DNS until ctx is done or hostapd exits.
+// serve serves DHCP and DNS on the hotspot's interface until ctx is done, hostapd exits, or a cable
+// leads to a network with the same addresses.
 func (ap *AccessPoint) serve(ctx context.Context, c *subprocess.Child) error {
+	defer ifaddr.ClearIPv4(ap.cfg.Iface) // ignore the error: the interface may be gone
+	if err := configureInterface(ap.cfg.Iface); err != nil {
+		return err
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return ServeDHCP(ctx, ap.cfg.Iface, netip.MustParseAddr(BoxIP)) })
-	group.Go(func() error { return serveDNS(ctx) })
-	group.Go(func() error {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-c.Exited():
-			return errors.New("setup network: hostapd exited")
+	group.Go(func() error { return serveDNS(ctx, ap.cfg.Iface) })
+	group.Go(func() (err error) {
+		for ; err == nil; err = checkAddressConflict(ap.cfg.Iface) {
+			select {
+			case <-ctx.Done():
+				return nil
+			case <-c.Exited():
+				return errors.New("setup network: hostapd exited")
+			case <-time.After(time.Second):
+			}
 		}
+		return err
 	})
 	return group.Wait()
 }

@@ -112,7 +112,7 @@ func TestAnswerDNSQuery_ResolvesEveryNameToBox(t *testing.T) {
 			t.Fatalf("%v: %v, %v", kind, m, err)
 		}
 		if want == 1 {
-			if a := m.Answers[0]; a.Header.TTL != 0 || netip.AddrFrom4(a.Body.(*dnsmessage.AResource).A).String() != BoxIP {
+			if a := m.Answers[0]; a.Header.TTL != 0 || netip.AddrFrom4(a.Body.(*dnsmessage.AResource).A).String() != DNSAnswerIP {
 				t.Errorf("answer %v", a)
 			}
 		}

@@ -120,7 +120,7 @@ func (l *labVM) checkUnclaimedHotspot(name string) {
 	l.t.Helper()
 	ip := l.mustSend(Request{Do: "join", SSID: name, Lines: "key_mgmt=NONE"}).Text
 	l.t.Logf("the phone is %s", ip)
-	if a := l.mustSend(Request{Do: "lookup", URL: "captive.apple.com"}); !slices.Equal(a.Names, []string{hotspot.BoxIP}) {
+	if a := l.mustSend(Request{Do: "lookup", URL: "captive.apple.com"}); !slices.Equal(a.Names, []string{hotspot.DNSAnswerIP}) {
 		l.t.Errorf("captive.apple.com is at %q", a.Names)
 	}
 	for _, probe := range []string{

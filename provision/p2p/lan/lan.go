@@ -7,6 +7,10 @@ import (
 	"slices"
 )
 
+// IsHotspotAddr reports whether a is the address that every box has on its own setup hotspot. No
+// other box can reach it there. The address equals BoxIP in board/wifi/hotspot.
+func IsHotspotAddr(a netip.Addr) bool { return a == netip.AddrFrom4([4]byte{192, 168, 77, 1}) }
+
 // Interface is a network interface of this machine.
 type Interface struct {
 	Flags    net.Flags

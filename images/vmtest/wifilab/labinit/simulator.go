@@ -214,7 +214,7 @@ func acquireDHCPLease(iface string) (string, error) {
 	if len(l.ACK.DNS()) == 0 || len(l.ACK.Router()) == 0 {
 		return "", errors.New("the DHCP lease lacks a router or name server")
 	}
-	return l.ACK.YourIPAddr.String(), ifaddr.Add(iface, l.ACK.YourIPAddr.String()+"/24")
+	return l.ACK.YourIPAddr.String(), errors.Join(ifaddr.Add(iface, l.ACK.YourIPAddr.String()+"/24"), ifaddr.SetDefaultRoute(iface, l.ACK.Router()[0], 0))
 }
 
 func (s *simulator) disconnectPhone() {

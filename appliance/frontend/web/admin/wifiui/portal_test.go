@@ -24,6 +24,8 @@ func TestCaptivePortal_RedirectsHotspotRequests(t *testing.T) {
 	}{
 		{"192.168.77.1", "http://captive.apple.com/hotspot-detect.html", false, "http://192.168.77.1/"},
 		{"192.168.77.1", "http://connectivitycheck.gstatic.com/generate_204", false, "http://192.168.77.1/"},
+		{"192.0.2.77", "http://connectivitycheck.gstatic.com/generate_204", false, "http://192.168.77.1/"},
+		{"192.0.2.77", "http://192.0.2.77/files", true, "http://192.168.77.1/wifi"},
 		{"192.168.77.1", "http://192.168.77.1/claim", false, ""},
 		{"192.168.77.1", "http://192.168.77.1/wifi", true, ""},
 		{"192.168.77.1", "http://192.168.77.1/static/1/page.css", true, ""},
