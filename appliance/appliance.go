@@ -306,7 +306,7 @@ func (a *Appliance) openCircleServices() (err error) {
 	a.staleRosterSyncer = staleroster.New(staleroster.Config{Host: a.p2pHost, RaftNode: a.raftNode, SetPendingRoster: a.circle.SetPendingRoster, Logger: a.log})
 	a.statusMonitor, err = monitor.New(monitor.Config{
 		Box: a.boxIdentity.ID, RaftNode: a.raftNode, LocalStatus: a.raftNode.Status, FreeBytesByBox: a.raftNode.FreeBytesByBox, QuotaSource: a.raftNode, LostFiles: a.raftNode.FilesWithMissingChunks, PeerLinks: a.p2pHost.LinkStatuses, Logger: a.log,
-		DHTStatus: a.p2pHost.DHTFallbackStatus, RentedRelays: a.p2pHost.ActiveRentedRelays,
+		DHTStatus: a.p2pHost.DHTFallbackStatus, RentedRelays: a.p2pHost.ActiveRentedRelays, Diagnose: a.p2pHost.Diagnose, PeerPort: a.p2pHost.Port,
 		AnyBoxInternetReachable: a.p2pHost.HasPublicEntryPoint, Reachability: a.p2pHost.Reachability, PeerReachability: a.p2pHost.ReachabilityOf,
 		DiskSpace:             a.diskSpace,
 		Hardware:              a.readHardware,
@@ -351,7 +351,7 @@ func (a *Appliance) openCircleServices() (err error) {
 
 // networkProblem returns the local problem that stops this box from reaching any peer, if any.
 func (a *Appliance) networkProblem() firstboot.NetworkProblem {
-	return wifisetup.Diagnose(a.wifiController, a.cfg.MachineFS, a.p2pHost.IsOffline(), a.cfg.OverrideP2PConfig != nil)
+	return wifisetup.Diagnose(a.wifiController, a.cfg.MachineFS, a.isOffline(), a.cfg.OverrideP2PConfig != nil)
 }
 
 // openRestoreDetector opens the component that detects whether this box's data was restored from a

@@ -1,9 +1,12 @@
 package appliance
 
 import (
+	"context"
 	"log/slog"
 	"path/filepath"
 
+	"redhen/appliance/health/status"
+	"redhen/appliance/system/selftest"
 	"redhen/provision/atomicfile"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p"
@@ -62,4 +65,16 @@ func (a *Appliance) ChangeDirectorySettings(change bootconfig.Directories) error
 		return err
 	}
 	return a.applyDirectories()
+}
+
+// isOffline reports whether the internet is known to be unreachable. Silent directories do not
+// prove that, because some networks block them, so a name lookup must fail too. Only a box that
+// boots from a card makes that lookup, of the time server that it uses anyway.
+func (a *Appliance) isOffline() bool {
+	_, hasCard := a.cfg.UpdateConfig.SDCardInstallTarget()
+	if !hasCard || a.cfg.OverrideP2PConfig != nil || !status.AreDirectoriesUnusable(a.p2pHost.DirectoryStatuses()) {
+		return false
+	}
+	_, err := selftest.LookUpTimeServers(context.Background())
+	return err != nil
 }

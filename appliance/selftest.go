@@ -29,8 +29,8 @@ func (a *Appliance) openSelfTester() {
 
 func (a *Appliance) selfTestNetwork() selftest.Network {
 	return selftest.Network{
-		HasAddress: a.cfg.OverrideP2PConfig != nil || wifisetup.HasAddress(), IsOffline: a.p2pHost.IsOffline(),
-		PeerCount: len(a.p2pHost.LinkStatuses()), PeerClocks: a.raftNode.PeerClocks(),
+		HasAddress: a.cfg.OverrideP2PConfig != nil || wifisetup.HasAddress(),
+		PeerCount:  len(a.p2pHost.LinkStatuses()), PeerClocks: a.raftNode.PeerClocks(),
 	}
 }
 

@@ -39,7 +39,7 @@ import (
 func (a *Appliance) webConfig() web.Config {
 	cfg := web.Config{
 		BoxID: a.boxIdentity.ID, Circle: a.circle, AccountService: a.circle, InvitationService: a.circle, SettingsService: a.circle, BoxInviter: a.circle.Inviter(),
-		SessionService: a.authenticator, StatusReporter: a.statusMonitor, SpaceOpener: a.spaceProvider, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway,
+		SessionService: a.authenticator, StatusReporter: a.statusMonitor, SpaceOpener: a.spaceProvider, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway, Diagnoser: a.p2pHost,
 		ClaimGuard:     web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
 		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode),
 		FirstBoot:      a.firstBoot, HostNames: a.allowedHostNames, RequiredImageText: a.releaseManager.RequiredReleaseHint,
@@ -148,7 +148,8 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 func (a *Appliance) newMaintenancePages(claimGuard web.ClaimGuard) *maintenanceui.Pages {
 	p := &maintenanceui.Pages{
 		DrillRunner: a.drillRunner, Scrubber: a.raftNode, Retirer: a.circle, ExternalPeerConfig: a, NearbyBoxLister: a.statusMonitor, BoxSettingsStore: a.circle, StatusReporter: a.statusMonitor,
-		SelfTester: a.selfTester, FactoryResetter: a, RecordBackupRestore: a.restoreDetector.MarkRestored, ClaimGuard: claimGuard, Authenticator: a.authenticator,
+		CheckDirectories: a.p2pHost.CheckDirectories,
+		SelfTester:       a.selfTester, FactoryResetter: a, RecordBackupRestore: a.restoreDetector.MarkRestored, ClaimGuard: claimGuard, Authenticator: a.authenticator,
 	}
 	if a.releaseManager.Updater != nil {
 		p.Updater = a.releaseManager.Updater

@@ -4,10 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
-	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 )
 
@@ -48,29 +49,34 @@ func printDirectories(w io.Writer, all []api.Directory) {
 // fails if no directory returns its record.
 func (a *app) checkDirectories(ctx context.Context) error {
 	if !a.jsonOutput {
-		fmt.Fprintln(a.stderr, "Storing a test record in each public directory. This takes up to two minutes.")
+		fmt.Fprintln(a.stderr, i18n.English().Translate("directories.check.now"))
 	}
 	checks, err := a.apiClient().CheckDirectories(ctx)
 	if err != nil {
 		return err
 	}
-	var text strings.Builder
-	failure := error(&api.Error{Code: "no-directory", Message: "No public directory returned a test record. Nothing is lost. Check the internet connection, and that the network allows outgoing UDP."})
-	for _, c := range checks {
-		result := "off, so it was not checked"
-		switch {
-		case c.IsReread:
-			result, failure = fmt.Sprintf("stored a test record and returned it, in %v", c.Took.Round(time.Second/10)), nil
-		case c.IsStored:
-			result = "stored a test record, but did not return it"
-		case c.IsEnabled:
-			result = "did not store a test record"
+	err = a.printResult(checks, func(w io.Writer) {
+		for _, c := range checks {
+			fmt.Fprintln(w, c.Description)
 		}
-		fmt.Fprintf(&text, "%s: %s.\n", i18n.English().Translate("directory."+c.Name), result)
+		fmt.Fprintln(w, i18n.English().Translate("directories.check.limit"))
+	})
+	if err == nil && !slices.ContainsFunc(checks, func(c api.DirectoryCheck) bool { return c.IsReread }) {
+		return &api.Error{Code: "no-directory", Message: "No public directory returned a test record. Nothing is lost. Check that a directory is on, and that this network allows outgoing UDP."}
 	}
-	text.WriteString("This check does not show whether the routers of two houses let their boxes connect.\n")
-	if err := a.printResult(checks, func(w io.Writer) { io.WriteString(w, text.String()) }); err != nil {
-		return err
+	return err
+}
+
+// printDiagnosis prints why a box is not connected, if there is a reason.
+func printDiagnosis(w io.Writer, d status.ConnectivityDiagnosis) {
+	if d.Code == "" {
+		return
 	}
-	return failure
+	fmt.Fprintf(w, "%s\n    %s\n", d.Reason, d.SuggestedAction)
+	if d.Code == status.DiagnosisDirectoriesOff {
+		fmt.Fprintln(w, "    The command is redhen doctor --strangers on. A box that was started with --no-lan uses no directory.")
+	}
+	if d.Code != status.DiagnosisNoSign {
+		fmt.Fprintln(w, "    If a house forwards a port by hand, enter its address with redhen address.")
+	}
 }

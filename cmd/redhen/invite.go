@@ -77,6 +77,7 @@ func printTicket(w io.Writer, t api.Ticket, waived bool) {
 	if t.RequiredVersionHint != "" {
 		fmt.Fprintln(w, t.RequiredVersionHint)
 	}
+	printDiagnosis(w, t.Warning)
 	if waived {
 		fmt.Fprintln(w, "Anyone who has this ticket can join without approval. Share it only with the intended person.")
 		return
@@ -144,6 +145,7 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 					what = "The gift for " + t.GiftHouse
 				}
 				fmt.Fprintf(w, "%s is valid until %s (ID %s).\n", what, t.Expires.Format("15:04 on 2 January"), t.ID)
+				printDiagnosis(w, t.Diagnosis)
 			}
 		}
 		printFaults(w, inv.OutdatedBoxes)

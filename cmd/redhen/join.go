@@ -63,8 +63,10 @@ func (p *joinProgressPrinter) printStep(s api.JoinProgress) {
 	last := p.lastStep
 	p.lastStep = s
 	switch {
+	case s.Diagnosis.Code != "" && s.Diagnosis != last.Diagnosis:
+		printDiagnosis(p.app.stdout, s.Diagnosis)
 	case s.Stage == api.StageConnecting && s.LastConnectError != "" && last.LastConnectError == "":
-		fmt.Fprintln(p.app.stdout, "The inviting box is not responding yet. Retrying; press Ctrl-C to cancel without changes.")
+		fmt.Fprintln(p.app.stdout, "The inviting box is not connected yet. Finding it can take a few minutes. Retrying; press Ctrl-C to cancel without changes.")
 	case s.Stage == api.StageConnecting && last.Stage == "":
 		fmt.Fprintln(p.app.stdout, "Looking for the inviting box …")
 	case s.Stage == api.StageWaiting && last.Stage != s.Stage:

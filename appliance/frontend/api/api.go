@@ -128,6 +128,8 @@ type JoinProgress struct {
 	KeeperHasAccount bool     `json:"known,omitempty"`   // the keeper already has an account in the circle
 	Error            *Error   `json:"error,omitempty"`   // set on the last line if joining failed
 	Done             bool     `json:"done,omitempty"`    // set on the last line if joining succeeded
+	// Diagnosis says why the inviting box is not connected. It is set after about three minutes.
+	Diagnosis status.ConnectivityDiagnosis `json:"way,omitzero"`
 }
 
 // The values of the Stage field of [JoinProgress].
@@ -178,6 +180,8 @@ type Ticket struct {
 	Link                string    `json:"link"`
 	Expires             time.Time `json:"expires"`
 	RequiredVersionHint string    `json:"image,omitempty"` // a sentence naming the redhen version that the new box needs; empty if any version will do
+	// Warning is set if the invitation may work only within the home network of this box.
+	Warning status.ConnectivityDiagnosis `json:"way,omitzero"`
 }
 
 // InviteUserRequest is a request to invite a user who has no box.
@@ -233,6 +237,8 @@ type IssuedTicket struct {
 	AutoApprove    bool      `json:"waived,omitempty"`
 	FailedAttempts int       `json:"wrong,omitempty"` // attempts to join with a wrong ticket secret
 	GiftHouse      string    `json:"gift,omitempty"`  // if the ticket is for a box prepared as a gift, the recipient's house
+	// Diagnosis says why no box has connected with an open invitation.
+	Diagnosis status.ConnectivityDiagnosis `json:"way,omitzero"`
 }
 
 // Account describes a user of the circle.

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/frontend/sitehost/shaper"
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/degraded"
+	"redhen/appliance/health/status"
 	"redhen/appliance/health/systemlog"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/power"
@@ -32,6 +33,9 @@ type Config struct {
 	StatusReporter    StatusReporter
 	SpaceOpener       SpaceOpener
 	ClaimGuard        ClaimGuard
+
+	// Diagnoser finds out why boxes do not connect. If it is nil, the pages give no reason.
+	Diagnoser status.Diagnoser
 
 	// QueryFreeBytesByBox asks the boxes for their free disk space. If it is nil, the circle page shows no
 	// storage bars.

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"html/template"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/pair/qr"
@@ -22,7 +24,10 @@ type inviteBoxBody struct {
 
 // validTicketRow is the template data for a ticket (an invitation for a box to join the circle)
 // that is unused and has not expired.
-type validTicketRow struct{ ID, ExpiresAt string }
+type validTicketRow struct {
+	ID, ExpiresAt string
+	Diagnosis     status.ConnectivityDiagnosis
+}
 
 func (q *request) handleInviteBoxPage() error {
 	if !q.IsKeeper() {
@@ -35,10 +40,24 @@ func (q *request) handleInviteBoxPage() error {
 	body := inviteBoxBody{JoinRequests: waiting}
 	for _, t := range q.cfg.BoxInviter.Tickets() {
 		if t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
-			body.ValidTickets = append(body.ValidTickets, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt)})
+			body.ValidTickets = append(body.ValidTickets, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt), q.explainTicket(t.ID)})
 		}
 	}
 	return q.Render("invite-box", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: body, AutoUpdates: true})
+}
+
+// explainTicket says why no box has connected with a ticket. The result is zero if the ticket is
+// not open, or if a box that has presented it is waiting for approval.
+func (q *request) explainTicket(id string) (none status.ConnectivityDiagnosis) {
+	if q.cfg.Diagnoser == nil || slices.ContainsFunc(q.cfg.BoxInviter.PendingJoins(), func(p pair.PendingJoin) bool { return p.TicketID == id }) {
+		return none
+	}
+	for _, t := range q.cfg.BoxInviter.Tickets() {
+		if t.ID == id && t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
+			return status.ExplainTicket(q.R.Context(), q.Translator, q.cfg.Diagnoser, id, t.GiftRecipient)
+		}
+	}
+	return none
 }
 
 // ticketView is the template data for a ticket that the current user has created, which invites a
@@ -125,8 +144,14 @@ func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 // that are waiting for approval to join.
 type ticketBody struct {
 	ticketView
-	JoinRequests     []joinRequest
+	Waiting          ticketWaiting
 	UnclaimedBoxURLs []string // base URLs of the boxes on this network that have no keeper yet
+}
+
+// ticketWaiting is the template data of the part of the invitation's page that updates itself.
+type ticketWaiting struct {
+	JoinRequests []joinRequest
+	Diagnosis    status.ConnectivityDiagnosis
 }
 
 func (q *request) handleTicketPage() error {
@@ -139,7 +164,7 @@ func (q *request) handleTicketPage() error {
 	if err != nil {
 		return err
 	}
-	return q.Render("ticket", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: ticketBody{t, waiting, q.unclaimedBoxURLs()}, AutoUpdates: true})
+	return q.Render("ticket", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: ticketBody{t, ticketWaiting{waiting, q.explainTicket(t.ID)}, q.unclaimedBoxURLs()}, AutoUpdates: true})
 }
 
 // handleLiveJoinRequests serves live updates of the list of boxes that are waiting for approval.
@@ -152,7 +177,7 @@ func (q *request) handleLiveJoinRequests() error {
 		if err != nil {
 			return "", nil, err
 		}
-		html, err := q.RenderFragment("ticket", "waiting", waiting)
+		html, err := q.RenderFragment("ticket", "waiting", ticketWaiting{waiting, q.explainTicket(q.R.FormValue("ticket"))})
 		return html, nil, err
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 )
@@ -102,8 +103,9 @@ type joinProgressBody struct {
 	CircleName, InviterName                   string
 	VerificationWords                         []pair.VerificationWord
 	LoginURL                                  string
-	AutoLoginCode, LiveUpdateURL              string        // the viewer's one-time login code, and the URL for live updates of the page
-	Greeting                                  *greetingBody // set for the user who asked to join; nil for others
+	Diagnosis                                 status.ConnectivityDiagnosis // why the inviting box is not connected
+	AutoLoginCode, LiveUpdateURL              string                       // the viewer's one-time login code, and the URL for live updates of the page
+	Greeting                                  *greetingBody                // set for the user who asked to join; nil for others
 }
 
 // CurrentStep returns the current step: 0 is searching for the inviting box, 1 is waiting for
@@ -248,7 +250,10 @@ func (q *request) handleJoinProgressPage() error {
 // joinProgress returns the progress of this box's attempt to join a circle, as the sender of the
 // request sees it, and a channel that is closed at the next change.
 func (q *request) joinProgress() (joinProgressBody, <-chan struct{}) {
-	b, _, change, _ := q.joinTracker.snapshot()
+	b, form, change, _ := q.joinTracker.snapshot()
+	if t, err := ticket.Parse(form["ticket"]); err == nil && b.Stage == pair.StageConnecting && q.cfg.Diagnoser != nil {
+		b.Diagnosis = status.Explain(q.Translator, q.cfg.Diagnoser.Diagnose(t.InviterID), status.PartnerInviter, "")
+	}
 	b.IsDone, b.LoginURL = q.cfg.Circle.IsClaimed() && !b.HasFailed, q.BaseURL()+"/login"
 	me := q.R.FormValue("me")
 	b.AutoLoginCode, b.LiveUpdateURL = me, "/live/joining"+autoLoginQuery(me)

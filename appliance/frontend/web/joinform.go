@@ -74,8 +74,9 @@ func (q *request) renderJoin(f *page.Form) error {
 	return q.Render("join", page.Page{Title: q.Translate(title), Form: f, Body: b})
 }
 
-// invitePreviewTimeout is how long the preview of an invitation waits for the inviting box.
-const invitePreviewTimeout = 20 * time.Second
+// invitePreviewTimeout is how long the preview of an invitation waits for the inviting box. Boxes
+// behind two routers need up to 90 seconds to find each other. Submitting the form ends the wait.
+const invitePreviewTimeout = 2 * time.Minute
 
 // invitePreviewBody is the template data of the preview of an invitation. It holds what the
 // inviting box reports about its circle, or the reason why the invitation is invalid.

@@ -477,7 +477,7 @@ func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 func TestMaintenance_RequiresKeeper(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	ben := w.newLoggedInBrowser("ben")
-	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/directories", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
+	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/directories", "/box/directories/test", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
 		if body, _ := ben.PostForm(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This isn’t your box") {
 			t.Errorf("%s: %s", path, body)
 		}

@@ -72,6 +72,10 @@ type Config struct {
 	// either is nil, that is unknown.
 	Reachability     func() p2p.Reachability
 	PeerReachability func(ident.BoxID) addrbook.InboundReachability
+	// Diagnose explains why a box is not connected, like [p2p.Host.Diagnose]. PeerPort returns the
+	// port on which this box listens for other boxes. Either may be nil.
+	Diagnose func(ident.BoxID) p2p.Diagnosis
+	PeerPort func() int
 	// DiskSpace returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
 	// is nil, they are unknown.
 	DiskSpace func() (facts.DiskSpace, error)
@@ -233,6 +237,12 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 		f.Reachability, f.InboundObstacles = m.cfg.Reachability(), map[ident.BoxID]addrbook.Obstacle{}
 		for _, b := range f.Circle.Boxes {
 			f.InboundObstacles[b.ID] = m.cfg.PeerReachability(b.ID).Obstacle
+		}
+	}
+	f.PeerPort, f.Diagnoses = callIfSet(m.cfg.PeerPort), map[ident.BoxID]p2p.Diagnosis{}
+	for _, l := range f.PeerLinks {
+		if l.State == p2p.LinkDown && m.cfg.Diagnose != nil {
+			f.Diagnoses[l.Box] = m.cfg.Diagnose(l.Box)
 		}
 	}
 	f.PublicName = callIfSet(m.cfg.PublicName)

@@ -7,7 +7,9 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/portmap"
 )
 
 // maxClockLag is how far this box's clock may lag behind other clocks. With a larger lag, the
@@ -16,7 +18,8 @@ const maxClockLag = 10 * time.Minute
 
 // fillConnectivityDiagnoses fills in the connectivity diagnosis of each house.
 func (fi *factIndex) fillConnectivityDiagnoses(houses []status.House) {
-	here := fi.facts.Translator.Translate("reached.here")
+	tr := fi.facts.Translator
+	here := tr.Translate("reached.here")
 	for _, h := range houses {
 		if h.IsLocal {
 			here = h.Name
@@ -25,11 +28,69 @@ func (fi *factIndex) fillConnectivityDiagnoses(houses []status.House) {
 	for i := range houses {
 		h := &houses[i]
 		code, house := fi.diagnoseHouse(*h, len(houses)), h.Name
+		if d := fi.houseDiagnosis(*h); isMoreSpecific(d.Problem, code) {
+			h.ConnectivityDiagnosis = status.Explain(tr, d, status.PartnerMember, house)
+			continue
+		}
 		if code == status.DiagnosisUDPBlocked && fi.houseInboundObstacle(*h) != addrbook.ObstacleUDPBlocked {
 			house = here // name the local house in the message, because it is the local network that blocks UDP
 		}
-		h.ConnectivityDiagnosis = translateDiagnosis(fi.facts.Translator, code, "house", house, "here", here, "via", cmp.Or(h.Connection.RelayBoxName, fi.facts.Translator.Translate("another-house")), "slow", fi.facts.Translator.FormatDuration(fi.facts.Reachability.ClockLag))
+		h.ConnectivityDiagnosis = translateDiagnosis(tr, code, "house", house, "here", here, "port", status.DescribePort(tr, fi.facts.PeerPort),
+			"via", cmp.Or(h.Connection.RelayBoxName, tr.Translate("another-house")), "slow", tr.FormatDuration(fi.facts.Reachability.ClockLag))
+		switch code {
+		case status.DiagnosisStrictNAT:
+			h.ConnectivityDiagnosis.SuggestedAction = status.AdviseRouters(tr, fi.ownRouter(), routerOf(fi.houseInboundObstacle(*h)), house)
+		case status.DiagnosisNoPublicBox:
+			h.ConnectivityDiagnosis.SuggestedAction = fi.adviseOffline(*h)
+		}
 	}
+}
+
+// houseDiagnosis returns the most informative reason why a box of an offline house is not connected.
+func (fi *factIndex) houseDiagnosis(h status.House) (best p2p.Diagnosis) {
+	for _, b := range h.Boxes {
+		if d := fi.facts.Diagnoses[b.ID]; h.Connection.Kind == status.ConnOffline && d.Problem > best.Problem {
+			best = d
+		}
+	}
+	return best
+}
+
+// isMoreSpecific reports whether a problem explains an offline house better than code, which is
+// inferred without the directories.
+func isMoreSpecific(problem p2p.ConnectProblem, code status.DiagnosisCode) bool {
+	switch problem {
+	case p2p.ProblemDirectoriesOff:
+		return code == status.DiagnosisNoPublicBox
+	case p2p.ProblemNoDirectory:
+		return code != status.DiagnosisClockBehind && code != status.DiagnosisIsolated
+	}
+	return problem != p2p.ProblemNone
+}
+
+// adviseOffline says what would reconnect an offline house while no house is reachable.
+func (fi *factIndex) adviseOffline(h status.House) string {
+	tr := fi.facts.Translator
+	if d := fi.houseDiagnosis(h); d.Problem != p2p.ProblemNone {
+		return status.Explain(tr, d, status.PartnerMember, h.Name).Text()
+	}
+	return tr.Translate("connect.if-on") + " " + status.AdviseRouters(tr, fi.ownRouter(), routerOf(fi.houseInboundObstacle(h)), h.Name)
+}
+
+// ownRouter returns the facts about this box's router, except for IPv6.
+func (fi *factIndex) ownRouter() p2p.RouterFacts {
+	r := routerOf(fi.facts.Reachability.InboundObstacle)
+	r.PortMapStatus, r.Port = cmp.Or(fi.facts.Reachability.PortMapStatus, r.PortMapStatus), fi.facts.PeerPort
+	return r
+}
+
+// routerOf infers a router's answer to port mapping requests from the obstacle that a box reports.
+func routerOf(obstacle addrbook.Obstacle) p2p.RouterFacts {
+	answers := map[addrbook.Obstacle]portmap.Status{
+		addrbook.ObstacleNoPortMapping: portmap.StatusNoRouter, addrbook.ObstacleMappingRefused: portmap.StatusRefused,
+		addrbook.ObstacleFirewall: portmap.StatusMapped, addrbook.ObstacleNone: portmap.StatusMapped,
+	}
+	return p2p.RouterFacts{PortMapStatus: answers[obstacle], IsCarrierNAT: obstacle == addrbook.ObstacleCarrierNAT}
 }
 
 // translateDiagnosis builds the translated diagnosis for code from the messages "way.CODE" (the

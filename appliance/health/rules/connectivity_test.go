@@ -14,6 +14,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/portmap"
 )
 
 func withRelayedBox(f rules.Facts, n int, since time.Duration) rules.Facts {
@@ -22,8 +23,15 @@ func withRelayedBox(f rules.Facts, n int, since time.Duration) rules.Facts {
 }
 
 func withObstacles(f rules.Facts, local, remote addrbook.Obstacle) rules.Facts {
-	f.Reachability.InboundObstacle = local
+	f.Reachability.InboundObstacle, f.PeerPort = local, 4717
 	f.InboundObstacles = map[ident.BoxID]addrbook.Obstacle{healthtest.BoxID(1): local, healthtest.BoxID(2): remote, healthtest.BoxID(3): addrbook.ObstacleNone}
+	return f
+}
+
+func withProblem(f rules.Facts, problem p2p.ConnectProblem) rules.Facts {
+	own := p2p.RouterFacts{IsKnown: true, IsCarrierNAT: true, HasIPv6: true}
+	peer := p2p.RouterFacts{IsKnown: true, PortMapStatus: portmap.StatusNoRouter, Port: 4718}
+	f.Diagnoses = map[ident.BoxID]p2p.Diagnosis{healthtest.BoxID(2): {Problem: problem, Own: own, Peer: peer}}
 	return f
 }
 
@@ -49,6 +57,7 @@ func TestConnectivity_Diagnoses(t *testing.T) {
 	nobody.AnyBoxInternetReachable = false
 	slow := healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2)
 	slow.Reachability.ClockLag = 3 * time.Hour
+	isolated := healthtest.WithOfflineBox(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 3), 2)
 	scenarios := []struct {
 		want  status.DiagnosisCode
 		house string
@@ -69,6 +78,11 @@ func TestConnectivity_Diagnoses(t *testing.T) {
 		{status.DiagnosisClockBehind, "Mill Lane", slow},
 		{status.DiagnosisIsolated, "Mill Lane", healthtest.WithOfflineBox(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 3), 2)},
 		{status.DiagnosisNoPublicBox, "Mill Lane", nobody},
+		{status.DiagnosisDirectoriesOff, "Mill Lane", withProblem(nobody, p2p.ProblemDirectoriesOff)},
+		{status.DiagnosisNoDirectory, "Mill Lane", withProblem(nobody, p2p.ProblemNoDirectory)},
+		{status.DiagnosisBlocked, "Mill Lane", withProblem(nobody, p2p.ProblemBlocked)},
+		{status.DiagnosisIsolated, "Mill Lane", withProblem(isolated, p2p.ProblemNoDirectory)},
+		{status.DiagnosisNoSign, "Mill Lane", withProblem(isolated, p2p.ProblemNoSign)}, // a directory answers, so the internet works
 		{status.DiagnosisHouseOffline, "Mill Lane", withObstacles(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2), addrbook.ObstacleNone, addrbook.ObstacleNoPortMapping)},
 		{status.DiagnosisHouseOffline, "Mill Lane", healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)},
 	}

@@ -356,8 +356,10 @@ func findNoInternetReachableBox(s *ruleContext) []finding {
 	away := slices.DeleteFunc(s.index.offlineHouses(), func(house string) bool { // a box that asks for its key has connected
 		return slices.ContainsFunc(s.UnlockRequests, func(r facts.UnlockRequest) bool { return r.HouseName == house })
 	})
-	if !s.AnyBoxInternetReachable && len(away) > 0 {
-		return singleFinding("away", s.Translator.JoinList(away))
+	for _, h := range s.report.Houses {
+		if !s.AnyBoxInternetReachable && slices.Contains(away, h.Name) {
+			return singleFinding("away", s.Translator.JoinList(away), "advice", s.index.adviseOffline(h))
+		}
 	}
 	return nil
 }

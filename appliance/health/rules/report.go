@@ -45,7 +45,11 @@ type Facts struct {
 	// InboundObstacles is what the other boxes reported about theirs. Both may be unset.
 	Reachability     p2p.Reachability
 	InboundObstacles map[ident.BoxID]addrbook.Obstacle
-	DiskSpace        facts.DiskSpace
+	// Diagnoses explains why boxes are not connected, and PeerPort is the port on which this box
+	// listens for them. Both may be unset.
+	Diagnoses map[ident.BoxID]p2p.Diagnosis
+	PeerPort  int
+	DiskSpace facts.DiskSpace
 	// FreeBytesByBox is the free space of each box. Boxes are asked for it only while some data is not
 	// fully replicated.
 	FreeBytesByBox map[ident.BoxID]int64

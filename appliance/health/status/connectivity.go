@@ -19,7 +19,11 @@ const (
 	DiagnosisClockBehind        DiagnosisCode = "clock"   // the house is unreachable, and this box's clock is behind
 	DiagnosisIsolated           DiagnosisCode = "alone"   // the house is unreachable from this box, and so are all other houses
 	DiagnosisNoPublicBox        DiagnosisCode = "nobody-outside"
-	DiagnosisHouseOffline       DiagnosisCode = "silent" // offline although a connection should be possible
+	DiagnosisHouseOffline       DiagnosisCode = "silent"          // offline although a connection should be possible
+	DiagnosisDirectoriesOff     DiagnosisCode = "directories-off" // the known addresses fail, and the box may ask no directory
+	DiagnosisNoDirectory        DiagnosisCode = "no-directory"    // no public directory answers
+	DiagnosisNoSign             DiagnosisCode = "no-sign"         // a directory answers, but has no recent record of the other box
+	DiagnosisBlocked            DiagnosisCode = "blocked"         // the other box is online, but the routers block each other
 )
 
 // ConnectivityDiagnosis explains why the connection to a house is direct, relayed or down.

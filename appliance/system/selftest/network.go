@@ -20,7 +20,6 @@ import (
 // Network is what a box knows about its connections.
 type Network struct {
 	HasAddress bool        // a network has assigned an IP address to the box
-	IsOffline  bool        // the internet is known to be unreachable
 	PeerCount  int         // other boxes in the circle
 	PeerClocks []time.Time // of the boxes that are connected now
 }
@@ -43,12 +42,17 @@ func waitUntil(ctx context.Context, cond func() bool) {
 	}
 }
 
+// LookUpTimeServers resolves the name of the NTP pool that [QueryInternetClock] asks.
+func LookUpTimeServers(ctx context.Context) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeServerTimeout)
+	defer cancel()
+	return net.DefaultResolver.LookupHost(ctx, "0.gokrazy.pool.ntp.org")
+}
+
 // QueryInternetClock returns how far a time server is ahead of this machine. It asks the NTP pool
 // from which a box that boots from a card sets its clock.
 func QueryInternetClock(ctx context.Context) (offset time.Duration, err error) {
-	lookupCtx, cancel := context.WithTimeout(ctx, timeServerTimeout)
-	defer cancel()
-	servers, err := net.DefaultResolver.LookupHost(lookupCtx, "0.gokrazy.pool.ntp.org")
+	servers, err := LookUpTimeServers(ctx)
 	for _, server := range servers[:min(len(servers), 2)] {
 		var r *ntp.Response
 		if r, err = ntp.QueryWithOptions(server, ntp.QueryOptions{Timeout: timeServerTimeout}); err == nil {
@@ -81,7 +85,7 @@ func (t *Tester) checkNetwork(ctx context.Context) []Result {
 		r = problem(PartNetwork, "selftest.network.no-address", "selftest.do.router")
 	case isSlow:
 		r = problem(PartNetwork, "selftest.network.slow", "selftest.do.other-cable")
-	case n.IsOffline || t.failsToResolveNames(ctx):
+	case t.failsToResolveNames(ctx):
 		r = problem(PartNetwork, "selftest.network.no-internet", "selftest.do.router")
 	}
 	return []Result{r.with(details...)}

@@ -5,15 +5,17 @@ import (
 	"net/http"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p"
 )
 
-// DirectoryHost uses the public directories. [p2p.Host] implements it.
+// DirectoryHost uses the public directories, and finds out why boxes do not connect.
+// [p2p.Host] implements it.
 type DirectoryHost interface {
-	DirectoryStatuses() []p2p.DirectoryStatus
+	status.Diagnoser
 	CheckDirectories(context.Context) []p2p.DirectoryCheck
 }
 
@@ -59,7 +61,10 @@ func (s *server) handleChangeDirectories(r *http.Request) (any, error) {
 func (s *server) handleCheckDirectories(r *http.Request) (any, error) {
 	all := []api.DirectoryCheck{}
 	for _, c := range s.DirectoryHost.CheckDirectories(r.Context()) {
-		all = append(all, api.DirectoryCheck{Name: string(c.Directory), IsEnabled: c.IsEnabled, IsStored: c.IsStored, IsReread: c.IsReread, Took: c.Took})
+		all = append(all, api.DirectoryCheck{
+			Name: string(c.Directory), IsEnabled: c.IsEnabled, IsStored: c.IsStored, IsReread: c.IsReread, Took: c.Took,
+			Description: status.DescribeDirectoryCheck(i18n.English(), c),
+		})
 	}
 	return all, nil
 }

@@ -3,14 +3,17 @@ package apiserver
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/rules"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 )
 
 func toUserDetails(k api.KeeperCredentials) circle.UserDetails {
@@ -36,8 +39,9 @@ func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	send := startProgressStream[api.JoinProgress](w)
+	invitation, _ := ticket.Parse(j.TicketText) // Join reports a malformed ticket
 	err := s.Circle.Join(r.Context(), j.TicketText, circle.BoxLocation{HouseName: j.HouseName, BoxName: j.BoxName, IsExistingHouse: j.JoinsExistingHouse}, toUserDetails(j.KeeperCredentials),
-		func(p pair.JoinProgress) { send(newJoinProgress(p)) })
+		func(p pair.JoinProgress) { send(s.newJoinProgress(p, invitation.InviterID)) })
 	if err != nil {
 		send(api.JoinProgress{Error: s.toStreamedAPIError("join", err)})
 		return
@@ -45,7 +49,7 @@ func (s *server) handleJoin(w http.ResponseWriter, r *http.Request) {
 	send(api.JoinProgress{Done: true})
 }
 
-func newJoinProgress(p pair.JoinProgress) api.JoinProgress {
+func (s *server) newJoinProgress(p pair.JoinProgress, inviter ident.BoxID) api.JoinProgress {
 	step := api.JoinProgress{Stage: api.StageConnecting, CircleName: p.CircleName, InvitingBoxName: p.InviterBoxName, VerificationWords: api.NewVerificationWords(p.VerificationWords)}
 	switch p.JoinStage {
 	case pair.StageAwaitingApproval:
@@ -58,9 +62,13 @@ func newJoinProgress(p pair.JoinProgress) api.JoinProgress {
 	}
 	if p.LastAttemptErr != nil {
 		step.LastConnectError = p.LastAttemptErr.Error()
+		step.Diagnosis = status.Explain(i18n.English(), s.DirectoryHost.Diagnose(inviter), status.PartnerInviter, "")
 	}
 	return step
 }
+
+// findableTimeout is how long a new invitation waits for the first answer of a public directory.
+const findableTimeout = 5 * time.Second
 
 func (s *server) handleInviteBox(r *http.Request) (any, error) {
 	var req api.InviteBoxRequest
@@ -84,6 +92,7 @@ func (s *server) handleInviteBox(r *http.Request) (any, error) {
 		Link:                t.Link(),
 		Expires:             time.Now().Add(ttl),
 		RequiredVersionHint: s.requiredVersionHint(),
+		Warning:             status.WarnIfNotFindable(r.Context(), i18n.English(), s.DirectoryHost, findableTimeout),
 	}, nil
 }
 
@@ -120,7 +129,7 @@ func (s *server) keeperAccountID() (ident.AccountID, error) {
 	return me.KeeperID, nil
 }
 
-func (s *server) handleListInvites(*http.Request) (any, error) {
+func (s *server) handleListInvites(req *http.Request) (any, error) {
 	list := api.InviteList{PendingBoxes: []api.PendingBox{}, Tickets: []api.IssuedTicket{}, OutdatedBoxes: rules.OutdatedJoinerFaults(i18n.English(), s.Circle.Inviter().Tickets())}
 	for _, p := range s.Circle.Inviter().PendingJoins() {
 		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{
@@ -132,7 +141,12 @@ func (s *server) handleListInvites(*http.Request) (any, error) {
 		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{BoxName: r.BoxName, ID: r.Box, HouseName: r.HouseName, WaitingSince: r.FirstRequestedAt, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	for _, t := range s.Circle.Inviter().Tickets() {
+		var diagnosis status.ConnectivityDiagnosis
+		if ticketStateName(t) == "open" && !slices.ContainsFunc(list.PendingBoxes, func(b api.PendingBox) bool { return b.TicketID == t.ID }) {
+			diagnosis = status.ExplainTicket(req.Context(), i18n.English(), s.DirectoryHost, t.ID, t.GiftRecipient)
+		}
 		list.Tickets = append(list.Tickets, api.IssuedTicket{
+			Diagnosis:      diagnosis,
 			ID:             t.ID,
 			State:          ticketStateName(t),
 			CreatedAt:      t.IssuedAt,

@@ -13,8 +13,11 @@ if (ticket && location.hash.length > 20) {
 
 // Show which circle the ticket invites to, if the inviting box is reachable.
 const invitePreview = document.querySelector("[data-look]");
+let previewRequest;
 const loadInvitePreview = async () => {
-  const response = await fetch(invitePreview.dataset.look, { method: "POST", body: new URLSearchParams({ ticket: ticket.value }) }).catch(() => {});
+  previewRequest?.abort(); // the search for the previous ticket's box can last minutes
+  previewRequest = new AbortController();
+  const response = await fetch(invitePreview.dataset.look, { method: "POST", body: new URLSearchParams({ ticket: ticket.value }), signal: previewRequest.signal }).catch(() => {});
   invitePreview.innerHTML = response?.status === 200 ? await response.text() : "";
 };
 if (invitePreview && ticket) {

@@ -35,6 +35,7 @@ type maintenanceBody struct {
 	OutdatedBoxFaults       []status.Fault // the boxes that keep the circle from using new features
 	DiscoveryStatus         status.DiscoveryStatus
 	Directories             bootconfig.Directories
+	DirectoryCheck          directoryCheck
 	CircleID                string // the circle's ID, which the keeper passes to "redhen relay --allow" on a rented server
 	RentedRelaysText        string // the relay servers outside the circle that are in use, one per line
 	DiskMoveProgress        diskMoveProgress
@@ -67,6 +68,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	}
 	body := maintenanceBody{BoxNames: q.LocalBoxNames(), FailedForm: failedForm, RetireWarning: r.DescribeLeaveRisk(q.Translator), DiscoveryStatus: r.Discovery, CircleID: r.CircleID, RentedRelaysText: formatRentedRelays(p.ExternalPeerConfig.RentedRelays())}
 	body.Directories = p.ExternalPeerConfig.DirectorySettings()
+	body.DirectoryCheck, _ = p.currentDirectoryCheck(q)
 	if corrupt := p.Scrubber.QuarantinedJournals(); len(corrupt) > 0 {
 		body.CorruptJournalsText = status.DescribeQuarantined(q.Translator, corrupt, func(id ident.ShardID) bool {
 			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.UserSession.LoginName })
@@ -98,7 +100,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	progress, _ := p.retireJob.Snapshot()
 	body.IsRetiring, body.IsOnlyBox = progress.Running, p.Retirer.IsOnlyMember()
 	body.DiskMoveProgress, _ = p.currentDiskMoveProgress(q)
-	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DiskMoveProgress.Running})
+	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DiskMoveProgress.Running || body.DirectoryCheck.Running})
 }
 
 // currentScrubProgress returns the progress of the scrub, and a channel that is closed at its next
@@ -181,24 +183,6 @@ func (p *Pages) handleSetPublicDHT(q *page.Request) error {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate(messageKey)})
-	return nil
-}
-
-// handleSetDirectories turns each public directory on or off.
-func (p *Pages) handleSetDirectories(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	value := map[bool]string{true: bootconfig.SwitchOn, false: bootconfig.SwitchOff}
-	change := bootconfig.Directories{IPFS: value[f.Get("ipfs") == "yes"], Mainline: value[f.Get("mainline") == "yes"]}
-	if err := p.ExternalPeerConfig.ChangeDirectorySettings(change); err != nil {
-		return err
-	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("directories.saved")})
 	return nil
 }
 

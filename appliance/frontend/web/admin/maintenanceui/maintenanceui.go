@@ -22,6 +22,7 @@ import (
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
+	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -153,6 +154,7 @@ type Pages struct {
 	StatusReporter      StatusReporter
 	FactoryResetter     FactoryResetter
 	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
+	CheckDirectories    func(context.Context) []p2p.DirectoryCheck
 	ClaimGuard          ClaimGuard
 	Authenticator       Authenticator
 
@@ -162,6 +164,7 @@ type Pages struct {
 	diskMoveJob page.Job[string] // the job's progress value is the name of the disk
 
 	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
+	directoryJob   page.Job[[]p2p.DirectoryCheck]
 }
 
 // Routes returns the handlers and templates of the pages. Two of them need no login, because a box
@@ -183,6 +186,8 @@ func (p *Pages) Routes() page.Routes {
 		"POST /box/update/when":      page.WithCommitTimeout(p.handleSetUpdatePolicy),
 		"POST /box/strangers":        p.handleSetPublicDHT,
 		"POST /box/directories":      p.handleSetDirectories,
+		"POST /box/directories/test": p.handleCheckDirectories,
+		"GET /live/directories":      p.handleLiveDirectoryCheck,
 		"POST /box/relays":           page.WithCommitTimeout(p.handleSetRentedRelays),
 		"POST /box/elsewhere":        page.WithCommitTimeout(p.handleConfirmNearbyBoxIsElsewhere),
 		"POST /box/disk":             p.handleStartDiskMove,
