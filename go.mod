@@ -71,7 +71,7 @@ require (
 
 require (
 	github.com/ipfs/go-cid v0.6.2 // content IDs, which are the keys of the public DHT
-	github.com/libp2p/go-netroute v0.4.0 // finds the default gateway for PCP; go-libp2p already depends on it
+	github.com/libp2p/go-netroute v0.4.0 // finds the default gateway for port mappings; go-libp2p already depends on it
 	github.com/multiformats/go-multihash v0.2.3 // the hashes in content IDs; go-libp2p already depends on it
 )
 

@@ -67,9 +67,8 @@ type Config struct {
 	HeartbeatInterval time.Duration // default 1 s; three misses close a connection; see [Host.RecordActivity]
 	Logger            *slog.Logger  // nil disables logging
 
-	// FindRouter discovers the router to ask for port mappings. If it is nil, [portmap.Discover]
-	// searches the local network.
-	FindRouter func(context.Context) (portmap.Mapper, error)
+	// Router is asked for port mappings. If it is nil, the router of the local network is asked.
+	Router portmap.Router
 
 	// EnableDHTFallback enables the use of the public DHT while no member is reachable from the internet
 	// or an invitation is pending. [Host.SetDHTFallback] changes it at run time. BootstrapPeers are
@@ -110,9 +109,6 @@ func (c *Config) validate() error {
 	}
 	if c.HeartbeatInterval == 0 {
 		c.HeartbeatInterval = time.Second
-	}
-	if c.FindRouter == nil {
-		c.FindRouter = portmap.Discover
 	}
 	if c.LookupHost == nil {
 		c.LookupHost = func(ctx context.Context, host string) ([]netip.Addr, error) {

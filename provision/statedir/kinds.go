@@ -98,6 +98,7 @@ func FileKinds() []FileKind {
 
 		{Name: "members", PathPattern: FallbackMembersFile, Description: "who the members were, for when the directory cannot be read", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "addresses", PathPattern: PeerAddressesFile, Description: "where the other boxes were reached", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
+		{Name: "mapped port", PathPattern: MappedPortFile, Description: "the external port that the router last forwarded to the box", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "typed addresses", PathPattern: TypedAddressesFile, Description: "the host names and ports that keepers entered for boxes", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "tickets", PathPattern: TicketsFile, Description: "the secrets of the invites that this box made", BackupPolicy: BackedUpPermanent},
 		{Name: "last run", PathPattern: LastRunTimeFile, Description: "when the box last ran, by which it notices a restore", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},

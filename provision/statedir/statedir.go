@@ -16,6 +16,7 @@ const (
 	SignedBoxInfoFile       = "plate"
 	FallbackMembersFile     = "members"
 	PeerAddressesFile       = "addresses"
+	MappedPortFile          = "mapped-port"
 	TypedAddressesFile      = "typed-addresses"
 	TicketsFile             = "tickets"
 	HouseLastSyncTimesFile  = "copies"

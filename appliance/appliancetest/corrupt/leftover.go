@@ -94,6 +94,8 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"disk key":         {content: "half a key"},
 		"encryption state": {content: record()},
 		"encryption step":  {content: "done"},
+		"mapped port":      {content: `{"port":4717}`},
+		"typed addresses":  {content: `{"typed":{}}`},
 		"wipe":             {pathTemplate: path.Join(statedir.WipeDir, "1"), content: "reserved space"},
 	}
 }

@@ -13,7 +13,10 @@ import (
 	"time"
 
 	"redhen/provision/p2p/pcp"
+	"redhen/provision/p2p/portmap"
 )
+
+const boxIP, otherIP = "192.168.1.5", "192.168.1.6"
 
 // testNetwork records what a running Manager asks of the router. It has no IPv6.
 type testNetwork struct {
@@ -36,12 +39,6 @@ func startManager(t *testing.T) *testNetwork {
 		n.locked(func() { ports = n.wanted })
 		return ports
 	}
-	n.routes = func() (routes [2]pcp.Route) {
-		n.locked(func() {
-			routes[0] = pcp.Route{Gateway: netip.MustParseAddr("192.168.1.1"), LocalAddr: netip.MustParseAddr(n.localIP)}
-		})
-		return routes
-	}
 	ctx, stop := context.WithCancel(t.Context())
 	n.stop = stop
 	go n.Run(ctx)
@@ -54,18 +51,26 @@ func (n *testNetwork) locked(f func()) {
 	f()
 }
 
-func (n *testNetwork) open(_ context.Context, route pcp.Route, port uint16) mapping {
+func (n *testNetwork) Routes() (routes [2]pcp.Route) {
+	n.locked(func() {
+		routes[0] = pcp.Route{Gateway: netip.MustParseAddr("192.168.1.1"), LocalAddr: netip.MustParseAddr(n.localIP)}
+	})
+	return routes
+}
+
+func (n *testNetwork) Open(_ context.Context, route pcp.Route, req portmap.Request) portmap.Mapping {
+	port := req.ExternalPort
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.requestCount++; port < n.minPort {
-		return mapping{result: Refused}
+		return portmap.Mapping{Result: Refused}
 	}
 	target := netip.AddrPortFrom(route.LocalAddr, port).String()
 	n.mapped[target] = true
-	return mapping{Granted, leaseDuration, func(context.Context) { n.locked(func() { delete(n.mapped, target) }) }}
+	return portmap.Mapping{Result: Granted, Lifetime: 10 * time.Minute, Release: func(context.Context) { n.locked(func() { delete(n.mapped, target) }) }}
 }
 
-func (*testNetwork) removeLeftovers(context.Context, pcp.Route, []uint16) {}
+func (*testNetwork) RemoveLeftovers(context.Context, pcp.Route, []uint16) {}
 
 // expectAfter makes a change, waits, and compares the targets of the router's mappings with want.
 func (n *testNetwork) expectAfter(change func(), wait time.Duration, want string) {
@@ -107,14 +112,4 @@ func TestManager_BacksOffUntilTheKeeperTriesAgain(t *testing.T) {
 		n.expectAfter(func() {}, time.Minute, boxIP+":443 "+boxIP+":8443")
 		n.expectAfter(func() {}, time.Minute, boxIP+":443")
 	})
-}
-
-func TestRequirePort_DeletesAMappingToAnotherPort(t *testing.T) {
-	for external, want := range map[string]Result{"8.0.0.1:443": Granted, "100.64.0.9:443": BehindNAT, "8.0.0.1:1024": Refused} {
-		released := false
-		m := mapping{release: func(context.Context) { released = true }}
-		if m = m.requirePort(t.Context(), netip.MustParseAddrPort(external), 443); m.result != want || released != (want == Refused) {
-			t.Errorf("%s: got %q, released: %v; want %q", external, m.result, released, want)
-		}
-	}
 }

@@ -192,7 +192,7 @@ func (m *Machine) Addr() netip.AddrPort { return netip.AddrPortFrom(m.addr, List
 // disables the directories that have not been started, and replaces the default bootstrap hosts.
 func (m *Machine) HostConfig(cfg p2p.Config) p2p.Config {
 	cfg.ListenIP, cfg.Port, cfg.EnableMDNS, cfg.EnablePortMapping = m.addr, ListenPort, false, true
-	cfg.FindRouter, cfg.LookupHost = m.findRouter, m.net.lookupHost
+	cfg.Router, cfg.LookupHost = fakePortMapper{m}, m.net.lookupHost
 	hasIPFS, mainline := len(m.net.bootstrapPeers) > 0, m.net.mainlineDHT.Load()
 	cfg.EnableDHTFallback, cfg.BootstrapPeers = hasIPFS || mainline != nil, m.net.bootstrapPeers
 	cfg.Directories.DisableIPFS = cfg.Directories.DisableIPFS || !hasIPFS

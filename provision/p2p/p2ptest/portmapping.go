@@ -2,9 +2,11 @@ package p2ptest
 
 import (
 	"context"
-	"errors"
 	"net/netip"
+	"time"
 
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/pcp"
 	"redhen/provision/p2p/portmap"
 )
 
@@ -29,45 +31,37 @@ func (r *Router) SetPortMapPolicy(m PortMapPolicy) {
 	r.net.mu.Unlock()
 }
 
-var errNoRouter = errors.New("no router answers")
-
-func (m *Machine) findRouter(context.Context) (portmap.Mapper, error) {
-	if m.router == nil {
-		return nil, errNoRouter
-	}
-	m.net.mu.Lock()
-	defer m.net.mu.Unlock()
-	if m.router.portMapPolicy == PortMapUnsupported {
-		return nil, errNoRouter
-	}
-	return fakePortMapper{m}, nil
-}
-
-// fakePortMapper implements [portmap.Mapper] for the router of a machine.
+// fakePortMapper implements [portmap.Router] for the router of a machine. Like miniupnpd
+// (upnp_redirect in upnpredirect.c), it refuses a port that is forwarded to another machine. Its
+// mappings never expire, and they cover both UDP and TCP.
 type fakePortMapper struct{ machine *Machine }
 
-// AddMapping forwards the port if the router's policy allows it.
-func (m fakePortMapper) AddMapping(context.Context, string, int) error {
-	n, r := m.machine.net, m.machine.router
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	switch r.portMapPolicy {
-	case PortMapAllow:
-		r.portForwards[ListenPort] = m.machine
-		return nil
-	case PortMapFakeSuccess:
-		return nil
+// Routes returns an IPv4 route if the machine is behind a router.
+func (m fakePortMapper) Routes() (routes [2]pcp.Route) {
+	if m.machine.router != nil {
+		routes[0] = pcp.Route{Gateway: netip.AddrFrom4([4]byte{192, 168, 1, 1}), LocalAddr: m.machine.addr}
 	}
-	return errors.New("refused")
+	return routes
 }
 
-// GetMapping returns the external address of the port on the router.
-func (m fakePortMapper) GetMapping(_ string, port int) (netip.AddrPort, bool) {
+// Open forwards the port if the router's policy allows it.
+func (m fakePortMapper) Open(_ context.Context, _ pcp.Route, req portmap.Request) portmap.Mapping {
 	n, r := m.machine.net, m.machine.router
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return netip.AddrPortFrom(r.wanAddr, uint16(port)), r.portMapPolicy >= PortMapAllow
+	switch owner := r.portForwards[req.ExternalPort]; {
+	case r.portMapPolicy == PortMapUnsupported:
+		return portmap.Mapping{Result: portmap.NoRouter}
+	case r.portMapPolicy == PortMapRefuse:
+		return portmap.Mapping{Result: portmap.Refused}
+	case owner != nil && owner != m.machine:
+		return portmap.Mapping{Result: portmap.Taken}
+	case r.portMapPolicy == PortMapAllow:
+		r.portForwards[req.ExternalPort] = m.machine
+	}
+	got := portmap.Mapping{Result: portmap.Granted, External: netip.AddrPortFrom(r.wanAddr, req.ExternalPort), Lifetime: time.Hour}
+	if !netaddr.IsPublic(r.wanAddr) {
+		got.Result = portmap.BehindNAT
+	}
+	return got
 }
-
-// Close does nothing. The ports stay forwarded.
-func (m fakePortMapper) Close() error { return nil }

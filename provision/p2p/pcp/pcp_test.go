@@ -84,25 +84,21 @@ func grantMappingAt(ip string) func(mapMessage) mapMessage {
 	}
 }
 
-// TestAddMapping_ReportsExternalAddress checks that the client reports the external address for
+// TestMap_ReportsExternalAddress checks that the client reports the external address for
 // both protocols, even if the first request is lost. It must ignore responses that are meant for
 // another client.
-func TestAddMapping_ReportsExternalAddress(t *testing.T) {
+func TestMap_ReportsExternalAddress(t *testing.T) {
 	for ip, externalIP := range map[string]string{"127.0.0.1": "8.0.0.9", "::1": "2600::5"} {
 		t.Run(ip, func(t *testing.T) {
 			other := mapMessage{protocol: ProtocolUDP, internalPort: 4717, externalAddr: netip.MustParseAddrPort("9.9.9.9:9")}
 			g := &fakeRouter{respond: grantMappingAt(externalIP), decoyPacket: other.encodeResponse()} // the decoy has a different nonce
 			g.requestsToDrop.Store(1)
 			g.start(t, ip)
-			c := New(g.addr(), netip.MustParseAddr(ip))
-			defer c.Close()
-			for _, protocol := range []string{"udp", "tcp"} {
-				if err := c.AddMapping(t.Context(), protocol, 4717); err != nil {
-					t.Fatal(err)
-				}
-				want := netip.AddrPortFrom(netip.MustParseAddr(externalIP), 4718)
-				if got, ok := c.GetMapping(protocol, 4717); !ok || got != want {
-					t.Errorf("%s: got %v, %v; want %v", protocol, got, ok, want)
+			for _, protocol := range []uint8{ProtocolUDP, ProtocolTCP} {
+				got, _, err := g.request(t, protocol, time.Hour)
+				want := netip.AddrPortFrom(netip.MustParseAddr(externalIP), 31001)
+				if err != nil || got != want {
+					t.Errorf("protocol %d: got %v, %v; want %v", protocol, got, err, want)
 				}
 			}
 			if n := g.requestCount.Load(); n < 3 { // a slow response causes extra requests
@@ -112,61 +108,30 @@ func TestAddMapping_ReportsExternalAddress(t *testing.T) {
 	}
 }
 
-// TestGetMapping_TracksPortsSeparately checks that the mapping of another listener's port is not
-// confused with that of the p2p port.
-func TestGetMapping_TracksPortsSeparately(t *testing.T) {
-	g := (&fakeRouter{respond: grantMappingAt("8.0.0.9")}).start(t, "127.0.0.1")
-	c := New(g.addr(), g.addr().Addr())
-	defer c.Close()
-	if err := errors.Join(c.AddMapping(t.Context(), "tcp", 4717), c.AddMapping(t.Context(), "tcp", 443)); err != nil {
-		t.Fatal(err)
-	}
-	if got, _ := c.GetMapping("tcp", 4717); got.Port() != 4718 {
-		t.Errorf("got %v, want port 4718", got)
+// request asks the router to map the external port 31000 to port 4717.
+func (r *fakeRouter) request(t *testing.T, protocol uint8, lifetime time.Duration) (netip.AddrPort, time.Duration, error) {
+	return mapAt(t.Context(), r.addr(), r.addr().Addr(), Request{[12]byte{1}, protocol, 4717, 31000}, lifetime)
+}
+
+// A deletion must not suggest an external port (RFC 6887, 15.1).
+func TestMap_DeletesWithoutExternalPort(t *testing.T) {
+	g := (&fakeRouter{respond: func(m mapMessage) mapMessage { return m }}).start(t, "127.0.0.1")
+	if echoed, lifetime, err := g.request(t, ProtocolUDP, 0); err != nil || lifetime != 0 || echoed.Port() != 0 {
+		t.Errorf("got %v, %v, %v", echoed, lifetime, err)
 	}
 }
 
-// TestClose_DeletesMappings checks that Close frees the port for the next client, although the
-// router binds each mapping to one nonce.
-func TestClose_DeletesMappings(t *testing.T) {
-	var noNonce, holder [12]byte
-	g := (&fakeRouter{respond: func(m mapMessage) mapMessage {
-		switch {
-		case holder != noNonce && holder != m.nonce:
-			m.resultCode = 2
-		case m.lifetime == 0:
-			holder = noNonce
-		default:
-			holder = m.nonce
-		}
-		return m
-	}}).start(t, "127.0.0.1")
-	for i := range 2 {
-		c := New(g.addr(), g.addr().Addr())
-		if err := errors.Join(c.AddMapping(t.Context(), "udp", 4717), c.Close()); err != nil {
-			t.Errorf("client %d: %v", i, err)
-		}
-	}
-}
-
-func TestAddMapping_ReturnsRefusal(t *testing.T) {
+func TestMap_ReturnsRefusal(t *testing.T) {
 	g := (&fakeRouter{respond: func(m mapMessage) mapMessage { m.resultCode = 2; return m }}).start(t, "127.0.0.1")
-	c := New(g.addr(), netip.MustParseAddr("127.0.0.1"))
-	defer c.Close()
 	var r ResultCode
-	if err := c.AddMapping(t.Context(), "udp", 4717); !errors.As(err, &r) || r.String() != "not authorized" {
+	if _, _, err := g.request(t, ProtocolUDP, time.Hour); !errors.As(err, &r) || r.String() != "not authorized" {
 		t.Errorf("got %v", err)
-	}
-	if a, ok := c.GetMapping("udp", 4717); ok {
-		t.Errorf("got %v", a)
 	}
 }
 
 func TestRoundTrip_GivesUpOnSilentRouter(t *testing.T) {
 	g := (&fakeRouter{}).start(t, "127.0.0.1")
-	c := New(g.addr(), netip.MustParseAddr("127.0.0.1"))
-	defer c.Close()
-	if _, err := c.roundTrip(t.Context(), mapMessage{protocol: ProtocolUDP, internalPort: 9}); !errors.Is(err, ErrNoResponse) {
+	if _, _, err := g.request(t, ProtocolUDP, time.Hour); !errors.Is(err, ErrNoResponse) {
 		t.Errorf("got %v", err)
 	}
 	for begun := time.Now(); g.requestCount.Load() < maxRequestAttempts && time.Since(begun) < time.Minute; time.Sleep(time.Millisecond) { // the last request may still be in transit

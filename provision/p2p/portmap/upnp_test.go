@@ -1,4 +1,4 @@
-package webports
+package portmap
 
 import (
 	"context"
@@ -20,10 +20,11 @@ type upnpEntry struct {
 // fakeConnection follows WANIPConnection:1, sections 2.4.14 to 2.4.18. It refuses a forbidden port
 // with the code for a conflict, as miniupnpd does without IGD_V2 (AddPortMapping in upnpsoap.c).
 type fakeConnection struct {
-	externalIP    string
-	minPort       uint16
-	onlyPermanent bool
-	entries       []upnpEntry
+	externalIP     string
+	minPort        uint16
+	onlyPermanent  bool
+	onlyDeletesFor string // the client in miniupnpd's secure mode (DeletePortMapping in upnpsoap.c)
+	entries        []upnpEntry
 }
 
 func upnpError(code int) error {
@@ -66,6 +67,9 @@ func (c *fakeConnection) AddPortMappingCtx(ctx context.Context, _ string, port u
 }
 
 func (c *fakeConnection) DeletePortMappingCtx(_ context.Context, _ string, port uint16, protocol string) error {
+	if _, owner, _, _, _, _ := c.GetSpecificPortMappingEntryCtx(context.Background(), "", port, protocol); c.onlyDeletesFor != "" && owner != c.onlyDeletesFor {
+		return upnpError(606)
+	}
 	c.entries = slices.DeleteFunc(c.entries, func(e upnpEntry) bool { return e.externalPort == port && e.protocol == protocol })
 	return nil
 }
@@ -91,11 +95,11 @@ func TestUPnP_MapsTheExactPortAndLeavesOtherRulesAlone(t *testing.T) {
 		{"by hand", fakeConnection{externalIP: public, entries: rule(boxIP, "mine", 0)}, Granted, rule(boxIP, "mine", 0), rule(boxIP, "mine", 0)},
 	} {
 		down := &fakeConnection{externalIP: "0.0.0.0"}
-		m := mapAtBestConnection(t.Context(), []upnpConnection{down, &c.router}, netip.MustParseAddr(boxIP), 443)
-		if m.result != c.want || !slices.Equal(c.router.entries, c.whileOpen) || down.entries != nil {
-			t.Errorf("%s: got %q with %v, want %q with %v", c.name, m.result, c.router.entries, c.want, c.whileOpen)
+		m := mapAtBestConnection(t.Context(), []upnpConnection{down, &c.router}, netip.MustParseAddr(boxIP), Request{Protocol: TCP, Port: 443, ExternalPort: 443})
+		if m.Result != c.want || !slices.Equal(c.router.entries, c.whileOpen) || down.entries != nil {
+			t.Errorf("%s: got %q with %v, want %q with %v", c.name, m.Result, c.router.entries, c.want, c.whileOpen)
 		}
-		if m.close(t.Context()); !slices.Equal(c.router.entries, c.afterRelease) {
+		if m.Close(t.Context()); !slices.Equal(c.router.entries, c.afterRelease) {
 			t.Errorf("%s: the release left %v, want %v", c.name, c.router.entries, c.afterRelease)
 		}
 	}
@@ -111,6 +115,7 @@ func TestFindLeftovers_FindsOnlyOwnUnwantedWebPorts(t *testing.T) {
 		{32000, 443, "TCP", boxIP, "libp2p", 0},
 		{443, 443, "TCP", boxIP, "redhen", 0},
 		{8443, 8443, "TCP", boxIP, "redhen", 0},
+		{4718, 4717, "TCP", boxIP, "redhen-0a0b0c0d", 0},
 	}}
 	got := findLeftovers(t.Context(), router, netip.MustParseAddr(boxIP), []uint16{443})
 	if want := []uint16{31000, 32000, 8443}; !slices.Equal(got, want) {

@@ -1,4 +1,4 @@
-package webports
+package portmap
 
 import (
 	"context"
@@ -7,12 +7,16 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/huin/goupnp"
 	igd "github.com/huin/goupnp/dcps/internetgateway2"
+	"github.com/huin/goupnp/httpu"
 	"github.com/huin/goupnp/soap"
+	"github.com/huin/goupnp/ssdp"
 
 	"redhen/provision/p2p/netaddr"
 	"redhen/provision/p2p/pcp"
@@ -22,6 +26,8 @@ const (
 	mappingDescription = "redhen" // routers show it in their list of forwarded ports
 	maxMappingEntries  = 1000     // read from a router's list
 	discoveryLifetime  = 5 * time.Second
+	searchDuration     = 2 * time.Second
+	knownRouterTimeout = 4 * time.Second // before searching for the router again
 
 	onlyPermanentLeasesSupported = 725 // a UPnP error code (WANIPConnection:1, section 2.4.16)
 )
@@ -40,6 +46,14 @@ type upnpClient struct {
 	mu           sync.Mutex
 	devices      []goupnp.MaybeRootDevice
 	discoveredAt time.Time
+
+	known atomic.Pointer[knownRouter]
+}
+
+// knownRouter holds the connection services that last answered on a route.
+type knownRouter struct {
+	route pcp.Route
+	conns []upnpConnection
 }
 
 // discover returns the gateway devices. Concurrent requests share one search. The result is not
@@ -50,22 +64,44 @@ func (c *upnpClient) discover(ctx context.Context) []goupnp.MaybeRootDevice {
 	if time.Since(c.discoveredAt) < discoveryLifetime {
 		return c.devices
 	}
-	var found [2][]goupnp.MaybeRootDevice
+	targets := []string{"InternetGatewayDevice:2", "InternetGatewayDevice:1", "WANConnectionDevice:2", "WANConnectionDevice:1"}
+	found := make([][]goupnp.MaybeRootDevice, len(targets)+1)
 	var wg sync.WaitGroup
-	for i, version := range []string{"2", "1"} {
+	for i, target := range targets {
 		wg.Go(func() { // an error means that no device was found
-			found[i], _ = goupnp.DiscoverDevicesCtx(ctx, "urn:schemas-upnp-org:device:InternetGatewayDevice:"+version)
+			found[i], _ = goupnp.DiscoverDevicesCtx(ctx, "urn:schemas-upnp-org:device:"+target)
 		})
 	}
+	wg.Go(func() { found[len(targets)] = searchAllDevices(ctx) })
 	wg.Wait()
 	c.devices, c.discoveredAt = nil, time.Now()
-	for _, d := range slices.Concat(found[:]...) {
+	for _, d := range slices.Concat(found...) {
 		isSame := func(other goupnp.MaybeRootDevice) bool { return *other.Location == *d.Location }
 		if d.Err == nil && !slices.ContainsFunc(c.devices, isSame) {
 			c.devices = append(c.devices, d)
 		}
 	}
 	return c.devices
+}
+
+// searchAllDevices finds a gateway that answers only a search for all devices. go-libp2p has the
+// same fallback (discoverUPNP_GenIGDev).
+func searchAllDevices(ctx context.Context) []goupnp.MaybeRootDevice {
+	client, err := httpu.NewHTTPUClient()
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+	searchCtx, cancel := context.WithTimeout(ctx, searchDuration)
+	defer cancel()
+	replies, _ := ssdp.RawSearch(searchCtx, client, ssdp.SSDPAll, 1) // an error means that no device was found
+	for _, reply := range replies {
+		if location, err := reply.Location(); err == nil && strings.Contains(reply.Header.Get("ST"), "InternetGatewayDevice") {
+			root, err := goupnp.DeviceByURLCtx(ctx, location)
+			return []goupnp.MaybeRootDevice{{Root: root, Location: location, Err: err}}
+		}
+	}
+	return nil
 }
 
 // connections returns the connection services of all gateway devices.
@@ -87,47 +123,68 @@ func asConnections[T upnpConnection](found []T, _ error) (list []upnpConnection)
 	return list
 }
 
-func (c *upnpClient) mapByUPnP(ctx context.Context, route pcp.Route, port uint16) mapping {
-	return mapAtBestConnection(ctx, c.connections(ctx), route.LocalAddr, port)
+// mapByUPnP asks the router that answered last, and searches only if that fails. A search uses
+// multicast, which Wi-Fi often loses.
+func (c *upnpClient) mapByUPnP(ctx context.Context, route pcp.Route, req Request) Mapping {
+	if known := c.known.Load(); known != nil && known.route == route {
+		ctx, cancel := context.WithTimeout(ctx, knownRouterTimeout)
+		defer cancel()
+		if m := mapAtBestConnection(ctx, known.conns, route.LocalAddr, req); m.Result != NoRouter {
+			return m
+		}
+	}
+	conns := c.connections(ctx)
+	c.known.Store(&knownRouter{route, conns})
+	return mapAtBestConnection(ctx, conns, route.LocalAddr, req)
 }
 
 // mapAtBestConnection maps the port at the connection that has a public address. Routers also list
 // connections that are down.
-func mapAtBestConnection(ctx context.Context, conns []upnpConnection, local netip.Addr, port uint16) mapping {
-	var fallback upnpConnection
+func mapAtBestConnection(ctx context.Context, conns []upnpConnection, local netip.Addr, req Request) Mapping {
+	var best upnpConnection
+	var bestAddr netip.Addr
 	for _, conn := range conns {
 		text, err := conn.GetExternalIPAddressCtx(ctx)
 		external, _ := netip.ParseAddr(text) // miniupnpd sends an empty string for a private address
-		switch {
-		case netaddr.IsPublic(external):
-			return addPortMapping(ctx, conn, local, port)
-		case err == nil && (fallback == nil || external.IsGlobalUnicast()):
-			fallback = conn
+		if err == nil && (best == nil || external.IsGlobalUnicast()) {
+			best, bestAddr = conn, external
+		}
+		if netaddr.IsPublic(bestAddr) {
+			break
 		}
 	}
-	if fallback == nil {
-		return mapping{result: NoRouter}
+	if best == nil {
+		return Mapping{Result: NoRouter}
 	}
-	m := addPortMapping(ctx, fallback, local, port) // an outer router may forward the port too
-	m.result = BehindNAT
+	m := addPortMapping(ctx, best, local, req)
+	m.External = netip.AddrPortFrom(bestAddr, req.ExternalPort)
+	if !netaddr.IsPublic(bestAddr) {
+		m.Result = BehindNAT // the mapping stays, because an outer router may forward the port too
+	}
 	return m
 }
 
-// addPortMapping maps an external port to the same port of the address local. It never replaces or
-// deletes a mapping that a person or another device has made.
-func addPortMapping(ctx context.Context, conn upnpConnection, local netip.Addr, port uint16) mapping {
-	internalPort, client, enabled, description, secondsLeft, err := conn.GetSpecificPortMappingEntryCtx(ctx, "", port, "TCP")
+// addPortMapping maps an external port to the address local. It never replaces or deletes a mapping
+// that a person or another device has made.
+func addPortMapping(ctx context.Context, conn upnpConnection, local netip.Addr, req Request) Mapping {
+	port, protocol, ownDescription := req.ExternalPort, string(req.Protocol), mappingDescription
+	if req.Owner != "" {
+		ownDescription += "-" + req.Owner
+	}
+	internalPort, client, enabled, description, secondsLeft, err := conn.GetSpecificPortMappingEntryCtx(ctx, "", port, protocol)
 	switch {
 	case err != nil:
-	case client != local.String() || internalPort != port:
-		return mapping{result: Taken}
+	case client != local.String() || internalPort != req.Port:
+		if req.Owner == "" || description != ownDescription || conn.DeletePortMappingCtx(ctx, "", port, protocol) != nil {
+			return Mapping{Result: Taken}
+		}
 	case !enabled:
-		return mapping{result: Refused}
-	case description != mappingDescription && secondsLeft == 0: // a permanent rule of the keeper
-		return mapping{result: Granted, lifetime: leaseDuration}
+		return Mapping{Result: Refused}
+	case description != ownDescription && secondsLeft == 0: // a permanent rule of the keeper
+		return Mapping{Result: Granted, Lifetime: leaseDuration}
 	}
 	add := func(lease time.Duration) error {
-		return conn.AddPortMappingCtx(ctx, "", port, "TCP", port, local.String(), true, mappingDescription, uint32(lease.Seconds()))
+		return conn.AddPortMappingCtx(ctx, "", port, protocol, req.Port, local.String(), true, ownDescription, uint32(lease.Seconds()))
 	}
 	err = add(leaseDuration)
 	if fault, ok := errors.AsType[*soap.SOAPFaultError](err); ok && fault.Detail.UPnPError.Errorcode == onlyPermanentLeasesSupported {
@@ -136,31 +193,31 @@ func addPortMapping(ctx context.Context, conn upnpConnection, local netip.Addr, 
 	if err != nil {
 		return failedMapping(err)
 	}
-	return mapping{Granted, leaseDuration, func(ctx context.Context) {
-		if _, client, _, _, _, err := conn.GetSpecificPortMappingEntryCtx(ctx, "", port, "TCP"); err != nil || client == local.String() {
-			conn.DeletePortMappingCtx(ctx, "", port, "TCP")
+	return Mapping{Result: Granted, Lifetime: leaseDuration, Release: func(ctx context.Context) {
+		if _, client, _, _, _, err := conn.GetSpecificPortMappingEntryCtx(ctx, "", port, protocol); err != nil || client == local.String() {
+			conn.DeletePortMappingCtx(ctx, "", port, protocol)
 		}
 	}}
 }
 
-func failedMapping(err error) mapping {
+func failedMapping(err error) Mapping {
 	if _, answered := errors.AsType[*soap.SOAPFaultError](err); answered {
-		return mapping{result: Refused}
+		return Mapping{Result: Refused}
 	}
-	return mapping{result: NoRouter}
+	return Mapping{Result: NoRouter}
 }
 
 // addPinhole opens the port in the router's IPv6 firewall. Repeating the request renews the pinhole
 // (WANIPv6FirewallControl:1, action AddPinhole).
-func (c *upnpClient) addPinhole(ctx context.Context, route pcp.Route, port uint16) mapping {
-	m := mapping{result: NoRouter}
+func (c *upnpClient) addPinhole(ctx context.Context, route pcp.Route, req Request) Mapping {
+	m := Mapping{Result: NoRouter}
 	for _, d := range c.discover(ctx) {
 		firewalls, _ := igd.NewWANIPv6FirewallControl1ClientsFromRootDevice(d.Root, d.Location)
 		for _, firewall := range firewalls {
 			firewall.SOAPClient.HTTPClient.Transport = ipv6Transport(route)
-			id, err := firewall.AddPinholeCtx(ctx, "", 0, route.LocalAddr.String(), port, uint16(pcp.ProtocolTCP), uint32(leaseDuration.Seconds()))
+			id, err := firewall.AddPinholeCtx(ctx, "", 0, route.LocalAddr.String(), req.Port, uint16(req.Protocol.number()), uint32(leaseDuration.Seconds()))
 			if err == nil {
-				return mapping{Granted, leaseDuration, func(ctx context.Context) { firewall.DeletePinholeCtx(ctx, id) }}
+				return Mapping{Granted, netip.AddrPortFrom(route.LocalAddr, req.Port), leaseDuration, func(ctx context.Context) { firewall.DeletePinholeCtx(ctx, id) }}
 			}
 			m = failedMapping(err)
 		}
@@ -183,8 +240,9 @@ func ipv6Transport(route pcp.Route) *http.Transport {
 	return &http.Transport{DialContext: dial, DisableKeepAlives: true}
 }
 
-// removeLeftovers covers only UPnP, whose mappings never expire on a router without leases.
-func (c *upnpClient) removeLeftovers(ctx context.Context, route pcp.Route, keep []uint16) {
+// RemoveLeftovers deletes the web port mappings of earlier runs, except those for the ports in
+// keep. It covers only UPnP, whose mappings never expire on a router without leases.
+func (c *upnpClient) RemoveLeftovers(ctx context.Context, route pcp.Route, keep []uint16) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	for _, conn := range c.connections(ctx) {

@@ -1,7 +1,6 @@
 package pcp
 
 import (
-	"context"
 	"fmt"
 	"net/netip"
 	"strconv"
@@ -39,19 +38,4 @@ func RouteTo(dst netip.Addr) (Route, error) {
 		router = router.WithZone(strconv.Itoa(iface.Index))
 	}
 	return Route{router, local.Unmap()}, nil
-}
-
-// Discover finds the router through which this machine reaches the address towards, which may be
-// any internet address. It returns a client if that router answers PCP requests.
-func Discover(ctx context.Context, towards netip.Addr) (*Client, error) {
-	w, err := RouteTo(towards)
-	if err != nil {
-		return nil, err
-	}
-	c := New(netip.AddrPortFrom(w.Gateway, ServerPort), w.LocalAddr)
-	if err := c.deleteMapping(ctx, internalPort{ProtocolUDP, 9}); err != nil { // probe by deleting a mapping that does not exist
-		c.Close()
-		return nil, err
-	}
-	return c, nil
 }

@@ -1,0 +1,74 @@
+package portmap
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"redhen/provision/p2p/pcp"
+)
+
+const (
+	// A router that restarts forgets its mappings, so they are renewed long before they expire.
+	// The lease is short so that a dead box does not keep the port from its replacement.
+	leaseDuration  = 10 * time.Minute
+	releaseTimeout = 2 * time.Second
+)
+
+// Mapping is the outcome of one request to a router.
+type Mapping struct {
+	Result   Result
+	External netip.AddrPort        // the address that the router forwards, if it does
+	Lifetime time.Duration         // how long the router keeps a granted mapping
+	Release  func(context.Context) // deletes the mapping; nil if there is nothing to delete
+}
+
+// Close deletes the mapping, even if ctx is done.
+func (m Mapping) Close(ctx context.Context) {
+	if m.Release == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	defer cancel()
+	m.Release(ctx)
+}
+
+// Schedule says how often a [Lease] asks the router.
+type Schedule struct {
+	MaxRenewInterval             time.Duration
+	MinRetryDelay, MaxRetryDelay time.Duration // the delay doubles after each failure
+}
+
+// Lease keeps one port open in one address family. The zero value has requested nothing yet.
+type Lease struct {
+	Mapping                 // the router's latest answer
+	NextRequestAt time.Time // the zero value makes a request due
+
+	route      pcp.Route
+	retryDelay time.Duration
+	heldPort   uint16 // the external port that Release deletes
+}
+
+// Update calls request if the route has changed, or if a renewal or a retry is due.
+func (l *Lease) Update(ctx context.Context, route pcp.Route, s Schedule, request func() Mapping) {
+	if route != l.route {
+		l.Close(ctx)
+		*l = Lease{route: route}
+	}
+	if !route.Gateway.IsValid() || time.Now().Before(l.NextRequestAt) {
+		return
+	}
+	earlier := l.Mapping
+	if l.Mapping = request(); l.Release == nil && l.Result != Granted {
+		l.Release = earlier.Release // the mapping may have outlived a renewal that failed
+		l.retryDelay = min(max(2*l.retryDelay, s.MinRetryDelay), s.MaxRetryDelay)
+		l.NextRequestAt = time.Now().Add(l.retryDelay)
+		return
+	}
+	l.retryDelay, l.NextRequestAt = 0, time.Now().Add(min(l.Lifetime/2, s.MaxRenewInterval))
+	if earlier.Release != nil && l.heldPort != l.External.Port() {
+		earlier.Close(ctx)
+		l.NextRequestAt = time.Time{} // PCP and NAT-PMP delete by internal port, so both may be gone
+	}
+	l.heldPort = l.External.Port()
+}
