@@ -64,6 +64,7 @@ require (
 	golang.org/x/sys v0.49.0 // statfs and access to the board's devices
 	golang.org/x/term v0.47.0 // reads a password without echo
 	golang.org/x/text v0.43.0 // Unicode normalization and case folding of names
+	golang.org/x/time v0.16.0 // limits the rate of directory lookups; go-libp2p already depends on it
 	google.golang.org/protobuf v1.36.12 // encodes Raft messages
 	rsc.io/qr v0.2.0 // draws QR codes
 	www.velocidex.com/golang/go-ntfs v0.2.1 // reads NTFS disks, for which the images' kernels have no driver
@@ -197,7 +198,6 @@ require (
 	golang.org/x/mod v0.41.0 // indirect
 	golang.org/x/oauth2 v0.37.0 // indirect
 	golang.org/x/telemetry v0.0.0-20260924152758-ed294f943157 // indirect
-	golang.org/x/time v0.16.0 // indirect
 	golang.org/x/tools v0.51.0 // indirect
 	golang.org/x/xerrors v0.0.0-20240903120638-7835f813f4da // indirect
 	gonum.org/v1/gonum v0.17.0 // indirect

@@ -124,6 +124,32 @@ func (h *Host) topObservedAddrs() []netip.AddrPort {
 	return out[:min(len(out), 3)]
 }
 
+// forgetObservedAddr removes one observation of a. The caller must hold h.mu.
+func (h *Host) forgetObservedAddr(a netip.AddrPort) {
+	if h.observedAddrCounts[a]--; h.observedAddrCounts[a] <= 0 {
+		delete(h.observedAddrCounts, a)
+	}
+}
+
+// stablePublicAddrs returns the public addresses of this box that do not depend on the connections
+// in its NAT. For each observed IPv4 address, they include the listening port, which a keeper may
+// have forwarded by hand.
+func (h *Host) stablePublicAddrs() (stable []netip.AddrPort) {
+	addrs, typed := h.Addrs(), h.ownTypedAddrs()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, a := range addrs {
+		if h.observedAddrCounts[a] > 0 && !slices.Contains(h.mappedAddrs, a) && !slices.Contains(typed, a) {
+			a = netip.AddrPortFrom(a.Addr(), h.port)
+		}
+		if netaddr.IsPublic(a.Addr()) && !slices.Contains(stable, a) {
+			stable = append(stable, a)
+		}
+	}
+	slices.SortFunc(stable, netip.AddrPort.Compare)
+	return stable
+}
+
 // holePunchAddrs returns the public QUIC addresses that peers should use for hole punching.
 func (h *Host) holePunchAddrs() []ma.Multiaddr {
 	var out []ma.Multiaddr

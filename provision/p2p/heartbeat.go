@@ -65,6 +65,8 @@ func (h *Host) watchConnections(ctx context.Context, wg *sync.WaitGroup) {
 			h.onConnected(toBoxID(c.RemotePeer()))
 			if !c.Stat().Limited { // connections through public relays carry no heartbeats
 				h.recordUnansweredConn(toBoxID(c.RemotePeer()))
+			} else {
+				h.RecordRelayedContact(toBoxID(c.RemotePeer()), "")
 			}
 			h.notifyChanged()
 		},
@@ -145,9 +147,7 @@ func (h *Host) removeConnState(c network.Conn, st *connHeartbeatState) {
 	h.mu.Lock()
 	delete(h.connStates, c)
 	if st.ownAddrSeenByPeer.IsValid() {
-		if h.observedAddrCounts[st.ownAddrSeenByPeer]--; h.observedAddrCounts[st.ownAddrSeenByPeer] <= 0 {
-			delete(h.observedAddrCounts, st.ownAddrSeenByPeer)
-		}
+		h.forgetObservedAddr(st.ownAddrSeenByPeer)
 	}
 	h.mu.Unlock()
 	trySignal(h.republishAddrsSignal)

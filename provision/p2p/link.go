@@ -122,7 +122,7 @@ func (h *Host) SetMembers(members []Member) error {
 	for _, m := range members {
 		if slices.Contains(added, m.Box) {
 			p, _ := peer.Decode(string(m.Box)) // validated above
-			delete(h.dhtFallback.pairingTargets, m.Box)
+			delete(h.directories.pairingTargets, m.Box)
 			h.memberLinks[m.Box] = &memberLink{box: m.Box, name: m.Name, peerID: p, wake: make(chan struct{}, 1)}
 		}
 	}
@@ -133,7 +133,6 @@ func (h *Host) SetMembers(members []Member) error {
 	h.closeDisallowedConns()
 	if len(removed)+len(added) > 0 {
 		trySignal(h.membersChanged)
-		trySignal(h.dhtFallback.wake)
 		h.notifyChanged()
 	}
 	return nil

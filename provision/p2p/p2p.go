@@ -70,9 +70,9 @@ type Config struct {
 	// Router is asked for port mappings. If it is nil, the router of the local network is asked.
 	Router portmap.Router
 
-	// EnableDHTFallback enables the use of the public DHT while no member is reachable from the internet
-	// or an invitation is pending. [Host.SetDHTFallback] changes it at run time. BootstrapPeers are
-	// the DHT peers to contact first; nil selects the defaults of the public DHT.
+	// EnableDHTFallback allows the use of public directories to find other boxes, and
+	// [Host.SetDHTFallback] changes it at run time. BootstrapPeers replace the default contacts of
+	// the IPFS directory, unless Directories names others.
 	EnableDHTFallback bool
 	BootstrapPeers    []peer.AddrInfo
 	Directories       DirectoryOptions
@@ -118,7 +118,7 @@ func (c *Config) validate() error {
 	if c.ListenIP.IsLoopback() {
 		c.AdvertiseLoopback = true
 	}
-	return nil
+	return c.Directories.Validate()
 }
 
 // Stream is an ordered, encrypted, bidirectional byte stream to another box. Close ends the writing
@@ -191,7 +191,9 @@ type Host struct {
 	mappedAddrs              []netip.AddrPort // external addresses that the router forwards to our port
 	lastDialBack             dialBackOutcome
 	holePunchService         *holepunch.Service // nil until a public address of ours is known
-	dhtFallback              dhtFallback
+	directories              directoryState
+	ipfs                     ipfsState
+	searches                 map[searchKey]*search // one for each box or ticket that this box is waiting for
 	rentedRelayState         rentedRelayState
 	changed                  chan struct{} // closed when a link, an address or the member list next changes
 	closed                   bool
@@ -230,7 +232,7 @@ func New(cfg Config) (*Host, error) {
 		republishAddrsSignal: make(chan struct{}, 1),
 		reachabilitySignal:   make(chan struct{}, 1),
 	}
-	h.accessPolicy, h.dhtFallback = newAccessPolicy(h.self), newDHTFallback(cfg.EnableDHTFallback)
+	h.accessPolicy = newAccessPolicy(h.self)
 	h.rentedRelayState = newRentedRelayState()
 	if cfg.RelayForCircles != nil {
 		h.accessPolicy.relayTenants = relayauth.New(cfg.RelayForCircles, cfg.RelayDailyByteLimit)
@@ -244,6 +246,7 @@ func New(cfg Config) (*Host, error) {
 	if err := h.listen(); err != nil {
 		return nil, err
 	}
+	h.initDirectories()
 	if err := h.startServices(); err != nil {
 		h.libp2pHost.Close()
 		return nil, err
@@ -276,7 +279,9 @@ func (h *Host) Run(ctx context.Context) error {
 		wg.Go(func() { h.runReachabilityChecks(ctx) })
 	}
 	wg.Go(func() { h.runTypedAddrs(ctx) })
-	wg.Go(func() { h.runDHTFallback(ctx) })
+	h.watchIdentifyEvents(ctx)
+	wg.Go(func() { h.runDirectories(ctx) })
+	wg.Go(func() { h.runNodeRefresh(ctx) })
 	wg.Go(func() { h.runRentedRelayLoop(ctx, &wg) })
 	for _, l := range h.extraConns.listeners {
 		wg.Go(func() { h.acceptExtraConns(ctx, &wg, l) })
@@ -441,6 +446,17 @@ func trySignal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
+	}
+}
+
+// waitForSignal returns when c delivers a signal, when d has passed, or when ctx is done.
+func waitForSignal(ctx context.Context, c <-chan struct{}, d time.Duration) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+	case <-t.C:
+	case <-c:
 	}
 }
 

@@ -22,23 +22,71 @@ type PairingTarget struct {
 	Addrs     []netip.AddrPort
 	RelayBox  ident.BoxID    // empty if there is no relay
 	RelayAddr netip.AddrPort // the address of RelayBox
+	// ProofKey is the secret that both boxes derive from the ticket. If it is zero, the boxes cannot
+	// meet in the Mainline directory.
+	ProofKey [32]byte
 }
 
-// pairingDialTimeout limits a dial to the known addresses of a box outside the circle. After a
-// failed dial for pairing, the public DHT is asked for newer addresses. If use of the DHT is
-// disabled, the next attempt dials the same addresses again.
-const pairingDialTimeout = 8 * time.Second
+// OpenTicket is a ticket of this box whose holder may want to connect.
+type OpenTicket struct {
+	ID       string
+	ProofKey [32]byte
+	Until    time.Time
+	Joiner   ident.BoxID // the box that has used the ticket, if any
+}
 
-// ConnectPairingPartner dials a box that is not a member in order to pair with it. Until
+const (
+	// pairingDialTimeout limits a dial to the known addresses of a box outside the circle.
+	pairingDialTimeout = 8 * time.Second
+	// holePunchWait covers the three attempts of libp2p's hole punching.
+	holePunchWait = 4 * directDialTimeout
+)
+
+// ErrOnlyPublicRelay indicates that a box answers through a public relay, but that no link could be
+// opened. Short exchanges are possible over that connection.
+var ErrOnlyPublicRelay = fmt.Errorf("only a public relay reaches the box: %w", ErrNoLink)
+
+// IsOverLink reports whether s uses a connection that counts as a link, rather than a public relay.
+func IsOverLink(s Stream) bool {
+	n, ok := s.(network.Stream)
+	return !ok || !n.Conn().Stat().Limited
+}
+
+// ConnectPairingPartner opens a link to a box that is not a member in order to pair with it. Until
 // [Host.DisconnectPairingPartner] is called, that box may connect to this box and open streams for
 // protocols registered with [AllowPairing]. Its relay may connect, but may open no streams.
+//
+// While there is no link, the host searches the directories for that box, and later calls use the
+// results. The caller should retry after [Host.WaitForRoute].
 func (h *Host) ConnectPairingPartner(ctx context.Context, to PairingTarget) error {
 	p, err := peer.Decode(string(to.Box))
 	if err != nil {
 		return fmt.Errorf("connect to %q: %w", to.Box, ident.ErrInvalidBoxID)
 	}
 	h.accessPolicy.addPairingPartner(to.Box)
-	var addrs []ma.Multiaddr
+	h.setPairingTarget(to.Box, &to.ProofKey)
+	addrs, err := h.pairingAddrs(ctx, to)
+	if err != nil {
+		return err
+	}
+	if c := h.publicRelayConn(p); c != nil && !h.IsConnected(to.Box) && time.Since(c.Stat().Opened) > holePunchWait {
+		c.Close() // the other box starts a hole punch for each new connection
+	}
+	if err := h.dialStranger(ctx, to.Box, addrs); err != nil {
+		return fmt.Errorf("connect to %s: %w", to.Box.Short(), err)
+	}
+	if !h.waitUntil(ctx, holePunchWait, func() bool { return h.IsConnected(to.Box) || h.publicRelayConn(p) == nil }) {
+		return fmt.Errorf("connect to %s: %w", to.Box.Short(), ErrOnlyPublicRelay)
+	}
+	if !h.isAcceptedBy(ctx, p) {
+		h.libp2pHost.Network().ClosePeer(p) // so that the next attempt does not reuse the closing connection
+		return fmt.Errorf("connect to %s: refused there: %w", to.Box.Short(), ErrNoLink)
+	}
+	return nil
+}
+
+// pairingAddrs returns the addresses at which to dial a pairing partner, and admits its relay.
+func (h *Host) pairingAddrs(ctx context.Context, to PairingTarget) (addrs []ma.Multiaddr, err error) {
 	for _, a := range slices.Concat(to.Addrs, h.resolveTypedAddr(ctx, to.Box)) {
 		addrs = append(addrs, netaddr.Multiaddrs(a)...)
 	}
@@ -46,29 +94,64 @@ func (h *Host) ConnectPairingPartner(ctx context.Context, to PairingTarget) erro
 		h.accessPolicy.setPairingRelay(to.RelayBox, true)
 		circuit, err := ma.NewMultiaddr("/p2p/" + string(to.RelayBox) + "/p2p-circuit")
 		if err != nil {
-			return fmt.Errorf("connect through %q: %w", to.RelayBox, ident.ErrInvalidBoxID)
+			return nil, fmt.Errorf("connect through %q: %w", to.RelayBox, ident.ErrInvalidBoxID)
 		}
 		for _, a := range netaddr.Multiaddrs(to.RelayAddr) {
 			addrs = append(addrs, a.Encapsulate(circuit))
 		}
 	}
-	addrs = append(addrs, h.dhtAddrs(to.Box)...)
+	return append(addrs, h.directoryAddrs(to.Box)...), nil
+}
+
+// dialStranger dials a box that has no memberLink. It succeeds early if that box connects first.
+func (h *Host) dialStranger(ctx context.Context, box ident.BoxID, addrs []ma.Multiaddr) error {
+	if h.IsConnected(box) {
+		return nil
+	}
 	if len(addrs) == 0 {
-		h.startPairingLookup(to.Box)
-		return fmt.Errorf("connect to %s: %w", to.Box.Short(), ErrNoLink)
+		return ErrNoLink
 	}
-	dialCtx, cancel := context.WithTimeout(ctx, pairingDialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pairingDialTimeout)
 	defer cancel()
-	if err := h.dial(dialCtx, p, addrs); err != nil {
-		h.startPairingLookup(to.Box) // the DHT may have newer addresses than the invitation
-		return fmt.Errorf("connect to %s: %w", to.Box.Short(), err)
-	}
-	// A box that refuses this one disconnects immediately, without having reported its protocols.
-	if protocols, _ := h.libp2pHost.Peerstore().GetProtocols(p); len(protocols) == 0 || h.libp2pHost.Network().Connectedness(p) == network.NotConnected {
-		h.libp2pHost.Network().ClosePeer(p) // so that the next attempt does not reuse the closing connection
-		return fmt.Errorf("connect to %s: refused there: %w", to.Box.Short(), ErrNoLink)
+	go func() { // exits when ctx is done
+		h.waitUntil(ctx, pairingDialTimeout, func() bool { return h.IsConnected(box) })
+		cancel()
+	}()
+	if err := h.dial(ctx, toPeerID(box), addrs); err != nil && !h.IsConnected(box) {
+		return err
 	}
 	return nil
+}
+
+// isAcceptedBy reports whether p keeps the link. A box that refuses this one disconnects
+// immediately, without having reported its protocols.
+func (h *Host) isAcceptedBy(ctx context.Context, p peer.ID) bool {
+	if _, conns := h.connectionsTo(p); len(conns) > 0 {
+		waitForSignal(ctx, h.identifyService.IdentifyWait(conns[0]), pairingDialTimeout)
+	}
+	protocols, _ := h.libp2pHost.Peerstore().GetProtocols(p)
+	return len(protocols) > 0 && h.IsConnected(toBoxID(p))
+}
+
+// waitUntil reports whether cond holds, or comes to hold at a change of the host within d.
+func (h *Host) waitUntil(ctx context.Context, d time.Duration, cond func() bool) bool {
+	for deadline := time.Now().Add(d); ; {
+		changed := h.Changed()
+		if ok := cond(); ok || ctx.Err() != nil || !time.Now().Before(deadline) {
+			return ok
+		}
+		waitForSignal(ctx, changed, time.Until(deadline))
+	}
+}
+
+// WaitForRoute waits for up to d. It returns early if a pairing partner connects by itself, or if a
+// directory reports new addresses for it.
+func (h *Host) WaitForRoute(ctx context.Context, box ident.BoxID, d time.Duration) {
+	wasConnected, known := h.IsConnected(box), h.directoryAddrs(box)
+	h.waitUntil(ctx, d, func() bool {
+		isNew := func(a ma.Multiaddr) bool { return !ma.Contains(known, a) }
+		return !wasConnected && h.IsConnected(box) || slices.ContainsFunc(h.directoryAddrs(box), isNew)
+	})
 }
 
 // ConnectDeparted connects to a box that has left the circle (see [Host.SetDeparted]) at its last
@@ -90,7 +173,6 @@ func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 	for _, a := range append(h.AddrsOf(box), h.resolveTypedAddr(ctx, box)...) {
 		addrs = append(addrs, netaddr.Multiaddrs(a)...)
 	}
-	addrs = append(addrs, h.dhtAddrs(box)...)
 	if len(addrs) == 0 {
 		return fmt.Errorf("visit %s: %w", box.Short(), ErrNoLink)
 	}
@@ -105,7 +187,7 @@ func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 // DisconnectPairingPartner revokes the access that [Host.ConnectPairingPartner] granted and closes the
 // connections, except to boxes that have become members.
 func (h *Host) DisconnectPairingPartner(to PairingTarget) {
-	h.stopPairingLookup(to.Box)
+	h.setPairingTarget(to.Box, nil)
 	h.accessPolicy.removePairingPartner(to.Box)
 	h.accessPolicy.setPairingRelay(to.RelayBox, false)
 	h.closeDisallowedConns()
@@ -116,7 +198,7 @@ func (h *Host) DisconnectPairingPartner(to PairingTarget) {
 // replaces the deadline.
 func (h *Host) OpenPairingWindow(until time.Time) {
 	h.accessPolicy.setPairingWindowEnd(until)
-	trySignal(h.dhtFallback.wake)
+	h.notifyChanged()
 	trySignal(h.republishAddrsSignal)
 	trySignal(h.rentedRelayState.wake)
 }
@@ -128,4 +210,23 @@ func (h *Host) ClosePairingWindow() {
 	h.closeDisallowedConns()
 	trySignal(h.republishAddrsSignal)
 	trySignal(h.rentedRelayState.wake)
+}
+
+// SetOpenTickets sets the tickets whose holders the host looks for in the Mainline directory and
+// dials, which opens this box's NAT for them. They can connect only during the pairing window.
+func (h *Host) SetOpenTickets(tickets []OpenTicket) {
+	h.mu.Lock()
+	h.directories.openTickets = tickets
+	h.mu.Unlock()
+	h.notifyChanged()
+}
+
+// setPairingTarget starts the search for an inviter, or ends it if proofKey is nil.
+func (h *Host) setPairingTarget(box ident.BoxID, proofKey *[32]byte) {
+	h.mu.Lock()
+	if delete(h.directories.pairingTargets, box); proofKey != nil && h.memberLinks[box] == nil {
+		h.directories.pairingTargets[box] = *proofKey
+	}
+	h.mu.Unlock()
+	h.notifyChanged()
 }

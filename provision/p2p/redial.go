@@ -34,6 +34,11 @@ const (
 	maxRelaysPerDial         = 4                      // relays tried at the same time
 )
 
+// libp2p dials only eight addresses of a peer at a time, and an address that is out of date takes
+// five seconds to fail. Such addresses would keep those from a directory from ever being tried.
+// The limit has no option.
+func init() { swarm.DefaultPerPeerRateLimit = 48 }
+
 // redial dials all known addresses and relays of a disconnected member at once if a dial is due,
 // and returns the delay until the next check. The backoff grows after each failure and is reset
 // when a new address or relay becomes known.
@@ -144,7 +149,7 @@ func (h *Host) clearUnansweredConns(box ident.BoxID) {
 func (h *Host) dialableAddrs(ctx context.Context, box ident.BoxID) []ma.Multiaddr {
 	var out []ma.Multiaddr
 	own, addrs := h.Addrs(), append(h.AddrsOf(box), h.resolveTypedAddr(ctx, box)...)
-	found := h.dhtAddrs(box)
+	found := h.directoryAddrs(box)
 	if owner, ok := h.UnlockIdentityOwner(box); ok {
 		box, addrs = owner, append(addrs, h.AddrsOf(owner)...)
 	}

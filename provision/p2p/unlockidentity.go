@@ -33,6 +33,7 @@ func (h *Host) SetUnlockIdentities(byBox map[ident.BoxID]ident.BoxID) {
 	h.mu.Unlock()
 	h.closeDisallowedConns()
 	trySignal(h.membersChanged)
+	h.notifyChanged()
 }
 
 // UnlockIdentityOwner returns the box that id belongs to, if id is a valid unlock identity.

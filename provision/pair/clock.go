@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"redhen/provision/p2p"
 	"redhen/provision/sleep"
 )
 
@@ -44,11 +45,19 @@ func (inviter *Inviter) now() time.Time {
 }
 
 // updatePairingWindowLocked tells the host until when it must accept connections from boxes that are
-// not members. The caller must hold inviter.mu.
+// not members, and which tickets they may hold. The caller must hold inviter.mu.
 func (inviter *Inviter) updatePairingWindowLocked(now time.Time) {
 	until := inviter.ticketStore.pairingWindowEnd(now)
 	if !until.IsZero() {
 		until = time.Now().Add(until.Sub(now))
 	}
 	inviter.cfg.Host.OpenPairingWindow(until)
+	var open []p2p.OpenTicket
+	for _, s := range inviter.ticketStore.tickets {
+		left := time.UnixMilli(s.validUntil()).Add(pairingWindowGracePeriod).Sub(now)
+		if left > 0 && s.EndedAt <= now.Add(GiftTicketTTL).UnixMilli() {
+			open = append(open, p2p.OpenTicket{ID: s.ID, ProofKey: s.ProofKey, Until: time.Now().Add(left), Joiner: s.JoinerBox})
+		}
+	}
+	inviter.cfg.Host.SetOpenTickets(open)
 }

@@ -15,13 +15,13 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
-	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
 
 const (
-	dialTimeout   = 20 * time.Second
-	maxRetryDelay = 15 * time.Second
+	dialTimeout        = 20 * time.Second
+	maxRetryDelay      = 15 * time.Second
+	findInviterTimeout = 2 * time.Minute
 )
 
 // Joiner holds the configuration of a box that joins a circle with an invitation (ticket).
@@ -146,6 +146,9 @@ func (j *Joiner) dialTargets() []p2p.PairingTarget {
 			all = append(all, p2p.PairingTarget{Box: j.Ticket.InviterID, RelayBox: w.Box, RelayAddr: a})
 		}
 	}
+	for i := range all {
+		all[i].ProofKey = deriveProofKey(j.Ticket.Secret)
+	}
 	return all[:min(len(all), MaxExtraRoutes+1)]
 }
 
@@ -182,7 +185,7 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 		} else if (n+1)%len(targets) > 0 {
 			continue // try the next route without delay
 		}
-		_ = sleep.For(ctx, wait)
+		j.Host.WaitForRoute(ctx, target.Box, wait)
 		wait = min(2*wait, maxRetryDelay)
 	}
 }
@@ -253,6 +256,9 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challenge
 	key := deriveProofKey(j.Ticket.Secret)
 	if g, err = j.requestCircleInfo(s, c, tr, key); err != nil {
 		return c, g, err
+	}
+	if !p2p.IsOverLink(s) {
+		return c, g, p2p.ErrOnlyPublicRelay // the inviter now knows that this box is trying
 	}
 	app, keeper := j.Application, ident.Key{}
 	if j.CompleteApplication != nil {

@@ -2,6 +2,7 @@ package pair
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"redhen/provision/p2p"
@@ -53,11 +54,13 @@ func (j *Joiner) fetchPreview(ctx context.Context, target p2p.PairingTarget) (Ti
 	return TicketPreview{CircleName: c.CircleName, InviterBoxName: c.InviterBoxName, CircleInfo: g}, err
 }
 
-// openStream connects to the inviter and opens a stream of the pairing protocol.
+// openStream connects to the inviter and opens a stream of the pairing protocol. The stream may use
+// a public relay, over which the inviter describes its circle or refuses the ticket, but admits
+// no box.
 func (j *Joiner) openStream(ctx context.Context, target p2p.PairingTarget) (p2p.Stream, error) {
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	if err := j.Host.ConnectPairingPartner(dialCtx, target); err != nil {
+	if err := j.Host.ConnectPairingPartner(dialCtx, target); err != nil && !errors.Is(err, p2p.ErrOnlyPublicRelay) {
 		return nil, err
 	}
 	return j.Host.Open(dialCtx, target.Box, ProtocolID)

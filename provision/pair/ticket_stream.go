@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
+	"slices"
 	"time"
 
 	"redhen/provision/ident"
@@ -53,6 +54,21 @@ func DialInviter(ctx context.Context, j Joiner) error {
 	return j.Host.ConnectPairingPartner(ctx, j.dialTargets()[0])
 }
 
+// FindInviter is like [DialInviter], but keeps trying for two minutes if a directory may still
+// report the inviter's current addresses.
+func FindInviter(ctx context.Context, j Joiner) error {
+	ctx, cancel := context.WithTimeout(ctx, findInviterTimeout)
+	defer cancel()
+	for {
+		err := DialInviter(ctx, j)
+		mayAnswer := slices.ContainsFunc(j.Host.DirectoryStatuses(), func(s p2p.DirectoryStatus) bool { return s.IsEnabled && !s.IsSilent })
+		if err == nil || !mayAnswer || ctx.Err() != nil {
+			return err
+		}
+		j.Host.WaitForRoute(ctx, j.Ticket.InviterID, maxRetryDelay/3)
+	}
+}
+
 // DisconnectInviter closes the connection that [OpenTicketStream] or [DialInviter] opened.
 func DisconnectInviter(j Joiner) { j.Host.DisconnectPairingPartner(j.dialTargets()[0]) }
 
@@ -69,6 +85,9 @@ type AuthenticatedBox struct {
 // message.
 func (inviter *Inviter) AcceptTicketStream(from ident.BoxID, s p2p.Stream) (AuthenticatedBox, error) {
 	s.SetDeadline(time.Now().Add(messageTimeout))
+	if !p2p.IsOverLink(s) {
+		return AuthenticatedBox{}, p2p.ErrOnlyPublicRelay
+	}
 	c, err := inviter.authenticateRemote(from, s)
 	if r := asRefusal(err); r != nil && r.Code != CodeMalformed && wire.Write(s, inviterReply{RefusalCode: r.Code}) == nil {
 		s.CloseWrite()

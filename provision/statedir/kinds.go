@@ -100,6 +100,7 @@ func FileKinds() []FileKind {
 		{Name: "addresses", PathPattern: PeerAddressesFile, Description: "where the other boxes were reached", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "mapped port", PathPattern: MappedPortFile, Description: "the external port that the router last forwarded to the box", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "typed addresses", PathPattern: TypedAddressesFile, Description: "the host names and ports that keepers entered for boxes", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
+		{Name: "directory nodes", PathPattern: DirectoryNodesFile, Description: "the nodes of the public directories that answered last", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},
 		{Name: "tickets", PathPattern: TicketsFile, Description: "the secrets of the invites that this box made", BackupPolicy: BackedUpPermanent},
 		{Name: "last run", PathPattern: LastRunTimeFile, Description: "when the box last ran, by which it notices a restore", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},
 		{Name: "marker", PathPattern: RestoreMarkerFile, Description: "a file whose ctime shows whether the directory was copied", IsTransient: true, isNeededWhileLocked: true},

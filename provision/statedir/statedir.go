@@ -18,6 +18,7 @@ const (
 	PeerAddressesFile       = "addresses"
 	MappedPortFile          = "mapped-port"
 	TypedAddressesFile      = "typed-addresses"
+	DirectoryNodesFile      = "directory-nodes"
 	TicketsFile             = "tickets"
 	HouseLastSyncTimesFile  = "copies"
 	LastRunTimeFile         = "last-run"

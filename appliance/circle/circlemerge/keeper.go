@@ -31,6 +31,10 @@ func (r *Coordinator) Preview(ctx context.Context, ticketText string) (circlesta
 	}
 	j := pair.Joiner{Host: r.cfg.Host, Ticket: t, Logger: r.log}
 	defer pair.DisconnectInviter(j)
+	if err := pair.FindInviter(ctx, j); err != nil {
+		r.log.Info("inviter does not respond", "err", err)
+		return circlestate.MergePreview{}, &RefusedError{ReasonCode: ReasonInviterOffline}
+	}
 	a, _, err := r.sendRequest(ctx, j, mergeRequest{Step: stepPreview, CircleStateBundle: wire.MustMarshal(bundle.Redacted())})
 	if _, refused := errors.AsType[*pair.RefusalError](err); err == nil || refused || permanentRefusal(err) != nil {
 		return a.MergePreview, err

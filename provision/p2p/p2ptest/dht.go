@@ -1,51 +1,109 @@
 package p2ptest
 
 import (
-	"fmt"
+	"context"
+	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p"
 	dht "github.com/libp2p/go-libp2p-kad-dht"
-	"github.com/libp2p/go-libp2p/core/host"
+	pb "github.com/libp2p/go-libp2p-kad-dht/pb"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/peerstore"
+	"github.com/libp2p/go-libp2p/core/test"
 	libp2ptls "github.com/libp2p/go-libp2p/p2p/security/tls"
 	libp2pquic "github.com/libp2p/go-libp2p/p2p/transport/quic"
+
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/sleep"
 )
 
-// StartPublicDHT adds a small public DHT of count peers to the simulated internet. The peers relay
-// with the limits of real public relays: two minutes and 128 KiB per connection. Boxes that start
-// later on this network are configured to use this DHT as a last resort for finding each other.
-func (n *Network) StartPublicDHT(t testing.TB, count int) {
+// ProbeLab reported at IETF 118 that 85 to 90 % of the IPFS DHT's peers are stable, that 80 % of
+// lookups from Europe take under 500 ms, and that a publication takes a median of six to seven
+// seconds (probelab.io/talks/design-and-evaluation-of-ipfs-ietf). The simulated DHT is slower on all
+// three counts, which TestPublicDHT_IsNoFasterThanMeasured checks.
+const (
+	silentDHTPeerPercent = 20
+	minDHTReplyDelay     = 300 * time.Millisecond
+	maxDHTReplyDelay     = 900 * time.Millisecond
+	dhtBootstrapCount    = 3
+)
+
+// PublicDHT is a simulated IPFS DHT.
+type PublicDHT struct {
+	machines []*Machine // of the peers that answer; the bootstrap peers come first
+}
+
+// StartPublicDHT adds an IPFS DHT of count peers to the simulated internet, for the boxes that start
+// later. The peers run go-libp2p-kad-dht with its defaults. A fifth of them are silent, but listed
+// by the others. Every second peer relays, with the default limits of two minutes and 128 KiB.
+func (n *Network) StartPublicDHT(t testing.TB, count int) *PublicDHT {
 	t.Helper()
-	var hosts []host.Host
-	for range count {
-		s := n.AddMachine()
-		opts := append([]libp2p.Option{
-			libp2p.ListenAddrStrings(fmt.Sprintf("/ip4/%s/udp/%d/quic-v1", s.addr, ListenPort), fmt.Sprintf("/ip4/%s/tcp/%d", s.addr, ListenPort)),
-			libp2p.Security(libp2ptls.ID, libp2ptls.New),
-			libp2p.Transport(libp2pquic.NewTransport),
-			libp2p.ForceReachabilityPublic(), libp2p.EnableRelayService(), libp2p.DisableMetrics(),
-		}, s.transportOptions()...)
-		h, err := libp2p.New(opts...)
-		if err != nil {
-			t.Fatal(err)
+	random := rand.New(rand.NewPCG(n.cfg.Seed, 2))
+	d := &PublicDHT{}
+	var servers []*dht.IpfsDHT
+	var all []peer.AddrInfo
+	for i := range count {
+		m := n.AddMachine()
+		info := peer.AddrInfo{ID: test.RandPeerIDFatal(t), Addrs: netaddr.Multiaddrs(m.Addr())}
+		if i < count*(100-silentDHTPeerPercent)/100 {
+			delay := minDHTReplyDelay + time.Duration(random.Int64N(int64(maxDHTReplyDelay-minDHTReplyDelay)))
+			s := m.startDHTPeer(t, dht.ModeServer, i%2 == 1, delay)
+			info.ID, servers, d.machines = s.PeerID(), append(servers, s), append(d.machines, m)
 		}
-		d, err := dht.New(h, dht.Mode(dht.ModeServer), dht.DisableAutoRefresh())
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() {
-			d.Close()
-			h.Close()
-		})
-		for _, other := range hosts {
-			if err := h.Connect(t.Context(), peer.AddrInfo{ID: other.ID(), Addrs: other.Addrs()}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		hosts = append(hosts, h)
+		all = append(all, info)
 	}
-	for _, h := range hosts[:min(count, 3)] {
-		n.bootstrapPeers = append(n.bootstrapPeers, peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()})
+	for _, s := range servers {
+		for _, i := range random.Perm(count) {
+			listDHTPeer(s, all[i])
+		}
+	}
+	n.bootstrapPeers = all[:min(len(servers), dhtBootstrapCount)]
+	return d
+}
+
+// startDHTPeer starts go-libp2p-kad-dht on the machine. It answers each request after delay.
+func (m *Machine) startDHTPeer(t testing.TB, mode dht.ModeOpt, isRelay bool, delay time.Duration) *dht.IpfsDHT {
+	opts := append([]libp2p.Option{
+		libp2p.ListenAddrs(netaddr.Multiaddrs(m.Addr())...),
+		libp2p.Security(libp2ptls.ID, libp2ptls.New), libp2p.Transport(libp2pquic.NewTransport),
+		libp2p.ResourceManager(&network.NullResourceManager{}), libp2p.ForceReachabilityPublic(), libp2p.DisableMetrics(),
+	}, m.transportOptions()...)
+	if isRelay {
+		opts = append(opts, libp2p.EnableRelayService())
+	}
+	h, err := libp2p.New(opts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx := t.Context()
+	wait := func(context.Context, network.Stream, *pb.Message) { _ = sleep.For(ctx, delay) }
+	d, err := dht.New(h, dht.Mode(mode), dht.DisableAutoRefresh(), dht.OnRequestHook(wait))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		d.Close()
+		h.Close()
+	})
+	return d
+}
+
+// listDHTPeer adds p to the routing table of s if its bucket has room.
+func listDHTPeer(s *dht.IpfsDHT, p peer.AddrInfo) {
+	if p.ID == s.PeerID() {
+		return
+	}
+	if added, _ := s.RoutingTable().TryAddPeer(p.ID, true, false); added {
+		s.Host().Peerstore().AddAddrs(p.ID, p.Addrs, peerstore.PermanentAddrTTL)
+	}
+}
+
+// Silence makes the bootstrap peers stop answering, together with the given share of the others.
+func (d *PublicDHT) Silence(percent int) {
+	for i, m := range d.machines {
+		m.SetUnplugged(i < dhtBootstrapCount || i-dhtBootstrapCount < (len(d.machines)-dhtBootstrapCount)*percent/100)
 	}
 }

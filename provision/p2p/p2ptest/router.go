@@ -37,8 +37,10 @@ type natMapping struct {
 // natMappingKey identifies the NAT mapping for outgoing packets.
 type natMappingKey struct{ internalAddr, dst netip.AddrPort }
 
-// natIdleTimeout is how long a router keeps an idle NAT mapping. RFC 4787 requires 2 minutes, but
-// home routers use 30 s to 60 s.
+// natIdleTimeout is how long a router keeps an idle NAT mapping. RFC 4787 requires 2 minutes. This
+// is the shortest time among the 34 routers in Hätönen et al., "An Experimental Study of Home
+// Gateway Characteristics" (IMC 2010). Only outgoing packets renew a mapping, and a new mapping gets
+// a random port, both of which are the least helpful behaviours that RFC 4787 describes.
 const natIdleTimeout = 30 * time.Second
 
 // Router connects a home network to the internet or to the network of another router. Every home

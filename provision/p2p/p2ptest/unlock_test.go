@@ -154,7 +154,7 @@ func checkUnlockThrough(t *testing.T, route string, locked int, x, y NATType) {
 	case "member":
 		machines = append(machines, n.AddMachine())
 	case "DHT":
-		n.StartPublicDHT(t, 5)
+		n.StartPublicDHT(t, 25)
 	}
 	boxes := startLockableCircle(t, n, route == "rented relay", machines...)
 	if route == "forwarded port" { // only the locked box can be dialled

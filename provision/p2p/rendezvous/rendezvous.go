@@ -1,18 +1,21 @@
-// Package rendezvous lets two boxes find each other through the public libp2p DHT. It is the last
-// resort when neither box is reachable from the internet. The DHT stores the addresses of a box,
-// and public relays carry the first messages until hole punching has created a direct connection.
+// Package rendezvous lets two boxes find each other through the public libp2p DHT, also known as
+// the IPFS DHT. The DHT stores the addresses of a box as a provider record, and public relays carry
+// the first messages until hole punching has created a direct connection.
 //
 // Public DHT peers learn that the addresses of a house belong to a key derived from the box ID. A
 // box cannot be looked up without knowing its ID.
+//
+// The package uses the messages of go-libp2p-kad-dht, but not its client. That client waits for
+// silent peers, reports success when no peer has stored a record, and returns only the first
+// address list of each provider, which may be stale.
 package rendezvous
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,6 +24,7 @@ import (
 	"github.com/ipfs/go-cid"
 	"github.com/libp2p/go-libp2p"
 	dht "github.com/libp2p/go-libp2p-kad-dht"
+	pb "github.com/libp2p/go-libp2p-kad-dht/pb"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/protocol/circuitv2/proto"
@@ -31,8 +35,14 @@ import (
 )
 
 const (
-	maxAddrs                    = 8 // per announcement or peer record
-	maxProviderRecordsPerLookup = 4 // provider records examined per lookup
+	maxAddrs             = 8 // per announcement; older boxes read no more
+	maxProvidersPerReply = 4
+	maxIdleTime          = 90 * time.Second // after which an unused connection is closed
+
+	// ReannounceInterval is how often a box must repeat an announcement. A DHT peer keeps the record
+	// for 48 hours, but may drop its addresses 15 minutes after the connection has closed
+	// (peerstore.RecentlyConnectedAddrTTL).
+	ReannounceInterval = 10 * time.Minute
 )
 
 // ErrNoDHTPeers indicates that no public DHT peer answered.
@@ -43,88 +53,54 @@ type Config struct {
 	// NewHost creates the dial-only host that talks to the DHT. Its peer ID must differ from that
 	// of the box.
 	NewHost func(...libp2p.Option) (host.Host, error)
-	// BootstrapPeers are the DHT peers to contact first. Nil selects the defaults of the public
-	// DHT.
+	// Peers are tried first. The client adds the peers that answer.
+	Peers *PeerList
+	// BootstrapPeers are contacted only if none of Peers answers. Nil selects the defaults of the
+	// public DHT.
 	BootstrapPeers []peer.AddrInfo
-	Logger         *slog.Logger // nil disables logging
 }
 
-// DHTClient is a client of the public DHT. It is safe for concurrent use.
+// DHTClient is a client of the public DHT. It is safe for concurrent use. Each of its queries ends
+// within a minute.
 type DHTClient struct {
 	cfg            Config
 	host           host.Host
-	dht            *dht.IpfsDHT
 	announcedAddrs atomic.Pointer[[]ma.Multiaddr] // the box's addresses as last announced
 
-	announceMu sync.Mutex // serializes Announce
+	mu       sync.Mutex
+	lastUsed map[peer.ID]time.Time
 }
 
-var _ io.Closer = (*DHTClient)(nil)
-
-// Connect joins the DHT and returns a client.
-func Connect(ctx context.Context, cfg Config) (*DHTClient, error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
-	}
-	s := &DHTClient{cfg: cfg}
-	s.announcedAddrs.Store(&[]ma.Multiaddr{})
+// New creates a client. It contacts no peer before its first query.
+func New(cfg Config) (*DHTClient, error) {
 	if cfg.BootstrapPeers == nil {
-		s.cfg.BootstrapPeers = dht.GetDefaultBootstrapPeerAddrInfos()
+		cfg.BootstrapPeers = dht.GetDefaultBootstrapPeerAddrInfos()
 	}
+	d := &DHTClient{cfg: cfg, lastUsed: map[peer.ID]time.Time{}}
+	d.announcedAddrs.Store(&[]ma.Multiaddr{})
+	// Advertising the box's addresses in libp2p's identify protocol makes DHT peers replace the
+	// addresses of earlier announcements instead of collecting them.
 	var err error
-	s.host, err = cfg.NewHost(libp2p.AddrsFactory(func([]ma.Multiaddr) []ma.Multiaddr { return *s.announcedAddrs.Load() }))
+	d.host, err = cfg.NewHost(libp2p.AddrsFactory(func([]ma.Multiaddr) []ma.Multiaddr { return *d.announcedAddrs.Load() }))
 	if err != nil {
-		return nil, fmt.Errorf("join public DHT: %w", err)
+		return nil, fmt.Errorf("create DHT client: %w", err)
 	}
-	s.dht, err = dht.New(s.host, dht.Mode(dht.ModeClient), dht.BootstrapPeers(s.cfg.BootstrapPeers...), dht.DisableAutoRefresh())
-	if err == nil {
-		err = s.bootstrap(ctx)
-	}
-	if err != nil {
-		s.Close()
-		return nil, fmt.Errorf("join public DHT: %w", err)
-	}
-	return s, nil
-}
-
-// bootstrap connects to the bootstrap peers and fills the routing table.
-func (d *DHTClient) bootstrap(ctx context.Context) error {
-	var wg sync.WaitGroup
-	var connected atomic.Int32
-	for _, p := range d.cfg.BootstrapPeers {
-		wg.Go(func() {
-			if d.host.Connect(ctx, p) == nil {
-				connected.Add(1)
-			}
-		})
-	}
-	wg.Wait()
-	if connected.Load() == 0 {
-		return ErrNoDHTPeers
-	}
-	ticker := time.NewTicker(50 * time.Millisecond)
-	defer ticker.Stop()
-	for d.dht.RoutingTable().Size() == 0 { // a peer is added only after a check that it serves the DHT
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return ErrNoDHTPeers
-		}
-	}
-	select {
-	case err := <-d.dht.RefreshRoutingTable():
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return d, nil
 }
 
 // Close shuts down the DHT client and its host.
-func (d *DHTClient) Close() error {
-	if d.dht != nil {
-		d.dht.Close()
+func (d *DHTClient) Close() error { return d.host.Close() }
+
+// CloseIdleConns closes the connections that no recent query has used.
+func (d *DHTClient) CloseIdleConns() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for p, at := range d.lastUsed {
+		if time.Since(at) > maxIdleTime {
+			delete(d.lastUsed, p)
+			go d.host.Network().ClosePeer(p)
+		}
 	}
-	return d.host.Close()
 }
 
 // dhtKey returns the key under which the DHT stores the addresses of a box.
@@ -137,52 +113,85 @@ func dhtKey(box ident.BoxID) cid.Cid {
 	return cid.NewCidV1(cid.Raw, h)
 }
 
-// Announce publishes the addresses of a box in the DHT. DHT peers drop the record after a day or
-// two.
+// Announce publishes the addresses of a box at the peers that are closest to its key. It succeeds
+// if at least one of them has accepted the record. Calls must not overlap.
 func (d *DHTClient) Announce(ctx context.Context, box ident.BoxID, addrs []ma.Multiaddr) error {
-	d.announceMu.Lock()
-	defer d.announceMu.Unlock()
 	addrs = slices.Clone(addrs[:min(len(addrs), maxAddrs)])
 	d.announcedAddrs.Store(&addrs)
-	if err := d.dht.Provide(ctx, dhtKey(box), true); err != nil {
-		return fmt.Errorf("announce: %w", err)
+	key := dhtKey(box).Hash()
+	closest, err := d.walk(ctx, pb.NewMessage(pb.Message_FIND_NODE, key, 0), nil)
+	if err != nil {
+		return err
+	}
+	record := pb.NewMessage(pb.Message_ADD_PROVIDER, key, 0)
+	record.ProviderPeers = pb.RawPeerInfosToPBPeers([]peer.AddrInfo{{ID: d.host.ID(), Addrs: addrs}})
+	var wg sync.WaitGroup
+	var isStored atomic.Bool
+	for _, p := range closest {
+		wg.Go(func() {
+			if _, err := d.request(ctx, p, record); err == nil {
+				isStored.Store(true)
+			}
+		})
+	}
+	wg.Wait()
+	if !isStored.Load() {
+		return ErrNoDHTPeers
 	}
 	return nil
 }
 
-// FindAddrs returns addresses that a box has announced. They may be outdated, so they are only
-// hints that must be verified by connecting.
-func (d *DHTClient) FindAddrs(ctx context.Context, box ident.BoxID) (addrs []ma.Multiaddr) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	for p := range d.dht.FindProvidersAsync(ctx, dhtKey(box), maxProviderRecordsPerLookup) {
-		for _, a := range p.Addrs[:min(len(p.Addrs), maxAddrs)] {
-			if !slices.ContainsFunc(addrs, a.Equal) {
-				addrs = append(addrs, a)
-			}
+// FindAddrs looks up the addresses that a box has announced, and passes those in each reply to
+// found as it arrives. They are unverified and may be outdated.
+func (d *DHTClient) FindAddrs(ctx context.Context, box ident.BoxID, found func([]ma.Multiaddr)) error {
+	_, err := d.walk(ctx, pb.NewMessage(pb.Message_GET_PROVIDERS, dhtKey(box).Hash(), 0), func(reply *pb.Message) {
+		if addrs := providerAddrs(reply); len(addrs) > 0 {
+			found(addrs)
 		}
-		if len(addrs) > 0 {
-			return addrs // stop at the first result: later ones are older, and a user is waiting
+	})
+	return err
+}
+
+// providerAddrs returns a bounded number of addresses from the provider records in a reply. Each
+// start of a box leaves a record, and the older ones have no addresses.
+func providerAddrs(reply *pb.Message) (addrs []ma.Multiaddr) {
+	for _, p := range reply.GetProviderPeers() {
+		listed := p.Addresses()
+		addrs = append(addrs, listed[:min(len(listed), 2*maxAddrs)]...)
+		if len(addrs) >= maxProvidersPerReply*maxAddrs {
+			return addrs[:maxProvidersPerReply*maxAddrs]
 		}
 	}
 	return addrs
 }
 
-// RelayCandidates returns up to max peers from the routing table that offer to relay, in the order
-// of that table.
-func (d *DHTClient) RelayCandidates(ctx context.Context, max int) (list []peer.AddrInfo) {
-	for _, p := range d.dht.RoutingTable().ListPeers() {
-		if ctx.Err() != nil || len(list) == max {
-			break
-		}
-		got, err := d.host.Peerstore().SupportsProtocols(p, proto.ProtoIDv2Hop)
-		addrs := d.host.Peerstore().Addrs(p)
-		if err == nil && len(got) > 0 && len(addrs) > 0 {
-			list = append(list, peer.AddrInfo{ID: p, Addrs: addrs[:min(len(addrs), maxAddrs)]})
-		}
-	}
-	return list
+// Refresh looks up a random key, which adds the peers that answer to [Config.Peers].
+func (d *DHTClient) Refresh(ctx context.Context) error {
+	_, err := d.walk(ctx, pb.NewMessage(pb.Message_FIND_NODE, dhtKey(ident.BoxID(rand.Text())).Hash(), 0), nil)
+	return err
 }
 
-// QueryTimeout is how long a DHT query may take. It is long because the public DHT is large.
-const QueryTimeout = 30 * time.Second
+// FindRelays returns peers that have just answered and offer to relay. They are close to the key of
+// box, so that the search also prepares its announcement.
+func (d *DHTClient) FindRelays(ctx context.Context, box ident.BoxID) ([]peer.AddrInfo, error) {
+	closest, err := d.walk(ctx, pb.NewMessage(pb.Message_FIND_NODE, dhtKey(box).Hash(), 0), nil)
+	return slices.DeleteFunc(closest, func(p peer.AddrInfo) bool {
+		offered, _ := d.host.Peerstore().SupportsProtocols(p.ID, proto.ProtoIDv2Hop)
+		return len(offered) == 0
+	}), err
+}
+
+// CheckStorage stores a record under a random key and reads it back. It replaces the addresses of
+// any earlier announcement, so the client must serve no other purpose.
+func (d *DHTClient) CheckStorage(ctx context.Context) (isStored, isReread bool) {
+	name := ident.BoxID(rand.Text())
+	if d.Announce(ctx, name, []ma.Multiaddr{ma.StringCast("/dns4/redhen.invalid/tcp/1")}) != nil {
+		return false, false
+	}
+	d.walk(ctx, pb.NewMessage(pb.Message_GET_PROVIDERS, dhtKey(name).Hash(), 0), func(reply *pb.Message) {
+		for _, p := range reply.GetProviderPeers() {
+			isReread = isReread || peer.ID(p.GetId()) == d.host.ID()
+		}
+	})
+	return true, isReread
+}

@@ -1,0 +1,201 @@
+package p2p
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	ma "github.com/multiformats/go-multiaddr"
+
+	"redhen/provision/p2p/dhtrecord"
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/portmap"
+	"redhen/provision/p2p/rendezvous"
+	"redhen/provision/statedir"
+)
+
+const (
+	firstNodeRefreshDelay = time.Hour
+	nodeRefreshInterval   = 24 * time.Hour
+	nodeSaveInterval      = 6 * time.Hour // unless the list has grown by minNewNodesToSave
+	minNewNodesToSave     = 10
+	directoryCheckTimeout = 2 * time.Minute
+)
+
+// DirectoryNodes returns the directory nodes that have answered this box, at most 100 for each
+// directory, as lines of text for [Host.AddDirectoryNodes].
+func (h *Host) DirectoryNodes() (lines []string) {
+	for _, a := range h.mainline.Nodes() {
+		lines = append(lines, a.String())
+	}
+	return append(lines, h.ipfs.peers.Lines()...)
+}
+
+// AddDirectoryNodes remembers nodes from another box's [Host.DirectoryNodes], to be tried before
+// the bootstrap contacts. It ignores malformed lines and addresses that are not public.
+func (h *Host) AddDirectoryNodes(lines []string) {
+	var nodes []netip.AddrPort
+	for _, line := range lines {
+		if a, err := netip.ParseAddrPort(line); err != nil {
+			h.ipfs.peers.AddLine(line)
+		} else if netaddr.IsPublic(a.Addr()) {
+			nodes = append(nodes, a)
+		}
+	}
+	h.mainline.AddNodes(nodes)
+}
+
+// loadDirectoryNodes reads the remembered nodes. Without them, the bootstrap contacts are used.
+func (h *Host) loadDirectoryNodes() {
+	var lines []string
+	if err := h.readStateFile(statedir.DirectoryNodesFile, &lines); err != nil {
+		h.log.Warn("cannot read the remembered directory nodes", "err", err)
+	}
+	h.AddDirectoryNodes(lines)
+}
+
+// saveDirectoryNodes writes the remembered nodes, but rarely, to spare the card.
+func (h *Host) saveDirectoryNodes() {
+	d := &h.directories
+	d.saveMu.Lock()
+	defer d.saveMu.Unlock()
+	count := len(h.mainline.Nodes()) + h.ipfs.peers.Len()
+	if time.Since(d.nodesSavedAt) < nodeSaveInterval && count < d.savedNodeCount+minNewNodesToSave {
+		return
+	}
+	d.savedNodeCount, d.nodesSavedAt = count, time.Now()
+	if err := h.writeStateFile(statedir.DirectoryNodesFile, h.DirectoryNodes()); err != nil {
+		h.log.Warn("cannot save the remembered directory nodes", "err", err)
+	}
+}
+
+// runNodeRefresh renews the remembered nodes daily in a circle of several boxes, and whenever
+// [Host.CanBeFound] asks. It runs until ctx is done.
+func (h *Host) runNodeRefresh(ctx context.Context) {
+	for wait := firstNodeRefreshDelay; ; wait = nodeRefreshInterval {
+		t := time.NewTimer(wait)
+		select {
+		case <-ctx.Done():
+			return
+		case <-h.directories.refreshSignal:
+		case <-t.C:
+			if !h.hasMembers() || h.cfg.AdvertiseLoopback {
+				continue
+			}
+		}
+		var wg sync.WaitGroup
+		for _, d := range h.enabledDirectories() {
+			wg.Go(func() {
+				h.recordDirectoryOutcome(ctx, d, h.refreshNodes(ctx, d) == nil)
+				h.notifyChanged()
+			})
+		}
+		wg.Wait()
+	}
+}
+
+func (h *Host) refreshNodes(ctx context.Context, d Directory) error {
+	if d == DirectoryMainline {
+		return h.mainline.Refresh(ctx)
+	}
+	client, err := h.newIPFSClient()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return client.Refresh(ctx)
+}
+
+// CanBeFound reports whether a box in another house can expect to find this one: this box has a
+// relay or a forwarded port, or a directory answers. It asks the directories unless one has just
+// answered, which also collects nodes for a gift. It gives up when ctx is done.
+func (h *Host) CanBeFound(ctx context.Context) bool {
+	if h.cfg.AdvertiseLoopback {
+		return true // all boxes are on this machine
+	}
+	begun := time.Now()
+	state := func() (hasAnswered, isPending bool) {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		for _, d := range h.directories.enabled() {
+			health := h.directories.health[d]
+			hasAnswered = hasAnswered || !health.isSilent() && begun.Sub(health.answeredAt) < rendezvous.ReannounceInterval
+			isPending = isPending || health.failedAt.Before(begun)
+		}
+		return hasAnswered, isPending && !hasAnswered
+	}
+	if _, isPending := state(); isPending {
+		trySignal(h.directories.refreshSignal)
+	}
+	if h.isDialableFromOutside() {
+		return true
+	}
+	h.waitUntil(ctx, directoryCheckTimeout, func() bool { _, isPending := state(); return !isPending })
+	hasAnswered, _ := state()
+	return hasAnswered
+}
+
+// isDialableFromOutside reports whether a ticket of this box would hold a public address or relay
+// that is expected to accept connections.
+func (h *Host) isDialableFromOutside() bool {
+	isPublicIPv4 := func(a netip.AddrPort) bool { return a.Addr().Is4() && netaddr.IsPublic(a.Addr()) }
+	own, _ := h.libp2pHost.Network().InterfaceListenAddresses()
+	return h.HasPublicEntryPoint() || h.Reachability().PortMapStatus == portmap.StatusMapped ||
+		slices.ContainsFunc(h.ownTypedAddrs(), func(a netip.AddrPort) bool { return netaddr.IsPublic(a.Addr()) }) ||
+		slices.ContainsFunc(own, func(m ma.Multiaddr) bool { return isPublicIPv4(netaddr.AddrPort(m)) })
+}
+
+// DirectoryCheck is the result of storing a test record in a directory and reading it back.
+type DirectoryCheck struct {
+	Directory Directory
+	IsEnabled bool // a disabled directory is not contacted
+	IsStored  bool
+	IsReread  bool
+	Took      time.Duration
+}
+
+// CheckDirectories stores a random record in each enabled directory and reads it back. It takes
+// up to two minutes.
+func (h *Host) CheckDirectories(ctx context.Context) []DirectoryCheck {
+	ctx, cancel := context.WithTimeout(ctx, directoryCheckTimeout)
+	defer cancel()
+	checks := []DirectoryCheck{{Directory: DirectoryIPFS}, {Directory: DirectoryMainline}}
+	var wg sync.WaitGroup
+	for i, run := range []func(context.Context) (bool, bool){h.checkIPFS, h.checkMainline} {
+		c := &checks[i]
+		if c.IsEnabled = slices.Contains(h.enabledDirectories(), c.Directory); c.IsEnabled {
+			wg.Go(func() {
+				begun := time.Now()
+				c.IsStored, c.IsReread = run(ctx)
+				c.Took = time.Since(begun)
+				h.recordDirectoryOutcome(ctx, c.Directory, c.IsStored)
+			})
+		}
+	}
+	wg.Wait()
+	return checks
+}
+
+func (h *Host) checkIPFS(ctx context.Context) (isStored, isReread bool) {
+	client, err := h.newIPFSClient()
+	if err != nil {
+		return false, false
+	}
+	defer client.Close()
+	return client.CheckStorage(ctx)
+}
+
+func (h *Host) checkMainline(ctx context.Context) (isStored, isReread bool) {
+	public, private, _ := ed25519.GenerateKey(nil) // never fails with the system's randomness
+	value := make([]byte, dhtrecord.Size)
+	rand.Read(value) // never fails
+	if _, err := h.mainline.Put(ctx, private, 1, value); err != nil {
+		return false, false
+	}
+	item, err := h.mainline.Get(ctx, public)
+	return true, err == nil && slices.Equal(item.Value, value)
+}
