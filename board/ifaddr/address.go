@@ -11,8 +11,10 @@ import (
 	"net/netip"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -37,14 +39,31 @@ const (
 	routeMetricStep = 10
 	// dhcpRestartDelay is the delay before the DHCP client is started again after it exits.
 	dhcpRestartDelay = time.Second
+	// resolvConfPath is where the dhcp program writes the name servers.
+	resolvConfPath = "/tmp/resolv.conf"
 )
 
 // RunDHCP runs gokrazy's dhcp program to obtain an address for an interface, and holds the address
 // until ctx is done. It then removes all addresses and routes that came from the network, because
 // the next network may be a different one.
+//
+// If the router is replaced while the link stays up, RunDHCP drops the old addresses, routes and
+// name servers, and obtains a new lease. That takes about a minute. It keeps the address for as
+// long as no DHCP server answers.
 func RunDHCP(ctx context.Context, log *slog.Logger, program, iface string, priority RoutePriority) error {
-	err := subprocess.Supervise(ctx, log, dhcpRestartDelay, program, "-interface", iface, "-extra_route_priority", strconv.Itoa(int(priority)*routeMetricStep))
-	return errors.Join(err, ClearIPv4(iface), restartIPv6(iface))
+	watcher := leaseWatcher{iface: iface, knownRouters: map[string]bool{}}
+	for {
+		leaseCtx, cancel := context.WithCancel(ctx)
+		var watching sync.WaitGroup
+		watching.Go(func() { watcher.waitUntilObsolete(leaseCtx); cancel() })
+		err := subprocess.Supervise(leaseCtx, log, dhcpRestartDelay, program, "-interface", iface, "-extra_route_priority", strconv.Itoa(int(priority)*routeMetricStep))
+		cancel()
+		watching.Wait()
+		if err := errors.Join(err, ClearIPv4(iface), restartIPv6(iface)); err != nil || ctx.Err() != nil {
+			return err
+		}
+		os.Remove(resolvConfPath) // the next lease may name no name server; the file may not exist
+	}
 }
 
 // restartIPv6 turns IPv6 off and on for an interface, so that the kernel forgets router
@@ -72,7 +91,7 @@ func ClearIPv4(iface string) error {
 	if err != nil {
 		return fmt.Errorf("remove addresses of %s: %w", iface, err)
 	}
-	for _, a := range all {
+	for _, a := range slices.Backward(all) { // removing the first address of a subnet also removes the later ones
 		if err := netlink.AddrDel(link, &a); err != nil {
 			return fmt.Errorf("remove address %s from %s: %w", a.IPNet, iface, err)
 		}

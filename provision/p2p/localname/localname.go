@@ -156,16 +156,16 @@ const AddrPollInterval = 10 * time.Second
 
 const multicastRetryDelay = time.Minute // applies if the network has no multicast
 
-// AddrFingerprint returns a string that lists the machine's addresses. Callers compare results to
-// detect changes.
+// AddrFingerprint returns a string that lists the machine's addresses and the indexes of their
+// interfaces, which change when a driver is reloaded. Callers compare results to detect changes.
 func AddrFingerprint() string {
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return ""
-	}
-	out := make([]string, 0, len(addrs))
-	for _, a := range addrs {
-		out = append(out, a.String())
+	interfaces, _ := net.Interfaces() // an error leaves the list empty
+	var out []string
+	for _, i := range interfaces {
+		addrs, _ := i.Addrs() // an interface that has just disappeared has no addresses
+		for _, a := range addrs {
+			out = append(out, fmt.Sprint(a, "%", i.Index))
+		}
 	}
 	slices.Sort(out)
 	return strings.Join(out, " ")
