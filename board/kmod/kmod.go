@@ -12,9 +12,8 @@ import (
 	"syscall"
 )
 
-// WifiModules returns the modules to load for the Wi-Fi chips of Raspberry Pis. The list has only
-// the common driver, which requests the modules for each vendor's firmware by itself.
-func WifiModules() []string { return []string{"brcmfmac"} }
+// WifiModules returns the modules to load for the Wi-Fi chips of Raspberry Pis.
+func WifiModules() []string { return []string{BroadcomWifi} }
 
 // ModulesDir returns the directory that holds the modules of the running kernel.
 func ModulesDir() (string, error) {
@@ -36,7 +35,11 @@ type Loader struct {
 
 // NewLoader reads the module index of the running kernel. The error is fs.ErrNotExist if the system
 // has no modules for that kernel.
-func NewLoader() (*Loader, error) {
+func NewLoader() (*Loader, error) { return newLoaderWithDefaults(noOffloadParameters) }
+
+// newLoaderWithDefaults is like NewLoader. defaults holds module parameters in the form of the
+// kernel command line, which overrides them.
+func newLoaderWithDefaults(defaults string) (*Loader, error) {
 	dir, err := ModulesDir()
 	if err != nil {
 		return nil, err
@@ -47,7 +50,7 @@ func NewLoader() (*Loader, error) {
 	}
 	cmdline, _ := os.ReadFile("/proc/cmdline") // without it, modules use their defaults
 	return newLoader(index, os.DirFS("/sys"), func(file string) error {
-		return loadModuleFile(path.Join(dir, file), moduleParameters(string(cmdline), moduleName(file)))
+		return loadModuleFile(path.Join(dir, file), moduleParameters(defaults+" "+string(cmdline), moduleName(file)))
 	}), nil
 }
 

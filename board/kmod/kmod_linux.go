@@ -35,3 +35,11 @@ func loadModuleFile(file, parameters string) error {
 	}
 	return nil
 }
+
+// unloadModule unloads a module that is not in use. A module that is not loaded is not an error.
+func unloadModule(name string) error {
+	if err := unix.DeleteModule(name, unix.O_NONBLOCK); !errors.Is(err, unix.ENOENT) {
+		return os.NewSyscallError("unload "+name, err)
+	}
+	return nil
+}

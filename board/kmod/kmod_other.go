@@ -7,3 +7,5 @@ import "errors"
 func kernelRelease() (string, error) { return "", errors.ErrUnsupported }
 
 func loadModuleFile(_, _ string) error { return errors.ErrUnsupported }
+
+func unloadModule(string) error { return errors.ErrUnsupported }

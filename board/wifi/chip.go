@@ -67,27 +67,25 @@ const (
 // chooseJoinMethod decides how to join a network, and returns the security suites to use if the
 // chip performs the handshake. The parameter offer is the RSN element that the network advertises,
 // and is zero if the network did not appear in a scan. The parameter hasSupplicant says whether
-// wpa_supplicant is installed.
+// wpa_supplicant is installed. The method is joinUnsupported if it cannot perform the handshake h.
 //
 // Debian's wpa_supplicant 2.10 cannot pass a WPA3 password to the chip, and that is the only way in
 // which Raspberry Pi chips support WPA3.
-func (c chipCapabilities) chooseJoinMethod(n Network, security Security, offer nl80211.RSNInfo, hasSupplicant bool) (joinMethod, securitySuites) {
+func (c chipCapabilities) chooseJoinMethod(n Network, security Security, offer nl80211.RSNInfo, hasSupplicant bool, h Handshake) (joinMethod, securitySuites) {
 	s, chipSupported := selectSuites(offer)
+	inChip := h == HandshakeInChip
 	switch {
-	case security == SecurityWPA3 && s.keyManagement != nl80211.RSNAkmSAE:
-		return joinUnsupported, s
-	case security == SecurityWPA3 && c.offloadsWPA3 && chipSupported:
-		return joinViaChip, s
-	case security == SecurityWPA3 && !c.allowsSupplicantWPA3:
-		return joinUnsupported, s
-	case n.Hidden && hasSupplicant:
+	case security == SecurityOpen && n.Hidden && hasSupplicant:
 		return joinViaSupplicant, s
 	case security == SecurityOpen:
 		return joinViaKernel, s
-	case security == SecurityWPA2 && c.offloadsWPA2 && chipSupported:
-		return joinViaChip, s
-	case hasSupplicant:
+	case security == SecurityWPA3 && s.keyManagement != nl80211.RSNAkmSAE:
+	case !inChip && hasSupplicant && (security == SecurityWPA2 || c.allowsSupplicantWPA3):
 		return joinViaSupplicant, s
+	case inChip && security == SecurityWPA2 && c.offloadsWPA2 && n.Hidden && hasSupplicant:
+		return joinViaSupplicant, s // wpa_supplicant finds the network and passes the key to the chip
+	case inChip && chipSupported && (security == SecurityWPA2 && c.offloadsWPA2 || security == SecurityWPA3 && c.offloadsWPA3):
+		return joinViaChip, s
 	}
 	return joinUnsupported, s
 }

@@ -30,22 +30,27 @@ func routerOffers() map[string]nl80211.RSNInfo {
 // A network is tried only with a method that can join it. If there is no such method, the network
 // is not tried at all, because an attempt that must fail looks like a wrong password.
 func TestChooseJoinMethod(t *testing.T) {
+	const none, kernel, chip, supplicant = joinUnsupported, joinViaKernel, joinViaChip, joinViaSupplicant
 	pi4, pi400, softMAC := chipCapabilities{offloadsWPA2: true, offloadsWPA3: true}, chipCapabilities{}, chipCapabilities{allowsSupplicantWPA3: true}
 	for _, c := range []struct {
 		chip                  chipCapabilities
 		router                string
 		hidden, hasSupplicant bool
-		want                  joinMethod
+		onHost, inChip        joinMethod
 	}{
-		{pi4, "open", false, true, joinViaKernel}, {pi4, "open", true, true, joinViaSupplicant}, {pi4, "open", true, false, joinViaKernel},
-		{pi4, "WPA2", false, true, joinViaChip}, {pi4, "WPA2", true, true, joinViaSupplicant}, {pi4, "WPA+WPA2", false, true, joinViaChip},
-		{pi4, "WPA3", false, true, joinViaChip}, {pi4, "WPA3", true, true, joinViaChip}, {pi4, "WPA3 with GCMP", false, true, joinUnsupported},
-		{pi400, "WPA2+WPA3", false, true, joinViaSupplicant}, {pi400, "WPA2", false, false, joinUnsupported}, {pi400, "WPA3", false, true, joinUnsupported},
-		{softMAC, "WPA3", false, true, joinViaSupplicant}, {softMAC, "WPA3", false, false, joinUnsupported}, {softMAC, "Wi-Fi 7", false, true, joinUnsupported},
+		{pi4, "open", false, true, kernel, kernel}, {pi4, "open", true, true, supplicant, supplicant}, {pi4, "open", true, false, kernel, kernel},
+		{pi4, "WPA2", false, true, supplicant, chip}, {pi4, "WPA2", true, true, supplicant, supplicant}, {pi4, "WPA+WPA2", false, true, supplicant, chip},
+		{pi4, "WPA2", false, false, none, chip}, {pi4, "WPA2+WPA3", false, true, supplicant, chip},
+		{pi4, "WPA3", false, true, none, chip}, {pi4, "WPA3", true, true, none, chip}, {pi4, "WPA3 with GCMP", false, true, none, none},
+		{pi400, "WPA2+WPA3", false, true, supplicant, none}, {pi400, "WPA2", false, false, none, none}, {pi400, "WPA3", false, true, none, none},
+		{softMAC, "WPA3", false, true, supplicant, none}, {softMAC, "WPA3", false, false, none, none}, {softMAC, "Wi-Fi 7", false, true, none, none},
+		{softMAC, "WPA2", true, true, supplicant, none},
 	} {
 		offer := routerOffers()[c.router]
-		if got, _ := c.chip.chooseJoinMethod(Network{Hidden: c.hidden}, securityOf(offer), offer, c.hasSupplicant); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
+		for h, want := range map[Handshake]joinMethod{HandshakeOnHost: c.onHost, HandshakeInChip: c.inChip} {
+			if got, _ := c.chip.chooseJoinMethod(Network{Hidden: c.hidden}, securityOf(offer), offer, c.hasSupplicant, h); got != want {
+				t.Errorf("%+v, handshake by %s: got %d", c, h, got)
+			}
 		}
 	}
 }

@@ -52,13 +52,13 @@ func (h *fakeHotspot) snapshot() (open bool, times int) {
 // known networks and an Ethernet cable.
 type hotspotTestEnv struct {
 	*fakeRadio
-	hotspot             fakeHotspot
-	networks            []Network
-	changed             chan struct{}
-	hasCable            bool
-	wantsHotspotOnCable bool
-	leasedSSID          string // the network on which an address is held
-	leaseCount          int
+	hotspot      fakeHotspot
+	networks     []Network
+	changed      chan struct{}
+	hasCable     bool
+	wantsHotspot bool
+	leasedSSID   string // the network on which an address is held
+	leaseCount   int
 }
 
 // runWithHotspot runs fn in simulated time while a Manager runs in the environment. Afterwards it
@@ -73,7 +73,7 @@ func runWithHotspot(t *testing.T, env *hotspotTestEnv, fn func(t *testing.T, m *
 			KnownNetworks:        func() (n []Network) { locked(func() { n = env.networks }); return n },
 			KnownNetworksChanged: func() (c <-chan struct{}) { locked(func() { c = env.changed }); return c },
 			HasEthernetLink:      func() (c bool) { locked(func() { c = env.hasCable }); return c },
-			WantsHotspotOnCable:  func() (w bool) { locked(func() { w = env.wantsHotspotOnCable }); return w },
+			WantsHotspot:         func() (w bool) { locked(func() { w = env.wantsHotspot }); return w },
 			RunDHCP: func(ctx context.Context) error {
 				locked(func() { env.leasedSSID = env.joined; env.leaseCount++ })
 				<-ctx.Done()
@@ -198,10 +198,28 @@ func TestManager_OpensHotspotOnCableOnlyWhileWanted(t *testing.T) {
 	env := &hotspotTestEnv{fakeRadio: &fakeRadio{}, hasCable: true}
 	runWithHotspot(t, env, func(t *testing.T, m *Manager) {
 		env.expectAfter(t, m, time.Hour, false, "")
-		env.withLock(func() { env.wantsHotspotOnCable = true })
+		env.withLock(func() { env.wantsHotspot = true })
 		env.expectAfter(t, m, scanInterval, true, "")
 		env.expectAfter(t, m, time.Hour, true, "")
-		env.withLock(func() { env.wantsHotspotOnCable = false })
+		env.withLock(func() { env.wantsHotspot = false })
 		env.expectAfter(t, m, linkCheckInterval, false, "")
+	})
+}
+
+func TestManager_LeavesWifiWhileHotspotIsWanted(t *testing.T) {
+	home := homeAndCafeNetworks()[0]
+	env := &hotspotTestEnv{networks: []Network{home}, fakeRadio: &fakeRadio{visible: []ScanResult{{"Home", SecurityWPA2, -5000}}, keys: map[string]string{"Home": hexKey(t, home)}}}
+	runWithHotspot(t, env, func(t *testing.T, m *Manager) {
+		env.expectAfter(t, m, time.Minute, false, "Home")
+		env.withLock(func() { env.wantsHotspot = true })
+		env.expectAfter(t, m, time.Hour, true, "")
+		if _, times := env.hotspot.snapshot(); times != 1 || env.numJoinAttempts() != 1 {
+			t.Errorf("the hotspot opened %d times, and the box joined %d times", times, env.numJoinAttempts())
+		}
+		env.withLock(func() { env.wantsHotspot = false })
+		env.expectAfter(t, m, 2*linkCheckInterval, false, "Home")
+		if n := env.numJoinAttempts(); n != 2 {
+			t.Errorf("the box joined %d times, so it never left the network", n)
+		}
 	})
 }

@@ -34,10 +34,10 @@ type Config struct {
 	RunDHCP         func(ctx context.Context) error
 	Hotspot         Hotspot     // nil if there is none
 	HasEthernetLink func() bool // whether a cable leads to a network; nil means never
-	// WantsHotspotOnCable reports whether the hotspot should be open although a cable leads to a
-	// network. It is polled every 5 to 15 seconds. Nil means never.
-	WantsHotspotOnCable func() bool
-	Logger              *slog.Logger // nil disables logging
+	// WantsHotspot reports whether the hotspot should be open although the box has a network. The
+	// box then leaves its Wi-Fi network. Run polls it every 5 to 15 seconds. Nil means never.
+	WantsHotspot func() bool
+	Logger       *slog.Logger // nil disables logging
 }
 
 // Manager keeps a radio connected to a known network. Its State method may be called from any
@@ -46,6 +46,8 @@ type Manager struct {
 	cfg                       Config
 	regulatoryCountry         string                  // the country that was set last
 	joinBackoffs              map[string]retryBackoff // by SSID, for networks that rejected the box; used only by Run
+	preferredHandshakes       map[string]Handshake    // by SSID, the way to try first; used only by Run
+	lastFallbackAt            map[string]time.Time    // by SSID, when both ways were last tried; used only by Run
 	dhcpClient                runningDHCPClient       // used only by Run
 	lastConnectedAt           time.Time               // when a link was last up, or when Run started; used only by Run
 	networksChangedViaHotspot bool                    // a user changed the networks while the hotspot was open; used only by Run
@@ -84,7 +86,10 @@ func New(cfg Config) *Manager {
 	if cfg.HasEthernetLink == nil {
 		cfg.HasEthernetLink = func() bool { return false }
 	}
-	return &Manager{cfg: cfg, joinBackoffs: map[string]retryBackoff{}}
+	if cfg.WantsHotspot == nil || cfg.Hotspot == nil {
+		cfg.WantsHotspot = func() bool { return false }
+	}
+	return &Manager{cfg: cfg, joinBackoffs: map[string]retryBackoff{}, preferredHandshakes: map[string]Handshake{}, lastFallbackAt: map[string]time.Time{}}
 }
 
 // State returns the current connection state.
@@ -140,6 +145,11 @@ func (m *Manager) checkAndConnect(ctx context.Context) time.Duration {
 	if err != nil {
 		m.cfg.Logger.Warn("cannot read wifi link", "err", err)
 		return scanInterval
+	}
+	if m.cfg.WantsHotspot() && !m.networksChangedViaHotspot { // a network that a user has just entered is tried first
+		m.releaseLease()
+		m.cfg.Radio.Leave() // fails if there is no connection
+		return m.runHotspot(ctx, networks, State{})
 	}
 	if link.SSID != "" && isKnownNetwork(networks, link.SSID) {
 		m.handleConnected(ctx, link)
@@ -229,20 +239,16 @@ func (m *Manager) releaseLease() {
 func (m *Manager) handleDisconnected(ctx context.Context, networks []Network, s State) time.Duration {
 	m.setState(s)
 	hotspotDue := len(networks) == 0 || m.networksChangedViaHotspot || time.Since(m.lastConnectedAt) >= hotspotOpenDelay
-	if m.cfg.Hotspot == nil || !hotspotDue || m.cableReplacesHotspot() {
+	if m.cfg.Hotspot == nil || !hotspotDue || m.cfg.HasEthernetLink() && !m.cfg.WantsHotspot() {
 		return scanInterval
 	}
 	return m.runHotspot(ctx, networks, s)
 }
 
-// cableReplacesHotspot reports whether the hotspot should be closed because the box has a cable.
-func (m *Manager) cableReplacesHotspot() bool {
-	return m.cfg.HasEthernetLink() && (m.cfg.WantsHotspotOnCable == nil || !m.cfg.WantsHotspotOnCable())
-}
-
 // runHotspot keeps the box's hotspot open until a user changes the known networks, a cable is
-// plugged in, or it is time to scan for the known networks again. It returns the delay until the
-// next check of the link.
+// plugged in, or it is time to scan for the known networks again. A hotspot that
+// Config.WantsHotspot asks for stays open until it is no longer wanted or the networks change.
+// runHotspot returns the delay until the next check of the link.
 func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) time.Duration {
 	hotspotCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -250,7 +256,7 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 	go func() { done <- m.cfg.Hotspot.Run(hotspotCtx) }()
 	s.HotspotSSID = m.cfg.Hotspot.Name()
 	m.setState(s)
-	begin := time.Now()
+	begin, wasWanted := time.Now(), false
 	tick := time.NewTicker(linkCheckInterval)
 	defer tick.Stop()
 	for {
@@ -260,7 +266,9 @@ func (m *Manager) runHotspot(ctx context.Context, networks []Network, s State) t
 			m.sleep(ctx, hotspotCloseDelay)
 			break
 		}
-		if m.cableReplacesHotspot() || len(networks) > 0 && time.Since(begin) >= hotspotRescanInterval && m.cfg.Hotspot.NumClients() == 0 {
+		if m.cfg.WantsHotspot() {
+			wasWanted = true
+		} else if wasWanted || m.cfg.HasEthernetLink() || len(networks) > 0 && time.Since(begin) >= hotspotRescanInterval && m.cfg.Hotspot.NumClients() == 0 {
 			break
 		}
 		select {
@@ -358,30 +366,38 @@ func (m *Manager) tryJoin(ctx context.Context, c joinCandidate) JoinFailure {
 	case c.security == SecurityWPA3 && c.Passphrase == "" && c.PMK != "":
 		return FailureWPA3NeedsPassphrase
 	case c.security != SecurityOpen && c.IsOpen():
-		return m.recordJoinFailure(c) // the network needs a password that the box does not have
+		return m.recordJoinFailure(c, true) // the network needs a password that the box does not have
 	case c.security == SecurityOpen && !c.IsOpen():
-		return m.recordJoinFailure(c) // an open network is using the name of a known encrypted one; never join it
+		return m.recordJoinFailure(c, true) // an open network is using the name of a known encrypted one; never join it
 	}
-	switch err := m.cfg.Radio.Join(c.Network, c.security); {
-	case errors.Is(err, ErrUnsupportedHandshake) && c.security == SecurityWPA3:
-		return FailureWPA3Unsupported
-	case errors.Is(err, ErrUnsupportedHandshake):
-		return FailureHandshakeUnsupported
-	case err != nil:
-		m.cfg.Logger.Warn("cannot join wifi network", "err", err)
-		return m.recordJoinFailure(c)
-	}
-	if m.waitForLink(ctx, c.SSID) {
+	supported, joined := m.joinWithFallback(ctx, c)
+	switch {
+	case joined:
 		delete(m.joinBackoffs, c.SSID)
 		return NoFailure
+	case ctx.Err() != nil:
+		return FailureNotInRange
+	}
+	return m.recordJoinFailure(c, supported)
+}
+
+// joinOnce makes one attempt to join a network. It reports whether the radio supports the attempt,
+// and whether the network is joined.
+func (m *Manager) joinOnce(ctx context.Context, c joinCandidate) (supported, joined bool) {
+	switch err := m.cfg.Radio.Join(c.Network, c.security); {
+	case errors.Is(err, ErrUnsupportedHandshake):
+		return false, false
+	case err != nil:
+		m.cfg.Logger.Warn("cannot join wifi network", "err", err)
+		return true, false
+	}
+	if m.waitForLink(ctx, c.SSID) {
+		return true, true
 	}
 	if err := m.cfg.Radio.Leave(); err != nil {
 		m.cfg.Logger.Debug("cannot leave wifi network", "err", err) // there was no connection to end
 	}
-	if ctx.Err() != nil {
-		return FailureNotInRange
-	}
-	return m.recordJoinFailure(c)
+	return true, false
 }
 
 // waitForLink waits until the link is up in three consecutive polls. One poll is not enough,
@@ -413,8 +429,8 @@ func (m *Manager) waitForLink(ctx context.Context, ssid string) bool {
 }
 
 // recordJoinFailure doubles the retry delay of a network that the box failed to join, and returns
-// the reason to report.
-func (m *Manager) recordJoinFailure(c joinCandidate) JoinFailure {
+// the reason to report. supported is false if the radio cannot perform the handshake.
+func (m *Manager) recordJoinFailure(c joinCandidate, supported bool) JoinFailure {
 	w := m.joinBackoffs[c.SSID]
 	if w.network != c.Network {
 		w = retryBackoff{network: c.Network} // the settings changed, so the backoff starts over
@@ -422,6 +438,10 @@ func (m *Manager) recordJoinFailure(c joinCandidate) JoinFailure {
 	w.delay = min(max(2*w.delay, minJoinRetryDelay), maxJoinRetryDelay)
 	w.retryAt = time.Now().Add(w.delay)
 	switch {
+	case !supported && c.security == SecurityWPA3:
+		w.lastFailure = FailureWPA3Unsupported
+	case !supported:
+		w.lastFailure = FailureHandshakeUnsupported
 	case !c.inRange:
 		w.lastFailure = FailureNotInRange // a hidden network that rejects the box looks like one that is out of range
 	case c.security == SecurityWPA3 && !c.IsOpen():

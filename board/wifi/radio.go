@@ -41,9 +41,12 @@ type nl80211Radio struct {
 	lastJoinSSID      string                     // the network of the last Join
 	hiddenWPA3RSNInfo map[string]nl80211.RSNInfo // by SSID, the security suites offered by hidden WPA3-only networks
 	powerSaveDisabled bool                       // power saving has been turned off since the last Join
+	handshake         Handshake                  // the way that Join uses
+	offload           offloadSwitch
+	isDriverDown      bool // the interface did not come back after the driver was reloaded
 }
 
-var _ Radio = (*nl80211Radio)(nil)
+var _ HandshakeSelector = (*nl80211Radio)(nil)
 
 // OpenRadio opens the machine's first Wi-Fi interface and brings it up. The error is fs.ErrNotExist
 // if there is no interface yet; its driver may be loaded later. If there is a Wi-Fi chip but its
@@ -68,6 +71,7 @@ func OpenRadio(supplicantConfig SupplicantConfig, log *slog.Logger) (radio Radio
 		return nil, "", fmt.Errorf("open wifi: %w", fs.ErrNotExist)
 	}
 	r := &nl80211Radio{supplicantConfig: supplicantConfig, log: cmp.Or(log, slog.New(slog.DiscardHandler)), client: c, iface: all[i], hiddenWPA3RSNInfo: map[string]nl80211.RSNInfo{}}
+	r.offload = r.newOffloadSwitch()
 	if err := r.ensureStationMode(); err != nil {
 		c.Close()
 		return nil, "", fmt.Errorf("bring up %s: %w", all[i].Name, err)
@@ -165,6 +169,9 @@ func (r *nl80211Radio) setAttribute(command uint8, setting uint16, value uint32)
 func (r *nl80211Radio) Link() (Link, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.isDriverDown {
+		return Link{}, r.reloadDriver(context.Background(), false)
+	}
 	link, err := r.linkLocked()
 	if link.SSID != "" && !r.powerSaveDisabled {
 		r.disablePowerSave()
@@ -259,9 +266,12 @@ func (r *nl80211Radio) joinLocked(n Network, security Security) error {
 	if recorded, ok := r.hiddenWPA3RSNInfo[n.SSID]; ok && !offer.IsInitialized() && n.Passphrase != "" {
 		offer, security = recorded, SecurityWPA3
 	}
-	delete(r.hiddenWPA3RSNInfo, n.SSID) // the network's security may be different next time
+	method, s := c.chooseJoinMethod(n, security, offer, r.supplicantConfig.isInstalled(), r.handshake)
+	if method != joinUnsupported || r.handshake == HandshakeInChip {
+		delete(r.hiddenWPA3RSNInfo, n.SSID) // the network's security may be different next time
+	}
 	r.lastJoinSSID = n.SSID
-	switch method, s := c.chooseJoinMethod(n, security, offer, r.supplicantConfig.isInstalled()); method {
+	switch method {
 	case joinViaKernel:
 		return r.client.Connect(r.iface, n.SSID)
 	case joinViaChip:

@@ -1,9 +1,9 @@
 // Package wifi keeps a box connected to one of its known Wi-Fi networks. It scans for them, joins
 // the best one, and reconnects after an outage.
 //
-// The kernel alone joins open networks. It also joins WPA2 and WPA3 networks if the Wi-Fi chip
-// performs the handshake itself, as in most Raspberry Pis. Hidden networks, and chips that leave
-// the handshake to the host, are handled by Debian's wpa_supplicant if it is installed.
+// The kernel alone joins open networks. Debian's wpa_supplicant, if it is installed, joins hidden
+// networks and performs the WPA handshake. If that fails and the Wi-Fi chip can perform the
+// handshake itself, as in most Raspberry Pis, the chip tries next.
 //
 // While the box has neither a known network nor a cable, the package opens a hotspot on which users
 // can enter the network to join. Enterprise networks, which need a user name, are reported as
@@ -131,4 +131,7 @@ type Hotspot interface {
 type SupplicantConfig struct {
 	ProgramPath string // path of the program, which need not exist
 	Dir         string // private directory for its configuration file and sockets
+	// MayReloadDriver allows reloading the Wi-Fi driver to move the handshake between the chip and
+	// wpa_supplicant. It is set in system images, where no other software configures the driver.
+	MayReloadDriver bool
 }

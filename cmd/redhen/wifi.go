@@ -23,7 +23,7 @@ const (
 // newWifiHardware returns the Wi-Fi support that is available on this machine.
 func newWifiHardware(log *slog.Logger) *wifisetup.Hardware {
 	w := &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) {
-		return wifi.OpenRadio(wifi.SupplicantConfig{ProgramPath: supplicantPath, Dir: wifiRuntimeDir}, log)
+		return wifi.OpenRadio(wifi.SupplicantConfig{ProgramPath: supplicantPath, Dir: wifiRuntimeDir, MayReloadDriver: fileExists(dhcpClientPath)}, log)
 	}}
 	w.WatchUSBSticks = func(ctx context.Context, onMount func(string)) error {
 		return usbwatch.Watch(ctx, usbwatch.Config{RootFS: os.DirFS("/"), OnMount: onMount, MountPartition: usbwatch.MountFAT(usbwatch.MountDir), MountDir: usbwatch.MountDir, Logger: log})
