@@ -120,6 +120,7 @@ type Box struct {
 	shutdown       func() // nil while the box is stopped
 	webListener    *pipeListener
 	requestCtx     context.Context // canceled before the box itself stops
+	logReplayed    <-chan struct{} // requests wait until it is closed
 	activeRequests sync.WaitGroup  // calls of RunAsRequest that are in progress
 }
 
@@ -140,6 +141,10 @@ func (e *Env) AddStoppedBox(name, house string, machine *p2ptest.Machine) *Box {
 
 // ID returns the ID by which other boxes know this box.
 func (b *Box) ID() ident.BoxID { return b.BoxInfo().ID }
+
+// logReplayTimeout copies the time for which the frontends of a starting box hold back requests
+// while it applies its Raft log (appliance/httpserver.go).
+const logReplayTimeout = 10 * time.Second
 
 // Start reconnects the box's machine to the network and starts the box from the state on its disk.
 func (b *Box) Start() {
@@ -167,20 +172,29 @@ func (b *Box) Start() {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
+	replayCtx, endReplay := context.WithTimeout(ctx, logReplayTimeout)
+	b.logReplayed = replayCtx.Done()
 	if b.env.cfg.Encryption {
+		endReplay() // a locked box has no log yet
 		b.serve(ctx, cfg, done)
 	} else {
 		a, err := appliance.Open(cfg)
 		if err != nil {
+			endReplay()
 			b.env.T.Fatalf("open %s: %v", b.Name, err)
 		}
 		go func() { done <- a.Run(ctx) }()
+		b.activeRequests.Go(func() {
+			defer endReplay()
+			_ = a.RaftNode().WaitCircleStateApplied(replayCtx) // the frontends also go on after an error
+		})
 		b.Appliance = a
 	}
 	var cancelRequests context.CancelFunc
 	b.requestCtx, cancelRequests = context.WithCancel(ctx)
 	b.shutdown = func() {
 		cancelRequests()
+		endReplay()
 		b.activeRequests.Wait()
 		cancel()
 		if err := <-done; err != nil && !errors.Is(err, raftnode.ErrRestartRequired) && !errors.Is(err, update.ErrRestartRequired) {
@@ -205,6 +219,7 @@ func (b *Box) RunAsRequest(ctx context.Context, fn func(context.Context) error) 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(b.requestCtx, cancel)()
+	<-b.logReplayed
 	return fn(ctx)
 }
 
