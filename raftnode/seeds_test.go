@@ -16,11 +16,9 @@ var (
 	lyingDisksFlag = flag.Bool("lies", false, "let disks lose flushed writes in the random stories")
 )
 
-// defaultSeedCount is the number of seeds of each scenario that a plain "go test" runs.
-const defaultSeedCount = 2
-
 // forEachSeed runs a random scenario as one subtest per seed. Unless flags override it, "make
-// seeds" runs count seeds and "go test" runs [defaultSeedCount].
+// seeds" runs count seeds. A plain "go test" skips the scenario, because on the stock runtime its
+// result would depend on the scheduler.
 func forEachSeed(t *testing.T, count uint64, scenario func(*testing.T, uint64)) {
 	switch {
 	case *seedsFlag > 0:
@@ -28,7 +26,7 @@ func forEachSeed(t *testing.T, count uint64, scenario func(*testing.T, uint64)) 
 	case *seedFlag > 0:
 		count = 1
 	case !seeded.Deterministic:
-		count = defaultSeedCount
+		t.Skip(`random stories run in "make seeds", or with -seed or -seeds`)
 	}
 	first := cmp.Or(*seedFlag, 1)
 	for seed := first; seed < first+count; seed++ {
