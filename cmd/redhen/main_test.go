@@ -28,7 +28,6 @@ func TestScripts(t *testing.T) {
 		Dir: "testdata",
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits": scriptExpectExitCode, "until": scriptRetryUntilMatch, "awaitbox": scriptWaitForBox, "upload": scriptUpload, "ticket": scriptCreateTicket, "awaitwaiting": scriptWaitForJoinRequest, "awaitcircle": scriptWaitForCircle,
-			"awaitreplicated": scriptWaitForReplication,
 		},
 	})
 }
@@ -81,19 +80,6 @@ func scriptWaitForCircle(ts *testscript.TestScript, _ bool, args []string) {
 		b, err := api.NewClient(ts.MkAbs(args[0])).BoxInfo(ctx)
 		if err == nil && !b.IsClaimed {
 			err = errors.New("not yet")
-		}
-		return err
-	})
-}
-
-// scriptWaitForReplication implements the script command "awaitreplicated DIR". It waits until all
-// replicas are complete and all planned voters have been promoted. The status can say "safe: yes"
-// earlier, while a new box is still a learner.
-func scriptWaitForReplication(ts *testscript.TestScript, _ bool, args []string) {
-	retryUntilSuccess(ts, "full replication at "+args[0], func(ctx context.Context) error {
-		r, err := api.NewClient(ts.MkAbs(args[0])).Status(ctx)
-		if err == nil && !r.IsFullyReplicated() {
-			err = fmt.Errorf("the spaces are %+v", r.Spaces)
 		}
 		return err
 	})

@@ -24,6 +24,8 @@ type Maintenance interface {
 	// deletes those files.
 	QuarantinedJournals() []raftnode.QuarantinedJournal
 	DiscardQuarantinedJournals() error
+	// WaitSettled waits until the box is up to date; see [raftnode.Node.WaitSettled].
+	WaitSettled(ctx context.Context, supportedLevel uint64) error
 }
 
 var _ Maintenance = (*raftnode.Node)(nil)

@@ -67,6 +67,9 @@ func decodeRequest(r *http.Request, into any) error {
 // toAPIError converts err to a user-facing Error and returns it with its HTTP status.
 func toAPIError(err error) (*api.Error, int) {
 	if e, ok := errors.AsType[*api.Error](err); ok {
+		if e.Code == api.CodeWaitTimeout {
+			return e, http.StatusConflict
+		}
 		return e, http.StatusBadRequest
 	}
 	if errors.Is(err, rejoin.ErrNoSuchRequest) {

@@ -120,6 +120,7 @@ func NewHandler(cfg Config) http.Handler {
 	handle("GET /v1/status", s.handleStatus)
 	handle("GET /v1/diary", s.handleEventLog)
 	mux.HandleFunc("POST /v1/scrub", s.handleScrub)
+	handle("POST /v1/wait", s.handleWait)
 	handle("GET /v1/selftest", s.handleSelfTestReport)
 	handle("POST /v1/selftest", s.handleStartSelfTest)
 	handle("GET /v1/unsent", s.handleDescribeCorruptJournals)

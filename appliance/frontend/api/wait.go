@@ -1,0 +1,27 @@
+package api
+
+import (
+	"context"
+	"time"
+)
+
+// CodeWaitTimeout is the error code of a wait that ended before the box was up to date.
+const CodeWaitTimeout = "wait-timeout"
+
+// DefaultWaitTimeout outlasts the ten minutes after which the second of two houses becomes a voter.
+const DefaultWaitTimeout = 15 * time.Minute
+
+// MaxWaitTimeout is the longest timeout of a wait.
+const MaxWaitTimeout = 24 * time.Hour
+
+// WaitRequest limits how long to wait for the box.
+type WaitRequest struct {
+	// TimeoutSeconds is at most 86400. Zero means 15 minutes.
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"`
+}
+
+// WaitUntilSettled returns when the box has applied and fetched everything that was committed before
+// the call, and has no write, promotion or format upgrade pending.
+func (c *Client) WaitUntilSettled(ctx context.Context, r WaitRequest) error {
+	return c.call(ctx, "POST", "/v1/wait", r, nil)
+}
