@@ -17,11 +17,12 @@ import (
 	"redhen/images/update/selfupdate/updatetest"
 )
 
-// The commits of the releases with format levels 1 and 2. Boxes with these releases may stay in
-// circles for years.
+// The commits of the releases with format levels 1, 2 and 3. Boxes with these releases may stay in
+// circles for years. Only the night job tests those before the previous release.
 const (
-	firstReleaseCommit  = "68d5f35"
-	secondReleaseCommit = "581f3db"
+	firstReleaseCommit    = "68d5f35"
+	secondReleaseCommit   = "581f3db"
+	previousReleaseCommit = "901d1b0"
 )
 
 // buildCache holds the binaries that all tests share.
@@ -71,6 +72,9 @@ func must(t *testing.T, err error) {
 // next release.
 func buildCurrent(t *testing.T, tags string) string {
 	t.Helper()
+	if path := os.Getenv(boxproc.ProgramEnvVar); path != "" && tags == "" {
+		return path
+	}
 	return buildOnce("now"+tags, func(path string) { runCommand(t, "../..", "go", "build", "-ldflags=-s", "-tags", tags, "-o", path) })
 }
 

@@ -1,20 +1,14 @@
-//go:build e2e
+//go:build e2e && night
 
 package upgrade
 
 import (
 	"fmt"
-	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/api"
-	"redhen/appliance/health/status"
-	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
-	"redhen/provision/pair/ticket"
 )
 
 // Boxes with the first release and with the current one form one circle, regardless of which of
@@ -89,57 +83,4 @@ func TestFirstRelease_LetsNewerBoxRejoin(t *testing.T) {
 	must(t, c.waitForRejoinRequest(1, false).ApproveBox(t.Context(), "box1"))
 	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"Maße": "Maße"}) })
 	c.waitForLevel(1, c.boxes...)
-}
-
-// renameHouse renames the house of box i and waits until all boxes report the new name.
-func (c *testCircle) renameHouse(i int, house string) {
-	c.t.Helper()
-	if err := c.boxes[i].Rename(c.t.Context(), api.RenameRequest{HouseName: house}); err != nil {
-		c.t.Fatal(err)
-	}
-	for _, b := range c.boxes {
-		c.waitUntil(b.StateDir+" tells of "+house, func() bool {
-			r, err := b.Status(c.t.Context())
-			return err == nil && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Name == house })
-		})
-	}
-}
-
-// inviteUser invites a user at the box with index inviter, and accepts the invite in the web UI of
-// the box with index acceptor. It waits until all boxes let the user log in, and returns the login.
-func (c *testCircle) inviteUser(inviter, acceptor int, fullName, login string) string {
-	c.t.Helper()
-	all := c.boxes
-	i, err := all[inviter].InviteAccount(c.t.Context(), api.InviteUserRequest{Login: login, FullName: fullName})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	page := all[acceptor].URL() + "/welcome/" + i.Code
-	c.waitUntil(fullName+" is welcome", func() bool {
-		body, err := readBody(http.Get(page))
-		return err == nil && strings.Contains(body, "Welcome to Hens")
-	})
-	form := url.Values{"person": {fullName}, "login": {login}, "password": {password}}
-	if body, err := postForm(http.DefaultClient, all[acceptor].URL(), "/welcome/"+i.Code, form); err != nil {
-		c.t.Fatalf("%s accepts: %v\n%s", fullName, err, body)
-	}
-	for _, b := range all {
-		c.waitForLogin(b, login)
-	}
-	return login
-}
-
-// waitForLogin waits until a box accepts the user's login.
-func (c *testCircle) waitForLogin(b *boxproc.Box, login string) {
-	c.t.Helper()
-	c.retryUntilOK(func() error { return davClient{b.URL(), login}.checkFiles("", fileContents{"nothing.txt": ""}) })
-}
-
-// addBox starts a box with the given program and has it join the circle with an invite link from
-// the box with index inviter.
-func (c *testCircle) addBox(inviter int, program string) {
-	c.t.Helper()
-	parsed, err := ticket.Parse(c.createInvite(inviter).Text)
-	must(c.t, err)
-	must(c.t, c.joinBox(c.startNewBox(program), parsed.LinkWithSender(ticket.Sender{PersonName: "Anna Brown", Circle: "Hens", House: "Straße 12"})))
 }

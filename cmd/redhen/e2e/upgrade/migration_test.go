@@ -1,16 +1,11 @@
-//go:build e2e
+//go:build e2e && night
 
 package upgrade
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"net/http"
 	"net/url"
-	"os"
-	"os/exec"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -219,24 +214,5 @@ func (w *workload) upgradeAndRejoin(i int) {
 		if !strings.HasPrefix(names[content], want) {
 			c.t.Errorf("%q is called %q, want %q", content, names[content], want)
 		}
-	}
-}
-
-// checkOldProgramRefusesToRun starts a box with a program that is too old and does not accept
-// updates. It checks that the box says so in its web UI and does not take part in the circle.
-func (c *testCircle) checkOldProgramRefusesToRun(cfg boxproc.Config, program string) {
-	c.t.Helper()
-	cmd := exec.CommandContext(c.t.Context(), program, "run", "--state", cfg.StateDir, "--http", cfg.HTTPAddr, "--p2p", fmt.Sprint(cfg.P2PPort), "--no-lan", "--listen", "127.0.0.1")
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	must(c.t, cmd.Start())
-	c.waitUntil("the page says that the box is too old", func() bool {
-		page, _ := readBody(http.Get("http://" + cfg.HTTPAddr))
-		// The first text is that of the first and second release.
-		return strings.Contains(page, "older than what its circle keeps by now") || strings.Contains(page, "too old for the circle’s data")
-	})
-	cmd.Process.Signal(os.Interrupt)
-	if err := cmd.Wait(); err == nil || !regexp.MustCompile("nothing is lost|Nothing was changed or lost").MatchString(stderr.String()) {
-		c.t.Errorf("it ended with %v, and said %s", err, stderr.String())
 	}
 }

@@ -1,63 +1,10 @@
-//go:build e2e
+//go:build e2e && night
 
 package upgrade
 
-import (
-	"encoding/base64"
-	"net/http"
-	"testing"
+import "testing"
 
-	"redhen/appliance/frontend/api"
-	"redhen/images/layout"
-)
-
-// Boxes with the second release and with the current one share a circle, regardless of which of
-// them invites or writes. A box can be downgraded until the last box is upgraded. The format level
-// then rises, and no data is lost.
 func TestSecondRelease_SharesACircleAndUpgrades(t *testing.T) {
 	t.Parallel()
-	old, current := buildAtCommit(t, secondReleaseCommit, "redhen"), buildCurrent(t, "")
-	c := createCircle(t, old, 2)
-	c.waitForLevel(2, c.boxes...)
-	app, err := c.boxes[1].AddAppPassword(t.Context(), keeperLogin(1), "Phone")
-	must(t, err)
-	l := c.startWorkload()
-	c.restartBox(0, current)
-	c.addBox(1, current)
-	c.addBox(0, old)
-	c.inviteUser(0, 1, "Zoë Müller", "zoe")
-	c.inviteUser(1, 0, "Ben Carter", "ben")
-	c.restartBox(0, old)
-	l.waitForProgress(c.boxes[:2]...)
-	c.restartBox(0, current)
-
-	// Report a box as stolen. Boxes with the old release must apply that report in the same way as
-	// boxes with the new one, although they record fewer details.
-	stolen := c.boxes[3]
-	c.boxes = c.boxes[:3]
-	defer stolen.Stop()
-	for i, missing := 0, 1; missing > 0; i++ {
-		c.retryUntilOK(func() error {
-			agreed, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{BoxNameOrID: "box3", IsStolen: true, KeeperLogin: keeperLogin(i), Password: password, TypedHouseName: "House 3"})
-			missing = agreed.SignaturesNeeded
-			return err
-		})
-	}
-	c.waitForOutput(c.boxes[1], "was marked as stolen", "diary")
-	l.checkReplicasIdentical(2, c.boxes...)
-
-	c.restartBox(1, current)
-	c.waitForLevel(layout.FormatLevel, c.boxes...)
-	l.waitForProgress(c.boxes[:2]...)
-	l.stopAndVerify(c.boxes...)
-	l.checkReplicasIdentical(layout.FormatLevel, c.boxes...)
-	if got := c.newDAVClient(2, 1).requestFile("PROPFIND", "", "", "Depth", "0", "Authorization", basicAuthHeader(keeperLogin(1), app.Password)); got.statusCode != http.StatusMultiStatus {
-		t.Errorf("an app password of the old release: %d", got.statusCode)
-	}
-	c.boxes[1].Stop()
-	c.checkOldProgramRefusesToRun(c.boxes[1].Config, old)
-}
-
-func basicAuthHeader(login, password string) string {
-	return "Basic " + base64.StdEncoding.EncodeToString([]byte(login+":"+password))
+	testSharedCircleAndUpgrade(t, secondReleaseCommit, 2)
 }
