@@ -108,9 +108,29 @@ lint: ## Check formatting, vet, staticcheck and go.mod
 	$(GO) tool staticcheck -tags $(ALL_TAGS) ./...
 	$(GO) mod tidy -diff
 
+lint-scripts: ## Check the workflows, and the JavaScript and shell scripts added after 901d1b0
+	@.ci/lint-scripts
+
+# A package counts as concurrent if its source or its tests use goroutines, channels, locks, timer
+# callbacks, a test server or a simulation.
+CONCURRENT := \bgo (func\b|[\w.]+\()|\.Go\(|\b(sync|atomic|synctest|errgroup)\.[A-Z]|\bchan\b|<-|AfterFunc\(|\.(Run)?Parallel\(|httptest\.New\w*Server|\b(appliance|raftnode|p2p)test\.
+CIRCLES    := ./appliance/appliancetest
+RACE_PKGS   = $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed 's|^redhen|.|' | \
+  while read -r p; do if [ $$p != $(CIRCLES) ] && grep -qP '$(CONCURRENT)' $$p/*.go; then echo $$p; fi; done)
+
+# These whole-circle tests run under the race detector in .ci/run, and all others in night-race.
+RACE_CIRCLES := TestCircle_FormsBehindNATs TestFire_CircleSurvivesAndReplacesLostBox TestGift_JoinsWhenPluggedIn \
+  TestJoin_ThroughRentedRelay TestRejoin_RemovedHouseMergesItsWrites TestRetire_HandsOverAllData \
+  TestMerge_ResolvesNameConflictsAndKeepsData TestSplit_BoxThatMissedItFollows TestStolen_BoxIsLockedOutAndSecretsRotate \
+  TestEncryption_FriendUnlocksBoxAtHomeOnly TestThumbnails_CreatedOnceAndSurviveBoxLoss TestUpload_SurvivesUplinkOutage
+
 # The slowest package starts first, so that it does not run alone at the end.
-race: ## Run the default tests under the race detector
-	$(RACE) ./raftnode ./...
+race: ## Run the default tests of concurrent packages under the race detector
+	$(RACE) ./raftnode $(RACE_PKGS)
+
+race-circles: ## Run a selection of whole circles under the race detector
+	@for t in $(RACE_CIRCLES); do grep -q "^func $$t(" $(CIRCLES)/*_test.go || { echo "RACE_CIRCLES: $$t does not exist"; exit 1; }; done
+	$(RACE) -tags long -run "^($$(tr ' ' '|' <<<'$(RACE_CIRCLES)'))$$" $(TEST_FLAGS) $(CIRCLES)
 
 # LONG_TESTS matches the tests that the tag "long" adds, and all tests of the packages in which it
 # changes their size. In the large package raftnode, only the files that mention it count.
@@ -135,6 +155,15 @@ macos: ## Cross-compile the program and the default tests for macOS
 	$(call FOR_MACOS,build) -ldflags='-s -w' -o /dev/null ./cmd/redhen
 	$(call FOR_MACOS,list) -test -export $(MACOS_PKGS) >/dev/null
 
+# The steps with real boxes share one program. Go links it again only after the source has changed.
+TEST_PROGRAM := $(OUT)/test/redhen
+
+test-program: ## Build the program that the following steps share
+	$(GO) build -ldflags=-s -o $(TEST_PROGRAM) ./cmd/redhen
+
+clients upgrade browsers: test-program
+clients upgrade browsers: export REDHEN_TEST_PROGRAM := $(abspath $(TEST_PROGRAM))
+
 clients: ## Use real boxes with Nextcloud, ownCloud, rclone, vdirsyncer and litmus
 	$(GO_TEST) -tags e2e -parallel 6 ./cmd/redhen/e2e/clients
 
@@ -142,7 +171,7 @@ fire: build ## Destroy a real box under load and check every file and a service;
 	$(REDHEN) fire --times $(or $(N),1)
 	REDHEN_TEST_PROGRAM=$(abspath $(REDHEN)) $(SIMULATE) $(GO_TEST) -tags e2e -v -count=$(or $(N),1) ./cmd/redhen/e2e/failover
 
-upgrade: ## Run an old release, this one and the next in one circle
+upgrade: ## Run the previous release, this one and the next in one circle
 	$(GO_TEST) -tags e2e ./cmd/redhen/e2e/upgrade
 
 smoke: ## Boot the PC image in QEMU, join a circle and cut the power
@@ -165,6 +194,10 @@ night-seeds: ## Run 200 fresh seeds of each story, and 50 more on disks that los
 	$(MAKE) seeds SEED=$$(date +%y%m%d)000 SEEDS=200
 	$(MAKE) seeds SEED=$$(date +%y%m%d)500 SEEDS=50 LIES=1 STORY='TestRandom(Circles|TwoHouses|Rot)'
 
+night-stories: ## Run the random stories on the stock Go runtime, also under the race detector
+	$(SIMULATE) $(GO_TEST) -run '^TestRandom' ./raftnode -seeds 20
+	$(RACE) -run '^TestRandom' ./raftnode -seeds 2
+
 night-mutants: ## Check that the tests catch every mutant; replay 200 power cuts
 	$(SIMULATE) $(NIGHT) -parallel 2 ./raftnode
 
@@ -177,8 +210,11 @@ night-race: ## Run the slower tests under the race detector, too
 night-fuzz: ## Fuzz every decoder; FUZZTIME=10s each
 	@.ci/fuzz
 
-night-clients: ## Use the Nextcloud desktop app, Thunderbird, wrong clocks and damaged disks; upgrade a million files
-	$(NIGHT) -p 1 -parallel 4 ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/upgrade
+night-clients: ## Use the Nextcloud desktop app, Thunderbird, wrong clocks and damaged disks
+	$(NIGHT) -parallel 4 ./cmd/redhen/e2e/clients
+
+night-upgrade: ## Upgrade from all earlier releases, once with a million files
+	$(NIGHT) -parallel 4 ./cmd/redhen/e2e/upgrade
 
 night-browsers: ## Go through every page in light and dark, on phone and desktop; see out/screens
 	$(NIGHT) -p 1 ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/homenet
@@ -202,6 +238,9 @@ night-limits: ## Check the time and memory limits of real boxes; needs a quiet m
 	$(NIGHT) -v -parallel 1 -run '^Test(Friend|Fire|SecondRelay|NameChange)_' ./cmd/redhen/e2e/remote -limits
 
 ##@ Other measurements
+
+vulncheck: ## Look for known vulnerabilities in the code that redhen calls; needs the internet
+	$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 mutants: ## Try all mutants, or one with MUTANT='its name', and print what catches each
 	$(SIMULATE) $(NIGHT) -v -parallel 2 -run '^TestMutants$$' ./raftnode -mutant '$(MUTANT)' | grep -av '^ *\(===\|--- PASS\)'

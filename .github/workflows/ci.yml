@@ -1,10 +1,12 @@
-# Runs .ci/run for every push to main and every pull request.
+# Runs each step of .ci/run as a job of its own, and govulncheck. It runs for every push to main and
+# every pull request, and before a release.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -14,10 +16,31 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  checks:
+  list:
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
-    # .ci/run needs root on Debian. Its tests mount file systems, create network namespaces and keep
+    timeout-minutes: 5
+    outputs:
+      targets: ${{ steps.list.outputs.targets }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: .ci/run --list | jq -Rnr '"targets=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.target }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        target: ${{ fromJSON(needs.list.outputs.targets) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    env:
+      TARGET: ${{ matrix.target }}
+    # The tests need root on Debian. They mount file systems, create network namespaces and keep
     # simulated disks in /dev/shm.
     container:
       image: buildpack-deps:bookworm
@@ -25,7 +48,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # "make upgrade" builds earlier releases from the history
+          fetch-depth: 0 # the tests build earlier releases from the history
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
@@ -33,10 +56,22 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # "make setup" installs programs that Debian lacks with it
       - name: Let root use the runner's checkout
         run: git config --system --add safe.directory '*'
-      - run: .ci/run
+      - run: .ci/run "$TARGET"
       - name: Keep the logs
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs-${{ matrix.target }}
           path: out/steps
+
+  vulncheck:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: make vulncheck

@@ -1,4 +1,4 @@
-# Builds a signed release from a tag such as v1.0, and publishes it on the repository's release page.
+# Tests a tag such as v1.0, builds a signed release, and publishes it on the release page.
 # The environment "release" needs the secret RELEASE_KEY, which holds the private signing key in PEM.
 # Its optional variable TRUSTED_KEYS holds further public keys in PEM, one after another.
 name: Release
@@ -15,7 +15,11 @@ defaults:
     shell: bash
 
 jobs:
+  test:
+    uses: ./.github/workflows/ci.yml
+
   build:
+    needs: test
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     environment: release

@@ -1,0 +1,66 @@
+# Runs each night job of the Makefile once a day, and govulncheck, whose database changes daily.
+name: Night
+
+on:
+  schedule:
+    - cron: '17 1 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      targets: ${{ steps.list.outputs.targets }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        shell: bash
+        run: grep -oP '^night-[a-z]+(?=:)' Makefile | jq -Rnr '"targets=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  run:
+    name: ${{ matrix.target }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        target: ${{ fromJSON(needs.list.outputs.targets) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    env:
+      TARGET: ${{ matrix.target }}
+    # The tests need root on Debian. They mount file systems, create network namespaces and keep
+    # simulated disks in /dev/shm.
+    container:
+      image: buildpack-deps:bookworm
+      options: --init --privileged --tmpfs /dev/shm:rw,exec,size=4g
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the tests build earlier releases from the history
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2 # "make setup" installs programs that Debian lacks with it
+      - name: Let root use the runner's checkout
+        run: git config --system --add safe.directory '*'
+      - run: make setup-night
+      - run: .ci/night "$TARGET"
+
+  vulncheck:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: make vulncheck
