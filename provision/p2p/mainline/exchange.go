@@ -40,8 +40,9 @@ type query struct {
 }
 
 type reply struct {
-	query   *query
-	message *krpc.Message
+	query      *query
+	message    *krpc.Message
+	receivedAt time.Time
 }
 
 func (q *query) hasSucceeded() bool { return q.reply != nil && q.reply.Type == krpc.TypeResponse }
@@ -63,7 +64,7 @@ func (c *Client) HandlePacket(packet []byte, from net.Addr) bool {
 	delete(c.pending, t)
 	c.mu.Unlock()
 	if q != nil {
-		q.replies <- reply{q, m} // the channel has room for one reply to every query
+		q.replies <- reply{q, m, time.Now()} // the channel has room for one reply to every query
 	}
 	return true
 }
@@ -134,7 +135,7 @@ func (e *exchange) receive(ctx context.Context) *query {
 		r.query.reply = r.message
 		if !r.query.isBootstrap {
 			e.answerCount++
-			e.totalRTT += time.Since(r.query.sentAt)
+			e.totalRTT += max(r.receivedAt.Sub(r.query.sentAt), 0)
 			e.reports.add(r.query.addr, r.message.ObservedAddr)
 		}
 		return r.query
@@ -178,6 +179,7 @@ func (e *exchange) close() {
 	c := e.client
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.isCutOff = c.isCutOff && e.answerCount == 0
 	for _, q := range e.queries {
 		delete(c.pending, q.transaction)
 		switch {

@@ -77,7 +77,11 @@ func (c *Client) newLookup(target krpc.ID, key ed25519.PublicKey) *lookup {
 	if cached := c.closest[target]; time.Now().Before(cached.expires) {
 		l.addCandidates(cached.nodes)
 	}
-	l.addCandidates(c.table.startingPoints(target))
+	table := c.table.bestFirst()
+	if c.isCutOff { // a network that blocks the DHT must not cost more traffic than one that does not
+		table = table.leastRecentlyAsked(searchParallelism)
+	}
+	l.addCandidates(table.startingPoints(target))
 	return l
 }
 
@@ -123,6 +127,9 @@ func (l *lookup) run(ctx context.Context) error {
 		return err
 	}
 	if l.answerCount == 0 {
+		l.client.mu.Lock()
+		defer l.client.mu.Unlock()
+		l.client.isCutOff = true
 		return ErrNoNodes
 	}
 	l.cacheClosest()

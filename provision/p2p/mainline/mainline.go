@@ -8,6 +8,7 @@
 package mainline
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -60,6 +61,7 @@ type Client struct {
 	table          nodeTable
 	closest        map[krpc.ID]closestNodes // keyed by target
 	observation    Observation
+	isCutOff       bool // no node has answered since a lookup failed
 }
 
 // Item is the value that is stored for a key. An item replaces one with a lower sequence number.
@@ -160,7 +162,7 @@ func (c *Client) Refresh(ctx context.Context) error {
 }
 
 // Probe keeps the socket's NAT mapping alive and updates [Client.Observed]. It sends two packets
-// if the public address is unchanged.
+// if the public address is unchanged, and ten while no node answers.
 func (c *Client) Probe(ctx context.Context) error {
 	e := c.newExchange()
 	e.ping(ctx, c.leastRecentlyAsked(2))
@@ -171,6 +173,12 @@ func (c *Client) Probe(ctx context.Context) error {
 	e.close()
 	if _, ok := summarize(e.reports); ok || isConfirmed {
 		return nil
+	}
+	c.mu.Lock()
+	isFutile := c.isCutOff && len(c.table) > 0
+	c.mu.Unlock()
+	if isFutile {
+		return cmp.Or(ctx.Err(), ErrNoNodes)
 	}
 	l := c.newLookup(randomID(), nil)
 	defer l.close()

@@ -99,8 +99,15 @@ func (t nodeTable) bestFirst() nodeTable {
 	return slices.SortedStableFunc(slices.Values(t), func(a, b *rememberedNode) int { return a.rank() - b.rank() })
 }
 
-func (t nodeTable) addrs(limit int) (addrs []netip.AddrPort) {
-	for _, n := range t[:min(len(t), limit)] {
+// leastRecentlyAsked returns up to count nodes, preferring those that answer.
+func (t nodeTable) leastRecentlyAsked(count int) nodeTable {
+	return slices.SortedStableFunc(slices.Values(t), func(a, b *rememberedNode) int {
+		return cmp.Or(a.rank()-b.rank(), a.askedAt.Compare(b.askedAt))
+	})[:min(len(t), count)]
+}
+
+func (t nodeTable) addrs() (addrs []netip.AddrPort) {
+	for _, n := range t {
 		addrs = append(addrs, n.Addr)
 	}
 	return addrs
@@ -144,7 +151,7 @@ func (t nodeTable) startingPoints(target krpc.ID) (nodes []krpc.Node) {
 	for i := range target {
 		target[i] ^= 0xff
 	}
-	for _, n := range t.bestFirst() {
+	for _, n := range t {
 		node := n.Node
 		if !n.hasAnswered {
 			node.ID = target
@@ -171,7 +178,7 @@ func (c *Client) AddNodes(addrs []netip.AddrPort) {
 func (c *Client) Nodes() []netip.AddrPort {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.table.bestFirst().addrs(wantedNodeCount)
+	return c.table.bestFirst()[:min(len(c.table), wantedNodeCount)].addrs()
 }
 
 func (c *Client) hasEnoughNodes() bool {
@@ -180,11 +187,8 @@ func (c *Client) hasEnoughNodes() bool {
 	return c.table.goodCount() >= wantedNodeCount
 }
 
-// leastRecentlyAsked returns up to count remembered nodes, preferring those that answer.
 func (c *Client) leastRecentlyAsked(count int) []netip.AddrPort {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return nodeTable(slices.SortedStableFunc(slices.Values(c.table), func(a, b *rememberedNode) int {
-		return cmp.Or(a.rank()-b.rank(), a.askedAt.Compare(b.askedAt))
-	})).addrs(count)
+	return c.table.leastRecentlyAsked(count).addrs()
 }

@@ -217,6 +217,8 @@ func TestClient_KeepsNodesWithoutInternet(t *testing.T) {
 		if !slices.Equal(h.Nodes(), before) {
 			t.Errorf("%d nodes became %d", len(before), len(h.Nodes()))
 		}
+		h.router.SetUnplugged(false)
+		must(t, h.Probe(t.Context()))
 	})
 }
 
@@ -273,10 +275,16 @@ func TestObserved_FollowsAddressWithinOneCall(t *testing.T) {
 
 // The test makes the calls of a box with an open gift for two hours, and projects them to a day.
 func TestClient_DailyTraffic(t *testing.T) {
-	simulate(t, 200_000, 30, func(t *testing.T, n internet) {
+	t.Run("reachable", func(t *testing.T) { testDailyTraffic(t, false) })
+	t.Run("blocked", func(t *testing.T) { testDailyTraffic(t, true) })
+}
+
+func testDailyTraffic(t *testing.T, isBlocked bool) {
+	simulate(t, 50_000, 30, func(t *testing.T, n internet) {
 		h := n.addHome(t, p2ptest.PortRestricted)
 		must(t, h.Refresh(t.Context()))
 		refresh := n.dht.Traffic(h.machine)
+		n.dht.SetAllSilent(isBlocked)
 		public, private := newKey(1)
 		port := h.Observed().Addrs[0]
 		ticker := time.NewTicker(20 * time.Second)
