@@ -136,8 +136,8 @@ func (h *Host) DHTFallbackStatus() (enabled, inUse bool) {
 	return h.directories.isAllowed, inUse
 }
 
-// IsOffline reports whether the host is known to have no internet access, because it has no
-// address at all. A silent directory does not count, since some networks block directories.
+// IsOffline reports whether the host has no network address at all. A silent directory does not
+// count, because some networks block directories.
 func (h *Host) IsOffline() bool { return len(h.Addrs()) == 0 }
 
 // SetDirectoryOptions replaces [Config.Directories] while the host runs.

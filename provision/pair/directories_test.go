@@ -167,11 +167,16 @@ func timeJoinBetweenHomes(t *testing.T, n *p2ptest.Network, ageOfGift time.Durat
 	return took
 }
 
-// TestFindInviter_WaitsForDirectory covers the first step of a merge, which has only one attempt.
+// TestFindInviter_WaitsForDirectory covers the previews of a join and of a merge, whose callers make
+// only one attempt.
 func TestFindInviter_WaitsForDirectory(t *testing.T) {
 	runWithDirectory(t, p2p.DirectoryMainline, 1, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddRouter(p2ptest.PortRestricted).AddMachine())
 		b := newTestJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
+		if got, err := PreviewTicket(t.Context(), Joiner{Host: b.Host, Ticket: mustIssueTicket(t, m.inviter, TicketOptions{})}); err != nil || got.CircleName != "Henhouse" {
+			t.Errorf("got %+v, %v", got, err)
+		}
+		b = newTestJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 3, "Barn")
 		if err := FindInviter(t.Context(), Joiner{Host: b.Host, Ticket: mustIssueTicket(t, m.inviter, TicketOptions{})}); err != nil {
 			t.Error(err)
 		}

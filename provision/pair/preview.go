@@ -16,9 +16,9 @@ type TicketPreview struct {
 }
 
 // PreviewTicket asks the inviting box which circle the invitation j.Ticket is for, and tries each
-// route to that box once. It reveals nothing about this box except its public key. No user is
-// prompted, and the invitation stays valid. If the invitation is not valid any more, the error is a
-// *RefusalError.
+// route to that box once, or for two minutes if a directory answers. It reveals nothing about this
+// box except its public key and addresses. No user is prompted, and the invitation stays valid. If
+// the invitation is not valid any more, the error is a *RefusalError.
 func PreviewTicket(ctx context.Context, j Joiner) (TicketPreview, error) {
 	j.Application = JoinApplication{} // do not ask about any account
 	targets := j.dialTargets()
@@ -27,15 +27,17 @@ func PreviewTicket(ctx context.Context, j Joiner) (TicketPreview, error) {
 			j.Host.DisconnectPairingPartner(t)
 		}
 	}()
-	var lastErr error
-	for _, t := range targets {
-		preview, err := j.fetchPreview(ctx, t)
+	ctx, cancel := context.WithTimeout(ctx, findInviterTimeout)
+	defer cancel()
+	for n := 0; ; n++ {
+		preview, err := j.fetchPreview(ctx, targets[n%len(targets)])
 		if r := asRefusal(err); err == nil || ctx.Err() != nil || r != nil && r.Code != CodeInviterBusy {
 			return preview, err
 		}
-		lastErr = err
+		if n+1 >= len(targets) && !j.waitForDirectory(ctx) {
+			return preview, err
+		}
 	}
-	return TicketPreview{}, lastErr
 }
 
 func (j *Joiner) fetchPreview(ctx context.Context, target p2p.PairingTarget) (TicketPreview, error) {

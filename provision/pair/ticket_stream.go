@@ -61,12 +61,20 @@ func FindInviter(ctx context.Context, j Joiner) error {
 	defer cancel()
 	for {
 		err := DialInviter(ctx, j)
-		mayAnswer := slices.ContainsFunc(j.Host.DirectoryStatuses(), func(s p2p.DirectoryStatus) bool { return s.IsEnabled && !s.IsSilent })
-		if err == nil || !mayAnswer || ctx.Err() != nil {
+		if err == nil || !j.waitForDirectory(ctx) {
 			return err
 		}
-		j.Host.WaitForRoute(ctx, j.Ticket.InviterID, maxRetryDelay/3)
 	}
+}
+
+// waitForDirectory pauses between two attempts to reach the inviter. It returns false if another
+// attempt is pointless, because ctx is done or no directory answers.
+func (j *Joiner) waitForDirectory(ctx context.Context) bool {
+	if !slices.ContainsFunc(j.Host.DirectoryStatuses(), func(s p2p.DirectoryStatus) bool { return s.IsEnabled && !s.IsSilent }) {
+		return false
+	}
+	j.Host.WaitForRoute(ctx, j.Ticket.InviterID, maxRetryDelay/3)
+	return ctx.Err() == nil
 }
 
 // DisconnectInviter closes the connection that [OpenTicketStream] or [DialInviter] opened.
