@@ -112,7 +112,7 @@ func (h *Host) addrsToAnnounce() (addrs []ma.Multiaddr) {
 // runIPFSLookups looks up the box of s until ctx is done. The holder of a ticket is unknown, so it
 // has to find this box.
 func (h *Host) runIPFSLookups(ctx context.Context, client *rendezvous.DHTClient, limiter *rate.Limiter, s *search) {
-	for gap := firstIPFSLookupGap; s.key.box != "" && limiter.Wait(ctx) == nil; gap = min(2*gap, slowLookupInterval) {
+	for gap := firstIPFSLookupGap; s.key.box != "" && limiter.Wait(ctx) == nil; gap = min(2*gap, slowestLookupInterval) {
 		var found []ma.Multiaddr
 		err := client.FindAddrs(ctx, s.key.box, func(addrs []ma.Multiaddr) {
 			found = appendNewAddrs(found, slices.DeleteFunc(addrs, func(a ma.Multiaddr) bool { return !h.isDialableDHTAddr(a) }))

@@ -18,11 +18,12 @@ const (
 	startupGrace       = 20 * time.Second // time to reach members that were last known as reachable
 	searchPollInterval = 10 * time.Second
 
-	fastLookupInterval   = 15 * time.Second // during fastLookupPeriod
-	fastLookupPeriod     = 10 * time.Minute
-	normalLookupInterval = time.Minute
-	slowLookupInterval   = 5 * time.Minute // for a member that has been away for long
-	lookupSpacing        = 6 * time.Second // the average time between lookups of all searches in one directory
+	fastLookupInterval    = 15 * time.Second // during fastLookupPeriod
+	fastLookupPeriod      = 10 * time.Minute
+	normalLookupInterval  = time.Minute
+	slowLookupInterval    = 5 * time.Minute // for a member that has been away for long
+	slowestLookupInterval = 30 * time.Minute
+	lookupSpacing         = 6 * time.Second // the average time between lookups of all searches in one directory
 )
 
 // searchKey says whom a search is for: a member, an unlock identity, an inviter, or the unknown
@@ -70,6 +71,8 @@ func (h *Host) lookupInterval(s *search, d Directory) time.Duration {
 	switch age := time.Since(s.fastSince); {
 	case age < fastLookupPeriod:
 		return fastLookupInterval
+	case s.isMember && d == DirectoryIPFS && age > time.Hour:
+		return slowestLookupInterval
 	case s.isMember && (d == DirectoryIPFS || age > 24*time.Hour):
 		return slowLookupInterval
 	}

@@ -188,12 +188,13 @@ func timeRelink(t *testing.T, variant string, seed uint64) time.Duration {
 	return time.Since(movedAt)
 }
 
-// TestMainline_DailyTraffic counts both directions, in a DHT of a million nodes at night.
+// TestMainline_DailyTraffic counts both directions. At night it runs for a day in a DHT of a million
+// nodes. Otherwise it applies the same rates to six hours.
 func TestMainline_DailyTraffic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, size := New(Config{OneWayLatency: 30 * time.Millisecond}), 50_000
+		n, size, hours := New(Config{OneWayLatency: 30 * time.Millisecond}), 50_000, 6
 		if testtier.Night {
-			size = 1_000_000
+			size, hours = 1_000_000, 24
 		}
 		d := n.StartMainlineDHT(t, size, 30)
 		machines := map[string]*Machine{}
@@ -211,8 +212,8 @@ func TestMainline_DailyTraffic(t *testing.T) {
 		disabled.SetOpenTickets(gift)
 		time.Sleep(5 * time.Minute)
 		firstContact := d.Traffic(machines["linked"])
-		time.Sleep(24 * time.Hour)
-		for name, limit := range map[string]int{"linked": firstContact + 1e6, "open gift": 30e6, "member away": 30e6, "disabled": 0} {
+		time.Sleep(time.Duration(hours) * time.Hour)
+		for name, limit := range map[string]int{"linked": firstContact + hours*1e6/24, "open gift": hours * 30e6 / 24, "member away": hours * 30e6 / 24, "disabled": 0} {
 			got := d.Traffic(machines[name])
 			if t.Logf("%s: %.2f MB", name, float64(got)/1e6); got > limit {
 				t.Errorf("%s: over the limit of %d bytes", name, limit)
@@ -244,7 +245,7 @@ func TestMainline_RemovedBoxGetsNoRecord(t *testing.T) {
 }
 
 // TestIPFS_DailyTraffic counts the UDP bytes that a box sends while a member is away, in one hour
-// after the first fast lookups.
+// after its lookups have slowed down.
 func TestIPFS_DailyTraffic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 30 * time.Millisecond})
@@ -257,12 +258,12 @@ func TestIPFS_DailyTraffic(t *testing.T) {
 			}
 			return total
 		}
-		time.Sleep(15 * time.Minute)
+		time.Sleep(70 * time.Minute)
 		before := sent()
 		time.Sleep(time.Hour)
 		perDay := 24 * float64(sent()-before) / 1e6
-		if t.Logf("%.0f MB a day", perDay); perDay > 150 {
-			t.Error("over the limit of 150 MB")
+		if t.Logf("%.0f MB a day", perDay); perDay > 100 {
+			t.Error("over the limit of 100 MB")
 		}
 	})
 }
