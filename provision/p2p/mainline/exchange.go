@@ -167,6 +167,10 @@ func (e *exchange) ping(ctx context.Context, nodes []netip.AddrPort) {
 	}
 }
 
+func (e *exchange) hasAnswered(node netip.AddrPort) bool {
+	return slices.ContainsFunc(e.queries, func(q *query) bool { return q.addr == node && q.reply != nil })
+}
+
 func (e *exchange) sendPings(nodes []netip.AddrPort) (queries []*query) {
 	for _, addr := range nodes {
 		queries = append(queries, e.send(addr, krpc.Message{Method: krpc.MethodPing}))
@@ -192,6 +196,6 @@ func (e *exchange) close() {
 		}
 	}
 	if o, ok := summarize(e.reports); ok {
-		c.observation = c.observation.updatedBy(o)
+		c.updateObservation(o)
 	}
 }

@@ -101,8 +101,8 @@ func (l *lookup) addCandidates(nodes []krpc.Node) {
 
 // run queries nodes until the closest ones have answered, or a limit is reached.
 //
-// It also pings a few nodes that have not been asked for a while. A Linux router may move new flows
-// to another public port while the existing flows keep theirs, and only such nodes see that port.
+// It also pings a few fresh nodes. If the flow to another box clashes with a packet from that box, a
+// Linux router moves it and all later flows to another public port. Only fresh nodes see that port.
 func (l *lookup) run(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -110,7 +110,7 @@ func (l *lookup) run(ctx context.Context) error {
 	begun := time.Now()
 	limited, cancel := context.WithTimeout(ctx, maxLookupTime)
 	defer cancel()
-	pings := l.sendPings(l.client.leastRecentlyAsked(freshNodeCount))
+	pings := l.sendPings(l.client.freshNodes(freshNodeCount))
 	for limited.Err() == nil {
 		l.askClosest(begun)
 		isStuck := l.isStuck()

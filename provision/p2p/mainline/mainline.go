@@ -19,6 +19,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"redhen/provision/p2p/mainline/krpc"
 )
@@ -61,7 +62,8 @@ type Client struct {
 	table          nodeTable
 	closest        map[krpc.ID]closestNodes // keyed by target
 	observation    Observation
-	isCutOff       bool // no node has answered since a lookup failed
+	observedAt     map[netip.AddrPort]time.Time // of each address in observation
+	isCutOff       bool                         // no node has answered since a lookup failed
 }
 
 // Item is the value that is stored for a key. An item replaces one with a lower sequence number.
@@ -142,11 +144,12 @@ func (c *Client) Put(ctx context.Context, key ed25519.PrivateKey, minSeq int64, 
 // transfers about 100 kB.
 func (c *Client) Refresh(ctx context.Context) error {
 	const maxLookups = 8
+	e, nodes := c.newExchange(), c.recentNodes(maxTableSize)
 	for range maxFailures {
-		e := c.newExchange()
-		e.ping(ctx, c.leastRecentlyAsked(maxTableSize))
-		e.close()
+		e.ping(ctx, nodes)
+		nodes = slices.DeleteFunc(nodes, e.hasAnswered)
 	}
+	e.close()
 	for i := range maxLookups {
 		l := c.newLookup(randomID(), nil)
 		err := l.run(ctx)
@@ -165,10 +168,10 @@ func (c *Client) Refresh(ctx context.Context) error {
 // if the public address is unchanged, and ten while no node answers.
 func (c *Client) Probe(ctx context.Context) error {
 	e := c.newExchange()
-	e.ping(ctx, c.leastRecentlyAsked(2))
+	e.ping(ctx, c.recentNodes(2))
 	isConfirmed := c.Observed().isConfirmedBy(e.reports)
 	if !isConfirmed {
-		e.ping(ctx, c.leastRecentlyAsked(8))
+		e.ping(ctx, c.recentNodes(8))
 	}
 	e.close()
 	if _, ok := summarize(e.reports); ok || isConfirmed {

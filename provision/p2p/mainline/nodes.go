@@ -15,6 +15,11 @@ const (
 	wantedNodeCount = 100
 	maxTableSize    = 200 // leaves room for nodes from [Client.AddNodes] that have yet to answer
 	maxFailures     = 2   // a node is forgotten after this many unanswered queries in a row
+
+	// A Linux router forgets a flow 30 to 60 s after a single query, and 120 to 180 s after the last
+	// of several (nf_conntrack_udp_timeout and nf_conntrack_udp_timeout_stream).
+	singleQueryFlowTTL = 65 * time.Second
+	repeatedFlowTTL    = 185 * time.Second
 )
 
 // specialPrefixes are the IPv4 ranges that are not routed on the internet (RFC 6890), apart from
@@ -68,6 +73,7 @@ type rememberedNode struct {
 	hasAnswered bool // since the client was created; the ID is unknown until then
 	failures    int
 	askedAt     time.Time
+	flowExpires time.Time // when the router has probably forgotten the flow to this node
 }
 
 // rank is 0 for a node that answered its last query, and higher for less promising nodes.
@@ -124,8 +130,16 @@ func (t nodeTable) goodCount() (count int) {
 
 func (t nodeTable) recordQuery(addr netip.AddrPort) {
 	if n := t.find(addr); n != nil {
-		n.askedAt = time.Now()
+		n.recordQuery()
 	}
+}
+
+func (n *rememberedNode) recordQuery() {
+	ttl := singleQueryFlowTTL
+	if n.askedAt = time.Now(); n.askedAt.Before(n.flowExpires) {
+		ttl = repeatedFlowTTL
+	}
+	n.flowExpires = n.askedAt.Add(ttl)
 }
 
 func (t *nodeTable) recordAnswer(node krpc.Node) {
@@ -135,7 +149,9 @@ func (t *nodeTable) recordAnswer(node krpc.Node) {
 		if len(*t) == maxTableSize {
 			*t = t.bestFirst()[:maxTableSize-1]
 		}
-		*t = append(*t, &rememberedNode{Node: node, hasAnswered: true, askedAt: time.Now()})
+		n = &rememberedNode{Node: node, hasAnswered: true}
+		n.recordQuery()
+		*t = append(*t, n)
 	}
 }
 
@@ -187,8 +203,20 @@ func (c *Client) hasEnoughNodes() bool {
 	return c.table.goodCount() >= wantedNodeCount
 }
 
-func (c *Client) leastRecentlyAsked(count int) []netip.AddrPort {
+// freshNodes returns up to count remembered nodes to which the router has no flow.
+func (c *Client) freshNodes(count int) []netip.AddrPort {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.table.leastRecentlyAsked(count).addrs()
+	hasFlow := func(n *rememberedNode) bool { return time.Now().Before(n.flowExpires) }
+	return slices.DeleteFunc(slices.Clone(c.table), hasFlow).leastRecentlyAsked(count).addrs()
+}
+
+// recentNodes returns up to count remembered nodes, preferring those that answered most recently.
+// Asking them again leaves the other nodes fresh.
+func (c *Client) recentNodes(count int) []netip.AddrPort {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return nodeTable(slices.SortedStableFunc(slices.Values(c.table), func(a, b *rememberedNode) int {
+		return cmp.Or(a.rank()-b.rank(), b.askedAt.Compare(a.askedAt))
+	}))[:min(len(c.table), count)].addrs()
 }

@@ -5,11 +5,15 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 )
 
 const (
 	minSubnets       = 3 // the number of subnets that must report an IP address
 	maxObservedPorts = 3
+
+	// extraPortTTL gives the other box time to try a port that only fresh nodes have seen.
+	extraPortTTL = 90 * time.Second
 )
 
 // Observation is the public address of the socket as the nodes see it.
@@ -63,12 +67,24 @@ func summarize(reports addrReports) (Observation, bool) {
 	return Observation{Addrs: addrs[:min(len(addrs), maxObservedPorts)]}, true
 }
 
-// updatedBy returns next, unless it differs from o only in a symmetric NAT's arbitrary port.
-func (o Observation) updatedBy(next Observation) Observation {
-	if o.IsSymmetric && next.IsSymmetric && o.Addrs[0].Addr() == next.Addrs[0].Addr() {
-		return o
+// updateObservation replaces the observation. If one of its addresses is still reported, the others
+// remain for extraPortTTL. The caller must hold c.mu.
+func (c *Client) updateObservation(next Observation) {
+	old, observedAt := c.observation, map[netip.AddrPort]time.Time{}
+	if old.IsSymmetric && next.IsSymmetric && old.Addrs[0].Addr() == next.Addrs[0].Addr() {
+		return
 	}
-	return next
+	isSameMapping := false
+	for _, a := range next.Addrs {
+		observedAt[a] = time.Now()
+		isSameMapping = isSameMapping || !next.IsSymmetric && slices.Contains(old.Addrs, a)
+	}
+	for _, a := range old.Addrs {
+		if isSameMapping && len(next.Addrs) < maxObservedPorts && !slices.Contains(next.Addrs, a) && time.Since(c.observedAt[a]) < extraPortTTL {
+			next.Addrs, observedAt[a] = append(next.Addrs, a), c.observedAt[a]
+		}
+	}
+	c.observation, c.observedAt = next, observedAt
 }
 
 // isConfirmedBy reports whether there are reports, and all of them agree with o.

@@ -173,6 +173,47 @@ func TestClient_AsksBootstrapHostsOnlyForNodes(t *testing.T) {
 	})
 }
 
+// The script is a Linux router after a port clash: a flow that it still tracks keeps port 4717, and
+// a new flow gets another port. The timeouts are Linux's defaults.
+func TestObserved_FindsPortOfNewFlows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type flow struct {
+			addr    netip.AddrPort
+			expires time.Time
+		}
+		flows, addrOfNewFlows := map[netip.AddrPort]flow{}, ownAddr
+		c, _ := newScriptedClient(func(from *netip.AddrPort, _, r *krpc.Message) {
+			f := flow{addrOfNewFlows, time.Now().Add(30 * time.Second)}
+			if old := flows[*from]; time.Now().Before(old.expires) {
+				f = flow{old.addr, time.Now().Add(120 * time.Second)}
+			}
+			flows[*from], r.ObservedAddr, r.Sender = f, f.addr, krpc.ID{}.BoundTo(from.Addr())
+		})
+		for i := range 30 {
+			c.AddNodes([]netip.AddrPort{nodeAddr(i)})
+		}
+		search := func(d time.Duration) {
+			for range d / (15 * time.Second) {
+				c.Get(t.Context(), testPublic)
+				c.Probe(t.Context())
+				time.Sleep(15 * time.Second)
+			}
+		}
+		search(5 * time.Minute)
+		addrOfNewFlows = netip.AddrPortFrom(ownAddr.Addr(), 10771)
+		for range 10 {
+			search(30 * time.Second)
+			if o := c.Observed(); o.IsSymmetric || !slices.Equal(o.Addrs, []netip.AddrPort{ownAddr, addrOfNewFlows}) {
+				t.Fatalf("observed %v after the clash", o)
+			}
+		}
+		addrOfNewFlows = ownAddr
+		if search(3 * time.Minute); !slices.Equal(c.Observed().Addrs, []netip.AddrPort{ownAddr}) {
+			t.Errorf("observed %v after the clash has ended", c.Observed())
+		}
+	})
+}
+
 func TestSummarize(t *testing.T) {
 	const a, b, c, d, liar = "8.0.0.1:4717", "8.0.0.1:1024", "8.0.0.1:1025", "8.0.0.1:1026", "9.0.0.1:4717"
 	for _, test := range []struct {
