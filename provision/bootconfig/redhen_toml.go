@@ -107,7 +107,7 @@ func encodeImportedSettings(r importedSettings) []byte {
 	if err := e.Encode(o); err != nil {
 		panic(fmt.Sprintf("bootconfig: %v", err)) // TOML can encode every field of tomlDocument
 	}
-	return b.Bytes()
+	return append(b.Bytes(), r.GiftHints.encode()...)
 }
 
 func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
@@ -116,6 +116,7 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 		return r
 	}
 	t.assignTopLevelPassword()
+	r.GiftHints = parseGiftHints(b)
 	if v, _ := t.take("version"); v.text != "" {
 		if n, err := strconv.Atoi(v.text); err == nil && n > TOMLFormatVersion {
 			p.add(Problem{LineNumber: v.lineNumber, Code: CodeNewerFormatVersion})

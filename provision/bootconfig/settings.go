@@ -103,6 +103,7 @@ type Settings struct {
 	HotspotPassword Secret         // 8–63 bytes; protects the Wi-Fi hotspot that the box opens while it has no network
 	Directories     Directories
 	PasswordReset   PasswordReset
+	GiftHints       GiftHints
 }
 
 // IsZero reports whether no setting is present.
@@ -112,7 +113,7 @@ func (s Settings) IsZero() bool {
 
 // equalExceptWifi compares all fields except the Wi-Fi networks.
 func (s Settings) equalExceptWifi(o Settings) bool {
-	return s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
+	return s.GiftHints.equal(o.GiftHints) && s.CircleName == o.CircleName && s.HouseName == o.HouseName && s.BoxName == o.BoxName && s.KeeperLogin == o.KeeperLogin &&
 		s.JoinTicket == o.JoinTicket && s.KeeperPassword == o.KeeperPassword && slices.Equal(s.InviterRoutes, o.InviterRoutes) && s.ClaimCodeHash == o.ClaimCodeHash && s.TimeZone == o.TimeZone &&
 		s.Directories == o.Directories && s.WifiCountry == o.WifiCountry && s.HotspotPassword == o.HotspotPassword && s.PasswordReset == o.PasswordReset && s.ClaimBlocked == o.ClaimBlocked
 }
@@ -135,6 +136,9 @@ func (s Settings) MergeOver(older Settings) Settings {
 		if *f.to == "" {
 			*f.to = f.from
 		}
+	}
+	if s.JoinTicket == "" && s.GiftHints.equal(GiftHints{}) {
+		s.GiftHints = older.GiftHints
 	}
 	if s.JoinTicket == "" {
 		s.JoinTicket, s.InviterRoutes = older.JoinTicket, older.InviterRoutes
@@ -163,6 +167,7 @@ func (s Settings) MergeOver(older Settings) Settings {
 // the ticket, the routes, the keys and the passwords.
 func (s Settings) WithoutSecrets() Settings {
 	s.JoinTicket, s.InviterRoutes, s.KeeperPassword, s.PasswordReset.NewPassword, s.ClaimCodeHash, s.HotspotPassword, s.ClaimBlocked = "", nil, "", "", "", "", false
+	s.GiftHints = s.GiftHints.WithoutRoutes()
 	s.WifiNetworks = slices.Clone(s.WifiNetworks)
 	for i := range s.WifiNetworks {
 		s.WifiNetworks[i].Passphrase, s.WifiNetworks[i].PMK = "", ""
