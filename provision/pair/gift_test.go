@@ -1,6 +1,8 @@
 package pair
 
 import (
+	"context"
+	"errors"
 	"net/netip"
 	"testing"
 	"testing/synctest"
@@ -150,5 +152,40 @@ func TestDialTargets_LimitsExtraRoutes(t *testing.T) {
 	all := j.dialTargets()
 	if len(all) != MaxExtraRoutes+1 || all[1].RelayBox != "" || len(all[1].Addrs) != 1 || all[2].RelayBox != j.ExtraRoutes[1].Box || all[2].Box != inviter {
 		t.Errorf("%d ways: %+v", len(all), all[:3])
+	}
+}
+
+// A gift that is plugged in on day 45 keeps trying, and joins when the giver extends its ticket. A
+// giver whose clock was years behind when it issued the ticket is in the same position.
+func TestGiftTicket_JoinsLateOnceExtended(t *testing.T) {
+	for _, age := range []time.Duration{45 * 24 * time.Hour, 29 * year} {
+		runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+			w, m := newTestCircle(t, n.AddMachine())
+			w.clockOffset.Store(int64(-age))
+			gift := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL, AutoApprove: true, GiftRecipient: GiftRecipient("Mill", "Clara Weiß")})
+			ordinary := mustIssueTicket(t, m.inviter, TicketOptions{})
+			m.Stop()
+			w.clockOffset.Store(0)
+			go w.startMember(m).inviter.Run(t.Context())
+			j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+			defer cancel()
+			result := j.joinAsync(ctx, gift)
+			select {
+			case r := <-result:
+				t.Fatalf("the attempt with an expired ticket ended: %+v", r)
+			case <-time.After(5 * time.Minute):
+			}
+			if err := m.inviter.ExtendGiftTicket(ordinary.ID()); !errors.Is(err, ErrNoOpenTicket) {
+				t.Errorf("extending an ordinary ticket: %v", err)
+			}
+			if err := m.inviter.ExtendGiftTicket(gift.ID()); err != nil {
+				t.Fatal(err)
+			}
+			j.applyWelcome(t, w, <-result)
+			if err := m.inviter.ExtendGiftTicket(gift.ID()); !errors.Is(err, ErrNoOpenTicket) {
+				t.Errorf("extending a used ticket: %v", err)
+			}
+		})
 	}
 }
