@@ -279,6 +279,7 @@ func (a *Appliance) openCircle() (err error) {
 		BoxKey: a.boxIdentity.Key, Dir: a.cfg.StateDir, RaftNode: a.raftNode, Host: a.p2pHost,
 		Authenticator: a.authenticator, Hasher: hasher, Logger: a.log, NodeStatus: a.raftNode.Status, ReleaseHooks: a.releaseManager.Hooks(),
 		WasMember: a.boxIdentity.DiskStateAtStartup == recovery.DiskHasCircle, FallbackMembers: a.identityRecord.Get().Members(), Now: a.raftNode.AgreedTime,
+		GiftDefaults: a.giftDefaults,
 	})
 	return err
 }
@@ -296,7 +297,7 @@ func (a *Appliance) openGateway() (err error) {
 // openCircleServices opens the components that maintain and monitor the circle.
 func (a *Appliance) openCircleServices() (err error) {
 	a.openHandover()
-	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.circle.WasEverClaimed)
+	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.hasOwnKeeper)
 	if err := a.applyDirectories(); err != nil {
 		return err
 	}

@@ -2,7 +2,11 @@ package appliance
 
 import (
 	"context"
+	"fmt"
+	"io/fs"
+	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -11,6 +15,9 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/system/wifisetup"
+	"redhen/board/wifi"
+	"redhen/board/wifi/hotspot"
 	"redhen/provision/bootconfig"
 )
 
@@ -20,6 +27,7 @@ func startBoxWithCard(t *testing.T, s bootconfig.Settings) *testBox {
 	t.Helper()
 	cfg := testConfig(t.TempDir())
 	cfg.BootDir = t.TempDir()
+	cfg.WifiHardware = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", fs.ErrNotExist }}
 	if err := os.WriteFile(filepath.Join(cfg.BootDir, "redhen.toml"), bootconfig.EncodeTOML(s), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -52,6 +60,63 @@ func (b *testBox) acceptGift(t *testing.T, code string) (status int, location st
 	}
 	resp.Body.Close()
 	return resp.StatusCode, resp.Header.Get("Location")
+}
+
+// overHotspot sends a request as a phone on the box's hotspot does. A nil form means GET.
+func (b *testBox) overHotspot(t *testing.T, path string, form url.Values) *httptest.ResponseRecorder {
+	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(hotspot.BoxIP), Port: 80})
+	r := httptest.NewRequestWithContext(ctx, "GET", "http://"+hotspot.BoxIP+path, strings.NewReader(form.Encode()))
+	if r.RemoteAddr = "192.168.77.50:50000"; form != nil {
+		r.Method, r.Header = "POST", http.Header{"Content-Type": {"application/x-www-form-urlencoded"}, "Origin": {"http://" + hotspot.BoxIP}}
+	}
+	w := httptest.NewRecorder()
+	b.withCaptivePortal(b.webServer, b.hasOwnKeeper).ServeHTTP(w, r)
+	return w
+}
+
+// Even a neighbour who has learnt the hotspot's password cannot claim a gift, before or after it
+// has joined the circle. The recipient can, with the code.
+func TestGift_HotspotClaimNeedsCode(t *testing.T) {
+	giver := startBoxWithCard(t, bootconfig.Settings{TimeZone: "Asia/Tokyo"})
+	giver.createCircle(t)
+	typed := fmt.Sprintf("127.0.0.1:%d", giver.p2pHost.Port())
+	if err := giver.p2pHost.SetTypedAddr(giver.boxIdentity.ID, typed); err != nil {
+		t.Fatal(err)
+	}
+	p, err := giver.Circle().PrepareGift(circle.GiftOptions{Location: circle.BoxLocation{HouseName: "Oak Street", BoxName: "oak"}, RecipientLogin: "gil", TimeZone: "Europe/Berlin"})
+	if s := p.FirstBootSettings; err != nil || s.TimeZone != "Asia/Tokyo" || s.GiftHints.InviterAddress != typed {
+		t.Fatalf("the gift inherits %q and %q, %v", s.TimeZone, s.GiftHints.InviterAddress, err)
+	}
+	gift := startBoxWithCard(t, p.FirstBootSettings)
+	form := url.Values{"instead": {"yes"}, "circle": {"Mine"}, "house": {"Next Door"}, "person": {"Gil"}, "login": {"gil"}, "password": {testPassword}}
+	if w := gift.overHotspot(t, "/claim", form); w.Code != http.StatusUnprocessableEntity || gift.Circle().IsClaimed() {
+		t.Fatalf("a waiting gift was claimed without its code: %d", w.Code)
+	}
+	for end := time.Now().Add(testTimeout); !gift.Circle().IsUnclaimedGift(); time.Sleep(20 * time.Millisecond) {
+		if giver.Circle().Inviter().Approve(t.Context(), gift.boxIdentity.ID); time.Now().After(end) { // fails until the gift has asked
+			t.Fatalf("the gift has not joined: %+v", gift.FirstBoot().State())
+		}
+	}
+	if got := gift.p2pHost.TypedAddr(giver.boxIdentity.ID); got != typed {
+		t.Errorf("the gift knows its giver at %q", got)
+	}
+	gift.overHotspot(t, "/receive?code="+p.ClaimCode+"&"+form.Encode(), nil)
+	for _, code := range []string{"", "AAAA-AAAA", gift.claimCode} {
+		form.Set("code", code)
+		if w := gift.overHotspot(t, "/receive", form); w.Code != http.StatusUnprocessableEntity || !gift.Circle().IsUnclaimedGift() {
+			t.Fatalf("claimed by a GET or with the code %q: %d", code, w.Code)
+		}
+	}
+	if password := gift.wifiController.HotspotPassword(); password != string(p.FirstBootSettings.HotspotPassword) {
+		t.Errorf("the hotspot has the password %q", password)
+	}
+	form.Set("code", p.ClaimCode)
+	if w := gift.overHotspot(t, "/receive", form); !strings.Contains(w.Body.String(), "Welcome, Gil") || gift.Circle().IsUnclaimedGift() {
+		t.Fatalf("not claimed with the code: %d", w.Code)
+	}
+	if to := gift.overHotspot(t, "/login", nil).Header().Get("Location"); to != hotspot.PortalURL+"wifi" {
+		t.Errorf("after the claim, the hotspot leads to %q", to)
+	}
 }
 
 // The test follows a gift over real connections, from its SD card to the friend's first login.

@@ -136,7 +136,7 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 	}
 	serve(a.socketListener, a.withSystemAPI(a.statusIfKnown, allowSocketClient, a.gateLocalAPI(a.localAPIHandler())))
 	if a.httpListener != nil {
-		serve(a.httpListener, a.withCaptivePortal(a.newNetworkHandler(ctx), a.circle.WasEverClaimed))
+		serve(a.httpListener, a.withCaptivePortal(a.newNetworkHandler(ctx), a.hasOwnKeeper))
 		tlsListener, handler := a.gateway.TLSListener(), a.newNetworkHandler(ctx)
 		group.Go(func() error { return a.serveWithHeaderLimit(ctx, tlsListener, handler, cookie.ServerMaxHeaderBytes) })
 		group.Go(func() error { return a.webServer.Run(ctx) })

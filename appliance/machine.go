@@ -179,7 +179,7 @@ func (m *machine) withCaptivePortal(next http.Handler, mayHaveKeeper func() bool
 	if m.wifiController == nil {
 		return next
 	}
-	return wifiui.CaptivePortal(next, m.wifiController.IsHotspotRequest, mayHaveKeeper)
+	return m.wifiController.RecordVisits(wifiui.CaptivePortal(next, m.wifiController.IsHotspotRequest, mayHaveKeeper))
 }
 
 // closeListeners releases the ports of the web UI and the local API.

@@ -42,7 +42,7 @@ func (a *Appliance) webConfig() web.Config {
 		SessionService: a.authenticator, StatusReporter: a.statusMonitor, SpaceOpener: a.spaceProvider, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway, Diagnoser: a.p2pHost,
 		ClaimGuard:     web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode),
 		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(a.isValidClaimCode),
-		FirstBoot:      a.firstBoot, HostNames: a.allowedHostNames, RequiredImageText: a.releaseManager.RequiredReleaseHint,
+		FirstBoot:      a.firstBoot, GiverLink: a.p2pHost, HostNames: a.allowedHostNames, RequiredImageText: a.releaseManager.RequiredReleaseHint,
 		ListNearbyBoxes: func() []ident.BoxID { return lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()) },
 		Now:             a.localTime, MonotonicNow: time.Now, Logger: a.log,
 		SystemLog: a.cfg.SystemLog, Power: a.cfg.Power, OnSetup: a.setupLanguage.save, OnPasswordLogin: siteloginui.RecordAuthTime(a.oidcProvider),
@@ -139,7 +139,7 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 		f.ServicePages = &servicesui.Pages{Services: a.serviceConsole(), FindAccount: a.circle.Account, MoveService: a.serviceHost.Move}
 	}
 	f.OtherRoutes = append(f.OtherRoutes, maintenance.Routes(), domain.Routes(),
-		(&giftui.Pages{Preparer: a.circle, TicketLister: a.circle.Inviter(), Flasher: a.sdCardWriter(), Login: a.authenticator.Login, DescribeRequiredImage: a.releaseManager.RequiredReleaseHint}).Routes(),
+		(&giftui.Pages{Preparer: a.circle, TicketExtender: a.circle.Inviter(), Flasher: a.sdCardWriter(), Login: a.authenticator.Login, DescribeRequiredImage: a.releaseManager.RequiredReleaseHint}).Routes(),
 		(&quotaui.Pages{QuotaStore: a.circle, StatusReporter: a.statusMonitor}).Routes(),
 	)
 }

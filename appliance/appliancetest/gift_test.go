@@ -4,6 +4,8 @@ package appliancetest_test
 
 import (
 	"bytes"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -61,6 +63,10 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 			t.Errorf("kept by %v, want the giver; %v", rosterEntry.KeeperID, err)
 		}
 		gift.WaitForFile("zoe", "/hello.txt", []byte("hello"), 2*time.Minute)
+		if list := c.mill.Circle().PendingGifts(); len(list) != 1 || list[0].Person != "gil" || !list[0].HasJoined || !list[0].HomeAddr.IsPrivate() ||
+			!slices.ContainsFunc(gift.BoxInfo().PeerAddresses, func(a netip.AddrPort) bool { return a.Addr() == list[0].HomeAddr }) {
+			t.Errorf("the giver's list is %+v, and the gift is at %v", list, gift.BoxInfo().PeerAddresses)
+		}
 		acceptGift(t, c.Env, gift, p)
 	})
 }

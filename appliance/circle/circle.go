@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/pair"
@@ -86,6 +87,9 @@ type Config struct {
 	Logger        *slog.Logger
 	NodeStatus    func(context.Context) (raftnode.Status, error) // returns the status of the local node
 	Now           func() time.Time                               // the clock shared with other boxes; nil means time.Now
+
+	// GiftDefaults returns the settings that a gift inherits from this box. It may be nil.
+	GiftDefaults func() bootconfig.Settings
 
 	WasMember       bool         // the disk shows that this box has been in a circle
 	FallbackMembers []p2p.Member // boxes to ask for the circle state if the saved member list is unavailable

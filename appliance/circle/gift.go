@@ -1,6 +1,7 @@
 package circle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,8 @@ var ErrNotUnclaimedGift = errors.New("this box is not an unclaimed gift")
 type GiftOptions struct {
 	Location       BoxLocation              // both names must be new to the circle
 	RecipientLogin string                   // login name of the recipient, who may already have an account
+	RecipientName  string                   // full name of the recipient; may be empty
+	TimeZone       string                   // used if this box has no time zone of its own; may be empty
 	WifiNetworks   []bootconfig.WifiNetwork // Wi-Fi networks of the recipient's house
 	IsPreApproved  bool                     // admit the box to the circle without further approval by the keeper who prepared it
 }
@@ -51,18 +54,26 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	if err := c.readState(func(v circlestate.View) error { return checkNamesAvailable(v.Roster(), g.Location) }); err != nil {
 		return PreparedGift{}, err
 	}
-	t, err := c.IssueTicket(pair.TicketOptions{TTL: pair.GiftTicketTTL, AutoApprove: g.IsPreApproved, GiftRecipient: g.Location.HouseName})
+	if g.RecipientName = strings.TrimSpace(roster.NormalizeName(g.RecipientName)); roster.ValidateName(g.RecipientName) != nil || g.RecipientName == g.RecipientLogin {
+		g.RecipientName = "" // the gift derives a name from the login
+	}
+	recipient := pair.GiftRecipient(g.Location.HouseName, cmp.Or(g.RecipientName, g.RecipientLogin))
+	t, err := c.IssueTicket(pair.TicketOptions{TTL: pair.GiftTicketTTL, AutoApprove: g.IsPreApproved, GiftRecipient: recipient})
 	if err != nil {
 		return PreparedGift{}, err
 	}
 	code := bootconfig.NewClaimCode()
-	return PreparedGift{
-		ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL),
-		FirstBootSettings: bootconfig.Settings{
-			HouseName: g.Location.HouseName, BoxName: g.Location.BoxName, KeeperLogin: g.RecipientLogin, WifiNetworks: g.WifiNetworks,
-			JoinTicket: bootconfig.Secret(t.Text()), InviterRoutes: c.inviterRoutesForGift(t), ClaimCodeHash: bootconfig.HashClaimCode(code), HotspotPassword: bootconfig.NewHotspotPassword(),
-		},
-	}, nil
+	var s bootconfig.Settings
+	if c.cfg.GiftDefaults != nil {
+		s = c.cfg.GiftDefaults()
+	}
+	if _, err := time.LoadLocation(g.TimeZone); err == nil && s.TimeZone == "" && g.TimeZone != "Local" {
+		s.TimeZone = g.TimeZone
+	}
+	s.HouseName, s.BoxName, s.KeeperLogin, s.GiftHints.RecipientName = g.Location.HouseName, g.Location.BoxName, g.RecipientLogin, g.RecipientName
+	s.JoinTicket, s.InviterRoutes, s.WifiNetworks = bootconfig.Secret(t.Text()), c.inviterRoutesForGift(t), g.WifiNetworks
+	s.ClaimCodeHash, s.HotspotPassword = bootconfig.HashClaimCode(code), bootconfig.NewHotspotPassword()
+	return PreparedGift{ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL), FirstBootSettings: s}, nil
 }
 
 // checkNamesAvailable returns an error if the house name or the box name in p is invalid or already
@@ -125,6 +136,12 @@ func (c *Circle) JoinGift(ctx context.Context, s bootconfig.Settings, progress f
 	t, err := ticket.Parse(string(s.JoinTicket))
 	if err != nil {
 		return err
+	}
+	c.cfg.Host.AddDirectoryNodes(s.GiftHints.DirectoryNodes)
+	if c.cfg.Host.TypedAddr(t.InviterID) == "" { // an address that the recipient typed is newer
+		if err := c.cfg.Host.SetTypedAddr(t.InviterID, s.GiftHints.InviterAddress); err != nil {
+			c.log.Warn("cannot use the giver's address from the card", "err", err)
+		}
 	}
 	j := pair.Joiner{
 		Host: c.cfg.Host, Key: c.cfg.BoxKey, Ticket: t, OnProgress: progress, Logger: c.log, InstallRelease: c.cfg.ReleaseHooks.ReceiveRelease,

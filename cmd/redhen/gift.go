@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
 )
 
@@ -21,6 +22,7 @@ type giftFlags struct {
 	wifiOpen, wifiHidden       bool
 	assumeYes                  bool
 	settingsPath, giftCardPath string
+	ticketToExtend             string
 }
 
 func (a *app) giftCommand() *cobra.Command {
@@ -34,6 +36,12 @@ func (a *app) giftCommand() *cobra.Command {
 			"On a box that runs from a card, --onto instead writes the box's own system to a card in its\n" +
 			"reader.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if f.ticketToExtend != "" {
+				if err := a.apiClient().ExtendGift(cmd.Context(), f.ticketToExtend); err != nil {
+					return err
+				}
+				return a.printResult(struct{}{}, func(w io.Writer) { fmt.Fprintln(w, "The gift can join for another 30 days.") })
+			}
 			required := []string{"house", "box", "keeper", "out"}
 			if f.request.TargetDevice != "" {
 				required = required[:3]
@@ -57,10 +65,21 @@ func (a *app) giftCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&f.request.AllowAnyDisk, "any-disk", false, "allow a disk that does not look like an SD card")
 	cmd.Flags().BoolVar(&f.assumeYes, "yes", false, "erase the card without asking")
 	cmd.Flags().StringVar(&f.giftCardPath, "card", "", "file to create for the printable gift card; it must not exist")
+	cmd.Flags().StringVar(&f.request.Language, "language", "", "language of the gift card: en (default) or de")
+	cmd.Flags().StringVar(&f.ticketToExtend, "extend", "", "instead of preparing a gift, give the gift with this invitation ID another 30 days")
 	return cmd
 }
 
 func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
+	if lang := f.request.Language; lang != "" && i18n.ForLanguage(lang) == nil {
+		return &usageError{errors.New("--language must be en or de")}
+	}
+	if check, err := a.apiClient().CheckGift(cmd.Context()); err == nil { // a box of an older release knows neither the check nor the name
+		f.request.RecipientName = f.request.RecipientLogin
+		if !check.CanBeFound {
+			fmt.Fprintln(a.stderr, "Warning: a box in another house may not find this box, which has no forwarded port, relay or answering directory. Run redhen doctor before you hand over the gift.")
+		}
+	}
 	if login := account.NormalizeLoginName(f.request.RecipientLogin); errors.Is(account.CheckLoginName(login), account.ErrInvalidLoginName) {
 		f.request.RecipientLogin = account.SuggestLoginName(f.request.RecipientLogin)
 	}

@@ -39,11 +39,7 @@ func newGiftCardFile(s *bootconfig.Settings, file string) (p giftCardFile, err e
 	}
 	code := bootconfig.NewClaimCode()
 	s.ClaimCodeHash = bootconfig.HashClaimCode(code)
-	card := giftcard.Card{HouseName: s.HouseName, CircleName: s.CircleName, ClaimCode: code, HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword)}
-	if len(s.WifiNetworks) > 0 {
-		card.WifiName = s.WifiNetworks[0].SSID
-	}
-	page, err := giftcard.RenderHTML(card, i18n.English())
+	page, err := giftcard.RenderHTML(giftcard.New(*s, code), i18n.English())
 	return giftCardFile{file, string(page), code}, err
 }
 

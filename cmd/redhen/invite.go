@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -139,13 +140,15 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 			}
 		}
 		for _, t := range inv.Tickets {
+			what := "An invitation"
+			if t.GiftHouse != "" {
+				what = "The gift for " + strings.TrimPrefix(t.GiftPerson+" at "+t.GiftHouse, " at ")
+			}
 			if t.State == "open" {
-				what := "An invitation"
-				if t.GiftHouse != "" {
-					what = "The gift for " + t.GiftHouse
-				}
 				fmt.Fprintf(w, "%s is valid until %s (ID %s).\n", what, t.Expires.Format("15:04 on 2 January"), t.ID)
 				printDiagnosis(w, t.Diagnosis)
+			} else if t.State == "expired" && t.GiftHouse != "" {
+				fmt.Fprintf(w, "%s has expired. To let it join, run: redhen gift --extend %s\n", what, t.ID)
 			}
 		}
 		printFaults(w, inv.OutdatedBoxes)

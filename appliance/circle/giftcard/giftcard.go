@@ -1,7 +1,8 @@
 // Package giftcard renders the printed card that comes with a gift, which is a box that was
-// prepared for somebody else. The card shows the setup steps in three pictures, a QR code that
-// opens the box's web interface, and the code that claims the box. It never contains the ticket
-// that admits the box to the circle; the ticket is on the box's SD card. The package does no I/O.
+// prepared for somebody else. The card shows the setup steps in three pictures, the code that
+// claims the box, and QR codes for the box's web interface and its hotspot. It never contains the
+// ticket that admits the box to the circle; the ticket is on the box's SD card. The package does
+// no I/O.
 package giftcard
 
 import (
@@ -13,15 +14,18 @@ import (
 	"time"
 
 	"redhen/appliance/i18n"
+	"redhen/board/wifi/hotspot"
+	"redhen/provision/bootconfig"
 	"redhen/provision/pair/qr"
 )
 
-// BoxURL is the URL in the QR code. It works on a phone that is in the same house as the box.
+// BoxURL is the URL of the box. It works on a phone that is in the same house as the box.
 const BoxURL = "http://redhen.local/"
 
 // Card is the content of the printed card. HouseName and ClaimCode are required.
 type Card struct {
 	HouseName      string    // the house that the box goes to
+	RecipientName  string    // who gets the box; may be empty
 	CircleName     string    // the circle that the box joins; may be empty
 	GiverName      string    // who gives the box and can be called for help; may be empty
 	ClaimCode      string    // the code with which the recipient takes ownership of the box, formatted for display
@@ -29,10 +33,27 @@ type Card struct {
 	PlugInDeadline time.Time // deadline for plugging the box in, in the giver's time zone; omitted if zero
 	IsPreApproved  bool      // the box joins the circle without a further approval by the person who gives it
 
-	// HotspotName and HotspotPassword describe the Wi-Fi hotspot that the box opens while it is not
-	// on any other network. They are empty if the box opens no hotspot.
+	// HotspotName and HotspotPassword describe the Wi-Fi hotspot that the box opens until it is
+	// claimed. They are empty if the box opens no hotspot.
 	HotspotName, HotspotPassword string
 }
+
+// New returns the card for a gift with the given settings and claim code. The caller adds what the
+// settings do not contain.
+func New(s bootconfig.Settings, claimCode string) Card {
+	c := Card{
+		HouseName: s.HouseName, RecipientName: s.GiftHints.RecipientName, CircleName: s.CircleName, ClaimCode: claimCode,
+		HotspotName: s.HotspotSSID(), HotspotPassword: string(s.HotspotPassword),
+	}
+	if len(s.WifiNetworks) > 0 {
+		c.WifiName = s.WifiNetworks[0].SSID
+	}
+	return c
+}
+
+// setupURL returns the text of the main QR code. The claim code is in the fragment, which a browser
+// sends to no server. The box's page only copies the code into its form.
+func (c Card) setupURL() string { return BoxURL + "#code=" + c.ClaimCode }
 
 //go:embed card.html
 var cardTemplate string
@@ -43,8 +64,9 @@ func RenderHTML(c Card, translator *i18n.Translator) ([]byte, error) {
 	if c.HouseName == "" || c.ClaimCode == "" {
 		return nil, errors.New("gift card: house or code is missing")
 	}
-	code, err := qr.Encode(BoxURL)
-	if err != nil {
+	code, setupErr := qr.Encode(c.setupURL())
+	hotspotCode, hotspotErr := qr.Encode(qr.WifiText(c.HotspotName, c.HotspotPassword))
+	if err := errors.Join(setupErr, hotspotErr); err != nil {
 		return nil, fmt.Errorf("gift card: %w", err)
 	}
 	t, err := template.New("card").Funcs(template.FuncMap{"say": translator.Translate}).Parse(cardTemplate)
@@ -54,9 +76,9 @@ func RenderHTML(c Card, translator *i18n.Translator) ([]byte, error) {
 	var b bytes.Buffer
 	err = t.Execute(&b, struct {
 		Card
-		Lang, Link, Until string
-		QR                template.HTML
-	}{c, translator.Lang(), BoxURL, translator.FormatLongDate(c.PlugInDeadline), template.HTML(code.SVG())})
+		Lang, Link, HotspotLink, Until string
+		QR, HotspotQR                  template.HTML
+	}{c, translator.Lang(), BoxURL, hotspot.PortalURL, translator.FormatLongDate(c.PlugInDeadline), template.HTML(code.SVG()), template.HTML(hotspotCode.SVG())})
 	if err != nil {
 		return nil, fmt.Errorf("gift card: %w", err)
 	}

@@ -3,11 +3,16 @@ package giftcard
 import (
 	"bytes"
 	"image"
-	_ "image/png"
+	"image/draw"
+	"image/png"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"redhen/board/wifi/hotspot"
 	"redhen/provision/pair/qr"
 )
 
@@ -56,21 +61,39 @@ func TestRenderHTML_OmitsUnknownFields(t *testing.T) {
 	}
 }
 
-// The card contains the expected QR code, and a QR reader decodes that code to the URL of the box.
-func TestRenderHTML_QRCodeEncodesBoxURL(t *testing.T) {
-	drawn, err := qr.Encode(BoxURL)
-	if err != nil {
-		t.Fatal(err)
+// scanQRCodes draws the QR codes in a card's HTML and decodes them.
+func scanQRCodes(t *testing.T, html string) (texts []string) {
+	t.Helper()
+	const scale = 6
+	for _, svg := range regexp.MustCompile(`viewBox="0 0 (\d+) \d+" shape-rendering.*?</svg>`).FindAllStringSubmatch(html, -1) {
+		number := func(s string) int { n, _ := strconv.Atoi(s); return n * scale }
+		picture := image.NewGray(image.Rect(0, 0, number(svg[1]), number(svg[1])))
+		draw.Draw(picture, picture.Rect, image.White, image.Point{}, draw.Src)
+		for _, run := range regexp.MustCompile(`M(\d+) (\d+)h(\d+)`).FindAllStringSubmatch(svg[0], -1) {
+			x, y := number(run[1]), number(run[2])
+			draw.Draw(picture, image.Rect(x, y, x+number(run[3]), y+scale), image.Black, image.Point{}, draw.Src)
+		}
+		var photo bytes.Buffer
+		png.Encode(&photo, picture)
+		text, err := qr.Decode(&photo)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts = append(texts, text)
 	}
-	if !strings.Contains(mustRender(t, sampleCard()), string(drawn.SVG())) {
-		t.Fatal("another code is printed")
+	return texts
+}
+
+func TestRenderHTML_QRCodesOpenBoxAndJoinHotspot(t *testing.T) {
+	c := sampleCard()
+	c.HotspotName, c.HotspotPassword = "redhen-1A2B", `a;b,c:d"e\f<g`
+	html := mustRender(t, c)
+	want := []string{"http://redhen.local/#code=ABCD-2345", `WIFI:T:WPA;S:redhen-1A2B;P:a\;b\,c\:d\"e\\f<g;;`}
+	if got := scanQRCodes(t, html); !slices.Equal(got, want) {
+		t.Errorf("scanned %q, want %q", got, want)
 	}
-	photo := drawn.PNG(6)
-	if _, _, err := image.Decode(bytes.NewReader(photo)); err != nil {
-		t.Fatal(err)
-	}
-	if text, err := qr.Decode(bytes.NewReader(photo)); err != nil || text != BoxURL {
-		t.Errorf("read %q, %v", text, err)
+	if !strings.Contains(html, hotspot.PortalURL) || !strings.Contains(html, "f&lt;g") {
+		t.Error("the card lacks the address or the password of the hotspot")
 	}
 }
 

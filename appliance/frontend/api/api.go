@@ -235,8 +235,9 @@ type IssuedTicket struct {
 	CreatedAt      time.Time `json:"made"`
 	Expires        time.Time `json:"expires"`
 	AutoApprove    bool      `json:"waived,omitempty"`
-	FailedAttempts int       `json:"wrong,omitempty"` // attempts to join with a wrong ticket secret
-	GiftHouse      string    `json:"gift,omitempty"`  // if the ticket is for a box prepared as a gift, the recipient's house
+	FailedAttempts int       `json:"wrong,omitempty"`    // attempts to join with a wrong ticket secret
+	GiftHouse      string    `json:"gift,omitempty"`     // if the ticket is for a box prepared as a gift, the recipient's house
+	GiftPerson     string    `json:"gift-for,omitempty"` // if the ticket is for a gift, the recipient's name
 	// Diagnosis says why no box has connected with an open invitation.
 	Diagnosis status.ConnectivityDiagnosis `json:"way,omitzero"`
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/url"
 	"time"
 )
 
@@ -10,8 +11,10 @@ import (
 type GiftRequest struct {
 	HouseName      string        `json:"house"`
 	BoxName        string        `json:"box"`
-	RecipientLogin string        `json:"keeper"`           // login name of the recipient
-	AutoApprove    bool          `json:"waived,omitempty"` // let the box join the circle without further approval
+	RecipientLogin string        `json:"keeper"`             // login name of the recipient
+	RecipientName  string        `json:"name,omitempty"`     // full name of the recipient
+	Language       string        `json:"language,omitempty"` // language of the printable page, "en" or "de"; English by default
+	AutoApprove    bool          `json:"waived,omitempty"`   // let the box join the circle without further approval
 	WifiNetworks   []WifiNetwork `json:"wifi,omitempty"`
 	// TargetDevice is the device path of an SD card in a reader of this box. The card is written
 	// with a copy of this box's own operating system. If the path is empty, no card is written.
@@ -54,6 +57,22 @@ type SDCardTarget struct {
 // friend's box.
 func (c *Client) SDCardTargets(ctx context.Context) ([]SDCardTarget, error) {
 	return fetchJSON[[]SDCardTarget](ctx, c, "GET", "/v1/cards", nil)
+}
+
+// GiftCheck says whether a gift from this box can expect to connect.
+type GiftCheck struct {
+	CanBeFound bool `json:"findable"` // this box has a relay or a forwarded port, or a directory answers
+}
+
+// CheckGift checks whether a gift could find this box. It takes a few seconds at most.
+func (c *Client) CheckGift(ctx context.Context) (GiftCheck, error) {
+	return fetchJSON[GiftCheck](ctx, c, "GET", "/v1/gifts/check", nil)
+}
+
+// ExtendGift makes the invitation of a gift that has not joined valid for 30 days from now, even if
+// it has expired.
+func (c *Client) ExtendGift(ctx context.Context, ticketID string) error {
+	return c.call(ctx, "POST", "/v1/gifts/"+url.PathEscape(ticketID)+"/extend", nil, nil)
 }
 
 // CreateGift creates the first boot configuration of a box for a friend. It includes an invitation

@@ -230,17 +230,13 @@ func lanWebURL(listenAddr string, addrs []netip.AddrPort) string {
 // through the hotspot.
 func showHotspot(c *wifisetup.Controller, tr *i18n.Translator, s *panel.ScreenContent) {
 	state, _ := c.State()
-	if state.HotspotSSID == "" {
+	if home, isPaused := c.HomeURL(); state.HotspotSSID == "" || home != "" && !isPaused { // beside a cable, the usual address works
 		return
 	}
 	password := c.HotspotPassword()
 	s.StatusText = hotspotInstructions(tr, state, password)
-	joinPayload := "WIFI:T:WPA;S:" + state.HotspotSSID + ";P:" + password + ";;" // the QR format that phones read; no character needs escaping
-	if password == "" {
-		joinPayload = "WIFI:T:nopass;S:" + state.HotspotSSID + ";;"
-	}
 	s.WebUIAddress.Value, s.QR = hotspot.PortalURL, nil
-	if code, err := qr.Encode(joinPayload); err == nil {
+	if code, err := qr.Encode(qr.WifiText(state.HotspotSSID, password)); err == nil {
 		s.QR = code
 	}
 }

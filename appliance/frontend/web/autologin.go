@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/wifiui"
 )
 
 // pendingLogin is a user who has just got an account at this box, or has just renamed the box, and
@@ -98,7 +99,7 @@ func (q *request) logInNewUser(p circle.UserDetails) error {
 	p = q.withAccountNames(p)
 	if q.cfg.WifiController != nil && q.cfg.WifiController.IsHotspotRequest(q.R) {
 		return q.Render("arrive", page.Page{Title: q.Translate("arrive.title"), Body: greetingBody{
-			BoxNames: q.LocalBoxNames(), Name: p.FullName, Login: p.LoginName, BoxHostName: q.ownHostName(), IsOnSetupHotspot: true}})
+			BoxNames: q.LocalBoxNames(), Name: p.FullName, Login: p.LoginName, BoxHostName: q.ownHostName(), IsOnSetupHotspot: true, HomeAddress: q.homeAddress()}})
 	}
 	if page.NormalizeHost(q.R.Host) == page.SharedLocalHostName {
 		code := rand.Text()
@@ -152,6 +153,7 @@ type greetingBody struct {
 	Name, Login           string
 	LoginURL, BoxHostName string // the one-time login link, and the box's own host name
 	IsOnSetupHotspot      bool   // the user is on the setup hotspot, which only offers the Wi-Fi settings
+	HomeAddress           wifiui.HomeAddress
 	// IPLoginURL is the one-time login link with the IP address of the box.
 	// [greetingBody.IPAddress] is that IP address for display. Both may be empty.
 	IPLoginURL, IPAddress string

@@ -60,6 +60,9 @@ type Config struct {
 	// FirstBoot is the automatic setup that the settings on the box's SD card request. It is nil if
 	// the box has no SD card.
 	FirstBoot FirstBootSetup
+	// GiverLink connects a waiting gift to its giver. If it is nil, the gift's page neither names a
+	// reason for the wait nor accepts an address.
+	GiverLink GiverLink
 	// BootsFromSDCard reports whether the box boots from an SD card. That determines which
 	// instructions are shown to a keeper who has forgotten their password.
 	BootsFromSDCard bool

@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/system/firstboot"
 	"redhen/images/disk/datadisk"
 )
@@ -30,6 +31,7 @@ func (q *request) newPrefilledForm() *page.Form {
 	f := q.NewForm()
 	names := q.firstBootState().PresetNames
 	f.Values["circle"], f.Values["house"], f.Values["login"] = names.Circle, names.House, names.Keeper
+	f.Values["person"] = names.Recipient
 	if names.Box != names.House {
 		f.Values["box"] = names.Box
 	}
@@ -43,17 +45,34 @@ type setupBody struct {
 	SettingsProblems []string                 // problems with the settings on the SD card
 	HasWifi          bool                     // the box has a Wi-Fi adapter whose network can be chosen
 	AdoptableDisks   []datadisk.CandidateDisk // disks with the data of an earlier box, whose place this box could take
+	RecipientName    string                   // whom a gift is for; may be empty
+	HomeAddress      wifiui.HomeAddress
 }
 
 func (q *request) newSetupBody() setupBody {
 	st := q.firstBootState()
-	return setupBody{st, cmp.Or(st.Message.Translate(q.Translator), st.EnglishMessage), st.TranslateProblems(q.Translator), q.cfg.WifiController != nil, q.adoptableDisks()}
+	return setupBody{
+		State: st, StatusText: cmp.Or(q.explainGiftWait(st), st.Message.Translate(q.Translator), st.EnglishMessage), SettingsProblems: st.TranslateProblems(q.Translator),
+		HasWifi: q.cfg.WifiController != nil, AdoptableDisks: q.adoptableDisks(), RecipientName: giftRecipientName(st.PresetNames), HomeAddress: q.homeAddress(),
+	}
+}
+
+// giftRecipientName returns the name of a gift's recipient. If the SD card lacks the name, it is
+// derived from the login.
+func giftRecipientName(names firstboot.PresetNames) string {
+	return cmp.Or(names.Recipient, cases.Title(language.Und).String(strings.ReplaceAll(names.Keeper, ".", " ")))
+}
+
+func (q *request) homeAddress() wifiui.HomeAddress {
+	return wifiui.HomeAddressFor(q.cfg.WifiController, q.R)
 }
 
 // renderSetup renders the start page of a box that has no keeper yet. The page shows the progress
 // of the automatic setup that the settings on the SD card request, and what the user can do.
-func (q *request) renderSetup() error {
-	return q.Render("hello", page.Page{Title: q.Translate("hello.title"), Body: q.newSetupBody(), AutoUpdates: q.firstBootState().Stage != firstboot.StageIdle})
+func (q *request) renderSetup() error { return q.renderSetupWithForm(q.NewForm()) }
+
+func (q *request) renderSetupWithForm(f *page.Form) error {
+	return q.Render("hello", page.Page{Title: q.Translate("hello.title"), Form: f, Body: q.newSetupBody(), AutoUpdates: q.firstBootState().Stage != firstboot.StageIdle})
 }
 
 // handleLiveSetup serves live updates of the setup page until the box is in a circle. It then makes
@@ -97,12 +116,18 @@ func (q *request) handleReceiveGiftPage() error {
 	// The printed instructions for the recipient of a preconfigured box mention only a code and a
 	// password, so all other fields are prefilled.
 	f := q.newPrefilledForm()
-	f.Values["person"] = cases.Title(language.Und).String(strings.ReplaceAll(f.Get("login"), ".", " "))
+	f.Values["person"] = giftRecipientName(q.firstBootState().PresetNames)
 	return q.renderReceiveGift(f)
 }
 
+// receiveGiftBody is the template data of the page on which the recipient claims a gift.
+type receiveGiftBody struct {
+	page.BoxNames
+	HomeAddress wifiui.HomeAddress
+}
+
 func (q *request) renderReceiveGift(f *page.Form) error {
-	return q.Render("receive", page.Page{Title: q.Translate("receive.title"), Form: f, Body: q.LocalBoxNames()})
+	return q.Render("receive", page.Page{Title: q.Translate("receive.title"), Form: f, Body: receiveGiftBody{q.LocalBoxNames(), q.homeAddress()}})
 }
 
 // handleReceiveGift handles the form with which a friend takes over a box that was preconfigured

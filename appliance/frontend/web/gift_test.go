@@ -5,15 +5,21 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/system/firstboot"
 	onto "redhen/images/disk/card"
 	"redhen/images/disk/flash"
 	"redhen/provision/bootconfig"
 	"redhen/provision/bootconfig/imager"
+	"redhen/provision/ident"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/netaddr"
+	"redhen/provision/pair"
 )
 
 // TestGift_CreatesPrivateSettingsAndCard checks that a keeper can prepare a box for a friend. The
@@ -47,9 +53,9 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	webtest.AssertContains(t, settings, "Quay Cottage", "dora.finch", "a long password", "ticket")
 	res = get(b, at+"/card")
 	card := b.ReadBody(res)
-	webtest.AssertContains(t, card, "A box for Quay Cottage", "gift from Ada Brown", "joins the Wi-Fi network Quay automatically", "creates its own Wi-Fi network, redhen-")
+	webtest.AssertContains(t, card, "A box for Dora Finch", "gift from Ada Brown", "joins the Wi-Fi network Quay automatically", "creates its own Wi-Fi network, redhen-")
 	ticket := w.inviter.Tickets()[0]
-	if strings.Contains(card, "a long password") || ticket.GiftRecipient != "Quay Cottage" || strings.Contains(card, settings[strings.Index(settings, "ticket"):][10:60]) {
+	if strings.Contains(card, "a long password") || ticket.GiftRecipient != pair.GiftRecipient("Quay Cottage", "Dora Finch") || strings.Contains(card, settings[strings.Index(settings, "ticket"):][10:60]) {
 		t.Errorf("the card says too much, or the ticket is another's: %+v", ticket)
 	}
 	if policy := res.Header.Get("Content-Security-Policy"); !strings.Contains(policy, "default-src 'none'") || !strings.Contains(policy, "sandbox") {
@@ -62,12 +68,135 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 		}
 	}
 	body, _ = b.Get("/invite/gift")
-	webtest.AssertContains(t, body, "Pending gifts", "Quay Cottage")
+	webtest.AssertContains(t, body, "Pending gifts", "For Dora Finch at Quay Cottage")
 	body, _ = b.PostForm("/invite/box/revoke", "ticket", ticket.ID)
 	webtest.AssertContains(t, body, "Invitation cancelled.")
 	if body, _ = b.Get("/invite/gift"); strings.Contains(body, "Pending gifts") {
 		t.Error("a gift that was taken back is on its way")
 	}
+}
+
+func TestGift_CarriesNameAndTimeZone(t *testing.T) {
+	_, b := newTwoHouseEnv(t)
+	for name, zone := range map[string]string{"Clara Weiß": "Europe/Berlin", "李明": "Asia/Shanghai", "Ольга <b>": "", "ليلى": "../no zone"} {
+		b.PostForm("/invite/gift", "invitee", name, "house", "Quay", "zone", zone)
+		file := b.ReadBody(b.Do(httptest.NewRequest("GET", b.Path+"/redhen.toml", nil)))
+		s, problems := bootconfig.ParseRedhenTOML([]byte(file))
+		if zone == "../no zone" {
+			zone = ""
+		}
+		if s.GiftHints.RecipientName != name || s.TimeZone != zone || len(problems) > 0 {
+			t.Errorf("for %q in %q: %q in %q, %v", name, zone, s.GiftHints.RecipientName, s.TimeZone, problems)
+		}
+	}
+}
+
+func TestGift_WarnsAndExtends(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	ticket, err := w.inviter.IssueTicket(pair.TicketOptions{TTL: time.Nanosecond, GiftRecipient: "Quay"}) // as an older release stored it
+	if err != nil {
+		t.Fatal(err)
+	}
+	body, _ := b.Get("/invite/gift")
+	webtest.AssertContains(t, body, "<h3>Quay</h3>", "This gift has expired")
+	body, _ = b.PostForm("/invite/gift/extend", "ticket", ticket.ID())
+	webtest.AssertContains(t, body, "can join for another 30 days", "This box hasn’t joined yet")
+	b.PostForm("/invite/box/revoke", "ticket", ticket.ID())
+	if body, _ = b.PostForm("/invite/gift/extend", "ticket", ticket.ID()); strings.Contains(body, "Quay") || strings.Contains(body, "another 30 days") {
+		t.Error("a cancelled gift was extended")
+	}
+}
+
+// fakeGiverLink records the typed addresses.
+type fakeGiverLink struct {
+	diagnosis p2p.Diagnosis
+	typed     map[ident.BoxID]string
+}
+
+func (l *fakeGiverLink) Diagnose(ident.BoxID) p2p.Diagnosis { return l.diagnosis }
+
+func (l *fakeGiverLink) SetTypedAddr(box ident.BoxID, text string) error {
+	_, err := netaddr.ParseHostPort(text, netaddr.DefaultPort)
+	if err == nil {
+		l.typed[box] = text
+	}
+	return err
+}
+
+func TestWaitingGift_TakesGiverAddressOnlyWithCode(t *testing.T) {
+	giver, link := testBoxKey(2).BoxID(), &fakeGiverLink{typed: map[ident.BoxID]string{}}
+	w, _ := newEnvWithSDCard(t, firstboot.State{
+		Stage: firstboot.StageSearchingForGiver, IsGift: true, HasClaimCode: true, InviterID: giver, PresetNames: firstboot.PresetNames{Keeper: "clara.weiss", Recipient: "Clara Weiß"},
+	})
+	w.server.cfg.GiverLink = link
+	b := w.newBrowser()
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "This box is a gift for Clara Weiß", `action="/receive/address"`)
+	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2346")
+	webtest.AssertContains(t, body, "Wrong setup code.")
+	if _, status := b.PostForm("/receive/address", "giver-address", "anna.example.org:99999", "code", "ABCD-2345"); status != http.StatusUnprocessableEntity || len(link.typed) > 0 {
+		t.Errorf("status %d, stored %v", status, link.typed)
+	}
+	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2345")
+	if webtest.AssertContains(t, body, "Address saved"); link.typed[giver] != "anna.example.org:4717" {
+		t.Errorf("stored %v", link.typed)
+	}
+	w.admitAsGift()
+	body, _ = b.Get("/")
+	webtest.AssertContains(t, body, `value="Clara Weiß"`)
+}
+
+// silentGiver is a circle whose giver never answers.
+type silentGiver struct{ firstboot.CircleOperations }
+
+func (silentGiver) IsClaimed() bool { return false }
+
+func (silentGiver) JoinGift(ctx context.Context, _ bootconfig.Settings, progress func(pair.JoinProgress)) error {
+	progress(pair.JoinProgress{LastAttemptErr: context.DeadlineExceeded})
+	return context.Canceled
+}
+
+func TestWaitingGift_ExplainsWait(t *testing.T) {
+	_, giver := newTwoHouseEnv(t)
+	giver.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay")
+	store := bootconfig.FileStore(filepath.Join(t.TempDir(), "seed.toml"))
+	if err := store.Save([]byte(giver.ReadBody(giver.Do(httptest.NewRequest("GET", giver.Path+"/redhen.toml", nil))))); err != nil {
+		t.Fatal(err)
+	}
+	stopped, cancel := context.WithCancel(t.Context())
+	cancel() // Run makes one attempt
+	for snag, want := range map[string]string{"": "block each other", "snag.cable": "No network cable"} {
+		setup := firstboot.Open(firstboot.Config{
+			ImportedSettingsStore: store, CircleOperations: silentGiver{}, CircleChanged: func() <-chan struct{} { return nil },
+			NetworkProblem: func() firstboot.NetworkProblem { return firstboot.NetworkProblem{MessageKey: snag} },
+		})
+		setup.Run(stopped)
+		w, _ := newEnvWithSDCard(t, setup.State())
+		w.server.cfg.GiverLink = &fakeGiverLink{diagnosis: p2p.Diagnosis{Problem: p2p.ProblemBlocked}}
+		body, _ := w.newBrowser().Get("/")
+		webtest.AssertContains(t, body, want)
+	}
+}
+
+func TestReceiveGift_OverHotspotTellsHomeAddress(t *testing.T) {
+	const home = "http://192.168.1.20/"
+	w, _ := newEnvWithSDCard(t, firstboot.State{})
+	radio := &fakeWifi{onSetupHotspot: true}
+	w.server.cfg.WifiController = radio
+	w.admitAsGift()
+	b := w.newBrowser()
+	body, _ := b.Get("/")
+	webtest.AssertContains(t, body, "isn’t connected to a network")
+	radio.homeURL, radio.isPaused = home, true
+	body, _ = b.Get("/")
+	if webtest.AssertContains(t, body, home, "switch back to your home Wi-Fi"); strings.Contains(body, `action="/receive"`) {
+		t.Error("a box that is cut off from its circle offers the form")
+	}
+	radio.isPaused = false
+	body, _ = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", testPassword)
+	webtest.AssertContains(t, body, "Welcome, Gil", home)
+	body, _ = b.Get("/wifi")
+	webtest.AssertContains(t, body, home)
 }
 
 // TestGift_CustomizesImagerManifest checks that an uploaded Raspberry Pi Imager manifest is

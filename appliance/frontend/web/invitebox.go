@@ -54,7 +54,8 @@ func (q *request) explainTicket(id string) (none status.ConnectivityDiagnosis) {
 	}
 	for _, t := range q.cfg.BoxInviter.Tickets() {
 		if t.ID == id && t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
-			return status.ExplainTicket(q.R.Context(), q.Translator, q.cfg.Diagnoser, id, t.GiftRecipient)
+			house, _ := t.GiftNames()
+			return status.ExplainTicket(q.R.Context(), q.Translator, q.cfg.Diagnoser, id, house)
 		}
 	}
 	return none

@@ -54,6 +54,11 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 func (q *request) describeJoinRequest(p pair.PendingJoin, accounts []circlestate.Account) joinRequest {
 	j := joinRequest{PendingJoin: p, KeeperDisplayName: applicantKeeperName(p, accounts)}
 	if p.Application.IsGift {
+		for _, t := range q.cfg.BoxInviter.Tickets() {
+			if _, person := t.GiftNames(); t.ID == p.TicketID && person != "" {
+				j.KeeperDisplayName = person
+			}
+		}
 		return j
 	}
 	if !p.HasExistingAccount {

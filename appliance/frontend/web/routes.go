@@ -21,6 +21,7 @@ func (s *Server) registerRoutes() {
 	s.routePublic("GET /live/start", (*request).handleLiveSetup)
 	s.routePublic("GET /receive", (*request).handleReceiveGiftPage)
 	s.routePublic("POST /receive", (*request).handleReceiveGift)
+	s.routePublic("POST /receive/address", (*request).handleSetGiverAddress)
 	s.routePublic("GET /reset", (*request).handleKeeperPasswordResetPage)
 	s.routePublic("POST /reset", (*request).handleKeeperPasswordReset)
 	s.routePublic("/unlock", func(q *request) error { q.Redirect("/"); return nil }) // the box was unlocked while its form was open

@@ -268,7 +268,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 		RecoveryPages: &recoveryui.Pages{LossManager: te, RejoinManager: m, StatusReporter: te.monitor},
 		OtherRoutes: []page.Routes{
 			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
-			(&giftui.Pages{Preparer: te, TicketLister: te.inviter, Flasher: c.CardWriter, Login: c.SessionService.Login, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
+			(&giftui.Pages{Preparer: te, TicketExtender: te.inviter, Flasher: c.CardWriter, Login: c.SessionService.Login, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
 			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
 			(&quotaui.Pages{QuotaStore: te, StatusReporter: te.monitor}).Routes(),
 			(&maintenanceui.Pages{

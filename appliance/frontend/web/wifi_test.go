@@ -18,11 +18,14 @@ type fakeWifi struct {
 	knownNetworks  []string
 	onSetupHotspot bool
 	countryCode    string
+	homeURL        string
+	isPaused       bool
 }
 
 func (w *fakeWifi) State() (wifi.State, bool)           { return w.state, true }
 func (w *fakeWifi) KnownNetworks() []string             { return w.knownNetworks }
 func (w *fakeWifi) IsHotspotRequest(*http.Request) bool { return w.onSetupHotspot }
+func (w *fakeWifi) HomeURL() (string, bool)             { return w.homeURL, w.isPaused }
 func (w *fakeWifi) Country() string                     { return w.countryCode }
 func (w *fakeWifi) SetCountry(typed string) (wrong bootconfig.WifiField) {
 	country, wrong := bootconfig.ParseCountry(typed)

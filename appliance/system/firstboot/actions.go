@@ -10,11 +10,15 @@ import (
 	"redhen/appliance/circle"
 	"redhen/provision/bootconfig"
 	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
 	"redhen/provision/sleep"
 )
 
 // actionRetryDelay is the delay before a failed action is retried.
 const actionRetryDelay = 15 * time.Second
+
+// expiredRetryDelay is the delay before a gift presents its expired ticket again.
+const expiredRetryDelay = time.Minute
 
 // joinCircle asks to join a circle with the invitation ticket from the SD card's settings sd. It
 // retries until the box is admitted or permanently refused.
@@ -25,6 +29,8 @@ func (s *Setup) joinCircle(ctx context.Context, sd bootconfig.Settings) {
 		s.setStage(StageFailedPermanently, Message{translationKey: "no-names"})
 		return
 	}
+	t, _ := ticket.Parse(string(sd.JoinTicket)) // the import has validated the ticket
+	s.updateState(func(st *State) { st.InviterID = t.InviterID })
 	s.setStage(StageSearchingForGiver, Message{translationKey: "looking"})
 	for {
 		err := s.cfg.CircleOperations.JoinGift(ctx, sd, s.updateJoinProgress)
@@ -34,6 +40,10 @@ func (s *Setup) joinCircle(ctx context.Context, sd bootconfig.Settings) {
 			return
 		case ctx.Err() != nil:
 			return
+		case isRefusal && refusal.Code == pair.CodeTicketExpired && s.HasClaimCode(): // the giver can extend a gift's ticket
+			s.setStage(StageSearchingForGiver, Message{translationKey: "expired"})
+			sleep.For(ctx, expiredRetryDelay) // if ctx is done, the next attempt ends the loop
+			continue
 		case isRefusal:
 			why, _ := circle.Explain(refusal)
 			s.setStage(StageFailedPermanently, Message{translationKey: "refused", reason: &why})

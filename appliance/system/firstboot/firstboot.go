@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
+	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
@@ -79,6 +80,7 @@ type State struct {
 	VerificationWords []pair.VerificationWord // shown by this box and the inviting box while approval is pending
 	CardProblems      []Problem               // problems with the SD card
 	PresetNames       PresetNames             // circle, house, box and keeper names from the SD card, to prefill forms
+	InviterID         ident.BoxID             // the box that issued the SD card's ticket, while this box is joining
 	IsGift            bool                    // the box was prepared as a gift for someone else; see [Setup.IsGift]
 	HasClaimCode      bool                    // the gift's recipient can take ownership of the box with a printed code
 }
@@ -90,7 +92,10 @@ func (st State) IsGiftJoining() bool {
 }
 
 // PresetNames holds the names from the SD card. Each of them may be empty.
-type PresetNames struct{ Circle, House, Box, Keeper string }
+type PresetNames struct {
+	Circle, House, Box, Keeper string
+	Recipient                  string // the full name of a gift's recipient
+}
 
 // Setup carries out the settings from an SD card. It is safe for concurrent use.
 type Setup struct {
@@ -138,7 +143,8 @@ func Open(cfg Config) *Setup {
 }
 
 func (s *Setup) presetNames() PresetNames {
-	return PresetNames{Circle: s.importedSettings.CircleName, House: s.importedSettings.HouseName, Box: s.importedSettings.BoxName, Keeper: s.importedSettings.KeeperLogin}
+	sd := s.importedSettings
+	return PresetNames{Circle: sd.CircleName, House: sd.HouseName, Box: sd.BoxName, Keeper: sd.KeeperLogin, Recipient: sd.GiftHints.RecipientName}
 }
 
 // ImportedSettings returns the settings that were imported from the SD card, including secrets.
@@ -193,6 +199,11 @@ type Message struct {
 	args           []any
 	reason         *circle.Explanation // if set, its translation fills the message's {why} placeholder
 	networkProblem NetworkProblem      // if set, it is shown instead of this message
+}
+
+// IsSearching reports whether the message says only that the inviting box has not answered yet.
+func (m Message) IsSearching() bool {
+	return (m.translationKey == "looking" || m.translationKey == "trying") && m.networkProblem.MessageKey == ""
 }
 
 // Translate returns the message in the language of w.
@@ -275,7 +286,9 @@ func (s *Setup) discardSetupSettingsWhenClaimed(ctx context.Context) {
 	for {
 		changed := s.cfg.CircleChanged()
 		if s.cfg.CircleOperations.IsClaimed() {
-			s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.JoinTicket, sd.InviterRoutes, sd.KeeperPassword = "", nil, "" })
+			s.updateImportedSettings(func(sd *bootconfig.Settings) {
+				sd.JoinTicket, sd.InviterRoutes, sd.KeeperPassword, sd.GiftHints = "", nil, "", sd.GiftHints.WithoutRoutes()
+			})
 			s.updateState(func(st *State) {
 				if st.Stage != StageAwaitingNewPassword && st.Stage != StageResettingPassword {
 					st.Stage, st.VerificationWords = StageIdle, nil

@@ -261,9 +261,27 @@ func TestSetup_GiftJoinsAutomatically(t *testing.T) {
 	})
 }
 
+func TestSetup_RetriesExpiredGiftUntilExtended(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sd := newGiftSettings(t)
+		sd.GiftHints = bootconfig.GiftHints{RecipientName: "Ben Weiß", InviterAddress: "anna.example.org:4717", DirectoryNodes: []string{"203.0.113.7:6881"}}
+		b := newTestBox(t, map[string]string{"redhen.toml": string(bootconfig.EncodeTOML(sd))})
+		b.circle.nextErrs = []error{&pair.RefusalError{Code: pair.CodeTicketExpired}}
+		s, stop := b.start()
+		defer stop()
+		checkStage(t, s, StageSearchingForGiver, "Extend for 30 days")
+		time.Sleep(expiredRetryDelay)
+		synctest.Wait()
+		checkStage(t, s, StageIdle, "")
+		if h := s.ImportedSettings().GiftHints; h.RecipientName != "Ben Weiß" || h.InviterAddress != "" || h.DirectoryNodes != nil {
+			t.Errorf("after joining, the hints are %+v", h)
+		}
+	})
+}
+
 func TestSetup_ReportsWhyGiftWasRefused(t *testing.T) {
 	for want, err := range map[string]error{
-		"has expired": &pair.RefusalError{Code: pair.CodeTicketExpired}, "house name or username is already taken": &pair.RefusalError{Code: pair.CodeNameTaken},
+		"cancelled": &pair.RefusalError{Code: pair.CodeTicketRevoked}, "house name or username is already taken": &pair.RefusalError{Code: pair.CodeNameTaken},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newTestBox(t, map[string]string{"redhen.toml": string(bootconfig.EncodeTOML(newGiftSettings(t)))})

@@ -39,7 +39,7 @@ func Diagnose(c *Controller, machine fs.FS, isOffline, isSimulated bool) firstbo
 // HasAddress reports whether this machine is connected to a network that assigned it an address.
 func HasAddress() bool {
 	interfaces, _ := net.Interfaces() // an error leaves the list empty
-	return slices.ContainsFunc(interfaces, hasAssignedAddress)
+	return slices.ContainsFunc(interfaces, func(i net.Interface) bool { return len(assignedAddrs(i)) > 0 })
 }
 
 func (c connectivity) networkProblem() firstboot.NetworkProblem {
@@ -60,20 +60,20 @@ func (c connectivity) networkProblem() firstboot.NetworkProblem {
 	return firstboot.NetworkProblem{MessageKey: "snag.cable"}
 }
 
-// hasAssignedAddress reports whether an interface is connected to a network that assigned it an
-// address. An interface whose cable was unplugged keeps its address, but is not running.
-func hasAssignedAddress(i net.Interface) bool {
+// assignedAddrs returns the addresses that the network to which an interface is connected has
+// assigned to it. An interface whose cable was unplugged keeps its address, but is not running.
+func assignedAddrs(i net.Interface) (assigned []netip.Addr) {
 	const upAndRunning = net.FlagUp | net.FlagRunning
 	addrs, err := i.Addrs()
 	if err != nil || i.Flags&upAndRunning != upAndRunning || i.Flags&net.FlagLoopback != 0 {
-		return false
+		return nil
 	}
 	for _, a := range addrs {
 		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsGlobalUnicast() && p.Addr() != hotspotAddr {
-			return true
+			assigned = append(assigned, p.Addr())
 		}
 	}
-	return false
+	return assigned
 }
 
 // hotspotAddr is the address of the box on its own setup hotspot.

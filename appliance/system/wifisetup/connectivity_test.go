@@ -42,10 +42,10 @@ func TestHasAssignedAddress_FalseWithoutCable(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, i := range all {
-		if i.Flags&net.FlagLoopback != 0 && hasAssignedAddress(i) {
+		if i.Flags&net.FlagLoopback != 0 && len(assignedAddrs(i)) > 0 {
 			t.Errorf("%s leads nowhere", i.Name)
 		}
-		if i.Flags &^= net.FlagRunning; hasAssignedAddress(i) {
+		if i.Flags &^= net.FlagRunning; len(assignedAddrs(i)) > 0 {
 			t.Errorf("%s is on a network without a cable", i.Name)
 		}
 	}

@@ -45,6 +45,7 @@ type Config struct {
 	MachineFS fs.FS            // /sys and /proc, rooted at /
 	FirstBoot *firstboot.Setup // stores the known networks and the hotspot's password
 	// MayHaveKeeper reports whether a user has taken ownership of the box, or may have done so.
+	// The giver of a gift does not count.
 	MayHaveKeeper func() bool
 	// CodelessClaimWindow returns for how long after startup a user can take ownership of a new box
 	// without entering a code.
@@ -58,10 +59,14 @@ type Controller struct {
 	cfg         Config
 	connManager atomic.Pointer[wifi.Manager] // nil if there is no radio
 	startTime   time.Time
+	offer       hotspotOffer
+	homeAddrs   func(radio string) homeAddrs
 }
 
 // New returns a controller. It uses the radio only once Run is called.
-func New(cfg Config) *Controller { return &Controller{cfg: cfg, startTime: time.Now()} }
+func New(cfg Config) *Controller {
+	return &Controller{cfg: cfg, startTime: time.Now(), homeAddrs: currentHomeAddrs}
+}
 
 // Run keeps the radio connected to a known network until ctx is done.
 func (c *Controller) Run(ctx context.Context) error {
@@ -97,6 +102,12 @@ func (c *Controller) managerConfig(radio wifi.Radio, iface string) wifi.Config {
 		cfg.Hotspot = c.cfg.Hardware.NewHotspot(hotspot.Config{
 			Iface: iface, SSID: c.cfg.FirstBoot.ImportedSettings().HotspotSSID(), Password: c.HotspotPassword, Country: c.Country, Logger: c.cfg.Logger,
 		})
+		cfg.WantsHotspot = func() bool {
+			return c.offer.update(offerFacts{
+				homeAddrs: c.homeAddrs(iface), awaitsKeeper: !c.cfg.MayHaveKeeper(),
+				isGift: c.cfg.FirstBoot.HasClaimCode(), hasPhone: c.isOffered() && cfg.Hotspot.NumClients() > 0,
+			})
+		}
 	}
 	return cfg
 }
@@ -125,9 +136,10 @@ func (c *Controller) SetCountry(typed string) (invalid bootconfig.WifiField) {
 // HotspotPassword returns the password of the setup hotspot, or "" if the hotspot should be an open
 // network. The hotspot of a box without a keeper is open for as long after startup as a user can
 // take ownership of the box without entering a code. A user who has no such code cannot be assumed
-// to know the hotspot's password either.
+// to know the hotspot's password either. A box that has a network never offers an open hotspot,
+// because a neighbour could claim the box through it.
 func (c *Controller) HotspotPassword() string {
-	if !c.cfg.MayHaveKeeper() && time.Since(c.startTime) < c.cfg.CodelessClaimWindow() {
+	if !c.isOffered() && !c.cfg.MayHaveKeeper() && time.Since(c.startTime) < c.cfg.CodelessClaimWindow() {
 		return ""
 	}
 	return c.cfg.FirstBoot.HotspotPassword()
@@ -184,6 +196,7 @@ func (c *Controller) JoinNetwork(ssid, password string, hidden bool) (invalid bo
 		return invalid
 	}
 	w.Hidden = hidden
+	c.offer.with(func() { c.offer.isOpen = c.offer.isOpen && !c.offer.isWifiPaused }) // ends a pause, so that the box can join
 	c.cfg.FirstBoot.AddWifi(w)
 	return ""
 }

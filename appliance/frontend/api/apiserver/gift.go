@@ -18,7 +18,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &o); err != nil {
 		return nil, err
 	}
-	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: o.HouseName, BoxName: o.BoxName}, RecipientLogin: o.RecipientLogin, IsPreApproved: o.AutoApprove}
+	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: o.HouseName, BoxName: o.BoxName}, RecipientLogin: o.RecipientLogin, RecipientName: o.RecipientName, IsPreApproved: o.AutoApprove}
 	for _, w := range o.WifiNetworks {
 		n, problem := bootconfig.NewWifiNetwork(w.SSID, w.Password, w.Country)
 		if problem != "" || len(order.WifiNetworks) == bootconfig.MaxWifiNetworks {
@@ -41,19 +41,22 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 			return nil, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().RevokeTicket(p.TicketID)))} // the SD card was not written, so revoke the circle invitation that it would have carried
 		}
 	}
-	card := giftcard.Card{
-		HouseName: o.HouseName, CircleName: s.Circle.Roster().Name(), GiverName: s.keeperDisplayName(), ClaimCode: p.ClaimCode, PlugInDeadline: p.Expires, IsPreApproved: o.AutoApprove,
-		HotspotName: p.FirstBootSettings.HotspotSSID(), HotspotPassword: string(p.FirstBootSettings.HotspotPassword),
-	}
-	if len(order.WifiNetworks) > 0 {
-		card.WifiName = order.WifiNetworks[0].SSID
-	}
-	page, err := giftcard.RenderHTML(card, i18n.English())
+	card := giftcard.New(p.FirstBootSettings, p.ClaimCode)
+	card.CircleName, card.GiverName, card.PlugInDeadline, card.IsPreApproved = s.Circle.Roster().Name(), s.keeperDisplayName(), p.Expires, o.AutoApprove
+	page, err := giftcard.RenderHTML(card, i18n.ForLanguage(o.Language))
 	g := api.GiftResponse{WrittenCardDescription: target.Description, ClaimCode: p.ClaimCode, TicketID: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
 	if o.TargetDevice == "" {
 		g.SettingsTOML, g.RequiredVersionHint = string(bootconfig.EncodeTOML(p.FirstBootSettings)), s.requiredVersionHint()
 	}
 	return g, err
+}
+
+func (s *server) handleCheckGift(r *http.Request) (any, error) {
+	return api.GiftCheck{CanBeFound: s.Circle.CanGiftFindThisBox(r.Context())}, nil
+}
+
+func (s *server) handleExtendGift(r *http.Request) (any, error) {
+	return nil, s.Circle.Inviter().ExtendGiftTicket(r.PathValue("ticket"))
 }
 
 // SDCardWriter writes SD cards on this box. [flash.CardWriter] implements it.

@@ -141,9 +141,10 @@ func (s *server) handleListInvites(req *http.Request) (any, error) {
 		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{BoxName: r.BoxName, ID: r.Box, HouseName: r.HouseName, WaitingSince: r.FirstRequestedAt, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
 	}
 	for _, t := range s.Circle.Inviter().Tickets() {
+		house, person := t.GiftNames()
 		var diagnosis status.ConnectivityDiagnosis
 		if ticketStateName(t) == "open" && !slices.ContainsFunc(list.PendingBoxes, func(b api.PendingBox) bool { return b.TicketID == t.ID }) {
-			diagnosis = status.ExplainTicket(req.Context(), i18n.English(), s.DirectoryHost, t.ID, t.GiftRecipient)
+			diagnosis = status.ExplainTicket(req.Context(), i18n.English(), s.DirectoryHost, t.ID, house)
 		}
 		list.Tickets = append(list.Tickets, api.IssuedTicket{
 			Diagnosis:      diagnosis,
@@ -153,7 +154,8 @@ func (s *server) handleListInvites(req *http.Request) (any, error) {
 			Expires:        t.ExpiresAt,
 			AutoApprove:    t.AutoApprove,
 			FailedAttempts: t.WrongProofCount,
-			GiftHouse:      t.GiftRecipient,
+			GiftHouse:      house,
+			GiftPerson:     person,
 		})
 	}
 	return list, nil

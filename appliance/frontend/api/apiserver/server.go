@@ -148,6 +148,8 @@ func NewHandler(cfg Config) http.Handler {
 	handle("GET /v1/invites", s.handleListInvites)
 	handle("POST /v1/invites/box", s.handleInviteBox)
 	handle("POST /v1/gifts", s.handleCreateGift)
+	handle("GET /v1/gifts/check", s.handleCheckGift)
+	handle("POST /v1/gifts/{ticket}/extend", s.handleExtendGift)
 	handle("GET /v1/cards", s.handleListSDCards)
 	handle("GET /v1/disks", s.handleListDataDisks)
 	handle("POST /v1/disks", s.handleChooseDataDisk)

@@ -1,5 +1,19 @@
 // Progressive enhancements for all pages. Every page also works without this script.
 
+// A gift card's QR code carries the setup code in the URL fragment. The code is kept for this tab,
+// because the form that asks for it appears only when the box has joined its circle.
+try {
+  const [, scannedCode] = location.hash.match(/^#code=([A-Z0-9-]+)$/) ?? [];
+  if (scannedCode) {
+    history.replaceState(null, "", location.pathname + location.search);
+    sessionStorage.setItem("setup-code", scannedCode);
+  }
+  for (const input of document.querySelectorAll('input[name="code"]')) input.value ||= sessionStorage.getItem("setup-code") ?? "";
+} catch { /* the browser blocks storage, so the user types the code */ }
+
+// The gift form sends the giver's time zone.
+for (const input of document.querySelectorAll("input[data-own-zone]")) input.value = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "";
+
 // An invitation link carries its ticket in the URL fragment, which browsers never send to a server.
 const ticket = document.getElementById("f-ticket");
 if (ticket && location.hash.length > 20) {

@@ -284,7 +284,7 @@ func (p *phoneBrowser) createAndRevokeGift(base string) {
 	p.checkPage("present")
 	giftURL := evalJS[string](p, "location.href")
 	p.navigate(giftURL + "/card")
-	p.waitForText("A box for Quay Cottage")
+	p.waitForText("A box for Dora")
 	p.saveScreenshot("gift-card") // only a screenshot: this printable page forbids scripts, so the axe-core accessibility check cannot run
 	p.checkPrintLayout("gift-card-paper", 1)
 	p.navigate(giftURL)

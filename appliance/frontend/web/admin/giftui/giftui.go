@@ -17,6 +17,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/giftcard"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
 	"redhen/provision/bootconfig"
@@ -35,21 +36,23 @@ var Templates embed.FS
 // of the circle. [circle.Circle] implements it.
 type GiftPreparer interface {
 	PrepareGift(circle.GiftOptions) (circle.PreparedGift, error)
+	CanGiftFindThisBox(context.Context) bool
+	PendingGifts() []circle.PendingGift
 	Accounts() ([]circlestate.Account, error)
 }
 
 var _ GiftPreparer = (*circle.Circle)(nil)
 
-// TicketLister lists the tickets that this box has issued. A ticket lets a new box join the circle.
-// [pair.Inviter] implements the interface.
-type TicketLister interface {
-	Tickets() []pair.IssuedTicket
+// TicketExtender extends the ticket with which a gift joins the circle. [pair.Inviter] implements
+// it.
+type TicketExtender interface {
+	ExtendGiftTicket(id string) error
 }
 
 // Pages serves the pages on which a keeper preconfigures a box for a friend.
 type Pages struct {
 	Preparer              GiftPreparer
-	TicketLister          TicketLister
+	TicketExtender        TicketExtender
 	Flasher               CardFlasher                   // nil if this box cannot flash SD cards
 	DescribeRequiredImage func(*i18n.Translator) string // describes the system image that the new box needs; returns "" if any will do
 	// Login checks a password. It is required if Flasher is set.
@@ -63,6 +66,7 @@ func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /invite/gift":                  p.handleGiftForm,
 		"POST /invite/gift":                 p.handleCreateGift,
+		"POST /invite/gift/extend":          p.handleExtendGift,
 		"GET /invite/gift/{id}":             p.handleGiftDownloadPage,
 		"GET /invite/gift/{id}/redhen.toml": p.handleSettingsFile,
 		"GET /invite/gift/{id}/card":        p.handleGiftCard,
@@ -78,10 +82,17 @@ const giftDownloadTTL = time.Hour
 
 // giftFormBody is the template data of the page on which a keeper preconfigures a box for a friend.
 type giftFormBody struct {
-	Open []pendingGift // preconfigured boxes whose invitations are unused and still valid
+	Open         []pendingGift
+	IsHardToFind bool // a gift would probably not find this box
 }
 
-type pendingGift struct{ TicketID, HouseName, Expires string }
+// pendingGift is a gift that its recipient has not claimed yet.
+type pendingGift struct {
+	circle.PendingGift
+	Expires   string
+	IsExpired bool
+	Problem   string // why the gift has not connected; may be empty
+}
 
 func (p *Pages) handleGiftForm(q *page.Request) error { return p.renderGiftForm(q, q.NewForm()) }
 
@@ -89,13 +100,34 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 	if !q.IsKeeper() {
 		return q.RenderKeepersOnly()
 	}
-	var body giftFormBody
-	for _, t := range p.TicketLister.Tickets() {
-		if t.GiftRecipient != "" && t.State == pair.TicketOpen && t.ExpiresAt.After(q.Now()) {
-			body.Open = append(body.Open, pendingGift{t.ID, t.GiftRecipient, q.FormatTime(t.ExpiresAt)})
-		}
+	body := giftFormBody{IsHardToFind: !p.Preparer.CanGiftFindThisBox(q.R.Context())}
+	for _, g := range p.Preparer.PendingGifts() {
+		body.Open = append(body.Open, pendingGift{
+			PendingGift: g, Expires: q.FormatTime(g.ExpiresAt), IsExpired: !g.ExpiresAt.After(q.Now()),
+			Problem: status.Explain(q.Translator, g.Diagnosis, status.PartnerInvitee, g.House).Text(),
+		})
 	}
 	return q.Render("gift", page.Page{Title: q.Translate("gift.title"), ActiveTab: "more", Form: f, Body: body})
+}
+
+// handleExtendGift gives a gift that has not joined another 30 days.
+func (p *Pages) handleExtendGift(q *page.Request) error {
+	if !q.IsKeeper() {
+		return q.RenderKeepersOnly()
+	}
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	switch err := p.TicketExtender.ExtendGiftTicket(f.Get("ticket")); {
+	case errors.Is(err, pair.ErrNoOpenTicket): // the gift has joined or was cancelled, as the list shows
+		q.Redirect("/invite/gift")
+	case err != nil:
+		return err
+	default:
+		q.RedirectFlash("/invite/gift", page.Flash{Text: q.Translate("gift.extended")})
+	}
+	return nil
 }
 
 // giftPackage holds everything that a keeper needs to give a preconfigured box to a friend,
@@ -120,7 +152,7 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 	}
 	opts := circle.GiftOptions{
 		Location:       circle.BoxLocation{HouseName: f.Get("house"), BoxName: stringOrDefault(f.Get("box"), f.Get("house"))},
-		RecipientLogin: recipientLogin(f.Get("invitee")), IsPreApproved: f.Get("waived") != "",
+		RecipientLogin: recipientLogin(f.Get("invitee")), RecipientName: f.Get("invitee"), TimeZone: f.Get("zone"), IsPreApproved: f.Get("waived") != "",
 	}
 	if f.Get("wifi") != "" {
 		n, invalidPart := bootconfig.NewWifiNetwork(f.Get("wifi"), f.Get("wifi-password"), strings.ToUpper(f.Get("country")))
@@ -162,13 +194,8 @@ func recipientLogin(input string) string {
 // buildGiftPackage renders the SD card settings file of a box that is preconfigured for a friend,
 // and the printable card that goes with the box.
 func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepared circle.PreparedGift) (giftPackage, error) {
-	card := giftcard.Card{
-		HouseName: opts.Location.HouseName, CircleName: q.LocalBoxNames().Circle, GiverName: p.giverName(q), ClaimCode: prepared.ClaimCode, PlugInDeadline: prepared.Expires, IsPreApproved: opts.IsPreApproved,
-		HotspotName: prepared.FirstBootSettings.HotspotSSID(), HotspotPassword: string(prepared.FirstBootSettings.HotspotPassword),
-	}
-	if len(opts.WifiNetworks) > 0 {
-		card.WifiName = opts.WifiNetworks[0].SSID
-	}
+	card := giftcard.New(prepared.FirstBootSettings, prepared.ClaimCode)
+	card.CircleName, card.GiverName, card.PlugInDeadline, card.IsPreApproved = q.LocalBoxNames().Circle, p.giverName(q), prepared.Expires, opts.IsPreApproved
 	cardHTML, err := giftcard.RenderHTML(card, q.Translator)
 	return giftPackage{
 		HouseName: opts.Location.HouseName, ClaimCode: prepared.ClaimCode, Expires: q.Translator.FormatDate(prepared.Expires), TicketID: prepared.TicketID, PreApproved: opts.IsPreApproved,

@@ -35,6 +35,9 @@ type WifiController interface {
 	// IsHotspotRequest reports whether a request arrived over the box's setup hotspot. Only users
 	// who are at the box know the hotspot's password.
 	IsHotspotRequest(*http.Request) bool
+	// HomeURL returns the box's URL in the home network, by IP address, or an empty string. It also
+	// reports whether the box has left that network to open its hotspot.
+	HomeURL() (url string, isWifiPaused bool)
 }
 
 // ClaimGuard decides who may claim a new box, that is, become its first keeper. It mirrors the
@@ -60,6 +63,7 @@ type wifiBody struct {
 	NearbyNetworks []nearbyNetwork
 	NeedsSetupCode bool
 	IsUnclaimed    bool
+	HomeAddress    HomeAddress
 }
 
 // nearbyNetwork is a Wi-Fi network in range.
@@ -77,6 +81,7 @@ func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 	}
 	s, ok := p.WifiController.State()
 	b := wifiBody{State: s, ProblemText: describeWifiProblem(q, s), NoRadio: !ok, SavedNetworks: p.WifiController.KnownNetworks(), Country: p.WifiController.Country(), NeedsSetupCode: p.needsClaimCode(q), IsUnclaimed: !q.Circle.IsClaimed()}
+	b.HomeAddress = HomeAddressFor(p.WifiController, q.R)
 	for _, seen := range s.VisibleNetworks {
 		if seen.Security != wifi.SecurityEnterprise {
 			chosen := s.CurrentLink.SSID
