@@ -5,9 +5,11 @@ package upgrade
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
+	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
 )
 

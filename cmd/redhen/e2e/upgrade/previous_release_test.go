@@ -13,7 +13,7 @@ import (
 
 func TestPreviousRelease_SharesACircleAndUpgrades(t *testing.T) {
 	t.Parallel()
-	testSharedCircleAndUpgrade(t, previousReleaseCommit, layout.FormatLevel-1)
+	testSharedCircleAndUpgrade(t, previousReleaseCommit, layout.FormatLevel-1, "was reported as stolen")
 }
 
 // Each of the two releases accepts a gift that the other has prepared.
@@ -52,7 +52,8 @@ func TestPreviousRelease_RemovedBoxRejoinsAfterUpgrade(t *testing.T) {
 // testSharedCircleAndUpgrade checks that boxes with the release of commit, which has the given
 // format level, share a circle with current ones, regardless of which of them invites or writes. A
 // box can be downgraded until the last box is upgraded. The level then rises, and no data is lost.
-func testSharedCircleAndUpgrade(t *testing.T, commit string, level uint64) {
+// The old release's event log describes a theft with theftText.
+func testSharedCircleAndUpgrade(t *testing.T, commit string, level uint64, theftText string) {
 	old, current := buildAtCommit(t, commit, "redhen"), buildCurrent(t, "")
 	c := createCircle(t, old, 2)
 	c.waitForLevel(level, c.boxes...)
@@ -80,7 +81,7 @@ func testSharedCircleAndUpgrade(t *testing.T, commit string, level uint64) {
 			return err
 		})
 	}
-	c.waitForOutput(c.boxes[1], "was marked as stolen", "diary")
+	c.waitForOutput(c.boxes[1], theftText, "diary")
 	l.checkReplicasIdentical(level, c.boxes...)
 
 	c.restartBox(1, current)

@@ -6,5 +6,5 @@ import "testing"
 
 func TestSecondRelease_SharesACircleAndUpgrades(t *testing.T) {
 	t.Parallel()
-	testSharedCircleAndUpgrade(t, secondReleaseCommit, 2)
+	testSharedCircleAndUpgrade(t, secondReleaseCommit, 2, "was marked as stolen")
 }
