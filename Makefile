@@ -230,8 +230,8 @@ night-vm: ## Install the Debian package; boot, update and damage the images in v
 night-encryption: ## Lock and unlock each image in a virtual machine; needs a quiet machine
 	$(NIGHT) -parallel 2 -run '^TestEncryption_' ./images/vmtest
 
-night-wifi: ## Join simulated Wi-Fi networks from a virtual machine
-	$(NIGHT) -p 1 ./images/build/debian ./images/vmtest/wifilab
+night-wifi: ## Join simulated Wi-Fi networks from a virtual machine; renew DHCP leases
+	$(NIGHT) -p 1 ./images/build/debian ./images/vmtest/wifilab ./board/ifaddr
 
 night-limits: ## Check the time and memory limits of real boxes; needs a quiet machine
 	$(NIGHT) -p 1 -run '^$$' -bench . -benchtime 1x ./cmd/redhen/e2e/clients ./cmd/redhen/e2e/browser ./cmd/redhen/e2e/publicname ./provision/bootconfig
