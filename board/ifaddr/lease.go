@@ -7,8 +7,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/insomniacslk/dhcp/dhcpv4"
-	"github.com/insomniacslk/dhcp/dhcpv4/nclient4"
 	"github.com/vishvananda/netlink"
 )
 
@@ -46,12 +44,12 @@ func (w *leaseWatcher) waitUntilObsolete(ctx context.Context) {
 		case hardwareAddr == "":
 			// A router that is only switched off sends no offer. One that has just come back offers
 			// itself as the router again.
-			if offer := w.requestOffer(ctx, link); offer != nil && !slices.ContainsFunc(offer.Router(), router.Equal) {
+			if offer := requestOffer(ctx, link); offer != nil && !slices.ContainsFunc(offer.Router(), router.Equal) {
 				return
 			}
 		case !hasAnswered || w.knownRouters[hardwareAddr]:
 			hasAnswered, w.knownRouters[hardwareAddr] = true, true
-		case w.requestOffer(ctx, link) != nil:
+		case requestOffer(ctx, link) != nil:
 			w.knownRouters[hardwareAddr] = true
 			return // a new router has the address of the old one, and does not know the lease
 		}
@@ -77,21 +75,4 @@ func probeRouter(link netlink.Link) (router net.IP, hardwareAddr string) {
 		}
 	}
 	return router, ""
-}
-
-// requestOffer returns the offer of a DHCP server, or nil if none answers. It does not accept the
-// offer. It sends the same client identifier as the dhcp program, so that the server reserves no
-// second address.
-func (w *leaseWatcher) requestOffer(ctx context.Context, link netlink.Link) *dhcpv4.DHCPv4 {
-	client, err := nclient4.New(w.iface)
-	if err != nil {
-		return nil
-	}
-	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, leaseCheckInterval)
-	defer cancel()
-	const ethernet = 1
-	id := dhcpv4.OptClientIdentifier(append([]byte{ethernet}, link.Attrs().HardwareAddr...))
-	offer, _ := client.DiscoverOffer(ctx, dhcpv4.WithOption(id)) // on error there is no offer
-	return offer
 }
