@@ -149,7 +149,7 @@ func (a *Appliance) newMaintenancePages(claimGuard web.ClaimGuard) *maintenanceu
 	p := &maintenanceui.Pages{
 		DrillRunner: a.drillRunner, Scrubber: a.raftNode, Retirer: a.circle, ExternalPeerConfig: a, NearbyBoxLister: a.statusMonitor, BoxSettingsStore: a.circle, StatusReporter: a.statusMonitor,
 		CheckDirectories: a.p2pHost.CheckDirectories,
-		SelfTester:       a.selfTester, FactoryResetter: a, RecordBackupRestore: a.restoreDetector.MarkRestored, ClaimGuard: claimGuard, Authenticator: a.authenticator,
+		SelfTester:       a.selfTester, AddressStore: a.circle, FactoryResetter: a, RecordBackupRestore: a.restoreDetector.MarkRestored, ClaimGuard: claimGuard, Authenticator: a.authenticator,
 	}
 	if a.releaseManager.Updater != nil {
 		p.Updater = a.releaseManager.Updater

@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/i18n"
+	"redhen/provision/p2p/netaddr"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
@@ -96,6 +97,9 @@ func errorExplanationTable() []errorExplanationEntry {
 		{account.ErrUnknownAccount, "no-account", "The circle has no account with that name.", "List the accounts with redhen account list."},
 		{ErrBoxNotFound, "no-box", "The circle has no box with that name.", "List the houses and boxes with redhen houses."},
 		{ErrHouseNotFound, "no-house", "The circle has no house with that name.", "List the houses and boxes with redhen houses."},
+		{netaddr.ErrBadHost, "bad-host", "That is not a host name or an IP address.", "Enter an address such as myhome.example.org:4717."},
+		{netaddr.ErrBadPort, "bad-port", "The port must be a number from 1 to 65535.", "Enter an address such as myhome.example.org:4717."},
+		{netaddr.ErrUnusableAddr, "unusable-address", "No box can be reached at that kind of address.", "Enter the public address that the router shows."},
 		{ErrNotUnclaimedGift, "no-gift", "This box is not a gift, or it has already been claimed.", "Log in with your username and password."},
 		{ErrNoQuorum, "needs-house", "This action needs another house, and none is online.", "Try again when another house is online."},
 		{ErrOwnHouse, "own-house", "This box is in that house and cannot report its own house as lost.", "Specify the house that is lost."},

@@ -94,8 +94,9 @@ func (q *request) newBoxRow(b roster.Box, keeperName string, s status.Box, freeB
 // houseBody is the template data of the page about one house.
 type houseBody struct {
 	houseRow
-	ViewerIsKeeper bool
-	Backups        []backupRow // the spaces of which the house has a complete copy
+	ViewerIsKeeper     bool
+	ViewerKeepsThisBox bool
+	Backups            []backupRow // the spaces of which the house has a complete copy
 }
 
 func (q *request) handleHousePage() error {
@@ -105,7 +106,7 @@ func (q *request) handleHousePage() error {
 	if i < 0 {
 		return q.renderNotFound()
 	}
-	body := houseBody{houseRow: houses[i], ViewerIsKeeper: q.IsKeeper()}
+	body := houseBody{houseRow: houses[i], ViewerIsKeeper: q.IsKeeper(), ViewerKeepsThisBox: q.IsKeeperOfThisBox()}
 	body.Backups = q.listBackups(report, func(s status.Space) bool {
 		return s.Name != "" && slices.Contains(s.HousesWithCompleteCopy, body.Name)
 	})

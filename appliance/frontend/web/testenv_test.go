@@ -273,7 +273,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 			(&quotaui.Pages{QuotaStore: te, StatusReporter: te.monitor}).Routes(),
 			(&maintenanceui.Pages{
 				DrillRunner: m, Scrubber: m, Retirer: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, NearbyBoxLister: te.monitor, BoxSettingsStore: te, StatusReporter: te.monitor,
-				FactoryResetter: m, ClaimGuard: c.ClaimGuard, Authenticator: c.SessionService,
+				AddressStore: te, FactoryResetter: m, ClaimGuard: c.ClaimGuard, Authenticator: c.SessionService,
 			}).Routes(),
 		},
 	}

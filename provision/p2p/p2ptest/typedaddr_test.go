@@ -136,3 +136,24 @@ func TestTypedAddr_FailureChangesNothing(t *testing.T) {
 		}
 	})
 }
+
+// After a power cut, both houses have new addresses and one of the two boxes is locked.
+func TestTypedAddr_UnlocksEitherBox(t *testing.T) {
+	for locked := range 2 {
+		synctest.Test(t, func(t *testing.T) {
+			n := New(Config{OneWayLatency: 20 * time.Millisecond})
+			ra, ma := forwardedHome(n)
+			rb := n.AddRouter(Symmetric)
+			boxes := startLockableCircle(t, n, false, ma, rb.AddMachine())
+			setTypedAddr(t, boxes[0].Box, boxes[0].Box, homeName)
+			setTypedAddr(t, boxes[1].Box, boxes[0].Box, homeName)
+			time.Sleep(time.Minute)
+			boxes[locked].Stop()
+			n.SetHostAddrs(homeName, ra.ChangeWANAddr())
+			rb.ChangeWANAddr()
+			if err := boxes[locked].waitForKey(t, time.Minute); err != nil {
+				t.Errorf("box %d: %v", locked, err)
+			}
+		})
+	}
+}

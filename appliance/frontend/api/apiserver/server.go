@@ -139,6 +139,8 @@ func NewHandler(cfg Config) http.Handler {
 	s.registerServiceRoutes(handle)
 	s.registerEncryptionRoutes(handle)
 	handle("PUT /v1/names", s.handleRename)
+	handle("GET /v1/addresses", s.handleListAddresses)
+	handle("PUT /v1/addresses", s.handleSetAddress)
 	handle("GET /v1/room", s.handleGetQuota)
 	handle("PUT /v1/room", s.handleSetQuota)
 	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.MarkRestoredFromBackup(r.Context()) })

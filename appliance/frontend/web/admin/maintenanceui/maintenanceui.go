@@ -18,12 +18,14 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/maintenance/scrub"
@@ -129,6 +131,14 @@ type ExternalPeerConfig interface {
 	SetRentedRelays(relays []addrbook.RentedRelay) error
 }
 
+// AddressStore holds the addresses that the keeper enters for boxes. [circle.Circle] implements it.
+type AddressStore interface {
+	BoxAddresses() ([]circle.BoxAddress, error)
+	SetBoxAddress(ctx context.Context, tr *i18n.Translator, by ident.AccountID, box roster.Box, text string) (message string, err error)
+	FindBox(name string) (roster.Box, error)
+	PeerPort() int
+}
+
 // StatusReporter reports the status of the circle. monitor.Monitor implements it.
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
@@ -149,6 +159,7 @@ type Pages struct {
 	Updater             Updater          // nil if the box does not install updates
 	DataDiskSelector    DataDiskSelector // nil if the host computer decides where the data is stored
 	ExternalPeerConfig  ExternalPeerConfig
+	AddressStore        AddressStore
 	NearbyBoxLister     NearbyBoxLister
 	BoxSettingsStore    BoxSettingsStore
 	StatusReporter      StatusReporter
@@ -172,6 +183,8 @@ type Pages struct {
 func (p *Pages) Routes() page.Routes {
 	public := map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": p.handleFactoryReset}
 	return page.Routes{Templates: Templates, LoginOptional: public, Authenticated: map[string]page.Handler{
+		"GET /circle/addresses":      func(q *page.Request) error { return p.renderAddressesPage(q, q.NewForm()) },
+		"POST /circle/addresses":     p.handleSetAddress,
 		"GET /circle/drill":          p.handleDrillPage,
 		"POST /circle/drill":         p.handleStartDrill,
 		"POST /circle/drill/consent": page.WithCommitTimeout(p.handleSetDrillConsent),

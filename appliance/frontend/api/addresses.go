@@ -1,0 +1,43 @@
+package api
+
+import (
+	"context"
+
+	"redhen/provision/ident"
+)
+
+// BoxAddress holds the addresses that keepers have entered for one box, as HOST:PORT.
+type BoxAddress struct {
+	Box  ident.BoxID `json:"box"`
+	Name string      `json:"name"`
+	// Typed was entered at the box that answers.
+	Typed string `json:"address,omitempty"`
+	// Announced was entered at that box for itself.
+	Announced string `json:"announced,omitempty"`
+}
+
+// SetAddressRequest enters the address at which a box can be reached.
+type SetAddressRequest struct {
+	// Box is the name or ID of a box, or the name of its house. Empty means this box.
+	Box string `json:"box,omitempty"`
+	// Address is a host name or an IP address, with an optional port. Empty removes the address.
+	Address string `json:"address"`
+}
+
+// SetAddressResult confirms a change of an address.
+type SetAddressResult struct {
+	// Message also warns if the name does not resolve to a public address.
+	Message string `json:"done"`
+}
+
+// BoxAddresses returns the entered addresses of all boxes, this box first.
+func (c *Client) BoxAddresses(ctx context.Context) (list []BoxAddress, err error) {
+	err = c.call(ctx, "GET", "/v1/addresses", nil, &list)
+	return list, err
+}
+
+// SetBoxAddress enters or removes the address of a box.
+func (c *Client) SetBoxAddress(ctx context.Context, req SetAddressRequest) (r SetAddressResult, err error) {
+	err = c.call(ctx, "PUT", "/v1/addresses", req, &r)
+	return r, err
+}
