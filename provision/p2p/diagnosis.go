@@ -118,7 +118,7 @@ func (h *Host) ownRouterFacts() RouterFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	f := RouterFacts{
-		IsKnown: true, PortMapStatus: h.portMapStatus, IsCarrierNAT: h.portMapStatus == portmap.StatusMappedToPrivateAddr,
+		IsKnown: true, PortMapStatus: h.portMapStatus, IsCarrierNAT: h.isRouterBehindNAT,
 		IsSymmetric: h.isSymmetricNAT(), HasIPv6: hasPublicIPv6(addrs), Port: h.Port(),
 	}
 	if seen := h.directories.mainlineObservation; len(seen.Addrs) > 0 {

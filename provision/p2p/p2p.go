@@ -188,6 +188,7 @@ type Host struct {
 	relayReservationExpiries map[ident.BoxID]time.Time            // expiry of our reservation at each member
 	observedAddrCounts       map[netip.AddrPort]int               // our public QUIC addresses, with the number of connections reporting each
 	portMapStatus            portmap.Status
+	isRouterBehindNAT        bool             // the router reports an IPv4 address that is not public
 	mappedAddrs              []netip.AddrPort // external addresses that the router forwards to our port
 	lastDialBack             dialBackOutcome
 	holePunchService         *holepunch.Service // nil until a public address of ours is known

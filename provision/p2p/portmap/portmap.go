@@ -42,6 +42,13 @@ const (
 	takenPortPatience = 2 * leaseDuration
 )
 
+// Report summarizes the mappings of a [Manager].
+type Report struct {
+	Status      Status           // the best outcome; an open IPv6 firewall counts as mapped
+	IsBehindNAT bool             // the router's IPv4 address is not public, whatever IPv6 offers
+	Addrs       []netip.AddrPort // the public addresses that the router has opened
+}
+
 // State is what a [Manager] must remember across restarts.
 type State struct {
 	// Seed is unique to the box. The PCP nonce, the name in the router's list and the alternative
@@ -56,8 +63,8 @@ type Manager struct {
 	Router   Router // nil selects a [HomeRouter]
 	Port     uint16
 	State    State
-	Save     func(State) error              // stores a changed State; a failure is retried
-	OnStatus func(Status, []netip.AddrPort) // called repeatedly with the status and the mapped addresses
+	Save     func(State) error // stores a changed State; a failure is retried
+	OnReport func(Report)      // called repeatedly
 
 	digest     [sha256.Size]byte // of State.Seed
 	takenSince time.Time         // since when another port than State.Port is in use
@@ -156,7 +163,7 @@ func (m *Manager) rememberPort(port uint16) {
 	}
 }
 
-// report passes the best status of all mappings, and their public addresses, to OnStatus.
+// report records the mappings of one address family, and passes a summary of all to OnReport.
 func (m *Manager) report(family int, udp, tcp Mapping) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -165,13 +172,13 @@ func (m *Manager) report(family int, udp, tcp Mapping) {
 	}
 	m.mappings[family] = [2]Mapping{udp, tcp}
 	status := max(m.mappings[0][0].status(), m.mappings[0][1].status()) // an IPv6 failure explains nothing about the NAT
-	var mapped []netip.AddrPort
+	r := Report{Status: status, IsBehindNAT: status == StatusMappedToPrivateAddr}
 	for _, got := range slices.Concat(m.mappings[0][:], m.mappings[1][:]) {
 		if got.Result == Granted && netaddr.IsPublic(got.External.Addr()) {
-			status, mapped = StatusMapped, append(mapped, got.External)
+			r.Status, r.Addrs = StatusMapped, slices.Compact(append(r.Addrs, got.External))
 		}
 	}
-	m.OnStatus(status, slices.Compact(mapped))
+	m.OnReport(r)
 }
 
 func (m Mapping) status() Status {

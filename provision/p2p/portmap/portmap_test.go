@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -23,15 +24,16 @@ type testHome struct {
 
 // testBox runs a Manager in a testHome, and keeps its state across restarts.
 type testBox struct {
-	t        *testing.T
-	home     *testHome
-	ip       string // empty while the network is down
-	ipv6     Result // the answer for the IPv6 firewall; NotRequested means no IPv6
-	stored   State
-	diskFull bool
-	hasPower bool
-	stop     func()
-	report   string
+	t           *testing.T
+	home        *testHome
+	ip          string // empty while the network is down
+	ipv6        Result // the answer for the IPv6 firewall; NotRequested means no IPv6
+	stored      State
+	diskFull    bool
+	hasPower    bool
+	stop        func()
+	report      string
+	isBehindNAT bool
 }
 
 func newTestHome() *testHome { return &testHome{conn: fakeConnection{externalIP: "8.0.0.1"}} }
@@ -82,8 +84,8 @@ func (b *testBox) Open(ctx context.Context, route pcp.Route, req Request) Mappin
 func (b *testBox) start() *testBox {
 	b.home.change(func() { b.hasPower = true })
 	m := &Manager{Router: b, Port: 4717, State: b.stored}
-	m.OnStatus = func(s Status, mapped []netip.AddrPort) {
-		b.home.change(func() { b.report = fmt.Sprint(s, " ", mapped) })
+	m.OnReport = func(r Report) {
+		b.home.change(func() { b.report, b.isBehindNAT = fmt.Sprint(r.Status, " ", r.Addrs), r.IsBehindNAT })
 	}
 	m.Save = func(s State) error {
 		b.home.mu.Lock()
@@ -244,7 +246,7 @@ func TestManager_ReportsStatus(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := (&testHome{conn: c.conn, isSilent: c.silent}).addBox(t, boxIP)
 			b.ipv6 = c.ipv6
-			if b.start(); b.report != c.want {
+			if b.start(); b.report != c.want || b.isBehindNAT != strings.HasPrefix(c.conn.externalIP, "10") {
 				t.Errorf("%+v: got %s", c, b.report)
 			}
 		})

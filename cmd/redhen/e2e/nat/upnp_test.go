@@ -64,7 +64,7 @@ func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
 			}
 			if slices.Sort(got); slices.Equal(got, want) {
 				return
-			} else if time.Since(begun) > waitTimeout {
+			} else if time.Since(begun) > 2*waitTimeout { // the router test alone keeps 8443 open for two minutes
 				t.Fatalf("%s, the router maps %q, want %q:\n%s", when, got, want, list)
 			}
 		}
