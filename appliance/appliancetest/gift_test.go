@@ -216,3 +216,20 @@ func recentEventsText(t *testing.T, b *appliancetest.Box) (all string) {
 	}
 	return all
 }
+
+// TestGift_InheritsDirectories checks that a gift starts with the directory settings and the
+// remembered directory nodes of its giver.
+func TestGift_InheritsDirectories(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{})
+		directories, node := bootconfig.Directories{IPFS: "off"}, w.Net.AddMachine().Addr().String()
+		giver := w.StartBoxFromSDCard(bootconfig.Settings{HouseName: "Oak Street", BoxName: "oak", Directories: directories}, w.Net.AddMachine())
+		giver.CreateCircle("Henhouse", "ada")
+		giver.Appliance.Host().AddDirectoryNodes([]string{node})
+		gift := w.StartBoxFromSDCard(prepareGift(t, giver, false).FirstBootSettings, w.Net.AddMachine())
+		w.WaitUntil("the gift knows the node", time.Minute, func() bool { return slices.Contains(gift.Appliance.Host().DirectoryNodes(), node) })
+		if got := gift.Appliance.DirectorySettings(); got != directories {
+			t.Errorf("the gift has the settings %+v", got)
+		}
+	})
+}

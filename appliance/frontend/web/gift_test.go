@@ -91,7 +91,29 @@ func TestGift_CarriesNameAndTimeZone(t *testing.T) {
 	}
 }
 
-func TestGift_WarnsAndExtends(t *testing.T) {
+// giftPreparer overrides whether a gift can find the box, which is always true on loopback.
+type giftPreparer struct {
+	*testEnv
+	isHardToFind bool
+}
+
+func (p giftPreparer) CanGiftFindThisBox(context.Context) bool { return !p.isHardToFind }
+
+func TestGift_WarnsIfBoxIsHardToFind(t *testing.T) {
+	for _, isHard := range []bool{true, false} {
+		w := newTestEnvWith(t, func(c *testConfig) { c.IsHardToFind = isHard })
+		w.createCircle()
+		w.runInBackground()
+		b := w.newLoggedInBrowser("ada")
+		if body, _ := b.Get("/invite/gift"); strings.Contains(body, "may not find your box") != isHard {
+			t.Errorf("hard to find is %t, and the warning disagrees", isHard)
+		}
+		body, _ := b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay")
+		webtest.AssertContains(t, body, "Box for Quay")
+	}
+}
+
+func TestGift_ExtendsOnlyUnusedTicket(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	ticket, err := w.inviter.IssueTicket(pair.TicketOptions{TTL: time.Nanosecond, GiftRecipient: "Quay"}) // as an older release stored it
 	if err != nil {

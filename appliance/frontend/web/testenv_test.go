@@ -248,12 +248,13 @@ func newTestEnvWith(t testing.TB, change func(*testConfig)) *testEnv {
 // testConfig is a Config together with the dependencies of the features that only some tests use.
 type testConfig struct {
 	Config
-	Albums      *album.Albums
-	Sites       *site.Sites
-	Links       *sharelink.Manager // requires Albums
-	Handover    *handover.Manager
-	CardWriter  giftui.CardFlasher
-	PhotoImport importui.Config
+	Albums       *album.Albums
+	Sites        *site.Sites
+	Links        *sharelink.Manager // requires Albums
+	Handover     *handover.Manager
+	CardWriter   giftui.CardFlasher
+	IsHardToFind bool // a gift would not find this box
+	PhotoImport  importui.Config
 }
 
 // newServer returns a Server whose features are connected as package appliance connects them.
@@ -268,7 +269,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 		RecoveryPages: &recoveryui.Pages{LossManager: te, RejoinManager: m, StatusReporter: te.monitor},
 		OtherRoutes: []page.Routes{
 			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
-			(&giftui.Pages{Preparer: te, TicketExtender: te.inviter, Flasher: c.CardWriter, Login: c.SessionService.Login, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
+			(&giftui.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, TicketExtender: te.inviter, Flasher: c.CardWriter, Login: c.SessionService.Login, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
 			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
 			(&quotaui.Pages{QuotaStore: te, StatusReporter: te.monitor}).Routes(),
 			(&maintenanceui.Pages{
