@@ -156,8 +156,9 @@ func TestWaitingGift_TakesGiverAddressOnlyWithCode(t *testing.T) {
 	webtest.AssertContains(t, body, "This box is a gift for Clara Weiß", `action="/receive/address"`)
 	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2346")
 	webtest.AssertContains(t, body, "Wrong setup code.")
-	if _, status := b.PostForm("/receive/address", "giver-address", "anna.example.org:99999", "code", "ABCD-2345"); status != http.StatusUnprocessableEntity || len(link.typed) > 0 {
-		t.Errorf("status %d, stored %v", status, link.typed)
+	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:99999", "code", "ABCD-2345")
+	if webtest.AssertContains(t, body, "65535", `<details class="soft" open>`); len(link.typed) > 0 {
+		t.Errorf("stored %v", link.typed)
 	}
 	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2345")
 	if webtest.AssertContains(t, body, "Address saved"); link.typed[giver] != "anna.example.org:4717" {

@@ -1,14 +1,11 @@
 package web
 
 import (
-	"errors"
-
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
-	"redhen/provision/p2p/netaddr"
 )
 
 // GiverLink is the connection from a waiting gift to its giver's box. [p2p.Host] implements it.
@@ -44,12 +41,8 @@ func (q *request) handleSetGiverAddress() error {
 	if err := q.checkSetupCode(f); err != nil {
 		return q.RenderFormError(f, err, q.renderSetupWithForm, "code")
 	}
-	switch err := q.cfg.GiverLink.SetTypedAddr(st.InviterID, f.Get("giver-address")); {
-	case errors.Is(err, netaddr.ErrBadHost), errors.Is(err, netaddr.ErrBadPort), errors.Is(err, netaddr.ErrUnusableAddr):
-		f.AddError("giver-address", "hello.gift.address.wrong")
-		return q.renderSetupWithForm(f)
-	case err != nil:
-		return err
+	if err := q.cfg.GiverLink.SetTypedAddr(st.InviterID, f.Get("giver-address")); err != nil {
+		return q.RenderFormError(f, err, q.renderSetupWithForm)
 	}
 	return q.Render("message", page.Page{Title: q.Translate("hello.title"), Body: page.Message{
 		Title: q.Translate("hello.gift.address.saved"), Text: q.Translate("hello.gift.address.tries"), Link: "/", LinkText: q.Translate("arrive.button"),
