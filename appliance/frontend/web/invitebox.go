@@ -151,8 +151,9 @@ type ticketBody struct {
 
 // ticketWaiting is the template data of the part of the invitation's page that updates itself.
 type ticketWaiting struct {
-	JoinRequests []joinRequest
-	Diagnosis    status.ConnectivityDiagnosis
+	JoinRequests    []joinRequest
+	Diagnosis       status.ConnectivityDiagnosis
+	MayEnterAddress bool
 }
 
 func (q *request) handleTicketPage() error {
@@ -165,7 +166,7 @@ func (q *request) handleTicketPage() error {
 	if err != nil {
 		return err
 	}
-	return q.Render("ticket", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: ticketBody{t, ticketWaiting{waiting, q.explainTicket(t.ID)}, q.unclaimedBoxURLs()}, AutoUpdates: true})
+	return q.Render("ticket", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: ticketBody{t, ticketWaiting{waiting, q.explainTicket(t.ID), q.IsKeeperOfThisBox()}, q.unclaimedBoxURLs()}, AutoUpdates: true})
 }
 
 // handleLiveJoinRequests serves live updates of the list of boxes that are waiting for approval.
@@ -178,7 +179,7 @@ func (q *request) handleLiveJoinRequests() error {
 		if err != nil {
 			return "", nil, err
 		}
-		html, err := q.RenderFragment("ticket", "waiting", ticketWaiting{waiting, q.explainTicket(q.R.FormValue("ticket"))})
+		html, err := q.RenderFragment("ticket", "waiting", ticketWaiting{waiting, q.explainTicket(q.R.FormValue("ticket")), q.IsKeeperOfThisBox()})
 		return html, nil, err
 	})
 }

@@ -38,8 +38,8 @@ type ConnectivityDiagnosis struct {
 // DiscoveryStatus says to what extent computers outside the circle help its boxes to find each
 // other.
 type DiscoveryStatus struct {
-	// DHTAllowed is set if public DHT peers may be used while no house is reachable from the
-	// internet. DHTInUse is set if they are currently used.
+	// DHTAllowed is set if public directories may be used to find other boxes.
+	// DHTInUse is set if they are currently used.
 	DHTAllowed bool `json:"allowed"`
 	DHTInUse   bool `json:"asked"`
 	// RentedRelays lists the rented relay servers outside the circle whose operators allow the circle to

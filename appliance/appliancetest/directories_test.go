@@ -1,0 +1,109 @@
+//go:build !race || long
+
+package appliancetest_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"redhen/appliance"
+	"redhen/appliance/appliancetest"
+	"redhen/provision/bootconfig"
+	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2ptest"
+)
+
+func TestDirectories_LatestSettingAppliesEvenWhileLocked(t *testing.T) {
+	var latest atomic.Pointer[p2p.DirectoryOptions]
+	cfg := appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, c *appliance.Config) {
+		if b.Name == "mill" {
+			c.OverrideP2PConfig = func(host p2p.Config) p2p.Config {
+				latest.Store(&host.Directories)
+				return b.Machine.HostConfig(host)
+			}
+		}
+	}}
+	withLockStory(t, cfg, func(s lockStory) {
+		expect := func(when string, want p2p.DirectoryOptions) {
+			synctest.Wait()
+			if diff := cmp.Diff(&want, latest.Swap(nil)); diff != "" {
+				s.t.Errorf("%s (-want +got):\n%s", when, diff)
+			}
+		}
+		contacts := []string{"a.invalid:1", "b.invalid:2"}
+		s.EnableLocking(s.oak)
+		s.oak.Stop() // so that nobody unlocks the other box
+		s.mill.BootDir = s.t.TempDir()
+		s.mill.WriteSDCardFile("redhen.toml", []byte("ipfs = off\nmainline_bootstrap = a.invalid:1, b.invalid:2"))
+		s.powerCycle(s.mill)
+		expect("locked, with a new file on the card", p2p.DirectoryOptions{DisableIPFS: true, MainlineBootstrap: contacts})
+
+		s.mill.NewBrowser().PostForm("/unlock", "password", appliancetest.PasswordFor("bert"))
+		s.mill.WaitOpen()
+		s.mill.LoggedInBrowser("bert").PostForm("/box/directories", "ipfs", "yes")
+		expect("changed on the page", p2p.DirectoryOptions{DisableMainline: true, MainlineBootstrap: contacts})
+		s.powerCycle(s.mill)
+		expect("locked again", p2p.DirectoryOptions{DisableMainline: true, MainlineBootstrap: contacts})
+	})
+}
+
+// withTwoHomes starts a circle at Oak Lane and a new box at Mill Lane. Both routers are of the given
+// type and have no UPnP, and the only directory is a Mainline DHT.
+func withTwoHomes(t *testing.T, nat p2ptest.NATType, fn func(v webCircleEnv, oak, mill *appliancetest.Box)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}, EnableWebUI: true})
+		w.Net.StartMainlineDHT(t, 100, 30)
+		oak := w.StartBox("oak", "Oak Lane", w.Net.AddRouter(nat).AddMachine())
+		oak.CreateCircle("Henhouse", "ada")
+		fn(webCircleEnv{w, t}, oak, w.StartBox("mill", "Mill Lane", w.Net.AddRouter(nat).AddMachine()))
+	})
+}
+
+func TestPairing_BothPagesExplainBlockingRouters(t *testing.T) {
+	withTwoHomes(t, p2ptest.Symmetric, func(v webCircleEnv, oak, mill *appliancetest.Box) {
+		ada, bert := v.logIn(oak, "ada"), webSession{v.t, mill.NewBrowser()}
+		invitation := webPage{v.t, ada.PostForm("/invite/box", "friend", "here")}
+		live := invitation.submatch(`data-live="(/live/waiting[^"]*)"`)
+		bert.PostForm("/join", "ticket", invitation.submatch(`>([^<]*)</textarea>`), "house", "Mill Lane", "box", "mill",
+			"name", "Bert", "login", "bert", "password", appliancetest.PasswordFor("bert"))
+		time.Sleep(2 * time.Minute)
+		bert.getPage("/joining").mustContain("Still searching")
+
+		time.Sleep(2 * time.Minute)
+		const blocked, advice = "The other box is online, but your routers block each other.", "in either house, turn on “UPnP” or forward port 4717"
+		bert.getPage("/joining").mustContain(blocked, advice, "hasn’t used the invitation")
+		ada.getPage(invitation.FinalPath).mustContain(blocked, advice, "The invitation is still unused.")
+		ada.getPage("/invite/box").mustContain(blocked)
+		webPage{v.t, ada.Do("GET", live, nil, "Accept", "text/html")}.mustContain(blocked)
+	})
+}
+
+func TestDirectories_PagesSayWhatWasChecked(t *testing.T) {
+	withTwoHomes(t, p2ptest.PortRestricted, func(v webCircleEnv, oak, mill *appliancetest.Box) {
+		mill.Join(oak, "bert")
+		ada := v.logIn(oak, "ada")
+		ada.PostForm("/box/directories/test")
+		v.waitForPageText(ada, "/box/care", "BitTorrent directory: a test record was saved and read back.")
+		ada.getPage("/box/care").mustContain("IPFS directory: off")
+
+		member, _ := oak.Circle().Roster().Box(mill.ID())
+		house := "/circle/houses/" + string(member.HouseID)
+		mill.Crash()
+		time.Sleep(4 * time.Minute)
+		ada.getPage(house).mustContain("There’s no sign of the box at Mill Lane.")
+
+		oak.Machine.SetUnplugged(true)
+		time.Sleep(time.Minute)
+		v.waitForPageText(ada, house, "No public directory is responding")
+		webPage{v.t, ada.PostForm("/invite/box", "friend", "home")}.mustContain("may only work on your home network")
+		ada.PostForm("/box/directories/test")
+		v.waitForPageText(ada, "/box/care", "BitTorrent directory: a test record couldn’t be saved.")
+
+		must(v.t, oak.ChangeDirectorySettings(bootconfig.Directories{Mainline: bootconfig.SwitchOff}))
+		v.waitForPageText(ada, house, "public directories are off")
+	})
+}
