@@ -69,7 +69,7 @@ func TestPairing_BothPagesExplainBlockingRouters(t *testing.T) {
 		invitation := webPage{v.t, ada.PostForm("/invite/box", "friend", "here")}
 		live := invitation.submatch(`data-live="(/live/waiting[^"]*)"`)
 		bert.PostForm("/join", "ticket", invitation.submatch(`>([^<]*)</textarea>`), "house", "Mill Lane", "box", "mill",
-			"name", "Bert", "login", "bert", "password", appliancetest.PasswordFor("bert"))
+			"person", "Bert", "login", "bert", "password", appliancetest.PasswordFor("bert"))
 		time.Sleep(2 * time.Minute)
 		bert.getPage("/joining").mustContain("Still searching")
 
@@ -91,7 +91,7 @@ func TestDirectories_PagesSayWhatWasChecked(t *testing.T) {
 		ada.getPage("/box/care").mustContain("IPFS directory: off")
 
 		member, _ := oak.Circle().Roster().Box(mill.ID())
-		house := "/circle/houses/" + string(member.HouseID)
+		house := "/circle/houses/" + string(member.House)
 		mill.Crash()
 		time.Sleep(4 * time.Minute)
 		ada.getPage(house).mustContain("There’s no sign of the box at Mill Lane.")
