@@ -12,7 +12,6 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
-	"redhen/provision/bootconfig"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 )
@@ -103,7 +102,7 @@ func TestDirectories_PagesSayWhatWasChecked(t *testing.T) {
 		ada.PostForm("/box/directories/test")
 		v.waitForPageText(ada, "/box/care", "BitTorrent directory: a test record couldn’t be saved.")
 
-		must(v.t, oak.ChangeDirectorySettings(bootconfig.Directories{Mainline: bootconfig.SwitchOff}))
+		webPage{v.t, ada.PostForm("/box/directories")}.mustContain("Public directories are off.")
 		v.waitForPageText(ada, house, "public directories are off")
 	})
 }

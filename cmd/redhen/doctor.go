@@ -85,7 +85,7 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 		return err
 	}
 	if setting == "on" {
-		return a.printSuccess("Public directories are on. This box uses them while a box is disconnected or an invitation is open. They see its address but cannot read any data.")
+		return a.printSuccess("Public directories are allowed. This box uses those that are on to find the other boxes. They see its address but cannot read any data.")
 	}
 	return a.printSuccess("Public directories are off for this box.")
 }

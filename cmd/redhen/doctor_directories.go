@@ -74,7 +74,7 @@ func printDiagnosis(w io.Writer, d status.ConnectivityDiagnosis) {
 	}
 	fmt.Fprintf(w, "%s\n    %s\n", d.Reason, d.SuggestedAction)
 	if d.Code == status.DiagnosisDirectoriesOff {
-		fmt.Fprintln(w, "    The command is redhen doctor --strangers on. A box that was started with --no-lan uses no directory.")
+		fmt.Fprintln(w, "    The options of redhen doctor for this are --strangers, --ipfs and --mainline. A box that was started with --no-lan uses no directory.")
 	}
 	if d.Code != status.DiagnosisNoSign {
 		fmt.Fprintln(w, "    If a house forwards a port by hand, enter its address with redhen address.")
