@@ -46,10 +46,16 @@ type Config struct {
 	AlternateHardware bool
 	// BootFromUSB attaches the disk image as a USB disk with the QEMU device ID usbDiskID.
 	BootFromUSB bool
+	// TAP connects the machine to a network that the caller has built. The machine then has no URL,
+	// and HouseNetwork must be nil.
+	TAP *TAPDevice
 	// Pi3Boot makes the machine a Raspberry Pi 3, as far as QEMU emulates one. QEMU boots the
 	// kernel directly, because the Raspberry Pi firmware is not available.
 	Pi3Boot *Pi3BootConfig
 }
+
+// TAPDevice is an existing TAP device in a named network namespace.
+type TAPDevice struct{ Namespace, Name string }
 
 // usbDiskID is the name by which the QEMU monitor unplugs a USB disk.
 const usbDiskID = "usb-disk"
@@ -116,6 +122,9 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 	args = append(args, "-m", fmt.Sprint(c.MemoryMiB), "-display", "none", "-no-user-config", "-nodefaults",
 		"-serial", "file:"+m.consoleLogPath(), "-netdev", netdev, "-monitor", "unix:"+m.monitorSocketPath()+",server,nowait")
 	args = append(append([]string{qemuBinary(c.Board)}, args...), c.ExtraQEMUArgs...)
+	if c.TAP != nil {
+		args = append([]string{"ip", "netns", "exec", c.TAP.Namespace}, args...)
+	}
 	m.cmd = exec.CommandContext(ctx, args[0], args[1:]...)
 	if c.HouseNetwork != nil {
 		m.cmd = c.HouseNetwork.Command(ctx, args...) // "ip netns exec" replaces itself with QEMU
@@ -144,6 +153,9 @@ func Start(ctx context.Context, c Config) (*Machine, error) {
 // setUpNetwork chooses the host port for the machine's web pages and returns the value of QEMU's
 // -netdev option.
 func (m *Machine) setUpNetwork() (netdev string, err error) {
+	if m.TAP != nil { // without vnet_hdr, frames have the size and the checksums that they have on a cable
+		return "tap,id=net,script=no,downscript=no,vnet_hdr=off,ifname=" + m.TAP.Name, nil
+	}
 	if m.HouseNetwork != nil {
 		m.hostHTTPPort, err = m.HouseNetwork.startHTTPProxy()
 		return m.HouseNetwork.netdevArg(), err
