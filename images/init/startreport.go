@@ -189,6 +189,8 @@ func probeRedhen(baseURL string) (stage startStage, problem string) {
 func describeLastStop(root fs.FS) (cause string, wanted bool) {
 	exists := func(name string) bool { _, err := fs.Stat(root, name[1:]); return err == nil }
 	recorded, _ := layout.ReadSmallFile(root, layout.StopReasonPath[1:]) // most causes leave no such file
+	// gokrazy's ntp program creates this file when it starts, and fills it when it is terminated.
+	shutdownTime, _ := layout.ReadSmallFile(root, ntpShutdownTimeFile[1:])
 	switch reason := layout.StopReason(recorded); {
 	case exists(hangMarkerFile):
 		return "redhen did not answer, so the box restarted itself", false
@@ -202,7 +204,7 @@ func describeLastStop(root fs.FS) (cause string, wanted bool) {
 		return "an update was not healthy in time, so the box went back to the previous release", false
 	case reason == layout.StopDiskChange:
 		return "the box restarted because a disk had returned or had received the data", false
-	case exists(ntpShutdownTimeFile):
+	case len(shutdownTime) > 0:
 		return "an orderly shutdown, such as by the power button", false
 	case !exists(path.Dir(ntpShutdownTimeFile)): // gokrazy creates the directory when it first starts ntp
 		return "unknown: this is the first start, or the data partition is unreadable", false

@@ -144,7 +144,8 @@ func TestDescribeLastStop(t *testing.T) {
 	for want, files := range map[string]fstest.MapFS{
 		"first start":    {},
 		"power cut":      {ntpHome: {Mode: os.ModeDir}, layout.StopReasonPath[1:]: {Data: []byte("\x00\x00")}},
-		"power button":   {ntpShutdownTimeFile[1:]: {}},
+		"kernel crash":   {ntpShutdownTimeFile[1:]: {}}, // as gokrazy's cmd/ntp leaves it while it runs
+		"power button":   {ntpShutdownTimeFile[1:]: {Data: []byte("2026-12-29T15:00:00Z")}},
 		"keeper shut":    {ntpShutdownTimeFile[1:]: {}, layout.StopReasonPath[1:]: shutdown},
 		"did not answer": {hangMarkerFile[1:]: {}, layout.StopReasonPath[1:]: {Data: []byte(layout.StopDiskChange)}},
 	} {
