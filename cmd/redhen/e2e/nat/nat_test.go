@@ -41,6 +41,12 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, DelayPackets(device, oneWayDelay, func() { fmt.Println("ready") }))
 		os.Exit(1)
 	}
+	if ips := os.Getenv(ipfsPeersEnv); ips != "" {
+		if err := runIPFSPeers(strings.Fields(ips)); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+		return
+	}
 	os.Exit(boxproc.RunTestsWithRedhenBinary(m.Run))
 }
 
