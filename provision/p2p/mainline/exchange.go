@@ -18,7 +18,7 @@ const (
 	maxPatience = 4 * time.Second
 
 	// maxQueries limits the packets that one exchange sends.
-	maxQueries = 300
+	maxQueries = 500
 )
 
 // transaction identifies the reply to a query. Its ID is random, so that only the node that was
@@ -46,6 +46,9 @@ type reply struct {
 }
 
 func (q *query) hasSucceeded() bool { return q.reply != nil && q.reply.Type == krpc.TypeResponse }
+
+// isWorthRemembering reports whether the node has answered and has reported this socket's address.
+func (q *query) isWorthRemembering() bool { return q.hasSucceeded() && q.reply.ObservedAddr.IsValid() }
 
 // HandlePacket processes a packet that the socket has received, and reports whether it is a DHT
 // message. It never blocks, and keeps no reference to the packet.
@@ -167,10 +170,6 @@ func (e *exchange) ping(ctx context.Context, nodes []netip.AddrPort) {
 	}
 }
 
-func (e *exchange) hasAnswered(node netip.AddrPort) bool {
-	return slices.ContainsFunc(e.queries, func(q *query) bool { return q.addr == node && q.reply != nil })
-}
-
 func (e *exchange) sendPings(nodes []netip.AddrPort) (queries []*query) {
 	for _, addr := range nodes {
 		queries = append(queries, e.send(addr, krpc.Message{Method: krpc.MethodPing}))
@@ -188,7 +187,7 @@ func (e *exchange) close() {
 		delete(c.pending, q.transaction)
 		switch {
 		case q.isBootstrap || q.method == krpc.MethodPut:
-		case q.hasSucceeded() && q.reply.ObservedAddr.IsValid():
+		case q.isWorthRemembering():
 			c.table.recordAnswer(krpc.Node{ID: q.reply.Sender, Addr: q.addr})
 		case e.answerCount >= minSubnets && !q.sentAt.IsZero() && !q.isAwaited(e.patience()):
 			// Silence counts against a node only while the internet connection works.

@@ -26,7 +26,7 @@ const (
 	freshNodeCount    = 4  // see [lookup.run]
 
 	maxLookupTime          = 20 * time.Second
-	maxLookupQueries       = maxQueries - 2*maxReplicaCount // leaves room for the puts
+	maxLookupQueries       = maxQueries / 2
 	maxCandidatesPerSubnet = 2
 
 	bootstrapInterval    = 3 * time.Second // before the first attempt, and between attempts
@@ -298,6 +298,38 @@ func (l *lookup) cacheClosest() {
 		}
 	}
 	c.closest[l.target] = entry
+}
+
+// crawl asks the remembered nodes, and then the nodes that they list, until enough have answered.
+// It asks only a silent node twice, so that the others are soon fresh again.
+func (l *lookup) crawl(ctx context.Context, remembered []netip.AddrPort) {
+	const maxRounds = 8
+	for round := 0; round < maxRounds && ctx.Err() == nil; round++ {
+		queryCounts, hasAnswered, missing := map[netip.AddrPort]int{}, map[netip.AddrPort]bool{}, wantedNodeCount
+		for _, q := range l.queries {
+			queryCounts[q.addr]++
+			if q.isWorthRemembering() && !hasAnswered[q.addr] {
+				hasAnswered[q.addr] = true
+				missing--
+			}
+		}
+		nodes := slices.DeleteFunc(slices.Clone(remembered), func(a netip.AddrPort) bool { return hasAnswered[a] || queryCounts[a] >= maxFailures })
+		for _, n := range l.candidates {
+			if len(nodes) < min(2*missing, 2*searchParallelism) && queryCounts[n.Addr] == 0 && !slices.Contains(nodes, n.Addr) {
+				nodes = append(nodes, n.Addr)
+			}
+		}
+		var queries []*query
+		for _, addr := range nodes {
+			queries = append(queries, l.send(addr, krpc.Message{Method: krpc.MethodFindNode, Target: randomID()}))
+		}
+		l.await(ctx, queries)
+		for _, q := range queries {
+			if q.hasSucceeded() {
+				l.addCandidates(q.reply.Nodes)
+			}
+		}
+	}
 }
 
 // store sends the item to the closest nodes, and once more to those that do not answer.

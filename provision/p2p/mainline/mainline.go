@@ -141,26 +141,15 @@ func (c *Client) Put(ctx context.Context, key ed25519.PrivateKey, minSeq int64, 
 }
 
 // Refresh forgets the remembered nodes that no longer answer and looks for replacements. It
-// transfers about 100 kB.
+// transfers about 100 kB, and takes at most a minute.
 func (c *Client) Refresh(ctx context.Context) error {
-	const maxLookups = 8
-	e, nodes := c.newExchange(), c.recentNodes(maxTableSize)
-	for range maxFailures {
-		e.ping(ctx, nodes)
-		nodes = slices.DeleteFunc(nodes, e.hasAnswered)
+	remembered := c.recentNodes(maxTableSize)
+	l := c.newLookup(randomID(), nil)
+	defer l.close()
+	if err := l.run(ctx); err != nil {
+		return err
 	}
-	e.close()
-	for i := range maxLookups {
-		l := c.newLookup(randomID(), nil)
-		err := l.run(ctx)
-		l.close()
-		if err != nil && i == 0 {
-			return err
-		}
-		if err != nil || c.hasEnoughNodes() {
-			break
-		}
-	}
+	l.crawl(ctx, remembered)
 	return ctx.Err()
 }
 

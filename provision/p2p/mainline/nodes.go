@@ -16,9 +16,9 @@ const (
 	maxTableSize    = 200 // leaves room for nodes from [Client.AddNodes] that have yet to answer
 	maxFailures     = 2   // a node is forgotten after this many unanswered queries in a row
 
-	// A Linux router forgets a flow 30 to 60 s after a single query, and 120 to 180 s after the last
-	// of several (nf_conntrack_udp_timeout and nf_conntrack_udp_timeout_stream).
-	singleQueryFlowTTL = 65 * time.Second
+	// A Linux router forgets a flow 30 s after a single query, and 120 to 180 s after the last of
+	// several (nf_conntrack_udp_timeout and nf_conntrack_udp_timeout_stream).
+	singleQueryFlowTTL = 35 * time.Second
 	repeatedFlowTTL    = 185 * time.Second
 )
 
@@ -195,12 +195,6 @@ func (c *Client) Nodes() []netip.AddrPort {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.table.bestFirst()[:min(len(c.table), wantedNodeCount)].addrs()
-}
-
-func (c *Client) hasEnoughNodes() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.table.goodCount() >= wantedNodeCount
 }
 
 // freshNodes returns up to count remembered nodes to which the router has no flow.

@@ -156,7 +156,7 @@ func TestClient_UsesBootstrapHostsOnlyIfRememberedNodesFail(t *testing.T) {
 		_, err := giver.Put(t.Context(), private, 0, []byte("hello"))
 		must(t, err)
 		nodes := giver.Nodes()
-		if len(nodes) < 60 || len(nodes) > 100 {
+		if len(nodes) < 90 || len(nodes) > 100 {
 			t.Fatalf("Refresh found %d nodes", len(nodes))
 		}
 		usesBootstrap := func() bool {
