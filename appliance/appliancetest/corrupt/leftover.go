@@ -95,6 +95,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"encryption state": {content: record()},
 		"encryption step":  {content: "done"},
 		"mapped port":      {content: `{"port":4717}`},
+		"directory nodes":  {content: "[]"},
 		"typed addresses":  {content: `{"typed":{}}`},
 		"wipe":             {pathTemplate: path.Join(statedir.WipeDir, "1"), content: "reserved space"},
 	}
