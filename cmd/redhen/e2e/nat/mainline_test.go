@@ -114,6 +114,14 @@ func (p pair) joinByTicket(t *testing.T) time.Duration {
 func (p pair) joinAsGift(t *testing.T, dead []netip.AddrPort) time.Duration {
 	t.Helper()
 	p.createCircle(t)
+	// The page and the command make this check first. It collects the nodes that the gift inherits.
+	for begun, isFound := time.Now(), false; !isFound; time.Sleep(time.Second) {
+		check, err := p.inviter.CheckGift(t.Context())
+		must(t, err)
+		if isFound = check.CanBeFound; !isFound && time.Since(begun) > waitTimeout {
+			t.Fatal("no directory answers the giver")
+		}
+	}
 	gift, err := p.inviter.CreateGift(t.Context(), api.GiftRequest{HouseName: "Joiner", BoxName: "joiner", RecipientLogin: "ben", AutoApprove: true})
 	must(t, err)
 	time.Sleep(20 * time.Second) // the giver publishes the address that is about to become stale
