@@ -76,7 +76,7 @@ func TestPairing_BothPagesExplainBlockingRouters(t *testing.T) {
 		const blocked, advice = "The other box is online, but your routers block each other.", "in either house, turn on “UPnP” or forward port 4717"
 		bert.getPage("/joining").mustContain(blocked, advice, "hasn’t used the invitation")
 		ada.getPage(invitation.FinalPath).mustContain(blocked, advice, "The invitation is still unused.")
-		ada.getPage("/invite/box").mustContain(blocked)
+		ada.getPage("/invite/box").mustContain(blocked, "How to fix a connection")
 		webPage{v.t, ada.Do("GET", live, nil, "Accept", "text/html")}.mustContain(blocked)
 	})
 }

@@ -48,6 +48,9 @@ func TestGift_JoinsWhenPluggedIn(t *testing.T) {
 		if len(pending) != 1 || !pending[0].Application.IsGift || pending[0].Application.HouseName != "Gift House" {
 			t.Fatalf("pending %+v", pending)
 		}
+		if list := c.mill.Circle().PendingGifts(); len(list) != 1 || !list[0].IsAwaitingApproval {
+			t.Errorf("the giver's list is %+v", list)
+		}
 		if err := c.mill.Circle().Inviter().Approve(t.Context(), gift.ID()); err != nil {
 			t.Fatal(err)
 		}

@@ -26,8 +26,9 @@ type PendingGift struct {
 	House, Person string // Person is empty for a gift that an older release prepared
 
 	// These fields are set until the gift joins.
-	ExpiresAt time.Time
-	Diagnosis p2p.Diagnosis
+	ExpiresAt          time.Time
+	IsAwaitingApproval bool
+	Diagnosis          p2p.Diagnosis
 
 	HasJoined bool
 	HomeAddr  netip.Addr // the address of the joined gift in the recipient's network, if known
@@ -45,7 +46,8 @@ func (c *Circle) PendingGifts() (list []PendingGift) {
 			continue
 		case t.State == pair.TicketOpen:
 			g.ExpiresAt = t.ExpiresAt
-			if !slices.ContainsFunc(c.boxInviter.PendingJoins(), func(p pair.PendingJoin) bool { return p.TicketID == t.ID }) {
+			g.IsAwaitingApproval = slices.ContainsFunc(c.boxInviter.PendingJoins(), func(p pair.PendingJoin) bool { return p.TicketID == t.ID })
+			if !g.IsAwaitingApproval {
 				g.Diagnosis = c.cfg.Host.DiagnoseTicket(t.ID)
 			}
 		case box.IsUnclaimedGift && c.Roster().IsActive(box.ID):

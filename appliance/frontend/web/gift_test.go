@@ -69,6 +69,8 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	}
 	body, _ = b.Get("/invite/gift")
 	webtest.AssertContains(t, body, "Pending gifts", "For Dora Finch at Quay Cottage")
+	body, _ = b.Get("/invite/box")
+	webtest.AssertContains(t, body, "For Dora Finch at Quay Cottage")
 	body, _ = b.PostForm("/invite/box/revoke", "ticket", ticket.ID)
 	webtest.AssertContains(t, body, "Invitation cancelled.")
 	if body, _ = b.Get("/invite/gift"); strings.Contains(body, "Pending gifts") {

@@ -26,6 +26,7 @@ type inviteBoxBody struct {
 // that is unused and has not expired.
 type validTicketRow struct {
 	ID, ExpiresAt string
+	House, Person string // whom a gift is for; empty for other tickets
 	Diagnosis     status.ConnectivityDiagnosis
 }
 
@@ -40,7 +41,8 @@ func (q *request) handleInviteBoxPage() error {
 	body := inviteBoxBody{JoinRequests: waiting}
 	for _, t := range q.cfg.BoxInviter.Tickets() {
 		if t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
-			body.ValidTickets = append(body.ValidTickets, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt), q.explainTicket(t.ID)})
+			house, person := t.GiftNames()
+			body.ValidTickets = append(body.ValidTickets, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt), house, person, q.explainTicket(t.ID)})
 		}
 	}
 	return q.Render("invite-box", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: body, AutoUpdates: true})
