@@ -11,7 +11,7 @@ import (
 )
 
 // findCheckTimeout is how long CanGiftFindThisBox waits for a directory. A user waits meanwhile.
-const findCheckTimeout = 4 * time.Second
+const findCheckTimeout = 10 * time.Second
 
 // CanGiftFindThisBox reports whether a gift in another house can expect to find this box.
 func (c *Circle) CanGiftFindThisBox(ctx context.Context) bool {

@@ -89,25 +89,30 @@ func (h *Host) runNodeRefresh(ctx context.Context) {
 		}
 		var wg sync.WaitGroup
 		for _, d := range h.enabledDirectories() {
-			wg.Go(func() {
-				h.recordDirectoryOutcome(ctx, d, h.refreshNodes(ctx, d) == nil)
-				h.notifyChanged()
-			})
+			wg.Go(func() { h.refreshNodes(ctx, d) })
 		}
 		wg.Wait()
 	}
 }
 
-func (h *Host) refreshNodes(ctx context.Context, d Directory) error {
+func (h *Host) refreshNodes(ctx context.Context, d Directory) {
+	report := func(err error) bool {
+		h.recordDirectoryOutcome(ctx, d, err == nil)
+		h.notifyChanged()
+		return err == nil
+	}
 	if d == DirectoryMainline {
-		return h.mainline.Refresh(ctx)
+		if report(h.mainline.Probe(ctx)) { // much quicker than the refresh, and a user may be waiting
+			report(h.mainline.Refresh(ctx))
+		}
+		return
 	}
 	client, err := h.newIPFSClient()
-	if err != nil {
-		return err
+	if err == nil {
+		defer client.Close()
+		err = client.Refresh(ctx)
 	}
-	defer client.Close()
-	return client.Refresh(ctx)
+	report(err)
 }
 
 // CanBeFound reports whether a box in another house can expect to find this one: this box has a
@@ -124,19 +129,19 @@ func (h *Host) CanBeFound(ctx context.Context) bool {
 		for _, d := range h.directories.enabled() {
 			health := h.directories.health[d]
 			hasAnswered = hasAnswered || !health.isSilent() && begun.Sub(health.answeredAt) < rendezvous.ReannounceInterval
-			isPending = isPending || health.failedAt.Before(begun)
+			isPending = isPending || begun.Sub(health.failedAt) > fastLookupInterval
 		}
 		return hasAnswered, isPending && !hasAnswered
 	}
 	if _, isPending := state(); isPending {
 		trySignal(h.directories.refreshSignal)
 	}
-	if h.isDialableFromOutside() {
-		return true
+	isDialable := h.isDialableFromOutside()
+	if !isDialable || len(h.DirectoryNodes()) == 0 {
+		h.waitUntil(ctx, directoryCheckTimeout, func() bool { _, isPending := state(); return !isPending })
 	}
-	h.waitUntil(ctx, directoryCheckTimeout, func() bool { _, isPending := state(); return !isPending })
 	hasAnswered, _ := state()
-	return hasAnswered
+	return hasAnswered || isDialable
 }
 
 // isDialableFromOutside reports whether a ticket of this box would hold a public address or relay

@@ -31,6 +31,8 @@ const (
 	// number replaces it. A box with a wrong clock may have started counting again.
 	forgetRecordAfter = 2 * time.Minute
 	joinerRedialDelay = 5 * time.Second
+	// minMainlineNodes leaves enough nodes without a flow in the router to notice a port clash.
+	minMainlineNodes = 50
 )
 
 // runMainline exchanges records with the boxes of all searches through the Mainline DHT, until ctx
@@ -40,6 +42,9 @@ func (h *Host) runMainline(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() {
+		if len(h.mainline.Nodes()) < minMainlineNodes {
+			h.recordMainlineOutcome(ctx, h.mainline.Refresh(ctx))
+		}
 		for sleep.For(ctx, probeInterval) == nil {
 			h.recordMainlineOutcome(ctx, h.mainline.Probe(ctx))
 		}

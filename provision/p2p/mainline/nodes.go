@@ -142,6 +142,17 @@ func (n *rememberedNode) recordQuery() {
 	n.flowExpires = n.askedAt.Add(ttl)
 }
 
+// forgetFlows records that the router has a new address, and so has lost all flows except those
+// that the last few queries have opened.
+func (t nodeTable) forgetFlows() {
+	for _, n := range t {
+		n.flowExpires = time.Time{}
+		if time.Since(n.askedAt) < 2*maxPatience {
+			n.flowExpires = n.askedAt.Add(singleQueryFlowTTL)
+		}
+	}
+}
+
 func (t *nodeTable) recordAnswer(node krpc.Node) {
 	if n := t.find(node.Addr); n != nil {
 		n.ID, n.hasAnswered, n.failures = node.ID, true, 0

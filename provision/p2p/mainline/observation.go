@@ -74,6 +74,9 @@ func (c *Client) updateObservation(next Observation) {
 	if old.IsSymmetric && next.IsSymmetric && old.Addrs[0].Addr() == next.Addrs[0].Addr() {
 		return
 	}
+	if len(old.Addrs) > 0 && len(next.Addrs) > 0 && old.Addrs[0].Addr() != next.Addrs[0].Addr() {
+		c.table.forgetFlows()
+	}
 	isSameMapping := false
 	for _, a := range next.Addrs {
 		observedAt[a] = time.Now()

@@ -134,6 +134,10 @@ func TestDirectories_RememberedNodesReplaceBootstrapHosts(t *testing.T) {
 			if !a.CanBeFound(t.Context()) {
 				t.Fatal("no directory answers")
 			}
+			if len(a.DirectoryNodes()) == 0 {
+				t.Error("a gift that is made right after the check gets no nodes")
+			}
+			time.Sleep(time.Minute)
 			nodes := a.DirectoryNodes()
 			a.Stop()
 			if ipfs != nil {

@@ -68,7 +68,7 @@ func (s *server) newJoinProgress(p pair.JoinProgress, inviter ident.BoxID) api.J
 }
 
 // findableTimeout is how long a new invitation waits for the first answer of a public directory.
-const findableTimeout = 5 * time.Second
+const findableTimeout = 10 * time.Second
 
 func (s *server) handleInviteBox(r *http.Request) (any, error) {
 	var req api.InviteBoxRequest
