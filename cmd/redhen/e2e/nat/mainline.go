@@ -10,7 +10,7 @@ import (
 	"os/exec"
 )
 
-//go:embed libtorrent.py
+//go:embed dhtnodes.py
 var libtorrentScript string
 
 const (
