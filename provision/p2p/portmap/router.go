@@ -110,6 +110,13 @@ func (r *HomeRouter) Open(ctx context.Context, route pcp.Route, req Request) Map
 
 func (r *HomeRouter) mapByPCP(ctx context.Context, route pcp.Route, req Request) Mapping {
 	want := pcp.Request{Nonce: r.PCPNonce, Protocol: req.Protocol.number(), Port: req.Port, ExternalPort: req.ExternalPort}
+	if route.LocalAddr.Is6() {
+		// A pinhole is deleted and created again instead of being renewed. miniupnpd 2.3.1 refuses
+		// to delete a renewed one with nftables, and cannot renew one with pf (opnsense/plugins#4010).
+		if _, _, err := pcp.Map(ctx, route, want, 0); errors.Is(err, pcp.ErrNoResponse) {
+			return Mapping{Result: NoRouter}
+		}
+	}
 	external, lifetime, err := pcp.Map(ctx, route, want, leaseDuration)
 	if _, refused := errors.AsType[pcp.ResultCode](err); refused {
 		return Mapping{Result: Refused}
