@@ -83,6 +83,19 @@ func (n *Node) ReadBarrier(ctx context.Context) error {
 	return n.loop.readBarrier(ctx, ident.CircleShard)
 }
 
+// WaitSettled waits until all of this holds for the circle state and for each space that is placed
+// on this box:
+//
+//   - The box has applied everything that was committed before the call, and has its chunks.
+//   - The writes that the box has accepted are committed.
+//   - No replica is waiting to be placed or promoted.
+//   - The box has reported supportedLevel as its format level, and no format upgrade is under way.
+//
+// If ctx ends first, it returns the reason for which it was waiting.
+func (n *Node) WaitSettled(ctx context.Context, supportedLevel uint64) error {
+	return settleChecker{n.core, n.loop, n.placementPlanner, n.statusReporter, n.spaces}.wait(ctx, supportedLevel)
+}
+
 // NextActivity returns a channel that is closed at the next activity in any local shard or in the chunk
 // store.
 func (n *Node) NextActivity() <-chan struct{} { return n.core.activitySignal.nextActivity() }

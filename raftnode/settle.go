@@ -22,22 +22,22 @@ var (
 
 const settlePollInterval = 100 * time.Millisecond
 
-// WaitSettled waits until all of this holds for the circle state and for each space that is placed
-// on this box:
-//
-//   - The box has applied everything that was committed before the call, and has its chunks.
-//   - The writes that the box has accepted are committed.
-//   - No replica is waiting to be placed or promoted.
-//   - The box has reported supportedLevel as its format level, and no format upgrade is under way.
-//
-// If ctx ends first, it returns the reason for which it was waiting.
-func (n *Node) WaitSettled(ctx context.Context, supportedLevel uint64) error {
+// settleChecker implements [Node.WaitSettled].
+type settleChecker struct {
+	core             *nodeCore
+	loop             *raftLoop
+	placementPlanner *placementPlanner
+	statusReporter   *statusCollector
+	spaces           *spaceRegistry
+}
+
+func (c settleChecker) wait(ctx context.Context, supportedLevel uint64) error {
 	caughtUp, reason := map[ident.ShardID]bool{}, ErrCatchingUp
-	if n.ReadBarrier(ctx) != nil {
+	if c.loop.readBarrier(ctx, ident.CircleShard) != nil {
 		return reason
 	}
 	for {
-		err := n.checkSettled(ctx, supportedLevel, caughtUp)
+		err := c.checkSettled(ctx, supportedLevel, caughtUp)
 		if err == nil {
 			return nil
 		}
@@ -52,11 +52,11 @@ func (n *Node) WaitSettled(ctx context.Context, supportedLevel uint64) error {
 
 // checkSettled makes one attempt at [Node.WaitSettled]. It passes a read barrier for each local
 // shard that is not in caughtUp yet, and adds the shard.
-func (n *Node) checkSettled(ctx context.Context, supportedLevel uint64, caughtUp map[ident.ShardID]bool) error {
-	box, placed := n.core.cfg.Box, map[ident.ShardID]circlestate.Placement{}
+func (c settleChecker) checkSettled(ctx context.Context, supportedLevel uint64, caughtUp map[ident.ShardID]bool) error {
+	box, placed := c.core.cfg.Box, map[ident.ShardID]circlestate.Placement{}
 	var level uint64
 	var isLevelPending, isPlanPending bool
-	if n.ViewCircleState(func(v circlestate.View) error {
+	if c.core.circleReader.ViewCircleState(func(v circlestate.View) error {
 		if v.Roster() == nil {
 			return ErrCatchingUp
 		}
@@ -66,18 +66,18 @@ func (n *Node) checkSettled(ctx context.Context, supportedLevel uint64, caughtUp
 			}
 		}
 		level, isLevelPending = v.FormatLevel(), v.BoxSettings(box).SupportedLevel < supportedLevel || v.CanRaiseLevel()
-		isPlanPending = n.placementPlanner.wouldAddReplica(v)
+		isPlanPending = c.placementPlanner.wouldAddReplica(v)
 		return nil
 	}) != nil {
 		return ErrCatchingUp
 	}
 	for shard := range placed {
-		if !caughtUp[shard] && n.loop.readBarrier(ctx, shard) != nil {
+		if !caughtUp[shard] && c.loop.readBarrier(ctx, shard) != nil {
 			return ErrCatchingUp
 		}
 		caughtUp[shard] = true
 	}
-	st, err := n.Status(ctx)
+	st, err := c.statusReporter.Status(ctx)
 	if err != nil {
 		return ErrPlacementPending
 	}
@@ -87,7 +87,7 @@ func (n *Node) checkSettled(ctx context.Context, supportedLevel uint64, caughtUp
 	switch {
 	case isPlanPending:
 		return ErrPlacementPending
-	case isLevelPending || level >= 2 && !n.areSpacesUpgraded(ctx, placed):
+	case isLevelPending || level >= 2 && !c.areSpacesUpgraded(ctx, placed):
 		return ErrUpgradePending
 	}
 	return nil
@@ -125,12 +125,12 @@ func (sh ShardStatus) hasMember(r placement.Replica) bool {
 	})
 }
 
-func (n *Node) areSpacesUpgraded(ctx context.Context, placed map[ident.ShardID]circlestate.Placement) bool {
+func (c settleChecker) areSpacesUpgraded(ctx context.Context, placed map[ident.ShardID]circlestate.Placement) bool {
 	for shard := range placed {
 		if shard == ident.CircleShard {
 			continue
 		}
-		if state, err := n.Space(shard).FormatState(ctx); err != nil || !state.IsFullyUpgraded() {
+		if state, err := c.spaces.Space(shard).FormatState(ctx); err != nil || !state.IsFullyUpgraded() {
 			return false
 		}
 	}
