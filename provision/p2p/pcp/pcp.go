@@ -16,8 +16,10 @@ import (
 const ServerPort = 5351
 
 const (
-	initialResponseTimeout = 250 * time.Millisecond // doubles with every attempt
-	maxRequestAttempts     = 4
+	// The timeout doubles with every attempt. It allows for a slow router, which would take a
+	// repeated request for a renewal.
+	initialResponseTimeout = time.Second
+	maxRequestAttempts     = 2
 )
 
 // ErrNoResponse indicates that the router does not answer PCP requests.
