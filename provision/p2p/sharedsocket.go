@@ -20,7 +20,7 @@ import (
 // parse as DHT messages, which an encrypted QUIC packet does not.
 
 // quicSockets returns the option that makes libp2p open its UDP sockets with listen. The option
-// replaces libp2p's own constructor (config/config.go), so it repeats that constructor's resource
+// replaces libp2p's own constructor in its package config, so it repeats that constructor's resource
 // accounting, address verification and cleanup.
 func (h *Host) quicSockets(listen func(string, *net.UDPAddr) (net.PacketConn, error)) libp2p.Option {
 	return libp2p.QUICReuse(func(resetKey quic.StatelessResetKey, tokenKey quic.TokenGeneratorKey, limits network.ResourceManager, lifecycle fx.Lifecycle) (*quicreuse.ConnManager, error) {

@@ -35,7 +35,7 @@ const (
 //   - Routing tables list nodes that never answer (Jimenez, Osmani and Knutsson, "Connectivity
 //     Properties of Mainline BitTorrent DHT Nodes", 2009). They are never removed here.
 //   - Of the nodes that store an item, at least 86 % still serve it after an hour, 39 % after a day
-//     and 3 % after a week (github.com/pubky/pkarr-churn, results-node_decay.md). Here half of the
+//     and 3 % after a week (github.com/pubky/pkarr-churn, "node decay"). Here half of the
 //     nodes may fall silent or return every hour, 60 % move to another port every day, and 37 %
 //     every week.
 //   - A lookup in the real DHT takes a median of 100 to 200 ms at best (Jimenez, Osmani and
