@@ -123,7 +123,7 @@ func (b *browserUser) claimGiftBox(code string) {
 	b.t.Helper()
 	b.waitUntil("be asked who they are", func() bool { // the box is still joining the circle
 		b.navigate("http://redhen.local/")
-		_, err := b.FindElement("//main//*[@name='code']")
+		_, err := b.FindElement("//main//*[@name='person']")
 		return err == nil
 	})
 	b.capturePage("gift")
