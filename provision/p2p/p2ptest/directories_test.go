@@ -186,8 +186,10 @@ func TestDirectories_ReturningBoxFindsReachableHouses(t *testing.T) {
 				r.ChangeWANAddr()
 				time.Sleep(5 * time.Minute)
 			}
-			if testtier.Night {
+			if testtier.Night && d == p2p.DirectoryMainline {
 				time.Sleep(7 * 24 * time.Hour)
+			} else if testtier.Night {
+				time.Sleep(2 * time.Hour) // IPFS has reached its slowest rate, and a week of it is costly to simulate
 			}
 			if boxes[0].LinkStateTo(boxes[1]) != p2p.LinkDirect || !boxes[0].HasPublicEntryPoint() {
 				t.Fatal("the two houses are not linked and reachable")
