@@ -238,7 +238,7 @@ func (h *Host) keepDiallingJoiner(ctx context.Context, s *search) {
 			waitForSignal(ctx, changed, time.Hour)
 			continue
 		}
-		_ = h.dialStranger(ctx, joiner, addrs) // the loop retries
+		_ = h.dialNonMember(ctx, joiner, addrs) // the loop retries
 		h.WaitForRoute(ctx, joiner, joinerRedialDelay)
 	}
 }

@@ -72,7 +72,7 @@ func (h *Host) ConnectPairingPartner(ctx context.Context, to PairingTarget) erro
 	if c := h.publicRelayConn(p); c != nil && !h.IsConnected(to.Box) && time.Since(c.Stat().Opened) > holePunchWait {
 		c.Close() // the other box starts a hole punch for each new connection
 	}
-	if err := h.dialStranger(ctx, to.Box, addrs); err != nil {
+	if err := h.dialNonMember(ctx, to.Box, addrs); err != nil {
 		return fmt.Errorf("connect to %s: %w", to.Box.Short(), err)
 	}
 	if !h.waitUntil(ctx, holePunchWait, func() bool { return h.IsConnected(to.Box) || h.publicRelayConn(p) == nil }) {
@@ -103,8 +103,8 @@ func (h *Host) pairingAddrs(ctx context.Context, to PairingTarget) (addrs []ma.M
 	return append(addrs, h.directoryAddrs(to.Box)...), nil
 }
 
-// dialStranger dials a box that has no memberLink. It succeeds early if that box connects first.
-func (h *Host) dialStranger(ctx context.Context, box ident.BoxID, addrs []ma.Multiaddr) error {
+// dialNonMember dials a box that has no memberLink. It succeeds early if that box connects first.
+func (h *Host) dialNonMember(ctx context.Context, box ident.BoxID, addrs []ma.Multiaddr) error {
 	if h.IsConnected(box) {
 		return nil
 	}

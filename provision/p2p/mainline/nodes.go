@@ -41,7 +41,7 @@ func isPublicIPv4(ip netip.Addr) bool {
 		!slices.ContainsFunc(specialPrefixes, func(p netip.Prefix) bool { return p.Contains(ip) })
 }
 
-// isContactable reports whether an address from a stranger may be queried. Ports below 1024 belong
+// isContactable reports whether an address from a DHT node may be queried. Ports below 1024 belong
 // to other services, such as DNS.
 func isContactable(a netip.AddrPort) bool { return isPublicIPv4(a.Addr()) && a.Port() >= 1024 }
 
@@ -86,7 +86,7 @@ func (n *rememberedNode) rank() int {
 
 // nodeTable holds the nodes at which lookups start, at most one for each subnet. All of them report
 // the sender's address. A node stays for as long as it answers, because a node that has been online
-// for long is likely to remain so, and because strangers then cannot flush the table.
+// for long is likely to remain so, and because other nodes then cannot flush the table.
 type nodeTable []*rememberedNode
 
 func (t nodeTable) find(addr netip.AddrPort) *rememberedNode {

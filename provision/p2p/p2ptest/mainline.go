@@ -171,7 +171,7 @@ func (d *MainlineDHT) BootstrapRequests() int {
 	return d.bootstrapRequests
 }
 
-// SilenceNodes makes the given nodes stop answering for good. The other nodes still list them.
+// SilenceNodes makes the given nodes stop answering permanently. The others still list them.
 func (d *MainlineDHT) SilenceNodes(nodes ...netip.AddrPort) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
