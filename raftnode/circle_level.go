@@ -39,13 +39,15 @@ func (c *circleReader) readFormatLevel(read func(circlestate.View) uint64) (leve
 
 // formatLevel returns the format level (data format version) in which writes to the space are stored and
 // sent, which is the level that the circle has agreed on. If the local replica of the space has
-// already been upgraded, the circle must have agreed on the new level, even if the local circle
-// state does not show that yet.
+// already left level 1, the circle must have agreed on level 2, even if the local circle state does
+// not show that yet. Level 4 is never inferred in this way, because a space at level 4 accepts
+// writes of level 2, and the replica may be a branch that is ahead of the circle.
 func (s *Space) formatLevel() uint64 {
-	if rep := s.core.replicas.get(s.id); rep != nil && rep.formatLevel() == catalog.LatestFormatLevel {
-		return catalog.LatestFormatLevel
+	level := catalog.LevelForCircle(s.core.circleReader.CircleFormatLevel())
+	if rep := s.core.replicas.get(s.id); rep != nil {
+		return max(level, min(rep.formatLevel(), 2))
 	}
-	return min(s.core.circleReader.CircleFormatLevel(), catalog.LatestFormatLevel)
+	return level
 }
 
 // canCallLevel2RPCs reports whether a box may be reachable and runs a release that offers the RPC

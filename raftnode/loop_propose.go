@@ -65,9 +65,12 @@ func (g *raftGroup) stampWrite(body []byte) ([]byte, error) {
 	if !entry.IsIncarnationOfEra(w.ID.Incarnation, g.membership.Era) {
 		w.DedupFloor = 0
 	}
+	if w.FormatLevel >= 4 && g.localReplica.formatLevel() < 4 && g.core.circleReader.CircleFormatLevel() < 4 {
+		return nil, ErrOutdatedBox // the writer retries until it and this leader agree on the circle's level
+	}
 	w.LeaderTime = g.localReplica.catalogClock().CatalogTime
 	// mutant: take the catalog time from the wall clock
-	return catalog.EncodeWrite(w.ForLevel(max(w.FormatLevel, g.localReplica.formatLevel())))
+	return catalog.EncodeWrite(w.ForLevel(max(w.FormatLevel, min(g.localReplica.formatLevel(), 2))))
 }
 
 // hasPendingConfChange reports whether the log may contain a membership change that is not in

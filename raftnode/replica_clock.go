@@ -89,7 +89,8 @@ func (r *replica) indexableNameCount() int64 {
 // or purges expired data.
 func (r *replica) needsCleanupWrite() bool {
 	k, now := &r.catalogInfo, r.catalogClock().CatalogTime
+	level := catalog.LevelForCircle(r.core.circleReader.CircleFormatLevel())
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return !k.formatState.IsFullyUpgraded() || k.isCleanupScheduled && k.nextCleanupAt <= now
+	return !k.formatState.IsFullyUpgraded() || k.formatState.FormatLevel < level || k.isCleanupScheduled && k.nextCleanupAt <= now
 }

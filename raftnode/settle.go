@@ -130,7 +130,8 @@ func (c settleChecker) areSpacesUpgraded(ctx context.Context, placed map[ident.S
 		if shard == ident.CircleShard {
 			continue
 		}
-		if state, err := c.spaces.Space(shard).FormatState(ctx); err != nil || !state.IsFullyUpgraded() {
+		space := c.spaces.Space(shard)
+		if state, err := space.FormatState(ctx); err != nil || !state.IsFullyUpgraded() || state.FormatLevel < space.formatLevel() {
 			return false
 		}
 	}

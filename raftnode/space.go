@@ -37,7 +37,7 @@ type Space struct {
 	dirSizeCache     dirSizeCache
 	readTokenTracker readTokenTracker
 	lastBarrier      barrierRecord
-	finalFormatState atomic.Pointer[catalog.FormatState] // cached once the space is fully upgraded, after which it does not change
+	finalFormatState atomic.Pointer[catalog.FormatState] // cached once the space is fully upgraded, and valid until the circle's level rises
 
 	mu           sync.Mutex // guards the fields below
 	changeCh     chan struct{}

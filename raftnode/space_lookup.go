@@ -68,7 +68,7 @@ func (s *Space) lookupNameAtLevel1(ctx context.Context, dir, name string) (*cata
 // writes are applied. It does not ask boxes at format level 1.
 func (s *Space) FormatState(ctx context.Context) (catalog.FormatState, error) {
 	if s.localReplica() == nil {
-		if final := s.finalFormatState.Load(); final != nil {
+		if final := s.finalFormatState.Load(); final != nil && final.FormatLevel >= s.formatLevel() {
 			return *final, nil
 		}
 		if s.formatLevel() < 2 {

@@ -41,7 +41,7 @@ func (ss *spaceRegistry) proposeDueCleanups(ctx context.Context, last map[ident.
 	delete(reps, ident.CircleShard)
 	for _, shard := range slices.Sorted(maps.Keys(reps)) {
 		rep, id := reps[shard], last[shard]
-		if !rep.isLeader() || !rep.needsCleanupWrite() || rep.isPartitioned() || rep.failure() != nil || ss.core.cfg.RaftLog.IsDiskFull() || ss.Space(shard).formatLevel() < catalog.LatestFormatLevel {
+		if !rep.isLeader() || !rep.needsCleanupWrite() || rep.isPartitioned() || rep.failure() != nil || ss.core.cfg.RaftLog.IsDiskFull() || ss.Space(shard).formatLevel() < 2 {
 			continue
 		}
 		if era := rep.Membership().Era; id.IsZero() || !entry.IsIncarnationOfEra(id.Incarnation, era) {
@@ -63,7 +63,7 @@ func (ss *spaceRegistry) proposeDueCleanups(ctx context.Context, last map[ident.
 // for a retry after a crash, because the next leader sees what remains to be done.
 func (ss *spaceRegistry) proposeCleanupWrite(ctx context.Context, shard ident.ShardID, id catalog.WriteID) error {
 	w := catalog.Write{ID: id, DedupFloor: id.Seq, Time: max(ss.core.now().UnixMilli(), 0), Op: catalog.Op{Kind: catalog.Cleanup}}
-	body, err := catalog.EncodeWrite(w.ForLevel(catalog.LatestFormatLevel))
+	body, err := catalog.EncodeWrite(w.ForLevel(ss.Space(shard).formatLevel()))
 	if err != nil {
 		return err
 	}

@@ -149,7 +149,7 @@ func (f *fileGenerator) applyOp(tx kv.Writer, index uint64, op catalog.Op) (cata
 	f.writeSeq++
 	op.ModTime = f.nowMillis
 	w := catalog.Write{ID: catalog.WriteID{Box: box, Incarnation: 1 << 63, Seq: f.writeSeq}, DedupFloor: f.writeSeq, Time: f.nowMillis, Op: op}
-	out, err := catalog.Apply(tx, index, w.ForLevel(catalog.LatestFormatLevel), nil)
+	out, err := catalog.Apply(tx, index, w.ForLevel(2), nil)
 	if err == nil && out.Status.IsRejected() {
 		err = fmt.Errorf("%q: %v", op.Name, out.Status)
 	}

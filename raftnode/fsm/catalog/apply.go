@@ -42,9 +42,7 @@ func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, e
 		return Outcome{Status: TooFewHolders, LogIndex: index}, nil
 	}
 	t.meta = t.View.readMeta()
-	if t.isLevel1() && w.FormatLevel == LatestFormatLevel {
-		t.upgradeLevel(index)
-	}
+	t.upgradeLevel(index)
 	t.advanceClock()
 	out, err := t.execute(isRepeat)
 	if err != nil {

@@ -218,9 +218,9 @@ type Write struct {
 	DedupFloor uint64 `cbor:"6,keyasint,omitempty"`
 	Op         Op     `cbor:"7,keyasint"`
 
-	// FormatLevel is zero or the constant [LatestFormatLevel], the newest version of the catalog's
-	// formats and rules. In the latter case, the space follows the rules of that level from this
-	// write on. Only such a write may set the fields below.
+	// FormatLevel is the version of the catalog's formats and rules: zero for level 1, or 2 or 4.
+	// The space follows at least that level from this write on. A write of level 1 must not set the
+	// fields below.
 	FormatLevel uint64 `cbor:"8,keyasint,omitempty"`
 	// EarlyAck means that the write may have been acknowledged to its author before it was
 	// committed.

@@ -1,13 +1,21 @@
 package catalog
 
-// LatestFormatLevel is the newest format level whose rules [Apply] implements. A space follows the rules of
-// level 1 until it commits a write that carries this level, and follows this level from then on.
-// Level 3 changes no rule. It only adds the kind [Objects], whose writes carry this level too.
-const LatestFormatLevel = 2
+// LatestFormatLevel is the newest format level whose rules [Apply] implements. A space follows the
+// rules of level 1, 2 or 4. It rises to a level when it commits the first write that carries that
+// level, and it never falls. Level 3 changes no rule. It only adds the kind [Objects].
+const LatestFormatLevel = 4
+
+// LevelForCircle returns the format level that writes carry in a circle at the given level.
+func LevelForCircle(circleLevel uint64) uint64 {
+	if circleLevel == 3 {
+		return 2
+	}
+	return min(max(circleLevel, 1), LatestFormatLevel)
+}
 
 // FormatState describes the format level of a state and the progress of its conversion.
 type FormatState struct {
-	// FormatLevel is 1 or the constant [LatestFormatLevel].
+	// FormatLevel is 1, 2 or 4.
 	FormatLevel uint64 `cbor:"1,keyasint,omitempty"`
 	// IsConvertingNames means that the upgrade to format level 2 is unfinished, so some file names
 	// may still be stored under the keys of level 1, which sort differently.
@@ -18,9 +26,10 @@ type FormatState struct {
 	ConvertedNameCount int64 `cbor:"3,keyasint,omitempty"`
 }
 
-// IsFullyUpgraded reports whether the state has the newest level and nothing left to convert.
+// IsFullyUpgraded reports whether the state has completed the upgrade to level 2, which is the only
+// upgrade that converts stored data.
 func (s FormatState) IsFullyUpgraded() bool {
-	return s.FormatLevel == LatestFormatLevel && !s.IsConvertingNames
+	return s.FormatLevel >= 2 && !s.IsConvertingNames
 }
 
 // FormatState returns the format level and conversion progress of the state.
@@ -46,22 +55,38 @@ func (k OpKind) MinLevel() uint64 {
 // ForLevel returns the write in the form in which a circle at the given format level stores and
 // sends it. At level 1, LastWriterWins is dropped and properties are replaced as a whole.
 //
-// An operation that level 1 does not know becomes a no-op. The no-op is still committed under the
+// An operation that the level does not know becomes a no-op. The no-op is still committed under the
 // write's ID, so that dependent writes can proceed. This case occurs when a box accepted the
-// operation at level 2 and then rejoins a separated part of its circle that a box with old software
-// has kept at level 1.
+// operation at a higher level and then rejoins a separated part of its circle that a box with old
+// software has kept at the lower level.
 func (w Write) ForLevel(level uint64) Write {
-	if level >= LatestFormatLevel {
-		w.FormatLevel = LatestFormatLevel
+	if w.FormatLevel = LevelForCircle(level); w.FormatLevel == 4 {
+		return w
+	}
+	if w.Op.Kind.MinLevel() >= 4 {
+		w.Op = w.noOp()
+	}
+	if w.FormatLevel == 2 {
 		return w
 	}
 	w.FormatLevel, w.EarlyAck, w.AcceptedAt, w.LeaderTime = 0, false, 0, 0
 	w.Op.LastWriterWins, w.Op.ChangedProps, w.Op.OverwriteVersion, w.Op.Precondition.MatchDigest, w.Op.SeenSubtreeWriteCount = false, nil, nil, Digest{}, 0
 	if w.Op.Kind.MinLevel() > 1 {
-		w.Op = Op{Kind: Unlock, Lock: &Lock{Token: w.ID.String()}}
+		w.Op = w.noOp()
 	}
 	return w
 }
+
+// noOp returns an operation that changes nothing at any level.
+func (w *Write) noOp() Op { return Op{Kind: Unlock, Lock: &Lock{Token: w.ID.String()}} }
+
+// fitsOwnLevel reports whether the write carries a known level and uses nothing from a higher one.
+func (w *Write) fitsOwnLevel() bool {
+	return w.FormatLevel == 4 || w.fitsLevel2() && (w.FormatLevel == 2 || w.fitsLevel1())
+}
+
+// fitsLevel2 reports whether the write uses no kind or field that level 4 introduced.
+func (w *Write) fitsLevel2() bool { return w.Op.Kind.MinLevel() < 4 }
 
 // fitsLevel1 reports whether a box that only supports format level 1 could decode the write.
 func (w *Write) fitsLevel1() bool {
@@ -72,10 +97,29 @@ func (w *Write) fitsLevel1() bool {
 // isLevel1 reports whether the space still follows the rules of format level 1.
 func (t *writeTxn) isLevel1() bool { return t.meta.FormatLevel < 2 }
 
-// upgradeLevel upgrades the space to format level 2, which case-folds file names differently. It
-// moves a bounded number of names to their new keys; later Cleanup writes move the rest.
+// isLevel4 reports whether the space follows the rules of format level 4.
+func (t *writeTxn) isLevel4() bool { return t.meta.FormatLevel >= 4 }
+
+// upgradeLevel raises the space to the level of the write, if that is higher.
 func (t *writeTxn) upgradeLevel(index uint64) {
-	t.meta.FormatLevel, t.meta.DigestSeed, t.meta.NameConversionCursor = LatestFormatLevel, digestSeed(t.w.ID, index), []byte{tableNames}
+	if t.isLevel1() && t.w.FormatLevel >= 2 {
+		t.upgradeToLevel2(index)
+	}
+	if !t.isLevel4() && t.w.FormatLevel >= 4 {
+		t.upgradeToLevel4()
+	}
+}
+
+// upgradeToLevel4 upgrades the space from format level 2 to level 4, which converts no data.
+func (t *writeTxn) upgradeToLevel4() {
+	t.meta.FormatLevel = 4
+	t.tx.Put(metaKey(), encode(t.meta))
+}
+
+// upgradeToLevel2 upgrades the space to format level 2, which case-folds file names differently. It
+// moves a bounded number of names to their new keys; later Cleanup writes move the rest.
+func (t *writeTxn) upgradeToLevel2(index uint64) {
+	t.meta.FormatLevel, t.meta.DigestSeed, t.meta.NameConversionCursor = 2, digestSeed(t.w.ID, index), []byte{tableNames}
 	if t.meta.CatalogTime == 0 {
 		t.meta.CatalogTime = max(t.w.Time, 1)
 	}

@@ -45,7 +45,7 @@ func isRecoverable(name string) bool {
 }
 
 func recoveryWrite(o Object, mode RecoveryMode, house string) Write {
-	w := Write{ID: o.Version, Author: o.Author, Time: o.ModTime, HouseName: house, FormatLevel: LatestFormatLevel, EarlyAck: true}
+	w := Write{ID: o.Version, Author: o.Author, Time: o.ModTime, HouseName: house, FormatLevel: 2, EarlyAck: true}
 	w.Op = Op{Kind: Objects, Content: &o.Content, ModTime: o.ModTime, Objects: &ObjectOp{PutName: o.Name, ETag: o.ETag, Metadata: o.Metadata, Recovery: mode}}
 	if mode == RecoverUncommitted {
 		w.ID = w.ID.RestoreID()

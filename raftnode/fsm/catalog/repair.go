@@ -82,7 +82,7 @@ func (r *repairTxn) forEachEntry(fn func(key []byte, e Entry, at nodeLocation)) 
 func (r *repairTxn) recoverMeta() {
 	r.meta = r.View.readMeta()
 	r.forEachRow(tableDigests, func(k, _ []byte) {
-		r.meta.FormatLevel = LatestFormatLevel
+		r.meta.FormatLevel = max(r.meta.FormatLevel, 2)
 		r.tx.Delete(k)
 	})
 	if !r.isLevel1() {

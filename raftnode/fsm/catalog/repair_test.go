@@ -45,7 +45,7 @@ func TestRepair_RebuildsFromRemainingRows(t *testing.T) {
 				t.Errorf("lost %q, want %q", got, want)
 			}
 			checkInvariants(t, s.view())
-			if got := s.stat(path).Content; !got.Equal(*inlineContent(bytes)) || s.view().FormatLevel() != LatestFormatLevel {
+			if got := s.stat(path).Content; !got.Equal(*inlineContent(bytes)) || s.view().FormatLevel() != 2 {
 				t.Errorf("%s has %+v, at level %d", path, got, s.view().FormatLevel())
 			}
 		})

@@ -99,7 +99,7 @@ func (w *Write) check() error {
 	switch {
 	case len(w.Author) > maxIDLen || len(w.HouseName) > maxHouseNameLen || !utf8.ValidString(w.HouseName):
 		return fmt.Errorf("%w: invalid author or house name", ErrInvalidWrite)
-	case w.FormatLevel != LatestFormatLevel && !w.fitsLevel1():
+	case !w.fitsOwnLevel():
 		return fmt.Errorf("%w: not of level %d, or from a newer version", ErrInvalidWrite, max(w.FormatLevel, 1))
 	case w.Time < 0 || w.AcceptedAt < 0 || w.LeaderTime < 0 || w.DedupFloor > w.ID.Seq || len(w.DependsOn) > MaxWriteDependencies:
 		return fmt.Errorf("%w: invalid time, deduplication floor or dependencies", ErrInvalidWrite)

@@ -99,7 +99,7 @@ func (p *partialRestore) applyEntry(tx kv.Writer, m *confstate.Membership, e *pb
 		return nil
 	}
 	for _, w := range entry.ExtractStandaloneWrites(e) {
-		if w.FormatLevel == catalog.LatestFormatLevel && w.Op.Precondition == (catalog.Precondition{}) {
+		if w.FormatLevel >= 2 && w.Op.Precondition == (catalog.Precondition{}) {
 			w.EarlyAck = true // treats the write as acknowledged, so that its file stays visible even if its directory is lost
 		}
 		if _, err := catalog.Apply(tx, e.GetIndex(), w, nil); err != nil {

@@ -90,7 +90,7 @@ func (w *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 				other, hasOther := seen[shard]
 				level := level
 				if shard != ident.CircleShard.String() {
-					level = min(level, catalog.LatestFormatLevel) // spaces may stay at a lower format level than the circle, since not every level changes their format
+					level = catalog.LevelForCircle(level) // spaces may stay at a lower format level than the circle, since not every level changes their format
 				}
 				switch {
 				case err != nil:
