@@ -61,7 +61,7 @@ func Rebalance(boxes []Box, spaces []Space) (best Change, ok bool) {
 	for _, s := range spaces {
 		for i, r := range s.Replicas {
 			from := p.boxes[r.Box]
-			if s.ID == ident.CircleShard || r.Role != Voter || from == nil || s.isOwnersBox(from) {
+			if s.ID == ident.CircleShard || r.Role != Voter || from == nil || s.isOwnersBox(from) || from.IsSilent || p.isBlockedBySilence(s) {
 				continue
 			}
 			for _, to := range p.sortedBoxes {
@@ -91,5 +91,5 @@ func (p *planner) canMoveReplica(s Space, from, to *boxLoad) bool {
 	if to.OthersQuota > 0 {
 		capacity = min(capacity, to.OthersQuota)
 	}
-	return !sharesHouse && to.isWillingToHost(s) && to.capacityFitFor(s) == fitsEasily && to.placedBytes+s.ReplicaSizeBytes <= capacity/2
+	return !sharesHouse && !to.IsOffline && !to.HasReturned && to.isWillingToHost(s) && to.capacityFitFor(s) == fitsEasily && to.placedBytes+s.ReplicaSizeBytes <= capacity/2
 }

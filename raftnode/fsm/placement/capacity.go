@@ -128,8 +128,8 @@ func (p *planner) capacityShortagesFor(s Space) (list []CapacityShortage) {
 	return list
 }
 
-// isWillingToHost reports whether the box is active, is not leaving, and has a keeper who does not
-// refuse s.
+// isWillingToHost reports whether the box is active, is neither leaving nor silent, and has a keeper
+// who does not refuse s.
 func (b *boxLoad) isWillingToHost(s Space) bool {
-	return b.IsActive && !b.IsRetiring && !slices.Contains(b.RefusedAccounts, s.OwnerAccountID)
+	return b.IsActive && !b.IsRetiring && !s.isAbsent(b) && !slices.Contains(b.RefusedAccounts, s.OwnerAccountID)
 }

@@ -68,7 +68,7 @@ func (p *planner) selectBoxes(s Space) []*boxLoad {
 func (p *planner) rankCandidates(s Space) (holders, tight, available []*boxLoad) {
 	for _, b := range p.sortedBoxes {
 		switch fit := b.capacityFitFor(s); {
-		case !b.isWillingToHost(s) || fit == doesNotFit:
+		case !b.isWillingToHost(s) || fit == doesNotFit || s.isOfflineWithoutReplica(b):
 		case fit == holdsWithFreeSpace:
 			holders = append(holders, b)
 		case fit == fitsEasily:
@@ -81,7 +81,8 @@ func (p *planner) rankCandidates(s Space) (holders, tight, available []*boxLoad)
 		slices.SortStableFunc(bs, func(a, b *boxLoad) int {
 			ra, _ := s.replicaOnBox(a.ID)
 			rb, _ := s.replicaOnBox(b.ID)
-			return cmp.Or(cmp.Compare(a.capacityFitFor(s), b.capacityFitFor(s)), cmp.Compare(ra.Role, rb.Role), cmp.Compare(ra.ID, rb.ID))
+			return cmp.Or(cmp.Compare(a.capacityFitFor(s), b.capacityFitFor(s)),
+				cmp.Compare(p.cancelRank(s, a), p.cancelRank(s, b)), cmp.Compare(ra.Role, rb.Role), cmp.Compare(ra.ID, rb.ID))
 		})
 	}
 	slices.SortStableFunc(available, func(a, b *boxLoad) int {
@@ -124,9 +125,13 @@ func (p *planner) currentHolders(s Space) []*boxLoad {
 // leaving box may be switched off, and a shard with two voters would then lose its quorum.
 func (p *planner) assignRoles(s Space, rs []Replica) {
 	byHouse := map[ident.HouseID]int{} // index of the best replica in each house
-	order := p.nonLeavingIndexes(rs)
+	order := p.voterCandidates(s, rs)
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(voterPreference(s, rs[a]), voterPreference(s, rs[b])), cmp.Compare(rs[a].ID, rs[b].ID))
+		boxA, boxB := p.boxes[rs[a].Box], p.boxes[rs[b].Box]
+		return cmp.Or(
+			cmp.Compare(rank(s.isAbsent(boxA)), rank(s.isAbsent(boxB))),
+			cmp.Compare(voterPreference(s, rs[a]), voterPreference(s, rs[b])),
+			cmp.Compare(rs[a].ID, rs[b].ID))
 	})
 	var voters []int
 	for _, i := range order {
@@ -137,9 +142,10 @@ func (p *planner) assignRoles(s Space, rs []Replica) {
 			voters = append(voters, i)
 		}
 	}
+	limit := p.maxVoterCandidates(s, rs)
 	if len(byHouse) == 1 {
-		voters = order[:oddVoterCount(len(order))]
-	} else if len(voters) > 2 {
+		voters = order[:oddVoterCount(min(len(order), limit))]
+	} else if voters = voters[:min(len(voters), limit)]; len(voters) > 2 {
 		voters = voters[:oddVoterCount(len(voters))]
 	}
 	for i := range rs {

@@ -38,7 +38,7 @@ func (p *planner) refusingBoxesToRetain(s Space, willing []*boxLoad) []*boxLoad 
 func (p *planner) shouldRemoveLastReplicas(s Space) bool {
 	holders := p.currentHolders(s)
 	retained := slices.ContainsFunc(holders, func(b *boxLoad) bool { return !b.refusesSpace(s) || !s.isEvictionNoticeExpired(b) })
-	return len(holders) > 0 && !retained && !slices.ContainsFunc(p.selectBoxes(s), func(b *boxLoad) bool { return !b.refusesSpace(s) })
+	return len(holders) > 0 && !retained && !p.awaitsOfflineBox(s) && !slices.ContainsFunc(p.selectBoxes(s), func(b *boxLoad) bool { return !b.refusesSpace(s) })
 }
 
 func (s Space) isEvictionNoticeExpired(b *boxLoad) bool {

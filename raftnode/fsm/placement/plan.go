@@ -28,6 +28,11 @@ type Box struct {
 	// IsRetiring reports whether the box is about to leave the circle. Such a box holds no spaces,
 	// and is only a non-voting member of the circle shard (the Raft group that all boxes share).
 	IsRetiring bool
+	// IsOffline reports whether the box is unreachable now. Such a box gets no new replica.
+	IsOffline bool
+	// IsSilent reports whether the box has been offline for so long that its replicas do not count.
+	// HasReturned reports whether it was silent and has not been back for long.
+	IsSilent, HasReturned bool
 	// ReplacementBox is the box that was designated to replace this one. It applies only if this
 	// box is not active.
 	ReplacementBox ident.BoxID
@@ -65,6 +70,11 @@ type Space struct {
 	// NoticeExpiredBoxes lists the boxes that refuse to host the space and whose notice period
 	// before deleting it has expired.
 	BoxesWithCompleteCopy, NoticeExpiredBoxes []ident.BoxID
+	// CaughtUpBoxes lists the boxes that are known to lack at most the last few seconds of writes.
+	// UnfinishedBoxes lists those that went offline before their copy was finished, and have stayed
+	// offline for an hour. HasLeader is true if the shard is known to have a Raft leader.
+	CaughtUpBoxes, UnfinishedBoxes []ident.BoxID
+	HasLeader                      bool
 	// NextReplicaID is the next replica ID to assign. Zero is treated as 1.
 	NextReplicaID ident.ReplicaID
 }
@@ -99,17 +109,21 @@ type Change struct {
 // copy, or until its notice period has expired and one other house has a complete copy. The last
 // replicas are removed when all notice periods have expired and no box accepts the space.
 //
+// A replica on a silent box does not count as a copy. It stays in addition to the others, and loses
+// its vote if another replica can have it.
+//
 // Each house has at most one voter. Two houses have two voters, and more houses have an odd number
 // up to [MaxVoters]. If all replicas are in a single house, an odd number of its boxes vote. A box
 // that is leaving does not vote as long as any other box stays.
 func Plan(boxes []Box, spaces []Space) []Change {
 	p := newPlanner(boxes, spaces)
 	var changes []Change
-	for _, s := range slices.SortedFunc(slices.Values(spaces), func(a, b Space) int { return cmp.Compare(a.ID, b.ID) }) {
+	for _, s := range slices.SortedFunc(slices.Values(spaces), p.compareUrgency) {
 		if c, ok := p.planShard(s); ok {
 			changes = append(changes, c)
 		}
 	}
+	slices.SortFunc(changes, func(a, b Change) int { return cmp.Compare(a.Shard, b.Shard) })
 	return changes
 }
 
@@ -174,9 +188,10 @@ func (p *planner) planShard(s Space) (c Change, ok bool) {
 	} else {
 		chosen = p.selectBoxes(s)
 	}
-	if len(chosen) == 0 {
+	if len(chosen) == 0 || p.isBlockedBySilence(s) {
 		return Change{}, false
 	}
+	chosen = append(chosen, p.absentAndSurplusBoxes(s, chosen)...)
 	c = Change{Shard: s.ID, NextReplicaID: s.NextReplicaID}
 	for _, b := range chosen {
 		r, had := s.replicaOnBox(b.ID)
