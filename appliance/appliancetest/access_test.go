@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // accessRow is one row of the table in docs/reference/access.md.
@@ -92,7 +93,7 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 			}
 			path = regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(strings.ReplaceAll(path, "{$}", ""), "x")
 			row := rows[slices.IndexFunc(rows, func(r accessRow) bool { return r.matches(method, path) })]
-			var anonymous appliancetest.Response
+			var anonymous pagetest.Response
 			for i, column := range columns {
 				browser := box.NewBrowser()
 				browser.ClientAddr = netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) // failures throttle an address
@@ -115,7 +116,7 @@ func TestAccess_TableCoversAllRoutes(t *testing.T) {
 
 // describeAccessViolation describes how a response violates a cell of the access table. It returns
 // "" if the response is correct.
-func describeAccessViolation(cell, column string, got, anonymous appliancetest.Response) string {
+func describeAccessViolation(cell, column string, got, anonymous pagetest.Response) string {
 	askedToLogIn := got.StatusCode == http.StatusUnauthorized || got.FinalPath == "/login"
 	refused := askedToLogIn || got.StatusCode == http.StatusForbidden || got.StatusCode == http.StatusTooManyRequests
 	switch {

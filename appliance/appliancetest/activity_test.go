@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/mail"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
@@ -188,7 +189,7 @@ func TestActivity_AppearsInAppNotifications(t *testing.T) {
 		t, app, bert := c.t, boxes[1].NewBrowser(), c.logIn(boxes[2], "bert")
 		_, password, err := boxes[1].Circle().AddAppPassword(t.Context(), "bert", "Phone")
 		must(t, err)
-		send := func(method, path, etag string) appliancetest.Response {
+		send := func(method, path, etag string) pagetest.Response {
 			return app.Do(method, path+"?format=json", nil, "Authorization", basicAuth("bert", password), "If-None-Match", etag)
 		}
 		type notification struct {

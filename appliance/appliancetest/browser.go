@@ -3,15 +3,13 @@ package appliancetest
 import (
 	"context"
 	"crypto/tls"
-	"io"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
 	"net/netip"
-	"net/url"
-	"slices"
-	"strings"
 	"sync"
+
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // BrowserOrigin is the origin at which a Browser requests the web UI, whichever box answers.
@@ -20,9 +18,9 @@ const BrowserOrigin = "http://localhost"
 // OIDCIssuer is the OpenID Connect issuer of a simulated circle, which has no real public name.
 const OIDCIssuer = "https://hens.test"
 
-// Browser is a simulated web browser that stores cookies and follows redirects. It requires
-// Config.EnableWebUI.
+// Browser is a [pagetest.Browser] that is connected to a box. It requires Config.EnableWebUI.
 type Browser struct {
+	*pagetest.Browser
 	// TargetBox is the box that answers. A test may change it to simulate a host name that resolves
 	// to another house.
 	TargetBox *Box
@@ -30,15 +28,13 @@ type Browser struct {
 	ClientAddr netip.Addr
 	// SimulateTLS makes the box treat the requests as HTTPS requests.
 	SimulateTLS bool
-
-	client *http.Client
 }
 
 // NewBrowser returns a browser without cookies on the home network of the box.
 func (b *Box) NewBrowser() *Browser {
 	jar, _ := cookiejar.New(nil) // never fails
-	br := &Browser{TargetBox: b, ClientAddr: netip.MustParseAddr("192.168.1.20")}
-	br.client = &http.Client{Jar: jar, Transport: &http.Transport{
+	br := &Browser{Browser: &pagetest.Browser{T: b.env.T, Host: "localhost", Header: http.Header{}}, TargetBox: b, ClientAddr: netip.MustParseAddr("192.168.1.20")}
+	br.Client = http.Client{Jar: jar, Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return br.TargetBox.webListener.dial(ctx, br.ClientAddr, br.SimulateTLS)
@@ -48,7 +44,7 @@ func (b *Box) NewBrowser() *Browser {
 }
 
 // Transport returns the browser's connection to the box, for a client that builds its own requests.
-func (br *Browser) Transport() http.RoundTripper { return br.client.Transport }
+func (br *Browser) Transport() http.RoundTripper { return br.Client.Transport }
 
 // LoggedInBrowser returns a new Browser in which the given user has logged in.
 func (b *Box) LoggedInBrowser(login string) *Browser {
@@ -58,61 +54,6 @@ func (b *Box) LoggedInBrowser(login string) *Browser {
 		b.env.T.Fatalf("%s logs in at %s: %d at %s", login, b.Name, p.StatusCode, p.FinalPath)
 	}
 	return br
-}
-
-// Response is an HTTP response whose body has been read completely.
-type Response struct {
-	StatusCode int
-	// FinalPath is the path of the final request, after all redirects.
-	FinalPath string
-	Header    http.Header
-	Body      string
-}
-
-// SendRaw sends a request and returns the raw response. The header arguments alternate between names
-// and values. The caller must close the response body.
-func (br *Browser) SendRaw(ctx context.Context, method, target string, body io.Reader, header ...string) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, method, BrowserOrigin+target, body)
-	if err != nil {
-		return nil, err
-	}
-	r.Header.Set("Origin", BrowserOrigin)
-	for h := range slices.Chunk(header, 2) {
-		r.Header.Set(h[0], h[1])
-	}
-	return br.client.Do(r)
-}
-
-// Do is like SendRaw, but reads the whole response and stops the test on an error.
-func (br *Browser) Do(method, target string, body io.Reader, header ...string) Response {
-	t := br.TargetBox.env.T
-	t.Helper()
-	res, err := br.SendRaw(t.Context(), method, target, body, header...)
-	if err != nil {
-		t.Fatalf("at %s: %v", br.TargetBox.Name, err)
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatalf("%s %s at %s: %v", method, target, br.TargetBox.Name, err)
-	}
-	return Response{res.StatusCode, res.Request.URL.Path, res.Header, string(b)}
-}
-
-// Get sends a GET request.
-func (br *Browser) Get(target string) Response {
-	br.TargetBox.env.T.Helper()
-	return br.Do(http.MethodGet, target, nil)
-}
-
-// PostForm submits a form. The fields arguments alternate between names and values.
-func (br *Browser) PostForm(target string, fields ...string) Response {
-	br.TargetBox.env.T.Helper()
-	form := url.Values{}
-	for f := range slices.Chunk(fields, 2) {
-		form.Add(f[0], f[1])
-	}
-	return br.Do(http.MethodPost, target, strings.NewReader(form.Encode()), "Content-Type", "application/x-www-form-urlencoded")
 }
 
 // pipeListener is the in-memory listener for the web UI of a box. Its connections are pipes and not

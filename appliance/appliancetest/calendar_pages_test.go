@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // A shared calendar is announced to its member, and its link is listed with the owner's other links.
@@ -24,7 +24,7 @@ func TestCalendarPages_ListSharesAndLinks(t *testing.T) {
 		box.AddAccount("ben")
 		env.WaitUntil("sharing is available", time.Minute, func() bool { return box.Albums().CheckCanCommit() == nil })
 		ada, ben := box.LoggedInBrowser("ada"), box.LoggedInBrowser("ben")
-		find := func(page appliancetest.Response, pattern string) string {
+		find := func(page pagetest.Response, pattern string) string {
 			t.Helper()
 			m := regexp.MustCompile(pattern).FindStringSubmatch(page.Body)
 			if m == nil {
@@ -38,30 +38,30 @@ func TestCalendarPages_ListSharesAndLinks(t *testing.T) {
 		settings := find(created, `action="(/calendar/settings[^"]*)"`)
 		ada.PostForm(settings, "what", "people", "who", find(created, `name="who" value="([^"]*)"`))
 		env.WaitUntil("the member's Shared tab has a dot", time.Minute, hasDot)
-		webtest.AssertContains(t, ben.Get("/shared").Body, "shared the calendar “Family” with you", "Calendars and contacts", "Can view")
+		pagetest.Want(t, ben.Get("/shared").Body, "shared the calendar “Family” with you", "Calendars and contacts", "Can view")
 		if hasDot() {
 			t.Error("the dot remains after the member has seen the entry")
 		}
 
 		linked := ada.PostForm(settings, "what", "link")
-		webtest.AssertContains(t, linked.Body, "This link only works on the Wi‑Fi", "can’t subscribe without remote access")
+		pagetest.Want(t, linked.Body, "This link only works on the Wi‑Fi", "can’t subscribe without remote access")
 		feed := find(linked, `>http://[^/]*(/[^<]*)</textarea>`)
-		webtest.AssertContains(t, box.NewBrowser().Get(feed).Body, "X-WR-CALNAME:Family")
-		webtest.AssertContains(t, ada.Get("/shared").Body, "anyone with the link", "Calendar · Never expires")
+		pagetest.Want(t, box.NewBrowser().Get(feed).Body, "X-WR-CALNAME:Family")
+		pagetest.Want(t, ada.Get("/shared").Body, "anyone with the link", "Calendar · Never expires")
 		memberPage := ben.Get(find(ben.Get("/calendar"), `href="(/calendar/settings[^"]*)"`)).Body
 		if !strings.Contains(memberPage, "Anyone with the link") || strings.Contains(memberPage, feed) {
 			t.Error("the member's page must mention the link without revealing it")
 		}
 		revoked := ada.PostForm(find(ada.Get("/links"), `action="(/calendar/[^"]*)"`))
-		webtest.AssertContains(t, revoked.Body, "Link turned off.", "Create link")
+		pagetest.Want(t, revoked.Body, "Link turned off.", "Create link")
 		if box.NewBrowser().Get(feed).StatusCode == http.StatusOK {
 			t.Error("the link works after it was turned off")
 		}
 
 		ada.PostForm(settings, "what", "remove")
 		trash := ada.Get("/removed/ada")
-		webtest.AssertContains(t, trash.Body, "Family")
+		pagetest.Want(t, trash.Body, "Family")
 		ada.PostForm("/files/ada?do=undo", "node", find(trash, `name="node" value="([^"]*)"`))
-		webtest.AssertContains(t, ben.Get("/calendar").Body, "Family")
+		pagetest.Want(t, ben.Get("/calendar").Body, "Family")
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/raftnode/fsm/circlestate"
@@ -56,7 +57,7 @@ type (
 		login string
 	}
 	evictionPage struct {
-		appliancetest.Response
+		pagetest.Response
 		session evictionSession
 	}
 )

@@ -13,12 +13,13 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"
 	"redhen/raftnode/fsm/circlestate"
 )
 
 // trashThumbnailURLs returns the URLs of the thumbnails on a page of the trash.
-func trashThumbnailURLs(p appliancetest.Response) (urls []string) {
+func trashThumbnailURLs(p pagetest.Response) (urls []string) {
 	for _, m := range regexp.MustCompile(`<img src="(/removed/[^"]*)"`).FindAllStringSubmatch(p.Body, -1) {
 		urls = append(urls, html.UnescapeString(m[1]))
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/restore"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -26,7 +27,7 @@ func robinBasicAuth() string { return basicAuth("robin", appliancetest.PasswordF
 // that has just restarted.
 func fetchDataFingerprint(t *testing.T, b *appliancetest.Box) string {
 	t.Helper()
-	var got appliancetest.Response
+	var got pagetest.Response
 	for range 30 { // on a 503, a client changes nothing and retries
 		if got = b.NewBrowser().Do("PROPFIND", "/remote.php/dav/files/robin/", strings.NewReader(fingerprintPropfind), "Depth", "0", "Authorization", robinBasicAuth()); got.StatusCode != http.StatusServiceUnavailable {
 			break
@@ -98,7 +99,7 @@ func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, mill, oak := v.t, boxes[0], boxes[1]
-		get := func(name string, header ...string) appliancetest.Response {
+		get := func(name string, header ...string) pagetest.Response {
 			return oak.NewBrowser().Do("GET", "/dav/robin/"+name, nil, append(header, "Authorization", robinBasicAuth())...)
 		}
 		oak.Stop()

@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/raftnode/fsm/circlestate"
@@ -52,7 +53,7 @@ func (s mergeSession) PostForm(path string, fields ...string) responsePage {
 
 type responsePage struct {
 	env *appliancetest.Env
-	appliancetest.Response
+	pagetest.Response
 }
 
 func (p responsePage) PlainText() string {

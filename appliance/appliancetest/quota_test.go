@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/facts"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
@@ -74,7 +75,7 @@ func mustStorePhotos(t testing.TB, b *appliancetest.Box, want int64) {
 
 // mustRespondWith stops the test unless the response has the given status and contains all the
 // texts.
-func mustRespondWith(t testing.TB, p appliancetest.Response, status int, texts ...string) {
+func mustRespondWith(t testing.TB, p pagetest.Response, status int, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if p.StatusCode != status || !strings.Contains(p.Body, text) {
@@ -84,7 +85,7 @@ func mustRespondWith(t testing.TB, p appliancetest.Response, status int, texts .
 }
 
 // requestAsZoe sends a request with zoe's password, as a WebDAV client does.
-func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) appliancetest.Response {
+func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) pagetest.Response {
 	basic := base64.StdEncoding.EncodeToString([]byte("zoe:" + appliancetest.PasswordFor("zoe")))
 	return box.NewBrowser().Do(method, path, bytes.NewReader(body), "Authorization", "Basic "+basic, "Depth", "0")
 }
@@ -163,7 +164,7 @@ func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
 		mustRespondWith(w.T, zoe.Get("/circle"), http.StatusOK, "500 kB of 800 kB used")
 		const quota = `<propfind xmlns="DAV:"><prop><quota-available-bytes/></prop></propfind>`
 		mustRespondWith(w.T, requestAsZoe(oak, "PROPFIND", "/dav/zoe/", []byte(quota)), http.StatusMultiStatus, ">300000<")
-		for _, response := range []appliancetest.Response{
+		for _, response := range []pagetest.Response{
 			requestAsZoe(oak, "PUT", "/dav/zoe/more", randomBytes(9, photoBytes)),
 			requestAsZoe(oak, "PUT", "/remote.php/dav/files/zoe/more", randomBytes(9, photoBytes)),
 			zoe.PostForm("/upload/zoe/more?size=500000"),

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/p2ptest"
 )
 
@@ -58,7 +59,7 @@ type (
 	}
 	webPage struct {
 		t *testing.T
-		appliancetest.Response
+		pagetest.Response
 	}
 )
 

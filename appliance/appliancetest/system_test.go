@@ -13,6 +13,7 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/systemlog"
 	"redhen/appliance/system/power"
 )
@@ -33,7 +34,7 @@ func TestPower_KeeperSeesConsequencesAndConfirms(t *testing.T) {
 		mustRespondWith(t, anna.Get("/box/restart"), http.StatusOK, "all files stay available", "Oak Street")
 
 		guest := mill.LoggedInBrowser("ben") // the keeper of another box
-		for _, got := range []appliancetest.Response{
+		for _, got := range []pagetest.Response{
 			guest.Get("/box/log"), guest.Get("/box/log.txt"), guest.Get("/box/restart"), guest.PostForm("/box/restart"),
 			guest.PostForm("/box/shutdown", "password", appliancetest.PasswordFor("ben")),
 		} {

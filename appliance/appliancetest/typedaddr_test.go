@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/p2ptest"
 )
 
@@ -20,7 +21,7 @@ func TestTypedAddress_PairsAndReconnects(t *testing.T) {
 		oak := w.StartBox("oak", "Oak Street", router.AddMachine())
 		mill := w.StartBox("mill", "Mill Lane", w.Net.AddRouter(p2ptest.Symmetric).AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
-		enter := func(b *appliancetest.Browser, text string) appliancetest.Response {
+		enter := func(b *appliancetest.Browser, text string) pagetest.Response {
 			return b.PostForm("/circle/addresses", "box", string(oak.ID()), "address-"+string(oak.ID()), text)
 		}
 		ada := oak.LoggedInBrowser("ada")

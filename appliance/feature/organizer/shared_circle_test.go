@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // userAtBox returns a user of a simulated box.
@@ -34,7 +35,7 @@ func TestSharedCalendar_MergesEditsAtTwoHousesAndSurvivesFire(t *testing.T) {
 		assertEqual(t, must(oak.ShareLinks().CreateForCalendar(t.Context(), ref)), key)
 		w.WaitForReplication(2, time.Minute)
 		etag := oak.NewBrowser().Get(sharelink.CalendarPath(key)).Header.Get("ETag")
-		fetch := func() appliancetest.Response {
+		fetch := func() pagetest.Response {
 			return mill.NewBrowser().Do(http.MethodGet, sharelink.CalendarPath(key), nil, "If-None-Match", etag)
 		}
 		assertEqual(t, fetch().StatusCode, http.StatusNotModified)

@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
@@ -119,7 +120,7 @@ func (te *testEnv) createLink(ada *appliancetest.Browser, fields ...string) test
 
 // findMatches returns the text that the first group of pattern matches on a page. It fails the test
 // if there is no match.
-func (te *testEnv) findMatches(p appliancetest.Response, pattern string) (found []string) {
+func (te *testEnv) findMatches(p pagetest.Response, pattern string) (found []string) {
 	te.t.Helper()
 	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(p.Body, -1) {
 		found = append(found, html.UnescapeString(m[1]))
@@ -132,11 +133,11 @@ func (te *testEnv) findMatches(p appliancetest.Response, pattern string) (found 
 
 var htmlTagPattern = regexp.MustCompile(`(<[^>]*>|\s)+`)
 
-func pageText(p appliancetest.Response) string {
+func pageText(p pagetest.Response) string {
 	return html.UnescapeString(htmlTagPattern.ReplaceAllString(p.Body, " "))
 }
 
-func (te *testEnv) assertPage(p appliancetest.Response, status int, wants ...string) {
+func (te *testEnv) assertPage(p pagetest.Response, status int, wants ...string) {
 	te.t.Helper()
 	for _, want := range append(wants, "") {
 		if p.StatusCode != status || !strings.Contains(pageText(p), want) {
@@ -171,7 +172,7 @@ func (te *testEnv) assertSuspended(l testLink, at *appliancetest.Box, reason str
 }
 
 // unzip returns the contents of the files in a ZIP response by name.
-func (te *testEnv) unzip(p appliancetest.Response) map[string]string {
+func (te *testEnv) unzip(p pagetest.Response) map[string]string {
 	te.t.Helper()
 	z, err := zip.NewReader(strings.NewReader(p.Body), int64(len(p.Body)))
 	te.must(err)

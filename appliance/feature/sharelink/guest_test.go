@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/filetype"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
@@ -84,7 +85,7 @@ func (g guestClient) interruptUpload(a uploadResponse, body []byte, n int) {
 
 // uploadByForm uploads files through the form that works without scripts. The arguments are pairs
 // of a file name and its content.
-func (g guestClient) uploadByForm(files ...string) appliancetest.Response {
+func (g guestClient) uploadByForm(files ...string) pagetest.Response {
 	var b bytes.Buffer
 	w := multipart.NewWriter(&b)
 	w.WriteField("guest", g.name)

@@ -24,15 +24,16 @@ import (
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
 // crawl follows every URL below a link and returns the responses by URL.
-func (te *testEnv) crawl(br *appliancetest.Browser, l testLink) map[string]appliancetest.Response {
+func (te *testEnv) crawl(br *appliancetest.Browser, l testLink) map[string]pagetest.Response {
 	te.t.Helper()
-	pages := map[string]appliancetest.Response{}
+	pages := map[string]pagetest.Response{}
 	for todo := []string{l.publicURL}; len(todo) > 0; todo = todo[1:] {
 		at, _, _ := strings.Cut(todo[0], "#")
 		if _, seen := pages[at]; seen {

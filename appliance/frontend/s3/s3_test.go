@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/files/budget"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/s3/s3test"
 	"redhen/provision/ident"
@@ -87,7 +88,7 @@ func (c client) newHandler() *s3.Handler {
 }
 
 // send sends the request "METHOD TARGET". The header arguments alternate between names and values.
-func (c client) send(request string, body io.Reader, header ...string) appliancetest.Response {
+func (c client) send(request string, body io.Reader, header ...string) pagetest.Response {
 	method, target, _ := strings.Cut(request, " ")
 	r := httptest.NewRequestWithContext(c.t.Context(), method, appliancetest.BrowserOrigin+target, body)
 	for h := range slices.Chunk(header, 2) {
@@ -98,7 +99,7 @@ func (c client) send(request string, body io.Reader, header ...string) appliance
 		w := httptest.NewRecorder()
 		r.RemoteAddr = c.from + ":1"
 		c.handler.ServeHTTP(w, r)
-		return appliancetest.Response{StatusCode: w.Code, Header: w.Header(), Body: w.Body.String()}
+		return pagetest.Response{StatusCode: w.Code, Header: w.Header(), Body: w.Body.String()}
 	}
 	for name := range r.Header {
 		header = append(header, name, r.Header.Get(name))

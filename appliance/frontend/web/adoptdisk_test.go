@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
 )
@@ -34,39 +34,37 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	disks := &fakeDiskAdopter{}
 	w := newTestEnvWith(t, func(c *testConfig) { c.DiskAdopter = disks })
 	b := w.newBrowser()
-	if body, _ := b.Get("/"); strings.Contains(body, "/found") {
-		t.Error("a disk is offered that is not there")
-	}
+	b.Get("/").WantNo("/found")
 	disks.disks = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "Restore from a disk", "“Extreme 55AE” contains data from another box.")
-	body, _ = b.Get("/found")
-	webtest.AssertContains(t, body, "nothing on the disk will be erased.", "Use “Extreme 55AE” (1.0 TB)", "Setup code")
+	body := b.Get("/").Body
+	pagetest.Want(t, body, "Restore from a disk", "“Extreme 55AE” contains data from another box.")
+	body = b.Get("/found").Body
+	pagetest.Want(t, body, "nothing on the disk will be erased.", "Use “Extreme 55AE” (1.0 TB)", "Setup code")
 	twin := disks.disks[0]
 	twin.DevicePath, twin.UsedBytes, twin.LastUsedAt = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	disks.disks = append(disks.disks, twin)
-	body, _ = b.Get("/found")
-	webtest.AssertContains(t, body, "More than one disk or card", "Contains 5.0 GB. Last used on 1 March 2026.")
+	body = b.Get("/found").Body
+	pagetest.Want(t, body, "More than one disk or card", "Contains 5.0 GB. Last used on 1 March 2026.")
 	r := httptest.NewRequest("POST", "/found", strings.NewReader("disk=/dev/sda&code=guess")) // from outside the home network
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Origin", "http://"+b.Host)
-	body = b.ReadBody(b.Do(r))
-	if webtest.AssertContains(t, body, "Wrong setup code."); disks.adoptedDevice != "" {
+	body = b.Send(r).Body
+	if pagetest.Want(t, body, "Wrong setup code."); disks.adoptedDevice != "" {
 		t.Fatal("taken without the code")
 	}
 	disks.adoptErr = &flash.RefusedError{Code: string(datadisk.CodeDiskNotFound), Details: []any{"device", "/dev/sda"}}
-	body, _ = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg")
-	webtest.AssertContains(t, body, "Can’t find the disk /dev/sda.")
+	body = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg").Body
+	pagetest.Want(t, body, "Can’t find the disk /dev/sda.")
 	disks.adoptErr = nil
-	body, _ = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg")
-	if webtest.AssertContains(t, body, "The box is restarting with “Extreme 55AE”."); disks.adoptedDevice != "/dev/sda" {
+	body = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg").Body
+	if pagetest.Want(t, body, "The box is restarting with “Extreme 55AE”."); disks.adoptedDevice != "/dev/sda" {
 		t.Errorf("%q was taken", disks.adoptedDevice)
 	}
 
 	disks.adoptedDevice = ""
 	w.createCircle()
-	body, _ = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg")
-	if webtest.AssertContains(t, body, "This box is already set up"); disks.adoptedDevice != "" {
+	body = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg").Body
+	if pagetest.Want(t, body, "This box is already set up"); disks.adoptedDevice != "" {
 		t.Error("a box that belongs to somebody goes on with another's disk")
 	}
 }

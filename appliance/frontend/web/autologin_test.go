@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/pair"
 )
@@ -18,7 +18,7 @@ import (
 // browserAtSharedName returns a browser on the home network that is at redhen.local.
 func (te *testEnv) browserAtSharedName() *testBrowser {
 	b := te.newBrowser()
-	b.Host, b.RemoteAddr = "redhen.local", webtest.HomeClientAddr
+	b.Host, b.RemoteAddr = "redhen.local", pagetest.HomeClientAddr
 	return b
 }
 
@@ -41,15 +41,15 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 		"begin": func(t *testing.T) (*testEnv, *testBrowser, string) {
 			w := newTestEnv(t)
 			b := w.browserAtSharedName()
-			body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword)
-			return w, b, body
+			res := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			return w, b, res.Body
 		},
 		"gift": func(t *testing.T) (*testEnv, *testBrowser, string) {
 			w, _ := newEnvWithSDCard(t, firstboot.State{})
 			w.admitAsGift()
 			b := w.browserAtSharedName()
-			body, _ := b.PostForm("/receive", "code", "ABCD-2345", "person", "Ada Brown", "login", "ada", "password", testPassword)
-			return w, b, body
+			res := b.PostForm("/receive", "code", "ABCD-2345", "person", "Ada Brown", "login", "ada", "password", testPassword)
+			return w, b, res.Body
 		},
 		"join": func(t *testing.T) (*testEnv, *testBrowser, string) {
 			w := newTestEnv(t)
@@ -58,21 +58,19 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 			b := w.browserAtSharedName()
 			b.PostForm("/join", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 			w.waitForJoinEnd()
-			if body, _ := w.newBrowser().Get("/joining"); strings.Contains(body, "/arrive/") {
-				t.Error("whoever opens the page of somebody’s joining is let in as them")
-			}
-			body, _ := b.Get(b.Path) // reload the page
-			return w, b, body
+			w.newBrowser().Get("/joining").WantNo("/arrive/")
+			res := b.Get(b.Path) // reload the page
+			return w, b, res.Body
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, b, body := setUp(t)
-			webtest.AssertContains(t, body, "Welcome, Ada Brown<", ">ada</dd>", ">mill-lane.local</dd>")
+			pagetest.Want(t, body, "Welcome, Ada Brown<", ">ada</dd>", ">mill-lane.local</dd>")
 			if len(b.Cookies) != 0 || b.Host != "redhen.local" {
 				t.Errorf("at %s with %v", b.Host, b.Cookies)
 			}
-			body, _ = b.Get(extractAutoLoginLink(t, body))
-			webtest.AssertContains(t, body, "Backup status")
+			body = b.Get(extractAutoLoginLink(t, body)).Body
+			pagetest.Want(t, body, "Backup status")
 			if b.Host != "mill-lane.local" || b.Path != "/" {
 				t.Errorf("at %s%s", b.Host, b.Path)
 			}
@@ -89,8 +87,8 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
-	body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
-	greeted, link := b.Path, extractAutoLoginLink(t, body)
+	p := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	greeted, link := b.Path, extractAutoLoginLink(t, p.Body)
 	path := link[strings.Index(link, "/arrive"):]
 	b.Host = "mill-lane.local"
 	for _, makePrefetch := range []func(*http.Request){
@@ -99,32 +97,27 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 		func(r *http.Request) { r.Header.Set("X-Moz", "prefetch") },
 	} {
 		r := httptest.NewRequest("GET", path, nil)
-		r.RemoteAddr = webtest.HomeClientAddr
+		r.RemoteAddr = pagetest.HomeClientAddr
 		makePrefetch(r)
-		if res := b.Do(r); len(res.Cookies()) != 0 {
+		if res := b.Send(r); len(res.Cookies()) != 0 {
 			t.Errorf("%s %v logs in", r.Method, r.Header)
 		}
 	}
 	phone := w.newBrowser()
 	phone.Host, phone.RemoteAddr = "mill-lane.local", "192.168.1.77:4711"
-	body, _ = phone.Get(link)
-	webtest.AssertContains(t, body, "Log in as Ada Brown?")
+	phone.Get(link).WantHTML("Log in as Ada Brown?")
 	if len(phone.Cookies) != 0 {
 		t.Error("somebody else’s browser is logged in without a question")
 	}
 	b.Get(link)
-	body, _ = b.Get(link)
-	webtest.AssertContains(t, body, "Backup status")
-	body, _ = phone.PostForm(path)
-	webtest.AssertContains(t, body, `value="ada.brown"`, "Log in")
+	b.Get(link).WantHTML("Backup status")
+	phone.PostForm(path).WantHTML(`value="ada.brown"`, "Log in")
 	if len(phone.Cookies) != 0 {
 		t.Error("it opens twice")
 	}
 	b.Host = "redhen.local"
-	body, _ = b.Get(greeted)
-	webtest.AssertContains(t, body, "Welcome, Ada Brown<")
-	body, _ = b.Get("/arrive/GUESS")
-	webtest.AssertContains(t, body, "Your home box")
+	b.Get(greeted).WantHTML("Welcome, Ada Brown<")
+	b.Get("/arrive/GUESS").WantHTML("Your home box")
 }
 
 // TestAutoLogin_Expires checks that a one-time login link expires after some minutes. It then leads
@@ -132,10 +125,9 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 func TestAutoLogin_Expires(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.browserAtSharedName()
-	body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	res := b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
 	w.now = func() time.Time { return time.Now().Add(autoLoginTTL + time.Second) }
-	body, _ = b.Get(extractAutoLoginLink(t, body))
-	webtest.AssertContains(t, body, `value="ada.brown"`, `action="/login"`)
+	b.Get(extractAutoLoginLink(t, res.Body)).WantHTML(`value="ada.brown"`, `action="/login"`)
 }
 
 // TestClaim_DoubleSubmitGreetsAgain checks that a user who submits the setup form of a new box
@@ -144,13 +136,10 @@ func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 	w := newTestEnv(t)
 	form := []string{"circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword}
 	w.browserAtSharedName().PostForm("/claim", form...)
-	body, _ := w.browserAtSharedName().PostForm("/claim", form...)
-	webtest.AssertContains(t, body, "Welcome, Ada Brown<")
-	body, _ = w.newBrowser().PostForm("/claim", form...)
-	webtest.AssertContains(t, body, "Backup status")
+	w.browserAtSharedName().PostForm("/claim", form...).WantHTML("Welcome, Ada Brown<")
+	w.newBrowser().PostForm("/claim", form...).WantHTML("Backup status")
 	form[7] = "three white hens"
-	body, _ = w.browserAtSharedName().PostForm("/claim", form...)
-	webtest.AssertContains(t, body, "This box is already set up")
+	w.browserAtSharedName().PostForm("/claim", form...).WantHTML("This box is already set up")
 }
 
 // TestForms_NeverRedirectToAnotherHost checks that a form whose result is at another host name
@@ -161,10 +150,9 @@ func TestForms_NeverRedirectToAnotherHost(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := w.browserAtSharedName()
-	body, code := b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
-	webtest.AssertContains(t, body, `href="http://mill-lane.local/login"`)
-	if code != http.StatusOK || b.Host != "redhen.local" {
-		t.Errorf("%d at %s", code, b.Host)
+	res := b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword).WantHTML(`href="http://mill-lane.local/login"`)
+	if res.StatusCode != http.StatusOK || b.Host != "redhen.local" {
+		t.Errorf("%d at %s", res.StatusCode, b.Host)
 	}
 }
 
@@ -186,9 +174,7 @@ func TestPendingLoginStore_IsBounded(t *testing.T) {
 func TestClaim_OnSetupHotspotLeadsToWifiPage(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	a.onSetupHotspot = true
-	body, _ := w.newBrowser().PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
-	webtest.AssertContains(t, body, "Welcome, Ada Brown<", ">ada.brown</dd>", `href="/wifi"`, ">mill-lane.local</dd>")
-	if strings.Contains(body, "/arrive/") {
-		t.Error("there is a way that leads nowhere")
-	}
+	res := w.newBrowser().PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
+	res.WantHTML("Welcome, Ada Brown<", ">ada.brown</dd>", `href="/wifi"`, ">mill-lane.local</dd>")
+	res.WantNo("/arrive/")
 }

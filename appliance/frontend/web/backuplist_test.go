@@ -3,7 +3,6 @@ package web
 import (
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -31,9 +30,7 @@ func TestCirclePages_ShowTitleBackLinkAndBackups(t *testing.T) {
 		"/circle/people/ada": {`<a href="/circle">Circle</a></nav>`, backup},
 		"/box":               {"<h1>My box</h1>", `<a href="/more">More</a></nav>`},
 	} {
-		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, want...)
+		b.Get(path).WantHTML(want...)
 	}
-	body, _ := b.Get("/more")
-	assertNotContains(t, body, `class="crumbs"`)
+	b.Get("/more").WantNo(`class="crumbs"`)
 }

@@ -5,16 +5,13 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"redhen/appliance/frontend/web/webtest"
 )
 
 // TestBoxSettings_SaveUploadLimit checks that the upload limit and its hours are stored as the
 // keeper entered them, and are shown again.
 func TestBoxSettings_SaveUploadLimit(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.PostForm("/box", "hold", "ben", "upload", "2,5", "from", "22:30", "until", "06:00")
-	webtest.AssertContains(t, body, `value="2.5"`, `value="22:30"`, `value="06:00"`)
+	b.PostForm("/box", "hold", "ben", "upload", "2,5", "from", "22:30", "until", "06:00").WantHTML(`value="2.5"`, `value="22:30"`, `value="06:00"`)
 	settings, err := w.BoxSettings()
 	if err != nil {
 		t.Fatal(err)
@@ -24,15 +21,15 @@ func TestBoxSettings_SaveUploadLimit(t *testing.T) {
 		t.Errorf("%+v: %d at 23:00, %d at 5:00, %d at 6:00, %d at noon", settings, limitAt(23), limitAt(5), limitAt(6), limitAt(12))
 	}
 	for _, bad := range [][2]string{{"upload", "0.01"}, {"upload", "much"}, {"upload", "NaN"}, {"from", "25:00"}, {"until", "6"}} {
-		if _, code := b.PostForm("/box", "hold", "ben", bad[0], bad[1]); code != http.StatusUnprocessableEntity {
+		if code := b.PostForm("/box", "hold", "ben", bad[0], bad[1]).StatusCode; code != http.StatusUnprocessableEntity {
 			t.Errorf("%v is taken", bad)
 		}
 	}
 	if again, err := w.BoxSettings(); err != nil || again.UploadLimitKBps != settings.UploadLimitKBps {
 		t.Errorf("a mistake changed it: %+v, %v", again, err)
 	}
-	body, _ = b.PostForm("/box", "hold", "ben", "upload", "")
-	if settings, _ = w.BoxSettings(); settings.UploadLimitAt(time.Now()) != 0 || settings.UploadLimitStartMinute != 0 || strings.Contains(body, `value="2.5"`) {
+	res := b.PostForm("/box", "hold", "ben", "upload", "")
+	if settings, _ = w.BoxSettings(); settings.UploadLimitAt(time.Now()) != 0 || settings.UploadLimitStartMinute != 0 || strings.Contains(res.Body, `value="2.5"`) {
 		t.Errorf("the limit stays: %+v", settings)
 	}
 }

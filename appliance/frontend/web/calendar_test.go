@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // buildICalendar returns an iCalendar file. Each event is given as its title followed by its
@@ -41,8 +41,8 @@ func buildVCards(cards ...string) string {
 // importOrganizerFile uploads a file to the import page for calendars and contacts, and returns the
 // resulting page.
 func (b *testBrowser) importOrganizerFile(file string) string {
-	body, _ := b.Upload("/import", "export", "export", file)
-	return body
+	res := b.Upload("/import", "export", "export", file)
+	return res.Body
 }
 
 var weekEventPattern = regexp.MustCompile(`datetime="\d+-\d+-(\d+)"|class="time">([^<]*)</span><span class="what"><bdi>([^<]*)`)
@@ -71,20 +71,18 @@ func TestCalendar_ShowsEachEventOnItsDays(t *testing.T) {
 		"Too late|DTSTART:20260330T000000",
 	))
 	b.Cookies["redhen_zone"] = "Europe/Berlin" // in this zone, the Sunday of that week has 23 hours
-	body, _ := b.Get("/calendar?day=2026-03-29")
+	res := b.Get("/calendar?day=2026-03-29")
 	want := []string{
 		"23 All day Visit", "24 All day Visit", "24 19:00–20:30 Choir", "25 22:00–00:00 Late film",
 		"26 from 22:00 Ferry", "27 All day Ferry", "28 until 06:30 Ferry", "29 00:00 Clocks",
 	}
-	if diff := cmp.Diff(want, parseWeekEvents(body)); diff != "" {
+	if diff := cmp.Diff(want, parseWeekEvents(res.Body)); diff != "" {
 		t.Error(diff)
 	}
-	webtest.AssertContains(t, body, "23 to 29 March", "22 Mar to 24 Mar", "?day=2026-03-16", "?day=2026-03-30", `fill="#B5402A"`)
-	file, _ := b.Get(html.UnescapeString(textBetween(textBetween(body, "Calendar: ", "</p>"), `href="`, `"`)))
-	webtest.AssertContains(t, file, "SUMMARY:Visit", "Backup locations")
+	res.WantHTML("23 to 29 March", "22 Mar to 24 Mar", "?day=2026-03-16", "?day=2026-03-30", `fill="#B5402A"`)
+	b.Get(html.UnescapeString(pagetest.Between(pagetest.Between(res.Body, "Calendar: ", "</p>"), `href="`, `"`))).WantHTML("SUMMARY:Visit", "Backup locations")
 	for _, day := range []string{"", "nonsense", "0000-01-01"} {
-		body, _ = b.Get("/calendar?day=" + day)
-		webtest.AssertContains(t, body, `<li aria-current="date"`, `datetime="`+w.now().In(mustLoadLocation(t, "Europe/Berlin")).Format(time.DateOnly))
+		b.Get("/calendar?day="+day).WantHTML(`<li aria-current="date"`, `datetime="`+w.now().In(mustLoadLocation(t, "Europe/Berlin")).Format(time.DateOnly))
 	}
 }
 
@@ -106,8 +104,8 @@ func TestCalendar_UsesBrowserTimeZone(t *testing.T) {
 		"America/Santiago": "05 22:00 Call", // in this zone, that Sunday has no midnight
 	} {
 		b.Cookies["redhen_zone"] = cookie
-		body, _ := b.Get("/calendar?day=2026-09-06")
-		if got := parseWeekEvents(body); len(got) != 1 || got[0] != want || strings.Count(body, `datetime="2026-09-06"`) != 1 {
+		res := b.Get("/calendar?day=2026-09-06")
+		if got := parseWeekEvents(res.Body); len(got) != 1 || got[0] != want || strings.Count(res.Body, `datetime="2026-09-06"`) != 1 {
 			t.Errorf("%q: %q, want %q", cookie, got, want)
 		}
 	}
@@ -116,26 +114,23 @@ func TestCalendar_UsesBrowserTimeZone(t *testing.T) {
 func TestOrganizerPages_ViewingCreatesNoFolders(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	for path, want := range map[string]string{"/calendar": "No events yet", "/contacts": "No contacts yet", "/import": "How do I export the file?"} {
-		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, want)
+		b.Get(path).WantHTML(want)
 	}
-	body, _ := b.Get("/files")
-	webtest.AssertContains(t, body, "No files yet")
-	body, _ = b.Get("/more")
-	webtest.AssertContains(t, body, `href="/calendar"`, `href="/contacts"`)
+	b.Get("/files").WantHTML("No files yet")
+	b.Get("/more").WantHTML(`href="/calendar"`, `href="/contacts"`)
 }
 
 func TestContacts_SortSearchAndLink(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.importOrganizerFile(buildVCards("Zoe", "Jürgen Müller|TEL;TYPE=CELL:+49 (0)170 123-456|TEL;TYPE=FAX:030 999|EMAIL:j@example.org|BDAY:--02-29", "Änne|ORG:Bakery"))
-	body, _ := b.Get("/contacts")
-	if a, j, z := strings.Index(body, "Änne"), strings.Index(body, "Jürgen"), strings.Index(body, "Zoe"); a < 0 || a > j || j > z {
+	res := b.Get("/contacts")
+	if a, j, z := strings.Index(res.Body, "Änne"), strings.Index(res.Body, "Jürgen"), strings.Index(res.Body, "Zoe"); a < 0 || a > j || j > z {
 		t.Errorf("their order: %d, %d, %d", a, j, z)
 	}
-	webtest.AssertContains(t, html.UnescapeString(body), `href="tel:+49170123456"`, `href="mailto:j@example.org"`, "29 February")
+	pagetest.Want(t, html.UnescapeString(res.Body), `href="tel:+49170123456"`, `href="mailto:j@example.org"`, "29 February")
 	for query, want := range map[string]string{"muller": "Jürgen", "0170+1234": "Jürgen", "bakery": "Änne", "nobody": "No results for “nobody”"} {
-		body, _ = b.Get("/contacts?q=" + query)
-		if webtest.AssertContains(t, body, want); strings.Contains(body, "Zoe") {
+		res = b.Get("/contacts?q=" + query)
+		if pagetest.Want(t, res.Body, want); strings.Contains(res.Body, "Zoe") {
 			t.Errorf("%s finds Zoe", query)
 		}
 	}
@@ -146,15 +141,11 @@ func TestOrganizerPages_EscapeImportedText(t *testing.T) {
 	const bad = `<script>"x`
 	imported := b.importOrganizerFile(buildICalendar(bad+"|DTSTART:20260303T190000|LOCATION:"+bad+"|DESCRIPTION:"+bad, bad+"|DTSTART:never") +
 		buildVCards(bad+"|TEL:javascript:alert(1)|TEL:*21*0900#|EMAIL:a@example.org?bcc=b@example.org"))
-	week, _ := b.Get("/calendar?day=2026-03-03")
-	contacts, _ := b.Get("/contacts")
-	for _, body := range []string{imported, week, contacts} {
-		webtest.AssertContains(t, body, "&lt;script&gt;")
-		for _, never := range []string{"<script>", `href="javascript`, `href="tel:`, `href="mailto:a@example.org?`} {
-			if strings.Contains(body, never) {
-				t.Errorf("a page has %s", never)
-			}
-		}
+	week := b.Get("/calendar?day=2026-03-03")
+	contacts := b.Get("/contacts")
+	for _, body := range []string{imported, week.Body, contacts.Body} {
+		pagetest.Want(t, body, "&lt;script&gt;")
+		pagetest.WantNo(t, body, "<script>", `href="javascript`, `href="tel:`, `href="mailto:a@example.org?`)
 	}
 }
 
@@ -164,20 +155,19 @@ func TestContacts_Paginate(t *testing.T) {
 	for i := range 260 {
 		cards = append(cards, fmt.Sprintf("%c person %d", 'A'+i/10, i))
 	}
-	webtest.AssertContains(t, b.importOrganizerFile(buildVCards(cards...)), "260 contacts imported.")
+	pagetest.Want(t, b.importOrganizerFile(buildVCards(cards...)), "260 contacts imported.")
 	seen := 0
 	for next := "/contacts"; next != ""; {
-		body, _ := b.Get(next)
-		webtest.AssertContains(t, body, `href="/contacts?from=250">Z<`)
-		seen += strings.Count(body, " person ")
-		next = textBetween(body, `rel="next" href="`, `"`)
+		res := b.Get(next).WantHTML(`href="/contacts?from=250">Z<`)
+		seen += strings.Count(res.Body, " person ")
+		next = pagetest.Between(res.Body, `rel="next" href="`, `"`)
 	}
 	if seen != len(cards) {
 		t.Errorf("%d are on the pages", seen)
 	}
 	for _, from := range []string{"-5", "99999", "x"} {
-		if body, code := b.Get("/contacts?from=" + from); code != http.StatusOK || !strings.Contains(body, " person ") {
-			t.Errorf("from %s: %d", from, code)
+		if res := b.Get("/contacts?from=" + from); res.StatusCode != http.StatusOK || !strings.Contains(res.Body, " person ") {
+			t.Errorf("from %s: %d", from, res.StatusCode)
 		}
 	}
 }
@@ -185,14 +175,13 @@ func TestContacts_Paginate(t *testing.T) {
 func TestOrganizerImport_ReportsResult(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	const choir = "Choir|DTSTART:20260303T190000"
-	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "1 entry was skipped", "Dentist", "The date or time")
-	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "1 item is new.", "1 item already existed.")
-	webtest.AssertContains(t, b.importOrganizerFile(buildICalendar(choir)), "Nothing was imported.", "1 item already existed.")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "1 entry was skipped", "Dentist", "The date or time")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "1 item is new.", "1 item already existed.")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir)), "Nothing was imported.", "1 item already existed.")
 	for file, want := range map[string]string{"\xd0\xcf\x11\xe0": "Excel workbooks", "\x89PNG\x00": "isn’t a calendar or contacts file", "PK\x03\x04 cut": "can’t be unzipped"} {
-		webtest.AssertContains(t, b.importOrganizerFile(file), want, "Export your data again")
+		pagetest.Want(t, b.importOrganizerFile(file), want, "Export your data again")
 	}
-	body, _ := b.Upload("/import", "export")
-	webtest.AssertContains(t, body, "Select a file.")
+	b.Upload("/import", "export").WantHTML("Select a file.")
 }
 
 func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
@@ -204,9 +193,9 @@ func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
 		io.WriteString(f, strings.Replace(buildICalendar(name+" day|DTSTART:20260303T190000"), "VERSION", "X-WR-CALNAME:"+name+"\nVERSION", 1))
 	}
 	z.Close()
-	webtest.AssertContains(t, b.importOrganizerFile(file.String()), "Saved in “Family” and “Garden”.")
+	pagetest.Want(t, b.importOrganizerFile(file.String()), "Saved in “Family” and “Garden”.")
 	b.UploadFields = []string{"calendar", "Garden"}
 	b.importOrganizerFile(buildICalendar("Weeding|DTSTART:20260304T090000"))
-	body, _ := b.Get("/calendar?day=2026-03-03")
-	webtest.AssertContains(t, textBetween(body, "Weeding", "</details>"), "Calendar: Garden.")
+	res := b.Get("/calendar?day=2026-03-03")
+	pagetest.Want(t, pagetest.Between(res.Body, "Weeding", "</details>"), "Calendar: Garden.")
 }

@@ -1,15 +1,14 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"cmp"
-
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 )
 
@@ -69,7 +68,7 @@ func (b *testBrowser) wantHomeContent(t *testing.T, wants ...string) string {
 	b.env.server.recentPhotos.InvalidateUser(b.env.accountID("ada"))
 	b.env.server.recentFiles.InvalidateUser(b.env.accountID("ada"))
 	body := b.fetchHomeContent()
-	webtest.AssertContains(t, body, wants...)
+	pagetest.Want(t, body, wants...)
 	return body
 }
 
@@ -91,16 +90,16 @@ func TestChecklist_FollowsProgressUntilDismissed(t *testing.T) {
 	b.wantHomeContent(t, "1 of 4 done")
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.wantHomeContent(t, "2 of 4 done")
-	body, _ := b.PostForm("/me/card", "answer", "show")
-	webtest.AssertContains(t, body, "After a fire")
+	body := b.PostForm("/me/card", "answer", "show").Body
+	pagetest.Want(t, body, "After a fire")
 	b.wantHomeContent(t, "3 of 4 done")
 
-	body, _ = b.PostForm("/me/checklist")
-	webtest.AssertContains(t, body, "Checklist dismissed")
-	assertNotContains(t, w.newLoggedInBrowser("ada").wantHomeContent(t, `class="months"`), "checklist")
+	body = b.PostForm("/me/checklist").Body
+	pagetest.Want(t, body, "Checklist dismissed")
+	pagetest.WantNo(t, w.newLoggedInBrowser("ada").wantHomeContent(t, `class="months"`), "checklist")
 	body = w.newLoggedInBrowser("ben").fetchHomeContent()
-	webtest.AssertContains(t, body, `class="checklist"`)
-	assertNotContains(t, body, "<img")
+	pagetest.Want(t, body, `class="checklist"`)
+	pagetest.WantNo(t, body, "<img")
 }
 
 // TestHome_IsTheFirstPageOfThePhotos checks that "/" and "/photos" both show the backup status and
@@ -109,30 +108,23 @@ func TestHome_IsTheFirstPageOfThePhotos(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.uploadPhotos(2, time.Date(2020, 3, 1, 0, 0, 0, 0, time.UTC))
 	for _, path := range []string{"/", "/photos"} {
-		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, `class="calmline`, `role="search"`, `action="/photos/add"`, `action="/photos/several"`, `<a href="/" aria-current="page">`)
+		b.Get(path).WantHTML(`class="calmline`, `role="search"`, `action="/photos/add"`, `action="/photos/several"`, `<a href="/" aria-current="page">`)
 	}
-	body, _ := b.Get("/photos")
-	webtest.AssertContains(t, body, "IMG_20200301_120001.jpg")
-	body, _ = b.Get("/photos?q=2020")
-	webtest.AssertContains(t, body, "IMG_20200301_120001.jpg")
-	assertNotContains(t, body, `class="calmline`)
+	b.Get("/photos").WantHTML("IMG_20200301_120001.jpg")
+	b.Get("/photos?q=2020").WantHTML("IMG_20200301_120001.jpg").WantNo(`class="calmline`)
 }
 
 func TestMorePage_ShowsMyBoxOnlyToItsKeeper(t *testing.T) {
 	w, ada := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := ada.Get("/more")
-	webtest.AssertContains(t, body, `href="/calendar"`, `href="/contacts"`, `href="/circle"`, `href="/me"`, `href="/box"`, `<a href="/more" aria-current="page">`)
-	body, _ = w.newLoggedInBrowser("ben").Get("/more")
-	webtest.AssertContains(t, body, `href="/invite/person"`, "Ben Carter")
-	assertNotContains(t, body, `href="/box"`)
+	ada.Get("/more").WantHTML(`href="/calendar"`, `href="/contacts"`, `href="/circle"`, `href="/me"`, `href="/box"`, `<a href="/more" aria-current="page">`)
+	w.newLoggedInBrowser("ben").Get("/more").WantHTML(`href="/invite/person"`, "Ben Carter").WantNo(`href="/box"`)
 }
 
 func TestHome_ShowsPhotoDatesInUserLanguage(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.uploadPhotos(1, time.Date(2020, 3, 1, 0, 0, 0, 0, time.UTC))
-	webtest.AssertContains(t, b.fetchHomeContent(), "March")
+	pagetest.Want(t, b.fetchHomeContent(), "March")
 	b.PostForm("/me/language", "language", "de")
-	webtest.AssertContains(t, b.fetchHomeContent(), "März")
+	pagetest.Want(t, b.fetchHomeContent(), "März")
 }

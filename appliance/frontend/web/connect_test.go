@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/public/domain"
 	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
@@ -128,14 +128,12 @@ func connectApp(t *testing.T, b *testBrowser, agent string, pairs ...string) str
 func TestAppLogin_WorksAcrossTwoHouses(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	a, otherServer, b := startAppLogin(t, w, pixelUserAgent), w.newServerAtOtherHouse(), w.newBrowser()
-	body, _ := b.Get(a.Login)
-	webtest.AssertContains(t, body, "Log in to give the app access.")
-	body, _ = b.PostForm("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(textBetween(body, `name="to" value="`, `"`)))
-	webtest.AssertContains(t, body, "Nextcloud (Pixel 8)", "to access your files?", "Ada Brown", "Don’t continue if someone sent you this link")
+	res := b.Get(a.Login).WantHTML("Log in to give the app access.")
+	res = b.PostForm("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(pagetest.Between(res.Body, `name="to" value="`, `"`)))
+	res.WantHTML("Nextcloud (Pixel 8)", "to access your files?", "Ada Brown", "Don’t continue if someone sent you this link")
 	a.wantPending(otherServer, "before the yes")
 	for range 2 {
-		body, _ = b.PostForm(a.loginPath())
-		webtest.AssertContains(t, body, "Return to the app")
+		b.PostForm(a.loginPath()).WantHTML("Return to the app")
 	}
 	c := a.fetchCredentials(otherServer)
 	if c.Server != "http://192.168.1.20" || c.LoginName != "ada" || !w.acceptsPassword("ada", c.AppPassword) || len(w.devices("ada")) != 1 {
@@ -169,8 +167,8 @@ func TestAppLogin_PasskeyLinkKeepsRedirect(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	b := w.newBrowser()
-	body := b.ReadBody(b.Do(httptest.NewRequest("GET", "https://mill-lane.local/login?to=%2Findex.php%2Flogin%2Fv2%2Fflow%2Fx", nil)))
-	webtest.AssertContains(t, body, `href="/passkey?to=%2findex.php%2flogin%2fv2%2fflow%2fx"`)
+	body := b.Fetch("https://mill-lane.local/login?to=%2Findex.php%2Flogin%2Fv2%2Fflow%2Fx").Body
+	pagetest.Want(t, body, `href="/passkey?to=%2findex.php%2flogin%2fv2%2fflow%2fx"`)
 }
 
 func TestAppLogin_PollRequiresValidToken(t *testing.T) {
@@ -189,11 +187,9 @@ func TestAppLogin_PollRequiresValidToken(t *testing.T) {
 func TestAppLogin_RejectsTruncatedOrExpiredLink(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
-	body, _ := b.PostForm(a.loginPath()[:len(a.loginPath())-40])
-	webtest.AssertContains(t, body, "This link is incomplete.")
+	b.PostForm(a.loginPath()[:len(a.loginPath())-40]).WantHTML("This link is incomplete.")
 	w.now = func() time.Time { return time.Now().Add(account.LoginFlowLifetime + time.Minute) }
-	body, _ = b.Get(a.loginPath())
-	webtest.AssertContains(t, body, "This link has expired.", "Return to the app and log in again")
+	b.Get(a.loginPath()).WantHTML("This link has expired.", "Return to the app and log in again")
 	b.PostForm(a.loginPath())
 	if list := w.devices("ada"); len(list) > 0 {
 		t.Errorf("devices: %+v", list)
@@ -205,13 +201,10 @@ func TestAppLogin_LinkWorksOnlyOnce(t *testing.T) {
 	a, ben := startAppLogin(t, w, pixelUserAgent), w.newLoggedInBrowser("ben")
 	b.PostForm(a.loginPath())
 	secret := a.fetchCredentials(w.server).AppPassword
-	body, _ := ben.PostForm(a.loginPath())
-	webtest.AssertContains(t, body, "This link has already been used.")
-	body, _ = b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID)
-	webtest.AssertContains(t, body, "Nextcloud (Pixel 8)", "” disconnected.")
+	ben.PostForm(a.loginPath()).WantHTML("This link has already been used.")
+	b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID).WantHTML("Nextcloud (Pixel 8)", "” disconnected.")
 	for _, who := range []*testBrowser{b, ben} {
-		body, _ = who.PostForm(a.loginPath())
-		webtest.AssertContains(t, body, "This link has already been used.")
+		who.PostForm(a.loginPath()).WantHTML("This link has already been used.")
 	}
 	// Simulate a house that has not seen the first approval of the login link, and so proposes to
 	// add the same app password again. That must have no effect, because the circle state remembers
@@ -230,7 +223,7 @@ func TestAppLogin_ApprovalRequiresSameOrigin(t *testing.T) {
 	for _, origin := range []string{"", "null", "http://stranger.example"} {
 		r := httptest.NewRequest("POST", a.loginPath(), nil)
 		r.Header.Set("Origin", origin)
-		if code := b.Do(r).StatusCode; code != http.StatusForbidden {
+		if code := b.Send(r).StatusCode; code != http.StatusForbidden {
 			t.Errorf("from %q: %d", origin, code)
 		}
 	}
@@ -242,18 +235,18 @@ func TestAppLogin_ApprovalRequiresSameOrigin(t *testing.T) {
 func TestAppLogin_EscapesAppName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, "<script>x</script>\"{name}\u202e (Android)")
-	asked, _ := b.Get(a.loginPath())
-	done, _ := b.PostForm(a.loginPath())
-	me, _ := b.Get("/me")
-	for _, body := range []string{asked, done, me} {
-		if webtest.AssertContains(t, body, "&lt;script&gt;x"); strings.Contains(body, "<script>") || strings.Contains(body, "\u202e") {
+	asked := b.Get(a.loginPath())
+	done := b.PostForm(a.loginPath())
+	me := b.Get("/me")
+	for _, body := range []string{asked.Body, done.Body, me.Body} {
+		if pagetest.Want(t, body, "&lt;script&gt;x"); strings.Contains(body, "<script>") || strings.Contains(body, "\u202e") {
 			t.Errorf("it is more than text: %s", body)
 		}
 	}
 	dir, link, _ := strings.Cut(startAppLogin(t, w, pixelUserAgent).loginPath(), "flow/")
 	raw, _ := base64.RawURLEncoding.DecodeString(link)
 	for _, more := range []string{"\u202e", "\n", "\xff", strings.Repeat("x", 300)} {
-		if _, code := b.Get(dir + "flow/" + base64.RawURLEncoding.EncodeToString(append(raw, more...))); code != http.StatusNotFound {
+		if code := b.Get(dir + "flow/" + base64.RawURLEncoding.EncodeToString(append(raw, more...))).StatusCode; code != http.StatusNotFound {
 			t.Errorf("a link whose name ends in %.9q: %d", more, code)
 		}
 	}
@@ -263,15 +256,13 @@ func TestAppLogin_ReplacesOldDeviceOnlyOnRequest(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	first := connectApp(t, b, pixelUserAgent)
 	old := w.devices("ada")[0].ID
-	body, _ := b.Get(startAppLogin(t, w, pixelUserAgent).loginPath())
-	webtest.AssertContains(t, body, `value="`+old+`" checked`, "The old connection (since", "Different device")
+	b.Get(startAppLogin(t, w, pixelUserAgent).loginPath()).WantHTML(`value="`+old+`" checked`, "The old connection (since", "Different device")
 	second := connectApp(t, b, pixelUserAgent, "instead", old)
 	twin := connectApp(t, b, pixelUserAgent, "instead", "")
 	if w.acceptsPassword("ada", first) || !w.acceptsPassword("ada", second) || !w.acceptsPassword("ada", twin) {
 		t.Errorf("devices: %+v", w.devices("ada"))
 	}
-	body, _ = b.Get(startAppLogin(t, w, pixelUserAgent).loginPath())
-	webtest.AssertContains(t, body, `value="" checked`)
+	b.Get(startAppLogin(t, w, pixelUserAgent).loginPath()).WantHTML(`value="" checked`)
 }
 
 func TestAppLogin_OffersReplacementAtDeviceLimit(t *testing.T) {
@@ -279,11 +270,9 @@ func TestAppLogin_OffersReplacementAtDeviceLimit(t *testing.T) {
 	for i := range circlestate.MaxAppPasswords {
 		b.PostForm("/me/devices", "device", fmt.Sprint("laptop ", i))
 	}
-	body, _ := b.PostForm("/me/devices", "device", "one more")
-	webtest.AssertContains(t, body, "Disconnect one in “Settings”")
+	b.PostForm("/me/devices", "device", "one more").WantHTML("Disconnect one in “Settings”")
 	a := startAppLogin(t, w, pixelUserAgent)
-	body, _ = b.PostForm(a.loginPath())
-	webtest.AssertContains(t, body, "Choose one to disconnect.", "laptop 31")
+	b.PostForm(a.loginPath()).WantHTML("Choose one to disconnect.", "laptop 31")
 	b.PostForm(a.loginPath(), "instead", w.devices("ada")[0].ID)
 	if !w.acceptsPassword("ada", a.fetchCredentials(w.server).AppPassword) || w.devices("ada")[0].Name != "laptop 1" {
 		t.Errorf("devices: %+v", w.devices("ada"))
@@ -294,10 +283,8 @@ func TestAppLogin_StaysPendingWhilePartitioned(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
 	w.node.partitioned = true
-	body, _ := b.Get(a.loginPath())
-	webtest.AssertContains(t, body, "The app may not be able to connect because too few houses are online")
-	body, _ = b.PostForm(a.loginPath())
-	webtest.AssertContains(t, body, "Too few houses are online. Nothing is lost", "Allow")
+	b.Get(a.loginPath()).WantHTML("The app may not be able to connect because too few houses are online")
+	b.PostForm(a.loginPath()).WantHTML("Too few houses are online. Nothing is lost", "Allow")
 	a.wantPending(w.server, "meanwhile")
 	w.node.partitioned = false
 	b.PostForm(a.loginPath())
@@ -306,48 +293,42 @@ func TestAppLogin_StaysPendingWhilePartitioned(t *testing.T) {
 
 func TestAppPassword_QRCodeWorksAndIsShownOnce(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	if body, _ := b.Get("/connect"); strings.Contains(body, "nc://") || len(w.devices("ada")) > 0 {
+	if res := b.Get("/connect"); strings.Contains(res.Body, "nc://") || len(w.devices("ada")) > 0 {
 		t.Error("there is a password before the press")
 	}
-	body, _ := b.PostForm("/me/devices", "way", "phone", "device", "My phone")
-	code := decodeQRCode(t, body)
-	secret := textBetween(code, "&password:", "&")
+	res := b.PostForm("/me/devices", "way", "phone", "device", "My phone")
+	code := decodeQRCode(t, res.Body)
+	secret := pagetest.Between(code, "&password:", "&")
 	if want := "nc://login/user:ada&password:" + secret + "&server:http://192.168.1.20"; code != want || !w.acceptsPassword("ada", secret) {
 		t.Errorf("the code is %q", code)
 	}
-	webtest.AssertContains(t, body, `href="`+html.EscapeString(code)+`"`)
-	if body, _ = b.Get(b.Path); strings.Contains(body, secret) || !strings.Contains(body, "can’t be shown again") {
-		t.Error("it is shown again")
-	}
+	res.WantHTML(`href="` + html.EscapeString(code) + `"`)
+	b.Get(b.Path).WantHTML("can’t be shown again").WantNo(secret)
 }
 
 func TestConnectPage_ConnectsThisPhone(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Get("/connect")
-	beforeSteps, steps, _ := strings.Cut(body, `<ol class="todo">`)
-	webtest.AssertContains(t, beforeSteps, "Only works on the Wi-Fi at Mill Lane")
-	webtest.AssertContains(t, steps, "no app of its own", "/id1125420102", "details?id=com.nextcloud.client", "f-droid.org/packages/com.nextcloud.client", `name="here"`)
+	res := b.Get("/connect")
+	beforeSteps, steps, _ := strings.Cut(res.Body, `<ol class="todo">`)
+	pagetest.Want(t, beforeSteps, "Only works on the Wi-Fi at Mill Lane")
+	pagetest.Want(t, steps, "no app of its own", "/id1125420102", "details?id=com.nextcloud.client", "f-droid.org/packages/com.nextcloud.client", `name="here"`)
 
-	body, _ = b.PostForm("/me/devices", "way", "phone", "device", "My phone", "here", "on")
-	webtest.AssertContains(t, body, `href="nc://login/user:ada`, "Open app", "Auto upload")
-	assertNotContains(t, body, `class="qr"`)
-	if secret := textBetween(body, "&amp;password:", "&"); !w.acceptsPassword("ada", secret) {
+	res = b.PostForm("/me/devices", "way", "phone", "device", "My phone", "here", "on").WantHTML(`href="nc://login/user:ada`, "Open app", "Auto upload").WantNo(`class="qr"`)
+	if secret := pagetest.Between(res.Body, "&amp;password:", "&"); !w.acceptsPassword("ada", secret) {
 		t.Errorf("the password %q of “Open app” is refused", secret)
 	}
 }
 
 func TestConnectPage_CreatesAppPasswordForComputer(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Get("/connect/computer")
-	webtest.AssertContains(t, body, "Create app password", `name="way" value="computer"`)
+	b.Get("/connect/computer").WantHTML("Create app password", `name="way" value="computer"`)
 
-	body, _ = b.PostForm("/me/devices", "way", "computer", "device", "")
-	webtest.AssertContains(t, body, "Sync files with your computer")
+	b.PostForm("/me/devices", "way", "computer", "device", "").WantHTML("Sync files with your computer")
 
-	body, _ = b.PostForm("/me/devices", "way", "computer", "device", "Laptop")
+	res := b.PostForm("/me/devices", "way", "computer", "device", "Laptop")
 	var values []string // the server address, the username, the password and the WebDAV address
-	for _, line := range strings.Split(body, `<div class="line"`)[1:] {
-		values = append(values, textBetween(line, `<span class="mono">`, "<"))
+	for _, line := range strings.Split(res.Body, `<div class="line"`)[1:] {
+		values = append(values, pagetest.Between(line, `<span class="mono">`, "<"))
 	}
 	if len(values) != 4 || !w.acceptsPassword(values[1], values[2]) || values[3] != values[0]+"/dav/ada/" {
 		t.Errorf("the page shows %q", values)
@@ -362,31 +343,29 @@ func TestConnectPage_ChoosesServerAddress(t *testing.T) {
 	fetch := func(path string, tlsState *tls.ConnectionState) string {
 		r := httptest.NewRequest("GET", path, nil)
 		r.TLS = tlsState
-		return b.ReadBody(b.Do(r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 168, 1, 20), Port: 80}))))
+		return b.Send(r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(192, 168, 1, 20), Port: 80}))).Body
 	}
-	webtest.AssertContains(t, fetch("/connect", nil), ">http://192.168.1.20<", "Only works on the Wi-Fi at Mill Lane", `href="/circle/name"`)
-	webtest.AssertContains(t, fetch("/connect/computer", nil), ">http://mill-lane.local<", "Only works on the Wi-Fi at Mill Lane")
-	webtest.AssertContains(t, fetch("/connect", &tls.ConnectionState{}), ">https://mill-lane.local<")
+	pagetest.Want(t, fetch("/connect", nil), ">http://192.168.1.20<", "Only works on the Wi-Fi at Mill Lane", `href="/circle/name"`)
+	pagetest.Want(t, fetch("/connect/computer", nil), ">http://mill-lane.local<", "Only works on the Wi-Fi at Mill Lane")
+	pagetest.Want(t, fetch("/connect", &tls.ConnectionState{}), ">https://mill-lane.local<")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	for _, path := range []string{"/connect", "/connect/computer"} {
-		webtest.AssertContains(t, fetch(path, nil), ">https://hens.example<", "Works at home and away")
+		pagetest.Want(t, fetch(path, nil), ">https://hens.example<", "Works at home and away")
 	}
 }
 
 func TestConnectPage_ShowsBackupStatus(t *testing.T) {
 	_, alone := newSingleBoxEnv(t)
-	body, _ := alone.Get("/connect")
-	webtest.AssertContains(t, body, "as soon as they’re uploaded to one house", "Keep your photos on your phone")
+	alone.Get("/connect").WantHTML("as soon as they’re uploaded to one house", "Keep your photos on your phone")
 	_, b := newTwoHouseEnv(t)
-	body, _ = b.Get("/connect")
-	webtest.AssertContains(t, body, "Backed up in 2 houses.", "then delete them from your phone yourself")
+	b.Get("/connect").WantHTML("Backed up in 2 houses.", "then delete them from your phone yourself")
 }
 
 func TestChangePassword_KeepsAppPasswordsAndWarns(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	secret := connectApp(t, b, pixelUserAgent)
-	body, _ := b.PostForm("/me/password", "old-password", testPassword, "password", "four speckled hens")
-	webtest.AssertContains(t, body, "1 app or device stays connected", `href="/me#connected"`, `id="connected"`)
+	res := b.PostForm("/me/password", "old-password", testPassword, "password", "four speckled hens")
+	res.WantHTML("1 app or device stays connected", `href="/me#connected"`, `id="connected"`)
 	if !w.acceptsPassword("ada", secret) {
 		t.Error("it does not go on")
 	}
@@ -396,12 +375,12 @@ func TestChangePassword_KeepsAppPasswordsAndWarns(t *testing.T) {
 func decodeQRCode(t *testing.T, body string) string {
 	t.Helper()
 	const scale = 6
-	svg := textBetween(body, `<figure class="qr"`, "</figure>")
+	svg := pagetest.Between(body, `<figure class="qr"`, "</figure>")
 	var side int
-	fmt.Sscan(textBetween(svg, `viewBox="0 0 `, " "), &side)
+	fmt.Sscan(pagetest.Between(svg, `viewBox="0 0 `, " "), &side)
 	picture := image.NewGray(image.Rect(0, 0, side*scale, side*scale))
 	draw.Draw(picture, picture.Rect, image.White, image.Point{}, draw.Src)
-	for run := range strings.SplitSeq(textBetween(svg, ` d="`, `"`), "z") {
+	for run := range strings.SplitSeq(pagetest.Between(svg, ` d="`, `"`), "z") {
 		var x, y, n int
 		fmt.Sscanf(run, "M%d %dh%d", &x, &y, &n)
 		draw.Draw(picture, image.Rect(x*scale, y*scale, (x+n)*scale, (y+1)*scale), image.Black, image.Point{}, draw.Src)

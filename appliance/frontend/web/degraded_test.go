@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/system/disklock"
 )
@@ -56,7 +56,7 @@ func TestEncryptingPage_ShowsProgressAndOffersNoReset(t *testing.T) {
 		r := httptest.NewRequest("GET", path, nil)
 		r.Header.Set("Accept", "text/html")
 		body := serveDegraded(t, degraded.Reason{Code: degraded.CodeEncrypting, Percent: 42}, r, nil).Body.String()
-		webtest.AssertContains(t, body, `<progress max="100" value="42"`)
-		assertNotContains(t, body, "redhen reset", "/unlock")
+		pagetest.Want(t, body, `<progress max="100" value="42"`)
+		pagetest.WantNo(t, body, "redhen reset", "/unlock")
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -14,9 +13,6 @@ func TestEventLog_ShowsRenumberedFilesOnlyToOwner(t *testing.T) {
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	paths := slices.Repeat([]string{"Haus/Masse (2).txt", strings.Repeat("ß", 200)}, 8)
 	w.mustCommit(circlestate.Command{LogEvent: circlestate.RenumberedFilesEvent{OwnerID: w.accountID("ben"), NewPaths: paths, OmittedCount: 1}.ToEvent()})
-	body, _ := w.newLoggedInBrowser("ben").Get("/circle/log")
-	webtest.AssertContains(t, body, "were numbered: “Haus/Masse (2).txt”", "and 3 more")
-	if body, _ = b.Get("/circle/log"); strings.Contains(body, "Masse") {
-		t.Error("the keeper reads it")
-	}
+	w.newLoggedInBrowser("ben").Get("/circle/log").WantHTML("were numbered: “Haus/Masse (2).txt”", "and 3 more")
+	b.Get("/circle/log").WantNo("Masse")
 }

@@ -5,13 +5,12 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
-	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
@@ -52,22 +51,14 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 		PresetNames:  firstboot.PresetNames{Circle: "Hens", House: "Mill Lane", Box: "mill", Keeper: "ada"},
 	})
 	b := w.newBrowser()
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "Setup from the SD card", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: wrong type of value", "Create a circle", "Check again")
-	body, _ = b.Get("/claim")
-	webtest.AssertContains(t, body, `value="Hens"`, `value="Mill Lane"`, `value="ada"`)
-	body, _ = b.Get("/p")
-	webtest.AssertContains(t, body, `value="Mill Lane"`, `value="mill"`)
+	res := b.Get("/")
+	res.WantHTML("Setup from the SD card", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: wrong type of value", "Create a circle", "Check again")
+	b.Get("/claim").WantHTML(`value="Hens"`, `value="Mill Lane"`, `value="ada"`)
+	b.Get("/p").WantHTML(`value="Mill Lane"`, `value="mill"`)
 	c.state = firstboot.State{}
-	body, _ = b.Get("/")
-	webtest.AssertContains(t, body, "Set up your box")
-	if strings.Contains(body, "refresh") {
-		t.Error("looks again though nothing happens")
-	}
+	b.Get("/").WantHTML("Set up your box").WantNo("refresh")
 	for _, path := range []string{"/reset", "/receive"} {
-		if body, _ = b.Get(path); strings.Contains(body, "Setup code") {
-			t.Errorf("%s asks for a code", path)
-		}
+		b.Get(path).WantNo("Setup code")
 	}
 }
 
@@ -78,39 +69,27 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingApproval, IsGift: true, HasClaimCode: true, VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}}})
 	b := w.newBrowser()
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "This box is a gift for you", "Get your friend’s approval", "bicycle", "enter the code from the sheet", "Check again")
-	for _, other := range []string{"Create a circle", "Join a circle", `href="/claim"`} {
-		if strings.Contains(body, other) {
-			t.Errorf("offers %s", other)
-		}
-	}
+	p := b.Get("/").WantHTML("This box is a gift for you", "Get your friend’s approval", "bicycle", "enter the code from the sheet", "Check again")
+	p.WantNo("Create a circle", "Join a circle", `href="/claim"`)
 	form := []string{"circle", "Hens", "house", "Mill Lane", "person", "Gil", "login", "gil", "password", testPassword, "code", "ABCD-2345"}
 	for _, try := range []func(){func() { b.Get("/claim") }, func() { b.PostForm("/claim", form...) }} {
 		if try(); b.Path != "/" || w.IsClaimed() {
 			t.Errorf("the gift is gone: %s", b.Path)
 		}
 	}
-	body, _ = b.Get("/claim?instead=yes") // this override exists in case the friend who preconfigured the box is permanently gone
-	webtest.AssertContains(t, body, `name="instead" value="yes"`)
+	p = b.Get("/claim?instead=yes") // this override exists in case the friend who preconfigured the box is permanently gone
+	p.WantHTML(`name="instead" value="yes"`)
 	c.state = firstboot.State{Stage: firstboot.StageFailedPermanently, IsGift: true, HasClaimCode: true, EnglishMessage: "The invite is too old."}
-	body, _ = b.Get("/")
-	webtest.AssertContains(t, body, "The invite is too old. Ask your friend for a new SD card", "Create a circle")
+	b.Get("/").WantHTML("The invite is too old. Ask your friend for a new SD card", "Create a circle")
 	c.state = firstboot.State{IsGift: true, CardProblems: []firstboot.Problem{{SettingsProblem: bootconfig.Problem{FileName: "redhen.toml", LineNumber: 3, Code: bootconfig.CodeInvalidTicket}}}}
-	body, _ = b.Get("/")
-	webtest.AssertContains(t, body, "There’s a problem with the SD card", "redhen.toml, line 3")
-	if strings.Contains(body, "/claim") {
-		t.Error("a gift that nobody can read is offered to whoever finds it")
-	}
-	if _, code := b.PostForm("/claim", form...); code == http.StatusOK && w.IsClaimed() {
+	b.Get("/").WantHTML("There’s a problem with the SD card", "redhen.toml, line 3").WantNo("/claim")
+	if code := b.PostForm("/claim", form...).StatusCode; code == http.StatusOK && w.IsClaimed() {
 		t.Error("it is claimed")
 	}
 	w.admitAsGift()
 	poll := httptest.NewRequest("GET", "/live/start", nil)
 	poll.Header.Set("Accept", "text/html")
-	if res := b.Do(poll); res.StatusCode != http.StatusSeeOther {
-		t.Errorf("the page does not go on when the friend has said yes: %d", res.StatusCode)
-	}
+	b.Send(poll).WantStatus(http.StatusSeeOther)
 }
 
 // admitAsGift admits the box to the circle of Zoe, who lives at Oak Street, as a box that she has
@@ -148,33 +127,26 @@ func TestReceiveGift_RequiresCode(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{PresetNames: firstboot.PresetNames{Keeper: "gil"}})
 	w.admitAsGift()
 	b := w.newBrowser()
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "This box is now yours", "The box is at Mill Lane, in the circle Riverside.", "The code is on the sheet", `value="gil"`, `value="Gil"`)
-	if strings.Contains(body, "unplug the box") {
-		t.Error("whoever plugs it in again is told to need no code: this box always asks for it")
+	res := b.Get("/").WantHTML("This box is now yours", "The box is at Mill Lane, in the circle Riverside.", "The code is on the sheet", `value="gil"`, `value="Gil"`)
+	res.WantNo("unplug the box")
+	res = b.PostForm("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword).WantHTML("Wrong setup code.")
+	if res.StatusCode != http.StatusUnprocessableEntity || c.giftReceived || !w.IsUnclaimedGift() {
+		t.Errorf("taken without the code: %d", res.StatusCode)
 	}
-	body, code := b.PostForm("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword)
-	webtest.AssertContains(t, body, "Wrong setup code.")
-	if code != http.StatusUnprocessableEntity || c.giftReceived || !w.IsUnclaimedGift() {
-		t.Errorf("taken without the code: %d", code)
+	b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short").WantHTML("easy to guess")
+	res = b.PostForm("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
+	res.WantHTML("The account zoe already exists with a different password")
+	res = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
+	if res.StatusCode != http.StatusOK || !c.giftReceived || w.IsUnclaimedGift() {
+		t.Fatalf("%d: %s", res.StatusCode, res.Body)
 	}
-	body, _ = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short")
-	webtest.AssertContains(t, body, "easy to guess")
-	body, _ = b.PostForm("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
-	webtest.AssertContains(t, body, "The account zoe already exists with a different password")
-	body, code = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
-	if code != http.StatusOK || !c.giftReceived || w.IsUnclaimedGift() {
-		t.Fatalf("%d: %s", code, body)
-	}
-	webtest.AssertContains(t, body, "Your username is “gil”.")
+	res.WantHTML("Your username is “gil”.")
 	me, _ := w.Roster().Box(w.key.BoxID())
 	if gil, err := w.Account("gil"); err != nil || me.KeeperID != gil.ID || gil.InvitedBy == "" {
 		t.Errorf("kept by %v, %v", me.KeeperID, err)
 	}
-	body, _ = w.newBrowser().Get("/receive")
-	webtest.AssertContains(t, body, "This box is already set up")
-	body, _ = w.newBrowser().PostForm("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword)
-	webtest.AssertContains(t, body, "This box is already set up")
+	w.newBrowser().Get("/receive").WantHTML("This box is already set up")
+	w.newBrowser().PostForm("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword).WantHTML("This box is already set up")
 }
 
 // TestReceiveGift_ThrottlesWrongCodes checks the code with which the recipient of a preconfigured
@@ -185,23 +157,19 @@ func TestReceiveGift_ThrottlesWrongCodes(t *testing.T) {
 	b := w.newBrowser()
 	var body string
 	for range 7 {
-		body, _ = b.PostForm("/receive", "code", "AAAA-AAAA", "person", "Gil", "login", "gil", "password", testPassword)
+		body = b.PostForm("/receive", "code", "AAAA-AAAA", "person", "Gil", "login", "gil", "password", testPassword).Body
 	}
-	webtest.AssertContains(t, body, "Too many attempts.")
+	pagetest.Want(t, body, "Too many attempts.")
 }
 
 func TestKeeperReset_RequiresBoxCode(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingNewPassword, EnglishMessage: "The card asks for a new password."})
 	w.createCircle()
 	b := w.newBrowser()
-	body, _ := b.Get("/login")
-	webtest.AssertContains(t, body, `href="/reset"`)
-	body, _ = b.Get("/reset")
-	webtest.AssertContains(t, body, "Reset password", "for ada")
-	body, _ = b.PostForm("/reset", "code", "nonsense", "new-password", "five white hens")
-	webtest.AssertContains(t, body, "Wrong setup code.")
-	body, _ = b.PostForm("/reset", "code", "ABCD-2345", "new-password", "short")
-	webtest.AssertContains(t, body, "easy to guess")
+	b.Get("/login").WantHTML(`href="/reset"`)
+	b.Get("/reset").WantHTML("Reset password", "for ada")
+	b.PostForm("/reset", "code", "nonsense", "new-password", "five white hens").WantHTML("Wrong setup code.")
+	b.PostForm("/reset", "code", "ABCD-2345", "new-password", "short").WantHTML("easy to guess")
 	if c.newPassword != "" {
 		t.Fatalf("set to %q", c.newPassword)
 	}
@@ -209,9 +177,9 @@ func TestKeeperReset_RequiresBoxCode(t *testing.T) {
 	if c.newPassword != "five white hens" || b.Path != "/login" {
 		t.Errorf("set to %q, at %s", c.newPassword, b.Path)
 	}
-	body, _ = b.PostForm("/reset", "code", "ABCD-2345", "new-password", "six black hens")
+	res := b.PostForm("/reset", "code", "ABCD-2345", "new-password", "six black hens")
 	if c.newPassword != "five white hens" {
-		t.Errorf("set again: %s", body)
+		t.Errorf("set again: %s", res.Body)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/public/domain"
 )
 
@@ -20,20 +19,19 @@ var passwordTokenPattern = regexp.MustCompile(`name="(typed-[a-z-]+)" value="([A
 func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, code := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "", "password", testPassword)
-	if code != http.StatusUnprocessableEntity || strings.Count(body, " autofocus") != 1 {
-		t.Errorf("%d, %d fields have the focus", code, strings.Count(body, " autofocus"))
+	res := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "", "password", testPassword)
+	if res.StatusCode != http.StatusUnprocessableEntity || strings.Count(res.Body, " autofocus") != 1 {
+		t.Errorf("%d, %d fields have the focus", res.StatusCode, strings.Count(res.Body, " autofocus"))
 	}
-	webtest.AssertContains(t, body, "<title>Error: Create a circle", `<a href="#f-house">House name</a>: Enter a house name.`,
+	res.WantHTML("<title>Error: Create a circle", `<a href="#f-house">House name</a>: Enter a house name.`,
 		`<a href="#f-person">`, `aria-describedby="e-house h-house" autofocus>`)
-	if strings.Index(body, `href="#f-house"`) > strings.Index(body, `href="#f-person"`) {
+	if strings.Index(res.Body, `href="#f-house"`) > strings.Index(res.Body, `href="#f-person"`) {
 		t.Error("not in the order of the page")
 	}
 	_, b = newSingleBoxEnv(t)
-	body, _ = b.PostForm("/circle/sides") // the circle has not split, so there is no side to choose and the page has no form
-	webtest.AssertContains(t, body, "<title>Circle")
-	body, _ = b.PostForm("/invite/person", "person", "")
-	webtest.AssertContains(t, body, `id="f-person" name="person" type="text" value="" autocomplete="off" aria-invalid="true"`)
+	res = b.PostForm("/circle/sides") // the circle has not split, so there is no side to choose and the page has no form
+	res.WantHTML("<title>Circle")
+	b.PostForm("/invite/person", "person", "").WantHTML(`id="f-person" name="person" type="text" value="" autocomplete="off" aria-invalid="true"`)
 }
 
 // TestFormError_OfHiddenFieldShownAtTop checks that an error in a field that the page does not show
@@ -41,9 +39,9 @@ func TestFormError_IsFocusedAndSummarized(t *testing.T) {
 func TestFormError_OfHiddenFieldShownAtTop(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
-	body, _ := b.PostForm("/files/ada/Garden?do=move", "to", "/Garden")
-	if i := strings.Index(body, `class="note bad"`); i < 0 || i > strings.Index(body, "<h1") {
-		t.Errorf("nobody sees why: %s", body[strings.Index(body, "<main"):][:900])
+	res := b.PostForm("/files/ada/Garden?do=move", "to", "/Garden")
+	if i := strings.Index(res.Body, `class="note bad"`); i < 0 || i > strings.Index(res.Body, "<h1") {
+		t.Errorf("nobody sees why: %s", res.Body[strings.Index(res.Body, "<main"):][:900])
 	}
 }
 
@@ -55,9 +53,9 @@ func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	focused := regexp.MustCompile(`<input [^>]*value="2023/24"[^>]* autofocus>`)
 	for path, field := range map[string]string{"?do=mkdir": "folder", "/Garden?do=rename": "name", "/hens.txt?do=rename": "name"} {
-		body, _ := b.PostForm("/files/ada"+path, field, "2023/24")
-		if count := strings.Count(body, "This file name isn’t allowed"); count != 1 || !focused.MatchString(body) {
-			t.Errorf("%s: said %d times; typed and in focus: %v", path, count, focused.MatchString(body))
+		res := b.PostForm("/files/ada"+path, field, "2023/24")
+		if count := strings.Count(res.Body, "This file name isn’t allowed"); count != 1 || !focused.MatchString(res.Body) {
+			t.Errorf("%s: said %d times; typed and in focus: %v", path, count, focused.MatchString(res.Body))
 		}
 	}
 }
@@ -68,18 +66,17 @@ func TestFormError_ShownOnceOnFilePages(t *testing.T) {
 func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "login", "ada", "password", testPassword)
-	m := passwordTokenPattern.FindStringSubmatch(body)
-	if m == nil || m[1] != "typed-password" || strings.Contains(body, testPassword) {
+	res := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "login", "ada", "password", testPassword)
+	m := passwordTokenPattern.FindStringSubmatch(res.Body)
+	if m == nil || m[1] != "typed-password" || strings.Contains(res.Body, testPassword) {
 		t.Fatalf("%v; or the password is shown", m)
 	}
-	webtest.AssertContains(t, body, "Leave empty to use the password you just entered.")
+	res.WantHTML("Leave empty to use the password you just entered.")
 	other := w.newBrowser()
 	other.FormRemoteAddr = "192.168.1.77:4711"
-	body, _ = other.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2])
-	webtest.AssertContains(t, body, "Enter a password.")
-	body, _ = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
-	webtest.AssertContains(t, body, "Your username is “ada”")
+	other.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2]).WantHTML("Enter a password.")
+	res = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
+	res.WantHTML("Your username is “ada”")
 	w.newLoggedInBrowser("ada")
 }
 
@@ -88,8 +85,8 @@ func TestForm_RemembersPasswordAsToken(t *testing.T) {
 func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.PostForm("/circle/end", "who", "ben", "login-name", "", "password", testPassword)
-	if passwordTokenPattern.MatchString(body) || strings.Contains(body, testPassword) {
+	res := b.PostForm("/circle/end", "who", "ben", "login-name", "", "password", testPassword)
+	if passwordTokenPattern.MatchString(res.Body) || strings.Contains(res.Body, testPassword) {
 		t.Error("it is kept")
 	}
 }
@@ -99,8 +96,7 @@ func TestForm_ForgetsConfirmationPassword(t *testing.T) {
 func TestForm_KeepsClearedFieldEmpty(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.PostForm("/box", "given", "500", "upload", "", "from", "", "until", "")
-	body, _ := b.PostForm("/box", "given", "", "upload", "many", "from", "", "until", "")
-	webtest.AssertContains(t, body, `name="given" type="text" value=""`, `name="upload" type="text" value="many"`)
+	b.PostForm("/box", "given", "", "upload", "many", "from", "", "until", "").WantHTML(`name="given" type="text" value=""`, `name="upload" type="text" value="many"`)
 }
 
 // TestForm_ReturnsAfterExpiredSession checks that a user who submits a form after the session has
@@ -108,12 +104,10 @@ func TestForm_KeepsClearedFieldEmpty(t *testing.T) {
 func TestForm_ReturnsAfterExpiredSession(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	delete(b.Cookies, sessionCookieName)
-	b.Referer = "http://192.168.1.20/invite/person"
-	body, _ := b.PostForm("/invite/person", "person", "Granny Mo")
-	webtest.AssertContains(t, body, `name="to" value="/invite/person"`)
-	b.Referer = "http://evil.example/me"
-	body, _ = b.PostForm("/invite/person", "person", "Granny Mo")
-	webtest.AssertContains(t, body, `name="to" value=""`)
+	b.Header.Set("Referer", "http://192.168.1.20/invite/person")
+	b.PostForm("/invite/person", "person", "Granny Mo").WantHTML(`name="to" value="/invite/person"`)
+	b.Header.Set("Referer", "http://evil.example/me")
+	b.PostForm("/invite/person", "person", "Granny Mo").WantHTML(`name="to" value=""`)
 }
 
 // TestLogin_ExplainsNotSecureWarning checks that the browser's "not secure" warning is explained
@@ -122,13 +116,9 @@ func TestLogin_ExplainsNotSecureWarning(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	b := w.newBrowser()
-	body, _ := b.Get("/login")
-	webtest.AssertContains(t, body, "Why does my browser say “Not secure”?", "Remote access encrypts your connection")
+	b.Get("/login").WantHTML("Why does my browser say “Not secure”?", "Remote access encrypts your connection")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
-	body, _ = b.Get("/login")
-	webtest.AssertContains(t, body, `href="https://hens.example/"`)
+	b.Get("/login").WantHTML(`href="https://hens.example/"`)
 	b.Host = "localhost"
-	if body, _ = b.Get("/login"); strings.Contains(body, "Not secure") {
-		t.Error("no browser warns of this machine")
-	}
+	b.Get("/login").WantNo("Not secure")
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
@@ -53,37 +53,34 @@ func (p *fakeFreeDomainProvider) ClearSignup() error { p.pendingRequest = nil; r
 // says what to do next.
 func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Get("/circle/name")
-	webtest.AssertContains(t, body, `href="/circle/name?way=free"`)
+	b.Get("/circle/name").WantHTML(`href="/circle/name?way=free"`)
 	w.freeDomain.offline = true
-	body, _ = b.Get("/circle/name?way=free")
-	webtest.AssertContains(t, body, "desec.io isn’t responding", "Use my desec.io account")
+	b.Get("/circle/name?way=free").WantHTML("desec.io isn’t responding", "Use my desec.io account")
 	w.freeDomain.offline = false
-	body, _ = b.Get("/circle/name?way=free")
-	_, captchaPath, _ := strings.Cut(body, `img src="`)
+	res := b.Get("/circle/name?way=free")
+	_, captchaPath, _ := strings.Cut(res.Body, `img src="`)
 	captchaPath, _, _ = strings.Cut(captchaPath, `"`)
-	if pic, code := b.Get(captchaPath); code != http.StatusOK || !strings.HasPrefix(pic, "\x89PNG") {
-		t.Errorf("the picture: %d %q", code, pic)
+	if pic := b.Get(captchaPath); pic.StatusCode != http.StatusOK || !strings.HasPrefix(pic.Body, "\x89PNG") {
+		t.Errorf("the picture: %d %q", pic.StatusCode, pic.Body)
 	}
-	if _, code := w.newLoggedInBrowser("ben").Get(captchaPath); code != http.StatusNotFound {
+	if code := w.newLoggedInBrowser("ben").Get(captchaPath).StatusCode; code != http.StatusNotFound {
 		t.Errorf("somebody else sees it: %d", code)
 	}
 	pic := strings.TrimPrefix(captchaPath, "/circle/name/letters/")
-	body, code := b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H4S", "password", testPassword)
-	if webtest.AssertContains(t, body, `value="hens"`, `value="anna@example.org"`); code != http.StatusUnprocessableEntity || strings.Contains(body, "12H4S") || w.freeDomain.pendingRequest != nil {
-		t.Errorf("misread letters: %d", code)
+	res = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H4S", "password", testPassword)
+	if pagetest.Want(t, res.Body, `value="hens"`, `value="anna@example.org"`); res.StatusCode != http.StatusUnprocessableEntity || strings.Contains(res.Body, "12H4S") || w.freeDomain.pendingRequest != nil {
+		t.Errorf("misread letters: %d", res.StatusCode)
 	}
-	body, _ = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
-	if webtest.AssertContains(t, body, "Wrong password."); w.freeDomain.pendingRequest != nil {
+	res = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
+	if pagetest.Want(t, res.Body, "Wrong password."); w.freeDomain.pendingRequest != nil {
 		t.Error("wished without the password")
 	}
-	body, _ = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
-	webtest.AssertContains(t, body, "Open the link in the email sent to anna@example.org.", "hens.dedyn.io", `data-live="/live/name"`)
+	res = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
+	res.WantHTML("Open the link in the email sent to anna@example.org.", "hens.dedyn.io", `data-live="/live/name"`)
 	w.freeDomain.pendingRequest.Expired = true
-	body, _ = b.Get("/circle/name")
-	webtest.AssertContains(t, body, "The link in the email has expired")
-	body, _ = b.PostForm("/circle/name/free/end")
-	if webtest.AssertContains(t, body, "Characters in the image"); w.freeDomain.pendingRequest != nil {
+	b.Get("/circle/name").WantHTML("The link in the email has expired")
+	res = b.PostForm("/circle/name/free/end")
+	if pagetest.Want(t, res.Body, "Characters in the image"); w.freeDomain.pendingRequest != nil {
 		t.Error("the wish stands")
 	}
 	b.PostForm("/circle/name/account", "domain", "hens", "email", "a@b.c", "desec-password", "theirs", "password", testPassword)

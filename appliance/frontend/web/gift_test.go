@@ -4,13 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/firstboot"
 	onto "redhen/images/disk/card"
 	"redhen/images/disk/flash"
@@ -27,62 +26,49 @@ import (
 // which the friend becomes the box's keeper, and no other user can download either.
 func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, code := b.PostForm("/invite/gift", "invitee", "", "house", "Quay Cottage")
-	if webtest.AssertContains(t, body, "Enter your friend’s name."); code != http.StatusUnprocessableEntity {
-		t.Errorf("%d", code)
+	p := b.PostForm("/invite/gift", "invitee", "", "house", "Quay Cottage")
+	if pagetest.Want(t, p.Body, "Enter your friend’s name."); p.StatusCode != http.StatusUnprocessableEntity {
+		t.Errorf("%d", p.StatusCode)
 	}
-	body, _ = b.PostForm("/invite/gift", "invitee", "Dora", "house", "Oak Street")
-	webtest.AssertContains(t, body, "This name is taken in this circle.")
-	body, _ = b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short")
-	webtest.AssertContains(t, body, "Can’t save these Wi-Fi details")
-	if strings.Contains(body, `value="short"`) {
-		t.Error("the Wi-Fi's password is sent back")
-	}
+	b.PostForm("/invite/gift", "invitee", "Dora", "house", "Oak Street").WantHTML("This name is taken in this circle.")
+	p = b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short").WantHTML("Can’t save these Wi-Fi details")
+	p.WantNo(`value="short"`)
 	if len(w.inviter.Tickets()) != 0 {
 		t.Error("a ticket was made for a gift that was not")
 	}
-	body, _ = b.PostForm("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
-	webtest.AssertContains(t, body, "Box for Quay Cottage", "asked to approve the box here", "Cancel gift")
+	p = b.PostForm("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
+	p.WantHTML("Box for Quay Cottage", "asked to approve the box here", "Cancel gift")
 	at := b.Path
-	get := func(b *testBrowser, path string) *http.Response { return b.Do(httptest.NewRequest("GET", path, nil)) }
+	get := func(b *testBrowser, path string) pagetest.Response { return b.Fetch(path) }
 	res := get(b, at+"/redhen.toml")
-	settings := b.ReadBody(res)
+	settings := res.Body
 	if res.Header.Get("Content-Disposition") != `attachment; filename="redhen.toml"` {
 		t.Errorf("%v", res.Header)
 	}
-	webtest.AssertContains(t, settings, "Quay Cottage", "dora.finch", "a long password", "ticket")
+	pagetest.Want(t, settings, "Quay Cottage", "dora.finch", "a long password", "ticket")
 	res = get(b, at+"/card")
-	card := b.ReadBody(res)
-	webtest.AssertContains(t, card, "A box for Dora Finch", "gift from Ada Brown", "joins the Wi-Fi network Quay automatically", "creates its own Wi-Fi network, redhen-")
+	card := res.Body
+	pagetest.Want(t, card, "A box for Dora Finch", "gift from Ada Brown", "joins the Wi-Fi network Quay automatically", "creates its own Wi-Fi network, redhen-")
 	ticket := w.inviter.Tickets()[0]
 	if strings.Contains(card, "a long password") || ticket.GiftRecipient != pair.GiftRecipient("Quay Cottage", "Dora Finch") || strings.Contains(card, settings[strings.Index(settings, "ticket"):][10:60]) {
 		t.Errorf("the card says too much, or the ticket is another's: %+v", ticket)
 	}
-	if policy := res.Header.Get("Content-Security-Policy"); !strings.Contains(policy, "default-src 'none'") || !strings.Contains(policy, "sandbox") {
-		t.Errorf("%q", policy)
-	}
+	pagetest.Want(t, res.Header.Get("Content-Security-Policy"), "default-src 'none'", "sandbox")
 	ben := w.newLoggedInBrowser("ben")
 	for _, path := range []string{at, at + "/redhen.toml", at + "/card"} {
-		if res := get(ben, path); res.StatusCode != http.StatusSeeOther {
-			t.Errorf("somebody else fetches %s: %d", path, res.StatusCode)
-		}
+		get(ben, path).WantStatus(http.StatusSeeOther)
 	}
-	body, _ = b.Get("/invite/gift")
-	webtest.AssertContains(t, body, "Pending gifts", "For Dora Finch at Quay Cottage")
-	body, _ = b.Get("/invite/box")
-	webtest.AssertContains(t, body, "For Dora Finch at Quay Cottage")
-	body, _ = b.PostForm("/invite/box/revoke", "ticket", ticket.ID)
-	webtest.AssertContains(t, body, "Invitation cancelled.")
-	if body, _ = b.Get("/invite/gift"); strings.Contains(body, "Pending gifts") {
-		t.Error("a gift that was taken back is on its way")
-	}
+	b.Get("/invite/gift").WantHTML("Pending gifts", "For Dora Finch at Quay Cottage")
+	b.Get("/invite/box").WantHTML("For Dora Finch at Quay Cottage")
+	b.PostForm("/invite/box/revoke", "ticket", ticket.ID).WantHTML("Invitation cancelled.")
+	b.Get("/invite/gift").WantNo("Pending gifts")
 }
 
 func TestGift_CarriesNameAndTimeZone(t *testing.T) {
 	_, b := newTwoHouseEnv(t)
 	for name, zone := range map[string]string{"Clara Weiß": "Europe/Berlin", "李明": "Asia/Shanghai", "Ольга <b>": "", "ليلى": "../no zone"} {
 		b.PostForm("/invite/gift", "invitee", name, "house", "Quay", "zone", zone)
-		file := b.ReadBody(b.Do(httptest.NewRequest("GET", b.Path+"/redhen.toml", nil)))
+		file := b.Fetch(b.Path + "/redhen.toml").Body
 		s, problems := bootconfig.ParseRedhenTOML([]byte(file))
 		if zone == "../no zone" {
 			zone = ""
@@ -107,11 +93,10 @@ func TestGift_WarnsIfBoxIsHardToFind(t *testing.T) {
 		w.createCircle()
 		w.runInBackground()
 		b := w.newLoggedInBrowser("ada")
-		if body, _ := b.Get("/invite/gift"); strings.Contains(body, "may not find your box") != isHard {
+		if res := b.Get("/invite/gift"); strings.Contains(res.Body, "may not find your box") != isHard {
 			t.Errorf("hard to find is %t, and the warning disagrees", isHard)
 		}
-		body, _ := b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay")
-		webtest.AssertContains(t, body, "Box for Quay")
+		b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay").WantHTML("Box for Quay")
 	}
 }
 
@@ -121,14 +106,10 @@ func TestGift_ExtendsOnlyUnusedTicket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.Get("/invite/gift")
-	webtest.AssertContains(t, body, "<h3>Quay</h3>", "This gift has expired")
-	body, _ = b.PostForm("/invite/gift/extend", "ticket", ticket.ID())
-	webtest.AssertContains(t, body, "can join for another 30 days", "This box hasn’t joined yet")
+	b.Get("/invite/gift").WantHTML("<h3>Quay</h3>", "This gift has expired")
+	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantHTML("can join for another 30 days", "This box hasn’t joined yet")
 	b.PostForm("/invite/box/revoke", "ticket", ticket.ID())
-	if body, _ = b.PostForm("/invite/gift/extend", "ticket", ticket.ID()); strings.Contains(body, "Quay") || strings.Contains(body, "another 30 days") {
-		t.Error("a cancelled gift was extended")
-	}
+	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantNo("Quay", "another 30 days")
 }
 
 // fakeGiverLink records the typed addresses.
@@ -154,21 +135,18 @@ func TestWaitingGift_TakesGiverAddressOnlyWithCode(t *testing.T) {
 	})
 	w.server.cfg.GiverLink = link
 	b := w.newBrowser()
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "This box is a gift for Clara Weiß", `action="/receive/address"`)
-	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2346")
-	webtest.AssertContains(t, body, "Wrong setup code.")
-	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:99999", "code", "ABCD-2345")
-	if webtest.AssertContains(t, body, "65535", `<details class="soft" open>`); len(link.typed) > 0 {
+	b.Get("/").WantHTML("This box is a gift for Clara Weiß", `action="/receive/address"`)
+	b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2346").WantHTML("Wrong setup code.")
+	res := b.PostForm("/receive/address", "giver-address", "anna.example.org:99999", "code", "ABCD-2345")
+	if pagetest.Want(t, res.Body, "65535", `<details class="soft" open>`); len(link.typed) > 0 {
 		t.Errorf("stored %v", link.typed)
 	}
-	body, _ = b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2345")
-	if webtest.AssertContains(t, body, "Address saved"); link.typed[giver] != "anna.example.org:4717" {
+	res = b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2345")
+	if pagetest.Want(t, res.Body, "Address saved"); link.typed[giver] != "anna.example.org:4717" {
 		t.Errorf("stored %v", link.typed)
 	}
 	w.admitAsGift()
-	body, _ = b.Get("/")
-	webtest.AssertContains(t, body, `value="Clara Weiß"`)
+	b.Get("/").WantHTML(`value="Clara Weiß"`)
 }
 
 // silentGiver is a circle whose giver never answers.
@@ -185,7 +163,7 @@ func TestWaitingGift_ExplainsWait(t *testing.T) {
 	_, giver := newTwoHouseEnv(t)
 	giver.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay")
 	store := bootconfig.FileStore(filepath.Join(t.TempDir(), "seed.toml"))
-	if err := store.Save([]byte(giver.ReadBody(giver.Do(httptest.NewRequest("GET", giver.Path+"/redhen.toml", nil))))); err != nil {
+	if err := store.Save([]byte(giver.Fetch(giver.Path + "/redhen.toml").Body)); err != nil {
 		t.Fatal(err)
 	}
 	stopped, cancel := context.WithCancel(t.Context())
@@ -198,8 +176,7 @@ func TestWaitingGift_ExplainsWait(t *testing.T) {
 		setup.Run(stopped)
 		w, _ := newEnvWithSDCard(t, setup.State())
 		w.server.cfg.GiverLink = &fakeGiverLink{diagnosis: p2p.Diagnosis{Problem: p2p.ProblemBlocked}}
-		body, _ := w.newBrowser().Get("/")
-		webtest.AssertContains(t, body, want)
+		w.newBrowser().Get("/").WantHTML(want)
 	}
 }
 
@@ -210,18 +187,15 @@ func TestReceiveGift_OverHotspotTellsHomeAddress(t *testing.T) {
 	w.server.cfg.WifiController = radio
 	w.admitAsGift()
 	b := w.newBrowser()
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "isn’t connected to a network")
+	b.Get("/").WantHTML("isn’t connected to a network")
 	radio.homeURL, radio.isPaused = home, true
-	body, _ = b.Get("/")
-	if webtest.AssertContains(t, body, home, "switch back to your home Wi-Fi"); strings.Contains(body, `action="/receive"`) {
+	res := b.Get("/")
+	if pagetest.Want(t, res.Body, home, "switch back to your home Wi-Fi"); strings.Contains(res.Body, `action="/receive"`) {
 		t.Error("a box that is cut off from its circle offers the form")
 	}
 	radio.isPaused = false
-	body, _ = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", testPassword)
-	webtest.AssertContains(t, body, "Welcome, Gil", home)
-	body, _ = b.Get("/wifi")
-	webtest.AssertContains(t, body, home)
+	b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", testPassword).WantHTML("Welcome, Gil", home)
+	b.Get("/wifi").WantHTML(home)
 }
 
 // TestGift_CustomizesImagerManifest checks that an uploaded Raspberry Pi Imager manifest is
@@ -235,11 +209,11 @@ func TestGift_CustomizesImagerManifest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.Upload(at+"/imager", "manifest", "redhen.rpi-imager-manifest", string(manifest))
-	webtest.AssertContains(t, body, `"name": "redhen for Quay Cottage"`, "https://example.org/redhen.img.xz")
+	res := b.Upload(at+"/imager", "manifest", "redhen.rpi-imager-manifest", string(manifest))
+	res.WantHTML(`"name": "redhen for Quay Cottage"`, "https://example.org/redhen.img.xz")
 	for _, bad := range []string{"", "{}", `{"os_list":[{"url":"javascript:x"}]}`, strings.Repeat("x", 1<<20)} {
-		if body, _ := b.Upload(at+"/imager", "manifest", "x", bad); !strings.Contains(body, "This isn’t a redhen manifest file") && !strings.Contains(body, "Select a file.") {
-			t.Errorf("%.30q: %s", bad, body)
+		if res := b.Upload(at+"/imager", "manifest", "x", bad); !strings.Contains(res.Body, "This isn’t a redhen manifest file") && !strings.Contains(res.Body, "Select a file.") {
+			t.Errorf("%.30q: %s", bad, res.Body)
 		}
 	}
 }
@@ -282,27 +256,20 @@ func TestGift_BoxWritesSDCard(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.runInBackground()
 	b := w.newLoggedInBrowser("ada")
-	body, _ := b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
+	res := b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
 	at := b.Path
-	webtest.AssertContains(t, body, "This box can write redhen", "SD32G, 29.7 GiB contains data from a box")
-	if strings.Contains(body, "/dev/sda") {
-		t.Error("the disk of the box is offered")
-	}
-	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sdb")
-	webtest.AssertContains(t, body, "Confirm that the card can be erased")
-	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sda", "gone", "yes")
-	webtest.AssertContains(t, body, "The SD card is missing")
+	res.WantHTML("This box can write redhen", "SD32G, 29.7 GiB contains data from a box")
+	res.WantNo("/dev/sda")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb").WantHTML("Confirm that the card can be erased")
+	b.PostForm(at+"/bake", "onto", "/dev/sda", "gone", "yes").WantHTML("The SD card is missing")
 	ben := w.newLoggedInBrowser("ben")
 	assertNeedsPassword(t, b, at+"/bake", "password", "onto", "/dev/sdb", "gone", "yes")
-	body, _ = ben.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword)
-	webtest.AssertContains(t, body, "This isn’t your box")
-	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword)
-	webtest.AssertContains(t, body, "Writing the card SD32G, 29.7 GiB for Quay Cottage", "Check again")
+	ben.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("This isn’t your box")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("Writing the card SD32G, 29.7 GiB for Quay Cottage", "Check again")
 	if got := <-o.startedWrites; got != "/dev/sdb for Quay Cottage" {
 		t.Errorf("bakes %s", got)
 	}
-	body, _ = b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword)
-	webtest.AssertContains(t, body, "Another card is being written.")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("Another card is being written.")
 	o.writeResults <- fmt.Errorf("verify: %w", onto.ErrReadBackMismatch)
 	b.waitForText(at, "worn out or fake")
 	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword)

@@ -3,7 +3,6 @@ package web
 import (
 	"log/slog"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"redhen/appliance/account"
@@ -32,33 +31,25 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 			t.Fatal(out, err)
 		}
 	}
-	wants := func(want string) func(string, int) {
-		return func(body string, _ int) {
-			t.Helper()
-			if !strings.Contains(body, want) {
-				t.Errorf("no %q in %s", want, textBetween(body, "<main", "</main>"))
-			}
-		}
-	}
 	markUpdated(1)
 	markUpdated(3)
 	const old = "update these boxes first: Otto at Oak Street (ask Ben Carter)."
 	b := w.newLoggedInBrowser("ada")
-	wants(old)(b.Get("/keepers/hand"))
-	wants(old)(b.PostForm("/keepers/hand", "box", string(w.key.BoxID()), "taker", "ben", "password", testPassword))
-	wants(old)(b.PostForm("/keepers/inherit", "box", string(testBoxKey(2).BoxID()), "password", testPassword))
+	b.Get("/keepers/hand").WantHTML(old)
+	b.PostForm("/keepers/hand", "box", string(w.key.BoxID()), "taker", "ben", "password", testPassword).WantHTML(old)
+	b.PostForm("/keepers/inherit", "box", string(testBoxKey(2).BoxID()), "password", testPassword).WantHTML(old)
 
 	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
 		t.Fatal(err)
 	}
 	b = w.newLoggedInBrowser("ada")
-	wants(old)(b.Get("/"))
-	wants("invite another friend’s box")(w.newLoggedInBrowser("cleo").Get("/circle/gone?box=Otto"))
+	b.Get("/").WantHTML(old)
+	w.newLoggedInBrowser("cleo").Get("/circle/gone?box=Otto").WantHTML("invite another friend’s box")
 
 	markUpdated(2)
-	wants("no record of who helped reset your password")(b.Get("/"))
+	b.Get("/").WantHTML("no record of who helped reset your password")
 	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
 		t.Fatal(err)
 	}
-	wants("Call one of these")(w.newLoggedInBrowser("ada").Get("/"))
+	w.newLoggedInBrowser("ada").Get("/").WantHTML("Call one of these")
 }

@@ -11,7 +11,7 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
@@ -32,7 +32,7 @@ func newThreeHouseEnv(t *testing.T) (*testEnv, *testBrowser) {
 func (b *testBrowser) fetchHomeContent() string {
 	r := httptest.NewRequest("GET", "/live/home/things", nil)
 	r.Header.Set("Accept", "text/html")
-	return b.ReadBody(b.Do(r))
+	return b.Send(r).Body
 }
 
 // TestHome_SummarizesHousesInOneLine checks that the home page has a one-line summary of the
@@ -40,11 +40,11 @@ func (b *testBrowser) fetchHomeContent() string {
 func TestHome_SummarizesHousesInOneLine(t *testing.T) {
 	w, b := newThreeHouseEnv(t)
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, textBetween(body, `class="calmline`, "</section>"), `href="/circle"`, "Backed up in ")
-	webtest.AssertContains(t, body, "Hill Farm has been offline since")
-	assertNotContains(t, body, `class="houses"`, "joined the circle", `class="fault`, `class="note call"`)
-	webtest.AssertContains(t, b.firstLiveEvent("/live/circle"), `class="house away"`, "Ben Carter", "Offline since")
+	res := b.Get("/")
+	pagetest.Want(t, pagetest.Between(res.Body, `class="calmline`, "</section>"), `href="/circle"`, "Backed up in ")
+	res.WantHTML("Hill Farm has been offline since")
+	res.WantNo(`class="houses"`, "joined the circle", `class="fault`, `class="note call"`)
+	pagetest.Want(t, b.firstLiveEvent("/live/circle"), `class="house away"`, "Ben Carter", "Offline since")
 }
 
 // TestHome_CombinesSevereFaultsInOneCard checks that all severe faults are shown as one card with
@@ -57,14 +57,14 @@ func TestHome_CombinesSevereFaultsInOneCard(t *testing.T) {
 		return list
 	}
 	notices := w.noticesFor("ada", i18n.English())
-	body, _ := b.Get("/")
-	if len(notices) < 2 || strings.Count(body, `class="note call"`) != 1 {
-		t.Fatalf("%d faults, %d notes", len(notices), strings.Count(body, `class="note call"`))
+	res := b.Get("/")
+	if len(notices) < 2 || strings.Count(res.Body, `class="note call"`) != 1 {
+		t.Fatalf("%d faults, %d notes", len(notices), strings.Count(res.Body, `class="note call"`))
 	}
-	webtest.AssertContains(t, textBetween(body, `class="note call"`, "</a>"), "more problem", `href="`+notices[0].Path+`"`)
+	pagetest.Want(t, pagetest.Between(res.Body, `class="note call"`, "</a>"), "more problem", `href="`+notices[0].Path+`"`)
 	path, anchor, _ := strings.Cut(notices[0].Path, "#")
-	body, _ = b.Get(path)
-	webtest.AssertContains(t, textBetween(body, `id="`+anchor+`"`, `id="houses"`), "What to do")
+	res = b.Get(path)
+	pagetest.Want(t, pagetest.Between(res.Body, `id="`+anchor+`"`, `id="houses"`), "What to do")
 }
 
 func (te *testEnv) noticesFor(login string, in *i18n.Translator) []status.Notification {
@@ -104,9 +104,9 @@ func TestNotices_HaveUniqueStableKeys(t *testing.T) {
 
 func TestHome_ShowsRecentFiles(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	assertNotContains(t, b.fetchHomeContent(), "Recent files")
+	pagetest.WantNo(t, b.fetchHomeContent(), "Recent files")
 	b.Upload("/files/ada?do=upload", "files", "<b>100% #1.txt", "hens")
-	webtest.AssertContains(t, b.fetchHomeContent(), "Recent files", `href="/files/ada/%3Cb%3E100%25%20%231.txt"`, "&lt;b&gt;100% #1.txt")
+	pagetest.Want(t, b.fetchHomeContent(), "Recent files", `href="/files/ada/%3Cb%3E100%25%20%231.txt"`, "&lt;b&gt;100% #1.txt")
 }
 
 // unreachableSpace is a space in a house that does not respond. Its reads block until the test
@@ -141,31 +141,25 @@ func TestHome_RendersWhileSpaceIsUnreachable(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) { c.SpaceOpener = unreachableSpace{spacetest.New(t), unblock} })
 	w.createCircle()
 	b := w.newLoggedInBrowser("ada")
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "Your files are only stored here.", "Loading photos…")
-	webtest.AssertContains(t, b.firstLiveEvent("/live/home"), "Your files are only stored here.")
+	res := b.Get("/").WantHTML("Your files are only stored here.", "Loading photos…")
+	pagetest.Want(t, b.firstLiveEvent("/live/home"), "Your files are only stored here.")
 	close(unblock)
-	webtest.AssertContains(t, b.fetchHomeContent(), "Your photos and files are temporarily unavailable")
-	assertNotContains(t, body+b.fetchHomeContent(), "checklist", "No photos yet")
+	pagetest.Want(t, b.fetchHomeContent(), "Your photos and files are temporarily unavailable")
+	pagetest.WantNo(t, res.Body+b.fetchHomeContent(), "checklist", "No photos yet")
 }
 
 func TestEmergencyCard_ListsAddressesAndContacts(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	for _, path := range []string{"/me", "/circle/manage"} {
-		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, `href="/me/card"`)
+		b.Get(path).WantHTML(`href="/me/card"`)
 	}
-	body, _ := b.Get("/me/card")
-	webtest.AssertContains(t, body, "There’s only one house so far.")
-	assertNotContains(t, body, "in the other houses", "backed up with friends", `class="qr"`)
+	b.Get("/me/card").WantHTML("There’s only one house so far.").WantNo("in the other houses", "backed up with friends", `class="qr"`)
 
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben <Carter>")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}
-	body, _ = b.Get("/me/card")
-	webtest.AssertContains(t, body, "<strong>ada</strong>", "On any friend’s Wi\u2011Fi, open", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
-		"Oak Street", "Ben &lt;Carter&gt;", "my box", "After a fire")
-	assertNotContains(t, body, testPassword, "only one house", "mill-lane")
-	if n := strings.Count(body, `class="number"`); n != 1 {
+	res := b.Get("/me/card").WantHTML("<strong>ada</strong>", "On any friend’s Wi\u2011Fi, open", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
+		"Oak Street", "Ben &lt;Carter&gt;", "my box", "After a fire").WantNo(testPassword, "only one house", "mill-lane")
+	if n := strings.Count(res.Body, `class="number"`); n != 1 {
 		t.Errorf("%d lines for phone numbers", n)
 	}
 }

@@ -61,19 +61,19 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 	b := w.newLoggedInBrowser("ada")
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "…", "eggs.txt", "…")
 	b.PostForm("/files/ada/eggs.txt?do=remove")
-	invite, _ := b.PostForm("/invite/box")
-	wrong, _ := b.PostForm("/circle/sides")
-	silly, _ := b.PostForm("/circle/manage", "/circle/log", "/circle/lost", "/circle/new", "/circle/people/ben", "/circle/houses/0000000000000002", "/circle/sides", "house", "Nowhere", "password", testPassword)
-	gone, _ := b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	bodies := map[string]string{"invite": invite, "sides, empty": wrong, "sides, no house": silly, "takeover": gone}
+	invite := b.PostForm("/invite/box")
+	wrong := b.PostForm("/circle/sides")
+	silly := b.PostForm("/circle/manage", "/circle/log", "/circle/lost", "/circle/new", "/circle/people/ben", "/circle/houses/0000000000000002", "/circle/sides", "house", "Nowhere", "password", testPassword)
+	gone := b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	bodies := map[string]string{"invite": invite.Body, "sides, empty": wrong.Body, "sides, no house": silly.Body, "takeover": gone.Body}
 	for _, path := range []string{
 		"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/files/ada/nothing", "/removed/ada", "/circle", "/circle/help?who=ben", "/circle/end?who=ben", "/circle/drill", "/circle/home",
 		"/circle/sides", "/circle/takeover", "/circle/name", "/circle/name?way=desec", "/n", "/circle/gone?box=Olive", "/me", "/box", "/box/care", "/box/log", "/box/restart", "/invite/box", "/invite/person", "/invite/gift", "/forgot", "/p", "/nothing",
 		"/connect", "/connect/computer", "/connect/calendar", "/connect/folder", "/calendar", "/calendar?day=", "/calendar/new", "/calendar/create", "/contacts/create", "/contacts", "/import",
 	} {
-		bodies[path], _ = b.Get(path)
+		bodies[path] = b.Get(path).Body
 	}
-	bodies["/login"], _ = w.newBrowser().Get("/login")
+	bodies["/login"] = w.newBrowser().Get("/login").Body
 	names := strings.Fields("Ada Brown ada Ben Carter ben Riverside Mill Lane Mabel Oak Street Olive Hilda Hill Farm hens eggs txt update redhen http local dav kB GB MB Files UTC")
 	for path, body := range bodies {
 		body = untranslatedElementPattern.ReplaceAllString(body, " ")
@@ -95,20 +95,11 @@ func TestPages_HaveNoUntranslatedText(t *testing.T) {
 func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	here, there := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ada")
-	body, _ := here.Get("/me")
-	if !strings.Contains(body, "Change password") || !strings.Contains(body, ">Deutsch<") {
-		t.Fatal("English by itself, and German to choose")
-	}
-	if body, code := here.PostForm("/me/language", "language", "de"); code != 200 || !strings.Contains(body, "Gespeichert.") || !strings.Contains(body, `<html lang="de">`) {
-		t.Errorf("the answer: %d %s", code, body)
-	}
-	if body, _ := there.Get("/me"); !strings.Contains(body, "Passwort ändern") {
-		t.Error("the other phone still speaks English")
-	}
+	here.Get("/me").WantHTML("Change password", ">Deutsch<")
+	here.PostForm("/me/language", "language", "de").WantStatus(200).WantHTML("Gespeichert.", `<html lang="de">`)
+	there.Get("/me").WantHTML("Passwort ändern")
 	ben := w.newLoggedInBrowser("ben")
-	if body, _ := ben.Get("/me"); !strings.Contains(body, "Change password") {
-		t.Error("Ben speaks as Ada chose")
-	}
+	ben.Get("/me").WantHTML("Change password")
 	ada, err := w.Account("ada")
 	if err != nil {
 		t.Fatal(err)
@@ -118,9 +109,7 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 		t.Errorf("another box has %v", chosen)
 	}
 	here.PostForm("/me/language", "language", "")
-	if body, _ := here.Get("/me"); !strings.Contains(body, "Change password") {
-		t.Error("the choice was taken back")
-	}
+	here.Get("/me").WantHTML("Change password")
 }
 
 // TestLanguage_CanBeChosenBeforeLogin checks that before login the language is the browser's, or
@@ -128,15 +117,9 @@ func TestLanguage_UserChoiceAppliesEverywhere(t *testing.T) {
 func TestLanguage_CanBeChosenBeforeLogin(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	b := w.newBrowser()
-	if body, _ := b.Get("/login"); !strings.Contains(body, ">Deutsch<") || strings.Contains(body, ">English<") {
-		t.Error("the other language is not offered")
-	}
+	b.Get("/login").WantHTML(">Deutsch<").WantNo(">English<")
 	b.PostForm("/language", "language", "de")
-	if body, _ := b.Get("/login"); !strings.Contains(body, "Passwort vergessen?") || !strings.Contains(body, ">English<") {
-		t.Error("the choice does not hold")
-	}
+	b.Get("/login").WantHTML("Passwort vergessen?", ">English<")
 	b.PostForm("/language", "language", "xx")
-	if body, _ := b.Get("/login"); !strings.Contains(body, "Passwort vergessen?") {
-		t.Error("a language that there is not changes something")
-	}
+	b.Get("/login").WantHTML("Passwort vergessen?")
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/pair"
 )
 
@@ -29,10 +29,10 @@ func TestLiveUpdates_CountHousesWithCopies(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	webtest.AssertContains(t, b.firstLiveEvent("/live/kept/ada"), "data: ", "Stored in 1 house: Mill Lane. Offline houses aren’t counted.")
-	webtest.AssertContains(t, b.firstLiveEvent("/live/where/ada/hens.txt"), "is offline and will catch up later", `class="egg"`)
+	pagetest.Want(t, b.firstLiveEvent("/live/kept/ada"), "data: ", "Stored in 1 house: Mill Lane. Offline houses aren’t counted.")
+	pagetest.Want(t, b.firstLiveEvent("/live/where/ada/hens.txt"), "is offline and will catch up later", `class="egg"`)
 	clear(w.offlineBoxes)
-	webtest.AssertContains(t, b.firstLiveEvent("/live/kept/ada"), "Backed up in 2 houses:")
+	pagetest.Want(t, b.firstLiveEvent("/live/kept/ada"), "Backed up in 2 houses:")
 	if body := b.firstLiveEvent("/live/kept/ben"); len(body) == 0 || w.server.renderer.OpenEventStreamCount() != 0 {
 		t.Errorf("somebody else’s: %q", body)
 	}
@@ -42,20 +42,18 @@ func TestLiveUpdates_CountHousesWithCopies(t *testing.T) {
 // a short request, and content that the browser already has is not sent again.
 func TestLiveUpdates_PollUsesETag(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	poll := func(tag string) *http.Response {
+	poll := func(tag string) pagetest.Response {
 		r := httptest.NewRequest("GET", "/live/home", nil)
 		r.Header.Set("Accept", "text/html")
 		r.Header.Set("If-None-Match", tag)
-		return b.Do(r)
+		return b.Send(r)
 	}
 	res := poll("")
 	tag := res.Header.Get("ETag")
-	if body := b.ReadBody(res); res.StatusCode != http.StatusOK || tag == "" || strings.Contains(body, "data: ") || !strings.Contains(body, "<section") {
+	if body := res.Body; res.StatusCode != http.StatusOK || tag == "" || strings.Contains(body, "data: ") || !strings.Contains(body, "<section") {
 		t.Fatalf("%d, tag %s: %s", res.StatusCode, tag, body)
 	}
-	if again := poll(tag); again.StatusCode != http.StatusNotModified {
-		t.Errorf("the same again: %d", again.StatusCode)
-	}
+	poll(tag).WantStatus(http.StatusNotModified)
 }
 
 // BenchmarkHome measures how long a box takes to render the home page, and how many bytes a browser
@@ -67,12 +65,12 @@ func BenchmarkHome(b *testing.B) {
 	person := w.newLoggedInBrowser("ada")
 	size := 0
 	for b.Loop() {
-		body, _ := person.Get("/")
-		size = len(body)
+		res := person.Get("/")
+		size = len(res.Body)
 	}
 	for _, path := range w.server.renderer.AssetURLs() {
-		body, _ := person.Get(path)
-		size += len(body)
+		res := person.Get(path)
+		size += len(res.Body)
 	}
 	b.ReportMetric(float64(size), "bytes")
 	b.ReportMetric(float64(b.Elapsed().Milliseconds())/float64(b.N), "ms")
@@ -94,10 +92,10 @@ func TestLiveUpdates_RedirectWhenJoinEnds(t *testing.T) {
 		w.joinFunc = func(context.Context, func(pair.JoinProgress)) error { <-ended; return end.join(w) }
 		go w.server.Run(t.Context())
 		b := w.newBrowser()
-		poll := func(live string) *http.Response {
+		poll := func(live string) pagetest.Response {
 			r := httptest.NewRequest("GET", live, nil)
 			r.Header.Set("Accept", "text/html")
-			return b.Do(r)
+			return b.Send(r)
 		}
 		b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 		at := b.Path
@@ -109,9 +107,8 @@ func TestLiveUpdates_RedirectWhenJoinEnds(t *testing.T) {
 		if res := poll("/live" + at); res.StatusCode != http.StatusSeeOther {
 			t.Errorf("%s: %d", name, res.StatusCode)
 		}
-		body, _ := b.Get(at)
-		webtest.AssertContains(t, body, end.want)
-		if strings.Contains(body, "data-live") {
+		p := b.Get(at).WantHTML(end.want)
+		if strings.Contains(p.Body, "data-live") {
 			t.Errorf("%s: the page goes on looking", name)
 		}
 		if res := poll("/live/start"); res.StatusCode == http.StatusSeeOther != w.server.cfg.Circle.IsClaimed() {

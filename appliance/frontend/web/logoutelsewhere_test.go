@@ -3,7 +3,7 @@ package web
 import (
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // TestLogoutElsewhere_EndsSessionOfStolenPhone checks that a user who revokes the app password of a
@@ -12,20 +12,17 @@ func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	phone, ben := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben")
 	phone.PostForm("/me/devices", "device", "My phone")
-	body, _ := b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID)
-	webtest.AssertContains(t, textBetween(body, "” disconnected.", "<h1>"), "log out of its browser too, as you may still be logged in", `action="/me/elsewhere"`, "Log out everywhere else")
+	res := b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID)
+	pagetest.Want(t, pagetest.Between(res.Body, "” disconnected.", "<h1>"), "log out of its browser too, as you may still be logged in", `action="/me/elsewhere"`, "Log out everywhere else")
 	phone.PostForm("/me/devices", "device", "made in between")
 
-	body, _ = b.PostForm("/me/elsewhere")
-	webtest.AssertContains(t, body, "You’re logged out everywhere else.", "change it below", "View connected devices", "Your username is")
+	b.PostForm("/me/elsewhere").WantHTML("You’re logged out everywhere else.", "change it below", "View connected devices", "Your username is")
 	phone.PostForm("/me/devices", "device", "made too late")
 	if got := w.devices("ada"); len(got) != 1 {
 		t.Errorf("the phone's browser still makes passwords: %d are there", len(got))
 	}
 	for who, want := range map[*testBrowser]string{b: `action="/me/elsewhere"`, ben: "Your username is", w.newLoggedInBrowser("ada"): "Your username is", phone: `action="/login"`} {
-		body, _ = who.Get("/me")
-		webtest.AssertContains(t, body, want)
+		who.Get("/me").WantHTML(want)
 	}
-	body, _ = b.Get("/me/card")
-	webtest.AssertContains(t, body, "Log out everywhere else")
+	b.Get("/me/card").WantHTML("Log out everywhere else")
 }

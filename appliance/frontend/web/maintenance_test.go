@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/circle/rejoin"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/update"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
@@ -216,13 +216,13 @@ func (te *testEnv) runInBackground() {
 func (b *testBrowser) waitForText(path, want string) string {
 	b.T.Helper()
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
-		if body, _ := b.Get(path); strings.Contains(body, want) {
-			return body
+		if res := b.Get(path); strings.Contains(res.Body, want) {
+			return res.Body
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	body, _ := b.Get(path)
-	b.T.Fatalf("%s does not come to say %q: %s", path, want, body)
+	res := b.Get(path)
+	b.T.Fatalf("%s does not come to say %q: %s", path, want, res.Body)
 	return ""
 }
 
@@ -238,31 +238,26 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
 	w.maintenance.blocker = make(chan struct{})
-	body, _ := b.Get("/circle/drill")
-	webtest.AssertContains(t, body, "goes offline for a minute", "<option>Oak Street</option>", "Fire drills on Mabel")
-	if strings.Contains(body, "<option>Mill Lane</option>") {
-		t.Error("a house plays dead by its own word")
-	}
-	body, code := b.PostForm("/circle/drill", "house", "Oak Street")
-	if webtest.AssertContains(t, body, "Enter a password."); code != http.StatusUnprocessableEntity {
-		t.Errorf("%d", code)
-	}
+	body := b.Get("/circle/drill").Body
+	pagetest.Want(t, body, "goes offline for a minute", "<option>Oak Street</option>", "Fire drills on Mabel")
+	pagetest.WantNo(t, body, "<option>Mill Lane</option>")
+	b.PostForm("/circle/drill", "house", "Oak Street").WantStatus(http.StatusUnprocessableEntity).WantHTML("Enter a password.")
 	b.PostForm("/circle/drill", "house", "Oak Street", "password", testPassword)
 	body = b.waitForText("/circle/drill", "stored in 1 house")
-	webtest.AssertContains(t, body, "Testing without Oak Street", "logging in, opening files and saving files worked; the test file is stored in 1 house", "Check again")
+	pagetest.Want(t, body, "Testing without Oak Street", "logging in, opening files and saving files worked; the test file is stored in 1 house", "Check again")
 	b.PostForm("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one simulated outage (drill) runs at a time
 	close(w.maintenance.blocker)
 	body = b.waitForText("/circle/drill", "was offline for a minute and has reconnected.")
 	if w.maintenance.lastDrill != "Oak Street by ada" {
 		t.Errorf("%q", w.maintenance.lastDrill)
 	}
-	webtest.AssertContains(t, body, "Start drill")
+	pagetest.Want(t, body, "Start drill")
 	b.PostForm("/circle/drill", "house", "Nowhere", "password", testPassword)
 	b.waitForText("/circle/drill", "There’s no house with that name.")
-	body, _ = b.PostForm("/circle/drill/consent", "part", "no")
-	webtest.AssertContains(t, body, "Fire drills are off for Mabel.", "Take part")
-	body, _ = b.PostForm("/circle/drill/consent", "part", "yes")
-	webtest.AssertContains(t, body, "Fire drills are on for Mabel.", "Opt out")
+	body = b.PostForm("/circle/drill/consent", "part", "no").Body
+	pagetest.Want(t, body, "Fire drills are off for Mabel.", "Take part")
+	body = b.PostForm("/circle/drill/consent", "part", "yes").Body
+	pagetest.Want(t, body, "Fire drills are on for Mabel.", "Opt out")
 }
 
 func TestScrub_ReportsResult(t *testing.T) {
@@ -274,12 +269,12 @@ func TestScrub_ReportsResult(t *testing.T) {
 
 func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.PostForm("/box/strangers", "may", "no")
-	if webtest.AssertContains(t, body, "Public directories turned off."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
+	res := b.PostForm("/box/strangers", "may", "no")
+	if pagetest.Want(t, res.Body, "Public directories turned off."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
 		t.Error("not switched off")
 	}
-	body, _ = b.PostForm("/box/strangers", "may", "yes")
-	if webtest.AssertContains(t, body, "Public directories turned on."); !*w.maintenance.publicDHTEnabled {
+	res = b.PostForm("/box/strangers", "may", "yes")
+	if pagetest.Want(t, res.Body, "Public directories turned on."); !*w.maintenance.publicDHTEnabled {
 		t.Error("not switched on")
 	}
 }
@@ -288,35 +283,33 @@ func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 // the whole command line that the relay has printed, rather than only its address.
 func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Get("/box/care")
-	webtest.AssertContains(t, body, "redhen relay --allow ")
+	res := b.Get("/box/care").WantHTML("redhen relay --allow ")
 	for _, wrong := range []string{"example.org", "someone@example.org", string(testBoxKey(7).BoxID()) + "@ADDRESS:4717"} {
-		if body, _ = b.PostForm("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
+		if res = b.PostForm("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
 			t.Errorf("%q: %v", wrong, w.maintenance.rentedRelays)
 		}
-		webtest.AssertContains(t, body, "The relay address isn’t valid")
+		res.WantHTML("The relay address isn’t valid")
 	}
 	relay := string(testBoxKey(7).BoxID()) + "@192.0.2.7:4717"
-	body, _ = b.PostForm("/box/relays", "relays", "redhen run --relay "+relay)
-	if webtest.AssertContains(t, body, "Relay saved.", relay); len(w.maintenance.rentedRelays) != 1 || w.maintenance.rentedRelays[0].String() != relay {
+	res = b.PostForm("/box/relays", "relays", "redhen run --relay "+relay)
+	if pagetest.Want(t, res.Body, "Relay saved.", relay); len(w.maintenance.rentedRelays) != 1 || w.maintenance.rentedRelays[0].String() != relay {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
-	body, _ = b.PostForm("/box/relays", "relays", "")
-	if webtest.AssertContains(t, body, "Your own relay is turned off."); len(w.maintenance.rentedRelays) != 0 {
+	res = b.PostForm("/box/relays", "relays", "")
+	if pagetest.Want(t, res.Body, "Your own relay is turned off."); len(w.maintenance.rentedRelays) != 0 {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
 }
 
 func TestUpdate_InstallsUploadedFile(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, code := b.Upload("/box/update", "update", "x.update", "not signed")
-	if webtest.AssertContains(t, body, "This update isn’t signed", "Nothing was changed", "Version 2026-11"); code != http.StatusUnprocessableEntity {
-		t.Errorf("%d", code)
+	res := b.Upload("/box/update", "update", "x.update", "not signed")
+	if pagetest.Want(t, res.Body, "This update isn’t signed", "Nothing was changed", "Version 2026-11"); res.StatusCode != http.StatusUnprocessableEntity {
+		t.Errorf("%d", res.StatusCode)
 	}
-	body, _ = b.Upload("/box/update", "update")
-	webtest.AssertContains(t, body, "Select a file.")
-	body, _ = b.Upload("/box/update", "update", "x.update", "signed system")
-	if webtest.AssertContains(t, body, "Version 2026-12 installed.", "The box is restarting."); w.maintenance.installedUpdate != "signed system" {
+	b.Upload("/box/update", "update").WantHTML("Select a file.")
+	res = b.Upload("/box/update", "update", "x.update", "signed system")
+	if pagetest.Want(t, res.Body, "Version 2026-12 installed.", "The box is restarting."); w.maintenance.installedUpdate != "signed system" {
 		t.Errorf("%q", w.maintenance.installedUpdate)
 	}
 }
@@ -329,28 +322,26 @@ func TestUpdate_PageShowsEachStage(t *testing.T) {
 	pollStatus := func() string {
 		r := httptest.NewRequest("GET", live, nil)
 		r.Header.Set("Accept", "text/html")
-		return b.ReadBody(b.Do(r))
+		return b.Send(r).Body
 	}
-	webtest.AssertContains(t, pollStatus(), "was restored to version 2026-11", `href="/"`) // the box has restarted and runs the old release
-	body, _ := b.Upload("/box/update", "update", "x.update", "signed system")
-	webtest.AssertContains(t, body, `data-live="`+live)
-	webtest.AssertContains(t, pollStatus(), "Version 2026-12 installed.", "The update takes a minute or two")
+	pagetest.Want(t, pollStatus(), "was restored to version 2026-11", `href="/"`) // the box has restarted and runs the old release
+	b.Upload("/box/update", "update", "x.update", "signed system").WantHTML(`data-live="` + live)
+	pagetest.Want(t, pollStatus(), "Version 2026-12 installed.", "The update takes a minute or two")
 	w.maintenance.runningRelease, w.maintenance.onTrialBoot = layout.ReleaseInfo{ReleaseName: "2026-12", ReleaseNumber: 5}, true
-	webtest.AssertContains(t, pollStatus(), "Version 2026-12 is now running.", "The update takes a minute or two")
+	pagetest.Want(t, pollStatus(), "Version 2026-12 is now running.", "The update takes a minute or two")
 	w.maintenance.onTrialBoot = false
-	webtest.AssertContains(t, pollStatus(), "Version 2026-12 is installed.", "Update complete.", `href="/"`)
+	pagetest.Want(t, pollStatus(), "Version 2026-12 is installed.", "Update complete.", `href="/"`)
 }
 
 func TestUpdate_InstallsFromURL(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.PostForm("/box/update/from", "update-from", "")
-	webtest.AssertContains(t, body, "Enter a link to an update file.")
-	body, code := b.PostForm("/box/update/from", "update-from", "https://example.org/nothing")
-	if webtest.AssertContains(t, body, "Couldn’t download the update.", `value="https://example.org/nothing"`); code != http.StatusUnprocessableEntity {
-		t.Errorf("%d", code)
+	b.PostForm("/box/update/from", "update-from", "").WantHTML("Enter a link to an update file.")
+	res := b.PostForm("/box/update/from", "update-from", "https://example.org/nothing")
+	if pagetest.Want(t, res.Body, "Couldn’t download the update.", `value="https://example.org/nothing"`); res.StatusCode != http.StatusUnprocessableEntity {
+		t.Errorf("%d", res.StatusCode)
 	}
-	body, _ = b.PostForm("/box/update/from", "update-from", "https://example.org/redhen.update")
-	if webtest.AssertContains(t, body, "Version 2026-12 installed.", "The box is restarting."); w.maintenance.installedUpdate == "" {
+	res = b.PostForm("/box/update/from", "update-from", "https://example.org/redhen.update")
+	if pagetest.Want(t, res.Body, "Version 2026-12 installed.", "The box is restarting."); w.maintenance.installedUpdate == "" {
 		t.Error("nothing was fetched")
 	}
 }
@@ -368,8 +359,8 @@ func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 	}
 	part.Write(make([]byte, 1<<20))
 	mw.Close()
-	body, _ := b.PostBody("/box/update", mw.FormDataContentType(), &form)
-	if webtest.AssertContains(t, body, "This update isn’t signed"); form.Len() > 0 {
+	res := b.PostBody("/box/update", mw.FormDataContentType(), &form)
+	if pagetest.Want(t, res.Body, "This update isn’t signed"); form.Len() > 0 {
 		t.Errorf("%d bytes were not read when the answer came", form.Len())
 	}
 }
@@ -403,32 +394,24 @@ func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string)
 func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
-	if body, _ := b.Get("/box/care"); strings.Contains(body, "Move to a disk") {
-		t.Error("a disk is offered that is not there")
-	}
+	b.Get("/box/care").WantNo("Move to a disk")
 	d := &w.maintenance.disks
 	d.available = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
-	body, _ := b.Get("/box/care")
-	webtest.AssertContains(t, body, "Move to a disk", "“Extreme 55AE”, 1.0 TB")
-	if strings.Contains(body, "contains data from a box") {
-		t.Error("an empty disk is said to have files")
-	}
+	b.Get("/box/care").WantHTML("Move to a disk", "“Extreme 55AE”, 1.0 TB").WantNo("contains data from a box")
 	d.available[0].HasDataPartition = true
-	body, _ = b.Get("/box/care")
-	webtest.AssertContains(t, body, "This disk contains data from a box. If you erase the disk, anything that isn’t backed up in another house will be lost.")
+	b.Get("/box/care").WantHTML("This disk contains data from a box. If you erase the disk, anything that isn’t backed up in another house will be lost.")
 	d.available = append(d.available, datadisk.CandidateDisk{DevicePath: "/dev/sdb", Name: "Extreme 55AE"})
-	body, _ = b.PostForm("/box/disk", "disk-name", "Extreme 55AE")
-	if webtest.AssertContains(t, body, "More than one disk has that name. Nothing was changed."); d.erasedDisk != "" {
+	res := b.PostForm("/box/disk", "disk-name", "Extreme 55AE")
+	if pagetest.Want(t, res.Body, "More than one disk has that name. Nothing was changed."); d.erasedDisk != "" {
 		t.Errorf("%q was erased, one of two alike", d.erasedDisk)
 	}
 	d.available = d.available[:1]
 	for typed, want := range map[string]string{"": "Enter the disk’s name.", "yes": "No connected disk has that name. Nothing was changed."} {
-		body, _ := b.PostForm("/box/disk", "disk-name", typed)
-		webtest.AssertContains(t, body, want)
+		b.PostForm("/box/disk", "disk-name", typed).WantHTML(want)
 	}
 	assertNeedsPassword(t, b, "/box/disk", "disk-password", "disk-name", "Extreme 55AE")
-	if body, _ := w.newLoggedInBrowser("ben").PostForm("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(body, "This isn’t your box") || d.erasedDisk != "" {
-		t.Errorf("%q was erased\n%s", d.erasedDisk, body)
+	if res := w.newLoggedInBrowser("ben").PostForm("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(res.Body, "This isn’t your box") || d.erasedDisk != "" {
+		t.Errorf("%q was erased\n%s", d.erasedDisk, res.Body)
 	}
 	for err, want := range map[error]string{
 		io.ErrUnexpectedEOF: "This box’s data is still on the SD card",
@@ -454,18 +437,16 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 // or follow the other boxes.
 func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Get("/box/care")
-	webtest.AssertContains(t, body, "Updates install automatically", "Pause for a week", "Keep this version")
-	body, _ = b.PostForm("/box/update/when", "when", "later")
-	if webtest.AssertContains(t, body, "are paused for a week", "Update automatically"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
+	b.Get("/box/care").WantHTML("Updates install automatically", "Pause for a week", "Keep this version")
+	res := b.PostForm("/box/update/when", "when", "later")
+	if pagetest.Want(t, res.Body, "are paused for a week", "Update automatically"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
 		t.Errorf("until %v", w.maintenance.postponedUntil)
 	}
 	b.PostForm("/box/update/when", "when", "never")
 	if settings, err := w.BoxSettings(); err != nil || !settings.NoAutoUpdate || !w.maintenance.postponedUntil.IsZero() {
 		t.Errorf("%+v, %v", settings, err)
 	}
-	body, _ = w.newLoggedInBrowser("ben").PostForm("/box/update/when", "when", "now")
-	webtest.AssertContains(t, body, "This isn’t your box")
+	w.newLoggedInBrowser("ben").PostForm("/box/update/when", "when", "now").WantHTML("This isn’t your box")
 	b.PostForm("/box/update/when", "when", "now")
 	if settings, err := w.BoxSettings(); err != nil || settings.NoAutoUpdate {
 		t.Errorf("%+v, %v", settings, err)
@@ -478,23 +459,18 @@ func TestMaintenance_RequiresKeeper(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	ben := w.newLoggedInBrowser("ben")
 	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/directories", "/box/directories/test", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
-		if body, _ := ben.PostForm(path, "may", "no", "box-name", "Mabel"); !strings.Contains(body, "This isn’t your box") {
-			t.Errorf("%s: %s", path, body)
-		}
+		ben.PostForm(path, "may", "no", "box-name", "Mabel").WantHTML("This isn’t your box")
 	}
 	if w.maintenance.publicDHTEnabled != nil || w.maintenance.installedUpdate != "" {
 		t.Error("it was done all the same")
 	}
-	body, _ := ben.Get("/circle/takeover")
-	webtest.AssertContains(t, body, "Ask this box’s keeper.")
+	ben.Get("/circle/takeover").WantHTML("Ask this box’s keeper.")
 	b := w.newLoggedInBrowser("ada")
-	page, _ := b.PostForm("/invite/person", "person", "Clara")
+	page := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.PostForm(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(extractLinkPath(t, page.Body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	for _, path := range []string{"/circle/drill", "/invite/gift", "/circle/home", "/circle/gone?box=Olive"} {
-		if body, _ := clara.Get(path); !strings.Contains(body, "Ask a keeper") {
-			t.Errorf("%s: %s", path, body)
-		}
+		clara.Get(path).WantHTML("Ask a keeper")
 	}
 }
 
@@ -503,9 +479,9 @@ func TestMaintenance_RequiresKeeper(t *testing.T) {
 func assertNeedsPassword(t *testing.T, b *testBrowser, path, field string, otherFields ...string) {
 	t.Helper()
 	for _, password := range []string{"", "not the password"} {
-		body, code := b.PostForm(path, append(otherFields, field, password)...)
-		if code != http.StatusUnprocessableEntity || !strings.Contains(body, `<p class="error" id="e-`+field+`">`) {
-			t.Fatalf("%s with the password %q: status %d\n%s", path, password, code, body)
+		res := b.PostForm(path, append(otherFields, field, password)...)
+		if res.StatusCode != http.StatusUnprocessableEntity || !strings.Contains(res.Body, `<p class="error" id="e-`+field+`">`) {
+			t.Fatalf("%s with the password %q: status %d\n%s", path, password, res.StatusCode, res.Body)
 		}
 	}
 }
@@ -514,18 +490,14 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
 	w.maintenance.blocker = make(chan struct{})
-	body, _ := b.PostForm("/box/retire", "box-name", "Olive")
-	webtest.AssertContains(t, body, "The name doesn’t match “Mabel”.")
+	b.PostForm("/box/retire", "box-name", "Olive").WantHTML("The name doesn’t match “Mabel”.")
 	assertNeedsPassword(t, b, "/box/retire", "password", "box-name", "Mabel")
-	if body, _ := b.Get("/box/retire"); !strings.Contains(body, "Retire box") {
-		t.Fatal("the box retires without the keeper's password")
-	}
+	b.Get("/box/retire").WantHTML("Retire box")
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
 	b.waitForText("/box/retire", "2 changes left")
 	w.maintenance.blocker <- struct{}{}
 	b.waitForText("/box/retire", `<li class="now">Transferring tasks to the other boxes`)
-	body, _ = b.PostForm("/box/stay")
-	webtest.AssertContains(t, body, "Mabel is staying in the circle.")
+	b.PostForm("/box/stay").WantHTML("Mabel is staying in the circle.")
 	b.waitForText("/box/retire", "Couldn’t finish retiring the box")
 	w.maintenance.retireErr = circle.ErrUnreplicatedChanges
 	close(w.maintenance.blocker)
@@ -535,9 +507,7 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
 	b.waitForText("/box/retire", "You can switch the box off.")
 	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // the box has no accounts any more
-		if body, _ := w.newBrowser().Get(path); !strings.Contains(body, "The box has left the circle.") || !strings.Contains(body, "Reset") {
-			t.Errorf("%s does not say that it is done, and what next", path)
-		}
+		w.newBrowser().Get(path).WantHTML("The box has left the circle.", "Reset")
 	}
 }
 
@@ -557,8 +527,8 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 		w := newTestEnvWith(t, func(cfg *testConfig) { cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", c.gracePeriod, nil) })
 		w.createCircle()
 		w.hasLeft.Store(true)
-		if body, _ := w.newBrowser().PostForm("/box/anew", "code", c.code); !strings.Contains(body, c.want) || w.maintenance.resetCount != c.resetCount {
-			t.Errorf("%+v: %d times, %s", c, w.maintenance.resetCount, body)
+		if res := w.newBrowser().PostForm("/box/anew", "code", c.code); !strings.Contains(res.Body, c.want) || w.maintenance.resetCount != c.resetCount {
+			t.Errorf("%+v: %d times, %s", c, w.maintenance.resetCount, res.Body)
 		}
 	}
 }
@@ -567,24 +537,21 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 // circle, and that the page says what the reset erases.
 func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Get("/box/care")
-	webtest.AssertContains(t, body, "permanently erases everyone’s files and accounts", "so download anything")
+	b.Get("/box/care").WantHTML("permanently erases everyone’s files and accounts", "so download anything")
 	for _, c := range []struct{ name, password, want string }{
 		{"", testPassword, "Enter the box’s name."},
 		{"Olive", testPassword, "The name doesn’t match “Mabel”."},
 		{"Mabel", "", "Enter a password."},
 		{"Mabel", "wrong horse", "Wrong password."},
 	} {
-		if body, _ := b.PostForm("/box/anew", "box-name", c.name, "password", c.password); !strings.Contains(body, c.want) {
-			t.Errorf("%+v: %s", c, body)
-		}
+		b.PostForm("/box/anew", "box-name", c.name, "password", c.password).WantHTML(c.want)
 	}
 	w.newBrowser().PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
 	if w.maintenance.resetCount != 0 {
 		t.Fatal("everything is erased")
 	}
-	body, _ = b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
-	if webtest.AssertContains(t, body, "The box is being reset."); w.maintenance.resetCount != 1 {
+	res := b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
+	if pagetest.Want(t, res.Body, "The box is being reset."); w.maintenance.resetCount != 1 {
 		t.Errorf("%d times", w.maintenance.resetCount)
 	}
 }
@@ -594,11 +561,10 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 // house and what data may be lost, and the keeper must type the house's name.
 func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Get("/circle/takeover")
-	webtest.AssertContains(t, body, "All houses are online.")
+	b.Get("/circle/takeover").WantHTML("All houses are online.")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	body, _ = b.Get("/circle/takeover")
-	webtest.AssertContains(t, body, "Oak Street has been offline since", "Anything saved only at Oak Street since it went offline will be lost", "As the keeper of the box at Mill Lane", `name="house1"`)
+	res := b.Get("/circle/takeover")
+	res.WantHTML("Oak Street has been offline since", "Anything saved only at Oak Street since it went offline will be lost", "As the keeper of the box at Mill Lane", `name="house1"`)
 	for _, c := range []struct {
 		typed, password, want string
 	}{
@@ -608,9 +574,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		{"Oak Street", "wrong horse", "Wrong password."},
 		{" oak  street ", testPassword, "Enough houses are still online for the keepers to vote"}, // valid input, but by default the fake node refuses to drop a house because a quorum remains
 	} {
-		if body, code := b.PostForm("/circle/takeover", "house1", c.typed, "password", c.password); code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) {
-			t.Errorf("%+v: %d %s", c, code, body)
-		}
+		b.PostForm("/circle/takeover", "house1", c.typed, "password", c.password).WantStatus(http.StatusUnprocessableEntity).WantHTML(c.want)
 	}
 	w.node.takeOver = func(lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 		if len(lost) != 1 || lost[0] != testBoxKey(2).BoxID() {
@@ -618,13 +582,12 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		}
 		return nil
 	}
-	body, _ = b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	webtest.AssertContains(t, body, "The circle is now running without Oak Street.")
+	b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword).WantHTML("The circle is now running without Oak Street.")
 	w.node.takeOver = func([]ident.BoxID, func(circlestate.View) (roster.Change, error)) error {
 		return raftnode.ErrBoxStillOnline
 	}
-	body, _ = b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	webtest.AssertContains(t, body, "The box in that house is still online, so the house can’t be reported as lost.")
+	res = b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
+	res.WantHTML("The box in that house is still online, so the house can’t be reported as lost.")
 }
 
 func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
@@ -632,18 +595,13 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 	back := rejoin.Request{Box: testBoxKey(3).BoxID(), BoxName: "Hilda", HouseName: "Hill Farm"}
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
 	for _, path := range []string{"/", "/circle"} {
-		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, "Hilda is back online and wants to rejoin.", `href="/circle/home"`)
+		b.Get(path).WantHTML("Hilda is back online and wants to rejoin.", `href="/circle/home"`)
 	}
-	body, _ := b.Get("/circle/home")
-	webtest.AssertContains(t, body, "never been in the wrong hands", "Files stored only on Hilda will be added")
-	body, _ = b.PostForm("/circle/home", "which", string(back.Box), "say", "yes")
-	webtest.AssertContains(t, body, "Hilda has rejoined.")
-	body, _ = b.PostForm("/circle/home", "which", string(back.Box), "say", "yes")
-	webtest.AssertContains(t, body, "This box is no longer waiting to join.")
+	b.Get("/circle/home").WantHTML("never been in the wrong hands", "Files stored only on Hilda will be added")
+	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("Hilda has rejoined.")
+	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("This box is no longer waiting to join.")
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
-	body, _ = b.PostForm("/circle/home", "which", string(back.Box), "say", "no")
-	webtest.AssertContains(t, body, "Hilda wasn’t allowed to rejoin.")
+	b.PostForm("/circle/home", "which", string(back.Box), "say", "no").WantHTML("Hilda wasn’t allowed to rejoin.")
 }
 
 // TestDivergedCircle_KeeperPicksSide checks a circle in which two groups of houses have each
@@ -651,55 +609,44 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 // the circle continues. The page identifies both groups by their houses.
 func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Get("/circle/sides")
-	webtest.AssertContains(t, body, "All known houses are on the same side of the circle. No action needed.")
+	b.Get("/circle/sides").WantHTML("All known houses are on the same side of the circle. No action needed.")
 	w.maintenance.diverged = &rejoin.Fork{Since: time.Now().Add(-time.Hour), ThisSideHouseNames: []string{"Mill Lane", "Hill Farm"}, OtherSideHouseNames: []string{"Oak Street"}}
-	body, _ = b.Get("/circle/sides")
-	webtest.AssertContains(t, body, "running as two separate sides", "Mill Lane, Hill Farm", "this side", `value="Oak Street"`)
+	b.Get("/circle/sides").WantHTML("running as two separate sides", "Mill Lane, Hill Farm", "this side", `value="Oak Street"`)
 	for _, c := range []struct{ house, password, want string }{
 		{"", testPassword, `id="e-house">Which should be the main side`},
 		{"Oak Street", "", "Enter a password."},
 		{"Oak Street", "wrong horse", "Wrong password."},
 		{"Nowhere", testPassword, "That house isn’t in either part of the split circle."},
 	} {
-		body, code := b.PostForm("/circle/sides", "house", c.house, "password", c.password)
-		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.maintenance.pickedSide != "" {
-			t.Errorf("%+v: %d %s", c, code, body)
+		res := b.PostForm("/circle/sides", "house", c.house, "password", c.password)
+		if res.StatusCode != http.StatusUnprocessableEntity || !strings.Contains(res.Body, c.want) || w.maintenance.pickedSide != "" {
+			t.Errorf("%+v: %d %s", c, res.StatusCode, res.Body)
 		}
 	}
 	acc, err := w.Account("ada")
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ = b.PostForm("/circle/sides", "house", "Oak Street", "password", testPassword)
-	if webtest.AssertContains(t, body, "The side with Oak Street is now the main side."); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
+	res := b.PostForm("/circle/sides", "house", "Oak Street", "password", testPassword)
+	if pagetest.Want(t, res.Body, "The side with Oak Street is now the main side."); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
 		t.Errorf("%q", w.maintenance.pickedSide)
 	}
 	w.maintenance.diverged.ChosenSideHouseName = "Oak Street"
-	body, _ = b.Get("/circle/sides")
-	webtest.AssertContains(t, body, "The side with Oak Street was chosen.", "Choose the other side instead?")
+	b.Get("/circle/sides").WantHTML("The side with Oak Street was chosen.", "Choose the other side instead?")
 }
 
 // TestSameNetworkWarning_ShownUntilAnswered checks that the pages ask about a box that is on the
 // same network but is registered in another house, until the keeper has answered.
 func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	if body, _ := b.Get("/box/care"); strings.Contains(body, "Same house?") {
-		t.Error("a box that is far is asked about")
-	}
+	b.Get("/box/care").WantNo("Same house?")
 	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID(), w.key.BoxID()}
-	body, _ := b.Get("/circle")
-	webtest.AssertContains(t, body, "Olive is on the same network as this box, so Oak Street and Mill Lane may be the same house.")
-	body, _ = b.Get("/box/care")
-	webtest.AssertContains(t, body, "Same house?", "No, different houses", "retire one and reset it")
-	body, _ = b.PostForm("/box/elsewhere", "which", "somebody else")
-	webtest.AssertContains(t, body, "Same house?")
-	body, _ = b.PostForm("/box/elsewhere", "which", string(testBoxKey(2).BoxID()))
-	webtest.AssertContains(t, body, "You confirmed that Olive is in another house.")
+	b.Get("/circle").WantHTML("Olive is on the same network as this box, so Oak Street and Mill Lane may be the same house.")
+	b.Get("/box/care").WantHTML("Same house?", "No, different houses", "retire one and reset it")
+	b.PostForm("/box/elsewhere", "which", "somebody else").WantHTML("Same house?")
+	b.PostForm("/box/elsewhere", "which", string(testBoxKey(2).BoxID())).WantHTML("You confirmed that Olive is in another house.")
 	for _, path := range []string{"/circle", "/box/care"} {
-		if body, _ := b.Get(path); strings.Contains(body, "Same house?") || strings.Contains(body, "on the same network") {
-			t.Errorf("%s asks again", path)
-		}
+		b.Get(path).WantNo("Same house?", "on the same network")
 	}
 }
 
@@ -707,18 +654,14 @@ func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 // log of writes that no other house has yet), and is told beforehand what is lost with it.
 func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	if body, _ := b.Get("/box/care"); strings.Contains(body, "Damaged backup queue") {
-		t.Error("a note that is whole is told of")
-	}
+	b.Get("/box/care").WantNo("Damaged backup queue")
 	w.maintenance.damagedJournals = []raftnode.QuarantinedJournal{{RecoveredWriteCount: 2}, {RecoveredWriteCount: 3}}
-	body, _ := b.Get("/box/care")
-	webtest.AssertContains(t, body, "Damaged backup queue", "5 changes were recovered", "Discarding the queue permanently deletes any changes that weren’t recovered")
+	b.Get("/box/care").WantHTML("Damaged backup queue", "5 changes were recovered", "Discarding the queue permanently deletes any changes that weren’t recovered")
 	if assertNeedsPassword(t, b, "/box/unsent", "unsent-password"); w.maintenance.damagedJournals == nil {
 		t.Fatal("the journals were discarded without the keeper's password")
 	}
-	body, _ = b.PostForm("/box/unsent", "unsent-password", testPassword)
-	webtest.AssertContains(t, body, "Damaged data discarded.")
-	if w.maintenance.damagedJournals != nil || strings.Contains(body, "Damaged backup queue") {
+	res := b.PostForm("/box/unsent", "unsent-password", testPassword).WantHTML("Damaged data discarded.")
+	if w.maintenance.damagedJournals != nil || strings.Contains(res.Body, "Damaged backup queue") {
 		t.Error("the note is still there")
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"image/png"
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -16,28 +15,25 @@ import (
 func TestWebManifest_HasNameAndIcons(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	b := w.newBrowser()
-	page, _ := b.Get("/login")
-	if !strings.Contains(page, `<link rel="manifest" href="/manifest.webmanifest">`) {
-		t.Error("no page names the manifest")
-	}
-	text, _ := b.Get("/manifest.webmanifest")
+	page := b.Get("/login").WantHTML(`<link rel="manifest" href="/manifest.webmanifest">`)
+	text := b.Get("/manifest.webmanifest")
 	var m struct {
 		Name  string
 		Start string `json:"start_url"`
 		Icons []struct{ Src, Sizes, Purpose string }
 	}
-	if err := json.Unmarshal([]byte(text), &m); err != nil || m.Name != "Riverside" || m.Start != "/" || len(m.Icons) != 4 {
-		t.Fatalf("%v: %s", err, text)
+	if err := json.Unmarshal([]byte(text.Body), &m); err != nil || m.Name != "Riverside" || m.Start != "/" || len(m.Icons) != 4 {
+		t.Fatalf("%v: %s", err, text.Body)
 	}
-	icons := map[string]string{regexp.MustCompile(`apple-touch-icon" href="([^"]+)"`).FindStringSubmatch(page)[1]: "180x180"}
+	icons := map[string]string{regexp.MustCompile(`apple-touch-icon" href="([^"]+)"`).FindStringSubmatch(page.Body)[1]: "180x180"}
 	for _, i := range m.Icons {
 		icons[i.Src] = i.Sizes
 	}
 	for src, size := range icons {
-		data, code := b.Get(src)
-		c, err := png.DecodeConfig(bytes.NewReader([]byte(data)))
-		if got := fmt.Sprintf("%dx%d", c.Width, c.Height); err != nil || code != 200 || got != size || len(data) > 5000 {
-			t.Errorf("%s: %d, %v, %s of %s, %d bytes", src, code, err, got, size, len(data))
+		data := b.Get(src)
+		c, err := png.DecodeConfig(bytes.NewReader([]byte(data.Body)))
+		if got := fmt.Sprintf("%dx%d", c.Width, c.Height); err != nil || data.StatusCode != 200 || got != size || len(data.Body) > 5000 {
+			t.Errorf("%s: %d, %v, %s of %s, %d bytes", src, data.StatusCode, err, got, size, len(data.Body))
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 )
 
@@ -25,7 +26,7 @@ func TestServer_RejectsUnknownHosts(t *testing.T) {
 	} {
 		b := w.newBrowser()
 		b.Host = host
-		if res := b.Do(httptest.NewRequest("GET", "/login", nil)); res.StatusCode != want {
+		if res := b.Fetch("/login"); res.StatusCode != want {
 			t.Errorf("%q: %d, want %d", host, res.StatusCode, want)
 		}
 	}
@@ -43,7 +44,7 @@ func TestServer_RejectsCrossOriginForms(t *testing.T) {
 		if origin != "" {
 			r.Header.Set("Origin", origin)
 		}
-		if res := b.Do(r); res.StatusCode != http.StatusForbidden {
+		if res := b.Send(r); res.StatusCode != http.StatusForbidden {
 			t.Errorf("%q: %d", origin, res.StatusCode)
 		}
 	}
@@ -57,33 +58,27 @@ func TestSharedHostName_RedirectsAndHasNoSessions(t *testing.T) {
 	w.createCircle()
 	b := w.newBrowser()
 	b.Host = "redhen.local"
-	res := b.Do(httptest.NewRequest("GET", "/login?to=/me", nil))
+	res := b.Fetch("/login?to=/me")
 	if got := res.Header.Get("Location"); got != "http://mill-lane.local/login?to=/me" {
 		t.Errorf("leads to %q", got)
 	}
 	r := httptest.NewRequest("POST", "/login", strings.NewReader(url.Values{"login": {"ada"}, "password": {testPassword}}.Encode()))
 	r.Header.Set("Origin", "http://redhen.local")
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if res := b.Do(r); len(res.Cookies()) != 0 {
+	if res := b.Send(r); len(res.Cookies()) != 0 {
 		t.Error("redhen.local set a cookie")
 	}
-	if body, _ := b.Get("/"); !strings.Contains(body, `href="http://mill-lane.local"`) || !strings.Contains(body, "Riverside") {
-		t.Errorf("landing: %s", body)
-	}
+	b.Get("/").WantHTML(`href="http://mill-lane.local"`, "Riverside")
 	w.admitBox(2, "Mill Lane Annexe", "Olive Tree", "ben", "Ben Carter")
 	w.server.cfg.ListNearbyBoxes = func() []ident.BoxID { return []ident.BoxID{testBoxKey(2).BoxID(), "nobody"} }
-	if body, _ := b.Get("/"); !strings.Contains(body, `href="http://olive-tree.local/"`) {
-		t.Errorf("the other box of the house is not listed: %s", body)
-	}
+	b.Get("/").WantHTML(`href="http://olive-tree.local/"`)
 	b.Cookies = w.newLoggedInBrowser("ada").Cookies
-	if body, _ := b.Get("/"); strings.Contains(body, "Backup status") {
-		t.Error("a cookie counts at redhen.local")
-	}
+	b.Get("/").WantNo("Backup status")
 }
 
 func TestServer_SetsSecurityHeaders(t *testing.T) {
 	w := newTestEnv(t)
-	h := w.newBrowser().Do(httptest.NewRequest("GET", "/", nil)).Header
+	h := w.newBrowser().Fetch("/").Header
 	for name, want := range map[string]string{
 		"Content-Security-Policy": "default-src 'none'", "X-Frame-Options": "DENY", "X-Content-Type-Options": "nosniff",
 		"Referrer-Policy": "same-origin", "Cache-Control": "no-store",
@@ -92,22 +87,18 @@ func TestServer_SetsSecurityHeaders(t *testing.T) {
 			t.Errorf("%s: %q", name, h.Get(name))
 		}
 	}
-	if strings.Contains(h.Get("Content-Security-Policy"), "unsafe") {
-		t.Error("the policy allows what stands in pages")
-	}
+	pagetest.WantNo(t, h.Get("Content-Security-Policy"), "unsafe")
 }
 
 func TestStaticAssets_AreImmutable(t *testing.T) {
 	w := newTestEnv(t)
 	for _, name := range w.server.renderer.AssetURLs() {
-		res := w.newBrowser().Do(httptest.NewRequest("GET", name, nil))
+		res := w.newBrowser().Fetch(name)
 		if res.StatusCode != 200 || !strings.Contains(res.Header.Get("Cache-Control"), "immutable") || res.Header.Get("Content-Type") == "" {
 			t.Errorf("%s: %d %v", name, res.StatusCode, res.Header)
 		}
 	}
-	if res := w.newBrowser().Do(httptest.NewRequest("GET", "/static/0/redhen.css", nil)); res.StatusCode != 404 {
-		t.Errorf("an old address: %d", res.StatusCode)
-	}
+	w.newBrowser().Fetch("/static/0/redhen.css").WantStatus(404)
 }
 
 func TestLocalPath_RejectsExternalTargets(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/feature/importer/importertest"
 	"redhen/appliance/feature/importer/jobs"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/user/importui"
 	"redhen/board/removable"
 )
@@ -51,12 +52,10 @@ func waitForImportPage(t *testing.T, b *testBrowser, path string, texts ...strin
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end) && !strings.Contains(html.UnescapeString(page), texts[0]); <-tick.C {
-		page, _ = b.Get(path)
+		page = b.Get(path).Body
 	}
 	for _, text := range texts {
-		if !strings.Contains(html.UnescapeString(page), text) {
-			t.Fatalf("%s does not say %q:\n%s", path, text, textBetween(page, "<main", "</main>"))
-		}
+		pagetest.Want(t, html.UnescapeString(page), text)
 	}
 	return page
 }
@@ -74,7 +73,7 @@ func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
 	}
 	waitForImportPage(t, b, at+"?from=/takeout-20260304T120000Z-002.zip", "sources meant", "3 parts")
 	b.PostForm(at+"/look", "from", "/takeout-20260304T120000Z-002.zip")
-	id := textBetween(waitForImportPage(t, b, at, "30 photos, 2009 to 2015", "There’s enough space."), `name="id" value="`, `"`)
+	id := pagetest.Between(waitForImportPage(t, b, at, "30 photos, 2009 to 2015", "There’s enough space."), `name="id" value="`, `"`)
 	b.PostForm(at + "/zips")
 	if top, _ := files.List(t.Context(), "/"); len(top) != 3 {
 		t.Fatalf("before the yes there is %v", top)
@@ -90,9 +89,7 @@ func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
 	waitForImportPage(t, b, at+"/undo/"+id, "Undo this import?")
 	b.PostForm(at + "/undo/" + id)
 	waitForImportPage(t, b, at, "Import undone", "deleted. You can restore them for 30 days.")
-	if page, _ := b.Get(at); strings.Contains(page, "Import undone") {
-		t.Error("the page stays on a result that was seen")
-	}
+	b.Get(at).WantNo("Import undone")
 }
 
 func TestPhotoImport_UploadsZipAndCollapsesOldResult(t *testing.T) {
@@ -110,9 +107,9 @@ func TestPhotoImport_UploadsZipAndCollapsesOldResult(t *testing.T) {
 		t.Errorf("%d folders are offered", n)
 	}
 	zip := importertest.Zip(map[string][]byte{"a.jpg": importertest.FakeJPEG(1, 100, importertest.ZipModTime())})
-	page, _ = b.Upload(textBetween(page, `class="upload add" method="post" action="`, `"`), "files", "Rome.zip", string(zip))
-	b.PostForm(at+"/look", "from", textBetween(page, `<button name="from" value="`, `"`))
-	b.PostForm(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, "1 photo from 2026"), `name="id" value="`, `"`))
+	page = b.Upload(pagetest.Between(page, `class="upload add" method="post" action="`, `"`), "files", "Rome.zip", string(zip)).Body
+	b.PostForm(at+"/look", "from", pagetest.Between(page, `<button name="from" value="`, `"`))
+	b.PostForm(at+"/yes", "id", pagetest.Between(waitForImportPage(t, b, at, "1 photo from 2026"), `name="id" value="`, `"`))
 	waitForImportPage(t, b, at, "All photos imported")
 	waitForImportPage(t, b, at, "All photos imported")
 	w.now = func() time.Time { return time.Now().Add(11 * time.Minute) }
@@ -128,20 +125,16 @@ func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
 	friend := w.newLoggedInBrowser("ben")
 	waitForImportPage(t, keeper, at, "HOLIDAY", "can’t read APFS disks")
 	friend.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
-	if page, _ := friend.PostForm(at+"/look", "disk", "s"); strings.Contains(page, "HOLIDAY") || !strings.Contains(page, "you don’t have access to it") {
-		t.Fatalf("a friend sees:\n%s", page)
-	}
+	friend.PostForm(at+"/look", "disk", "s").WantHTML("you don’t have access to it").WantNo("HOLIDAY")
 	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
 	friend.PostForm(at+"/look", "disk", "s")
 	page := waitForImportPage(t, friend, at, "1 photo from 2026", "DCIM/<i>.jpg: The file is empty.")
-	id := textBetween(page, `name="id" value="`, `"`)
-	if _, code := keeper.Get(at + "/undo/" + id); code != http.StatusNotFound || strings.Contains(page, "<i>") {
+	id := pagetest.Between(page, `name="id" value="`, `"`)
+	if code := keeper.Get(at + "/undo/" + id).StatusCode; code != http.StatusNotFound || strings.Contains(page, "<i>") {
 		t.Errorf("another's import answers %d, or a name is markup", code)
 	}
 	keeper.PostForm(at+"/lend", "disk", "s")
-	if page, _ := friend.PostForm(at+"/yes", "id", id); !strings.Contains(page, "you don’t have access to it") {
-		t.Fatalf("after the loan:\n%s", page)
-	}
+	friend.PostForm(at+"/yes", "id", id).WantHTML("you don’t have access to it")
 	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
 	friend.PostForm(at+"/yes", "id", id)
 	waitForImportPage(t, friend, at, "Import complete. Some files couldn’t be read.", "You can unplug the disk.", "Some items couldn’t be imported")
@@ -158,13 +151,13 @@ func TestPhotoImport_IncompleteTakeoutWarnsAndKeepsZips(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.PostForm(at+"/look", "from", zip)
-		b.PostForm(at+"/yes", "id", textBetween(waitForImportPage(t, b, at, texts...), `name="id" value="`, `"`))
+		b.PostForm(at+"/yes", "id", pagetest.Between(waitForImportPage(t, b, at, texts...), `name="id" value="`, `"`))
 	}
 	add(part+"002.zip", photo, importertest.FakeJPEG(1, 100, time.Time{}), "Part 001 of the export is missing.", "1 item has no capture date")
 	page := waitForImportPage(t, b, at, "but some items are missing", "Part 001", "doesn’t have a second house for backups yet")
 	b.PostForm(at + "/zips")
 	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || strings.Contains(page, "Back up in a second house") {
-		t.Fatalf("the zip: %v; the page:\n%s", err, textBetween(page, "<main", "</main>"))
+		t.Fatalf("the zip: %v; the page:\n%s", err, pagetest.Between(page, "<main", "</main>"))
 	}
 	add(part+"001.zip", photo+".json", importertest.TakeoutSidecar("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)), "will be added to 1 existing item")
 	waitForImportPage(t, b, at, "All photos imported", "were added to 1 item", "The 2 ZIP files")

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/relay/relaycheck"
@@ -64,50 +64,43 @@ func (d *fakePublicDomain) SetServeVisitors(on bool) error { d.visitorsDisabled 
 
 func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Get("/circle/manage")
-	webtest.AssertContains(t, body, `href="/circle/name"`, "Remote access")
-	body, _ = b.Get("/circle/name")
-	webtest.AssertContains(t, body, "only works at home so far", "Free web address", "Manual setup")
-	body, _ = b.Get("/circle/name?way=desec")
-	webtest.AssertContains(t, body, "Token management", `type="password" value=""`)
+	b.Get("/circle/manage").WantHTML(`href="/circle/name"`, "Remote access")
+	b.Get("/circle/name").WantHTML("only works at home so far", "Free web address", "Manual setup")
+	b.Get("/circle/name?way=desec").WantHTML("Token management", `type="password" value=""`)
 	for _, c := range []struct{ token, password, want string }{
 		{"", testPassword, "Paste the token."},
 		{"right", "", "Enter a password."},
 		{"right", "wrong horse", "Wrong password."},
 		{"wrong", testPassword, "domain."},
 	} {
-		body, code := b.PostForm("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", c.token, "password", c.password)
-		if code != http.StatusUnprocessableEntity || !strings.Contains(body, c.want) || w.publicDomain.settings != nil {
-			t.Errorf("%+v: %d %s", c, code, body)
+		res := b.PostForm("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", c.token, "password", c.password)
+		if res.StatusCode != http.StatusUnprocessableEntity || !strings.Contains(res.Body, c.want) || w.publicDomain.settings != nil {
+			t.Errorf("%+v: %d %s", c, res.StatusCode, res.Body)
 		}
-		if strings.Contains(body, `value="right"`) {
-			t.Error("the token is shown again")
-		}
+		res.WantNo(`value="right"`)
 	}
-	body, _ = b.PostForm("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
-	webtest.AssertContains(t, body, "Your circle’s web address is now hens.dedyn.io.", `href="https://mill-lane.hens.dedyn.io/"`, "is valid until 30 January 2027", "Mabel serves visitors.")
+	res := b.PostForm("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
+	res.WantHTML("Your circle’s web address is now hens.dedyn.io.", `href="https://mill-lane.hens.dedyn.io/"`, "is valid until 30 January 2027", "Mabel serves visitors.")
 	if got := *w.publicDomain.settings; got.DesecToken != "right" || got.DNSProvider != domain.ProviderDeSEC {
 		t.Errorf("%+v", got)
 	}
-	body, _ = b.Get("/circle/manage")
-	webtest.AssertContains(t, body, "<small>hens.dedyn.io</small>")
-	body, _ = b.Get("/me")
-	webtest.AssertContains(t, body, `href="https://hens.dedyn.io/passkey"`)
-	body, _ = b.PostForm("/circle/name/visitors", "serve", "no")
-	if webtest.AssertContains(t, body, "Mabel no longer serves visitors."); !w.publicDomain.visitorsDisabled {
+	b.Get("/circle/manage").WantHTML("<small>hens.dedyn.io</small>")
+	b.Get("/me").WantHTML(`href="https://hens.dedyn.io/passkey"`)
+	res = b.PostForm("/circle/name/visitors", "serve", "no")
+	if pagetest.Want(t, res.Body, "Mabel no longer serves visitors."); !w.publicDomain.visitorsDisabled {
 		t.Error("it serves visitors")
 	}
-	body, _ = b.PostForm("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
-	if webtest.AssertContains(t, body, "Your circle’s web address is now hens.example.org."); !reflect.DeepEqual(*w.publicDomain.settings, domain.Settings{
+	res = b.PostForm("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
+	if pagetest.Want(t, res.Body, "Your circle’s web address is now hens.example.org."); !reflect.DeepEqual(*w.publicDomain.settings, domain.Settings{
 		Domain: "hens.example.org", DNSProvider: "rfc2136", NameServer: "ns.example.org", TSIGKeyName: "k", TSIGSecret: "a2V5", Zone: "example.org"}) {
 		t.Errorf("%+v", *w.publicDomain.settings)
 	}
-	body, _ = b.PostForm("/circle/name/forget", "password", "wrong horse")
-	if webtest.AssertContains(t, body, "Wrong password."); w.publicDomain.settings == nil {
+	res = b.PostForm("/circle/name/forget", "password", "wrong horse")
+	if pagetest.Want(t, res.Body, "Wrong password."); w.publicDomain.settings == nil {
 		t.Error("forgotten without the password")
 	}
-	body, _ = b.PostForm("/circle/name/forget", "password", testPassword)
-	if webtest.AssertContains(t, body, "Remote access is off."); w.publicDomain.settings != nil {
+	res = b.PostForm("/circle/name/forget", "password", testPassword)
+	if pagetest.Want(t, res.Body, "Remote access is off."); w.publicDomain.settings != nil {
 		t.Error("not forgotten")
 	}
 }
@@ -116,17 +109,17 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 // only the keeper of a box decides whether it serves visitors.
 func TestPublicDomain_RequiresKeeper(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	page, _ := b.PostForm("/invite/person", "person", "Clara")
+	page := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.PostForm(extractLinkPath(t, page, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(extractLinkPath(t, page.Body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	for _, path := range []string{"/circle/name", "/circle/name/forget", "/circle/name/test", "/circle/name/former/end", "/circle/name/relay/leave", "/n", "/n/look", "/n/photo"} {
-		body, _ := clara.PostForm(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
-		if webtest.AssertContains(t, body, "Ask a keeper"); w.publicDomain.settings != nil {
+		res := clara.PostForm(path, "way", "none", "domain", "hens.example.org", "password", testPassword)
+		if pagetest.Want(t, res.Body, "Ask a keeper"); w.publicDomain.settings != nil {
 			t.Error("she set it")
 		}
 	}
-	body, _ := w.newLoggedInBrowser("ben").PostForm("/circle/name/visitors", "serve", "no")
-	if webtest.AssertContains(t, body, "This isn’t your box"); w.publicDomain.visitorsDisabled {
+	res := w.newLoggedInBrowser("ben").PostForm("/circle/name/visitors", "serve", "no")
+	if pagetest.Want(t, res.Body, "This isn’t your box"); w.publicDomain.visitorsDisabled {
 		t.Error("he switched it off")
 	}
 }

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"testing"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/webtest"
 )
 
 // checkFitsTerabyte is a free space check that rejects any size above one terabyte.
@@ -22,9 +20,7 @@ func checkFitsTerabyte(_ context.Context, size int64) error {
 
 func TestUpload_RejectedEarlyWithoutFreeSpace(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	if a, code := b.PostForm("/upload/ada/film?size=2000000000000"); code != http.StatusInsufficientStorage || strings.Contains(a, `"again"`) {
-		t.Errorf("in pieces: %d %+v", code, a)
-	}
+	b.PostForm("/upload/ada/film?size=2000000000000").WantStatus(http.StatusInsufficientStorage).WantNo(`"again"`)
 	fs := space.New(space.Config{Store: w.spaceStore("ada"), CheckFreeSpace: checkFitsTerabyte})
 	for announced, expected := range map[int64]int64{2e12: 0, -1: 2e12} {
 		if _, err := fs.Put(t.Context(), "/film", space.WithSizeHint(http.NoBody, expected), space.PutOptions{Size: announced}); !errors.Is(err, space.ErrFull) {
@@ -35,25 +31,22 @@ func TestUpload_RejectedEarlyWithoutFreeSpace(t *testing.T) {
 	r.Header.Set("Content-Type", "multipart/form-data; boundary=x")
 	r.Header.Set("Origin", "http://"+b.Host)
 	r.ContentLength = 2e12
-	webtest.AssertContains(t, b.ReadBody(b.Do(r)), "There isn’t enough space.")
+	b.Send(r).WantHTML("There isn’t enough space.")
 }
 
 func TestBoxSettings_WarnAboutLastCopy(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	body, _ := b.Get("/box")
-	webtest.AssertContains(t, body, "Without your box, only Oak Street would store these files.")
-	body, _ = b.PostForm("/box", "given", "")
-	webtest.AssertContains(t, body, "Only Oak Street stores Ben Carter’s files, and it’s offline.", "Mill Lane has declined to store these files.", "select their names again")
-	body, _ = b.Get("/box")
-	webtest.AssertContains(t, body, "Only Oak Street stores these files.")
+	b.Get("/box").WantHTML("Without your box, only Oak Street would store these files.")
+	res := b.PostForm("/box", "given", "")
+	res.WantHTML("Only Oak Street stores Ben Carter’s files, and it’s offline.", "Mill Lane has declined to store these files.", "select their names again")
+	b.Get("/box").WantHTML("Only Oak Street stores these files.")
 }
 
 func TestQuota_StoredButUnconfirmedAtLevelOne(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	b.PostForm("/box", "hold", "ben", "given", "2", "confirm", "yes")
-	body, _ := b.PostForm("/box/room")
-	webtest.AssertContains(t, body, "need to be updated first")
+	b.PostForm("/box/room").WantHTML("need to be updated first")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.IsQuotaConfirmed {
 		t.Errorf("%+v, %v", settings, err)
 	}

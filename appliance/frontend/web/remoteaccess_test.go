@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/relay/relayapi"
@@ -76,47 +76,41 @@ func newHTTPSBrowser(w *testEnv) *testBrowser {
 func TestRelayInvitation_TakesOneForm(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	link := relayInvitationLink()
-	body, _ := b.PostForm("/n/look", "invitation", " "+link[:40]+"\r\n"+link[40:]+"\n")
-	webtest.AssertContains(t, body, "through relay.example.org", ".eggs.example.org", "collect passwords", "desec.io", `name="label"`, "found no problems")
-	_, preview, _ := strings.Cut(body, `name="preview" value="`)
+	res := b.PostForm("/n/look", "invitation", " "+link[:40]+"\r\n"+link[40:]+"\n")
+	res.WantHTML("through relay.example.org", ".eggs.example.org", "collect passwords", "desec.io", `name="label"`, "found no problems")
+	_, preview, _ := strings.Cut(res.Body, `name="preview" value="`)
 	preview, _, _ = strings.Cut(preview, `"`)
 	for _, c := range []struct{ label, password, want string }{
 		{"", testPassword, "Choose a name"},
 		{"hens", "wrong horse", "Wrong password."},
 		{"taken", testPassword, "already taken"},
 	} {
-		body, code := b.PostForm("/n", "invitation", link, "preview", preview, "label", c.label, "password", c.password)
-		webtest.AssertContains(t, body, c.want, `type="text" value="`+c.label+`"`, link)
-		if code != http.StatusUnprocessableEntity || w.publicDomain.status.Relays != nil {
-			t.Errorf("%+v: status %d, relays %v", c, code, w.publicDomain.status.Relays)
+		res := b.PostForm("/n", "invitation", link, "preview", preview, "label", c.label, "password", c.password).WantHTML(c.want, `type="text" value="`+c.label+`"`, link)
+		if res.StatusCode != http.StatusUnprocessableEntity || w.publicDomain.status.Relays != nil {
+			t.Errorf("%+v: status %d, relays %v", c, res.StatusCode, w.publicDomain.status.Relays)
 		}
 	}
 	if n := w.publicDomain.inspectionCount; n != 1 {
 		t.Errorf("the relay was tested %d times, want once", n)
 	}
-	body, _ = b.PostForm("/n", "invitation", link, "label", "hens", "password", testPassword)
-	webtest.AssertContains(t, body, "Setting up hens.eggs.example.org", `data-live="/live/name"`)
-	assertNotContains(t, body, "data-verified", "/relay/leave")
+	res = b.PostForm("/n", "invitation", link, "label", "hens", "password", testPassword).WantHTML("Setting up hens.eggs.example.org", `data-live="/live/name"`)
+	res.WantNo("data-verified", "/relay/leave")
 	w.publicDomain.isUnverified = false
-	body, _ = b.Get("/circle/name")
-	webtest.AssertContains(t, body, `href="https://hens.eggs.example.org/" data-verified`)
+	b.Get("/circle/name").WantHTML(`href="https://hens.eggs.example.org/" data-verified`)
 }
 
 func TestRelayInvitation_CanBeUsedWithAnotherName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.PostForm("/n", "invitation", relayInvitationLink(), "only", "relay", "label", "hens", "password", testPassword)
-	if webtest.AssertContains(t, body, "Invitation accepted.", `action="/circle/name/free"`); w.publicDomain.settings != nil {
+	res := b.PostForm("/n", "invitation", relayInvitationLink(), "only", "relay", "label", "hens", "password", testPassword)
+	if pagetest.Want(t, res.Body, "Invitation accepted.", `action="/circle/name/free"`); w.publicDomain.settings != nil {
 		t.Error("the circle took the name that the keeper had declined")
 	}
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
-	body, _ = b.PostForm("/n/look", "invitation", relayInvitationLink())
-	webtest.AssertContains(t, body, "Keep hens.dedyn.io", `value="relay" checked`)
+	b.PostForm("/n/look", "invitation", relayInvitationLink()).WantHTML("Keep hens.dedyn.io", `value="relay" checked`)
 
 	w.publicDomain.status.Relays[0].UsedBytes = 40e9
-	body, _ = b.Get("/circle/name")
-	webtest.AssertContains(t, body, "At the limit", "/relay/leave?name=relay.example.org")
-	body, _ = b.PostForm("/circle/name/relay/leave", "name", "relay.example.org", "password", testPassword)
-	assertNotContains(t, body, `id="relays"`, "Remove relay")
+	b.Get("/circle/name").WantHTML("At the limit", "/relay/leave?name=relay.example.org")
+	b.PostForm("/circle/name/relay/leave", "name", "relay.example.org", "password", testPassword).WantNo(`id="relays"`, "Remove relay")
 }
 
 func TestRelayInvitation_ReadsPhotoAndShowsFailedChecks(t *testing.T) {
@@ -126,19 +120,16 @@ func TestRelayInvitation_ReadsPhotoAndShowsFailedChecks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.Upload("/n/photo", "photo", "code.png", string(code.PNG(6)))
-	webtest.AssertContains(t, body, "This relay may not work yet.", "&lt;a finding&gt;", "Accept invitation")
-	body, _ = b.Upload("/n/photo", "photo", "sunset.jpg", sampleJPEG())
-	webtest.AssertContains(t, body, "No QR code found.")
+	b.Upload("/n/photo", "photo", "code.png", string(code.PNG(6))).WantHTML("This relay may not work yet.", "&lt;a finding&gt;", "Accept invitation")
+	b.Upload("/n/photo", "photo", "sunset.jpg", sampleJPEG()).WantHTML("No QR code found.")
 }
 
 func TestRelayInvitation_RejectsOtherText(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	for _, text := range []string{"", "<b>hello</b>", relayInvitationLink()[:60]} {
-		body, code := b.PostForm("/n/look", "invitation", text)
-		webtest.AssertContains(t, body, `class="error`, `action="/n/look"`)
-		if code != http.StatusUnprocessableEntity || w.publicDomain.inspectionCount != 0 {
-			t.Errorf("%q: status %d after %d requests to a relay", text, code, w.publicDomain.inspectionCount)
+		res := b.PostForm("/n/look", "invitation", text).WantHTML(`class="error`, `action="/n/look"`)
+		if res.StatusCode != http.StatusUnprocessableEntity || w.publicDomain.inspectionCount != 0 {
+			t.Errorf("%q: status %d after %d requests to a relay", text, res.StatusCode, w.publicDomain.inspectionCount)
 		}
 	}
 }
@@ -153,11 +144,11 @@ func TestRouterTest_OffersTheSimplestWay(t *testing.T) {
 		domain.AdviceOpenPort: {"Forward port 8443", `href="/n"`},
 		domain.AdviceRelay:    {"won’t work without a relay", `href="/n"`},
 	} {
-		body, _ := b.PostForm("/circle/name/test")
-		webtest.AssertContains(t, body, "Checking the connection.")
+		body := b.PostForm("/circle/name/test").Body
+		pagetest.Want(t, body, "Checking the connection.")
 		w.publicDomain.routerTestResults <- domain.Reachability{Advice: advice, Port: 8443, CheckedAt: time.Now()}
 		body = b.waitForText("/circle/name", "data-advice")
-		webtest.AssertContains(t, textBetween(body, "data-advice", "</div>"), want...)
+		pagetest.Want(t, pagetest.Between(body, "data-advice", "</div>"), want...)
 	}
 }
 
@@ -172,17 +163,17 @@ func TestPublicName_IsHandedOutOnlyOnceVerified(t *testing.T) {
 			}
 		}
 		for _, path := range []string{"/connect", "/connect/computer", "/me/card", "/me"} {
-			body, _ := b.Get(path)
-			check(path, body, "hens.example.org", isVerified)
-			check(path, body, "https://hens.example.org:8443", isVerified)
+			res := b.Get(path)
+			check(path, res.Body, "hens.example.org", isVerified)
+			check(path, res.Body, "https://hens.example.org:8443", isVerified)
 		}
 		for path, warning := range map[string]string{"/": "No remote access", "/invite/person": "Without remote access"} {
-			body, _ := b.Get(path)
-			check(path, body, warning, !isVerified)
+			res := b.Get(path)
+			check(path, res.Body, warning, !isVerified)
 		}
-		body, _ := b.PostForm("/invite/person", "person", invitee)
-		check("the invitation", body, "https://hens.example.org:8443/welcome/", isVerified)
-		check("the invitation", body, "QR code only work", !isVerified)
+		res := b.PostForm("/invite/person", "person", invitee)
+		check("the invitation", res.Body, "https://hens.example.org:8443/welcome/", isVerified)
+		check("the invitation", res.Body, "QR code only work", !isVerified)
 	}
 }
 
@@ -190,43 +181,31 @@ func TestFormerName_ListsAppsAndEndsWithPassword(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}
 	w.publicDomain.status.FormerNames = []api.FormerName{{Name: "old.example.org:8443", Apps: []api.ConnectedApp{{Name: "<Laptop>", LoginName: "ben"}}}}
-	body, _ := w.newLoggedInBrowser("ben").Get("/")
-	webtest.AssertContains(t, body, "Still using old.example.org:8443: &lt;Laptop&gt;")
-	body, _ = b.Get("/")
-	assertNotContains(t, body, "Laptop")
-	body, _ = b.Get("/circle/name")
-	webtest.AssertContains(t, body, "Still used by &lt;Laptop&gt; (ben)")
-	body, _ = b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", "wrong horse")
-	webtest.AssertContains(t, body, "Wrong password.", "will be logged out", "&lt;Laptop&gt;")
-	body, _ = b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", testPassword)
-	webtest.AssertContains(t, body, "old.example.org:8443 was removed.")
-	assertNotContains(t, body, "Old addresses")
+	w.newLoggedInBrowser("ben").Get("/").WantHTML("Still using old.example.org:8443: &lt;Laptop&gt;")
+	b.Get("/").WantNo("Laptop")
+	b.Get("/circle/name").WantHTML("Still used by &lt;Laptop&gt; (ben)")
+	b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", "wrong horse").WantHTML("Wrong password.", "will be logged out", "&lt;Laptop&gt;")
+	res := b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", testPassword).WantHTML("old.example.org:8443 was removed.")
+	res.WantNo("Old addresses")
 }
 
 func TestLogin_OffersNewPasskeyAfterNameChange(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	w.publicDomain.settings, w.publicDomain.hasOldPasskey = &domain.Settings{Domain: "hens.example.org"}, "ada"
-	body, _ := newHTTPSBrowser(w).PostForm("/login", "login", "ada", "password", testPassword)
-	webtest.AssertContains(t, body, "Create a new passkey")
-	body, _ = newHTTPSBrowser(w).PostForm("/login", "login", "ben", "password", testPassword)
-	assertNotContains(t, body, "Create a new passkey")
-	body, _ = w.newBrowser().PostForm("/login", "login", "ada", "password", testPassword)
-	assertNotContains(t, body, "Create a new passkey")
+	newHTTPSBrowser(w).PostForm("/login", "login", "ada", "password", testPassword).WantHTML("Create a new passkey")
+	newHTTPSBrowser(w).PostForm("/login", "login", "ben", "password", testPassword).WantNo("Create a new passkey")
+	w.newBrowser().PostForm("/login", "login", "ada", "password", testPassword).WantNo("Create a new passkey")
 }
 
 func TestHomeLink_LeadsToTheBoxBesideTheUser(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.Get("/more")
-	assertNotContains(t, body, "data-home-link")
+	b.Get("/more").WantNo("data-home-link")
 	w.publicDomain.status.HomeURL = "https://mill-lane-home.hens.example.org"
-	body, _ = b.Get("/more")
-	webtest.AssertContains(t, body, `href="https://mill-lane-home.hens.example.org/" data-home-link`)
+	b.Get("/more").WantHTML(`href="https://mill-lane-home.hens.example.org/" data-home-link`)
 
 	w.publicDomain.homeURLs = map[netip.Addr]string{netip.MustParseAddr("203.0.113.7"): "https://oak-street-home.hens.example.org"}
 	visitor := newHTTPSBrowser(w)
-	body, _ = visitor.Get("/login")
-	assertNotContains(t, body, "data-home-link")
+	visitor.Get("/login").WantNo("data-home-link")
 	visitor.RemoteAddr = "203.0.113.7:4711"
-	body, _ = visitor.Get("/login")
-	webtest.AssertContains(t, body, `href="https://oak-street-home.hens.example.org/" data-home-link`)
+	visitor.Get("/login").WantHTML(`href="https://oak-street-home.hens.example.org/" data-home-link`)
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/localname"
 )
 
@@ -15,32 +15,25 @@ import (
 // next to its field.
 func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	body, _ := b.Get("/box")
-	webtest.AssertContains(t, body, `name="house" type="text" value="Mill Lane"`, `name="box" type="text" value="Mabel"`)
+	b.Get("/box").WantHTML(`name="house" type="text" value="Mill Lane"`, `name="box" type="text" value="Mabel"`)
 	for _, c := range []struct{ house, box, field, want string }{
 		{"", "Mabel", "house", "Enter a house name."},
 		{"oak street", "Mabel", "house", "This name is taken"},
 		{"Mill Road", "Olive", "box", "This name is taken"},
 		{strings.Repeat("long", 20), "Mabel", "house", "Use a shorter name"},
 	} {
-		body, code := b.PostForm("/box/names", "house", c.house, "box", c.box)
-		if message := regexp.MustCompile(`id="e-` + c.field + `">([^<]*)`).FindStringSubmatch(body); code != http.StatusUnprocessableEntity || message == nil || !strings.HasPrefix(message[1], c.want) {
-			t.Errorf("%+v: %d, %q", c, code, message)
+		res := b.PostForm("/box/names", "house", c.house, "box", c.box)
+		if message := regexp.MustCompile(`id="e-` + c.field + `">([^<]*)`).FindStringSubmatch(res.Body); res.StatusCode != http.StatusUnprocessableEntity || message == nil || !strings.HasPrefix(message[1], c.want) {
+			t.Errorf("%+v: %d, %q", c, res.StatusCode, message)
 		}
 	}
-	if body, _ = w.newLoggedInBrowser("ben").PostForm("/box/names", "house", "Ben’s"); !strings.Contains(body, "This isn’t your box") {
-		t.Errorf("another keeper: %s", body)
-	}
+	w.newLoggedInBrowser("ben").PostForm("/box/names", "house", "Ben’s").WantHTML("This isn’t your box")
 	if now := w.newPageRequest("GET", "/").LocalBoxNames(); now.House != "Mill Lane" || now.Box != "Mabel" {
 		t.Errorf("a mistake changed it: %+v", now)
 	}
-	body, _ = b.PostForm("/box/names", "house", "Mill Road", "box", "")
-	webtest.AssertContains(t, body, "Renamed to Mill Road at Mill Road.", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
-	body, _ = b.Get("/circle")
-	webtest.AssertContains(t, body, "Mill Road")
-	if strings.Contains(body, "Mill Lane") {
-		t.Error("the circle’s page has the old name")
-	}
+	res := b.PostForm("/box/names", "house", "Mill Road", "box", "")
+	res.WantHTML("Renamed to Mill Road at Mill Road.", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
+	b.Get("/circle").WantHTML("Mill Road").WantNo("Mill Lane")
 }
 
 // TestRename_LinksBrowserToNewHostName checks that the host name of a box follows its name. A
@@ -58,18 +51,14 @@ func TestRename_LinksBrowserToNewHostName(t *testing.T) {
 	b := w.newBrowser()
 	b.Host = "mabel.local"
 	b.PostForm("/login", "login", "ada", "password", testPassword)
-	body, code := b.PostForm("/box/names", "house", "Mill Lane", "box", "Gerda")
-	webtest.AssertContains(t, body, "Renamed to Gerda at Mill Lane.", "local address is now http://gerda.local/")
-	link := regexp.MustCompile(`href="http://gerda\.local(/arrive/[A-Z0-9]+)"`).FindStringSubmatch(body)
-	if code != http.StatusOK || link == nil {
-		t.Fatalf("%d, no way to the new address: %s", code, body)
+	res := b.PostForm("/box/names", "house", "Mill Lane", "box", "Gerda").WantHTML("Renamed to Gerda at Mill Lane.", "local address is now http://gerda.local/")
+	link := regexp.MustCompile(`href="http://gerda\.local(/arrive/[A-Z0-9]+)"`).FindStringSubmatch(res.Body)
+	if res.StatusCode != http.StatusOK || link == nil {
+		t.Fatalf("%d, no way to the new address: %s", res.StatusCode, res.Body)
 	}
-	if body, code = b.Get("/box"); code != http.StatusOK || !strings.Contains(body, "Gerda is at Mill Lane.") {
-		t.Errorf("the old address answers %d", code)
-	}
+	b.Get("/box").WantStatus(http.StatusOK).WantHTML("Gerda is at Mill Lane.")
 	phone := w.newBrowser()
-	phone.Host, phone.RemoteAddr = "gerda.local", webtest.HomeClientAddr
+	phone.Host, phone.RemoteAddr = "gerda.local", pagetest.HomeClientAddr
 	phone.Get(link[1])
-	body, _ = phone.Get("/box")
-	webtest.AssertContains(t, body, "<h1>My box</h1>", "Gerda is at Mill Lane.")
+	phone.Get("/box").WantHTML("<h1>My box</h1>", "Gerda is at Mill Lane.")
 }

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/pair/qr"
 )
 
@@ -23,25 +23,23 @@ import (
 // its sessions, its login codes and its unfinished uploads.
 func TestRemoveAccount_InvalidatesSessionsAndCodes(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	body, _ := b.PostForm("/invite/person", "person", "Clara")
+	p := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
-	clara.PostForm(extractLinkPath(t, body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
+	clara.PostForm(extractLinkPath(t, p.Body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	code := func() string {
-		body, _ := clara.PostForm("/me/another")
-		return extractLinkPath(t, body, "/enter/")
+		p := clara.PostForm("/me/another")
+		return extractLinkPath(t, p.Body, "/enter/")
 	}()
 	upload := clara.startChunkedUpload("/upload/clara/x.txt?size=5")
 	if err := w.RemoveAccount(t.Context(), "clara"); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"/", "/files/clara", "/get/clara/x.txt", "/zip/clara/", "/live/home", "/live/home/things", "/live/circle", "/me/card", "/me", "/uploads/" + upload} {
-		if res := clara.Do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusSeeOther {
-			t.Errorf("%s: %d", path, res.StatusCode)
-		}
+		clara.Fetch(path).WantStatus(http.StatusSeeOther)
 	}
 	thief := w.newBrowser()
 	thief.PostForm(code)
-	if res := thief.Do(httptest.NewRequest("GET", "/me", nil)); res.StatusCode == http.StatusOK {
+	if res := thief.Fetch("/me"); res.StatusCode == http.StatusOK {
 		t.Error("her code still logs somebody in")
 	}
 }
@@ -59,9 +57,7 @@ func testLoginThrottling(t *testing.T) {
 	for i := range 40 {
 		thief.PostForm("/login", "login", "ada", "password", fmt.Sprint("guess number ", i))
 	}
-	if body, code := thief.PostForm("/login", "login", "ada", "password", "one more guess"); code != 429 || !strings.Contains(body, "Too many attempts") {
-		t.Errorf("not slowed: %d", code)
-	}
+	thief.PostForm("/login", "login", "ada", "password", "one more guess").WantStatus(429).WantHTML("Too many attempts")
 	if stats, warn := w.server.failedLogins.takeFailures("ada"); !warn || stats.failureCount != 41 {
 		t.Errorf("%+v", stats)
 	}
@@ -71,20 +67,19 @@ func testLoginThrottling(t *testing.T) {
 	w.server.failedLogins.recordFailure("ada", account.ErrHasherBusy) // not counted, because it says nothing about the password
 	own := w.newBrowser()
 	own.Cookies = map[string]string{}
-	login := func(from string) *http.Response {
+	login := func(from string) pagetest.Response {
 		r := httptest.NewRequest("POST", "/login", strings.NewReader("login=ben&password=three+brown+hens"))
 		r.RemoteAddr = from
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		r.Header.Set("Origin", "http://"+own.Host)
-		return own.Do(r)
+		return own.Send(r)
 	}
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for range 7 {
 		w.server.failedLogins.recordFailure("ben", account.ErrWrongCredentials)
 	}
 	res := login("192.168.1.77:4711")
-	body, _ := own.Get(res.Header.Get("Location"))
-	webtest.AssertContains(t, body, "Someone has entered a wrong password for your account 7 times", "None of these attempts succeeded.")
+	own.Get(res.Header.Get("Location")).WantHTML("Someone has entered a wrong password for your account 7 times", "None of these attempts succeeded.")
 	if _, warn := w.server.failedLogins.takeFailures("ben"); warn {
 		t.Error("he is told twice")
 	}
@@ -107,14 +102,14 @@ func TestFiles_NeverDecompressZipBomb(t *testing.T) {
 	}
 	b.Upload("/files/ada?do=upload", "files", "bomb.zip", bomb.String(), "bomb.txt", bomb.String(), "bomb.png", bomb.String())
 	for _, path := range []string{"/files/ada/bomb.zip", "/files/ada/bomb.txt", "/files/ada/bomb.png"} {
-		if body, code := b.Get(path); code != http.StatusOK || len(body) > 200<<10 {
-			t.Errorf("%s: %d, %d bytes", path, code, len(body))
+		if p := b.Get(path); p.StatusCode != http.StatusOK || len(p.Body) > 200<<10 {
+			t.Errorf("%s: %d, %d bytes", path, p.StatusCode, len(p.Body))
 		}
 	}
-	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))); got != bomb.String() {
+	if got := b.Fetch("/get/ada/bomb.zip").Body; got != bomb.String() {
 		t.Error("it is not what was stored")
 	}
-	res := b.Do(httptest.NewRequest("GET", "/get/ada/bomb.zip", nil))
+	res := b.Fetch("/get/ada/bomb.zip")
 	if res.Header.Get("Content-Encoding") != "" || !strings.HasPrefix(res.Header.Get("Content-Disposition"), "attachment") {
 		t.Errorf("%v", res.Header)
 	}
@@ -130,12 +125,12 @@ func TestPages_ForbidFramingAndForeignResources(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	for _, path := range []string{"/", "/files/ada", "/files/ada?pick", "/files/ada/hens.txt", "/circle", "/me", "/box", "/invite/box", "/invite/person", "/removed/ada", "/forgot", "/nothing"} {
-		res := b.Do(httptest.NewRequest("GET", path, nil))
+		res := b.Fetch(path)
 		policy := res.Header.Get("Content-Security-Policy")
 		if !strings.Contains(policy, "frame-ancestors 'none'") || !strings.Contains(policy, "default-src 'none'") || res.Header.Get("X-Frame-Options") != "DENY" {
 			t.Errorf("%s: %v", path, res.Header)
 		}
-		body := b.ReadBody(res)
+		body := res.Body
 		for _, bad := range []string{` style="`, ` onclick=`, "<style", "<script>", `src="http`, "javascript:"} {
 			if strings.Contains(body, bad) {
 				t.Errorf("%s has %q in place", path, bad)
@@ -151,7 +146,7 @@ func TestSessionCookie_IsBoundToHost(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	statusAt := func(host string) int {
 		b.Host = host
-		return b.Do(httptest.NewRequest("GET", "/me", nil)).StatusCode
+		return b.Fetch("/me").StatusCode
 	}
 	home := b.Host
 	for host, want := range map[string]int{home: 200, home + ":8080": 200, "mill-lane.local": 303, "192.168.1.21": 303, "localhost": 303, "redhen.local": 303} {
@@ -192,8 +187,8 @@ func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
 		t.Errorf("%d of 10,000 guesses were looked at", hashed)
 	}
 	own := w.newBrowser()
-	body, _ := own.PostForm("/login", "login", "ada", "password", testPassword)
-	webtest.AssertContains(t, body, "Someone has entered a wrong password for your account 10000 times", "None of these attempts succeeded.")
+	res := own.PostForm("/login", "login", "ada", "password", testPassword)
+	res.WantHTML("Someone has entered a wrong password for your account 10000 times", "None of these attempts succeeded.")
 }
 
 // TestFiles_PreventPathTraversal checks that no encoding of a path leads out of the user's own
@@ -208,10 +203,7 @@ func TestFiles_PreventPathTraversal(t *testing.T) {
 		"/static/..%2f..%2fwords/en/general.txt", "/live/where/ben/secret.txt", "/live/kept/ben",
 	} {
 		for range 3 {
-			res := b.Do(httptest.NewRequest("GET", path, nil))
-			if body := b.ReadBody(res); strings.Contains(body, "ben's own words") || strings.Contains(body, "root:") || strings.Contains(body, "secret.txt is") {
-				t.Errorf("%s: %d %s", path, res.StatusCode, body)
-			}
+			res := b.Fetch(path).WantNo("ben's own words", "root:", "secret.txt is")
 			if path = res.Header.Get("Location"); res.StatusCode/100 != 3 || path == "" {
 				if res.StatusCode == http.StatusOK && !strings.HasPrefix(path, "/login") {
 					t.Errorf("something is there: %s", path)
@@ -221,7 +213,7 @@ func TestFiles_PreventPathTraversal(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"../x", "a/b", "..", "\x00", strings.Repeat("x", 300)} {
-		if body, _ := b.PostForm("/files/ada?do=mkdir", "folder", name); strings.Contains(body, "” created.") {
+		if p := b.PostForm("/files/ada?do=mkdir", "folder", name); strings.Contains(p.Body, "” created.") {
 			t.Errorf("a folder %q", name)
 		}
 	}
@@ -242,8 +234,9 @@ func FuzzPicture(f *testing.F) {
 	f.Add([]byte("GIF89a\xff\xff\xff\xff"))
 	f.Add([]byte("\xff\xd8\xff\xe0\x00\x10JFIF"))
 	f.Fuzz(func(t *testing.T, picture []byte) {
-		if body, code := b.Upload("/p/photo", "photo", "x.png", string(picture)); code >= 500 || !strings.Contains(body, "</html>") {
-			t.Errorf("%d: %s", code, body)
+		b.T = t
+		if res := b.Upload("/p/photo", "photo", "x.png", string(picture)); res.StatusCode >= 500 || !strings.Contains(res.Body, "</html>") {
+			t.Errorf("%d: %s", res.StatusCode, res.Body)
 		}
 	})
 }
@@ -261,7 +254,7 @@ func TestLogout_RevokesCookieButKeepsBrowserTrusted(t *testing.T) {
 	for i := range 10 {
 		w.newBrowser().PostForm("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
 	}
-	if _, code := b.PostForm("/login", "login", "ada", "password", testPassword); code != http.StatusOK {
+	if code := b.PostForm("/login", "login", "ada", "password", testPassword).StatusCode; code != http.StatusOK {
 		t.Errorf("behind the address of a guesser: %d", code)
 	}
 }

@@ -4,13 +4,12 @@ import (
 	"context"
 	"log/slog"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/sharelink"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -28,12 +27,10 @@ func TestShareLinks_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	*w.server = *w.newServer(cfg)
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben Miller")
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
-	asked, _ := b.Get("/links/ask")
-	sent, _ := b.PostForm("/links/ask", "title", "Wedding")
-	for _, body := range []string{asked, sent} {
-		webtest.AssertContains(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
-		if strings.Contains(body, "<button>Create</button>") {
-			t.Error("a link is offered")
-		}
+	asked := b.Get("/links/ask")
+	sent := b.PostForm("/links/ask", "title", "Wedding")
+	for _, body := range []string{asked.Body, sent.Body} {
+		pagetest.Want(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		pagetest.WantNo(t, body, "<button>Create</button>")
 	}
 }

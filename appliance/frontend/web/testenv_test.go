@@ -11,7 +11,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -28,6 +27,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/web/admin/domainui"
 	"redhen/appliance/frontend/web/admin/giftui"
@@ -43,7 +43,6 @@ import (
 	"redhen/appliance/frontend/web/user/linksui"
 	"redhen/appliance/frontend/web/user/photosui"
 	"redhen/appliance/frontend/web/user/sitesui"
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -423,21 +422,19 @@ func (te *testEnv) newPageRequest(method, path string) *page.Request {
 
 // testBrowser is a browser together with the box that it talks to.
 type testBrowser struct {
-	*webtest.Browser
+	*pagetest.Browser
 	env *testEnv
 }
 
 func (te *testEnv) newBrowser() *testBrowser {
-	return &testBrowser{webtest.NewBrowser(te.t, te.server, "192.168.1.20"), te}
+	return &testBrowser{pagetest.NewBrowser(te.t, te.server, "192.168.1.20"), te}
 }
 
 // newLoggedInBrowser returns a browser in which the given user has logged in.
 func (te *testEnv) newLoggedInBrowser(login string) *testBrowser {
 	te.t.Helper()
 	b := te.newBrowser()
-	if body, code := b.PostForm("/login", "login", login, "password", testPassword); code != http.StatusOK {
-		te.t.Fatalf("log in: %d: %s", code, body)
-	}
+	b.PostForm("/login", "login", login, "password", testPassword).WantStatus(http.StatusOK)
 	return b
 }
 
@@ -447,14 +444,6 @@ func newSingleBoxEnv(t *testing.T) (*testEnv, *testBrowser) {
 	w := newTestEnv(t)
 	w.createCircle()
 	return w, w.newLoggedInBrowser("ada")
-}
-
-// textBetween returns the part of s between the first occurrence of from and the next occurrence of
-// to.
-func textBetween(s, from, to string) string {
-	_, rest, _ := strings.Cut(s, from)
-	got, _, _ := strings.Cut(rest, to)
-	return got
 }
 
 // ReadBarrier implements [circle.RaftNode]. The in-memory state is always current.

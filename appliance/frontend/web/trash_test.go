@@ -11,7 +11,6 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/files/trash"
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
@@ -61,23 +60,19 @@ func extractSeenToken(body string) string {
 
 func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
 	_, b := newEnvWithTrash(t)
-	list, _ := b.Get("/removed/ada")
-	one := "/removed/ada/" + nodeFieldPattern.FindStringSubmatch(list)[1]
-	webtest.AssertContains(t, list, one, "/removed/ada/all")
-	all, _ := b.Get("/removed/ada/all")
-	webtest.AssertContains(t, all, "Permanently delete both items?", "“egg.jpg”", "This frees up about 6")
-	ask, _ := b.Get(one)
-	body, _ := b.PostForm(one, "seen", extractSeenToken(ask))
-	webtest.AssertContains(t, body, "” permanently deleted.", "Restore")
-	body, _ = b.PostForm(one, "seen", extractSeenToken(ask))
-	webtest.AssertContains(t, body, "no longer in “Recently deleted”")
+	list := b.Get("/removed/ada")
+	one := "/removed/ada/" + nodeFieldPattern.FindStringSubmatch(list.Body)[1]
+	list.WantHTML(one, "/removed/ada/all")
+	all := b.Get("/removed/ada/all").WantHTML("Permanently delete both items?", "“egg.jpg”", "This frees up about 6")
+	ask := b.Get(one)
+	b.PostForm(one, "seen", extractSeenToken(ask.Body)).WantHTML("” permanently deleted.", "Restore")
+	b.PostForm(one, "seen", extractSeenToken(ask.Body)).WantHTML("no longer in “Recently deleted”")
 
 	b.Upload("/files/ada?do=upload", "files", "later.txt", "x")
 	b.PostForm("/files/ada/later.txt?do=remove")
-	all, _ = b.PostForm("/removed/ada/all", "seen", extractSeenToken(all))
-	webtest.AssertContains(t, all, "Nothing was deleted because the list has changed", "“later.txt”")
-	body, _ = b.PostForm("/removed/ada/all", "seen", extractSeenToken(all))
-	webtest.AssertContains(t, body, "2 items permanently deleted.", "Nothing to restore.", "Deleted files are kept for 30 days.")
+	all = b.PostForm("/removed/ada/all", "seen", extractSeenToken(all.Body)).WantHTML("Nothing was deleted because the list has changed", "“later.txt”")
+	res := b.PostForm("/removed/ada/all", "seen", extractSeenToken(all.Body))
+	res.WantHTML("2 items permanently deleted.", "Nothing to restore.", "Deleted files are kept for 30 days.")
 }
 
 func TestPurge_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
@@ -86,12 +81,8 @@ func TestPurge_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
 	b.PostForm("/files/ada/a.txt?do=remove")
-	body, _ := b.PostForm("/removed/ada/all")
-	webtest.AssertContains(t, body, "update this box:", "Oak Street", "ask Ben Miller", "a.txt", "Restore")
-	if strings.Contains(body, "/removed/ada/all") {
-		t.Error("it is offered")
-	}
-	if _, code := w.newLoggedInBrowser("ben").Get("/removed/ada/all"); code != http.StatusNotFound {
+	b.PostForm("/removed/ada/all").WantHTML("update this box:", "Oak Street", "ask Ben Miller", "a.txt", "Restore").WantNo("/removed/ada/all")
+	if code := w.newLoggedInBrowser("ben").Get("/removed/ada/all").StatusCode; code != http.StatusNotFound {
 		t.Errorf("somebody else: %d", code)
 	}
 }
@@ -111,9 +102,8 @@ func TestEventLog_ShowsAutoPurgedFilesOnlyToOwner(t *testing.T) {
 	w.mustCommit(circlestate.Command{LogEvent: circlestate.FileEvent{Kind: circlestate.TrashPurgedEarly, OwnerID: w.accountID("ben"), FileNames: []string{"films/secret.txt"}, OmittedCount: 3}.ToEvent()})
 	ben := w.newLoggedInBrowser("ben")
 	for his, hers := range map[string]string{"/circle/log": "/circle/log", "/removed/ben": "/removed/ada"} {
-		body, _ := ben.Get(his)
-		webtest.AssertContains(t, body, "permanently removed: “films/secret.txt” and 3 more.")
-		if body, _ = b.Get(hers); strings.Contains(body, "secret.txt") {
+		res := ben.Get(his).WantHTML("permanently removed: “films/secret.txt” and 3 more.")
+		if res = b.Get(hers); strings.Contains(res.Body, "secret.txt") {
 			t.Errorf("the keeper reads it at %s", hers)
 		}
 	}
@@ -131,16 +121,13 @@ func TestTrash_ShowsSizesAndIncompleteFolders(t *testing.T) {
 	b.Upload("/files/ada/films?do=upload", "files", "a.txt", "a")
 	b.Upload("/files/ada/films?do=upload", "files", "b.txt", "b")
 	b.PostForm("/files/ada/films?do=remove")
-	if body, _ := b.Get("/removed/ada"); strings.Contains(body, "Incomplete:") {
-		t.Error("a whole folder is said to lack files")
-	}
+	b.Get("/removed/ada").WantNo("Incomplete:")
 	for _, p := range files.PurgeCandidates(9) {
 		if p.Name == "films/a.txt" {
 			write(catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{p.Ref}})
 		}
 	}
-	body, _ := b.Get("/removed/ada")
-	webtest.AssertContains(t, body, "Incomplete: 1 file", i18n.English().FormatBytes(int64(len(testPhotoContent)))+`</span><span class="soft">Deleted`)
+	b.Get("/removed/ada").WantHTML("Incomplete: 1 file", i18n.English().FormatBytes(int64(len(testPhotoContent)))+`</span><span class="soft">Deleted`)
 }
 
 func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
@@ -180,17 +167,17 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 			fields = append(fields, "also", s.Name)
 		}
 	}
-	ask, _ := b.Get("/removed/ada/all")
-	webtest.AssertContains(t, ask, "Turn off the link to “Summer”", "Also delete permanently from “Garden”", "Items that are also in albums will still use space")
-	if n := strings.Count(ask, `name="also"`); n != 4 {
+	ask := b.Get("/removed/ada/all")
+	ask.WantHTML("Turn off the link to “Summer”", "Also delete permanently from “Garden”", "Items that are also in albums will still use space")
+	if n := strings.Count(ask.Body, `name="also"`); n != 4 {
 		t.Errorf("%d offers, want three albums and a link", n)
 	}
-	b.PostForm("/removed/ada/all", append(fields, "seen", extractSeenToken(ask))...)
+	b.PostForm("/removed/ada/all", append(fields, "seen", extractSeenToken(ask.Body))...)
 	for i, a := range albums {
 		store := w.spaceStore(strings.ToLower(a.title))
 		_, err := store.Stat(t.Context(), "best.jpg")
 		left, _ := store.ListTrash(t.Context(), "", 9)
-		if listed := strings.Contains(ask, a.title); listed != a.listed || (err != nil) != a.purged || len(left) > 0 {
+		if listed := strings.Contains(ask.Body, a.title); listed != a.listed || (err != nil) != a.purged || len(left) > 0 {
 			t.Errorf("%s: named %v, %v, %d removed files", a.title, listed, err, len(left))
 		}
 		w.node.ViewCircleState(func(v circlestate.View) error {
@@ -207,20 +194,15 @@ var nodeFieldPattern = regexp.MustCompile(`name="node" value="([0-9a-f]+)"`)
 func TestTrash_RemoveAndUndo(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	body, _ := b.PostForm("/files/ada/a.txt?do=remove")
-	webtest.AssertContains(t, body, "“a.txt” deleted. You can restore it for 30 days.", "Undo")
-	removed, _ := b.Get("/removed/ada")
-	webtest.AssertContains(t, removed, "a.txt", "by Ada Brown", "Restore")
-	node := nodeFieldPattern.FindStringSubmatch(removed)
+	b.PostForm("/files/ada/a.txt?do=remove").WantHTML("“a.txt” deleted. You can restore it for 30 days.", "Undo")
+	removed := b.Get("/removed/ada").WantHTML("a.txt", "by Ada Brown", "Restore")
+	node := nodeFieldPattern.FindStringSubmatch(removed.Body)
 	if node == nil {
 		t.Fatal("no node")
 	}
-	body, _ = b.PostForm("/files/ada?do=undo", "node", node[1])
-	webtest.AssertContains(t, body, "“a.txt” restored.")
-	if removed, _ = b.Get("/removed/ada"); !strings.Contains(removed, "Nothing to restore.") {
-		t.Errorf("still removed: %s", removed)
-	}
-	if _, code := b.PostForm("/files/ada?do=undo", "node", "zz"); code != http.StatusNotFound {
+	b.PostForm("/files/ada?do=undo", "node", node[1]).WantHTML("“a.txt” restored.")
+	b.Get("/removed/ada").WantHTML("Nothing to restore.")
+	if code := b.PostForm("/files/ada?do=undo", "node", "zz").StatusCode; code != http.StatusNotFound {
 		t.Errorf("a node of nothing: %d", code)
 	}
 }

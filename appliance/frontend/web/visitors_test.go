@@ -1,7 +1,6 @@
 package web
 
 import (
-	"strings"
 	"testing"
 
 	"redhen/appliance/frontend/sitehost/shaper"
@@ -18,8 +17,6 @@ func TestBoxSettings_ShowVisitorBandwidth(t *testing.T) {
 		if err := limiter.WaitN(t.Context(), 1000); err != nil {
 			t.Fatal(err)
 		}
-		if body, _ := b.Get("/box"); !strings.Contains(body, want) {
-			t.Errorf("the page lacks %q: %s", want, textBetween(body, "Internet line", "<input"))
-		}
+		b.Get("/box").WantHTML(want)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/pair"
 	"redhen/provision/pair/qr"
 	"redhen/provision/pair/ticket"
@@ -20,35 +20,26 @@ import (
 func TestClaim_CreatesCircle(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.Get("/")
-	webtest.AssertContains(t, body, "Set up your box")
-	body, code := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
-	if code != http.StatusUnprocessableEntity || strings.Contains(body, `value="short"`) {
-		t.Errorf("%d, or the password is sent back", code)
-	}
-	webtest.AssertContains(t, body, "Enter a house name.", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
-	body, _ = b.PostForm("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword)
-	webtest.AssertContains(t, body, "without special characters")
-	body, code = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword)
-	if code != http.StatusOK {
-		t.Fatalf("%d: %s", code, body)
-	}
-	webtest.AssertContains(t, body, "Your username is “ada.brown”.", "Your files are only stored here. Add a friend’s box to back them up.")
-	body, _ = w.newBrowser().Get("/claim")
-	webtest.AssertContains(t, body, "This box is already set up")
-	body, _ = w.newBrowser().PostForm("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword)
-	webtest.AssertContains(t, body, "This box is already set up")
+	b.Get("/").WantHTML("Set up your box")
+	res := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
+	res.WantStatus(http.StatusUnprocessableEntity).WantNo(`value="short"`)
+	res.WantHTML("Enter a house name.", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
+	b.PostForm("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword).WantHTML("without special characters")
+	res = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword).WantStatus(http.StatusOK)
+	res.WantHTML("Your username is “ada.brown”.", "Your files are only stored here. Add a friend’s box to back them up.")
+	w.newBrowser().Get("/claim").WantHTML("This box is already set up")
+	w.newBrowser().PostForm("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword).WantHTML("This box is already set up")
 }
 
 func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	body, _ := b.Get("/claim") // httptest's client address is outside the local network
-	webtest.AssertContains(t, body, "Setup code")
+	res := b.Get("/claim") // httptest's client address is outside the local network
+	res.WantHTML("Setup code")
 	r := httptest.NewRequest("POST", "/claim", strings.NewReader("circle=C&house=H&person=Eve&code=guess&password=three+brown+hens"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Origin", "http://"+b.Host)
-	webtest.AssertContains(t, b.ReadBody(b.Do(r)), "Wrong setup code.")
+	b.Send(r).WantHTML("Wrong setup code.")
 	if w.IsClaimed() {
 		t.Error("claimed without the code")
 	}
@@ -59,8 +50,7 @@ func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 func TestSetupPages_ShowPrivacyNotice(t *testing.T) {
 	b := newTestEnv(t).newBrowser()
 	for _, path := range []string{"/claim", "/p"} {
-		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, "Anyone who has a box in this circle can access the files stored on any of its boxes.")
+		b.Get(path).WantHTML("Anyone who has a box in this circle can access the files stored on any of its boxes.")
 	}
 }
 
@@ -68,21 +58,20 @@ func TestLogin_AuthenticatesThrottlesAndLogsOut(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	b := w.newBrowser()
-	body, _ := b.Get("/files/ada/Garden?x=1")
-	webtest.AssertContains(t, body, "Log in", `value="/files/ada/Garden?x=1"`)
-	body, code := b.PostForm("/login", "login", "ada", "password", "not this")
-	if code != http.StatusUnprocessableEntity || len(b.Cookies) != 0 {
-		t.Errorf("%d, cookies %v", code, b.Cookies)
+	b.Get("/files/ada/Garden?x=1").WantHTML("Log in", `value="/files/ada/Garden?x=1"`)
+	res := b.PostForm("/login", "login", "ada", "password", "not this")
+	if res.StatusCode != http.StatusUnprocessableEntity || len(b.Cookies) != 0 {
+		t.Errorf("%d, cookies %v", res.StatusCode, b.Cookies)
 	}
-	webtest.AssertContains(t, body, "Wrong name or password")
+	res.WantHTML("Wrong name or password")
 	b.PostForm("/login", "login", " ADA ", "password", testPassword, "to", "/me")
 	if b.Path != "/me" {
 		t.Errorf("led to %s", b.Path)
 	}
 	for i := range 10 {
-		body, _ = w.newBrowser().PostForm("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
+		res = w.newBrowser().PostForm("/login", "login", "ada", "password", fmt.Sprint("guess ", i))
 	}
-	webtest.AssertContains(t, body, "Too many attempts")
+	res.WantHTML("Too many attempts")
 	b.PostForm("/logout")
 	if b.Cookies[sessionCookieName] != "" || b.Path != "/login" {
 		t.Errorf("still logged in, at %s", b.Path)
@@ -99,7 +88,7 @@ func TestSessionCookie_Attributes(t *testing.T) {
 	r := httptest.NewRequest("POST", "/login", strings.NewReader("login=ada&password=three+brown+hens"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Origin", "http://"+b.Host)
-	c := b.Do(r).Cookies()
+	c := b.Send(r).Cookies()
 	if len(c) != 2 || !c[1].HttpOnly || !c[0].HttpOnly || c[0].SameSite != http.SameSiteLaxMode || c[0].Path != "/" || c[0].MaxAge < 3600 || !c[0].Expires.IsZero() || c[0].Domain != "" {
 		t.Errorf("cookie: %+v", c)
 	}
@@ -111,16 +100,14 @@ func TestPages_RequireSession(t *testing.T) {
 	for _, path := range []string{"/", "/files", "/files/ada", "/get/ada/x", "/small/ada/x", "/removed/ada", "/circle", "/invite/box", "/invite/person", "/me", "/live/home", "/live/waiting", "/circle/gone?box=Mabel"} {
 		b := w.newBrowser()
 		b.Cookies[sessionCookieName] = "forged"
-		res := b.Do(httptest.NewRequest("GET", path, nil))
+		res := b.Fetch(path)
 		if got := res.Header.Get("Location"); res.StatusCode != http.StatusSeeOther || !strings.HasPrefix(got, "/login") {
 			t.Errorf("%s: %d %q", path, res.StatusCode, got)
 		}
 	}
 	for _, path := range []string{"/files/ada?do=mkdir", "/invite/box", "/invite/box/answer", "/invite/person", "/me/devices", "/me/password", "/circle/gone"} {
 		b := w.newBrowser()
-		if body, _ := b.PostForm(path, "folder", "x", "person", "x"); !strings.Contains(body, "Username") {
-			t.Errorf("POST %s: %s", path, body)
-		}
+		b.PostForm(path, "folder", "x", "person", "x").WantHTML("Username")
 	}
 }
 
@@ -130,13 +117,11 @@ func TestCirclePage_ShowsBackupStatus(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	b := w.newLoggedInBrowser("ada")
-	body, _ := b.Get("/circle")
-	webtest.AssertContains(t, body, "Backed up in 3 houses.", "<svg class=\"houses\"", "Ben Carter’s files")
-	body, _ = b.Get("/circle/log")
-	webtest.AssertContains(t, body, "Olive at Oak Street joined the circle.")
+	b.Get("/circle").WantHTML("Backed up in 3 houses.", "<svg class=\"houses\"", "Ben Carter’s files")
+	b.Get("/circle/log").WantHTML("Olive at Oak Street joined the circle.")
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	body, _ = b.Get("/circle")
-	webtest.AssertContains(t, body, "Backed up in 2 houses.", "Hill Farm has been offline since", "Cleo Dunn, or anyone at Hill Farm", `class="house away"`, `class="fault note"`)
+	res := b.Get("/circle")
+	res.WantHTML("Backed up in 2 houses.", "Hill Farm has been offline since", "Cleo Dunn, or anyone at Hill Farm", `class="house away"`, `class="fault note"`)
 }
 
 func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
@@ -158,7 +143,7 @@ func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
 			t.Fatalf("not an event: %q", link)
 		}
 	}
-	webtest.AssertContains(t, body, "Your files are only stored here. Add a friend’s box to back them up.")
+	pagetest.Want(t, body, "Your files are only stored here. Add a friend’s box to back them up.")
 	if n := w.server.renderer.OpenEventStreamCount(); n != 0 {
 		t.Errorf("%d pages still live", n)
 	}
@@ -199,23 +184,20 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
 	fields := []string{"house", "Oak Street", "person", "Ben", "password", testPassword}
-	body, _ := b.PostForm("/join", append(fields, "ticket", "hello")...)
-	webtest.AssertContains(t, body, "This isn’t an invitation link.")
+	b.PostForm("/join", append(fields, "ticket", "hello")...).WantHTML("This isn’t an invitation link.")
 	link := newTestTicket(t, w).Link()
-	body, _ = b.PostForm("/join", append(fields, "ticket", link[:len(link)-6])...)
-	webtest.AssertContains(t, body, "mistyped")
+	b.PostForm("/join", append(fields, "ticket", link[:len(link)-6])...).WantHTML("mistyped")
 	b.PostForm("/join", append(fields, "ticket", link)...)
 	if !strings.HasPrefix(b.Path, "/joining?me=") {
 		t.Fatalf("at %s", b.Path)
 	}
 	<-release
-	body, _ = b.Get("/joining")
-	webtest.AssertContains(t, body, "Found Riverside, which includes Mill Lane, Oak Street. Your account was found", "Waiting for your friend’s approval", "🌷", "tulip", `<noscript><p class="act"><a class="button quiet" href="">Check again</a>`)
+	res := b.Get("/joining")
+	res.WantHTML("Found Riverside, which includes Mill Lane, Oak Street. Your account was found", "Waiting for your friend’s approval", "🌷", "tulip", `<noscript><p class="act"><a class="button quiet" href="">Check again</a>`)
 	refuse <- &pair.RefusalError{Code: pair.CodeNameTaken}
 	w.waitForJoinEnd()
-	body, _ = b.Get("/joining")
-	webtest.AssertContains(t, body, "That box name, house name or username is already taken. Choose another.", `value="Oak Street"`)
-	if b.Path != "/p" || strings.Contains(body, testPassword) {
+	res = b.Get("/joining").WantHTML("That box name, house name or username is already taken. Choose another.", `value="Oak Street"`)
+	if b.Path != "/p" || strings.Contains(res.Body, testPassword) {
 		t.Errorf("at %s, or the password is shown", b.Path)
 	}
 }
@@ -243,8 +225,7 @@ func TestJoin_ExplainsNameConflicts(t *testing.T) {
 		b := w.newBrowser()
 		b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "same", "yes", "ticket", newTestTicket(t, w).Link())
 		w.waitForJoinEnd()
-		body, _ := b.Get("/joining")
-		webtest.AssertContains(t, body, want, `value="Oak Street"`, `name="same" value="yes" checked`)
+		b.Get("/joining").WantHTML(want, `value="Oak Street"`, `name="same" value="yes" checked`)
 		end()
 		<-done
 	}
@@ -270,10 +251,8 @@ func TestJoin_Succeeds(t *testing.T) {
 	b := w.newBrowser()
 	b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	w.waitForJoinEnd()
-	body, _ := b.Get("/joining")
-	webtest.AssertContains(t, body, "Your box has joined the circle.", "http://192.168.1.20/login")
-	body, _ = b.PostForm("/join", "ticket", "x")
-	webtest.AssertContains(t, body, "This box is already set up")
+	b.Get("/joining").WantHTML("Your box has joined the circle.", "http://192.168.1.20/login")
+	b.PostForm("/join", "ticket", "x").WantHTML("This box is already set up")
 }
 
 func TestJoin_CanBeCancelled(t *testing.T) {
@@ -295,11 +274,7 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 		case <-time.After(50 * time.Millisecond): // the attempt to join had not started when it was cancelled, so cancel it again
 		}
 	}
-	body, _ := b.Get("/p")
-	webtest.AssertContains(t, body, `value="Oak Street"`)
-	if strings.Contains(body, "Something went wrong") {
-		t.Error("a stop is told as a failure")
-	}
+	b.Get("/p").WantHTML(`value="Oak Street"`).WantNo("Something went wrong")
 }
 
 func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
@@ -310,15 +285,11 @@ func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.Upload("/p/photo", "photo", "code.png", string(code.PNG(6)))
-	webtest.AssertContains(t, body, tk.Text())
-	body, _ = b.Upload("/p/photo", "photo", "cat.png", "no picture at all")
-	webtest.AssertContains(t, body, "This file isn’t an image.")
+	b.Upload("/p/photo", "photo", "code.png", string(code.PNG(6))).WantHTML(tk.Text())
+	b.Upload("/p/photo", "photo", "cat.png", "no picture at all").WantHTML("This file isn’t an image.")
 	other, _ := qr.Encode("http://evil.example/") // never fails: any text can be encoded
-	body, _ = b.Upload("/p/photo", "photo", "other.png", string(other.PNG(6)))
-	webtest.AssertContains(t, body, "This isn’t an invitation link.")
-	body, _ = b.Upload("/p/photo", "photo")
-	webtest.AssertContains(t, body, "Select a photo.")
+	b.Upload("/p/photo", "photo", "other.png", string(other.PNG(6))).WantHTML("This isn’t an invitation link.")
+	b.Upload("/p/photo", "photo").WantHTML("Select a photo.")
 }
 
 // TestFirstPage_FitsSizeBudget checks that the first page and everything that it loads take at most
@@ -329,14 +300,12 @@ func TestFirstPage_FitsSizeBudget(t *testing.T) {
 	home.createCircle()
 	home.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for _, b := range []*testBrowser{unclaimed.newBrowser(), home.newLoggedInBrowser("ada")} {
-		body, _ := b.Get("/")
-		n := len(body) + b.referencedAssetBytes(body, map[string]bool{})
+		res := b.Get("/")
+		n := len(res.Body) + b.referencedAssetBytes(res.Body, map[string]bool{})
 		if n > 45<<10 {
 			t.Errorf("%d bytes", n)
 		}
-		if strings.Contains(body, "http://") || strings.Contains(body, "https://") || strings.Contains(body, "style=") {
-			t.Error("the page asks elsewhere, or styles in place")
-		}
+		res.WantNo("http://", "https://", "style=")
 	}
 }
 
@@ -347,7 +316,7 @@ func (b *testBrowser) referencedAssetBytes(text string, seen map[string]bool) (n
 		imported := strings.Contains(text, `from "./`+a[strings.LastIndex(a, "/")+1:])
 		if !seen[a] && !strings.HasSuffix(a, ".png") && (imported || strings.Contains(text, a)) {
 			seen[a] = true
-			asset := b.ReadBody(b.Do(httptest.NewRequest("GET", a, nil)))
+			asset := b.Fetch(a).Body
 			n += b.compressedSize(a) + b.referencedAssetBytes(asset, seen)
 		}
 	}
@@ -360,8 +329,8 @@ func TestPages_HaveOneARIAStatusRegion(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	for _, path := range []string{"/", "/files/ada", "/circle", "/circle/drill", "/box/care", "/invite/box", "/me", "/nothing"} {
-		body, _ := b.Get(path)
-		if n := strings.Count(body, `role="status"`); n != 1 || strings.Contains(body, "aria-live") || strings.Count(body, `role="alert"`) != 0 {
+		res := b.Get(path)
+		if n := strings.Count(res.Body, `role="status"`); n != 1 || strings.Contains(res.Body, "aria-live") || strings.Count(res.Body, `role="alert"`) != 0 {
 			t.Errorf("%s: %d status lines", path, n)
 		}
 	}
@@ -379,11 +348,9 @@ func TestJoin_PhotoUploadKeepsFormValues(t *testing.T) {
 	for _, picture := range []string{string(code.PNG(6)), "no picture at all"} {
 		b := w.newBrowser()
 		b.UploadFields = []string{"house", "Oak Street", "same", "yes", "person", "Ben Carter", "login", "ben", "password", testPassword, "by", "Ada Brown", "circle", "Riverside", "at", "Mill Lane"}
-		body, _ := b.Upload("/p/photo", "photo", "code.png", picture)
-		webtest.AssertContains(t, body, `value="Oak Street"`, `name="same" value="yes" checked`, `value="Ben Carter"`, `value="ben"`, `name="typed-password"`, "Ada Brown has invited you.")
-		if strings.Contains(body, testPassword) {
-			t.Error("the password is shown")
-		}
+		res := b.Upload("/p/photo", "photo", "code.png", picture)
+		res.WantHTML(`value="Oak Street"`, `name="same" value="yes" checked`, `value="Ben Carter"`, `value="ben"`, `name="typed-password"`, "Ada Brown has invited you.")
+		res.WantNo(testPassword)
 	}
 }
 
@@ -394,23 +361,20 @@ func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w := newTestEnv(t)
 	link := newTestTicket(t, w).LinkWithSender(ticket.Sender{PersonName: "Ada Brown", Circle: "Riverside", House: "Mill Lane"})
 	b := w.newBrowser()
-	body, _ := b.Get(strings.TrimPrefix(link[:strings.Index(link, "#")], "http://redhen.local"))
-	webtest.AssertContains(t, body, "<h1>Ada Brown has invited you.</h1>", "will join Mill Lane in the circle Riverside", `<details class="ticket" open>`)
-	body, _ = b.Get("/p?by=%00%1b&circle=x&at=y")
-	webtest.AssertContains(t, body, "Join your friend’s circle")
+	res := b.Get(strings.TrimPrefix(link[:strings.Index(link, "#")], "http://redhen.local"))
+	res.WantHTML("<h1>Ada Brown has invited you.</h1>", "will join Mill Lane in the circle Riverside", `<details class="ticket" open>`)
+	b.Get("/p?by=%00%1b&circle=x&at=y").WantHTML("Join your friend’s circle")
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{CircleName: "Riverside", CircleInfo: pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak <Street>"}}}}, nil
 	}
-	body, _ = b.PostForm("/p/look", "ticket", link)
-	webtest.AssertContains(t, body, "Its circle, Riverside, includes Mill Lane, Oak &lt;Street&gt;.")
+	b.PostForm("/p/look", "ticket", link).WantHTML("Its circle, Riverside, includes Mill Lane, Oak &lt;Street&gt;.")
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{}, &pair.RefusalError{Code: pair.CodeTicketExpired}
 	}
-	body, _ = b.PostForm("/p/look", "ticket", link)
-	webtest.AssertContains(t, body, "This invitation has expired. Ask your friend for a new one.")
+	b.PostForm("/p/look", "ticket", link).WantHTML("This invitation has expired. Ask your friend for a new one.")
 	b.FormRemoteAddr = "203.0.113.7:4711"
-	if body, code := b.PostForm("/p/look", "ticket", link); code != http.StatusNoContent || body != "" {
-		t.Errorf("whoever may not claim the box has it ask: %d", code)
+	if res := b.PostForm("/p/look", "ticket", link); res.StatusCode != http.StatusNoContent || res.Body != "" {
+		t.Errorf("whoever may not claim the box has it ask: %d", res.StatusCode)
 	}
 }
 
@@ -423,14 +387,10 @@ func TestJoin_RefillsFormAfterRefusal(t *testing.T) {
 	}
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
-	b.RemoteAddr = webtest.HomeClientAddr
+	b.RemoteAddr = pagetest.HomeClientAddr
 	b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	w.waitForJoinEnd()
-	body, _ := b.Get(b.Path)
-	webtest.AssertContains(t, body, `value="Oak Street"`, `name="typed-password"`)
+	b.Get(b.Path).WantHTML(`value="Oak Street"`, `name="typed-password"`)
 	other := w.newBrowser()
-	body, _ = other.Get("/joining")
-	if strings.Contains(body, "typed-password") {
-		t.Error("somebody else gets a word for the password")
-	}
+	other.Get("/joining").WantNo("typed-password")
 }

@@ -4,10 +4,8 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/board/wifi"
 	"redhen/provision/bootconfig"
 )
@@ -69,23 +67,16 @@ func TestWifi_ConfiguresUnclaimedBox(t *testing.T) {
 	w.server.cfg.ClaimGuard = allowAllClaimGuard{}
 	b := w.newBrowser()
 	for _, path := range []string{"/", "/claim"} {
-		body, _ := b.Get(path)
-		webtest.AssertContains(t, body, `href="/wifi"`)
+		b.Get(path).WantHTML(`href="/wifi"`)
 	}
-	body, _ := b.Get("/wifi")
-	webtest.AssertContains(t, body, "The box can’t join “Home”, probably because the Wi-Fi password has changed", "&lt;b&gt;Café&lt;/b&gt; (no password)", "Forget “Old”", `href="/"`)
-	if strings.Contains(body, "Office") || strings.Contains(body, `name="code"`) {
-		t.Error("a network that wants a user name is offered, or a code asked for")
-	}
-	body, _ = b.PostForm("/wifi", "ssid", "Home", "wifi-password", "short")
-	webtest.AssertContains(t, body, "8 to 63 characters long.")
-	body, _ = b.PostForm("/wifi", "wifi-password", "correct horse")
-	webtest.AssertContains(t, body, "Select a network")
-	body, _ = b.PostForm("/wifi", "ssid", "Home", "wifi-password", " correct horse")
-	webtest.AssertContains(t, body, "Connecting to “Home”", "about 30 seconds")
+	res := b.Get("/wifi")
+	res.WantHTML("The box can’t join “Home”, probably because the Wi-Fi password has changed", "&lt;b&gt;Café&lt;/b&gt; (no password)", "Forget “Old”", `href="/"`)
+	res.WantNo("Office", `name="code"`)
+	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "short").WantHTML("8 to 63 characters long.")
+	b.PostForm("/wifi", "wifi-password", "correct horse").WantHTML("Select a network")
+	b.PostForm("/wifi", "ssid", "Home", "wifi-password", " correct horse").WantHTML("Connecting to “Home”", "about 30 seconds")
 	a.onSetupHotspot = true
-	body, _ = b.PostForm("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes")
-	webtest.AssertContains(t, body, "The box is switching to “Cellar”")
+	b.PostForm("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes").WantHTML("The box is switching to “Cellar”")
 	b.PostForm("/wifi", "forget", "Old")
 	if want := []string{"Home/ correct horse", "Cellar/battery staple/hidden"}; !slices.Equal(a.knownNetworks, want) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
@@ -98,13 +89,11 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = allowAllClaimGuard{}
 	b := w.newBrowser()
-	body, _ := b.PostForm("/wifi", "country", " gb ")
-	webtest.AssertContains(t, body, `name="country" type="text" value="GB"`)
+	b.PostForm("/wifi", "country", " gb ").WantHTML(`name="country" type="text" value="GB"`)
 	for _, typed := range []string{"", "Britain", "1x"} {
-		body, code := b.PostForm("/wifi", "country", typed)
-		webtest.AssertContains(t, body, "Enter a two-letter country code")
-		if code != http.StatusUnprocessableEntity || a.countryCode != "GB" {
-			t.Errorf("%q: %d, then it is in %q", typed, code, a.countryCode)
+		res := b.PostForm("/wifi", "country", typed).WantHTML("Enter a two-letter country code")
+		if res.StatusCode != http.StatusUnprocessableEntity || a.countryCode != "GB" {
+			t.Errorf("%q: %d, then it is in %q", typed, res.StatusCode, a.countryCode)
 		}
 	}
 	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
@@ -119,8 +108,7 @@ func TestWifi_RequiresSetupCode(t *testing.T) {
 	w, a := newEnvWithWifi(t)
 	w.server.cfg.ClaimGuard = NewClaimPolicy("hen-and-egg", 0, nil)
 	b := w.newBrowser()
-	body, _ := b.Get("/wifi")
-	webtest.AssertContains(t, body, `name="code"`)
+	b.Get("/wifi").WantHTML(`name="code"`)
 	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse")
 	b.PostForm("/wifi", "forget", "Old")
 	if !slices.Equal(a.knownNetworks, []string{"Old"}) {
@@ -141,20 +129,16 @@ func TestWifi_ClaimedBoxRequiresKeeperOrHotspot(t *testing.T) {
 	w.createCircle()
 	w.admitBox(2, "Oak Street", "oak", "ben", "Ben")
 	anonymous := w.newBrowser()
-	if _, code := anonymous.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse"); code != http.StatusSeeOther && code != http.StatusOK {
+	if code := anonymous.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse").StatusCode; code != http.StatusSeeOther && code != http.StatusOK {
 		t.Errorf("a stranger gets %d", code)
 	}
-	body, _ := w.newLoggedInBrowser("ben").Get("/wifi")
-	if strings.Contains(body, "wifi-password") {
-		t.Error("somebody else's box shows its Wi-Fi")
-	}
+	w.newLoggedInBrowser("ben").Get("/wifi").WantNo("wifi-password")
 	w.newLoggedInBrowser("ben").PostForm("/wifi", "forget", "Old")
 	if !slices.Equal(a.knownNetworks, []string{"Old"}) {
 		t.Errorf("a stranger or another keeper changed it: %q", a.knownNetworks)
 	}
 	keeper := w.newLoggedInBrowser("ada")
-	body, _ = keeper.Get("/box")
-	webtest.AssertContains(t, body, `href="/wifi"`)
+	keeper.Get("/box").WantHTML(`href="/wifi"`)
 	keeper.PostForm("/wifi", "forget", "Old")
 	a.onSetupHotspot = true
 	anonymous.PostForm("/wifi", "ssid", "Home", "wifi-password", "correct horse")
@@ -162,7 +146,7 @@ func TestWifi_ClaimedBoxRequiresKeeperOrHotspot(t *testing.T) {
 		t.Errorf("got %q, want %q", a.knownNetworks, want)
 	}
 	w.server.cfg.WifiController = nil
-	if _, code := keeper.Get("/wifi"); code != http.StatusNotFound {
+	if code := keeper.Get("/wifi").StatusCode; code != http.StatusNotFound {
 		t.Errorf("without a radio: %d", code)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -28,7 +29,7 @@ func TestGate_AccessScenarios(t *testing.T) {
 
 // assertSandboxed checks the status and text of a response from a hosted site that is served at
 // /~NAME/, and that the response has the headers of the content security policy sandbox.
-func (e *testEnv) assertSandboxed(desc string, p appliancetest.Response, status int, text string) {
+func (e *testEnv) assertSandboxed(desc string, p pagetest.Response, status int, text string) {
 	e.t.Helper()
 	if p.StatusCode != status || !strings.Contains(p.Body, text) {
 		e.t.Errorf("%s: got %d at %s, want %d and %q:\n%s", desc, p.StatusCode, p.FinalPath, status, text, p.Body[max(0, len(p.Body)-300):])
@@ -41,12 +42,12 @@ func (e *testEnv) assertSandboxed(desc string, p appliancetest.Response, status 
 }
 
 // getSubresource requests a path as a page requests its subresources.
-func getSubresource(br *appliancetest.Browser, path string) appliancetest.Response {
+func getSubresource(br *appliancetest.Browser, path string) pagetest.Response {
 	return br.Do("GET", path, nil, "Accept", "*/*")
 }
 
 // getPage requests a path as a top-level page, as a browser that sends Sec-Fetch-Dest does.
-func getPage(br *appliancetest.Browser, path string) appliancetest.Response {
+func getPage(br *appliancetest.Browser, path string) pagetest.Response {
 	return br.Do("GET", path, nil, "Sec-Fetch-Dest", "document")
 }
 

@@ -1,3 +1,4 @@
+// Package webtest has an in-memory stand-in for a box, for tests of single features of the web UI.
 package webtest
 
 import (
@@ -7,7 +8,6 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -54,7 +55,7 @@ func (b *Box) MountRoutes(routes ...page.Routes) {
 }
 
 // NewBrowser returns a browser in which the given user is logged in.
-func (b *Box) NewBrowser(login string) *Browser {
+func (b *Box) NewBrowser(login string) *pagetest.Browser {
 	mux := http.NewServeMux()
 	for _, r := range b.routes {
 		for pattern, fn := range r.Authenticated {
@@ -65,7 +66,7 @@ func (b *Box) NewBrowser(login string) *Browser {
 			})
 		}
 	}
-	return NewBrowser(b.T, mux, "example.com")
+	return pagetest.NewBrowser(b.T, mux, "example.com")
 }
 
 // IsClaimed reports that the box has a keeper.
@@ -107,16 +108,4 @@ func (b *Box) SpaceStore(name string) *spacetest.Store {
 		b.spaceStores[name] = s
 	}
 	return s
-}
-
-// AssertContains reports a test error for each of the texts that the page does not contain.
-func AssertContains(t *testing.T, body string, wants ...string) {
-	t.Helper()
-	for _, want := range wants {
-		if !strings.Contains(body, want) {
-			main := body[max(0, strings.Index(body, "<main")):]
-			main = main[:min(len(main), 1500)]
-			t.Errorf("the page lacks %q:\n%s", want, main)
-		}
-	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/album"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -62,20 +63,20 @@ func (e *sheetEnv) form(url string, fields ...string) []string {
 	return fields
 }
 
-func (e *sheetEnv) send(url, to string, fields ...string) appliancetest.Response {
+func (e *sheetEnv) send(url, to string, fields ...string) pagetest.Response {
 	time.Sleep(time.Second) // give each album its own creation time, by which lists are sorted
 	return e.ada.PostForm("/share", e.form(url, append(fields, "do", "send", "who", e.id(to))...)...)
 }
 
 // link chooses "Create link" on the sheet at url, and returns the result and the link's public path.
-func (e *sheetEnv) link(url string, fields ...string) (appliancetest.Response, string) {
+func (e *sheetEnv) link(url string, fields ...string) (pagetest.Response, string) {
 	e.t.Helper()
 	p := e.ada.PostForm("/share", e.form(url, append(fields, "do", "link")...)...)
 	e.want(p, http.StatusOK, "</textarea>")
 	return p, regexp.MustCompile(`/s/[a-z2-7]{26}`).FindString(p.Body)
 }
 
-func (e *sheetEnv) want(p appliancetest.Response, status int, texts ...string) {
+func (e *sheetEnv) want(p pagetest.Response, status int, texts ...string) {
 	e.t.Helper()
 	for _, text := range append(texts, "") {
 		if p.StatusCode != status || !strings.Contains(p.Body, text) {
@@ -174,7 +175,7 @@ func TestShareSheet_NamesKeepersToAsk(t *testing.T) {
 		const askForRemoteAccess = "ask The person ada to set up remote access"
 		e.MustWrite("bert", "/d.jpg", testPhoto(4))
 		bert := e.LoggedInBrowser("bert")
-		for _, p := range []appliancetest.Response{
+		for _, p := range []pagetest.Response{
 			bert.Get("/share?pick=/d.jpg"), bert.Get("/links/ask"), bert.PostForm("/links/new", "space", "bert", "path", "/d.jpg", "look", "on"),
 		} {
 			e.want(p, 200, askForRemoteAccess)

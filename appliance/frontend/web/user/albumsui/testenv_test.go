@@ -17,13 +17,13 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/admin/recoveryui"
 	"redhen/appliance/frontend/web/user/albumsui"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/filesui"
 	"redhen/appliance/frontend/web/user/photosui"
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
@@ -82,7 +82,7 @@ func (h *testHouse) SpaceNames(context.Context, ident.AccountID) ([]string, erro
 // testBrowser is the browser of a user who is logged in at one house. It follows redirects.
 type testBrowser struct {
 	*testHouse
-	browser     *webtest.Browser
+	browser     *pagetest.Browser
 	accountID   string
 	currentPath string // path of the last request
 	lastStatus  int
@@ -102,7 +102,7 @@ func (h *testHouse) newBrowser(login string) *testBrowser {
 		h.t.Fatal(err)
 	}
 	b := &testBrowser{testHouse: h, accountID: string(acc.ID)}
-	b.browser = webtest.NewBrowser(h.t, http.HandlerFunc(b.serve), "localhost")
+	b.browser = pagetest.NewBrowser(h.t, http.HandlerFunc(b.serve), "localhost")
 	b.browser.Cookies[page.SessionCookie] = token
 	return b
 }
@@ -116,16 +116,14 @@ func (b *testBrowser) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func bodyOnly(body string, _ int) string { return body }
-
-func (b *testBrowser) get(path string) string { return bodyOnly(b.browser.Get(path)) }
+func (b *testBrowser) get(path string) string { return b.browser.Get(path).Body }
 
 func (b *testBrowser) post(path string, pairs ...string) string {
-	return bodyOnly(b.browser.PostForm(path, pairs...))
+	return b.browser.PostForm(path, pairs...).Body
 }
 
 func (b *testBrowser) upload(path, name string, content []byte) string {
-	return bodyOnly(b.browser.Upload(path, "files", name, string(content)))
+	return b.browser.Upload(path, "files", name, string(content)).Body
 }
 
 // shareAlbum creates an album from some of the user's photos, and shares it with other users, who

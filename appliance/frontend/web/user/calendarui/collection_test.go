@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/organizer/organizertest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"
 )
 
@@ -64,15 +65,6 @@ func (e *testEnv) link(body, path string) string {
 	return html.UnescapeString(m[1])
 }
 
-func assertOmits(t *testing.T, body string, texts ...string) {
-	t.Helper()
-	for _, text := range texts {
-		if strings.Contains(body, text) {
-			t.Errorf("the page contains %q", text)
-		}
-	}
-}
-
 func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 	e := newTestEnv(t)
 	form := e.form(e.get("/calendar/create"), "/calendar/create")
@@ -83,7 +75,7 @@ func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 	if n := strings.Count(e.get("/calendar"), "<bdi>Club</bdi>"); n != 1 {
 		t.Errorf("submitting the form twice created %d calendars", n)
 	}
-	webtest.AssertContains(t, e.get("/calendar"), "<bdi>Personal</bdi>")
+	pagetest.Want(t, e.get("/calendar"), "<bdi>Personal</bdi>")
 	club := e.collection(calendarSection, "Club")
 	if !strings.HasPrefix(club.Name, "club-") {
 		t.Errorf("the folder name %q does not show the title", club.Name)
@@ -92,11 +84,11 @@ func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 	e.newForm().submit("Event added", "title", "Match", "calendar", club.Name)
 	e.post(settings, "Enter a name", "what", "rename", "title", "")
 	e.post(settings, `value="#2E7D4F" checked`, "what", "rename", "title", "<b>Team", "colour", "#2E7D4F")
-	webtest.AssertContains(t, e.get("/calendar"), "Calendar: &lt;b&gt;Team.", `fill="#2E7D4F"`)
+	pagetest.Want(t, e.get("/calendar"), "Calendar: &lt;b&gt;Team.", `fill="#2E7D4F"`)
 
 	deleted := e.post(settings, "deleted.", "what", "remove")
 	e.assertDay("2026-03-25", "")
-	webtest.AssertContains(t, e.get(settings), "was deleted or is no longer shared")
+	pagetest.Want(t, e.get(settings), "was deleted or is no longer shared")
 	e.form(deleted, "/calendar/undelete").submit("Restored.")
 	e.assertDay("2026-03-25", "15:00–16:00 Match")
 }
@@ -129,7 +121,7 @@ func TestSharedCalendar_EditorChangesEvents(t *testing.T) {
 	ada.assertDay("2026-03-25", "")
 	ben.form(editPage(), "/calendar/event").submit("Event saved", "title", "Tea", "calendar", family)
 	ada.assertDay("2026-03-25", "15:00–16:00 Tea")
-	webtest.AssertContains(t, ben.get("/calendar?day="), `<bdi>Tea</bdi> <span class="soft"><bdi>Family</bdi>`)
+	pagetest.Want(t, ben.get("/calendar?day="), `<bdi>Tea</bdi> <span class="soft"><bdi>Family</bdi>`)
 }
 
 func TestSharedCalendar_ViewerChangesNothing(t *testing.T) {
@@ -142,9 +134,9 @@ func TestSharedCalendar_ViewerChangesNothing(t *testing.T) {
 	ada.shareWithBen(settings, "view")
 
 	ben.assertDay("2026-03-25", "15:00–16:00 Dinner")
-	assertOmits(t, ben.get("/calendar"), "/calendar/event", "File and version history")
-	assertOmits(t, ben.get("/calendar/new"), family.Name)
-	assertOmits(t, ben.get(editURL), "Edit event")
+	pagetest.WantNo(t, ben.get("/calendar"), "/calendar/event", "File and version history")
+	pagetest.WantNo(t, ben.get("/calendar/new"), family.Name)
+	pagetest.WantNo(t, ben.get(editURL), "Edit event")
 	const refusal = "You can only view this calendar."
 	ben.form(oldPage, "/calendar/event").submit(refusal, "title", "Changed")
 	ben.form(oldPage, "/calendar/delete").submit(refusal)
@@ -152,7 +144,7 @@ func TestSharedCalendar_ViewerChangesNothing(t *testing.T) {
 	bensSettings := calendarSection.collectionURL("settings", family)
 	ben.post(bensSettings, "Shared by Ada · Can view", "what", "people", "who", benID, "may-"+benID, "edit")
 	ben.post(bensSettings, "<bdi>In-laws</bdi>", "what", "rename", "title", "In-laws")
-	assertOmits(t, ada.get("/calendar"), "In-laws")
+	pagetest.WantNo(t, ada.get("/calendar"), "In-laws")
 	ada.assertDay("2026-03-25", "15:00–16:00 Dinner")
 }
 
@@ -163,10 +155,10 @@ func TestSharedCalendar_LeaveAndRemoveMember(t *testing.T) {
 	bensSettings := calendarSection.collectionURL("settings", ben.collection(calendarSection, "Family"))
 	ben.post(bensSettings, "You left “Family”.", "what", "remove")
 	oldForm.submit(">Private<")
-	assertOmits(t, ben.get("/calendar"), "Family")
+	pagetest.WantNo(t, ben.get("/calendar"), "Family")
 
 	ada.form(ada.shareWithBen(settings, "view"), "/calendar/settings").submit(">Private<", "who", "")
-	webtest.AssertContains(t, ben.get(strings.Replace(bensSettings, "settings", "export", 1)), "no longer shared with you")
+	pagetest.Want(t, ben.get(strings.Replace(bensSettings, "settings", "export", 1)), "no longer shared with you")
 }
 
 func TestSharedCalendar_ExplainsOutdatedBoxes(t *testing.T) {
@@ -183,13 +175,13 @@ func TestSharedAddressBook_IsListedAndExported(t *testing.T) {
 		must(ada.organizer.Put(t.Context(), ada.files, ada.collection(contactsSection, "Relatives"), name+".vcf", []byte(card), organizer.Preconditions{}))
 	}
 	body := ben.get("/contacts")
-	webtest.AssertContains(t, body, "Clara", "Address book: Relatives.", "Shared by Ada")
-	webtest.AssertContains(t, ben.get(ben.link(body, "/contacts/export")), "FN:Clara", "FN:David")
+	pagetest.Want(t, body, "Clara", "Address book: Relatives.", "Shared by Ada")
+	pagetest.Want(t, ben.get(ben.link(body, "/contacts/export")), "FN:Clara", "FN:David")
 }
 
 func TestCalendar_LinksToExport(t *testing.T) {
 	e := newTestEnv(t)
 	e.putAsApp("a", "SUMMARY:Choir|DTSTART:20260301T180000Z")
 	e.putAsApp("b", "SUMMARY:Market|DTSTART:20270301T080000Z")
-	webtest.AssertContains(t, e.get(e.link(e.get("/calendar"), "/calendar/export")), "SUMMARY:Choir", "SUMMARY:Market")
+	pagetest.Want(t, e.get(e.link(e.get("/calendar"), "/calendar/export")), "SUMMARY:Choir", "SUMMARY:Market")
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"redhen/appliance/feature/organizer"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 func TestCalendar_NamesWhatItCannotInterpret(t *testing.T) {
@@ -15,25 +15,25 @@ func TestCalendar_NamesWhatItCannotInterpret(t *testing.T) {
 	e.putAsApp("scale", "SUMMARY:Birthday|DTSTART;VALUE=DATE:20250129|RRULE:RSCALE=X-MARTIAN;FREQ=YEARLY")
 	const unknownZone = "The time zone “Head office”"
 	march := e.get("/calendar")
-	webtest.AssertContains(t, march, "3 events may be", unknownZone)
-	webtest.AssertContains(t, e.get(e.link(march, "/calendar/event")), unknownZone)
+	pagetest.Want(t, march, "3 events may be", unknownZone)
+	pagetest.Want(t, e.get(e.link(march, "/calendar/event")), unknownZone)
 
 	july := e.get("/calendar?day=2026-07-01")
-	webtest.AssertContains(t, july, "2 events may be", "Bins", "FREQ=FORTNIGHTLY", "Birthday", "X-MARTIAN")
-	assertOmits(t, july, unknownZone)
+	pagetest.Want(t, july, "2 events may be", "Bins", "FREQ=FORTNIGHTLY", "Birthday", "X-MARTIAN")
+	pagetest.WantNo(t, july, unknownZone)
 }
 
 func TestCalendar_ShowsHTMLNotesAsText(t *testing.T) {
 	e := newTestEnv(t)
 	e.putAsApp("a", "SUMMARY:Picnic|DTSTART:20260325T100000Z|DESCRIPTION:Bring <b>cake</b><br>and tea")
-	webtest.AssertContains(t, e.get("/calendar"), ">Bring cake\nand tea<")
+	pagetest.Want(t, e.get("/calendar"), ">Bring cake\nand tea<")
 }
 
 func TestCalendar_DoesNotCountTodosAsEvents(t *testing.T) {
 	e := newTestEnv(t)
 	todo := "BEGIN:VCALENDAR|VERSION:2.0|BEGIN:VTODO|UID:a|SUMMARY:Buy milk|DTSTART:20260325T100000Z|END:VTODO|END:VCALENDAR|"
 	must(e.organizer.Put(t.Context(), e.files, e.personal(), "a.ics", []byte(strings.ReplaceAll(todo, "|", "\r\n")), organizer.Preconditions{}))
-	webtest.AssertContains(t, e.get("/calendar"), "No events yet")
+	pagetest.Want(t, e.get("/calendar"), "No events yet")
 }
 
 func TestContacts_ShowsCustomLabelsAndNotes(t *testing.T) {
@@ -41,5 +41,5 @@ func TestContacts_ShowsCustomLabelsAndNotes(t *testing.T) {
 	e.create(contactsSection, "Friends")
 	card := "BEGIN:VCARD|VERSION:3.0|UID:a|FN:Clara|TEL;TYPE=X-Boat:123|item1.EMAIL:c@example.org|item1.X-ABLabel:Choir|NOTE:Likes <tea>" + strings.Repeat("é", 500) + "|END:VCARD|"
 	must(e.organizer.Put(t.Context(), e.files, e.collection(contactsSection, "Friends"), "a.vcf", []byte(strings.ReplaceAll(card, "|", "\r\n")), organizer.Preconditions{}))
-	webtest.AssertContains(t, e.get("/contacts"), "<dt>Boat</dt>", "<dt>Choir</dt>", "Likes &lt;tea&gt;", "é…</bdi>")
+	pagetest.Want(t, e.get("/contacts"), "<dt>Boat</dt>", "<dt>Choir</dt>", "Likes &lt;tea&gt;", "é…</bdi>")
 }

@@ -13,12 +13,13 @@ import (
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"
 )
 
 // testEnv is Ada's browser at a box in Berlin, on 25 March 2026.
 type testEnv struct {
-	*webtest.Browser
+	*pagetest.Browser
 	t         *testing.T
 	box       *webtest.Box
 	organizer *organizer.Organizer
@@ -61,8 +62,8 @@ func (e *testEnv) stored(calendar string) (all string) {
 }
 
 func (e *testEnv) get(path string) string {
-	body, _ := e.Get(path)
-	return body
+	res := e.Get(path)
+	return res.Body
 }
 
 var listedEventPattern = regexp.MustCompile(`class="time">([^<]*)</span><span class="what"><bdi>([^<]*)`)
@@ -122,9 +123,8 @@ func (f testForm) submit(want string, pairs ...string) string {
 	for name, value := range values {
 		pairs = append(pairs, name, value)
 	}
-	body, _ := f.env.PostForm(f.action, pairs...)
-	webtest.AssertContains(f.env.t, body, want)
-	return body
+	res := f.env.PostForm(f.action, pairs...).WantHTML(want)
+	return res.Body
 }
 
 func (e *testEnv) newForm() testForm { return e.form(e.get("/calendar/new"), "/calendar/new") }
@@ -152,14 +152,14 @@ func TestMonth_ShowsWholeWeeksAndSelectedDay(t *testing.T) {
 	}
 	for _, path := range []string{"/calendar", "/calendar?date=nonsense"} {
 		body := e.get(path)
-		webtest.AssertContains(t, body, "<h1>March 2026", `aria-label="Wednesday 25 March, selected" aria-current="date"`, "Monday 23 February", "Sunday 5 April",
+		pagetest.Want(t, body, "<h1>March 2026", `aria-label="Wednesday 25 March, selected" aria-current="date"`, "Monday 23 February", "Sunday 5 April",
 			"Tuesday 31 March, 4 events", "1 more", "Wednesday 1 April, 1 event", `"Thursday 2 April"`, "date=2026-02-01", "date=2026-04-01", "No events")
 		if strings.Count(body, "<td") != 42 || strings.Contains(body, "<b>") {
 			t.Errorf("%s:\n%s", path, body)
 		}
 	}
 	e.assertDay("2026-03-31", "All day &lt;b&gt;Trip, 08:00 a, 08:00 b, 19:00–20:00 Choir")
-	webtest.AssertContains(t, e.get("/calendar?date=2026-01-31"), `rel="next" href="/calendar?date=2026-02-01"`)
+	pagetest.Want(t, e.get("/calendar?date=2026-01-31"), `rel="next" href="/calendar?date=2026-02-01"`)
 	if n := strings.Count(e.get("/calendar?date=2027-02-10"), "<td"); n != 28 {
 		t.Errorf("February 2027 has %d cells", n)
 	}
@@ -176,12 +176,12 @@ func TestNewEvent_CreatesCalendarAndOneEvent(t *testing.T) {
 		form.submit("Event added", "title", "Yoga", "repeat", "weekly", "reminder", "15", "notes", "Mat,\r\ntowel")
 	}
 	e.assertDay("2026-04-01", "15:00–16:00 Yoga") // after the clocks have changed
-	webtest.AssertContains(t, e.stored("Personal"), "DTSTART;TZID=Europe/Berlin:20260325T150000", "BEGIN:VTIMEZONE", "TRIGGER:-PT15M", `DESCRIPTION:Mat\,\ntowel`)
+	pagetest.Want(t, e.stored("Personal"), "DTSTART;TZID=Europe/Berlin:20260325T150000", "BEGIN:VTIMEZONE", "TRIGGER:-PT15M", `DESCRIPTION:Mat\,\ntowel`)
 
 	form.submit("Event added", "title", "Trip", "all-day", "yes", "start-time", "", "end-date", "2026-03-29", "day-reminder", "-540")
 	e.assertDay("2026-03-29", "All day Trip")
-	webtest.AssertContains(t, e.stored("Personal"), "DTEND;VALUE=DATE:20260330", "TRIGGER:PT9H")
-	webtest.AssertContains(t, e.editPage("2026-03-29"), `value="2026-03-29"`, "selected>On the day at 09:00")
+	pagetest.Want(t, e.stored("Personal"), "DTEND;VALUE=DATE:20260330", "TRIGGER:PT9H")
+	pagetest.Want(t, e.editPage("2026-03-29"), `value="2026-03-29"`, "selected>On the day at 09:00")
 }
 
 func TestNewEvent_ChoosesTimeZone(t *testing.T) {
@@ -190,10 +190,10 @@ func TestNewEvent_ChoosesTimeZone(t *testing.T) {
 	form := e.newForm()
 	e.Cookies["redhen_zone"] = "Asia/Tokyo"
 	form.submit("Event added", "title", "Call", "start-time", "08:00")
-	webtest.AssertContains(t, e.stored("Personal"), "DTSTART;TZID=Europe/Berlin:20260325T130000")
+	pagetest.Want(t, e.stored("Personal"), "DTSTART;TZID=Europe/Berlin:20260325T130000")
 	e.box.Renderer.Now = func() time.Time { return time.Date(2026, 3, 25, 0, 0, 0, 0, time.UTC) }
 	e.newForm().submit("Event added", "title", "At a box without a zone")
-	webtest.AssertContains(t, e.stored("Personal"), "DTSTART;TZID=Asia/Tokyo:20260325T100000")
+	pagetest.Want(t, e.stored("Personal"), "DTSTART;TZID=Asia/Tokyo:20260325T100000")
 }
 
 func TestNewEvent_RejectsInvalidInput(t *testing.T) {
@@ -207,7 +207,7 @@ func TestNewEvent_RejectsInvalidInput(t *testing.T) {
 		"from the list": {"reminder", "1e9"}, "no longer exists": {"calendar", "Tasks"},
 		"clocks go forward": {"start-date", "2026-03-29", "start-time", "02:30", "end-date", "2026-03-29"},
 	} {
-		webtest.AssertContains(t, form.submit(want, pairs...), "Typed place")
+		pagetest.Want(t, form.submit(want, pairs...), "Typed place")
 	}
 	e.assertDay("2026-03-25", "")
 	form.submit("Event added")
@@ -224,7 +224,7 @@ func TestEditEvent_WritesOnlyWhatChanged(t *testing.T) {
 	}
 	token := must(e.organizer.TakeSnapshot(t.Context(), e.files, e.personal())).SyncToken
 	e.editForm("2026-03-26").submit("Event saved", "title", "New", "scope", "all")
-	webtest.AssertContains(t, e.stored("Personal"), append(kept, "SUMMARY:New", "SEQUENCE:1")...)
+	pagetest.Want(t, e.stored("Personal"), append(kept, "SUMMARY:New", "SEQUENCE:1")...)
 	if now, _, err := e.organizer.ChangesSince(t.Context(), e.files, e.personal(), token); err != nil || len(now.Items) != 1 {
 		t.Errorf("clients are told of %d changes, %v", len(now.Items), err)
 	}
@@ -254,11 +254,11 @@ func TestEditEvent_KeepsConcurrentChange(t *testing.T) {
 	e.putAsApp("a", "SUMMARY:Theirs|LOCATION:Hall|DTSTART:20260325T110000")
 	e.form(page, "/calendar/delete").submit("hasn’t been deleted")
 	body := e.form(page, "/calendar/event").submit("changed on another device", "title", "Mine")
-	webtest.AssertContains(t, body, "<bdi>Theirs</bdi>", `value="Mine"`)
+	pagetest.Want(t, body, "<bdi>Theirs</bdi>", `value="Mine"`)
 	e.assertDay("2026-03-25", "11:00 Theirs")
 	e.form(body, "/calendar/event").submit("Event saved")
 	e.assertDay("2026-03-25", "11:00 Mine")
-	webtest.AssertContains(t, e.stored("Personal"), "LOCATION:Hall")
+	pagetest.Want(t, e.stored("Personal"), "LOCATION:Hall")
 
 	form := e.editForm("2026-03-25")
 	must(e.organizer.Remove(t.Context(), e.files, e.personal(), "a.ics", nil))
@@ -289,8 +289,8 @@ func TestDeleteEvent_ReportsMovedSeries(t *testing.T) {
 	form.submit("moved or deleted", "scope", "all")
 	e.assertDay("2026-03-24", "18:00–20:00 Choir")
 	for _, query := range []string{"", "in=Personal", "in=..&item=..", "in=Personal&item=choir.ics&at=x"} {
-		if body, code := e.Get("/calendar/event?" + query); code != http.StatusOK || !strings.Contains(body, "moved or deleted") {
-			t.Errorf("%q: status %d", query, code)
+		if res := e.Get("/calendar/event?" + query); res.StatusCode != http.StatusOK || !strings.Contains(res.Body, "moved or deleted") {
+			t.Errorf("%q: status %d", query, res.StatusCode)
 		}
 	}
 }

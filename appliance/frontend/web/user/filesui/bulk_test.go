@@ -4,12 +4,10 @@ import (
 	"archive/zip"
 	"bytes"
 	"io"
-	"net/http/httptest"
 	"slices"
-	"strings"
 	"testing"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // unzip returns the contents of the files in a ZIP archive, keyed by name.
@@ -39,50 +37,39 @@ func TestZip_DownloadsFolderTree(t *testing.T) {
 	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	b.Upload("/files/ada/Garden?do=upload", "files", "Rüben & Äpfel.txt", "a list")
-	res := b.Do(httptest.NewRequest("GET", "/zip/ada/", nil))
+	res := b.Fetch("/zip/ada/")
 	if got := res.Header.Get("Content-Disposition"); got != "attachment; filename*=UTF-8''ada.zip" {
 		t.Errorf("%q", got)
 	}
-	got := unzip(t, []byte(b.ReadBody(res)))
+	got := unzip(t, []byte(res.Body))
 	if len(got) != 3 || got["hens.txt"] != "red hens" || got["Garden/Rüben & Äpfel.txt"] != "a list" {
 		t.Errorf("%q", got)
 	}
-	got = unzip(t, []byte(b.ReadBody(b.Do(httptest.NewRequest("GET", "/zip/ada/Garden", nil)))))
+	got = unzip(t, []byte(b.Fetch("/zip/ada/Garden").Body))
 	if len(got) != 2 || got["Garden/Rüben & Äpfel.txt"] != "a list" {
 		t.Errorf("%q", got)
 	}
-	if body, code := b.Get("/zip/ada/nothing"); code != 404 || !strings.Contains(body, "File or folder not found") {
-		t.Errorf("%d", code)
-	}
+	b.Get("/zip/ada/nothing").WantStatus(404).WantHTML("File or folder not found")
 }
 
 func TestBulkAction_MoveZipDeleteAndUndo(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "1", "b.txt", "2", "c.txt", "3")
-	body, _ := b.Get("/files/ada?pick=b.txt")
-	webtest.AssertContains(t, body, `value="b.txt" checked`, `value="a.txt">`, `<option value="/Garden">`)
-	body, _ = b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
-	webtest.AssertContains(t, body, "2 items moved to “Garden”.", `name="picks" value="a.txt/b.txt"`)
-	if strings.Contains(body, `href="/files/ada/a.txt"`) {
-		t.Error("it is still there")
-	}
-	body, _ = b.PostForm("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/")
-	webtest.AssertContains(t, body, "2 items moved to “Files”.")
+	b.Get("/files/ada?pick=b.txt").WantHTML(`value="b.txt" checked`, `value="a.txt">`, `<option value="/Garden">`)
+	res := b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "pick", "gone.txt", "what", "move", "to", "/Garden")
+	res.WantHTML("2 items moved to “Garden”.", `name="picks" value="a.txt/b.txt"`)
+	res.WantNo(`href="/files/ada/a.txt"`)
+	b.PostForm("/files/ada/Garden?do=several", "picks", "a.txt/b.txt", "what", "move", "to", "/").WantHTML("2 items moved to “Files”.")
 	got := postForZip(b, "/files/ada?do=several", "pick", "a.txt", "pick", "c.txt", "what", "zip")
 	if names := slices.Sorted(mapKeys(got)); !slices.Equal(names, []string{"a.txt", "c.txt"}) {
 		t.Errorf("%q", names)
 	}
-	body, _ = b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove")
-	webtest.AssertContains(t, body, "2 items deleted.")
-	nodes := substringBetween(body, `name="node" value="`, `"`)
-	body, _ = b.PostForm("/files/ada?do=undo", "node", nodes)
-	webtest.AssertContains(t, body, "2 items restored.", "a.txt", "b.txt")
-	body, _ = b.PostForm("/files/ada?do=several", "what", "remove")
-	webtest.AssertContains(t, body, "Nothing selected")
-	if body, _ := b.PostForm("/files/ada?do=several", "pick", "../x", "what", "remove"); !strings.Contains(body, "This file name isn’t allowed") {
-		t.Error("a path is a name")
-	}
+	res = b.PostForm("/files/ada?do=several", "pick", "a.txt", "pick", "b.txt", "what", "remove").WantHTML("2 items deleted.")
+	nodes := pagetest.Between(res.Body, `name="node" value="`, `"`)
+	b.PostForm("/files/ada?do=undo", "node", nodes).WantHTML("2 items restored.", "a.txt", "b.txt")
+	b.PostForm("/files/ada?do=several", "what", "remove").WantHTML("Nothing selected")
+	b.PostForm("/files/ada?do=several", "pick", "../x", "what", "remove").WantHTML("This file name isn’t allowed")
 }
 
 func mapKeys(m map[string]string) func(func(string) bool) {
@@ -95,20 +82,9 @@ func mapKeys(m map[string]string) func(func(string) bool) {
 	}
 }
 
-// substringBetween returns the part of s between the first occurrence of from and the next
-// occurrence of to.
-func substringBetween(s, from, to string) string {
-	_, rest, _ := strings.Cut(s, from)
-	got, _, _ := strings.Cut(rest, to)
-	return got
-}
-
 // postForZip submits a form whose response is a ZIP archive, and returns the archive's files.
-func postForZip(b *webtest.Browser, path string, pairs ...string) map[string]string {
+func postForZip(b *pagetest.Browser, path string, pairs ...string) map[string]string {
 	b.T.Helper()
-	body, code := b.PostForm(path, pairs...)
-	if code != 200 {
-		b.T.Fatalf("%d: %s", code, body)
-	}
-	return unzip(b.T.(*testing.T), []byte(body))
+	res := b.PostForm(path, pairs...).WantStatus(200)
+	return unzip(b.T.(*testing.T), []byte(res.Body))
 }

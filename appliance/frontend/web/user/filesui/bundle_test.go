@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -52,10 +51,10 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 			}
 		}
 	}
-	page, _ := b.PostForm("/files/ada?do=uploaded", "id", "k")
-	webtest.AssertContains(t, page, "4 files uploaded.", "Backed up.", "1 other file was already here", "the new file was saved as “taken (2).txt”")
-	page, _ = b.PostForm("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
-	webtest.AssertContains(t, page, "104 files uploaded.", "1 other file was already here", "You stopped the upload")
+	page := b.PostForm("/files/ada?do=uploaded", "id", "k")
+	page.WantHTML("4 files uploaded.", "Backed up.", "1 other file was already here", "the new file was saved as “taken (2).txt”")
+	page = b.PostForm("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
+	page.WantHTML("104 files uploaded.", "1 other file was already here", "You stopped the upload")
 	fs, _ := w.Space(t.Context(), webtest.AccountID("ada"), "ada")
 	top, _ := fs.List(t.Context(), "/")
 	if len(top) != 5 {
@@ -68,7 +67,7 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 	if info, err := fs.Stat(t.Context(), dir+"/b/next.txt"); err != nil || !info.ModTime.Equal(time.UnixMilli(1790000000000)) {
 		t.Errorf("%+v, %v", info, err)
 	}
-	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada"+dir+"/b/deep.txt", nil))); got != large {
+	if got := b.Fetch("/get/ada" + dir + "/b/deep.txt").Body; got != large {
 		t.Errorf("%d bytes are not those that were sent", len(got))
 	}
 }
@@ -113,8 +112,7 @@ func TestBundle_RejectsInvalidRequests(t *testing.T) {
 	if a, _ := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); len(a.FileResults) != 1 || !strings.Contains(a.FileResults[0].ErrorText, "isn’t enough space") {
 		t.Errorf("without room: %+v", a)
 	}
-	page, _ := b.Get("/files/ada")
-	webtest.AssertContains(t, page, "No files yet")
+	b.Get("/files/ada").WantHTML("No files yet")
 }
 
 func FuzzReadMembers(f *testing.F) {

@@ -12,22 +12,16 @@ import (
 	"testing"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 func TestUploadAndDownload(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens", "eggs.txt", "three")
-	webtest.AssertContains(t, body, "2 files uploaded.", "Backed up.", "hens.txt", "eggs.txt")
-	body, _ = b.Upload("/files/ada?do=upload", "files", "hens.txt", "brown hens")
-	webtest.AssertContains(t, body, "“hens (2).txt” uploaded.", "“hens.txt” already exists", "Replace existing file")
-	body, _ = b.PostForm("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt")
-	webtest.AssertContains(t, body, "“hens.txt” replaced.", "The older version is kept")
-	if strings.Contains(body, "hens (2).txt") {
-		t.Error("it is there twice")
-	}
-	res := b.Do(httptest.NewRequest("GET", "/get/ada/hens.txt", nil))
-	if got := b.ReadBody(res); got != "brown hens" {
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens", "eggs.txt", "three").WantHTML("2 files uploaded.", "Backed up.", "hens.txt", "eggs.txt")
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "brown hens").WantHTML("“hens (2).txt” uploaded.", "“hens.txt” already exists", "Replace existing file")
+	b.PostForm("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt").WantHTML("“hens.txt” replaced.", "The older version is kept").WantNo("hens (2).txt")
+	res := b.Fetch("/get/ada/hens.txt")
+	if got := res.Body; got != "brown hens" {
 		t.Errorf("got %q", got)
 	}
 	for name, want := range map[string]string{"Content-Type": "text/plain; charset=utf-8", "Content-Security-Policy": "sandbox", "Content-Disposition": "inline"} {
@@ -37,17 +31,14 @@ func TestUploadAndDownload(t *testing.T) {
 	}
 	r := httptest.NewRequest("GET", "/get/ada/hens.txt?save", nil)
 	r.Header.Set("Range", "bytes=6-9")
-	res = b.Do(r)
-	if got := b.ReadBody(res); res.StatusCode != http.StatusPartialContent || got != "hens" || !strings.HasPrefix(res.Header.Get("Content-Disposition"), "attachment") {
+	res = b.Send(r)
+	if got := res.Body; res.StatusCode != http.StatusPartialContent || got != "hens" || !strings.HasPrefix(res.Header.Get("Content-Disposition"), "attachment") {
 		t.Errorf("%d %q %v", res.StatusCode, got, res.Header)
 	}
 	r = httptest.NewRequest("GET", "/get/ada/hens.txt", nil)
 	r.Header.Set("If-None-Match", res.Header.Get("ETag"))
-	if res = b.Do(r); res.StatusCode != http.StatusNotModified {
-		t.Errorf("unchanged: %d", res.StatusCode)
-	}
-	body, _ = b.Upload("/files/ada?do=upload", "files")
-	webtest.AssertContains(t, body, "Select a file.")
+	b.Send(r).WantStatus(http.StatusNotModified)
+	b.Upload("/files/ada?do=upload", "files").WantHTML("Select a file.")
 }
 
 // TestDownload_SupportsVideoSeeking checks that a video is embedded in its page, and that a browser
@@ -56,16 +47,15 @@ func TestDownload_SupportsVideoSeeking(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	video := strings.Repeat("0123456789", 300_000) // three chunks
 	b.Upload("/files/ada?do=upload", "files", "hens.mp4", video)
-	body, _ := b.Get("/files/ada/hens.mp4")
-	webtest.AssertContains(t, body, `<video src="/get/ada/hens.mp4" controls preload="metadata">`)
-	get := func(byteRange, tag string) (*http.Response, string) {
+	b.Get("/files/ada/hens.mp4").WantHTML(`<video src="/get/ada/hens.mp4" controls preload="metadata">`)
+	get := func(byteRange, tag string) (pagetest.Response, string) {
 		r := httptest.NewRequest("GET", "/get/ada/hens.mp4", nil)
 		r.Header.Set("Range", byteRange)
 		if tag != "" {
 			r.Header.Set("If-Range", tag)
 		}
-		res := b.Do(r)
-		return res, b.ReadBody(res)
+		res := b.Send(r)
+		return res, res.Body
 	}
 	for byteRange, want := range map[string]string{
 		"bytes=0-": video, "bytes=1048570-1048580": video[1048570:1048581], "bytes=-7": video[len(video)-7:], "bytes=2999990-9999999": video[2999990:],
@@ -94,45 +84,32 @@ func TestFileAction_StaleFormChangesNothing(t *testing.T) {
 			b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
 			old[2] = "/Garden"
 		}
-		body, code := b.PostForm("/files/ada/hens.txt?do="+old[0], old[1], old[2])
-		if code != http.StatusOK {
-			t.Errorf("%s: %d", old[0], code)
+		res := b.PostForm("/files/ada/hens.txt?do="+old[0], old[1], old[2])
+		if res.StatusCode != http.StatusOK {
+			t.Errorf("%s: %d", old[0], res.StatusCode)
 		}
-		webtest.AssertContains(t, body, "Someone else has renamed, moved or deleted “hens.txt”", "nothing is lost", "our hens.txt")
+		res.WantHTML("Someone else has renamed, moved or deleted “hens.txt”", "nothing is lost", "our hens.txt")
 	}
-	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada/our%20hens.txt", nil))); got != "red hens" {
+	if got := b.Fetch("/get/ada/our%20hens.txt").Body; got != "red hens" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestFolder_CreateRenameMoveAndSearch(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
-	webtest.AssertContains(t, body, "Folder “Garden” created.")
-	body, code := b.PostForm("/files/ada?do=mkdir", "folder", "Garden")
-	if code != http.StatusUnprocessableEntity {
-		t.Errorf("%d", code)
-	}
-	webtest.AssertContains(t, body, "An item with this name already exists.", `value="Garden"`)
-	body, _ = b.PostForm("/files/ada?do=mkdir", "folder", " ")
-	webtest.AssertContains(t, body, "Enter a folder name.")
-	body, _ = b.PostForm("/files/ada?do=mkdir", "folder", "a/b")
-	webtest.AssertContains(t, body, "This file name isn’t allowed.")
+	b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantHTML("Folder “Garden” created.")
+	res := b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantStatus(http.StatusUnprocessableEntity)
+	res.WantHTML("An item with this name already exists.", `value="Garden"`)
+	b.PostForm("/files/ada?do=mkdir", "folder", " ").WantHTML("Enter a folder name.")
+	b.PostForm("/files/ada?do=mkdir", "folder", "a/b").WantHTML("This file name isn’t allowed.")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	body, _ = b.PostForm("/files/ada/a.txt?do=rename", "name", "b.txt")
-	webtest.AssertContains(t, body, "“a.txt” renamed to “b.txt”.", "Undo")
-	body, _ = b.PostForm("/files/ada/b.txt?do=rename", "name", "Garden")
-	webtest.AssertContains(t, body, "An item with this name already exists.")
-	body, _ = b.PostForm("/files/ada/b.txt?do=rename", "name", "x/y")
-	webtest.AssertContains(t, body, "This file name isn’t allowed.")
-	body, _ = b.PostForm("/files/ada/b.txt?do=move", "to", "/Garden")
-	webtest.AssertContains(t, body, "“b.txt” moved to “Garden”.")
-	body, _ = b.Get("/files/ada/Garden")
-	webtest.AssertContains(t, body, "b.txt", `href="/files/ada"`)
-	body, _ = b.Get("/files/ada?q=B.T")
-	webtest.AssertContains(t, body, "Results for “B.T”", "b.txt", "/Garden")
-	body, _ = b.Get("/files/ada?q=nothing")
-	webtest.AssertContains(t, body, "No results for “nothing”")
+	b.PostForm("/files/ada/a.txt?do=rename", "name", "b.txt").WantHTML("“a.txt” renamed to “b.txt”.", "Undo")
+	b.PostForm("/files/ada/b.txt?do=rename", "name", "Garden").WantHTML("An item with this name already exists.")
+	b.PostForm("/files/ada/b.txt?do=rename", "name", "x/y").WantHTML("This file name isn’t allowed.")
+	b.PostForm("/files/ada/b.txt?do=move", "to", "/Garden").WantHTML("“b.txt” moved to “Garden”.")
+	b.Get("/files/ada/Garden").WantHTML("b.txt", `href="/files/ada"`)
+	b.Get("/files/ada?q=B.T").WantHTML("Results for “B.T”", "b.txt", "/Garden")
+	b.Get("/files/ada?q=nothing").WantHTML("No results for “nothing”")
 }
 
 var versionFieldPattern = regexp.MustCompile(`name="version" value="([^"]+)"`)
@@ -142,19 +119,17 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "first")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "second")
 	b.PostForm("/files/ada?do=replace", "new", "a (2).txt", "old", "a.txt")
-	body, _ := b.Get("/files/ada/a.txt")
-	webtest.AssertContains(t, body, "<pre class=\"preview\">second</pre>", "Version history", "Current", "by Ada Brown")
-	v := versionFieldPattern.FindStringSubmatch(body)
+	p := b.Get("/files/ada/a.txt").WantHTML("<pre class=\"preview\">second</pre>", "Version history", "Current", "by Ada Brown")
+	v := versionFieldPattern.FindStringSubmatch(p.Body)
 	if v == nil {
 		t.Fatal("no version")
 	}
-	res := b.Do(httptest.NewRequest("GET", "/get/ada/a.txt?version="+url.QueryEscape(v[1]), nil))
-	if got := b.ReadBody(res); got != "first" {
+	res := b.Fetch("/get/ada/a.txt?version=" + url.QueryEscape(v[1]))
+	if got := res.Body; got != "first" {
 		t.Errorf("the old version: %q", got)
 	}
-	body, _ = b.PostForm("/files/ada/a.txt?do=restore", "version", v[1])
-	webtest.AssertContains(t, body, "<pre class=\"preview\">first</pre>", "Older version of “a.txt” restored.")
-	if _, code := b.Get("/get/ada/a.txt?version=nonsense"); code != http.StatusNotFound {
+	b.PostForm("/files/ada/a.txt?do=restore", "version", v[1]).WantHTML("<pre class=\"preview\">first</pre>", "Older version of “a.txt” restored.")
+	if code := b.Get("/get/ada/a.txt?version=nonsense").StatusCode; code != http.StatusNotFound {
 		t.Errorf("a version of nothing: %d", code)
 	}
 }
@@ -164,23 +139,17 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.SpaceStore("ada").InjectError(space.ErrFull)
-	body, _ := b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	webtest.AssertContains(t, body, "No files could be saved.", "There isn’t enough space.", "Delete files you don’t need and try again", "ask others to permanently remove their deleted files")
+	res := b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
+	res.WantHTML("No files could be saved.", "There isn’t enough space.", "Delete files you don’t need and try again", "ask others to permanently remove their deleted files")
 	w.SpaceStore("ada").InjectError(os.ErrInvalid)
-	body, _ = b.PostForm("/files/ada?do=mkdir", "folder", "x")
-	if strings.Contains(body, "invalid argument") {
-		t.Errorf("an error of the program is shown: %s", body)
-	}
-	webtest.AssertContains(t, body, "Something went wrong on this box.")
+	b.PostForm("/files/ada?do=mkdir", "folder", "x").WantNo("invalid argument").WantHTML("Something went wrong on this box.")
 }
 
 func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.PostBody("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
-	webtest.AssertContains(t, body, "No files could be saved.")
-	if body, _ = b.Get("/files/ada"); strings.Contains(body, "a.txt") {
-		t.Error("half a file is there")
-	}
+	res := b.PostBody("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
+	res.WantHTML("No files could be saved.")
+	b.Get("/files/ada").WantNo("a.txt")
 }
 
 // TestThumbnail_FallsBackToIcon checks that a listing has thumbnails for photos, and an icon for a
@@ -188,30 +157,28 @@ func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
 func TestThumbnail_FallsBackToIcon(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	b.Upload("/files/ada?do=upload", "files", "sunset.jpg", testJPEG(), "broken.jpg", "\xff\xd8\xff\xe0 no picture", "hens.txt", "red hens")
-	body, _ := b.Get("/files/ada")
-	if n := strings.Count(body, `src="/small/ada/`); n != 2 {
-		t.Errorf("%d small pictures in %s", n, body)
+	p := b.Get("/files/ada")
+	if n := strings.Count(p.Body, `src="/small/ada/`); n != 2 {
+		t.Errorf("%d small pictures in %s", n, p.Body)
 	}
-	thumbnailURL := html.UnescapeString(findAttrValue(t, body, `src="`, "/small/ada/sunset.jpg"))
+	thumbnailURL := html.UnescapeString(findAttrValue(t, p.Body, `src="`, "/small/ada/sunset.jpg"))
 	for range 2 {
-		res := b.Do(httptest.NewRequest("GET", thumbnailURL, nil))
-		img, err := jpeg.Decode(res.Body)
+		res := b.Fetch(thumbnailURL)
+		img, err := jpeg.Decode(strings.NewReader(res.Body))
 		if res.StatusCode != http.StatusOK || err != nil || img.Bounds().Dx() != thumbnailSize || !strings.Contains(res.Header.Get("Cache-Control"), "immutable") {
 			t.Fatalf("%d, %v", res.StatusCode, err)
 		}
 	}
 	for _, path := range []string{"/small/ada/broken.jpg", "/small/ada/hens.txt"} {
 		for range 2 {
-			res := b.Do(httptest.NewRequest("GET", path, nil))
-			if body := b.ReadBody(res); res.StatusCode != http.StatusOK || res.Header.Get("Content-Type") != "image/svg+xml" || !strings.HasSuffix(strings.TrimSpace(body), "</svg>") {
+			res := b.Fetch(path)
+			if body := res.Body; res.StatusCode != http.StatusOK || res.Header.Get("Content-Type") != "image/svg+xml" || !strings.HasSuffix(strings.TrimSpace(body), "</svg>") {
 				t.Errorf("%s: %d %s", path, res.StatusCode, body)
 			}
 		}
 	}
 	for _, path := range []string{"/small/ada/nothing.jpg", "/small/ben/sunset.jpg"} {
-		if res := b.Do(httptest.NewRequest("GET", path, nil)); res.StatusCode != http.StatusNotFound {
-			t.Errorf("%s: %d", path, res.StatusCode)
-		}
+		b.Fetch(path).WantStatus(http.StatusNotFound)
 	}
 }
 
@@ -231,7 +198,7 @@ func TestFilePage_ShowsRenditionOfHEIC(t *testing.T) {
 	const heicHeader = "\x00\x00\x00\x18ftypheic\x00\x00\x00\x00mif1heic"
 	b.Upload("/files/ada?do=upload", "files", "hen.heic", heicHeader, "egg.jpg", testJPEG())
 	for name, want := range map[string]string{"hen.heic": `<img src="/screen/ada/hen.heic"`, "egg.jpg": `<img src="/get/ada/egg.jpg"`} {
-		if body, _ := b.Get("/files/ada/" + name); !strings.Contains(body, want) {
+		if res := b.Get("/files/ada/" + name); !strings.Contains(res.Body, want) {
 			t.Errorf("the page of %s lacks %s", name, want)
 		}
 	}

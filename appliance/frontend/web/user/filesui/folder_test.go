@@ -3,7 +3,6 @@ package filesui
 import (
 	"fmt"
 	"html"
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"
 )
 
@@ -53,10 +53,10 @@ func TestListing_PaginationShowsEveryFileOnce(t *testing.T) {
 	for _, from := range []string{"/files/ada", "/files/ada?q=img"} {
 		var seen []string
 		for at := from; at != ""; {
-			body, _ := b.Get(at)
-			seen = append(seen, listedNames(body)...)
-			if at = ""; next.MatchString(body) {
-				at = html.UnescapeString(next.FindStringSubmatch(body)[1])
+			res := b.Get(at)
+			seen = append(seen, listedNames(res.Body)...)
+			if at = ""; next.MatchString(res.Body) {
+				at = html.UnescapeString(next.FindStringSubmatch(res.Body)[1])
 			}
 		}
 		for i, name := range seen {
@@ -68,8 +68,8 @@ func TestListing_PaginationShowsEveryFileOnce(t *testing.T) {
 			t.Errorf("%s: %d of %d are on a page", from, len(seen), len(files))
 		}
 	}
-	body, _ := b.PostForm("/files/ada/IMG%20399.txt?do=rename", "name", "IMG 399b.txt")
-	if names := listedNames(body); len(names) != rowsPerPage || names[len(names)-1] != "IMG 399b.txt" {
+	res := b.PostForm("/files/ada/IMG%20399.txt?do=rename", "name", "IMG 399b.txt")
+	if names := listedNames(res.Body); len(names) != rowsPerPage || names[len(names)-1] != "IMG 399b.txt" {
 		t.Error("whoever renames a file is led to another page of the list")
 	}
 }
@@ -88,8 +88,8 @@ func TestListingCache_RefreshesAfterChange(t *testing.T) {
 		t.Fatalf("%d lists are kept", len(w.pages.listingCache.listings))
 	}
 	w.writeFiles(t, map[string]string{"A new one.txt": ""})
-	body, _ := b.Get("/files/ada")
-	if got := listedNames(body); got[0] != "A new one.txt" || len(w.pages.listingCache.listings) != 1 {
+	res := b.Get("/files/ada")
+	if got := listedNames(res.Body); got[0] != "A new one.txt" || len(w.pages.listingCache.listings) != 1 {
 		t.Errorf("%s is first; %d lists", got[0], len(w.pages.listingCache.listings))
 	}
 }
@@ -100,8 +100,8 @@ func TestListing_RemembersSortOrder(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"b.txt": "12", "a.txt": "1", "c.txt": "123"})
 	for _, c := range [][2]string{{"", "a.txt b.txt c.txt"}, {"?by=new", "c.txt b.txt a.txt"}, {"", "c.txt b.txt a.txt"}, {"?by=name", "a.txt b.txt c.txt"}, {"", "a.txt b.txt c.txt"}, {"?by=nonsense", "a.txt b.txt c.txt"}, {"?by=size&page=9", "c.txt b.txt a.txt"}} {
-		body, _ := b.Get("/files/ada" + c[0])
-		if got := strings.Join(listedNames(body), " "); got != c[1] {
+		res := b.Get("/files/ada" + c[0])
+		if got := strings.Join(listedNames(res.Body), " "); got != c[1] {
 			t.Errorf("%q: %s", c[0], got)
 		}
 	}
@@ -112,12 +112,12 @@ func TestListing_RemembersSortOrder(t *testing.T) {
 func TestListing_CollapsesJunkFiles(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"._photo.txt": "x", "photo.txt": "x", "Thumbs.db": "x", "zoo.txt": "x"})
-	body, _ := b.Get("/files/ada")
-	files, junk, ok := strings.Cut(body, "<details class=\"left\">")
+	res := b.Get("/files/ada")
+	files, junk, ok := strings.Cut(res.Body, "<details class=\"left\">")
 	if got := strings.Join(listedNames(files), " "); !ok || got != "photo.txt zoo.txt" || len(listedNames(junk)) != 2 {
 		t.Errorf("%s, then %q", got, listedNames(junk))
 	}
-	webtest.AssertContains(t, junk, "2 hidden system files", "._photo.txt")
+	pagetest.Want(t, junk, "2 hidden system files", "._photo.txt")
 }
 
 // TestListing_BidiOverrideCannotHideExtension checks that a right-to-left override in a name cannot
@@ -125,11 +125,9 @@ func TestListing_CollapsesJunkFiles(t *testing.T) {
 func TestListing_BidiOverrideCannotHideExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"photo\u202egpj.exe": "x", "صورة.jpg": "x"})
-	body, _ := b.Get("/files/ada")
-	webtest.AssertContains(t, body, "<bdi>photogpj.exe</bdi>", "<bdi>صورة.jpg</bdi>", "program")
-	body, _ = b.Get("/files/ada/photo%E2%80%AEgpj.exe")
-	webtest.AssertContains(t, body, "<bdi>photogpj.exe</bdi></h1>", "This is a program.")
-	if saved := b.Do(httptest.NewRequest("GET", "/get/ada/photo%E2%80%AEgpj.exe", nil)).Header.Get("Content-Disposition"); saved != "attachment; filename*=UTF-8''photogpj.exe" {
+	b.Get("/files/ada").WantHTML("<bdi>photogpj.exe</bdi>", "<bdi>صورة.jpg</bdi>", "program")
+	b.Get("/files/ada/photo%E2%80%AEgpj.exe").WantHTML("<bdi>photogpj.exe</bdi></h1>", "This is a program.")
+	if saved := b.Fetch("/get/ada/photo%E2%80%AEgpj.exe").Header.Get("Content-Disposition"); saved != "attachment; filename*=UTF-8''photogpj.exe" {
 		t.Errorf("it is saved as %s", saved)
 	}
 }
@@ -139,20 +137,18 @@ func TestListing_BidiOverrideCannotHideExtension(t *testing.T) {
 func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"Opa im Garten": testJPEG(), "IMG_1007.JPG": testJPEG()})
-	body, _ := b.PostForm("/files/ada/IMG_1007.JPG?do=rename", "name", "Oma am See")
-	webtest.AssertContains(t, body, "“IMG_1007.JPG” renamed to “Oma am See.JPG”.", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
-	res := b.Do(httptest.NewRequest("GET", "/small/ada/Opa%20im%20Garten", nil))
+	p := b.PostForm("/files/ada/IMG_1007.JPG?do=rename", "name", "Oma am See")
+	p.WantHTML("“IMG_1007.JPG” renamed to “Oma am See.JPG”.", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
+	res := b.Fetch("/small/ada/Opa%20im%20Garten")
 	if res.Header.Get("Content-Type") != "image/jpeg" {
 		t.Errorf("its small picture is %v", res.Header)
 	}
-	body, _ = b.Get("/files/ada/Opa%20im%20Garten")
-	webtest.AssertContains(t, body, `<img src="/get/ada/Opa%20im%20Garten"`)
-	h := b.Do(httptest.NewRequest("GET", "/get/ada/Opa%20im%20Garten", nil)).Header
+	b.Get("/files/ada/Opa%20im%20Garten").WantHTML(`<img src="/get/ada/Opa%20im%20Garten"`)
+	h := b.Fetch("/get/ada/Opa%20im%20Garten").Header
 	if h.Get("Content-Type") != "image/jpeg" || !strings.HasSuffix(h.Get("Content-Disposition"), "Opa%20im%20Garten.jpg") {
 		t.Errorf("downloaded: %v", h)
 	}
-	body, _ = b.PostForm("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See")
-	webtest.AssertContains(t, body, "renamed to “Oma am See”.")
+	b.PostForm("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See").WantHTML("renamed to “Oma am See”.")
 }
 
 // TestTextFile_DetectsLegacyEncodings checks that a text file in a legacy encoding is displayed
@@ -169,13 +165,12 @@ func TestTextFile_DetectsLegacyEncodings(t *testing.T) {
 	}
 	w.writeFiles(t, map[string]string{"old.txt": old, "Brief": old, "late.txt": strings.Repeat("hens and eggs\n", 5000) + old, "phone.txt": chinese})
 	for name, want := range map[string][2]string{"old.txt": {"Grüße aus Köln, 5 €", "windows-1252"}, "Brief": {"Grüße aus Köln, 5 €", "windows-1252"}, "late.txt": {"hens", "windows-1252"}, "phone.txt": {"奶奶的菜谱", "gb18030"}} {
-		body, _ := b.Get("/files/ada/" + name)
-		webtest.AssertContains(t, body, want[0])
-		res := b.Do(httptest.NewRequest("GET", "/get/ada/"+name, nil))
+		b.Get("/files/ada/" + name).WantHTML(want[0])
+		res := b.Fetch("/get/ada/" + name)
 		if got := res.Header.Get("Content-Type"); got != "text/plain; charset="+want[1] {
 			t.Errorf("%s is told to be %s", name, got)
 		}
-		if name == "old.txt" && b.ReadBody(res) != old {
+		if name == "old.txt" && res.Body != old {
 			t.Error("its bytes were changed")
 		}
 	}

@@ -10,19 +10,19 @@ import (
 	"testing"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // sendUploadRequest sends a request of the resumable upload protocol, as the page's script does,
 // and decodes the response.
-func sendUploadRequest(b *webtest.Browser, method, path, body string) (a uploadResponse, code int) {
+func sendUploadRequest(b *pagetest.Browser, method, path, body string) (a uploadResponse, code int) {
 	b.T.Helper()
 	r := httptest.NewRequest(method, path, strings.NewReader(body))
 	if body != "" {
 		r.Header.Set("Content-Type", "application/octet-stream")
 	}
-	res := b.Do(r)
-	if err := json.NewDecoder(res.Body).Decode(&a); err != nil {
+	res := b.Send(r)
+	if err := json.NewDecoder(strings.NewReader(res.Body)).Decode(&a); err != nil {
 		b.T.Fatalf("%s %s: %d, %v", method, path, res.StatusCode, err)
 	}
 	return a, res.StatusCode
@@ -54,9 +54,9 @@ func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 	if code != http.StatusOK || !p.Done || p.DurableCopyCount != 2 {
 		t.Fatalf("%d %+v", code, p)
 	}
-	body, _ := b.PostForm("/files/ada?do=uploaded", "id", a.ID, "failed", "Dogs.mp4", "why", "There isn’t enough space.")
-	webtest.AssertContains(t, body, "“Hens.mp4” uploaded.", "Backed up.", "Dogs.mp4: There isn’t enough space.")
-	if got := b.ReadBody(b.Do(httptest.NewRequest("GET", "/get/ada/Hens.mp4", nil))); got != video {
+	res := b.PostForm("/files/ada?do=uploaded", "id", a.ID, "failed", "Dogs.mp4", "why", "There isn’t enough space.")
+	res.WantHTML("“Hens.mp4” uploaded.", "Backed up.", "Dogs.mp4: There isn’t enough space.")
+	if got := b.Fetch("/get/ada/Hens.mp4").Body; got != video {
 		t.Errorf("%d bytes are not those that were sent", len(got))
 	}
 }
@@ -97,9 +97,7 @@ func TestClose_AbortsUploads(t *testing.T) {
 	if _, code := sendUploadRequest(b, "GET", "/uploads/"+a.ID, ""); code != http.StatusNotFound {
 		t.Errorf("%d", code)
 	}
-	if body, _ := b.Get("/files/ada"); strings.Contains(body, "x.txt") {
-		t.Error("half a file is seen")
-	}
+	b.Get("/files/ada").WantNo("x.txt")
 }
 
 // truncatedBody is a request body whose reads fail as if the connection had been cut.
@@ -112,9 +110,9 @@ func TestResumableUpload_RetriesTruncatedPiece(t *testing.T) {
 	a, _ := sendUploadRequest(b, "POST", "/upload/ada/x.txt?size=5", "")
 	r := httptest.NewRequest("PUT", "/uploads/"+a.ID+"?at=0", io.MultiReader(strings.NewReader("he"), truncatedBody{}))
 	r.Header.Set("Content-Type", "application/octet-stream")
-	res := b.Do(r)
+	res := b.Send(r)
 	var got uploadResponse
-	if err := json.NewDecoder(res.Body).Decode(&got); err != nil || !got.ShouldRetry || got.Offset != 2 {
+	if err := json.NewDecoder(strings.NewReader(res.Body)).Decode(&got); err != nil || !got.ShouldRetry || got.Offset != 2 {
 		t.Fatalf("%d %+v, %v", res.StatusCode, got, err)
 	}
 	if p, _ := sendUploadRequest(b, "PUT", "/uploads/"+a.ID+"?at=2", "llo"); !p.Done {

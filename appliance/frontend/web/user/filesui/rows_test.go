@@ -62,9 +62,9 @@ func TestRowRenderer_URLsPointToFile(t *testing.T) {
 	for _, name := range injectionFileNames() {
 		w.writeFiles(t, map[string]string{name: "x"})
 	}
-	body, _ := b.Get("/files/ada")
+	res := b.Get("/files/ada")
 	var targets []string
-	for _, seen := range flattenHTML(t, body) {
+	for _, seen := range flattenHTML(t, res.Body) {
 		if key, to, _ := strings.Cut(seen, "="); key == "href" || key == "action" {
 			u, err := url.Parse(to)
 			if err != nil || u.Scheme != "" {

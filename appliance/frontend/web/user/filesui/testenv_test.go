@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"
 )
 
@@ -17,7 +18,7 @@ type testEnv struct {
 }
 
 // newEnvWithBrowser returns a new test environment, and a browser in which Ada is logged in.
-func newEnvWithBrowser(t *testing.T) (*testEnv, *webtest.Browser) {
+func newEnvWithBrowser(t *testing.T) (*testEnv, *pagetest.Browser) {
 	t.Helper()
 	w := &testEnv{Box: webtest.NewBox(t)}
 	w.pages = New(Config{SpaceOpener: w, AccountLister: w, Status: w, MonotonicNow: time.Now})

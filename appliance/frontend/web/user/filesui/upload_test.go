@@ -5,26 +5,16 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"redhen/appliance/frontend/web/webtest"
 )
 
 // TestUpload_KeepsAllFilesWithSameName checks that four different photos with the same name are
 // stored as four files, and that the page does not blame another user for the name conflict.
 func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	body, _ := b.Upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
-	webtest.AssertContains(t, body, "4 files uploaded.", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
-	for _, forbidden := range []string{"omebody else", "Replace", "another"} {
-		if strings.Contains(body, forbidden) {
-			t.Errorf("the page says %q", forbidden)
-		}
-	}
-	body, _ = b.Upload("/files/ada?do=upload", "files", "photo.jpg", "3")
-	webtest.AssertContains(t, body, "“photo (3).jpg” already exists. Any damaged data was repaired.")
-	if strings.Contains(body, "photo (5).jpg") {
-		t.Error("the same photo is stored twice")
-	}
+	res := b.Upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
+	res.WantHTML("4 files uploaded.", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
+	res.WantNo("omebody else", "Replace", "another")
+	b.Upload("/files/ada?do=upload", "files", "photo.jpg", "3").WantHTML("“photo (3).jpg” already exists. Any damaged data was repaired.").WantNo("photo (5).jpg")
 }
 
 // TestUpload_CreatesFolderTree checks that a folder is uploaded with its subfolders, one file at a

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -38,7 +38,7 @@ func TestZip_OmitsUnreadableFilesAndWaitsOnce(t *testing.T) {
 		if len(got) != 2 || got["hens.txt"] != "red hens" || !bytes.Contains(recorder.Body.Bytes()[:100], []byte("a.bin")) {
 			t.Errorf("%q", slices.Sorted(maps.Keys(got)))
 		}
-		webtest.AssertContains(t, got["Not in here.txt"], "/a.bin: ", "/b.bin: ", "/c.bin: ")
+		pagetest.Want(t, got["Not in here.txt"], "/a.bin: ", "/b.bin: ", "/c.bin: ")
 		if took := time.Since(start); took > 10*time.Second {
 			t.Errorf("it took %s", took)
 		}
@@ -52,11 +52,11 @@ func TestZip_RelocatesTooDeepFolders(t *testing.T) {
 	b.PostForm("/upload/ada/b"+deepPath, "folder", "yes")
 	b.Upload("/files/ada/b"+deepPath+"?do=upload", "files", "egg.txt", "an egg")
 	b.PostForm("/files/ada/b?do=move", "to", "/a"+deepPath)
-	if body, _ := b.Get("/get/ada/a" + deepPath + "/b" + deepPath + "/egg.txt"); body != "an egg" {
-		t.Errorf("it cannot be opened: %.80s", body)
+	if res := b.Get("/get/ada/a" + deepPath + "/b" + deepPath + "/egg.txt"); res.Body != "an egg" {
+		t.Errorf("it cannot be opened: %.80s", res.Body)
 	}
 	saved := false
-	for name, text := range unzip(t, []byte(b.ReadBody(b.Do(httptest.NewRequest("GET", "/zip/ada/", nil))))) {
+	for name, text := range unzip(t, []byte(b.Fetch("/zip/ada/").Body)) {
 		saved = saved || text == "an egg" && len(name) < 1000
 	}
 	if !saved {

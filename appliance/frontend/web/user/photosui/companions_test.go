@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
 )
 
@@ -29,10 +28,9 @@ func xmpPacket(attributes string) string {
 func TestViewer_SwitchesBetweenEditAndOriginal(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.addEditedLivePhoto()
-	body, _ := b.Get("/photo/ada/a-edited.jpg")
-	webtest.AssertContains(t, body, "<b>Edited</b>", `<img src="/screen/ada/a-edited.jpg?`, `href="/files/ada/a.mov"`, "deletes all of these files")
-	body, _ = b.Get(linkTarget(body, `edit-toggle"`))
-	webtest.AssertContains(t, body, "<b>Original</b>", `<img src="/screen/ada/a.jpg?`, `href="/get/ada/a.jpg?save"`, `edit-toggle" href="/photo/ada/a-edited.jpg"`)
+	res := b.Get("/photo/ada/a-edited.jpg").WantHTML("<b>Edited</b>", `<img src="/screen/ada/a-edited.jpg?`, `href="/files/ada/a.mov"`, "deletes all of these files")
+	res = b.Get(linkTarget(res.Body, `edit-toggle"`))
+	res.WantHTML("<b>Original</b>", `<img src="/screen/ada/a.jpg?`, `href="/get/ada/a.jpg?save"`, `edit-toggle" href="/photo/ada/a-edited.jpg"`)
 }
 
 func TestPathsWithCompanions_OmitsHiddenAndUneditedFiles(t *testing.T) {
@@ -65,10 +63,9 @@ func TestTrash_RestoresFilesDeletedWithPhoto(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.PostForm("/files/ada/a.txt?do=remove")
-		body, _ := b.PostForm("/photos/several", "what", "remove", "pick", edit.Path, "pick", "/b.jpg", "back", "/photos")
-		webtest.AssertContains(t, body, "Original also deleted: “a.jpg”", "Live Photo video also deleted: “a.mov”", "Metadata file also deleted: “a.jpg.xmp”", "“Old / a-edited.jpg”")
-		body, _ = b.PostForm("/files/ada?do=undo", "node", edit.NodeID.String())
-		webtest.AssertContains(t, body, "Also restored:")
+		res := b.PostForm("/photos/several", "what", "remove", "pick", edit.Path, "pick", "/b.jpg", "back", "/photos")
+		res.WantHTML("Original also deleted: “a.jpg”", "Live Photo video also deleted: “a.mov”", "Metadata file also deleted: “a.jpg.xmp”", "“Old / a-edited.jpg”")
+		b.PostForm("/files/ada?do=undo", "node", edit.NodeID.String()).WantHTML("Also restored:")
 		for path, want := range map[string]bool{edit.Path: true, "/a.jpg": true, "/a.mov": true, "/a.jpg.xmp": true, "/Old/a-edited.jpg": true, "/b.jpg": false, "/a.txt": false} {
 			if got := w.hasFile(path); got != want {
 				t.Errorf("%s restored: %t, want %t", path, got, want)
@@ -83,18 +80,17 @@ func TestMotionPhoto_ServesRangesOfEmbeddedVideo(t *testing.T) {
 	xmp := "http://ns.adobe.com/xap/1.0/\x00" + xmpPacket(fmt.Sprintf(`GCamera:MicroVideoOffset="%d"`, len(video)))
 	w.writeFile("/a.jpg", slices.Concat(still[:2], []byte{0xff, 0xe1, byte((len(xmp) + 2) >> 8), byte(len(xmp) + 2)}, []byte(xmp), still[2:], video))
 	w.writeFile("/b.jpg", still)
-	body, _ := b.Get("/photo/ada/a.jpg")
-	webtest.AssertContains(t, body, `class="round live" href="/motion/ada/a.jpg"`)
+	b.Get("/photo/ada/a.jpg").WantHTML(`class="round live" href="/motion/ada/a.jpg"`)
 	r := httptest.NewRequest("GET", "/motion/ada/a.jpg", nil)
 	r.Header.Set("Range", "bytes=4-7")
-	res := b.Do(r)
-	if got := b.ReadBody(res); got != "ftyp" || res.Header.Get("Content-Type") != "video/mp4" || res.Header.Get("Content-Range") != fmt.Sprint("bytes 4-7/", len(video)) {
+	res := b.Send(r)
+	if got := res.Body; got != "ftyp" || res.Header.Get("Content-Type") != "video/mp4" || res.Header.Get("Content-Range") != fmt.Sprint("bytes 4-7/", len(video)) {
 		t.Errorf("got %q with header %v", got, res.Header)
 	}
-	if _, code := b.Get("/motion/ada/b.jpg"); code != http.StatusNotFound {
+	if code := b.Get("/motion/ada/b.jpg").StatusCode; code != http.StatusNotFound {
 		t.Errorf("a still photo has status %d", code)
 	}
-	if _, code := w.NewBrowser("ben").Get("/motion/ada/a.jpg"); code != http.StatusNotFound {
+	if code := w.NewBrowser("ben").Get("/motion/ada/a.jpg").StatusCode; code != http.StatusNotFound {
 		t.Errorf("another user gets status %d", code)
 	}
 }
@@ -115,12 +111,9 @@ func TestUnplayableVideo_OffersDownload(t *testing.T) {
 	w.writeFile("/h264.mov", movieWithCodec("avc1"))
 	for _, route := range []string{"/photo/ada/", "/files/ada/"} {
 		for _, name := range []string{"old.avi", "mjpeg.mov"} {
-			body, _ := b.Get(route + name)
-			webtest.AssertContains(t, body, `">This browser can’t play this video format. <a href="/get/ada/`+name+`?save"`)
-			assertLacks(t, body, "<video")
+			b.Get(route + name).WantHTML(`">This browser can’t play this video format. <a href="/get/ada/` + name + `?save"`).WantNo("<video")
 		}
-		body, _ := b.Get(route + "h264.mov")
-		webtest.AssertContains(t, body, "<video", " hidden>This browser can’t play")
+		b.Get(route+"h264.mov").WantHTML("<video", " hidden>This browser can’t play")
 	}
 }
 
@@ -128,14 +121,11 @@ func TestPages_HandleLessCommonImageFormats(t *testing.T) {
 	w, b := newTestEnv(t)
 	for name, head := range map[string]string{"a.tif": "II*\x00", "b.bmp": "BM\x00\x00", "c.raf": "FUJIFILMCCD-RAW \x00"} {
 		w.writeFile("/"+name, []byte(head))
-		body, _ := b.Get("/files/ada/" + name)
-		webtest.AssertContains(t, body, `<img src="/screen/ada/`+name)
+		b.Get("/files/ada/" + name).WantHTML(`<img src="/screen/ada/` + name)
 	}
 	w.writeFile("/d.webp", append([]byte("RIFF\x16\x00\x00\x00WEBPVP8X\x0a\x00\x00\x00\x02"), make([]byte, 9)...))
-	body, _ := b.Get("/photo/ada/d.webp")
-	webtest.AssertContains(t, body, `<img src="/get/ada/d.webp"`)
-	body, _ = b.Get("/photos")
-	webtest.AssertContains(t, body, `accept="image/*,video/*,`, ",.cr3,", ",.mod,", ",.mpo,")
+	b.Get("/photo/ada/d.webp").WantHTML(`<img src="/get/ada/d.webp"`)
+	b.Get("/photos").WantHTML(`accept="image/*,video/*,`, ",.cr3,", ",.mod,", ",.mpo,")
 }
 
 func TestInfo_NamesSourceOfDate(t *testing.T) {
@@ -144,9 +134,7 @@ func TestInfo_NamesSourceOfDate(t *testing.T) {
 	w.writeFile("/IMG_20240713_101500.jpg", testJPEG(2, ""))
 	w.writeFile("/c.jpg", testJPEG(3, ""))
 	for name, want := range map[string]string{"a.jpg": "Date taken", "IMG_20240713_101500.jpg": "From the file name", "c.jpg": "last changed"} {
-		body, _ := b.Get("/photo/ada/" + name)
-		webtest.AssertContains(t, body, want)
+		b.Get("/photo/ada/" + name).WantHTML(want)
 	}
-	body, _ := b.PostForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20")
-	webtest.AssertContains(t, body, "Set by hand")
+	b.PostForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20").WantHTML("Set by hand")
 }

@@ -15,15 +15,15 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
 )
 
 func TestGrid_EmptyLibraryOffersOnlyUpload(t *testing.T) {
 	_, b := newTestEnv(t)
-	body, _ := b.Get("/photos")
-	webtest.AssertContains(t, body, "No photos yet", "Add photos")
-	if n := strings.Count(body, `type="file"`); n != 1 || strings.Contains(body, `type="search"`) {
+	res := b.Get("/photos").WantHTML("No photos yet", "Add photos")
+	if n := strings.Count(res.Body, `type="file"`); n != 1 || strings.Contains(res.Body, `type="search"`) {
 		t.Errorf("%d forms to add photos, or one to search none", n)
 	}
 }
@@ -33,32 +33,31 @@ func TestGrid_EmptyLibraryOffersOnlyUpload(t *testing.T) {
 func TestGrid_PaginationSurvivesAddsAndRemovals(t *testing.T) {
 	w, b := newTestEnv(t)
 	all := w.addPhotos(410)
-	body, _ := b.Get("/photos")
-	if diff := cmp.Diff(all[:200], gridPaths(body)); diff != "" || linkTarget(body, `rel="prev"`) != "" {
+	res := b.Get("/photos")
+	if diff := cmp.Diff(all[:200], gridPaths(res.Body)); diff != "" || linkTarget(res.Body, `rel="prev"`) != "" {
 		t.Fatalf("the first page: %s", diff)
 	}
 	w.writeFile("/new.jpg", testJPEG(1, "2026-03-01"))
 	if _, err := w.adaFS().Remove(t.Context(), all[200], space.WriteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	second, _ := b.Get(linkTarget(body, `rel="next"`))
-	last, _ := b.Get(linkTarget(second, `rel="next"`))
-	if diff := cmp.Diff(all[201:], append(gridPaths(second), gridPaths(last)...)); diff != "" || linkTarget(last, `rel="next"`) != "" {
+	second := b.Get(linkTarget(res.Body, `rel="next"`))
+	last := b.Get(linkTarget(second.Body, `rel="next"`))
+	if diff := cmp.Diff(all[201:], append(gridPaths(second.Body), gridPaths(last.Body)...)); diff != "" || linkTarget(last.Body, `rel="next"`) != "" {
 		t.Errorf("the older pages: %s", diff)
 	}
-	if body, _ = b.Get(linkTarget(second, `rel="prev"`)); !slices.Equal(gridPaths(body), all[:200]) {
-		t.Errorf("the newer page begins with %s", gridPaths(body)[0])
+	if res = b.Get(linkTarget(second.Body, `rel="prev"`)); !slices.Equal(gridPaths(res.Body), all[:200]) {
+		t.Errorf("the newer page begins with %s", gridPaths(res.Body)[0])
 	}
 	for address, first := range map[string]string{
 		"?to=2025": all[0], "?to=2025-11": "/Photos/2025/11/IMG_20251130_210000.jpg", "?at=" + all[300]: all[199],
 		"?to=1900": all[210], "?from=nonsense": "/new.jpg", "?at=/gone.jpg": "/new.jpg",
 	} {
-		if body, _ = b.Get("/photos" + address); gridPaths(body)[0] != first {
-			t.Errorf("%s begins with %s, want %s", address, gridPaths(body)[0], first)
+		if res = b.Get("/photos" + address); gridPaths(res.Body)[0] != first {
+			t.Errorf("%s begins with %s, want %s", address, gridPaths(res.Body)[0], first)
 		}
 	}
-	body, _ = b.Get("/photos?to=2025")
-	webtest.AssertContains(t, body, `<a href="/photos?to=2025-11">November</a>`, "<h2>December <span>2025</span></h2>")
+	b.Get("/photos?to=2025").WantHTML(`<a href="/photos?to=2025-11">November</a>`, "<h2>December <span>2025</span></h2>")
 }
 
 func TestCursor_DistinguishesPhotosOfSameSecond(t *testing.T) {
@@ -88,12 +87,12 @@ func TestSearch_MatchesDatesKeywordsAndPaths(t *testing.T) {
 		"july 2024": {a}, "Juli 2024": {a}, "2024-07": {a}, "jul": {a, aunt}, "MÄRZ": {wave}, "2024": {a, wave}, "ostsee": {a, wave},
 		"films": {wave}, "Filme Ostsee": {wave}, "favourites": {a}, "Favoriten 2023": nil, "aunt may": {aunt}, "2019": {aunt}, "hens": nil,
 	} {
-		if body, _ := b.Get("/photos?q=" + url.QueryEscape(query)); !slices.Equal(gridPaths(body), want) {
-			t.Errorf("%q finds %q, want %q", query, gridPaths(body), want)
+		if res := b.Get("/photos?q=" + url.QueryEscape(query)); !slices.Equal(gridPaths(res.Body), want) {
+			t.Errorf("%q finds %q, want %q", query, gridPaths(res.Body), want)
 		}
 	}
-	body, _ := b.Get("/photo/ada/Ostsee/a.jpg?q=july")
-	if got := linkTarget(body, `rel="next"`); got != "/photo/ada/Aunt%20May/IMG_2019.jpg?q=july" {
+	res := b.Get("/photo/ada/Ostsee/a.jpg?q=july")
+	if got := linkTarget(res.Body, `rel="next"`); got != "/photo/ada/Aunt%20May/IMG_2019.jpg?q=july" {
 		t.Errorf("the next of those that were found is %s", got)
 	}
 }
@@ -142,7 +141,7 @@ func TestLoadSummary_ReturnsNewestAndPastYears(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	webtest.AssertContains(t, strip, `href="/photo/ada/2024-07-1`, `<span class="caption">2024</span>`)
+	pagetest.Want(t, strip, `href="/photo/ada/2024-07-1`, `<span class="caption">2024</span>`)
 }
 
 // addLocatedPhotos adds n photos like addPhotos, but with Exif data. Half of them are scattered over
@@ -189,10 +188,7 @@ func BenchmarkGrid(b *testing.B) {
 			client.Get(c[1])
 			size, before := 0, processCPUTime(b)
 			for b.Loop() {
-				body, code := client.Get(c[1])
-				if size = len(body); code != 200 {
-					b.Fatal(code)
-				}
+				size = len(client.Get(c[1]).WantStatus(200).Body)
 			}
 			b.ReportMetric(float64(size), "bytes")
 			b.ReportMetric((before-start).Seconds()*1000, "first-cpu-ms")

@@ -10,36 +10,29 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"
 )
 
 func TestViewer_ShowsPlaceAndCamera(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.addTravelPhotos()
-	body, _ := b.Get("/photo/ada/a.jpg")
-	webtest.AssertContains(t, body, "23:30 · Paris", "Paris, France <small>48.85840, 2.29450", "iPhone 15", "GeoNames")
-	if body, _ = b.Get("/photo/ada/f.jpg"); !strings.Contains(body, "<span>40.00000, -45.00000") || strings.Contains(body, "GeoNames") {
-		t.Error("a photo at sea must show only its coordinates")
-	}
-	body, _ = b.Get("/photo/ada/i.jpg")
-	webtest.AssertContains(t, body, "Käthe bakes", "Christmas market")
+	b.Get("/photo/ada/a.jpg").WantHTML("23:30 · Paris", "Paris, France <small>48.85840, 2.29450", "iPhone 15", "GeoNames")
+	b.Get("/photo/ada/f.jpg").WantHTML("<span>40.00000, -45.00000").WantNo("GeoNames")
+	b.Get("/photo/ada/i.jpg").WantHTML("Käthe bakes", "Christmas market")
 }
 
 func TestViewer_EditsCaption(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
-	body, _ := b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", " <b>Hens\x00\r\nat dusk ")
-	webtest.AssertContains(t, body, ">&lt;b&gt;Hens\nat dusk</textarea>", "Edit caption")
+	b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", " <b>Hens\x00\r\nat dusk ").WantHTML(">&lt;b&gt;Hens\nat dusk</textarea>", "Edit caption")
 	tooLong := strings.Repeat("ä", 1001)
-	body, _ = b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", tooLong)
-	webtest.AssertContains(t, body, "too long", ">"+tooLong+"</textarea>", `info" open`)
-	if body, _ = b.Get("/photos?q=hens"); len(gridPaths(body)) != 1 {
+	res := b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", tooLong).WantHTML("too long", ">"+tooLong+"</textarea>", `info" open`)
+	if res = b.Get("/photos?q=hens"); len(gridPaths(res.Body)) != 1 {
 		t.Error("the caption is not found")
 	}
-	body, _ = b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", "")
-	webtest.AssertContains(t, body, "Add a caption")
-	if body, _ = b.Get("/photos?q=hens"); len(gridPaths(body)) != 0 {
+	res = b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", "").WantHTML("Add a caption")
+	if res = b.Get("/photos?q=hens"); len(gridPaths(res.Body)) != 0 {
 		t.Error("the removed caption is still found")
 	}
 }
@@ -70,7 +63,7 @@ func TestViewer_RotatesImagesButNotOriginal(t *testing.T) {
 	for _, turns := range []int{0, 1, 2, 3, 0} {
 		var body string
 		for range 2 { // a repeated form must not rotate further
-			body, _ = b.PostForm("/photo/ada/a.jpg", "what", "rotate", "turns", string(rune('0'+turns)))
+			body = b.PostForm("/photo/ada/a.jpg", "what", "rotate", "turns", string(rune('0'+turns))).Body
 		}
 		address := regexp.MustCompile(`/screen/ada/a.jpg\?v=\w+`).FindString(body)
 		if seen[address] {
@@ -82,24 +75,24 @@ func TestViewer_RotatesImagesButNotOriginal(t *testing.T) {
 			want, class = image.Pt(47, 65), "r75"
 		}
 		for _, address := range []string{address, "/print/ada/a.jpg"} {
-			data, _ := b.Get(address)
-			if size, corner := whiteCorner(t, data); size != want || corner != turns {
+			data := b.Get(address)
+			if size, corner := whiteCorner(t, data.Body); size != want || corner != turns {
 				t.Errorf("%s after %d turns: size %v, white corner %d", address, turns, size, corner)
 			}
 		}
-		body, _ = b.Get("/files/ada")
-		data, _ := b.Get(html.UnescapeString(regexp.MustCompile(`/small/ada/a.jpg[^"]*`).FindString(body)))
-		if _, corner := whiteCorner(t, data); corner != turns {
+		body = b.Get("/files/ada").Body
+		data := b.Get(html.UnescapeString(regexp.MustCompile(`/small/ada/a.jpg[^"]*`).FindString(body)))
+		if _, corner := whiteCorner(t, data.Body); corner != turns {
 			t.Errorf("the thumbnail in Files after %d turns: white corner %d", turns, corner)
 		}
-		body, _ = b.Get("/photos")
-		webtest.AssertContains(t, body, `class="`+class+`"><a href="/photo/ada/a.jpg"`)
-		if data, _ := b.Get("/get/ada/a.jpg"); data != string(original) {
+		body = b.Get("/photos").Body
+		pagetest.Want(t, body, `class="`+class+`"><a href="/photo/ada/a.jpg"`)
+		if data := b.Get("/get/ada/a.jpg"); data.Body != string(original) {
 			t.Fatal("the original has changed")
 		}
 	}
 	for path, turns := range map[string]string{"a.jpg": "4", "c.mp4": "1"} {
-		if _, code := b.PostForm("/photo/ada/"+path, "what", "rotate", "turns", turns); code != http.StatusNotFound {
+		if code := b.PostForm("/photo/ada/"+path, "what", "rotate", "turns", turns).StatusCode; code != http.StatusNotFound {
 			t.Errorf("%s, %s turns: %d", path, turns, code)
 		}
 	}
@@ -108,12 +101,7 @@ func TestViewer_RotatesImagesButNotOriginal(t *testing.T) {
 func TestSlideshow_LoopsThroughSearchResultsWithoutScripts(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.addTravelPhotos()
-	body, _ := b.Get("/photo/ada/2015/b.jpg?q=Paris")
-	if strings.Contains(body, "http-equiv") {
-		t.Error("the viewer advances although no slideshow was started")
-	}
-	body, _ = b.Get(linkTarget(body, `class="play"`))
-	webtest.AssertContains(t, body, `content="5; url=/photo/ada/a.jpg?q=Paris&amp;slideshow=on"`, `pause" href="/photo/ada/2015/b.jpg?q=Paris"`)
-	body, _ = b.Get("/photo/ada/a.jpg?q=Paris&slideshow=on")
-	webtest.AssertContains(t, body, `url=/photo/ada/2015/b.jpg?q=Paris&amp;slideshow=on"`)
+	res := b.Get("/photo/ada/2015/b.jpg?q=Paris").WantNo("http-equiv")
+	b.Get(linkTarget(res.Body, `class="play"`)).WantHTML(`content="5; url=/photo/ada/a.jpg?q=Paris&amp;slideshow=on"`, `pause" href="/photo/ada/2015/b.jpg?q=Paris"`)
+	b.Get("/photo/ada/a.jpg?q=Paris&slideshow=on").WantHTML(`url=/photo/ada/2015/b.jpg?q=Paris&amp;slideshow=on"`)
 }

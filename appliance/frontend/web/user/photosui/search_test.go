@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"
 )
@@ -61,9 +61,9 @@ func TestSearch_MatchesPlacesDaysCamerasAndCaptions(t *testing.T) {
 		"York|Paris 2020|today|Paris Germany|31.2.2024":                     "",
 	} {
 		for query := range strings.SplitSeq(queries, "|") {
-			body, _ := b.Get("/photos?q=" + url.QueryEscape(query))
+			res := b.Get("/photos?q=" + url.QueryEscape(query))
 			var got []byte
-			for _, path := range gridPaths(body) {
+			for _, path := range gridPaths(res.Body) {
 				got = append(got, path[len(path)-len("a.jpg")])
 			}
 			if slices.Sort(got); string(got) != want {
@@ -81,27 +81,25 @@ func TestSearch_UsesImportedLocationUnlessPhotoHasItsOwn(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	body, _ := b.Get("/photos?q=Mallorca")
-	if got := gridPaths(body); len(got) != 1 || !strings.HasSuffix(got[0], "g.jpg") {
+	res := b.Get("/photos?q=Mallorca")
+	if got := gridPaths(res.Body); len(got) != 1 || !strings.HasSuffix(got[0], "g.jpg") {
 		t.Errorf("found %q, want g.jpg", got)
 	}
-	body, _ = b.Get("/photo/ada/g.jpg")
-	webtest.AssertContains(t, body, "Palma, Spain <small>39.56750, 2.64810")
+	b.Get("/photo/ada/g.jpg").WantHTML("Palma, Spain <small>39.56750, 2.64810")
 }
 
 func TestSearchPage_SuggestsSearchesThatFindPhotos(t *testing.T) {
 	w, b := newTestEnv(t)
-	body, _ := b.Get("/photos/search")
-	if webtest.AssertContains(t, body, `href="/photos?q=Favourites"`, `href="/photos?q=Videos"`); strings.Contains(body, "GeoNames") {
+	res := b.Get("/photos/search")
+	if pagetest.Want(t, res.Body, `href="/photos?q=Favourites"`, `href="/photos?q=Videos"`); strings.Contains(res.Body, "GeoNames") {
 		t.Error("an empty library has places")
 	}
 	w.addTravelPhotos()
-	body, _ = b.Get("/photos?q=+")
-	webtest.AssertContains(t, body, `<ul class="chips"><li><a href="/photos?q=Paris">`, "GeoNames")
+	res = b.Get("/photos?q=+").WantHTML(`<ul class="chips"><li><a href="/photos?q=Paris">`, "GeoNames")
 	for _, name := range []string{"New York", "Frankfurt am Main", "United States", "2019", "iPhone 12"} {
-		webtest.AssertContains(t, body, "<bdi>"+name+"</bdi>")
-		if results, _ := b.Get(newSearchLink(name).URL); len(gridPaths(results)) != 1 {
-			t.Errorf("%q finds %q", name, gridPaths(results))
+		res.WantHTML("<bdi>" + name + "</bdi>")
+		if results := b.Get(newSearchLink(name).URL); len(gridPaths(results.Body)) != 1 {
+			t.Errorf("%q finds %q", name, gridPaths(results.Body))
 		}
 	}
 }

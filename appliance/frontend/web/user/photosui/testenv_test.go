@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/user/filesui"
 	"redhen/appliance/frontend/web/webtest"
 	"redhen/appliance/media/phototest"
@@ -23,7 +24,7 @@ type testEnv struct {
 }
 
 // newTestEnv returns a new test environment and a browser in which the user Ada is logged in.
-func newTestEnv(t testing.TB) (*testEnv, *webtest.Browser) {
+func newTestEnv(t testing.TB) (*testEnv, *pagetest.Browser) {
 	t.Helper()
 	w := &testEnv{Box: webtest.NewBox(t)}
 	w.pages = &Pages{Library: photos.New(photos.Config{}), SpaceOpener: w, FilePages: filesui.New(filesui.Config{SpaceOpener: w, AccountLister: w, Status: w, MonotonicNow: time.Now})}
@@ -86,7 +87,7 @@ func linkTarget(body, attribute string) string {
 }
 
 // submitUndo submits the undo form in the flash message of a page and returns the resulting page.
-func submitUndo(b *webtest.Browser, body string) string {
+func submitUndo(b *pagetest.Browser, body string) string {
 	b.T.Helper()
 	_, form, _ := strings.Cut(body, `<div class="note`)
 	form, _, _ = strings.Cut(form, "</form>")
@@ -94,7 +95,7 @@ func submitUndo(b *webtest.Browser, body string) string {
 	for _, m := range regexp.MustCompile(`name="(\w+)" value="([^"]*)"`).FindAllStringSubmatch(form, -1) {
 		pairs = append(pairs, m[1], html.UnescapeString(m[2]))
 	}
-	body, _ = b.PostForm("/photos/several", pairs...)
+	body = b.PostForm("/photos/several", pairs...).Body
 	return body
 }
 

@@ -10,26 +10,22 @@ import (
 	"testing"
 	"time"
 
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 func TestUpload_StoresPhotosInMonthFolders(t *testing.T) {
 	w, b := newTestEnv(t)
-	body, _ := b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "image.jpg", string(testJPEG(2, "2024-07-14")),
-		"IMG-20190302-WA0004.jpg", string(testJPEG(3, "")), "clip.mp4", string(testVideo(12, time.Minute)))
-	webtest.AssertContains(t, body, "4 photos added.", "<h2>March <span>2019</span></h2>")
-	if strings.Contains(body, "Backed up") || strings.Contains(body, "Stored in") {
-		t.Error("the upload's message describes the backup, which is the job of the live status")
-	}
-	body, _ = b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "notes.txt", "hens")
-	webtest.AssertContains(t, body, "1 other file was already here", "“notes.txt” isn’t a photo or video.")
+	res := b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "image.jpg", string(testJPEG(2, "2024-07-14")),
+		"IMG-20190302-WA0004.jpg", string(testJPEG(3, "")), "clip.mp4", string(testVideo(12, time.Minute))).WantHTML("4 photos added.", "<h2>March <span>2019</span></h2>")
+	res.WantNo("Backed up", "Stored in")
+	res = b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "notes.txt", "hens")
+	res.WantHTML("1 other file was already here", "“notes.txt” isn’t a photo or video.")
 	for _, path := range []string{"2024/07/image.jpg", "2024/07/image (2).jpg", "2019/03/IMG-20190302-WA0004.jpg", "2024/07/clip.mp4", "notes.txt"} {
 		if !w.hasFile("/Photos/" + path) {
 			t.Errorf("there is no %s", path)
 		}
 	}
-	body, _ = b.Upload("/photos/add", "files")
-	webtest.AssertContains(t, body, "No photos selected")
+	b.Upload("/photos/add", "files").WantHTML("No photos selected")
 	if b.Upload("/photos/add", "files", "Takeout 1.zip", "PK"); b.Path != "/photos/bring?from=%2FPhotos%2FTakeout+1.zip" {
 		t.Errorf("a zip leads to %s", b.Path)
 	}
@@ -42,11 +38,11 @@ type uploadResponse struct {
 	Done            bool
 }
 
-func uploadRequest(b *webtest.Browser, method, address string, body []byte) (p uploadResponse) {
+func uploadRequest(b *pagetest.Browser, method, address string, body []byte) (p uploadResponse) {
 	b.T.Helper()
 	r := httptest.NewRequest(method, address, bytes.NewReader(body))
 	r.Header.Set("Content-Type", "application/octet-stream")
-	if err := json.NewDecoder(b.Do(r).Body).Decode(&p); err != nil {
+	if err := json.NewDecoder(strings.NewReader(b.Send(r).Body)).Decode(&p); err != nil {
 		b.T.Fatal(err)
 	}
 	return p
@@ -62,15 +58,15 @@ func TestUpload_ResumesVideoAndAcceptsThumbnail(t *testing.T) {
 	if resumed.ID != first.ID || resumed.At != 20 || !uploadRequest(b, "PUT", "/uploads/"+resumed.ID+"?at=20", video[20:]).Done {
 		t.Fatalf("it does not go on: %+v", resumed)
 	}
-	if _, code := w.NewBrowser("ben").PostBody(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, ""))); code != http.StatusNotFound {
+	if code := w.NewBrowser("ben").PostBody(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, ""))).StatusCode; code != http.StatusNotFound {
 		t.Errorf("somebody else's print: %d", code)
 	}
 	b.PostBody(resumed.Draw, "application/octet-stream", bytes.NewReader(testJPEG(1, "")))
-	if h := b.Do(httptest.NewRequest("GET", "/print/ada/Photos/2024/07/clip.mp4", nil)).Header; h.Get("Content-Type") != "image/jpeg" {
+	if h := b.Fetch("/print/ada/Photos/2024/07/clip.mp4").Header; h.Get("Content-Type") != "image/jpeg" {
 		t.Errorf("its print: %v", h)
 	}
-	body, _ := b.PostForm("/photos/added", "id", resumed.ID)
-	if webtest.AssertContains(t, body, "“clip.mp4” uploaded."); w.hasFile("/DCIM #1") {
+	res := b.PostForm("/photos/added", "id", resumed.ID)
+	if pagetest.Want(t, res.Body, "“clip.mp4” uploaded."); w.hasFile("/DCIM #1") {
 		t.Error("the folder that it had is made here")
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/phototest"
 )
 
@@ -27,32 +27,26 @@ func TestViewer_ShowsPhotoWithNeighbours(t *testing.T) {
 	w.writeFile("/Trip/b.mov", testVideo(13, 2*time.Second))
 	w.writeFile("/c.mp4", testVideo(12, 75*time.Second))
 	w.writeFile("/notes.txt", []byte("hens"))
-	body, _ := b.Get("/photo/ada/Trip/b.jpg")
-	webtest.AssertContains(t, body, "13 July 2024", `rel="prev" href="/photo/ada/a.jpg"`, `rel="next" href="/photo/ada/c.mp4"`, `live" href="/get/ada/Trip/b.mov"`, "64 × 48", `href="/files/ada/Trip?at=b.jpg"`)
-	back, id, _ := strings.Cut(linkTarget(body, `back"`), "#")
-	body, _ = b.Get(back)
-	webtest.AssertContains(t, body, `<li id="`+id+`" class="r133"><a href="/photo/ada/Trip/b.jpg">`, `alt="Live Photo, 13 July 2024, b.jpg"`, `alt="Video, 12 July 2024, c.mp4"`)
-	body, _ = b.Get("/photo/ada/c.mp4")
-	webtest.AssertContains(t, body, `<video src="/get/ada/c.mp4"`, "1:15 · ")
+	res := b.Get("/photo/ada/Trip/b.jpg")
+	res.WantHTML("13 July 2024", `rel="prev" href="/photo/ada/a.jpg"`, `rel="next" href="/photo/ada/c.mp4"`, `live" href="/get/ada/Trip/b.mov"`, "64 × 48", `href="/files/ada/Trip?at=b.jpg"`)
+	back, id, _ := strings.Cut(linkTarget(res.Body, `back"`), "#")
+	b.Get(back).WantHTML(`<li id="`+id+`" class="r133"><a href="/photo/ada/Trip/b.jpg">`, `alt="Live Photo, 13 July 2024, b.jpg"`, `alt="Video, 12 July 2024, c.mp4"`)
+	b.Get("/photo/ada/c.mp4").WantHTML(`<video src="/get/ada/c.mp4"`, "1:15 · ")
 	if b.Get("/photo/ada/notes.txt"); b.Path != "/files/ada/notes.txt" {
 		t.Errorf("what is no photo leads to %s", b.Path)
 	}
-	body, _ = b.Get("/files/ada/a.jpg")
-	webtest.AssertContains(t, body, `href="/photo/ada/a.jpg"`)
+	b.Get("/files/ada/a.jpg").WantHTML(`href="/photo/ada/a.jpg"`)
 }
 
 func TestViewer_SetsFavouriteAndDate(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
 	for _, c := range [][2]string{{"yes", "true"}, {"no", "false"}} {
-		body, _ := b.PostForm("/photo/ada/a.jpg?q=favourites", "what", "like", "on", c[0])
-		webtest.AssertContains(t, body, `aria-pressed="`+c[1]+`"`)
+		b.PostForm("/photo/ada/a.jpg?q=favourites", "what", "like", "on", c[0]).WantHTML(`aria-pressed="` + c[1] + `"`)
 	}
-	body, _ := b.PostForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "")
-	webtest.AssertContains(t, body, "Date changed to 20 May 1961.", "<h1>20 May 1961 <span>12:00</span>")
+	b.PostForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "").WantHTML("Date changed to 20 May 1961.", "<h1>20 May 1961 <span>12:00</span>")
 	for _, day := range []string{"", "0061-05-20", "2024-02-30"} {
-		body, _ = b.PostForm("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00")
-		webtest.AssertContains(t, body, "Enter a valid date.", "<h1>20 May 1961")
+		b.PostForm("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00").WantHTML("Enter a valid date.", "<h1>20 May 1961")
 	}
 }
 
@@ -64,16 +58,15 @@ func TestRemove_CoversAllFilesAndCanBeUndone(t *testing.T) {
 	w.writeFile("/a.mov", testVideo(14, time.Second))
 	w.writeFile("/Old/copy.jpg", testJPEG(1, "2024-07-14"))
 	w.writeFile("/b.jpg", testJPEG(2, "2024-07-13"))
-	body, _ := b.PostForm("/photo/ada/a.jpg", "what", "remove")
-	webtest.AssertContains(t, body, "Photo deleted.", "1 duplicate deleted.", "<h1>13 July 2024")
-	if grid, _ := b.Get("/photos"); !slices.Equal(gridPaths(grid), []string{"/b.jpg"}) {
-		t.Errorf("still shown: %q", gridPaths(grid))
+	res := b.PostForm("/photo/ada/a.jpg", "what", "remove").WantHTML("Photo deleted.", "1 duplicate deleted.", "<h1>13 July 2024")
+	if grid := b.Get("/photos"); !slices.Equal(gridPaths(grid.Body), []string{"/b.jpg"}) {
+		t.Errorf("still shown: %q", gridPaths(grid.Body))
 	}
-	webtest.AssertContains(t, submitUndo(b, body), "Photo restored.", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
-	webtest.AssertContains(t, submitUndo(b, body), "<h1>14 July 2024") // undoing twice is harmless
-	body, _ = b.PostForm("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
-	webtest.AssertContains(t, body, "2 photos deleted.", "No photos yet")
-	if webtest.AssertContains(t, submitUndo(b, body), "2 photos restored."); !w.hasFile("/Old/copy.jpg") {
+	pagetest.Want(t, submitUndo(b, res.Body), "Photo restored.", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
+	pagetest.Want(t, submitUndo(b, res.Body), "<h1>14 July 2024") // undoing twice is harmless
+	res = b.PostForm("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
+	res.WantHTML("2 photos deleted.", "No photos yet")
+	if pagetest.Want(t, submitUndo(b, res.Body), "2 photos restored."); !w.hasFile("/Old/copy.jpg") {
 		t.Error("the copy is not back")
 	}
 }
@@ -83,13 +76,12 @@ func TestBulkAction_FavouritesAndZip(t *testing.T) {
 	w.writeFile("/x/a.jpg", testJPEG(1, "2024-07-14"))
 	w.writeFile("/y/A.jpg", testJPEG(2, "2024-07-13"))
 	both := []string{"pick", "/x/a.jpg", "pick", "/y/A.jpg", "back", "/photos?q=favourites", "what"}
-	if body, _ := b.PostForm("/photos/several", append(both, "like")...); len(gridPaths(body)) != 2 {
-		t.Errorf("favourites: %q", gridPaths(body))
+	if res := b.PostForm("/photos/several", append(both, "like")...); len(gridPaths(res.Body)) != 2 {
+		t.Errorf("favourites: %q", gridPaths(res.Body))
 	}
-	body, _ := b.PostForm("/photos/several", append(both, "like")...)
-	webtest.AssertContains(t, body, "2 photos removed from Favourites.", "No favourites yet")
-	body, _ = b.PostForm("/photos/several", append(both, "zip")...)
-	z, err := zip.NewReader(strings.NewReader(body), int64(len(body)))
+	b.PostForm("/photos/several", append(both, "like")...).WantHTML("2 photos removed from Favourites.", "No favourites yet")
+	res := b.PostForm("/photos/several", append(both, "zip")...)
+	z, err := zip.NewReader(strings.NewReader(res.Body), int64(len(res.Body)))
 	if err != nil || len(z.File) != 2 || z.File[0].Name != "a.jpg" || z.File[1].Name != "A (2).jpg" {
 		t.Errorf("the zip: %+v, %v", z, err)
 	}
@@ -109,14 +101,13 @@ func TestDuplicates_AlwaysKeepsOneCopy(t *testing.T) {
 	if err := w.pages.Library.SetFavourite(t.Context(), w.adaFS(), "/Old/a copy.jpg", true); err != nil {
 		t.Fatal(err)
 	}
-	body, _ := b.Get("/photos/duplicates")
-	webtest.AssertContains(t, body, "1 photo has duplicates.", "doesn’t free up space", `value="/Old/a copy.jpg" checked`)
-	body, _ = b.PostForm("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
-	webtest.AssertContains(t, body, "2 duplicates deleted.", "No duplicates found.")
-	if liked, _ := b.Get("/photos?q=favourites"); !slices.Equal(gridPaths(liked), []string{"/a.jpg"}) || !w.hasFile("/b.jpg") {
-		t.Errorf("favourites are %q, or the only one of a photo is gone", gridPaths(liked))
+	b.Get("/photos/duplicates").WantHTML("1 photo has duplicates.", "doesn’t free up space", `value="/Old/a copy.jpg" checked`)
+	res := b.PostForm("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
+	res.WantHTML("2 duplicates deleted.", "No duplicates found.")
+	if liked := b.Get("/photos?q=favourites"); !slices.Equal(gridPaths(liked.Body), []string{"/a.jpg"}) || !w.hasFile("/b.jpg") {
+		t.Errorf("favourites are %q, or the only one of a photo is gone", gridPaths(liked.Body))
 	}
-	webtest.AssertContains(t, submitUndo(b, body), "1 photo has duplicates.")
+	pagetest.Want(t, submitUndo(b, res.Body), "1 photo has duplicates.")
 }
 
 func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
@@ -126,7 +117,7 @@ func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
 	w.writeFile("/c.mp4", testVideo(12, time.Minute))
 	checkImage := func(address, contentType string, cacheable bool) {
 		t.Helper()
-		h := b.Do(httptest.NewRequest("GET", address, nil)).Header
+		h := b.Fetch(address).Header
 		if h.Get("Content-Type") != contentType || strings.HasPrefix(h.Get("Cache-Control"), "private, max-age") != cacheable {
 			t.Errorf("%s: %v", address, h)
 		}
@@ -136,16 +127,13 @@ func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {
 	checkImage("/print/ada/a.jpg", "image/jpeg", false)
 	checkImage("/screen/ada/broken.jpg?v=1", "image/svg+xml", false)
 	checkImage("/print/ada/c.mp4?v=1", "image/svg+xml", false)
-	body, _ := b.Get("/photos")
-	webtest.AssertContains(t, body, `data-draw="/get/ada/c.mp4" data-film`)
-	if _, code := b.PostBody("/print/ada/c.mp4", "application/octet-stream", strings.NewReader("<svg/>")); code != http.StatusUnprocessableEntity {
+	b.Get("/photos").WantHTML(`data-draw="/get/ada/c.mp4" data-film`)
+	if code := b.PostBody("/print/ada/c.mp4", "application/octet-stream", strings.NewReader("<svg/>")).StatusCode; code != http.StatusUnprocessableEntity {
 		t.Errorf("what is no JPEG: %d", code)
 	}
 	b.PostBody("/print/ada/c.mp4", "application/octet-stream", bytes.NewReader(testJPEG(3, "")))
 	checkImage("/print/ada/c.mp4?v=1", "image/jpeg", true)
-	if body, _ = b.Get("/photos"); strings.Contains(body, "data-draw") {
-		t.Error("it is drawn once more")
-	}
+	b.Get("/photos").WantNo("data-draw")
 }
 
 func TestPhotos_RequireAccessToSpace(t *testing.T) {
@@ -156,11 +144,11 @@ func TestPhotos_RequireAccessToSpace(t *testing.T) {
 	ben := w.NewBrowser("ben")
 	for _, address := range []string{"GET /photo/ada/a.jpg", "GET /print/ada/a.jpg", "GET /screen/ada/a.jpg", "GET /print/ben/a.jpg", "POST /print/ada/a.jpg", "POST /photo/ada/a.jpg?what=remove"} {
 		method, path, _ := strings.Cut(address, " ")
-		if code := ben.Do(httptest.NewRequest(method, path, nil)).StatusCode; code != http.StatusNotFound {
+		if code := ben.Send(httptest.NewRequest(method, path, nil)).StatusCode; code != http.StatusNotFound {
 			t.Errorf("%s: %d", address, code)
 		}
 	}
-	if body, _ := ben.PostForm("/photos/several", "what", "remove", "pick", "/../ada/a.jpg", "pick", "/a.jpg", "back", "/photos"); len(gridPaths(body)) > 0 || !w.hasFile("/a.jpg") {
+	if res := ben.PostForm("/photos/several", "what", "remove", "pick", "/../ada/a.jpg", "pick", "/a.jpg", "back", "/photos"); len(gridPaths(res.Body)) > 0 || !w.hasFile("/a.jpg") {
 		t.Error("Ben sees or removes Ada's photo")
 	}
 }
@@ -173,12 +161,10 @@ func TestPages_EscapeFileNames(t *testing.T) {
 	w.writeFile(path+".jpg", testJPEG(1, "2024-07-14"))
 	photo := (&url.URL{Path: "/photo/ada" + path}).EscapedPath()
 	for _, address := range []string{"/photos", "/photos?q=" + url.QueryEscape(name), "/photos?q=no+" + url.QueryEscape(dir), "/photos/duplicates", photo} {
-		if body, code := b.Get(address); code != http.StatusOK || strings.Contains(body, "<script>") || strings.Contains(body, "<b onclick") || strings.Contains(body, "style=") {
-			t.Errorf("%s: %d, or a name is markup", address, code)
-		}
+		b.Get(address).WantStatus(http.StatusOK).WantNo("<script>", "<b onclick", "style=")
 	}
-	if body, _ := b.Get("/photos"); !slices.Equal(gridPaths(body), []string{path}) {
-		t.Errorf("the link leads to %q", gridPaths(body))
+	if res := b.Get("/photos"); !slices.Equal(gridPaths(res.Body), []string{path}) {
+		t.Errorf("the link leads to %q", gridPaths(res.Body))
 	}
 }
 
@@ -188,7 +174,7 @@ func TestViewer_ReportsUndisplayablePhoto(t *testing.T) {
 	w.writeFile("/good.jpg", testJPEG(1, "2024-07-01"))
 	for _, when := range []string{"before", "after"} {
 		for name, want := range map[string]string{"broken.jpg": `class="sorry blank">No preview available`, "good.jpg": `class="sorry blank" hidden>`} {
-			if body, _ := b.Get("/photo/ada/" + name); !strings.Contains(body, want) {
+			if res := b.Get("/photo/ada/" + name); !strings.Contains(res.Body, want) {
 				t.Errorf("%s, %s its print was asked for: no %s", name, when, want)
 			}
 			b.Get("/print/ada/" + name)

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/p2ptest"
 )
 
@@ -74,7 +75,7 @@ func (e testEnv) waitForReplication() { time.Sleep(time.Second) }
 
 // testResponse is a fetched page with assertion methods.
 type testResponse struct {
-	appliancetest.Response
+	pagetest.Response
 	t *testing.T
 }
 
