@@ -30,7 +30,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/provision/sleep"
@@ -91,8 +91,8 @@ type Config struct {
 	// GiftDefaults returns the settings that a gift inherits from this box. It may be nil.
 	GiftDefaults func() bootconfig.Settings
 
-	WasMember       bool         // the disk shows that this box has been in a circle
-	FallbackMembers []p2p.Member // boxes to ask for the circle state if the saved member list is unavailable
+	WasMember       bool            // the disk shows that this box has been in a circle
+	FallbackMembers []p2papi.Member // boxes to ask for the circle state if the saved member list is unavailable
 }
 
 // Circle carries out administrative operations on the circle of this box. It is safe for concurrent

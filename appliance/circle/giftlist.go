@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 )
 
@@ -28,7 +28,7 @@ type PendingGift struct {
 	// These fields are set until the gift joins.
 	ExpiresAt          time.Time
 	IsAwaitingApproval bool
-	Diagnosis          p2p.Diagnosis
+	Diagnosis          p2papi.Diagnosis
 
 	HasJoined bool
 	HomeAddr  netip.Addr // the address of the joined gift in the recipient's network, if known

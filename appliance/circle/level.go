@@ -3,7 +3,7 @@ package circle
 import (
 	"context"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 )
 
@@ -16,8 +16,8 @@ type ReleaseHooks struct {
 	SupportedFormatLevel func(context.Context) (uint64, error)
 	// ReceiveRelease and SendRelease are the two ends of the stream over which a box that was
 	// prepared for a friend downloads the software release of the box that invited it.
-	ReceiveRelease func(context.Context, p2p.Stream) error
-	SendRelease    func(p2p.Stream) error
+	ReceiveRelease func(context.Context, p2papi.Stream) error
+	SendRelease    func(p2papi.Stream) error
 }
 
 // joinWithFormatLevel asks to be admitted and reports the format level that this box reads.

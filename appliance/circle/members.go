@@ -9,7 +9,7 @@ import (
 
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
@@ -31,7 +31,7 @@ type savedMember struct {
 
 // LoadSavedMembers returns the member list that was last saved in a state directory. The list is
 // empty if the box has never had members.
-func LoadSavedMembers(dir string) ([]p2p.Member, error) {
+func LoadSavedMembers(dir string) ([]p2papi.Member, error) {
 	b, err := atomicfile.ReadWithBackup(filepath.Join(dir, statedir.FallbackMembersFile), maxMembersFileSize)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -43,16 +43,16 @@ func LoadSavedMembers(dir string) ([]p2p.Member, error) {
 	if err := wire.Unmarshal(b, &list); err != nil {
 		return nil, fmt.Errorf("members: %w", err)
 	}
-	var members []p2p.Member
+	var members []p2papi.Member
 	for _, r := range list {
-		if r.Box.PublicKey() != nil && len(members) < p2p.MaxMembers {
-			members = append(members, p2p.Member{Box: r.Box, Name: r.Name})
+		if r.Box.PublicKey() != nil && len(members) < p2papi.MaxMembers {
+			members = append(members, p2papi.Member{Box: r.Box, Name: r.Name})
 		}
 	}
 	return members, nil
 }
 
-func (c *Circle) saveMembers(members []p2p.Member) error {
+func (c *Circle) saveMembers(members []p2papi.Member) error {
 	var list []savedMember
 	for _, m := range members {
 		list = append(list, savedMember(m))
@@ -128,9 +128,9 @@ func (c *Circle) updateHostMembers() error {
 	if err := c.cfg.Host.SetDeparted(formerMembers(r)); err != nil {
 		return err
 	}
-	var members []p2p.Member
+	var members []p2papi.Member
 	for _, b := range append(r.ActiveBoxes(), SplitCompanions(r, c.cfg.BoxKey.BoxID())...) { // this box may form a new circle with the boxes that split off with it
-		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
+		members = append(members, p2papi.Member{Box: b.ID, Name: b.Name})
 	}
 	if err := c.cfg.Host.SetMembers(members); err != nil {
 		return err
@@ -146,13 +146,13 @@ func (c *Circle) updateHostMembers() error {
 }
 
 // formerMembers returns the former members of the circle that may still connect, in order to ask
-// whether they are members. The list is limited to [p2p.MaxDepartedBoxes] boxes. Those that were
+// whether they are members. The list is limited to [p2papi.MaxDepartedBoxes] boxes. Those that were
 // declared lost come first, because they may rejoin. Those that left voluntarily or split off
 // follow, because they may not have learned yet that their departure took effect.
 func formerMembers(r *roster.State) (boxes []ident.BoxID) {
 	for _, status := range []roster.BoxStatus{roster.StatusLost, roster.StatusRetired, roster.StatusSplitOff} {
 		for _, b := range r.AllBoxes() {
-			if b.Status == status && len(boxes) < p2p.MaxDepartedBoxes {
+			if b.Status == status && len(boxes) < p2papi.MaxDepartedBoxes {
 				boxes = append(boxes, b.ID)
 			}
 		}

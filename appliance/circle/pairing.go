@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
@@ -18,8 +18,24 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Host is the box's p2p host. This package uses it to pair with other boxes.
-type Host = *p2p.Host
+// Host is the part of the box's network host that this package uses. [p2p.Host] implements it.
+type Host interface {
+	pair.Host
+	Port() int
+	SetMembers([]p2papi.Member) error
+	SetDeparted([]ident.BoxID) error
+	AddAddrHints(ident.BoxID, ...netip.AddrPort)
+
+	TypedAddr(ident.BoxID) string
+	AnnouncedAddr(ident.BoxID) string
+	SetTypedAddr(box ident.BoxID, text string) error
+	LookupTypedAddr(context.Context, ident.BoxID) []netip.AddrPort
+
+	DirectoryNodes() []string
+	AddDirectoryNodes(lines []string)
+	CanBeFound(context.Context) bool
+	DiagnoseTicket(ticketID string) p2papi.Diagnosis
+}
 
 // openInviter creates the inviter with which this box invites other boxes.
 func (c *Circle) openInviter() (err error) {
@@ -135,10 +151,10 @@ func (c *Circle) startAsMember(ctx context.Context, w pair.Welcome) error {
 		return errors.New("welcome message is from another circle or for another box")
 	}
 	var boxes []ident.BoxID
-	var members []p2p.Member
+	var members []p2papi.Member
 	for _, b := range r.ActiveBoxes() {
 		boxes = append(boxes, b.ID)
-		members = append(members, p2p.Member{Box: b.ID, Name: b.Name})
+		members = append(members, p2papi.Member{Box: b.ID, Name: b.Name})
 		c.cfg.Host.AddAddrHints(b.ID, w.BoxAddrs[b.ID]...)
 	}
 	c.joinMu.Lock()

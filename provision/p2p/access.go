@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/relayauth"
 )
 
@@ -111,14 +112,14 @@ func (a *accessPolicy) canOpenStream(b ident.BoxID, access ProtocolAccess) bool 
 		return false
 	}
 	if a.isUnlockIdentity(b) {
-		return access == AllowUnlockIdentities || access == allowLinkPeers && a.isLinkPeer(b)
+		return access == AllowUnlockIdentities || access == p2papi.AllowLinkPeers && a.isLinkPeer(b)
 	}
 	switch access {
-	case allowRelayUsers:
+	case p2papi.AllowRelayUsers:
 		return a.relayTenants.MayUseRelay(b)
 	case AllowPairing:
 		return a.isMemberOrPairingPartner(b) || a.isPairingWindowOpen()
-	case allowRelayTenants:
+	case p2papi.AllowRelayTenants:
 		return a.relayTenants.IsBoxOfTenantCircle(b)
 	case AllowAllRelayClients:
 		return a.relayTenants != nil

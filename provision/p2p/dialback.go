@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -82,7 +83,7 @@ func (l *dialBackLimiter) tryAcquire(box ident.BoxID, now time.Time) bool {
 	if at, ok := l.lastRequestAt[box]; l.inFlightCount >= maxConcurrentDialBacks || ok && now.Sub(at) < minDialBackInterval {
 		return false
 	}
-	if l.lastRequestAt == nil || len(l.lastRequestAt) > 2*MaxMembers {
+	if l.lastRequestAt == nil || len(l.lastRequestAt) > 2*p2papi.MaxMembers {
 		l.lastRequestAt = map[ident.BoxID]time.Time{}
 	}
 	l.lastRequestAt[box] = now

@@ -17,15 +17,6 @@ import (
 	"redhen/provision/p2p/netaddr"
 )
 
-// Directory names a public distributed hash table (DHT) in which boxes publish their addresses.
-type Directory string
-
-// The values appear in JSON output and must never change.
-const (
-	DirectoryIPFS     Directory = "ipfs"     // the public libp2p DHT
-	DirectoryMainline Directory = "mainline" // the BitTorrent Mainline DHT
-)
-
 // DirectoryOptions selects the directories and their first contacts. The zero value selects both
 // directories with their default contacts. [Host.SetDHTFallback] turns both off regardless.
 type DirectoryOptions struct {
@@ -156,15 +147,6 @@ func (h *Host) SetDirectoryOptions(o DirectoryOptions) error {
 	h.mu.Unlock()
 	h.notifyChanged()
 	return nil
-}
-
-// DirectoryStatus describes the use of one directory.
-type DirectoryStatus struct {
-	Directory  Directory
-	IsEnabled  bool
-	IsInUse    bool      // the host publishes its addresses there
-	IsSilent   bool      // no node answered the last request
-	AnsweredAt time.Time // when a node last answered; zero if none has since the start
 }
 
 // DirectoryStatuses returns the status of both directories without contacting them.

@@ -154,15 +154,6 @@ func (h *Host) isDialableFromOutside() bool {
 		slices.ContainsFunc(own, func(m ma.Multiaddr) bool { return isPublicIPv4(netaddr.AddrPort(m)) })
 }
 
-// DirectoryCheck is the result of storing a test record in a directory and reading it back.
-type DirectoryCheck struct {
-	Directory Directory
-	IsEnabled bool // a disabled directory is not contacted
-	IsStored  bool
-	IsReread  bool
-	Took      time.Duration
-}
-
 // CheckDirectories stores a random record in each enabled directory and reads it back. It takes
 // up to two minutes.
 func (h *Host) CheckDirectories(ctx context.Context) []DirectoryCheck {

@@ -15,6 +15,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/p2papi"
 )
 
 const (
@@ -47,15 +48,6 @@ type extraConnInfo struct {
 	direction network.Direction
 }
 
-// QUICConn returns the QUIC connection that carries s. It returns nil if s uses TCP or a relay.
-func QUICConn(s Stream) *quic.Conn {
-	var conn *quic.Conn
-	if ns, ok := s.(network.Stream); ok && ns.Conn().As(&conn) {
-		return conn
-	}
-	return nil
-}
-
 // Supports reports whether a box has announced that it handles the protocol.
 func (h *Host) Supports(box ident.BoxID, proto string) bool {
 	found, err := h.libp2pHost.Peerstore().FirstSupportedProtocol(toPeerID(box), protocol.ID(proto))
@@ -67,7 +59,7 @@ func (h *Host) Supports(box ident.BoxID, proto string) bool {
 // boxes authenticate with their keys. The host closes the connection when the membership ends.
 func (h *Host) DialExtraConn(ctx context.Context, to ident.BoxID, link *quic.Conn) (*quic.Conn, error) {
 	if !h.accessPolicy.canOpenStream(to, AllowMembers) {
-		return nil, fmt.Errorf("dial extra connection to %s: %w", to.Short(), ErrNotMember)
+		return nil, fmt.Errorf("dial extra connection to %s: %w", to.Short(), p2papi.ErrNotMember)
 	}
 	addr, err := quicreuse.ToQuicMultiaddr(link.RemoteAddr(), quic.Version1)
 	if err != nil {
@@ -179,7 +171,7 @@ func (h *Host) admitExtraConn(conn *quic.Conn, info extraConnInfo) error {
 	case e.closed:
 		return ErrClosed
 	case !h.accessPolicy.canOpenStream(info.box, AllowMembers):
-		return ErrNotMember
+		return p2papi.ErrNotMember
 	case total >= maxExtraConns || ofMember >= maxExtraConnsPerMember:
 		return errTooManyExtraConns
 	}

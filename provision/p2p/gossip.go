@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -74,7 +75,7 @@ func (h *Host) handleAddrRecords(_ context.Context, from ident.BoxID, s Stream) 
 		return
 	}
 	anyNew := false
-	for _, raw := range records[:min(len(records), 2*MaxMembers)] {
+	for _, raw := range records[:min(len(records), 2*p2papi.MaxMembers)] {
 		box, isNew, err := h.addrBook.Put(raw, h.accessPolicy.isMember)
 		if err != nil {
 			h.log.Warn("address record refused", "box", from.Short(), "err", err)

@@ -14,6 +14,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
@@ -285,7 +286,7 @@ func (h *Host) handleHeartbeats(_ context.Context, _ ident.BoxID, s Stream) {
 // changes when the connection migrates to a new path. It returns the zero value if the stream does
 // not use QUIC.
 func remoteQUICAddr(s Stream) netip.AddrPort {
-	q := QUICConn(s)
+	q := p2papi.QUICConn(s)
 	if q == nil {
 		return netip.AddrPort{}
 	}

@@ -15,6 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 )
 
 // TestGossip_SpreadsAddressesThroughThirdBox checks that a new box that knows only its inviter
@@ -161,7 +162,7 @@ func TestSetMembers_RejectsInvalidInput(t *testing.T) {
 	if err := h.SetMembers([]Member{{Box: "x"}}); !errors.Is(err, ident.ErrInvalidBoxID) {
 		t.Errorf("bad name: got %v", err)
 	}
-	if err := h.SetMembers(make([]Member, MaxMembers+1)); err == nil {
+	if err := h.SetMembers(make([]Member, p2papi.MaxMembers+1)); err == nil {
 		t.Error("too many taken")
 	}
 }

@@ -14,6 +14,7 @@ import (
 	ma "github.com/multiformats/go-multiaddr"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/p2papi"
 )
 
 const (
@@ -21,42 +22,6 @@ const (
 	linkCheckInterval       = 10 * time.Second       // between checks of a healthy link
 	firstDirectUpgradeDelay = 300 * time.Millisecond // delay before this package first tries a hole punch on a relayed link
 )
-
-// LinkState describes how this box is connected to another box.
-type LinkState int
-
-const (
-	LinkDown    LinkState = iota // no connection
-	LinkRelayed                  // connected through a relay
-	LinkDirect                   // connected without a relay
-)
-
-// String returns "none", "relayed" or "direct".
-func (s LinkState) String() string {
-	return [...]string{"none", "relayed", "direct"}[s]
-}
-
-// Member identifies a box of the circle.
-type Member struct {
-	Box  ident.BoxID
-	Name string // used in logs
-}
-
-// LinkStatus is a snapshot of the connection status of one member.
-type LinkStatus struct {
-	Box            ident.BoxID
-	State          LinkState
-	RelayBox       ident.BoxID   // the relay, if State is LinkRelayed
-	StateChangedAt time.Time     // when the connection was opened or lost; zero if never connected
-	SmoothedRTT    time.Duration // smoothed; 0 if not measured
-	LastRTT        time.Duration // RTT of the last heartbeat; see [Host.ForceHeartbeats]
-	RemoteAddr     string        // the remote multiaddr
-
-	// UnansweredFor is how long the member has accepted connections without answering a heartbeat.
-	// This happens if the member does not know this box, or if it is refusing all boxes because of
-	// [Host.SimulateOutage].
-	UnansweredFor time.Duration
-}
 
 // memberLink holds the state for maintaining the connections to one member. Only the link's own
 // goroutine accesses the fields that no lock guards.
@@ -99,8 +64,8 @@ const maxUnansweredConnGap = 4 * maxRedialDelay
 // SetMembers sets the current members of the circle. The list may include this box. The host
 // immediately disconnects peers that are no longer allowed and starts connecting to new members.
 func (h *Host) SetMembers(members []Member) error {
-	if len(members) > MaxMembers {
-		return fmt.Errorf("set members: %d boxes: more than %d", len(members), MaxMembers)
+	if len(members) > p2papi.MaxMembers {
+		return fmt.Errorf("set members: %d boxes: more than %d", len(members), p2papi.MaxMembers)
 	}
 	ids := make([]ident.BoxID, 0, len(members))
 	for _, m := range members {
@@ -142,16 +107,13 @@ func (h *Host) SetMembers(members []Member) error {
 // but may use only protocols registered with [AllowDeparted]. The host dials them only in
 // [Host.ConnectDeparted].
 func (h *Host) SetDeparted(boxes []ident.BoxID) error {
-	if len(boxes) > MaxDepartedBoxes {
-		return fmt.Errorf("set departed: %d boxes: more than %d", len(boxes), MaxDepartedBoxes)
+	if len(boxes) > p2papi.MaxDepartedBoxes {
+		return fmt.Errorf("set departed: %d boxes: more than %d", len(boxes), p2papi.MaxDepartedBoxes)
 	}
 	h.accessPolicy.setDeparted(boxes)
 	h.closeDisallowedConns()
 	return nil
 }
-
-// MaxDepartedBoxes is the maximum number of boxes that [Host.SetDeparted] accepts.
-const MaxDepartedBoxes = 1024
 
 // closeDisallowedConns closes all connections that the access policy does not allow.
 func (h *Host) closeDisallowedConns() {

@@ -28,6 +28,7 @@ import (
 
 	"redhen/provision/p2p/mainline"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 )
 
 // directDialTimeout limits each step of a hole punch, which consists of one direct dial and up to
@@ -274,10 +275,10 @@ func (h *Host) startServices() error {
 	res := relay.DefaultResources()
 	res.Limit = nil // Raft messages and files are relayed, so lift the 128 KiB limit
 	res.BufferSize = 64 << 10
-	res.MaxReservations = 2 * MaxMembers
-	res.MaxReservationsPerIP = 2 * MaxMembers
-	res.MaxReservationsPerASN = 2 * MaxMembers
-	res.MaxCircuits = MaxMembers
+	res.MaxReservations = 2 * p2papi.MaxMembers
+	res.MaxReservationsPerIP = 2 * p2papi.MaxMembers
+	res.MaxReservationsPerASN = 2 * p2papi.MaxMembers
+	res.MaxCircuits = p2papi.MaxMembers
 	if h.accessPolicy.relayTenants != nil {
 		res.MaxReservations = maxRelayReservations
 	}

@@ -1,16 +1,17 @@
 package p2p
 
-import "time"
+import (
+	"time"
 
-// MaxSimulatedOutage is the longest outage that [Host.SimulateOutage] simulates.
-const MaxSimulatedOutage = 2 * time.Minute
+	"redhen/provision/p2p/p2papi"
+)
 
 // SimulateOutage closes all links and refuses every box, member or not, for d or
-// [MaxSimulatedOutage], whichever is shorter. To other boxes it looks as if the house had burned
+// [p2papi.MaxSimulatedOutage], whichever is shorter. To other boxes it looks as if the house had burned
 // down. The outage is not persisted, so it ends when the time is up or the process exits. The links
 // are then re-established.
 func (h *Host) SimulateOutage(d time.Duration) {
-	d = min(d, MaxSimulatedOutage)
+	d = min(d, p2papi.MaxSimulatedOutage)
 	h.log.Info("simulating an outage", "for", d)
 	h.accessPolicy.setOutageUntil(time.Now().Add(d))
 	h.closeDisallowedConns()

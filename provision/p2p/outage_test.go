@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
+
+	"redhen/provision/p2p/p2papi"
 )
 
 // TestSimulateOutage_DisconnectsAndRecovers checks that a host neither accepts nor makes
@@ -54,7 +56,7 @@ func TestSimulateOutage_LimitsDuration(t *testing.T) {
 	}
 	h := newTestHost(t, Config{})
 	h.SimulateOutage(100 * time.Hour)
-	if left := time.Until(h.accessPolicy.simulatedOutageUntil); left > MaxSimulatedOutage {
+	if left := time.Until(h.accessPolicy.simulatedOutageUntil); left > p2papi.MaxSimulatedOutage {
 		t.Errorf("dead for %v", left)
 	}
 }

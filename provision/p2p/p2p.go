@@ -16,7 +16,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -35,20 +34,12 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/mainline"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/portmap"
 	"redhen/provision/p2p/relayauth"
 )
 
-// MaxMembers is the maximum number of boxes in a circle.
-const MaxMembers = 64
-
 var (
-	// ErrNoLink indicates that the box is not currently connected. The host keeps reconnecting on
-	// its own, and [Host.Changed] signals when a retry is worthwhile.
-	ErrNoLink = errors.New("no link to the box")
-	// ErrNotMember indicates that the box is neither a member of the circle nor a box that this one
-	// is pairing with.
-	ErrNotMember = errors.New("not a member of the circle")
 	// ErrPortInUse indicates that another program is listening on the port.
 	ErrPortInUse = errors.New("port is used by another program")
 	// ErrClosed indicates that the host has been closed.
@@ -120,45 +111,6 @@ func (c *Config) validate() error {
 	}
 	return c.Directories.Validate()
 }
-
-// Stream is an ordered, encrypted, bidirectional byte stream to another box. Close ends the writing
-// side and releases the stream. Reset aborts the stream on both sides.
-type Stream interface {
-	io.ReadWriteCloser
-	CloseWrite() error
-	Reset() error
-	SetDeadline(time.Time) error
-	SetReadDeadline(time.Time) error
-	SetWriteDeadline(time.Time) error
-}
-
-var _ Stream = network.Stream(nil)
-
-// ProtocolAccess specifies which peers may open streams for a protocol.
-type ProtocolAccess int
-
-const (
-	// AllowMembers admits only the boxes passed to [Host.SetMembers].
-	AllowMembers ProtocolAccess = iota
-	// AllowPairing admits members, the boxes passed to [Host.ConnectPairingPartner] and, for the period
-	// set by [Host.OpenPairingWindow], unknown peers.
-	AllowPairing
-	// allowRelayTenants admits the boxes of the circles that a standalone relay server serves.
-	allowRelayTenants
-	// AllowAllRelayClients admits every peer that has connected to a standalone relay server.
-	AllowAllRelayClients
-	// AllowDeparted admits members and the boxes passed to [Host.SetDeparted].
-	AllowDeparted
-	// AllowRentedRelays admits members and known rented relays (relay servers outside the circle).
-	// Both kinds of peer forward requests from web visitors on the internet to this box.
-	AllowRentedRelays
-	// AllowUnlockIdentities admits members, and the unlock identities of members and departed boxes.
-	AllowUnlockIdentities
-	// allowLinkPeers admits members and their unlock identities.
-	allowLinkPeers
-	// allowRelayUsers admits the same boxes as allowRelayTenants, and their unlock identities.
-	allowRelayUsers
-)
 
 // Host is the single libp2p host of a box. Its methods may be called from any goroutine before,
 // during and after [Host.Run].
@@ -344,16 +296,16 @@ func (h *Host) Handle(protocol string, access ProtocolAccess, fn func(ctx contex
 // installHandlers installs the stream handlers registered so far and arranges for later ones to be
 // installed.
 func (h *Host) installHandlers(ctx context.Context, wg *sync.WaitGroup) {
-	h.Handle(heartbeatProtocol, allowLinkPeers, h.handleHeartbeats)
-	h.Handle(addrBookProtocol, allowLinkPeers, h.handleAddrRecords)
+	h.Handle(heartbeatProtocol, p2papi.AllowLinkPeers, h.handleHeartbeats)
+	h.Handle(addrBookProtocol, p2papi.AllowLinkPeers, h.handleAddrRecords)
 	h.Handle(dialBackProtocol, AllowMembers, h.handleDialBack)
 	h.Handle(typedAddrProtocol, AllowMembers, h.handleTypedAddr)
 	if h.cfg.RelayForCircles != nil {
-		h.Handle(heartbeatProtocol, allowRelayUsers, h.handleTenantHeartbeats)
+		h.Handle(heartbeatProtocol, p2papi.AllowRelayUsers, h.handleTenantHeartbeats)
 		h.Handle(rosterChainProtocol, AllowAllRelayClients, h.handleRosterChain)
 		h.Handle(relayUnlockProtocol, AllowAllRelayClients, h.handleUnlockProof)
-		h.Handle(hostnamesProtocol, allowRelayTenants, h.handleHostnames)
-		h.Handle(pairingWindowProtocol, allowRelayTenants, h.handlePairingWindow)
+		h.Handle(hostnamesProtocol, p2papi.AllowRelayTenants, h.handleHostnames)
+		h.Handle(pairingWindowProtocol, p2papi.AllowRelayTenants, h.handlePairingWindow)
 	}
 	install := func(hd streamHandler) {
 		h.libp2pHost.SetStreamHandler(protocol.ID(hd.protocol), func(s network.Stream) {
@@ -397,10 +349,10 @@ func (h *Host) trackHandlerGoroutine(wg *sync.WaitGroup) bool {
 }
 
 // Open opens a stream of the protocol proto to a connected box. It never dials or waits for a
-// connection: if there is none, it returns [ErrNoLink] immediately.
+// connection: if there is none, it returns [p2papi.ErrNoLink] immediately.
 func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, error) {
 	if !h.accessPolicy.isMemberOrPairingPartner(to) && !h.accessPolicy.isDeparted(to) && !h.accessPolicy.isUnlockIdentity(to) && !h.accessPolicy.relayTenants.IsBoxOfTenantCircle(to) {
-		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNotMember)
+		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), p2papi.ErrNotMember)
 	}
 	p, err := peer.Decode(string(to))
 	if err != nil {
@@ -409,7 +361,7 @@ func (h *Host) Open(ctx context.Context, to ident.BoxID, proto string) (Stream, 
 	// A connection through a public DHT relay is used only for pairing and hole punching. A member
 	// that has no other connection therefore counts as disconnected.
 	if state, _ := h.connectionsTo(p); state == LinkDown && (h.accessPolicy.isLinkPeer(to) || h.libp2pHost.Network().Connectedness(p) == network.NotConnected) {
-		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), ErrNoLink)
+		return nil, fmt.Errorf("open %s to %s: %w", proto, to.Short(), p2papi.ErrNoLink)
 	}
 	tenant := h.accessPolicy.relayTenants.IsBoxOfTenantCircle(to)
 	if tenant && h.accessPolicy.relayTenants.IsOverQuota(to, time.Now()) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/p2p/p2papi"
 )
 
 // testTimeout is a generous timeout for operations that take only a moment on an idle machine.
@@ -206,8 +207,8 @@ func TestHost_RejectsUnknownPeerOnAllProtocols(t *testing.T) {
 			}
 		}
 	}
-	if _, err := a.Open(t.Context(), stranger.Self(), "/test/anyone/1"); !errors.Is(err, ErrNotMember) {
-		t.Errorf("open to a stranger: got %v, want ErrNotMember", err)
+	if _, err := a.Open(t.Context(), stranger.Self(), "/test/anyone/1"); !errors.Is(err, p2papi.ErrNotMember) {
+		t.Errorf("open to a stranger: got %v, want p2papi.ErrNotMember", err)
 	}
 }
 
@@ -269,7 +270,7 @@ func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 		defer cancel()
 		for { // host b still treats host a as a member and redials after a disconnect
 			s, err := b.Open(ctx, a.Self(), protocol)
-			if errors.Is(err, ErrNoLink) {
+			if errors.Is(err, p2papi.ErrNoLink) {
 				waitFor(t, b, "a link", func() bool { return b.linkStateTo(a.Self()) == LinkDirect })
 				continue
 			}
@@ -297,7 +298,7 @@ func TestHost_DepartedBoxMayOnlyRejoin(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitFor(t, b, "no link any more", func() bool { return b.linkStateTo(a.Self()) != LinkDirect })
-	if err := a.SetDeparted(make([]ident.BoxID, MaxDepartedBoxes+1)); err == nil {
+	if err := a.SetDeparted(make([]ident.BoxID, p2papi.MaxDepartedBoxes+1)); err == nil {
 		t.Error("any number may have left")
 	}
 }
@@ -310,8 +311,8 @@ func TestSetMembers_DisconnectsRemovedMember(t *testing.T) {
 	waitForDirectLink(t, a, b)
 	a.SetMembers(membersOf(a))
 	waitFor(t, b, "link lost", func() bool { return b.linkStateTo(a.Self()) == LinkDown })
-	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, ErrNotMember) {
-		t.Errorf("got %v, want ErrNotMember", err)
+	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, p2papi.ErrNotMember) {
+		t.Errorf("got %v, want p2papi.ErrNotMember", err)
 	}
 	if len(a.LinkStatuses()) != 0 {
 		t.Errorf("links %v", a.LinkStatuses())
@@ -346,8 +347,8 @@ func TestOpen_FailsImmediatelyWithoutLink(t *testing.T) {
 	a, b := newTestHost(t, Config{}), newTestHost(t, Config{})
 	a.SetMembers(membersOf(a, b))
 	startHost(t, a)
-	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, ErrNoLink) {
-		t.Errorf("got %v, want ErrNoLink", err)
+	if _, err := a.Open(t.Context(), b.Self(), "/x"); !errors.Is(err, p2papi.ErrNoLink) {
+		t.Errorf("got %v, want p2papi.ErrNoLink", err)
 	}
 }
 

@@ -3,7 +3,6 @@ package p2p
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -13,27 +12,8 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 )
-
-// PairingTarget identifies a box outside this circle that this box wants to pair with, and the
-// addresses and relay through which to dial it.
-type PairingTarget struct {
-	Box       ident.BoxID
-	Addrs     []netip.AddrPort
-	RelayBox  ident.BoxID    // empty if there is no relay
-	RelayAddr netip.AddrPort // the address of RelayBox
-	// ProofKey is the secret that both boxes derive from the ticket. If it is zero, the boxes cannot
-	// meet in the Mainline directory.
-	ProofKey [32]byte
-}
-
-// OpenTicket is a ticket of this box whose holder may want to connect.
-type OpenTicket struct {
-	ID       string
-	ProofKey [32]byte
-	Until    time.Time
-	Joiner   ident.BoxID // the box that has used the ticket, if any
-}
 
 const (
 	// pairingDialTimeout limits a dial to the known addresses of a box outside the circle.
@@ -41,16 +21,6 @@ const (
 	// holePunchWait covers the three attempts of libp2p's hole punching.
 	holePunchWait = 4 * directDialTimeout
 )
-
-// ErrOnlyPublicRelay indicates that a box answers through a public relay, but that no link could be
-// opened. Short exchanges are possible over that connection.
-var ErrOnlyPublicRelay = fmt.Errorf("only a public relay reaches the box: %w", ErrNoLink)
-
-// IsOverLink reports whether s uses a connection that counts as a link, rather than a public relay.
-func IsOverLink(s Stream) bool {
-	n, ok := s.(network.Stream)
-	return !ok || !n.Conn().Stat().Limited
-}
 
 // ConnectPairingPartner opens a link to a box that is not a member in order to pair with it. Until
 // [Host.DisconnectPairingPartner] is called, that box may connect to this box and open streams for
@@ -76,11 +46,11 @@ func (h *Host) ConnectPairingPartner(ctx context.Context, to PairingTarget) erro
 		return fmt.Errorf("connect to %s: %w", to.Box.Short(), err)
 	}
 	if !h.waitUntil(ctx, holePunchWait, func() bool { return h.IsConnected(to.Box) || h.publicRelayConn(p) == nil }) {
-		return fmt.Errorf("connect to %s: %w", to.Box.Short(), ErrOnlyPublicRelay)
+		return fmt.Errorf("connect to %s: %w", to.Box.Short(), p2papi.ErrOnlyPublicRelay)
 	}
 	if !h.isAcceptedBy(ctx, p) {
 		h.libp2pHost.Network().ClosePeer(p) // so that the next attempt does not reuse the closing connection
-		return fmt.Errorf("connect to %s: refused there: %w", to.Box.Short(), ErrNoLink)
+		return fmt.Errorf("connect to %s: refused there: %w", to.Box.Short(), p2papi.ErrNoLink)
 	}
 	return nil
 }
@@ -109,7 +79,7 @@ func (h *Host) dialNonMember(ctx context.Context, box ident.BoxID, addrs []ma.Mu
 		return nil
 	}
 	if len(addrs) == 0 {
-		return ErrNoLink
+		return p2papi.ErrNoLink
 	}
 	ctx, cancel := context.WithTimeout(ctx, pairingDialTimeout)
 	defer cancel()
@@ -156,7 +126,7 @@ func (h *Host) WaitForRoute(ctx context.Context, box ident.BoxID, d time.Duratio
 
 // ConnectDeparted connects to a box that has left the circle (see [Host.SetDeparted]) at its last
 // known addresses. Callers use it to learn whether that box has kept running the circle without
-// this one. It does nothing if the box is already connected. Otherwise it returns [ErrNotMember] if
+// this one. It does nothing if the box is already connected. Otherwise it returns [p2papi.ErrNotMember] if
 // the box was not passed to SetDeparted.
 func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 	p, err := peer.Decode(string(box))
@@ -167,14 +137,14 @@ func (h *Host) ConnectDeparted(ctx context.Context, box ident.BoxID) error {
 		return nil
 	}
 	if !h.accessPolicy.isDeparted(box) {
-		return fmt.Errorf("visit %s: %w", box.Short(), ErrNotMember)
+		return fmt.Errorf("visit %s: %w", box.Short(), p2papi.ErrNotMember)
 	}
 	var addrs []ma.Multiaddr
 	for _, a := range append(h.AddrsOf(box), h.resolveTypedAddr(ctx, box)...) {
 		addrs = append(addrs, netaddr.Multiaddrs(a)...)
 	}
 	if len(addrs) == 0 {
-		return fmt.Errorf("visit %s: %w", box.Short(), ErrNoLink)
+		return fmt.Errorf("visit %s: %w", box.Short(), p2papi.ErrNoLink)
 	}
 	dialCtx, cancel := context.WithTimeout(ctx, pairingDialTimeout)
 	defer cancel()

@@ -14,19 +14,6 @@ import (
 	"redhen/provision/sleep"
 )
 
-// Reachability describes what a box knows about its own connectivity to and from the internet.
-type Reachability struct {
-	InboundObstacle      addrbook.Obstacle
-	ReachableAddrs       []netip.AddrPort // addresses that another box reached with a test dial
-	CheckedAt            time.Time        // time of the last test dial by another box; zero if there was none
-	PortMapStatus        portmap.Status
-	IsBehindSymmetricNAT bool // the NAT uses a different port per destination, so fewer hole punches succeed
-	// ClockLag is how far the local clock is behind the timestamps in the address records that this
-	// box and others have signed. A positive value means that the clock is wrong: it has not yet
-	// been set from the internet or from another box.
-	ClockLag time.Duration
-}
-
 const (
 	reachabilityCheckInterval    = 30 * time.Minute // between checks while nothing changes
 	minReachabilityCheckInterval = 20 * time.Second // minimum time between checks

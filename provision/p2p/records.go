@@ -1,6 +1,9 @@
 package p2p
 
-import "redhen/provision/ident"
+import (
+	"redhen/provision/ident"
+	"redhen/provision/p2p/p2papi"
+)
 
 // AddrRecords returns the signed address records of this box and of all boxes in its address book.
 func (h *Host) AddrRecords() [][]byte {
@@ -13,7 +16,7 @@ func (h *Host) AddrRecords() [][]byte {
 // disk when the method returns: when two circles merge, a box that moves to the other circle must
 // be able to find that circle's members even after a restart.
 func (h *Host) ImportAddrRecords(records [][]byte, want func(ident.BoxID) bool) error {
-	for _, raw := range records[:min(len(records), 2*MaxMembers)] {
+	for _, raw := range records[:min(len(records), 2*p2papi.MaxMembers)] {
 		box, isNew, err := h.addrBook.Put(raw, want)
 		if err != nil {
 			return err

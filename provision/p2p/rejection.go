@@ -1,12 +1,10 @@
 package p2p
 
 import (
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"redhen/provision/ident"
@@ -50,11 +48,4 @@ func (h *Host) Protocols() []string {
 	list := protocol.ConvertToStrings(h.libp2pHost.Mux().Protocols())
 	slices.Sort(list)
 	return list
-}
-
-// IsRemoteReset reports whether err means that the remote box reset the stream, as it does when it
-// rejects an unknown peer. A broken connection does not count as a reset.
-func IsRemoteReset(err error) bool {
-	reset, ok := errors.AsType[*network.StreamError](err)
-	return ok && reset.Remote
 }

@@ -9,6 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
@@ -59,7 +60,7 @@ func TestRentedRelay_ResendsHostnamesUntilAnswered(t *testing.T) {
 			relay, box := newTestHost(t, Config{RelayForCircles: []ident.CircleID{circle}}), newTestHost(t, Config{Key: key})
 			startHost(t, relay)
 			var asked atomic.Int32
-			relay.Handle(hostnamesProtocol, allowRelayTenants, func(ctx context.Context, from ident.BoxID, s Stream) {
+			relay.Handle(hostnamesProtocol, p2papi.AllowRelayTenants, func(ctx context.Context, from ident.BoxID, s Stream) {
 				if asked.Add(1) == 1 {
 					s.Reset()
 					return

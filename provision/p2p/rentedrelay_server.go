@@ -16,6 +16,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/relayauth"
 	"redhen/provision/sleep"
 	"redhen/provision/wire"
@@ -31,9 +32,9 @@ const (
 	maxRosterChainSize      = wire.MaxFrameSize
 	maxHostnamesMessageSize = relayauth.MaxHostnamesPerBox * 256 // bytes
 	relayRequestTimeout     = 20 * time.Second
-	relayAuthTimeout        = 15 * time.Second // a peer must prove its circle membership within this time
-	maxRelayConnsPerCircle  = 2 * MaxMembers   // connections from the boxes of one circle
-	maxRelayReservations    = 512              // boxes of all circles
+	relayAuthTimeout        = 15 * time.Second      // a peer must prove its circle membership within this time
+	maxRelayConnsPerCircle  = 2 * p2papi.MaxMembers // connections from the boxes of one circle
+	maxRelayReservations    = 512                   // boxes of all circles
 )
 
 // rosterChainReply is a relay server's reply to a box that has presented its circle's signed

@@ -19,6 +19,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
@@ -162,7 +163,7 @@ func (h *Host) canonicalTypedAddr(box ident.BoxID, text string) (string, error) 
 func (h *Host) retainTypedAddrs(addrs map[ident.BoxID]string) map[ident.BoxID]string {
 	kept := map[ident.BoxID]string{}
 	for box, addr := range addrs {
-		if len(addrs) < 2*MaxMembers || box == h.self || h.accessPolicy.isMemberOrPairingPartner(box) {
+		if len(addrs) < 2*p2papi.MaxMembers || box == h.self || h.accessPolicy.isMemberOrPairingPartner(box) {
 			kept[box] = addr
 		}
 	}

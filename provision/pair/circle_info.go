@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
@@ -48,7 +48,7 @@ type ExistingAccount struct {
 }
 
 func (c CircleInfo) validate() error {
-	if len(c.Houses) > p2p.MaxMembers || len(c.KeeperLogins) > p2p.MaxMembers {
+	if len(c.Houses) > p2papi.MaxMembers || len(c.KeeperLogins) > p2papi.MaxMembers {
 		return fmt.Errorf("circle info: %w", wire.ErrTooLarge)
 	}
 	for _, h := range c.Houses {
@@ -83,7 +83,7 @@ func (r circleInfoRequest) encodeWithoutProof() []byte {
 // proves knowledge of the secret of the invitation t. The proof covers the challenge c and the
 // handshake data tr. alreadyAdmitted says whether the box has been admitted with this invitation
 // before.
-func (inviter *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr handshakeTranscript, alreadyAdmitted bool, s p2p.Stream) error {
+func (inviter *Inviter) sendCircleInfo(t ticketRecord, c challengeMessage, tr handshakeTranscript, alreadyAdmitted bool, s p2papi.Stream) error {
 	var q circleInfoRequest
 	if err := wire.Read(s, maxInfoRequestSize, &q); err != nil || len(q.KeeperLogin) > maxLoginLen {
 		return &RefusalError{CodeMalformed}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -168,7 +168,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		if err := j.ConnectPairingPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
+		if err := j.ConnectPairingPartner(t.Context(), p2papi.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		if code := sendWrongProof(t, j, m, tk); code != CodeWrongSecretProof {
@@ -196,7 +196,7 @@ func TestCircleInfo_RequiresSecretAndLimitsDisclosure(t *testing.T) {
 		m.Stop() // the record of which accounts' keys were disclosed must survive a restart
 		time.Sleep(time.Second)
 		w.startMember(m)
-		if err := j.ConnectPairingPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
+		if err := j.ConnectPairingPartner(t.Context(), p2papi.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := ask("d"); asRefusal(err) == nil || asRefusal(err).Code != CodeTicketLocked {
@@ -220,7 +220,7 @@ func FuzzGuide(f *testing.F) {
 		if wire.Unmarshal(b, &g) != nil || g.validate() != nil {
 			return
 		}
-		if len(g.Houses) > p2p.MaxMembers || len(g.KeeperLogins) > p2p.MaxMembers {
+		if len(g.Houses) > p2papi.MaxMembers || len(g.KeeperLogins) > p2papi.MaxMembers {
 			t.Error("over the limits")
 		}
 		for _, h := range g.Houses {

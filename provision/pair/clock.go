@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 )
 
@@ -52,11 +52,11 @@ func (inviter *Inviter) updatePairingWindowLocked(now time.Time) {
 		until = time.Now().Add(until.Sub(now))
 	}
 	inviter.cfg.Host.OpenPairingWindow(until)
-	var open []p2p.OpenTicket
+	var open []p2papi.OpenTicket
 	for _, s := range inviter.ticketStore.tickets {
 		left := time.UnixMilli(s.validUntil()).Add(pairingWindowGracePeriod).Sub(now)
 		if left > 0 && s.EndedAt <= now.Add(GiftTicketTTL).UnixMilli() {
-			open = append(open, p2p.OpenTicket{ID: s.ID, ProofKey: s.ProofKey, Until: time.Now().Add(left), Joiner: s.JoinerBox})
+			open = append(open, p2papi.OpenTicket{ID: s.ID, ProofKey: s.ProofKey, Until: time.Now().Add(left), Joiner: s.JoinerBox})
 		}
 	}
 	inviter.cfg.Host.SetOpenTickets(open)

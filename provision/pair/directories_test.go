@@ -11,18 +11,18 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 )
 
 // runWithDirectory runs fn on a simulated internet that has only the given directory. The IPFS DHT
 // has 20 % silent peers, and the Mainline DHT 30 %.
-func runWithDirectory(t *testing.T, d p2p.Directory, seed uint64, fn func(*testing.T, *p2ptest.Network)) {
+func runWithDirectory(t *testing.T, d p2papi.Directory, seed uint64, fn func(*testing.T, *p2ptest.Network)) {
 	synctest.Test(t, func(t *testing.T) {
 		n := p2ptest.New(p2ptest.Config{OneWayLatency: 30 * time.Millisecond, Seed: seed})
 		switch {
-		case d == p2p.DirectoryMainline:
+		case d == p2papi.DirectoryMainline:
 			n.StartMainlineDHT(t, 100_000, 30)
 		case testtier.Night:
 			n.StartPublicDHT(t, 200)
@@ -51,7 +51,7 @@ func timeJoin(t *testing.T, env *testEnv, j *testJoiner, m *testMember, done cha
 // link. For the other three, both boxes must name the reason, and the ticket must stay unused until
 // a port is forwarded.
 func TestJoin_NATMatrix(t *testing.T) {
-	for _, d := range []p2p.Directory{p2p.DirectoryIPFS, p2p.DirectoryMainline} {
+	for _, d := range []p2papi.Directory{p2papi.DirectoryIPFS, p2papi.DirectoryMainline} {
 		for pair := range 16 {
 			x, y := p2ptest.NATType(pair/4), p2ptest.NATType(pair%4)
 			if !testtier.Long && (x != p2ptest.PortRestricted || y < p2ptest.PortRestricted) {
@@ -78,7 +78,7 @@ func checkJoinThroughNATs(t *testing.T, n *p2ptest.Network, x, y p2ptest.NATType
 	} else if canLink {
 		return
 	}
-	if a, b := m.DiagnoseTicket(tk.ID()), j.Diagnose(m.Self()); a.Problem != p2p.ProblemBlocked || b.Problem != p2p.ProblemBlocked {
+	if a, b := m.DiagnoseTicket(tk.ID()), j.Diagnose(m.Self()); a.Problem != p2papi.ProblemBlocked || b.Problem != p2papi.ProblemBlocked {
 		t.Errorf("the inviter says %+v, the joiner %+v", a, b)
 	}
 	if got := m.inviter.Tickets()[0]; got.State != TicketOpen || got.JoinerBox != "" || env.currentRoster().IsActive(j.Self()) {
@@ -93,19 +93,19 @@ func checkJoinThroughNATs(t *testing.T, n *p2ptest.Network, x, y p2ptest.NATType
 // TestJoin_NeverAdmitsOverPublicRelay plays a joiner of format level 3, which sends its application
 // through a public relay.
 func TestJoin_NeverAdmitsOverPublicRelay(t *testing.T) {
-	runWithDirectory(t, p2p.DirectoryIPFS, 1, func(t *testing.T, n *p2ptest.Network) {
+	runWithDirectory(t, p2papi.DirectoryIPFS, 1, func(t *testing.T, n *p2ptest.Network) {
 		env, m := newTestCircle(t, n.AddRouter(p2ptest.Symmetric).AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{AutoApprove: true})
 		b := newTestJoiner(t, n.AddRouter(p2ptest.Symmetric).AddMachine(), 2, "Mill")
 		j := Joiner{Host: b.Host, Key: b.key, Ticket: tk, Application: b.app}
 		j.Application.HouseID = ident.NewHouseID()
-		var s p2p.Stream
+		var s p2papi.Stream
 		b.WaitFor(t, "a relayed stream", 3*time.Minute, func() bool {
 			s, _ = j.openStream(t.Context(), j.dialTargets()[0])
 			return s != nil
 		})
 		defer s.Reset()
-		if _, _, err := j.sendApplication(t.Context(), struct{ p2p.Stream }{s}); err != nil { // the wrapper hides the relay
+		if _, _, err := j.sendApplication(t.Context(), struct{ p2papi.Stream }{s}); err != nil { // the wrapper hides the relay
 			t.Fatal(err)
 		}
 		if r, err := readReply(s, maxWelcomeFrameSize); err == nil || asRefusal(err) != nil || env.currentRoster().IsActive(b.Self()) {
@@ -119,12 +119,12 @@ func TestJoin_NeverAdmitsOverPublicRelay(t *testing.T) {
 // the goal.
 func TestJoin_MeetsTimeGoals(t *testing.T) {
 	for _, c := range []struct {
-		directory p2p.Directory
+		directory p2papi.Directory
 		ageOfGift time.Duration
 		goal      time.Duration
 	}{
-		{p2p.DirectoryIPFS, 0, time.Minute}, {p2p.DirectoryIPFS, time.Hour, 3 * time.Minute},
-		{p2p.DirectoryMainline, 0, 90 * time.Second}, {p2p.DirectoryMainline, 29 * 24 * time.Hour, 3 * time.Minute},
+		{p2papi.DirectoryIPFS, 0, time.Minute}, {p2papi.DirectoryIPFS, time.Hour, 3 * time.Minute},
+		{p2papi.DirectoryMainline, 0, 90 * time.Second}, {p2papi.DirectoryMainline, 29 * 24 * time.Hour, 3 * time.Minute},
 	} {
 		if !testtier.Night && c.ageOfGift == 0 {
 			continue // TestJoin_NATMatrix has this case
@@ -170,7 +170,7 @@ func timeJoinBetweenHomes(t *testing.T, n *p2ptest.Network, ageOfGift time.Durat
 // TestFindInviter_WaitsForDirectory covers the previews of a join and of a merge, whose callers make
 // only one attempt.
 func TestFindInviter_WaitsForDirectory(t *testing.T) {
-	runWithDirectory(t, p2p.DirectoryMainline, 1, func(t *testing.T, n *p2ptest.Network) {
+	runWithDirectory(t, p2papi.DirectoryMainline, 1, func(t *testing.T, n *p2ptest.Network) {
 		_, m := newTestCircle(t, n.AddRouter(p2ptest.PortRestricted).AddMachine())
 		b := newTestJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
 		if got, err := PreviewTicket(t.Context(), Joiner{Host: b.Host, Ticket: mustIssueTicket(t, m.inviter, TicketOptions{})}); err != nil || got.CircleName != "Henhouse" {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 )
 
@@ -37,7 +37,7 @@ var (
 
 // InviterConfig holds the dependencies of an Inviter. Host, Key, Roster and AdmitBox are required.
 type InviterConfig struct {
-	Host      *p2p.Host
+	Host      Host
 	Key       ident.Key // this box's key, which co-signs the admission of new boxes
 	TicketDir string    // directory of the file of invitations; "" keeps them in memory only
 
@@ -62,7 +62,7 @@ type InviterConfig struct {
 	RequiredFormatLevel func() uint64
 	// SendRelease sends this box's software release to a joining box whose own software is too old,
 	// where Joiner.InstallRelease receives it. It is nil if this box has no release to send.
-	SendRelease func(p2p.Stream) error
+	SendRelease func(p2papi.Stream) error
 
 	Now    func() time.Time // wall clock for the expiry of invitations; nil means time.Now
 	Logger *slog.Logger     // nil disables logging
@@ -130,7 +130,7 @@ func NewInviter(cfg InviterConfig) (*Inviter, error) {
 	d := &Inviter{cfg: cfg, log: cfg.Logger, ticketStore: b, pendingJoinRequests: map[ident.BoxID]*joinRequest{}, outdatedBoxes: map[string]*OutdatedBox{}, changed: make(chan struct{})}
 	d.lastWallTime, d.lastClockCheck = cfg.Now(), time.Now()
 	d.updatePairingWindow()
-	cfg.Host.Handle(ProtocolID, p2p.AllowPairing, d.handleStream)
+	cfg.Host.Handle(ProtocolID, p2papi.AllowPairing, d.handleStream)
 	return d, nil
 }
 

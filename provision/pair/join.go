@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -26,7 +26,7 @@ const (
 
 // Joiner holds the configuration of a box that joins a circle with an invitation (ticket).
 type Joiner struct {
-	Host          *p2p.Host
+	Host          Host
 	Key           ident.Key // this box's key
 	Ticket        ticket.Ticket
 	ExtraRoutes   []RouteToInviter // other ways to reach the inviter, in case the ticket's addresses are stale
@@ -48,7 +48,7 @@ type Joiner struct {
 	// InstallRelease installs the software release that the inviting box sends, and then restarts
 	// this box. A release is sent only to a gift box (one prepared for a friend) whose software is
 	// too old for the circle. The function is nil if this box does not accept releases.
-	InstallRelease func(context.Context, p2p.Stream) error
+	InstallRelease func(context.Context, p2papi.Stream) error
 
 	OnProgress func(JoinProgress) // called from Join; may be nil
 	Logger     *slog.Logger       // nil disables logging
@@ -131,19 +131,19 @@ func Join(ctx context.Context, j Joiner) (Welcome, error) {
 // dialTargets returns the ways to dial the inviting box: first the addresses and relay in the
 // invitation, and then j.ExtraRoutes. Each target is tried separately, so that an unreachable relay
 // cannot block a reachable one.
-func (j *Joiner) dialTargets() []p2p.PairingTarget {
-	first := p2p.PairingTarget{Box: j.Ticket.InviterID, Addrs: j.Ticket.InviterAddrs}
+func (j *Joiner) dialTargets() []p2papi.PairingTarget {
+	first := p2papi.PairingTarget{Box: j.Ticket.InviterID, Addrs: j.Ticket.InviterAddrs}
 	if r := j.Ticket.Relay; r != nil {
 		first.RelayBox, first.RelayAddr = r.Box, r.Addr
 	}
-	all := []p2p.PairingTarget{first}
+	all := []p2papi.PairingTarget{first}
 	for _, w := range j.ExtraRoutes {
 		if w.Box == j.Ticket.InviterID {
-			all = append(all, p2p.PairingTarget{Box: w.Box, Addrs: w.Addrs})
+			all = append(all, p2papi.PairingTarget{Box: w.Box, Addrs: w.Addrs})
 			continue
 		}
 		for _, a := range w.Addrs {
-			all = append(all, p2p.PairingTarget{Box: j.Ticket.InviterID, RelayBox: w.Box, RelayAddr: a})
+			all = append(all, p2papi.PairingTarget{Box: j.Ticket.InviterID, RelayBox: w.Box, RelayAddr: a})
 		}
 	}
 	for i := range all {
@@ -154,7 +154,7 @@ func (j *Joiner) dialTargets() []p2p.PairingTarget {
 
 // joinWithRetry tries the targets in turn, with exponential backoff, until the join succeeds or
 // fails permanently.
-func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget) (Welcome, error) {
+func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2papi.PairingTarget) (Welcome, error) {
 	j.OnProgress(JoinProgress{JoinStage: StageConnecting})
 	wait := time.Second
 	for n := 0; ; n++ {
@@ -194,7 +194,7 @@ func (j *Joiner) joinWithRetry(ctx context.Context, targets []p2p.PairingTarget)
 // the addresses that the inviting box reported in w. The inviting box may not know them, because
 // they may belong to its router's NAT. If the connection drops, they are the addresses that are
 // known to work.
-func (w *Welcome) addWorkingAddrs(target p2p.PairingTarget) {
+func (w *Welcome) addWorkingAddrs(target p2papi.PairingTarget) {
 	for _, a := range target.Addrs {
 		if !slices.Contains(w.BoxAddrs[target.Box], a) {
 			w.BoxAddrs[target.Box] = append(w.BoxAddrs[target.Box], a)
@@ -203,7 +203,7 @@ func (w *Welcome) addWorkingAddrs(target p2p.PairingTarget) {
 }
 
 // attemptJoin makes one attempt to join the circle, reaching the inviting box through target.
-func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Welcome, error) {
+func (j *Joiner) attemptJoin(ctx context.Context, target p2papi.PairingTarget) (Welcome, error) {
 	j.reachedInviter = false
 	s, err := j.openStream(ctx, target)
 	if err != nil {
@@ -248,7 +248,7 @@ func (j *Joiner) attemptJoin(ctx context.Context, target p2p.PairingTarget) (Wel
 
 // sendApplication runs the joining box's side of the handshake. It checks that the inviting box
 // knows the invitation's secret, requests the CircleInfo, and then sends the signed Application.
-func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challengeMessage, g CircleInfo, err error) {
+func (j *Joiner) sendApplication(ctx context.Context, s p2papi.Stream) (c challengeMessage, g CircleInfo, err error) {
 	c, tr, err := j.exchangeHello(s)
 	if err != nil {
 		return c, g, err
@@ -257,8 +257,8 @@ func (j *Joiner) sendApplication(ctx context.Context, s p2p.Stream) (c challenge
 	if g, err = j.requestCircleInfo(s, c, tr, key); err != nil {
 		return c, g, err
 	}
-	if !p2p.IsOverLink(s) {
-		return c, g, p2p.ErrOnlyPublicRelay // the inviter now knows that this box is trying
+	if !p2papi.IsOverLink(s) {
+		return c, g, p2papi.ErrOnlyPublicRelay // the inviter now knows that this box is trying
 	}
 	app, keeper := j.Application, ident.Key{}
 	if j.CompleteApplication != nil {
@@ -296,7 +296,7 @@ func firstError(errs ...error) error {
 // exchangeHello sends the helloMessage that starts the handshake, and verifies from the reply c
 // that the inviting box knows the invitation's secret. tr is the handshake data that later proofs
 // cover.
-func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr handshakeTranscript, err error) {
+func (j *Joiner) exchangeHello(s p2papi.Stream) (c challengeMessage, tr handshakeTranscript, err error) {
 	h := helloMessage{ProtocolVersion: protocolVersion, TicketID: j.Ticket.ID()}
 	rand.Read(h.Nonce[:]) // never fails
 	if err := wire.Write(s, h); err != nil {
@@ -321,7 +321,7 @@ func (j *Joiner) exchangeHello(s p2p.Stream) (c challengeMessage, tr handshakeTr
 // requestCircleInfo proves to the inviting box that this box knows the invitation's secret, and
 // receives the description of the circle. c and tr come from exchangeHello, and key from
 // deriveProofKey.
-func (j *Joiner) requestCircleInfo(s p2p.Stream, c challengeMessage, tr handshakeTranscript, key [32]byte) (CircleInfo, error) {
+func (j *Joiner) requestCircleInfo(s p2papi.Stream, c challengeMessage, tr handshakeTranscript, key [32]byte) (CircleInfo, error) {
 	q := circleInfoRequest{KeeperLogin: j.Application.KeeperName}
 	if j.Application.IsGift {
 		q.KeeperLogin = "" // a gift box joins unattended, so nobody could decrypt an account key
@@ -342,7 +342,7 @@ func (j *Joiner) requestCircleInfo(s p2p.Stream, c challengeMessage, tr handshak
 }
 
 // readReply reads one reply from the inviter. It returns a refusal as an error.
-func readReply(s p2p.Stream, limit int) (inviterReply, error) {
+func readReply(s p2papi.Stream, limit int) (inviterReply, error) {
 	var r inviterReply
 	if err := wire.Read(s, limit, &r); err != nil {
 		return r, err

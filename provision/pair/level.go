@@ -8,7 +8,7 @@ import (
 	"math"
 	"time"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -54,7 +54,7 @@ func (j *Joiner) encodeSoftwareInfo() []byte {
 // receiveRelease installs the software release that the inviting box sends on s, and waits for the
 // restart that follows. It always returns an error, because the box joins only after it has
 // restarted with the new release.
-func (j *Joiner) receiveRelease(ctx context.Context, s p2p.Stream, c challengeMessage) error {
+func (j *Joiner) receiveRelease(ctx context.Context, s p2papi.Stream, c challengeMessage) error {
 	if j.InstallRelease == nil {
 		return &RefusalError{CodeMalformed}
 	}
@@ -84,7 +84,7 @@ type OutdatedBox struct {
 // A user who is setting up their own box receives a refusal. A gift box was prepared for a friend
 // who cannot fix the problem, so it receives this box's software release instead. If that is not
 // possible, the gift box waits as it would for approval, and the user who gave it is notified.
-func (inviter *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2p.Stream) error {
+func (inviter *Inviter) handleOutdatedJoiner(ctx context.Context, v *joinRequest, s p2papi.Stream) error {
 	a := v.Application
 	if a.IsGift && a.acceptsRelease() && inviter.cfg.SendRelease != nil {
 		if err := wire.Write(s, inviterReply{ReleaseFollows: true}); err != nil {

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/p2ptest"
 )
 
-func sendFakeRelease(s p2p.Stream) error {
+func sendFakeRelease(s p2papi.Stream) error {
 	_, err := io.WriteString(s, "release")
 	return err
 }
@@ -77,7 +77,7 @@ func TestOutdatedGift_ReceivesReleaseOrIsReported(t *testing.T) {
 			j := newGiftJoiner(t, n.AddMachine(), 2, "Mill")
 			var attempts atomic.Int32
 			if tc.attempts > 0 {
-				j.installRelease = func(_ context.Context, s p2p.Stream) error {
+				j.installRelease = func(_ context.Context, s p2papi.Stream) error {
 					if got, err := io.ReadAll(s); attempts.Add(1) <= tc.failures || string(got) != "release" {
 						return errors.Join(err, errors.New("not installed"))
 					}

@@ -42,7 +42,7 @@ import (
 	"net/netip"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -59,7 +59,7 @@ const (
 	maxOpaqueFieldSize     = 32 << 10 // for each of JoinApplication.NewAccountRecord and JoinApplication.SoftwareInfo
 	maxWelcomeFrameSize    = 1 << 20  // for one frame of the Welcome message
 	targetWelcomeFrameSize = 256 << 10
-	maxWelcomeBoxes        = 2 * p2p.MaxMembers // boxes in Welcome.BoxAddrs
+	maxWelcomeBoxes        = 2 * p2papi.MaxMembers // boxes in Welcome.BoxAddrs
 	maxAddrsPerBox         = 16
 )
 
@@ -198,7 +198,7 @@ func verificationWords(key [32]byte, inviter, joiner ident.BoxID) []Verification
 
 // writeWelcome sends w in frames of bounded size, however long the membership log in
 // w.RosterChanges is.
-func writeWelcome(s p2p.Stream, w Welcome) error {
+func writeWelcome(s p2papi.Stream, w Welcome) error {
 	head := welcomeHeader{RosterChangeCount: len(w.RosterChanges), ReplicaID: w.ReplicaID, OpaquePayload: w.OpaquePayload, BoxAddrs: map[ident.BoxID][][]byte{}}
 	for box, addrs := range w.BoxAddrs {
 		for _, a := range addrs[:min(len(addrs), maxAddrsPerBox)] {
@@ -224,7 +224,7 @@ func writeWelcome(s p2p.Stream, w Welcome) error {
 }
 
 // readWelcome reads what writeWelcome wrote. It checks only the encoding and the limits.
-func readWelcome(s p2p.Stream, head welcomeHeader) (Welcome, error) {
+func readWelcome(s p2papi.Stream, head welcomeHeader) (Welcome, error) {
 	w := Welcome{ReplicaID: head.ReplicaID, OpaquePayload: head.OpaquePayload, BoxAddrs: map[ident.BoxID][]netip.AddrPort{}}
 	if head.RosterChangeCount < 0 || head.RosterChangeCount > roster.MaxChainLength || len(head.BoxAddrs) > maxWelcomeBoxes {
 		return w, errors.New("welcome message exceeds the limits")

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 )
 
 // TicketPreview describes the circle that an invitation (ticket) is for.
@@ -40,7 +40,7 @@ func PreviewTicket(ctx context.Context, j Joiner) (TicketPreview, error) {
 	}
 }
 
-func (j *Joiner) fetchPreview(ctx context.Context, target p2p.PairingTarget) (TicketPreview, error) {
+func (j *Joiner) fetchPreview(ctx context.Context, target p2papi.PairingTarget) (TicketPreview, error) {
 	s, err := j.openStream(ctx, target)
 	if err != nil {
 		return TicketPreview{}, err
@@ -59,10 +59,10 @@ func (j *Joiner) fetchPreview(ctx context.Context, target p2p.PairingTarget) (Ti
 // openStream connects to the inviter and opens a stream of the pairing protocol. The stream may use
 // a public relay, over which the inviter describes its circle or refuses the ticket, but admits
 // no box.
-func (j *Joiner) openStream(ctx context.Context, target p2p.PairingTarget) (p2p.Stream, error) {
+func (j *Joiner) openStream(ctx context.Context, target p2papi.PairingTarget) (p2papi.Stream, error) {
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	if err := j.Host.ConnectPairingPartner(dialCtx, target); err != nil && !errors.Is(err, p2p.ErrOnlyPublicRelay) {
+	if err := j.Host.ConnectPairingPartner(dialCtx, target); err != nil && !errors.Is(err, p2papi.ErrOnlyPublicRelay) {
 		return nil, err
 	}
 	return j.Host.Open(dialCtx, target.Box, ProtocolID)

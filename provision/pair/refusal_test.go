@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
@@ -125,7 +125,7 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 		w, m := newTestCircle(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		if err := j.ConnectPairingPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
+		if err := j.ConnectPairingPartner(t.Context(), p2papi.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		for i := 1; i <= maxWrongProofs+1; i++ {
@@ -137,7 +137,7 @@ func TestTicket_LocksAfterFiveWrongProofs(t *testing.T) {
 				m.Stop()
 				time.Sleep(time.Second)
 				w.startMember(m)
-				if err := j.ConnectPairingPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
+				if err := j.ConnectPairingPartner(t.Context(), p2papi.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -182,7 +182,7 @@ func TestInviter_RefusesMalformedHello(t *testing.T) {
 		w, m := newTestCircle(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		if err := j.ConnectPairingPartner(t.Context(), p2p.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
+		if err := j.ConnectPairingPartner(t.Context(), p2papi.PairingTarget{Box: m.Self(), Addrs: tk.InviterAddrs}); err != nil {
 			t.Fatal(err)
 		}
 		big := append([]byte{0, 0, 0xff, 0xff}, make([]byte, 0xffff)...)
@@ -289,7 +289,7 @@ func TestJoin_AuthenticatesInviterFirst(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		impostor := newTestJoiner(t, n.AddMachine(), 1, "oak")
 		leaked := false
-		impostor.Handle(ProtocolID, p2p.AllowPairing, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
+		impostor.Handle(ProtocolID, p2papi.AllowPairing, func(_ context.Context, _ ident.BoxID, s p2papi.Stream) {
 			wire.ReadFrame(s, 0)
 			wire.Write(s, inviterReply{Challenge: &challengeMessage{SecretProof: make([]byte, 32), CircleID: "c"}})
 			_, err := wire.ReadFrame(s, 0)

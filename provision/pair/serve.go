@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
 // handleStream serves the pairing stream of one box that wants to join. If the box is refused, this
 // is the only place that logs the refusal.
-func (inviter *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+func (inviter *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 	inviter.mu.Lock()
 	inviter.activeStreamCount++
 	busy := inviter.activeStreamCount > maxConcurrentJoiners
@@ -43,7 +43,7 @@ func (inviter *Inviter) handleStream(ctx context.Context, from ident.BoxID, s p2
 
 // runProtocol runs the inviting box's side of the pairing protocol, from the joining box's first
 // message until that box is admitted or refused.
-func (inviter *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p.Stream) error {
+func (inviter *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2papi.Stream) error {
 	s.SetDeadline(time.Now().Add(messageTimeout))
 	var h helloMessage
 	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.ProtocolVersion != protocolVersion {
@@ -76,7 +76,7 @@ func (inviter *Inviter) runProtocol(ctx context.Context, from ident.BoxID, s p2p
 
 // admitAndWelcome admits a joining box to the circle and sends it the Welcome message. Unless
 // skipApproval is set, it first waits for a user's approval.
-func (inviter *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipApproval bool, s p2p.Stream) error {
+func (inviter *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, skipApproval bool, s p2papi.Stream) error {
 	if skipApproval {
 		w, err := inviter.admit(ctx, v)
 		if err != nil {
@@ -90,7 +90,7 @@ func (inviter *Inviter) admitAndWelcome(ctx context.Context, v *joinRequest, ski
 // awaitDecision makes a joining box wait until a user approves or rejects it, and sends the Welcome
 // message after an approval. If the box disconnects, its request is dropped; the box retries by
 // itself.
-func (inviter *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p.Stream) error {
+func (inviter *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2papi.Stream) error {
 	if err := wire.Write(s, inviterReply{IsAwaitingApproval: true}); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (inviter *Inviter) awaitDecision(ctx context.Context, v *joinRequest, s p2p
 
 // sendWelcome sends w to a newly admitted box. For each member that has no addresses in w, it adds
 // the addresses that this box knows.
-func (inviter *Inviter) sendWelcome(s p2p.Stream, w Welcome) error {
+func (inviter *Inviter) sendWelcome(s p2papi.Stream, w Welcome) error {
 	s.SetDeadline(time.Now().Add(5 * messageTimeout))
 	addrs := maps.Clone(w.BoxAddrs)
 	if addrs == nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -24,7 +24,7 @@ import (
 // The inviting box displays the same verification words as those returned, for users to compare. If
 // the invitation is not valid any more, the error is a *RefusalError. The connection to the
 // inviting box stays open until [DisconnectInviter] is called.
-func OpenTicketStream(ctx context.Context, j Joiner, protocol string) (p2p.Stream, []VerificationWord, error) {
+func OpenTicketStream(ctx context.Context, j Joiner, protocol string) (p2papi.Stream, []VerificationWord, error) {
 	if err := DialInviter(ctx, j); err != nil {
 		return nil, nil, err
 	}
@@ -70,7 +70,7 @@ func FindInviter(ctx context.Context, j Joiner) error {
 // waitForDirectory pauses between two attempts to reach the inviter. It returns false if another
 // attempt is pointless, because ctx is done or no directory answers.
 func (j *Joiner) waitForDirectory(ctx context.Context) bool {
-	if !slices.ContainsFunc(j.Host.DirectoryStatuses(), func(s p2p.DirectoryStatus) bool { return s.IsEnabled && !s.IsSilent }) {
+	if !slices.ContainsFunc(j.Host.DirectoryStatuses(), func(s p2papi.DirectoryStatus) bool { return s.IsEnabled && !s.IsSilent }) {
 		return false
 	}
 	j.Host.WaitForRoute(ctx, j.Ticket.InviterID, maxRetryDelay/3)
@@ -91,10 +91,10 @@ type AuthenticatedBox struct {
 // AcceptTicketStream performs the inviter's side of the [OpenTicketStream] handshake. It sends a
 // *RefusalError to the remote box as well as returning it, unless the remote box sent a malformed
 // message.
-func (inviter *Inviter) AcceptTicketStream(from ident.BoxID, s p2p.Stream) (AuthenticatedBox, error) {
+func (inviter *Inviter) AcceptTicketStream(from ident.BoxID, s p2papi.Stream) (AuthenticatedBox, error) {
 	s.SetDeadline(time.Now().Add(messageTimeout))
-	if !p2p.IsOverLink(s) {
-		return AuthenticatedBox{}, p2p.ErrOnlyPublicRelay
+	if !p2papi.IsOverLink(s) {
+		return AuthenticatedBox{}, p2papi.ErrOnlyPublicRelay
 	}
 	c, err := inviter.authenticateRemote(from, s)
 	if r := asRefusal(err); r != nil && r.Code != CodeMalformed && wire.Write(s, inviterReply{RefusalCode: r.Code}) == nil {
@@ -106,7 +106,7 @@ func (inviter *Inviter) AcceptTicketStream(from ident.BoxID, s p2p.Stream) (Auth
 
 // authenticateRemote runs the inviting box's side of the handshake on s. It returns the remote box
 // once that box has proved that it knows the secret of a valid invitation.
-func (inviter *Inviter) authenticateRemote(from ident.BoxID, s p2p.Stream) (AuthenticatedBox, error) {
+func (inviter *Inviter) authenticateRemote(from ident.BoxID, s p2papi.Stream) (AuthenticatedBox, error) {
 	var h helloMessage
 	if err := wire.Read(s, maxHelloSize, &h); err != nil || h.ProtocolVersion != protocolVersion {
 		return AuthenticatedBox{}, &RefusalError{CodeMalformed}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
@@ -15,7 +15,7 @@ import (
 // verifyJoiner continues the handshake after a joining box's first message h. It proves that this
 // box knows the secret of the invitation t, sends the CircleInfo once the joining box has proved
 // the same, and then reads and verifies the box's JoinApplication.
-func (inviter *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessage, from ident.BoxID, s p2p.Stream) (*joinRequest, error) {
+func (inviter *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h helloMessage, from ident.BoxID, s p2papi.Stream) (*joinRequest, error) {
 	self := inviter.cfg.Host.Self()
 	me, _ := state.Box(self)
 	previous, _ := state.Box(from)
@@ -34,7 +34,7 @@ func (inviter *Inviter) verifyJoiner(state *roster.State, t ticketRecord, h hell
 		return nil, err
 	}
 	raw, err := wire.ReadFrame(s, maxApplicationSize)
-	if !p2p.IsOverLink(s) {
+	if !p2papi.IsOverLink(s) {
 		// A box that was admitted now might never link, and would have used up the ticket.
 		inviter.cfg.Host.RecordRelayedContact(from, t.ID)
 		return nil, errRetryJoin

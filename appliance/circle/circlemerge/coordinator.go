@@ -20,18 +20,27 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/rejoin"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
+// Host is the part of the box's network host that a merge uses. [p2p.Host] implements it.
+type Host interface {
+	pair.Host
+	LinkStatuses() []p2papi.LinkStatus
+	SetMembers([]p2papi.Member) error
+	AddrRecords() [][]byte
+	ImportAddrRecords(records [][]byte, want func(ident.BoxID) bool) error
+}
+
 // Config holds the dependencies of a [Coordinator]. All fields are required.
 type Config struct {
 	BoxKey        ident.Key
 	RaftNode      *raftnode.Node
-	Host          *p2p.Host
+	Host          Host
 	Circle        *circle.Circle
 	RejoinManager *rejoin.Manager
 	Vault         *vault.Vault
@@ -65,8 +74,8 @@ type Coordinator struct {
 // merge of its own circle only while [Coordinator.Run] is running.
 func New(cfg Config) *Coordinator {
 	r := &Coordinator{cfg: cfg, log: cfg.Logger, localBoxID: cfg.BoxKey.BoxID(), wakeup: make(chan struct{}, 1), applicants: map[ident.BoxID]ApplicantCircle{}}
-	cfg.Host.Handle(mergeProtocol, p2p.AllowPairing, r.serveMergeRequest)
-	cfg.Host.Handle(mergeQueryProtocol, p2p.AllowDeparted, r.serveMergeQuery)
+	cfg.Host.Handle(mergeProtocol, p2papi.AllowPairing, r.serveMergeRequest)
+	cfg.Host.Handle(mergeQueryProtocol, p2papi.AllowDeparted, r.serveMergeQuery)
 	return r
 }
 

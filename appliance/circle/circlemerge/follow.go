@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -64,7 +64,7 @@ func (r *Coordinator) lookupMergedBox(from ident.CircleID, box ident.BoxID) (mem
 	return members, chain, id
 }
 
-func (r *Coordinator) serveMergeQuery(_ context.Context, from ident.BoxID, s p2p.Stream) {
+func (r *Coordinator) serveMergeQuery(_ context.Context, from ident.BoxID, s p2papi.Stream) {
 	s.SetDeadline(time.Now().Add(requestTimeout))
 	var q mergeQueryRequest
 	if err := wire.Read(s, 1<<10, &q); err != nil {
@@ -123,7 +123,7 @@ func (m *mergedCircleMover) poll(ctx context.Context, s *inviterSession) (err er
 		}
 		queryErr := m.queryAndMoveIfMerged(ctx, e.Preview.InvitingBox, mine)
 		err = errors.Join(err, queryErr)
-		notMerged := !m.isMergeKnown && (queryErr == nil || p2p.IsRemoteReset(queryErr)) // a stream reset also means "not merged": the inviting box resets this box's streams until it commits the merge
+		notMerged := !m.isMergeKnown && (queryErr == nil || p2papi.IsRemoteReset(queryErr)) // a stream reset also means "not merged": the inviting box resets this box's streams until it commits the merge
 		if notMerged && m.isContactBoxOfflineTooLong() {
 			m.log.Info("merge canceled: the applicant is offline", "box", e.ContactBox.Short())
 			return m.proposeStep(ctx, circlestate.UpdatePendingMerge{Step: circlestate.MergeStepCancel, Ticket: e.Ticket, CancelReason: ReasonContactBoxOffline, ConfirmUnfreeze: true})
@@ -141,7 +141,7 @@ const contactBoxOfflineTimeout = time.Minute
 // has been offline. It clears the time if box is online or if frozen is false, which means that the
 // state is not locked for the transfer.
 func (r *Coordinator) trackContactBoxOffline(box ident.BoxID, frozen bool) {
-	online := box == r.localBoxID || slices.ContainsFunc(r.cfg.Host.LinkStatuses(), func(l p2p.LinkStatus) bool { return l.Box == box && l.State != p2p.LinkDown })
+	online := box == r.localBoxID || slices.ContainsFunc(r.cfg.Host.LinkStatuses(), func(l p2papi.LinkStatus) bool { return l.Box == box && l.State != p2papi.LinkDown })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if online || !frozen {
@@ -183,7 +183,7 @@ func (m *mergedCircleMover) peersToQuery(frozen bool) (boxes []ident.BoxID) {
 		// Query a peer even if its link looks down while this box is cut off from the quorum or
 		// knows of a merge. A peer that has declared this box lost answers no heartbeats, but it
 		// still answers this query.
-		if due && (l.State != p2p.LinkDown || partitioned || m.isMergeKnown) {
+		if due && (l.State != p2papi.LinkDown || partitioned || m.isMergeKnown) {
 			boxes = append(boxes, l.Box)
 		}
 	}
@@ -266,9 +266,9 @@ func verifyConsent(chain []roster.Change, mine *roster.State, self ident.BoxID) 
 // The page at supplies this box's replica ID and the members' addresses.
 func (m *mergedCircleMover) moveToCircle(ctx context.Context, theirs *roster.State, at rosterChainPage) error {
 	var boxes []ident.BoxID
-	var members []p2p.Member
+	var members []p2papi.Member
 	for _, b := range theirs.ActiveBoxes() {
-		boxes, members = append(boxes, b.ID), append(members, p2p.Member{Box: b.ID, Name: b.Name})
+		boxes, members = append(boxes, b.ID), append(members, p2papi.Member{Box: b.ID, Name: b.Name})
 	}
 	m.setPendingRejoin(nil)
 	m.cfg.Circle.SetPendingRoster(theirs)

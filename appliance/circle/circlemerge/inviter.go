@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/wire"
 	"redhen/raftnode"
@@ -80,7 +80,7 @@ func (r *Coordinator) ApproveOrRejectApplicant(box ident.BoxID, approve bool) er
 	return nil
 }
 
-func (r *Coordinator) serveMergeRequest(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+func (r *Coordinator) serveMergeRequest(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 	c, err := r.cfg.Circle.Inviter().AcceptTicketStream(from, s)
 	var q mergeRequest
 	if err == nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
@@ -51,7 +51,7 @@ func (m *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitReque
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	c.RequesterCircleID = m.cfg.CircleLookup.LatestRoster().Circle()
-	if err := m.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2p.ErrNotMember) { // ErrNotMember is expected for a box that split off with this one; Open below dials it
+	if err := m.cfg.Host.ConnectDeparted(ctx, box); err != nil && !errors.Is(err, p2papi.ErrNotMember) { // ErrNotMember is expected for a box that split off with this one; Open below dials it
 		return r, err
 	}
 	s, err := m.cfg.Host.Open(ctx, box, splitProtocol)
@@ -75,7 +75,7 @@ func (m *Manager) sendRequest(ctx context.Context, box ident.BoxID, c splitReque
 	return r, nil
 }
 
-func (m *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+func (m *Manager) serve(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 	var c splitRequest
 	var r splitResponse
 	err := s.SetDeadline(time.Now().Add(requestTimeout))

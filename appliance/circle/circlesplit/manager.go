@@ -24,7 +24,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -42,9 +42,9 @@ type RaftNode interface {
 
 // Host is the part of the box's network host that this package uses. [*p2p.Host] implements it.
 type Host interface {
-	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
+	Open(ctx context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error)
 	ConnectDeparted(ctx context.Context, to ident.BoxID) error
-	Handle(protocol string, user p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Handle(protocol string, user p2papi.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2papi.Stream))
 }
 
 // CircleLookup looks up boxes, accounts and keeper keys. [*circle.Circle] implements it.
@@ -59,7 +59,6 @@ type CircleLookup interface {
 
 var (
 	_ RaftNode     = (*raftnode.Node)(nil)
-	_ Host         = (*p2p.Host)(nil)
 	_ CircleLookup = (*circle.Circle)(nil)
 )
 
@@ -91,7 +90,7 @@ type Manager struct {
 // background work only while [Manager.Run] is running.
 func New(cfg Config) *Manager {
 	p := &Manager{cfg: cfg, localBoxID: cfg.BoxKey.BoxID()}
-	cfg.Host.Handle(splitProtocol, p2p.AllowDeparted, p.serve)
+	cfg.Host.Handle(splitProtocol, p2papi.AllowDeparted, p.serve)
 	return p
 }
 

@@ -22,7 +22,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
@@ -52,12 +52,10 @@ func (e *RefusedError) Error() string {
 
 // Network is the part of the box's network host that a drill uses. [*p2p.Host] implements it.
 type Network interface {
-	Handle(drillProtocol string, who p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
-	Open(ctx context.Context, to ident.BoxID, drillProtocol string) (p2p.Stream, error)
+	Handle(drillProtocol string, who p2papi.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2papi.Stream))
+	Open(ctx context.Context, to ident.BoxID, drillProtocol string) (p2papi.Stream, error)
 	SimulateOutage(d time.Duration)
 }
-
-var _ Network = (*p2p.Host)(nil)
 
 // RaftNode is the part of the box's Raft node that a drill uses. [*raftnode.Node] implements it.
 type RaftNode interface {
@@ -101,7 +99,7 @@ func New(cfg Config) *Runner {
 		cfg.Now = time.Now
 	}
 	d := &Runner{cfg: cfg}
-	cfg.Network.Handle(drillProtocol, p2p.AllowMembers, d.serve)
+	cfg.Network.Handle(drillProtocol, p2papi.AllowMembers, d.serve)
 	return d
 }
 
@@ -151,7 +149,7 @@ const (
 	disconnectDelay = 300 * time.Millisecond // time to send the response before the simulated outage closes all connections
 )
 
-func (runner *Runner) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+func (runner *Runner) serve(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 	s.SetDeadline(time.Now().Add(probeTimeout + requestTimeout)) // if this fails, the read below fails too
 	var q drillRequest
 	if err := wire.Read(s, maxMessageSize, &q); err != nil {

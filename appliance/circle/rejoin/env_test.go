@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -78,7 +78,7 @@ func (b *testBox) HasQuorumWithout(ident.BoxID) bool { return !b.partitioned && 
 // testEnv connects test boxes through in-memory pipes.
 type testEnv struct {
 	t        *testing.T
-	handlers map[ident.BoxID]func(context.Context, ident.BoxID, p2p.Stream)
+	handlers map[ident.BoxID]func(context.Context, ident.BoxID, p2papi.Stream)
 }
 
 // fakeHost implements [Host] for one test box.
@@ -87,16 +87,16 @@ type fakeHost struct {
 	self ident.BoxID
 }
 
-func (h fakeHost) Handle(_ string, _ p2p.ProtocolAccess, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+func (h fakeHost) Handle(_ string, _ p2papi.ProtocolAccess, fn func(context.Context, ident.BoxID, p2papi.Stream)) {
 	h.env.handlers[h.self] = fn
 }
 
 func (h fakeHost) ConnectDeparted(context.Context, ident.BoxID) error { return nil }
 
-func (h fakeHost) Open(ctx context.Context, to ident.BoxID, _ string) (p2p.Stream, error) {
+func (h fakeHost) Open(ctx context.Context, to ident.BoxID, _ string) (p2papi.Stream, error) {
 	fn := h.env.handlers[to]
 	if fn == nil {
-		return nil, p2p.ErrNoLink
+		return nil, p2papi.ErrNoLink
 	}
 	here, there := net.Pipe()
 	go func() { // ends when the stream is closed
@@ -113,7 +113,7 @@ func (p pipeStream) CloseWrite() error { return nil }
 func (p pipeStream) Reset() error      { return p.Close() }
 
 func newTestEnv(t *testing.T) *testEnv {
-	return &testEnv{t: t, handlers: map[ident.BoxID]func(context.Context, ident.BoxID, p2p.Stream){}}
+	return &testEnv{t: t, handlers: map[ident.BoxID]func(context.Context, ident.BoxID, p2papi.Stream){}}
 }
 
 func (e *testEnv) newBox(n byte, name string) *testBox {

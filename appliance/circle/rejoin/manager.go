@@ -28,7 +28,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -39,10 +39,10 @@ var ErrNoSuchRequest = errors.New("no rejoin request from that box")
 
 // Host is the part of the box's network host that this package uses. [*p2p.Host] implements it.
 type Host interface {
-	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
+	Open(ctx context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error)
 	// ConnectDeparted connects to a former member at its last known address.
 	ConnectDeparted(ctx context.Context, to ident.BoxID) error
-	Handle(protocol string, who p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Handle(protocol string, who p2papi.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2papi.Stream))
 }
 
 // RaftNode is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
@@ -57,7 +57,6 @@ type RaftNode interface {
 }
 
 var (
-	_ Host     = (*p2p.Host)(nil)
 	_ RaftNode = (*raftnode.Node)(nil)
 )
 
@@ -114,7 +113,7 @@ func New(cfg Config) *Manager {
 		cfg.Now = time.Now
 	}
 	h := &Manager{cfg: cfg, log: cfg.Logger, pendingRequests: map[ident.BoxID]Request{}}
-	cfg.Host.Handle(rejoinProtocol, p2p.AllowDeparted, h.serve)
+	cfg.Host.Handle(rejoinProtocol, p2papi.AllowDeparted, h.serve)
 	return h
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
@@ -55,7 +55,7 @@ type syncResponse struct {
 var errUnknownRequester = errors.New("the request is from another circle, or from a box that was never a member")
 
 // serve handles one request.
-func (m *Manager) serve(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+func (m *Manager) serve(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 	var c syncRequest
 	err := s.SetDeadline(time.Now().Add(requestTimeout))
 	if err == nil {

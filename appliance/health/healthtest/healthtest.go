@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/rules"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode"
 )
 
@@ -58,7 +58,7 @@ func HealthyFacts(n int) rules.Facts {
 		}
 		f.BoxStatuses = append(f.BoxStatuses, st)
 		if i > 1 {
-			f.PeerLinks = append(f.PeerLinks, p2p.LinkStatus{Box: BoxID(i), State: p2p.LinkDirect, StateChangedAt: Noon.Add(-time.Hour)})
+			f.PeerLinks = append(f.PeerLinks, p2papi.LinkStatus{Box: BoxID(i), State: p2papi.LinkDirect, StateChangedAt: Noon.Add(-time.Hour)})
 		}
 	}
 	for s := range f.BoxStatuses[0].Shards {
@@ -73,7 +73,7 @@ func HealthyFacts(n int) rules.Facts {
 // WithOfflineBox changes f so that box n has been offline for two hours.
 func WithOfflineBox(f rules.Facts, n int) rules.Facts {
 	f.BoxStatuses[0].OtherBoxes[n-2] = raftnode.BoxStatus{Box: BoxID(n), LastSeen: Noon.Add(-2 * time.Hour).UnixMilli()}
-	f.PeerLinks[n-2] = p2p.LinkStatus{Box: BoxID(n), State: p2p.LinkDown, StateChangedAt: Noon.Add(-2 * time.Hour)}
+	f.PeerLinks[n-2] = p2papi.LinkStatus{Box: BoxID(n), State: p2papi.LinkDown, StateChangedAt: Noon.Add(-2 * time.Hour)}
 	for s := range f.BoxStatuses[0].Shards {
 		f.BoxStatuses[0].Shards[s].Members[n-1].Online = false
 	}

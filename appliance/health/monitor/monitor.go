@@ -19,8 +19,8 @@ import (
 	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -55,7 +55,7 @@ type Config struct {
 	LocalStatus func(context.Context) (raftnode.Status, error)
 	// PeerLinks returns the connections to the other boxes, like [p2p.Host.LinkStatuses]. If it is nil,
 	// heartbeats alone determine the connection status of each box.
-	PeerLinks func() []p2p.LinkStatus
+	PeerLinks func() []p2papi.LinkStatus
 	// NodeActivity returns a channel that is closed on the next activity at the node, like
 	// [raftnode.Node.NextActivity]. If it is nil, the node is never considered idle.
 	NodeActivity func() <-chan struct{}
@@ -70,11 +70,11 @@ type Config struct {
 	// Reachability and PeerReachability report what keeps this box and other boxes from being
 	// reachable from the internet, like [p2p.Host.Reachability] and [p2p.Host.ReachabilityOf]. If
 	// either is nil, that is unknown.
-	Reachability     func() p2p.Reachability
+	Reachability     func() p2papi.Reachability
 	PeerReachability func(ident.BoxID) addrbook.InboundReachability
 	// Diagnose explains why a box is not connected, like [p2p.Host.Diagnose]. PeerPort returns the
 	// port on which this box listens for other boxes. Either may be nil.
-	Diagnose func(ident.BoxID) p2p.Diagnosis
+	Diagnose func(ident.BoxID) p2papi.Diagnosis
 	PeerPort func() int
 	// DiskSpace returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
 	// is nil, they are unknown.
@@ -239,9 +239,9 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 			f.InboundObstacles[b.ID] = m.cfg.PeerReachability(b.ID).Obstacle
 		}
 	}
-	f.PeerPort, f.Diagnoses = callIfSet(m.cfg.PeerPort), map[ident.BoxID]p2p.Diagnosis{}
+	f.PeerPort, f.Diagnoses = callIfSet(m.cfg.PeerPort), map[ident.BoxID]p2papi.Diagnosis{}
 	for _, l := range f.PeerLinks {
-		if l.State == p2p.LinkDown && m.cfg.Diagnose != nil {
+		if l.State == p2papi.LinkDown && m.cfg.Diagnose != nil {
 			f.Diagnoses[l.Box] = m.cfg.Diagnose(l.Box)
 		}
 	}

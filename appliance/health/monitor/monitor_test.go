@@ -17,7 +17,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/board"
 	"redhen/provision/atomicfile"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -247,18 +247,18 @@ func TestRecorder_WritesToCircleState(t *testing.T) {
 // soon as the Raft node shows activity or another box is offline.
 func TestIdlePeriod_Ends(t *testing.T) {
 	for why, want := range map[string]int{"by itself": maxSkippedIdlePolls, "a stir": 1, "a friend goes": 1, "a friend is away": 0} {
-		activity, links := make(chan struct{}), []p2p.LinkStatus{{Box: "friend", State: p2p.LinkRelayed}}
+		activity, links := make(chan struct{}), []p2papi.LinkStatus{{Box: "friend", State: p2papi.LinkRelayed}}
 		if why == "a friend is away" {
-			links[0].State = p2p.LinkDown
+			links[0].State = p2papi.LinkDown
 		}
-		cfg := Config{NodeActivity: func() <-chan struct{} { return activity }, PeerLinks: func() []p2p.LinkStatus { return slices.Clone(links) }}
+		cfg := Config{NodeActivity: func() <-chan struct{} { return activity }, PeerLinks: func() []p2papi.LinkStatus { return slices.Clone(links) }}
 		got := 0
 		for l := startIdlePeriod(cfg); got < 10 && l.trySkipPoll(cfg); got++ {
 			switch why {
 			case "a stir":
 				close(activity)
 			case "a friend goes":
-				links[0].State = p2p.LinkDown
+				links[0].State = p2papi.LinkDown
 			}
 		}
 		if got != want {

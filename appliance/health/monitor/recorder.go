@@ -10,7 +10,7 @@ import (
 	"redhen/appliance/health/rules"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -131,7 +131,7 @@ const maxSkippedIdlePolls = 3
 // zero value is a period that has ended.
 type idlePeriod struct {
 	activity  <-chan struct{}
-	links     []p2p.LinkStatus
+	links     []p2papi.LinkStatus
 	skipsLeft int
 }
 
@@ -152,7 +152,7 @@ func (p *idlePeriod) trySkipPoll(cfg Config) bool {
 	default:
 	}
 	p.skipsLeft--
-	return p.skipsLeft >= 0 && slices.EqualFunc(p.links, cfg.PeerLinks(), func(before, after p2p.LinkStatus) bool {
-		return after.State != p2p.LinkDown && after.UnansweredFor == 0 && after.Box == before.Box && after.State == before.State && after.StateChangedAt.Equal(before.StateChangedAt)
+	return p.skipsLeft >= 0 && slices.EqualFunc(p.links, cfg.PeerLinks(), func(before, after p2papi.LinkStatus) bool {
+		return after.State != p2papi.LinkDown && after.UnansweredFor == 0 && after.Box == before.Box && after.State == before.State && after.StateChangedAt.Equal(before.StateChangedAt)
 	})
 }

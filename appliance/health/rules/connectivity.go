@@ -7,8 +7,8 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/portmap"
 )
 
@@ -47,7 +47,7 @@ func (fi *factIndex) fillConnectivityDiagnoses(houses []status.House) {
 }
 
 // houseDiagnosis returns the most informative reason why a box of an offline house is not connected.
-func (fi *factIndex) houseDiagnosis(h status.House) (best p2p.Diagnosis) {
+func (fi *factIndex) houseDiagnosis(h status.House) (best p2papi.Diagnosis) {
 	for _, b := range h.Boxes {
 		if d := fi.facts.Diagnoses[b.ID]; h.Connection.Kind == status.ConnOffline && d.Problem > best.Problem {
 			best = d
@@ -58,39 +58,39 @@ func (fi *factIndex) houseDiagnosis(h status.House) (best p2p.Diagnosis) {
 
 // isMoreSpecific reports whether a problem explains an offline house better than code, which is
 // inferred without the directories.
-func isMoreSpecific(problem p2p.ConnectProblem, code status.DiagnosisCode) bool {
+func isMoreSpecific(problem p2papi.ConnectProblem, code status.DiagnosisCode) bool {
 	switch problem {
-	case p2p.ProblemDirectoriesOff:
+	case p2papi.ProblemDirectoriesOff:
 		return code == status.DiagnosisNoPublicBox
-	case p2p.ProblemNoDirectory:
+	case p2papi.ProblemNoDirectory:
 		return code != status.DiagnosisClockBehind && code != status.DiagnosisIsolated
 	}
-	return problem != p2p.ProblemNone
+	return problem != p2papi.ProblemNone
 }
 
 // adviseOffline says what would reconnect an offline house while no house is reachable.
 func (fi *factIndex) adviseOffline(h status.House) string {
 	tr := fi.facts.Translator
-	if d := fi.houseDiagnosis(h); d.Problem != p2p.ProblemNone {
+	if d := fi.houseDiagnosis(h); d.Problem != p2papi.ProblemNone {
 		return status.Explain(tr, d, status.PartnerMember, h.Name).Text()
 	}
 	return tr.Translate("connect.if-on") + " " + status.AdviseRouters(tr, fi.ownRouter(), routerOf(fi.houseInboundObstacle(h)), h.Name)
 }
 
 // ownRouter returns the facts about this box's router, except for IPv6.
-func (fi *factIndex) ownRouter() p2p.RouterFacts {
+func (fi *factIndex) ownRouter() p2papi.RouterFacts {
 	r := routerOf(fi.facts.Reachability.InboundObstacle)
 	r.PortMapStatus, r.Port = cmp.Or(fi.facts.Reachability.PortMapStatus, r.PortMapStatus), fi.facts.PeerPort
 	return r
 }
 
 // routerOf infers a router's answer to port mapping requests from the obstacle that a box reports.
-func routerOf(obstacle addrbook.Obstacle) p2p.RouterFacts {
+func routerOf(obstacle addrbook.Obstacle) p2papi.RouterFacts {
 	answers := map[addrbook.Obstacle]portmap.Status{
 		addrbook.ObstacleNoPortMapping: portmap.StatusNoRouter, addrbook.ObstacleMappingRefused: portmap.StatusRefused,
 		addrbook.ObstacleFirewall: portmap.StatusMapped, addrbook.ObstacleNone: portmap.StatusMapped,
 	}
-	return p2p.RouterFacts{PortMapStatus: answers[obstacle], IsCarrierNAT: obstacle == addrbook.ObstacleCarrierNAT}
+	return p2papi.RouterFacts{PortMapStatus: answers[obstacle], IsCarrierNAT: obstacle == addrbook.ObstacleCarrierNAT}
 }
 
 // translateDiagnosis builds the translated diagnosis for code from the messages "way.CODE" (the

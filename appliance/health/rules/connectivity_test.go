@@ -12,13 +12,13 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/portmap"
 )
 
 func withRelayedBox(f rules.Facts, n int, since time.Duration) rules.Facts {
-	f.PeerLinks[n-2] = p2p.LinkStatus{Box: healthtest.BoxID(n), State: p2p.LinkRelayed, RelayBox: healthtest.BoxID(3), StateChangedAt: healthtest.Noon.Add(-since)}
+	f.PeerLinks[n-2] = p2papi.LinkStatus{Box: healthtest.BoxID(n), State: p2papi.LinkRelayed, RelayBox: healthtest.BoxID(3), StateChangedAt: healthtest.Noon.Add(-since)}
 	return f
 }
 
@@ -28,10 +28,10 @@ func withObstacles(f rules.Facts, local, remote addrbook.Obstacle) rules.Facts {
 	return f
 }
 
-func withProblem(f rules.Facts, problem p2p.ConnectProblem) rules.Facts {
-	own := p2p.RouterFacts{IsKnown: true, IsCarrierNAT: true, HasIPv6: true}
-	peer := p2p.RouterFacts{IsKnown: true, PortMapStatus: portmap.StatusNoRouter, Port: 4718}
-	f.Diagnoses = map[ident.BoxID]p2p.Diagnosis{healthtest.BoxID(2): {Problem: problem, Own: own, Peer: peer}}
+func withProblem(f rules.Facts, problem p2papi.ConnectProblem) rules.Facts {
+	own := p2papi.RouterFacts{IsKnown: true, IsCarrierNAT: true, HasIPv6: true}
+	peer := p2papi.RouterFacts{IsKnown: true, PortMapStatus: portmap.StatusNoRouter, Port: 4718}
+	f.Diagnoses = map[ident.BoxID]p2papi.Diagnosis{healthtest.BoxID(2): {Problem: problem, Own: own, Peer: peer}}
 	return f
 }
 
@@ -78,11 +78,11 @@ func TestConnectivity_Diagnoses(t *testing.T) {
 		{status.DiagnosisClockBehind, "Mill Lane", slow},
 		{status.DiagnosisIsolated, "Mill Lane", healthtest.WithOfflineBox(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 3), 2)},
 		{status.DiagnosisNoPublicBox, "Mill Lane", nobody},
-		{status.DiagnosisDirectoriesOff, "Mill Lane", withProblem(nobody, p2p.ProblemDirectoriesOff)},
-		{status.DiagnosisNoDirectory, "Mill Lane", withProblem(nobody, p2p.ProblemNoDirectory)},
-		{status.DiagnosisBlocked, "Mill Lane", withProblem(nobody, p2p.ProblemBlocked)},
-		{status.DiagnosisIsolated, "Mill Lane", withProblem(isolated, p2p.ProblemNoDirectory)},
-		{status.DiagnosisNoSign, "Mill Lane", withProblem(isolated, p2p.ProblemNoSign)}, // a directory answers, so the internet works
+		{status.DiagnosisDirectoriesOff, "Mill Lane", withProblem(nobody, p2papi.ProblemDirectoriesOff)},
+		{status.DiagnosisNoDirectory, "Mill Lane", withProblem(nobody, p2papi.ProblemNoDirectory)},
+		{status.DiagnosisBlocked, "Mill Lane", withProblem(nobody, p2papi.ProblemBlocked)},
+		{status.DiagnosisIsolated, "Mill Lane", withProblem(isolated, p2papi.ProblemNoDirectory)},
+		{status.DiagnosisNoSign, "Mill Lane", withProblem(isolated, p2papi.ProblemNoSign)}, // a directory answers, so the internet works
 		{status.DiagnosisHouseOffline, "Mill Lane", withObstacles(healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2), addrbook.ObstacleNone, addrbook.ObstacleNoPortMapping)},
 		{status.DiagnosisHouseOffline, "Mill Lane", healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)},
 	}

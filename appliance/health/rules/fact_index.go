@@ -8,7 +8,7 @@ import (
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/text/collation"
 	"redhen/raftnode"
 )
@@ -70,11 +70,11 @@ func (fi *factIndex) connectionTo(box ident.BoxID) status.Connection {
 			continue
 		}
 		switch {
-		case l.State == p2p.LinkDirect && r.Kind != status.ConnOffline:
+		case l.State == p2papi.LinkDirect && r.Kind != status.ConnOffline:
 			r = status.Connection{Kind: status.ConnDirect, Since: l.StateChangedAt}
-		case l.State == p2p.LinkRelayed && r.Kind != status.ConnOffline:
+		case l.State == p2papi.LinkRelayed && r.Kind != status.ConnOffline:
 			r = status.Connection{Kind: status.ConnRelayed, RelayBoxName: fi.boxes[l.RelayBox].Name, Since: l.StateChangedAt}
-		case l.State == p2p.LinkDown && r.Since.IsZero():
+		case l.State == p2papi.LinkDown && r.Since.IsZero():
 			r.Since = l.StateChangedAt
 		}
 	}
@@ -291,5 +291,5 @@ func (fi *factIndex) isKnownIncomplete(id ident.ShardID, box ident.BoxID) bool {
 // isIgnoredBy reports whether box accepts connections from the local box but has not answered its
 // heartbeats for longer than a simulated outage (a fire drill) can last.
 func (fi *factIndex) isIgnoredBy(box ident.BoxID) bool {
-	return slices.ContainsFunc(fi.facts.PeerLinks, func(l p2p.LinkStatus) bool { return l.Box == box && l.UnansweredFor > p2p.MaxSimulatedOutage })
+	return slices.ContainsFunc(fi.facts.PeerLinks, func(l p2papi.LinkStatus) bool { return l.Box == box && l.UnansweredFor > p2papi.MaxSimulatedOutage })
 }

@@ -13,8 +13,8 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/placement"
@@ -32,7 +32,7 @@ type Facts struct {
 	BoxStatuses []raftnode.Status
 	// PeerLinks describes the connections from this box to the others. If a box has no entry, its
 	// heartbeats alone determine its connection status.
-	PeerLinks []p2p.LinkStatus
+	PeerLinks []p2papi.LinkStatus
 	// AnyBoxInternetReachable is set if some box of the circle is reachable from the internet.
 	AnyBoxInternetReachable bool
 	// DHTAllowed is set if boxes may use public DHT peers to find each other. DHTInUse is set if
@@ -43,11 +43,11 @@ type Facts struct {
 	RentedRelays []addrbook.RentedRelay
 	// Reachability is what this box knows about its own inbound and outbound connectivity.
 	// InboundObstacles is what the other boxes reported about theirs. Both may be unset.
-	Reachability     p2p.Reachability
+	Reachability     p2papi.Reachability
 	InboundObstacles map[ident.BoxID]addrbook.Obstacle
 	// Diagnoses explains why boxes are not connected, and PeerPort is the port on which this box
 	// listens for them. Both may be unset.
-	Diagnoses map[ident.BoxID]p2p.Diagnosis
+	Diagnoses map[ident.BoxID]p2papi.Diagnosis
 	PeerPort  int
 	DiskSpace facts.DiskSpace
 	// FreeBytesByBox is the free space of each box. Boxes are asked for it only while some data is not

@@ -18,7 +18,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -119,7 +119,7 @@ func TestVerdict_SafeRequiresTwoHouses(t *testing.T) {
 
 func TestConnection_Descriptions(t *testing.T) {
 	f := healthtest.WithOfflineBox(healthtest.HealthyFacts(4), 4)
-	f.PeerLinks[1] = p2p.LinkStatus{Box: healthtest.BoxID(3), State: p2p.LinkRelayed, RelayBox: healthtest.BoxID(2), StateChangedAt: healthtest.Noon.Add(-time.Minute)}
+	f.PeerLinks[1] = p2papi.LinkStatus{Box: healthtest.BoxID(3), State: p2papi.LinkRelayed, RelayBox: healthtest.BoxID(2), StateChangedAt: healthtest.Noon.Add(-time.Minute)}
 	r := rules.BuildReport(f)
 	var got []string
 	for _, h := range r.Houses {

@@ -10,7 +10,7 @@ import (
 
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/portmap"
 )
 
@@ -25,23 +25,23 @@ const (
 
 // Explain translates the reason why this box has no link to another box. house names the house of
 // that box, and may be empty. The result is zero if d names no problem.
-func Explain(tr *i18n.Translator, d p2p.Diagnosis, partner Partner, house string) (c ConnectivityDiagnosis) {
+func Explain(tr *i18n.Translator, d p2papi.Diagnosis, partner Partner, house string) (c ConnectivityDiagnosis) {
 	box := tr.Translate("connect.box.other")
 	if house != "" {
 		box = tr.Translate("connect.box.named", "house", house)
 	}
 	switch d.Problem {
-	case p2p.ProblemDirectoriesOff:
+	case p2papi.ProblemDirectoriesOff:
 		c = ConnectivityDiagnosis{DiagnosisDirectoriesOff, tr.Translate("connect.off", "box", box), tr.Translate("connect.off.do")}
 		if partner == PartnerInviter { // a box without a circle has no maintenance page
 			c.SuggestedAction = tr.Translate("connect.off.do.inviter")
 		}
-	case p2p.ProblemNoDirectory:
+	case p2papi.ProblemNoDirectory:
 		c = ConnectivityDiagnosis{DiagnosisNoDirectory, tr.Translate("connect.no-directory", "box", box), tr.Translate("connect.no-directory.do")}
-	case p2p.ProblemNoSign:
+	case p2papi.ProblemNoSign:
 		advice := map[Partner]string{PartnerMember: "connect.no-sign.do", PartnerInviter: "connect.no-sign.do.inviter", PartnerInvitee: "connect.no-sign.do.invitee"}
 		c = ConnectivityDiagnosis{DiagnosisNoSign, tr.Translate("connect.no-sign", "box", box), tr.Translate(advice[partner])}
-	case p2p.ProblemBlocked:
+	case p2papi.ProblemBlocked:
 		c = ConnectivityDiagnosis{DiagnosisBlocked, tr.Translate("connect.blocked", "box", box), AdviseRouters(tr, d.Own, d.Peer, house)}
 	default:
 		return c
@@ -63,7 +63,7 @@ func (c ConnectivityDiagnosis) Text() string {
 
 // AdviseRouters says what would let this box connect to a box in the given house, whose name may be
 // empty. It suggests no forwarding behind carrier NAT, and no setting that is already on.
-func AdviseRouters(tr *i18n.Translator, own, peer p2p.RouterFacts, house string) string {
+func AdviseRouters(tr *i18n.Translator, own, peer p2papi.RouterFacts, house string) string {
 	here, there := tr.Translate("connect.place.here"), tr.Translate("connect.place.other")
 	if house != "" {
 		there = tr.Translate("connect.place.named", "house", house)
@@ -93,7 +93,7 @@ func AdviseRouters(tr *i18n.Translator, own, peer p2p.RouterFacts, house string)
 }
 
 // adviseRouter says what can be done at one router, or why nothing can.
-func adviseRouter(tr *i18n.Translator, r p2p.RouterFacts, place string) string {
+func adviseRouter(tr *i18n.Translator, r p2papi.RouterFacts, place string) string {
 	key := map[portmap.Status]string{
 		portmap.StatusNoRouter: "connect.router.upnp", portmap.StatusRefused: "connect.router.refused", portmap.StatusMapped: "connect.router.firewall",
 	}[r.PortMapStatus]
@@ -113,9 +113,9 @@ func DescribePort(tr *i18n.Translator, port int) string {
 
 // Diagnoser finds out why boxes do not connect. [p2p.Host] implements it.
 type Diagnoser interface {
-	Diagnose(ident.BoxID) p2p.Diagnosis
-	DiagnoseTicket(ticketID string) p2p.Diagnosis
-	DirectoryStatuses() []p2p.DirectoryStatus
+	Diagnose(ident.BoxID) p2papi.Diagnosis
+	DiagnoseTicket(ticketID string) p2papi.Diagnosis
+	DirectoryStatuses() []p2papi.DirectoryStatus
 	CanBeFound(context.Context) bool
 }
 
@@ -123,20 +123,20 @@ type Diagnoser interface {
 // house, and may be empty. The function does not wait for the network, so a page can poll it.
 func ExplainTicket(ctx context.Context, tr *i18n.Translator, host Diagnoser, ticketID, house string) ConnectivityDiagnosis {
 	d := host.DiagnoseTicket(ticketID)
-	if d.Problem != p2p.ProblemBlocked && AreDirectoriesUnusable(host.DirectoryStatuses()) {
+	if d.Problem != p2papi.ProblemBlocked && AreDirectoriesUnusable(host.DirectoryStatuses()) {
 		if warning := WarnIfNotFindable(ctx, tr, host, 100*time.Millisecond); warning.Code != "" {
 			return warning
 		}
-		if d.Problem != p2p.ProblemNone {
-			d.Problem = p2p.ProblemNoSign // the invited box needs no directory to reach this one
+		if d.Problem != p2papi.ProblemNone {
+			d.Problem = p2papi.ProblemNoSign // the invited box needs no directory to reach this one
 		}
 	}
 	return Explain(tr, d, PartnerInvitee, house)
 }
 
 // AreDirectoriesUnusable reports whether every directory is off or did not answer its last request.
-func AreDirectoriesUnusable(all []p2p.DirectoryStatus) bool {
-	return !slices.ContainsFunc(all, func(d p2p.DirectoryStatus) bool { return d.IsEnabled && !d.IsSilent })
+func AreDirectoriesUnusable(all []p2papi.DirectoryStatus) bool {
+	return !slices.ContainsFunc(all, func(d p2papi.DirectoryStatus) bool { return d.IsEnabled && !d.IsSilent })
 }
 
 // WarnIfNotFindable returns a warning if an invitation from this box may work only within its home
@@ -147,14 +147,14 @@ func WarnIfNotFindable(ctx context.Context, tr *i18n.Translator, host Diagnoser,
 	switch {
 	case host.CanBeFound(ctx):
 		return ConnectivityDiagnosis{}
-	case slices.ContainsFunc(host.DirectoryStatuses(), func(d p2p.DirectoryStatus) bool { return d.IsEnabled }):
+	case slices.ContainsFunc(host.DirectoryStatuses(), func(d p2papi.DirectoryStatus) bool { return d.IsEnabled }):
 		return ConnectivityDiagnosis{DiagnosisNoDirectory, tr.Translate("connect.local.no-directory"), tr.Translate("connect.no-directory.do")}
 	}
 	return ConnectivityDiagnosis{DiagnosisDirectoriesOff, tr.Translate("connect.local.off"), tr.Translate("connect.off.do")}
 }
 
 // DescribeDirectoryCheck translates the result of testing a directory.
-func DescribeDirectoryCheck(tr *i18n.Translator, c p2p.DirectoryCheck) string {
+func DescribeDirectoryCheck(tr *i18n.Translator, c p2papi.DirectoryCheck) string {
 	key := "directories.check.off"
 	switch {
 	case c.IsReread:

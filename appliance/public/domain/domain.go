@@ -30,8 +30,8 @@ import (
 	"redhen/appliance/public/relay/relayapi"
 	"redhen/appliance/public/webports"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/relayauth"
 	"redhen/provision/roster"
 )
@@ -58,14 +58,14 @@ type Config struct {
 	// leader at all.
 	LeaderStatus func(ctx context.Context) (isLeader, hasLeader bool)
 	// PeerLinks returns the state of this box's connections to the other boxes.
-	PeerLinks func() []p2p.LinkStatus
+	PeerLinks func() []p2papi.LinkStatus
 	// LinksChanged returns a channel that is closed at the next change of a link or an address.
 	LinksChanged func() <-chan struct{}
 	// BoxAddrs returns the known addresses of a box, both public and private.
 	BoxAddrs func(ident.BoxID) []netip.AddrPort
 	// OpenStream opens a stream to another box. It is used to ask that box whether a public address
 	// is reachable from its network.
-	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
+	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error)
 	// ProbeListener returns nil if the public listener of the box responds at the address.
 	ProbeListener func(ctx context.Context, at netip.AddrPort, box ident.BoxID) error
 

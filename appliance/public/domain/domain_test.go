@@ -16,7 +16,7 @@ import (
 
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 )
 
@@ -39,7 +39,7 @@ func TestManager_PublishesReachableHouses(t *testing.T) {
 			t.Errorf("written %d times: %s", len(w.updates), diff)
 		}
 		w.mu.Lock()
-		w.reachable[testAddr(2)], w.linkStates[w.boxes[1]] = false, p2p.LinkDown
+		w.reachable[testAddr(2)], w.linkStates[w.boxes[1]] = false, p2papi.LinkDown
 		w.mu.Unlock()
 		w.runFor(d, time.Minute)
 		if got := w.lastUpdate()[0].Addrs; !slices.Equal(got, both[:1]) {
@@ -130,7 +130,7 @@ func TestManager_OnlyResponsibleBoxUpdates(t *testing.T) {
 		// Two houses are lost and there is no leader, so the remaining box updates the records.
 		w.hasLeader = false
 		for _, b := range w.boxes[1:] {
-			w.linkStates[b] = p2p.LinkDown
+			w.linkStates[b] = p2papi.LinkDown
 		}
 		w.runFor(d, time.Minute)
 		if len(w.updates) != 1 {

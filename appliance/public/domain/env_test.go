@@ -17,7 +17,7 @@ import (
 	"redhen/appliance/public/relay/relayapi"
 	"redhen/appliance/public/webports"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/provision/sleep"
 	"redhen/raftnode/fsm/circlestate"
@@ -95,7 +95,7 @@ type testEnv struct {
 	mu             sync.Mutex
 	isLeader       bool
 	hasLeader      bool
-	linkStates     map[ident.BoxID]p2p.LinkState
+	linkStates     map[ident.BoxID]p2papi.LinkState
 	addrs          map[ident.BoxID][]netip.AddrPort
 	reachable      map[netip.Addr]bool // from outside, on openPort
 	openPort       uint16
@@ -126,7 +126,7 @@ func newTestEnv(t *testing.T) *testEnv {
 	w := &testEnv{t: t, vault: &memVault{entries: map[string][]byte{}, changed: make(chan struct{})}, isLeader: true, hasLeader: true,
 		openPort: DefaultPort, formatLevel: MinFormatLevel, managers: map[ident.BoxID]*Manager{}, linksChanged: make(chan struct{}), zone: map[string][]netip.Addr{},
 		filtered:   func(netip.Addr) bool { return false },
-		linkStates: map[ident.BoxID]p2p.LinkState{}, addrs: map[ident.BoxID][]netip.AddrPort{}, reachable: map[netip.Addr]bool{}}
+		linkStates: map[ident.BoxID]p2papi.LinkState{}, addrs: map[ident.BoxID][]netip.AddrPort{}, reachable: map[netip.Addr]bool{}}
 	first := testKey(t, 1)
 	changes := []roster.Change{roster.NewCreateCircleChange(roster.CreateCircleBody{
 		CircleName: "Hens", Box: first.BoxID(), BoxName: "a", HouseID: "0000000000000001", HouseName: "Mill Lane",
@@ -154,7 +154,7 @@ func newTestEnv(t *testing.T) *testEnv {
 		b := testKey(t, byte(i+1)).BoxID()
 		w.boxes = append(w.boxes, b)
 		w.addrs[b] = []netip.AddrPort{netip.AddrPortFrom(testAddr(i+1), 4717), netip.MustParseAddrPort("192.168.1.5:4717")}
-		w.linkStates[b] = p2p.LinkDirect
+		w.linkStates[b] = p2papi.LinkDirect
 		w.newManager(b)
 	}
 	return w
@@ -178,18 +178,18 @@ func (e *testEnv) disconnect(numbers ...int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, n := range numbers {
-		e.linkStates[e.boxes[n-1]], e.reachable[testAddr(n)], e.reachable[testAddr6(n)] = p2p.LinkDown, false, false
+		e.linkStates[e.boxes[n-1]], e.reachable[testAddr(n)], e.reachable[testAddr6(n)] = p2papi.LinkDown, false, false
 	}
 	close(e.linksChanged)
 	e.linksChanged = make(chan struct{})
 }
 
-func (e *testEnv) peerLinks(self ident.BoxID) (list []p2p.LinkStatus) {
+func (e *testEnv) peerLinks(self ident.BoxID) (list []p2papi.LinkStatus) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, b := range e.boxes {
 		if b != self {
-			list = append(list, p2p.LinkStatus{Box: b, State: e.linkStates[b]})
+			list = append(list, p2papi.LinkStatus{Box: b, State: e.linkStates[b]})
 		}
 	}
 	return list
@@ -213,10 +213,10 @@ func (e *testEnv) probe(ctx context.Context, from ident.BoxID, at netip.AddrPort
 }
 
 // openStream connects to the stream handlers of another box.
-func (e *testEnv) openStream(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
+func (e *testEnv) openStream(ctx context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.linkStates[to] == p2p.LinkDown || protocol == SurveyProtocol && to == e.oldRelease {
+	if e.linkStates[to] == p2papi.LinkDown || protocol == SurveyProtocol && to == e.oldRelease {
 		return nil, errors.New("no link, or unknown protocol")
 	}
 	handle := e.managers[to].HandleProbeRequest
@@ -259,7 +259,7 @@ func (e *testEnv) newManager(self ident.BoxID) *Manager {
 	d, err := New(Config{
 		Self: self, Vault: e.vault, Roster: func() *roster.State { return e.roster },
 		LeaderStatus: func(context.Context) (bool, bool) { e.mu.Lock(); defer e.mu.Unlock(); return e.isLeader, e.hasLeader },
-		PeerLinks:    func() []p2p.LinkStatus { return e.peerLinks(self) },
+		PeerLinks:    func() []p2papi.LinkStatus { return e.peerLinks(self) },
 		LinksChanged: func() <-chan struct{} { e.mu.Lock(); defer e.mu.Unlock(); return e.linksChanged },
 		FormatLevel:  func() int { return e.formatLevel },
 		LANAddr:      func() netip.Addr { return netip.MustParseAddr("192.168.1.5") },

@@ -10,7 +10,7 @@ import (
 
 	"redhen/appliance/public/webports"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -185,7 +185,7 @@ func (m *Manager) exchange(ctx context.Context, box ident.BoxID, msg surveyMessa
 }
 
 // HandleSurveyMessage serves [SurveyProtocol] for another box of the circle.
-func (m *Manager) HandleSurveyMessage(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
+func (m *Manager) HandleSurveyMessage(ctx context.Context, _ ident.BoxID, s p2papi.Stream) {
 	if !m.peerRequests.TryAcquire(1) {
 		s.Reset()
 		return
@@ -204,7 +204,7 @@ func (m *Manager) HandleSurveyMessage(ctx context.Context, _ ident.BoxID, s p2p.
 	}
 }
 
-func writeJSONFrame(s p2p.Stream, v any) error {
+func writeJSONFrame(s p2papi.Stream, v any) error {
 	raw, err := json.Marshal(v)
 	if err != nil {
 		return err
@@ -212,7 +212,7 @@ func writeJSONFrame(s p2p.Stream, v any) error {
 	return wire.WriteFrame(s, raw)
 }
 
-func readJSONFrame(s p2p.Stream, limit int, v any) error {
+func readJSONFrame(s p2papi.Stream, limit int, v any) error {
 	raw, err := wire.ReadFrame(s, limit)
 	if err != nil {
 		return err

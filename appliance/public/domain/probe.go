@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 	"redhen/provision/wire"
 )
@@ -159,7 +159,7 @@ func (m *Manager) requestProbe(ctx context.Context, member ident.BoxID, target e
 // HandleProbeRequest serves a probe request from another box. It probes only the ports of the
 // public listeners, and only at addresses that the target box itself has announced or that belong
 // to a known relay.
-func (m *Manager) HandleProbeRequest(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
+func (m *Manager) HandleProbeRequest(ctx context.Context, _ ident.BoxID, s p2papi.Stream) {
 	s.SetDeadline(time.Now().Add(probeRequestTimeout))
 	var q probeRequest
 	if err := wire.Read(s, 512, &q); err != nil || !m.peerRequests.TryAcquire(1) {

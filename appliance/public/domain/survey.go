@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/netaddr"
+	"redhen/provision/p2p/p2papi"
 )
 
 const (
@@ -170,7 +170,7 @@ func (m *Manager) candidateAddrs(box ident.BoxID) (list []netip.Addr) {
 func (m *Manager) connectedBoxes() []ident.BoxID {
 	boxes := []ident.BoxID{m.cfg.Self}
 	for _, l := range m.cfg.PeerLinks() {
-		if l.State != p2p.LinkDown {
+		if l.State != p2papi.LinkDown {
 			boxes = append(boxes, l.Box)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -34,7 +34,7 @@ var errFloodNotRecorded = errors.New("ingress: the box did not record the flood 
 // SendFloodReport tells a box that this relay has refused many connections. It returns nil if the
 // report was recorded in the event log of the box's circle. The function open opens a stream to the
 // box, like [Config.OpenStream].
-func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID, string) (p2p.Stream, error), to ident.BoxID, f FloodReport) error {
+func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID, string) (p2papi.Stream, error), to ident.BoxID, f FloodReport) error {
 	s, err := open(ctx, to, ConnectionFloodProtocol)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func SendFloodReport(ctx context.Context, open func(context.Context, ident.BoxID
 
 // HandleFloodReport serves a stream on which a relay has called [SendFloodReport]. It calls record
 // to store the report.
-func HandleFloodReport(ctx context.Context, s p2p.Stream, record func(context.Context, FloodReport) error) error {
+func HandleFloodReport(ctx context.Context, s p2papi.Stream, record func(context.Context, FloodReport) error) error {
 	ctx, cancel := context.WithTimeout(ctx, floodReportTimeout)
 	defer cancel()
 	s.SetDeadline(time.Now().Add(floodReportTimeout))

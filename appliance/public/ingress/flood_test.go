@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -23,7 +23,7 @@ func (p pipeStream) Reset() error      { return p.Close() }
 func exchangeFloodReport(t *testing.T, f FloodReport, record func(context.Context, FloodReport) error) (sendErr, handleErr error) {
 	a, b := net.Pipe()
 	ended := make(chan error, 1)
-	sendErr = SendFloodReport(t.Context(), func(context.Context, ident.BoxID, string) (p2p.Stream, error) {
+	sendErr = SendFloodReport(t.Context(), func(context.Context, ident.BoxID, string) (p2papi.Stream, error) {
 		go func() { ended <- HandleFloodReport(t.Context(), pipeStream{b}, record) }()
 		return pipeStream{a}, nil
 	}, testKey(t, 1).BoxID(), f)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -97,7 +97,7 @@ func (p *Proxy) forward(ctx context.Context, c net.Conn, from netip.AddrPort, h 
 
 // openForwardStream opens a stream to a serving box and sends the header and the bytes that were
 // already read from the client.
-func (p *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from netip.AddrPort, h clientHello) (p2p.Stream, error) {
+func (p *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from netip.AddrPort, h clientHello) (p2papi.Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardHandshakeTimeout)
 	defer cancel()
 	s, err := p.cfg.OpenStream(ctx, box, ForwardProtocol)
@@ -126,7 +126,7 @@ func (p *Proxy) openForwardStream(ctx context.Context, box ident.BoxID, from net
 
 // throttledStream is a stream whose reads are delayed by a throttle function.
 type throttledStream struct {
-	p2p.Stream
+	p2papi.Stream
 	throttle func(n int) error
 }
 
@@ -147,7 +147,7 @@ type halfCloser interface {
 
 // copyBothWays copies data in both directions until both directions have ended, one of them fails,
 // or the connection is idle for too long.
-func copyBothWays(client net.Conn, s p2p.Stream, idle time.Duration) {
+func copyBothWays(client net.Conn, s p2papi.Stream, idle time.Duration) {
 	c, ok := client.(halfCloser)
 	if !ok {
 		c = fullCloseConn{client}

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 )
 
 // ForwardProtocol is the stream protocol by which a proxy forwards a connection to the serving box.
@@ -77,7 +77,7 @@ type Config struct {
 	RouteForHost func(name string) Route
 	// OpenStream opens a stream to a box, like [p2p.Host.Open]. If it is nil, no connections are
 	// forwarded.
-	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
+	OpenStream func(ctx context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error)
 	// LocalListener receives the connections that this box serves itself. If it is nil, this box
 	// serves none.
 	LocalListener *Listener

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 )
 
 const pageMarker = "the hens sleep in the barn"
@@ -150,7 +150,7 @@ func newTestEnv(t *testing.T, limits Limits, names ...string) *testEnv {
 }
 
 // openStream connects the proxy to a house.
-func (e *testEnv) openStream(_ context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
+func (e *testEnv) openStream(_ context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error) {
 	i := slices.IndexFunc(e.houses, func(h *testHouse) bool { return h.id == to })
 	if protocol != ForwardProtocol || e.houses[i].offline.Load() {
 		return nil, errors.New("no link")

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -101,7 +101,7 @@ func (l *Listener) deliver(ctx context.Context, v *clientConn) bool {
 }
 
 // HandleStream serves a stream on which the proxy of another box or a relay forwards a connection.
-func (l *Listener) HandleStream(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
+func (l *Listener) HandleStream(ctx context.Context, _ ident.BoxID, s p2papi.Stream) {
 	s.SetDeadline(time.Now().Add(forwardHandshakeTimeout))
 	var p forwardHeader
 	if err := wire.Read(s, maxForwardHeaderSize, &p); err != nil {
@@ -125,7 +125,7 @@ func (l *Listener) HandleStream(ctx context.Context, _ ident.BoxID, s p2p.Stream
 }
 
 // streamConn adapts a stream to net.Conn by adding placeholder addresses.
-type streamConn struct{ p2p.Stream }
+type streamConn struct{ p2papi.Stream }
 
 func (streamConn) LocalAddr() net.Addr  { return virtualAddr("visitors") }
 func (streamConn) RemoteAddr() net.Addr { return virtualAddr("visitors") }

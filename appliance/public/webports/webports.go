@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p/pcp"
 	"redhen/provision/p2p/portmap"
+	"redhen/provision/p2p/portmap/pcp"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/provision/p2p/pcp"
 	"redhen/provision/p2p/portmap"
+	"redhen/provision/p2p/portmap/pcp"
 )
 
 const boxIP, otherIP = "192.168.1.5", "192.168.1.6"

@@ -12,8 +12,8 @@ import (
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
 	"redhen/provision/ident/keyfile"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/statedir"
 	"redhen/raftnode/replica/recovery"
 	"redhen/raftnode/storage/chunk"
@@ -107,7 +107,7 @@ func (box *Identity) enterKeylessMode(lostErr error) (err error) {
 
 // lastKnownMembers returns the members of the circle as they were last saved, for use when this
 // box's circle state is corrupt.
-func (box *Identity) lastKnownMembers() []p2p.Member {
+func (box *Identity) lastKnownMembers() []p2papi.Member {
 	if members, _ := circle.LoadSavedMembers(box.dir); len(members) > 0 { // a corrupt list counts as empty
 		return members
 	}

@@ -8,7 +8,7 @@ import (
 
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
@@ -42,9 +42,9 @@ func ReadRecord(dir string) (p Record) {
 }
 
 // Members returns the recorded members of the circle in the form that the p2p host takes.
-func (r Record) Members() (list []p2p.Member) {
+func (r Record) Members() (list []p2papi.Member) {
 	for _, box := range r.CircleMembers {
-		list = append(list, p2p.Member{Box: box})
+		list = append(list, p2papi.Member{Box: box})
 	}
 	return list
 }

@@ -12,7 +12,7 @@ import (
 
 	"redhen/images/layout"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
 )
@@ -42,7 +42,7 @@ type AutoUpdateConfig struct {
 	// OnlinePeers returns the boxes that are currently connected.
 	OnlinePeers func() []ident.BoxID
 	// OpenStream opens a stream of [Protocol] to a box.
-	OpenStream func(ctx context.Context, box ident.BoxID) (p2p.Stream, error)
+	OpenStream func(ctx context.Context, box ident.BoxID) (p2papi.Stream, error)
 	// RequiresManualApproval reports that the keeper approves each update manually.
 	RequiresManualApproval func() bool
 	// IsUpdateRequired reports that the running release is too old for the circle. The box then
@@ -55,7 +55,7 @@ type AutoUpdateConfig struct {
 }
 
 // HandleStream is the stream handler for [Protocol]. It answers a peer's request for a release.
-func (u *Updater) HandleStream(_ context.Context, _ ident.BoxID, s p2p.Stream) {
+func (u *Updater) HandleStream(_ context.Context, _ ident.BoxID, s p2papi.Stream) {
 	if err := u.ServeRelease(s); err != nil {
 		u.cfg.Logger.Debug("cannot serve release to a peer", "err", err)
 		s.Reset()
@@ -63,7 +63,7 @@ func (u *Updater) HandleStream(_ context.Context, _ ident.BoxID, s p2p.Stream) {
 }
 
 // ServeRelease answers one request for a release on a stream of any protocol.
-func (u *Updater) ServeRelease(s p2p.Stream) error {
+func (u *Updater) ServeRelease(s p2papi.Stream) error {
 	var a releaseRequest
 	if err := s.SetDeadline(time.Now().Add(releaseQueryTimeout)); err != nil {
 		return err
@@ -253,8 +253,8 @@ var errNoReleaseOffered = errors.New("the peer offers no release")
 // InstallFromStream immediately installs the release that [Updater.ServeRelease] offers at the
 // other end of a stream. It is meant for a box that is not in a circle yet. As always, trust
 // depends only on the signature, not on the sender.
-func (u *Updater) InstallFromStream(ctx context.Context, s p2p.Stream) error {
-	source := AutoUpdateConfig{OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) { return s, nil }}
+func (u *Updater) InstallFromStream(ctx context.Context, s p2papi.Stream) error {
+	source := AutoUpdateConfig{OpenStream: func(context.Context, ident.BoxID) (p2papi.Stream, error) { return s, nil }}
 	_, err := requestRelease(ctx, source, "", releaseRequest{WantsUpdateFile: true}, func(o ReleaseOffer, r io.Reader) error {
 		if o.ReleaseNumber == 0 || u.store.loadState().isInBackoff(o.ReleaseNumber, time.Now()) {
 			return errNoReleaseOffered

@@ -26,7 +26,7 @@ import (
 	"redhen/images/update/bundle"
 	"redhen/images/update/slot"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/statedir"
 )
 
@@ -296,7 +296,7 @@ func newUpdatedPeer(t *testing.T, transferTime time.Duration) AutoUpdateConfig {
 	peer.cfg.RunningRelease.ReleaseNumber = 11 // simulates the restart
 	return AutoUpdateConfig{
 		OnlinePeers: func() []ident.BoxID { return []ident.BoxID{"friend"} }, RequiresManualApproval: func() bool { return false }, CanaryPeriod: DefaultCanaryPeriod,
-		OpenStream: func(context.Context, ident.BoxID) (p2p.Stream, error) {
+		OpenStream: func(context.Context, ident.BoxID) (p2papi.Stream, error) {
 			local, remote := net.Pipe()
 			go peer.HandleStream(t.Context(), "me", slowStream{remote, transferTime}) // ends after it has answered
 			return slowStream{local, 0}, nil

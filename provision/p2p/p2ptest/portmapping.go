@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/pcp"
 	"redhen/provision/p2p/portmap"
+	"redhen/provision/p2p/portmap/pcp"
 )
 
 // PortMapPolicy determines how a router responds to port mapping requests.

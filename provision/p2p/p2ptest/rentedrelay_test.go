@@ -16,6 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 )
 
@@ -151,7 +152,7 @@ func TestRentedRelay_EnforcesDailyQuota(t *testing.T) {
 		if a.LinkStateTo(b) != p2p.LinkDown || relay.TenantStats()[0].RefusedCircuitCount == 0 {
 			t.Error("linked beyond the day, or nothing was refused")
 		}
-		if _, err := relay.Open(t.Context(), a.Self(), echoProtocol); err == nil || errors.Is(err, p2p.ErrNoLink) || errors.Is(err, p2p.ErrNotMember) {
+		if _, err := relay.Open(t.Context(), a.Self(), echoProtocol); err == nil || errors.Is(err, p2papi.ErrNoLink) || errors.Is(err, p2papi.ErrNotMember) {
 			t.Errorf("a visitor beyond the day: %v", err)
 		}
 	})

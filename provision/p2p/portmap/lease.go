@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"redhen/provision/p2p/pcp"
+	"redhen/provision/p2p/portmap/pcp"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/pcp"
+	"redhen/provision/p2p/portmap/pcp"
 	"redhen/provision/sleep"
 )
 

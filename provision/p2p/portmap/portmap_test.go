@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/provision/p2p/pcp"
+	"redhen/provision/p2p/portmap/pcp"
 )
 
 // testHome is a home network whose router speaks UPnP through a fakeConnection.

@@ -10,7 +10,7 @@ import (
 	natpmp "github.com/jackpal/go-nat-pmp"
 
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/pcp"
+	"redhen/provision/p2p/portmap/pcp"
 )
 
 const (

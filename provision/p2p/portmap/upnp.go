@@ -19,7 +19,7 @@ import (
 	"github.com/huin/goupnp/ssdp"
 
 	"redhen/provision/p2p/netaddr"
-	"redhen/provision/p2p/pcp"
+	"redhen/provision/p2p/portmap/pcp"
 )
 
 const (

@@ -9,6 +9,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 )
 
@@ -85,7 +86,7 @@ func newLockedHost(cfg Config) (*p2p.Host, error) {
 			members = append(members, p2p.Member{Box: box})
 		}
 	}
-	if err := h.SetMembers(members[:min(len(members), p2p.MaxMembers)]); err != nil {
+	if err := h.SetMembers(members[:min(len(members), p2papi.MaxMembers)]); err != nil {
 		h.Close()
 		return nil, err
 	}

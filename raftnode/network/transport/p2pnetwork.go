@@ -14,7 +14,7 @@ import (
 	"github.com/multiformats/go-multistream"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 	"redhen/raftnode/network/transport/stripe"
 )
@@ -38,18 +38,16 @@ const (
 
 // Host is the part of the box's libp2p host that [P2PNetwork] uses. [p2p.Host] implements it.
 type Host interface {
-	// Open opens a stream on an existing connection. It returns [p2p.ErrNoLink] if there is no
+	// Open opens a stream on an existing connection. It returns [p2papi.ErrNoLink] if there is no
 	// connection.
-	Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error)
-	Handle(protocol string, who p2p.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2p.Stream))
+	Open(ctx context.Context, to ident.BoxID, protocol string) (p2papi.Stream, error)
+	Handle(protocol string, who p2papi.ProtocolAccess, fn func(ctx context.Context, from ident.BoxID, s p2papi.Stream))
 	// Changed returns a channel that is closed when the connections change.
 	Changed() <-chan struct{}
 	// RecordActivity is called for every received frame, which proves that the stream's connection
 	// is alive.
-	RecordActivity(p2p.Stream)
+	RecordActivity(p2papi.Stream)
 }
-
-var _ Host = (*p2p.Host)(nil)
 
 // Config configures a [P2PNetwork].
 type Config struct {
@@ -74,7 +72,7 @@ type P2PNetwork struct {
 	sendQueues     map[ident.BoxID]*frameQueue
 	pacers         map[ident.BoxID]*pacer
 	inboundStreams map[ident.BoxID]*inboundFrameStream
-	handlers       map[string]func(context.Context, ident.BoxID, p2p.Stream) // keyed by service
+	handlers       map[string]func(context.Context, ident.BoxID, p2papi.Stream) // keyed by service
 	onFrame        func(ident.BoxID, []byte)
 	spawn          func(task func(context.Context)) // nil unless Run is running
 }
@@ -93,17 +91,17 @@ func New(cfg Config) (*P2PNetwork, error) {
 		cfg:            cfg,
 		probeEpoch:     time.Now().Add(-time.Second),
 		stripedStreams: stripe.NewRegistry(),
-		handlers:       make(map[string]func(context.Context, ident.BoxID, p2p.Stream)),
+		handlers:       make(map[string]func(context.Context, ident.BoxID, p2papi.Stream)),
 		sendQueues:     make(map[ident.BoxID]*frameQueue),
 		pacers:         make(map[ident.BoxID]*pacer),
 		inboundStreams: make(map[ident.BoxID]*inboundFrameStream),
 	}
-	cfg.Host.Handle(protocolForService(frameService), p2p.AllowMembers, p.receiveFrames)
-	cfg.Host.Handle(protocolForService(probeService), p2p.AllowMembers, p.serveProbes)
+	cfg.Host.Handle(protocolForService(frameService), p2papi.AllowMembers, p.receiveFrames)
+	cfg.Host.Handle(protocolForService(probeService), p2papi.AllowMembers, p.serveProbes)
 	if h, ok := cfg.Host.(stripingHost); ok {
 		p.stripingHost = h
 		h.HandleExtraConns(p.serveExtraConn)
-		cfg.Host.Handle(stripedProtocol, p2p.AllowMembers, p.serveStripedStream)
+		cfg.Host.Handle(stripedProtocol, p2papi.AllowMembers, p.serveStripedStream)
 	}
 	return p, nil
 }
@@ -187,7 +185,7 @@ func translateDialError(err error) error {
 
 // Handle implements [Network]. Only members of the circle may use the service.
 func (p *P2PNetwork) Handle(service string, fn func(context.Context, ident.BoxID, Stream)) {
-	handler := func(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+	handler := func(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 		stream := newPacedStream(s, p.pacerFor(from), &p.uplink, false)
 		defer stream.Close()
 		fn(ctx, from, stream)
@@ -195,7 +193,7 @@ func (p *P2PNetwork) Handle(service string, fn func(context.Context, ident.BoxID
 	p.mu.Lock()
 	p.handlers[service] = handler
 	p.mu.Unlock()
-	p.cfg.Host.Handle(protocolForService(service), p2p.AllowMembers, handler)
+	p.cfg.Host.Handle(protocolForService(service), p2papi.AllowMembers, handler)
 }
 
 func (p *P2PNetwork) pacerFor(box ident.BoxID) *pacer {
@@ -252,13 +250,13 @@ func sleepOrWake(ctx context.Context, d time.Duration, changed <-chan struct{}) 
 
 // inboundFrameStream is the receiving state for the frames of one other box.
 type inboundFrameStream struct {
-	readMu       sync.Mutex // held by the one stream that is being read
-	newestStream p2p.Stream // guarded by P2PNetwork.mu
+	readMu       sync.Mutex    // held by the one stream that is being read
+	newestStream p2papi.Stream // guarded by P2PNetwork.mu
 }
 
 // receiveFrames reads the frames of another box. Only the box's newest stream is read, because an
 // older stream belongs to a connection that the box has abandoned.
-func (p *P2PNetwork) receiveFrames(ctx context.Context, from ident.BoxID, s p2p.Stream) {
+func (p *P2PNetwork) receiveFrames(ctx context.Context, from ident.BoxID, s p2papi.Stream) {
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	p.mu.Lock()
@@ -365,7 +363,7 @@ func (q *frameQueue) waitForFrame(ctx context.Context) bool {
 
 // writeFrames writes frames to s as they are queued, until the stream breaks or ctx is canceled.
 // Frames that are queued together are flushed together.
-func (q *frameQueue) writeFrames(ctx context.Context, s p2p.Stream) error {
+func (q *frameQueue) writeFrames(ctx context.Context, s p2papi.Stream) error {
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	w := bufio.NewWriterSize(s, 16<<10)
 	for {

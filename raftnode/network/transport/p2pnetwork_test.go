@@ -16,6 +16,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/network/transport/transporttest"
 )
@@ -46,7 +47,7 @@ var _ transport.Host = (*memHost)(nil)
 func (h *memHost) Open(ctx context.Context, to ident.BoxID, protocol string) (p2p.Stream, error) {
 	s, err := h.net.Dial(ctx, to, protocol)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", p2p.ErrNoLink, err)
+		return nil, fmt.Errorf("%w: %w", p2papi.ErrNoLink, err)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 )
 
 // These thresholds exempt requests and small responses from pacing (the delays that keep large
@@ -22,7 +22,7 @@ const (
 // A rateLimiter enforces the keeper's bandwidth limit. Writes also give way to streams of higher
 // priority.
 type pacedStream struct {
-	p2p.Stream
+	p2papi.Stream
 	pacer           *pacer
 	uplink          *sharedUplink
 	isKeeperTraffic bool // the stream carries the keeper's own data
@@ -37,7 +37,7 @@ type pacedStream struct {
 
 var _ Stream = (*pacedStream)(nil)
 
-func newPacedStream(s p2p.Stream, p *pacer, u *sharedUplink, isKeeperTraffic bool) *pacedStream {
+func newPacedStream(s p2papi.Stream, p *pacer, u *sharedUplink, isKeeperTraffic bool) *pacedStream {
 	return &pacedStream{Stream: s, pacer: p, uplink: u, isKeeperTraffic: isKeeperTraffic, priority: PriorityNormal, closedCh: make(chan struct{})}
 }
 

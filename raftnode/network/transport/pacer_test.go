@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/network/transport/transporttest"
 )
@@ -37,9 +37,9 @@ type pacingTestEnv struct {
 // hostWithoutProbes is the host of an older release that does not offer the probe service.
 type hostWithoutProbes struct{ *memHost }
 
-func (h hostWithoutProbes) Handle(protocol string, who p2p.ProtocolAccess, fn func(context.Context, ident.BoxID, p2p.Stream)) {
+func (h hostWithoutProbes) Handle(protocol string, who p2papi.ProtocolAccess, fn func(context.Context, ident.BoxID, p2papi.Stream)) {
 	if protocol == transport.ProtocolForService(transport.ProbeService) {
-		protocol, fn = transport.PingProtocol, func(_ context.Context, _ ident.BoxID, s p2p.Stream) {
+		protocol, fn = transport.PingProtocol, func(_ context.Context, _ ident.BoxID, s p2papi.Stream) {
 			s.SetDeadline(time.Now().Add(30 * time.Second))
 			io.Copy(s, s)
 		}

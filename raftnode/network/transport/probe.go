@@ -10,7 +10,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 )
 
 const (
@@ -35,7 +35,7 @@ const (
 
 // serveProbes answers the delay probes of another box with their arrival times, from which that box
 // computes the queueing delay. It is the handler of probeService.
-func (p *P2PNetwork) serveProbes(ctx context.Context, _ ident.BoxID, s p2p.Stream) {
+func (p *P2PNetwork) serveProbes(ctx context.Context, _ ident.BoxID, s p2papi.Stream) {
 	defer s.Reset()
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	for b := make([]byte, probeSize); s.SetDeadline(time.Now().Add(2*probeIdleTimeout)) == nil; {
@@ -86,7 +86,7 @@ func (p *P2PNetwork) runProbeLoop(ctx context.Context, to ident.BoxID, c *pacer)
 	}
 }
 
-func (p *P2PNetwork) openProbeStream(ctx context.Context, to ident.BoxID) (p2p.Stream, error) {
+func (p *P2PNetwork) openProbeStream(ctx context.Context, to ident.BoxID) (p2papi.Stream, error) {
 	ctx, cancel := context.WithTimeout(ctx, streamOpenTimeout)
 	defer cancel()
 	s, err := p.cfg.Host.Open(ctx, to, protocolForService(probeService))
@@ -99,13 +99,13 @@ func (p *P2PNetwork) openProbeStream(ctx context.Context, to ident.BoxID) (p2p.S
 // sendProbes sends one probe immediately, and another whenever more bulk data has been sent. It
 // returns when the stream breaks or has been idle for probeIdleTimeout. Data can be striped only
 // during this call, because the probes are what keeps the extra connections from causing a queue.
-func (p *P2PNetwork) sendProbes(ctx context.Context, s p2p.Stream, c *pacer) {
+func (p *P2PNetwork) sendProbes(ctx context.Context, s p2papi.Stream, c *pacer) {
 	defer context.AfterFunc(ctx, func() { s.Reset() })()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	stripeCtx, stopStriping := context.WithCancel(ctx)
 	defer stopStriping()
-	if p2p.QUICConn(s) != nil {
+	if p2papi.QUICConn(s) != nil {
 		wg.Go(func() { c.stripeSender.Run(stripeCtx) })
 	}
 	ended := make(chan struct{})

@@ -7,7 +7,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode/network/transport/stripe"
 )
 
@@ -22,8 +22,6 @@ type stripingHost interface {
 	HandleExtraConns(fn func(from ident.BoxID, conn *quic.Conn))
 }
 
-var _ stripingHost = (*p2p.Host)(nil)
-
 type stripingKey struct{}
 
 // WithStriping returns a context for [Network.Dial] that allows both boxes to spread the stream's
@@ -35,7 +33,7 @@ func WithStriping(ctx context.Context) context.Context {
 
 // openStream opens a striped stream if ctx allows that and the other box supports it. Otherwise it
 // opens a plain stream.
-func (p *P2PNetwork) openStream(ctx context.Context, to ident.BoxID, service string) (p2p.Stream, error) {
+func (p *P2PNetwork) openStream(ctx context.Context, to ident.BoxID, service string) (p2papi.Stream, error) {
 	h, plain := p.stripingHost, protocolForService(service)
 	if h == nil || ctx.Value(stripingKey{}) == nil || !h.Supports(to, stripedProtocol) || !h.Supports(to, plain) {
 		return p.cfg.Host.Open(ctx, to, plain)
@@ -53,7 +51,7 @@ func (p *P2PNetwork) openStream(ctx context.Context, to ident.BoxID, service str
 }
 
 // serveStripedStream passes a striped stream to the handler of its service.
-func (p *P2PNetwork) serveStripedStream(ctx context.Context, from ident.BoxID, main p2p.Stream) {
+func (p *P2PNetwork) serveStripedStream(ctx context.Context, from ident.BoxID, main p2papi.Stream) {
 	s, service, err := p.stripedStreams.Accept(main, from, p.pacerFor(from).stripeSender)
 	if err != nil {
 		main.Reset()

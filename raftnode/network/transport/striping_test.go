@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode/network/transport"
 )
 
@@ -133,7 +133,7 @@ func TestStriping_ResumesAfterAddressChange(t *testing.T) {
 		e.waitForExtraConns()
 		e.anna.router.ChangeWANAddr()
 		e.anna.WaitFor(t, "a new direct link without extra connections", 10*time.Minute, func() bool {
-			return e.extraConns.Load() == 0 && e.anna.LinkStateTo(e.bert.Box) == p2p.LinkDirect
+			return e.extraConns.Load() == 0 && e.anna.LinkStateTo(e.bert.Box) == p2papi.LinkDirect
 		})
 		time.Sleep(30 * time.Second) // the hosts close redundant connections
 		e.startUpload()

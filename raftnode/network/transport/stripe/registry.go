@@ -12,7 +12,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
 
@@ -45,7 +45,7 @@ func NewRegistry() *Registry {
 
 // Open starts a [Stream] to a service on main, which this box has opened. It sends a header with the
 // stream's ID and the name of the service.
-func (r *Registry) Open(main p2p.Stream, to ident.BoxID, service string, sender *Sender) (*Stream, error) {
+func (r *Registry) Open(main p2papi.Stream, to ident.BoxID, service string, sender *Sender) (*Stream, error) {
 	key := streamKey{box: to}
 	rand.Read(key.id[:])
 	if err := wire.WriteFrame(main, append(key.id[:], service...)); err != nil {
@@ -55,7 +55,7 @@ func (r *Registry) Open(main p2p.Stream, to ident.BoxID, service string, sender 
 }
 
 // Accept is the counterpart of [Registry.Open] for a stream that another box has opened.
-func (r *Registry) Accept(main p2p.Stream, from ident.BoxID, sender *Sender) (s *Stream, service string, err error) {
+func (r *Registry) Accept(main p2papi.Stream, from ident.BoxID, sender *Sender) (s *Stream, service string, err error) {
 	main.SetReadDeadline(time.Now().Add(attachTimeout))
 	defer main.SetReadDeadline(time.Time{})
 	header, err := wire.ReadFrame(main, maxHeaderSize)
@@ -70,7 +70,7 @@ func (r *Registry) Accept(main p2p.Stream, from ident.BoxID, sender *Sender) (s 
 }
 
 // add creates a stream and keeps it in the registry until it ends.
-func (r *Registry) add(main p2p.Stream, key streamKey, sender *Sender) (*Stream, error) {
+func (r *Registry) add(main p2papi.Stream, key streamKey, sender *Sender) (*Stream, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.streams[key] != nil {

@@ -25,7 +25,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/sleep"
 )
 
@@ -38,10 +38,10 @@ const (
 
 var errMissingSubstream = errors.New("substream did not arrive")
 
-// Stream is a [p2p.Stream] whose data may travel over several connections. One goroutine may read
+// Stream is a [p2papi.Stream] whose data may travel over several connections. One goroutine may read
 // while another writes. Unlike on other streams, a write that times out resets the stream.
 type Stream struct {
-	p2p.Stream // the main stream
+	p2papi.Stream // the main stream
 
 	id       [streamIDSize]byte
 	link     *quic.Conn // nil if the main stream does not use QUIC
@@ -68,9 +68,9 @@ type substream struct {
 	number byte
 }
 
-func newStream(main p2p.Stream, id [streamIDSize]byte, sender *Sender) *Stream {
+func newStream(main p2papi.Stream, id [streamIDSize]byte, sender *Sender) *Stream {
 	s := &Stream{
-		Stream: main, id: id, link: p2p.QUICConn(main), sender: sender, attached: make(chan struct{}, 1),
+		Stream: main, id: id, link: p2papi.QUICConn(main), sender: sender, attached: make(chan struct{}, 1),
 		incoming: map[byte]*quic.Stream{}, outgoing: map[*dataConn]substream{},
 	}
 	parent := context.Background()
@@ -223,12 +223,12 @@ func (s *Stream) attach(number byte, sub *quic.Stream) bool {
 	return true
 }
 
-// SetDeadline implements [p2p.Stream].
+// SetDeadline implements [p2papi.Stream].
 func (s *Stream) SetDeadline(t time.Time) error {
 	return errors.Join(s.SetReadDeadline(t), s.SetWriteDeadline(t))
 }
 
-// SetReadDeadline implements [p2p.Stream].
+// SetReadDeadline implements [p2papi.Stream].
 func (s *Stream) SetReadDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -239,13 +239,13 @@ func (s *Stream) SetReadDeadline(t time.Time) error {
 	return s.Stream.SetReadDeadline(t)
 }
 
-// Close implements [p2p.Stream]. The outgoing substreams stay open until the other box ends them.
+// Close implements [p2papi.Stream]. The outgoing substreams stay open until the other box ends them.
 func (s *Stream) Close() error {
 	s.cancel()
 	return s.Stream.Close()
 }
 
-// Reset implements [p2p.Stream].
+// Reset implements [p2papi.Stream].
 func (s *Stream) Reset() error {
 	s.cancel()
 	s.mu.Lock()

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// pipeStream adapts one end of a [net.Pipe] to p2p.Stream.
+// pipeStream adapts one end of a [net.Pipe] to p2papi.Stream.
 type pipeStream struct{ net.Conn }
 
 func (s pipeStream) CloseWrite() error { return s.Close() }

@@ -6,7 +6,7 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/bootconfig"
-	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 )
 
 // handleSetDirectories turns each public directory on or off.
@@ -49,9 +49,9 @@ func (p *Pages) handleCheckDirectories(q *page.Request) error {
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
-	p.directoryJob.Start(q, nil, func(ctx context.Context, report func(func(*[]p2p.DirectoryCheck))) error {
+	p.directoryJob.Start(q, nil, func(ctx context.Context, report func(func(*[]p2papi.DirectoryCheck))) error {
 		checks := p.CheckDirectories(ctx)
-		report(func(results *[]p2p.DirectoryCheck) { *results = checks })
+		report(func(results *[]p2papi.DirectoryCheck) { *results = checks })
 		return nil
 	})
 	q.Redirect("/box/care#strangers")

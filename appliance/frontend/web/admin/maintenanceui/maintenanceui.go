@@ -23,8 +23,8 @@ import (
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
-	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -165,7 +165,7 @@ type Pages struct {
 	StatusReporter      StatusReporter
 	FactoryResetter     FactoryResetter
 	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
-	CheckDirectories    func(context.Context) []p2p.DirectoryCheck
+	CheckDirectories    func(context.Context) []p2papi.DirectoryCheck
 	ClaimGuard          ClaimGuard
 	Authenticator       Authenticator
 
@@ -175,7 +175,7 @@ type Pages struct {
 	diskMoveJob page.Job[string] // the job's progress value is the name of the disk
 
 	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
-	directoryJob   page.Job[[]p2p.DirectoryCheck]
+	directoryJob   page.Job[[]p2papi.DirectoryCheck]
 }
 
 // Routes returns the handlers and templates of the pages. Two of them need no login, because a box
