@@ -69,11 +69,9 @@ type Renderer struct {
 	FlashStore *FlashStore
 
 	templatesByLang map[*i18n.Translator]templateSet
-	assets          map[string][]byte        // static files by name
-	gzippedAssets   map[string]func() []byte // gzip-compressed static files, except PNG images
-	assetHash       string                   // hash of all static files
-	savedPasswords  *FlashStore              // passwords from rejected forms; see savedPassword
-	liveStreams     eventStreamSet           // event streams of live fragments
+	staticFiles
+	savedPasswords *FlashStore    // passwords from rejected forms; see savedPassword
+	liveStreams    eventStreamSet // event streams of live fragments
 
 	jobQueue chan func(context.Context)
 	// qrDecodeSlot lets one photo of a QR code be decoded at a time, because that takes much memory.
@@ -144,21 +142,24 @@ func (f *Flash) SetUndo(action, label string, pairs ...string) {
 // the files are served.
 var commentLinePattern = regexp.MustCompile(`(?m)^[ \t]*(//.*|/\*[^*]*\*/)\n`)
 
-// New returns a Renderer for the templates in folders. Each page is a file NAME.html in one of the
-// folders.
-func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
-	s := &Renderer{Config: cfg, FlashStore: NewFlashStore(cfg.MonotonicNow), savedPasswords: NewFlashStore(cfg.MonotonicNow), templatesByLang: map[*i18n.Translator]templateSet{}, assets: map[string][]byte{}, jobQueue: make(chan func(context.Context))}
+// staticFiles holds the scripts, stylesheets and pictures. All Renderers of a process share them.
+type staticFiles struct {
+	assets        map[string][]byte        // static files by name
+	gzippedAssets map[string]func() []byte // gzip-compressed static files, except PNG images
+	assetHash     string                   // hash of all static files
+}
+
+var loadStaticFiles = sync.OnceValues(func() (s staticFiles, err error) {
 	files, err := embeddedFiles.ReadDir("static")
 	if err != nil {
-		return nil, fmt.Errorf("page: %w", err)
+		return s, err
 	}
-	s.qrDecodeSlot = make(chan struct{}, 1)
-	s.gzippedAssets = map[string]func() []byte{}
+	s.assets, s.gzippedAssets = map[string][]byte{}, map[string]func() []byte{}
 	sum := sha256.New() // one hash in the URLs of all static files, because scripts refer to each other
 	for _, f := range files {
 		data, err := embeddedFiles.ReadFile("static/" + f.Name())
 		if err != nil {
-			return nil, fmt.Errorf("page: %w", err)
+			return s, err
 		}
 		if !strings.HasSuffix(f.Name(), ".png") {
 			data = commentLinePattern.ReplaceAll(data, nil)
@@ -168,6 +169,18 @@ func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
 		s.assets[f.Name()] = data
 	}
 	s.assetHash = hex.EncodeToString(sum.Sum(nil)[:6])
+	return s, nil
+})
+
+// New returns a Renderer for the templates in folders. Each page is a file NAME.html in one of the
+// folders.
+func New(cfg Config, folders ...fs.FS) (*Renderer, error) {
+	s := &Renderer{Config: cfg, FlashStore: NewFlashStore(cfg.MonotonicNow), savedPasswords: NewFlashStore(cfg.MonotonicNow), templatesByLang: map[*i18n.Translator]templateSet{}, jobQueue: make(chan func(context.Context))}
+	s.qrDecodeSlot = make(chan struct{}, 1)
+	var err error
+	if s.staticFiles, err = loadStaticFiles(); err != nil {
+		return nil, fmt.Errorf("page: %w", err)
+	}
 	for _, w := range cfg.Languages {
 		if s.templatesByLang[w], err = s.loadTemplates(w, folders); err != nil {
 			return nil, fmt.Errorf("page: %w", err)
