@@ -171,7 +171,7 @@ func (a *Appliance) openStateDir() error {
 }
 
 func (a *Appliance) openStorage() (err error) {
-	a.raftLog, err = openRaftLog(filepath.Join(a.dataPath, statedir.RaftLogDir), a.log)
+	a.raftLog, err = openRaftLog(filepath.Join(a.dataPath, statedir.RaftLogDir), a.cfg.RaftLogSegmentBytes, a.log)
 	if err != nil {
 		return err
 	}
@@ -189,8 +189,8 @@ func (a *Appliance) openIdentity() (err error) {
 // openRaftLog opens the Raft log in dir. If the log is corrupt, openRaftLog renames its directory
 // to quarantine it and opens an empty log. The Raft node then rejoins its Raft groups under new
 // replica IDs.
-func openRaftLog(dir string, log *slog.Logger) (*raftlog.Log, error) {
-	cfg := raftlog.Config{Dir: dir, Logger: log, FreeSpace: freeSpaceFunc(filepath.Dir(dir))}
+func openRaftLog(dir string, segmentBytes int64, log *slog.Logger) (*raftlog.Log, error) {
+	cfg := raftlog.Config{Dir: dir, SegmentBytes: segmentBytes, Logger: log, FreeSpace: freeSpaceFunc(filepath.Dir(dir))}
 	l, err := raftlog.Open(cfg)
 	if !errors.Is(err, raftlog.ErrDamaged) {
 		return l, err

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/board/boardtest"
@@ -34,7 +35,10 @@ type testBox struct {
 }
 
 func testConfig(dir string) Config {
-	return Config{StateDir: dir, HTTPAddr: "127.0.0.1:0", P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second}
+	return Config{
+		StateDir: dir, HTTPAddr: "127.0.0.1:0", P2PListenIP: netip.MustParseAddr("127.0.0.1"), SecondVoterDelay: time.Second,
+		PasswordHashCost: account.HashCost{Passes: 1, MemoryKiB: 8}, RaftLogSegmentBytes: 512 << 10,
+	}
 }
 
 // startBox starts a box that runs until the test ends.

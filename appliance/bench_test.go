@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -28,7 +29,8 @@ type benchClient struct {
 
 func newBenchClient(b *testing.B) *benchClient {
 	jar, _ := cookiejar.New(nil) // never fails
-	a := &benchClient{b, startBox(b, b.TempDir()), &http.Client{Jar: jar}, make([]byte, 1<<20)}
+	realCosts := func(c *Config) { c.PasswordHashCost, c.RaftLogSegmentBytes = account.HashCost{}, 0 }
+	a := &benchClient{b, startBox(b, b.TempDir(), realCosts), &http.Client{Jar: jar}, make([]byte, 1<<20)}
 	a.box.createCircle(b)
 	login := url.Values{"login": {"anna"}, "password": {testPassword}, "to": {"/me"}}
 	a.doRequest("POST", "/login", strings.NewReader(login.Encode()), "Content-Type", "application/x-www-form-urlencoded")

@@ -67,6 +67,8 @@ type Config struct {
 	InheritanceDelay time.Duration    // uptime between a fully signed claim that the keeper has died and the transfer to the heir; 0 means 30 days
 	PasswordHashCost account.HashCost // hash cost of new passwords; zero suits a small board
 
+	RaftLogSegmentBytes int64 // size of each file of the Raft log; 0 means [raftlog.DefaultSegmentBytes]
+
 	// WipeFreeSpace makes the box overwrite all free space after it has encrypted its data. That fills
 	// the file system of StateDir, so the box must be its only user.
 	WipeFreeSpace bool

@@ -216,7 +216,7 @@ func TestDegraded_WithoutKey(t *testing.T) {
 func crawlWebUI(t *testing.T, b *testBox, from ...string) map[string]string {
 	t.Helper()
 	jar, _ := cookiejar.New(nil)
-	linkPattern, pages := regexp.MustCompile(`(<a [^>]*href|method="post" action)="(/[^"]+)"`), map[string]string{}
+	linkPattern, pages := regexp.MustCompile(`<(a [^>]*href|form [^>]*method="post" action)="(/[^"]+)"`), map[string]string{}
 	form := url.Values{"login": {"anna"}, "password": {testPassword}}.Encode()
 	var visit func(method, path string)
 	visit = func(method, path string) {
@@ -231,7 +231,7 @@ func crawlWebUI(t *testing.T, b *testBox, from ...string) map[string]string {
 			t.Errorf("%s %s is offered, and answers %d", method, path, resp.StatusCode)
 		}
 		for _, m := range linkPattern.FindAllStringSubmatch(string(text), -1) {
-			to, post := html.UnescapeString(m[2]), strings.HasPrefix(m[1], "method")
+			to, post := html.UnescapeString(m[2]), strings.HasPrefix(m[1], "form")
 			if _, seen := pages[to]; !seen && to != "/logout" || post && to == "/login" && method == "GET" {
 				visit(map[bool]string{true: "POST", false: "GET"}[post], to)
 			}

@@ -25,21 +25,10 @@ import (
 // test ends.
 func startBoxWithCard(t *testing.T, s bootconfig.Settings) *testBox {
 	t.Helper()
-	cfg := testConfig(t.TempDir())
-	cfg.BootDir = t.TempDir()
-	cfg.WifiHardware = &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", fs.ErrNotExist }}
-	if err := os.WriteFile(filepath.Join(cfg.BootDir, "redhen.toml"), bootconfig.EncodeTOML(s), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	a, err := Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, end := context.WithCancel(context.Background())
-	b := &testBox{a, end, make(chan error, 1)}
-	go func() { b.runResult <- a.Run(ctx) }()
-	t.Cleanup(func() { b.stop(t) })
-	return b
+	card := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(card, "redhen.toml"), bootconfig.EncodeTOML(s), 0o600))
+	noRadio := &wifisetup.Hardware{OpenRadio: func() (wifi.Radio, string, error) { return nil, "", fs.ErrNotExist }}
+	return startBox(t, t.TempDir(), func(c *Config) { c.BootDir, c.WifiHardware = card, noRadio })
 }
 
 // acceptGift submits the form with which a friend accepts a gift. It returns the status and the

@@ -75,6 +75,7 @@ func newExpiringCert(t *testing.T, name string) (certificate, key []byte, roots 
 // A box that starts while partitioned serves its local copy of the certificate that another box
 // obtained. It does so even if the certificate is due for renewal.
 func TestPublicListener_ServesCertWhilePartitioned(t *testing.T) {
+	t.Parallel()
 	withHTTPS := func(c *Config) { c.HTTPSAddr = "127.0.0.1:0" }
 	hen, dir := startBox(t, t.TempDir()), t.TempDir()
 	hen.createCircle(t)

@@ -27,6 +27,7 @@ import (
 	"redhen/images/update/slot"
 	"redhen/provision/pair"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -150,13 +151,7 @@ func TestCheckHealth_RequiresPreviousPeer(t *testing.T) {
 		t.Errorf("a fresh box: %v", err)
 	}
 	b.createCircle(t)
-	deadline := time.Now().Add(testTimeout)
-	for err := b.releaseManager.CheckHealth(t.Context()); err != nil; err = b.releaseManager.CheckHealth(t.Context()) {
-		if time.Now().After(deadline) {
-			t.Fatalf("a circle of one: %v", err)
-		}
-		time.Sleep(20 * time.Millisecond) // the box runs in real time
-	}
+	testkit.Eventually(t, testTimeout, 20*time.Millisecond, func() error { return b.releaseManager.CheckHealth(t.Context()) })
 	if err := os.WriteFile(filepath.Join(b.cfg.StateDir, statedir.InstalledUpdateFile), []byte(`{"release":"0.2","number":11,"links":["12D3KooWfriend"]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -228,17 +223,14 @@ func (b *testBox) joinPreapproved(t *testing.T, inviter *testBox) {
 // waitUntil polls in real time until cond returns true, and fails the test after testTimeout.
 func waitUntil(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(testTimeout); !cond(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", testTimeout, what)
-		}
-	}
+	testkit.WaitUntil(t, what, testTimeout, 20*time.Millisecond, cond)
 }
 
 // A release that has run well on the box to which the keeper uploaded it spreads to a peer on its
 // own. The peer does not install it before the canary period is over, and no box updates while
 // another box is updating.
 func TestUpdate_SpreadsToPeer(t *testing.T) {
+	t.Parallel()
 	withFastUpdates := func(c *Config) { c.UpdateCanaryPeriod, c.UpdatePollInterval = 2*time.Second, 50*time.Millisecond }
 	dir, card := t.TempDir(), newBootPartition(t)
 	hen := startBoxFromSlot(t, dir, card, layout.SlotA, 10, withFastUpdates)
@@ -352,18 +344,9 @@ func TestUpdateAPI_PinPostponeAndInstallFromURL(t *testing.T) {
 // box, and in the status of a box that is in a circle.
 func TestBootFaults_ShownOnPageAndInStatus(t *testing.T) {
 	const sentence = "This box had a file system error. Backups in other houses aren’t affected and will be used to restore any damaged data."
-	cfg := testConfig(t.TempDir())
 	machine := boardtest.NewFS("pi4")
 	boardtest.SetFile(machine, layout.BootFaultsPath[1:], string(layout.EncodeFaults([]layout.BootFault{{Code: layout.FaultCardFileSystemErrors}})))
-	cfg.MachineFS = machine
-	a, err := Open(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, end := context.WithCancel(context.Background())
-	b := &testBox{a, end, make(chan error, 1)}
-	go func() { b.runResult <- a.Run(ctx) }() // ends when the test does
-	t.Cleanup(end)
+	b := startBox(t, t.TempDir(), func(c *Config) { c.MachineFS = machine })
 	if _, _, page := b.doRequest(t, "GET", "/", "", nil); !strings.Contains(page, sentence) {
 		t.Errorf("the first page does not say so: %s", page)
 	}

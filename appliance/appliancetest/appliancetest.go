@@ -161,6 +161,7 @@ func (b *Box) Start() {
 	}
 	cfg.RouterAddr, cfg.Fscrypt = b.routerAddr, fscrypttest.Fake{Unsupported: fscrypt.ErrUnsupportedFileSystem}
 	cfg.PasswordHashCost = account.HashCost{Passes: 1, MemoryKiB: 8} // the lowest valid cost
+	cfg.RaftLogSegmentBytes = 512 << 10                              // a new box fills two segments with zeros
 	if b.env.cfg.Encryption {
 		cfg.Fscrypt = fscrypttest.Fake{}
 		cfg.ListenHTTP = func(_, _ string) (net.Listener, error) { // Serve listens again after each restart
