@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
 	"redhen/raftnode/storage/chunk"
@@ -74,6 +75,7 @@ func TestChunkPush_PipelinesThirdCopy(t *testing.T) {
 }
 
 func TestChunkPush_BypassesFailingTarget(t *testing.T) {
+	testtier.LongOnly(t)
 	for name, tt := range map[string]struct {
 		afterChunks int // chunks stored at mill before the fault
 		injectFault func(chainFixture)

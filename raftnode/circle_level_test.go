@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -420,6 +421,7 @@ func TestRecord_LaterWriteWinsAfterDowntime(t *testing.T) {
 // conflicting write. Both contents must survive. The test varies the timing so that the box learns
 // of the upgrade either before or after its write is rejected.
 func TestEarlyAck_HoldsAtNonHolderThatMissedUpgrade(t *testing.T) {
+	testtier.LongOnly(t)
 	for i := range 12 {
 		withSpaceFixture(t, "a b c", 1, func(f spaceFixture) {
 			f.put("c", "f", "first")

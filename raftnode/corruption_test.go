@@ -15,6 +15,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
@@ -214,6 +215,7 @@ func (f *corruptionFixture) reconnectAndCheck() {
 }
 
 func TestBackupCopy_RepairsStateWithoutLoss(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, houses := range []int{1, 2} {
 		for _, when := range []string{"off", "running"} {
 			t.Run(fmt.Sprint(houses, " ", when), func(t *testing.T) {

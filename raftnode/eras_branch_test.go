@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -138,6 +139,7 @@ func TestRejoin_ToleratesFullDisk(t *testing.T) {
 // the other house continues without it. The voter also loses its Raft log, either before or right
 // after it rejoins. The writes in its state file must still be merged back.
 func TestRejoin_SoleVoterWritesSurviveLogLoss(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, when := range []string{"before", "after"} {
 		t.Run(when, func(t *testing.T) {
 			withVoterAndLearner(t, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {

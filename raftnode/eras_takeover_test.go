@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
@@ -116,6 +117,7 @@ func TestTakeover_ConsultsAllSurvivors(t *testing.T) {
 // takeover, a box continues the circle without the boxes that are lost. The box must resume the
 // takeover when it restarts.
 func TestTakeover_ResumesAfterPowerCut(t *testing.T) {
+	testtier.LongOnly(t)
 	for steps, totalSteps := 0, 1; steps <= totalSteps; steps++ {
 		t.Run(fmt.Sprint(steps), func(t *testing.T) {
 			withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
@@ -40,6 +41,7 @@ func (l callbackLogHandler) Handle(_ context.Context, r slog.Record) error {
 // promoted to voter. The writes in flight at that moment are stored in one house, so no response
 // may report two.
 func TestPromotion_DoesNotOverstateDurability(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		var c *raftnodetest.Circle
 		var other, space atomic.Value

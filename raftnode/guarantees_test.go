@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/network/transport/transporttest"
@@ -290,6 +291,7 @@ func TestVoterSwap_IsOneJointChange(t *testing.T) {
 // TestSnapshot_ResumesInterruptedTransfer checks that an interrupted transfer of a large state does
 // not restart from the beginning.
 func TestSnapshot_ResumesInterruptedTransfer(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, raftnodetest.Config{RetainedLogEntries: 4, CompactionThreshold: 8}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
 		late := c.Box("c")
 		late.Crash()

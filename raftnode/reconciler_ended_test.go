@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -43,6 +44,7 @@ func waitForSpaceCleanup(t *testing.T, ctx context.Context, c *raftnodetest.Circ
 }
 
 func TestDeleteSpace_RemovesItFromEveryBox(t *testing.T) {
+	testtier.LongOnly(t)
 	for name, injectFault := range map[string]func(*testing.T, *raftnodetest.Box, ident.ShardID){
 		"cut off":   func(*testing.T, *raftnodetest.Box, ident.ShardID) {},
 		"power cut": func(_ *testing.T, b *raftnodetest.Box, _ ident.ShardID) { b.CutPower() },

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -61,6 +62,7 @@ func TestRestore_ResumesFromQuarantinedState(t *testing.T) {
 }
 
 func TestRestore_ResumesWhenDiskIsWritable(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, blocked := range []string{"", statedir.SuffixLogReset} {
 		t.Run("state"+blocked, func(t *testing.T) {
 			withCorruptionFixture(t, shortLogConfig, 2, func(r *corruptionFixture) {
@@ -99,6 +101,7 @@ func TestRestore_DoesNotBlockOtherShards(t *testing.T) {
 }
 
 func TestRestore_CombinesSalvagedStatesOfAllHouses(t *testing.T) {
+	testtier.LongOnly(t)
 	for name, tc := range map[string]struct {
 		atB  func(b *corruptionFixture)
 		lost []string

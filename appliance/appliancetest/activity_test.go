@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -20,6 +18,7 @@ import (
 	"redhen/appliance/health/mail"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -46,7 +45,7 @@ func withActivityCircle(t *testing.T, fn func(c *activityEnv, boxes []*appliance
 			}
 		}
 		first := c.Boxes()[0]
-		c.WaitUntil("level 3", time.Minute, func() bool { return first.RaftNode().CircleFormatLevel() >= 3 })
+		c.WaitSettled()
 		var err error
 		c.album, err = first.Albums().CreateAlbum(t.Context(), mustAccountID(t, first, "ada"), album.CreateOptions{
 			Title: "Summer", Members: []circlestate.SpaceMember{{Account: mustAccountID(t, first, "bert"), Permission: circlestate.PermissionManage}},
@@ -157,6 +156,7 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 }
 
 func TestActivity_ShownAtBoxWithoutReplica(t *testing.T) {
+	testtier.LongOnly(t)
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
 		fourth := c.StartBox("doras", "dora street", c.Net.AddMachine())
 		fourth.Join(boxes[0], "dora")
@@ -184,6 +184,7 @@ func TestActivity_ShownAtBoxWithoutReplica(t *testing.T) {
 }
 
 func TestActivity_AppearsInAppNotifications(t *testing.T) {
+	testtier.LongOnly(t)
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
 		const path = "/ocs/v2.php/apps/notifications/api/v2/notifications"
 		t, app, bert := c.t, boxes[1].NewBrowser(), c.logIn(boxes[2], "bert")
@@ -228,6 +229,7 @@ func TestActivity_AppearsInAppNotifications(t *testing.T) {
 }
 
 func TestDailyEmail_SentOnceADay(t *testing.T) {
+	testtier.LongOnly(t)
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
 		t, ada, bert := c.t, c.logIn(boxes[0], "ada"), c.logIn(boxes[1], "bert")
 		ada.getPage("/me").mustContain("Daily email")

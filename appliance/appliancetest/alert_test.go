@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -140,7 +138,7 @@ func TestAlert_EmailsManagerOfServiceThatIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newAlertEnv(t)
 		oak, zoe := c.Boxes()[0], c.accountIDs["zoe"]
-		c.WaitUntil("level 3", time.Minute, func() bool { return oak.RaftNode().CircleFormatLevel() >= 3 })
+		c.WaitSettled()
 		_, err := oak.Services().Create(t.Context(), zoe, "wiki", service.Change{})
 		must(t, err)
 		sleepAlertHours(2)

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -22,7 +20,7 @@ func TestCalendarPages_ListSharesAndLinks(t *testing.T) {
 		box := env.StartBox("mabel", "Mill Lane", env.Net.AddMachine())
 		box.CreateCircle("Riverside", "ada")
 		box.AddAccount("ben")
-		env.WaitUntil("sharing is available", time.Minute, func() bool { return box.Albums().CheckCanCommit() == nil })
+		env.WaitSettled()
 		ada, ben := box.LoggedInBrowser("ada"), box.LoggedInBrowser("ben")
 		find := func(page pagetest.Response, pattern string) string {
 			t.Helper()

@@ -149,6 +149,26 @@ func (b *Box) JoinAs(inviter *Box, place circle.BoxLocation, keeper string) {
 	b.env.WaitUntil(b.Name+" knows its circle", time.Minute, func() bool { return b.BoxInfo().IsClaimed })
 }
 
+// WaitSettled does what "redhen wait" does: it returns when the box has everything that the circle
+// committed before the call. It stops the test after five minutes.
+func (b *Box) WaitSettled() {
+	b.env.T.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	if err := b.RaftNode().WaitSettled(ctx, b.BoxInfo().MaxFormatLevel); err != nil {
+		b.env.T.Fatalf("wait for %s: %v", b.Name, err)
+	}
+}
+
+// WaitSettled waits until all running boxes of the circle are up to date and at the newest format
+// level. It visits each box twice, because a later box may commit a change that an earlier one lacks.
+func (e *Env) WaitSettled() {
+	e.T.Helper()
+	for _, b := range slices.Repeat(e.runningCircleBoxes(), 2) {
+		b.WaitSettled()
+	}
+}
+
 // AddAccount creates an account for a user who keeps no box.
 func (b *Box) AddAccount(login string) {
 	b.env.T.Helper()

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -14,9 +12,11 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 )
 
 func TestDirectories_LatestSettingAppliesEvenWhileLocked(t *testing.T) {
+	testtier.LongOnly(t)
 	var latest atomic.Pointer[p2p.DirectoryOptions]
 	cfg := appliancetest.Config{ModifyConfig: func(b *appliancetest.Box, c *appliance.Config) {
 		if b.Name == "mill" {
@@ -82,6 +82,7 @@ func TestPairing_BothPagesExplainBlockingRouters(t *testing.T) {
 }
 
 func TestDirectories_PagesSayWhatWasChecked(t *testing.T) {
+	testtier.LongOnly(t)
 	withTwoHomes(t, p2ptest.PortRestricted, func(v webCircleEnv, oak, mill *appliancetest.Box) {
 		mill.Join(oak, "bert")
 		ada := v.logIn(oak, "ada")

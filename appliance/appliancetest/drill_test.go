@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -13,6 +11,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle/drill"
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -102,6 +101,7 @@ func eventsOfKind(t *testing.T, b *appliancetest.Box, kind string) (rows []circl
 // TestDrill_EndsAutomatically checks that the silent house ends a drill without help, both when the
 // box that ordered the drill crashes and when the silent box itself restarts.
 func TestDrill_EndsAutomatically(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		mill, hill := c.mill.ID(), c.hill.ID()
 		startDrill := func(at *appliancetest.Box, house, keeper string) {
@@ -141,6 +141,7 @@ func TestDrill_EndsAutomatically(t *testing.T) {
 // drill must also be refused, without any effect, for an unknown house, for the caller's own house,
 // and while another house is offline.
 func TestDrill_RefusesInvalidRequests(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		if err := c.hill.DrillRunner().SetOutageConsent(t.Context(), false); err != nil {
 			t.Fatal(err)

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -20,6 +18,7 @@ import (
 	"redhen/appliance/system/disklock"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 )
 
 const (
@@ -46,6 +45,7 @@ func withEncryptionPages(t *testing.T, fn func(encryptionPagesEnv)) {
 }
 
 func TestEncryptionPages_FromTurningOnToTurningOff(t *testing.T) {
+	testtier.LongOnly(t)
 	withEncryptionPages(t, func(v encryptionPagesEnv) {
 		oldCode := v.turnOn()
 		v.checkOnlyKeepersWithPasswordsAct()
@@ -171,6 +171,7 @@ func (v encryptionPagesEnv) callLockAPI(action, keeper string, wantStatus int) (
 }
 
 func TestEncryptionAPI_UnlocksAnotherBoxUntilItIsStolen(t *testing.T) {
+	testtier.LongOnly(t)
 	withEncryptionPages(t, func(v encryptionPagesEnv) {
 		v.EnableLocking(v.mill)
 		// This is what "redhen lock wipe" leaves behind. A simulated box cannot fill its disk.

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -18,6 +16,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -259,6 +258,7 @@ func (e evictionEnv) createSharedAlbum(box *appliancetest.Box, title string) {
 // their notice periods end, and then declares the third house lost. The users must be notified at
 // each step. Zoe resets her space, and her old files must return when the third box rejoins.
 func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
+	testtier.LongOnly(t)
 	withEvictionEnv(t, 3, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		oak, mill, hill := boxes[0], boxes[1], boxes[2]
 		zoe, hillID := h.logIn(oak, "zoe"), hill.ID()
@@ -299,7 +299,7 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 func TestEviction_SaysHowToCopyBucket(t *testing.T) {
 	withEvictionEnv(t, 1, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		zoe := h.logIn(boxes[0], "zoe")
-		h.WaitUntil("level 3", time.Minute, func() bool { return boxes[0].RaftNode().CircleFormatLevel() >= circlestate.BucketMinFormatLevel })
+		h.WaitSettled()
 		zoe.postForm("/buckets", "what", "create", "name", "backups").mustContain("Bucket created")
 		putInBackups(t, boxes[0], "a", "text")
 		h.setHostedUsers(boxes[0])

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -16,6 +14,7 @@ import (
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 )
 
 // prepareGift makes the box giver prepare a new box as a gift for the user gil. If preapproved is
@@ -89,11 +88,11 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 	gift.Appliance.FirstBoot().ClearClaimCode()
 	gift.KeeperLogin = "gil"
 	oak := w.Boxes()[0]
-	w.WaitUntil("oak knows who keeps the gift", time.Minute, func() bool {
-		gil, err := oak.Circle().Account("gil")
-		rosterEntry, _ := oak.Circle().Roster().Box(gift.ID())
-		return err == nil && rosterEntry.KeeperID == gil.ID && !rosterEntry.IsUnclaimedGift
-	})
+	oak.WaitSettled()
+	gil, err := oak.Circle().Account("gil")
+	if entry, _ := oak.Circle().Roster().Box(gift.ID()); err != nil || entry.KeeperID != gil.ID || entry.IsUnclaimedGift {
+		t.Fatalf("oak has the gift as %+v, %v", entry, err)
+	}
 	gift.MustWrite("gil", "/mine.txt", []byte("mine"))
 	oak.WaitForFile("gil", "/mine.txt", []byte("mine"), time.Minute)
 	if err := gift.Circle().ClaimGift(t.Context(), appliancetest.UserFor("eve")); err == nil {
@@ -111,6 +110,7 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 // giver's box has changed its address and was switched off for a while, so the gift must find it
 // through another house.
 func TestGift_FindsGiverAtNewAddress(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		p := prepareGift(t, c.mill, true)
 		if len(p.FirstBootSettings.InviterRoutes) == 0 {
@@ -137,6 +137,7 @@ func TestGift_FindsGiverAtNewAddress(t *testing.T) {
 // TestGift_AcceptedByExistingUser checks that the recipient of a gift may already have an account
 // in the circle, with or without a box.
 func TestGift_AcceptedByExistingUser(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		gift := c.StartBoxFromSDCard(prepareGift(t, c.oak, true).FirstBootSettings, c.Net.AddMachine())
 		c.WaitUntil("the gift is in the circle", 2*time.Minute, func() bool { return gift.BoxInfo().IsClaimed })
@@ -159,6 +160,7 @@ func TestGift_AcceptedByExistingUser(t *testing.T) {
 // TestGift_RejectsDuplicateOrInvalidNames checks that a name that is invalid or already used in the
 // circle is rejected when the gift is prepared, and not only when it is plugged in.
 func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for _, g := range []circle.GiftOptions{
 			{Location: circle.BoxLocation{HouseName: "mill lane", BoxName: "gift"}, RecipientLogin: "gil"},

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -17,6 +15,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/restore"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -42,6 +41,7 @@ func fetchDataFingerprint(t *testing.T, b *appliancetest.Box) string {
 }
 
 func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
+	testtier.LongOnly(t)
 	t.Run("takeover", func(t *testing.T) {
 		withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 			t, mill, oak, elm := v.t, boxes[0], boxes[1], boxes[2]

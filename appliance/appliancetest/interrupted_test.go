@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -15,6 +13,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlemerge"
 	"redhen/appliance/health/status"
+	"redhen/provision/testtier"
 )
 
 // TestSplit_BoxThatMissedItFollows covers a box that is off while its keeper signs a circle split
@@ -51,6 +50,7 @@ func TestSplit_BoxThatMissedItFollows(t *testing.T) {
 }
 
 func TestRetire_ResumesAfterACrash(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.hill.MustWrite("carl", "/hen.txt", []byte("his"))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -71,6 +71,7 @@ func TestRetire_ResumesAfterACrash(t *testing.T) {
 // the transfer. The remaining boxes must automatically cancel the merge, accept changes again, and
 // show the reason.
 func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
+	testtier.LongOnly(t)
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
@@ -97,6 +98,7 @@ func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
 // TestPetition_SimultaneousSignaturesCount checks that both signatures count when two keepers sign
 // at the same moment on their own boxes.
 func TestPetition_SimultaneousSignaturesCount(t *testing.T) {
+	testtier.LongOnly(t)
 	type signer func(ctx context.Context, box *appliancetest.Box) error
 	for name, sign := range map[string]signer{
 		"stolen": func(ctx context.Context, box *appliancetest.Box) error {

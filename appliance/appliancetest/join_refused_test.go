@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -21,6 +19,7 @@ import (
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
+	"redhen/provision/testtier"
 	"redhen/provision/wire"
 )
 
@@ -213,6 +212,7 @@ func newRandomKey(t testing.TB) ident.Key {
 // refused. The user must get a full sentence as explanation, each box that is involved must log one
 // line, and the state of both boxes must stay the same.
 func TestJoin_RefusalsAreExplainedAndChangeNothing(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})
 		s := joinRefusalEnv{Env: w, oak: w.StartBox("oak", "Oak Street", w.Net.AddMachine()), fox: w.StartBox("fox", "Fox Hole", w.Net.AddMachine())}

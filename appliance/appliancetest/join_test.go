@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -12,6 +10,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 )
 
 // TestJoin_SurvivesInviterCrashDuringAdmission crashes the inviter's box just as the circle commits
@@ -19,6 +18,7 @@ import (
 // retrying. It must be accepted as soon as the inviter is back, with its original ticket and
 // without a second approval.
 func TestJoin_SurvivesInviterCrashDuringAdmission(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())
 		a := joiner.StartJoin(c.mill.CreateTicket(), "lena")

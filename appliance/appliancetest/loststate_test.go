@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -13,6 +11,7 @@ import (
 	"redhen/appliance/health/degraded"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 )
 
 // checkRecoveryFromLostFiles deletes the named files from the state directory of box b and starts
@@ -54,6 +53,7 @@ func checkRecoveryFromLostFiles(w *appliancetest.Env, b *appliancetest.Box, name
 }
 
 func TestRecovery_OneOfThreeBoxesLosesAllStates(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir)
 		checkRecoveryFromLostFiles(c.Env, c.mill, statedir.ShardsDir, statedir.RaftLogDir, statedir.SignedBoxInfoFile, statedir.KeyFile)
@@ -84,6 +84,7 @@ func TestRecovery_OneOfTwoBoxesLosesAllStates(t *testing.T) {
 // before it received the circle state, does not consider itself damaged. Its ticket may be its only
 // record of where the other boxes are.
 func TestJoin_ResumesAfterCrashBeforeCircleState(t *testing.T) {
+	testtier.LongOnly(t)
 	withFounderAndNewBox(t, func(w *appliancetest.Env, oak, mill *appliancetest.Box) {
 		ticket := oak.CreateTicket()
 		attempt := mill.StartJoin(ticket, "bert")

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -22,6 +20,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -93,11 +92,11 @@ func digestAuth(challenge responsePage, login, password, path string) string {
 }
 
 // startBoxWithCircle starts a box, creates a circle on it, and waits until the circle reaches
-// format level 2.
+// the newest format level.
 func startBoxWithCircle(w *appliancetest.Env, name, house, circle, keeper string, machine *p2ptest.Machine) *appliancetest.Box {
 	b := w.StartBox(name, house, machine)
 	b.CreateCircle(circle, keeper)
-	w.WaitUntil(name+" has level 2", time.Minute, func() bool { return b.RaftNode().CircleFormatLevel() >= 2 })
+	b.WaitSettled()
 	return b
 }
 
@@ -231,6 +230,7 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 // the merge. While the inviter is offline, file writes must keep working and users must see why
 // other changes are refused. The merge must complete when the inviter returns.
 func TestMerge_SurvivesPowerCuts(t *testing.T) {
+	testtier.LongOnly(t)
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
@@ -258,6 +258,7 @@ func TestMerge_SurvivesPowerCuts(t *testing.T) {
 // TestMerge_ExplainsObstaclesInPreview checks that the web UI explains what prevents a merge before
 // anyone is asked to approve it.
 func TestMerge_ExplainsObstaclesInPreview(t *testing.T) {
+	testtier.LongOnly(t)
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())

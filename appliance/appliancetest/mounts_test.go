@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -84,7 +82,7 @@ func (d desktopClient) listFolder(box *appliancetest.Box, p string) map[string]m
 
 func TestNextcloud_MountsAlbumsAsFolders(t *testing.T) {
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
-		c.WaitUntil("there can be albums", time.Minute, func() bool { return c.oak.Albums().CheckCanCommit() == nil })
+		c.WaitSettled()
 		jar, _ := cookiejar.New(nil) // never fails
 		app, ada, zoe := desktopClient{t, jar}, lookUpAccountID(t, c.oak, "ada"), lookUpAccountID(t, c.oak, "zoe")
 		wedding, err := c.oak.Albums().CreateAlbum(t.Context(), ada, album.CreateOptions{Title: "Wedding", Members: []circlestate.SpaceMember{{Account: zoe, Permission: circlestate.PermissionAdd}}})

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -23,7 +21,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/service"
 	"redhen/appliance/frontend/sitehost/oidc"
-	"redhen/raftnode/fsm/circlestate"
+	"redhen/provision/testtier"
 )
 
 const (
@@ -41,7 +39,7 @@ type oidcClient struct {
 
 func newOIDCClient(v webCircleEnv, name string) oidcClient {
 	t, box := v.t, v.Boxes()[0]
-	v.WaitUntil("level 3", time.Minute, func() bool { return box.RaftNode().CircleFormatLevel() >= circlestate.BucketMinFormatLevel })
+	v.WaitSettled()
 	anna := mustAccountID(t, box, "anna")
 	_, err := box.Services().Create(t.Context(), anna, name, service.Change{Audience: service.AudienceCircle, RedirectURIs: []string{wikiCallback}})
 	must(t, err)
@@ -170,6 +168,7 @@ func (c oidcClient) wantError(what, got, want string) {
 }
 
 func TestOIDC_WorksAcrossHouses(t *testing.T) {
+	testtier.LongOnly(t)
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		wiki, robin := newOIDCClient(v, "wiki"), newHTTPSSession(v.t, boxes[0])
 		wiki.checkTokenAtAnotherHouse(robin, boxes[1], boxes[2])

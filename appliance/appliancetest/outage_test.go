@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -10,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/provision/testtier"
 )
 
 // backgroundWriter writes a small file to a box every half second and records which writes were
@@ -80,6 +79,7 @@ func (w *backgroundWriter) stopAndVerify(t *testing.T, c threeHouseEnv) {
 // TestJoin_SurvivesCrashAfterAdmission checks that a box that crashes just after its admission does
 // not need a second ticket.
 func TestJoin_SurvivesCrashAfterAdmission(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		joiner := c.StartBox("late", "Late House", c.Net.AddMachine())
 		a := joiner.StartJoin(c.oak.CreateTicket(), "lena")

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -19,6 +17,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/facts"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -91,6 +90,7 @@ func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) page
 }
 
 func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
+	testtier.LongOnly(t)
 	withQuotaEnv(t, 3, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
 		oak, hill := boxes[0], boxes[2]
 		addPhotos(oak, "zoe", 0, 3)
@@ -124,6 +124,7 @@ func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
 }
 
 func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
+	testtier.LongOnly(t)
 	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
 		oak, mill := boxes[0], boxes[1]
 		addPhotos(oak, "zoe", 0, 21)
@@ -139,6 +140,7 @@ func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
 }
 
 func TestQuota_RefusalNamesKeeperLimit(t *testing.T) {
+	testtier.LongOnly(t)
 	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
 		for _, b := range boxes {
 			saved := b.LoggedInBrowser(b.KeeperLogin).PostForm("/box", strings.Fields("given 0.001 hold ada hold bert hold zoe")...)

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -12,6 +10,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -79,6 +78,7 @@ func TestRetire_HandsOverAllData(t *testing.T) {
 // TestRetire_RefusedWithUnreplicatedWrite checks that a box that has the only copy of a write
 // refuses to retire and stays a member.
 func TestRetire_RefusedWithUnreplicatedWrite(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		hill := c.hill.ID()
 		c.hill.Machine.SetUnplugged(true)
@@ -103,6 +103,7 @@ func TestRetire_RefusedWithUnreplicatedWrite(t *testing.T) {
 // that waits for it times out, and the box keeps working as before. After the other house is back,
 // a second request to retire must succeed.
 func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
+	testtier.LongOnly(t)
 	withTwoHouses(t, func(t *testing.T, c *appliancetest.Env) {
 		oak, mill := c.Boxes()[0], c.Boxes()[1]
 		mill.MustWrite("zoe", "/before.txt", []byte("before"))
@@ -145,6 +146,7 @@ func TestRetire_WaitsWhileBoxIsNeeded(t *testing.T) {
 // TestRetire_HandsOverOnlyCopy checks that a retiring box hands over the only copy of a space,
 // although the space has no other voter that could become its leader.
 func TestRetire_HandsOverOnlyCopy(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		c.hill.MustWrite("carl", "/only.txt", []byte("only"))
 		carl, err := c.hill.Circle().Account("carl")

@@ -1,23 +1,19 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/service"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		const path = "/services/wiki"
 		t, box := v.t, boxes[0]
-		v.WaitUntil("level 3", time.Minute, func() bool { return box.RaftNode().CircleFormatLevel() >= circlestate.BucketMinFormatLevel })
+		v.WaitSettled()
 		anna, robin := v.logIn(box, "anna"), v.logIn(box, "robin")
 		anna.getPage("/more").mustContain("Services")
 		anna.postForm("/services", "do", "create", "service", "a.b").mustContain("can’t be used")

@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -19,6 +17,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier"
 	"redhen/raftnode/maintenance/scrub"
 )
 
@@ -116,6 +115,7 @@ func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 }
 
 func TestSingleBox_FileStaysLostAfterPeerJoins(t *testing.T) {
+	testtier.LongOnly(t)
 	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
 		b.must(os.Remove(b.lastMatchingFile(statedir.ChunksDir + "/??/*")))
 		b.readPhoto()
@@ -132,6 +132,7 @@ func TestSingleBox_FileStaysLostAfterPeerJoins(t *testing.T) {
 // Raft log is lost too, so that the catalog is permanently lost, the box must not report the files as
 // safe.
 func TestSingleBox_ReportsLostCatalog(t *testing.T) {
+	testtier.LongOnly(t)
 	withSingleBox(t, func(t *testing.T, b singleBoxEnv) {
 		b.Stop()
 		state := b.lastMatchingFile(statedir.ShardsDir + "/*" + statedir.SuffixDB)

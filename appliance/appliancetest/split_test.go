@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -9,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,6 +15,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 )
 
 // webCircleEnv is a circle with the web UI enabled. The user robin has an account but no box.
@@ -43,9 +41,7 @@ func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes
 		first.AddAccount("robin")
 		w.WaitForReplication(min(len(keepers), 3), 5*time.Minute)
 		first.MustWrite("robin", "/before.txt", []byte("from before"))
-		w.WaitUntil("level 2", time.Minute, func() bool {
-			return !slices.ContainsFunc(w.Boxes(), func(b *appliancetest.Box) bool { return b.RaftNode().CircleFormatLevel() < 2 })
-		})
+		w.WaitSettled()
 		fn(webCircleEnv{w, t}, w.Boxes())
 	})
 }
@@ -134,6 +130,7 @@ func (e webCircleEnv) checkZipEntry(response webPage, name, want string) {
 // keeper of that box must still be able to log in at home, read the reason, download her files, and
 // continue with them in a circle of her own.
 func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
+	testtier.LongOnly(t)
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak, elm := boxes[0], boxes[1], boxes[2]
 		elm.MustWrite("cleo", "/hen.txt", []byte("hers"))

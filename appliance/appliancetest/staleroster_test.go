@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -12,12 +10,14 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier"
 )
 
 // TestStaleRoster_BoxRestoredFromEarlyBackupRecovers restores a box from the most common kind of
 // backup: a copy of its disk made right after setup, before any other box joined. The box must find
 // its circle again without losing a file.
 func TestStaleRoster_BoxRestoredFromEarlyBackupRecovers(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, peers := range [][]string{{"mill"}, {"mill", "hill"}} {
 		synctest.Test(t, func(t *testing.T) {
 			w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 20 * time.Millisecond}})

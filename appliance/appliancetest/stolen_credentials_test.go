@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -12,7 +10,6 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // TestStolen_RevokesAndQueuesCredentials covers a thief who uses a box before anyone notices that
@@ -22,7 +19,7 @@ import (
 func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, ctx, mill, oak, elm := v.t, v.t.Context(), boxes[0], boxes[1], boxes[2]
-		v.WaitUntil("level 3", time.Minute, func() bool { return elm.RaftNode().CircleFormatLevel() >= circlestate.CredentialOriginLevel })
+		v.WaitSettled()
 		appPassword := func(box *appliancetest.Box, name string) string {
 			_, password, err := box.Circle().AddAppPassword(ctx, "robin", name)
 			must(t, err)

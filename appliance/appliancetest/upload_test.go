@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package appliancetest_test
 
 import (
@@ -13,6 +11,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/files/space"
+	"redhen/provision/testtier"
 )
 
 // rateLimitedReader delivers bytes at a fixed rate, like a user's slow connection.
@@ -67,6 +66,7 @@ func checkFileAbsent(t *testing.T, b *appliancetest.Box, path string) {
 // the middle of the upload. The client must get an error, no house may show a partial file, and a
 // second upload must succeed.
 func TestUpload_FailsCleanlyWhenReceivingBoxCrashes(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		body := randomBytes(7, 10<<20)
 		s := startUpload(c.hill, "/film.mp4", body, 1<<20)
@@ -95,6 +95,7 @@ func TestUpload_FailsCleanlyWhenReceivingBoxCrashes(t *testing.T) {
 // TestUpload_SurvivesCrashOfAnotherHouse crashes another house, including the leader's, in the
 // middle of an upload. The upload must continue and succeed, and the file must reach every house.
 func TestUpload_SurvivesCrashOfAnotherHouse(t *testing.T) {
+	testtier.LongOnly(t)
 	withThreeHouses(t, func(t *testing.T, c threeHouseEnv) {
 		for i, crashed := range []*appliancetest.Box{c.mill, c.oak} {
 			path, body := fmt.Sprintf("/film %d.mp4", i), randomBytes(byte(i), 10<<20)

@@ -17,15 +17,23 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"redhen/appliance/frontend/api"
+	"redhen/provision/testtier"
 )
 
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"redhen": main})
 }
 
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, "testdata") }
+
+func TestScripts_WithSeveralBoxes(t *testing.T) {
+	testtier.LongOnly(t)
+	runScripts(t, "testdata/long")
+}
+
+func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata",
+		Dir: dir,
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"exits": scriptExpectExitCode, "until": scriptRetryUntilMatch, "awaitbox": scriptWaitForBox, "upload": scriptUpload, "ticket": scriptCreateTicket, "awaitwaiting": scriptWaitForJoinRequest, "awaitcircle": scriptWaitForCircle,
 		},
@@ -50,8 +58,8 @@ func scriptExpectExitCode(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // scriptRetryUntilMatch implements the script command "until PATTERN PROGRAM ARGS…". It reruns the
-// program until its standard output or standard error matches the pattern. Scripts need it because
-// a change at one box reaches the others a little later.
+// program until its standard output or standard error matches the pattern. It is for work in the
+// background. To let a box catch up with another, a script runs "redhen wait".
 func scriptRetryUntilMatch(ts *testscript.TestScript, _ bool, args []string) {
 	wanted, err := regexp.Compile("(?m)" + args[0])
 	ts.Check(err)

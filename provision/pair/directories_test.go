@@ -118,6 +118,7 @@ func TestJoin_NeverAdmitsOverPublicRelay(t *testing.T) {
 // new address before the gift is plugged in. The night tier repeats each case, and wants nine in ten within
 // the goal.
 func TestJoin_MeetsTimeGoals(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, c := range []struct {
 		directory p2papi.Directory
 		ageOfGift time.Duration

@@ -1,7 +1,8 @@
 // Package testtier tells a test which tier it was built for.
 //
 // Build tags select the tiers. A test that belongs to one tier as a whole is in a file with that
-// tag. A test that runs in several tiers at different sizes reads [Long] or [Night].
+// tag, or calls [LongOnly]. A test that runs in several tiers at different sizes reads [Long] or
+// [Night].
 //
 //	(none)  make test: needs only Go, no root; a test takes a few seconds at most
 //	long    .ci/run: slower tests, and those that need root or other programs
@@ -18,6 +19,15 @@ import (
 	"testing"
 	"time"
 )
+
+// LongOnly skips the test in the default tier. Unlike a build tag, it lets a slow test share a file
+// with quick ones. A test must call it directly, because "make long" finds the test by that call.
+func LongOnly(t *testing.T) {
+	t.Helper()
+	if !Long {
+		t.Skip(`runs in "make long"`)
+	}
+}
 
 // RequireTool returns the path of a program that the test needs. A missing program fails the test.
 func RequireTool(t testing.TB, name string) string {

@@ -119,6 +119,7 @@ func TestDiagnose_SaysOnlyWhatWasChecked(t *testing.T) {
 // and gives the other only a copy of the list, as a gift gets it. The bootstrap hosts and half of
 // the nodes are dead by then.
 func TestDirectories_RememberedNodesReplaceBootstrapHosts(t *testing.T) {
+	testtier.LongOnly(t)
 	forEachDirectory(t, func(t *testing.T, d p2p.Directory) {
 		synctest.Test(t, func(t *testing.T) {
 			n := New(Config{OneWayLatency: 20 * time.Millisecond})
@@ -163,6 +164,7 @@ func TestDirectories_RememberedNodesReplaceBootstrapHosts(t *testing.T) {
 // TestDirectories_ReturningBoxFindsReachableHouses covers a circle whose two reachable houses are
 // linked with each other, and a third box that was away while all addresses changed.
 func TestDirectories_ReturningBoxFindsReachableHouses(t *testing.T) {
+	testtier.LongOnly(t)
 	forEachDirectory(t, func(t *testing.T, d p2p.Directory) {
 		synctest.Test(t, func(t *testing.T) {
 			n := New(Config{OneWayLatency: 20 * time.Millisecond})
@@ -230,6 +232,7 @@ func TestCheckDirectories_StoresAndRereads(t *testing.T) {
 // TestDHTFallback_UsedOnlyWhenNeededAndEnabled checks that the DHT fallback is used only while it
 // is both needed and enabled.
 func TestDHTFallback_UsedOnlyWhenNeededAndEnabled(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		n.StartPublicDHT(t, 25)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/p2p"
+	"redhen/provision/testtier"
 )
 
 const (
@@ -49,6 +50,7 @@ func forEachNATPair(t *testing.T, f func(t *testing.T, x, y NATType)) {
 // a public member, directly if their NATs allow it. After either address changes, they must be
 // linked again within 5 s.
 func TestNATMatrix_WithPublicMember(t *testing.T) {
+	testtier.LongOnly(t)
 	forEachNATPair(t, func(t *testing.T, x, y NATType) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		_, a, b, ra, rb := startTwoHomesAndRelay(t, n, x, y)
@@ -157,6 +159,7 @@ func TestLink_DirectThroughForwardedPort(t *testing.T) {
 
 // TestNATMatrix_PacketLoss checks that 5% packet loss causes delays but does not break links.
 func TestNATMatrix_PacketLoss(t *testing.T) {
+	testtier.LongOnly(t)
 	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
 			n := New(Config{OneWayLatency: 20 * time.Millisecond, PacketLossRate: 0.05, Seed: seed})
@@ -177,6 +180,7 @@ func TestNATMatrix_PacketLoss(t *testing.T) {
 // TestLink_RecoversFromFlappingUplink checks that links recover after an uplink has repeatedly gone
 // down and up, and that they stay stable once the uplink does.
 func TestLink_RecoversFromFlappingUplink(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		_, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)

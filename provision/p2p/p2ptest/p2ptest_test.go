@@ -13,6 +13,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/testtier"
 )
 
 const echoProtocol = "/test/echo/1"
@@ -109,6 +110,7 @@ func relayBetween(a, b *Box) ident.BoxID {
 // TestLink_ConnectsAllNineHouses tests the largest circle in this package: one public box and eight
 // homes that cover all NAT types.
 func TestLink_ConnectsAllNineHouses(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond, PacketLossRate: 0.005})
 		boxes := []*Box{startEchoBox(t, n.AddMachine(), 1)}

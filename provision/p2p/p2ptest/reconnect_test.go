@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/provision/p2p"
+	"redhen/provision/testtier"
 )
 
 func waitForLinkState(t testing.TB, a, b *Box, want p2p.LinkState, timeout time.Duration) time.Duration {
@@ -26,6 +27,7 @@ func membersOf(boxes []*Box) (list []p2p.Member) {
 }
 
 func TestLink_ReconnectsAfterRestartOfAnyBox(t *testing.T) {
+	testtier.LongOnly(t)
 	for _, x := range []NATType{PortRestricted, Symmetric} {
 		t.Run(x.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -156,6 +158,7 @@ func TestLink_DetectsAndRecoversFromUnpluggedCable(t *testing.T) {
 }
 
 func TestLink_KeepsSameConnectionWhileIdle(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		relay, a, b, _, _ := startTwoHomesAndRelay(t, n, PortRestricted, AddressRestricted)
@@ -256,6 +259,7 @@ func linkTo(a, b *Box) p2p.LinkStatus {
 // TestLink_ReconnectsWithoutRelay checks that two homes reconnect after their last public member
 // has stopped, using each other's last known address.
 func TestLink_ReconnectsWithoutRelay(t *testing.T) {
+	testtier.LongOnly(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Config{OneWayLatency: 20 * time.Millisecond})
 		relay, a, b, ra, _ := startTwoHomesAndRelay(t, n, PortRestricted, PortRestricted)
