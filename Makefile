@@ -76,14 +76,21 @@ help: ## Show this list
 # macOS has all packages but the init program of the images and the tests with real Linux systems.
 MACOS_PKGS = $$(GOOS=darwin $(GO) list -e -find ./... | grep -Ev '^redhen/(images/(init|vmtest)|cmd/redhen/e2e)(/|$$)')
 
-test: ## Run the unit tests and the simulated circles (about 8 minutes on two cores)
-	$(GO) test $(if $(filter darwin,$(shell $(GO) env GOOS)),$(MACOS_PKGS),./...)
+# Some tests wait for real timers, so more test programs run at once than there are processors.
+JOBS = $$(($$(getconf _NPROCESSORS_ONLN) + 2))
+
+# The compiler, the linker and the tests are faster if they collect garbage less often.
+test lint macos: export GOGC := 400
+
+test: ## Run the unit tests and a simulated circle for each feature (about 8 minutes on two cores)
+	$(GO) test -vet=off -p $(JOBS) $(if $(filter darwin,$(shell $(GO) env GOOS)),$(MACOS_PKGS),./...)
 
 ##@ The steps that .ci/run adds: most need root and "make setup"
 
 # TEST_FLAGS='-run TestPublicName_ServesHTTPSAndFailsOver -v' narrows any target that uses GO_TEST.
 GO_TEST = $(GO) test -count=1 -vet=off -timeout 85m $(TEST_FLAGS)
 ALL_TAGS := long,e2e,night,bench
+SELECT  = GO=$(GO) .ci/select-tests
 
 # $(call tagged,TAG,FOLDERS) lists the packages whose tests the tag changes.
 tagged = $(shell grep -rlE --include='*_test.go' '^//go:build $(1)( && linux)?$$|testtier\.(Long|Night)' $(2) | xargs dirname | sort -u | sed 's|^|./|')
@@ -99,8 +106,6 @@ RACE = CGO_ENABLED=1 GOGC=400 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -cpu 1
 setup: ## Install the Debian packages and tools that these steps need
 	@.ci/setup
 
-lint macos: export GOGC := 400
-
 lint: ## Check formatting, vet, staticcheck and go.mod
 	@test -z "$$(gofmt -l .)" || { gofmt -d . | head -40; echo "gofmt: see above"; exit 1; }
 	$(GO) vet -tags $(ALL_TAGS) ./...
@@ -111,12 +116,7 @@ lint: ## Check formatting, vet, staticcheck and go.mod
 lint-scripts: ## Check the workflows, and the JavaScript and shell scripts added after 901d1b0
 	@.ci/lint-scripts
 
-# A package counts as concurrent if its source or its tests use goroutines, channels, locks, timer
-# callbacks, a test server or a simulation.
-CONCURRENT := \bgo (func\b|[\w.]+\()|\.Go\(|\b(sync|atomic|synctest|errgroup)\.[A-Z]|\bchan\b|<-|AfterFunc\(|\.(Run)?Parallel\(|httptest\.New\w*Server|\b(appliance|raftnode|p2p)test\.
-CIRCLES    := ./appliance/appliancetest
-RACE_PKGS   = $$($(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed 's|^redhen|.|' | \
-  while read -r p; do if [ $$p != $(CIRCLES) ] && grep -qP '$(CONCURRENT)' $$p/*.go; then echo $$p; fi; done)
+CIRCLES := ./appliance/appliancetest
 
 # These whole-circle tests run under the race detector in .ci/run, and all others in night-race.
 RACE_CIRCLES := TestCircle_FormsBehindNATs TestFire_CircleSurvivesAndReplacesLostBox TestGift_JoinsWhenPluggedIn \
@@ -126,24 +126,18 @@ RACE_CIRCLES := TestCircle_FormsBehindNATs TestFire_CircleSurvivesAndReplacesLos
 
 # The slowest package starts first, so that it does not run alone at the end.
 race: ## Run the default tests of concurrent packages under the race detector
-	$(RACE) ./raftnode $(RACE_PKGS)
+	pkgs=$$($(SELECT) race); $(RACE) -p $(JOBS) ./raftnode $$(grep -vxF $(CIRCLES) <<<"$$pkgs")
 
 race-circles: ## Run a selection of whole circles under the race detector
 	@for t in $(RACE_CIRCLES); do grep -q "^func $$t(" $(CIRCLES)/*_test.go || { echo "RACE_CIRCLES: $$t does not exist"; exit 1; }; done
 	$(RACE) -tags long -run "^($$(tr ' ' '|' <<<'$(RACE_CIRCLES)'))$$" $(TEST_FLAGS) $(CIRCLES)
 
-# LONG_TESTS matches the tests that the tag "long" adds, and all tests of the packages in which it
-# changes their size. In the large package raftnode, only the files that mention it count.
-# "make test" has run the others.
-LONG_FILES = $$(grep -rl --include='*_test.go' '^//go:build long' $(SOURCES); \
-  grep -rl --include='*_test.go' 'testtier\.Long' $(SOURCES) | sed '\|^raftnode/[^/]*$$|!s|[^/]*$$|*_test.go|')
-LONG_TESTS = ^($$(grep -ohP '^func \K(Test|Fuzz)\w+' $(LONG_FILES) | sort -u | paste -sd'|'))$$
-SOURCES   := raftnode appliance board images provision cmd/redhen/*.go
+SOURCES := raftnode appliance board images provision cmd/redhen/*_test.go
 
-long: ## Run the slower tests, four quick mutants and 20 power cuts
-	@GOGC=400 $(GO_TEST) -run "$(LONG_TESTS)" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
+long: ## Run the other simulated circles and slow tests, the quick mutants and 20 power cuts
+	@tests=$$($(SELECT) long $(SOURCES)); GOGC=400 $(GO_TEST) -p $(JOBS) -run "$$tests" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
 
-seeds: ## Run 213 random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
+seeds: ## Run the random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
 	$(GO) test -c -vet=off -tags seeded -overlay "$$($(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay)" -o $(OUT)/seeded.test ./raftnode
 	cd raftnode && ../$(OUT)/seeded.test -test.list '^$(or $(STORY),Test(Random|Seed).*)$$' | grep . | $(SIMULATE) xargs -P $$(nproc) -I STORY \
 	  ../$(OUT)/seeded.test -test.run '^STORY$$' -test.timeout 85m -seed $(or $(SEED),0) -seeds $(or $(SEEDS),0) $(if $(LIES),-lies)
@@ -153,7 +147,8 @@ FOR_MACOS = GOOS=darwin GOARCH=arm64 $(GO) $(1) -gcflags='redhen/...=-N -l -dwar
 
 macos: ## Cross-compile the program and the default tests for macOS
 	$(call FOR_MACOS,build) -ldflags='-s -w' -o /dev/null ./cmd/redhen
-	$(call FOR_MACOS,list) -test -export $(MACOS_PKGS) >/dev/null
+	$(call FOR_MACOS,list) -export $(MACOS_PKGS) >/dev/null
+	pkgs=$$($(SELECT) macos $(MACOS_PKGS)); $(call FOR_MACOS,list) -test -export $$pkgs >/dev/null
 
 # The steps with real boxes share one program. Go links it again only after the source has changed.
 TEST_PROGRAM := $(OUT)/test/redhen
@@ -161,15 +156,15 @@ TEST_PROGRAM := $(OUT)/test/redhen
 test-program: ## Build the program that the following steps share
 	$(GO) build -ldflags=-s -o $(TEST_PROGRAM) ./cmd/redhen
 
-clients upgrade browsers: test-program
-clients upgrade browsers: export REDHEN_TEST_PROGRAM := $(abspath $(TEST_PROGRAM))
+clients fire upgrade browsers: test-program
+clients fire upgrade browsers: export REDHEN_TEST_PROGRAM := $(abspath $(TEST_PROGRAM))
 
 clients: ## Use real boxes with Nextcloud, ownCloud, rclone, vdirsyncer and litmus
 	$(GO_TEST) -tags e2e -parallel 6 ./cmd/redhen/e2e/clients
 
-fire: build ## Destroy a real box under load and check every file and a service; N=20 repeats it
-	$(REDHEN) fire --times $(or $(N),1)
-	REDHEN_TEST_PROGRAM=$(abspath $(REDHEN)) $(SIMULATE) $(GO_TEST) -tags e2e -v -count=$(or $(N),1) ./cmd/redhen/e2e/failover
+fire: ## Destroy a real box under load and check every file and a service; N=20 repeats it
+	$(TEST_PROGRAM) fire --times $(or $(N),1)
+	$(SIMULATE) $(GO_TEST) -tags e2e -v -count=$(or $(N),1) ./cmd/redhen/e2e/failover
 
 upgrade: ## Run the previous release, this one and the next in one circle
 	$(GO_TEST) -tags e2e ./cmd/redhen/e2e/upgrade
