@@ -79,7 +79,7 @@ MACOS_PKGS = $$(GOOS=darwin $(GO) list -e -find ./... | grep -Ev '^redhen/(image
 # Some tests wait for real timers, so more test programs run at once than there are processors.
 JOBS = $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 
-# The compiler, the linker and the tests are faster if they collect garbage less often.
+# The compiler and the tests are faster if they collect garbage less often.
 test lint macos: export GOGC := 400
 
 test: ## Run the unit tests and a simulated circle for each feature (about 8 minutes on two cores)
@@ -126,7 +126,7 @@ RACE_CIRCLES := TestCircle_FormsBehindNATs TestFire_CircleSurvivesAndReplacesLos
 
 # The slowest package starts first, so that it does not run alone at the end.
 race: ## Run the default tests of concurrent packages under the race detector
-	pkgs=$$($(SELECT) race); $(RACE) -p $(JOBS) ./raftnode $$(grep -vxF $(CIRCLES) <<<"$$pkgs")
+	pkgs=$$($(SELECT) race); $(RACE) ./raftnode $$(grep -vxF $(CIRCLES) <<<"$$pkgs")
 
 race-circles: ## Run a selection of whole circles under the race detector
 	@for t in $(RACE_CIRCLES); do grep -q "^func $$t(" $(CIRCLES)/*_test.go || { echo "RACE_CIRCLES: $$t does not exist"; exit 1; }; done
@@ -135,7 +135,7 @@ race-circles: ## Run a selection of whole circles under the race detector
 SOURCES := raftnode appliance board images provision cmd/redhen/*_test.go
 
 long: ## Run the other simulated circles and slow tests, the quick mutants and 20 power cuts
-	@tests=$$($(SELECT) long $(SOURCES)); GOGC=400 $(GO_TEST) -p $(JOBS) -run "$$tests" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
+	@tests=$$($(SELECT) long $(SOURCES)); GOGC=400 $(GO_TEST) -run "$$tests" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
 
 seeds: ## Run the random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
 	$(GO) test -c -vet=off -tags seeded -overlay "$$($(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay)" -o $(OUT)/seeded.test ./raftnode
@@ -145,7 +145,7 @@ seeds: ## Run the random simulations; STORY=TestRandomRot SEED=7 replays one tes
 # "go list -export" compiles without linking, and -N -l turns off the optimizer, which saves time.
 FOR_MACOS = GOOS=darwin GOARCH=arm64 $(GO) $(1) -gcflags='redhen/...=-N -l -dwarf=false'
 
-macos: ## Cross-compile the program and the default tests for macOS
+macos: ## Cross-compile the program for macOS, and the tests that can differ there
 	$(call FOR_MACOS,build) -ldflags='-s -w' -o /dev/null ./cmd/redhen
 	$(call FOR_MACOS,list) -export $(MACOS_PKGS) >/dev/null
 	pkgs=$$($(SELECT) macos $(MACOS_PKGS)); $(call FOR_MACOS,list) -test -export $$pkgs >/dev/null
