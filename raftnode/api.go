@@ -157,6 +157,12 @@ func (n *Node) CapacityShortfalls() []placement.CapacityShortage {
 	return n.placementPlanner.CapacityShortfalls()
 }
 
+// RetainedBytesByOwner returns the size of the trash and the old versions in the spaces that this
+// box stores, by the owner of the space. The figures may be a minute old.
+func (n *Node) RetainedBytesByOwner() map[ident.AccountID]int64 {
+	return n.diskReclaimer.retainedBytesByOwner()
+}
+
 // FreeBytesByBox returns the free disk space in bytes of this box, and of every other box that
 // answers in time.
 func (n *Node) FreeBytesByBox(ctx context.Context) map[ident.BoxID]int64 {

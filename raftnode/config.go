@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/network/transport"
 	"redhen/raftnode/replica/recovery"
 	"redhen/raftnode/storage/chunk"
@@ -42,6 +43,7 @@ type Config struct {
 	GCInterval               time.Duration    // how often garbage is collected; default 6 hours
 	GCGracePeriod            time.Duration    // uptime for which a chunk must be unreferenced before it is removed; default 7 days
 	EndedSpaceRetention      time.Duration    // uptime for which a deleted space is kept before it is purged; default 30 days
+	ProtectionPeriod         time.Duration    // how long a full disk spares deleted files and old versions; default 14 days
 	KeeperDiskReserveDivisor int64            // 1/n of the disk is reserved for the keeper; 0 reserves nothing
 	EvictionNoticeHourLength time.Duration    // uptime that counts as one hour of the notice period before an eviction; default one hour
 	NameIndexThreshold       int64            // names that a search must scan before the space gets a name index; default 30,000
@@ -81,6 +83,7 @@ func (c *Config) validate() error {
 	}
 	c.RetainedLogEntries = cmp.Or(c.RetainedLogEntries, DefaultRetainedLogEntries)
 	c.EndedSpaceRetention = cmp.Or(c.EndedSpaceRetention, DefaultEndedSpaceRetention)
+	c.ProtectionPeriod = cmp.Or(c.ProtectionPeriod, time.Duration(catalog.ProtectionPeriod)*time.Millisecond)
 	c.NameIndexThreshold = cmp.Or(c.NameIndexThreshold, 30_000)
 	c.EvictionNoticeHourLength = cmp.Or(c.EvictionNoticeHourLength, time.Hour)
 	c.LogCompactionThreshold = cmp.Or(c.LogCompactionThreshold, DefaultCompactionThreshold)

@@ -108,6 +108,8 @@ var mutants = []mutant{
 	{name: "write no sync markers to the journal", failingTest: "TestJournal_SalvagesReadableWrites", mutation: skipStatement},
 	{name: "ignore a journal of which only the backup copy exists", failingTest: "TestJournal_SurvivesLossOfItsDirectory",
 		mutation: `if suffix != statedir.SuffixDB { continue }`},
+	{name: "let a full disk purge recently deleted files", failingTest: "TestAppPassword_CannotDestroyRecentContent", testPackage: "../appliance/appliancetest", mutation: `return r.catalogClock().CatalogTime`},
+	{name: "purge the trash when an app empties it", failingTest: "TestHideTrash_KeepsEntriesForProtectionPeriod", testPackage: "fsm/catalog", isQuick: true, mutation: `if t.IsHidden { return t.RemovedAt }`},
 	{name: "take the catalog time from the wall clock", failingTest: "TestRandomClocks", mutation: `w.LeaderTime = w.Time`},
 	{name: "accept Raft messages addressed to another replica ID", failingTest: "TestLoop_RejectsInvalidRaftMessages", mutation: `m.To = new(uint64(g.id))`},
 	{name: "skip the divergence check on Raft messages", failingTest: "TestRollback_DivergedWritesAreMergedBack", mutation: forceCondition},

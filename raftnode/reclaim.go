@@ -23,7 +23,7 @@ import (
 )
 
 // diskReclaimer frees space on full disks. It first removes garbage immediately, and then purges
-// files from the trash.
+// files from the trash and old versions that are no longer protected; see [Config.ProtectionPeriod].
 type diskReclaimer struct {
 	cfg              *Config
 	log              *slog.Logger
@@ -155,14 +155,16 @@ func (rm *diskReclaimer) purgeTrashItems(ctx context.Context, author ident.Accou
 	for len(items) > 0 && ctx.Err() == nil {
 		space, op := items[0].Space, catalog.Op{Kind: catalog.Purge}
 		var names []string
-		for ; len(items) > 0 && items[0].Space == space && len(names) < catalog.MaxPurgeRefs; items = items[1:] {
+		for ; len(items) > 0 && items[0].Space == space && len(op.PurgeRefs) < catalog.MaxPurgeRefs; items = items[1:] {
 			op.PurgeRefs, names = append(op.PurgeRefs, items[0].TrashKey), append(names, items[0].Name)
 		}
 		out, _, err := rm.spaces.Space(space).Write(context.WithoutCancel(ctx), author, op, 0)
 		if err != nil || out.Status != catalog.Done {
 			return cmp.Or(err, errTrashTooSmall)
 		}
-		rm.eventLog.pendingFileEvents.add(fileEventKey{circlestate.TrashPurgedEarly, author}, names...)
+		if names = slices.DeleteFunc(names, func(name string) bool { return name == "" }); len(names) > 0 {
+			rm.eventLog.pendingFileEvents.add(fileEventKey{circlestate.TrashPurgedEarly, author}, names...)
+		}
 	}
 	return ctx.Err()
 }
@@ -239,7 +241,7 @@ func (rm *diskReclaimer) collectReclaimOffers(ctx context.Context, boxes []ident
 	}
 	all.Wait()
 	slices.SortStableFunc(offers, func(a, b reclaimOffer) int { return len(a.trashItemsToPurge) - len(b.trashItemsToPurge) })
-	return slices.DeleteFunc(offers, func(o reclaimOffer) bool { return o.box == "" })
+	return slices.DeleteFunc(offers, func(o reclaimOffer) bool { return o.box == "" || !rm.sparesProtectedFiles(o) })
 }
 
 func (rm *diskReclaimer) handleReclaimRequest(ctx context.Context, _ ident.BoxID, call reclaimRequest) ([]purgeableFile, error) {

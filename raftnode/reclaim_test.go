@@ -24,6 +24,9 @@ import (
 // smallFileSize is the size in bytes of a test file that is stored as one chunk.
 const smallFileSize = 20_000
 
+// shortProtection lets a full disk purge a file as soon as [freeSpaceFixture.writeAndDelete] returns.
+var shortProtection = raftnodetest.Config{ProtectionPeriod: 500 * time.Millisecond}
+
 // freeSpaceFixture is a circle for tests of full disks and quotas. It has one space, which belongs
 // to the keeper of box a. [withFreeSpaceFixture] creates it at format level 2 with a replica at
 // every box.
@@ -36,7 +39,7 @@ type freeSpaceFixture struct {
 }
 
 func withFreeSpaceFixture(t *testing.T, boxes string, fn func(w freeSpaceFixture)) {
-	withCircle(t, strings.Fields(boxes), func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+	withCircleConfig(t, shortProtection, strings.Fields(boxes), func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		waitForVoterCount(t, ctx, c, ident.CircleShard, len(c.AllBoxes()))
 		w := freeSpaceFixture{t, ctx, c, c.Box("a"), createSpace(t, ctx, c, len(c.AllBoxes()))}
 		w.must(c.RaiseFormatLevel(ctx, 2))
@@ -281,7 +284,7 @@ func TestReclaim_WhileHousesAreOffline(t *testing.T) {
 }
 
 func TestReclaim_RequiresLevel2(t *testing.T) {
-	withCircle(t, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+	withCircleConfig(t, shortProtection, []string{"a"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		w := freeSpaceFixture{t, ctx, c, c.Box("a"), createSpace(t, ctx, c, 1)}
 		w.writeAndDelete("old", randomBytes(1, smallFileSize))
 		w.fillAllDisks()

@@ -15,12 +15,12 @@ import (
 	"redhen/raftnode/storage/manifest"
 )
 
-// purgeableFile is a file in the trash, or in a folder in the trash, that may be purged to free
-// space.
+// purgeableFile is a file in the trash, a file in a folder in the trash, or an old version, that may
+// be purged to free space.
 type purgeableFile struct {
 	Space     ident.ShardID    `cbor:"1,keyasint"`
 	TrashKey  catalog.TrashRef `cbor:"2,keyasint"`
-	Name      string           `cbor:"3,keyasint"`
+	Name      string           `cbor:"3,keyasint"` // empty for an old version
 	TrashedAt int64            `cbor:"4,keyasint"` // when it was moved to the trash
 }
 
@@ -61,7 +61,7 @@ func (rm *diskReclaimer) chooseItemsToPurge(ctx context.Context, items []purgeab
 		if rep == nil {
 			return nil, errNoReplica
 		}
-		data, err := rep.dataReleasedByPurging(ctx, item.TrashKey.Node, func(manifest.Content) {})
+		data, err := rep.dataReleasedByPurging(ctx, item.TrashKey, func(manifest.Content) {})
 		if err != nil {
 			return nil, err
 		}
@@ -91,8 +91,8 @@ func (rm *diskReclaimer) chooseItemsToPurge(ctx context.Context, items []purgeab
 	return chosen, nil
 }
 
-// oldestTrashItems returns the oldest trash items of the local spaces that a user owns and does not
-// share.
+// oldestTrashItems returns the oldest trash items and old versions of the local spaces that a user
+// owns and does not share. It leaves out those that are still protected.
 func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (items []purgeableFile, err error) {
 	var spaces []circlestate.Space
 	err = rm.circleReader.ViewCircleState(func(v circlestate.View) error {
@@ -104,8 +104,10 @@ func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (it
 		if err != nil || rep == nil || space.OwnerID != author || len(space.Members) > 0 {
 			continue
 		}
+		until := rep.protectionStart()
 		err = rep.StateStore.View(func(rd kv.Reader) error {
-			for _, p := range (catalog.View{Reader: rd}).TrashFiles(limit) {
+			v := catalog.View{Reader: rd}
+			for _, p := range append(v.TrashFiles(until, limit), v.OldVersionsUntil(until, limit)...) {
 				items = append(items, purgeableFile{space.ID, p.Ref, p.Name, p.RemovedAt})
 			}
 			return nil
@@ -115,12 +117,39 @@ func (rm *diskReclaimer) oldestTrashItems(author ident.AccountID, limit int) (it
 	return items[:min(limit, len(items))], err
 }
 
+// protectionStart returns the catalog time after which anything that was removed or replaced must
+// survive a full disk.
+func (r *replica) protectionStart() int64 {
+	// mutant: let a full disk purge recently deleted files
+	return r.catalogClock().CatalogTime - r.core.cfg.ProtectionPeriod.Milliseconds()
+}
+
+// sparesProtectedFiles reports whether no item in another box's offer is still protected. A box with
+// older software offers the whole trash, so the items are checked against the local replica. Without
+// a replica, only a box that applies the protection itself is trusted.
+func (rm *diskReclaimer) sparesProtectedFiles(offer reclaimOffer) bool {
+	if rm.circleReader.boxFormatLevel(offer.box) >= catalog.RetentionMinFormatLevel {
+		return true
+	}
+	return !slices.ContainsFunc(offer.trashItemsToPurge, func(item purgeableFile) bool {
+		isProtected := true
+		if rep := rm.replicas.get(item.Space); rep != nil {
+			until := rep.protectionStart()
+			_ = rep.StateStore.View(func(rd kv.Reader) error { // on error, the item counts as protected
+				isProtected = !catalog.View{Reader: rd}.EndedBy(item.TrashKey, until)
+				return nil
+			})
+		}
+		return isProtected
+	})
+}
+
 // dataReleasedByPurging returns the chunks and inline bytes that purging a file or directory would release. It
 // calls visit for each file content that would be deleted.
-func (r *replica) dataReleasedByPurging(ctx context.Context, node catalog.NodeID, visit func(manifest.Content)) (t gc.DeletionCandidate, err error) {
+func (r *replica) dataReleasedByPurging(ctx context.Context, ref catalog.TrashRef, visit func(manifest.Content)) (t gc.DeletionCandidate, err error) {
 	var chunked []manifest.Content // walked afterwards, to keep the read transaction short
 	err = r.StateStore.View(func(rd kv.Reader) error {
-		for c := range (catalog.View{Reader: rd}).ContentsUnder(node) {
+		for c := range (catalog.View{Reader: rd}).ContentsOf(ref) {
 			if visit(c); len(c.Chunks) > 0 {
 				chunked = append(chunked, c)
 			} else if !r.trimFailed.Load() {

@@ -33,6 +33,7 @@ type replica struct {
 	lastFlushTime       time.Time  // when the last flush completed; owned by the applier
 	missingChunks       *missingChunks
 	catalogInfo         catalogInfo
+	retainedUsage       retainedUsageCache
 	lastWrite           atomic.Pointer[lastWriteRef]
 	replicaCtx          context.Context // canceled when the replica or the Node ends
 	cancelReplicaCtx    context.CancelFunc

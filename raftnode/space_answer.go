@@ -61,6 +61,8 @@ func queryCatalog(v catalog.View, q readRequest, now catalog.Clock) (r readReply
 		}
 	case readKindTrash:
 		r.Trash = v.ListTrash(q.Cursor, clampRowLimit(q.Limit))
+	case readKindRetained:
+		r.Retained = v.QueryRetained(q.Retained, now.CatalogTime)
 	case readKindLocks:
 		r.Locks = v.Locks(catalog.Clock{CatalogTime: now.CatalogTime, WallTime: cmp.Or(q.RequesterWallTime, now.WallTime)})
 	case readKindSpaceStats:

@@ -52,7 +52,7 @@ func (s *Space) EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (cont
 func (r *replica) estimatePurge(ctx context.Context, nodes []catalog.NodeID) (list []purgeEstimateRow, err error) {
 	var estimator gc.ReclaimEstimator
 	for _, node := range nodes {
-		data, err := r.dataReleasedByPurging(ctx, node, func(c manifest.Content) {
+		data, err := r.dataReleasedByPurging(ctx, catalog.TrashRef{Node: node}, func(c manifest.Content) {
 			list = append(list, purgeEstimateRow{ContentFingerprint: new(c.Fingerprint())})
 		})
 		if err != nil {

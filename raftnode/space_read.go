@@ -54,6 +54,8 @@ const (
 	readKindOutboxQuery readKind = 14 // asks whether a write in RequiredToken is still pending on the receiver; needs no replica
 
 	readKindObjects readKind = 15 // from format level 3 on
+
+	readKindRetained readKind = 20 // from format level 4 on
 )
 
 // readRequest is one query about a space.
@@ -76,6 +78,8 @@ type readRequest struct {
 
 	Objects objectRead `cbor:"14,keyasint,omitzero"` // for readKindObjects
 
+	Retained catalog.RetainedQuery `cbor:"20,keyasint,omitzero"` // for readKindRetained
+
 	needsCaughtUpReplica bool // not sent; accept only a reply from a replica that has first caught up with the leader
 }
 
@@ -95,6 +99,8 @@ type readReply struct {
 	ShownToken       []byte                 `cbor:"11,keyasint,omitempty"` // an encoded read token for the view that the reply was read from
 	CoversShownToken bool                   `cbor:"12,keyasint,omitempty"` // the data that the reply was read from includes all that the request's ShownToken covers
 	Partitioned      bool                   `cbor:"13,keyasint,omitempty"` // the answering box is partitioned
+
+	Retained catalog.RetainedPage `cbor:"20,keyasint,omitzero"` // answers readKindRetained
 
 	// The following fields answer readKindObjects.
 	Objects            *catalog.ObjectPage `cbor:"14,keyasint,omitempty"`

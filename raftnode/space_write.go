@@ -131,7 +131,7 @@ func (s *Space) tentativeOutcome(p *outbox.PendingWrite, out catalog.Outcome) ca
 // before it is committed.
 func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit bool) (*outbox.PendingWrite, error) {
 	level, now := s.formatLevel(), int64(0)
-	if op.Kind.MinLevel() > level {
+	if op.MinLevel() > level {
 		return nil, ErrOutdatedBox
 	}
 	if rep := s.servingReplica(); rep != nil {

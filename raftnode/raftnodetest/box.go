@@ -1,6 +1,7 @@
 package raftnodetest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing/synctest"
+	"time"
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
@@ -20,6 +22,9 @@ import (
 
 // Box is one simulated box. The value stays valid when the box crashes and restarts.
 type Box struct {
+	// ProtectionPeriod overrides that of the circle's [Config] from the next start on.
+	ProtectionPeriod time.Duration
+
 	Name, HouseName string
 	BoxKey          ident.Key
 	KeeperKey       ident.Key
@@ -93,7 +98,7 @@ func (b *Box) Start() error {
 		Box: b.BoxKey.BoxID(), Dir: b.dir, RaftLog: log, ChunkStore: chunks, Net: b.circle.Network.Join(b.BoxKey.BoxID()),
 		Logger: logger, SecondVoterDelay: b.circle.cfg.SecondVoterDelay, FallbackPeers: b.circle.boxIDs(), JournalFS: b.fileSystem(),
 		RetainedLogEntries: b.circle.cfg.RetainedLogEntries, LogCompactionThreshold: b.circle.cfg.CompactionThreshold,
-		GCInterval: b.circle.cfg.GCInterval, EndedSpaceRetention: b.circle.cfg.EndedSpaceRetention, EvictionNoticeHourLength: b.circle.cfg.NoticeHourLength, GCGracePeriod: b.circle.cfg.GCGracePeriod, Now: b.now, SalvageRaftLog: b.salvageRaftLog,
+		ProtectionPeriod: cmp.Or(b.ProtectionPeriod, b.circle.cfg.ProtectionPeriod), GCInterval: b.circle.cfg.GCInterval, EndedSpaceRetention: b.circle.cfg.EndedSpaceRetention, EvictionNoticeHourLength: b.circle.cfg.NoticeHourLength, GCGracePeriod: b.circle.cfg.GCGracePeriod, Now: b.now, SalvageRaftLog: b.salvageRaftLog,
 		KeeperDiskReserveDivisor: b.circle.cfg.KeeperReserveDivisor,
 	}
 	var node *raftnode.Node

@@ -35,11 +35,12 @@ import (
 type Config struct {
 	Seed                 uint64
 	SecondVoterDelay     time.Duration // 0 means one second
-	RetainedLogEntries   uint64        // this field and the next six are passed on to raftnode.Config, which documents them
+	RetainedLogEntries   uint64        // this field and the next seven are passed on to raftnode.Config, which documents them
 	CompactionThreshold  uint64
 	GCInterval           time.Duration
 	GCGracePeriod        time.Duration
 	EndedSpaceRetention  time.Duration
+	ProtectionPeriod     time.Duration
 	KeeperReserveDivisor int64
 	NoticeHourLength     time.Duration
 	Logger               *slog.Logger // nil means no log output

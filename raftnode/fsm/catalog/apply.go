@@ -99,6 +99,8 @@ func (t *writeTxn) execute(isRetry bool) (Outcome, error) {
 		return t.unlock(), nil
 	case Purge:
 		return t.applyPurge(), nil
+	case HideTrash:
+		return t.hideTrash(), nil
 	case Cleanup:
 		return t.cleanup(), nil
 	case Objects:

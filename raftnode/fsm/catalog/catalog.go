@@ -127,6 +127,8 @@ const (
 	Purge    OpKind = 9  // delete items in the trash permanently; from format level 2 on
 	Cleanup  OpKind = 10 // do one step of purging expired data and converting name keys; from format level 2 on
 	Objects  OpKind = 11 // change the object root if all conditions hold; from format level 3 on
+
+	HideTrash OpKind = 12 // unlist trash entries, and keep them only for their [ProtectionPeriod]; from format level 4 on
 )
 
 // Precondition holds the preconditions of an operation. They are evaluated when the write is applied.
@@ -184,7 +186,7 @@ type Op struct {
 	// still contains all properties that the author saw, because format level 1 has no ChangedProps
 	// and replaces the properties as a whole.
 	ChangedProps []string `cbor:"16,keyasint,omitempty"`
-	// PurgeRefs identifies the items in the trash that a Purge deletes permanently.
+	// PurgeRefs identifies the items that a Purge deletes permanently, or that HideTrash hides.
 	PurgeRefs []TrashRef `cbor:"17,keyasint,omitempty"`
 	// OverwriteVersion is the version that Overwrite is meant to replace. It points to a zero ID if
 	// the author saw nothing at the destination. Any other version at the destination stays, and
@@ -340,6 +342,8 @@ type TrashEntry struct {
 	// PurgedFileCount is the number of files inside a removed directory that have already been
 	// purged individually. It is set from format level 2 on.
 	PurgedFileCount int `cbor:"8,keyasint,omitempty"`
+	// IsHidden means that HideTrash has taken the entry out of the listing. It can still be restored.
+	IsHidden bool `cbor:"9,keyasint,omitempty"`
 }
 
 // Lock is a WebDAV write lock. It prevents other accounts from changing a node and, unless Depth0

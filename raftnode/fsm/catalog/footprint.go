@@ -42,9 +42,9 @@ func (f Footprint) MustPrecede(next Footprint) bool {
 	}
 	// A purge must follow any write that may have put its items into the trash or that takes
 	// something out of them.
-	if later.Kind == Purge {
+	if len(later.PurgeRefs) > 0 {
 		return slices.ContainsFunc(later.PurgeRefs, func(m TrashRef) bool { return m.Node == f.createdNode || m.Node == o.Node }) ||
-			o.Kind == Restore || o.Kind == Move || o.Kind == Remove || o.Kind == Purge
+			o.Kind == Restore || o.Kind == Move || o.Kind == Remove || len(o.PurgeRefs) > 0
 	}
 	for _, n := range [...]NodeID{later.Node, later.Dir, later.ToDir} {
 		if n != RootNodeID && (n == f.createdNode || n == o.Node) {

@@ -1,5 +1,7 @@
 package catalog
 
+import "slices"
+
 // LatestFormatLevel is the newest format level whose rules [Apply] implements. A space follows the
 // rules of level 1, 2 or 4. It rises to a level when it commits the first write that carries that
 // level, and it never falls. Level 3 changes no rule. It only adds the kind [Objects].
@@ -48,8 +50,18 @@ func (k OpKind) MinLevel() uint64 {
 		return 2
 	case Objects:
 		return 3
+	case HideTrash:
+		return RetentionMinFormatLevel
 	}
 	return 1
+}
+
+// MinLevel returns the lowest format level at which the operation can be carried out.
+func (o *Op) MinLevel() uint64 {
+	if slices.ContainsFunc(o.PurgeRefs, TrashRef.isVersion) {
+		return RetentionMinFormatLevel
+	}
+	return o.Kind.MinLevel()
 }
 
 // ForLevel returns the write in the form in which a circle at the given format level stores and
@@ -63,7 +75,7 @@ func (w Write) ForLevel(level uint64) Write {
 	if w.FormatLevel = LevelForCircle(level); w.FormatLevel == 4 {
 		return w
 	}
-	if w.Op.Kind.MinLevel() >= 4 {
+	if w.Op.MinLevel() >= 4 {
 		w.Op = w.noOp()
 	}
 	if w.FormatLevel == 2 {
@@ -86,7 +98,7 @@ func (w *Write) fitsOwnLevel() bool {
 }
 
 // fitsLevel2 reports whether the write uses no kind or field that level 4 introduced.
-func (w *Write) fitsLevel2() bool { return w.Op.Kind.MinLevel() < 4 }
+func (w *Write) fitsLevel2() bool { return w.Op.MinLevel() < 4 }
 
 // fitsLevel1 reports whether a box that only supports format level 1 could decode the write.
 func (w *Write) fitsLevel1() bool {

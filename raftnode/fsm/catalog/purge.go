@@ -13,8 +13,10 @@ const purgeBatchSize = 32
 // performs one.
 const purgeStepsPerCleanup = 32
 
-// IsPurge reports whether the operation permanently deletes retained data before it expires.
-func (o *Op) IsPurge() bool { return o.Kind == Purge || o.Objects != nil && o.Objects.PurgeHistory }
+// IsPurge reports whether the operation may permanently delete retained data before it expires.
+func (o *Op) IsPurge() bool {
+	return o.Kind == Purge || o.Kind == HideTrash || o.Objects != nil && o.Objects.PurgeHistory
+}
 
 // NeedsCleanup reports whether a Cleanup write would have work to do immediately.
 func (v View) NeedsCleanup() bool {

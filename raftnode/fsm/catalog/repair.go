@@ -279,7 +279,9 @@ func (r *repairTxn) recomputeTotals() {
 		if at.RemovedAt == 0 {
 			r.adjustStats(e, +1)
 		} else {
-			countRetained(key, e.Size, at.RemovedAt+RetentionPeriod)
+			var row TrashEntry
+			r.get(key, &row)
+			countRetained(key, e.Size, row.expiresAt())
 		}
 	})
 	r.forEachRow(tableVersions, func(k, b []byte) {

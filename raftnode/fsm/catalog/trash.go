@@ -17,16 +17,22 @@ type TrashRef struct {
 	Node            NodeID  `cbor:"1,keyasint"`
 	LocationVersion WriteID `cbor:"2,keyasint"`
 	ContentDigest   Digest  `cbor:"3,keyasint"`
+	// VersionNumber, if it is not zero, makes this a reference to an old version of Node, counted
+	// from 1. LocationVersion is then the ID of that version. It requires format level 4.
+	VersionNumber uint32 `cbor:"4,keyasint,omitempty"`
 }
+
+func (r TrashRef) isVersion() bool { return r.VersionNumber != 0 }
 
 // Ref returns the reference by which a Purge identifies the entry.
 func (t TrashEntry) Ref() TrashRef {
 	e := t.Entry
-	return TrashRef{e.Node, e.LocationVersion, e.SubtreeDigest.Extend([]byte(e.VersionID.String()))}
+	return TrashRef{Node: e.Node, LocationVersion: e.LocationVersion, ContentDigest: e.SubtreeDigest.Extend([]byte(e.VersionID.String()))}
 }
 
 // ListTrash returns at most limit files and directories that can be restored, latest removal first.
 // The listing starts after the entry whose cursor is from, or at the beginning if from is "".
+// It skips hidden entries.
 func (v View) ListTrash(from string, limit int) (list []TrashEntry) {
 	prefix := []byte{tableTrash}
 	start := prefix
@@ -38,7 +44,9 @@ func (v View) ListTrash(from string, limit int) (list []TrashEntry) {
 			break
 		}
 		var r TrashEntry
-		decode(k, b, &r)
+		if decode(k, b, &r); r.IsHidden {
+			continue
+		}
 		r.Entry = v.entryForListing(r.Entry)
 		r.RemovedAt, r.StoredRemovalDate = cmp.Or(r.StoredRemovalDate, r.RemovedAt), 0
 		r.Cursor = hex.EncodeToString(k[1:])

@@ -6,20 +6,22 @@ import (
 	"slices"
 )
 
-// TrashFile is a file that a Purge can delete individually: a removed file, or a file inside a
-// removed directory.
+// TrashFile is a file that a Purge can delete individually: a removed file, a file inside a
+// removed directory, or an old version.
 type TrashFile struct {
 	Ref       TrashRef
 	Name      string // slash-separated path, starting at the removed entry
 	RemovedAt int64  // date of the removal
 }
 
-// TrashFiles returns at most limit files from the trash, earliest removal first. The files of one
-// directory are ordered by name.
-func (v View) TrashFiles(limit int) (list []TrashFile) {
+// TrashFiles returns at most limit files that were removed until the given catalog time, earliest
+// removal first. It includes hidden entries. The files of one directory are ordered by name.
+func (v View) TrashFiles(until int64, limit int) (list []TrashFile) {
 	for k, b := range v.Reader.ScanReverse([]byte{tableTrash}, nil) {
 		var r TrashEntry
-		decode(k, b, &r)
+		if decode(k, b, &r); r.RemovedAt > until {
+			break
+		}
 		for name, e := range v.walkFiles(r.Entry) {
 			if len(list) >= limit {
 				return list
@@ -85,8 +87,10 @@ func (t *writeTxn) purgeByRefs(refs []TrashRef) {
 	var partlyPurged []NodeID
 	for _, m := range refs {
 		switch r, ok := t.trashEntryOf(m.Node); {
+		case m.isVersion():
+			t.purgeVersion(m)
 		case !ok:
-		case m == TrashEntry{Entry: t.entryForListing(r.Entry)}.Ref():
+		case m == t.refOf(r):
 			t.purgeTrashEntry(r)
 		case t.purgeTrashFile(r, m) && !slices.Contains(partlyPurged, r.Entry.Node):
 			partlyPurged = append(partlyPurged, r.Entry.Node)
@@ -102,7 +106,7 @@ func (t *writeTxn) purgeByRefs(refs []TrashRef) {
 // purgeTrashEntry permanently deletes a whole trash entry.
 func (t *writeTxn) purgeTrashEntry(r TrashEntry) {
 	key := trashKey(r.RemovedAt, r.Entry.Node)
-	t.tx.Delete(expiryKey(r.RemovedAt+RetentionPeriod, key))
+	t.tx.Delete(expiryKey(r.expiresAt(), key))
 	t.deleteExpiredRow(key)
 }
 

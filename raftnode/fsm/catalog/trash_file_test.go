@@ -2,7 +2,10 @@
 
 package catalog
 
-import "testing"
+import (
+	"math"
+	"testing"
+)
 
 func purgeFilesOp(files ...TrashFile) Op {
 	op := Op{Kind: Purge}
@@ -17,8 +20,8 @@ func TestPurge_DeletesTrashFilesIndividually(t *testing.T) {
 	s.runScript("d/ d/a/ d/a/f=0 d/a/f=1 d/g=2 d/h=3")
 	d, a := s.stat("/d").SubtreeDigest, s.stat("/d/a").SubtreeDigest
 	s.runScript("-d")
-	files := s.view().TrashFiles(9)
-	if len(files) != 3 || files[0].Name != "d/a/f" || len(s.view().TrashFiles(2)) != 2 {
+	files := s.view().TrashFiles(math.MaxInt64, 9)
+	if len(files) != 3 || files[0].Name != "d/a/f" || len(s.view().TrashFiles(math.MaxInt64, 2)) != 2 {
 		t.Fatalf("pieces: %+v", files)
 	}
 	s.mustApply(ann, purgeFilesOp(files[0], files[0]))
@@ -44,7 +47,7 @@ func TestPurge_SkipsRestoredTrashFiles(t *testing.T) {
 	for _, then := range []string{"", "-d", "-d/f", "-d/f -d"} {
 		s := newLevel2Space(t)
 		s.runScript("d/ d/f=0 -d")
-		op := purgeFilesOp(s.view().TrashFiles(9)...)
+		op := purgeFilesOp(s.view().TrashFiles(math.MaxInt64, 9)...)
 		s.mustApply(bob, buildRestore("/d")(s))
 		s.runScript(then)
 		want := s.view().Stats()
@@ -60,7 +63,7 @@ func TestPurge_SkipsUnseenTrashFiles(t *testing.T) {
 	partitioned := s.fork()
 	remove := partitioned.newWrite(bob, partitioned.removeOp("/d"))
 	partitioned.apply(remove)
-	purge := partitioned.newWrite(bob, purgeFilesOp(partitioned.view().TrashFiles(9)...))
+	purge := partitioned.newWrite(bob, purgeFilesOp(partitioned.view().TrashFiles(math.MaxInt64, 9)...))
 	s.runScript("d/edited=2 d/new=3")
 	s.apply(remove)
 	s.apply(purge)
@@ -73,7 +76,7 @@ func TestPurge_SkipsUnseenTrashFiles(t *testing.T) {
 func TestFootprint_FilePurgePrecedesDirectoryPurge(t *testing.T) {
 	s := newLevel2Space(t)
 	s.runScript("d/ d/f=0 d/g=1 -d")
-	first := s.newWrite(ann, purgeFilesOp(s.view().TrashFiles(1)...))
+	first := s.newWrite(ann, purgeFilesOp(s.view().TrashFiles(math.MaxInt64, 1)...))
 	if s.apply(first); !first.Op.Footprint(first.ID).MustPrecede(new(s.emptyTrashOp()).Footprint(WriteID{})) {
 		t.Error("the later may overtake it")
 	}

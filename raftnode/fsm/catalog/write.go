@@ -179,7 +179,7 @@ func (o *Op) checkKind() error {
 		bad = l == nil || l.Token == "" || len(l.Token) > MaxLockTokenLen || len(l.OwnerDescription) > MaxLockOwnerDescriptionLen || l.ExpiresAt < 0 || len(l.OwnerID) > maxIDLen || l.Path != ""
 	case Restore:
 		bad = o.Node == RootNodeID
-	case Purge:
+	case Purge, HideTrash:
 		bad = len(o.PurgeRefs) == 0 || len(o.PurgeRefs) > MaxPurgeRefs
 	case Objects:
 		if err := o.checkObjects(); err != nil {
@@ -202,7 +202,7 @@ func (o *Op) hasFieldOfOtherKind() bool {
 		o.Kind != Objects && o.Objects != nil ||
 		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||
 		o.Kind != Put && o.Kind != SetProps && len(o.ChangedProps) > 0 ||
-		o.Kind != Purge && len(o.PurgeRefs) > 0 ||
+		o.Kind != Purge && o.Kind != HideTrash && len(o.PurgeRefs) > 0 ||
 		o.Kind != Move && o.Kind != Remove && o.SeenSubtreeWriteCount != 0 ||
 		o.Kind != Move && o.OverwriteVersion != nil
 }

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"sync"
 	"testing"
 	"time"
@@ -212,6 +213,12 @@ func (s *Store) Versions(_ context.Context, path string) (versions []catalog.Fil
 	return versions, err
 }
 
+// QueryRetained answers a query about the trash and the old versions, at the time of the last write.
+func (s *Store) QueryRetained(_ context.Context, q catalog.RetainedQuery) (page catalog.RetainedPage, err error) {
+	s.withView(func(v catalog.View) { page = v.QueryRetained(q, 0) })
+	return page, nil
+}
+
 // ListTrash implements [space.Store].
 func (s *Store) ListTrash(_ context.Context, from string, limit int) (removed []catalog.TrashEntry, err error) {
 	s.withView(func(v catalog.View) { removed = v.ListTrash(from, limit) })
@@ -221,7 +228,7 @@ func (s *Store) ListTrash(_ context.Context, from string, limit int) (removed []
 // PurgeCandidates returns up to limit files from the trash, in the order in which a box with a full
 // disk would purge them.
 func (s *Store) PurgeCandidates(limit int) (pieces []catalog.TrashFile) {
-	s.withView(func(v catalog.View) { pieces = v.TrashFiles(limit) })
+	s.withView(func(v catalog.View) { pieces = v.TrashFiles(math.MaxInt64, limit) })
 	return pieces
 }
 
