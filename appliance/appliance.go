@@ -310,6 +310,7 @@ func (a *Appliance) openCircleServices() (err error) {
 		DHTStatus: a.p2pHost.DHTFallbackStatus, RentedRelays: a.p2pHost.ActiveRentedRelays, Diagnose: a.p2pHost.Diagnose, PeerPort: a.p2pHost.Port,
 		AnyBoxInternetReachable: a.p2pHost.HasPublicEntryPoint, Reachability: a.p2pHost.Reachability, PeerReachability: a.p2pHost.ReachabilityOf,
 		DiskSpace:             a.diskSpace,
+		RetainedBytes:         a.raftNode.RetainedBytesByOwner,
 		Hardware:              a.readHardware,
 		Wifi:                  a.wifiController.Status,
 		Now:                   a.localTime,

@@ -56,14 +56,10 @@ func (a *Appliance) newNextcloudHandler() *nextcloud.Frontend {
 // NextcloudHandler returns the frontend for Nextcloud apps.
 func (a *Appliance) NextcloudHandler() *nextcloud.Frontend { return a.nextcloudHandler }
 
-// purgeFromTrash permanently deletes an entry of a user's trash. Files that the user added to
-// albums stay in those albums.
+// purgeFromTrash deletes an entry of a user's trash for an app. Whichever password the app has, it
+// cannot erase what was deleted within the last 14 days.
 func (a *Appliance) purgeFromTrash(ctx context.Context, who nextcloud.User, node catalog.NodeID) error {
-	plan, err := a.spaceProvider.TrashPurger(a.localTime).Preview(ctx, who.ID, who.Login, node)
-	if err != nil {
-		return err
-	}
-	return a.spaceProvider.TrashPurger(a.localTime).Purge(ctx, plan, nil)
+	return a.spaceProvider.TrashPurger(a.localTime).Discard(ctx, who.ID, who.Login, node)
 }
 
 // Organizer returns the calendars and address books of the circle, or nil if HTTP is disabled.

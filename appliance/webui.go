@@ -87,7 +87,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	a.siteRenderer = render.New(a.Sites())
 	a.siteGate = a.newSiteGate() // uses a.shareLinks and a.siteRenderer
 	f.FilePages = filesui.New(filesui.Config{
-		SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.spaceProvider.TrashPurger(a.localTime), Albums: &albums, Sites: &sites,
+		SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.spaceProvider.TrashPurger(a.localTime), Authenticator: a.authenticator, Albums: &albums, Sites: &sites,
 		MonotonicNow: time.Now, ThumbnailGenerator: shared.thumbnailGenerator, UploadManager: shared.uploadManager, Organizer: shared.organizer, PhotoLibrary: shared.photoLibrary, Storage: a.spaceProvider,
 	})
 	f.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: f.FilePages, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}

@@ -44,6 +44,7 @@ type CodePurpose uint8
 const (
 	PurposeLogin         CodePurpose = 1 // log in on another phone or computer
 	PurposePasswordReset CodePurpose = 2 // choose a new password
+	PurposeConfirmation  CodePurpose = 3 // stand in for the password once; see [PasskeyAuthenticator.FinishConfirmation]
 )
 
 // OneTimeCode lets its bearer do one thing for one account, on any box of the circle. Like a

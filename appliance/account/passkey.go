@@ -233,29 +233,39 @@ func (p *PasskeyAuthenticator) BeginLogin(rp RelyingParty) (options []byte, stat
 
 // FinishLogin verifies the browser's response and issues a session. It does not need any other box.
 func (p *PasskeyAuthenticator) FinishLogin(rp RelyingParty, state string, response []byte) (token string, session Session, err error) {
-	s, err := p.verifyChallenge("login", state)
+	acc, _, err := p.verifyAssertion(rp, state, response)
 	if err != nil {
 		return "", Session{}, err
+	}
+	token, session = p.auth.startSession(acc)
+	return token, session, nil
+}
+
+// verifyAssertion verifies the browser's response to a challenge from BeginLogin. It returns the
+// account and the ID of the passkey that signed the response.
+func (p *PasskeyAuthenticator) verifyAssertion(rp RelyingParty, state string, response []byte) (acc circlestate.Account, passkeyID []byte, err error) {
+	s, err := p.verifyChallenge("login", state)
+	if err != nil {
+		return acc, nil, err
 	}
 	w, err := rp.webAuthn()
 	if err != nil {
-		return "", Session{}, err
+		return acc, nil, err
 	}
 	parsed, err := protocol.ParseCredentialRequestResponseBytes(response)
 	if err != nil {
-		return "", Session{}, fmt.Errorf("%w: %v", ErrInvalidPasskey, err)
+		return acc, nil, fmt.Errorf("%w: %v", ErrInvalidPasskey, err)
 	}
-	var acc circlestate.Account
 	find := func(_, handle []byte) (webauthn.User, error) {
 		acc, err = p.auth.accountByID(ident.AccountID(handle))
 		return webauthnUser{acc}, err
 	}
-	if _, _, err := w.ValidatePasskeyLogin(find, s.SessionData, parsed); err != nil {
-		return "", Session{}, fmt.Errorf("%w: %v", ErrInvalidPasskey, err)
+	_, credential, err := w.ValidatePasskeyLogin(find, s.SessionData, parsed)
+	if err != nil {
+		return acc, nil, fmt.Errorf("%w: %v", ErrInvalidPasskey, err)
 	}
 	if !p.consumeChallenge(s) {
-		return "", Session{}, ErrInvalidPasskey
+		return acc, nil, ErrInvalidPasskey
 	}
-	token, session = p.auth.startSession(acc)
-	return token, session, nil
+	return acc, credential.ID, nil
 }

@@ -165,11 +165,9 @@ func TestPurge_LeavesNoTraceWithinADay(t *testing.T) {
 		}
 		mill.MustWrite("robin", "/secret.txt", []byte(secret))
 		time.Sleep(time.Minute)
-		for _, path := range []string{"/dav/robin/secret.txt", "/remote.php/dav/trashbin/robin/trash"} {
-			if got := sendClientRequest(v.Env, mill, "DELETE", path, "", robinBasicAuth()); got.StatusCode != http.StatusNoContent {
-				t.Fatalf("DELETE %s: %d", path, got.StatusCode)
-			}
-		}
+		robin := mill.LoggedInBrowser("robin")
+		robin.PostForm("/files/robin/secret.txt?do=remove")
+		robin.Get("/removed/robin/all").Submit("@forgood.button", "password", appliancetest.PasswordFor("robin")).WantText("@removed.empty")
 		if len(filesWithSecret()) == 0 {
 			t.Fatal("the search finds nothing to begin with")
 		}

@@ -32,6 +32,10 @@ const (
 	TimeZoneName  = "redhen_zone"
 )
 
+// ConfirmationName is the cookie that proves that the user has just confirmed an action with a
+// passkey. Passkeys work only over TLS, so it has no plain name.
+const ConfirmationName = hostPrefix + "redhen_confirmed"
+
 const (
 	hostPrefix              = "__Host-"
 	hostPrefixedSessionName = hostPrefix + "redhen"

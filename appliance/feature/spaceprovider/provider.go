@@ -72,6 +72,11 @@ func (s sharedSpaceTrashStore) EstimatePurge(ctx context.Context, nodes []catalo
 	return s.underlying.EstimatePurge(ctx, nodes)
 }
 
+// QueryRetained answers a query about the trash and the old versions.
+func (s sharedSpaceTrashStore) QueryRetained(ctx context.Context, q catalog.RetainedQuery) (catalog.RetainedPage, error) {
+	return s.underlying.QueryRetained(ctx, q)
+}
+
 // SpaceNames returns the name of the space that holds an account's own files. Album spaces have
 // random names, and are listed by [Provider.Albums] instead.
 func (p Provider) SpaceNames(_ context.Context, account ident.AccountID) (names []string, err error) {

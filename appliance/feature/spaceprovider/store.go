@@ -61,6 +61,12 @@ func (s raftSpaceStore) EstimatePurge(ctx context.Context, nodes []catalog.NodeI
 	return contents, frees, s.translateError(err)
 }
 
+// QueryRetained answers a query about the trash and the old versions.
+func (s raftSpaceStore) QueryRetained(ctx context.Context, q catalog.RetainedQuery) (catalog.RetainedPage, error) {
+	page, err := s.Space.QueryRetained(ctx, q)
+	return page, s.translateError(err)
+}
+
 // Write applies an operation to the space on behalf of author. See [raftnode.Space.Write] for
 // minCopies and the results.
 func (s raftSpaceStore) Write(ctx context.Context, author ident.AccountID, op catalog.Op, minCopies int) (catalog.Outcome, int, error) {

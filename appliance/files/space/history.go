@@ -59,7 +59,7 @@ type TrashItem struct {
 }
 
 // ExpiresAt returns when the item is due to be deleted permanently. A full disk can cause that to
-// happen sooner.
+// happen sooner, but not within [catalog.ProtectionPeriod].
 func (t TrashItem) ExpiresAt() time.Time {
 	return t.DeletedAt.Add(time.Duration(catalog.RetentionPeriod) * time.Millisecond)
 }

@@ -144,7 +144,7 @@ func (s *purgedContentSearch) addLinksTo(node catalog.NodeID, name string, targe
 
 // purgeFromAlbum permanently deletes a.RemovableFiles from the album a. It moves them to the
 // album's trash and then purges them from there.
-func (p Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a AffectedAlbum) error {
+func (p Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a AffectedAlbum, mode Mode) error {
 	store, removedNodes := p.OpenStore(a.space), map[catalog.NodeID]bool{}
 	fs := space.New(space.Config{Store: store, Account: user})
 	_, errs := space.WriteConcurrently(a.RemovableFiles, func(file space.Info) (space.WriteResult, error) {
@@ -160,7 +160,7 @@ func (p Purger) purgeFromAlbum(ctx context.Context, user ident.AccountID, a Affe
 	if err != nil {
 		return err
 	}
-	return purgeItems(ctx, store, user, rows)
+	return purgeItems(ctx, store, user, rows, mode)
 }
 
 func (p Purger) revokeLink(ctx context.Context, l AffectedLink) error {

@@ -1,6 +1,7 @@
 // Package trash lets users permanently delete (purge) items in the trash of a space, which is a
 // tree of files. Before a purge, it reports how much storage the purge frees and which albums and
-// share links still expose the same content.
+// share links still expose the same content. Only a user who has just proved their identity can
+// erase content that was current within the last 14 days; see [Mode].
 package trash
 
 import (
@@ -34,6 +35,8 @@ type Store interface {
 	// EstimatePurge returns the fingerprints of the file contents that purging the given trash
 	// nodes would delete. frees is the number of their bytes that nothing else in the space uses.
 	EstimatePurge(ctx context.Context, nodes []catalog.NodeID) (contents []manifest.Fingerprint, frees int64, err error)
+	// QueryRetained answers a query about the trash and the old versions.
+	QueryRetained(context.Context, catalog.RetainedQuery) (catalog.RetainedPage, error)
 }
 
 // Purger purges items from the trash of any user. All fields are required.
@@ -75,15 +78,10 @@ type PurgePreview struct {
 	space circlestate.Space
 }
 
-// Preview describes the purge of one item in the trash of the named space, which the user must
-// manage. If node is [catalog.RootNodeID], it describes the purge of all items.
-//
-// It returns [space.ErrNotFound] if there is no such item, and [space.ErrBoxOutdated] if the
-// circle's format level is below [MinPurgeFormatLevel].
-func (p Purger) Preview(ctx context.Context, user ident.AccountID, name string, node catalog.NodeID) (*PurgePreview, error) {
-	q := &PurgePreview{user: user}
-	err := p.CircleState.ViewCircleState(func(v circlestate.View) error {
-		if q.space, _ = v.SpaceByName(name); q.space.PermissionOf(user) < circlestate.PermissionManage || q.space.DeletedAt != 0 || q.space.Bucket != nil {
+// findManagedSpace returns the named space if the user may purge from it.
+func (p Purger) findManagedSpace(user ident.AccountID, name string) (sp circlestate.Space, err error) {
+	err = p.CircleState.ViewCircleState(func(v circlestate.View) error {
+		if sp, _ = v.SpaceByName(name); sp.PermissionOf(user) < circlestate.PermissionManage || sp.DeletedAt != 0 || sp.Bucket != nil {
 			return space.ErrNotFound
 		}
 		if v.FormatLevel() < MinPurgeFormatLevel {
@@ -91,11 +89,22 @@ func (p Purger) Preview(ctx context.Context, user ident.AccountID, name string, 
 		}
 		return nil
 	})
+	return sp, err
+}
+
+// Preview describes the purge of some items in the trash of the named space, which the user must
+// manage. If selected includes [catalog.RootNodeID], it describes the purge of all items.
+//
+// It returns [space.ErrNotFound] if there is no such item, and [space.ErrBoxOutdated] if the
+// circle's format level is below [MinPurgeFormatLevel].
+func (p Purger) Preview(ctx context.Context, user ident.AccountID, name string, selected []catalog.NodeID) (*PurgePreview, error) {
+	sp, err := p.findManagedSpace(user, name)
 	if err != nil {
 		return nil, err
 	}
+	q, all := &PurgePreview{user: user, space: sp}, slices.Contains(selected, catalog.RootNodeID)
 	store := p.OpenStore(q.space)
-	if q.Items, err = listTrash(ctx, store, func(n catalog.NodeID) bool { return node == catalog.RootNodeID || n == node }); err != nil {
+	if q.Items, err = listTrash(ctx, store, func(n catalog.NodeID) bool { return all || slices.Contains(selected, n) }); err != nil {
 		return nil, err
 	}
 	if len(q.Items) == 0 {
@@ -128,7 +137,11 @@ func (p *PurgePreview) ConfirmationKey() string {
 // revoked.
 //
 // The items are purged last, so that the same preview can be requested again after an error.
-func (p Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []string) error {
+// [KeepProtected] fails with [space.ErrBoxOutdated] unless [Purger.ProtectsRecentContent] is true.
+func (p Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []string, mode Mode) error {
+	if mode == KeepProtected && !p.ProtectsRecentContent() {
+		return space.ErrBoxOutdated
+	}
 	for _, l := range q.AffectedLinks {
 		if l.TargetsPurgedItem || slices.Contains(selectedKeys, l.SelectionKey) {
 			if err := p.revokeLink(ctx, l); err != nil {
@@ -138,12 +151,12 @@ func (p Purger) Purge(ctx context.Context, q *PurgePreview, selectedKeys []strin
 	}
 	for _, a := range q.AffectedAlbums {
 		if slices.Contains(selectedKeys, a.SelectionKey) {
-			if err := p.purgeFromAlbum(ctx, q.user, a); err != nil {
+			if err := p.purgeFromAlbum(ctx, q.user, a, mode); err != nil {
 				return err
 			}
 		}
 	}
-	return purgeItems(ctx, p.OpenStore(q.space), q.user, q.Items)
+	return purgeItems(ctx, p.OpenStore(q.space), q.user, q.Items, mode)
 }
 
 // listPageSize is the number of trash items that are read per call to the store.
@@ -164,19 +177,23 @@ func listTrash(ctx context.Context, s Store, match func(catalog.NodeID) bool) (a
 	}
 }
 
-func purgeItems(ctx context.Context, s Store, user ident.AccountID, rows []catalog.TrashEntry) error {
+func purgeItems(ctx context.Context, s Store, user ident.AccountID, rows []catalog.TrashEntry, mode Mode) error {
 	for batch := range slices.Chunk(rows, catalog.MaxPurgeRefs) {
-		op := catalog.Op{Kind: catalog.Purge}
+		op := catalog.Op{Kind: mode.opKind()}
 		for _, r := range batch {
 			op.PurgeRefs = append(op.PurgeRefs, r.Ref())
 		}
-		out, _, err := s.Write(ctx, user, op, 0)
-		if err != nil {
+		if err := write(ctx, s, user, op); err != nil {
 			return err
-		}
-		if out.Status != catalog.Done {
-			return fmt.Errorf("purge from trash: %v", out.Status)
 		}
 	}
 	return nil
+}
+
+func write(ctx context.Context, s Store, user ident.AccountID, op catalog.Op) error {
+	out, _, err := s.Write(ctx, user, op, 0)
+	if err == nil && out.Status != catalog.Done {
+		err = fmt.Errorf("purge from trash: %v", out.Status)
+	}
+	return err
 }

@@ -98,7 +98,7 @@ type Config struct {
 	// ListNotifications returns the notifications that a user's app must show, in the language of the
 	// request's context.
 	ListNotifications func(r *http.Request, user ident.AccountID, login string) ([]status.Notification, error)
-	// PurgeTrash permanently deletes an item from the trash. If node is [catalog.RootNodeID], it empties the
+	// PurgeTrash takes an item out of the trash listing. If node is [catalog.RootNodeID], it empties the
 	// trash.
 	PurgeTrash func(ctx context.Context, user User, node catalog.NodeID) error
 

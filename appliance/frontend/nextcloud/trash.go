@@ -22,7 +22,7 @@ const maxTrashItems = 5000
 var errListTrashedFolder = errors.New("nextcloud: cannot list a folder in the trash")
 
 // serveTrash serves the trash. PROPFIND on …/trash lists it, MOVE restores an item, and DELETE
-// deletes an item permanently.
+// takes an item out of the listing.
 func (q *request) serveTrash() error {
 	root, rest, err := q.splitUserPath(trashRoot, q.path)
 	if err != nil || !space.IsWithin("/"+rest, "/trash") {

@@ -367,6 +367,9 @@ func (request *Request) RenderError(err error) {
 	}
 	request.W.WriteHeader(userErr.Status)
 	body := Message{Title: userErr.Problem, DataLossText: userErr.DataLossText, Text: userErr.Advice, Link: "/", LinkText: request.Translate("nothing.link")}
+	if userErr.Status == http.StatusInsufficientStorage && request.UserSession.Account != "" {
+		body.Link, body.LinkText = "/storage", request.Translate("home.do.room")
+	}
 	if err := request.Render("message", Page{Title: request.Translate("trouble.title"), Body: body}); err != nil {
 		request.Logger.Error("cannot serve page", "err", err)
 	}

@@ -43,6 +43,8 @@ func (q *request) validateLoginCode(purpose account.CodePurpose) (c account.OneT
 	switch {
 	case err != nil:
 		return c, false, q.renderLoginCodeError(c, err)
+	case c.Purpose == account.PurposeConfirmation: // such a code belongs in a cookie and has no page
+		return c, false, q.renderLoginCodeError(c, account.ErrCodeMalformed)
 	case c.Purpose != purpose:
 		q.Redirect(loginCodePath(c.Purpose, text))
 		return c, false, nil

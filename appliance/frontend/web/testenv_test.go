@@ -260,7 +260,7 @@ type testConfig struct {
 func (te *testEnv) newServer(c testConfig) *Server {
 	te.t.Helper()
 	m, workingDomain := te.maintenance, func() string { return te.server.workingHost() }
-	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te, Status: te.monitor, TrashPurger: te.newTrash(), Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
+	files := filesui.New(filesui.Config{SpaceOpener: c.SpaceOpener, AccountLister: te, Status: te.monitor, TrashPurger: te.newTrash(), Authenticator: te.accounts, Albums: c.Albums, Sites: c.Sites, MonotonicNow: c.Now})
 	f := Features{
 		FilePages:     files,
 		PhotoPages:    &photosui.Pages{Library: photos.New(photos.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},

@@ -65,14 +65,33 @@ func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
 	list.WantHTML(one, "/removed/ada/all")
 	all := b.Get("/removed/ada/all").WantHTML("Permanently delete both items?", "“egg.jpg”", "This frees up about 6")
 	ask := b.Get(one)
-	b.PostForm(one, "seen", extractSeenToken(ask.Body)).WantHTML("” permanently deleted.", "Restore")
-	b.PostForm(one, "seen", extractSeenToken(ask.Body)).WantHTML("no longer in “Recently deleted”")
+	b.PostForm(one, "password", testPassword, "seen", extractSeenToken(ask.Body)).WantHTML("” permanently deleted.", "Restore")
+	b.PostForm(one, "password", testPassword, "seen", extractSeenToken(ask.Body)).WantHTML("no longer in “Recently deleted”")
 
 	b.Upload("/files/ada?do=upload", "files", "later.txt", "x")
 	b.PostForm("/files/ada/later.txt?do=remove")
-	all = b.PostForm("/removed/ada/all", "seen", extractSeenToken(all.Body)).WantHTML("Nothing was deleted because the list has changed", "“later.txt”")
-	res := b.PostForm("/removed/ada/all", "seen", extractSeenToken(all.Body))
+	all = b.PostForm("/removed/ada/all", "password", testPassword, "seen", extractSeenToken(all.Body)).WantHTML("Nothing was deleted because the list has changed", "“later.txt”")
+	res := b.PostForm("/removed/ada/all", "password", testPassword, "seen", extractSeenToken(all.Body))
 	res.WantHTML("2 items permanently deleted.", "Nothing to restore.", "Deleted files are kept for 30 days.")
+}
+
+func TestPurge_NeedsPasswordUntilItemsCanBeHidden(t *testing.T) {
+	_, b := newEnvWithTrash(t)
+	b.PostForm("/removed/ada/all", "seen", extractSeenToken(b.Get("/removed/ada/all").Body)).WantText("@need.password")
+	b.Get("/removed/ada").WantText("hen.jpg", "egg.jpg", "@removed.unprotected")
+}
+
+func TestDiscard_PurgesOnlyUnprotectedItemsUntilItemsCanBeHidden(t *testing.T) {
+	w, b := newEnvWithTrash(t)
+	w.spaceStore("ada").AdvanceClock(14 * 24 * time.Hour)
+	b.Upload("/files/ada?do=upload", "files", "recent.txt", "x")
+	b.PostForm("/files/ada/recent.txt?do=remove")
+	if err := w.newTrash().Discard(t.Context(), w.accountID("ada"), "ada", catalog.RootNodeID); err != nil {
+		t.Fatal(err)
+	}
+	if left, _ := w.spaceStore("ada").ListTrash(t.Context(), "", 9); len(left) != 1 || left[0].Entry.Name != "recent.txt" {
+		t.Errorf("left in the trash: %+v", left)
+	}
 }
 
 func TestPurge_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
@@ -172,7 +191,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 	if n := strings.Count(ask.Body, `name="also"`); n != 4 {
 		t.Errorf("%d offers, want three albums and a link", n)
 	}
-	b.PostForm("/removed/ada/all", append(fields, "seen", extractSeenToken(ask.Body))...)
+	b.PostForm("/removed/ada/all", append(fields, "password", testPassword, "seen", extractSeenToken(ask.Body))...)
 	for i, a := range albums {
 		store := w.spaceStore(strings.ToLower(a.title))
 		_, err := store.Stat(t.Context(), "best.jpg")

@@ -79,6 +79,9 @@ type Config struct {
 	// DiskSpace returns the capacity and free space for the state directory; see [ReadDiskSpace]. If it
 	// is nil, they are unknown.
 	DiskSpace func() (facts.DiskSpace, error)
+	// RetainedBytes returns the size of each user's trash and old versions on this box, like
+	// [raftnode.Node.RetainedBytesByOwner]. If it is nil, they are unknown.
+	RetainedBytes func() map[ident.AccountID]int64
 	// FreeBytesByBox returns the free space of all boxes, like [raftnode.Node.FreeBytesByBox]. If it is
 	// nil, the free space is unknown.
 	FreeBytesByBox func(context.Context) map[ident.BoxID]int64
@@ -262,6 +265,9 @@ func (m *Monitor) collectFacts(ctx context.Context, maxAge time.Duration) (f rul
 		if f.DiskSpace, err = m.cfg.DiskSpace(); err != nil {
 			m.cfg.Logger.Warn("cannot read free disk space", "err", err)
 		}
+	}
+	if d := f.DiskSpace; d.IsFull() || d.Free < d.Total/10 {
+		f.RetainedBytes = callIfSet(m.cfg.RetainedBytes)
 	}
 	f.ReplicationHistory = m.updateHistory(f, queried)
 	return f, nil

@@ -323,6 +323,8 @@ func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 		f := s.boxFinding(s.LocalBoxID, "free", s.Translator.FormatBytes(d.Free), "total", s.Translator.FormatBytes(d.Total), "reserve", s.Translator.FormatBytes(facts.DiskReserveBytes))
 		if slices.ContainsFunc(s.Circle.Boxes, facts.Box.BlocksEarlyPurge) {
 			f.messageVariant = "old"
+		} else if owners := s.describeRetainedData(); owners != "" {
+			f.messageVariant, f.messageArgs["owners"] = "retained", owners
 		}
 		return []finding{f}
 	}

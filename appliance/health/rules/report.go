@@ -50,6 +50,9 @@ type Facts struct {
 	Diagnoses map[ident.BoxID]p2papi.Diagnosis
 	PeerPort  int
 	DiskSpace facts.DiskSpace
+	// RetainedBytes is the size of each user's trash and old versions on this box. It is measured only
+	// while less than a tenth of the disk is free, or the disk is full.
+	RetainedBytes map[ident.AccountID]int64
 	// FreeBytesByBox is the free space of each box. Boxes are asked for it only while some data is not
 	// fully replicated.
 	FreeBytesByBox map[ident.BoxID]int64

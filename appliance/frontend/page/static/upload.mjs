@@ -17,6 +17,7 @@ const pieceBytes = 8 << 20; // pieces end at multiples of the box's chunk size, 
 const stallTimeoutMs = 8000;
 const items = []; // this page's uploads: { key, batch, order, who, begin, done, dir, name, size, modified, [file], [saved], [members], [state, id, why] }
 
+let isStorageFull = false; // the box has refused a request for lack of space
 let pageHidden = false; // the user has left the page
 let pendingNavigations = 0; // navigations that wait for pending uploads to be stored
 const requestJSON = (method, url, body, progress, request = new XMLHttpRequest()) => new Promise((resolve, reject) => {
@@ -35,6 +36,7 @@ const requestJSON = (method, url, body, progress, request = new XMLHttpRequest()
       // the user was logged out.
       return request.status >= 502 && request.status <= 504 ? rejectAsOffline() : location.reload();
     }
+    if (request.status === 507) isStorageFull = true;
     request.status < 300 ? resolve(answer) : reject({ ...answer, unavailable: request.status === 503 });
   };
   request.onerror = request.onabort = rejectAsOffline;
@@ -224,6 +226,7 @@ const showResults = async () => {
   if (expandBundles(items).some((member) => member.state === "stopped")) addField("stopped", "yes");
   const failed = expandBundles(items).filter((member) => member.state === "failed");
   failed.slice(0, 50).forEach((item) => { addField("failed", item.name); addField("why", item.why); });
+  if (failed.length && isStorageFull) addField("full", "yes");
   if (failed.length > 50) addField("unnamed", failed.length - 50);
   await uploadStore.deleteItems(items);
   document.body.append(resultForm);

@@ -53,7 +53,7 @@ function onSubmit(form, action) {
 const login = document.getElementById("login");
 onSubmit(login, async () => {
   const credential = await navigator.credentials.get(await fetchOptions("/passkey/ask"));
-  await post("/passkey/login", encodeCredential(credential));
+  await post(login.action, encodeCredential(credential));
   location.assign(login.dataset.to);
 });
 

@@ -90,6 +90,7 @@ func New(cfg Config) (http.Handler, error) {
 	mux.HandleFunc("GET /passkey/page.css", staticHandler("text/css; charset=utf-8", pageStylesheet))
 	mux.HandleFunc("POST /passkey/ask", d.handleBeginLogin)
 	mux.HandleFunc("POST /passkey/login", d.handleFinishLogin)
+	mux.HandleFunc("POST /passkey/confirm", d.handleFinishConfirmation)
 	mux.HandleFunc("POST /passkey/register", d.handleBeginRegistration)
 	mux.HandleFunc("POST /passkey/registered", d.handleFinishRegistration)
 	mux.HandleFunc("POST /passkey/remove", d.handleRemovePasskey)
@@ -153,6 +154,7 @@ type passkeyPageData struct {
 	*i18n.Translator
 	CircleName, LoginName string
 	LoggedIn              bool
+	IsConfirmation        bool // the user confirms an action on the page RedirectTo
 	Passkeys              []passkeyRow
 	RedirectTo            string
 }
@@ -163,7 +165,7 @@ func (p *passkeyHandler) handlePage(w http.ResponseWriter, r *http.Request) {
 	party, _ := p.RelyingParty(r)
 	s := passkeyPageData{Translator: p.translator(r), CircleName: party.DisplayName, RedirectTo: safeRedirectPath(r.FormValue("to"))}
 	if user, ok := p.currentSession(r); ok {
-		s.LoggedIn, s.LoginName = true, user.LoginName
+		s.LoggedIn, s.LoginName, s.IsConfirmation = true, user.LoginName, r.URL.Query().Has("confirm")
 		acc, err := p.Store.Account(user.LoginName)
 		if err != nil {
 			p.writeError(w, r, err)
@@ -198,6 +200,8 @@ func (p *passkeyHandler) writeError(w http.ResponseWriter, r *http.Request, err 
 	switch {
 	case errors.Is(err, account.ErrInvalidPasskey):
 		code, key = http.StatusForbidden, "passkey.misfit"
+	case errors.Is(err, account.ErrPasskeyTooNew):
+		code, key = http.StatusForbidden, "passkey.too-new"
 	case errors.Is(err, account.ErrInvalidSession):
 		code, key = http.StatusForbidden, "passkey.logged-out"
 	default:
@@ -258,6 +262,31 @@ func (p *passkeyHandler) handleFinishLogin(w http.ResponseWriter, r *http.Reques
 		return
 	}
 	page.SetSessionCookies(w, r, token, s)
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// handleFinishConfirmation lets the logged-in user's passkey stand in for the password on the next
+// page that asks for it.
+func (p *passkeyHandler) handleFinishConfirmation(w http.ResponseWriter, r *http.Request) {
+	user, ok := p.currentSession(r)
+	if !ok {
+		p.writeError(w, r, account.ErrInvalidSession)
+		return
+	}
+	party, _ := p.RelyingParty(r)
+	state, body, err := readCeremonyResponse(r)
+	var code string
+	if err == nil {
+		code, err = p.PasskeyAuthenticator.FinishConfirmation(party, user.Account, state, body)
+	}
+	if err != nil {
+		p.writeError(w, r, err)
+		return
+	}
+	http.SetCookie(w, &http.Cookie{
+		Name: cookie.ConfirmationName, Value: code, Path: "/", MaxAge: int(account.ConfirmationLifetime.Seconds()),
+		HttpOnly: true, Secure: true, SameSite: http.SameSiteStrictMode,
+	})
 	w.WriteHeader(http.StatusNoContent)
 }
 

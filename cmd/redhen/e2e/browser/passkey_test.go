@@ -23,6 +23,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 
 	"redhen/appliance/account"
+	"redhen/appliance/account/cookie"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/provision/ident"
@@ -51,7 +52,7 @@ func (m *memoryCircle) applyCommand(c circlestate.Command) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.index++
-	c.ID[0], c.ProposerBox, c.Time = byte(m.index), m.key.BoxID(), time.Now().UnixMilli()
+	c.ID[0], c.ProposerBox, c.Time = byte(m.index), m.key.BoxID(), time.Now().AddDate(0, 0, -2).UnixMilli() // a new passkey cannot confirm
 	out, err := m.machine.Apply(m.state, m.index, c)
 	if err == nil && out.Code != circlestate.Done {
 		err = fmt.Errorf("refused: %s", out.Code)
@@ -120,6 +121,11 @@ func (m *memoryCircle) startServer(t testing.TB) *httptest.Server {
 		http.SetCookie(w, &http.Cookie{Name: "redhen_session", Value: token, Path: "/"})
 		fmt.Fprint(w, "<p id=in>", err)
 	})
+	mux.HandleFunc("/confirmed", func(w http.ResponseWriter, r *http.Request) {
+		if c, err := r.Cookie(cookie.ConfirmationName); err == nil && accounts.UseConfirmation(c.Value, mia.ID) {
+			fmt.Fprint(w, "<p id=confirmed>yes")
+		}
+	})
 	mux.HandleFunc("/who", func(w http.ResponseWriter, r *http.Request) {
 		c, _ := r.Cookie("redhen_session") // the test always sends this cookie
 		s, err := accounts.VerifySession(c.Value)
@@ -175,4 +181,5 @@ func TestPasskeys_WorkWithoutWebAuthnJSONMethods(t *testing.T) {
 	if who, err := chromedp.Run(ctx, chromedp.Evaluate[string]("document.body.innerText")); err != nil || !strings.HasPrefix(who, "mia") {
 		t.Errorf("logged in as %q, %v", who, err)
 	}
+	must(chromedp.Do(ctx, chromedp.Navigate(site.URL+"/passkey?confirm&to=/confirmed"), chromedp.Click("#login button"), chromedp.WaitVisible("#confirmed")))
 }

@@ -4,7 +4,9 @@ package clients
 
 import (
 	"net/http"
+	"net/url"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"testing"
 
@@ -12,9 +14,9 @@ import (
 	"redhen/appliance/health/monitor"
 )
 
-// TestFullDisk_PurgesTrashForNewFile fills the real disks of three houses, and checks that deleted
-// files are purged to make space for a new file.
-func TestFullDisk_PurgesTrashForNewFile(t *testing.T) {
+// TestFullDisk_KeepsTrashUntilItIsErased fills the real disks of three houses, and checks that a
+// file that was just deleted makes space for a new one only when its owner erases it.
+func TestFullDisk_KeepsTrashUntilItIsErased(t *testing.T) {
 	t.Parallel()
 	dir, disks := t.TempDir(), map[string]func(int){}
 	for _, name := range []string{"box-1", "box-2", "box-3"} {
@@ -39,6 +41,15 @@ func TestFullDisk_PurgesTrashForNewFile(t *testing.T) {
 	if err != nil || a.statusCode != http.StatusInsufficientStorage {
 		t.Errorf("what will not fit anyway: %v, %v", a, err)
 	}
+	a, err = c.davRequest(c.ctx, 0, http.MethodPut, "new.mkv", newSeededReader(3, 6<<20))
+	if err != nil || a.statusCode != http.StatusInsufficientStorage {
+		t.Errorf("while the deleted file is protected: %v, %v", a, err)
+	}
+	owner := c.newKeeperSession(t)
+	owner.submit("/login", url.Values{"login": {testUser}, "password": {testPassword}})
+	page, _ := owner.submit("/removed/"+testUser+"/all", nil)
+	seen := regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(page)
+	owner.submit("/removed/"+testUser+"/all", url.Values{"seen": {seen[1]}, "password": {testPassword}})
 	written := c.putDurable(0, "new.mkv", 3, 6<<20)
 	c.waitUntilBoxesAgree(0, 2)
 	c.wantFile(2, "new.mkv", written.hash)

@@ -56,6 +56,7 @@ type Config struct {
 	AccountLister AccountLister
 	Status        StatusReporter
 	TrashPurger   trash.Purger
+	Authenticator Authenticator
 	MonotonicNow  func() time.Time // clock for the expiry of cached listings and uploads
 
 	// Albums holds the albums of the circle. If it is nil, users have only their own files.

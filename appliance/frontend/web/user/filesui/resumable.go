@@ -241,7 +241,7 @@ func (p pathRequest) handleUploadsFinished() error {
 	if err != nil {
 		return err
 	}
-	var u uploadSummary
+	u := uploadSummary{isStorageFull: f.Get("full") != ""}
 	for _, id := range p.R.Form["id"] {
 		for _, a := range p.completedUploads(id) {
 			u.addFile(p, a)

@@ -79,6 +79,8 @@ type storageBody struct {
 	Bar               page.StorageBar
 	LimitTexts        []string // say what limits the user's storage
 	TrashURL          string
+	Retained          []retainedSpace
+	RetainedNotes     []string
 	IsKeeperOfThisBox bool
 }
 
@@ -100,6 +102,7 @@ func (r *pageRequest) handleStoragePage() error {
 		return err
 	}
 	body := storageBody{Bar: r.newUserStorageBar(st), TrashURL: pathRequest{spaceName: r.UserSession.LoginName}.urlFor("/removed", "")}
+	body.Retained, body.RetainedNotes = r.listRetained()
 	own, _ := report.SpaceByName(r.UserSession.LoginName)
 	hosting := report.SpaceHosting[own.ID]
 	var thisBox status.Box

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
@@ -23,7 +24,10 @@ type trashBody struct {
 	Entries                         []trashRow
 	NextPageURL                     string
 	URL, RootTitle                  string
-	CanPurge                        bool            // permanent deletion is offered
+	CanPurge                        bool // permanent deletion is offered
+	IsSelecting                     bool // the rows have checkboxes
+	SelectURL                       string
+	IsProtected                     bool            // no box of the circle purges recently deleted files
 	PurgeBlockedReason              string          // why nothing can be deleted permanently
 	AutoPurgeEvents                 []eventlog.Line // automatic deletions from the trash that freed disk space, newest first
 }
@@ -63,6 +67,8 @@ func (r *pageRequest) handleTrashPage() error {
 		return err
 	}
 	body.RootTitle, body.CanPurge = p.rootTitle(), body.PurgeBlockedReason == "" && p.canManage()
+	body.IsSelecting, body.SelectURL = r.R.URL.Query().Has("pick"), "?pick&from="+url.QueryEscape(cursor)
+	body.IsProtected = r.cfg.TrashPurger.ProtectsRecentContent()
 	if p.isPersonalSpace() {
 		if body.AutoPurgeEvents, err = r.cfg.Status.EarlyPurgeEvents(r.UserSession.Account, r.Translator, maxAutoPurgeEvents); err != nil {
 			return err
@@ -108,35 +114,96 @@ type purgeConfirmBody struct {
 	RemainingReferences                  []remainingReference
 	FormAction, PreviewKey, BackURL      string
 	ChangedSincePreview                  bool
+	Prompt                               erasePrompt
+	CheckedKeys                          []string // the keys of RemainingReferences that the user checked before an error
 }
+
+// IsChecked reports whether the user has checked the reference with the given key.
+func (b purgeConfirmBody) IsChecked(key string) bool { return slices.Contains(b.CheckedKeys, key) }
 
 // remainingReference is an album or a share link through which files that the user is about to
 // delete permanently are still visible. It includes the action that the user can take about that.
 type remainingReference struct{ Text, ActionLabel, Key string }
 
-// handlePurge asks whether to delete one entry of the trash, or all entries, permanently. It also
-// handles the confirmation.
+// handlePurge asks whether to delete entries of the trash permanently, and handles the confirmation.
+// The last part of the path is a node ID, "all", or "selected" for the node IDs in the query. It can
+// also name content that only the storage page shows, or be "restore" to restore a selection.
 func (r *pageRequest) handlePurge() error {
 	p, err := r.resolvePath()
-	node := catalog.RootNodeID
-	if which := r.R.PathValue("which"); err == nil && which != "all" {
-		node, err = parseNodeID(which)
-	}
 	if err != nil {
 		return err
 	}
-	preview, err := r.cfg.TrashPurger.Preview(r.R.Context(), r.UserSession.Account, p.spaceName, node)
+	switch which := r.R.PathValue("which"); which {
+	case "hidden":
+		return p.handlePurgeRetained(catalog.RetainedHidden)
+	case "versions":
+		return p.handlePurgeRetained(catalog.RetainedVersions)
+	case "all":
+		return p.handlePurgeNodes([]catalog.NodeID{catalog.RootNodeID})
+	case "selected":
+		return p.handleTrashSelection(r.R.URL.Query()["node"], p.handlePurgeNodes)
+	case "restore":
+		if _, err := r.ParseForm(); err != nil {
+			return err
+		}
+		return p.handleTrashSelection(r.R.PostForm["node"], p.restoreSelected)
+	default:
+		return p.handleTrashSelection([]string{which}, p.handlePurgeNodes)
+	}
+}
+
+// handleTrashSelection parses the IDs of the selected entries of the trash and passes them to action.
+func (p pathRequest) handleTrashSelection(ids []string, action func([]catalog.NodeID) error) (err error) {
+	switch {
+	case len(ids) == 0:
+		p.RedirectFlash(p.urlFor("/removed", "")+"?pick", page.Flash{Text: p.Translate("several.none"), IsError: true})
+		return nil
+	case len(ids) > maxSelectedEntries:
+		return space.ErrLimitExceeded
+	}
+	nodes := make([]catalog.NodeID, len(ids))
+	for i, id := range ids {
+		if nodes[i], err = parseNodeID(id); err != nil {
+			return err
+		}
+	}
+	return action(nodes)
+}
+
+// restoreSelected restores entries of the trash. The list has the latest deletion first, and they
+// are restored in that order, so that a folder is back before a file that was deleted from it earlier.
+func (p pathRequest) restoreSelected(nodes []catalog.NodeID) error {
+	var flash page.Flash
+	restored := 0
+	for _, node := range nodes {
+		result, err := p.fs.RestoreFromTrash(p.R.Context(), node, space.WriteOptions{})
+		if err != nil {
+			flash.IsError, flash.Details = true, slices.Compact(append(flash.Details, p.ErrorMessage(err)))
+			continue
+		}
+		if restored++; result.IsConflictCopy {
+			flash.Details = append(flash.Details, p.Translate("beside", "name", result.Info.Name))
+		}
+	}
+	p.listingCache.clear()
+	flash.Text = p.Translate("several.undone", "n", restored)
+	p.RedirectFlash(p.urlFor("/removed", ""), flash)
+	return nil
+}
+
+func (p pathRequest) handlePurgeNodes(nodes []catalog.NodeID) error {
+	preview, err := p.cfg.TrashPurger.Preview(p.R.Context(), p.UserSession.Account, p.spaceName, nodes)
 	switch {
 	case errors.Is(err, space.ErrBoxOutdated):
-		r.Redirect(p.urlFor("/removed", "")) // return to the trash page, which says whose boxes are outdated
+		p.Redirect(p.urlFor("/removed", "")) // return to the trash page, which says whose boxes are outdated
 	case errors.Is(err, space.ErrNotFound):
-		r.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: r.Translate("forgood.gone")})
+		p.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: p.Translate("forgood.gone")})
 	case err != nil:
 		return err
-	case r.R.Method == http.MethodPost:
+	case p.R.Method == http.MethodPost:
 		return p.purgeIfConfirmed(preview)
 	default:
-		return p.renderPurgeConfirmation(preview, false)
+		return p.renderPurgeConfirmation(preview, p.NewForm(), false)
 	}
 	return nil
 }
@@ -149,21 +216,37 @@ func (p pathRequest) purgeIfConfirmed(preview *trash.PurgePreview) error {
 		return err
 	}
 	if f.Get("seen") != preview.ConfirmationKey() {
-		return p.renderPurgeConfirmation(preview, true)
+		return p.renderPurgeConfirmation(preview, f, true)
 	}
-	if err := p.cfg.TrashPurger.Purge(p.R.Context(), preview, p.R.PostForm["also"]); err != nil {
+	mode, err := p.chooseEraseMode(f, p.cfg.TrashPurger.ProtectsRecentContent())
+	if err != nil {
 		return err
 	}
-	p.RedirectFlash(p.urlFor("/removed", ""), page.Flash{Text: p.Translate("forgood.done", "n", len(preview.Items), "name", collation.DisplayName(preview.Items[0].Entry.Name))})
+	if f.Failed() {
+		return p.renderPurgeConfirmation(preview, f, false)
+	}
+	if err := p.cfg.TrashPurger.Purge(p.R.Context(), preview, p.R.PostForm["also"], mode); err != nil {
+		return err
+	}
+	key, flash := "forgood.done", page.Flash{}
+	if mode == trash.KeepProtected {
+		key, flash.Link, flash.LinkText = "forgood.hidden", "/storage", p.Translate("storage.title")
+	}
+	flash.Text = p.Translate(key, "n", len(preview.Items), "name", collation.DisplayName(preview.Items[0].Entry.Name))
+	p.RedirectFlash(p.urlFor("/removed", ""), flash)
 	return nil
 }
 
-func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, changed bool) error {
+func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, f *page.Form, changed bool) error {
 	n, first := len(preview.Items), preview.Items[0].Entry
 	body := purgeConfirmBody{
 		Text: p.Translate("forgood.text", "n", n), FreedSpaceText: p.Translate("forgood.frees", "bytes", p.Translator.FormatBytes(preview.MaxFreedBytes)), RemainingReferences: p.listRemainingReferences(preview),
-		FormAction: p.R.URL.EscapedPath(), PreviewKey: preview.ConfirmationKey(), BackURL: p.urlFor("/removed", ""), ChangedSincePreview: changed,
+		FormAction: p.R.URL.RequestURI(), PreviewKey: preview.ConfirmationKey(), BackURL: p.urlFor("/removed", ""), ChangedSincePreview: changed,
 	}
+	if body.Prompt = p.newErasePrompt(""); p.cfg.TrashPurger.ProtectsRecentContent() {
+		body.Prompt.IsOptional, body.Prompt.HintKey = true, "forgood.hint"
+	}
+	body.CheckedKeys = p.R.PostForm["also"]
 	if n > 1 {
 		body.EntryNamesText = summarizeNames(p, preview.Items, func(r catalog.TrashEntry) string { return r.Entry.Name })
 	} else if first.IsDir {
@@ -178,7 +261,7 @@ func (p pathRequest) renderPurgeConfirmation(preview *trash.PurgePreview, change
 	if n == 2 {
 		title = p.Translate("forgood.title.both")
 	}
-	return p.Render("forgood", page.Page{Title: title, ActiveTab: "files", Body: body})
+	return p.Render("forgood", page.Page{Title: title, ActiveTab: "files", Form: f, Body: body})
 }
 
 func (p pathRequest) listRemainingReferences(preview *trash.PurgePreview) (list []remainingReference) {

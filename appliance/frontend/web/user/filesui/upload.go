@@ -3,6 +3,7 @@ package filesui
 import (
 	"errors"
 	"io"
+	"net/http"
 	"path"
 	"strings"
 
@@ -30,6 +31,7 @@ type uploadSummary struct {
 	messages            []string
 	omittedMessageCount int // messages beyond maxUploadMessages
 	hasFailures         bool
+	isStorageFull       bool // some file failed for lack of space
 }
 
 // handleFormUpload stores the files of a multipart form in a folder, as they arrive.
@@ -130,6 +132,7 @@ func (u *uploadSummary) addFile(p pathRequest, a space.WriteResult) {
 
 func (u *uploadSummary) addFailure(p pathRequest, name string, err error) {
 	u.hasFailures = true
+	u.isStorageFull = u.isStorageFull || space.ExplainError(err).Status == http.StatusInsufficientStorage
 	if name == "" {
 		name = p.Translate("upload.rest")
 	}
@@ -156,6 +159,9 @@ func (u *uploadSummary) flashMessage(p pathRequest) page.Flash {
 	}
 	if u.newFileCount > 0 && u.duplicateCount > 0 {
 		n.Details = append(n.Details, p.Translate("upload.same.too", "n", u.duplicateCount))
+	}
+	if u.isStorageFull {
+		n.Link, n.LinkText = "/storage", p.Translate("home.do.room")
 	}
 	if p.uploadTarget == nil { // offer to replace files of the same name only if the user chose the destination folder
 		u.offerReplace(p, &n)
