@@ -140,7 +140,7 @@ func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.SpaceStore("ada").InjectError(space.ErrFull)
 	res := b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	res.WantHTML("No files could be saved.", "There isn’t enough space.", "Delete files you don’t need and try again", "ask others to permanently remove their deleted files")
+	res.WantHTML("No files could be saved.", "There isn’t enough space.", `href="/storage"`).WantText("@trouble.full.do")
 	w.SpaceStore("ada").InjectError(os.ErrInvalid)
 	b.PostForm("/files/ada?do=mkdir", "folder", "x").WantNo("invalid argument").WantHTML("Something went wrong on this box.")
 }
