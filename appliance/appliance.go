@@ -297,7 +297,7 @@ func (a *Appliance) openGateway() (err error) {
 // openCircleServices opens the components that maintain and monitor the circle.
 func (a *Appliance) openCircleServices() (err error) {
 	a.openHandover()
-	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.hasOwnKeeper)
+	a.openFirstBoot(firstboot.Config{CircleOperations: a.circle, Survivor: a.circle, OwnRosterEntry: a.ownRosterEntry, CircleChanged: a.raftNode.CircleChanged, NetworkProblem: a.networkProblem}, a.hasOwnKeeper)
 	if err := a.applyDirectories(); err != nil {
 		return err
 	}

@@ -85,36 +85,49 @@ func (c *Circle) boxesOfLostHouses(houses []string, keeper ident.AccountID) (box
 		if others, _ := substituteTakeoverSigners(v, here.ID); here.KeeperID != keeper && !others.CanSign(keeper) {
 			return ErrNotKeeper
 		}
-		for _, name := range houses {
-			i := slices.IndexFunc(r.ActiveHouses(), func(h roster.House) bool { return h.Name == name })
-			if i < 0 {
-				return fmt.Errorf("%w: %q", ErrHouseNotFound, name)
-			}
-			house := r.ActiveHouses()[i]
-			if house.ID == here.House {
-				return ErrOwnHouse
-			}
-			boxes = append(boxes, house.ActiveBoxIDs...)
-		}
-		return nil
+		boxes, err = boxesOfOtherHouses(r, here, houses)
+		return err
 	})
-	slices.Sort(boxes)
-	return slices.Compact(boxes), err
+	return boxes, err
 }
 
-func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.Key) (roster.Change, error) {
+// boxesOfOtherHouses returns the active boxes of the named houses, sorted by ID. The box here must
+// not be in one of those houses.
+func boxesOfOtherHouses(r *roster.State, here roster.Box, houses []string) (boxes []ident.BoxID, err error) {
+	for _, name := range houses {
+		i := slices.IndexFunc(r.ActiveHouses(), func(h roster.House) bool { return h.Name == name })
+		if i < 0 {
+			return nil, fmt.Errorf("%w: %q", ErrHouseNotFound, name)
+		}
+		house := r.ActiveHouses()[i]
+		if house.ID == here.House {
+			return nil, ErrOwnHouse
+		}
+		boxes = append(boxes, house.ActiveBoxIDs...)
+	}
+	slices.Sort(boxes)
+	return slices.Compact(boxes), nil
+}
+
+// takeoverBody returns a takeover by this box that declares the given boxes lost.
+func (c *Circle) takeoverBody(r *roster.State, lost []ident.BoxID) roster.TakeoverBody {
 	body := roster.TakeoverBody{
 		CircleID: r.Circle(), SurvivingBox: c.cfg.BoxKey.BoxID(), NewEra: r.Era() + 1, RosterHeadHash: r.HeadHash(), Time: c.cfg.Now().UnixMilli(),
-	}
-	here, _ := r.Box(body.SurvivingBox)
-	for _, b := range r.ActiveBoxes() {
-		if b.KeeperID != here.KeeperID && b.KeeperKey.Equal(keeper.Public()) {
-			body.SubstituteKeeper = b.KeeperID
-		}
 	}
 	for _, id := range lost {
 		if b, ok := r.Box(id); ok && r.IsActive(id) {
 			body.LostBoxes = append(body.LostBoxes, roster.BoxRevision{Box: id, Rev: b.StatusRevision})
+		}
+	}
+	return body
+}
+
+func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.Key) (roster.Change, error) {
+	body := c.takeoverBody(r, lost)
+	here, _ := r.Box(body.SurvivingBox)
+	for _, b := range r.ActiveBoxes() {
+		if b.KeeperID != here.KeeperID && b.KeeperKey.Equal(keeper.Public()) {
+			body.SubstituteKeeper = b.KeeperID
 		}
 	}
 	change := roster.NewTakeoverChange(body, c.cfg.BoxKey, keeper)

@@ -85,7 +85,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 				return err
 			}
 			if err := a.apiClient().SetPassword(cmd.Context(), args[0], p); err != nil {
-				return err
+				return withInheritHint(err, reset, "needs-house")
 			}
 			return a.printSuccess("Changed the password of %s and ended all its sessions.", args[0])
 		},

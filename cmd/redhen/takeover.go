@@ -1,8 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,11 +23,17 @@ func (a *app) takeoverCommand() *cobra.Command {
 		Long: "Continue without permanently lost houses when too few are left for a majority. All data on this\n" +
 			"box stays. Writes that only a lost house had are gone unless its box returns. If a house only\n" +
 			"lacks power or internet, wait instead: this box stores new writes in the meantime.\n\n" +
+			"If this is the only surviving box and no keeper's password is known, add --inherit and name all\n" +
+			"other houses. The account named by --keeper becomes the keeper of this box. If it is the keeper\n" +
+			"already, the password that you enter becomes its new password.\n\n" +
 			"If both sides took over, redhen takeover --keep HOUSE selects the side that continues. The other\n" +
 			"side's writes are merged into it.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if houseToKeep != "" {
 				return cobra.NoArgs(cmd, args)
+			}
+			if request.Inherit { // the lost boxes may all be in this house
+				return nil
 			}
 			return cobra.MinimumNArgs(1)(cmd, args)
 		},
@@ -37,7 +46,11 @@ func (a *app) takeoverCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if request.Password, err = a.readPassword("Password of " + request.KeeperLogin); err != nil {
+			prompt := "Password of " + request.KeeperLogin
+			if request.Inherit {
+				prompt += " (a new one, if this is the box's keeper)"
+			}
+			if request.Password, err = a.readPassword(prompt); err != nil {
 				return err
 			}
 			if houseToKeep != "" {
@@ -47,14 +60,26 @@ func (a *app) takeoverCommand() *cobra.Command {
 				return a.printSuccess("The circle continues from the side of %s. The other side's writes are merged when the two sides connect. Check the progress with redhen status.", houseToKeep)
 			}
 			if err := a.apiClient().TakeOver(cmd.Context(), request); err != nil {
-				return err
+				return withInheritHint(err, !request.Inherit, "wrong-password", "not-keeper")
 			}
-			return a.printSuccess("The circle continues without %s. All data on this box is kept. To back it up again, add another house with redhen invite box.", strings.Join(args, " and "))
+			lost := cmp.Or(strings.Join(args, " and "), "the other boxes")
+			return a.printSuccess("The circle continues without %s. All data on this box is kept. To back it up again, add another house with redhen invite box.", lost)
 		},
 	}
 	cmd.Flags().StringVar(&request.KeeperLogin, "keeper", "", "login name of the keeper of this box; for --keep, of either side")
 	cmd.Flags().StringVar(&houseToKeep, "keep", "", "after both sides took over: a house of the side that continues")
+	cmd.Flags().BoolVar(&request.Inherit, "inherit", false, "no keeper's password is known: make --keeper the keeper of this last surviving box")
+	cmd.MarkFlagsMutuallyExclusive("keep", "inherit")
 	return cmd
+}
+
+// withInheritHint adds the way out for a lone survivor to an API error with one of the given codes,
+// if applies is true.
+func withInheritHint(err error, applies bool, codes ...string) error {
+	if e, ok := errors.AsType[*api.Error](err); ok && applies && slices.Contains(codes, e.Code) {
+		e.Message += " If all other boxes are lost and no keeper's password is known, use redhen takeover --inherit."
+	}
+	return err
 }
 
 // printTakeoverPreview prints what is known about the houses that the user is about to declare

@@ -314,21 +314,25 @@ func (h *Host) reserveAtRentedRelay(ctx context.Context, r addrbook.RentedRelay,
 }
 
 // reserveAtLegacyRelay retries a reservation at a relay server that may run an older release. chain
-// is the circle's log of signed membership changes, and an old relay rejects the whole log if any
-// change needs a format version above 1. This function therefore sends only the part before the
-// first such change, so that a circle need not wait for its relay to be updated. Until the update,
-// the relay serves the boxes that were members at the end of that part.
-func (h *Host) reserveAtLegacyRelay(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) (time.Time, error) {
-	end := slices.IndexFunc(chain, func(b []byte) bool {
-		c, err := roster.Decode(b)
-		return err == nil && c.RequiredFormatLevel() > 1
-	})
-	if end < 0 {
-		return time.Time{}, relayauth.ErrNotAllowed
-	}
-	until, err := h.authenticateAndReserve(ctx, r, chain[:end])
-	if err == nil {
-		h.log.Warn("relay must be updated to learn who is in the circle", "relay", r.Box.Short())
+// is the circle's log of signed membership changes, and an old relay rejects the whole log if it
+// cannot read a change. This function therefore sends only the part before the first change that
+// needs a newer format level, so that a circle need not wait for its relay to be updated. Until the
+// update, the relay serves the boxes that were members at the end of that part.
+func (h *Host) reserveAtLegacyRelay(ctx context.Context, r addrbook.RentedRelay, chain [][]byte) (until time.Time, err error) {
+	err = relayauth.ErrNotAllowed
+	for _, level := range []uint64{roster.HeirMinFormatLevel - 1, 1} {
+		end := slices.IndexFunc(chain, func(b []byte) bool {
+			c, err := roster.Decode(b)
+			return err == nil && c.RequiredFormatLevel() > level
+		})
+		if end < 0 {
+			continue
+		}
+		chain = chain[:end]
+		if until, err = h.authenticateAndReserve(ctx, r, chain); err == nil {
+			h.log.Warn("relay must be updated to learn who is in the circle", "relay", r.Box.Short())
+			break
+		}
 	}
 	return until, err
 }

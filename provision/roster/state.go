@@ -20,6 +20,7 @@ type State struct {
 	formerCircles []ident.CircleID // earlier IDs of the circle, one for each KindBreakaway change
 	circleName    string
 	era           uint64     // number of KindTakeover and KindBreakaway changes so far
+	lastHeirRev   uint64     // position (from 1) of the last takeover with an Heir, or 0
 	headHashes    [][32]byte // headHashes[n] is the hash of the first n changes; headHashes[0] is zero
 	boxes         map[ident.BoxID]Box
 	houses        map[ident.HouseID]House // House.ActiveBoxIDs is not set in these values

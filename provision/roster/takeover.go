@@ -28,6 +28,8 @@ type TakeoverBody struct {
 	// key, because a key cannot be replaced while the circle has no quorum. Only programs that
 	// support format level 2 understand this field.
 	SubstituteKeeper ident.AccountID `cbor:"20,keyasint,omitempty"`
+	// Heir is set if no keeper can sign. It requires [HeirMinFormatLevel].
+	Heir *Heir `cbor:"21,keyasint,omitempty"`
 }
 
 // BoxRevision identifies a box at a specific revision of its membership record. Changes use it to
@@ -97,6 +99,9 @@ func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
 			return signaturePolicy{}, err
 		}
 	}
+	if b.Heir != nil {
+		return b.Heir.requiredSigners(s, b)
+	}
 	keeper, isKeeper := s.KeeperKey(cmp.Or(b.SubstituteKeeper, box.KeeperID))
 	if !isKeeper || b.SubstituteKeeper == box.KeeperID {
 		return signaturePolicy{}, ErrKeeperKeyMismatch
@@ -107,7 +112,10 @@ func (b TakeoverBody) requiredSigners(s *State) (signaturePolicy, error) {
 // RequiredFormatLevel returns the minimum format level (the version of the data formats) that a program must
 // support in order to handle c as this program does.
 func (c Change) RequiredFormatLevel() uint64 {
-	if b, err := c.TakeoverBody(); err == nil && b.SubstituteKeeper != "" {
+	switch b, _ := c.TakeoverBody(); {
+	case b.Heir != nil:
+		return HeirMinFormatLevel
+	case b.SubstituteKeeper != "":
 		return 2
 	}
 	return c.ChangeKind.RequiredFormatLevel()
@@ -117,5 +125,8 @@ func (b TakeoverBody) apply(s *State, n uint64) {
 	s.era = b.NewEra
 	for _, l := range b.LostBoxes {
 		s.setStatus(l.Box, StatusLost, "", b.Time, n)
+	}
+	if b.Heir != nil {
+		b.Heir.apply(s, b.SurvivingBox, n)
 	}
 }

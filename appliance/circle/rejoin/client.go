@@ -81,6 +81,8 @@ func (m *Manager) tryRejoinVia(ctx context.Context, box ident.BoxID, mine *roste
 		}
 		self, _ := latest.Box(m.cfg.BoxKey.BoxID())
 		switch {
+		case !abandonOwnSide && !m.mayFollow(mine, latest):
+			return errForked
 		case self.Status == roster.StatusStolen:
 			return errStolen
 		case hasLeftCircle(self): // this box has retired or split off, and learns that only from the peer

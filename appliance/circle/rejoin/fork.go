@@ -29,6 +29,8 @@ var (
 	// ErrNotKeeperBeforeFork means that the key does not belong to a user who was a keeper before
 	// the circle forked into two groups.
 	ErrNotKeeperBeforeFork = errors.New("not a keeper of the circle before the fork")
+	// ErrTakeOverFirst means that the chosen side has not continued the circle yet.
+	ErrTakeOverFirst = errors.New("this side has not taken over")
 )
 
 // Explanation explains to a user why an operation failed. It has a stable code and an English text.
@@ -44,6 +46,8 @@ func Explain(err error) (Explanation, bool) {
 		return Explanation{"no-side", "That house is on neither side. Nothing was changed. Specify a house from one of the sides that redhen status shows."}, true
 	case errors.Is(err, ErrNotKeeperBeforeFork):
 		return Explanation{"not-keeper", "That account was not a keeper before the two sides separated, so it cannot choose a side. Nothing was changed. Ask someone who was."}, true
+	case errors.Is(err, ErrTakeOverFirst):
+		return Explanation{"take-over-first", "This side has too few houses to continue. Nothing was changed. Take over with redhen takeover first, then choose this side."}, true
 	}
 	return Explanation{}, false
 }
@@ -89,18 +93,13 @@ func firstDivergentHead(side, base *roster.State) [32]byte {
 	return h
 }
 
-// verify verifies and decodes a keeper's signed choice between the two sides of a [Fork]. The
-// argument base is the roster from before the fork. The error is [ErrNotKeeperBeforeFork] unless a
-// keeper in base has signed the choice and the choice refers to base.
-func (s signedForkSideChoice) verify(base *roster.State) (p forkSideChoice, err error) {
+// verify verifies and decodes a keeper's signed choice between the two sides of the fork f. The
+// error is [ErrNotKeeperBeforeFork] unless the choice refers to f and its signer may make it.
+func (s signedForkSideChoice) verify(f *Fork) (p forkSideChoice, err error) {
 	if err := wire.Unmarshal(s.EncodedChoice, &p); err != nil {
 		return p, err
 	}
-	isKeeper := false
-	for _, b := range base.ActiveBoxes() {
-		isKeeper = isKeeper || string(b.KeeperKey) == string(s.SignerPublicKey)
-	}
-	if !isKeeper || p.CommonHead != base.HeadHash() || !ident.Verify(s.SignerPublicKey, choiceSignaturePurpose, s.EncodedChoice, s.Sig) {
+	if !f.mayChoose(s.SignerPublicKey, p) || p.CommonHead != f.commonRoster.HeadHash() || !ident.Verify(s.SignerPublicKey, choiceSignaturePurpose, s.EncodedChoice, s.Sig) {
 		return p, ErrNotKeeperBeforeFork
 	}
 	return p, nil
@@ -150,10 +149,12 @@ func (m *Manager) ChooseSide(house string, key ident.Key) error {
 		return fmt.Errorf("%w: %q", ErrHouseOnNeitherSide, house)
 	case !here:
 		winner, loser = loser, winner
+	case p.localRoster == p.commonRoster:
+		return ErrTakeOverFirst
 	}
 	body := wire.MustMarshal(forkSideChoice{p.commonRoster.HeadHash(), winner, loser, m.cfg.Now().UnixMilli()})
 	s := signedForkSideChoice{body, key.Public(), key.Sign(choiceSignaturePurpose, body)}
-	if _, err := s.verify(p.commonRoster); err != nil {
+	if _, err := s.verify(p); err != nil {
 		return err
 	}
 	m.log.Info("chose a side of the fork", "house", house)
@@ -260,14 +261,20 @@ func (m *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster
 		m.setFork(nil)
 		return nil, errForked
 	}
-	p := &Fork{commonRoster: base, localRoster: mine, remoteRoster: theirs, ThisSideHouseNames: houseNames(mine), OtherSideHouseNames: houseNames(theirs), Since: lastTakeoverTime(base, mine, theirs)}
-	chosen := m.resolveForkSideChoice(p, r.ForkSideChoice)
-	p.ChosenSideHouseName = chosen.houseName(p)
-	m.setFork(p)
-	if chosen.isRemoteChosen {
+	if m.recordFork(base, mine, theirs, r.ForkSideChoice).isRemoteChosen {
 		return theirs, nil
 	}
 	return nil, errForked
+}
+
+// recordFork reports the fork between the rosters mine and theirs, and returns the side that a
+// keeper has chosen. The argument received is the choice that the other side has sent.
+func (m *Manager) recordFork(base, mine, theirs *roster.State, received *signedForkSideChoice) chosenSide {
+	p := &Fork{commonRoster: base, localRoster: mine, remoteRoster: theirs, ThisSideHouseNames: houseNames(mine), OtherSideHouseNames: houseNames(theirs), Since: lastTakeoverTime(base, mine, theirs)}
+	chosen := m.resolveForkSideChoice(p, received)
+	p.ChosenSideHouseName = chosen.houseName(p)
+	m.setFork(p)
+	return chosen
 }
 
 // chosenSide says which side of a fork was chosen. Both fields are false if none was.
@@ -291,7 +298,7 @@ func (m *Manager) resolveForkSideChoice(p *Fork, received *signedForkSideChoice)
 		if s == nil {
 			continue
 		}
-		decoded, err := s.verify(p.commonRoster)
+		decoded, err := s.verify(p)
 		if err != nil {
 			continue // the choice belongs to another fork
 		}

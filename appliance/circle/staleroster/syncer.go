@@ -147,7 +147,7 @@ func (syncer *Syncer) receiveRoster(_ context.Context, from ident.BoxID, s p2p.S
 	syncer.mu.Lock()
 	defer syncer.mu.Unlock()
 	known := cmp.Or(syncer.receivedRoster, mine)
-	if _, isKnown := known.Box(from); !isKnown && isExtensionOf(theirs, known) { // only unknown senders count: a known member needs no repair, and a former one is not trusted
+	if _, isKnown := known.Box(from); !isKnown && isExtensionOf(theirs, known) && !theirs.HasHeirSince(known) { // only unknown senders count: a known member needs no repair, and a former one is not trusted
 		syncer.cfg.Logger.Warn("received a newer roster from a box that the local roster does not list", "box", from.Short())
 		syncer.setReceivedRosterLocked(theirs)
 	}

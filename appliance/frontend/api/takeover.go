@@ -13,6 +13,10 @@ type TakeoverRequest struct {
 	LostHouses  []string `json:"houses"`
 	KeeperLogin string   `json:"keeper"`
 	Password    string   `json:"password"`
+	// Inherit needs no keeper's signature. LostHouses must name all other houses, and the account
+	// KeeperLogin becomes the keeper of this box. If it is the keeper already, Password is its new
+	// password.
+	Inherit bool `json:"inherit,omitempty"`
 }
 
 // TakeoverPreview holds what a user should know about a house before declaring it permanently lost.

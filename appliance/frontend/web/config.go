@@ -54,6 +54,8 @@ type Config struct {
 	// of a box that was preconfigured for the user, and resetting the keeper's password. If it is
 	// nil, nobody may perform them.
 	SetupCodeGuard ClaimGuard
+	// Inheritor may be nil. If it is set, FirstBoot and SetupCodeGuard are required.
+	Inheritor Inheritor
 	// ReadOnlyReason returns the reason why the box only shows its files and does nothing else. It
 	// is nil if the box is fully operational.
 	ReadOnlyReason func() degraded.Reason

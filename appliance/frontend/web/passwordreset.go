@@ -24,10 +24,12 @@ type forgotPasswordBody struct {
 	page.BoxNames
 	BootsFromSDCard  bool // this box boots from an SD card
 	IsResetRequested bool // the box has already been asked for a password reset
+	CanInherit       bool // that reset waits for houses that may be lost
 }
 
 func (q *request) handleForgotPasswordPage() error {
 	body := forgotPasswordBody{BoxNames: q.LocalBoxNames(), BootsFromSDCard: q.cfg.BootsFromSDCard, IsResetRequested: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword}
+	body.CanInherit = q.canInherit()
 	return q.Render("forgot", page.Page{Title: q.Translate("forgot.title"), Body: body})
 }
 

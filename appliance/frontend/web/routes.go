@@ -24,6 +24,8 @@ func (s *Server) registerRoutes() {
 	s.routePublic("POST /receive/address", (*request).handleSetGiverAddress)
 	s.routePublic("GET /reset", (*request).handleKeeperPasswordResetPage)
 	s.routePublic("POST /reset", (*request).handleKeeperPasswordReset)
+	s.routePublic("GET /inherit", (*request).handleInheritPage)
+	s.routePublic("POST /inherit", (*request).handleInherit)
 	s.routePublic("/unlock", func(q *request) error { q.Redirect("/"); return nil }) // the box was unlocked while its form was open
 	s.routePublic("GET /claim", (*request).handleClaimPage)
 	s.routePublic("POST /claim", (*request).handleClaim)

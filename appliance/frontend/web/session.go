@@ -71,6 +71,7 @@ func (q *request) handleLoginPage() error {
 type loginBody struct {
 	page.BoxNames
 	IsResetRequested, CanUsePasskeys bool
+	CanInherit                       bool // the requested reset waits for houses that may be lost
 	IsSessionLost                    bool // the browser had a session that ended without a logout here
 	IsFromApp                        bool // an app sent the user to this page
 	NeedsPassword                    bool // a service requires the password again, or the user is switching accounts
@@ -81,6 +82,7 @@ func (q *request) renderLogin(f *page.Form) error {
 	body := loginBody{BoxNames: q.LocalBoxNames(), IsResetRequested: q.firstBootState().Stage == firstboot.StageAwaitingNewPassword, CanUsePasskeys: q.R.TLS != nil && q.domainStatus().Domain != ""}
 	_, cookieErr := q.R.Cookie(sessionCookieName)
 	body.IsSessionLost = cookieErr == nil && !f.Failed()
+	body.CanInherit = q.canInherit()
 	body.NeedsPassword = q.R.FormValue("again") != ""
 	body.IsFromApp = connectui.IsApprovalPath(f.Get("to"))
 	if f.Get("to") == "" { // the link would lose the page that the user wants to open

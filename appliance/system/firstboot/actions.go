@@ -134,7 +134,7 @@ func (s *Setup) handlePasswordResetRequest(ctx context.Context) {
 	}
 	s.setStage(StageResettingPassword, Message{translationKey: "resetting"})
 	for {
-		err := s.ResetKeeperPassword(ctx, string(sd.PasswordReset.NewPassword))
+		err := s.retryPasswordReset(ctx)
 		if err == nil || ctx.Err() != nil {
 			return
 		}

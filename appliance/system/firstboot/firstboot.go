@@ -35,12 +35,13 @@ type CircleOperations interface {
 
 var _ CircleOperations = (*circle.Circle)(nil)
 
-// Config configures a [Setup]. All fields except BootPartition, BootFaults, NetworkProblem and
-// Logger are required.
+// Config configures a [Setup]. All fields except BootPartition, Survivor, BootFaults,
+// NetworkProblem and Logger are required.
 type Config struct {
 	BootPartition         bootconfig.Volume        // FAT partition of the SD card; nil if there is none
 	ImportedSettingsStore bootconfig.SettingsStore // stores the imported settings
 	CircleOperations      CircleOperations
+	Survivor              Survivor
 	OwnRosterEntry        func() roster.Box      // this box's entry in the circle's member list; zero outside a circle
 	CircleChanged         func() <-chan struct{} // the channel is closed when the circle next changes
 	BootFaults            []layout.BootFault     // problems found while the system booted
@@ -100,6 +101,8 @@ type PresetNames struct {
 // Setup carries out the settings from an SD card. It is safe for concurrent use.
 type Setup struct {
 	cfg Config
+
+	resetMu sync.Mutex // held during an attempt to carry out the card's password reset
 
 	mu               sync.Mutex // guards the fields below
 	importedSettings bootconfig.Settings

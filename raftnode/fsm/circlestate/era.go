@@ -59,6 +59,9 @@ func (k *Takeover) apply(t *txn) ResultCode {
 	if code := t.appendToRoster(k.RosterChange); code != Done {
 		return code
 	}
+	if code := t.applyHeir(body.Heir); code != Done {
+		return code
+	}
 	t.dropObsoletePetitions()
 	return t.beginCircleEra(body.SurvivingBox, k.ReplicaID)
 }

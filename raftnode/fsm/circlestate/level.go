@@ -37,7 +37,7 @@ func (c *Command) RequiredLevel() uint64 {
 	case *SignPetition:
 		return max(a.RosterChange.ChangeKind.RequiredFormatLevel(), level2If(a.AwaitedInheritanceDueAt != 0))
 	case *Takeover:
-		return a.RosterChange.RequiredFormatLevel()
+		return a.requiredLevel()
 	case *ReviewCredential:
 		return CredentialOriginLevel
 	case *SetBucket:

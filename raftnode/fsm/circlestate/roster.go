@@ -103,7 +103,7 @@ func (t *txn) logRosterEvents(k roster.ChangeKind, old, next *roster.State) {
 		case was.Status != b.Status || was.Name != b.Name:
 			t.logEvent(boxEvent(k, old, next, b))
 		case was.KeeperChangeRev != b.KeeperChangeRev && next.IsActive(b.ID):
-			t.logEvent(t.keeperChangeEvent(rosterEventType(k), old, b.ID, b.KeeperID))
+			t.logEvent(t.keeperChangeEvent(keeperEventType(k), old, b.ID, b.KeeperID))
 		}
 	}
 	for _, h := range next.ActiveHouses() {

@@ -57,5 +57,8 @@ func (s *server) handleTakeover(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &k); err != nil {
 		return nil, err
 	}
+	if k.Inherit { // access to the socket proves that the caller is at the box
+		return nil, s.Circle.Inherit(r.Context(), k.LostHouses, k.KeeperLogin, k.Password)
+	}
 	return nil, s.Circle.TakeOver(r.Context(), k.LostHouses, k.KeeperLogin, k.Password)
 }
