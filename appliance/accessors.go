@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/monitor"
+	"redhen/appliance/public/trafficcap"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -31,6 +32,9 @@ func (a *Appliance) FirstBoot() *firstboot.Setup { return a.firstBoot }
 
 // Authenticator returns the component that authenticates users.
 func (a *Appliance) Authenticator() *account.Authenticator { return a.authenticator }
+
+// TrafficTracker returns the component that counts and limits the internet traffic.
+func (a *Appliance) TrafficTracker() *trafficcap.Tracker { return a.trafficTracker }
 
 // RejoinManager returns the component through which boxes that were removed from the circle rejoin it.
 func (a *Appliance) RejoinManager() *rejoin.Manager { return a.rejoinManager }

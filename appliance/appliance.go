@@ -46,6 +46,7 @@ import (
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
+	"redhen/appliance/public/trafficcap"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/appliance/system/firstboot"
@@ -86,6 +87,7 @@ type Appliance struct {
 	circle             *circle.Circle
 	handoverManager    *handover.Manager // transfers the box to a new keeper; nil if the box has lost its key
 	rejoinManager      *rejoin.Manager
+	trafficTracker     *trafficcap.Tracker
 	staleRosterSyncer  *staleroster.Syncer
 	restoreDetector    *restore.Detector
 	mergeCoordinator   *circlemerge.Coordinator
@@ -285,11 +287,13 @@ func (a *Appliance) openCircle() (err error) {
 }
 
 func (a *Appliance) openGateway() (err error) {
+	a.trafficTracker = trafficcap.Open(trafficcap.Config{Meter: a.p2pHost.Meter(), Settings: a.circle, File: filepath.Join(a.dataPath, statedir.TrafficCountFile), Now: a.localTime, Logger: a.log})
 	a.gateway, err = gateway.Open(gateway.Config{
 		Key: a.boxIdentity.Key, Box: a.boxIdentity.ID, Dir: a.dataPath, HTTPAddr: a.cfg.HTTPAddr, HTTPSAddr: a.cfg.HTTPSAddr, HTTPSOptional: a.cfg.IsHTTPSOptional, CertCheckInterval: a.cfg.CertCheckInterval,
 		Node: a.raftNode, Host: a.p2pHost, Circle: a.circle, Sites: a.Sites().WithServices(), MapsPorts: a.cfg.EnableMDNSAndPortMapping, Logger: a.log,
 		UploadBytesPerSecond: func() int64 { return a.uploadBandwidthLimit(time.Time{}) },
 		OnRelaysChanged:      a.applyRelays,
+		TrafficCappedUntil:   a.trafficTracker.ExhaustedUntil,
 	})
 	return err
 }

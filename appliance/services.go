@@ -61,6 +61,7 @@ func (a *Appliance) services() []service {
 		{name: "restore detection", run: a.restoreDetector.Run},
 		{name: "status", run: a.statusMonitor.Run},
 		{name: "supply voltage", run: a.voltageWatcher.Run, restrictedModes: always},
+		{name: "traffic cap", run: a.trafficTracker.Run},
 		{name: "alerts", run: a.alertNotifier.Run},
 		{name: "activity", run: a.activityService.Run, restrictedModes: modeKeyless},
 		{name: "daily email", run: a.dailyMail.Run},

@@ -140,7 +140,7 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 	}
 	f.OtherRoutes = append(f.OtherRoutes, maintenance.Routes(), domain.Routes(),
 		(&giftui.Pages{Preparer: a.circle, TicketExtender: a.circle.Inviter(), Flasher: a.sdCardWriter(), Login: a.authenticator.Login, DescribeRequiredImage: a.releaseManager.RequiredReleaseHint}).Routes(),
-		(&quotaui.Pages{QuotaStore: a.circle, StatusReporter: a.statusMonitor}).Routes(),
+		(&quotaui.Pages{QuotaStore: a.circle, Traffic: a.trafficTracker, StatusReporter: a.statusMonitor}).Routes(),
 	)
 }
 

@@ -110,6 +110,9 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	}
 	b.chunkSync, err = chunksync.New(chunksync.Config{
 		Net: cfg.Net, ChunkStore: cfg.ChunkStore, Logger: cfg.Logger, Now: cfg.Now,
+		IsHeldBack: func(box ident.BoxID, isPush bool) bool {
+			return b.circleReader.isTransferHeldBack(cfg.Box, box, isPush)
+		},
 		StoreReceived: b.quotaEnforcer.storeChunk, SupportsSpaceID: func(box ident.BoxID) bool { return b.circleReader.boxFormatLevel(box) >= 2 },
 	})
 	if err != nil {

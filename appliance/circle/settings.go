@@ -64,6 +64,12 @@ func (c *Circle) ReportFormatLevel(ctx context.Context, level uint64) error {
 	return c.proposeBoxSettings(ctx, func(s *circlestate.BoxSettings) { s.SupportedLevel = level })
 }
 
+// UpdateTrafficHold tells the circle which transfers wait because of this box's traffic cap. The
+// function hold computes that from the current cap.
+func (c *Circle) UpdateTrafficHold(ctx context.Context, hold func(circlestate.TrafficCap) circlestate.TrafficHold) error {
+	return c.proposeBoxSettings(ctx, func(s *circlestate.BoxSettings) { s.TrafficCap.Hold = hold(s.TrafficCap) })
+}
+
 // ErrOtherBoxUpdating means that another box of the circle is being updated.
 var ErrOtherBoxUpdating = errors.New("another box of the circle is being updated")
 

@@ -160,6 +160,8 @@ func (h *Host) libp2pOptions() ([]libp2p.Option, error) {
 	h.addrFilter = addrFilter
 	if h.accessPolicy.relayTenants != nil {
 		opts = append(opts, libp2p.BandwidthReporter(relayTrafficReporter{h.accessPolicy.relayTenants}))
+	} else {
+		opts = append(opts, libp2p.BandwidthReporter(tcpTrafficReporter{host: h}))
 	}
 	if h.cfg.TransportOverrides != nil {
 		return append(opts, h.cfg.TransportOverrides...), nil

@@ -33,6 +33,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/mainline"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/portmap"
@@ -115,6 +116,7 @@ func (c *Config) validate() error {
 // Host is the single libp2p host of a box. Its methods may be called from any goroutine before,
 // during and after [Host.Run].
 type Host struct {
+	meter               lan.Meter
 	cfg                 Config
 	log                 *slog.Logger
 	self                ident.BoxID

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/fx"
 	"golang.org/x/net/ipv4"
 
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/mainline"
 )
 
@@ -71,20 +72,26 @@ func (h *Host) listenUDP(network string, addr *net.UDPAddr) (net.PacketConn, err
 	return net.ListenUDP(network, addr)
 }
 
-// listenSharedUDP is like listenUDP, but shares the listening IPv4 socket with the Mainline client.
-// The sockets that libp2p opens only for dialling have port 0.
+// listenSharedUDP is like listenUDP, but counts the socket's traffic and shares the listening IPv4
+// socket with the Mainline client. The sockets that libp2p opens only for dialling have port 0.
 func (h *Host) listenSharedUDP(network string, addr *net.UDPAddr) (net.PacketConn, error) {
 	conn, err := h.listenUDP(network, addr)
-	if err != nil || network != "udp4" || addr.Port == 0 {
-		return conn, err
+	switch {
+	case err != nil:
+		return nil, err
+	case network != "udp4" || addr.Port == 0:
+		return shareSocket(conn, nil, &h.meter), nil
 	}
-	return shareSocket(conn, h.mainline), nil
+	return shareSocket(conn, h.mainline, &h.meter), nil
 }
 
-// shareSocket makes client send from conn, and returns the socket that QUIC must use.
-func shareSocket(conn net.PacketConn, client *mainline.Client) net.PacketConn {
-	client.SetSocket(conn)
-	shared := sharedPacketConn{conn, client}
+// shareSocket makes client, which may be nil, send from conn, and returns the socket that QUIC must
+// use.
+func shareSocket(conn net.PacketConn, client *mainline.Client, meter *lan.Meter) net.PacketConn {
+	shared := sharedPacketConn{conn, client, meter}
+	if client != nil {
+		client.SetSocket(shared)
+	}
 	if udp, ok := conn.(*net.UDPConn); ok {
 		return &sharedUDPConn{udp, shared, ipv4.NewPacketConn(udp)}
 	}
@@ -94,14 +101,28 @@ func shareSocket(conn net.PacketConn, client *mainline.Client) net.PacketConn {
 // sharedPacketConn is a socket that passes DHT messages to a client instead of returning them.
 type sharedPacketConn struct {
 	net.PacketConn
-	client *mainline.Client
+	client *mainline.Client // nil if the socket carries only QUIC
+	meter  *lan.Meter
+}
+
+// consume counts a received packet, and reports whether it was a DHT message.
+func (c sharedPacketConn) consume(packet []byte, from net.Addr) bool {
+	c.meter.AddAt(from, len(packet))
+	return c.client != nil && c.client.HandlePacket(packet, from)
+}
+
+// WriteTo counts and sends a packet.
+func (c sharedPacketConn) WriteTo(b []byte, to net.Addr) (int, error) {
+	n, err := c.PacketConn.WriteTo(b, to)
+	c.meter.AddAt(to, n)
+	return n, err
 }
 
 // ReadFrom returns the next packet that is not a DHT message.
 func (c sharedPacketConn) ReadFrom(b []byte) (int, net.Addr, error) {
 	for {
 		n, from, err := c.PacketConn.ReadFrom(b)
-		if err != nil || !c.client.HandlePacket(b[:n], from) {
+		if err != nil || !c.consume(b[:n], from) {
 			return n, from, err
 		}
 	}
@@ -124,12 +145,22 @@ type sharedUDPConn struct {
 // ReadFrom returns the next packet that is not a DHT message.
 func (c *sharedUDPConn) ReadFrom(b []byte) (int, net.Addr, error) { return c.single.ReadFrom(b) }
 
+// WriteTo counts and sends a packet.
+func (c *sharedUDPConn) WriteTo(b []byte, to net.Addr) (int, error) { return c.single.WriteTo(b, to) }
+
+// WriteMsgUDP counts and sends one packet, or several with segmentation offload.
+func (c *sharedUDPConn) WriteMsgUDP(b, oob []byte, to *net.UDPAddr) (n, oobn int, err error) {
+	n, oobn, err = c.UDPConn.WriteMsgUDP(b, oob, to)
+	c.single.meter.Add(to.AddrPort().Addr(), n)
+	return n, oobn, err
+}
+
 // ReadBatch reads packets and turns the DHT messages into empty packets, which quic-go ignores. It
 // must not reorder the messages, because quic-go tracks their buffers by position.
 func (c *sharedUDPConn) ReadBatch(messages []ipv4.Message, flags int) (int, error) {
 	n, err := c.batch.ReadBatch(messages, flags)
 	for i := range max(n, 0) {
-		if m := &messages[i]; c.single.client.HandlePacket(m.Buffers[0][:m.N], m.Addr) {
+		if m := &messages[i]; c.single.consume(m.Buffers[0][:m.N], m.Addr) {
 			m.N = 0
 		}
 	}

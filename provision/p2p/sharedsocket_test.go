@@ -13,6 +13,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"redhen/provision/p2p/lan"
 	"redhen/provision/p2p/mainline"
 	"redhen/provision/p2p/mainline/krpc"
 )
@@ -105,7 +106,7 @@ func (p quicPair) transfer(t testing.TB, data []byte) {
 }
 
 func newSharedSocket(t testing.TB) net.PacketConn {
-	return shareSocket(listenOnLoopback(t), mainline.NewClient(mainline.Config{}))
+	return shareSocket(listenOnLoopback(t), mainline.NewClient(mainline.Config{}), new(lan.Meter))
 }
 
 func TestSharedSocket_KeepsQUICOptimisationsAmidDHTMessages(t *testing.T) {

@@ -33,6 +33,7 @@ const (
 	PublicDHTSwitchFile     = "strangers"
 	ServeVisitorsSwitchFile = "visitors"
 	VisitorTrafficFile      = "sent"
+	TrafficCountFile        = "traffic"
 	VoltageDropsFile        = "voltage"
 	SetupLanguageFile       = "language"
 	RequestedDomainFile     = "wished-name"

@@ -71,6 +71,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"told":          {content: `{"keeper":"of another circle"}`},
 		"ended links":   {content: "\x00\x00\x00\x00\x00\x00\x00\x70of a link that nobody has made.."},
 		"sent":          {content: `{"sent":1000,"at":"1999-01-01T00:00:00Z"}`},
+		"traffic":       {content: `{"1999-01-01":1000}`},
 		"wish":          {content: `{"domain":"hens.invalid","since":"1999-01-01T00:00:00Z"}`},
 		"language":      {content: "de"},
 		"voltage":       {content: `{"total":1,"recent":1,"lastLow":"1999-01-01T00:00:00Z"}`},

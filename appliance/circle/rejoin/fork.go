@@ -271,6 +271,9 @@ func (m *Manager) resolveFork(ctx context.Context, box ident.BoxID, mine *roster
 // keeper has chosen. The argument received is the choice that the other side has sent.
 func (m *Manager) recordFork(base, mine, theirs *roster.State, received *signedForkSideChoice) chosenSide {
 	p := &Fork{commonRoster: base, localRoster: mine, remoteRoster: theirs, ThisSideHouseNames: houseNames(mine), OtherSideHouseNames: houseNames(theirs), Since: lastTakeoverTime(base, mine, theirs)}
+	if mine == base { // this side has not declared the other lost, so its roster lists both
+		p.ThisSideHouseNames = slices.DeleteFunc(p.ThisSideHouseNames, func(name string) bool { return slices.Contains(p.OtherSideHouseNames, name) })
+	}
 	chosen := m.resolveForkSideChoice(p, received)
 	p.ChosenSideHouseName = chosen.houseName(p)
 	m.setFork(p)

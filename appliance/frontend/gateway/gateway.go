@@ -51,8 +51,9 @@ type Config struct {
 	Circle *circle.Circle
 	Sites  site.Sites
 
-	UploadBytesPerSecond func() int64 // returns the upload rate limit that the box's keeper has set; 0 means unlimited
-	OnRelaysChanged      func()       // called when the relays that have invited the circle change
+	UploadBytesPerSecond func() int64     // returns the upload rate limit that the box's keeper has set; 0 means unlimited
+	TrafficCappedUntil   func() time.Time // see [shaper.Config]
+	OnRelaysChanged      func()           // called when the relays that have invited the circle change
 	Logger               *slog.Logger
 }
 
@@ -104,6 +105,7 @@ func (g *Gateway) open() (err error) {
 	g.certWatcher = g.newCertWatcher()
 	g.SiteHosts = g.newSiteHostnames()
 	g.VisitorBandwidthShaper = shaper.New(shaper.Config{
+		TrafficCappedUntil:   g.cfg.TrafficCappedUntil,
 		UploadBytesPerSecond: g.cfg.UploadBytesPerSecond, RoundTripTimes: g.remoteHouseRTTs, RequestFreshRoundTripTimes: g.cfg.Host.ForceHeartbeats, UsageFile: filepath.Join(g.cfg.Dir, statedir.VisitorTrafficFile), Logger: g.cfg.Logger,
 	})
 	g.localListener = ingress.NewListener(g.servesPublicName)
@@ -192,7 +194,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	group.Go(func() error { return g.maintainPublicName(ctx) })
 	group.Go(func() error { return g.appNames.run(ctx) })
 	for _, l := range g.httpsListeners {
-		group.Go(func() error { return g.proxy.Serve(ctx, l) })
+		group.Go(func() error { return g.proxy.Serve(ctx, g.cfg.Host.Meter().Listener(l)) })
 	}
 	return group.Wait()
 }

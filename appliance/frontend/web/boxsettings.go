@@ -245,7 +245,7 @@ func (q *request) visitorBandwidthText() (usage, limitNotice string) {
 		return "", ""
 	}
 	m := q.cfg.Shaper.MonthlyUsage()
-	if m.IsExhausted() {
+	if m.IsExhausted() && !m.IsBoxCapped {
 		return "", q.Translate("line.rests", "limit", q.Translator.FormatBytes(m.LimitBytes), "until", q.Translator.FormatRelativeTime(m.ResumesAt, q.Now()))
 	}
 	text := q.Translate("line.share", "limit", q.Translator.FormatBytes(m.LimitBytes))

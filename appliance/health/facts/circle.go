@@ -45,6 +45,7 @@ type Box struct {
 	LANBoxesInOtherHouses []ident.BoxID
 	RefusedUsers          []ident.AccountID // users whose files the keeper refuses to store
 	IsLeaving             bool
+	TrafficCap            circlestate.TrafficCap
 	// JoinedThroughSplit is set if this circle was formed by splitting off from another circle, and the
 	// box was named as one of the members that move to it.
 	JoinedThroughSplit bool

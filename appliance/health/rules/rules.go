@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // faultRule defines one kind of fault and how to detect it. The fault's texts have the translation
@@ -126,6 +127,7 @@ func warningRules() []faultRule {
 		{code: status.CodeSingleHouse, severity: status.SeverityWarning, find: findSingleHouse},
 		{code: status.CodeEvictionPending, severity: status.SeverityWarning, find: findEvictions(false)},
 		{code: status.CodeReplicasRefused, severity: status.SeverityWarning, find: findRefusedReplicas},
+		{code: status.CodeTrafficCapReached, severity: status.SeverityWarning, find: findTrafficHolds(circlestate.HoldNewContent)},
 		{code: status.CodeNoSpaceForCopy, severity: status.SeverityWarning, find: findFullHouses(false)},
 		{code: status.CodeWritesUnreplicated, severity: status.SeverityWarning, find: findUnreplicatedWrites},
 		{code: status.CodeReplicasSyncing, severity: status.SeverityWarning, find: findSyncingReplicas},
@@ -149,6 +151,7 @@ func infoRules() []faultRule {
 		{code: status.CodeJoinerOutdated, severity: status.SeverityInfo, find: findOutdatedJoiners(false)},
 		{code: status.CodeBoxOutdated, severity: status.SeverityInfo, find: findOutdatedBoxes},
 		{code: status.CodeTooFewHouses, severity: status.SeverityInfo, find: findTooFewHouses},
+		{code: status.CodeTrafficCapNear, severity: status.SeverityInfo, find: findTrafficHolds(circlestate.HoldExtraCopies)},
 		{code: status.CodeChunksRepaired, severity: status.SeverityInfo, find: findRepairedChunks},
 		{code: status.CodeStateRebuilt, severity: status.SeverityInfo, find: findRebuiltReplicaStates},
 		{code: status.CodeRaftLogRepaired, severity: status.SeverityInfo, find: findRepairedRaftLogs},

@@ -402,11 +402,17 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	withProblem := func(t string) rules.Facts { return named(func(n *facts.PublicName) { n.ProblemCode = t }) }
 	nearLimit := healthtest.HealthyFacts(3)
 	nearLimit.RelaysNearLimit = []facts.RelayLimit{{Name: "relay.example.org", DailyLimitBytes: 50e9}}
+	withHold := func(hold circlestate.TrafficHold) rules.Facts {
+		f := healthtest.HealthyFacts(3)
+		f.Circle.Boxes[1].TrafficCap = circlestate.TrafficCap{MonthlyBytes: 50e9, ResetDay: 3, Hold: hold}
+		return f
+	}
 	serviceDown := healthtest.HealthyFacts(3)
 	serviceDown.Circle.Spaces[1].Name, serviceDown.DownServices = "wiki", []string{"wiki"}
 	return map[status.FaultCode]rules.Facts{
-		status.CodeServiceDown:     serviceDown,
-		status.CodeRelayNearLimit:  nearLimit,
+		status.CodeServiceDown:    serviceDown,
+		status.CodeRelayNearLimit: nearLimit,
+		status.CodeTrafficCapNear: withHold(circlestate.HoldExtraCopies), status.CodeTrafficCapReached: withHold(circlestate.HoldNewContent),
 		status.CodeDNSTokenRefused: withProblem("token"), status.CodeDNSTokenStolen: withProblem("stolen"), status.CodeDNSUpdateFailed: withProblem("server"),
 		status.CodeDomainUnreachable: withProblem("nobody"), status.CodeDomainPointsElsewhere: withProblem("elsewhere"),
 		status.CodeUnknownCertificate: named(func(n *facts.PublicName) {

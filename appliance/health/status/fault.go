@@ -114,6 +114,8 @@ const (
 	CodeRemovalPetitionPending FaultCode = "gone-waits"
 	CodeDiskNearlyFull         FaultCode = "disk-nearly-full"
 	CodeClockSkew              FaultCode = "clock-wrong"
+	CodeTrafficCapNear         FaultCode = "traffic-low"
+	CodeTrafficCapReached      FaultCode = "traffic-cap"
 	CodeMaintenanceError       FaultCode = "housekeeping"
 	CodeTooFewHouses           FaultCode = "too-few-houses"
 	CodeChunksRepaired         FaultCode = "mended"

@@ -169,7 +169,7 @@ func (p *Proxy) RefusedCount() int {
 
 // resetConn closes c with a TCP reset, so that the kernel keeps no state for the connection.
 func resetConn(c net.Conn) {
-	if tcp, ok := c.(*net.TCPConn); ok {
+	if tcp, ok := c.(interface{ SetLinger(int) error }); ok {
 		tcp.SetLinger(0) // if this fails, a normal close is good enough
 	}
 	c.Close()

@@ -102,7 +102,7 @@ type PresetNames struct {
 type Setup struct {
 	cfg Config
 
-	resetMu sync.Mutex // held during an attempt to carry out the card's password reset
+	resetSlot chan struct{} // capacity 1; held during an attempt to carry out the card's password reset
 
 	mu               sync.Mutex // guards the fields below
 	importedSettings bootconfig.Settings
@@ -116,7 +116,7 @@ func Open(cfg Config) *Setup {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Setup{cfg: cfg, stateChanged: make(chan struct{})}
+	s := &Setup{cfg: cfg, resetSlot: make(chan struct{}, 1), stateChanged: make(chan struct{})}
 	for _, f := range cfg.BootFaults {
 		s.state.CardProblems = append(s.state.CardProblems, Problem{bootFault: f})
 	}

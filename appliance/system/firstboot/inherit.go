@@ -36,8 +36,8 @@ func (s *Setup) MatchesResetPassword(typed string) bool {
 // [circle.Circle.Inherit] for login and password. An empty password stands for the one on the card.
 // The caller must check that the user has physical access to the box.
 func (s *Setup) Inherit(ctx context.Context, login, password string) error {
-	s.resetMu.Lock()
-	defer s.resetMu.Unlock()
+	s.resetSlot <- struct{}{}
+	defer func() { <-s.resetSlot }()
 	// The request is removed first, so that a restart cannot apply it to the heir's own account.
 	request := s.ImportedSettings().PasswordReset
 	s.updateImportedSettings(func(sd *bootconfig.Settings) { sd.PasswordReset = bootconfig.PasswordReset{} })
@@ -51,8 +51,8 @@ func (s *Setup) Inherit(ctx context.Context, login, password string) error {
 
 // retryPasswordReset tries the reset that the SD card requests, unless [Setup.Inherit] has ended it.
 func (s *Setup) retryPasswordReset(ctx context.Context) error {
-	s.resetMu.Lock()
-	defer s.resetMu.Unlock()
+	s.resetSlot <- struct{}{}
+	defer func() { <-s.resetSlot }()
 	if request := s.ImportedSettings().PasswordReset; request.Requested {
 		return s.ResetKeeperPassword(ctx, string(request.NewPassword))
 	}

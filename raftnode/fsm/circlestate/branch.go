@@ -221,6 +221,10 @@ func (b *branchDiff) mergeBoxSettings(box ident.BoxID) {
 	if min(b.source.FormatLevel(), b.target.FormatLevel()) < 2 {
 		m.EvictionNotices, m.AccountQuotas, m.HiddenSites, m.IsQuotaConfirmed = t.EvictionNotices, t.AccountQuotas, t.HiddenSites, t.IsQuotaConfirmed
 	}
+	if min(b.source.FormatLevel(), b.target.FormatLevel()) < TrafficCapMinFormatLevel {
+		m.TrafficCap = t.TrafficCap
+	}
+	t.TrafficCap.Hold = m.TrafficCap.Hold // the box publishes its hold itself
 	t.EvictionNotices = m.EvictionNotices // eviction notices are never merged, so exclude them from the comparison
 	if !reflect.DeepEqual(m, t) {
 		b.addCommand(Command{SetBoxSettings: &SetBoxSettings{Settings: m}})

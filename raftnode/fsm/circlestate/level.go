@@ -109,6 +109,9 @@ func (s *SpaceSpec) requiredLevel() uint64 {
 }
 
 func (b *BoxSettings) requiredLevel() uint64 {
+	if b.TrafficCap != (TrafficCap{}) {
+		return TrafficCapMinFormatLevel
+	}
 	return level2If(len(b.EvictionNotices) > 0 || len(b.AccountQuotas) > 0 || len(b.HiddenSites) > 0 || b.IsQuotaConfirmed)
 }
 

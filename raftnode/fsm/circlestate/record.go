@@ -199,6 +199,8 @@ type BoxSettings struct {
 	// IsQuotaConfirmed means that the keeper has agreed that replicas may be removed from the box
 	// to keep it within CircleQuota.
 	IsQuotaConfirmed bool `cbor:"15,keyasint,omitempty"`
+	// TrafficCap is zero if the box has none. It requires [TrafficCapMinFormatLevel].
+	TrafficCap TrafficCap `cbor:"24,keyasint,omitzero"`
 }
 
 const minutesPerDay = 24 * 60
@@ -353,7 +355,7 @@ func (b *BoxSettings) check() error {
 	if b.CircleQuota < 0 || b.UploadLimitKBps < 0 || b.UploadLimitStartMinute < 0 || b.UploadLimitEndMinute < 0 || b.UploadLimitStartMinute >= minutesPerDay || b.UploadLimitEndMinute >= minutesPerDay || len(b.RefusedAccounts) > maxSettingsListLen || len(b.NearbyBoxesInOtherHouses) > maxSettingsListLen {
 		return errOutOfBounds
 	}
-	err := b.checkLevel2Fields()
+	err := errors.Join(b.checkLevel2Fields(), b.TrafficCap.check())
 	for _, a := range b.RefusedAccounts {
 		err = errors.Join(err, checkHexID(string(a)))
 	}

@@ -24,7 +24,8 @@ type watchedStream struct {
 	stream           transport.Stream
 	reader           *bufio.Reader
 	stallTimeout     time.Duration
-	releaseSlot      func() // releases the outbound stream slot; nil if there is none
+	releaseSlot      func()       // releases the outbound stream slot; nil if there is none
+	checkHold        func() error // returns an error if a traffic cap stops the transfer; may be nil
 	stopContextWatch func() bool
 
 	writeMu sync.Mutex // held while a message and its payload are written
@@ -131,6 +132,11 @@ func (s *watchedStream) readBytes(b []byte, afterBlock func()) error {
 
 // writeMessage writes one message followed by its payload b.
 func (s *watchedStream) writeMessage(r message, b ...byte) error {
+	if s.checkHold != nil {
+		if err := s.checkHold(); err != nil {
+			return err
+		}
+	}
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	if err := wire.Write(s.stream, r); err != nil {

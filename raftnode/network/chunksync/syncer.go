@@ -90,6 +90,9 @@ type Config struct {
 	// requires version 2 of the data formats (format level 2). If the function is nil, no box is
 	// told.
 	SupportsSpaceID func(ident.BoxID) bool
+	// IsHeldBack reports whether a traffic cap holds back pushes to a box or, if isPush is false,
+	// background fetches from it. If the function is nil, nothing is held back.
+	IsHeldBack func(box ident.BoxID, isPush bool) bool
 	// StallTimeout is how long a stream may go without progress, regardless of the total size of
 	// the transfer. Zero means 30 seconds.
 	StallTimeout time.Duration
@@ -192,6 +195,10 @@ func (x *Syncer) releaseInbound(l peerService) {
 // dial opens a stream to a service of another box. It first waits until fewer than
 // maxStreamsPerPeer such streams are open. The caller must close the stream.
 func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*watchedStream, error) {
+	checkHold := x.holdCheck(to, service)
+	if err := checkHold(); err != nil {
+		return nil, err
+	}
 	release, err := x.outboundLimiter.acquire(ctx, peerService{to, service})
 	if err != nil {
 		return nil, err
@@ -204,7 +211,7 @@ func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*wat
 		return nil, err
 	}
 	f := newWatchedStream(ctx, s, x.cfg.StallTimeout)
-	f.releaseSlot = release
+	f.releaseSlot, f.checkHold = release, checkHold
 	return f, nil
 }
 

@@ -31,6 +31,7 @@ import (
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
+	"redhen/appliance/public/trafficcap"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -58,6 +59,7 @@ type SpaceProvider interface {
 // Config holds the dependencies of the API. All fields are required unless their comment says what
 // nil means.
 type Config struct {
+	Traffic            *trafficcap.Tracker
 	BoxInfo            func() api.BoxInfo
 	Circle             *circle.Circle
 	RejoinManager      RejoinManager
@@ -143,6 +145,8 @@ func NewHandler(cfg Config) http.Handler {
 	handle("PUT /v1/addresses", s.handleSetAddress)
 	handle("GET /v1/room", s.handleGetQuota)
 	handle("PUT /v1/room", s.handleSetQuota)
+	handle("GET /v1/traffic", s.handleGetTraffic)
+	handle("PUT /v1/traffic", s.handleSetTrafficCap)
 	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.MarkRestoredFromBackup(r.Context()) })
 	handle("POST /v1/anew", handleResetWhenHealthy)
 	handle("POST /v1/found", s.handleCreateCircle)

@@ -64,6 +64,8 @@ type Usage struct {
 	// ResumesAt is the time at which the house serves anonymous visitors again. It is zero while
 	// the house serves them.
 	ResumesAt time.Time
+	// IsBoxCapped means that the cause is the traffic cap of the whole box.
+	IsBoxCapped bool
 }
 
 // IsExhausted reports whether the house has used up its quota for anonymous visitors for now.
@@ -75,6 +77,11 @@ func (s *Shaper) MonthlyUsage() Usage {
 	m := Usage{SentBytes: n.SentBytes, LimitBytes: limit}
 	if n.IsExhausted {
 		m.ResumesAt = n.UpdatedAt.Add(time.Duration(float64(n.SentBytes-limit+limit/quotaWindowDays) / float64(limit) * float64(quotaWindowDays*day)))
+	}
+	if s.cfg.TrafficCappedUntil != nil {
+		if until := s.cfg.TrafficCappedUntil(); until.After(m.ResumesAt) {
+			m.ResumesAt, m.IsBoxCapped = until, true
+		}
 	}
 	return m
 }

@@ -31,6 +31,9 @@ type Config struct {
 	// UploadBytesPerSecond returns the upload bandwidth that the keeper allows, in bytes per second. A nil
 	// function or a zero result means that the keeper has set no limit.
 	UploadBytesPerSecond func() int64
+	// TrafficCappedUntil returns the time until which the box has used up its keeper's monthly
+	// traffic cap, or the zero time. Anonymous visitors are refused until then. It may be nil.
+	TrafficCappedUntil func() time.Time
 	// RoundTripTimes returns the latest round-trip times to boxes in other houses. Nil means that there
 	// are none.
 	RoundTripTimes func() map[ident.BoxID]time.Duration

@@ -1,5 +1,5 @@
-// Package quotaui serves the page on which a keeper sets the storage quota of each user on their
-// box.
+// Package quotaui serves the pages on which a keeper sets the storage quota of each user on their
+// box, and the box's monthly traffic cap.
 package quotaui
 
 import (
@@ -36,6 +36,7 @@ type StatusReporter interface {
 type Pages struct {
 	QuotaStore     QuotaStore
 	StatusReporter StatusReporter
+	Traffic        TrafficTracker
 }
 
 const quotaPagePath = "/box/room"
@@ -43,8 +44,10 @@ const quotaPagePath = "/box/room"
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
-		"GET " + quotaPagePath:  func(q *page.Request) error { return p.renderQuotaPage(q, q.NewForm()) },
-		"POST " + quotaPagePath: page.WithCommitTimeout(p.handleSaveQuotas),
+		"GET " + trafficPagePath:  func(q *page.Request) error { return p.renderTrafficPage(q, q.NewForm()) },
+		"POST " + trafficPagePath: page.WithCommitTimeout(p.handleSaveTrafficCap),
+		"GET " + quotaPagePath:    func(q *page.Request) error { return p.renderQuotaPage(q, q.NewForm()) },
+		"POST " + quotaPagePath:   page.WithCommitTimeout(p.handleSaveQuotas),
 	}}
 }
 

@@ -1,0 +1,62 @@
+package quotaui
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+	"strings"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/public/trafficcap"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const trafficPagePath = "/box/traffic"
+
+// TrafficTracker counts and limits the internet traffic of this box. [trafficcap.Tracker]
+// implements it.
+type TrafficTracker interface {
+	Usage() trafficcap.Usage
+	SetCap(ctx context.Context, by ident.AccountID, monthlyBytes int64, resetDay int) error
+}
+
+// trafficBody is the template data of the page with the monthly traffic cap.
+type trafficBody struct{ UsageText, CapGB, ResetDay string }
+
+func (p *Pages) renderTrafficPage(q *page.Request, f *page.Form) error {
+	if !q.IsKeeperOfThisBox() {
+		return q.RenderNotYourBox()
+	}
+	u := p.Traffic.Usage()
+	body := trafficBody{UsageText: u.Describe(q.Translator), ResetDay: strconv.Itoa(u.Since.Day())}
+	if u.MonthlyBytes > 0 {
+		body.CapGB = circle.FormatGigabytes(u.MonthlyBytes)
+	}
+	return q.Render("traffic", page.Page{Title: q.Translate("traffic.title"), ActiveTab: "more", Form: f, Body: body})
+}
+
+func (p *Pages) handleSaveTrafficCap(q *page.Request) error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	rerender := func(f *page.Form) error { return p.renderTrafficPage(q, f) }
+	bytes, ok := circle.ParseGigabytes(cmp.Or(f.Get("cap"), "0"))
+	if !ok || bytes != 0 && bytes < trafficcap.MinMonthlyBytes {
+		f.AddError("cap", "traffic.no.too-small")
+	}
+	day, err := strconv.Atoi(strings.TrimRight(cmp.Or(f.Get("reset-day"), "1"), ".stndrh")) // also "15." and "15th"
+	if err != nil || day < 1 || day > circlestate.MaxTrafficResetDay {
+		f.AddError("reset-day", "traffic.no.bad-day")
+	}
+	if f.Failed() || !q.IsKeeperOfThisBox() {
+		return rerender(f)
+	}
+	if err := p.Traffic.SetCap(q.R.Context(), q.UserSession.Account, bytes, day); err != nil {
+		return q.RenderFormError(f, err, rerender)
+	}
+	q.RedirectFlash(trafficPagePath, page.Flash{Text: q.Translate("traffic.done")})
+	return nil
+}

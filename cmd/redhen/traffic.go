@@ -1,0 +1,43 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+)
+
+// trafficCommand returns "redhen traffic", which shows the box's internet traffic or sets its cap.
+func (a *app) trafficCommand() *cobra.Command {
+	var resetDay int
+	cmd := &cobra.Command{
+		Use: "traffic [GIGABYTES | unlimited]", Short: "Show this box's internet traffic, or set a monthly cap for a metered line", Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			traffic, err := a.getOrSetTrafficCap(cmd, args, resetDay)
+			if err != nil {
+				return err
+			}
+			return a.printResult(traffic, func(w io.Writer) { fmt.Fprintln(w, traffic.Message) })
+		},
+	}
+	cmd.Flags().IntVar(&resetDay, "reset-day", 0, "day of the month, from 1 to 28, on which the count restarts")
+	return cmd
+}
+
+func (a *app) getOrSetTrafficCap(cmd *cobra.Command, args []string, resetDay int) (api.Traffic, error) {
+	switch {
+	case len(args) == 0 && resetDay != 0:
+		return api.Traffic{}, &usageError{errors.New("--reset-day requires a number of gigabytes")}
+	case len(args) == 0:
+		return a.apiClient().Traffic(cmd.Context())
+	}
+	bytes, ok := circle.ParseGigabytes(args[0])
+	if !ok && args[0] != "unlimited" {
+		return api.Traffic{}, &usageError{fmt.Errorf("%q is neither a number of gigabytes, such as 200, nor “unlimited”", args[0])}
+	}
+	return a.apiClient().SetTrafficCap(cmd.Context(), api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: resetDay})
+}
