@@ -151,6 +151,17 @@ func (n *Node) Space(id ident.ShardID) *Space {
 // upgraded its data formats to level 2.
 func (n *Node) UserQuotas() map[ident.AccountID]UserQuota { return n.core.quotaEnforcer.UserQuotas() }
 
+// KeeperShare returns the percentage of this box's disk that is set aside for its keeper's own
+// files, or zero if none is.
+func (n *Node) KeeperShare() int { return int(n.core.quotaEnforcer.keeperShare.percent.Load()) }
+
+// SetKeeperShare sets aside a percentage of the disk, from 0 to [MaxKeeperShare], for the keeper.
+// The setting is stored on this box only, so it needs neither a circle nor other houses.
+func (n *Node) SetKeeperShare(percent int) error { return n.core.quotaEnforcer.setKeeperShare(percent) }
+
+// NewHouseLoad returns how many bytes a box in a new house should be able to store for the circle.
+func (n *Node) NewHouseLoad() int64 { return n.placementPlanner.newHouseLoad() }
+
 // CapacityShortfalls returns the boxes that would get a copy of a space if they had enough free
 // disk space. The result is empty until the circle has upgraded its data formats to level 2.
 func (n *Node) CapacityShortfalls() []placement.CapacityShortage {

@@ -36,6 +36,7 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 		return nil
 	})
 	waits := slices.ContainsFunc(spaces, func(s placement.Space) bool { return s.NeedsCompletenessCheck(boxes) })
+	waits = waits || placement.AwaitsSuccessor(boxes, spaces)
 	if askAgain = waits || len(suspects) > 0; !askAgain || time.Since(ns.lastStatusQueryAt) < evictionStatusQueryInterval {
 		return spaces, askAgain
 	}

@@ -86,6 +86,7 @@ func Open(cfg Config) (*Node, error) {
 	}
 	n.maintenanceRunner.open()
 	n.watermarkUpdater.loadAtStartup()
+	n.core.quotaEnforcer.loadKeeperShare()
 	n.core.quotaEnforcer.estimateUsage()
 	n.registerServices()
 	return n, nil
@@ -152,6 +153,7 @@ func newNode(cfg Config) (*Node, error) {
 // wireComponents sets up every call from a component to a higher-level one.
 func (n *Node) wireComponents() {
 	n.spaces.reclaimer = n.diskReclaimer
+	n.diskReclaimer.surplus = newSurplusReleaser(n.core, n.placementPlanner, n.diskReclaimer, n.statusReporter)
 	n.placementPlanner.evictionManager = n.evictionManager
 	n.core.hooks = eventHooks{
 		onHeartbeatTick:       n.eraManager.proposeErasForSpaces,
@@ -235,6 +237,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.core.spawn(n.evictionManager.runNoticeTimers)
 	n.core.spawn(n.diskReclaimer.runGarbageClearing)
 	n.core.spawn(n.diskReclaimer.runUsageCounter)
+	n.core.spawn(n.diskReclaimer.surplus.run)
 	n.core.spawn(n.eventLog.run)
 	n.chunkPrefetcher.start()
 	n.maintenanceRunner.start()

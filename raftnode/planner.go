@@ -141,7 +141,7 @@ func (pl *placementPlanner) InitialReplicas(space ident.ShardID, owner ident.Acc
 	var first []placement.Replica
 	err := pl.circleReader.ViewCircleState(func(v circlestate.View) error {
 		boxes, spaces := buildPlannerInput(v, map[ident.ShardID]uint64{})
-		pl.fillSpaceSizes(spaces)
+		pl.fillCapacitiesAndSpaceSizes(v, boxes, spaces)
 		pl.markOfflineBoxesInactive(boxes)
 		first = placement.PlaceNewSpace(boxes, spaces, placement.Space{ID: space, OwnerAccountID: owner, DesiredReplicaCount: copies, NextReplicaID: 1})
 		return nil
@@ -167,6 +167,9 @@ func buildPlannerInput(v circlestate.View, versions map[ident.ShardID]uint64) ([
 	r := v.Roster()
 	for _, b := range r.AllBoxes() {
 		s := v.BoxSettings(b.ID)
+		if b.IsUnclaimedGift {
+			b.KeeperID = "" // the giver only looks after the box
+		}
 		boxes = append(boxes, placement.Box{
 			ID: b.ID, HouseID: b.House, KeeperAccountID: b.KeeperID, IsActive: r.IsActive(b.ID), OthersQuota: s.CircleQuota, RefusedAccounts: s.RefusedAccounts,
 			ReplacementBox: b.ReplacedBy, IsRetiring: s.IsRetiring,

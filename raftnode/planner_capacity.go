@@ -45,3 +45,16 @@ func (pl *placementPlanner) CapacityShortfalls() (list []placement.CapacityShort
 	})
 	return list
 }
+
+// newHouseLoad implements [Node.NewHouseLoad].
+func (pl *placementPlanner) newHouseLoad() (bytes int64) {
+	_ = pl.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, there is nothing to store
+		if v.Roster() != nil {
+			boxes, spaces := buildPlannerInput(v, map[ident.ShardID]uint64{})
+			pl.fillCapacitiesAndSpaceSizes(v, boxes, spaces)
+			bytes = placement.NewHouseLoad(boxes, spaces)
+		}
+		return nil
+	})
+	return bytes
+}

@@ -24,6 +24,7 @@ type quotaEnforcer struct {
 	activitySignal   *activitySignal
 	lifetimeCtx      context.Context
 	ledger           *quota.Ledger
+	keeperShare      keeperShare
 }
 
 // exactUsageCountTimeout is how long a chunk that seems to exceed a quota waits for disk usage to
@@ -41,6 +42,10 @@ func (rs *quotaEnforcer) policyAndOwnerOf(space ident.ShardID) (t quota.Policy, 
 		box, _ := v.Roster().Box(rs.cfg.Box)
 		set := v.BoxSettings(rs.cfg.Box)
 		t = quota.Policy{KeeperAccountID: box.KeeperID, OthersQuota: set.CircleQuota, QuotaConfirmed: set.IsQuotaConfirmed, AccountQuotas: set.AccountQuotas, KeeperReserveDivisor: rs.cfg.KeeperDiskReserveDivisor}
+		// mutant: treat the giver as the keeper of an unclaimed gift
+		if t.KeeperSharePercent = rs.keeperShare.percent.Load(); t.KeeperSharePercent > 0 && box.IsUnclaimedGift {
+			t.KeeperAccountID = "" // the share waits for the recipient
+		}
 		s, _ := v.Space(space)
 		owner = s.OwnerID
 		return nil
@@ -63,9 +68,14 @@ func (rs *quotaEnforcer) isAnyUserShortOfSpace(n int64) bool {
 // chunkWriter returns a writer that stores the chunks of a space, subject to the quotas. space is
 // zero for chunks from a box at format level 1, which does not say which space they belong to.
 func (rs *quotaEnforcer) chunkWriter(space ident.ShardID) chunk.GatedWriter {
+	return rs.chunkWriterForAuthor(space, "")
+}
+
+// chunkWriterForAuthor is like chunkWriter for an upload by the given user.
+func (rs *quotaEnforcer) chunkWriterForAuthor(space ident.ShardID, author ident.AccountID) chunk.GatedWriter {
 	return rs.cfg.ChunkStore.WithGate(func(h chunk.Hash, n int64) (func(bool), error) {
 		for began := time.Now(); ; {
-			t, owner := rs.policyAndOwnerOf(space)
+			t, owner := rs.policyForUpload(space, author)
 			_, counted := rs.ledger.UsageByOthers(t)
 			done, err := rs.ledger.AdmitChunk(context.WithoutCancel(rs.lifetimeCtx), t, owner, h, n)
 			if counted || !errors.Is(err, quota.ErrQuotaExceeded) || time.Since(began) > exactUsageCountTimeout || !sleepCtx(rs.lifetimeCtx, minRetryDelay) {

@@ -231,6 +231,7 @@ func (rm *diskReclaimer) recordSharedBytes(ctx context.Context, h ownerReplicas)
 func (rm *diskReclaimer) capacityReport(t quota.Policy) (r watermark.BoxCapacity) {
 	ledger := rm.quotaEnforcer.ledger
 	r.DiskCapacity, r.KeeperReservedBytes = ledger.DiskCapacity(t)
+	r.KeeperReservedBytes = rm.quotaEnforcer.reserveForPlanner(t, r.DiskCapacity, r.KeeperReservedBytes)
 	use, counted := ledger.UsageByOthers(t)
 	if !counted {
 		return r

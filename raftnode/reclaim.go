@@ -37,6 +37,7 @@ type diskReclaimer struct {
 	spaces           *spaceRegistry
 	gcRoots          *gcRoots
 	maintenance      *maintenanceRunner
+	surplus          *surplusReleaser
 
 	gcLock                  *semaphore.Weighted // held while garbage is removed; acquired after localReclaimLock and remoteReclaimLock
 	localReclaimLock        *semaphore.Weighted // held while space is reclaimed on this box

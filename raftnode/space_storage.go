@@ -68,7 +68,7 @@ func (s *Space) FreeBytes(ctx context.Context) int64 {
 
 func (s *Space) freeBytesAndLimit(ctx context.Context) (free int64, limit StorageLimit) {
 	remaining := s.core.quotaEnforcer.remainingStorageFor(s.id)
-	switch free = max(0, remaining.Bytes); {
+	switch free = max(0, remaining.Bytes+s.reclaimer.surplus.reclaimableBytes(s.id)); {
 	case remaining.LimitedBy == quota.LimitKeeperReserve:
 		limit = LimitedByKeeperReserve
 	case remaining.LimitedBy.IsQuota():

@@ -121,7 +121,9 @@ func (u *upload) storeBody(ctx context.Context) (c manifest.Content, err error) 
 		return c, err
 	}
 	u.expectedSize = c.Size
-	return c, u.storeWithReclaim(ctx, c.Size, func() error { return u.space.core.quotaEnforcer.remainingStorageFor(u.space.id).CheckFits(0) }, func() bool { return u.space.acceptsSmallFile(ctx, c.Size) })
+	return c, u.storeWithReclaim(ctx, c.Size, func() error {
+		return u.space.core.quotaEnforcer.remainingStorageForUpload(u.space.id, u.author).CheckFits(0)
+	}, func() bool { return u.space.acceptsSmallFile(ctx, c.Size) })
 }
 
 // Read reads from the body, and records the byte count and any failure.
@@ -137,7 +139,7 @@ func (u *upload) putChunk(ctx context.Context, b []byte) (h chunk.Hash, err erro
 		return h, err
 	}
 	err = u.storeWithReclaim(ctx, int64(len(b)), func() error {
-		if h, err = u.space.core.quotaEnforcer.chunkWriter(u.space.id).Put(b); err != nil {
+		if h, err = u.space.core.quotaEnforcer.chunkWriterForAuthor(u.space.id, u.author).Put(b); err != nil {
 			return err
 		}
 		u.space.uploads.pinChunk(u, h)
@@ -206,6 +208,9 @@ func (u *upload) storeWithReclaim(ctx context.Context, n int64, store func() err
 	for try := 0; u.reclaimErr == nil; try++ { // retry, because other uploads may use up the freed space first
 		if err = store(); !errors.Is(err, chunk.ErrDiskFull) || try == maxReclaimAttempts {
 			return err
+		}
+		if u.space.reclaimer.surplus.releaseForUpload(ctx, u.space.id, n, u.expectedSize-u.locallyStoredBytes.Load()) {
+			continue
 		}
 		purgedTrash, why := u.space.reclaimer.reclaimLocal(ctx, u.author, u.nextReclaimGoal(n))
 		if u.hasPurgedTrash = u.hasPurgedTrash || purgedTrash; why != nil {

@@ -135,8 +135,8 @@ func (s *Space) CheckUploadFits(ctx context.Context, author ident.AccountID, siz
 	if err := s.checkQuota(author, size); err != nil || size <= chunk.MaxSize { // storing a single chunk fails as quickly as this check would, so the check is skipped
 		return err
 	}
-	full := s.core.quotaEnforcer.remainingStorageFor(s.id).CheckFits(size)
-	if full == nil || s.forwardingTargets(ctx, size) != nil || s.hasContentOfSize(size) {
+	full := s.core.quotaEnforcer.remainingStorageForUpload(s.id, author).CheckFits(size)
+	if full == nil || s.reclaimer.surplus.wouldMakeRoom(s.id, size) || s.forwardingTargets(ctx, size) != nil || s.hasContentOfSize(size) {
 		return nil
 	}
 	if _, err := s.reclaimer.planReclaim(ctx, author, reclaimGoal{s.id, size, size}); err != nil {

@@ -112,6 +112,7 @@ func FileKinds() []FileKind {
 		{Name: "relays", PathPattern: RentedRelaysFile, Description: "the rented relays that the keeper named, a line for each", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "strangers", PathPattern: PublicDHTSwitchFile, Description: "whether strangers may help the boxes to find each other", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "visitors", PathPattern: ServeVisitorsSwitchFile, Description: "whether this box serves visitors, or only passes them on", BackupPolicy: BackedUpPermanent},
+		{Name: "keeper share", PathPattern: KeeperShareFile, Description: "the percentage of the disk that is reserved for the keeper", BackupPolicy: BackedUpPermanent},
 		{Name: "imports", PathPattern: PhotoImportJobsFile, Description: "the imports of photos that this box is doing, and how the last ones ended", BackupPolicy: BackedUpRemovable},
 		{Name: "import spool", PathPattern: ImportSpoolPrefix + "*", Description: "a temporary file for a calendar or contacts import, which is unlinked right after its creation", IsTransient: true},
 		{Name: "upload", PathPattern: UploadsDir + "/*", Description: "the checkpoint from which an unfinished upload resumes", IsTransient: true},

@@ -36,6 +36,7 @@ const (
 	TrafficCountFile        = "traffic"
 	VoltageDropsFile        = "voltage"
 	SetupLanguageFile       = "language"
+	KeeperShareFile         = "keeper-share"
 	RequestedDomainFile     = "wished-name"
 	ReportedAlertsFile      = "told"
 	InheritanceWaitFile     = "torch"

@@ -67,6 +67,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"relays":        {content: "\n"},
 		"strangers":     {content: "off\n"},
 		"visitors":      {content: "off\n"},
+		"keeper share":  {content: "50\n"},
 		"imports":       {content: `[{"account":"of another circle","space":"nobody","stage":"done"}]`},
 		"told":          {content: `{"keeper":"of another circle"}`},
 		"ended links":   {content: "\x00\x00\x00\x00\x00\x00\x00\x70of a link that nobody has made.."},

@@ -96,7 +96,8 @@ func (b *boxLoad) capacityFitFor(s Space) capacityFit {
 type CapacityShortage struct {
 	Shard ident.ShardID
 	Box   ident.BoxID
-	// LimitedByQuota is true if the keeper's quota is too small. Otherwise the disk is too small.
+	// LimitedByQuota is true if the keeper's quota is too small or the keeper's share of the disk too
+	// large. Otherwise the disk is too small.
 	LimitedByQuota bool
 }
 
@@ -122,7 +123,8 @@ func (p *planner) capacityShortagesFor(s Space) (list []CapacityShortage) {
 	for _, b := range p.sortedBoxes {
 		if len(houses) < s.desiredCopies() && b.isWillingToHost(s) && !houses[b.HouseID] {
 			quotaFill, _ := b.fillLevelsWithSpace(s)
-			list = append(list, CapacityShortage{s.ID, b.ID, quotaFill == fillOverLimit})
+			fitsWithoutShare := !s.isOwnersBox(b) && b.placedBytes+s.ReplicaSizeBytes <= b.DiskCapacity-b.DiskCapacity/8 // only a share above the usual tenth can be in the way
+			list = append(list, CapacityShortage{s.ID, b.ID, quotaFill == fillOverLimit || fitsWithoutShare})
 		}
 	}
 	return list

@@ -45,17 +45,17 @@ func (s *boxSelection) addAll(bs []*boxLoad) {
 func (p *planner) selectBoxes(s Space) []*boxLoad {
 	holders, tight, available := p.rankCandidates(s)
 	c := &boxSelection{wantedBoxCount: s.desiredCopies(), usedHouseIDs: map[ident.HouseID]bool{}}
-	for _, bs := range [][]*boxLoad{holders, tight, available} {
-		if i := slices.IndexFunc(bs, s.isOwnersBox); i >= 0 && len(c.boxes) == 0 {
-			c.add(bs[i])
-		}
+	if home := p.homeBox(s, holders, tight, available); home != nil {
+		c.add(home)
 	}
 	c.addOnePerNewHouse(holders)
 	c.addOnePerNewHouse(available)
 	c.addOnePerNewHouse(tight)
 	c.addAll(holders)
 	c.addAll(available)
-	c.addAll(tight)
+	if len(c.usedHouseIDs) < minHousesForEviction { // otherwise a second copy in one house is not worth a full disk
+		c.addAll(tight)
+	}
 	if c.boxes = append(c.boxes, p.refusingBoxesToRetain(s, c.boxes)...); len(c.boxes) == 0 {
 		c.addAll(p.currentHolders(s))
 	}
@@ -130,6 +130,7 @@ func (p *planner) assignRoles(s Space, rs []Replica) {
 		boxA, boxB := p.boxes[rs[a].Box], p.boxes[rs[b].Box]
 		return cmp.Or(
 			cmp.Compare(rank(s.isAbsent(boxA)), rank(s.isAbsent(boxB))),
+			cmp.Compare(rank(boxA.isSuperseded), rank(boxB.isSuperseded)),
 			cmp.Compare(voterPreference(s, rs[a]), voterPreference(s, rs[b])),
 			cmp.Compare(rs[a].ID, rs[b].ID))
 	})

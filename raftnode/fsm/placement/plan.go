@@ -105,6 +105,10 @@ type Change struct {
 //   - Its box is short of space and another box, in another house or in the same house, has more.
 //   - Moving it gives another house its first copy.
 //
+// A replica that moves within a house, or between its owner's boxes, stays until the new one is
+// complete. [ReleaseSurplus] removes other people's third copies from a box whose keeper needs the
+// space.
+//
 // A refused replica stays, in addition to the others, until two willing houses have a complete
 // copy, or until its notice period has expired and one other house has a complete copy. The last
 // replicas are removed when all notice periods have expired and no box accepts the space.
@@ -132,6 +136,8 @@ type planner struct {
 	boxes                    map[ident.BoxID]*boxLoad
 	sortedBoxes              []*boxLoad                  // sorted by box ID
 	replacedBoxByReplacement map[ident.BoxID]ident.BoxID // maps a replacement to the box it replaces
+	spaces                   []Space                     // as they were before the plan
+	awaitsSuccessor          bool                        // see [AwaitsSuccessor]
 }
 
 // boxLoad is a box together with the load that the plan puts on it.
@@ -141,10 +147,11 @@ type boxLoad struct {
 	nonKeeperBytes int64 // the part of placedBytes that does not belong to the box's keeper
 	bytesByOwner   map[ident.AccountID]int64
 	replicaCount   int
+	isSuperseded   bool // another box takes over the space that is being planned
 }
 
 func newPlanner(boxes []Box, spaces []Space) *planner {
-	p := &planner{boxes: map[ident.BoxID]*boxLoad{}, replacedBoxByReplacement: map[ident.BoxID]ident.BoxID{}}
+	p := &planner{spaces: spaces, boxes: map[ident.BoxID]*boxLoad{}, replacedBoxByReplacement: map[ident.BoxID]ident.BoxID{}}
 	for _, b := range boxes {
 		p.boxes[b.ID] = &boxLoad{Box: b, bytesByOwner: map[ident.AccountID]int64{}}
 	}
@@ -191,6 +198,7 @@ func (p *planner) planShard(s Space) (c Change, ok bool) {
 	if len(chosen) == 0 || p.isBlockedBySilence(s) {
 		return Change{}, false
 	}
+	chosen = append(chosen, p.retainUntilSucceeded(s, chosen)...)
 	chosen = append(chosen, p.absentAndSurplusBoxes(s, chosen)...)
 	c = Change{Shard: s.ID, NextReplicaID: s.NextReplicaID}
 	for _, b := range chosen {

@@ -140,7 +140,7 @@ func TestPlan_PlacesSpaces(t *testing.T) {
 		{"given less, and no other has room", "a@1 b@2!given=9 c@3", 0, "1a* 2b* 3c*", "", ""},
 
 		{"given less, and only the house of the other copy has room", "a@1 b@2!given=9 c@1", 2, "1a* 2b*", "", ""},
-		{"given less, and the other copy's house takes the third", "a@1 b@2!given=9 c@1 d@2", 3, "1a* 2b* 3c", "1a* 3c 8d*", "a better place for a copy"},
+		{"given less, and the other copy's house takes the third", "a@1 b@2!given=9 c@1 d@2", 3, "1a* 2b* 3c", "1a* 2b 3c 8d*", "another copy"},
 
 		{"the owner's box holds a copy", "a@1 b@2 c@3 d@4!keeps=P!used=99", 0, "", "1d* 2a* 3b*", "new"},
 		{"the owner's box joins later", "a@1 b@2 c@3 d@4!keeps=P", 0, "1a* 2b* 3c*", "1a* 2b* 8d*", "a better place for a copy"},
@@ -276,6 +276,7 @@ func (c *simCircle) checkChange(t *testing.T, ch Change) {
 		t.Errorf("next %d after %d, %q, %d replicas", ch.NextReplicaID, s.NextReplicaID, ch.Reason, len(ch.Replicas))
 	}
 	houses, voters := map[ident.HouseID]bool{}, map[ident.HouseID]int{}
+	awaiting := 0 // copies that stay until another box takes over
 	refused, completeHouses := 0, map[ident.HouseID]bool{}
 	for _, r := range ch.Replicas {
 		b, ok := active[r.Box]
@@ -288,6 +289,11 @@ func (c *simCircle) checkChange(t *testing.T, ch Change) {
 		} else if slices.Contains(s.BoxesWithCompleteCopy, r.Box) {
 			completeHouses[b.HouseID] = true
 		}
+		if had && slices.ContainsFunc(ch.Replicas, func(o Replica) bool {
+			return !slices.Contains(s.BoxesWithCompleteCopy, o.Box) && (active[o.Box].HouseID == b.HouseID || b.KeeperAccountID == s.OwnerAccountID && active[o.Box].KeeperAccountID == s.OwnerAccountID)
+		}) {
+			awaiting++
+		}
 		houses[b.HouseID] = true
 		if r.Role == Voter {
 			voters[b.HouseID]++
@@ -297,7 +303,7 @@ func (c *simCircle) checkChange(t *testing.T, ch Change) {
 	switch {
 	case s.ID == ident.CircleShard && len(ch.Replicas) != len(active):
 		t.Errorf("circle shard on %d of %d boxes", len(ch.Replicas), len(active))
-	case s.ID != ident.CircleShard && len(ch.Replicas)-refused > s.desiredCopies():
+	case s.ID != ident.CircleShard && len(ch.Replicas)-refused-awaiting > s.desiredCopies():
 		t.Errorf("%d copies, want %d", len(ch.Replicas), s.desiredCopies())
 	case refused > 0 && len(completeHouses) >= min(2, s.desiredCopies()):
 		t.Errorf("%d copies against the keeper's will", refused)

@@ -52,10 +52,12 @@ func New(chunks *chunk.Store) *Ledger {
 // is reserved for the keeper. Both are zero if the free space is unknown. Disk space used by other
 // programs is not included.
 func (l *Ledger) DiskCapacity(t Policy) (all, reserved int64) {
-	return l.capacityFromFree(t, l.freeBytes())
+	return l.capacityFromFree(t, l.FreeBytes())
 }
 
-func (l *Ledger) freeBytes() int64 { return unlimitedBytes - l.chunkStore.SpaceDeficit(unlimitedBytes) }
+// FreeBytes returns the free bytes that the keeper could use. It is negative if the box is using
+// its own reserve, and very large if the disk does not report it.
+func (l *Ledger) FreeBytes() int64 { return unlimitedBytes - l.chunkStore.SpaceDeficit(unlimitedBytes) }
 
 func (l *Ledger) capacityFromFree(t Policy, free int64) (all, reserved int64) {
 	if free == unlimitedBytes {
@@ -71,12 +73,13 @@ func (l *Ledger) capacityFromFree(t Policy, free int64) (all, reserved int64) {
 // RemainingSpaceFor returns the space that an account may still use. An unknown account is passed as ""
 // and is treated like a user other than the keeper who has no individual quota.
 func (l *Ledger) RemainingSpaceFor(t Policy, account ident.AccountID) RemainingSpace {
-	free := l.freeBytes()
+	free := l.FreeBytes()
 	remaining := RemainingSpace{free, LimitDisk, free}
 	if t.isKeeper(account) {
 		return remaining
 	}
-	if _, reserved := l.capacityFromFree(t, remaining.Bytes); remaining.Bytes >= chunk.MaxSize {
+	all, reserved := l.capacityFromFree(t, free)
+	if reserved = max(reserved, l.unusedKeeperShare(t, all)); remaining.Bytes >= chunk.MaxSize {
 		// mutant: let other users fill the space reserved for the keeper
 		remaining = remaining.cappedAt(remaining.Bytes-reserved, LimitKeeperReserve)
 	} else { // the disk itself is full, so the result names the disk as the limit and not the keeper's reserve
@@ -91,6 +94,18 @@ func (l *Ledger) RemainingSpaceFor(t Policy, account ident.AccountID) RemainingS
 		remaining = remaining.cappedAt(accountQuota-l.bytesUsedBy(account), LimitAccountQuota)
 	}
 	return remaining
+}
+
+// unusedKeeperShare returns the part of the keeper's share of a disk with the given capacity that
+// the keeper has not filled. It is negative if the keeper stores more.
+func (l *Ledger) unusedKeeperShare(t Policy, capacity int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	share := capacity / 100 * t.KeeperSharePercent
+	if t.KeeperAccountID == "" {
+		return share
+	}
+	return share - l.usageByAccount[t.KeeperAccountID].chunkBytes - l.pendingBytesByAccount[t.KeeperAccountID]
 }
 
 // IsAnyUserLowOnSpace reports whether any user has less than n bytes remaining.

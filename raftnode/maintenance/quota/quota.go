@@ -27,10 +27,15 @@ type Policy struct {
 	// KeeperReserveDivisor reserves a fraction of the disk for the keeper: a value of n reserves
 	// one nth. Zero reserves nothing.
 	KeeperReserveDivisor int64
+	// KeeperSharePercent is the part of the disk that is set aside for the keeper. Unlike the
+	// reserve, it includes what the keeper already stores. Zero sets nothing aside.
+	KeeperSharePercent int64
 }
 
 // NeedsAccounting reports whether enforcing the policy requires tracking the usage of each account.
-func (p Policy) NeedsAccounting() bool { return p.OthersQuota > 0 || len(p.AccountQuotas) > 0 }
+func (p Policy) NeedsAccounting() bool {
+	return p.OthersQuota > 0 || len(p.AccountQuotas) > 0 || p.KeeperSharePercent > 0
+}
 
 func (p Policy) isKeeper(account ident.AccountID) bool {
 	return account != "" && account == p.KeeperAccountID

@@ -104,7 +104,9 @@ type BoxCapacity struct {
 // disk capacity is compared with a tolerance, because it changes constantly if other programs use
 // the disk.
 func (c BoxCapacity) isApproxEqual(o BoxCapacity) bool {
-	return max(c.DiskCapacity-o.DiskCapacity, o.DiskCapacity-c.DiskCapacity) <= o.DiskCapacity/64 && c.EnforcedCircleQuota == o.EnforcedCircleQuota && c.UnreferencedBytes == o.UnreferencedBytes && slices.Equal(c.AccountsAtQuota, o.AccountsAtQuota)
+	return max(c.DiskCapacity-o.DiskCapacity, o.DiskCapacity-c.DiskCapacity) <= o.DiskCapacity/64 &&
+		max(c.KeeperReservedBytes-o.KeeperReservedBytes, o.KeeperReservedBytes-c.KeeperReservedBytes) <= o.DiskCapacity/128 &&
+		c.EnforcedCircleQuota == o.EnforcedCircleQuota && c.UnreferencedBytes == o.UnreferencedBytes && slices.Equal(c.AccountsAtQuota, o.AccountsAtQuota)
 }
 
 // SetLocalCapacity records the capacity of this box.
