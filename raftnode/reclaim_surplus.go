@@ -89,8 +89,8 @@ func (sr *surplusReleaser) diskState() (t quota.Policy, capacity, free int64) {
 // releaseForUpload makes room for the next n bytes of an upload to one of the keeper's spaces, and
 // if possible for the rest bytes that are expected. It reports whether the upload should try again.
 func (sr *surplusReleaser) releaseForUpload(ctx context.Context, space ident.ShardID, n, rest int64) bool {
-	_, capacity, _ := sr.diskState()
-	return sr.isKeepersSpace(space) && sr.release(ctx, n, max(n, min(rest, reclaimStepBytes), capacity/surplusTargetDivisor))
+	_, capacity, free := sr.diskState()
+	return free < n && sr.isKeepersSpace(space) && sr.release(ctx, n, max(n, min(rest, reclaimStepBytes), capacity/surplusTargetDivisor))
 }
 
 func (sr *surplusReleaser) isKeepersSpace(space ident.ShardID) bool {

@@ -109,6 +109,18 @@ func TestSurplus_StaysWhileAnotherHolderIsOffline(t *testing.T) {
 	})
 }
 
+// TestSurplus_StaysWhileSplitIsPending checks that a house that may leave the circle does not count.
+func TestSurplus_StaysWhileSplitIsPending(t *testing.T) {
+	withFullKeeper(t, func(w, own freeSpaceFixture) {
+		if w.ownerBox.SubmitCircleSplit(w.ctx, []*raftnodetest.Box{w.circle.Box("b")}, []*raftnodetest.Box{w.ownerBox}) == nil {
+			w.Fatal("the split needs no second signature")
+		}
+		time.Sleep(3 * time.Second)
+		w.must(own.addOwnFiles(0, 4))
+		w.checkHolders("a b c")
+	})
+}
+
 // TestSurplus_SurvivesFireDuringRelease destroys one of the two remaining holders as soon as the
 // third copy has left the placement. The third house must keep the content.
 func TestSurplus_SurvivesFireDuringRelease(t *testing.T) {

@@ -108,7 +108,7 @@ func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
 		if page := bert.Get("/storage").Body; strings.Count(page, "B free") != 1 || strings.Contains(page, "space to back up") {
 			w.T.Errorf("the storage page does not have exactly one figure for free space:\n%s", page)
 		}
-		check(zoe, "/storage", "The last 10% is reserved for The person bert")
+		check(zoe, "/storage", "Part of it is reserved for The person bert")
 		check(oak.LoggedInBrowser("zoe"), "/storage", "The other houses have space to back up")
 
 		account, _ := oak.Circle().Account("zoe")

@@ -90,6 +90,8 @@ type Config struct {
 
 	// GiftDefaults returns the settings that a gift inherits from this box. It may be nil.
 	GiftDefaults func() bootconfig.Settings
+	// Storage may be nil. The keeper's share then cannot be changed.
+	Storage Storage
 
 	WasMember       bool            // the disk shows that this box has been in a circle
 	FallbackMembers []p2papi.Member // boxes to ask for the circle state if the saved member list is unavailable

@@ -88,6 +88,7 @@ type errorExplanationEntry struct {
 
 func errorExplanationTable() []errorExplanationEntry {
 	return []errorExplanationEntry{
+		{ErrInvalidKeeperShare, "bad-reserve", "The reserved share must be a whole percentage from 10 to 90.", "Choose a number in that range, such as 50."},
 		{ErrNoCircle, "no-circle", "This box is not in a circle yet.", "Create one with redhen create, or join one with redhen join."},
 		{raftnode.ErrNoCircle, "no-circle", "This box is not in a circle yet.", "Create one with redhen create, or join one with redhen join."},
 		{pair.ErrNoCircle, "no-circle", "This box is not in a circle yet.", "Create one with redhen create, or join one with redhen join."},

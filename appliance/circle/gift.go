@@ -31,6 +31,7 @@ type GiftOptions struct {
 	RecipientName  string                   // full name of the recipient; may be empty
 	TimeZone       string                   // used if this box has no time zone of its own; may be empty
 	WifiNetworks   []bootconfig.WifiNetwork // Wi-Fi networks of the recipient's house
+	KeeperShare    int                      // percentage of the disk to reserve for the recipient; zero means DefaultGiftShare
 	IsPreApproved  bool                     // admit the box to the circle without further approval by the keeper who prepared it
 }
 
@@ -49,6 +50,10 @@ type PreparedGift struct {
 func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	g.RecipientLogin, g.Location = account.NormalizeLoginName(g.RecipientLogin), g.Location.normalized()
 	if err := account.CheckLoginName(g.RecipientLogin); err != nil {
+		return PreparedGift{}, err
+	}
+	g.KeeperShare = cmp.Or(g.KeeperShare, DefaultGiftShare)
+	if err := checkKeeperShare(g.KeeperShare); err != nil {
 		return PreparedGift{}, err
 	}
 	if err := c.readState(func(v circlestate.View) error { return checkNamesAvailable(v.Roster(), g.Location) }); err != nil {
@@ -72,6 +77,7 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	}
 	s.HouseName, s.BoxName, s.KeeperLogin, s.GiftHints.RecipientName = g.Location.HouseName, g.Location.BoxName, g.RecipientLogin, g.RecipientName
 	s.JoinTicket, s.InviterRoutes, s.WifiNetworks = bootconfig.Secret(t.Text()), c.inviterRoutesForGift(t), g.WifiNetworks
+	s.GiftHints.KeeperShare = g.KeeperShare
 	s.ClaimCodeHash, s.HotspotPassword = bootconfig.HashClaimCode(code), bootconfig.NewHotspotPassword()
 	return PreparedGift{ClaimCode: code, TicketID: t.ID(), Expires: c.cfg.Now().Add(pair.GiftTicketTTL), FirstBootSettings: s}, nil
 }
@@ -155,6 +161,9 @@ func (c *Circle) JoinGift(ctx context.Context, s bootconfig.Settings, progress f
 		j.ExtraRoutes[i].Addrs = append(j.ExtraRoutes[i].Addrs, w.Addr)
 	}
 	w, err := c.joinWithFormatLevel(ctx, j)
+	if err == nil {
+		err = c.reserveGiftShare(s)
+	}
 	if err == nil {
 		err = c.startAsMember(ctx, w)
 	}

@@ -1,15 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/account"
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
@@ -23,6 +26,8 @@ type giftFlags struct {
 	assumeYes                  bool
 	settingsPath, giftCardPath string
 	ticketToExtend             string
+	keeperShare                string
+	checkOnly                  bool
 }
 
 func (a *app) giftCommand() *cobra.Command {
@@ -42,6 +47,13 @@ func (a *app) giftCommand() *cobra.Command {
 				}
 				return a.printResult(struct{}{}, func(w io.Writer) { fmt.Fprintln(w, "The gift can join for another 30 days.") })
 			}
+			share, err := parseKeeperShare(f.keeperShare)
+			if err != nil {
+				return err
+			}
+			if f.checkOnly {
+				return a.printGiftCheck(cmd, share)
+			}
 			required := []string{"house", "box", "keeper", "out"}
 			if f.request.TargetDevice != "" {
 				required = required[:3]
@@ -49,13 +61,15 @@ func (a *app) giftCommand() *cobra.Command {
 			if err := requireFlags(cmd, required...); err != nil {
 				return err
 			}
-			return a.createGift(cmd, f)
+			return a.createGift(cmd, f, share)
 		},
 	}
 	cmd.Flags().StringVar(&f.request.HouseName, "house", "", "name of the house that will have the box")
 	cmd.Flags().StringVar(&f.request.BoxName, "box", "", "name of the box")
 	cmd.Flags().StringVar(&f.request.RecipientLogin, "keeper", "", "name of the recipient")
 	cmd.Flags().BoolVar(&f.request.AutoApprove, "waived", false, "admit the box without further approval")
+	cmd.Flags().StringVar(&f.keeperShare, "reserve", strconv.Itoa(circle.DefaultGiftShare), "percentage of the disk to reserve for the recipient's own files, 10 to 90")
+	cmd.Flags().BoolVar(&f.checkOnly, "check", false, "instead of preparing a gift, show how large a disk it needs")
 	cmd.Flags().StringVar(&f.wifiSSID, "wifi", "", "name (SSID) of the recipient's Wi-Fi network")
 	cmd.Flags().StringVar(&f.wifiCountry, "country", "", "two-letter country code for Wi-Fi")
 	cmd.Flags().BoolVar(&f.wifiOpen, "wifi-open", false, "the Wi-Fi network has no password")
@@ -70,12 +84,26 @@ func (a *app) giftCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) createGift(cmd *cobra.Command, f giftFlags) error {
+func (a *app) printGiftCheck(cmd *cobra.Command, keeperShare int) error {
+	check, err := a.apiClient().CheckGift(cmd.Context(), keeperShare)
+	if err != nil {
+		return err
+	}
+	return a.printResult(check, func(w io.Writer) { fmt.Fprintln(w, check.Disk.Message) })
+}
+
+func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error {
+	if keeperShare != circle.DefaultGiftShare { // a box of an older release does not know the field
+		f.request.KeeperShare = keeperShare
+	}
 	if lang := f.request.Language; lang != "" && i18n.ForLanguage(lang) == nil {
 		return &usageError{errors.New("--language must be en or de")}
 	}
-	if check, err := a.apiClient().CheckGift(cmd.Context()); err == nil { // a box of an older release knows neither the check nor the name
+	if check, err := a.apiClient().CheckGift(cmd.Context(), keeperShare); err == nil { // a box of an older release knows neither the check nor the name
 		f.request.RecipientName = f.request.RecipientLogin
+		if f.request.TargetDevice != "" {
+			fmt.Fprintln(a.stderr, check.Disk.Message) // before the card is erased
+		}
 		if !check.CanBeFound {
 			fmt.Fprintln(a.stderr, "Warning: a box in another house may not find this box, which has no forwarded port, relay or answering directory. Run redhen doctor before you hand over the gift.")
 		}
@@ -157,6 +185,9 @@ func printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
 		fmt.Fprintf(w, "The SD card for %s was written and verified: %s. Insert it into the box.\n", f.request.BoxName, g.WrittenCardDescription)
 	} else {
 		fmt.Fprintf(w, "Saved the settings for %s to %s. Copy that file to the box's SD card as redhen.toml.\n", f.request.BoxName, f.settingsPath)
+	}
+	if g.Disk.Message != "" {
+		fmt.Fprintf(w, "%s %d%% of the disk is reserved for the recipient.\n", g.Disk.Message, cmp.Or(f.request.KeeperShare, circle.DefaultGiftShare))
 	}
 	if g.RequiredVersionHint != "" {
 		fmt.Fprintln(w, g.RequiredVersionHint)

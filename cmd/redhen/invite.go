@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/provision/pair/qr"
 )
 
@@ -77,6 +78,9 @@ func printTicket(w io.Writer, t api.Ticket, waived bool) {
 	fmt.Fprintf(w, "Ticket:  %s\nLink:    %s\nID:      %s\nValid for one box until %s.\n", t.Text, t.Link, t.ID, t.Expires.Format("15:04 on 2 January"))
 	if t.RequiredVersionHint != "" {
 		fmt.Fprintln(w, t.RequiredVersionHint)
+	}
+	if t.Disk.Message != "" {
+		fmt.Fprintln(w, t.Disk.Message, i18n.English().Translate("room.disk.extra"))
 	}
 	printDiagnosis(w, t.Warning)
 	if waived {

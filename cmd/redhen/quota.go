@@ -15,10 +15,15 @@ import (
 // quotaCommand returns "redhen room", which shows or sets the storage quota that this box gives to
 // others.
 func (a *app) quotaCommand() *cobra.Command {
-	var login string
+	var login, keeperShare string
 	cmd := &cobra.Command{
 		Use: "room [GIGABYTES | all]", Short: "Show or set the storage quota for other people on this box", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("reserve") {
+				if err := a.setKeeperShare(cmd, keeperShare, login != "" || len(args) > 0); err != nil {
+					return err
+				}
+			}
 			quota, err := a.getOrSetQuota(cmd, login, args)
 			if err != nil {
 				return err
@@ -27,7 +32,27 @@ func (a *app) quotaCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&login, "for", "", "set the quota of the account with this login name only")
+	cmd.Flags().StringVar(&keeperShare, "reserve", "", "reserve this percentage of the disk for the keeper's own files, 10 to 90")
 	return cmd
+}
+
+func parseKeeperShare(text string) (int, error) {
+	percent, err := circle.ParseKeeperShare(text)
+	if err != nil {
+		return 0, &usageError{fmt.Errorf("--reserve %q is not a whole percentage from 10 to 90", text)}
+	}
+	return percent, nil
+}
+
+func (a *app) setKeeperShare(cmd *cobra.Command, text string, alsoSetsQuota bool) error {
+	if alsoSetsQuota {
+		return &usageError{errors.New("set --reserve and a quota in separate commands")}
+	}
+	percent, err := parseKeeperShare(text)
+	if err == nil {
+		_, err = a.apiClient().SetKeeperShare(cmd.Context(), percent)
+	}
+	return err
 }
 
 // getOrSetQuota returns the current quotas. If args contains a size or "all", it sets the quota

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -16,6 +17,12 @@ const (
 	maxDirectoryNodeLen = 200 // bytes
 )
 
+// Limits on [GiftHints.KeeperShare].
+const (
+	MinKeeperShare = 10
+	MaxKeeperShare = 90
+)
+
 // giftHintPrefix starts a line that holds a hint. A hint is written as a comment, because a gift
 // may run an older release than its giver. Such a release would report an unknown key as a problem
 // with the card, and cannot read a list of more than maxValueLines lines.
@@ -24,16 +31,19 @@ const giftHintPrefix = "#+"
 // GiftHints holds the parts of a gift's settings without which the gift can still join.
 type GiftHints struct {
 	RecipientName  string   // the recipient's name as the giver typed it; satisfies roster.ValidateName
+	KeeperShare    int      // percentage of the disk to reserve for the recipient; zero if the giver chose none
 	InviterAddress string   // HOST:PORT of the box that issued the ticket
 	DirectoryNodes []string // nodes of the public directories that have answered the giver's box
 }
 
 func (h GiftHints) equal(o GiftHints) bool {
-	return h.RecipientName == o.RecipientName && h.InviterAddress == o.InviterAddress && slices.Equal(h.DirectoryNodes, o.DirectoryNodes)
+	return h.RecipientName == o.RecipientName && h.KeeperShare == o.KeeperShare && h.InviterAddress == o.InviterAddress && slices.Equal(h.DirectoryNodes, o.DirectoryNodes)
 }
 
 // WithoutRoutes returns h without the hints that are needed only to find the giver's box.
-func (h GiftHints) WithoutRoutes() GiftHints { return GiftHints{RecipientName: h.RecipientName} }
+func (h GiftHints) WithoutRoutes() GiftHints {
+	return GiftHints{RecipientName: h.RecipientName, KeeperShare: h.KeeperShare}
+}
 
 // set stores one hint. It skips an unknown key, an invalid value and a node beyond the limit.
 func (h *GiftHints) set(key, value string) {
@@ -41,6 +51,10 @@ func (h *GiftHints) set(key, value string) {
 	switch {
 	case key == "recipient":
 		h.RecipientName, _ = checkName(value)
+	case key == "keeper_share":
+		if n, err := strconv.Atoi(value); err == nil && n >= MinKeeperShare && n <= MaxKeeperShare {
+			h.KeeperShare = n
+		}
 	case key == "inviter_address" && isAddress && len(value) <= maxTextLen+len(":65535"):
 		h.InviterAddress = value
 	case key == "directory_node" && isAddress && len(value) <= maxDirectoryNodeLen && len(h.DirectoryNodes) < MaxDirectoryNodes:
@@ -77,6 +91,7 @@ func (h GiftHints) encode() []byte {
 		fmt.Fprintf(&b, "%s %s", giftHintPrefix, line)
 	}
 	write("recipient", h.RecipientName)
+	write("keeper_share", strconv.Itoa(h.KeeperShare))
 	write("inviter_address", h.InviterAddress)
 	for _, node := range h.DirectoryNodes {
 		write("directory_node", node)

@@ -175,11 +175,12 @@ type InviteBoxRequest struct {
 // Ticket is an invitation that lets one box join the circle. It contains the secret with which the
 // box proves that it was invited, so it may be displayed but must never be logged.
 type Ticket struct {
-	ID                  string    `json:"id"`
-	Text                string    `json:"ticket"`
-	Link                string    `json:"link"`
-	Expires             time.Time `json:"expires"`
-	RequiredVersionHint string    `json:"image,omitempty"` // a sentence naming the redhen version that the new box needs; empty if any version will do
+	ID                  string     `json:"id"`
+	Text                string     `json:"ticket"`
+	Link                string     `json:"link"`
+	Expires             time.Time  `json:"expires"`
+	RequiredVersionHint string     `json:"image,omitempty"` // a sentence naming the redhen version that the new box needs; empty if any version will do
+	Disk                DiskAdvice `json:"disk,omitzero"`
 	// Warning is set if the invitation may work only within the home network of this box.
 	Warning status.ConnectivityDiagnosis `json:"way,omitzero"`
 }

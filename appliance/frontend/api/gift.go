@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/url"
+	"strconv"
 	"time"
 )
 
@@ -16,6 +17,7 @@ type GiftRequest struct {
 	Language       string        `json:"language,omitempty"` // language of the printable page, "en" or "de"; English by default
 	AutoApprove    bool          `json:"waived,omitempty"`   // let the box join the circle without further approval
 	WifiNetworks   []WifiNetwork `json:"wifi,omitempty"`
+	KeeperShare    int           `json:"reserve,omitempty"` // percentage of the disk to reserve for the recipient, 10 to 90; 50 by default
 	// TargetDevice is the device path of an SD card in a reader of this box. The card is written
 	// with a copy of this box's own operating system. If the path is empty, no card is written.
 	// AllowAnyDisk permits a device that does not look like an SD card.
@@ -34,13 +36,21 @@ type WifiNetwork struct {
 // GiftResponse holds everything needed to prepare a box as a gift for a friend. It contains
 // secrets, so it may be passed on but must never be logged.
 type GiftResponse struct {
-	SettingsTOML           string    `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
-	WrittenCardDescription string    `json:"written,omitempty"` // description of the SD card that was written
-	ClaimCode              string    `json:"code"`              // the recipient types it to become the keeper; meant to be printed
-	TicketID               string    `json:"ticket"`
-	Expires                time.Time `json:"expires"`
-	GiftCardHTML           string    `json:"card"`            // printable page for the recipient; omits the invitation ticket
-	RequiredVersionHint    string    `json:"image,omitempty"` // names the redhen version that the box needs; set only with SettingsTOML
+	SettingsTOML           string     `json:"seed,omitempty"`    // redhen.toml for the SD card; empty if the card was written
+	WrittenCardDescription string     `json:"written,omitempty"` // description of the SD card that was written
+	ClaimCode              string     `json:"code"`              // the recipient types it to become the keeper; meant to be printed
+	TicketID               string     `json:"ticket"`
+	Expires                time.Time  `json:"expires"`
+	GiftCardHTML           string     `json:"card"`            // printable page for the recipient; omits the invitation ticket
+	RequiredVersionHint    string     `json:"image,omitempty"` // names the redhen version that the box needs; set only with SettingsTOML
+	Disk                   DiskAdvice `json:"disk,omitzero"`
+}
+
+// DiskAdvice says how large a disk a new box needs. Sizes are in bytes.
+type DiskAdvice struct {
+	DiskBytes   int64  `json:"size"`    // a size that shops sell
+	BackupBytes int64  `json:"backups"` // what the box would store for the circle today
+	Message     string `json:"sentence"`
 }
 
 // CodeSDCard is the error code for problems with writing an SD card.
@@ -61,12 +71,14 @@ func (c *Client) SDCardTargets(ctx context.Context) ([]SDCardTarget, error) {
 
 // GiftCheck says whether a gift from this box can expect to connect.
 type GiftCheck struct {
-	CanBeFound bool `json:"findable"` // this box has a relay or a forwarded port, or a directory answers
+	CanBeFound bool       `json:"findable"`      // this box has a relay or a forwarded port, or a directory answers
+	Disk       DiskAdvice `json:"disk,omitzero"` // for the share in the query parameter "reserve", 50 by default
 }
 
-// CheckGift checks whether a gift could find this box. It takes a few seconds at most.
-func (c *Client) CheckGift(ctx context.Context) (GiftCheck, error) {
-	return fetchJSON[GiftCheck](ctx, c, "GET", "/v1/gifts/check", nil)
+// CheckGift checks whether a gift could find this box, and which disk it needs if keeperShare
+// percent of that are reserved for the recipient. It takes a few seconds at most.
+func (c *Client) CheckGift(ctx context.Context, keeperShare int) (GiftCheck, error) {
+	return fetchJSON[GiftCheck](ctx, c, "GET", "/v1/gifts/check?reserve="+strconv.Itoa(keeperShare), nil)
 }
 
 // ExtendGift makes the invitation of a gift that has not joined valid for 30 days from now, even if

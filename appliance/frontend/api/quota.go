@@ -15,6 +15,7 @@ type BoxQuota struct {
 	// LimitUnconfirmed reports that usage already exceeded LimitBytes before redhen began to
 	// enforce storage limits. Such a limit is not enforced until the keeper confirms it.
 	LimitUnconfirmed bool        `json:"unconfirmed,omitempty"`
+	KeeperShare      int         `json:"reserve"` // percentage of the disk that is reserved for the keeper
 	Message          string      `json:"sentence"`
 	Users            []UserQuota `json:"people"`
 }
@@ -51,4 +52,14 @@ func (c *Client) Quota(ctx context.Context) (r BoxQuota, err error) {
 func (c *Client) SetQuota(ctx context.Context, g SetQuotaRequest) (r BoxQuota, err error) {
 	err = c.call(ctx, "PUT", "/v1/room", g, &r)
 	return r, err
+}
+
+// SetKeeperShareRequest reserves a part of this box's disk for its keeper.
+type SetKeeperShareRequest struct {
+	Percent int `json:"percent"` // 10 to 90
+}
+
+// SetKeeperShare changes the keeper's share of the disk and returns the resulting quotas.
+func (c *Client) SetKeeperShare(ctx context.Context, percent int) (BoxQuota, error) {
+	return fetchJSON[BoxQuota](ctx, c, "PUT", "/v1/room/reserve", SetKeeperShareRequest{percent})
 }

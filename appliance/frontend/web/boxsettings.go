@@ -25,6 +25,7 @@ type boxSettingsBody struct {
 	HasMetricsPage                   bool         // the box has the page for the Prometheus password
 	ActionCards                      []actionCard // home page cards about transferring the box to another keeper
 	UsedBytesText, QuotaGB           string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
+	KeeperShare                      int          // percentage of the disk that is reserved for the keeper
 	IsUsageKnown                     bool
 	QuotaUsageText                   string // describes how the storage quota is used
 	QuotaNeedsConfirm                bool   // the quota was exceeded before quotas were enforced, so the keeper must confirm it
@@ -61,6 +62,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 		return err
 	}
 	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.handoverCards(), HasWifi: q.cfg.WifiController != nil, WasRenameFormSubmitted: q.R.URL.Path == "/box/names"}
+	body.KeeperShare = q.cfg.SettingsService.KeeperShare()
 	body.HasEncryptionPage = q.features.EncryptionPages != nil
 	body.HasMetricsPage = q.features.AlertPages != nil
 	body.CanRestart, body.CanShutDown = q.cfg.Power.Supports(power.Restart), q.cfg.Power.Supports(power.ShutDown)
@@ -109,6 +111,11 @@ func (q *request) handleSaveBoxSettings() error {
 		f.AddError("given", "need.given")
 		return q.renderBoxSettings(f)
 	}
+	share, err := circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(q.cfg.SettingsService.KeeperShare())))
+	if err != nil {
+		f.AddError("reserve", "need.reserve")
+		return q.renderBoxSettings(f)
+	}
 	upload, ok := parseUploadLimit(f.Get("upload"))
 	if !ok {
 		f.AddError("upload", "need.upload")
@@ -128,6 +135,9 @@ func (q *request) handleSaveBoxSettings() error {
 		s.IsQuotaConfirmed = s.IsQuotaConfirmed || f.Get("confirm") != ""
 		s.UploadLimitKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = upload, from, to
 	})
+	if err == nil {
+		err = q.cfg.SettingsService.SetKeeperShare(q.UserSession.Account, share)
+	}
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings)
 	}

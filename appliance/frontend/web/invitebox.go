@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -20,6 +21,7 @@ import (
 type inviteBoxBody struct {
 	ValidTickets []validTicketRow
 	JoinRequests []joinRequest
+	DiskText     string // says how large a disk the new box needs
 }
 
 // validTicketRow is the template data for a ticket (an invitation for a box to join the circle)
@@ -38,7 +40,7 @@ func (q *request) handleInviteBoxPage() error {
 	if err != nil {
 		return err
 	}
-	body := inviteBoxBody{JoinRequests: waiting}
+	body := inviteBoxBody{JoinRequests: waiting, DiskText: q.cfg.Circle.AdviseDisk(circle.MinKeeperShare).Describe(q.Translator)}
 	for _, t := range q.cfg.BoxInviter.Tickets() {
 		if t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
 			house, person := t.GiftNames()

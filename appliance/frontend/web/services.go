@@ -34,6 +34,7 @@ type CircleService interface {
 	// asking to join it.
 	PreviewTicket(ctx context.Context, ticket string) (pair.TicketPreview, error)
 	InviteBox(ttl time.Duration) (ticket.Ticket, error)
+	AdviseDisk(keeperShare int) circle.DiskAdvice
 	// IsUnclaimedGift reports whether the box was preconfigured for a friend who has not yet become
 	// its keeper. [CircleService.ClaimGift] makes that friend the keeper.
 	IsUnclaimedGift() bool
@@ -72,6 +73,8 @@ type InvitationService interface {
 type SettingsService interface {
 	BoxSettings() (circlestate.BoxSettings, error)
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
+	KeeperShare() int
+	SetKeeperShare(by ident.AccountID, percent int) error
 	// RenameBoxAndHouse changes the names of this box and its house. See [circle.Circle].
 	RenameBoxAndHouse(ctx context.Context, by ident.AccountID, house, box string) error
 	WantedCopies(login string) (int, error)

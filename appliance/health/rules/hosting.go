@@ -11,6 +11,7 @@ import (
 	"redhen/provision/text/collation"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/maintenance/quota"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -218,7 +219,9 @@ func (fi *factIndex) housesWithoutSpace(id ident.ShardID) []string {
 func (fi *factIndex) isLimitedByKeeper(id ident.ShardID, houses []string) bool {
 	return slices.ContainsFunc(fi.facts.Circle.Boxes, func(b facts.Box) bool {
 		lacks := slices.Contains(fi.facts.CapacityShortages, placement.CapacityShortage{Shard: id, Box: b.ID, LimitedByQuota: true})
-		return slices.Contains(houses, fi.houseName(b.HouseID)) && (lacks || fi.shardStatus(b.ID, id).ReachedStorageLimit.IsQuota())
+		limit := fi.shardStatus(b.ID, id).ReachedStorageLimit
+		hasLargeShare := limit == quota.LimitKeeperReserve && fi.facts.FreeBytesByBox[b.ID]-chunk.MaxSize > fi.boxStatuses[b.ID].ChunkBytes/8 // more than the usual tenth is free
+		return slices.Contains(houses, fi.houseName(b.HouseID)) && (lacks || limit.IsQuota() || hasLargeShare)
 	})
 }
 

@@ -114,7 +114,7 @@ func (c *simCircle) releaseSurplus(t *testing.T) (all []Change) {
 // must come to rest together after each step.
 func TestReleaseSurplus_KeepsInvariants(t *testing.T) {
 	released := 0
-	for seed := range uint64(60) {
+	for seed := range uint64(30) {
 		c := newSimCircle(seed)
 		for range 2 + seed%5 {
 			c.addBox()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/giftcard"
@@ -18,7 +19,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	if err := decodeRequest(r, &o); err != nil {
 		return nil, err
 	}
-	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: o.HouseName, BoxName: o.BoxName}, RecipientLogin: o.RecipientLogin, RecipientName: o.RecipientName, IsPreApproved: o.AutoApprove}
+	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: o.HouseName, BoxName: o.BoxName}, RecipientLogin: o.RecipientLogin, RecipientName: o.RecipientName, IsPreApproved: o.AutoApprove, KeeperShare: o.KeeperShare}
 	for _, w := range o.WifiNetworks {
 		n, problem := bootconfig.NewWifiNetwork(w.SSID, w.Password, w.Country)
 		if problem != "" || len(order.WifiNetworks) == bootconfig.MaxWifiNetworks {
@@ -45,6 +46,7 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 	card.CircleName, card.GiverName, card.PlugInDeadline, card.IsPreApproved = s.Circle.Roster().Name(), s.keeperDisplayName(), p.Expires, o.AutoApprove
 	page, err := giftcard.RenderHTML(card, i18n.ForLanguage(o.Language))
 	g := api.GiftResponse{WrittenCardDescription: target.Description, ClaimCode: p.ClaimCode, TicketID: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
+	g.Disk = s.adviseDisk(p.FirstBootSettings.GiftHints.KeeperShare)
 	if o.TargetDevice == "" {
 		g.SettingsTOML, g.RequiredVersionHint = string(bootconfig.EncodeTOML(p.FirstBootSettings)), s.requiredVersionHint()
 	}
@@ -52,7 +54,11 @@ func (s *server) handleCreateGift(r *http.Request) (any, error) {
 }
 
 func (s *server) handleCheckGift(r *http.Request) (any, error) {
-	return api.GiftCheck{CanBeFound: s.Circle.CanGiftFindThisBox(r.Context())}, nil
+	share, err := circle.ParseKeeperShare(stringOrDefault(r.URL.Query().Get("reserve"), strconv.Itoa(circle.DefaultGiftShare)))
+	if err != nil {
+		return nil, err
+	}
+	return api.GiftCheck{CanBeFound: s.Circle.CanGiftFindThisBox(r.Context()), Disk: s.adviseDisk(share)}, nil
 }
 
 func (s *server) handleExtendGift(r *http.Request) (any, error) {

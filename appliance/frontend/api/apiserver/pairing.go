@@ -92,6 +92,7 @@ func (s *server) handleInviteBox(r *http.Request) (any, error) {
 		Link:                t.Link(),
 		Expires:             time.Now().Add(ttl),
 		RequiredVersionHint: s.requiredVersionHint(),
+		Disk:                s.adviseDisk(circle.MinKeeperShare),
 		Warning:             status.WarnIfNotFindable(r.Context(), i18n.English(), s.DirectoryHost, findableTimeout),
 	}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
@@ -25,7 +26,11 @@ func (s *server) handleGetQuota(r *http.Request) (any, error) {
 	accounts, err := s.Circle.Accounts()
 	w, box, names := i18n.English(), report.BoxByID(s.BoxInfo().ID), account.DisplayNames(accounts)
 	quota := api.BoxQuota{LimitBytes: box.QuotaBytes, BytesUsedByNonKeepers: box.OthersBytes, LimitUnconfirmed: box.QuotaUnconfirmed, Users: []api.UserQuota{}}
+	quota.KeeperShare = s.Circle.KeeperShare()
 	quota.Message = stringOrDefault(report.DescribeBoxQuota(w, box.ID), w.Translate("room.given.all"))
+	if quota.KeeperShare > circle.MinKeeperShare {
+		quota.Message = strings.TrimSpace(report.DescribeBoxQuota(w, box.ID) + " " + w.Translate("room.reserved", "percent", quota.KeeperShare))
+	}
 	for _, a := range accounts {
 		if p, known := report.Quotas.ByUser[a.ID]; known {
 			userQuota := api.UserQuota{Login: a.LoginName, Name: names[a.ID], UsedBytes: p.UsedBytes, CircleLimitBytes: p.LimitBytes, Message: report.Quotas.DescribeUsage(w, a.ID)}
@@ -62,6 +67,27 @@ func (s *server) handleSetQuota(r *http.Request) (any, error) {
 		return nil, err
 	}
 	return s.handleGetQuota(r)
+}
+
+func (s *server) handleSetKeeperShare(r *http.Request) (any, error) {
+	var req api.SetKeeperShareRequest
+	if err := decodeRequest(r, &req); err != nil {
+		return nil, err
+	}
+	by, err := s.keeperAccountID()
+	if err == nil {
+		err = s.Circle.SetKeeperShare(by, req.Percent)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.handleGetQuota(r)
+}
+
+// adviseDisk says which disk a new box needs if keeperShare percent of it are reserved.
+func (s *server) adviseDisk(keeperShare int) api.DiskAdvice {
+	a := s.Circle.AdviseDisk(keeperShare)
+	return api.DiskAdvice{DiskBytes: a.DiskBytes, BackupBytes: a.BackupBytes, Message: a.Describe(i18n.English())}
 }
 
 func (s *server) setUserQuota(ctx context.Context, by ident.AccountID, login string, bytes int64) error {

@@ -145,6 +145,7 @@ func NewHandler(cfg Config) http.Handler {
 	handle("PUT /v1/addresses", s.handleSetAddress)
 	handle("GET /v1/room", s.handleGetQuota)
 	handle("PUT /v1/room", s.handleSetQuota)
+	handle("PUT /v1/room/reserve", s.handleSetKeeperShare)
 	handle("GET /v1/traffic", s.handleGetTraffic)
 	handle("PUT /v1/traffic", s.handleSetTrafficCap)
 	handle("POST /v1/restored", func(r *http.Request) (any, error) { return nil, s.MarkRestoredFromBackup(r.Context()) })

@@ -116,7 +116,7 @@ func (p pair) joinAsGift(t *testing.T, dead []netip.AddrPort) time.Duration {
 	p.createCircle(t)
 	// The page and the command make this check first. It collects the nodes that the gift inherits.
 	for begun, isFound := time.Now(), false; !isFound; time.Sleep(time.Second) {
-		check, err := p.inviter.CheckGift(t.Context())
+		check, err := p.inviter.CheckGift(t.Context(), 50)
 		must(t, err)
 		if isFound = check.CanBeFound; !isFound && time.Since(begun) > waitTimeout {
 			t.Fatal("no directory answers the giver")

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -38,6 +39,7 @@ type GiftPreparer interface {
 	PrepareGift(circle.GiftOptions) (circle.PreparedGift, error)
 	CanGiftFindThisBox(context.Context) bool
 	PendingGifts() []circle.PendingGift
+	AdviseDisk(keeperShare int) circle.DiskAdvice
 	Accounts() ([]circlestate.Account, error)
 }
 
@@ -84,6 +86,14 @@ const giftDownloadTTL = time.Hour
 type giftFormBody struct {
 	Open         []pendingGift
 	IsHardToFind bool // a gift would probably not find this box
+	Shares       []shareChoice
+}
+
+// shareChoice is a percentage of the disk that the giver can reserve for the recipient.
+type shareChoice struct {
+	Percent    int
+	Disk       string // the size of the disk that the gift then needs
+	IsSelected bool
 }
 
 // pendingGift is a gift that its recipient has not claimed yet.
@@ -101,6 +111,10 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 		return q.RenderKeepersOnly()
 	}
 	body := giftFormBody{IsHardToFind: !p.Preparer.CanGiftFindThisBox(q.R.Context())}
+	selected := stringOrDefault(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))
+	for _, percent := range []int{circle.MinKeeperShare, 25, circle.DefaultGiftShare, 75} {
+		body.Shares = append(body.Shares, shareChoice{percent, p.Preparer.AdviseDisk(percent).FormatDisk(), strconv.Itoa(percent) == selected})
+	}
 	for _, g := range p.Preparer.PendingGifts() {
 		body.Open = append(body.Open, pendingGift{
 			PendingGift: g, Expires: q.FormatTime(g.ExpiresAt), IsExpired: !g.ExpiresAt.After(q.Now()),
@@ -153,6 +167,10 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 	opts := circle.GiftOptions{
 		Location:       circle.BoxLocation{HouseName: f.Get("house"), BoxName: stringOrDefault(f.Get("box"), f.Get("house"))},
 		RecipientLogin: recipientLogin(f.Get("invitee")), RecipientName: f.Get("invitee"), TimeZone: f.Get("zone"), IsPreApproved: f.Get("waived") != "",
+	}
+	if opts.KeeperShare, err = circle.ParseKeeperShare(stringOrDefault(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))); err != nil {
+		f.Error = q.Translate("need.reserve")
+		return rerender(f)
 	}
 	if f.Get("wifi") != "" {
 		n, invalidPart := bootconfig.NewWifiNetwork(f.Get("wifi"), f.Get("wifi-password"), strings.ToUpper(f.Get("country")))
@@ -236,6 +254,7 @@ type giftDownloadBody struct {
 	ID                  string
 	ImagerManifestError string // error in the uploaded Raspberry Pi Imager manifest
 	RequiredImageText   string
+	DiskText            string
 	SDCards             []flash.Target
 	FlashProgress       cardFlashProgress
 	SDCardError         string // error concerning the selected SD card
@@ -255,6 +274,7 @@ func (p *Pages) renderGiftDownloadPage(q *page.Request, manifestErr string) erro
 // downloaded. It adds to b which system image the new box needs and, if this box can flash SD
 // cards, the available cards and the progress of flashing.
 func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.Page {
+	b.DiskText = p.Preparer.AdviseDisk(b.BootConfig.GiftHints.KeeperShare).Describe(q.Translator)
 	b.RequiredImageText = p.DescribeRequiredImage(q.Translator)
 	if p.Flasher != nil && q.IsKeeperOfThisBox() {
 		for _, c := range p.Flasher.ListCards() {
