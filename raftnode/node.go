@@ -202,6 +202,7 @@ func (n *Node) registerServices() {
 	peer.Serve(n.core.rpc, serviceStatus, n.statusReporter.handleStatusRequest)
 	peer.Serve(n.core.rpc, serviceVouch, n.replicaRepairer.serveVouch)
 	peer.Serve(n.core.rpc, servicePrefetchHint, n.chunkPrefetcher.handlePrefetchHint)
+	peer.ServeList(n.core.rpc, serviceRewind, n.spaces.serveRewind)
 	peer.ServeList(n.core.rpc, serviceInFlightChunks, n.gcRoots.serveInFlightChunks)
 	peer.ServeList(n.core.rpc, serviceListChunks, n.gcRoots.serveListChunks)
 	peer.ServeList(n.core.rpc, serviceFreeSpace, n.diskReclaimer.serveFreeSpace)

@@ -23,7 +23,7 @@ const maxOutcomesDeletedPerWrite = 256
 // skips that check. An error means that this program does not understand the write, and the shard
 // must stop.
 func Apply(tx kv.Writer, index uint64, w Write, holders func() bool) (Outcome, error) {
-	t := &writeTxn{View: View{tx}, tx: tx, w: &w, op: &w.Op, baseWrite: w.Op.BaseVersion}
+	t := &writeTxn{View: View{tx}, tx: tx, w: &w, op: &w.Op, logIndex: index, baseWrite: w.Op.BaseVersion}
 	if t.dedupFloor = t.DedupFloor(w.ID); w.ID.Seq < t.dedupFloor {
 		return Outcome{Status: StaleDuplicate, LogIndex: index}, nil
 	}
@@ -64,6 +64,7 @@ type writeTxn struct {
 	tx            kv.Writer
 	w             *Write
 	op            *Op
+	logIndex      uint64
 	meta          catalogMeta
 	writeWallTime int64   // wall-clock time of the write; at format level 1, at most maxClockJumpMillis ahead of the catalog's clock
 	dedupFloor    uint64  // sequence number below which the outcomes of the writer's earlier writes are forgotten

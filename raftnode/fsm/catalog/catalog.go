@@ -153,7 +153,7 @@ type Op struct {
 	// BaseVersion is the state of Node that the author saw. For Move it is the write that put Node at
 	// its location ([Entry.LocationVersion]). For other kinds it is the content version
 	// ([Entry.VersionID]). Zero means that the author saw no such state; Move and Remove then proceed
-	// regardless of concurrent changes.
+	// regardless of concurrent changes. Restore checks it from format level 4 on.
 	BaseVersion WriteID `cbor:"5,keyasint,omitzero"`
 	// ToDir and ToName are the destination of Move and Restore. A Restore without ToName puts Node
 	// back at its original location.
@@ -201,6 +201,10 @@ type Op struct {
 
 	// Objects holds the arguments of an Objects operation, for which it is never nil.
 	Objects *ObjectOp `cbor:"20,keyasint,omitempty"`
+
+	// IsRewind marks a step of a rewind, from format level 4 on. Such a Restore gives the node a new
+	// ETag, and a file gets ModTime and the author of RestoreVersion.
+	IsRewind bool `cbor:"23,keyasint,omitempty"`
 }
 
 // Write is an [Op] together with its ID, author, time and dependencies.

@@ -75,6 +75,7 @@ func (w Write) ForLevel(level uint64) Write {
 	if w.FormatLevel = LevelForCircle(level); w.FormatLevel == 4 {
 		return w
 	}
+	w.Op.IsRewind = false
 	if w.Op.MinLevel() >= 4 {
 		w.Op = w.noOp()
 	}
@@ -98,7 +99,7 @@ func (w *Write) fitsOwnLevel() bool {
 }
 
 // fitsLevel2 reports whether the write uses no kind or field that level 4 introduced.
-func (w *Write) fitsLevel2() bool { return w.Op.MinLevel() < 4 }
+func (w *Write) fitsLevel2() bool { return !w.Op.IsRewind && w.Op.MinLevel() < 4 }
 
 // fitsLevel1 reports whether a box that only supports format level 1 could decode the write.
 func (w *Write) fitsLevel1() bool {
@@ -125,6 +126,7 @@ func (t *writeTxn) upgradeLevel(index uint64) {
 // upgradeToLevel4 upgrades the space from format level 2 to level 4, which converts no data.
 func (t *writeTxn) upgradeToLevel4() {
 	t.meta.FormatLevel = 4
+	t.startNodeHistory()
 	t.tx.Put(metaKey(), encode(t.meta))
 }
 

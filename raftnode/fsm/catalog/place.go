@@ -120,6 +120,7 @@ func (t *writeTxn) unlinkEntry(dir NodeID, name string) {
 
 // moveToTrash moves an entry and its subtree to the trash, from where they can be restored.
 func (t *writeTxn) moveToTrash(e Entry) {
+	t.recordHistory(e)
 	t.unlinkEntry(e.Dir, e.Name)
 	t.adjustStats(e, -1)
 	t.meta.Stats.RetainedBytes += e.Size
@@ -144,6 +145,7 @@ func (t *writeTxn) putTrashEntry(r TrashEntry) {
 // its current location. The results are the updated entry and whether it got exactly the requested
 // directory and name.
 func (t *writeTxn) restoreFromTrash(e Entry, at nodeLocation, s targetDir, name string) (Entry, bool) {
+	t.recordHistory(e)
 	if at.RemovedAt != 0 {
 		t.tx.Delete(trashKey(at.RemovedAt, e.Node))
 		t.adjustStats(e, +1)

@@ -14,9 +14,14 @@ func (t *writeTxn) setProps() Outcome {
 	case t.isLockedByOtherAccount(e.Node):
 		return t.reject(Locked)
 	}
-	if e.DeadProps, ok = t.applyPropChanges(e.DeadProps); !ok {
+	props, ok := t.applyPropChanges(e.DeadProps)
+	if !ok {
 		return t.reject(LimitExceeded)
 	}
+	if len(changedProps(e.DeadProps, props)) > 0 {
+		t.recordHistory(e)
+	}
+	e.DeadProps = props
 	t.updateEntry(e)
 	if e.IsDir {
 		t.markDirChanged(e.Node, nil)

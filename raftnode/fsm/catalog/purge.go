@@ -125,6 +125,7 @@ func (t *writeTxn) purgeNode(e Entry) {
 func (t *writeTxn) purgeFile(e Entry) {
 	t.tx.Delete(contentKey(e.Node))
 	t.tx.Delete(locationKey(e.Node))
+	t.purgeNodeHistory(e.Node)
 	t.dropLock(e.Node)
 	if !t.isLevel1() && e.OldVersionCount > 0 {
 		t.queueForPurge(e.Node)
@@ -154,6 +155,7 @@ func (t *writeTxn) purgeNextQueuedNode() {
 	if at, _ := t.locationOf(n); at.IsDir {
 		t.tx.Delete(locationKey(n))
 		t.tx.Delete(digestKey(n))
+		t.purgeNodeHistory(n)
 		if !t.isLevel1() {
 			t.tx.Delete(subtreeWriteCountsKey(n))
 		}

@@ -101,8 +101,11 @@ func (t *writeTxn) createFile(s targetDir, name string) Outcome {
 // updateContent replaces the content of a live file and keeps the previous content as an old
 // version. Identical content does not create a new version.
 func (t *writeTxn) updateContent(e Entry, c manifest.Content, modTime int64) Entry {
+	t.recordHistory(e)
 	old := t.contentOf(e)
-	e.ModTime = modTime
+	if !t.isLevel4() {
+		e.ModTime = modTime // lower levels archive a version with the time of its successor
+	}
 	if t.op.Kind == Put && len(t.op.DeadProps)+len(t.op.ChangedProps) > 0 {
 		e.DeadProps, _ = t.applyPropChanges(e.DeadProps) // store the content even if the properties do not fit
 	}
@@ -115,6 +118,7 @@ func (t *writeTxn) updateContent(e Entry, c manifest.Content, modTime int64) Ent
 		t.meta.Stats.TotalBytes += c.Size - e.Size
 		e.Size, e.VersionID, e.Author, e.ChangedAt = c.Size, t.w.ID, t.w.Author, t.writeWallTime
 	}
+	e.ModTime = modTime
 	t.updateEntry(e)
 	return e
 }
@@ -151,6 +155,8 @@ func (t *writeTxn) restore() Outcome {
 		return Outcome{Status: IsDirectory}
 	case !ok || !isLive && name == "":
 		return Outcome{Status: NotFound}
+	case t.isLevel4() && !t.op.RestoreVersion.IsZero() && !t.isBaseVersionCurrent(e):
+		return Outcome{Status: PreconditionFailed}
 	case isLive && t.isLockedByOtherAccount(n) || !isLive && t.isLockedByOtherAccount(s.dir):
 		return Outcome{Status: Locked}
 	case s.depth >= MaxPathDepth:
@@ -163,10 +169,24 @@ func (t *writeTxn) restore() Outcome {
 			status = ConflictCopy
 		}
 	}
-	if !t.op.RestoreVersion.IsZero() {
+	switch {
+	case t.op.IsRewind && e.IsDir:
+		t.markDirChanged(e.Node, nil)
+	case t.op.RestoreVersion.IsZero():
+	case t.op.IsRewind:
+		e = t.rewindContent(e, version)
+	default:
 		e = t.updateContent(e, version.Content, version.ModTime)
 	}
 	return t.outcomeFor(status, e)
+}
+
+// isBaseVersionCurrent reports whether the file e still has the content that the author saw, or the
+// operation names no base version.
+func (t *writeTxn) isBaseVersionCurrent(e Entry) bool {
+	var redirect writeRedirect
+	t.get(writeIDKey(tableWriteRedirects, t.op.BaseVersion), &redirect)
+	return t.op.BaseVersion.IsZero() || e.VersionID == t.op.BaseVersion || e.VersionID == redirect.Version
 }
 
 // restoreDestination returns the directory and name for a restored node. The name is empty if the
@@ -194,7 +214,7 @@ func (t *writeTxn) requestedVersion(e Entry) (FileVersion, bool) {
 // findVersion returns the version of a file that has the given ID.
 func (t *writeTxn) findVersion(e Entry, id WriteID) (FileVersion, bool) {
 	if e.VersionID == id {
-		return FileVersion{ID: e.VersionID, Content: t.contentOf(e), ModTime: e.ModTime}, true
+		return FileVersion{ID: e.VersionID, Content: t.contentOf(e), ModTime: e.ModTime, Author: e.Author}, true
 	}
 	for k, b := range t.tx.Scan(versionsPrefix(e.Node), nil) {
 		var v FileVersion

@@ -289,6 +289,7 @@ func (r *repairTxn) recomputeTotals() {
 		decode(k, b, &v)
 		countRetained(k, v.Content.Size, v.ExpiresAt)
 	})
+	r.forEachRow(tableNodeHistory, func(k, _ []byte) { countRetained(k, 0, nodeHistoryTime(k)+RetentionPeriod) })
 	r.forEachRow(tablePurgeQueue, func(_, _ []byte) { r.meta.PurgeQueueLen++ })
 	for k := range r.tx.Scan([]byte{tableExpiry}, nil) {
 		r.meta.NextExpiry = int64(binary.BigEndian.Uint64(k[1:]))

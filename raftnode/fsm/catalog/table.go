@@ -30,6 +30,7 @@ const (
 	tableObjects            = 0x21 // object name → Object
 	tableObjectHistory      = 0x22 // hash of the name, end time, start time, hash of the ending write → Object
 	tableObjectIndex        = 0x23 // object name → the fields of Object that a listing needs
+	tableNodeHistory        = 0x24 // node ID, catalog time, log index → nodeChange
 )
 
 // catalogMeta holds the clock, the totals and the format state of a catalog.
@@ -51,6 +52,10 @@ type catalogMeta struct {
 	// The following fields are zero in a space that has never had objects.
 	ObjectHistoryStart int64 `cbor:"11,keyasint,omitempty"` // View.ObjectHistoryStart
 	HasHadLease        bool  `cbor:"12,keyasint,omitempty"` // a service has run in this space
+
+	// The date and the catalog time at which a space that already had nodes reached format level 4.
+	NodeHistoryStart     int64 `cbor:"13,keyasint,omitempty"`
+	NodeHistoryStartTime int64 `cbor:"14,keyasint,omitempty"`
 }
 
 // nodeLocation records the parent directory and name of a node.

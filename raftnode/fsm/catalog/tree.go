@@ -67,6 +67,8 @@ func (t *writeTxn) move() Outcome {
 	} else if taken {
 		name, _ = t.findFreeName(s.dir, name, nil)
 	}
+	// mutant: keep no history of a move
+	t.recordHistory(e)
 	t.unlinkEntry(e.Dir, e.Name)
 	name, _ = t.findFreeName(s.dir, name, nil) // during the upgrade to format level 2, another entry may have the same case-folded name
 	e.Dir, e.Name, e.LocationVersion = s.dir, name, t.w.ID

@@ -1,0 +1,400 @@
+package catalog
+
+import (
+	"bytes"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"redhen/provision/ident"
+)
+
+// maxRewindPaths is how many paths a [RewindGroup] lists.
+const maxRewindPaths = 10
+
+// RewindRequest asks for a folder to be returned to an earlier state. Its times are dates in Unix
+// milliseconds.
+type RewindRequest struct {
+	// Path is the folder, or "" for the whole space. The folder may have been deleted since Time.
+	Path string `cbor:"1,keyasint,omitempty"`
+	Time int64  `cbor:"2,keyasint,omitempty"`
+	// SkipChangedAfter, unless it is zero, leaves alone whatever was changed after that time.
+	SkipChangedAfter int64 `cbor:"3,keyasint,omitempty"`
+	// ExcludedFolders names top-level folders that stay as they are, ignoring case.
+	ExcludedFolders []string `cbor:"4,keyasint,omitempty"`
+}
+
+// excludes reports whether the node at a location is one of the excluded folders.
+func (q RewindRequest) excludes(at nodeLocation) bool {
+	return at.IsDir && at.Dir == RootNodeID && slices.ContainsFunc(q.ExcludedFolders, func(name string) bool { return strings.EqualFold(name, at.Name) })
+}
+
+// RewindGroup counts the files and folders on which a rewind has the same effect, and lists the
+// first few.
+type RewindGroup struct {
+	Count int      `cbor:"1,keyasint,omitempty" json:"count"`
+	Paths []string `cbor:"2,keyasint,omitempty" json:"paths,omitempty"`
+}
+
+// Add counts n items. It calls path only if there is room for another path.
+func (g *RewindGroup) Add(n int, path func() string) {
+	if g.Count += n; len(g.Paths) < maxRewindPaths {
+		g.Paths = append(g.Paths, path())
+	}
+}
+
+// RewindEffects describes what a rewind does. An item can be both moved and reverted.
+type RewindEffects struct {
+	Restored    RewindGroup `cbor:"1,keyasint,omitzero" json:"restored"`    // come back from the trash
+	Reverted    RewindGroup `cbor:"2,keyasint,omitzero" json:"reverted"`    // get their earlier content
+	Moved       RewindGroup `cbor:"3,keyasint,omitzero" json:"moved"`       // get their earlier name or place
+	Updated     RewindGroup `cbor:"4,keyasint,omitzero" json:"updated"`     // get only earlier properties or times
+	Removed     RewindGroup `cbor:"5,keyasint,omitzero" json:"removed"`     // go to the trash
+	Unavailable RewindGroup `cbor:"6,keyasint,omitzero" json:"unavailable"` // the earlier content has been purged
+	Skipped     RewindGroup `cbor:"7,keyasint,omitzero" json:"skipped"`     // changed too recently, or locked
+}
+
+// RewindPlan is the result of [View.PlanRewind].
+type RewindPlan struct {
+	Effects   RewindEffects `cbor:"1,keyasint,omitzero"`
+	StepCount int           `cbor:"2,keyasint,omitempty"`
+	PlannedAt int64         `cbor:"3,keyasint,omitempty"` // date in Unix milliseconds
+	// HasHistory is false below format level 4, where moves and properties cannot be rewound.
+	// Otherwise they are known from the date HistoryStart on.
+	HasHistory   bool  `cbor:"4,keyasint,omitempty"`
+	HistoryStart int64 `cbor:"5,keyasint,omitempty"`
+	// HasExcludedFolders reports that one of [RewindRequest.ExcludedFolders] exists in the folder.
+	HasExcludedFolders bool `cbor:"6,keyasint,omitempty"`
+	// Steps is ordered by phase. It can be too long for one message, so it is sent separately.
+	Steps []*RewindStep `cbor:"-"`
+}
+
+// place is a directory and a name in it.
+type place struct {
+	dir       NodeID
+	name      string
+	isRemoved bool // the node itself is in the trash
+}
+
+// rewindNode is a directory, or a file that has changed, in the scope of a rewind.
+type rewindNode struct {
+	id             NodeID
+	now, then      place
+	unchangedFiles int32 // files in this directory that need no step of their own
+	depth          int32 // of the place then, counted from the edge of the scope
+	isDir          bool
+	isNew          bool // created after the requested time
+	isModified     bool // the content, modification time or properties differ
+	isPinned       bool // must end up live, whatever its directories' histories say
+	isWanted       bool // live after the rewind
+	holdsWanted    bool // a wanted node is linked somewhere below this directory now
+	wasSkipped     bool // changed after RewindRequest.SkipChangedAfter
+	wasSetAside    bool // a step has given the node a temporary name
+}
+
+// rewindPlanner holds the working data of [View.PlanRewind].
+type rewindPlanner struct {
+	View
+	request RewindRequest
+	now     Clock
+	plan    RewindPlan
+	// formerChildren lists, for each directory, the nodes that were in it and have been moved or
+	// removed.
+	formerChildren map[NodeID][]NodeID
+	fixed          map[NodeID]bool // the folder's ancestors, which never move
+	nodes          map[NodeID]*rewindNode
+	ordered        []*rewindNode
+	claimedNames   map[string]bool // keys of the names that steps give to nodes
+	boxIDs         map[ident.BoxID]ident.BoxID
+}
+
+// PlanRewind returns the writes that give a folder the state that it had at an earlier time. They
+// only restore, move, move to the trash and set properties, so another rewind can undo them. Once
+// they are applied, the same request has no steps.
+//
+// The scope is everything that is in the folder now or was in it then. Memory grows with the number
+// of directories and changed files in the scope. now is the reader's clock.
+func (v View) PlanRewind(q RewindRequest, now Clock) (RewindPlan, error) {
+	m := v.readMeta()
+	p := &rewindPlanner{View: v, request: q, now: now, formerChildren: map[NodeID][]NodeID{}, fixed: map[NodeID]bool{RootNodeID: true},
+		nodes: map[NodeID]*rewindNode{}, claimedNames: map[string]bool{}, boxIDs: map[ident.BoxID]ident.BoxID{}}
+	p.plan = RewindPlan{PlannedAt: now.WallTime, HasHistory: m.FormatLevel >= 4, HistoryStart: m.NodeHistoryStart}
+	p.findFormerChildren()
+	if err := p.addFolder(strings.Trim(norm.NFC.String(q.Path), "/")); err != nil {
+		return RewindPlan{}, err
+	}
+	for i := 0; i < len(p.ordered); i++ {
+		if n := p.ordered[i]; n.isDir {
+			n.unchangedFiles = p.addChildren(n.id)
+		}
+	}
+	p.formerChildren = nil
+	p.resolveTargets()
+	p.addSteps()
+	return p.plan, nil
+}
+
+func (p *rewindPlanner) findFormerChildren() {
+	add := func(dir, n NodeID) {
+		if list := p.formerChildren[dir]; len(list) == 0 || list[len(list)-1] != n {
+			p.formerChildren[dir] = append(list, n)
+		}
+	}
+	for k, b := range p.Reader.Scan([]byte{tableNodeHistory}, nil) {
+		var c nodeChange
+		decode(k, b, &c)
+		add(c.Before.Dir, NodeID(k[1:]))
+	}
+	for k := range p.Reader.Scan([]byte{tableTrash}, nil) {
+		n := NodeID(k[len(k)-len(NodeID{}):])
+		at, _ := p.locationOf(n)
+		add(p.dirOrRoot(at.Dir), n)
+	}
+}
+
+// dirOrRoot returns dir, or the root if dir has been purged.
+func (v View) dirOrRoot(dir NodeID) NodeID {
+	if _, _, ok := v.retainedEntry(dir); !ok {
+		return RootNodeID
+	}
+	return dir
+}
+
+// retainedEntry returns the entry of a node that is live or can be restored.
+func (v View) retainedEntry(n NodeID) (e Entry, at nodeLocation, ok bool) {
+	if at, ok = v.locationOf(n); !ok {
+		return e, at, false
+	}
+	if e, ok = v.entryByNode(n, at); ok && at.RemovedAt == 0 && !v.isLive(n, at) {
+		_, ok = v.trashEntryOf(n)
+	}
+	return e, at, ok
+}
+
+// addFolder starts the scope. The folder itself normally stays where it is. It joins the scope if
+// it did not exist at the requested time, or if another folder had its name then.
+func (p *rewindPlanner) addFolder(folderPath string) error {
+	if folderPath == "" {
+		p.addChildren(RootNodeID)
+		return nil
+	}
+	folder, errFolder := p.Stat(folderPath)
+	dir, name := path.Split(folderPath)
+	parent, err := p.Stat(dir)
+	switch {
+	case err != nil:
+		return err
+	case errFolder == nil && !folder.IsDir:
+		return ErrNotDirectory
+	}
+	for n := parent.Node; n != RootNodeID; {
+		at, _ := p.locationOf(n)
+		p.fixed[n], n = true, at.Dir
+	}
+	former := p.findFormerFolder(parent.Node, name)
+	if former != nil && former.id != folder.Node {
+		p.add(former)
+	}
+	if errFolder != nil && former == nil {
+		return errFolder
+	} else if errFolder != nil {
+		return nil
+	}
+	at, _ := p.locationOf(folder.Node)
+	if n, _ := p.compare(folder, at); len(p.ordered) > 0 || n.isNew || n.then.isRemoved {
+		p.add(n)
+		return nil
+	}
+	p.fixed[folder.Node] = true
+	p.addChildren(folder.Node)
+	return nil
+}
+
+// findFormerFolder returns the directory that had a name in parent at the requested time, or nil.
+func (p *rewindPlanner) findFormerFolder(parent NodeID, name string) *rewindNode {
+	candidates := p.formerChildren[parent]
+	if e, ok := p.entryByName(parent, name); ok {
+		candidates = append([]NodeID{e.Node}, candidates...)
+	}
+	for _, id := range candidates {
+		if e, at, ok := p.retainedEntry(id); ok && e.IsDir && !p.fixed[id] {
+			if n, _ := p.compare(e, at); !n.isNew && n.then == (place{dir: parent, name: name}) {
+				return n
+			}
+		}
+	}
+	return nil
+}
+
+// addChildren adds the nodes that are in a directory or were in it at the requested time. It returns
+// the number of files in the directory that have not changed.
+func (p *rewindPlanner) addChildren(dir NodeID) (unchangedFiles int32) {
+	visit := func(e Entry, at nodeLocation) {
+		if p.nodes[e.Node] != nil || p.fixed[e.Node] {
+			return
+		}
+		if p.request.excludes(at) {
+			p.plan.HasExcludedFolders = true
+			return
+		}
+		switch n, differs := p.compare(e, at); {
+		case n.now.dir != dir && n.then.dir != dir && p.dirOrRoot(n.now.dir) != dir:
+		case differs || n.isDir:
+			p.add(n)
+		case !n.now.isRemoved:
+			unchangedFiles++
+		}
+	}
+	for e := range p.dirEntries(dir) {
+		visit(e, nodeLocation{Dir: dir, Name: e.Name, IsDir: e.IsDir})
+	}
+	for _, id := range p.formerChildren[dir] {
+		if p.nodes[id] != nil {
+			continue
+		}
+		if e, at, ok := p.retainedEntry(id); ok && (at.Dir != dir || at.RemovedAt != 0) {
+			visit(e, at)
+		}
+	}
+	return unchangedFiles
+}
+
+// compare compares the current state of a node with its state at the requested time.
+func (p *rewindPlanner) compare(e Entry, at nodeLocation) (n *rewindNode, differs bool) {
+	l := p.timelineOf(e, at, p.request.Time, p.now)
+	then := l.stateAt(p.request.Time)
+	n = &rewindNode{id: e.Node, isDir: e.IsDir, isNew: l.createdAt > p.request.Time,
+		now: place{e.Dir, e.Name, at.RemovedAt != 0}, then: place{then.Dir, then.Name, then.RemovedAt != 0}}
+	if n.isNew {
+		n.then = n.now
+	}
+	if n.isNew && n.now.isRemoved || n.now.isRemoved && n.then.isRemoved {
+		return n, false
+	}
+	n.isModified = !n.isNew && (!then.hasSameContent(l.current) || then.ModTime != e.ModTime || len(changedProps(e.DeadProps, then.DeadProps)) > 0)
+	differs = n.isNew || n.isModified || n.now != n.then
+	// mutant: rewind a file that has changed since the preview
+	if limit := p.request.SkipChangedAfter; differs && limit != 0 && l.lastChangeDate() > limit {
+		n.then, n.isNew, n.isModified, n.wasSkipped = n.now, false, false, true
+		n.isPinned = p.isLive(e.Node, at)
+	}
+	return n, differs
+}
+
+func (p *rewindPlanner) add(n *rewindNode) {
+	p.nodes[n.id], p.ordered = n, append(p.ordered, n)
+	if n.wasSkipped {
+		p.count(&p.plan.Effects.Skipped, n, 1)
+	}
+}
+
+func (p *rewindPlanner) count(g *RewindGroup, n *rewindNode, items int32) {
+	g.Add(int(items), func() string {
+		if path, ok := p.Path(n.id); ok {
+			return path
+		}
+		return "/" + n.now.name
+	})
+}
+
+// changedProps returns the names of the properties that differ, in order.
+func changedProps(a, b map[string][]byte) (names []string) {
+	for name, value := range a {
+		if other, ok := b[name]; !ok || !bytes.Equal(value, other) {
+			names = append(names, name)
+		}
+	}
+	for name := range b {
+		if _, ok := a[name]; !ok {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// resolveTargets turns the nodes' earlier places into a valid tree. They may not form one, because
+// directories have been purged, nodes were skipped, clocks disagreed, or moves were not recorded.
+func (p *rewindPlanner) resolveTargets() {
+	for _, n := range p.ordered {
+		if !p.isUsableDir(n.then.dir) {
+			p.replaceDeletedDir(n)
+		}
+	}
+	for _, n := range p.ordered {
+		for n.isDir && p.breakCycle(n) {
+		}
+	}
+	for _, n := range p.ordered {
+		// Without a history, an old file can be found in a new directory, which must then stay.
+		dir := p.nodes[n.then.dir]
+		if n.isPinned || n.isNew && n.unchangedFiles > 0 || dir != nil && dir.isNew && !n.isNew && !n.then.isRemoved && !n.wasSkipped {
+			for ; n != nil; n = p.nodes[n.then.dir] {
+				n.isNew, n.then.isRemoved = false, false
+			}
+		}
+	}
+	for _, n := range p.ordered {
+		n.isWanted = true
+		for m := n; m != nil; m = p.nodes[m.then.dir] {
+			n.isWanted, n.depth = n.isWanted && !m.isNew && !m.then.isRemoved, n.depth+1
+		}
+		for m := n; n.isWanted && !m.now.isRemoved && p.nodes[m.now.dir] != nil; {
+			m = p.nodes[m.now.dir]
+			m.holdsWanted = true
+		}
+	}
+}
+
+// isUsableDir reports whether a rewind can put nodes into a directory.
+func (p *rewindPlanner) isUsableDir(dir NodeID) bool {
+	if p.nodes[dir] != nil || p.fixed[dir] {
+		return true
+	}
+	at, ok := p.locationOf(dir)
+	return ok && p.isLive(dir, at)
+}
+
+// replaceDeletedDir finds a place for a node whose earlier directory is outside the scope and has
+// been deleted. That is the nearest live directory. If the directory has been purged, the node stays
+// where it is.
+func (p *rewindPlanner) replaceDeletedDir(n *rewindNode) {
+	for !p.isUsableDir(n.then.dir) {
+		e, at, ok := p.retainedEntry(n.then.dir)
+		if !ok {
+			p.keepPlace(n)
+			n.isPinned = n.isPinned || !n.isNew && !n.then.isRemoved && !n.wasSkipped
+			return
+		}
+		dir, _ := p.compare(e, at)
+		n.then.dir, n.then.isRemoved = e.Dir, n.then.isRemoved || dir.then.isRemoved
+	}
+}
+
+// keepPlace gives up moving a node to its earlier directory.
+func (p *rewindPlanner) keepPlace(n *rewindNode) {
+	if n.then.dir = n.now.dir; !p.isUsableDir(n.now.dir) {
+		n.then.dir = RootNodeID
+	}
+}
+
+// breakCycle looks for a cycle among the target directories above n. If there is one, it leaves one
+// directory of the cycle where it is, and returns true.
+func (p *rewindPlanner) breakCycle(n *rewindNode) bool {
+	var chain []*rewindNode
+	for ; n != nil; n = p.nodes[n.then.dir] {
+		if i := slices.Index(chain, n); i >= 0 {
+			moved := slices.IndexFunc(chain[i:], func(m *rewindNode) bool { return m.then.dir != m.now.dir })
+			if moved < 0 { // only a damaged catalog has a cycle already
+				n.then.dir = RootNodeID
+			} else {
+				p.keepPlace(chain[i+moved])
+			}
+			return true
+		}
+		chain = append(chain, n)
+	}
+	return false
+}
