@@ -20,6 +20,7 @@ func (a *Appliance) newAlerter() *alert.Notifier {
 		PublicURL: a.gateway.PublicURL, StateFile: filepath.Join(a.dataPath, statedir.ReportedAlertsFile), SendMail: a.cfg.SendMail, BaseDelay: a.cfg.AlertHour, Now: a.localTime, Logger: a.log,
 		ObserveStatus: func(ctx context.Context, maxAge time.Duration) (alert.StatusSnapshot, error) {
 			f, err := a.statusMonitor.ObserveFacts(ctx, maxAge)
+			f.Bursts = a.burstFacts(ctx, 10*maxAge)
 			f.DownServices = a.serviceConsole().DownServices(ctx)
 			return f, err
 		},

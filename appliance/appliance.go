@@ -43,6 +43,7 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/circle/staleroster"
 	"redhen/appliance/feature/spaceprovider"
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/monitor"
@@ -81,6 +82,7 @@ type Appliance struct {
 	peerTransport *transport.P2PNetwork
 	raftNode      *raftnode.Node
 	spaceProvider spaceprovider.Provider
+	rewindService *rewind.Service
 
 	authenticator      *account.Authenticator
 	sessionRevocations *revocation.Store
@@ -248,6 +250,7 @@ func (a *Appliance) openNetworkAndRaftNode() (err error) {
 		return err
 	}
 	a.spaceProvider = spaceprovider.New(a.raftNode, a.boxIdentity.ID, a.chunkStore)
+	a.rewindService = a.spaceProvider.NewRewindService()
 	a.peerTransport.SetUploadLimit(a.uploadBandwidthLimit)
 	a.isP2PHostStarted = true
 	a.nodeDependencyGroup.Go(func() error { return a.p2pHost.Run(ctx) })

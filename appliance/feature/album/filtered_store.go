@@ -15,6 +15,9 @@ import (
 // reactionsDir is the top-level folder of an album that stores its hearts and comments.
 const reactionsDir = ".about"
 
+// ReactionsFolder is the name of that folder, for packages that must leave it alone.
+const ReactionsFolder = reactionsDir
+
 func isReactionsPath(path string) bool {
 	top, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return strings.EqualFold(top, reactionsDir)

@@ -188,14 +188,18 @@ func reconstructListing(ctx context.Context, files *space.FS, p syncPoint, items
 	return &cachedListing{hashes}, nil
 }
 
-// findVersion returns the version of an edited file that was probably current at p. The catalog
-// stores an old version with the modification time of the version that replaced it, so that is the
-// oldest version with a later time than p.
+// findVersion returns the version of an edited file that was probably current at p, which precedes
+// the oldest version with a later time than p. Below format level 4, the catalog stores an old
+// version with the modification time of its successor, which is after the version was accepted.
 func (p syncPoint) findVersion(ctx context.Context, files *space.FS, file space.Info) space.Info {
 	history, _ := files.Versions(ctx, file.Path) // on error, the caller's checksum does not match
-	for _, version := range slices.Backward(history) {
-		if p.predatesVersion(version) {
+	for i, version := range slices.Backward(history) {
+		switch {
+		case !p.predatesVersion(version):
+		case i == len(history)-1 || version.ModTime.After(version.CreatedAt):
 			return version
+		default:
+			return history[i+1]
 		}
 	}
 	return file

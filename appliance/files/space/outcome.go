@@ -32,6 +32,10 @@ func mapStoreError(err error) error {
 	return err
 }
 
+// MapStoreError is for other packages that use a Store directly. It wraps an error from the Store in
+// the corresponding error of this package.
+func MapStoreError(err error) error { return mapStoreError(err) }
+
 // outcomeError converts the outcome of a file operation to the error that explains why it was not
 // applied. It returns nil if the operation was applied, even if a concurrent change made the file
 // end up under another name as a conflict copy.

@@ -55,6 +55,9 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 	for _, c := range q.features.EncryptionPages.ActionCards(q.Request) {
 		list = append(list, actionCard{Key: c.Key, Heading: c.Heading, Text: c.Text, ButtonPath: c.ButtonPath, ButtonLabel: c.ButtonLabel, replacedFaultCode: status.CodeUnlockApproval})
 	}
+	for _, c := range q.features.FilePages.BurstCards(q.Request) {
+		list = append(list, actionCard{Key: c.Key, Heading: c.Heading, Text: c.Text, ButtonPath: c.ButtonPath, ButtonLabel: c.ButtonLabel})
+	}
 	if q.IsKeeper() {
 		list = slices.Concat(list, q.joinRequestCards(), q.orphanedAlbumCards(), q.orphanedSiteCards(), q.unconfirmedQuotaCards(r))
 	}

@@ -53,6 +53,9 @@ func (c *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok b
 	case status.CodeHouseOffline, status.CodeHouseLongOffline:
 		a.Key, a.Policy = "away "+found.messageArgs["house"], status.PolicyLongDelay
 		a.Since = c.houseOfflineSince(found.messageArgs["house"])
+	case status.CodeManyFilesChanged:
+		a.Key, a.Policy = fmt.Sprint(r.code, " ", a.AffectedSpaces), status.PolicyImmediate
+		a.GroupKey, a.ForAffectedUsersOnly = a.Key, true
 	case status.CodeUnlockApproval:
 		a.GroupKey, a.Key, a.Policy = string(r.code), fmt.Sprint(r.code, " ", found.messageArgs["box"]), status.PolicyImmediate
 	case status.CodeRemovalPetitionPending:

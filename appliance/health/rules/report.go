@@ -81,6 +81,8 @@ type Facts struct {
 	UnprotectedBoxes []string
 	// DownServices is collected only for alerts, because that takes a request to every box.
 	DownServices []string
+	// Bursts is collected only for alerts. The home page has its own card for them.
+	Bursts []facts.Burst
 	// SecretsExposed is set while a box that has left the circle still knows the key that encrypts
 	// the circle's stored secrets, or the private keys of its certificates.
 	SecretsExposed bool

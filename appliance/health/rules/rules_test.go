@@ -409,10 +409,13 @@ func publicNameScenarios() map[status.FaultCode]rules.Facts {
 	}
 	serviceDown := healthtest.HealthyFacts(3)
 	serviceDown.Circle.Spaces[1].Name, serviceDown.DownServices = "wiki", []string{"wiki"}
+	burst := healthtest.HealthyFacts(3)
+	burst.Bursts = []facts.Burst{{SpaceName: burst.Circle.Spaces[1].Name, Start: healthtest.Noon, FileCount: 2000}}
 	return map[status.FaultCode]rules.Facts{
-		status.CodeServiceDown:    serviceDown,
-		status.CodeRelayNearLimit: nearLimit,
-		status.CodeTrafficCapNear: withHold(circlestate.HoldExtraCopies), status.CodeTrafficCapReached: withHold(circlestate.HoldNewContent),
+		status.CodeManyFilesChanged: burst,
+		status.CodeServiceDown:      serviceDown,
+		status.CodeRelayNearLimit:   nearLimit,
+		status.CodeTrafficCapNear:   withHold(circlestate.HoldExtraCopies), status.CodeTrafficCapReached: withHold(circlestate.HoldNewContent),
 		status.CodeDNSTokenRefused: withProblem("token"), status.CodeDNSTokenStolen: withProblem("stolen"), status.CodeDNSUpdateFailed: withProblem("server"),
 		status.CodeDomainUnreachable: withProblem("nobody"), status.CodeDomainPointsElsewhere: withProblem("elsewhere"),
 		status.CodeUnknownCertificate: named(func(n *facts.PublicName) {

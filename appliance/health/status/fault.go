@@ -135,6 +135,7 @@ const (
 	CodeBoxesSeemInSameHouse   FaultCode = "same-house"
 	CodeBoxStolen              FaultCode = "box-stolen"
 	CodeUnlockApproval         FaultCode = "unlock-approval"
+	CodeManyFilesChanged       FaultCode = "many-changes"
 	CodeBoxUnprotected         FaultCode = "box-unprotected"
 
 	// These faults concern houses that refuse to store a replica or have no disk space for it.

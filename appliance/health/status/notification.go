@@ -64,6 +64,8 @@ type Alert struct {
 	// LocalOnly is set if only this box can detect the fault. ForAllUsers is set if the alert goes
 	// to all users and not only to keepers.
 	LocalOnly, ForAllUsers bool
+	// ForAffectedUsersOnly is set if the alert is no concern of the keepers.
+	ForAffectedUsersOnly bool
 }
 
 // AlertPolicy determines when an alert causes a message.
@@ -84,5 +86,5 @@ const AlertGroupHouseOutage = "houses"
 
 // AppliesTo reports whether the alert is meant for the user with the given login name.
 func (a Alert) AppliesTo(login string, keeper bool) bool {
-	return keeper || a.ForAllUsers || a.affectsUser(login)
+	return keeper && !a.ForAffectedUsersOnly || a.ForAllUsers || a.affectsUser(login)
 }

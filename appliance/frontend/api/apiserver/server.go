@@ -23,6 +23,7 @@ import (
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/site"
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/download"
@@ -67,6 +68,7 @@ type Config struct {
 	HandoverManager    *handover.Manager // nil disables transferring boxes to other keepers
 	Status             StatusSource
 	SpaceProvider      SpaceProvider
+	Rewind             *rewind.Service
 	Sites              site.Sites
 	Maintenance        Maintenance
 	Buckets            bucket.Buckets
@@ -185,6 +187,7 @@ func NewHandler(cfg Config) http.Handler {
 	handle("GET /v1/spaces/{space}/tree", s.handleListDir)
 	mux.HandleFunc("GET /v1/spaces/{space}/file", s.handleDownloadFile)
 	s.registerBucketRoutes(handle)
+	s.registerRewindRoutes(mux, handle)
 	s.registerImportRoutes(mux)
 	s.registerSiteRoutes(mux, handle)
 	mux.Handle("GET /metrics", metrics.Handler(cfg.Status))

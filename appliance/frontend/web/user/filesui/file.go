@@ -72,6 +72,7 @@ type entryRow struct {
 	ReadOnly                        bool   // the user may not change the entry
 	ShareURL                        string // the page that shares the entry; empty in an album
 	NewSiteURL                      string // the page that creates a website from this folder; only in the user's own files
+	RewindURL                       string // "Go back in time" for this folder, if the user may use it
 	CopyToOwnURL                    string // copies the entry to the user's own files; only in an album
 
 	// MembersURL and Subtitle are set only in the row of a shared folder. They lead to its members
@@ -135,7 +136,7 @@ func (p pathRequest) newEntryRow(info space.Info, withParent bool) entryRow {
 		l.CopyToOwnURL = "/albums/keep" + p.selectionQuery(info.Path)
 	}
 	if info.IsDir {
-		l.NewSiteURL = p.newSiteURL(info.Path)
+		l.NewSiteURL, l.RewindURL = p.newSiteURL(info.Path), p.rewindURL(info.Path)
 	}
 	if !info.IsDir {
 		k, known := filetype.FromName(info.Name)

@@ -7,6 +7,7 @@ package filesui
 import (
 	"context"
 	"embed"
+	"sync"
 	"time"
 
 	"redhen/appliance/feature/album"
@@ -14,6 +15,7 @@ import (
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/files/upload"
@@ -73,6 +75,10 @@ type Config struct {
 	// PhotoLibrary has the thumbnails that were stored for photos before they were deleted. If it is
 	// nil, the trash page generates all of its thumbnails.
 	PhotoLibrary *photos.Library
+	// Rewind takes folders back in time, and RemoveAppPassword disconnects a device beforehand. If
+	// Rewind is nil, the pages do not offer that.
+	Rewind            *rewind.Service
+	RemoveAppPassword func(ctx context.Context, login, id string) error
 	// Organizer identifies calendars and address books, which these pages must not delete or move.
 	// If it is nil, they are ordinary files.
 	Organizer *organizer.Organizer
@@ -85,6 +91,7 @@ type Pages struct {
 	cfg           Config
 	uploadManager *upload.Manager
 	listingCache  *listingCache
+	rewindJobs    sync.Map // from ident.ShardID to *page.Job[rewindProgress]
 }
 
 // New returns the file pages for cfg.
@@ -122,6 +129,13 @@ func (p *Pages) Routes() page.Routes {
 
 		"GET /removed/{space}/{which}/thumbnail": p.wrapHandler((*pageRequest).handleTrashThumbnail),
 		"GET /storage":                           p.wrapHandler((*pageRequest).handleStoragePage),
+
+		"GET /rewind/{space}":            p.wrapRewindHandler(rewindPage.handleRewindPage),
+		"GET /rewind/{space}/{path...}":  p.wrapRewindHandler(rewindPage.handleRewindPage),
+		"POST /rewind/{space}":           p.wrapRewindHandler(rewindPage.handleRewindAction),
+		"POST /rewind/{space}/{path...}": p.wrapRewindHandler(rewindPage.handleRewindAction),
+		"GET /rewinding/{space}":         p.wrapRewindHandler(rewindPage.handleRewindJobPage),
+		"GET /live/rewinding/{space}":    p.wrapRewindHandler(rewindPage.handleLiveRewindJob),
 
 		"POST /upload/{space}/{path...}": p.wrapHandler((*pageRequest).handleBeginUpload),
 		"GET /uploads/{id}":              p.wrapHandler((*pageRequest).handleUploadStatus),

@@ -144,6 +144,7 @@ type listingBody struct {
 	MatchingAlbums []AlbumLink       // albums that match the search
 	MatchingSites  []SiteLink        // sites that match the search
 	Site           *SiteLink         // the site that these files belong to, or nil
+	RewindURL      string            // "Go back in time" for this folder, if the user may use it
 	NewSiteURL     string            // the page that creates a website from this folder
 	Album          *albumListingInfo // nil unless the files belong to an album
 	ReadOnly       bool              // the user may only read
@@ -167,7 +168,7 @@ func (p pathRequest) renderFolderPage(f *page.Form) error {
 func (p pathRequest) buildListingBody() (listingBody, error) {
 	body := listingBody{SpaceName: p.spaceName, URL: p.urlFor("/files", p.path), TrashURL: p.urlFor("/removed", ""), Breadcrumbs: p.breadcrumbs(),
 		ZipURL: p.urlFor("/zip", p.path), UploadURL: p.urlFor("/upload", p.path), CurrentDir: p.path, Replication: p.buildReplicationBody(),
-		Album: p.albumInfo(), ReadOnly: p.fs.ReadOnly(), CanShare: p.canShare(), ShareURL: p.shareURL(p.path), Site: p.site, NewSiteURL: p.newSiteURL(p.path)}
+		Album: p.albumInfo(), ReadOnly: p.fs.ReadOnly(), CanShare: p.canShare(), ShareURL: p.shareURL(p.path), Site: p.site, NewSiteURL: p.newSiteURL(p.path), RewindURL: p.rewindURL(p.path)}
 	body.RowRenderer = &rowRenderer{req: p.Request, iconCache: map[string]string{}}
 	_, name := space.Split(p.path)
 	if body.FolderName = collation.DisplayName(name); name == "" {

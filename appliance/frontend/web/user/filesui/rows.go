@@ -105,6 +105,9 @@ func (r *rowRenderer) writeMenu(l *entryRow) {
 	if fullyOperational && l.MembersURL != "" {
 		r.writeLink(l.MembersURL, r.req.Translate("album.people"))
 	}
+	if fullyOperational && l.RewindURL != "" {
+		r.writeLink(l.RewindURL, r.req.Translate("rewind.title"))
+	}
 	if fullyOperational && l.NewSiteURL != "" {
 		r.writeLink(l.NewSiteURL, r.req.Translate("sites.folder"))
 	}

@@ -23,7 +23,7 @@ type trashBody struct {
 	SpaceName, FilesURL, RestoreURL string
 	Entries                         []trashRow
 	NextPageURL                     string
-	URL, RootTitle                  string
+	URL, RootTitle, RewindURL       string
 	CanPurge                        bool // permanent deletion is offered
 	IsSelecting                     bool // the rows have checkboxes
 	SelectURL                       string
@@ -66,6 +66,7 @@ func (r *pageRequest) handleTrashPage() error {
 	if body.PurgeBlockedReason, err = r.describePurgeBlocker(); err != nil {
 		return err
 	}
+	body.RewindURL = p.rewindURL("/")
 	body.RootTitle, body.CanPurge = p.rootTitle(), body.PurgeBlockedReason == "" && p.canManage()
 	body.IsSelecting, body.SelectURL = r.R.URL.Query().Has("pick"), "?pick&from="+url.QueryEscape(cursor)
 	body.IsProtected = r.cfg.TrashPurger.ProtectsRecentContent()

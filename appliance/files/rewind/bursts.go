@@ -1,0 +1,198 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"strconv"
+	"time"
+
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+const (
+	// NoticeThreshold is the largest number of files that a burst can change without a notice.
+	NoticeThreshold = 500
+	// noticePeriod is how long a notice lasts if nobody dismisses it.
+	noticePeriod = 14 * 24 * time.Hour
+	// dismissedProp is a property of a space's root. It holds the date, in Unix milliseconds, up to
+	// which changes raise no notice.
+	dismissedProp = "redhen:bursts-dismissed"
+	// checkTimeout limits one check of a space.
+	checkTimeout = time.Minute
+	// checkPauseFactor is how many times as long as a check took the next one waits at least.
+	checkPauseFactor = 20
+)
+
+// Burst is a run of overwrites, renames and deletions without a pause of five minutes.
+type Burst struct {
+	Start     time.Time `json:"start"`
+	End       time.Time `json:"end"`
+	FileCount int       `json:"files"`
+	IsRewind  bool      `json:"isRewind"` // an earlier rewind made the changes
+}
+
+// Before returns the time to which a rewind must go to undo the burst.
+func (b Burst) Before() time.Time { return b.Start.Add(-time.Millisecond) }
+
+// Bursts returns the newest and the largest bursts in a folder, newest first.
+func (sp Space) Bursts(ctx context.Context, folder string) ([]Burst, error) {
+	return sp.burstsSince(ctx, folder, sp.service.cfg.Now().Add(-MaxAge))
+}
+
+func (sp Space) burstsSince(ctx context.Context, folder string, since time.Time) ([]Burst, error) {
+	q, err := sp.query(folder, since, false)
+	if err != nil {
+		return nil, err
+	}
+	found, err := sp.store.Bursts(ctx, q)
+	list := []Burst{}
+	for _, b := range found {
+		list = append(list, Burst{time.UnixMilli(b.Start), time.UnixMilli(b.End), b.FileCount, b.IsRewind})
+	}
+	return list, space.MapStoreError(err)
+}
+
+// Notice reports the earliest burst of more than [NoticeThreshold] files that nobody has dismissed.
+type Notice struct {
+	Space circlestate.Space
+	Burst
+}
+
+// burstWatch caches the notice of one space. Service.mu guards it.
+type burstWatch struct {
+	burst     Burst          // zero if there is no notice
+	digest    catalog.Digest // of the root, when burst was found
+	checkedAt time.Time      // when the last check started
+	pause     time.Duration  // least time from checkedAt to the next check
+}
+
+// Notices returns the notices of the spaces that a user manages, or of all spaces if user is empty.
+// It checks the spaces whose last check is older than maxAge. A check continues after ctx has ended,
+// and a later call returns its result.
+func (s *Service) Notices(ctx context.Context, user ident.AccountID, maxAge time.Duration) (list []Notice) {
+	var spaces []Space
+	_ = s.cfg.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no notices
+		for _, record := range v.Spaces() {
+			if sp, err := s.open(v, record, cmp.Or(user, record.OwnerID)); err == nil {
+				spaces = append(spaces, sp)
+			}
+		}
+		return nil
+	})
+	var checks []<-chan struct{}
+	for _, sp := range spaces {
+		checks = append(checks, sp.startCheck(ctx, maxAge))
+	}
+	for i, sp := range spaces {
+		select {
+		case <-checks[i]:
+		case <-ctx.Done():
+		}
+		s.mu.Lock()
+		if w := s.watches[sp.ID]; w != nil && s.cfg.Now().Sub(w.burst.End) < noticePeriod {
+			list = append(list, Notice{sp.Space, w.burst})
+		}
+		s.mu.Unlock()
+	}
+	return list
+}
+
+// startCheck starts a check of the space if one is due. The channel is closed when it has ended.
+func (sp Space) startCheck(ctx context.Context, maxAge time.Duration) <-chan struct{} {
+	s, done := sp.service, make(chan struct{})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.watches[sp.ID] == nil {
+		s.watches[sp.ID] = &burstWatch{}
+	}
+	w := s.watches[sp.ID]
+	if time.Since(w.checkedAt) < max(maxAge, w.pause) {
+		close(done)
+		return done
+	}
+	w.checkedAt, w.pause = time.Now(), checkTimeout
+	go func(next burstWatch) { // ends with its timeout
+		defer close(done)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), checkTimeout)
+		defer cancel()
+		sp.check(ctx, &next)
+		next.pause = checkPauseFactor * time.Since(next.checkedAt)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		*w = next
+	}(*w)
+	return done
+}
+
+// check updates w if the space has changed. It leaves w as it is while the space cannot be read.
+func (sp Space) check(ctx context.Context, w *burstWatch) {
+	root, err := sp.store.Stat(ctx, "")
+	if err != nil || root.SubtreeDigest == w.digest {
+		return
+	}
+	now := sp.service.cfg.Now()
+	since := now.Add(-MaxAge)
+	if ms, err := strconv.ParseInt(string(root.DeadProps[dismissedProp]), 10, 64); err == nil && ms > since.UnixMilli() && ms < now.Add(time.Hour).UnixMilli() {
+		since = time.UnixMilli(ms)
+	}
+	bursts, err := sp.burstsSince(ctx, "/", since)
+	if err != nil {
+		return
+	}
+	w.digest, w.burst = root.SubtreeDigest, Burst{}
+	for _, b := range bursts {
+		if b.FileCount > NoticeThreshold && !b.IsRewind && now.Sub(b.End) < noticePeriod {
+			w.burst = b
+		}
+	}
+}
+
+// Dismiss ends the space's notice at every house. Further changes can raise a new one.
+func (sp Space) Dismiss(ctx context.Context) error {
+	return sp.dismissUntil(ctx, sp.service.endMillisecond())
+}
+
+// dismissIfUndone ends the notice about a burst that a rewind has undone. Below format level 4, the
+// writes of the rewind itself look like a burst too.
+func (sp Space) dismissIfUndone(ctx context.Context, r Result) {
+	if r.Request.Path != "/" && r.Restored.Count+r.Reverted.Count+r.Moved.Count+r.Removed.Count <= NoticeThreshold {
+		return
+	}
+	var w burstWatch
+	if sp.check(ctx, &w); w.burst.End.After(r.Request.To) {
+		_ = sp.dismissUntil(ctx, r.Undo.PreviewedAt) // the rewind has succeeded, and the user can still dismiss the notice
+	}
+}
+
+func (sp Space) dismissUntil(ctx context.Context, t time.Time) error {
+	root, err := sp.store.Stat(ctx, "")
+	if err != nil {
+		return space.MapStoreError(err)
+	}
+	op := catalog.Op{Kind: catalog.SetProps, ChangedProps: []string{dismissedProp}, DeadProps: map[string][]byte{}}
+	maps.Copy(op.DeadProps, root.DeadProps) // format level 1 replaces all properties
+	op.DeadProps[dismissedProp] = strconv.AppendInt(nil, t.UnixMilli(), 10)
+	out, _, err := sp.store.Write(ctx, sp.user, op, 0)
+	if err == nil && out.Status == catalog.Locked {
+		return space.ErrLocked
+	}
+	sp.service.mu.Lock()
+	defer sp.service.mu.Unlock()
+	delete(sp.service.watches, sp.ID)
+	return space.MapStoreError(err)
+}
+
+// Managers returns the users who may rewind the space, and who therefore get the notice.
+func (n Notice) Managers() []ident.AccountID {
+	list := []ident.AccountID{n.Space.OwnerID}
+	for _, m := range n.Space.Members {
+		if m.Permission == circlestate.PermissionManage {
+			list = append(list, m.Account)
+		}
+	}
+	return list
+}

@@ -1,0 +1,283 @@
+// Package rewind returns a folder or a whole space to its state at an earlier time, which the pages
+// call "Go back in time". It also finds the bursts of changes that may call for that.
+//
+// The catalog plans a rewind. This package checks who may ask for one, and applies the plan with
+// ordinary writes. It stores no progress, because a new plan contains only what is left to do.
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"redhen/appliance/files/space"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// MaxAge is how far back a rewind can go.
+const MaxAge = time.Duration(catalog.RetentionPeriod) * time.Millisecond
+
+// Errors with their own messages for users.
+var (
+	ErrFuture      = &space.CodedError{Cause: space.ErrLimitExceeded, Code: "rewind-future"}
+	ErrTooOld      = &space.CodedError{Cause: space.ErrLimitExceeded, Code: "rewind-old"}
+	ErrRunning     = &space.CodedError{Cause: space.ErrLocked, Code: "rewind-running"}
+	ErrUnsupported = &space.CodedError{Cause: space.ErrNotFound, Code: "rewind-kind"}
+	ErrNotManager  = &space.CodedError{Cause: space.ErrReadOnly, Code: "rewind-manager"}
+)
+
+// Store is the storage of one space, without any access rules.
+type Store interface {
+	space.Store
+	PlanRewind(ctx context.Context, q catalog.RewindRequest, withSteps bool) (catalog.RewindPlan, error)
+	Bursts(ctx context.Context, q catalog.RewindRequest) ([]catalog.Burst, error)
+}
+
+// Config holds the dependencies of a [Service]. All fields are required.
+type Config struct {
+	ViewCircleState func(func(circlestate.View) error) error
+	OpenStore       func(ident.ShardID) Store
+	// CalendarFolders are the top-level folders of a personal space that are rewound only on request.
+	// ReactionFolders are those of an album that are never rewound.
+	CalendarFolders, ReactionFolders []string
+	// Now must be the clock that dates this box's writes.
+	Now func() time.Time
+}
+
+// Service rewinds the spaces of a circle. It is safe for concurrent use.
+type Service struct {
+	cfg      Config
+	planSlot chan struct{} // plans are made one at a time, which limits their memory
+
+	mu      sync.Mutex // guards the fields below
+	running map[ident.ShardID]bool
+	watches map[ident.ShardID]*burstWatch
+}
+
+// New returns the service for cfg.
+func New(cfg Config) *Service {
+	return &Service{cfg: cfg, planSlot: make(chan struct{}, 1), running: map[ident.ShardID]bool{}, watches: map[ident.ShardID]*burstWatch{}}
+}
+
+// Space is a personal space, an album or a shared folder that a user may rewind.
+type Space struct {
+	circlestate.Space
+	service *Service
+	store   Store
+	user    ident.AccountID
+	isAlbum bool
+}
+
+// Open returns the named space for a user, who must manage it. An empty user stands for the owner.
+func (s *Service) Open(user ident.AccountID, name string) (sp Space, err error) {
+	err = s.cfg.ViewCircleState(func(v circlestate.View) error {
+		record, ok := v.SpaceByName(name)
+		if !ok {
+			return space.ErrNotFound
+		}
+		sp, err = s.open(v, record, cmp.Or(user, record.OwnerID))
+		return err
+	})
+	return sp, err
+}
+
+func (s *Service) open(v circlestate.View, record circlestate.Space, user ident.AccountID) (Space, error) {
+	switch right := record.PermissionOf(user); {
+	case right == circlestate.PermissionNone || record.DeletedAt != 0:
+		return Space{}, space.ErrNotFound
+	case record.Site != nil || record.Bucket != nil:
+		return Space{}, ErrUnsupported
+	case right < circlestate.PermissionManage:
+		return Space{}, ErrNotManager
+	}
+	return Space{record, s, s.cfg.OpenStore(record.ID), user, v.IsAlbum(record)}, nil
+}
+
+// Request describes a rewind.
+type Request struct {
+	// Path is the folder. "" and "/" are the whole space.
+	Path string    `json:"path,omitempty"`
+	To   time.Time `json:"to"`
+	// PreviewedAt is the time of the preview. Whatever has changed since then is skipped.
+	PreviewedAt       time.Time `json:"previewedAt,omitzero"`
+	IncludesCalendars bool      `json:"calendars,omitempty"`
+}
+
+// Preview describes what a rewind would do.
+type Preview struct {
+	// Request carries the rewind out as it was previewed.
+	Request Request `json:"request"`
+	catalog.RewindEffects
+	// HasChanges is false if the rewind would do nothing.
+	HasChanges bool `json:"hasChanges"`
+	// KnowsNames is false if renames, moves and properties since the requested time may be unknown.
+	// They are then known from NamesKnownSince on. That is zero until all boxes are updated.
+	KnowsNames      bool      `json:"knowsNames"`
+	NamesKnownSince time.Time `json:"namesKnownSince,omitzero"`
+	// OmitsCalendars reports that the folder has calendars or contacts, which stay as they are.
+	OmitsCalendars bool `json:"omitsCalendars"`
+}
+
+// Result describes a rewind that has run.
+type Result struct {
+	// Preview is the plan that was applied. Skipped also lists the items whose writes were rejected,
+	// which the other groups still count.
+	Preview
+	// Undo is the rewind that undoes this one.
+	Undo Request `json:"undo,omitzero"`
+}
+
+// query returns the catalog's request for a folder and a time.
+func (sp Space) query(folder string, t time.Time, includesCalendars bool) (catalog.RewindRequest, error) {
+	folder, err := space.Clean(folder)
+	if err != nil {
+		return catalog.RewindRequest{}, err
+	}
+	q := catalog.RewindRequest{Path: folder[1:], Time: t.UnixMilli()}
+	if sp.isAlbum {
+		q.ExcludedFolders = sp.service.cfg.ReactionFolders
+	} else if !includesCalendars && folder == "/" {
+		q.ExcludedFolders = sp.service.cfg.CalendarFolders
+	}
+	if top, _, _ := strings.Cut(q.Path, "/"); slices.ContainsFunc(q.ExcludedFolders, func(name string) bool { return strings.EqualFold(name, top) }) {
+		return q, space.ErrNotFound
+	}
+	return q, nil
+}
+
+// Preview describes a rewind without changing anything.
+func (sp Space) Preview(ctx context.Context, r Request) (Preview, error) {
+	p, _, err := sp.plan(ctx, r, false)
+	return p, err
+}
+
+func (sp Space) plan(ctx context.Context, r Request, withSteps bool) (Preview, []*catalog.RewindStep, error) {
+	q, err := sp.query(r.Path, r.To, r.IncludesCalendars)
+	switch age := sp.service.cfg.Now().Sub(r.To); {
+	case err != nil:
+		return Preview{}, nil, err
+	case age < -time.Minute: // the time may come from a box whose clock is slightly ahead
+		return Preview{}, nil, ErrFuture
+	case age > MaxAge+time.Hour: // "30 days ago" must still be valid when the user confirms
+		return Preview{}, nil, ErrTooOld
+	case !r.PreviewedAt.IsZero():
+		q.SkipChangedAfter = r.PreviewedAt.UnixMilli()
+	}
+	select {
+	case sp.service.planSlot <- struct{}{}:
+		defer func() { <-sp.service.planSlot }()
+	case <-ctx.Done():
+		return Preview{}, nil, ctx.Err()
+	}
+	plan, err := sp.store.PlanRewind(ctx, q, withSteps)
+	if r.Path = "/" + q.Path; r.PreviewedAt.IsZero() {
+		r.PreviewedAt = time.UnixMilli(plan.PlannedAt)
+	}
+	p := Preview{Request: r, RewindEffects: plan.Effects, HasChanges: plan.StepCount > 0,
+		KnowsNames: plan.HasHistory && plan.HistoryStart <= q.Time, OmitsCalendars: plan.HasExcludedFolders && !sp.isAlbum}
+	if plan.HasHistory && !p.KnowsNames {
+		p.NamesKnownSince = time.UnixMilli(plan.HistoryStart)
+	}
+	return p, plan.Steps, space.MapStoreError(err)
+}
+
+// Rewind plans a rewind and applies it. It calls progress from time to time with the number of
+// writes. After an error, a part of the rewind may have been applied, which [Result.Undo] undoes
+// and the same request without PreviewedAt completes.
+func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total int)) (res Result, err error) {
+	if !sp.service.setRunning(sp.ID, true) {
+		return res, ErrRunning
+	}
+	defer sp.service.setRunning(sp.ID, false)
+	var steps []*catalog.RewindStep
+	if res.Preview, steps, err = sp.plan(ctx, r, true); err != nil || len(steps) == 0 {
+		return res, err
+	}
+	res.Undo = res.Request
+	res.Undo.To = sp.service.endMillisecond()
+	err = sp.applySteps(ctx, steps, &res.Skipped, progress)
+	res.Undo.PreviewedAt = sp.service.endMillisecond()
+	if err == nil {
+		sp.dismissIfUndone(ctx, res)
+	}
+	return res, err
+}
+
+// setRunning records whether a space is being rewound, and reports whether that is a change.
+func (s *Service) setRunning(id ident.ShardID, running bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	was := s.running[id]
+	s.running[id] = running
+	return was != running
+}
+
+// endMillisecond returns a time that lies between the dates of this box's earlier and later writes.
+func (s *Service) endMillisecond() time.Time {
+	t := s.cfg.Now().Truncate(time.Millisecond)
+	time.Sleep(time.Millisecond)
+	return t
+}
+
+// stepsPerBatch is how many steps lie between two checks of the user's permission.
+const stepsPerBatch = 8 * space.MaxConcurrentWrites
+
+// applySteps applies the steps phase by phase. If the write for an item is rejected, the item is
+// added to skipped and its later steps are left out.
+func (sp Space) applySteps(ctx context.Context, steps []*catalog.RewindStep, skipped *catalog.RewindGroup, progress func(done, total int)) error {
+	failed, hasFailedMove := map[catalog.NodeID]bool{}, false
+	for done := 0; done < len(steps); {
+		progress(done, len(steps))
+		batch := steps[done:min(done+stepsPerBatch, len(steps))]
+		if end := slices.IndexFunc(batch, func(s *catalog.RewindStep) bool { return s.Phase != batch[0].Phase }); end >= 0 {
+			batch = batch[:end]
+		}
+		applied, err := sp.applyBatch(ctx, batch, func(s *catalog.RewindStep) bool { return failed[s.Node] || hasFailedMove && s.NeedsAllMoves() })
+		if err != nil {
+			return err
+		}
+		for i, s := range batch {
+			if !applied[i] && !failed[s.Node] {
+				failed[s.Node], hasFailedMove = true, hasFailedMove || s.Kind == catalog.Move
+				skipped.Add(1, func() string { return sp.pathOf(ctx, s) })
+			}
+		}
+		done += len(batch)
+	}
+	progress(len(steps), len(steps))
+	return nil
+}
+
+// applyBatch applies independent steps concurrently, and reports for each whether it took effect.
+func (sp Space) applyBatch(ctx context.Context, batch []*catalog.RewindStep, omit func(*catalog.RewindStep) bool) ([]bool, error) {
+	if _, err := sp.service.Open(sp.user, sp.Name); err != nil {
+		return nil, err
+	}
+	applied := make([]bool, len(batch))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(space.MaxConcurrentWrites)
+	for i, s := range batch {
+		group.Go(func() error {
+			if ctx.Err() != nil || omit(s) {
+				return ctx.Err()
+			}
+			out, _, err := sp.store.Write(ctx, sp.user, s.Op(), 0)
+			applied[i] = !out.Status.IsRejected()
+			return space.MapStoreError(err)
+		})
+	}
+	return applied, group.Wait()
+}
+
+// pathOf returns the current path of a step's node, or its name if it is not live.
+func (sp Space) pathOf(ctx context.Context, s *catalog.RewindStep) string {
+	found, _ := sp.store.Locate(ctx, s.Node[:])
+	return cmp.Or(found.Path, s.Name)
+}

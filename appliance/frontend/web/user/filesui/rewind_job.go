@@ -1,0 +1,150 @@
+package filesui
+
+import (
+	"context"
+	"time"
+
+	"redhen/appliance/files/rewind"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page"
+)
+
+// rewindWaitTime is how long the form waits for a rewind before it shows the progress instead.
+const rewindWaitTime = 2 * time.Second
+
+// rewindProgress is the state of the last rewind of a space that this box's pages have started.
+type rewindProgress struct {
+	request     rewind.Request
+	zone        *time.Location // of the user who started the rewind
+	isUndo      bool
+	done, total int
+	result      rewind.Result
+}
+
+// rewindJobBody is the template data of the page that shows the progress and result of a rewind.
+type rewindJobBody struct {
+	LiveURL, URL, FolderURL string
+	Heading, ErrorText      string
+	IsRunning               bool
+	Done, Total             int
+	Exceptions              []rewind.Line
+	ContinueURL             string // the preview of what is left after a failure or a skipped file
+	UndoTo, UndoPreviewedAt string // empty if there is nothing to undo
+	IncludesCalendars       bool
+}
+
+func (q rewindPage) job() *page.Job[rewindProgress] {
+	job, _ := q.rewindJobs.LoadOrStore(q.target.ID, &page.Job[rewindProgress]{})
+	return job.(*page.Job[rewindProgress])
+}
+
+// handleRewindAction starts a rewind or its undo, or dismisses the notice about a burst.
+func (q rewindPage) handleRewindAction() error {
+	f, err := q.ParseForm()
+	if err != nil {
+		return err
+	}
+	if f.Get("what") == "dismiss" {
+		if err := q.target.Dismiss(q.R.Context()); err != nil {
+			return err
+		}
+		q.RedirectFlash(q.urlFor("/files", "/"), page.Flash{Text: q.Translate("rewind.dismissed")})
+		return nil
+	}
+	r := rewind.Request{Path: q.path, IncludesCalendars: f.Get("calendars") != ""}
+	if r.To, err = time.Parse(time.RFC3339, f.Get("to")); err == nil {
+		r.PreviewedAt, err = time.Parse(time.RFC3339, f.Get("seen"))
+	}
+	if err != nil {
+		q.Redirect(q.rewindURL(q.path))
+		return nil
+	}
+	if ids := q.R.PostForm["disconnect"]; len(ids) > 0 {
+		disconnect := page.WithCommitTimeout(func(limited *page.Request) error { return q.disconnectDevices(limited.R.Context(), ids) })
+		if err := disconnect(new(*q.Request)); err != nil { // a copy, because its context ends with the call
+			return err
+		}
+	}
+	if !q.startJob(r, f.Get("what") == "undo") {
+		return rewind.ErrRunning
+	}
+	q.Redirect(q.urlFor("/rewinding", ""))
+	return nil
+}
+
+// startJob starts a rewind and waits briefly for its end. It returns false if another is running.
+func (q rewindPage) startJob(r rewind.Request, isUndo bool) bool {
+	job, target := q.job(), q.target
+	if last, _ := job.Snapshot(); last.Started && last.Err == nil && last.Progress.request == r {
+		return true // a second tap must not replace the result, which holds the undo
+	}
+	isStarted := job.Start(q.Request, rewindProgress{request: r, zone: q.zone, isUndo: isUndo}, func(ctx context.Context, report func(func(*rewindProgress))) error {
+		result, err := target.Rewind(ctx, r, func(done, total int) { report(func(p *rewindProgress) { p.done, p.total = done, total }) })
+		report(func(p *rewindProgress) { p.result = result })
+		return err
+	})
+	timeout := time.NewTimer(rewindWaitTime)
+	defer timeout.Stop()
+	for state, changed := job.Snapshot(); isStarted && state.Running; state, changed = job.Snapshot() {
+		select {
+		case <-changed:
+		case <-timeout.C:
+			return true
+		}
+	}
+	return isStarted
+}
+
+// handleRewindJobPage shows the last rewind. After a restart of the box there is none, and the user
+// is told how to continue.
+func (q rewindPage) handleRewindJobPage() error {
+	state, _ := q.job().Snapshot()
+	if !state.Started {
+		q.RedirectFlash(q.rewindURL("/"), page.Flash{Text: q.Translate("rewind.interrupted")})
+		return nil
+	}
+	body := q.buildJobBody(state)
+	return q.Render("rewinding", page.Page{Title: q.Translate("rewind.title"), ActiveTab: "files", Body: body, AutoUpdates: body.IsRunning, ExtraStylesheet: "rewind.css"})
+}
+
+func (q rewindPage) handleLiveRewindJob() error {
+	if state, _ := q.job().Snapshot(); !state.Running && q.RedirectScriptPoll(q.urlFor("/rewinding", "")) {
+		return nil
+	}
+	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
+		state, changed := q.job().Snapshot()
+		html, err := q.RenderFragment("rewinding", "progress", q.buildJobBody(state))
+		return html, changed, err
+	})
+}
+
+func (q rewindPage) buildJobBody(state page.JobState[rewindProgress]) rewindJobBody {
+	p, r := state.Progress, state.Progress.request
+	body := rewindJobBody{LiveURL: q.urlFor("/live/rewinding", ""), URL: q.rewindURL(r.Path), FolderURL: q.urlFor("/files", r.Path),
+		IsRunning: state.Running, Done: p.done, Total: max(p.total, 1), IncludesCalendars: r.IncludesCalendars}
+	switch {
+	case state.Running:
+		body.Heading = q.Translate("rewind.running")
+		return body
+	case state.Err != nil:
+		body.Heading, body.ErrorText = q.Translate("rewind.failed"), q.ErrorMessage(state.Err)
+	case p.isUndo:
+		body.Heading = q.Translate("rewind.undone")
+	default:
+		body.Heading = q.Translate("rewind.done", "time", rewind.FormatTime(q.Translator, r.To.In(p.zone)))
+	}
+	if state.Err == nil {
+		body.Exceptions = p.result.Exceptions(q.Translator, p.zone)
+	}
+	if state.Err != nil || p.result.Skipped.Count > 0 {
+		body.ContinueURL = previewURL(body.URL, r.To, r.IncludesCalendars)
+	}
+	if undo := p.result.Undo; !undo.To.IsZero() && !p.isUndo {
+		body.UndoTo, body.UndoPreviewedAt = formatExactTime(undo.To), formatExactTime(undo.PreviewedAt)
+	}
+	if _, err := q.fs.Stat(q.R.Context(), r.Path); err != nil { // the folder did not exist at that time
+		parent, _ := space.Split(r.Path)
+		body.FolderURL = q.urlFor("/files", parent)
+	}
+	return body
+}

@@ -1,0 +1,188 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/files/rewind"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+)
+
+// rewindCommand holds the arguments of "redhen rewind".
+type rewindCommand struct {
+	*app
+	space                        string
+	request                      rewind.Request
+	isDryRun, assumeYes, dismiss bool
+}
+
+func (a *app) rewindCommand() *cobra.Command {
+	c := &rewindCommand{app: a}
+	cmd := &cobra.Command{
+		Use: "rewind SPACE [TIME]", Short: "Return a person's files, an album or a folder to an earlier time", Args: cobra.MinimumNArgs(1),
+		Long: "Return a space, or one folder in it, to its state at a time in the last 30 days. The command shows\n" +
+			"what would change and asks for confirmation. It deletes nothing permanently, and prints how to\n" +
+			"undo it. Run it again if it was interrupted. Without TIME, it lists the recent bursts of changes.\n\n" +
+			"SPACE is a login name, or the name or title of an album. TIME is an age such as 2h, a local time\n" +
+			"such as \"yesterday 14:00\" or \"2026-12-28 14:02\", or is in RFC 3339 format.",
+		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args[0], args[1:]) },
+	}
+	cmd.Flags().StringVar(&c.request.Path, "folder", "/", "rewind only this folder")
+	cmd.Flags().BoolVar(&c.request.IncludesCalendars, "calendars", false, "also rewind calendars and contacts")
+	cmd.Flags().BoolVar(&c.isDryRun, "dry-run", false, "only show what would change")
+	cmd.Flags().BoolVar(&c.assumeYes, "yes", false, "start without asking")
+	cmd.Flags().BoolVar(&c.dismiss, "dismiss", false, "dismiss the notice about a burst of changes")
+	return cmd
+}
+
+func (c *rewindCommand) run(ctx context.Context, space string, timeWords []string) (err error) {
+	if len(timeWords) > 0 {
+		if c.request.To, err = rewind.ParseTime(strings.Join(timeWords, " "), time.Now()); err != nil {
+			return &usageError{err}
+		}
+	}
+	if c.dismiss && (len(timeWords) > 0 || c.isDryRun) {
+		return &usageError{errors.New("--dismiss takes neither a time nor --dry-run")}
+	}
+	switch err := c.selectSpace(ctx, space); {
+	case err != nil:
+		return err
+	case c.dismiss:
+		if err := c.apiClient().DismissBursts(ctx, c.space); err != nil {
+			return err
+		}
+		return c.printSuccess("Dismissed the notice. No file was changed.")
+	case len(timeWords) == 0:
+		return c.listBursts(ctx)
+	}
+	preview, err := c.apiClient().PreviewRewind(ctx, c.space, c.request)
+	if err != nil {
+		return err
+	}
+	if c.isDryRun || !preview.HasChanges {
+		return c.printResult(preview, func(w io.Writer) { printRewindPreview(w, preview) })
+	}
+	if !c.jsonOutput {
+		printRewindPreview(sanitizingWriter{c.stderr}, preview)
+	}
+	if !c.assumeYes && (c.jsonOutput || !c.askToContinue()) {
+		return &api.Error{Code: "not-agreed", Message: "Nothing was changed. Confirm at the prompt, or add --yes."}
+	}
+	return c.apply(ctx, preview.Request)
+}
+
+// selectSpace finds the space that has the given name or, failing that, the given title.
+func (c *rewindCommand) selectSpace(ctx context.Context, name string) error {
+	all, err := c.apiClient().Spaces(ctx)
+	if err != nil {
+		return err
+	}
+	name = strings.TrimSpace(name)
+	var titled, known []string
+	for _, sp := range all {
+		if strings.EqualFold(sp.Name, name) {
+			c.space = sp.Name
+			return nil
+		}
+		if sp.Title == "" {
+			known = append(known, sp.Name)
+		} else if known = append(known, fmt.Sprintf("%s (%s)", sp.Name, sp.Title)); strings.EqualFold(sp.Title, name) {
+			titled = append(titled, sp.Name)
+		}
+	}
+	if len(titled) != 1 {
+		return &usageError{fmt.Errorf("specify one of these spaces, or use redhen bucket rollback for a bucket: %s", strings.Join(known, ", "))}
+	}
+	c.space = titled[0]
+	return nil
+}
+
+func (c *rewindCommand) listBursts(ctx context.Context) error {
+	bursts, err := c.apiClient().Bursts(ctx, c.space, c.request.Path)
+	if err != nil {
+		return err
+	}
+	return c.printResult(bursts, func(w io.Writer) {
+		if len(bursts) == 0 {
+			fmt.Fprintln(w, "No file was overwritten, renamed or deleted in the last 30 days.")
+			return
+		}
+		table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+		defer table.Flush()
+		fmt.Fprintln(table, "START\tFILES\tKIND\tTO UNDO IT AND ALL LATER CHANGES")
+		for _, b := range bursts {
+			kind, undo := "changes", c.request
+			if undo.To = b.Before(); b.IsRewind {
+				kind = "rewind"
+			}
+			fmt.Fprintf(table, "%s\t%d\t%s\t%s\n", b.Start.Local().Format(time.DateTime), b.FileCount, kind, c.commandFor(undo))
+		}
+	})
+}
+
+// commandFor returns the command line that makes a request.
+func (c *rewindCommand) commandFor(r rewind.Request) string {
+	line := "redhen rewind " + c.space + " " + r.To.Local().Format(time.RFC3339Nano)
+	if strings.Trim(r.Path, "/") != "" {
+		line += " --folder '" + strings.ReplaceAll(r.Path, "'", `'\''`) + "'"
+	}
+	if r.IncludesCalendars {
+		line += " --calendars"
+	}
+	return line
+}
+
+func (c *rewindCommand) apply(ctx context.Context, r rewind.Request) error {
+	last := time.Now()
+	result, err := c.apiClient().Rewind(ctx, c.space, r, func(p api.RewindProgress) {
+		if !c.jsonOutput && time.Since(last) >= importProgressInterval {
+			last = time.Now()
+			fmt.Fprintf(c.stderr, "%d of %d changes made.\n", p.DoneCount, p.TotalCount)
+		}
+	})
+	if err != nil {
+		if !c.jsonOutput {
+			fmt.Fprintf(sanitizingWriter{c.stderr}, "The rewind is incomplete. To continue it, run: %s\n", c.commandFor(r))
+		}
+		return err
+	}
+	return c.printResult(result, func(w io.Writer) {
+		fmt.Fprintf(w, "Went back to %s.\n", r.To.Local().Format(time.DateTime))
+		printRewindLines(w, result.Exceptions(i18n.English(), time.Local))
+		if result.HasChanges {
+			fmt.Fprintf(w, "To undo this, run:\n\n    %s\n", c.commandFor(result.Undo))
+		}
+	})
+}
+
+func printRewindPreview(w io.Writer, p rewind.Preview) {
+	if to := p.Request.To.Local().Format(time.DateTime + " MST"); p.HasChanges {
+		fmt.Fprintf(w, "Going back to %s has these effects:\n", to)
+	} else {
+		fmt.Fprintf(w, "Going back to %s would change nothing.\n", to)
+	}
+	printRewindLines(w, append(p.Changes(i18n.English()), p.Exceptions(i18n.English(), time.Local)...))
+	if p.OmitsCalendars {
+		fmt.Fprintln(w, "Calendars and contacts stay as they are, unless you add --calendars.")
+	}
+}
+
+func printRewindLines(w io.Writer, lines []rewind.Line) {
+	for _, l := range lines {
+		fmt.Fprintln(w, l.Text)
+		for _, path := range l.Paths {
+			fmt.Fprintln(w, "    "+path)
+		}
+		if l.More != "" {
+			fmt.Fprintln(w, "    "+l.More)
+		}
+	}
+}
