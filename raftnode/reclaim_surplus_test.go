@@ -198,6 +198,20 @@ func TestSecondBox_TakesSpaceThatOutgrowsTheFirst(t *testing.T) {
 	}
 }
 
+func TestSecondBox_TakesFileThatIsLargerThanTheFirst(t *testing.T) {
+	withKeeperReserve(t, "a b", 1, func(w freeSpaceFixture) {
+		second, err := w.circle.AddBox(w.ctx, "second", "a house")
+		w.must(err)
+		time.Sleep(3 * time.Second)
+		w.ownerBox.SetFreeSpace(chunk.MaxSize)
+		second.SetFreeSpace(100 * chunk.MaxSize)
+		w.must(w.circle.RaiseFormatLevel(w.ctx, 2))
+		w.checkHolders("a b second")
+		w.checkWriteFits(randomBytes(1, 2*chunk.MaxSize), 2*chunk.MaxSize)
+		w.checkHolders("b second")
+	})
+}
+
 // housesWithChunks returns the number of houses in which one box has at least n chunks.
 func housesWithChunks(c *raftnodetest.Circle, n int) int {
 	houses := map[string]bool{}

@@ -29,6 +29,13 @@ func (b *boxLoad) sharesHouseWith(other *boxLoad) bool { return b.HouseID == oth
 
 func (b *boxLoad) isShortOfSpaceFor(s Space) bool { return b.capacityFitFor(s) > fitsEasily }
 
+// isBetterVoterThan reports whether b should have its house's vote for s instead of other. A write
+// must fit on the voters, so the vote goes to a box that has space left or a much larger disk.
+func (b *boxLoad) isBetterVoterThan(other *boxLoad, s Space) bool {
+	isLarger := other.DiskCapacity > 0 && b.DiskCapacity > other.DiskCapacity+other.DiskCapacity/2
+	return b.sharesHouseWith(other) && !b.IsOffline && !b.isShortOfSpaceFor(s) && (isLarger || other.isShortOfSpaceFor(s))
+}
+
 // retainUntilSucceeded returns the boxes that hold s and were not chosen, but must keep their copy
 // until their successors have a complete one. Their load no longer counts, so that only as many
 // spaces move as necessary. It also marks the boxes that should pass their votes on.
@@ -38,7 +45,7 @@ func (p *planner) retainUntilSucceeded(s Space, chosen []*boxLoad) (retained []*
 		switch b.isSuperseded = false; {
 		case s.ID == ident.CircleShard || !holds || !b.isWillingToHost(s):
 		case slices.Contains(chosen, b):
-			b.isSuperseded = b.isShortOfSpaceFor(s) && slices.ContainsFunc(chosen, func(o *boxLoad) bool { return b.sharesHouseWith(o) && !o.isShortOfSpaceFor(s) })
+			b.isSuperseded = slices.ContainsFunc(chosen, func(o *boxLoad) bool { return o.isBetterVoterThan(b, s) })
 		case s.awaitsSuccessorOf(b, chosen):
 			b.isSuperseded, retained = true, append(retained, b)
 			p.adjustLoad(s, b.ID, -1)

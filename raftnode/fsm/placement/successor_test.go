@@ -37,6 +37,7 @@ func TestPlan_SecondBoxTakesOver(t *testing.T) {
 		{"the owner's box in another house", "a@1!keeps=P b@2 c@3 n@4!keeps=P", 3, 950, "1a* 2b* 3c*", "a b c", "1a 2b* 3c* 8n*"},
 		{"a stranger's box does not replace the owner's", "a@1!keeps=P b@2 c@3 n@4", 3, 950, "1a* 2b* 3c*", "a b c", stays},
 		{"a learner stays until it is replaced", "a@1 b@2 c@3 d@4 n@1", 4, 950, "1a 2b* 3c* 4d*", "a b c d", "1a 2b* 3c* 4d* 9n"},
+		{"two houses: the larger box votes", "a@1!keeps=P b@2 n@1!keeps=P", 3, 100, "1a* 2b* 3n", "", "1a 2b* 3n*"},
 		{"two houses: the vote moves first", "a@1!keeps=P b@2 n@1!keeps=P", 3, 950, "1a* 2b* 3n", "", "1a 2b* 3n*"},
 		{"two houses: then the copy goes", "a@1!keeps=P b@2 n@1!keeps=P", 3, 950, "1a 2b* 3n*", "b n", "2b* 3n*"},
 		{"two houses: it does not return", "a@1!keeps=P b@2 n@1!keeps=P", 3, 900, "2b* 3n*", "b n", stays},
@@ -54,7 +55,7 @@ func TestPlan_SecondBoxTakesOver(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 		s.BoxesWithCompleteCopy = nil
-		if want := strings.Contains(tt.current+" "+tt.want, "1a ") && len(boxes) > 2; AwaitsSuccessor(boxes, []Space{s}) != want {
+		if want := strings.Contains(tt.current+" "+tt.want, "1a ") && len(boxes) > 2 && tt.size > 100; AwaitsSuccessor(boxes, []Space{s}) != want {
 			t.Errorf("%s: AwaitsSuccessor is not %v", tt.name, want)
 		}
 	}
