@@ -39,7 +39,7 @@ func (te *testEnv) checkFinalInvariants() {
 		}
 	}
 	te.Logf("%d boxes, %d calls, %d writes kept, %d of them in 2 houses or more, %d register calls, %d leaders, %d snapshots, %d times garbage, burnt: %v, risen in the story: %v",
-		len(te.c.AllBoxes()), te.opCount, len(te.ackedWrites), replicated, len(te.registerOps.ops), len(te.c.Logs.Find("", "leader")),
+		len(te.c.AllBoxes()), te.opCount, len(te.ackedWrites), replicated, len(te.registerOps.ops), len(te.c.Logs.Find("", "leader changed")),
 		len(te.c.Logs.Find("", "sending snapshot")), len(te.c.Logs.Find("", "garbage removed")), te.destroyed, te.upgraded)
 	te.registerOps.checkLinearizable(te.T)
 	if !te.disksRollBack {
@@ -150,7 +150,7 @@ func (te *testEnv) eventually(name string, ok func() (bool, error)) bool {
 func checkOneLeaderPerTerm(t *testing.T, c *raftnodetest.Circle, exceptShards ...string) {
 	t.Helper()
 	leader := map[string]string{}
-	for _, l := range c.Logs.Find("", "leader") {
+	for _, l := range c.Logs.Find("", "leader changed") {
 		attrs := map[string]string{}
 		for _, a := range strings.Fields(l.Attrs) {
 			k, v, _ := strings.Cut(a, "=")
