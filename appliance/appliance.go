@@ -243,7 +243,7 @@ func (a *Appliance) openNetworkAndRaftNode() (err error) {
 	a.uploads = openUploadManagers(a.dataPath)
 	a.raftNode, err = raftnode.Open(raftnode.Config{
 		Box: a.boxIdentity.ID, Dir: a.dataPath, RaftLog: a.raftLog, ChunkStore: a.chunkStore, Net: a.peerTransport,
-		Logger: a.log, SecondVoterDelay: a.cfg.SecondVoterDelay, FallbackPeers: a.boxIdentity.LastKnownMemberIDs(), SalvageRaftLog: a.readQuarantinedRaftLog, CircleTracesOnDisk: a.boxIdentity.DiskStateAtStartup,
+		Logger: a.log, SecondVoterDelay: a.cfg.SecondVoterDelay, AbsenceHourLength: a.cfg.AbsenceHour, FallbackPeers: a.boxIdentity.LastKnownMemberIDs(), SalvageRaftLog: a.readQuarantinedRaftLog, CircleTracesOnDisk: a.boxIdentity.DiskStateAtStartup,
 		KeeperDiskReserveDivisor: keeperReserveDivisor, EvictionNoticeHourLength: a.cfg.EvictionNoticeHour, VisitResumableUploads: a.uploads.visitChunks,
 	})
 	if err != nil {

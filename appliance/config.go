@@ -48,6 +48,7 @@ type Config struct {
 	RentedRelays []addrbook.RentedRelay // relays outside any circle through which this circle can be reached
 
 	SecondVoterDelay   time.Duration // how long a box must stay in contact to become the second Raft voter; see [raftnode.Config]
+	AbsenceHour        time.Duration // uptime that counts as one hour of a box's absence; see [raftnode.Config]
 	EvictionNoticeHour time.Duration // uptime that counts as one hour of the notice period before a box removes a user's files; see [raftnode.Config]
 
 	DegradedRetryDelay time.Duration // initial retry delay of a degraded box, growing to six times that; 0 means 5s

@@ -46,6 +46,7 @@ type Config struct {
 	ProtectionPeriod         time.Duration    // how long a full disk spares deleted files and old versions; default 14 days
 	KeeperDiskReserveDivisor int64            // 1/n of the disk is reserved for the keeper; 0 reserves nothing
 	EvictionNoticeHourLength time.Duration    // uptime that counts as one hour of the notice period before an eviction; default one hour
+	AbsenceHourLength        time.Duration    // uptime that counts as one of the 72 hours after which a box is silent; default one hour
 	NameIndexThreshold       int64            // names that a search must scan before the space gets a name index; default 30,000
 
 	// VisitResumableUploads calls visit for the chunks of unfinished uploads that outlast a
@@ -86,6 +87,7 @@ func (c *Config) validate() error {
 	c.ProtectionPeriod = cmp.Or(c.ProtectionPeriod, time.Duration(catalog.ProtectionPeriod)*time.Millisecond)
 	c.NameIndexThreshold = cmp.Or(c.NameIndexThreshold, 30_000)
 	c.EvictionNoticeHourLength = cmp.Or(c.EvictionNoticeHourLength, time.Hour)
+	c.AbsenceHourLength = cmp.Or(max(c.AbsenceHourLength, 0), time.Hour)
 	c.LogCompactionThreshold = cmp.Or(c.LogCompactionThreshold, DefaultCompactionThreshold)
 	return nil
 }

@@ -172,7 +172,7 @@ func (e *eraManager) proposeErasForSpaces() {
 		}
 		transition(&g.memberStatus, statusProposingEra)
 		voters := g.voterBoxesOfLostQuorum()
-		others := slices.DeleteFunc(g.survivingBoxes(nil), func(b ident.BoxID) bool { return !g.isMemberPresent(b) })
+		others := slices.DeleteFunc(g.survivingBoxes(g.silentLearnerBoxes()), func(b ident.BoxID) bool { return !g.isMemberPresent(b) })
 		e.core.spawn(func(ctx context.Context) {
 			if err := e.proposeEra(ctx, g.localReplica, voters, others); err != nil && ctx.Err() == nil {
 				e.core.log.Info("cannot begin a new era for space yet", "shard", shard, "err", err)
@@ -185,6 +185,14 @@ func (e *eraManager) proposeErasForSpaces() {
 			})
 		})
 	}
+}
+
+// silentLearnerBoxes returns the silent boxes whose replicas do not vote. A new era does not wait
+// for them to report the length of their logs. If one returns with more, it is merged as a branch.
+func (g *raftGroup) silentLearnerBoxes() []ident.BoxID {
+	return slices.DeleteFunc(g.core.circleReader.silentBoxes(), func(b ident.BoxID) bool {
+		return g.membership.IsIncomingOrOutgoingVoter(g.membership.ReplicaOnBox(b))
+	})
 }
 
 // isLeaderless reports whether the group has had no leader for a long time. A learner is not told

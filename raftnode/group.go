@@ -51,6 +51,7 @@ type raftGroup struct {
 	confChangeIndexUpperBound uint64 // at or above the index of the last membership change in the log
 	lastLogIndex              uint64 // index of the last entry handed to the log
 	indexAtLastHeartbeat      uint64 // lastIndex as of one heartbeat ago
+	recentIndexes             recentIndexes
 	writeHold                 voterRemovalWriteHold
 
 	snapshotPhase     snapshotPhase
@@ -331,6 +332,7 @@ func (g *raftGroup) setLeader(id ident.ReplicaID) {
 	}
 	g.leaderID = id
 	g.writeStreak = writeStreak{}
+	g.recentIndexes = recentIndexes{}
 	clear(g.chunkProgress)
 	clear(g.stateComparisons)
 	g.indexAtLastHeartbeat, g.writeHold = g.lastLogIndex, voterRemovalWriteHold{}

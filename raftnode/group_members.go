@@ -30,8 +30,12 @@ func (l *raftLoop) reconcileMemberships() {
 		// mutant: ignore a replica ID that two boxes use
 		if m := *g.localReplica.Membership(); p.ReplicaIDOnBox(l.core.cfg.Box) == g.id && slices.ContainsFunc(p.Replicas, m.HasReplicaIDConflict) {
 			l.core.hooks.onReplicaIDClash(shard, p, m)
+		} else if slices.ContainsFunc(p.Replicas, m.HasReplicaIDConflict) {
+			// Only a leader that the placement lists resolves the clash, so let one take over.
+			g.transferLeadership(slices.DeleteFunc(m.Voters(), func(id ident.ReplicaID) bool { return p.ReplicaIDOnBox(g.boxOf(id)) != id }))
 		}
 		g.indexAtLastHeartbeat = g.lastLogIndex
+		g.recentIndexes.record(g.lastLogIndex)
 	}
 }
 
@@ -42,8 +46,9 @@ func (g *raftGroup) reconcileMembership(want []placement.Replica) {
 	if g.membership.IsJoint() || g.localReplica.failure() != nil {
 		return
 	}
-	st := g.rawNode.BasicStatus()
-	if st.Applied < st.GetCommit() {
+	// Under steady writes some committed entries are always unapplied. They matter only if they may
+	// change the membership.
+	if st := g.rawNode.BasicStatus(); st.Applied < st.GetCommit() && g.hasPendingConfChange() {
 		return
 	}
 	switch {

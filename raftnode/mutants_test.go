@@ -128,7 +128,7 @@ var mutants = []mutant{
 	{name: "split the circle before the remaining boxes have a quorum", failingTest: "TestRandomPartings", mutation: skipStatement},
 	{name: "change the circle state while it is frozen for a merge", failingTest: "TestRandomMarriages", mutation: skipStatement},
 	{name: "wait for former voters after a circle merge", failingTest: "TestCircleMerge_SharedSpaceIgnoresFormerVoters", mutation: `return true`},
-	{name: "drop the replica of a silent box", failingTest: "TestPlan_RestoresCopiesOfSilentBoxes", testPackage: "fsm/placement", mutation: `return nil`},
+	{name: "drop the replica of a silent box", failingTest: "TestRandomSilences", mutation: `return nil`},
 	{name: "evict a refused replica immediately", failingTest: "TestRandomRefusals", mutation: `return nil`},
 	{name: "measure the eviction notice period by the wall clock", failingTest: "TestRandomRefusals",
 		mutation: `if n.IssuedAt != 0 && !n.IsExpired() { r.unreportedElapsed = time.Duration(ns.cfg.Now().UnixMilli()-n.IssuedAt)*time.Millisecond - time.Duration(n.ElapsedHours)*ns.cfg.EvictionNoticeHourLength }`},

@@ -31,6 +31,7 @@ type placementPlanner struct {
 	proposer          *entryProposer
 	evictionManager   *evictionManager // handles spaces that a keeper has evicted from a box, and asks all boxes for their status
 	rebalanceSchedule rebalanceSchedule
+	absenceTracker    absenceTracker
 }
 
 // run recomputes the replica placements while this box leads the circle shard. It does so at every
@@ -56,9 +57,11 @@ func (pl *placementPlanner) run(ctx context.Context) {
 // true if the caller must plan again later, because the plan depends on something that changes
 // without a notification, such as which data other boxes hold.
 func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err error) {
+	pl.observeAbsences()
 	if rep := pl.replicas.get(ident.CircleShard); rep == nil || !rep.isLeader() {
 		return false, nil // no need to poll: becoming leader applies a Raft entry, which triggers planning
 	}
+	absencesPending := pl.commitAbsences(ctx)
 	attemptCtx, cancel := context.WithTimeout(ctx, commitAttemptTimeout)
 	defer cancel()
 	pending, err = pl.plan(attemptCtx)
@@ -66,7 +69,7 @@ func (pl *placementPlanner) planIfLeader(ctx context.Context) (pending bool, err
 	if err = errors.Join(err, splitErr); err != nil && ctx.Err() == nil {
 		pl.log.Debug("placement planning failed", "err", err)
 	}
-	return pending || splitPending, err
+	return pending || splitPending || absencesPending, err
 }
 
 // plan computes which boxes should hold each shard and proposes the changes. It runs on the leader
@@ -78,6 +81,7 @@ func (pl *placementPlanner) plan(ctx context.Context) (pending bool, _ error) {
 	err := pl.circleReader.ViewCircleState(func(v circlestate.View) error {
 		boxes, spaces = buildPlannerInput(v, versions)
 		pl.fillCapacitiesAndSpaceSizes(v, boxes, spaces)
+		pl.annotateAbsences(v, boxes, spaces)
 		return nil
 	})
 	if err != nil {
@@ -164,15 +168,16 @@ func (pl *placementPlanner) markOfflineBoxesInactive(boxes []placement.Box) {
 
 func buildPlannerInput(v circlestate.View, versions map[ident.ShardID]uint64) ([]placement.Box, []placement.Space) {
 	var boxes []placement.Box
-	r := v.Roster()
+	r, absences := v.Roster(), v.Absences()
 	for _, b := range r.AllBoxes() {
-		s := v.BoxSettings(b.ID)
+		s, absence := v.BoxSettings(b.ID), absences[b.ID].State
 		if b.IsUnclaimedGift {
 			b.KeeperID = "" // the giver only looks after the box
 		}
 		boxes = append(boxes, placement.Box{
 			ID: b.ID, HouseID: b.House, KeeperAccountID: b.KeeperID, IsActive: r.IsActive(b.ID), OthersQuota: s.CircleQuota, RefusedAccounts: s.RefusedAccounts,
 			ReplacementBox: b.ReplacedBy, IsRetiring: s.IsRetiring,
+			IsOffline: absence == circlestate.BoxOffline, IsSilent: absence == circlestate.BoxSilent, HasReturned: absence == circlestate.BoxReturned,
 		})
 	}
 	var spaces []placement.Space

@@ -26,8 +26,8 @@ type rebalanceSchedule struct {
 	replicaMoveStartedAt time.Time // when the current replica move began; zero if there is none
 }
 
-// planNextRebalanceMove returns the placement changes for the next replica move, once all boxes answer and
-// every copy is complete where it should be. Copies therefore move one at a time. After a replica
+// planNextRebalanceMove returns the placement changes for the next replica move, once all boxes
+// but the silent ones answer and every copy has caught up. Copies therefore move one at a time. After a replica
 // has moved, the planner pauses for as long as that move took.
 func (pl *placementPlanner) planNextRebalanceMove(ctx context.Context, boxes []placement.Box, spaces []placement.Space) []placement.Change {
 	b := &pl.rebalanceSchedule
@@ -44,12 +44,13 @@ func (pl *placementPlanner) planNextRebalanceMove(ctx context.Context, boxes []p
 	}
 	b.nextCheck = time.Now().Add(rebalanceCheckInterval)
 	if slices.ContainsFunc(boxes, func(box placement.Box) bool {
-		return box.IsActive && (box.IsRetiring || !pl.peerTracker.IsOnline(box.ID))
+		return box.IsActive && !box.IsSilent && (box.IsRetiring || !pl.peerTracker.IsOnline(box.ID))
 	}) {
 		return nil
 	}
 	answers, err := pl.evictionManager.statusCollector.CircleStatus(ctx)
-	if err != nil || slices.ContainsFunc(spaces, func(s placement.Space) bool { return !isPlacementFullyReplicated(answers, s) }) {
+	silent := pl.circleReader.silentBoxes()
+	if err != nil || slices.ContainsFunc(spaces, func(s placement.Space) bool { return !isPlacementFullyReplicated(answers, s, silent) }) {
 		return nil
 	}
 	if took := time.Since(b.replicaMoveStartedAt); !b.replicaMoveStartedAt.IsZero() && took > 2*rebalanceCheckInterval {
@@ -62,28 +63,30 @@ func (pl *placementPlanner) planNextRebalanceMove(ctx context.Context, boxes []p
 
 // canRebalance reports whether the planner may move replicas to even out the load. The circle must
 // be at format level 2 or later, because only then do boxes report the sizes of spaces. In
-// addition, no split, circle merge or removal of a box may be awaiting a decision.
+// addition, no split, circle merge or removal of a box may be awaiting a decision. The report of a
+// silent box is exempt, because it may never be confirmed.
 func (pl *placementPlanner) canRebalance() (may bool) {
 	_ = pl.circleReader.ViewCircleState(func(v circlestate.View) error { // an error is unlikely, because the planner has just read the circle state
 		e, _ := v.PendingMerge()
-		may = v.FormatLevel() >= 2 && len(v.Petitions()) == 0 && !e.IsActive()
+		blocks := func(p circlestate.Petition) bool { return v.Absences()[p.ReportedBox()].State != circlestate.BoxSilent }
+		may = v.FormatLevel() >= 2 && !slices.ContainsFunc(v.Petitions(), blocks) && !e.IsActive()
 		return nil
 	})
 	return may
 }
 
-// isPlacementFullyReplicated reports whether the leader of space s, according to the box statuses in answers,
-// has exactly the replicas that the placement assigns, each of them online and with all data.
-func isPlacementFullyReplicated(answers []Status, s placement.Space) bool {
+// isPlacementFullyReplicated reports whether the leader of space s, according to the box statuses
+// in answers, has exactly the replicas that the placement assigns, and each of them has caught up.
+// Replicas on silent boxes are exempt, and so is a space that has no leader because of them.
+func isPlacementFullyReplicated(answers []Status, s placement.Space, silent []ident.BoxID) bool {
+	lead := leaderShardStatus(answers, s.ID)
+	if !lead.IsLeader {
+		return slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool { return slices.Contains(silent, r.Box) })
+	}
 	fits := func(m MemberStatus) bool {
-		return m.Online && m.IsComplete() && slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
+		return (m.IsCaughtUp() || slices.Contains(silent, m.Box)) && slices.ContainsFunc(s.Replicas, func(r placement.Replica) bool {
 			return r.ID == m.ReplicaID && m.IsVoter == (r.Role == placement.Voter)
 		})
 	}
-	return s.ID == ident.CircleShard || slices.ContainsFunc(answers, func(st Status) bool {
-		return slices.ContainsFunc(st.Shards, func(sh ShardStatus) bool {
-			return sh.Shard == s.ID && sh.IsLeader && len(sh.Members) == len(s.Replicas) &&
-				!slices.ContainsFunc(sh.Members, func(m MemberStatus) bool { return !fits(m) })
-		})
-	})
+	return s.ID == ident.CircleShard || len(lead.Members) == len(s.Replicas) && !slices.ContainsFunc(lead.Members, func(m MemberStatus) bool { return !fits(m) })
 }

@@ -66,13 +66,13 @@ func (te *testEnv) reportLevel2(b *raftnodetest.Box) (upgraded bool) {
 		settings = v.BoxSettings(b.BoxKey.BoxID())
 		return nil
 	})
-	if settings.SupportedLevel != 2 {
+	if settings.SupportedLevel < 2 {
 		settings.SupportedLevel = 2
 		ctx, end := context.WithTimeout(te.ctx, 2*time.Second)
 		defer end()
 		_, _ = n.ProposeCommand(ctx, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: settings}}) // a failure is retried on the next call
 	}
-	return n.CircleFormatLevel() == 2
+	return n.CircleFormatLevel() >= 2
 }
 
 // upgradeAll tries to upgrade all remaining boxes, and reports whether the space has finished
@@ -81,7 +81,7 @@ func (te *testEnv) upgradeAll() (all bool, err error) {
 	all = true
 	for _, b := range te.remainingBoxes() {
 		rules, err := b.Node.Space(te.space).FormatState(te.ctx)
-		all = te.reportLevel2(b) && err == nil && rules.FormatLevel == 2 && !rules.IsConvertingNames && all
+		all = te.reportLevel2(b) && err == nil && rules.FormatLevel >= 2 && !rules.IsConvertingNames && all
 	}
 	return all, nil
 }

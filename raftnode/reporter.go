@@ -98,6 +98,7 @@ func (g *raftGroup) status() ShardStatus {
 		if pr, ok := progress[uint64(id)]; ok && st.IsLeader {
 			m.ProgressKnown, m.HasMissingChunks = g.isStateVerified(id), g.loop.mayMissChunks(box, g.shard)
 			m.EntriesBehind = last - min(last, pr.Match)
+			m.IsKeepingUp = !m.IsComplete() && g.isKeepingUp(m, pr.Match)
 		}
 		st.Members = append(st.Members, m)
 	}

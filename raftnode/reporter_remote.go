@@ -79,6 +79,9 @@ func (c *statusCollector) handleStatusRequest(ctx context.Context, from ident.Bo
 	if c.circleReader.boxFormatLevel(from) < 2 {
 		r.stripQuotaFields()
 	}
+	if c.circleReader.boxFormatLevel(from) < keepingUpMinFormatLevel {
+		r.stripKeepingUp()
+	}
 	if r.ShardsUnchanged = q.ShardsHash != 0 && q.ShardsHash == hashShardStatuses(r.Shards); r.ShardsUnchanged {
 		r.Shards = nil
 	}

@@ -73,6 +73,7 @@ type MemberStatus struct {
 	EntriesBehind    uint64          `cbor:"5,keyasint,omitempty"` // number of entries that the replica lacks
 	HasMissingChunks bool            `cbor:"6,keyasint,omitempty"`
 	ProgressKnown    bool            `cbor:"7,keyasint,omitempty"` // EntriesBehind and HasMissingChunks are valid, and the leader has verified the replica's state
+	IsKeepingUp      bool            `cbor:"8,keyasint,omitempty"` // incomplete only because of recent writes; sent from format level 4 on
 }
 
 // IsComplete reports whether the member has every entry and every chunk.

@@ -49,6 +49,7 @@ type runFlags struct {
 	useScreenAndLED, manageWifi      bool
 	enableUpdates, isSupervisedChild bool
 	voterPromotionDelay              time.Duration
+	absenceHour                      time.Duration
 	alertDelay                       time.Duration
 }
 
@@ -71,11 +72,13 @@ func (a *app) runCommand() *cobra.Command {
 	cmd.Flags().StringSliceVar(&f.relays, "relay", nil, "relay to use, as NAME@ADDRESS:PORT printed by redhen relay; it is shared with the circle's other boxes")
 	cmd.Flags().StringVar(&f.logLevel, "log", "info", "log level: debug, info, warn or error")
 	cmd.Flags().DurationVar(&f.voterPromotionDelay, "promote-after", 0, "continuous contact required before two houses commit writes together (default 10m)")
+	cmd.Flags().DurationVar(&f.absenceHour, "absence-hour", 0, "length of each of the 72 hours after which an offline box's copies are made elsewhere (default 1h)")
 	cmd.Flags().DurationVar(&f.certCheckInterval, "renew-look", 0, "interval between certificate checks (default 10m)")
 	cmd.Flags().DurationVar(&f.alertDelay, "alarm-hour", 0, "how long a critical fault must last before an alert is sent (default 1h)")
 	cmd.Flags().StringVar(&f.fallbackIssuer, "demo-issuer", "", "OpenID Connect issuer while the circle has no public name")
 	cmd.Flags().BoolVar(&f.exitWithParent, "with-parent", false, "exit when standard input is closed")
 	cmd.Flags().MarkHidden("promote-after") // MarkHidden cannot fail, because these flags are defined above
+	cmd.Flags().MarkHidden("absence-hour")
 	cmd.Flags().MarkHidden("with-parent")
 	cmd.Flags().MarkHidden("demo-issuer")
 	cmd.Flags().MarkHidden("started")
@@ -108,7 +111,7 @@ func (f runFlags) publicHTTPSAddr() (addr string, optional bool) {
 }
 
 func (f runFlags) config(dir string, logOutput io.Writer) (appliance.Config, error) {
-	cfg := appliance.Config{StateDir: dir, HTTPAddr: f.httpAddr, CertCheckInterval: f.certCheckInterval, P2PPort: f.p2pPort, BootDir: f.bootDir, EnableMDNSAndPortMapping: !f.noLAN, SecondVoterDelay: f.voterPromotionDelay, AlertHour: f.alertDelay}
+	cfg := appliance.Config{StateDir: dir, HTTPAddr: f.httpAddr, CertCheckInterval: f.certCheckInterval, P2PPort: f.p2pPort, BootDir: f.bootDir, EnableMDNSAndPortMapping: !f.noLAN, SecondVoterDelay: f.voterPromotionDelay, AbsenceHour: f.absenceHour, AlertHour: f.alertDelay}
 	cfg.HTTPSAddr, cfg.IsHTTPSOptional = f.publicHTTPSAddr()
 	cfg.FallbackIssuer = f.fallbackIssuer
 	if runtime.GOOS != "linux" && (f.manageWifi || f.useScreenAndLED || f.enableUpdates) {

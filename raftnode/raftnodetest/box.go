@@ -48,6 +48,7 @@ type Box struct {
 	clockOffsetSeconds   atomic.Int64  // error of the wall clock, in seconds
 	chunkStoreLimitBytes atomic.Int64  // maximum bytes of chunks, or 0; see SetFreeSpace
 	shutdownFunc         func()
+	isSecondBox          bool // the keeper already has an account
 }
 
 // RunGeneration returns a counter that identifies the current run of the box. The counter is odd
@@ -99,7 +100,7 @@ func (b *Box) Start() error {
 		Logger: logger, SecondVoterDelay: b.circle.cfg.SecondVoterDelay, FallbackPeers: b.circle.boxIDs(), JournalFS: b.fileSystem(),
 		RetainedLogEntries: b.circle.cfg.RetainedLogEntries, LogCompactionThreshold: b.circle.cfg.CompactionThreshold,
 		ProtectionPeriod: cmp.Or(b.ProtectionPeriod, b.circle.cfg.ProtectionPeriod), GCInterval: b.circle.cfg.GCInterval, EndedSpaceRetention: b.circle.cfg.EndedSpaceRetention, EvictionNoticeHourLength: b.circle.cfg.NoticeHourLength, GCGracePeriod: b.circle.cfg.GCGracePeriod, Now: b.now, SalvageRaftLog: b.salvageRaftLog,
-		KeeperDiskReserveDivisor: b.circle.cfg.KeeperReserveDivisor,
+		KeeperDiskReserveDivisor: b.circle.cfg.KeeperReserveDivisor, AbsenceHourLength: b.circle.cfg.AbsenceHourLength,
 	}
 	var node *raftnode.Node
 	if b.BeforeOpen != nil {

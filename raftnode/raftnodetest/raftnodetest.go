@@ -43,6 +43,7 @@ type Config struct {
 	ProtectionPeriod     time.Duration
 	KeeperReserveDivisor int64
 	NoticeHourLength     time.Duration
+	AbsenceHourLength    time.Duration
 	Logger               *slog.Logger // nil means no log output
 
 	// Dir is the parent of the boxes' state directories. If it is empty, a temporary directory of
@@ -149,6 +150,17 @@ func (c *Circle) AddBox(ctx context.Context, name, house string) (*Box, error) {
 	return c.AddBoxVia(ctx, c.anyRunningBox(), name, house)
 }
 
+// AddSecondBox starts a new box with the keeper and the house of first.
+func (c *Circle) AddSecondBox(ctx context.Context, name string, first *Box) (*Box, error) {
+	inviter := c.anyRunningBox()
+	b, err := c.StartBoxFromDisk(name, first.HouseName)
+	if err != nil {
+		return nil, err
+	}
+	b.KeeperKey, b.KeeperAccountID, b.isSecondBox = first.KeeperKey, first.KeeperAccountID, true
+	return b, b.joinCircle(ctx, inviter)
+}
+
 // StartBoxFromDisk starts a box from the existing contents of its state directory, without creating
 // or joining a circle. The contents must come from a circle with the same seed.
 func (c *Circle) StartBoxFromDisk(name, house string) (*Box, error) {
@@ -232,8 +244,11 @@ func (b *Box) joinCircle(ctx context.Context, inviter *Box) error {
 		Circle: circle, InviterBox: inviter.BoxKey.BoxID(), JoiningBox: b.BoxKey.BoxID(), BoxName: b.Name,
 		House: b.circle.houseID(b.HouseName), HouseName: b.HouseName, KeeperID: b.KeeperAccountID, KeeperKey: b.KeeperKey.Public(), Time: 1,
 	}, inviter.BoxKey, b.BoxKey)
-	acc := b.keeperAccount()
-	out, err := inviter.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, Account: &acc, SupportedLevel: max(2, inviter.Node.CircleFormatLevel())}})
+	acc := new(b.keeperAccount())
+	if b.isSecondBox {
+		acc = nil
+	}
+	out, err := inviter.Node.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, Account: acc, SupportedLevel: max(2, inviter.Node.CircleFormatLevel())}})
 	if err != nil {
 		return err
 	}

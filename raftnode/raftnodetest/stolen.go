@@ -3,11 +3,23 @@ package raftnodetest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
+
+// ReportLost has the keeper of b report another box as lost. No other keeper confirms the report.
+func (b *Box) ReportLost(ctx context.Context, lost *Box) error {
+	box := b.RosterEntry(lost)
+	change := roster.NewDeclareLostChange(roster.RemoveBody{CircleID: b.CircleID(), RemovedBox: box.ID, BoxRevision: box.StatusRevision, Time: 2}, b.KeeperKey)
+	out, err := b.Node.ProposeCommand(ctx, circlestate.Command{SignPetition: &circlestate.SignPetition{RosterChange: change}})
+	if err == nil && out.Code != circlestate.PetitionPending {
+		err = fmt.Errorf("report %s lost: outcome %q", lost.Name, out.Code)
+	}
+	return err
+}
 
 // DeclareStolen has the keepers of all other running boxes declare the named box stolen. They all
 // sign concurrently, each at their own box.

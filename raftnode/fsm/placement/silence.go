@@ -8,7 +8,7 @@ import (
 )
 
 // A box is silent once no other box has heard from it for days, or once it is offline and a keeper
-// has reported it lost. Its copies are then restored on other boxes, which needs no signature.
+// has reported or replaced it. Its copies are then restored on other boxes without a signature.
 //
 // Invariants: silence removes no replica from a placement, and never lowers the number of voters.
 
