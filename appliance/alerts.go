@@ -40,5 +40,11 @@ func (a *Appliance) AlertNotifier() *alert.Notifier { return a.alertNotifier }
 // userNotifications returns the notifications that a user's apps display.
 func (a *Appliance) userNotifications(r *http.Request, who ident.AccountID, login string) ([]status.Notification, error) {
 	list, err := a.webServer.AppNotifications(r, who, login)
+	reminder := a.alertNotifier.LastReminder(who)
+	for i := range list {
+		if list[i].Path == status.FaultsPath {
+			list[i].Reminder = reminder
+		}
+	}
 	return append(list, a.alertNotifier.ResolvedNotices(who, i18n.FromContext(r.Context()))...), err
 }

@@ -46,6 +46,15 @@ const (
 // fits in a Java int.
 func notificationID(key string) int64 { return int64(crc32.ChecksumIEEE([]byte(key))>>2) + 1 }
 
+// shownKey returns the key from which the ID of n is derived. A reminder changes the ID, so that
+// apps announce n as new. A dismissal is stored under n.Key, and so outlasts the change.
+func shownKey(n status.Notification) string {
+	if n.Reminder == 0 {
+		return n.Key
+	}
+	return fmt.Sprint(n.Key, " ", n.Reminder)
+}
+
 // activeNotifications returns the notifications that the user must see and has not dismissed. It
 // also returns the Unix times at which the other notifications were dismissed, by ID.
 func (q *request) activeNotifications() ([]status.Notification, map[int64]int64, error) {
@@ -85,8 +94,8 @@ func (q *request) listNotifications() (any, error) {
 func (q *request) formatNotification(n status.Notification, objectType string) jsonObject {
 	since := cmp.Or(n.Since, q.cfg.Now().Truncate(time.Hour))
 	return jsonObject{
-		"notification_id": notificationID(n.Key), "app": "redhen", "user": q.user.Login, "datetime": since.UTC().Format("2006-01-02T15:04:05-07:00"),
-		"object_type": objectType, "object_id": formatInt(notificationID(n.Key)), "link": q.origin() + n.Path, "icon": "", "actions": []any{},
+		"notification_id": notificationID(shownKey(n)), "app": "redhen", "user": q.user.Login, "datetime": since.UTC().Format("2006-01-02T15:04:05-07:00"),
+		"object_type": objectType, "object_id": formatInt(notificationID(shownKey(n))), "link": q.origin() + n.Path, "icon": "", "actions": []any{},
 		"subject": n.Title, "subjectRich": "", "subjectRichParameters": jsonObject{},
 		"message": n.Text, "messageRich": "", "messageRichParameters": jsonObject{},
 	}
@@ -103,7 +112,7 @@ func (q *request) dismissNotifications() (any, error) {
 		}
 	}
 	notices, dismissed, err := q.activeNotifications()
-	notices = slices.DeleteFunc(notices, func(n status.Notification) bool { return !isDismissed(n.Key) })
+	notices = slices.DeleteFunc(notices, func(n status.Notification) bool { return !isDismissed(shownKey(n)) })
 	if err != nil || len(notices) == 0 {
 		return []any{}, err
 	}

@@ -15,6 +15,8 @@ type CircleInfo struct {
 	// OutdatedBoxes lists the boxes that run the first release of redhen, which cannot send
 	// notifications.
 	OutdatedBoxes []ident.BoxID
+	// LocalKeeperBoxes lists the boxes that have the same keeper as this box.
+	LocalKeeperBoxes []ident.BoxID
 	// RosterRevision is the number of changes that have been made to the roster, the signed list of
 	// the circle's boxes. LastBoxExclusionRevision is the revision at which a box was last removed
 	// because it was reported stolen or because the circle split in two.
@@ -46,6 +48,11 @@ func ReadCircleInfo(v circlestate.View, box ident.BoxID) CircleInfo {
 		keepsBox := slices.ContainsFunc(r.ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == acc.ID })
 		if keepsThisBox := acc.ID == self.KeeperID; !acc.IsRemoved {
 			c.Users = append(c.Users, User{acc.ID, acc.LoginName, keepsBox || keepsThisBox, keepsThisBox, slices.ContainsFunc(acc.AppPasswords, circlestate.AppPassword.IsPassword)})
+		}
+	}
+	for _, b := range r.ActiveBoxes() {
+		if b.KeeperID == self.KeeperID {
+			c.LocalKeeperBoxes = append(c.LocalKeeperBoxes, b.ID)
 		}
 	}
 	for _, b := range v.BoxesBelowLevel(2) {

@@ -3,6 +3,7 @@ package alert
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,7 +21,10 @@ func (a *Notifier) composeMessage(t localizedStatus, p recipient, n notification
 	subject := w.Translate("alarm.over")
 	fmt.Fprint(id, p.ID)
 	var parts []string
-	for i, al := range n.newAlerts {
+	for i, al := range slices.Concat(n.newAlerts, n.reminders) {
+		if i >= len(n.newAlerts) {
+			al.Description = w.Translate("alarm.reminder", "what", al.Description)
+		}
 		if i == 0 {
 			subject = al.Description
 		}

@@ -1,6 +1,6 @@
 // Package alert notifies users who do not look at the web pages, by email and in their apps. It
 // sends one notification when a severe fault has lasted an hour or a house has been offline for a
-// day, and another when the fault is resolved.
+// day, a reminder every week, and another when the fault is resolved.
 //
 // Every box monitors the alerts. The box that is the Raft leader of the circle state notifies all
 // users. It records what it has sent in the vault (the circle's replicated store of secrets), so
@@ -84,6 +84,7 @@ type Notifier struct {
 	leaderlessSince time.Time                              // zero while there is a leader
 	unsavedRecords  map[ident.AccountID]notificationRecord // alerts that were sent but are not yet recorded in Config.Vault
 	sendFailures    map[ident.AccountID]sendFailure
+	remindedAt      map[reminderKey]time.Time // on the monotonic clock
 
 	mu                sync.Mutex // guards the fields below
 	localKeeperRecord localKeeperRecord
@@ -102,6 +103,7 @@ func New(cfg Config) *Notifier {
 	return &Notifier{
 		cfg: cfg, delays: newAlertDelays(cmp.Or(cfg.BaseDelay, time.Hour)), localKeeperRecord: readLocalRecord(cfg.StateFile),
 		unsavedRecords: map[ident.AccountID]notificationRecord{}, sendFailures: map[ident.AccountID]sendFailure{}, testMailTimes: map[ident.AccountID][]time.Time{},
+		remindedAt: map[reminderKey]time.Time{},
 	}
 }
 

@@ -171,6 +171,7 @@ func (r *pollRound) notifyLocalKeeper(ctx context.Context, p recipient) error {
 // whose resolution this box must still report.
 func (r *pollRound) moveLocalAlertsToVault(ctx context.Context, user ident.AccountID, local, shared notificationRecord) notificationRecord {
 	circleWide := slices.DeleteFunc(slices.Clone(local.OpenAlerts), func(m sentAlert) bool { return m.LocalOnly })
+	shared.RemindedAt = max(shared.RemindedAt, local.RemindedAt)
 	if len(circleWide) == 0 || r.saveToVault(ctx, recordVaultKey(user), shared.withAlerts(circleWide)) != nil {
 		return local
 	}
@@ -184,9 +185,15 @@ func (r *pollRound) moveLocalAlertsToVault(ctx context.Context, user ident.Accou
 func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentElsewhere notificationRecord, concerns func(status.Alert) bool) (notificationRecord, error) {
 	next := func(t localizedStatus) (notification, notificationRecord) {
 		relevant := slices.DeleteFunc(slices.Clone(t.alerts), func(al status.Alert) bool { return !concerns(al) })
-		return r.tracker.nextNotification(before, sentElsewhere, relevant[:min(len(relevant), maxAlertsPerUser)], r.cfg.Now())
+		relevant = relevant[:min(len(relevant), maxAlertsPerUser)]
+		n, updated := r.tracker.nextNotification(before, sentElsewhere, relevant, r.cfg.Now())
+		relevant = slices.DeleteFunc(relevant, func(al status.Alert) bool { return r.isRemindedByOtherBox(t.report, al) })
+		if n.reminders = r.dueReminders(p.ID, before, relevant); len(n.reminders) > 0 {
+			updated.RemindedAt = r.cfg.Now().UnixMilli()
+		}
+		return n, updated
 	}
-	if n, updated := next(r.statusInLanguage(i18n.English())); len(n.newAlerts)+len(n.resolvedAlerts) == 0 {
+	if n, updated := next(r.statusInLanguage(i18n.English())); len(n.newAlerts)+len(n.reminders)+len(n.resolvedAlerts) == 0 {
 		return updated, nil
 	}
 	t := r.statusInLanguage(cmp.Or(r.cfg.UserLanguage(ctx, p.ID), i18n.ForLanguage(p.contact.Lang), i18n.English()))
@@ -196,6 +203,7 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 		return before, err
 	}
 	if p.contact.EmailAddress == "" || mailCfg.Host == "" {
+		r.recordReminders(p.ID, n)
 		return updated, nil // no email can be sent, so the user sees the alerts only in an app
 	}
 	f, failing := r.sendFailures[p.ID]
@@ -204,6 +212,7 @@ func (r *pollRound) notifyUser(ctx context.Context, p recipient, before, sentEls
 	}
 	if err = r.cfg.SendMail(ctx, mailCfg.Server, r.composeMessage(t, p, n)); err == nil {
 		delete(r.sendFailures, p.ID)
+		r.recordReminders(p.ID, n)
 		return updated, nil
 	}
 	r.cfg.Logger.Warn("cannot send alert mail", "err", err)

@@ -32,6 +32,8 @@ type notificationRecord struct {
 	OpenAlerts []sentAlert `json:"matters,omitempty"`
 	// LastResolved is the alert that was resolved most recently. The user's apps display it.
 	LastResolved *sentAlert `json:"over,omitempty"`
+	// RemindedAt is when the user was last reminded of the open alerts, in Unix milliseconds.
+	RemindedAt int64 `json:"reminded,omitempty"`
 	// MailFailure is the reason why mail to the user cannot be sent. It is set once sending has
 	// been failing for an hour.
 	MailFailure mail.FailureReason `json:"trouble,omitempty"`

@@ -16,10 +16,11 @@ type alertDelays struct {
 	// houseOfflineDelay is how long a house must be offline before it is reported.
 	houseOfflineDelay time.Duration
 	resolveDelay      time.Duration // an alert that recurs within this time does not count as resolved
+	reminderInterval  time.Duration // how often an open alert is sent again
 }
 
 func newAlertDelays(hour time.Duration) alertDelays {
-	return alertDelays{pollInterval: max(hour/60, time.Second), severeFaultDelay: hour, houseOfflineDelay: 24 * hour, resolveDelay: hour / 4}
+	return alertDelays{pollInterval: max(hour/60, time.Second), severeFaultDelay: hour, houseOfflineDelay: 24 * hour, resolveDelay: hour / 4, reminderInterval: 7 * 24 * hour}
 }
 
 // alertTracker tracks how long this box has observed each alert. It measures durations on the
@@ -90,9 +91,10 @@ func (at *alertTracker) isGroupResolved(family string, t notificationRecord) boo
 	return at.lastObservedAt.Sub(at.startedAt) >= at.resolveDelay
 }
 
-// notification is the content of one message: the new alerts and the resolved alerts.
+// notification is the content of one message: the new, the repeated and the resolved alerts.
 type notification struct {
 	newAlerts      []status.Alert
+	reminders      []status.Alert
 	resolvedAlerts []sentAlert
 }
 
@@ -110,7 +112,7 @@ func (at *alertTracker) nextNotification(t, sentElsewhere notificationRecord, al
 			dueFamilies[a.GroupKey] = true
 		}
 	}
-	updated = notificationRecord{LastResolved: t.LastResolved}
+	updated = notificationRecord{LastResolved: t.LastResolved, RemindedAt: t.RemindedAt}
 	for _, m := range t.OpenAlerts {
 		switch {
 		case at.isGroupResolved(m.AlertGroup, t):

@@ -15,6 +15,8 @@ type Notification struct {
 	Title, Text, Path string
 	// Since is when the problem began, or zero if that is unknown.
 	Since time.Time
+	// Reminder changes whenever the user must be notified of the same problem again.
+	Reminder int64
 }
 
 // How long a house may be offline before an app notifies the user, and before the home page adds a
@@ -49,7 +51,7 @@ func (r Report) Notifications(visible []Fault) (list []Notification) {
 		key := fmt.Sprint(f.Code, f.AffectedSpaces)
 		occurrences[key]++
 		text := strings.Join(strings.Fields(f.DataLossText+" "+f.SelfHealingText+" "+f.SuggestedAction), " ")
-		list = append(list, Notification{fmt.Sprint(key, occurrences[key]), f.Description, text, FaultsPath, f.Since})
+		list = append(list, Notification{Key: fmt.Sprint(key, occurrences[key]), Title: f.Description, Text: text, Path: FaultsPath, Since: f.Since})
 	}
 	return list
 }
@@ -66,6 +68,8 @@ type Alert struct {
 	LocalOnly, ForAllUsers bool
 	// ForAffectedUsersOnly is set if the alert is no concern of the keepers.
 	ForAffectedUsersOnly bool
+	// NeedsNoAction is set if the circle has repaired the damage. Such an alert is not repeated.
+	NeedsNoAction bool
 }
 
 // AlertPolicy determines when an alert causes a message.
