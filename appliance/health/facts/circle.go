@@ -46,6 +46,7 @@ type Box struct {
 	RefusedUsers          []ident.AccountID // users whose files the keeper refuses to store
 	IsLeaving             bool
 	TrafficCap            circlestate.TrafficCap
+	IsSilent              bool // the circle does not count the box's replicas, because it is offline for long or reported lost
 	// JoinedThroughSplit is set if this circle was formed by splitting off from another circle, and the
 	// box was named as one of the members that move to it.
 	JoinedThroughSplit bool

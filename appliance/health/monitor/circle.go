@@ -26,12 +26,13 @@ func readCircle(v circlestate.View) (facts.Circle, error) {
 	for _, h := range r.ActiveHouses() {
 		c.Houses = append(c.Houses, facts.House{ID: h.ID, Name: h.Name})
 	}
-	names, outdated := account.DisplayNames(v.Accounts()), outdatedBoxIDs(v)
+	names, outdated, absences := account.DisplayNames(v.Accounts()), outdatedBoxIDs(v), v.Absences()
 	for _, b := range r.ActiveBoxes() {
 		c.Boxes = append(c.Boxes, facts.Box{
 			ID: b.ID, Name: b.Name, HouseID: b.House, KeeperName: names[b.KeeperID], QuotaBytes: v.BoxSettings(b.ID).CircleQuota, LANBoxesInOtherHouses: v.BoxSettings(b.ID).NearbyBoxesInOtherHouses,
 			FormatLevel: v.BoxSettings(b.ID).SupportedLevel, HasOutdatedSoftware: slices.Contains(outdated, b.ID), RefusedUsers: v.BoxSettings(b.ID).RefusedAccounts, IsLeaving: v.BoxSettings(b.ID).IsRetiring,
 			TrafficCap:      v.BoxSettings(b.ID).TrafficCap,
+			IsSilent:        absences[b.ID].State == circlestate.BoxSilent,
 			EvictionNotices: v.EvictionNotices(b.ID), JoinedThroughSplit: slices.ContainsFunc(v.CircleSplits(), func(p circlestate.CircleSplit) bool { return p.HasThisSideLeft && p.RosterRev == b.StatusRevision }),
 		})
 	}

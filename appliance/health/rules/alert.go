@@ -52,7 +52,7 @@ func (c *ruleContext) alertFor(r faultRule, found finding) (a status.Alert, ok b
 	case status.CodeIsolated, status.CodePartitioned:
 	case status.CodeHouseOffline, status.CodeHouseLongOffline:
 		a.Key, a.Policy = "away "+found.messageArgs["house"], status.PolicyLongDelay
-		a.Since = c.houseOfflineSince(found.messageArgs["house"])
+		a.Since, a.NeedsNoAction = c.houseOfflineSince(found.messageArgs["house"]), found.messageVariant == string(status.RepairDone)
 	case status.CodeManyFilesChanged:
 		a.Key, a.Policy = fmt.Sprint(r.code, " ", a.AffectedSpaces), status.PolicyImmediate
 		a.GroupKey, a.ForAffectedUsersOnly = a.Key, true

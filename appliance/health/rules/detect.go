@@ -115,7 +115,7 @@ func findOfflineHouses(s *ruleContext) (list []finding) {
 			help = s.Translator.Translate("keepers-or", "keepers", s.Translator.JoinList(keepers), "house", h.Name)
 		}
 		f := newFinding("house", h.Name, "since", since, "keepers", help)
-		f.since = h.Connection.Since
+		f.since, f.messageVariant = h.Connection.Since, s.repairVariant(h.Boxes...)
 		if slices.ContainsFunc(h.Boxes, s.isMissingSinceSplit) {
 			f.messageVariant = "split"
 		}
@@ -391,7 +391,7 @@ func findLongOutages(s *ruleContext) (list []finding) {
 		}
 		f := newFinding("house", h.Name, "boxes", s.Translator.JoinList(boxes),
 			"days", s.Translator.FormatDuration(s.Now.Sub(since)), "box", boxes[0])
-		f.since = since
+		f.since, f.messageVariant = since, s.repairVariant(h.Boxes...)
 		list = append(list, f)
 	}
 	return list

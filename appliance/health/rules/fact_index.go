@@ -116,7 +116,7 @@ func (fi *factIndex) buildHouses(spaces []status.Space) []status.House {
 			boxStatus, known := fi.boxStatuses[b.ID]
 			box := status.Box{ID: b.ID, Name: b.Name, KeeperName: b.KeeperName, QuotaBytes: b.QuotaBytes, StatusKnown: known, UsedBytes: boxStatus.ChunkBytes,
 				OthersBytes: boxStatus.Quota.BytesUsedByOthers, QuotaUnconfirmed: boxStatus.Quota.IsNotYetEnforced,
-				Connection: fi.connections[b.ID], LastSeen: fi.lastSeen(b.ID)}
+				Connection: fi.connections[b.ID], LastSeen: fi.lastSeen(b.ID), IsSilent: fi.isSilent(b.ID)}
 			if known {
 				check := status.NewScrubResult(fi.facts.Translator, boxStatus.Maintenance.Scrub, fi.facts.Now)
 				box.ScrubResult = &check
@@ -172,7 +172,7 @@ func (fi *factIndex) buildSpaces() []status.Space {
 			s.Title = status.DefaultSpaceTitle(fi.facts.Translator, cmp.Or(sf.OwnerName, sf.Name))
 		}
 		leader, known := fi.leaderStatus(sf.ID)
-		s.ReplicationKnown = known
+		s.ReplicationKnown, s.Repair = known, fi.repairState(sf)
 		for _, m := range leader.Members {
 			fi.addReplica(&s, m)
 		}
@@ -222,7 +222,7 @@ func (fi *factIndex) addReplica(s *status.Space, m raftnode.MemberStatus) {
 func (fi *factIndex) countVotingHouses(leader raftnode.ShardStatus) (current, planned int) {
 	voting, all := map[ident.HouseID]bool{}, map[ident.HouseID]bool{}
 	for _, m := range leader.Members {
-		if h, ok := fi.houseIDByBox[m.Box]; ok {
+		if h, ok := fi.houseIDByBox[m.Box]; ok && (m.IsVoter || !fi.isSilent(m.Box)) {
 			all[h], voting[h] = true, voting[h] || m.IsVoter
 		}
 	}

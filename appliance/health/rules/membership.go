@@ -26,6 +26,7 @@ func findPendingRemovalPetitions(s *ruleContext) (list []finding) {
 		f := newFinding("box", p.BoxName, "house", p.HouseName, "by", s.Translator.JoinList(p.SignedBy), "asked", s.Translator.JoinList(asked), "fate", fate, "replacement", replacement,
 			"needs", s.Translator.Translate("more-keepers", "n", p.SignaturesNeeded, "number", i18n.Capitalize(s.Translator.Number(p.SignaturesNeeded))),
 			"since", s.Translator.FormatShortDate(p.Since.In(s.Now.Location())))
+		f.messageVariant = s.repairVariant(s.report.BoxByID(p.ID))
 		if only := s.report.SpacesOnlyAt(p.HouseName); len(only) > 0 {
 			f.messageVariant, f.messageArgs["spaces"] = "last", status.ListSpaceTitles(s.Translator, only)
 		}

@@ -18,7 +18,8 @@ func (fi *factIndex) buildReplication(sp status.Space, houses []status.House, hi
 	k := status.Replication{Now: f.Now, WantedCopies: sp.WantedCopies, SoleHolderHouse: sp.SoleHolderHouse, NoReplicaLeft: sp.Lost, NoSecondHouseFits: sp.IsTooLargeForSecondHouse(), SingleHouse: len(f.Circle.Houses) == 1, LocalDiskFull: f.DiskSpace.IsFull()}
 	k.FullHouses, k.FullHouseKeepers = sp.FullHouses, fi.listKeepers(sp.FullHouses...)
 	k.LastEviction, k.StayingHouses, k.AllEvicted = sp.LatestPendingEviction(), sp.StayingHouses, sp.AllEvicted
-	members := fi.shardMembers(sp.ID)
+	k.Repair = sp.Repair
+	members := fi.withoutReplacedMembers(fi.shardMembers(sp.ID))
 	for _, h := range f.Circle.Houses {
 		if replica, ok := fi.houseReplica(sp.ID, h, members, houses, history); ok {
 			replica.IsLost = slices.Contains(sp.FullHouses, h.Name) || slices.ContainsFunc(sp.LaggingReplicas, func(l status.LaggingReplica) bool { return l.IsOutOfSpace && l.HouseName == h.Name })
@@ -95,7 +96,7 @@ func (fi *factIndex) houseReplica(id ident.ShardID, h facts.House, members []raf
 		if fi.houseIDByBox[m.Box] != h.ID {
 			continue
 		}
-		ok = true
+		k.IsSilent, ok = (k.IsSilent || !ok) && fi.isSilent(m.Box), true
 		if r := fi.connections[m.Box]; r.Kind != status.ConnOffline {
 			reachable = true
 		} else if r.Since.After(k.OfflineSince) {

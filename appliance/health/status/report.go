@@ -133,6 +133,8 @@ type Box struct {
 	Connection Connection  `json:"reached"`
 	// LastSeen is when any box last heard from this box. It is zero if none has since startup.
 	LastSeen time.Time `json:"lastSeen,omitzero"`
+	// IsSilent is set if the box has been offline for three days, or is offline and reported lost.
+	IsSilent bool `json:"silent,omitempty"`
 	// UsedBytes is the space that the replicas on the box occupy. QuotaBytes is the space that its
 	// keeper allows, where 0 means no limit.
 	UsedBytes  int64 `json:"used"`
@@ -205,6 +207,8 @@ type Space struct {
 	// only after its house has proved stable.
 	VotingHouseCount        int `json:"deciding"`
 	PlannedVotingHouseCount int `json:"deciders"`
+	// Repair says how far the copies of silent boxes have been restored elsewhere.
+	Repair RepairState `json:"repair,omitempty"`
 	// LaggingReplicas lists the replicas that do not have all data.
 	LaggingReplicas []LaggingReplica `json:"late,omitempty"`
 	// UnreplicatedWrites counts the acknowledged writes that one house has and is still to

@@ -70,6 +70,7 @@ type Replication struct {
 	Now           time.Time
 	HouseReplicas []HouseReplica
 	WantedCopies  int // the desired number of replicas
+	Repair        RepairState
 	// LostFileCount is the number of files whose content no house has, although all houses were asked.
 	// It is UnknownFileCount if the files were not counted.
 	LostFileCount int
@@ -117,6 +118,7 @@ type HouseReplica struct {
 	IsLocal        bool      // this box is in the house
 	LastCompleteAt time.Time // when the house last had all data; zero if never
 	IsLost         bool      // the replica was removed or cannot become complete
+	IsSilent       bool      // the circle no longer counts on the replica; see [RepairState]
 	OfflineSince   time.Time // zero if the house is reachable
 	// PercentDone is the progress of the house's first download of the files. TimeLeft estimates
 	// how long the rest takes. Zero means unknown.
@@ -273,10 +275,13 @@ func (r Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 // offlineNote returns a note that names the offline houses, or "" if there are none.
 func (r Replication) offlineNote(tr *i18n.Translator, s houseGroups) string {
 	note := r.describeOfflineHouses(tr, s.offline)
-	if long := slices.DeleteFunc(slices.Clone(s.offline), func(h HouseReplica) bool { return r.Now.Sub(h.OfflineSince) < checkOfflineHouseAfter }); len(long) > 0 {
-		note += " " + tr.Translate("calm.away.ask", "n", len(long))
+	needsNoCheck := func(h HouseReplica) bool {
+		return r.Now.Sub(h.OfflineSince) < checkOfflineHouseAfter || r.isReplaced(h)
 	}
-	return note
+	if long := slices.DeleteFunc(slices.Clone(s.offline), needsNoCheck); len(long) > 0 {
+		return note + " " + tr.Translate("calm.away.ask", "n", len(long))
+	}
+	return note + r.repairNote(tr, s)
 }
 
 // safeLevelNote returns the note for a summary with LevelSafe. It is usually empty.

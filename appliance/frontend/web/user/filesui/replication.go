@@ -75,7 +75,7 @@ func (p pathRequest) newHouseCopyRow(s status.Space, h status.House) (houseCopyR
 	switch {
 	case i < 0:
 		return houseCopyRow{}, false
-	case s.LaggingReplicas[i].Offline:
+	case !slices.ContainsFunc(s.LaggingReplicas[i:], func(l status.LaggingReplica) bool { return l.HouseName == h.Name && !l.Offline }):
 		return houseCopyRow{h.Name, p.Translate("where.away"), false}, true
 	}
 	return houseCopyRow{h.Name, p.Translate("where.growing"), false}, true
