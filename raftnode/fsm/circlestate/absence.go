@@ -71,7 +71,7 @@ func (a Absence) AfterContact(hours int, isReported bool) Absence {
 	return Absence{}
 }
 
-// storedAbsence ties an absence to one membership of its box, so that a readmitted box starts anew.
+// storedAbsence ties an absence to one membership of its box, so that readmission ends it.
 type storedAbsence struct {
 	Absence
 	BoxRevision uint64 `json:"revision"`
