@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/board/boardtest"
 	"redhen/images/layout"
+	"redhen/provision/testtier/testkit"
 )
 
 const testPassword = "a good enough password"
@@ -301,11 +302,9 @@ func TestEventLog_RecordsHangOnce(t *testing.T) {
 		return n
 	}
 	b = startBox(t, dir, withMachine)
-	for deadline := time.Now().Add(testTimeout); countEvents(b) == 0; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			lines, err := b.statusMonitor.EventLog(nil, 100)
-			t.Fatalf("the diary does not say so: %+v, %v", lines, err)
-		}
+	if !testkit.Poll(testTimeout, 100*time.Millisecond, func() bool { return countEvents(b) != 0 }) {
+		lines, err := b.statusMonitor.EventLog(nil, 100)
+		t.Fatalf("the diary does not say so: %+v, %v", lines, err)
 	}
 	b.stop(t)
 	b = startBox(t, dir, withMachine) // the machine still reports the same hang, as it would after a crash

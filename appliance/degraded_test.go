@@ -34,6 +34,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/localname"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -56,12 +57,7 @@ func newUsedStateDir(t *testing.T) (dir string, id ident.BoxID) {
 	return dir, b.boxIdentity.ID
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 func removeFiles(t *testing.T, dir string, names ...string) {
 	t.Helper()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/degraded"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
@@ -42,7 +43,7 @@ func assertDiskFailure(t *testing.T, dir, webAddr string, code degraded.Code) (p
 		must(t, err)
 		body, _ := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		if page = string(body); resp.StatusCode != http.StatusServiceUnavailable || strings.Contains(page, "reset") || strings.Contains(page, "may be lost") {
+		if page = string(body); resp.StatusCode != http.StatusServiceUnavailable || pagetest.Contains(page, "@stuck.anew.line~reset") || pagetest.Contains(page, "@fault.house-silent.what~may be lost") {
 			t.Errorf("GET %s: %d %s", path, resp.StatusCode, page)
 		}
 	}

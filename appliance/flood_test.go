@@ -7,9 +7,9 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/ingress"
@@ -71,7 +71,7 @@ func TestEventLog_RecordsRelayFloodOnce(t *testing.T) {
 		t.Error(err)
 	}
 	lines, err := b.statusMonitor.EventLog(nil, 10)
-	events := slices.DeleteFunc(lines, func(l eventlog.Line) bool { return !strings.Contains(l.Description, "relay server") })
+	events := slices.DeleteFunc(lines, func(l eventlog.Line) bool { return !pagetest.Contains(l.Description, "@diary.relay-flood") })
 	if err != nil || len(events) != 1 {
 		t.Errorf("the diary says so %d times: %+v, %v", len(events), events, err)
 	}

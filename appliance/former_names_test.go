@@ -17,6 +17,7 @@ import (
 
 	"redhen/appliance/feature/site"
 	"redhen/appliance/public/domain"
+	"redhen/provision/testtier/testkit"
 )
 
 // renamedBox is a box with a site whose circle has moved from old.test to new.test:8443. It has
@@ -61,12 +62,7 @@ func startRenamedBox(t *testing.T) *renamedBox {
 	return b
 }
 
-func (b *renamedBox) check(err error) {
-	b.t.Helper()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-}
+func (b *renamedBox) check(err error) { b.t.Helper(); testkit.Must(b.t, err) }
 
 func (b *renamedBox) put(name string, value []byte) {
 	b.check(b.gateway.Vault.Put(b.t.Context(), name, value))

@@ -54,9 +54,9 @@ func tableNames(text, heading string) (names []string) {
 }
 
 func TestManual_FilesListsStateDirectory(t *testing.T) {
-	_, page, _ := strings.Cut(readFile(t, "docs/reference/files.md"), "\n## Contents of the state directory")
+	_, page, _ := strings.Cut(readFile(t, "docs/reference/files.md"), "\n## Contents of the state directory") // not a message
 	page, _, _ = strings.Cut(page, "\n## ")
-	circle, machine, _ := strings.Cut(page, "\n### Files that survive a reset")
+	circle, machine, _ := strings.Cut(page, "\n### Files that survive a reset") // not a message
 	for scope, section := range map[statedir.ResetScope]string{statedir.ScopeCircle: circle, statedir.ScopeMachine: machine} {
 		var want []string
 		for _, k := range statedir.FileKinds() {

@@ -62,11 +62,11 @@ func TestSystemPages_WorkOnBoxWithoutKey(t *testing.T) {
 	removeFiles(t, dir, statedir.KeyFile, statedir.BackupKeyFile)
 	stopped := make(chan power.Action, 1)
 	b := startBox(t, dir, withLogAndPower(stopped))
-	if _, _, text := b.doRequest(t, "GET", "/box/log.txt", "", nil); strings.Contains(text, "box key is lost") {
+	if _, _, text := b.doRequest(t, "GET", "/box/log.txt", "", nil); strings.Contains(text, "box key is lost") { // not a message
 		t.Error("the log needs no login")
 	}
 	pages := crawlWebUI(t, b, "/login", "/box/log")
-	if !strings.Contains(pages["/box/log.txt"], "box key is lost") || !strings.Contains(pages["/box/restart"], "can’t tell whether other boxes are online") {
+	if !strings.Contains(pages["/box/log.txt"], "box key is lost") || !strings.Contains(pages["/box/restart"], "can’t tell whether other boxes are online") { // not a message
 		t.Errorf("%s\n%s", pages["/box/log.txt"], pages["/box/restart"])
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/release"
 	"redhen/appliance/system/update"
@@ -113,19 +115,13 @@ func (b *testBox) waitForRestart(t *testing.T) {
 // waitForEvent waits until the event log has an entry that contains want.
 func (b *testBox) waitForEvent(t *testing.T, want string) {
 	t.Helper()
-	deadline := time.Now().Add(testTimeout)
-	for {
+	testkit.Eventually(t, testTimeout, 20*time.Millisecond, func() error {
 		lines, err := b.statusMonitor.EventLog(nil, 10)
-		for _, l := range lines {
-			if err == nil && strings.Contains(l.Description, want) {
-				return
-			}
+		if err != nil || !slices.ContainsFunc(lines, func(l eventlog.Line) bool { return strings.Contains(l.Description, want) }) {
+			return fmt.Errorf("the event log does not say %q: %+v, %v", want, lines, err)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the diary does not say %q: %+v, %v", want, lines, err)
-		}
-		time.Sleep(20 * time.Millisecond) // the box runs in real time
-	}
+		return nil
+	})
 }
 
 // A box that installs an update but then boots its previous release again records the rollback in

@@ -11,6 +11,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -47,12 +48,7 @@ func (f spaceFixture) spaceAt(box string) *raftnode.Space {
 	return f.circle.Box(box).Node.Space(f.space)
 }
 
-func (f spaceFixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
+func (f spaceFixture) must(err error) { f.Helper(); testkit.Must(f, err) }
 
 // upgradeToLevel2 upgrades all running boxes to format level 2 and waits until the space uses that
 // level at each of them.

@@ -16,6 +16,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/raftnodetest"
@@ -46,12 +47,7 @@ func withCorruptionFixture(t *testing.T, cfg raftnodetest.Config, houses int, fn
 	})
 }
 
-func (f *corruptionFixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
+func (f *corruptionFixture) must(err error) { f.Helper(); testkit.Must(f, err) }
 
 func (f *corruptionFixture) put(name string, data []byte) {
 	f.Helper()

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -134,12 +135,9 @@ func knownVoters(ctx context.Context, b *raftnodetest.Box, shard ident.ShardID) 
 // waitUntil polls ok until it returns true. It fails the test after two minutes or when ctx ends.
 func waitUntil(t *testing.T, ctx context.Context, what string, ok func() bool) {
 	t.Helper()
-	end := time.Now().Add(2 * time.Minute)
-	for !ok() {
-		if time.Now().After(end) || ctx.Err() != nil {
-			t.Fatalf("not in time: %s", what)
-		}
-		time.Sleep(200 * time.Millisecond) // simulated time
+	var met bool
+	if testkit.Poll(2*time.Minute, 200*time.Millisecond, func() bool { met = ok(); return met || ctx.Err() != nil }); !met {
+		t.Fatalf("not in time: %s", what)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -59,12 +60,7 @@ func withBucket(t *testing.T, houses int, test func(bucketFixture)) {
 	})
 }
 
-func (f bucketFixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
+func (f bucketFixture) must(err error) { f.Helper(); testkit.Must(f, err) }
 
 func (f bucketFixture) at(b *raftnodetest.Box) *raftnode.Space { return b.Node.Space(f.bucket) }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -47,12 +48,7 @@ func withFreeSpaceFixture(t *testing.T, boxes string, fn func(w freeSpaceFixture
 	})
 }
 
-func (f freeSpaceFixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
+func (f freeSpaceFixture) must(err error) { f.Helper(); testkit.Must(f, err) }
 
 // writeAndDelete writes the given versions of a file and then moves the file to the trash.
 func (f freeSpaceFixture) writeAndDelete(name string, versions ...[]byte) {

@@ -81,7 +81,7 @@ func TestLogin_UnreadableCircleStateIsNotWrongPassword(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.stateUnreadable = true
+	w.ViewErr = errors.New("the file cannot be read")
 	_, _, err = a.Login(t.Context(), "hen1", testPassword)
 	_, verr := a.VerifySession(token)
 	if err == nil || errors.Is(err, ErrWrongCredentials) || verr == nil || errors.Is(verr, ErrInvalidSession) {

@@ -121,7 +121,7 @@ func TestDigestHashes_MatchClientComputation(t *testing.T) {
 	if _, got := a.DigestHashesForAlgorithm(t.Context(), "SHA-1", "hen1", DigestRealm); got != nil {
 		t.Errorf("got %v", got)
 	}
-	w.stateUnreadable = true
+	w.ViewErr = errors.New("the file cannot be read")
 	if id, got := a.DigestHashes(t.Context(), "hen1", DigestRealm); id != "" || got != nil {
 		t.Errorf("got %v", got)
 	}

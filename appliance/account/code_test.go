@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -94,7 +95,7 @@ func TestVerifyCode_ReportsWhyInvalid(t *testing.T) {
 	text = w.issueCode(PurposePasswordReset, time.Hour)
 	w.assertCodeError("a part", 1, text[:len(text)-4], ErrCodeMalformed)
 	w.assertCodeError("mistyped", 1, text[:40]+strings.Map(mistypeRune, text[40:44])+text[44:], ErrCodeMalformed)
-	outsider, err := New(Config{BoxKey: boxKey(9), CircleState: w, PasswordHasher: w.hasher, Now: w.clock})
+	outsider, err := New(Config{BoxKey: identtest.Key(9), CircleState: w, PasswordHasher: w.hasher, Now: w.clock})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -45,7 +46,7 @@ func TestKeeperKey_BoundToPublicKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.PublicKey = boxKey(9).Public()
+	s.PublicKey = identtest.Key(9).Public()
 	if _, err := h.DecryptKeeperKey(t.Context(), wire.MustMarshal(s), testPassword); !errors.Is(err, ErrWrongCredentials) {
 		t.Errorf("got %v, want ErrWrong", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -26,7 +27,7 @@ func TestSession_VerifiableOnAnyBox(t *testing.T) {
 	token := w.issueSession(2, "hen1")
 	for box := 1; box <= 3; box++ {
 		s, err := w.authenticatorOnBox(box).VerifySession(token)
-		if err != nil || s.Account != w.keepers[0].ID || s.IssuingBox != boxKey(2).BoxID() || s.NeedsRenewal {
+		if err != nil || s.Account != w.keepers[0].ID || s.IssuingBox != identtest.Key(2).BoxID() || s.NeedsRenewal {
 			t.Errorf("box %d: got %+v, %v", box, s, err)
 		}
 	}
@@ -42,7 +43,7 @@ func TestSession_ExpiresAndRenews(t *testing.T) {
 	}
 	end := s.Expires
 	fresh, s, err := a.RenewSession(token)
-	if err != nil || s.NeedsRenewal || s.IssuingBox != boxKey(1).BoxID() || !s.Expires.Equal(end.Add(sessionRenewalAge+time.Second)) {
+	if err != nil || s.NeedsRenewal || s.IssuingBox != identtest.Key(1).BoxID() || !s.Expires.Equal(end.Add(sessionRenewalAge+time.Second)) {
 		t.Fatalf("renewed: got %+v, %v", s, err)
 	}
 	w.advanceClock(end.Sub(w.clock()) - time.Second)
@@ -136,37 +137,37 @@ func TestSession_IssuedByDepartedBox(t *testing.T) {
 func TestVerifySession_RejectsForgedTokens(t *testing.T) {
 	w := newTestEnv(t)
 	a, now := w.authenticatorOnBox(1), w.clock()
-	good := sessionClaims{Account: w.keepers[0].ID, IssuingBox: boxKey(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(time.Hour).UnixMilli()}
+	good := sessionClaims{Account: w.keepers[0].ID, IssuingBox: identtest.Key(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(time.Hour).UnixMilli()}
 	sign := func(key ident.Key, change func(*sessionClaims)) string {
 		c := good
 		change(&c)
 		return encodeToken(key, c)
 	}
-	if _, err := a.VerifySession(sign(boxKey(2), func(*sessionClaims) {})); err != nil {
+	if _, err := a.VerifySession(sign(identtest.Key(2), func(*sessionClaims) {})); err != nil {
 		t.Fatal(err)
 	}
-	raw, _ := base64.RawURLEncoding.DecodeString(sign(boxKey(2), func(*sessionClaims) {}))
-	other := boxKey(2).Sign("another purpose", raw[:len(raw)-64])
+	raw, _ := base64.RawURLEncoding.DecodeString(sign(identtest.Key(2), func(*sessionClaims) {}))
+	other := identtest.Key(2).Sign("another purpose", raw[:len(raw)-64])
 	for name, token := range map[string]string{
 		"empty":          "",
 		"garbage":        "!!!",
 		"too long":       strings.Repeat("A", maxSessionTokenLen+1),
 		"short":          "AAAA",
-		"other key":      sign(boxKey(1), func(*sessionClaims) {}),
-		"stranger's box": sign(boxKey(9), func(c *sessionClaims) { c.IssuingBox = boxKey(9).BoxID() }),
-		"no box":         sign(boxKey(2), func(c *sessionClaims) { c.IssuingBox = "" }),
-		"other account":  sign(boxKey(2), func(c *sessionClaims) { c.Account = "00000000000000ff" }),
-		"older epoch":    sign(boxKey(2), func(c *sessionClaims) { c.SessionEpoch = 7 }),
-		"endless life":   sign(boxKey(2), func(c *sessionClaims) { c.Expires += SessionLifetime.Milliseconds() }),
-		"huge numbers":   sign(boxKey(2), func(c *sessionClaims) { c.Issued, c.Expires = -1<<62, 1<<62 }),
-		"from far ahead": sign(boxKey(2), func(c *sessionClaims) {
+		"other key":      sign(identtest.Key(1), func(*sessionClaims) {}),
+		"stranger's box": sign(identtest.Key(9), func(c *sessionClaims) { c.IssuingBox = identtest.Key(9).BoxID() }),
+		"no box":         sign(identtest.Key(2), func(c *sessionClaims) { c.IssuingBox = "" }),
+		"other account":  sign(identtest.Key(2), func(c *sessionClaims) { c.Account = "00000000000000ff" }),
+		"older epoch":    sign(identtest.Key(2), func(c *sessionClaims) { c.SessionEpoch = 7 }),
+		"endless life":   sign(identtest.Key(2), func(c *sessionClaims) { c.Expires += SessionLifetime.Milliseconds() }),
+		"huge numbers":   sign(identtest.Key(2), func(c *sessionClaims) { c.Issued, c.Expires = -1<<62, 1<<62 }),
+		"from far ahead": sign(identtest.Key(2), func(c *sessionClaims) {
 			c.Issued += (maxClockSkew + time.Minute).Milliseconds()
 			c.Expires = c.Issued + 1000
 		}),
-		"expired":           sign(boxKey(2), func(c *sessionClaims) { c.Issued -= 2000; c.Expires = c.Issued + 1000 }),
-		"ends before issue": sign(boxKey(2), func(c *sessionClaims) { c.Expires = c.Issued - 1 }),
+		"expired":           sign(identtest.Key(2), func(c *sessionClaims) { c.Issued -= 2000; c.Expires = c.Issued + 1000 }),
+		"ends before issue": sign(identtest.Key(2), func(c *sessionClaims) { c.Expires = c.Issued - 1 }),
 		"other purpose":     base64.RawURLEncoding.EncodeToString(append(raw[:len(raw)-64:len(raw)-64], other...)),
-		"padded":            sign(boxKey(2), func(*sessionClaims) {}) + "=",
+		"padded":            sign(identtest.Key(2), func(*sessionClaims) {}) + "=",
 	} {
 		if s, err := a.VerifySession(token); !errors.Is(err, ErrInvalidSession) {
 			t.Errorf("%s: got %+v, %v", name, s, err)
@@ -182,7 +183,7 @@ func TestVerifySession_RejectsForgedTokens(t *testing.T) {
 }
 
 func FuzzToken(f *testing.F) {
-	key := boxKey(1)
+	key := identtest.Key(1)
 	token := encodeToken(key, sessionClaims{Account: "0000000000000001", IssuingBox: key.BoxID(), Issued: 1, Expires: 2})
 	f.Add(token)
 	f.Add(token[1:])
@@ -203,7 +204,7 @@ func FuzzToken(f *testing.F) {
 func TestLogout_RevokesOriginalAndRenewedTokens(t *testing.T) {
 	w := newTestEnv(t)
 	a, now := w.authenticatorOnBox(1), w.clock()
-	levelOneToken := encodeToken(boxKey(2), sessionClaims{Account: w.keepers[0].ID, IssuingBox: boxKey(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(SessionLifetime).UnixMilli()})
+	levelOneToken := encodeToken(identtest.Key(2), sessionClaims{Account: w.keepers[0].ID, IssuingBox: identtest.Key(2).BoxID(), Issued: now.UnixMilli(), Expires: now.Add(SessionLifetime).UnixMilli()})
 	other := w.issueSession(2, "hen1")
 	for i, first := range []string{w.issueSession(2, "hen1"), w.issueSession(2, "hen1"), levelOneToken} {
 		w.advanceClock(sessionRenewalAge)

@@ -1,10 +1,7 @@
 package account
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"sync"
@@ -12,9 +9,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
 const testPassword = "three brown hens"
@@ -22,13 +20,10 @@ const testPassword = "three brown hens"
 // testEnv is a circle of boxes 1, 2 and 3 that share one circle state and one clock. Their keepers
 // are hen1, hen2 and hen3.
 type testEnv struct {
-	t               *testing.T
-	stateMachine    circlestate.StateMachine
-	state           *kv.Layer
-	appliedIndex    uint64
-	hasher          *Hasher
-	keepers         []circlestate.Account
-	stateUnreadable bool
+	t *testing.T
+	*circlestatetest.Node
+	hasher  *Hasher
+	keepers []circlestate.Account
 
 	mu  sync.Mutex
 	now time.Time
@@ -36,64 +31,33 @@ type testEnv struct {
 
 func newFastHasher() *Hasher { return NewHasher(HashCost{Passes: 1, MemoryKiB: 64}) }
 
-func boxKey(n int) ident.Key {
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{byte(n)}, 32))
-	if err != nil {
-		panic(err)
-	}
-	return k
-}
-
 func newTestEnv(t *testing.T) *testEnv {
 	t.Helper()
-	w := &testEnv{t: t, state: kv.NewLayer(kv.EmptyReader{}), hasher: newFastHasher(), now: time.UnixMilli(1_790_000_000_000)}
+	w := &testEnv{t: t, Node: circlestatetest.New(identtest.Key(1)), hasher: newFastHasher(), now: time.UnixMilli(1_790_000_000_000)}
+	w.Now = w.clock
 	for n := 1; n <= 3; n++ {
 		user, err := w.hasher.NewKeeperAccount(t.Context(), fmt.Sprintf("hen%d", n), "Hen", testPassword)
 		if err != nil {
 			t.Fatal(err)
 		}
 		w.keepers = append(w.keepers, user)
-		w.addBox(n, user)
+		w.Add(t, circlestatetest.Member{Key: identtest.Key(n), BoxName: fmt.Sprint("box ", n), HouseName: fmt.Sprint("house ", n), Keeper: user})
 	}
 	return w
 }
 
-func (e *testEnv) addBox(n int, user circlestate.Account) {
-	e.t.Helper()
-	box, inviter, house := boxKey(n), boxKey(1), ident.HouseID(fmt.Sprintf("%016x", n))
-	if n == 1 {
-		e.applyCommand(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: user, RosterChange: roster.NewCreateCircleChange(roster.CreateCircleBody{
-			CircleName: "Hens", Box: box.BoxID(), BoxName: "box 1", HouseID: house, HouseName: "house 1",
-			KeeperID: user.ID, KeeperKey: user.KeeperKey,
-		}, box)}})
-		return
-	}
-	var circle ident.CircleID
-	e.readCircleState(func(v circlestate.View) { circle = v.Roster().Circle() })
-	e.applyCommand(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &user, RosterChange: roster.NewAdmitChange(roster.AdmitBody{
-		Circle: circle, InviterBox: inviter.BoxID(), JoiningBox: box.BoxID(), BoxName: fmt.Sprint("box ", n),
-		House: house, HouseName: fmt.Sprint("house ", n), KeeperID: user.ID, KeeperKey: user.KeeperKey,
-	}, inviter, box)}})
-}
-
 // applyCommand applies a command to the circle state. The proposer is box 1, unless the command
 // names another box.
-func (e *testEnv) applyCommand(c circlestate.Command) {
-	e.t.Helper()
-	e.appliedIndex++
-	c.ID[0], c.ID[1], c.ProposerBox, c.Time = 1, byte(e.appliedIndex), cmp.Or(c.ProposerBox, boxKey(1).BoxID()), e.clock().UnixMilli()
-	out, err := e.stateMachine.Apply(e.state, e.appliedIndex, c)
-	if err != nil || out.Code != circlestate.Done {
-		e.t.Fatalf("command refused: %q, %v", out.Code, err)
-	}
-}
+func (e *testEnv) applyCommand(c circlestate.Command) { e.t.Helper(); e.MustApply(e.t, c) }
+
+func (e *testEnv) readCircleState(fn func(circlestate.View)) { fn(e.View()) }
 
 // removeThirdBox removes box 3 from the circle. Depending on kind, the change is signed by the
 // keepers of the other boxes or by box 3 itself.
 func (e *testEnv) removeThirdBox(kind roster.ChangeKind) {
 	e.t.Helper()
 	at := e.clock().UnixMilli()
-	body := roster.RemoveBody{RemovedBox: boxKey(3).BoxID(), Time: at}
+	body := roster.RemoveBody{RemovedBox: identtest.Key(3).BoxID(), Time: at}
 	e.readCircleState(func(v circlestate.View) {
 		b, _ := v.Roster().Box(body.RemovedBox)
 		body.CircleID, body.BoxRevision = v.Roster().Circle(), b.StatusRevision
@@ -111,25 +75,15 @@ func (e *testEnv) removeThirdBox(kind roster.ChangeKind) {
 		roster.KindDeclareStolen: func() roster.Change { return roster.NewDeclareStolenChange(body, keys...) },
 		roster.KindSplit: func() roster.Change {
 			for n := range 3 {
-				e.applyCommand(circlestate.Command{ProposerBox: boxKey(n + 1).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+				e.applyCommand(circlestate.Command{ProposerBox: identtest.Key(n + 1).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 			}
 			return roster.NewSplitChange(roster.SplitBody{CircleID: body.CircleID, LeavingBoxes: []roster.BoxRevision{{Box: body.RemovedBox, Rev: body.BoxRevision}}, Time: at}, keys...)
 		},
 		roster.KindRetire: func() roster.Change {
-			return roster.NewRetireChange(roster.RetireBody{CircleID: body.CircleID, Box: body.RemovedBox, BoxRevision: body.BoxRevision, Time: at}, boxKey(3))
+			return roster.NewRetireChange(roster.RetireBody{CircleID: body.CircleID, Box: body.RemovedBox, BoxRevision: body.BoxRevision, Time: at}, identtest.Key(3))
 		},
 	}[kind]()
 	e.applyCommand(circlestate.Command{RosterChange: &circlestate.RosterChange{Change: change}})
-}
-
-func (e *testEnv) readCircleState(fn func(circlestate.View)) { fn(e.stateMachine.View(e.state)) }
-
-// ViewCircleState implements CircleStateReader.
-func (e *testEnv) ViewCircleState(fn func(circlestate.View) error) error {
-	if e.stateUnreadable {
-		return errors.New("the file cannot be read")
-	}
-	return fn(e.stateMachine.View(e.state))
 }
 
 func (e *testEnv) clock() time.Time {
@@ -147,7 +101,7 @@ func (e *testEnv) advanceClock(d time.Duration) {
 // authenticatorOnBox returns a new Authenticator for box n.
 func (e *testEnv) authenticatorOnBox(n int) *Authenticator {
 	e.t.Helper()
-	a, err := New(Config{BoxKey: boxKey(n), CircleState: e, PasswordHasher: e.hasher, Now: e.clock})
+	a, err := New(Config{BoxKey: identtest.Key(n), CircleState: e, PasswordHasher: e.hasher, Now: e.clock})
 	if err != nil {
 		e.t.Fatal(err)
 	}

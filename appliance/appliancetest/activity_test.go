@@ -75,27 +75,20 @@ func (e *activityEnv) comment(b *appliancetest.Box, login, text string) {
 }
 
 // wantDot lets the boxes catch up, and then checks the Shared tab's dot on the first page loaded.
-func (e *activityEnv) wantDot(s webSession, want bool) {
+func (e *activityEnv) wantDot(s *appliancetest.Browser, want bool) {
 	e.t.Helper()
 	time.Sleep(3 * time.Second)
-	if got := strings.Contains(s.getPage("/more").plainText(), "(new activity)"); got != want {
+	if got := strings.Contains(s.Get("/more").Text(), "(new activity)"); got != want {
 		e.t.Fatalf("the dot is shown: %v, want %v", got, want)
-	}
-}
-
-func (e *activityEnv) wantNoText(p webPage, text string) {
-	e.t.Helper()
-	if strings.Contains(p.plainText(), text) {
-		e.t.Fatalf("%s says %q: %s", p.FinalPath, text, p.plainText())
 	}
 }
 
 func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
 		t, ctx := c.t, c.t.Context()
-		ada, adaElsewhere, carl := c.logIn(boxes[0], "ada"), c.logIn(boxes[1], "ada"), c.logIn(boxes[2], "carl")
-		carl.getPage("/shared").mustContain("Nothing shared yet", "New album", "Request photos")
-		ada.getPage("/shared").mustContain("No activity yet", "Summer")
+		ada, adaElsewhere, carl := boxes[0].LoggedInBrowser("ada"), boxes[1].LoggedInBrowser("ada"), boxes[2].LoggedInBrowser("carl")
+		carl.Get("/shared").WantText("@sharedtab.none", "@albums.new", "@links.ask")
+		ada.Get("/shared").WantText("No activity yet", "Summer")
 		c.wantDot(ada, false)
 
 		c.addPhoto(boxes[1], "bert", 2)
@@ -105,10 +98,10 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		c.wantDot(adaElsewhere, true)
 		ada.Do(http.MethodGet, "/shared", nil, "Sec-Purpose", "prefetch")
 		c.wantDot(ada, true)
-		seen := ada.getPage("/shared").mustContain("New: The person bert added 2 photos to “Summer”", "liked a photo", "commented on a photo in “Summer” “<b>Nice</b>”")
-		c.wantNoText(seen, "(new activity)")
+		seen := ada.Get("/shared").WantText("@activity.added.photos|name=New: The person bert|n=2|title=Summer", "liked a photo", "commented on a photo in “Summer” “<b>Nice</b>”")
+		seen.WantNo("@nav.unread")
 		c.wantDot(adaElsewhere, false)
-		c.wantNoText(adaElsewhere.getPage("/shared/activity").mustContain("added 2 photos"), "New:")
+		adaElsewhere.Get("/shared/activity").WantText("added 2 photos").WantNo("New:")
 
 		// A house that was offline delivers a comment that is older than what Ada has read.
 		boxes[1].Machine.SetUnplugged(true)
@@ -116,21 +109,21 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		c.comment(boxes[1], "bert", "Late")
 		must(t, boxes[0].Albums().SetMemberPermission(ctx, mustAccountID(t, boxes[0], "bert"), c.album.SpaceName, circlestate.SpaceMember{Account: mustAccountID(t, boxes[0], "carl"), Permission: circlestate.PermissionView}))
 		c.wantDot(carl, true)
-		carl.getPage("/shared/activity").mustContain("bert shared the album “Summer” with you")
+		carl.Get("/shared/activity").WantText("@activity.shared.album|name=bert|title=Summer")
 		c.comment(boxes[2], "carl", "Early")
-		c.waitForPageText(ada, "/shared", "Early")
+		ada.WaitForText("/shared", "Early")
 		c.wantDot(ada, false)
 		boxes[1].Machine.SetUnplugged(false)
-		c.waitForPageText(ada, "/more", "(new activity)")
-		ada.getPage("/shared").mustContain("Early", "New: The person bert commented on a photo in “Summer” “Late”")
+		ada.WaitForText("/more", "@nav.unread")
+		ada.Get("/shared").WantText("Early", "New: The person bert commented on a photo in “Summer” “Late”")
 
 		list, err := c.reactions(boxes[0], "ada").ListReactions(ctx)
 		must(t, err)
 		must(t, c.reactions(boxes[0], "ada").DeleteComment(ctx, list.Comments[0].ID))
-		c.wantNoText(ada.getPage("/shared/activity"), "Nice")
+		ada.Get("/shared/activity").WantNo("Nice")
 		must(t, boxes[2].Albums().Leave(ctx, mustAccountID(t, boxes[2], "carl"), c.album.SpaceName))
 		c.wantDot(carl, false)
-		c.wantNoText(carl.getPage("/shared/activity"), "Summer")
+		carl.Get("/shared/activity").WantNo("Summer")
 
 		link, err := boxes[0].ShareLinks().Create(ctx, mustAccountID(t, boxes[0], "ada"), sharelink.CreateOptions{Space: c.album.SpaceName, Path: "/", Settings: sharelink.Settings{AllowUpload: true}})
 		must(t, err)
@@ -140,7 +133,7 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		must(t, visit.LoadTarget(ctx))
 		visit.Guest = sharelink.Guest{ID: "secret", Name: "Mia"}
 		must(t, visit.UploadStream(ctx, "m.jpg", strings.NewReader(string(phototest.Photo{ColourSeed: 9}.JPEG()))))
-		ada.getPage("/shared").mustContain("Mia uploaded a photo to “Summer” using your link", "Photo requests")
+		ada.Get("/shared").WantText("@activity.uploaded.one|name=Mia|title=Summer", "@sharedtab.requests")
 
 		isAwake := func(s raftnode.ShardStatus) bool {
 			return s.Shard != ident.CircleShard && !s.IsRaftGroupAsleep
@@ -148,7 +141,7 @@ func TestActivity_FollowsAlbumsAcrossHouses(t *testing.T) {
 		c.WaitUntil("the spaces sleep", 2*time.Minute, func() bool { return !slices.ContainsFunc(boxes[0].NodeStatus().Shards, isAwake) })
 		for _, path := range []string{"/more", "/shared", "/more"} {
 			time.Sleep(11 * time.Second)
-			if ada.getPage(path); slices.ContainsFunc(boxes[0].NodeStatus().Shards, isAwake) {
+			if ada.Get(path); slices.ContainsFunc(boxes[0].NodeStatus().Shards, isAwake) {
 				t.Errorf("%s wakes a space although nothing is new", path)
 			}
 		}
@@ -164,8 +157,8 @@ func TestActivity_ShownAtBoxWithoutReplica(t *testing.T) {
 		if slices.ContainsFunc(fourth.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == c.album.ID }) {
 			c.t.Fatal("the fourth box has a replica of the album")
 		}
-		bert := c.logIn(fourth, "bert")
-		bert.getPage("/shared").mustContain("New: The person ada added a photo")
+		bert := fourth.LoggedInBrowser("bert")
+		bert.Get("/shared").WantText("@activity.added.photos.one|name=New: The person ada")
 		c.wantDot(bert, false)
 		c.comment(boxes[0], "ada", "Far away")
 		time.Sleep(2 * time.Minute)
@@ -173,13 +166,13 @@ func TestActivity_ShownAtBoxWithoutReplica(t *testing.T) {
 
 		fourth.Machine.SetUnplugged(true)
 		time.Sleep(time.Minute)
-		bert.getPage("/more") // waits for the language preference, which is then cached
+		bert.Get("/more") // waits for the language preference, which is then cached
 		time.Sleep(15 * time.Second)
 		start := time.Now()
-		if bert.getPage("/more").mustContain("(new activity)"); time.Since(start) > 0 {
+		if bert.Get("/more").WantText("@nav.unread"); time.Since(start) > 0 {
 			c.t.Errorf("the page waited %v for spaces that are unreachable", time.Since(start))
 		}
-		bert.getPage("/shared").mustContain("Far away")
+		bert.Get("/shared").WantText("Far away")
 	})
 }
 
@@ -187,7 +180,7 @@ func TestActivity_AppearsInAppNotifications(t *testing.T) {
 	testtier.LongOnly(t)
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
 		const path = "/ocs/v2.php/apps/notifications/api/v2/notifications"
-		t, app, bert := c.t, boxes[1].NewBrowser(), c.logIn(boxes[2], "bert")
+		t, app, bert := c.t, boxes[1].NewBrowser(), boxes[2].LoggedInBrowser("bert")
 		_, password, err := boxes[1].Circle().AddAppPassword(t.Context(), "bert", "Phone")
 		must(t, err)
 		send := func(method, path, etag string) pagetest.Response {
@@ -231,17 +224,15 @@ func TestActivity_AppearsInAppNotifications(t *testing.T) {
 func TestDailyEmail_SentOnceADay(t *testing.T) {
 	testtier.LongOnly(t)
 	withActivityCircle(t, func(c *activityEnv, boxes []*appliancetest.Box) {
-		t, ada, bert := c.t, c.logIn(boxes[0], "ada"), c.logIn(boxes[1], "bert")
-		ada.getPage("/me").mustContain("Daily email")
-		ada.getPage("/shared/email").mustContain("can’t send email yet", "The daily email is off.")
+		t, ada, bert := c.t, boxes[0].LoggedInBrowser("ada"), boxes[1].LoggedInBrowser("bert")
+		ada.Get("/me").WantText("@activity.email")
+		ada.Get("/shared/email").WantText("@activity.email.no-server", "@activity.email.off")
 		must(t, boxes[0].AlertNotifier().SetMailServer(t.Context(), mustAccountID(t, boxes[0], "ada"), mail.Server{Host: "smtp.example.org", FromAddress: "box@example.org"}))
-		if p := ada.postForm("/shared/email", "mail", "ada@example.org\r\nBcc: x@example.org"); p.StatusCode != http.StatusUnprocessableEntity {
-			t.Errorf("an invalid address has status %d", p.StatusCode)
-		}
-		c.wantNoText(ada.postForm("/shared/email", "mail", "ada@example.org").mustContain("The daily email is on."), "can’t send")
+		ada.PostForm("/shared/email", "mail", "ada@example.org\r\nBcc: x@example.org").WantStatus(http.StatusUnprocessableEntity)
+		ada.PostForm("/shared/email", "mail", "ada@example.org").WantText("@activity.email.on").WantNo("@activity.email.no-server")
 		time.Sleep(3 * time.Second) // Bert's box receives the vault's key
-		bert.postForm("/shared/email", "mail", "bert@example.org")
-		bert.postForm("/me/language", "language", "de")
+		bert.PostForm("/shared/email", "mail", "bert@example.org")
+		bert.PostForm("/me/language", "language", "de")
 		c.comment(boxes[0], "ada", "First")
 		wantEmails := func(n int) []mail.Message {
 			t.Helper()
@@ -278,9 +269,9 @@ func TestDailyEmail_SentOnceADay(t *testing.T) {
 		c.setDown(true)
 		restartTomorrow()
 		wantEmails(2)
-		bert = c.logIn(survivors[0], "bert")
-		bert.getPage("/shared/email").mustContain("konnte nicht gesendet werden", "Service not available")
-		bert.postForm("/shared/email", "off", "yes").mustContain("ist deaktiviert")
+		bert = survivors[0].LoggedInBrowser("bert")
+		bert.Get("/shared/email").WantText("konnte nicht gesendet werden", "Service not available")
+		bert.PostForm("/shared/email", "off", "yes").WantText("ist deaktiviert")
 		c.setDown(false)
 		restartTomorrow()
 		wantEmails(2)

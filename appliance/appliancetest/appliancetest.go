@@ -43,6 +43,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 )
 
@@ -281,12 +282,5 @@ func (b *Box) Destroy() {
 // stops the test after timeout.
 func (e *Env) WaitUntil(what string, timeout time.Duration, cond func() bool) time.Duration {
 	e.T.Helper()
-	start := time.Now()
-	for e.refreshBoxes(); !cond(); e.refreshBoxes() {
-		if time.Since(start) > timeout {
-			e.T.Fatalf("not within %v: %s", timeout, what)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
-	return time.Since(start)
+	return testkit.WaitUntil(e.T, what, timeout, 100*time.Millisecond, func() bool { e.refreshBoxes(); return cond() })
 }

@@ -8,8 +8,10 @@ import (
 	"net/http/cookiejar"
 	"net/netip"
 	"sync"
+	"time"
 
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/provision/testtier/testkit"
 )
 
 // BrowserOrigin is the origin at which a Browser requests the web UI, whichever box answers.
@@ -24,6 +26,8 @@ type Browser struct {
 	// TargetBox is the box that answers. A test may change it to simulate a host name that resolves
 	// to another house.
 	TargetBox *Box
+	// Login is the user who was logged in by [Box.LoggedInBrowser].
+	Login string
 	// ClientAddr is the address from which the requests appear to come.
 	ClientAddr netip.Addr
 	// SimulateTLS makes the box treat the requests as HTTPS requests.
@@ -50,10 +54,26 @@ func (br *Browser) Transport() http.RoundTripper { return br.Client.Transport }
 func (b *Box) LoggedInBrowser(login string) *Browser {
 	b.env.T.Helper()
 	br := b.NewBrowser()
+	br.Login = login
 	if p := br.PostForm("/login", "login", login, "password", PasswordFor(login), "to", "/me"); p.FinalPath != "/me" {
 		b.env.T.Fatalf("%s logs in at %s: %d at %s", login, b.Name, p.StatusCode, p.FinalPath)
 	}
 	return br
+}
+
+// PostWithPassword submits a form together with the password of the given user.
+func (br *Browser) PostWithPassword(path, login string, fields ...string) pagetest.Response {
+	br.T.Helper()
+	return br.PostForm(path, append(fields, "password", PasswordFor(login))...)
+}
+
+// WaitForText reloads a page until it shows the text, and stops the test after two minutes.
+func (br *Browser) WaitForText(path, text string) (page pagetest.Response) {
+	br.T.Helper()
+	if !testkit.Poll(2*time.Minute, time.Second, func() bool { page = br.Get(path); return page.HasText(text) }) {
+		br.T.Fatalf("timed out waiting for %q in %v", text, page)
+	}
+	return page
 }
 
 // pipeListener is the in-memory listener for the web UI of a box. Its connections are pipes and not

@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/bucket"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
@@ -20,7 +21,7 @@ import (
 // withBackupsBucket runs fn in a circle in which Robin owns the protected bucket "backups".
 func withBackupsBucket(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes []*appliancetest.Box, robin ident.AccountID)) {
 	withWebCircle(t, keepers, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		v.logIn(boxes[0], "robin").postForm("/buckets", "what", "create", "name", "backups", "protected", "on").mustContain("Bucket created", "Protected")
+		boxes[0].LoggedInBrowser("robin").PostForm("/buckets", "what", "create", "name", "backups", "protected", "on").WantText("Bucket created", "Protected")
 		fn(v, boxes, mustAccountID(v.t, boxes[0], "robin"))
 	})
 }
@@ -92,9 +93,7 @@ func TestBucketKeys_FollowCurrentRights(t *testing.T) {
 		want(errOf(buckets.LookupKey(ctx, one.ID)), bucket.ErrNoSuchKey)
 
 		for _, login := range []string{"robin", all.ID} {
-			if got := sendClientRequest(v.Env, box, "GET", "/dav/robin/before.txt", "", basicAuth(login, all.Secret)); got.StatusCode != http.StatusUnauthorized {
-				t.Errorf("WebDAV answered an access key with %d", got.StatusCode)
-			}
+			sendClientRequest(box, "GET", "/dav/robin/before.txt", "", basicAuth(login, all.Secret)).WantStatus(http.StatusUnauthorized)
 		}
 	})
 }
@@ -115,70 +114,64 @@ func TestBucketKeys_AfterTheft(t *testing.T) {
 			t.Errorf("the key from the stolen box: %v", err)
 		}
 		newBucketKey(t, mill, robin, o)
-		session := v.logIn(mill, "robin")
-		session.getPage("/").mustContain("Replace your access keys")
-		session.getPage("/buckets").mustContain("only works on a home network")
-		session.postForm("/buckets", "what", "revoke", "key", older.ID).mustContain("Access key revoked")
-		if strings.Contains(session.getPage("/").Body, "Replace your access keys") {
-			t.Error("a key that was created after the theft counts as exposed")
-		}
+		session := mill.LoggedInBrowser("robin")
+		session.Get("/").WantText("@bucket.exposed")
+		session.Get("/buckets").WantText("only works on a home network")
+		session.PostForm("/buckets", "what", "revoke", "key", older.ID).WantText("@bucket.key.revoked")
+		session.Get("/").WantNo("@bucket.exposed")
 	})
 }
 
 func TestBucketPages_ManageKeysMembersAndDeletion(t *testing.T) {
 	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
-		t, robin, anna := v.t, v.logIn(boxes[0], "robin"), v.logIn(boxes[0], "anna")
-		wantMissing := func(s webSession, paths ...string) {
+		t, robin, anna := v.t, boxes[0].LoggedInBrowser("robin"), boxes[0].LoggedInBrowser("anna")
+		wantMissing := func(s *appliancetest.Browser, paths ...string) {
 			t.Helper()
 			for _, path := range paths {
-				if got := s.getPage(path).StatusCode; got != http.StatusNotFound {
+				if got := s.Get(path).StatusCode; got != http.StatusNotFound {
 					t.Errorf("%s has status %d, want 404", path, got)
 				}
 			}
 		}
 		for name, want := range map[string]string{"A_b": "must look like a host name", "anna": "Choose another name", "backups": "already have"} {
-			robin.postForm("/buckets", "what", "create", "name", name).mustContain(want)
+			robin.PostForm("/buckets", "what", "create", "name", name).WantText(want)
 		}
-		secret := robin.postForm("/buckets", "what", "key", "bucket", "backups", "label", "Laptop").submatch(`AWS_SECRET_ACCESS_KEY=(\w{40})`)
-		if strings.Contains(robin.getPage("/buckets").mustContain("Laptop").Body, secret) {
-			t.Error("the list of keys shows a secret")
-		}
+		secret := robin.PostForm("/buckets", "what", "key", "bucket", "backups", "label", "Laptop").Matches(`AWS_SECRET_ACCESS_KEY=(\w{40})`)[0]
+		robin.Get("/buckets").WantText("Laptop").WantNo(secret)
 		for _, path := range []string{"/albums", "/shared", "/sites", "/files"} {
-			if strings.Contains(robin.getPage(path).Body, "/backups") {
-				t.Errorf("%s links to the bucket", path)
-			}
+			robin.Get(path).WantNo("/backups")
 		}
 		wantMissing(robin, "/files/backups", "/buckets/robin", "/buckets/backups/object?key=none")
 
 		const download = "/buckets/backups/object?key=a"
 		putInBackups(t, boxes[0], "a", "private")
 		wantMissing(anna, "/buckets/backups", download)
-		robin.postForm("/buckets/backups", "what", "member", "who", string(mustAccountID(t, boxes[0], "anna")), "role", "read").mustContain("Change saved")
-		anna.postForm("/buckets/backups", "what", "delete")
-		anna.getPage(download).mustContain("private")
-		robin.postForm("/buckets/backups", "what", "delete").mustContain("Bucket deleted")
+		robin.PostForm("/buckets/backups", "what", "member", "who", string(mustAccountID(t, boxes[0], "anna")), "role", "read").WantText("Change saved")
+		anna.PostForm("/buckets/backups", "what", "delete")
+		anna.Get(download).WantText("private")
+		robin.PostForm("/buckets/backups", "what", "delete").WantText("Bucket deleted")
 		wantMissing(robin, download)
-		robin.postForm("/buckets", "what", "restore", "bucket", "backups").mustContain("Bucket restored")
-		robin.getPage(download).mustContain("private")
+		robin.PostForm("/buckets", "what", "restore", "bucket", "backups").WantText("Bucket restored")
+		robin.Get(download).WantText("private")
 	})
 }
 
 func TestBucketPages_ListAndDownloadObjects(t *testing.T) {
 	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
-		t, robin := v.t, v.logIn(boxes[0], "robin")
+		t, robin := v.t, boxes[0].LoggedInBrowser("robin")
 		for i := range 51 {
 			putInBackups(t, boxes[0], fmt.Sprintf("a&b/%02d <b>ü\"\n.html", i), fmt.Sprint("<html>", i))
 		}
-		page := robin.getPage("/buckets/backups").mustContain("51 objects", "Stored in 1 house")
+		page := robin.Get("/buckets/backups").WantText("51 objects", "Stored in 1 house")
 		for _, link := range []string{`href="([^"]*prefix=a[^"]*)"`, `href="([^"]*after=[^"]*)"`, `href="([^"]*)" download`} {
-			page = robin.getPage(page.submatch(link))
+			page = robin.Get(page.Matches(link)[0])
 		}
 		if page.Body != "<html>50" || !strings.HasPrefix(page.Header.Get("Content-Disposition"), "attachment") {
 			t.Errorf("the last object is %q with the header %v", page.Body, page.Header)
 		}
 		for _, bad := range []string{"\xff", strings.Repeat("x", 5000)} {
 			for _, query := range []string{"?prefix=", "?after=", "/object?key="} {
-				if got := robin.getPage("/buckets/backups" + query + url.QueryEscape(bad)).StatusCode; got >= 500 {
+				if got := robin.Get("/buckets/backups" + query + url.QueryEscape(bad)).StatusCode; got >= 500 {
 					t.Errorf("%s%.10q has status %d", query, bad, got)
 				}
 			}
@@ -189,10 +182,10 @@ func TestBucketPages_ListAndDownloadObjects(t *testing.T) {
 func TestBucketPages_RollBackUntilHistoryIsDeleted(t *testing.T) {
 	withBackupsBucket(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box, _ ident.AccountID) {
 		const path = "/buckets/backups"
-		t, box, robin := v.t, boxes[0], v.logIn(boxes[0], "robin")
-		rollback := func(to string) webPage {
+		t, box, robin := v.t, boxes[0], boxes[0].LoggedInBrowser("robin")
+		rollback := func(to string) pagetest.Response {
 			time.Sleep(time.Second)
-			return robin.postForm(path, "what", "rollback", "time", to)
+			return robin.PostForm(path, "what", "rollback", "time", to)
 		}
 		putInBackups(t, box, "a", "original")
 		time.Sleep(time.Minute)
@@ -204,21 +197,21 @@ func TestBucketPages_RollBackUntilHistoryIsDeleted(t *testing.T) {
 		_, appPassword, err := box.Circle().AddAppPassword(t.Context(), "robin", "Laptop")
 		must(t, err)
 		for _, action := range []string{"purge", "unprotect"} {
-			if got := robin.postForm(path, "what", action, "password", appPassword).StatusCode; got != http.StatusUnprocessableEntity {
+			if got := robin.PostForm(path, "what", action, "password", appPassword).StatusCode; got != http.StatusUnprocessableEntity {
 				t.Errorf("%s with an app password has status %d", action, got)
 			}
 		}
 		for _, bad := range []string{"", "1999-01-01T00:00", "2999-01-01T00:00"} {
-			rollback(bad).mustContain("doesn’t cover that time")
+			rollback(bad).WantText("@bucket.error.no-history")
 		}
-		undo := rollback(before).mustContain("2 objects were restored or removed", "1 object,").submatch(`name="time" value="([^"]+)"`)
-		robin.getPage(path + "/object?key=a").mustContain("original")
-		rollback(undo).mustContain("2 objects,")
-		robin.getPage(path + "/object?key=a").mustContain("encrypted")
+		undo := rollback(before).WantText("@bucket.rollback.done|n=2", "1 object,").Matches(`name="time" value="([^"]+)"`)[0]
+		robin.Get(path + "/object?key=a").WantText("original")
+		rollback(undo).WantText("2 objects,")
+		robin.Get(path + "/object?key=a").WantText("encrypted")
 
-		robin.postWithPassword(path, "robin", "what", "purge").mustContain("History deleted")
-		rollback(before).mustContain("doesn’t cover that time")
-		robin.postWithPassword(path, "robin", "what", "unprotect").mustContain("Turn on protection")
-		rollback(before).mustContain("isn’t protected")
+		robin.PostWithPassword(path, "robin", "what", "purge").WantText("History deleted")
+		rollback(before).WantText("@bucket.error.no-history")
+		robin.PostWithPassword(path, "robin", "what", "unprotect").WantText("@bucket.protect")
+		rollback(before).WantText("isn’t protected")
 	})
 }

@@ -12,9 +12,9 @@ func TestContacts_CannotBeChangedThroughWebDAVOrFilesPage(t *testing.T) {
 	withSmallBox(t, func(t *testing.T, box *appliancetest.Box) {
 		const file, refusal = "/Contacts/Personal/ben.vcf", "can’t be deleted, moved or changed as files"
 		card := []byte("BEGIN:VCARD\r\nVERSION:3.0\r\nUID:1\r\nFN:Ben\r\nEND:VCARD\r\n")
-		mustRespondWith(t, requestAsZoe(box, "PUT", "/remote.php/dav/addressbooks/users/zoe/Personal/ben.vcf", card), http.StatusCreated, "")
-		mustRespondWith(t, requestAsZoe(box, "DELETE", "/dav/zoe/Contacts", nil), http.StatusForbidden, refusal)
-		mustRespondWith(t, requestAsZoe(box, "PUT", "/dav/zoe"+file, nil), http.StatusForbidden, refusal)
+		requestAsZoe(box, "PUT", "/remote.php/dav/addressbooks/users/zoe/Personal/ben.vcf", card).WantStatus(http.StatusCreated).WantHTML("")
+		requestAsZoe(box, "DELETE", "/dav/zoe/Contacts", nil).WantStatus(http.StatusForbidden).WantHTML(refusal)
+		requestAsZoe(box, "PUT", "/dav/zoe"+file, nil).WantStatus(http.StatusForbidden).WantHTML(refusal)
 
 		box.MustWrite("zoe", "/other", []byte("other"))
 		browser := box.LoggedInBrowser("zoe")

@@ -36,30 +36,26 @@ func TestCalendarPages_ListSharesAndLinks(t *testing.T) {
 		settings := find(created, `action="(/calendar/settings[^"]*)"`)
 		ada.PostForm(settings, "what", "people", "who", find(created, `name="who" value="([^"]*)"`))
 		env.WaitUntil("the member's Shared tab has a dot", time.Minute, hasDot)
-		pagetest.Want(t, ben.Get("/shared").Body, "shared the calendar “Family” with you", "Calendars and contacts", "Can view")
+		ben.Get("/shared").WantHTML("@activity.shared.calendar|title=Family", "@collection.shared", "@album.may.look")
 		if hasDot() {
 			t.Error("the dot remains after the member has seen the entry")
 		}
 
-		linked := ada.PostForm(settings, "what", "link")
-		pagetest.Want(t, linked.Body, "This link only works on the Wi‑Fi", "can’t subscribe without remote access")
+		linked := ada.PostForm(settings, "what", "link").WantHTML("This link only works on the Wi‑Fi", "@collection.link.services")
 		feed := find(linked, `>http://[^/]*(/[^<]*)</textarea>`)
-		pagetest.Want(t, box.NewBrowser().Get(feed).Body, "X-WR-CALNAME:Family")
-		pagetest.Want(t, ada.Get("/shared").Body, "anyone with the link", "Calendar · Never expires")
+		box.NewBrowser().Get(feed).WantHTML("X-WR-CALNAME:Family")
+		ada.Get("/shared").WantHTML("@collection.shared.link", "Calendar · Never expires")
 		memberPage := ben.Get(find(ben.Get("/calendar"), `href="(/calendar/settings[^"]*)"`)).Body
-		if !strings.Contains(memberPage, "Anyone with the link") || strings.Contains(memberPage, feed) {
-			t.Error("the member's page must mention the link without revealing it")
-		}
-		revoked := ada.PostForm(find(ada.Get("/links"), `action="(/calendar/[^"]*)"`))
-		pagetest.Want(t, revoked.Body, "Link turned off.", "Create link")
+		pagetest.Want(t, memberPage, "Anyone with the link")
+		pagetest.WantNo(t, memberPage, feed)
+		ada.PostForm(find(ada.Get("/links"), `action="(/calendar/[^"]*)"`)).WantHTML("@links.ended", "Create link")
 		if box.NewBrowser().Get(feed).StatusCode == http.StatusOK {
 			t.Error("the link works after it was turned off")
 		}
 
 		ada.PostForm(settings, "what", "remove")
-		trash := ada.Get("/removed/ada")
-		pagetest.Want(t, trash.Body, "Family")
+		trash := ada.Get("/removed/ada").WantHTML("Family")
 		ada.PostForm("/files/ada?do=undo", "node", find(trash, `name="node" value="([^"]*)"`))
-		pagetest.Want(t, ben.Get("/calendar").Body, "Family")
+		ben.Get("/calendar").WantHTML("Family")
 	})
 }

@@ -64,20 +64,20 @@ func withTwoHomes(t *testing.T, nat p2ptest.NATType, fn func(v webCircleEnv, oak
 
 func TestPairing_BothPagesExplainBlockingRouters(t *testing.T) {
 	withTwoHomes(t, p2ptest.Symmetric, func(v webCircleEnv, oak, mill *appliancetest.Box) {
-		ada, bert := v.logIn(oak, "ada"), webSession{v.t, mill.NewBrowser()}
-		invitation := webPage{v.t, ada.PostForm("/invite/box", "friend", "here")}
-		live := invitation.submatch(`data-live="(/live/waiting[^"]*)"`)
-		bert.PostForm("/join", "ticket", invitation.submatch(`>([^<]*)</textarea>`), "house", "Mill Lane", "box", "mill",
+		ada, bert := oak.LoggedInBrowser("ada"), mill.NewBrowser()
+		invitation := ada.PostForm("/invite/box", "friend", "here")
+		live := invitation.Matches(`data-live="(/live/waiting[^"]*)"`)[0]
+		bert.PostForm("/join", "ticket", invitation.Matches(`>([^<]*)</textarea>`)[0], "house", "Mill Lane", "box", "mill",
 			"person", "Bert", "login", "bert", "password", appliancetest.PasswordFor("bert"))
 		time.Sleep(2 * time.Minute)
-		bert.getPage("/joining").mustContain("Still searching")
+		bert.Get("/joining").WantText("Still searching")
 
 		time.Sleep(2 * time.Minute)
 		const blocked, advice = "The other box is online, but your routers block each other.", "in either house, turn on “UPnP” or forward port 4717"
-		bert.getPage("/joining").mustContain(blocked, advice, "hasn’t used the invitation")
-		ada.getPage(invitation.FinalPath).mustContain(blocked, advice, "The invitation is still unused.")
-		ada.getPage("/invite/box").mustContain(blocked, "How to fix a connection")
-		webPage{v.t, ada.Do("GET", live, nil, "Accept", "text/html")}.mustContain(blocked)
+		bert.Get("/joining").WantText(blocked, advice, "@connect.unused.here")
+		ada.Get(invitation.FinalPath).WantText(blocked, advice, "@connect.unused")
+		ada.Get("/invite/box").WantText(blocked, "@connect.help")
+		ada.Do("GET", live, nil, "Accept", "text/html").WantText(blocked)
 	})
 }
 
@@ -85,25 +85,25 @@ func TestDirectories_PagesSayWhatWasChecked(t *testing.T) {
 	testtier.LongOnly(t)
 	withTwoHomes(t, p2ptest.PortRestricted, func(v webCircleEnv, oak, mill *appliancetest.Box) {
 		mill.Join(oak, "bert")
-		ada := v.logIn(oak, "ada")
+		ada := oak.LoggedInBrowser("ada")
 		ada.PostForm("/box/directories/test")
-		v.waitForPageText(ada, "/box/care", "BitTorrent directory: a test record was saved and read back.")
-		ada.getPage("/box/care").mustContain("IPFS directory: off")
+		ada.WaitForText("/box/care", "@directories.check.reread|name=BitTorrent directory")
+		ada.Get("/box/care").WantText("IPFS directory: off")
 
 		member, _ := oak.Circle().Roster().Box(mill.ID())
 		house := "/circle/houses/" + string(member.House)
 		mill.Crash()
 		time.Sleep(4 * time.Minute)
-		ada.getPage(house).mustContain("There’s no sign of the box at Mill Lane.")
+		ada.Get(house).WantText("@connect.no-sign|box=the box at Mill Lane")
 
 		oak.Machine.SetUnplugged(true)
 		time.Sleep(time.Minute)
-		v.waitForPageText(ada, house, "No public directory is responding")
-		webPage{v.t, ada.PostForm("/invite/box", "friend", "home")}.mustContain("may only work on your home network")
+		ada.WaitForText(house, "@connect.no-directory")
+		ada.PostForm("/invite/box", "friend", "home").WantText("may only work on your home network")
 		ada.PostForm("/box/directories/test")
-		v.waitForPageText(ada, "/box/care", "BitTorrent directory: a test record couldn’t be saved.")
+		ada.WaitForText("/box/care", "@directories.check.failed|name=BitTorrent directory")
 
-		webPage{v.t, ada.PostForm("/box/directories")}.mustContain("Public directories are off.")
-		v.waitForPageText(ada, house, "public directories are off")
+		ada.PostForm("/box/directories").WantText("@strangers.not")
+		ada.WaitForText(house, "public directories are off")
 	})
 }

@@ -153,10 +153,7 @@ func (s lockStory) installUpdate(b *appliancetest.Box, number uint64) {
 	}
 	var file bytes.Buffer
 	must(s.t, bundle.Write(&file, h, updatetest.SigningKey(), func(name string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(name)), nil }))
-	r := b.NewBrowser().Do(http.MethodPut, "/update", &file, "Authorization", basicAuth(b.KeeperLogin, appliancetest.PasswordFor(b.KeeperLogin)))
-	if r.StatusCode != http.StatusOK {
-		s.t.Fatalf("update: %d %s", r.StatusCode, r.Body)
-	}
+	b.NewBrowser().Do(http.MethodPut, "/update", &file, "Authorization", basicAuth(b.KeeperLogin, appliancetest.PasswordFor(b.KeeperLogin))).WantStatus(http.StatusOK)
 	s.WaitUntil(b.Name+" stops for the update", time.Minute, func() bool { return !b.IsOpen() })
 }
 
@@ -208,7 +205,7 @@ func TestEncryption_MergeKeepsOldCodeUntilNewOneIsConfirmed(t *testing.T) {
 		elm := startBoxWithCircle(s.Env, "elm", "Elm Lane", "Ducks", "cleo", s.Net.AddMachine())
 		into := elm.Circle().Roster().Circle()
 		requestMerge(s.Env, s.oak, elm, elm.CreateTicket(), "yes")
-		newMergeSession(s.Env, s.mill, "bert").PostForm("/circle/joining/yes", "into", string(into), "password", appliancetest.PasswordFor("bert"))
+		s.mill.LoggedInBrowser("bert").PostForm("/circle/joining/yes", "into", string(into), "password", appliancetest.PasswordFor("bert"))
 		s.WaitUntil("elm has the records of both boxes", 5*time.Minute, func() bool {
 			boxes := elm.DiskLock().Status().Boxes
 			return len(slices.DeleteFunc(boxes, func(b disklock.BoxStatus) bool { return b.State != disklock.StateLocked })) == 2

@@ -99,15 +99,14 @@ func TestEncryption_BoxDeclaredLostNeedsApproval(t *testing.T) {
 
 func TestEncryption_SplitLeavesBothSidesAbleToStart(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
-		web := webCircleEnv{s.Env, s.t}
-		bert := web.logIn(s.mill, "bert")
-		web.waitForPageText(bert, "/circle/part?box=mill", "Both sides have everyone’s files.")
-		bert.postWithPassword("/circle/part", "bert", "box", "mill")
+		bert := s.mill.LoggedInBrowser("bert")
+		bert.WaitForText("/circle/part?box=mill", "Both sides have everyone’s files.")
+		bert.PostWithPassword("/circle/part", "bert", "box", "mill")
 		for _, b := range s.Boxes() {
 			b.WaitForLockState(disklock.StateAlone)
 			s.mustStartWithoutHelp(b)
 		}
-		web.logIn(s.mill, "bert").postWithPassword("/box/out/own", "bert", "circle", "Bantams").mustContain("Bantams was created")
+		s.mill.LoggedInBrowser("bert").PostWithPassword("/box/out/own", "bert", "circle", "Bantams").WantText("Bantams was created")
 		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways))
 		s.mill.WaitForLockState(disklock.StateLocked)
 		s.powerCycle(s.mill)

@@ -58,34 +58,34 @@ func TestEncryptionPages_FromTurningOnToTurningOff(t *testing.T) {
 }
 
 func (v encryptionPagesEnv) turnOn() (code string) {
-	anna := v.logIn(v.mill, "anna")
-	v.waitForPageText(anna, "/", "Encrypt the boxes")
-	anna.getPage("/circle").mustContain("Encryption is off")
-	anna.getPage(encryptionPath+"/on").mustContain("no other house is online", "new router", "You could lose everything", "Wi-Fi password")
-	sheet := anna.postWithPassword(encryptionPath+"/on", "anna").mustContain("Keep it away from the boxes")
-	code = sheet.submatch(recoveryCodePattern)
-	v.logIn(v.mill, "ben").getPage(sheet.FinalPath).mustContain("That page has expired")
-	anna.postForm(sheet.FinalPath, "group", "").mustContain("That doesn’t match")
-	anna.getPage(encryptionPath).mustContain("Encryption is off")
-	anna.postForm(sheet.FinalPath, "group", strings.ToUpper(code[len(code)-5:])).mustContain("not every box is protected", "Not protected yet")
+	anna := v.mill.LoggedInBrowser("anna")
+	anna.WaitForText("/", "@lock.offer")
+	anna.Get("/circle").WantText("@lock.off")
+	anna.Get(encryptionPath+"/on").WantText("@lock.terms.person", "new router", "@lock.terms.loss", "@field.wifi-password")
+	sheet := anna.PostWithPassword(encryptionPath+"/on", "anna").WantText("@lock.code.keep")
+	code = sheet.Matches(recoveryCodePattern)[0]
+	v.mill.LoggedInBrowser("ben").Get(sheet.FinalPath).WantText("@lock.code.expired")
+	anna.PostForm(sheet.FinalPath, "group", "").WantText("@lock.code.group.wrong")
+	anna.Get(encryptionPath).WantText("@lock.off")
+	anna.PostForm(sheet.FinalPath, "group", strings.ToUpper(code[len(code)-5:])).WantText("@lock.on.some", "Not protected yet")
 	v.mill.WaitForLockState(disklock.StateLocked)
 	v.oak.WaitForLockState(disklock.StateLocked)
-	robin := v.logIn(v.mill, "robin")
-	v.waitForPageText(robin, encryptionPath, "Oak Lane Partly protected")
-	anna.getPage(encryptionPath).mustContain("not every box is protected", "sudo redhen lock wipe")
-	v.waitForPageText(anna, "/circle", "it doesn’t fully protect")
-	robin.getPage("/me").mustContain("even if the boxes are encrypted: The person anna and The person ben.")
-	v.logIn(v.oak, "ben").getPage("/me").mustContain("A keeper’s password can unlock a stolen box")
+	robin := v.mill.LoggedInBrowser("robin")
+	robin.WaitForText(encryptionPath, "Oak Lane Partly protected")
+	anna.Get(encryptionPath).WantText("@lock.on.some", "sudo redhen lock wipe")
+	anna.WaitForText("/circle", "@fault.box-unprotected.what")
+	robin.Get("/me").WantText("@lock.readers.text|keepers=The person anna and The person ben")
+	v.oak.LoggedInBrowser("ben").Get("/me").WantText("@lock.terms.password")
 	return code
 }
 
 func (v encryptionPagesEnv) checkOnlyKeepersWithPasswordsAct() {
-	robin, anna := v.logIn(v.mill, "robin"), v.logIn(v.mill, "anna")
+	robin, anna := v.mill.LoggedInBrowser("robin"), v.mill.LoggedInBrowser("anna")
 	for _, action := range []string{"/on", "/off", "/code", "/new-code", "/mode"} {
-		robin.postWithPassword(encryptionPath+action, "robin", "mode", "never").mustContain("Only keepers")
-		anna.postWithPassword(encryptionPath+action, "robin", "mode", "never").mustContain("Wrong password")
+		robin.PostWithPassword(encryptionPath+action, "robin", "mode", "never").WantText("Only keepers")
+		anna.PostWithPassword(encryptionPath+action, "robin", "mode", "never").WantText("Wrong password")
 	}
-	v.logIn(v.mill, "ben").postWithPassword(encryptionPath+"/mode", "ben", "mode", "never")
+	v.mill.LoggedInBrowser("ben").PostWithPassword(encryptionPath+"/mode", "ben", "mode", "never")
 	if s := v.mill.DiskLock().Status(); !s.Enabled || s.HasUnconfirmedCode || v.mill.HasClearKey() {
 		v.t.Fatalf("a refused request had an effect: %+v", s)
 	}
@@ -93,67 +93,63 @@ func (v encryptionPagesEnv) checkOnlyKeepersWithPasswordsAct() {
 }
 
 func (v encryptionPagesEnv) replaceCode(oldCode string) (code string) {
-	ben := v.logIn(v.oak, "ben")
-	oldSheet := ben.postWithPassword(encryptionPath+"/code", "ben").mustContain(oldCode)
-	sheet := ben.postWithPassword(encryptionPath+"/new-code", "ben")
-	code = sheet.submatch(recoveryCodePattern)
-	ben.getPage("/").mustContain("Save your new recovery code")
-	ben.getPage(oldSheet.FinalPath).mustContain("the code has changed")
-	ben.postForm(sheet.FinalPath, "group", code).mustContain("Recovery code confirmed")
-	ben.postForm(encryptionPath+"/check", "password", "a guess").mustContain("That doesn’t unlock this box")
-	ben.postForm(encryptionPath+"/check", "password", code).mustContain("That works")
+	ben := v.oak.LoggedInBrowser("ben")
+	oldSheet := ben.PostWithPassword(encryptionPath+"/code", "ben").WantText(oldCode)
+	sheet := ben.PostWithPassword(encryptionPath+"/new-code", "ben")
+	code = sheet.Matches(recoveryCodePattern)[0]
+	ben.Get("/").WantText("@lock.code.pending")
+	ben.Get(oldSheet.FinalPath).WantText("@lock.code.expired")
+	ben.PostForm(sheet.FinalPath, "group", code).WantText("Recovery code confirmed")
+	ben.PostForm(encryptionPath+"/check", "password", "a guess").WantText("That doesn’t unlock this box")
+	ben.PostForm(encryptionPath+"/check", "password", code).WantText("That works")
 	return code
 }
 
 // restartOakBehindNewRouter returns a browser on the home network of the locked box.
-func (v encryptionPagesEnv) restartOakBehindNewRouter() webSession {
+func (v encryptionPagesEnv) restartOakBehindNewRouter() *appliancetest.Browser {
 	v.oak.Stop()
 	v.oak.ReplaceRouter()
 	v.oak.Start()
-	visitor := webSession{v.t, v.oak.NewBrowser()}
-	v.waitForPageText(visitor, "/", "A keeper needs to approve this box")
+	visitor := v.oak.NewBrowser()
+	visitor.WaitForText("/", "@stuck.locked.what.approval")
 	return visitor
 }
 
 func (v encryptionPagesEnv) approveNewRouter() {
 	v.restartOakBehindNewRouter()
-	anna := v.logIn(v.mill, "anna")
-	link := anna.getPage("/").mustContain("has started with a different router", "The person ben still has it").submatch(`href="([^"]*/approve[^"]*)"`)
-	v.waitForPageText(anna, encryptionPath, "Offline or locked. Last status")
-	if home := v.logIn(v.mill, "ben").getPage("/").mustContain("if you still have it"); strings.Contains(home.Body, "Get a new box") {
-		v.t.Error("the keeper of the waiting box is advised to replace it")
-	}
+	anna := v.mill.LoggedInBrowser("anna")
+	link := anna.Get("/").WantText("@lock.request.other-router", "The person ben still has it").Matches(`href="([^"]*/approve[^"]*)"`)[0]
+	anna.WaitForText(encryptionPath, "@lock.offline")
+	v.mill.LoggedInBrowser("ben").Get("/").WantText("@lock.approve.text.own").WantNo("@deed.new")
 	if !slices.ContainsFunc(reportedFaults(v.t, v.mill), func(f status.Fault) bool { return f.Code == status.CodeUnlockApproval }) {
 		v.t.Error("the status lacks the unlock request")
 	}
-	anna.getPage(anna.getPage(link).submatch(`href="(/circle/gone[^"]*)"`)).mustContain("oak")
-	v.logIn(v.mill, "robin").postWithPassword(link, "robin").mustContain("Only keepers")
-	anna.postWithPassword(link, "robin").mustContain("Wrong password")
-	anna.postWithPassword(link, "anna").mustContain("Approved")
+	anna.Get(anna.Get(link).Matches(`href="(/circle/gone[^"]*)"`)[0]).WantText("oak")
+	v.mill.LoggedInBrowser("robin").PostWithPassword(link, "robin").WantText("Only keepers")
+	anna.PostWithPassword(link, "robin").WantText("Wrong password")
+	anna.PostWithPassword(link, "anna").WantText("Approved")
 	v.oak.WaitOpen()
-	anna.getPage(link).mustContain("isn’t waiting for approval")
+	anna.Get(link).WantText("@lock.error.no-unlock-request")
 }
 
 func (v encryptionPagesEnv) unlockByHand(oldCode, code string) {
 	visitor := v.restartOakBehindNewRouter()
 	outsider := v.oak.NewBrowser()
 	outsider.ClientAddr = netip.MustParseAddr("198.51.100.9")
-	if got := outsider.PostForm("/unlock", "password", code); got.StatusCode != http.StatusForbidden {
-		v.t.Errorf("unlocking from the internet: status %d", got.StatusCode)
-	}
-	visitor.getPage("/").mustContain("This box is locked", "Nothing is lost", "Password or recovery code")
-	visitor.postForm("/unlock", "password", oldCode).mustContain("That doesn’t unlock this box")
-	visitor.postForm("/unlock", "password", code).mustContain("Box unlocked")
+	outsider.PostForm("/unlock", "password", code).WantStatus(http.StatusForbidden)
+	visitor.Get("/").WantText("@stuck.locked.head", "@lost.nothing", "@lock.secret")
+	visitor.PostForm("/unlock", "password", oldCode).WantText("That doesn’t unlock this box")
+	visitor.PostForm("/unlock", "password", code).WantText("@lock.unlocked")
 	v.oak.WaitOpen()
-	webSession{v.t, v.oak.NewBrowser()}.postForm("/unlock", "password", code).mustContain("Log in")
+	v.oak.NewBrowser().PostForm("/unlock", "password", code).WantText("Log in")
 }
 
 func (v encryptionPagesEnv) turnOff() {
-	ben := v.logIn(v.oak, "ben")
-	ben.postWithPassword(encryptionPath+"/mode", "ben", "mode", "sometimes").mustContain("Choose when to lock this box")
-	ben.postWithPassword(encryptionPath+"/mode", "ben", "mode", "never").mustContain("Saved")
-	v.waitForPageText(v.logIn(v.mill, "robin"), "/circle", "encryption is turned off for this box")
-	ben.postWithPassword(encryptionPath+"/off", "ben").mustContain("Encryption is off")
+	ben := v.oak.LoggedInBrowser("ben")
+	ben.PostWithPassword(encryptionPath+"/mode", "ben", "mode", "sometimes").WantText("@lock.error.invalid-mode")
+	ben.PostWithPassword(encryptionPath+"/mode", "ben", "mode", "never").WantText("Saved")
+	v.mill.LoggedInBrowser("robin").WaitForText("/circle", "@lock.state.never")
+	ben.PostWithPassword(encryptionPath+"/off", "ben").WantText("@lock.off")
 	v.mill.WaitForLockState(disklock.StateOff)
 }
 
@@ -163,9 +159,7 @@ func (v encryptionPagesEnv) callLockAPI(action, keeper string, wantStatus int) (
 	body, err := json.Marshal(api.LockRequest{KeeperLogin: keeper, Password: appliancetest.PasswordFor(keeper), BoxNameOrID: "oak", Mode: "never"})
 	must(v.t, err)
 	got := v.mill.NewBrowser().Do("POST", "/v1/lock/"+action, strings.NewReader(string(body)), "Authorization", basicAuth("anna", appliancetest.PasswordFor("anna")))
-	if got.StatusCode != wantStatus {
-		v.t.Fatalf("%s by %s: status %d, want %d: %s", action, keeper, got.StatusCode, wantStatus, got.Body)
-	}
+	got.WantStatus(wantStatus)
 	must(v.t, json.Unmarshal([]byte(got.Body), &result))
 	return result
 }
@@ -181,20 +175,20 @@ func TestEncryptionAPI_UnlocksAnotherBoxUntilItIsStolen(t *testing.T) {
 		v.callLockAPI("approve", "anna", http.StatusOK)
 		v.oak.WaitOpen()
 		key := v.callLockAPI("key", "anna", http.StatusOK).DiskKey
-		v.restartOakBehindNewRouter().postForm("/unlock", "password", key).mustContain("Box unlocked")
+		v.restartOakBehindNewRouter().PostForm("/unlock", "password", key).WantText("@lock.unlocked")
 		v.oak.WaitOpen()
 		v.WaitForReplication(2, 5*time.Minute)
 
-		anna := v.logIn(v.mill, "anna")
-		v.waitForPageText(anna, encryptionPath, "Oak Lane Encrypted")
-		anna.postWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane")
-		v.waitForPageText(anna, "/circle", "It was encrypted when it was last online")
+		anna := v.mill.LoggedInBrowser("anna")
+		anna.WaitForText(encryptionPath, "Oak Lane Encrypted")
+		anna.PostWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane")
+		anna.WaitForText("/circle", "@lock.stolen.locked")
 	})
 }
 
 func (v encryptionPagesEnv) checkEventLog() {
-	robin := v.logIn(v.mill, "robin")
+	robin := v.mill.LoggedInBrowser("robin")
 	for _, text := range []string{"anna turned on disk encryption.", "ben replaced the recovery code", "anna approved unlocking oak", "turned off disk encryption."} {
-		v.waitForPageText(robin, "/circle/log", text)
+		robin.WaitForText("/circle/log", text)
 	}
 }

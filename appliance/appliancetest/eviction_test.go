@@ -3,9 +3,7 @@ package appliancetest_test
 import (
 	"archive/zip"
 	"encoding/base64"
-	"html"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -27,14 +25,14 @@ const evictionNoticeDay = 24 * 30 * time.Millisecond
 // no box.
 type evictionEnv struct {
 	*appliancetest.Env
-	keeperSessions map[*appliancetest.Box]evictionSession
+	keeperSessions map[*appliancetest.Box]*appliancetest.Browser
 	photo          []byte
 }
 
 func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := appliancetest.New(t, appliancetest.Config{NetworkConfig: p2ptest.Config{OneWayLatency: 5 * time.Millisecond}, EnableWebUI: true, EvictionNoticeHour: evictionNoticeDay / 24})
-		h := evictionEnv{w, map[*appliancetest.Box]evictionSession{}, randomBytes(1, 50_000)}
+		h := evictionEnv{w, map[*appliancetest.Box]*appliancetest.Browser{}, randomBytes(1, 50_000)}
 		oak := w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		oak.CreateCircle("Henhouse", "ada")
 		for _, names := range [][3]string{{"mill", "Mill Lane", "bert"}, {"hill", "Hill Top", "carl"}}[:n-1] {
@@ -47,66 +45,28 @@ func withEvictionEnv(t *testing.T, n int, fn func(t *testing.T, h evictionEnv, b
 	})
 }
 
-// evictionSession is the browser of a logged-in user. An evictionPage is a response that such a
-// user received.
-type (
-	evictionSession struct {
-		*appliancetest.Browser
-		t     testing.TB
-		login string
-	}
-	evictionPage struct {
-		pagetest.Response
-		session evictionSession
-	}
-)
-
-func (e evictionEnv) logIn(b *appliancetest.Box, login string) evictionSession {
-	return evictionSession{b.LoggedInBrowser(login), e.T, login}
-}
-
-func (s evictionSession) getPage(path string) evictionPage { return evictionPage{s.Get(path), s} }
-
-func (s evictionSession) postForm(path string, form ...string) evictionPage {
-	return evictionPage{s.PostForm(path, form...), s}
-}
-
 // clientRequest sends a request as a newly started client does, with the user's password and
 // without cookies.
-func (s evictionSession) clientRequest(method, path, body string, header ...string) evictionPage {
-	credentials := base64.StdEncoding.EncodeToString([]byte(s.login + ":" + appliancetest.PasswordFor(s.login)))
-	return evictionPage{s.TargetBox.NewBrowser().Do(method, path, strings.NewReader(body), append(header, "Authorization", "Basic "+credentials)...), s}
+func clientRequest(s *appliancetest.Browser, method, path, body string, header ...string) pagetest.Response {
+	credentials := base64.StdEncoding.EncodeToString([]byte(s.Login + ":" + appliancetest.PasswordFor(s.Login)))
+	return s.TargetBox.NewBrowser().Do(method, path, strings.NewReader(body), append(header, "Authorization", "Basic "+credentials)...)
 }
 
-func (p evictionPage) plainText() string {
-	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(p.Body, " "))), " ")
-}
-
-func (p evictionPage) mustContain(texts ...string) evictionPage {
-	p.session.t.Helper()
-	for _, text := range texts {
-		if !strings.Contains(p.plainText(), text) {
-			p.session.t.Fatalf("%s at %s does not read %q in (%d): %s", p.session.login, p.session.TargetBox.Name, text, p.StatusCode, p.plainText())
-		}
-	}
-	return p
-}
-
-func (e evictionEnv) keeperSession(b *appliancetest.Box) evictionSession {
-	if e.keeperSessions[b].Browser == nil {
-		e.keeperSessions[b] = e.logIn(b, b.KeeperLogin)
+func (e evictionEnv) keeperSession(b *appliancetest.Box) *appliancetest.Browser {
+	if e.keeperSessions[b] == nil {
+		e.keeperSessions[b] = b.LoggedInBrowser(b.KeeperLogin)
 	}
 	return e.keeperSessions[b]
 }
 
 // setHostedUsers makes the keeper of box b submit the "My box" form, so that the box stores the
 // files of all keepers and of the given users only.
-func (e evictionEnv) setHostedUsers(b *appliancetest.Box, users ...string) evictionPage {
+func (e evictionEnv) setHostedUsers(b *appliancetest.Box, users ...string) pagetest.Response {
 	var form []string
 	for _, login := range append(users, "ada", "bert", "carl") {
 		form = append(form, "hold", login)
 	}
-	return e.keeperSession(b).postForm("/box", form...)
+	return e.keeperSession(b).PostForm("/box", form...)
 }
 
 func (e evictionEnv) statusReport(box *appliancetest.Box) (status.Report, status.Space) {
@@ -135,29 +95,29 @@ func (e evictionEnv) waitUntilSpaceLost(box *appliancetest.Box) {
 
 const fingerprintPropfind = `<d:propfind xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns"><d:prop><oc:data-fingerprint/></d:prop></d:propfind>`
 
-func listAsDesktopClient(v evictionSession) evictionPage {
-	return v.clientRequest("PROPFIND", "/remote.php/dav/files/zoe/", fingerprintPropfind, "Depth", "1", "User-Agent", "Mozilla/5.0 (Linux) mirall/3.7.3")
+func listAsDesktopClient(v *appliancetest.Browser) pagetest.Response {
+	return clientRequest(v, "PROPFIND", "/remote.php/dav/files/zoe/", fingerprintPropfind, "Depth", "1", "User-Agent", "Mozilla/5.0 (Linux) mirall/3.7.3")
 }
 
 // checkFrontendsReportLostSpace checks that every frontend answers with status 503 and says that
 // zoe's files are lost.
-func checkFrontendsReportLostSpace(t *testing.T, zoe evictionSession) {
+func checkFrontendsReportLostSpace(t *testing.T, zoe *appliancetest.Browser) {
 	t.Helper()
-	for frontend, response := range map[string]evictionPage{
-		"files":  zoe.getPage("/files/zoe"),
-		"photos": zoe.getPage("/photos"),
-		"WebDAV": zoe.clientRequest("PROPFIND", "/dav/zoe/", "", "Depth", "1"),
-		"upload": zoe.clientRequest("PUT", "/dav/zoe/new", "new"),
+	for frontend, response := range map[string]pagetest.Response{
+		"files":  zoe.Get("/files/zoe"),
+		"photos": zoe.Get("/photos"),
+		"WebDAV": clientRequest(zoe, "PROPFIND", "/dav/zoe/", "", "Depth", "1"),
+		"upload": clientRequest(zoe, "PUT", "/dav/zoe/new", "new"),
 		"app":    listAsDesktopClient(zoe),
-		"phone":  zoe.clientRequest("PROPFIND", "/remote.php/dav/files/zoe/", "", "Depth", "1", "User-Agent", "Mozilla/5.0 (Android) Nextcloud-android/3.29.0"),
+		"phone":  clientRequest(zoe, "PROPFIND", "/remote.php/dav/files/zoe/", "", "Depth", "1", "User-Agent", "Mozilla/5.0 (Android) Nextcloud-android/3.29.0"),
 	} {
-		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(response.plainText(), "No house has these files any more.") {
-			t.Errorf("%s: %d %.300s", frontend, response.StatusCode, response.plainText())
+		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(response.Text(), "No house has these files any more.") {
+			t.Errorf("%s: %d %.300s", frontend, response.StatusCode, response.Text())
 		}
 	}
 }
 
-func zipEntryNames(t *testing.T, s evictionPage) (names []string) {
+func zipEntryNames(t *testing.T, s pagetest.Response) (names []string) {
 	z, err := zip.NewReader(strings.NewReader(s.Body), int64(len(s.Body)))
 	must(t, err)
 	for _, f := range z.File {
@@ -173,17 +133,15 @@ func zipEntryNames(t *testing.T, s evictionPage) (names []string) {
 func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 	withEvictionEnv(t, 2, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		oak, mill := boxes[0], boxes[1]
-		zoe := h.logIn(mill, "zoe")
-		before := listAsDesktopClient(zoe).mustContain("redhen").plainText()
-		h.setHostedUsers(oak).mustContain("Your box still stores The person zoe’s files", "30 days after the owner sees the notice, whichever comes first")
-		h.setHostedUsers(mill).mustContain("You declined to store The person zoe’s files, but your box still has one of the last copies")
-		h.keeperSession(mill).getPage("/").mustContain("Your box has one of the last copies of The person zoe’s files")
+		zoe := mill.LoggedInBrowser("zoe")
+		before := listAsDesktopClient(zoe).WantText("redhen").Text()
+		h.setHostedUsers(oak).WantText("Your box still stores The person zoe’s files", "@going.when.unread")
+		h.setHostedUsers(mill).WantText("@going.box.last.among|spaces=The person zoe’s files")
+		h.keeperSession(mill).Get("/").WantText("Your box has one of the last copies of The person zoe’s files")
 		h.checkAfterDays(40, oak, 2)
-		if text := zoe.getPage("/").mustContain("Your files will be lost on", "Soon no house will store your files", "in 30 days", "Download all").plainText(); strings.Contains(text, "Upload new photos automatically") {
-			t.Errorf("the setup checklist is shown during a notice period: %s", text)
-		}
-		zoe.getPage("/files/zoe").mustContain("No house is set to keep a permanent copy of these files.", "What to do")
-		if names := zipEntryNames(t, zoe.getPage("/going/zip")); !slices.Contains(names, "zoe/photo") {
+		pagetest.WantNo(t, zoe.Get("/").WantText("@calm.ending|all=Your files", "Soon no house will store your files", "in 30 days", "Download all").Text(), "@checklist.phone.text")
+		zoe.Get("/files/zoe").WantText("@kept.ending", "What to do")
+		if names := zipEntryNames(t, zoe.Get("/going/zip")); !slices.Contains(names, "zoe/photo") {
 			t.Errorf("everything: %q", names)
 		}
 		h.checkAfterDays(29, oak, 2)
@@ -192,20 +150,18 @@ func TestEviction_RemovesLastCopyThirtyDaysAfterOwnerReadsNotice(t *testing.T) {
 		}
 		h.waitUntilSpaceLost(mill)
 		checkFrontendsReportLostSpace(t, zoe)
-		home := zoe.getPage("/").mustContain("Your files have been lost", "the notice period has ended", "Start again", "Your files are no longer stored in any house")
-		mustRespondWith(t, home.Response, http.StatusOK, "data-lost") // this attribute hides "Add photos"
-		h.keeperSession(oak).getPage("/box").mustContain("To let the owner start again, select their name. Your box will then store their files.")
-		zoe.postForm("/lost/zoe").mustContain("A house must agree to store the files first")
-		if s := h.keeperSession(oak).postForm("/lost/zoe"); s.StatusCode != http.StatusNotFound {
-			t.Errorf("a keeper begins anew for zoe: %d", s.StatusCode)
-		}
+		home := zoe.Get("/").WantText("@calm.nowhere|all=Your files", "the notice period has ended", "Start again", "@going.home")
+		home.WantStatus(http.StatusOK).WantHTML("data-lost") // this attribute hides "Add photos"
+		h.keeperSession(oak).Get("/box").WantText("@going.box.lost")
+		zoe.PostForm("/lost/zoe").WantText("@going.anew.unwilling")
+		h.keeperSession(oak).PostForm("/lost/zoe").WantStatus(http.StatusNotFound)
 		h.setHostedUsers(oak, "zoe")
-		zoe.postForm("/lost/zoe").mustContain("You can now add photos and files again")
-		if now := listAsDesktopClient(zoe); now.StatusCode != http.StatusMultiStatus || now.plainText() == before || !strings.Contains(now.plainText(), "anew") {
-			t.Errorf("a desktop app that was off meanwhile hears %d %s", now.StatusCode, now.plainText())
+		zoe.PostForm("/lost/zoe").WantText("@going.anew.done")
+		if now := listAsDesktopClient(zoe); now.StatusCode != http.StatusMultiStatus || now.Text() == before || !strings.Contains(now.Text(), "anew") {
+			t.Errorf("a desktop app that was off meanwhile hears %d %s", now.StatusCode, now.Text())
 		}
 		mill.MustWrite("zoe", "/new", h.photo)
-		zoe.postForm("/lost/zoe").mustContain("There’s no need to start again")
+		zoe.PostForm("/lost/zoe").WantText("@going.anew.not-lost")
 		oak.MustHaveFile("zoe", "/new", h.photo)
 	})
 }
@@ -225,19 +181,17 @@ func TestEviction_UnreadNoticeStartsAfterSixtyDays(t *testing.T) {
 		h.setHostedUsers(oak, "mia", "zoe")
 		h.checkAfterDays(20, oak, 0)
 		h.setHostedUsers(oak, "mia")
-		h.keeperSession(oak).getPage("/").mustContain("Your box has the last copy of")
-		mia := h.logIn(oak, "mia")
-		mia.getPage("/").mustContain("Soon no house will store", "Hens", "30 days after the owner sees the notice", "Download all")
-		if names := zipEntryNames(t, mia.getPage("/going/zip")); !slices.Equal(names, []string{"Hens/"}) {
+		h.keeperSession(oak).Get("/").WantText("@going.keeper.head")
+		mia := oak.LoggedInBrowser("mia")
+		mia.Get("/").WantText("@going.head.last", "Hens", "@going.when.unread", "Download all")
+		if names := zipEntryNames(t, mia.Get("/going/zip")); !slices.Equal(names, []string{"Hens/"}) {
 			t.Errorf("what mia may download: %q", names)
 		}
-		if text := h.keeperSession(oak).getPage("/circle").mustContain("The person zoe’s albums").plainText(); strings.Contains(text, "Hens ") {
-			t.Errorf("a keeper reads the title: %s", text)
-		}
+		pagetest.WantNo(t, h.keeperSession(oak).Get("/circle").WantText("@space.albums|name=The person zoe").Text(), "Hens ")
 		h.checkAfterDays(89, oak, 1)
 		oak.MustHaveFile("zoe", "/photo", h.photo)
 		h.waitUntilSpaceLost(oak)
-		mia.getPage("/circle").mustContain("No house agreed to store them")
+		mia.Get("/circle").WantText("@fault.no-copy.what.refused")
 	})
 }
 
@@ -261,30 +215,30 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 	testtier.LongOnly(t)
 	withEvictionEnv(t, 3, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
 		oak, mill, hill := boxes[0], boxes[1], boxes[2]
-		zoe, hillID := h.logIn(oak, "zoe"), hill.ID()
+		zoe, hillID := oak.LoggedInBrowser("zoe"), hill.ID()
 		h.setHostedUsers(oak)
 		h.WaitUntil("the first copy goes at once", time.Minute, func() bool {
 			_, s := h.statusReport(oak)
 			return s.CompleteCopies == 2 && len(s.LaggingReplicas) == 0
 		})
 		h.setHostedUsers(mill)
-		zoe.getPage("/").mustContain("Backed up in 2 houses.", "only Hill Top will store these files", "The copy at Mill Lane will be deleted on", "in 30 days")
+		zoe.Get("/").WantText("Backed up in 2 houses.", "@calm.going|house=Hill Top", "The copy at Mill Lane will be deleted on", "in 30 days")
 		h.WaitUntil("one house is left", time.Minute, func() bool { _, s := h.statusReport(oak); return s.CompleteCopies == 1 && s.SoleHolderHouse != "" })
 		time.Sleep(10 * time.Second) // simulated; Mill Lane learns that its copy no longer counts
-		zoe.getPage("/").mustContain("Your files are only stored at Hill Top.")
+		zoe.Get("/").WantText("@calm.last|all=Your files|house=Hill Top")
 
 		hill.Machine.SetUnplugged(true)
 		time.Sleep(15 * time.Second)
-		h.keeperSession(oak).getPage("/circle/gone?box=hill").mustContain("Hill Top may have the only copy of The person zoe’s files")
+		h.keeperSession(oak).Get("/circle/gone?box=hill").WantText("Hill Top may have the only copy of The person zoe’s files")
 		for _, b := range boxes[:2] {
-			h.keeperSession(b).postForm("/circle/gone", "box", "hill", "confirm", "Hill Top", "password", appliancetest.PasswordFor(b.KeeperLogin))
+			h.keeperSession(b).PostForm("/circle/gone", "box", "hill", "confirm", "Hill Top", "password", appliancetest.PasswordFor(b.KeeperLogin))
 		}
 		h.waitUntilSpaceLost(oak)
 		checkFrontendsReportLostSpace(t, zoe)
 		h.setHostedUsers(oak, "zoe")
 		h.setHostedUsers(mill, "zoe")
-		zoe.getPage("/lost/zoe").mustContain("If the old box comes back")
-		zoe.postForm("/lost/zoe").mustContain("You can now add photos and files again")
+		zoe.Get("/lost/zoe").WantText("@going.anew.back")
+		zoe.PostForm("/lost/zoe").WantText("@going.anew.done")
 		oak.MustWrite("zoe", "/new", h.photo)
 
 		hill.Machine.SetUnplugged(false)
@@ -298,14 +252,14 @@ func TestEviction_LostSpaceReturnsWhenLastHolderRejoins(t *testing.T) {
 
 func TestEviction_SaysHowToCopyBucket(t *testing.T) {
 	withEvictionEnv(t, 1, func(t *testing.T, h evictionEnv, boxes []*appliancetest.Box) {
-		zoe := h.logIn(boxes[0], "zoe")
+		zoe := boxes[0].LoggedInBrowser("zoe")
 		h.WaitSettled()
-		zoe.postForm("/buckets", "what", "create", "name", "backups").mustContain("Bucket created")
+		zoe.PostForm("/buckets", "what", "create", "name", "backups").WantText("Bucket created")
 		putInBackups(t, boxes[0], "a", "text")
 		h.setHostedUsers(boxes[0])
 		h.checkAfterDays(10, boxes[0], 1)
-		zoe.getPage("/").mustContain("the bucket “backups”", "How to copy a bucket")
-		if names := zipEntryNames(t, zoe.getPage("/going/zip")); slices.Contains(names, "backups/") {
+		zoe.Get("/").WantText("the bucket “backups”", "@bucket.copy")
+		if names := zipEntryNames(t, zoe.Get("/going/zip")); slices.Contains(names, "backups/") {
 			t.Errorf("the archive has an empty folder for the bucket: %q", names)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -230,12 +231,9 @@ func (e *Env) describeIncompleteShards(voters int) string {
 func (e *Env) WaitForReplication(voters int, timeout time.Duration) time.Duration {
 	e.T.Helper()
 	start := time.Now()
-	for !e.IsFullyReplicated(voters) {
-		if time.Since(start) > timeout {
-			e.T.Log(e.describeIncompleteShards(voters))
-			e.T.Fatalf("not within %v: every shard whole with %d voters", timeout, voters)
-		}
-		time.Sleep(250 * time.Millisecond)
+	if !testkit.Poll(timeout, 250*time.Millisecond, func() bool { return e.IsFullyReplicated(voters) }) {
+		e.T.Log(e.describeIncompleteShards(voters))
+		e.T.Fatalf("not within %v: every shard whole with %d voters", timeout, voters)
 	}
 	return time.Since(start)
 }

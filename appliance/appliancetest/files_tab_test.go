@@ -50,25 +50,25 @@ func TestFilesTab_CoversSharedFoldersAndTheirTrash(t *testing.T) {
 		boxes[1].MustWrite("bert", "/Insurance c.txt", []byte("own"))
 		time.Sleep(10 * time.Second)
 
-		ada, bert, carl := c.logIn(boxes[0], "ada"), c.logIn(boxes[1], "bert"), c.logIn(boxes[2], "carl")
-		c.wantNoText(bert.getPage("/files").mustContain("House <papers> Shared Owned by The person ada", "Recently deleted"), "Summer")
-		ada.getPage("/files").mustContain("House <papers> Shared Shared with The person bert")
-		c.wantNoText(bert.getPage("/files/bert?pick"), "papers")
-		c.wantNoText(bert.getPage("/files/bert?q=papers").mustContain("House <papers> Shared"), "Albums")
-		found := bert.getPage("/files/bert?q=insurance").mustContain("Insurance b.txt House <papers>/2024")
-		if !regexp.MustCompile(`Insurance a.*Insurance b.*Insurance c`).MatchString(found.plainText()) || !strings.Contains(found.Body, "/files/"+folder.SpaceName+"/2024/Insurance%20b.txt") {
+		ada, bert, carl := boxes[0].LoggedInBrowser("ada"), boxes[1].LoggedInBrowser("bert"), boxes[2].LoggedInBrowser("carl")
+		bert.Get("/files").WantText("House <papers> Shared Owned by The person ada", "Recently deleted").WantNo("Summer")
+		ada.Get("/files").WantText("House <papers> Shared Shared with The person bert")
+		bert.Get("/files/bert?pick").WantNo("papers")
+		bert.Get("/files/bert?q=papers").WantText("House <papers> Shared").WantNo("@albums.title")
+		found := bert.Get("/files/bert?q=insurance").WantText("Insurance b.txt House <papers>/2024")
+		if !regexp.MustCompile(`Insurance a.*Insurance b.*Insurance c`).MatchString(found.Text()) || !strings.Contains(found.Body, "/files/"+folder.SpaceName+"/2024/Insurance%20b.txt") {
 			t.Errorf("the results are not sorted together and linked to their folders: %s", found.Body)
 		}
-		c.wantNoText(found, "couldn’t be searched")
-		c.wantNoText(carl.getPage("/files"), "papers")
-		carl.getPage("/files/carl?q=insurance").mustContain("No results")
+		found.WantNo("@files.unsearched", "@files.unsearched.all")
+		carl.Get("/files").WantNo("papers")
+		carl.Get("/files/carl?q=insurance").WantText("No results")
 
 		put("/new.jpg", string(phototest.Photo{ColourSeed: 8}.JPEG())) // deleted before its thumbnail is stored
 		remove("/new.jpg")
 		remove("/stored.jpg")
 		time.Sleep(10 * time.Second)
 		trash := "/removed/" + folder.SpaceName
-		ada.getPage(trash).mustContain("Expires in 30 days")
+		ada.Get(trash).WantText("@removed.expires|n=30")
 		urls := trashThumbnailURLs(ada.Get(trash))
 		if len(urls) != 2 {
 			t.Fatalf("the trash has the thumbnails %q", urls)
@@ -77,16 +77,12 @@ func TestFilesTab_CoversSharedFoldersAndTheirTrash(t *testing.T) {
 			if got := ada.Get(url); !strings.HasPrefix(got.Body, "\xff\xd8") {
 				t.Errorf("%s is no JPEG: %d %.80q", url, got.StatusCode, got.Body)
 			}
-			for _, other := range []webSession{bert, carl} { // Bert may see only what he deleted himself
-				if got := other.Get(url); got.StatusCode != http.StatusNotFound {
-					t.Errorf("another user gets status %d for %s", got.StatusCode, url)
-				}
+			for _, other := range []*appliancetest.Browser{bert, carl} { // Bert may see only what he deleted himself
+				other.Get(url).WantStatus(http.StatusNotFound)
 			}
 		}
-		ada.postForm("/files/"+folder.SpaceName+"?do=undo", "node", strings.Split(urls[0], "/")[3]).mustContain("restored")
-		if got := ada.Get(urls[0]); got.StatusCode != http.StatusNotFound {
-			t.Errorf("a restored file still has a thumbnail in the trash: %d", got.StatusCode)
-		}
+		ada.PostForm("/files/"+folder.SpaceName+"?do=undo", "node", strings.Split(urls[0], "/")[3]).WantText("restored")
+		ada.Get(urls[0]).WantStatus(http.StatusNotFound)
 	})
 }
 
@@ -95,7 +91,7 @@ func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
 		oak, mill := boxes[0], boxes[1] // mill has room for 23 photos
 		check := func(b *appliancetest.Browser, path string, texts ...string) {
 			w.T.Helper()
-			mustRespondWith(w.T, b.Get(path), http.StatusOK, texts...)
+			b.Get(path).WantStatus(http.StatusOK).WantHTML(texts...)
 		}
 		addPhotos(oak, "zoe", 0, 1)
 		addPhotos(mill, "bert", 1, 3)
@@ -105,7 +101,7 @@ func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
 		}
 		check(bert, "/storage", "limited by this box’s disk", "You have no personal storage limit.", `href="/circle#houses"`, `href="/box/room"`)
 		check(bert, "/circle", "1.5 MB used · 10 MB free", "Oak Street")
-		if page := bert.Get("/storage").Body; strings.Count(page, "B free") != 1 || strings.Contains(page, "space to back up") {
+		if page := bert.Get("/storage").Body; strings.Count(page, "B free") != 1 || pagetest.Contains(page, "@storage.backup") {
 			w.T.Errorf("the storage page does not have exactly one figure for free space:\n%s", page)
 		}
 		check(zoe, "/storage", "Part of it is reserved for The person bert")

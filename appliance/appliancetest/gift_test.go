@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
@@ -99,11 +100,7 @@ func acceptGift(t *testing.T, w *appliancetest.Env, gift *appliancetest.Box, p c
 		t.Error("taken twice")
 	}
 	lines := recentEventsText(t, oak)
-	for _, want := range []string{"Gift at Gift House joined the circle.", "Gil is now the keeper of gift at Gift House."} {
-		if !strings.Contains(lines, want) {
-			t.Errorf("the diary lacks %q: %s", want, lines)
-		}
-	}
+	pagetest.Want(t, lines, "@diary.box-admitted|place=Gift at Gift House", "@diary.box-kept|keeper=Gil|place=gift at Gift House")
 }
 
 // TestGift_FindsGiverAtNewAddress checks that a preapproved gift joins without asking anyone. The

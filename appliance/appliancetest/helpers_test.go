@@ -6,14 +6,10 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/health/status"
+	"redhen/provision/testtier/testkit"
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // reportedFaults returns the faults in the status report of box b. If the box is in degraded mode,
 // it returns the reason as the only fault.

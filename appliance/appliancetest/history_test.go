@@ -58,7 +58,7 @@ func TestFingerprint_ChangesWhenHistoryMayBeLost(t *testing.T) {
 			elm.Destroy()
 			mill.Start()
 			time.Sleep(10 * time.Minute)
-			v.logIn(mill, "anna").getPage("/circle/takeover").mustContain("Anything saved in the other houses " + since)
+			mill.LoggedInBrowser("anna").Get("/circle/takeover").WantText("Anything saved in the other houses " + since)
 			must(t, mill.Circle().TakeOver(t.Context(), []string{"Oak Lane", "Elm Lane"}, "anna", appliancetest.PasswordFor("anna")))
 			if fetchDataFingerprint(t, mill) == before {
 				t.Error("the fingerprint is the same after the takeover")
@@ -116,9 +116,7 @@ func TestDAV_WaitsForTheBoxToCatchUp(t *testing.T) {
 		if got := get("missed.txt"); got.Body != "missed" || got.Header.Get("Redhen-Stale") != "1" {
 			t.Errorf("a partitioned box: %d %v", got.StatusCode, got.Header)
 		}
-		if got := get("apart.txt", "Redhen-Fresh", "required"); got.StatusCode != http.StatusServiceUnavailable {
-			t.Errorf("a partitioned box, asked for a fresh answer: %d", got.StatusCode)
-		}
+		get("apart.txt", "Redhen-Fresh", "required").WantStatus(http.StatusServiceUnavailable)
 
 		oak.Machine.SetUnplugged(false)
 		v.WaitUntil("oak is connected again", time.Minute, func() bool {
@@ -137,10 +135,10 @@ func TestLogOutElsewhere_OffersToRemovePasskeys(t *testing.T) {
 		must(t, box.Circle().AddPasskey(t.Context(), circlestate.AddPasskey{
 			Account: mustAccountID(t, box, "robin"), Passkey: circlestate.Passkey{ID: make([]byte, 16), PublicKey: []byte{1}},
 		}))
-		robin := v.logIn(box, "robin")
-		robin.getPage("/me").mustContain("passkey")
-		robin.postForm("/me/elsewhere").mustContain("Your passkeys still work")
-		robin.postForm("/me/elsewhere", "passkeys", "on").mustContain("Passkeys removed")
+		robin := box.LoggedInBrowser("robin")
+		robin.Get("/me").WantText("passkey")
+		robin.PostForm("/me/elsewhere").WantText("@me.elsewhere.passkeys.left")
+		robin.PostForm("/me/elsewhere", "passkeys", "on").WantText("Passkeys removed")
 		if a, err := box.Circle().Account("robin"); err != nil || len(a.Passkeys) != 0 {
 			t.Errorf("%d passkeys are left, %v", len(a.Passkeys), err)
 		}

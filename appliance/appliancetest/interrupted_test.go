@@ -25,12 +25,12 @@ func TestSplit_BoxThatMissedItFollows(t *testing.T) {
 		oak.Crash()
 		time.Sleep(10 * time.Second)
 		for _, keeper := range []string{"anna", "bela"} {
-			v.logIn(mill, keeper).postWithPassword("/circle/part", keeper, "box", "mill", "box", "oak", "anyway", "yes")
+			mill.LoggedInBrowser(keeper).PostWithPassword("/circle/part", keeper, "box", "mill", "box", "oak", "anyway", "yes")
 		}
 		v.WaitUntil("mill is out", 2*time.Minute, mill.Circle().IsBoxExcluded)
 		oak.Start()
 		v.WaitUntil("oak hears that it is out", 2*time.Minute, oak.Circle().IsBoxExcluded)
-		v.logIn(mill, "anna").postWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).mustContain("Bantams was created with all your existing data")
+		mill.LoggedInBrowser("anna").PostWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).WantText("@own.done|circle=Bantams")
 		oak.Crash()
 		time.Sleep(10 * time.Second)
 		if !slices.ContainsFunc(reportedFaults(v.t, mill), func(f status.Fault) bool {
@@ -90,7 +90,7 @@ func TestMerge_IsCanceledWhenApplicantIsDestroyed(t *testing.T) {
 		}
 		mill.Destroy()
 		w.WaitUntil("the merge is called off", 2*time.Minute, func() bool { return hill.MergeCoordinator().Status().Stage == circlemerge.StageCancelled })
-		newMergeSession(w, hill, "carl").GetPage("/circle/joining").MustContain("The merge failed because the box handling it went offline")
+		hill.LoggedInBrowser("carl").Get("/circle/joining").WantText("@marry.no.applicant-lost")
 		hill.AddAccount("late")
 	})
 }

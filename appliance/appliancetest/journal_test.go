@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -59,7 +60,7 @@ func TestJournal_AcknowledgedWriteIsKeptOrReported(t *testing.T) {
 			}
 		}
 		for _, f := range restart(status.CodeJournalDamaged) {
-			if strings.Contains(f.DataLossText, "Nothing is lost") {
+			if pagetest.Contains(f.DataLossText, "@lost.nothing") {
 				t.Errorf("%s says: %s", f.Code, f.DataLossText)
 			}
 		}

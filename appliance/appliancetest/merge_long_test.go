@@ -32,19 +32,19 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		pond.Crash()
 
 		agree := func(box *appliancetest.Box, login string) {
-			v := newMergeSession(w, box, login)
-			v.GetPage("/").MustContain("Your box won’t join the other circle unless you agree")
-			v.PostForm("/circle/joining/yes", "into", string(oak.Circle().Roster().Circle()), "password", appliancetest.PasswordFor(login)).MustContain("You’ve agreed to the merge")
+			v := box.LoggedInBrowser(login)
+			v.Get("/").WantText("Your box won’t join the other circle unless you agree")
+			v.PostForm("/circle/joining/yes", "into", string(oak.Circle().Roster().Circle()), "password", appliancetest.PasswordFor(login)).WantText("You’ve agreed to the merge")
 		}
 		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
-		waitForMergePageText(w, newMergeSession(w, hill, "carl"), "/circle/joining", "Hens has accepted").MustContain("Keepers in their circle: The person ada", "Agree")
-		newMergeSession(w, hill, "carl").PostForm("/circle/joining/no").MustContain("The person carl cancelled the merge")
+		hill.LoggedInBrowser("carl").WaitForText("/circle/joining", "Hens has accepted").WantText("Keepers in their circle: The person ada", "Agree")
+		hill.LoggedInBrowser("carl").PostForm("/circle/joining/no").WantText("The person carl cancelled the merge")
 		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		agree(hill, "carl")
 		oak.Crash() // the approval of the merge must survive a crash and the expiry of the ten-minute invitation
 		oak.Start()
 		time.Sleep(70 * time.Second)
-		newMergeSession(w, mill, "bert").GetPage("/circle/joining").MustContain("Keepers who still need to agree: The person dora")
+		mill.LoggedInBrowser("bert").Get("/circle/joining").WantText("Keepers who still need to agree: The person dora")
 		if n := len(oak.Circle().Roster().ActiveBoxes()); n != 1 {
 			t.Fatalf("%d boxes without all keepers' word", n)
 		}
@@ -58,7 +58,7 @@ func TestMerge_CircleOfThreeHouses(t *testing.T) {
 		})
 
 		pond.Start()
-		waitForMergePageText(w, newMergeSession(w, pond, "dora"), "/", "Your circle has merged into Hens")
+		pond.LoggedInBrowser("dora").WaitForText("/", "Your circle has merged into Hens")
 		w.WaitUntil("it is let in", time.Minute, func() bool {
 			return mill.RejoinManager().Approve(t.Context(), pond.ID()) == nil || hill.RejoinManager().Approve(t.Context(), pond.ID()) == nil
 		})
@@ -80,9 +80,9 @@ func TestMerge_KeeperCancelsAfterTimeout(t *testing.T) {
 		}
 		oak.Destroy()
 		time.Sleep(11 * time.Minute)
-		bert := newMergeSession(w, mill, "bert")
-		bert.GetPage("/circle/joining").MustContain("This is taking longer than expected", "Cancel merge")
-		bert.PostForm("/circle/joining/no").MustContain("Ducks wasn’t merged into Hens")
+		bert := mill.LoggedInBrowser("bert")
+		bert.Get("/circle/joining").WantText("This is taking longer than expected", "Cancel merge")
+		bert.PostForm("/circle/joining/no").WantText("Ducks wasn’t merged into Hens")
 		mill.AddAccount("late")
 	})
 }
@@ -96,7 +96,7 @@ func TestMerge_ReunitesSplitCircle(t *testing.T) {
 		oak.AddAccount("zoe")
 		oak.MustWrite("zoe", "/before.jpg", randomBytes(1, 100_000))
 		w.WaitForReplication(2, 3*time.Minute)
-		bert := newMergeSession(w, mill, "bert")
+		bert := mill.LoggedInBrowser("bert")
 		bert.PostForm("/circle/part", "box", string(mill.ID()), "anyway", "yes", "password", appliancetest.PasswordFor("bert"))
 		w.WaitUntil("a circle of its own", 3*time.Minute, func() bool {
 			time.Sleep(5 * time.Second)
@@ -108,7 +108,7 @@ func TestMerge_ReunitesSplitCircle(t *testing.T) {
 		mill.MustWrite("zoe", "/ducks.jpg", randomBytes(3, 100_000))
 
 		invite := oak.CreateTicket()
-		newMergeSession(w, mill, "bert").PostForm("/circle/join", "ticket", invite).MustContain("These circles were previously split", "will be deleted in both", "Anyone who chose one of the two circles after the split will join the merged circle")
+		mill.LoggedInBrowser("bert").PostForm("/circle/join", "ticket", invite).WantText("These circles were previously split", "will be deleted in both", "Anyone who chose one of the two circles after the split will join the merged circle")
 		requestMerge(w, mill, oak, invite, "yes")
 		restartIntoMergedCircle(w, mill, oak)
 		mill.MustHaveFile("zoe", "/ducks.jpg", randomBytes(3, 100_000))
@@ -119,7 +119,7 @@ func TestMerge_ReunitesSplitCircle(t *testing.T) {
 		}
 		w.WaitForReplication(2, 3*time.Minute)
 		for _, b := range []*appliancetest.Box{oak, mill} {
-			newMergeSession(w, b, "zoe").GetPage("/").MustContain("Your circle has been merged again", "Recently deleted")
+			b.LoggedInBrowser("zoe").Get("/").WantText("Your circle has been merged again", "Recently deleted")
 		}
 		if accounts, _ := oak.Circle().Accounts(); len(accounts) != 3 {
 			t.Errorf("%d people, want each once", len(accounts))

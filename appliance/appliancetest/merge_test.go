@@ -5,7 +5,6 @@ import (
 	"crypto/md5"
 	"errors"
 	"fmt"
-	"html"
 	"net/http"
 	"regexp"
 	"strings"
@@ -32,47 +31,10 @@ func withWebEnv(t *testing.T, scenario func(t *testing.T, w *appliancetest.Env))
 	})
 }
 
-// mergeSession is the browser of a user who is logged in on a box of either circle.
-type mergeSession struct {
-	env     *appliancetest.Env
-	browser *appliancetest.Browser
-}
-
-func newMergeSession(w *appliancetest.Env, box *appliancetest.Box, login string) mergeSession {
-	return mergeSession{w, box.LoggedInBrowser(login)}
-}
-
-func (s mergeSession) GetPage(path string) responsePage {
-	return responsePage{s.env, s.browser.Get(path)}
-}
-
-func (s mergeSession) PostForm(path string, fields ...string) responsePage {
-	return responsePage{s.env, s.browser.PostForm(path, fields...)}
-}
-
-type responsePage struct {
-	env *appliancetest.Env
-	pagetest.Response
-}
-
-func (p responsePage) PlainText() string {
-	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(p.Body, " "))), " ")
-}
-
-func (p responsePage) MustContain(texts ...string) responsePage {
-	p.env.T.Helper()
-	for _, text := range texts {
-		if !strings.Contains(p.PlainText(), text) {
-			p.env.T.Fatalf("no %q in %s (%d): %s", text, p.FinalPath, p.StatusCode, p.PlainText())
-		}
-	}
-	return p
-}
-
 // sendClientRequest sends a request without cookies and with the given Authorization header, as a
 // sync client does.
-func sendClientRequest(w *appliancetest.Env, box *appliancetest.Box, method, path, body, authorization string) responsePage {
-	return responsePage{w, box.NewBrowser().Do(method, path, strings.NewReader(body), "Authorization", authorization)}
+func sendClientRequest(box *appliancetest.Box, method, path, body, authorization string) pagetest.Response {
+	return box.NewBrowser().Do(method, path, strings.NewReader(body), "Authorization", authorization)
 }
 
 func basicAuth(login, password string) string {
@@ -83,7 +45,7 @@ func basicAuth(login, password string) string {
 
 // digestAuth returns the Authorization header that answers the Digest challenge in a response, for
 // a GET request, as Windows does.
-func digestAuth(challenge responsePage, login, password, path string) string {
+func digestAuth(challenge pagetest.Response, login, password, path string) string {
 	sum := func(parts ...string) string { return fmt.Sprintf("%x", md5.Sum([]byte(strings.Join(parts, ":")))) }
 	_, nonce, _ := strings.Cut(strings.Join(challenge.Header.Values("WWW-Authenticate"), " "), `nonce="`)
 	nonce, _, _ = strings.Cut(nonce, `"`)
@@ -100,35 +62,22 @@ func startBoxWithCircle(w *appliancetest.Env, name, house, circle, keeper string
 	return b
 }
 
-// waitForMergePageText reloads a page until it contains the text, and stops the test after 90
-// attempts.
-func waitForMergePageText(w *appliancetest.Env, v mergeSession, path, text string) (page responsePage) {
-	w.T.Helper()
-	for range 90 {
-		if page = v.GetPage(path); strings.Contains(page.PlainText(), text) {
-			break
-		}
-		time.Sleep(time.Second)
-	}
-	return page.MustContain(text)
-}
-
 // requestMerge makes the keeper of the applicant box request a circle merge with the target box. It
 // checks that both boxes show the same verification pictures, and then submits the answer of the
 // target's keeper.
 func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, invite, answer string) {
 	w.T.Helper()
-	applicantKeeper, targetKeeper := newMergeSession(w, applicant, applicant.KeeperLogin), newMergeSession(w, target, target.KeeperLogin)
-	applicantKeeper.PostForm("/circle/join/ask", "ticket", invite, "password", appliancetest.PasswordFor(applicant.KeeperLogin)).MustContain("Waiting for a friend in")
+	applicantKeeper, targetKeeper := applicant.LoggedInBrowser(applicant.KeeperLogin), target.LoggedInBrowser(target.KeeperLogin)
+	applicantKeeper.PostForm("/circle/join/ask", "ticket", invite, "password", appliancetest.PasswordFor(applicant.KeeperLogin)).WantText("@marry.asking.text")
 	pictures := regexp.MustCompile(`<ol class="pictures">.*</ol>`)
-	applicantPictures := pictures.FindString(waitForMergePageText(w, applicantKeeper, "/circle/joining", "check that they see the same four pictures").Body)
-	targetKeeper.GetPage("/").MustContain("wants to join your circle")
-	targetPage := targetKeeper.GetPage("/invite/box").MustContain("Keepers can read everything on their boxes. Keepers in their circle: ", "The person "+applicant.KeeperLogin)
+	applicantPictures := pictures.FindString(applicantKeeper.WaitForText("/circle/joining", "@joining.wait.text").Body)
+	targetKeeper.Get("/").WantText("@marry.suitor")
+	targetPage := targetKeeper.Get("/invite/box").WantText("Keepers can read everything on their boxes. Keepers in their circle: ", "The person "+applicant.KeeperLogin)
 	if pictures.FindString(targetPage.Body) != applicantPictures {
 		w.T.Errorf("other pictures at %s than %s", target.Name, applicantPictures)
 	}
 	for _, l := range applicant.MergeCoordinator().Status().PendingMerge.Preview.RenamedLogins {
-		targetPage.MustContain("the person joining will log in as " + l.NewName)
+		targetPage.WantText("the person joining will log in as " + l.NewName)
 	}
 	targetKeeper.PostForm("/invite/circle/answer", "which", string(applicant.ID()), "say", answer)
 }
@@ -177,27 +126,27 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		oak.MustWrite("ada", "/hens.jpg", randomBytes(2, 300_000))
 		mill.MustWrite("bert", "/ducks.jpg", []byte("an older version"))
 		mill.MustWrite("bert", "/ducks.jpg", photo)
-		bert, invite := newMergeSession(w, mill, "bert"), oak.CreateTicket()
-		sendClientRequest(w, mill, "PUT", "/remote.php/dav/files/robin/pond.txt", "quack", basicAuth("robin", phone))
+		bert, invite := mill.LoggedInBrowser("bert"), oak.CreateTicket()
+		sendClientRequest(mill, "PUT", "/remote.php/dav/files/robin/pond.txt", "quack", basicAuth("robin", phone))
 
-		bert.GetPage("/p").MustContain("Merge both circles")
-		bert.PostForm("/circle/join", "ticket", mill.CreateTicket()).MustContain("from your own circle")
-		bert.PostForm("/circle/join", "ticket", invite).MustContain("Merge Ducks into Hens", "The merged circle will be called Hens", "Robin Duck will log in as robin2",
+		bert.Get("/p").WantText("@marry.taken")
+		bert.PostForm("/circle/join", "ticket", mill.CreateTicket()).WantText("@marry.no.own")
+		bert.PostForm("/circle/join", "ticket", invite).WantText("Merge Ducks into Hens", "The merged circle will be called Hens", "Robin Duck will log in as robin2",
 			"The house Home will be renamed Home 2", "Keepers in their circle: The person ada")
-		bert.PostForm("/circle/join/ask", "ticket", invite, "password", "not his password").MustContain("Merge Ducks into Hens")
+		bert.PostForm("/circle/join/ask", "ticket", invite, "password", "not his password").WantText("Merge Ducks into Hens")
 		if len(oak.MergeCoordinator().Applicants()) > 0 || mill.MergeCoordinator().Status().Stage != circlemerge.StageNone {
 			t.Fatal("somebody is asked without a keeper's word")
 		}
 		requestMerge(w, mill, oak, invite, "no")
-		waitForMergePageText(w, bert, "/circle/joining", "Your friend declined")
+		bert.WaitForText("/circle/joining", "Your friend declined")
 		requestMerge(w, mill, oak, invite, "yes")
 		mill.MustWrite("bert", "/meanwhile.txt", []byte("written while it happens"))
 		restartIntoMergedCircle(w, mill, oak)
-		newMergeSession(w, mill, "bert").GetPage("/circle/joining").MustContain("Welcome to Hens")
+		mill.LoggedInBrowser("bert").Get("/circle/joining").WantText("Welcome to Hens")
 		mill.MustHaveFile("bert", "/ducks.jpg", photo)
 		w.WaitForReplication(2, 3*time.Minute)
 		mill.MustHaveFile("ada", "/hens.jpg", randomBytes(2, 300_000))
-		newMergeSession(w, mill, "dora").GetPage("/").MustContain("Someone else also had the username dora", "log out and log in as dora2")
+		mill.LoggedInBrowser("dora").Get("/").WantText("Someone else also had the username dora", "log out and log in as dora2")
 		if _, err := oak.Authenticator().ChangePassword(t.Context(), mustAccountID(t, oak, "robin"), theirRobin.Password, "taken from a namesake"); !errors.Is(err, account.ErrWrongCredentials) {
 			t.Errorf("one Robin's password counts for the other: %v", err)
 		}
@@ -213,16 +162,14 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		if versions, err := files.Versions(t.Context(), "/ducks.jpg"); err != nil || len(versions) != 2 {
 			t.Errorf("%d versions, %v", len(versions), err)
 		}
-		localRobin := newMergeSession(w, oak, "robin")
-		localRobin.GetPage("/circle/log").MustContain("The circle Ducks was merged into Hens")
+		localRobin := oak.LoggedInBrowser("robin")
+		localRobin.Get("/circle/log").WantText("The circle Ducks was merged into Hens")
 		const pond = "/dav/robin/pond.txt"
-		sendClientRequest(w, oak, "GET", "/remote.php/dav/files/robin/pond.txt", "", basicAuth("robin", phone)).MustContain("quack")
-		sendClientRequest(w, oak, "GET", pond, "", basicAuth("robin", phone)).MustContain("quack")
-		sendClientRequest(w, oak, "GET", pond, "", digestAuth(sendClientRequest(w, oak, "GET", pond, "", ""), "robin", phone, pond)).MustContain("quack")
-		if got := sendClientRequest(w, oak, "GET", pond, "", basicAuth("robin", appliancetest.PasswordFor("robin"))); got.StatusCode != http.StatusNotFound {
-			t.Errorf("the other Robin gets %d", got.StatusCode)
-		}
-		localRobin.PostForm("/login", "login", "robin", "password", theirRobin.Password).MustContain("Your username is now robin2")
+		sendClientRequest(oak, "GET", "/remote.php/dav/files/robin/pond.txt", "", basicAuth("robin", phone)).WantText("quack")
+		sendClientRequest(oak, "GET", pond, "", basicAuth("robin", phone)).WantText("quack")
+		sendClientRequest(oak, "GET", pond, "", digestAuth(sendClientRequest(oak, "GET", pond, "", ""), "robin", phone, pond)).WantText("quack")
+		sendClientRequest(oak, "GET", pond, "", basicAuth("robin", appliancetest.PasswordFor("robin"))).WantStatus(http.StatusNotFound)
+		localRobin.PostForm("/login", "login", "robin", "password", theirRobin.Password).WantText("Your username is now robin2")
 	})
 }
 
@@ -248,7 +195,7 @@ func TestMerge_SurvivesPowerCuts(t *testing.T) {
 		if refusal, ok := errors.AsType[*circle.RefusedError](err); !ok || refusal.Code != circlestate.FrozenForMerge {
 			t.Errorf("an account while the records are closed: %v", err)
 		}
-		newMergeSession(w, mill, "bert").PostForm("/circle/joining/no").MustContain("It’s too late to cancel", "Merging Ducks into Hens")
+		mill.LoggedInBrowser("bert").PostForm("/circle/joining/no").WantText("@marry.no.too-late", "Merging Ducks into Hens")
 		oak.Start()
 		restartIntoMergedCircle(w, mill, oak)
 		oak.WaitForFile("bert", "/meanwhile.txt", []byte("written while it waits"), 2*time.Minute)
@@ -262,16 +209,16 @@ func TestMerge_ExplainsObstaclesInPreview(t *testing.T) {
 	withWebEnv(t, func(t *testing.T, w *appliancetest.Env) {
 		oak := startBoxWithCircle(w, "oak", "Oak Street", "Hens", "ada", w.Net.AddMachine())
 		mill := startBoxWithCircle(w, "mill", "Mill Lane", "Ducks", "bert", w.Net.AddMachine())
-		bert, invite := newMergeSession(w, mill, "bert"), oak.CreateTicket()
-		previewMerge := func() responsePage { return bert.PostForm("/circle/join", "ticket", invite) }
-		bert.PostForm("/circle/join", "ticket", "a line of nothing").MustContain("Invitation link")
+		bert, invite := mill.LoggedInBrowser("bert"), oak.CreateTicket()
+		previewMerge := func() pagetest.Response { return bert.PostForm("/circle/join", "ticket", invite) }
+		bert.PostForm("/circle/join", "ticket", "a line of nothing").WantText("Invitation link")
 		for range circle.MaxUsers - 1 {
 			if _, err := oak.Circle().InviteUser(t.Context(), mustAccountID(t, oak, "ada"), "", "A Guest"); err != nil {
 				t.Fatal(err)
 			}
 		}
-		previewMerge().MustContain("more than 100 people", "Nothing was changed")
+		previewMerge().WantText("@marry.no.too-many-people|most=100", "Nothing was changed")
 		oak.Stop()
-		previewMerge().MustContain("isn’t responding")
+		previewMerge().WantText("isn’t responding")
 	})
 }

@@ -6,11 +6,9 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
-	"html"
 	"math/big"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +18,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/service"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/sitehost/oidc"
 	"redhen/provision/testtier"
 )
@@ -49,10 +48,10 @@ func newOIDCClient(v webCircleEnv, name string) oidcClient {
 	return oidcClient{t, name, secret}
 }
 
-func newHTTPSSession(t *testing.T, box *appliancetest.Box) webSession {
+func newHTTPSSession(t *testing.T, box *appliancetest.Box) *appliancetest.Browser {
 	browser := box.NewBrowser()
 	browser.SimulateTLS = true
-	return webSession{t, browser}
+	return browser
 }
 
 // encodePairs encodes alternating names and values. A later value replaces an earlier one.
@@ -66,41 +65,32 @@ func encodePairs(pairs ...string) string {
 
 // navigate sends a request that accepts HTML. The box then answers with a page that links to the
 // service, instead of with a redirect that the test's browser would follow.
-func (s webSession) navigate(method, target, form string) webPage {
-	return webPage{s.t, s.Do(method, target, strings.NewReader(form), "Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded")}
+func navigate(s *appliancetest.Browser, method, target, form string) pagetest.Response {
+	return s.Do(method, target, strings.NewReader(form), "Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded")
 }
 
-func (p webPage) submatch(pattern string) string {
-	p.t.Helper()
-	m := regexp.MustCompile(pattern).FindStringSubmatch(p.Body)
-	if m == nil {
-		p.t.Fatalf("%s does not match %s:\n%s", p.FinalPath, pattern, p.plainText())
-	}
-	return html.UnescapeString(m[1])
+func submitLogin(s *appliancetest.Browser, p pagetest.Response, login string) pagetest.Response {
+	s.T.Helper()
+	return navigate(s, "POST", "/login", encodePairs("login", login, "password", appliancetest.PasswordFor(login), "to", p.Matches(`name="to" value="(/oidc[^"]*)"`)[0]))
 }
 
-func (s webSession) submitLogin(p webPage, login string) webPage {
-	s.t.Helper()
-	return s.navigate("POST", "/login", encodePairs("login", login, "password", appliancetest.PasswordFor(login), "to", p.submatch(`name="to" value="(/oidc[^"]*)"`)))
+func switchAccount(s *appliancetest.Browser, p pagetest.Response, login string) pagetest.Response {
+	s.T.Helper()
+	return submitLogin(s, navigate(s, "GET", p.Matches(`href="([^"]*)">Switch account`)[0], ""), login)
 }
 
-func (s webSession) switchAccount(p webPage, login string) webPage {
-	s.t.Helper()
-	return s.submitLogin(s.navigate("GET", p.submatch(`href="([^"]*)">Switch account`), ""), login)
-}
-
-func (s webSession) submitConsent(p webPage) webPage {
-	s.t.Helper()
-	return s.navigate("POST", p.submatch(`action="(/oidc/consent[^"]*)"`), "")
+func submitConsent(s *appliancetest.Browser, p pagetest.Response) pagetest.Response {
+	s.T.Helper()
+	return navigate(s, "POST", p.Matches(`action="(/oidc/consent[^"]*)"`)[0], "")
 }
 
 // callback returns a parameter with which the page sends the browser back to the service.
-func (p webPage) callback(name string) string {
-	p.t.Helper()
+func (c oidcClient) callback(p pagetest.Response, name string) string {
+	c.t.Helper()
 	query, ok := strings.CutPrefix(p.Header.Get("Refresh"), "0; url="+wikiCallback+"&")
 	params, _ := url.ParseQuery(query)
 	if !ok || params.Get("state") != "a b&c" || params.Get("iss") != appliancetest.OIDCIssuer || !params.Has(name) {
-		p.t.Fatalf("want a callback with %s, got %q:\n%s", name, query, p.plainText())
+		c.t.Fatalf("want a callback with %s, got %q:\n%s", name, query, p.Text())
 	}
 	return params.Get(name)
 }
@@ -109,8 +99,8 @@ func (c oidcClient) authQuery(overrides ...string) string {
 	return encodePairs(append([]string{"client_id", c.id, "redirect_uri", wikiCallback, "response_type", "code", "scope", "openid", "state", "a b&c"}, overrides...)...)
 }
 
-func (c oidcClient) authorize(s webSession, overrides ...string) webPage {
-	return s.navigate("GET", oidc.AuthorizePath+"?"+c.authQuery(overrides...), "")
+func (c oidcClient) authorize(s *appliancetest.Browser, overrides ...string) pagetest.Response {
+	return navigate(s, "GET", oidc.AuthorizePath+"?"+c.authQuery(overrides...), "")
 }
 
 type tokenResponse struct {
@@ -156,8 +146,8 @@ func (c oidcClient) verify(box *appliancetest.Box, r tokenResponse) (claims map[
 	return claims
 }
 
-func (c oidcClient) userInfo(box *appliancetest.Box, accessToken string) webPage {
-	return webPage{c.t, newHTTPSSession(c.t, box).Do("GET", oidc.UserInfoPath, nil, "Authorization", "Bearer "+accessToken)}
+func (c oidcClient) userInfo(box *appliancetest.Box, accessToken string) pagetest.Response {
+	return newHTTPSSession(c.t, box).Do("GET", oidc.UserInfoPath, nil, "Authorization", "Bearer "+accessToken)
 }
 
 func (c oidcClient) wantError(what, got, want string) {
@@ -178,10 +168,10 @@ func TestOIDC_WorksAcrossHouses(t *testing.T) {
 	})
 }
 
-func (c oidcClient) checkTokenAtAnotherHouse(robin webSession, tokenBox, keysBox *appliancetest.Box) {
-	wrongAccount := robin.submitLogin(c.authorize(robin, "nonce", "n-1"), "bela")
-	consent := robin.switchAccount(wrongAccount, "robin").mustContain("Log in to “wiki”?", "run by The person anna")
-	tokens := c.redeem(tokenBox, robin.submitConsent(consent).callback("code"))
+func (c oidcClient) checkTokenAtAnotherHouse(robin *appliancetest.Browser, tokenBox, keysBox *appliancetest.Box) {
+	wrongAccount := submitLogin(robin, c.authorize(robin, "nonce", "n-1"), "bela")
+	consent := switchAccount(robin, wrongAccount, "robin").WantText("Log in to “wiki”?", "run by The person anna")
+	tokens := c.redeem(tokenBox, c.callback(submitConsent(robin, consent), "code"))
 	got, id := c.verify(keysBox, tokens), string(mustAccountID(c.t, tokenBox, "robin"))
 	now := float64(time.Now().Unix())
 	want := map[string]any{
@@ -191,12 +181,12 @@ func (c oidcClient) checkTokenAtAnotherHouse(robin webSession, tokenBox, keysBox
 	if diff := cmp.Diff(want, got, cmp.Comparer(func(a, b float64) bool { return max(a-b, b-a) < 30 })); diff != "" {
 		c.t.Errorf("ID token (-want +got):\n%s", diff)
 	}
-	c.userInfo(keysBox, tokens.AccessToken).mustContain(`"sub":"` + id + `"`)
+	c.userInfo(keysBox, tokens.AccessToken).WantText(`"sub":"` + id + `"`)
 }
 
-func (c oidcClient) checkOneRedemptionWins(robin webSession, boxes []*appliancetest.Box) {
+func (c oidcClient) checkOneRedemptionWins(robin *appliancetest.Browser, boxes []*appliancetest.Box) {
 	for _, pair := range [][]*appliancetest.Box{boxes[:2], boxes[1:]} {
-		code, results := c.authorize(robin).callback("code"), make(chan string)
+		code, results := c.callback(c.authorize(robin), "code"), make(chan string)
 		for _, box := range pair {
 			go func() { results <- c.redeem(box, code).Error }()
 		}
@@ -204,10 +194,10 @@ func (c oidcClient) checkOneRedemptionWins(robin webSession, boxes []*appliancet
 	}
 }
 
-func (c oidcClient) checkTheftReplacesKey(v webCircleEnv, robin webSession) {
+func (c oidcClient) checkTheftReplacesKey(v webCircleEnv, robin *appliancetest.Browser) {
 	mill, oak, elm := v.Boxes()[0], v.Boxes()[1], v.Boxes()[2]
 	robin.TargetBox = elm
-	old := c.redeem(oak, c.authorize(robin).callback("code"))
+	old := c.redeem(oak, c.callback(c.authorize(robin), "code"))
 	for _, keeper := range []string{"anna", "bela"} {
 		_, err := mill.Circle().DeclareStolen(c.t.Context(), "elm", "", keeper, appliancetest.PasswordFor(keeper))
 		must(c.t, err)
@@ -216,21 +206,21 @@ func (c oidcClient) checkTheftReplacesKey(v webCircleEnv, robin webSession) {
 	if c.verify(mill, old) != nil {
 		c.t.Error("the key that the stolen box knows is still published")
 	}
-	c.userInfo(mill, old.AccessToken).mustContain("invalid_token")
+	c.userInfo(mill, old.AccessToken).WantText("invalid_token")
 	time.Sleep(30 * time.Second)
 	robin.TargetBox = mill
-	fresh := c.redeem(oak, c.authorize(robin).callback("code"))
+	fresh := c.redeem(oak, c.callback(c.authorize(robin), "code"))
 	if c.verify(oak, fresh) == nil || c.verify(oak, old) != nil || c.verify(elm, fresh) != nil {
 		c.t.Error("want a new key at the remaining boxes, and only there")
 	}
 }
 
-func (c oidcClient) checkLoginWithoutMajority(robin webSession, lost, survivor *appliancetest.Box) {
-	code := c.authorize(robin).callback("code")
+func (c oidcClient) checkLoginWithoutMajority(robin *appliancetest.Browser, lost, survivor *appliancetest.Box) {
+	code := c.callback(c.authorize(robin), "code")
 	lost.Crash()
 	c.wantError("a code from a lost box", c.redeem(survivor, code).Error, "invalid_grant")
 	robin.TargetBox = survivor
-	if c.verify(survivor, c.redeem(survivor, c.authorize(robin).callback("code"))) == nil {
+	if c.verify(survivor, c.redeem(survivor, c.callback(c.authorize(robin), "code"))) == nil {
 		c.t.Error("the last box issued an invalid ID token")
 	}
 }
@@ -238,8 +228,8 @@ func (c oidcClient) checkLoginWithoutMajority(robin webSession, lost, survivor *
 func TestOIDC_FollowsTheProtocol(t *testing.T) {
 	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		wiki, robin := newOIDCClient(v, "wiki"), newHTTPSSession(v.t, boxes[0])
-		robin.getPage(oidc.DiscoveryPath).mustContain(`"token_endpoint":"https://hens.test/oidc/token"`)
-		webSession{v.t, boxes[0].NewBrowser()}.getPage(oidc.DiscoveryPath).mustContain("only over HTTPS")
+		robin.Get(oidc.DiscoveryPath).WantText(`"token_endpoint":"https://hens.test/oidc/token"`)
+		boxes[0].NewBrowser().Get(oidc.DiscoveryPath).WantText("only over HTTPS")
 		wiki.checkPromptAndMaxAge(robin)
 		wiki.checkAuthorizationErrors(robin)
 		wiki.checkTokenErrors(robin, newOIDCClient(v, "forum"))
@@ -247,30 +237,30 @@ func TestOIDC_FollowsTheProtocol(t *testing.T) {
 	})
 }
 
-func (c oidcClient) checkPromptAndMaxAge(robin webSession) {
-	c.wantError("logged out", c.authorize(robin, "prompt", "none").callback("error"), "login_required")
-	robin.postWithPassword("/login", "robin", "login", "robin")
-	c.wantError("before the consent", c.authorize(robin, "prompt", "none").callback("error"), "consent_required")
-	robin.submitConsent(robin.navigate("POST", oidc.AuthorizePath, c.authQuery()))
-	c.authorize(robin, "prompt", "none").callback("code")
-	c.wantError("declining", c.authorize(robin, "prompt", "consent").submatch(`href="https://wiki[^"]*error=(\w+)`), "access_denied")
+func (c oidcClient) checkPromptAndMaxAge(robin *appliancetest.Browser) {
+	c.wantError("logged out", c.callback(c.authorize(robin, "prompt", "none"), "error"), "login_required")
+	robin.PostWithPassword("/login", "robin", "login", "robin")
+	c.wantError("before the consent", c.callback(c.authorize(robin, "prompt", "none"), "error"), "consent_required")
+	submitConsent(robin, navigate(robin, "POST", oidc.AuthorizePath, c.authQuery()))
+	c.callback(c.authorize(robin, "prompt", "none"), "code")
+	c.wantError("declining", c.authorize(robin, "prompt", "consent").Matches(`href="https://wiki[^"]*error=(\w+)`)[0], "access_denied")
 	for _, params := range [][]string{{"max_age", "9999"}, {"max_age", "30"}, {"max_age", "0"}, {"prompt", "login"}} {
 		loggedIn := time.Now().Unix()
-		robin.submitLogin(c.authorize(robin, params...).mustContain("enter your password"), "robin").callback("code")
+		c.callback(submitLogin(robin, c.authorize(robin, params...).WantText("enter your password"), "robin"), "code")
 		time.Sleep(time.Minute)
-		claims := c.verify(robin.TargetBox, c.redeem(robin.TargetBox, c.authorize(robin, "max_age", "120").callback("code")))
+		claims := c.verify(robin.TargetBox, c.redeem(robin.TargetBox, c.callback(c.authorize(robin, "max_age", "120"), "code")))
 		if at, _ := claims["auth_time"].(float64); int64(at) < loggedIn || int64(at) > loggedIn+30 {
 			c.t.Errorf("after %v: auth_time is %.0f, want %d", params, at, loggedIn)
 		}
 	}
 }
 
-func (c oidcClient) checkAuthorizationErrors(robin webSession) {
+func (c oidcClient) checkAuthorizationErrors(robin *appliancetest.Browser) {
 	for _, query := range []string{
 		c.authQuery("client_id", "robin"), c.authQuery("redirect_uri", ""), c.authQuery("redirect_uri", wikiCallback+"x"),
 		c.authQuery() + "&redirect_uri=x", c.authQuery() + "&%", c.authQuery("state", strings.Repeat("x", oidc.MaxRequestBytes)),
 	} {
-		if got := robin.navigate("GET", oidc.AuthorizePath+"?"+query, ""); got.StatusCode != http.StatusBadRequest || got.Header.Get("Refresh") != "" {
+		if got := navigate(robin, "GET", oidc.AuthorizePath+"?"+query, ""); got.StatusCode != http.StatusBadRequest || got.Header.Get("Refresh") != "" {
 			c.t.Errorf("%.200s: got status %d, want an error page", query, got.StatusCode)
 		}
 	}
@@ -287,11 +277,11 @@ func (c oidcClient) checkAuthorizationErrors(robin webSession) {
 		{"request", "x", "request_not_supported"},
 		{"request_uri", "x", "request_uri_not_supported"},
 	} {
-		c.wantError(tc.name, c.authorize(robin, tc.name, tc.value).callback("error"), tc.want)
+		c.wantError(tc.name, c.callback(c.authorize(robin, tc.name, tc.value), "error"), tc.want)
 	}
 }
 
-func (c oidcClient) checkTokenErrors(robin webSession, other oidcClient) {
+func (c oidcClient) checkTokenErrors(robin *appliancetest.Browser, other oidcClient) {
 	box, pkce := robin.TargetBox, []string{"code_challenge", pkceChallenge, "code_challenge_method", "S256"}
 	for _, tc := range []struct {
 		name        string
@@ -311,33 +301,33 @@ func (c oidcClient) checkTokenErrors(robin webSession, other oidcClient) {
 		{"no verifier", pkce, nil, "invalid_grant"},
 		{"no challenge", nil, []string{"code_verifier", pkceVerifier}, "invalid_grant"},
 	} {
-		c.wantError(tc.name, c.redeem(box, c.authorize(robin, tc.auth...).callback("code"), tc.token...).Error, tc.want)
+		c.wantError(tc.name, c.redeem(box, c.callback(c.authorize(robin, tc.auth...), "code"), tc.token...).Error, tc.want)
 	}
 	var codes []string
 	for range oidc.MaxCodesPerUser + 1 {
-		codes = append(codes, c.authorize(robin).callback("code"))
+		codes = append(codes, c.callback(c.authorize(robin), "code"))
 	}
 	c.wantError("an evicted code", c.redeem(box, codes[0]).Error, "invalid_grant")
 	token := c.redeem(box, codes[1]).AccessToken
-	c.userInfo(box, token).mustContain("robin")
-	c.userInfo(box, strings.Replace(token, c.id, other.id, 1)).mustContain("invalid_token")
+	c.userInfo(box, token).WantText("robin")
+	c.userInfo(box, strings.Replace(token, c.id, other.id, 1)).WantText("invalid_token")
 	time.Sleep(oidc.CodeLifetime)
 	c.wantError("an expired code", c.redeem(box, codes[2]).Error, "invalid_grant")
 }
 
-func (c oidcClient) checkRevocation(robin webSession) {
+func (c oidcClient) checkRevocation(robin *appliancetest.Browser) {
 	box := robin.TargetBox
-	token := c.redeem(box, c.authorize(robin).callback("code")).AccessToken
+	token := c.redeem(box, c.callback(c.authorize(robin), "code")).AccessToken
 	must(c.t, box.Services().Update(c.t.Context(), mustAccountID(c.t, box, "anna"), c.id, service.Change{Audience: service.AudienceManagers}))
-	c.userInfo(box, token).mustContain("invalid_token")
-	c.authorize(robin).mustContain("Only the managers of this service can use it")
-	c.wantError("not a manager", c.authorize(robin, "prompt", "none").callback("error"), "access_denied")
+	c.userInfo(box, token).WantText("invalid_token")
+	c.authorize(robin).WantText("@oidc.denied.text")
+	c.wantError("not a manager", c.callback(c.authorize(robin, "prompt", "none"), "error"), "access_denied")
 
 	anna := robin // Anna uses the same browser
-	token = c.redeem(box, anna.switchAccount(c.authorize(robin), "anna").callback("code")).AccessToken
-	c.userInfo(box, token).mustContain(`"groups":["managers","keepers"]`)
-	code := c.authorize(anna).callback("code")
-	anna.postForm("/logout")
-	c.userInfo(box, token).mustContain("invalid_token")
+	token = c.redeem(box, c.callback(switchAccount(anna, c.authorize(robin), "anna"), "code")).AccessToken
+	c.userInfo(box, token).WantText(`"groups":["managers","keepers"]`)
+	code := c.callback(c.authorize(anna), "code")
+	anna.PostForm("/logout")
+	c.userInfo(box, token).WantText("invalid_token")
 	c.wantError("after the logout", c.redeem(box, code).Error, "invalid_grant")
 }

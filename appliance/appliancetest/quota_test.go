@@ -72,17 +72,6 @@ func mustStorePhotos(t testing.TB, b *appliancetest.Box, want int64) {
 	}
 }
 
-// mustRespondWith stops the test unless the response has the given status and contains all the
-// texts.
-func mustRespondWith(t testing.TB, p pagetest.Response, status int, texts ...string) {
-	t.Helper()
-	for _, text := range texts {
-		if p.StatusCode != status || !strings.Contains(p.Body, text) {
-			t.Fatalf("%s does not say %d and %q, but %d:\n%s", p.FinalPath, status, text, p.StatusCode, p.Body)
-		}
-	}
-}
-
 // requestAsZoe sends a request with zoe's password, as a WebDAV client does.
 func requestAsZoe(box *appliancetest.Box, method, path string, body []byte) pagetest.Response {
 	basic := base64.StdEncoding.EncodeToString([]byte("zoe:" + appliancetest.PasswordFor("zoe")))
@@ -100,24 +89,24 @@ func TestQuota_KeeperLimitsSpaceGivenToOthers(t *testing.T) {
 			w.T.Fatal(err)
 		}
 		time.Sleep(3 * time.Second)
-		mustRespondWith(w.T, oak.LoggedInBrowser("carl").Get("/"), http.StatusOK, "is over your storage limit", "it won’t be enforced until you confirm")
+		oak.LoggedInBrowser("carl").Get("/").WantStatus(http.StatusOK).WantHTML("@deed.room", "@room.given.unconfirmed")
 		carl, form := hill.LoggedInBrowser("carl"), strings.Fields("given 0.001 hold ada hold bert hold zoe upload 50")
-		mustRespondWith(w.T, carl.PostForm("/box", form...), http.StatusOK, "Confirm limit")
+		carl.PostForm("/box", form...).WantStatus(http.StatusOK).WantHTML("@room.confirm")
 		addPhotos(oak, "zoe", 3, 4)
 		mustStorePhotos(w.T, hill, 4)
 
-		mustRespondWith(w.T, carl.PostForm("/box", append(form, "confirm", "yes")...), http.StatusOK, "the box isn’t accepting their new data.")
+		carl.PostForm("/box", append(form, "confirm", "yes")...).WantStatus(http.StatusOK).WantHTML("@room.given.over")
 		addPhotos(hill, "zoe", 4, 5)
 		addPhotos(hill, "carl", 5, 6)
 		mustStorePhotos(w.T, hill, 5)
 		zoe := oak.LoggedInBrowser("zoe")
-		mustRespondWith(w.T, zoe.Get("/circle"), http.StatusOK, "Hill Top has no space for a backup. Ask ", "Ask the keepers at Hill Top to share more storage")
+		zoe.Get("/circle").WantStatus(http.StatusOK).WantHTML("@calm.no-room.one|houses=Hill Top", "Ask the keepers at Hill Top to share more storage")
 
 		w.StartBox("quay", "Quay", w.Net.AddMachine()).Join(oak, "dora")
 		w.WaitUntil("only carl's photo is left", 5*time.Minute, func() bool { return storedChunkBytes(hill) == photoBytes })
 		time.Sleep(20 * time.Second)
 		circle := zoe.Get("/circle")
-		if mustRespondWith(w.T, circle, http.StatusOK, "(Mill Lane, Oak Street and Quay)"); strings.Contains(circle.Body, "no space") || strings.Contains(circle.Body, "enough space") || strings.Contains(circle.Body, "out of space") {
+		if circle.WantStatus(http.StatusOK).WantHTML("(Mill Lane, Oak Street and Quay)"); pagetest.Contains(circle.Body, "@calm.no-room.one~no space") || pagetest.Contains(circle.Body, "@bring.room~enough space") || pagetest.Contains(circle.Body, "@space.late.full") {
 			w.T.Error(circle.Body)
 		}
 	})
@@ -129,8 +118,8 @@ func TestQuota_ReservesDiskSpaceForKeeper(t *testing.T) {
 		oak, mill := boxes[0], boxes[1]
 		addPhotos(oak, "zoe", 0, 21)
 		mustStorePhotos(w.T, mill, 20)
-		mustRespondWith(w.T, mill.LoggedInBrowser("zoe").Get("/"), http.StatusOK, "Mill Lane has no space for a backup. Ask ")
-		mustRespondWith(w.T, requestAsZoe(mill, "PUT", "/dav/zoe/more", randomBytes(30, photoBytes)), http.StatusInsufficientStorage, "is reserved for its keeper")
+		mill.LoggedInBrowser("zoe").Get("/").WantStatus(http.StatusOK).WantHTML("@calm.no-room.one|houses=Mill Lane")
+		requestAsZoe(mill, "PUT", "/dav/zoe/more", randomBytes(30, photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.full-for-others.what")
 		for i, box := range boxes {
 			if a := box.MustWrite("bert", "/"+box.Name, randomBytes(byte(40+i), photoBytes)); a.DurableCopyCount != 2 {
 				w.T.Errorf("the keeper's file at %s is kept in %d houses", box.Name, a.DurableCopyCount)
@@ -144,12 +133,12 @@ func TestQuota_RefusalNamesKeeperLimit(t *testing.T) {
 	withQuotaEnv(t, 2, func(w *appliancetest.Env, boxes []*appliancetest.Box) {
 		for _, b := range boxes {
 			saved := b.LoggedInBrowser(b.KeeperLogin).PostForm("/box", strings.Fields("given 0.001 hold ada hold bert hold zoe")...)
-			if mustRespondWith(w.T, saved, http.StatusOK, "You’re sharing 1.0 MB of storage."); strings.Contains(saved.Body, " 0 bytes") || strings.Contains(saved.Body, ">0 bytes") {
+			if saved.WantStatus(http.StatusOK).WantHTML("@room.given.uncounted|given=1.0 MB"); strings.Contains(saved.Body, " 0 bytes") || strings.Contains(saved.Body, ">0 bytes") {
 				w.T.Errorf("what is not counted is told as nothing: %s", saved.Body)
 			}
 		}
 		time.Sleep(3 * time.Second)
-		mustRespondWith(w.T, requestAsZoe(boxes[0], "PUT", "/dav/zoe/more", randomBytes(1, 4*photoBytes)), http.StatusInsufficientStorage, "exceed this box’s storage limit", "not enough other houses")
+		requestAsZoe(boxes[0], "PUT", "/dav/zoe/more", randomBytes(1, 4*photoBytes)).WantStatus(http.StatusInsufficientStorage).WantHTML("@trouble.not-given.what")
 	})
 }
 
@@ -159,19 +148,19 @@ func TestQuota_EveryFrontendReportsExceededUserQuota(t *testing.T) {
 		addPhotos(oak, "zoe", 0, 1)
 		account, _ := oak.Circle().Account("zoe")
 		bert, zoe, field := mill.LoggedInBrowser("bert"), oak.LoggedInBrowser("zoe"), "room-"+string(account.ID)
-		mustRespondWith(w.T, zoe.PostForm("/box/room", field, "9"), http.StatusOK, "This isn’t your box")
-		mustRespondWith(w.T, bert.PostForm("/box/room", field, "much"), http.StatusUnprocessableEntity, "Enter a number")
-		mustRespondWith(w.T, bert.PostForm("/box/room", field, "0,0008"), http.StatusOK, "(500 kB used)")
+		zoe.PostForm("/box/room", field, "9").WantStatus(http.StatusOK).WantHTML("@box.not-yours")
+		bert.PostForm("/box/room", field, "much").WantStatus(http.StatusUnprocessableEntity).WantHTML("Enter a number")
+		bert.PostForm("/box/room", field, "0,0008").WantStatus(http.StatusOK).WantHTML("(500 kB used)")
 		time.Sleep(3 * time.Second)
-		mustRespondWith(w.T, zoe.Get("/circle"), http.StatusOK, "500 kB of 800 kB used")
+		zoe.Get("/circle").WantStatus(http.StatusOK).WantHTML("@room.takes.of|takes=500 kB|may=800 kB")
 		const quota = `<propfind xmlns="DAV:"><prop><quota-available-bytes/></prop></propfind>`
-		mustRespondWith(w.T, requestAsZoe(oak, "PROPFIND", "/dav/zoe/", []byte(quota)), http.StatusMultiStatus, ">300000<")
+		requestAsZoe(oak, "PROPFIND", "/dav/zoe/", []byte(quota)).WantStatus(http.StatusMultiStatus).WantHTML(">300000<")
 		for _, response := range []pagetest.Response{
 			requestAsZoe(oak, "PUT", "/dav/zoe/more", randomBytes(9, photoBytes)),
 			requestAsZoe(oak, "PUT", "/remote.php/dav/files/zoe/more", randomBytes(9, photoBytes)),
 			zoe.PostForm("/upload/zoe/more?size=500000"),
 		} {
-			mustRespondWith(w.T, response, http.StatusInsufficientStorage, "You’re using 500 kB of 800 kB", "for more storage")
+			response.WantStatus(http.StatusInsufficientStorage).WantHTML("You’re using 500 kB of 800 kB", "for more storage")
 		}
 		bert.PostForm("/box/room", field, "")
 		time.Sleep(3 * time.Second)

@@ -22,9 +22,7 @@ func TestSelfTest_OnlyTheKeeperRunsItOnThePage(t *testing.T) {
 		box.AddAccount("robin")
 		anna, robin := box.LoggedInBrowser("anna"), box.LoggedInBrowser("robin")
 		robin.PostForm("/box/selftest", "kind", "quick") // must start nothing
-		if page := anna.Get("/box/selftest").Body; !strings.Contains(page, "Start quick test") || strings.Contains(page, "Start full test") || strings.Contains(page, "Download report") {
-			t.Errorf("before the first test, the page is:\n%s", page)
-		}
+		anna.Get("/box/selftest").WantHTML("@selftest.quick.button").WantNo("@selftest.full.button", "@selftest.report.download")
 		anna.PostForm("/box/selftest", "kind", "quick")
 		w.WaitUntil("the test has ended", time.Minute, func() bool { return strings.Contains(anna.Get("/box/selftest").Body, "The test found 1 problem") })
 		page, report := anna.Get("/box/selftest").Body, anna.Get("/box/selftest/report").Body
@@ -34,9 +32,7 @@ func TestSelfTest_OnlyTheKeeperRunsItOnThePage(t *testing.T) {
 			}
 		}
 		for _, path := range []string{"/box/selftest", "/box/selftest/report", "/live/selftest"} {
-			if strings.Contains(robin.Get(path).Body, "QEMU") {
-				t.Errorf("%s shows the report to a user who is not the keeper", path)
-			}
+			robin.Get(path).WantNo("QEMU")
 		}
 	})
 }

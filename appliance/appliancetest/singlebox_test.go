@@ -14,10 +14,12 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/maintenance/scrub"
 )
 
@@ -40,12 +42,7 @@ func withSingleBox(t *testing.T, fn func(t *testing.T, b singleBoxEnv)) {
 	})
 }
 
-func (b singleBoxEnv) must(err error) {
-	b.env.T.Helper()
-	if err != nil {
-		b.env.T.Fatal(err)
-	}
-}
+func (b singleBoxEnv) must(err error) { b.env.T.Helper(); testkit.Must(b.env.T, err) }
 
 // lastMatchingFile returns the alphabetically last file in the state directory that matches the
 // pattern and does not belong to the circle shard.
@@ -92,7 +89,7 @@ func TestSingleBox_ReportsCorruptFileToOwner(t *testing.T) {
 			if r.SafetyVerdict != status.VerdictUnsafe || !slices.Equal(r.LostFilePaths("ada"), []string{"photo.jpg"}) || summary.Text != "1 photo couldn’t be recovered." || !strings.Contains(summary.Note, "photo.jpg") || strings.Contains(r.SummaryText, "photo") {
 				t.Errorf("harm %d: all read %q, ada %+v", i, r.SummaryText, summary)
 			}
-			if len(shownFaults) != 1 || !strings.Contains(shownFaults[0].Description, "there’s no backup") || strings.Contains(fmt.Sprint(r.Faults), "Nothing is lost") {
+			if len(shownFaults) != 1 || !strings.Contains(shownFaults[0].Description, "there’s no backup") || pagetest.Contains(fmt.Sprint(r.Faults), "@lost.nothing") {
 				t.Errorf("harm %d: told %+v of %+v", i, shownFaults, r.Faults)
 			}
 			if read, check := b.readPhoto(), b.runScrub(); !strings.Contains(read.Advice, "Upload the file again if you have a copy") || !strings.Contains(check, "Found damage in") {

@@ -32,19 +32,19 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 			t.Fatal(err)
 		}
 		secret := keyRingNames(t, elm)
-		anna, bela := v.logIn(mill, "anna"), v.logIn(oak, "bela")
-		anna.getPage("/circle/part").mustContain("Which boxes are leaving?")
-		v.waitForPageText(anna, "/circle/part?box=mill&box=oak", "Both sides have everyone’s files.")
-		anna.postWithPassword("/circle/part", "anna", "box", "mill", "box", "oak").mustContain("1 more keeper needs to confirm")
-		v.waitForPageText(bela, "/", "Split Mill Lane and Oak Lane off from the circle?")
+		anna, bela := mill.LoggedInBrowser("anna"), oak.LoggedInBrowser("bela")
+		anna.Get("/circle/part").WantText("Which boxes are leaving?")
+		anna.WaitForText("/circle/part?box=mill&box=oak", "Both sides have everyone’s files.")
+		anna.PostWithPassword("/circle/part", "anna", "box", "mill", "box", "oak").WantText("1 more keeper needs to confirm")
+		bela.WaitForText("/", "Split Mill Lane and Oak Lane off from the circle?")
 		// Bela's box learns a moment later than Anna's that the copies are complete.
-		v.waitForPageText(bela, "/circle/part?box=mill&box=oak", "Both sides have everyone’s files.")
-		bela.postWithPassword("/circle/part", "bela", "box", "oak", "box", "mill").mustContain("This box has split from Henhouse.", "Start your own circle")
+		bela.WaitForText("/circle/part?box=mill&box=oak", "Both sides have everyone’s files.")
+		bela.PostWithPassword("/circle/part", "bela", "box", "oak", "box", "mill").WantText("This box has split from Henhouse.", "Start your own circle")
 
-		v.waitForPageText(anna, "/", "This box has split from Henhouse.")
+		anna.WaitForText("/", "This box has split from Henhouse.")
 		mill.MustWrite("robin", "/between.txt", []byte("while it is out"))
-		anna.getPage("/files/anna").mustContain("This box has left the circle. Anything you add is only stored in this house.")
-		anna.postWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).mustContain("Bantams was created with all your existing data")
+		anna.Get("/files/anna").WantText("This box has left the circle. Anything you add is only stored in this house.")
+		anna.PostWithPassword("/box/out/own", "anna", "circle", "Bantams", "with", string(oak.ID())).WantText("Bantams was created with all your existing data")
 		v.restartAfterCircleMove(oak)
 		v.checkDurableWrite(oak, "/went.txt", 2)
 		v.checkDurableWrite(ash, "/stayed.txt", 2)
@@ -56,15 +56,15 @@ func TestSplit_FourHousesBecomeTwoCircles(t *testing.T) {
 				t.Errorf("the token at %s: %v", b.Name, err)
 			}
 		}
-		v.logIn(mill, "anna").getPage("/").mustContain("This circle has split from Ash Lane and Elm Lane.")
+		mill.LoggedInBrowser("anna").Get("/").WantText("This circle has split from Ash Lane and Elm Lane.")
 
-		v.logIn(elm, "cleo").getPage("/circle/lost").mustContain("split off (", "Merge again")
+		elm.LoggedInBrowser("cleo").Get("/circle/lost").WantText("split off (", "Merge again")
 
-		leavingSide, stayingSide := v.logIn(oak, "robin"), v.logIn(elm, "robin")
-		leavingSide.postForm("/me/side", "stay", "2", "password", "not the password").mustContain("Wrong password")
-		leavingSide.postWithPassword("/me/side", "robin", "stay", "2").mustContain("You’re staying with Mill Lane and Oak Lane.")
-		v.waitForPageText(stayingSide, "/", "Your account and files on this side of the split will be deleted in 30 days.")
-		stayingSide.postForm("/me/side", "stay", "1").mustContain("You’re staying on both sides of the split.")
+		leavingSide, stayingSide := oak.LoggedInBrowser("robin"), elm.LoggedInBrowser("robin")
+		leavingSide.PostForm("/me/side", "stay", "2", "password", "not the password").WantText("Wrong password")
+		leavingSide.PostWithPassword("/me/side", "robin", "stay", "2").WantText("You’re staying with Mill Lane and Oak Lane.")
+		stayingSide.WaitForText("/", "Your account and files on this side of the split will be deleted in 30 days.")
+		stayingSide.PostForm("/me/side", "stay", "1").WantText("You’re staying on both sides of the split.")
 		v.WaitUntil("the other side hears of it", time.Minute, func() bool { return chosenSide(t, mill, "robin").ChosenSide == circlestate.StayOnBothSides })
 
 		if _, err := mill.TryRead(t.Context(), "robin", "/stayed.txt"); err == nil || len(elm.RejoinManager().PendingRequests()) > 0 || elm.Circle().Roster().Circle() == oak.Circle().Roster().Circle() {

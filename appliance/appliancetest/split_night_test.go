@@ -3,11 +3,11 @@
 package appliancetest_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 )
 
@@ -16,28 +16,26 @@ import (
 func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak := boxes[0], boxes[1]
-		anna, bela := v.logIn(mill, "anna"), v.logIn(oak, "bela")
+		anna, bela := mill.LoggedInBrowser("anna"), oak.LoggedInBrowser("bela")
 		oak.MustWrite("bela", "/only.txt", []byte("at oak"))
 		if err := oak.Circle().SetWantedCopies(v.t.Context(), "bela", 1); err != nil {
 			v.t.Fatal(err)
 		}
-		v.waitForPageText(anna, "/circle/part?box=oak", "Only at Oak Lane: The person bela’s files.")
-		anna.postWithPassword("/circle/part", "anna", "box", "oak").mustContain("Some files are only on one side of the split.", "Nothing was changed.")
+		anna.WaitForText("/circle/part?box=oak", "Only at Oak Lane: The person bela’s files.")
+		anna.PostWithPassword("/circle/part", "anna", "box", "oak").WantText("Some files are only on one side of the split.", "Nothing was changed.")
 		account, err := mill.Circle().Account("bela")
 		if err != nil {
 			v.t.Fatal(err)
 		}
-		anna.postForm("/circle/part/copy", "box", "oak", "person", string(account.ID))
-		v.waitForPageText(anna, "/circle/part?box=oak", "Both sides have everyone’s files.")
-		anna.postWithPassword("/circle/part", "anna", "box", "oak").mustContain("This circle has split from Oak Lane.")
+		anna.PostForm("/circle/part/copy", "box", "oak", "person", string(account.ID))
+		anna.WaitForText("/circle/part?box=oak", "Both sides have everyone’s files.")
+		anna.PostWithPassword("/circle/part", "anna", "box", "oak").WantText("This circle has split from Oak Lane.")
 		v.checkDurableWrite(mill, "/alone.txt", 1)
 		mill.WaitForFile("bela", "/only.txt", []byte("at oak"), time.Minute)
 
-		v.waitForPageText(bela, "/box/out", "Confirmed by The person anna")
-		if text := bela.postWithPassword("/box/out/anew", "bela", "box-name", "mill").mustContain("Nothing was changed").plainText(); strings.Contains(text, "would be lost") {
-			v.t.Errorf("the other house has everything, but: %s", text)
-		}
-		bela.postWithPassword("/box/out/anew", "bela", "box-name", "oak").mustContain("The box is being reset.")
+		bela.WaitForText("/box/out", "Confirmed by The person anna")
+		pagetest.WantNo(v.t, bela.PostWithPassword("/box/out/anew", "bela", "box-name", "mill").WantText("Nothing was changed").Text(), "@brief.only", "@out.anew.alone")
+		bela.PostWithPassword("/box/out/anew", "bela", "box-name", "oak").WantText("The box is being reset.")
 		oak.Stop()
 		oak.Start()
 		oak.Join(mill, "bela")
@@ -48,9 +46,9 @@ func TestSplit_RemovesOneOfTwoHouses(t *testing.T) {
 // stolen while that box is running, and can then commit changes alone.
 func TestStolen_OneOfTwoHousesContinuesAlone(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		v.logIn(boxes[0], "anna").postWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane").mustContain("is permanently blocked from the circle")
+		boxes[0].LoggedInBrowser("anna").PostWithPassword("/circle/gone", "anna", "box", "oak", "fate", "stolen", "confirm", "Oak Lane").WantText("is permanently blocked from the circle")
 		v.checkDurableWrite(boxes[0], "/alone.txt", 1)
-		v.logIn(boxes[1], "bela").getPage("/").mustContain("This box was reported as stolen.")
+		boxes[1].LoggedInBrowser("bela").Get("/").WantText("This box was reported as stolen.")
 	})
 }
 
@@ -63,49 +61,45 @@ func TestSplit_RemovedHousesFormNewCircle(t *testing.T) {
 		if err := mill.Circle().SetWantedCopies(v.t.Context(), "anna", 1); err != nil {
 			v.t.Fatal(err)
 		}
-		anna := v.logIn(mill, "anna")
-		v.waitForPageText(anna, "/circle/part?box=elm&box=ash", "Only at Mill Lane and Oak Lane: The person anna’s files.")
+		anna := mill.LoggedInBrowser("anna")
+		anna.WaitForText("/circle/part?box=elm&box=ash", "Only at Mill Lane and Oak Lane: The person anna’s files.")
 		time.Sleep(20 * time.Second)
 		ashID := ash.ID()
 		ash.Stop()
-		anna.postWithPassword("/circle/part", "anna", "box", "elm", "box", "ash", "anyway", "yes").mustContain("1 more keeper needs to confirm")
-		anna.postForm("/circle/part/withdraw", "box", "elm", "box", "ash").mustContain("Confirmation withdrawn.")
-		anna.postWithPassword("/circle/part", "anna", "box", "elm", "box", "ash", "anyway", "yes").mustContain("1 more keeper needs to confirm")
+		anna.PostWithPassword("/circle/part", "anna", "box", "elm", "box", "ash", "anyway", "yes").WantText("1 more keeper needs to confirm")
+		anna.PostForm("/circle/part/withdraw", "box", "elm", "box", "ash").WantText("Confirmation withdrawn.")
+		anna.PostWithPassword("/circle/part", "anna", "box", "elm", "box", "ash", "anyway", "yes").WantText("1 more keeper needs to confirm")
 		time.Sleep(time.Second)
-		v.logIn(oak, "bela").postWithPassword("/circle/part", "bela", "box", "elm", "box", "ash", "anyway", "yes").mustContain("This circle has split from Ash Lane and Elm Lane.")
+		oak.LoggedInBrowser("bela").PostWithPassword("/circle/part", "bela", "box", "elm", "box", "ash", "anyway", "yes").WantText("This circle has split from Ash Lane and Elm Lane.")
 
-		cleo := v.logIn(elm, "cleo")
-		v.waitForPageText(cleo, "/box/out/own", "Files belonging to The person anna won’t be in your new circle.")
-		cleo.postWithPassword("/box/out/own", "cleo", "circle", "Bantams", "with", string(ashID)).mustContain("Ash Lane is offline.")
+		cleo := elm.LoggedInBrowser("cleo")
+		cleo.WaitForText("/box/out/own", "Files belonging to The person anna won’t be in your new circle.")
+		cleo.PostWithPassword("/box/out/own", "cleo", "circle", "Bantams", "with", string(ashID)).WantText("Ash Lane is offline.")
 		ash.Start()
-		dora := v.logIn(ash, "dora")
-		v.waitForPageText(dora, "/", "This box has split from Henhouse.")
+		dora := ash.LoggedInBrowser("dora")
+		dora.WaitForText("/", "This box has split from Henhouse.")
 		time.Sleep(10 * time.Second)
-		cleo.postWithPassword("/box/out/own", "cleo", "circle", "Bantams", "with", string(ash.ID())).mustContain("Bantams was created with all your existing data")
-		v.waitForPageText(dora, "/box/out", "Join Bantams")
-		dora.postWithPassword("/box/out/own", "dora", "circle", "Bantams", "with", string(elm.ID())).mustContain("This box is joining Bantams.")
+		cleo.PostWithPassword("/box/out/own", "cleo", "circle", "Bantams", "with", string(ash.ID())).WantText("Bantams was created with all your existing data")
+		dora.WaitForText("/box/out", "Join Bantams")
+		dora.PostWithPassword("/box/out/own", "dora", "circle", "Bantams", "with", string(elm.ID())).WantText("This box is joining Bantams.")
 		v.restartAfterCircleMove(ash)
 		v.checkDurableWrite(ash, "/went.txt", 2)
 		v.checkDurableWrite(mill, "/stayed.txt", 2)
 		ash.WaitForFile("robin", "/before.txt", []byte("from before"), time.Minute)
 
 		time.Sleep(time.Minute)
-		annaAtAsh := v.logIn(ash, "anna")
-		for _, response := range []webPage{annaAtAsh.getPage("/").mustContain("Your files are at Mill Lane and Oak Lane, not on this side."), dora.getPage("/circle")} {
-			if text := response.plainText(); strings.Contains(text, "files are lost") || strings.Contains(text, "They’re lost") ||
-				strings.Contains(text, "files have been lost") || strings.Contains(text, "files couldn’t be recovered") ||
-				strings.Contains(text, "can’t be recovered") || strings.Contains(text, "files can only be recovered") {
-				v.t.Errorf("what stayed with the others is called lost: %s", text)
-			}
+		annaAtAsh := ash.LoggedInBrowser("anna")
+		for _, response := range []pagetest.Response{annaAtAsh.Get("/").WantText("Your files are at Mill Lane and Oak Lane, not on this side."), dora.Get("/circle")} {
+			pagetest.WantNo(v.t, response.Text(), "@fault.no-copy.lost.refused", "@calm.lost.perhaps", "@calm.nowhere", "@calm.lost", "@calm.lost.some", "@diary.files-given-up.lost~can’t be recovered", "@diary.files-lost.lost")
 		}
 		if r, err := ash.StatusMonitor().Report(v.t.Context()); err != nil || r.SafetyVerdict != status.VerdictSafe {
 			v.t.Errorf("the new circle says %q, %v", r.SummaryText, err)
 		}
-		annaAtAsh.getPage("/").mustContain("There’s nothing to show here because your files stayed with the other side when the circle was split.")
-		annaAtAsh.getPage("/files/anna").mustContain("These files stayed with the other side", "Nothing is lost")
-		v.logIn(mill, "anna").getPage("/").mustContain("Your files are only on this side")
-		annaAtAsh.getPage("/lost/anna").mustContain("These files stayed with Mill Lane and Oak Lane")
-		annaAtAsh.postForm("/lost/anna").mustContain("You can now add photos and files again")
+		annaAtAsh.Get("/").WantText("There’s nothing to show here because your files stayed with the other side when the circle was split.")
+		annaAtAsh.Get("/files/anna").WantText("These files stayed with the other side", "Nothing is lost")
+		mill.LoggedInBrowser("anna").Get("/").WantText("Your files are only on this side")
+		annaAtAsh.Get("/lost/anna").WantText("These files stayed with Mill Lane and Oak Lane")
+		annaAtAsh.PostForm("/lost/anna").WantText("You can now add photos and files again")
 		ash.MustWrite("anna", "/new.txt", []byte("on this side, too"))
 	})
 }

@@ -3,10 +3,8 @@ package appliancetest_test
 import (
 	"archive/zip"
 	"encoding/base64"
-	"html"
 	"io"
 	"net/http"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +12,7 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/i18n"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
 )
@@ -46,57 +45,6 @@ func withWebCircle(t *testing.T, keepers []string, fn func(v webCircleEnv, boxes
 	})
 }
 
-// webSession is the browser of a user who is logged in on a box. A webPage is a response that such
-// a user received.
-type (
-	webSession struct {
-		t *testing.T
-		*appliancetest.Browser
-	}
-	webPage struct {
-		t *testing.T
-		pagetest.Response
-	}
-)
-
-func (e webCircleEnv) logIn(b *appliancetest.Box, login string) webSession {
-	return webSession{e.t, b.LoggedInBrowser(login)}
-}
-
-func (s webSession) getPage(path string) webPage { return webPage{s.t, s.Get(path)} }
-
-func (s webSession) postForm(path string, fields ...string) webPage {
-	return webPage{s.t, s.PostForm(path, fields...)}
-}
-
-// postWithPassword submits a form together with the password of the given user.
-func (s webSession) postWithPassword(path, login string, fields ...string) webPage {
-	return s.postForm(path, append(fields, "password", appliancetest.PasswordFor(login))...)
-}
-
-func (p webPage) plainText() string {
-	return strings.Join(strings.Fields(html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(p.Body, " "))), " ")
-}
-
-func (p webPage) mustContain(texts ...string) webPage {
-	p.t.Helper()
-	for _, text := range texts {
-		if !strings.Contains(p.plainText(), text) {
-			p.t.Fatalf("%s (%d) does not say %q: %s", p.FinalPath, p.StatusCode, text, p.plainText())
-		}
-	}
-	return p
-}
-
-// waitForPageText reloads a page until it contains the text, and stops the test after two minutes.
-func (e webCircleEnv) waitForPageText(session webSession, path, text string) {
-	e.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !strings.Contains(session.getPage(path).plainText(), text) && time.Now().Before(deadline); {
-		time.Sleep(2 * time.Second)
-	}
-	session.getPage(path).mustContain(text)
-}
-
 // checkDurableWrite waits until box b can commit writes and robin's space is replicated in the
 // given number of houses. It then checks that a new file is durable in that many houses.
 func (e webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, houses int) {
@@ -111,7 +59,7 @@ func (e webCircleEnv) checkDurableWrite(b *appliancetest.Box, path string, house
 	}
 }
 
-func (e webCircleEnv) checkZipEntry(response webPage, name, want string) {
+func (e webCircleEnv) checkZipEntry(response pagetest.Response, name, want string) {
 	e.t.Helper()
 	z, err := zip.NewReader(strings.NewReader(response.Body), int64(len(response.Body)))
 	if err != nil {
@@ -134,33 +82,33 @@ func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		mill, oak, elm := boxes[0], boxes[1], boxes[2]
 		elm.MustWrite("cleo", "/hen.txt", []byte("hers"))
-		anna := v.logIn(mill, "anna")
-		text := anna.getPage("/circle/gone?box=elm").mustContain("don’t report it as stolen").plainText()
-		if i := strings.Index(text, "Split the circle"); i < 0 || i > strings.Index(text, "Stolen or in the wrong hands") {
+		anna := mill.LoggedInBrowser("anna")
+		text := anna.Get("/circle/gone?box=elm").WantText("@part.stolen.warning").Text()
+		if i := strings.Index(text, i18n.English().Translate("part.offer")); i < 0 || i > strings.Index(text, i18n.English().Translate("gone.fate.stolen")) {
 			v.t.Errorf("stolen is offered first: %s", text)
 		}
-		anna.postWithPassword("/circle/gone", "anna", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").mustContain("1 more keeper needs to confirm")
+		anna.PostWithPassword("/circle/gone", "anna", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").WantText("1 more keeper needs to confirm")
 		time.Sleep(time.Second)
-		bela := v.logIn(oak, "bela")
-		bela.getPage("/circle/gone?box=elm").mustContain("Once enough keepers report it as stolen")
-		bela.postWithPassword("/circle/gone", "bela", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").mustContain("is permanently blocked from the circle")
+		bela := oak.LoggedInBrowser("bela")
+		bela.Get("/circle/gone?box=elm").WantText("@brief.here.stolen")
+		bela.PostWithPassword("/circle/gone", "bela", "box", "elm", "fate", "stolen", "confirm", "Elm Lane").WantText("@gone.done.stolen")
 
 		time.Sleep(10 * time.Second)
 		elm.Crash()
 		elm.Start()
-		cleo := v.logIn(elm, "cleo")
-		cleo.getPage("/").mustContain("This box was reported as stolen.", "is only stored in this house")
-		cleo.getPage("/circle").mustContain("The person anna and The person bela", "Download: Your files", "Start your own circle", "Erase this box and set it up as new")
-		v.checkZipEntry(cleo.getPage("/zip/cleo/"), "hen.txt", "hers")
+		cleo := elm.LoggedInBrowser("cleo")
+		cleo.Get("/").WantText("@out.head.stolen", "is only stored in this house")
+		cleo.Get("/circle").WantText("The person anna and The person bela", "Download: Your files", "@out.own", "@out.anew.text")
+		v.checkZipEntry(cleo.Get("/zip/cleo/"), "hen.txt", "hers")
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("cleo:"+appliancetest.PasswordFor("cleo")))
 		if got := elm.NewBrowser().Do(http.MethodGet, "/dav/cleo/hen.txt", nil, "Authorization", basic); got.Body != "hers" {
 			v.t.Errorf("her file by WebDAV: %d %s", got.StatusCode, got.Body)
 		}
-		robin := v.logIn(elm, "robin")
-		robin.getPage("/box/out").mustContain("Only this box’s keeper can start a new circle")
-		robin.postWithPassword("/box/out/own", "robin", "circle", "Mine")
-		cleo.postForm("/box/out/own", "circle", "Elms", "password", "a thief's guess").mustContain("Wrong password")
-		cleo.postWithPassword("/box/out/own", "cleo", "circle", "Elms").mustContain("Elms was created with all your existing data")
+		robin := elm.LoggedInBrowser("robin")
+		robin.Get("/box/out").WantText("@out.keeper")
+		robin.PostWithPassword("/box/out/own", "robin", "circle", "Mine")
+		cleo.PostForm("/box/out/own", "circle", "Elms", "password", "a thief's guess").WantText("Wrong password")
+		cleo.PostWithPassword("/box/out/own", "cleo", "circle", "Elms").WantText("@own.done|circle=Elms")
 		v.checkDurableWrite(elm, "/alone.txt", 1)
 		elm.MustHaveFile("cleo", "/hen.txt", []byte("hers"))
 		elm.AddAccount("dora")

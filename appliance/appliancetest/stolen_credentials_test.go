@@ -4,12 +4,12 @@ import (
 	"errors"
 	"net/http"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 // TestStolen_RevokesAndQueuesCredentials covers a thief who uses a box before anyone notices that
@@ -27,9 +27,9 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		}
 		canAuthenticate := func(password string) (basic, digest bool) {
 			const path = "/dav/robin/before.txt"
-			challenge := sendClientRequest(v.Env, oak, "GET", path, "", "")
-			return sendClientRequest(v.Env, oak, "GET", path, "", basicAuth("robin", password)).StatusCode == http.StatusOK,
-				sendClientRequest(v.Env, oak, "GET", path, "", digestAuth(challenge, "robin", password, path)).StatusCode == http.StatusOK
+			challenge := sendClientRequest(oak, "GET", path, "", "")
+			return sendClientRequest(oak, "GET", path, "", basicAuth("robin", password)).StatusCode == http.StatusOK,
+				sendClientRequest(oak, "GET", path, "", digestAuth(challenge, "robin", password, path)).StatusCode == http.StatusOK
 		}
 		ownerPassword, thiefPassword := appPassword(mill, "Laptop"), appPassword(elm, "Burner")
 		elm.AddAccount("eve")
@@ -59,27 +59,25 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 			t.Error("the thief's invitation is still open")
 		}
 		for _, want := range []string{"One of The person robin’s app passwords was revoked", "The person eve’s account", "The person robin’s password", "Digest"} {
-			if !strings.Contains(eventLogFor(t, oak, "bela"), want) {
-				t.Errorf("the event log lacks %q:\n%s", want, eventLogFor(t, oak, "bela"))
-			}
+			pagetest.Want(t, eventLogFor(t, oak, "bela"), want)
 		}
-		robin := webSession{t, oak.NewBrowser()}
-		robin.postForm("/login", "login", "robin", "password", "the thief chose this one")
-		robin.getPage("/").mustContain("Check your account", "“Burner” was created on the stolen box and no longer works", "Your password was last set on the stolen box")
+		robin := oak.NewBrowser()
+		robin.PostForm("/login", "login", "robin", "password", "the thief chose this one")
+		robin.Get("/").WantText("@theft.head", "“Burner” was created on the stolen box and no longer works", "@theft.own.2")
 
-		anna := v.logIn(mill, "anna")
-		anna.getPage("/").mustContain("Review access after the theft", "2 accounts, passwords or links", "Choose a new, long password")
+		anna := mill.LoggedInBrowser("anna")
+		anna.Get("/").WantText("@review.title", "@review.call|n=2", "@theft.own.password")
 		must(t, oak.Circle().ChangePassword(ctx, "cleo", appliancetest.PasswordFor("cleo"), "one that the thief has no hash of"))
 		stolen, _ := oak.Circle().Roster().Box(elm.ID())
 		if oak.Circle().CredentialsAtRisk(mustAccountID(t, oak, "cleo"), stolen).IsPasswordExposed {
 			t.Error("a password that was chosen after the theft is at risk")
 		}
 		var form []string
-		for _, m := range regexp.MustCompile(`name="(r[^"]*)" value="revoke"`).FindAllStringSubmatch(anna.getPage("/circle/review").Body, -1) {
+		for _, m := range regexp.MustCompile(`name="(r[^"]*)" value="revoke"`).FindAllStringSubmatch(anna.Get("/circle/review").Body, -1) {
 			form = append(form, m[1], "revoke")
 		}
-		anna.postForm("/circle/review", append(form, "password", "a guess")...).mustContain("Wrong password")
-		anna.postWithPassword("/circle/review", "anna", form...).mustContain("Nothing to review")
+		anna.PostForm("/circle/review", append(form, "password", "a guess")...).WantText("Wrong password")
+		anna.PostWithPassword("/circle/review", "anna", form...).WantText("@review.none")
 		for login, password := range map[string]string{"eve": appliancetest.PasswordFor("eve"), "robin": "the thief chose this one"} {
 			if _, _, err := mill.Authenticator().Login(ctx, login, password); !errors.Is(err, account.ErrWrongCredentials) {
 				t.Errorf("%s logs in after the review: %v", login, err)
@@ -89,6 +87,6 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		if basic, _ := canAuthenticate(fresh); basic {
 			t.Error("an app password that is younger than the thief's password still works")
 		}
-		v.waitForPageText(anna, "/circle", "certificate keys have been changed")
+		anna.WaitForText("/circle", "@fault.box-stolen.heals")
 	})
 }

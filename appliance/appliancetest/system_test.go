@@ -25,37 +25,35 @@ func TestPower_KeeperSeesConsequencesAndConfirms(t *testing.T) {
 		}})
 		mill, oak := startBoxWithCircle(w, "mill", "Mill Lane", "Hens", "anna", w.Net.AddMachine()), w.StartBox("oak", "Oak Street", w.Net.AddMachine())
 		anna, password := mill.LoggedInBrowser("anna"), appliancetest.PasswordFor("anna")
-		mustRespondWith(t, anna.Get("/box"), http.StatusOK, `href="/box/log"`, `href="/box/restart"`, `href="/box/shutdown"`)
-		mustRespondWith(t, anna.Get("/box/shutdown"), http.StatusOK, "No other box is online", "press its power button")
+		anna.Get("/box").WantStatus(http.StatusOK).WantHTML(`href="/box/log"`, `href="/box/restart"`, `href="/box/shutdown"`)
+		anna.Get("/box/shutdown").WantStatus(http.StatusOK).WantHTML("@power.others.none", "press its power button")
 		oak.Join(mill, "ben")
 		w.WaitForReplication(2, 5*time.Minute)
-		mustRespondWith(t, anna.Get("/box/restart"), http.StatusOK, "all files stay available", "Oak Street")
+		anna.Get("/box/restart").WantStatus(http.StatusOK).WantHTML("@power.others.all", "Oak Street")
 
 		guest := mill.LoggedInBrowser("ben") // the keeper of another box
 		for _, got := range []pagetest.Response{
 			guest.Get("/box/log"), guest.Get("/box/log.txt"), guest.Get("/box/restart"), guest.PostForm("/box/restart"),
 			guest.PostForm("/box/shutdown", "password", appliancetest.PasswordFor("ben")),
 		} {
-			mustRespondWith(t, got, http.StatusOK, "This isn’t your box")
+			got.WantStatus(http.StatusOK).WantHTML("@box.not-yours")
 		}
 		ben := oak.LoggedInBrowser("ben") // oak is an installed box
-		if strings.Contains(ben.Get("/box").Body, "/box/shutdown") {
-			t.Error("an installed box offers to shut down")
-		}
-		mustRespondWith(t, ben.PostForm("/box/shutdown", "password", appliancetest.PasswordFor("ben")), http.StatusOK, "doesn’t control the computer")
-		mustRespondWith(t, ben.Get("/box/restart"), http.StatusOK, "Only redhen restarts")
-		mustRespondWith(t, anna.PostForm("/box/shutdown"), http.StatusUnprocessableEntity, "Enter a password.")
-		mustRespondWith(t, anna.PostForm("/box/shutdown", "password", "wrong"), http.StatusUnprocessableEntity, `id="e-password"`)
+		ben.Get("/box").WantNo("/box/shutdown")
+		ben.PostForm("/box/shutdown", "password", appliancetest.PasswordFor("ben")).WantStatus(http.StatusOK).WantHTML("@power.unsupported")
+		ben.Get("/box/restart").WantStatus(http.StatusOK).WantHTML("@power.restart.program")
+		anna.PostForm("/box/shutdown").WantStatus(http.StatusUnprocessableEntity).WantHTML("@need.password")
+		anna.PostForm("/box/shutdown", "password", "wrong").WantStatus(http.StatusUnprocessableEntity).WantHTML(`id="e-password"`)
 		onTrial.Store(true)
-		mustRespondWith(t, anna.PostForm("/box/restart"), http.StatusOK, "still testing a newly installed update")
-		mustRespondWith(t, anna.PostForm("/box/shutdown", "password", password), http.StatusOK, "still testing a newly installed update")
+		anna.PostForm("/box/restart").WantStatus(http.StatusOK).WantHTML("@power.on-trial")
+		anna.PostForm("/box/shutdown", "password", password).WantStatus(http.StatusOK).WantHTML("@power.on-trial")
 		onTrial.Store(false)
 		if len(stopped) > 0 {
 			t.Fatalf("%s without a valid request", <-stopped)
 		}
 
-		mustRespondWith(t, anna.PostForm("/box/shutdown", "password", password), http.StatusOK, "Shutting down")
-		mustRespondWith(t, ben.PostForm("/box/restart"), http.StatusOK, "Restarting", "data-back")
+		anna.PostForm("/box/shutdown", "password", password).WantStatus(http.StatusOK).WantHTML("@power.shutdown.done")
+		ben.PostForm("/box/restart").WantStatus(http.StatusOK).WantHTML("Restarting", "data-back")
 		if got := <-stopped + ", " + <-stopped; got != "mill shutdown, oak restart" {
 			t.Error(got)
 		}
@@ -81,22 +79,21 @@ func TestSystemLog_ContainsNoCredentials(t *testing.T) {
 		_, invitation, _ := strings.Cut(anna.PostForm("/invite/person", "person", "Clara").Body, "/welcome/")
 		invitation = invitation[:strings.IndexAny(invitation, `"< `)]
 		clara := mill.NewBrowser()
-		mustRespondWith(t, clara.Get("/welcome/"+invitation), http.StatusOK, "Clara")
+		clara.Get("/welcome/" + invitation).WantStatus(http.StatusOK).WantHTML("Clara")
 		clara.PostForm("/welcome/"+invitation, "person", "Clara", "login", "clara", "password", "clara's long password")
 		clara.Get("/s/not-a-real-key")
 		for range 7 {
 			clara.PostForm("/login", "login", "typed into the wrong field", "password", "a mistyped password")
 		}
-		mustRespondWith(t, anna.Do("PROPFIND", "/dav/anna/", nil, "Authorization", basicAuth("anna", appPassword), "Depth", "0"), http.StatusMultiStatus, "anna")
+		anna.Do("PROPFIND", "/dav/anna/", nil, "Authorization", basicAuth("anna", appPassword), "Depth", "0").WantStatus(http.StatusMultiStatus).WantHTML("anna")
 
-		download := anna.Get("/box/log.txt")
-		mustRespondWith(t, download, http.StatusOK, "circle founded", "ticket issued")
-		mustRespondWith(t, anna.Get("/box/log"), http.StatusOK, "ticket issued")
+		download := anna.Get("/box/log.txt").WantStatus(http.StatusOK).WantHTML("circle founded", "ticket issued")
+		anna.Get("/box/log").WantStatus(http.StatusOK).WantHTML("ticket issued")
 		if !strings.HasPrefix(download.Header.Get("Content-Disposition"), "attachment") {
 			t.Errorf("the log is no download: %v", download.Header)
 		}
 		for _, secret := range []string{claimCode, password, ticket[len(ticket)-20:], appPassword, invitation, "clara's long password", "not-a-real-key", "wrong field", "mistyped"} {
-			if lines := mill.Log.LinesContaining(secret); len(lines) > 0 || strings.Contains(download.Body, secret) {
+			if lines := mill.Log.LinesContaining(secret); len(lines) > 0 || strings.Contains(download.Body, secret) { // not a message
 				t.Errorf("the log contains %q: %q", secret, lines)
 			}
 		}

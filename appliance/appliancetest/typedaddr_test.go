@@ -23,24 +23,24 @@ func TestTypedAddress_PairsAndReconnects(t *testing.T) {
 			return b.PostForm("/circle/addresses", "box", string(oak.ID()), "address-"+string(oak.ID()), text)
 		}
 		ada := oak.LoggedInBrowser("ada")
-		mustRespondWith(t, enter(ada, `"><b>oak`), http.StatusUnprocessableEntity, "That isn’t an address", "&gt;&lt;b&gt;oak")
-		mustRespondWith(t, enter(ada, "oak.example.org"), http.StatusOK, "that name wasn’t found")
+		enter(ada, `"><b>oak`).WantStatus(http.StatusUnprocessableEntity).WantHTML("@said.bad-host", "&gt;&lt;b&gt;oak")
+		enter(ada, "oak.example.org").WantStatus(http.StatusOK).WantHTML("@address.saved.unknown")
 		w.Net.SetHostAddrs("oak.example.org", router.ForwardPort(oak.Machine).Addr())
-		mustRespondWith(t, enter(ada, " https://Oak.example.org/ "), http.StatusOK, "Saved oak.example.org:4717 as the address of oak.")
+		enter(ada, " https://Oak.example.org/ ").WantStatus(http.StatusOK).WantHTML("@address.saved|address=oak.example.org:4717|box=oak")
 
 		mill.Join(oak, "bert")
 		time.Sleep(10 * time.Second)
-		mustRespondWith(t, enter(oak.LoggedInBrowser("bert"), "evil.example.org"), http.StatusOK, "This isn’t your box")
+		enter(oak.LoggedInBrowser("bert"), "evil.example.org").WantStatus(http.StatusOK).WantHTML("@box.not-yours")
 		bert := mill.LoggedInBrowser("bert")
-		mustRespondWith(t, bert.Get("/circle/addresses"), http.StatusOK, "The keeper of oak has entered oak.example.org:4717.")
+		bert.Get("/circle/addresses").WantStatus(http.StatusOK).WantHTML("The keeper of oak has entered oak.example.org:4717.")
 
 		// The address changes and DNS does not follow, so Bert enters the new address.
 		newAddr := router.ChangeWANAddr()
 		time.Sleep(2 * time.Minute)
 		box, err := mill.Circle().FindBox("oak")
 		must(t, err)
-		mustRespondWith(t, bert.Get("/circle/houses/"+string(box.House)), http.StatusOK, "/circle/addresses#box-"+string(oak.ID()))
-		mustRespondWith(t, enter(bert, newAddr.String()), http.StatusOK, "Saved "+newAddr.String()+":4717")
+		bert.Get("/circle/houses/" + string(box.House)).WantStatus(http.StatusOK).WantHTML("/circle/addresses#box-" + string(oak.ID()))
+		enter(bert, newAddr.String()).WantStatus(http.StatusOK).WantHTML("Saved " + newAddr.String() + ":4717")
 		w.WaitUntil("a link", 10*time.Second, func() bool { return mill.Host().IsConnected(oak.ID()) })
 	})
 }

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
@@ -114,9 +114,7 @@ func checkUnknownPeerIsRefused(t *testing.T, w *appliancetest.Env, box *applianc
 	if err != nil || len(got) == 0 || len(got) > 32 || len(box.Log.LinesContaining("box refused", peer.Self().Short())) != 1 {
 		t.Errorf("pairing answers nonsense with %x, %v; log %q", got, err, box.Log.LinesContaining("box refused"))
 	}
-	if strings.Contains(string(got), "Henhouse") {
-		t.Error("the circle's name was told")
-	}
+	pagetest.WantNo(t, string(got), "Henhouse")
 }
 
 // probeProtocol opens a stream, sends a meaningless message, and returns the response that arrives

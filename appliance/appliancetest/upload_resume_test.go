@@ -38,7 +38,7 @@ func TestUploads_SurviveCrashAndGarbageCollection(t *testing.T) {
 			var begun struct{ ID string }
 			must(t, json.Unmarshal([]byte(browser.PostForm(fmt.Sprint("/upload/zoe/browser.mov?size=", len(browserVideo))).Body), &begun))
 			response := browser.Do("PUT", fmt.Sprintf("/uploads/%s?at=%d", begun.ID, from), bytes.NewReader(browserVideo[from:to]), "Content-Type", "application/octet-stream")
-			mustRespondWith(t, response, http.StatusOK, fmt.Sprint(`"at":`, to))
+			response.WantStatus(http.StatusOK).WantHTML(fmt.Sprint(`"at":`, to))
 		}
 		sendPiece(0, sent)
 		app.mustRequest(201, box, "MKCOL", folder, "")

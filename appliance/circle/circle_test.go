@@ -10,6 +10,7 @@ import (
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
+	"redhen/raftnode"
 )
 
 func TestCircle_OperationsFailWithoutCircle(t *testing.T) {
@@ -248,7 +249,7 @@ func TestInvitations_EndWhenInviterIsDeclaredStolen(t *testing.T) {
 
 func TestPropose_ReportsPartition(t *testing.T) {
 	w := newEnvWithCircle(t)
-	w.node.failCommands = true
+	w.node.CommandErr = raftnode.ErrPartitioned
 	_, err := w.AddAccount(t.Context(), "", testUser("mia"))
 	w.wantErrorCode("add an account", err, "apart")
 }
@@ -258,7 +259,7 @@ func TestPropose_ReportsPartition(t *testing.T) {
 func TestPropose_WaitsForQuorumBeforeProposing(t *testing.T) {
 	w := newEnvWithCircle(t)
 	synctest.Test(t, func(t *testing.T) {
-		w.node.partitioned.Store(true)
+		w.node.IsPartitioned.Store(true)
 		begun := time.Now()
 		_, err := w.AddAccount(t.Context(), "", testUser("mia"))
 		w.wantErrorCode("add an account", err, "needs-house")
@@ -270,7 +271,7 @@ func TestPropose_WaitsForQuorumBeforeProposing(t *testing.T) {
 		}
 		go func() {
 			time.Sleep(5 * time.Second)
-			w.node.partitioned.Store(false)
+			w.node.IsPartitioned.Store(false)
 		}()
 		if _, err := w.AddAccount(t.Context(), "", testUser("mia")); err != nil {
 			t.Errorf("during an election: %v", err)

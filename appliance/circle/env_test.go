@@ -1,12 +1,8 @@
 package circle
 
 import (
-	"context"
-	"errors"
 	"log/slog"
 	"net/netip"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,75 +12,8 @@ import (
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/fsm/placement"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
-
-// fakeNode implements [RaftNode] with the circle state of one box in memory.
-type fakeNode struct {
-	box ident.BoxID
-
-	mu           sync.Mutex // guards the fields below
-	machine      circlestate.StateMachine
-	state        *kv.Layer // nil until a circle is created
-	index        uint64
-	failCommands bool        // commands fail with the partition error
-	partitioned  atomic.Bool // the node reports that it is partitioned
-	takeoverErr  error       // returned by TakeOver if not nil
-}
-
-var _ RaftNode = (*fakeNode)(nil)
-
-func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.state == nil {
-		return raftnode.ErrNoCircle
-	}
-	return fn(n.machine.View(n.state))
-}
-
-func (n *fakeNode) Partitioned() bool { return n.partitioned.Load() }
-
-func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.state == nil {
-		return circlestate.Outcome{}, raftnode.ErrNoCircle
-	}
-	if n.failCommands {
-		return circlestate.Outcome{}, raftnode.ErrPartitioned
-	}
-	n.index++
-	c.ID, c.ProposerBox, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.box, int64(n.index)
-	raw, err := circlestate.EncodeCommand(c)
-	if err != nil {
-		return circlestate.Outcome{}, err
-	}
-	if c, err = circlestate.DecodeCommand(raw); err != nil {
-		return circlestate.Outcome{}, err
-	}
-	return n.machine.Apply(n.state, n.index, c)
-}
-
-func (n *fakeNode) TakeOver(ctx context.Context, _ []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
-	if n.takeoverErr != nil {
-		return n.takeoverErr
-	}
-	var change roster.Change
-	err := n.ViewCircleState(func(v circlestate.View) (err error) {
-		change, err = sign(v)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	out, err := n.ProposeCommand(ctx, circlestate.Command{Takeover: &circlestate.Takeover{RosterChange: change, ReplicaID: 1000}})
-	if err == nil && out.Code != circlestate.Done {
-		err = errors.New(string(out.Code))
-	}
-	return err
-}
 
 func (e *testEnv) placement(shard ident.ShardID) (p circlestate.Placement, ok bool) {
 	e.t.Helper()
@@ -98,32 +27,11 @@ func (e *testEnv) placement(shard ident.ShardID) (p circlestate.Placement, ok bo
 	return p, ok
 }
 
-func (n *fakeNode) Bootstrap(ctx context.Context, f circlestate.CreateCircle) error {
-	n.mu.Lock()
-	n.state = kv.NewLayer(kv.EmptyReader{})
-	n.mu.Unlock()
-	out, err := n.ProposeCommand(ctx, circlestate.Command{CreateCircle: &f})
-	if err == nil && out.Code != circlestate.Done {
-		err = errors.New(string(out.Code))
-	}
-	return err
-}
-
-func (n *fakeNode) Join(context.Context, ident.ReplicaID, []ident.BoxID) error {
-	return errors.New("not in this test")
-}
-
-func (n *fakeNode) InitialReplicas(ident.ShardID, ident.AccountID, int) ([]Replica, error) {
-	return []Replica{{ID: 1, Box: n.box, Role: placement.Voter}}, nil
-}
-
-func (n *fakeNode) CircleChanged() <-chan struct{} { return make(chan struct{}) }
-
 // testEnv is a box with its [Circle], a fake node and a fake clock.
 type testEnv struct {
 	t *testing.T
 	*Circle
-	node *fakeNode
+	node *circlestatetest.Node
 	key  ident.Key
 	now  time.Time
 }
@@ -143,8 +51,10 @@ func newTestEnv(t *testing.T) *testEnv {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { host.Close() })
-	w := &testEnv{t: t, node: &fakeNode{box: key.BoxID()}, key: key, now: time.Date(2026, 11, 12, 14, 2, 0, 0, time.UTC)}
+	w := &testEnv{t: t, node: circlestatetest.New(key), key: key, now: time.Date(2026, 11, 12, 14, 2, 0, 0, time.UTC)}
 	clock := func() time.Time { return w.now }
+	w.node.NoCircleErr = raftnode.ErrNoCircle
+	w.node.Now = func() time.Time { return time.UnixMilli(1) } // so that the state machine expires nothing
 	hasher := account.NewHasher(cheapHashCost())
 	accounts, err := account.New(account.Config{BoxKey: key, CircleState: w.node, PasswordHasher: hasher, Now: clock})
 	if err != nil {
@@ -206,6 +116,3 @@ func (e *testEnv) wantErrorCode(what string, err error, code string) {
 		e.t.Errorf("%s: %v (%+v), want code %s", what, err, explanation, code)
 	}
 }
-
-// ReadBarrier implements [RaftNode]. The state in memory is always current.
-func (*fakeNode) ReadBarrier(context.Context) error { return nil }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -35,7 +36,7 @@ func TestUpdateBoxSettings_RequiresKeeperAndPreservesOthers(t *testing.T) {
 	if err != nil || got.CircleQuota != 5e11 || !slices.Equal(got.RefusedAccounts, []ident.AccountID{mia.ID}) {
 		t.Errorf("%+v, %v", got, err)
 	}
-	w.node.failCommands = true
+	w.node.CommandErr = raftnode.ErrPartitioned
 	w.wantErrorCode("apart", w.UpdateBoxSettings(ctx, anna.ID, func(*circlestate.BoxSettings) {}), "apart")
 }
 
@@ -89,11 +90,11 @@ func TestSetUpdateLock_WaitsForOtherBoxWithoutQuorum(t *testing.T) {
 	oak := w.admitBox("Oak Street", "oak", "ben")
 	w.now = time.UnixMilli(0) // matches the timestamps that the fake node gives to commands
 	until := w.now.Add(30 * time.Minute)
-	w.node.box = oak
+	w.node.Proposer = oak
 	if _, err := w.propose(t.Context(), circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{UpdatingUntil: until.UnixMilli()}}}); err != nil {
 		t.Fatal(err)
 	}
-	w.node.box, w.node.failCommands = w.key.BoxID(), true
+	w.node.Proposer, w.node.CommandErr = "", raftnode.ErrPartitioned
 	if err := w.SetSoftwareUpdateLock(t.Context(), until); !errors.Is(err, ErrOtherBoxUpdating) {
 		t.Errorf("while the other restarts: %v, want ErrOtherBoxUpdating", err)
 	}

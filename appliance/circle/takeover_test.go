@@ -17,22 +17,22 @@ func TestTakeOver_RequiresKeeperOfThisBox(t *testing.T) {
 	w.wantErrorCode("this house", w.TakeOver(ctx, []string{"Oak Street", "Mill Lane"}, "anna", pw), "own-house")
 	w.wantErrorCode("another keeper", w.TakeOver(ctx, []string{"Oak Street"}, "ben", passwordFor("ben")), "not-keeper")
 	w.wantErrorCode("a wrong password", w.TakeOver(ctx, []string{"Oak Street"}, "anna", "wrong"), "wrong-password")
-	w.node.takeoverErr = raftnode.ErrBoxStillOnline
+	w.node.TakeoverErr = raftnode.ErrBoxStillOnline
 	w.wantErrorCode("a house that answers", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "not-lost")
-	w.node.takeoverErr = raftnode.ErrQuorumRemains
+	w.node.TakeoverErr = raftnode.ErrQuorumRemains
 	w.wantErrorCode("enough are left", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "enough-left")
-	w.node.takeoverErr = &raftnode.TakeoverBlockedError{Box: ash}
+	w.node.TakeoverErr = &raftnode.TakeoverBlockedError{Box: ash}
 	err := w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw)
 	w.wantErrorCode("another house is away", err, "other-box-away")
 	if want := "box ash at Ash Way is offline"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	w.node.takeoverErr = &raftnode.TakeoverBlockedError{Box: ash, IsAhead: true}
+	w.node.TakeoverErr = &raftnode.TakeoverBlockedError{Box: ash, IsAhead: true}
 	w.wantErrorCode("another house has more", w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw), "other-box-first")
 	if w.Roster().Era() != 0 {
 		t.Fatal("something has begun")
 	}
-	w.node.takeoverErr = nil
+	w.node.TakeoverErr = nil
 	if err := w.TakeOver(ctx, []string{"Oak Street", "Ash Way"}, "anna", pw); err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -13,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier/testkit"
 )
 
 var pidPattern = regexp.MustCompile(`process (\d+)`)
@@ -51,14 +54,8 @@ func startDemo(t *testing.T, dir string) (demo *exec.Cmd, pids []int) {
 // waitForExit waits until all the listed processes have exited.
 func waitForExit(t *testing.T, pids []int) {
 	t.Helper()
-	deadline := time.Now().Add(2 * time.Minute)
 	for _, pid := range pids {
-		for !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) && !isZombie(pid) {
-			if time.Now().After(deadline) {
-				t.Fatalf("process %d is still there", pid)
-			}
-			time.Sleep(20 * time.Millisecond) // real time, because these are real processes
-		}
+		testkit.WaitUntil(t, fmt.Sprint("process ", pid, " ends"), 2*time.Minute, 20*time.Millisecond, func() bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) || isZombie(pid) })
 	}
 }
 

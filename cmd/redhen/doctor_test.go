@@ -47,7 +47,7 @@ func TestDoctorReport_ExplainsReachability(t *testing.T) {
 			t.Errorf("does not say %q:\n%s", want, out.String())
 		}
 	}
-	if strings.Contains(out.String(), "No other problems found") {
+	if strings.Contains(out.String(), "No other problems found") { // not a message
 		t.Errorf("says too much:\n%s", out.String())
 	}
 	for _, word := range []string{"node", "quorum", "raft", "shard", "replica", "peer"} {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/images/layout"
+	"redhen/provision/testtier/testkit"
 )
 
 // newHouses creates n houses that share nothing but a simulated internet.
@@ -134,11 +135,11 @@ func TestCircle_SetUpAndRecoverFromHouseFire(t *testing.T) {
 func (u *testUser) waitForPublicAddr(h *House) {
 	u.t.Helper()
 	var box struct{ Addresses []netip.AddrPort }
-	for deadline := time.Now().Add(stepTimeout); !slices.Contains(box.Addresses, netip.AddrPortFrom(h.PublicAddr, p2pPort)); time.Sleep(2 * time.Second) {
+	if !testkit.Poll(stepTimeout, 2*time.Second, func() bool {
 		u.callAPI(http.MethodGet, "/v1/box", nil, &box)
-		if time.Now().After(deadline) {
-			u.t.Fatalf("the box does not know its address %s: %v", h.PublicAddr, box.Addresses)
-		}
+		return slices.Contains(box.Addresses, netip.AddrPortFrom(h.PublicAddr, p2pPort))
+	}) {
+		u.t.Fatalf("the box does not know its address %s: %v", h.PublicAddr, box.Addresses)
 	}
 }
 
@@ -179,13 +180,10 @@ func (u *testUser) submitJoinForm(link, house, box string) {
 // waitForLogin waits until the user can log in at a box that has just joined the circle.
 func (u *testUser) waitForLogin() {
 	u.t.Helper()
-	for deadline := time.Now().Add(stepTimeout); ; time.Sleep(2 * time.Second) {
-		if _, err := u.fetchPage(http.MethodPost, "/login", strings.NewReader(url.Values{"login": {u.login}, "password": {u.password}}.Encode())); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			u.t.Fatalf("%s cannot log in: %v", u.login, err)
-		}
-	}
+	testkit.Eventually(u.t, stepTimeout, 2*time.Second, func() error {
+		_, err := u.fetchPage(http.MethodPost, "/login", strings.NewReader(url.Values{"login": {u.login}, "password": {u.password}}.Encode()))
+		return err
+	})
 }
 
 // replaceLostBox uses the web form to declare that the box named lost was destroyed together with

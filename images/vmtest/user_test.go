@@ -20,6 +20,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redhen/provision/pair/qr"
+	"redhen/provision/testtier/testkit"
 )
 
 // testUser simulates a user who visits the web pages of a box with a browser.
@@ -100,15 +101,9 @@ func (u *testUser) logIn() *testUser {
 func (u *testUser) approveJoin(timeout time.Duration) {
 	u.t.Helper()
 	which := regexp.MustCompile(`name="which" value="([^"]+)"`)
-	for deadline := time.Now().Add(timeout); ; time.Sleep(time.Second) {
-		if m := which.FindStringSubmatch(u.openPage("/invite/box")); m != nil {
-			u.submitForm("/invite/box/answer", url.Values{"which": {m[1]}, "say": {"yes"}})
-			return
-		}
-		if time.Now().After(deadline) {
-			u.t.Fatalf("no box asked to join within %v", timeout)
-		}
-	}
+	var m []string
+	testkit.WaitUntil(u.t, "a box asks to join", timeout, time.Second, func() bool { m = which.FindStringSubmatch(u.openPage("/invite/box")); return m != nil })
+	u.submitForm("/invite/box/answer", url.Values{"which": {m[1]}, "say": {"yes"}})
 }
 
 // callAPI sends a JSON request to the keeper's API with basic authentication, and decodes the
@@ -175,19 +170,14 @@ type statusReport struct {
 // waitForStatus waits until the box's status satisfies cond, and logs how long that took.
 func (u *testUser) waitForStatus(what string, timeout time.Duration, cond func(statusReport) bool) {
 	u.t.Helper()
-	begin := time.Now()
-	for {
+	took := testkit.Eventually(u.t, timeout, 2*time.Second, func() error {
 		var r statusReport
-		u.callAPI(http.MethodGet, "/v1/status", nil, &r)
-		if cond(r) {
-			u.t.Logf("%s after %.0f s", what, time.Since(begin).Seconds())
-			return
+		if u.callAPI(http.MethodGet, "/v1/status", nil, &r); !cond(r) {
+			return fmt.Errorf("%s: %s %+v", what, r.Sentence, r.Faults)
 		}
-		if time.Since(begin) > timeout {
-			u.t.Fatalf("not within %v: %s: %s %+v", timeout, what, r.Sentence, r.Faults)
-		}
-		time.Sleep(2 * time.Second)
-	}
+		return nil
+	})
+	u.t.Logf("%s after %.0f s", what, took.Seconds())
 }
 
 // safeInHouses returns a condition that holds if all data is safe and the circle has the given

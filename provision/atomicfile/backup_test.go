@@ -8,14 +8,10 @@ import (
 
 	"redhen/provision/atomicfile"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // However a state file or its backup copy is corrupted, reading returns the content that was
 // written. Both files are intact after the repair that runs at startup.

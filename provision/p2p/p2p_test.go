@@ -13,6 +13,7 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
+	"redhen/provision/testtier/testkit"
 )
 
 // testTimeout is a generous timeout for operations that take only a moment on an idle machine.
@@ -66,10 +67,8 @@ func startHost(t testing.TB, h *Host) (stop func()) {
 		}
 	}
 	t.Cleanup(stop)
-	for begun := time.Now(); !h.accessPolicy.handlersReady.Load(); time.Sleep(time.Millisecond) { // polling, because the sockets are real
-		if time.Since(begun) > testTimeout {
-			t.Fatal("it does not serve")
-		}
+	if !testkit.Poll(testTimeout, time.Millisecond, func() bool { return h.accessPolicy.handlersReady.Load() }) { // polling, because the sockets are real
+		t.Fatal("it does not serve")
 	}
 	return stop
 }

@@ -8,6 +8,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/p2p/relayauth"
+	"redhen/provision/testtier/testkit"
 	"redhen/provision/wire"
 )
 
@@ -21,10 +22,10 @@ func TestRentedRelay_ReportsMissingUnlockSupport(t *testing.T) {
 	startHost(t, box)
 	waitForReport := func(want bool) {
 		t.Helper()
-		for begun := time.Now(); len(box.ActiveRentedRelays()) == 0 || box.HasRelayWithoutUnlockSupport() != want; time.Sleep(5 * time.Millisecond) { // polling, because the sockets are real
-			if time.Since(begun) > testTimeout {
-				t.Fatalf("the box does not report %t", want)
-			}
+		if !testkit.Poll(testTimeout, 5*time.Millisecond, func() bool {
+			return !(len(box.ActiveRentedRelays()) == 0 || box.HasRelayWithoutUnlockSupport() != want)
+		}) { // polling, because the sockets are real
+			t.Fatalf("the box does not report %t", want)
 		}
 	}
 	waitForReport(false)

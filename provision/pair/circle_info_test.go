@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/roster"
@@ -59,7 +60,7 @@ func TestJoin_WithExistingAccount(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		j.useExistingAccount(t, testKey(t, 101))
+		j.useExistingAccount(t, identtest.Key(101))
 		done := j.joinAsync(t.Context(), mustIssueTicket(t, m.inviter, TicketOptions{}))
 		p := waitForPendingJoin(t, m)
 		if !p.HasExistingAccount || p.JoinsExistingHouse {
@@ -75,7 +76,7 @@ func TestJoin_WithExistingAccount(t *testing.T) {
 		j.applyWelcome(t, w, <-done)
 
 		third := newTestJoiner(t, n.AddMachine(), 3, "Elm")
-		third.useExistingAccount(t, testKey(t, 101))
+		third.useExistingAccount(t, identtest.Key(101))
 		complete := third.completeApplication
 		third.completeApplication = func(ctx context.Context, g CircleInfo, app JoinApplication) (JoinApplication, ident.Key, error) {
 			app.HouseID, app.HouseName = g.Houses[0].ID, g.Houses[0].Name
@@ -102,11 +103,11 @@ func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
 		tk := mustIssueTicket(t, m.inviter, TicketOptions{TTL: GiftTicketTTL})
 		j := newTestJoiner(t, n.AddMachine(), 2, "Mill")
-		j.useExistingAccount(t, testKey(t, 55)) // the wrong key
+		j.useExistingAccount(t, identtest.Key(55)) // the wrong key
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.useExistingAccount(t, ident.Key{}) // no signature
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
-		j.useExistingAccount(t, testKey(t, 101))
+		j.useExistingAccount(t, identtest.Key(101))
 		j.app.NewAccountRecord = []byte("a new one too")
 		assertJoinRefused(t, m, j, tk, CodeKeeperKeyMismatch)
 		j.app.NewAccountRecord, j.completeApplication = nil, nil // keep the new keeper's details but omit the account record, as if the account existed
@@ -133,10 +134,10 @@ func TestJoin_ExistingAccountRequiresKeeperKey(t *testing.T) {
 func TestKeeperSignature_IsBoundToHandshake(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircleWithAccounts(t, n.AddMachine())
-		key := testKey(t, 101)
+		key := identtest.Key(101)
 		known := w.circleInfo("ada").RequestedAccount
 		app := JoinApplication{KeeperName: "ada", KeeperID: known.ID, KeeperKey: known.KeeperKey}
-		tr := handshakeTranscript{InviterID: m.Self(), JoinerID: testKey(t, 2).BoxID(), JoinerNonce: [16]byte{1}, InviterNonce: [16]byte{2}}
+		tr := handshakeTranscript{InviterID: m.Self(), JoinerID: identtest.Key(2).BoxID(), JoinerNonce: [16]byte{1}, InviterNonce: [16]byte{2}}
 		a := applicationMessage{EncodedAdmission: []byte("the admission")}
 		a.KeeperSignature = key.Sign(keeperSignaturePurpose, tr.keeperSigningInput(a.EncodedAdmission))
 		if ok, err := m.inviter.verifyKeeper(app, a, tr); !ok || err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -88,7 +89,7 @@ func TestGift_RejectsKeeperOtherThanGiver(t *testing.T) {
 			t.Errorf("as it should be: %v", err)
 		}
 		account, key := good, good
-		account.KeeperID, key.KeeperKey = ident.NewAccountID(), testKey(t, 55).Public()
+		account.KeeperID, key.KeeperKey = ident.NewAccountID(), identtest.Key(55).Public()
 		for name, err := range map[string]error{
 			"no gift":         accept(good, ticketRecord{ID: "x"}),
 			"another account": accept(account, ticketRecord{ID: "x", GiftRecipient: "Mill"}),
@@ -108,10 +109,10 @@ func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, public := newTestCircle(t, n.AddMachine())
 		router := n.AddRouter(p2ptest.PortRestricted)
-		home := &testMember{env: w, key: testKey(t, 3), location: router.AddMachine()}
+		home := &testMember{env: w, key: identtest.Key(3), location: router.AddMachine()}
 		w.mustApply(roster.NewAdmitChange(roster.AdmitBody{
 			Circle: w.currentRoster().Circle(), InviterBox: public.key.BoxID(), JoiningBox: home.key.BoxID(), BoxName: "elm",
-			House: ident.NewHouseID(), HouseName: "Elm Row", KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
+			House: ident.NewHouseID(), HouseName: "Elm Row", KeeperID: ident.NewAccountID(), KeeperKey: identtest.Key(103).Public(),
 		}, public.key, home.key))
 		w.startMember(home)
 		tk := mustIssueTicket(t, home.inviter, TicketOptions{TTL: GiftTicketTTL, GiftRecipient: "Mill Lane"}) // issued before any member relays to the inviter
@@ -124,7 +125,7 @@ func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 		time.Sleep(time.Minute)
 
 		j := newGiftJoiner(t, n.AddRouter(p2ptest.PortRestricted).AddMachine(), 2, "Mill")
-		unreachable := RouteToInviter{Box: testKey(t, 77).BoxID(), Addrs: []netip.AddrPort{netip.MustParseAddrPort("8.8.8.8:4717")}}
+		unreachable := RouteToInviter{Box: identtest.Key(77).BoxID(), Addrs: []netip.AddrPort{netip.MustParseAddrPort("8.8.8.8:4717")}}
 		routes := []RouteToInviter{{Box: home.Self(), Addrs: tk.InviterAddrs}, unreachable, {Box: public.Self(), Addrs: public.Addrs()}}
 		done := make(chan joinResult, 1)
 		go func() {
@@ -142,11 +143,11 @@ func TestJoin_FindsMovedInviterThroughMember(t *testing.T) {
 }
 
 func TestDialTargets_LimitsExtraRoutes(t *testing.T) {
-	inviter := testKey(t, 1).BoxID()
+	inviter := identtest.Key(1).BoxID()
 	j := Joiner{}
 	j.Ticket.InviterID = inviter
 	for i := range byte(100) {
-		j.ExtraRoutes = append(j.ExtraRoutes, RouteToInviter{Box: testKey(t, 100+i).BoxID(), Addrs: []netip.AddrPort{netip.AddrPortFrom(netip.AddrFrom4([4]byte{8, 0, 0, i}), 4717)}})
+		j.ExtraRoutes = append(j.ExtraRoutes, RouteToInviter{Box: identtest.Key(100 + i).BoxID(), Addrs: []netip.AddrPort{netip.AddrPortFrom(netip.AddrFrom4([4]byte{8, 0, 0, i}), 4717)}})
 	}
 	j.ExtraRoutes[0].Box = inviter
 	all := j.dialTargets()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair/ticket"
@@ -23,15 +24,6 @@ import (
 )
 
 const echoProtocol = "/test/echo/1"
-
-func testKey(t testing.TB, seed byte) ident.Key {
-	t.Helper()
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{seed}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
 
 // testEnv simulates a circle in which every member sees membership changes immediately.
 type testEnv struct {
@@ -62,10 +54,10 @@ type testMember struct {
 func newTestCircle(t testing.TB, at *p2ptest.Machine) (*testEnv, *testMember) {
 	t.Helper()
 	w := &testEnv{t: t}
-	key := testKey(t, 1)
+	key := identtest.Key(1)
 	w.mustApply(roster.NewCreateCircleChange(roster.CreateCircleBody{
 		CircleName: "Henhouse", Box: key.BoxID(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
-		KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
+		KeeperID: ident.NewAccountID(), KeeperKey: identtest.Key(101).Public(), Nonce: roster.NewNonce(),
 	}, key))
 	return w, w.startMember(&testMember{env: w, key: key, location: at})
 }
@@ -169,9 +161,9 @@ type testJoiner struct {
 
 func newTestJoiner(t testing.TB, at *p2ptest.Machine, seed byte, name string) *testJoiner {
 	t.Helper()
-	j := &testJoiner{key: testKey(t, seed), location: at, dir: t.TempDir(), app: JoinApplication{
+	j := &testJoiner{key: identtest.Key(seed), location: at, dir: t.TempDir(), app: JoinApplication{
 		BoxName: name, HouseName: name + " Lane", KeeperID: ident.NewAccountID(),
-		KeeperKey: testKey(t, 100+seed).Public(), KeeperName: "Ada", NewAccountRecord: []byte("sealed"),
+		KeeperKey: identtest.Key(100 + seed).Public(), KeeperName: "Ada", NewAccountRecord: []byte("sealed"),
 	}}
 	j.start(t)
 	return j
@@ -332,10 +324,10 @@ func TestJoin_SucceedsAfterApproval(t *testing.T) {
 func TestJoin_ThroughRelay(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, public := newTestCircle(t, n.AddMachine())
-		home := &testMember{env: w, key: testKey(t, 3), location: n.AddRouter(p2ptest.PortRestricted).AddMachine()}
+		home := &testMember{env: w, key: identtest.Key(3), location: n.AddRouter(p2ptest.PortRestricted).AddMachine()}
 		w.mustApply(roster.NewAdmitChange(roster.AdmitBody{
 			Circle: w.currentRoster().Circle(), InviterBox: public.key.BoxID(), JoiningBox: home.key.BoxID(), BoxName: "elm",
-			House: ident.NewHouseID(), HouseName: "Elm Row", KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 103).Public(),
+			House: ident.NewHouseID(), HouseName: "Elm Row", KeeperID: ident.NewAccountID(), KeeperKey: identtest.Key(103).Public(),
 		}, public.key, home.key))
 		w.startMember(home)
 		home.AddAddrHints(public.Self(), public.Addrs()...)
@@ -473,7 +465,7 @@ func TestJoin_OverLoopbackSockets(t *testing.T) {
 	loopback := netip.MustParseAddr("127.0.0.1")
 	hosts := make([]*p2p.Host, 3)
 	for i := range hosts {
-		h, err := p2p.New(p2p.Config{Key: testKey(t, byte(i+1)), ListenIP: loopback, AddrBookDir: t.TempDir()})
+		h, err := p2p.New(p2p.Config{Key: identtest.Key(byte(i + 1)), ListenIP: loopback, AddrBookDir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -482,19 +474,19 @@ func TestJoin_OverLoopbackSockets(t *testing.T) {
 	w := &testEnv{t: t}
 	w.mustApply(roster.NewCreateCircleChange(roster.CreateCircleBody{
 		CircleName: "Henhouse", Box: hosts[0].Self(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
-		KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
-	}, testKey(t, 1)))
-	inviter, err := NewInviter(InviterConfig{Host: hosts[0], Key: testKey(t, 1), Roster: w.currentRoster, AdmitBox: w.admit})
+		KeeperID: ident.NewAccountID(), KeeperKey: identtest.Key(101).Public(), Nonce: roster.NewNonce(),
+	}, identtest.Key(1)))
+	inviter, err := NewInviter(InviterConfig{Host: hosts[0], Key: identtest.Key(1), Roster: w.currentRoster, AdmitBox: w.admit})
 	if err != nil {
 		t.Fatal(err)
 	}
 	first := p2ptest.RunBox(t, hosts[0])
-	w.members = []*testMember{{Box: first, key: testKey(t, 1)}}
+	w.members = []*testMember{{Box: first, key: identtest.Key(1)}}
 	boxes := []*p2ptest.Box{first}
 	for i, h := range hosts[1:] {
 		h.Handle(echoProtocol, p2p.AllowMembers, func(_ context.Context, _ ident.BoxID, s p2p.Stream) { io.Copy(s, s) })
-		j := &testJoiner{Box: p2ptest.RunBox(t, h), key: testKey(t, byte(i+2)), app: JoinApplication{
-			BoxName: fmt.Sprint("box", i), HouseName: fmt.Sprint("house", i), KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, byte(102+i)).Public(), NewAccountRecord: []byte("new"),
+		j := &testJoiner{Box: p2ptest.RunBox(t, h), key: identtest.Key(byte(i + 2)), app: JoinApplication{
+			BoxName: fmt.Sprint("box", i), HouseName: fmt.Sprint("house", i), KeeperID: ident.NewAccountID(), KeeperKey: identtest.Key(byte(102 + i)).Public(), NewAccountRecord: []byte("new"),
 		}}
 		j.applyWelcome(t, w, <-j.joinAsync(t.Context(), mustIssueTicket(t, inviter, TicketOptions{AutoApprove: true})))
 		w.members = append(w.members, &testMember{Box: j.Box, key: j.key})

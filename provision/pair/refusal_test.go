@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair/ticket"
@@ -85,7 +86,7 @@ func TestJoin_ReportsRefusalCodes(t *testing.T) {
 		before := w.currentRoster()
 		moved := roster.CreateCircleBody{
 			CircleName: "Other", Box: m.key.BoxID(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
-			KeeperID: ident.NewAccountID(), KeeperKey: testKey(t, 101).Public(), Nonce: roster.NewNonce(),
+			KeeperID: ident.NewAccountID(), KeeperKey: identtest.Key(101).Public(), Nonce: roster.NewNonce(),
 		}
 		stale := mustIssueTicket(t, m.inviter, TicketOptions{})
 		w.state = nil
@@ -102,7 +103,7 @@ func TestJoin_RefusedIfInviterWasDeclaredStolen(t *testing.T) {
 	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
 		w, m := newTestCircle(t, n.AddMachine())
 		earlier := mustIssueTicket(t, m.inviter, TicketOptions{})
-		circle, mill, keeper := w.currentRoster().Circle(), testKey(t, 2), testKey(t, 102)
+		circle, mill, keeper := w.currentRoster().Circle(), identtest.Key(2), identtest.Key(102)
 		w.mustApply(roster.AddSignature(roster.NewAdmitChange(roster.AdmitBody{
 			Circle: circle, InviterBox: m.Self(), JoiningBox: mill.BoxID(), BoxName: "mill",
 			House: ident.NewHouseID(), HouseName: "Mill Lane", KeeperID: ident.NewAccountID(), KeeperKey: keeper.Public(),
@@ -244,9 +245,9 @@ func TestApplication_MustMatchSignedChange(t *testing.T) {
 		for name, err := range map[string]error{
 			"other box name":   accept(j.app, roster.NewAdmitChange(body(func(b *roster.AdmitBody) { b.BoxName = "x" }), j.key)),
 			"other keeper key": accept(j.app, roster.NewAdmitChange(body(func(b *roster.AdmitBody) { b.KeeperKey = j.key.Public() }), j.key)),
-			"other box":        accept(j.app, roster.NewAdmitChange(body(func(b *roster.AdmitBody) { b.JoiningBox = testKey(t, 9).BoxID() }), testKey(t, 9))),
+			"other box":        accept(j.app, roster.NewAdmitChange(body(func(b *roster.AdmitBody) { b.JoiningBox = identtest.Key(9).BoxID() }), identtest.Key(9))),
 			"other inviter":    accept(j.app, roster.NewAdmitChange(body(func(b *roster.AdmitBody) { b.InviterBox = j.Self() }), j.key)),
-			"not signed":       accept(j.app, roster.NewAdmitChange(same, testKey(t, 9))),
+			"not signed":       accept(j.app, roster.NewAdmitChange(same, identtest.Key(9))),
 			"no admission":     accept(j.app, roster.NewRetireChange(roster.RetireBody{CircleID: c.CircleID, Box: j.Self()}, j.key)),
 			"long account":     accept(long, roster.NewAdmitChange(same, j.key)),
 		} {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
@@ -29,12 +30,12 @@ func TestWordList_Has256DistinctEntries(t *testing.T) {
 // versions must display the same words.
 func TestVerificationWords_Golden(t *testing.T) {
 	key := deriveProofKey(ticket.Secret{1, 2, 3})
-	got := fmt.Sprint(verificationWords(key, testKey(t, 1).BoxID(), testKey(t, 2).BoxID()))
+	got := fmt.Sprint(verificationWords(key, identtest.Key(1).BoxID(), identtest.Key(2).BoxID()))
 	const want = "[🦗 cricket 🏆 trophy ⛲ fountain 🐖 pig]"
 	if got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if other := fmt.Sprint(verificationWords(key, testKey(t, 1).BoxID(), testKey(t, 3).BoxID())); other == got {
+	if other := fmt.Sprint(verificationWords(key, identtest.Key(1).BoxID(), identtest.Key(3).BoxID())); other == got {
 		t.Error("another joiner has the same words")
 	}
 }
@@ -50,7 +51,7 @@ func (*bufferStream) SetReadDeadline(time.Time) error  { return nil }
 func (*bufferStream) SetWriteDeadline(time.Time) error { return nil }
 
 func makeLongRoster(t testing.TB, length int) []roster.Change {
-	key := testKey(t, 1)
+	key := identtest.Key(1)
 	c := roster.NewRenameChange(roster.RenameBody{
 		Circle: ident.CircleID(strings.Repeat("0", 32)), Box: key.BoxID(), NameRevision: 1, NewName: strings.Repeat("x", 64),
 	}, key)
@@ -66,7 +67,7 @@ func makeLongRoster(t testing.TB, length int) []roster.Change {
 func TestWelcome_TransfersLongestRoster(t *testing.T) {
 	var s bufferStream
 	w := Welcome{RosterChanges: makeLongRoster(t, roster.MaxChainLength), ReplicaID: 3, OpaquePayload: []byte("x"), BoxAddrs: map[ident.BoxID][]netip.AddrPort{
-		testKey(t, 1).BoxID(): {netip.MustParseAddrPort("1.2.3.4:5")},
+		identtest.Key(1).BoxID(): {netip.MustParseAddrPort("1.2.3.4:5")},
 	}}
 	if err := writeWelcome(&s, w); err != nil {
 		t.Fatal(err)
@@ -87,7 +88,7 @@ func TestWelcome_TransfersLongestRoster(t *testing.T) {
 func FuzzReadWelcome(f *testing.F) {
 	var s bufferStream
 	writeWelcome(&s, Welcome{RosterChanges: makeLongRoster(f, 3), ReplicaID: 3, BoxAddrs: map[ident.BoxID][]netip.AddrPort{
-		testKey(f, 1).BoxID(): {netip.MustParseAddrPort("1.2.3.4:5")},
+		identtest.Key(1).BoxID(): {netip.MustParseAddrPort("1.2.3.4:5")},
 	}})
 	f.Add(s.Bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -1,7 +1,6 @@
 package roster
 
 import (
-	"bytes"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 )
 
 // testMember is a box with its keeper. All of its keys, IDs and names are derived from a small
@@ -24,13 +24,7 @@ func newTestMember(n byte) testMember {
 	return testMember{boxKey: testKey(n), keeperKey: testKey(n + 100), n: n}
 }
 
-func testKey(n byte) ident.Key {
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{n}, 32))
-	if err != nil {
-		panic(err)
-	}
-	return k
-}
+var testKey = identtest.Key[byte]
 
 func (m testMember) boxID() ident.BoxID     { return m.boxKey.BoxID() }
 func (m testMember) houseID() ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", m.n)) }

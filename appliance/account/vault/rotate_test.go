@@ -11,11 +11,12 @@ import (
 
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
 // interruptedNode is a fake node that calls a hook just before one of its commands is committed.
 type interruptedNode struct {
-	fakeNode
+	*circlestatetest.Node
 	commandsBeforeHook int // number of commands that pass before the hook runs
 	hook               func() error
 }
@@ -26,7 +27,7 @@ func (n *interruptedNode) ProposeCommand(ctx context.Context, c circlestate.Comm
 			return circlestate.Outcome{}, err
 		}
 	}
-	return n.fakeNode.ProposeCommand(ctx, c)
+	return n.Node.ProposeCommand(ctx, c)
 }
 
 // TestRotate_LeavesOneSecretWhenInterrupted checks that exactly one circle secret remains and all
@@ -53,8 +54,8 @@ func TestRotate_LeavesOneSecretWhenInterrupted(t *testing.T) {
 			t.Run(fmt.Sprint(name, " ", step), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					ctx, want := t.Context(), map[string]string{"x": "old", "y": "old"}
-					c, a := newFakeCircle(t)
-					va, vb := newTestVault(t, a), newTestVault(t, c.admitBox(a, 2, false))
+					a := newCircle(t)
+					va, vb := newTestVault(t, a), newTestVault(t, admitBox(t, a, false))
 					if err := errors.Join(vb.publishOwnPublicKey(ctx), va.Put(ctx, "x", []byte("old")), va.Put(ctx, "y", []byte("old"))); err != nil {
 						t.Fatal(err)
 					}

@@ -11,111 +11,32 @@ import (
 	"testing/synctest"
 	"time"
 
-	"redhen/provision/ident"
-	"redhen/provision/roster"
+	"redhen/provision/ident/identtest"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/fsm/placement"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
-// fakeCircle is an in-memory circle state that several boxes share.
-type fakeCircle struct {
-	t            *testing.T
-	mu           sync.Mutex
-	stateMachine circlestate.StateMachine
-	state        *kv.Layer
-	appliedIndex uint64
-	changed      chan struct{}
-}
-
-// fakeNode implements [RaftNode] for one box of a fakeCircle.
-type fakeNode struct {
-	*fakeCircle
-	boxKey ident.Key
-}
-
-func (n fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return fn(n.stateMachine.View(n.state))
-}
-
-func (n fakeNode) CircleChanged() <-chan struct{} {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.changed
-}
-
-func (n fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.appliedIndex++
-	c.ID, c.ProposerBox, c.Time = [16]byte{byte(n.appliedIndex >> 8), byte(n.appliedIndex)}, n.boxKey.BoxID(), max(c.Time, time.Now().UnixMilli())
-	raw, err := circlestate.EncodeCommand(c)
-	if err != nil {
-		return circlestate.Outcome{}, err
-	}
-	if c, err = circlestate.DecodeCommand(raw); err != nil {
-		return circlestate.Outcome{}, err
-	}
-	close(n.changed)
-	n.changed = make(chan struct{})
-	return n.stateMachine.Apply(n.state, n.appliedIndex, c)
-}
-
-func keyFromByte(t *testing.T, b byte) ident.Key {
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{b}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
-
-func newFakeCircle(t *testing.T) (*fakeCircle, fakeNode) {
-	c := &fakeCircle{t: t, state: kv.NewLayer(kv.EmptyReader{}), changed: make(chan struct{})}
-	n := fakeNode{fakeCircle: c, boxKey: keyFromByte(t, 1)}
-	keeper := keyFromByte(t, 101)
-	acc := circlestate.Account{ID: "0000000000000001", LoginName: "anna", KeeperKey: keeper.Public(), PersonalSpace: 7}
-	c.mustApply(n, circlestate.Command{CreateCircle: &circlestate.CreateCircle{
-		RosterChange: roster.NewCreateCircleChange(roster.CreateCircleBody{
-			CircleName: "Hens", Box: n.boxKey.BoxID(), BoxName: "mill", HouseID: "0000000000000001", HouseName: "Mill Lane",
-			KeeperID: acc.ID, KeeperKey: acc.KeeperKey, Time: 1,
-		}, n.boxKey),
-		Account: acc, Space: &circlestate.Space{ID: 7, Name: "anna", OwnerID: acc.ID},
-	}})
-	return c, n
-}
-
-func (c *fakeCircle) mustApply(n fakeNode, cmd circlestate.Command) {
-	c.t.Helper()
-	out, err := n.ProposeCommand(c.t.Context(), cmd)
-	if err != nil || out.Code != circlestate.Done {
-		c.t.Fatalf("%v %v", out.Code, err)
-	}
-}
-
-// admitBox adds a second box to the circle. If gift is true, the box was prepared for a friend who
-// has not accepted it yet. The byte b is the seed of the box's key.
-func (c *fakeCircle) admitBox(inviter fakeNode, b byte, gift bool) fakeNode {
-	n := fakeNode{fakeCircle: c, boxKey: keyFromByte(c.t, b)}
-	var r *roster.State
-	inviter.ViewCircleState(func(v circlestate.View) error { r = v.Roster(); return nil })
-	body := roster.AdmitBody{
-		Circle: r.Circle(), InviterBox: inviter.boxKey.BoxID(), JoiningBox: n.boxKey.BoxID(), BoxName: "oak", House: "0000000000000002",
-		HouseName: "Oak Street", KeeperID: "0000000000000002", KeeperKey: keyFromByte(c.t, b+100).Public(), Time: 2,
-	}
-	acc := &circlestate.Account{ID: body.KeeperID, LoginName: "ben", KeeperKey: body.KeeperKey, PersonalSpace: 8}
-	space := &circlestate.SpaceSpec{Space: circlestate.Space{ID: 8, Name: "ben", OwnerID: acc.ID}, Replicas: []placement.Replica{{ID: 1, Box: n.boxKey.BoxID(), Role: placement.Voter}}}
-	if gift {
-		me, _ := r.Box(inviter.boxKey.BoxID())
-		body.IsGift, body.KeeperID, body.KeeperKey, acc, space = true, me.KeeperID, me.KeeperKey, nil, nil
-	}
-	c.mustApply(inviter, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: roster.NewAdmitChange(body, inviter.boxKey, n.boxKey), Account: acc, Space: space}})
+// newCircle returns the node of a box that has created a circle.
+func newCircle(t *testing.T) *circlestatetest.Node {
+	n := circlestatetest.New(identtest.Key(1))
+	anna := circlestate.Account{ID: "0000000000000001", LoginName: "anna", KeeperKey: identtest.Key(101).Public(), PersonalSpace: 7}
+	n.Add(t, circlestatetest.Member{Key: n.Key, BoxName: "mill", HouseName: "Mill Lane", Keeper: anna})
 	return n
 }
 
-func newTestVault(t *testing.T, n fakeNode) *Vault {
-	v, err := New(Config{BoxKey: n.boxKey, RaftNode: n})
+// admitBox adds a second box to the circle. If gift is true, the box was prepared for a friend who
+// has not accepted it yet.
+func admitBox(t *testing.T, inviter *circlestatetest.Node, gift bool) *circlestatetest.Node {
+	ben := circlestate.Account{ID: "0000000000000002", LoginName: "ben", KeeperKey: identtest.Key(102).Public(), PersonalSpace: 8}
+	if gift {
+		ben, _ = inviter.View().AccountByName("anna")
+	}
+	inviter.Add(t, circlestatetest.Member{Key: identtest.Key(2), BoxName: "oak", HouseName: "Oak Street", Keeper: ben, IsGift: gift})
+	return inviter.Peer(identtest.Key(2))
+}
+
+func newTestVault(t *testing.T, n *circlestatetest.Node) *Vault {
+	v, err := New(Config{BoxKey: n.Key, RaftNode: n})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,12 +45,12 @@ func newTestVault(t *testing.T, n fakeNode) *Vault {
 
 func TestVault_EveryBoxDecryptsStoredValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, a := newFakeCircle(t)
+		a := newCircle(t)
 		va := newTestVault(t, a)
 		if err := va.Put(t.Context(), "domain", []byte("token")); err != nil {
 			t.Fatal(err)
 		}
-		b := c.admitBox(a, 2, false)
+		b := admitBox(t, a, false)
 		vb := newTestVault(t, b)
 		if _, err := vb.Get("domain"); !errors.Is(err, ErrSecretNotReceived) {
 			t.Fatalf("before anybody handed the secret on: %v", err)
@@ -156,16 +77,16 @@ func TestVault_EveryBoxDecryptsStoredValue(t *testing.T) {
 
 func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, a := newFakeCircle(t)
+		a := newCircle(t)
 		va := newTestVault(t, a)
 		if err := va.Put(t.Context(), "domain", []byte("token")); err != nil {
 			t.Fatal(err)
 		}
-		b := c.admitBox(a, 2, true)
+		b := admitBox(t, a, true)
 		vb := newTestVault(t, b)
 		// Box b is a gift that its recipient has not accepted, so it may not be given the vault's
 		// key. Publish a public key for it anyway, to check that it still cannot decrypt the value.
-		c.mustApply(b, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxPublicKeyRecordName(b.boxKey.BoxID()), Value: vb.keyPair.encodeSignedPublicKey()}})
+		b.MustApply(t, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxPublicKeyRecordName(b.Key.BoxID()), Value: vb.keyPair.encodeSignedPublicKey()}})
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		va.Run(ctx)
@@ -178,14 +99,14 @@ func TestVault_UnreceivedGiftGetsNoSecret(t *testing.T) {
 // TestVault_ForgedKeyGetsNoSecret checks that the vault ignores a public key that one box published
 // in the name of another.
 func TestVault_ForgedKeyGetsNoSecret(t *testing.T) {
-	c, a := newFakeCircle(t)
+	a := newCircle(t)
 	va := newTestVault(t, a)
-	b := c.admitBox(a, 2, false)
-	forger, err := deriveBoxKeyPair(keyFromByte(t, 9))
+	b := admitBox(t, a, false)
+	forger, err := deriveBoxKeyPair(identtest.Key(9))
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.mustApply(a, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxPublicKeyRecordName(b.boxKey.BoxID()), Value: forger.encodeSignedPublicKey()}})
+	a.MustApply(t, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: boxPublicKeyRecordName(b.Key.BoxID()), Value: forger.encodeSignedPublicKey()}})
 	if err := va.Put(t.Context(), "domain", []byte("token")); err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +117,7 @@ func TestVault_ForgedKeyGetsNoSecret(t *testing.T) {
 }
 
 func TestRotate_ReencryptsValues(t *testing.T) {
-	_, a := newFakeCircle(t)
+	a := newCircle(t)
 	va := newTestVault(t, a)
 	for _, name := range []string{"domain", "certs/a"} {
 		if err := va.Put(t.Context(), name, []byte(name)); err != nil {
@@ -224,7 +145,7 @@ func TestRotate_ReencryptsValues(t *testing.T) {
 }
 
 func TestVault_ListsDeletesAndLimitsValues(t *testing.T) {
-	_, a := newFakeCircle(t)
+	a := newCircle(t)
 	v := newTestVault(t, a)
 	for _, name := range []string{"certs/a/x", "certs/a/y", "certs/b"} {
 		if err := v.Put(t.Context(), name, nil); err != nil {
@@ -254,13 +175,13 @@ func TestVault_ListsDeletesAndLimitsValues(t *testing.T) {
 // TestVault_BindsCiphertextToName checks that a ciphertext cannot be decrypted after it is copied
 // to another name.
 func TestVault_BindsCiphertextToName(t *testing.T) {
-	c, a := newFakeCircle(t)
+	a := newCircle(t)
 	v := newTestVault(t, a)
 	if err := v.Put(t.Context(), "a", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	s, _ := v.readRecord(valueNamePrefix + "a")
-	c.mustApply(a, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: valueNamePrefix + "b", Value: s.Value}})
+	a.MustApply(t, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: valueNamePrefix + "b", Value: s.Value}})
 	if got, err := v.Get("b"); err == nil {
 		t.Errorf("opened under another name: %q", got)
 	}
@@ -271,8 +192,8 @@ func TestVault_BindsCiphertextToName(t *testing.T) {
 
 func TestLease_RenewsAndExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, a := newFakeCircle(t)
-		b := c.admitBox(a, 2, false)
+		a := newCircle(t)
+		b := admitBox(t, a, false)
 		va, vb := newTestVault(t, a), newTestVault(t, b)
 		held, err := va.AcquireLease(t.Context(), "cert")
 		if err != nil {
@@ -306,7 +227,7 @@ func TestLease_RenewsAndExpires(t *testing.T) {
 }
 
 func TestVault_DeletesUserValueWithAccount(t *testing.T) {
-	c, a := newFakeCircle(t)
+	a := newCircle(t)
 	v, robin := newTestVault(t, a), circlestate.Account{ID: "00000000000000aa", LoginName: "robin"}
 	put := func() {
 		out, err := a.ProposeCommand(t.Context(), circlestate.Command{PutAccount: &circlestate.PutAccount{Account: robin, IfVersion: robin.ModifiedAtIndex}})
@@ -315,7 +236,7 @@ func TestVault_DeletesUserValueWithAccount(t *testing.T) {
 		}
 		robin.ModifiedAtIndex = out.LogIndex
 	}
-	c.mustApply(a, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
+	a.MustApply(t, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	put()
 	name := AccountValueName(robin.ID, "mail")
 	if err := errors.Join(v.Put(t.Context(), name, []byte("robin@hens.example")), v.RotateCircleSecret(t.Context())); err != nil {
@@ -326,7 +247,7 @@ func TestVault_DeletesUserValueWithAccount(t *testing.T) {
 	if got, err := v.Get(name); err != nil || string(got) != "robin@hens.example" {
 		t.Errorf("got %q, %v", got, err)
 	}
-	c.mustApply(a, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: robin.ID, IfVersion: robin.ModifiedAtIndex}})
+	a.MustApply(t, circlestate.Command{RemoveAccount: &circlestate.RemoveAccount{ID: robin.ID, IfVersion: robin.ModifiedAtIndex}})
 	if _, err := v.Get(name); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("after the account: %v", err)
 	}
@@ -334,7 +255,7 @@ func TestVault_DeletesUserValueWithAccount(t *testing.T) {
 
 func TestLease_ExpiresDespiteWrongHolderClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, a := newFakeCircle(t)
+		a := newCircle(t)
 		v := newTestVault(t, a)
 		take := &circlestate.TakeLease{Name: leaseNamePrefix + "cert", HolderID: [16]byte{1}, Duration: leaseDuration.Milliseconds()}
 		if err := v.propose(t.Context(), circlestate.Command{Time: time.Now().AddDate(14, 0, 0).UnixMilli(), TakeLease: take}); err != nil {
@@ -356,7 +277,7 @@ func TestLease_ExpiresDespiteWrongHolderClock(t *testing.T) {
 
 func TestUpdate_KeepsConcurrentChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, node := newFakeCircle(t)
+		node := newCircle(t)
 		v := newTestVault(t, node)
 		err := v.Update(t.Context(), "list", func(old []byte) ([]byte, error) {
 			if old == nil { // another writer gets in first

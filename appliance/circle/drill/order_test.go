@@ -8,18 +8,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
-
-func testKey(t testing.TB, n byte) ident.Key {
-	t.Helper()
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{n}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
 
 var testTime = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
 
@@ -28,9 +20,9 @@ var testTime = time.Date(2026, 11, 12, 12, 0, 0, 0, time.UTC)
 func singleBoxRoster(t *testing.T) *roster.State {
 	t.Helper()
 	r, err := roster.Replay([]roster.Change{roster.NewCreateCircleChange(roster.CreateCircleBody{
-		CircleName: "Riverside", Box: testKey(t, 1).BoxID(), BoxName: "oak", HouseID: "0000000000000001", HouseName: "Oak Street",
-		KeeperID: "0000000000000002", KeeperKey: testKey(t, 2).Public(), Time: 1,
-	}, testKey(t, 1))})
+		CircleName: "Riverside", Box: identtest.Key(1).BoxID(), BoxName: "oak", HouseID: "0000000000000001", HouseName: "Oak Street",
+		KeeperID: "0000000000000002", KeeperKey: identtest.Key(2).Public(), Time: 1,
+	}, identtest.Key(1))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,23 +40,23 @@ func TestOrder_Check(t *testing.T) {
 		make func() OutageOrder
 		want error
 	}{
-		"good":           {func() OutageOrder { o := good(); o.sign(testKey(t, 2)); return o }, nil},
-		"the box's key":  {func() OutageOrder { o := good(); o.sign(testKey(t, 1)); return o }, errUnauthorizedOrder},
-		"a stranger":     {func() OutageOrder { o := good(); o.sign(testKey(t, 9)); return o }, errUnauthorizedOrder},
-		"unsigned":       {func() OutageOrder { o := good(); o.KeeperPublicKey = testKey(t, 2).Public(); return o }, errUnauthorizedOrder},
-		"changed":        {func() OutageOrder { o := good(); o.sign(testKey(t, 2)); o.ID[3]++; return o }, errUnauthorizedOrder},
-		"another circle": {func() OutageOrder { o := good(); o.CircleID = "x"; o.sign(testKey(t, 2)); return o }, errUnauthorizedOrder},
-		"another house":  {func() OutageOrder { o := good(); o.HouseID = "0000000000000002"; o.sign(testKey(t, 2)); return o }, errWrongHouse},
-		"yesterday":      {func() OutageOrder { o := good(); o.IssuedAtMillis -= 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
-		"of tomorrow":    {func() OutageOrder { o := good(); o.IssuedAtMillis += 24 * 3600_000; o.sign(testKey(t, 2)); return o }, errStaleOrder},
+		"good":           {func() OutageOrder { o := good(); o.sign(identtest.Key(2)); return o }, nil},
+		"the box's key":  {func() OutageOrder { o := good(); o.sign(identtest.Key(1)); return o }, errUnauthorizedOrder},
+		"a stranger":     {func() OutageOrder { o := good(); o.sign(identtest.Key(9)); return o }, errUnauthorizedOrder},
+		"unsigned":       {func() OutageOrder { o := good(); o.KeeperPublicKey = identtest.Key(2).Public(); return o }, errUnauthorizedOrder},
+		"changed":        {func() OutageOrder { o := good(); o.sign(identtest.Key(2)); o.ID[3]++; return o }, errUnauthorizedOrder},
+		"another circle": {func() OutageOrder { o := good(); o.CircleID = "x"; o.sign(identtest.Key(2)); return o }, errUnauthorizedOrder},
+		"another house":  {func() OutageOrder { o := good(); o.HouseID = "0000000000000002"; o.sign(identtest.Key(2)); return o }, errWrongHouse},
+		"yesterday":      {func() OutageOrder { o := good(); o.IssuedAtMillis -= 24 * 3600_000; o.sign(identtest.Key(2)); return o }, errStaleOrder},
+		"of tomorrow":    {func() OutageOrder { o := good(); o.IssuedAtMillis += 24 * 3600_000; o.sign(identtest.Key(2)); return o }, errStaleOrder},
 		"a key too short": {func() OutageOrder {
 			o := good()
-			o.sign(testKey(t, 2))
+			o.sign(identtest.Key(2))
 			o.KeeperPublicKey = o.KeeperPublicKey[:7]
 			return o
 		}, errUnauthorizedOrder},
 	} {
-		if err := tc.make().check(r, testKey(t, 1).BoxID(), testTime); !errors.Is(err, tc.want) {
+		if err := tc.make().check(r, identtest.Key(1).BoxID(), testTime); !errors.Is(err, tc.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
 		}
 	}
@@ -72,12 +64,12 @@ func TestOrder_Check(t *testing.T) {
 
 func signedReport(t testing.TB) Report {
 	o := OutageOrder{CircleID: "c", HouseID: "h", IssuedAtMillis: 5}
-	o.sign(testKey(t, 2))
+	o.sign(identtest.Key(2))
 	r := Report{OutageOrder: o, HouseName: "Mill Lane", KeeperName: "Ada", StartedAt: 1, EndedAt: 2, HouseWentOffline: true, CameBackOnline: true, ProbeResults: []ProbeResult{
 		{BoxName: "oak", HouseName: "Oak Street", LoginOK: true, ReadOK: true, WriteOK: true, HousesWithCopyCount: 2},
 		{BoxName: "hill", HouseName: "Hill Top", LoginOK: true, ReadOK: true, WriteOK: true, HousesWithCopyCount: 2},
 	}}
-	r.sign(testKey(t, 2))
+	r.sign(identtest.Key(2))
 	return r
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/board/wifi/hotspot"
 	"redhen/provision/pair/qr"
 )
@@ -47,7 +48,7 @@ func TestRenderHTML_ContainsAllInstructions(t *testing.T) {
 	c := sampleCard()
 	c.GiverName, c.WifiName, c.IsPreApproved = "", "Attic <b>", true
 	got = mustRender(t, c)
-	if !strings.Contains(got, "joins the Wi-Fi network Attic &lt;b&gt; automatically") || strings.Contains(got, "approve") || strings.Contains(got, "gift from") {
+	if !strings.Contains(got, "joins the Wi-Fi network Attic &lt;b&gt; automatically") || pagetest.Contains(got, "@card.wait.tell~approve") || pagetest.Contains(got, "@card.circle.from") {
 		t.Error("a card with Wi-Fi, without a giver")
 	}
 }
@@ -56,7 +57,7 @@ func TestRenderHTML_ContainsAllInstructions(t *testing.T) {
 // are unknown.
 func TestRenderHTML_OmitsUnknownFields(t *testing.T) {
 	got := mustRender(t, Card{HouseName: "Mill Lane", ClaimCode: "ABCD-2345"})
-	if !strings.Contains(got, "A box for Mill Lane") || strings.Contains(got, "part of the circle") || strings.Contains(got, "before") {
+	if !strings.Contains(got, "A box for Mill Lane") || pagetest.Contains(got, "@card.circle~part of the circle") || pagetest.Contains(got, "@card.until") {
 		t.Error(got)
 	}
 }

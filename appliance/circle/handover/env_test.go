@@ -5,18 +5,16 @@ package handover_test
 import (
 	"encoding/base64"
 	"net/http"
-	"net/url"
 	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"golang.org/x/net/html"
-
 	"redhen/appliance"
 	"redhen/appliance/account"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/p2p/p2ptest"
 )
 
@@ -91,11 +89,13 @@ type browserUser struct {
 	env             *testEnv
 	login, password string
 	browser         *appliancetest.Browser
-	page            *html.Node
+	page            pagetest.Response
 }
 
 func (e *testEnv) anonymousUser(at *appliancetest.Box) *browserUser {
-	return &browserUser{env: e, browser: at.NewBrowser()}
+	browser := at.NewBrowser()
+	browser.Header.Set("Accept", "text/html")
+	return &browserUser{env: e, browser: browser}
 }
 
 // logIn logs a user in with their initial password.
@@ -108,7 +108,7 @@ func (e *testEnv) logInWith(login, password string, at *appliancetest.Box) *brow
 	e.t.Helper()
 	p := e.anonymousUser(at)
 	p.login, p.password = login, password
-	return p.open("/login").submit("Log in", "login", login, "password", password).wantNoText("Forgot your password?")
+	return p.open("/login").submit("Log in", "login", login, "password", password).wantNoText("@forgot.link")
 }
 
 func (u *browserUser) moveTo(house *appliancetest.Box) *browserUser {
@@ -116,96 +116,39 @@ func (u *browserUser) moveTo(house *appliancetest.Box) *browserUser {
 	return u
 }
 
-// send sends a request and returns the status of the response. It first waits briefly so that the
-// other houses receive the latest commits.
-func (u *browserUser) send(method, path string, form url.Values, header ...string) int {
+// visit makes the result of request the current page. It first waits briefly so that the other
+// houses receive the latest commits. It shortens full names to login names.
+func (u *browserUser) visit(request func() pagetest.Response) *browserUser {
 	u.env.t.Helper()
 	time.Sleep(100 * time.Millisecond)
-	header = append([]string{"Accept", "text/html", "Content-Type", "application/x-www-form-urlencoded"}, header...)
-	got := u.browser.Do(method, path, strings.NewReader(form.Encode()), header...)
-	var err error
-	if u.page, err = html.Parse(strings.NewReader(got.Body)); err != nil || got.StatusCode == http.StatusInternalServerError {
-		u.env.t.Fatalf("%s: %d, %v", path, got.StatusCode, err)
+	if u.page = request(); u.page.StatusCode == http.StatusInternalServerError {
+		u.env.t.Fatal(u.page)
 	}
-	return got.StatusCode
+	u.page.Body = strings.ReplaceAll(u.page.Body, "The person ", "")
+	return u
 }
 
-// sendWithBasicAuth is like send, but it uses HTTP Basic authentication as clients do.
+// sendWithBasicAuth sends a request as clients do, and returns the status of the response.
 func (u *browserUser) sendWithBasicAuth(method, path string) int {
-	u.env.t.Helper()
-	return u.send(method, path, nil, "Depth", "0", "Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(u.login+":"+u.password)))
+	header := []string{"Depth", "0", "Authorization", "Basic " + base64.StdEncoding.EncodeToString([]byte(u.login+":"+u.password))}
+	return u.visit(func() pagetest.Response { return u.browser.Do(method, path, nil, header...) }).page.StatusCode
 }
 
 func (u *browserUser) open(path string) *browserUser {
-	u.env.t.Helper()
-	u.send("GET", path, nil)
-	return u
+	return u.visit(func() pagetest.Response { return u.browser.Get(path) })
 }
 
 // post submits a form, whether or not a page has offered it.
 func (u *browserUser) post(path string, pairs ...string) *browserUser {
-	u.env.t.Helper()
-	u.send("POST", path, fillForm(url.Values{}, pairs))
-	return u
-}
-
-func fillForm(form url.Values, pairs []string) url.Values {
-	for i := 0; i+1 < len(pairs); i += 2 {
-		form.Set(pairs[i], pairs[i+1])
-	}
-	return form
-}
-
-func textOf(n *html.Node) string {
-	var parts []string
-	for d := range n.Descendants() {
-		if d.Type == html.TextNode {
-			parts = append(parts, strings.Fields(d.Data)...)
-		}
-	}
-	return strings.ReplaceAll(strings.Join(parts, " "), "The person ", "")
-}
-
-func attr(n *html.Node, name string) string {
-	for _, a := range n.Attr {
-		if a.Key == name {
-			return a.Val
-		}
-	}
-	return ""
-}
-
-// findElement returns the first element with the given tag whose text starts with text.
-func (u *browserUser) findElement(tag, text string) *html.Node {
-	u.env.t.Helper()
-	for n := range u.page.Descendants() {
-		if n.Type == html.ElementNode && n.Data == tag && strings.HasPrefix(textOf(n), text) {
-			return n
-		}
-	}
-	u.env.t.Fatalf("%s finds no %s %q in: %s", u.login, tag, text, textOf(u.page))
-	return nil
+	return u.visit(func() pagetest.Response { return u.browser.PostForm(path, pairs...) })
 }
 
 func (u *browserUser) clickLink(link string) *browserUser {
-	u.env.t.Helper()
-	return u.open(attr(u.findElement("a", link), "href"))
+	return u.visit(func() pagetest.Response { return u.page.Click(link) })
 }
 
-// submit submits the form of a button, with its hidden fields and the typed values.
 func (u *browserUser) submit(button string, typed ...string) *browserUser {
-	u.env.t.Helper()
-	form, values := u.findElement("button", button), url.Values{}
-	for form.Data != "form" {
-		form = form.Parent
-	}
-	for n := range form.Descendants() {
-		if n.Data == "input" && attr(n, "type") == "hidden" {
-			values.Set(attr(n, "name"), attr(n, "value"))
-		}
-	}
-	u.send("POST", attr(form, "action"), fillForm(values, typed))
-	return u
+	return u.visit(func() pagetest.Response { return u.page.Submit(button, typed...) })
 }
 
 // submitWithPassword is like submit, but it also enters the user's password.
@@ -216,21 +159,13 @@ func (u *browserUser) submitWithPassword(button string, typed ...string) *browse
 
 func (u *browserUser) wantText(texts ...string) *browserUser {
 	u.env.t.Helper()
-	for _, want := range texts {
-		if got := textOf(u.page); !strings.Contains(got, want) {
-			u.env.t.Fatalf("%s does not read %q in: %s", u.login, want, got)
-		}
-	}
+	u.page.WantText(texts...)
 	return u
 }
 
 func (u *browserUser) wantNoText(texts ...string) *browserUser {
 	u.env.t.Helper()
-	for _, text := range texts {
-		if got := textOf(u.page); strings.Contains(got, text) {
-			u.env.t.Fatalf("%s reads %q in: %s", u.login, text, got)
-		}
-	}
+	u.page.WantNo(texts...)
 	return u
 }
 
@@ -238,7 +173,7 @@ func (u *browserUser) wantNoText(texts ...string) *browserUser {
 func (u *browserUser) createResetLink(login string) string {
 	u.env.t.Helper()
 	u.open("/circle/help?who=" + login).submitWithPassword("Create link")
-	return regexp.MustCompile(`/reset/[\w-]+`).FindString(textOf(u.findElement("textarea", "")))
+	return regexp.MustCompile(`/reset/[\w-]+`).FindString(u.page.Find("textbox", "").Text())
 }
 
 // helpResetPassword lets another user choose a new password through a link from p. It returns that
@@ -247,7 +182,7 @@ func (u *browserUser) helpResetPassword(login string) *browserUser {
 	u.env.t.Helper()
 	helped := u.env.anonymousUser(u.browser.TargetBox)
 	helped.login, helped.password = login, "a fresh brown egg"
-	return helped.open(u.createResetLink(login)).submitWithPassword("Save password").wantText("Password changed for")
+	return helped.open(u.createResetLink(login)).submitWithPassword("@me.password.button").wantText("@reset.done")
 }
 
 // resetPasswordAt resets a password as a file on the SD card or the command line of a box does, and

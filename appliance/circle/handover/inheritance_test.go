@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"redhen/appliance/frontend/page/pagetest"
 )
 
 const month = 30 * 24 * time.Hour
@@ -14,7 +16,7 @@ const month = 30 * 24 * time.Hour
 // inherit her box. Ada is the first keeper on the page.
 func (u *browserUser) claimInheritance() *browserUser {
 	u.env.t.Helper()
-	return u.open("/keepers").clickLink("Inherit a box").wantText("Has ada died?").submitWithPassword("Request transfer").wantText("You’ve confirmed.")
+	return u.open("/keepers").clickLink("@torch.inherit").wantText("@torch.inherit.title|from=ada").submitWithPassword("@torch.inherit.button").wantText("@torch.signed")
 }
 
 func (u *browserUser) confirmInheritance() *browserUser {
@@ -26,10 +28,10 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		ada := w.logIn("ada", w.oak) // her browser stays open
 		zoe, bert, carl := w.logIn("zoe", w.oak), w.logIn("bert", w.mill), w.logIn("carl", w.hill)
-		zoe.claimInheritance().wantText("Waiting for bert and carl.")
-		zoe.post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", zoe.password).wantText("Your confirmation isn’t needed")
+		zoe.claimInheritance().wantText("@replace.waiting|names=bert and carl")
+		zoe.post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", zoe.password).wantText("@torch.no.not-asked")
 		bert.confirmInheritance()
-		bert.post("/keepers/matter", "which", w.pendingTransferID(w.mill), "password", bert.password).wantText("you’ve already confirmed")
+		bert.post("/keepers/matter", "which", w.pendingTransferID(w.mill), "password", bert.password).wantText("@torch.no.not-asked")
 		carl.confirmInheritance()
 		for _, p := range []*browserUser{zoe, bert, carl} {
 			p.open("/").wantText("to inherit oak at Oak Street from ada", "The box will be transferred on 31 January 2000")
@@ -40,7 +42,7 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 		if got := ada.sendWithBasicAuth("PROPFIND", "/dav/ada/"); got != http.StatusMultiStatus {
 			t.Errorf("her laptop gets %d", got)
 		}
-		ada.send("GET", "/", nil, "Accept", "*/*")
+		ada.visit(func() pagetest.Response { return ada.browser.Do("GET", "/", nil, "Accept", "*/*") })
 		w.pendingTransferID(w.oak)
 
 		// The box must run for testInheritanceDelay before the heir inherits it. A clock that jumps
@@ -53,7 +55,7 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 			t.Fatal("inherited by the date alone")
 		}
 		w.WaitUntil("it comes to pass", testInheritanceDelay*3/4, func() bool { return w.keeperOf("oak", w.oak) == "zoe" })
-		w.logIn("zoe", w.oak).wantText("You inherited oak at Oak Street from ada.").open("/box").wantText("Transfer this box")
+		w.logIn("zoe", w.oak).wantText("@torch.inherited.to|place=oak at Oak Street|from=ada").open("/box").wantText("@torch.hand")
 	})
 }
 
@@ -63,7 +65,7 @@ func TestInheritance_CancelledBySignOfLife(t *testing.T) {
 		zoe, bert := w.logIn("zoe", w.oak), w.logIn("bert", w.mill)
 		for what, showSignOfLife := range map[string]func(){
 			"a log-in": func() {
-				w.logIn("ada", w.mill).wantText("zoe reported your death and asked to inherit", "The box is still yours")
+				w.logIn("ada", w.mill).wantText("@torch.ended.from|to=zoe", "@torch.ended.from.text")
 			},
 			"a page":    func() { open.open("/me") },
 			"a command": func() { w.oak.Circle().KeeperKey(t.Context(), "ada", open.password) },
@@ -72,7 +74,7 @@ func TestInheritance_CancelledBySignOfLife(t *testing.T) {
 			bert.confirmInheritance()
 			showSignOfLife()
 			t.Log(what)
-			zoe.open("/").wantText("ada logged in, so zoe’s request was cancelled.").wantNoText("You’ve asked to inherit")
+			zoe.open("/").wantText("@torch.ended.alive|from=ada|to=zoe").wantNoText("@torch.head.inherit.to")
 		}
 
 		zoe.claimInheritance()

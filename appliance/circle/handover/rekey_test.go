@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/appliancetest"
 )
 
-const cannotSignText = "You can’t vote because your password was reset."
+const cannotSignText = "@torch.word.head"
 
 // In a circle of three keepers, one keeper loses their signing key in a password reset, and then
 // the house of another is destroyed. The first keeper must be able to get a new key, so that enough
@@ -22,70 +22,70 @@ func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert, carl := w.logIn("bert", w.mill), w.logIn("carl", w.mill)
 		ada := bert.helpResetPassword("ada").wantText(cannotSignText, "go to oak at Oak Street")
-		ada.open("/circle/help?who=carl").wantText("Restore your own voting rights before").wantNoText("Create link")
+		ada.open("/circle/help?who=carl").wantText("@torch.help.wordless").wantNoText("@help.button")
 		ada.post("/circle/help", "who", "carl", "password", ada.password).wantNoText("/reset/")
 		bert.open("/circle/part?box=hill").wantText("ada can’t confirm because their password was reset")
 		w.hill.Destroy()
 		time.Sleep(20 * time.Second)
 
 		gone := "/circle/gone?box=hill"
-		carl.open(gone).wantText("This is your own box", "bert can confirm now.").wantNoText("including you")
+		carl.open(gone).wantText("@signs.others", "@signs.can|names=bert").wantNoText("@clear.text", "@gone.signs", "@torch.hand.reads")
 		bert.open(gone).wantText("including you", "Ask ada to log in").submitWithPassword("Report as lost", "confirm", "Hill Top").wantText("1 more keeper needs to confirm")
-		bert.open(gone).wantText("You’ve confirmed.").wantNoText("Only your confirmation is needed")
-		ada.open("/").wantNoText("You’re the last keeper who needs to confirm")
-		ada.open(gone).wantText("Your password was reset, so restore your voting rights first").wantNoText("including you", "Only your confirmation is needed")
+		bert.open(gone).wantText("@torch.signed").wantNoText("@gone.signs.one")
+		ada.open("/").wantNoText("@deed.needs.one")
+		ada.open(gone).wantText("@signs.not-you").wantNoText("@clear.text", "@gone.signs", "@torch.hand.reads", "@gone.signs.one")
 
 		// To request a new signing key, ada must enter a code that proves that she is at her box.
 		// Bert helped to reset her password and may know it, so the password alone must neither
 		// reveal that code nor start the request.
 		code := w.oak.HandoverManager().PresenceCode()
-		ada.clickLink("Restore voting rights").wantText("go to oak").wantNoText("Send request")
-		ada.post("/keepers/word", "code", code, "password", ada.password).wantNoText("You’ve confirmed")
-		ada.moveTo(w.oak).open("/box").wantText(cannotSignText).clickLink("Restore voting rights").wantNoText(code)
+		ada.clickLink("@torch.word").wantText("go to oak").wantNoText("@torch.word.button")
+		ada.post("/keepers/word", "code", code, "password", ada.password).wantNoText("@torch.signed", "@signs.signed")
+		ada.moveTo(w.oak).open("/box").wantText(cannotSignText).clickLink("@torch.word").wantNoText(code)
 		for _, path := range []string{"/v1/box", "/v1/keepers/code"} {
 			ada.sendWithBasicAuth("GET", path)
 			ada.wantNoText(code)
 		}
-		ada.open("/keepers/word").wantText("run this command in a terminal on the box:").wantNoText("on the box’s screen")
-		ada.submitWithPassword("Send request", "code", "00000000").wantText("Wrong code. Enter the code shown by “sudo redhen keeper code”")
-		ada.submitWithPassword("Send request", "code", code[:4]+" "+code[4:]).wantText("Call carl")
+		ada.open("/keepers/word").wantText("@torch.next.terminal").wantNoText("@hint.code", "@hint.code.fresh", "@torch.word.code")
+		ada.submitWithPassword("@torch.word.button", "code", "00000000").wantText("Wrong code. Enter the code shown by “sudo redhen keeper code”")
+		ada.submitWithPassword("@torch.word.button", "code", code[:4]+" "+code[4:]).wantText("Call carl")
 
-		bert.open("/").wantNoText("is requesting voting rights")
+		bert.open("/").wantNoText("@torch.head.regain")
 		bert.post("/keepers/matter", "which", w.pendingTransferID(w.mill), "password", bert.password).wantText("so another keeper needs to confirm")
-		carl.open("/").wantText("ada has a new password").clickLink("Review").wantText("bert helped reset the password").submitWithPassword("Yes, it’s ada").wantText("can vote again")
+		carl.open("/").wantText("ada has a new password").clickLink("Review").wantText("@torch.ask.regain.helped|helper=bert").submitWithPassword("Yes, it’s ada").wantText("@torch.done.regain")
 
-		ada.open("/").wantNoText(cannotSignText).clickLink("Review").wantText("Only your confirmation is needed.").submitWithPassword("Report as lost", "confirm", "Hill Top").wantText("hill was removed from the circle")
+		ada.open("/").wantNoText(cannotSignText).clickLink("@deed.answer").wantText("@gone.signs.one").submitWithPassword("@gone.button", "confirm", "Hill Top").wantText("@gone.done|box=hill")
 	})
 }
 
 func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 	runInCircle(t, 2, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
-		bert.open("/circle/help?who=ada").wantText("is the only other keeper")
-		ada := bert.helpResetPassword("ada").moveTo(w.oak).open("/").clickLink("Restore voting rights").wantText("bert helped reset your password", "redhen-reset.txt", "account password ada --reset")
-		ada.post("/keepers/word", "password", ada.password).wantNoText("You’ve confirmed")
+		bert.open("/circle/help?who=ada").wantText("@torch.help.two")
+		ada := bert.helpResetPassword("ada").moveTo(w.oak).open("/").clickLink("@torch.word").wantText("@torch.next.helped|helper=bert", "redhen-reset.txt", "account password ada --reset")
+		ada.post("/keepers/word", "password", ada.password).wantNoText("@torch.signed", "@signs.signed")
 
 		// The circle must still record that bert helped to reset ada's password, even after she
 		// changes the password and after it is reset at bert's own box.
-		ada.open("/me").submit("Save password", "old-password", ada.password, "password", "yet another one").open("/").wantText("bert helped reset your password")
-		w.resetPasswordAt(w.mill, "ada").wantText("bert helped reset your password")
+		ada.open("/me").submit("@me.password.button", "old-password", ada.password, "password", "yet another one").open("/").wantText("@torch.next.helped|helper=bert")
+		w.resetPasswordAt(w.mill, "ada").wantText("@torch.next.helped|helper=bert")
 		if code := w.oak.HandoverManager().PresenceCode(); code != "" {
 			t.Errorf("the box shows %q, which leads nowhere", code)
 		}
 
 		ada = w.resetPasswordAt(w.oak, "ada").wantText("Call bert")
-		bert.open("/").clickLink("Review").wantText("Decline if you think the box was stolen.").submit("Decline")
-		ada.open("/").clickLink("Restore voting rights").wantNoText("Setup code").submitWithPassword("Send request")
+		bert.open("/").clickLink("Review").wantText("@torch.ask.regain.box").submit("Decline")
+		ada.open("/").clickLink("@torch.word").wantNoText("@field.code", "@receive.code").submitWithPassword("@torch.word.button")
 		bert.open("/").clickLink("Review").submitWithPassword("Yes, it’s ada")
 		ada.open("/").wantNoText(cannotSignText)
 
 		// Both keepers reset their passwords and so lose their signing keys. Each can confirm the
 		// other's request for a new key only at a box of their own.
 		ada, bert = w.resetPasswordAt(w.oak, "ada"), w.resetPasswordAt(w.mill, "bert")
-		bert.moveTo(w.oak).open("/").clickLink("Review").wantText("only do this on your own box").wantNoText("Yes, it’s ada")
-		bert.moveTo(w.mill).open("/").clickLink("Review").submitWithPassword("Yes, it’s ada").wantText("can vote again")
-		ada.open("/").wantNoText(cannotSignText).clickLink("Review").submitWithPassword("Yes, it’s bert")
-		bert.open("/keepers").wantNoText("can’t vote")
+		bert.moveTo(w.oak).open("/").clickLink("Review").wantText("@torch.no.own-box").wantNoText("Yes, it’s ada")
+		bert.moveTo(w.mill).open("/").clickLink("Review").submitWithPassword("Yes, it’s ada").wantText("@torch.done.regain")
+		ada.open("/").wantNoText(cannotSignText).clickLink("@deed.answer").submitWithPassword("Yes, it’s bert")
+		bert.open("/keepers").wantNoText("@torch.cannot", "@torch.word.head")
 
 		// Ada loses her signing key again, and then bert's house is destroyed, so too few houses
 		// are left to commit a new key for her. Bert must therefore sign in her place that the
@@ -93,16 +93,16 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 		ada = bert.helpResetPassword("ada").moveTo(w.oak)
 		w.mill.Destroy()
 		time.Sleep(30 * time.Second)
-		ada.open("/circle/takeover").wantText("Another keeper needs to confirm.", "lost: bert.")
-		w.logIn("zoe", w.oak).post("/circle/takeover", "house1", "Mill Lane", "password", appliancetest.PasswordFor("zoe")).wantNoText("is now running without")
-		bert.moveTo(w.oak).open("/circle/takeover").wantText("you can confirm with your password instead").submitWithPassword("Report as lost", "house1", "Mill Lane").wantText("The circle is now running without Mill Lane.")
-		ada.open("/keepers/word").submitWithPassword("Send request", "code", w.oak.HandoverManager().PresenceCode()).wantText("You already have voting rights")
+		ada.open("/circle/takeover").wantText("@signs.instead.head", "lost: bert.")
+		w.logIn("zoe", w.oak).post("/circle/takeover", "house1", "Mill Lane", "password", appliancetest.PasswordFor("zoe")).wantNoText("@takeover.done")
+		bert.moveTo(w.oak).open("/circle/takeover").wantText("@signs.instead").submitWithPassword("Report as lost", "house1", "Mill Lane").wantText("The circle is now running without Mill Lane.")
+		ada.open("/keepers/word").submitWithPassword("@torch.word.button", "code", w.oak.HandoverManager().PresenceCode()).wantText("@torch.no.counts")
 	})
 }
 
 func TestRekey_OnlyKeeperNeedsNoConfirmation(t *testing.T) {
 	runInCircle(t, 1, func(t *testing.T, w *testEnv) {
-		w.resetPasswordAt(w.oak, "ada").wantNoText(cannotSignText).open("/circle/log").wantText("ada can approve changes for oak at Oak Street again")
+		w.resetPasswordAt(w.oak, "ada").wantNoText(cannotSignText).open("/circle/log").wantText("@diary.box-rekeyed|keeper=ada|place=oak at Oak Street")
 	})
 }
 
@@ -110,15 +110,15 @@ func TestRekey_ResetLinksGiveHelperNoSecondSignature(t *testing.T) {
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
 		ada, carl := bert.helpResetPassword("ada"), bert.helpResetPassword("carl") // bert knows both passwords and visits both boxes
-		ada.moveTo(w.oak).open("/keepers/word").submitWithPassword("Send request", "code", w.oak.HandoverManager().PresenceCode()).wantText("has also reset their password")
-		carl.moveTo(w.hill).post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", carl.password).wantText("Your confirmation isn’t needed")
-		ada.post("/keepers/hand", "box", string(w.oak.ID()), "taker", "zoe", "password", ada.password).wantText("Restore your voting rights first")
-		bert.open("/keepers/hand").submitWithPassword("Transfer this box", "taker", "carl").wantText("carl can’t confirm because their password was reset")
+		ada.moveTo(w.oak).open("/keepers/word").submitWithPassword("@torch.word.button", "code", w.oak.HandoverManager().PresenceCode()).wantText("@torch.waits.wordless")
+		carl.moveTo(w.hill).post("/keepers/matter", "which", w.pendingTransferID(w.oak), "password", carl.password).wantText("@torch.no.not-asked")
+		ada.post("/keepers/hand", "box", string(w.oak.ID()), "taker", "zoe", "password", ada.password).wantText("@torch.no.word")
+		bert.open("/keepers/hand").submitWithPassword("@torch.hand", "taker", "carl").wantText("carl can’t confirm because their password was reset")
 
 		// Carl has lost his signing key. His box can still reset ada's password, but such a reset
 		// must not let her request a new signing key.
-		w.resetPasswordAt(w.hill, "ada").wantText("no record of who helped reset your password")
-		bert.open("/keepers").wantNoText("is requesting voting rights")
+		w.resetPasswordAt(w.hill, "ada").wantText("@torch.next.unknown")
+		bert.open("/keepers").wantNoText("@torch.head.regain")
 	})
 }
 
@@ -128,7 +128,7 @@ func TestRekey_KeeperOfLostBoxJoinsWithNewPassword(t *testing.T) {
 		carl := ada.helpResetPassword("carl")
 		w.hill.Destroy()
 		time.Sleep(20 * time.Second)
-		carl.open("/keepers/word").wantText("Box broken or destroyed?")
+		carl.open("/keepers/word").wantText("@torch.word.burnt")
 		for _, p := range []*browserUser{ada, bert} {
 			p.open("/circle/gone?box=hill").submitWithPassword("Report as lost", "confirm", "Hill Top")
 		}
@@ -144,7 +144,7 @@ func TestRekey_KeeperOfLostBoxJoinsWithNewPassword(t *testing.T) {
 		if err := asking.WaitForResult(); err != nil {
 			t.Fatal(err)
 		}
-		if page := textOf(carl.open("/keepers").page); strings.Count(page, "can vote") != 3 {
+		if page := carl.open("/keepers").page.Text(); strings.Count(page, "can vote") != 3 {
 			t.Errorf("not all three can sign: %s", page)
 		}
 	})

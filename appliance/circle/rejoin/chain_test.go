@@ -28,7 +28,7 @@ func newRekeyedCircle(t *testing.T) (w *testEnv, ash, elm *testBox) {
 	ash.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: roster.NewAdmitChange(roster.AdmitBody{
 		Circle: circle, InviterBox: ash.id(), JoiningBox: elm.id(), BoxName: "elm", House: ash.houseID(), KeeperID: keeper, KeeperKey: ash.keeperKey.Public(),
 	}, ash.key, elm.key)}})
-	elm.copyStateFrom(ash)
+	elm.CopyStateFrom(ash.Node)
 	elm.partitioned = true
 	ash.takeOver(elm)
 	ash.raiseFormatLevel()

@@ -1,9 +1,7 @@
 package rejoin
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -13,11 +11,12 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
 // testBox is a box with its own circle state in memory, and its keeper's key.
@@ -25,13 +24,11 @@ type testBox struct {
 	t                 *testing.T
 	name              string
 	key, keeperKey    ident.Key
-	machine           circlestate.StateMachine
-	state             *kv.Layer // nil if the box is not in a circle
-	index             uint64
 	formatLevel       uint64 // zero if the box does not report a level
 	partitioned       bool
 	seesOnlyRequester bool // the box is in contact with no box except the requester
 	*Manager
+	*circlestatetest.Node
 
 	pendingRoster *roster.State
 	rejoinedAs    ident.ReplicaID
@@ -40,26 +37,6 @@ type testBox struct {
 }
 
 var _ RaftNode = (*testBox)(nil)
-
-func (b *testBox) ViewCircleState(fn func(circlestate.View) error) error {
-	if b.state == nil {
-		return raftnode.ErrNoCircle
-	}
-	return fn(b.machine.View(b.state))
-}
-
-func (b *testBox) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
-	b.index++
-	c.ID, c.ProposerBox, c.Time = [16]byte{byte(b.index >> 8), byte(b.index), b.name[0]}, b.key.BoxID(), int64(b.index)
-	raw, err := circlestate.EncodeCommand(c)
-	if err != nil {
-		return circlestate.Outcome{}, err
-	}
-	if c, err = circlestate.DecodeCommand(raw); err != nil {
-		return circlestate.Outcome{}, err
-	}
-	return b.machine.Apply(b.state, b.index, c)
-}
 
 func (b *testBox) Rejoin(_ context.Context, id ident.ReplicaID, boxes []ident.BoxID) error {
 	b.rejoinedAs, b.members = id, boxes
@@ -118,27 +95,17 @@ func newTestEnv(t *testing.T) *testEnv {
 
 func (e *testEnv) newBox(n byte, name string) *testBox {
 	e.t.Helper()
-	key := func(b byte) ident.Key {
-		k, err := ident.KeyFromSeed(bytes.Repeat([]byte{b}, 32))
-		if err != nil {
-			e.t.Fatal(err)
-		}
-		return k
-	}
-	b := &testBox{t: e.t, name: name, key: key(n), keeperKey: key(n + 100)}
+	b := &testBox{t: e.t, name: name, key: identtest.Key(n), keeperKey: identtest.Key(n + 100), Node: circlestatetest.New(identtest.Key(n))}
+	b.NoCircleErr, b.Now = raftnode.ErrNoCircle, func() time.Time { return time.UnixMilli(1) }
 	b.Manager = New(Config{
 		BoxKey: b.key, Host: fakeHost{e, b.key.BoxID()}, RaftNode: b, Dir: e.t.TempDir(), Logger: slog.New(slog.DiscardHandler),
 		SetPendingRoster:     func(r *roster.State) { b.pendingRoster = r },
 		SupportedFormatLevel: func() uint64 { return b.formatLevel },
 		ProposeAdmission: func(ctx context.Context, change roster.Change, formatLevel uint64) error {
-			if b.machine.View(b.state).StoredFormatLevel() < 2 {
+			if b.View().StoredFormatLevel() < 2 {
 				formatLevel = 0
 			}
-			out, err := b.ProposeCommand(ctx, circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, SupportedLevel: formatLevel}})
-			if err == nil && out.Code != circlestate.Done {
-				err = errors.New(string(out.Code))
-			}
-			return err
+			return b.Apply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{RosterChange: change, SupportedLevel: formatLevel}})
 		},
 		Now: func() time.Time { return time.UnixMilli(1_000_000) },
 	})
@@ -155,41 +122,14 @@ func (b *testBox) keeperAccount() circlestate.Account {
 func (b *testBox) houseID() ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", b.name[0])) }
 
 // createCircle creates a circle that consists of this box.
-func (b *testBox) createCircle() {
-	b.t.Helper()
-	b.state = kv.NewLayer(kv.EmptyReader{})
-	b.mustApply(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: b.keeperAccount(), RosterChange: roster.NewCreateCircleChange(roster.CreateCircleBody{
-		CircleName: "Hens", Box: b.id(), BoxName: b.name, HouseID: b.houseID(), HouseName: b.name + " house",
-		KeeperID: b.keeperAccount().ID, KeeperKey: b.keeperKey.Public(), Time: 1,
-	}, b.key)}})
-}
+func (b *testBox) createCircle() { b.admit(b) }
 
 func (b *testBox) admit(o *testBox) {
 	b.t.Helper()
-	acc := o.keeperAccount()
-	b.mustApply(circlestate.Command{AdmitBox: &circlestate.AdmitBox{Account: &acc, RosterChange: roster.NewAdmitChange(roster.AdmitBody{
-		Circle: b.roster().Circle(), InviterBox: b.id(), JoiningBox: o.id(), BoxName: o.name, House: o.houseID(), HouseName: o.name + " house",
-		KeeperID: acc.ID, KeeperKey: o.keeperKey.Public(), Time: 2,
-	}, b.key, o.key)}})
+	b.Add(b.t, circlestatetest.Member{Key: o.key, BoxName: o.name, HouseName: o.name + " house", House: o.houseID(), Keeper: o.keeperAccount()})
 }
 
-// copyStateFrom replaces this box's circle state with a copy of the current state of o.
-func (b *testBox) copyStateFrom(o *testBox) {
-	b.t.Helper()
-	b.state = kv.NewLayer(kv.EmptyReader{})
-	for k, v := range o.state.Scan(nil, nil) {
-		b.state.Put(slices.Clone(k), slices.Clone(v))
-	}
-	b.index = o.index
-}
-
-func (b *testBox) mustApply(c circlestate.Command) {
-	b.t.Helper()
-	out, err := b.ProposeCommand(context.Background(), c)
-	if err != nil || out.Code != circlestate.Done {
-		b.t.Fatalf("%+v: %q %v", c, out.Code, err)
-	}
-}
+func (b *testBox) mustApply(c circlestate.Command) { b.t.Helper(); b.MustApply(b.t, c) }
 
 func (b *testBox) takeOver(lost ...*testBox) {
 	b.t.Helper()

@@ -25,7 +25,7 @@ func TestFork_KeeperOfInheritedSideMayOnlyGiveItUp(t *testing.T) {
 	oak, elm, heir := e.newBox(1, "oak"), e.newBox(2, "elm"), e.newBox(3, "ash")
 	oak.createCircle()
 	oak.admit(elm)
-	elm.copyStateFrom(oak)
+	elm.CopyStateFrom(oak.Node)
 	base := oak.roster()
 	oak.inherit(elm)
 	acc := heir.keeperAccount() // a keeper whom the other side never knew

@@ -19,7 +19,7 @@ func newCircleAfterTakeover(t *testing.T) (w *testEnv, ash, elm *testBox) {
 	ash, elm = w.newBox(1, "ash"), w.newBox(2, "elm")
 	ash.createCircle()
 	ash.admit(elm)
-	elm.copyStateFrom(ash)
+	elm.CopyStateFrom(ash.Node)
 	ash.takeOver(elm)
 	elm.partitioned = true
 	return w, ash, elm
@@ -81,7 +81,7 @@ func TestRejoin_SurvivorOfTakeoverNeedsNoApproval(t *testing.T) {
 	ash.createCircle()
 	ash.admit(elm)
 	ash.admit(oak)
-	oak.copyStateFrom(ash)
+	oak.CopyStateFrom(ash.Node)
 	ash.takeOver(elm)
 	oak.partitioned = true
 	if err := oak.poll(); err != nil {
@@ -97,7 +97,7 @@ func TestRejoin_IgnoresReplicationLag(t *testing.T) {
 	ash, elm, oak := w.newBox(1, "ash"), w.newBox(2, "elm"), w.newBox(3, "oak")
 	ash.createCircle()
 	ash.admit(elm)
-	elm.copyStateFrom(ash)
+	elm.CopyStateFrom(ash.Node)
 	ash.admit(oak)
 	if err := elm.poll(); !errors.Is(err, errNoRelevantChanges) || elm.rejoinedAs != 0 || len(ash.PendingRequests()) != 0 {
 		t.Errorf("%v, replica %d, %v", err, elm.rejoinedAs, ash.PendingRequests())
@@ -122,7 +122,7 @@ func TestFork_ChangesNothingWithoutChoice(t *testing.T) {
 func TestHandleRequest_RejectsUnknownAndStolenBoxes(t *testing.T) {
 	w, ash, elm := newCircleAfterTakeover(t)
 	stranger := w.newBox(9, "yew")
-	stranger.copyStateFrom(elm)
+	stranger.CopyStateFrom(elm.Node)
 	other := w.newBox(8, "fir")
 	other.createCircle()
 	ask := syncRequest{CircleID: ash.roster().Circle()}
@@ -232,7 +232,7 @@ func FuzzAnswer(f *testing.F) {
 	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
 	ash.createCircle()
 	ash.admit(elm)
-	elm.copyStateFrom(ash)
+	elm.CopyStateFrom(ash.Node)
 	ash.takeOver(elm)
 	current := ash.roster()
 	self, _ := current.Box(elm.id())
@@ -337,7 +337,7 @@ func TestFork_OriginalMajorityWins(t *testing.T) {
 	ash.admit(elm)
 	ash.admit(oak)
 	for _, b := range []*testBox{elm, oak} {
-		b.copyStateFrom(ash)
+		b.CopyStateFrom(ash.Node)
 	}
 	elm.takeOver(ash, oak) // in fact only elm's uplink was down
 	ash.partitioned, oak.partitioned = true, true
@@ -361,7 +361,7 @@ func TestFork_RequesterDoesNotCountTowardsMajority(t *testing.T) {
 	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
 	ash.createCircle()
 	ash.admit(elm)
-	elm.copyStateFrom(ash)
+	elm.CopyStateFrom(ash.Node)
 	elm.takeOver(ash)
 	ash.seesOnlyRequester = true // ash is not partitioned, because it reaches elm
 	if err := elm.pollLostBoxes(t.Context()); !errors.Is(err, errForked) || elm.mergedAs != 0 {
@@ -403,7 +403,7 @@ func TestRejoin_RetiredBoxDoesNotRejoin(t *testing.T) {
 	ash, elm := w.newBox(1, "ash"), w.newBox(2, "elm")
 	ash.createCircle()
 	ash.admit(elm)
-	elm.copyStateFrom(ash)
+	elm.CopyStateFrom(ash.Node)
 	elm.partitioned = true
 	self, _ := ash.roster().Box(elm.id())
 	body := roster.RetireBody{CircleID: ash.roster().Circle(), Box: self.ID, BoxRevision: self.StatusRevision, Time: 5}
@@ -411,7 +411,7 @@ func TestRejoin_RetiredBoxDoesNotRejoin(t *testing.T) {
 	if err := elm.poll(); !errors.Is(err, errLeftCircle) || elm.pendingRoster == nil || elm.pendingRoster.IsActive(elm.id()) {
 		t.Errorf("a box that did not hear it: %v", err)
 	}
-	elm.copyStateFrom(ash)
+	elm.CopyStateFrom(ash.Node)
 	if err := elm.poll(); !errors.Is(err, errLeftCircle) {
 		t.Errorf("a box that knows: %v", err)
 	}

@@ -8,14 +8,10 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 )
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func must[T any](v T, err error) T { return testkit.Value(v, err) }
 
 // newTestChain returns a roster chain in which the first box creates a circle and admits the given
 // number of further boxes.

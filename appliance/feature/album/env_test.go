@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -41,12 +42,7 @@ func withTestEnv(t *testing.T, fn func(f testEnv)) {
 	})
 }
 
-func (e testEnv) must(err error) {
-	e.t.Helper()
-	if err != nil {
-		e.t.Fatal(err)
-	}
-}
+func (e testEnv) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 
 func (e testEnv) createAlbum(title string) album.Album {
 	e.t.Helper()

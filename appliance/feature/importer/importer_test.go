@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/frontend/nextcloud/search"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
+	"redhen/provision/testtier/testkit"
 )
 
 // testEnv is a user's space on a disk of configurable size.
@@ -41,12 +42,7 @@ func newTestEnv(t *testing.T) *testEnv {
 	return h
 }
 
-func (e *testEnv) must(err error) {
-	e.t.Helper()
-	if err != nil {
-		e.t.Fatal(err)
-	}
-}
+func (e *testEnv) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 
 func (e *testEnv) writeFile(p string, b []byte) {
 	e.t.Helper()

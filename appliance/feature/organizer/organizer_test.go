@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/testtier/testkit"
 )
 
 // testEnv is one user's space and the Organizer of their box.
@@ -29,12 +30,7 @@ func newTestEnv(t testing.TB) *testEnv {
 	return &testEnv{organizer.New(), t, store, space.New(space.Config{Store: store, Account: "robin", Now: store.Now})}
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func must[T any](v T, err error) T { return testkit.Value(v, err) }
 
 func assertEqual[T any](t testing.TB, got, want T) {
 	t.Helper()

@@ -16,6 +16,7 @@ import (
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/nextcloud/search"
 	"redhen/appliance/media/phototest"
+	"redhen/provision/testtier/testkit"
 )
 
 // testEnv is a Library with a single space.
@@ -31,19 +32,9 @@ func newTestEnv(t testing.TB) *testEnv {
 	return &testEnv{photos.New(photos.Config{}), t, store, space.New(space.Config{Store: store, Account: "ada"})}
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func must[T any](v T, err error) T { return testkit.Value(v, err) }
 
-func (e *testEnv) assertNoError(err error) {
-	e.t.Helper()
-	if err != nil {
-		e.t.Fatal(err)
-	}
-}
+func (e *testEnv) assertNoError(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 
 func (e *testEnv) writeFile(path string, b []byte) {
 	dir, _ := space.Split(path)

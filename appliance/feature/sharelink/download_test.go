@@ -26,7 +26,7 @@ func TestLink_RefusesRawFormats(t *testing.T) {
 		} {
 			c.putFile("ada", "/"+name, slices.Concat([]byte(tc.head), secret))
 			l := c.createLink(ada, "space", "ada", "path", "/"+name)
-			got := visitor.Get(c.findMatches(visitor.Get(l.publicURL), `href="([^"]*/get/[^"]*)"`)[0])
+			got := visitor.Get(visitor.Get(l.publicURL).Matches(`href="([^"]*/get/[^"]*)"`)[0])
 			if sent := strings.Contains(got.Body, "SECRET"); sent != tc.sent {
 				c.t.Errorf("%s: status %d, sent: %t", name, got.StatusCode, sent)
 			}

@@ -5,10 +5,8 @@ package sharelink_test
 import (
 	"archive/zip"
 	"bytes"
-	"html"
 	"io"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,6 +20,7 @@ import (
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier/testkit"
 )
 
 // testEnv is a simulated circle of up to three houses with an album that belongs to Ada.
@@ -71,12 +70,7 @@ func newCircleEnv(t *testing.T, houses int) *testEnv {
 	return c
 }
 
-func (te *testEnv) must(err error) {
-	te.t.Helper()
-	if err != nil {
-		te.t.Fatal(err)
-	}
-}
+func (te *testEnv) must(err error) { te.t.Helper(); testkit.Must(te.t, err) }
 
 func testPhoto(seed int) []byte {
 	return phototest.Photo{ColourSeed: seed, TakenAt: simulatedNow().Add(-time.Duration(seed) * time.Hour)}.JPEG()
@@ -115,35 +109,7 @@ type testLink struct{ publicURL, manageURL string }
 func (te *testEnv) createLink(ada *appliancetest.Browser, fields ...string) testLink {
 	te.t.Helper()
 	p := ada.PostForm("/links/new", append(fields, "space", te.albumName, "look", "on")...)
-	return testLink{te.findMatches(p, `>http://localhost(/s/[a-z2-7]{26})</textarea>`)[0], p.FinalPath}
-}
-
-// findMatches returns the text that the first group of pattern matches on a page. It fails the test
-// if there is no match.
-func (te *testEnv) findMatches(p pagetest.Response, pattern string) (found []string) {
-	te.t.Helper()
-	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(p.Body, -1) {
-		found = append(found, html.UnescapeString(m[1]))
-	}
-	if len(found) == 0 {
-		te.t.Fatalf("no %s at %s (%d):\n%s", pattern, p.FinalPath, p.StatusCode, pageText(p))
-	}
-	return found
-}
-
-var htmlTagPattern = regexp.MustCompile(`(<[^>]*>|\s)+`)
-
-func pageText(p pagetest.Response) string {
-	return html.UnescapeString(htmlTagPattern.ReplaceAllString(p.Body, " "))
-}
-
-func (te *testEnv) assertPage(p pagetest.Response, status int, wants ...string) {
-	te.t.Helper()
-	for _, want := range append(wants, "") {
-		if p.StatusCode != status || !strings.Contains(pageText(p), want) {
-			te.t.Fatalf("%s: %d, want %d and %q:\n%.1500s", p.FinalPath, p.StatusCode, status, want, pageText(p))
-		}
-	}
+	return testLink{p.Matches(`>http://localhost(/s/[a-z2-7]{26})</textarea>`)[0], p.FinalPath}
 }
 
 // assertOpens checks that a new browser can download the first photo of a link from each of the
@@ -152,8 +118,8 @@ func (te *testEnv) assertOpens(l testLink, boxes ...*appliancetest.Box) {
 	te.t.Helper()
 	for _, b := range boxes {
 		br := b.NewBrowser()
-		photoPage := br.Get(te.findMatches(br.Get(l.publicURL), `href="([^"]*/photo/[^"]*)"`)[0])
-		if got := br.Get(te.findMatches(photoPage, `href="([^"]*/get/[^"]*)"`)[0]); got.StatusCode != 200 || len(got.Body) != len(testPhoto(1)) {
+		photoPage := br.Get(br.Get(l.publicURL).Matches(`href="([^"]*/photo/[^"]*)"`)[0])
+		if got := br.Get(photoPage.Matches(`href="([^"]*/get/[^"]*)"`)[0]); got.StatusCode != 200 || len(got.Body) != len(testPhoto(1)) {
 			te.t.Fatalf("at %s: %d, %d bytes", b.Name, got.StatusCode, len(got.Body))
 		}
 	}
@@ -162,13 +128,13 @@ func (te *testEnv) assertOpens(l testLink, boxes ...*appliancetest.Box) {
 func (te *testEnv) assertGone(l testLink, boxes ...*appliancetest.Box) {
 	te.t.Helper()
 	for _, b := range boxes {
-		te.assertPage(b.NewBrowser().Get(l.publicURL), 404, "This link no longer works")
+		b.NewBrowser().Get(l.publicURL).WantStatus(404).WantText("This link no longer works")
 	}
 }
 
 func (te *testEnv) assertSuspended(l testLink, at *appliancetest.Box, reason string) {
 	te.t.Helper()
-	te.assertPage(at.NewBrowser().Get(l.publicURL), 503, "This link is temporarily unavailable.", reason)
+	at.NewBrowser().Get(l.publicURL).WantStatus(503).WantText("@visit.rests", reason)
 }
 
 // unzip returns the contents of the files in a ZIP response by name.

@@ -24,8 +24,8 @@ func TestGuestUpload_EnforcesFileLimit(t *testing.T) {
 		if again := ada.PostForm("/links/ask", "title", "Party", "once", strings.Repeat("x", 26)); again.FinalPath != p.FinalPath {
 			c.t.Errorf("sent twice, it is %s and %s", p.FinalPath, again.FinalPath)
 		}
-		c.albumName = c.findMatches(p, `href="/albums/([^"]*)"`)[0]
-		may := c.newGuest(c.oak, testLink{publicURL: c.findMatches(p, `>http://localhost(/s/\w+)</textarea>`)[0]}, "May")
+		c.albumName = p.Matches(`href="/albums/([^"]*)"`)[0]
+		may := c.newGuest(c.oak, testLink{publicURL: p.Matches(`>http://localhost(/s/\w+)</textarea>`)[0]}, "May")
 		may.uploadFile("a.jpg", testPhoto(2))
 		fs := c.openSpace(c.oak, c.albumName)
 		sent, err := fs.Stat(c.t.Context(), "/May/a.jpg")

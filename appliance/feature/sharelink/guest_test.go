@@ -42,7 +42,7 @@ type uploadResponse struct {
 
 func (te *testEnv) newGuest(at *appliancetest.Box, link testLink, name string) guestClient {
 	g := guestClient{at.NewBrowser(), te, link, name}
-	te.assertPage(g.Get(link.publicURL), 200, "would love to see your photos")
+	g.Get(link.publicURL).WantStatus(200).WantText("@visit.asks")
 	return g
 }
 
@@ -50,7 +50,7 @@ func (g guestClient) request(method, target string, body []byte) (a uploadRespon
 	g.env.t.Helper()
 	p := g.Do(method, g.link.publicURL+target, bytes.NewReader(body), "Content-Type", "application/octet-stream")
 	if err := json.Unmarshal([]byte(p.Body), &a); err != nil {
-		g.env.t.Fatalf("%s: %d %s", target, p.StatusCode, pageText(p))
+		g.env.t.Fatalf("%s: %d %s", target, p.StatusCode, p.Text())
 	}
 	return a
 }
@@ -118,11 +118,11 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 		dale.Join(c.oak, "dora")
 		ada := c.oak.LoggedInBrowser("ada")
 		p := ada.PostForm("/links/ask", "space", c.albumName)
-		l := testLink{c.findMatches(p, `>http://localhost(/s/\w+)</textarea>`)[0], p.FinalPath}
-		c.assertPage(ada.Get(l.manageURL+"/cards"), 200, "Share your photos", "Join the Wi-Fi at Oak Street.", l.publicURL)
-		c.assertPage(ada.Get("/links"), 200, "only works on one house’s Wi-Fi")
-		c.assertPage(ada.Get("/albums/"+c.albumName), 200, "1 active link")
-		c.assertPage(ada.Get("/albums/"+c.albumName+"/people"), 200, "1 active link", "The album’s links and table cards won’t work unless you restore it")
+		l := testLink{p.Matches(`>http://localhost(/s/\w+)</textarea>`)[0], p.FinalPath}
+		ada.Get(l.manageURL+"/cards").WantStatus(200).WantText("@links.card.head", "@links.card.wifi|house=Oak Street", l.publicURL)
+		ada.Get("/links").WantStatus(200).WantText("@links.text.one")
+		ada.Get("/albums/" + c.albumName).WantStatus(200).WantText("@album.links.one")
+		ada.Get("/albums/"+c.albumName+"/people").WantStatus(200).WantText("@album.links.one", "@album.end.links")
 		for _, b := range c.Boxes() {
 			sp := c.openSpace(b, c.albumName).Identity().Shard
 			if slices.ContainsFunc(b.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == sp && s.LocalReplicaID != 0 }) == (b == dale) {
@@ -151,7 +151,7 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 		namesake, bob := c.newGuest(c.oak, l, "Aunt May"), c.newGuest(dale, l, "../.about")
 		may.uploadFile("IMG_0001.JPG", testPhoto(2))
 		namesake.uploadFile("IMG_0001.JPG", testPhoto(3))
-		c.assertPage(bob.uploadByForm("../one.jpg", string(testPhoto(4)), "virus.exe", "MZ", "IMG_0001.JPG", string(testPhoto(2))), 200, "received 2 photos from you", "virus.exe: This file isn’t supported")
+		bob.uploadByForm("../one.jpg", string(testPhoto(4)), "virus.exe", "MZ", "IMG_0001.JPG", string(testPhoto(2))).WantStatus(200).WantText("@visit.thanks|n=2", "virus.exe: This file isn’t supported")
 
 		for want, a := range map[string]uploadResponse{
 			"isn’t supported.":          may.beginUpload("virus.exe", 5),
@@ -174,11 +174,11 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			c.t.Errorf("the album has %v, want %v", got, want)
 		}
 
-		c.assertPage(ada.Get("/photo/"+c.albumName+"/Aunt%20May/IMG_0001.JPG"), 200, "From Aunt May via link", "Wedding <b> / Aunt May")
+		ada.Get("/photo/"+c.albumName+"/Aunt%20May/IMG_0001.JPG").WantStatus(200).WantText("@album.from.guest|name=Aunt May", "Wedding <b> / Aunt May")
 
 		const photoLinkPattern = `href="([^"]*/photo/[^"]*)"`
-		hers := c.findMatches(may.Get(l.publicURL), photoLinkPattern)
-		if len(hers) != 2 || len(c.findMatches(bob.Get(l.publicURL), photoLinkPattern)) != 2 || len(c.findMatches(namesake.Get(l.publicURL), photoLinkPattern)) != 1 {
+		hers := may.Get(l.publicURL).Matches(photoLinkPattern)
+		if len(hers) != 2 || len(bob.Get(l.publicURL).Matches(photoLinkPattern)) != 2 || len(namesake.Get(l.publicURL).Matches(photoLinkPattern)) != 1 {
 			c.t.Errorf("guests do not see just their own: %q", hers)
 		}
 		for at, p := range c.crawl(bob.Browser, l) {
@@ -187,12 +187,12 @@ func TestGuestUpload_EndToEnd(t *testing.T) {
 			}
 		}
 		theirs := strings.Replace(hers[0], "/photo/", "/get/", 1)
-		c.assertPage(ada.PostForm(l.manageURL), 422, "must allow viewing or uploading") // a form with neither viewing nor uploading ticked must not enable viewing
-		c.assertPage(namesake.Get(theirs), 404)
-		c.assertPage(ada.PostForm(l.manageURL, "send", "on", "look", "on"), 200, "Link updated.")
-		c.assertPage(namesake.Get(theirs), 200)
-		if p := bob.Get(l.publicURL); len(c.findMatches(p, photoLinkPattern)) != 5 || strings.Contains(p.Body, "Aunt") {
-			c.t.Errorf("all: %s", pageText(p))
+		ada.PostForm(l.manageURL).WantStatus(422).WantText("@links.nothing") // a form with neither viewing nor uploading ticked must not enable viewing
+		namesake.Get(theirs).WantStatus(404)
+		ada.PostForm(l.manageURL, "send", "on", "look", "on").WantStatus(200).WantText("Link updated.")
+		namesake.Get(theirs).WantStatus(200)
+		if p := bob.Get(l.publicURL); len(p.Matches(photoLinkPattern)) != 5 || strings.Contains(p.Body, "Aunt") {
+			c.t.Errorf("all: %s", p.Text())
 		}
 
 		a = may.beginUpload("late.jpg", len(testPhoto(5)))
@@ -218,7 +218,7 @@ func FuzzAGuestsNameIsAFolderThatIsSeen(f *testing.F) {
 func TestGuestUpload_ResumesAfterRestart(t *testing.T) {
 	runInCircle(t, 3, func(c *testEnv) {
 		p := c.oak.LoggedInBrowser("ada").PostForm("/links/ask", "space", c.albumName)
-		may := c.newGuest(c.oak, testLink{c.findMatches(p, `>http://localhost(/s/\w+)</textarea>`)[0], p.FinalPath}, "May")
+		may := c.newGuest(c.oak, testLink{p.Matches(`>http://localhost(/s/\w+)</textarea>`)[0], p.FinalPath}, "May")
 		video := append(c.readSampleWithSecrets("film.mp4"), make([]byte, 1_200_000)...)
 		may.sendRemainder(may.beginUpload("dance.mp4", len(video)), video[:1_100_000])
 		c.oak.Stop()

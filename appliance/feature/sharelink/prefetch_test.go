@@ -43,7 +43,7 @@ func TestViewer_PrefetchesNeighboursInItsOwnOrder(t *testing.T) {
 		check(c.albumName, "/album", func() { ada.Get("/photo/" + c.albumName + "/album/d-egg.jpg") }, "a-hen", "b-egg", "d-egg")
 		check("ada", "/link", func() {
 			folder := guest.Get(c.createLink(ada, "space", "ada", "path", "/link").publicURL)
-			guest.Get(c.findMatches(folder, `href="([^"]*/photo/[^"]*)"`)[0])
+			guest.Get(folder.Matches(`href="([^"]*/photo/[^"]*)"`)[0])
 		}, "a-hen", "b-egg")
 	})
 }

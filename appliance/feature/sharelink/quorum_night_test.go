@@ -24,8 +24,8 @@ func TestLink_SuspendedAfterLosingOneOfTwoHouses(t *testing.T) {
 		time.Sleep(3 * time.Minute)
 		c.assertSuspended(l, c.mill, noQuorumMessage)
 		ada.TargetBox = c.mill
-		c.assertPage(ada.Get("/links"), 200, "Links are paused at this house")
-		c.assertPage(ada.Get("/links/new?space="+c.albumName), 200, "Too few houses are online")
+		ada.Get("/links").WantStatus(200).WantText("Links are paused at this house")
+		ada.Get("/links/new?space=" + c.albumName).WantStatus(200).WantText("Too few houses are online")
 
 		c.must(c.mill.Circle().TakeOver(c.t.Context(), []string{"Oak Street"}, "bert", appliancetest.PasswordFor("bert")))
 		c.WaitUntil("it opens", time.Minute, func() bool { return c.mill.NewBrowser().Get(l.publicURL).StatusCode == 200 })

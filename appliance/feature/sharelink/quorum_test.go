@@ -42,9 +42,9 @@ func TestLink_OpensAfterLosingOneOfThreeHouses(t *testing.T) {
 		c.assertOpens(lasting, c.mill, c.hill)
 
 		ada.TargetBox = c.mill // this box did not create the link, yet must be able to show its URL
-		c.assertPage(ada.Get("/links"), 200, "Expires ", "Expired ")
-		c.assertPage(ada.Get(lasting.manageURL), 200, lasting.publicURL)
-		c.assertPage(ada.PostForm(lasting.manageURL+"/end"), 200, "Link turned off.")
+		ada.Get("/links").WantStatus(200).WantText("Expires ", "Expired ")
+		ada.Get(lasting.manageURL).WantStatus(200).WantText(lasting.publicURL)
+		ada.PostForm(lasting.manageURL + "/end").WantStatus(200).WantText("@links.ended")
 		c.assertGone(lasting, c.hill, c.mill)
 	})
 }
@@ -79,7 +79,7 @@ func TestRevoke_DuringPartition(t *testing.T) {
 		revokedAtOak, revokedAtHill, third, fourth := c.createLink(ada), c.createLink(ada), c.createLink(ada), c.createLink(ada)
 
 		c.hill.Stop()
-		c.assertPage(ada.PostForm(fourth.manageURL+"/end"), 200, "Link turned off.")
+		ada.PostForm(fourth.manageURL + "/end").WantStatus(200).WantText("@links.ended")
 		c.hill.Start()
 		c.WaitUntil("it has caught up", time.Minute, func() bool {
 			status := c.hill.NewBrowser().Get(fourth.publicURL).StatusCode
@@ -90,11 +90,11 @@ func TestRevoke_DuringPartition(t *testing.T) {
 		})
 
 		c.hill.Machine.SetUnplugged(true)
-		c.assertPage(ada.PostForm(revokedAtOak.manageURL+"/end"), 200, "Link turned off.")
+		ada.PostForm(revokedAtOak.manageURL + "/end").WantStatus(200).WantText("@links.ended")
 		c.assertGone(revokedAtOak, c.oak, c.mill)
 		c.assertOpens(revokedAtOak, c.hill)
 		ada.TargetBox = c.hill
-		c.assertPage(ada.PostForm(revokedAtHill.manageURL+"/end"), 200, "turned off at this house only", "The link may still work at other houses")
+		ada.PostForm(revokedAtHill.manageURL+"/end").WantStatus(200).WantText("@links.ended.here", "@links.ended.here.text")
 		c.assertGone(revokedAtHill, c.hill)
 		c.assertOpens(revokedAtHill, c.oak)
 
@@ -133,7 +133,7 @@ func TestLink_ExpiringLinkNeedsTrustedClock(t *testing.T) {
 			c.WaitUntil("it opens", time.Minute, func() bool { return oak.NewBrowser().Get(lasting.publicURL).StatusCode == 200 })
 			c.assertSuspended(expiring, oak, timeUnknownMessage)
 			if clock.IsZero() {
-				c.assertPage(oak.LoggedInBrowser("ada").PostForm("/links/new", "space", album, "look", "on"), 422, "until it gets the time")
+				oak.LoggedInBrowser("ada").PostForm("/links/new", "space", album, "look", "on").WantStatus(422).WantText("@links.no-time")
 			}
 		})
 	}

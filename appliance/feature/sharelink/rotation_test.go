@@ -18,7 +18,7 @@ func TestVisit_ShowsRotationButNoPlace(t *testing.T) {
 		ada, placePattern := c.oak.LoggedInBrowser("ada"), regexp.MustCompile(`Paris|France|48\.858|GeoNames`)
 		for _, name := range []string{"ada", c.albumName} {
 			c.putFile(name, "/one.jpg", phototest.Photo{Latitude: 48.8584, Longitude: 2.2945}.JPEG())
-			c.assertPage(ada.PostForm("/photo/"+name+"/one.jpg", "what", "rotate", "turns", "1"), 200, "Paris, France")
+			ada.PostForm("/photo/"+name+"/one.jpg", "what", "rotate", "turns", "1").WantStatus(200).WantText("Paris, France")
 		}
 		for _, l := range []testLink{c.createLink(ada), c.createLink(ada, "space", "ada", "path", "/one.jpg")} {
 			images := 0

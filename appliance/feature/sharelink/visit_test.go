@@ -40,7 +40,7 @@ func (te *testEnv) crawl(br *appliancetest.Browser, l testLink) map[string]paget
 			continue
 		}
 		if pages[at] = br.Get(at); strings.HasPrefix(pages[at].Header.Get("Content-Type"), "text/html") {
-			todo = append(todo, slices.DeleteFunc(te.findMatches(pages[at], `(?:href|src|poster)="([^"]*)"`), func(to string) bool { return !strings.HasPrefix(to, l.publicURL) })...)
+			todo = append(todo, slices.DeleteFunc(pages[at].Matches(`(?:href|src|poster)="([^"]*)"`), func(to string) bool { return !strings.HasPrefix(to, l.publicURL) })...)
 		}
 	}
 	return pages
@@ -78,14 +78,12 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 		zoe := c.oak.LoggedInBrowser("zoe")
 		account, _ := c.oak.Circle().Account("zoe")
 		c.must(c.oak.Albums().SetMemberPermission(c.t.Context(), c.ada, c.albumName, circlestate.SpaceMember{Account: account.ID, Permission: circlestate.PermissionAdd}))
-		c.assertPage(zoe.PostForm("/links/new", "space", c.albumName), 403)
-		c.assertPage(zoe.PostForm("/links/new", "space", "ada", "path", "/Private"), 404)
-		c.assertPage(ada.PostForm("/links/new", "space", "ada", "path", "/"), 403)
+		zoe.PostForm("/links/new", "space", c.albumName).WantStatus(403)
+		zoe.PostForm("/links/new", "space", "ada", "path", "/Private").WantStatus(404)
+		ada.PostForm("/links/new", "space", "ada", "path", "/").WantStatus(403)
 		zoe.PostForm(albumLink.manageURL + "/end")
-		if p := zoe.Get(albumLink.manageURL); strings.Contains(p.Body, albumLink.publicURL) {
-			c.t.Error("who may only add reads the key")
-		}
-		c.assertPage(c.oak.NewBrowser().Get(albumLink.publicURL), 200, "Wedding <b>", "From The person ada")
+		zoe.Get(albumLink.manageURL).WantNo(albumLink.publicURL)
+		c.oak.NewBrowser().Get(albumLink.publicURL).WantStatus(200).WantText("Wedding <b>", "From The person ada")
 		c.checkLinkOutlivesCreator(zoe, account.ID)
 		c.must(c.oak.Albums().SoftDelete(c.t.Context(), c.ada, c.albumName))
 		c.assertGone(albumLink, c.oak)
@@ -98,14 +96,11 @@ func TestVisit_ExposesOnlySharedContent(t *testing.T) {
 func (te *testEnv) checkLinkOutlivesCreator(zoe *appliancetest.Browser, id ident.AccountID) {
 	te.must(te.oak.Albums().SetMemberPermission(te.t.Context(), te.ada, te.albumName, circlestate.SpaceMember{Account: id, Permission: circlestate.PermissionManage}))
 	hers := te.createLink(zoe)
-	te.assertPage(te.oak.LoggedInBrowser("ada").Get("/circle/people/zoe"), 200, "Close account")
+	te.oak.LoggedInBrowser("ada").Get("/circle/people/zoe").WantStatus(200).WantText("Close account")
 	te.must(te.oak.Circle().RemoveAccount(te.t.Context(), "zoe"))
 	br := te.oak.NewBrowser()
-	p := br.Get(hers.publicURL)
-	te.assertPage(p, 200, "From The person zoe")
-	if name := br.Get(te.findMatches(p, `href="([^"]*/zip/[^"]*)"`)[0]).Header.Get("Content-Disposition"); !strings.Contains(name, "-b-.zip") {
-		te.t.Errorf("the zip is offered as %s", name)
-	}
+	p := br.Get(hers.publicURL).WantStatus(200).WantText("From The person zoe")
+	pagetest.Want(te.t, br.Get(p.Matches(`href="([^"]*/zip/[^"]*)"`)[0]).Header.Get("Content-Disposition"), "-b-.zip")
 }
 
 // checkNoPrivateData checks that the pages of a share link contain no photo location, no user name
@@ -126,7 +121,7 @@ func (te *testEnv) checkNoPrivateData(l testLink, zipped ...string) {
 		}
 		switch h := p.Header; {
 		case p.StatusCode != 200 && !strings.Contains(p.Body, "The file may contain location data"):
-			te.t.Errorf("%s: %d %s", at, p.StatusCode, pageText(p))
+			te.t.Errorf("%s: %d %s", at, p.StatusCode, p.Text())
 		case privatePattern.MatchString(all):
 			te.t.Errorf("%s tells %q", at, privatePattern.FindString(all))
 		case h.Get("Set-Cookie") != "" || h.Get("Referrer-Policy") != "no-referrer" || !strings.Contains(h.Get("X-Robots-Tag"), "noindex"):
@@ -142,7 +137,7 @@ func (te *testEnv) checkNoPrivateData(l testLink, zipped ...string) {
 
 func (te *testEnv) checkLocationsKept(l testLink) {
 	br := te.oak.NewBrowser()
-	files := te.unzip(br.Get(te.findMatches(br.Get(l.publicURL), `href="([^"]*/zip/[^"]*)"`)[0]))
+	files := te.unzip(br.Get(br.Get(l.publicURL).Matches(`href="([^"]*/zip/[^"]*)"`)[0]))
 	if files["place.jpg"] != string(te.readSampleWithSecrets("still.jpg")) || !strings.Contains(files["old.avi"], "SECRET") {
 		te.t.Errorf("with places: %q", slices.Sorted(maps.Keys(files)))
 	}
@@ -238,7 +233,7 @@ func (te *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other
 	}
 	te.t.Logf("%d requests at %d routes", all, len(routes))
 
-	deep := path.Base(te.findMatches(br.Get(l.publicURL), `href="([^"]*/folder/[^"]*)"`)[0])
+	deep := path.Base(br.Get(l.publicURL).Matches(`href="([^"]*/folder/[^"]*)"`)[0])
 	visit, err := te.oak.ShareLinks().Open(te.t.Context(), key)
 	te.must(err)
 	tokens := []string{"../../../get/ada/Private/diary.txt", "%2e%2e%2fPrivate%2fdiary.txt", "%252e%252e", "%00", deep + "/../../Private/diary.txt", deep + "A", deep[1:]}
@@ -251,7 +246,7 @@ func (te *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other
 				te.t.Errorf("%s/%s leads out", endpoint, token)
 			}
 		}
-		te.assertPage(br.Get(other.publicURL+"/"+endpoint+"/"+deep), 404)
+		br.Get(other.publicURL + "/" + endpoint + "/" + deep).WantStatus(404)
 	}
 	if after, _ := te.openSpace(te.oak, "ada").Stat(te.t.Context(), "/"); after.DirDigest != before.DirDigest {
 		te.t.Error("her files have changed")
@@ -260,25 +255,23 @@ func (te *testEnv) checkKeyOpensNothingElse(ada *appliancetest.Browser, l, other
 
 func (te *testEnv) checkPasswordProtection(ada *appliancetest.Browser) {
 	l, br := te.createLink(ada, "password", "rice"), te.oak.NewBrowser()
-	if p := br.Get(l.publicURL); p.StatusCode != 403 || strings.Contains(p.Body, "Wedding") || strings.Contains(p.Body, "person ada") {
-		te.t.Errorf("locked: %d %s", p.StatusCode, pageText(p))
-	}
+	br.Get(l.publicURL).WantStatus(403).WantNo("Wedding", "person ada")
 	form := []string{"Origin", "null", "Content-Type", "application/x-www-form-urlencoded"} // the headers that browsers send
-	te.assertPage(br.Do("POST", l.publicURL+"/password", strings.NewReader("password=rice"), append(form, "Sec-Fetch-Site", "cross-site")...), 403)
+	br.Do("POST", l.publicURL+"/password", strings.NewReader("password=rice"), append(form, "Sec-Fetch-Site", "cross-site")...).WantStatus(403)
 	front := br.Do("POST", l.publicURL+"/password", strings.NewReader("password=rice"), form...)
-	thumbnailURL, thief := te.findMatches(front, `src="([^"]*/print/[^"]*)"`)[0], te.oak.NewBrowser()
-	te.assertPage(thief.Get(thumbnailURL), 403)
+	thumbnailURL, thief := front.Matches(`src="([^"]*/print/[^"]*)"`)[0], te.oak.NewBrowser()
+	thief.Get(thumbnailURL).WantStatus(403)
 	for range sharelink.MaxWrongPasswordsPerHour {
-		te.assertPage(thief.PostForm(l.publicURL+"/password", "password", "corn"), 403, "Wrong password")
+		thief.PostForm(l.publicURL+"/password", "password", "corn").WantStatus(403).WantText("Wrong password")
 	}
-	te.assertPage(thief.PostForm(l.publicURL+"/password", "password", "rice"), 429, "Too many attempts")
-	te.assertPage(br.Get(thumbnailURL), 200)
+	thief.PostForm(l.publicURL+"/password", "password", "rice").WantStatus(429).WantText("Too many attempts")
+	br.Get(thumbnailURL).WantStatus(200)
 	if testtier.Night {
 		time.Sleep(time.Hour)
-		te.assertPage(thief.PostForm(l.publicURL+"/password", "password", "rice"), 200, "Wedding")
+		thief.PostForm(l.publicURL+"/password", "password", "rice").WantStatus(200).WantText("Wedding")
 	}
-	te.assertPage(ada.PostForm(l.manageURL, "look", "on", "password", "barley"), 200, "Link updated.")
-	te.assertPage(br.Get(thumbnailURL), 403)
+	ada.PostForm(l.manageURL, "look", "on", "password", "barley").WantStatus(200).WantText("Link updated.")
+	br.Get(thumbnailURL).WantStatus(403)
 }
 
 // checkLinkFollowsFile checks that a link follows its file rather than the file's name, and that
@@ -287,7 +280,7 @@ func (te *testEnv) checkLinkFollowsFile(l testLink) {
 	br, own := te.oak.NewBrowser(), te.openSpace(te.oak, "ada")
 	_, err := own.Move(te.t.Context(), "/Shown/deep/film.mov", "/moved.mov", space.MoveOptions{})
 	te.must(err)
-	video := te.findMatches(br.Get(l.publicURL), `<video src="([^"]*)"`)[0]
+	video := br.Get(l.publicURL).Matches(`<video src="([^"]*)"`)[0]
 	if all, part := br.Get(video), br.Do("GET", video, nil, "Range", "bytes=1000-2999"); part.StatusCode != 206 || part.Body != all.Body[1000:3000] {
 		te.t.Errorf("a range: %d, %d bytes", part.StatusCode, len(part.Body))
 	}
@@ -302,7 +295,7 @@ func (te *testEnv) checkLinkFollowsFile(l testLink) {
 func (te *testEnv) checkBandwidthLimit(ada *appliancetest.Browser) {
 	te.putFile("ada", "/large.bin", make([]byte, 7_500_000))
 	l, br := te.createLink(ada, "space", "ada", "path", "/large.bin"), te.oak.NewBrowser()
-	file := te.findMatches(br.Get(l.publicURL), `href="([^"]*/get/[^"]*)"`)[0]
+	file := br.Get(l.publicURL).Matches(`href="([^"]*/get/[^"]*)"`)[0]
 	br.SimulateTLS = true
 	for from, want := range map[string]time.Duration{"192.168.1.20": 0, "93.184.216.34": 10 * time.Second} { // only internet visitors are rate limited, starting at 5 Mbit/s and rising
 		br.ClientAddr = netip.MustParseAddr(from)

@@ -19,7 +19,7 @@ import (
 func (te *testEnv) assertZipHas(l testLink, want string) {
 	te.t.Helper()
 	visitor := te.oak.NewBrowser()
-	files := te.unzip(visitor.Get(te.findMatches(visitor.Get(l.publicURL), `href="([^"]*/zip/[^"]*)"`)[0]))
+	files := te.unzip(visitor.Get(visitor.Get(l.publicURL).Matches(`href="([^"]*/zip/[^"]*)"`)[0]))
 	if got := strings.Join(slices.Sorted(maps.Keys(files)), ","); got != want {
 		te.t.Errorf("the ZIP file has %s, want %s", got, want)
 	}
@@ -39,9 +39,9 @@ func TestLink_WithholdsSidecars(t *testing.T) {
 		c.assertZipHas(c.createLink(ada, "space", "ada", "path", "/Trip", "places", "on"), "a.SRT,a.THM,a.avi,a.avi.json,a.en.srt,a.gpx,hike.gpx,list.json")
 		for _, name := range []string{"a.SRT", "a.THM"} {
 			page := visitor.Get(c.createLink(ada, "space", "ada", "path", "/Trip/"+name).publicURL)
-			c.assertPage(visitor.Get(c.findMatches(page, `href="([^"]*/get/[^"]*)"`)[0]), 409, "belongs to a photo or video")
+			visitor.Get(page.Matches(`href="([^"]*/get/[^"]*)"`)[0]).WantStatus(409).WantText("@visit.sidecar.do")
 		}
-		c.assertPage(visitor.Get(c.createLink(ada, "space", "ada", "path", "/Trip/a.avi").publicURL), 200, "can’t be removed from this format")
+		visitor.Get(c.createLink(ada, "space", "ada", "path", "/Trip/a.avi").publicURL).WantStatus(200).WantText("@visit.place.do")
 	})
 }
 
@@ -62,7 +62,7 @@ func TestLink_RedactsMotionPhotoVideo(t *testing.T) {
 		c.putFile("ada", "/motion.avif", append(c.readSampleWithSecrets("still.avif"), phototest.ISOBox("mpvd", video)...))
 		visitor := c.oak.NewBrowser()
 		page := visitor.Get(c.createLink(c.oak.LoggedInBrowser("ada"), "space", "ada", "path", "/motion.avif").publicURL)
-		got := visitor.Get(c.findMatches(page, `href="([^"]*/get/[^"?]*)`)[0] + "?motion")
+		got := visitor.Get(page.Matches(`href="([^"]*/get/[^"?]*)`)[0] + "?motion")
 		if got.Header.Get("Content-Type") != "video/mp4" || len(got.Body) != len(video) || strings.Contains(got.Body, "SECRET") {
 			c.t.Errorf("status %d, header %v; want the redacted video of %d bytes", got.StatusCode, got.Header, len(video))
 		}
@@ -80,7 +80,7 @@ func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 		c.must(err)
 		ada, visitor := c.oak.LoggedInBrowser("ada"), c.oak.NewBrowser()
 		albumLink, folderLink, fileLink := c.createLink(ada), c.createLink(ada, "space", "ada", "path", "/Trip"), c.createLink(ada, "space", "ada", "path", path)
-		photoURL := c.findMatches(visitor.Get(folderLink.publicURL), `href="([^"]*/photo/[^"]*)"`)[0]
+		photoURL := visitor.Get(folderLink.publicURL).Matches(`href="([^"]*/photo/[^"]*)"`)[0]
 		assertMentioned := func(want bool) {
 			c.t.Helper()
 			var events string
@@ -101,9 +101,9 @@ func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 		c.assertZipHas(folderLink, "notes.txt")
 		c.assertGone(fileLink, c.oak)
 		for _, route := range []string{"/photo/", "/get/", "/print/", "/screen/"} {
-			c.assertPage(visitor.Get(strings.Replace(photoURL, "/photo/", route, 1)), 404)
+			visitor.Get(strings.Replace(photoURL, "/photo/", route, 1)).WantStatus(404)
 		}
-		c.findMatches(ada.PostForm("/links/new", "space", "ada", "path", path, "look", "on"), `(Hidden photos aren’t shared)`)
+		ada.PostForm("/links/new", "space", "ada", "path", path, "look", "on").Matches(`(Hidden photos aren’t shared)`)
 		if got, err := album.CopyFiles(ctx, shared, "/", own, "/Trip"); err != nil || got.CopiedCount != 1 || got.HiddenCount != 1 {
 			c.t.Errorf("copying the folder: %+v, %v", got, err)
 		}
@@ -111,6 +111,6 @@ func TestHiddenPhoto_LeavesLinksAlbumsAndSearch(t *testing.T) {
 		c.must(c.oak.PhotoLibrary().SetVisibility(ctx, own, []string{path}, photometa.Archived))
 		assertMentioned(true)
 		c.assertZipHas(folderLink, "notes.txt,private.jpg")
-		c.assertPage(visitor.Get(fileLink.publicURL), 200)
+		visitor.Get(fileLink.publicURL).WantStatus(200)
 	})
 }

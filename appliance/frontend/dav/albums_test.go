@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 )
 
@@ -50,23 +51,17 @@ func newServerWithAlbums(t *testing.T) (d *testServer, otherUsersView *space.FS)
 
 func TestAlbums_AreFoldersThatCannotBeRemoved(t *testing.T) {
 	d, _ := newServerWithAlbums(t)
-	list := d.expectStatus(207, "PROPFIND", "/", "", "Depth: 1").body
+	list := d.expectStatus(207, "PROPFIND", "/", "", "Depth: 1").Body
 	for _, href := range []string{"/dav/anna/", "/dav/Hochzeit%20&amp;%20Fest/", "/dav/Garden/"} {
-		if !strings.Contains(list, ">"+href+"<") {
-			t.Errorf("%s is not in %s", href, list)
-		}
+		pagetest.Want(t, list, ">"+href+"<")
 	}
 	d.expectBody("/Garden/bela.jpg", "of bela")
-	if message := d.expectStatus(403, "DELETE", weddingAlbumPath, "").body; !strings.Contains(message, "Albums and shared folders can’t be deleted") {
-		t.Errorf("it says %q", message)
-	}
+	d.expectStatus(403, "DELETE", weddingAlbumPath, "").WantHTML("@trouble.album-stays.what")
 	d.expectStatus(403, "MOVE", weddingAlbumPath+"/", "", "Destination: /dav/anna/mine")
 	d.expectStatus(405, "MKCOL", weddingAlbumPath, "")
 	d.expectStatus(201, "MKCOL", "/anna/a", "")
 	d.expectStatus(403, "MOVE", "/anna/a", "", "Destination: /dav"+weddingAlbumPath)
-	if message := d.expectStatus(403, "PUT", "/Garden/new.jpg", "new").body; !strings.Contains(message, "can view these files but not change") {
-		t.Errorf("it says %q", message)
-	}
+	d.expectStatus(403, "PUT", "/Garden/new.jpg", "new").WantHTML("@trouble.read-only.what")
 }
 
 func TestCopyAndMove_AcrossSpaces(t *testing.T) {
@@ -100,7 +95,7 @@ func TestLock_BlocksCopyFromAnotherSpace(t *testing.T) {
 	d, _ := newServerWithAlbums(t)
 	d.expectStatus(201, "PUT", "/anna/f", "new")
 	const lock = `<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype></lockinfo>`
-	token := d.expectStatus(201, "LOCK", weddingAlbumPath+"/f", lock).header.Get("Lock-Token")
+	token := d.expectStatus(201, "LOCK", weddingAlbumPath+"/f", lock).Header.Get("Lock-Token")
 	to := "/dav" + weddingAlbumPath + "/f"
 	d.expectStatus(423, "COPY", "/anna/f", "", "Destination: "+to)
 	d.expectStatus(204, "COPY", "/anna/f", "", "Destination: "+to, "If: <"+to+"> ("+token+")")

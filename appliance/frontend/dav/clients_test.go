@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/testtier"
 )
 
@@ -154,9 +155,7 @@ func TestCadaver(t *testing.T) {
 	if err != nil || strings.Contains(string(out), "failed") {
 		t.Errorf("%v\n%s", err, out)
 	}
-	if !strings.Contains(string(out), "red") {
-		t.Errorf("the property is not shown:\n%s", out)
-	}
+	pagetest.Want(t, string(out), "red")
 	d.expectBody("/coop/three.txt", "cluck")
 	d.expectStatus(404, "GET", "/coop/hen.txt", "")
 }

@@ -31,18 +31,13 @@ func TestProppatch_SetsModTime(t *testing.T) {
 		{"DAV:", "getlastmodified", "Fri, 31 Dec 2160 23:59:59 GMT", "Wed, 31 Dec 2160 23:59:59 GMT"},
 		{namespaceMicrosoft, "Win32LastModifiedTime", "Mon, 01 Jan 1601 00:00:00 GMT", "Mon, 01 Jan 1601 00:00:00 GMT"},
 	} {
-		tag := d.doRequest("PUT", "/a", "x").header.Get("ETag")
-		a := d.expectStatus(207, "PROPPATCH", "/a", proppatchBody(x.ns, x.name, x.value))
-		if !strings.Contains(a.body, "200 OK") || !strings.Contains(a.body, x.name) {
-			t.Errorf("%s %s: got %s", x.name, x.value, a.body)
-		}
-		head := d.doRequest("HEAD", "/a", "").header
+		tag := d.doRequest("PUT", "/a", "x").Header.Get("ETag")
+		d.expectStatus(207, "PROPPATCH", "/a", proppatchBody(x.ns, x.name, x.value)).WantHTML("200 OK", x.name)
+		head := d.doRequest("HEAD", "/a", "").Header
 		if head.Get("Last-Modified") != x.want || head.Get("ETag") != tag {
 			t.Errorf("%s %s: the file is of %s, want %s; version %s, was %s", x.name, x.value, head.Get("Last-Modified"), x.want, head.Get("ETag"), tag)
 		}
-		if a := d.doRequest("PROPFIND", "/a", "", "Depth: 0"); !strings.Contains(a.body, ">"+x.want+"</D:getlastmodified>") {
-			t.Errorf("%s %s: listed as %s", x.name, x.value, a.body)
-		}
+		d.doRequest("PROPFIND", "/a", "", "Depth: 0").WantHTML(">" + x.want + "</D:getlastmodified>")
 	}
 }
 
@@ -54,12 +49,12 @@ func TestProppatch_InvalidTimeFailsWholeRequest(t *testing.T) {
 	for _, value := range []string{"yesterday", "", "Tue, 99 Nov 2018 11:07:03 GMT", "99999999999999", "NaN"} {
 		for _, name := range []string{"lastmodified", "getlastmodified", "creationdate"} {
 			a := d.expectStatus(207, "PROPPATCH", "/a", strings.Replace(proppatchBody("DAV:", name, value), "<D:prop>", "<D:prop><Z:other>1</Z:other>", 1))
-			if strings.Contains(a.body, "200 OK") || !strings.Contains(a.body, "409") || !strings.Contains(a.body, "424") {
-				t.Errorf("%s %q: got %s", name, value, a.body)
+			if strings.Contains(a.Body, "200 OK") || !strings.Contains(a.Body, "409") || !strings.Contains(a.Body, "424") {
+				t.Errorf("%s %q: got %s", name, value, a.Body)
 			}
 		}
 	}
-	if got := d.doRequest("HEAD", "/a", "").header.Get("Last-Modified"); got != "Sun, 09 Sep 2001 01:46:40 GMT" {
+	if got := d.doRequest("HEAD", "/a", "").Header.Get("Last-Modified"); got != "Sun, 09 Sep 2001 01:46:40 GMT" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -70,18 +65,18 @@ func TestProppatch_InvalidTimeFailsWholeRequest(t *testing.T) {
 func TestPut_ReplacesPreviouslySetTime(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "PUT", "/a", "x", "X-OC-Mtime: -100")
-	if got := d.doRequest("HEAD", "/a", "").header.Get("Last-Modified"); got != "Wed, 31 Dec 1969 23:58:20 GMT" {
+	if got := d.doRequest("HEAD", "/a", "").Header.Get("Last-Modified"); got != "Wed, 31 Dec 1969 23:58:20 GMT" {
 		t.Errorf("got %s", got)
 	}
 	d.expectStatus(207, "PROPPATCH", "/a", proppatchBody(namespaceMicrosoft, "Win32LastModifiedTime", "Mon, 21 Jul 1969 02:56:15 GMT"))
 	d.expectStatus(201, "COPY", "/a", "", "Destination: "+d.url+"/b")
-	if got := d.doRequest("HEAD", "/b", "").header.Get("Last-Modified"); got != "Mon, 21 Jul 1969 02:56:15 GMT" {
+	if got := d.doRequest("HEAD", "/b", "").Header.Get("Last-Modified"); got != "Mon, 21 Jul 1969 02:56:15 GMT" {
 		t.Errorf("the copy is of %s", got)
 	}
 	d.expectStatus(204, "PUT", "/a", "y", "X-OC-Mtime: 1000000000")
 	a := d.expectStatus(207, "PROPFIND", "/a", "", "Depth: 0")
-	if strings.Contains(a.body, "1969") || strings.Count(a.body, "Sun, 09 Sep 2001 01:46:40 GMT") != 2 {
-		t.Errorf("got %s", a.body)
+	if strings.Contains(a.Body, "1969") || strings.Count(a.Body, "Sun, 09 Sep 2001 01:46:40 GMT") != 2 {
+		t.Errorf("got %s", a.Body)
 	}
 }
 
@@ -91,10 +86,7 @@ func TestProppatch_SetsFolderTimes(t *testing.T) {
 	for _, path := range []string{"/dir", "/dir/", "/"} {
 		d.expectStatus(207, "PROPPATCH", path, proppatchBody(namespaceMicrosoft, "Win32LastModifiedTime", "Tue, 06 Nov 2018 11:07:03 GMT"))
 		d.expectStatus(207, "PROPPATCH", path, proppatchBody(namespaceMicrosoft, "Win32CreationTime", "Mon, 05 Nov 2018 11:07:03 GMT"))
-		a := d.expectStatus(207, "PROPFIND", path, "", "Depth: 0")
-		if !strings.Contains(a.body, ">Tue, 06 Nov 2018 11:07:03 GMT</D:getlastmodified>") || !strings.Contains(a.body, "2018-11-05T11:07:03Z") {
-			t.Errorf("%s: got %s", path, a.body)
-		}
+		d.expectStatus(207, "PROPFIND", path, "", "Depth: 0").WantHTML(">Tue, 06 Nov 2018 11:07:03 GMT</D:getlastmodified>", "2018-11-05T11:07:03Z")
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 )
 
@@ -76,13 +77,6 @@ func startTestServer(t *testing.T, store *spacetest.Store, cfg Config) *testServ
 	return &testServer{t: t, store: store, url: s.URL + "/dav/anna", cfg: cfg}
 }
 
-// testResponse is a response from the server.
-type testResponse struct {
-	status int
-	header http.Header
-	body   string
-}
-
 // newAuthedRequest returns a request that is authenticated as the owner of the space.
 func newAuthedRequest(d *testServer, method, path string, body io.Reader) *http.Request {
 	d.t.Helper()
@@ -95,7 +89,7 @@ func newAuthedRequest(d *testServer, method, path string, body io.Reader) *http.
 }
 
 // doRequest sends a request. Each header has the form "Name: value".
-func (s *testServer) doRequest(method, path, body string, headers ...string) testResponse {
+func (s *testServer) doRequest(method, path, body string, headers ...string) pagetest.Response {
 	s.t.Helper()
 	r := newAuthedRequest(s, method, path, strings.NewReader(body))
 	for _, h := range headers {
@@ -105,34 +99,23 @@ func (s *testServer) doRequest(method, path, body string, headers ...string) tes
 	return s.send(r)
 }
 
-func (s *testServer) send(r *http.Request) testResponse {
+func (s *testServer) send(r *http.Request) pagetest.Response {
 	s.t.Helper()
 	resp, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(resp.Body)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return testResponse{resp.StatusCode, resp.Header, string(b)}
+	return pagetest.Read(s.t, resp, err)
 }
 
 // expectStatus sends a request and checks the status of the response.
-func (s *testServer) expectStatus(status int, method, path, body string, headers ...string) testResponse {
+func (s *testServer) expectStatus(status int, method, path, body string, headers ...string) pagetest.Response {
 	s.t.Helper()
-	a := s.doRequest(method, path, body, headers...)
-	if a.status != status {
-		s.t.Errorf("%s %s %q: got %d %s, want %d", method, path, headers, a.status, a.body, status)
-	}
+	a := s.doRequest(method, path, body, headers...).WantStatus(status)
 	return a
 }
 
 func (s *testServer) expectBody(path, body string) {
 	s.t.Helper()
-	if a := s.expectStatus(200, "GET", path, ""); a.body != body {
-		s.t.Errorf("GET %s: got %q, want %q", path, a.body, body)
+	if a := s.expectStatus(200, "GET", path, ""); a.Body != body {
+		s.t.Errorf("GET %s: got %q, want %q", path, a.Body, body)
 	}
 }
 
@@ -140,20 +123,20 @@ func TestPut_ReportsCopiesAndETag(t *testing.T) {
 	d := newTestServer(t)
 	d.store.DurableCopies = 2
 	first := d.expectStatus(201, "PUT", "/a.txt", "one")
-	if first.header.Get("Redhen-Kept") != "2" || first.header.Get("ETag") == "" {
-		t.Errorf("got headers %v", first.header)
+	if first.Header.Get("Redhen-Kept") != "2" || first.Header.Get("ETag") == "" {
+		t.Errorf("got headers %v", first.Header)
 	}
 	d.store.DurableCopies = 1
 	second := d.expectStatus(204, "PUT", "/a.txt", "two")
-	if second.header.Get("Redhen-Kept") != "1" || second.header.Get("ETag") == first.header.Get("ETag") {
-		t.Errorf("got headers %v", second.header)
+	if second.Header.Get("Redhen-Kept") != "1" || second.Header.Get("ETag") == first.Header.Get("ETag") {
+		t.Errorf("got headers %v", second.Header)
 	}
 	got := d.expectStatus(200, "GET", "/a.txt", "")
-	if got.body != "two" || got.header.Get("ETag") != second.header.Get("ETag") {
-		t.Errorf("got %q with %v", got.body, got.header)
+	if got.Body != "two" || got.Header.Get("ETag") != second.Header.Get("ETag") {
+		t.Errorf("got %q with %v", got.Body, got.Header)
 	}
-	if !strings.HasPrefix(got.header.Get("Content-Type"), "text/plain") {
-		t.Errorf("got type %q", got.header.Get("Content-Type"))
+	if !strings.HasPrefix(got.Header.Get("Content-Type"), "text/plain") {
+		t.Errorf("got type %q", got.Header.Get("Content-Type"))
 	}
 }
 
@@ -161,8 +144,8 @@ func TestPut_EnforcesMinCopies(t *testing.T) {
 	d := newTestServer(t)
 	d.store.DurableCopies = 1
 	a := d.expectStatus(503, "PUT", "/a", "x", "Redhen-Insist: 2")
-	if !strings.Contains(a.body, "second house") || a.header.Get("Retry-After") == "" {
-		t.Errorf("got %q, %v", a.body, a.header)
+	if !strings.Contains(a.Body, "second house") || a.Header.Get("Retry-After") == "" {
+		t.Errorf("got %q, %v", a.Body, a.Header)
 	}
 	d.expectStatus(404, "GET", "/a", "")
 	d.store.DurableCopies = 2
@@ -173,11 +156,11 @@ func TestPut_EnforcesMinCopies(t *testing.T) {
 func TestPut_ETagPreconditions(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(412, "PUT", "/a", "x", "If-Match: *")
-	tag := d.expectStatus(201, "PUT", "/a", "one", "If-None-Match: *").header.Get("ETag")
+	tag := d.expectStatus(201, "PUT", "/a", "one", "If-None-Match: *").Header.Get("ETag")
 	d.expectStatus(412, "PUT", "/a", "x", "If-None-Match: *")
 	d.expectStatus(412, "PUT", "/a", "x", "If-None-Match: "+tag)
 	d.expectStatus(412, "PUT", "/a", "x", `If-Match: "nonsense"`)
-	newer := d.expectStatus(204, "PUT", "/a", "two", "If-Match: "+tag).header.Get("ETag")
+	newer := d.expectStatus(204, "PUT", "/a", "two", "If-Match: "+tag).Header.Get("ETag")
 	d.expectStatus(412, "PUT", "/a", "x", "If-Match: "+tag)
 	d.expectStatus(204, "PUT", "/a", "three", `If-Match: "other", `+newer)
 	d.expectBody("/a", "three")
@@ -200,10 +183,10 @@ func TestPut_RejectsInvalidRequests(t *testing.T) {
 func TestPut_PreservesClientModTime(t *testing.T) {
 	d := newTestServer(t)
 	a := d.expectStatus(201, "PUT", "/a", "x", "X-OC-Mtime: 1234567890.5")
-	if a.header.Get("X-OC-Mtime") != "accepted" {
-		t.Errorf("got %v", a.header)
+	if a.Header.Get("X-OC-Mtime") != "accepted" {
+		t.Errorf("got %v", a.Header)
 	}
-	if got := d.doRequest("HEAD", "/a", "").header.Get("Last-Modified"); got != "Fri, 13 Feb 2009 23:31:30 GMT" {
+	if got := d.doRequest("HEAD", "/a", "").Header.Get("Last-Modified"); got != "Fri, 13 Feb 2009 23:31:30 GMT" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -285,16 +268,16 @@ func (failingReader) Read([]byte) (int, error) { return 0, io.ErrUnexpectedEOF }
 func TestGet_Ranges(t *testing.T) {
 	d := newTestServer(t)
 	big := strings.Repeat("0123456789abcdef", 3<<16) // three chunks
-	tag := d.expectStatus(201, "PUT", "/big", big).header.Get("ETag")
+	tag := d.expectStatus(201, "PUT", "/big", big).Header.Get("ETag")
 	a := d.expectStatus(206, "GET", "/big", "", "Range: bytes=1048570-1048585")
-	if want := big[1048570:1048586]; a.body != want || a.header.Get("Content-Range") != "bytes 1048570-1048585/3145728" {
-		t.Errorf("got %q, %v", a.body, a.header)
+	if want := big[1048570:1048586]; a.Body != want || a.Header.Get("Content-Range") != "bytes 1048570-1048585/3145728" {
+		t.Errorf("got %q, %v", a.Body, a.Header)
 	}
 	d.expectStatus(416, "GET", "/big", "", "Range: bytes=99999999-")
 	d.expectStatus(304, "GET", "/big", "", "If-None-Match: "+tag)
 	d.expectStatus(200, "GET", "/big", "", "Range: bytes=0-1", `If-Range: "other"`)
-	if a := d.expectStatus(200, "HEAD", "/big", ""); a.header.Get("Content-Length") != "3145728" {
-		t.Errorf("got %v", a.header)
+	if a := d.expectStatus(200, "HEAD", "/big", ""); a.Header.Get("Content-Length") != "3145728" {
+		t.Errorf("got %v", a.Header)
 	}
 	d.expectBody("/big", big)
 }
@@ -304,8 +287,8 @@ func TestGet_UnavailableContentReturns503(t *testing.T) {
 	d.expectStatus(201, "PUT", "/big", strings.Repeat("x", 1<<20))
 	d.store.MakeChunksUnavailable()
 	a := d.expectStatus(503, "GET", "/big", "")
-	if !strings.Contains(a.body, "offline") || a.header.Get("ETag") != "" {
-		t.Errorf("got %q, %v", a.body, a.header)
+	if !strings.Contains(a.Body, "offline") || a.Header.Get("ETag") != "" {
+		t.Errorf("got %q, %v", a.Body, a.Header)
 	}
 	d.expectStatus(200, "HEAD", "/big", "")
 }
@@ -326,7 +309,7 @@ func TestHandler_RequiresAuthentication(t *testing.T) {
 func TestGet_SandboxesUploadedHTML(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "PUT", "/evil.html", "<script>alert(1)</script>")
-	head := d.expectStatus(200, "GET", "/evil.html", "").header
+	head := d.expectStatus(200, "GET", "/evil.html", "").Header
 	if head.Get("Content-Security-Policy") != "sandbox" || head.Get("X-Content-Type-Options") != "nosniff" {
 		t.Errorf("got %v", head)
 	}
@@ -335,8 +318,8 @@ func TestGet_SandboxesUploadedHTML(t *testing.T) {
 func TestOptions(t *testing.T) {
 	d := newTestServer(t)
 	a := d.expectStatus(200, "OPTIONS", "/", "")
-	if a.header.Get("DAV") != "1, 2" || !strings.Contains(a.header.Get("Allow"), "PROPFIND") {
-		t.Errorf("got %v", a.header)
+	if a.Header.Get("DAV") != "1, 2" || !strings.Contains(a.Header.Get("Allow"), "PROPFIND") {
+		t.Errorf("got %v", a.Header)
 	}
 	d.expectStatus(405, "POST", "/a", "x")
 }
@@ -353,7 +336,7 @@ func TestMkcol(t *testing.T) {
 func TestDelete(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "MKCOL", "/a", "")
-	tag := d.expectStatus(201, "PUT", "/a/f", "x").header.Get("ETag")
+	tag := d.expectStatus(201, "PUT", "/a/f", "x").Header.Get("ETag")
 	d.expectStatus(412, "DELETE", "/a/f", "", `If-Match: "other"`)
 	d.expectStatus(204, "DELETE", "/a/f", "", "If-Match: "+tag)
 	d.expectStatus(404, "DELETE", "/a/f", "")
@@ -394,8 +377,8 @@ func TestCopy_DoesNotReuploadContent(t *testing.T) {
 	d.expectStatus(201, "PUT", "/a/f", "one")
 	uploads := d.store.UploadCount()
 	a := d.expectStatus(201, "COPY", "/a", "", "Destination: "+d.url+"/b")
-	if a.header.Get("Redhen-Kept") != "1" {
-		t.Errorf("got %v", a.header)
+	if a.Header.Get("Redhen-Kept") != "1" {
+		t.Errorf("got %v", a.Header)
 	}
 	if n := d.store.UploadCount() - uploads; n != 0 {
 		t.Errorf("%d uploads", n)

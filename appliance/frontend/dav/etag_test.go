@@ -9,9 +9,9 @@ func TestFolderETag_ChangesWithAnyDescendant(t *testing.T) {
 	d := newTestServer(t)
 	tag := func(path string) string {
 		a := d.expectStatus(207, "PROPFIND", path, `<propfind xmlns="DAV:"><prop><getetag/></prop></propfind>`, "Depth: 0")
-		m := regexp.MustCompile(`getetag>("[0-9a-f]+")<`).FindStringSubmatch(a.body)
+		m := regexp.MustCompile(`getetag>("[0-9a-f]+")<`).FindStringSubmatch(a.Body)
 		if m == nil {
-			t.Fatalf("%s has none: %s", path, a.body)
+			t.Fatalf("%s has none: %s", path, a.Body)
 		}
 		return m[1]
 	}

@@ -15,10 +15,10 @@ const lockBody = `<?xml version="1.0"?><D:lockinfo xmlns:D="DAV:"><D:lockscope><
 func (s *testServer) mustLock(path string, headers ...string) string {
 	s.t.Helper()
 	a := s.doRequest("LOCK", path, lockBody, headers...)
-	if a.status != 200 && a.status != 201 {
-		s.t.Fatalf("LOCK %s: got %d %s", path, a.status, a.body)
+	if a.StatusCode != 200 && a.StatusCode != 201 {
+		s.t.Fatalf("LOCK %s: got %d %s", path, a.StatusCode, a.Body)
 	}
-	return strings.Trim(a.header.Get("Lock-Token"), "<>")
+	return strings.Trim(a.Header.Get("Lock-Token"), "<>")
 }
 
 func TestLock_BlocksWritesWithoutToken(t *testing.T) {
@@ -68,9 +68,7 @@ func TestLock_CreatesMissingFile(t *testing.T) {
 	d := newTestServer(t)
 	a := d.expectStatus(201, "LOCK", "/new", lockBody)
 	d.expectBody("/new", "")
-	if !strings.Contains(a.body, "mailto:anna &amp; co") || !strings.Contains(a.body, "<D:href>/dav/anna/new</D:href>") {
-		t.Errorf("got %s", a.body)
-	}
+	a.WantHTML("mailto:anna &amp; co", "<D:href>/dav/anna/new</D:href>")
 	d.expectStatus(409, "LOCK", "/none/new", lockBody)
 }
 
@@ -91,14 +89,8 @@ func TestLock_RefreshAndDiscovery(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "PUT", "/a", "x")
 	token := d.mustLock("/a", "Timeout: Second-60")
-	a := d.expectStatus(200, "LOCK", "/a", "", "If: (<"+token+">)", "Timeout: Second-600")
-	if !strings.Contains(a.body, "Second-600") || !strings.Contains(a.body, token) {
-		t.Errorf("got %s", a.body)
-	}
-	a = d.expectStatus(207, "PROPFIND", "/a", `<D:propfind xmlns:D="DAV:"><D:prop><D:lockdiscovery/></D:prop></D:propfind>`, "Depth: 0")
-	if !strings.Contains(a.body, token) {
-		t.Errorf("got %s", a.body)
-	}
+	d.expectStatus(200, "LOCK", "/a", "", "If: (<"+token+">)", "Timeout: Second-600").WantHTML("Second-600", token)
+	d.expectStatus(207, "PROPFIND", "/a", `<D:propfind xmlns:D="DAV:"><D:prop><D:lockdiscovery/></D:prop></D:propfind>`, "Depth: 0").WantHTML(token)
 }
 
 func TestLock_Expires(t *testing.T) {
@@ -150,10 +142,10 @@ func TestLock_StaysWithPathAfterRename(t *testing.T) {
 func checkLockStaysWithPath(t *testing.T, d *testServer) {
 	lock := func(path string) string {
 		a := d.doRequest("LOCK", path, lockBody, "Timeout: Second-300", "Depth: 0")
-		if a.status != 200 && a.status != 201 {
-			t.Fatalf("LOCK %s: got %d %s", path, a.status, a.body)
+		if a.StatusCode != 200 && a.StatusCode != 201 {
+			t.Fatalf("LOCK %s: got %d %s", path, a.StatusCode, a.Body)
 		}
-		return a.header.Get("Lock-Token")
+		return a.Header.Get("Lock-Token")
 	}
 	d.expectStatus(201, "PUT", "/file", "one")
 	old := lock("/file")
@@ -182,8 +174,8 @@ func checkLocksInMovedFolders(t *testing.T, d *testServer) {
 		d.expectStatus(201, "MKCOL", dir, "")
 		d.expectStatus(201, "PUT", dir+"/f", "x")
 	}
-	sourceToken := d.expectStatus(200, "LOCK", "/a/f", lockBody).header.Get("Lock-Token")
-	destToken := d.expectStatus(200, "LOCK", "/b/f", lockBody).header.Get("Lock-Token")
+	sourceToken := d.expectStatus(200, "LOCK", "/a/f", lockBody).Header.Get("Lock-Token")
+	destToken := d.expectStatus(200, "LOCK", "/b/f", lockBody).Header.Get("Lock-Token")
 	d.expectStatus(204, "MOVE", "/a", "", "Destination: "+d.url+"/b", "If: <"+d.url+"/a/f> ("+sourceToken+") <"+d.url+"/b/f> ("+destToken+")")
 	d.expectStatus(423, "PUT", "/b/f", "y")
 	d.expectStatus(204, "PUT", "/b/f", "y", "If: ("+destToken+")")

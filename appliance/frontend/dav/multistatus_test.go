@@ -30,13 +30,11 @@ func TestPropfind_SeparatesFoundAndMissingProps(t *testing.T) {
 	for inner, want := range map[string]string{
 		`<getcontentlength/>`: found, `<x xmlns='a&amp;"'/>`: missing, `<x xmlns='a&amp;"'/><getcontentlength/>`: found + missing,
 	} {
-		if a := d.expectStatus(207, "PROPFIND", "/a", propfindBody("<prop>"+inner+"</prop>"), "Depth: 0"); !strings.Contains(a.body, "</D:href>"+want+"</D:response>") {
-			t.Errorf("%s: got %s", inner, a.body)
+		if a := d.expectStatus(207, "PROPFIND", "/a", propfindBody("<prop>"+inner+"</prop>"), "Depth: 0"); !strings.Contains(a.Body, "</D:href>"+want+"</D:response>") {
+			t.Errorf("%s: got %s", inner, a.Body)
 		}
 	}
-	if a := d.expectStatus(207, "PROPFIND", "/a", propfindBody("<propname/>"), "Depth: 0"); !strings.Contains(a.body, "<D:getcontentlength></D:getcontentlength>") {
-		t.Errorf("names alone: got %s", a.body)
-	}
+	d.expectStatus(207, "PROPFIND", "/a", propfindBody("<propname/>"), "Depth: 0").WantHTML("<D:getcontentlength></D:getcontentlength>")
 }
 
 func TestPropfind_EscapesFileNames(t *testing.T) {
@@ -45,7 +43,7 @@ func TestPropfind_EscapesFileNames(t *testing.T) {
 	for _, name := range names {
 		d.expectStatus(201, "PUT", "/"+url.PathEscape(name), "x")
 	}
-	body := d.expectStatus(207, "PROPFIND", "/", "", "Depth: 1").body
+	body := d.expectStatus(207, "PROPFIND", "/", "", "Depth: 1").Body
 	var doc struct {
 		Names []string `xml:"response>propstat>prop>displayname"`
 	}
@@ -65,7 +63,7 @@ func FuzzAnyQuestionHasAnAnswer(f *testing.F) {
 	f.Add(propfindBody("<propname/>"))
 	f.Fuzz(func(t *testing.T, body string) {
 		if _, ok := parsePropRequest([]byte(body)); ok && isValidXML([]byte(body)) {
-			parseHrefs(t, newTestServer(t).expectStatus(207, "PROPFIND", "/", body, "Depth: 0").body)
+			parseHrefs(t, newTestServer(t).expectStatus(207, "PROPFIND", "/", body, "Depth: 0").Body)
 		}
 	})
 }

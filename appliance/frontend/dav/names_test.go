@@ -1,7 +1,6 @@
 package dav
 
 import (
-	"strings"
 	"testing"
 )
 
@@ -19,9 +18,7 @@ func TestNames_EquivalentNameIsRejected(t *testing.T) {
 		first, second := "/"+escapePath(names[0]), "/"+escapePath(names[1])
 		d.expectStatus(201, "PUT", first, "one")
 		d.expectStatus(201, "PUT", "/x", "two")
-		if a := d.expectStatus(409, "PUT", second, "two"); !strings.Contains(a.body, names[0]) {
-			t.Errorf("got %q, want the name that is taken", a.body)
-		}
+		d.expectStatus(409, "PUT", second, "two").WantHTML(names[0])
 		d.expectStatus(409, "MKCOL", second, "")
 		d.expectStatus(409, "LOCK", second, lockBody)
 		d.expectStatus(409, "COPY", "/x", "", "Destination: "+d.url+second)
@@ -68,9 +65,7 @@ func TestNames_DecomposedEqualsPrecomposed(t *testing.T) {
 func TestMove_RenamesFolderByCaseOnly(t *testing.T) {
 	d := newTestServer(t)
 	d.expectStatus(201, "MKCOL", "/Photos", "")
-	if a := d.expectStatus(409, "PUT", "/photos/2026/a", "one"); !strings.Contains(a.body, "“Photos”") {
-		t.Errorf("got %q, want the folder that is there", a.body)
-	}
+	d.expectStatus(409, "PUT", "/photos/2026/a", "one").WantHTML("“Photos”")
 	d.expectStatus(404, "DELETE", "/photos/a", "")
 	d.expectStatus(201, "PUT", "/Photos/a", "one")
 	d.expectStatus(201, "MOVE", "/Photos", "", "Destination: "+d.url+"/photos")

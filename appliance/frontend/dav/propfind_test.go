@@ -41,7 +41,7 @@ func TestPropfind_Depths(t *testing.T) {
 		"infinity": {"/dav/anna/a/", "/dav/anna/a/b/", "/dav/anna/a/b/c", "/dav/anna/a/f%20g"},
 	} {
 		a := d.expectStatus(207, "PROPFIND", "/a", "", "Depth: "+depth)
-		if diff := cmp.Diff(want, parseHrefs(t, a.body)); diff != "" {
+		if diff := cmp.Diff(want, parseHrefs(t, a.Body)); diff != "" {
 			t.Errorf("depth %s: %s", depth, diff)
 		}
 	}
@@ -58,10 +58,7 @@ func TestPropfind_LimitsInfiniteDepth(t *testing.T) {
 	cfg := d.cfg
 	cfg.MaxInfiniteDepthEntries = 5
 	small := startTestServer(t, d.store, cfg)
-	a := small.expectStatus(403, "PROPFIND", "/", "", "Depth: infinity")
-	if !strings.Contains(a.body, "propfind-finite-depth") {
-		t.Errorf("got %s", a.body)
-	}
+	small.expectStatus(403, "PROPFIND", "/", "", "Depth: infinity").WantHTML("propfind-finite-depth")
 	small.expectStatus(207, "PROPFIND", "/", "", "Depth: 1")
 }
 
@@ -71,7 +68,7 @@ func TestDAVRoot_ListsSpaces(t *testing.T) {
 	want := []string{"/dav/", "/dav/anna/", "/dav/family/"}
 	for _, p := range []string{"", "/"} {
 		a := d.expectStatus(207, "PROPFIND", p, "", "Depth: 1")
-		if diff := cmp.Diff(want, parseHrefs(t, a.body)); diff != "" {
+		if diff := cmp.Diff(want, parseHrefs(t, a.Body)); diff != "" {
 			t.Errorf("%q: %s", p, diff)
 		}
 	}
@@ -84,22 +81,17 @@ func TestDAVRoot_ListsSpaces(t *testing.T) {
 
 func TestPropfind_LiveProperties(t *testing.T) {
 	d := newTestServer(t)
-	tag := d.expectStatus(201, "PUT", "/a.jpg", "12345", "X-OC-Mtime: 1234567890").header.Get("ETag")
+	tag := d.expectStatus(201, "PUT", "/a.jpg", "12345", "X-OC-Mtime: 1234567890").Header.Get("ETag")
 	a := d.expectStatus(207, "PROPFIND", "/a.jpg", "", "Depth: 0")
 	for _, want := range []string{">5</D:getcontentlength>", ">image/jpeg</D:getcontenttype>", "Fri, 13 Feb 2009 23:31:30 GMT",
 		">" + strings.ReplaceAll(tag, `"`, "&#34;") + "<", "<D:creationdate>", ">a.jpg</D:displayname>"} {
-		if !strings.Contains(a.body, want) && !strings.Contains(a.body, strings.ReplaceAll(want, "&#34;", `"`)) {
-			t.Errorf("%s is not in %s", want, a.body)
+		if !strings.Contains(a.Body, want) && !strings.Contains(a.Body, strings.ReplaceAll(want, "&#34;", `"`)) {
+			t.Errorf("%s is not in %s", want, a.Body)
 		}
 	}
-	if a := d.expectStatus(207, "PROPFIND", "/", "", "Depth: 0"); !strings.Contains(a.body, ">anna</D:displayname>") {
-		t.Errorf("the space does not bear its name: %s", a.body)
-	}
+	d.expectStatus(207, "PROPFIND", "/", "", "Depth: 0").WantHTML(">anna</D:displayname>")
 	quota := `<D:propfind xmlns:D="DAV:"><D:prop><D:quota-used-bytes/><D:quota-available-bytes/></D:prop></D:propfind>`
-	a = d.expectStatus(207, "PROPFIND", "/", quota, "Depth: 0")
-	if !strings.Contains(a.body, ">1000</D:quota-used-bytes>") || !strings.Contains(a.body, ">2000</D:quota-available-bytes>") {
-		t.Errorf("got %s", a.body)
-	}
+	d.expectStatus(207, "PROPFIND", "/", quota, "Depth: 0").WantHTML(">1000</D:quota-used-bytes>", ">2000</D:quota-available-bytes>")
 }
 
 func TestDeadProperties_SurviveOverwriteCopyAndMove(t *testing.T) {
@@ -108,14 +100,12 @@ func TestDeadProperties_SurviveOverwriteCopyAndMove(t *testing.T) {
 	set := `<D:propertyupdate xmlns:D="DAV:" xmlns:z="urn:z"><D:set><D:prop><z:color xml:lang="en"><z:in>red &amp; blue</z:in></z:color></D:prop></D:set></D:propertyupdate>`
 	get := `<D:propfind xmlns:D="DAV:"><D:prop><color xmlns="urn:z"/></D:prop></D:propfind>`
 	a := d.expectStatus(207, "PROPPATCH", "/a", set)
-	if !strings.Contains(a.body, "200 OK") || a.header.Get("Redhen-Kept") != "1" {
-		t.Errorf("got %s, %v", a.body, a.header)
+	if !strings.Contains(a.Body, "200 OK") || a.Header.Get("Redhen-Kept") != "1" {
+		t.Errorf("got %s, %v", a.Body, a.Header)
 	}
 	assertHasProp := func(path string) {
 		t.Helper()
-		if a := d.expectStatus(207, "PROPFIND", path, get, "Depth: 0"); !strings.Contains(a.body, "red &amp; blue") || !strings.Contains(a.body, `lang="en"`) {
-			t.Errorf("%s: got %s", path, a.body)
-		}
+		d.expectStatus(207, "PROPFIND", path, get, "Depth: 0").WantHTML("red &amp; blue", `lang="en"`)
 	}
 	assertHasProp("/a")
 	d.expectStatus(204, "PUT", "/a", "new content")
@@ -126,9 +116,7 @@ func TestDeadProperties_SurviveOverwriteCopyAndMove(t *testing.T) {
 	assertHasProp("/c")
 	remove := strings.ReplaceAll(strings.ReplaceAll(set, "D:set>", "D:remove>"), "<z:in>red &amp; blue</z:in>", "")
 	d.expectStatus(207, "PROPPATCH", "/c", remove)
-	if a := d.expectStatus(207, "PROPFIND", "/c", get, "Depth: 0"); !strings.Contains(a.body, "404 Not Found") {
-		t.Errorf("got %s", a.body)
-	}
+	d.expectStatus(207, "PROPFIND", "/c", get, "Depth: 0").WantHTML("404 Not Found")
 	d.expectStatus(404, "PROPPATCH", "/none", set)
 }
 
@@ -137,8 +125,8 @@ func TestProppatch_RejectsLiveProperties(t *testing.T) {
 	d.expectStatus(201, "PUT", "/a", "x")
 	for _, name := range []string{"getetag", "quota-used-bytes", "lockdiscovery"} {
 		a := d.expectStatus(207, "PROPPATCH", "/a", `<D:propertyupdate xmlns:D="DAV:"><D:set><D:prop><D:`+name+`>1</D:`+name+`></D:prop></D:set></D:propertyupdate>`)
-		if !strings.Contains(a.body, "403 Forbidden") {
-			t.Errorf("%s: got %s", name, a.body)
+		if !strings.Contains(a.Body, "403 Forbidden") {
+			t.Errorf("%s: got %s", name, a.Body)
 		}
 	}
 }

@@ -22,24 +22,20 @@ func TestWindowsExplorer_CopiesFile(t *testing.T) {
 	d := newTestServer(t)
 	agent := "User-Agent: Microsoft-WebDAV-MiniRedir/10.0.19045"
 	for _, path := range []string{"/a%20photo.jpg", "/a%20photo.jpg"} { // the second round replaces the file
-		if d.doRequest("PROPFIND", path, "", "Depth: 0", agent).status == 404 {
+		if d.doRequest("PROPFIND", path, "", "Depth: 0", agent).StatusCode == 404 {
 			d.expectStatus(201, "PUT", path, "", agent)
 		}
-		token := d.expectStatus(200, "LOCK", path, lockBody, "Timeout: Second-3600", agent).header.Get("Lock-Token")
+		token := d.expectStatus(200, "LOCK", path, lockBody, "Timeout: Second-3600", agent).Header.Get("Lock-Token")
 		ifLockHeader := "If: (" + token + ")"
 		d.expectStatus(207, "PROPPATCH", path, win32ProppatchBody("Thu, 24 Dec 2026 18:00:00 GMT"), ifLockHeader, agent)
 		d.expectStatus(200, "HEAD", path, "", "Translate: f", agent)
 		d.expectStatus(204, "PUT", path, "bytes", ifLockHeader, agent)
-		if a := d.expectStatus(207, "PROPPATCH", path, win32ProppatchBody(modified), ifLockHeader, agent); strings.Count(a.body, "HTTP/1.1 ") != 1 || !strings.Contains(a.body, "200 OK") {
-			t.Errorf("got %s", a.body)
+		if a := d.expectStatus(207, "PROPPATCH", path, win32ProppatchBody(modified), ifLockHeader, agent); strings.Count(a.Body, "HTTP/1.1 ") != 1 || !strings.Contains(a.Body, "200 OK") {
+			t.Errorf("got %s", a.Body)
 		}
 		d.expectStatus(204, "UNLOCK", path, "", "Lock-Token: "+token, agent)
 		a := d.expectStatus(207, "PROPFIND", path, "", "Depth: 0", agent)
-		for _, want := range []string{modified + "</D:getlastmodified>", "2018-11-05T10:00:00Z", "00000020", "<D:getcontentlength>5<"} {
-			if !strings.Contains(a.body, want) {
-				t.Errorf("no %s in %s", want, a.body)
-			}
-		}
+		a.WantHTML(modified+"</D:getlastmodified>", "2018-11-05T10:00:00Z", "00000020", "<D:getcontentlength>5<")
 		d.expectBody(path, "bytes")
 	}
 	d.expectStatus(201, "MOVE", "/a%20photo.jpg", "", "Destination: "+d.url+"/A%20Photo.jpg", "Overwrite: F", agent)
@@ -54,12 +50,12 @@ func TestMacFinder_CopiesFile(t *testing.T) {
 	for _, path := range []string{"/" + name, "/._" + name} {
 		d.expectStatus(404, "PROPFIND", path, "", "Depth: 0")
 		d.expectStatus(201, "PUT", path, "")
-		token := d.expectStatus(200, "LOCK", path, lockBody, "Timeout: Second-600").header.Get("Lock-Token")
+		token := d.expectStatus(200, "LOCK", path, lockBody, "Timeout: Second-600").Header.Get("Lock-Token")
 		r := newAuthedRequest(d, "PUT", path, io.MultiReader(strings.NewReader("in "), strings.NewReader("pieces")))
 		r.Header.Set("X-Expected-Entity-Length", "9")
 		r.Header.Set("If", "("+token+")")
-		if a := d.send(r); a.status != 204 || r.ContentLength > 0 {
-			t.Errorf("got %d %s", a.status, a.body)
+		if a := d.send(r); a.StatusCode != 204 || r.ContentLength > 0 {
+			t.Errorf("got %d %s", a.StatusCode, a.Body)
 		}
 		d.expectStatus(204, "UNLOCK", path, "", "Lock-Token: "+token)
 		d.expectBody(path, "in pieces")

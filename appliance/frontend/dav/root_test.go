@@ -52,10 +52,7 @@ func TestPropfind_ReportsQuotaForEveryFolder(t *testing.T) {
 	d.expectStatus(201, "MKCOL", "/dir", "")
 	body := `<D:propfind xmlns:D="DAV:"><D:prop><D:quota-available-bytes/><D:quota-used-bytes/></D:prop></D:propfind>`
 	for _, path := range []string{"", "/", "/dir"} {
-		a := d.expectStatus(207, "PROPFIND", path, body, "Depth: 0")
-		if !strings.Contains(a.body, ">2000</D:quota-available-bytes>") || !strings.Contains(a.body, ">1000</D:quota-used-bytes>") {
-			t.Errorf("%s: got %s", path, a.body)
-		}
+		d.expectStatus(207, "PROPFIND", path, body, "Depth: 0").WantHTML(">2000</D:quota-available-bytes>", ">1000</D:quota-used-bytes>")
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/media/photometa"
 )
 
@@ -30,9 +31,9 @@ const androidProps = `d:displayname d:getcontenttype d:resourcetype d:getcontent
 
 // androidRows parses a listing as the Android app does. The app casts some values to strings and
 // others to numbers, and crashes if a cast fails.
-func (a response) androidRows(t testing.TB) []propRow {
+func androidRows(t testing.TB, a pagetest.Response) []propRow {
 	t.Helper()
-	rows := a.parseRows(t)
+	rows := parseRows(t, a)
 	for _, r := range rows {
 		for name := range strings.FieldsSeq("d:getcontentlength oc:fileid oc:size nc:creation_time nc:upload_time oc:comments-unread nc:trashbin-deletion-time") {
 			if value, ok := r[name]; ok {
@@ -60,10 +61,10 @@ func makeJPEG(width, height int) string {
 func TestAndroid_Login(t *testing.T) {
 	phone := newTestEnv(t).newClient(androidAgent)
 	server := phone.withPassword("").expectStatus(200, "GET", "/status.php", "")
-	if server.jsonValue("installed") != true || server.jsonValue("maintenance") != false || server.jsonValue("version") != "32.0.0.0" {
+	if jsonValue(server, "installed") != true || jsonValue(server, "maintenance") != false || jsonValue(server, "version") != "32.0.0.0" {
 		t.Errorf("status: %s", server.Body)
 	}
-	if got := phone.withPassword("").expectStatus(204, "GET", "/index.php/204", ""); got.Body.Len() > 0 {
+	if got := phone.withPassword("").expectStatus(204, "GET", "/index.php/204", ""); len(got.Body) > 0 {
 		t.Errorf("204 with a body: %s", got.Body)
 	}
 
@@ -73,17 +74,17 @@ func TestAndroid_Login(t *testing.T) {
 		data/version/string data/version/edition data/capabilities/core/pollinterval data/capabilities/files_sharing/resharing
 		data/capabilities/files/bigfilechunking data/capabilities/theming/name data/capabilities/theming/slogan
 		data/capabilities/theming/color data/capabilities/notifications/ocs-endpoints/0`) {
-		if caps.jsonValue("ocs/"+key) == nil {
+		if jsonValue(caps, "ocs/"+key) == nil {
 			t.Errorf("no %s: the app reads no capability at all", key)
 		}
 	}
-	if server.jsonValue("extendedSupport") != true || caps.jsonValue("ocs/data/version/extendedSupport") != true {
+	if jsonValue(server, "extendedSupport") != true || jsonValue(caps, "ocs/data/version/extendedSupport") != true {
 		t.Error("extendedSupport is not set, so a later app will report that the server has reached its end of life")
 	}
-	phone.expectStatus(304, "GET", capabilities, "", "If-None-Match", caps.Header().Get("ETag"))
+	phone.expectStatus(304, "GET", capabilities, "", "If-None-Match", caps.Header.Get("ETag"))
 
 	user := phone.expectStatus(200, "GET", "/ocs/v2.php/cloud/user?format=json", "")
-	got := []any{user.jsonValue("ocs/meta/statuscode"), user.jsonValue("ocs/data/id"), user.jsonValue("ocs/data/display-name"), user.jsonValue("ocs/data/quota")}
+	got := []any{jsonValue(user, "ocs/meta/statuscode"), jsonValue(user, "ocs/data/id"), jsonValue(user, "ocs/data/display-name"), jsonValue(user, "ocs/data/quota")}
 	want := []any{200.0, "mia", "Mia <M>", map[string]any{"free": 75.0, "used": 25.0, "total": 100.0, "relative": 25.0, "quota": -3.0}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
@@ -93,7 +94,7 @@ func TestAndroid_Login(t *testing.T) {
 func TestAndroid_UploadsPhoto(t *testing.T) {
 	phone := newTestEnv(t).newClient(androidAgent)
 	rootETag := func() string {
-		return phone.expectStatus(207, "PROPFIND", userFilesPath+"/", propfindBody("d:getetag"), "Depth", "0").androidRows(t)[0]["d:getetag"]
+		return androidRows(t, phone.expectStatus(207, "PROPFIND", userFilesPath+"/", propfindBody("d:getetag"), "Depth", "0"))[0]["d:getetag"]
 	}
 	before := rootETag()
 	phone.expectStatus(404, "HEAD", userFilesPath+"/Photos/2024/", "")
@@ -107,13 +108,13 @@ func TestAndroid_UploadsPhoto(t *testing.T) {
 		t.Error("the ETag of the top folder has not changed")
 	}
 
-	list := phone.expectStatus(207, "PROPFIND", userFilesPath+"/Photos/2024/", propfindBody(androidProps), "Depth", "1").androidRows(t)
+	list := androidRows(t, phone.expectStatus(207, "PROPFIND", userFilesPath+"/Photos/2024/", propfindBody(androidProps), "Depth", "1"))
 	folder, file := list[0], list[1]
 	if folder["href"] != userFilesPath+"/Photos/2024/" || folder["d:getetag"] == "" || folder["oc:size"] != strconv.Itoa(len(picture)) || folder["oc:permissions"] != "GDNVCK" {
 		t.Errorf("the folder: %q", folder)
 	}
 	for name, want := range map[string]string{
-		"href": userFilesPath + "/Photos/2024/ä &+.jpg", "d:getetag": put.Header().Get("ETag"), "oc:id": put.Header().Get("OC-FileId"), "d:getcontenttype": "image/jpeg",
+		"href": userFilesPath + "/Photos/2024/ä &+.jpg", "d:getetag": put.Header.Get("ETag"), "oc:id": put.Header.Get("OC-FileId"), "d:getcontenttype": "image/jpeg",
 		"d:getlastmodified": "Sat, 13 Jul 2024 15:30:12 GMT", "nc:creation_time": "1720884000", "nc:has-preview": "true", "oc:favorite": "0", "oc:owner-display-name": "Mia <M>",
 	} {
 		if file[name] != want {
@@ -126,7 +127,7 @@ func TestAndroid_UploadsPhoto(t *testing.T) {
 		"/index.php/core/preview.png?file=%2FPhotos%2F2024%2F%C3%A4%20%26%2B.jpg&x=1920&y=1080&a=1":       {600, 400},
 		"/index.php/apps/files/api/v1/thumbnail/128/128" + at[len(userFilesPath):]:                        {128, 128},
 	} {
-		got, err := jpeg.DecodeConfig(phone.expectStatus(200, "GET", address, "").Body)
+		got, err := jpeg.DecodeConfig(strings.NewReader(phone.expectStatus(200, "GET", address, "").Body))
 		if err != nil || got.Width != want.X || max(got.Height-want.Y, want.Y-got.Height) > 1 {
 			t.Errorf("%s: %d×%d, %v; want %v", address, got.Width, got.Height, err, want)
 		}
@@ -150,7 +151,7 @@ func TestAndroid_ResumesVideoUpload(t *testing.T) {
 	attempt := func(size, bytesUntilDisconnect int) {
 		phone.expectStatus(201, "MKCOL", folder, "", "Destination", to)
 		at, number := 0, 0
-		for _, r := range phone.expectStatus(207, "PROPFIND", folder, propfindBody("d:getcontenttype d:resourcetype d:getcontentlength"), "Depth", "1").androidRows(t)[1:] {
+		for _, r := range androidRows(t, phone.expectStatus(207, "PROPFIND", folder, propfindBody("d:getcontenttype d:resourcetype d:getcontentlength"), "Depth", "1"))[1:] {
 			n, _ := strconv.Atoi(r["d:getcontentlength"]) // androidRows has validated it
 			at, number = at+n, number+1
 		}
@@ -195,13 +196,11 @@ func (c testClient) uploadSampleFiles() {
 func TestAndroid_Search(t *testing.T) {
 	phone := newTestEnv(t).newClient(androidAgent)
 	phone.uploadSampleFiles()
-	if allow := phone.expectStatus(200, "OPTIONS", "/remote.php/dav", "").Header().Get("Allow"); !strings.Contains(allow, "SEARCH") {
-		t.Errorf("Allow: %s: the app does not search", allow)
-	}
+	pagetest.Want(t, phone.expectStatus(200, "OPTIONS", "/remote.php/dav", "").Header.Get("Allow"), "SEARCH")
 	for _, p := range []string{"/Photos/2024", "/new.png"} {
 		phone.expectStatus(207, "PROPPATCH", userFilesPath+p, `<D:propertyupdate xmlns:D="DAV:"><D:set><D:prop><oc:favorite xmlns:oc="http://owncloud.org/ns">1</oc:favorite></D:prop></D:set></D:propertyupdate>`)
 	}
-	id := phone.expectStatus(207, "PROPFIND", userFilesPath+"/Photos/old.JPG", propfindBody("oc:fileid"), "Depth", "0").parseRows(t)[0]["oc:fileid"]
+	id := parseRows(t, phone.expectStatus(207, "PROPFIND", userFilesPath+"/Photos/old.JPG", propfindBody("oc:fileid"), "Depth", "0"))[0]["oc:fileid"]
 	for _, c := range []struct{ name, where, rest, want string }{
 		{"the gallery", mediaTypeCondition, orderNewestFirst, "/new.png /Photos/2024/Küken.heic /Photos/2024/film.mov /Photos/old.JPG"},
 		{"its first page", mediaTypeCondition, orderNewestFirst + "<d:limit><d:nresults>2</d:nresults></d:limit>", "/new.png /Photos/2024/Küken.heic"},
@@ -212,13 +211,13 @@ func TestAndroid_Search(t *testing.T) {
 		{"an id", comparisonXML("eq", "oc:fileid", id), "", "/Photos/old.JPG"},
 		{"nobody's id", comparisonXML("eq", "oc:fileid", "12"), "", ""},
 	} {
-		got := rowPaths(phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody(androidProps, "/files/mia", c.where, c.rest), "Content-Type", "text/xml").androidRows(t))
+		got := rowPaths(androidRows(t, phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody(androidProps, "/files/mia", c.where, c.rest), "Content-Type", "text/xml")))
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: %q, want %s", c.name, got, c.want)
 		}
 	}
 	found := phone.expectStatus(200, "GET", "/ocs/v2.php/search/providers/files/search?format=json&term=old", "")
-	if found.jsonValue("ocs/data/entries/0/attributes/path") != "/Photos/old.JPG" || found.jsonValue("ocs/data/entries/0/attributes/fileId") != id {
+	if jsonValue(found, "ocs/data/entries/0/attributes/path") != "/Photos/old.JPG" || jsonValue(found, "ocs/data/entries/0/attributes/fileId") != id {
 		t.Errorf("the search field: %s", found.Body)
 	}
 }
@@ -237,14 +236,12 @@ func TestAndroid_SearchOmitsHiddenPhotos(t *testing.T) {
 		comparisonXML("like", "d:displayname", "%new%"): "",
 		comparisonXML("like", "d:displayname", "%old%"): "/Photos/old.JPG",
 	} {
-		got := rowPaths(phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody(androidProps, "/files/mia", where, orderNewestFirst), "Content-Type", "text/xml").androidRows(t))
+		got := rowPaths(androidRows(t, phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody(androidProps, "/files/mia", where, orderNewestFirst), "Content-Type", "text/xml")))
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %q, want %q", where, got, want)
 		}
 	}
-	if found := phone.expectStatus(200, "GET", "/ocs/v2.php/search/providers/files/search?format=json&term=new", ""); strings.Contains(found.Body.String(), "new.png") {
-		t.Errorf("the search field finds a hidden photo: %s", found.Body)
-	}
+	phone.expectStatus(200, "GET", "/ocs/v2.php/search/providers/files/search?format=json&term=new", "").WantNo("new.png")
 }
 
 func TestAndroid_Trash(t *testing.T) {
@@ -254,7 +251,7 @@ func TestAndroid_Trash(t *testing.T) {
 	list := func() map[string]propRow {
 		byLocation := map[string]propRow{}
 		asked := propfindBody("d:resourcetype d:getcontenttype d:getcontentlength oc:size oc:id nc:trashbin-filename nc:trashbin-original-location nc:trashbin-deletion-time")
-		for _, r := range phone.expectStatus(207, "PROPFIND", trash+"/", asked, "Depth", "1").androidRows(t)[1:] { // the first row is the trash folder
+		for _, r := range androidRows(t, phone.expectStatus(207, "PROPFIND", trash+"/", asked, "Depth", "1"))[1:] { // the first row is the trash folder
 			byLocation[r["nc:trashbin-original-location"]] = r
 		}
 		return byLocation
@@ -266,9 +263,7 @@ func TestAndroid_Trash(t *testing.T) {
 	if r := removed["Photos/old.JPG"]; len(removed) != 3 || r["nc:trashbin-filename"] != "old.JPG" || r["nc:trashbin-deletion-time"] < "17" {
 		t.Fatalf("the trash: %q", removed)
 	}
-	if got := phone.expectStatus(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1"); !strings.Contains(got.Body.String(), "Restore the folder to see its contents") {
-		t.Errorf("a look into a removed folder: %s", got.Body)
-	}
+	phone.expectStatus(http.StatusForbidden, "PROPFIND", removed["Photos/2024"]["href"], "", "Depth", "1").WantHTML("@trouble.removed-folder.do")
 	phone.expectStatus(201, "MOVE", removed["Photos/2024"]["href"], "", "Destination", "https://hens.example/remote.php/dav/trashbin/mia/restore/2024")
 	phone.assertFileContent("/Photos/2024/film.mov", "bytes")
 	phone.expectStatus(204, "DELETE", removed["new.png"]["href"], "")

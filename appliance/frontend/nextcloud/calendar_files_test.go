@@ -29,7 +29,7 @@ func TestFiles_CannotChangeCalendarsOrContacts(t *testing.T) {
 		for _, p := range protected {
 			c.expectStatus(403, "DELETE", userFilesPath+p, "")
 			c.expectStatus(403, "MOVE", "/remote.php/webdav"+p, "", "Destination", userFilesPath+"/away")
-			row := c.expectStatus(207, "PROPFIND", userFilesPath+p, "", "Depth", "0").parseRows(t)[0]
+			row := parseRows(t, c.expectStatus(207, "PROPFIND", userFilesPath+p, "", "Depth", "0"))[0]
 			if got := row["oc:permissions"]; got == "" || strings.ContainsAny(got, "DW") {
 				t.Errorf("%s has the permissions %q", p, got)
 			}
@@ -37,8 +37,8 @@ func TestFiles_CannotChangeCalendarsOrContacts(t *testing.T) {
 			otherCase := userFilesPath + p[:i] + strings.ToUpper(p[i:])
 			c.expectStatus(404, "DELETE", otherCase, "")
 			for _, method := range []string{"COPY", "MOVE"} {
-				if got := c.send(method, userFilesPath+"/Photos", nil, "Destination", otherCase); got.Code < 400 {
-					t.Errorf("%s to %s: status %d", method, otherCase, got.Code)
+				if got := c.send(method, userFilesPath+"/Photos", nil, "Destination", otherCase); got.StatusCode < 400 {
+					t.Errorf("%s to %s: status %d", method, otherCase, got.StatusCode)
 				}
 			}
 		}
@@ -62,7 +62,7 @@ func TestFiles_OrdinaryFilesInContactsFolderStayWritable(t *testing.T) {
 		"/Contacts/Old/export.vcf": benCard + benCard, "/Calendars/2031/may.pdf": "%PDF",
 	} {
 		c.putWithParents(p, content)
-		if row := c.expectStatus(207, "PROPFIND", userFilesPath+p, "").parseRows(t)[0]; row["oc:permissions"] != "GDNVW" {
+		if row := parseRows(t, c.expectStatus(207, "PROPFIND", userFilesPath+p, ""))[0]; row["oc:permissions"] != "GDNVW" {
 			t.Errorf("%s has the permissions %q", p, row["oc:permissions"])
 		}
 		c.expectStatus(204, "PUT", userFilesPath+p, content)
@@ -78,7 +78,7 @@ func TestFiles_ProtectedFolderHasOwnETag(t *testing.T) {
 	c.putWithParents("/Calendars/Work/a.ics", vetEvent)
 	for _, p := range []string{"/Calendars", "/Calendars/Work"} {
 		stored, err := c.userFS.Stat(t.Context(), p)
-		if got := c.expectStatus(207, "PROPFIND", userFilesPath+p, "").parseRows(t)[0]["d:getetag"]; err != nil || got == "" || got == stored.ETag() {
+		if got := parseRows(t, c.expectStatus(207, "PROPFIND", userFilesPath+p, ""))[0]["d:getetag"]; err != nil || got == "" || got == stored.ETag() {
 			t.Errorf("%s: ETag %s, stored ETag %s, %v", p, got, stored.ETag(), err)
 		}
 	}

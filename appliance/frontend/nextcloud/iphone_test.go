@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 )
 
@@ -29,18 +30,16 @@ func proppatchBody(name, value string) string {
 func TestIPhone_LoginAndLogout(t *testing.T) {
 	phone := newTestEnv(t).newClient(iPhoneAgent)
 	got := phone.withPassword(password).expectStatus(200, "GET", "/ocs/v2.php/core/getapppassword", "", "OCS-APIRequest", "true")
-	if !strings.Contains(got.Body.String(), "<ocs><data><apppassword>"+testAppPassword+"</apppassword></data>") {
-		t.Errorf("it reads XML: %s", got.Body)
-	}
+	got.WantHTML("<ocs><data><apppassword>" + testAppPassword + "</apppassword></data>")
 	phone.expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "") // an app password, as found on a stolen phone, cannot be used to create another
 	phone.withPassword(password).expectStatus(403, "GET", "/ocs/v2.php/core/getapppassword", "", "Sec-Fetch-Site", "cross-site")
 
 	user := phone.expectStatus(200, "GET", "/ocs/v2.php/cloud/users/mia", "", "Accept", "application/json")
-	if user.jsonValue("ocs/meta/statuscode") != 200.0 || user.jsonValue("ocs/data/displayname") != "Mia <M>" {
+	if jsonValue(user, "ocs/meta/statuscode") != 200.0 || jsonValue(user, "ocs/data/displayname") != "Mia <M>" {
 		t.Errorf("the user: %s", user.Body)
 	}
 	caps := phone.expectStatus(200, "GET", "/ocs/v1.php/cloud/capabilities", "", "Accept", "application/json")
-	if caps.jsonValue("ocs/meta/statuscode") != 100.0 || caps.jsonValue("ocs/data/version/major") != 32.0 || caps.jsonValue("ocs/data/capabilities/files/undelete") != true {
+	if jsonValue(caps, "ocs/meta/statuscode") != 100.0 || jsonValue(caps, "ocs/data/version/major") != 32.0 || jsonValue(caps, "ocs/data/capabilities/files/undelete") != true {
 		t.Errorf("the capabilities: %s", caps.Body)
 	}
 
@@ -56,7 +55,7 @@ func TestIPhone_UploadsLivePhoto(t *testing.T) {
 	const month = userFilesPath + "/Photos/2024/07/"
 	phone.expectStatus(409, "PUT", month+"IMG_1.HEIC", "photo")
 	put := phone.expectStatus(201, "PUT", month+"IMG_1.HEIC", "photo", "X-NC-WebDAV-Auto-Mkcol", "1", "X-OC-MTime", "1720884612.417", "X-OC-CTime", "1720884611.5")
-	if h := put.Header(); h.Get("OC-FileId") == "" || h.Get("OC-ETag") == "" || h.Get("X-OC-MTime") != "accepted" || h.Get("Redhen-Kept") != "2" {
+	if h := put.Header; h.Get("OC-FileId") == "" || h.Get("OC-ETag") == "" || h.Get("X-OC-MTime") != "accepted" || h.Get("Redhen-Kept") != "2" {
 		t.Errorf("the answer: %q", h)
 	}
 
@@ -76,18 +75,18 @@ func TestIPhone_UploadsLivePhoto(t *testing.T) {
 
 	phone.expectStatus(207, "PROPPATCH", month+"IMG_1.HEIC", proppatchBody("nc:metadata-files-live-photo", "4711"))
 	list := phone.expectStatus(207, "PROPFIND", month, iPhonePropfindBody, "Depth", "1")
-	rows := list.parseRows(t)
+	rows := parseRows(t, list)
 	_, isFolder := rows[0]["d:resourcetype d:collection"]
 	if len(rows) != 3 || !isFolder || rows[0]["oc:size"] != "16" || rows[0]["d:quota-available-bytes"] != "75" {
 		t.Fatalf("the list: %q", rows)
 	}
-	if r := rows[1]; r["nc:metadata-files-live-photo"] != "4711" || r["nc:creation_time"] != "1720884611" || r["oc:id"] != put.Header().Get("OC-FileId") {
+	if r := rows[1]; r["nc:metadata-files-live-photo"] != "4711" || r["nc:creation_time"] != "1720884611" || r["oc:id"] != put.Header.Get("OC-FileId") {
 		t.Errorf("the photo: %q", r)
 	}
-	if r := rows[2]; r["d:getetag"] != moved.Header().Get("OC-ETag") || r["oc:id"] != moved.Header().Get("OC-FileId") || r["d:getlastmodified"] != "Sat, 13 Jul 2024 15:30:12 GMT" {
+	if r := rows[2]; r["d:getetag"] != moved.Header.Get("OC-ETag") || r["oc:id"] != moved.Header.Get("OC-FileId") || r["d:getlastmodified"] != "Sat, 13 Jul 2024 15:30:12 GMT" {
 		t.Errorf("the film: %q", r)
 	}
-	if _, responses, _ := strings.Cut(list.Body.String(), "<d:response>"); strings.Contains(responses, "xmlns") {
+	if _, responses, _ := strings.Cut(list.Body, "<d:response>"); strings.Contains(responses, "xmlns") {
 		t.Errorf("a namespace inside a response: %s", responses)
 	}
 }
@@ -103,7 +102,7 @@ func TestIPhone_Search(t *testing.T) {
 		{"its folder", "/files/mia/Photos/2024", between("d:getlastmodified", "2023-11-14T23:13:20+01:00", "2023-11-14T23:13:23+01:00"), "/Photos/2024/film.mov"},
 		{"when taken", "/files/mia/Photos", between("nc:metadata-photos-original_date_time", "-62135769600", "1700000002"), "/Photos/2024/film.mov /Photos/old.JPG"},
 	} {
-		got := rowPaths(phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody("oc:fileid", c.scope, c.where, orderNewestFirst)).parseRows(t))
+		got := rowPaths(parseRows(t, phone.expectStatus(207, "SEARCH", "/remote.php/dav", searchBody("oc:fileid", c.scope, c.where, orderNewestFirst))))
 		if strings.Join(got, " ") != c.want {
 			t.Errorf("%s: %q, want %s", c.name, got, c.want)
 		}
@@ -112,7 +111,7 @@ func TestIPhone_Search(t *testing.T) {
 	for p, star := range map[string]string{"/new.png": "1", "/Photos/old.JPG": "0"} {
 		phone.expectStatus(207, "PROPPATCH", userFilesPath+p, proppatchBody("oc:favorite", star))
 	}
-	rows := phone.expectStatus(207, "REPORT", userFilesPath, `<oc:filter-files`+xmlNamespaces+`>`+propElement("oc:favorite")+`<oc:filter-rules><oc:favorite>1</oc:favorite></oc:filter-rules></oc:filter-files>`).parseRows(t)
+	rows := parseRows(t, phone.expectStatus(207, "REPORT", userFilesPath, `<oc:filter-files`+xmlNamespaces+`>`+propElement("oc:favorite")+`<oc:filter-rules><oc:favorite>1</oc:favorite></oc:filter-rules></oc:filter-files>`))
 	if len(rows) != 1 || rows[0]["href"] != userFilesPath+"/new.png" || rows[0]["oc:favorite"] != "1" {
 		t.Errorf("favourites: %q", rows)
 	}
@@ -122,21 +121,19 @@ func TestNotifications_DismissedNoticeReturnsAfterAWeek(t *testing.T) {
 	phone := newTestEnv(t).newClient(iPhoneAgent)
 	phone.notices = []status.Notification{{Key: "a", Title: "Elm Road is away.", Text: "Nothing is lost.", Path: "/circle"}, {Key: "b", Title: "A box asks."}}
 	const at = "/ocs/v2.php/apps/notifications/api/v2/notifications"
-	fetch := func() response { return phone.expectStatus(200, "GET", at, "", "Accept", "application/json") }
+	fetch := func() pagetest.Response { return phone.expectStatus(200, "GET", at, "", "Accept", "application/json") }
 	got := fetch()
-	if _, err := time.Parse(time.RFC3339, got.jsonValue("ocs/data/0/datetime").(string)); err != nil || got.jsonValue("ocs/data/0/message") != "Nothing is lost." || got.jsonValue("ocs/data/0/link") != "https://hens.example/circle" {
+	if _, err := time.Parse(time.RFC3339, jsonValue(got, "ocs/data/0/datetime").(string)); err != nil || jsonValue(got, "ocs/data/0/message") != "Nothing is lost." || jsonValue(got, "ocs/data/0/link") != "https://hens.example/circle" {
 		t.Errorf("the list: %v, %s", err, got.Body)
 	}
-	phone.expectStatus(200, "DELETE", at+"/"+got.jsonValue("ocs/data/0/object_id").(string), "")
-	if got := fetch(); got.jsonValue("ocs/data/0/subject") != "A box asks." {
+	phone.expectStatus(200, "DELETE", at+"/"+jsonValue(got, "ocs/data/0/object_id").(string), "")
+	if got := fetch(); jsonValue(got, "ocs/data/0/subject") != "A box asks." {
 		t.Errorf("one was wiped away: %s", got.Body)
 	}
 	phone.expectStatus(200, "DELETE", at, "")
-	if got := fetch(); !strings.Contains(got.Body.String(), `"data":[]`) {
-		t.Errorf("all were wiped away: %s", got.Body)
-	}
+	fetch().WantHTML(`"data":[]`)
 	phone.store.AdvanceClock(7*24*time.Hour + time.Minute)
-	if got := fetch(); got.jsonValue("ocs/data/0/subject") != "Elm Road is away." {
+	if got := fetch(); jsonValue(got, "ocs/data/0/subject") != "Elm Road is away." {
 		t.Errorf("a week later: %s", got.Body)
 	}
 }

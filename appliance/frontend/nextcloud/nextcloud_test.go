@@ -12,6 +12,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -22,7 +23,7 @@ func TestFrontend_UnsupportedEndpointsReturnPlain404(t *testing.T) {
 		"/index.php/core/wipe/check", "/remote.php/dav/avatars/mia/128.png", "/remote.php/dav/comments/files/1", "/remote.php/new",
 	} {
 		got := desktop.expectStatus(404, "GET", address, "")
-		if got.jsonValue("ocs") != nil || !strings.Contains(got.Body.String(), "a feature that redhen doesn’t support") {
+		if jsonValue(got, "ocs") != nil || !strings.Contains(got.Body, "a feature that redhen doesn’t support") {
 			t.Errorf("%s: %s", address, got.Body)
 		}
 	}
@@ -32,7 +33,7 @@ func TestMiddleware_PassesOtherRequestsIntact(t *testing.T) {
 	windows := newTestEnv(t).newClient("Microsoft-WebDAV-MiniRedir/10.0")
 	for _, request := range []string{"PROPFIND /", "OPTIONS /", "PUT /dav/mia/a", "POST /index.php/login/v2", "GET /ocsigen", "GET /files/mia/remote.php"} {
 		method, target, _ := strings.Cut(request, " ")
-		if got := windows.expectStatus(http.StatusTeapot, method, target, propfindBody("d:getetag")).Body.String(); got != propfindBody("d:getetag") {
+		if got := windows.expectStatus(http.StatusTeapot, method, target, propfindBody("d:getetag")).Body; got != propfindBody("d:getetag") {
 			t.Errorf("%s: the next door read %q", request, got)
 		}
 	}
@@ -40,11 +41,11 @@ func TestMiddleware_PassesOtherRequestsIntact(t *testing.T) {
 
 func TestCalDAV_DiscoveryFromHostName(t *testing.T) {
 	phone := newTestEnv(t).newClient("iOS/18.0 dataaccessd/1.0")
-	if to := phone.withPassword("").expectStatus(301, "PROPFIND", "/.well-known/caldav", "").Header().Get("Location"); to != "/remote.php/dav/" {
+	if to := phone.withPassword("").expectStatus(301, "PROPFIND", "/.well-known/caldav", "").Header.Get("Location"); to != "/remote.php/dav/" {
 		t.Errorf("led to %s", to)
 	}
 	for _, at := range []string{"/", "/principals/", "/remote.php/dav/"} {
-		got := phone.expectStatus(207, "PROPFIND", at, propfindBody("d:current-user-principal"), "Depth", "0").parseRows(t)
+		got := parseRows(t, phone.expectStatus(207, "PROPFIND", at, propfindBody("d:current-user-principal"), "Depth", "0"))
 		if got[0]["d:current-user-principal d:href"] != "/remote.php/dav/principals/users/mia/" {
 			t.Errorf("%s: %q", at, got)
 		}
@@ -58,7 +59,7 @@ func TestAuth_OnlyWrongPasswordIs401(t *testing.T) {
 	for _, address := range []string{"/remote.php/dav/files/", "/remote.php/webdav/", "/ocs/v1.php/cloud/user", "/index.php/core/preview?fileId=1"} {
 		for _, secret := range []string{"", "wrong"} {
 			w.authErr = nil
-			if got := desktop.withPassword(secret).expectStatus(401, "GET", address, "").Header().Values("WWW-Authenticate"); len(got) != 1 || !strings.HasPrefix(got[0], "Basic ") {
+			if got := desktop.withPassword(secret).expectStatus(401, "GET", address, "").Header.Values("WWW-Authenticate"); len(got) != 1 || !strings.HasPrefix(got[0], "Basic ") {
 				t.Errorf("%s asks for %q", address, got)
 			}
 		}
@@ -87,11 +88,11 @@ func TestFiles_LegacyAndCurrentRootsShareOneTree(t *testing.T) {
 	desktop := newTestEnv(t).newClient(desktopAgent)
 	put := desktop.expectStatus(201, "PUT", "/remote.php/webdav/a.txt", "a")
 	moved := desktop.expectStatus(201, "MOVE", "/remote.php/webdav/a.txt", "", "Destination", "http://behind.a.proxy"+userFilesPath+"/Photos/b.txt")
-	if put.Header().Get("OC-FileId") != moved.Header().Get("OC-FileId") {
-		t.Errorf("the id did not move with the file: %q, %q", put.Header(), moved.Header())
+	if put.Header.Get("OC-FileId") != moved.Header.Get("OC-FileId") {
+		t.Errorf("the id did not move with the file: %q, %q", put.Header, moved.Header)
 	}
 	for _, root := range []string{"/remote.php/webdav", "/remote.php/dav/files/Mia"} {
-		if got := desktop.expectStatus(207, "PROPFIND", root+"/Photos", "", "Depth", "1").parseRows(t); got[0]["href"] != root+"/Photos/" || got[1]["href"] != root+"/Photos/b.txt" {
+		if got := parseRows(t, desktop.expectStatus(207, "PROPFIND", root+"/Photos", "", "Depth", "1")); got[0]["href"] != root+"/Photos/" || got[1]["href"] != root+"/Photos/b.txt" {
 			t.Errorf("below %s: %q", root, got)
 		}
 	}
@@ -102,8 +103,8 @@ func TestFiles_LegacyAndCurrentRootsShareOneTree(t *testing.T) {
 // The If header of the desktop app's final MOVE refers to the destination file.
 func TestChunkedUpload_ChecksDestinationPreconditions(t *testing.T) {
 	desktop := newTestEnv(t).newClient(desktopAgent)
-	old := desktop.expectStatus(201, "PUT", userFilesPath+"/%C3%A4", "first").Header().Get("ETag")
-	now := desktop.expectStatus(204, "PUT", userFilesPath+"/%C3%A4", "second").Header().Get("ETag")
+	old := desktop.expectStatus(201, "PUT", userFilesPath+"/%C3%A4", "first").Header.Get("ETag")
+	now := desktop.expectStatus(204, "PUT", userFilesPath+"/%C3%A4", "second").Header.Get("ETag")
 	const folder = "/remote.php/dav/uploads/mia/123"
 	desktop.expectStatus(201, "MKCOL", folder, "")
 	desktop.expectStatus(201, "PUT", folder+"/0000000000000000", "third")
@@ -124,11 +125,11 @@ func (w conflictingWriter) Read([]byte) (int, error) {
 
 func TestPut_ConflictCopyReturnsConflictingFileID(t *testing.T) {
 	desktop := newTestEnv(t).newClient(desktopAgent)
-	var first response
+	var first pagetest.Response
 	late := desktop.send("PUT", userFilesPath+"/a.txt", io.MultiReader(conflictingWriter{func() { first = desktop.expectStatus(201, "PUT", userFilesPath+"/a.txt", "first") }}, strings.NewReader("late")))
-	got, conflicting := late.Header(), first.Header()
+	got, conflicting := late.Header, first.Header
 	if got.Get("Redhen-Beside") == "" || got.Get("OC-FileId") != conflicting.Get("OC-FileId") || got.Get("OC-ETag") == "" || got.Get("OC-ETag") == conflicting.Get("OC-ETag") {
-		t.Errorf("%d %q; the rival has %q", late.Code, got, conflicting)
+		t.Errorf("%d %q; the rival has %q", late.StatusCode, got, conflicting)
 	}
 }
 
@@ -153,7 +154,7 @@ func TestPut_FullDiskReturnsReadableMessage(t *testing.T) {
 	phone.expectStatus(201, "MKCOL", "/remote.php/dav/uploads/mia/1", "")
 	phone.store.InjectError(chunk.ErrDiskFull)
 	for _, at := range []string{userFilesPath + "/a.jpg", "/remote.php/dav/uploads/mia/1/000001"} {
-		if got := phone.expectStatus(507, "PUT", at, "bytes").Body.String(); !strings.Contains(got, "<s:message>There isn’t enough space.") {
+		if got := phone.expectStatus(507, "PUT", at, "bytes").Body; !strings.Contains(got, "<s:message>There isn’t enough space.") {
 			t.Errorf("%s: %s", at, got)
 		}
 	}
@@ -168,7 +169,7 @@ func TestPartitionedBox_ServesListingsOnlyToPhones(t *testing.T) {
 	}
 	for _, l := range lists {
 		for _, agent := range []string{desktopAgent, "rclone/v1.60", "DAVx5/4.4", ""} {
-			if got := w.newClient(agent).expectStatus(503, l[0], l[1], l[2]); got.Header().Get("Retry-After") == "" {
+			if got := w.newClient(agent).expectStatus(503, l[0], l[1], l[2]); got.Header.Get("Retry-After") == "" {
 				t.Errorf("%s: no Retry-After", l[1])
 			}
 		}
@@ -204,7 +205,7 @@ func FuzzNoRequestIsAFaultOfTheBox(f *testing.F) {
 		for _, name := range strings.Fields("Destination Depth OC-Total-Length X-OC-Ctime X-NC-WebDAV-Auto-Mkcol Cookie") {
 			headers = append(headers, name, value)
 		}
-		if got := desktop.send(method, (&url.URL{Path: path}).EscapedPath(), strings.NewReader(body), headers...); got.Code == 500 {
+		if got := desktop.send(method, (&url.URL{Path: path}).EscapedPath(), strings.NewReader(body), headers...); got.StatusCode == 500 {
 			t.Errorf("500: %s", got.Body)
 		}
 	})

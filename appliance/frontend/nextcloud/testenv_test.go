@@ -6,8 +6,8 @@ import (
 	"encoding/xml"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
@@ -139,44 +140,32 @@ func (c testClient) withPassword(password string) testClient {
 	return c
 }
 
-type response struct{ *httptest.ResponseRecorder }
-
-func (c testClient) send(method, target string, body io.Reader, header ...string) response {
-	r := httptest.NewRequestWithContext(c.t.Context(), method, "https://hens.example"+target, body)
-	r.Header.Set("User-Agent", c.userAgent)
-	if c.password != "" {
+func (c testClient) send(method, target string, body io.Reader, header ...string) pagetest.Response {
+	r := pagetest.NewRequest(c.t, method, "https://hens.example"+target, body, append([]string{"User-Agent", c.userAgent}, header...)...)
+	if c.password != "" && !slices.Contains(header, "Authorization") {
 		r.SetBasicAuth(testLogin, c.password)
 	}
-	for i := 0; i < len(header); i += 2 {
-		r.Header.Set(header[i], header[i+1])
-	}
-	w := httptest.NewRecorder()
-	c.handler.ServeHTTP(w, r)
-	return response{w}
+	return pagetest.Serve(c.t, c.handler, r)
 }
 
 // expectStatus sends a request and fails the test unless the response has the given status.
-func (c testClient) expectStatus(status int, method, target, body string, header ...string) response {
+func (c testClient) expectStatus(status int, method, target, body string, header ...string) pagetest.Response {
 	c.t.Helper()
-	got := c.send(method, target, strings.NewReader(body), header...)
-	if got.Code != status {
-		c.t.Fatalf("%s %s: %d, want %d: %s", method, target, got.Code, status, got.Body)
-	}
-	return got
+	return c.send(method, target, strings.NewReader(body), header...).WantStatus(status)
 }
 
 // assertFileContent checks the content of a file.
 func (c testClient) assertFileContent(path, want string) {
 	c.t.Helper()
-	if got := c.expectStatus(200, "GET", userFilesPath+path, "").Body.String(); got != want {
+	if got := c.expectStatus(200, "GET", userFilesPath+path, "").Body; got != want {
 		c.t.Errorf("%s has %d bytes %.20q, want %d %.20q", path, len(got), got, len(want), want)
 	}
 }
 
 // jsonValue returns the value at a slash-separated key path in a JSON response, or nil if there is
 // none.
-func (a response) jsonValue(path string) (v any) {
-	_ = json.Unmarshal(a.Body.Bytes(), &v) // invalid JSON yields nil
+func jsonValue(a pagetest.Response, path string) (v any) {
+	_ = json.Unmarshal([]byte(a.Body), &v) // invalid JSON yields nil
 	for key := range strings.SplitSeq(path, "/") {
 		if list, ok := v.([]any); ok && key == "0" && len(list) > 0 {
 			v = list[0]
@@ -194,11 +183,11 @@ type propRow map[string]string
 
 // parseRows parses a listing as the iPhone app does. The app matches namespace prefixes literally
 // and reads only the first propstat.
-func (a response) parseRows(t testing.TB) (rows []propRow) {
+func parseRows(t testing.TB, a pagetest.Response) (rows []propRow) {
 	t.Helper()
 	var open []string
 	var propstats int
-	for d := xml.NewDecoder(strings.NewReader(a.Body.String())); ; {
+	for d := xml.NewDecoder(strings.NewReader(a.Body)); ; {
 		token, err := d.RawToken()
 		if err == io.EOF {
 			return rows

@@ -20,7 +20,7 @@ func TestChunkedUpload_SurvivesRestartAfterEveryRequest(t *testing.T) {
 				c.restart()
 				c.expectStatus(201, "PUT", uploadFolder+"/"+name, parts[i])
 			}
-			if rows := c.expectStatus(207, "PROPFIND", uploadFolder, "").parseRows(t); len(rows) != i+2 {
+			if rows := parseRows(t, c.expectStatus(207, "PROPFIND", uploadFolder, "")); len(rows) != i+2 {
 				t.Errorf("listing after part %s: %q", name, rows)
 			}
 		}
@@ -54,7 +54,7 @@ func TestChunkedUpload_AnswersRepeatedMove(t *testing.T) {
 	c := newTestEnv(t).newClient(desktopAgent)
 	move := func(status int, mtime string) string {
 		t.Helper()
-		return c.expectStatus(status, "MOVE", uploadFolder+"/.file", "", "Destination", userFilesPath+"/a.mov", "X-OC-Mtime", mtime).Header().Get("OC-ETag")
+		return c.expectStatus(status, "MOVE", uploadFolder+"/.file", "", "Destination", userFilesPath+"/a.mov", "X-OC-Mtime", mtime).Header.Get("OC-ETag")
 	}
 	c.expectStatus(201, "MKCOL", uploadFolder, "")
 	c.expectStatus(201, "PUT", uploadFolder+"/1", "video")

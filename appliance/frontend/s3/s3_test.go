@@ -9,7 +9,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -26,6 +25,7 @@ import (
 	"redhen/appliance/frontend/s3/s3test"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -41,12 +41,7 @@ type client struct {
 	handler http.Handler // if set, answers instead of the box's HTTP server
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // withCircle runs test with one client for each house of a simulated circle.
 func withCircle(t *testing.T, houses int, test func(t *testing.T, at []client)) {
@@ -90,16 +85,11 @@ func (c client) newHandler() *s3.Handler {
 // send sends the request "METHOD TARGET". The header arguments alternate between names and values.
 func (c client) send(request string, body io.Reader, header ...string) pagetest.Response {
 	method, target, _ := strings.Cut(request, " ")
-	r := httptest.NewRequestWithContext(c.t.Context(), method, appliancetest.BrowserOrigin+target, body)
-	for h := range slices.Chunk(header, 2) {
-		r.Header.Set(h[0], h[1])
-	}
+	r := pagetest.NewRequest(c.t, method, appliancetest.BrowserOrigin+target, body, header...)
 	s3test.Sign(r, c.key.ID, c.key.Secret)
 	if c.handler != nil {
-		w := httptest.NewRecorder()
 		r.RemoteAddr = c.from + ":1"
-		c.handler.ServeHTTP(w, r)
-		return pagetest.Response{StatusCode: w.Code, Header: w.Header(), Body: w.Body.String()}
+		return pagetest.Serve(c.t, c.handler, r)
 	}
 	for name := range r.Header {
 		header = append(header, name, r.Header.Get(name))

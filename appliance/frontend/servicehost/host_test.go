@@ -21,12 +21,14 @@ import (
 	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/service/tunnel"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/servicehost"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/sleep"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -64,12 +66,7 @@ func withService(t *testing.T, houses int, fn func(*testing.T, *testEnv)) {
 	})
 }
 
-func (e *testEnv) must(err error) {
-	e.T.Helper()
-	if err != nil {
-		e.T.Fatal(err)
-	}
-}
+func (e *testEnv) must(err error) { e.T.Helper(); testkit.Must(e.T, err) }
 
 func (e *testEnv) setAudience(a circlestate.SiteAudience) {
 	e.must(e.oak.Sites().WithServices().SetAudience(e.T.Context(), e.ada, "notes", a))
@@ -255,7 +252,7 @@ func TestHost_MovesServiceBetweenThreeHouses(t *testing.T) {
 		move(servicehost.ErrNoStandby)
 		e.startRunner(e.oak)
 		browser := hill.LoggedInBrowser("ada")
-		if page := browser.Get("/services/notes").Body; !strings.Contains(page, `value="move"`) || strings.Contains(page, "is down") {
+		if page := browser.Get("/services/notes").Body; !strings.Contains(page, `value="move"`) || pagetest.Contains(page, "@services.down") {
 			t.Errorf("the page does not offer to move the service, or reports it as down:\n%s", page)
 		}
 		if page := browser.PostForm("/services/notes", "do", "move").Body; !strings.Contains(page, "Service moved.") {

@@ -16,22 +16,22 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	ada, ben, cleo := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben"), w.newLoggedInBrowser("cleo")
-	cleo.Get("/").WantHTML("Hilda at Hill Farm isn’t responding.", `href="/circle/new"`)
-	cleo.Get("/circle/new").WantHTML("Report the old box as lost", "Waiting for Ada Brown and Ben Carter.", "I’m replacing my box", "“cleo”")
+	cleo.Get("/").WantHTML("@deed.silent|place=Hilda at Hill Farm", `href="/circle/new"`)
+	cleo.Get("/circle/new").WantHTML("@new.gone.head", "@replace.waiting|names=Ada Brown and Ben Carter", "@hello.replace", "“cleo”")
 
 	ada.PostForm("/circle/gone", "box", "Hilda", "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
-	res := ada.Get("/circle").WantHTML("Ada Brown reported Hilda at Hill Farm as stolen.", "Ask Ben Carter to confirm the report on their home page.")
+	res := ada.Get("/circle").WantHTML("Ada Brown reported Hilda at Hill Farm as stolen.", "@fault.gone-waits.do|asked=Ben Carter")
 	res.WantNo("Was Hilda at Hill Farm stolen?")
-	ben.Get("/circle").WantNo("to confirm the report on their home page")
-	res = ben.Get("/").WantHTML("Was Hilda at Hill Farm stolen?", "Reported by Ada Brown", "You’re the last keeper who needs to confirm.")
-	res.WantNo("to confirm the report on their home page")
+	ben.Get("/circle").WantNo("@fault.gone-waits.do")
+	res = ben.Get("/").WantHTML("@deed.stolen|place=Hilda at Hill Farm", "Reported by Ada Brown", "@deed.needs.one")
+	res.WantNo("@fault.gone-waits.do")
 	hilda := string(testBoxKey(3).BoxID())
 	res.WantHTML(`href="/circle/gone?box=` + hilda + `"`)
-	ben.Get("/circle/gone?box="+hilda).WantHTML("Reported by Ada Brown", "Only your confirmation is needed.", `type="hidden" name="fate" value="stolen"`)
+	ben.Get("/circle/gone?box="+hilda).WantHTML("Reported by Ada Brown", "@gone.signs.one", `type="hidden" name="fate" value="stolen"`)
 	ben.PostForm("/circle/gone", "box", hilda, "fate", "stolen", "confirm", "Hill Farm", "password", testPassword)
 
-	w.newLoggedInBrowser("cleo").Get("/").WantHTML("Hilda at Hill Farm is lost, but your files are safe.", "Get a new box")
-	cleo.Get("/circle/new").WantNo("Report the old box as lost")
+	w.newLoggedInBrowser("cleo").Get("/").WantHTML("@deed.burnt|place=Hilda at Hill Farm", "Get a new box")
+	cleo.Get("/circle/new").WantNo("@new.gone.head")
 	ben.Get("/").WantNo("stolen?", "/circle/new")
 }
 
@@ -44,10 +44,10 @@ func TestHome_NeverAsksNonKeeperToInviteBox(t *testing.T) {
 		t.Fatal(err)
 	}
 	keeper, robin := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("robin")
-	keeper.Get("/").WantHTML("Add a friend’s box to back them up.", `href="/invite/box"`)
+	keeper.Get("/").WantHTML("@calm.alone", `href="/invite/box"`)
 	checkHome := func(line string) {
 		t.Helper()
-		robin.Get("/").WantHTML(line).WantNo("/invite/", "nvite a friend", "Add a friend’s box")
+		robin.Get("/").WantHTML(line).WantNo("/invite/", "@circle.invite.box~nvite a friend", "@calm.alone")
 	}
 	checkHome("Your files are stored here")
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")

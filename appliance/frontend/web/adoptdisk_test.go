@@ -37,19 +37,19 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	b.Get("/").WantNo("/found")
 	disks.disks = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Size: 1000204886016, HasDataPartition: true}}
 	body := b.Get("/").Body
-	pagetest.Want(t, body, "Restore from a disk", "“Extreme 55AE” contains data from another box.")
+	pagetest.Want(t, body, "Restore from a disk", "@hello.disk.text|disk=Extreme 55AE")
 	body = b.Get("/found").Body
-	pagetest.Want(t, body, "nothing on the disk will be erased.", "Use “Extreme 55AE” (1.0 TB)", "Setup code")
+	pagetest.Want(t, body, "@found.text", "Use “Extreme 55AE” (1.0 TB)", "Setup code")
 	twin := disks.disks[0]
 	twin.DevicePath, twin.UsedBytes, twin.LastUsedAt = "/dev/sdb", 5e9, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	disks.disks = append(disks.disks, twin)
 	body = b.Get("/found").Body
-	pagetest.Want(t, body, "More than one disk or card", "Contains 5.0 GB. Last used on 1 March 2026.")
+	pagetest.Want(t, body, "@found.several", "@found.used|size=5.0 GB|at=1 March 2026")
 	r := httptest.NewRequest("POST", "/found", strings.NewReader("disk=/dev/sda&code=guess")) // from outside the home network
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Origin", "http://"+b.Host)
 	body = b.Send(r).Body
-	if pagetest.Want(t, body, "Wrong setup code."); disks.adoptedDevice != "" {
+	if pagetest.Want(t, body, "@error.code"); disks.adoptedDevice != "" {
 		t.Fatal("taken without the code")
 	}
 	disks.adoptErr = &flash.RefusedError{Code: string(datadisk.CodeDiskNotFound), Details: []any{"device", "/dev/sda"}}
@@ -64,7 +64,7 @@ func TestAdoptDisk_RequiresUnclaimedBoxAndCode(t *testing.T) {
 	disks.adoptedDevice = ""
 	w.createCircle()
 	body = b.PostForm("/found", "disk", "/dev/sda", "code", "hen-and-egg").Body
-	if pagetest.Want(t, body, "This box is already set up"); disks.adoptedDevice != "" {
+	if pagetest.Want(t, body, "@claimed.title"); disks.adoptedDevice != "" {
 		t.Error("a box that belongs to somebody goes on with another's disk")
 	}
 }

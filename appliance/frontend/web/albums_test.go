@@ -20,7 +20,7 @@ func TestAlbums_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	sent := b.PostForm("/albums/show", "pick", "/a.txt", "title", "Notes")
 	all := b.Get("/albums")
 	for _, body := range []string{asked.Body, sent.Body, all.Body} {
-		pagetest.Want(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		pagetest.Want(t, body, "@albums.old.one", "Oak Street", "ask Ben Miller")
 		pagetest.WantNo(t, body, `name="title"`)
 	}
 	if list, err := cfg.Albums.ListForUser(w.accountID("ada")); err != nil || len(list) > 0 {

@@ -70,7 +70,7 @@ func TestAutoLogin_LogsInAfterSetup(t *testing.T) {
 				t.Errorf("at %s with %v", b.Host, b.Cookies)
 			}
 			body = b.Get(extractAutoLoginLink(t, body)).Body
-			pagetest.Want(t, body, "Backup status")
+			pagetest.Want(t, body, "@home.title")
 			if b.Host != "mill-lane.local" || b.Path != "/" {
 				t.Errorf("at %s%s", b.Host, b.Path)
 			}
@@ -110,7 +110,7 @@ func TestAutoLogin_WorksOnlyOnce(t *testing.T) {
 		t.Error("somebody else’s browser is logged in without a question")
 	}
 	b.Get(link)
-	b.Get(link).WantHTML("Backup status")
+	b.Get(link).WantHTML("@home.title")
 	phone.PostForm(path).WantHTML(`value="ada.brown"`, "Log in")
 	if len(phone.Cookies) != 0 {
 		t.Error("it opens twice")
@@ -137,9 +137,9 @@ func TestClaim_DoubleSubmitGreetsAgain(t *testing.T) {
 	form := []string{"circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword}
 	w.browserAtSharedName().PostForm("/claim", form...)
 	w.browserAtSharedName().PostForm("/claim", form...).WantHTML("Welcome, Ada Brown<")
-	w.newBrowser().PostForm("/claim", form...).WantHTML("Backup status")
+	w.newBrowser().PostForm("/claim", form...).WantHTML("@home.title")
 	form[7] = "three white hens"
-	w.browserAtSharedName().PostForm("/claim", form...).WantHTML("This box is already set up")
+	w.browserAtSharedName().PostForm("/claim", form...).WantHTML("@claimed.title")
 }
 
 // TestForms_NeverRedirectToAnotherHost checks that a form whose result is at another host name

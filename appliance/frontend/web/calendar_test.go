@@ -116,7 +116,7 @@ func TestOrganizerPages_ViewingCreatesNoFolders(t *testing.T) {
 	for path, want := range map[string]string{"/calendar": "No events yet", "/contacts": "No contacts yet", "/import": "How do I export the file?"} {
 		b.Get(path).WantHTML(want)
 	}
-	b.Get("/files").WantHTML("No files yet")
+	b.Get("/files").WantHTML("@files.empty")
 	b.Get("/more").WantHTML(`href="/calendar"`, `href="/contacts"`)
 }
 
@@ -175,11 +175,11 @@ func TestContacts_Paginate(t *testing.T) {
 func TestOrganizerImport_ReportsResult(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
 	const choir = "Choir|DTSTART:20260303T190000"
-	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "1 entry was skipped", "Dentist", "The date or time")
-	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "1 item is new.", "1 item already existed.")
-	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir)), "Nothing was imported.", "1 item already existed.")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Dentist|DTSTART:soon")), "1 event imported.", "@import.failed.one", "Dentist", "@import.why.date")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir, "Market|DTSTART:20260304T090000")), "2 events imported.", "@import.came.one", "@import.already.one")
+	pagetest.Want(t, b.importOrganizerFile(buildICalendar(choir)), "@import.nothing", "@import.already.one")
 	for file, want := range map[string]string{"\xd0\xcf\x11\xe0": "Excel workbooks", "\x89PNG\x00": "isn’t a calendar or contacts file", "PK\x03\x04 cut": "can’t be unzipped"} {
-		pagetest.Want(t, b.importOrganizerFile(file), want, "Export your data again")
+		pagetest.Want(t, b.importOrganizerFile(file), want, "@import.instead")
 	}
 	b.Upload("/import", "export").WantHTML("Select a file.")
 }
@@ -193,9 +193,9 @@ func TestOrganizerImport_KeepsCalendarsOfGoogleZipSeparate(t *testing.T) {
 		io.WriteString(f, strings.Replace(buildICalendar(name+" day|DTSTART:20260303T190000"), "VERSION", "X-WR-CALNAME:"+name+"\nVERSION", 1))
 	}
 	z.Close()
-	pagetest.Want(t, b.importOrganizerFile(file.String()), "Saved in “Family” and “Garden”.")
+	pagetest.Want(t, b.importOrganizerFile(file.String()), "@import.into|names=“Family” and “Garden”")
 	b.UploadFields = []string{"calendar", "Garden"}
 	b.importOrganizerFile(buildICalendar("Weeding|DTSTART:20260304T090000"))
 	res := b.Get("/calendar?day=2026-03-03")
-	pagetest.Want(t, pagetest.Between(res.Body, "Weeding", "</details>"), "Calendar: Garden.")
+	pagetest.Want(t, pagetest.Between(res.Body, "Weeding", "</details>"), "@agenda.in|name=Garden")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -30,17 +31,20 @@ func TestInviteUser_CreatesAccount(t *testing.T) {
 	res.WantHTML("Invitation for Granny Mo", "<svg", `href="mailto:?body=Hi%20Granny%20Mo`, `data-send="Hi Granny Mo`)
 	granny := w.newBrowser()
 	path := link[strings.Index(link, "/welcome"):]
-	granny.Get(path).WantHTML("Ada Brown invited you.", `value="granny.mo"`, "can access the files stored")
-	granny.PostForm(path, "person", "Granny Mo", "login", "ada", "password", testPassword).WantHTML("This name is taken.")
-	granny.PostForm(path, "person", "Granny Mo", "login", "granny", "password", testPassword).WantHTML("Your username is “granny”.")
-	w.newBrowser().Get(path).WantHTML("This invitation is no longer valid.")
+	granny.Get(path).WantHTML("Ada Brown invited you.", `value="granny.mo"`, "@welcome.privacy")
+	granny.PostForm(path, "person", "Granny Mo", "login", "ada", "password", testPassword).WantHTML("@error.refused.name-taken")
+	granny.PostForm(path, "person", "Granny Mo", "login", "granny", "password", testPassword).WantHTML("@welcome.done|login=granny")
+	w.newBrowser().Get(path).WantHTML("@code.invite-over")
 	b.Get("/circle").WantHTML("Granny Mo", "Mill Lane")
 	b.Get("/circle/people/granny").WantHTML("invited by Ada Brown", "Close account")
-	granny.Get("/circle/people/ada").WantHTML("keeper of Mabel").WantNo("Reset password")
+	granny.Get("/circle/people/ada").WantHTML("keeper of Mabel").WantNo("@circle.help")
 	granny.Get("/circle/manage").WantNo("/circle/lost", "/circle/drill")
+	askAda := []string{"@keepers.text|keepers=Ada Brown", "@invite.ask|keepers=Ada Brown", "@invite.ask.missing|keepers=Ada Brown"}
 	for _, path := range []string{"/invite/person", "/circle", "/more"} {
-		granny.Get(path).WantHTML("Ask Ada Brown")
-		b.Get(path).WantNo("Ask Ada Brown")
+		if body := granny.Get(path).Body; !slices.ContainsFunc(askAda, func(text string) bool { return pagetest.Contains(body, text) }) {
+			t.Errorf("%s does not name the keeper to ask", path)
+		}
+		b.Get(path).WantNo(askAda...)
 	}
 	granny.Get("/more").WantNo(`href="/invite/person"`)
 	granny.Get("/connect").WantHTML("ask Ada Brown to set up remote access")
@@ -86,10 +90,10 @@ func TestJoinRequest_ShowsKeeperName(t *testing.T) {
 
 func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	b.PostForm("/invite/box").WantHTML("http://redhen.local/p#", "<svg", "Waiting for your friend’s box…", "Valid for one box until")
+	b.PostForm("/invite/box").WantHTML("http://redhen.local/p#", "<svg", "@waiting.none", "@ticket.until")
 	shown := b.Path
 	linkPage := w.newLoggedInBrowser("ada").PostForm("/invite/box", "friend", "home")
-	linkPage.WantHTML("Ada Brown invited you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "Valid for one box until")
+	linkPage.WantHTML("Ada Brown invited you to Riverside.", "http://redhen.local/p?at=Mill&#43;Lane&amp;by=Ada&#43;Brown&amp;circle=Riverside#", `href="sms:?&amp;body=Ada%20Brown`, "@ticket.until")
 	linkPage.WantNo("<svg viewBox")
 	other := w.newBrowser()
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
@@ -98,19 +102,19 @@ func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 	waiting := pair.PendingJoin{Box: testBoxKey(9).BoxID(), VerificationWords: sampleVerificationWords(), WaitingSince: time.Now(),
 		Application: pair.JoinApplication{BoxName: "Quentin", HouseName: "Quay Cottage", KeeperName: "dora"}}
 	w.inviter.pending = []pair.PendingJoin{waiting}
-	b.Get(shown).WantHTML("Quentin is waiting to join", "Quay Cottage", "bicycle", "Yes, they match").WantHTML("This box is at Quay Cottage and belongs to dora.")
-	b.Get("/").WantHTML("A box is waiting to join.")
-	b.PostForm("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes").WantHTML("This box is no longer waiting to join.")
-	b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "yes").WantHTML("Quentin joined the circle. Backups start automatically.")
+	b.Get(shown).WantHTML("@waiting.head|box=Quentin", "Quay Cottage", "bicycle", "@waiting.yes").WantHTML("@waiting.who|house=Quay Cottage|keeper=dora")
+	b.Get("/").WantHTML("@home.waiting")
+	b.PostForm("/invite/box/answer", "which", string(testBoxKey(8).BoxID()), "say", "yes").WantHTML("@answer.gone")
+	b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "yes").WantHTML("@answer.yes|box=Quentin")
 	w.inviter.pending = []pair.PendingJoin{waiting}
-	b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "no").WantHTML("The request from Quentin was declined.")
+	b.PostForm("/invite/box/answer", "which", string(waiting.Box), "say", "no").WantHTML("@answer.no|box=Quentin")
 	if got := strings.Join(w.inviter.decisions, " "); got != "yes no" {
 		t.Errorf("said %q", got)
 	}
 	if open := w.inviter.Tickets(); len(open) != 2 {
 		t.Fatalf("%d tickets", len(open))
 	}
-	b.PostForm("/invite/box/revoke", "ticket", w.inviter.Tickets()[0].ID).WantHTML("Invitation cancelled.")
+	b.PostForm("/invite/box/revoke", "ticket", w.inviter.Tickets()[0].ID).WantHTML("@invite.revoked")
 	if w.inviter.Tickets()[0].State != pair.TicketRevoked {
 		t.Error("the ticket is open still")
 	}
@@ -118,22 +122,22 @@ func TestInviteBox_CreateApproveAndRevoke(t *testing.T) {
 
 func TestAppPassword_CreateAndRevoke(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	b.PostForm("/me/devices", "device", "").WantHTML("Enter a device name.")
+	b.PostForm("/me/devices", "device", "").WantHTML("@need.device")
 	res := b.PostForm("/me/devices", "device", "laptop")
-	res.WantHTML("http://192.168.1.20/dav/ada/", "hen-", "Map network drive", "not your account password", "FileSizeLimitInBytes")
+	res.WantHTML("http://192.168.1.20/dav/ada/", "hen-", "Map network drive", "@device.windows.own", "FileSizeLimitInBytes")
 	acc, err := w.Account("ada")
 	if err != nil || len(acc.AppPasswords) != 1 {
 		t.Fatalf("%+v, %v", acc, err)
 	}
 	b.Get("/me").WantHTML("laptop", "Disconnect")
 	b.PostForm("/me/devices/remove", "which", acc.AppPasswords[0].ID).WantHTML("” disconnected.")
-	b.Get("/me/devices/anything").WantHTML("can’t be shown again")
+	b.Get("/me/devices/anything").WantHTML("@device.gone")
 }
 
 func TestChangePassword_EndsOtherSessions(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	elsewhere := w.newLoggedInBrowser("ada")
-	b.PostForm("/me/password", "old-password", "wrong", "password", "four black hens").WantHTML("Wrong password.")
+	b.PostForm("/me/password", "old-password", "wrong", "password", "four black hens").WantHTML("@visit.password.wrong")
 	b.PostForm("/me/password", "old-password", testPassword, "password", "hen").WantHTML("easy to guess")
 	b.PostForm("/me/password", "old-password", testPassword, "password", "four black hens").WantHTML("Password changed.")
 	if res := elsewhere.Fetch("/me"); res.StatusCode == 200 {
@@ -145,12 +149,12 @@ func TestDeclareLost_RemovesBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.Get("/circle/lost").WantHTML("/circle/gone?box=" + string(testBoxKey(2).BoxID())).WantNo("box=" + string(w.key.BoxID()))
-	b.Get("/circle/gone?box=Olive").WantHTML("Report Olive as lost?", "is online, so it can’t be reported as lost", "Only your confirmation is needed.")
+	b.Get("/circle/gone?box=Olive").WantHTML("@gone.head|box=Olive", "@brief.here", "@gone.signs.one")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
-	b.Get("/circle/gone?box=Olive").WantHTML("Olive at Oak Street has been offline since", "Anything saved only at Oak Street since it went offline will be lost")
+	b.Get("/circle/gone?box=Olive").WantHTML("Olive at Oak Street has been offline since", "@brief.lost|house=Oak Street")
 	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Lane", "password", testPassword).WantHTML("The house name doesn’t match.")
-	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong").WantHTML("Wrong password.")
-	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword).WantHTML("Olive was removed from the circle.")
+	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", "wrong").WantHTML("@visit.password.wrong")
+	b.PostForm("/circle/gone", "box", "Olive", "confirm", "Oak Street", "password", testPassword).WantHTML("@gone.done|box=Olive")
 	if w.Roster().IsActive(testBoxKey(2).BoxID()) {
 		t.Error("it is a member still")
 	}
@@ -166,17 +170,17 @@ func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	res := b.Get("/circle/gone?box=Olive")
-	res.WantHTML("What happened?", "even if it’s still online", "Whoever has the box can read its files", "App passwords created on it stop working")
+	res.WantHTML("@gone.fate", "@gone.fate.hint", "@brief.stolen")
 	res = b.PostForm("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", "wrong")
-	res.WantHTML("Wrong password.", `value="stolen" aria-describedby="h-fate" checked`)
+	res.WantHTML("@visit.password.wrong", `value="stolen" aria-describedby="h-fate" checked`)
 	res = b.PostForm("/circle/gone", "box", "Olive", "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
-	res.WantHTML("Olive is permanently blocked from the circle.", "Olive at Oak Street was reported as stolen on", `href="/me"`)
+	res.WantHTML("@gone.done.stolen|box=Olive", "@fault.box-stolen.what|place=Olive at Oak Street", `href="/me"`)
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
 	b.PostForm("/circle/gone", "box", "Hilda", "fate", "burnt", "confirm", "Hill Farm", "password", testPassword)
 	if h, _ := w.Roster().Box(testBoxKey(3).BoxID()); h.Status != roster.StatusLost {
 		t.Errorf("Hilda is %v", h.Status)
 	}
-	b.Get("/circle/gone?box=Hilda").WantHTML("Report Hilda as stolen?", "Hilda at Hill Farm is no longer in the circle.", "Whoever has the box can read its files")
+	b.Get("/circle/gone?box=Hilda").WantHTML("@gone.head.stolen|box=Hilda", "@brief.former|place=Hilda at Hill Farm", "@brief.stolen")
 	b.PostForm("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword)
 	for _, n := range []int{2, 3} {
 		if box, _ := w.Roster().Box(testBoxKey(n).BoxID()); box.Status != roster.StatusStolen {
@@ -194,17 +198,17 @@ func TestDeclareStolen_MarksActiveOrLostBox(t *testing.T) {
 func TestDeclareStolen_AfterTakeoverInTwoHouseCircle(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	olive := testBoxKey(2).BoxID()
-	b.Get("/circle/lost").WantNo("No longer in the circle")
+	b.Get("/circle/lost").WantNo("@circle.left")
 	w.offlineBoxes[olive] = true
-	w.node.takeOver = w.node.commitTakeover
+	w.node.TakeoverErr = nil
 	res := b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
 	res.WantHTML("The circle is now running without Oak Street.", `href="/circle/lost#left">Was a box stolen?`)
 	res = b.Get("/circle/lost")
 	page := "/circle/gone?box=" + string(olive)
 	res.WantHTML(`id="left"`, "Olive at Oak Street<small>since ", `href="`+page+`"`)
-	b.Get(page).WantHTML("Report Olive as stolen?", "Only your confirmation is needed.", `name="box" value="`+string(olive)+`"`)
+	b.Get(page).WantHTML("@gone.head.stolen|box=Olive", "@gone.signs.one", `name="box" value="`+string(olive)+`"`)
 	res = b.PostForm("/circle/gone", "box", string(olive), "fate", "stolen", "confirm", "Oak Street", "password", testPassword)
-	res.WantHTML("Olive is permanently blocked from the circle.")
+	res.WantHTML("@gone.done.stolen|box=Olive")
 	if box, _ := w.Roster().Box(olive); box.Status != roster.StatusStolen {
 		t.Errorf("it is %v", box.Status)
 	}
@@ -220,9 +224,9 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Hill")
 	olive, hilda := "/circle/gone?box=Olive", "/circle/gone?box=Hilda"
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
-	w.node.takeOver = w.node.commitTakeover
+	w.node.TakeoverErr = nil
 	b.PostForm("/circle/takeover", "house1", "Hill Farm", "password", testPassword)
-	w.offlineBoxes[testBoxKey(2).BoxID()], w.node.partitioned = true, true
+	w.offlineBoxes[testBoxKey(2).BoxID()], w.node.CommandErr = true, raftnode.ErrPartitioned
 	w.node.statusesFunc = func() []raftnode.Status {
 		list := w.simulatedStatuses()
 		for i := range list[0].Shards {
@@ -233,8 +237,8 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 	if b.Get(olive); b.Path != "/circle/takeover" {
 		t.Errorf("of a house that is dark: at %s", b.Path)
 	}
-	b.Get(hilda).WantHTML("Report Hilda as stolen?")
-	b.PostForm("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword).WantHTML("Too few houses are online.")
+	b.Get(hilda).WantHTML("@gone.head.stolen|box=Hilda")
+	b.PostForm("/circle/gone", "box", "Hilda", "confirm", "Hill Farm", "password", testPassword).WantHTML("@error.apart")
 }
 
 // TestJoinPage_ListsUnclaimedBoxesWhenClaimed checks that when an invitation is opened at a box
@@ -242,11 +246,11 @@ func TestDeclareStolen_WithoutQuorum(t *testing.T) {
 // inviter's page. Addresses outside the local network are never listed.
 func TestJoinPage_ListsUnclaimedBoxesWhenClaimed(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	w.newBrowser().Get("/p").WantHTML("This box is at Mill Lane, in the circle Riverside.", "No new box was found", "Check again")
+	w.newBrowser().Get("/p").WantHTML("This box is at Mill Lane, in the circle Riverside.", "@taken.none", "@again")
 	w.unclaimedBoxes = []netip.Addr{netip.MustParseAddr("192.168.1.41"), netip.MustParseAddr("203.0.113.9")}
-	res := w.newBrowser().Get("/p").WantHTML("<h1>Is the invitation for this box?</h1>", `href="http://192.168.1.41/p" data-ticket`, "paste your friend’s invitation link")
+	res := w.newBrowser().Get("/p").WantHTML("<h1>Is the invitation for this box?</h1>", `href="http://192.168.1.41/p" data-ticket`, "@taken.paste")
 	res.WantNo("203.0.113.9")
-	res = b.PostForm("/invite/box").WantHTML("New box found", `href="http://192.168.1.41/p#`)
+	res = b.PostForm("/invite/box").WantHTML("@ticket.fresh", `href="http://192.168.1.41/p#`)
 	if ticket := pagetest.Between(res.Body, `href="http://192.168.1.41/p#`, `"`); len(ticket) < 38 {
 		t.Errorf("%q has no invite", ticket)
 	}
@@ -257,7 +261,7 @@ func TestCirclePage_OmitsImplausibleFreeSpace(t *testing.T) {
 	w.server.cfg.QueryFreeBytesByBox = func(context.Context) map[ident.BoxID]int64 {
 		return map[ident.BoxID]int64{testBoxKey(3).BoxID(): 1<<63 - 1}
 	}
-	b.Get("/circle").WantHTML("<small>5.2 GB used</small>").WantNo("<meter", "B free")
+	b.Get("/circle").WantHTML("<small>5.2 GB used</small>").WantNo("<meter", "@circle.free")
 }
 
 func TestCirclePage_LinksToDetailsAndOffersLossOnlyWhenOffline(t *testing.T) {

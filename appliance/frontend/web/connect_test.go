@@ -23,6 +23,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/public/domain"
 	"redhen/provision/pair/qr"
+	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -128,12 +129,12 @@ func connectApp(t *testing.T, b *testBrowser, agent string, pairs ...string) str
 func TestAppLogin_WorksAcrossTwoHouses(t *testing.T) {
 	w, _ := newSingleBoxEnv(t)
 	a, otherServer, b := startAppLogin(t, w, pixelUserAgent), w.newServerAtOtherHouse(), w.newBrowser()
-	res := b.Get(a.Login).WantHTML("Log in to give the app access.")
+	res := b.Get(a.Login).WantHTML("@login.app")
 	res = b.PostForm("/login", "login", "ada", "password", testPassword, "to", html.UnescapeString(pagetest.Between(res.Body, `name="to" value="`, `"`)))
-	res.WantHTML("Nextcloud (Pixel 8)", "to access your files?", "Ada Brown", "Don’t continue if someone sent you this link")
+	res.WantHTML("Nextcloud (Pixel 8)", "@app.head", "Ada Brown", "@app.care.text")
 	a.wantPending(otherServer, "before the yes")
 	for range 2 {
-		b.PostForm(a.loginPath()).WantHTML("Return to the app")
+		b.PostForm(a.loginPath()).WantHTML("@app.done")
 	}
 	c := a.fetchCredentials(otherServer)
 	if c.Server != "http://192.168.1.20" || c.LoginName != "ada" || !w.acceptsPassword("ada", c.AppPassword) || len(w.devices("ada")) != 1 {
@@ -189,7 +190,7 @@ func TestAppLogin_RejectsTruncatedOrExpiredLink(t *testing.T) {
 	a := startAppLogin(t, w, pixelUserAgent)
 	b.PostForm(a.loginPath()[:len(a.loginPath())-40]).WantHTML("This link is incomplete.")
 	w.now = func() time.Time { return time.Now().Add(account.LoginFlowLifetime + time.Minute) }
-	b.Get(a.loginPath()).WantHTML("This link has expired.", "Return to the app and log in again")
+	b.Get(a.loginPath()).WantHTML("@app.late", "@app.again")
 	b.PostForm(a.loginPath())
 	if list := w.devices("ada"); len(list) > 0 {
 		t.Errorf("devices: %+v", list)
@@ -201,10 +202,10 @@ func TestAppLogin_LinkWorksOnlyOnce(t *testing.T) {
 	a, ben := startAppLogin(t, w, pixelUserAgent), w.newLoggedInBrowser("ben")
 	b.PostForm(a.loginPath())
 	secret := a.fetchCredentials(w.server).AppPassword
-	ben.PostForm(a.loginPath()).WantHTML("This link has already been used.")
+	ben.PostForm(a.loginPath()).WantHTML("@app.used")
 	b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID).WantHTML("Nextcloud (Pixel 8)", "” disconnected.")
 	for _, who := range []*testBrowser{b, ben} {
-		who.PostForm(a.loginPath()).WantHTML("This link has already been used.")
+		who.PostForm(a.loginPath()).WantHTML("@app.used")
 	}
 	// Simulate a house that has not seen the first approval of the login link, and so proposes to
 	// add the same app password again. That must have no effect, because the circle state remembers
@@ -256,7 +257,7 @@ func TestAppLogin_ReplacesOldDeviceOnlyOnRequest(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	first := connectApp(t, b, pixelUserAgent)
 	old := w.devices("ada")[0].ID
-	b.Get(startAppLogin(t, w, pixelUserAgent).loginPath()).WantHTML(`value="`+old+`" checked`, "The old connection (since", "Different device")
+	b.Get(startAppLogin(t, w, pixelUserAgent).loginPath()).WantHTML(`value="`+old+`" checked`, "@app.same.again.text", "@app.same.other")
 	second := connectApp(t, b, pixelUserAgent, "instead", old)
 	twin := connectApp(t, b, pixelUserAgent, "instead", "")
 	if w.acceptsPassword("ada", first) || !w.acceptsPassword("ada", second) || !w.acceptsPassword("ada", twin) {
@@ -270,9 +271,9 @@ func TestAppLogin_OffersReplacementAtDeviceLimit(t *testing.T) {
 	for i := range circlestate.MaxAppPasswords {
 		b.PostForm("/me/devices", "device", fmt.Sprint("laptop ", i))
 	}
-	b.PostForm("/me/devices", "device", "one more").WantHTML("Disconnect one in “Settings”")
+	b.PostForm("/me/devices", "device", "one more").WantHTML("@device.full")
 	a := startAppLogin(t, w, pixelUserAgent)
-	b.PostForm(a.loginPath()).WantHTML("Choose one to disconnect.", "laptop 31")
+	b.PostForm(a.loginPath()).WantHTML("@app.full", "laptop 31")
 	b.PostForm(a.loginPath(), "instead", w.devices("ada")[0].ID)
 	if !w.acceptsPassword("ada", a.fetchCredentials(w.server).AppPassword) || w.devices("ada")[0].Name != "laptop 1" {
 		t.Errorf("devices: %+v", w.devices("ada"))
@@ -282,11 +283,11 @@ func TestAppLogin_OffersReplacementAtDeviceLimit(t *testing.T) {
 func TestAppLogin_StaysPendingWhilePartitioned(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	a := startAppLogin(t, w, pixelUserAgent)
-	w.node.partitioned = true
-	b.Get(a.loginPath()).WantHTML("The app may not be able to connect because too few houses are online")
-	b.PostForm(a.loginPath()).WantHTML("Too few houses are online. Nothing is lost", "Allow")
+	w.node.CommandErr = raftnode.ErrPartitioned
+	b.Get(a.loginPath()).WantHTML("@app.apart")
+	b.PostForm(a.loginPath()).WantHTML("@error.apart", "Allow")
 	a.wantPending(w.server, "meanwhile")
-	w.node.partitioned = false
+	w.node.CommandErr = nil
 	b.PostForm(a.loginPath())
 	a.fetchCredentials(w.server)
 }
@@ -303,7 +304,7 @@ func TestAppPassword_QRCodeWorksAndIsShownOnce(t *testing.T) {
 		t.Errorf("the code is %q", code)
 	}
 	res.WantHTML(`href="` + html.EscapeString(code) + `"`)
-	b.Get(b.Path).WantHTML("can’t be shown again").WantNo(secret)
+	b.Get(b.Path).WantHTML("@device.gone").WantNo(secret)
 }
 
 func TestConnectPage_ConnectsThisPhone(t *testing.T) {
@@ -313,7 +314,7 @@ func TestConnectPage_ConnectsThisPhone(t *testing.T) {
 	pagetest.Want(t, beforeSteps, "Only works on the Wi-Fi at Mill Lane")
 	pagetest.Want(t, steps, "no app of its own", "/id1125420102", "details?id=com.nextcloud.client", "f-droid.org/packages/com.nextcloud.client", `name="here"`)
 
-	res = b.PostForm("/me/devices", "way", "phone", "device", "My phone", "here", "on").WantHTML(`href="nc://login/user:ada`, "Open app", "Auto upload").WantNo(`class="qr"`)
+	res = b.PostForm("/me/devices", "way", "phone", "device", "My phone", "here", "on").WantHTML(`href="nc://login/user:ada`, "@device.this.button", "Auto upload").WantNo(`class="qr"`)
 	if secret := pagetest.Between(res.Body, "&amp;password:", "&"); !w.acceptsPassword("ada", secret) {
 		t.Errorf("the password %q of “Open app” is refused", secret)
 	}
@@ -321,9 +322,9 @@ func TestConnectPage_ConnectsThisPhone(t *testing.T) {
 
 func TestConnectPage_CreatesAppPasswordForComputer(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	b.Get("/connect/computer").WantHTML("Create app password", `name="way" value="computer"`)
+	b.Get("/connect/computer").WantHTML("@connect.button", `name="way" value="computer"`)
 
-	b.PostForm("/me/devices", "way", "computer", "device", "").WantHTML("Sync files with your computer")
+	b.PostForm("/me/devices", "way", "computer", "device", "").WantHTML("@connect.computer.head")
 
 	res := b.PostForm("/me/devices", "way", "computer", "device", "Laptop")
 	var values []string // the server address, the username, the password and the WebDAV address
@@ -350,22 +351,22 @@ func TestConnectPage_ChoosesServerAddress(t *testing.T) {
 	pagetest.Want(t, fetch("/connect", &tls.ConnectionState{}), ">https://mill-lane.local<")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	for _, path := range []string{"/connect", "/connect/computer"} {
-		pagetest.Want(t, fetch(path, nil), ">https://hens.example<", "Works at home and away")
+		pagetest.Want(t, fetch(path, nil), ">https://hens.example<", "@connect.world")
 	}
 }
 
 func TestConnectPage_ShowsBackupStatus(t *testing.T) {
 	_, alone := newSingleBoxEnv(t)
-	alone.Get("/connect").WantHTML("as soon as they’re uploaded to one house", "Keep your photos on your phone")
+	alone.Get("/connect").WantHTML("@connect.deletes.text", "@connect.deletes.unsafe")
 	_, b := newTwoHouseEnv(t)
-	b.Get("/connect").WantHTML("Backed up in 2 houses.", "then delete them from your phone yourself")
+	b.Get("/connect").WantHTML("Backed up in 2 houses.", "@connect.deletes.safe")
 }
 
 func TestChangePassword_KeepsAppPasswordsAndWarns(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	secret := connectApp(t, b, pixelUserAgent)
 	res := b.PostForm("/me/password", "old-password", testPassword, "password", "four speckled hens")
-	res.WantHTML("1 app or device stays connected", `href="/me#connected"`, `id="connected"`)
+	res.WantHTML("@me.password.apps.one", `href="/me#connected"`, `id="connected"`)
 	if !w.acceptsPassword("ada", secret) {
 		t.Error("it does not go on")
 	}

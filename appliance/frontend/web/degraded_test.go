@@ -57,6 +57,6 @@ func TestEncryptingPage_ShowsProgressAndOffersNoReset(t *testing.T) {
 		r.Header.Set("Accept", "text/html")
 		body := serveDegraded(t, degraded.Reason{Code: degraded.CodeEncrypting, Percent: 42}, r, nil).Body.String()
 		pagetest.Want(t, body, `<progress max="100" value="42"`)
-		pagetest.WantNo(t, body, "redhen reset", "/unlock")
+		pagetest.WantNo(t, body, "@stuck.anew.line~redhen reset", "/unlock")
 	}
 }

@@ -13,10 +13,8 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
-	"redhen/provision/ident"
 	"redhen/provision/pair"
-	"redhen/provision/roster"
-	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
 // fakeFirstBoot is a fake FirstBootSetup.
@@ -52,13 +50,13 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 	})
 	b := w.newBrowser()
 	res := b.Get("/")
-	res.WantHTML("Setup from the SD card", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: wrong type of value", "Create a circle", "Check again")
+	res.WantHTML("@hello.card.head", "The box has found oak.", "bicycle", "redhen.toml, line 3: &lt;b&gt;this&lt;/b&gt;: wrong type of value", "Create a circle", "@again")
 	b.Get("/claim").WantHTML(`value="Hens"`, `value="Mill Lane"`, `value="ada"`)
 	b.Get("/p").WantHTML(`value="Mill Lane"`, `value="mill"`)
 	c.state = firstboot.State{}
-	b.Get("/").WantHTML("Set up your box").WantNo("refresh")
+	b.Get("/").WantHTML("@hello.head").WantNo("refresh")
 	for _, path := range []string{"/reset", "/receive"} {
-		b.Get(path).WantNo("Setup code")
+		b.Get(path).WantNo("@field.code", "@receive.code")
 	}
 }
 
@@ -69,8 +67,8 @@ func TestSetupPage_ShowsSDCardProgress(t *testing.T) {
 func TestPendingGift_CannotBeClaimedByAccident(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{Stage: firstboot.StageAwaitingApproval, IsGift: true, HasClaimCode: true, VerificationWords: []pair.VerificationWord{{Emoji: "x", Text: "bicycle"}}})
 	b := w.newBrowser()
-	p := b.Get("/").WantHTML("This box is a gift for you", "Get your friend’s approval", "bicycle", "enter the code from the sheet", "Check again")
-	p.WantNo("Create a circle", "Join a circle", `href="/claim"`)
+	p := b.Get("/").WantHTML("@hello.gift.head", "@hello.gift.yes", "bicycle", "@hello.gift.code.text", "@again")
+	p.WantNo("@hello.found", "@hello.join", `href="/claim"`)
 	form := []string{"circle", "Hens", "house", "Mill Lane", "person", "Gil", "login", "gil", "password", testPassword, "code", "ABCD-2345"}
 	for _, try := range []func(){func() { b.Get("/claim") }, func() { b.PostForm("/claim", form...) }} {
 		if try(); b.Path != "/" || w.IsClaimed() {
@@ -102,51 +100,35 @@ func (te *testEnv) admitAsGift() {
 	if err != nil {
 		te.t.Fatal(err)
 	}
-	found := roster.NewCreateCircleChange(roster.CreateCircleBody{
-		CircleName: "Riverside", Box: giver.BoxID(), BoxName: "oak", HouseID: ident.NewHouseID(), HouseName: "Oak Street",
-		KeeperID: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 1, Nonce: roster.NewNonce(),
-	}, giver)
-	r, err := roster.Replay([]roster.Change{found})
-	if err != nil {
-		te.t.Fatal(err)
-	}
-	admit := roster.NewAdmitChange(roster.AdmitBody{
-		Circle: r.Circle(), InviterBox: giver.BoxID(), JoiningBox: te.key.BoxID(), BoxName: "Mabel", House: ident.NewHouseID(), HouseName: "Mill Lane",
-		KeeperID: zoe.ID, KeeperKey: zoe.KeeperKey, Time: 2, IsGift: true,
-	}, giver, te.key)
-	for i, c := range []circlestate.Command{{CreateCircle: &circlestate.CreateCircle{RosterChange: found, Account: zoe}}, {AdmitBox: &circlestate.AdmitBox{RosterChange: admit}}} {
-		c.ID, c.ProposerBox, c.Time = [16]byte{byte(i + 1)}, giver.BoxID(), int64(i+1)
-		te.node.appliedIndex++
-		if out, err := te.node.machine.Apply(te.node.state, te.node.appliedIndex, c); err != nil || out.Code != circlestate.Done {
-			te.t.Fatalf("%q, %v", out.Code, err)
-		}
-	}
+	oak := te.node.Peer(giver)
+	oak.Add(te.t, circlestatetest.Member{Key: giver, CircleName: "Riverside", BoxName: "oak", HouseName: "Oak Street", Keeper: zoe})
+	oak.Add(te.t, circlestatetest.Member{Key: te.key, BoxName: "Mabel", HouseName: "Mill Lane", Keeper: zoe, IsGift: true})
 }
 
 func TestReceiveGift_RequiresCode(t *testing.T) {
 	w, c := newEnvWithSDCard(t, firstboot.State{PresetNames: firstboot.PresetNames{Keeper: "gil"}})
 	w.admitAsGift()
 	b := w.newBrowser()
-	res := b.Get("/").WantHTML("This box is now yours", "The box is at Mill Lane, in the circle Riverside.", "The code is on the sheet", `value="gil"`, `value="Gil"`)
-	res.WantNo("unplug the box")
-	res = b.PostForm("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword).WantHTML("Wrong setup code.")
+	res := b.Get("/").WantHTML("@receive.head", "@receive.text|house=Mill Lane|circle=Riverside", "The code is on the sheet", `value="gil"`, `value="Gil"`)
+	res.WantNo("@hint.code.fresh", "@power.shutdown.done.text")
+	res = b.PostForm("/receive", "code", "ABCD-2346", "person", "Gil", "login", "gil", "password", testPassword).WantHTML("@error.code")
 	if res.StatusCode != http.StatusUnprocessableEntity || c.giftReceived || !w.IsUnclaimedGift() {
 		t.Errorf("taken without the code: %d", res.StatusCode)
 	}
 	b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil", "login", "gil", "password", "short").WantHTML("easy to guess")
 	res = b.PostForm("/receive", "code", "ABCD-2345", "person", "Zoe", "login", "zoe", "password", "not hers at all")
-	res.WantHTML("The account zoe already exists with a different password")
+	res.WantHTML("@said.join.login-there|name=zoe")
 	res = b.PostForm("/receive", "code", "ABCD-2345", "person", "Gil Smith", "login", "gil", "password", testPassword)
 	if res.StatusCode != http.StatusOK || !c.giftReceived || w.IsUnclaimedGift() {
 		t.Fatalf("%d: %s", res.StatusCode, res.Body)
 	}
-	res.WantHTML("Your username is “gil”.")
+	res.WantHTML("@welcome.done|login=gil")
 	me, _ := w.Roster().Box(w.key.BoxID())
 	if gil, err := w.Account("gil"); err != nil || me.KeeperID != gil.ID || gil.InvitedBy == "" {
 		t.Errorf("kept by %v, %v", me.KeeperID, err)
 	}
-	w.newBrowser().Get("/receive").WantHTML("This box is already set up")
-	w.newBrowser().PostForm("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword).WantHTML("This box is already set up")
+	w.newBrowser().Get("/receive").WantHTML("@claimed.title")
+	w.newBrowser().PostForm("/receive", "code", "ABCD-2345", "person", "Eve", "login", "eve", "password", testPassword).WantHTML("@claimed.title")
 }
 
 // TestReceiveGift_ThrottlesWrongCodes checks the code with which the recipient of a preconfigured
@@ -168,7 +150,7 @@ func TestKeeperReset_RequiresBoxCode(t *testing.T) {
 	b := w.newBrowser()
 	b.Get("/login").WantHTML(`href="/reset"`)
 	b.Get("/reset").WantHTML("Reset password", "for ada")
-	b.PostForm("/reset", "code", "nonsense", "new-password", "five white hens").WantHTML("Wrong setup code.")
+	b.PostForm("/reset", "code", "nonsense", "new-password", "five white hens").WantHTML("@error.code")
 	b.PostForm("/reset", "code", "ABCD-2345", "new-password", "short").WantHTML("easy to guess")
 	if c.newPassword != "" {
 		t.Fatalf("set to %q", c.newPassword)

@@ -71,10 +71,10 @@ func TestForm_RemembersPasswordAsToken(t *testing.T) {
 	if m == nil || m[1] != "typed-password" || strings.Contains(res.Body, testPassword) {
 		t.Fatalf("%v; or the password is shown", m)
 	}
-	res.WantHTML("Leave empty to use the password you just entered.")
+	res.WantHTML("@typed")
 	other := w.newBrowser()
 	other.FormRemoteAddr = "192.168.1.77:4711"
-	other.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2]).WantHTML("Enter a password.")
+	other.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Eve", "typed-password", m[2]).WantHTML("@need.password")
 	res = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "login", "ada", "password", "", "typed-password", m[2])
 	res.WantHTML("Your username is “ada”")
 	w.newLoggedInBrowser("ada")
@@ -116,9 +116,9 @@ func TestLogin_ExplainsNotSecureWarning(t *testing.T) {
 	w := newTestEnv(t)
 	w.createCircle()
 	b := w.newBrowser()
-	b.Get("/login").WantHTML("Why does my browser say “Not secure”?", "Remote access encrypts your connection")
+	b.Get("/login").WantHTML("@clear.head", "@clear.none")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example"}
 	b.Get("/login").WantHTML(`href="https://hens.example/"`)
 	b.Host = "localhost"
-	b.Get("/login").WantNo("Not secure")
+	b.Get("/login").WantNo("@clear.head")
 }

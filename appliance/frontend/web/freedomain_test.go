@@ -55,7 +55,7 @@ func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	b.Get("/circle/name").WantHTML(`href="/circle/name?way=free"`)
 	w.freeDomain.offline = true
-	b.Get("/circle/name?way=free").WantHTML("desec.io isn’t responding", "Use my desec.io account")
+	b.Get("/circle/name?way=free").WantHTML("@name.letters.none", "@name.account")
 	w.freeDomain.offline = false
 	res := b.Get("/circle/name?way=free")
 	_, captchaPath, _ := strings.Cut(res.Body, `img src="`)
@@ -72,15 +72,15 @@ func TestFreeDomain_RegistersWithCaptcha(t *testing.T) {
 		t.Errorf("misread letters: %d", res.StatusCode)
 	}
 	res = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", "wrong horse")
-	if pagetest.Want(t, res.Body, "Wrong password."); w.freeDomain.pendingRequest != nil {
+	if pagetest.Want(t, res.Body, "@visit.password.wrong"); w.freeDomain.pendingRequest != nil {
 		t.Error("wished without the password")
 	}
 	res = b.PostForm("/circle/name/free", "domain", "hens", "email", "anna@example.org", "picture", pic, "letters", "12H45", "password", testPassword)
 	res.WantHTML("Open the link in the email sent to anna@example.org.", "hens.dedyn.io", `data-live="/live/name"`)
 	w.freeDomain.pendingRequest.Expired = true
-	b.Get("/circle/name").WantHTML("The link in the email has expired")
+	b.Get("/circle/name").WantHTML("@name.wish.late")
 	res = b.PostForm("/circle/name/free/end")
-	if pagetest.Want(t, res.Body, "Characters in the image"); w.freeDomain.pendingRequest != nil {
+	if pagetest.Want(t, res.Body, "@field.letters"); w.freeDomain.pendingRequest != nil {
 		t.Error("the wish stands")
 	}
 	b.PostForm("/circle/name/account", "domain", "hens", "email", "a@b.c", "desec-password", "theirs", "password", testPassword)

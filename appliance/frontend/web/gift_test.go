@@ -27,17 +27,17 @@ import (
 func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	p := b.PostForm("/invite/gift", "invitee", "", "house", "Quay Cottage")
-	if pagetest.Want(t, p.Body, "Enter your friend’s name."); p.StatusCode != http.StatusUnprocessableEntity {
+	if pagetest.Want(t, p.Body, "@need.invitee"); p.StatusCode != http.StatusUnprocessableEntity {
 		t.Errorf("%d", p.StatusCode)
 	}
-	b.PostForm("/invite/gift", "invitee", "Dora", "house", "Oak Street").WantHTML("This name is taken in this circle.")
-	p = b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short").WantHTML("Can’t save these Wi-Fi details")
+	b.PostForm("/invite/gift", "invitee", "Dora", "house", "Oak Street").WantHTML("@error.name-taken")
+	p = b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "short").WantHTML("@gift.wifi.wrong")
 	p.WantNo(`value="short"`)
 	if len(w.inviter.Tickets()) != 0 {
 		t.Error("a ticket was made for a gift that was not")
 	}
 	p = b.PostForm("/invite/gift", "invitee", "Dora Finch", "house", "Quay Cottage", "wifi", "Quay", "wifi-password", "a long password", "country", "gb")
-	p.WantHTML("Box for Quay Cottage", "asked to approve the box here", "Cancel gift")
+	p.WantHTML("Box for Quay Cottage", "@present.plug.yes", "@present.revoke")
 	at := b.Path
 	get := func(b *testBrowser, path string) pagetest.Response { return b.Fetch(path) }
 	res := get(b, at+"/redhen.toml")
@@ -48,9 +48,9 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	pagetest.Want(t, settings, "Quay Cottage", "dora.finch", "a long password", "ticket")
 	res = get(b, at+"/card")
 	card := res.Body
-	pagetest.Want(t, card, "A box for Dora Finch", "gift from Ada Brown", "joins the Wi-Fi network Quay automatically", "creates its own Wi-Fi network, redhen-")
+	pagetest.Want(t, card, "A box for Dora Finch", "gift from Ada Brown", "@card.plug.wifi|name=Quay", "creates its own Wi-Fi network, redhen-")
 	ticket := w.inviter.Tickets()[0]
-	if strings.Contains(card, "a long password") || ticket.GiftRecipient != pair.GiftRecipient("Quay Cottage", "Dora Finch") || strings.Contains(card, settings[strings.Index(settings, "ticket"):][10:60]) {
+	if strings.Contains(card, "a long password") || ticket.GiftRecipient != pair.GiftRecipient("Quay Cottage", "Dora Finch") || strings.Contains(card, settings[strings.Index(settings, "ticket"):][10:60]) { // not a message
 		t.Errorf("the card says too much, or the ticket is another's: %+v", ticket)
 	}
 	pagetest.Want(t, res.Header.Get("Content-Security-Policy"), "default-src 'none'", "sandbox")
@@ -58,10 +58,10 @@ func TestGift_CreatesPrivateSettingsAndCard(t *testing.T) {
 	for _, path := range []string{at, at + "/redhen.toml", at + "/card"} {
 		get(ben, path).WantStatus(http.StatusSeeOther)
 	}
-	b.Get("/invite/gift").WantHTML("Pending gifts", "For Dora Finch at Quay Cottage")
+	b.Get("/invite/gift").WantHTML("@gift.open", "For Dora Finch at Quay Cottage")
 	b.Get("/invite/box").WantHTML("For Dora Finch at Quay Cottage")
-	b.PostForm("/invite/box/revoke", "ticket", ticket.ID).WantHTML("Invitation cancelled.")
-	b.Get("/invite/gift").WantNo("Pending gifts")
+	b.PostForm("/invite/box/revoke", "ticket", ticket.ID).WantHTML("@invite.revoked")
+	b.Get("/invite/gift").WantNo("@gift.open")
 }
 
 func TestGift_CarriesNameAndTimeZone(t *testing.T) {
@@ -107,9 +107,9 @@ func TestGift_ExtendsOnlyUnusedTicket(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Get("/invite/gift").WantHTML("<h3>Quay</h3>", "This gift has expired")
-	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantHTML("can join for another 30 days", "This box hasn’t joined yet")
+	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantHTML("@gift.extended", "@gift.waiting")
 	b.PostForm("/invite/box/revoke", "ticket", ticket.ID())
-	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantNo("Quay", "another 30 days")
+	b.PostForm("/invite/gift/extend", "ticket", ticket.ID()).WantNo("Quay", "@gift.extended")
 }
 
 // fakeGiverLink records the typed addresses.
@@ -136,7 +136,7 @@ func TestWaitingGift_TakesGiverAddressOnlyWithCode(t *testing.T) {
 	w.server.cfg.GiverLink = link
 	b := w.newBrowser()
 	b.Get("/").WantHTML("This box is a gift for Clara Weiß", `action="/receive/address"`)
-	b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2346").WantHTML("Wrong setup code.")
+	b.PostForm("/receive/address", "giver-address", "anna.example.org:4717", "code", "ABCD-2346").WantHTML("@error.code")
 	res := b.PostForm("/receive/address", "giver-address", "anna.example.org:99999", "code", "ABCD-2345")
 	if pagetest.Want(t, res.Body, "65535", `<details class="soft" open>`); len(link.typed) > 0 {
 		t.Errorf("stored %v", link.typed)
@@ -187,7 +187,7 @@ func TestReceiveGift_OverHotspotTellsHomeAddress(t *testing.T) {
 	w.server.cfg.WifiController = radio
 	w.admitAsGift()
 	b := w.newBrowser()
-	b.Get("/").WantHTML("isn’t connected to a network")
+	b.Get("/").WantHTML("@receive.offline")
 	radio.homeURL, radio.isPaused = home, true
 	res := b.Get("/")
 	if pagetest.Want(t, res.Body, home, "switch back to your home Wi-Fi"); strings.Contains(res.Body, `action="/receive"`) {
@@ -258,20 +258,20 @@ func TestGift_BoxWritesSDCard(t *testing.T) {
 	b := w.newLoggedInBrowser("ada")
 	res := b.PostForm("/invite/gift", "invitee", "Dora", "house", "Quay Cottage")
 	at := b.Path
-	res.WantHTML("This box can write redhen", "SD32G, 29.7 GiB contains data from a box")
+	res.WantHTML("@bake.text", "SD32G, 29.7 GiB contains data from a box")
 	res.WantNo("/dev/sda")
-	b.PostForm(at+"/bake", "onto", "/dev/sdb").WantHTML("Confirm that the card can be erased")
-	b.PostForm(at+"/bake", "onto", "/dev/sda", "gone", "yes").WantHTML("The SD card is missing")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb").WantHTML("@bake.say-so")
+	b.PostForm(at+"/bake", "onto", "/dev/sda", "gone", "yes").WantHTML("@bake.no-card")
 	ben := w.newLoggedInBrowser("ben")
 	assertNeedsPassword(t, b, at+"/bake", "password", "onto", "/dev/sdb", "gone", "yes")
-	ben.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("This isn’t your box")
-	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("Writing the card SD32G, 29.7 GiB for Quay Cottage", "Check again")
+	ben.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("@box.not-yours")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("Writing the card SD32G, 29.7 GiB for Quay Cottage", "@again")
 	if got := <-o.startedWrites; got != "/dev/sdb for Quay Cottage" {
 		t.Errorf("bakes %s", got)
 	}
-	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("Another card is being written.")
+	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword).WantHTML("@bake.busy")
 	o.writeResults <- fmt.Errorf("verify: %w", onto.ErrReadBackMismatch)
-	b.waitForText(at, "worn out or fake")
+	b.waitForText(at, "@bake.differs")
 	b.PostForm(at+"/bake", "onto", "/dev/sdb", "gone", "yes", "password", testPassword)
 	<-o.startedWrites
 	o.writeResults <- nil

@@ -25,11 +25,7 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Otto", "ben", "Ben Carter")
 	w.admitBox(3, "Hill Top", "Hilda", "cleo", "Cleo Dale")
 	markUpdated := func(n int) {
-		w.node.appliedIndex++
-		c := circlestate.Command{ID: [16]byte{0xff, byte(n)}, ProposerBox: testBoxKey(n).BoxID(), SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}}
-		if out, err := w.node.machine.Apply(w.node.state, w.node.appliedIndex, c); err != nil || out.Code != circlestate.Done {
-			t.Fatal(out, err)
-		}
+		w.node.Peer(testBoxKey(n)).MustApply(t, circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	}
 	markUpdated(1)
 	markUpdated(3)
@@ -44,10 +40,10 @@ func TestHandover_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	}
 	b = w.newLoggedInBrowser("ada")
 	b.Get("/").WantHTML(old)
-	w.newLoggedInBrowser("cleo").Get("/circle/gone?box=Otto").WantHTML("invite another friend’s box")
+	w.newLoggedInBrowser("cleo").Get("/circle/gone?box=Otto").WantHTML("@signs.old")
 
 	markUpdated(2)
-	b.Get("/").WantHTML("no record of who helped reset your password")
+	b.Get("/").WantHTML("@torch.next.unknown")
 	if err := w.ResetPassword(t.Context(), "ada", testPassword); err != nil {
 		t.Fatal(err)
 	}

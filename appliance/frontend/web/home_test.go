@@ -43,7 +43,7 @@ func TestHome_SummarizesHousesInOneLine(t *testing.T) {
 	res := b.Get("/")
 	pagetest.Want(t, pagetest.Between(res.Body, `class="calmline`, "</section>"), `href="/circle"`, "Backed up in ")
 	res.WantHTML("Hill Farm has been offline since")
-	res.WantNo(`class="houses"`, "joined the circle", `class="fault`, `class="note call"`)
+	res.WantNo(`class="houses"`, "@diary.box-admitted", `class="fault`, `class="note call"`)
 	pagetest.Want(t, b.firstLiveEvent("/live/circle"), `class="house away"`, "Ben Carter", "Offline since")
 }
 
@@ -104,9 +104,9 @@ func TestNotices_HaveUniqueStableKeys(t *testing.T) {
 
 func TestHome_ShowsRecentFiles(t *testing.T) {
 	_, b := newSingleBoxEnv(t)
-	pagetest.WantNo(t, b.fetchHomeContent(), "Recent files")
+	pagetest.WantNo(t, b.fetchHomeContent(), "@home.lately")
 	b.Upload("/files/ada?do=upload", "files", "<b>100% #1.txt", "hens")
-	pagetest.Want(t, b.fetchHomeContent(), "Recent files", `href="/files/ada/%3Cb%3E100%25%20%231.txt"`, "&lt;b&gt;100% #1.txt")
+	pagetest.Want(t, b.fetchHomeContent(), "@home.lately", `href="/files/ada/%3Cb%3E100%25%20%231.txt"`, "&lt;b&gt;100% #1.txt")
 }
 
 // unreachableSpace is a space in a house that does not respond. Its reads block until the test
@@ -141,11 +141,11 @@ func TestHome_RendersWhileSpaceIsUnreachable(t *testing.T) {
 	w := newTestEnvWith(t, func(c *testConfig) { c.SpaceOpener = unreachableSpace{spacetest.New(t), unblock} })
 	w.createCircle()
 	b := w.newLoggedInBrowser("ada")
-	res := b.Get("/").WantHTML("Your files are only stored here.", "Loading photos…")
+	res := b.Get("/").WantHTML("Your files are only stored here.", "@home.coming")
 	pagetest.Want(t, b.firstLiveEvent("/live/home"), "Your files are only stored here.")
 	close(unblock)
-	pagetest.Want(t, b.fetchHomeContent(), "Your photos and files are temporarily unavailable")
-	pagetest.WantNo(t, res.Body+b.fetchHomeContent(), "checklist", "No photos yet")
+	pagetest.Want(t, b.fetchHomeContent(), "@home.away")
+	pagetest.WantNo(t, res.Body+b.fetchHomeContent(), "checklist", "@photos.none")
 }
 
 func TestEmergencyCard_ListsAddressesAndContacts(t *testing.T) {
@@ -153,12 +153,12 @@ func TestEmergencyCard_ListsAddressesAndContacts(t *testing.T) {
 	for _, path := range []string{"/me", "/circle/manage"} {
 		b.Get(path).WantHTML(`href="/me/card"`)
 	}
-	b.Get("/me/card").WantHTML("There’s only one house so far.").WantNo("in the other houses", "backed up with friends", `class="qr"`)
+	b.Get("/me/card").WantHTML("@fridge.alone").WantNo("@fridge.leave.text", "@fridge.head", `class="qr"`)
 
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben <Carter>")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}
 	res := b.Get("/me/card").WantHTML("<strong>ada</strong>", "On any friend’s Wi\u2011Fi, open", "redhen.local", "<strong>hens.example.org</strong>", `class="qr"`,
-		"Oak Street", "Ben &lt;Carter&gt;", "my box", "After a fire").WantNo(testPassword, "only one house", "mill-lane")
+		"Oak Street", "Ben &lt;Carter&gt;", "my box", "@fridge.fire").WantNo(testPassword, "@fridge.alone", "mill-lane")
 	if n := strings.Count(res.Body, `class="number"`); n != 1 {
 		t.Errorf("%d lines for phone numbers", n)
 	}

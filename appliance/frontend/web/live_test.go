@@ -30,9 +30,9 @@ func TestLiveUpdates_CountHousesWithCopies(t *testing.T) {
 	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
 	pagetest.Want(t, b.firstLiveEvent("/live/kept/ada"), "data: ", "Stored in 1 house: Mill Lane. Offline houses aren’t counted.")
-	pagetest.Want(t, b.firstLiveEvent("/live/where/ada/hens.txt"), "is offline and will catch up later", `class="egg"`)
+	pagetest.Want(t, b.firstLiveEvent("/live/where/ada/hens.txt"), "@where.away", `class="egg"`)
 	clear(w.offlineBoxes)
-	pagetest.Want(t, b.firstLiveEvent("/live/kept/ada"), "Backed up in 2 houses:")
+	pagetest.Want(t, b.firstLiveEvent("/live/kept/ada"), "@kept.houses|n=2")
 	if body := b.firstLiveEvent("/live/kept/ben"); len(body) == 0 || w.server.renderer.OpenEventStreamCount() != 0 {
 		t.Errorf("somebody else’s: %q", body)
 	}

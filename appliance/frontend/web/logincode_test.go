@@ -8,6 +8,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/public/domain"
+	"redhen/raftnode"
 )
 
 // extractLinkPath returns the path of the link on a page that starts with prefix.
@@ -48,7 +49,7 @@ func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 		if len(other.Cookies) != 0 {
 			t.Error("looking at it logs in")
 		}
-		res = other.PostForm(path).WantHTML("Backup status")
+		res = other.PostForm(path).WantHTML("@home.title")
 		house.newBrowser().PostForm(path).WantStatus(410).WantHTML("This code is no longer valid.")
 		if other.Get(path); other.Path != "/" {
 			t.Errorf("back to the code that logged in here: at %s", other.Path)
@@ -56,7 +57,7 @@ func TestDeviceLogin_WorksOnceAtEachHouse(t *testing.T) {
 	}
 	ben := w.newLoggedInBrowser("ben")
 	res = b.PostForm("/me/another").WantHTML("enter")
-	ben.Get(extractLinkPath(t, res.Body, "/enter/")).WantHTML("Log in as Ada Brown?", "Ben Carter will be logged out on this device.")
+	ben.Get(extractLinkPath(t, res.Body, "/enter/")).WantHTML("Log in as Ada Brown?", "@enter.else|you=Ben Carter")
 }
 
 // TestLinkHandout_ListsOnlyReachableURLs checks the URLs in the message that passes a login link on
@@ -69,12 +70,12 @@ func TestLinkHandout_ListsOnlyReachableURLs(t *testing.T) {
 	b.Host = "localhost:8080"
 	b.PostForm("/login", "login", "ada", "password", testPassword)
 	res := b.PostForm("/me/another")
-	if pagetest.Want(t, res.Body, "The link and the QR code only work on the Wi-Fi at Mill Lane.", "only works on the following Wi-Fi network:", "On the Wi-Fi at Mill Lane:\nhttp://mabel.local:8080/enter/"); strings.Contains(res.Body, "From anywhere") || strings.Contains(res.Body, "http://localhost") {
+	if pagetest.Want(t, res.Body, "@handout.here.both|house=Mill Lane", "@door.only", "On the Wi-Fi at Mill Lane:\nhttp://mabel.local:8080/enter/"); pagetest.Contains(res.Body, "@door.world") || strings.Contains(res.Body, "http://localhost") {
 		t.Errorf("addresses that nobody else can open: %s", pagetest.Between(res.Body, "<textarea", "</textarea>"))
 	}
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
 	res = b.PostForm("/me/another")
-	if pagetest.Want(t, res.Body, "From anywhere:\nhttps://hens.dedyn.io/enter/"); strings.Contains(res.Body, "only works on the following Wi-Fi") {
+	if pagetest.Want(t, res.Body, "From anywhere:\nhttps://hens.dedyn.io/enter/"); pagetest.Contains(res.Body, "@door.only") {
 		t.Error("an address for everywhere opens on one Wi-Fi only")
 	}
 }
@@ -88,7 +89,7 @@ func TestShortLink_RedirectsUntilExpiry(t *testing.T) {
 	other := w.newBrowser()
 	other.Get("/c/" + strings.ReplaceAll(strings.ToUpper(short[3:]), "0", "O")).WantHTML("Log in as Ada Brown?")
 	res = other.Get("/c/hxk4-92mf-7qdt")
-	if pagetest.Want(t, res.Body, "This short link doesn’t work.", "Mill Lane"); res.StatusCode != 404 {
+	if pagetest.Want(t, res.Body, "@code.short", "Mill Lane"); res.StatusCode != 404 {
 		t.Errorf("nobody made it: %d", res.StatusCode)
 	}
 	w.now = func() time.Time { return time.Now().Add(time.Hour) }
@@ -129,9 +130,9 @@ func TestLoginCode_ExplainsWhyInvalid(t *testing.T) {
 	} {
 		w.newBrowser().Get(c.path).WantStatus(c.code).WantHTML(c.want)
 	}
-	w.node.partitioned = true // a partitioned house may not know of the invitation yet
-	w.newBrowser().Get("/welcome/abcdefghabcdefghabcdefgh").WantStatus(503).WantHTML("This invitation isn’t recognised here.")
-	w.node.partitioned = false
+	w.node.CommandErr = raftnode.ErrPartitioned // a partitioned house may not know of the invitation yet
+	w.newBrowser().Get("/welcome/abcdefghabcdefghabcdefgh").WantStatus(503).WantHTML("@code.invite-apart")
+	w.node.CommandErr = nil
 	w.now = func() time.Time { return time.Now().Add(25 * time.Hour) }
 	w.newBrowser().Get(path).WantStatus(410).WantHTML("Ask the sender for a new code for Ben Carter")
 }
@@ -143,26 +144,26 @@ func TestPasswordReset_WithKeeperLink(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	ben := w.newLoggedInBrowser("ben")
 	w.newBrowser().Get("/login").WantHTML(`href="/forgot"`)
-	p := w.newBrowser().Get("/forgot").WantHTML("without losing any files", "redhen-reset.txt", "sudo redhen account password NAME --reset")
+	p := w.newBrowser().Get("/forgot").WantHTML("@forgot.text", "redhen-reset.txt", "@forgot.linux.line")
 	p.WantNo("Ada", "Ben Carter", "Oak Street") // the page is public
 	b.Get("/circle/people/ben").WantHTML(`href="/circle/help?who=ben"`)
 	b.Get("/circle/people/ada").WantNo("who=ada")
-	b.PostForm("/circle/help", "who", "ben", "password", "not hers at all").WantHTML("Wrong password.")
-	p = b.PostForm("/circle/help", "who", "ben", "password", testPassword).WantHTML("Ask Ben Carter to scan this code")
+	b.PostForm("/circle/help", "who", "ben", "password", "not hers at all").WantHTML("@visit.password.wrong")
+	p = b.PostForm("/circle/help", "who", "ben", "password", testPassword).WantHTML("@help.link.text|name=Ben Carter")
 	path := extractLinkPath(t, p.Body, "/reset/")
 	friend := w.atBox(2).newBrowser()
-	b.Get(path).WantHTML("This link is for Ben Carter, but Ada Brown is logged in here.")
-	friend.Get(path).WantHTML("your username is “ben”.", "Another keeper still can.")
+	b.Get(path).WantHTML("@code.else|name=Ben Carter|you=Ada Brown")
+	friend.Get(path).WantHTML("@reset.text|login=ben", "Another keeper still can.")
 	friend.PostForm(path, "password", "short").WantHTML("easy to guess")
 	p = friend.PostForm(path, "password", "a new one for ben").WantHTML("Password changed for “ben”.")
-	friend.Get("/circle/log").WantHTML("Ada Brown helped Ben Carter set a new password.")
-	p.WantNo("physical access")
+	friend.Get("/circle/log").WantHTML("@diary.password-reset.helped|by=Ada Brown|name=Ben Carter")
+	p.WantNo("@forgot.self.text")
 	if code := w.newBrowser().PostForm(path, "password", "one more for ben").StatusCode; code != 410 {
 		t.Errorf("a second time: %d", code)
 	}
 	ben.Fetch("/files/ben").WantStatus(303)
 	ben.Get("/files/ben").WantHTML("You’ve been logged out.")
-	w.newBrowser().Get("/files/ben").WantNo("logged out")
+	w.newBrowser().Get("/files/ben").WantNo("@enter.else~logged out")
 }
 
 // TestRemoveAccount_RequiresKeeperAndConfirmation checks that a keeper can remove the account of a
@@ -174,10 +175,10 @@ func TestRemoveAccount_RequiresKeeperAndConfirmation(t *testing.T) {
 	clara := w.newBrowser()
 	clara.PostForm(extractLinkPath(t, p.Body, "/welcome/"), "person", "Clara", "login", "clara", "password", testPassword)
 	b.Get("/circle/help?who=clara").WantHTML(`href="/circle/end?who=clara"`)
-	b.PostForm("/circle/end", "who", "clara", "login-name", "ada", "password", testPassword).WantHTML("The username doesn’t match “clara”. Nothing was changed.")
-	b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all").WantHTML("Wrong password.")
+	b.PostForm("/circle/end", "who", "clara", "login-name", "ada", "password", testPassword).WantHTML("@end.name|login=clara")
+	b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", "not hers at all").WantHTML("@visit.password.wrong")
 	clara.PostForm("/circle/end", "who", "ada", "login-name", "ada", "password", testPassword).WantHTML("Ask a keeper")
-	b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", testPassword).WantHTML("Clara’s account is closed. Their files have been kept.")
+	b.PostForm("/circle/end", "who", "clara", "login-name", "clara", "password", testPassword).WantHTML("@end.done|name=Clara")
 	clara.Fetch("/files/clara").WantStatus(303)
 	b.PostForm("/circle/end", "who", "ben", "login-name", "ben", "password", testPassword).WantHTML("Nothing was changed")
 	if _, err := w.Account("ben"); err != nil {
@@ -194,8 +195,8 @@ func TestNonKeeper_CannotResetPasswordsOrConfigureBox(t *testing.T) {
 	clara.PostForm(path, "person", "Clara", "login", "clara", "password", testPassword)
 	clara.Get("/circle/help?who=ada").WantHTML("Ask a keeper")
 	clara.PostForm("/circle/help", "who", "ada", "password", testPassword).WantNo("/reset/")
-	clara.Get("/box").WantHTML("This isn’t your box")
-	clara.PostForm("/box", "given", "1").WantHTML("This isn’t your box")
+	clara.Get("/box").WantHTML("@box.not-yours")
+	clara.PostForm("/box", "given", "1").WantHTML("@box.not-yours")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 0 {
 		t.Errorf("%+v, %v", settings, err)
 	}
@@ -207,8 +208,8 @@ func TestInvitations_ListedAndRevoked(t *testing.T) {
 	path := extractLinkPath(t, res.Body, "/welcome/")
 	res = b.Get("/circle").WantHTML("Invited", "<strong>Clara</strong>", "by Ada Brown, expires")
 	b.Get("/circle/manage").WantHTML("People in this circle: 1. Pending invitations: 1.", "up to 100 people")
-	b.PostForm("/circle/uninvite", "which", pagetest.Between(res.Body, `name="which" value="`, `"`)).WantHTML("Invitation cancelled.")
-	b.Get("/circle/manage").WantHTML("People in this circle: 1 (maximum 100).")
+	b.PostForm("/circle/uninvite", "which", pagetest.Between(res.Body, `name="which" value="`, `"`)).WantHTML("@invite.revoked")
+	b.Get("/circle/manage").WantHTML("@circle.most|n=1|most=100")
 	if code := w.newBrowser().Get(path).StatusCode; code != 410 {
 		t.Errorf("it still holds: %d", code)
 	}
@@ -222,27 +223,27 @@ func TestSettings_SaveQuotaAndCopies(t *testing.T) {
 	for _, bad := range []string{"much", "-3", "NaN", "1e99"} {
 		b.PostForm("/box", "given", bad, "hold", "ben").WantHTML("such as 500")
 	}
-	b.PostForm("/box", "given", "0,5").WantHTML("Saved. Moving backups may take a while.", `value="0.5"`, `value="ben">`)
+	b.PostForm("/box", "given", "0,5").WantHTML("@box.done", `value="0.5"`, `value="ben">`)
 	settings, err := w.BoxSettings()
 	ben, _ := w.Account("ben")
 	if err != nil || settings.CircleQuota != 500_000_000 || len(settings.RefusedAccounts) != 1 || settings.RefusedAccounts[0] != ben.ID {
 		t.Errorf("%+v, %v", settings, err)
 	}
-	b.PostForm("/me/copies", "copies", "2").WantHTML("2 copies will be kept", `<option selected>2</option>`)
-	b.PostForm("/me/copies", "copies", "99").WantHTML("Select a number.")
+	b.PostForm("/me/copies", "copies", "2").WantHTML("@me.copies.done|n=2", `<option selected>2</option>`)
+	b.PostForm("/me/copies", "copies", "99").WantHTML("@need.copies")
 }
 
 // TestForms_ExplainPartition checks that a form explains in plain words when the circle cannot
 // commit a change because this box is partitioned.
 func TestForms_ExplainPartition(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	w.node.partitioned = true
+	w.node.CommandErr = raftnode.ErrPartitioned
 	for _, form := range [][]string{{"/box", "given", "5"}, {"/me/copies", "copies", "2"}, {"/me/devices", "device", "laptop"}, {"/invite/person", "person", "Clara"}} {
 		res := b.PostForm(form[0], form[1:]...)
 		if res.StatusCode != 422 && res.StatusCode != 503 {
 			t.Errorf("%s: %d", form[0], res.StatusCode)
 		}
-		res.WantHTML("Too few houses are online. Nothing is lost")
+		res.WantHTML("@error.apart")
 	}
 }
 

@@ -13,10 +13,10 @@ func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	phone, ben := w.newLoggedInBrowser("ada"), w.newLoggedInBrowser("ben")
 	phone.PostForm("/me/devices", "device", "My phone")
 	res := b.PostForm("/me/devices/remove", "which", w.devices("ada")[0].ID)
-	pagetest.Want(t, pagetest.Between(res.Body, "” disconnected.", "<h1>"), "log out of its browser too, as you may still be logged in", `action="/me/elsewhere"`, "Log out everywhere else")
+	pagetest.Want(t, pagetest.Between(res.Body, "” disconnected.", "<h1>"), "@me.device.removed.browser", `action="/me/elsewhere"`, "@me.elsewhere.button")
 	phone.PostForm("/me/devices", "device", "made in between")
 
-	b.PostForm("/me/elsewhere").WantHTML("You’re logged out everywhere else.", "change it below", "View connected devices", "Your username is")
+	b.PostForm("/me/elsewhere").WantHTML("@me.elsewhere.done", "@me.elsewhere.password", "View connected devices", "Your username is")
 	phone.PostForm("/me/devices", "device", "made too late")
 	if got := w.devices("ada"); len(got) != 1 {
 		t.Errorf("the phone's browser still makes passwords: %d are there", len(got))
@@ -24,5 +24,5 @@ func TestLogoutElsewhere_EndsSessionOfStolenPhone(t *testing.T) {
 	for who, want := range map[*testBrowser]string{b: `action="/me/elsewhere"`, ben: "Your username is", w.newLoggedInBrowser("ada"): "Your username is", phone: `action="/login"`} {
 		who.Get("/me").WantHTML(want)
 	}
-	b.Get("/me/card").WantHTML("Log out everywhere else")
+	b.Get("/me/card").WantHTML("@me.elsewhere.button")
 }

@@ -25,6 +25,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/maintenance/scrub"
@@ -215,15 +216,11 @@ func (te *testEnv) runInBackground() {
 // waitForText polls a page until it contains want, and returns it.
 func (b *testBrowser) waitForText(path, want string) string {
 	b.T.Helper()
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
-		if res := b.Get(path); strings.Contains(res.Body, want) {
-			return res.Body
-		}
-		time.Sleep(5 * time.Millisecond)
+	var res pagetest.Response
+	if !testkit.Poll(2*time.Minute, 5*time.Millisecond, func() bool { res = b.Get(path); return pagetest.Contains(res.Body, want) }) {
+		b.T.Fatalf("timed out waiting for %q in %v", want, res)
 	}
-	res := b.Get(path)
-	b.T.Fatalf("%s does not come to say %q: %s", path, want, res.Body)
-	return ""
+	return res.Body
 }
 
 // newTwoHouseEnv returns a circle of two houses, and a browser in which Ada is logged in at the
@@ -239,42 +236,42 @@ func TestDrill_RunsAndShowsProgress(t *testing.T) {
 	w.runInBackground()
 	w.maintenance.blocker = make(chan struct{})
 	body := b.Get("/circle/drill").Body
-	pagetest.Want(t, body, "goes offline for a minute", "<option>Oak Street</option>", "Fire drills on Mabel")
+	pagetest.Want(t, body, "@drill.text", "<option>Oak Street</option>", "Fire drills on Mabel")
 	pagetest.WantNo(t, body, "<option>Mill Lane</option>")
-	b.PostForm("/circle/drill", "house", "Oak Street").WantStatus(http.StatusUnprocessableEntity).WantHTML("Enter a password.")
+	b.PostForm("/circle/drill", "house", "Oak Street").WantStatus(http.StatusUnprocessableEntity).WantHTML("@need.password")
 	b.PostForm("/circle/drill", "house", "Oak Street", "password", testPassword)
 	body = b.waitForText("/circle/drill", "stored in 1 house")
-	pagetest.Want(t, body, "Testing without Oak Street", "logging in, opening files and saving files worked; the test file is stored in 1 house", "Check again")
+	pagetest.Want(t, body, "Testing without Oak Street", "@drill.proof.one", "@again")
 	b.PostForm("/circle/drill", "house", "Nowhere", "password", testPassword) // ignored, because only one simulated outage (drill) runs at a time
 	close(w.maintenance.blocker)
-	body = b.waitForText("/circle/drill", "was offline for a minute and has reconnected.")
+	body = b.waitForText("/circle/drill", "@drill.report.good")
 	if w.maintenance.lastDrill != "Oak Street by ada" {
 		t.Errorf("%q", w.maintenance.lastDrill)
 	}
-	pagetest.Want(t, body, "Start drill")
+	pagetest.Want(t, body, "@drill.button")
 	b.PostForm("/circle/drill", "house", "Nowhere", "password", testPassword)
-	b.waitForText("/circle/drill", "There’s no house with that name.")
+	b.waitForText("/circle/drill", "@said.no-house")
 	body = b.PostForm("/circle/drill/consent", "part", "no").Body
-	pagetest.Want(t, body, "Fire drills are off for Mabel.", "Take part")
+	pagetest.Want(t, body, "@drill.consent.no|box=Mabel", "@drill.part.begin")
 	body = b.PostForm("/circle/drill/consent", "part", "yes").Body
-	pagetest.Want(t, body, "Fire drills are on for Mabel.", "Opt out")
+	pagetest.Want(t, body, "@drill.consent.yes|box=Mabel", "Opt out")
 }
 
 func TestScrub_ReportsResult(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
 	b.PostForm("/box/scrub")
-	b.waitForText("/box/care", "Checked all data on this box (100 MB). No errors found.")
+	b.waitForText("/box/care", "@check.read.good|read=Checked all data on this box (100 MB).")
 }
 
 func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	res := b.PostForm("/box/strangers", "may", "no")
-	if pagetest.Want(t, res.Body, "Public directories turned off."); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
+	if pagetest.Want(t, res.Body, "@strangers.off"); w.maintenance.publicDHTEnabled == nil || *w.maintenance.publicDHTEnabled {
 		t.Error("not switched off")
 	}
 	res = b.PostForm("/box/strangers", "may", "yes")
-	if pagetest.Want(t, res.Body, "Public directories turned on."); !*w.maintenance.publicDHTEnabled {
+	if pagetest.Want(t, res.Body, "@strangers.on"); !*w.maintenance.publicDHTEnabled {
 		t.Error("not switched on")
 	}
 }
@@ -288,7 +285,7 @@ func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 		if res = b.PostForm("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
 			t.Errorf("%q: %v", wrong, w.maintenance.rentedRelays)
 		}
-		res.WantHTML("The relay address isn’t valid")
+		res.WantHTML("@rented.wrong")
 	}
 	relay := string(testBoxKey(7).BoxID()) + "@192.0.2.7:4717"
 	res = b.PostForm("/box/relays", "relays", "redhen run --relay "+relay)
@@ -296,7 +293,7 @@ func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
 	res = b.PostForm("/box/relays", "relays", "")
-	if pagetest.Want(t, res.Body, "Your own relay is turned off."); len(w.maintenance.rentedRelays) != 0 {
+	if pagetest.Want(t, res.Body, "@rented.none"); len(w.maintenance.rentedRelays) != 0 {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
 }
@@ -304,12 +301,12 @@ func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 func TestUpdate_InstallsUploadedFile(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	res := b.Upload("/box/update", "update", "x.update", "not signed")
-	if pagetest.Want(t, res.Body, "This update isn’t signed", "Nothing was changed", "Version 2026-11"); res.StatusCode != http.StatusUnprocessableEntity {
+	if pagetest.Want(t, res.Body, "@install.unsigned", "Nothing was changed", "Version 2026-11"); res.StatusCode != http.StatusUnprocessableEntity {
 		t.Errorf("%d", res.StatusCode)
 	}
 	b.Upload("/box/update", "update").WantHTML("Select a file.")
 	res = b.Upload("/box/update", "update", "x.update", "signed system")
-	if pagetest.Want(t, res.Body, "Version 2026-12 installed.", "The box is restarting."); w.maintenance.installedUpdate != "signed system" {
+	if pagetest.Want(t, res.Body, "@update.done|release=2026-12", "@update.restarts"); w.maintenance.installedUpdate != "signed system" {
 		t.Errorf("%q", w.maintenance.installedUpdate)
 	}
 }
@@ -326,22 +323,22 @@ func TestUpdate_PageShowsEachStage(t *testing.T) {
 	}
 	pagetest.Want(t, pollStatus(), "was restored to version 2026-11", `href="/"`) // the box has restarted and runs the old release
 	b.Upload("/box/update", "update", "x.update", "signed system").WantHTML(`data-live="` + live)
-	pagetest.Want(t, pollStatus(), "Version 2026-12 installed.", "The update takes a minute or two")
+	pagetest.Want(t, pollStatus(), "@update.done|release=2026-12", "@update.wait")
 	w.maintenance.runningRelease, w.maintenance.onTrialBoot = layout.ReleaseInfo{ReleaseName: "2026-12", ReleaseNumber: 5}, true
-	pagetest.Want(t, pollStatus(), "Version 2026-12 is now running.", "The update takes a minute or two")
+	pagetest.Want(t, pollStatus(), "@update.trial|release=2026-12", "@update.wait")
 	w.maintenance.onTrialBoot = false
-	pagetest.Want(t, pollStatus(), "Version 2026-12 is installed.", "Update complete.", `href="/"`)
+	pagetest.Want(t, pollStatus(), "@update.text|release=2026-12", "@update.well", `href="/"`)
 }
 
 func TestUpdate_InstallsFromURL(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.PostForm("/box/update/from", "update-from", "").WantHTML("Enter a link to an update file.")
+	b.PostForm("/box/update/from", "update-from", "").WantHTML("@need.update-from")
 	res := b.PostForm("/box/update/from", "update-from", "https://example.org/nothing")
-	if pagetest.Want(t, res.Body, "Couldn’t download the update.", `value="https://example.org/nothing"`); res.StatusCode != http.StatusUnprocessableEntity {
+	if pagetest.Want(t, res.Body, "@install.address", `value="https://example.org/nothing"`); res.StatusCode != http.StatusUnprocessableEntity {
 		t.Errorf("%d", res.StatusCode)
 	}
 	res = b.PostForm("/box/update/from", "update-from", "https://example.org/redhen.update")
-	if pagetest.Want(t, res.Body, "Version 2026-12 installed.", "The box is restarting."); w.maintenance.installedUpdate == "" {
+	if pagetest.Want(t, res.Body, "@update.done|release=2026-12", "@update.restarts"); w.maintenance.installedUpdate == "" {
 		t.Error("nothing was fetched")
 	}
 }
@@ -360,7 +357,7 @@ func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 	part.Write(make([]byte, 1<<20))
 	mw.Close()
 	res := b.PostBody("/box/update", mw.FormDataContentType(), &form)
-	if pagetest.Want(t, res.Body, "This update isn’t signed"); form.Len() > 0 {
+	if pagetest.Want(t, res.Body, "@install.unsigned"); form.Len() > 0 {
 		t.Errorf("%d bytes were not read when the answer came", form.Len())
 	}
 }
@@ -394,15 +391,15 @@ func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string)
 func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
-	b.Get("/box/care").WantNo("Move to a disk")
+	b.Get("/box/care").WantNo("@disk.title")
 	d := &w.maintenance.disks
 	d.available = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
-	b.Get("/box/care").WantHTML("Move to a disk", "“Extreme 55AE”, 1.0 TB").WantNo("contains data from a box")
+	b.Get("/box/care").WantHTML("@disk.title", "“Extreme 55AE”, 1.0 TB").WantNo("@disk.box", "@bake.box", "@found.several")
 	d.available[0].HasDataPartition = true
-	b.Get("/box/care").WantHTML("This disk contains data from a box. If you erase the disk, anything that isn’t backed up in another house will be lost.")
+	b.Get("/box/care").WantHTML("@disk.box")
 	d.available = append(d.available, datadisk.CandidateDisk{DevicePath: "/dev/sdb", Name: "Extreme 55AE"})
 	res := b.PostForm("/box/disk", "disk-name", "Extreme 55AE")
-	if pagetest.Want(t, res.Body, "More than one disk has that name. Nothing was changed."); d.erasedDisk != "" {
+	if pagetest.Want(t, res.Body, "@disk.alike"); d.erasedDisk != "" {
 		t.Errorf("%q was erased, one of two alike", d.erasedDisk)
 	}
 	d.available = d.available[:1]
@@ -427,7 +424,7 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 	d.chooseErr = nil
 	d.mu.Unlock()
 	b.PostForm("/box/disk", "disk-name", "extreme 55ae", "disk-password", testPassword)
-	b.waitForText("/box/care", "Keep it plugged in.")
+	b.waitForText("/box/care", "@disk.done")
 	if d.erasedDisk != "/dev/sda extreme 55ae" {
 		t.Errorf("%q was erased", d.erasedDisk)
 	}
@@ -437,16 +434,16 @@ func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
 // or follow the other boxes.
 func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.Get("/box/care").WantHTML("Updates install automatically", "Pause for a week", "Keep this version")
+	b.Get("/box/care").WantHTML("@update.follows", "@update.later", "@update.never")
 	res := b.PostForm("/box/update/when", "when", "later")
-	if pagetest.Want(t, res.Body, "are paused for a week", "Update automatically"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
+	if pagetest.Want(t, res.Body, "@update.said.later", "@update.now"); time.Until(w.maintenance.postponedUntil) < 6*24*time.Hour {
 		t.Errorf("until %v", w.maintenance.postponedUntil)
 	}
 	b.PostForm("/box/update/when", "when", "never")
 	if settings, err := w.BoxSettings(); err != nil || !settings.NoAutoUpdate || !w.maintenance.postponedUntil.IsZero() {
 		t.Errorf("%+v, %v", settings, err)
 	}
-	w.newLoggedInBrowser("ben").PostForm("/box/update/when", "when", "now").WantHTML("This isn’t your box")
+	w.newLoggedInBrowser("ben").PostForm("/box/update/when", "when", "now").WantHTML("@box.not-yours")
 	b.PostForm("/box/update/when", "when", "now")
 	if settings, err := w.BoxSettings(); err != nil || settings.NoAutoUpdate {
 		t.Errorf("%+v, %v", settings, err)
@@ -459,12 +456,12 @@ func TestMaintenance_RequiresKeeper(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	ben := w.newLoggedInBrowser("ben")
 	for _, path := range []string{"/box/scrub", "/box/strangers", "/box/directories", "/box/directories/test", "/box/update", "/box/retire", "/box/stay", "/circle/drill/consent"} {
-		ben.PostForm(path, "may", "no", "box-name", "Mabel").WantHTML("This isn’t your box")
+		ben.PostForm(path, "may", "no", "box-name", "Mabel").WantHTML("@box.not-yours")
 	}
 	if w.maintenance.publicDHTEnabled != nil || w.maintenance.installedUpdate != "" {
 		t.Error("it was done all the same")
 	}
-	ben.Get("/circle/takeover").WantHTML("Ask this box’s keeper.")
+	ben.Get("/circle/takeover").WantHTML("@takeover.ask")
 	b := w.newLoggedInBrowser("ada")
 	page := b.PostForm("/invite/person", "person", "Clara")
 	clara := w.newBrowser()
@@ -492,22 +489,22 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	w.maintenance.blocker = make(chan struct{})
 	b.PostForm("/box/retire", "box-name", "Olive").WantHTML("The name doesn’t match “Mabel”.")
 	assertNeedsPassword(t, b, "/box/retire", "password", "box-name", "Mabel")
-	b.Get("/box/retire").WantHTML("Retire box")
+	b.Get("/box/retire").WantHTML("@retire.button")
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
-	b.waitForText("/box/retire", "2 changes left")
+	b.waitForText("/box/retire", "@retire.waiting.left|n=2")
 	w.maintenance.blocker <- struct{}{}
 	b.waitForText("/box/retire", `<li class="now">Transferring tasks to the other boxes`)
-	b.PostForm("/box/stay").WantHTML("Mabel is staying in the circle.")
-	b.waitForText("/box/retire", "Couldn’t finish retiring the box")
+	b.PostForm("/box/stay").WantHTML("@retire.stays|box=Mabel")
+	b.waitForText("/box/retire", "@retire.stopped")
 	w.maintenance.retireErr = circle.ErrUnreplicatedChanges
 	close(w.maintenance.blocker)
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
-	b.waitForText("/box/retire", "Some changes on this box couldn’t be backed up to another house")
+	b.waitForText("/box/retire", "@said.holds-alone")
 	w.maintenance.retireErr = nil
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)
-	b.waitForText("/box/retire", "You can switch the box off.")
+	b.waitForText("/box/retire", "@retire.done.text")
 	for _, path := range []string{"/box/retire", "/", "/login", "/claim", "/p"} { // the box has no accounts any more
-		w.newBrowser().Get(path).WantHTML("The box has left the circle.", "Reset")
+		w.newBrowser().Get(path).WantHTML("@retire.done", "Reset")
 	}
 }
 
@@ -537,7 +534,7 @@ func TestFactoryReset_RetiredBoxFollowsClaimPolicy(t *testing.T) {
 // circle, and that the page says what the reset erases.
 func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
-	b.Get("/box/care").WantHTML("permanently erases everyone’s files and accounts", "so download anything")
+	b.Get("/box/care").WantHTML("@anew.alone")
 	for _, c := range []struct{ name, password, want string }{
 		{"", testPassword, "Enter the box’s name."},
 		{"Olive", testPassword, "The name doesn’t match “Mabel”."},
@@ -551,7 +548,7 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 		t.Fatal("everything is erased")
 	}
 	res := b.PostForm("/box/anew", "box-name", "Mabel", "password", testPassword)
-	if pagetest.Want(t, res.Body, "The box is being reset."); w.maintenance.resetCount != 1 {
+	if pagetest.Want(t, res.Body, "@anew.done"); w.maintenance.resetCount != 1 {
 		t.Errorf("%d times", w.maintenance.resetCount)
 	}
 }
@@ -561,10 +558,10 @@ func TestFactoryReset_OnlyBoxRequiresKeeper(t *testing.T) {
 // house and what data may be lost, and the keeper must type the house's name.
 func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.Get("/circle/takeover").WantHTML("All houses are online.")
+	b.Get("/circle/takeover").WantHTML("@takeover.none")
 	w.offlineBoxes[testBoxKey(2).BoxID()] = true
 	res := b.Get("/circle/takeover")
-	res.WantHTML("Oak Street has been offline since", "Anything saved only at Oak Street since it went offline will be lost", "As the keeper of the box at Mill Lane", `name="house1"`)
+	res.WantHTML("Oak Street has been offline since", "@brief.lost|house=Oak Street", "As the keeper of the box at Mill Lane", `name="house1"`)
 	for _, c := range []struct {
 		typed, password, want string
 	}{
@@ -587,7 +584,7 @@ func TestTakeover_RequiresHouseNameAndPassword(t *testing.T) {
 		return raftnode.ErrBoxStillOnline
 	}
 	res = b.PostForm("/circle/takeover", "house1", "Oak Street", "password", testPassword)
-	res.WantHTML("The box in that house is still online, so the house can’t be reported as lost.")
+	res.WantHTML("@said.not-lost")
 }
 
 func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
@@ -595,13 +592,13 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 	back := rejoin.Request{Box: testBoxKey(3).BoxID(), BoxName: "Hilda", HouseName: "Hill Farm"}
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
 	for _, path := range []string{"/", "/circle"} {
-		b.Get(path).WantHTML("Hilda is back online and wants to rejoin.", `href="/circle/home"`)
+		b.Get(path).WantHTML("@returns.head|box=Hilda", `href="/circle/home"`)
 	}
-	b.Get("/circle/home").WantHTML("never been in the wrong hands", "Files stored only on Hilda will be added")
-	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("Hilda has rejoined.")
-	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("This box is no longer waiting to join.")
+	b.Get("/circle/home").WantHTML("@returns.care", "@returns.kept|box=Hilda")
+	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("@returns.yes|box=Hilda")
+	b.PostForm("/circle/home", "which", string(back.Box), "say", "yes").WantHTML("@answer.gone")
 	w.maintenance.rejoinRequests = []rejoin.Request{back}
-	b.PostForm("/circle/home", "which", string(back.Box), "say", "no").WantHTML("Hilda wasn’t allowed to rejoin.")
+	b.PostForm("/circle/home", "which", string(back.Box), "say", "no").WantHTML("@returns.no|box=Hilda")
 }
 
 // TestDivergedCircle_KeeperPicksSide checks a circle in which two groups of houses have each
@@ -609,9 +606,9 @@ func TestRejoin_CanBeApprovedOrRefused(t *testing.T) {
 // the circle continues. The page identifies both groups by their houses.
 func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.Get("/circle/sides").WantHTML("All known houses are on the same side of the circle. No action needed.")
+	b.Get("/circle/sides").WantHTML("@sides.none")
 	w.maintenance.diverged = &rejoin.Fork{Since: time.Now().Add(-time.Hour), ThisSideHouseNames: []string{"Mill Lane", "Hill Farm"}, OtherSideHouseNames: []string{"Oak Street"}}
-	b.Get("/circle/sides").WantHTML("running as two separate sides", "Mill Lane, Hill Farm", "this side", `value="Oak Street"`)
+	b.Get("/circle/sides").WantHTML("@sides.text", "Mill Lane, Hill Farm", "@sides.here", `value="Oak Street"`)
 	for _, c := range []struct{ house, password, want string }{
 		{"", testPassword, `id="e-house">Which should be the main side`},
 		{"Oak Street", "", "Enter a password."},
@@ -628,25 +625,25 @@ func TestDivergedCircle_KeeperPicksSide(t *testing.T) {
 		t.Fatal(err)
 	}
 	res := b.PostForm("/circle/sides", "house", "Oak Street", "password", testPassword)
-	if pagetest.Want(t, res.Body, "The side with Oak Street is now the main side."); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
+	if pagetest.Want(t, res.Body, "@sides.done|house=Oak Street"); w.maintenance.pickedSide != "Oak Street by "+string(acc.KeeperKey) {
 		t.Errorf("%q", w.maintenance.pickedSide)
 	}
 	w.maintenance.diverged.ChosenSideHouseName = "Oak Street"
-	b.Get("/circle/sides").WantHTML("The side with Oak Street was chosen.", "Choose the other side instead?")
+	b.Get("/circle/sides").WantHTML("@sides.picked|house=Oak Street", "@sides.other")
 }
 
 // TestSameNetworkWarning_ShownUntilAnswered checks that the pages ask about a box that is on the
 // same network but is registered in another house, until the keeper has answered.
 func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.Get("/box/care").WantNo("Same house?")
+	b.Get("/box/care").WantNo("@same.title")
 	w.nearbyBoxes = []ident.BoxID{testBoxKey(2).BoxID(), w.key.BoxID()}
-	b.Get("/circle").WantHTML("Olive is on the same network as this box, so Oak Street and Mill Lane may be the same house.")
-	b.Get("/box/care").WantHTML("Same house?", "No, different houses", "retire one and reset it")
-	b.PostForm("/box/elsewhere", "which", "somebody else").WantHTML("Same house?")
-	b.PostForm("/box/elsewhere", "which", string(testBoxKey(2).BoxID())).WantHTML("You confirmed that Olive is in another house.")
+	b.Get("/circle").WantHTML("@fault.same-house.what|box=Olive|house=Oak Street|here=Mill Lane")
+	b.Get("/box/care").WantHTML("@same.title", "@same.no", "@same.yes")
+	b.PostForm("/box/elsewhere", "which", "somebody else").WantHTML("@same.title")
+	b.PostForm("/box/elsewhere", "which", string(testBoxKey(2).BoxID())).WantHTML("@same.done|box=Olive")
 	for _, path := range []string{"/circle", "/box/care"} {
-		b.Get(path).WantNo("Same house?", "on the same network")
+		b.Get(path).WantNo("@same.title", "@fault.same-house.what", "@same.text")
 	}
 }
 
@@ -654,14 +651,14 @@ func TestSameNetworkWarning_ShownUntilAnswered(t *testing.T) {
 // log of writes that no other house has yet), and is told beforehand what is lost with it.
 func TestDamagedJournal_CanBeDiscarded(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	b.Get("/box/care").WantNo("Damaged backup queue")
+	b.Get("/box/care").WantNo("@unsent.title")
 	w.maintenance.damagedJournals = []raftnode.QuarantinedJournal{{RecoveredWriteCount: 2}, {RecoveredWriteCount: 3}}
-	b.Get("/box/care").WantHTML("Damaged backup queue", "5 changes were recovered", "Discarding the queue permanently deletes any changes that weren’t recovered")
+	b.Get("/box/care").WantHTML("@unsent.title", "5 changes were recovered", "@unsent.lost")
 	if assertNeedsPassword(t, b, "/box/unsent", "unsent-password"); w.maintenance.damagedJournals == nil {
 		t.Fatal("the journals were discarded without the keeper's password")
 	}
-	res := b.PostForm("/box/unsent", "unsent-password", testPassword).WantHTML("Damaged data discarded.")
-	if w.maintenance.damagedJournals != nil || strings.Contains(res.Body, "Damaged backup queue") {
+	res := b.PostForm("/box/unsent", "unsent-password", testPassword).WantHTML("@unsent.done")
+	if w.maintenance.damagedJournals != nil || pagetest.Contains(res.Body, "@unsent.title") {
 		t.Error("the note is still there")
 	}
 }

@@ -73,7 +73,7 @@ func TestSharedHostName_RedirectsAndHasNoSessions(t *testing.T) {
 	w.server.cfg.ListNearbyBoxes = func() []ident.BoxID { return []ident.BoxID{testBoxKey(2).BoxID(), "nobody"} }
 	b.Get("/").WantHTML(`href="http://olive-tree.local/"`)
 	b.Cookies = w.newLoggedInBrowser("ada").Cookies
-	b.Get("/").WantNo("Backup status")
+	b.Get("/").WantNo("@home.title")
 }
 
 func TestServer_SetsSecurityHeaders(t *testing.T) {

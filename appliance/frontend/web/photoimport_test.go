@@ -89,7 +89,7 @@ func TestPhotoImport_ImportsAndUndoesStoredTakeout(t *testing.T) {
 	waitForImportPage(t, b, at+"/undo/"+id, "Undo this import?")
 	b.PostForm(at + "/undo/" + id)
 	waitForImportPage(t, b, at, "Import undone", "deleted. You can restore them for 30 days.")
-	b.Get(at).WantNo("Import undone")
+	b.Get(at).WantNo("@bring.undone.head")
 }
 
 func TestPhotoImport_UploadsZipAndCollapsesOldResult(t *testing.T) {
@@ -125,7 +125,7 @@ func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
 	friend := w.newLoggedInBrowser("ben")
 	waitForImportPage(t, keeper, at, "HOLIDAY", "can’t read APFS disks")
 	friend.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
-	friend.PostForm(at+"/look", "disk", "s").WantHTML("you don’t have access to it").WantNo("HOLIDAY")
+	friend.PostForm(at+"/look", "disk", "s").WantHTML("@bring.disk.gone").WantNo("HOLIDAY")
 	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
 	friend.PostForm(at+"/look", "disk", "s")
 	page := waitForImportPage(t, friend, at, "1 photo from 2026", "DCIM/<i>.jpg: The file is empty.")
@@ -134,7 +134,7 @@ func TestPhotoImport_DiskIsKeeperOnlyUnlessLent(t *testing.T) {
 		t.Errorf("another's import answers %d, or a name is markup", code)
 	}
 	keeper.PostForm(at+"/lend", "disk", "s")
-	friend.PostForm(at+"/yes", "id", id).WantHTML("you don’t have access to it")
+	friend.PostForm(at+"/yes", "id", id).WantHTML("@bring.disk.gone")
 	keeper.PostForm(at+"/lend", "disk", "s", "to", string(ben.ID))
 	friend.PostForm(at+"/yes", "id", id)
 	waitForImportPage(t, friend, at, "Import complete. Some files couldn’t be read.", "You can unplug the disk.", "Some items couldn’t be imported")
@@ -156,7 +156,7 @@ func TestPhotoImport_IncompleteTakeoutWarnsAndKeepsZips(t *testing.T) {
 	add(part+"002.zip", photo, importertest.FakeJPEG(1, 100, time.Time{}), "Part 001 of the export is missing.", "1 item has no capture date")
 	page := waitForImportPage(t, b, at, "but some items are missing", "Part 001", "doesn’t have a second house for backups yet")
 	b.PostForm(at + "/zips")
-	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || strings.Contains(page, "Back up in a second house") {
+	if _, err := files.Stat(t.Context(), part+"002.zip"); err != nil || strings.Contains(page, "/zips") || pagetest.Contains(page, "@bring.step.second") {
 		t.Fatalf("the zip: %v; the page:\n%s", err, pagetest.Between(page, "<main", "</main>"))
 	}
 	add(part+"001.zip", photo+".json", importertest.TakeoutSidecar("a.jpg", time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)), "will be added to 1 existing item")

@@ -65,7 +65,7 @@ func (d *fakePublicDomain) SetServeVisitors(on bool) error { d.visitorsDisabled 
 func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	b.Get("/circle/manage").WantHTML(`href="/circle/name"`, "Remote access")
-	b.Get("/circle/name").WantHTML("only works at home so far", "Free web address", "Manual setup")
+	b.Get("/circle/name").WantHTML("@name.text", "@name.free", "@name.hand")
 	b.Get("/circle/name?way=desec").WantHTML("Token management", `type="password" value=""`)
 	for _, c := range []struct{ token, password, want string }{
 		{"", testPassword, "Paste the token."},
@@ -80,14 +80,14 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 		res.WantNo(`value="right"`)
 	}
 	res := b.PostForm("/circle/name", "way", "desec", "domain", "hens.dedyn.io", "token", "right", "password", testPassword)
-	res.WantHTML("Your circle’s web address is now hens.dedyn.io.", `href="https://mill-lane.hens.dedyn.io/"`, "is valid until 30 January 2027", "Mabel serves visitors.")
+	res.WantHTML("Your circle’s web address is now hens.dedyn.io.", `href="https://mill-lane.hens.dedyn.io/"`, "is valid until 30 January 2027", "@name.serves|box=Mabel")
 	if got := *w.publicDomain.settings; got.DesecToken != "right" || got.DNSProvider != domain.ProviderDeSEC {
 		t.Errorf("%+v", got)
 	}
 	b.Get("/circle/manage").WantHTML("<small>hens.dedyn.io</small>")
 	b.Get("/me").WantHTML(`href="https://hens.dedyn.io/passkey"`)
 	res = b.PostForm("/circle/name/visitors", "serve", "no")
-	if pagetest.Want(t, res.Body, "Mabel no longer serves visitors."); !w.publicDomain.visitorsDisabled {
+	if pagetest.Want(t, res.Body, "@name.serves.off|box=Mabel"); !w.publicDomain.visitorsDisabled {
 		t.Error("it serves visitors")
 	}
 	res = b.PostForm("/circle/name", "way", "rfc2136", "domain", "hens.example.org", "server", "ns.example.org", "key-name", "k", "key", "a2V5", "zone", "example.org", "token", "x", "password", testPassword)
@@ -96,11 +96,11 @@ func TestPublicDomain_SetChangeAndRemove(t *testing.T) {
 		t.Errorf("%+v", *w.publicDomain.settings)
 	}
 	res = b.PostForm("/circle/name/forget", "password", "wrong horse")
-	if pagetest.Want(t, res.Body, "Wrong password."); w.publicDomain.settings == nil {
+	if pagetest.Want(t, res.Body, "@visit.password.wrong"); w.publicDomain.settings == nil {
 		t.Error("forgotten without the password")
 	}
 	res = b.PostForm("/circle/name/forget", "password", testPassword)
-	if pagetest.Want(t, res.Body, "Remote access is off."); w.publicDomain.settings != nil {
+	if pagetest.Want(t, res.Body, "@name.forgotten"); w.publicDomain.settings != nil {
 		t.Error("not forgotten")
 	}
 }
@@ -119,7 +119,7 @@ func TestPublicDomain_RequiresKeeper(t *testing.T) {
 		}
 	}
 	res := w.newLoggedInBrowser("ben").PostForm("/circle/name/visitors", "serve", "no")
-	if pagetest.Want(t, res.Body, "This isn’t your box"); w.publicDomain.visitorsDisabled {
+	if pagetest.Want(t, res.Body, "@box.not-yours"); w.publicDomain.visitorsDisabled {
 		t.Error("he switched it off")
 	}
 }

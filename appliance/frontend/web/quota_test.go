@@ -37,16 +37,16 @@ func TestUpload_RejectedEarlyWithoutFreeSpace(t *testing.T) {
 func TestBoxSettings_WarnAboutLastCopy(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	b.Get("/box").WantHTML("Without your box, only Oak Street would store these files.")
+	b.Get("/box").WantHTML("@box.people.beside|house=Oak Street")
 	res := b.PostForm("/box", "given", "")
-	res.WantHTML("Only Oak Street stores Ben Carter’s files, and it’s offline.", "Mill Lane has declined to store these files.", "select their names again")
-	b.Get("/box").WantHTML("Only Oak Street stores these files.")
+	res.WantHTML("@fault.last-copy.what.away|house=Oak Street|spaces=Ben Carter’s files", "@space.refused.one|houses=Mill Lane", "@box.done.last")
+	b.Get("/box").WantHTML("@box.people.last|house=Oak Street")
 }
 
 func TestQuota_StoredButUnconfirmedAtLevelOne(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	b.PostForm("/box", "hold", "ben", "given", "2", "confirm", "yes")
-	b.PostForm("/box/room").WantHTML("need to be updated first")
+	b.PostForm("/box/room").WantHTML("@room.waits.some")
 	if settings, err := w.BoxSettings(); err != nil || settings.CircleQuota != 2e9 || settings.IsQuotaConfirmed {
 		t.Errorf("%+v, %v", settings, err)
 	}

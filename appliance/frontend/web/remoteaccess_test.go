@@ -77,7 +77,7 @@ func TestRelayInvitation_TakesOneForm(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	link := relayInvitationLink()
 	res := b.PostForm("/n/look", "invitation", " "+link[:40]+"\r\n"+link[40:]+"\n")
-	res.WantHTML("through relay.example.org", ".eggs.example.org", "collect passwords", "desec.io", `name="label"`, "found no problems")
+	res.WantHTML("through relay.example.org", ".eggs.example.org", "collect passwords", "desec.io", `name="label"`, "@count.fault|n=found no")
 	_, preview, _ := strings.Cut(res.Body, `name="preview" value="`)
 	preview, _, _ = strings.Cut(preview, `"`)
 	for _, c := range []struct{ label, password, want string }{
@@ -102,7 +102,7 @@ func TestRelayInvitation_TakesOneForm(t *testing.T) {
 func TestRelayInvitation_CanBeUsedWithAnotherName(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	res := b.PostForm("/n", "invitation", relayInvitationLink(), "only", "relay", "label", "hens", "password", testPassword)
-	if pagetest.Want(t, res.Body, "Invitation accepted.", `action="/circle/name/free"`); w.publicDomain.settings != nil {
+	if pagetest.Want(t, res.Body, "@remote.invitation.accepted", `action="/circle/name/free"`); w.publicDomain.settings != nil {
 		t.Error("the circle took the name that the keeper had declined")
 	}
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
@@ -110,7 +110,7 @@ func TestRelayInvitation_CanBeUsedWithAnotherName(t *testing.T) {
 
 	w.publicDomain.status.Relays[0].UsedBytes = 40e9
 	b.Get("/circle/name").WantHTML("At the limit", "/relay/leave?name=relay.example.org")
-	b.PostForm("/circle/name/relay/leave", "name", "relay.example.org", "password", testPassword).WantNo(`id="relays"`, "Remove relay")
+	b.PostForm("/circle/name/relay/leave", "name", "relay.example.org", "password", testPassword).WantNo(`id="relays"`, "@remote.relay.leave")
 }
 
 func TestRelayInvitation_ReadsPhotoAndShowsFailedChecks(t *testing.T) {
@@ -120,8 +120,8 @@ func TestRelayInvitation_ReadsPhotoAndShowsFailedChecks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.Upload("/n/photo", "photo", "code.png", string(code.PNG(6))).WantHTML("This relay may not work yet.", "&lt;a finding&gt;", "Accept invitation")
-	b.Upload("/n/photo", "photo", "sunset.jpg", sampleJPEG()).WantHTML("No QR code found.")
+	b.Upload("/n/photo", "photo", "code.png", string(code.PNG(6))).WantHTML("@remote.check.failed", "&lt;a finding&gt;", "@remote.invitation.accept")
+	b.Upload("/n/photo", "photo", "sunset.jpg", sampleJPEG()).WantHTML("@error.no-code")
 }
 
 func TestRelayInvitation_RejectsOtherText(t *testing.T) {
@@ -145,7 +145,7 @@ func TestRouterTest_OffersTheSimplestWay(t *testing.T) {
 		domain.AdviceRelay:    {"won’t work without a relay", `href="/n"`},
 	} {
 		body := b.PostForm("/circle/name/test").Body
-		pagetest.Want(t, body, "Checking the connection.")
+		pagetest.Want(t, body, "@remote.test.running")
 		w.publicDomain.routerTestResults <- domain.Reachability{Advice: advice, Port: 8443, CheckedAt: time.Now()}
 		body = b.waitForText("/circle/name", "data-advice")
 		pagetest.Want(t, pagetest.Between(body, "data-advice", "</div>"), want...)
@@ -184,17 +184,17 @@ func TestFormerName_ListsAppsAndEndsWithPassword(t *testing.T) {
 	w.newLoggedInBrowser("ben").Get("/").WantHTML("Still using old.example.org:8443: &lt;Laptop&gt;")
 	b.Get("/").WantNo("Laptop")
 	b.Get("/circle/name").WantHTML("Still used by &lt;Laptop&gt; (ben)")
-	b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", "wrong horse").WantHTML("Wrong password.", "will be logged out", "&lt;Laptop&gt;")
-	res := b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", testPassword).WantHTML("old.example.org:8443 was removed.")
-	res.WantNo("Old addresses")
+	b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", "wrong horse").WantHTML("@visit.password.wrong", "will be logged out", "&lt;Laptop&gt;")
+	res := b.PostForm("/circle/name/former/end", "name", "old.example.org:8443", "password", testPassword).WantHTML("@remote.removed|name=old.example.org:8443")
+	res.WantNo("@remote.former")
 }
 
 func TestLogin_OffersNewPasskeyAfterNameChange(t *testing.T) {
 	w, _ := newTwoHouseEnv(t)
 	w.publicDomain.settings, w.publicDomain.hasOldPasskey = &domain.Settings{Domain: "hens.example.org"}, "ada"
-	newHTTPSBrowser(w).PostForm("/login", "login", "ada", "password", testPassword).WantHTML("Create a new passkey")
-	newHTTPSBrowser(w).PostForm("/login", "login", "ben", "password", testPassword).WantNo("Create a new passkey")
-	w.newBrowser().PostForm("/login", "login", "ada", "password", testPassword).WantNo("Create a new passkey")
+	newHTTPSBrowser(w).PostForm("/login", "login", "ada", "password", testPassword).WantHTML("@remote.passkey.add")
+	newHTTPSBrowser(w).PostForm("/login", "login", "ben", "password", testPassword).WantNo("@remote.passkey.add")
+	w.newBrowser().PostForm("/login", "login", "ada", "password", testPassword).WantNo("@remote.passkey.add")
 }
 
 func TestHomeLink_LeadsToTheBoxBesideTheUser(t *testing.T) {

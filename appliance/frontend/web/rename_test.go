@@ -27,12 +27,12 @@ func TestRename_ValidatesAndAppliesNames(t *testing.T) {
 			t.Errorf("%+v: %d, %q", c, res.StatusCode, message)
 		}
 	}
-	w.newLoggedInBrowser("ben").PostForm("/box/names", "house", "Ben’s").WantHTML("This isn’t your box")
+	w.newLoggedInBrowser("ben").PostForm("/box/names", "house", "Ben’s").WantHTML("@box.not-yours")
 	if now := w.newPageRequest("GET", "/").LocalBoxNames(); now.House != "Mill Lane" || now.Box != "Mabel" {
 		t.Errorf("a mistake changed it: %+v", now)
 	}
 	res := b.PostForm("/box/names", "house", "Mill Road", "box", "")
-	res.WantHTML("Renamed to Mill Road at Mill Road.", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
+	res.WantHTML("@names.done|box=Mill Road|house=Mill Road", `name="house" type="text" value="Mill Road"`, `name="box" type="text" value=""`)
 	b.Get("/circle").WantHTML("Mill Road").WantNo("Mill Lane")
 }
 
@@ -51,7 +51,7 @@ func TestRename_LinksBrowserToNewHostName(t *testing.T) {
 	b := w.newBrowser()
 	b.Host = "mabel.local"
 	b.PostForm("/login", "login", "ada", "password", testPassword)
-	res := b.PostForm("/box/names", "house", "Mill Lane", "box", "Gerda").WantHTML("Renamed to Gerda at Mill Lane.", "local address is now http://gerda.local/")
+	res := b.PostForm("/box/names", "house", "Mill Lane", "box", "Gerda").WantHTML("@names.done|box=Gerda|house=Mill Lane", "local address is now http://gerda.local/")
 	link := regexp.MustCompile(`href="http://gerda\.local(/arrive/[A-Z0-9]+)"`).FindStringSubmatch(res.Body)
 	if res.StatusCode != http.StatusOK || link == nil {
 		t.Fatalf("%d, no way to the new address: %s", res.StatusCode, res.Body)

@@ -36,7 +36,7 @@ func TestReplaceBox_FriendsConfirmAndOwnerSeesProgress(t *testing.T) {
 
 	w.inviter.pending = []pair.PendingJoin{{Box: testBoxKey(4).BoxID(), VerificationWords: sampleVerificationWords(), HasExistingAccount: true, JoinsExistingHouse: true,
 		Application: pair.JoinApplication{BoxName: "Hetty", HouseName: "Hill Farm", HouseID: old.House, KeeperName: "cleo", KeeperID: old.KeeperID}}}
-	ada.Get("/invite/box").WantHTML("Hilda at Hill Farm, is offline.").WantNo("A fire there could destroy both")
+	ada.Get("/invite/box").WantHTML("@space.late.away|house=Hilda at Hill Farm,").WantNo("@waiting.same")
 	w.inviter.pending = nil
 	w.admitSecondBox(4, "Hetty", old)
 
@@ -46,12 +46,12 @@ func TestReplaceBox_FriendsConfirmAndOwnerSeesProgress(t *testing.T) {
 	if options := pagetest.Between(res.Body, `<select id="f-replacement"`, "</select>"); strings.Count(options, "<option") != 2 || !strings.Contains(options, " selected>Hetty<") {
 		t.Errorf("replacements: %s", options)
 	}
-	res = ada.Get(gone).WantHTML("The new box Hetty replaces the old one.", `<input type="hidden" name="confirm" value="Hill Farm">`, `name="replacement" value="Hetty"`)
-	res.WantNo("What happened?")
+	res = ada.Get(gone).WantHTML("@gone.replaced|box=Hetty", `<input type="hidden" name="confirm" value="Hill Farm">`, `name="replacement" value="Hetty"`)
+	res.WantNo("@gone.fate")
 	res = ada.PostForm("/circle/gone", "box", string(old.ID), "confirm", "Hill Farm", "replacement", "Hetty", "password", "wrong")
-	res.WantHTML("Wrong password.", "The new box Hetty replaces the old one.")
-	res = ada.PostForm("/circle/gone", "box", string(old.ID), "confirm", "Hill Farm", "replacement", "Hetty", "password", testPassword).WantHTML("1 of 2 confirmed")
-	pagetest.Want(t, cleo.firstLiveEvent("/live/circle/new"), "1 of 2 confirmed.", "Waiting for Ben Carter.", "Hetty has joined")
+	res.WantHTML("@visit.password.wrong", "@gone.replaced|box=Hetty")
+	res = ada.PostForm("/circle/gone", "box", string(old.ID), "confirm", "Hill Farm", "replacement", "Hetty", "password", testPassword).WantHTML("@replace.count|done=1|all=2")
+	pagetest.Want(t, cleo.firstLiveEvent("/live/circle/new"), "1 of 2 confirmed.", "@replace.waiting|names=Ben Carter", "Hetty has joined")
 
 	if res = ben.Get("/"); strings.Count(res.Body, `href="`+gone+`"`) != 1 {
 		t.Error("Ben is not asked exactly once")
@@ -60,26 +60,26 @@ func TestReplaceBox_FriendsConfirmAndOwnerSeesProgress(t *testing.T) {
 	if b, _ := w.Roster().Box(old.ID); b.Status != roster.StatusLost || b.ReplacedBy != testBoxKey(4).BoxID() {
 		t.Fatalf("the old box is %+v", b)
 	}
-	cleo.Get("/circle/new").WantHTML("Old box removed", "New box set up")
+	cleo.Get("/circle/new").WantHTML("@new.gone.done", "New box set up")
 	cleo.Get("/").WantNo("/circle/new")
-	ada.Get("/circle/lost").WantHTML("Old box: Hilda at Hill Farm", `href="`+gone+`"`).WantNo("No longer in the circle")
+	ada.Get("/circle/lost").WantHTML("Old box: Hilda at Hill Farm", `href="`+gone+`"`).WantNo("@circle.left")
 }
 
 func TestReplaceBoxForm_KeepsInvitationAndExplainsErrors(t *testing.T) {
 	w := newTestEnv(t)
 	go w.server.Run(t.Context())
 	b, link := w.newBrowser(), newTestTicket(t, w).Link()
-	b.Get("/").WantHTML(`href="/p/replace"`, "I’m replacing my box")
-	b.PostForm("/p/replace", "ticket", link).WantHTML("Replace your box", link, "Invitation added").WantNo("Ask a keeper to create an invitation link", `name="person"`)
+	b.Get("/").WantHTML(`href="/p/replace"`, "@hello.replace")
+	b.PostForm("/p/replace", "ticket", link).WantHTML("@new.title", link, "@join.there").WantNo("@replace.ask", `name="person"`)
 	fields := []string{"replace", "yes", "ticket", link, "house", "Oak Street", "password", "weak"}
-	b.PostForm("/join", fields...).WantHTML("Enter the name that you log in with.", "Replace your box")
+	b.PostForm("/join", fields...).WantHTML("@replace.login.need", "@new.title")
 	for reason, want := range map[string]string{circle.ReasonLoginExists: "Wrong password.", circle.ReasonNoSuchLogin: "has no account named ben.carter"} {
 		w.joinFunc = func(context.Context, func(pair.JoinProgress)) error {
 			return &circle.JoinError{Reason: reason, HouseOrLoginName: "ben.carter"}
 		}
 		b.PostForm("/join", append(fields, "login", "Ben Carter")...)
 		w.waitForJoinEnd()
-		b.Get("/joining").WantHTML(want, "Replace your box")
+		b.Get("/joining").WantHTML(want, "@new.title")
 	}
 	if a := w.server.joinTracker.lastAttempt; !a.user.HasAccount || !a.location.IsReplacement {
 		t.Errorf("the attempt is %+v", a)

@@ -14,7 +14,7 @@ func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	res := b.PostForm("/invite/person", "person", "Clara Müller-Höß")
 	path := extractLinkPath(t, res.Body, "/welcome/")
 
-	res = b.PostForm("/invite/person", "person", "clara mueller").WantHTML("Clara Müller-Höß already has an invitation, valid until ", "Replace invitation")
+	res = b.PostForm("/invite/person", "person", "clara mueller").WantHTML("@invite.open|name=Clara Müller-Höß", "@invite.open.anew")
 	res = b.PostForm("/invite/person", "person", "Clara Müller-Höß", "instead", pagetest.Between(res.Body, `name="instead" value="`, `"`))
 	again := extractLinkPath(t, res.Body, "/welcome/")
 	if code := w.newBrowser().Get(path).StatusCode; code != 410 {
@@ -23,11 +23,11 @@ func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	w.newBrowser().PostForm(again, "person", "Clara Müller-Höß", "login", "cm", "password", testPassword)
 
 	res = b.PostForm("/invite/person", "person", "Clara Müller-Höß")
-	res.WantHTML("Clara Müller-Höß has had an account since ", "Did they forget their password?", `href="/circle/help?who=cm"`)
+	res.WantHTML("@invite.known|name=Clara Müller-Höß", "@invite.known.text", `href="/circle/help?who=cm"`)
 	if open, err := w.UserInvitations(); err != nil || len(open) != 0 {
 		t.Fatalf("%d invitations, %v", len(open), err)
 	}
-	b.PostForm("/invite/person", "person", "Ada Brown", "another", "Clara Müller-Höß").WantHTML("You already have an account with this name.")
+	b.PostForm("/invite/person", "person", "Ada Brown", "another", "Clara Müller-Höß").WantHTML("@invite.known.you")
 	res = b.PostForm("/invite/person", "person", "Clara Müller-Höß", "another", "Clara Müller-Höß")
 	w.newBrowser().PostForm(extractLinkPath(t, res.Body, "/welcome/"), "person", "Clara Müller-Höß", "login", "clara2", "password", testPassword)
 
@@ -38,10 +38,10 @@ func TestInviteUser_DetectsDuplicateName(t *testing.T) {
 	b.Get("/box").WantHTML("Clara Müller-Höß (clara2)")
 	res = b.PostForm("/circle/help", "who", "cm", "password", testPassword)
 	res = w.newLoggedInBrowser("clara2").Get(extractLinkPath(t, res.Body, "/reset/"))
-	res.WantHTML("This link is for Clara Müller-Höß, but Clara Müller-Höß (clara2) is logged in here.")
+	res.WantHTML("@code.else|name=Clara Müller-Höß|you=Clara Müller-Höß (clara2)")
 	second := w.newBrowser()
 	res = second.PostForm("/login", "login", "Clara", "password", testPassword)
-	if pagetest.Want(t, res.Body, "If someone else has the same name, enter your username.", "Wrong name or password"); strings.Contains(res.Body, "clara2") {
+	if pagetest.Want(t, res.Body, "@error.wrong"); strings.Contains(res.Body, "clara2") {
 		t.Error("a stranger reads login names")
 	}
 	if code := second.PostForm("/login", "login", "clara2", "password", testPassword).StatusCode; code != 200 || second.Path != "/" {
@@ -61,7 +61,7 @@ func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 	}
 	b = w.newBrowser()
 	b.PostForm("/login", "login", "ada", "password", "quite another one ") // with the trailing space that a phone keyboard adds
-	b.Get("/circle/help?who=ben").WantHTML("is the only keeper who can report boxes as lost").WantNo("Another keeper still can")
+	b.Get("/circle/help?who=ben").WantHTML("@help.keeps.last").WantNo("@help.keeps", "@reset.keeps")
 }
 
 // TestJoinDecision_ReportsAlreadyJoined checks that when two phones approve the same box, the
@@ -69,5 +69,5 @@ func TestPasswordReset_WarnsAboutLastSigningKeeper(t *testing.T) {
 func TestJoinDecision_ReportsAlreadyJoined(t *testing.T) {
 	w, b := newSingleBoxEnv(t)
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
-	b.PostForm("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes").WantHTML("Olive has already joined.")
+	b.PostForm("/invite/box/answer", "which", string(testBoxKey(2).BoxID()), "say", "yes").WantHTML("@answer.in|box=Olive")
 }

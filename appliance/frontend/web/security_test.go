@@ -79,7 +79,7 @@ func testLoginThrottling(t *testing.T) {
 		w.server.failedLogins.recordFailure("ben", account.ErrWrongCredentials)
 	}
 	res := login("192.168.1.77:4711")
-	own.Get(res.Header.Get("Location")).WantHTML("Someone has entered a wrong password for your account 7 times", "None of these attempts succeeded.")
+	own.Get(res.Header.Get("Location")).WantHTML("@guessed|n=7", "@guessed")
 	if _, warn := w.server.failedLogins.takeFailures("ben"); warn {
 		t.Error("he is told twice")
 	}
@@ -188,7 +188,7 @@ func TestLogin_ThrottlesTenThousandGuesses(t *testing.T) {
 	}
 	own := w.newBrowser()
 	res := own.PostForm("/login", "login", "ada", "password", testPassword)
-	res.WantHTML("Someone has entered a wrong password for your account 10000 times", "None of these attempts succeeded.")
+	res.WantHTML("@guessed|n=10000", "@guessed")
 }
 
 // TestFiles_PreventPathTraversal checks that no encoding of a path leads out of the user's own

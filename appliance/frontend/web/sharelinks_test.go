@@ -30,7 +30,7 @@ func TestShareLinks_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	asked := b.Get("/links/ask")
 	sent := b.PostForm("/links/ask", "title", "Wedding")
 	for _, body := range []string{asked.Body, sent.Body} {
-		pagetest.Want(t, body, "until this box is updated", "Oak Street", "ask Ben Miller")
+		pagetest.Want(t, body, "@albums.old.one", "Oak Street", "ask Ben Miller")
 		pagetest.WantNo(t, body, "<button>Create</button>")
 	}
 }

@@ -20,7 +20,7 @@ func TestSites_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	asked := b.Get("/sites/new")
 	sent := b.PostForm("/sites/new", "title", "Eggs", "starter", "empty")
 	for _, body := range []string{list.Body, asked.Body, sent.Body} {
-		pagetest.Want(t, body, "update this box first", "Oak Street", "ask Ben Miller")
+		pagetest.Want(t, body, "@sites.old.one", "Oak Street", "ask Ben Miller")
 		pagetest.WantNo(t, body, `name="title"`)
 	}
 	if made, err := all.List(); err != nil || len(made) > 0 {

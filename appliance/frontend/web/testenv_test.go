@@ -1,7 +1,6 @@
 package web
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io/fs"
@@ -46,13 +45,13 @@ import (
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/fsm/placement"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
 const testPassword = "three brown hens"
@@ -84,81 +83,19 @@ type testEnv struct {
 	freeDomain   *fakeFreeDomainProvider
 }
 
-// fakeNode is a stand-in for [raftnode.Node] that applies commands directly, without Raft.
+// fakeNode adds the statuses of the boxes to an in-memory circle state.
 type fakeNode struct {
-	key ident.Key
-
-	mu           sync.Mutex // guards the fields below
-	machine      circlestate.StateMachine
-	state        *kv.Layer
-	appliedIndex uint64
-	partitioned  bool // if set, no command is committed
+	*circlestatetest.Node
 	takeOver     func(lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error
 	statusesFunc func() []raftnode.Status
 }
 
-func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return fn(n.machine.View(n.state))
-}
-
-func (n *fakeNode) Partitioned() bool { return false } // always false, like a real node that has not noticed a partition yet
-
-func (n *fakeNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.partitioned {
-		return circlestate.Outcome{}, raftnode.ErrPartitioned
-	}
-	n.appliedIndex++
-	if c.ID == ([16]byte{}) {
-		copy(c.ID[:], fmt.Sprintf("%016d", n.appliedIndex))
-	}
-	c.ProposerBox, c.Time = n.key.BoxID(), time.Now().UnixMilli()
-	return n.machine.Apply(n.state, n.appliedIndex, c)
-}
-
-func (n *fakeNode) Bootstrap(ctx context.Context, f circlestate.CreateCircle) error {
-	out, err := n.ProposeCommand(ctx, circlestate.Command{CreateCircle: &f})
-	if err == nil && out.Code != circlestate.Done {
-		err = fmt.Errorf("found: %s", out.Code)
-	}
-	return err
-}
-
-func (n *fakeNode) Join(context.Context, ident.ReplicaID, []ident.BoxID) error { return nil }
-
-func (n *fakeNode) InitialReplicas(ident.ShardID, ident.AccountID, int) ([]circle.Replica, error) {
-	return []circle.Replica{{ID: 1, Box: n.key.BoxID(), Role: placement.Voter}}, nil
-}
-
-func (n *fakeNode) TakeOver(_ context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
+func (n *fakeNode) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
 	if n.takeOver != nil {
 		return n.takeOver(lost, sign)
 	}
-	return raftnode.ErrQuorumRemains
+	return n.Node.TakeOver(ctx, lost, sign)
 }
-
-// commitTakeover is a function that tests can assign to the takeOver field. It commits to the
-// circle state that the circle continues without its lost houses (a takeover).
-func (n *fakeNode) commitTakeover(_ []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
-	var change roster.Change
-	err := n.ViewCircleState(func(v circlestate.View) (err error) {
-		change, err = sign(v)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	out, err := n.ProposeCommand(context.Background(), circlestate.Command{Takeover: &circlestate.Takeover{RosterChange: change, ReplicaID: 1000}})
-	if err == nil && out.Code != circlestate.Done {
-		err = fmt.Errorf("take over: %s", out.Code)
-	}
-	return err
-}
-
-func (n *fakeNode) CircleChanged() <-chan struct{} { return nil }
 
 func (n *fakeNode) CircleStatus(context.Context) ([]raftnode.Status, error) {
 	return n.statusesFunc(), nil
@@ -195,13 +132,7 @@ func (f *fakeInviter) recordDecision(decision string, box ident.BoxID) error {
 }
 
 // testBoxKey returns the deterministic key of test box n. Box 1 is the box under test.
-func testBoxKey(n int) ident.Key {
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{byte(n)}, 32))
-	if err != nil {
-		panic(err)
-	}
-	return k
-}
+func testBoxKey(n int) ident.Key { return identtest.Key(n) }
 
 func newTestEnv(t testing.TB) *testEnv { return newTestEnvWith(t, func(*testConfig) {}) }
 
@@ -209,8 +140,8 @@ func newTestEnv(t testing.TB) *testEnv { return newTestEnvWith(t, func(*testConf
 func newTestEnvWith(t testing.TB, change func(*testConfig)) *testEnv {
 	t.Helper()
 	w := &testEnv{t: t, key: testBoxKey(1), stores: map[string]*spacetest.Store{}, now: time.Now, offlineBoxes: map[ident.BoxID]bool{}}
-	w.node = &fakeNode{key: w.key, state: kv.NewLayer(kv.EmptyReader{})}
-	w.node.statusesFunc = w.simulatedStatuses
+	w.node = &fakeNode{Node: circlestatetest.New(w.key), statusesFunc: w.simulatedStatuses}
+	w.node.TakeoverErr = raftnode.ErrQuorumRemains
 	host, err := p2p.New(p2p.Config{Key: w.key, ListenIP: netip.MustParseAddr("127.0.0.1")})
 	if err != nil {
 		t.Fatal(err)
@@ -323,7 +254,7 @@ func (te *testEnv) PreviewTicket(context.Context, string) (pair.TicketPreview, e
 
 // Partitioned implements InvitationService. It reports the box as cut off from the circle while the
 // test makes the fake node reject all commands.
-func (te *testEnv) Partitioned() bool { return te.node.partitioned }
+func (te *testEnv) Partitioned() bool { return te.node.CommandErr != nil }
 
 // SpaceNames implements SpaceOpener.
 func (te *testEnv) SpaceNames(_ context.Context, id ident.AccountID) ([]string, error) {
@@ -373,18 +304,7 @@ func (te *testEnv) admitBox(n int, house, box, login, name string) {
 		te.t.Fatal(err)
 	}
 	acc.PersonalSpace = ident.ShardID(100 + n)
-	first, _ := te.node.InitialReplicas(acc.PersonalSpace, acc.ID, 0) // never fails
-	out, err := te.node.ProposeCommand(context.Background(), circlestate.Command{AdmitBox: &circlestate.AdmitBox{
-		Account: &acc, Space: &circlestate.SpaceSpec{Space: circlestate.Space{ID: acc.PersonalSpace, Name: login, OwnerID: acc.ID}, Replicas: first},
-		RosterChange: roster.NewAdmitChange(roster.AdmitBody{
-			Circle: te.Roster().Circle(), InviterBox: te.key.BoxID(), JoiningBox: testBoxKey(n).BoxID(), BoxName: box,
-			House: ident.HouseID(fmt.Sprintf("%016x", n)), HouseName: house, KeeperID: acc.ID, KeeperKey: acc.KeeperKey,
-			Time: time.Now().UnixMilli(),
-		}, te.key, testBoxKey(n)),
-	}})
-	if err != nil || out.Code != circlestate.Done {
-		te.t.Fatalf("admit: %q, %v", out.Code, err)
-	}
+	te.node.Add(te.t, circlestatetest.Member{Key: testBoxKey(n), BoxName: box, HouseName: house, House: ident.HouseID(fmt.Sprintf("%016x", n)), Keeper: acc})
 }
 
 // simulatedStatuses returns the statuses that healthy boxes would report, except for the boxes that
@@ -445,6 +365,3 @@ func newSingleBoxEnv(t *testing.T) (*testEnv, *testBrowser) {
 	w.createCircle()
 	return w, w.newLoggedInBrowser("ada")
 }
-
-// ReadBarrier implements [circle.RaftNode]. The in-memory state is always current.
-func (*fakeNode) ReadBarrier(context.Context) error { return nil }

@@ -63,7 +63,7 @@ func TestPurge_DeletesOnlyConfirmedFiles(t *testing.T) {
 	list := b.Get("/removed/ada")
 	one := "/removed/ada/" + nodeFieldPattern.FindStringSubmatch(list.Body)[1]
 	list.WantHTML(one, "/removed/ada/all")
-	all := b.Get("/removed/ada/all").WantHTML("Permanently delete both items?", "“egg.jpg”", "This frees up about 6")
+	all := b.Get("/removed/ada/all").WantHTML("@forgood.title.both", "“egg.jpg”", "This frees up about 6")
 	ask := b.Get(one)
 	b.PostForm(one, "password", testPassword, "seen", extractSeenToken(ask.Body)).WantHTML("” permanently deleted.", "Restore")
 	b.PostForm(one, "password", testPassword, "seen", extractSeenToken(ask.Body)).WantHTML("no longer in “Recently deleted”")
@@ -100,7 +100,7 @@ func TestPurge_DisabledUntilAllBoxesAreUpdated(t *testing.T) {
 	w.mustCommit(circlestate.Command{SetBoxSettings: &circlestate.SetBoxSettings{Settings: circlestate.BoxSettings{SupportedLevel: 2}}})
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
 	b.PostForm("/files/ada/a.txt?do=remove")
-	b.PostForm("/removed/ada/all").WantHTML("update this box:", "Oak Street", "ask Ben Miller", "a.txt", "Restore").WantNo("/removed/ada/all")
+	b.PostForm("/removed/ada/all").WantHTML("@removed.old.one", "Oak Street", "ask Ben Miller", "a.txt", "Restore").WantNo("/removed/ada/all")
 	if code := w.newLoggedInBrowser("ben").Get("/removed/ada/all").StatusCode; code != http.StatusNotFound {
 		t.Errorf("somebody else: %d", code)
 	}
@@ -146,7 +146,7 @@ func TestTrash_ShowsSizesAndIncompleteFolders(t *testing.T) {
 			write(catalog.Op{Kind: catalog.Purge, PurgeRefs: []catalog.TrashRef{p.Ref}})
 		}
 	}
-	b.Get("/removed/ada").WantHTML("Incomplete: 1 file", i18n.English().FormatBytes(int64(len(testPhotoContent)))+`</span><span class="soft">Deleted`)
+	b.Get("/removed/ada").WantHTML("@removed.lacks.one", i18n.English().FormatBytes(int64(len(testPhotoContent)))+`</span><span class="soft">Deleted`)
 }
 
 func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
@@ -187,7 +187,7 @@ func TestPurge_ListsAffectedAlbumsAndLinks(t *testing.T) {
 		}
 	}
 	ask := b.Get("/removed/ada/all")
-	ask.WantHTML("Turn off the link to “Summer”", "Also delete permanently from “Garden”", "Items that are also in albums will still use space")
+	ask.WantHTML("@forgood.link.end|name=Summer", "@forgood.album.out|album=Garden", "@forgood.frees.albums")
 	if n := strings.Count(ask.Body, `name="also"`); n != 4 {
 		t.Errorf("%d offers, want three albums and a link", n)
 	}
@@ -220,7 +220,7 @@ func TestTrash_RemoveAndUndo(t *testing.T) {
 		t.Fatal("no node")
 	}
 	b.PostForm("/files/ada?do=undo", "node", node[1]).WantHTML("“a.txt” restored.")
-	b.Get("/removed/ada").WantHTML("Nothing to restore.")
+	b.Get("/removed/ada").WantHTML("@removed.empty")
 	if code := b.PostForm("/files/ada?do=undo", "node", "zz").StatusCode; code != http.StatusNotFound {
 		t.Errorf("a node of nothing: %d", code)
 	}

@@ -20,15 +20,15 @@ import (
 func TestClaim_CreatesCircle(t *testing.T) {
 	w := newTestEnv(t)
 	b := w.newBrowser()
-	b.Get("/").WantHTML("Set up your box")
+	b.Get("/").WantHTML("@hello.head")
 	res := b.PostForm("/claim", "circle", "Riverside", "house", "", "person", "Ada Brown", "password", "short")
 	res.WantStatus(http.StatusUnprocessableEntity).WantNo(`value="short"`)
-	res.WantHTML("Enter a house name.", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
-	b.PostForm("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword).WantHTML("without special characters")
+	res.WantHTML("@need.house", "easy to guess", `value="Riverside"`, `aria-invalid="true"`)
+	b.PostForm("/claim", "circle", "Riverside", "house", "Mill\x00Lane", "person", "Ada", "password", testPassword).WantHTML("@error.name")
 	res = b.PostForm("/claim", "circle", "Riverside", "house", "Mill Lane", "person", "Ada Brown", "password", testPassword).WantStatus(http.StatusOK)
-	res.WantHTML("Your username is “ada.brown”.", "Your files are only stored here. Add a friend’s box to back them up.")
-	w.newBrowser().Get("/claim").WantHTML("This box is already set up")
-	w.newBrowser().PostForm("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword).WantHTML("This box is already set up")
+	res.WantHTML("@welcome.done|login=ada.brown", "@calm.alone|all=Your files|where=here")
+	w.newBrowser().Get("/claim").WantHTML("@claimed.title")
+	w.newBrowser().PostForm("/claim", "circle", "Mine", "house", "H", "person", "Eve", "password", testPassword).WantHTML("@claimed.title")
 }
 
 func TestClaim_RemoteClientNeedsCode(t *testing.T) {
@@ -39,7 +39,7 @@ func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 	r := httptest.NewRequest("POST", "/claim", strings.NewReader("circle=C&house=H&person=Eve&code=guess&password=three+brown+hens"))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Header.Set("Origin", "http://"+b.Host)
-	b.Send(r).WantHTML("Wrong setup code.")
+	b.Send(r).WantHTML("@error.code")
 	if w.IsClaimed() {
 		t.Error("claimed without the code")
 	}
@@ -50,7 +50,7 @@ func TestClaim_RemoteClientNeedsCode(t *testing.T) {
 func TestSetupPages_ShowPrivacyNotice(t *testing.T) {
 	b := newTestEnv(t).newBrowser()
 	for _, path := range []string{"/claim", "/p"} {
-		b.Get(path).WantHTML("Anyone who has a box in this circle can access the files stored on any of its boxes.")
+		b.Get(path).WantHTML("@welcome.privacy")
 	}
 }
 
@@ -63,7 +63,7 @@ func TestLogin_AuthenticatesThrottlesAndLogsOut(t *testing.T) {
 	if res.StatusCode != http.StatusUnprocessableEntity || len(b.Cookies) != 0 {
 		t.Errorf("%d, cookies %v", res.StatusCode, b.Cookies)
 	}
-	res.WantHTML("Wrong name or password")
+	res.WantHTML("@error.wrong")
 	b.PostForm("/login", "login", " ADA ", "password", testPassword, "to", "/me")
 	if b.Path != "/me" {
 		t.Errorf("led to %s", b.Path)
@@ -118,7 +118,7 @@ func TestCirclePage_ShowsBackupStatus(t *testing.T) {
 	w.admitBox(3, "Hill Farm", "Hilda", "cleo", "Cleo Dunn")
 	b := w.newLoggedInBrowser("ada")
 	b.Get("/circle").WantHTML("Backed up in 3 houses.", "<svg class=\"houses\"", "Ben Carter’s files")
-	b.Get("/circle/log").WantHTML("Olive at Oak Street joined the circle.")
+	b.Get("/circle/log").WantHTML("@diary.box-admitted|place=Olive at Oak Street")
 	w.offlineBoxes[testBoxKey(3).BoxID()] = true
 	res := b.Get("/circle")
 	res.WantHTML("Backed up in 2 houses.", "Hill Farm has been offline since", "Cleo Dunn, or anyone at Hill Farm", `class="house away"`, `class="fault note"`)
@@ -143,7 +143,7 @@ func TestLiveHome_StreamsServerSentEvents(t *testing.T) {
 			t.Fatalf("not an event: %q", link)
 		}
 	}
-	pagetest.Want(t, body, "Your files are only stored here. Add a friend’s box to back them up.")
+	pagetest.Want(t, body, "@calm.alone|all=Your files|where=here")
 	if n := w.server.renderer.OpenEventStreamCount(); n != 0 {
 		t.Errorf("%d pages still live", n)
 	}
@@ -184,7 +184,7 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	go w.server.Run(t.Context())
 	b := w.newBrowser()
 	fields := []string{"house", "Oak Street", "person", "Ben", "password", testPassword}
-	b.PostForm("/join", append(fields, "ticket", "hello")...).WantHTML("This isn’t an invitation link.")
+	b.PostForm("/join", append(fields, "ticket", "hello")...).WantHTML("@error.no-ticket")
 	link := newTestTicket(t, w).Link()
 	b.PostForm("/join", append(fields, "ticket", link[:len(link)-6])...).WantHTML("mistyped")
 	b.PostForm("/join", append(fields, "ticket", link)...)
@@ -193,10 +193,10 @@ func TestJoin_ShowsProgressAndRefusal(t *testing.T) {
 	}
 	<-release
 	res := b.Get("/joining")
-	res.WantHTML("Found Riverside, which includes Mill Lane, Oak Street. Your account was found", "Waiting for your friend’s approval", "🌷", "tulip", `<noscript><p class="act"><a class="button quiet" href="">Check again</a>`)
+	res.WantHTML("Found Riverside, which includes Mill Lane, Oak Street. Your account was found", "@joining.wait", "🌷", "tulip", `<noscript><p class="act"><a class="button quiet" href="">Check again</a>`)
 	refuse <- &pair.RefusalError{Code: pair.CodeNameTaken}
 	w.waitForJoinEnd()
-	res = b.Get("/joining").WantHTML("That box name, house name or username is already taken. Choose another.", `value="Oak Street"`)
+	res = b.Get("/joining").WantHTML("@said.invite.name-taken", `value="Oak Street"`)
 	if b.Path != "/p" || strings.Contains(res.Body, testPassword) {
 		t.Errorf("at %s, or the password is shown", b.Path)
 	}
@@ -251,8 +251,8 @@ func TestJoin_Succeeds(t *testing.T) {
 	b := w.newBrowser()
 	b.PostForm("/join", "house", "Oak Street", "person", "Ben", "password", testPassword, "ticket", newTestTicket(t, w).Text())
 	w.waitForJoinEnd()
-	b.Get("/joining").WantHTML("Your box has joined the circle.", "http://192.168.1.20/login")
-	b.PostForm("/join", "ticket", "x").WantHTML("This box is already set up")
+	b.Get("/joining").WantHTML("@new.get.joined|box=Your box", "http://192.168.1.20/login")
+	b.PostForm("/join", "ticket", "x").WantHTML("@claimed.title")
 }
 
 func TestJoin_CanBeCancelled(t *testing.T) {
@@ -274,7 +274,7 @@ func TestJoin_CanBeCancelled(t *testing.T) {
 		case <-time.After(50 * time.Millisecond): // the attempt to join had not started when it was cancelled, so cancel it again
 		}
 	}
-	b.Get("/p").WantHTML(`value="Oak Street"`).WantNo("Something went wrong")
+	b.Get("/p").WantHTML(`value="Oak Street"`).WantNo("@trouble.title")
 }
 
 func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
@@ -286,10 +286,10 @@ func TestJoin_ReadsTicketFromPhoto(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Upload("/p/photo", "photo", "code.png", string(code.PNG(6))).WantHTML(tk.Text())
-	b.Upload("/p/photo", "photo", "cat.png", "no picture at all").WantHTML("This file isn’t an image.")
+	b.Upload("/p/photo", "photo", "cat.png", "no picture at all").WantHTML("@error.no-picture")
 	other, _ := qr.Encode("http://evil.example/") // never fails: any text can be encoded
-	b.Upload("/p/photo", "photo", "other.png", string(other.PNG(6))).WantHTML("This isn’t an invitation link.")
-	b.Upload("/p/photo", "photo").WantHTML("Select a photo.")
+	b.Upload("/p/photo", "photo", "other.png", string(other.PNG(6))).WantHTML("@error.no-ticket")
+	b.Upload("/p/photo", "photo").WantHTML("@need.photo")
 }
 
 // TestFirstPage_FitsSizeBudget checks that the first page and everything that it loads take at most
@@ -349,7 +349,7 @@ func TestJoin_PhotoUploadKeepsFormValues(t *testing.T) {
 		b := w.newBrowser()
 		b.UploadFields = []string{"house", "Oak Street", "same", "yes", "person", "Ben Carter", "login", "ben", "password", testPassword, "by", "Ada Brown", "circle", "Riverside", "at", "Mill Lane"}
 		res := b.Upload("/p/photo", "photo", "code.png", picture)
-		res.WantHTML(`value="Oak Street"`, `name="same" value="yes" checked`, `value="Ben Carter"`, `value="ben"`, `name="typed-password"`, "Ada Brown has invited you.")
+		res.WantHTML(`value="Oak Street"`, `name="same" value="yes" checked`, `value="Ben Carter"`, `value="ben"`, `name="typed-password"`, "@join.by|name=Ada Brown")
 		res.WantNo(testPassword)
 	}
 }
@@ -363,7 +363,7 @@ func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	b := w.newBrowser()
 	res := b.Get(strings.TrimPrefix(link[:strings.Index(link, "#")], "http://redhen.local"))
 	res.WantHTML("<h1>Ada Brown has invited you.</h1>", "will join Mill Lane in the circle Riverside", `<details class="ticket" open>`)
-	b.Get("/p?by=%00%1b&circle=x&at=y").WantHTML("Join your friend’s circle")
+	b.Get("/p?by=%00%1b&circle=x&at=y").WantHTML("@join.head")
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{CircleName: "Riverside", CircleInfo: pair.CircleInfo{Houses: []pair.House{{Name: "Mill Lane"}, {Name: "Oak <Street>"}}}}, nil
 	}
@@ -371,7 +371,7 @@ func TestJoinPage_ShowsInviterAndPreview(t *testing.T) {
 	w.previewFunc = func() (pair.TicketPreview, error) {
 		return pair.TicketPreview{}, &pair.RefusalError{Code: pair.CodeTicketExpired}
 	}
-	b.PostForm("/p/look", "ticket", link).WantHTML("This invitation has expired. Ask your friend for a new one.")
+	b.PostForm("/p/look", "ticket", link).WantHTML("@said.invite.expired")
 	b.FormRemoteAddr = "203.0.113.7:4711"
 	if res := b.PostForm("/p/look", "ticket", link); res.StatusCode != http.StatusNoContent || res.Body != "" {
 		t.Errorf("whoever may not claim the box has it ask: %d", res.StatusCode)

@@ -70,11 +70,11 @@ func TestWifi_ConfiguresUnclaimedBox(t *testing.T) {
 		b.Get(path).WantHTML(`href="/wifi"`)
 	}
 	res := b.Get("/wifi")
-	res.WantHTML("The box can’t join “Home”, probably because the Wi-Fi password has changed", "&lt;b&gt;Café&lt;/b&gt; (no password)", "Forget “Old”", `href="/"`)
+	res.WantHTML("@wifi.trouble.refused|name=Home", "&lt;b&gt;Café&lt;/b&gt; (no password)", "@wifi.forget|name=Old", `href="/"`)
 	res.WantNo("Office", `name="code"`)
-	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "short").WantHTML("8 to 63 characters long.")
-	b.PostForm("/wifi", "wifi-password", "correct horse").WantHTML("Select a network")
-	b.PostForm("/wifi", "ssid", "Home", "wifi-password", " correct horse").WantHTML("Connecting to “Home”", "about 30 seconds")
+	b.PostForm("/wifi", "ssid", "Home", "wifi-password", "short").WantHTML("@wifi.wrong.password")
+	b.PostForm("/wifi", "wifi-password", "correct horse").WantHTML("@need.other")
+	b.PostForm("/wifi", "ssid", "Home", "wifi-password", " correct horse").WantHTML("Connecting to “Home”", "@seconds|n=about 30")
 	a.onSetupHotspot = true
 	b.PostForm("/wifi", "ssid", "Home", "other", "Cellar", "wifi-password", "battery staple", "hidden", "yes").WantHTML("The box is switching to “Cellar”")
 	b.PostForm("/wifi", "forget", "Old")
@@ -91,7 +91,7 @@ func TestWifi_ValidatesCountry(t *testing.T) {
 	b := w.newBrowser()
 	b.PostForm("/wifi", "country", " gb ").WantHTML(`name="country" type="text" value="GB"`)
 	for _, typed := range []string{"", "Britain", "1x"} {
-		res := b.PostForm("/wifi", "country", typed).WantHTML("Enter a two-letter country code")
+		res := b.PostForm("/wifi", "country", typed).WantHTML("@wifi.wrong.country")
 		if res.StatusCode != http.StatusUnprocessableEntity || a.countryCode != "GB" {
 			t.Errorf("%q: %d, then it is in %q", typed, res.StatusCode, a.countryCode)
 		}

@@ -2,7 +2,6 @@
 package healthtest
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/rules"
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
 	"redhen/raftnode"
 )
@@ -28,13 +28,7 @@ const AdaShard = ident.ShardID(77)
 func BoxID(n int) ident.BoxID { return BoxKey(n).BoxID() }
 
 // BoxKey returns the fixed private key of box n.
-func BoxKey(n int) ident.Key {
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{byte(n)}, 32))
-	if err != nil {
-		panic(err)
-	}
-	return k
-}
+func BoxKey(n int) ident.Key { return identtest.Key(n) }
 
 // HouseID returns the ID of house n.
 func HouseID(n int) ident.HouseID { return ident.HouseID(fmt.Sprintf("%016x", n)) }

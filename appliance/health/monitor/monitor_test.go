@@ -18,54 +18,24 @@ import (
 	"redhen/board"
 	"redhen/provision/atomicfile"
 	"redhen/provision/p2p/p2papi"
-	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
 // fakeNode implements [RaftNode] for box 1 with an in-memory circle state.
 type fakeNode struct {
-	machine  circlestate.StateMachine
-	state    *kv.Layer
-	index    uint64
+	*circlestatetest.Node
 	statuses []raftnode.Status
 }
 
 func newFakeNode(t *testing.T) *fakeNode {
 	t.Helper()
-	c := &fakeNode{state: kv.NewLayer(kv.EmptyReader{}), statuses: healthtest.HealthyFacts(1).BoxStatuses}
-	keeper := healthtest.BoxKey(101)
-	c.mustApply(t, circlestate.Command{CreateCircle: &circlestate.CreateCircle{
-		Account: circlestate.Account{ID: "00000000000000aa", LoginName: "ada", FullName: "Ada", KeeperKey: keeper.Public(), SealedKeeperKey: []byte{1}},
-		RosterChange: roster.NewCreateCircleChange(roster.CreateCircleBody{
-			CircleName: "Riverside", Box: healthtest.BoxID(1), BoxName: "box 1", HouseID: healthtest.HouseID(1), HouseName: "Oak Street",
-			KeeperID: "00000000000000aa", KeeperKey: keeper.Public(), Time: healthtest.Noon.UnixMilli(),
-		}, healthtest.BoxKey(1)),
-	}})
+	c := &fakeNode{circlestatetest.New(healthtest.BoxKey(1)), healthtest.HealthyFacts(1).BoxStatuses}
+	c.Now = func() time.Time { return healthtest.Noon }
+	ada := circlestate.Account{ID: "00000000000000aa", LoginName: "ada", FullName: "Ada", KeeperKey: healthtest.BoxKey(101).Public(), SealedKeeperKey: []byte{1}}
+	c.Add(t, circlestatetest.Member{Key: c.Key, CircleName: "Riverside", BoxName: "box 1", HouseName: "Oak Street", Keeper: ada})
 	return c
-}
-
-func (n *fakeNode) mustApply(t *testing.T, cmd circlestate.Command) {
-	t.Helper()
-	if cmd.ID == ([16]byte{}) {
-		cmd.ID[0], cmd.ID[1] = 1, byte(n.index)
-	}
-	if out, err := n.ProposeCommand(t.Context(), cmd); err != nil || out.Code != circlestate.Done {
-		t.Fatalf("command: %q, %v", out.Code, err)
-	}
-}
-
-// ProposeCommand implements [RaftNode].
-func (n *fakeNode) ProposeCommand(_ context.Context, cmd circlestate.Command) (circlestate.Outcome, error) {
-	n.index++
-	cmd.ProposerBox, cmd.Time = healthtest.BoxID(1), healthtest.Noon.UnixMilli()
-	return n.machine.Apply(n.state, n.index, cmd)
-}
-
-// ViewCircleState implements [RaftNode].
-func (n *fakeNode) ViewCircleState(fn func(circlestate.View) error) error {
-	return fn(n.machine.View(n.state))
 }
 
 // CircleStatus implements [RaftNode].
@@ -213,7 +183,7 @@ func TestRecorder_WritesToCircleState(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.mustApply(t, circlestate.Command{LogEvent: &circlestate.Event{Type: "house-away", Attrs: map[string]string{"house": "Oak Street", "since": "1"}}})
+	c.MustApply(t, circlestate.Command{LogEvent: &circlestate.Event{Type: "house-away", Attrs: map[string]string{"house": "Oak Street", "since": "1"}}})
 	for range 3 {
 		if err := m.pollAndLogEvents(t.Context()); err != nil {
 			t.Fatal(err)
@@ -234,7 +204,7 @@ func TestRecorder_WritesToCircleState(t *testing.T) {
 	}
 	c.statuses[0].Shards[0].IsLeader = false
 	before := len(lines)
-	c.mustApply(t, circlestate.Command{LogEvent: &circlestate.Event{Type: "house-away", Attrs: map[string]string{"house": "Oak Street", "since": "2"}}})
+	c.MustApply(t, circlestate.Command{LogEvent: &circlestate.Event{Type: "house-away", Attrs: map[string]string{"house": "Oak Street", "since": "2"}}})
 	if err := m.pollAndLogEvents(t.Context()); err != nil {
 		t.Fatal(err)
 	}

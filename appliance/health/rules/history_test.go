@@ -1,12 +1,12 @@
 package rules_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"slices"
-
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/healthtest"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/health/rules"
@@ -147,7 +147,7 @@ func TestFaults_PromiseNothingWhileAHouseIsOffline(t *testing.T) {
 		t.Fatalf("faults: %+v", faults)
 	}
 	for _, fault := range faults {
-		if strings.Contains(fault.DataLossText, "Nothing is lost") {
+		if pagetest.Contains(fault.DataLossText, "@lost.nothing") {
 			t.Errorf("%s: %q", fault.Code, fault.DataLossText)
 		}
 	}

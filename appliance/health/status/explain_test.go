@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -26,7 +27,7 @@ func allRouters(port int) (all []p2papi.RouterFacts) {
 // adviceFor returns the sentences of advice that concern one house.
 func adviceFor(advice, place string) (text string) {
 	for sentence := range strings.SplitSeq(advice, ". ") {
-		if strings.Contains(sentence, place) || strings.Contains(sentence, "either house") || strings.Contains(sentence, "both houses") {
+		if strings.Contains(sentence, place) || pagetest.Contains(sentence, "@connect.place.either") || pagetest.Contains(sentence, "@connect.place.both") {
 			text += sentence + ". "
 		}
 	}

@@ -2,15 +2,12 @@ package certs
 
 import (
 	"bytes"
-	"context"
 	"encoding/pem"
 	"io"
 	"log"
 	"net/http"
 	"net/http/httptest"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/letsencrypt/pebble/v2/ca"
 	"github.com/letsencrypt/pebble/v2/db"
@@ -18,66 +15,21 @@ import (
 	"github.com/letsencrypt/pebble/v2/wfe"
 
 	"redhen/appliance/account/vault"
-	"redhen/provision/ident"
-	"redhen/provision/roster"
+	"redhen/provision/ident/identtest"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
-// memNode applies commands to an in-memory circle state, without Raft.
-type memNode struct {
-	box ident.BoxID
-
-	mu      sync.Mutex
-	machine circlestate.StateMachine
-	state   *kv.Layer
-	index   uint64
-}
-
-func (n *memNode) ViewCircleState(fn func(circlestate.View) error) error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return fn(n.machine.View(n.state))
-}
-
-func (n *memNode) CircleChanged() <-chan struct{} { return nil }
-
-func (n *memNode) ProposeCommand(_ context.Context, c circlestate.Command) (circlestate.Outcome, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.index++
-	c.ID, c.ProposerBox, c.Time = [16]byte{byte(n.index >> 8), byte(n.index)}, n.box, time.Now().UnixMilli()
-	if _, err := circlestate.EncodeCommand(c); err != nil {
-		return circlestate.Outcome{}, err
-	}
-	return n.machine.Apply(n.state, n.index, c)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var check = testkit.Must
 
 // newVault returns the vault of a circle with one box. Unlike memVault, it supports leases.
 func newVault(t *testing.T) *vault.Vault {
 	t.Helper()
-	key, err := ident.KeyFromSeed(bytes.Repeat([]byte{1}, 32))
-	check(t, err)
-	keeper, err := ident.KeyFromSeed(bytes.Repeat([]byte{2}, 32))
-	check(t, err)
-	node := &memNode{box: key.BoxID(), state: kv.NewLayer(kv.EmptyReader{})}
-	acc := circlestate.Account{ID: "0000000000000001", LoginName: "anna", KeeperKey: keeper.Public(), PersonalSpace: 7}
-	_, err = node.ProposeCommand(t.Context(), circlestate.Command{CreateCircle: &circlestate.CreateCircle{
-		RosterChange: roster.NewCreateCircleChange(roster.CreateCircleBody{
-			CircleName: "Hens", Box: key.BoxID(), BoxName: "mill", HouseID: "0000000000000001", HouseName: "Mill Lane",
-			KeeperID: acc.ID, KeeperKey: acc.KeeperKey, Time: 1,
-		}, key),
-		Account: acc, Space: &circlestate.Space{ID: 7, Name: "anna", OwnerID: acc.ID},
-	}})
-	check(t, err)
-	v, err := vault.New(vault.Config{BoxKey: key, RaftNode: node})
+	node := circlestatetest.New(identtest.Key(1))
+	anna := circlestate.Account{ID: "0000000000000001", LoginName: "anna", KeeperKey: identtest.Key(2).Public(), PersonalSpace: 7}
+	node.Add(t, circlestatetest.Member{Key: node.Key, BoxName: "mill", HouseName: "Mill Lane", Keeper: anna})
+	v, err := vault.New(vault.Config{BoxKey: node.Key, RaftNode: node})
 	check(t, err)
 	return v
 }

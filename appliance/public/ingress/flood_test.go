@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/wire"
 )
@@ -26,7 +27,7 @@ func exchangeFloodReport(t *testing.T, f FloodReport, record func(context.Contex
 	sendErr = SendFloodReport(t.Context(), func(context.Context, ident.BoxID, string) (p2papi.Stream, error) {
 		go func() { ended <- HandleFloodReport(t.Context(), pipeStream{b}, record) }()
 		return pipeStream{a}, nil
-	}, testKey(t, 1).BoxID(), f)
+	}, identtest.Key(1).BoxID(), f)
 	return sendErr, <-ended
 }
 

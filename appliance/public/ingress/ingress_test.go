@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/p2papi"
 )
 
@@ -83,14 +84,6 @@ type testEnv struct {
 	floods    chan FloodReport
 }
 
-func testKey(t *testing.T, b byte) ident.Key {
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{b}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
-
 func newTestCertificate(t *testing.T, names ...string) tls.Certificate {
 	pub, private, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {
@@ -110,7 +103,7 @@ func newTestEnv(t *testing.T, limits Limits, names ...string) *testEnv {
 	var wg sync.WaitGroup
 	t.Cleanup(func() { cancel(); wg.Wait() })
 	for i, n := range names {
-		h := &testHouse{id: testKey(t, byte(i+1)).BoxID(), name: n}
+		h := &testHouse{id: identtest.Key(byte(i + 1)).BoxID(), name: n}
 		h.serving.Store(true)
 		h.listener = NewListener(func(name string, acme bool) bool { return h.serving.Load() && name == "hens.test" })
 		srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -128,7 +121,7 @@ func newTestEnv(t *testing.T, limits Limits, names ...string) *testEnv {
 	}
 	var err error
 	v.proxy, err = NewProxy(Config{
-		BoxKey: testKey(t, 99), Limits: limits, OpenStream: v.openStream, OnConnectionFlood: func(f FloodReport) { v.floods <- f },
+		BoxKey: identtest.Key(99), Limits: limits, OpenStream: v.openStream, OnConnectionFlood: func(f FloodReport) { v.floods <- f },
 		RouteForHost: func(name string) Route {
 			r := Route{IsKnownHost: name == "hens.test"}
 			for _, h := range v.houses {
@@ -386,10 +379,10 @@ func TestConnLimiter_BlocksAbusiveSourceTemporarily(t *testing.T) {
 func TestProbe_VerifiesBoxKey(t *testing.T) {
 	v := newTestEnv(t, Limits{})
 	at := netip.MustParseAddrPort(v.proxyAddr)
-	if err := Probe(t.Context(), at, testKey(t, 99).BoxID()); err != nil {
+	if err := Probe(t.Context(), at, identtest.Key(99).BoxID()); err != nil {
 		t.Error(err)
 	}
-	if err := Probe(t.Context(), at, testKey(t, 98).BoxID()); !errors.Is(err, ErrWrongServer) {
+	if err := Probe(t.Context(), at, identtest.Key(98).BoxID()); !errors.Is(err, ErrWrongServer) {
 		t.Errorf("for another box: %v", err)
 	}
 }

@@ -17,7 +17,9 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p"
+	"redhen/provision/testtier/testkit"
 )
 
 // hostPair is two connected boxes on the loopback interface. The first runs the proxy, and the
@@ -29,7 +31,7 @@ func newHostPair(t *testing.T) hostPair {
 	var hosts []*p2p.Host
 	var members []p2p.Member
 	for n := range byte(2) {
-		h, err := p2p.New(p2p.Config{Key: testKey(t, n+1), ListenIP: netip.MustParseAddr("127.0.0.1")})
+		h, err := p2p.New(p2p.Config{Key: identtest.Key(n + 1), ListenIP: netip.MustParseAddr("127.0.0.1")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,11 +61,9 @@ func (p hostPair) links() (mill, oak p2p.LinkStatus) {
 
 func (p hostPair) waitFor(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	for begun := time.Now(); !cond(); time.Sleep(20 * time.Millisecond) { // real sockets, so poll in real time
-		if time.Since(begun) > 2*time.Minute {
-			a, b := p.links()
-			t.Fatalf("not within two minutes: %s; links %+v, %+v", what, a, b)
-		}
+	if !testkit.Poll(2*time.Minute, 20*time.Millisecond, cond) { // real sockets, so poll in real time
+		a, b := p.links()
+		t.Fatalf("not within two minutes: %s; links %+v, %+v", what, a, b)
 	}
 }
 
@@ -81,7 +81,7 @@ func (p hostPair) startProxy(t *testing.T, onFlood func(FloodReport)) (at string
 	t.Cleanup(func() { srv.Close() })
 	p.serverHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, listener.HandleStream)
 	p.proxyHost.Handle(ForwardProtocol, p2p.AllowRentedRelays, NewListener(func(string, bool) bool { return false }).HandleStream)
-	d, err := NewProxy(Config{BoxKey: testKey(t, 1), OpenStream: p.proxyHost.Open, OnConnectionFlood: onFlood, RouteForHost: func(name string) Route {
+	d, err := NewProxy(Config{BoxKey: identtest.Key(1), OpenStream: p.proxyHost.Open, OnConnectionFlood: onFlood, RouteForHost: func(name string) Route {
 		return Route{IsKnownHost: name == "hens.test", Boxes: []ident.BoxID{p.serverHost.Self()}}
 	}})
 	if err != nil {

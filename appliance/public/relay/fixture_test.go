@@ -16,18 +16,14 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 )
 
 const testZone = "eggs.test"
 
 var loopback = netip.MustParseAddr("127.0.0.1")
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func must[T any](v T, err error) T { return testkit.Value(v, err) }
 
 func wantErr(t *testing.T, what string, got, want error) {
 	t.Helper()

@@ -23,6 +23,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 )
 
 // testBox is a minimal box behind a relay. It serves a single page at hens.test.
@@ -218,11 +219,7 @@ func TestRelay_RunsWhenVisitorPortsAreInUse(t *testing.T) {
 func waitFor(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	const timeout = time.Minute
-	for deadline := time.Now().Add(timeout); !cond(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", timeout, what)
-		}
-	}
+	testkit.WaitUntil(t, what, timeout, 20*time.Millisecond, cond)
 }
 
 // checkMetrics checks the metrics for a relay that has one connected box and has refused at least

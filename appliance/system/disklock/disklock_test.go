@@ -21,15 +21,11 @@ import (
 	"redhen/provision/p2p/unlock"
 	"redhen/provision/roster"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 	"redhen/provision/wire"
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 func filled(n byte) []byte { return bytes.Repeat([]byte{n}, 32) }
 

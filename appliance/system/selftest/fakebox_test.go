@@ -25,6 +25,7 @@ import (
 	"redhen/images/layout"
 	"redhen/images/update/slot"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 func TestMain(m *testing.M) { os.Exit(testtier.RunSimulations(m)) }
@@ -85,12 +86,7 @@ func withBox(t *testing.T, boardName string, fn func(*fakeBox)) {
 	})
 }
 
-func (b *fakeBox) must(err error) {
-	b.t.Helper()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-}
+func (b *fakeBox) must(err error) { b.t.Helper(); testkit.Must(b.t, err) }
 
 func (b *fakeBox) set(name, content string) { boardtest.SetFile(b.files, name, content) }
 

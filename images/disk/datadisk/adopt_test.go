@@ -19,14 +19,10 @@ import (
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // fakeDisk is a simulated disk or SD card. It consists of an image file with the raw bytes, and a
 // directory with the files of the data partition.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/images/layout"
+	"redhen/provision/testtier/testkit"
 )
 
 // newBootDir returns a temporary directory with the contents of a new card's boot partition.
@@ -68,12 +69,7 @@ func mustOnTrial(t *testing.T, l Loader) bool {
 	return on
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 func TestUEFILoader_TrialThenConfirm(t *testing.T) {
 	dir := newBootDir(t)

@@ -18,6 +18,7 @@ import (
 	"redhen/images/build/debian"
 	"redhen/images/layout"
 	"redhen/images/vmtest"
+	"redhen/provision/testtier/testkit"
 )
 
 // labVM is the running virtual machine and the serial connection to its simulator.
@@ -197,16 +198,11 @@ func (l *labVM) redhenLogTail() string {
 // pollUntil repeats a request until the response satisfies cond.
 func (l *labVM) pollUntil(what string, timeout time.Duration, o Request, cond func(Response) bool) Response {
 	l.t.Helper()
+	var a Response
 	begin := time.Now()
-	for {
-		a := l.send(o)
-		if cond(a) {
-			l.t.Logf("%s: after %.0f s", what, time.Since(begin).Seconds())
-			return a
-		}
-		if time.Since(begin) > timeout {
-			l.t.Fatalf("%s: not within %v; last %+.500v\n%s", what, timeout, a, l.redhenLogTail())
-		}
-		time.Sleep(time.Second)
+	if !testkit.Poll(timeout, time.Second, func() bool { a = l.send(o); return cond(a) }) {
+		l.t.Fatalf("%s: not within %v; last %+.500v\n%s", what, timeout, a, l.redhenLogTail())
 	}
+	l.t.Logf("%s: after %.0f s", what, time.Since(begin).Seconds())
+	return a
 }

@@ -1,7 +1,6 @@
 package keyfile
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,13 +8,11 @@ import (
 	"testing"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/statedir"
 )
 
-func testKey(b byte) ident.Key {
-	key, _ := ident.KeyFromSeed(bytes.Repeat([]byte{b}, 32))
-	return key
-}
+var testKey = identtest.Key[byte]
 
 func flipBits(file []byte, at int, mask byte) []byte {
 	file = slices.Clone(file)

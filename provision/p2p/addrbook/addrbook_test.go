@@ -13,23 +13,15 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/wire"
 )
 
 func acceptAll(ident.BoxID) bool { return true }
 
-func keyFromSeed(t testing.TB, seed byte) ident.Key {
-	t.Helper()
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{seed}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
-
 func openTestBook(t testing.TB, dir string, seed byte) *Book {
 	t.Helper()
-	b, err := Open(dir, keyFromSeed(t, seed), slog.New(slog.DiscardHandler))
+	b, err := Open(dir, identtest.Key(seed), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,14 +197,14 @@ func FuzzDecodeRecord(f *testing.F) {
 }
 
 func TestRecord_CarriesRentedRelays(t *testing.T) {
-	relay := RentedRelay{keyFromSeed(t, 1).BoxID(), mustParseAddrs("8.0.0.1:4717")[0]}
-	k := keyFromSeed(t, 2)
+	relay := RentedRelay{identtest.Key(1).BoxID(), mustParseAddrs("8.0.0.1:4717")[0]}
+	k := identtest.Key(2)
 	b, err := Open("", k, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	b.UpdateOwnRecord(mustParseAddrs("8.0.0.2:1"), nil, time.Time{}, InboundReachability{Obstacle: ObstacleCarrierNAT, RentedRelays: []RentedRelay{relay}})
-	other, err := Open("", keyFromSeed(t, 3), slog.New(slog.DiscardHandler))
+	other, err := Open("", identtest.Key(3), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package dhtrecord
 
 import (
-	"bytes"
 	"encoding/hex"
 	"net/netip"
 	"slices"
@@ -11,19 +10,12 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/netaddr"
 )
 
-func boxKey(t testing.TB, seed byte) ident.Key {
-	key, err := ident.KeyFromSeed(bytes.Repeat([]byte{seed}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
 func memberKeys(t testing.TB, own, peer byte) Keys {
-	keys, err := ForMember(boxKey(t, own), boxKey(t, peer).BoxID())
+	keys, err := ForMember(identtest.Key(own), identtest.Key(peer).BoxID())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +24,7 @@ func memberKeys(t testing.TB, own, peer byte) Keys {
 
 func sampleRecord(t testing.TB) Record {
 	return Record{
-		Box: boxKey(t, 1).BoxID(), Addrs: []netip.AddrPort{netip.MustParseAddrPort("8.1.2.3:31000"), netip.MustParseAddrPort("[2a00::1]:4717")},
+		Box: identtest.Key(1).BoxID(), Addrs: []netip.AddrPort{netip.MustParseAddrPort("8.1.2.3:31000"), netip.MustParseAddrPort("[2a00::1]:4717")},
 		Challenge: 5, Response: 6, Router: Router{ListenPort: 4717, PortMapStatus: 2, IsSymmetric: true},
 	}
 }
@@ -83,7 +75,7 @@ func TestFormat_IsStable(t *testing.T) {
 
 func TestForMember_RejectsKeysOfLowOrder(t *testing.T) {
 	for _, y := range []byte{0, 1} {
-		if _, err := ForMember(boxKey(t, 1), ident.BoxIDFromPublicKey(append([]byte{y}, make([]byte, 31)...))); err == nil {
+		if _, err := ForMember(identtest.Key(1), ident.BoxIDFromPublicKey(append([]byte{y}, make([]byte, 31)...))); err == nil {
 			t.Errorf("y = %d was accepted", y)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/mainline"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier/testkit"
 )
 
 // internet is a simulated internet with a Mainline DHT.
@@ -71,12 +72,7 @@ func newKey(seed int) (ed25519.PublicKey, ed25519.PrivateKey) {
 	return key.Public().(ed25519.PublicKey), key
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 func TestClient_FindsItemsInLargeDHT(t *testing.T) {
 	for _, silentPercent := range []int{30, 60} {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/wire"
 )
 
@@ -16,7 +17,7 @@ import (
 // registered it, provided that they belong to the circle that registered it first. Registrations
 // that are not renewed must expire.
 func TestHostnames_BelongToFirstCircleUntilExpiry(t *testing.T) {
-	a, b, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 4)
+	a, b, x := identtest.Key(1), identtest.Key(2), identtest.Key(4)
 	s, chain := newRosterChain(t, a, b)
 	o, other := newRosterChain(t, x)
 	r := New([]ident.CircleID{s.Circle(), o.Circle()}, 0)
@@ -73,7 +74,7 @@ func TestHostnames_BelongToFirstCircleUntilExpiry(t *testing.T) {
 // house, whichever boxes registered it. The circle's hostname, and a hostname that only resembles a
 // house's, treat all boxes alike.
 func TestHostnames_PreferBoxesOfNamedHouse(t *testing.T) {
-	a, b, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 4)
+	a, b, x := identtest.Key(1), identtest.Key(2), identtest.Key(4)
 	s, chain := newRosterChain(t, a, b) // the houses are named "box 0" and "box 1"
 	o, other := newRosterChain(t, x)
 	r := New([]ident.CircleID{s.Circle(), o.Circle()}, 0)
@@ -113,7 +114,7 @@ func TestHostnames_PreferBoxesOfNamedHouse(t *testing.T) {
 }
 
 func TestRegisterHostnames_RejectsInvalidHostnames(t *testing.T) {
-	a := keyFromSeed(t, 1)
+	a := identtest.Key(1)
 	s, chain := newRosterChain(t, a)
 	r := New([]ident.CircleID{s.Circle()}, 0)
 	if err := r.AddRosterChain(chain); err != nil {
@@ -147,7 +148,7 @@ func FuzzNames(f *testing.F) {
 		if wire.Unmarshal(b, &names) != nil {
 			return
 		}
-		a := keyFromSeed(t, 1)
+		a := identtest.Key(1)
 		s, chain := newRosterChain(t, a)
 		r := New([]ident.CircleID{s.Circle()}, 0)
 		if err := r.AddRosterChain(chain); err != nil {

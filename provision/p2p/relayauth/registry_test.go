@@ -8,18 +8,10 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/roster"
 	"redhen/provision/wire"
 )
-
-func keyFromSeed(t testing.TB, seed byte) ident.Key {
-	t.Helper()
-	k, err := ident.KeyFromSeed(bytes.Repeat([]byte{seed}, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return k
-}
 
 // newRosterChain returns the membership state and the encoded log of signed membership changes for
 // a circle of the given boxes. The first box creates the circle.
@@ -57,7 +49,7 @@ func newRosterChain(t testing.TB, keys ...ident.Key) (*roster.State, [][]byte) {
 // the signed membership log (roster chain) of an allowed circle. It also checks that an older log
 // never replaces a newer one, and that each circle's connections per minute are limited.
 func TestRegistry_AuthorizesByRosterChain(t *testing.T) {
-	a, b, c, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 3), keyFromSeed(t, 4)
+	a, b, c, x := identtest.Key(1), identtest.Key(2), identtest.Key(3), identtest.Key(4)
 	s, chain := newRosterChain(t, a, b, c)
 	_, foreign := newRosterChain(t, x, b)
 	r := New([]ident.CircleID{s.Circle()}, 0)
@@ -97,7 +89,7 @@ func TestRegistry_AuthorizesByRosterChain(t *testing.T) {
 // TestRegistry_EnforcesDailyQuota checks that a circle can use only its daily quota, that the quota
 // resets the next day, and that other circles are not affected.
 func TestRegistry_EnforcesDailyQuota(t *testing.T) {
-	a, b, x := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 4)
+	a, b, x := identtest.Key(1), identtest.Key(2), identtest.Key(4)
 	s, chain := newRosterChain(t, a, b)
 	o, other := newRosterChain(t, x)
 	r := New([]ident.CircleID{s.Circle(), o.Circle()}, 1000)
@@ -147,7 +139,7 @@ func FuzzRelayLearns(f *testing.F) {
 }
 
 func TestRegistry_StrangersDoNotBlockKnownBoxes(t *testing.T) {
-	member, stranger := keyFromSeed(t, 1), keyFromSeed(t, 2).BoxID()
+	member, stranger := identtest.Key(1), identtest.Key(2).BoxID()
 	s, chain := newRosterChain(t, member)
 	r := New([]ident.CircleID{s.Circle()}, 0)
 	if err := r.AddRosterChain(chain); err != nil {
@@ -166,7 +158,7 @@ func TestRegistry_StrangersDoNotBlockKnownBoxes(t *testing.T) {
 }
 
 func TestRegistry_LimitsGuests(t *testing.T) {
-	a, b := keyFromSeed(t, 1), keyFromSeed(t, 2)
+	a, b := identtest.Key(1), identtest.Key(2)
 	s, chain := newRosterChain(t, a, b)
 	r, inviter, now := New([]ident.CircleID{s.Circle()}, 0), a.BoxID(), time.Now()
 	if err := r.AddRosterChain(chain); err != nil {

@@ -5,11 +5,12 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 )
 
 func TestRegistry_OnlyRelaysForUnlockIdentities(t *testing.T) {
-	a, b, outsider := keyFromSeed(t, 1), keyFromSeed(t, 2), keyFromSeed(t, 3)
-	id, nextID := keyFromSeed(t, 11).BoxID(), keyFromSeed(t, 12).BoxID()
+	a, b, outsider := identtest.Key(1), identtest.Key(2), identtest.Key(3)
+	id, nextID := identtest.Key(11).BoxID(), identtest.Key(12).BoxID()
 	s, chain := newRosterChain(t, a, b)
 	other, otherChain := newRosterChain(t, outsider)
 	r, now := New([]ident.CircleID{s.Circle(), other.Circle()}, 1000), time.Now()
@@ -42,7 +43,7 @@ func TestRegistry_OnlyRelaysForUnlockIdentities(t *testing.T) {
 	if r.AuthenticateUnlockIdentity(nextID, SignUnlockIdentity(b, nextID), chain) != nil || r.MayUseRelay(id) {
 		t.Error("a new unlock identity does not replace the old one")
 	}
-	_, withoutB := newRosterChain(t, a, keyFromSeed(t, 4), keyFromSeed(t, 5))
+	_, withoutB := newRosterChain(t, a, identtest.Key(4), identtest.Key(5))
 	if err := r.AddRosterChain(withoutB); err != nil {
 		t.Fatal(err)
 	}

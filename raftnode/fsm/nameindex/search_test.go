@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/provision/testtier/testkit"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/kv"
@@ -44,12 +45,7 @@ func newTestSpace(t testing.TB, seed, level uint64) *testSpace {
 
 func (s *testSpace) view() catalog.View { return catalog.View{Reader: s.tx} }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 func (s *testSpace) applyOp(op catalog.Op) catalog.NodeID {
 	s.seq++

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/storage/vfs"
 	"redhen/raftnode/storage/vfs/vfstest"
@@ -48,12 +49,7 @@ func openTestJournal(t *testing.T, d vfs.FS, path string) *Journal {
 	return j
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // pendingSeqs returns the sequence numbers of the pending writes, and checks that the writes are
 // intact.

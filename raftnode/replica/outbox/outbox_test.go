@@ -15,17 +15,13 @@ import (
 
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/entry"
 	"redhen/raftnode/storage/vfs"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // openTestOutbox opens an outbox in the state directory dir. Its space predicts that writes with
 // the name "taken" will be refused.

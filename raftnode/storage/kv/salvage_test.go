@@ -11,14 +11,11 @@ import (
 	"testing"
 
 	bolt "go.etcd.io/bbolt"
+
+	"redhen/provision/testtier/testkit"
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // sampleStateFile returns the bytes of a state file at entry 4 that has a branch page, leaves and
 // free pages. It also returns the records as of each entry. If withSum is false, the file has no

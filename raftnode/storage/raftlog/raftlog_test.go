@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/storage/vfs"
 	"redhen/raftnode/storage/vfs/vfstest"
 )
@@ -64,12 +65,7 @@ func submitAndWait(l *Log, ws ...Write) error {
 	return errors.Join(all...)
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // makeEntries returns n entries of the given term, starting at index first, with size bytes of data
 // each.

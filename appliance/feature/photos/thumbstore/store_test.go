@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/photos/thumbstore"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/storage/vfs"
 )
 
@@ -23,12 +24,7 @@ func fakeEntry(key thumbstore.Key) thumbstore.Entry {
 	return thumbstore.Entry{ContentHash: uint64(key) + 7, TakenUnix: -int64(key), DurationMillis: 9, Width: 3, Height: 4, IsTakenTimeUTC: true}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // newFilledStore returns a store that holds the keys 1 to n.
 func newFilledStore(t *testing.T, cfg *thumbstore.Config, n, size int) *thumbstore.Store {

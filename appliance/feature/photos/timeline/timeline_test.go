@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/feature/photos/timeline"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -38,12 +39,7 @@ func (te *testEnv) List(ctx context.Context, path, from string, limit int) ([]ca
 	return te.Store.List(ctx, path, from, limit)
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func must[T any](v T, err error) T { return testkit.Value(v, err) }
 
 func parseTime(text string) time.Time {
 	return must(time.Parse(time.DateTime, text+" 12:00:00"[len(text)-10:]))

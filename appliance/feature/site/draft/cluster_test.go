@@ -129,8 +129,6 @@ func checkWebDAVAccess(t *testing.T, b *appliancetest.Box) {
 	} {
 		login := "Basic " + base64.StdEncoding.EncodeToString([]byte(tc.login+":"+appliancetest.PasswordFor(tc.login)))
 		got := b.NewBrowser().Do(tc.method, tc.path, nil, "Authorization", login, "Depth", map[string]string{"PROPFIND": "1", "DELETE": "infinity"}[tc.method])
-		if got.StatusCode != tc.status || !strings.Contains(got.Body, tc.has) || strings.Contains(got.Body, tc.lacks) {
-			t.Errorf("%+v: %d\n%s", tc, got.StatusCode, got.Body)
-		}
+		got.WantStatus(tc.status).WantHTML(tc.has).WantNo(tc.lacks)
 	}
 }

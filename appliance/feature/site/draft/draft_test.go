@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -64,12 +65,7 @@ func editorForStore(t testing.TB, store space.Store, who ident.AccountID) testEd
 	return editorForFS(t, space.New(space.Config{Store: site.HideStagingFiles(store), Account: who}))
 }
 
-func (e testEditor) must(err error) {
-	e.t.Helper()
-	if err != nil {
-		e.t.Fatal(err)
-	}
-}
+func (e testEditor) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 
 func (e testEditor) mustResult(r draft.Result, err error) draft.Result {
 	e.t.Helper()

@@ -77,10 +77,10 @@ func TestSharedCalendar_EditorWritesToOwnersCalendar(t *testing.T) {
 func TestSharedCalendar_MemberRenamesAndLeavesWithoutAffectingOwner(t *testing.T) {
 	for _, access := range []organizer.Access{organizer.AccessView, organizer.AccessEdit} {
 		e := newSharingEnv(t)
-		shared, before := e.share(access), e.ben.send("PROPFIND", bensCalendar, "").Body.String()
+		shared, before := e.share(access), e.ben.send("PROPFIND", bensCalendar, "").Body
 		e.robin.proppatch(shared, "<displayname>Dad</displayname><A:calendar-color>#112233</A:calendar-color><A:calendar-order>7</A:calendar-order>").expect(207, "200 OK")
 		r := e.robin.propfind(calendarHome, "1", "owner displayname A:calendar-color A:calendar-order").expect(207, ">Dad<", "#112233", ">7<")
-		assertEqual(t, e.ben.send("PROPFIND", bensCalendar, "").Body.String(), before)
+		assertEqual(t, e.ben.send("PROPFIND", bensCalendar, "").Body, before)
 		owner := r.propValue(shared, "owner")
 		assertEqual(t, e.robin.propfind(owner, "0", "displayname").propValue(owner, "displayname"), "ben")
 

@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/files/space/spacetest"
 	"redhen/appliance/frontend/dav/caldav"
 	"redhen/appliance/frontend/dav/davxml"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 )
 
@@ -46,49 +47,40 @@ func newTestClient(t testing.TB) *testClient {
 // testResponse is a response of the Handler. For a rejected request, the body is the failed
 // precondition.
 type testResponse struct {
-	*httptest.ResponseRecorder
+	pagetest.Response
 	t testing.TB
 }
 
 // send sends a request. The headers are given as alternating names and values.
 func (c *testClient) send(method, target, body string, headers ...string) testResponse {
-	r := httptest.NewRequestWithContext(c.t.Context(), method, (&url.URL{Path: target}).EscapedPath(), strings.NewReader(body))
-	for pair := range slices.Chunk(headers, 2) {
-		r.Header.Set(pair[0], pair[1])
-	}
-	w := httptest.NewRecorder()
-	err := c.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: string(c.files.Account()), FullName: "Robin <Test>", UserFS: c.files, Translator: c.translator})
-	if err != nil && w.Body.Len() > 0 {
+	r := pagetest.NewRequest(c.t, method, (&url.URL{Path: target}).EscapedPath(), strings.NewReader(body), headers...)
+	var err error
+	res := pagetest.Serve(c.t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		err = c.handler.Serve(caldav.UserRequest{Writer: w, Request: r, Login: string(c.files.Account()), FullName: "Robin <Test>", UserFS: c.files, Translator: c.translator})
+	}), r)
+	if err != nil && res.Body != "" {
 		c.t.Errorf("%s %s: %v behind an answer", method, target, err)
 	}
 	if refusal, ok := errors.AsType[*davxml.StatusError](err); ok {
-		w.Code = refusal.Status
-		w.Body.WriteString(refusal.PreconditionXML)
+		res.StatusCode, res.Body = refusal.Status, refusal.PreconditionXML
 	} else if err != nil {
-		w.Code = space.ExplainError(err).Status
+		res.StatusCode = space.ExplainError(err).Status
 	}
-	return testResponse{w, c.t}
+	return testResponse{res, c.t}
 }
 
 // expect checks the status code and that the body contains each of the substrings.
 func (r testResponse) expect(code int, substrings ...string) testResponse {
 	r.t.Helper()
-	if r.Code != code {
-		r.t.Fatalf("got %d, want %d: %.2000s", r.Code, code, r.Body)
-	}
-	for _, p := range substrings {
-		if !strings.Contains(r.Body.String(), p) {
-			r.t.Errorf("no %s in %.3000s", p, r.Body)
-		}
-	}
+	r.WantStatus(code).WantHTML(substrings...)
 	return r
 }
 
-func (r testResponse) etag() string { return r.Header().Get("ETag") }
+func (r testResponse) etag() string { return r.Header.Get("ETag") }
 
 func (r testResponse) parseMultistatus() *davxml.Element {
 	r.t.Helper()
-	e, err := davxml.ReadBody(httptest.NewRequest("REPORT", "/", strings.NewReader(r.expect(http.StatusMultiStatus).Body.String())))
+	e, err := davxml.ReadBody(httptest.NewRequest("REPORT", "/", strings.NewReader(r.expect(http.StatusMultiStatus).Body)))
 	if err != nil || !e.Is(davxml.NamespaceDAV, "multistatus") {
 		r.t.Fatalf("%v: %s", err, r.Body)
 	}

@@ -13,10 +13,10 @@ func TestItem_RoundTripsUnchanged(t *testing.T) {
 	a.store.DurableCopies = 3
 	file := strings.ReplaceAll(calendarObject("VEVENT", "a", "x-odd;b=\"1\":  ö", " on", ""), "\r\n", "\n")
 	put := a.send("PUT", personalCalendar+"a.ics", file).expect(201)
-	assertEqual(t, put.Header().Get("Redhen-Kept"), "3")
+	assertEqual(t, put.Header.Get("Redhen-Kept"), "3")
 	got := a.send("GET", personalCalendar+"a.ics", "").expect(200)
-	assertEqual(t, []string{got.Body.String(), got.etag()}, []string{file, put.etag()})
-	assertEqual(t, a.send("HEAD", personalCalendar+"a.ics", "").expect(200).Body.Len(), 0)
+	assertEqual(t, []string{got.Body, got.etag()}, []string{file, put.etag()})
+	assertEqual(t, len(a.send("HEAD", personalCalendar+"a.ics", "").expect(200).Body), 0)
 	a.send("GET", personalCalendar+"a.ics", "", "If-None-Match", put.etag()).expect(304)
 	if info, err := a.files.Stat(t.Context(), "/Calendars/Personal/a.ics"); err != nil || info.ETag() != put.etag() {
 		t.Errorf("in the space: %+v, %v", info, err)
@@ -70,7 +70,7 @@ func TestMultiget_ReturnsLargeVCardsInFull(t *testing.T) {
 	a.createItem(personalAddressBook+"a.vcf", vCardObject("a", photo))
 	a.createItem(personalAddressBook+"b.vcf", vCardObject("b", "FN:Behind it"))
 	r := a.report(personalAddressBook, "R:addressbook-multiget", propElement("R:address-data")+"<href>a.vcf</href><href>b.vcf</href>").expect(207, "QQ==", "Behind it", "</d:multistatus>")
-	assertEqual(t, strings.Count(r.Body.String(), "QUJD"), 18*120_000)
+	assertEqual(t, strings.Count(r.Body, "QUJD"), 18*120_000)
 }
 
 func TestHandler_RejectsPathsOutsideUsersCollections(t *testing.T) {

@@ -47,10 +47,10 @@ func FuzzAnyDocument(f *testing.F) {
 		a := newTestClient(t)
 		a.createItem(personalCalendar+"a.ics", eventObject("a", "A"))
 		for _, method := range []string{"PROPPATCH", "REPORT", "PROPFIND", "MKCOL"} {
-			if r := a.send(method, personalCalendar, body); r.Code == 207 {
+			if r := a.send(method, personalCalendar, body); r.StatusCode == 207 {
 				r.parseMultistatus()
-			} else if r.Code >= 500 {
-				t.Errorf("%s: %d", method, r.Code)
+			} else if r.StatusCode >= 500 {
+				t.Errorf("%s: %d", method, r.StatusCode)
 			}
 		}
 		a.send("PROPFIND", calendarHome, "").parseMultistatus()

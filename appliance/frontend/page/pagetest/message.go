@@ -2,8 +2,9 @@
 //
 // Wherever a check takes a text, "@key" stands for the English message with that key, so that the
 // check survives a rewording. "@de:key" selects another language. "@key|name=value" fills a
-// placeholder; placeholders that are not filled match any text. An unknown key or placeholder
-// causes a panic. Any other text is searched as it is.
+// placeholder; placeholders that are not filled match any text. "@key~some words" searches for
+// words that many messages share, and requires that this message still has them. An unknown key,
+// placeholder or phrase causes a panic. Any other text is searched as it is.
 package pagetest
 
 import (
@@ -44,16 +45,22 @@ func literal(want string) (string, bool) {
 	return text, verbatim || !strings.HasPrefix(want, "@")
 }
 
-// messagePattern returns a pattern for all plural forms of the message that want names. The case
-// of the first letter is ignored, because pages capitalize messages that start a sentence.
+// messagePattern returns a pattern for all plural forms of the message that want names. A small
+// first letter also matches a capital, because such a message may start a sentence.
 func messagePattern(want string) (*regexp.Regexp, error) {
-	args := strings.Split(want[1:], "|")
-	key, tr := args[0], i18n.English()
+	args, tr := strings.Split(want[1:], "|"), i18n.English()
+	key, phrase, isPhrase := strings.Cut(args[0], "~")
 	if lang, rest, ok := strings.Cut(key, ":"); ok {
 		key, tr = rest, i18n.ForLanguage(lang)
 	}
 	if tr == nil || !tr.HasMessage(key) {
 		return nil, fmt.Errorf("pagetest: there is no message %q", args[0])
+	}
+	if isPhrase {
+		if !strings.Contains(tr.Translate(key), phrase) {
+			return nil, fmt.Errorf("pagetest: the message %q no longer says %q", key, phrase)
+		}
+		return regexp.Compile(regexp.QuoteMeta(phrase))
 	}
 	var pairs []any
 	for _, arg := range args[1:] {
@@ -71,14 +78,15 @@ func messagePattern(want string) (*regexp.Regexp, error) {
 		forms = append(forms, tr.Translate(key+".one", pairs...))
 	}
 	for i, form := range forms {
-		first, _, _ := strings.Cut(form, " ")
-		form = "(?i:" + regexp.QuoteMeta(first) + ")" + regexp.QuoteMeta(form[len(first):])
+		if form = regexp.QuoteMeta(form); form != "" && form[0] >= 'a' && form[0] <= 'z' {
+			form = "(?i:" + form[:1] + ")" + form[1:]
+		}
 		forms[i] = strings.ReplaceAll(quotedPlaceholder.ReplaceAllString(form, ".*"), " ", `\s+`)
 	}
 	return regexp.Compile(strings.Join(forms, "|"))
 }
 
-var wordPattern = regexp.MustCompile(`[\pL’]+`)
+var wordPattern = regexp.MustCompile(`[\pL\d’]+`)
 
 // wordingIndex maps each message of one word, and each pair of adjacent words in a message, to the
 // key of such a message.

@@ -142,7 +142,9 @@ func (r Response) WantInOrder(parts ...string) Response {
 func (r Response) WantNo(texts ...string) Response {
 	r.t.Helper()
 	for _, text := range texts {
-		if Contains(r.Body, text) || !strings.Contains(text, "<") && r.HasText(text) {
+		if err := CheckNotWording(text); err != nil {
+			r.t.Error(err)
+		} else if Contains(r.Body, text) || !strings.Contains(text, "<") && r.HasText(text) {
 			r.t.Errorf("want no %q in %v", text, r)
 		}
 	}

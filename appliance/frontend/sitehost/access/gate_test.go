@@ -31,9 +31,7 @@ func TestGate_AccessScenarios(t *testing.T) {
 // /~NAME/, and that the response has the headers of the content security policy sandbox.
 func (e *testEnv) assertSandboxed(desc string, p pagetest.Response, status int, text string) {
 	e.t.Helper()
-	if p.StatusCode != status || !strings.Contains(p.Body, text) {
-		e.t.Errorf("%s: got %d at %s, want %d and %q:\n%s", desc, p.StatusCode, p.FinalPath, status, text, p.Body[max(0, len(p.Body)-300):])
-	}
+	p.WantStatus(status).WantHTML(text)
 	policy := p.Header.Get("Content-Security-Policy")
 	if !strings.HasPrefix(policy, "sandbox ") || strings.Contains(policy, "same-origin") || p.Header.Get("Referrer-Policy") != "no-referrer" ||
 		!strings.Contains(p.Header.Get("Permissions-Policy"), "publickey-credentials-get=()") {

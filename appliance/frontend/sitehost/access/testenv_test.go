@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -42,12 +43,7 @@ func withTestEnv(t *testing.T, fn func(*testEnv)) {
 	})
 }
 
-func (e *testEnv) must(err error) {
-	e.t.Helper()
-	if err != nil {
-		e.t.Fatal(err)
-	}
-}
+func (e *testEnv) must(err error) { e.t.Helper(); testkit.Must(e.t, err) }
 
 // createSite creates a site whose page says "all about NAME" and whose draft says "soon about
 // NAME".

@@ -16,13 +16,13 @@ import (
 // The test uses Debian's python3-feedparser, on which many feed readers are built.
 func TestFeed_ParsesWithFeedparser(t *testing.T) {
 	w := newTestEnv(t, fileContents{"index.md": "# Hens & <Co\n\nAll about the hens"})
-	w.get("").assertNotContains("feed.xml", "<nav")
-	w.get("feed.xml").assertStatus(404)
+	w.get("").WantNo("feed.xml", "<nav")
+	w.get("feed.xml").WantStatus(404)
 	w.putFiles(site.PublicDir, fileContents{"news/2026-03-01 Grüße.md": "# One ]]> \\<b\\> \x01\n\nSee [this](../about) and ![a hen](hen.jpg)", "news/b.md": "---\ndate: 2026-04-02T10:00:00+02:00\n---\nTwo"})
-	feed := w.get("feed.xml").assertStatus(200).assertHeader("Content-Type", "application/atom+xml; charset=utf-8").Body.String()
+	feed := w.get("feed.xml").WantStatus(200).WantHeader("Content-Type", "application/atom+xml; charset=utf-8").Body
 	ids := regexp.MustCompile(`<id>.*</id>`)
 	w.visit.Origin, w.visit.BasePath = "https://eggs.example", "/"
-	w.get("feed.xml").assertContains(ids.FindAllString(feed, -1)...).assertContains("https://eggs.example/news/b").assertNotContains("box.test")
+	w.get("feed.xml").WantInOrder(ids.FindAllString(feed, -1)...).WantInOrder("https://eggs.example/news/b").WantNo("box.test")
 
 	const python = "/usr/bin/python3"
 	reader := exec.Command(python, "-X", "utf8", "-c", `import feedparser, sys

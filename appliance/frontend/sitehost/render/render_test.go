@@ -21,19 +21,19 @@ func TestRenderer_RedirectsToCanonicalPath(t *testing.T) {
 		"Grüße & 100%?.md": "# Hello", "Photo.JPG": "photo", "news.md": "# News", "news/2026-01-02-x.md": "# Ex", "pictures/a.png": "png", "list/one.md": "# One", "app.js": "script"})
 	for address, want := range map[string]string{"": "home", "a": "html of a", "a.md": "md of a</h1>", "b": "Bee</h1>", "c/": "Sea</h1>", "d": "plain d", "d.html": "html of d", "app.js": "script",
 		"Gr%C3%BC%C3%9Fe%20&%20100%25%3F": "Hello", "Gru%CC%88%C3%9Fe%20&%20100%25%3F": "Hello", "photo.jpg": "photo", "news": `href="/~eggs/news/2026-01-02-x"`, "list/": `href="/~eggs/list/one"`} {
-		w.get(address).assertStatus(200).assertContains(want)
+		w.get(address).WantStatus(200).WantInOrder(want)
 	}
 	for from, to := range map[string]string{"index.htm": "", "index": "", "a.html?x=1": "a?x=1", "b.md": "b", "b/": "b", "c": "c/", "c/index.md": "c/", "news/": "news", "list": "list/",
 		"Gr%C3%BC%C3%9Fe%20&%20100%25%3F.md": "Gr%C3%BC%C3%9Fe%20&%20100%25%3F", "/c": "c/", "Photo.JPG/": "Photo.JPG"} {
-		w.get(from).assertStatus(301).assertHeader("Location", "/~eggs/"+to).assertHeader("Cache-Control", "no-cache")
+		w.get(from).WantStatus(301).WantHeader("Location", "/~eggs/"+to).WantHeader("Cache-Control", "no-cache")
 	}
 	for _, address := range []string{"e", "pictures/", "pictures", "d/x", "c/x/y", "%00", "%ff", "feed.xml/x", strings.Repeat("a/", 3000)} {
-		w.get(address).assertStatus(404).assertContains("Page not found")
+		w.get(address).WantStatus(404).WantInOrder("Page not found")
 	}
-	w.get("b.md", "Accept", "*/*").assertStatus(200).assertContains("# Bee").assertHeader("Vary", "Accept")
-	w.sendRequest("POST", "a").assertStatus(405).assertHeader("Allow", "GET, HEAD").assertContains("wasn’t saved")
+	w.get("b.md", "Accept", "*/*").WantStatus(200).WantInOrder("# Bee").WantHeader("Vary", "Accept")
+	w.sendRequest("POST", "a").WantStatus(405).WantHeader("Allow", "GET, HEAD").WantInOrder("wasn’t saved")
 	w.visit.BasePath = "/"
-	w.get("/c").assertStatus(301).assertHeader("Location", "/c/")
+	w.get("/c").WantStatus(301).WantHeader("Location", "/c/")
 }
 
 func TestRenderer_HidesPrivateFiles(t *testing.T) {
@@ -49,15 +49,15 @@ func TestRenderer_HidesPrivateFiles(t *testing.T) {
 	w := newTestEnv(t, all)
 	w.putFiles("", fileContents{"app.js": "secret", "next/draft.md": "# secret", "data/updates/1.json": "secret"})
 	for _, address := range append(hidden, "_drafts/a", "a/_b", "a/", ".ENV", "app.js", "../app.js", "%2e%2e/data/updates/1.json", "../next/draft", "draft", "data/updates/1.json") {
-		w.get(address).assertStatus(404).assertNotContains("secret")
+		w.get(address).WantStatus(404).WantNo("secret")
 	}
-	w.get("").assertNotContains("secret")
+	w.get("").WantNo("secret")
 	for _, address := range shown {
-		w.get(address).assertStatus(200).assertContains("open")
+		w.get(address).WantStatus(200).WantInOrder("open")
 	}
-	w.get(shown[0]).assertHeader("Access-Control-Allow-Origin", "*")
+	w.get(shown[0]).WantHeader("Access-Control-Allow-Origin", "*")
 	w.visit.IsDraft = true
-	w.get("draft").assertStatus(200).assertContains("secret")
+	w.get("draft").WantStatus(200).WantInOrder("secret")
 }
 
 func TestRenderer_MediaTypes(t *testing.T) {
@@ -66,7 +66,7 @@ func TestRenderer_MediaTypes(t *testing.T) {
 		"a.mp4": "video/mp4", "a.webm": "video/webm", "a.mp3": "audio/mpeg", "a.ics": "text/calendar; charset=utf-8", "a.txt": "text/plain; charset=utf-8", "LICENSE": "text/plain; charset=utf-8"}
 	w := newTestEnv(t, types)
 	for name, want := range types {
-		w.get(name).assertStatus(200).assertHeader("Content-Type", want).assertHeader("X-Content-Type-Options", "nosniff")
+		w.get(name).WantStatus(200).WantHeader("Content-Type", want).WantHeader("X-Content-Type-Options", "nosniff")
 	}
 }
 
@@ -77,13 +77,13 @@ func TestRenderer_HandlesCharsetsAndLineEndings(t *testing.T) {
 	w := newTestEnv(t, fileContents{"index.md": text, "old.html": old, "wide.txt": wide, "late.html": strings.Repeat("<p>plain</p>\n", 4000) + old,
 		"told.html": `<meta charset="iso-8859-15">` + old, "wrong.html": `<meta charset="iso-8859-1">` + text})
 	for name, want := range map[string]string{"old": "windows-1252", "late": "windows-1252", "told": "iso-8859-15", "wrong": "utf-8"} {
-		w.get(name).assertHeader("Content-Type", "text/html; charset="+want)
+		w.get(name).WantHeader("Content-Type", "text/html; charset="+want)
 	}
-	w.get("wide.txt").assertHeader("Content-Type", "text/plain; charset=utf-16le")
-	want := w.get("").assertContains(`lang="de"`, "<h1>Grüße aus Köln</h1>", "Bäckerei.<br>").Body.String()
+	w.get("wide.txt").WantHeader("Content-Type", "text/plain; charset=utf-16le")
+	want := w.get("").WantInOrder(`lang="de"`, "<h1>Grüße aus Köln</h1>", "Bäckerei.<br>").Body
 	for _, saved := range []string{old, wide, "\ufeff" + text, strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r"), strings.ReplaceAll(text, "---", "—-")} {
 		w.putFiles(site.PublicDir, fileContents{"index.md": saved})
-		w.get("").assertContains(want)
+		w.get("").WantInOrder(want)
 	}
 }
 
@@ -93,53 +93,53 @@ func TestRenderer_ConditionalRangeAndGzipRequests(t *testing.T) {
 	w := newTestEnv(t, all)
 	for _, name := range []string{"small.css", "large.js", "film.mp4"} {
 		text := all[name]
-		plain := w.get(name, "Accept-Encoding", "gzip;q=0").assertStatus(200).assertContains(text).assertHeader("Content-Encoding", "")
-		w.get(name, "If-None-Match", plain.etag()).assertStatus(304).assertNotContains("text")
-		w.sendRequest("HEAD", name).assertStatus(200).assertHeader("Content-Length", fmt.Sprint(len(text))).assertHeader("ETag", plain.etag()).assertNotContains("text")
-		w.get(name, "Range", "bytes=6-9", "Accept-Encoding", "gzip").assertStatus(206).assertHeader("Content-Range", fmt.Sprint("bytes 6-9/", len(text))).assertContains("text").assertNotContains(" ")
-		w.get(name, "Range", "bytes=6-9", "If-Range", `"other"`).assertStatus(200)
-		w.get(name, "Range", "bytes=999999-").assertStatus(416)
-		w.get(name, "Range", "bytes=0-0"+strings.Repeat(",2-2", 50)).assertStatus(200)
-		gzipped := w.get(name, "Accept-Encoding", "br, gzip").assertStatus(200)
+		plain := w.get(name, "Accept-Encoding", "gzip;q=0").WantStatus(200).WantInOrder(text).WantHeader("Content-Encoding", "")
+		w.get(name, "If-None-Match", plain.Header.Get("ETag")).WantStatus(304).WantNo("text")
+		w.sendRequest("HEAD", name).WantStatus(200).WantHeader("Content-Length", fmt.Sprint(len(text))).WantHeader("ETag", plain.Header.Get("ETag")).WantNo("text")
+		w.get(name, "Range", "bytes=6-9", "Accept-Encoding", "gzip").WantStatus(206).WantHeader("Content-Range", fmt.Sprint("bytes 6-9/", len(text))).WantInOrder("text").WantNo(" ")
+		w.get(name, "Range", "bytes=6-9", "If-Range", `"other"`).WantStatus(200)
+		w.get(name, "Range", "bytes=999999-").WantStatus(416)
+		w.get(name, "Range", "bytes=0-0"+strings.Repeat(",2-2", 50)).WantStatus(200)
+		gzipped := w.get(name, "Accept-Encoding", "br, gzip").WantStatus(200)
 		if name == "film.mp4" {
-			gzipped.assertHeader("Content-Encoding", "")
+			gzipped.WantHeader("Content-Encoding", "")
 			continue
 		}
-		gzipped.assertHeader("Content-Encoding", "gzip").assertHeader("Vary", "Accept-Encoding").assertHeader("Content-Length", fmt.Sprint(gzipped.Body.Len()))
-		r, err := gzip.NewReader(gzipped.Body)
+		gzipped.WantHeader("Content-Encoding", "gzip").WantHeader("Vary", "Accept-Encoding").WantHeader("Content-Length", fmt.Sprint(len(gzipped.Body)))
+		r, err := gzip.NewReader(strings.NewReader(gzipped.Body))
 		w.must(nil, err)
-		if got, err := io.ReadAll(r); err != nil || string(got) != text || gzipped.etag() == plain.etag() {
-			t.Errorf("%s unpacks to %d bytes, %v; tags %s and %s", name, len(got), err, gzipped.etag(), plain.etag())
+		if got, err := io.ReadAll(r); err != nil || string(got) != text || gzipped.Header.Get("ETag") == plain.Header.Get("ETag") {
+			t.Errorf("%s unpacks to %d bytes, %v; tags %s and %s", name, len(got), err, gzipped.Header.Get("ETag"), plain.Header.Get("ETag"))
 		}
-		w.get(name, "Accept-Encoding", "gzip", "If-None-Match", gzipped.etag()).assertStatus(304)
+		w.get(name, "Accept-Encoding", "gzip", "If-None-Match", gzipped.Header.Get("ETag")).WantStatus(304)
 	}
-	w.get("empty.txt").assertStatus(200).assertHeader("Content-Length", "0")
-	w.sendRequest("HEAD", "nothing").assertStatus(404).assertNotContains("<")
+	w.get("empty.txt").WantStatus(200).WantHeader("Content-Length", "0")
+	w.sendRequest("HEAD", "nothing").WantStatus(404).WantNo("<")
 
-	same, other := w.get("large.js").etag(), w.get("small.css").etag()
+	same, other := w.get("large.js").Header.Get("ETag"), w.get("small.css").Header.Get("ETag")
 	w.putFiles(site.DraftDir, fileContents{"large.js": large, "small.css": strings.ToUpper(small)})
 	w.move(site.DraftDir, site.PublicDir)
-	w.get("large.js", "If-None-Match", same).assertStatus(304)
-	w.get("small.css", "If-None-Match", other).assertStatus(200).assertContains("SMALL")
+	w.get("large.js", "If-None-Match", same).WantStatus(304)
+	w.get("small.css", "If-None-Match", other).WantStatus(200).WantInOrder("SMALL")
 }
 
 func TestRenderer_CacheControl(t *testing.T) {
 	w := newTestEnv(t, fileContents{"index.md": "# Home", "a.css": "a"})
 	w.putFiles(site.DraftDir, fileContents{"a.css": "b"})
 	const year = "max-age=31536000, immutable"
-	w.get("a.css").assertHeader("Cache-Control", "no-cache").assertHeader("X-Robots-Tag", "")
-	w.get("a.css?v=1").assertHeader("Cache-Control", year)
-	w.get("?v=1").assertHeader("Cache-Control", "no-cache")
-	w.get("b.css?v=1").assertHeader("Cache-Control", "private, no-cache")
-	w.get(defaultStylePath+"?v="+w.renderer.defaultStyle.etag).assertContains("--accent").assertHeader("Cache-Control", year)
-	w.get(defaultStylePath+"?v=of-another-release").assertHeader("Cache-Control", "no-cache")
+	w.get("a.css").WantHeader("Cache-Control", "no-cache").WantHeader("X-Robots-Tag", "")
+	w.get("a.css?v=1").WantHeader("Cache-Control", year)
+	w.get("?v=1").WantHeader("Cache-Control", "no-cache")
+	w.get("b.css?v=1").WantHeader("Cache-Control", "private, no-cache")
+	w.get(defaultStylePath+"?v="+w.renderer.defaultStyle.etag).WantInOrder("--accent").WantHeader("Cache-Control", year)
+	w.get(defaultStylePath+"?v=of-another-release").WantHeader("Cache-Control", "no-cache")
 	w.visit.IsDraft = true
-	w.get("a.css?v=1").assertContains("b").assertHeader("Cache-Control", "private, no-cache").assertHeader("X-Robots-Tag", "noindex")
+	w.get("a.css?v=1").WantInOrder("b").WantHeader("Cache-Control", "private, no-cache").WantHeader("X-Robots-Tag", "noindex")
 	w.visit.IsDraft = false
 	for a := range circlestate.AudiencePublic {
 		w.visit.Site.Audience = a
-		w.get("").assertHeader("Cache-Control", "private, no-cache").assertHeader("X-Robots-Tag", "noindex")
-		w.get("a.css?v=1").assertHeader("Cache-Control", "private, "+year)
+		w.get("").WantHeader("Cache-Control", "private, no-cache").WantHeader("X-Robots-Tag", "noindex")
+		w.get("a.css?v=1").WantHeader("Cache-Control", "private, "+year)
 	}
 }
 
@@ -153,10 +153,10 @@ func TestRenderer_PageETagCoversAllInputs(t *testing.T) {
 		"the site's title": func() { w.visit.Site.Title = "Hens" },
 		"the address":      func() { w.visit.BasePath = "/" },
 	} {
-		tag := w.get("a").etag()
+		tag := w.get("a").Header.Get("ETag")
 		w.putFiles("/data", fileContents{"record": what})
-		w.get("a", "If-None-Match", tag).assertStatus(304)
-		if change(); w.get("a", "If-None-Match", tag).Code != 200 {
+		w.get("a", "If-None-Match", tag).WantStatus(304)
+		if change(); w.get("a", "If-None-Match", tag).StatusCode != 200 {
 			t.Errorf("%s changed, and the page did not", what)
 		}
 	}
@@ -164,24 +164,24 @@ func TestRenderer_PageETagCoversAllInputs(t *testing.T) {
 
 func TestRenderer_NotFoundPages(t *testing.T) {
 	w := newTestEnv(t, nil)
-	w.get("").assertStatus(404).assertContains("<h1>Eggs</h1>", "There’s nothing here yet").assertNotContains("editors")
+	w.get("").WantStatus(404).WantInOrder("<h1>Eggs</h1>", "There’s nothing here yet").WantNo("@press.unpublished", "@press.no-index")
 	w.visit.IsDraft = true
 	w.putFiles(site.DraftDir, fileContents{"Shop.html": "<title>The &lt;shop&gt;</title>"})
-	w.get("").assertStatus(404).assertContains("no home page yet", "index.html", `href="/~eggs/Shop"`, "The &lt;shop&gt;")
+	w.get("").WantStatus(404).WantInOrder("no home page yet", "index.html", `href="/~eggs/Shop"`, "The &lt;shop&gt;")
 	w.visit.Translator = i18n.ForLanguage("de")
-	w.get("x").assertStatus(404).assertContains(`lang="de"`, "Seite nicht gefunden", `href="/~eggs/"`)
+	w.get("x").WantStatus(404).WantInOrder(`lang="de"`, "Seite nicht gefunden", `href="/~eggs/"`)
 	w.putFiles(site.DraftDir, fileContents{"404.md": "# Gone\n\n![](hen.png)"})
-	w.get("a/b/c").assertStatus(404).assertContains("Gone", `src="/~eggs/hen.png"`).assertHeader("ETag", "")
+	w.get("a/b/c").WantStatus(404).WantInOrder("Gone", `src="/~eggs/hen.png"`).WantHeader("ETag", "")
 	w.putFiles(site.DraftDir, fileContents{"404.html": "our own"})
-	w.get("x", "Range", "bytes=0-1").assertStatus(404).assertContains("our own")
+	w.get("x", "Range", "bytes=0-1").WantStatus(404).WantInOrder("our own")
 }
 
 func TestRenderer_UnreachableContentIs503(t *testing.T) {
 	w := newTestEnv(t, fileContents{"index.md": strings.Repeat("text ", 9000), "film.mp4": strings.Repeat("film ", 90_000)})
-	w.get("film.mp4").assertStatus(200)
+	w.get("film.mp4").WantStatus(200)
 	w.store.MakeChunksUnavailable()
 	for _, address := range []string{"", "film.mp4"} {
-		w.get(address).assertStatus(http.StatusServiceUnavailable).assertContains("Try again").assertHeader("Retry-After", "10")
+		w.get(address).WantStatus(http.StatusServiceUnavailable).WantInOrder("Try again").WantHeader("Retry-After", "10")
 	}
 }
 
@@ -213,12 +213,12 @@ func TestRenderer_RequestSeesOneVersion(t *testing.T) {
 					swap()
 				}
 			}
-			if text := w.get("").assertStatus(200).assertContains("About", "Home", "Text", "News").Body.String(); strings.Contains(text, " one") == strings.Contains(text, " two") {
+			if text := w.get("").WantStatus(200).WantInOrder("About", "Home", "Text", "News").Body; strings.Contains(text, " one") == strings.Contains(text, " two") {
 				t.Fatalf("published at readings %d and %d:\n%s", first, second, text)
 			}
 			w.beforeRead = func() {}
 			for range 2 {
-				w.get("").assertContains("About "+now, "Text "+now, "News "+now).assertNotContains(" " + other)
+				w.get("").WantInOrder("About "+now, "Text "+now, "News "+now).WantNo(" " + other)
 				swap()
 			}
 		}
@@ -234,7 +234,7 @@ func TestRenderer_ServesSiteUnderConstantWrites(t *testing.T) {
 		n++
 		w.putFiles(site.PublicDir, fileContents{"counter.txt": fmt.Sprint(n)})
 	}
-	w.get("").assertStatus(200).assertContains("Text one")
+	w.get("").WantStatus(200).WantInOrder("Text one")
 }
 
 func TestRenderer_CachedRequestNeedsOneRead(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"path"
 	"slices"
@@ -16,7 +15,9 @@ import (
 	"redhen/appliance/feature/site/templatestest"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -62,12 +63,7 @@ func (s hookedStore) List(ctx context.Context, p, from string, limit int) ([]cat
 	return s.Store.List(ctx, p, from, limit)
 }
 
-func (e *testEnv) must(_ any, err error) {
-	e.Helper()
-	if err != nil {
-		e.Fatal(err)
-	}
-}
+func (e *testEnv) must(_ any, err error) { e.Helper(); testkit.Must(e, err) }
 
 func (e *testEnv) putFiles(top string, all fileContents) {
 	e.Helper()
@@ -89,71 +85,21 @@ func (e *testEnv) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	e.renderer.ServeSite(out, r, v)
 }
 
-type testResponse struct {
-	*httptest.ResponseRecorder
-	w           *testEnv
-	requestLine string
-}
-
 // sendRequest sends a request for a path relative to the root of the site. headers are pairs of
 // name and value.
-func (e *testEnv) sendRequest(method, address string, headers ...string) testResponse {
+func (e *testEnv) sendRequest(method, address string, headers ...string) pagetest.Response {
 	u, err := url.ParseRequestURI(e.visit.BasePath + address)
 	e.must(nil, err)
 	r := &http.Request{Method: method, URL: u, Header: http.Header{"Accept": {"text/html"}}}
 	for pair := range slices.Chunk(headers, 2) {
 		r.Header.Set(pair[0], pair[1])
 	}
-	out := httptest.NewRecorder()
-	e.ServeHTTP(out, r.WithContext(e.Context()))
-	return testResponse{out, e, method + " /" + address}
+	return pagetest.Serve(e.TB, e, r.WithContext(e.Context()))
 }
 
-func (e *testEnv) get(address string, headers ...string) testResponse {
+func (e *testEnv) get(address string, headers ...string) pagetest.Response {
 	return e.sendRequest(http.MethodGet, address, headers...)
 }
-
-func (r testResponse) assertStatus(status int) testResponse {
-	r.w.Helper()
-	if r.Code != status {
-		r.w.Errorf("%s: status %d, want %d", r.requestLine, r.Code, status)
-	}
-	return r
-}
-
-// assertContains checks that the body contains the parts in the given order.
-func (r testResponse) assertContains(parts ...string) testResponse {
-	r.w.Helper()
-	rest := r.Body.String()
-	for _, part := range parts {
-		var ok bool
-		if _, rest, ok = strings.Cut(rest, part); !ok {
-			r.w.Errorf("%s lacks %q in its place:\n%.3000s", r.requestLine, part, r.Body)
-			break
-		}
-	}
-	return r
-}
-
-func (r testResponse) assertNotContains(parts ...string) testResponse {
-	r.w.Helper()
-	for _, part := range parts {
-		if strings.Contains(r.Body.String(), part) {
-			r.w.Errorf("%s has %q:\n%.3000s", r.requestLine, part, r.Body)
-		}
-	}
-	return r
-}
-
-func (r testResponse) assertHeader(header, want string) testResponse {
-	r.w.Helper()
-	if got := strings.Join(r.Header().Values(header), ", "); got != want {
-		r.w.Errorf("%s: %s is %q, want %q", r.requestLine, header, got, want)
-	}
-	return r
-}
-
-func (r testResponse) etag() string { return r.Header().Get("ETag") }
 
 func starterFiles(t testing.TB, id, title string, w *i18n.Translator) fileContents {
 	t.Helper()

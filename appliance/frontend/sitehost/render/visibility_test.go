@@ -35,36 +35,36 @@ func TestRenderer_ServesUploadedUnderscoreNames(t *testing.T) {
 	w.must(nil, publisher.BeginDraft(t.Context()))
 	w.putFiles("/next", fileContents{"index.md": "# Edited"})
 	w.must(publisher.Publish(t.Context()))
-	w.get("img/_DSC0001.JPG").assertStatus(200)
-	w.get("_expo/a.js").assertStatus(200)
-	w.get("_drafts/a").assertStatus(404)
+	w.get("img/_DSC0001.JPG").WantStatus(200)
+	w.get("_expo/a.js").WantStatus(200)
+	w.get("_drafts/a").WantStatus(404)
 	w.assertReport(sitecheck.Report{sitecheck.PrivateFiles: {"_Drafts/a.md"}})
 }
 
 func TestRenderer_HidesJekyllSources(t *testing.T) {
 	w := newTestEnv(t, nil)
 	w.publish("index.md", "_config.yml", "_data/members.csv")
-	w.get("_config.yml").assertStatus(404)
-	w.get("_data/members.csv").assertStatus(404)
+	w.get("_config.yml").WantStatus(404)
+	w.get("_data/members.csv").WantStatus(404)
 	w.assertReport(sitecheck.Report{sitecheck.PrivateFiles: {"_config.yml"}, sitecheck.UnderscoreFiles: {"_data"}})
 }
 
 func TestRenderer_OlderSiteHidesUnderscoreNamesUntilEditorAgrees(t *testing.T) {
 	w := newTestEnv(t, fileContents{"index.md": "# Old", "_notes.txt": "old"})
-	w.get("_notes.txt").assertStatus(404)
+	w.get("_notes.txt").WantStatus(404)
 	publisher := w.publish("index.md", "_notes.txt")
 	if publisher.PublishUnderscoreFiles(t.Context(), "another version") == nil {
 		t.Error("a stale form publishes the hidden files")
 	}
-	w.get("_notes.txt").assertStatus(404)
+	w.get("_notes.txt").WantStatus(404)
 	w.assertReport(sitecheck.Report{sitecheck.UnderscoreFiles: {"_notes.txt"}})
 	state, err := publisher.State(t.Context())
 	w.must(nil, err)
 	w.must(nil, publisher.PublishUnderscoreFiles(t.Context(), state.VersionToken))
-	w.get("_notes.txt").assertStatus(200)
+	w.get("_notes.txt").WantStatus(200)
 	w.assertReport(sitecheck.Report{})
 	w.must(publisher.UndoPublish(t.Context(), ""))
-	w.get("_notes.txt").assertStatus(404)
+	w.get("_notes.txt").WantStatus(404)
 }
 
 func TestRenderer_ShowsDraftPagesOnlyInPreview(t *testing.T) {
@@ -76,16 +76,16 @@ func TestRenderer_ShowsDraftPagesOnlyInPreview(t *testing.T) {
 	hidden, lists := []string{"news/2026-01-02-b", "c", "trip/", "trip/a.jpg", "trip/images/b.jpg", "long"}, []string{"", "news/", "feed.xml"}
 	w.visit.IsDraft = true // the preview comes first, so that it fills the cache
 	for _, address := range append(hidden, lists...) {
-		w.get(address).assertStatus(200).assertContains("Secret")
+		w.get(address).WantStatus(200).WantInOrder("Secret")
 	}
-	w.get("long").assertContains("marked as a draft")
+	w.get("long").WantInOrder("marked as a draft")
 	w.visit.IsDraft = false
 	for _, address := range append(hidden, "LONG.md", "long/", "trip", "trip/index.md", "c.html") {
-		w.get(address).assertStatus(404).assertNotContains("Secret")
-		w.get(address, "Accept", "*/*").assertStatus(404).assertNotContains("Secret")
+		w.get(address).WantStatus(404).WantNo("Secret")
+		w.get(address, "Accept", "*/*").WantStatus(404).WantNo("Secret")
 	}
 	for _, address := range lists {
-		w.get(address).assertStatus(200).assertContains("Open").assertNotContains("Secret", "trip")
+		w.get(address).WantStatus(200).WantInOrder("Open").WantNo("Secret", "trip")
 	}
 	w.assertReport(sitecheck.Report{sitecheck.DraftPages: {"404.md", "c.html", "long.md", "news/2026-01-02-b.md", "trip/index.md"}})
 }

@@ -47,9 +47,9 @@ func TestSend_StoresUpdateOnceUnderAuthorAccount(t *testing.T) {
 		t.Errorf("in the only house: %+v", got)
 	}
 	h.Store.InjectError(space.ErrUnreachable)
-	h.wantErrorResponse(ann.post(ann.newSendRequest("k", "x")), http.StatusServiceUnavailable, `"again":2`)
+	ann.post(ann.newSendRequest("k", "x")).WantStatus(http.StatusServiceUnavailable).WantHTML(`"again":2`)
 	h.Store.InjectError(space.ErrFull)
-	h.wantErrorResponse(ann.post(ann.newSendRequest("k", "x")), http.StatusInsufficientStorage, "no space for more entries")
+	ann.post(ann.newSendRequest("k", "x")).WantStatus(http.StatusInsufficientStorage).WantHTML("@shared.full")
 }
 
 func TestSend_OrdersAfterKnownUpdatesDespiteClockSkew(t *testing.T) {
@@ -191,18 +191,18 @@ func TestLongPoll_EndsOnServerShutdown(t *testing.T) {
 func TestSend_RejectsUnauthorizedAndInvalidRequests(t *testing.T) {
 	h := newTestEnv(t)
 	ann, guest := h.newVisitor("ann"), h.newVisitor("")
-	h.wantErrorResponse(guest.post(ann.newSendRequest("k", "x")), http.StatusConflict, "session has expired")
-	h.wantErrorResponse(h.newVisitor("bob").post(ann.newSendRequest("k", "x")), http.StatusConflict, "session has expired")
+	guest.post(ann.newSendRequest("k", "x")).WantStatus(http.StatusConflict).WantHTML("@shared.who")
+	h.newVisitor("bob").post(ann.newSendRequest("k", "x")).WantStatus(http.StatusConflict).WantHTML("@shared.who")
 	other := guest.newSendRequest("k", "x")
 	other.PseudonymSecret = "guessed"
-	h.wantErrorResponse(guest.post(other), http.StatusConflict, "session has expired")
-	h.wantErrorResponse(guest.post(guest.newSendRequest("k", strings.Repeat("x", maxAnonymousUpdateBytes))), http.StatusRequestEntityTooLarge, "128")
-	h.wantErrorResponse(ann.post(ann.newSendRequest("k", strings.Repeat("x", 2*maxUpdateBytes))), http.StatusRequestEntityTooLarge, "larger")
+	guest.post(other).WantStatus(http.StatusConflict).WantHTML("@shared.who")
+	guest.post(guest.newSendRequest("k", strings.Repeat("x", maxAnonymousUpdateBytes))).WantStatus(http.StatusRequestEntityTooLarge).WantHTML("128")
+	ann.post(ann.newSendRequest("k", strings.Repeat("x", 2*maxUpdateBytes))).WantStatus(http.StatusRequestEntityTooLarge).WantHTML("larger")
 	for _, body := range []string{"", "[]", `{"key":"k"}`, `{"key":"k","update":{"info":1}}`, `{"update":{"payload":1}}`, "{\"key\":\"k\",\"update\":{\"payload\":\"\xff\"}}"} {
-		h.wantErrorResponse(ann.do(http.MethodPost, "/_updates", body), http.StatusBadRequest, "a problem with this page")
+		ann.do(http.MethodPost, "/_updates", body).WantStatus(http.StatusBadRequest).WantHTML("@shared.odd")
 	}
 	for _, ann.pageOrigin = range []string{"https://other.hens.example", "null"} {
-		h.wantErrorResponse(ann.post(ann.newSendRequest("k", "x")), http.StatusForbidden, "another page")
+		ann.post(ann.newSendRequest("k", "x")).WantStatus(http.StatusForbidden).WantHTML("another page")
 	}
 	ann.wantPayloads("")
 	ann.visit.BasePath = "/~eggs/=ticket/"
@@ -216,9 +216,9 @@ func TestServer_RejectsSiteThatIsNotAnApp(t *testing.T) {
 	h.writeFile("/data/files/a", "a file")
 	h.writeFile("/public/index.html", "<p>How to load webxdc.js by a &lt;script src=webxdc.js>")
 	h.writeFile("/next/manifest.toml", "")
-	h.wantErrorResponse(guest.post(guest.newSendRequest("k", "x")), http.StatusNotFound, "can’t add entries to this page")
-	h.wantErrorResponse(guest.do(http.MethodGet, "/_updates", ""), http.StatusNotFound, "can’t add entries to this page")
-	h.wantErrorResponse(guest.do(http.MethodGet, "/_file/a", ""), http.StatusNotFound, "can’t add entries to this page")
+	guest.post(guest.newSendRequest("k", "x")).WantStatus(http.StatusNotFound).WantHTML("@shared.none")
+	guest.do(http.MethodGet, "/_updates", "").WantStatus(http.StatusNotFound).WantHTML("@shared.none")
+	guest.do(http.MethodGet, "/_file/a", "").WantStatus(http.StatusNotFound).WantHTML("@shared.none")
 	editor := h.newVisitor("maker")
 	editor.visit.IsDraft = true
 	editor.sendUpdates("draft")
@@ -234,11 +234,11 @@ func TestSend_EnforcesRateLimits(t *testing.T) {
 			guest.remoteAddr = fmt.Sprintf("[2001:db8::%d]:1", i)
 			guest.sendUpdates(strconv.Itoa(i))
 		}
-		h.wantErrorResponse(guest.post(guest.newSendRequest("k", "x")), http.StatusTooManyRequests, `"again":6`)
+		guest.post(guest.newSendRequest("k", "x")).WantStatus(http.StatusTooManyRequests).WantHTML(`"again":6`)
 		for i := range maxSiteUpdatesPerSecond {
 			ann.sendUpdates(strconv.Itoa(i))
 		}
-		h.wantErrorResponse(ann.post(ann.newSendRequest("k", "x")), http.StatusTooManyRequests, `"again":1`)
+		ann.post(ann.newSendRequest("k", "x")).WantStatus(http.StatusTooManyRequests).WantHTML(`"again":1`)
 		neighbour := h.newVisitor("")
 		neighbour.sendUpdates("from elsewhere")
 		time.Sleep(6 * time.Second)
@@ -278,7 +278,7 @@ func TestSiteUsage_EnforcesQuotas(t *testing.T) {
 func TestScript_ExposesOnlyNameAndPseudonym(t *testing.T) {
 	h := newTestEnv(t)
 	fetchConfig := func(v *testVisitor) (set scriptConfig, script string) {
-		script = v.do(http.MethodGet, "/some/folder/webxdc.js", "").Body.String()
+		script = v.do(http.MethodGet, "/some/folder/webxdc.js", "").Body
 		h.mustSucceed(json.Unmarshal([]byte(strings.TrimSuffix(script[strings.LastIndex(script, "})(")+3:], ");\n")), &set))
 		return set, script
 	}
@@ -286,7 +286,7 @@ func TestScript_ExposesOnlyNameAndPseudonym(t *testing.T) {
 	ann.visit.DisplayName = `Ann "</script>`
 	ann.sendUpdates("x")
 	here, script := fetchConfig(ann)
-	if polled := ann.do(http.MethodGet, "/_updates", "").Body.String(); here.SelfName != ann.visit.DisplayName || here.PseudonymSecret != "" || strings.Contains(script+polled, "account-1") {
+	if polled := ann.do(http.MethodGet, "/_updates", "").Body; here.SelfName != ann.visit.DisplayName || here.PseudonymSecret != "" || strings.Contains(script+polled, "account-1") {
 		t.Errorf("got %+v and %s", here, polled)
 	}
 	ann.testEnv = newTestEnv(t)
@@ -340,11 +340,11 @@ func TestServeFile_ServesImagesInlineAndOthersAsDownloads(t *testing.T) {
 		"none": "", "../../public/index.html": "", "": "",
 	} {
 		w := guest.do(http.MethodGet, "/_file/"+target, "")
-		if got := w.Header().Get("Content-Type"); got != want || (want == "") != (w.Code == http.StatusTeapot) {
-			t.Errorf("%s: got %d %q, want %q", target, w.Code, got, want)
+		if got := w.Header.Get("Content-Type"); got != want || (want == "") != (w.StatusCode == http.StatusTeapot) {
+			t.Errorf("%s: got %d %q, want %q", target, w.StatusCode, got, want)
 		}
 	}
-	if small, _, err := image.DecodeConfig(guest.do(http.MethodGet, "/_file/p1?w=100", "").Body); err != nil || small.Width >= 300 {
+	if small, _, err := image.DecodeConfig(strings.NewReader(guest.do(http.MethodGet, "/_file/p1?w=100", "").Body)); err != nil || small.Width >= 300 {
 		t.Errorf("got %+v, %v", small, err)
 	}
 }

@@ -5,9 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,7 +13,9 @@ import (
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -62,12 +62,7 @@ func (c listCountingStore) List(ctx context.Context, path, from string, limit in
 	return list, err
 }
 
-func (e *testEnv) mustSucceed(err error) {
-	e.Helper()
-	if err != nil {
-		e.Fatal(err)
-	}
-}
+func (e *testEnv) mustSucceed(err error) { e.Helper(); testkit.Must(e, err) }
 
 // writeFile writes a file of the site as its editor, creating parent folders as needed.
 func (e *testEnv) writeFile(p, content string) {
@@ -92,14 +87,10 @@ func (e *testEnv) newVisitor(who ident.AccountID) *testVisitor {
 	return &testVisitor{testEnv: e, visit: site.Visit{Site: site.Site{ID: 7}, BasePath: "/", Origin: testOrigin, UserID: who, DisplayName: strings.ToUpper(string(who))}, pageOrigin: testOrigin}
 }
 
-func (v *testVisitor) do(method, target, body string) *httptest.ResponseRecorder {
-	r, w := httptest.NewRequestWithContext(v.Context(), method, target, strings.NewReader(body)), httptest.NewRecorder()
-	r.RemoteAddr = cmp.Or(v.remoteAddr, r.RemoteAddr)
-	r.Header.Set("Origin", v.pageOrigin)
-	visit := v.visit
-	visit.Path = r.URL.Path
-	v.server.ServeSite(w, r, visit)
-	return w
+func (v *testVisitor) do(method, target, body string) pagetest.Response {
+	r, visit := pagetest.NewRequest(v.TB, method, target, strings.NewReader(body), "Origin", v.pageOrigin), v.visit
+	r.RemoteAddr, visit.Path = cmp.Or(v.remoteAddr, r.RemoteAddr), r.URL.Path
+	return pagetest.Serve(v.TB, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { v.server.ServeSite(w, r, visit) }), r)
 }
 
 func (v *testVisitor) newSendRequest(key, payload string) sendRequest {
@@ -110,7 +101,7 @@ func (v *testVisitor) newSendRequest(key, payload string) sendRequest {
 	return in
 }
 
-func (v *testVisitor) post(in sendRequest) *httptest.ResponseRecorder {
+func (v *testVisitor) post(in sendRequest) pagetest.Response {
 	return v.do(http.MethodPost, "/_updates", string(encodeJSON(in)))
 }
 
@@ -124,10 +115,10 @@ func (v *testVisitor) sendUpdates(payloads ...string) (last sendResponse) {
 	return last
 }
 
-func decodeResponse[T any](t testing.TB, w *httptest.ResponseRecorder) (value T) {
+func decodeResponse[T any](t testing.TB, w pagetest.Response) (value T) {
 	t.Helper()
-	if err := json.Unmarshal(w.Body.Bytes(), &value); err != nil || w.Code != http.StatusOK {
-		t.Fatalf("got %d %.200s, %v", w.Code, w.Body, err)
+	if err := json.Unmarshal([]byte(w.Body), &value); err != nil || w.StatusCode != http.StatusOK {
+		t.Fatalf("got %d %.200s, %v", w.StatusCode, w.Body, err)
 	}
 	return value
 }
@@ -154,12 +145,5 @@ func (v *testVisitor) wantPayloads(want string) {
 	v.Helper()
 	if got := v.pollPayloads(""); got != want {
 		v.Errorf("hears %.80q, want %.80q", got, want)
-	}
-}
-
-func (e *testEnv) wantErrorResponse(w *httptest.ResponseRecorder, status int, message string) {
-	e.Helper()
-	if b, _ := io.ReadAll(w.Body); w.Code != status || !strings.Contains(string(b), message) {
-		e.Errorf("got %d %.200s, want %d and %q", w.Code, b, status, message)
 	}
 }

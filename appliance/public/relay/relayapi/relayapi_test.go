@@ -13,14 +13,12 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/wire"
 )
 
-func testKey(seed byte) ident.Key {
-	key, _ := ident.KeyFromSeed(bytes.Repeat([]byte{seed}, 32)) // the length is valid
-	return key
-}
+var testKey = identtest.Key[byte]
 
 // testRelay returns a relay at 192.0.2.n.
 func testRelay(n byte) Relay {

@@ -16,14 +16,10 @@ import (
 	"redhen/appliance/public/relay/relayapi"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
+	"redhen/provision/testtier/testkit"
 )
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
+func must[T any](value T, err error) T { return testkit.Value(value, err) }
 
 func portOf(addr net.Addr) uint16 { return netip.MustParseAddrPort(addr.String()).Port() }
 

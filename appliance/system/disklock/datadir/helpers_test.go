@@ -15,6 +15,7 @@ import (
 	"redhen/board/disk/fscrypt/fscrypttest"
 	"redhen/provision/statedir"
 	"redhen/provision/statedir/clearkey"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/vfs"
 )
@@ -28,12 +29,7 @@ var (
 	outsideFiles = []string{"members", "marker", "seed.toml"}
 )
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 func writeFile(t testing.TB, path, content string) {
 	t.Helper()

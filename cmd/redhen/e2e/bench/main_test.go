@@ -18,6 +18,7 @@ import (
 
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/homenet"
+	"redhen/provision/testtier/testkit"
 )
 
 var (
@@ -107,25 +108,12 @@ func medianDuration(runs int, fn func()) time.Duration {
 	return median(durations)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // eventually calls try until it returns nil. It fails the test after waitTimeout.
 func eventually(t *testing.T, try func() error) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(pollInterval) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > waitTimeout {
-			t.Fatalf("not within %v: %v", waitTimeout, err)
-		}
-	}
+	testkit.Eventually(t, waitTimeout, pollInterval, try)
 }
 
 // runCommands formats a script and runs each line as a command. Arguments are split at spaces and

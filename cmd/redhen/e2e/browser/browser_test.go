@@ -16,9 +16,11 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/provision/pair/qr"
+	"redhen/provision/testtier/testkit"
 )
 
 // pageTimeout is how long a test waits for a page to show something. It is generous because
@@ -179,7 +181,7 @@ func (p *phoneBrowser) pageText() string {
 }
 
 // hasText reports whether the page currently contains the text.
-func (p *phoneBrowser) hasText(text string) bool { return strings.Contains(p.pageText(), text) }
+func (p *phoneBrowser) hasText(text string) bool { return pagetest.Contains(p.pageText(), text) }
 
 // waitForText waits until the page contains all of the given texts.
 func (p *phoneBrowser) waitForText(wants ...string) {
@@ -188,7 +190,7 @@ func (p *phoneBrowser) waitForText(wants ...string) {
 	for deadline := lastRefresh.Add(pageTimeout); ; time.Sleep(50 * time.Millisecond) {
 		text, missing := p.pageText(), ""
 		for _, want := range wants {
-			if !strings.Contains(text, want) {
+			if !pagetest.Contains(text, want) {
 				missing = want
 			}
 		}
@@ -212,11 +214,8 @@ func (p *phoneBrowser) waitForText(wants ...string) {
 // timeout.
 func (p *phoneBrowser) pollPageForText(url, want string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(2 * pageTimeout); time.Now().Before(deadline); time.Sleep(500 * time.Millisecond) {
-		p.navigate(url)
-		if p.hasText(want) {
-			return
-		}
+	if testkit.Poll(2*pageTimeout, 500*time.Millisecond, func() bool { p.navigate(url); return p.hasText(want) }) {
+		return
 	}
 	p.failWithPage("waits for " + want)
 }

@@ -47,7 +47,7 @@ func TestUpload_ManySmallFilesArriveOnce(t *testing.T) {
 	p.throttleUpload(-1)
 	p.waitForText("Upload complete.")
 	p.tap("Show")
-	if p.waitForText("001 files uploaded."); p.hasText("already") {
+	if p.waitForText("001 files uploaded."); p.hasText("@upload.same~already") {
 		p.failWithPage("some came twice")
 	}
 	for _, name := range []string{"film.mp4", "0/ü 0/0.txt", "2/ü 1/1001.txt", "1/ü 19/1999.txt"} {

@@ -34,7 +34,7 @@ func (p *phoneBrowser) completeChecklist(at *testBox) {
 	p.checkPage("fridge")
 	p.checkPrintLayout("fridge-paper", 1)
 	p.navigate(at.URL() + "/")
-	if p.waitForText(time.Now().Format("January 2006")); p.hasText("Finish setting up") {
+	if p.waitForText(time.Now().Format("January 2006")); p.hasText("@checklist.title") {
 		p.failWithPage("still shows the completed checklist")
 	}
 }

@@ -5,12 +5,14 @@ package browser
 import (
 	"archive/zip"
 	"bytes"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/provision/testtier/testkit"
 )
 
 // TestEviction_KeepsLastCopyAfterHouseLoss has the keepers Anna and Ben choose to stop storing the
@@ -137,16 +139,13 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 // cond.
 func (tb *testBox) waitForSpaceStatus(t testing.TB, name string, cond func(status.Space) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(pageTimeout); ; time.Sleep(300 * time.Millisecond) {
+	testkit.Eventually(t, pageTimeout, 300*time.Millisecond, func() error {
 		r, err := tb.Status(t.Context())
-		s, found := r.SpaceByName(name)
-		if err == nil && found && cond(s) {
-			return
+		if s, found := r.SpaceByName(name); err != nil || !found || !cond(s) {
+			return fmt.Errorf("the space of %q: %+v, %v", name, s, err)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the space of %q: %+v, %v", name, s, err)
-		}
-	}
+		return nil
+	})
 }
 
 // toggleHostedUsers toggles the checkboxes on the "My box" page that select whose files the box

@@ -3,12 +3,14 @@
 package browser
 
 import (
+	"fmt"
 	"net/url"
 	"strconv"
 	"testing"
 	"time"
 
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier/testkit"
 )
 
 // restart starts the box again with its existing state directory.
@@ -113,10 +115,9 @@ func (p *phoneBrowser) checkConcurrentRename(other *phoneBrowser, firstBox, seco
 // waitForPath waits until the page at path has loaded, for example after submitting a form.
 func (p *phoneBrowser) waitForPath(path string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(pageTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if evalJS[bool](p, "location.pathname === "+strconv.Quote(path)+" && document.readyState === 'complete'") {
-			return
-		}
+	loaded := "location.pathname === " + strconv.Quote(path) + " && document.readyState === 'complete'"
+	if testkit.Poll(pageTimeout, 50*time.Millisecond, func() bool { return evalJS[bool](p, loaded) }) {
+		return
 	}
 	p.failWithPage("waits for " + path)
 }
@@ -125,15 +126,12 @@ func (p *phoneBrowser) waitForPath(path string) {
 // lost.
 func (p *phoneBrowser) waitUntilReplicated(at *testBox) {
 	p.t.Helper()
-	for deadline := time.Now().Add(2 * pageTimeout); ; time.Sleep(500 * time.Millisecond) {
-		r, err := at.Status(p.t.Context())
-		if err == nil && r.IsFullyReplicated() {
-			break
+	testkit.Eventually(p.t, 2*pageTimeout, 500*time.Millisecond, func() error {
+		if r, err := at.Status(p.t.Context()); err != nil || !r.IsFullyReplicated() {
+			return fmt.Errorf("not settled: %v\n%s", err, boxproc.FormatStatus(r))
 		}
-		if time.Now().After(deadline) {
-			p.t.Fatalf("not settled: %v\n%s", err, boxproc.FormatStatus(r))
-		}
-	}
+		return nil
+	})
 	p.pollPageForText(at.URL()+"/", "Backed up in 2 houses.")
 }
 

@@ -11,61 +11,33 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/webauthn"
 	"github.com/chromedp/chromedp"
-
-	"github.com/chromedp/cdproto/cdp"
-	"github.com/chromedp/cdproto/network"
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/provision/ident"
-	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/storage/kv"
+	"redhen/raftnode/fsm/circlestate/circlestatetest"
 )
 
 // memoryCircle is a circle with a single box, whose circle state is held in memory.
-type memoryCircle struct {
-	key ident.Key
-
-	mu      sync.Mutex // guards the fields below
-	machine circlestate.StateMachine
-	state   *kv.Layer
-	index   uint64
-}
-
-func (m *memoryCircle) ViewCircleState(fn func(circlestate.View) error) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return fn(m.machine.View(m.state))
-}
-
-func (m *memoryCircle) applyCommand(c circlestate.Command) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.index++
-	c.ID[0], c.ProposerBox, c.Time = byte(m.index), m.key.BoxID(), time.Now().AddDate(0, 0, -2).UnixMilli() // a new passkey cannot confirm
-	out, err := m.machine.Apply(m.state, m.index, c)
-	if err == nil && out.Code != circlestate.Done {
-		err = fmt.Errorf("refused: %s", out.Code)
-	}
-	return err
-}
+type memoryCircle struct{ *circlestatetest.Node }
 
 func (m *memoryCircle) AddPasskey(_ context.Context, add circlestate.AddPasskey) error {
-	return m.applyCommand(circlestate.Command{AddPasskey: &add})
+	return m.Apply(circlestate.Command{AddPasskey: &add})
 }
 
 func (m *memoryCircle) RemovePasskey(_ context.Context, id ident.AccountID, key []byte) error {
-	return m.applyCommand(circlestate.Command{RemovePasskey: &circlestate.RemovePasskey{Account: id, ID: key}})
+	return m.Apply(circlestate.Command{RemovePasskey: &circlestate.RemovePasskey{Account: id, ID: key}})
 }
 
 func (m *memoryCircle) Account(login string) (acc circlestate.Account, err error) {
@@ -81,14 +53,8 @@ func (m *memoryCircle) createCircle(t testing.TB) (*account.Authenticator, circl
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = m.applyCommand(circlestate.Command{CreateCircle: &circlestate.CreateCircle{Account: mia, RosterChange: roster.NewCreateCircleChange(roster.CreateCircleBody{
-		CircleName: "Hens", Box: m.key.BoxID(), BoxName: "mill", HouseID: ident.NewHouseID(), HouseName: "Mill Lane",
-		KeeperID: mia.ID, KeeperKey: mia.KeeperKey,
-	}, m.key)}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	accounts, err := account.New(account.Config{BoxKey: m.key, CircleState: m, PasswordHasher: hasher})
+	m.Add(t, circlestatetest.Member{Key: m.Key, BoxName: "mill", HouseName: "Mill Lane", Keeper: mia})
+	accounts, err := account.New(account.Config{BoxKey: m.Key, CircleState: m, PasswordHasher: hasher})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +113,8 @@ func TestPasskeys_WorkWithoutWebAuthnJSONMethods(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &memoryCircle{key: key, state: kv.NewLayer(kv.EmptyReader{})}
+	h := &memoryCircle{circlestatetest.New(key)}
+	h.Now = func() time.Time { return time.Now().AddDate(0, 0, -2) } // a new passkey cannot confirm
 	site := h.startServer(t)
 	sum := sha256.Sum256(site.Certificate().RawSubjectPublicKeyInfo)
 	browserCtx := chromium.Start(t, chromedp.Flag("ignore-certificate-errors-spki-list", base64.StdEncoding.EncodeToString(sum[:])))

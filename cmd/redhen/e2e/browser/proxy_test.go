@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier/testkit"
 )
 
 // flakyProxy is a TCP proxy between a phone and a box. It breaks all connections once, after the
@@ -96,10 +98,8 @@ func (p *flakyProxy) forward(phone net.Conn) {
 func (p *flakyProxy) waitUntilResumed(t testing.TB) {
 	t.Helper()
 	const resumedBytes = 256 << 10 // more than open connections can have read when they broke
-	for deadline := time.Now().Add(pageTimeout); p.bytesSent.Load() < p.breakAfterBytes+resumedBytes; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the upload did not resume after the outage")
-		}
+	if !testkit.Poll(pageTimeout, 50*time.Millisecond, func() bool { return p.bytesSent.Load() >= p.breakAfterBytes+resumedBytes }) {
+		t.Fatal("the upload did not resume after the outage")
 	}
 }
 

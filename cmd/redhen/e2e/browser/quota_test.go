@@ -16,6 +16,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier/testkit"
 )
 
 // fillerFileMB is the size in megabytes of the files with which other users fill a box.
@@ -63,11 +64,7 @@ func (tb *testBox) joinByCLI(t testing.TB, inviter *testBox, houseName, keeper s
 
 func eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()
-	for began := time.Now(); !cond(); time.Sleep(200 * time.Millisecond) {
-		if time.Since(began) > 2*time.Minute {
-			t.Fatalf("after two minutes not yet: %s", what)
-		}
-	}
+	testkit.WaitUntil(t, what, 2*time.Minute, 200*time.Millisecond, cond)
 }
 
 // storageUsage returns the number of bytes of chunks on the box, and the number of houses that have

@@ -37,7 +37,7 @@ func TestSendButton_SharesLinkOnce(t *testing.T) {
 	anna.fillFields("title", "Garden party")
 	anna.tap("Create")
 	anna.waitForText("Link created.", "Copy link")
-	if anna.hasText("Send by email") {
+	if anna.hasText("@share.link.email") {
 		anna.failWithPage("offers only email although the device has a share sheet")
 	}
 	want := shareData{Title: "Garden party", URL: anna.scanQRCode()}

@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -139,9 +140,7 @@ func fetchSiteAnonymously(p *phoneBrowser, at *testBox) string {
 
 func (p *phoneBrowser) waitUntil(what string, cond func() bool) {
 	p.t.Helper()
-	for deadline := time.Now().Add(pageTimeout); !cond(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			p.failWithPage("waits until " + what)
-		}
+	if !testkit.Poll(pageTimeout, 50*time.Millisecond, cond) {
+		p.failWithPage("waits until " + what)
 	}
 }

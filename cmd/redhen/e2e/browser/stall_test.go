@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"redhen/provision/testtier/testkit"
 )
 
 // logInThroughProxy logs Anna in at her box through a proxy that can stall or break the connection.
@@ -27,7 +29,7 @@ func logInThroughProxy(t testing.TB) (*phoneBrowser, *flakyProxy, *testBox) {
 func TestPage_ReportsUnresponsiveBox(t *testing.T) {
 	p, l, _ := logInThroughProxy(t)
 	p.showBoxInvite()
-	const stalledMessage = "The box isn’t responding"
+	const stalledMessage = "@live.silent~The box isn’t responding"
 	l.setStalled(true)
 	start := time.Now()
 	p.waitForText(stalledMessage)
@@ -51,10 +53,8 @@ func TestPage_ReportsUnresponsiveBox(t *testing.T) {
 // waitForTextGone waits until the page no longer contains the text.
 func (p *phoneBrowser) waitForTextGone(text string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(pageTimeout); p.hasText(text); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			p.failWithPage("still shows " + text)
-		}
+	if !testkit.Poll(pageTimeout, 100*time.Millisecond, func() bool { return !p.hasText(text) }) {
+		p.failWithPage("still shows " + text)
 	}
 }
 

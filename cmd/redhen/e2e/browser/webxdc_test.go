@@ -24,6 +24,7 @@ import (
 	"redhen/appliance/frontend/sitehost/webxdc"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 )
 
 // webxdcHost serves a single webxdc app without a box, with or without the sandbox. A logged-in
@@ -97,14 +98,13 @@ const footerNoticeJS = `(document.querySelector("redhen-notices")?.shadowRoot.qu
 // navigations.
 func (p *phoneBrowser) waitForJSValue(expression, want string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(pageTimeout / 4); ; time.Sleep(50 * time.Millisecond) {
-		got, err := chromedp.Run(p.ctx, chromedp.Evaluate[string]("String("+expression+")"))
-		if err == nil && got == want {
-			return
-		}
-		if time.Now().After(deadline) {
-			p.failWithPage(fmt.Sprintf("%s is %q (%v), want %q", expression, got, err, want))
-		}
+	var got string
+	var err error
+	if !testkit.Poll(pageTimeout/4, 50*time.Millisecond, func() bool {
+		got, err = chromedp.Run(p.ctx, chromedp.Evaluate[string]("String("+expression+")"))
+		return err == nil && got == want
+	}) {
+		p.failWithPage(fmt.Sprintf("%s is %q (%v), want %q", expression, got, err, want))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 // TestCalendarsAndContacts_SyncWithVdirsyncer has vdirsyncer sync the events and contacts that khal
@@ -102,12 +103,7 @@ password = %[7]q
 	return d
 }
 
-func (c *vdirsyncerClient) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
+func (c *vdirsyncerClient) must(err error) { c.t.Helper(); testkit.Must(c.t, err) }
 
 func (c *vdirsyncerClient) runTool(stdin, program string, args ...string) string {
 	c.t.Helper()

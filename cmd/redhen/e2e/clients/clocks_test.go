@@ -21,6 +21,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier/testkit"
 )
 
 // clockFileEnv is the environment variable that names a file of eight bytes, which holds a number
@@ -48,12 +49,7 @@ func useAdjustableClockBinary(t testing.TB) {
 	t.Setenv(boxproc.ProgramEnvVar, path)
 }
 
-func noError(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var noError = testkit.Must
 
 // setClock sets the clock of box i, which must either be running or be the next box to start.
 func (c *testCircle) setClock(i int, to time.Time) {

@@ -16,6 +16,7 @@ import (
 
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 // syncLaptop is a local folder that the command-line client of a desktop app syncs with a folder of
@@ -47,12 +48,7 @@ func (c *testCircle) newLaptopForUser(t testing.TB, login, secret, program strin
 	return l
 }
 
-func (l *syncLaptop) must(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
-}
+func (l *syncLaptop) must(err error) { l.t.Helper(); testkit.Must(l.t, err) }
 
 // trySync runs the client once and returns the requests that it made.
 func (l *syncLaptop) trySync() (requestLog, error) {

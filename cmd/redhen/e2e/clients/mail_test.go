@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier"
 )
@@ -213,7 +214,7 @@ func (c *testCircle) configureMail(m *mailServer, post func(string, ...string) s
 		c.t.Errorf("to nobody:\n%s", page)
 	}
 	post("/me/tell", "mail", "")
-	if page := c.formPoster(1, testUser)("/me/tell/stop"); strings.Contains(page, "no longer sends email") {
+	if page := c.formPoster(1, testUser)("/me/tell/stop"); pagetest.Contains(page, "@tell.server.stopped") {
 		c.t.Error("somebody without a box ends the mail of all")
 	}
 }

@@ -148,7 +148,7 @@ func (c *testCircle) checkRclone(t testing.TB) {
 	began := time.Now()
 	must(rclone("sync", "--transfers", "8", src, "box:backup"))
 	t.Logf("sync of %d files: %.1f s, most of it rclone's own 10 ms between two requests", files, time.Since(began).Seconds())
-	if out := must(rclone("sync", "-v", src, "box:backup")); strings.Contains(out, "Copied") {
+	if out := must(rclone("sync", "-v", src, "box:backup")); strings.Contains(out, "Copied") { // not a message
 		t.Errorf("the second sync sent something again:\n%s", out)
 	}
 	must(rclone("moveto", "box:backup/many", "box:backup/moved"))

@@ -24,6 +24,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/homenet"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -201,21 +202,10 @@ func (h *house) waitForPage(path string) (text string) {
 	return text
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // eventually polls until try returns nil, and fails the test after waitTimeout.
 func eventually(t *testing.T, try func() error) {
 	t.Helper()
-	for start := time.Now(); ; time.Sleep(250 * time.Millisecond) {
-		if err := try(); err == nil {
-			return
-		} else if time.Since(start) > waitTimeout {
-			t.Fatalf("not within %v: %v", waitTimeout, err)
-		}
-	}
+	testkit.Eventually(t, waitTimeout, 250*time.Millisecond, try)
 }

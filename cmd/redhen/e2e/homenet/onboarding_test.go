@@ -5,10 +5,10 @@ package homenet
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
 
@@ -147,7 +147,7 @@ func (b *browserUser) checkWelcomeAndEnter(name, login, host string) {
 func (b *browserUser) waitForStatusSummary(summary string) {
 	b.t.Helper()
 	b.waitForText(summary)
-	if strings.Contains(b.pageText(), "aren’t ready to use yet") {
+	if pagetest.Contains(b.pageText(), "@fault.copies-fresh.what") {
 		b.failWithPage("is worried about fresh copies")
 	}
 }

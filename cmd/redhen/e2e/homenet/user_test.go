@@ -15,6 +15,7 @@ import (
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/webdriver"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 // pageTimeout is how long a test waits for a page to show something. It is generous because
@@ -178,10 +179,8 @@ func (b *browserUser) waitForHost(host string) {
 
 func (b *browserUser) waitUntil(what string, done func() bool) {
 	b.t.Helper()
-	for deadline := time.Now().Add(pageTimeout); !done(); time.Sleep(50 * time.Millisecond) { // polls a real browser
-		if time.Now().After(deadline) {
-			b.failWithPage("waits to " + what)
-		}
+	if !testkit.Poll(pageTimeout, 50*time.Millisecond, done) { // polls a real browser
+		b.failWithPage("waits to " + what)
 	}
 }
 

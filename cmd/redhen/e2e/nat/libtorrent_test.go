@@ -18,14 +18,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"redhen/provision/p2p/mainline"
+	"redhen/provision/testtier/testkit"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // newLabWithMainlineDHT creates a simulated internet with 100 libtorrent nodes, 30 of them silent.
 func newLabWithMainlineDHT(t *testing.T) (*SimulatedInternet, *MainlineDHT) {

@@ -21,6 +21,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -153,17 +154,13 @@ func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 // waitForStatus waits until the box's status report satisfies cond, and returns how long that took.
 func waitForStatus(t *testing.T, b *boxproc.Box, what string, cond func(status.Report) bool) time.Duration {
 	t.Helper()
-	started := time.Now()
-	for {
+	return testkit.Eventually(t, waitTimeout, pollInterval, func() error {
 		r, err := b.Status(t.Context())
-		if err == nil && cond(r) {
-			return time.Since(started)
+		if err != nil || !cond(r) {
+			return fmt.Errorf("%s: %v\n%s", what, err, boxproc.FormatStatus(r))
 		}
-		if time.Since(started) > waitTimeout {
-			t.Fatalf("not within %v: %s: %v\n%s", waitTimeout, what, err, boxproc.FormatStatus(r))
-		}
-		time.Sleep(pollInterval)
-	}
+		return nil
+	})
 }
 
 func isSettled(r status.Report) bool { return r.IsFullyReplicated() }

@@ -25,6 +25,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/public/domain"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -197,19 +198,14 @@ func (te *testEnv) setPublicNameAt(box string) {
 // cond is printed on a timeout.
 func (te *testEnv) waitFor(what string, cond func() (bool, any)) time.Duration {
 	te.t.Helper()
-	started := time.Now()
-	for {
-		ok, seen := cond()
-		if ok {
-			took := time.Since(started)
-			te.t.Logf("%s: after %.1f s", what, took.Seconds())
-			return took
+	took := testkit.Eventually(te.t, te.waitTimeout, pollInterval, func() error {
+		if ok, seen := cond(); !ok {
+			return fmt.Errorf("%s: %v", what, seen)
 		}
-		if time.Since(started) > te.waitTimeout {
-			te.t.Fatalf("not within %v: %s: %v", te.waitTimeout, what, seen)
-		}
-		time.Sleep(pollInterval)
-	}
+		return nil
+	})
+	te.t.Logf("%s: after %.1f s", what, took.Seconds())
+	return took
 }
 
 // waitForDNS waits until name resolves to exactly the addresses in want.

@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/media/phototest"
 	"redhen/cmd/redhen/e2e/sandboxprobe"
 	"redhen/cmd/redhen/e2e/webdriver"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -66,12 +67,7 @@ type browserUser struct {
 	*webdriver.Browser
 }
 
-func (u *browserUser) must(err error) {
-	u.t.Helper()
-	if err != nil {
-		u.t.Fatal(err)
-	}
-}
+func (u *browserUser) must(err error) { u.t.Helper(); testkit.Must(u.t, err) }
 
 // waitForText waits until the page contains want, and returns the page's URL and full text.
 func (u *browserUser) waitForText(want string) (text string) {

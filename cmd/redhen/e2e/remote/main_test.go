@@ -16,6 +16,7 @@ import (
 
 	"redhen/cmd/redhen/boxproc"
 	"redhen/cmd/redhen/e2e/homenet"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -60,24 +61,14 @@ func simulateWithCertLifetime(t *testing.T, lifetime time.Duration, scenario fun
 	}
 }
 
-func (n *internet) must(err error) {
-	n.Helper()
-	if err != nil {
-		n.Fatal(err)
-	}
-}
+func (n *internet) must(err error) { n.Helper(); testkit.Must(n, err) }
 
 // waitFor polls check until it returns nil.
 func (n *internet) waitFor(what string, check func() error) {
 	n.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(pollInterval) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			n.Fatalf("timed out waiting for %s: %v", what, err)
-		}
+	var err error
+	if !testkit.Poll(waitTimeout, pollInterval, func() bool { err = check(); return err == nil }) {
+		n.Fatalf("timed out waiting for %s: %v", what, err)
 	}
 }
 

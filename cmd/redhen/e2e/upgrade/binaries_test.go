@@ -15,6 +15,7 @@ import (
 
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/update/selfupdate/updatetest"
+	"redhen/provision/testtier/testkit"
 )
 
 // The commits of the releases with format levels 1, 2 and 3. Boxes with these releases may stay in
@@ -61,12 +62,7 @@ func runCommand(t *testing.T, dir, program string, args ...string) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // buildCurrent builds redhen from the working tree. With the tag redhen_next, the result is the
 // next release.

@@ -19,6 +19,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -172,15 +173,7 @@ func (c *testCircle) takeOver() {
 // retryUntilOK calls try until it returns nil, and fails the test after waitTimeout.
 func (c *testCircle) retryUntilOK(try func() error) {
 	c.t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(pollInterval) { // polls real processes
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			c.t.Fatalf("not within %v: %v", waitTimeout, err)
-		}
-	}
+	testkit.Eventually(c.t, waitTimeout, pollInterval, try)
 }
 
 func (c *testCircle) waitUntil(what string, cond func() bool) {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
 )
@@ -70,7 +70,7 @@ func TestFirstRelease_CannotJoinNewerCircle(t *testing.T) {
 	must(t, c.joinBox(joiner, invite.Text))
 	c.restartBox(gift, current)
 	c.waitUntilSafe(3)
-	if body := c.mustBrowse(0, "/circle", nil); strings.Contains(body, "too old") {
+	if body := c.mustBrowse(0, "/circle", nil); pagetest.Contains(body, "@old.waits~too old") {
 		t.Errorf("they are still spoken of:\n%s", body)
 	}
 }

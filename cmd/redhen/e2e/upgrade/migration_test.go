@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
 	"redhen/images/update/selfupdate/updatetest"
@@ -30,7 +31,9 @@ func TestLevel_RisesWhenLastOldBoxIsUpgraded(t *testing.T) {
 	const outdatedText = " runs an older version of redhen"
 	c.waitForOutput(c.boxes[0], "House 2"+outdatedText, "status")
 	c.checkContains(c.mustBrowse(0, "/box/care", nil), "House 2"+outdatedText, "eeper2")
-	c.waitUntil("box 1 has told", func() bool { return !strings.Contains(c.mustBrowse(0, "/box/care", nil), "House 1"+outdatedText) })
+	c.waitUntil("box 1 has told", func() bool {
+		return !pagetest.Contains(c.mustBrowse(0, "/box/care", nil), "@fault.old-box.what|place=House 1")
+	})
 	c.checkSharingRefused(0, "House 2")
 	c.checkSiteRefused(0)
 	l.restartAndWait(1, old)

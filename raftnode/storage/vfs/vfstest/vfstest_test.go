@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/storage/vfs"
 	"redhen/raftnode/storage/vfs/vfstest"
 )
@@ -51,12 +52,7 @@ func mustReadFile(t *testing.T, d vfs.FS, name string) []byte {
 	return b
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // checkFSConformance checks the behavior that the simulated disk and the operating system's file
 // system must have in common.

@@ -28,12 +28,12 @@ func TestShare_FetchesContentFromOtherHouses(t *testing.T) {
 			return !slices.ContainsFunc(h.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == own.PersonalSpace })
 		})
 		ada := houses[i].newBrowser("ada")
-		ada.wantText(ada.get("/albums/show?pick=/big.bin"), "Add to shared folder")
-		ada.wantText(ada.post("/albums/show", "title", "Plans", "listed", "yes", "pick", "/big.bin"), "“Plans” created", "big.bin")
-		name := strings.TrimPrefix(ada.currentPath, "/files/")
+		ada.Get("/albums/show?pick=/big.bin").WantHTML("Add to shared folder")
+		ada.PostForm("/albums/show", "title", "Plans", "listed", "yes", "pick", "/big.bin").WantHTML("“Plans” created", "big.bin")
+		name := strings.TrimPrefix(pathOf(ada), "/files/")
 		checkCopyContinuesInBackground(t, ada, name)
 		houses[i].Destroy()
-		if houses[(i+1)%4].newBrowser("ada").get("/get/"+name+"/big.bin") != string(big) {
+		if houses[(i+1)%4].newBrowser("ada").Get("/get/"+name+"/big.bin").Body != string(big) {
 			t.Error("it is not whole")
 		}
 	})
@@ -49,7 +49,7 @@ func checkCopyContinuesInBackground(t *testing.T, ada *testBrowser, name string)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ada.wantText(ada.post("/albums/show", "pick", "/Years", "into", name), "Adding files to")
+	ada.PostForm("/albums/show", "pick", "/Years", "into", name).WantHTML("Adding files to")
 	ada.pollUntilContains("/live/files/"+name+"/Years", "1959")
-	ada.wantNoText(ada.get("/albums"), "Adding files to")
+	ada.Get("/albums").WantNo("@album.putting")
 }

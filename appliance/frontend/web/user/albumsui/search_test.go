@@ -19,22 +19,20 @@ func TestAlbum_IsSearchableAndFollowsRotation(t *testing.T) {
 		for i, path := range []string{"/a.jpg", "/b.jpg", "/c.jpg"} {
 			ada.MustWrite("ada", path, testPhoto(i+1))
 		}
-		ada.post("/photo/ada/a.jpg", "what", "rotate", "turns", "1")
+		ada.PostForm("/photo/ada/a.jpg", "what", "rotate", "turns", "1")
 		name := ada.shareAlbum("Summer wedding", []string{"/a.jpg", "/b.jpg"}, bert)
 		time.Sleep(time.Minute)
-		ada.post("/photo/ada/b.jpg", "what", "rotate", "turns", "3")
-		bert.post("/photo/"+name+"/b.jpg", "what", "rotate", "turns", "0") // Bert may add photos, but not change Ada's
+		ada.PostForm("/photo/ada/b.jpg", "what", "rotate", "turns", "3")
+		bert.PostForm("/photo/"+name+"/b.jpg", "what", "rotate", "turns", "0") // Bert may add photos, but not change Ada's
 		time.Sleep(time.Minute)
 		for _, path := range []string{"/print/" + name + "/a.jpg", "/print/" + name + "/b.jpg", "/screen/" + name + "/b.jpg"} {
-			if size, err := jpeg.DecodeConfig(strings.NewReader(bert.get(path))); err != nil || size.Width != 48 || size.Height != 64 {
+			if size, err := jpeg.DecodeConfig(strings.NewReader(bert.Get(path).Body)); err != nil || size.Width != 48 || size.Height != 64 {
 				t.Errorf("%s is %d × %d: %v", path, size.Width, size.Height, err)
 			}
 		}
 		for _, query := range []string{"wedding", "summer+wedding", "photos+from+the+wedding+2024"} {
-			body := ada.get("/photos?q=" + query)
-			ada.wantText(body, "/photo/ada/a.jpg", "/photo/ada/b.jpg", `href="/albums/`+name)
-			ada.wantNoText(body, "/photo/ada/c.jpg")
-			bert.wantText(bert.get("/photos?q="+query), `href="/albums/`+name)
+			ada.Get("/photos?q="+query).WantHTML("/photo/ada/a.jpg", "/photo/ada/b.jpg", `href="/albums/`+name).WantNo("/photo/ada/c.jpg")
+			bert.Get("/photos?q=" + query).WantHTML(`href="/albums/` + name)
 		}
 	})
 }

@@ -71,18 +71,8 @@ func (e *sheetEnv) send(url, to string, fields ...string) pagetest.Response {
 // link chooses "Create link" on the sheet at url, and returns the result and the link's public path.
 func (e *sheetEnv) link(url string, fields ...string) (pagetest.Response, string) {
 	e.t.Helper()
-	p := e.ada.PostForm("/share", e.form(url, append(fields, "do", "link")...)...)
-	e.want(p, http.StatusOK, "</textarea>")
+	p := e.ada.PostForm("/share", e.form(url, append(fields, "do", "link")...)...).WantStatus(http.StatusOK).WantHTML("</textarea>")
 	return p, regexp.MustCompile(`/s/[a-z2-7]{26}`).FindString(p.Body)
-}
-
-func (e *sheetEnv) want(p pagetest.Response, status int, texts ...string) {
-	e.t.Helper()
-	for _, text := range append(texts, "") {
-		if p.StatusCode != status || !strings.Contains(p.Body, text) {
-			e.t.Fatalf("%s: got status %d, want %d and %q:\n%s", p.FinalPath, p.StatusCode, status, text, strings.Join(strings.Fields(htmlTagPattern.ReplaceAllString(p.Body, " ")), " "))
-		}
-	}
 }
 
 // wantAlbums checks the number of albums that a user sees, and returns them, newest first.
@@ -113,9 +103,7 @@ func (e *sheetEnv) postTwice(fields []string) {
 	var wg sync.WaitGroup
 	for range 2 {
 		wg.Go(func() {
-			if p := e.ada.PostForm("/share", fields...); p.StatusCode != http.StatusOK {
-				e.t.Errorf("a repeated form got status %d", p.StatusCode)
-			}
+			e.ada.PostForm("/share", fields...).WantStatus(http.StatusOK)
 		})
 	}
 	wg.Wait()
@@ -123,18 +111,18 @@ func (e *sheetEnv) postTwice(fields []string) {
 
 func TestShareSheet_SendsToPeople(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
-		e.want(e.ada.Get(threePhotos), 200, "3 photos", "The person bert", "Invite someone", "Create link", "Add to album")
-		e.want(e.ada.PostForm("/share", e.form(threePhotos, "do", "send", "who", e.id("ada"))...), 422, "Select at least one person")
-		e.want(e.send(threePhotos, "bert", "title", strings.Repeat("x", 81)), 422, "up to 80", `value="`+e.id("bert")+`" checked`)
+		e.ada.Get(threePhotos).WantStatus(200).WantHTML("3 photos", "The person bert", "Invite someone", "Create link", "Add to album")
+		e.ada.PostForm("/share", e.form(threePhotos, "do", "send", "who", e.id("ada"))...).WantStatus(422).WantHTML("@share.people.none")
+		e.send(threePhotos, "bert", "title", strings.Repeat("x", 81)).WantStatus(422).WantHTML("up to 80", `value="`+e.id("bert")+`" checked`)
 		e.postTwice(e.form(threePhotos, "do", "send", "who", e.id("bert")))
-		e.want(e.send("/share?photos&pick=/c.jpg&pick=/a.jpg&pick=/b.jpg", "bert"), 200, "Shared with The person bert")
+		e.send("/share?photos&pick=/c.jpg&pick=/a.jpg&pick=/b.jpg", "bert").WantStatus(200).WantHTML("Shared with The person bert")
 		a := e.wantAlbums("bert", 1)[0]
 		if a.Title != "1–3 July 2024" || a.UserPermission != circlestate.PermissionAdd || a.IsSharedFolder {
 			t.Errorf("Bert has %+v", a)
 		}
 		e.wantFiles(a, "a.jpg", "b.jpg", "c.jpg")
-		e.want(e.ada.Get(threePhotos), 200, "Who has access", a.SpaceName)
-		e.want(e.ada.Get(strings.Replace(threePhotos, "/share", "/share/album", 1)), 200, "1–3 July 2024 (2)")
+		e.ada.Get(threePhotos).WantStatus(200).WantHTML("@share.access", a.SpaceName)
+		e.ada.Get(strings.Replace(threePhotos, "/share", "/share/album", 1)).WantStatus(200).WantHTML("1–3 July 2024 (2)")
 
 		e.send(threePhotos, "carl", "may", "look")
 		e.send(threePhotos, "carl") // the default does not raise a permission
@@ -142,16 +130,16 @@ func TestShareSheet_SendsToPeople(t *testing.T) {
 			t.Errorf("Carl has %+v", got)
 		}
 		carl := e.LoggedInBrowser("carl")
-		e.want(carl.Get("/share?space="+a.SpaceName), 200, "Only people who can manage", "Owner", "Can view")
+		carl.Get("/share?space="+a.SpaceName).WantStatus(200).WantHTML("@share.managers", "Owner", "@album.may.look")
 		for _, url := range []string{"/share?do=link", "/share?pick=/a.jpg", "/share/album?pick=/a.jpg"} {
-			e.want(carl.PostForm(url, "space", a.SpaceName, "do", "link"), 403)
+			carl.PostForm(url, "space", a.SpaceName, "do", "link").WantStatus(403)
 		}
-		e.want(carl.Get("/share?space=ada&pick=/a.jpg"), 404)
-		e.want(e.ada.Get("/share?pick=/"), 404)
-		e.want(e.ada.PostForm("/share?photos", "pick", "/gone.jpg"), 200, "Nothing selected")
+		carl.Get("/share?space=ada&pick=/a.jpg").WantStatus(404)
+		e.ada.Get("/share?pick=/").WantStatus(404)
+		e.ada.PostForm("/share?photos", "pick", "/gone.jpg").WantStatus(200).WantHTML("@photos.chosen|count=Nothing")
 
 		const bill = "/share?pick=/Taxes/bill.pdf"
-		e.want(e.ada.Get(bill), 200, "a copy in a shared folder")
+		e.ada.Get(bill).WantStatus(200).WantHTML("@share.copy.folder")
 		e.send(bill, "bert")
 		e.wantFiles(e.wantAlbums("bert", 2)[0], "bill.pdf")
 		e.MustWrite("ada", "/Taxes/bill.pdf", []byte("%PDF only for Carl"))
@@ -160,9 +148,9 @@ func TestShareSheet_SendsToPeople(t *testing.T) {
 		forCarl := e.wantAlbums("carl", 2)[0]
 		e.wantFiles(forCarl, "bill.pdf")
 
-		e.want(e.send("/share?space="+forCarl.SpaceName, "bert", "may", "care"), 200, "Shared with The person bert")
+		e.send("/share?space="+forCarl.SpaceName, "bert", "may", "care").WantStatus(200).WantHTML("Shared with The person bert")
 		e.wantAlbums("bert", 3)
-		e.want(e.ada.Get("/share?space="+forCarl.SpaceName), 200, "already has access")
+		e.ada.Get("/share?space=" + forCarl.SpaceName).WantStatus(200).WantHTML("@share.people.all")
 		e.send("/share?pick=/Taxes", "bert")
 		e.MustWrite("ada", "/Taxes/new.txt", []byte("new"))
 		e.send("/share?pick=/Taxes", "bert")
@@ -178,12 +166,12 @@ func TestShareSheet_NamesKeepersToAsk(t *testing.T) {
 		for _, p := range []pagetest.Response{
 			bert.Get("/share?pick=/d.jpg"), bert.Get("/links/ask"), bert.PostForm("/links/new", "space", "bert", "path", "/d.jpg", "look", "on"),
 		} {
-			e.want(p, 200, askForRemoteAccess)
+			p.WantStatus(200).WantHTML(askForRemoteAccess)
 			if strings.Contains(p.Body, `href="/circle/name"`) {
 				t.Errorf("%s leads a member to a page for keepers", p.FinalPath)
 			}
 		}
-		e.want(bert.Get("/share?pick=/d.jpg"), 200, "Ask The person ada to invite them.")
+		bert.Get("/share?pick=/d.jpg").WantStatus(200).WantHTML("@invite.ask.missing|keepers=The person ada")
 	})
 }
 
@@ -192,18 +180,14 @@ func TestShareLink_TitleNamesSender(t *testing.T) {
 		guest := e.NewBrowser()
 		e.MustWrite("ada", "/VID_20240701.mp4", []byte("video"))
 		p, video := e.link("/share?pick=/VID_20240701.mp4")
-		e.want(p, 200, "<h1><bdi>Video from The person ada<", "VID_<wbr>20240701.mp4")
-		e.want(guest.Get(video), 200, "<title>Video from The person ada<")
+		p.WantStatus(200).WantHTML("<h1><bdi>Video from The person ada<", "VID_<wbr>20240701.mp4")
+		guest.Get(video).WantStatus(200).WantHTML("<title>Video from The person ada<")
 
 		p, photo := e.link("/share?photos&pick=/a.jpg")
 		e.ada.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", "A private note")
-		e.want(e.ada.Get("/photo/ada/a.jpg"), 200, "A private note")
-		e.want(e.ada.Get(p.FinalPath), 200, "<h1><bdi>Photo from The person ada<")
-		visit := guest.Get(photo)
-		e.want(visit, 200, "<title>Photo from The person ada<", "<h1><bdi>Photo from The person ada<")
-		if strings.Contains(visit.Body, "A private note") {
-			t.Error("a guest sees the caption")
-		}
+		e.ada.Get("/photo/ada/a.jpg").WantStatus(200).WantHTML("A private note")
+		e.ada.Get(p.FinalPath).WantStatus(200).WantHTML("<h1><bdi>Photo from The person ada<")
+		guest.Get(photo).WantStatus(200).WantHTML("<title>Photo from The person ada<", "<h1><bdi>Photo from The person ada<").WantNo("A private note")
 	})
 }
 
@@ -211,15 +195,13 @@ func TestShareSheet_CreatesLinks(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		const onePhoto = "/share?photos&pick=/a.jpg"
 		guest := e.NewBrowser()
-		e.want(e.ada.Get("/photo/ada/a.jpg"), 200, `href="/share?photos&amp;space=ada&amp;pick=%2Fa.jpg"`)
-		e.want(e.ada.Get(onePhoto), 200, "Create link", "Links only work on the Wi-Fi", "Set up remote access")
+		e.ada.Get("/photo/ada/a.jpg").WantStatus(200).WantHTML(`href="/share?photos&amp;space=ada&amp;pick=%2Fa.jpg"`)
+		e.ada.Get(onePhoto).WantStatus(200).WantHTML("Create link", "@share.link.home", "Set up remote access")
 		p, first := e.link(onePhoto)
-		e.want(p, 200, "Link created", "Copy link", "mailto:", "only works on the Wi\u2011Fi", "Expires 1 July 2026")
-		e.want(guest.Get(first), 200, "a.jpg")
-		e.want(e.ada.Get(onePhoto), 200, "Link to “a.jpg”", "Expires 1 July 2026", "Create another link")
-		if strings.Contains(e.ada.Get(onePhoto).Body, "Create link") {
-			t.Error("the sheet offers both “Create link” and “Create another link”")
-		}
+		p.WantStatus(200).WantHTML("Link created", "Copy link", "mailto:", "only works on the Wi\u2011Fi", "Expires 1 July 2026")
+		guest.Get(first).WantStatus(200).WantHTML("a.jpg")
+		e.ada.Get(onePhoto).WantStatus(200).WantHTML("@share.link.to|title=a.jpg", "Expires 1 July 2026", "@share.link.another")
+		e.ada.Get(onePhoto).WantNo("@links.make")
 		if _, again := e.link(onePhoto); again != first {
 			t.Error("sharing again created a second link")
 		}
@@ -232,15 +214,13 @@ func TestShareSheet_CreatesLinks(t *testing.T) {
 			t.Error("the default options led to a link with other options")
 		}
 		_, bill := e.link("/share?pick=/Taxes/bill.pdf")
-		if p := guest.Get(bill); !strings.Contains(p.Body, "bill.pdf") || strings.Contains(p.Body, "secret.txt") || strings.Contains(p.Body, "Taxes") {
-			t.Errorf("the link to one file shows:\n%s", p.Body)
-		}
+		guest.Get(bill).WantHTML("bill.pdf").WantNo("secret.txt", "Taxes")
 
-		e.want(e.ada.PostForm("/share", e.form(threePhotos, "do", "link", "password", "x")...), 422, "at least 4")
+		e.ada.PostForm("/share", e.form(threePhotos, "do", "link", "password", "x")...).WantStatus(422).WantHTML("at least 4")
 		e.postTwice(e.form(threePhotos, "do", "link"))
 		p, three := e.link(threePhotos)
-		e.want(p, 200, "already have a link")
-		e.want(guest.Get(three), 200, "3 photos")
+		p.WantStatus(200).WantHTML("@share.link.existing")
+		guest.Get(three).WantStatus(200).WantHTML("3 photos")
 		e.wantAlbums("ada", 0)
 		if n := strings.Count(e.ada.Get("/links").Body, "<bdi>1–3 July 2024"); n != 1 {
 			t.Errorf("the photos have %d links", n)
@@ -251,7 +231,7 @@ func TestShareSheet_CreatesLinks(t *testing.T) {
 		}
 
 		managePath, _, _ := strings.Cut(p.FinalPath, "?")
-		e.want(e.ada.PostForm(managePath+"/end"), 200, "copies made for this link were deleted")
+		e.ada.PostForm(managePath + "/end").WantStatus(200).WantHTML("@share.link.deleted")
 		if guest.Get(three).StatusCode == http.StatusOK {
 			t.Error("the link still opens")
 		}
@@ -271,7 +251,7 @@ func TestShareSheet_ReusesNoAlbumThatWouldRevealMore(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
 		e.send(threePhotos, "bert")
 		forBert := e.wantAlbums("bert", 1)[0]
-		e.want(e.LoggedInBrowser("bert").PostForm("/photo/"+forBert.SpaceName+"/a.jpg", "what", "say", "comment", "between us"), 200, "between us")
+		e.LoggedInBrowser("bert").PostForm("/photo/"+forBert.SpaceName+"/a.jpg", "what", "say", "comment", "between us").WantStatus(200).WantHTML("between us")
 		e.send(threePhotos, "carl")
 		if e.wantAlbums("carl", 1)[0].ID == forBert.ID {
 			t.Error("Carl can read Bert's comment")
@@ -300,24 +280,24 @@ func TestShareSheet_ReusesNoAlbumThatWouldRevealMore(t *testing.T) {
 
 func TestShareSheet_IgnoresDeletedPhoto(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
-		e.want(e.send(threePhotos+"&pick=/gone.jpg", "bert"), 200, "Shared with The person bert")
+		e.send(threePhotos+"&pick=/gone.jpg", "bert").WantStatus(200).WantHTML("Shared with The person bert")
 		e.wantFiles(e.wantAlbums("bert", 1)[0], "a.jpg", "b.jpg", "c.jpg")
 	})
 }
 
 func TestShareSheet_AddsToAlbumWithoutJavaScript(t *testing.T) {
 	runWithSheet(t, func(e *sheetEnv) {
-		e.want(e.ada.Get("/"), 200, `href="/photos/select"`)
-		e.want(e.ada.Get("/photos/select"), 200, `type="checkbox" name="pick" value="/b.jpg"`, `formaction="/share/album?photos&amp;space=ada"`)
+		e.ada.Get("/").WantStatus(200).WantHTML(`href="/photos/select"`)
+		e.ada.Get("/photos/select").WantStatus(200).WantHTML(`type="checkbox" name="pick" value="/b.jpg"`, `formaction="/share/album?photos&amp;space=ada"`)
 		const page = "/share/album?photos&pick=/a.jpg"
-		e.want(e.ada.Get(page), 200, "New album", `value="1 July 2024"`)
-		e.want(e.ada.PostForm("/albums/show", e.form(page, "title", " ")...), 422, "Enter a name", `name="pick" value="/a.jpg"`)
+		e.ada.Get(page).WantStatus(200).WantHTML("@albums.new", `value="1 July 2024"`)
+		e.ada.PostForm("/albums/show", e.form(page, "title", " ")...).WantStatus(422).WantHTML("Enter a name", `name="pick" value="/a.jpg"`)
 		e.ada.PostForm("/albums/show", e.form(page, "title", "Rome")...)
 		a := e.wantAlbums("ada", 1)[0]
-		e.want(e.ada.Get(page), 200, `name="into" value="`+a.SpaceName)
-		e.want(e.ada.PostForm("/albums/show", e.form("/share/album?photos&pick=/b.jpg", "into", a.SpaceName)...), 200, "Added to “Rome”")
+		e.ada.Get(page).WantStatus(200).WantHTML(`name="into" value="` + a.SpaceName)
+		e.ada.PostForm("/albums/show", e.form("/share/album?photos&pick=/b.jpg", "into", a.SpaceName)...).WantStatus(200).WantHTML("Added to “Rome”")
 		e.wantFiles(a, "a.jpg", "b.jpg")
-		e.want(e.ada.Get("/albums/"+a.SpaceName+"/select"), 200, `value="/b.jpg"`, "Save a copy")
-		e.want(e.LoggedInBrowser("bert").Get("/albums/"+a.SpaceName+"/select"), 404)
+		e.ada.Get("/albums/"+a.SpaceName+"/select").WantStatus(200).WantHTML(`value="/b.jpg"`, "@album.keep")
+		e.LoggedInBrowser("bert").Get("/albums/" + a.SpaceName + "/select").WantStatus(404)
 	})
 }

@@ -27,6 +27,7 @@ import (
 	"redhen/appliance/media/phototest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/testtier/testkit"
 )
 
 // runInCircle runs fn in simulated time, in a circle with the given number of houses, each with a
@@ -82,10 +83,8 @@ func (h *testHouse) SpaceNames(context.Context, ident.AccountID) ([]string, erro
 // testBrowser is the browser of a user who is logged in at one house. It follows redirects.
 type testBrowser struct {
 	*testHouse
-	browser     *pagetest.Browser
-	accountID   string
-	currentPath string // path of the last request
-	lastStatus  int
+	*pagetest.Browser
+	accountID string
 }
 
 func (h *testHouse) newBrowser(login string) *testBrowser {
@@ -102,29 +101,25 @@ func (h *testHouse) newBrowser(login string) *testBrowser {
 		h.t.Fatal(err)
 	}
 	b := &testBrowser{testHouse: h, accountID: string(acc.ID)}
-	b.browser = pagetest.NewBrowser(h.t, http.HandlerFunc(b.serve), "localhost")
-	b.browser.Cookies[page.SessionCookie] = token
+	b.Browser = pagetest.NewBrowser(h.t, http.HandlerFunc(b.serve), "localhost")
+	b.Cookies[page.SessionCookie] = token
 	return b
 }
 
-// serve passes a request to the house, and reports an internal server error as a test error.
+var spaceNameInText = regexp.MustCompile(`>[^<]*album\.[0-9a-f]{16}`)
+
+// serve passes a request to the house. It reports an internal server error, and a page that shows
+// the internal name of an album's space.
 func (b *testBrowser) serve(w http.ResponseWriter, r *http.Request) {
 	r.Header.Set("Accept", "text/html")
 	b.server.ServeHTTP(w, r.WithContext(b.t.Context()))
-	if b.currentPath, b.lastStatus = r.URL.EscapedPath(), w.(*httptest.ResponseRecorder).Code; b.lastStatus == http.StatusInternalServerError {
-		b.t.Errorf("%s %s: 500", r.Method, r.URL)
+	if res := w.(*httptest.ResponseRecorder); res.Code == http.StatusInternalServerError || spaceNameInText.Match(res.Body.Bytes()) {
+		b.t.Errorf("%s %s: %d %q", r.Method, r.URL, res.Code, spaceNameInText.Find(res.Body.Bytes()))
 	}
 }
 
-func (b *testBrowser) get(path string) string { return b.browser.Get(path).Body }
-
-func (b *testBrowser) post(path string, pairs ...string) string {
-	return b.browser.PostForm(path, pairs...).Body
-}
-
-func (b *testBrowser) upload(path, name string, content []byte) string {
-	return b.browser.Upload(path, "files", name, string(content)).Body
-}
+// pathOf returns the path of the browser's current page, without the query.
+func pathOf(b *testBrowser) string { return pagetest.Between(b.Path, "", "?") }
 
 // shareAlbum creates an album from some of the user's photos, and shares it with other users, who
 // may add to it. It returns the name of the album's space.
@@ -137,8 +132,8 @@ func (b *testBrowser) shareAlbum(title string, photos []string, to ...*testBrows
 	for _, other := range to {
 		form = append(form, "who", other.accountID, "may-"+other.accountID, "add")
 	}
-	b.wantText(b.post("/albums/show", form...), "“"+html.EscapeString(title)+"” created")
-	return strings.TrimPrefix(b.currentPath, "/albums/")
+	b.PostForm("/albums/show", form...).WantHTML("“" + html.EscapeString(title) + "” created")
+	return strings.TrimPrefix(pathOf(b), "/albums/")
 }
 
 // pollUntilContains polls a URL, as the page's script does for a live section, until the response
@@ -146,35 +141,9 @@ func (b *testBrowser) shareAlbum(title string, photos []string, to ...*testBrows
 func (b *testBrowser) pollUntilContains(path, want string) time.Duration {
 	b.t.Helper()
 	start := time.Now()
-	for !strings.Contains(b.get(path), want) && time.Since(start) < time.Minute {
-		time.Sleep(800 * time.Millisecond)
-	}
-	b.wantText(b.get(path), want)
+	testkit.Poll(time.Minute, 800*time.Millisecond, func() bool { return pagetest.Contains(b.Get(path).Body, want) })
+	b.Get(path).WantHTML(want)
 	return time.Since(start)
-}
-
-var htmlTagPattern = regexp.MustCompile(`<[^>]*>`)
-
-func (b *testBrowser) wantText(body string, wants ...string) {
-	b.t.Helper()
-	text := htmlTagPattern.ReplaceAllString(body, " ")
-	for _, want := range wants {
-		if !strings.Contains(body, want) {
-			b.t.Errorf("%s lacks %q: %.900s", b.currentPath, want, strings.Join(strings.Fields(text), " "))
-		}
-	}
-	if strings.Contains(text, "album.") && regexp.MustCompile(`album\.[0-9a-f]{16}`).MatchString(text) {
-		b.t.Errorf("%s shows the name of a space", b.currentPath)
-	}
-}
-
-func (b *testBrowser) wantNoText(body string, texts ...string) {
-	b.t.Helper()
-	for _, text := range texts {
-		if strings.Contains(body, text) {
-			b.t.Errorf("%s has %q", b.currentPath, text)
-		}
-	}
 }
 
 // testPhoto returns a JPEG photo taken in July 2024. Each seed produces different bytes.

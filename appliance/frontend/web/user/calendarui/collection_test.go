@@ -69,9 +69,9 @@ func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 	e := newTestEnv(t)
 	form := e.form(e.get("/calendar/create"), "/calendar/create")
 	form.submit("Enter a name", "title", " ")
-	form.submit("Choose a colour", "title", "Club", "colour", "red")
-	form.submit("“Club” created.", "title", "Club")
-	form.submit("“Club” created.", "title", "Club")
+	form.submit("@collection.error.colour", "title", "Club", "colour", "red")
+	form.submit("@collection.created|title=Club", "title", "Club")
+	form.submit("@collection.created|title=Club", "title", "Club")
 	if n := strings.Count(e.get("/calendar"), "<bdi>Club</bdi>"); n != 1 {
 		t.Errorf("submitting the form twice created %d calendars", n)
 	}
@@ -81,14 +81,14 @@ func TestCollection_CreateRenameDeleteAndUndo(t *testing.T) {
 		t.Errorf("the folder name %q does not show the title", club.Name)
 	}
 	settings := calendarSection.collectionURL("settings", club)
-	e.newForm().submit("Event added", "title", "Match", "calendar", club.Name)
+	e.newForm().submit("@event.added", "title", "Match", "calendar", club.Name)
 	e.post(settings, "Enter a name", "what", "rename", "title", "")
 	e.post(settings, `value="#2E7D4F" checked`, "what", "rename", "title", "<b>Team", "colour", "#2E7D4F")
 	pagetest.Want(t, e.get("/calendar"), "Calendar: &lt;b&gt;Team.", `fill="#2E7D4F"`)
 
 	deleted := e.post(settings, "deleted.", "what", "remove")
 	e.assertDay("2026-03-25", "")
-	pagetest.Want(t, e.get(settings), "was deleted or is no longer shared")
+	pagetest.Want(t, e.get(settings), "@collection.missing")
 	e.form(deleted, "/calendar/undelete").submit("Restored.")
 	e.assertDay("2026-03-25", "15:00–16:00 Match")
 }
@@ -112,14 +112,14 @@ func TestSharedCalendar_EditorChangesEvents(t *testing.T) {
 	ada.assertDay("2026-03-25", "15:00–16:00 Dinner")
 
 	editPage := func() string { return ben.get(ben.link(ben.get("/calendar"), "/calendar/event")) }
-	deleted := ben.form(editPage(), "/calendar/delete").submit("Event deleted")
+	deleted := ben.form(editPage(), "/calendar/delete").submit("@event.deleted")
 	ada.assertDay("2026-03-25", "")
-	ben.form(deleted, "/calendar/restore").submit("Event restored")
+	ben.form(deleted, "/calendar/restore").submit("@event.restored")
 	ada.assertDay("2026-03-25", "15:00–16:00 Dinner")
 
-	ben.form(editPage(), "/calendar/event").submit("Event saved", "title", "Snack", "calendar", organizer.DefaultCollectionName)
+	ben.form(editPage(), "/calendar/event").submit("@event.saved", "title", "Snack", "calendar", organizer.DefaultCollectionName)
 	ada.assertDay("2026-03-25", "")
-	ben.form(editPage(), "/calendar/event").submit("Event saved", "title", "Tea", "calendar", family)
+	ben.form(editPage(), "/calendar/event").submit("@event.saved", "title", "Tea", "calendar", family)
 	ada.assertDay("2026-03-25", "15:00–16:00 Tea")
 	pagetest.Want(t, ben.get("/calendar?day="), `<bdi>Tea</bdi> <span class="soft"><bdi>Family</bdi>`)
 }
@@ -129,14 +129,14 @@ func TestSharedCalendar_ViewerChangesNothing(t *testing.T) {
 	settings := ada.create(calendarSection, "Family")
 	ada.shareWithBen(settings, "edit")
 	family := ben.collection(calendarSection, "Family")
-	editURL := ben.link(ben.newForm().submit("Event added", "title", "Dinner", "calendar", family.Name), "/calendar/event")
+	editURL := ben.link(ben.newForm().submit("@event.added", "title", "Dinner", "calendar", family.Name), "/calendar/event")
 	oldPage := ben.get(editURL)
 	ada.shareWithBen(settings, "view")
 
 	ben.assertDay("2026-03-25", "15:00–16:00 Dinner")
-	pagetest.WantNo(t, ben.get("/calendar"), "/calendar/event", "File and version history")
+	pagetest.WantNo(t, ben.get("/calendar"), "/calendar/event", "@agenda.file")
 	pagetest.WantNo(t, ben.get("/calendar/new"), family.Name)
-	pagetest.WantNo(t, ben.get(editURL), "Edit event")
+	pagetest.WantNo(t, ben.get(editURL), "@event.edit")
 	const refusal = "You can only view this calendar."
 	ben.form(oldPage, "/calendar/event").submit(refusal, "title", "Changed")
 	ben.form(oldPage, "/calendar/delete").submit(refusal)
@@ -158,7 +158,7 @@ func TestSharedCalendar_LeaveAndRemoveMember(t *testing.T) {
 	pagetest.WantNo(t, ben.get("/calendar"), "Family")
 
 	ada.form(ada.shareWithBen(settings, "view"), "/calendar/settings").submit(">Private<", "who", "")
-	pagetest.Want(t, ben.get(strings.Replace(bensSettings, "settings", "export", 1)), "no longer shared with you")
+	pagetest.Want(t, ben.get(strings.Replace(bensSettings, "settings", "export", 1)), "@collection.missing")
 }
 
 func TestSharedCalendar_ExplainsOutdatedBoxes(t *testing.T) {
@@ -175,7 +175,7 @@ func TestSharedAddressBook_IsListedAndExported(t *testing.T) {
 		must(ada.organizer.Put(t.Context(), ada.files, ada.collection(contactsSection, "Relatives"), name+".vcf", []byte(card), organizer.Preconditions{}))
 	}
 	body := ben.get("/contacts")
-	pagetest.Want(t, body, "Clara", "Address book: Relatives.", "Shared by Ada")
+	pagetest.Want(t, body, "Clara", "@contacts.in|name=Relatives", "Shared by Ada")
 	pagetest.Want(t, ben.get(ben.link(body, "/contacts/export")), "FN:Clara", "FN:David")
 }
 

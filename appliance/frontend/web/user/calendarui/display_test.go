@@ -13,13 +13,13 @@ func TestCalendar_NamesWhatItCannotInterpret(t *testing.T) {
 	e.putAsApp("zone", "SUMMARY:Call|DTSTART;TZID=Head office:20260325T100000")
 	e.putAsApp("rule", "SUMMARY:Bins|DTSTART:20250101T070000Z|RRULE:FREQ=FORTNIGHTLY")
 	e.putAsApp("scale", "SUMMARY:Birthday|DTSTART;VALUE=DATE:20250129|RRULE:RSCALE=X-MARTIAN;FREQ=YEARLY")
-	const unknownZone = "The time zone “Head office”"
+	const unknownZone = "@event.doubt.zone|detail=Head office"
 	march := e.get("/calendar")
-	pagetest.Want(t, march, "3 events may be", unknownZone)
+	pagetest.Want(t, march, "@event.doubts|n=3", unknownZone)
 	pagetest.Want(t, e.get(e.link(march, "/calendar/event")), unknownZone)
 
 	july := e.get("/calendar?day=2026-07-01")
-	pagetest.Want(t, july, "2 events may be", "Bins", "FREQ=FORTNIGHTLY", "Birthday", "X-MARTIAN")
+	pagetest.Want(t, july, "@event.doubts|n=2", "Bins", "FREQ=FORTNIGHTLY", "Birthday", "X-MARTIAN")
 	pagetest.WantNo(t, july, unknownZone)
 }
 
@@ -33,7 +33,7 @@ func TestCalendar_DoesNotCountTodosAsEvents(t *testing.T) {
 	e := newTestEnv(t)
 	todo := "BEGIN:VCALENDAR|VERSION:2.0|BEGIN:VTODO|UID:a|SUMMARY:Buy milk|DTSTART:20260325T100000Z|END:VTODO|END:VCALENDAR|"
 	must(e.organizer.Put(t.Context(), e.files, e.personal(), "a.ics", []byte(strings.ReplaceAll(todo, "|", "\r\n")), organizer.Preconditions{}))
-	pagetest.Want(t, e.get("/calendar"), "No events yet")
+	pagetest.Want(t, e.get("/calendar"), "@agenda.empty")
 }
 
 func TestContacts_ShowsCustomLabelsAndNotes(t *testing.T) {

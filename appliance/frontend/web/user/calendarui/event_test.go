@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"
+	"redhen/provision/testtier/testkit"
 )
 
 // testEnv is Ada's browser at a box in Berlin, on 25 March 2026.
@@ -26,12 +27,7 @@ type testEnv struct {
 	files     *space.FS
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func must[T any](v T, err error) T { return testkit.Value(v, err) }
 
 func newTestEnv(t *testing.T) *testEnv {
 	box, o := webtest.NewBox(t), organizer.New()
@@ -153,7 +149,7 @@ func TestMonth_ShowsWholeWeeksAndSelectedDay(t *testing.T) {
 	for _, path := range []string{"/calendar", "/calendar?date=nonsense"} {
 		body := e.get(path)
 		pagetest.Want(t, body, "<h1>March 2026", `aria-label="Wednesday 25 March, selected" aria-current="date"`, "Monday 23 February", "Sunday 5 April",
-			"Tuesday 31 March, 4 events", "1 more", "Wednesday 1 April, 1 event", `"Thursday 2 April"`, "date=2026-02-01", "date=2026-04-01", "No events")
+			"@calendar.day.events|day=Tuesday 31 March|n=4", "1 more", "@calendar.day.events.one|day=Wednesday 1 April", `"Thursday 2 April"`, "date=2026-02-01", "date=2026-04-01", "@calendar.day.empty")
 		if strings.Count(body, "<td") != 42 || strings.Contains(body, "<b>") {
 			t.Errorf("%s:\n%s", path, body)
 		}
@@ -173,12 +169,12 @@ func TestNewEvent_CreatesCalendarAndOneEvent(t *testing.T) {
 		t.Errorf("viewing has created %s", root[0].Name)
 	}
 	for range 2 {
-		form.submit("Event added", "title", "Yoga", "repeat", "weekly", "reminder", "15", "notes", "Mat,\r\ntowel")
+		form.submit("@event.added", "title", "Yoga", "repeat", "weekly", "reminder", "15", "notes", "Mat,\r\ntowel")
 	}
 	e.assertDay("2026-04-01", "15:00–16:00 Yoga") // after the clocks have changed
 	pagetest.Want(t, e.stored("Personal"), "DTSTART;TZID=Europe/Berlin:20260325T150000", "BEGIN:VTIMEZONE", "TRIGGER:-PT15M", `DESCRIPTION:Mat\,\ntowel`)
 
-	form.submit("Event added", "title", "Trip", "all-day", "yes", "start-time", "", "end-date", "2026-03-29", "day-reminder", "-540")
+	form.submit("@event.added", "title", "Trip", "all-day", "yes", "start-time", "", "end-date", "2026-03-29", "day-reminder", "-540")
 	e.assertDay("2026-03-29", "All day Trip")
 	pagetest.Want(t, e.stored("Personal"), "DTEND;VALUE=DATE:20260330", "TRIGGER:PT9H")
 	pagetest.Want(t, e.editPage("2026-03-29"), `value="2026-03-29"`, "selected>On the day at 09:00")
@@ -189,10 +185,10 @@ func TestNewEvent_ChoosesTimeZone(t *testing.T) {
 	e.Cookies["redhen_zone"] = "America/New_York"
 	form := e.newForm()
 	e.Cookies["redhen_zone"] = "Asia/Tokyo"
-	form.submit("Event added", "title", "Call", "start-time", "08:00")
+	form.submit("@event.added", "title", "Call", "start-time", "08:00")
 	pagetest.Want(t, e.stored("Personal"), "DTSTART;TZID=Europe/Berlin:20260325T130000")
 	e.box.Renderer.Now = func() time.Time { return time.Date(2026, 3, 25, 0, 0, 0, 0, time.UTC) }
-	e.newForm().submit("Event added", "title", "At a box without a zone")
+	e.newForm().submit("@event.added", "title", "At a box without a zone")
 	pagetest.Want(t, e.stored("Personal"), "DTSTART;TZID=Asia/Tokyo:20260325T100000")
 }
 
@@ -210,7 +206,7 @@ func TestNewEvent_RejectsInvalidInput(t *testing.T) {
 		pagetest.Want(t, form.submit(want, pairs...), "Typed place")
 	}
 	e.assertDay("2026-03-25", "")
-	form.submit("Event added")
+	form.submit("@event.added")
 	e.assertDay("2026-03-25", "15:00–16:00 Yoga")
 }
 
@@ -219,11 +215,11 @@ func TestEditEvent_WritesOnlyWhatChanged(t *testing.T) {
 	kept := []string{`LOCATION:Hall\nHigh Street`, "DESCRIPTION:" + strings.Repeat("x", 70_000), "DTSTART:20260325T100030Z", "RRULE:FREQ=DAILY;COUNT=2", "TRIGGER:-PT100S"}
 	e.putAsApp("a", "SUMMARY:Old|"+strings.Join(kept[:4], "|")+"|BEGIN:VALARM|ACTION:DISPLAY|"+kept[4]+"|END:VALARM")
 	before := e.stored("Personal")
-	if e.editForm("2026-03-26").submit("Event saved"); e.stored("Personal") != before {
+	if e.editForm("2026-03-26").submit("@event.saved"); e.stored("Personal") != before {
 		t.Error("saving an unchanged form has changed the event")
 	}
 	token := must(e.organizer.TakeSnapshot(t.Context(), e.files, e.personal())).SyncToken
-	e.editForm("2026-03-26").submit("Event saved", "title", "New", "scope", "all")
+	e.editForm("2026-03-26").submit("@event.saved", "title", "New", "scope", "all")
 	pagetest.Want(t, e.stored("Personal"), append(kept, "SUMMARY:New", "SEQUENCE:1")...)
 	if now, _, err := e.organizer.ChangesSince(t.Context(), e.files, e.personal(), token); err != nil || len(now.Items) != 1 {
 		t.Errorf("clients are told of %d changes, %v", len(now.Items), err)
@@ -234,11 +230,11 @@ func TestEditEvent_SubmittedTwiceChangesOnce(t *testing.T) {
 	e := newTestEnv(t)
 	e.putAsApp("choir", choir)
 	must(e.organizer.CreateCollection(t.Context(), e.files, organizer.KindCalendar, "Family", nil))
-	e.editForm("2026-03-24").submit("choose “All events”", "calendar", "Family")
+	e.editForm("2026-03-24").submit("@event.error.series", "calendar", "Family")
 	for _, pairs := range [][]string{{"title", "Concert"}, {"scope", "all", "start-time", "18:00"}, {"scope", "all", "calendar", "Family", "location", "Hall"}} {
 		form := e.editForm(map[bool]string{true: "2026-03-31", false: "2026-03-24"}[len(pairs) == 2])
-		form.submit("Event saved", pairs...)
-		form.submit("Event saved", pairs...)
+		form.submit("@event.saved", pairs...)
+		form.submit("@event.saved", pairs...)
 	}
 	e.assertDay("2026-03-17", "18:00–20:00 Choir")
 	e.assertDay("2026-03-31", "18:00–20:00 Concert")
@@ -252,17 +248,17 @@ func TestEditEvent_KeepsConcurrentChange(t *testing.T) {
 	e.putAsApp("a", "SUMMARY:Old|DTSTART:20260325T100000")
 	page := e.editPage("2026-03-25")
 	e.putAsApp("a", "SUMMARY:Theirs|LOCATION:Hall|DTSTART:20260325T110000")
-	e.form(page, "/calendar/delete").submit("hasn’t been deleted")
+	e.form(page, "/calendar/delete").submit("@event.conflict.delete")
 	body := e.form(page, "/calendar/event").submit("changed on another device", "title", "Mine")
 	pagetest.Want(t, body, "<bdi>Theirs</bdi>", `value="Mine"`)
 	e.assertDay("2026-03-25", "11:00 Theirs")
-	e.form(body, "/calendar/event").submit("Event saved")
+	e.form(body, "/calendar/event").submit("@event.saved")
 	e.assertDay("2026-03-25", "11:00 Mine")
 	pagetest.Want(t, e.stored("Personal"), "LOCATION:Hall")
 
 	form := e.editForm("2026-03-25")
 	must(e.organizer.Remove(t.Context(), e.files, e.personal(), "a.ics", nil))
-	e.form(form.submit("as a new event", "title", "Rescued"), "/calendar/new").submit("Event added")
+	e.form(form.submit("@event.conflict.deleted", "title", "Rescued"), "/calendar/new").submit("@event.added")
 	e.assertDay("2026-03-25", "11:00 Rescued")
 }
 
@@ -271,12 +267,12 @@ func TestDeleteEvent_CanBeUndone(t *testing.T) {
 	e.putAsApp("choir", choir)
 	for scope, otherWeek := range map[string]string{"this": "19:00–20:00 Choir", "all": ""} {
 		form := e.form(e.editPage("2026-03-24"), "/calendar/delete")
-		form.submit("Event deleted", "scope", scope)
-		undo := e.form(form.submit("Event deleted", "scope", scope), "/calendar/restore")
+		form.submit("@event.deleted", "scope", scope)
+		undo := e.form(form.submit("@event.deleted", "scope", scope), "/calendar/restore")
 		e.assertDay("2026-03-24", "")
 		e.assertDay("2026-03-31", otherWeek)
-		undo.submit("Event restored")
-		undo.submit("Event restored")
+		undo.submit("@event.restored")
+		undo.submit("@event.restored")
 		e.assertDay("2026-03-24", "19:00–20:00 Choir")
 	}
 }

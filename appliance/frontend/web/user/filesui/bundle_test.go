@@ -52,9 +52,9 @@ func TestBundle_ReportsResultPerFile(t *testing.T) {
 		}
 	}
 	page := b.PostForm("/files/ada?do=uploaded", "id", "k")
-	page.WantHTML("4 files uploaded.", "Backed up.", "1 other file was already here", "the new file was saved as “taken (2).txt”")
+	page.WantHTML("@upload.done|n=4", "@kept.done", "@upload.same.too.one", "the new file was saved as “taken (2).txt”")
 	page = b.PostForm("/files/ada?do=uploaded", "id", "k", "id", "forgotten", "sent", "105", "stopped", "yes")
-	page.WantHTML("104 files uploaded.", "1 other file was already here", "You stopped the upload")
+	page.WantHTML("@upload.done|n=104", "@upload.same.too.one", "@upload.stopped")
 	fs, _ := w.Space(t.Context(), webtest.AccountID("ada"), "ada")
 	top, _ := fs.List(t.Context(), "/")
 	if len(top) != 5 {
@@ -112,7 +112,7 @@ func TestBundle_RejectsInvalidRequests(t *testing.T) {
 	if a, _ := sendUploadRequest(b, "POST", "/upload/ada/?bundle=k", buildBundleBody("x", "x")); len(a.FileResults) != 1 || !strings.Contains(a.FileResults[0].ErrorText, "isn’t enough space") {
 		t.Errorf("without room: %+v", a)
 	}
-	b.Get("/files/ada").WantHTML("No files yet")
+	b.Get("/files/ada").WantHTML("@files.empty")
 }
 
 func FuzzReadMembers(f *testing.F) {

@@ -17,8 +17,8 @@ import (
 
 func TestUploadAndDownload(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens", "eggs.txt", "three").WantHTML("2 files uploaded.", "Backed up.", "hens.txt", "eggs.txt")
-	b.Upload("/files/ada?do=upload", "files", "hens.txt", "brown hens").WantHTML("“hens (2).txt” uploaded.", "“hens.txt” already exists", "Replace existing file")
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "red hens", "eggs.txt", "three").WantHTML("@upload.done|n=2", "@kept.done", "hens.txt", "eggs.txt")
+	b.Upload("/files/ada?do=upload", "files", "hens.txt", "brown hens").WantHTML("@upload.done.one|name=hens (2).txt", "“hens.txt” already exists", "@upload.replace.one")
 	b.PostForm("/files/ada?do=replace", "new", "hens (2).txt", "old", "hens.txt").WantHTML("“hens.txt” replaced.", "The older version is kept").WantNo("hens (2).txt")
 	res := b.Fetch("/get/ada/hens.txt")
 	if got := res.Body; got != "brown hens" {
@@ -97,18 +97,18 @@ func TestFileAction_StaleFormChangesNothing(t *testing.T) {
 
 func TestFolder_CreateRenameMoveAndSearch(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
-	b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantHTML("Folder “Garden” created.")
+	b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantHTML("@did.mkdir|name=Garden")
 	res := b.PostForm("/files/ada?do=mkdir", "folder", "Garden").WantStatus(http.StatusUnprocessableEntity)
-	res.WantHTML("An item with this name already exists.", `value="Garden"`)
-	b.PostForm("/files/ada?do=mkdir", "folder", " ").WantHTML("Enter a folder name.")
-	b.PostForm("/files/ada?do=mkdir", "folder", "a/b").WantHTML("This file name isn’t allowed.")
+	res.WantHTML("@trouble.exists.what", `value="Garden"`)
+	b.PostForm("/files/ada?do=mkdir", "folder", " ").WantHTML("@need.folder")
+	b.PostForm("/files/ada?do=mkdir", "folder", "a/b").WantHTML("@trouble.bad-name.what")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
-	b.PostForm("/files/ada/a.txt?do=rename", "name", "b.txt").WantHTML("“a.txt” renamed to “b.txt”.", "Undo")
-	b.PostForm("/files/ada/b.txt?do=rename", "name", "Garden").WantHTML("An item with this name already exists.")
-	b.PostForm("/files/ada/b.txt?do=rename", "name", "x/y").WantHTML("This file name isn’t allowed.")
+	b.PostForm("/files/ada/a.txt?do=rename", "name", "b.txt").WantHTML("@did.rename|old=a.txt|name=b.txt", "Undo")
+	b.PostForm("/files/ada/b.txt?do=rename", "name", "Garden").WantHTML("@trouble.exists.what")
+	b.PostForm("/files/ada/b.txt?do=rename", "name", "x/y").WantHTML("@trouble.bad-name.what")
 	b.PostForm("/files/ada/b.txt?do=move", "to", "/Garden").WantHTML("“b.txt” moved to “Garden”.")
 	b.Get("/files/ada/Garden").WantHTML("b.txt", `href="/files/ada"`)
-	b.Get("/files/ada?q=B.T").WantHTML("Results for “B.T”", "b.txt", "/Garden")
+	b.Get("/files/ada?q=B.T").WantHTML("@files.found|q=B.T", "b.txt", "/Garden")
 	b.Get("/files/ada?q=nothing").WantHTML("No results for “nothing”")
 }
 
@@ -119,7 +119,7 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "first")
 	b.Upload("/files/ada?do=upload", "files", "a.txt", "second")
 	b.PostForm("/files/ada?do=replace", "new", "a (2).txt", "old", "a.txt")
-	p := b.Get("/files/ada/a.txt").WantHTML("<pre class=\"preview\">second</pre>", "Version history", "Current", "by Ada Brown")
+	p := b.Get("/files/ada/a.txt").WantHTML("<pre class=\"preview\">second</pre>", "@file.versions", "Current", "by Ada Brown")
 	v := versionFieldPattern.FindStringSubmatch(p.Body)
 	if v == nil {
 		t.Fatal("no version")
@@ -128,7 +128,7 @@ func TestVersions_ListDownloadAndRestore(t *testing.T) {
 	if got := res.Body; got != "first" {
 		t.Errorf("the old version: %q", got)
 	}
-	b.PostForm("/files/ada/a.txt?do=restore", "version", v[1]).WantHTML("<pre class=\"preview\">first</pre>", "Older version of “a.txt” restored.")
+	b.PostForm("/files/ada/a.txt?do=restore", "version", v[1]).WantHTML("<pre class=\"preview\">first</pre>", "@did.restore|name=a.txt")
 	if code := b.Get("/get/ada/a.txt?version=nonsense").StatusCode; code != http.StatusNotFound {
 		t.Errorf("a version of nothing: %d", code)
 	}
@@ -142,13 +142,13 @@ func TestStorageErrors_AreExplainedToUser(t *testing.T) {
 	res := b.Upload("/files/ada?do=upload", "files", "a.txt", "x")
 	res.WantHTML("No files could be saved.", "There isn’t enough space.", `href="/storage"`).WantText("@trouble.full.do")
 	w.SpaceStore("ada").InjectError(os.ErrInvalid)
-	b.PostForm("/files/ada?do=mkdir", "folder", "x").WantNo("invalid argument").WantHTML("Something went wrong on this box.")
+	b.PostForm("/files/ada?do=mkdir", "folder", "x").WantNo("invalid argument").WantHTML("@trouble.inside.what")
 }
 
 func TestUpload_TruncatedFileIsNotStored(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	res := b.PostBody("/files/ada?do=upload", "multipart/form-data; boundary=x", strings.NewReader("--x\r\nContent-Disposition: form-data; name=files; filename=a.txt\r\n\r\nhalf a fi"))
-	res.WantHTML("No files could be saved.")
+	res.WantHTML("@upload.none")
 	b.Get("/files/ada").WantNo("a.txt")
 }
 

@@ -117,7 +117,7 @@ func TestListing_CollapsesJunkFiles(t *testing.T) {
 	if got := strings.Join(listedNames(files), " "); !ok || got != "photo.txt zoo.txt" || len(listedNames(junk)) != 2 {
 		t.Errorf("%s, then %q", got, listedNames(junk))
 	}
-	pagetest.Want(t, junk, "2 hidden system files", "._photo.txt")
+	pagetest.Want(t, junk, "@files.leftover|n=2", "._photo.txt")
 }
 
 // TestListing_BidiOverrideCannotHideExtension checks that a right-to-left override in a name cannot
@@ -126,7 +126,7 @@ func TestListing_BidiOverrideCannotHideExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"photo\u202egpj.exe": "x", "صورة.jpg": "x"})
 	b.Get("/files/ada").WantHTML("<bdi>photogpj.exe</bdi>", "<bdi>صورة.jpg</bdi>", "program")
-	b.Get("/files/ada/photo%E2%80%AEgpj.exe").WantHTML("<bdi>photogpj.exe</bdi></h1>", "This is a program.")
+	b.Get("/files/ada/photo%E2%80%AEgpj.exe").WantHTML("<bdi>photogpj.exe</bdi></h1>", "@file.program")
 	if saved := b.Fetch("/get/ada/photo%E2%80%AEgpj.exe").Header.Get("Content-Disposition"); saved != "attachment; filename*=UTF-8''photogpj.exe" {
 		t.Errorf("it is saved as %s", saved)
 	}
@@ -138,7 +138,7 @@ func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	w, b := newEnvWithBrowser(t)
 	w.writeFiles(t, map[string]string{"Opa im Garten": testJPEG(), "IMG_1007.JPG": testJPEG()})
 	p := b.PostForm("/files/ada/IMG_1007.JPG?do=rename", "name", "Oma am See")
-	p.WantHTML("“IMG_1007.JPG” renamed to “Oma am See.JPG”.", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
+	p.WantHTML("@did.rename|old=IMG_1007.JPG|name=Oma am See.JPG", `src="/small/ada/Oma%20am%20See.JPG?`, `src="/small/ada/Opa%20im%20Garten?`)
 	res := b.Fetch("/small/ada/Opa%20im%20Garten")
 	if res.Header.Get("Content-Type") != "image/jpeg" {
 		t.Errorf("its small picture is %v", res.Header)
@@ -148,7 +148,7 @@ func TestPhoto_RecognizedWithoutExtension(t *testing.T) {
 	if h.Get("Content-Type") != "image/jpeg" || !strings.HasSuffix(h.Get("Content-Disposition"), "Opa%20im%20Garten.jpg") {
 		t.Errorf("downloaded: %v", h)
 	}
-	b.PostForm("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See").WantHTML("renamed to “Oma am See”.")
+	b.PostForm("/files/ada/Oma%20am%20See.JPG?do=rename", "name", "Oma am See").WantHTML("@did.rename|name=Oma am See")
 }
 
 // TestTextFile_DetectsLegacyEncodings checks that a text file in a legacy encoding is displayed

@@ -55,7 +55,7 @@ func TestResumableUpload_ResumesAtOffset(t *testing.T) {
 		t.Fatalf("%d %+v", code, p)
 	}
 	res := b.PostForm("/files/ada?do=uploaded", "id", a.ID, "failed", "Dogs.mp4", "why", "There isn’t enough space.")
-	res.WantHTML("“Hens.mp4” uploaded.", "Backed up.", "Dogs.mp4: There isn’t enough space.")
+	res.WantHTML("@upload.done.one|name=Hens.mp4", "@kept.done", "Dogs.mp4: There isn’t enough space.")
 	if got := b.Fetch("/get/ada/Hens.mp4").Body; got != video {
 		t.Errorf("%d bytes are not those that were sent", len(got))
 	}

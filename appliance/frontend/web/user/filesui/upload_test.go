@@ -12,9 +12,9 @@ import (
 func TestUpload_KeepsAllFilesWithSameName(t *testing.T) {
 	_, b := newEnvWithBrowser(t)
 	res := b.Upload("/files/ada?do=upload", "files", "photo.jpg", "1", "photo.jpg", "2", "photo.jpg", "3", "photo.jpg", "4")
-	res.WantHTML("4 files uploaded.", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
-	res.WantNo("omebody else", "Replace", "another")
-	b.Upload("/files/ada?do=upload", "files", "photo.jpg", "3").WantHTML("“photo (3).jpg” already exists. Any damaged data was repaired.").WantNo("photo (5).jpg")
+	res.WantHTML("@upload.done|n=4", "photo.jpg", "photo (2).jpg", "photo (3).jpg", "photo (4).jpg")
+	res.WantNo("@did.meanwhile~omeone else", "@upload.replace", "@upload.beside")
+	b.Upload("/files/ada?do=upload", "files", "photo.jpg", "3").WantHTML("@upload.same.one|name=photo (3).jpg").WantNo("photo (5).jpg")
 }
 
 // TestUpload_CreatesFolderTree checks that a folder is uploaded with its subfolders, one file at a

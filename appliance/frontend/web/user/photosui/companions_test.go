@@ -28,7 +28,7 @@ func xmpPacket(attributes string) string {
 func TestViewer_SwitchesBetweenEditAndOriginal(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.addEditedLivePhoto()
-	res := b.Get("/photo/ada/a-edited.jpg").WantHTML("<b>Edited</b>", `<img src="/screen/ada/a-edited.jpg?`, `href="/files/ada/a.mov"`, "deletes all of these files")
+	res := b.Get("/photo/ada/a-edited.jpg").WantHTML("<b>Edited</b>", `<img src="/screen/ada/a-edited.jpg?`, `href="/files/ada/a.mov"`, "@photo.file.together")
 	res = b.Get(linkTarget(res.Body, `edit-toggle"`))
 	res.WantHTML("<b>Original</b>", `<img src="/screen/ada/a.jpg?`, `href="/get/ada/a.jpg?save"`, `edit-toggle" href="/photo/ada/a-edited.jpg"`)
 }

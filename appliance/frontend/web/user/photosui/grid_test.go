@@ -22,7 +22,7 @@ import (
 
 func TestGrid_EmptyLibraryOffersOnlyUpload(t *testing.T) {
 	_, b := newTestEnv(t)
-	res := b.Get("/photos").WantHTML("No photos yet", "Add photos")
+	res := b.Get("/photos").WantHTML("@photos.none", "@photos.add")
 	if n := strings.Count(res.Body, `type="file"`); n != 1 || strings.Contains(res.Body, `type="search"`) {
 		t.Errorf("%d forms to add photos, or one to search none", n)
 	}

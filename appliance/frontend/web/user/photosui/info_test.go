@@ -25,13 +25,13 @@ func TestViewer_ShowsPlaceAndCamera(t *testing.T) {
 func TestViewer_EditsCaption(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
-	b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", " <b>Hens\x00\r\nat dusk ").WantHTML(">&lt;b&gt;Hens\nat dusk</textarea>", "Edit caption")
+	b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", " <b>Hens\x00\r\nat dusk ").WantHTML(">&lt;b&gt;Hens\nat dusk</textarea>", "@viewer.caption.edit")
 	tooLong := strings.Repeat("ä", 1001)
 	res := b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", tooLong).WantHTML("too long", ">"+tooLong+"</textarea>", `info" open`)
 	if res = b.Get("/photos?q=hens"); len(gridPaths(res.Body)) != 1 {
 		t.Error("the caption is not found")
 	}
-	res = b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", "").WantHTML("Add a caption")
+	res = b.PostForm("/photo/ada/a.jpg", "what", "caption", "caption", "").WantHTML("@viewer.caption.add")
 	if res = b.Get("/photos?q=hens"); len(gridPaths(res.Body)) != 0 {
 		t.Error("the removed caption is still found")
 	}

@@ -30,7 +30,7 @@ func TestSections_KeepPhotosOutOfOtherPages(t *testing.T) {
 		for _, address := range []string{"/photos?q=jpg", "/photos/search", "/photos/duplicates", "/photo/ada/b.jpg?slideshow=on"} {
 			b.Get(address).WantNo("a.jpg", "c.jpg", "q=2024")
 		}
-		b.Get("/photo/ada/a.jpg").WantHTML(`rel="next" href="/photo/ada/c.jpg"`, `back" href="/photos/`+name+`?at=`, `value="un`+action+`"`).WantNo("b.jpg", "Slideshow")
+		b.Get("/photo/ada/a.jpg").WantHTML(`rel="next" href="/photo/ada/c.jpg"`, `back" href="/photos/`+name+`?at=`, `value="un`+action+`"`).WantNo("b.jpg", "@viewer.slideshow")
 
 		b.Get("/photos/"+name+"/select").WantHTML(`action="/photos/several?section=`+name+`"`, `name="pick" value="/c.jpg"`, `value="un`+action+`"`)
 		b.PostForm("/photos/several?section="+name, "what", "un"+action, "pick", "/a.jpg", "pick", "/c.jpg", "back", "/photos/"+name).WantHTML("<h2>No " + name)
@@ -53,7 +53,7 @@ func TestSections_UndoReturnsToPreviousSection(t *testing.T) {
 	b.PostForm(photoURL, "what", "unarchive")
 	assertGrid(b, "/photos/hidden", "/a & b.jpg")
 
-	pagetest.Want(t, submitUndo(b, hidden.Body), "Photo moved back.")
+	pagetest.Want(t, submitUndo(b, hidden.Body), "@photos.moved.back.one")
 	assertGrid(b, "/photos/archive", "/a & b.jpg")
 	if changes != 3 {
 		t.Errorf("OnVisibilityChange was called %d times, want 3", changes)
@@ -75,6 +75,6 @@ func TestSections_RequireUpdatedBoxes(t *testing.T) {
 	w, b := newTestEnv(t)
 	w.pages.Library = photos.New(photos.Config{FormatLevel: func() uint64 { return 2 }})
 	w.writeFile("/a.jpg", testJPEG(1, "2024-07-14"))
-	b.PostForm("/photo/ada/a.jpg", "what", "hide").WantHTML("All boxes need an update")
+	b.PostForm("/photo/ada/a.jpg", "what", "hide").WantHTML("@photos.moved.outdated")
 	assertGrid(b, "/photos", "/a.jpg")
 }

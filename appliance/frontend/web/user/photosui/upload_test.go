@@ -16,16 +16,16 @@ import (
 func TestUpload_StoresPhotosInMonthFolders(t *testing.T) {
 	w, b := newTestEnv(t)
 	res := b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "image.jpg", string(testJPEG(2, "2024-07-14")),
-		"IMG-20190302-WA0004.jpg", string(testJPEG(3, "")), "clip.mp4", string(testVideo(12, time.Minute))).WantHTML("4 photos added.", "<h2>March <span>2019</span></h2>")
-	res.WantNo("Backed up", "Stored in")
+		"IMG-20190302-WA0004.jpg", string(testJPEG(3, "")), "clip.mp4", string(testVideo(12, time.Minute))).WantHTML("@photos.added|n=4", "<h2>March <span>2019</span></h2>")
+	res.WantNo("@kept.done~Backed up", "@kept.here~Stored in")
 	res = b.Upload("/photos/add", "files", "image.jpg", string(testJPEG(1, "2024-07-13")), "notes.txt", "hens")
-	res.WantHTML("1 other file was already here", "“notes.txt” isn’t a photo or video.")
+	res.WantHTML("@upload.same.too.one", "@photos.added.other.one|name=notes.txt")
 	for _, path := range []string{"2024/07/image.jpg", "2024/07/image (2).jpg", "2019/03/IMG-20190302-WA0004.jpg", "2024/07/clip.mp4", "notes.txt"} {
 		if !w.hasFile("/Photos/" + path) {
 			t.Errorf("there is no %s", path)
 		}
 	}
-	b.Upload("/photos/add", "files").WantHTML("No photos selected")
+	b.Upload("/photos/add", "files").WantHTML("@photos.chosen|count=No photos")
 	if b.Upload("/photos/add", "files", "Takeout 1.zip", "PK"); b.Path != "/photos/bring?from=%2FPhotos%2FTakeout+1.zip" {
 		t.Errorf("a zip leads to %s", b.Path)
 	}
@@ -66,7 +66,7 @@ func TestUpload_ResumesVideoAndAcceptsThumbnail(t *testing.T) {
 		t.Errorf("its print: %v", h)
 	}
 	res := b.PostForm("/photos/added", "id", resumed.ID)
-	if pagetest.Want(t, res.Body, "“clip.mp4” uploaded."); w.hasFile("/DCIM #1") {
+	if pagetest.Want(t, res.Body, "@upload.done.one|name=clip.mp4"); w.hasFile("/DCIM #1") {
 		t.Error("the folder that it had is made here")
 	}
 }

@@ -44,9 +44,9 @@ func TestViewer_SetsFavouriteAndDate(t *testing.T) {
 	for _, c := range [][2]string{{"yes", "true"}, {"no", "false"}} {
 		b.PostForm("/photo/ada/a.jpg?q=favourites", "what", "like", "on", c[0]).WantHTML(`aria-pressed="` + c[1] + `"`)
 	}
-	b.PostForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "").WantHTML("Date changed to 20 May 1961.", "<h1>20 May 1961 <span>12:00</span>")
+	b.PostForm("/photo/ada/a.jpg", "what", "date", "day", "1961-05-20", "time", "").WantHTML("@photo.date.done|day=20 May 1961", "<h1>20 May 1961 <span>12:00</span>")
 	for _, day := range []string{"", "0061-05-20", "2024-02-30"} {
-		b.PostForm("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00").WantHTML("Enter a valid date.", "<h1>20 May 1961")
+		b.PostForm("/photo/ada/a.jpg", "what", "date", "day", day, "time", "10:00").WantHTML("@photo.date.wrong", "<h1>20 May 1961")
 	}
 }
 
@@ -62,11 +62,11 @@ func TestRemove_CoversAllFilesAndCanBeUndone(t *testing.T) {
 	if grid := b.Get("/photos"); !slices.Equal(gridPaths(grid.Body), []string{"/b.jpg"}) {
 		t.Errorf("still shown: %q", gridPaths(grid.Body))
 	}
-	pagetest.Want(t, submitUndo(b, res.Body), "Photo restored.", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
+	pagetest.Want(t, submitUndo(b, res.Body), "@photos.undone.one", "<h1>14 July 2024", `href="/get/ada/a.mov"`)
 	pagetest.Want(t, submitUndo(b, res.Body), "<h1>14 July 2024") // undoing twice is harmless
 	res = b.PostForm("/photos/several", "what", "remove", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/gone.jpg", "back", "/photos")
-	res.WantHTML("2 photos deleted.", "No photos yet")
-	if pagetest.Want(t, submitUndo(b, res.Body), "2 photos restored."); !w.hasFile("/Old/copy.jpg") {
+	res.WantHTML("@photos.removed|n=2", "@photos.none")
+	if pagetest.Want(t, submitUndo(b, res.Body), "@photos.undone|n=2"); !w.hasFile("/Old/copy.jpg") {
 		t.Error("the copy is not back")
 	}
 }
@@ -79,7 +79,7 @@ func TestBulkAction_FavouritesAndZip(t *testing.T) {
 	if res := b.PostForm("/photos/several", append(both, "like")...); len(gridPaths(res.Body)) != 2 {
 		t.Errorf("favourites: %q", gridPaths(res.Body))
 	}
-	b.PostForm("/photos/several", append(both, "like")...).WantHTML("2 photos removed from Favourites.", "No favourites yet")
+	b.PostForm("/photos/several", append(both, "like")...).WantHTML("@photos.unliked|n=2", "@photos.favourites.none")
 	res := b.PostForm("/photos/several", append(both, "zip")...)
 	z, err := zip.NewReader(strings.NewReader(res.Body), int64(len(res.Body)))
 	if err != nil || len(z.File) != 2 || z.File[0].Name != "a.jpg" || z.File[1].Name != "A (2).jpg" {
@@ -101,13 +101,13 @@ func TestDuplicates_AlwaysKeepsOneCopy(t *testing.T) {
 	if err := w.pages.Library.SetFavourite(t.Context(), w.adaFS(), "/Old/a copy.jpg", true); err != nil {
 		t.Fatal(err)
 	}
-	b.Get("/photos/duplicates").WantHTML("1 photo has duplicates.", "doesn’t free up space", `value="/Old/a copy.jpg" checked`)
+	b.Get("/photos/duplicates").WantHTML("@twins.text.one", "@twins.room", `value="/Old/a copy.jpg" checked`)
 	res := b.PostForm("/photos/several", "what", "extra", "back", "/photos/duplicates", "pick", "/a.jpg", "pick", "/b.jpg", "pick", "/Old/a copy.jpg", "pick", "/Old/a copy 2.jpg")
-	res.WantHTML("2 duplicates deleted.", "No duplicates found.")
+	res.WantHTML("2 duplicates deleted.", "@twins.none")
 	if liked := b.Get("/photos?q=favourites"); !slices.Equal(gridPaths(liked.Body), []string{"/a.jpg"}) || !w.hasFile("/b.jpg") {
 		t.Errorf("favourites are %q, or the only one of a photo is gone", gridPaths(liked.Body))
 	}
-	pagetest.Want(t, submitUndo(b, res.Body), "1 photo has duplicates.")
+	pagetest.Want(t, submitUndo(b, res.Body), "@twins.text.one")
 }
 
 func TestThumbnails_CachingPlaceholdersAndUpload(t *testing.T) {

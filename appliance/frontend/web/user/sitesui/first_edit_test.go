@@ -15,12 +15,12 @@ func checkFirstSaveCopiesNothing(c testEnv) {
 	for i := range 70 {
 		files = append(files, fmt.Sprintf("a/b/%d.txt", i), "text")
 	}
-	c.ada.postMultipart("/sites/drop", "key", "large", "files=Large.zip", makeZip(files...)).assertContains("Your website is live.")
+	c.ada.PostMultipart("/sites/drop", "key", "large", "files=Large.zip", makeZip(files...)).WantText("@sites.made")
 	timeSave := func(text string) time.Duration {
-		base := c.ada.get(editURL).hiddenFieldValue("base")
+		base := c.ada.Get(editURL).Field("base")
 		time.Sleep(2 * time.Second)
 		began := time.Now()
-		c.ada.postMultipart(editURL, "base", base, "text", text).assertContains("There are unpublished changes")
+		c.ada.PostMultipart(editURL, "base", base, "text", text).WantText("@count.change|n=There are unpublished")
 		return time.Since(began)
 	}
 	if first, second := timeSave("first"), timeSave("second"); first > second+maxExtraTime {

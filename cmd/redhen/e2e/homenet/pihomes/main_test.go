@@ -12,6 +12,7 @@ import (
 	"redhen/cmd/redhen/e2e/homenet"
 	"redhen/images/build"
 	"redhen/images/layout"
+	"redhen/provision/testtier/testkit"
 )
 
 const (
@@ -59,12 +60,7 @@ func buildImage(ctx context.Context, path string) error {
 }
 
 // must ends the test if err is not nil.
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+var must = testkit.Must
 
 // saveLog writes a file to logDir.
 func saveLog(t *testing.T, name string, content []byte) {
