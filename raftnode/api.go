@@ -195,6 +195,12 @@ func (n *Node) CircleStatus(ctx context.Context) ([]Status, error) {
 	return n.statusReporter.CircleStatus(ctx)
 }
 
+// DismissLostBacklogs accepts that the writes to the given spaces that were waiting at offline or
+// removed boxes are lost. They leave [Status.Backlogs] at all boxes, until such a box returns.
+func (n *Node) DismissLostBacklogs(spaces []ident.ShardID) error {
+	return n.backlogReporter.dismiss(spaces)
+}
+
 // Partitioned reports whether this box is cut off from the circle. That is the case if, as far as
 // the box can know, no majority of the circle's houses has been reachable for [partitionTimeout].
 // It is also the case if the Raft membership of the circle shard does not include the local

@@ -67,6 +67,14 @@ type pushRoute struct {
 	chunkSource        chunksync.ChunkSource
 }
 
+type sentBytesCounterKey struct{}
+
+// withSentBytesCounter returns a context with which [chunkPusher.push] calls count for each chunk
+// that the other box confirms.
+func withSentBytesCounter(ctx context.Context, count func(bytes int64)) context.Context {
+	return context.WithValue(ctx, sentBytesCounterKey{}, count)
+}
+
 // push sends the chunks hs to t.targetBox like [chunksync.Syncer.PushFrom], with two additions. The
 // boxes in t.fetchingBoxes are told to fetch each chunk as soon as it has arrived at the target.
 // The push ends with [errTargetSlow] if the target is slow or unreachable and one of
@@ -79,7 +87,11 @@ func (c *chunkPusher) push(ctx context.Context, t pushRoute, hs []chunk.Hash) er
 	c.spawn(func(context.Context) { c.cancelIfSlow(ctx, t, cancel) })
 	sendHint := c.newPrefetchHintSender(t)
 	pushes, pushCtx := errgroup.WithContext(chunksync.WithStoredCallback(ctx, func(h chunk.Hash) {
-		c.recordStored(t.targetBox, c.cfg.ChunkStore.SizeOf(h))
+		size := c.cfg.ChunkStore.SizeOf(h)
+		c.recordStored(t.targetBox, size)
+		if count, ok := ctx.Value(sentBytesCounterKey{}).(func(int64)); ok {
+			count(size)
+		}
 		sendHint(h)
 	}))
 	pushes.Go(func() error { return c.chunkSync.PushFrom(pushCtx, t.targetBox, own, t.chunkSource) })

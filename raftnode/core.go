@@ -16,6 +16,7 @@ import (
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/fsm/entry"
 	"redhen/raftnode/maintenance/quota"
+	"redhen/raftnode/network/backlog"
 	"redhen/raftnode/network/chunksync"
 	"redhen/raftnode/network/peer"
 	"redhen/raftnode/network/watermark"
@@ -43,6 +44,8 @@ type nodeCore struct {
 	rpc              peer.RPC
 	chunkSync        *chunksync.Syncer
 	watermarkTracker *watermark.Tracker
+	backlogs         *backlog.Table
+	backlogEnded     chan struct{} // signals that this box has delivered the backlog of a space
 	replicas         replicaSet
 	circleReader     *circleReader
 	contentStore     *contentStore
@@ -92,6 +95,7 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	b.activitySignal.tickOrigin = time.Now()
 	b.watermarkTracker = watermark.New(b.bootID)
 	b.watermarkTracker.OnChange(b.activitySignal.raise)
+	b.backlogs, b.backlogEnded = backlog.NewTable(cfg.Box, b.activitySignal.raise), make(chan struct{}, 1)
 	b.replicas.byShard = map[ident.ShardID]*replica{}
 	b.circleReader = &circleReader{
 		cfg: &b.cfg, circleFSM: &b.circleFSM, peerTracker: b.peerTracker, rpc: b.rpc, replicas: &b.replicas, activitySignal: &b.activitySignal,

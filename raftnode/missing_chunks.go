@@ -251,7 +251,7 @@ func (m *missingChunks) prefetchFirstQueued(ctx context.Context, queue []missing
 	for ; n < len(queue) && len(hs) < chunkFetchBatchSize && !queue[n].failedBefore; n++ {
 		hs, holders = append(hs, queue[n].content.Chunks...), append(holders, queue[n].holders...)
 	}
-	if r := m.replica; n > 1 {
+	if r := m.replica; n > 1 && !r.core.contentStore.lacksFreeSpaceFor(r.Shard, queue[0].content) {
 		_ = r.core.contentStore.fetchMissingChunks(ctx, r.Shard, r.core.circleReader.fetchSources(r.Shard, holders), hs) // fetchContent reports any error
 	}
 	return max(n, 1)
@@ -263,7 +263,7 @@ func (m *missingChunks) fetchContent(ctx context.Context, o missingContent) erro
 	if o.failedBefore && r.core.hooks.isFreeSpaceReserved() {
 		return chunk.ErrDiskFull
 	}
-	if o.failedBefore && r.core.contentStore.lacksFreeSpaceFor(r.Shard, o.content) { // skip the retry: there is no room to store the chunks, so downloading them would be wasted
+	if r.core.contentStore.lacksFreeSpaceFor(r.Shard, o.content) { // there is no room to store the chunks, so downloading them would be wasted
 		return chunk.ErrDiskFull
 	}
 	from := r.core.circleReader.fetchSources(m.replica.Shard, o.holders)

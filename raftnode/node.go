@@ -61,6 +61,7 @@ type Node struct {
 	watermarkUpdater  *watermarkUpdater
 	chunkPrefetcher   *chunkPrefetcher
 	spaces            *spaceRegistry
+	backlogReporter   *backlogReporter
 	branchMerger      *branchMerger
 	gcRoots           *gcRoots
 	maintenanceRunner *maintenanceRunner
@@ -87,6 +88,7 @@ func Open(cfg Config) (*Node, error) {
 	n.maintenanceRunner.open()
 	n.watermarkUpdater.loadAtStartup()
 	n.core.quotaEnforcer.loadKeeperShare()
+	n.backlogReporter.load()
 	n.core.quotaEnforcer.estimateUsage()
 	n.registerServices()
 	return n, nil
@@ -109,7 +111,7 @@ func newNode(cfg Config) (*Node, error) {
 	}
 	n.placementPlanner = &placementPlanner{
 		cfg: &b.cfg, log: b.log, peerTracker: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader, activitySignal: &b.activitySignal,
-		spawn: b.spawn, proposer: n.proposer,
+		spawn: b.spawn, backlogs: b.backlogs, proposer: n.proposer,
 	}
 	n.watermarkUpdater = &watermarkUpdater{
 		log: b.log, replicaDir: b.replicaDir, peerTracker: b.peerTracker, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader,
@@ -120,6 +122,7 @@ func newNode(cfg Config) (*Node, error) {
 		wake: make(chan struct{}, prefetchWorkers),
 	}
 	n.spaces = newSpaceRegistry(b, n.loop, n.proposer, n.eventLog)
+	n.backlogReporter = &backlogReporter{core: b, spaces: n.spaces}
 	n.branchMerger = &branchMerger{core: b, proposer: n.proposer, planner: n.placementPlanner, stateTransfer: n.stateTransfer, spaceRegistry: n.spaces}
 	n.gcRoots = &gcRoots{
 		cfg: &b.cfg, log: b.log, replicaDir: b.replicaDir, peerTracker: b.peerTracker, replicas: &b.replicas, circleReader: b.circleReader, contentStore: b.contentStore,
@@ -132,7 +135,7 @@ func newNode(cfg Config) (*Node, error) {
 	n.diskReclaimer = newDiskReclaimer(b, n.eventLog, n.spaces, n.gcRoots, n.maintenanceRunner)
 	n.statusReporter = &statusCollector{
 		peerTracker: b.peerTracker, rpc: b.rpc, watermarkTracker: b.watermarkTracker, replicas: &b.replicas, circleReader: b.circleReader, quotaEnforcer: b.quotaEnforcer, healthTracker: b.healthTracker,
-		loopQueue: b.loopQueue, loop: n.loop, spaces: n.spaces, branchMerger: n.branchMerger, maintenance: n.maintenanceRunner,
+		loopQueue: b.loopQueue, loop: n.loop, spaces: n.spaces, backlogReporter: n.backlogReporter, branchMerger: n.branchMerger, maintenance: n.maintenanceRunner,
 	}
 	n.evictionManager = &evictionManager{
 		cfg: &b.cfg, log: b.log, circleReader: b.circleReader, activitySignal: &b.activitySignal,
@@ -200,6 +203,7 @@ func (n *Node) registerServices() {
 	peer.Serve(n.core.rpc, serviceRead, n.spaces.serveRead)
 	peer.Serve(n.core.rpc, serviceState, n.stateTransfer.handleStateRequest)
 	peer.Serve(n.core.rpc, serviceStatus, n.statusReporter.handleStatusRequest)
+	peer.Serve(n.core.rpc, serviceBacklog, n.backlogReporter.serveExchange)
 	peer.Serve(n.core.rpc, serviceVouch, n.replicaRepairer.serveVouch)
 	peer.Serve(n.core.rpc, servicePrefetchHint, n.chunkPrefetcher.handlePrefetchHint)
 	peer.ServeList(n.core.rpc, serviceRewind, n.spaces.serveRewind)
@@ -232,6 +236,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.core.spawn(n.watermarkUpdater.runSaver)
 	n.core.spawn(n.watermarkUpdater.watchRolledBackReplicas)
 	n.core.spawn(func(ctx context.Context) { n.branchMerger.run(ctx, n.replicaReconciler.cleanUpPurgedSpaces) })
+	n.core.spawn(n.backlogReporter.run)
 	n.core.spawn(n.spaces.runSpaceCleanup)
 	n.core.spawn(n.spaces.runNameIndexer)
 	n.core.spawn(n.replicaReconciler.watchSoftDeletedSpaces)

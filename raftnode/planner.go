@@ -12,6 +12,7 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/fsm/confstate"
 	"redhen/raftnode/fsm/placement"
+	"redhen/raftnode/network/backlog"
 	"redhen/raftnode/network/peer"
 	"redhen/raftnode/network/watermark"
 )
@@ -24,6 +25,7 @@ type placementPlanner struct {
 	log               *slog.Logger
 	peerTracker       *peer.Tracker
 	watermarkTracker  *watermark.Tracker
+	backlogs          *backlog.Table
 	replicas          *replicaSet
 	circleReader      *circleReader
 	activitySignal    *activitySignal

@@ -28,8 +28,17 @@ func (pl *placementPlanner) fillCapacitiesAndSpaceSizes(v circlestate.View, boxe
 
 func (pl *placementPlanner) fillSpaceSizes(spaces []placement.Space) {
 	sizes := pl.watermarkTracker.SpaceSizes(pl.peerTracker.OtherMembers())
+	waiting := map[ident.ShardID]int64{} // the backlog of an offline box may never arrive
+	for _, r := range pl.backlogs.Open() {
+		for _, e := range r.Entries {
+			// mutant: plan placement without the bytes that wait in journals
+			if sizes != nil && pl.peerTracker.IsOnline(r.Box) {
+				waiting[e.Space] += e.Bytes
+			}
+		}
+	}
 	for i, s := range spaces {
-		spaces[i].ReplicaSizeBytes, spaces[i].BytesInOwnersOtherSpaces = sizes[s.ID].Bytes, sizes[s.ID].SharedBytes
+		spaces[i].ReplicaSizeBytes, spaces[i].BytesInOwnersOtherSpaces = sizes[s.ID].Bytes+waiting[s.ID], sizes[s.ID].SharedBytes
 	}
 }
 

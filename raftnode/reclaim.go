@@ -179,14 +179,15 @@ type reclaimRequest struct {
 
 // reclaimOnVoters frees disk space for the content of w on enough other voters that a majority can
 // store it. It picks the voters on which the fewest items must be purged from the author's trash.
-func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
+// It reports whether it has made room.
+func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) bool {
 	r, size := s.reclaimer, w.Op.Content.Size
 	if r.remoteReclaimLock.Acquire(ctx, 1) != nil {
-		return
+		return false
 	}
 	defer r.remoteReclaimLock.Release(1)
 	if last := r.recentFailures[s.id]; size >= last.size && time.Since(last.at) < reclaimFailureBackoff {
-		return
+		return false
 	}
 	items, err := s.planRemoteReclaim(ctx, reclaimRequest{w.Author, *w.Op.Content, s.id})
 	if err == nil {
@@ -196,6 +197,7 @@ func (s *Space) reclaimOnVoters(ctx context.Context, w catalog.Write) {
 		s.core.log.Debug("cannot reclaim space in other houses", "shard", s.id, "err", err)
 		r.recentFailures[s.id] = reclaimFailure{size, time.Now()}
 	}
+	return err == nil
 }
 
 // planRemoteReclaim returns the trash items that must be purged so that a majority of the voters

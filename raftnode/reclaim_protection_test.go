@@ -60,6 +60,7 @@ func TestReclaim_IgnoresOlderBoxThatOffersProtectedFiles(t *testing.T) {
 			f.Errorf("kept in %d houses, %v", copies, err)
 		}
 		f.checkTrash("deleted")
+		time.Sleep(2 * testProtectionPeriod) // a parked write asks for room at growing intervals
 		waitUntil(f.T, f.ctx, "the purge after the protection has ended", func() bool { return len(f.listTrash()) == 0 })
 	})
 }

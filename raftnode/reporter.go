@@ -26,6 +26,7 @@ type statusCollector struct {
 	loopQueue            *workQueue
 	loop                 *raftLoop
 	spaces               *spaceRegistry
+	backlogReporter      *backlogReporter
 	branchMerger         *branchMerger
 	maintenance          *maintenanceRunner
 	peerShardStatusCache shardStatusCache
@@ -52,6 +53,8 @@ func (c *statusCollector) Status(ctx context.Context) (Status, error) {
 		st.Shards = append(st.Shards, shards[id])
 	}
 	c.quotaEnforcer.addQuotaUsageToStatus(&st)
+	c.backlogReporter.refresh()
+	st.Backlogs = c.backlogReporter.core.backlogs.Open()
 	return st, nil
 }
 
@@ -181,6 +184,7 @@ func (c *statusCollector) CircleStatus(ctx context.Context) ([]Status, error) {
 		}
 		wg.Go(func() {
 			if st, err := c.fetchStatus(ctx, b.Box); err == nil && st.Box == b.Box {
+				c.backlogReporter.observe(st)
 				mu.Lock()
 				defer mu.Unlock()
 				list = append(list, st)
@@ -188,6 +192,7 @@ func (c *statusCollector) CircleStatus(ctx context.Context) ([]Status, error) {
 		})
 	}
 	wg.Wait()
+	list[0].Backlogs = c.backlogReporter.core.backlogs.Open()
 	slices.SortFunc(list[1:], func(a, b Status) int { return cmp.Compare(a.Box, b.Box) })
 	return list, nil
 }

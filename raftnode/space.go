@@ -33,6 +33,8 @@ type Space struct {
 	outbox           *outbox.Outbox
 	spaceWriteWindow spaceWriteWindow
 	chunkBatchPusher *chunksync.BatchPusher
+	peerRooms        peerRooms
+	parked           parkedWrites
 	overlay          writeOverlay
 	dirSizeCache     dirSizeCache
 	readTokenTracker readTokenTracker

@@ -57,7 +57,7 @@ func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outc
 	switch op := w.Op; {
 	case op.Kind == catalog.Objects && out.Status == catalog.ConflictCopy:
 		s.reportSetAsideObject(out.Name)
-	case !w.EarlyAck || w.Author == "" || s.core.circleReader.isSpacePurged(s.id):
+	case !w.EarlyAck || w.Author == "" || p.IsForDeletedFile.Load() || s.core.circleReader.isSpacePurged(s.id):
 	case out.Status == catalog.ConflictCopy:
 		s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.ConflictCopyCreated, w.Author}, s.pathOf(out.Dir, out.Name))
 	case out.Status.IsRejected() && (op.Kind == catalog.Move || op.Kind == catalog.Remove || op.Kind == catalog.Put && w.MustSucceed()):

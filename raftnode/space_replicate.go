@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"redhen/provision/ident"
@@ -41,7 +42,7 @@ func (s *Space) replicateChunks(ctx context.Context, c *manifest.Content) ([]ide
 	if small {
 		push = s.smallContentPushFunc(*c)
 	}
-	holders, err := s.pushToMajority(ctx, m, holders, small, push)
+	holders, err := s.pushToMajority(ctx, m, holders, small, s.pushIfRoom(push, hs, c.Size, 0))
 	if err == nil {
 		return holders, nil
 	}
@@ -84,7 +85,7 @@ func (s *Space) largeContentPushFunc(m confstate.Membership, hs []chunk.Hash, ge
 // pushToMajority calls push for other voters until the replicas that have the chunks form a
 // majority. holders lists the replicas that have them already. If all is set, it pushes to all
 // voters at once, and otherwise to as few as possible. It returns the replicas that then have the
-// chunks, even after an error.
+// chunks, even after an error. The error wraps a [refusalError] if some box cannot store them.
 func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, holders []ident.ReplicaID, all bool, push chunkPushFunc) ([]ident.ReplicaID, error) {
 	ctx, cancel := context.WithCancel(chunksync.WithSpace(ctx, s.id))
 	defer cancel()
@@ -97,6 +98,8 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 	}
 	to, last := s.core.chunkPusher.rankTargets(s.otherVoterBoxes(m)), ErrPartitioned
 	var sending []ident.ReplicaID
+	refused := &refusalError{needs: map[ident.BoxID]int64{}}
+	isOnline := func(id ident.ReplicaID) bool { return s.core.peerTracker.MayBeOnline(m.BoxByReplica[id]) }
 	results := make(chan pushResult, len(to))
 	for !m.IsMajority(holders) {
 		n := 0
@@ -107,22 +110,38 @@ func (s *Space) pushToMajority(ctx context.Context, m confstate.Membership, hold
 		for _, box := range targets {
 			s.core.spawn(func(context.Context) { results <- pushResult{box, push(ctx, box, alternatives)} })
 		}
-		if to = alternatives; len(sending) == 0 {
+		to = alternatives
+		if refused.cause != nil && !slices.ContainsFunc(slices.Concat(sending, replicasOnBoxes(m, to)), isOnline) {
+			return holders, fmt.Errorf("%w: %w", ErrPartitioned, refused)
+		}
+		if len(sending) == 0 {
 			return holders, last
 		}
 		p := <-results
 		sending = slices.DeleteFunc(sending, func(id ident.ReplicaID) bool { return m.BoxByReplica[id] == p.box })
-		switch {
+		switch r, isRefusal := errors.AsType[*refusalError](p.err); {
 		case p.err == nil:
-			holders = append(holders, m.ReplicasOnBox(p.box)...)
+			holders, refused.needs[p.box] = append(holders, m.ReplicasOnBox(p.box)...), 0
+		case isRefusal:
+			if maps.Copy(refused.needs, r.needs); !errors.Is(refused.cause, chunksync.ErrPeerDiskFull) { // keep a disk-full error, because the caller can react to it by freeing space
+				refused.cause = r.cause
+			}
+			to = slices.DeleteFunc(to, func(box ident.BoxID) bool { return !s.core.peerTracker.MayBeOnline(box) })
 		case errors.Is(p.err, errTargetSlow): // the slow box may turn out to be the only option
 			to = s.core.chunkPusher.rankTargets(slices.Concat(to, []ident.BoxID{p.box}))
-		case !errors.Is(last, chunksync.ErrPeerDiskFull): // do not overwrite an earlier disk-full error, because the caller can react to it by freeing space
+		default:
 			last = fmt.Errorf("%w: %w", ErrPartitioned, p.err)
 		}
 	}
 	slices.Sort(holders)
 	return holders, nil
+}
+
+func replicasOnBoxes(m confstate.Membership, boxes []ident.BoxID) (ids []ident.ReplicaID) {
+	for _, box := range boxes {
+		ids = append(ids, m.ReplicasOnBox(box)...)
+	}
+	return ids
 }
 
 // otherVoterBoxes returns the other boxes that have a vote, nearest first.

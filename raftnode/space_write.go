@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/entry"
-	"redhen/raftnode/network/chunksync"
 	"redhen/raftnode/replica/outbox"
 	"redhen/raftnode/storage/chunk"
 	"redhen/raftnode/storage/kv"
@@ -23,8 +23,8 @@ var ErrNotEnoughHouses = errors.New("needs one more house")
 var ErrShuttingDown = outbox.ErrClosed
 
 // Write applies op to the space. It returns when the write is committed and visible locally. If
-// that takes longer than [earlyAckTimeout], or the space has no quorum, it returns once the write
-// is stored in the local journal, from which it is committed later.
+// that takes longer than [earlyAckTimeout], the space has no quorum or no majority has room, it
+// returns once the write is stored in the local journal, from which it is committed later.
 //
 // copies is the number of houses that have the write on disk. A value of 1 means that the write is
 // stored here and is still being replicated. If minCopies is 2 or more, Write returns
@@ -52,21 +52,25 @@ func (s *Space) Write(ctx context.Context, author ident.AccountID, op catalog.Op
 	if err != nil {
 		return out, 0, err
 	}
-	s.uploads.markWritten(op.Content)
+	if u := s.uploads.markWritten(op.Content); u != nil {
+		u.prePusher.countInto(p.AddSentBytes, 0)
+	}
 	s.startSending(p)
 	// mutant: acknowledge a write before a second house stores it
 	return s.awaitResult(ctx, p, minCopies, forwarded)
 }
 
-// awaitResult waits for the outcome of a write. If that takes too long or the space has no quorum,
-// it stores the write in the local journal and acknowledges it as stored in one house. forwarded
-// means that the content did not fit on this box and is stored only on others. Such a write cannot
-// be acknowledged locally, so awaitResult keeps waiting even while the space has no leader.
+// awaitResult waits for the outcome of a write. If that takes too long, the space has no quorum
+// or the write is parked, it stores the write in the local journal and acknowledges it as stored in
+// one house. forwarded means that the content did not fit on this box and is stored only on others.
+// Such a write cannot be acknowledged locally, so awaitResult keeps waiting even while the space
+// has no leader.
 func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopies int, forwarded bool) (catalog.Outcome, int, error) {
 	timeout := time.NewTimer(earlyAckTimeout)
 	defer timeout.Stop()
 	ticker := time.NewTicker(earlyAckTimeout / 20)
 	defer ticker.Stop()
+	parked := p.ParkedChan()
 	for waiting := forwarded || !s.isReplicaPartitioned(); waiting; {
 		select {
 		case <-p.ResolvedChan():
@@ -75,6 +79,8 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 				return res.WriteOutcome, res.DurableHouseCount, ErrNotEnoughHouses
 			}
 			return res.WriteOutcome, res.DurableHouseCount, nil
+		case <-parked:
+			waiting, parked = forwarded, nil
 		case <-timeout.C:
 			waiting = false
 		case <-ticker.C:
@@ -105,6 +111,7 @@ func (s *Space) awaitResult(ctx context.Context, p *outbox.PendingWrite, minCopi
 		s.overlay.reset()
 	}
 	s.notifyChanged()
+	s.core.activitySignal.raise()
 	return out, 1, nil
 }
 
@@ -154,26 +161,29 @@ func (s *Space) startSending(ps ...*outbox.PendingWrite) {
 // acknowledged data. p is then proposed without its dependencies.
 func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrite) {
 	began := time.Now() // taken before waiting, so that the timeouts of a chain of dependent writes do not add up
-	if !p.WaitForDependencies(nodeCtx) {
-		return
-	}
-	after, wait := p.DependsOn, minRetryDelay
-	for nodeCtx.Err() == nil {
+	after, ok := p.WaitForDependencies(nodeCtx, s.requiredWrites(p))
+	defer s.parked.remove(p)
+	var replacement *catalog.Op // see cancelDeletedFiles
+	for wait := minRetryDelay; ok && nodeCtx.Err() == nil; wait = min(2*wait, maxRetryDelay) {
 		if !s.spaceWriteWindow.acquire(nodeCtx) { // held for one attempt only, so that a stuck write does not block others
 			return
 		}
 		w := p.ForProposal(s.formatLevel(), s.isReplicaPartitioned())
-		w.DependsOn = after
-		res, err := s.proposeWrite(nodeCtx, w)
+		w.DependsOn, w.Op = after, *cmp.Or(replacement, &w.Op)
+		res, err := entry.Result{}, error(errBehindParkedWrites)
+		if !s.parked.skipsFirstAttempt(p) {
+			res, err = s.proposeWrite(withSentBytesCounter(nodeCtx, p.AddSentBytes), w)
+		}
 		s.spaceWriteWindow.release(err == nil && !res.NeedsRetry())
-		if err == nil && !res.NeedsRetry() && (s.recordOutcomeIfFinal(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.core.circleReader.isSpacePurged(s.id)) {
+		if err == nil && !res.NeedsRetry() && (replacement != nil || s.recordOutcomeIfFinal(p, res.WriteOutcome) && s.restoreIfRejected(nodeCtx, p, &res) || s.core.circleReader.isSpacePurged(s.id)) {
 			s.finishWrite(nodeCtx, p, res)
 			s.reportUnexpectedOutcome(p, res.WriteOutcome)
 			return
 		}
-		switch {
-		case errors.Is(err, chunksync.ErrPeerDiskFull):
-			s.reclaimOnVoters(nodeCtx, w)
+		switch refusal, isRefused := errors.AsType[*refusalError](err); {
+		case isRefused:
+			replacement = cmp.Or(s.waitForRoom(nodeCtx, p, w, refusal), replacement)
+			wait = minRetryDelay
 		case err != nil && nodeCtx.Err() == nil:
 			s.core.log.Debug("cannot commit write yet", "shard", s.id, "write", w.ID, "err", err)
 		case err == nil && res.WriteOutcome.Status == catalog.DependencyPending && time.Since(began) > writeDependencyTimeout:
@@ -181,7 +191,6 @@ func (s *Space) sendUntilResolved(nodeCtx context.Context, p *outbox.PendingWrit
 			after = nil
 		}
 		sleepCtx(nodeCtx, wait)
-		wait = min(2*wait, maxRetryDelay)
 	}
 }
 
@@ -238,6 +247,9 @@ func (s *Space) finishWrite(nodeCtx context.Context, p *outbox.PendingWrite, res
 	}
 	p.Resolve(res, lags)
 	s.notifyChanged()
+	if p.IsJournaled() {
+		s.recordDelivery(p)
+	}
 	switch {
 	case !lags || !s.waitForLocalApply(nodeCtx, res.WriteOutcome.LogIndex):
 	case s.currentEra() != era || s.localStateLacks(p.ID): // propose it again: the boxes that committed the write may have been lost before it reached this replica

@@ -49,6 +49,7 @@ func (ss *spaceRegistry) Space(id ident.ShardID) *Space {
 			id: id, changeCh: make(chan struct{}),
 		}
 		s.chunkBatchPusher = ss.core.chunkSync.NewBatchPusher(s.getChunk, s.core.spawn)
+		s.chunkBatchPusher.OnDiskFull = func(box ident.BoxID) { s.peerRooms.askFirst(box) }
 		s.outbox = outbox.New(ss.outboxConfig, outbox.SpaceInfo{ID: id, FormatLevel: s.formatLevel, PredictStatuses: s.predictWriteStatuses})
 		if ss.closed {
 			s.close()
@@ -101,6 +102,9 @@ func (ss *spaceRegistry) requeueOwnLogTailWrites() error {
 // restart.
 func (ss *spaceRegistry) resumePendingWrites() {
 	for _, s := range ss.all() {
+		if s.outbox.Backlog().Bytes > 0 { // the writes may have been parked
+			s.peerRooms.askFirst(ss.core.circleReader.allOtherBoxes()...)
+		}
 		for _, p := range s.outbox.PendingWrites() {
 			if !s.outbox.IsCurrentIncarnation(p.ID.Incarnation) { // only writes from before the restart; those accepted since are already being sent
 				s.startSending(p)

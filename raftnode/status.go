@@ -4,6 +4,7 @@ import (
 	"redhen/provision/ident"
 	"redhen/raftnode/maintenance/quota"
 	"redhen/raftnode/maintenance/scrub"
+	"redhen/raftnode/network/backlog"
 )
 
 // Status is a snapshot of what one box knows about itself.
@@ -16,6 +17,9 @@ type Status struct {
 	ChunkBytes  int64             `cbor:"6,keyasint,omitempty"` // total size of those chunks
 	Maintenance MaintenanceStatus `cbor:"7,keyasint"`
 	Quota       QuotaStatus       `cbor:"8,keyasint,omitzero"` // reported to other boxes only from data format level 2 on
+	// Backlogs holds the last known backlog of every box that has one, including boxes that are
+	// offline or have left the circle. It is unset in a status that was received from another box.
+	Backlogs []backlog.Report `cbor:"-"`
 }
 
 // BoxStatus describes another box as seen from this box.

@@ -50,7 +50,7 @@ func (s *Space) UploadAsAuthor(ctx context.Context, author ident.AccountID, r io
 }
 
 func (s *Space) newUpload(author ident.AccountID, r io.Reader, size int64) *upload {
-	return &upload{space: s, forwarder: chunkForwarder{space: s}, author: author, expectedSize: size, body: r, prePusher: newPrePusher(s), chunkStoreSemaphore: semaphore.NewWeighted(manifest.MaxChunksInFlight)}
+	return &upload{space: s, forwarder: chunkForwarder{space: s}, author: author, expectedSize: size, body: r, prePusher: newPrePusher(s, size), chunkStoreSemaphore: semaphore.NewWeighted(manifest.MaxChunksInFlight)}
 }
 
 // run stores the body, and keeps its chunks for the write that follows.
@@ -285,17 +285,18 @@ func (u *uploadRegistry) wasForwarded(c *manifest.Content) bool {
 }
 
 // markWritten unregisters the finished upload with content c, because a write refers to that
-// content and protects its chunks from garbage collection.
-func (u *uploadRegistry) markWritten(c *manifest.Content) {
+// content and protects its chunks from garbage collection. It returns the upload, or nil.
+func (u *uploadRegistry) markWritten(c *manifest.Content) *upload {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for up := range u.active {
 		if c != nil && up.content != nil && up.content.Equal(*c) {
 			up.stopTimers()
 			delete(u.active, up)
-			return
+			return up
 		}
 	}
+	return nil
 }
 
 // forEachChunk calls visit for the chunks of running uploads. If includeWaiting is set, it also

@@ -77,10 +77,7 @@ func (rm *diskReclaimer) queryFreeSpace(ctx context.Context, boxes []ident.BoxID
 // isVoterMajority reports whether the boxes are a majority of the space's voters.
 func (s *Space) isVoterMajority(boxes []ident.BoxID) bool {
 	m := s.membership()
-	var ids []ident.ReplicaID
-	for _, box := range boxes {
-		ids = append(ids, m.ReplicasOnBox(box)...)
-	}
+	ids := replicasOnBoxes(m, boxes)
 	return len(ids) > 0 && m.IsMajority(ids)
 }
 

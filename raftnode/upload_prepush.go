@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"redhen/raftnode/storage/chunk"
 )
@@ -15,22 +16,26 @@ const prePushBatchSize = 32
 // little is left to send after its last byte. It is best effort: Space.replicateChunks checks every
 // chunk afterwards.
 type prePusher struct {
-	space      *Space
-	maxSenders int // batches that are sent concurrently
-	batchSize  int
-	progress   chan struct{} // signaled when a batch has ended
+	space        *Space
+	expectedSize int64 // of the upload; zero or less if unknown
+	maxSenders   int   // batches that are sent concurrently
+	batchSize    int
+	progress     chan struct{} // signaled when a batch has ended
+	startedBytes atomic.Int64  // size of the batches that have begun
 
-	mu          sync.Mutex   // guards the fields below
-	queue       []chunk.Hash // chunks waiting to be sent; only hashes, never data
-	senderCount int
-	sendCtx     context.Context    // shared by the senders; valid while there are any
-	cancel      context.CancelFunc // cancels sendCtx
-	sentBytes   int64
-	stopped     bool
+	mu             sync.Mutex   // guards the fields below
+	queue          []chunk.Hash // chunks waiting to be sent; only hashes, never data
+	senderCount    int
+	sendCtx        context.Context    // shared by the senders; valid while there are any
+	cancel         context.CancelFunc // cancels sendCtx
+	sentBytes      int64
+	stopped        bool
+	confirmedBytes int64       // stored by other boxes and not yet passed to countSent
+	countSent      func(int64) // see countInto
 }
 
-func newPrePusher(s *Space) *prePusher {
-	return &prePusher{space: s, maxSenders: 1, batchSize: prePushBatchSize, progress: make(chan struct{}, 1)}
+func newPrePusher(s *Space, expectedSize int64) *prePusher {
+	return &prePusher{space: s, expectedSize: expectedSize, maxSenders: 1, batchSize: prePushBatchSize, progress: make(chan struct{}, 1)}
 }
 
 // add queues a chunk of the full size.
@@ -53,9 +58,30 @@ func (p *prePusher) add(h chunk.Hash) {
 func (p *prePusher) run(ctx context.Context) {
 	for hs := p.nextBatch(0); len(hs) > 0; hs = p.nextBatch(len(hs)) {
 		m := p.space.membership()
-		if _, err := p.space.pushToMajority(ctx, m, m.ReplicasOnBox(p.space.core.cfg.Box), false, p.space.largeContentPushFunc(m, hs, p.space.core.contentStore.getLocalChunk)); err != nil {
+		size := int64(len(hs)) * chunk.MaxSize
+		started := p.startedBytes.Add(size)
+		if started == size && p.expectedSize >= askBeforeUploadBytes {
+			p.space.peerRooms.askFirst(p.space.otherVoterBoxes(m)...)
+		}
+		push := p.space.largeContentPushFunc(m, hs, p.space.core.contentStore.getLocalChunk)
+		push = p.space.pushIfRoom(push, hs, size, max(0, p.expectedSize-started))
+		if _, err := p.space.pushToMajority(withSentBytesCounter(ctx, func(n int64) { p.countInto(nil, n) }), m, m.ReplicasOnBox(p.space.core.cfg.Box), false, push); err != nil {
 			p.stopAfterCurrentBatch() // stop sending early; replicateChunks sends the chunks later and reports the error if it persists
 		}
+	}
+}
+
+// countInto passes n more confirmed bytes to the counter of the upload's write. They are held until
+// that counter is set, by a call in which count is not nil.
+func (p *prePusher) countInto(count func(int64), n int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.confirmedBytes += n; count != nil {
+		p.countSent = count
+	}
+	if p.countSent != nil {
+		p.countSent(p.confirmedBytes)
+		p.confirmedBytes = 0
 	}
 }
 

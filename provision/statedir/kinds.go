@@ -64,6 +64,7 @@ func FileKinds() []FileKind {
 		{Name: "branch aside", PathPattern: shard + SuffixBranch + quarantined, Description: "a branch that was found damaged"},
 
 		{Name: "counts", PathPattern: ShardsDir + "/" + WatermarksFile, Description: "where the logs of the other boxes were known to end", BackupPolicy: BackedUpRemovable},
+		{Name: "backlogs", PathPattern: ShardsDir + "/" + BacklogsFile, Description: "what other boxes have acknowledged and not yet replicated", BackupPolicy: BackedUpRemovable},
 		{Name: "used", PathPattern: shard + SuffixHighestRetiredReplicaID, Description: "the highest replica number that the box gave up", BackupPolicy: BackedUpRemovable},
 		{Name: "numberless", PathPattern: ShardsDir + "/" + ReplicaIDsLostFile, Description: "says that the box has lost its notes of used numbers"},
 		{Name: "second", PathPattern: state + SuffixStateBackup, Description: "the second copy of a state, a little behind it"},

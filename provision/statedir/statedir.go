@@ -67,6 +67,7 @@ const (
 
 // Files in [ShardsDir].
 const (
+	BacklogsFile       = "backlogs"
 	WatermarksFile     = "counts"
 	PendingMergeFile   = "way"
 	ReplicaIDsLostFile = "numberless"

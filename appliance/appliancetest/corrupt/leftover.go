@@ -59,6 +59,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"logouts":       {content: record()},
 		"way":           {content: record(70, 1)},
 		"counts":        {content: record()},
+		"backlogs":      {content: "\x80"},
 		"tickets":       {content: "\x80"},
 		"copies":        {content: record([]int{})},
 		"condemned":     {sourceKind: "leases"},

@@ -23,7 +23,8 @@ var errUnconfirmedInBatch = errors.New("the batch ended without a response for t
 // confirmation never precedes the response in which the other box promises to keep (leases) the
 // chunk.
 type pushBatch struct {
-	hashes []chunk.Hash // without duplicates
+	hashes      []chunk.Hash // without duplicates
+	sawDiskFull bool         // the other box refused a chunk for lack of space; valid after run
 
 	mu                   sync.Mutex                    // guards pendingPushesByChunk
 	pendingPushesByChunk map[chunk.Hash][]*pendingPush // pushes that have no result yet
@@ -121,6 +122,7 @@ func (p *pushBatch) readAcks(f *watchedStream) error {
 		if acks++; acks > len(p.hashes) {
 			return fmt.Errorf("%w: more answers than chunks", errProtocolViolation)
 		}
+		p.sawDiskFull = p.sawDiskFull || a.Code == codeDiskFull
 		p.completeChunk(a.Hash, a.Code.toError())
 	}
 }

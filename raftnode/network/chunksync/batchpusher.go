@@ -41,6 +41,10 @@ type SmallChunk struct {
 // queued for a box in one batch. Regardless of the number of chunks, a batch takes one round trip
 // for chunks that are marked SendEagerly, and two for the others. It is safe for concurrent use.
 type BatchPusher struct {
+	// OnDiskFull, if not nil, is called after a box has refused a chunk of a batch for lack of space,
+	// even if no caller waits for that chunk any more. It must be set before the first push.
+	OnDiskFull func(ident.BoxID)
+
 	syncer    *Syncer
 	readChunk ChunkSource
 	spawn     func(func(context.Context))
@@ -125,6 +129,9 @@ func (b *BatchPusher) startBatch(to ident.BoxID, space ident.ShardID, keeperTraf
 		if err == nil {
 			err = r.run(ctx, f, b.syncer.spaceIDForPeer(ctx, to), b.readChunk)
 			f.close(err)
+		}
+		if r.sawDiskFull && b.OnDiskFull != nil {
+			b.OnDiskFull(to)
 		}
 		if errors.Is(err, transport.ErrServiceNotOffered) {
 			b.mu.Lock()

@@ -64,6 +64,7 @@ type Outbox struct {
 	incarnation             uint64     // random part of the IDs of new writes; 0 before the first write
 	incarnationEra          uint64     // the space's era (number of forced restarts without some of its boxes) when incarnation was chosen
 	lastSeq                 uint64
+	sentBytes               int64            // see Backlog.TotalSentBytes
 	writes                  []*PendingWrite  // in queue order
 	journal                 *journal.Journal // nil until needed; changed only with both locks held
 	closed                  bool
@@ -92,7 +93,7 @@ func (o *Outbox) EnqueueNewWrite(w catalog.Write, level, era uint64, noEarlyAck 
 	}
 	w.ID = catalog.WriteID{Box: o.cfg.Box, Incarnation: o.incarnation, Seq: o.lastSeq + 1}
 	w.Time, w.DedupFloor = o.cfg.Now().UnixMilli(), w.ID.Seq
-	footprint := w.Op.Footprint(w.ID)
+	footprint := footprintOf(&w)
 	for _, p := range slices.Backward(o.writes) {
 		if len(w.DependsOn) < catalog.MaxWriteDependencies && p.footprint.MustPrecede(footprint) {
 			w.DependsOn = append(w.DependsOn, p.ID)
@@ -160,8 +161,8 @@ func (o *Outbox) AddRecoveredWrites(ws []catalog.Write, visible bool) (added []*
 // journal format (level 1) does not record which writes were acknowledged, so all journaled writes
 // in that format count as acknowledged. The caller must hold mu.
 func (o *Outbox) enqueue(w catalog.Write, journaled bool) *PendingWrite {
-	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: w.EarlyAck || journaled && w.FormatLevel == 0, done: make(chan struct{})}
-	p.footprint = p.Op.Footprint(p.ID)
+	p := &PendingWrite{Write: w, outbox: o, journaled: journaled, acked: w.EarlyAck || journaled && w.FormatLevel == 0, done: make(chan struct{}), parked: make(chan struct{})}
+	p.footprint = footprintOf(&p.Write)
 	o.writes = append(o.writes, p)
 	return p
 }
@@ -259,7 +260,7 @@ func (o *Outbox) PendingIDs() map[catalog.WriteID]bool {
 
 // Status summarizes the uncommitted writes that this box has queued for one space.
 type Status struct {
-	PendingWriteCount   int  // number of queued writes
+	PendingWriteCount   int  // number of queued writes, except those of deleted files
 	JournaledWriteCount int  // number of queued writes that are in the journal
 	JournalRepaired     bool // a damaged copy of the journal was restored from another
 	// JournaledFileNames are the names of the files that the journaled writes store, sorted and without
@@ -273,7 +274,9 @@ func (o *Outbox) Status() Status {
 	defer o.mu.Unlock()
 	st := Status{PendingWriteCount: len(o.writes), JournalRepaired: o.journal != nil && o.journal.WasRepaired()}
 	for _, p := range o.writes {
-		if p.journaled {
+		if p.IsForDeletedFile.Load() {
+			st.PendingWriteCount--
+		} else if p.journaled {
 			st.JournaledWriteCount++
 			if p.Op.Kind == catalog.Put {
 				st.JournaledFileNames = append(st.JournaledFileNames, p.Op.Name)

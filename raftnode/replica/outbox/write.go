@@ -3,6 +3,8 @@ package outbox
 import (
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/entry"
@@ -14,60 +16,97 @@ import (
 type PendingWrite struct {
 	catalog.Write // the write as it was accepted; never modified
 
+	// IsForDeletedFile marks a write whose file was deleted before any other box saw it. Such a write
+	// is not counted as pending.
+	IsForDeletedFile atomic.Bool
+
 	outbox     *Outbox
 	footprint  catalog.Footprint
 	noEarlyAck bool          // the write must not be acknowledged before commit
 	done       chan struct{} // closed when result is set
 	result     entry.Result
+	parked     chan struct{} // closed by MarkParked
+	parkOnce   sync.Once
 
 	// The fields below are guarded by Outbox.mu.
 	journaled        bool
 	forceVisible     bool // readers see the write even if it is not journaled: it is in the raft log, or committed but not applied here
 	dropped          bool // the write has been removed from the queue of pending writes
 	acked            bool
-	committedStatus  catalog.Status // the committed outcome; zero until it is known
-	predictedRefusal catalog.Status // rejection expected when the write was journaled; if set, it was journaled as unacknowledged
+	waiters          []*PendingWrite // see Waiters
+	sentBytes        int64           // see AddSentBytes
+	committedStatus  catalog.Status  // the committed outcome; zero until it is known
+	predictedRefusal catalog.Status  // rejection expected when the write was journaled; if set, it was journaled as unacknowledged
 }
 
-// WaitForDependencies waits until raft has decided all writes that this write depends on. It
-// returns false if ctx is done first.
-func (p *PendingWrite) WaitForDependencies(ctx context.Context) bool {
-	for _, id := range slices.Concat(p.DependsOn, p.precedingMoveIDs()) {
-		p.outbox.mu.Lock()
-		dependency := p.outbox.findByID(id)
-		p.outbox.mu.Unlock()
-		if dependency == nil {
+// WaitForDependencies waits until raft has decided all writes that this write depends on, and
+// returns the DependsOn list to propose. It returns false if ctx is done first. A write that waits
+// for a parked write is parked too.
+//
+// If required is not nil, the write also waits for the earlier writes that it maps to true. It then
+// overtakes any other dependency as soon as that is parked.
+func (p *PendingWrite) WaitForDependencies(ctx context.Context, required map[catalog.WriteID]bool) (dependsOn []catalog.WriteID, ok bool) {
+	dependsOn = p.DependsOn
+	for _, q := range p.findDependencies(required) {
+		select {
+		case <-q.done:
+		case <-q.parked:
+		case <-ctx.Done():
+			return nil, false
+		}
+		switch {
+		case q.isResolved():
+			continue
+		case required != nil && !required[q.ID]:
+			dependsOn = slices.DeleteFunc(slices.Clone(dependsOn), func(id catalog.WriteID) bool { return id == q.ID })
 			continue
 		}
+		p.MarkParked()
 		select {
-		case <-dependency.done:
+		case <-q.done:
 		case <-ctx.Done():
-			return false
+			return nil, false
 		}
 	}
-	return true
+	return dependsOn, true
 }
 
-// precedingMoveIDs returns the IDs of the file and directory moves that are queued before this write,
-// if this write may remove a directory. The removal must wait for them, because any of them may
-// take something out of that directory, at any depth. They are looked up here because the write's
-// DependsOn list is too small to hold them all.
-func (p *PendingWrite) precedingMoveIDs() (ids []catalog.WriteID) {
-	if p.Op.SeenSubtreeWriteCount == 0 && (p.FormatLevel != 0 || p.Op.Kind != catalog.Remove) { // not a directory removal; in the oldest format (level 0), any removal may be one
+// findDependencies returns the queued writes that this write follows, and registers it as a waiter
+// of those that it cannot overtake.
+//
+// The removal of a directory follows all earlier moves, because any of them may take something out
+// of that directory, at any depth. The write's DependsOn list is too small to hold them all.
+func (p *PendingWrite) findDependencies(required map[catalog.WriteID]bool) (list []*PendingWrite) {
+	mayRemoveDir := p.Op.SeenSubtreeWriteCount != 0 || p.FormatLevel == 0 && p.Op.Kind == catalog.Remove // in the oldest format (level 0), any removal may be one
+	if !mayRemoveDir && len(p.DependsOn)+len(required) == 0 {
 		return nil
 	}
 	p.outbox.mu.Lock()
 	defer p.outbox.mu.Unlock()
-	for _, q := range p.outbox.writes[:max(slices.Index(p.outbox.writes, p), 0)] {
-		earlier := q.Time <= p.Time // compare times: a restart may reorder the queue, and writes must not wait for each other in a cycle
-		if q.ID.Incarnation == p.ID.Incarnation {
-			earlier = q.ID.Seq < p.ID.Seq
-		}
-		if q.Op.Kind == catalog.Move && earlier {
-			ids = append(ids, q.ID)
+	position := slices.Index(p.outbox.writes, p)
+	for i, q := range p.outbox.writes {
+		if required[q.ID] || slices.Contains(p.DependsOn, q.ID) || mayRemoveDir && q.Op.Kind == catalog.Move && i < position && q.isOlderThan(p) {
+			if list = append(list, q); required == nil || required[q.ID] {
+				q.waiters = append(q.waiters, p)
+			}
 		}
 	}
-	return ids
+	return list
+}
+
+// EarlierWrites returns the queued writes that were accepted before this write.
+func (p *PendingWrite) EarlierWrites() []*PendingWrite {
+	all := p.outbox.PendingWrites()
+	return slices.DeleteFunc(all[:max(slices.Index(all, p), 0)], func(q *PendingWrite) bool { return !q.isOlderThan(p) })
+}
+
+// isOlderThan compares the times of two writes. A restart may reorder the queue, and writes must
+// not wait for each other in a cycle.
+func (p *PendingWrite) isOlderThan(q *PendingWrite) bool {
+	if p.ID.Incarnation == q.ID.Incarnation {
+		return p.ID.Seq < q.ID.Seq
+	}
+	return p.Time <= q.Time
 }
 
 // Resolve sets the result that raft returned for the write, and removes the write from the queue.
@@ -130,7 +169,7 @@ func (p *PendingWrite) Requeue() *PendingWrite {
 	if i < 0 {
 		return nil
 	}
-	o.writes[i] = &PendingWrite{Write: p.Write, outbox: o, footprint: p.footprint, journaled: p.journaled, acked: !p.committedStatus.IsRejected(), done: make(chan struct{})}
+	o.writes[i] = &PendingWrite{Write: p.Write, outbox: o, footprint: p.footprint, journaled: p.journaled, acked: !p.committedStatus.IsRejected(), done: make(chan struct{}), parked: make(chan struct{})}
 	o.visibleWritesCache = nil
 	return o.writes[i]
 }
