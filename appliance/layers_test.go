@@ -61,7 +61,7 @@ func TestImports_FollowLayerOrder(t *testing.T) {
 		}
 		for _, spec := range f.Imports {
 			imp := strings.Trim(spec.Path.Value, `"`)
-			checksStatus := strings.HasSuffix(path, "raftnode/random_status_test.go") && strings.HasPrefix(imp, "redhen/appliance/health/")
+			checksStatus := slices.Contains([]string{"../raftnode/random_status_test.go", "../raftnode/random_fulldisks_test.go", "../raftnode/backlogs_test.go"}, path) && strings.HasPrefix(imp, "redhen/appliance/health/")
 			if rest, ours := strings.CutPrefix(imp, "redhen/"); ours && !mayImport(pkg, rest) && !checksStatus {
 				t.Errorf("%s imports %s: layers go one way", path, rest)
 			}

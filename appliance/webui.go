@@ -124,7 +124,7 @@ func (a *Appliance) addAdminPages(f *web.Features, claimGuard web.ClaimGuard) {
 	if a.cfg.EnableMDNSAndPortMapping {
 		domain.Registrar = a.gateway.DomainManager
 	}
-	f.RecoveryPages = &recoveryui.Pages{LossManager: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor}
+	f.RecoveryPages = &recoveryui.Pages{LossManager: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor, DismissLostBacklogs: a.raftNode.DismissLostBacklogs}
 	f.EvictionPages = &evictionui.Pages{Node: a.raftNode, StatusReporter: a.statusMonitor, FilePages: f.FilePages}
 	f.AlertPages = &alertui.Pages{Notifier: a.alertNotifier, AccountLister: a.circle}
 	if a.handoverManager != nil {

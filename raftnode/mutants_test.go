@@ -42,6 +42,7 @@ const (
 	circlesScenario    = "TestRandomCircles"
 	twoHousesScenario  = "TestRandomTwoHouses"
 	corruptionScenario = "TestRandomRot"
+	fullDisksScenario  = "TestRandomFullDisks"
 	objectsScenario    = "TestRandomObjects"
 )
 
@@ -175,6 +176,14 @@ var mutants = []mutant{
 	{name: "drop a copy before its successor is complete", failingTest: "TestPlan_SecondBoxNeverLowersCompleteHouses", testPackage: "fsm/placement", mutation: forceCondition},
 	{name: "let released copies return during an upload", failingTest: "TestSurplus_GivesWayToOneLargeUpload", isQuick: true, mutation: skipStatement},
 	{name: "treat the giver as the keeper of an unclaimed gift", failingTest: "TestGift_ReservesShareForRecipient", testPackage: "../appliance/appliancetest", mutation: `if t.KeeperSharePercent = rs.keeperShare.percent.Load(); true { s, _ := v.Space(space); owner = s.OwnerID; return nil }`},
+	{name: "send content to a box that has refused it for lack of space", failingTest: "TestParkedWrites_WaitSilentlyUntilRoomAppears", isQuick: true, mutation: skipStatement},
+	{name: "retry a refused write instead of parking it", failingTest: fullDisksScenario, mutation: `s.peerRooms.update(s.otherVoterBoxes(s.membership())[0], func(r *peerRoom) { r.mustAsk = false }); return nil`},
+	{name: "never release a parked write", failingTest: fullDisksScenario, mutation: skipStatement},
+	{name: "let a purge wait for unrelated parked writes", failingTest: "TestParkedWrites_DeletionsOvertake", isQuick: true, mutation: `if !removesDir { return nil }`},
+	{name: "drop the content of a parked file that was deleted", failingTest: fullDisksScenario, mutation: skipStatement},
+	{name: "plan placement without the bytes that wait in journals", failingTest: "TestParkedWrites_MoveTheSpaceToABoxWithRoom", mutation: skipStatement},
+	{name: "forget the backlogs of other boxes at a restart", failingTest: fullDisksScenario, mutation: skipStatement},
+	{name: "call a space safe although its waiting writes were lost with their box", failingTest: fullDisksScenario, mutation: skipStatement},
 	{name: "ignore the user quota during uploads", failingTest: "TestQuota_RejectsUserOverLimit", mutation: forceCondition},
 	{name: "do not verify recently written chunks after a restart", failingTest: "TestRestart_RefetchesChunksLostByLyingDisk", mutation: skipStatement},
 	{name: "garbage collection ignores uploads", failingTest: "TestGC_RemovesExactlyTheGarbage", mutation: skipStatement},

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/url"
 
 	"redhen/appliance/health/status"
 )
@@ -36,6 +37,12 @@ func (c *Client) CorruptJournals(ctx context.Context) (CorruptJournalsInfo, erro
 // writes that no other house has yet.
 func (c *Client) DiscardCorruptJournals(ctx context.Context) error {
 	return c.call(ctx, "DELETE", "/v1/unsent", nil, nil)
+}
+
+// DismissStrandedWrites dismisses the warning about changes that were waiting at an offline or
+// removed box, for all spaces of one owner. name is the name of one of those spaces.
+func (c *Client) DismissStrandedWrites(ctx context.Context, name string) error {
+	return c.call(ctx, "DELETE", "/v1/stranded/"+url.PathEscape(name), nil, nil)
 }
 
 // Scrub makes the box reread all data that it stores, and calls onProgress with each update. It

@@ -10,6 +10,7 @@ type RemedyLink struct{ Path, LabelKey string } // LabelKey is the message key o
 func remedyLinks() map[status.FaultCode]RemedyLink {
 	return map[status.FaultCode]RemedyLink{
 		status.CodeSplitBrain:             {"/circle/sides", "go.sides"},
+		status.CodeWritesStranded:         {"/circle/missing", "home.do.lost"},
 		status.CodeRejoinRequested:        {"/circle/home", "go.home"},
 		status.CodeBoxUnprotected:         {"/circle/encryption", "home.waiting.link"},
 		status.CodeUnlockApproval:         {"/circle/encryption", "home.waiting.link"},

@@ -157,7 +157,7 @@ func (q *request) lostBoxCard(r status.Report) (d actionCard, ok bool) {
 		case !ok && (b.Status == roster.StatusLost || b.Status == roster.StatusStolen):
 			ok = true
 			d = actionCard{Key: "burnt " + string(b.ID), Heading: q.Translate("deed.burnt.plain", "place", place), Text: q.Translate("deed.burnt.text")}
-			if own, _ := r.SpaceByName(q.UserSession.LoginName); len(own.HousesWithCompleteCopy) > 0 { // a reachable house has all of the user's files
+			if own, _ := r.SpaceByName(q.UserSession.LoginName); len(own.HousesWithCompleteCopy) > 0 && !own.HasStrandedWrites() { // a reachable house has all of the user's files
 				d.Heading = q.Translate("deed.burnt", "place", place)
 			}
 		}

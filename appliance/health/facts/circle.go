@@ -18,8 +18,9 @@ type Circle struct {
 	Spaces           []Space         // the first entry is the shard that holds the circle's own state
 	SplitOffSpaces   []SplitOffSpace // spaces that stayed with the other houses when the circle split in two
 	RemovalPetitions []status.Petition
-	StolenBoxes      []Theft             // boxes that were declared stolen
-	LastDrill        *status.DrillResult // the most recent simulated outage of a house, or nil
+	StolenBoxes      []Theft                 // boxes that were declared stolen
+	LastDrill        *status.DrillResult     // the most recent simulated outage of a house, or nil
+	LostBoxes        map[ident.BoxID]LostBox // boxes that were removed, other than by a split
 	// HouseOfflineSince maps the name of each house that the event log records as offline to the start
 	// of its outage.
 	HouseOfflineSince map[string]time.Time
@@ -105,6 +106,9 @@ type SplitOffSpace struct {
 	Space
 	HouseNames []string
 }
+
+// LostBox names a box that is no longer in the circle.
+type LostBox struct{ BoxName, HouseName string }
 
 // Theft describes a box that was declared stolen.
 type Theft struct {

@@ -48,9 +48,13 @@ func readCircle(v circlestate.View) (facts.Circle, error) {
 			c.RemovalPetitions = append(c.RemovalPetitions, petition)
 		}
 	}
+	c.LostBoxes = map[ident.BoxID]facts.LostBox{}
 	for _, b := range r.AllBoxes() {
+		h, _ := r.House(b.House)
+		if b.Status != roster.StatusActive && b.Status != roster.StatusSplitOff {
+			c.LostBoxes[b.ID] = facts.LostBox{BoxName: b.Name, HouseName: h.Name}
+		}
 		if b.Status == roster.StatusStolen {
-			h, _ := r.House(b.House)
 			c.StolenBoxes = append(c.StolenBoxes, facts.Theft{Box: b.ID, BoxName: b.Name, HouseName: h.Name, DeclaredAt: time.UnixMilli(b.LeftAt)})
 		}
 	}

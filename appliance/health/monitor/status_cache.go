@@ -92,7 +92,7 @@ func isShardBusy(sh raftnode.ShardStatus) bool {
 
 // withoutVolatileFields returns st without the fields that change even while the box is idle.
 func withoutVolatileFields(st raftnode.Status) raftnode.Status {
-	out := raftnode.Status{OtherBoxes: slices.Clone(st.OtherBoxes), Shards: slices.Clone(st.Shards)}
+	out := raftnode.Status{OtherBoxes: slices.Clone(st.OtherBoxes), Shards: slices.Clone(st.Shards), Backlogs: st.Backlogs}
 	for i := range out.OtherBoxes {
 		out.OtherBoxes[i].LastSeen, out.OtherBoxes[i].RTTMicros = 0, 0
 	}

@@ -169,7 +169,7 @@ func findPartitionedSpaces(s *ruleContext) []finding {
 // findUnreplicatedWrites reports acknowledged writes that only one house has so far.
 func findUnreplicatedWrites(s *ruleContext) []finding {
 	list := s.spacesWhere(func(sp status.Space) bool {
-		return sp.UnreplicatedWrites > 0 && !sp.IsTooLargeForSecondHouse() && !sp.Lost
+		return sp.UnreplicatedWrites > 0 && !sp.IsTooLargeForSecondHouse() && !sp.Lost && !sp.HasStrandedWrites()
 	})
 	if len(list) == 0 {
 		return nil

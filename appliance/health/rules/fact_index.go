@@ -188,6 +188,7 @@ func (fi *factIndex) buildSpaces() []status.Space {
 				}
 			}
 		}
+		fi.fillBacklogs(&s)
 		s.Description = status.DescribeSpace(fi.facts.Translator, s)
 		list = append(list, s)
 	}

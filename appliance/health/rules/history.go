@@ -17,11 +17,10 @@ import (
 // all data. It lets a box that has restarted or is partitioned report what it knew before. The zero
 // value is an empty history. A History is immutable: [History.Advance] returns a new one.
 type History struct {
-	replicas           map[replicaKey]replicaHistory
-	unreplicatedWrites map[shardBoxKey]int          // acknowledged writes that only one box has; not persisted
-	leaderlessSince    map[ident.ShardID]int64      // when each shard was first seen without a Raft leader, in Unix ms; not persisted
-	syncStalls         map[ident.ShardID]syncStall  // the spaces whose replication makes no progress; not persisted
-	syncBaselines      map[ident.BoxID]syncBaseline // when each box was first seen syncing, and its size then; not persisted
+	replicas        map[replicaKey]replicaHistory
+	leaderlessSince map[ident.ShardID]int64      // when each shard was first seen without a Raft leader, in Unix ms; not persisted
+	syncStalls      map[ident.ShardID]syncStall  // the spaces whose replication makes no progress; not persisted
+	syncBaselines   map[ident.BoxID]syncBaseline // when each box was first seen syncing, and its size then; not persisted
 }
 
 // replicaKey identifies one replica of a space. Replica IDs are never reused, so a house with a new
@@ -40,12 +39,6 @@ type replicaHistory struct {
 	// slightly behind it. A replica that reaches this index by the next poll counts as keeping up.
 	// It is not persisted.
 	catchUpTargetIndex uint64
-}
-
-// shardBoxKey identifies the writes that one box accepted for one space.
-type shardBoxKey struct {
-	shard ident.ShardID
-	box   ident.BoxID
 }
 
 // syncStall records that every reachable house lacks some data of a space and that none is making
@@ -82,7 +75,7 @@ func (h History) Advance(f Facts) History { return h.advance(f, newFactIndex(f))
 
 // advance is like [History.Advance] for a caller that already has t, the index of f.
 func (h History) advance(f Facts, t *factIndex) History {
-	next := History{map[replicaKey]replicaHistory{}, h.countUnreplicatedWrites(f, t), map[ident.ShardID]int64{}, map[ident.ShardID]syncStall{}, map[ident.BoxID]syncBaseline{}}
+	next := History{map[replicaKey]replicaHistory{}, map[ident.ShardID]int64{}, map[ident.ShardID]syncStall{}, map[ident.BoxID]syncBaseline{}}
 	old := map[ident.ShardID][]replicaKey{}
 	for k := range h.replicas {
 		old[k.Shard] = append(old[k.Shard], k)
@@ -153,26 +146,6 @@ func (h History) recordReplicasFromLeader(f Facts, t *factIndex, leader raftnode
 // allowance, a replica that receives a steady stream of writes would never be seen as complete.
 func (h replicaHistory) isKeepingUp(m raftnode.MemberStatus, applied uint64) bool {
 	return h.StillComplete && m.ProgressKnown && !m.HasMissingChunks && applied >= h.catchUpTargetIndex+m.EntriesBehind
-}
-
-// countUnreplicatedWrites counts the writes that each box has acknowledged but not replicated. A box that
-// does not answer keeps the count that it reported last.
-func (h History) countUnreplicatedWrites(f Facts, t *factIndex) map[shardBoxKey]int {
-	next := map[shardBoxKey]int{}
-	for key, n := range h.unreplicatedWrites {
-		_, member := t.boxes[key.box]
-		if _, answered := t.boxStatuses[key.box]; member && !answered {
-			next[key] = n
-		}
-	}
-	for _, st := range f.BoxStatuses {
-		for _, sh := range st.Shards {
-			if sh.JournaledWriteCount > 0 {
-				next[shardBoxKey{sh.Shard, st.Box}] = sh.JournaledWriteCount
-			}
-		}
-	}
-	return next
 }
 
 // recordReplicasWithoutLeader records which reachable replicas of a space are still complete while the space

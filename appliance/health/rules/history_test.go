@@ -122,19 +122,12 @@ func TestSummary_CountsFollowerOnlyWhileItKeepsUp(t *testing.T) {
 	}
 }
 
-// The status summary names the files that only one house has, but only to their owner. It keeps
-// reporting the number of such writes after the house that has them goes offline.
+// The status summary names the files that only one house has, but only to their owner.
 func TestSummary_NamesUnreplicatedWrites(t *testing.T) {
 	f := healthtest.HealthyFacts(3)
 	f.BoxStatuses[0].Shards[1].JournaledWriteCount, f.BoxStatuses[0].Shards[1].UnsentFileNames = 1, []string{"tax.pdf"}
 	if r := rules.BuildReport(f); !strings.Contains(r.SummaryFor(nil, "ada", false).Note, "tax.pdf") || strings.Contains(r.SummaryText, "tax.pdf") {
 		t.Errorf("the owner reads %+v, and everybody %q", r.SummaryFor(nil, "ada", false), r.SummaryText)
-	}
-	f = healthtest.HealthyFacts(3)
-	f.BoxStatuses[1].Shards[1].JournaledWriteCount = 2
-	history, f := simulateHours(rules.History{}, f, 1)
-	if _, f = simulateHours(history, healthtest.WithOfflineBox(f, 2), 1); !strings.HasPrefix(rules.BuildReport(f).SummaryText, "2 changes aren’t backed up yet.") {
-		t.Errorf("after that house went offline: %q", rules.BuildReport(f).SummaryText)
 	}
 }
 

@@ -66,6 +66,9 @@ func (fi *factIndex) mayHaveReplica(box ident.BoxID, id ident.ShardID) bool {
 // isOutOfSpace reports whether the replica on a box lacks data that another replica may have,
 // because the box has no free space.
 func (fi *factIndex) isOutOfSpace(box ident.BoxID, id ident.ShardID) bool {
+	if fi.blocksParkedWrites(box, id) {
+		return true
+	}
 	sh := fi.shardStatus(box, id)
 	if free, known := fi.facts.FreeBytesByBox[box]; sh.ReachedStorageLimit == 0 && (!known || free >= chunk.MaxSize) {
 		return false

@@ -36,9 +36,7 @@ func (fi *factIndex) buildReplication(sp status.Space, houses []status.House, hi
 		}
 	}
 	k.BoxJustStarted = !k.SingleHouse && f.Now.Sub(f.StartedAt) < startupGracePeriod && !slices.ContainsFunc(fi.boxStatuses[f.LocalBoxID].OtherBoxes, func(b raftnode.BoxStatus) bool { return b.LastSeen != 0 })
-	for _, b := range f.Circle.Boxes {
-		k.UnreplicatedWrites += history.unreplicatedWrites[shardBoxKey{sp.ID, b.ID}]
-	}
+	k.UnreplicatedWrites, k.Backlogs = sp.UnreplicatedWrites, sp.Backlogs
 	if since, leaderless := history.leaderlessSince[sp.ID]; leaderless && !k.SingleHouse {
 		k.UnconfirmedByLeader = sp.LacksQuorum || f.Now.Sub(status.TimeFromMillis(since)).Abs() >= status.BackupGracePeriod
 	}

@@ -91,6 +91,7 @@ func criticalRules() []faultRule {
 		{code: status.CodeSplitBrain, severity: status.SeverityCritical, find: findSplitBrain(false)},
 		{code: status.CodeDataMissing, severity: status.SeverityCritical, find: findMissingData},
 		{code: status.CodeNoCopyLeft, severity: status.SeverityCritical, find: findLostSpaces},
+		{code: status.CodeWritesStranded, severity: status.SeverityCritical, find: findStrandedWrites},
 		{code: status.CodeLastCopyEvictionPending, severity: status.SeverityCritical, find: findEvictions(true)},
 		{code: status.CodeLastCopy, severity: status.SeverityCritical, find: findSpacesWithOneCopyLeft},
 		{code: status.CodeNoSpaceForSecondCopy, severity: status.SeverityCritical, find: findFullHouses(true)},

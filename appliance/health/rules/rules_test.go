@@ -169,6 +169,7 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 		status.CodePartitioned: healthtest.FactsWithModifiedLeaderStatus(func(s *raftnode.ShardStatus) {
 			s.IsLeader, s.Partitioned = false, true
 		}),
+		status.CodeWritesStranded:       factsWithStrandedWrites(),
 		status.CodeWritesUnreplicated:   healthtest.FactsWithModifiedLeaderStatus(func(s *raftnode.ShardStatus) { s.PendingWriteCount, s.JournaledWriteCount = 3, 3 }),
 		status.CodeReplicasSyncing:      healthtest.FactsWithModifiedLeaderStatus(func(s *raftnode.ShardStatus) { s.Members[1].EntriesBehind, s.Members[2].HasMissingChunks = 12, true }),
 		status.CodeReplicasNotVoting:    healthtest.FactsWithModifiedLeaderStatus(func(s *raftnode.ShardStatus) { s.Members[2].IsVoter = false }),

@@ -74,7 +74,7 @@ func (f Fault) affectsUser(login string) bool {
 // lasts.
 func (f Fault) mayMeanDataLoss() bool {
 	return slices.Contains([]FaultCode{
-		CodeJournalDamaged, CodeRaftLogSalvaged, CodeCatalogLoss, CodeRollbackDataLost, CodeDataMissing, CodeNoCopyLeft,
+		CodeJournalDamaged, CodeRaftLogSalvaged, CodeCatalogLoss, CodeRollbackDataLost, CodeDataMissing, CodeNoCopyLeft, CodeWritesStranded,
 		CodeIsolated, CodePartitioned, CodeHouseOffline, CodeHouseLongOffline, CodeRollbackNotCaughtUp,
 	}, f.Code)
 }
@@ -108,6 +108,7 @@ const (
 	CodeHouseOffline           FaultCode = "house-away"
 	CodeSingleHouse            FaultCode = "one-house"
 	CodeWritesUnreplicated     FaultCode = "writes-waiting"
+	CodeWritesStranded         FaultCode = "writes-stranded"
 	CodeReplicasSyncing        FaultCode = "copies-growing"
 	CodeReplicasNotVoting      FaultCode = "copies-fresh"
 	CodeReplicationUnknown     FaultCode = "not-known"

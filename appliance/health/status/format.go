@@ -119,12 +119,15 @@ func describeBacklog(tr *i18n.Translator, s Space) (text string) {
 	for _, l := range s.LaggingReplicas {
 		text += " " + describeLaggingReplica(tr, l)
 	}
+	if s.HasStrandedWrites() {
+		return text + DescribeBacklogs(tr, s.Backlogs)
+	}
 	if s.UnreplicatedWrites > 0 && s.IsTooLargeForSecondHouse() {
 		text += " " + tr.Translate("kept.no-room", "n", s.UnreplicatedWrites)
 	} else if s.UnreplicatedWrites > 0 {
 		text += " " + tr.Translate("space.waiting", "n", s.UnreplicatedWrites)
 	}
-	return text
+	return text + DescribeBacklogs(tr, s.Backlogs)
 }
 
 func describeLaggingReplica(tr *i18n.Translator, l LaggingReplica) string {

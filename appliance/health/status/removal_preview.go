@@ -25,6 +25,7 @@ type RemovalPreview struct {
 	SpacesAtRisk          []string
 	spacesWithNoOtherCopy []string // the spaces in SpacesAtRisk of which no other reachable house has any part
 	noWillingHouseWarning string   // a sentence about spaces that no other house is willing to hold
+	strandedWarning       string   // sentences about the writes that were still waiting there
 	// BoxAndHouseLabel names the box and its house, or only the house if both have the same name.
 	BoxAndHouseLabel string
 	// StatusText and DataLossText present the other fields as translated sentences.
@@ -85,6 +86,7 @@ func (r Report) PreviewOfflineHouses(tr *i18n.Translator) (list []RemovalPreview
 // fillFromReport fills in the space lists and the translated sentences of p from the report.
 func (p *RemovalPreview) fillFromReport(tr *i18n.Translator, r Report) {
 	p.SpacesSafeElsewhere, p.noWillingHouseWarning = []string{}, r.describeOnlyWillingHouse(tr, p.HouseName)
+	p.strandedWarning = r.DescribeStranded(tr, p.HouseName, p.BoxName)
 	for _, sp := range r.SpacesOnlyAt(p.HouseName) {
 		p.spacesWithNoOtherCopy, p.SpacesAtRisk = append(p.spacesWithNoOtherCopy, sp.Title), append(p.SpacesAtRisk, sp.Title)
 	}
@@ -121,7 +123,7 @@ func (p RemovalPreview) riskWarning(tr *i18n.Translator) (text string) {
 	if len(p.spacesWithNoOtherCopy) > 0 {
 		text += " " + tr.Translate("brief.only", "house", p.HouseName, "spaces", tr.JoinList(p.spacesWithNoOtherCopy))
 	}
-	return text + p.noWillingHouseWarning
+	return p.strandedWarning + text + p.noWillingHouseWarning
 }
 
 // SpacesOnlyAt returns the spaces that have a replica assigned to the given house and of which no

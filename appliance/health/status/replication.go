@@ -59,15 +59,17 @@ func (r Report) LostFilePaths(name string) []string {
 func (r Report) OverallSummary(tr *i18n.Translator, keeper bool) Summary {
 	subject, worst, worstIndex := tr.Translate("calm.everything"), Summary{}, -1
 	lost, unreplicated := 0, 0
+	var backlogs []Backlog
 	for _, k := range r.Replication {
 		lost, unreplicated = lost+len(k.LostPaths), unreplicated+k.UnreplicatedWrites
+		backlogs = append(backlogs, k.Backlogs...)
 	}
 	if lost > 0 {
 		return Replication{LostFileCount: lost}.Summarize(tr, subject)
 	}
 	var lines []Summary
 	for i, k := range r.Replication {
-		k.ReaderIsKeeper, k.UnreplicatedWrites = keeper, unreplicated
+		k.ReaderIsKeeper, k.UnreplicatedWrites, k.Backlogs = keeper, unreplicated, backlogs
 		line := k.Summarize(tr, subject)
 		if lines = append(lines, line); worstIndex < 0 || line.isWorseThan(worst) {
 			worst, worstIndex = line, i

@@ -215,6 +215,8 @@ type Space struct {
 	// replicate. InFlightWrites counts the writes that are being stored at this moment.
 	UnreplicatedWrites int `json:"waiting,omitempty"`
 	InFlightWrites     int `json:"moving,omitempty"`
+	// Backlogs describes the acknowledged writes that wait at each box, including removed boxes.
+	Backlogs []Backlog `json:"backlog,omitempty"`
 	// LacksQuorum is set if too few houses are reachable to commit writes.
 	LacksQuorum bool `json:"apart,omitempty"`
 	// ReplicationKnown is false if no reachable box could report the state of the replicas.
@@ -250,7 +252,7 @@ func (s Space) IsTooLargeForSecondHouse() bool { return len(s.FullHouses) > 0 &&
 // then continue automatically if any one house is destroyed.
 func (r Report) IsFullyReplicated() bool {
 	return len(r.Houses) > 1 && !slices.ContainsFunc(r.Spaces, func(s Space) bool {
-		return !s.IsComplete() || s.SoleHolderHouse != "" || len(s.FullHouses) > 0 || s.VotingHouseCount < s.PlannedVotingHouseCount
+		return !s.IsComplete() || s.HasStrandedWrites() || s.SoleHolderHouse != "" || len(s.FullHouses) > 0 || s.VotingHouseCount < s.PlannedVotingHouseCount
 	})
 }
 

@@ -59,7 +59,7 @@ type Summary struct {
 func (s Summary) LinksToFault(f Fault) bool {
 	return slices.Contains(map[SuggestedAction][]FaultCode{
 		ActionRescueLastCopy: {CodeSingleHouse, CodeLastCopyEvictionPending, CodeLastCopy, CodeNoSpaceForSecondCopy},
-		ActionShowLostFiles:  {CodeDataMissing, CodeNoCopyLeft, CodeCatalogLoss},
+		ActionShowLostFiles:  {CodeDataMissing, CodeNoCopyLeft, CodeCatalogLoss, CodeWritesStranded},
 		ActionFreeSpace:      {CodeDiskFull},
 	}[s.Action], f.Code)
 }
@@ -100,6 +100,7 @@ type Replication struct {
 	BoxJustStarted bool
 	// UnreplicatedWrites is the number of acknowledged changes that only one house has.
 	UnreplicatedWrites int
+	Backlogs           []Backlog
 	// UnconfirmedByLeader is set if the space has had no Raft leader to compare the replicas
 	// recently. A reachable house may then lack writes that other houses acknowledged.
 	UnconfirmedByLeader bool
@@ -194,7 +195,7 @@ func (r Replication) Summarize(tr *i18n.Translator, subject string) Summary {
 	if r.UnreplicatedWrites > 0 && c.Safety == LevelUncertain && c.completeHouseCount < 2 && !r.SingleHouse && !r.NoSecondHouseFits {
 		c.Note = strings.TrimSpace(c.Note + " " + tr.Translate("calm.unsent", "n", r.UnreplicatedWrites))
 	}
-	return c
+	return r.addBacklogs(tr, c)
 }
 
 // baseSummary returns the status summary without the extra notes that Summarize adds. It checks the

@@ -2,7 +2,9 @@ package apiserver
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"redhen/appliance/circle"
@@ -24,6 +26,8 @@ type Maintenance interface {
 	// deletes those files.
 	QuarantinedJournals() []raftnode.QuarantinedJournal
 	DiscardQuarantinedJournals() error
+	// DismissLostBacklogs ends the warning about the waiting writes of offline or removed boxes.
+	DismissLostBacklogs(spaces []ident.ShardID) error
 	// WaitSettled waits until the box is up to date; see [raftnode.Node.WaitSettled].
 	WaitSettled(ctx context.Context, supportedLevel uint64) error
 }
@@ -61,4 +65,18 @@ func (s *server) handleDescribeCorruptJournals(r *http.Request) (any, error) {
 
 func (s *server) handleDiscardCorruptJournals(*http.Request) (any, error) {
 	return nil, s.Maintenance.DiscardQuarantinedJournals()
+}
+
+func (s *server) handleDismissStrandedWrites(r *http.Request) (any, error) {
+	report, err := s.Status.FreshReport(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	name := strings.ToLower(strings.TrimSpace(r.PathValue("name")))
+	named, found := report.SpaceByName(name)
+	_, ids := report.StrandedSpacesOf(named.OwnerID)
+	if !found || len(ids) == 0 {
+		return nil, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("No changes of a user or space named %q are missing. Nothing was changed. See redhen status.", name)}
+	}
+	return nil, s.Maintenance.DismissLostBacklogs(ids)
 }

@@ -129,6 +129,7 @@ func NewHandler(cfg Config) http.Handler {
 	handle("POST /v1/selftest", s.handleStartSelfTest)
 	handle("GET /v1/unsent", s.handleDescribeCorruptJournals)
 	handle("DELETE /v1/unsent", s.handleDiscardCorruptJournals)
+	handle("DELETE /v1/stranded/{name}", s.handleDismissStrandedWrites)
 	mux.HandleFunc("POST /v1/drill", s.handleRunDrill)
 	handle("GET /v1/drill", s.handleLastDrillReport)
 	handle("PUT /v1/drill/consent", s.handleSetDrillConsent)

@@ -84,6 +84,8 @@ type Pages struct {
 	LossManager    LossManager
 	RejoinManager  RejoinManager
 	StatusReporter StatusReporter
+	// DismissLostBacklogs ends the warning about the waiting writes of offline or removed boxes.
+	DismissLostBacklogs func(spaces []ident.ShardID) error
 }
 
 // Routes returns the handlers and templates of the pages.
@@ -96,6 +98,8 @@ func (p *Pages) Routes() page.Routes {
 		"GET " + ReplacementPath:      p.handleReplacementPage,
 		"GET /live" + ReplacementPath: p.handleLiveReplacement,
 		"GET " + lostBoxesPath:        p.handleLostBoxesPage,
+		"GET " + strandedPath:         p.handleStrandedPage,
+		"POST " + strandedPath:        p.handleDismissStranded,
 		"GET /circle/takeover":        p.handleTakeoverPage,
 		"POST /circle/takeover":       p.handleTakeover,
 		"GET /circle/home":            p.handleRejoinRequestsPage,

@@ -106,17 +106,20 @@ func (r *pageRequest) handleFilesPage() error {
 
 // describeReplication says which houses store the files of a space.
 func (p pathRequest) describeReplication(s status.Space) string {
+	backlogs := status.DescribeBacklogs(p.Translator, s.Backlogs)
 	switch {
+	case s.HasStrandedWrites():
+		return strings.TrimSpace(backlogs)
 	case !s.ReplicationKnown:
 		return p.Translate("kept.unknown")
 	case s.AllEvicted:
 		return p.Translate("kept.ending")
 	case s.UnreplicatedWrites > 0 && s.IsTooLargeForSecondHouse():
-		return p.Translate("kept.no-room", "n", s.UnreplicatedWrites)
+		return p.Translate("kept.no-room", "n", s.UnreplicatedWrites) + backlogs
 	case s.SoleHolderHouse != "":
 		return p.Translate("kept.last", "house", s.SoleHolderHouse)
 	case s.UnreplicatedWrites > 0:
-		return p.Translate("kept.waiting", "n", s.UnreplicatedWrites)
+		return p.Translate("kept.waiting", "n", s.UnreplicatedWrites) + backlogs
 	case len(s.HousesWithCompleteCopy) == 0:
 		return p.Translate("kept.none")
 	case s.Repair == status.RepairRunning:

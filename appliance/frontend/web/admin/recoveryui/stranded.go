@@ -1,0 +1,41 @@
+package recoveryui
+
+import (
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+)
+
+// strandedPath is the page on which users dismiss the warning about their changes that were still
+// waiting at an offline or removed box.
+const strandedPath = "/circle/missing"
+
+func (p *Pages) handleStrandedPage(q *page.Request) error {
+	r, err := p.StatusReporter.Report(q.R.Context())
+	if err != nil {
+		return err
+	}
+	var lines []string
+	spaces, _ := r.StrandedSpacesOf(q.UserSession.Account)
+	for _, s := range spaces {
+		lines = append(lines, i18n.Capitalize(s.Title)+":"+status.DescribeBacklogs(q.Translator, s.Backlogs))
+	}
+	return q.Render("stranded", page.Page{Title: q.Translate("stranded.title"), ActiveTab: "more", Body: lines})
+}
+
+// handleDismissStranded dismisses the warning for the spaces that the user owns.
+func (p *Pages) handleDismissStranded(q *page.Request) error {
+	r, err := p.StatusReporter.Report(q.R.Context())
+	if err != nil {
+		return err
+	}
+	_, ids := r.StrandedSpacesOf(q.UserSession.Account)
+	if len(ids) == 0 {
+		return p.handleStrandedPage(q)
+	}
+	if err := p.DismissLostBacklogs(ids); err != nil {
+		return err
+	}
+	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("stranded.done")})
+	return nil
+}

@@ -1,0 +1,89 @@
+package rules
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/health/facts"
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+	"redhen/raftnode/network/backlog"
+)
+
+// maxSecondsLeft caps the estimate for a backlog at ten years.
+const maxSecondsLeft = 10 * 365 * 24 * int64(time.Hour/time.Second)
+
+// fillBacklogs adds to s what is waiting at each box. A box that does not answer counts with what
+// it reported last.
+func (fi *factIndex) fillBacklogs(s *status.Space) {
+	for box, e := range fi.backlogEntries(s.ID) {
+		b := status.Backlog{WriteCount: e.WriteCount, Bytes: e.Bytes, UnsentBytes: e.UnsentBytes, Oldest: status.TimeFromMillis(e.OldestTime).In(fi.facts.Now.Location())}
+		member, isMember := fi.boxes[box]
+		lost, isLost := fi.facts.Circle.LostBoxes[box]
+		_, hasAnswered := fi.boxStatuses[box]
+		b.BoxName, b.HouseName = member.Name, fi.houseName(member.HouseID)
+		switch sh := fi.shardStatus(box, s.ID); {
+		case isLost:
+			b.State, b.BoxName, b.HouseName = status.BacklogRemoved, lost.BoxName, lost.HouseName
+		case !isMember, hasAnswered && sh.JournaledWriteCount == 0:
+			continue
+		case !hasAnswered && fi.connections[box].Kind == status.ConnOffline:
+			b.State = status.BacklogOffline
+		case sh.Partitioned:
+			b.State = status.BacklogPartitioned
+		case e.IsHeldBack:
+			b.State = status.BacklogTrafficCap
+		case e.IsParked:
+			b.State, b.FullHouses = status.BacklogNoRoom, fi.housesWith(func(o facts.Box) bool { return slices.Contains(e.FullBoxes, o.ID) })
+		case e.BytesPerSecond > 0:
+			b.State, b.SecondsLeft = status.BacklogSending, min(e.UnsentBytes/e.BytesPerSecond+1, maxSecondsLeft)
+		default:
+			b.State = status.BacklogSending
+		}
+		if s.Backlogs = append(s.Backlogs, b); isMember && !hasAnswered {
+			s.UnreplicatedWrites += e.WriteCount
+		}
+	}
+}
+
+// backlogEntries yields the last known backlog of each box in a space.
+func (fi *factIndex) backlogEntries(id ident.ShardID) iter.Seq2[ident.BoxID, backlog.Entry] {
+	return func(yield func(ident.BoxID, backlog.Entry) bool) {
+		for _, r := range fi.boxStatuses[fi.facts.LocalBoxID].Backlogs {
+			for _, e := range r.Entries {
+				if e.Space == id && !yield(r.Box, e) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// blocksParkedWrites reports whether a reachable box has writes to a space for which box has no
+// room, even if some bytes are free there.
+func (fi *factIndex) blocksParkedWrites(box ident.BoxID, id ident.ShardID) bool {
+	for writer, e := range fi.backlogEntries(id) {
+		if fi.shardStatus(writer, id).JournaledWriteCount > 0 && slices.Contains(e.FullBoxes, box) {
+			return true
+		}
+	}
+	return false
+}
+
+// findStrandedWrites reports the writes that were still waiting at an offline or removed box.
+func findStrandedWrites(s *ruleContext) (list []finding) {
+	for _, sp := range s.report.Spaces {
+		for _, b := range sp.Backlogs {
+			if !b.IsStranded() {
+				continue
+			}
+			details := strings.TrimSpace(status.DescribeBacklogs(s.Translator, []status.Backlog{b}))
+			f := newFinding("spaces", sp.Title, "details", details, "box", b.BoxName, "house", b.HouseName)
+			f.affectedSpaces, f.affectedLogins = []string{sp.Name}, sp.MemberLogins
+			list = append(list, f)
+		}
+	}
+	return list
+}

@@ -1,0 +1,19 @@
+package main
+
+import "github.com/spf13/cobra"
+
+// dismissCommand returns the command "redhen dismiss".
+func (a *app) dismissCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "dismiss NAME", Short: "Dismiss the warning about changes that were waiting on a lost box", Args: cobra.ExactArgs(1),
+		Long: "Dismiss the warning about changes that were not backed up when their box went offline or was\n" +
+			"removed. NAME is a username or the name of a space, and the command covers all spaces of that owner.\n" +
+			"Nothing is deleted. If the box returns, its changes are still backed up.",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.apiClient().DismissStrandedWrites(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			return a.printSuccess("Dismissed the warning in all houses.")
+		},
+	}
+}

@@ -1,0 +1,4 @@
+package raftnode
+
+// StopOfferingBacklogService makes the box answer like a release of format level 3.
+func (n *Node) StopOfferingBacklogService() { n.core.cfg.Net.Handle(serviceBacklog, nil) }
