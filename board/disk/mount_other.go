@@ -5,6 +5,7 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -13,6 +14,18 @@ var errNeedsLinux = fmt.Errorf("redhen mounts disks only on Linux: %w", errors.E
 
 // MountReadOnly returns an error that wraps [errors.ErrUnsupported].
 func MountReadOnly(device, dir, fsType, options string) error { return errNeedsLinux }
+
+// MountWritable returns an error that wraps [errors.ErrUnsupported].
+func MountWritable(device, dir string) error { return errNeedsLinux }
+
+// RegisterPartition returns an error that wraps [errors.ErrUnsupported].
+func RegisterPartition(*os.File, Partition) error { return errNeedsLinux }
+
+// SyncFileSystem does nothing, because only a box on Linux moves its data.
+func SyncFileSystem(dir string) error { return nil }
+
+// DropCache does nothing, for the same reason.
+func DropCache(*os.File) error { return nil }
 
 // Unmount returns an error that wraps [errors.ErrUnsupported].
 func Unmount(dir string) error { return errNeedsLinux }

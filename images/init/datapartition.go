@@ -8,8 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
-	"unsafe"
 
+	"redhen/board/disk"
 	"redhen/images/disk/datapart"
 	"redhen/images/layout"
 )
@@ -25,6 +25,7 @@ func (s *bootState) prepareDataPartition() {
 		log.Printf("made the data partition, %d MiB, in %v", formattedSize>>20, time.Since(begin).Round(time.Millisecond))
 	default:
 		names, _ := layout.FindBootDisk(s.rootFS) // formatDataPartitionIfFresh already found the disk
+		growClonedCard(names)
 		allowEncryption(names.PartitionPath(layout.DataPartitionNumber), layout.DataPartitionMountDir)
 	}
 }
@@ -76,8 +77,8 @@ func (s *bootState) formatDataPartitionIfFresh() (formattedSize int64, err error
 
 // growDataPartition extends the data partition to the end of the disk, both in the partition table
 // and in the running kernel. It returns the new size in bytes.
-func growDataPartition(disk string) (int64, error) {
-	f, err := os.OpenFile(disk, os.O_RDWR, 0)
+func growDataPartition(device string) (int64, error) {
+	f, err := os.OpenFile(device, os.O_RDWR, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -90,31 +91,22 @@ func growDataPartition(disk string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return x.Size, resizeKernelPartition(f, layout.DataPartitionNumber, x)
+	return x.Size, disk.RegisterPartition(f, disk.Partition{Number: layout.DataPartitionNumber, StartOffset: x.Start, Size: x.Size})
 }
 
-// resizeKernelPartition tells the kernel the new extent of a partition (the BLKPG ioctl,
-// linux/blkpg.h).
-func resizeKernelPartition(disk *os.File, part int, x layout.Extent) error {
-	const (
-		ioctlBLKPG        = 0x1269
-		opResizePartition = 3
-	)
-	type blkpgPartition struct {
-		start, length int64
-		number        int32
-		names         [128]byte
+// growClonedCard gives the data partition the additional space of a larger card to which the box's
+// card was copied. On any other card it writes nothing. If it fails, the box runs with the old size.
+func growClonedCard(names layout.DevicePaths) {
+	size, err := growDataPartition(names.Disk)
+	grown := false
+	if err == nil {
+		grown, err = datapart.Grow(names.PartitionPath(layout.DataPartitionNumber), layout.DataPartitionMountDir)
 	}
-	type blkpgIoctlArg struct {
-		op, flags, size int32
-		data            unsafe.Pointer
+	if err != nil {
+		log.Printf("grow the data partition: %v", err)
+	} else if grown {
+		log.Printf("grew the data partition to %d MiB", size>>20)
 	}
-	p := blkpgPartition{start: x.Start, length: x.Size, number: int32(part)}
-	a := blkpgIoctlArg{op: opResizePartition, size: int32(unsafe.Sizeof(p)), data: unsafe.Pointer(&p)}
-	if _, _, e := syscall.Syscall(syscall.SYS_IOCTL, disk.Fd(), ioctlBLKPG, uintptr(unsafe.Pointer(&a))); e != 0 {
-		return fmt.Errorf("register resized partition with the kernel: %w", e)
-	}
-	return nil
 }
 
 // checkDataMount checks that gokrazy has mounted this card's data partition read-write. It then

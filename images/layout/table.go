@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/diskfs/go-diskfs/backend"
 	"github.com/diskfs/go-diskfs/backend/file"
@@ -122,15 +123,16 @@ func FindDataPartition(d backend.File) (Extent, error) {
 }
 
 // GrowDataPartition extends the data partition to the end of a disk of size bytes and returns the
-// partition's extent. It changes nothing if it would gain less than 1 MiB. A power cut leaves
-// either the old or the new partition table.
+// partition's extent. It changes nothing if it would gain less than 1 MiB, or if somebody has added
+// a partition behind it. A power cut leaves either the old or the new partition table.
 func GrowDataPartition(d Disk, size int64) (x Extent, grown bool, err error) {
 	t, p, err := readDataPartition(d)
 	if err != nil {
 		return Extent{}, false, err
 	}
 	last := uint64(size/SectorSize) - 34 // leave space for the backup GPT
-	if p.End+mib/SectorSize <= last {
+	isLast := !slices.ContainsFunc(t.Partitions, func(other *gpt.Partition) bool { return other.Start > p.Start })
+	if isLast && p.End+mib/SectorSize <= last {
 		t.Resize(uint64(size))
 		p.End = last
 		p.Size = (p.End - p.Start + 1) * SectorSize

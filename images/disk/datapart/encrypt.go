@@ -2,6 +2,7 @@ package datapart
 
 import (
 	"errors"
+	"io"
 	"os"
 
 	"redhen/board/disk"
@@ -15,7 +16,35 @@ import (
 // If the feature is already there, AllowEncryption writes nothing. Otherwise, after a power cut, it
 // first mounts the file system at mountDir for a moment, so that the kernel replays the journal.
 func AllowEncryption(device, mountDir string) error {
-	if err := addEncryptFeature(device); !errors.Is(err, mkext4.ErrNeedsRecovery) {
+	return withReplayedJournal(device, mountDir, addEncryptFeature)
+}
+
+// Grow extends the unmounted file system on device to the end of its partition, and reports whether
+// it did. It does nothing for the file systems of releases up to 581f3db. Like [AllowEncryption], it
+// may mount the file system at mountDir for a moment.
+func Grow(device, mountDir string) (grown bool, err error) {
+	err = withReplayedJournal(device, mountDir, func(f *os.File) error {
+		size, err := f.Seek(0, io.SeekEnd)
+		if err == nil {
+			grown, err = mkext4.Grow(f, size)
+		}
+		return err
+	})
+	return grown, err
+}
+
+// withReplayedJournal calls edit with the open device. If edit returns [mkext4.ErrNeedsRecovery], it
+// has the kernel replay the journal and calls edit again.
+func withReplayedJournal(device, mountDir string, edit func(*os.File) error) error {
+	try := func() error {
+		f, err := os.OpenFile(device, os.O_RDWR|os.O_EXCL, 0) // O_EXCL fails if the device is mounted
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		return edit(f)
+	}
+	if err := try(); !errors.Is(err, mkext4.ErrNeedsRecovery) {
 		return err
 	}
 	if err := disk.MountReadOnly(device, mountDir, "ext4", ""); err != nil {
@@ -24,17 +53,12 @@ func AllowEncryption(device, mountDir string) error {
 	if err := disk.Unmount(mountDir); err != nil {
 		return err
 	}
-	return addEncryptFeature(device)
+	return try()
 }
 
 // addEncryptFeature rewrites the primary superblock in place. The kernel rewrites the same two
 // fields at every mount, so a power cut is no more dangerous here than during any other boot.
-func addEncryptFeature(device string) error {
-	f, err := os.OpenFile(device, os.O_RDWR|os.O_EXCL, 0) // O_EXCL fails if the device is mounted
-	if err != nil {
-		return err
-	}
-	defer f.Close()
+func addEncryptFeature(f *os.File) error {
 	var b [mkext4.SuperblockSize]byte
 	if _, err := f.ReadAt(b[:], superblockOffset); err != nil {
 		return err

@@ -17,22 +17,28 @@ var ErrNeedsRecovery = errors.New("the journal has not been replayed")
 // corruption does not get a valid checksum.
 func AddEncryptFeature(b *[SuperblockSize]byte) (changed bool, err error) {
 	const featureIncompatOffset, checksumOffset = 0x60, SuperblockSize - 4
-	var s superblock
-	if _, err := binary.Decode(b[:], binary.LittleEndian, &s); err != nil {
-		return false, err
-	}
-	hasChecksum := s.FeatureROCompat&roCompatMetadataCsum != 0
+	s, err := decodeSuperblock(b)
 	switch {
-	case s.Magic != superblockMagic, hasChecksum && s.Checksum != crc32c(initialCRC, b[:checksumOffset]):
-		return false, errors.New("the superblock is corrupt")
+	case err != nil:
+		return false, err
 	case s.FeatureIncompat&incompatEncrypt != 0:
 		return false, nil
 	case s.FeatureIncompat&incompatRecover != 0:
 		return false, ErrNeedsRecovery
 	}
 	binary.LittleEndian.PutUint32(b[featureIncompatOffset:], s.FeatureIncompat|incompatEncrypt)
-	if hasChecksum {
+	if s.FeatureROCompat&roCompatMetadataCsum != 0 {
 		binary.LittleEndian.PutUint32(b[checksumOffset:], crc32c(initialCRC, b[:checksumOffset]))
 	}
 	return true, nil
+}
+
+// decodeSuperblock returns an error if b is not an intact superblock.
+func decodeSuperblock(b *[SuperblockSize]byte) (s superblock, err error) {
+	binary.Decode(b[:], binary.LittleEndian, &s) // the size is right
+	hasChecksum := s.FeatureROCompat&roCompatMetadataCsum != 0
+	if s.Magic != superblockMagic || hasChecksum && s.Checksum != crc32c(initialCRC, b[:SuperblockSize-4]) {
+		return s, errors.New("the superblock is corrupt")
+	}
+	return s, nil
 }

@@ -29,6 +29,9 @@ const (
 // In the first group, the root directory, lost+found and the journal follow.
 type geometry struct {
 	blocks, groups int64
+	// firstMetaBlock is zero in a new file system. Otherwise the geometry describes only the groups
+	// that [Grow] adds, and this is the length of the table that follows the superblock.
+	firstMetaBlock int64
 }
 
 // newGeometry returns the geometry of a file system of at most size bytes.
@@ -36,12 +39,16 @@ func newGeometry(size int64) (geometry, error) {
 	if size < MinSize || size > MaxSize {
 		return geometry{}, fmt.Errorf("the size must be between 32 MiB and 128 TiB, and is %d MiB", size>>20)
 	}
-	g := geometry{blocks: size / blockSize}
+	return geometry{blocks: size / blockSize}.withWholeMetadata(), nil
+}
+
+// withWholeMetadata counts the groups, and drops the last one if it is too short for its metadata.
+func (g geometry) withWholeMetadata() geometry {
 	g.groups = (g.blocks + blocksPerGroup - 1) / blocksPerGroup
-	if last := g.groups - 1; g.freeBlocks(last) <= 0 { // the last group is too short for its metadata
-		g = geometry{blocks: last * blocksPerGroup, groups: last}
+	if last := g.groups - 1; g.freeBlocks(last) <= 0 {
+		g.blocks, g.groups = last*blocksPerGroup, last
 	}
-	return g, nil
+	return g
 }
 
 // backupGroups returns the groups that hold a copy of the superblock and the group descriptors:
@@ -53,7 +60,16 @@ func (g geometry) backupGroups() [2]uint32 {
 	return [2]uint32{1, uint32(g.groups - 1)}
 }
 
-func (g geometry) hasSuperblock(group int64) bool { return group <= 1 || group == g.groups-1 }
+func (g geometry) hasSuperblock(group int64) bool {
+	return g.firstMetaBlock == 0 && (group <= 1 || group == g.groups-1)
+}
+
+// hasMetaDescriptors reports whether a group that [Grow] adds begins with a block of group
+// descriptors. The first, second and last of the groups that such a block describes have a copy.
+func (g geometry) hasMetaDescriptors(group int64) bool {
+	i := group % descriptorsPerBlock
+	return g.firstMetaBlock > 0 && group/descriptorsPerBlock >= g.firstMetaBlock && (i <= 1 || i == descriptorsPerBlock-1)
+}
 
 // descriptorBlocks returns the length of the table of group descriptors.
 func (g geometry) descriptorBlocks() int64 {
@@ -64,6 +80,9 @@ func (g geometry) descriptorBlocks() int64 {
 func (g geometry) blockBitmap(group int64) int64 {
 	if g.hasSuperblock(group) {
 		return group*blocksPerGroup + 1 + g.descriptorBlocks()
+	}
+	if g.hasMetaDescriptors(group) {
+		return group*blocksPerGroup + 1
 	}
 	return group * blocksPerGroup
 }

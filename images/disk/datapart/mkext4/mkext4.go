@@ -147,6 +147,12 @@ func (f *formatter) writeGroup(group int64) []byte {
 		d.UsedDirsCountLo = 2
 	}
 	d.ItableUnusedLo = d.FreeInodesCountLo
+	return f.encodeDescriptor(group, d)
+}
+
+// encodeDescriptor returns the bytes of a group descriptor, with its checksum.
+func (f *formatter) encodeDescriptor(group int64, d groupDescriptor) []byte {
+	d.Checksum = 0
 	b := encodeLE(d)
 	checksum := crc32c(crc32c(f.checksumSeed, encodeLE(uint32(group))), b)
 	binary.LittleEndian.PutUint16(b[descriptorChecksumOffset:], uint16(checksum))

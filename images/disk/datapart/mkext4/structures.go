@@ -19,7 +19,7 @@ type superblock struct {
 	HashSeed                                                          [16]byte
 	DefHashVersion, JnlBackupType                                     uint8
 	DescSize                                                          uint16
-	_, _, MkfsTime                                                    uint32
+	_, FirstMetaBg, MkfsTime                                          uint32
 	JnlBlocks                                                         extentTree // a copy of the journal inode's
 	_, JnlSize                                                        uint32
 	BlocksCountHi, _, FreeBlocksCountHi                               uint32
