@@ -32,7 +32,7 @@ func (a *Appliance) registerKeeperRoutes(mux *http.ServeMux) {
 	for _, route := range []string{"GET /v1/status", "GET /v1/diary", "GET /v1/update", "GET /v1/lock"} {
 		mux.Handle(route, guardKeeperRoute(read, local))
 	}
-	for _, route := range []string{"GET /v1/cards", "POST /v1/gifts", "GET /v1/disks", "POST /v1/disks", "POST /v1/update", "POST /v1/lock/"} {
+	for _, route := range []string{"GET /v1/cards", "POST /v1/gifts", "GET /v1/disks", "GET /v1/disks/status", "POST /v1/disks", "POST /v1/update", "POST /v1/lock/"} {
 		mux.Handle(route, guardKeeperRoute(change, local))
 	}
 	monitoring := a.apiConfig()

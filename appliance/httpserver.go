@@ -39,7 +39,6 @@ import (
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
 	"redhen/board/panel"
-	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
 )
 
@@ -85,7 +84,7 @@ type frontends struct {
 func (a *Appliance) openFrontends() (err error) {
 	a.claimCode = newClaimCode()
 	if _, ok := a.cfg.UpdateConfig.SDCardInstallTarget(); ok {
-		a.dataDisks = &dataDiskManager{Manager: &datadisk.Manager{RootFS: a.cfg.MachineFS, CardDataDir: layout.DataPartitionMountDir, StateDir: a.cfg.StateDir}, updater: a.releaseManager.Updater, diskLock: a.diskLock}
+		a.dataDisks = a.newDataDiskManager()
 	}
 	a.hasDisplay = a.cfg.ScreenAndLight.Screen != nil && panel.IsDisplayConnected(a.cfg.MachineFS)
 	if a.socketListener, err = a.cfg.ListenAPISocket(a.cfg.StateDir); err != nil {

@@ -3,15 +3,14 @@ package appliance
 import (
 	"io/fs"
 	"path/filepath"
-	"slices"
 
 	"redhen/appliance/feature/importer/jobs"
 	"redhen/appliance/frontend/web/user/importui"
 	"redhen/board/disk"
 	"redhen/board/removable"
 	"redhen/board/usbwatch"
+	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
-	"redhen/images/layout"
 	"redhen/provision/statedir"
 )
 
@@ -42,5 +41,5 @@ func (a *Appliance) openImporter() importui.Config {
 // every new USB stick to look for settings, and that mount does not count as use.
 func (a *Appliance) isExcludedFromImport(d disk.Disk) bool {
 	mountPoint, used := flash.FindDiskUse(a.cfg.MachineFS, d)
-	return used && mountPoint != usbwatch.MountDir || slices.ContainsFunc(d.Partitions, func(p disk.Partition) bool { return p.Label == layout.DataPartitionLabel })
+	return used && mountPoint != usbwatch.MountDir || datadisk.HasDataPartition("/dev", d)
 }

@@ -84,6 +84,9 @@ func (a *Appliance) services() []service {
 			return a.runMDNSResponder(ctx, a.advertisedMDNSLabels, a.raftNode.CircleChanged)
 		}},
 	}
+	if a.dataDisks != nil {
+		list = append(list, service{name: "disk move", run: a.dataDisks.Run})
+	}
 	if a.cfg.ClockSync != nil {
 		list = append(list, service{name: "clock", run: func(ctx context.Context) error {
 			return a.cfg.ClockSync.Run(ctx, a.raftNode, a.circle.IsClaimed, a.log)

@@ -11,12 +11,20 @@ import (
 
 func (a *app) diskCommand() *cobra.Command {
 	var confirmedName string
+	var showsStatus bool
 	cmd := &cobra.Command{
 		Use: "disk [DEVICE]", Short: "List the disks that could hold this box's data, or move the data to one", Args: cobra.MaximumNArgs(1),
-		Long: "List the disks in this box that outlast its SD card. With DEVICE, move the box's data to\n" +
-			"that disk. The disk is erased after you type its name. The box then restarts, moves its data,\n" +
-			"and comes back online automatically.",
+		Long: "List the disks in this box that could hold its data. With DEVICE, move the box's data to that\n" +
+			"disk, from the SD card or from another disk. The disk is erased after you type its name. The\n" +
+			"box keeps serving while it copies, and then restarts automatically.",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if showsStatus {
+				s, err := a.apiClient().DataDiskStatus(cmd.Context())
+				if err != nil {
+					return err
+				}
+				return a.printResult(s, func(w io.Writer) { printDiskStatus(w, s) })
+			}
 			list, err := a.apiClient().CandidateDataDisks(cmd.Context())
 			if err != nil {
 				return err
@@ -31,11 +39,25 @@ func (a *app) diskCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printSuccess("%s is ready. The box will now restart, move its data to the disk and come back online. Do not turn it off.", d.Description)
+			return a.printSuccess("%s is ready. The box now copies its data to the disk, and restarts when it has finished. To see the progress, run: redhen disk --status", d.Description)
 		},
 	}
 	cmd.Flags().StringVar(&confirmedName, "erase", "", "name of the disk as shown by redhen disk, to confirm erasing it (default: ask)")
+	cmd.Flags().BoolVar(&showsStatus, "status", false, "show the progress of a move instead")
 	return cmd
+}
+
+func printDiskStatus(w io.Writer, s api.DataDiskStatus) {
+	switch {
+	case s.Activity == "":
+		fmt.Fprintln(w, "No move is in progress.")
+	case s.Error != "":
+		fmt.Fprintf(w, "%s: failed: %s\n", s.DiskName, s.Error)
+	case s.SecondsLeft > 0 && (s.Activity == "copying" || s.Activity == "erasing"):
+		fmt.Fprintf(w, "%s: %s, %d%% done, about %d min left\n", s.DiskName, s.Activity, s.Percent, s.SecondsLeft/60+1)
+	default:
+		fmt.Fprintf(w, "%s: %s\n", s.DiskName, s.Activity)
+	}
 }
 
 func printDisks(w io.Writer, list []api.DataDisk) {
@@ -47,12 +69,15 @@ func printDisks(w io.Writer, list []api.DataDisk) {
 	}
 }
 
-// boxDataWarning returns a warning if the disk contains the data of a box, and "" otherwise.
+// boxDataWarning returns a warning if the disk may contain data, and "" otherwise.
 func boxDataWarning(d api.DataDisk) string {
-	if !d.MayHoldBoxData {
-		return ""
+	switch {
+	case d.MayHoldBoxData:
+		return "; it contains a box's data, and erasing it loses anything that is not backed up in another house"
+	case d.MayHoldFiles:
+		return "; it may contain files"
 	}
-	return "; it contains a box's data, and erasing it loses anything that is not backed up in another house"
+	return ""
 }
 
 // promptDiskName asks the user to type the name of the disk that is to be erased. The box checks

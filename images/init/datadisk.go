@@ -6,7 +6,6 @@ import (
 	"log"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -21,8 +20,7 @@ import (
 const dataDiskDetectionTimeout = 40 * time.Second
 
 // setUpDataDisk makes the state directory available from the place where the box stores it. That is
-// the card by default, or a data disk if the card has a [datadisk.DiskAssignment] for one. If the data
-// has not moved to that disk yet, setUpDataDisk schedules the migration.
+// the card by default, or a data disk if the card has a [datadisk.DiskAssignment] for one.
 func (s *bootState) setUpDataDisk() {
 	if len(s.fatalMessages) > 0 {
 		return
@@ -35,6 +33,11 @@ func (s *bootState) setUpDataDisk() {
 	if !hasOrder {
 		return
 	}
+	if isMove, err := datadisk.ConvertAssignment(layout.DataPartitionMountDir, o); isMove && err == nil {
+		return
+	} else if err != nil {
+		o.FailureReason = err.Error()
+	}
 	err = errors.New(o.FailureReason)
 	if o.FailureReason == "" {
 		o, err = s.mountDataDisk(o)
@@ -44,13 +47,10 @@ func (s *bootState) setUpDataDisk() {
 		return
 	}
 	s.dataDiskID = o.PartitionID
-	if !o.MoveComplete {
-		s.dataDiskMigration = &diskMigration{assignment: o}
-	}
 }
 
-// mountDataDisk mounts the data disk that o names. If the box's state directory is already on that
-// disk, it also bind-mounts the directory at its usual path, [layout.StateDir]. It returns the
+// mountDataDisk mounts the data disk that o names, or the disk to which the data has moved from
+// there. It bind-mounts the state directory at its usual path, [layout.StateDir], and returns the
 // updated [datadisk.DiskAssignment].
 func (s *bootState) mountDataDisk(o datadisk.DiskAssignment) (datadisk.DiskAssignment, error) {
 	part, err := s.waitForDisk(o.PartitionID, dataDiskDetectionTimeout)
@@ -77,8 +77,16 @@ func (s *bootState) mountDataDisk(o datadisk.DiskAssignment) (datadisk.DiskAssig
 			log.Print(err)
 		}
 	}
-	if !o.MoveComplete {
-		return o, nil
+	next, err := o.Resolve(layout.DataPartitionMountDir, layout.DataDiskMountDir)
+	if err != nil {
+		return o, err
+	}
+	if next != o {
+		log.Printf("the data has moved from %s to %s", o.DiskName, next.DiskName)
+		if err := syscall.Unmount(layout.DataDiskMountDir, 0); err != nil {
+			return next, err
+		}
+		return s.mountDataDisk(next)
 	}
 	return o, bindMountStateDir(state, layout.StateDir)
 }
@@ -204,48 +212,4 @@ func syncAndReboot() {
 	if err := syscall.Reboot(syscall.LINUX_REBOOT_CMD_RESTART); err != nil {
 		log.Printf("restart: %v", err)
 	}
-}
-
-// diskMigration is a move of the box's data from the card to a data disk.
-type diskMigration struct {
-	assignment              datadisk.DiskAssignment
-	copiedBytes, totalBytes atomic.Int64 // in bytes
-}
-
-// progressMessage describes the progress of the migration to the user.
-func (m *diskMigration) progressMessage() string {
-	const mib = 1 << 20
-	return fmt.Sprintf("Moving this box's data from the SD card to %s: %d of %d MiB copied. Nothing is lost, and the other houses keep working. Leave the power on. The box will come back online automatically.",
-		m.assignment.DiskName, m.copiedBytes.Load()/mib, m.totalBytes.Load()/mib)
-}
-
-// run copies all data from the SD card to the data disk and reboots the box. Until the
-// [datadisk.DiskAssignment] records the move as finished, the card is authoritative and the
-// migration can start over. From then on the disk is authoritative.
-func (m *diskMigration) run() {
-	begin := time.Now()
-	err := m.copyStateDir()
-	if err == nil {
-		m.assignment.MoveComplete = true
-		err = m.assignment.Write(layout.DataPartitionMountDir)
-	}
-	if err != nil {
-		log.Printf("move to %s: %v", m.assignment.DiskName, err)
-		m.assignment.MoveComplete, m.assignment.FailureReason = false, err.Error()
-		if err := m.assignment.Write(layout.DataPartitionMountDir); err != nil {
-			log.Print(err) // the migration is retried after the reboot
-		}
-	} else {
-		log.Printf("moved %d MiB to %s in %v", m.copiedBytes.Load()>>20, m.assignment.DiskName, time.Since(begin).Round(time.Second))
-	}
-	syncAndReboot()
-}
-
-func (m *diskMigration) copyStateDir() error {
-	totalBytes, err := datadisk.DirSize(layout.StateDir)
-	if err != nil {
-		return err
-	}
-	m.totalBytes.Store(totalBytes)
-	return datadisk.CopyDir(layout.StateDir, filepath.Join(layout.DataDiskMountDir, layout.DataDiskStateDir), m.copiedBytes.Store)
 }

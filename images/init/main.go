@@ -56,6 +56,7 @@ func main() {
 	loadNetworkDrivers(modules)
 	s.checkDataMount()
 	s.setUpDataDisk()
+	s.prepareMigration()
 	hung := consumeHangMarker()
 	s.writeFaultsFile()
 	s.restoreClock()
@@ -106,7 +107,7 @@ func loadNetworkDrivers(modules *kmod.Loader) {
 
 // canRunRedhen reports whether init should start redhen. Redhen must not run if its data partition
 // or data disk is unusable, because it would find no state and behave as a new box. It also must
-// not run while its data is being moved from the SD card to a data disk.
+// not run while its data is being moved to another disk.
 func (s *bootState) canRunRedhen() bool {
 	return len(s.fatalMessages) == 0 && s.dataDiskMigration == nil
 }

@@ -39,4 +39,6 @@ func EncodeDropouts(times []time.Time) (b []byte) {
 
 // DataMountPoints returns the mount points of a box's writable ext4 file systems, in the order in
 // which they can be unmounted. The first two are mounted only on a box with a data disk.
-func DataMountPoints() []string { return []string{StateDir, DataDiskMountDir, DataPartitionMountDir} }
+func DataMountPoints() []string {
+	return []string{NewDiskMountDir, StateDir, DataDiskMountDir, DataPartitionMountDir}
+}

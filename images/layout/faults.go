@@ -23,7 +23,7 @@ type FaultCode string
 const (
 	FaultCardFileSystemErrors FaultCode = "card-faulty" // the card's file system has had errors
 	FaultDiskFileSystemErrors FaultCode = "disk-faulty" // the data disk's file system has had errors
-	FaultDataMigrationFailed  FaultCode = "not-moved"   // the data stays on the card; see Detail
+	FaultDataMigrationFailed  FaultCode = "not-moved"   // the data stays where it was; see Detail
 	FaultDiskNotAdopted       FaultCode = "not-taken"   // the box could not take over another box's data on the disk; see Detail
 	FaultSetupFailed          FaultCode = "not-set-up"  // setting up the rest of the system failed; see Detail
 	FaultSettingsUnreadable   FaultCode = "no-settings" // the boot partition cannot be read; see Detail

@@ -99,13 +99,14 @@ func (s Slot) KernelDir() string { return "redhen/" + string(s) }
 
 // Paths on a running box.
 const (
-	BootDir               = "/boot"               // mount point of the FAT boot partition
-	DataPartitionMountDir = "/perm"               // mount point of the data partition
-	StateDir              = "/perm/redhen"        // state directory of the box
-	DataDiskMountDir      = "/perm/disk"          // mount point of a data disk, whose DataDiskStateDir is bind-mounted at StateDir
-	ReleaseInfoDir        = "/etc/redhen"         // describes the image: release.json, update.pub
-	BootFaultsPath        = "/run/redhen/trouble" // faults that init found during boot; see BootFault
-	HangMarkerPath        = "/run/redhen/hung"    // time at which init killed a hung redhen; see EncodeHangMarker
+	BootDir               = "/boot"                // mount point of the FAT boot partition
+	DataPartitionMountDir = "/perm"                // mount point of the data partition
+	StateDir              = "/perm/redhen"         // state directory of the box
+	DataDiskMountDir      = "/perm/disk"           // mount point of a data disk, whose DataDiskStateDir is bind-mounted at StateDir
+	NewDiskMountDir       = "/run/redhen/new-disk" // mount point of the disk to which the data is moving
+	ReleaseInfoDir        = "/etc/redhen"          // describes the image: release.json, update.pub
+	BootFaultsPath        = "/run/redhen/trouble"  // faults that init found during boot; see BootFault
+	HangMarkerPath        = "/run/redhen/hung"     // time at which init killed a hung redhen; see EncodeHangMarker
 )
 
 // DataDiskStateDir is the directory on a data disk that holds the box's state directory.

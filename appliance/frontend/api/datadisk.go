@@ -9,7 +9,17 @@ type DataDisk struct {
 	Device         string `json:"device"`
 	Name           string `json:"name"` // the user types it to confirm erasing the disk
 	Description    string `json:"words"`
-	MayHoldBoxData bool   `json:"box,omitempty"` // may hold a box's files, which erasing destroys
+	MayHoldBoxData bool   `json:"box,omitempty"`   // may hold a box's files, which erasing destroys
+	MayHoldFiles   bool   `json:"files,omitempty"` // has partitions or a file system
+}
+
+// DataDiskStatus says how far the move to a disk, or the erasure of an old disk, is.
+type DataDiskStatus struct {
+	Activity    string `json:"activity,omitempty"` // copying, waiting, restarting, erasing, erased or failed
+	DiskName    string `json:"disk,omitempty"`     // the disk of the activity, or else the data disk
+	Percent     int    `json:"percent,omitempty"`
+	SecondsLeft int64  `json:"secondsLeft,omitempty"` // an estimate
+	Error       string `json:"error,omitempty"`
 }
 
 // ChooseDataDiskRequest is a request to move the data of a box to a disk.
@@ -26,8 +36,13 @@ func (c *Client) CandidateDataDisks(ctx context.Context) ([]DataDisk, error) {
 	return fetchJSON[[]DataDisk](ctx, c, "GET", "/v1/disks", nil)
 }
 
-// ChooseDataDisk makes the box erase a disk, restart, and move its data to that disk. Erasing takes
-// several minutes.
+// DataDiskStatus returns the progress of a move or an erasure.
+func (c *Client) DataDiskStatus(ctx context.Context) (DataDiskStatus, error) {
+	return fetchJSON[DataDiskStatus](ctx, c, "GET", "/v1/disks/status", nil)
+}
+
+// ChooseDataDisk makes the box erase a disk and begin to move its data there. The move ends with a
+// restart.
 func (c *Client) ChooseDataDisk(ctx context.Context, o ChooseDataDiskRequest) (DataDisk, error) {
 	return fetchJSON[DataDisk](ctx, c, "POST", "/v1/disks", o)
 }

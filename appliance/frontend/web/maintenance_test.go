@@ -17,8 +17,6 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/update"
-	"redhen/images/disk/datadisk"
-	"redhen/images/disk/flash"
 	"redhen/images/layout"
 	"redhen/images/update/bundle"
 	"redhen/provision/bootconfig"
@@ -359,74 +357,6 @@ func TestUpdate_DrainsRejectedUpload(t *testing.T) {
 	res := b.PostBody("/box/update", mw.FormDataContentType(), &form)
 	if pagetest.Want(t, res.Body, "@install.unsigned"); form.Len() > 0 {
 		t.Errorf("%d bytes were not read when the answer came", form.Len())
-	}
-}
-
-// fakeDataDisks fakes the disks on the box's USB ports.
-type fakeDataDisks struct {
-	mu         sync.Mutex // guards the fields below
-	available  []datadisk.CandidateDisk
-	erasedDisk string
-	chooseErr  error
-}
-
-func (d *fakeDataDisks) CandidateDisks() []datadisk.CandidateDisk {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.available
-}
-
-func (d *fakeDataDisks) FormatAndAssign(_ context.Context, device, typed string) (datadisk.CandidateDisk, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.chooseErr != nil {
-		return datadisk.CandidateDisk{}, d.chooseErr
-	}
-	d.erasedDisk = device + " " + typed
-	return d.available[0], nil
-}
-
-// TestDataDisk_EraseRequiresTypedName checks that the box erases a disk and moves its data there
-// only after the keeper has typed the disk's name.
-func TestDataDisk_EraseRequiresTypedName(t *testing.T) {
-	w, b := newTwoHouseEnv(t)
-	w.runInBackground()
-	b.Get("/box/care").WantNo("@disk.title")
-	d := &w.maintenance.disks
-	d.available = []datadisk.CandidateDisk{{DevicePath: "/dev/sda", Name: "Extreme 55AE", Description: "in English", Size: 1000204886016}}
-	b.Get("/box/care").WantHTML("@disk.title", "“Extreme 55AE”, 1.0 TB").WantNo("@disk.box", "@bake.box", "@found.several")
-	d.available[0].HasDataPartition = true
-	b.Get("/box/care").WantHTML("@disk.box")
-	d.available = append(d.available, datadisk.CandidateDisk{DevicePath: "/dev/sdb", Name: "Extreme 55AE"})
-	res := b.PostForm("/box/disk", "disk-name", "Extreme 55AE")
-	if pagetest.Want(t, res.Body, "@disk.alike"); d.erasedDisk != "" {
-		t.Errorf("%q was erased, one of two alike", d.erasedDisk)
-	}
-	d.available = d.available[:1]
-	for typed, want := range map[string]string{"": "Enter the disk’s name.", "yes": "No connected disk has that name. Nothing was changed."} {
-		b.PostForm("/box/disk", "disk-name", typed).WantHTML(want)
-	}
-	assertNeedsPassword(t, b, "/box/disk", "disk-password", "disk-name", "Extreme 55AE")
-	if res := w.newLoggedInBrowser("ben").PostForm("/box/disk", "disk-name", "Extreme 55AE"); !strings.Contains(res.Body, "This isn’t your box") || d.erasedDisk != "" {
-		t.Errorf("%q was erased\n%s", d.erasedDisk, res.Body)
-	}
-	for err, want := range map[error]string{
-		io.ErrUnexpectedEOF: "This box’s data is still on the SD card",
-		&flash.RefusedError{Code: string(datadisk.CodeTooSmall), Details: []any{"disk", "Extreme 55AE"}, Message: "in English"}: "“Extreme 55AE” is too small for this box’s data. Nothing was changed. Use a larger disk.",
-	} {
-		d.mu.Lock()
-		d.chooseErr = err
-		d.mu.Unlock()
-		b.PostForm("/box/disk", "disk-name", "Extreme 55AE", "disk-password", testPassword)
-		b.waitForText("/box/care", want)
-	}
-	d.mu.Lock()
-	d.chooseErr = nil
-	d.mu.Unlock()
-	b.PostForm("/box/disk", "disk-name", "extreme 55ae", "disk-password", testPassword)
-	b.waitForText("/box/care", "@disk.done")
-	if d.erasedDisk != "/dev/sda extreme 55ae" {
-		t.Errorf("%q was erased", d.erasedDisk)
 	}
 }
 

@@ -24,7 +24,7 @@ const (
 
 // adoptedMarkerSuffix is the suffix of a marker file next to the state directory on a data disk.
 // The marker says that a box with a different SD card has taken over the directory, so that
-// [CopyDir] does not overwrite it.
+// the unfinished move of an older release does not overwrite it.
 const adoptedMarkerSuffix = ".taken-up"
 
 // CompleteAdoption makes this box take over the data of another box that is stored on the disk

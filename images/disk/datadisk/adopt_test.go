@@ -43,7 +43,7 @@ func newBlankDisk(t *testing.T, part int) (fakeDisk, *os.File) {
 func newDataDisk(t *testing.T) fakeDisk {
 	t.Helper()
 	m, f := newBlankDisk(t, 1)
-	_, err := writePartitionTable(f)
+	_, err := writePartitionTable(f, 512)
 	must(t, err)
 	return m
 }
@@ -170,7 +170,7 @@ func TestCompleteAdoption_NeverDiscardsBoxData(t *testing.T) {
 	// newer data.
 	writeStateFiles(t, old, marchDate, "chunks/new")
 	before := snapshotDir(t, old)
-	if err := CopyDir(filepath.Join(own, layout.DataDiskStateDir), filepath.Join(old, layout.DataDiskStateDir), func(int64) {}); err == nil || !cmp.Equal(before, snapshotDir(t, old)) {
+	if err := (Move{PartitionID: o.PartitionID}).Complete(Mounts{own, own, old}, new(Meter)); err == nil || !cmp.Equal(before, snapshotDir(t, old)) {
 		t.Errorf("the old card moved over what came after it: %v", err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -31,6 +30,14 @@ func piWithUnusedSSD(t *testing.T) (root fstest.MapFS, name string) {
 	return root, name
 }
 
+// devDirWithBlankSSD returns a directory of device files that has the SSD of piWithUnusedSSD.
+func devDirWithBlankSSD(t *testing.T) string {
+	t.Helper()
+	dir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(dir, "sdz"), make([]byte, 4<<20), 0o600))
+	return dir
+}
+
 func refusalMessage(t *testing.T, err error) string {
 	t.Helper()
 	r, ok := errors.AsType[*flash.RefusedError](err)
@@ -45,7 +52,7 @@ func refusalMessage(t *testing.T, err error) string {
 
 func TestManager_RejectsUnsuitableDisks(t *testing.T) {
 	root, name := piWithUnusedSSD(t)
-	b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
+	b := &Manager{RootFS: root, DevDir: devDirWithBlankSSD(t), CardDataDir: t.TempDir(), StateDir: t.TempDir()}
 	want := []CandidateDisk{{DevicePath: "/dev/sdz", Name: "SanDisk Extreme 55AE", Description: "USB disk SanDisk Extreme 55AE, 931.5 GiB", Size: 1953525168 * 512}}
 	if diff := cmp.Diff(want, b.CandidateDisks()); diff != "" {
 		t.Fatalf("targets, -want +got:\n%s", diff)
@@ -54,7 +61,7 @@ func TestManager_RejectsUnsuitableDisks(t *testing.T) {
 	for _, c := range []struct{ file, content, want string }{
 		{"removable", "1\n", "isn’t likely to last longer than the SD card"},
 		{"ro", "1\n", "is worn out or write-protected"},
-		{"queue/logical_block_size", "4096\n", "has 4096-byte sectors"},
+		{"queue/logical_block_size", "8192\n", "has 8192-byte sectors"},
 		{"size", "1000000\n", "is too small"},
 		{"holders/dm-0", "", "is in use at dm-0"},
 	} {
@@ -62,6 +69,9 @@ func TestManager_RejectsUnsuitableDisks(t *testing.T) {
 		boardtest.SetFile(root, dir+"/"+c.file, c.content)
 		b.RootFS = root
 		_, err := b.FormatAndAssign(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE")
+		if listed := b.UnsuitableDisks(); c.file != "holders/dm-0" && (len(listed) != 1 || listed[0].Error() != err.Error()) {
+			t.Errorf("%s = %q: the unsuitable disks are %v", c.file, c.content, listed)
+		}
 		if got := refusalMessage(t, err); !strings.Contains(got, c.want) || !strings.Contains(got, "Nothing was changed") {
 			t.Errorf("%s = %q: %s", c.file, c.content, got)
 		}
@@ -80,7 +90,7 @@ func TestCandidates_FlagsDiskWithDataPartition(t *testing.T) {
 		part := "sys/devices/platform/usb2/2-1/host0/block/" + name + "/" + name + "1"
 		boardtest.SetFile(root, part+"/partition", "1\n")
 		boardtest.SetFile(root, part+"/uevent", label)
-		b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
+		b := &Manager{RootFS: root, DevDir: devDirWithBlankSSD(t), CardDataDir: t.TempDir(), StateDir: t.TempDir()}
 		if all := b.CandidateDisks(); len(all) != 1 || all[0].HasDataPartition != want {
 			t.Errorf("%q: %+v, want one with Box %t", label, all, want)
 		}
@@ -89,21 +99,21 @@ func TestCandidates_FlagsDiskWithDataPartition(t *testing.T) {
 
 func TestFormatAndAssign_RequiresTypedDiskName(t *testing.T) {
 	root, _ := piWithUnusedSSD(t)
-	b := &Manager{RootFS: root, CardDataDir: t.TempDir(), StateDir: t.TempDir()}
+	b := &Manager{RootFS: root, DevDir: devDirWithBlankSSD(t), CardDataDir: t.TempDir(), StateDir: t.TempDir()}
 	for _, typed := range []string{"", "yes", "SanDisk", "SanDisk Extreme 55AF"} {
 		_, err := b.FormatAndAssign(t.Context(), "/dev/sdz", typed)
 		if got := refusalMessage(t, err); !strings.Contains(got, "The disk is named “SanDisk Extreme 55AE”") {
 			t.Errorf("%q: %s", typed, got)
 		}
 	}
-	// The name is correct, so the disk would be erased if its device existed.
-	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", " sandisk  extreme 55ae"); !errors.Is(err, fs.ErrNotExist) {
+	// The name is correct, so the disk would be erased if it were a block device.
+	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", " sandisk  extreme 55ae"); err == nil || !strings.HasPrefix(err.Error(), "prepare disk") {
 		t.Errorf("with its name: %v", err)
 	}
 	if err := (DiskAssignment{PartitionID: newGUID(), DiskName: "the disk"}).Write(b.CardDataDir); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE"); !strings.Contains(refusalMessage(t, err), "already stores its data on the disk") {
+	if _, err := b.FormatAndAssign(t.Context(), "/dev/sdz", "SanDisk Extreme 55AE"); !strings.Contains(refusalMessage(t, err), "about to store its data on the disk") {
 		t.Error(err)
 	}
 }
@@ -147,7 +157,7 @@ func TestFindPartition_MatchesPartitionGUID(t *testing.T) {
 		if err := f.Truncate(100 << 20); err != nil {
 			t.Fatal(err)
 		}
-		part, err := writePartitionTable(f)
+		part, err := writePartitionTable(f, 512)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -168,62 +178,6 @@ func TestFindPartition_MatchesPartitionGUID(t *testing.T) {
 	}
 	if got, err := FindPartition(root, dev, layout.PartitionGUID(1)); err == nil {
 		t.Errorf("the card's is %s", got)
-	}
-}
-
-func TestCopyDir_IsAtomic(t *testing.T) {
-	from, to := filepath.Join(t.TempDir(), "redhen"), filepath.Join(t.TempDir(), "redhen")
-	then := time.Date(2025, 3, 1, 12, 0, 0, 0, time.UTC)
-	for name, content := range map[string]string{"box.key": "secret", "chunks/ab/cdef": strings.Repeat("x", 3<<20), "raftlog/empty": ""} {
-		path := filepath.Join(from, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(path, then, then); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := os.MkdirAll(to+".part/old", 0o700); err != nil { // left by an interrupted copy
-		t.Fatal(err)
-	}
-	amount, err := DirSize(from)
-	if err != nil || amount != 6+3<<20 {
-		t.Errorf("%d bytes, %v", amount, err)
-	}
-	reported := int64(0)
-	if err := CopyDir(from, to, func(n int64) { reported = n }); err != nil {
-		t.Fatal(err)
-	}
-	if reported != amount {
-		t.Errorf("told of %d bytes, want %d", reported, amount)
-	}
-	if diff := cmp.Diff(snapshotDir(t, from), snapshotDir(t, to)); diff != "" {
-		t.Errorf("the copy differs:\n%s", diff)
-	}
-	if err := os.Symlink("box.key", filepath.Join(from, "link")); err != nil {
-		t.Fatal(err)
-	}
-	if err := CopyDir(from, to, func(int64) {}); err == nil {
-		t.Error("a link was copied")
-	}
-	if _, err := os.Stat(to); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("half a copy is there: %v", err)
-	}
-}
-
-func TestCopyDir_SkipsTemporaryFilesOfEncryption(t *testing.T) {
-	card, to := t.TempDir(), filepath.Join(t.TempDir(), "redhen")
-	writeStateFiles(t, card, marchDate, "wipe/0", "encrypted.new/box.key", "services/wipe/data")
-	from, copied := filepath.Join(card, "redhen"), int64(0)
-	must(t, CopyDir(from, to, func(n int64) { copied = n }))
-	if got, _ := fs.Glob(os.DirFS(to), "*/*"); !cmp.Equal(got, []string{"services/wipe"}) {
-		t.Errorf("the copy has %q", got)
-	}
-	if size, err := DirSize(from); size != copied || size == 0 {
-		t.Errorf("DirSize returned %d, %v, and %d bytes were copied", size, err, copied)
 	}
 }
 

@@ -2,9 +2,11 @@ package datadisk
 
 import (
 	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"strings"
 	"syscall"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/diskfs/go-diskfs/partition/gpt"
 
+	"redhen/board/disk"
 	"redhen/images/disk/datapart"
 	"redhen/images/layout"
 )
@@ -20,16 +23,23 @@ import (
 // disks.
 const partitionOffset = 1 << 20
 
+// partitionSize leaves the last MiB of a disk for the backup GPT.
+func partitionSize(diskSize int64) int64 { return diskSize&^(partitionOffset-1) - 2*partitionOffset }
+
 // FormatDisk erases a disk, creates one partition with a file system on it, and returns the
 // partition's GUID. The kernel refuses to open a disk that is in use.
-func FormatDisk(device string) (partitionID string, err error) {
+func FormatDisk(device string, sectorSize int64) (partitionID string, err error) {
 	f, err := os.OpenFile(device, os.O_RDWR|syscall.O_EXCL, 0)
 	if err != nil {
 		return "", err
 	}
-	partitionID, err = writePartitionTable(f)
+	partitionID, err = writePartitionTable(f, sectorSize)
 	if err == nil {
 		err = rereadPartitionTable(f)
+	}
+	if err == nil { // for a kernel that reads no partition tables
+		size, _ := f.Seek(0, 2) // writePartitionTable has done the same
+		err = disk.RegisterPartition(f, disk.Partition{Number: 1, StartOffset: partitionOffset, Size: partitionSize(size)})
 	}
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return "", err
@@ -51,21 +61,28 @@ func FormatDisk(device string) (partitionID string, err error) {
 
 // writePartitionTable writes a partition table with one partition that spans the whole disk, and
 // returns the partition's GUID.
-func writePartitionTable(f *os.File) (partitionID string, err error) {
+func writePartitionTable(f *os.File, sectorSize int64) (partitionID string, err error) {
 	size, err := f.Seek(0, 2)
 	if err != nil {
 		return "", err
 	}
+	for _, at := range []int64{0, size - partitionOffset} { // a GPT for another sector size would survive
+		if _, err := f.WriteAt(make([]byte, partitionOffset), at); err != nil {
+			return "", err
+		}
+	}
 	partitionID = newGUID()
-	end := uint64(size/layout.SectorSize) - 2048 // leaves the last MiB for the backup GPT
-	t := &gpt.Table{GUID: newGUID(), LogicalSectorSize: layout.SectorSize, PhysicalSectorSize: layout.SectorSize, ProtectiveMBR: true, Partitions: []*gpt.Partition{{
+	t := &gpt.Table{GUID: newGUID(), LogicalSectorSize: int(sectorSize), PhysicalSectorSize: int(sectorSize), ProtectiveMBR: true, Partitions: []*gpt.Partition{{
 		Index: 1, Type: gpt.LinuxFilesystem, Name: layout.DataPartitionLabel, GUID: partitionID,
-		Start: partitionOffset / layout.SectorSize, End: end - 1, Size: (end - partitionOffset/layout.SectorSize) * layout.SectorSize,
+		Start: uint64(partitionOffset / sectorSize), Size: uint64(partitionSize(size)),
 	}}}
 	if err := t.Write(f, size); err != nil {
 		return "", fmt.Errorf("partition table: %w", err)
 	}
-	return partitionID, nil
+	// go-diskfs truncates the sector count of the protective MBR, which must saturate (UEFI 2.10, 5.2.3).
+	const mbrSectorCountOffset = 458
+	_, err = f.WriteAt(binary.LittleEndian.AppendUint32(nil, uint32(min(size/sectorSize-1, math.MaxUint32))), mbrSectorCountOffset)
+	return partitionID, err
 }
 
 // rereadPartitionTable makes the kernel reread the partition table (BLKRRPART, linux/fs.h).
@@ -87,12 +104,8 @@ func rereadPartitionTable(f *os.File) error {
 // shortly after the partition table is reread. It also waits while the box itself checks the new
 // partition for Wi-Fi settings, as it does with every USB partition.
 func openFirstPartition(device string) (*os.File, error) {
-	name := device + "1"
-	if last := device[len(device)-1]; last >= '0' && last <= '9' {
-		name = device + "p1"
-	}
 	for try := 0; ; try++ {
-		f, err := os.OpenFile(name, os.O_RDWR|syscall.O_EXCL, 0)
+		f, err := os.OpenFile(partitionName(device, 1), os.O_RDWR|syscall.O_EXCL, 0)
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EBUSY) || try == 100 {
 			return f, err
 		}

@@ -1,156 +1,194 @@
 package datadisk
 
 import (
+	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
+	"log"
 	"os"
 	"path/filepath"
+	"syscall"
 
-	"redhen/board/disk/fscrypt"
+	"redhen/images/layout"
+	"redhen/provision/atomicfile"
+	"redhen/provision/statedir"
+	"redhen/provision/statedir/clearkey"
 )
 
-// DirSize returns the total size of the regular files that [CopyDir] copies from dir, in bytes.
-func DirSize(dir string) (bytes int64, err error) {
-	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && isSkipped(dir, path) {
-			return fs.SkipDir
-		}
-		if err != nil || !d.Type().IsRegular() {
-			return err
-		}
-		st, err := d.Info()
-		if err == nil {
-			bytes += st.Size()
-		}
-		return err
-	})
-	return bytes, err
+const (
+	moveFileName = "data-disk-move.json" // on the SD card
+
+	// These directories lie next to the state directory. No release runs from either.
+	partialStateDir = layout.DataDiskStateDir + ".part"  // on the new disk, until the move is committed
+	retiredStateDir = layout.DataDiskStateDir + ".moved" // on the old disk, from then on
+)
+
+var (
+	errTargetInUse = errors.New("a box has stored its data on the new disk in the meantime")
+	errBoxChanged  = errors.New("the box was reset or encrypted during the move")
+)
+
+// Move is a state file on the SD card that describes an unfinished move of the box's data to a new
+// disk. Older releases ignore the file, and keep using the data where it is.
+type Move struct {
+	PartitionID string `json:"partition"`
+	DiskName    string `json:"name"`
+	// Box and IsEncrypted describe the box when the move began. The move fails if either changes,
+	// because the new disk then holds another box's data or plaintext.
+	Box         string `json:"box,omitempty"`
+	IsEncrypted bool   `json:"encrypted,omitempty"`
+	// IsReady is true once the running box has copied its chunks. The next boot completes the move.
+	IsReady bool `json:"ready,omitempty"`
+	// Dropouts counts the boots in which a disk was disconnected while the move was being completed.
+	Dropouts int `json:"dropouts,omitempty"`
+	// Failure says why the move was given up, and Detail is the system's error message.
+	Failure RefusalCode `json:"failure,omitempty"`
+	Detail  string      `json:"detail,omitempty"`
 }
 
-// CopyDir recursively copies the directory from to a new directory to, and returns when everything
-// is synced to disk. It first removes whatever an interrupted copy left behind. The directory to
-// appears only when the copy is complete. The function progress receives the number of bytes copied
-// so far. CopyDir fails instead of overwriting to if a marker file says that a box with another SD
-// card has taken over that directory in the meantime.
+// ReadMove returns the unfinished move of the SD card that is mounted at card, if there is one. An
+// unreadable file counts as none, because the [DiskAssignment] alone says where the data is.
+func ReadMove(card string) (m Move, ok bool) {
+	b, err := atomicfile.Read(filepath.Join(card, moveFileName), maxAssignmentFileSize)
+	a, _, _ := ReadAssignment(card)
+	if err != nil || json.Unmarshal(b, &m) != nil || m.PartitionID == "" || a.MoveComplete && a.PartitionID == m.PartitionID {
+		return Move{}, false
+	}
+	return m, true
+}
+
+// Write stores the move on the SD card.
+func (m Move) Write(card string) error {
+	b, _ := json.Marshal(m) // cannot fail
+	return atomicfile.Replace(filepath.Join(card, moveFileName), append(b, '\n'))
+}
+
+func removeMove(card string) error { return atomicfile.Remove(filepath.Join(card, moveFileName)) }
+
+// Failed returns the move, marked as given up because of err. state is the box's state directory.
+func (m Move) Failed(state string, err error) Move {
+	m.Failure, m.Detail = CodeTargetFailing, err.Error()[:min(len(err.Error()), 500)]
+	switch {
+	case errors.Is(err, syscall.ENOSPC):
+		m.Failure = CodeTooSmall
+	case errors.Is(err, errBoxChanged), errors.Is(err, errTargetInUse):
+		m.Failure = CodeChangedDuringMove
+	case errors.Is(err, errKeyMissing):
+		m.Failure = CodeLockedFolder
+	case isWithin(state, err):
+		m.Failure = CodeSourceUnreadable
+	}
+	return m
+}
+
+// ConvertAssignment replaces an assignment with which an older release has scheduled a move. It
+// returns false and changes nothing for any other assignment.
+func ConvertAssignment(card string, a DiskAssignment) (bool, error) {
+	if a.MoveComplete || a.AdoptExisting || a.FailureReason != "" {
+		return false, nil
+	}
+	m := Move{PartitionID: a.PartitionID, DiskName: a.DiskName, IsEncrypted: isEncrypted(filepath.Join(card, layout.DataDiskStateDir)), IsReady: true}
+	if err := m.Write(card); err != nil {
+		return false, err
+	}
+	return true, RemoveAssignment(card)
+}
+
+// Mounts names the mount points of the partitions that take part in a move.
+type Mounts struct {
+	Card   string
+	Source string // equals Card if the data is on the SD card
+	Target string
+}
+
+// Complete copies and verifies what the new disk still lacks, and makes that disk authoritative. The
+// box must not be running. An encrypted box must have stored its clear key.
 //
-// Encrypted data stays encrypted with the same key, which must be in from as the clear key.
-func CopyDir(from, to string, progress func(bytes int64)) error {
-	if _, err := os.Stat(to + adoptedMarkerSuffix); err == nil {
-		return errors.New("copy data: a box with another card has adopted this disk")
+// An error may occur after the move was committed. The next boot then completes the move in
+// [DiskAssignment.Resolve], and [ReadMove] no longer returns it.
+func (m Move) Complete(at Mounts, meter *Meter) error {
+	return m.complete(at, meter, func() error { return nil })
+}
+
+// complete calls proceed before each step, and stops if that returns an error.
+func (m Move) complete(at Mounts, meter *Meter, proceed func() error) error {
+	state, next := filepath.Join(at.Source, layout.DataDiskStateDir), DiskAssignment{PartitionID: m.PartitionID, DiskName: m.DiskName, MoveComplete: true}
+	c, err := m.newCopier(state, at.Target, nil)
+	if err != nil {
+		return err
 	}
-	tempDir := to + ".part"
-	for _, leftover := range []string{tempDir, to} {
-		if err := EraseStateDir(leftover); err != nil { // it may contain the clear key
-			return fmt.Errorf("copy data: %w", err)
+	c.meter, c.proceed = meter, proceed
+	steps := []func() error{
+		func() error { return clearkey.Erase(c.to) }, // left by an interrupted attempt
+		c.run,
+		func() error { return copyClearKey(state, c.to) },
+		func() error { return next.Write(at.Source) }, // on an SD card, this commits the move
+	}
+	if at.Source != at.Card {
+		steps = append(steps, func() error { return atomicfile.Rename(state, filepath.Join(at.Source, retiredStateDir)) }) // commits
+	}
+	steps = append(steps, func() error { return activate(at.Target) })
+	if at.Source != at.Card {
+		steps = append(steps, func() error { return forward(at.Card, at.Source, next) })
+	}
+	for _, step := range append(steps, func() error { return removeMove(at.Card) }) {
+		if err := proceed(); err != nil {
+			return err
 		}
-	}
-	keys, err := unlockForCopy(from)
-	if err != nil {
-		return fmt.Errorf("copy data: %w", err)
-	}
-	c := dirCopier{stateDir: from, keys: keys, onProgress: progress, buf: make([]byte, 1<<20)}
-	if err := c.copyDir(from, tempDir); err != nil {
-		return fmt.Errorf("copy data: %w", err)
-	}
-	if err := copyClearKey(from, tempDir); err != nil {
-		return fmt.Errorf("copy data: %w", err)
-	}
-	if err := os.Rename(tempDir, to); err != nil {
-		return fmt.Errorf("copy data: %w", err)
-	}
-	return syncDir(filepath.Dir(to))
-}
-
-// dirCopier holds the state of one [CopyDir] call.
-type dirCopier struct {
-	stateDir    string
-	keys        map[string]fscrypt.Key // by the path of each encrypted source directory
-	bytesCopied int64
-	onProgress  func(int64)
-	buf         []byte
-}
-
-// copyDir copies a directory recursively. It skips sockets, because they are created again at every
-// start.
-func (c *dirCopier) copyDir(from, to string) error {
-	st, err := os.Stat(from)
-	if err != nil {
-		return err
-	}
-	if err := os.Mkdir(to, st.Mode().Perm()); err != nil {
-		return err
-	}
-	if key, ok := c.keys[from]; ok {
-		if err := (fscrypt.Kernel{}).Encrypt(to, key); err != nil {
+		if err := step(); err != nil {
 			return err
 		}
 	}
-	entries, err := os.ReadDir(from)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		switch src, dst := filepath.Join(from, e.Name()), filepath.Join(to, e.Name()); {
-		case isSkipped(c.stateDir, src):
-		case e.IsDir():
-			err = c.copyDir(src, dst)
-		case e.Type().IsRegular():
-			err = c.copyFile(src, dst)
-		case e.Type()&fs.ModeSocket == 0:
-			err = fmt.Errorf("%s is neither a file nor a folder", src)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if err := os.Chtimes(to, st.ModTime(), st.ModTime()); err != nil {
-		return err
-	}
-	return syncDir(to)
+	return nil
 }
 
-func (c *dirCopier) copyFile(from, to string) error {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
+// newCopier returns a copier from the state directory to the partition that is mounted at target.
+// key is the disk key of a running box, and nil otherwise.
+func (m Move) newCopier(state, target string, key *[32]byte) (*copier, error) {
+	if exists(filepath.Join(target, layout.DataDiskStateDir)) || exists(filepath.Join(target, retiredStateDir)) {
+		return nil, errTargetInUse // this SD card is a copy of one that has finished the move
 	}
-	defer in.Close()
-	st, err := in.Stat()
-	if err != nil {
-		return err
+	if m.IsEncrypted != isEncrypted(state) {
+		return nil, errBoxChanged
 	}
-	out, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, st.Mode().Perm())
-	if err != nil {
-		return err
-	}
-	n, err := io.CopyBuffer(struct{ io.Writer }{out}, c.progressReader(in), c.buf)
-	if err == nil && n != st.Size() {
-		err = fmt.Errorf("%s has %d bytes, and %d were read", from, st.Size(), n)
-	}
-	return errors.Join(err, out.Sync(), out.Close(), os.Chtimes(to, st.ModTime(), st.ModTime()))
+	keys, err := unlockForCopy(state, key)
+	return &copier{from: state, to: filepath.Join(target, partialStateDir), keys: keys}, err
 }
 
-// progressReader returns a reader that reads from r and reports the progress of the copy.
-func (c *dirCopier) progressReader(r io.Reader) io.Reader {
-	return readerFunc(func(b []byte) (int, error) {
-		n, err := r.Read(b)
-		c.bytesCopied += int64(n)
-		c.onProgress(c.bytesCopied)
-		return n, err
-	})
+// Resolve checks the disk that holds the box's data according to the assignment a, and that is
+// mounted at dir. It completes a move that was interrupted after it had been committed. If the data
+// has left that disk, Resolve updates the SD card and returns the assignment of the next disk.
+func (a DiskAssignment) Resolve(card, dir string) (DiskAssignment, error) {
+	next, _, _ := ReadAssignment(dir) // if this is unreadable, a retired disk still has no state directory
+	switch {
+	case !next.MoveComplete:
+		return a, activate(dir)
+	case isInCircle(filepath.Join(dir, layout.DataDiskStateDir)): // the move was not committed
+		return a, RemoveAssignment(dir)
+	}
+	return next, forward(card, dir, next)
 }
 
-type readerFunc func([]byte) (int, error)
-
-// Read implements [io.Reader].
-func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
+// activate turns the verified copy on a new disk into its state directory, unless it has one.
+func activate(dir string) error {
+	state, partial := filepath.Join(dir, layout.DataDiskStateDir), filepath.Join(dir, partialStateDir)
+	if exists(state) || !exists(partial) {
+		return nil
 	}
-	return errors.Join(d.Sync(), d.Close())
+	return atomicfile.Rename(partial, state)
+}
+
+// forward locks the data on a retired disk, and then points the SD card to the next disk.
+func forward(card, retired string, next DiskAssignment) error {
+	if err := clearkey.Erase(filepath.Join(retired, retiredStateDir)); err != nil {
+		log.Printf("lock the old disk: %v", err) // a failing old disk must not keep the box from starting
+	}
+	return next.Write(card)
+}
+
+func isEncrypted(state string) bool { return statedir.DataDir(state) != state }
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, fs.ErrNotExist)
 }

@@ -137,6 +137,8 @@ func checkWritableCard(path string, d disk.Disk) (Target, error) {
 	switch {
 	case d.ReadOnly:
 		return Target{}, newRefusal("%s (%s) is write-protected. Nothing was changed. Slide the lock switch on the side of the card, or use another card.", path, description)
+	case d.LogicalBlockSize > layout.SectorSize:
+		return Target{}, newRefusal("%s (%s) has %d-byte sectors, and a box cannot start from it. Nothing was changed. Start the box from a card, and move its data to this disk.", path, description, d.LogicalBlockSize)
 	case d.Size < layout.ImageSize:
 		return Target{}, newRefusal("%s (%s) is too small. Nothing was changed. Use a card of 8 GB or more.", path, description)
 	case d.Size > maxCardSize:

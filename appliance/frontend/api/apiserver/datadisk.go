@@ -10,12 +10,12 @@ import (
 	"redhen/images/disk/flash"
 )
 
-// DataDiskManager moves the data of a box from its SD card to a more durable disk. FormatAndAssign
-// erases the chosen disk, provided that the user has confirmed by typing its name. The box then
-// restarts and moves its data there.
+// DataDiskManager moves the data of a box to another disk. FormatAndAssign erases the chosen disk,
+// provided that the user has confirmed by typing its name, and begins the move.
 type DataDiskManager interface {
 	CandidateDisks() []datadisk.CandidateDisk
 	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)
+	Status() datadisk.Status
 }
 
 func (s *server) handleListDataDisks(*http.Request) (any, error) {
@@ -27,6 +27,14 @@ func (s *server) handleListDataDisks(*http.Request) (any, error) {
 		list = append(list, toAPIDataDisk(t))
 	}
 	return list, nil
+}
+
+func (s *server) handleDataDiskStatus(*http.Request) (any, error) {
+	if s.DataDisks == nil {
+		return api.DataDiskStatus{}, nil
+	}
+	st := s.DataDisks.Status()
+	return api.DataDiskStatus{Activity: string(st.Activity), DiskName: st.DiskName, Percent: st.Percent, SecondsLeft: int64(st.Remaining.Seconds()), Error: st.Detail}, nil
 }
 
 func (s *server) handleChooseDataDisk(r *http.Request) (any, error) {
@@ -43,11 +51,11 @@ func (s *server) handleChooseDataDisk(r *http.Request) (any, error) {
 	}
 	if err != nil {
 		s.Logger.Warn("data disk request failed", "device", o.Device, "err", err)
-		return nil, &api.Error{Code: api.CodeDataDisk, Message: "The disk could not be prepared, and its previous contents may be lost. This box's data is still on its SD card. Try another disk."}
+		return nil, &api.Error{Code: api.CodeDataDisk, Message: "The disk could not be prepared, and its previous contents may be lost. This box's data is still where it was. Try another disk."}
 	}
 	return toAPIDataDisk(t), nil
 }
 
 func toAPIDataDisk(t datadisk.CandidateDisk) api.DataDisk {
-	return api.DataDisk{Device: t.DevicePath, Name: t.Name, Description: t.Description, MayHoldBoxData: t.HasDataPartition}
+	return api.DataDisk{Device: t.DevicePath, Name: t.Name, Description: t.Description, MayHoldBoxData: t.HasDataPartition, MayHoldFiles: t.IsInitialized}
 }

@@ -162,6 +162,7 @@ func NewHandler(cfg Config) http.Handler {
 	handle("POST /v1/gifts/{ticket}/extend", s.handleExtendGift)
 	handle("GET /v1/cards", s.handleListSDCards)
 	handle("GET /v1/disks", s.handleListDataDisks)
+	handle("GET /v1/disks/status", s.handleDataDiskStatus)
 	handle("POST /v1/disks", s.handleChooseDataDisk)
 	handle("GET /v1/update", s.handleUpdateStatus)
 	handle("POST /v1/update", s.handleUpdateRequest)

@@ -38,7 +38,6 @@ type maintenanceBody struct {
 	DirectoryCheck          directoryCheck
 	CircleID                string // the circle's ID, which the keeper passes to "redhen relay --allow" on a rented server
 	RentedRelaysText        string // the relay servers outside the circle that are in use, one per line
-	DiskMoveProgress        diskMoveProgress
 	IsRetiring              bool   // the box is leaving the circle
 	IsOnlyBox               bool   // no other box would have this box's files
 	RetireWarning           string // says whose files only one house would have without this box
@@ -99,8 +98,7 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 	}
 	progress, _ := p.retireJob.Snapshot()
 	body.IsRetiring, body.IsOnlyBox = progress.Running, p.Retirer.IsOnlyMember()
-	body.DiskMoveProgress, _ = p.currentDiskMoveProgress(q)
-	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DiskMoveProgress.Running || body.DirectoryCheck.Running})
+	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DirectoryCheck.Running})
 }
 
 // currentScrubProgress returns the progress of the scrub, and a channel that is closed at its next

@@ -112,11 +112,16 @@ type Updater interface {
 	PostponedUntil() time.Time
 }
 
-// DataDiskSelector lists and selects the disks that could store the data of this box. Selecting a
-// disk takes minutes. The box then restarts automatically and moves its data to the disk.
+// DataDiskSelector moves the data of this box to another disk, and erases the disks that the data
+// has left. [datadisk.Manager] implements it.
 type DataDiskSelector interface {
 	CandidateDisks() []datadisk.CandidateDisk
+	UnsuitableDisks() []error
+	OldDisks() []datadisk.CandidateDisk
 	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)
+	EraseOldDisk(device, typed string) error
+	Status() datadisk.Status
+	Cancel() error
 }
 
 // ExternalPeerConfig configures the use of peers outside the circle: public DHT peers and rented
@@ -169,10 +174,10 @@ type Pages struct {
 	ClaimGuard          ClaimGuard
 	Authenticator       Authenticator
 
-	drillJob    page.Job[drillState]
-	scrubJob    page.Job[scrub.Status]
-	retireJob   page.Job[retireState]
-	diskMoveJob page.Job[string] // the job's progress value is the name of the disk
+	drillJob      page.Job[drillState]
+	scrubJob      page.Job[scrub.Status]
+	retireJob     page.Job[retireState]
+	diskFormatJob page.Job[string] // the job's progress value is the name of the disk
 
 	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
 	directoryJob   page.Job[[]p2papi.DirectoryCheck]
@@ -203,8 +208,11 @@ func (p *Pages) Routes() page.Routes {
 		"GET /live/directories":      p.handleLiveDirectoryCheck,
 		"POST /box/relays":           page.WithCommitTimeout(p.handleSetRentedRelays),
 		"POST /box/elsewhere":        page.WithCommitTimeout(p.handleConfirmNearbyBoxIsElsewhere),
+		"GET /box/disk":              func(q *page.Request) error { return p.renderDiskPage(q, q.NewForm(), "") },
+		"POST /box/disk/erase":       p.handleEraseOldDisk,
+		"POST /box/disk/stop":        p.handleStopDiskJob,
 		"POST /box/disk":             p.handleStartDiskMove,
-		"GET /live/disk":             p.handleLiveDiskMove,
+		"GET /live/disk":             p.handleLiveDiskJob,
 		"POST /box/retire":           p.handleStartRetire,
 		"POST /box/stay":             page.WithCommitTimeout(p.handleCancelRetire),
 		"GET /live/retire":           p.handleLiveRetire,
