@@ -313,16 +313,18 @@ func (g *gcScenario) checkAllGarbageCollected() {
 
 func withGCScenario(t *testing.T, seed uint64, fn func(*gcScenario)) {
 	cryptotest.SetGlobalRandom(t, seed)
-	synctest.Test(t, func(t *testing.T) {
-		w := newGCScenario(t, seed)
-		defer w.circle.Close()
-		defer func() {
-			if t.Failed() {
-				w.circle.Logs.Dump(t, 100)
-			}
-		}()
-		fn(w)
-	})
+	synctest.Test(t, func(t *testing.T) { runGCScenario(t, seed, fn) })
+}
+
+func runGCScenario(t *testing.T, seed uint64, fn func(*gcScenario)) {
+	w := newGCScenario(t, seed)
+	defer w.circle.Close()
+	defer func() {
+		if t.Failed() {
+			w.circle.Logs.Dump(t, 100)
+		}
+	}()
+	fn(w)
 }
 
 // TestGC_RewrittenChunkIsRescued checks that a chunk that is marked for deletion stays if it is

@@ -186,8 +186,8 @@ var mutants = []mutant{
 	{name: "call a space safe although its waiting writes were lost with their box", failingTest: fullDisksScenario, mutation: skipStatement},
 	{name: "ignore the user quota during uploads", failingTest: "TestQuota_RejectsUserOverLimit", mutation: forceCondition},
 	{name: "do not verify recently written chunks after a restart", failingTest: "TestRestart_RefetchesChunksLostByLyingDisk", mutation: skipStatement},
-	{name: "garbage collection ignores uploads", failingTest: "TestGC_RemovesExactlyTheGarbage", mutation: skipStatement},
-	{name: "garbage collection ignores catalogs", failingTest: "TestGC_RemovesExactlyTheGarbage", mutation: skipStatement},
+	{name: "garbage collection ignores uploads", failingTest: "TestRandomGarbage", mutation: skipStatement},
+	{name: "garbage collection ignores catalogs", failingTest: "TestRandomGarbage", mutation: skipStatement},
 }
 
 var mutantFlag = flag.String("mutant", "", "the name of the only mutant that TestMutants tries")

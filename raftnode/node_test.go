@@ -36,21 +36,22 @@ func withCircle(t *testing.T, names []string, fn func(t *testing.T, ctx context.
 }
 
 func withCircleConfig(t *testing.T, cfg raftnodetest.Config, names []string, fn func(t *testing.T, ctx context.Context, c *raftnodetest.Circle)) {
-	if cfg.Seed = 1; cfg.Logger == nil {
-		cfg.Logger = testLogger()
-	}
-	seeded.Run(t, cmp.Or(*seedFlag, 1), func(t *testing.T) {
-		c := raftnodetest.New(t, cfg)
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-		defer cancel()
-		for _, name := range names {
-			if _, err := c.AddBox(ctx, name, name+" house"); err != nil {
-				t.Fatalf("add %s: %v", name, err)
-			}
+	cfg.Seed = 1
+	seeded.Run(t, cmp.Or(*seedFlag, 1), func(t *testing.T) { runWithCircle(t, cfg, names, fn) })
+}
+
+func runWithCircle(t *testing.T, cfg raftnodetest.Config, names []string, fn func(*testing.T, context.Context, *raftnodetest.Circle)) {
+	cfg.Logger = cmp.Or(cfg.Logger, testLogger())
+	c := raftnodetest.New(t, cfg)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	defer cancel()
+	for _, name := range names {
+		if _, err := c.AddBox(ctx, name, name+" house"); err != nil {
+			t.Fatalf("add %s: %v", name, err)
 		}
-		fn(t, ctx, c)
-		c.Close()
-	})
+	}
+	fn(t, ctx, c)
+	c.Close()
 }
 
 // createSpace creates the space "files" and waits until it has the given number of voters.

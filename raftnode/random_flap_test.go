@@ -1,5 +1,3 @@
-//go:build long
-
 package raftnode_test
 
 import (
@@ -16,12 +14,13 @@ import (
 	"redhen/raftnode/raftnodetest"
 )
 
-// TestFlappingLink_LosesNothingAndBoundsTraffic repeatedly cuts and restores the link between two
-// houses for five minutes, while users at both write and list files. No file may be lost or
-// duplicated, and a file that was listed must never disappear. The traffic between the boxes must
-// stay proportional to the new data.
-func TestFlappingLink_LosesNothingAndBoundsTraffic(t *testing.T) {
-	withCircle(t, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+// TestRandomFlapping repeatedly cuts and restores the link between two houses for five minutes,
+// while users at both write and list files. No file may be lost or duplicated, and a file that was
+// listed must never disappear. The traffic between the boxes must stay proportional to the new data.
+func TestRandomFlapping(t *testing.T) { forEachSeed(t, 1, runFlappingScenario) }
+
+func runFlappingScenario(t *testing.T, seed uint64) {
+	runWithCircle(t, raftnodetest.Config{Seed: seed}, []string{"a", "b"}, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
 		a, b := c.Box("a"), c.Box("b")
 		waitUntilAllVote(t, ctx, c.AllBoxes(), ident.CircleShard)
 		space := createSpace(t, ctx, c, 2)
@@ -33,7 +32,7 @@ func TestFlappingLink_LosesNothingAndBoundsTraffic(t *testing.T) {
 		for i, at := range c.AllBoxes() {
 			users.Go(func() { written[i] = writeAndCheckListing(t, ctx, at, space, stop) })
 		}
-		rng := rand.New(rand.NewPCG(1, 1))
+		rng := rand.New(rand.NewPCG(seed, 1))
 		flaps := 0
 		for end := time.Now().Add(5 * time.Minute); time.Now().Before(end); flaps++ {
 			c.Network.Partition([]ident.BoxID{a.BoxKey.BoxID()})
