@@ -100,8 +100,9 @@ SIMULATE := GOGC=400 TMPDIR=$(shell [ -w /dev/shm ] && echo /dev/shm || echo /tm
 
 # The race detector of Go 1.26 crashes when two processors run timers of one synctest bubble
 # (golang/go#78156). It finds races by happens-before order, so one processor is enough.
-# By default, it also makes every test program sleep for a second before it exits.
-RACE = CGO_ENABLED=1 GOGC=400 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -cpu 1
+# By default, it also makes every test program sleep for a second before it exits. Test
+# programs are linked without debug information, so compiling it would be wasted.
+RACE = CGO_ENABLED=1 GOGC=400 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -cpu 1 -gcflags='redhen/...=-dwarf=false'
 
 setup: ## Install the Debian packages and tools that these steps need
 	@.ci/setup
@@ -137,10 +138,13 @@ SOURCES := raftnode appliance board images provision cmd/redhen/*_test.go
 long: ## Run the other simulated circles and slow tests, the quick mutants and 20 power cuts
 	@tests=$$($(SELECT) long $(SOURCES)); GOGC=400 $(GO_TEST) -run "$$tests" $(TEST_FLAGS) -tags long ./raftnode $(call tagged,long,$(SOURCES))
 
+OVERLAY = $(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay
+
 seeds: ## Run the random simulations; STORY=TestRandomRot SEED=7 replays one test, SEEDS=N runs N each
-	$(GO) test -c -vet=off -tags seeded -overlay "$$($(GO) run ./raftnode/raftnodetest/seeded/overlay $(OUT)/overlay)" -o $(OUT)/seeded.test ./raftnode
+	$(GO) test -c -vet=off -tags seeded -overlay "$$($(OVERLAY))" -o $(OUT)/seeded.test ./raftnode
 	cd raftnode && ../$(OUT)/seeded.test -test.list '^$(or $(STORY),Test(Random|Seed).*)$$' | grep . | $(SIMULATE) xargs -P $$(nproc) -I STORY \
 	  ../$(OUT)/seeded.test -test.run '^STORY$$' -test.timeout 85m -seed $(or $(SEED),0) -seeds $(or $(SEEDS),0) $(if $(LIES),-lies)
+	$(if $(STORY)$(SEED),,$(GO_TEST) -tags seeded -overlay "$$($(OVERLAY))" -run Random ./raftnode/network/chunksync)
 
 # "go list -export" compiles without linking, and -N -l turns off the optimizer, which saves time.
 FOR_MACOS = GOOS=darwin GOARCH=arm64 $(GO) $(1) -gcflags='redhen/...=-N -l -dwarf=false'
@@ -192,6 +196,7 @@ night-seeds: ## Run 200 fresh seeds of each story, and 50 more on disks that los
 night-stories: ## Run the random stories on the stock Go runtime, also under the race detector
 	$(SIMULATE) $(GO_TEST) -run '^TestRandom' ./raftnode -seeds 20
 	$(RACE) -run '^TestRandom' ./raftnode -seeds 2
+	$(RACE) -tags night -run Random ./raftnode/network/chunksync
 
 night-mutants: ## Check that the tests catch every mutant; replay 200 power cuts
 	$(SIMULATE) $(NIGHT) -parallel 2 ./raftnode

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier"
 	"redhen/raftnode/network/transport"
+	"redhen/raftnode/raftnodetest/seeded"
 	"redhen/raftnode/storage/chunk"
 )
 
@@ -326,8 +328,13 @@ func TestPush_RejectsInvalidAcks(t *testing.T) {
 // TestPush_SurvivesRandomFaults checks under random outages and restarts that all chunks have
 // arrived whenever a push returns nil.
 func TestPush_SurvivesRandomFaults(t *testing.T) {
+	if !seeded.Deterministic && !testtier.Night {
+		t.Skip(`random stories run in "make seeds" and "make night-stories"`)
+	}
 	for seed := range uint64(20) {
-		runWithBoxes(t, []ident.BoxID{annaBox, bertBox}, func(t *testing.T, b *testEnv) {
+		seeded.Run(t, seed, func(t *testing.T) {
+			b := newTestEnv(t, annaBox, bertBox)
+			defer b.Close()
 			rng := rand.New(rand.NewPCG(seed, 1))
 			bs, hs := makeChunks(40, 100_000)
 			b.addChunks(bs, annaBox)
