@@ -72,7 +72,7 @@ func requestMerge(w *appliancetest.Env, applicant, target *appliancetest.Box, in
 	pictures := regexp.MustCompile(`<ol class="pictures">.*</ol>`)
 	applicantPictures := pictures.FindString(applicantKeeper.WaitForText("/circle/joining", "@joining.wait.text").Body)
 	targetKeeper.Get("/").WantText("@marry.suitor")
-	targetPage := targetKeeper.Get("/invite/box").WantText("Keepers can read everything on their boxes. Keepers in their circle: ", "The person "+applicant.KeeperLogin)
+	targetPage := targetKeeper.Get("/invite/box").WantText("Keepers can read all files of both circles. Keepers in their circle: ", "The person "+applicant.KeeperLogin)
 	if pictures.FindString(targetPage.Body) != applicantPictures {
 		w.T.Errorf("other pictures at %s than %s", target.Name, applicantPictures)
 	}
