@@ -3,7 +3,7 @@
 // consists of a state file, small marker files next to it, and a part of the box's raft log.
 //
 // Every change consists of steps that can be repeated after a power cut. The package runs nothing
-// in the background and does not communicate with other boxes. DESIGN.md lists the files.
+// in the background and does not communicate with other boxes. DESIGN.md has the rules.
 //
 // The membership of a shard lists its replicas and voters. An era is a period of a shard's history,
 // and a branch is a state whose history has been abandoned. To salvage a damaged file is to recover
