@@ -47,6 +47,7 @@ func (ns *evictionManager) annotateSpaces(ctx context.Context, boxes []placement
 	}
 	for i, s := range spaces {
 		spaces[i].BoxesWithCompleteCopy = boxesWithCompleteCopy(answers, s)
+		spaces[i].CaughtUpBoxes = placedBoxesWhere(answers, s, MemberStatus.IsCaughtUp)
 	}
 	for _, d := range suspects {
 		ns.declareLostIfNoState(ctx, d, answers)
@@ -83,7 +84,13 @@ func markExpiredNotices(v circlestate.View, boxes []placement.Box, spaces []plac
 
 // boxesWithCompleteCopy returns the boxes that are assigned a replica of s and have every entry and
 // every chunk of it, according to the status that the space's leader reported in answers.
-func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []ident.BoxID) {
+func boxesWithCompleteCopy(answers []Status, s placement.Space) []ident.BoxID {
+	return placedBoxesWhere(answers, s, MemberStatus.IsComplete)
+}
+
+// placedBoxesWhere returns the online boxes that are assigned a replica of s whose status, as the
+// space's leader reported it in answers, satisfies match.
+func placedBoxesWhere(answers []Status, s placement.Space, match func(MemberStatus) bool) (boxes []ident.BoxID) {
 	for _, st := range answers {
 		lead := st.shardStatus(s.ID)
 		for _, m := range lead.Members {
@@ -93,12 +100,12 @@ func boxesWithCompleteCopy(answers []Status, s placement.Space) (complete []iden
 				// than three voters, the older one is never replaced (see demoteOldReplica).
 				return r.Box == m.Box && (r.ID == m.ReplicaID || m.IsVoter && r.Role == placement.Voter)
 			})
-			if lead.IsLeader && !lead.Partitioned && placed && m.Online && m.IsComplete() {
-				complete = append(complete, m.Box)
+			if lead.IsLeader && !lead.Partitioned && placed && m.Online && match(m) {
+				boxes = append(boxes, m.Box)
 			}
 		}
 	}
-	return complete
+	return boxes
 }
 
 // shardStatus returns the box's status of one shard, or the zero value if it reported none.

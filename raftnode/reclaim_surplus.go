@@ -214,7 +214,7 @@ func (sr *surplusReleaser) planRelease(ctx context.Context, target int64) (chang
 		in = sr.readInput()
 		answers, _ := sr.status.CircleStatus(ctx) // without answers, no copy counts as complete
 		for i, s := range in.spaces {
-			in.spaces[i].BoxesWithCompleteCopy = boxesWithCompleteCopy(answers, s)
+			in.spaces[i].CaughtUpBoxes = placedBoxesWhere(answers, s, MemberStatus.IsCaughtUp)
 		}
 		changes = placement.ReleaseSurplus(in.boxes, in.spaces, sr.core.cfg.Box, target-sr.core.quotaEnforcer.ledger.FreeBytes())
 	}

@@ -66,12 +66,12 @@ func (s Space) awaitsSuccessorOf(old *boxLoad, chosen []*boxLoad) bool {
 	if len(successors) == 0 {
 		return false
 	}
-	isSecondCopy := len(chosen) < s.desiredCopies() && s.countHousesWithCompleteCopy(chosen) < minHousesForEviction
-	return isSecondCopy || s.countHousesWithCompleteCopy(successors) == 0
+	isSecondCopy := len(chosen) < s.desiredCopies() && s.countCaughtUpHouses(chosen) < minHousesForEviction
+	return isSecondCopy || s.countCaughtUpHouses(successors) == 0
 }
 
 // AwaitsSuccessor reports whether a box keeps a copy only until the box that takes over from it has
-// a complete one. The caller must then fill in [Space.BoxesWithCompleteCopy].
+// a complete one. The caller must then fill in [Space.CaughtUpBoxes].
 func AwaitsSuccessor(boxes []Box, spaces []Space) bool {
 	p := newPlanner(boxes, spaces)
 	for _, s := range slices.SortedFunc(slices.Values(spaces), p.compareUrgency) {

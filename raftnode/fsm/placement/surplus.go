@@ -56,7 +56,7 @@ func ExpectedSurplusBytes(boxes []Box, spaces []Space, box ident.BoxID) int64 {
 }
 
 // ReleaseSurplus returns the changes that remove surplus copies from a box, so that its keeper gets
-// the given number of bytes, or as many as possible. It relies on [Space.BoxesWithCompleteCopy].
+// the given number of bytes, or as many as possible. It relies on [Space.CaughtUpBoxes].
 // Fourth copies go before third ones, and small ones before large ones. A copy stays if the others
 // that go free enough, because [Plan] would bring it back.
 func ReleaseSurplus(boxes []Box, spaces []Space, box ident.BoxID, bytes int64) (changes []Change) {
@@ -64,7 +64,7 @@ func ReleaseSurplus(boxes []Box, spaces []Space, box ident.BoxID, bytes int64) (
 	if p.boxes[box] == nil {
 		return nil
 	}
-	copies := p.surplusCopiesOn(p.boxes[box], Space.countHousesWithCompleteCopy)
+	copies := p.surplusCopiesOn(p.boxes[box], Space.countCaughtUpHouses)
 	slices.SortFunc(copies, func(a, b surplusCopy) int {
 		return cmp.Or(cmp.Compare(b.otherHouses, a.otherHouses), cmp.Compare(a.bytes(), b.bytes()), cmp.Compare(a.ID, b.ID))
 	})
@@ -117,6 +117,14 @@ func NewHouseLoad(boxes []Box, spaces []Space) (bytes int64) {
 		}
 	}
 	return bytes
+}
+
+// countCaughtUpHouses is like countHousesWithCompleteCopy, but also counts a copy that lacks only
+// the last seconds of writes, as every copy does under steady writes. Those writes are safe,
+// because a voter leaves its Raft group only when the other voters have them.
+func (s Space) countCaughtUpHouses(boxes []*boxLoad) int {
+	s.BoxesWithCompleteCopy = slices.Concat(s.BoxesWithCompleteCopy, s.CaughtUpBoxes)
+	return s.countHousesWithCompleteCopy(boxes)
 }
 
 func countHouses(boxes []*boxLoad) int {

@@ -34,6 +34,17 @@ func TestReleaseSurplus_TakesOnlyThirdCopiesOfOthers(t *testing.T) {
 	}
 }
 
+func TestReleaseSurplus_CountsCopiesThatKeepUpWithWrites(t *testing.T) {
+	s := Space{ID: testSpaceID, OwnerAccountID: "P", ReplicaSizeBytes: 10, Replicas: parseReplicas(t, "1a* 2b* 3c*"), CaughtUpBoxes: parseBoxIDs("b c")}
+	boxes := parseBoxes(t, "a@1 b@2 c@3")
+	if len(ReleaseSurplus(boxes, []Space{s}, "a", 1)) != 1 {
+		t.Error("the third copy stays")
+	}
+	if boxes[2].IsSilent = true; len(ReleaseSurplus(boxes, []Space{s}, "a", 1)) != 0 {
+		t.Error("a silent box counts as a copy")
+	}
+}
+
 func TestReleaseSurplus_ReleasesAsLittleAsPossible(t *testing.T) {
 	space := func(id ident.ShardID, size int64, replicas string) Space {
 		return Space{ID: id, OwnerAccountID: "P", ReplicaSizeBytes: size, Replicas: parseReplicas(t, replicas), BoxesWithCompleteCopy: parseBoxIDs("a b c d")}
