@@ -143,7 +143,7 @@ func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
 	mia.must(os.Rename(mia.localPath(dir+"/mia.mp4"), mia.localPath(program+".mp4")))
 	syncBothTwice()
 	wantSameFiles("one in, one out", "/day/anna.jpg", "/moved.jpg")
-	c.waitUntilBoxesAgree(1, 2)
+	c.waitUntilSettled(1, 2)
 	c.wantFile(2, program+".mp4", seededHash(4, 12_000_000))
 
 	anna.must(os.RemoveAll(anna.localPath(dir)))

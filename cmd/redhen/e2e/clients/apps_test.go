@@ -79,7 +79,7 @@ func (c *testCircle) checkTwoLaptopSync(t testing.TB, program string) {
 	a.writeFile("film.mp4", 21, 12_000_000)
 	a.must(os.Remove(a.localPath("old/removed.txt")))
 	syncBoth("changed and removed files")
-	c.waitUntilBoxesAgree(0, 2)
+	c.waitUntilSettled(0, 2)
 	c.wantFile(2, program+"/film.mp4", seededHash(21, 12_000_000))
 
 	a.must(os.Rename(a.localPath("renamed.txt"), a.localPath("other name.txt")))
@@ -123,7 +123,7 @@ func (c *testCircle) checkRcloneVendor(t testing.TB, vendor, root string) {
 			if out, err := runProgram(t, src.homeDir, "", rclone, "sync", "--retries", "1", direction[0], direction[1]); err != nil {
 				t.Fatal(err, out)
 			}
-			c.waitUntilBoxesAgree(0, 2)
+			c.waitUntilSettled(0, 2)
 		}
 		if diff := cmp.Diff(src.fileHashes(), hashLocalTree(t, downloadDir)); diff != "" {
 			t.Fatalf("what came back (-sent +got):\n%s", diff)
@@ -284,7 +284,7 @@ func TestSyncApps_ReuploadAfterPartitionedHouseIsLost(t *testing.T) {
 		l.setTarget(c.boxes[1])
 		l.syncUntilSuccess()
 		l.wantFiles("after the fire", localFiles)
-		c.waitUntilBoxesAgree(1, 2)
+		c.waitUntilSettled(1, 2)
 		c.wantFile(2, []string{"open", "closed"}[i]+"/later/alone.jpg", seededHash(3, 50_000))
 	}
 }

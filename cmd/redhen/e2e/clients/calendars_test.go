@@ -28,7 +28,7 @@ func TestCalendarsAndContacts_SyncWithVdirsyncer(t *testing.T) {
 	syncBoth := func(what string, from, to *vdirsyncerClient, files int) {
 		t.Helper()
 		from.runTool("", "vdirsyncer", "sync", "--force-delete") // allow deleting the last item of a collection
-		c.waitUntilBoxesAgree(0, 1)
+		c.waitUntilSettled(0, 1)
 		to.runTool("", "vdirsyncer", "sync", "--force-delete")
 		if diff := cmp.Diff(from.fileHashes(), to.fileHashes()); diff != "" || len(to.fileHashes()) != files {
 			t.Fatalf("%s: %d files, want %d (-sent +got):\n%s", what, len(to.fileHashes()), files, diff)

@@ -166,17 +166,23 @@ func (c *testCircle) statusReport(i int) status.Report {
 	return r
 }
 
-// waitUntilReplicated waits until every box has applied all writes of the test user and has their
-// content. It starts with box i. One report is not enough: a replica counts as complete once its log
-// has every entry, and it learns only when it applies an entry that it lacks the content.
+// waitUntilSettled runs "redhen wait" at the boxes in turn. A box reads from its own replica, so a
+// test calls this for the box that took a write and then for the box at which it continues.
+func (c *testCircle) waitUntilSettled(boxes ...int) {
+	c.t.Helper()
+	for _, i := range boxes {
+		if err := c.boxes[i].WaitUntilSettled(c.ctx, api.WaitRequest{TimeoutSeconds: waitTimeout.Seconds()}); err != nil {
+			c.t.Fatalf("wait for %s: %v", boxNames()[i], err)
+		}
+	}
+}
+
+// waitUntilReplicated waits until every box has everything that box i has, and reports so.
 func (c *testCircle) waitUntilReplicated(i int) {
 	c.t.Helper()
 	c.waitForStatus(i, "everything is replicated", c.isReplicated)
 	for j := range c.boxes {
-		c.waitUntilBoxesAgree(i, j)
-	}
-	for j := range c.boxes {
-		c.waitUntilBoxesAgree(i, j) // box i may have advanced since it was last compared with box j
+		c.waitUntilSettled(j)
 		c.waitForStatus(j, "everything is replicated", c.isReplicated)
 	}
 }

@@ -87,7 +87,7 @@ func TestCrash_OfReceivingBoxDuringUpload(t *testing.T) {
 		}
 		return nil
 	})
-	c.waitUntilBoxesAgree(1, 2)
+	c.waitUntilSettled(1, 2)
 	c.wantFile(2, "film.mkv", again.hash)
 	c.restartBox(0)
 	c.waitUntilReplicated(0)
@@ -123,7 +123,7 @@ func TestCrash_OfOtherBoxDuringUpload(t *testing.T) {
 		}
 		c.wantFile(0, file, up.hash)
 		if up.response.copies() > 1 { // the other surviving box need only have the file if the response reported more than one copy
-			c.waitUntilBoxesAgree(0, 3-killed)
+			c.waitUntilSettled(0, 3-killed)
 			c.wantFile(3-killed, file, up.hash)
 		}
 		c.restartBox(killed)

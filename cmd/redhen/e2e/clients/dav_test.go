@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -121,28 +120,6 @@ func (c *testCircle) putDurable(i int, file string, seed uint64, size int64) (a 
 	})
 	return a
 }
-
-// waitUntilBoxesAgree waits until boxes i and j show the same files of the test user. A box reads
-// from its own replica, which may lag briefly behind a write that another box has acknowledged, so
-// a test calls this before it continues at another box.
-func (c *testCircle) waitUntilBoxesAgree(i, j int) {
-	c.t.Helper()
-	c.eventually(boxNames()[i]+" and "+boxNames()[j]+" show the same files", func(ctx context.Context) error {
-		var tags [2]string // the ETag of a folder is a digest of everything in it
-		for n, box := range []int{i, j} {
-			a, err := c.davRequest(ctx, box, "PROPFIND", "", nil, "Depth", "0")
-			if tags[n] = etagPropertyPattern.FindString(a.body); err != nil || tags[n] == "" {
-				return fmt.Errorf("PROPFIND at %s: %v, %v", boxNames()[box], a, err)
-			}
-		}
-		if tags[0] != tags[1] {
-			return fmt.Errorf("the ETags differ: %q", tags)
-		}
-		return nil
-	})
-}
-
-var etagPropertyPattern = regexp.MustCompile(`getetag>[^<]+`)
 
 // downloadHash downloads a file and returns its hash. It retries once after a failure.
 func (c *testCircle) downloadHash(ctx context.Context, i int, file string) (fileHash, error) {

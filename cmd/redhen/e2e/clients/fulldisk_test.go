@@ -116,7 +116,7 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 		}
 	}
 	wantIntact(0)
-	c.waitUntilBoxesAgree(0, 1)
+	c.waitUntilSettled(0, 1)
 	wantIntact(1)
 
 	wantRejection := func() {

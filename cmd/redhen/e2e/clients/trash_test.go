@@ -51,6 +51,6 @@ func TestFullDisk_KeepsTrashUntilItIsErased(t *testing.T) {
 	seen := regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(page)
 	owner.submit("/removed/"+testUser+"/all", url.Values{"seen": {seen[1]}, "password": {testPassword}})
 	written := c.putDurable(0, "new.mkv", 3, 6<<20)
-	c.waitUntilBoxesAgree(0, 2)
+	c.waitUntilSettled(0, 2)
 	c.wantFile(2, "new.mkv", written.hash)
 }

@@ -157,7 +157,7 @@ func (c *testCircle) checkRclone(t testing.TB) {
 	if err := os.Rename(filepath.Join(src, "many"), filepath.Join(src, "moved")); err != nil {
 		t.Fatal(err)
 	}
-	c.waitUntilBoxesAgree(1, 2)
+	c.waitUntilSettled(1, 2)
 	must(rcloneElsewhere("check", "--download", "--checkers", "8", src, "box:backup")) // at another house
 	must(rcloneElsewhere("sync", "--transfers", "8", "box:backup", downloadDir))
 	got, want := hashLocalTree(t, downloadDir), hashLocalTree(t, src)
@@ -191,7 +191,7 @@ func hashLocalTree(t testing.TB, dir string) map[string]fileHash {
 func (c *testCircle) checkEquivalentNames(t testing.TB) {
 	c.makeFolder(t, "lookalikes")
 	first := c.putFile(0, "lookalikes/Readme.txt", 100, 1000)
-	c.waitUntilBoxesAgree(0, 1) // a box that does not know the first name yet makes a conflict copy
+	c.waitUntilSettled(0, 1) // a box that does not know the first name yet makes a conflict copy
 	for i, name := range []string{"README.TXT", "readme.txt"} {
 		a, err := c.davRequest(c.ctx, i, http.MethodPut, "lookalikes/"+name, strings.NewReader("other"))
 		if err != nil || a.statusCode != http.StatusConflict || !strings.Contains(a.body, "Readme.txt") {
@@ -370,7 +370,7 @@ func (c *testCircle) checkDavfs(t testing.TB) {
 		"mounted/nest/big.bin": seededHash(7, 5<<20), "mounted/nest/moved.txt": hashString("one line\nanother line\n"),
 		"mounted/nest/saved.txt": hashString("four"),
 	}
-	c.waitUntilBoxesAgree(1, 2)
+	c.waitUntilSettled(1, 2)
 	if got := c.hashRemoteTree(2, "mounted"); !maps.Equal(got, want) {
 		t.Errorf("seen at another house: %v, want %v", got, want)
 	}
@@ -417,7 +417,7 @@ func saveRepeatedlyByRename(file string) error {
 // everything.
 func (c *testCircle) checkRestartKeepsData(t testing.TB) {
 	c.waitUntilReplicated(0)
-	c.waitUntilBoxesAgree(0, 1)
+	c.waitUntilSettled(0, 1)
 	before := c.hashRemoteTree(0, "")
 	if len(before) < 100 {
 		t.Errorf("only %d files and folders were written", len(before))
