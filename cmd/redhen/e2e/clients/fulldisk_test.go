@@ -116,7 +116,10 @@ func TestFullDisk_LosesNoAcknowledgedWrite(t *testing.T) {
 		}
 	}
 	wantIntact(0)
-	c.waitUntilSettled(0, 1)
+	c.waitForStatus(0, "the writes are committed", func(r status.Report) bool { // a full box never settles
+		return !slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.UnreplicatedWrites > 0 })
+	})
+	c.waitUntilSettled(1)
 	wantIntact(1)
 
 	wantRejection := func() {

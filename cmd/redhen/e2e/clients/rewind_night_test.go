@@ -129,12 +129,12 @@ func TestRewind_UndoesRansomwareOnFullDisks(t *testing.T) {
 		t.Fatal("the rewind finished before the kill")
 	}
 	c.restartBox(0)
-	c.waitUntilBoxesAgree(0, 1)
+	c.waitUntilSettled(0, 1)
 	out, err := c.runCLI(1, "", "rewind", testUser, request(1).To.Format(time.RFC3339Nano), "--yes")
 	if err != nil || !strings.Contains(out, "To undo this") {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	c.waitUntilBoxesAgree(1, 2)
+	c.waitUntilSettled(1, 2)
 	laptop.syncUntilSuccess()
 	laptop.wantFiles("after the rewind", original)
 	if p, err := c.boxes[2].PreviewRewind(c.ctx, testUser, request(2)); err != nil || p.HasChanges {

@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"path/filepath"
@@ -51,6 +52,9 @@ func TestFullDisk_KeepsTrashUntilItIsErased(t *testing.T) {
 	seen := regexp.MustCompile(`name="seen" value="(\w+)"`).FindStringSubmatch(page)
 	owner.submit("/removed/"+testUser+"/all", url.Values{"seen": {seen[1]}, "password": {testPassword}})
 	written := c.putDurable(0, "new.mkv", 3, 6<<20)
-	c.waitUntilSettled(0, 2)
+	c.eventually("the file is listed", func(ctx context.Context) error { // a full box may never settle
+		_, err := c.downloadHash(ctx, 2, "new.mkv")
+		return err
+	})
 	c.wantFile(2, "new.mkv", written.hash)
 }
