@@ -36,7 +36,7 @@ func TestReference_APITypes(t *testing.T) {
 	s := &schema{t: t, types: map[string]reflect.Type{}, sections: map[string]string{}}
 	// These bodies do not occur in the signature of a client method.
 	bodies := []reflect.Type{
-		reflect.TypeFor[api.ToggleRequest](), reflect.TypeFor[api.DrillConsentRequest](), reflect.TypeFor[api.SetAudienceRequest](),
+		reflect.TypeFor[api.ToggleRequest](), reflect.TypeFor[api.DrillConsentRequest](), reflect.TypeFor[api.SetAudienceRequest](), reflect.TypeFor[api.SetKeeperShareRequest](),
 	}
 	bodies = slices.Concat(bodies, signatureStructs(reflect.TypeFor[*api.Client]()), signatureStructs(reflect.TypeFor[api.ImportClient]()))
 	bodies = append(bodies, signatureStructs(reflect.TypeFor[api.BucketClient]())...)
