@@ -5,6 +5,7 @@ package appliancetest_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/mail"
+	"redhen/raftnode"
 )
 
 // forEachDoc calls write for one more document than a burst may change without a notice.
@@ -91,5 +93,37 @@ func TestRewind_NoticeCanBeDismissed(t *testing.T) {
 		browser.Get("/").Click("@rewind.notice.button").Submit("@rewind.dismiss").WantText("@rewind.dismissed")
 		browser.Get("/").WantNo("@rewind.notice")
 		browser.Get("/files/zoe").Click("@rewind.title").Click("@rewind.burst|count=502").WantText("@rewind.restored|count=503")
+	})
+}
+
+func TestRewind_AtBoxWithoutReplicaAndWhileCutOff(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bert", "carl", "dora"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t := v.t
+		v.WaitSettled()
+		acc, err := boxes[0].Circle().Account("robin")
+		must(t, err)
+		hasReplica := func(b *appliancetest.Box) bool {
+			return slices.ContainsFunc(b.NodeStatus().Shards, func(s raftnode.ShardStatus) bool { return s.Shard == acc.PersonalSpace && s.AppliedIndex > 0 })
+		}
+		holder := boxes[slices.IndexFunc(boxes, hasReplica)]
+		other := boxes[slices.IndexFunc(boxes, func(b *appliancetest.Box) bool { return !hasReplica(b) })]
+		other.MustWrite("robin", "/before.txt", []byte("scrambled"))
+		done := other.LoggedInBrowser("robin").Get("/rewind/robin").Click("@rewind.burst.one").Submit("@rewind.title").WantText("@rewind.done")
+		other.MustHaveFile("robin", "/before.txt", []byte("from before"))
+		done.Submit("@undo").WantText("@rewind.undone")
+		holder.WaitForFile("robin", "/before.txt", []byte("scrambled"), time.Minute)
+
+		browser := holder.LoggedInBrowser("robin")
+		preview := browser.Get("/rewind/robin").Click("@rewind.burst.one")
+		for _, b := range boxes {
+			if b != holder {
+				b.Crash()
+			}
+		}
+		preview.Submit("@rewind.title").WantText("@rewind.running") // the box takes seconds to give up on the others
+		browser.Fetch("/live/rewinding/robin", "Accept", "text/html").WantText("@rewind.running")
+		time.Sleep(30 * time.Second)
+		browser.Get("/rewinding/robin").WantText("@rewind.done")
+		holder.MustHaveFile("robin", "/before.txt", []byte("from before"))
 	})
 }

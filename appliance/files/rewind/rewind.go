@@ -44,7 +44,7 @@ type Store interface {
 type Config struct {
 	ViewCircleState func(func(circlestate.View) error) error
 	OpenStore       func(ident.ShardID) Store
-	// CalendarFolders are the top-level folders of a personal space that are rewound only on request.
+	// CalendarFolders are the top folders of a personal space that are rewound only on request.
 	// ReactionFolders are those of an album that are never rewound.
 	CalendarFolders, ReactionFolders []string
 	// Now must be the clock that dates this box's writes.
