@@ -119,9 +119,9 @@ func TestDiskPage_OffersToEraseOldDisk(t *testing.T) {
 	assertNeedsPassword(t, b, "/box/disk/erase", "old-disk-password", "old-disk-name", "Old")
 	b.PostForm("/box/disk/erase", "old-disk-name", " old", "old-disk-password", testPassword)
 	waitForDiskPage(t, b, "@disk.job.erasing|disk=/dev/sda")
-	for _, a := range []datadisk.Activity{datadisk.Waiting, datadisk.Restarting, datadisk.Erased} {
+	for a, want := range map[datadisk.Activity]string{datadisk.Waiting: "@disk.job.waiting", datadisk.Restarting: "@disk.job.restarting", datadisk.Erased: "@disk.job.erased"} {
 		d.change(func() { d.status.Activity = a })
-		b.Get("/box/disk").WantText("@disk.job." + string(a))
+		b.Get("/box/disk").WantText(want)
 	}
 	d.change(func() { d.status.Activity, d.status.Failure = datadisk.Failed, datadisk.CodeEraseFailed })
 	b.Get("/box/disk").WantText("@disk.wrong.not-erased|disk=/dev/sda")

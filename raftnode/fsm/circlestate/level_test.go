@@ -73,6 +73,15 @@ func TestReviewCredential_NeedsLevelThree(t *testing.T) {
 	}
 }
 
+func TestTrafficCap_NeedsLevelFour(t *testing.T) {
+	c, m := newCircleWithMembers(t, 2)
+	c.setSupportedLevel(3, m...)
+	settings := BoxSettings{SupportedLevel: 4, TrafficCap: TrafficCap{MonthlyBytes: 1e9, ResetDay: 1}}
+	if out := c.apply(m[0], Command{SetBoxSettings: &SetBoxSettings{settings}}); out.Code != CircleLevelTooLow {
+		t.Errorf("got %q, want %q", out.Code, CircleLevelTooLow)
+	}
+}
+
 // This test counts the fields of Command at any depth, so that whoever adds a field must also
 // declare which format level (version of the data formats) it requires.
 func TestCommand_EveryFieldHasLevel(t *testing.T) {
@@ -91,7 +100,7 @@ func TestCommand_EveryFieldHasLevel(t *testing.T) {
 		}
 	}
 	count(reflect.TypeFor[Command]())
-	if want := 293; got != want {
+	if want := 297; got != want {
 		t.Errorf("%d fields, want %d: tell Command.Level and ofLevelTwo of the new ones, then count them here", got, want)
 	}
 }
