@@ -6,12 +6,28 @@ import (
 )
 
 // isTransferHeldBack reports whether a traffic cap holds back content between two boxes. The
-// argument isNewContent means that a write needs the transfer in order to commit.
-func (c *circleReader) isTransferHeldBack(a, b ident.BoxID, isNewContent bool) (held bool) {
+// argument isSecondCopy means that the content may need the transfer to be in two houses.
+func (c *circleReader) isTransferHeldBack(a, b ident.BoxID, isSecondCopy bool) (held bool) {
 	_ = c.ViewCircleState(func(v circlestate.View) error { // a box without a circle has no cap
 		hold := v.TrafficHoldBetween(a, b)
-		held = hold == circlestate.HoldNewContent || hold == circlestate.HoldExtraCopies && !isNewContent
+		held = hold == circlestate.HoldNewContent || hold == circlestate.HoldExtraCopies && !isSecondCopy
 		return nil
 	})
 	return held
+}
+
+// hasTwoOtherVoters reports whether two other houses vote in a space and are online, so that the
+// local replica is an extra copy.
+func (c *circleReader) hasTwoOtherVoters(space ident.ShardID) bool {
+	rep := c.replicas.get(space)
+	if rep == nil {
+		return false
+	}
+	m, online := rep.Membership(), 0
+	for _, id := range m.Voters() {
+		if box := m.BoxByReplica[id]; box != c.cfg.Box && c.peerTracker.MayBeOnline(box) {
+			online++
+		}
+	}
+	return online >= 2
 }

@@ -114,8 +114,8 @@ func newNodeCore(cfg Config) (b *nodeCore, err error) {
 	}
 	b.chunkSync, err = chunksync.New(chunksync.Config{
 		Net: cfg.Net, ChunkStore: cfg.ChunkStore, Logger: cfg.Logger, Now: cfg.Now,
-		IsHeldBack: func(box ident.BoxID, isPush bool) bool {
-			return b.circleReader.isTransferHeldBack(cfg.Box, box, isPush)
+		IsHeldBack: func(box ident.BoxID, space ident.ShardID, isPush bool) bool {
+			return b.circleReader.isTransferHeldBack(cfg.Box, box, isPush || !b.circleReader.hasTwoOtherVoters(space))
 		},
 		StoreReceived: b.quotaEnforcer.storeChunk, SupportsSpaceID: func(box ident.BoxID) bool { return b.circleReader.boxFormatLevel(box) >= 2 },
 	})

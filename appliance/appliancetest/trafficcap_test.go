@@ -63,7 +63,7 @@ func TestTrafficCap_HoldsBackContentInBothDirections(t *testing.T) {
 		env.WaitForReplication(2, 5*time.Minute)
 		mine, theirs, began := photo(), photo(), time.Now()
 		sent = onTheWire()
-		if mill.MustWrite("anna", "/c.jpg", mine).DurableCopyCount != 1 || oak.MustWrite("bela", "/d.jpg", theirs).DurableCopyCount != 1 {
+		if mill.MustWrite("anna", "/c.jpg", mine).DurableCopyCount != 1 || oak.MustWrite("bela", "/d.jpg", theirs).DurableCopyCount != 1 || time.Since(began) > 5*time.Second {
 			t.Errorf("held-back uploads claim a second house, or took %v", time.Since(began))
 		}
 		if time.Sleep(5 * time.Minute); onTheWire()-sent > size/2 {
@@ -74,5 +74,31 @@ func TestTrafficCap_HoldsBackContentInBothDirections(t *testing.T) {
 		testkit.Must(t, mill.TrafficTracker().SetCap(t.Context(), anna.ID, 2e9, 0))
 		oak.WaitForFile("anna", "/c.jpg", mine, 2*time.Minute)
 		mill.WaitForFile("bela", "/d.jpg", theirs, 2*time.Minute)
+	})
+}
+
+func TestTrafficCap_HoldsBackOnlyThirdCopiesAtFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		env := appliancetest.New(t, appliancetest.Config{})
+		mill := env.StartBox("mill", "Mill Lane", env.Net.AddMachine())
+		mill.CreateCircle("Henhouse", "anna")
+		env.WaitUntil("level 4", time.Minute, func() bool { return mill.RaftNode().CircleFormatLevel() >= 4 })
+		photo := make([]byte, 1<<20)
+		rand.Read(photo)
+		mill.MustWrite("anna", "/a.jpg", photo)
+		mill.Host().Meter().Add(netip.MustParseAddr("203.0.113.200"), 800e6)
+		testkit.Must(t, mill.TrafficTracker().SetCap(t.Context(), testkit.Value(mill.Circle().Account("anna")).ID, 1e9, 1))
+
+		oak := env.StartBox("oak", "Oak Lane", env.Net.AddMachine())
+		oak.Join(mill, "bela")
+		env.WaitForReplication(2, 5*time.Minute)
+		elm := env.StartBox("elm", "Elm Lane", env.Net.AddMachine())
+		elm.Join(mill, "cleo")
+		env.WaitForReplication(3, 5*time.Minute)
+		for box, wantsPhoto := range map[*appliancetest.Box]bool{oak: true, elm: false} {
+			if sent := mill.Machine.BytesSentTo(box.Machine.Addr().Addr()); (sent > len(photo)) != wantsPhoto {
+				t.Errorf("the capped box sent %d bytes to %s", sent, box.Name)
+			}
+		}
 	})
 }

@@ -15,8 +15,8 @@ type TrafficHold uint8
 // The values are stored and must not change.
 const (
 	HoldNothing     TrafficHold = 0
-	HoldExtraCopies TrafficHold = 1 // the content of committed writes
-	HoldNewContent  TrafficHold = 2 // also the content that a write needs in order to commit
+	HoldExtraCopies TrafficHold = 1 // third and later copies
+	HoldNewContent  TrafficHold = 2 // second copies too
 )
 
 // TrafficCap limits the traffic of a box on a metered line. The box counts its traffic and

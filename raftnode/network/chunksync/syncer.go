@@ -91,8 +91,8 @@ type Config struct {
 	// told.
 	SupportsSpaceID func(ident.BoxID) bool
 	// IsHeldBack reports whether a traffic cap holds back pushes to a box or, if isPush is false,
-	// background fetches from it. If the function is nil, nothing is held back.
-	IsHeldBack func(box ident.BoxID, isPush bool) bool
+	// background fetches from it for a space. If the function is nil, nothing is held back.
+	IsHeldBack func(box ident.BoxID, space ident.ShardID, isPush bool) bool
 	// StallTimeout is how long a stream may go without progress, regardless of the total size of
 	// the transfer. Zero means 30 seconds.
 	StallTimeout time.Duration
@@ -195,7 +195,7 @@ func (x *Syncer) releaseInbound(l peerService) {
 // dial opens a stream to a service of another box. It first waits until fewer than
 // maxStreamsPerPeer such streams are open. The caller must close the stream.
 func (x *Syncer) dial(ctx context.Context, to ident.BoxID, service string) (*watchedStream, error) {
-	checkHold := x.holdCheck(to, service)
+	checkHold := x.holdCheck(to, service, spaceFromContext(ctx))
 	if err := checkHold(); err != nil {
 		return nil, err
 	}
