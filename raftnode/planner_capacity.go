@@ -38,7 +38,7 @@ func (pl *placementPlanner) fillSpaceSizes(spaces []placement.Space) {
 		}
 	}
 	for i, s := range spaces {
-		spaces[i].ReplicaSizeBytes, spaces[i].BytesInOwnersOtherSpaces = sizes[s.ID].Bytes+waiting[s.ID], sizes[s.ID].SharedBytes
+		spaces[i].ReplicaSizeBytes, spaces[i].BytesInOwnersOtherSpaces, spaces[i].WaitingBytes = sizes[s.ID].Bytes, sizes[s.ID].SharedBytes, waiting[s.ID]
 	}
 }
 

@@ -37,6 +37,7 @@ func (b *boxLoad) fillLevelsWithSpace(s Space) (quotaFill, diskFill fillLevel) {
 	if _, holds := s.replicaOnBox(b.ID); !holds {
 		placed, others, ownerBytes = placed+s.ReplicaSizeBytes, max(others, b.OthersUsedBytes)+s.ReplicaSizeBytes, ownerBytes+s.ReplicaSizeBytes-s.BytesInOwnersOtherSpaces
 	}
+	placed, others, ownerBytes = placed+s.WaitingBytes, others+s.WaitingBytes, ownerBytes+s.WaitingBytes
 	if s.isOwnersBox(b) {
 		if b.DiskCapacity > 0 {
 			diskFill = classifyFill(placed, b.DiskCapacity)
@@ -68,6 +69,7 @@ const (
 	holdsNearlyFull                       // the box holds the space and is nearly full
 	fitsBarely                            // the box has just enough capacity for the space
 	holdsOverLimit                        // the box holds the space and is over its limit
+	fitsWithoutWaiting                    // the box has capacity for the space, but not for its waiting writes
 	fitsOnlyWhileEmpty                    // the box is full, but the space is empty and must start somewhere
 	doesNotFit
 )
@@ -87,6 +89,9 @@ func (b *boxLoad) capacityFitFor(s Space) capacityFit {
 		return fitsBarely
 	case s.ReplicaSizeBytes == 0:
 		return fitsOnlyWhileEmpty
+	}
+	if s.WaitingBytes = 0; max(b.fillLevelsWithSpace(s)) < fillOverLimit {
+		return fitsWithoutWaiting
 	}
 	return doesNotFit
 }

@@ -64,6 +64,9 @@ type Space struct {
 	// ReplicaSizeBytes is the size of one replica. BytesInOwnersOtherSpaces is the part of it that is also in another space
 	// of the same owner.
 	ReplicaSizeBytes, BytesInOwnersOtherSpaces int64
+	// WaitingBytes is the size of the writes that wait for a second house. They steer the space to
+	// boxes with room for them. They may never arrive, so they keep no copy from any box.
+	WaitingBytes int64
 	// Replicas is the current placement, in any order.
 	Replicas []Replica
 	// BoxesWithCompleteCopy lists the boxes that are known to have a complete copy of the space.
