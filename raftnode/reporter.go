@@ -120,7 +120,8 @@ func (c *statusCollector) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	shardErrors, repairs, quarantined := c.healthTracker.report()
 	for id, s := range c.spaces.all() {
 		out := s.outbox.Status()
-		if sh, ok := shards[id]; ok || out.PendingWriteCount > 0 {
+		if sh, ok := shards[id]; ok || out.PendingWriteCount+out.DeletedFileWriteCount > 0 {
+			sh.DeletedFileWriteCount = out.DeletedFileWriteCount
 			sh.Shard, sh.PendingWriteCount, sh.JournaledWriteCount, sh.JournalRepaired, sh.UnsentFileNames = id, out.PendingWriteCount, out.JournaledWriteCount, out.JournalRepaired, out.JournaledFileNames
 			shards[id] = sh
 		}

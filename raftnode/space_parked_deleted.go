@@ -52,7 +52,7 @@ func (s *Space) requiredWrites(p *outbox.PendingWrite) map[catalog.WriteID]bool 
 // erased or its time in the trash is over.
 func (s *Space) cancelDeletedFiles() {
 	rep, pending := s.servingReplica(), s.outbox.PendingWrites()
-	if rep == nil || s.formatLevel() < 2 {
+	if rep == nil || s.formatLevel() < 2 || s.isReplicaPartitioned() { // the user may restore a file before a cancellation can commit
 		return
 	}
 	replacements := map[*outbox.PendingWrite]*catalog.Op{}

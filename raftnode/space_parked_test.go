@@ -275,6 +275,10 @@ func TestParkedWrites_RestoredWaitAgainAndErasedAreDropped(t *testing.T) {
 			w.done(w.ownerBox.Remove(w.ctx, w.space, name))
 		}
 		time.Sleep(5 * time.Second)
+		st, err := w.ownerBox.Node.Status(w.ctx)
+		if w.must(err); st.Shards[1].PendingWriteCount != 0 || st.Shards[1].DeletedFileWriteCount == 0 {
+			w.Errorf("the status does not count the writes of deleted files separately: %+v", st.Shards[1])
+		}
 		if !restoreContent(w.ctx, w.ownerBox, w.space, restored) {
 			w.Error("the deleted content is not in the trash")
 		}

@@ -60,8 +60,9 @@ type ShardStatus struct {
 
 	// The following two fields are not encoded, so they are unset in a status that was received
 	// from another box.
-	JournalRepaired bool     `cbor:"-"` // one copy of the journal of uncommitted writes was corrupt, and was restored from the other copy
-	UnsentFileNames []string `cbor:"-"` // names of the files whose writes wait in this box's journal; see [outbox.Status.JournaledFileNames]
+	JournalRepaired       bool     `cbor:"-"` // one copy of the journal of uncommitted writes was corrupt, and was restored from the other copy
+	UnsentFileNames       []string `cbor:"-"` // names of the files whose writes wait in this box's journal; see [outbox.Status.JournaledFileNames]
+	DeletedFileWriteCount int      `cbor:"-"` // waiting writes that PendingWriteCount omits because their files are in the trash
 
 	DiskRollback        RollbackStatus  `cbor:"30,keyasint,omitzero"`  // reported to other boxes only from data format level 2 on
 	ReachedStorageLimit quota.LimitKind `cbor:"31,keyasint,omitempty"` // the storage limit that leaves no room here for another chunk; sent from format level 2 on

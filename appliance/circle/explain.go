@@ -125,7 +125,7 @@ func errorExplanationTable() []errorExplanationEntry {
 		{roster.ErrInvalidName, "bad-name", "The name of a circle, house or box must have 1 to 64 characters and must not begin or end with a space.", "Choose a valid name."},
 		{roster.ErrInvalidReplacement, "bad-replacement", "A box can be replaced only by another box that is in the circle.", "Let the new box join first, then try again."},
 		{ErrWrongHouseNameConfirmation, "confirm", "That is not the name of that box's house.", "Type the house name as redhen houses shows it."},
-		{ErrUnreplicatedChanges, "holds-alone", "This box has changes that it could not send to any other house.", "Make sure that other houses are online, and wait until redhen status shows no pending changes."},
+		{ErrUnreplicatedChanges, "holds-alone", "This box has changes that it could not send to any other house.", "Make sure that other houses are online, and wait until redhen status shows no pending changes. Deleted files count too, until they are erased from the trash."},
 		{ErrNoBoxForReplica, "nobody-takes", "No other box can store one of the spaces on this box.", "Ask another keeper to raise their storage limit, or invite another box, then try again."},
 		{roster.ErrLastBox, "last-box", "The last box in a circle cannot be removed.", "Add another box first."},
 	}

@@ -175,7 +175,7 @@ func (c *Circle) retireProgress(ctx context.Context) (l RetireProgress, err erro
 		return l, err
 	}
 	for _, sh := range st.Shards {
-		l.PendingChangeCount += sh.PendingWriteCount
+		l.PendingChangeCount += sh.PendingWriteCount + sh.DeletedFileWriteCount
 		if sh.Shard != ident.CircleShard && sh.LocalReplicaID != 0 {
 			l.RemainingSpaceCount++
 		}

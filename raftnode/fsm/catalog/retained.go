@@ -201,10 +201,11 @@ func (t *writeTxn) purgeVersion(ref TrashRef) {
 }
 
 // hideTrash takes the trash entries that still match their references out of the listing. They
-// expire at the end of their [ProtectionPeriod], which may be at once.
+// expire at the end of their [ProtectionPeriod], which may be at once. The content of a rejected
+// write stays listed until then, because a rewind cannot restore it.
 func (t *writeTxn) hideTrash() Outcome {
 	for _, ref := range t.op.PurgeRefs {
-		if r, ok := t.trashEntryOf(ref.Node); ok && ref == t.refOf(r) {
+		if r, ok := t.trashEntryOf(ref.Node); ok && ref == t.refOf(r) && (r.RejectedStatus == 0 || r.RemovedAt+ProtectionPeriod <= t.meta.CatalogTime) {
 			key := trashKey(r.RemovedAt, r.Entry.Node)
 			t.tx.Delete(expiryKey(r.expiresAt(), key))
 			r.IsHidden = true

@@ -67,6 +67,18 @@ func TestHideTrash_KeepsEntriesForProtectionPeriod(t *testing.T) {
 	restored.wantRetained(3, 0, 2) // a new removal is listed and kept for 30 days
 }
 
+func TestHideTrash_ListsRejectedContentWhileItIsProtected(t *testing.T) {
+	s := newLevel4Space(t)
+	op := s.putOp("/f", "22")
+	op.Precondition.MatchVersion = &WriteID{"other", 1, 1}
+	s.applyOp(ann, op)
+	s.hideAllTrash()
+	s.wantRetained(2, 0, 0)
+	s.now += ProtectionPeriod
+	s.hideAllTrash()
+	s.wantRetained(0, 0, 0)
+}
+
 func TestHideTrash_SkipsEntryThatWasRemovedAgain(t *testing.T) {
 	s := newLevel4Space(t)
 	s.runScript("f=1 -f")

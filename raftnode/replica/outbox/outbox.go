@@ -260,9 +260,10 @@ func (o *Outbox) PendingIDs() map[catalog.WriteID]bool {
 
 // Status summarizes the uncommitted writes that this box has queued for one space.
 type Status struct {
-	PendingWriteCount   int  // number of queued writes, except those of deleted files
-	JournaledWriteCount int  // number of queued writes that are in the journal
-	JournalRepaired     bool // a damaged copy of the journal was restored from another
+	PendingWriteCount     int  // number of queued writes, except those of deleted files
+	DeletedFileWriteCount int  // number of queued writes of deleted files
+	JournaledWriteCount   int  // number of queued writes that are in the journal
+	JournalRepaired       bool // a damaged copy of the journal was restored from another
 	// JournaledFileNames are the names of the files that the journaled writes store, sorted and without
 	// duplicates.
 	JournaledFileNames []string
@@ -276,6 +277,7 @@ func (o *Outbox) Status() Status {
 	for _, p := range o.writes {
 		if p.IsForDeletedFile.Load() {
 			st.PendingWriteCount--
+			st.DeletedFileWriteCount++
 		} else if p.journaled {
 			st.JournaledWriteCount++
 			if p.Op.Kind == catalog.Put {
