@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"log"
@@ -12,6 +13,11 @@ import (
 	"redhen/images/layout"
 	"redhen/images/update/slot"
 )
+
+// maxMoveDropouts is the number of boots without a disk after which a move is given up.
+const maxMoveDropouts = 3
+
+var errUpdateOnTrial = errors.New("an update is on trial")
 
 // diskMigration is the last part of a move of the box's data to a new disk. It copies the files that
 // change while redhen runs.
@@ -33,6 +39,11 @@ func (s *bootState) prepareMigration() {
 		s.recordFault(layout.BootFault{Code: layout.FaultDataMigrationFailed, DiskName: move.DiskName, Detail: move.Detail})
 	} else if err := s.mountNewDisk(move); err != nil {
 		log.Printf("postpone the move to %s: %v", move.DiskName, err)
+		if !errors.Is(err, errUpdateOnTrial) { // redhen restarts the box whenever it finds the disk
+			if move.Dropouts++; move.Dropouts >= maxMoveDropouts {
+				move = move.Failed(filepath.Join(layout.DataPartitionMountDir, layout.DataDiskStateDir), err)
+			}
+		}
 	} else {
 		mounts := datadisk.Mounts{Card: layout.DataPartitionMountDir, Source: layout.DataPartitionMountDir, Target: layout.NewDiskMountDir}
 		if s.dataDiskID != "" {
@@ -52,7 +63,7 @@ func (s *bootState) prepareMigration() {
 func (s *bootState) mountNewDisk(move datadisk.Move) error {
 	if l, err := slot.Open(); err == nil {
 		if isOnTrial, _ := l.OnTrial(); isOnTrial {
-			return fmt.Errorf("slot %s is on trial", l.RunningSlot())
+			return errUpdateOnTrial
 		}
 	}
 	device, err := s.waitForDisk(move.PartitionID, dataDiskDetectionTimeout)
@@ -87,10 +98,9 @@ func (m *diskMigration) run() {
 // recordFailure gives the move up, unless a disk was disconnected. The next boot then tries again,
 // but not for ever, because a weak power supply would keep the box out of service.
 func (m *diskMigration) recordFailure(cause error) {
-	const maxDropouts = 3
 	time.Sleep(2 * dropoutPollInterval) // the first error can precede the removal of the device
 	move := m.move
-	if move.Dropouts++; move.Dropouts == maxDropouts || m.isConnected(m.mounts.Source) && m.isConnected(m.mounts.Target) {
+	if move.Dropouts++; move.Dropouts >= maxMoveDropouts || m.isConnected(m.mounts.Source) && m.isConnected(m.mounts.Target) {
 		move = move.Failed(filepath.Join(m.mounts.Source, layout.DataDiskStateDir), cause)
 	}
 	if err := move.Write(m.mounts.Card); err != nil {

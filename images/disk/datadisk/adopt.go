@@ -100,7 +100,7 @@ func (m *Manager) inspectPartition(p partitionInfo) partitionContents {
 		state := filepath.Join(dir, layout.DataDiskStateDir)
 		use, _ := disk.UsageOf(dir) // on error the usage is zero, which stands for unknown
 		c = partitionContents{hasBoxState: checkHasBoxData(dir) == nil, lastUsedAt: StateDirLastUsedAt(state), usedBytes: use.UsedBytes}
-		c.isLeftover = !isInCircle(state) && (exists(filepath.Join(dir, retiredStateDir)) || exists(filepath.Join(dir, partialStateDir)))
+		c.isLeftover = !isInCircle(state) && (exists(filepath.Join(dir, retiredStateDir)) || exists(filepath.Join(dir, partialStateDir)) && !exists(filepath.Join(dir, verifiedMarker)))
 	})
 	return c
 }

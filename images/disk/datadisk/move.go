@@ -21,6 +21,10 @@ const (
 	// These directories lie next to the state directory. No release runs from either.
 	partialStateDir = layout.DataDiskStateDir + ".part"  // on the new disk, until the move is committed
 	retiredStateDir = layout.DataDiskStateDir + ".moved" // on the old disk, from then on
+
+	// verifiedMarker lies next to a partialStateDir that is complete and may be the box's only
+	// current data, so that nobody is invited to erase it.
+	verifiedMarker = partialStateDir + ".verified"
 )
 
 var (
@@ -119,9 +123,10 @@ func (m Move) complete(at Mounts, meter *Meter, proceed func() error) error {
 	}
 	c.meter, c.proceed = meter, proceed
 	steps := []func() error{
-		func() error { return clearkey.Erase(c.to) }, // left by an interrupted attempt
+		func() error { return discardAttempt(at.Target) },
 		c.run,
 		func() error { return copyClearKey(state, c.to) },
+		func() error { return atomicfile.Replace(filepath.Join(at.Target, verifiedMarker), nil) },
 		func() error { return next.Write(at.Source) }, // on an SD card, this commits the move
 	}
 	if at.Source != at.Card {
@@ -136,10 +141,23 @@ func (m Move) complete(at Mounts, meter *Meter, proceed func() error) error {
 			return err
 		}
 		if err := step(); err != nil {
+			if a, _, readErr := ReadAssignment(at.Card); readErr == nil && a.PartitionID != m.PartitionID && exists(state) { // not committed
+				err = errors.Join(err, discardAttempt(at.Target))
+			}
 			return err
 		}
 	}
 	return nil
+}
+
+// discardAttempt removes from the new disk what an uncommitted attempt to complete the move has
+// left. The disk may be thrown away next, so it must not keep the clear key.
+func discardAttempt(target string) error {
+	err := clearkey.Erase(filepath.Join(target, partialStateDir))
+	if marker := filepath.Join(target, verifiedMarker); exists(marker) {
+		err = errors.Join(err, atomicfile.Remove(marker))
+	}
+	return err
 }
 
 // newCopier returns a copier from the state directory to the partition that is mounted at target.
@@ -175,12 +193,18 @@ func activate(dir string) error {
 	if exists(state) || !exists(partial) {
 		return nil
 	}
-	return atomicfile.Rename(partial, state)
+	if err := atomicfile.Rename(partial, state); err != nil {
+		return err
+	}
+	return atomicfile.Remove(filepath.Join(dir, verifiedMarker))
 }
 
-// forward locks the data on a retired disk, and then points the SD card to the next disk.
+// forward erases the disk keys of this box and of other houses from a retired disk, and then points
+// the SD card to the next disk.
 func forward(card, retired string, next DiskAssignment) error {
-	if err := clearkey.Erase(filepath.Join(retired, retiredStateDir)); err != nil {
+	state := filepath.Join(retired, retiredStateDir)
+	peerKeys := filepath.Join(state, statedir.PeerKeysFile)
+	if err := errors.Join(clearkey.Erase(state), eraseFile(peerKeys), eraseFile(peerKeys+statedir.SuffixNew)); err != nil {
 		log.Printf("lock the old disk: %v", err) // a failing old disk must not keep the box from starting
 	}
 	return next.Write(card)

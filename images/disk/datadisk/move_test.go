@@ -182,6 +182,24 @@ func TestMove_SurvivesPowerCuts(t *testing.T) {
 }
 
 // A copy of the card from before the move finds the new disk through the old one.
+func TestComplete_ErasesKeysOfOtherHousesFromOldDisk(t *testing.T) {
+	r := newDiskToDiskRig(t)
+	must(t, os.WriteFile(filepath.Join(stateDirIn(r.Source), statedir.PeerKeysFile), []byte("keys"), 0o600))
+	must(t, r.attempt(func() error { return nil }))
+	if exists(filepath.Join(r.Source, retiredStateDir, statedir.PeerKeysFile)) || !exists(filepath.Join(stateDirIn(r.Target), statedir.PeerKeysFile)) {
+		t.Error("the keys are not on the new disk alone")
+	}
+}
+
+func TestComplete_FailedCommitLeavesNoKeyOnNewDisk(t *testing.T) {
+	r := newDiskToDiskRig(t)
+	must(t, clearkey.Write(stateDirIn(r.Source), [32]byte{1}))
+	must(t, os.MkdirAll(filepath.Join(r.Source, retiredStateDir, "in the way"), 0o700))
+	if err := r.attempt(func() error { return nil }); err == nil || clearkey.Exists(filepath.Join(r.Target, partialStateDir)) || exists(filepath.Join(r.Target, verifiedMarker)) {
+		t.Errorf("the new disk keeps the key or its marker after the error %v", err)
+	}
+}
+
 func TestResolve_ForwardsOutdatedCard(t *testing.T) {
 	r := newDiskToDiskRig(t)
 	backup := filepath.Join(t.TempDir(), "card")
@@ -373,7 +391,9 @@ func TestManager_CancelEndsMove(t *testing.T) {
 func TestOldDisks_ListsOnlyLeftovers(t *testing.T) {
 	retired, unfinished := newDataDisk(t), newDataDisk(t)
 	must(t, errors.Join(os.Mkdir(filepath.Join(retired.dataDir, retiredStateDir), 0o700), os.Mkdir(filepath.Join(unfinished.dataDir, partialStateDir), 0o700)))
-	m := newManagerWithDisks(t, map[string]fakeDisk{"sda": retired, "sdb": unfinished, "sdc": newDataDisk(t).withBoxState(t, marchDate), "sdd": newSDCard(t, true)})
+	verified := newDataDisk(t) // the card died before the copy got its final name
+	must(t, errors.Join(os.Mkdir(filepath.Join(verified.dataDir, partialStateDir), 0o700), os.WriteFile(filepath.Join(verified.dataDir, verifiedMarker), nil, 0o600)))
+	m := newManagerWithDisks(t, map[string]fakeDisk{"sde": verified, "sda": retired, "sdb": unfinished, "sdc": newDataDisk(t).withBoxState(t, marchDate), "sdd": newSDCard(t, true)})
 	if got := m.OldDisks(); len(got) != 2 || got[0].DevicePath != "/dev/sda" || got[1].DevicePath != "/dev/sdb" {
 		t.Errorf("got %+v", got)
 	}

@@ -188,6 +188,9 @@ func (m *Manager) copyChunks(ctx context.Context, j *job, move Move) error {
 	if err != nil {
 		return err
 	}
+	if err := discardAttempt(dir); err != nil {
+		return err
+	}
 	c.isLive, c.meter, c.proceed = true, new(Meter), ctx.Err
 	j.meter.Store(c.meter)
 	j.setActivity(Copying)

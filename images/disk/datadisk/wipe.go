@@ -42,6 +42,17 @@ func EraseStateDir(state string) error {
 	return os.RemoveAll(state)
 }
 
+// eraseFile overwrites a small file with zeros and removes it. A missing file is no error.
+func eraseFile(path string) error {
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return errors.Join(overwriteWithZeros(path, info.Size()), atomicfile.Remove(path))
+}
+
 func overwriteWithZeros(path string, size int64) error {
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
