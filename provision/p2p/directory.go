@@ -155,7 +155,9 @@ func (h *Host) DirectoryStatuses() (list []DirectoryStatus) {
 	defer h.mu.Unlock()
 	for _, d := range []Directory{DirectoryIPFS, DirectoryMainline} {
 		health := h.directories.health[d]
-		list = append(list, DirectoryStatus{d, slices.Contains(h.directories.enabled(), d), h.directories.isInUse[d], health.isSilent(), health.answeredAt})
+		list = append(list, DirectoryStatus{
+			Directory: d, IsEnabled: slices.Contains(h.directories.enabled(), d), IsInUse: h.directories.isInUse[d], IsSilent: health.isSilent(), AnsweredAt: health.answeredAt,
+		})
 	}
 	return list
 }
