@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -121,6 +122,7 @@ type contentHistory struct {
 	protectionEnv
 	content  map[seenVersion][]byte
 	lastSeen map[seenVersion]time.Time
+	unsent   map[string][]catalog.TrashEntry // by space name; see canRestore
 }
 
 func (h contentHistory) open(spaceName string) *space.FS {
@@ -164,14 +166,23 @@ func (h contentHistory) canRestore(v seenVersion) bool {
 		return nil
 	}))
 	s := h.box.RaftNode().Space(id)
-	out, _, err := s.Write(h.t.Context(), h.anna, catalog.Op{Kind: catalog.Restore, Node: v.node, RestoreVersion: v.version}, 0)
-	if must(h.t, err); out.Status.IsRejected() {
-		return false
+	restores := func(node catalog.NodeID, version catalog.WriteID) bool {
+		out, _, err := s.Write(h.t.Context(), h.anna, catalog.Op{Kind: catalog.Restore, Node: node, RestoreVersion: version}, 0)
+		if must(h.t, err); out.Status.IsRejected() {
+			return false
+		}
+		found, err := s.Locate(h.t.Context(), node[:])
+		must(h.t, err)
+		got, err := h.read(v.spaceName, found.Path)
+		return err == nil && bytes.Equal(got, h.content[v])
 	}
-	found, err := s.Locate(h.t.Context(), v.node[:])
-	must(h.t, err)
-	got, err := h.read(v.spaceName, found.Path)
-	return err == nil && bytes.Equal(got, h.content[v])
+	// A file that was deleted while it waited for a full friend is a trash entry of its own.
+	if h.unsent[v.spaceName] == nil {
+		trash, err := s.ListTrash(h.t.Context(), "", 1000)
+		must(h.t, err)
+		h.unsent[v.spaceName] = slices.DeleteFunc(append([]catalog.TrashEntry{}, trash...), func(e catalog.TrashEntry) bool { return e.RejectedStatus == 0 })
+	}
+	return restores(v.node, v.version) || slices.ContainsFunc(h.unsent[v.spaceName], func(e catalog.TrashEntry) bool { return restores(e.Entry.Node, e.Entry.VersionID) })
 }
 
 // sendRandomRequest sends a request that a WebDAV or Nextcloud client can send.
@@ -206,7 +217,7 @@ func checkAppCannotDestroy(t *testing.T, seed uint64, days, requestsPerDay int, 
 		shared, err := e.box.Albums().CreateAlbum(e.t.Context(), e.anna, album.CreateOptions{Title: "Papers", IsSharedFolder: true})
 		must(e.t, err)
 		e.WaitForReplication(len(capacities), 5*time.Minute)
-		r, h := rand.New(rand.NewPCG(seed, 0)), contentHistory{e, map[seenVersion][]byte{}, map[seenVersion]time.Time{}}
+		r, h := rand.New(rand.NewPCG(seed, 0)), contentHistory{e, map[seenVersion][]byte{}, map[seenVersion]time.Time{}, map[string][]catalog.TrashEntry{}}
 		roots := []string{"/dav/anna", "/remote.php/dav/files/anna", "/dav/" + shared.SpaceName}
 		for day := range days {
 			if day > 0 {
@@ -221,7 +232,8 @@ func checkAppCannotDestroy(t *testing.T, seed uint64, days, requestsPerDay int, 
 			}
 		}
 		end := time.Now()
-		e.extraCapacity.Store(1000) // lets the writes that waited for a full friend commit
+		e.extraCapacity.Store(1000)                                    // lets the writes that waited for a full friend commit
+		time.Sleep(time.Duration(len(capacities)-1) * 2 * time.Minute) // no status counts the writes of deleted files
 		e.WaitForReplication(len(capacities), 30*time.Minute)
 		for v, at := range h.lastSeen {
 			switch age := end.Sub(at); {

@@ -121,7 +121,7 @@ func TestRewind_AtBoxWithoutReplicaAndWhileCutOff(t *testing.T) {
 			}
 		}
 		preview.Submit("@rewind.title").WantText("@rewind.running") // the box takes seconds to give up on the others
-		browser.Fetch("/live/rewinding/robin", "Accept", "text/html").WantText("@rewind.running")
+		browser.Do("GET", "/live/rewinding/robin", nil, "Accept", "text/html").WantText("@rewind.running")
 		time.Sleep(30 * time.Second)
 		browser.Get("/rewinding/robin").WantText("@rewind.done")
 		holder.MustHaveFile("robin", "/before.txt", []byte("from before"))

@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"errors"
 	"net/http"
 
 	"redhen/appliance/frontend/api"
@@ -24,7 +25,10 @@ func (s *server) handleSetTrafficCap(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Traffic.SetCap(r.Context(), by, in.CapBytes, in.ResetDay); err != nil {
+	err = s.Traffic.SetCap(r.Context(), by, in.CapBytes, in.ResetDay)
+	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
+		return nil, &api.Error{Code: refusal.Code(), Message: refusal.Error()}
+	} else if err != nil {
 		return nil, err
 	}
 	return s.handleGetTraffic(r)

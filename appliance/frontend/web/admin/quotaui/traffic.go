@@ -3,11 +3,13 @@ package quotaui
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strconv"
 	"strings"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n"
 	"redhen/appliance/public/trafficcap"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
@@ -54,7 +56,11 @@ func (p *Pages) handleSaveTrafficCap(q *page.Request) error {
 	if f.Failed() || !q.IsKeeperOfThisBox() {
 		return rerender(f)
 	}
-	if err := p.Traffic.SetCap(q.R.Context(), q.UserSession.Account, bytes, day); err != nil {
+	err = p.Traffic.SetCap(q.R.Context(), q.UserSession.Account, bytes, day)
+	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
+		f.Error = refusal.Translate(q.Translator)
+		return rerender(f)
+	} else if err != nil {
 		return q.RenderFormError(f, err, rerender)
 	}
 	q.RedirectFlash(trafficPagePath, page.Flash{Text: q.Translate("traffic.done")})
