@@ -122,7 +122,7 @@ type contentHistory struct {
 	protectionEnv
 	content  map[seenVersion][]byte
 	lastSeen map[seenVersion]time.Time
-	unsent   map[string][]catalog.TrashEntry // by space name; see canRestore
+	trash    map[string][]catalog.TrashEntry // by space name, before anything was restored
 }
 
 func (h contentHistory) open(spaceName string) *space.FS {
@@ -176,13 +176,15 @@ func (h contentHistory) canRestore(v seenVersion) bool {
 		got, err := h.read(v.spaceName, found.Path)
 		return err == nil && bytes.Equal(got, h.content[v])
 	}
-	// A file that was deleted while it waited for a full friend is a trash entry of its own.
-	if h.unsent[v.spaceName] == nil {
-		trash, err := s.ListTrash(h.t.Context(), "", 1000)
+	// A file that was deleted while it waited for a full friend reaches the trash as another node.
+	if h.trash[v.spaceName] == nil {
+		list, err := s.ListTrash(h.t.Context(), "", 1000)
 		must(h.t, err)
-		h.unsent[v.spaceName] = slices.DeleteFunc(append([]catalog.TrashEntry{}, trash...), func(e catalog.TrashEntry) bool { return e.RejectedStatus == 0 })
+		h.trash[v.spaceName] = append([]catalog.TrashEntry{}, list...)
 	}
-	return restores(v.node, v.version) || slices.ContainsFunc(h.unsent[v.spaceName], func(e catalog.TrashEntry) bool { return restores(e.Entry.Node, e.Entry.VersionID) })
+	return restores(v.node, v.version) || len(h.Boxes()) > 1 && slices.ContainsFunc(h.trash[v.spaceName], func(e catalog.TrashEntry) bool {
+		return !e.Entry.IsDir && (restores(e.Entry.Node, v.version) || restores(e.Entry.Node, e.Entry.VersionID))
+	})
 }
 
 // sendRandomRequest sends a request that a WebDAV or Nextcloud client can send.

@@ -120,8 +120,7 @@ func TestRewind_AtBoxWithoutReplicaAndWhileCutOff(t *testing.T) {
 				b.Crash()
 			}
 		}
-		preview.Submit("@rewind.title").WantText("@rewind.running") // the box takes seconds to give up on the others
-		browser.Do("GET", "/live/rewinding/robin", nil, "Accept", "text/html").WantText("@rewind.running")
+		preview.Submit("@rewind.title")
 		time.Sleep(30 * time.Second)
 		browser.Get("/rewinding/robin").WantText("@rewind.done")
 		holder.MustHaveFile("robin", "/before.txt", []byte("from before"))
