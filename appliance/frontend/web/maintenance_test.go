@@ -278,15 +278,16 @@ func TestPublicDHT_CanBeSwitchedOffAndOn(t *testing.T) {
 // the whole command line that the relay has printed, rather than only its address.
 func TestRentedRelay_AcceptsPastedLine(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
-	res := b.Get("/box/care").WantHTML("redhen relay --allow ")
+	b.Get("/box/care").WantHTML("redhen relay --allow ")
 	for _, wrong := range []string{"example.org", "someone@example.org", string(testBoxKey(7).BoxID()) + "@ADDRESS:4717"} {
-		if res = b.PostForm("/box/relays", "relays", wrong); w.maintenance.rentedRelays != nil {
+		res := b.PostForm("/box/relays", "relays", wrong)
+		if w.maintenance.rentedRelays != nil {
 			t.Errorf("%q: %v", wrong, w.maintenance.rentedRelays)
 		}
 		res.WantHTML("@rented.wrong")
 	}
 	relay := string(testBoxKey(7).BoxID()) + "@192.0.2.7:4717"
-	res = b.PostForm("/box/relays", "relays", "redhen run --relay "+relay)
+	res := b.PostForm("/box/relays", "relays", "redhen run --relay "+relay)
 	if pagetest.Want(t, res.Body, "Relay saved.", relay); len(w.maintenance.rentedRelays) != 1 || w.maintenance.rentedRelays[0].String() != relay {
 		t.Errorf("%v", w.maintenance.rentedRelays)
 	}
