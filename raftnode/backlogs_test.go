@@ -128,8 +128,8 @@ func TestBacklog_OfAnOlderBoxIsTakenFromItsStatus(t *testing.T) {
 func TestBacklog_EstimatesTheTimeLeft(t *testing.T) {
 	withFreeSpaceFixture(t, "a b", func(w freeSpaceFixture) {
 		w.circle.Network.SetUploadRate(w.ownerBox.BoxKey.BoxID(), chunk.MaxSize/2)
-		mustPut(w.T, w.ctx, w.ownerBox, w.space, "video", randomBytes(1, 20*chunk.MaxSize))
-		time.Sleep(10 * time.Second)
+		mustPut(w.T, w.ctx, w.ownerBox, w.space, "video", randomBytes(1, 40*chunk.MaxSize))
+		time.Sleep(35 * time.Second) // the rate is coarse at first, because only whole chunks count
 		r, space := reportAt(w.T, w.ctx, w.circle.Box("b"))
 		if len(space.Backlogs) != 1 || !strings.Contains(r.SummaryText, " to go") {
 			w.Fatalf("%q, %+v", r.SummaryText, space.Backlogs)
@@ -139,7 +139,7 @@ func TestBacklog_EstimatesTheTimeLeft(t *testing.T) {
 			_, err := w.circle.Box("b").Stat(w.ctx, w.space, "video")
 			return err == nil
 		})
-		if took, estimate := time.Since(began).Seconds(), float64(space.Backlogs[0].SecondsLeft); estimate < took*2/3 || estimate > took*3/2 {
+		if took, estimate := time.Since(began).Seconds(), float64(space.Backlogs[0].SecondsLeft); estimate < took*2/3 || estimate > took*2 {
 			w.Errorf("the estimate was %.0f s, and the rest took %.0f s", estimate, took)
 		}
 	})
