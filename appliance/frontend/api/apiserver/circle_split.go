@@ -36,13 +36,13 @@ func (s *server) splitHandler(do func(context.Context, api.SplitRequest, ident.A
 			return nil, err
 		}
 		out, err := do(r.Context(), p, keeper.ID)
-		return out, toSplitAPIError(err)
+		return out, toAPIRefusal(err)
 	}
 }
 
-// toSplitAPIError converts an [i18n.Error], with which package circlesplit rejects a request, to an
+// toAPIRefusal converts an [i18n.Error], with which a package rejects a request, to an
 // [api.Error] that has the same code and message. It returns other errors unchanged.
-func toSplitAPIError(err error) error {
+func toAPIRefusal(err error) error {
 	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
 		return &api.Error{Code: refusal.Code(), Message: refusal.Error()}
 	}
@@ -89,7 +89,7 @@ func (s *server) handleRecreateCircle(r *http.Request) (any, error) {
 	existing, err := s.CircleSplitManager.ContinueAsNewCircle(r.Context(), req.Name, with, req.KeeperLogin, req.Password)
 	switch {
 	case err != nil:
-		return nil, toSplitAPIError(err)
+		return nil, toAPIRefusal(err)
 	case existing != nil:
 		return api.RecreateCircleResult{CircleName: existing.Name, JoinsExistingCircle: true}, nil
 	}

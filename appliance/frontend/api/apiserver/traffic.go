@@ -1,7 +1,6 @@
 package apiserver
 
 import (
-	"errors"
 	"net/http"
 
 	"redhen/appliance/frontend/api"
@@ -25,11 +24,8 @@ func (s *server) handleSetTrafficCap(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = s.Traffic.SetCap(r.Context(), by, in.CapBytes, in.ResetDay)
-	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
-		return nil, &api.Error{Code: refusal.Code(), Message: refusal.Error()}
-	} else if err != nil {
-		return nil, err
+	if err := s.Traffic.SetCap(r.Context(), by, in.CapBytes, in.ResetDay); err != nil {
+		return nil, toAPIRefusal(err)
 	}
 	return s.handleGetTraffic(r)
 }
