@@ -32,6 +32,9 @@ func (b *Box) CreateCircle(name, keeper string) {
 	if err := b.Circle().Create(ctx, name, b.Location(), UserFor(keeper)); err != nil {
 		b.env.T.Fatalf("%s founds: %v", b.Name, err)
 	}
+	if got, want := b.RaftNode().CircleFormatLevel(), b.BoxInfo().MaxFormatLevel; got != want {
+		b.env.T.Fatalf("%s created a circle at format level %d, want %d", b.Name, got, want)
+	}
 	b.KeeperLogin = keeper
 }
 

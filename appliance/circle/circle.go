@@ -184,6 +184,7 @@ func (c *Circle) Create(ctx context.Context, name string, place BoxLocation, kee
 		return err
 	}
 	c.log.Info("circle founded", "box", c.cfg.BoxKey.BoxID().Short())
+	c.raiseNewCircleLevel(ctx)
 	return nil
 }
 

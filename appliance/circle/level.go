@@ -30,6 +30,25 @@ func (c *Circle) joinWithFormatLevel(ctx context.Context, j pair.Joiner) (w pair
 	return pair.Join(ctx, j)
 }
 
+// raiseNewCircleLevel moves a circle that was just created, and is therefore at format level 1, to
+// the level of the running release. Otherwise, the caller's next request could be told that a box
+// must be updated first. A failure is harmless, because the box also reports its level by itself.
+func (c *Circle) raiseNewCircleLevel(ctx context.Context) {
+	supportedLevel := c.cfg.ReleaseHooks.SupportedFormatLevel
+	if supportedLevel == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	level, err := supportedLevel(ctx)
+	if err == nil {
+		err = c.ReportFormatLevel(ctx, level)
+	}
+	if err != nil {
+		c.log.Debug("cannot raise the format level of the new circle", "err", err)
+	}
+}
+
 // formatLevel returns the format level of the circle, as far as this box knows it.
 func (c *Circle) formatLevel() uint64 {
 	agreed, _, _ := c.FormatLevels() // ignore the error: the circle state rejects a joining box that is too old even if this returns 1
