@@ -78,9 +78,7 @@ func (b *testBox) stop(t testing.TB) {
 func (b *testBox) createCircle(t testing.TB) {
 	t.Helper()
 	err := b.Circle().Create(t.Context(), "Hens", circle.BoxLocation{HouseName: "Mill Lane", BoxName: "hen"}, circle.UserDetails{LoginName: "anna", Password: testPassword})
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Must(t, err)
 }
 
 // doRequest sends an HTTP request as the user anna, or anonymously if pass is empty.

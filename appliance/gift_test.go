@@ -19,6 +19,7 @@ import (
 	"redhen/board/wifi"
 	"redhen/board/wifi/hotspot"
 	"redhen/provision/bootconfig"
+	"redhen/provision/testtier/testkit"
 )
 
 // startBoxWithCard starts a box from an SD card with the given settings. The box runs until the
@@ -124,15 +125,7 @@ func TestGift_FromCardToFirstLogin(t *testing.T) {
 	if status, _, text := gift.doRequest(t, "GET", "/claim?instead=yes", "", nil); status != 200 || !strings.Contains(text, "Setup code") && !strings.Contains(text, "This box is already set up") {
 		t.Errorf("a gift is claimed without its code: %d", status)
 	}
-	for end := time.Now().Add(testTimeout); !gift.Circle().IsUnclaimedGift(); {
-		if time.Now().After(end) {
-			t.Fatalf("not in after minutes: %+v", gift.FirstBoot().State())
-		}
-		select {
-		case <-gift.RaftNode().CircleChanged():
-		case <-time.After(time.Second):
-		}
-	}
+	testkit.WaitUntil(t, "the gift joins", testTimeout, 20*time.Millisecond, gift.Circle().IsUnclaimedGift)
 	if status, _ := gift.acceptGift(t, "AAAA-AAAA"); status != http.StatusUnprocessableEntity || !gift.Circle().IsUnclaimedGift() {
 		t.Fatalf("taken with a wrong code: %d", status)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/testtier/testkit"
 	"redhen/raftnode/fsm/circlestate"
 	"redhen/raftnode/network/transport/transporttest"
 	"redhen/raftnode/raftnodetest"
@@ -57,11 +58,9 @@ func withSilenceFixture(t *testing.T, hour time.Duration, names, outdated string
 
 func (f *silenceFixture) waitFor(what string, ok func() bool) {
 	f.Helper()
-	for end := time.Now().Add(10 * time.Minute); !ok(); time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(end) {
-			f.Logs.Dump(f.T, 60)
-			f.Fatalf("not within ten minutes: %s", what)
-		}
+	if !testkit.Poll(10*time.Minute, 200*time.Millisecond, ok) {
+		f.Logs.Dump(f.T, 60)
+		f.Fatalf("not within ten minutes: %s", what)
 	}
 }
 

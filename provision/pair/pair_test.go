@@ -21,6 +21,7 @@ import (
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
+	"redhen/provision/testtier/testkit"
 )
 
 const echoProtocol = "/test/echo/1"
@@ -246,15 +247,7 @@ func mustIssueTicket(t testing.TB, d *Inviter, opts TicketOptions) ticket.Ticket
 
 func waitForPendingJoin(t testing.TB, m *testMember) PendingJoin {
 	t.Helper()
-	for start := time.Now(); len(m.inviter.PendingJoins()) == 0; {
-		if time.Since(start) > time.Minute {
-			t.Fatal("nobody came")
-		}
-		select {
-		case <-m.inviter.Changed():
-		case <-time.After(time.Second):
-		}
-	}
+	testkit.WaitUntil(t, "a box asks to join", time.Minute, 10*time.Millisecond, func() bool { return len(m.inviter.PendingJoins()) > 0 })
 	return m.inviter.PendingJoins()[0]
 }
 

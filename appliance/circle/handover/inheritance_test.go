@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/provision/testtier"
 )
 
 const month = 30 * 24 * time.Hour
@@ -60,6 +61,7 @@ func TestInheritance_CompletesAfterThirtyDays(t *testing.T) {
 }
 
 func TestInheritance_CancelledBySignOfLife(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 2, func(t *testing.T, w *testEnv) {
 		open := w.logIn("ada", w.mill)
 		zoe, bert := w.logIn("zoe", w.oak), w.logIn("bert", w.mill)
@@ -87,6 +89,7 @@ func TestInheritance_CancelledBySignOfLife(t *testing.T) {
 }
 
 func TestInheritance_SignOfLifeSurvivesPartitionAndCrash(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		zoe, bert, carl := w.logIn("zoe", w.mill), w.logIn("bert", w.mill), w.logIn("carl", w.hill)
 		w.oak.Machine.SetUnplugged(true)

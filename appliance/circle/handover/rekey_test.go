@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/provision/testtier"
 )
 
 const cannotSignText = "@torch.word.head"
@@ -59,6 +60,7 @@ func TestRekey_AllowsDeclaringHouseLost(t *testing.T) {
 }
 
 func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 2, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
 		bert.open("/circle/help?who=ada").wantText("@torch.help.two")
@@ -101,12 +103,14 @@ func TestRekey_HelperCannotConfirmWithTwoKeepers(t *testing.T) {
 }
 
 func TestRekey_OnlyKeeperNeedsNoConfirmation(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 1, func(t *testing.T, w *testEnv) {
 		w.resetPasswordAt(w.oak, "ada").wantNoText(cannotSignText).open("/circle/log").wantText("@diary.box-rekeyed|keeper=ada|place=oak at Oak Street")
 	})
 }
 
 func TestRekey_ResetLinksGiveHelperNoSecondSignature(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		bert := w.logIn("bert", w.mill)
 		ada, carl := bert.helpResetPassword("ada"), bert.helpResetPassword("carl") // bert knows both passwords and visits both boxes
@@ -123,6 +127,7 @@ func TestRekey_ResetLinksGiveHelperNoSecondSignature(t *testing.T) {
 }
 
 func TestRekey_KeeperOfLostBoxJoinsWithNewPassword(t *testing.T) {
+	testtier.LongOnly(t)
 	runInCircle(t, 3, func(t *testing.T, w *testEnv) {
 		ada, bert := w.logIn("ada", w.oak), w.logIn("bert", w.mill)
 		carl := ada.helpResetPassword("carl")

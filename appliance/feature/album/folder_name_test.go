@@ -1,5 +1,3 @@
-//go:build !race || long
-
 package album
 
 import (

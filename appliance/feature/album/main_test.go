@@ -1,3 +1,5 @@
+//go:build long
+
 package album_test
 
 import (

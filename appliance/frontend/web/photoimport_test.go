@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/user/importui"
 	"redhen/board/removable"
+	"redhen/provision/testtier/testkit"
 )
 
 // fakeUSBStick is an in-memory USB stick to import from.
@@ -49,11 +50,10 @@ func newImportEnv(t *testing.T) (*testEnv, *testBrowser) {
 // others too, and returns it.
 func waitForImportPage(t *testing.T, b *testBrowser, path string, texts ...string) (page string) {
 	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end) && !strings.Contains(html.UnescapeString(page), texts[0]); <-tick.C {
+	testkit.Poll(30*time.Second, 5*time.Millisecond, func() bool {
 		page = b.Get(path).Body
-	}
+		return strings.Contains(html.UnescapeString(page), texts[0])
+	})
 	for _, text := range texts {
 		pagetest.Want(t, html.UnescapeString(page), text)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"redhen/appliance/media/phototest"
 	"redhen/provision/testtier"
+	"redhen/provision/testtier/testkit"
 )
 
 // TestPhotos_UploadBrowseAndFavourite has Anna upload thirty photos, see them grouped by month,
@@ -106,12 +107,12 @@ func (p *phoneBrowser) checkEvenRows() {
 // waitForJSCondition waits until a JavaScript expression is true in the page.
 func (p *phoneBrowser) waitForJSCondition(what, expression string) {
 	p.t.Helper()
-	for deadline := time.Now().Add(pageTimeout); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
-		if ok, _ := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("Boolean("+expression+")")); ok { // evaluation fails during a navigation
-			return
-		}
+	if !testkit.Poll(pageTimeout, 50*time.Millisecond, func() bool {
+		ok, _ := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("Boolean("+expression+")")) // evaluation fails during a navigation
+		return ok
+	}) {
+		p.failWithPage("waits until " + what)
 	}
-	p.failWithPage("waits until " + what)
 }
 
 // swipeLeft swipes to the left across the screen.
