@@ -18,6 +18,7 @@ import (
 type attachment struct {
 	sourcefs.File
 	date        photometa.Date
+	caption     string
 	hasFullName bool // the name includes the photo's extension, as in "IMG_1.jpg.xmp"
 }
 
@@ -28,17 +29,18 @@ func isAttachmentName(name string) bool {
 // destPath returns the path at which the attachment of the given item is stored.
 func (a *attachment) destPath(owner *mediaItem) string {
 	if a.hasFullName {
-		return space.SanitizePath(owner.destPath + path.Ext(a.Path))
+		return space.SanitizePath(owner.destPath + a.extension())
 	}
-	return space.SanitizePath(trimExtension(owner.destPath) + path.Ext(a.Path))
+	return space.SanitizePath(trimExtension(owner.destPath) + a.extension())
+}
+
+func (a *attachment) extension() string {
+	return strings.TrimSuffix(path.Ext(a.Path), photometa.OriginalSuffix)
 }
 
 func (s *scanner) scanAttachment(f sourcefs.File, r *sourcefs.Reader) error {
 	a := &attachment{File: f}
-	if strings.EqualFold(path.Ext(f.Path), ".xmp") {
-		a.date = photometa.ReadXMPSidecar(r, f.Size).Date()
-	}
-	if r.Err() == nil {
+	if (!strings.EqualFold(a.extension(), ".xmp") || s.scanXMP(a, r)) && r.Err() == nil {
 		s.attachments = append(s.attachments, a)
 	}
 	return r.Err()
@@ -80,7 +82,7 @@ func (a *attachment) attachToBest(candidates []*mediaItem) *mediaItem {
 	if ext := strings.ToLower(path.Ext(a.Path)); ext == ".thm" || ext == ".srt" { // these describe a video
 		owner = slices.MaxFunc(candidates, byKind)
 	}
-	owner.attachments = append(owner.attachments, a)
+	owner.attachments, owner.metadata.Caption = append(owner.attachments, a), cmp.Or(owner.metadata.Caption, a.caption)
 	for _, it := range candidates {
 		if it.isVideo() == owner.isVideo() || it.mayBeLiveVideo() && it.date.Time().Sub(owner.date.Time()).Abs() <= maxTimeZoneDifference {
 			it.xmpDate = cmp.Or(it.xmpDate, a.date)

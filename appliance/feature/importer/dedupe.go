@@ -19,6 +19,9 @@ import (
 // size.
 func (s *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 	s.groupShots()
+	if err := s.applyExportedAnnotations(); err != nil {
+		return err
+	}
 	bySize := map[int64][]*mediaItem{}
 	for _, it := range s.items {
 		bySize[it.Size] = append(bySize[it.Size], it)
@@ -112,7 +115,7 @@ func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
 	it.attachments = append(it.attachments, duplicate.attachments...)
 	it.metadata.IsFavourite = it.metadata.IsFavourite || duplicate.metadata.IsFavourite
 	it.metadata.Caption, it.metadata.IsSidecarMissing = cmp.Or(it.metadata.Caption, duplicate.metadata.Caption), it.metadata.IsSidecarMissing && duplicate.metadata.IsSidecarMissing
-	it.metadata.Location = cmp.Or(it.metadata.Location, duplicate.metadata.Location)
+	it.metadata.Location, it.quarterTurns = cmp.Or(it.metadata.Location, duplicate.metadata.Location), cmp.Or(it.quarterTurns, duplicate.quarterTurns)
 	albums := slices.Concat(it.metadata.AlbumTitles, duplicate.metadata.AlbumTitles)
 	slices.Sort(albums)
 	it.metadata.AlbumTitles = slices.Compact(albums)

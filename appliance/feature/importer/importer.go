@@ -90,6 +90,8 @@ type ExistingFile struct {
 	Visibility photometa.Visibility `json:"visibility,omitempty"`
 	// ImportedVisibility is the last visibility that an import set.
 	ImportedVisibility photometa.Visibility `json:"importedVisibility,omitempty"`
+	// HasRotation is true if a user or an import has ever rotated the photo.
+	HasRotation bool `json:"rotated,omitempty"`
 }
 
 // IncomingFile describes a file that is to be added to the user's files.
@@ -115,6 +117,8 @@ type IncomingFile struct {
 	IsDateGuessed bool `json:"guessed,omitempty"`
 	// Visibility is 1 to archive the file and 2 to hide it.
 	Visibility photometa.Visibility `json:"visibility,omitempty"`
+	// QuarterTurns is the number of clockwise quarter turns with which the photo is shown.
+	QuarterTurns int `json:"turns,omitempty"`
 }
 
 // Store is the destination of an import. It is implemented by [SpaceStore] and by a client that

@@ -17,7 +17,7 @@ func existingFileFromInfo(i space.Info) ExistingFile {
 	h := ExistingFile{
 		HasDate: takenAt != "" && !isGuess || photometa.NameDate(i.Name).Source == photometa.DateFromNameTime, HasGuessedDate: isGuess,
 		Visibility: photometa.ParseVisibility(i.Props[photometa.VisibilityProp]), ImportedVisibility: photometa.ParseVisibility(i.Props[ImportedVisibilityProp]),
-		Path: i.Path, Size: i.Size, HasCaption: len(i.Props[CaptionProp]) > 0,
+		Path: i.Path, Size: i.Size, HasCaption: len(i.Props[CaptionProp]) > 0, HasRotation: len(i.Props[photometa.RotationProp]) > 0,
 		IsOrWasFavourite: len(i.Props[favouriteProp])+len(i.Props[ImportedStarProp]) > 0, HasLocation: len(i.Props[photometa.LocationProp]) > 0,
 	}
 	h.ImportID, _ = parseImportMarker(i)
@@ -48,6 +48,9 @@ func (f ExistingFile) missingProps(a IncomingFile) map[string][]byte {
 	}
 	if a.Caption != "" && !f.HasCaption {
 		props[CaptionProp] = []byte(a.Caption)
+	}
+	if turns := a.QuarterTurns & 3; turns != 0 && !f.HasRotation {
+		props[photometa.RotationProp] = photometa.FormatRotation(photometa.Rotation(turns), a.Size)
 	}
 	if at := photometa.ParseISO6709(a.Location).ISO6709(); at != "" && !f.HasLocation {
 		props[photometa.LocationProp] = []byte(at)

@@ -44,13 +44,14 @@ const MaxListedFiles = 10_000
 // mediaItem is one photo or video of the source.
 type mediaItem struct {
 	sourcefs.File
-	destName    string // file name at the destination
-	kind        filetype.Kind
-	isEdited    bool // the name is that of an edited copy
-	duration    time.Duration
-	contentID   string             // shared by the two files of an Apple Live Photo
-	ownLocation photometa.Location // from the file's content
-	metadata    sidecar.Metadata
+	destName     string // file name at the destination
+	kind         filetype.Kind
+	isEdited     bool // the name is that of an edited copy
+	duration     time.Duration
+	contentID    string             // shared by the two files of an Apple Live Photo
+	ownLocation  photometa.Location // from the file's content
+	metadata     sidecar.Metadata
+	quarterTurns int // the rotation according to a redhen export
 
 	date                       photometa.Date // the date in the content until chooseDate replaces it with the best one
 	xmpDate                    photometa.Date
@@ -82,7 +83,7 @@ const (
 // if the source is gone, or with [ErrTooManyPhotos]. Unreadable files are recorded in the plan.
 func Scan(ctx context.Context, cfg Config) (*Plan, error) {
 	cfg.applyDefaults()
-	l := &scanner{Config: cfg, Plan: &Plan{}}
+	l := &scanner{Config: cfg, Plan: &Plan{}, exportedByPath: map[string]*photometa.ExportedSidecar{}}
 	for _, step := range []func(context.Context) error{l.walkSource, l.applySidecars, l.dedupeAndAssignPaths} {
 		if err := step(ctx); err != nil {
 			return nil, err
@@ -100,9 +101,10 @@ func Scan(ctx context.Context, cfg Config) (*Plan, error) {
 type scanner struct {
 	Config
 	*Plan
-	sidecars    sidecar.Index
-	attachments []*attachment // not yet matched to items
-	exportParts exportPartTracker
+	sidecars       sidecar.Index
+	attachments    []*attachment // not yet matched to items
+	exportParts    exportPartTracker
+	exportedByPath map[string]*photometa.ExportedSidecar // the sidecars of a redhen export, by the paths of their files
 }
 
 func (s *scanner) walkSource(ctx context.Context) error {
@@ -169,7 +171,7 @@ func (s *scanner) chooseScanFunc(f sourcefs.File) (func(sourcefs.File, *sourcefs
 		return nil, errNotMedia
 	case isSmall && sidecar.HasSidecarExtension(name):
 		return s.readSidecar, nil
-	case isSmall && isAttachmentName(name) && len(s.attachments) < MaxPhotosPerImport:
+	case isSmall && (isAttachmentName(name) || isDisplacedSidecar(name)) && max(len(s.attachments), len(s.exportedByPath)) < MaxPhotosPerImport:
 		return s.scanAttachment, nil
 	case !isMedia && (isKnownType || filetype.FormatOf(name).Kind == filetype.Sidecar):
 		return nil, errNotMedia
