@@ -252,7 +252,7 @@ func (a *Appliance) apiConfig() apiserver.Config {
 		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, DomainManager: a.gateway, CircleSplitManager: a.splitManager, HandoverManager: a.handoverManager,
 		Services: a.serviceConsole(), MoveService: a.serviceHost.Move, DiskLock: a.diskLock, DirectoryHost: a.p2pHost, DirectoryStore: a, Traffic: a.trafficTracker,
 		BoxInfo: a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor, SpaceProvider: a.spaceProvider, Maintenance: a.raftNode, DrillRunner: a.drillRunner, SelfTester: a.selfTester, Logger: a.log,
-		Rewind: a.rewindService, Buckets: a.Buckets(), Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), RequiredVersionHint: a.releaseManager.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
+		Export: a.ExportSource(), Rewind: a.rewindService, Buckets: a.Buckets(), Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), RequiredVersionHint: a.releaseManager.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
 	}
 	if a.releaseManager.Updater != nil {
 		cfg.UpdateInstaller = a.releaseManager.Updater

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/album"
+	"redhen/appliance/frontend/download/export"
 	"redhen/appliance/frontend/sitehost/render"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/admin/alertui"
@@ -89,7 +90,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	f.FilePages = filesui.New(filesui.Config{
 		SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.spaceProvider.TrashPurger(a.localTime), Authenticator: a.authenticator, Albums: &albums, Sites: &sites,
 		MonotonicNow: time.Now, ThumbnailGenerator: shared.thumbnailGenerator, UploadManager: shared.uploadManager, Organizer: shared.organizer, PhotoLibrary: shared.photoLibrary, Storage: a.spaceProvider,
-		Rewind: a.rewindService, RemoveAppPassword: a.circle.RemoveAppPassword,
+		Rewind: a.rewindService, RemoveAppPassword: a.circle.RemoveAppPassword, Export: a.ExportSource(),
 	})
 	f.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: f.FilePages, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
 	f.AlbumPages = albumsui.New(f.PhotoPages, time.Now)
@@ -114,6 +115,11 @@ func (a *Appliance) addUserPages(f *web.Features) {
 		siteloginui.AuthorizeRoutes(a.oidcProvider),
 		guestui.New(a.shareLinks, shared.photoLibrary, shared.organizer, a.gateway.VisitorBandwidthShaper).Routes(),
 	)
+}
+
+// ExportSource returns the source from which exports read the data of the circle's users.
+func (a *Appliance) ExportSource() export.Source {
+	return export.Source{Spaces: &a.spaceProvider, Buckets: a.Buckets(), Organizer: a.frontendServices.organizer}
 }
 
 // addAdminPages adds the pages on which keepers administer the circle and this box. f.Files must be

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -12,27 +13,34 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/text/unicode/norm"
 
 	"redhen/appliance/feature/site/draft"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/web/zipstream"
+	"redhen/appliance/i18n"
+	"redhen/appliance/media/photometa"
 	"redhen/provision/text/collation"
 )
 
 func (a *app) exportCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: "export SPACE DIR", Short: "Export a space (a person's files or an album), a site or a bucket to a plain folder", Args: cobra.ExactArgs(2),
+	var all bool
+	cmd := &cobra.Command{
+		Use: "export SPACE DIR", Short: "Export a person's files, an album, a site, a bucket or a service's data to a plain folder", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			e, err := newSpaceExporter(a.apiClient(), args[0], args[1])
 			if err != nil {
 				return err
 			}
 			defer e.root.Close()
+			if all {
+				e.tree = api.AccountTree(e.client, args[0])
+			}
 			if err := e.exportAll(cmd.Context()); err != nil {
 				return err
 			}
-			hasStaticSite := e.addStaticSite(cmd.Context())
+			hasStaticSite := !all && e.addStaticSite(cmd.Context())
 			if err := cmd.Context().Err(); err != nil {
 				return err
 			}
@@ -43,9 +51,15 @@ func (a *app) exportCommand() *cobra.Command {
 			if len(e.missingReportLines) > 0 {
 				return &api.Error{Code: "export", Message: text}
 			}
+			text += "\n" + i18n.English().Translate("export.omitted")
+			if !all {
+				text += "\nTo export all of a person's albums, calendars, sites, buckets and set-aside objects too, run: redhen export LOGIN DIR --all"
+			}
 			return a.printSuccess("%s", text)
 		},
 	}
+	cmd.Flags().BoolVar(&all, "all", false, "export everything of the person whose login name is SPACE")
+	return cmd
 }
 
 // spaceExporter writes one space into one local directory. It never writes outside that directory,
@@ -53,6 +67,7 @@ func (a *app) exportCommand() *cobra.Command {
 type spaceExporter struct {
 	client                                 *api.Client
 	spaceName                              string
+	tree                                   api.TreeClient
 	root                                   *os.Root
 	numFiles, numFolders                   int
 	retrier                                zipstream.Retrier
@@ -76,7 +91,7 @@ func newSpaceExporter(client *api.Client, space, dir string) (*spaceExporter, er
 	if err != nil {
 		return nil, &usageError{err}
 	}
-	return &spaceExporter{client: client, spaceName: space, root: root, tempFileName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
+	return &spaceExporter{client: client, spaceName: space, tree: api.SpaceTree(client, space), root: root, tempFileName: "unfinished-" + rand.Text()[:8] + ".part"}, nil
 }
 
 // maxExportPathLen limits the length of a folder's path, in bytes. Programs cannot open a path of
@@ -97,6 +112,9 @@ func (e *spaceExporter) exportAll(ctx context.Context) error {
 		return err
 	}
 	list, err := e.listWithRetry(ctx, "/")
+	if isNotFound(err) && e.tree == api.SpaceTree(e.client, e.spaceName) {
+		list, err = e.switchToTitle(ctx, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -109,10 +127,36 @@ func (e *spaceExporter) exportAll(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// switchToTitle makes e export the album, shared folder or site whose title the user gave instead of
+// a space name, and lists its top level. It returns notFound if there is none.
+func (e *spaceExporter) switchToTitle(ctx context.Context, notFound error) ([]api.FileEntry, error) {
+	spaces, err := e.client.Spaces(ctx)
+	fold := func(title string) string {
+		return norm.NFC.String(strings.ToLower(strings.Join(strings.Fields(title), " ")))
+	}
+	var choices []string
+	for _, sp := range spaces {
+		if sp.Title == "" || fold(sp.Title) != fold(e.spaceName) {
+			continue
+		}
+		if _, err := e.client.ListDir(ctx, sp.Name, "/"); !isNotFound(err) { // a deleted album is still listed
+			choices = append(choices, fmt.Sprintf("%s (owner: %s)", sp.Name, sp.OwnerLogin))
+		}
+	}
+	if len(choices) == 0 {
+		return nil, cmp.Or(err, notFound)
+	} else if len(choices) > 1 {
+		return nil, &usageError{fmt.Errorf("several spaces have the title %q: export one of %s", e.spaceName, strings.Join(choices, ", "))}
+	}
+	e.spaceName, _, _ = strings.Cut(choices[0], " ")
+	e.tree = api.SpaceTree(e.client, e.spaceName)
+	return e.listWithRetry(ctx, "/")
+}
+
 // exportEntries exports the entries of one folder, and records those that fail.
 func (e *spaceExporter) exportEntries(ctx context.Context, list []api.FileEntry, into *exportDir) {
 	for _, f := range list {
-		into.Reserve(f.Name)
+		into.Reserve(cmp.Or(f.SaveAs, f.Name))
 	}
 	for _, f := range list {
 		var err error
@@ -148,29 +192,42 @@ func (e *spaceExporter) exportFolder(ctx context.Context, f api.FileEntry, into 
 
 func (e *spaceExporter) listWithRetry(ctx context.Context, dir string) (list []api.FileEntry, err error) {
 	e.retrier.Do(ctx, func() bool {
-		list, err = e.client.ListDir(ctx, e.spaceName, dir)
+		list, err = e.tree.List(ctx, dir)
 		return isRetryable(err)
 	})
 	return list, err
 }
 
-// exportFile exports a file. The file gets its final name only when it is complete.
-func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *exportDir) (err error) {
+// exportFile exports a file and its sidecar. Each gets its final name only when it is complete.
+func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *exportDir) error {
 	defer e.root.Remove(e.tempFileName) // after a success the file was already renamed
-	e.retrier.Do(ctx, func() bool {
-		var out *os.File
-		if out, err = e.root.Create(e.tempFileName); err == nil {
-			err = errors.Join(e.client.DownloadFile(ctx, e.spaceName, f.Path, out), out.Close())
-		}
-		return isRetryable(err)
-	})
+	if err := e.downloadToTempFile(ctx, f, false); err != nil {
+		return err
+	}
+	at, err := e.createWithUsableName(f, into, func(at string) error { return e.root.Rename(e.tempFileName, at) })
 	if err != nil {
 		return err
 	}
-	e.root.Chtimes(e.tempFileName, f.ModTime, f.ModTime) // ignore the error: the content matters more than the timestamps
-	if _, err = e.createWithUsableName(f, into, func(at string) error { return e.root.Rename(e.tempFileName, at) }); err == nil {
-		e.numFiles++
+	if e.numFiles++; f.HasSidecar {
+		if err = e.downloadToTempFile(ctx, f, true); err == nil {
+			err = e.root.Rename(e.tempFileName, at+photometa.SidecarSuffix)
+		}
+		if err != nil {
+			e.recordMissing(api.FileEntry{Path: f.Path + photometa.SidecarSuffix}, err)
+		}
 	}
+	return nil
+}
+
+func (e *spaceExporter) downloadToTempFile(ctx context.Context, f api.FileEntry, sidecar bool) (err error) {
+	e.retrier.Do(ctx, func() bool {
+		var out *os.File
+		if out, err = e.root.Create(e.tempFileName); err == nil {
+			err = errors.Join(e.tree.Download(ctx, f.Path, sidecar, out), out.Close())
+		}
+		return isRetryable(err)
+	})
+	e.root.Chtimes(e.tempFileName, f.ModTime, f.ModTime) // ignore the error: the content matters more than the timestamps
 	return err
 }
 
@@ -178,12 +235,14 @@ func (e *spaceExporter) exportFile(ctx context.Context, f api.FileEntry, into *e
 // create, and returns the path that it used. It first tries f's own name. If the disk rejects that
 // name or treats it as an existing one, it tries a sanitised name, and then a short ASCII name.
 func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, create func(at string) error) (at string, err error) {
-	for try, name := range []string{f.Name, f.Name, zipstream.ASCIIName(f.Name)} {
+	own, suffix := cmp.Or(f.SaveAs, f.Name), map[bool]string{true: photometa.SidecarSuffix}[f.HasSidecar]
+	for try, name := range []string{own, own, zipstream.ASCIIName(own)} {
 		if try > 0 {
-			name = into.Allocate(name)
+			name = into.Allocate(into.ReservePair(name, suffix))
 		}
 		at, err = filepath.Join(into.path, name), syscall.EEXIST
-		if _, statErr := e.root.Lstat(at); statErr != nil {
+		_, sidecarErr := e.root.Lstat(at + suffix)
+		if _, statErr := e.root.Lstat(at); statErr != nil && (suffix == "" || errors.Is(sidecarErr, os.ErrNotExist)) {
 			err = create(at)
 		}
 		if err == nil {
@@ -199,7 +258,12 @@ func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, c
 // isRetryable reports whether repeating the request may succeed.
 func isRetryable(err error) bool {
 	apiErr, ok := errors.AsType[*api.Error](err)
-	return ok && apiErr.Message != space.ExplainError(space.ErrNotFound).String() && apiErr.Message != space.ExplainError(space.ErrContentLost).String()
+	return ok && !isNotFound(err) && apiErr.Message != space.ExplainError(space.ErrContentLost).String()
+}
+
+func isNotFound(err error) bool {
+	apiErr, ok := errors.AsType[*api.Error](err)
+	return ok && apiErr.Message == space.ExplainError(space.ErrNotFound).String()
 }
 
 // recordMissing records an entry that could not be exported, with the error message of the box or

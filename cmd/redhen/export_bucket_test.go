@@ -18,9 +18,8 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-// runBoxWithBucket runs a box with the bucket "backups" until the test ends.
-func runBoxWithBucket(t *testing.T) (*api.Client, *raftnode.Space) {
-	dir := t.TempDir()
+// runBoxWithBucket runs a box with the bucket "backups" on a state directory until the test ends.
+func runBoxWithBucket(t *testing.T, dir string) (*appliance.Appliance, *api.Client, *raftnode.Space) {
 	box, err := appliance.Open(appliance.Config{StateDir: dir, P2PListenIP: netip.MustParseAddr("127.0.0.1")})
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +41,7 @@ func runBoxWithBucket(t *testing.T) (*api.Client, *raftnode.Space) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return client, box.RaftNode().Space(b.ID)
+	return box, client, box.RaftNode().Space(b.ID)
 }
 
 // putKeysAsObjects stores objects whose contents are their keys.
@@ -65,7 +64,7 @@ func TestExport_WritesEveryObjectOfABucket(t *testing.T) {
 	for i := range catalog.MaxObjectPage + 1 {
 		keys = append(keys, fmt.Sprint("data/", i))
 	}
-	client, space := runBoxWithBucket(t)
+	_, client, space := runBoxWithBucket(t, t.TempDir())
 	if err := putKeysAsObjects(t.Context(), space, keys); err != nil {
 		t.Fatal(err)
 	}

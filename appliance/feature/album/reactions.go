@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -202,8 +203,17 @@ func ignoreNotFound(err error) error {
 	return err
 }
 
-// ListReactions returns the file's hearts and comments.
-func (r FileReactions) ListReactions(ctx context.Context) (s ReactionList, err error) {
+// ListReactions returns the file's hearts and its most recent comments.
+func (r FileReactions) ListReactions(ctx context.Context) (ReactionList, error) {
+	return r.listReactions(ctx, maxCommentsShown)
+}
+
+// ListAllReactions returns all of the file's hearts and comments.
+func (r FileReactions) ListAllReactions(ctx context.Context) (ReactionList, error) {
+	return r.listReactions(ctx, math.MaxInt)
+}
+
+func (r FileReactions) listReactions(ctx context.Context, maxComments int) (s ReactionList, err error) {
 	hearts, err := r.listOldestFirst(ctx, "heart")
 	if err != nil {
 		return s, err
@@ -215,7 +225,7 @@ func (r FileReactions) ListReactions(ctx context.Context) (s ReactionList, err e
 	if err != nil {
 		return s, err
 	}
-	commentFiles = commentFiles[max(0, len(commentFiles)-maxCommentsShown):]
+	commentFiles = commentFiles[max(0, len(commentFiles)-maxComments):]
 	s.Comments = make([]Comment, len(commentFiles))
 	var readers errgroup.Group
 	readers.SetLimit(maxParallelCommentReads)

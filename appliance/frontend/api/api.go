@@ -325,4 +325,8 @@ type FileEntry struct {
 	ModTime   time.Time `json:"modTime"`
 	VersionID string    `json:"version,omitempty"`
 	HasMore   bool      `json:"more,omitempty"` // the listing of a bucket continues after this entry
+	// HasSidecar is true if the file has metadata that an export saves as NAME.xmp.
+	HasSidecar bool `json:"sidecar,omitempty"`
+	// SaveAs is the name for this entry in an export, if the sidecar of another file needs its name.
+	SaveAs string `json:"saveAs,omitempty"`
 }

@@ -240,21 +240,46 @@ func (c *Client) Spaces(ctx context.Context) ([]Space, error) {
 	return fetchJSON[[]Space](ctx, c, "GET", "/v1/spaces", nil)
 }
 
-// ListDir lists a directory of a space. Like [Client.DownloadFile], it does not wait for boxes that
-// are offline.
+// ListDir lists a directory of a space.
 func (c *Client) ListDir(ctx context.Context, space, path string) ([]FileEntry, error) {
+	return SpaceTree(c, space).List(ctx, path)
+}
+
+// DownloadFile writes the latest version of a file to w.
+func (c *Client) DownloadFile(ctx context.Context, space, path string, w io.Writer) error {
+	return SpaceTree(c, space).Download(ctx, path, false, w)
+}
+
+// TreeClient reads a tree of files. It does not wait for boxes that are offline.
+type TreeClient struct {
+	client *Client
+	prefix string
+}
+
+// SpaceTree returns the client for the files of a space or the objects of a bucket.
+func SpaceTree(c *Client, space string) TreeClient {
+	return TreeClient{c, "/v1/spaces/" + url.PathEscape(space)}
+}
+
+// AccountTree returns the client for all data of a user.
+func AccountTree(c *Client, login string) TreeClient {
+	return TreeClient{c, "/v1/accounts/" + url.PathEscape(login)}
+}
+
+// List lists a directory.
+func (t TreeClient) List(ctx context.Context, path string) ([]FileEntry, error) {
 	var list []FileEntry
 	for after := ""; ; after = "&after=" + url.QueryEscape(list[len(list)-1].Path) {
-		page, err := fetchJSON[[]FileEntry](ctx, c, "GET", "/v1/spaces/"+url.PathEscape(space)+"/tree?haste=1&path="+url.QueryEscape(path)+after, nil)
+		page, err := fetchJSON[[]FileEntry](ctx, t.client, "GET", t.prefix+"/tree?haste=1&path="+url.QueryEscape(path)+after, nil)
 		if list = append(list, page...); err != nil || len(page) == 0 || !page[len(page)-1].HasMore {
 			return list, err
 		}
 	}
 }
 
-// DownloadFile writes the latest version of a file to w.
-func (c *Client) DownloadFile(ctx context.Context, space, path string, w io.Writer) error {
-	resp, err := c.sendJSON(ctx, "GET", "/v1/spaces/"+url.PathEscape(space)+"/file?haste=1&path="+url.QueryEscape(path), nil)
+// Download writes the latest version of a file, or else its sidecar, to w.
+func (t TreeClient) Download(ctx context.Context, path string, sidecar bool, w io.Writer) error {
+	resp, err := t.client.sendJSON(ctx, "GET", t.prefix+"/file?haste=1&path="+url.QueryEscape(path)+map[bool]string{true: "&sidecar=1"}[sidecar], nil)
 	if err != nil {
 		return err
 	}

@@ -8,8 +8,6 @@ package apiserver
 
 import (
 	"context"
-	"errors"
-	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
@@ -26,7 +24,7 @@ import (
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/download"
+	"redhen/appliance/frontend/download/export"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/metrics"
 	"redhen/appliance/health/monitor"
@@ -35,7 +33,6 @@ import (
 	"redhen/appliance/public/trafficcap"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
-	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -68,6 +65,7 @@ type Config struct {
 	HandoverManager    *handover.Manager // nil disables transferring boxes to other keepers
 	Status             StatusSource
 	SpaceProvider      SpaceProvider
+	Export             export.Source
 	Rewind             *rewind.Service
 	Sites              site.Sites
 	Maintenance        Maintenance
@@ -185,6 +183,8 @@ func NewHandler(cfg Config) http.Handler {
 	handle("GET /v1/accounts/{login}/devices", s.handleListAppPasswords)
 	handle("POST /v1/accounts/{login}/devices", s.handleAddAppPassword)
 	handle("DELETE /v1/accounts/{login}/devices/{id}", s.handleRemoveAppPassword)
+	handle("GET /v1/accounts/{login}/tree", s.handleListDir)
+	mux.HandleFunc("GET /v1/accounts/{login}/file", s.handleDownloadFile)
 	handle("GET /v1/spaces", s.handleListSpaces)
 	handle("GET /v1/spaces/{space}/tree", s.handleListDir)
 	mux.HandleFunc("GET /v1/spaces/{space}/file", s.handleDownloadFile)
@@ -258,72 +258,4 @@ func (s *server) handleListSpaces(*http.Request) (any, error) {
 		})
 	}
 	return list, err
-}
-
-func (s *server) handleListDir(r *http.Request) (any, error) {
-	if b, ok := s.requestedBucket(r); ok {
-		return s.listBucketFolder(r, b)
-	}
-	fs, err := s.SpaceProvider.OwnerView(r.PathValue("space"))
-	if err != nil {
-		return nil, err
-	}
-	p, err := space.Clean(r.FormValue("path"))
-	if err != nil {
-		return nil, err
-	}
-	infos, err := fs.List(contextForFileReads(r), p)
-	list := []api.FileEntry{}
-	for _, i := range infos {
-		list = append(list, api.FileEntry{Path: i.Path, Name: i.Name, IsDir: i.IsDir, Size: i.Size, ModTime: i.ModTime, VersionID: i.ETag()})
-	}
-	return list, err
-}
-
-// handleDownloadFile sends the latest version of a file. If the transfer fails midway, the body is
-// shorter than its Content-Length.
-func (s *server) handleDownloadFile(w http.ResponseWriter, r *http.Request) {
-	f, size, err := s.openRequestedFile(r)
-	if err != nil {
-		s.writeResponse(w, nil, err)
-		return
-	}
-	defer f.Close()
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
-	if _, err := download.Copy(w, f, size); err != nil && r.Context().Err() == nil {
-		s.Logger.Warn("local API download interrupted", "err", err)
-	}
-}
-
-// openRequestedFile opens a file or an object and returns its size.
-func (s *server) openRequestedFile(r *http.Request) (io.ReadCloser, int64, error) {
-	if b, ok := s.requestedBucket(r); ok {
-		return s.openRequestedObject(r, b)
-	}
-	fs, err := s.SpaceProvider.OwnerView(r.PathValue("space"))
-	if err != nil {
-		return nil, 0, err
-	}
-	p, err := space.Clean(r.FormValue("path"))
-	if err != nil {
-		return nil, 0, err
-	}
-	f, err := fs.Open(contextForFileReads(r), p)
-	if err != nil {
-		return nil, 0, err
-	}
-	if _, err := f.ReadAt(make([]byte, min(1, f.Size())), 0); err != nil { // fail early, while an error response is still possible
-		return nil, 0, errors.Join(err, f.Close())
-	}
-	return f, f.Info().Size, nil
-}
-
-// contextForFileReads returns the context for a request that reads files. If the URL has the query
-// parameter haste=1, reads with that context do not wait for boxes that are offline.
-func contextForFileReads(r *http.Request) context.Context {
-	if r.FormValue("haste") == "1" {
-		return raftnode.WithFailFast(r.Context())
-	}
-	return r.Context()
 }

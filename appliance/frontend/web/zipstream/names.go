@@ -51,6 +51,20 @@ func (n *NameAllocator) Allocate(name string) string {
 	return candidate
 }
 
+// ReservePair is like Allocate, but also requires that the name followed by suffix is free and
+// valid. It reserves both names for later calls to Allocate.
+func (n *NameAllocator) ReservePair(name, suffix string) string {
+	for {
+		candidate := n.Allocate(name)
+		if len(candidate+suffix) > maxNameBytes {
+			name = truncateName(SanitizeName(name), "", maxNameBytes-len(suffix+" (1000000)"))
+		} else if suffix == "" || n.tryClaim(candidate+suffix) {
+			n.reserved[candidate], n.reserved[candidate+suffix] = true, true
+			return candidate
+		}
+	}
+}
+
 func (n *NameAllocator) tryClaim(name string) bool {
 	if n.taken == nil {
 		*n = NameAllocator{map[string]bool{}, map[string]bool{}, map[string]int{}}

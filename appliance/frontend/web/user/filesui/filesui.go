@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/files/upload"
+	"redhen/appliance/frontend/download/export"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
@@ -84,6 +85,8 @@ type Config struct {
 	Organizer *organizer.Organizer
 	// Storage measures used and free storage. If it is nil, there is no storage bar or page.
 	Storage StorageMeter
+	// Export provides the contents of ZIP archives. The download of all of a user's data requires it.
+	Export export.Source
 }
 
 // Pages serves the file pages. It is safe for concurrent use.
@@ -122,6 +125,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET /removed/{space}/{which}":      p.wrapHandler((*pageRequest).handlePurge),
 		"POST /removed/{space}/{which}":     p.wrapHandler((*pageRequest).handlePurge),
 		"GET /zip/{space}/{path...}":        p.wrapHandler((*pageRequest).handleZipDownload),
+		"GET /me/export":                    p.wrapHandler((*pageRequest).handleExport),
 		"GET /live/kept/{space}":            p.wrapHandler((*pageRequest).handleLiveSpaceReplication),
 		"GET /live/files/{space}":           p.wrapHandler((*pageRequest).handleLiveListing),
 		"GET /live/files/{space}/{path...}": p.wrapHandler((*pageRequest).handleLiveListing),

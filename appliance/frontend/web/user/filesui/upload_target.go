@@ -87,9 +87,9 @@ func (p *Pages) UploadedFile(q *page.Request, id string) (space.Info, error) {
 	return files[0].Info, nil
 }
 
-// SendZip sends files of a space as the archive NAME.zip.
-func (p *Pages) SendZip(q *page.Request, fs *space.FS, name string, infos []space.Info) error {
-	return pathRequest{pageRequest: &pageRequest{p, q}, fs: fs}.streamZip(name, infos)
+// SendZip sends files of the named space as the archive NAME.zip.
+func (p *Pages) SendZip(q *page.Request, fs *space.FS, spaceName, name string, infos []space.Info) error {
+	return pathRequest{pageRequest: &pageRequest{p, q}, fs: fs, spaceName: spaceName}.streamZip(name, infos)
 }
 
 func (p *Pages) resolveUploadTarget(q *page.Request, target *UploadTarget) (pathRequest, error) {

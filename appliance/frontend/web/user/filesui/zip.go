@@ -1,6 +1,7 @@
 package filesui
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,8 +11,10 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/download/export"
 	"redhen/appliance/frontend/web/zipstream"
 	"redhen/appliance/media/filetype"
+	"redhen/appliance/media/photometa"
 	"redhen/raftnode"
 	"redhen/raftnode/storage/chunk"
 )
@@ -37,20 +40,31 @@ func (r *pageRequest) handleZipDownload() error {
 // memory. Files that cannot be read are listed in a text file at the end of the archive, and the
 // other files are still sent.
 func (p pathRequest) streamZip(name string, infos []space.Info) error {
-	h := p.W.Header()
-	h.Set("Content-Type", "application/zip")
-	h.Set("Content-Disposition", attachmentDisposition(name+".zip"))
-	if p.R.Method == http.MethodHead {
+	tree := p.cfg.Export.Space(p.fs, p.spaceName)
+	tree.AlbumTitle = "" // the archive's name says it, and most photos then need no sidecar
+	tree.OmitsHidden = p.album != nil && !p.album.IsSharedFolder
+	return p.sendZip(name, func(ctx context.Context, z *zipArchiver) {
+		if len(infos) == 1 && infos[0].Path == "/" {
+			z.addTree(ctx, tree, z.out.Root())
+			return
+		}
+		entries, err := tree.Entries(ctx, infos)
+		z.tree = tree
+		z.recordMissing("*"+photometa.SidecarSuffix, err)
+		z.addAll(ctx, entries, z.out.Root())
+		z.addReports(ctx, z.out.Root())
+	})
+}
+
+// sendZip streams the archive NAME.zip while fill adds the files.
+func (r *pageRequest) sendZip(name string, fill func(context.Context, *zipArchiver)) error {
+	r.W.Header().Set("Content-Type", "application/zip")
+	r.W.Header().Set("Content-Disposition", attachmentDisposition(name+".zip"))
+	if r.R.Method == http.MethodHead {
 		return nil
 	}
-	z, ctx := zipArchiver{pathRequest: p, out: zipstream.New(p.W)}, raftnode.WithFailFast(p.R.Context())
-	if len(infos) == 1 && infos[0].Path == "/" {
-		infos = z.listFolder(ctx, infos[0])
-	}
-	z.addAll(ctx, infos, z.out.Root())
-	z.addTooDeepFolders(ctx)
-	z.addTextFile(z.out.Root(), z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.skippedEntryMessages)
-	if p.R.Context().Err() != nil || z.writeErr != nil || z.out.Close() != nil {
+	z := &zipArchiver{pageRequest: r, out: zipstream.New(r.W)}
+	if fill(raftnode.WithFailFast(r.R.Context()), z); r.R.Context().Err() != nil || z.writeErr != nil || z.out.Close() != nil {
 		panic(http.ErrAbortHandler) // an aborted connection is clearer than a truncated archive
 	}
 	return nil
@@ -65,41 +79,71 @@ const (
 
 // zipArchiver is the state of a ZIP archive that is being sent.
 type zipArchiver struct {
-	pathRequest
+	*pageRequest
+	tree                 export.Tree
 	out                  *zipstream.Writer
 	retrier              zipstream.Retrier
-	buf                  []byte       // buffered bytes of the current file
-	tooDeepFolders       []space.Info // folders whose paths are too long for any computer to extract
-	skippedEntryMessages []string     // one message for each entry that was left out
-	writeErr             error        // error from writing to the connection
+	buf                  []byte         // buffered bytes of the current file
+	tooDeepFolders       []export.Entry // folders whose paths are too long for any computer to extract
+	skippedEntryMessages []string       // one message for each entry that was left out
+	listsRenamed         bool           // whether to fill renamedEntryMessages
+	renamedEntryMessages []string       // one message for each entry that could not keep its name
+	writeErr             error          // error from writing to the connection
 }
 
-// addAll adds files, and folders with their contents, to the archive.
-func (z *zipArchiver) addAll(ctx context.Context, infos []space.Info, into *zipstream.Folder) {
-	for _, info := range infos {
-		into.Reserve(info.Name)
+// addTree adds the contents of a whole tree to a folder of the archive.
+func (z *zipArchiver) addTree(ctx context.Context, tree export.Tree, into *zipstream.Folder) {
+	z.tree = tree
+	z.addAll(ctx, z.listFolder(ctx, "/"), into)
+	z.addReports(ctx, into)
+}
+
+// addReports adds the folders that were too deep, and the lists of missing and renamed entries.
+func (z *zipArchiver) addReports(ctx context.Context, into *zipstream.Folder) {
+	z.addTooDeepFolders(ctx)
+	z.addTextFile(into, z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.skippedEntryMessages)
+	z.addTextFile(into, z.Translate("zip.renamed.file"), z.Translate("zip.renamed.text"), z.renamedEntryMessages)
+	z.tooDeepFolders, z.skippedEntryMessages, z.renamedEntryMessages = nil, nil, nil
+}
+
+// addAll adds files with their sidecars, and folders with their contents, to the archive.
+func (z *zipArchiver) addAll(ctx context.Context, entries []export.Entry, into *zipstream.Folder) {
+	for _, e := range entries {
+		into.Reserve(cmp.Or(e.SaveAs, e.Name))
 	}
-	for _, info := range infos {
+	for _, e := range entries {
 		switch {
 		case z.writeErr != nil || ctx.Err() != nil:
 			return
-		case !info.IsDir:
-			if err := z.addFile(ctx, info, into); err != nil {
-				z.recordMissing(info, err)
+		case !e.IsDir:
+			name := z.reserveName(e, into)
+			if err := z.addFile(ctx, e, name, false, into); err != nil {
+				z.recordMissing(e.Path, err)
+			} else if e.HasSidecar && z.writeErr == nil {
+				z.recordMissing(e.Path+photometa.SidecarSuffix, z.addFile(ctx, e, name+photometa.SidecarSuffix, true, into))
 			}
-		case into.CanAddFolder(info.Name):
-			z.addFolder(ctx, info, into)
+		case into.CanAddFolder(e.Name):
+			z.addFolder(ctx, e, into)
 		default:
-			z.tooDeepFolders = append(z.tooDeepFolders, info)
+			z.tooDeepFolders = append(z.tooDeepFolders, e)
 		}
 	}
 }
 
+// reserveName chooses the name of an entry in the archive, such that its sidecar's name is free too.
+func (z *zipArchiver) reserveName(e export.Entry, into *zipstream.Folder) string {
+	name := into.ReservePair(cmp.Or(e.SaveAs, e.Name), map[bool]string{true: photometa.SidecarSuffix}[e.HasSidecar])
+	if z.listsRenamed && name != e.Name {
+		z.renamedEntryMessages = append(z.renamedEntryMessages, z.Translate("zip.deep", "here", into.Path()+name, "name", e.Path))
+	}
+	return name
+}
+
 // addFolder adds a folder with its contents, and returns its path in the archive.
-func (z *zipArchiver) addFolder(ctx context.Context, dir space.Info, into *zipstream.Folder) string {
-	inner, err := into.CreateFolder(dir.Name, modTimeOrCreated(dir).In(z.Now().Location()))
+func (z *zipArchiver) addFolder(ctx context.Context, dir export.Entry, into *zipstream.Folder) string {
+	inner, err := into.CreateFolder(z.reserveName(dir, into), cmp.Or(dir.ModTime, z.Now()).In(z.Now().Location()))
 	if z.writeErr = err; err == nil {
-		z.addAll(ctx, z.listFolder(ctx, dir), inner)
+		z.addAll(ctx, z.listFolder(ctx, dir.Path), inner)
 	}
 	return inner.Path()
 }
@@ -120,49 +164,54 @@ func (z *zipArchiver) addTooDeepFolders(ctx context.Context) {
 	z.addTextFile(into, z.Translate("zip.deep.file"), z.Translate("zip.deep.text"), lines)
 }
 
-func (z *zipArchiver) listFolder(ctx context.Context, dir space.Info) (list []space.Info) {
-	err := z.withRetry(ctx, func() (err error) {
-		list, err = z.fs.List(ctx, dir.Path)
-		return err
-	})
-	if err != nil {
+func (z *zipArchiver) listFolder(ctx context.Context, dir string) (list []export.Entry) {
+	for after := ""; ; after = list[len(list)-1].Path {
+		var page []export.Entry
+		err := z.withRetry(ctx, func() (err error) {
+			page, err = z.tree.List(ctx, dir, after)
+			return err
+		})
 		z.recordMissing(dir, err)
+		if list = append(list, page...); len(page) == 0 || !page[len(page)-1].HasMore {
+			return list
+		}
 	}
-	if z.album != nil && !z.album.IsSharedFolder {
-		return withoutHiddenPhotos(list)
-	}
-	return list
 }
 
-// addFile adds a complete file to the archive, or returns the error that prevents reading it.
-func (z *zipArchiver) addFile(ctx context.Context, info space.Info, into *zipstream.Folder) error {
-	var file *space.File
+// addFile adds a complete file or its sidecar to the archive, or returns the error that prevents
+// reading it.
+func (z *zipArchiver) addFile(ctx context.Context, e export.Entry, name string, sidecar bool, into *zipstream.Folder) error {
+	var content io.ReadCloser
+	var size int64
 	err := z.withRetry(ctx, func() (err error) {
-		file, err = z.fs.Open(ctx, info.Path)
+		content, size, err = z.tree.Open(ctx, e.Path, sidecar)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	defer file.Close()
-	var kind filetype.Type
-	err = z.withRetry(ctx, func() (err error) {
-		if kind, err = file.DetectFileType(); err != nil {
-			return err
+	defer content.Close()
+	isText := sidecar || size < 0
+	err = z.withRetry(ctx, func() error {
+		if stored, ok := content.(*space.File); ok {
+			kind, err := stored.DetectFileType()
+			if isText = kind.Category == filetype.Text; err != nil {
+				return err
+			}
 		}
-		return z.verifyReadable(file)
+		return z.verifyReadable(content, size)
 	})
 	if err != nil {
 		return err
 	}
 	var w io.Writer
-	w, z.writeErr = into.CreateFile(kind.NameWithExtension(info.Name), modTimeOrCreated(info).In(z.Now().Location()), kind.Category == filetype.Text)
+	w, z.writeErr = into.CreateFile(name, e.ModTime.In(z.Now().Location()), isText)
 	for offset := int64(0); z.writeErr == nil && len(z.buf) > 0; {
 		if _, z.writeErr = w.Write(z.buf); z.writeErr != nil {
 			break
 		}
 		offset += int64(len(z.buf))
-		if err := z.withRetry(ctx, func() error { return z.fillBuffer(file, offset, chunk.MaxSize) }); err != nil {
+		if err := z.withRetry(ctx, func() error { return z.fillBuffer(content, size, offset, chunk.MaxSize) }); err != nil {
 			z.writeErr = z.out.DiscardFile()
 			return err
 		}
@@ -171,10 +220,10 @@ func (z *zipArchiver) addFile(ctx context.Context, info space.Info, into *zipstr
 }
 
 // verifyReadable buffers the beginning of a file, and checks for up to zipVerifyTimeout whether the
-// rest can be read.
-func (z *zipArchiver) verifyReadable(file *space.File) error {
-	err := z.fillBuffer(file, 0, zipReadAheadBytes)
-	for deadline := time.Now().Add(zipVerifyTimeout); err == nil && time.Now().Before(deadline); {
+// rest can be read. A file of unknown size can be read only once, so its rest is not checked.
+func (z *zipArchiver) verifyReadable(file io.Reader, size int64) error {
+	err := z.fillBuffer(file, size, 0, zipReadAheadBytes)
+	for deadline := time.Now().Add(zipVerifyTimeout); err == nil && size >= 0 && time.Now().Before(deadline); {
 		if _, err = io.CopyN(io.Discard, file, chunk.MaxSize); err == io.EOF { // not errors.Is: a wrapped io.EOF means a broken connection, not the end of the file
 			return nil
 		}
@@ -182,12 +231,16 @@ func (z *zipArchiver) verifyReadable(file *space.File) error {
 	return err
 }
 
-// fillBuffer fills z.buf with up to limit bytes of file, starting at offset.
-func (z *zipArchiver) fillBuffer(file *space.File, offset, limit int64) error {
-	n := int(min(limit, file.Size()-offset))
+// fillBuffer fills z.buf with up to limit bytes of file, starting at offset. The file and its size
+// are as [export.Tree.Open] returns them. A file of unknown size repeats its error on every retry.
+func (z *zipArchiver) fillBuffer(file io.Reader, size, offset, limit int64) (err error) {
+	if size < 0 {
+		z.buf, err = io.ReadAll(io.LimitReader(file, limit))
+		return err
+	}
+	n := int(min(limit, size-offset))
 	z.buf = slices.Grow(z.buf[:0], n)[:n]
-	_, err := file.Seek(offset, io.SeekStart)
-	if err == nil {
+	if _, err = file.(io.Seeker).Seek(offset, io.SeekStart); err == nil {
 		_, err = io.ReadFull(file, z.buf)
 	}
 	return err
@@ -202,10 +255,11 @@ func (z *zipArchiver) withRetry(ctx context.Context, fn func() error) (err error
 	return err
 }
 
-// recordMissing records that an entry is missing from the archive, and why.
-func (z *zipArchiver) recordMissing(info space.Info, err error) {
-	if z.R.Context().Err() == nil {
-		z.skippedEntryMessages = append(z.skippedEntryMessages, z.Translate("zip.missing", "name", info.Path, "why", space.ExplainErrorIn(z.Translator, err).Problem))
+// recordMissing records that an entry is missing from the archive, and why. It does nothing if err
+// is nil.
+func (z *zipArchiver) recordMissing(path string, err error) {
+	if err != nil && z.R.Context().Err() == nil {
+		z.skippedEntryMessages = append(z.skippedEntryMessages, z.Translate("zip.missing", "name", path, "why", space.ExplainErrorIn(z.Translator, err).Problem))
 	}
 }
 

@@ -1,12 +1,10 @@
 package filesui
 
 import (
-	"net/http"
+	"cmp"
+	"context"
 
-	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/zipstream"
-	"redhen/raftnode"
 )
 
 // ZipSpace is one space in an archive of several spaces. Space is the name by which the space is
@@ -16,36 +14,26 @@ type ZipSpace struct{ Space, Folder string }
 // SendSpacesAsZip sends whole spaces of the current user as the archive NAME.zip, each in its own
 // folder. Files that cannot be read are listed in a text file at the end of that folder.
 func (p *Pages) SendSpacesAsZip(q *page.Request, name string, parts []ZipSpace) error {
-	q.W.Header().Set("Content-Type", "application/zip")
-	q.W.Header().Set("Content-Disposition", attachmentDisposition(name+".zip"))
-	if q.R.Method == http.MethodHead {
-		return nil
-	}
-	out := zipstream.New(q.W)
-	for _, part := range parts {
-		z := zipArchiver{pathRequest: pathRequest{pageRequest: &pageRequest{p, q}, spaceName: part.Space}, out: out}
-		if z.addSpace(part.Folder); z.writeErr != nil || q.R.Context().Err() != nil {
-			panic(http.ErrAbortHandler) // an aborted connection is clearer than a truncated archive
+	return (&pageRequest{p, q}).sendZip(name, func(ctx context.Context, z *zipArchiver) {
+		for _, part := range parts {
+			into, err := z.out.Root().CreateFolder(part.Folder, z.Now())
+			if z.writeErr = cmp.Or(z.writeErr, err); z.writeErr != nil {
+				return
+			}
+			if fs, err := p.cfg.SpaceOpener.Space(ctx, q.UserSession.Account, part.Space); err != nil {
+				z.recordMissing("/", err)
+				z.addReports(ctx, into)
+			} else {
+				z.addTree(ctx, p.cfg.Export.Space(fs, part.Space), into)
+			}
 		}
-	}
-	if out.Close() != nil {
-		panic(http.ErrAbortHandler)
-	}
-	return nil
+	})
 }
 
-// addSpace adds the whole space to the archive, in a top-level folder.
-func (z *zipArchiver) addSpace(folder string) {
-	ctx, root := raftnode.WithFailFast(z.R.Context()), space.Info{Path: "/", IsDir: true}
-	into, err := z.out.Root().CreateFolder(folder, z.Now())
-	if z.writeErr = err; err != nil {
-		return
-	}
-	if z.fs, err = z.cfg.SpaceOpener.Space(ctx, z.UserSession.Account, z.spaceName); err != nil {
-		z.recordMissing(root, err)
-	} else {
-		z.addAll(ctx, z.listFolder(ctx, root), into)
-		z.addTooDeepFolders(ctx)
-	}
-	z.addTextFile(into, z.Translate("zip.missing.file"), z.Translate("zip.missing.text"), z.skippedEntryMessages)
+// handleExport sends all data of the current user as one ZIP archive.
+func (r *pageRequest) handleExport() error {
+	return r.sendZip(r.UserSession.LoginName, func(ctx context.Context, z *zipArchiver) {
+		z.listsRenamed = true // programs may need the exact keys of a bucket
+		z.addTree(ctx, r.cfg.Export.Everything(r.Translator, r.UserSession.Account), z.out.Root())
+	})
 }

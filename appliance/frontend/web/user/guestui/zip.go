@@ -129,7 +129,7 @@ func (z *zipDownload) addFile(filePath string, parent *zipstream.Folder) {
 	}
 	defer src.Close()
 	var w io.Writer
-	w, z.writeErr = parent.CreateFile(src.FileType.NameWithExtension(src.Info.Name), cmp.Or(src.Info.ModTime, src.Info.CreatedAt).In(z.Now().Location()), src.FileType.Category == filetype.Text)
+	w, z.writeErr = parent.CreateFile(src.Info.Name, cmp.Or(src.Info.ModTime, src.Info.CreatedAt).In(z.Now().Location()), src.FileType.Category == filetype.Text)
 	for b := make([]byte, 64<<10); z.writeErr == nil && err == nil; {
 		var n int
 		n, err = src.Read(b)

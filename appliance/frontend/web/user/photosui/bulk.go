@@ -119,7 +119,7 @@ func (v *request) sendZip(list []photos.Photo) error {
 	if v.album != nil {
 		name = v.album.FolderName
 	}
-	return v.FilePages.SendZip(v.Request, v.spaceFS, name, infos)
+	return v.FilePages.SendZip(v.Request, v.spaceFS, v.spaceName, name, infos)
 }
 
 // removalResult collects the outcome of removing files.

@@ -1,0 +1,64 @@
+package export
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/feature/spaceprovider"
+	"redhen/raftnode/fsm/catalog"
+)
+
+// bucketTree presents a bucket as a tree. The path of an object is a slash followed by its key, and
+// the path of a folder ends with a slash. These paths are not cleaned, because "a//b" and "a/../b"
+// are valid keys.
+type bucketTree struct {
+	buckets bucket.Buckets
+	bucket  bucket.Bucket
+	prefix  string // [catalog.ObjectPrefix] or [catalog.SetAsidePrefix]
+}
+
+func (t bucketTree) objectNameOf(path string) string { return t.prefix + strings.TrimPrefix(path, "/") }
+
+func (t bucketTree) pathOf(name string) string { return "/" + strings.TrimPrefix(name, t.prefix) }
+
+// List implements [Tree].
+func (t bucketTree) List(ctx context.Context, dir, after string) (list []Entry, _ error) {
+	q := catalog.ObjectQuery{Prefix: t.objectNameOf(dir), Delimiter: "/", After: t.objectNameOf(after)}
+	page, err := t.buckets.ListObjects(ctx, t.bucket, q)
+	for _, o := range page.Objects {
+		if name := strings.TrimPrefix(o.Name, q.Prefix); name != "" || o.Size > 0 { // an empty object "a/" only marks its folder
+			list = append(list, Entry{Path: t.pathOf(o.Name), Name: name, Size: o.Size, ModTime: time.UnixMilli(o.ModTime), VersionID: o.ETag})
+		}
+	}
+	for _, prefix := range page.CommonPrefixes {
+		name := strings.TrimSuffix(strings.TrimPrefix(prefix, q.Prefix), "/")
+		list = append(list, Entry{Path: t.pathOf(prefix), Name: name, IsDir: true})
+	}
+	slices.SortFunc(list, func(x, y Entry) int { return strings.Compare(x.Path, y.Path) })
+	if len(list) > 0 {
+		list[len(list)-1].HasMore = page.Next != ""
+	}
+	return list, err
+}
+
+// Open implements [Tree].
+func (t bucketTree) Open(ctx context.Context, path string, _ bool) (io.ReadCloser, int64, error) {
+	o, f, err := t.buckets.OpenObject(ctx, t.bucket, t.objectNameOf(path))
+	if err != nil {
+		return nil, 0, err
+	}
+	return objectReader{f}, o.Size, nil
+}
+
+// objectReader reads an object, and returns the errors of package space.
+type objectReader struct{ io.ReadSeekCloser }
+
+// Read implements [io.Reader].
+func (r objectReader) Read(b []byte) (int, error) {
+	n, err := r.ReadSeekCloser.Read(b)
+	return n, spaceprovider.TranslateNodeError(err)
+}
