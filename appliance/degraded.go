@@ -128,7 +128,7 @@ func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 // cannot operate normally.
 func (m *machine) degradedPageHandler() func(http.ResponseWriter, *http.Request, degraded.Reason) {
 	server := sync.OnceValues(func() (*web.DegradedServer, error) { // created on first use, because most boxes are never degraded
-		cfg := web.DegradedConfig{BoxName: m.identityRecord.Get().Name, BootsFromSDCard: m.cfg.BootDir != "", Unlock: m.unlock, Logger: m.log}
+		cfg := web.DegradedConfig{BoxName: m.identityRecord.Get().Name, BootsFromSDCard: m.cfg.BootDir != "", Unlock: m.unlock, KeeperNames: m.keeperNames, Logger: m.log}
 		if m.wifiController != nil {
 			cfg.WifiController = m.wifiController
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/circle"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
@@ -38,6 +39,14 @@ func (a *Appliance) setRestartTurn(ctx context.Context, acquire bool) error {
 	if !acquire {
 		return a.circle.SetSoftwareUpdateLock(ctx, time.Time{})
 	}
+	err := a.acquireRestartTurn(ctx)
+	if errors.Is(err, circle.ErrOtherBoxUpdating) || errors.Is(err, update.ErrReleaseOnTrial) || errors.Is(err, update.ErrInstallInProgress) {
+		return errors.Join(disklock.ErrTurnTaken, err)
+	}
+	return err
+}
+
+func (a *Appliance) acquireRestartTurn(ctx context.Context) error {
 	release := func() {}
 	if u := a.releaseManager.Updater; u != nil {
 		if _, err := u.OnTrial(); err != nil {

@@ -82,6 +82,9 @@ func (s *supervisor) runTrialStart(ctx context.Context) error {
 	})
 }
 
+// keeperNames returns the names of the keepers whose passwords unlock the box.
+func (m *machine) keeperNames() []string { return disklock.KeeperNames(m.cfg.StateDir) }
+
 // unlock unlocks a locked box with a password, a recovery code or the disk key.
 func (m *machine) unlock(ctx context.Context, secret string) error {
 	if m.unlocker == nil || m.unlocker.Load() == nil {

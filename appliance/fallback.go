@@ -92,7 +92,7 @@ func (f *fallbackServer) services() []service {
 		list = append(list, f.httpService(f.httpListener, f.networkHandler()))
 	}
 	if f.socketListener != nil {
-		local := apiserver.DegradedAPI{BoxInfo: f.BoxInfo, Unlock: f.unlock, Reset: func() error { return f.archiveAndReset(f.DegradedReason()) }, Logger: f.log}
+		local := apiserver.DegradedAPI{BoxInfo: f.BoxInfo, Unlock: f.unlock, KeeperNames: f.keeperNames, Reset: func() error { return f.archiveAndReset(f.DegradedReason()) }, Logger: f.log}
 		list = append(list, f.httpService(f.socketListener, f.withSystemAPI(unknownStatus, allowSocketClient, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			local.Handler(f.DegradedReason()).ServeHTTP(w, r)
 		}))))

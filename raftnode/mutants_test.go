@@ -57,6 +57,8 @@ var mutants = []mutant{
 	{name: "mirror a disk key within one house", failingTest: "TestPeerKeys_Mirror", testPackage: "../appliance/system/disklock", mutation: skipStatement},
 	{name: "hand over a disk key without checking the router tag", failingTest: "TestPeerKeys_DecisionTable", testPackage: "../appliance/system/disklock", mutation: forceCondition},
 	{name: "erase the clear key without proof that another house can help", failingTest: "TestClearKeyRule", testPackage: "../appliance/system/disklock", mutation: forceCondition},
+	{name: "reserve no key slot for another house", failingTest: "TestChooseKeepers", testPackage: "../appliance/system/disklock", mutation: skipStatement},
+	{name: "lock a box again that was unlocked by hand", failingTest: "TestUnlocker_KeepsBoxUnlockedInAutomaticMode", testPackage: "../appliance/system/disklock", mutation: skipStatement},
 	{name: "remove the clear key without overwriting it", failingTest: "TestErase_OverwritesTheBlocksOfEveryKeyWritten", testPackage: "../provision/statedir/clearkey", mutation: `os.Remove(path)`},
 	{name: "leave the box key outside the encrypted directory", failingTest: "TestMigration_ResumesAfterEveryOperation", testPackage: "../appliance/system/disklock/datadir", mutation: `if e.Name() == "box.key" { continue }`},
 	{name: "reuse replica IDs after losing the record of used IDs", failingTest: "TestRecovery_OneOfTwoBoxesLosesAllStates", testPackage: "../appliance/appliancetest", mutation: forceCondition},

@@ -52,6 +52,7 @@ func (s lockStory) mustStartWithoutHelp(b *appliancetest.Box) {
 
 func TestEncryption_SurvivorOpensWithEitherPasswordOrCode(t *testing.T) {
 	withLockedBoxes(t, func(s lockStory) {
+		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways))
 		s.oak.Destroy()
 		for _, secret := range []string{appliancetest.PasswordFor("bert"), appliancetest.PasswordFor("ada"), strings.ToUpper(s.code)} {
 			s.powerCycle(s.mill)
@@ -59,6 +60,7 @@ func TestEncryption_SurvivorOpensWithEitherPasswordOrCode(t *testing.T) {
 			s.unlockWith(s.mill, secret)
 		}
 		time.Sleep(time.Minute)
+		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeFriends))
 		must(s.t, s.mill.Circle().TakeOver(s.t.Context(), []string{"Oak Lane"}, "bert", appliancetest.PasswordFor("bert")))
 		s.mill.WaitForLockState(disklock.StateAlone)
 		s.mustStartWithoutHelp(s.mill)
@@ -214,6 +216,7 @@ func TestEncryption_MergeKeepsOldCodeUntilNewOneIsConfirmed(t *testing.T) {
 		s.oak.Stop()
 		s.powerCycle(s.mill) // elm helps although nobody has turned locking on in its circle
 		s.mustOpen(s.mill)
+		s.mustAccept(s.mill, 3, true, "cleo")
 		elm.Stop()
 		s.powerCycle(s.mill)
 		s.unlockWith(s.mill, s.code)
@@ -222,6 +225,7 @@ func TestEncryption_MergeKeepsOldCodeUntilNewOneIsConfirmed(t *testing.T) {
 		s.oak.Start()
 		s.mustOpen(s.oak)
 		s.WaitForReplication(3, 3*time.Minute)
+		s.mill.WaitForLockState(disklock.StateLocked)
 		newCode := s.EnableLocking(elm)
 		elm.Stop()
 		s.oak.Stop()

@@ -26,6 +26,7 @@ func TestEncryption_KeySlotsFollowPasswords(t *testing.T) {
 		elm.Join(s.oak, "cleo")
 		elm.WaitForLockState(disklock.StateLocked)
 		s.WaitForReplication(3, 3*time.Minute)
+		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways))
 		s.mill.Stop()
 		time.Sleep(30 * time.Second)
 		must(s.t, s.oak.Circle().ChangePassword(s.t.Context(), "bert", appliancetest.PasswordFor("bert"), changed))
@@ -133,7 +134,7 @@ func TestEncryption_BoxAloneIsEncryptedOnlyInModeAlways(t *testing.T) {
 		s.mustStartWithoutHelp(elm)
 		elm.WaitForLockState(disklock.StateLocked)
 
-		for _, name := range []string{statedir.KeySlotsFile, statedir.PeerKeysFile, statedir.LockStateFile, statedir.ClearKeyFile} {
+		for _, name := range []string{statedir.KeySlotsFile, statedir.KeySlotNamesFile, statedir.PeerKeysFile, statedir.LockStateFile, statedir.ClearKeyFile} {
 			if _, err := os.Stat(filepath.Join(s.oak.StateDir, name)); err == nil {
 				s.t.Errorf("a circle without locking has the file %s", name)
 			}

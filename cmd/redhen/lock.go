@@ -99,6 +99,9 @@ func (a *app) lockStatusCommand() *cobra.Command {
 						fmt.Fprintf(w, "  %d %% done\n", b.Percent)
 					}
 				}
+				if s.Enabled && len(s.UnlockedBy) > 0 {
+					fmt.Fprintf(w, "\n%s\n", disklock.PasswordHint(i18n.English(), s.UnlockedBy))
+				}
 				for _, r := range s.Requests {
 					fmt.Fprintf(w, "\n%s\n  If its keeper still has it: redhen lock approve %s --keeper LOGIN\n", r.Message, r.ID)
 				}

@@ -16,6 +16,7 @@ const (
 	WipeDir             = "wipe"
 
 	KeySlotsFile       = "key-slots"
+	KeySlotNamesFile   = "key-slot-names"
 	PeerKeysFile       = "peer-keys"
 	ClearKeyFile       = "clear-key"
 	BackupClearKeyFile = "clear-key.backup"

@@ -126,6 +126,7 @@ func FileKinds() []FileKind {
 		{Name: "language", PathPattern: SetupLanguageFile, Description: "the language in which the keeper set up the box", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},
 
 		{Name: "key slots", PathPattern: KeySlotsFile, Description: "the disk key, wrapped by each password and by the recovery code", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
+		{Name: "key slot names", PathPattern: KeySlotNamesFile, Description: "the names of the keepers whose passwords unlock the box", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "peer keys", PathPattern: PeerKeysFile, Description: "the disk keys of the boxes in other houses", BackupPolicy: BackedUpPermanent, isNeededWhileLocked: true},
 		{Name: "clear key", PathPattern: ClearKeyFile + "*", Description: "a copy of the disk key, while the box must start without help", isNeededWhileLocked: true},
 		{Name: "encryption state", PathPattern: LockStateFile, Description: "what the box remembers about unlocking between starts", BackupPolicy: BackedUpRemovable, isNeededWhileLocked: true},

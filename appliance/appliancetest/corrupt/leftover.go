@@ -92,6 +92,7 @@ func leftoverRecipes() map[string]leftoverRecipe {
 		"socket":        {content: "no socket"},
 
 		"key slots":        {content: record()},
+		"key slot names":   {content: record()},
 		"peer keys":        {content: record()},
 		"clear key":        {pathTemplate: statedir.ClearKeyFile, content: "half a key"},
 		"disk key":         {content: "half a key"},

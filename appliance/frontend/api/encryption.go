@@ -11,17 +11,20 @@ type LockStatus struct {
 	Enabled  bool            `json:"enabled"`  // a keeper has turned encryption on
 	Boxes    []BoxLockStatus `json:"boxes"`    // the active boxes, as each last reported
 	Requests []PendingUnlock `json:"requests"` // the locked boxes that wait for a keeper's approval
+
+	UnlockedBy []string `json:"unlockedBy,omitempty"` // names of the keepers whose passwords unlock the box that answers
 }
 
 // BoxLockStatus says whether disk encryption protects a box.
 type BoxLockStatus struct {
-	ID      ident.BoxID `json:"id"`
-	Name    string      `json:"name"`
-	Mode    string      `json:"mode"`              // "friends", "always" or "never"
-	State   string      `json:"state"`             // "locked" if the box is protected, otherwise the reason why not
-	Unwiped bool        `json:"unwiped,omitempty"` // the box is locked, but its free space may hold old data
-	Percent int         `json:"percent,omitempty"` // progress of the migration of the box that answers
-	Message string      `json:"sentence"`          // the state and any advice, in English
+	ID       ident.BoxID `json:"id"`
+	Name     string      `json:"name"`
+	Mode     string      `json:"mode"`               // "friends", "always" or "never"
+	State    string      `json:"state"`              // "locked" if the box is protected, otherwise the reason why not
+	Unwiped  bool        `json:"unwiped,omitempty"`  // the box is locked, but its free space may hold old data
+	WaitsFor string      `json:"waitsFor,omitempty"` // "other-house", "router", "confirmation", "turn", "majority" or "restart"
+	Percent  int         `json:"percent,omitempty"`  // progress of the migration of the box that answers
+	Message  string      `json:"sentence"`           // the state and any advice, in English
 }
 
 // PendingUnlock describes a locked box that waits for a keeper's approval.

@@ -167,7 +167,7 @@ type Field struct {
 //   - "complete=…": the autocomplete attribute.
 //   - "accept=…": the accepted file types.
 //   - "label=…" and "hint=…": message keys for the label and the hint.
-//   - "said=…": a literal label.
+//   - "said=…" and "hint-text=…": a literal label and a literal hint.
 //   - "value=…": the initial value, which applies until the form is submitted.
 //   - "plain": no hint.
 //   - "focus": the field has the focus when the page opens.
@@ -209,6 +209,8 @@ func (f *Field) applyOption(w *i18n.Translator, option string) error {
 		f.Label = w.Translate(value)
 	case "hint":
 		f.Hint = w.Translate(value)
+	case "hint-text":
+		f.Hint = value
 	case "value":
 		f.Value = value
 	case "focus":

@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/disklock"
 	"redhen/provision/p2p/lan"
 	"redhen/provision/roster"
 )
@@ -25,6 +26,8 @@ type DegradedConfig struct {
 	Logger          *slog.Logger
 	// Unlock tries a password, the recovery code or the disk key. It is required if the box is locked.
 	Unlock func(ctx context.Context, secret string) error
+	// KeeperNames returns whose passwords unlock the box. It is required if the box is locked.
+	KeeperNames func() []string
 }
 
 // DegradedServer serves the pages of a box that cannot operate. Clients on the box's setup hotspot
@@ -115,6 +118,7 @@ type degradedBody struct {
 	BoxName                                          string
 	BootsFromSDCard, CanReadFiles, OfferFactoryReset bool
 	OfferUnlock                                      bool
+	PasswordHint                                     string
 	Percent                                          int
 }
 
@@ -131,6 +135,9 @@ func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason, f
 	body.OfferUnlock, body.Percent = reason.Code == degraded.CodeLocked, reason.Percent
 	if !isHomeRequest(q) {
 		body.BoxName, body.TechnicalDetails, body.OfferUnlock = "", nil, false
+	}
+	if body.OfferUnlock {
+		body.PasswordHint = disklock.PasswordHint(q.Translator, s.cfg.KeeperNames())
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
 	if !f.Failed() {

@@ -17,7 +17,7 @@ import (
 
 func serveDegraded(t *testing.T, reason degraded.Reason, r *http.Request, unlock func(context.Context, string) error) *httptest.ResponseRecorder {
 	t.Helper()
-	s, err := NewDegradedServer(DegradedConfig{Logger: slog.New(slog.DiscardHandler), Unlock: unlock})
+	s, err := NewDegradedServer(DegradedConfig{Logger: slog.New(slog.DiscardHandler), Unlock: unlock, KeeperNames: func() []string { return []string{"Anna", "<b>Ben"} }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,6 +48,19 @@ func TestLockedPage_TriesSecretOnlyFromItsOwnFormAtHome(t *testing.T) {
 		if w.Code != c.wantStatus || (tried == " sesame ") != (c.wantStatus != 503) || strings.Contains(w.Body.String(), "sesame") {
 			t.Errorf("%s: status %d, want %d; tried %q\n%s", name, w.Code, c.wantStatus, tried, w.Body)
 		}
+	}
+}
+
+func TestLockedPage_NamesKeepersOnlyAtHomeAndWarnsOfReset(t *testing.T) {
+	for from, isHome := range map[string]bool{"192.168.1.7:1234": true, "198.51.100.9:1234": false} {
+		r := httptest.NewRequest("GET", "/", nil)
+		r.RemoteAddr = from
+		body := serveDegraded(t, degraded.Reason{Code: degraded.CodeLocked}, r, nil).Body.String()
+		if strings.Contains(body, "Anna") != isHome || strings.Contains(body, "Anna and &lt;b&gt;Ben") != isHome {
+			t.Errorf("from %s: %s", from, body)
+		}
+		pagetest.Want(t, body, "@stuck.locked.reset")
+		pagetest.WantNo(t, body, "@new.files.text~restored automatically")
 	}
 }
 

@@ -80,8 +80,8 @@ func (m *Manager) EnsureRecoveryCode(ctx context.Context) (string, error) {
 }
 
 // Enable confirms the new or the current recovery code, given its last group or all of it. That
-// revokes all other codes. If locking is off, Enable turns it on, and the password of the keeper by
-// then opens every box.
+// revokes all other codes. If locking is off, Enable turns it on. The password of the keeper by
+// then opens every box, for as long as that person is a keeper.
 func (m *Manager) Enable(ctx context.Context, by ident.AccountID, lastGroup string) error {
 	var event string
 	err := m.updatePolicy(ctx, func(p *policy) error {

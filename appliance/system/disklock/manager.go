@@ -5,7 +5,7 @@
 // # Terms
 //
 //   - The disk key encrypts the data directory of one box. It never changes.
-//   - A key slot is the disk key, encrypted with a password or with the circle's recovery code.
+//   - A key slot is the disk key, encrypted with a keeper's password or the circle's recovery code.
 //   - The clear key is an unencrypted copy of the disk key. While it exists, the box is not locked.
 //   - The unlock identity is the network key of a locked box, whose box key is encrypted.
 //   - A router tag is a keyed hash of the router's hardware address. It shows that a box is at home.
@@ -47,6 +47,9 @@ const (
 // ErrRestartToMigrate means that the box must close its storage and call [Unlocker.Migrate].
 var ErrRestartToMigrate = fmt.Errorf("migrate to encrypted storage: %w", raftnode.ErrRestartRequired)
 
+// ErrTurnTaken means that an update, or the restart of another box, must finish first.
+var ErrTurnTaken = errors.New("box must wait for its turn to restart")
+
 // Machine is what both a running and a locked box provide. All fields are required.
 type Machine struct {
 	StateDir   string
@@ -65,6 +68,7 @@ type Config struct {
 	// IsRestricted reports whether the box runs in a mode in which it cannot use its circle state.
 	IsRestricted func() bool
 	// SetRestartTurn acquires or releases the right to restart, which one box has at a time.
+	// Its errors include [ErrTurnTaken].
 	SetRestartTurn func(ctx context.Context, acquire bool) error
 	// MigrationErr is the error of the [Unlocker.Migrate] that preceded this start.
 	MigrationErr error
@@ -89,6 +93,8 @@ type Manager struct {
 	tagHashes     [][32]byte
 	isHelped      bool      // the last check got the right answer
 	helpedAt      time.Time // the last right answer, or the start
+	helpDetail    string    // why the last check failed
+	turnDetail    string    // why the last round could not take the turn to restart
 	nextCheck     time.Time
 	checkDelay    time.Duration
 	holdsClearKey bool // the next start needs the clear key

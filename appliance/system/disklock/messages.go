@@ -9,9 +9,22 @@ import (
 	"redhen/board/disk"
 )
 
+// WrongSecretError adds the [KeeperNames] to an [ErrWrongSecret], for clients without a form.
+type WrongSecretError struct {
+	Err     error
+	Keepers []string
+}
+
+func (e *WrongSecretError) Error() string { return e.Err.Error() }
+func (e *WrongSecretError) Unwrap() error { return e.Err }
+
 // ExplainError returns the stable code and the user-facing message of an error of this package. It
 // returns empty strings for any other error.
 func ExplainError(tr *i18n.Translator, err error) (code, message string) {
+	if wrong, ok := errors.AsType[*WrongSecretError](err); ok {
+		code, message = ExplainError(tr, wrong.Err)
+		return code, message + " " + PasswordHint(tr, wrong.Keepers)
+	}
 	switch {
 	case errors.Is(err, errMistypedCode):
 		return "wrong-secret", tr.Translate("lock.code.mistyped")
@@ -37,6 +50,17 @@ func Warnings(tr *i18n.Translator) (paragraphs []string) {
 	return paragraphs
 }
 
+// PasswordHint says whose passwords open a box, given the result of [KeeperNames].
+func PasswordHint(tr *i18n.Translator, keepers []string) string {
+	if len(keepers) == 0 {
+		return tr.Translate("lock.secret.hint")
+	}
+	return tr.Translate("lock.secret.keepers", "n", len(keepers), "names", tr.JoinList(keepers))
+}
+
+// KeeperNames returns the [KeeperNames] of this box.
+func (m *Manager) KeeperNames() []string { return KeeperNames(m.cfg.StateDir) }
+
 // Describe says that encryption protects the box, or why it does not.
 func (b BoxStatus) Describe(tr *i18n.Translator) string {
 	key := "lock.state." + string(b.State)
@@ -45,10 +69,14 @@ func (b BoxStatus) Describe(tr *i18n.Translator) string {
 	} else if !tr.HasMessage(key) {
 		key = "lock.state.unknown" // a newer release has reported the state
 	}
-	if b.IsOffline {
-		return tr.Translate("lock.offline", "state", tr.Translate(key))
+	text := tr.Translate(key)
+	if cause := b.WaitsFor(); cause != "" {
+		text += " " + tr.Translate("lock.waits."+cause)
 	}
-	return tr.Translate(key)
+	if b.IsOffline {
+		return tr.Translate("lock.offline", "state", text)
+	}
+	return text
 }
 
 // Advice returns what a keeper needs to know to fix the state of b, and any command to run on its
@@ -57,6 +85,10 @@ func (m *Manager) Advice(tr *i18n.Translator, b BoxStatus) (text, command string
 	switch {
 	case b.Detail == DetailUnwiped:
 		return tr.Translate("lock.fix.wipe"), "sudo redhen lock wipe"
+	case b.Detail == DetailNoRouter:
+		return tr.Translate("lock.fix.router"), ""
+	case b.WaitsFor() != "":
+		return "", ""
 	case b.State != StateUnsupported:
 		return b.Detail, ""
 	case b.Detail == DetailSpansDisks:

@@ -13,11 +13,10 @@ import (
 
 	"redhen/appliance/system/disklock/datadir"
 	"redhen/board/disk/fscrypt"
-	"redhen/provision/ident"
 	"redhen/provision/p2p/unlock"
+	"redhen/provision/roster"
 	"redhen/provision/statedir"
 	"redhen/provision/statedir/clearkey"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // reconcile does whatever is due. Every step can be repeated. No failure skips the decision about
@@ -46,13 +45,24 @@ func (m *Manager) reconcile(ctx context.Context) error {
 		return nil // a step that a shutdown has interrupted is no reason to write the clear key
 	}
 	c.err = cmp.Or(c.err, m.migrationErr(c.stage))
+	isReady := v.level >= formatLevel && m.isReadyToMigrate(c)
+	if isReady {
+		c.err, c.turnDetail = settingsErr, m.turnDetail
+	}
 	record, keyErr := m.applyClearKeyRule(c)
 	if record.Escrow.Key == nil {
 		record.Escrow = v.records[self].Escrow // this may be the last copy of the key
 	}
 	err := errors.Join(settingsErr, keyErr, m.publish(ctx, v, self, record), m.deleteStolenKeys(ctx, v), m.logQueuedEvents(ctx), m.releaseTurn(ctx))
-	if err == nil && v.level >= formatLevel && m.isReadyToMigrate(c) {
-		return m.takeTurn(ctx)
+	if m.turnDetail = ""; !isReady {
+		return err
+	}
+	if err == nil {
+		err = m.takeTurn(ctx)
+	}
+	m.turnDetail = DetailNoQuorum // what else fails here is a change of the circle state
+	if errors.Is(err, ErrTurnTaken) {
+		m.turnDetail = DetailTurnTaken
 	}
 	return err
 }
@@ -102,9 +112,13 @@ func (m *Manager) updateSlots(ctx context.Context, v circleView) error {
 	if me, ok := v.roster.Box(m.cfg.Host.Self()); ok {
 		m.slots.setCodes(*m.key, v.roster.Circle(), v.policy)
 		m.slots.RelayCredentials = m.cfg.Host.UnlockRelayCredentials(m.slots.identity().BoxID())
-		if records := m.passwordRecords(me.KeeperID, m.settings.Load().EnabledBy); len(records) > 0 {
-			if err := m.slots.setPasswords(ctx, m.cfg.Hasher, *m.key, records); err != nil {
+		if keepers, ok := m.keeperAccounts(v.roster, me); ok {
+			names, err := m.slots.setKeepers(ctx, m.cfg.Hasher, *m.key, keepers)
+			if err != nil {
 				return err
+			}
+			if err := store(m.cfg.StateDir, statedir.KeySlotNamesFile, names); err != nil { // the slots work without names
+				m.cfg.Logger.Warn("cannot store the names of the key slots", "err", err)
 			}
 		}
 	}
@@ -112,21 +126,6 @@ func (m *Manager) updateSlots(ctx context.Context, v circleView) error {
 		return ErrNoCode
 	}
 	return store(m.cfg.StateDir, statedir.KeySlotsFile, m.slots)
-}
-
-func (m *Manager) passwordRecords(ids ...ident.AccountID) (records [][]byte) {
-	err := m.cfg.Node.ViewCircleState(func(v circlestate.View) error {
-		for _, id := range slices.Compact(ids) {
-			if a, _ := v.Account(id); len(a.PasswordRecord) > 0 {
-				records = append(records, a.PasswordRecord)
-			}
-		}
-		return v.Err()
-	})
-	if err != nil {
-		return nil
-	}
-	return records
 }
 
 // checkHelpIfDue finds out whether another house would unlock this box. After a change of key or
@@ -144,7 +143,19 @@ func (m *Manager) checkHelpIfDue(ctx context.Context, v circleView) {
 		return
 	}
 	m.checkDelay = backOff(m.checkDelay)
-	m.nextCheck = time.Now().Add(m.checkDelay)
+	m.nextCheck, m.helpDetail = time.Now().Add(m.checkDelay), m.explainFailedCheck(v)
+}
+
+// explainFailedCheck returns the [BoxStatus.Detail] that says why no other house has sent the key.
+func (m *Manager) explainFailedCheck(v circleView) string {
+	connected := m.connectedBoxes()
+	switch {
+	case !slices.ContainsFunc(v.helpers(m.cfg.Host.Self()), func(b roster.Box) bool { return slices.Contains(connected, b.ID) }):
+		return DetailNoHouseOnline
+	case m.routerTag == nil:
+		return DetailNoRouter
+	}
+	return DetailKeyUnconfirmed
 }
 
 func (m *Manager) refreshRouterTag(ctx context.Context) {
@@ -175,7 +186,7 @@ func (m *Manager) askHelpers(ctx context.Context, v circleView) bool {
 
 // applyClearKeyRule writes or erases the clear key, and returns the record that reports the result.
 func (m *Manager) applyClearKeyRule(c conditions) (r boxRecord, err error) {
-	c.isHelped, c.unhelpedFor = m.isHelped, time.Since(m.helpedAt)
+	c.isHelped, c.unhelpedFor, c.helpDetail = m.isHelped, time.Since(m.helpedAt), m.helpDetail
 	c.isWiped = m.cfg.DataDir.IsWiped()
 	c.hasClearKey, c.holdsClearKey = clearkey.Exists(m.cfg.StateDir), m.holdsClearKey
 	r = boxRecord{Mode: c.Mode, IsEncrypted: c.stage != datadir.Unencrypted, HasFormerCode: len(m.slots.Codes) > 1}
@@ -192,7 +203,7 @@ func (m *Manager) applyClearKeyRule(c conditions) (r boxRecord, err error) {
 	}
 	if last := m.report.Load(); last != nil && last.State == StateFailed && r.State == StateFailed {
 		r.Detail = last.Detail // each change of the record triggers a retry, and error texts can vary
-	} else if last == nil || last.State != r.State {
+	} else if last == nil || last.State != r.State || last.Detail != r.Detail {
 		m.cfg.Logger.Info("disk lock state changed", "state", r.State, "detail", r.Detail)
 	}
 	m.report.Store(new(r))

@@ -20,6 +20,8 @@ type conditions struct {
 	unhelpedFor   time.Duration
 	hasClearKey   bool
 	holdsClearKey bool
+	helpDetail    string // why the last check failed
+	turnDetail    string // why a restart that is due has not happened
 }
 
 // wantsEncryption is false for a box alone unless its keeper insists, because encryption makes disk
@@ -39,12 +41,16 @@ func (c conditions) state() (_ State, detail string) {
 		return StateAlone, ""
 	case c.err != nil:
 		return stateForError(c.err)
-	case c.stage == datadir.Unencrypted || c.holdsClearKey:
-		return StateWaiting, ""
+	case c.holdsClearKey:
+		return StateWaiting, DetailRestartPending
+	case c.stage == datadir.Unencrypted && !c.isHelped && c.Mode != ModeAlways:
+		return StateWaiting, c.helpDetail
+	case c.stage == datadir.Unencrypted:
+		return StateWaiting, c.turnDetail
 	case c.stage == datadir.Moving:
 		return StateMigrating, ""
 	case c.stage != datadir.Done:
-		return StateWiping, ""
+		return StateWiping, c.turnDetail
 	}
 	if !c.isWiped {
 		detail = DetailUnwiped
@@ -59,7 +65,7 @@ func (c conditions) state() (_ State, detail string) {
 	case !c.IsTested:
 		return StateUntested, ""
 	case c.unhelpedFor >= maxUnhelped, c.hasClearKey && !c.isHelped:
-		return StateNoHelp, ""
+		return StateNoHelp, c.helpDetail
 	}
 	return StateLocked, detail
 }

@@ -1,6 +1,7 @@
 package disklock
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
@@ -9,6 +10,7 @@ import (
 	"slices"
 
 	"golang.org/x/crypto/chacha20poly1305"
+	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/throttle"
@@ -100,14 +102,17 @@ func (k *keySlots) setCodes(key fscrypt.Key, circle ident.CircleID, p policy) {
 	k.PendingCode, _ = codeSlot(key, p.PendingCode, k.PendingCode)
 }
 
-// setPasswords replaces the password slots with one for each password record.
+// setPasswords replaces the password slots with one for each password record. It skips an
+// unreadable record, because one damaged account must not keep every box from locking.
 func (k *keySlots) setPasswords(ctx context.Context, h *account.Hasher, key fscrypt.Key, records [][]byte) error {
 	var slots []slot
 	for _, record := range records {
 		s, ok := findSlot(key, record, k.Passwords...)
 		if !ok {
 			wrappingKey, params, err := h.WrappingKey(ctx, record)
-			if err != nil {
+			if errors.Is(err, account.ErrInvalidRecord) {
+				continue
+			} else if err != nil {
 				return err
 			}
 			s = newSlot(key, record, wrappingKey, params)
@@ -132,19 +137,38 @@ func (k keySlots) open(ctx context.Context, h *account.Hasher, t *throttle.Throt
 	if attempt == nil {
 		return fscrypt.Key{}, &ThrottledError{Wait: wait}
 	}
-	for _, s := range k.Passwords {
-		candidates, err := h.WrappingKeyCandidates(ctx, s.Params, secret)
-		if err != nil && !errors.Is(err, account.ErrInvalidRecord) { // the next slot may be intact
-			return fscrypt.Key{}, err
+	for pair := range slices.Chunk(k.Passwords, 2) { // a Hasher runs two hashes at once
+		var keys [2]*fscrypt.Key
+		var group errgroup.Group
+		for i, s := range pair {
+			group.Go(func() (err error) {
+				keys[i], err = s.openWithPassword(ctx, h, secret)
+				return err
+			})
 		}
-		for _, wrappingKey := range candidates {
-			if key, ok := s.open(wrappingKey); ok {
-				attempt.MarkCorrect()
-				return key, nil
-			}
+		err := group.Wait()
+		if key := cmp.Or(keys[:]...); key != nil {
+			attempt.MarkCorrect()
+			return *key, nil
+		} else if err != nil {
+			return fscrypt.Key{}, err
 		}
 	}
 	return fscrypt.Key{}, wrongSecretError(secret)
+}
+
+// openWithPassword returns neither a key nor an error if the password is wrong or the slot corrupt.
+func (s slot) openWithPassword(ctx context.Context, h *account.Hasher, password string) (*fscrypt.Key, error) {
+	candidates, err := h.WrappingKeyCandidates(ctx, s.Params, password)
+	for _, wrappingKey := range candidates {
+		if key, ok := s.open(wrappingKey); ok {
+			return &key, nil
+		}
+	}
+	if errors.Is(err, account.ErrInvalidRecord) {
+		return nil, nil
+	}
+	return nil, err
 }
 
 // identity returns the unlock identity, or the zero key if it is lost.

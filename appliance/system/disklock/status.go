@@ -45,6 +45,25 @@ const (
 	DetailSpansDisks = "spans-disks" // the state directory contains a link or a mount
 )
 
+// The values of [BoxStatus.Detail] that say what a box in [StateWaiting], [StateWiping] or
+// [StateNoHelp] waits for. They are phrases, because older releases show them to keepers unchanged.
+const (
+	DetailNoHouseOnline  = "no other house is online"
+	DetailNoRouter       = "the router's hardware address is unknown"
+	DetailKeyUnconfirmed = "no other house has confirmed the key"
+	DetailTurnTaken      = "an update or another box's restart must finish first"
+	DetailNoQuorum       = "the circle has not confirmed the restart"
+	DetailRestartPending = "the box is about to restart"
+)
+
+// WaitsFor returns the stable code of what the box waits for, or "" if it has reported no cause.
+func (b BoxStatus) WaitsFor() string {
+	return map[string]string{
+		DetailNoHouseOnline: "other-house", DetailNoRouter: "router", DetailKeyUnconfirmed: "confirmation",
+		DetailTurnTaken: "turn", DetailNoQuorum: "majority", DetailRestartPending: "restart",
+	}[b.Detail]
+}
+
 // DetailUnwiped is the [BoxStatus.Detail] of a box in [StateLocked] whose free space may still hold
 // data from before the encryption.
 const DetailUnwiped = "unwiped"
@@ -66,7 +85,7 @@ func (b BoxStatus) IsProtected() bool { return b.State == StateLocked && b.Detai
 // NeedsKeeper reports whether the box stays unprotected until a person acts, although nobody has
 // chosen that.
 func (b BoxStatus) NeedsKeeper() bool {
-	return b.Detail == DetailUnwiped ||
+	return b.Detail == DetailUnwiped || b.Detail == DetailNoRouter ||
 		slices.Contains([]State{StateUnsupported, StateNoSpace, StateUntested, StateOldRelay, StateFailed}, b.State)
 }
 

@@ -122,9 +122,13 @@ func (u *Unlocker) WantsTrial() bool {
 
 // Unlock unlocks the box with a password, a recovery code or the result of [Manager.DiskKey]. The
 // errors include [ErrWrongSecret] and [*ThrottledError].
+//
+// A box that needs a person may hold the last copy. Except in [ModeAlways], Unlock therefore writes
+// the clear key, which the [Manager] erases only once another house has shown that it can help.
 func (u *Unlocker) Unlock(ctx context.Context, secret string) error {
+	staysUnlocked := load[settings](u.machine.StateDir, statedir.LockStateFile).Mode != ModeAlways
 	if key, ok := parseKey(secret); ok {
-		if err := u.tryKey(key); !errors.Is(err, ErrWrongSecret) {
+		if err := u.tryKey(key, staysUnlocked); !errors.Is(err, ErrWrongSecret) {
 			return err
 		}
 	}
@@ -132,21 +136,28 @@ func (u *Unlocker) Unlock(ctx context.Context, secret string) error {
 	if err != nil {
 		return err
 	}
-	return u.tryKey(key)
+	return u.tryKey(key, staysUnlocked)
 }
 
-func (u *Unlocker) tryKey(key fscrypt.Key) error {
+func (u *Unlocker) tryKey(key fscrypt.Key, writesClearKey bool) error {
 	u.unlockMu.Lock()
 	defer u.unlockMu.Unlock()
 	err := u.machine.DataDir.Unlock(key)
 	if errors.Is(err, fscrypt.ErrWrongKey) {
 		return ErrWrongSecret
 	}
-	if err == nil {
-		_ = u.machine.storeKeyInside(key) // the Manager tries again and reports a failure
-		u.markUnlocked()
+	if err != nil || u.unlocked.Err() != nil { // after the first success, the Manager owns the files
+		return err
 	}
-	return err
+	if writesClearKey {
+		// mutant: lock a box again that was unlocked by hand
+		if err := clearkey.Write(u.machine.StateDir, key); err != nil {
+			u.machine.Logger.Warn("the next start may need a password again", "err", err)
+		}
+	}
+	_ = u.machine.storeKeyInside(key) // the Manager tries again and reports a failure
+	u.markUnlocked()
+	return nil
 }
 
 // Wait asks the other members for the disk key and answers their requests, until the box is
@@ -197,7 +208,7 @@ func (u *Unlocker) handleResponse(from ident.BoxID, r unlock.Response) (done boo
 	if !ok {
 		return false
 	}
-	if err := u.tryKey(key); err != nil {
+	if err := u.tryKey(key, false); err != nil {
 		log.Warn("cannot use the disk key from another box", "err", err)
 		return false
 	}

@@ -3,23 +3,27 @@ package apiserver
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net/http"
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/disklock"
 )
 
 // DegradedAPI is the API of a box that cannot operate. It describes the box and resets it on
-// request. It answers all other requests with the reason for the failure. All fields except FullAPI
-// and Unlock are required.
+// request. It answers all other requests with the reason for the failure. All fields except FullAPI,
+// Unlock and KeeperNames are required.
 type DegradedAPI struct {
 	BoxInfo func() api.BoxInfo
 	Reset   func() error
 	FullAPI http.Handler                                   // serves read requests if the box's files are still readable
 	Unlock  func(ctx context.Context, secret string) error // required if the box is locked
 	Logger  *slog.Logger
+
+	KeeperNames func() []string // whose passwords unlock the box; required if the box is locked
 }
 
 // Handler returns the HTTP handler for a box that is degraded for the given reason.
@@ -36,6 +40,9 @@ func (a DegradedAPI) Handler(reason degraded.Reason) http.Handler {
 			err := decodeRequest(r, &in)
 			if err == nil {
 				err = a.Unlock(r.Context(), in.Secret)
+			}
+			if errors.Is(err, disklock.ErrWrongSecret) {
+				err = &disklock.WrongSecretError{Err: err, Keepers: a.KeeperNames()}
 			}
 			srv.writeResponse(w, nil, err)
 		})

@@ -46,12 +46,12 @@ func (s *server) handleLockStatus(*http.Request) (any, error) {
 		return nil, circle.ErrNoCircle
 	}
 	status, tr := s.DiskLock.Status(), i18n.English()
-	out := api.LockStatus{Enabled: status.Enabled, Boxes: []api.BoxLockStatus{}, Requests: []api.PendingUnlock{}}
+	out := api.LockStatus{Enabled: status.Enabled, Boxes: []api.BoxLockStatus{}, Requests: []api.PendingUnlock{}, UnlockedBy: s.DiskLock.KeeperNames()}
 	for _, b := range status.Boxes {
 		advice, command := s.DiskLock.Advice(tr, b)
 		message := strings.TrimSpace(b.Describe(tr) + " " + advice + " " + command)
 		out.Boxes = append(out.Boxes, api.BoxLockStatus{
-			ID: b.Box, Name: b.BoxName, Mode: string(b.Mode), State: string(b.State),
+			ID: b.Box, Name: b.BoxName, Mode: string(b.Mode), State: string(b.State), WaitsFor: b.WaitsFor(),
 			Unwiped: b.Detail == disklock.DetailUnwiped, Percent: s.DiskLock.Percent(b), Message: message,
 		})
 	}

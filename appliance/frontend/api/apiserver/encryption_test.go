@@ -12,7 +12,7 @@ import (
 )
 
 func TestDegradedAPI_UnlocksOnlyALockedBox(t *testing.T) {
-	server := apiserver.DegradedAPI{Unlock: func(_ context.Context, secret string) error {
+	server := apiserver.DegradedAPI{KeeperNames: func() []string { return []string{"Anna", "Ben"} }, Unlock: func(_ context.Context, secret string) error {
 		if secret != "sesame" {
 			return disklock.ErrWrongSecret
 		}
@@ -24,6 +24,7 @@ func TestDegradedAPI_UnlocksOnlyALockedBox(t *testing.T) {
 	}{
 		{degraded.CodeLocked, "/v1/unlock", `{"secret":"sesame"}`, "{}"},
 		{degraded.CodeLocked, "/v1/unlock", `{"secret":"barley"}`, `"wrong-secret"`},
+		{degraded.CodeLocked, "/v1/unlock", `{"secret":"barley"}`, "Anna and Ben"},
 		{degraded.CodeLocked, "/v1/unlock", `sesame`, `"bad-request"`},
 		{degraded.CodeLocked, "/v1/lock/code", `{}`, "run redhen unlock"},
 		{degraded.CodeEncrypting, "/v1/unlock", `{"secret":"sesame"}`, `"encrypting"`},

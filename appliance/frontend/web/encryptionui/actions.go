@@ -40,7 +40,7 @@ func (p *Pages) actions() []action {
 			return finish(q, "lock.approve.done", p.Manager.Approve(q.UserSession.Account, ident.BoxID(f.Get("box"))))
 		}},
 		{"check", "lock.check", "lock.check.text", "lock.continue", func(q *page.Request, f *page.Form) error {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), time.Minute) // on a small board, the key slots outlast the commit timeout
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), 3*time.Minute) // on a small board, the key slots outlast the commit timeout
 			defer cancel()
 			return finish(q, "lock.check.done", p.Manager.CheckSecret(ctx, f.Get("password")))
 		}},
@@ -101,6 +101,8 @@ type actionBody struct {
 	Modes      []disklock.Mode
 	Mode       disklock.Mode // the selected mode
 	Box        ident.BoxID   // the box to approve
+
+	PasswordHint string
 }
 
 func (p *Pages) renderAction(q *page.Request, a action, f *page.Form) error {
@@ -113,6 +115,8 @@ func (p *Pages) renderAction(q *page.Request, a action, f *page.Form) error {
 	case "mode":
 		body.Modes = []disklock.Mode{disklock.ModeFriends, disklock.ModeAlways, disklock.ModeNever}
 		body.Mode = cmp.Or(disklock.Mode(f.Get("mode")), p.Manager.BoxStatus(q.BoxID).Mode, disklock.ModeFriends)
+	case "check":
+		body.PasswordHint = disklock.PasswordHint(q.Translator, p.Manager.KeeperNames())
 	case "approve":
 		i := slices.IndexFunc(s.Requests, func(r disklock.Request) bool { return string(r.Box) == f.Get("box") })
 		if i < 0 {
