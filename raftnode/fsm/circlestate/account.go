@@ -6,6 +6,10 @@ import (
 	"redhen/provision/ident"
 )
 
+// inviteRemovalMinFormatLevel is the format level from which a user's open invites end with the
+// account.
+const inviteRemovalMinFormatLevel = 4
+
 // createAccount creates an account and, if space is not nil, the account's personal space.
 func (t *txn) createAccount(a Account, space *SpaceSpec) ResultCode {
 	switch {
@@ -116,6 +120,11 @@ func (r *RemoveAccount) apply(t *txn) ResultCode {
 		t.delete(sideChoiceKey(a.ID))
 		t.removeFromAllSpaces(a)
 		(&DropSealedValue{Name: AccountSealedPrefix(a.ID)}).apply(t)
+	}
+	for _, i := range t.Invites() {
+		if i.InvitedBy == a.ID && t.FormatLevel() >= inviteRemovalMinFormatLevel {
+			t.dropInvite(i.SecretHash, true)
+		}
 	}
 	a.IsRemoved, a.PasswordRecord, a.SealedKeeperKey, a.AppPasswords, a.Passkeys = true, nil, nil, nil, nil
 	a.SessionEpoch++

@@ -3,10 +3,10 @@ package circlestate
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"redhen/provision/ident"
 	"redhen/provision/roster"
+	"redhen/raftnode/fsm/datakind"
 	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/storage/kv"
 )
@@ -173,12 +173,5 @@ func (t *txn) dropOldCircleRecords() {
 	for key := range t.r.Scan([]byte{tableSideChoices}, nil) { // a choice to leave the old circle does not apply to this one
 		t.delete(slices.Clone(key))
 	}
-	n := t.readSealedTotals()
-	for _, name := range t.SealedValueNames("value") {
-		if old, _ := t.SealedValue(name); !strings.HasPrefix(name, AccountSealedPrefix("")) {
-			n.ValueCount, n.ValueBytes = n.ValueCount-1, n.ValueBytes-int64(len(old.Value))
-			t.delete(sealedValueKey(name))
-		}
-	}
-	t.putSealedTotals(n)
+	t.dropSealedValues(slices.DeleteFunc(t.SealedValueNames("value"), func(name string) bool { return datakind.OfSealedValue(name).Split == datakind.Kept }))
 }

@@ -39,6 +39,9 @@ func (c *Command) RequiredLevel() uint64 {
 	case *Takeover:
 		return a.requiredLevel()
 	case *ReviewCredential:
+		if a.Ref.Kind == CredClientSecret {
+			return SecretOriginMinFormatLevel
+		}
 		return CredentialOriginLevel
 	case *SetBucket:
 		return BucketMinFormatLevel

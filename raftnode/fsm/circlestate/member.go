@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"redhen/provision/ident"
+	"redhen/raftnode/fsm/datakind"
 )
 
 // MaxMembers is the maximum number of members of a space, not counting its owner.
@@ -92,7 +93,7 @@ func (v View) SpacesOf(account ident.AccountID) []Space {
 	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return s.PermissionOf(account) == PermissionNone })
 }
 
-// OrphanedSpaces returns the albums and sites whose owner was removed and that had no member who
+// OrphanedSpaces returns the shared spaces whose owner was removed and that had no member who
 // could inherit them. They stay until the keepers assign an owner or delete them.
 func (v View) OrphanedSpaces() []Space {
 	return slices.DeleteFunc(v.Spaces(), func(s Space) bool { return v.isActiveAccount(s.OwnerID) || v.IsPersonalSpace(s) || s.DeletedAt != 0 })
@@ -196,7 +197,7 @@ func (t *txn) removeFromAllSpaces(a Account) {
 // site or a manager of a bucket automatically.
 func (s Space) NextOwner() (ident.AccountID, bool) {
 	i := slices.IndexFunc(s.Members, func(m SpaceMember) bool { return m.Permission == PermissionManage })
-	if i < 0 && (s.Site != nil || s.Bucket != nil || len(s.Members) == 0) {
+	if i < 0 && (s.sharedKind().Removal != datakind.PassesToMember || len(s.Members) == 0) {
 		return "", false
 	}
 	return s.Members[max(i, 0)].Account, true

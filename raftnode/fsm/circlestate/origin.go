@@ -26,6 +26,10 @@ const (
 	CredInvite      CredentialKind = 5 // ID is Invite.SecretHash, and Account is empty
 	CredLink        CredentialKind = 6 // ID is ShareLink.KeyHash of a share link whose key a stolen box knew
 	CredBox         CredentialKind = 7 // ID is that of a box which was invited by a stolen box
+
+	// The following kinds require SecretOriginMinFormatLevel.
+	CredClientSecret CredentialKind = 8 // ID is Service.ClientSecretHash; Account is empty while the secret is valid
+	CredSealedValue  CredentialKind = 9 // ID is the value's name, a space and a box that wrote it; Account is empty
 )
 
 // CredentialOrigin records the box at which a credential was created, so that the credential can be
@@ -38,8 +42,8 @@ type CredentialOrigin struct {
 	// RosterLenAtCreation is the number of membership changes that the circle had when the credential was
 	// created.
 	RosterLenAtCreation uint64 `cbor:"4,keyasint,omitempty"`
-	// IsRevoked is set for an app password that was revoked because the box at which it was created
-	// was stolen. RevokedAppPasswordName is the name that the app password had.
+	// IsRevoked is set for an app password or client secret that was revoked because the box at which
+	// it was created was stolen. RevokedAppPasswordName is the name of the app password or service.
 	IsRevoked              bool   `cbor:"5,keyasint,omitempty"`
 	RevokedAppPasswordName string `cbor:"6,keyasint,omitempty"`
 }
@@ -72,8 +76,8 @@ func (v View) IsHTTPDigestHashExposed(account ident.AccountID, appPasswordID str
 }
 
 // ExposedCredentials returns the credentials that were created at a stolen box or were known to it.
-// These are the app passwords that were revoked, and all other such credentials that still exist
-// and that no keeper has reviewed.
+// These are the app passwords and client secrets that were revoked, and all other such credentials
+// that still exist and that no keeper has reviewed.
 func (v View) ExposedCredentials() (list []CredentialOrigin) {
 	r := v.Roster()
 	if r.LastLockoutRev() == 0 {
@@ -84,7 +88,7 @@ func (v View) ExposedCredentials() (list []CredentialOrigin) {
 			list = append(list, o)
 		}
 	}
-	return list
+	return append(list, v.clientSecretsOfUnknownOrigin()...)
 }
 
 func (v View) credentialExists(ref CredentialRef) bool {
@@ -159,7 +163,7 @@ func (a Account) credentialRefs() (list []CredentialRef) {
 }
 
 func (r CredentialRef) check() error {
-	if r.Kind < CredAccount || r.Kind > CredBox || len(r.ID) > 255 || r.Kind == CredLink && len(r.ID) != 32 {
+	if r.Kind < CredAccount || r.Kind > CredClientSecret || len(r.ID) > 255 || r.Kind == CredLink && len(r.ID) != 32 {
 		return errors.New("invalid credential reference")
 	}
 	return checkHexID(string(r.Account))

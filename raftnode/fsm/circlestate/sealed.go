@@ -162,13 +162,21 @@ func (p *PutSealedValue) apply(t *txn) ResultCode {
 		return LimitReached
 	}
 	t.putSealedTotals(n)
+	t.recordSealedWriter(p.Name)
 	t.put(sealedValueKey(p.Name), SealedValue{Value: p.Value, WrittenAt: t.cmd.Time, ModifiedAtIndex: t.logIndex})
 	return Done
 }
 
 func (d *DropSealedValue) apply(t *txn) ResultCode {
+	t.dropSealedValues(slices.Concat([]string{d.Name}, t.SealedValueNames(d.Name)))
+	return Done
+}
+
+// dropSealedValues deletes those of the named values that exist. A command may call it only once,
+// because it does not see the totals that it has written.
+func (t *txn) dropSealedValues(names []string) {
 	n := t.readSealedTotals()
-	for _, name := range slices.Concat([]string{d.Name}, t.SealedValueNames(d.Name)) {
+	for _, name := range names {
 		old, ok := t.SealedValue(name)
 		if !ok {
 			continue
@@ -176,9 +184,9 @@ func (d *DropSealedValue) apply(t *txn) ResultCode {
 		n.ValueCount--
 		n.ValueBytes -= int64(len(old.Value))
 		t.delete(sealedValueKey(name))
+		t.forgetSealedWriters(name)
 	}
 	t.putSealedTotals(n)
-	return Done
 }
 
 func (l *TakeLease) apply(t *txn) ResultCode {

@@ -30,6 +30,7 @@ func (t *txn) createSpace(n SpaceSpec) ResultCode {
 }
 
 func (t *txn) putSpace(s Space) {
+	t.trackClientSecret(s)
 	s.ModifiedAtIndex = t.logIndex
 	t.put(spaceKey(s.ID), s)
 }

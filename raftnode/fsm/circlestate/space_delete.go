@@ -79,6 +79,9 @@ func (t *txn) purgeSpace(s Space) {
 			t.delete(bytes.Clone(key))
 		}
 	}
+	if ref, has := s.clientSecretRef(); has {
+		t.deleteOrigin(ref)
+	}
 	t.releaseDomains(s)
 	t.delete(spaceKey(s.ID))
 	t.delete(spaceNameKey(s.Name))

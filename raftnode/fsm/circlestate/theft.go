@@ -9,9 +9,8 @@ import (
 	"redhen/provision/roster"
 )
 
-// revokeAfterTheft runs as part of the command that marks a box as stolen. It revokes the app
-// passwords and invites that were created at the box, and queues everything else that the box
-// created or knew for review.
+// revokeAfterTheft runs as part of the command that marks a box as stolen. It revokes the
+// credentials that were created at the box, or queues them for review, as package datakind states.
 func (t *txn) revokeAfterTheft(stolen roster.Box) {
 	if t.FormatLevel() < CredentialOriginLevel {
 		return
@@ -21,6 +20,10 @@ func (t *txn) revokeAfterTheft(stolen roster.Box) {
 	for _, a := range t.Accounts() {
 		t.revokeAppPasswords(a, stolen, house.Name)
 	}
+	if t.FormatLevel() >= SecretOriginMinFormatLevel {
+		t.revokeClientSecrets(stolen, house.Name)
+		t.revokeSealedValues(stolen, house.Name)
+	}
 	for _, i := range t.Invites() {
 		if o, _ := t.CredentialOrigin(CredentialRef{Kind: CredInvite, ID: i.SecretHash[:]}); o.Box == stolen.ID {
 			t.dropInvite(i.SecretHash, true)
@@ -28,7 +31,7 @@ func (t *txn) revokeAfterTheft(stolen roster.Box) {
 		}
 	}
 	for _, o := range scanTable[CredentialOrigin](t.View, tableCredentialOrigins) {
-		if a, ok := t.activeAccount(o.Ref.Account); ok && o.Box == stolen.ID && o.Ref.Kind != CredAppPassword {
+		if a, ok := t.activeAccount(o.Ref.Account); ok && o.Box == stolen.ID && o.Ref.Kind != CredAppPassword && !o.IsRevoked {
 			t.logEvent(credentialEvent("review-needed", o.Ref.Kind, a, stolen.Name, house.Name))
 		}
 	}
@@ -49,11 +52,11 @@ func (t *txn) revokeAppPasswords(a Account, stolen roster.Box, house string) {
 	var revoked []CredentialOrigin
 	a.AppPasswords = slices.DeleteFunc(a.AppPasswords, func(d AppPassword) bool {
 		o, _ := t.CredentialOrigin(CredentialRef{CredAppPassword, a.ID, []byte(d.ID)})
-		if o.Box == stolen.ID {
-			o.IsRevoked, o.RevokedAppPasswordName = true, d.Name
+		if o.IsRevoked = o.Box == stolen.ID && d.kind().IsRevokedAfterTheft(); o.IsRevoked {
+			o.RevokedAppPasswordName = d.Name
 			revoked = append(revoked, o)
 		}
-		return o.Box == stolen.ID
+		return o.IsRevoked
 	})
 	if len(revoked) > 0 {
 		t.putAccount(a)
@@ -64,8 +67,11 @@ func (t *txn) revokeAppPasswords(a Account, stolen roster.Box, house string) {
 	}
 }
 
+// code returns the kind as events store it.
+func (k CredentialKind) code() string { return strconv.Itoa(int(k)) }
+
 func credentialEvent(eventType string, kind CredentialKind, a Account, box, house string) Event {
-	return Event{Type: eventType, Attrs: map[string]string{"kind": strconv.Itoa(int(kind)), "name": a.LoginName, "box": box, "house": house}}
+	return Event{Type: eventType, Attrs: map[string]string{"kind": kind.code(), "name": a.LoginName, "box": box, "house": house}}
 }
 
 // ReviewCredential is a keeper's decision about one of the credentials that
@@ -73,10 +79,10 @@ func credentialEvent(eventType string, kind CredentialKind, a Account, box, hous
 type ReviewCredential struct {
 	Ref      CredentialRef   `cbor:"1,keyasint"`
 	Reviewer ident.AccountID `cbor:"2,keyasint"`
-	// ShouldRevoke invalidates the credential. An account, passkey or share link is removed. For a
-	// password, the command clears the password, ends the account's sessions, and removes the app
-	// passwords and passkeys that were created since the password was set. A box cannot be revoked
-	// this way. If ShouldRevoke is false, the credential stays valid.
+	// ShouldRevoke invalidates the credential. An account, passkey, share link or client secret is
+	// removed. For a password, the command clears the password, ends the account's sessions, and
+	// removes the app passwords and passkeys that were created since the password was set. A box
+	// cannot be revoked this way. If ShouldRevoke is false, the credential stays valid.
 	ShouldRevoke bool `cbor:"3,keyasint,omitempty"`
 }
 
@@ -85,6 +91,9 @@ func (r *ReviewCredential) check() error {
 }
 
 func (r *ReviewCredential) apply(t *txn) ResultCode {
+	if r.Ref.Kind == CredClientSecret {
+		return t.reviewClientSecret(r)
+	}
 	o, _ := t.CredentialOrigin(r.Ref)
 	box, _ := t.roster.Box(o.Box)
 	switch {

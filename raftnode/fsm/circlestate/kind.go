@@ -1,0 +1,34 @@
+package circlestate
+
+import "redhen/raftnode/fsm/datakind"
+
+// KindOfSpace returns the kind of data that a space holds.
+func (v View) KindOfSpace(s Space) *datakind.Kind {
+	if v.IsPersonalSpace(s) {
+		return datakind.Files
+	}
+	return s.sharedKind()
+}
+
+// sharedKind returns the kind of a space that is not a personal space.
+func (s Space) sharedKind() *datakind.Kind {
+	switch {
+	case s.IsService():
+		return datakind.Services
+	case s.Bucket != nil:
+		return datakind.Buckets
+	case s.Site != nil:
+		return datakind.Sites
+	}
+	return datakind.Albums
+}
+
+func (p AppPassword) kind() *datakind.Kind {
+	switch {
+	case p.AccessKey != nil:
+		return datakind.AccessKeys
+	case p.RunnerToken != nil:
+		return datakind.RunnerTokens
+	}
+	return datakind.AppPasswords
+}
