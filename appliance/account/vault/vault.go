@@ -31,6 +31,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/datakind"
 )
 
 // ErrSecretNotReceived means that no box has yet encrypted the vault's key for this box, so this
@@ -106,6 +107,9 @@ const valueNamePrefix = "value/"
 func AccountValueName(account ident.AccountID, name string) string {
 	return strings.TrimPrefix(circlestate.AccountSealedPrefix(account), valueNamePrefix) + "/" + name
 }
+
+// KindOf returns the kind of data that the named value belongs to.
+func KindOf(name string) *datakind.Kind { return datakind.OfSealedValue(valueNamePrefix + name) }
 
 // Get returns the named value. It returns fs.ErrNotExist if there is no such value, and
 // [ErrSecretNotReceived] if this box cannot decrypt it yet.

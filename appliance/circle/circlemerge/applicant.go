@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/account/vault"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
 	"redhen/provision/wire"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/datakind"
 )
 
 // mergeProtocol is the libp2p protocol with which one circle asks to merge into another. A stream
@@ -209,12 +211,15 @@ const userVaultPrefix = "account"
 // other circle in a merge.
 const maxVaultValuesSize = 512 << 10
 
-// userVaultValues returns the users' decrypted entries from the vault (the circle's store of
-// secrets), by name. An example is the address to which a user's alerts are sent.
+// userVaultValues returns the decrypted entries of the vault (the circle's store of secrets) that
+// a merge keeps, by name. An example is the address to which a user's alerts are sent.
 func (r *Coordinator) userVaultValues() map[string][]byte {
-	names, _ := r.cfg.Vault.Names(userVaultPrefix) // a box without a circle has no values
+	names, _ := r.cfg.Vault.Names("") // a box without a circle has no values
 	opened, size := map[string][]byte{}, 0
 	for _, name := range names {
+		if vault.KindOf(name).Merge != datakind.Kept {
+			continue
+		}
 		value, err := r.cfg.Vault.Get(name)
 		if size += len(name) + len(value); err != nil || size > maxVaultValuesSize {
 			r.log.Warn("skipped a vault value in the circle merge", "name", name, "err", err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/account/vault"
 	"redhen/appliance/circle"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
@@ -18,6 +19,7 @@ import (
 	"redhen/provision/wire"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/datakind"
 )
 
 // This file implements the inviting side of a circle merge, which runs on the box that issued the
@@ -243,7 +245,9 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 // store of secrets). It skips the entries that already exist.
 func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeBundle, values map[string][]byte) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		merged := slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == vaultValueOwner(name) && !a.IsRemoved })
+		owner := vaultValueOwner(name)
+		merged := vault.KindOf(name).Merge == datakind.Kept &&
+			(owner == "" || slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == owner && !a.IsRemoved }))
 		if _, _, err := r.cfg.Vault.Stat(name); !merged || !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
