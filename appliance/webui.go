@@ -90,7 +90,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 	f.FilePages = filesui.New(filesui.Config{
 		SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.spaceProvider.TrashPurger(a.localTime), Authenticator: a.authenticator, Albums: &albums, Sites: &sites,
 		MonotonicNow: time.Now, ThumbnailGenerator: shared.thumbnailGenerator, UploadManager: shared.uploadManager, Organizer: shared.organizer, PhotoLibrary: shared.photoLibrary, Storage: a.spaceProvider,
-		Rewind: a.rewindService, RemoveAppPassword: a.circle.RemoveAppPassword, Export: a.ExportSource(),
+		Rewind: a.rewindService, RemoveAppPassword: a.circle.RemoveAppPassword, Export: a.ExportSource(), Buckets: new(a.Buckets()),
 	})
 	f.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: f.FilePages, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
 	f.AlbumPages = albumsui.New(f.PhotoPages, time.Now)

@@ -17,7 +17,7 @@ type ExposedCredential struct {
 	circlestate.CredentialOrigin
 	Owner     circlestate.Account
 	StolenBox roster.Box
-	// Title is the name of the app password, passkey or box, if it has one.
+	// Title is the name of the app password, passkey, service or box, if it has one.
 	Title string
 }
 
@@ -34,6 +34,10 @@ func (c *Circle) ExposedCredentials() (list []ExposedCredential) {
 			}
 			if i := slices.IndexFunc(e.Owner.Passkeys, func(p circlestate.Passkey) bool { return bytes.Equal(p.ID, o.Ref.ID) }); i >= 0 {
 				e.Title = e.Owner.Passkeys[i].Name
+			}
+			if o.Ref.Kind == circlestate.CredClientSecret && !o.IsRevoked {
+				s, _ := v.ServiceByClientSecret(o.Ref)
+				e.Title = s.Name
 			}
 			if o.Ref.Kind == circlestate.CredLink {
 				l, _ := v.ShareLink([32]byte(o.Ref.ID))

@@ -101,7 +101,8 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 			if err := a.apiClient().RemoveAccount(cmd.Context(), args[0]); err != nil {
 				return err
 			}
-			return a.printSuccess("Removed account %s. Its files, albums and album links are kept. Links to its own files no longer work.", args[0])
+			return a.printSuccess("Removed account %s. Its files, albums and album links are kept. Links to its own files, its access keys and its runner tokens no longer work.\n"+
+				"Its websites, buckets and services pass to another manager. If there is none, keepers choose an owner on the Photos tab.", args[0])
 		},
 	}
 }

@@ -59,7 +59,7 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 		list = append(list, actionCard{Key: c.Key, Heading: c.Heading, Text: c.Text, ButtonPath: c.ButtonPath, ButtonLabel: c.ButtonLabel})
 	}
 	if q.IsKeeper() {
-		list = slices.Concat(list, q.joinRequestCards(), q.orphanedAlbumCards(), q.orphanedSiteCards(), q.unconfirmedQuotaCards(r))
+		list = slices.Concat(list, q.joinRequestCards(), q.orphanedAlbumCards(), q.orphanedSiteCards(), q.orphanedBucketCards(), q.unconfirmedQuotaCards(r))
 	}
 	if q.features.MergePages != nil {
 		for _, c := range q.features.MergePages.ActionCards(q.Request) {

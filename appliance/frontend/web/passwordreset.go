@@ -45,6 +45,7 @@ type accountAdminBody struct {
 	HasTwoKeepers        bool   // the circle has exactly two keepers
 	CannotIssueReset     bool   // the current user may not issue a reset link for the target user
 	SiteRemovalText      string // explains what happens to the target user's sites when the account is removed
+	BucketRemovalText    string // the same for the target user's buckets and access keys
 }
 
 // targetAccount returns the account named by the "who" parameter. It returns false if the account
@@ -69,7 +70,7 @@ func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 		return nil
 	}
 	keeperState, restorable := q.handoverState()
-	body := accountAdminBody{page.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.siteRemovalNotice(acc.ID)}
+	body := accountAdminBody{page.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.siteRemovalNotice(acc.ID), q.bucketRemovalNotice(acc.ID)}
 	return q.Render(name, page.Page{Title: q.Translate(name+".title", "name", body.DisambiguatedName), ActiveTab: "more", Form: f, Body: body})
 }
 

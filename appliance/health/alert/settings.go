@@ -161,6 +161,9 @@ func metricsKeyVaultKey(user ident.AccountID) string { return vault.AccountValue
 func (a *Notifier) CreateMetricsKey(ctx context.Context, user ident.AccountID) (string, error) {
 	key := strings.ToLower(rand.Text())
 	sum := sha256.Sum256([]byte(key))
+	if err := a.RevokeMetricsKey(ctx, user); err != nil { // the circle then forgets which boxes wrote earlier keys
+		return "", err
+	}
 	return key, a.cfg.Vault.Put(ctx, metricsKeyVaultKey(user), sum[:])
 }
 

@@ -144,7 +144,7 @@ func eventMessageArgs(tr *i18n.Translator, e circlestate.Event, now time.Time) (
 		switch k {
 		case "kind":
 			if key := "credential." + v; tr.HasMessage(key) {
-				pairs = append(pairs, "credential", tr.Translate(key, "name", a["name"]))
+				pairs = append(pairs, "credential", tr.Translate(key, "name", a["name"], "service", a["service"]))
 			}
 		case "since", "houses", "bytes", "bad", "lists", "left", "pause":
 		default:

@@ -37,6 +37,9 @@ func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
 		}
 		kind, name := strconv.Itoa(int(e.Ref.Kind)), page.FullName(e.Owner)
 		it := credentialReviewItem{FieldName: fmt.Sprintf("r%s-%s-%x", kind, e.Ref.Account, e.Ref.ID), TimeText: q.FormatTime(time.UnixMilli(e.CreatedAt))}
+		if e.Ref.Kind == circlestate.CredClientSecret {
+			it.TimeText = "" // the circle has no record of when it was created
+		}
 		if e.Ref.Kind == circlestate.CredLink {
 			it.FieldName, it.TimeText = "r"+kind+"-"+string(e.Ref.Account), q.Translate("review.links.hint", "name", name, "when", it.TimeText)
 		}
@@ -133,13 +136,15 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 func (p *Pages) describeOwnExposure(q *page.Request, risk circle.CredentialRisk) string {
 	own := map[circlestate.CredentialKind][]string{}
 	for _, e := range slices.DeleteFunc(p.LossManager.ExposedCredentials(), func(e circle.ExposedCredential) bool { return e.Ref.Account != q.UserSession.Account }) {
-		own[e.Ref.Kind] = append(own[e.Ref.Kind], "“"+e.Title+"”")
+		if e.Ref.Kind != circlestate.CredClientSecret || e.IsRevoked { // keepers review the other client secrets
+			own[e.Ref.Kind] = append(own[e.Ref.Kind], "“"+e.Title+"”")
+		}
 	}
 	var sentences []string
 	if risk.IsPasswordExposed && len(own[circlestate.CredPassword]) == 0 {
 		sentences = append(sentences, q.Translate("theft.own.password"))
 	}
-	for _, kind := range []circlestate.CredentialKind{circlestate.CredAppPassword, circlestate.CredPassword, circlestate.CredPasskey} {
+	for _, kind := range []circlestate.CredentialKind{circlestate.CredAppPassword, circlestate.CredPassword, circlestate.CredPasskey, circlestate.CredClientSecret} {
 		if titles := own[kind]; len(titles) > 0 {
 			sentences = append(sentences, q.Translate("theft.own."+strconv.Itoa(int(kind)), "n", len(titles), "titles", q.Translator.JoinList(titles)))
 		}

@@ -92,6 +92,7 @@ func redirectIfDone(q *page.Request, err error, to, messageKey string) error {
 type listBody struct {
 	Buckets, Deleted []bucket.Bucket
 	Keys             []bucket.Key
+	Orphans          orphanList
 	NewKey           *page.CopyableText
 	FormatTime       func(time.Time) string
 }
@@ -100,10 +101,11 @@ func (p *Pages) renderList(q *page.Request, f *page.Form) error {
 	user := q.UserSession.Account
 	list, listErr := p.Buckets.List(user)
 	keys, keysErr := p.Buckets.Keys(user)
-	if err := errors.Join(listErr, keysErr); err != nil {
+	orphans, orphansErr := p.listOrphans(q)
+	if err := errors.Join(listErr, keysErr, orphansErr); err != nil {
 		return err
 	}
-	body := listBody{Keys: keys, NewKey: takeNewKey(q), FormatTime: q.FormatTime}
+	body := listBody{Keys: keys, Orphans: orphans, NewKey: takeNewKey(q), FormatTime: q.FormatTime}
 	for _, b := range list {
 		if b.DeletedAt.IsZero() {
 			body.Buckets = append(body.Buckets, b)
@@ -142,6 +144,8 @@ func (p *Pages) applyListForm(q *page.Request, f *page.Form) error {
 		return redirectIfDone(q, err, Path, "bucket.created")
 	case "restore":
 		return redirectIfDone(q, p.Buckets.Undelete(ctx, user, f.Get("bucket")), Path, "bucket.restored")
+	case "give", "end":
+		return p.resolveOrphan(q, f)
 	case "revoke":
 		return redirectIfDone(q, p.Buckets.RevokeKey(ctx, user, f.Get("key")), Path, "bucket.key.revoked")
 	case "key":

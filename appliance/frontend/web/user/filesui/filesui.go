@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/site"
@@ -87,6 +88,8 @@ type Config struct {
 	Storage StorageMeter
 	// Export provides the contents of ZIP archives. The download of all of a user's data requires it.
 	Export export.Source
+	// Buckets holds the buckets that the storage page lists. It may be nil.
+	Buckets *bucket.Buckets
 }
 
 // Pages serves the file pages. It is safe for concurrent use.

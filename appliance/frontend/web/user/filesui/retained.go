@@ -24,13 +24,14 @@ type retainedSpace struct {
 // retainedRow is one kind of retained content. URL is empty if the content cannot be freed yet.
 type retainedRow struct{ Text, URL string }
 
-// listRetained returns what the trash and the old versions of the user's spaces take. The notes say
-// what is missing from the list or cannot be freed, if anything.
+// listRetained returns what the trash and the old versions of the user's spaces take, and what the
+// user's buckets take. The notes say what is missing from the list or cannot be freed, if anything.
 func (r *pageRequest) listRetained() (list []retainedSpace, notes []string) {
 	ctx, cancel := context.WithTimeout(r.R.Context(), retainedUsageTimeout)
 	defer cancel()
 	usage, isComplete := r.cfg.TrashPurger.ListUsage(ctx, r.UserSession.Account)
-	if !isComplete {
+	buckets, hasAllBuckets := r.listOwnBuckets(ctx)
+	if !isComplete || !hasAllBuckets {
 		notes = append(notes, r.Translate("retained.incomplete"))
 	}
 	canPurgeVersions := r.cfg.TrashPurger.ProtectsRecentContent()
@@ -53,7 +54,7 @@ func (r *pageRequest) listRetained() (list []retainedSpace, notes []string) {
 		add(u.VersionBytes > 0 && !canPurgeVersions, "retained.versions", u.VersionBytes, "")
 		list = append(list, s)
 	}
-	return list, notes
+	return append(list, buckets...), notes
 }
 
 // handlePurgeRetained asks whether to erase the old versions of a space, or the items that have left
