@@ -3,7 +3,9 @@
 package appliancetest_test
 
 import (
+	"archive/zip"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -227,5 +229,28 @@ func TestKinds_Quota(t *testing.T) {
 		must(t, box.Buckets().SoftDelete(t.Context(), free.id, "sam-bucket"))
 		box.LoggedInBrowser("sam").Get("/storage").WantNo("kim-", "@retained.incomplete").WantText(
 			"@storage.bucket|name=sam-wiki", "@storage.bucket.objects|bytes=4.0 kB", "@storage.bucket.history|bytes=4.0 kB", "@storage.bucket.deleted|bytes=4.0 kB")
+	})
+}
+
+func TestKinds_Export(t *testing.T) {
+	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, sam := v.t, newSampleOwner(v.t, boxes[0], "sam").createSamples()
+		sam.recordStates()
+		body := boxes[0].LoggedInBrowser("sam").Get("/me/export").WantStatus(200).Body
+		archive, err := zip.NewReader(strings.NewReader(body), int64(len(body)))
+		must(t, err)
+		var contents strings.Builder
+		for _, f := range archive.File {
+			r, err := f.Open()
+			must(t, err)
+			_, err = io.Copy(&contents, r)
+			must(t, err)
+		}
+		for _, k := range datakind.All() {
+			got := map[bool]datakind.Effect{true: datakind.Exported, false: datakind.NotExported}[strings.Contains(contents.String(), sam.samples[k].trace)]
+			if got != k.Export {
+				t.Errorf("%s: %s, want %s", k.Name, got, k.Export)
+			}
+		}
 	})
 }
