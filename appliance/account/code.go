@@ -141,7 +141,7 @@ func (a *Authenticator) VerifyCode(text string) (OneTimeCode, error) {
 		return c, ErrCodeExpired
 	case !known || b.AccountSessionEpoch > epoch:
 		return c, ErrCodeNotSynced
-	case c.Account.IsRemoved || b.AccountSessionEpoch < epoch || a.usedCodesAndTickets.wasUsed(text):
+	case c.Account.IsRemoved || b.AccountSessionEpoch < epoch || a.usedCodesAndTickets.wasUsed(tokenKey(text)):
 		return c, ErrCodeUsed
 	case c.Purpose == PurposePasswordReset && !authorized:
 		return c, ErrCodeIssuerUnauthorized
@@ -183,7 +183,7 @@ func (a *Authenticator) LoginByCode(text string) (token string, s Session, err e
 	if err != nil {
 		return "", Session{}, err
 	}
-	if !a.usedCodesAndTickets.tryUse(text, c.Expires) {
+	if !a.usedCodesAndTickets.tryUse(tokenKey(text), c.Expires) {
 		return "", Session{}, ErrCodeUsed
 	}
 	token, s = a.startSession(c.Account)

@@ -46,5 +46,5 @@ func (a *Authenticator) IsConfirmation(code string, id ident.AccountID) bool {
 // UseConfirmation is like IsConfirmation, but the code cannot be used again on this box.
 func (a *Authenticator) UseConfirmation(code string, id ident.AccountID) bool {
 	c, err := a.verifyCodeForPurpose(PurposeConfirmation, code)
-	return err == nil && c.Account.ID == id && a.usedCodesAndTickets.tryUse(code, c.Expires)
+	return err == nil && c.Account.ID == id && a.usedCodesAndTickets.tryUse(tokenKey(code), c.Expires)
 }

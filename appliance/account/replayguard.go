@@ -1,6 +1,7 @@
 package account
 
 import (
+	"encoding/base64"
 	"sync"
 	"time"
 )
@@ -19,6 +20,13 @@ type replayGuard struct {
 
 func newReplayGuard(now func() time.Time) *replayGuard {
 	return &replayGuard{now: now, usedUntil: map[string]time.Time{}}
+}
+
+// tokenKey returns the key for a verified token in base64. It consists of the decoded bytes, because
+// the decoder accepts many spellings of a token, for example with line breaks.
+func tokenKey(text string) string {
+	b, _ := base64.RawURLEncoding.DecodeString(text) // the verification has decoded it before
+	return string(b)
 }
 
 // tryUse marks a key as used until it expires. It returns false if the key has been used already or

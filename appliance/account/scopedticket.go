@@ -84,7 +84,7 @@ func (a *Authenticator) VerifyScopedTicket(text, scope string, maxAge time.Durat
 // RedeemScopedTicket is like VerifyScopedTicket, but accepts each ticket only once on this box.
 func (a *Authenticator) RedeemScopedTicket(text, scope string, maxAge time.Duration) (Session, error) {
 	s, err := a.VerifyScopedTicket(text, scope, maxAge)
-	if err == nil && !a.usedCodesAndTickets.tryUse(text, s.Issued.Add(maxAge)) {
+	if err == nil && !a.usedCodesAndTickets.tryUse(tokenKey(text), s.Issued.Add(maxAge)) {
 		return Session{}, fmt.Errorf("%w: used", ErrInvalidSession)
 	}
 	return s, err

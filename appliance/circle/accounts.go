@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"redhen/appliance/account"
 	"redhen/provision/ident"
@@ -224,7 +225,7 @@ func IsInvitationCode(text string) bool {
 // normalizeInvitationCode returns a typed invitation code in the form in which it was generated.
 func normalizeInvitationCode(typed string) string {
 	return strings.ToLower(strings.Map(func(r rune) rune {
-		if r == '-' || r == ' ' {
+		if r == '-' || unicode.IsSpace(r) {
 			return -1
 		}
 		return r
