@@ -77,6 +77,11 @@ func (n *Node) WaitCircleStateApplied(ctx context.Context) error {
 	return n.core.circleReader.WaitCircleStateApplied(ctx)
 }
 
+// WaitAfterPause returns immediately unless this box has just resumed from a pause, such as a
+// suspension. It then waits a few seconds at most until local reads show what the other houses have
+// committed meanwhile.
+func (n *Node) WaitAfterPause(ctx context.Context) { n.core.resumeBarrier.wait(ctx, n.loop) }
+
 // ReadBarrier waits until [Node.ViewCircleState] shows everything that the circle had committed at the
 // time of the call. It needs a majority of the houses, and retries until ctx ends.
 func (n *Node) ReadBarrier(ctx context.Context) error {

@@ -33,6 +33,7 @@ import (
 // Components must refer to these two by pointer.
 type nodeCore struct {
 	interruptionCounter interruptionCounter
+	resumeBarrier       resumeBarrier
 
 	cfg              Config
 	log              *slog.Logger

@@ -44,6 +44,7 @@ func (t *heartbeatTracker) recordFrame(from ident.BoxID) {
 // as overdue, and starts elections in the shards that they lead.
 func (t *heartbeatTracker) detectOverdueBoxes() {
 	t.interruptionCounter.tick()
+	t.peers.Tick()
 	for box, p := range t.peerStates {
 		p.sinceLastFrame += t.cfg.TickInterval
 		p.recentLateness -= p.recentLateness / heartbeatLatenessDecayTicks

@@ -9,12 +9,14 @@ import (
 // isPartitioned reports whether the replica has had no leader for [partitionTimeout], or cannot
 // reach a majority of the voters.
 func (r *replica) isPartitioned() bool {
-	return r.timeWithoutLeader() >= partitionTimeout || !r.Membership().IsMajority(r.reachableMembers())
+	v := r.publishedRaftStatus.Load()
+	isLeaderless := v != nil && !v.leaderlessSince.IsZero() && r.core.peerTracker.HasTimedOut(v.leaderlessSince, partitionTimeout)
+	return isLeaderless || !r.Membership().IsMajority(r.reachableMembers())
 }
 
 // reachableMembers returns the replicas whose boxes have sent a heartbeat recently. Shortly after
-// startup, a box that has not been heard yet also counts, for as long as its first heartbeat could
-// take.
+// startup or a pause, a box that has not been heard yet also counts, for as long as its first
+// heartbeat could take.
 func (r *replica) reachableMembers() []ident.ReplicaID {
 	return r.Membership().FilterReplicasByBox(r.core.peerTracker.MayBeOnline)
 }

@@ -35,6 +35,7 @@ type Tracker struct {
 	lastHeartbeatByBox map[ident.BoxID]heartbeatTimes
 	rttByBox           map[ident.BoxID]time.Duration // round-trip time of the last heartbeat, while the box is online
 	overdueStateByBox  map[ident.BoxID]overdueState
+	pause              pause
 }
 
 // heartbeatTimes holds the times of a heartbeat: when it arrived by the local clock, and when it
@@ -142,9 +143,13 @@ func (t *Tracker) IsOnline(box ident.BoxID) bool {
 }
 
 // MayBeOnline is like [Tracker.IsOnline], but is also true for every box just after this box has
-// started, when their heartbeats may not have arrived yet.
+// started, when their heartbeats may not have arrived yet. Just after a pause of this box, it is
+// true for the boxes that were online before.
 func (t *Tracker) MayBeOnline(box ident.BoxID) bool {
-	return t.IsOnline(box) || t.now().Sub(t.startedAt) < OfflineTimeout
+	t.mu.Lock()
+	heardAt := t.lastHeartbeatByBox[box].receivedAt
+	t.mu.Unlock()
+	return box == t.self || t.now().Sub(t.startedAt) < OfflineTimeout || !t.HasTimedOut(heardAt, OfflineTimeout)
 }
 
 // SortByRTT returns the boxes sorted by the round-trip time of their last heartbeat. Boxes from
