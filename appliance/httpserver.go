@@ -24,6 +24,7 @@ import (
 	"redhen/appliance/feature/importer/jobs"
 	"redhen/appliance/feature/service/tunnel"
 	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/dav"
@@ -96,7 +97,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.openSharedServices()
 	a.openActivityFeed()
 	a.nextcloudHandler = a.newNextcloudHandler()
-	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), Logger: a.log})
+	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, Logger: a.log})
 	a.serviceHost = a.newServiceHost()
 	if a.cfg.HTTPAddr == "" {
 		return nil
@@ -133,7 +134,7 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 	serve := func(l net.Listener, h http.Handler) {
 		group.Go(func() error { return a.serveListener(ctx, l, h) })
 	}
-	serve(a.socketListener, a.withSystemAPI(a.statusIfKnown, allowSocketClient, a.gateLocalAPI(a.localAPIHandler())))
+	serve(a.socketListener, integrity.Handler(a.withSystemAPI(a.statusIfKnown, allowSocketClient, a.gateLocalAPI(a.localAPIHandler()))))
 	if a.httpListener != nil {
 		serve(a.httpListener, a.withCaptivePortal(a.newNetworkHandler(ctx), a.hasOwnKeeper))
 		tlsListener, handler := a.gateway.TLSListener(), a.newNetworkHandler(ctx)
@@ -181,7 +182,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.HandleFunc("GET /healthz", a.handleHealthz)
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
 	mux.Handle("/", a.withSystemAPI(a.statusIfKnown, a.newKeeperAuthCheck(keeperWriteAccess), a.webServer))
-	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(routeDAVDiscovery(davHandler, docs.WithManual(mux))))
+	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(integrity.Handler(routeDAVDiscovery(davHandler, docs.WithManual(mux)))))
 	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.routeS3(a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest))))
 }
 
@@ -224,7 +225,7 @@ const logReplayTimeout = 10 * time.Second
 // delayUntilLogApplied holds back requests that arrive right after startup until the node has
 // applied its log and knows all its accounts again. Otherwise a user could be told that a correct
 // password is wrong after a power cut. If the peers are offline, the wait times out and the box
-// answers from the state that it has.
+// answers from the state that it has. Requests also wait after a pause of the box.
 func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) http.Handler {
 	replayCtx, cancel := context.WithTimeout(ctx, logReplayTimeout)
 	go func() { // ends at the timeout at the latest
@@ -236,6 +237,7 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case <-replayCtx.Done():
+			a.raftNode.WaitAfterPause(r.Context())
 			h.ServeHTTP(w, r)
 		case <-r.Context().Done():
 		}

@@ -21,3 +21,8 @@ func (a *Appliance) routeS3(next http.Handler) http.Handler {
 		next.ServeHTTP(w, r)
 	})
 }
+
+// isOwnHost reports whether host is an IP address or a name of this box or its circle.
+func (a *Appliance) isOwnHost(host string) bool {
+	return a.webServer == nil || a.webServer.IsOwnHost(host)
+}

@@ -143,6 +143,23 @@ func (b Buckets) find(ctx context.Context, name string, check func(Bucket) error
 	return found, err
 }
 
+// FindFirst returns the first of the names that belongs to a bucket that accept approves, even a
+// soft-deleted one. It returns "" if there is none, after asking the other houses.
+func (b Buckets) FindFirst(ctx context.Context, names []string, accept func(Bucket) bool) (found string, err error) {
+	lookup := func(v circlestate.View) error {
+		for _, name := range names {
+			if sp, _ := v.SpaceByName(name); found == "" && sp.Bucket != nil && accept(fromRecord(sp)) {
+				found = sp.Name
+			}
+		}
+		return nil
+	}
+	if err = b.node.ViewCircleState(lookup); found == "" && b.catchUp(ctx) {
+		err = b.node.ViewCircleState(lookup)
+	}
+	return found, err
+}
+
 const catchUpTimeout = 3 * time.Second
 
 // catchUp waits until this box knows the latest circle state, and reports whether it does. Callers

@@ -5,17 +5,20 @@ import (
 	"context"
 	"errors"
 	"io"
+	"path"
+	"slices"
 	"strings"
 
 	"redhen/appliance/files/budget"
 	"redhen/appliance/files/space"
 )
 
-// FileGuard keeps the file frontends from deleting, moving and overwriting the calendars and
-// address books in a user's own space. It protects:
-//   - a file that is an event, a to-do or a contact of a collection;
-//   - a collection that contains such a file, has settings, or is the default collection;
-//   - the folders Calendars and Contacts, if they contain a protected collection.
+// FileGuard keeps the file frontends from removing or corrupting the calendars and address books in
+// a user's own space. It protects:
+//   - an item (an event, a to-do or a contact) from being overwritten with anything but an item;
+//   - a collection that contains an item, has settings, or is the default collection, from being
+//     deleted, moved or overwritten;
+//   - likewise the folders Calendars and Contacts, if they contain a protected collection.
 //
 // Everything else in these folders is an ordinary file. The zero value protects nothing. All paths
 // must be clean.
@@ -70,12 +73,11 @@ func (g FileGuard) IsProtected(ctx context.Context, info space.Info) bool {
 		return true
 	}
 	children, err := g.files.List(ctx, info.Path)
-	for _, child := range children {
-		if g.IsProtected(ctx, child) {
-			return true
-		}
-	}
-	return err != nil
+	return err != nil || g.hasProtected(ctx, children)
+}
+
+func (g FileGuard) hasProtected(ctx context.Context, entries []space.Info) bool {
+	return slices.ContainsFunc(entries, func(e space.Info) bool { return g.IsProtected(ctx, e) })
 }
 
 // hasCollectionProps reports whether a folder has settings of a collection, such as a title.
@@ -99,9 +101,9 @@ func (g FileGuard) isItem(ctx context.Context, kind CollectionKind, info space.I
 	return err != nil || it.isListed()
 }
 
-// CheckChange returns an error that matches [space.ErrReadOnly] if the entry at p is protected.
+// CheckChange returns an error that matches [space.ErrReadOnly] if p is a protected folder.
 func (g FileGuard) CheckChange(ctx context.Context, p string) error {
-	if _, depth := g.classify(p); depth == 0 {
+	if _, depth := g.classify(p); depth == 0 || depth == itemDepth {
 		return nil
 	}
 	info, err := g.files.Stat(ctx, p)
@@ -111,18 +113,21 @@ func (g FileGuard) CheckChange(ctx context.Context, p string) error {
 	return ignoreError(ignoreError(err, space.ErrNotFound), space.ErrNotDirectory)
 }
 
-// CheckNewFile returns an error that matches [space.ErrReadOnly] if a new file at p would be a
-// different version of an existing item. Of two files with the same UID only the newer one is
-// listed, so adding such a file would overwrite the item. content yields the file's size bytes.
-func (g FileGuard) CheckNewFile(ctx context.Context, p string, content io.Reader, size int64) error {
+// CheckWrite returns an error that matches [space.ErrReadOnly] if a file at p would replace an item
+// without being one, or would be another version of an item with a different name. Of two files with
+// the same UID only the newer one is listed. content yields the file's size bytes.
+func (g FileGuard) CheckWrite(ctx context.Context, p string, content io.Reader, size int64) error {
 	kind, depth := g.classify(p)
-	if depth != itemDepth || size > MaxItemBytes {
+	if depth != itemDepth {
 		return nil
 	}
 	dir, name := space.Split(p)
 	folder, err := g.files.Stat(ctx, dir)
 	if err != nil {
 		return ignoreError(err, space.ErrNotFound) // the write reports a missing folder
+	}
+	if size > MaxItemBytes {
+		size = 0 // the file is no more an item than an empty one is
 	}
 	if err := budget.Reserve(ctx, budget.EstimateParseMemory(size)); err != nil {
 		return err
@@ -131,18 +136,48 @@ func (g FileGuard) CheckNewFile(ctx context.Context, p string, content io.Reader
 	if _, err := io.ReadFull(content, file); err != nil {
 		return err
 	}
-	return g.checkNotOtherVersion(ctx, collectionFromInfo(g.files, kind, folder), name, file)
+	summary, invalid := g.organizer.summarize(kind, file)
+	existing, _, err := g.organizer.readItem(ctx, g.files, kind, p)
+	switch exists := !errors.Is(err, space.ErrNotFound) && !errors.Is(err, space.ErrNotDirectory); {
+	case invalid != nil && exists && existing.isListed():
+		return &space.CodedError{Cause: space.ErrReadOnly, Code: "calendar-invalid"}
+	case invalid != nil, existing.uid() == summary.uid, isTemporaryName(name):
+		return nil
+	}
+	return g.checkNotOtherVersion(ctx, collectionFromInfo(g.files, kind, folder), name, summary.uid, file)
 }
 
-func (g FileGuard) checkNotOtherVersion(ctx context.Context, c Collection, name string, file []byte) error {
-	summary, _ := g.organizer.summarize(c.Kind, file) // an ordinary file has no UID
-	err := g.organizer.checkUIDUnused(ctx, g.files, c, summary.uid, name)
+// CheckWriteFrom is like [FileGuard.CheckWrite] for a copy of a file or folder in the space from.
+func (g FileGuard) CheckWriteFrom(ctx context.Context, p string, from *space.FS, fromPath string) error {
+	if !g.MayBeItem(p) {
+		return nil
+	}
+	source, err := from.Open(ctx, fromPath)
+	if errors.Is(err, space.ErrIsDirectory) {
+		return g.CheckWrite(ctx, p, nil, 0)
+	}
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	return g.CheckWrite(ctx, p, source, source.Info().Size)
+}
+
+// isTemporaryName reports whether a name looks like the temporary file or the backup with which an
+// editor saves an item, such as "sedX4kQ1z" or "tmp8f2a.ics". Both versions then exist for a moment.
+func isTemporaryName(name string) bool {
+	name = strings.ToLower(name)
+	return path.Ext(name) == "" || slices.ContainsFunc([]string{"tmp", "temp", "~", ".bak", ".new", ".old"}, func(mark string) bool { return strings.Contains(name, mark) })
+}
+
+func (g FileGuard) checkNotOtherVersion(ctx context.Context, c Collection, name, uid string, file []byte) error {
+	err := g.organizer.checkUIDUnused(ctx, g.files, c, uid, name)
 	conflict, ok := errors.AsType[*UIDConflictError](err)
 	if !ok {
 		return err
 	}
 	existing, _, err := loadFile(ctx, g.files, space.Join(c.Path, conflict.Name))
-	if err != nil || bytes.Equal(existing, file) {
+	if err != nil || bytes.Equal(existing, file) || path.Ext(conflict.Name) != "" && isTemporaryName(conflict.Name) {
 		return err
 	}
 	return &space.CodedError{Cause: space.ErrReadOnly, Code: "calendar-duplicate"}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/storage/manifest"
 )
@@ -179,13 +180,17 @@ func (s *session) abort() {
 	}
 }
 
-// writePiece copies body to the worker. If body exceeds the declared file size, it aborts the
-// upload.
+// writePiece copies body to the worker. If body exceeds the declared file size or contradicts its
+// checksum, it aborts the upload.
 func (s *session) writePiece(worker *storeWorker, body io.Reader) error {
 	remaining := s.file.Size - s.offset()
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := body.Read(buf)
+		if errors.Is(err, integrity.ErrMismatch) { // the store cannot give back the start of the piece
+			s.discard()
+			return err
+		}
 		if int64(n) > remaining {
 			s.discard()
 			return space.ErrUploadTruncated

@@ -1,8 +1,6 @@
 package dav
 
 import (
-	"errors"
-
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
 	"redhen/raftnode/storage/manifest"
@@ -16,36 +14,27 @@ func (rs *requestState) calendarGuard(loc location) organizer.FileGuard {
 	return rs.handler.cfg.Organizer.FileGuard(loc.fs)
 }
 
-// checkNotCalendarData returns an error if loc is, or contains, calendar or address book data.
+// checkNotCalendarData returns an error if loc is, or contains, a calendar or an address book.
 func (rs *requestState) checkNotCalendarData(loc location) error {
 	return rs.calendarGuard(loc).CheckChange(rs.r.Context(), loc.path)
 }
 
-// checkCalendarDestination returns an error if a COPY or MOVE would overwrite calendar or address
-// book data.
+// checkCalendarDestination returns an error if a COPY or MOVE would overwrite a calendar or an
+// address book, or corrupt one of their items.
 func (rs *requestState) checkCalendarDestination(to location) error {
-	guard := rs.calendarGuard(to)
-	if err := rs.checkNotCalendarData(to); err != nil || !guard.MayBeItem(to.path) {
+	if err := rs.checkNotCalendarData(to); err != nil {
 		return err
 	}
-	source, err := rs.fs.Open(rs.r.Context(), rs.path)
-	if errors.Is(err, space.ErrIsDirectory) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer source.Close()
-	return guard.CheckNewFile(rs.r.Context(), to.path, source, source.Info().Size)
+	return rs.calendarGuard(to).CheckWriteFrom(rs.r.Context(), to.path, rs.fs, rs.path)
 }
 
-// putStaged creates the requested file from staged content, unless the content would take the place
-// of an event or contact.
+// putStaged creates the requested file from staged content, unless that would corrupt or hide an
+// event or contact.
 func (rs *requestState) putStaged(c manifest.Content, opt space.PutOptions) (space.WriteResult, error) {
 	ctx := rs.r.Context()
 	content := rs.fs.OpenStaged(ctx, c)
 	defer content.Close()
-	if err := rs.calendarGuard(rs.location).CheckNewFile(ctx, rs.path, content, c.Size); err != nil {
+	if err := rs.calendarGuard(rs.location).CheckWrite(ctx, rs.path, content, c.Size); err != nil {
 		return space.WriteResult{}, err
 	}
 	return rs.fs.PutStaged(ctx, rs.path, c, opt)

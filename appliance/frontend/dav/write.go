@@ -16,7 +16,7 @@ func (rs *requestState) handlePut() error {
 	if strings.HasSuffix(rs.r.URL.Path, "/") {
 		return &statusError{http.StatusMethodNotAllowed, space.ErrIsDirectory}
 	}
-	if rs.r.Header.Get("Content-Range") != "" { // RFC 9110 §14.5: never store a part as the whole file
+	if rs.r.Header.Get("Content-Range") != "" || rs.r.Header.Get("OC-Chunked") != "" { // RFC 9110 §14.5: never store a part as the whole file
 		return &statusError{http.StatusBadRequest, errBadRequest}
 	}
 	expected, _ := strconv.ParseInt(rs.r.Header.Get("X-Expected-Entity-Length"), 10, 64) // the only length that the macOS Finder sends
@@ -132,6 +132,9 @@ func (rs *requestState) handleDelete() error {
 	}
 	opt.IfMatch = splitETags(rs.r.Header.Values("If-Match"))
 	if err := rs.checkPreconditions(writeTarget{path: rs.path, recursive: true, addsOrRemovesEntry: true}); err != nil {
+		return err
+	}
+	if err := rs.calendarGuard(rs.location).UndoEmptying(rs.r.Context(), rs.path, rs.handler.cfg.Now()); err != nil {
 		return err
 	}
 	if err := rs.checkNotCalendarData(rs.location); err != nil {

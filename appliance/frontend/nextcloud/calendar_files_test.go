@@ -3,6 +3,7 @@ package nextcloud_test
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 const (
@@ -15,9 +16,9 @@ func (c testClient) putWithParents(p, content string) {
 	c.expectStatus(201, "PUT", userFilesPath+p, content, "X-NC-WebDAV-Auto-Mkcol", "1")
 }
 
-func TestFiles_CannotChangeCalendarsOrContacts(t *testing.T) {
-	for _, tt := range []struct{ home, name, content string }{
-		{"/Calendars", "a.ics", vetEvent}, {"/Contacts", "a.vcf", benCard}, {"/contacts", "a", benCard},
+func TestFiles_CannotRemoveCalendarsOrAddressBooks(t *testing.T) {
+	for _, tt := range []struct{ home, name, extension, content string }{
+		{"/Calendars", "a.ics", ".ics", vetEvent}, {"/Contacts", "a.vcf", ".vcf", benCard}, {"/contacts", "a", ".vcf", benCard},
 	} {
 		c := newTestEnv(t).newClient(desktopAgent)
 		item, edited := tt.home+"/Work/"+tt.name, strings.NewReplacer("Vet", "Zoo", "Ben", "Bob").Replace(tt.content)
@@ -25,7 +26,7 @@ func TestFiles_CannotChangeCalendarsOrContacts(t *testing.T) {
 		c.putWithParents("/edited", edited)
 		c.expectStatus(201, "MKCOL", uploadFolder, "")
 		c.expectStatus(201, "PUT", uploadFolder+"/1", edited)
-		protected := []string{tt.home, tt.home + "/Work", item}
+		protected := []string{tt.home, tt.home + "/Work"}
 		for _, p := range protected {
 			c.expectStatus(403, "DELETE", userFilesPath+p, "")
 			c.expectStatus(403, "MOVE", "/remote.php/webdav"+p, "", "Destination", userFilesPath+"/away")
@@ -42,7 +43,7 @@ func TestFiles_CannotChangeCalendarsOrContacts(t *testing.T) {
 				}
 			}
 		}
-		for _, p := range append(protected, tt.home+"/Work/copy-of-"+tt.name) {
+		for _, p := range append(protected, tt.home+"/Work/copy"+tt.extension) {
 			c.expectStatus(403, "PUT", userFilesPath+p, edited)
 			c.expectStatus(403, "COPY", userFilesPath+"/edited", "", "Destination", userFilesPath+p)
 			c.expectStatus(403, "MOVE", userFilesPath+"/edited", "", "Destination", userFilesPath+p)
@@ -52,6 +53,58 @@ func TestFiles_CannotChangeCalendarsOrContacts(t *testing.T) {
 		c.expectStatus(201, "COPY", userFilesPath+tt.home, "", "Destination", userFilesPath+"/Backup")
 		c.expectStatus(204, "DELETE", userFilesPath+"/Backup", "")
 	}
+}
+
+func TestFiles_CanEditAndDeleteSingleItems(t *testing.T) {
+	c := newTestEnv(t).newClient(desktopAgent)
+	const dir, item = userFilesPath + "/Calendars/Work/", "/Calendars/Work/a.ics"
+	version := func(title string) string { return strings.Replace(vetEvent, "Vet", title, 1) }
+	c.putWithParents(item, vetEvent)
+	if row := parseRows(t, c.expectStatus(207, "PROPFIND", dir+"a.ics", ""))[0]; row["oc:permissions"] != "GDNVW" {
+		t.Errorf("the event has the permissions %q", row["oc:permissions"])
+	}
+	c.expectStatus(204, "PUT", dir+"a.ics", version("Zoo"))
+	for _, name := range []string{"a.ics.tmp", ".a.ics.swp", "sedX4kQ1z", "tmp8f2a.ics"} {
+		c.expectStatus(201, "PUT", dir+name, version(name))
+		c.expectStatus(204, "MOVE", dir+name, "", "Destination", dir+"a.ics")
+		c.assertFileContent(item, version(name))
+	}
+	for _, backup := range []string{"a.ics~", "a.bak.ics"} {
+		c.expectStatus(201, "MOVE", dir+"a.ics", "", "Destination", dir+backup)
+		c.expectStatus(201, "PUT", dir+"a.ics", version(backup))
+		c.expectStatus(204, "DELETE", dir+backup, "")
+	}
+	c.expectStatus(204, "PUT", dir+"a.ics", vetEvent)
+	for _, invalid := range []string{"", "text", benCard, vetEvent[:80], vetEvent + vetEvent} {
+		c.expectStatus(403, "PUT", dir+"a.ics", invalid).WantText("@trouble.calendar-invalid.what")
+		c.send("PUT", dir+"a.tmp", strings.NewReader(invalid))
+		c.expectStatus(403, "MOVE", dir+"a.tmp", "", "Destination", dir+"a.ics")
+	}
+	c.expectStatus(403, "MOVE", userFilesPath+"/Photos", "", "Destination", dir+"a.ics")
+	c.assertFileContent(item, vetEvent)
+	c.expectStatus(201, "MOVE", dir+"a.ics", "", "Destination", dir+"b.ics")
+	c.expectStatus(204, "DELETE", dir+"b.ics", "")
+	c.expectStatus(207, "PROPFIND", "/remote.php/dav/trashbin/mia/trash", "").WantHTML("b.ics")
+}
+
+// rclone deletes the files of a folder before the folder.
+func TestFiles_CalendarSurvivesDeletionFileByFile(t *testing.T) {
+	c := newTestEnv(t).newClient("rclone/v1.68.0")
+	const dir = "/Calendars/Work/"
+	for _, name := range []string{"earlier", "a", "b"} {
+		c.putWithParents(dir+name+".ics", strings.Replace(vetEvent, "UID:1", "UID:"+name, 1))
+	}
+	c.expectStatus(204, "DELETE", userFilesPath+dir+"earlier.ics", "")
+	c.expectStatus(403, "DELETE", userFilesPath+dir, "")
+	c.store.AdvanceClock(5 * time.Minute)
+	c.expectStatus(204, "DELETE", userFilesPath+dir+"a.ics", "")
+	c.expectStatus(204, "DELETE", userFilesPath+dir+"b.ics", "")
+	c.expectStatus(403, "DELETE", userFilesPath+dir, "")
+	for name, status := range map[string]int{"earlier": 404, "a": 204, "b": 204} {
+		c.expectStatus(status, "DELETE", userFilesPath+dir+name+".ics", "")
+	}
+	c.store.AdvanceClock(time.Hour)
+	c.expectStatus(204, "DELETE", userFilesPath+dir, "")
 }
 
 func TestFiles_OrdinaryFilesInContactsFolderStayWritable(t *testing.T) {

@@ -102,7 +102,7 @@ func (q *request) writeMultistatus(root string, asked davxml.PropRequest, list [
 func (q *request) markCalendarData(ctx context.Context, e mounts.Entry) mounts.Entry {
 	e.IsCalendarData = !e.Mount.IsAlbum() && q.cfg.Organizer.FileGuard(e.Mount.Files).IsProtected(ctx, e.Info)
 	if e.IsCalendarData && e.IsDir {
-		e.DirDigest = e.DirDigest.Extend([]byte("protected"))
+		e.DirDigest = e.DirDigest.Extend([]byte("protected folder"))
 	}
 	return e
 }

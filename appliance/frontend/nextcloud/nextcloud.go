@@ -22,6 +22,7 @@ import (
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/thumbnail"
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/dav"
@@ -126,7 +127,7 @@ func New(cfg Config) *Frontend {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Frontend{cfg: cfg, davHandler: dav.NewHandler(dav.Config{Organizer: cfg.Organizer, LanguagePrefs: cfg.LanguagePrefs, Logger: cfg.Logger}), caldavHandler: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
+	return &Frontend{cfg: cfg, davHandler: dav.NewHandler(dav.Config{Organizer: cfg.Organizer, LanguagePrefs: cfg.LanguagePrefs, Now: cfg.Now, Logger: cfg.Logger}), caldavHandler: caldav.NewHandler(cfg.Organizer), chunkedUploads: chunked.New(cfg.UploadManager)}
 }
 
 // Middleware returns a handler that serves the requests of apps and passes all other requests to
@@ -141,6 +142,11 @@ func (f *Frontend) Middleware(next http.Handler) http.Handler {
 		}
 		if strings.Contains(r.URL.Path, "//") { // apps append paths to a server URL that may end in a slash
 			r.URL.Path, r.URL.RawPath = entryHref(q.path, strings.HasSuffix(r.URL.Path, "/")), ""
+		}
+		if q.isBelow(uploadsRoot) { // package chunked verifies the whole file
+			q.r = integrity.VerifyRequest(r, integrity.Body)
+		} else {
+			q.r = integrity.VerifyRequest(r, integrity.Body|integrity.File)
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "no-store")

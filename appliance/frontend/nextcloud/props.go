@@ -124,9 +124,9 @@ func (r propResolver) ownCloudProp(i mounts.Entry, name string) (string, bool) {
 }
 
 // permissions returns the oc:permissions value of a file or folder. For the ownCloud desktop app,
-// it removes the delete permission from everything in an album. When a user deletes the album's
-// folder on their computer, that app downloads the folder again and then deletes every file in it
-// that it is permitted to delete. That app also repeats a refused move forever, so it is told that
+// it removes the delete permission from everything in an album or a calendar. When a user deletes
+// such a folder on their computer, that app downloads the folder again and then deletes every file
+// in it that it may delete. That app also repeats a refused move forever, so it is told that
 // calendars and address books cannot be moved.
 func (r propResolver) permissions(i mounts.Entry) string {
 	letters := i.Permissions(r.user.Login)
@@ -135,7 +135,7 @@ func (r propResolver) permissions(i mounts.Entry) string {
 	case isOwnCloud && i.Mount.IsAlbum():
 		return strings.ReplaceAll(letters, "D", "")
 	case isOwnCloud && i.IsCalendarData:
-		return strings.ReplaceAll(letters, "NV", "")
+		return strings.NewReplacer("D", "", "NV", "").Replace(letters)
 	}
 	return letters
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/dav/caldav"
 	"redhen/appliance/frontend/nextcloud/syncguard"
 )
@@ -69,6 +70,8 @@ func (q *request) serveCalendarsAndContacts(isListing bool) error {
 		if err := q.admitListing(syncguard.RegularListing); err != nil {
 			return err
 		}
+	} else if err := dav.WaitForFreshData(q.w, q.r, q.user.Files); err != nil {
+		return err
 	}
 	return q.caldavHandler.Serve(caldav.UserRequest{Writer: q.w, Request: q.r, Login: q.user.urlLogin(), FullName: q.user.FullName, UserFS: q.user.Files, Translator: q.translator()})
 }

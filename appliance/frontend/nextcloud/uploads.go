@@ -77,7 +77,7 @@ func (q *request) beginUpload(id string) error {
 			return err
 		}
 	}
-	return q.respondCreated(q.chunkedUploads.Begin(q.r.Context(), files, id))
+	return q.respondCreated(q.chunkedUploads.Begin(q.r.Context(), files, id, q.r.Header))
 }
 
 // uploadSpace returns the space that stores the bytes of an upload. That is the user's own space,
@@ -110,7 +110,7 @@ func (q *request) receivePart(file *chunked.Upload, id, part string) error {
 	if _, err := io.Copy(io.Discard, q.r.Body); err != nil {
 		return errors.Join(space.ErrUploadTruncated, err)
 	}
-	return q.chunkedUploads.Begin(ctx, files, id)
+	return q.chunkedUploads.Begin(ctx, files, id, q.r.Header)
 }
 
 // listParts lists the parts received so far, so that an app knows where to resume.
@@ -119,6 +119,7 @@ func (q *request) listParts(file *chunked.Upload) error {
 	if err != nil {
 		return err
 	}
+	file.RecordContact()
 	kind, length := davxml.Name(davxml.NamespaceDAV, "resourcetype"), davxml.Name(davxml.NamespaceDAV, "getcontentlength")
 	a := davxml.BeginMultistatus(q.w, asked)
 	writeEntry := func(href string, props map[xml.Name]string) {
@@ -158,7 +159,7 @@ func (q *request) finishUpload(file *chunked.Upload, id string) error {
 		q.chunkedUploads.AddReceipt(q.user.ID, chunked.Receipt{UploadID: id, RequestHash: q.finishRequestHash(), Result: result})
 		return q.afterWrite(p, result)
 	}
-	err = file.Finish(q.r.Context(), q.totalUploadBytes(), func(c manifest.Content) error {
+	err = file.Finish(q.r.Context(), q.targetMount.Files, q.r.Header, func(c manifest.Content) error {
 		if err := q.autoCreateParents(inside); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"redhen/appliance/files/budget"
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/frontend/s3/checksum"
 	"redhen/appliance/frontend/s3/s3error"
 	"redhen/appliance/frontend/s3/sigv4"
@@ -95,6 +96,12 @@ func (q *request) openBody(c checksumRequest) (*verifiedBody, error) {
 	if err != nil {
 		return nil, err
 	}
+	others := q.header.Clone()
+	others.Del("Content-Md5")   // verifiedBody checks it, with S3's own error codes
+	if payload.Trailer != nil { // likewise for the length of an aws-chunked body
+		others.Del("X-Amz-Decoded-Content-Length")
+	}
+	payload.Reader = integrity.NewReader(payload.Reader, integrity.Body, others, q.r.Trailer)
 	b := newVerifiedBody(payload, c)
 	if values := q.header.Values("Content-Md5"); len(values) > 0 {
 		if b.wantMD5, err = base64.StdEncoding.DecodeString(values[0]); err != nil || len(b.wantMD5) != md5.Size {

@@ -11,7 +11,10 @@ import (
 	"redhen/raftnode/fsm/catalog"
 )
 
-const maxBucketsPerPage = 10_000
+const (
+	maxBucketsPerPage = 10_000
+	maxBucketNameLen  = 32
+)
 
 func (q *request) listBuckets() error {
 	limit, err := q.countParam("max-buckets", maxBucketsPerPage, maxBucketsPerPage)
@@ -44,6 +47,9 @@ func (q *request) listBuckets() error {
 // createBucket succeeds for a bucket that the user already has, as S3 does in us-east-1. It ignores
 // the location in the body.
 func (q *request) createBucket() error {
+	if err := q.checkCreatesBucket(); err != nil {
+		return err
+	}
 	if _, err := q.cfg.Buckets.CreateWithKey(q.ctx, q.accessKey, q.bucketName); err != nil && !errors.Is(err, bucket.ErrAlreadyOwned) {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/files/budget"
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/s3/s3error"
 	"redhen/raftnode"
@@ -128,6 +129,7 @@ var errorTranslations = []struct {
 	{[]error{bucket.ErrInvalidName}, s3error.InvalidBucketName, "A bucket name has 3 to 32 lower-case letters, digits, dots and hyphens."},
 	{[]error{bucket.ErrNameTaken}, s3error.BucketAlreadyExists, "A person, site or bucket of the circle already has this name."},
 	{[]error{space.ErrLimitExceeded}, s3error.TooManyBuckets, "No more buckets can be created."},
+	{[]error{integrity.ErrMismatch}, s3error.BadDigest, "The body does not match a checksum or length in the request."},
 	{[]error{manifest.ErrFileTooLarge}, s3error.EntityTooLarge, "An object has at most 4 TiB."},
 	{[]error{chunk.ErrDiskFull, space.ErrFull}, s3error.QuotaExceeded, "The disks are full, or the bucket's owner has reached their storage limit."},
 	{[]error{budget.ErrExhausted}, s3error.SlowDown, "The box is busy. Send fewer requests at a time."},

@@ -77,7 +77,9 @@ func (q *request) dispatch() error {
 			q.header[http.CanonicalHeaderKey(name)] = values
 		}
 	}
-	q.bucketName, q.key, _ = strings.Cut(strings.TrimPrefix(q.r.URL.Path, "/"), "/")
+	if err := q.resolveAddress(); err != nil {
+		return err
+	}
 	routes := rootRoutes
 	if q.key != "" {
 		routes = objectRoutes

@@ -1,4 +1,4 @@
-// Package s3 serves buckets over the Amazon S3 protocol, with path-style addresses.
+// Package s3 serves buckets over the Amazon S3 protocol, with the bucket in the path or the host name.
 //
 // The package keeps no state. Objects and multipart uploads are in the bucket's replicated catalog,
 // so any box can answer any request. Each write is one conditional log entry, and is acknowledged
@@ -22,11 +22,14 @@ import (
 	"redhen/raftnode"
 )
 
-// Config holds the dependencies of a [Handler]. All fields are required.
+// Config holds the dependencies of a [Handler]. All fields except IsOwnHost are required.
 type Config struct {
 	Node    *raftnode.Node
 	Buckets bucket.Buckets
-	Logger  *slog.Logger
+	// IsOwnHost reports whether a host name is an IP address or a name of this box or its circle.
+	// If it is nil, all requests are path-style.
+	IsOwnHost func(host string) bool
+	Logger    *slog.Logger
 }
 
 // Handler answers S3 requests. It must not be mounted on an [http.ServeMux], which would redirect
@@ -69,9 +72,12 @@ type request struct {
 	query     url.Values
 	header    http.Header // the request's headers and the x-amz-* parameters of its query
 
-	bucketName, key string // empty if the path does not name them
-	store           store  // the bucket, if the operation needs an existing one
-	isStatusSent    bool
+	bucketName, key string // empty if the request does not name them
+	// mayBeHostStyle reports that the request is read as path-style, although its host may begin with
+	// a bucket that does not exist. isBelowOwnName adds that a name of this box follows.
+	mayBeHostStyle, isBelowOwnName bool
+	store                          store // the bucket, if the operation needs an existing one
+	isStatusSent                   bool
 }
 
 // ServeHTTP implements [http.Handler].

@@ -79,7 +79,7 @@ func (c client) withKey(o bucket.KeyOptions) client {
 }
 
 func (c client) newHandler() *s3.Handler {
-	return s3.NewHandler(s3.Config{Node: c.box.RaftNode(), Buckets: c.box.Buckets(), Logger: slog.New(slog.DiscardHandler)})
+	return s3.NewHandler(s3.Config{Node: c.box.RaftNode(), Buckets: c.box.Buckets(), IsOwnHost: isOwnHost, Logger: slog.New(slog.DiscardHandler)})
 }
 
 // send sends the request "METHOD TARGET". The header arguments alternate between names and values.

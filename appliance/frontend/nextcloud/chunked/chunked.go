@@ -9,6 +9,7 @@ package chunked
 
 import (
 	"context"
+	"crypto/sha1"
 	"errors"
 	"io"
 	"net/http"
@@ -52,7 +53,8 @@ func fileSpec(owner ident.AccountID, id string) upload.FileSpec {
 }
 
 func (r *Registry) newUpload(f upload.FileSpec, uploadID string) *Upload {
-	return &Upload{uploadManager: r.uploadManager, owner: f.Owner, clientUploadID: f.DisambiguationKey, uploadID: uploadID, writeLock: make(chan struct{}, 1)}
+	return &Upload{uploadManager: r.uploadManager, owner: f.Owner, clientUploadID: f.DisambiguationKey, uploadID: uploadID, writeLock: make(chan struct{}, 1),
+		storedSHA1: sha1.New(), declared: http.Header{}}
 }
 
 // Find returns the owner's upload with the given client ID, or [space.ErrNotFound] if there is
@@ -73,11 +75,13 @@ func (r *Registry) findLocked(owner ident.AccountID, id string) (*Upload, error)
 }
 
 // Begin starts an upload into the given space. If the upload already exists, it keeps its parts.
-func (r *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
+// h is the header of the request, which may declare the length and checksum of the file.
+func (r *Registry) Begin(ctx context.Context, to *space.FS, id string, h http.Header) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	owner := to.Account()
-	if _, err := r.findLocked(owner, id); err == nil {
+	if u, err := r.findLocked(owner, id); err == nil {
+		u.declare(h, nil)
 		return nil
 	}
 	var active []*Upload
@@ -95,10 +99,12 @@ func (r *Registry) Begin(ctx context.Context, to *space.FS, id string) error {
 	if err != nil {
 		return mapUploadError(err)
 	}
-	r.uploadsByOwner[owner] = append(active, r.newUpload(fileSpec(owner, id), uploadID))
+	u := r.newUpload(fileSpec(owner, id), uploadID)
+	u.declare(h, nil)
+	r.uploadsByOwner[owner] = append(active, u)
 	r.receiptsByOwner[owner] = slices.DeleteFunc(r.receiptsByOwner[owner], func(x Receipt) bool { return x.UploadID == id })
 	// rclone sends its first part again after a restart, but does not create the folder again.
-	return mapUploadError(r.uploadManager.Checkpoint(ctx, owner, uploadID, []byte("{}")))
+	return u.saveCheckpoint(ctx, nil)
 }
 
 // contentOnlyStore is the upload.Store of a chunked upload. It only stores the bytes. The file is
@@ -128,13 +134,15 @@ func mapUploadError(err error) error {
 // PartBody is the content of a part.
 type PartBody struct {
 	io.Reader
+	// Header is the header of the request, which may describe the part or the whole file.
+	Header http.Header
 	// InterruptRead makes a blocked Read return an error.
 	InterruptRead func()
 }
 
 // RequestBody returns the body of an HTTP request as a Body.
 func RequestBody(w http.ResponseWriter, r *http.Request) PartBody {
-	return PartBody{r.Body, func() {
+	return PartBody{r.Body, r.Header, func() {
 		_ = http.NewResponseController(w).SetReadDeadline(time.Unix(1, 0)) // if deadlines are unsupported, the blocked Read is left to end by itself
 	}}
 }

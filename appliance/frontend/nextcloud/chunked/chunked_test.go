@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,7 +30,7 @@ func newTestEnv(t *testing.T) testEnv {
 }
 
 func (e testEnv) beginUpload(id string) *chunked.Upload {
-	if err := e.registry.Begin(e.Context(), e.fs, id); err != nil {
+	if err := e.registry.Begin(e.Context(), e.fs, id, nil); err != nil {
 		e.Fatal(err)
 	}
 	f, err := e.registry.Find("a1", id)
@@ -50,7 +51,11 @@ func (e testEnv) putPart(f *chunked.Upload, name, text string) error {
 }
 
 func (e testEnv) finishAndRead(f *chunked.Upload, size int64) (text string, _ error) {
-	err := f.Finish(e.Context(), size, func(c manifest.Content) error {
+	h := http.Header{}
+	if size >= 0 {
+		h.Set("OC-Total-Length", strconv.FormatInt(size, 10))
+	}
+	err := f.Finish(e.Context(), e.fs, h, func(c manifest.Content) error {
 		b, err := io.ReadAll(e.fs.OpenStaged(e.Context(), c))
 		text = string(b)
 		return err
@@ -111,7 +116,7 @@ func TestUpload_SurvivesRandomDisconnects(t *testing.T) {
 				at += len(part)
 			}
 			if random.IntN(5) == 0 && at < len(text) { // a premature Finish that fails flushes the received bytes; the upload must continue
-				_ = f.Finish(t.Context(), -1, func(manifest.Content) error { return space.ErrLocked })
+				_ = f.Finish(t.Context(), w.fs, nil, func(manifest.Content) error { return space.ErrLocked })
 			}
 		}
 		if got, err := w.finishAndRead(f, int64(len(text))); got != text || err != nil {

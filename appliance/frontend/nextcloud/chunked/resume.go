@@ -2,7 +2,9 @@ package chunked
 
 import (
 	"context"
+	"encoding"
 	"encoding/json"
+	"net/http"
 	"slices"
 
 	"redhen/appliance/files/space"
@@ -13,6 +15,8 @@ import (
 type savedParts struct {
 	Parts     []Part            `json:"parts"`
 	StoredEnd checksummedOffset `json:"stored"`
+	SHA1State []byte            `json:"sha1,omitempty"` // the state of the hash at StoredEnd
+	Declared  http.Header       `json:"declared,omitempty"`
 }
 
 // restoreUploads registers the uploads that were unfinished when the box stopped.
@@ -29,7 +33,11 @@ func (r *Registry) restoreUploads() {
 			u.Discard()
 			continue
 		}
-		u.completeParts, u.storedEnd = saved.Parts, saved.StoredEnd
+		u.completeParts, u.storedEnd, u.lastContact = saved.Parts, saved.StoredEnd, restored.SavedAt
+		u.declare(saved.Declared, nil)
+		if u.storedSHA1.(encoding.BinaryUnmarshaler).UnmarshalBinary(saved.SHA1State) != nil {
+			u.storedSHA1 = nil
+		}
 		r.uploadsByOwner[u.owner] = append(r.uploadsByOwner[u.owner], u)
 	}
 }
@@ -45,15 +53,27 @@ func (u *Upload) Resume(ctx context.Context, to *space.FS) error {
 // hold the write lock.
 func (u *Upload) commitPart(ctx context.Context, p Part) error {
 	parts := append(u.Parts(), p)
-	metadata, err := json.Marshal(savedParts{parts, u.storedEnd})
-	if err != nil {
+	if err := u.saveCheckpoint(ctx, parts); err != nil {
 		return err
-	}
-	if err := u.uploadManager.Checkpoint(ctx, u.owner, u.uploadID, metadata); err != nil {
-		return mapUploadError(err)
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.completeParts = parts
 	return nil
+}
+
+// saveCheckpoint makes the stored bytes durable, together with the list of their parts. No other
+// request may be storing a part.
+func (u *Upload) saveCheckpoint(ctx context.Context, parts []Part) error {
+	u.mu.Lock()
+	saved := savedParts{Parts: parts, StoredEnd: u.storedEnd, Declared: u.declared}
+	u.mu.Unlock()
+	if u.storedSHA1 != nil {
+		saved.SHA1State, _ = u.storedSHA1.(encoding.BinaryMarshaler).MarshalBinary() // never fails
+	}
+	metadata, err := json.Marshal(saved)
+	if err != nil {
+		return err
+	}
+	return mapUploadError(u.uploadManager.Checkpoint(ctx, u.owner, u.uploadID, metadata))
 }

@@ -1,16 +1,21 @@
 package chunked
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"hash"
 	"hash/crc32"
 	"io"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/provision/ident"
@@ -27,11 +32,16 @@ type Upload struct {
 	owner                    ident.AccountID
 	clientUploadID, uploadID string // the ID that the app chose for this upload, and the upload's ID in upload.Manager
 
-	writeLock chan struct{}     // held while receiving a part or finishing; guards storedEnd
+	writeLock chan struct{}     // held while receiving a part or finishing; guards storedEnd and storedSHA1
 	storedEnd checksummedOffset // end of the stored bytes; may include an interrupted part
+	// storedSHA1 is the hash of the stored bytes. rclone sends that checksum, and would time out
+	// while the box reads a large file again. It is nil if an older release began the upload.
+	storedSHA1 hash.Hash
 
 	mu               sync.Mutex // guards the fields below
 	completeParts    []Part
+	declared         http.Header // what earlier requests have said about the whole file
+	lastContact      time.Time
 	interruptCurrent func() // aborts the request that holds writeLock
 }
 
@@ -110,13 +120,15 @@ func (u *Upload) Put(ctx context.Context, name string, body PartBody) error {
 		return err
 	}
 	defer release()
-	if err = u.receivePart(ctx, name, body); errors.Is(err, space.ErrUploadPartsMismatch) {
+	if err = u.receivePart(ctx, name, body.Header, body); errors.Is(err, space.ErrUploadPartsMismatch) {
 		u.Discard()
+	} else if err == nil {
+		u.RecordContact()
 	}
 	return err
 }
 
-func (u *Upload) receivePart(ctx context.Context, name string, body io.Reader) error {
+func (u *Upload) receivePart(ctx context.Context, name string, h http.Header, body io.Reader) error {
 	digits, _, _ := strings.Cut(name, "-") // some apps name a part by its first and last byte
 	number, err := strconv.ParseInt(digits, 10, 64)
 	if err != nil || len(name) > maxPartNameBytes {
@@ -135,10 +147,12 @@ func (u *Upload) receivePart(ctx context.Context, name string, body io.Reader) e
 	if len(u.completeParts) == maxPartsPerUpload {
 		return space.ErrUploadPartsMismatch
 	}
-	end, err := u.storePart(ctx, last.End, body)
-	if err != nil {
+	verifier := newPartVerifier(h)
+	end, err := u.storePart(ctx, last.End, io.TeeReader(body, verifier))
+	if err := cmp.Or(err, checkPartRange(name, h, last.End.Offset, end.Offset)); err != nil {
 		return err
 	}
+	u.declare(h, verifier)
 	return u.commitPart(ctx, Part{name, end.Offset - last.End.Offset, number, end})
 }
 
@@ -167,6 +181,9 @@ func (u *Upload) storePart(ctx context.Context, from checksummedOffset, body io.
 	case from != u.storedEnd:
 		return from, space.ErrUploadPartsMismatch
 	}
+	if u.storedSHA1 != nil {
+		body = io.TeeReader(body, u.storedSHA1)
+	}
 	state, err := u.uploadManager.WritePiece(ctx, u.owner, u.uploadID, u.storedEnd.Offset, io.TeeReader(body, &u.storedEnd))
 	if state.Offset != u.storedEnd.Offset { // the store has lost its bytes, or has failed
 		u.Discard()
@@ -174,10 +191,10 @@ func (u *Upload) storePart(ctx context.Context, from checksummedOffset, body io.
 	return u.storedEnd, mapUploadError(err)
 }
 
-// Finish calls commit to store the received parts as a named file, and then discards the upload. If
-// size is not negative, the parts must add up to it. Otherwise the error is
-// [space.ErrUploadPartsMismatch].
-func (u *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Content) error) error {
+// Finish calls commit to store the received parts as a named file, and then discards the upload.
+// The parts must match every length and checksum in h, the header of the final request, and in
+// earlier requests. Otherwise the error is [integrity.ErrMismatch] or [space.ErrUploadPartsMismatch].
+func (u *Upload) Finish(ctx context.Context, files *space.FS, h http.Header, commit func(manifest.Content) error) error {
 	release, err := u.acquireLock(ctx, nil)
 	if err != nil {
 		return err
@@ -187,7 +204,7 @@ func (u *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Co
 	if len(u.completeParts) > 0 {
 		end = u.completeParts[len(u.completeParts)-1].End
 	}
-	if end != u.storedEnd || size >= 0 && size != end.Offset || size < 0 && len(u.completeParts) == 0 {
+	if end != u.storedEnd {
 		return space.ErrUploadPartsMismatch
 	}
 	c, err := u.uploadManager.StageReceivedBytes(ctx, u.owner, u.uploadID)
@@ -198,8 +215,13 @@ func (u *Upload) Finish(ctx context.Context, size int64, commit func(manifest.Co
 		err = space.ErrUploadPartsMismatch
 	}
 	if err == nil {
-		if err := commit(c); err != nil {
-			return err // keep the upload, because the app may retry with another file name
+		content := files.OpenStaged(ctx, c)
+		defer content.Close()
+		if err = u.verifyFile(h, content); err == nil {
+			err = commit(c)
+		}
+		if err != nil && (!errors.Is(err, integrity.ErrMismatch) || errors.Is(err, integrity.ErrWrongLength)) {
+			return err // keep the upload, because the app may send more parts or retry with another file name
 		}
 	}
 	u.Discard()

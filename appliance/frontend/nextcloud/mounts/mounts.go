@@ -168,8 +168,8 @@ type Entry struct {
 	// set.
 	FolderSize    int64
 	HasFolderSize bool
-	// IsCalendarData reports that the entry belongs to a calendar or address book, so that file
-	// sync apps must not change it.
+	// IsCalendarData reports that the entry belongs to a calendar or address book. File sync apps
+	// must not change such a folder.
 	IsCalendarData bool
 }
 
@@ -200,11 +200,11 @@ func (e Entry) Permissions(login string) string {
 	if e.Mount.OwnerLogin != login {
 		letters = "SG"
 	}
-	canModify := e.Mount.Files.CanModify(e.Author) && !e.IsCalendarData
+	canModify := e.Mount.Files.CanModify(e.Author)
 	switch isRoot := e.Path == "/"; {
 	case isRoot && e.Mount.IsAlbum(): // claim that the album can be moved, so the app sends one MOVE (refused) instead of moving out every file
 		letters += "NV"
-	case e.IsCalendarData: // the Nextcloud app undoes a refused move, but uploads a copy if it may not try
+	case e.IsCalendarData && e.IsDir: // the Nextcloud app undoes a refused move, but uploads a copy if it may not try
 		letters += "NV"
 	case !isRoot && canModify:
 		letters += "DNV"

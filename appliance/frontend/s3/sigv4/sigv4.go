@@ -146,9 +146,12 @@ func (s *Signature) Verify(secret string, now time.Time) error {
 		s.signingKey = hmacSHA256(s.signingKey, part)
 	}
 	// Some clients sign the path as they send it. Both spellings name the same object.
+	// boto3 signs the host in lower case, but leaves it as it was typed in a presigned URL.
 	for _, path := range []string{EscapePath(s.request.URL.Path), s.request.URL.EscapedPath()} {
-		if s.matches(s.value, algorithm, hexSHA256(s.canonicalRequest(path))) {
-			return nil
+		for _, host := range []string{s.request.Host, strings.ToLower(s.request.Host)} {
+			if s.matches(s.value, algorithm, hexSHA256(s.canonicalRequest(host, path))) {
+				return nil
+			}
 		}
 	}
 	return s3error.SignatureDoesNotMatch.Withf("The signature is wrong. Check the secret access key.")
@@ -172,24 +175,24 @@ func (s *Signature) matches(claimed, kind string, lines ...string) bool {
 	return hmac.Equal([]byte(claimed), hex.AppendEncode(nil, hmacSHA256(s.signingKey, stringToSign)))
 }
 
-func (s *Signature) canonicalRequest(path string) string {
+func (s *Signature) canonicalRequest(host, path string) string {
 	for _, values := range s.Query {
 		slices.Sort(values)
 	}
 	lines := []string{s.request.Method, path, strings.ReplaceAll(s.Query.Encode(), "+", "%20")}
 	for _, name := range s.signedHeaders {
-		words := strings.FieldsFunc(headerValue(s.request, name), func(c rune) bool { return c == ' ' || c == '\t' })
+		words := strings.FieldsFunc(headerValue(s.request, host, name), func(c rune) bool { return c == ' ' || c == '\t' })
 		lines = append(lines, name+":"+strings.Join(words, " "))
 	}
 	return strings.Join(append(lines, "", strings.Join(s.signedHeaders, ";"), s.payloadHash), "\n")
 }
 
 // headerValue returns a header as the client sent it, even if net/http has removed it from r.Header.
-func headerValue(r *http.Request, name string) string {
+func headerValue(r *http.Request, host, name string) string {
 	value := strings.Join(r.Header.Values(name), ",")
 	switch name {
 	case "host":
-		return r.Host
+		return host
 	case "transfer-encoding":
 		return strings.Join(r.TransferEncoding, ",")
 	case "content-length":

@@ -10,8 +10,8 @@ import (
 	"redhen/appliance/frontend/page"
 )
 
-// checkNotCalendarData returns an error if the entry at filePath is, or contains, calendar or
-// address book data.
+// checkNotCalendarData returns an error if the entry at filePath is, or contains, a calendar or an
+// address book.
 func (p pathRequest) checkNotCalendarData(filePath string) error {
 	filePath, err := space.Clean(filePath)
 	if err != nil || p.album != nil || p.site != nil {
@@ -20,7 +20,16 @@ func (p pathRequest) checkNotCalendarData(filePath string) error {
 	return p.cfg.Organizer.FileGuard(p.fs).CheckChange(p.R.Context(), filePath)
 }
 
-// moveEntry moves or renames a file or folder, unless it belongs to a calendar or address book.
+// checkReplacement returns an error if replacing the file to would corrupt an event or contact.
+func (p pathRequest) checkReplacement(from, to string) error {
+	to, err := space.Clean(to)
+	if err != nil || p.album != nil || p.site != nil {
+		return err
+	}
+	return p.cfg.Organizer.FileGuard(p.fs).CheckWriteFrom(p.R.Context(), to, p.fs, from)
+}
+
+// moveEntry moves or renames a file or folder, unless it is a calendar or address book.
 func (p pathRequest) moveEntry(from, to string) (space.WriteResult, error) {
 	if err := p.checkNotCalendarData(from); err != nil {
 		return space.WriteResult{}, err
@@ -28,7 +37,7 @@ func (p pathRequest) moveEntry(from, to string) (space.WriteResult, error) {
 	return p.fs.Move(p.R.Context(), from, to, space.MoveOptions{})
 }
 
-// removeEntry deletes a file or folder, unless it belongs to a calendar or address book.
+// removeEntry deletes a file or folder, unless it is a calendar or address book.
 func (p pathRequest) removeEntry(filePath string) (space.WriteResult, error) {
 	if err := p.checkNotCalendarData(filePath); err != nil {
 		return space.WriteResult{}, err

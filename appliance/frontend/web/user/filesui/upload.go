@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/page"
@@ -50,7 +51,7 @@ func (p pathRequest) handleFormUpload() error {
 	part, err := mr.NextPart()
 	for ; err == nil; part, err = mr.NextPart() {
 		if part.FileName() != "" {
-			batch.Add(p.R.Context(), p.newFormFileUpload(&u, part.FileName(), folders), space.WithSizeHint(part, body.remaining))
+			batch.Add(p.R.Context(), p.newFormFileUpload(&u, part.FileName(), folders), space.WithSizeHint(integrity.VerifyPart(part), body.remaining))
 		}
 	}
 	if batch.Wait(); !errors.Is(err, io.EOF) {
@@ -236,9 +237,9 @@ func (p pathRequest) replaceFile(from, to string) (info space.Info, a space.Writ
 		if existing.IsDir {
 			return info, a, space.ErrIsDirectory
 		}
-		if err := p.checkNotCalendarData(at); err != nil {
-			return info, a, err
-		}
+	}
+	if err := p.checkReplacement(from, to); err != nil {
+		return info, a, err
 	}
 	if a, err = p.fs.Copy(p.R.Context(), from, to, space.CopyOptions{Overwrite: true}); err == nil {
 		_, err = p.fs.Remove(p.R.Context(), from, space.WriteOptions{})

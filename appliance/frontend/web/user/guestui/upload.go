@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/files/integrity"
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
 	"redhen/appliance/frontend/page"
@@ -162,7 +163,7 @@ func (gr *guestRequest) handleFormUpload() error {
 					return err
 				}
 			}
-			if err := gr.linkVisit.UploadStream(gr.R.Context(), part.FileName(), part); errors.Is(err, sharelink.ErrNotPhotoOrVideo) {
+			if err := gr.linkVisit.UploadStream(gr.R.Context(), part.FileName(), integrity.VerifyPart(part)); errors.Is(err, sharelink.ErrNotPhotoOrVideo) {
 				lines = append(lines, gr.Translate("upload.failed", "name", part.FileName(), "why", gr.userError(err).Problem))
 			} else if err != nil {
 				return err
