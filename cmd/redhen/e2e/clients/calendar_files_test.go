@@ -39,6 +39,16 @@ func TestSyncApps_CannotRemoveCalendars(t *testing.T) {
 			wantRestored("deleting all calendars", os.RemoveAll(l.localPath("Calendars")))
 			wantRestored("moving the calendar", os.Rename(l.localPath("Calendars/Work"), l.localPath("Work")))
 			wantRestored("renaming the top folder", os.Rename(l.localPath("Calendars"), l.localPath("Old")))
+			if program == "nextcloudcmd" { // the ownCloud app may not delete events
+				const second = "Calendars/Work/zoo.ics"
+				l.must(os.WriteFile(l.localPath(second), []byte("BEGIN:VCALENDAR\r\nVERSION:2.0\r\nBEGIN:VEVENT\r\nUID:2\r\nDTSTART:20310304T090000Z\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n"), 0o644))
+				l.must(os.Chtimes(l.localPath(second), modTimeForSeed(4), modTimeForSeed(4)))
+				l.mustSync()
+				wantRestored("deleting one event", os.Remove(l.localPath(second)))
+				if _, err := os.Stat(l.localPath(second)); err == nil {
+					t.Error("the deleted event came back")
+				}
+			}
 
 			rclone := c.rcloneRunner(t, 0)
 			for _, args := range [][]string{{"purge", "box:Calendars"}, {"move", "box:Calendars", "box:Away"}, {"sync", t.TempDir(), "box:"}} {
