@@ -78,8 +78,8 @@ func TestChunkedUpload_DoesNotFinishAbandonedAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTestEnv(t).newClient(androidAgent)
 		c.expectStatus(201, "MKCOL", uploadFolder, "")
-		c.expectStatus(201, "PUT", uploadFolder+"/1", "aa")
-		c.expectStatus(201, "PUT", uploadFolder+"/2", "bb")
+		c.expectStatus(201, "PUT", uploadFolder+"/1", strings.Repeat("a", 1024))
+		c.expectStatus(201, "PUT", uploadFolder+"/2", strings.Repeat("b", 1024))
 		time.Sleep(time.Minute) // the app sends all parts to another house
 		c.expectStatus(400, "MOVE", uploadFolder+"/.file", "", "Destination", userFilesPath+"/a")
 		c.expectStatus(207, "PROPFIND", uploadFolder, "") // the app learns which parts are here

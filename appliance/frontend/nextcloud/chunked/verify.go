@@ -65,11 +65,16 @@ func (u *Upload) RecordContact() {
 
 // mayLackLastParts reports whether the parts look like the start of a longer file that the client
 // has since sent to another house. Android and rclone reuse the ID of an interrupted upload, and may
-// declare neither a length nor a checksum. They finish right after their last part, which nearly
-// always differs in size from the one before. The caller must hold u.mu.
+// declare neither a length nor a checksum. They finish right after their last part. That part is
+// rarely full, which means a whole number of KiB and as large as the part before. The caller must
+// hold u.mu.
 func (u *Upload) mayLackLastParts() bool {
 	n := len(u.completeParts)
-	return n == 0 || time.Since(u.lastContact) > maxFinishDelay && u.completeParts[n-1].Size == u.completeParts[max(0, n-2)].Size
+	if n == 0 {
+		return true
+	}
+	last, previous := u.completeParts[n-1].Size, u.completeParts[max(0, n-2)].Size
+	return last%1024 == 0 && last == previous && time.Since(u.lastContact) > maxFinishDelay
 }
 
 // verifyFile checks the stored content against the header of the final request and against what
