@@ -89,6 +89,21 @@ func TestApply_UnknownEntryStopsOneShard(t *testing.T) {
 			})
 			mustPut(t, ctx, b, other, "at "+b.Name, []byte("goes on"))
 		}
+		for _, level := range []uint64{3, 4} { // only a box that can read the code of the failure gets it
+			if err := c.RaiseFormatLevel(ctx, level); err != nil {
+				t.Fatal(err)
+			}
+			statuses, err := c.Box("a").Node.CircleStatus(ctx)
+			if err != nil || len(statuses) != 3 {
+				t.Fatalf("%d statuses, %v", len(statuses), err)
+			}
+			for _, st := range statuses {
+				sh := st.Shards[slices.IndexFunc(st.Shards, func(sh raftnode.ShardStatus) bool { return sh.Shard == space })]
+				if hasCode := level == 4 || st.Box == statuses[0].Box; sh.Failure() != raftnode.FailureNewerFormat || (sh.FailureCode != 0) != hasCode {
+					t.Errorf("at level %d: code %d, %q", level, sh.FailureCode, sh.FailureReason)
+				}
+			}
+		}
 		for _, b := range c.AllBoxes() { // a restart does not skip the entry either
 			b.Crash()
 			if err := b.Start(); err != nil {

@@ -91,7 +91,7 @@ func (g *raftGroup) status() ShardStatus {
 		HasMissingChunks: g.loop.mayMissChunks(g.core.cfg.Box, g.shard),
 	}
 	if err := g.localReplica.failure(); err != nil {
-		st.FailureReason = err.Error()
+		st.FailureReason, st.FailureCode = err.Error(), failureCodeOf(err)
 	}
 	progress := g.rawNode.Status().Progress
 	last, _ := g.localReplica.RaftLog.LastIndex()
@@ -114,7 +114,8 @@ func (g *raftGroup) status() ShardStatus {
 func (c *statusCollector) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	for shard, rep := range c.replicas.all() {
 		if _, ok := shards[shard]; !ok { // the replica is being repaired
-			shards[shard] = ShardStatus{Shard: shard, LocalReplicaID: rep.ID, HasMissingChunks: true, FailureReason: fmt.Sprint(rep.failure())}
+			err := rep.failure()
+			shards[shard] = ShardStatus{Shard: shard, LocalReplicaID: rep.ID, HasMissingChunks: true, FailureReason: fmt.Sprint(err), FailureCode: failureCodeOf(err)}
 		}
 	}
 	shardErrors, repairs, quarantined := c.healthTracker.report()
@@ -134,7 +135,7 @@ func (c *statusCollector) addSpaceStatus(shards map[ident.ShardID]ShardStatus) {
 	}
 	for id, err := range shardErrors {
 		sh := shards[id]
-		sh.Shard, sh.HousekeepingError = id, err.Error()
+		sh.Shard, sh.HousekeepingError, sh.HousekeepingCode = id, err.Error(), failureCodeOf(err)
 		shards[id] = sh
 	}
 	for _, d := range quarantined {

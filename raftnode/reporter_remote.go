@@ -82,6 +82,9 @@ func (c *statusCollector) handleStatusRequest(ctx context.Context, from ident.Bo
 	if c.circleReader.boxFormatLevel(from) < keepingUpMinFormatLevel {
 		r.stripKeepingUp()
 	}
+	if c.circleReader.boxFormatLevel(from) < failureCodeMinFormatLevel {
+		r.stripFailureCodes()
+	}
 	if r.ShardsUnchanged = q.ShardsHash != 0 && q.ShardsHash == hashShardStatuses(r.Shards); r.ShardsUnchanged {
 		r.Shards = nil
 	}

@@ -66,6 +66,11 @@ type ShardStatus struct {
 
 	DiskRollback        RollbackStatus  `cbor:"30,keyasint,omitzero"`  // reported to other boxes only from data format level 2 on
 	ReachedStorageLimit quota.LimitKind `cbor:"31,keyasint,omitempty"` // the storage limit that leaves no room here for another chunk; sent from format level 2 on
+
+	// The classes of FailureReason and HousekeepingError are sent from format level 4 on. Read them
+	// with [ShardStatus.Failure] and [ShardStatus.HousekeepingFailure].
+	FailureCode      FailureCode `cbor:"40,keyasint,omitempty"`
+	HousekeepingCode FailureCode `cbor:"41,keyasint,omitempty"`
 }
 
 // MemberStatus describes one replica of a shard. Only the leader knows how much data the replica

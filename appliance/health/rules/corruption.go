@@ -2,38 +2,17 @@ package rules
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/raftnode"
-	"redhen/raftnode/fsm/circlestate"
 )
 
-// isNewerFormatError reports whether errText, the error of a stopped replica, says that the replica
-// met data that needs a newer release.
-func isNewerFormatError(errText string) bool {
-	return strings.Contains(errText, circlestate.ErrUnknownCommand.Error()) || strings.Contains(errText, "this version of redhen does not know it")
-}
-
-func isLogLostError(errText string) bool {
-	return strings.Contains(errText, raftnode.ErrLogLost.Error())
-}
-func isStateDamagedError(errText string) bool {
-	return strings.Contains(errText, raftnode.ErrStateCorrupt.Error())
-}
-
-func isOtherReplicaStopError(errText string) bool {
-	return !isNewerFormatError(errText) && !isLogLostError(errText) && !isStateDamagedError(errText)
-}
-
-// findStoppedReplicas returns a detector for stopped replicas whose error text satisfies match.
-func findStoppedReplicas(match func(errText string) bool) func(*ruleContext) []finding {
+// findStoppedReplicas returns a detector for replicas that stopped for the given reason.
+func findStoppedReplicas(code raftnode.FailureCode) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
-		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
-			return sh.FailureReason, sh.FailureReason != "" && match(sh.FailureReason)
-		})
+		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return sh.FailureReason, sh.Failure() == code })
 	}
 }
 
@@ -46,7 +25,7 @@ func findLostRaftLogs(alone bool) func(*ruleContext) []finding {
 		if waits := s.isIsolated() || apart && len(s.index.offlineHouses()) > 0; waits != alone {
 			return nil
 		}
-		for _, f := range findStoppedReplicas(isLogLostError)(s) {
+		for _, f := range findStoppedReplicas(raftnode.FailureLogLost)(s) {
 			f.messageArgs["houses"] = s.Translator.JoinList(s.index.offlineHouses())
 			if alone && !s.isIsolated() {
 				f.messageVariant = "third"
@@ -162,18 +141,14 @@ func findBoxesIgnoringThisBox(s *ruleContext) (list []finding) {
 // scrubOverdueAfter is how long a box may go without a complete scrub before a fault is reported.
 const scrubOverdueAfter = 45 * 24 * time.Hour
 
-func isStateCorruptError(errText string) bool {
-	return strings.Contains(errText, raftnode.ErrStateCorruptNoPeer.Error())
-}
-
-func isOtherMaintenanceError(errText string) bool {
-	return errText != "" && !isStateCorruptError(errText)
-}
-
-// findMaintenanceErrors returns a detector for replicas whose maintenance error satisfies match.
-func findMaintenanceErrors(match func(errText string) bool) func(*ruleContext) []finding {
+// findMaintenanceErrors returns a detector for replicas whose maintenance fails, either because of
+// a corrupt state file that no other house can replace or for any other reason.
+func findMaintenanceErrors(isStateCorrupt bool) func(*ruleContext) []finding {
 	return func(s *ruleContext) []finding {
-		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) { return sh.HousekeepingError, match(sh.HousekeepingError) })
+		return s.findingsPerBox(func(sh raftnode.ShardStatus) (string, bool) {
+			code := sh.HousekeepingFailure()
+			return sh.HousekeepingError, code != raftnode.FailureNone && (code == raftnode.FailureStateCorruptNoPeer) == isStateCorrupt
+		})
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
+	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -117,13 +118,13 @@ func warningRules() []faultRule {
 		{code: status.CodeGiftBoxOutdated, severity: status.SeverityWarning, find: findOutdatedJoiners(true)},
 		{code: status.CodeJournalDamaged, severity: status.SeverityWarning, find: findDamagedJournals},
 		{code: status.CodeCatalogLoss, severity: status.SeverityWarning, find: findCatalogLoss},
-		{code: status.CodeStateCorrupt, severity: status.SeverityWarning, find: findMaintenanceErrors(isStateCorruptError)},
+		{code: status.CodeStateCorrupt, severity: status.SeverityWarning, find: findMaintenanceErrors(true)},
 		{code: status.CodeRaftLogRepairBlocked, severity: status.SeverityWarning, find: findLostRaftLogs(true)},
 		{code: status.CodeRaftLogDamaged, severity: status.SeverityWarning, find: withSingleBoxVariant(findLostRaftLogs(false))},
 		{code: status.CodeRaftLogSalvaged, severity: status.SeverityWarning, find: findSalvagedRaftLogs},
-		{code: status.CodeStoppedOnNewerFormat, severity: status.SeverityWarning, find: findStoppedReplicas(isNewerFormatError)},
-		{code: status.CodeStoppedOnDamage, severity: status.SeverityWarning, find: withSingleBoxVariant(findStoppedReplicas(isStateDamagedError))},
-		{code: status.CodeReplicaStopped, severity: status.SeverityWarning, find: findStoppedReplicas(isOtherReplicaStopError)},
+		{code: status.CodeStoppedOnNewerFormat, severity: status.SeverityWarning, find: findStoppedReplicas(raftnode.FailureNewerFormat)},
+		{code: status.CodeStoppedOnDamage, severity: status.SeverityWarning, find: withSingleBoxVariant(findStoppedReplicas(raftnode.FailureStateCorrupt))},
+		{code: status.CodeReplicaStopped, severity: status.SeverityWarning, find: findStoppedReplicas(raftnode.FailureOther)},
 		{code: status.CodeHouseLongOffline, severity: status.SeverityWarning, find: findLongOutages},
 		{code: status.CodeHouseOffline, severity: status.SeverityWarning, find: findOfflineHouses},
 		{code: status.CodeSingleHouse, severity: status.SeverityWarning, find: findSingleHouse},
@@ -139,7 +140,7 @@ func warningRules() []faultRule {
 		{code: status.CodeDiskNearlyFull, severity: status.SeverityWarning, find: findLowDiskSpace(false)},
 		{code: status.CodeClockSkew, severity: status.SeverityWarning, find: findClockSkew},
 		{code: status.CodeDrillFailed, severity: status.SeverityWarning, find: findFailedDrill},
-		{code: status.CodeMaintenanceError, severity: status.SeverityWarning, find: findMaintenanceErrors(isOtherMaintenanceError)},
+		{code: status.CodeMaintenanceError, severity: status.SeverityWarning, find: findMaintenanceErrors(false)},
 	}
 }
 

@@ -2,6 +2,7 @@ package entry
 
 import (
 	"encoding/hex"
+	"errors"
 	"fmt"
 
 	"redhen/provision/ident"
@@ -48,6 +49,9 @@ type Applier struct {
 	OnWrite func(v catalog.View, index uint64, w *catalog.Write, res Result, holders []ident.BoxID)
 }
 
+// ErrUnknownKind means that an entry is of a kind that only a newer release knows.
+var ErrUnknownKind = errors.New("this version of redhen does not know it")
+
 // Apply applies the entry at index to the state of a shard whose membership is m. An error means
 // that this version of the program does not understand the entry, and the shard must stop.
 func (a Applier) Apply(tx kv.Writer, shard ident.ShardID, m *confstate.Membership, index uint64, e Entry) (Result, error) {
@@ -62,7 +66,7 @@ func (a Applier) Apply(tx kv.Writer, shard ident.ShardID, m *confstate.Membershi
 		out, err := a.CircleStateMachine.Apply(tx, index, c)
 		return Result{Key: CommandResultKey(c.ID), CommandOutcome: out, DurableHouseCount: m.MinHousesInQuorum(a.HouseOf)}, err
 	}
-	return Result{}, fmt.Errorf("entry of kind %d: this version of redhen does not know it", e.Kind)
+	return Result{}, fmt.Errorf("entry of kind %d: %w", e.Kind, ErrUnknownKind)
 }
 
 func (a Applier) applyWrite(tx kv.Writer, m *confstate.Membership, index uint64, e Entry) (Result, error) {
