@@ -109,6 +109,14 @@ func TestPetition_SimultaneousSignaturesCount(t *testing.T) {
 			_, err := box.Circle().DeclareLost(ctx, "hill", box.KeeperLogin, appliancetest.PasswordFor(box.KeeperLogin))
 			return err
 		},
+		"gone and replace": func(ctx context.Context, box *appliancetest.Box) (err error) {
+			if password := appliancetest.PasswordFor(box.KeeperLogin); box.Name == "oak" {
+				_, err = box.Circle().DeclareLost(ctx, "hill", box.KeeperLogin, password)
+			} else {
+				_, err = box.Circle().ReplaceBox(ctx, "hill", "oak", box.KeeperLogin, password)
+			}
+			return err
+		},
 		"split": func(ctx context.Context, box *appliancetest.Box) error {
 			_, err := box.SplitManager().Sign(ctx, []string{"hill"}, box.KeeperLogin, appliancetest.PasswordFor(box.KeeperLogin))
 			return err

@@ -118,7 +118,7 @@ func matchPendingBoxRemoval(v circlestate.View, kind roster.ChangeKind, wanted r
 	key, _ := v.Roster().KeeperKey(signer)
 	for _, p := range v.DistinctPetitions() {
 		waiting, err := p.RosterChange.RemoveBody()
-		if err != nil || p.RosterChange.ChangeKind != kind || !isEquivalentRemoval(waiting, wanted) {
+		if err != nil || p.RosterChange.ChangeKind != kind || !waiting.IsEquivalent(wanted) {
 			continue
 		}
 		if waiting.ReplacementBox != "" && !v.Roster().IsActive(waiting.ReplacementBox) {
@@ -129,17 +129,6 @@ func matchPendingBoxRemoval(v circlestate.View, kind roster.ChangeKind, wanted r
 		}
 	}
 	return match
-}
-
-// isEquivalentRemoval reports whether two bodies remove the same box and do not name different
-// replacements. A replacement only tells the planner which box to prefer for the lost replicas, so
-// a keeper who names none agrees with a keeper who names one.
-func isEquivalentRemoval(a, b roster.RemoveBody) bool {
-	a.Time = b.Time
-	if a.ReplacementBox == "" || b.ReplacementBox == "" {
-		a.ReplacementBox = b.ReplacementBox
-	}
-	return a == b
 }
 
 // checkBoxRemoval checks locally whether the circle would reject the change, so that the caller gets a

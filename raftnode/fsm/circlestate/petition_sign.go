@@ -33,6 +33,7 @@ func SubmitPetition(change roster.Change, key ident.Key, read func(func(View) er
 		switch {
 		case out.Code == VersionConflict: // another keeper has supplied the last signature in the meantime
 			return Outcome{Code: Done}, nil
+		case out.Code == RejectedByRoster: // for example, the replacement that it names has left
 		case err != nil:
 			return best, err
 		case out.MissingSignatureCount < best.MissingSignatureCount:
