@@ -202,10 +202,24 @@ func (c *Circle) LookupInvitation(code string) (inv circlestate.Invite, ok bool)
 	return inv, err == nil && ok && inv.ExpiresAt > c.cfg.Now().UnixMilli()
 }
 
+// AwaitInvitation is like [Circle.LookupInvitation], but if this box does not know the invitation,
+// it first catches up with the circle. isCurrent is false if that failed, so that the invitation
+// may exist at another box.
+func (c *Circle) AwaitInvitation(ctx context.Context, code string) (inv circlestate.Invite, ok, isCurrent bool) {
+	if inv, ok = c.LookupInvitation(code); inv.InvitedBy != "" || !IsInvitationCode(code) {
+		return inv, ok, true
+	}
+	isCurrent = c.isCaughtUp(ctx)
+	inv, ok = c.LookupInvitation(code)
+	return inv, ok, isCurrent
+}
+
 // RedeemInvitation creates an account from an invitation and uses the invitation up.
 func (c *Circle) RedeemInvitation(ctx context.Context, code string, p UserDetails) (circlestate.Account, error) {
-	inv, ok := c.LookupInvitation(code)
-	if !ok {
+	inv, ok, isCurrent := c.AwaitInvitation(ctx, code)
+	if !ok && !isCurrent {
+		return circlestate.Account{}, ErrNoQuorum
+	} else if !ok {
 		return circlestate.Account{}, &RefusedError{circlestate.InviteExpired}
 	}
 	acc, space, err := c.newAccount(ctx, inv.InvitedBy, p)

@@ -89,7 +89,7 @@ type acceptInvitationBody struct {
 // already responded with a page that explains why the invitation is invalid.
 func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err error) {
 	code := q.R.PathValue("code")
-	inv, ok = q.cfg.InvitationService.LookupInvitation(code)
+	inv, ok, isCurrent := q.cfg.InvitationService.AwaitInvitation(q.R.Context(), code)
 	switch {
 	case ok:
 		return inv, true, nil
@@ -97,7 +97,7 @@ func (q *request) validateInvitation() (inv circlestate.Invite, ok bool, err err
 		return inv, false, q.renderInvalidInvitation(http.StatusNotFound, "code.part")
 	case inv.InvitedBy != "":
 		return inv, false, q.renderInvalidInvitation(http.StatusGone, "code.invite-late")
-	case q.cfg.InvitationService.Partitioned():
+	case !isCurrent:
 		return inv, false, q.renderInvalidInvitation(http.StatusServiceUnavailable, "code.invite-apart")
 	}
 	return inv, false, q.renderInvalidInvitation(http.StatusGone, "code.invite-over")

@@ -60,9 +60,9 @@ type InvitationService interface {
 	// LookupInvitation returns the invitation with the given code. The boolean is false if the
 	// invitation is not valid, and the invitation is zero if this box does not know it.
 	LookupInvitation(code string) (circlestate.Invite, bool)
-	// Partitioned reports whether this box is cut off from the rest of the circle, and so may not
-	// know yet what other boxes know.
-	Partitioned() bool
+	// AwaitInvitation is like LookupInvitation, but catches up with the circle if the invitation
+	// is unknown. isCurrent is false if that failed.
+	AwaitInvitation(ctx context.Context, code string) (inv circlestate.Invite, ok, isCurrent bool)
 	RedeemInvitation(ctx context.Context, code string, p circle.UserDetails) (circlestate.Account, error)
 	SuggestLogin(person string) string
 	UserInvitations() ([]circlestate.Invite, error)

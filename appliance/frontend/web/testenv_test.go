@@ -88,6 +88,15 @@ type fakeNode struct {
 	*circlestatetest.Node
 	takeOver     func(lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error
 	statusesFunc func() []raftnode.Status
+	catchUp      func() // if set, applies what the box has missed
+}
+
+// ReadBarrier fails while the test makes the node reject all commands.
+func (n *fakeNode) ReadBarrier(context.Context) error {
+	if n.catchUp != nil {
+		n.catchUp()
+	}
+	return n.CommandErr
 }
 
 func (n *fakeNode) TakeOver(ctx context.Context, lost []ident.BoxID, sign func(circlestate.View) (roster.Change, error)) error {
@@ -252,7 +261,7 @@ func (te *testEnv) PreviewTicket(context.Context, string) (pair.TicketPreview, e
 	return te.previewFunc()
 }
 
-// Partitioned implements InvitationService. It reports the box as cut off from the circle while the
+// Partitioned reports the box as cut off from the circle while the
 // test makes the fake node reject all commands.
 func (te *testEnv) Partitioned() bool { return te.node.CommandErr != nil }
 

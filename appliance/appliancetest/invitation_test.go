@@ -1,0 +1,29 @@
+package appliancetest_test
+
+import (
+	"testing"
+
+	"redhen/appliance/appliancetest"
+	"redhen/provision/testtier"
+)
+
+// TestInvitation_OpensAtOnceAtEveryHouse opens new invitations before all boxes have applied them.
+func TestInvitation_OpensAtOnceAtEveryHouse(t *testing.T) {
+	testtier.LongOnly(t)
+	withWebCircle(t, []string{"anna", "bela", "cleo"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		lagged := 0
+		for _, from := range boxes {
+			for _, at := range boxes {
+				inv, err := from.Circle().InviteUser(v.t.Context(), lookUpAccountID(v.t, from, from.KeeperLogin), "", "Clara")
+				must(v.t, err)
+				if _, isKnown := at.Circle().LookupInvitation(inv.Code); !isKnown {
+					lagged++
+				}
+				at.NewBrowser().Get("/welcome/" + inv.Code).WantStatus(200)
+			}
+		}
+		if lagged == 0 {
+			v.t.Error("no box lagged behind")
+		}
+	})
+}
