@@ -3,7 +3,9 @@ package appliance
 import (
 	"context"
 	"strings"
+	"time"
 
+	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/feature/site/draft"
@@ -23,6 +25,7 @@ type sharedServices struct {
 	thumbnailGenerator *thumbnail.Generator
 	organizer          *organizer.Organizer
 	photoLibrary       *photos.Library
+	reactions          *album.ReactionStore
 	draftPreparer      *draft.Preparer
 }
 
@@ -40,6 +43,7 @@ func (a *Appliance) openSharedServices() {
 		}
 	}
 	a.frontendServices.photoLibrary = a.newPhotoLibrary()
+	a.frontendServices.reactions = album.NewReactionStore(a.spaceProvider.Albums(), time.Now)
 	a.frontendServices.draftPreparer = draft.NewPreparer()
 }
 
@@ -47,7 +51,7 @@ func (a *Appliance) openSharedServices() {
 // users already have.
 func (a *Appliance) newNextcloudHandler() *nextcloud.Frontend {
 	return nextcloud.New(nextcloud.Config{
-		Authenticator: backend.Authenticator{AccountAuthenticator: a.authenticator, Node: a.raftNode, SpaceProvider: a.spaceProvider, LastRestoreID: a.restoreDetector.RestoreToken},
+		Authenticator: backend.Authenticator{AccountAuthenticator: a.authenticator, Node: a.raftNode, SpaceProvider: a.spaceProvider, Reactions: a.frontendServices.reactions, LastRestoreID: a.restoreDetector.RestoreToken},
 		AppPasswords:  a.circle, ListNotifications: a.userNotifications, ActivitySource: nextcloudActivitySource{a.activityService}, PurgeTrash: a.purgeFromTrash,
 		UploadManager: a.frontendServices.uploadManager, ThumbnailGenerator: a.frontendServices.thumbnailGenerator, Organizer: a.frontendServices.organizer, LanguagePrefs: a.languagePrefs, Now: a.localTime, Logger: a.log,
 	})

@@ -3,7 +3,6 @@ package appliance
 import (
 	"time"
 
-	"redhen/appliance/feature/album"
 	"redhen/appliance/frontend/download/export"
 	"redhen/appliance/frontend/sitehost/render"
 	"redhen/appliance/frontend/web"
@@ -92,7 +91,7 @@ func (a *Appliance) addUserPages(f *web.Features) {
 		MonotonicNow: time.Now, ThumbnailGenerator: shared.thumbnailGenerator, UploadManager: shared.uploadManager, Organizer: shared.organizer, PhotoLibrary: shared.photoLibrary, Storage: a.spaceProvider,
 		Rewind: a.rewindService, RemoveAppPassword: a.circle.RemoveAppPassword, Export: a.ExportSource(), Buckets: new(a.Buckets()),
 	})
-	f.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: f.FilePages, Albums: &albums, Reactions: album.NewReactionStore(albums, time.Now)}
+	f.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: f.FilePages, Albums: &albums, Reactions: shared.reactions}
 	f.AlbumPages = albumsui.New(f.PhotoPages, time.Now)
 	calendarPages := &calendarui.Pages{SpaceOpener: a.spaceProvider, Organizer: shared.organizer, LinkManager: a.shareLinks, WorkingPublicDomain: workingDomain}
 	f.SharedPages = &sharedui.Pages{Activity: a.activityService, AlbumPages: f.AlbumPages, CalendarPages: calendarPages}

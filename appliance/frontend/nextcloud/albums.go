@@ -79,7 +79,7 @@ func (q *request) markFavourites(list []mounts.Entry) {
 	defer cancel()
 	hearts, _ := q.targetMount.FavoriteStore.HeartedFiles(ctx) // on error, serve the listing without favourites
 	for i, e := range list {
-		list[i].Info = mounts.WithFavourite(e.Info, hearts)
+		list[i].Info = q.targetMount.WithFavourite(e.Info, hearts)
 	}
 }
 
@@ -102,9 +102,14 @@ func (q *request) handleFavouritePatch(p string) (handled bool, _ error) {
 	if !prop.FirstChild().Is(davxml.NamespaceOwnCloud, "favorite") || len(prop.Children)+len(body.Children) > 2 {
 		return false, nil
 	}
-	value := prop.FirstChild().Text()
-	if err := q.targetMount.FavoriteStore.SetHeart(q.r.Context(), p, change.Is(davxml.NamespaceDAV, "set") && (value == "1" || value == "true")); err != nil {
+	info, err := q.targetMount.Files.Stat(q.r.Context(), p)
+	if err != nil || info.IsDir {
 		return false, err
+	}
+	value := prop.FirstChild().Text()
+	heart := change.Is(davxml.NamespaceDAV, "set") && (value == "1" || value == "true")
+	if err := q.targetMount.FavoriteStore.SetHeart(q.r.Context(), p, heart); err != nil || !heart && q.targetMount.HasFavouriteProp(info) {
+		return false, err // without an error, package dav goes on to clear the property
 	}
 	a := davxml.BeginMultistatus(q.w, davxml.PropRequest{}, favouritePropName())
 	a.WritePropStatuses(q.path, davxml.PropStatus{Code: http.StatusOK, Names: []xml.Name{favouritePropName()}})

@@ -1,6 +1,7 @@
 package nextcloud
 
 import (
+	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/organizer"
 
 	"errors"
@@ -119,6 +120,8 @@ func (q *request) explainError(err error) (int, string) {
 		}
 	}
 	switch {
+	case errors.Is(err, album.ErrRateLimited):
+		return http.StatusTooManyRequests, w.Translate("talk.many", "most", album.MaxReactionsPerHour)
 	case errors.Is(err, davxml.ErrTooLarge):
 		t = space.UserErrorForCode(w, t.Status, "xml-limit")
 	case errors.Is(err, organizer.ReasonTooLarge):

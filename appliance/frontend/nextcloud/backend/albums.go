@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/nextcloud/mounts"
@@ -15,9 +16,10 @@ import (
 
 // userAlbums provides a user's albums to the Nextcloud frontend.
 type userAlbums struct {
-	node   *raftnode.Node
-	spaces spaceprovider.Provider
-	user   ident.AccountID
+	node      *raftnode.Node
+	spaces    spaceprovider.Provider
+	reactions *album.ReactionStore
+	user      ident.AccountID
 }
 
 var _ mounts.AlbumSource = userAlbums{}
@@ -39,7 +41,7 @@ func (u userAlbums) Mounts() (list []mounts.Mount, _ error) {
 			owner, _ := v.Account(a.OwnerID)
 			list = append(list, mounts.Mount{
 				SpaceID: a.ID, Files: albums.RestrictedFS(sp, u.user, a.UserPermission), ReadState: readTokenAdapter{u.node.Space(a.ID)},
-				OwnerLogin: owner.LoginName, OwnerName: page.FullName(owner), AlbumTitle: a.FolderName,
+				OwnerLogin: owner.LoginName, OwnerName: page.FullName(owner), AlbumTitle: a.FolderName, FavoriteStore: u.reactions.HeartsForUser(u.user, a.SpaceName),
 			})
 		}
 		return nil

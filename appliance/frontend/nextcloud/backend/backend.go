@@ -9,6 +9,7 @@ import (
 	"fmt"
 
 	"redhen/appliance/account"
+	"redhen/appliance/feature/album"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/frontend/nextcloud"
 	"redhen/appliance/frontend/page"
@@ -22,6 +23,7 @@ type Authenticator struct {
 	AccountAuthenticator *account.Authenticator
 	Node                 *raftnode.Node
 	SpaceProvider        spaceprovider.Provider
+	Reactions            *album.ReactionStore
 	// LastRestoreID identifies the last restore of a box from a backup. It returns "" if there was none.
 	LastRestoreID func(context.Context) string
 }
@@ -51,7 +53,7 @@ func (a Authenticator) Authenticate(ctx context.Context, name, password string) 
 	files, err := a.SpaceProvider.Space(ctx, id, acc.LoginName)
 	return nextcloud.User{
 		ID: id, Login: acc.LoginName, FormerLogin: formerLogin, FullName: page.FullName(acc), SpaceID: acc.PersonalSpace, Files: files, ReadState: readTokenAdapter{a.Node.Space(acc.PersonalSpace)},
-		AlbumSource:         userAlbums{a.Node, a.SpaceProvider, id},
+		AlbumSource:         userAlbums{a.Node, a.SpaceProvider, a.Reactions, id},
 		DataLossFingerprint: func() string { return a.dataLossFingerprint(ctx, id) },
 	}, err
 }

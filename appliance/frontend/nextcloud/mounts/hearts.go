@@ -17,9 +17,19 @@ type HeartStore interface {
 	SetHeart(ctx context.Context, path string, heart bool) error
 }
 
-// WithFavourite returns a copy of info whose favourite property is set if, and only if, the file is
-// in hearts, the set of files that the user has liked.
-func WithFavourite(info space.Info, hearts map[catalog.NodeID]bool) space.Info {
+// HasFavouriteProp reports whether an entry of an album is the user's favourite by its property.
+// Folders, which cannot have hearts, are marked that way, and older releases mark files that way
+// too. The property counts only for users who can remove it.
+func (m Mount) HasFavouriteProp(info space.Info) bool {
+	return len(info.Props[space.FavouriteProp]) > 0 && m.Files.CanModify(info.Author)
+}
+
+// WithFavourite returns a copy of info with the favourite property that the user sees in an album.
+// hearts is the set of files that the user has liked.
+func (m Mount) WithFavourite(info space.Info, hearts map[catalog.NodeID]bool) space.Info {
+	if m.HasFavouriteProp(info) && !hearts[info.NodeID] {
+		return info
+	}
 	props := map[string][]byte{}
 	maps.Copy(props, info.Props)
 	if delete(props, space.FavouriteProp); hearts[info.NodeID] {

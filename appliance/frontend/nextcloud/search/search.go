@@ -86,7 +86,7 @@ func (q *Query) SearchMount(ctx context.Context, in mounts.Mount, dir string) (f
 			return nil, err
 		}
 		if in.IsAlbum() {
-			info = mounts.WithFavourite(info, hearts)
+			info = in.WithFavourite(info, hearts)
 		}
 		if in, _ := space.Split(info.Path); !space.IsWithin(in, dir) || q.Shallow && in != dir || !q.where.matches(info) || q.excludes(info) {
 			continue
@@ -145,6 +145,11 @@ func (q *Query) candidates(ctx context.Context, in mounts.Mount, dir string, hea
 	case w.requiredProp != "" && in.IsAlbum():
 		for node := range hearts {
 			add(in.Files.Locate(ctx, node[:]))
+		}
+		for info, err := range in.Files.Find(ctx, dir, catalog.FileQuery{RequiredProp: w.requiredProp, IncludeDirs: true}) {
+			if !hearts[info.NodeID] {
+				add(info, err)
+			}
 		}
 	case strings.TrimSpace(w.nameQuery) != "":
 		results, _, err = in.Files.Search(ctx, w.nameQuery, maxResults)
