@@ -55,7 +55,7 @@ func joinRefusalCases() []joinRefusalCase {
 		{name: "burnt", makeTicket: lockedOutTicket, wantCode: "burnt", refusedByInviter: true},
 		{name: "never made", makeTicket: forgedTicket, wantCode: "unknown-ticket", refusedByInviter: true},
 		{name: "in a circle already", joiner: func(s joinRefusalEnv) *appliancetest.Box { return s.fox }, makeTicket: invite, wantCode: "in-circle"},
-		{name: "said no", makeTicket: invite, afterStart: rejectPendingJoin, wantCode: "rejected", refusedByInviter: true},
+		{name: "said no", makeTicket: invite, afterStart: rejectPendingJoin, wantCode: "rejected", refusedByInviter: true, allowedChanges: []string{"tickets"}},
 		{name: "taken back while waiting", makeTicket: invite, afterStart: revokePendingTicket, wantCode: "revoked", refusedByInviter: true, allowedChanges: []string{"tickets"}},
 		{name: "box of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.BoxName = "Oak" }, wantCode: "name-taken", refusedByInviter: true},
 		{name: "house of that name", makeTicket: invite, editLocation: func(p *circle.BoxLocation) { p.HouseName = "OAK STREET" }, wantCode: "house-there"},

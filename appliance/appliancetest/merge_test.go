@@ -19,6 +19,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2ptest"
+	"redhen/provision/pair"
 	"redhen/provision/testtier"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -139,7 +140,10 @@ func TestMerge_ResolvesNameConflictsAndKeepsData(t *testing.T) {
 		}
 		requestMerge(w, mill, oak, invite, "no")
 		bert.WaitForText("/circle/joining", "Your friend declined")
-		requestMerge(w, mill, oak, invite, "yes")
+		if state := oak.Circle().Inviter().Tickets()[0].State; state != pair.TicketRevoked {
+			t.Errorf("the declined invitation is in state %d", state)
+		}
+		requestMerge(w, mill, oak, oak.CreateTicket(), "yes")
 		mill.MustWrite("bert", "/meanwhile.txt", []byte("written while it happens"))
 		restartIntoMergedCircle(w, mill, oak)
 		mill.LoggedInBrowser("bert").Get("/circle/joining").WantText("Welcome to Hens")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 	"time"
 
@@ -31,7 +32,7 @@ func (a *app) inviteCommand() *cobra.Command {
 				if err := box.RejectBox(ctx, reject); err != nil {
 					return err
 				}
-				return a.printSuccess("Rejected %s. The ticket remains valid for another box.", reject)
+				return a.printSuccess("Rejected %s. Its ticket no longer works. Create a new one with redhen invite box.", reject)
 			case revoke != "":
 				if err := box.RevokeTicket(ctx, revoke); err != nil {
 					return err
@@ -45,7 +46,7 @@ func (a *app) inviteCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&pending, "pending", false, "list the waiting boxes and the open invitations")
 	cmd.Flags().StringVar(&approve, "approve", "", "admit the waiting box with this name or ID")
-	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting box with this name or ID")
+	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting box with this name or ID, and revoke its ticket")
 	cmd.Flags().StringVar(&revoke, "revoke", "", "revoke the invitation with this ID")
 	cmd.MarkFlagsMutuallyExclusive("pending", "approve", "reject", "revoke")
 	cmd.AddCommand(a.inviteBoxCommand(), a.inviteAccountCommand())
@@ -58,7 +59,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "box", Short: "Create a ticket, which is an invitation for one box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			request.LifetimeSeconds = int64(validFor / time.Second)
+			request.LifetimeSeconds = int64(math.Ceil(validFor.Seconds())) // rounds up, because zero means ten minutes
 			t, err := a.apiClient().InviteBox(cmd.Context(), request)
 			if err != nil {
 				return err

@@ -49,7 +49,7 @@ func (a *app) mergeCommand() *cobra.Command {
 			case approve != "":
 				return a.printSuccessIfOK(a.apiClient().DecideMergeApplicant(ctx, approve, true), "Approved. The merge starts when all keepers of that circle have agreed.")
 			case reject != "":
-				return a.printSuccessIfOK(a.apiClient().DecideMergeApplicant(ctx, reject, false), "Rejected that circle. The ticket remains valid for another circle.")
+				return a.printSuccessIfOK(a.apiClient().DecideMergeApplicant(ctx, reject, false), "Rejected that circle. Its ticket no longer works.")
 			}
 			return a.printMergeStatus(ctx)
 		},

@@ -251,17 +251,19 @@ func (inviter *Inviter) recordTicketUse(v *joinRequest, state TicketState) error
 	return inviter.ticketStore.put(s, now)
 }
 
-// Reject refuses a box that is waiting to join the circle. The invitation that it presented stays
-// valid, so that the intended box can still use it.
+// Reject refuses a box that is waiting to join the circle, and revokes the invitation that it
+// presented; see [Inviter.RejectTicket].
 func (inviter *Inviter) Reject(box ident.BoxID) error {
+	defer inviter.notifyChanged()
 	inviter.mu.Lock()
+	defer inviter.mu.Unlock()
 	v := inviter.pendingJoinRequests[box]
 	if v == nil || v.isBeingApproved {
-		inviter.mu.Unlock()
 		return ErrNoPendingJoin
 	}
+	if err := inviter.revokeLocked(v.TicketID, box); err != nil && err != ErrNoOpenTicket {
+		return err
+	}
 	inviter.resolveJoinRequest(v, joinDecision{refusal: &RefusalError{CodeRejectedByUser}})
-	inviter.mu.Unlock()
-	inviter.notifyChanged()
 	return nil
 }

@@ -3,6 +3,7 @@ package pair
 import (
 	"time"
 
+	"redhen/provision/ident"
 	"redhen/provision/pair/ticket"
 )
 
@@ -61,23 +62,31 @@ func (inviter *Inviter) Tickets() []IssuedTicket {
 
 // RevokeTicket revokes the unused invitation (ticket) with the given ID, and refuses the boxes that have
 // presented it and are waiting for approval.
-func (inviter *Inviter) RevokeTicket(id string) error {
+func (inviter *Inviter) RevokeTicket(id string) error { return inviter.RejectTicket(id, "") }
+
+// RejectTicket is like RevokeTicket, for an invitation whose holder a user has rejected. Otherwise
+// that box, or anyone else with the secret, could ask again. The box is told that it was rejected.
+func (inviter *Inviter) RejectTicket(id string, rejected ident.BoxID) error {
+	defer inviter.notifyChanged()
 	inviter.mu.Lock()
+	defer inviter.mu.Unlock()
+	return inviter.revokeLocked(id, rejected)
+}
+
+// revokeLocked durably revokes an invitation, and refuses the waiting boxes other than rejected.
+func (inviter *Inviter) revokeLocked(id string, rejected ident.BoxID) error {
 	now := inviter.now()
 	s, ok := inviter.ticketStore.tickets[id]
 	if !ok || s.State != TicketOpen {
-		inviter.mu.Unlock()
 		return ErrNoOpenTicket
 	}
-	s.State, s.EndedAt = TicketRevoked, now.UnixMilli()
-	err := inviter.ticketStore.put(s, now)
-	if err == nil {
-		inviter.refuseWaitingJoiners(id, "", CodeTicketRevoked)
+	s.State, s.EndedAt, s.rejectedBox = TicketRevoked, now.UnixMilli(), rejected
+	if err := inviter.ticketStore.put(s, now); err != nil {
+		return err
 	}
-	inviter.mu.Unlock()
-	inviter.updatePairingWindow()
-	inviter.notifyChanged()
-	return err
+	inviter.refuseWaitingJoiners(id, rejected, CodeTicketRevoked)
+	inviter.updatePairingWindowLocked(now)
+	return nil
 }
 
 // updatePairingWindow tells the host until when it must accept connections from invited boxes that are

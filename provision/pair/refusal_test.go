@@ -64,11 +64,14 @@ func TestJoin_ReportsRefusalCodes(t *testing.T) {
 			t.Errorf("revoked twice: %v", err)
 		}
 
-		rejected := j.joinAsync(t.Context(), open)
+		declined, bystander := mustIssueTicket(t, m.inviter, TicketOptions{}), newTestJoiner(t, n.AddMachine(), 4, "Ash")
+		rejected := j.joinAsync(t.Context(), declined)
 		m.inviter.Reject(waitForPendingJoin(t, m).Box)
 		if r := asRefusal((<-rejected).err); r == nil || r.Code != CodeRejectedByUser {
 			t.Errorf("rejected: got %v", r)
 		}
+		assertJoinRefused(t, m, j, declined, CodeRejectedByUser)
+		assertJoinRefused(t, m, bystander, declined, CodeTicketRevoked)
 
 		j.app.BoxName = "OAK" // the founder's box is named oak
 		assertJoinRefused(t, m, j, open, CodeNameTaken)

@@ -69,7 +69,8 @@ type ticketRecord struct {
 
 	IsReservedForJoiner bool `cbor:"13,keyasint,omitempty"` // only JoinerBox may use the ticket; needs data format version 2
 
-	wasIssuedByThisProcess bool // issued since this process started
+	wasIssuedByThisProcess bool        // issued since this process started
+	rejectedBox            ident.BoxID // the box whose rejection revoked the ticket; not stored
 }
 
 // shiftedBy returns a copy of the ticket whose timestamps are later by the given number of
@@ -190,6 +191,8 @@ func (t *ticketStore) findUsable(id string, from ident.BoxID, circle ident.Circl
 		return s, nil // the box was admitted and is fetching the Welcome message again
 	case s.State == TicketUsed, s.IsReservedForJoiner && s.JoinerBox != from:
 		return s, &RefusalError{CodeTicketUsed}
+	case s.State == TicketRevoked && s.rejectedBox == from:
+		return s, &RefusalError{CodeRejectedByUser}
 	case s.State == TicketRevoked:
 		return s, &RefusalError{CodeTicketRevoked}
 	case s.State == TicketLocked:

@@ -153,7 +153,7 @@ func (r *Coordinator) proposeStep(ctx context.Context, step circlestate.UpdatePe
 }
 
 // mergeAttemptID identifies one merge attempt by its invitation ticket and its start time. The ticket
-// alone is not enough, because it can be used again after a rejection.
+// alone is not enough, because it can be used again after a cancellation.
 type mergeAttemptID struct {
 	ticket    string
 	startedAt int64

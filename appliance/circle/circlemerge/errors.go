@@ -79,6 +79,9 @@ func outdatedBoxes(v circlestate.View, level uint64) (list []BoxLocation) {
 // permanent. It returns nil if a retry may succeed.
 func permanentRefusal(err error) *RefusedError {
 	if refusal, ok := errors.AsType[*pair.RefusalError](err); ok && refusal.Code != pair.CodeInviterBusy && refusal.Code != pair.CodeMalformed {
+		if refusal.Code == pair.CodeRejectedByUser {
+			return &RefusedError{ReasonCode: ReasonRejected}
+		}
 		return &RefusedError{ReasonCode: ReasonTicketInvalid}
 	}
 	h, _ := errors.AsType[*RefusedError](err)

@@ -40,8 +40,7 @@ type ApplicantCircle struct {
 	KeeperNames, UserNames []string
 	Preview                circlestate.MergePreview
 
-	lastSeen   time.Time
-	isRejected bool
+	lastSeen time.Time
 }
 
 // Applicants returns the circles that are waiting for approval, sorted by name.
@@ -49,7 +48,7 @@ func (r *Coordinator) Applicants() (list []ApplicantCircle) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.applicants {
-		if !s.isRejected && time.Since(s.lastSeen) < applicantTTL {
+		if time.Since(s.lastSeen) < applicantTTL {
 			list = append(list, s)
 		}
 	}
@@ -60,18 +59,20 @@ func (r *Coordinator) Applicants() (list []ApplicantCircle) {
 }
 
 // ApproveOrRejectApplicant records that a keeper approves or rejects the merge request that box has sent on
-// behalf of its circle. After a rejection the invitation ticket stays valid, so that the circle for
-// which it was meant can still use it. The error is [pair.ErrNoPendingJoin] if no such box is waiting.
+// behalf of its circle. A rejection revokes the invitation ticket. The error is
+// [pair.ErrNoPendingJoin] if no such box is waiting.
 func (r *Coordinator) ApproveOrRejectApplicant(box ident.BoxID, approve bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, ok := r.applicants[box]
-	if !ok || s.isRejected {
+	if !ok {
 		return pair.ErrNoPendingJoin
 	}
 	if !approve {
-		s.isRejected = true
-		r.applicants[box] = s
+		if err := r.cfg.Circle.Inviter().RejectTicket(s.TicketID, box); err != nil && !errors.Is(err, pair.ErrNoOpenTicket) {
+			return err
+		}
+		delete(r.applicants, box)
 		return nil
 	}
 	if err := r.cfg.Circle.Inviter().ReserveTicket(s.AuthenticatedBox); err != nil {
@@ -119,8 +120,8 @@ func (r *Coordinator) handleMergeRequest(ctx context.Context, c pair.Authenticat
 		err = fmt.Errorf("merge step %d without approval", q.Step)
 	case c.IsTicketReserved:
 		a.IsApproved, a.IsReadyToCommit = true, !r.cfg.RaftNode.Partitioned()
-	case !r.queueApplicant(newApplicant(c, d, q.ProposerID, a.MergePreview)):
-		a = mergeResponse{RefusalReason: ReasonRejected}
+	default:
+		r.queueApplicant(newApplicant(c, d, q.ProposerID, a.MergePreview))
 	}
 	return a, err
 }
@@ -178,21 +179,15 @@ func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer i
 	return s
 }
 
-// queueApplicant adds an applicant to the list that waits for a keeper's approval. It returns false
-// if a keeper has rejected the applicant.
-func (r *Coordinator) queueApplicant(s ApplicantCircle) bool {
+// queueApplicant adds an applicant to the list that waits for a keeper's approval.
+func (r *Coordinator) queueApplicant(s ApplicantCircle) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	known, ok := r.applicants[s.Box]
-	if known.isRejected && known.TicketID == s.TicketID {
-		delete(r.applicants, s.Box)
-		return false
-	}
+	_, ok := r.applicants[s.Box]
 	maps.DeleteFunc(r.applicants, func(_ ident.BoxID, o ApplicantCircle) bool { return time.Since(o.lastSeen) > requestTimeout })
 	if ok || len(r.applicants) < maxApplicants {
 		r.applicants[s.Box] = s
 	}
-	return true
 }
 
 // acceptBundle merges d, the exported state of the joining circle, into this circle. If it is
