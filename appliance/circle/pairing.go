@@ -131,6 +131,9 @@ func (c *Circle) requestAdmission(ctx context.Context, ticketText string, place 
 	}
 	defer c.ticketPreviewLock.lockForJoin()()
 	place = place.normalized()
+	if len(place.BoxName) > roster.MaxNameLen || len(place.HouseName) > roster.MaxNameLen {
+		return w, roster.ErrNameTooLong // the refusal of the inviter would not name the cause
+	}
 	builder := joinApplicationBuilder{circle: c, location: place, keeper: keeper}
 	if err := account.CheckLoginName(account.NormalizeLoginName(keeper.LoginName)); err != nil {
 		return w, err

@@ -4,34 +4,10 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math"
-	"strconv"
-	"strings"
 
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
-
-// gigabyte is the unit, in bytes, in which users enter quotas.
-const gigabyte = 1_000_000_000
-
-// ParseGigabytes parses a number of gigabytes, with a decimal point or comma, and returns it in
-// bytes. Any positive number yields at least one byte.
-func ParseGigabytes(s string) (bytes int64, ok bool) {
-	n, err := strconv.ParseFloat(strings.Replace(s, ",", ".", 1), 64)
-	if err != nil || math.IsNaN(n) || n < 0 || n > 1e9 {
-		return 0, false
-	}
-	if n == 0 {
-		return 0, true
-	}
-	return max(1, int64(math.Round(n*gigabyte))), true
-}
-
-// FormatGigabytes formats a number of bytes as gigabytes, in the form that [ParseGigabytes] reads.
-func FormatGigabytes(bytes int64) string {
-	return strconv.FormatFloat(float64(bytes)/gigabyte, 'f', -1, 64)
-}
 
 // withQuotaConfirmation wraps change so that changing the amount of storage that the box offers
 // also sets IsQuotaConfirmed, which records that the keeper has confirmed that amount. Submitting

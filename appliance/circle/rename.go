@@ -16,7 +16,7 @@ var ErrPartialRename = errors.New("the house was renamed, but the box was not")
 // NameError means that a new name for this box or its house is invalid or taken.
 type NameError struct {
 	IsHouseName bool  // the error concerns the name of the house
-	Err         error // [roster.ErrInvalidName] or [roster.ErrNameTaken]
+	Err         error // [roster.ErrNameTooLong], [roster.ErrInvalidName] or [roster.ErrNameTaken]
 }
 
 // Error says which name is wrong, and why.
@@ -75,7 +75,7 @@ func (c *Circle) buildRenameChanges(house, box string) (changes []roster.Change,
 			b.Circle, b.Time = r.Circle(), c.cfg.Now().UnixMilli()
 			change := roster.NewRenameChange(b, c.cfg.BoxKey)
 			_, err := r.Apply(change)
-			for _, reason := range []error{roster.ErrInvalidName, roster.ErrNameTaken} {
+			for _, reason := range []error{roster.ErrNameTooLong, roster.ErrInvalidName, roster.ErrNameTaken} {
 				if errors.Is(err, reason) {
 					return &NameError{b.House != "", reason}
 				}

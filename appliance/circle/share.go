@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"strconv"
-	"strings"
 
 	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/userinput"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 )
@@ -17,6 +17,8 @@ const (
 	MaxKeeperShare   = bootconfig.MaxKeeperShare
 	DefaultGiftShare = 50
 )
+
+const gigabyte = userinput.Gigabyte
 
 // ErrInvalidKeeperShare means that a keeper's share is not a percentage within the allowed range.
 var ErrInvalidKeeperShare = errors.New("the keeper's share must be a whole number from 10 to 90")
@@ -31,7 +33,7 @@ type Storage interface {
 
 // ParseKeeperShare parses a percentage such as "50" or "50 %".
 func ParseKeeperShare(s string) (percent int, err error) {
-	percent, _ = strconv.Atoi(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(s), "%"))) // the result of a failure is out of range
+	percent, _ = userinput.IntegerInRange(s, MinKeeperShare, MaxKeeperShare, "%") // the result of a failure is out of range
 	return percent, checkKeeperShare(percent)
 }
 
@@ -125,5 +127,5 @@ func (a DiskAdvice) FormatDisk() string {
 	if gb := a.DiskBytes / gigabyte; gb >= 1000 {
 		return strconv.FormatInt(gb/1000, 10) + " TB"
 	}
-	return FormatGigabytes(a.DiskBytes) + " GB"
+	return strconv.FormatInt(a.DiskBytes/gigabyte, 10) + " GB"
 }

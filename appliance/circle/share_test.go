@@ -1,8 +1,6 @@
 package circle
 
 import (
-	"strconv"
-	"strings"
 	"testing"
 )
 
@@ -22,14 +20,14 @@ func TestShopDiskSize(t *testing.T) {
 }
 
 func FuzzParseKeeperShare(f *testing.F) {
-	for text, want := range map[string]int{"50": 50, " 10% ": 10, "90\u00a0%": 90, "": 0, "9": 0, "91": 0, "0,5": 0, "-50": 0, "half": 0, "99999999999999999999": 0} {
+	for text, want := range map[string]int{"50": 50, " 10% ": 10, "90\u00a0%": 90, "５０％": 50, "": 0, "9": 0, "91": 0, "0,5": 0, "-50": 0, "half": 0, "99999999999999999999": 0} {
 		if got, err := ParseKeeperShare(text); (err == nil) != (want != 0) || err == nil && got != want {
 			f.Errorf("%q: %d, %v", text, got, err)
 		}
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if n, err := ParseKeeperShare(text); err == nil && (n < MinKeeperShare || n > MaxKeeperShare || !strings.Contains(text, strconv.Itoa(n))) {
+		if n, err := ParseKeeperShare(text); err == nil && (n < MinKeeperShare || n > MaxKeeperShare) {
 			t.Errorf("%q: %d", text, n)
 		}
 	})

@@ -77,7 +77,8 @@ func (a *app) commandGroups() []commandGroup {
 }
 
 // addRunAndUsageHooks wraps cmd and its subcommands. Each command then sets commandStarted when it runs,
-// and reports its usage line if it is given too many or too few arguments.
+// parses its numbers and durations with package userinput, and reports its usage line if it is
+// given too many or too few arguments.
 func (a *app) addRunAndUsageHooks(cmd *cobra.Command) {
 	if run := cmd.RunE; run != nil {
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -93,6 +94,7 @@ func (a *app) addRunAndUsageHooks(cmd *cobra.Command) {
 			return nil
 		}
 	}
+	cmd.Flags().VisitAll(useInputParsers)
 	for _, sub := range cmd.Commands() {
 		a.addRunAndUsageHooks(sub)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/frontend/api"
 )
 
@@ -186,14 +187,11 @@ func (b *bucketCommands) rollback() *cobra.Command {
 	return &cobra.Command{
 		Use: "rollback NAME TIME", Short: "Return a protected bucket to its state at an earlier time", Args: cobra.ExactArgs(2),
 		Long: "Return a protected bucket to its state at a time in the last 30 days. TIME is a local time such\n" +
-			"as \"2026-03-01 18:30\", or is in RFC 3339 format. Another rollback can undo this one.",
+			"as \"2026-03-01 18:30\", an age such as 2h, or RFC 3339. Another rollback can undo this one.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			to, err := time.Parse(time.RFC3339, args[1])
+			to, err := rewind.ParseTime(args[1], time.Now())
 			if err != nil {
-				to, err = time.ParseInLocation("2006-01-02 15:04", args[1], time.Local)
-			}
-			if err != nil {
-				return &usageError{errors.New(`specify a time such as "2026-03-01 18:30" or 2026-03-01T17:30:00Z`)}
+				return &usageError{err}
 			}
 			result, err := b.client().Rollback(cmd.Context(), args[0], api.RollbackRequest{To: to})
 			if err != nil {

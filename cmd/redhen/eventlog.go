@@ -5,6 +5,8 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // eventLogCommand returns "redhen log" (alias "diary"), which prints the circle's event log.
@@ -13,7 +15,10 @@ func (a *app) eventLogCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "log", Aliases: []string{"diary"}, Short: "Show the circle's event log", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			events, err := a.apiClient().EventLog(cmd.Context(), limit)
+			if limit < 1 {
+				return &usageError{fmt.Errorf("--limit %d: must be 1 or more", limit)}
+			}
+			events, err := a.apiClient().EventLog(cmd.Context(), min(limit, circlestate.MaxEvents)) // the log holds no more
 			if err != nil {
 				return err
 			}

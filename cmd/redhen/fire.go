@@ -22,8 +22,8 @@ func (a *app) fireSimulationCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "fire", Short: "Simulate the loss of a house on this machine and verify that no data is lost", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if files < 20 || bigFileMB < 1 || times < 1 {
-				return &usageError{fmt.Errorf("the test needs at least 20 files, 1 MB and 1 run")}
+			if files < 20 || bigFileMB < 1 || bigFileMB > 1_000_000 || times < 1 {
+				return &usageError{fmt.Errorf("the test needs at least 20 files and 1 run, and a large file of 1 to 1,000,000 MB")}
 			}
 			if houses != 0 && houses != 2 && houses != 3 {
 				return &usageError{fmt.Errorf("the number of houses must be 2 or 3")}

@@ -10,6 +10,8 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/userinput"
 )
 
 // quotaCommand returns "redhen room", which shows or sets the storage quota that this box gives to
@@ -63,12 +65,12 @@ func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (ap
 		return api.BoxQuota{}, &usageError{errors.New("--for NAME requires a number of gigabytes, or “all”")}
 	case len(args) == 0:
 		return a.apiClient().Quota(cmd.Context())
-	case args[0] == "all":
+	case userinput.Normalize(args[0]) == "all":
 		return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login})
 	}
-	bytes, ok := circle.ParseGigabytes(args[0])
-	if !ok {
-		return api.BoxQuota{}, &usageError{fmt.Errorf("%q is not a number of gigabytes, such as 500 or 0.5", args[0])}
+	bytes, err := userinput.Size(i18n.English(), args[0])
+	if err != nil {
+		return api.BoxQuota{}, &usageError{err}
 	}
 	return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login, LimitBytes: &bytes})
 }

@@ -7,8 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/userinput"
 )
 
 // trafficCommand returns "redhen traffic", which shows the box's internet traffic or sets its cap.
@@ -35,9 +36,9 @@ func (a *app) getOrSetTrafficCap(cmd *cobra.Command, args []string, resetDay int
 	case len(args) == 0:
 		return a.apiClient().Traffic(cmd.Context())
 	}
-	bytes, ok := circle.ParseGigabytes(args[0])
-	if !ok && args[0] != "unlimited" {
-		return api.Traffic{}, &usageError{fmt.Errorf("%q is neither a number of gigabytes, such as 200, nor “unlimited”", args[0])}
+	bytes, err := userinput.Size(i18n.English(), args[0])
+	if err != nil && userinput.Normalize(args[0]) != "unlimited" {
+		return api.Traffic{}, &usageError{err}
 	}
 	return a.apiClient().SetTrafficCap(cmd.Context(), api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: resetDay})
 }

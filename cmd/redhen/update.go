@@ -27,6 +27,9 @@ func (a *app) updateCommand() *cobra.Command {
 				o.PinRelease = &pin
 			}
 			if cmd.Flags().Changed("postpone") {
+				if postpone%time.Hour != 0 {
+					return &usageError{fmt.Errorf("--postpone %v is not a whole number of hours", postpone)}
+				}
 				hours := int(postpone / time.Hour)
 				o.PostponeHours = &hours
 			}

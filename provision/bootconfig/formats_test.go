@@ -156,7 +156,7 @@ func TestParseNetworkConfig(t *testing.T) {
 		{networkConfigWith("\"Caf\\xC3\\xA9\":\n  password: \"passw\\\"ord\""), []WifiNetwork{{SSID: "Café", Passphrase: `passw"ord`}}, false},
 		{networkConfigWith("\"\\xff\\x00\": {password: '" + testPMK + "'}"), []WifiNetwork{{SSID: "\xff\x00", PMK: Secret(strings.ToLower(testPMK))}}, false},
 		{networkConfigWith("Café: {password: passwörter}"), []WifiNetwork{{SSID: "Café", Passphrase: "passwörter"}}, false},
-		{networkConfigWith("yes: {password: 12345678}\n12: {hidden: true}"), []WifiNetwork{{SSID: "yes", Passphrase: "12345678"}, {SSID: "12", Hidden: true}}, false},
+		{networkConfigWith("yes: {password: 12345678}\n12: {hidden: Yes}"), []WifiNetwork{{SSID: "yes", Passphrase: "12345678"}, {SSID: "12", Hidden: true}}, false},
 		{networkConfigWith("null:"), []WifiNetwork{{SSID: "null"}}, false},
 		{networkConfigWith("a: {auth: {key-management: psk, password: password}}"), []WifiNetwork{{SSID: "a", Passphrase: "password"}}, false},
 		{networkConfigWith("work: {auth: {key-management: eap, identity: me, password: password}}"), nil, true},

@@ -24,6 +24,7 @@ type ProblemCode string
 // Problems with a single setting in any file.
 const (
 	CodeInvalidName            ProblemCode = "name" // the name of a circle, house or box is invalid
+	CodeNameTooLong            ProblemCode = "name-long"
 	CodeInvalidLogin           ProblemCode = "login"
 	CodeInvalidTicket          ProblemCode = "ticket" // the invitation ticket for joining a circle is incomplete
 	CodeInvalidClaimHash       ProblemCode = "claim"  // the claim_hash setting is not a SHA-256 hash in hex

@@ -135,7 +135,10 @@ func parseImportedSettings(b []byte, p *problemList) (r importedSettings) {
 	t.takeString("ticket", checkTicket, (*string)(&r.JoinTicket))
 	r.InviterRoutes = t.takeInviterRoutes()
 	t.takeString("claim_hash", checkSHA256Hex, &r.ClaimCodeHash)
-	t.takeString("time_zone", checkTimeZone, &r.TimeZone)
+	if line := t.values["time_zone"].lineNumber; t.takeString("time_zone", checkTimeZone, &r.TimeZone) && isUnknownTimeZone(r.TimeZone) {
+		r.TimeZone = ""
+		p.add(Problem{LineNumber: line, Field: "time_zone", Code: CodeInvalidTimeZone}) // not a lost setting, which would mark stored settings as corrupt
+	}
 	t.takeString("country", checkCountry, &r.WifiCountry)
 	t.takeString("setup_password", checkHotspotPassword, (*string)(&r.HotspotPassword))
 	r.Directories = t.takeDirectories()

@@ -22,6 +22,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -239,6 +240,9 @@ func (s Settings) MatchesClaimCode(code string) bool {
 
 func checkName(s string) (string, ProblemCode) {
 	s = strings.TrimSpace(roster.NormalizeName(s))
+	if len(s) > roster.MaxNameLen {
+		return "", CodeNameTooLong
+	}
 	if err := roster.ValidateName(s); err != nil {
 		return "", CodeInvalidName
 	}
@@ -299,6 +303,14 @@ func checkTimeZone(s string) (string, ProblemCode) {
 	return s, ""
 }
 
+// isUnknownTimeZone reports whether the time zone database lacks the zone. It returns false in a
+// program that has no such database.
+func isUnknownTimeZone(name string) bool {
+	_, err := time.LoadLocation(name)
+	_, databaseErr := time.LoadLocation("Europe/Berlin")
+	return err != nil && databaseErr == nil
+}
+
 func checkCountry(s string) (string, ProblemCode) {
 	s = strings.ToUpper(strings.Trim(norm.NFKC.String(s), ". "))
 	if s != "00" && (len(s) != 2 || strings.Trim(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "") {
@@ -319,10 +331,10 @@ func checkHotspotPassword(s string) (string, ProblemCode) {
 }
 
 func checkKeeperPassword(s string) (string, ProblemCode) {
-	if n := utf8.RuneCountInString(s); n < 8 || len(s) > maxTextLen || !utf8.ValidString(s) || strings.ContainsAny(s, escapedControlChars) {
+	if n := utf8.RuneCountInString(s); n < 8 || !utf8.ValidString(s) || strings.ContainsAny(s, escapedControlChars) {
 		return "", CodeInvalidKeeperPassword
 	}
-	return s, ""
+	return checkTextLength(s)
 }
 
 func checkSSID(s string) (string, ProblemCode) {

@@ -64,7 +64,7 @@ func (r *RefusalError) UserMessage() string {
 	case CodeNameTaken:
 		return "The circle already has a box, house or account with that name. Nothing was changed. Choose another name and try again."
 	case CodeInvalidName:
-		return "That name cannot be used. Nothing was changed. Choose a name of 1 to 64 characters."
+		return "That name cannot be used. Nothing was changed. Choose a name of 1 to 64 bytes."
 	case CodeCircleFull:
 		return "The circle is full. Nothing was changed."
 	case CodeBoxStolen:

@@ -60,6 +60,7 @@ var (
 	ErrBoxStolen          = errors.New("box is marked as stolen")
 	ErrStaleRevision      = errors.New("change was signed for an earlier revision")
 	ErrInvalidName        = errors.New("name must be 1 to 64 bytes of printable, composed Unicode without spaces at its ends")
+	ErrNameTooLong        = fmt.Errorf("too long: %w", ErrInvalidName)
 	ErrNameTaken          = errors.New("name is taken")
 	ErrKeeperKeyMismatch  = errors.New("keeper and keeper's key do not belong together")
 	ErrInvalidReplacement = errors.New("replacement is not another active box")

@@ -132,9 +132,13 @@ func validateDeparture(c ident.CircleID, box, replacement ident.BoxID, time int6
 
 // ValidateName returns ErrInvalidName unless s is a valid name for a circle, a house or a box. A
 // valid name has 1 to MaxNameLen bytes of printable Unicode in normalization form C. It contains no
-// control or invisible characters, and has no space at either end.
+// control or invisible characters, and has no space at either end. The error for a longer name is
+// ErrNameTooLong, which wraps ErrInvalidName.
 func ValidateName(s string) error {
-	ok := s != "" && len(s) <= MaxNameLen && utf8.ValidString(s) && norm.NFC.IsNormalString(s) &&
+	if len(s) > MaxNameLen {
+		return ErrNameTooLong
+	}
+	ok := s != "" && utf8.ValidString(s) && norm.NFC.IsNormalString(s) &&
 		strings.TrimSpace(s) == s && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 	if !ok {
 		return ErrInvalidName

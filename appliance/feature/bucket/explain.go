@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/i18n"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -25,6 +26,7 @@ func Explain(err error) *i18n.Error {
 		ErrTooManyKeys:    {Key: "bucket.error.too-many-keys", Args: []any{"n", circlestate.MaxAppPasswords}},
 		ErrTooManyBuckets: {Key: "bucket.error.too-many-buckets", Args: []any{"n", MaxBucketsPerUser}},
 
+		rewind.ErrBadTime:                       {Key: "rewind.time.invalid"},
 		raftnode.ErrNoHistory:                   {Key: "bucket.error.no-history"},
 		sharedspace.ErrOwnerPermissionImmutable: {Key: "bucket.error.is-owner"},
 	} {

@@ -1,18 +1,16 @@
 package rewind
 
 import (
+	"cmp"
 	"errors"
-	"regexp"
-	"strconv"
 	"strings"
 	"time"
+
+	"redhen/appliance/i18n/userinput"
 )
 
 // ErrBadTime means that [ParseTime] does not understand a text.
 var ErrBadTime = errors.New(`specify a time such as 2h, "yesterday 14:00", "2026-12-28 14:02" or 2026-12-28T13:02:00Z`)
-
-// agePart matches the first part of an age such as "1 day 2,5 hours".
-var agePart = regexp.MustCompile(`^(\d{1,7}(?:[.,]\d{1,2})?) ?(w|weeks?|d|days?|h|hrs?|hours?|m|mins?|minutes?|s|secs?|seconds?)(?: |$|(\d))`)
 
 // ParseTime parses a time as people type it, ignoring case and extra spaces:
 //
@@ -23,11 +21,11 @@ var agePart = regexp.MustCompile(`^(\d{1,7}(?:[.,]\d{1,2})?) ?(w|weeks?|d|days?|
 // Days and times are in the zone of now. A day alone means its start. A time of day or a weekday
 // alone means its last occurrence.
 func ParseTime(text string, now time.Time) (time.Time, error) {
-	text = strings.ToLower(strings.Join(strings.Fields(text), " "))
+	text = userinput.Normalize(text)
 	if t, err := time.Parse(time.RFC3339, strings.ToUpper(strings.Replace(text, " ", "t", 1))); err == nil {
 		return t, nil
 	}
-	if age, ok := parseAge(strings.TrimSuffix(text, " ago")); ok {
+	if age, err := userinput.Duration(strings.TrimSuffix(text, " ago")); err == nil && age > 0 {
 		return now.Add(-age), nil
 	}
 	if t, ok := atTimeOfDay(now, 0, text); ok && text != "" {
@@ -51,21 +49,6 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, ErrBadTime
 }
 
-func parseAge(text string) (age time.Duration, ok bool) {
-	const day = 24 * time.Hour
-	units := map[byte]time.Duration{'w': 7 * day, 'd': day, 'h': time.Hour, 'm': time.Minute, 's': time.Second}
-	for text != "" {
-		m := agePart.FindStringSubmatch(text)
-		if m == nil {
-			return 0, false
-		}
-		n, _ := strconv.ParseFloat(strings.Replace(m[1], ",", ".", 1), 64) // the pattern admits only numbers
-		age = time.Duration(min(float64(age)+n*float64(units[m[2][0]]), float64(100*365*day)))
-		text, ok = text[len(m[0])-len(m[3]):], true
-	}
-	return age, ok
-}
-
 // parseDay returns a day as a number of days before the day of base.
 func parseDay(text string, now time.Time) (base time.Time, daysBack int, ok bool) {
 	for back := range 7 {
@@ -73,12 +56,8 @@ func parseDay(text string, now time.Time) (base time.Time, daysBack int, ok bool
 			return now, back, true
 		}
 	}
-	for _, layout := range []string{"2006-1-2", "2.1.2006"} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return time.Date(t.Year(), t.Month(), t.Day(), 12, 0, 0, 0, now.Location()), 0, true
-		}
-	}
-	return now, 0, false
+	t, ok := userinput.Date(text)
+	return time.Date(t.Year(), t.Month(), t.Day(), 12, 0, 0, 0, now.Location()), 0, ok
 }
 
 func isWeekday(text string, d time.Weekday) bool {
@@ -87,10 +66,6 @@ func isWeekday(text string, d time.Weekday) bool {
 
 // atTimeOfDay returns the time of day in clock, or midnight if it is empty, on an earlier day.
 func atTimeOfDay(base time.Time, daysBack int, clock string) (time.Time, bool) {
-	for _, layout := range []string{"", "15:04", "15:04:05", "3pm", "3 pm", "3:04pm", "3:04 pm"} {
-		if t, err := time.Parse(layout, clock); err == nil {
-			return time.Date(base.Year(), base.Month(), base.Day()-daysBack, t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), base.Location()), true
-		}
-	}
-	return time.Time{}, false
+	t, ok := userinput.TimeOfDay(cmp.Or(clock, "0:00"))
+	return time.Date(base.Year(), base.Month(), base.Day()-daysBack, t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), base.Location()), ok
 }

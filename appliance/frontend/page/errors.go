@@ -67,6 +67,7 @@ func FormErrorMessage(w *i18n.Translator, err error) (field, text string, ok boo
 		{account.ErrInvalidLoginName, "login", "error.login"},
 		{account.ErrReservedLoginName, "login", "error.reserved"},
 		{account.ErrWeakPassword, "password", "error.weak"},
+		{roster.ErrNameTooLong, "box", "error.name-long"},
 		{roster.ErrInvalidName, "box", "error.name"},
 		{roster.ErrNameTaken, "box", "error.name-taken"},
 		{ticket.ErrNotTicket, "ticket", "error.no-ticket"},

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -84,6 +85,16 @@ func (f *Form) DisplayValue(name string) string {
 // AddError attaches the translated message for key to the named field.
 func (f *Form) AddError(name, key string, args ...any) {
 	f.FieldErrors[name] = f.translator.Translate(key, args...)
+}
+
+// ParseField parses the named field of f with a function such as [userinput.Size]. An empty field
+// yields zero. If the text is refused, ParseField attaches the cause to the field and yields zero.
+func (f *Form) ParseField(name string, parse func(*i18n.Translator, string) (int64, error)) int64 {
+	value, err := parse(f.translator, cmp.Or(f.Get(name), "0"))
+	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
+		f.FieldErrors[name] = refusal.Translate(f.translator)
+	}
+	return value
 }
 
 // Require adds an error to each of the named fields that is empty, and reports whether all of them

@@ -3,16 +3,14 @@ package web
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
-	"strings"
-	"time"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/evictionui"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/system/power"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
@@ -70,10 +68,10 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 		body.CustomBoxName = body.Box
 	}
 	if settings.CircleQuota > 0 {
-		body.QuotaGB = circle.FormatGigabytes(settings.CircleQuota)
+		body.QuotaGB = userinput.Format(q.Translator, settings.CircleQuota, userinput.Gigabyte)
 	}
 	if settings.UploadLimitKBps > 0 {
-		body.UploadLimitMbps = strconv.FormatFloat(math.Round(100*float64(settings.UploadLimitKBps)/kilobytesPerMegabit)/100, 'f', -1, 64)
+		body.UploadLimitMbps = userinput.Format(q.Translator, (settings.UploadLimitKBps*bitsPerKilobyte+5000)/10_000*10_000, userinput.Megabit) // rounded to two decimals
 	}
 	if settings.UploadLimitStartMinute != settings.UploadLimitEndMinute {
 		body.UploadLimitStart, body.UploadLimitEnd = formatTimeOfDay(settings.UploadLimitStartMinute), formatTimeOfDay(settings.UploadLimitEndMinute)
@@ -106,24 +104,19 @@ func (q *request) handleSaveBoxSettings() error {
 	if err != nil {
 		return err
 	}
-	quotaBytes, ok := circle.ParseGigabytes(cmp.Or(f.Get("given"), "0"))
-	if !ok {
-		f.AddError("given", "need.given")
-		return q.renderBoxSettings(f)
+	quotaBytes, uploadBits := f.ParseField("given", userinput.Size), f.ParseField("upload", userinput.Speed)
+	if uploadBits != 0 && uploadBits < minUploadBits {
+		f.AddError("upload", "need.upload")
 	}
 	share, err := circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(q.cfg.SettingsService.KeeperShare())))
 	if err != nil {
 		f.AddError("reserve", "need.reserve")
-		return q.renderBoxSettings(f)
-	}
-	upload, ok := parseUploadLimit(f.Get("upload"))
-	if !ok {
-		f.AddError("upload", "need.upload")
-		return q.renderBoxSettings(f)
 	}
 	from, to, ok := parseTimeRange(f.Get("from"), f.Get("until"))
 	if !ok {
 		f.AddError("from", "need.hours")
+	}
+	if f.Failed() {
 		return q.renderBoxSettings(f)
 	}
 	refuses, err := q.uncheckedAccounts(q.R.Form["hold"])
@@ -133,7 +126,7 @@ func (q *request) handleSaveBoxSettings() error {
 	err = q.cfg.SettingsService.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
 		s.CircleQuota, s.RefusedAccounts = quotaBytes, refuses
 		s.IsQuotaConfirmed = s.IsQuotaConfirmed || f.Get("confirm") != ""
-		s.UploadLimitKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = upload, from, to
+		s.UploadLimitKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = uploadBits/bitsPerKilobyte, from, to
 	})
 	if err == nil {
 		err = q.cfg.SettingsService.SetKeeperShare(q.UserSession.Account, share)
@@ -189,25 +182,11 @@ func (q *request) uncheckedAccounts(checked []string) (list []ident.AccountID, e
 	return list, err
 }
 
-// kilobytesPerMegabit is the number of kilobytes (1,000 bytes) in one megabit.
-const kilobytesPerMegabit = 125
+const bitsPerKilobyte = 8000
 
-// minUploadMbps is the lowest upload limit that a keeper can set. With less bandwidth, not even a
-// photo would get through.
-const minUploadMbps = 0.1 // in Mbit/s
-
-// parseUploadLimit parses a limit in Mbit/s and returns it in kilobytes per second. An empty string
-// or "0" means no limit.
-func parseUploadLimit(s string) (kbps int64, ok bool) {
-	if s == "" || s == "0" {
-		return 0, true
-	}
-	n, err := strconv.ParseFloat(strings.Replace(s, ",", ".", 1), 64)
-	if err != nil || math.IsNaN(n) || n < minUploadMbps || n > 1e6 {
-		return 0, false
-	}
-	return int64(n * kilobytesPerMegabit), true
-}
+// minUploadBits is the lowest upload limit that a keeper can set, in bits per second. With less
+// bandwidth, not even a photo would get through.
+const minUploadBits = userinput.Megabit / 10
 
 // parseTimeRange parses two times of day into minutes after midnight. Two empty strings mean the
 // whole day.
@@ -215,14 +194,9 @@ func parseTimeRange(from, to string) (a, b int, ok bool) {
 	if from == "" && to == "" {
 		return 0, 0, true
 	}
-	var err [2]error
-	read := func(s string) (int, error) {
-		t, err := time.Parse("15:04", s)
-		return t.Hour()*60 + t.Minute(), err
-	}
-	a, err[0] = read(from)
-	b, err[1] = read(to)
-	return a, b, err[0] == nil && err[1] == nil
+	start, isStartValid := userinput.TimeOfDay(from)
+	end, isEndValid := userinput.TimeOfDay(to)
+	return start.Hour()*60 + start.Minute(), end.Hour()*60 + end.Minute(), isStartValid && isEndValid
 }
 
 // formatTimeOfDay formats minutes after midnight as HH:MM.
@@ -235,8 +209,8 @@ func (q *request) handleSetWantedCopyCount() error {
 		return err
 	}
 	rerender := func(f *page.Form) error { return q.renderAccount(f, "copies") }
-	n, err := strconv.Atoi(f.Get("copies"))
-	if err != nil || n < 1 || n > circlestate.MaxCopies {
+	n, ok := userinput.IntegerInRange(f.Get("copies"), 1, circlestate.MaxCopies)
+	if !ok {
 		f.AddError("copies", "need.copies")
 		return rerender(f)
 	}

@@ -145,13 +145,13 @@ func (q *request) handleClaim() error {
 // It returns false if it has added an error to a field.
 func (q *request) parseLocationAndUser(f *page.Form) (circle.BoxLocation, circle.UserDetails, bool) {
 	person, ok := q.parseUser(f)
-	place, named := parseBoxLocation(f)
+	place, named := q.parseBoxLocation(f)
 	return place, person, ok && named
 }
 
 // parseBoxLocation reads the names of the house and the box from a form. It returns false if a name is
-// missing or invalid.
-func parseBoxLocation(f *page.Form) (place circle.BoxLocation, ok bool) {
+// missing or invalid, including that of a new circle.
+func (q *request) parseBoxLocation(f *page.Form) (place circle.BoxLocation, ok bool) {
 	place = circle.BoxLocation{HouseName: roster.NormalizeName(f.Get("house")), BoxName: roster.NormalizeName(f.Get("box"))}
 	if place.BoxName == "" {
 		place.BoxName = place.HouseName // most houses have only one box
@@ -160,9 +160,9 @@ func parseBoxLocation(f *page.Form) (place circle.BoxLocation, ok bool) {
 		return place, false
 	}
 	ok = true
-	for field, name := range map[string]string{"house": place.HouseName, "box": place.BoxName} {
-		if roster.ValidateName(name) != nil && f.Get(field) != "" {
-			f.AddError(field, "error.name")
+	for _, field := range []string{"circle", "house", "box"} {
+		if err := roster.ValidateName(roster.NormalizeName(f.Get(field))); err != nil && f.Get(field) != "" {
+			_, f.FieldErrors[field], _ = page.FormErrorMessage(q.Translator, err)
 			ok = false
 		}
 	}

@@ -220,8 +220,8 @@ func TestSettings_SaveQuotaAndCopies(t *testing.T) {
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
 	b.Get("/me").WantHTML("My box: Mabel", `<option selected>3</option>`)
 	b.Get("/box").WantHTML("Mabel is at Mill Lane", "Ben Carter", `value="ben" checked`)
-	for _, bad := range []string{"much", "-3", "NaN", "1e99"} {
-		b.PostForm("/box", "given", bad, "hold", "ben").WantHTML("such as 500")
+	for bad, cause := range map[string]string{"much": "@input.not-number", "-3": "@input.negative", "NaN": "@input.not-number", "1e99": "@input.too-large"} {
+		b.PostForm("/box", "given", bad, "hold", "ben").WantHTML(cause)
 	}
 	b.PostForm("/box", "given", "0,5").WantHTML("@box.done", `value="0.5"`, `value="ben">`)
 	settings, err := w.BoxSettings()

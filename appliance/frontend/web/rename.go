@@ -17,7 +17,7 @@ func (q *request) handleRename() error {
 	if err != nil {
 		return err
 	}
-	to, ok := parseBoxLocation(f)
+	to, ok := q.parseBoxLocation(f)
 	if !ok {
 		return q.renderBoxSettings(f)
 	}

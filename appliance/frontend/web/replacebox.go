@@ -23,7 +23,7 @@ func (q *request) handleReplaceBoxPage() error {
 // parseJoinForm reads the house, the box and the user from either variant of the join form. It
 // returns false if it has added an error to a field.
 func (q *request) parseJoinForm(f *page.Form) (place circle.BoxLocation, user circle.UserDetails, ok bool) {
-	place, isNamed := parseBoxLocation(f)
+	place, isNamed := q.parseBoxLocation(f)
 	place.IsExistingHouse, place.IsReplacement = f.Get("same") != "", f.Get("replace") != ""
 	if place.IsReplacement {
 		user, ok = parseExistingUser(f)

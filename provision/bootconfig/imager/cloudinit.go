@@ -89,7 +89,7 @@ func parseAccessPoint(ap yamlPair, source []byte) Entry {
 		e.Password, e.AuthLineNumber = key.Value, key.Line
 	}
 	if h, ok := ap.value.getScalar("hidden"); ok {
-		e.IsHiddenNetwork, _ = strconv.ParseBool(h.Value)
+		e.IsHiddenNetwork = slices.Contains([]string{"true", "t", "yes", "y", "on", "1"}, strings.ToLower(h.Value))
 	}
 	return e
 }

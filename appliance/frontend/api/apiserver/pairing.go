@@ -77,7 +77,7 @@ func (s *server) handleInviteBox(r *http.Request) (any, error) {
 	}
 	ttl := time.Duration(req.LifetimeSeconds) * time.Second
 	if req.LifetimeSeconds < 0 || req.LifetimeSeconds > int64(pair.GiftTicketTTL/time.Second) {
-		return nil, &api.Error{Code: api.CodeBadRequest, Message: "An invitation can be valid for at most 30 days. Nothing was changed. Choose a shorter time."}
+		return nil, &api.Error{Code: api.CodeBadRequest, Message: "An invitation can be valid for at most 30 days. Nothing was changed. Choose a time from 1 second to 30 days."}
 	}
 	if ttl == 0 {
 		ttl = pair.ScreenTicketTTL

@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
+	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
@@ -57,6 +59,12 @@ func decodeRequest(r *http.Request, into any) error {
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return &api.Error{Code: api.CodeBadRequest, Message: "That request is too long. Nothing was changed. Use shorter names."}
+	}
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
+		return &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("The field %q has the wrong type or is out of range: %.40s. Nothing was changed. Correct that field.", wrong.Field, wrong.Value)}
+	}
+	if _, ok := errors.AsType[*time.ParseError](err); ok {
+		return &api.Error{Code: api.CodeBadRequest, Message: "A time in the request is invalid. Nothing was changed. Use RFC 3339, such as 2026-03-01T17:30:00Z."}
 	}
 	if err != nil && !errors.Is(err, context.Canceled) {
 		return &api.Error{Code: api.CodeBadRequest, Message: "This box could not read the request. Nothing was changed. Use the same version of redhen as the box."}

@@ -5,6 +5,7 @@ package passkey
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/hex"
@@ -19,6 +20,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -311,7 +313,7 @@ func (p *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 	state, body, err := readCeremonyResponse(r)
 	var add circlestate.AddPasskey
 	if err == nil {
-		add, err = p.PasskeyAuthenticator.FinishRegistration(party, user.Account, state, body, sanitizePasskeyName(r.FormValue("name")))
+		add, err = p.PasskeyAuthenticator.FinishRegistration(party, user.Account, state, body, cmp.Or(sharedspace.TruncateTitle(r.FormValue("name")), "Passkey"))
 	}
 	if err == nil {
 		err = p.Store.AddPasskey(r.Context(), add)
@@ -321,15 +323,6 @@ func (p *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 		return
 	}
 	w.WriteHeader(http.StatusNoContent)
-}
-
-// sanitizePasskeyName trims a passkey's name and limits it to 64 bytes. It returns a default for an
-// empty name.
-func sanitizePasskeyName(s string) string {
-	if s = strings.TrimSpace(s); s == "" {
-		return "Passkey"
-	}
-	return strings.ToValidUTF8(s[:min(len(s), 64)], "")
 }
 
 func (p *passkeyHandler) handleRemovePasskey(w http.ResponseWriter, r *http.Request) {

@@ -6,9 +6,9 @@ import (
 	"context"
 	"embed"
 
-	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n/userinput"
 	"redhen/provision/ident"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/circlestate"
@@ -90,7 +90,7 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 		}
 		row := userQuotaRow{FormFieldName: quotaFieldName(a.ID), Name: names[a.ID], UsedBytesText: q.Translator.FormatBytes(r.Quotas.ByUser[a.ID].UsedBytes)}
 		if limit, bounded := settings.AccountQuotas[a.ID]; bounded {
-			row.QuotaGB = circle.FormatGigabytes(limit)
+			row.QuotaGB = userinput.Format(q.Translator, limit, userinput.Gigabyte)
 		}
 		b.Users = append(b.Users, row)
 	}
@@ -127,13 +127,8 @@ func (p *Pages) handleSaveQuotas(q *page.Request) error {
 func parseQuotas(f *page.Form, accounts []circlestate.Account, keeper ident.AccountID) map[ident.AccountID]int64 {
 	quotas := map[ident.AccountID]int64{}
 	for _, a := range accounts {
-		typed := f.Get(quotaFieldName(a.ID))
-		if typed == "" || a.ID == keeper {
-			continue
-		}
-		limit, ok := circle.ParseGigabytes(typed)
-		if quotas[a.ID] = limit; !ok {
-			f.AddError(quotaFieldName(a.ID), "need.given")
+		if field := quotaFieldName(a.ID); f.Get(field) != "" && a.ID != keeper {
+			quotas[a.ID] = f.ParseField(field, userinput.Size)
 		}
 	}
 	return quotas

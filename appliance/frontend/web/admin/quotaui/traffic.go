@@ -5,11 +5,10 @@ import (
 	"context"
 	"errors"
 	"strconv"
-	"strings"
 
-	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/public/trafficcap"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
@@ -34,7 +33,7 @@ func (p *Pages) renderTrafficPage(q *page.Request, f *page.Form) error {
 	u := p.Traffic.Usage()
 	body := trafficBody{UsageText: u.Describe(q.Translator), ResetDay: strconv.Itoa(u.Since.Day())}
 	if u.MonthlyBytes > 0 {
-		body.CapGB = circle.FormatGigabytes(u.MonthlyBytes)
+		body.CapGB = userinput.Format(q.Translator, u.MonthlyBytes, userinput.Gigabyte)
 	}
 	return q.Render("traffic", page.Page{Title: q.Translate("traffic.title"), ActiveTab: "more", Form: f, Body: body})
 }
@@ -45,12 +44,12 @@ func (p *Pages) handleSaveTrafficCap(q *page.Request) error {
 		return err
 	}
 	rerender := func(f *page.Form) error { return p.renderTrafficPage(q, f) }
-	bytes, ok := circle.ParseGigabytes(cmp.Or(f.Get("cap"), "0"))
-	if !ok || bytes != 0 && bytes < trafficcap.MinMonthlyBytes {
+	bytes := f.ParseField("cap", userinput.Size)
+	if bytes != 0 && bytes < trafficcap.MinMonthlyBytes {
 		f.AddError("cap", "traffic.no.too-small")
 	}
-	day, err := strconv.Atoi(strings.TrimRight(cmp.Or(f.Get("reset-day"), "1"), ".stndrh")) // also "15." and "15th"
-	if err != nil || day < 1 || day > circlestate.MaxTrafficResetDay {
+	day, ok := userinput.IntegerInRange(cmp.Or(f.Get("reset-day"), "1"), 1, circlestate.MaxTrafficResetDay, "st", "nd", "rd", "th")
+	if !ok {
 		f.AddError("reset-day", "traffic.no.bad-day")
 	}
 	if f.Failed() || !q.IsKeeperOfThisBox() {

@@ -133,7 +133,7 @@ func (p *Pages) handleCreateCircle(q *page.Request) error {
 	successor, err := p.SplitManager.ContinueAsNewCircle(ctx, f.Get("circle"), companions, q.UserSession.LoginName, f.Get("password"))
 	switch {
 	case errors.Is(err, roster.ErrInvalidName):
-		f.AddError("circle", "error.name")
+		_, f.FieldErrors["circle"], _ = page.FormErrorMessage(q.Translator, err)
 		return rerender(f)
 	case err != nil:
 		return renderFormError(q, f, err, rerender, "password")

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"redhen/appliance/feature/bucket"
+	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
-	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -128,12 +128,9 @@ func (p *Pages) setRole(q *page.Request, name string, member ident.AccountID, ro
 // rollback accepts the value of a datetime-local input, or the exact time that the undo button
 // submits.
 func (p *Pages) rollback(q *page.Request, name, value string) error {
-	to, err := time.ParseInLocation("2006-01-02T15:04", value, q.Now().Location())
+	to, err := rewind.ParseTime(value, q.Now())
 	if err != nil {
-		to, err = time.Parse(time.RFC3339, value)
-	}
-	if err != nil {
-		return raftnode.ErrNoHistory
+		return err
 	}
 	result, err := p.Buckets.Rollback(q.R.Context(), q.UserSession.Account, name, to)
 	if err != nil {

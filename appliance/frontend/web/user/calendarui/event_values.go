@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/organizer/contentline"
 	"redhen/appliance/feature/organizer/ical"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n/userinput"
 )
 
 // Limits on what the event form accepts. Longer text that an app has written is preserved.
@@ -161,8 +162,8 @@ func readTime(form *page.Form, prefix string, loc *time.Location) (t time.Time, 
 	if eventValues(form.Values).isAllDay() {
 		return day, true
 	}
-	clock, err := time.Parse(timeLayout, form.Get(prefix+"-time"))
-	if err != nil {
+	clock, ok := userinput.TimeOfDay(form.Get(prefix + "-time"))
+	if !ok {
 		form.AddError(prefix+"-time", "event.error.time")
 		return day, false
 	}

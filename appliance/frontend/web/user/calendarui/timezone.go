@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/feature/organizer/ical"
+	"redhen/appliance/i18n/userinput"
 )
 
 // userTimeZone returns the time zone in which the page shows times. That is the zone in the form
@@ -84,8 +85,8 @@ func startOfWeek(t time.Time) time.Time { return startOfDay(t, -(int(t.Weekday()
 
 // parseDay returns the first moment of a date such as "2026-03-29" in loc.
 func parseDay(text string, loc *time.Location) (day time.Time, ok bool) {
-	d, err := time.Parse(time.DateOnly, text)
-	return startOfDay(time.Date(d.Year(), d.Month(), d.Day(), 12, 0, 0, 0, loc), 0), err == nil && d.Year() > 1
+	d, ok := userinput.Date(text)
+	return startOfDay(time.Date(d.Year(), d.Month(), d.Day(), 12, 0, 0, 0, loc), 0), ok
 }
 
 // requestedDay returns the start of the day in the named query parameter. Without a valid date, it

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
-	"strconv"
 	"time"
 	"unicode/utf8"
 
@@ -13,6 +12,7 @@ import (
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/text/collation"
 	"redhen/raftnode/fsm/circlestate"
@@ -70,10 +70,12 @@ const minPasswordLength = 4
 // parseSettings parses the link settings in f and records any validation errors in f.
 func parseSettings(f *page.Form) sharelink.Settings {
 	t := sharelink.Settings{AllowUpload: f.Get("send") != "", AllowView: f.Get("look") != "", KeepLocationMetadata: f.Get("places") != "", Password: f.Get("password")}
-	if days, err := strconv.Atoi(f.Get("end")); err == nil && days > 0 && days <= 3660 {
+	if days, ok := userinput.IntegerInRange(f.Get("end"), 1, 3660); ok {
 		t.Lifetime = time.Duration(days) * 24 * time.Hour
 	} else if f.Get("end") == "never" {
 		t.Lifetime = sharelink.NoExpiry
+	} else if f.Get("end") != "" {
+		f.AddError("end", "links.end.invalid")
 	}
 	if t.Password != "" && utf8.RuneCountInString(t.Password) < minPasswordLength {
 		f.AddError("password", "links.password.short")

@@ -1,6 +1,7 @@
 package photosui
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"redhen/appliance/feature/photos/photoquery"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/i18n/userinput"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )
@@ -223,16 +225,13 @@ func (v *request) urlAfterRemoval(o *photos.Timeline, i int) string {
 }
 
 func (v *request) setCaptureDate(ph photos.Photo, f *page.Form, photoURL string) error {
-	clock := f.Get("time")
-	if clock == "" {
-		clock = "12:00"
-	}
-	when, err := time.Parse("2006-01-02 15:04", f.Get("day")+" "+clock)
-	if err != nil || !photoquery.IsPlausibleYear(when.Year()) {
+	day, isDay := userinput.Date(f.Get("day"))
+	clock, isClock := userinput.TimeOfDay(cmp.Or(f.Get("time"), "12:00"))
+	if !isDay || !isClock || !photoquery.IsPlausibleYear(day.Year()) {
 		v.RedirectFlash(photoURL, page.Flash{IsError: true, Text: v.Translate("photo.date.wrong")})
 		return nil
 	}
-	when = when.Add(time.Duration(ph.TakenAt.Second()) * time.Second) // the form has no seconds, so keep the old ones to preserve the order of photos taken within one minute
+	when := time.Date(day.Year(), day.Month(), day.Day(), clock.Hour(), clock.Minute(), cmp.Or(clock.Second(), ph.TakenAt.Second()), 0, time.UTC) // the form has no seconds, so keep the old ones to preserve the order of photos taken within one minute
 	if err := v.Library.SetDateTaken(v.R.Context(), v.spaceFS, ph.Path, when); err != nil {
 		return err
 	}

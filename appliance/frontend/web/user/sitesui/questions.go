@@ -6,6 +6,7 @@ import (
 	"redhen/appliance/feature/site/templates"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/mail"
+	"redhen/appliance/i18n/userinput"
 )
 
 // starterToAsk returns the starter template whose questions the form f shows. It returns nil if the
@@ -37,11 +38,13 @@ func readAnswers(f *page.Form) templates.Answers {
 				f.AddError(q.Name, "starter.wrong.email")
 			}
 		case templates.Date:
-			if _, err = time.Parse(time.DateOnly, answer); err != nil {
+			day, ok := userinput.Date(answer)
+			if answer = day.Format(time.DateOnly); !ok {
 				f.AddError(q.Name, "starter.wrong.date")
 			}
 		case templates.Time:
-			if _, err = time.Parse("15:04", answer); err != nil {
+			clock, ok := userinput.TimeOfDay(answer)
+			if answer = clock.Format("15:04"); !ok {
 				f.AddError(q.Name, "starter.wrong.time")
 			}
 		}

@@ -1,0 +1,21 @@
+package bootconfig
+
+import (
+	"strings"
+	"testing"
+	_ "time/tzdata"
+)
+
+func TestParseRedhenTOML_NamesTheCause(t *testing.T) {
+	for line, want := range map[string]Problem{
+		`house = "` + strings.Repeat("я", 40) + `"`:     {Code: CodeNameTooLong, IsSettingLost: true},
+		`password = "` + strings.Repeat("x", 300) + `"`: {Code: CodeTextTooLong, IsSettingLost: true},
+		// Older releases stored such a zone, and a lost setting would make their file corrupt.
+		`time_zone = "Berlin"`: {Code: CodeInvalidTimeZone},
+	} {
+		_, problems := ParseRedhenTOML([]byte(line))
+		if len(problems) != 1 || problems[0].Code != want.Code || problems[0].IsSettingLost != want.IsSettingLost || problems[0].LineNumber != 1 {
+			t.Errorf("%.30s: %+v", line, problems)
+		}
+	}
+}
