@@ -201,7 +201,8 @@ func TestBucketPages_RollBackUntilHistoryIsDeleted(t *testing.T) {
 				t.Errorf("%s with an app password has status %d", action, got)
 			}
 		}
-		for _, bad := range []string{"", "1999-01-01T00:00", "2999-01-01T00:00"} {
+		rollback("").WantText("@rewind.time.invalid")
+		for _, bad := range []string{"1999-01-01T00:00", "2999-01-01T00:00"} {
 			rollback(bad).WantText("@bucket.error.no-history")
 		}
 		undo := rollback(before).WantText("@bucket.rollback.done|n=2", "1 object,").Matches(`name="time" value="([^"]+)"`)[0]

@@ -222,3 +222,13 @@ func sendRawRequest(t *testing.T, dir, method, path string, body []byte) (int, s
 	}
 	return resp.StatusCode, string(b)
 }
+
+func TestRequests_NameTheInvalidField(t *testing.T) {
+	dir, _ := runBox(t)
+	for _, value := range []string{`"1,000"`, "1.5", "1e30"} {
+		code, body := sendRawRequest(t, dir, "POST", "/v1/invites/box", []byte(`{"seconds":`+value+`}`))
+		if code != http.StatusBadRequest || !strings.Contains(body, `\"seconds\" has the wrong type or is out of range`) {
+			t.Errorf("%s: %d %s", value, code, body)
+		}
+	}
+}
