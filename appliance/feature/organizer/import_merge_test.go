@@ -233,3 +233,29 @@ func TestImport_DoesNotGuessSomeoneElsesCalendar(t *testing.T) {
 	bob.mustImport(icsFile("X-WR-CALNAME:Mine", a, b, secret))
 	assertEqual(t, ann.activeStarts(), []string{"3 18:00", "4 18:00"})
 }
+
+// RFC 5545 §3.8.7.4 defines SEQUENCE, and RFC 6350 §6.7.4 defines REV.
+func TestImport_KeepsTheNewestVersionInOneFile(t *testing.T) {
+	const talk, walk = "UID:t|SUMMARY:Talk|DTSTART:20310303T100000Z|", "UID:t|SUMMARY:Walk|DTSTART:20310304T100000Z|"
+	const ann = "UID:a|FN:Ann Lee|N:Lee;Ann;;;|TEL:1|REV:20200101T100000Z"
+	for name, c := range map[string]struct {
+		file, want string
+		notices    int
+	}{
+		"renamed and moved":  {icsFile("", talk+"SEQUENCE:0", walk+"SEQUENCE:1"), "Walk", 1},
+		"newest first":       {icsFile("", walk+"SEQUENCE:10") + icsFile("", talk+"SEQUENCE:9"), "Walk", 1},
+		"only renamed":       {icsFile("", talk+"DTSTAMP:20200101T000000Z", "UID:t|SUMMARY:Chat|DTSTART:20310303T100000Z|DTSTAMP:20200102T000000Z"), "Chat", 1},
+		"reused UID":         {icsFile("", talk+"DTSTAMP:20200101T000000Z", walk+"DTSTAMP:20200102T000000Z"), "Talk,Walk", 0},
+		"SEQUENCE as number": {icsFile("", talk+"SEQUENCE:1", walk+"SEQUENCE:2", "UID:t|SUMMARY:Chat|DTSTART:20310305|SEQUENCE:3"), "Chat,Talk,Walk", 0},
+		"new number":         {vcfFile("UID:a|FN:Ann Lee|TEL:2|REV:2021-01-01T10:00:00Z", ann), "2,Ann Lee", 0},
+		"new surname":        {vcfFile(ann, "UID:a|FN:Ann Roe|N:Roe;Ann;;;|TEL:1|REV:20210101T100000Z"), "1,Ann Roe", 0},
+		"relative":           {vcfFile(ann, "UID:a|FN:Bo Lee|N:Lee;Bo;;;|TEL:1|REV:20210101T100000Z"), "1,1,Ann Lee,Bo Lee", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newTestEnv(t)
+			assertEqual(t, d.mustImport(c.file).Notices[organizer.NoticeSuperseded].Count, c.notices)
+			assertEqual(t, d.mustImport(c.file).ID, "")
+			assertEqual(t, d.storedValues("FN|TEL|SUMMARY"), c.want)
+		})
+	}
+}

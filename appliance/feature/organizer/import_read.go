@@ -147,6 +147,7 @@ func (r importReader) readCalendars(calendars []*contentline.Component) error {
 			r.reject(RejectedEntry{Name: e.Title, Reason: ReasonBadDate})
 		default:
 			r.reportDoubts(e)
+			r.addNotices(NoticeSuperseded, e.Title, e.Superseded...)
 			entries = append(entries, newImportEntry(importmerge.Entry{
 				Component: e.Calendar, Method: method, Source: calendars[0].FirstProperty("PRODID").Text(), HasDerivedUID: e.HasDerivedUID}))
 		}

@@ -68,6 +68,7 @@ const (
 	NoticeUnreadableRule                      // repetitions may be missing
 	NoticeCancelled                           // the event or one of its occurrences was cancelled
 	NoticeKeptStored                          // stored values were kept because they are or may be newer
+	NoticeSuperseded                          // an older version of the event in the same file was left out
 	NoticePossibleDuplicate                   // the entry was added although a similar item exists
 	NoticeUnknownColumn                       // a column of a CSV file was left out
 )

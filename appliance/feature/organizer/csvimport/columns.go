@@ -21,7 +21,7 @@ var (
 	contactFields = sync.OnceValue(func() map[string]string { return parseColumnList(contactColumns) })
 	eventFields   = sync.OnceValue(func() map[string]string { return parseColumnList(eventColumns) })
 
-	groupPattern = regexp.MustCompile(`^(email|phone|address|website|event|relation)\d+`)
+	groupPattern = regexp.MustCompile(`^(email|phone|address|website|event|relation|organization)\d+`)
 	digitPattern = regexp.MustCompile(`\d+`)
 )
 
@@ -95,8 +95,27 @@ func recognizeHeader(cells []string) (h header, isCalendar bool) {
 		slices.ContainsFunc(contacts, func(c column) bool { return normalize(c.heading) == "vorname" }) {
 		contacts[i].field = "family"
 	}
+	contacts.assignAddressColumns()
 	return contacts, false
 }
+
+// assignAddressColumns decides to which address the columns belong whose headings do not say so. A
+// heading such as "City" continues the address to its left. The French Thunderbird has two of them.
+func (h header) assignAddressColumns() {
+	kind := "other"
+	for i, c := range h {
+		if normalize(c.heading) == c.group && c.field == "other formatted" {
+			h[i].group = "" // "Address 2" is the second line of an address
+		}
+		if first, part, _ := strings.Cut(c.field, " "); first == "any" {
+			h[i].field = kind + " " + part
+		} else if isAddressKind(first) {
+			kind = first
+		}
+	}
+}
+
+func isAddressKind(word string) bool { return word == "home" || word == "work" || word == "other" }
 
 // cell is a value that is not empty, together with its column.
 type cell struct {
@@ -119,6 +138,14 @@ func (r record) join(field, sep string) string {
 }
 
 func (r record) text(field string) string { return r.join(field, " ") }
+
+// part returns the value with the given index in a field that holds several.
+func (r record) part(field string, index int) string {
+	if values := strings.SplitN(r.join(field, "\n"), valueSeparator, maxValuesPerCell); index < len(values) {
+		return strings.TrimSpace(values[index])
+	}
+	return ""
+}
 
 func (r record) isTrue(field string) bool {
 	return slices.Contains(strings.Fields("true yes y on 1 x wahr ein ja vrai oui verdadero si waar vero"), normalize(r.text(field)))

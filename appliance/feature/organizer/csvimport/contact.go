@@ -22,7 +22,11 @@ const (
 	maxLabelBytes       = 100
 )
 
-var roundedNumberPattern = regexp.MustCompile(`^[+-]?\d([.,]\d+)?[eE]\+?\d+$|^#`)
+var (
+	roundedNumberPattern = regexp.MustCompile(`^[+-]?\d([.,]\d+)?[eE]\+?\d+$|^#`)
+	honorificPattern     = regexp.MustCompile(`^(mrs?|ms|mx|miss|dr|prof|sir|dame|lord|lady|rev|herr|frau|mme|m)\b|^\pL{1,5}\.(-\pL+\.)?$`)
+	emailPattern         = regexp.MustCompile(`[^\s<>()]+@[^\s<>()]+`)
+)
 
 // labelTypes maps Google's labels to vCard types. Other labels become custom labels.
 var labelTypes = map[string]string{
@@ -36,18 +40,21 @@ func isContactDate(field string) bool {
 
 func (t *Table) convertContact(r record, row *Row) {
 	c := &contentline.Component{Name: "VCARD"}
+	isTooLarge := r.valueCount() > maxValuesPerContact
+	if !isTooLarge {
+		t.reassignCells(r)
+	}
+	email, _, _ := strings.Cut(r.part("EMAIL", 0), "\n")
 	name := contentline.JoinNonEmpty(" ", r.text("given"), r.text("middle"), r.text("family"), r.text("suffix"))
-	row.Title = cmp.Or(r.text("FN"), name, r.text("NICKNAME"), r.text("company"), r.text("EMAIL"))
-	if r.valueCount() > maxValuesPerContact {
+	row.Title = cmp.Or(r.text("FN"), name, r.text("NICKNAME"), strings.ReplaceAll(r.part("company", 0), "\n", ", "), email)
+	if isTooLarge {
 		return
 	}
 	c.SetProperty("VERSION", "3.0")
 	c.SetProperty("FN", contentline.Escape(row.Title))
 	c.SetProperty("N", structuredValue(r.text("family"), r.text("given"), r.text("middle"), r.text("prefix"), r.text("suffix")))
-	if org := contentline.JoinNonEmpty(";", contentline.Escape(r.join("company", ", ")), contentline.Escape(r.text("department"))); org != "" {
-		c.SetProperty("ORG", org)
-	}
-	copyText(c, r, "NICKNAME", "TITLE", "ROLE", "NOTE", "X-SPOUSE", "X-PHONETIC-FIRST-NAME", "X-PHONETIC-LAST-NAME")
+	addJobs(c, r)
+	copyText(c, r, "NICKNAME", "ROLE", "NOTE", "X-SPOUSE", "X-EXCHANGE-ADDRESS", "X-PHONETIC-FIRST-NAME", "X-PHONETIC-LAST-NAME")
 	copyCategories(c, r)
 	for _, cell := range r {
 		for _, p := range t.cellProperties(r, cell, row) {
@@ -57,6 +64,45 @@ func (t *Table) convertContact(r record, row *Row) {
 	addAddresses(c, r)
 	if row.Title != "" || c.FirstProperty("TEL").Value != "" {
 		row.Component = c
+	}
+}
+
+// reassignCells corrects the cells whose value shows that they hold something else than their
+// heading suggests.
+func (t *Table) reassignCells(r record) {
+	for i, c := range r {
+		switch {
+		case normalize(c.heading) == "title" && !t.header.has("TITLE") && !honorificPattern.MatchString(fold(c.value)):
+			r[i].field = "TITLE" // Outlook means "Dr." by this heading, and other programs mean "Director"
+		case c.field == "EMAIL" && strings.HasPrefix(strings.ToLower(c.value), "/o="): // an address within Exchange
+			if r[i].value = emailPattern.FindString(r.inGroup(c.group).text("email name")); r[i].value == "" {
+				r[i].field, r[i].value = "X-EXCHANGE-ADDRESS", c.value
+			}
+		}
+	}
+}
+
+// addJobs adds ORG and TITLE for each employer. The first part of ORG is the company even if it is
+// empty (RFC 6350 §6.6.4).
+func addJobs(c *contentline.Component, r record) {
+	done := map[string]bool{}
+	for _, cell := range r {
+		if done[cell.group] || cell.field != "company" && cell.field != "department" && cell.field != "TITLE" {
+			continue
+		}
+		done[cell.group] = true
+		job := r.inGroup(cell.group)
+		for i := range min(strings.Count(cell.value, valueSeparator)+1, maxValuesPerCell) {
+			company, department := strings.ReplaceAll(job.part("company", i), "\n", ", "), job.part("department", i)
+			if department != "" {
+				c.Props = append(c.Props, contentline.Property{Name: "ORG", Value: structuredValue(company, department)})
+			} else if company != "" {
+				c.Props = append(c.Props, contentline.Property{Name: "ORG", Value: structuredValue(company)})
+			}
+			if title := job.part("TITLE", i); title != "" {
+				c.Props = append(c.Props, contentline.Property{Name: "TITLE", Value: contentline.Escape(title)})
+			}
+		}
 	}
 }
 
@@ -133,7 +179,7 @@ func addAddresses(c *contentline.Component, r record) {
 	var done []string
 	for _, cell := range r {
 		kind, _, _ := strings.Cut(cell.field, " ")
-		if kind != "home" && kind != "work" && kind != "other" || slices.Contains(done, kind+cell.group) {
+		if !isAddressKind(kind) || slices.Contains(done, kind+cell.group) {
 			continue
 		}
 		done = append(done, kind+cell.group)
@@ -145,12 +191,11 @@ func addAddresses(c *contentline.Component, r record) {
 
 // addressProperty returns the address of a kind that has the given index within its cells.
 func addressProperty(r record, kind string, index int) contentline.Property {
-	part := func(name string) string {
-		if values := strings.SplitN(r.join(kind+" "+name, "\n"), valueSeparator, maxValuesPerCell); index < len(values) {
-			return strings.TrimSpace(values[index])
-		}
-		return ""
-	}
-	street := cmp.Or(part("street"), part("formatted"))
+	part := func(name string) string { return r.part(kind+" "+name, index) }
+	// Google and Outlook repeat the other columns in the formatted address. Thunderbird does not.
+	others := strings.NewReplacer(normalize(part("box")), "", normalize(part("extended")), "", normalize(part("city")), "",
+		normalize(part("code")), "", normalize(part("country")), "", normalize(part("region")), "")
+	lines := slices.DeleteFunc(strings.Split(part("formatted"), "\n"), func(line string) bool { return others.Replace(normalize(line)) == "" })
+	street := cmp.Or(part("street"), strings.Join(lines, "\n"))
 	return contentline.Property{Name: "ADR", Value: structuredValue(part("box"), part("extended"), street, part("city"), part("region"), part("code"), part("country"))}
 }

@@ -98,3 +98,38 @@ func TestRows_LimitTheSizeOfAContact(t *testing.T) {
 		t.Errorf("a row with 1,500 numbers was not skipped: %.100s", got)
 	}
 }
+
+// The headings are those of the programs' exports. For Outlook and the French Thunderbird, see
+// Roundcube's program/localization/fr_FR/csv2vcard.inc and Microsoft's "Create or edit .csv files
+// to import into Outlook". Google's are those of its current and its older "Google CSV".
+func TestRows_PutValuesIntoTheRightFields(t *testing.T) {
+	const google = "Name,Address 1 - Formatted,Address 1 - Street,Address 1 - City,Address 1 - Postal Code,Address 1 - Country\nAnn,"
+	for name, c := range map[string]struct{ file, want string }{
+		"department alone": {"First Name,Company,Department\nAnn,,Sales", "|ORG:;Sales|END"},
+		"two employers": {"Name,Organization 1 - Name,Organization 1 - Title,Organization 2 - Name,Organization 2 - Department\nAnn,Acme,Cook,Zoo,Apes",
+			"|ORG:Acme|TITLE:Cook|ORG:Zoo;Apes|END"},
+		"two employers in one cell": {"First Name,Organization Name,Organization Department\nAnn,Acme ::: Zoo, ::: Apes", "|ORG:Acme|ORG:Zoo;Apes|END"},
+		"job title":                 {"First Name,Title\nAnn,Managing Director", "|N:;Ann;;;|TITLE:Managing Director|"},
+		"honorific":                 {"First Name,Title\nAnn,Prof. Dr.", "|N:;Ann;;Prof. Dr.;|END"},
+		"Outlook's title":           {"First Name,Title,Job Title\nAnn,Captain,Pilot", "|N:;Ann;;Captain;|TITLE:Pilot|"},
+		"no name":                   {"First Name,E-mail Address,E-mail 2 Address\n,a@x,b@x", "|FN:a@x|"},
+		"Exchange address": {"First Name,E-mail Address,E-mail Display Name,E-mail 2 Address,E-mail 2 Display Name\nAnn,/o=Org/cn=a,Ann (a@x),/O=Org/cn=b,Ann",
+			"|X-EXCHANGE-ADDRESS:/O=Org/cn=b|EMAIL:a@x|END"},
+		"two columns named Ville": {"Prénom,Adresse privée,Ville,Code postal,Pays/Région (domicile),Adresse professionnelle,Ville,Code postal\nAnne,1 rue A,Paris,75001,France,2 rue B,Lyon,69001",
+			"|ADR;TYPE=HOME:;;1 rue A;Paris;;75001;France|ADR;TYPE=WORK:;;2 rue B;Lyon;;69001;|END"},
+		"address lines":          {"Name,Address 1,Address 2,City\nAnn,1 High St,Flat 2,Ely", `|ADR:;;1 High St\nFlat 2;Ely;;;|END`},
+		"address without street": {google + "\"10115 Berlin\nDE\",,Berlin,10115,DE", "|ADR:;;;Berlin;;10115;DE|END"},
+		"street named like city": {google + "\"Berliner Weg 1\nBerlin\",,Berlin,,", "|ADR:;;Berliner Weg 1;Berlin;;;|END"},
+		"confidential event":     {"Subject,Start Date,Private,Sensitivity\nA,2031-03-14,False,Confidential", "|CLASS:PRIVATE|"},
+		"range of times":         {"Subject,Date,Time\nA,2031-03-14,10:00-12:00", "|DTSTART:20310314T100000|DTEND:20310314T120000|"},
+		"range past midnight":    {"Termin;Beginn\nA;14.3.2031 22:00 – 1:00 Uhr", "|DTSTART:20310314T220000|DTEND:20310315T010000|"},
+		"UTC offset":             {"Subject,Start\nA,2031-03-14 10:00-05:00", "|DTSTART:20310314T150000Z|END"},
+		"UTC offset in ISO 8601": {"Subject,Start\nA,2031-03-14T06:00-08:00", "|DTSTART:20310314T140000Z|END"},
+		"range of days":          {"Termin;Datum\nA;3.-5. März 2031", "skipped 2|[3.-5. März 2031]"},
+		"weekday like a month":   {"Objet;Début\nA;mardi 15/4/2031", "|DTSTART;VALUE=DATE:20310415|"},
+	} {
+		if got := describe(c.file); !strings.Contains(got, c.want) {
+			t.Errorf("%s:\ngot  %s\nwant %s", name, got, c.want)
+		}
+	}
+}

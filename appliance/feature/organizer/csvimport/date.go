@@ -67,11 +67,14 @@ func splitDateTime(text string) (date, clock string) {
 func isEmptyDate(text string) bool { return strings.Trim(text, "0/.- ") == "" }
 
 // dateTokens returns the numbers in a date, and the month if it is written as a name. The last name
-// counts, because a weekday such as "mardi" can look like a month.
+// counts, because an abbreviated weekday such as "mar." can look like a month.
 func dateTokens(text string) (numbers []string, month int) {
 	for _, token := range tokenPattern.FindAllString(text, -1) {
 		if token[0] <= '9' {
 			numbers = append(numbers, token)
+			continue
+		}
+		if slices.Contains([]string{"mardi", "martes", "martedi", "maandag"}, token) {
 			continue
 		}
 		for i, prefixes := range monthPrefixes {
@@ -89,7 +92,7 @@ func parseDateInOrder(text string, order DateOrder, lastYear int) (time.Time, bo
 	n, month := dateTokens(text)
 	var year, day string
 	switch count := len(n); {
-	case count == 0 || count > 3:
+	case count == 0 || count > 3 || count == 3 && month > 0: // such as the range "3-5 March 2031"
 		return time.Time{}, false
 	case len(text) == 5 && n[0] == text: // a spreadsheet's serial number
 		return time.Date(1899, 12, 30+atoi(text), 0, 0, 0, 0, time.UTC), true

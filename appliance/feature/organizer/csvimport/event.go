@@ -3,6 +3,8 @@ package csvimport
 import (
 	"cmp"
 	"fmt"
+	"regexp"
+	"slices"
 	"time"
 
 	"redhen/appliance/feature/organizer/contentline"
@@ -64,12 +66,33 @@ func (t *Table) setDateTime(c *contentline.Component, name string, d dateTime) {
 	c.ReplaceProperty(p)
 }
 
+var timeRangePattern = regexp.MustCompile(`^((?:.* )?(\d\d?:\d\d)) ?(?:-|–|bis|to) ?(\d\d?:\d\d)(?: uhr)?$`)
+
+// splitTimeRange moves the end of a range such as "10:00-12:00" to a cell of its own, so that it is
+// not read as a UTC offset. After a date, an end before the start and after 2:59 is an offset.
+func splitTimeRange(r record) record {
+	for i, c := range r {
+		if c.field != "start time" && c.field != "start" && c.field != "start date" {
+			continue
+		}
+		m := timeRangePattern.FindStringSubmatch(fold(c.value))
+		if m == nil || m[1] != m[2] && fmt.Sprintf("%05s", m[3]) < fmt.Sprintf("%05s", m[2]) && atoi(m[3][:len(m[3])-3]) > 2 {
+			continue
+		}
+		if r[i].value = m[1]; r.text("end time")+r.text("end") == "" {
+			r = append(r, cell{column{field: "end time"}, m[3]})
+		}
+		break
+	}
+	return r
+}
+
 func (t *Table) convertEvent(r record, row *Row) {
-	row.Title = r.text("SUMMARY")
+	row.Title, r = r.text("SUMMARY"), splitTimeRange(r)
 	c := &contentline.Component{Name: "VEVENT"}
 	copyText(c, r, "SUMMARY", "LOCATION", "DESCRIPTION")
 	copyCategories(c, r)
-	if r.isTrue("private") {
+	if r.isTrue("private") || slices.Contains([]string{"private", "privat", "confidential", "vertraulich"}, normalize(r.text("sensitivity"))) {
 		c.SetProperty("CLASS", "PRIVATE")
 	}
 	start := t.readDateTime(r, "start", time.Time{}, row)

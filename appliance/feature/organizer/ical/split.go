@@ -30,6 +30,8 @@ type ExtractedEvent struct {
 	Calendar *contentline.Component
 	// HasDerivedUID is true if the UID is derived from the content instead of taken from the file.
 	HasDerivedUID bool
+	// Superseded has the titles of the older versions in the file that had another title or start.
+	Superseded []string
 	// Err is ErrTruncated or ErrInvalidDate if Calendar is nil.
 	Err error
 }
@@ -39,8 +41,9 @@ type ExtractedEvent struct {
 // derived from its content. The METHOD property is dropped.
 func SplitByEvent(calendars []*contentline.Component, zones *ZoneCache) (events []ExtractedEvent) {
 	s := splitter{timeZones: map[string]*contentline.Component{}, indexInGroup: map[[2]string]int{}, componentsByUID: map[string][]*contentline.Component{},
-		defaultZones: map[*contentline.Component]string{}, derivedUIDs: map[string]bool{},
+		defaultZones: map[*contentline.Component]string{}, derivedUIDs: map[string]bool{}, superseded: map[string][]string{},
 		isoDatePattern: regexp.MustCompile(`(\d{4})-(\d\d)-(\d\d)(?:(T\d\d):(\d\d):(\d\d))?`)}
+	var entries []*contentline.Component
 	for _, c := range calendars {
 		maps.Copy(s.timeZones, zonesByTZID(c))
 		r, method, defaultZone := newEntryParser(c, zones), SchedulingMethod(c), c.FirstProperty("X-WR-TIMEZONE").Text()
@@ -52,10 +55,13 @@ func SplitByEvent(calendars []*contentline.Component, zones *ZoneCache) (events 
 			if err := r.validateEntry(p, method); err != nil {
 				events = append(events, ExtractedEvent{Title: truncatedText(p.FirstProperty("SUMMARY"), maxTitleBytes), Err: err})
 			} else {
-				s.defaultZones[p] = defaultZone
-				s.addEntry(p)
+				s.defaultZones[p], entries = defaultZone, append(entries, p)
 			}
 		}
+	}
+	s.reusedUIDs = findReusedUIDs(entries)
+	for _, p := range entries {
+		s.addEntry(p)
 	}
 	for _, uid := range s.uidOrder {
 		events = append(events, s.buildExtractedEvent(s.componentsByUID[uid], zones))
@@ -87,6 +93,8 @@ func (ep *entryParser) validateEntry(p *contentline.Component, method string) er
 type splitter struct {
 	timeZones       map[string]*contentline.Component
 	derivedUIDs     map[string]bool
+	reusedUIDs      map[string]bool
+	superseded      map[string][]string               // by UID
 	defaultZones    map[*contentline.Component]string // the X-WR-TIMEZONE of each entry's calendar
 	uidOrder        []string                          // in order of first appearance
 	componentsByUID map[string][]*contentline.Component
@@ -133,12 +141,15 @@ func (s *splitter) addEntry(p *contentline.Component) {
 	key, group := [2]string{uid, p.FirstProperty("RECURRENCE-ID").Value}, s.componentsByUID[uid]
 	i, taken := s.indexInGroup[key]
 	switch {
-	case len(group) > 0 && group[0].Name != p.Name, taken && !isSameEvent(group[i], p):
+	case len(group) > 0 && group[0].Name != p.Name, taken && s.reusedUIDs[uid] && !isSameEvent(group[i], p):
 		s.setDerivedUID(p, contentline.HashLines(uid, p.Name, p.FirstProperty("DTSTART").Value, p.FirstProperty("SUMMARY").Text()))
 		s.addEntry(p)
 	case taken:
 		if compareRevisions(p, group[i]) >= 0 {
-			group[i] = p
+			group[i], p = p, group[i]
+		}
+		if !haveSame(p, group[i], "SUMMARY") || !haveSame(p, group[i], "DTSTART") {
+			s.superseded[uid] = append(s.superseded[uid], truncatedText(p.FirstProperty("SUMMARY"), maxTitleBytes))
 		}
 	default:
 		if len(group) == 0 {
@@ -148,10 +159,34 @@ func (s *splitter) addEntry(p *contentline.Component) {
 	}
 }
 
-// isSameEvent reports whether two entries with the same UID are versions of the same event. Some
-// programs give all events the same UID.
+// findReusedUIDs returns the UIDs whose entries cannot all be versions of one event, because some
+// programs give all events the same UID. Moving an event raises its SEQUENCE (RFC 5545 §3.8.7.4),
+// and renaming it changes at least its modification time. Three titles with one modification time
+// come from a program that uses SEQUENCE as a row number.
+func findReusedUIDs(entries []*contentline.Component) map[string]bool {
+	reused, bySequence, titlesByTime := map[string]bool{}, map[[2]string]*contentline.Component{}, map[[2]string][]string{}
+	for _, p := range entries {
+		uid, title := p.FirstProperty("UID").Text(), p.FirstProperty("SUMMARY").Text()
+		if reused[uid] || p.FirstProperty("RECURRENCE-ID").Name != "" {
+			continue
+		}
+		version, moment := [2]string{uid, cmp.Or(p.FirstProperty("SEQUENCE").Text(), "0")}, [2]string{uid, lastModified(p)}
+		other := cmp.Or(bySequence[version], p)
+		if bySequence[version] = p; !slices.Contains(titlesByTime[moment], title) {
+			titlesByTime[moment] = append(titlesByTime[moment], title)
+		}
+		reused[uid] = len(titlesByTime[moment]) >= 3 || !haveSame(p, other, "DTSTART") || !haveSame(p, other, "SUMMARY") && compareRevisions(p, other) == 0
+	}
+	return reused
+}
+
+func haveSame(a, b *contentline.Component, name string) bool {
+	return a.FirstProperty(name).Text() == b.FirstProperty(name).Text()
+}
+
+// isSameEvent reports whether two entries with a reused UID are versions of the same event.
 func isSameEvent(a, b *contentline.Component) bool {
-	same := func(name string) bool { return a.FirstProperty(name).Text() == b.FirstProperty(name).Text() }
+	same := func(name string) bool { return haveSame(a, b, name) }
 	return a.FirstProperty("RECURRENCE-ID").Name != "" || same("SUMMARY") && (same("DTSTART") || !same("SEQUENCE")) ||
 		a.FirstProperty("RRULE").Name != "" && same("RRULE") && same("DTSTART") && !same("SEQUENCE") // a renamed series
 }
@@ -183,5 +218,6 @@ func (s *splitter) buildExtractedEvent(group []*contentline.Component, zones *Zo
 		c.SetProperty("X-WR-TIMEZONE", contentline.Escape(id))
 		ApplyDefaultZone(c, zones)
 	}
-	return ExtractedEvent{Title: truncatedText(group[0].FirstProperty("SUMMARY"), maxTitleBytes), Calendar: c, HasDerivedUID: s.derivedUIDs[group[0].FirstProperty("UID").Text()]}
+	uid := group[0].FirstProperty("UID").Text()
+	return ExtractedEvent{Title: truncatedText(group[0].FirstProperty("SUMMARY"), maxTitleBytes), Calendar: c, HasDerivedUID: s.derivedUIDs[uid], Superseded: s.superseded[uid]}
 }

@@ -3,8 +3,6 @@ package importmerge
 import (
 	"cmp"
 	"strconv"
-	"strings"
-	"time"
 
 	"redhen/appliance/feature/organizer/contentline"
 )
@@ -27,19 +25,7 @@ const (
 
 func revisionOf(c *contentline.Component) revision {
 	sequence, _ := strconv.Atoi(c.FirstProperty("SEQUENCE").Text()) // the default is zero
-	return revision{sequence, cmp.Or(timestamp(c, "LAST-MODIFIED"), timestamp(c, "REV")), timestamp(c, "DTSTAMP")}
-}
-
-// timestamp reads a property in the basic or extended format of ISO 8601.
-func timestamp(c *contentline.Component, name string) int64 {
-	date, clock, _ := strings.Cut(strings.ToUpper(c.FirstProperty(name).Text()), "T")
-	text := strings.ReplaceAll(date, "-", "") + strings.ReplaceAll(clock, ":", "")
-	for _, layout := range []string{"20060102150405Z0700", "20060102150405Z07", "20060102150405", "20060102"} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return max(t.Unix(), 0)
-		}
-	}
-	return 0
+	return revision{sequence, cmp.Or(c.Timestamp("LAST-MODIFIED"), c.Timestamp("REV")), c.Timestamp("DTSTAMP")}
 }
 
 // compare orders an imported revision and the stored one. In an export, DTSTAMP can only prove that
@@ -81,7 +67,7 @@ func copyRevision(target, source *contentline.Component) {
 		target.ReplaceProperty(source.FirstProperty("SEQUENCE"))
 	}
 	for _, name := range []string{"LAST-MODIFIED", "REV", "DTSTAMP"} {
-		if timestamp(source, name) > timestamp(target, name) {
+		if source.Timestamp(name) > target.Timestamp(name) {
 			target.ReplaceProperty(source.FirstProperty(name))
 		}
 	}

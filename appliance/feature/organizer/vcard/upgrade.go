@@ -91,7 +91,7 @@ func upgradeParam(p contentline.Param) (contentline.Param, bool) {
 
 // PrepareImport returns the cards of an exported vCard file, normalized and each with a unique UID.
 // It modifies its input. A card that has no UID, or has the UID of a different card, gets a UID
-// derived from its content.
+// derived from its content. Of two revisions of one card, the newer one is kept.
 func PrepareImport(cards []*contentline.Component) (all []*contentline.Component) {
 	indexByUID := map[string]int{}
 	for _, p := range cards {
@@ -100,7 +100,11 @@ func PrepareImport(cards []*contentline.Component) (all []*contentline.Component
 			p.SetProperty("UID", p.ContentHash())
 		}
 		i, taken := indexByUID[p.FirstProperty("UID").Text()]
-		if taken && all[i].ContentHash() != p.ContentHash() {
+		if taken && isRevisionOf(p, all[i]) {
+			if p.Timestamp("REV") > all[i].Timestamp("REV") {
+				all[i] = p
+			}
+		} else if taken && all[i].ContentHash() != p.ContentHash() {
 			p.SetProperty("UID", p.ContentHash())
 			_, taken = indexByUID[p.FirstProperty("UID").Text()]
 		}
@@ -109,4 +113,16 @@ func PrepareImport(cards []*contentline.Component) (all []*contentline.Component
 		}
 	}
 	return all
+}
+
+// isRevisionOf reports whether two cards with the same UID describe one contact at different times.
+// Some programs give all cards the same UID, so the name must match, or the given name together with
+// a phone number or an email address.
+func isRevisionOf(a, b *contentline.Component) bool {
+	x, y, given := ParseCard(a), ParseCard(b), a.FirstProperty("N").SplitValue(2)[1]
+	methods := slices.Concat(y.Phones, y.Emails)
+	sharesMethod := slices.ContainsFunc(methods[:min(len(methods), 20)], func(m ContactMethod) bool {
+		return slices.Contains(x.Phones, m) || slices.Contains(x.Emails, m)
+	})
+	return a.Timestamp("REV") != b.Timestamp("REV") && (x.Name == y.Name || sharesMethod && given != "" && given == b.FirstProperty("N").SplitValue(2)[1])
 }

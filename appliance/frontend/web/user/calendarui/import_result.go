@@ -40,6 +40,7 @@ var noticeMessages = map[organizer.NoticeKind][2]string{
 	organizer.NoticeUnreadableRule:    {"import.rule", "import.rule.text"},
 	organizer.NoticeCancelled:         {"import.cancelled", "import.cancelled.text"},
 	organizer.NoticeKeptStored:        {"import.kept", "import.kept.text"},
+	organizer.NoticeSuperseded:        {"import.versions", "import.versions.text"},
 	organizer.NoticePossibleDuplicate: {"import.similar", "import.similar.text"},
 	organizer.NoticeUnknownColumn:     {"import.columns", "import.columns.text"},
 }
