@@ -3,6 +3,7 @@ package importer
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"redhen/appliance/feature/importer/sourcefs"
@@ -13,6 +14,9 @@ import (
 // maxDateSearchBytes limits how much of a compressed file is decompressed in the first search for
 // its date. See [mediaItem.needsFullRead].
 const maxDateSearchBytes = 16 << 20
+
+// maxClockError is the difference between a file's time and an export's that needs no explanation.
+const maxClockError = 5 * time.Minute
 
 // readContentMetadata reads the date and the other metadata in the item's content.
 func (it *mediaItem) readContentMetadata(r *sourcefs.Reader) error {
@@ -45,8 +49,33 @@ func (it *mediaItem) chooseDate(zone *time.Location) {
 	if it.metadata.IsUploadTime {
 		export.Source = photometa.DateFromUpload
 	}
-	it.setDate(photometa.BestDate(it.duration, content, name, it.xmpDate, export), zone)
+	best := photometa.BestDate(it.duration, content, name, it.xmpDate, export)
+	if it.isDateCorrected = it.exportCorrects(own, zone); it.isDateCorrected {
+		best = export
+		if east, ok := own.UTCOffset.Duration(); ok && cmp.Or(it.ownLocation, it.metadata.Location) == (photometa.Location{}) {
+			best.Unix = it.metadata.TakenAt.Add(east).Unix()
+		}
+	}
+	it.setDate(best, zone)
 	it.isDateExternal = it.date != own
+}
+
+// exportCorrects reports whether a user has changed the file's own time in the exporting service.
+// The service has converted that time to UTC with a zone that it had to guess, so the two differ by
+// the offset of a zone even if nobody has changed anything.
+func (it *mediaItem) exportCorrects(own photometa.Date, zone *time.Location) bool {
+	if it.metadata.IsUploadTime || own.Source != photometa.DateFromCapture && own.Source != photometa.DateFromNameTime {
+		return false
+	}
+	instant := it.metadata.TakenAt
+	offset, local := own.Time().Sub(instant), it.wallClock(instant, zone).Sub(instant)
+	recorded, isRecorded := own.UTCOffset.Duration()
+	likely := []time.Duration{0, recorded, local, photometa.WallClockAsUTC(instant.In(zone)).Sub(instant)}
+	if slices.ContainsFunc(likely, func(east time.Duration) bool { return (offset - east).Abs() <= it.duration+maxClockError }) {
+		return false
+	}
+	// A change by one day can equal the offset of a zone on the other side of the date line.
+	return isRecorded || (offset-local).Abs().Round(maxClockError) == 24*time.Hour || !photometa.IsZoneOffset(offset, it.duration)
 }
 
 func (it *mediaItem) setDate(d photometa.Date, zone *time.Location) {
@@ -66,8 +95,14 @@ func (it *mediaItem) hasReliableDate() bool { return it.date.Source > photometa.
 
 // mergeDate takes the date of a file with the same content if that date is better.
 func (it *mediaItem) mergeDate(duplicate *mediaItem) {
-	if best := photometa.BestDate(it.duration, it.date, duplicate.date); best != it.date {
-		it.date, it.takenAt, it.isDateExternal = best, duplicate.takenAt, best != duplicate.xmpDate
+	best := photometa.BestDate(it.duration, it.date, duplicate.date)
+	for _, other := range []*mediaItem{duplicate, it} {
+		if other.isDateCorrected && best.Source <= photometa.DateFromCapture {
+			best = other.date
+		}
+	}
+	if best != it.date {
+		it.date, it.takenAt, it.isDateExternal, it.isDateCorrected = best, duplicate.takenAt, best != duplicate.xmpDate, duplicate.isDateCorrected
 	}
 }
 

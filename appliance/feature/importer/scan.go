@@ -57,6 +57,7 @@ type mediaItem struct {
 	xmpDate                    photometa.Date
 	takenAt                    time.Time // local wall-clock time expressed as UTC; zero if unknown
 	isDateExternal             bool      // the timeline cannot derive takenAt from the stored files
+	isDateCorrected            bool      // a user has changed the date in the exporting service
 	hasExactOwnDate            bool      // the content, the name or an XMP sidecar gives a capture time
 	mayHaveDateBeyondReadLimit bool      // the search for a date stopped at maxDateSearchBytes
 

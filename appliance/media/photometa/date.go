@@ -124,6 +124,11 @@ func isZoneShift(difference, limit, videoDuration time.Duration) bool {
 	return difference <= limit+slack && (difference-difference.Round(utcOffsetStep)).Abs() <= slack
 }
 
+// IsZoneOffset reports whether a local time can differ from UTC by east.
+func IsZoneOffset(east, videoDuration time.Duration) bool {
+	return isZoneShift(east.Abs(), maxUTCOffset, videoDuration)
+}
+
 // UTCOffset is the offset of a local time from UTC, encoded in one byte. The zero UTCOffset means
 // that the offset is unknown. Boxes store the values, so the encoding must not change.
 type UTCOffset uint8

@@ -91,8 +91,12 @@ func (ii *icloudIndex) addDetailsRow(folder string, header, row []string) {
 	if !exists {
 		ii.photoCountByName[name]++
 	}
-	// If two rows have the same name and one is hidden, it is unknown which file that row describes.
 	m := Metadata{TakenAt: parseAppleTime(cell("originalcreationdate")), IsFavourite: isTrue("favorite"), IsTrashed: isTrue("deleted"), Visibility: earlier.Visibility}
+	if exists { // it is unknown which of two rows with the same name describes the file
+		if m.IsTrashed = m.IsTrashed && earlier.IsTrashed; !m.TakenAt.Equal(earlier.TakenAt) {
+			m.TakenAt = time.Time{}
+		}
+	}
 	if isTrue("hidden") {
 		m.Visibility, ii.hiddenNames[name] = photometa.Hidden, true
 	}
