@@ -152,7 +152,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 // may go ahead.
 func (i *photoImporter) confirmPlan(plan *importer.Plan) error {
 	text := strings.Join(append([]string{plan.ContentsMessage(i.translator)}, plan.PreviewMessages(i.translator)...), "\n")
-	if plan.PhotoCount+plan.VideoCount == 0 {
+	if plan.PhotoCount+plan.VideoCount+plan.WithheldCount == 0 {
 		return &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)}
 	}
 	fmt.Fprintln(sanitizingWriter{i.stderr}, text)
@@ -209,7 +209,8 @@ func (i *photoImporter) explainError(err error, t importer.Stats) error {
 	return err
 }
 
-// printSummary prints the result of the import. The files that could not be read come last.
+// printSummary prints the result of the import. The files that could not be read come last, as an
+// error.
 func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, report string) error {
 	r, err := i.apiClient().Status(ctx)
 	lines := append(plan.ResultMessages(i.translator), "Report: "+report[1:]+".")
@@ -218,21 +219,24 @@ func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, r
 	}
 	safe := err == nil && importer.IsSpaceReplicated(r, i.targetSpace)
 	text := strings.Join(append(lines, plan.SourceEraseAdvice(i.translator, safe)), "\n")
-	if plan.UnreadableCount > 0 {
-		return &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)}
-	}
 	switch {
-	case safe || plan.IsExportIncomplete():
+	case safe || plan.HasOmissions():
 	case err == nil && importer.IsSingleHouse(r):
 		text += " " + i.translator.Translate("bring.step.alone")
 	default:
 		text += " Check the progress with redhen status."
 	}
-	return i.printResult(struct {
+	result := struct {
 		importer.Stats
-		Report string `json:"report"`
-		Safe   bool   `json:"safe"`
-	}{plan.Stats, report, safe && !plan.IsExportIncomplete()}, func(w io.Writer) { fmt.Fprintln(w, text) })
+		Report        string   `json:"report"`
+		Safe          bool     `json:"safe"`
+		WithheldPaths []string `json:"withheldFiles,omitempty"`
+		Warnings      []string `json:"warnings,omitempty"`
+	}{plan.Stats, report, safe && !plan.HasOmissions(), plan.WithheldPaths, plan.Warnings(i.translator)}
+	if plan.UnreadableCount > 0 {
+		return cmp.Or[error](i.printResult(result, func(io.Writer) {}), &api.Error{Code: "import", Message: text + i.describeUnreadable(plan)})
+	}
+	return i.printResult(result, func(w io.Writer) { fmt.Fprintln(w, text) })
 }
 
 func (i *photoImporter) describeUnreadable(plan *importer.Plan) string {

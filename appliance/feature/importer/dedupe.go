@@ -52,9 +52,7 @@ func (s *scanner) dedupeAndAssignPaths(ctx context.Context) error {
 	if err := s.markItemsAlreadyInStore(ctx, existingBySize); err != nil {
 		return err
 	}
-	if err := s.resolveVisibility(); err != nil {
-		return err
-	}
+	s.resolveVisibility()
 	s.assignPaths(names)
 	return s.planUpdates(attachments)
 }

@@ -63,7 +63,6 @@ var (
 	errNotMedia  = errors.New("not a photo or video")
 
 	errOtherSidecarExists = errors.New("the photo already has a different sidecar")
-	errCannotHide         = errors.New("the circle does not support hidden photos")
 )
 
 // ID identifies an import. It is derived from the contents of the source, so the same source gives
@@ -156,8 +155,8 @@ type Config struct {
 	// error. If it is nil, the source is always available.
 	IsSourcePresent  func() bool
 	DestinationStore Store
-	// CannotHide is true if the circle is below [photometa.VisibilityMinFormatLevel]. Hidden and
-	// archived photos are then not imported, and are counted in UnreadableCount.
+	// CannotHide is true if the circle is below [photometa.VisibilityMinFormatLevel]. Hidden photos
+	// are then not imported, and are counted in WithheldCount.
 	CannotHide bool
 	// DefaultTimeZone is the time zone for dates that do not specify one. If it is nil, the machine's zone is
 	// used.
@@ -216,6 +215,10 @@ type Stats struct {
 	// HiddenCount and ArchivedCount count the files that go to Hidden and Archive, or are there already.
 	HiddenCount   int `json:"hidden,omitempty"`
 	ArchivedCount int `json:"archived,omitempty"`
+	// WithheldCount counts the hidden files that are not imported because a box with an older release
+	// would show them. ArchivedShownCount counts the archived files that such a box shows.
+	WithheldCount      int `json:"withheld,omitempty"`
+	ArchivedShownCount int `json:"archivedShown,omitempty"`
 	// MetadataPendingCount counts the existing files that still have to receive metadata from their
 	// sidecars. MetadataUpdatedCount counts those that have received it.
 	MetadataPendingCount int `json:"gains,omitempty"`
@@ -239,6 +242,12 @@ type Stats struct {
 // IsExportIncomplete reports whether a part of the export is missing or appears to be.
 func (s Stats) IsExportIncomplete() bool {
 	return s.MissingPartCount+s.MissingSidecarCount+s.OrphanSidecarCount > 0
+}
+
+// HasOmissions reports whether photos or metadata of the source are not imported, so that the user
+// has to keep the source.
+func (s Stats) HasOmissions() bool {
+	return s.UnreadableCount+s.WithheldCount > 0 || s.IsExportIncomplete()
 }
 
 // HasWork reports whether [Plan.Copy] would change anything.

@@ -35,6 +35,8 @@ func (s Stats) ContentsMessage(tr *i18n.Translator) string {
 	}
 	pairs := []any{"what", tr.JoinList(what), "first", s.FirstYear, "last", s.LastYear, "bytes", tr.FormatBytes(s.TotalBytes)}
 	switch {
+	case what == nil && s.WithheldCount > 0:
+		return tr.Translate("bring.found.withheld")
 	case what == nil:
 		return tr.Translate("bring.found.none")
 	case s.FirstYear == 0:
@@ -63,7 +65,7 @@ func translateCounts(tr *i18n.Translator, all ...countMessage) (lines []string) 
 // PreviewMessages returns the messages, in addition to [Stats.ContentsMessage], that a user sees
 // before confirming the import. They cover missing parts, duplicates, skipped files and free space.
 func (s Stats) PreviewMessages(tr *i18n.Translator) []string {
-	lines := append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.here", s.ExistingCount + s.ImportedCount}, countMessage{"bring.gains", s.MetadataPendingCount}, countMessage{"bring.twice", s.DuplicateCount},
+	lines := append(s.Warnings(tr), translateCounts(tr, countMessage{"bring.here", s.ExistingCount + s.ImportedCount}, countMessage{"bring.gains", s.MetadataPendingCount}, countMessage{"bring.twice", s.DuplicateCount},
 		countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount}, countMessage{"bring.left", s.skippedFileCount()},
 		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.will-hide", s.HiddenCount}, countMessage{"bring.will-archive", s.ArchivedCount})...)
 	switch {
@@ -77,10 +79,15 @@ func (s Stats) PreviewMessages(tr *i18n.Translator) []string {
 
 // ResultMessages returns the messages that describe the outcome of the import.
 func (s Stats) ResultMessages(tr *i18n.Translator) []string {
-	return append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.came", s.ImportedCount}, countMessage{"bring.were-here", s.ExistingCount}, countMessage{"bring.gained", s.MetadataUpdatedCount},
+	return append(s.Warnings(tr), translateCounts(tr, countMessage{"bring.came", s.ImportedCount}, countMessage{"bring.were-here", s.ExistingCount}, countMessage{"bring.gained", s.MetadataUpdatedCount},
 		countMessage{"bring.twice", s.DuplicateCount}, countMessage{"bring.waits", s.PendingCount}, countMessage{"bring.unread", s.UnreadableCount}, countMessage{"bring.undated", s.UndatedCount},
 		countMessage{"bring.described", s.WithAlbumOrCaptionCount}, countMessage{"bring.left", s.skippedFileCount()},
 		countMessage{"bring.skipped-folders", s.SkippedFolderCount}, countMessage{"bring.hidden", s.HiddenCount}, countMessage{"bring.archived", s.ArchivedCount})...)
+}
+
+// Warnings describes what the export lacks or the circle cannot store yet, and how to get it later.
+func (s Stats) Warnings(tr *i18n.Translator) []string {
+	return append(s.incompleteExportMessages(tr), translateCounts(tr, countMessage{"bring.withheld", s.WithheldCount}, countMessage{"bring.archived-shown", s.ArchivedShownCount})...)
 }
 
 func (s Stats) skippedFileCount() int { return s.SkippedCount - s.SkippedFolderCount }
@@ -132,7 +139,7 @@ func IsSingleHouse(r status.Report) bool { return len(r.Houses) < 2 }
 func (s Stats) SourceEraseAdvice(tr *i18n.Translator, replicated bool) string {
 	key := "bring.erase"
 	switch {
-	case s.UnreadableCount > 0 || s.HasWork() || s.IsExportIncomplete():
+	case s.HasOmissions() || s.HasWork():
 		return tr.Translate("bring.erase.lacks")
 	case !replicated:
 		key = "bring.erase.not-yet"
@@ -164,6 +171,7 @@ func (p *Plan) SaveReport(ctx context.Context, store Store, tr *i18n.Translator,
 		}
 	}
 	section("bring.report.unread", describeSkipped(tr, p.UnreadableFiles), p.UnreadableCount)
+	section("bring.why.cannot-hide", p.WithheldPaths, p.WithheldCount)
 	section("bring.report.undated", p.reportLines((*mediaItem).isUndated), p.UndatedCount)
 	section("bring.report.left", describeSkipped(tr, p.SkippedFiles), p.skippedFileCount())
 	section("bring.report.folders", describeSkipped(tr, p.SkippedFolders), p.SkippedFolderCount)

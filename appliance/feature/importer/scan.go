@@ -27,6 +27,8 @@ type Plan struct {
 	// UnreadableFiles lists the files that are counted in UnreadableCount. SkippedFiles and
 	// SkippedFolders list the items in SkippedCount. Each list has up to MaxListedFiles entries.
 	UnreadableFiles, SkippedFiles, SkippedFolders []SkippedFile
+	// WithheldPaths lists up to MaxListedFiles of the files that are counted in WithheldCount.
+	WithheldPaths []string
 	// SourceContentID is derived from the names and sizes of the photos in the source.
 	SourceContentID ID
 	// ZipPaths lists the zip files of the source that contain photos. For a Google Takeout export
@@ -90,7 +92,9 @@ func Scan(ctx context.Context, cfg Config) (*Plan, error) {
 			return nil, err
 		}
 	}
-	l.computeStats()
+	if l.computeStats(); cfg.CannotHide {
+		l.ArchivedShownCount = l.ArchivedCount
+	}
 	if err := l.computeShortfall(ctx, cfg); err != nil {
 		return nil, err
 	}

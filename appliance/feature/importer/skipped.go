@@ -51,7 +51,6 @@ func skipReason(err error) (key string, intentional bool) {
 		{sourcefs.SkipError{Reason: filetype.SkipVersions}, "bring.why.versions", true},
 		{sourcefs.SkipError{Reason: filetype.SkipCache}, "bring.why.cache", true},
 		{errOtherSidecarExists, "bring.why.other-sidecar", true},
-		{errCannotHide, "bring.why.cannot-hide", false},
 		{errEmptyFile, "bring.why.empty", false},
 		{sourcefs.ErrUnsupportedArchive, "bring.why.archive", false},
 		{sourcefs.ErrCorruptZip, "bring.why.broken", false},

@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
+	"redhen/provision/text/collation"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -76,21 +77,20 @@ func (sh *shot) visibility() photometa.Visibility {
 }
 
 // resolveVisibility sets the final visibility of each item. If the destination cannot hide photos,
-// it drops the items that must not appear in the timeline.
-func (s *scanner) resolveVisibility() error {
+// it drops the hidden items. Archived items are imported, because the archive is not private.
+func (s *scanner) resolveVisibility() {
 	for _, it := range s.items {
 		it.metadata.Visibility = it.shot.visibility()
 		if it.metadata.Visibility == photometa.Hidden {
 			it.metadata.AlbumTitles = nil
 		}
-		if it.metadata.Visibility != photometa.Visible && s.CannotHide {
-			if err := s.dropOnError(it, errCannotHide); err != nil {
-				return err
+		if it.isHidden() && s.CannotHide {
+			if it.state, s.WithheldCount = stateDropped, s.WithheldCount+1; s.WithheldCount <= MaxListedFiles {
+				s.WithheldPaths = append(s.WithheldPaths, collation.DisplayName(it.Path))
 			}
 		}
 	}
 	s.removeDroppedItems()
-	return nil
 }
 
 // needsVisibility reports whether an import has to move the file to the section v.

@@ -112,6 +112,12 @@ func TestImport_LeavesOutHiddenPhotosInOutdatedCircle(t *testing.T) {
 	cfg := h.configWithFiles(exportsWithHiddenPhotos())
 	cfg.CannotHide = true
 	p := h.runImport(cfg)
-	h.assertPaths(julyFolder + "own.jpg")
-	assertContains(t, h.readAllFiles()[reportPath].Bytes+p.SourceEraseAdvice(i18n.English(), true), "Update all boxes", "Don’t delete the originals")
+	h.assertPaths(julyFolder+"archived.jpg", julyFolder+"own.jpg", julyFolder+"receipt.jpg")
+	h.assertProp(photometa.VisibilityProp, map[string]string{"archived.jpg": "archived", "receipt.jpg": "archived"})
+	assertContains(t, h.readAllFiles()[reportPath].Bytes+p.SourceEraseAdvice(i18n.English(), true),
+		"5 hidden or locked items are left out", "update all boxes", "passport.jpg", "shows the 2 archived items", "Don’t delete the originals")
+	cfg.CannotHide = false
+	if later := h.runImport(cfg); p.UnreadableCount > 0 || later.HiddenCount != 5 || later.ImportedCount != 8 || later.HasOmissions() {
+		t.Errorf("before the update: %+v\nafter it: %+v", p.Stats, later.Stats)
+	}
 }

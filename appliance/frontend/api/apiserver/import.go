@@ -109,12 +109,12 @@ func (s *server) handleAddPhotoMetadata(r *http.Request, _ *space.FS, f *importe
 	return nil, f.AddMissingMetadata(r.Context(), a)
 }
 
-// checkVisibility returns an error if v is invalid, or if a box of the circle would ignore it.
+// checkVisibility returns an error if v is invalid, or if a box would show a hidden photo.
 func (s *server) checkVisibility(v photometa.Visibility) error {
 	switch {
 	case v > photometa.Hidden:
 		return badImportRequestError()
-	case v != photometa.Visible && s.BoxInfo().CircleFormatLevel < photometa.VisibilityMinFormatLevel:
+	case v == photometa.Hidden && s.BoxInfo().CircleFormatLevel < photometa.VisibilityMinFormatLevel:
 		return space.ErrBoxOutdated
 	}
 	return nil

@@ -124,7 +124,7 @@ func (p *Pages) describeFinished(q *page.Request, v *jobView) {
 	v.Heading, v.DetailLines, v.UnreadableFileLines = q.Translate("bring.done"), v.Stats.ResultMessages(q.Translator), describeUnreadableFiles(q, v.Job)
 	if v.Stats.UnreadableCount > 0 {
 		v.Heading = q.Translate("bring.done.but")
-	} else if v.Stats.IsExportIncomplete() {
+	} else if v.Stats.HasOmissions() {
 		v.Heading = q.Translate("bring.done.part")
 	}
 	if v.ReportPath != "" {

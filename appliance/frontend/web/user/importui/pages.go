@@ -165,7 +165,7 @@ func (p *Pages) handleStop(q *page.Request) error {
 // imported and no archive of a multi-part export is missing.
 func (p *Pages) deletableSourceArchives(q *page.Request, job jobs.Job) (zips []space.Info) {
 	files, err := p.userFS(q)
-	if err != nil || job.Stage != jobs.StageDone || job.Stats.UnreadableCount > 0 || job.Stats.IsExportIncomplete() {
+	if err != nil || job.Stage != jobs.StageDone || job.Stats.HasOmissions() {
 		return nil
 	}
 	for zipPath, etag := range job.ZipETags {
