@@ -12,7 +12,9 @@ import (
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
+	"redhen/appliance/feature/site/draft"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/text/collation"
@@ -22,6 +24,7 @@ import (
 type siteCommandArgs struct {
 	*app
 	name, sourcePath, creatorLogin, audience string
+	unlinked                                 draft.UnlinkedPolicy
 	undo                                     bool
 }
 
@@ -31,7 +34,8 @@ func (a *app) siteCommand() *cobra.Command {
 		Use: "site [NAME]", Short: "List the websites, or publish a folder or a ZIP as one", Args: cobra.MaximumNArgs(1),
 		Long: "List the circle's websites. With NAME and --from, publish a folder, a ZIP file, an .xdc app or\n" +
 			"an export, and create the site if it does not exist. A new site is visible to the circle. Hidden\n" +
-			"files such as .git are skipped.",
+			"files such as .git are skipped. Files that start with _ and to which no page refers are named.\n" +
+			"In a terminal, the command asks before it publishes them.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.name = strings.Join(args, "")
 			return o.run(cmd.Context())
@@ -40,6 +44,7 @@ func (a *app) siteCommand() *cobra.Command {
 	cmd.Flags().StringVar(&o.sourcePath, "from", "", "folder, ZIP or .xdc file to publish")
 	cmd.Flags().StringVar(&o.creatorLogin, "as", "", "login name of the site's editor; required for a new site if the circle has several accounts")
 	cmd.Flags().StringVar(&o.audience, "for", "", "who can see the site: "+strings.Join(api.AudienceNames(), ", "))
+	cmd.Flags().StringVar((*string)(&o.unlinked), "unlinked", "", "private or public: what to do with files that start with _ and to which no page refers")
 	cmd.Flags().BoolVar(&o.undo, "undo", false, "restore the previously published version")
 	return cmd
 }
@@ -53,6 +58,8 @@ func (a *siteCommandArgs) run(ctx context.Context) error {
 		return &usageError{errors.New("specify either --from or --undo")}
 	case a.audience != "" && !slices.Contains(api.AudienceNames(), a.audience):
 		return &usageError{fmt.Errorf("--for must be one of: %s", strings.Join(api.AudienceNames(), ", "))}
+	case a.unlinked != "" && (a.sourcePath == "" || a.unlinked != draft.UnlinkedPrivate && a.unlinked != draft.UnlinkedPublic):
+		return &usageError{errors.New("--unlinked must be private or public, and needs --from")}
 	case !changesContent && a.audience == "":
 		return a.printSites(ctx)
 	case !changesContent:
@@ -88,7 +95,7 @@ func (a *siteCommandArgs) applyChanges(ctx context.Context) (result api.PublishR
 	if a.undo {
 		result, err = a.apiClient().UndoSitePublish(ctx, a.name, a.creatorLogin)
 	} else {
-		result, err = a.publish(ctx)
+		result, err = a.publishOrAsk(ctx)
 	}
 	if err == nil && a.audience != "" {
 		result.Site, err = a.apiClient().SetSiteAudience(ctx, result.Name, a.creatorLogin, a.audience)
@@ -96,16 +103,36 @@ func (a *siteCommandArgs) applyChanges(ctx context.Context) (result api.PublishR
 	return result, err
 }
 
-func (a *siteCommandArgs) publish(ctx context.Context) (api.PublishResult, error) {
+// publishOrAsk publishes the site. In a terminal, it asks before new unlinked files become public.
+// It then sends the source a second time, which is impossible with a pipe.
+func (a *siteCommandArgs) publishOrAsk(ctx context.Context) (api.PublishResult, error) {
+	stdin, isFile := a.stdin.(*os.File)
+	source, err := os.Stat(a.sourcePath)
+	if a.unlinked != "" || a.jsonOutput || !isFile || !term.IsTerminal(int(stdin.Fd())) || !isTerminal(a.stderr) || err != nil || !source.IsDir() && !source.Mode().IsRegular() {
+		return a.publish(ctx, a.unlinked)
+	}
+	result, err := a.publish(ctx, draft.UnlinkedAsk)
+	question, ok := errors.AsType[*api.Error](err)
+	if !ok || question.Code != api.CodeUnlinkedFiles {
+		return result, err
+	}
+	fmt.Fprintf(sanitizingWriter{a.stderr}, "%s\nKeep them private? [Y/n] ", question.Message)
+	if answer, _ := readLine(stdin); strings.EqualFold(answer, "n") || strings.EqualFold(answer, "no") { // a read error counts as yes
+		return a.publish(ctx, "")
+	}
+	return a.publish(ctx, draft.UnlinkedPrivate)
+}
+
+func (a *siteCommandArgs) publish(ctx context.Context, unlinked draft.UnlinkedPolicy) (api.PublishResult, error) {
 	file, err := os.Open(a.sourcePath)
 	if err != nil {
 		return api.PublishResult{}, &usageError{err}
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err != nil || !info.IsDir() {
-		return a.apiClient().PublishZip(ctx, a.name, a.creatorLogin, file)
+		return a.apiClient().PublishZip(ctx, a.name, a.creatorLogin, unlinked, file)
 	}
-	result, err := a.apiClient().PublishFolder(ctx, a.name, a.creatorLogin, os.DirFS(a.sourcePath))
+	result, err := a.apiClient().PublishFolder(ctx, a.name, a.creatorLogin, unlinked, os.DirFS(a.sourcePath))
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
 		err = &api.Error{Code: api.CodeFileError, Message: fmt.Sprintf("Cannot read %s (%v). Nothing was published. Fix it or remove it from the folder, then try again.", collation.DisplayName(pathErr.Path), pathErr.Err)}
 	}

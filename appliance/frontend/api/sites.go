@@ -14,6 +14,9 @@ import (
 	"redhen/appliance/frontend/sitehost/staticexport"
 )
 
+// CodeUnlinkedFiles is the error code for a site that was not published because of [draft.UnlinkedAsk].
+const CodeUnlinkedFiles = "unlinked-files"
+
 // Site describes a website of the circle.
 type Site struct {
 	Name  string `json:"name"`
@@ -43,6 +46,7 @@ type PublishResult struct {
 	RestoredVisitorRecordCount int      `json:"records,omitempty"` // records of visitor data restored from a site export
 	SkippedFiles               []string `json:"left_out,omitempty"`
 	Warnings                   []string `json:"warnings,omitempty"` // what visitors cannot see or use, in English
+	UnlinkedFiles              []string `json:"unlinked,omitempty"` // served files with an underscore to which no page refers
 }
 
 // SetAudienceRequest sets who can see a site. The audience is one of [AudienceNames].
@@ -64,10 +68,10 @@ func siteURLPath(name, suffix, as string) string {
 //
 // The parameter as is the login name of the editor who publishes. If it is empty, the site's first
 // editor is used, or the only user of the circle.
-func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader) (out PublishResult, err error) {
+func (c *Client) PublishZip(ctx context.Context, name, as string, unlinked draft.UnlinkedPolicy, zip io.Reader) (out PublishResult, err error) {
 	body := &detachableReader{r: zip}
 	defer body.detach()
-	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+siteURLPath(name, "", as), body)
+	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+siteURLPath(name, "", as)+"&unlinked="+url.QueryEscape(string(unlinked)), body)
 	if err != nil {
 		return out, fmt.Errorf("send request to the box: %w", err)
 	}
@@ -77,7 +81,7 @@ func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader)
 		return out, err
 	}
 	defer resp.Body.Close()
-	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxRequestBodyBytes)).Decode(&out); err != nil {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponseBytes)).Decode(&out); err != nil {
 		return out, c.connectionError(ctx, err)
 	}
 	return out, nil
@@ -85,7 +89,7 @@ func (c *Client) PublishZip(ctx context.Context, name, as string, zip io.Reader)
 
 // PublishFolder is like [Client.PublishZip] for a folder. If something in the folder cannot be
 // read, the error is an *fs.PathError.
-func (c *Client) PublishFolder(ctx context.Context, name, as string, folder fs.FS) (PublishResult, error) {
+func (c *Client) PublishFolder(ctx context.Context, name, as string, unlinked draft.UnlinkedPolicy, folder fs.FS) (PublishResult, error) {
 	r, w := io.Pipe()
 	packed := make(chan error, 1)
 	go func() {
@@ -93,7 +97,7 @@ func (c *Client) PublishFolder(ctx context.Context, name, as string, folder fs.F
 		w.CloseWithError(err)
 		packed <- err
 	}()
-	out, err := c.PublishZip(ctx, name, as, r)
+	out, err := c.PublishZip(ctx, name, as, unlinked, r)
 	r.Close()
 	if pathErr, ok := errors.AsType[*fs.PathError](<-packed); ok {
 		return out, pathErr

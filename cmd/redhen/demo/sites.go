@@ -60,7 +60,7 @@ func (d *demoCircle) publishApp(ctx context.Context) error {
 // newly started boxes have not yet agreed on a data format version that supports websites.
 func (d *demoCircle) publishSite(ctx context.Context, title string, files fs.FS) error {
 	for {
-		_, err := d.boxes[0].PublishFolder(ctx, title, demoUserLogin, files)
+		_, err := d.boxes[0].PublishFolder(ctx, title, demoUserLogin, "", files)
 		if apiErr, ok := errors.AsType[*api.Error](err); !ok || apiErr.Message != space.ExplainError(space.ErrBoxOutdated).String() {
 			return err
 		}

@@ -59,7 +59,7 @@ const maxConcurrentFetches = 4
 // a ZIP or .xdc file there. Hidden files are skipped, and location metadata is removed from photos
 // and videos. If the source is a folder, the site records it as its [SourceFolder].
 func FromFolder(from *space.FS, dir string) Source {
-	return Source{func(ctx context.Context, to *space.FS) (*sourceContents, error) {
+	return Source{read: func(ctx context.Context, to *space.FS) (*sourceContents, error) {
 		top, err := from.Stat(ctx, dir)
 		if err != nil {
 			return nil, err

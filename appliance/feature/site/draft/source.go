@@ -13,7 +13,8 @@ import (
 
 // Source supplies the files from which a site is built. It can be read only once.
 type Source struct {
-	read func(context.Context, *space.FS) (*sourceContents, error)
+	Unlinked UnlinkedPolicy
+	read     func(context.Context, *space.FS) (*sourceContents, error)
 }
 
 // sourceContents holds the files of a Source, grouped by their destination.
@@ -30,7 +31,7 @@ type sourceContents struct {
 // FromFS returns a Source with all files of a file system, unmodified. It is used for starter
 // templates.
 func FromFS(all fs.FS) Source {
-	return Source{func(_ context.Context, to *space.FS) (*sourceContents, error) {
+	return Source{read: func(_ context.Context, to *space.FS) (*sourceContents, error) {
 		b := new(sourceContents)
 		err := fs.WalkDir(all, ".", func(name string, e fs.DirEntry, err error) error {
 			if err == nil && !e.IsDir() {

@@ -38,7 +38,12 @@ func (d Publisher) ReplaceDraft(ctx context.Context, src Source) (Result, error)
 func (d Publisher) PublishSource(ctx context.Context, src Source) (Result, error) {
 	ctx = site.WithPublishing(ctx)
 	return d.withSource(ctx, src, func(b *sourceContents, r *Result) error {
-		err := d.withStagedFolder(ctx, b.pages, func(staged folderTree) error { return d.publishFolder(ctx, publishOp{folder: staged}, r) })
+		err := d.withStagedFolder(ctx, b.pages, func(staged folderTree) error {
+			if err := d.applyUnlinkedPolicy(ctx, staged, src.Unlinked); err != nil {
+				return err
+			}
+			return d.publishFolder(ctx, publishOp{folder: staged}, r)
+		})
 		if err == nil && r.Unchanged && len(b.pages.props()) > 0 {
 			err = d.setProps(ctx, site.PublicDir, b.pages.props())
 		}

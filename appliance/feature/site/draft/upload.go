@@ -26,7 +26,7 @@ type UploadedFile struct {
 // a single ZIP or .xdc file. The function next returns one file per call and then io.EOF. Each file
 // is read to its end before next is called again.
 func FromUpload(next func() (UploadedFile, error)) Source {
-	return Source{func(ctx context.Context, to *space.FS) (*sourceContents, error) {
+	return Source{read: func(ctx context.Context, to *space.FS) (*sourceContents, error) {
 		r, w := io.Pipe()
 		packed := make(chan struct{})
 		go func() {

@@ -26,7 +26,7 @@ const maxZipBytes = 4*site.MaxBytes + 64<<20
 // FromZip returns a Source for a ZIP or .xdc file. The file is buffered on disk, not in memory,
 // while it is read.
 func FromZip(r io.Reader) Source {
-	return Source{func(ctx context.Context, to *space.FS) (*sourceContents, error) {
+	return Source{read: func(ctx context.Context, to *space.FS) (*sourceContents, error) {
 		spooled, err := spoolToDisk(ctx, to, r)
 		if err != nil {
 			return nil, err

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/sitehost/render"
+	"redhen/appliance/frontend/sitehost/sitecheck"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
@@ -103,6 +105,10 @@ func (s *server) handlePublishSite(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	unlinked := draft.UnlinkedPolicy(r.URL.Query().Get("unlinked"))
+	if !slices.Contains([]draft.UnlinkedPolicy{"", draft.UnlinkedPrivate, draft.UnlinkedPublic, draft.UnlinkedAsk}, unlinked) {
+		return nil, &api.Error{Code: api.CodeBadRequest, Message: "The value of unlinked is invalid. Nothing was changed. Choose private, public or ask."}
+	}
 	body := bufio.NewReader(r.Body)
 	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // do not create an empty site for a file that is not a ZIP
 		return nil, &space.CodedError{Cause: catalog.ErrInvalidWrite, Code: "site-no-zip"}
@@ -116,7 +122,9 @@ func (s *server) handlePublishSite(r *http.Request) (any, error) {
 		return nil, err
 	}
 	return s.applySiteChange(r.Context(), found, user, func(d draft.Publisher) (draft.Result, error) {
-		return d.PublishSource(r.Context(), draft.FromZip(space.WithSizeHint(body, r.ContentLength)))
+		src := draft.FromZip(space.WithSizeHint(body, r.ContentLength))
+		src.Unlinked = unlinked
+		return d.PublishSource(r.Context(), src)
 	})
 }
 
@@ -148,9 +156,14 @@ func (s *server) applySiteChange(ctx context.Context, found site.Site, user iden
 		return nil, err
 	}
 	r, err := change(draft.NewPublisher(files))
-	if err != nil {
+	if e, ok := errors.AsType[*draft.UnlinkedError](err); ok {
+		shown := min(len(e.Names), sitecheck.MaxUnlinkedNames)
+		names := i18n.English().FormatFileNames(e.Names[:shown], len(e.Names)-shown)
+		return nil, &api.Error{Code: api.CodeUnlinkedFiles, Message: "These files would become public, although their names start with _ and no link to them was found: " + names + "."}
+	} else if err != nil {
 		return nil, err
 	}
+	warnings, unlinked := s.siteWarnings(ctx, found)
 	return api.PublishResult{
 		Site:                       s.toAPISite(found),
 		Unchanged:                  r.Unchanged,
@@ -160,25 +173,30 @@ func (s *server) applySiteChange(ctx context.Context, found site.Site, user iden
 		HasFrontPage:               r.HasIndexPage,
 		RestoredVisitorRecordCount: r.RestoredVisitorRecordCount,
 		SkippedFiles:               r.SkippedHidden,
-		Warnings:                   s.siteWarnings(ctx, found),
+		Warnings:                   warnings,
+		UnlinkedFiles:              unlinked,
 	}, nil
 }
 
-// siteWarnings explains which parts of a published site visitors cannot see or use.
-func (s *server) siteWarnings(ctx context.Context, st site.Site) (texts []string) {
+// siteWarnings explains which parts of a published site visitors cannot see or use. It also returns
+// the unlinked files.
+func (s *server) siteWarnings(ctx context.Context, st site.Site) (texts, unlinked []string) {
 	tr := i18n.English()
 	report, err := render.New(s.Sites).Check(ctx, st)
 	if err != nil {
-		return []string{tr.Translate("sites.check.failed")}
+		return []string{tr.Translate("sites.check.failed")}, nil
 	}
 	for _, w := range report.Warnings(tr, st.CustomDomains) {
+		if w.Kind == sitecheck.UnlinkedFiles {
+			w.Text += " To keep them private, publish the site again with --unlinked private."
+		}
 		texts = append(texts, w.Text)
 	}
 	if sandbox := report.SandboxWarnings(tr); len(sandbox) > 0 {
 		texts = append(texts, tr.Translate("sites.check.sandbox", "path", access.SitePath(st.Name)))
 		texts = append(append(texts, sandbox...), tr.Translate("sites.check.sandbox.remedy"))
 	}
-	return texts
+	return texts, report[sitecheck.UnlinkedFiles]
 }
 
 func (s *server) handleSetSiteAudience(r *http.Request) (any, error) {

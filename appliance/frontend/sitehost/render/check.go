@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 
 	"redhen/appliance/feature/site"
@@ -43,7 +42,7 @@ func (sv *siteView) check(ctx context.Context) (sitecheck.Report, error) {
 		case site.IsPrivatePath(n.path, true):
 			report.Add(sitecheck.PrivateFiles, n.path[1:])
 		case site.IsPrivatePath(n.path, sv.visibility.underscoreNames):
-			report.Add(sitecheck.UnderscoreFiles, outermostHiddenPath(n.path)[1:])
+			report.Add(sitecheck.UnderscoreFiles, site.OutermostUnderscorePath(n.path)[1:]) // a large folder must not crowd out other names
 		case sv.isPublicEntryName(space.Split(n.path)):
 			served[n.path[1:]], names = n, append(names, n.path[1:])
 		}
@@ -56,16 +55,15 @@ func (sv *siteView) check(ctx context.Context) (sitecheck.Report, error) {
 		return nil, err
 	}
 	defer sv.largeFileReadSlots.release()
-	return report, report.Scan(sv.visit.Site, names, func(name string, limit int64) ([]byte, error) { return sv.readPrefix(ctx, served[name], limit) })
-}
-
-// outermostHiddenPath returns the folder whose underscore hides the file p, or else p. Listing
-// folders keeps the files of a large one from crowding the other names out of a warning.
-func outermostHiddenPath(p string) string {
-	for site.NeedsUnderscoreProp(path.Dir(p)) {
-		p = path.Dir(p)
+	read := func(name string, limit int64) ([]byte, error) { return sv.readPrefix(ctx, served[name], limit) }
+	unlinked, err := site.FindUnlinked(names, read)
+	if err != nil {
+		return nil, err
 	}
-	return p
+	for _, name := range unlinked {
+		report.Add(sitecheck.UnlinkedFiles, name)
+	}
+	return report, report.Scan(sv.visit.Site, names, read)
 }
 
 func (sv *siteView) reportDrafts(ctx context.Context, report sitecheck.Report, names []string, files map[string]dirEntry) error {

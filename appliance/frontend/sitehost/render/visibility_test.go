@@ -1,6 +1,7 @@
 package render
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -38,7 +39,40 @@ func TestRenderer_ServesUploadedUnderscoreNames(t *testing.T) {
 	w.get("img/_DSC0001.JPG").WantStatus(200)
 	w.get("_expo/a.js").WantStatus(200)
 	w.get("_drafts/a").WantStatus(404)
-	w.assertReport(sitecheck.Report{sitecheck.PrivateFiles: {"_Drafts/a.md"}})
+	w.assertReport(sitecheck.Report{sitecheck.PrivateFiles: {"_Drafts/a.md"}, sitecheck.UnlinkedFiles: {"_expo/a.js", "img/_DSC0001.JPG"}})
+}
+
+func TestRenderer_KeepsUnlinkedFilesPrivate(t *testing.T) {
+	w := newTestEnv(t, nil)
+	publisher, files := draft.NewPublisher(w.editorFS), fstest.MapFS{"index.md": {Data: []byte("![](_a.jpg)")}, "_a.jpg": {}, "_data/members.csv": {}}
+	publish := func(policy draft.UnlinkedPolicy, wantQuestion bool, wantStatus int) {
+		t.Helper()
+		src := draft.FromFS(files)
+		src.Unlinked = policy
+		_, err := publisher.PublishSource(t.Context(), src)
+		if _, isQuestion := errors.AsType[*draft.UnlinkedError](err); isQuestion != wantQuestion || !isQuestion && err != nil {
+			t.Fatalf("policy %q: %v", policy, err)
+		}
+		w.get("_data/members.csv").WantStatus(wantStatus)
+	}
+	publish(draft.UnlinkedAsk, true, 404)
+	publish(draft.UnlinkedPrivate, false, 404)
+	publish(draft.UnlinkedAsk, false, 404)
+	publish("", false, 404)
+	publish(draft.UnlinkedPublic, false, 200)
+	publish(draft.UnlinkedAsk, false, 200)
+
+	w.must(nil, publisher.BeginDraft(t.Context()))
+	w.putFiles("/next", fileContents{"more.md": "# More"})
+	state, err := publisher.State(t.Context())
+	if w.must(nil, err); publisher.KeepUnlinkedPrivate(t.Context(), "another version") == nil {
+		t.Error("a stale form moves files")
+	}
+	w.must(nil, publisher.KeepUnlinkedPrivate(t.Context(), state.VersionToken))
+	w.get("_data/members.csv").WantStatus(404)
+	w.must(publisher.Publish(t.Context()))
+	w.get("_a.jpg").WantStatus(200)
+	w.assertReport(sitecheck.Report{sitecheck.PrivateFiles: {"_private/unlinked/_data/members.csv"}})
 }
 
 func TestRenderer_HidesJekyllSources(t *testing.T) {
@@ -62,7 +96,7 @@ func TestRenderer_OlderSiteHidesUnderscoreNamesUntilEditorAgrees(t *testing.T) {
 	w.must(nil, err)
 	w.must(nil, publisher.PublishUnderscoreFiles(t.Context(), state.VersionToken))
 	w.get("_notes.txt").WantStatus(200)
-	w.assertReport(sitecheck.Report{})
+	w.assertReport(sitecheck.Report{sitecheck.UnlinkedFiles: {"_notes.txt"}})
 	w.must(publisher.UndoPublish(t.Context(), ""))
 	w.get("_notes.txt").WantStatus(404)
 }

@@ -17,6 +17,7 @@ type Kind string
 const (
 	DraftPages      Kind = "sites.check.drafts"     // pages that their front matter hides
 	UnderscoreFiles Kind = "sites.check.underscore" // files that are hidden until an editor publishes them
+	UnlinkedFiles   Kind = "sites.check.unlinked"   // served files with an underscore to which no page refers
 	PrivateFiles    Kind = "sites.check.private"    // files that are never served
 	SourceProject   Kind = "sites.check.source"     // the input of a build tool instead of its output
 	ServerFiles     Kind = "sites.check.server"     // code or rules for another web server
@@ -34,6 +35,9 @@ const (
 
 // maxNamesInWarning is the number of files that a warning lists by name.
 const maxNamesInWarning = 5
+
+// MaxUnlinkedNames is that number for unlinked files, any of which may be confidential.
+const MaxUnlinkedNames = 50
 
 // Report lists the affected files for each kind of problem. For OtherBaseURL it lists base URLs.
 type Report map[Kind][]string
@@ -64,7 +68,7 @@ type Warning struct {
 // Warnings explains the problems that exist at every address. ownHosts are the site's own host
 // names, which are correct in a base URL.
 func (r Report) Warnings(tr *i18n.Translator, ownHosts []string) (warnings []Warning) {
-	for _, kind := range []Kind{OtherBaseURL, SourceProject, ServerFiles, UnderscoreFiles, DraftPages, PrivateFiles} {
+	for _, kind := range []Kind{UnlinkedFiles, OtherBaseURL, SourceProject, ServerFiles, UnderscoreFiles, DraftPages, PrivateFiles} {
 		names := r[kind]
 		if kind == OtherBaseURL {
 			names = slices.DeleteFunc(slices.Clone(names), func(base string) bool {
@@ -92,5 +96,8 @@ func (r Report) SandboxWarnings(tr *i18n.Translator) (texts []string) {
 
 func explain(tr *i18n.Translator, kind Kind, names []string) string {
 	shown := min(len(names), maxNamesInWarning)
+	if kind == UnlinkedFiles {
+		shown = min(len(names), MaxUnlinkedNames)
+	}
 	return tr.Translate(string(kind), "names", tr.FormatFileNames(names[:shown], len(names)-shown))
 }

@@ -29,7 +29,7 @@ func TestSite_FirstEdit(t *testing.T) {
 		files[fmt.Sprintf("%d/%d.md", n%50, n)] = &fstest.MapFile{Data: fmt.Append(nil, "Page ", n)}
 	}
 	eventually(t, func() error { // a new circle takes a moment to reach the format level of sites
-		_, err := b.PublishFolder(t.Context(), "eggs", d.login, files)
+		_, err := b.PublishFolder(t.Context(), "eggs", d.login, "", files)
 		return err
 	})
 	c.waitUntilReplicated(t)

@@ -83,6 +83,11 @@ func (c *testCircle) checkSitePublishing(t *testing.T) {
 	c.wantCLIOutput(t, 0, "Skipped: .env", "site", "Eggs", "--from", from, "--as", testUser, "--for", "everybody")
 	c.waitForPageEverywhere("/~eggs/open/hours", "At six")
 
+	club := []string{"site", "Club", "--as", testUser, "--from", copyToTempDir(t, mapFSFromTexts(map[string]string{"index.md": "# Club", "_data/members.csv": "Ann"}))}
+	c.wantCLIOutput(t, 0, "“_data/members.csv”. To keep them private", club...)
+	c.wantCLIOutput(t, 0, `"unlinked": [`, append(club, "--json")...)
+	c.wantCLIOutput(t, 0, "stay private: “_private/unlinked/_data/members.csv”", append(club, "--unlinked", "private")...)
+
 	zipFile, err := os.Create(filepath.Join(t.TempDir(), "eggs.zip"))
 	if err != nil || draft.WriteZip(zipFile, mapFSFromTexts(map[string]string{"eggs/index.html": "<p>Sold out"})) != nil || zipFile.Close() != nil {
 		t.Fatal("no ZIP: ", err)
@@ -129,7 +134,7 @@ func (c *testCircle) checkPublishDuringReads(t *testing.T) {
 			all[fmt.Sprintf("%d/%d.txt", i%5, i)] = strconv.Itoa(n)
 		}
 		began := time.Now()
-		if _, err := c.boxes[n%len(c.boxes)].PublishFolder(c.ctx, "many", testUser, mapFSFromTexts(all)); err != nil {
+		if _, err := c.boxes[n%len(c.boxes)].PublishFolder(c.ctx, "many", testUser, "", mapFSFromTexts(all)); err != nil {
 			t.Fatal(err)
 		}
 		t.Logf("%d files published in %.1f s", files, time.Since(began).Seconds())

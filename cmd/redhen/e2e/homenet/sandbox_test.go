@@ -73,7 +73,7 @@ func (b *testBox) publishProbeSites() {
 	must(nil, b.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
 	must(b.AddAccount(t.Context(), api.AddAccountRequest{Login: "eve", FullName: "Eve Fox", Password: benPassword}))
 	for _, name := range []string{"nosy", "choir"} {
-		must(b.PublishFolder(t.Context(), name, "eve", sandboxprobe.Files()))
+		must(b.PublishFolder(t.Context(), name, "eve", "", sandboxprobe.Files()))
 	}
 	put, err := http.NewRequestWithContext(t.Context(), "PUT", "http://127.0.0.1/dav/anna/hen.jpg", bytes.NewReader(phototest.Photo{Width: 16, Height: 12}.JPEG()))
 	must(nil, err)

@@ -68,7 +68,7 @@ func (te *testEnv) publishSite(name, owner, audience string, files fs.FS) {
 	te.t.Helper()
 	at := te.boxes["gate"]
 	te.waitFor(name+" is published", func() (bool, any) {
-		_, err := at.PublishFolder(te.t.Context(), name, owner, files)
+		_, err := at.PublishFolder(te.t.Context(), name, owner, "", files)
 		if err == nil {
 			_, err = at.SetSiteAudience(te.t.Context(), name, owner, audience)
 		}

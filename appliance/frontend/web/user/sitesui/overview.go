@@ -143,6 +143,8 @@ func (s *siteRequest) handleOverviewAction() error {
 		return s.redirectWithResult(err, overviewURL, overviewURL, s.withUndoButton(s.publishResultFlash("sites.undone", r), "sites.redo"))
 	case "underscore":
 		return s.redirectWithResult(s.draftPublisher.PublishUnderscoreFiles(ctx, f.Get("version")), overviewURL, overviewURL, page.Flash{Text: s.Translate("sites.published")})
+	case "unlinked":
+		return s.redirectWithResult(s.draftPublisher.KeepUnlinkedPrivate(ctx, f.Get("version")), overviewURL, overviewURL, page.Flash{Text: s.Translate("sites.check.unlinked.done")})
 	case "discard":
 		return s.redirectWithResult(s.draftPublisher.DiscardDraft(ctx), overviewURL, overviewURL, page.Flash{Text: s.Translate("sites.discarded"), Details: []string{s.Translate("sites.discarded.where")}})
 	case "resume":

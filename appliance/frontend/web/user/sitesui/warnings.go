@@ -20,8 +20,8 @@ type warningsData struct {
 }
 
 type warning struct {
-	Text                             string
-	HasPreviewLink, HasPublishButton bool
+	Text                                                   string
+	HasPreviewLink, HasPublishButton, HasKeepPrivateButton bool
 }
 
 // checkPublishedSite returns the warnings about the published version, which versionToken identifies.
@@ -38,7 +38,7 @@ func (s *siteRequest) checkPublishedSite(ctx context.Context, versionToken strin
 		}
 	}
 	for _, w := range report.Warnings(s.Translator, ownHosts) {
-		data.General = append(data.General, warning{w.Text, w.Kind == sitecheck.DraftPages, w.Kind == sitecheck.UnderscoreFiles})
+		data.General = append(data.General, warning{w.Text, w.Kind == sitecheck.DraftPages, w.Kind == sitecheck.UnderscoreFiles, w.Kind == sitecheck.UnlinkedFiles})
 	}
 	return data
 }
