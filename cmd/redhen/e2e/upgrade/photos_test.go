@@ -10,8 +10,15 @@ import (
 	"image/jpeg"
 	"net/http"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"redhen/appliance/feature/importer/importertest"
+	"redhen/cmd/redhen/boxproc"
+	"redhen/images/layout"
 )
 
 // jpegWithXMPDate returns a photo whose only date is in XMP, which the second release did not read.
@@ -59,4 +66,29 @@ func TestSecondRelease_PhotoLibraryIsCorrected(t *testing.T) {
 		c.waitForPageText(photo+"dated.jpg", `name="day" value="1961-05-20"`)
 		c.waitForPageText(thumbnail+"scan.jpg", jpegStart)
 	}
+}
+
+func TestSecondRelease_ImportLeavesOutOnlyHiddenPhotos(t *testing.T) {
+	t.Parallel()
+	current := buildCurrent(t, "")
+	c := createCircle(t, buildAtCommit(t, secondReleaseCommit, "redhen"), 2)
+	files, taken := map[string][]byte{}, time.Date(2014, 7, 1, 12, 0, 0, 0, time.UTC)
+	for i, flag := range []string{"favorited", "archived", "inLockedFolder"} {
+		name := flag + ".jpg"
+		files[name], files[name+".json"] = importertest.FakeJPEG(i, 100, taken), importertest.TakeoutSidecar(name, taken, flag, true)
+	}
+	takeout := filepath.Join(t.TempDir(), "takeout.zip")
+	must(t, os.WriteFile(takeout, importertest.Zip(files), 0o600))
+	updateAndImport := func(box int) string {
+		c.restartBox(box, current)
+		c.waitUntilSafe(2)
+		if box == 1 {
+			c.waitForLevel(layout.FormatLevel, c.boxes...)
+		}
+		out, err := boxproc.RunCommand(t.Context(), current, c.boxes[0].StateDir, "", "import", "--yes", "--for", keeperLogin(0), takeout)
+		must(t, err)
+		return string(out)
+	}
+	c.checkContains(updateAndImport(0), `"came": 2`, `"archived": 1`, `"withheld": 1`, `"safe": false`, "inLockedFolder.jpg", "update all boxes")
+	c.checkContains(updateAndImport(1), `"came": 3`, `"hidden": 1`)
 }

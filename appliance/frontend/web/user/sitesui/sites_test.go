@@ -330,7 +330,7 @@ func checkUploadShowsWarnings(c testEnv) {
 	p.WantText("marked as drafts: “soon.md”", "hidden from visitors: “_a.txt”", "/~blog/", "“app.js”", "own address")
 	c.ada.Get("/~blog/soon").WantText("Page not found")
 	c.ada.Get("/~blog/=draft/soon").WantText("Surprise")
-	c.ada.PostForm("/site/blog", "what", "underscore", "version", p.Field("version")).WantNo("hidden from visitors").WantText("@sites.check.unlinked|names=“_a.txt”").Find("button", "@sites.check.unlinked.do")
+	c.ada.PostForm("/site/blog", "what", "underscore", "version", p.Field("version")).WantNo("@sites.check.underscore.do").WantText("@sites.check.unlinked|names=“_a.txt”").Find("button", "@sites.check.unlinked.do")
 	c.ada.Get("/~blog/_a.txt").WantText("Underscore")
 	c.ada.PostForm("/site/blog", "what", "unlinked", "version", p.Field("version")).WantText("@sites.check.unlinked.done").WantNo("@sites.check.unlinked.do")
 	c.ada.Get("/~blog/_a.txt").WantText("Page not found")
