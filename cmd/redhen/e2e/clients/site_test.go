@@ -83,7 +83,7 @@ func (c *testCircle) checkSitePublishing(t *testing.T) {
 	c.wantCLIOutput(t, 0, "Skipped: .env", "site", "Eggs", "--from", from, "--as", testUser, "--for", "everybody")
 	c.waitForPageEverywhere("/~eggs/open/hours", "At six")
 
-	club := []string{"site", "Club", "--as", testUser, "--from", copyToTempDir(t, mapFSFromTexts(map[string]string{"index.md": "# Club", "_data/members.csv": "Ann"}))}
+	club := []string{"site", "Club", "--as", testUser, "--for", "everybody", "--from", copyToTempDir(t, mapFSFromTexts(map[string]string{"index.md": "# Club", "_data/members.csv": "Ann"}))}
 	c.wantCLIOutput(t, 0, "“_data/members.csv”. To keep them private", club...)
 	c.wantCLIOutput(t, 0, `"unlinked": [`, append(club, "--json")...)
 	c.wantCLIOutput(t, 0, "stay private: “_private/unlinked/_data/members.csv”", append(club, "--unlinked", "private")...)
