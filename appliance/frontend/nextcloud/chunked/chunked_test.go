@@ -1,6 +1,7 @@
 package chunked_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
+	"time"
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/space/spacetest"
@@ -155,4 +158,30 @@ func TestRegistry_UploadsArePerOwnerAndLimited(t *testing.T) {
 	if !errors.Is(first, space.ErrNotFound) || second != nil || !errors.Is(others, space.ErrNotFound) {
 		t.Errorf("the first: %v; the second: %v; for somebody else: %v", first, second, others)
 	}
+}
+
+// slowStore takes a minute to store the end of an upload, like a box with a slow uplink.
+type slowStore struct{ *spacetest.Store }
+
+func (s slowStore) Upload(ctx context.Context, r io.Reader) (manifest.Content, error) {
+	defer time.Sleep(time.Minute)
+	return s.Store.Upload(ctx, r)
+}
+
+// The file ends with a full-sized part, and the client declares neither its length nor its checksum.
+func TestUpload_SlowBoxDoesNotMakeClientLookLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, part := newTestEnv(t), strings.Repeat("a", 1024)
+		w.fs = space.New(space.Config{Store: slowStore{spacetest.New(t)}, Account: "a1"})
+		f := w.beginUpload("id")
+		if err := errors.Join(w.putPart(f, "1", part), w.putPart(f, "2", part)); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.Finish(t.Context(), w.fs, nil, func(manifest.Content) error { return space.ErrLocked }); err != space.ErrLocked {
+			t.Errorf("the first attempt: %v", err)
+		}
+		if got, err := w.finishAndRead(f, -1); got != part+part || err != nil {
+			t.Errorf("the second attempt stored %d bytes: %v", len(got), err)
+		}
+	})
 }

@@ -207,6 +207,11 @@ func (u *Upload) Finish(ctx context.Context, files *space.FS, h http.Header, com
 	if end != u.storedEnd {
 		return space.ErrUploadPartsMismatch
 	}
+	verifier, err := u.newFileVerifier(h) // before the staging, whose duration is not the client's delay
+	if err != nil {
+		return err
+	}
+	defer u.RecordContact() // the client may have to repeat this request
 	c, err := u.uploadManager.StageReceivedBytes(ctx, u.owner, u.uploadID)
 	if errors.Is(err, upload.ErrBusy) || err != nil && ctx.Err() != nil {
 		return mapUploadError(err) // keep the upload for the next attempt
@@ -217,7 +222,7 @@ func (u *Upload) Finish(ctx context.Context, files *space.FS, h http.Header, com
 	if err == nil {
 		content := files.OpenStaged(ctx, c)
 		defer content.Close()
-		if err = u.verifyFile(h, content); err == nil {
+		if err = verifier.VerifyStored(content, c.Size, u.storedSHA1); err == nil {
 			err = commit(c)
 		}
 		if err != nil && (!errors.Is(err, integrity.ErrMismatch) || errors.Is(err, integrity.ErrWrongLength)) {

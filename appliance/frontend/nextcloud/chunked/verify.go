@@ -1,7 +1,6 @@
 package chunked
 
 import (
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -56,7 +55,7 @@ func checkPartRange(name string, h http.Header, start, end int64) error {
 	return nil
 }
 
-// RecordContact notes that the client has sent a part to this box or has listed the parts here.
+// RecordContact notes that the client has sent, listed or tried to finish the parts at this box.
 func (u *Upload) RecordContact() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -77,18 +76,18 @@ func (u *Upload) mayLackLastParts() bool {
 	return last%1024 == 0 && last == previous && time.Since(u.lastContact) > maxFinishDelay
 }
 
-// verifyFile checks the stored content against the header of the final request and against what
-// earlier requests have declared. The caller must hold the write lock.
-func (u *Upload) verifyFile(h http.Header, content io.Reader) error {
+// newFileVerifier returns a verifier for the header of the final request and for what earlier
+// requests have declared. It returns [ErrMissingParts] if there is nothing to verify and the file
+// may be incomplete.
+func (u *Upload) newFileVerifier(h http.Header) (*integrity.Verifier, error) {
 	scope := integrity.File
 	if integrity.NewVerifier(integrity.Body, h).Verify() != nil { // they do not describe the request's empty body
 		scope |= integrity.Body
 	}
 	u.mu.Lock()
-	v, isDoubtful := integrity.NewVerifier(scope, h, u.declared), u.mayLackLastParts()
-	u.mu.Unlock()
-	if v.IsEmpty() && isDoubtful {
-		return ErrMissingParts
+	defer u.mu.Unlock()
+	if v := integrity.NewVerifier(scope, h, u.declared); !v.IsEmpty() || !u.mayLackLastParts() {
+		return v, nil
 	}
-	return v.VerifyStored(content, u.storedEnd.Offset, u.storedSHA1)
+	return nil, ErrMissingParts
 }
