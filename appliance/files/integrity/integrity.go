@@ -81,12 +81,20 @@ var listEntry = regexp.MustCompile(`([\w-]+)[:= ]+([^\s,;:]+)`)
 // claim is one declared value. Its algorithm is formLength for a length.
 type claim struct{ algorithm, value string }
 
-// parseClaims returns the values that h declares. It skips unknown algorithms (RFC 9530 §2).
+// maxHeaderBytes limits the values of one header together. They are parsed before any login.
+const maxHeaderBytes = 4 << 10
+
+// parseClaims returns the values that h declares. It skips unknown algorithms (RFC 9530 §2) and
+// negative lengths, which mean that the length is unknown.
 func parseClaims(h http.Header, scope Scope) (claims []claim) {
 	for _, known := range knownHeaders {
+		size := 0
 		for _, value := range h.Values(known.name) {
+			size += len(value)
 			switch value = strings.TrimSpace(value); {
-			case known.scope&scope == 0, value == "":
+			case known.scope&scope == 0, value == "", known.form == formLength && value[0] == '-':
+			case size > maxHeaderBytes:
+				return []claim{{formLength, "malformed"}}
 			case known.form == formList:
 				claims = append(claims, parseList(value)...)
 			default:
@@ -152,10 +160,10 @@ func (v *Verifier) Write(b []byte) (int, error) {
 }
 
 // Verify returns [ErrMismatch] unless the bytes written so far match everything that was declared.
-// A malformed value matches nothing, but a negative length means that the length is unknown.
+// A malformed value matches nothing.
 func (v *Verifier) Verify() error {
 	for _, c := range v.claims {
-		if n, err := strconv.ParseInt(c.value, 10, 64); c.algorithm == formLength && (err != nil || n >= 0 && n != v.size) {
+		if n, err := strconv.ParseInt(c.value, 10, 64); c.algorithm == formLength && (err != nil || n != v.size) {
 			return ErrWrongLength
 		}
 		if h := v.hashes[c.algorithm]; h != nil && !isSpellingOf(c.value, h.Sum(nil)) {

@@ -49,9 +49,10 @@ func TestVerifier_IgnoresOnlyWhatDeclaresNothing(t *testing.T) {
 	for row, want := range map[[2]string]error{
 		{"OC-Checksum", "WHIRLPOOL:00"}: nil, {"OC-Checksum", "SHA1:"}: nil, {"OC-Total-Length", "-1"}: nil,
 		{"OC-Checksum", "SHA1:hen"}: ErrMismatch, {"Content-MD5", "hen"}: ErrMismatch, {"OC-Total-Length", "many"}: ErrMismatch,
+		{"Digest", strings.Repeat("crc32=0,", 10)}: nil, {"Digest", strings.Repeat("crc32=0,", 1000)}: ErrMismatch,
 	} {
 		if err := NewVerifier(Body|File, header(row[0], row[1])).Verify(); !errors.Is(err, want) {
-			t.Errorf("%q: %v, want %v", row, err, want)
+			t.Errorf("%.40q: %v, want %v", row, err, want)
 		}
 	}
 }

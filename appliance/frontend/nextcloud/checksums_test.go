@@ -24,10 +24,14 @@ func TestPut_VerifiesChecksumAndLength(t *testing.T) {
 	c.expectStatus(201, "PUT", userFilesPath+"/a", "old")
 	for _, header := range append(declarations("hen egg"), []string{"X-Expected-Entity-Length", "7"}) {
 		c.expectStatus(400, "PUT", userFilesPath+"/a", "hen", header...).WantText("@trouble.checksum.what")
+		c.expectStatus(400, "PUT", userFilesPath+"/a", "", header...)
 		c.assertFileContent("/a", "old")
 		c.expectStatus(201, "PUT", userFilesPath+"/b", "hen egg", header...)
 		c.expectStatus(204, "DELETE", userFilesPath+"/b", "")
 	}
+	c.expectStatus(201, "MKCOL", uploadFolder, "", "OC-Total-Length", "-1") // an unknown length declares nothing
+	c.expectStatus(400, "MOVE", uploadFolder+"/.file", "", "Destination", userFilesPath+"/a", "OC-Total-Length", "-1")
+	c.assertFileContent("/a", "old")
 	c.expectStatus(400, "PUT", userFilesPath+"/a-chunking-1-2-0", "hen", "OC-Chunked", "1")
 	c.expectStatus(400, "PUT", "/remote.php/dav/calendars/mia/Personal/a.ics", vetEvent, declarations(benCard)[0]...)
 }
