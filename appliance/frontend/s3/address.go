@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"slices"
@@ -50,13 +51,14 @@ func (q *request) resolveAddress() error {
 	if len(names) == 0 {
 		return nil
 	}
-	// Another user's bucket must not change the meaning of a reverse proxy's name. Path-style
-	// requests through a proxy do not wait for the other houses to confirm that the host is no bucket.
+	// A bucket that the key cannot use must not change the meaning of a reverse proxy's name.
+	// Path-style requests through a proxy do not wait for the other houses.
 	found, err := q.cfg.Buckets.FindFirst(q.ctx, append(names, q.bucketName), func(b bucket.Bucket) bool {
 		if !slices.Contains(names, b.Name) {
 			return !belowOwnName
 		}
-		return belowOwnName || b.PermissionOf(q.accessKey.Account) != circlestate.PermissionNone
+		key := q.accessKey
+		return belowOwnName || b.PermissionOf(key.Account) != circlestate.PermissionNone && cmp.Or(key.Bucket, b.ID) == b.ID
 	})
 	switch {
 	case err != nil:

@@ -57,6 +57,13 @@ func TestHostStyle_NamesOnlyExistingBuckets(t *testing.T) {
 		c.expect("404", "HEAD /backup.tar", "")
 		send("PUT", "nas.example/first", "").WantStatus(200)
 		send("PUT", "storage.hens.test/second", "<CreateBucketConfiguration/>").WantStatus(200)
+
+		c = at[0] // its key is valid only for the bucket eggs
+		send("PUT", "laptop.nas.example/eggs/a", "through a proxy").WantStatus(200)
+		send("PUT", "laptop.hens.test/eggs/a", "wrong key").WantStatus(403)
+		if got := c.send("GET /eggs/a", nil).Body; got != "through a proxy" {
+			t.Errorf("/eggs/a has %q", got)
+		}
 	})
 }
 
