@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -141,7 +142,7 @@ func (g FileGuard) CheckWrite(ctx context.Context, p string, content io.Reader, 
 	switch exists := !errors.Is(err, space.ErrNotFound) && !errors.Is(err, space.ErrNotDirectory); {
 	case invalid != nil && exists && existing.isListed():
 		return &space.CodedError{Cause: space.ErrReadOnly, Code: "calendar-invalid"}
-	case invalid != nil, existing.uid() == summary.uid, isTemporaryName(name):
+	case invalid != nil, existing.uid() == summary.uid, temporaryName.MatchString(name):
 		return nil
 	}
 	return g.checkNotOtherVersion(ctx, collectionFromInfo(g.files, kind, folder), name, summary.uid, file)
@@ -163,12 +164,9 @@ func (g FileGuard) CheckWriteFrom(ctx context.Context, p string, from *space.FS,
 	return g.CheckWrite(ctx, p, source, source.Info().Size)
 }
 
-// isTemporaryName reports whether a name looks like the temporary file or the backup with which an
-// editor saves an item, such as "sedX4kQ1z" or "tmp8f2a.ics". Both versions then exist for a moment.
-func isTemporaryName(name string) bool {
-	name = strings.ToLower(name)
-	return path.Ext(name) == "" || slices.ContainsFunc([]string{"tmp", "temp", "~", ".bak", ".new", ".old"}, func(mark string) bool { return strings.Contains(name, mark) })
-}
+// temporaryName matches the temporary file or the backup with which an editor saves an item, such as
+// "sedX4kQ1z" or "tmp8f2a.ics". Both versions then exist for a moment.
+var temporaryName = regexp.MustCompile(`(?i)^[^.]*$|tmp|~|(^|[^a-z])temp[^a-z]|\.(bak|new|old)\.`)
 
 func (g FileGuard) checkNotOtherVersion(ctx context.Context, c Collection, name, uid string, file []byte) error {
 	err := g.organizer.checkUIDUnused(ctx, g.files, c, uid, name)
@@ -177,7 +175,7 @@ func (g FileGuard) checkNotOtherVersion(ctx context.Context, c Collection, name,
 		return err
 	}
 	existing, _, err := loadFile(ctx, g.files, space.Join(c.Path, conflict.Name))
-	if err != nil || bytes.Equal(existing, file) || path.Ext(conflict.Name) != "" && isTemporaryName(conflict.Name) {
+	if err != nil || bytes.Equal(existing, file) || path.Ext(conflict.Name) != "" && temporaryName.MatchString(conflict.Name) {
 		return err
 	}
 	return &space.CodedError{Cause: space.ErrReadOnly, Code: "calendar-duplicate"}

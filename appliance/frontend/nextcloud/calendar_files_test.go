@@ -75,6 +75,9 @@ func TestFiles_CanEditAndDeleteSingleItems(t *testing.T) {
 		c.expectStatus(204, "DELETE", dir+backup, "")
 	}
 	c.expectStatus(204, "PUT", dir+"a.ics", vetEvent)
+	for _, ordinary := range []string{"temple.ics", "ben.newman.ics"} {
+		c.expectStatus(403, "PUT", dir+ordinary, version(ordinary)).WantText("@trouble.calendar-duplicate.what")
+	}
 	for _, invalid := range []string{"", "text", benCard, vetEvent[:80], vetEvent + vetEvent} {
 		c.expectStatus(403, "PUT", dir+"a.ics", invalid).WantText("@trouble.calendar-invalid.what")
 		c.send("PUT", dir+"a.tmp", strings.NewReader(invalid))
