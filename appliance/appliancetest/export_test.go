@@ -75,7 +75,7 @@ func giveRobinEveryKindOfData(t *testing.T, box *appliancetest.Box) {
 		must(t, err)
 		content, err := box.RaftNode().Space(b.ID).UploadObject(ctx, strings.NewReader(strings.Repeat(o[1], 10_000)), 0)
 		must(t, err)
-		_, err = box.RaftNode().Space(b.ID).WriteObjects(ctx, b.OwnerID, raftnode.ObjectWrite{Put: &catalog.Object{Name: o[1], Content: content}})
+		_, err = box.RaftNode().Space(b.ID).WriteObjects(ctx, b.OwnerID, raftnode.ObjectWrite{Put: &catalog.Object{Name: o[1], Content: content, Metadata: map[string][]byte{"content-type": []byte("text/csv"), ":upload": []byte("1")}}})
 		must(t, err)
 	}
 }
@@ -106,14 +106,16 @@ func TestExport_HasEverythingAtTheLastEncryptedBox(t *testing.T) {
 		want := []string{
 			"About this export.txt", "Files/own.jpg", "Files/own.jpg.xmp", "Albums/Summer - 24/beach.jpg", "Albums/Summer - 24/beach.jpg.xmp",
 			"Albums/Summer - 24/robins-hidden.jpg", "Albums/Summer - 24/robins-hidden.jpg.xmp", "Shared folders/Recipes/cake", "Calendars/Choir.ics", "Contacts/Friends.vcf",
-			"Websites/My hens" + site.PublicDir + "/hen.jpg", "Buckets/backups/data/sha256_1", "Services/wiki/db", "Services/wiki (set aside)/Oak/db", "Renamed items.txt",
+			"Websites/My hens" + site.PublicDir + "/hen.jpg", "Buckets/backups/data/sha256_1", "Buckets/backups (metadata).jsonl",
+			"Services/wiki/db", "Services/wiki (metadata).jsonl", "Services/wiki (set aside)/Oak/db", "Renamed items.txt",
 		}
 		if diff := cmp.Diff(want, names); diff != "" {
 			t.Errorf("-want +got:\n%s", diff)
 		}
 		for name, texts := range map[string][]string{
-			"Albums/Summer - 24/beach.jpg.xmp": {">Summer / 24<", "<xmp:Rating>5<", "The person robin: What a day"}, "Calendars/Choir.ics": {"SUMMARY:Rehearsal"},
-			"Contacts/Friends.vcf": {"FN:Wren"}, "Services/wiki/db": {strings.Repeat("odb", 10_000)}, "Renamed items.txt": {"/Buckets/backups/data/sha256:1"},
+			"Albums/Summer - 24/beach.jpg.xmp": {">Summer / 24<", "<xmp:Rating>5<", "The person robin: What a day", "<redhen:AlbumCopy>True<"}, "Calendars/Choir.ics": {"SUMMARY:Rehearsal"},
+			"Buckets/backups (metadata).jsonl": {`{"content-type":"text/csv","key":"data/sha256:1"}`},
+			"Contacts/Friends.vcf":             {"FN:Wren"}, "Services/wiki/db": {strings.Repeat("odb", 10_000)}, "Renamed items.txt": {"/Buckets/backups/data/sha256:1"},
 		} {
 			content, err := fs.ReadFile(archive, name)
 			must(t, err)

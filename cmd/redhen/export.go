@@ -53,7 +53,7 @@ func (a *app) exportCommand() *cobra.Command {
 			}
 			text += "\n" + i18n.English().Translate("export.omitted")
 			if !all {
-				text += "\nTo export all of a person's albums, calendars, sites, buckets and set-aside objects too, run: redhen export LOGIN DIR --all"
+				text += "\nTo export all of a person's albums, calendars, sites, buckets, set-aside objects and object metadata too, run: redhen export LOGIN DIR --all"
 			}
 			return a.printSuccess("%s", text)
 		},

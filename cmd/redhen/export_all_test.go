@@ -68,7 +68,7 @@ func TestExport_AllAndByTitleCanBeImported(t *testing.T) {
 	}))
 	short := "all/Files/" + long[:237] + ".jpg"
 	if diff := cmp.Diff([]string{
-		"album/a.jpg", "album/a.jpg.xmp", "all/About this export.txt", "all/Albums/Été 2024/a.jpg", "all/Albums/Été 2024/a.jpg.xmp", "all/Buckets/backups/a/_/b:c",
+		"album/a.jpg", "album/a.jpg.xmp", "all/About this export.txt", "all/Albums/Été 2024/a.jpg", "all/Albums/Été 2024/a.jpg.xmp", "all/Buckets/backups/a/_/b:c", "all/Buckets/backups (metadata).jsonl",
 		"all/Calendars/Choir.ics", "all/Files/a.jpg", "all/Files/a.jpg.xmp", "all/Files/a.jpg.xmp_original", short, short + ".xmp",
 	}, got); diff != "" {
 		t.Errorf("-want +got:\n%s", diff)

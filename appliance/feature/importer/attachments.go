@@ -64,7 +64,9 @@ func (s *scanner) matchAttachments() error {
 	}
 	for _, a := range s.attachments {
 		k := trimExtension(key(a.Path))
-		if candidates := owners[k]; candidates != nil {
+		x := s.exportedByPath[trimExtension(a.Path)]
+		isBackup := isDisplacedSidecar(a.Path) && (x == nil || !x.IsUnchanged)
+		if candidates := owners[k]; candidates != nil && !isBackup {
 			a.hasFullName = key(a.attachToBest(candidates).Path) == k
 		} else if err := s.onSkipped(a.Path, errNotMedia); err != nil {
 			return err

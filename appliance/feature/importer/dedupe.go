@@ -101,14 +101,17 @@ func (s *scanner) mergeDuplicates() {
 
 // isPreferredDuplicate reports whether a should be kept in preference to its duplicate b. It
 // prefers the item with more files that the camera wrote together with it, such as the video of a
-// live photo, and then the one with the shorter name.
+// live photo, then the original of a copy in an album, and then the one with the shorter name.
 func isPreferredDuplicate(a, b *mediaItem) bool {
+	if len(a.shot.files) == len(b.shot.files) && a.isAlbumCopy != b.isAlbumCopy {
+		return b.isAlbumCopy
+	}
 	return cmp.Or(len(b.shot.files)-len(a.shot.files), len(a.destName)-len(b.destName), strings.Compare(a.Path, b.Path)) < 0
 }
 
 // mergeDuplicate drops a duplicate from the plan and merges its metadata into the item.
 func (it *mediaItem) mergeDuplicate(duplicate *mediaItem) {
-	duplicate.state = stateDropped
+	duplicate.state, it.isFromExport = stateDropped, it.isFromExport || duplicate.isFromExport
 	it.mergeDate(duplicate)
 	it.attachments = append(it.attachments, duplicate.attachments...)
 	it.metadata.IsFavourite = it.metadata.IsFavourite || duplicate.metadata.IsFavourite

@@ -53,7 +53,9 @@ type mediaItem struct {
 	contentID    string             // shared by the two files of an Apple Live Photo
 	ownLocation  photometa.Location // from the file's content
 	metadata     sidecar.Metadata
-	quarterTurns int // the rotation according to a redhen export
+	quarterTurns int  // the rotation according to a redhen export
+	isFromExport bool // a redhen export has written the file's sidecar
+	isAlbumCopy  bool // see [photometa.Annotations.IsAlbumCopy]
 
 	date                       photometa.Date // the date in the content until chooseDate replaces it with the best one
 	xmpDate                    photometa.Date

@@ -81,7 +81,7 @@ func (sh *shot) visibility() photometa.Visibility {
 func (s *scanner) resolveVisibility() {
 	for _, it := range s.items {
 		it.metadata.Visibility = it.shot.visibility()
-		if it.metadata.Visibility == photometa.Hidden {
+		if it.isHidden() && !it.isFromExport { // in redhen, a hidden photo returns to its albums when it is unhidden
 			it.metadata.AlbumTitles = nil
 		}
 		if it.isHidden() && s.CannotHide {

@@ -12,8 +12,8 @@ import (
 	"redhen/appliance/media/photometa"
 )
 
-// isDisplacedSidecar reports whether name is that of a user's sidecar which a redhen export has
-// renamed to make room for its own.
+// isDisplacedSidecar reports whether name may be that of a user's sidecar which a redhen export has
+// renamed to make room for its own. Outside an export, it is a backup that exiftool has made.
 func isDisplacedSidecar(name string) bool {
 	return strings.HasSuffix(strings.ToLower(name), photometa.SidecarSuffix+photometa.OriginalSuffix)
 }
@@ -23,7 +23,7 @@ func isDisplacedSidecar(name string) bool {
 func (s *scanner) scanXMP(a *attachment, r *sourcefs.Reader) (store bool) {
 	a.date = photometa.ReadXMPSidecar(r, a.Size).Date()
 	x := photometa.ReadAnnotations(io.NewSectionReader(r, 0, a.Size))
-	a.caption = strings.ToValidUTF8(x.Caption[:min(len(x.Caption), sidecar.MaxCaptionBytes)], "")
+	a.caption = strings.Clone(strings.ToValidUTF8(x.Caption[:min(len(x.Caption), sidecar.MaxCaptionBytes)], "")) // frees the rest
 	if !x.IsFromExport || isDisplacedSidecar(a.Path) {
 		return true
 	}
@@ -42,6 +42,7 @@ func (s *scanner) applyExportedAnnotations() error {
 			continue
 		}
 		delete(s.exportedByPath, it.Path)
+		it.isFromExport, it.isAlbumCopy = true, x.IsAlbumCopy
 		m.Caption, m.Location, m.IsFavourite = cmp.Or(x.Caption, m.Caption), cmp.Or(x.Location, m.Location), x.IsFavourite || m.IsFavourite
 		m.Visibility, m.AlbumTitles, it.quarterTurns = max(x.Visibility, m.Visibility), slices.Concat(x.AlbumTitles, m.AlbumTitles), x.QuarterTurns
 		if !x.TakenAt.IsZero() {

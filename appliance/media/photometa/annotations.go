@@ -50,6 +50,8 @@ type Annotations struct {
 	AlbumTitles                []string
 	// HeartedBy and Comments are the reactions of an album's members. An import does not read them.
 	HeartedBy, Comments []string
+	// IsAlbumCopy marks a file in an album or a shared folder, which may be older than its original.
+	IsAlbumCopy bool
 }
 
 // IsZero reports whether there is nothing to write to a sidecar.
@@ -82,13 +84,8 @@ func (list xmpProperties) keywords() (tags []string) {
 	for _, tag := range list.values("lr:hierarchicalSubject") {
 		tags = append(tags, strings.ReplaceAll(tag, "|", "/"))
 	}
-	if tags == nil {
-		tags = list.values("dc:subject")
-	}
-	if own := list.values("digiKam:TagsList"); own != nil {
-		return own
-	}
-	return tags
+	choices := [][]string{list.values("digiKam:TagsList"), tags, list.values("dc:subject")}
+	return choices[max(0, slices.IndexFunc(choices, func(c []string) bool { return c != nil }))]
 }
 
 // properties returns the annotations as XMP properties. The standard ones are those that Immich
@@ -100,6 +97,7 @@ func (a Annotations) properties(orientation int, user xmpProperties) (list xmpPr
 		}
 	}
 	add(true, "redhen:Visibility", "", cmp.Or(string(FormatVisibility(a.Visibility)), "visible"))
+	add(a.IsAlbumCopy, "redhen:AlbumCopy", "", "True")
 	add(a.IsFavourite, "redhen:Favourite", "", "True")
 	add(a.IsFavourite, "xmp:Rating", "", "5")
 	add(a.Caption != "", "dc:description", "Alt", a.Caption)
@@ -205,6 +203,10 @@ type ExportedSidecar struct {
 	IsFromExport, IsUnchanged bool
 }
 
+// cameraCaptionPattern matches the descriptions that some cameras write into every photo, and that
+// photo editors copy into their sidecars.
+var cameraCaptionPattern = regexp.MustCompile(`^\s*([A-Z ]+ (DIGITAL CAMERA|DSC|CAMERA PICTURES)|DCIM\\.*|default)\s*$`)
+
 // ReadAnnotations reads the annotations in the first 1 MiB of an XMP sidecar.
 func ReadAnnotations(r io.Reader) (s ExportedSidecar) {
 	text, _ := io.ReadAll(io.LimitReader(r, maxXMPBytes)) // the caller checks its reader for errors
@@ -213,13 +215,14 @@ func ReadAnnotations(r io.Reader) (s ExportedSidecar) {
 	s.Caption = cmp.Or(exact, list.first("dc:description"))
 	visibility := list.first("redhen:Visibility")
 	if s.IsFromExport = visibility != ""; !s.IsFromExport {
+		s.Caption = cameraCaptionPattern.ReplaceAllString(s.Caption, "")
 		return s
 	}
 	s.IsUnchanged, s.Visibility = bytes.Contains(text, []byte(exportComment)), ParseVisibility([]byte(strings.TrimPrefix(visibility, "visible")))
 	s.IsFavourite, s.AlbumTitles = list.first("redhen:Favourite") == "True", list.values("redhen:Albums")
 	s.Location = ReadXMPSidecar(bytes.NewReader(text), int64(len(text))).Location
 	turns, _ := strconv.Atoi(list.first("redhen:QuarterTurns"))
-	s.QuarterTurns = turns & 3
+	s.QuarterTurns, s.IsAlbumCopy = turns&3, list.first("redhen:AlbumCopy") == "True"
 	if kind, date := list.first("redhen:Date"), list.first("exif:DateTimeOriginal"); kind != "" {
 		s.TakenAt, _ = ParseTakenAt([]byte(date[:min(len(date), len(takenAtLayout))]))
 		s.IsDateGuessed = kind == "guessed"
@@ -256,6 +259,9 @@ func parseSidecar(text []byte) (list xmpProperties, bodyStart int, ok bool) {
 				}
 			case inProperty:
 				list = append(list, xmpProperty{name: nameOf(t.Name), start: start})
+			}
+			if depth > inProperty && slices.ContainsFunc(t.Attr, func(a xml.Attr) bool { return a.Value == "x-default" }) {
+				list[len(list)-1].values = nil // the default language comes first
 			}
 		case xml.CharData:
 			if depth >= inProperty && len(bytes.Trim(t, " \t\r\n")) > 0 {

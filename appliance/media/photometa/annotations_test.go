@@ -2,6 +2,7 @@ package photometa
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ const editorSidecar = `<?xml version="1.0" encoding="UTF-8"?>
 func fullAnnotations() Annotations {
 	return Annotations{
 		Caption: "Oma & <Opa> \"am\" See ]]> -->\n\t鶏 🥚", TakenAt: time.Date(1957, 6, 1, 14, 30, 5, 0, time.UTC), IsFavourite: true,
-		Location: Location{-33.856784, -0.000001}, Visibility: Hidden, QuarterTurns: 1, AlbumTitles: []string{"2023/24", "R&D"},
+		Location: Location{-33.856784, -0.000001}, Visibility: Hidden, QuarterTurns: 1, IsAlbumCopy: true, AlbumTitles: []string{"2023/24", "R&D"},
 	}
 }
 
@@ -61,6 +62,23 @@ func TestAnnotations_MergeWithTheUsersSidecar(t *testing.T) {
 func TestReadAnnotations_TakesOnlyTheCaptionFromOtherPrograms(t *testing.T) {
 	if got := ReadAnnotations(strings.NewReader(editorSidecar)); !cmp.Equal(got, ExportedSidecar{Annotations: Annotations{Caption: "older caption"}}) {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestReadAnnotations_FindsTheCaptionInEveryForm(t *testing.T) {
+	const items = `><d:description><rdf:Alt>%s</rdf:Alt></d:description></rdf:Description>`
+	for description, want := range map[string]string{
+		` d:description="R&amp;D"/>`:                             "R&D",
+		`><d:description>Hens</d:description></rdf:Description>`: "Hens",
+		fmt.Sprintf(items, `<rdf:li xml:lang="de">Hühner</rdf:li><rdf:li xml:lang="x-default">Hens</rdf:li><rdf:li xml:lang="fr">Poules</rdf:li>`): "Hens",
+		fmt.Sprintf(items, `<rdf:li xml:lang="de">Hühner</rdf:li>`):                                                                                "Hühner",
+		fmt.Sprintf(items, `<rdf:li xml:lang="x-default">OLYMPUS DIGITAL CAMERA   </rdf:li>`):                                                      "",
+		fmt.Sprintf(items, `<rdf:li xml:lang="x-default">My first SONY DSC</rdf:li>`):                                                              "My first SONY DSC",
+	} {
+		text := "\ufeff" + `<rdf:RDF xmlns:rdf="` + rdfNamespace + `"><rdf:Description xmlns:d="http://purl.org/dc/elements/1.1/"` + description + `</rdf:RDF>`
+		if got := ReadAnnotations(strings.NewReader(text)).Caption; got != want {
+			t.Errorf("%s: got %q, want %q", description, got, want)
+		}
 	}
 }
 

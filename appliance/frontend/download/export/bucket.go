@@ -2,6 +2,7 @@ package export
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"slices"
 	"strings"
@@ -52,6 +53,29 @@ func (t bucketTree) Open(ctx context.Context, path string, _ bool) (io.ReadClose
 		return nil, 0, err
 	}
 	return objectReader{f}, o.Size, nil
+}
+
+// openMetadata returns a line of JSON for each object, with its exact key and its stored headers.
+func (t bucketTree) openMetadata(ctx context.Context) (io.ReadCloser, int64, error) {
+	return openStream(ctx, func(ctx context.Context, w io.Writer) error {
+		for q := (catalog.ObjectQuery{Prefix: t.prefix, Full: true}); ; {
+			page, err := t.buckets.ListObjects(ctx, t.bucket, q)
+			for _, o := range page.Objects {
+				line := map[string]string{"key": strings.TrimPrefix(o.Name, t.prefix)}
+				for name, value := range o.Metadata {
+					if !strings.HasPrefix(name, ":") { // package s3 stores its own fields under such names
+						line[name] = string(value)
+					}
+				}
+				if err := json.NewEncoder(w).Encode(line); err != nil {
+					return err
+				}
+			}
+			if q.After = page.Next; err != nil || q.After == "" {
+				return err
+			}
+		}
+	})
 }
 
 // objectReader reads an object, and returns the errors of package space.

@@ -134,7 +134,9 @@ func (p person) buckets(ofServices bool) folder {
 		list, err := p.Buckets.List(p.user)
 		for _, b := range list {
 			if b.IsService == ofServices && b.DeletedAt.IsZero() {
-				parts = append(parts, part{name: b.Name, tree: func() (Tree, error) { return p.Bucket(b), nil }},
+				current := bucketTree{p.Buckets, b, catalog.ObjectPrefix}
+				parts = append(parts, part{name: b.Name, tree: func() (Tree, error) { return current, nil }},
+					part{name: b.Name + " (metadata).jsonl", open: current.openMetadata},
 					optionalPart(p.tr.Translate("export.aside", "name", b.Name), bucketTree{p.Buckets, b, catalog.SetAsidePrefix}))
 			}
 		}
@@ -167,9 +169,7 @@ func (p person) openCollection(ctx context.Context, c organizer.Collection) (io.
 	if err != nil {
 		return nil, 0, err
 	}
-	r, w := io.Pipe()
-	go func() { w.CloseWithError(e.Stream(ctx, w)) }()
-	return r, -1, nil
+	return openStream(ctx, e.Stream)
 }
 
 // part is an entry of a [folder]: a subfolder if it has tree, or a file if it has open.

@@ -108,6 +108,7 @@ func (s Space) annotations(i space.Info) photometa.Annotations {
 		IsFavourite:   slices.Contains([]string{"1", "true"}, strings.TrimSpace(star)), AlbumTitles: timeline.ImportedAlbums(i),
 		Visibility: photometa.ParseVisibility(i.Props[photometa.VisibilityProp]), QuarterTurns: photometa.ParseRotation(i.Props[photometa.RotationProp], i.Size).QuarterTurns(),
 	}
+	a.IsAlbumCopy = s.Album != nil
 	a.TakenAt, _ = photometa.ParseTakenAt(i.Props[photometa.TakenAtProp])
 	if s.AlbumTitle != "" && photometa.IsPhotoOrVideo(i.Name) && !slices.Contains(a.AlbumTitles, s.AlbumTitle) {
 		a.AlbumTitles = append(a.AlbumTitles, s.AlbumTitle)
@@ -164,6 +165,13 @@ func (s Space) addReactions(ctx context.Context, a *photometa.Annotations, p str
 type seekableFile struct {
 	io.ReadSeeker
 	io.Closer
+}
+
+// openStream returns a file of unknown size whose content write generates.
+func openStream(ctx context.Context, write func(context.Context, io.Writer) error) (io.ReadCloser, int64, error) {
+	r, w := io.Pipe()
+	go func() { w.CloseWithError(write(ctx, w)) }()
+	return r, -1, nil
 }
 
 func openBytes(b []byte) (io.ReadCloser, int64, error) {

@@ -86,9 +86,10 @@ type zipArchiver struct {
 	buf                  []byte         // buffered bytes of the current file
 	tooDeepFolders       []export.Entry // folders whose paths are too long for any computer to extract
 	skippedEntryMessages []string       // one message for each entry that was left out
-	listsRenamed         bool           // whether to fill renamedEntryMessages
-	renamedEntryMessages []string       // one message for each entry that could not keep its name
-	writeErr             error          // error from writing to the connection
+	isEverything         bool           // whether to fill renamedEntryMessages and to apply maxExportEntries
+	listedCount          int
+	renamedEntryMessages []string // one message for each entry that could not keep its name
+	writeErr             error    // error from writing to the connection
 }
 
 // addTree adds the contents of a whole tree to a folder of the archive.
@@ -133,7 +134,7 @@ func (z *zipArchiver) addAll(ctx context.Context, entries []export.Entry, into *
 // reserveName chooses the name of an entry in the archive, such that its sidecar's name is free too.
 func (z *zipArchiver) reserveName(e export.Entry, into *zipstream.Folder) string {
 	name := into.ReservePair(cmp.Or(e.SaveAs, e.Name), map[bool]string{true: photometa.SidecarSuffix}[e.HasSidecar])
-	if z.listsRenamed && name != e.Name {
+	if z.isEverything && name != e.Name {
 		z.renamedEntryMessages = append(z.renamedEntryMessages, z.Translate("zip.deep", "here", into.Path()+name, "name", e.Path))
 	}
 	return name
@@ -166,13 +167,17 @@ func (z *zipArchiver) addTooDeepFolders(ctx context.Context) {
 
 func (z *zipArchiver) listFolder(ctx context.Context, dir string) (list []export.Entry) {
 	for after := ""; ; after = list[len(list)-1].Path {
+		if z.isEverything && z.listedCount >= maxExportEntries {
+			z.skippedEntryMessages = append(z.skippedEntryMessages, z.Translate("zip.full", "name", dir))
+			return list
+		}
 		var page []export.Entry
 		err := z.withRetry(ctx, func() (err error) {
 			page, err = z.tree.List(ctx, dir, after)
 			return err
 		})
 		z.recordMissing(dir, err)
-		if list = append(list, page...); len(page) == 0 || !page[len(page)-1].HasMore {
+		if list, z.listedCount = append(list, page...), z.listedCount+len(page); len(page) == 0 || !page[len(page)-1].HasMore {
 			return list
 		}
 	}

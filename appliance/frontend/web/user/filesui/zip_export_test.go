@@ -15,8 +15,11 @@ import (
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/feature/importer/importertest"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/download/export"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"
+	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/phototest"
 	"redhen/provision/testtier/testkit"
@@ -59,7 +62,7 @@ func fillAwkwardLibrary(t *testing.T, fs *space.FS) {
 	put("/stem.xmp", lightroomSidecar+"\n")
 	put("/junk.jpg", photo(), caption, "has an invalid sidecar")
 	put("/junk.jpg.xmp", "not XMP")
-	put("/dir.jpg", photo(), visibility, "hidden")
+	put("/dir.jpg", photo(), visibility, "hidden", photometa.AlbumsProp, `["Summer"]`)
 	put("/dir.jpg.xmp/inner.jpg", photo(), caption, "in a folder with a sidecar's name")
 	put("/x/a:b.jpg", photo(), visibility, "hidden")
 	put("/x/a_b.jpg", photo(), caption, "has the name that a:b.jpg would get")
@@ -127,6 +130,28 @@ func TestZip_ImportGivesAnEqualLibrary(t *testing.T) {
 	// Only "scan" is imported again, because the timeline does not show a file without an extension.
 	if again, err := importZip(t.Context(), ada, zip); err != nil || again.ImportedCount != 1 || again.MetadataUpdatedCount > 0 {
 		t.Errorf("importing the export into its own library: %+v, %v", again.Stats, err)
+	}
+}
+
+// hugeBucket is a tree whose root has twice as many entries as "Download everything" takes.
+type hugeBucket struct {
+	export.Tree
+	pageCount int
+}
+
+func (b *hugeBucket) List(context.Context, string, string) ([]export.Entry, error) {
+	b.pageCount++
+	return slices.Repeat([]export.Entry{{HasMore: b.pageCount < 4}}, maxExportEntries/2), nil
+}
+
+func TestZip_EverythingSaysWhereItIsFull(t *testing.T) {
+	q := &page.Request{}
+	q.Translator = i18n.English()
+	z := &zipArchiver{pageRequest: &pageRequest{Request: q}, tree: &hugeBucket{}, isEverything: true}
+	count := len(z.listFolder(t.Context(), "/a")) + len(z.listFolder(t.Context(), "/b"))
+	want := []string{q.Translate("zip.full", "name", "/a"), q.Translate("zip.full", "name", "/b")}
+	if count != maxExportEntries || !slices.Equal(z.skippedEntryMessages, want) {
+		t.Errorf("listed %d entries, and reported %q", count, z.skippedEntryMessages)
 	}
 }
 

@@ -30,10 +30,14 @@ func (p *Pages) SendSpacesAsZip(q *page.Request, name string, parts []ZipSpace) 
 	})
 }
 
+// maxExportEntries limits the files and folders in "Download everything". A ZIP archive's table of
+// contents stays in memory until the end, and a bucket can have millions of objects.
+const maxExportEntries = 200_000
+
 // handleExport sends all data of the current user as one ZIP archive.
 func (r *pageRequest) handleExport() error {
 	return r.sendZip(r.UserSession.LoginName, func(ctx context.Context, z *zipArchiver) {
-		z.listsRenamed = true // programs may need the exact keys of a bucket
+		z.isEverything = true // programs may need the exact keys of a bucket
 		z.addTree(ctx, r.cfg.Export.Everything(r.Translator, r.UserSession.Account), z.out.Root())
 	})
 }
