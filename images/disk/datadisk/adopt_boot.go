@@ -56,10 +56,11 @@ func (a DiskAssignment) CompleteAdoption(card, diskDir string) (DiskAssignment, 
 // checkHasBoxData returns nil if the partition mounted at dir holds the data of a box, and
 // otherwise an error that says why not.
 func checkHasBoxData(dir string) error {
-	if o, _, _ := ReadAssignment(dir); o.MoveComplete { // the data has moved to another disk, so any copy left here is stale and must not be used
+	hasState := isInCircle(filepath.Join(dir, layout.DataDiskStateDir))
+	if o, _, _ := ReadAssignment(dir); o.MoveComplete && !(o.NeedsRename && hasState) { // the data has moved to another disk, so any copy left here is stale and must not be used
 		return fmt.Errorf("the data of that card has moved to “%s”", o.DiskName)
 	}
-	if !isInCircle(filepath.Join(dir, layout.DataDiskStateDir)) {
+	if !hasState {
 		return errors.New("the disk contains no box data")
 	}
 	return nil

@@ -38,6 +38,9 @@ type DiskAssignment struct {
 	// MoveComplete is true once the data is on the disk. Any data left on the SD card is then
 	// obsolete.
 	MoveComplete bool `json:"moved,omitempty"`
+	// NeedsRename is true on a disk that the data is leaving. The move is committed only once that
+	// disk's state directory has been renamed.
+	NeedsRename bool `json:"needsRename,omitempty"`
 	// AdoptExisting is true if the disk holds the data of a box that ran from another SD card, and
 	// this box is to continue with that data. Nothing is copied to the disk.
 	AdoptExisting bool `json:"found,omitempty"`

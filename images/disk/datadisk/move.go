@@ -121,13 +121,14 @@ func (m Move) complete(at Mounts, meter *Meter, proceed func() error) error {
 	if err != nil {
 		return err
 	}
-	c.meter, c.proceed = meter, proceed
+	pointer := next
+	c.meter, c.proceed, pointer.NeedsRename = meter, proceed, at.Source != at.Card
 	steps := []func() error{
 		func() error { return discardAttempt(at.Target) },
 		c.run,
 		func() error { return copyClearKey(state, c.to) },
 		func() error { return atomicfile.Replace(filepath.Join(at.Target, verifiedMarker), nil) },
-		func() error { return next.Write(at.Source) }, // on an SD card, this commits the move
+		func() error { return pointer.Write(at.Source) }, // on an SD card, this commits the move
 	}
 	if at.Source != at.Card {
 		steps = append(steps, func() error { return atomicfile.Rename(state, filepath.Join(at.Source, retiredStateDir)) }) // commits
@@ -178,6 +179,7 @@ func (m Move) newCopier(state, target string, key *[32]byte) (*copier, error) {
 // has left that disk, Resolve updates the SD card and returns the assignment of the next disk.
 func (a DiskAssignment) Resolve(card, dir string) (DiskAssignment, error) {
 	next, _, _ := ReadAssignment(dir) // if this is unreadable, a retired disk still has no state directory
+	next.NeedsRename = false
 	switch {
 	case !next.MoveComplete:
 		return a, activate(dir)

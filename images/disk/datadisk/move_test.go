@@ -181,7 +181,26 @@ func TestMove_SurvivesPowerCuts(t *testing.T) {
 	})
 }
 
-// A copy of the card from before the move finds the new disk through the old one.
+// The card dies together with the power. Until the move is committed, a fresh card must be able to
+// continue with the old disk.
+func TestMove_OldDiskIsAdoptableUntilCommit(t *testing.T) {
+	r := newDiskToDiskRig(t)
+	err := r.attempt(func() error {
+		if _, namesNewDisk, _ := ReadAssignment(r.Source); namesNewDisk {
+			return errPowerCut
+		}
+		return nil
+	})
+	if !errors.Is(err, errPowerCut) || !exists(stateDirIn(r.Source)) {
+		t.Fatalf("the move was not interrupted before its commit: %v", err)
+	}
+	r.Card = t.TempDir()
+	_, err = DiskAssignment{PartitionID: "old", DiskName: "Old", AdoptExisting: true}.CompleteAdoption(r.Card, r.Source)
+	if must(t, err); r.boot(r.Target) != r.Source {
+		t.Error("the box does not start from the old disk")
+	}
+}
+
 func TestComplete_ErasesKeysOfOtherHousesFromOldDisk(t *testing.T) {
 	r := newDiskToDiskRig(t)
 	must(t, os.WriteFile(filepath.Join(stateDirIn(r.Source), statedir.PeerKeysFile), []byte("keys"), 0o600))
@@ -200,6 +219,7 @@ func TestComplete_FailedCommitLeavesNoKeyOnNewDisk(t *testing.T) {
 	}
 }
 
+// A copy of the card from before the move finds the new disk through the old one.
 func TestResolve_ForwardsOutdatedCard(t *testing.T) {
 	r := newDiskToDiskRig(t)
 	backup := filepath.Join(t.TempDir(), "card")
