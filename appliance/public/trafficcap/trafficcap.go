@@ -87,11 +87,8 @@ func (t *Tracker) Usage() Usage {
 // usageUnder returns the usage of the period that c defines, with the hold that it calls for.
 func (t *Tracker) usageUnder(c circlestate.TrafficCap) Usage {
 	now := t.cfg.Now()
-	u := Usage{TrafficCap: c, Since: time.Date(now.Year(), now.Month(), max(c.ResetDay, 1), 0, 0, 0, 0, now.Location())}
-	if u.Since.After(now) {
-		u.Since = u.Since.AddDate(0, -1, 0)
-	}
-	u.ResetsAt = u.Since.AddDate(0, 1, 0)
+	u := Usage{TrafficCap: c}
+	u.Since, u.ResetsAt = c.Period(now)
 	first, end := u.Since.Format(time.DateOnly), u.ResetsAt.Format(time.DateOnly)
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,6 +1,10 @@
 package circlestate
 
-import "redhen/provision/ident"
+import (
+	"time"
+
+	"redhen/provision/ident"
+)
 
 // TrafficCapMinFormatLevel is the lowest format level at which a box can have a [TrafficCap].
 const TrafficCapMinFormatLevel = 4
@@ -25,6 +29,15 @@ type TrafficCap struct {
 	MonthlyBytes int64       `cbor:"1,keyasint"` // sent and received
 	ResetDay     int         `cbor:"2,keyasint"` // the day of the month on which the count restarts
 	Hold         TrafficHold `cbor:"3,keyasint,omitempty"`
+}
+
+// Period returns the last reset of the count until now, and the next one. Without a cap, the period
+// is the calendar month.
+func (c TrafficCap) Period(now time.Time) (since, resetsAt time.Time) {
+	if since = time.Date(now.Year(), now.Month(), max(c.ResetDay, 1), 0, 0, 0, 0, now.Location()); since.After(now) {
+		since = since.AddDate(0, -1, 0)
+	}
+	return since, since.AddDate(0, 1, 0)
 }
 
 func (c TrafficCap) check() error {
