@@ -237,14 +237,15 @@ func (rm *diskReclaimer) collectReclaimOffers(ctx context.Context, boxes []ident
 	var all sync.WaitGroup
 	for i, box := range boxes {
 		all.Go(func() {
-			if items, err := callListRPC[purgeableFile](ctx, rm.circleReader, box, serviceReclaim, call); err == nil {
+			offered, err := callListRPC[purgeableFile](ctx, rm.circleReader, box, serviceReclaim, call)
+			if items, ok := rm.checkOffer(box, offered); ok && err == nil {
 				offers[i] = reclaimOffer{box, items}
 			}
 		})
 	}
 	all.Wait()
 	slices.SortStableFunc(offers, func(a, b reclaimOffer) int { return len(a.trashItemsToPurge) - len(b.trashItemsToPurge) })
-	return slices.DeleteFunc(offers, func(o reclaimOffer) bool { return o.box == "" || !rm.sparesProtectedFiles(o) })
+	return slices.DeleteFunc(offers, func(o reclaimOffer) bool { return o.box == "" })
 }
 
 func (rm *diskReclaimer) handleReclaimRequest(ctx context.Context, _ ident.BoxID, call reclaimRequest) ([]purgeableFile, error) {

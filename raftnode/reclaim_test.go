@@ -407,11 +407,8 @@ func TestReclaim_ForConcurrentUploads(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range 8 {
 			all.Go(func() {
-				data := randomBytes(byte(20+i), smallFileSize)
-				if copies, err := w.uploadAndWrite(strconv.Itoa(i), data, smallFileSize); err != nil {
-					w.Error(err)
-				} else if copies < 2 { // the upload lost the race for the freed space, and was parked
-					time.Sleep(2 * time.Minute)
+				if copies, err := w.uploadAndWrite(strconv.Itoa(i), randomBytes(byte(20+i), smallFileSize), smallFileSize); err != nil || copies < 2 {
+					w.Errorf("kept in %d houses, %v", copies, err)
 				}
 			})
 		}

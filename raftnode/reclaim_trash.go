@@ -124,24 +124,32 @@ func (r *replica) protectionStart() int64 {
 	return r.catalogClock().CatalogTime - r.core.cfg.ProtectionPeriod.Milliseconds()
 }
 
-// sparesProtectedFiles reports whether no item in another box's offer is still protected. A box with
-// older software offers the whole trash, so the items are checked against the local replica. Without
-// a replica, only a box that applies the protection itself is trusted.
-func (rm *diskReclaimer) sparesProtectedFiles(offer reclaimOffer) bool {
-	if rm.circleReader.boxFormatLevel(offer.box) >= catalog.RetentionMinFormatLevel {
-		return true
+// checkOffer reports whether no item in another box's offer is still protected. A box with older
+// software offers the whole trash, so the items are checked against the local replica, and those
+// that have been purged meanwhile are dropped. Without a replica, only a box that applies the
+// protection itself is trusted.
+func (rm *diskReclaimer) checkOffer(box ident.BoxID, offered []purgeableFile) (items []purgeableFile, ok bool) {
+	if rm.circleReader.boxFormatLevel(box) >= catalog.RetentionMinFormatLevel {
+		return offered, true
 	}
-	return !slices.ContainsFunc(offer.trashItemsToPurge, func(item purgeableFile) bool {
-		isProtected := true
+	for _, item := range offered {
+		exists, hasEnded := true, false
 		if rep := rm.replicas.get(item.Space); rep != nil {
 			until := rep.protectionStart()
 			_ = rep.StateStore.View(func(rd kv.Reader) error { // on error, the item counts as protected
-				isProtected = !catalog.View{Reader: rd}.EndedBy(item.TrashKey, until)
+				v := catalog.View{Reader: rd}
+				exists, _ = v.NodeState(item.TrashKey.Node)
+				hasEnded = v.EndedBy(item.TrashKey, until)
 				return nil
 			})
 		}
-		return isProtected
-	})
+		if hasEnded {
+			items = append(items, item)
+		} else if exists {
+			return nil, false
+		}
+	}
+	return items, true
 }
 
 // dataReleasedByPurging returns the chunks and inline bytes that purging a file or directory would release. It
