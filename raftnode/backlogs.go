@@ -28,8 +28,8 @@ const (
 	backlogReportInterval = time.Second
 	backlogSaveInterval   = 15 * time.Second // for changed figures; a new or ended backlog is saved at once
 	maxBacklogFileSize    = 8 << 20
-	// The rate of sending is measured over at least minRatePeriod, and at most twice ratePeriod.
-	minRatePeriod, ratePeriod = 3 * time.Second, 30 * time.Second
+	// The rate of sending is measured over at least minRatePeriod, and about twice ratePeriod at most.
+	minRatePeriod, ratePeriod = 10 * time.Second, 30 * time.Second
 )
 
 // backlogReporter keeps the [backlog.Table] of this box current, saves it, and exchanges it with
@@ -42,7 +42,7 @@ type backlogReporter struct {
 	olderBoxes      sync.Map // ident.BoxID → true if the box does not offer serviceBacklog
 
 	mu      sync.Mutex // guards rates
-	rates   map[ident.ShardID][2]rateSample
+	rates   map[ident.ShardID]rateMeter
 	saveMu  sync.Mutex // guards the fields below
 	saved   []backlog.Report
 	savedAt time.Time
@@ -51,6 +51,29 @@ type backlogReporter struct {
 type rateSample struct {
 	at        time.Time
 	sentBytes int64
+}
+
+// rateMeter measures the rate of sending. The count rises by whole chunks, so the measured period
+// starts and ends with a sample in which it has risen.
+type rateMeter struct{ start, nextStart, end rateSample }
+
+// update adds a sample, and returns the bytes per second, or zero if they are unknown.
+func (m *rateMeter) update(s rateSample) int64 {
+	switch {
+	case s.at.Sub(m.end.at) > 2*ratePeriod:
+		*m = rateMeter{end: s}
+	case s.sentBytes == m.end.sentBytes:
+	case m.start.at.IsZero():
+		*m = rateMeter{s, s, s}
+	case s.at.Sub(m.nextStart.at) >= ratePeriod:
+		*m = rateMeter{m.nextStart, s, s}
+	default:
+		m.end = s
+	}
+	if period := m.end.at.Sub(m.start.at); !m.start.at.IsZero() && period >= minRatePeriod {
+		return int64(float64(m.end.sentBytes-m.start.sentBytes) / period.Seconds())
+	}
+	return 0
 }
 
 func (r *backlogReporter) path() string { return r.core.replicaDir.Path(statedir.BacklogsFile) }
@@ -123,22 +146,18 @@ func (r *backlogReporter) refresh() (isEmpty bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var entries []backlog.Entry
-	spaces, rates, now := r.spaces.all(), map[ident.ShardID][2]rateSample{}, time.Now()
+	spaces, rates, now := r.spaces.all(), map[ident.ShardID]rateMeter{}, time.Now()
 	for _, id := range slices.Sorted(maps.Keys(spaces)) {
 		e, sentBytes := spaces[id].backlogEntry()
 		if e.WriteCount == 0 {
 			continue
 		}
-		samples, sample := r.rates[id], rateSample{now, sentBytes}
-		if samples[0].at.IsZero() || e.IsParked || spaces[id].isReplicaPartitioned() { // time without sending does not count
-			samples = [2]rateSample{sample, sample}
-		} else if now.Sub(samples[1].at) >= ratePeriod {
-			samples = [2]rateSample{samples[1], sample}
+		meter := r.rates[id]
+		if e.IsParked || spaces[id].isReplicaPartitioned() { // time without sending does not count
+			meter = rateMeter{}
 		}
-		if period := now.Sub(samples[0].at); period >= minRatePeriod {
-			e.BytesPerSecond = int64(float64(sentBytes-samples[0].sentBytes) / period.Seconds())
-		}
-		entries, rates[id] = append(entries, e), samples
+		e.BytesPerSecond = meter.update(rateSample{now, sentBytes})
+		entries, rates[id] = append(entries, e), meter
 	}
 	r.rates = rates
 	r.core.backlogs.Set(r.core.cfg.Box, r.core.now().UnixMilli(), entries)

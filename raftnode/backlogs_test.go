@@ -127,20 +127,31 @@ func TestBacklog_OfAnOlderBoxIsTakenFromItsStatus(t *testing.T) {
 
 func TestBacklog_EstimatesTheTimeLeft(t *testing.T) {
 	withFreeSpaceFixture(t, "a b", func(w freeSpaceFixture) {
-		w.circle.Network.SetUploadRate(w.ownerBox.BoxKey.BoxID(), chunk.MaxSize/2)
-		mustPut(w.T, w.ctx, w.ownerBox, w.space, "video", randomBytes(1, 40*chunk.MaxSize))
-		time.Sleep(35 * time.Second) // the rate is coarse at first, because only whole chunks count
-		r, space := reportAt(w.T, w.ctx, w.circle.Box("b"))
-		if len(space.Backlogs) != 1 || !strings.Contains(r.SummaryText, " to go") {
-			w.Fatalf("%q, %+v", r.SummaryText, space.Backlogs)
-		}
+		const size, rate = 30 * chunk.MaxSize, chunk.MaxSize / 2
+		w.circle.Network.SetUploadRate(w.ownerBox.BoxKey.BoxID(), rate)
 		began := time.Now()
-		waitUntil(w.T, w.ctx, "the file", func() bool {
-			_, err := w.circle.Box("b").Stat(w.ctx, w.space, "video")
-			return err == nil
-		})
-		if took, estimate := time.Since(began).Seconds(), float64(space.Backlogs[0].SecondsLeft); estimate < took*2/3 || estimate > took*2 {
-			w.Errorf("the estimate was %.0f s, and the rest took %.0f s", estimate, took)
+		mustPut(w.T, w.ctx, w.ownerBox, w.space, "video", randomBytes(1, size))
+		// The sender's own figures are checked, because its reports queue behind the file on their way
+		// to b. Two chunks can be under way, and the figures can be four seconds old.
+		for ; time.Since(began) < 46*time.Second; time.Sleep(time.Second) {
+			st, err := w.ownerBox.Node.Status(w.ctx)
+			if w.must(err); len(st.Backlogs) == 0 || st.Backlogs[0].Entries[0].BytesPerSecond == 0 {
+				if time.Since(began) > 30*time.Second {
+					w.Fatal("there is no estimate")
+				}
+				continue
+			}
+			e, unsent := st.Backlogs[0].Entries[0], size-int64(time.Since(began).Seconds()*rate)
+			tolerance := int64(rate / 3) // for the first ten seconds of measuring, in which five chunks arrive
+			if time.Since(began) > 40*time.Second {
+				tolerance = rate / 6
+			}
+			if e.BytesPerSecond < rate-tolerance || e.BytesPerSecond > rate+tolerance || e.UnsentBytes < unsent || e.UnsentBytes > unsent+2*chunk.MaxSize+4*rate {
+				w.Errorf("after %v: %+v, want %d bytes a second and %d unsent", time.Since(began), e, rate, unsent)
+			}
+		}
+		if r, _ := reportAt(w.T, w.ctx, w.circle.Box("b")); !strings.Contains(r.SummaryText, " to go, less than a minute left") {
+			w.Errorf("b says %q", r.SummaryText)
 		}
 	})
 }
