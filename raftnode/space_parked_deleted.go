@@ -10,12 +10,13 @@ import (
 // The code in this file keeps parked writes from holding up deletions, which make room.
 
 // requiredWrites returns the argument of [outbox.PendingWrite.WaitForDependencies] for p. It is nil
-// unless p removes a directory or empties the trash. By default such a write follows every earlier
-// move, and a purge also follows every removal. It needs only those that concern its own files.
+// unless p removes or replaces a directory, or empties the trash. By default such a write follows
+// every earlier move, and a purge also every removal. It needs the writes that concern its own files.
 func (s *Space) requiredWrites(p *outbox.PendingWrite) map[catalog.WriteID]bool {
 	removesDir := p.Op.Kind == catalog.Remove && p.Op.SeenSubtreeWriteCount != 0 && p.Op.Node != catalog.RootNodeID
+	replacesDir := p.Op.Kind == catalog.Move && p.Op.SeenSubtreeWriteCount != 0
 	// mutant: let a purge wait for unrelated parked writes
-	if !removesDir && len(p.Op.PurgeRefs) == 0 {
+	if !removesDir && !replacesDir && len(p.Op.PurgeRefs) == 0 {
 		return nil
 	}
 	earlier, rep := p.EarlierWrites(), s.servingReplica()
@@ -24,14 +25,16 @@ func (s *Space) requiredWrites(p *outbox.PendingWrite) map[catalog.WriteID]bool 
 	}
 	required := map[catalog.WriteID]bool{}
 	err := s.withReadView(rep, func(v readView) error {
-		purged, needsAllDependencies := map[catalog.NodeID]bool{}, removesDir
+		purged, needsAllDependencies := map[catalog.NodeID]bool{}, removesDir || replacesDir
 		for _, ref := range p.Op.PurgeRefs {
 			_, isLive := v.storedStateView.NodeState(ref.Node) // if so, a pending write has put it into the trash
 			purged[ref.Node], needsAllDependencies = true, needsAllDependencies || isLive
 		}
 		for _, q := range earlier {
 			isRelated := q.Op.Kind == catalog.Restore || purged[q.Op.Node] || purged[catalog.NodeIDFor(q.ID)]
-			if removesDir {
+			if replacesDir { // the move does not name the directory that it replaces
+				isRelated = !q.IsTrashOnly()
+			} else if removesDir {
 				isRelated = !q.IsTrashOnly() && (v.IsInside(q.Op.Dir, p.Op.Node) || v.IsInside(q.Op.ToDir, p.Op.Node))
 			}
 			required[q.ID] = isRelated || needsAllDependencies && slices.Contains(p.DependsOn, q.ID)
@@ -56,8 +59,8 @@ func (s *Space) cancelDeletedFiles() {
 		return
 	}
 	replacements := map[*outbox.PendingWrite]*catalog.Op{}
-	var toTrash []*outbox.PendingWrite
-	waiting, expiry := s.parked.cancelable(pending), rep.catalogClock().CatalogTime-catalog.RetentionPeriod
+	var toTrash []catalog.Write
+	waiting, now := s.parked.cancelable(pending), rep.catalogClock()
 	err := s.withReadView(rep, func(v readView) error {
 		for _, p := range waiting {
 			out, isVisible := v.WriteOutcome(p.ID)
@@ -68,12 +71,14 @@ func (s *Space) cancelDeletedFiles() {
 			markForDeletedFile(p, isHeld)
 			switch {
 			case !isVisible, isLive && !isCanceled:
-			case isHeld && (deletion.AcceptedAt == 0 || deletion.AcceptedAt > expiry):
+			case isHeld && (deletion.AcceptedAt == 0 || deletion.AcceptedAt > now.CatalogTime-catalog.RetentionPeriod):
 			default:
 				replacements[p] = replacementFor(v.storedStateView, p, out)
 				// mutant: drop the content of a parked file that was deleted
 				if exists && !isHeld && !isCanceled {
-					toTrash = append(toTrash, p)
+					w := p.Write
+					w.Op.FormerPlaces = v.FormerPlaces(w, out.Node, now)
+					toTrash = append(toTrash, w)
 				}
 			}
 		}
@@ -113,7 +118,8 @@ func markForDeletedFile(p *outbox.PendingWrite, isDeleted bool) {
 
 // replacementFor returns the operation that commits in place of the canceled write p. If p replaces
 // a committed file, itself or through a later move, it stores that file's content again, so that
-// the writes that build on p find their base version. Otherwise it changes nothing.
+// the writes that build on p find their base version. If p creates a file that later writes edit or
+// move over another, it creates an empty one for them. Otherwise it changes nothing.
 func replacementFor(committed catalog.View, p *outbox.PendingWrite, out catalog.Outcome) *catalog.Op {
 	old, ok := committed.LiveFile(p.Op.Node)
 	ok = ok && (old.VersionID == p.Op.BaseVersion || old.VersionID.Box == p.ID.Box) // never hide another box's edit
@@ -122,7 +128,13 @@ func replacementFor(committed catalog.View, p *outbox.PendingWrite, out catalog.
 			old, ok = committed.Lookup(w.Op.ToDir, w.Op.ToName)
 		}
 	}
-	if !ok || old.IsDir {
+	needsFile := func(w *outbox.PendingWrite) bool {
+		return w.Op.Node == catalog.NodeIDFor(p.ID) && (w.Op.Kind == catalog.Put || w.Op.Overwrite)
+	}
+	if ok = ok && !old.IsDir; !ok && slices.ContainsFunc(p.Waiters(), needsFile) {
+		old, ok = catalog.Entry{ModTime: p.Op.ModTime}, true
+	}
+	if !ok {
 		markForDeletedFile(p, true)
 		return &catalog.Op{Kind: catalog.Cleanup}
 	}
@@ -131,9 +143,9 @@ func replacementFor(committed catalog.View, p *outbox.PendingWrite, out catalog.
 	return &op
 }
 
-// keepInTrash journals a trash-only write with the content of each write in ps, unless pending
-// already has one.
-func (s *Space) keepInTrash(ps, pending []*outbox.PendingWrite) error {
+// keepInTrash journals a trash-only write with the content and former places of each write in ps,
+// unless pending already has one.
+func (s *Space) keepInTrash(ps []catalog.Write, pending []*outbox.PendingWrite) error {
 	isKept := map[catalog.WriteID]bool{}
 	for _, q := range pending {
 		if q.IsTrashOnly() {
@@ -147,7 +159,7 @@ func (s *Space) keepInTrash(ps, pending []*outbox.PendingWrite) error {
 			continue
 		}
 		op := catalog.Op{Kind: catalog.Put, Dir: p.Op.Dir, Name: p.Op.Name, Content: p.Op.Content, ModTime: p.Op.ModTime, DeadProps: p.Op.DeadProps}
-		op.Precondition.MatchVersion = &p.ID
+		op.Precondition.MatchVersion, op.FormerPlaces = &p.ID, p.Op.FormerPlaces
 		q, err := s.acceptWrite(p.Author, op, true)
 		if err != nil {
 			return err

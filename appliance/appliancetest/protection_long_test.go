@@ -14,5 +14,7 @@ func TestAppPassword_CannotDestroyRecentContentOverWeeks(t *testing.T) {
 }
 
 func TestAppPassword_CannotDestroyRecentContentAtFullFriend(t *testing.T) {
-	checkAppCannotDestroy(t, 4, 1, 40, 1000, 5)
+	for _, seed := range []uint64{17, 19} {
+		checkAppCannotDestroy(t, seed, 1, 40, 1000, 5)
+	}
 }

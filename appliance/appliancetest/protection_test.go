@@ -4,9 +4,11 @@ package appliancetest_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
@@ -25,6 +27,7 @@ import (
 	"redhen/appliance/health/facts"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
+	"redhen/raftnode"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -122,7 +125,7 @@ type contentHistory struct {
 	protectionEnv
 	content  map[seenVersion][]byte
 	lastSeen map[seenVersion]time.Time
-	trash    map[string][]catalog.TrashEntry // by space name, before anything was restored
+	lastPath map[seenVersion]string
 }
 
 func (h contentHistory) open(spaceName string) *space.FS {
@@ -150,41 +153,48 @@ func (h contentHistory) record(spaceName, dir string) {
 			continue
 		}
 		v := seenVersion{spaceName, info.NodeID, info.VersionID}
-		if h.lastSeen[v] = time.Now(); h.content[v] == nil {
+		if h.lastSeen[v], h.lastPath[v] = time.Now(), info.Path; h.content[v] == nil {
 			h.content[v], err = h.read(spaceName, info.Path)
 			must(h.t, err)
 		}
 	}
 }
 
-// canRestore makes a version current again, and reports whether it has its original content.
-func (h contentHistory) canRestore(v seenVersion) bool {
+func (h contentHistory) space(name string) *raftnode.Space {
 	var id ident.ShardID
 	must(h.t, h.box.RaftNode().ViewCircleState(func(state circlestate.View) error {
-		s, _ := state.SpaceByName(v.spaceName)
+		s, _ := state.SpaceByName(name)
 		id = s.ID
 		return nil
 	}))
-	s := h.box.RaftNode().Space(id)
-	restores := func(node catalog.NodeID, version catalog.WriteID) bool {
-		out, _, err := s.Write(h.t.Context(), h.anna, catalog.Op{Kind: catalog.Restore, Node: node, RestoreVersion: version}, 0)
-		if must(h.t, err); out.Status.IsRejected() {
-			return false
-		}
-		found, err := s.Locate(h.t.Context(), node[:])
-		must(h.t, err)
-		got, err := h.read(v.spaceName, found.Path)
-		return err == nil && bytes.Equal(got, h.content[v])
+	return h.box.RaftNode().Space(id)
+}
+
+// canRestore makes a version current again, and reports whether it has its original content.
+func (h contentHistory) canRestore(v seenVersion) bool {
+	s := h.space(v.spaceName)
+	out, _, err := s.Write(h.t.Context(), h.anna, catalog.Op{Kind: catalog.Restore, Node: v.node, RestoreVersion: v.version}, 0)
+	if must(h.t, err); out.Status.IsRejected() {
+		return false
 	}
-	// A file that was deleted while it waited for a full friend reaches the trash as another node.
-	if h.trash[v.spaceName] == nil {
-		list, err := s.ListTrash(h.t.Context(), "", 1000)
+	found, err := s.Locate(h.t.Context(), v.node[:])
+	must(h.t, err)
+	got, err := h.read(v.spaceName, found.Path)
+	return err == nil && bytes.Equal(got, h.content[v])
+}
+
+// canRewind rewinds to the time at which a version was last seen, and reports whether its path has
+// its content again.
+func (h contentHistory) canRewind(v seenVersion) bool {
+	s := h.space(v.spaceName)
+	plan, err := s.PlanRewind(h.t.Context(), catalog.RewindRequest{Time: h.lastSeen[v].UnixMilli()}, true)
+	must(h.t, err)
+	for _, step := range plan.Steps {
+		_, _, err := s.Write(h.t.Context(), h.anna, step.Op(), 0)
 		must(h.t, err)
-		h.trash[v.spaceName] = append([]catalog.TrashEntry{}, list...)
 	}
-	return restores(v.node, v.version) || len(h.Boxes()) > 1 && slices.ContainsFunc(h.trash[v.spaceName], func(e catalog.TrashEntry) bool {
-		return !e.Entry.IsDir && (restores(e.Entry.Node, v.version) || restores(e.Entry.Node, e.Entry.VersionID))
-	})
+	got, err := h.read(v.spaceName, h.lastPath[v])
+	return err == nil && bytes.Equal(got, h.content[v])
 }
 
 // sendRandomRequest sends a request that a WebDAV or Nextcloud client can send.
@@ -219,7 +229,7 @@ func checkAppCannotDestroy(t *testing.T, seed uint64, days, requestsPerDay int, 
 		shared, err := e.box.Albums().CreateAlbum(e.t.Context(), e.anna, album.CreateOptions{Title: "Papers", IsSharedFolder: true})
 		must(e.t, err)
 		e.WaitForReplication(len(capacities), 5*time.Minute)
-		r, h := rand.New(rand.NewPCG(seed, 0)), contentHistory{e, map[seenVersion][]byte{}, map[seenVersion]time.Time{}, map[string][]catalog.TrashEntry{}}
+		r, h := rand.New(rand.NewPCG(seed, 0)), contentHistory{e, map[seenVersion][]byte{}, map[seenVersion]time.Time{}, map[seenVersion]string{}}
 		roots := []string{"/dav/anna", "/remote.php/dav/files/anna", "/dav/" + shared.SpaceName}
 		for day := range days {
 			if day > 0 {
@@ -231,17 +241,22 @@ func checkAppCannotDestroy(t *testing.T, seed uint64, days, requestsPerDay int, 
 				}
 				h.record("anna", "/")
 				h.record(shared.SpaceName, "/")
+				time.Sleep(time.Duration(len(capacities)-1) * 300 * time.Millisecond) // lets the box cancel parked writes in between
 			}
 		}
 		end := time.Now()
 		e.extraCapacity.Store(1000)                                    // lets the writes that waited for a full friend commit
 		time.Sleep(time.Duration(len(capacities)-1) * 2 * time.Minute) // no status counts the writes of deleted files
 		e.WaitForReplication(len(capacities), 30*time.Minute)
-		for v, at := range h.lastSeen {
-			switch age := end.Sub(at); {
-			case h.canRestore(v):
+		canRecover := h.canRestore
+		if len(capacities) > 1 { // content that was deleted while it waited reaches the trash as another node
+			canRecover = h.canRewind
+		}
+		for _, v := range slices.SortedFunc(maps.Keys(h.lastSeen), func(a, b seenVersion) int { return cmp.Compare(a.version.String(), b.version.String()) }) {
+			switch age := end.Sub(h.lastSeen[v]); {
+			case canRecover(v):
 			case age < protectionPeriod:
-				e.t.Errorf("seed %d: %v was current %v ago, and is destroyed", seed, v, age)
+				e.t.Errorf("seed %d: %v was current at %s %v ago, and is destroyed", seed, v, h.lastPath[v], age)
 			default:
 				gone++
 			}

@@ -171,6 +171,7 @@ func (t *writeTxn) reject(status Status) Outcome {
 	}
 	e := t.newFileEntry(t.op.Dir, t.op.Name)
 	t.putContent(e.Node, *t.op.Content)
+	t.recordFormerPlaces(&e)
 	t.meta.Stats.RetainedBytes += e.Size
 	t.putTrashEntry(TrashEntry{Entry: e, RejectedStatus: status})
 	return Outcome{Status: status, Node: e.Node}

@@ -205,6 +205,9 @@ type Op struct {
 	// IsRewind marks a step of a rewind, from format level 4 on. Such a Restore gives the node a new
 	// ETag, and a file gets ModTime and the author of RestoreVersion.
 	IsRewind bool `cbor:"23,keyasint,omitempty"`
+	// FormerPlaces, from format level 4 on, becomes the history of a Put whose content goes to the
+	// trash. It is sorted by date.
+	FormerPlaces []FormerPlace `cbor:"24,keyasint,omitempty"`
 }
 
 // Write is an [Op] together with its ID, author, time and dependencies.

@@ -75,7 +75,7 @@ func (w Write) ForLevel(level uint64) Write {
 	if w.FormatLevel = LevelForCircle(level); w.FormatLevel == 4 {
 		return w
 	}
-	w.Op.IsRewind = false
+	w.Op.IsRewind, w.Op.FormerPlaces = false, nil
 	if w.Op.MinLevel() >= 4 {
 		w.Op = w.noOp()
 	}
@@ -99,7 +99,9 @@ func (w *Write) fitsOwnLevel() bool {
 }
 
 // fitsLevel2 reports whether the write uses no kind or field that level 4 introduced.
-func (w *Write) fitsLevel2() bool { return !w.Op.IsRewind && w.Op.MinLevel() < 4 }
+func (w *Write) fitsLevel2() bool {
+	return !w.Op.IsRewind && len(w.Op.FormerPlaces) == 0 && w.Op.MinLevel() < 4
+}
 
 // fitsLevel1 reports whether a box that only supports format level 1 could decode the write.
 func (w *Write) fitsLevel1() bool {

@@ -27,6 +27,7 @@ type nodeState struct {
 	Content   manifest.Fingerprint `cbor:"6,keyasint,omitzero"`
 	ModTime   int64                `cbor:"7,keyasint,omitempty"`
 	ChangedAt int64                `cbor:"8,keyasint,omitempty"` // Entry.ChangedAt
+	WasUnsent bool                 `cbor:"9,keyasint,omitempty"` // the state comes from a FormerPlace
 }
 
 // nodeChange is a row of tableNodeHistory: the state that a write ended.
@@ -57,12 +58,18 @@ func (t *writeTxn) recordHistory(e Entry) {
 	if !t.isLevel4() || e.Node == RootNodeID || t.op.LastWriterWins {
 		return
 	}
-	key := binary.BigEndian.AppendUint64(nodeHistoryPrefix(e.Node), uint64(t.meta.CatalogTime))
-	if key = binary.BigEndian.AppendUint64(key, t.logIndex); t.tx.Get(key) != nil {
-		return // this write has already changed the node
+	if key := t.historyKey(e.Node); t.tx.Get(key) == nil { // otherwise this write has already changed the node
+		at, _ := t.locationOf(e.Node)
+		t.putHistoryRow(key, nodeChange{t.stateOf(e, at), t.writeWallTime, t.op.IsRewind})
 	}
-	at, _ := t.locationOf(e.Node)
-	t.tx.Put(key, encode(nodeChange{t.stateOf(e, at), t.writeWallTime, t.op.IsRewind}))
+}
+
+func (t *writeTxn) historyKey(n NodeID) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nodeHistoryPrefix(n), uint64(t.meta.CatalogTime)), t.logIndex)
+}
+
+func (t *writeTxn) putHistoryRow(key []byte, c nodeChange) {
+	t.tx.Put(key, encode(c))
 	t.scheduleExpiry(t.meta.CatalogTime+RetentionPeriod, key)
 }
 

@@ -91,6 +91,7 @@ type rewindNode struct {
 	isWanted       bool // live after the rewind
 	holdsWanted    bool // a wanted node is linked somewhere below this directory now
 	wasSkipped     bool // changed after RewindRequest.SkipChangedAfter
+	wasUnsent      bool // see nodeState.WasUnsent
 	wasSetAside    bool // a step has given the node a temporary name
 }
 
@@ -131,6 +132,7 @@ func (v View) PlanRewind(q RewindRequest, now Clock) (RewindPlan, error) {
 		}
 	}
 	p.formerChildren = nil
+	p.preferUnsentFiles()
 	p.resolveTargets()
 	p.addSteps()
 	return p.plan, nil
@@ -241,7 +243,7 @@ func (p *rewindPlanner) addChildren(dir NodeID) (unchangedFiles int32) {
 		}
 		switch n, differs := p.compare(e, at); {
 		case n.now.dir != dir && n.then.dir != dir && p.dirOrRoot(n.now.dir) != dir:
-		case differs || n.isDir:
+		case differs || n.isDir || n.wasUnsent:
 			p.add(n)
 		case !n.now.isRemoved:
 			unchangedFiles++
@@ -274,10 +276,11 @@ func (p *rewindPlanner) compare(e Entry, at nodeLocation) (n *rewindNode, differ
 		return n, false
 	}
 	n.isModified = !n.isNew && (!then.hasSameContent(l.current) || then.ModTime != e.ModTime || len(changedProps(e.DeadProps, then.DeadProps)) > 0)
+	n.wasUnsent = then.WasUnsent && !n.isNew
 	differs = n.isNew || n.isModified || n.now != n.then
 	// mutant: rewind a file that has changed since the preview
 	if limit := p.request.SkipChangedAfter; differs && limit != 0 && l.lastChangeDate() > limit {
-		n.then, n.isNew, n.isModified, n.wasSkipped = n.now, false, false, true
+		n.then, n.isNew, n.isModified, n.wasUnsent, n.wasSkipped = n.now, false, false, false, true
 		n.isPinned = p.isLive(e.Node, at)
 	}
 	return n, differs

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -74,7 +75,10 @@ func (p *rewindPlanner) addSteps() {
 			p.addRemoval(n, e, at)
 		}
 	}
-	slices.SortStableFunc(p.plan.Steps, func(a, b *RewindStep) int { return cmp.Compare(a.Phase, b.Phase) })
+	// Most tables are sorted by node ID. In any other order, each step would rewrite a page of each.
+	slices.SortStableFunc(p.plan.Steps, func(a, b *RewindStep) int {
+		return cmp.Or(cmp.Compare(a.Phase, b.Phase), bytes.Compare(a.Node[:], b.Node[:]))
+	})
 	p.plan.StepCount = len(p.plan.Steps)
 }
 

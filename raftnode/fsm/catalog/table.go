@@ -30,7 +30,7 @@ const (
 	tableObjects            = 0x21 // object name → Object
 	tableObjectHistory      = 0x22 // hash of the name, end time, start time, hash of the ending write → Object
 	tableObjectIndex        = 0x23 // object name → the fields of Object that a listing needs
-	tableNodeHistory        = 0x24 // node ID, catalog time, log index → nodeChange
+	tableNodeHistory        = 0x24 // node ID, catalog time, log index, optional number → nodeChange
 )
 
 // catalogMeta holds the clock, the totals and the format state of a catalog.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -174,6 +175,7 @@ func (o *Op) checkKind() error {
 		if err := o.Content.Validate(); err != nil {
 			return fmt.Errorf("%w: %w", ErrInvalidWrite, err)
 		}
+		bad = len(o.FormerPlaces) > maxFormerPlaces || slices.ContainsFunc(o.FormerPlaces, FormerPlace.isInvalid)
 	case SetLock, Unlock:
 		l := o.Lock
 		bad = l == nil || l.Token == "" || len(l.Token) > MaxLockTokenLen || len(l.OwnerDescription) > MaxLockOwnerDescriptionLen || l.ExpiresAt < 0 || len(l.OwnerID) > maxIDLen || l.Path != ""
@@ -198,7 +200,7 @@ func (o *Op) checkKind() error {
 // hasFieldOfOtherKind reports whether the operation sets a field that belongs to a different kind.
 func (o *Op) hasFieldOfOtherKind() bool {
 	return o.Kind != Put && o.Kind != Objects && o.Content != nil ||
-		o.Kind != Put && o.LastWriterWins ||
+		o.Kind != Put && (o.LastWriterWins || len(o.FormerPlaces) > 0) ||
 		o.Kind != Objects && o.Objects != nil ||
 		o.Kind != SetLock && o.Kind != Unlock && o.Lock != nil ||
 		o.Kind != Put && o.Kind != SetProps && len(o.ChangedProps) > 0 ||
