@@ -3,13 +3,9 @@
 package clients
 
 import (
-	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -139,45 +135,5 @@ func TestRewind_UndoesRansomwareOnFullDisks(t *testing.T) {
 	laptop.wantFiles("after the rewind", original)
 	if p, err := c.boxes[2].PreviewRewind(c.ctx, testUser, request(2)); err != nil || p.HasChanges {
 		t.Errorf("after the laptop's sync: %+v, %v", p, err)
-	}
-}
-
-var anonymousMemoryPattern = regexp.MustCompile(`RssAnon:\s+(\d+) kB`)
-
-// BenchmarkRewind rewinds a space in which every file was damaged. It reports the box's peak memory
-// without mapped files, which the kernel can drop.
-func BenchmarkRewind(b *testing.B) {
-	for _, count := range []int{10_000, 100_000} {
-		b.Run(fmt.Sprint(count), func(b *testing.B) {
-			c := newCircle(b, 1)
-			c.uploadDocs(count, 100)
-			before := time.Now()
-			time.Sleep(time.Second)
-			c.scrambleDocs(count, 100)
-			ctx, stop := context.WithCancel(c.ctx)
-			peak := make(chan int)
-			go func() {
-				highest := 0
-				for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-					text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.boxes[0].PID()))
-					if m := anonymousMemoryPattern.FindSubmatch(text); m != nil {
-						kB, _ := strconv.Atoi(string(m[1]))
-						highest = max(highest, kB)
-					}
-				}
-				peak <- highest
-			}()
-			b.ResetTimer()
-			preview, errPreview := c.boxes[0].PreviewRewind(c.ctx, testUser, rewind.Request{To: before})
-			previewTime := b.Elapsed()
-			result, err := c.boxes[0].Rewind(c.ctx, testUser, preview.Request, func(api.RewindProgress) {})
-			b.StopTimer()
-			stop()
-			b.ReportMetric(float64(<-peak)/1024, "peak-MiB")
-			b.ReportMetric(previewTime.Seconds(), "preview-s")
-			if errPreview != nil || err != nil || result.Skipped.Count > 0 || result.Restored.Count+result.Reverted.Count+result.Moved.Count != count {
-				b.Fatalf("%+v: %v, %v", result, errPreview, err)
-			}
-		})
 	}
 }
