@@ -5,10 +5,13 @@ package appliancetest_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle"
+	"redhen/provision/testtier/testkit"
 )
 
 // TestStrandedWrites_AreShownUntilTheOwnerDismissesThem follows a file that does not fit at the
@@ -39,5 +42,29 @@ func TestStrandedWrites_AreShownUntilTheOwnerDismissesThem(t *testing.T) {
 		zoe := mill.LoggedInBrowser("zoe")
 		zoe.Get("/circle").WantText("@backlog.removed.one", "@fault.writes-stranded.do").WantHTML(`href="/circle/missing"`)
 		zoe.Get("/circle/missing").WantText("@backlog.removed.one").Submit("@stranded.button").WantText("@stranded.done").WantNo("@backlog.removed.one")
+	})
+}
+
+// The survivor never learns of this write, so it must not claim that nothing is lost.
+func TestTakeover_AdmitsThatWritesOfACutOffBoxAreUnknown(t *testing.T) {
+	withLoneSurvivor(t, func(t *testing.T, _ *appliancetest.Env, mill, oak *appliancetest.Box) {
+		mill.Stop()
+		oak.Start()
+		time.Sleep(time.Minute)
+		oak.MustWrite("robin", "/unknown.txt", []byte("only at oak"))
+		oak.Destroy()
+		mill.Start()
+		time.Sleep(time.Minute)
+		if err := mill.Circle().TakeOver(t.Context(), []string{"Oak Lane"}, "anna", appliancetest.PasswordFor("anna")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(15 * time.Second)
+		for _, user := range []string{"anna", "robin"} {
+			mill.LoggedInBrowser(user).Get("/circle").WantText("@fault.last-writes-unknown.lost").WantNo("@lost.nothing")
+		}
+		if err := mill.Circle().Inherit(t.Context(), nil, "anna", "a new password"); !errors.Is(err, circle.ErrOnlyBox) {
+			t.Errorf("inheriting the only box: %v", err)
+		}
+		testkit.Must(t, mill.Circle().ResetPassword(t.Context(), "anna", "a new password")) // as the refusal advises
 	})
 }

@@ -105,6 +105,7 @@ func errorExplanationTable() []errorExplanationEntry {
 		{ErrNoQuorum, "needs-house", "This action needs another house, and none is online.", "Try again when another house is online."},
 		{ErrOwnHouse, "own-house", "This box is in that house and cannot report its own house as lost.", "Specify the house that is lost."},
 		{ErrNotLoneSurvivor, "not-alone", "Only the last surviving box of a circle can be inherited.", "Name all other houses if they are permanently lost."},
+		{ErrOnlyBox, "only-box", "This is the only box of the circle, so no takeover is needed.", "Set a new password with redhen account password LOGIN --reset."},
 		{ErrReleaseUnconfirmed, "on-trial", "This box is still testing a new release.", "Try again in a few minutes."},
 		{raftnode.ErrBoxStillOnline, "not-lost", "The box in that house is still online, so it is not lost.", "If it has just gone offline, wait a moment and try again."},
 		{raftnode.ErrQuorumRemains, "enough-left", "Enough houses remain for a majority, so no takeover is needed.", "Report the box as lost with redhen gone."},

@@ -8,7 +8,6 @@ import (
 	"redhen/appliance/account"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -16,6 +15,8 @@ import (
 var (
 	// ErrNotLoneSurvivor means that the user has not named all other houses as lost.
 	ErrNotLoneSurvivor = errors.New("not all other houses were named as lost")
+	// ErrOnlyBox means that the circle has no other box, so an ordinary password reset works.
+	ErrOnlyBox = errors.New("the circle has no other box")
 	// ErrReleaseUnconfirmed means that this box may still go back to a release that could not read
 	// the result.
 	ErrReleaseUnconfirmed = errors.New("the running release is not confirmed")
@@ -95,7 +96,7 @@ func (c *Circle) checkLoneSurvivor(ctx context.Context, houses []string) (lost [
 		}
 	}
 	if len(lost) == 0 {
-		return nil, raftnode.ErrQuorumRemains
+		return nil, ErrOnlyBox
 	}
 	if supported := c.cfg.ReleaseHooks.SupportedFormatLevel; supported != nil {
 		if level, err := supported(ctx); err != nil || level < roster.HeirMinFormatLevel {

@@ -108,7 +108,10 @@ type SplitOffSpace struct {
 }
 
 // LostBox names a box that is no longer in the circle.
-type LostBox struct{ BoxName, HouseName string }
+type LostBox struct {
+	BoxName, HouseName string
+	ReportedAt         time.Time // when it was reported lost or stolen; zero if it left in an orderly way
+}
 
 // Theft describes a box that was declared stolen.
 type Theft struct {

@@ -51,7 +51,9 @@ func readCircle(v circlestate.View) (facts.Circle, error) {
 	c.LostBoxes = map[ident.BoxID]facts.LostBox{}
 	for _, b := range r.AllBoxes() {
 		h, _ := r.House(b.House)
-		if b.Status != roster.StatusActive && b.Status != roster.StatusSplitOff {
+		if b.Status == roster.StatusLost || b.Status == roster.StatusStolen {
+			c.LostBoxes[b.ID] = facts.LostBox{BoxName: b.Name, HouseName: h.Name, ReportedAt: time.UnixMilli(b.LeftAt)}
+		} else if b.Status == roster.StatusRetired {
 			c.LostBoxes[b.ID] = facts.LostBox{BoxName: b.Name, HouseName: h.Name}
 		}
 		if b.Status == roster.StatusStolen {

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -82,6 +83,22 @@ func findStrandedWrites(s *ruleContext) (list []finding) {
 			details := strings.TrimSpace(status.DescribeBacklogs(s.Translator, []status.Backlog{b}))
 			f := newFinding("spaces", sp.Title, "details", details, "box", b.BoxName, "house", b.HouseName)
 			f.affectedSpaces, f.affectedLogins = []string{sp.Name}, sp.MemberLogins
+			list = append(list, f)
+		}
+	}
+	return list
+}
+
+// lostBoxNoticePeriod is how long the status mentions a lost box.
+const lostBoxNoticePeriod = 30 * 24 * time.Hour
+
+// findUnknownLastWrites reports the boxes that were recently reported lost or stolen. A box accepts
+// writes while it is cut off, and no other box can tell that case from a box that was off.
+func findUnknownLastWrites(s *ruleContext) (list []finding) {
+	for _, id := range slices.Sorted(maps.Keys(s.Circle.LostBoxes)) {
+		if b := s.Circle.LostBoxes[id]; s.Now.Sub(b.ReportedAt) < lostBoxNoticePeriod {
+			f := newFinding("place", s.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), "since", s.Translator.FormatShortDate(b.ReportedAt.In(s.Now.Location())))
+			f.since = b.ReportedAt
 			list = append(list, f)
 		}
 	}

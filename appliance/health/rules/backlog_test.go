@@ -71,3 +71,30 @@ func TestAlerts_TellOwnerOfStrandedWrites(t *testing.T) {
 		t.Errorf("alerts: %+v", alerts)
 	}
 }
+
+// factsWithLostBox returns a circle of one house, whose other house was reported lost some time ago.
+func factsWithLostBox(ago time.Duration) rules.Facts {
+	f := healthtest.HealthyFacts(1)
+	f.Circle.LostBoxes = map[ident.BoxID]facts.LostBox{
+		healthtest.BoxID(2): {BoxName: "Hilda", HouseName: "Hill Farm", ReportedAt: f.Now.Add(-ago)},
+		healthtest.BoxID(3): {BoxName: "Retired", HouseName: "Quay"},
+	}
+	return f
+}
+
+func TestFaults_LostBoxSuspendsTheClaimThatNothingIsLost(t *testing.T) {
+	for days, want := range map[time.Duration]int{0: 1, 29: 1, 30: 0} {
+		r, notes, claims := rules.BuildReport(factsWithLostBox(days*24*time.Hour)), 0, 0
+		for _, f := range r.Faults {
+			if f.Code == status.CodeLastWritesUnknown && r.IsFaultVisible(f, false) {
+				notes++
+			}
+			if strings.Contains(f.DataLossText, "Nothing is lost") {
+				claims++
+			}
+		}
+		if notes != want || (claims == 0) != (want == 1) {
+			t.Errorf("after %d days: %d notes, and %d claims that nothing is lost", days, notes, claims)
+		}
+	}
+}

@@ -147,6 +147,7 @@ func warningRules() []faultRule {
 func infoRules() []faultRule {
 	return []faultRule{
 		{code: status.CodeBoxStolen, severity: status.SeverityInfo, find: findStolenBoxes},
+		{code: status.CodeLastWritesUnknown, severity: status.SeverityInfo, find: findUnknownLastWrites},
 		{code: status.CodeBoxUnprotected, severity: status.SeverityInfo, find: findUnprotectedBoxes},
 		{code: status.CodeRollbackRecovered, severity: status.SeverityInfo, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.RolledBack && !c.StillBehind && !c.Unrecoverable })},
 		{code: status.CodeDivergenceResolved, severity: status.SeverityInfo, find: findDiskRollbacks(func(c rollbackStatus) bool { return c.Diverged && !c.HasUnmergedBranch })},

@@ -244,6 +244,7 @@ func faultScenarios() map[status.FaultCode]rules.Facts {
 	stolen.Circle.StolenBoxes = []facts.Theft{{BoxName: "box 4", HouseName: "Quay", DeclaredAt: healthtest.Noon.Add(-50 * time.Hour)}}
 	out := healthtest.WithOfflineBox(healthtest.HealthyFacts(2), 2)
 	out.Departure = &facts.Departure{Since: healthtest.Noon.Add(-time.Hour)}
+	f[status.CodeLastWritesUnknown] = factsWithLostBox(50 * time.Hour)
 	f[status.CodeBoxStolen], f[status.CodeThisBoxDeparted] = stolen, out
 	locked := healthtest.WithOfflineBox(healthtest.HealthyFacts(3), 2)
 	locked.UnlockRequests = []facts.UnlockRequest{{Box: locked.Circle.Boxes[1].ID, BoxName: "box 2", HouseName: "Mill Lane", Cause: "other-router"}}

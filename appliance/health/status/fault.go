@@ -75,7 +75,7 @@ func (f Fault) affectsUser(login string) bool {
 func (f Fault) mayMeanDataLoss() bool {
 	return slices.Contains([]FaultCode{
 		CodeJournalDamaged, CodeRaftLogSalvaged, CodeCatalogLoss, CodeRollbackDataLost, CodeDataMissing, CodeNoCopyLeft, CodeWritesStranded,
-		CodeIsolated, CodePartitioned, CodeHouseOffline, CodeHouseLongOffline, CodeRollbackNotCaughtUp,
+		CodeLastWritesUnknown, CodeIsolated, CodePartitioned, CodeHouseOffline, CodeHouseLongOffline, CodeRollbackNotCaughtUp,
 	}, f.Code)
 }
 
@@ -109,6 +109,7 @@ const (
 	CodeSingleHouse            FaultCode = "one-house"
 	CodeWritesUnreplicated     FaultCode = "writes-waiting"
 	CodeWritesStranded         FaultCode = "writes-stranded"
+	CodeLastWritesUnknown      FaultCode = "last-writes-unknown"
 	CodeReplicasSyncing        FaultCode = "copies-growing"
 	CodeReplicasNotVoting      FaultCode = "copies-fresh"
 	CodeReplicationUnknown     FaultCode = "not-known"
