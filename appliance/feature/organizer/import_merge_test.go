@@ -249,6 +249,7 @@ func TestImport_KeepsTheNewestVersionInOneFile(t *testing.T) {
 		"SEQUENCE as number": {icsFile("", talk+"SEQUENCE:1", walk+"SEQUENCE:2", "UID:t|SUMMARY:Chat|DTSTART:20310305|SEQUENCE:3"), "Chat,Talk,Walk", 0},
 		"new number":         {vcfFile("UID:a|FN:Ann Lee|TEL:2|REV:2021-01-01T10:00:00Z", ann), "2,Ann Lee", 0},
 		"new surname":        {vcfFile(ann, "UID:a|FN:Ann Roe|N:Roe;Ann;;;|TEL:1|REV:20210101T100000Z"), "1,Ann Roe", 0},
+		"namesake":           {vcfFile(ann, "UID:a|FN:Ann Lee|TEL:2|REV:20210101T100000Z", "UID:a|FN:Bo Lee|TEL:3"), "1,2,3,Ann Lee,Ann Lee,Bo Lee", 0},
 		"relative":           {vcfFile(ann, "UID:a|FN:Bo Lee|N:Lee;Bo;;;|TEL:1|REV:20210101T100000Z"), "1,1,Ann Lee,Bo Lee", 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -93,14 +93,21 @@ func upgradeParam(p contentline.Param) (contentline.Param, bool) {
 // It modifies its input. A card that has no UID, or has the UID of a different card, gets a UID
 // derived from its content. Of two revisions of one card, the newer one is kept.
 func PrepareImport(cards []*contentline.Component) (all []*contentline.Component) {
-	indexByUID := map[string]int{}
+	indexByUID, nameByUID, hasSeveralNames := map[string]int{}, map[string]string{}, map[string]bool{}
 	for _, p := range cards {
 		Normalize(p)
 		if p.FirstProperty("UID").Text() == "" {
 			p.SetProperty("UID", p.ContentHash())
 		}
+		uid, name := p.FirstProperty("UID").Text(), p.FirstProperty("FN").Text()
+		if other, ok := nameByUID[uid]; ok && other != name {
+			hasSeveralNames[uid] = true
+		}
+		nameByUID[uid] = name
+	}
+	for _, p := range cards {
 		i, taken := indexByUID[p.FirstProperty("UID").Text()]
-		if taken && isRevisionOf(p, all[i]) {
+		if taken && isRevisionOf(p, all[i], hasSeveralNames[p.FirstProperty("UID").Text()]) {
 			if p.Timestamp("REV") > all[i].Timestamp("REV") {
 				all[i] = p
 			}
@@ -116,13 +123,13 @@ func PrepareImport(cards []*contentline.Component) (all []*contentline.Component
 }
 
 // isRevisionOf reports whether two cards with the same UID describe one contact at different times.
-// Some programs give all cards the same UID, so the name must match, or the given name together with
-// a phone number or an email address.
-func isRevisionOf(a, b *contentline.Component) bool {
+// Some programs give all cards the same UID, so the name or the given name must match, together
+// with a phone number or an email address. The name suffices if no card with that UID has another.
+func isRevisionOf(a, b *contentline.Component, uidHasSeveralNames bool) bool {
 	x, y, given := ParseCard(a), ParseCard(b), a.FirstProperty("N").SplitValue(2)[1]
 	methods := slices.Concat(y.Phones, y.Emails)
 	sharesMethod := slices.ContainsFunc(methods[:min(len(methods), 20)], func(m ContactMethod) bool {
 		return slices.Contains(x.Phones, m) || slices.Contains(x.Emails, m)
 	})
-	return a.Timestamp("REV") != b.Timestamp("REV") && (x.Name == y.Name || sharesMethod && given != "" && given == b.FirstProperty("N").SplitValue(2)[1])
+	return a.Timestamp("REV") != b.Timestamp("REV") && (x.Name == y.Name && (sharesMethod || !uidHasSeveralNames) || sharesMethod && given != "" && given == b.FirstProperty("N").SplitValue(2)[1])
 }
