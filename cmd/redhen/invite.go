@@ -32,7 +32,7 @@ func (a *app) inviteCommand() *cobra.Command {
 				if err := box.RejectBox(ctx, reject); err != nil {
 					return err
 				}
-				return a.printSuccess("Rejected %s. Its ticket no longer works. Create a new one with redhen invite box.", reject)
+				return a.printSuccess("Rejected %s. Unless it is a gift, its ticket no longer works. Create a new one with redhen invite box.", reject)
 			case revoke != "":
 				if err := box.RevokeTicket(ctx, revoke); err != nil {
 					return err
@@ -46,7 +46,7 @@ func (a *app) inviteCommand() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&pending, "pending", false, "list the waiting boxes and the open invitations")
 	cmd.Flags().StringVar(&approve, "approve", "", "admit the waiting box with this name or ID")
-	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting box with this name or ID, and revoke its ticket")
+	cmd.Flags().StringVar(&reject, "reject", "", "reject the waiting box with this name or ID, and revoke its ticket unless it is a gift")
 	cmd.Flags().StringVar(&revoke, "revoke", "", "revoke the invitation with this ID")
 	cmd.MarkFlagsMutuallyExclusive("pending", "approve", "reject", "revoke")
 	cmd.AddCommand(a.inviteBoxCommand(), a.inviteAccountCommand())

@@ -52,6 +52,40 @@ func TestGift_GiverBecomesKeeper(t *testing.T) {
 	})
 }
 
+func TestGift_JoinsAfterARejection(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		w, m := newTestCircle(t, n.AddMachine())
+		tk := mustIssueTicket(t, m.inviter, TicketOptions{GiftRecipient: "Mill Lane"})
+		j := newGiftJoiner(t, n.AddMachine(), 2, "Mill")
+		done := j.joinAsync(t.Context(), tk)
+		m.inviter.Reject(waitForPendingJoin(t, m).Box)
+		if r := asRefusal((<-done).err); r == nil || r.Code != CodeRejectedByUser || m.inviter.Tickets()[0].State != TicketOpen {
+			t.Fatalf("got %v and the tickets %+v", r, m.inviter.Tickets())
+		}
+		done = j.joinAsync(t.Context(), tk)
+		if err := m.inviter.Approve(t.Context(), waitForPendingJoin(t, m).Box); err != nil {
+			t.Fatal(err)
+		}
+		j.applyWelcome(t, w, <-done)
+	})
+}
+
+func TestRejectTicket_KeepsTheApprovalOfAnotherBox(t *testing.T) {
+	runOnSimulatedNet(t, func(t *testing.T, n *p2ptest.Network) {
+		_, m := newTestCircle(t, n.AddMachine())
+		id := mustIssueTicket(t, m.inviter, TicketOptions{}).ID()
+		if err := m.inviter.ReserveTicket(AuthenticatedBox{Box: identtest.Key(2).BoxID(), TicketID: id}); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.inviter.RejectTicket(id, identtest.Key(3).BoxID()); err != ErrNoOpenTicket {
+			t.Errorf("rejecting another box: %v", err)
+		}
+		if err := m.inviter.RevokeTicket(id); err != nil {
+			t.Errorf("revoking: %v", err)
+		}
+	})
+}
+
 // TestJoin_RequiresGiftTicketWithoutKeeper checks that a box without a keeper of its own can join
 // under the inviting box's keeper only with an invitation (ticket) that was issued for a gift, a
 // box prepared for a friend. A box that brings its own account can use such an invitation too.

@@ -252,7 +252,8 @@ func (inviter *Inviter) recordTicketUse(v *joinRequest, state TicketState) error
 }
 
 // Reject refuses a box that is waiting to join the circle, and revokes the invitation that it
-// presented; see [Inviter.RejectTicket].
+// presented; see [Inviter.RejectTicket]. A gift keeps its invitation, because that is written on
+// its card and the recipient cannot enter another. The gift asks again when it is restarted.
 func (inviter *Inviter) Reject(box ident.BoxID) error {
 	defer inviter.notifyChanged()
 	inviter.mu.Lock()
@@ -261,8 +262,10 @@ func (inviter *Inviter) Reject(box ident.BoxID) error {
 	if v == nil || v.isBeingApproved {
 		return ErrNoPendingJoin
 	}
-	if err := inviter.revokeLocked(v.TicketID, box); err != nil && err != ErrNoOpenTicket {
-		return err
+	if !v.Application.IsGift {
+		if err := inviter.revokeLocked(v.TicketID, box); err != nil && err != ErrNoOpenTicket {
+			return err
+		}
 	}
 	inviter.resolveJoinRequest(v, joinDecision{refusal: &RefusalError{CodeRejectedByUser}})
 	return nil

@@ -66,6 +66,7 @@ func (inviter *Inviter) RevokeTicket(id string) error { return inviter.RejectTic
 
 // RejectTicket is like RevokeTicket, for an invitation whose holder a user has rejected. Otherwise
 // that box, or anyone else with the secret, could ask again. The box is told that it was rejected.
+// An invitation that is reserved for another box counts as used.
 func (inviter *Inviter) RejectTicket(id string, rejected ident.BoxID) error {
 	defer inviter.notifyChanged()
 	inviter.mu.Lock()
@@ -77,7 +78,7 @@ func (inviter *Inviter) RejectTicket(id string, rejected ident.BoxID) error {
 func (inviter *Inviter) revokeLocked(id string, rejected ident.BoxID) error {
 	now := inviter.now()
 	s, ok := inviter.ticketStore.tickets[id]
-	if !ok || s.State != TicketOpen {
+	if !ok || s.State != TicketOpen || s.IsReservedForJoiner && rejected != "" && rejected != s.JoinerBox {
 		return ErrNoOpenTicket
 	}
 	s.State, s.EndedAt, s.rejectedBox = TicketRevoked, now.UnixMilli(), rejected

@@ -198,10 +198,12 @@ func (q *request) handleJoinDecision() error {
 		return err
 	}
 	box := ident.BoxID(f.Get("which"))
-	name := string(box)
+	name, declinedKey := string(box), "answer.no"
 	for _, p := range q.cfg.BoxInviter.PendingJoins() {
 		if p.Box == box {
-			name = p.Application.BoxName
+			if name = p.Application.BoxName; p.Application.IsGift {
+				declinedKey = "answer.no.gift"
+			}
 		}
 	}
 	if f.Get("say") == "yes" {
@@ -226,7 +228,7 @@ func (q *request) handleJoinDecision() error {
 		q.RedirectFlash("/", page.Flash{Text: q.Translate("answer.yes", "box", name)})
 		return nil
 	}
-	q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("answer.no", "box", name)})
+	q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate(declinedKey, "box", name)})
 	return nil
 }
 
