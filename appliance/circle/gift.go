@@ -59,7 +59,7 @@ func (c *Circle) PrepareGift(g GiftOptions) (PreparedGift, error) {
 	if err := c.readState(func(v circlestate.View) error { return checkNamesAvailable(v.Roster(), g.Location) }); err != nil {
 		return PreparedGift{}, err
 	}
-	if g.RecipientName = strings.TrimSpace(roster.NormalizeName(g.RecipientName)); roster.ValidateName(g.RecipientName) != nil || g.RecipientName == g.RecipientLogin {
+	if g.RecipientName = strings.TrimSpace(roster.NormalizeName(g.RecipientName)); roster.ValidatePersonName(g.RecipientName) != nil || g.RecipientName == g.RecipientLogin {
 		g.RecipientName = "" // the gift derives a name from the login
 	}
 	recipient := pair.GiftRecipient(g.Location.HouseName, cmp.Or(g.RecipientName, g.RecipientLogin))

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"github.com/BurntSushi/toml"
+
+	"redhen/provision/roster"
 )
 
 // Limits on [GiftHints.DirectoryNodes]. They keep a settings file below [MaxFileSize].
@@ -30,7 +32,7 @@ const giftHintPrefix = "#+"
 
 // GiftHints holds the parts of a gift's settings without which the gift can still join.
 type GiftHints struct {
-	RecipientName  string   // the recipient's name as the giver typed it; satisfies roster.ValidateName
+	RecipientName  string   // the recipient's name as the giver typed it; satisfies roster.ValidatePersonName
 	KeeperShare    int      // percentage of the disk to reserve for the recipient; zero if the giver chose none
 	InviterAddress string   // HOST:PORT of the box that issued the ticket
 	DirectoryNodes []string // nodes of the public directories that have answered the giver's box
@@ -50,7 +52,9 @@ func (h *GiftHints) set(key, value string) {
 	isAddress := value != "" && !strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r >= unicode.MaxASCII || r == '"' || r == '\\' })
 	switch {
 	case key == "recipient":
-		h.RecipientName, _ = checkName(value)
+		if name := strings.TrimSpace(roster.NormalizeName(value)); roster.ValidatePersonName(name) == nil {
+			h.RecipientName = name
+		}
 	case key == "keeper_share":
 		if n, err := strconv.Atoi(value); err == nil && n >= MinKeeperShare && n <= MaxKeeperShare {
 			h.KeeperShare = n

@@ -19,3 +19,16 @@ func TestParseRedhenTOML_NamesTheCause(t *testing.T) {
 		}
 	}
 }
+
+func TestGiftHints_KeepALongRecipientName(t *testing.T) {
+	name := strings.Repeat("я", 40)
+	if s, problems := ParseRedhenTOML(EncodeTOML(Settings{GiftHints: GiftHints{RecipientName: name}})); s.GiftHints.RecipientName != name {
+		t.Errorf("got %q, %v", s.GiftHints.RecipientName, problems)
+	}
+}
+
+func TestParseRedhenTOML_AppliesTheRestBesideAnUnknownZone(t *testing.T) {
+	if s, _ := ParseRedhenTOML([]byte("time_zone = 'Berlin'\nhouse = 'Mill'")); s.HouseName != "Mill" || s.TimeZone != "" {
+		t.Errorf("got %+v", s)
+	}
+}

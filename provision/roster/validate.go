@@ -134,8 +134,13 @@ func validateDeparture(c ident.CircleID, box, replacement ident.BoxID, time int6
 // valid name has 1 to MaxNameLen bytes of printable Unicode in normalization form C. It contains no
 // control or invisible characters, and has no space at either end. The error for a longer name is
 // ErrNameTooLong, which wraps ErrInvalidName.
-func ValidateName(s string) error {
-	if len(s) > MaxNameLen {
+func ValidateName(s string) error { return validateName(s, MaxNameLen) }
+
+// ValidatePersonName is like [ValidateName] for a person's full name, which may have 255 bytes.
+func ValidatePersonName(s string) error { return validateName(s, 255) }
+
+func validateName(s string, maxBytes int) error {
+	if len(s) > maxBytes {
 		return ErrNameTooLong
 	}
 	ok := s != "" && utf8.ValidString(s) && norm.NFC.IsNormalString(s) &&

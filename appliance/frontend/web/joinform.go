@@ -64,7 +64,7 @@ func isWrongJoinPassword(err error) bool {
 func (q *request) renderJoin(f *page.Form) error {
 	b := joinFormBody{claimBody: q.newClaimBody(), HasTicket: f.Get("ticket") != "" && f.FieldErrors["ticket"] == ""}
 	from := ticket.Sender{PersonName: f.Get("by"), Circle: f.Get("circle"), House: f.Get("at")}
-	if roster.ValidateName(from.PersonName) == nil && roster.ValidateName(from.Circle) == nil && roster.ValidateName(from.House) == nil {
+	if roster.ValidatePersonName(from.PersonName) == nil && roster.ValidateName(from.Circle) == nil && roster.ValidateName(from.House) == nil {
 		b.Inviter = from
 	}
 	title := "join.title"

@@ -88,7 +88,7 @@ func applicantKeeperName(p pair.PendingJoin, accounts []circlestate.Account) str
 		return name
 	}
 	var own circlestate.Account
-	if err := wire.Unmarshal(a.NewAccountRecord, &own); err != nil || roster.ValidateName(own.FullName) != nil {
+	if err := wire.Unmarshal(a.NewAccountRecord, &own); err != nil || roster.ValidatePersonName(own.FullName) != nil {
 		return a.KeeperName
 	}
 	return own.FullName
