@@ -72,5 +72,12 @@ func TestNextcloud_FavouritesInAlbumsAreHearts(t *testing.T) {
 		must(t, c.oak.Albums().SetMemberPermission(ctx, ada, wedding.SpaceName, member))
 		mark("/app.jpg", "1")
 		wantFavourites(dir + "/app.jpg")
+
+		for range album.MaxReactionsPerHour - 2 { // the app has set two hearts
+			mark("/page.jpg", "1")
+			mark("/page.jpg", "0")
+		}
+		app.mustRequest(429, c.oak, "PROPPATCH", dir+"/old.jpg", wrapInXMLElement("d:propertyupdate", `<d:set><d:prop><oc:favorite>1</oc:favorite></d:prop></d:set>`))
+		wantHearts("/old.jpg", 0)
 	})
 }

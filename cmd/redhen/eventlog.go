@@ -15,10 +15,10 @@ func (a *app) eventLogCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "log", Aliases: []string{"diary"}, Short: "Show the circle's event log", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if limit < 1 {
-				return &usageError{fmt.Errorf("--limit %d: must be 1 or more", limit)}
+			if limit < 1 || limit > circlestate.MaxEvents {
+				limit = circlestate.MaxEvents // the log holds no more
 			}
-			events, err := a.apiClient().EventLog(cmd.Context(), min(limit, circlestate.MaxEvents)) // the log holds no more
+			events, err := a.apiClient().EventLog(cmd.Context(), limit)
 			if err != nil {
 				return err
 			}
@@ -29,6 +29,6 @@ func (a *app) eventLogCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().IntVar(&limit, "limit", 20, "number of events to show, newest first")
+	cmd.Flags().IntVar(&limit, "limit", 20, "number of events to show, newest first (0 = all)")
 	return cmd
 }

@@ -10,7 +10,6 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/userinput"
 )
 
@@ -68,7 +67,7 @@ func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (ap
 	case userinput.Normalize(args[0]) == "all":
 		return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login})
 	}
-	bytes, err := userinput.Size(i18n.English(), args[0])
+	bytes, err := userinput.SizeArgument(args[0])
 	if err != nil {
 		return api.BoxQuota{}, &usageError{err}
 	}

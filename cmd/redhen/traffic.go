@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/i18n"
 	"redhen/appliance/i18n/userinput"
 )
 
@@ -36,7 +35,7 @@ func (a *app) getOrSetTrafficCap(cmd *cobra.Command, args []string, resetDay int
 	case len(args) == 0:
 		return a.apiClient().Traffic(cmd.Context())
 	}
-	bytes, err := userinput.Size(i18n.English(), args[0])
+	bytes, err := userinput.SizeArgument(args[0])
 	if err != nil && userinput.Normalize(args[0]) != "unlimited" {
 		return api.Traffic{}, &usageError{err}
 	}

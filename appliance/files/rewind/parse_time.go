@@ -25,7 +25,7 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 	if t, err := time.Parse(time.RFC3339, strings.ToUpper(strings.Replace(text, " ", "t", 1))); err == nil {
 		return t, nil
 	}
-	if age, err := userinput.Duration(strings.TrimSuffix(text, " ago")); err == nil && age > 0 {
+	if age, err := userinput.Duration(strings.TrimSuffix(text, " ago")); err == nil && strings.Trim(text, "+-0") != "" {
 		return now.Add(-age), nil
 	}
 	if t, ok := atTimeOfDay(now, 0, text); ok && text != "" {

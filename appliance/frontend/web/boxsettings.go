@@ -107,6 +107,8 @@ func (q *request) handleSaveBoxSettings() error {
 	quotaBytes, uploadBits := f.ParseField("given", userinput.Size), f.ParseField("upload", userinput.Speed)
 	if uploadBits != 0 && uploadBits < minUploadBits {
 		f.AddError("upload", "need.upload")
+	} else if uploadBits > 1e6*userinput.Megabit {
+		f.AddError("upload", "input.too-large", "text", f.Get("upload"))
 	}
 	share, err := circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(q.cfg.SettingsService.KeeperShare())))
 	if err != nil {

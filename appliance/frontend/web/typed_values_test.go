@@ -26,6 +26,7 @@ func TestBoxSettings_ReadSizesInThePageLanguage(t *testing.T) {
 	b.Header = http.Header{"Accept-Language": {"en"}}
 	b.PostForm("/box", "given", "1.000", "upload", "2 MB/s").WantStatus(http.StatusUnprocessableEntity).
 		WantText("@input.ambiguous|text=1.000|fraction=1|whole=1000", "@input.speed-unit|text=2 MB/s")
+	b.PostForm("/box", "upload", "1e12").WantText("@input.too-large|text=1e12")
 	if settings, _ := w.BoxSettings(); settings.CircleQuota != 1125e6 {
 		t.Errorf("a refused form stored %d bytes", settings.CircleQuota)
 	}

@@ -11,6 +11,7 @@ import (
 	"math/big"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
@@ -64,7 +65,8 @@ func refuse(key, text string, args ...any) error {
 //
 // Both a point and a comma can be a decimal mark. The language of tr decides only if the mark could
 // also separate thousands: in English, "1,500" is 1500 and "1.125" is a fraction. "1.500" is then
-// refused, because few people end a fraction with a zero, while many write 1500 like that.
+// refused, because few people end a fraction with a zero, while many write 1500 like that. A
+// nil tr stands for a command, in which a single point is always a decimal point.
 func parseNumber(tr *i18n.Translator, text string) (value *big.Rat, unit string, err error) {
 	m := numberAndUnit.FindStringSubmatch(Normalize(text))
 	if m == nil {
@@ -72,7 +74,8 @@ func parseNumber(tr *i18n.Translator, text string) (value *big.Rat, unit string,
 	}
 	digits := m[2]
 	switch g := groupedDigits.FindStringSubmatch(digits); {
-	case g != nil && plainDigits.MatchString(digits) && strings.Contains(digits, tr.Translate("number.point")):
+	case tr == nil && plainDigits.MatchString(digits) && strings.Contains(digits, "."):
+	case tr != nil && g != nil && plainDigits.MatchString(digits) && strings.Contains(digits, tr.Translate("number.point")):
 		if strings.HasSuffix(digits, "0") {
 			fraction := strings.TrimRight(strings.TrimRight(digits, "0"), ".,")
 			return nil, "", refuse("input.ambiguous", text, "fraction", fraction, "whole", separators.Replace(digits))
@@ -141,6 +144,15 @@ func Size(tr *i18n.Translator, text string) (bytes int64, err error) {
 		}
 	}
 	return 0, refuse("input.size-unit", text)
+}
+
+// SizeArgument is like [Size] for a command. Scripts write "1.500" for one and a half, so it accepts
+// every number that [strconv.ParseFloat] does, with the same meaning.
+func SizeArgument(text string) (bytes int64, err error) {
+	if n, err := strconv.ParseFloat(text, 64); err == nil && n >= 0 && n <= maxValue/Gigabyte {
+		return max(int64(math.Round(n*Gigabyte)), int64(cmp.Compare(n, 0))), nil
+	}
+	return Size(nil, text)
 }
 
 // Megabit is the unit, in bits per second, of a speed that is typed without one.

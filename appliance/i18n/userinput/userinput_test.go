@@ -48,6 +48,18 @@ func TestSize(t *testing.T) {
 	}
 }
 
+func TestSizeArgument(t *testing.T) {
+	for text, want := range map[string]string{
+		"1.500": "1500", "1.000": "1000", "250.000 MB": "250", " 1.500\u00a0TB": "1.5e+06", "1,5": "1500", "1,000": "1e+06", "1.000.000": "1e+09",
+		"1_000": "1e+06", "0x1p4": "16000", "1e003": "1e+06", "1e-200": "1e-06", "0.000": "0", "-0": "0", "1e9": "1e+12",
+		"NaN": "not-number", "+Inf": "not-number", "-1.500": "negative", "1e10": "too-large",
+	} {
+		if bytes, err := SizeArgument(text); outcome(float64(bytes)/1e6, err) != want {
+			t.Errorf("%q: %d, %v; want %s", text, bytes, err, want)
+		}
+	}
+}
+
 func TestSpeed(t *testing.T) {
 	for text, want := range map[string]string{
 		"2,5": "2500000", "1,000": "1000000000", "500 kbit/s": "500000", "10Mbps": "10000000", "1 Gbit": "1000000000", "2 MB/s": "speed-unit",
@@ -115,6 +127,7 @@ func FuzzParsers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, stored int64) {
 		Date(text)
 		TimeOfDay(text)
+		SizeArgument(text)
 		d, durationErr := Duration(text)
 		if released, err := time.ParseDuration(text); d < 0 || err == nil && released >= 0 && (durationErr != nil || d != released) {
 			t.Errorf("the duration %q is %v, %v", text, d, durationErr)

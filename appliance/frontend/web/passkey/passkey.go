@@ -313,7 +313,7 @@ func (p *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 	state, body, err := readCeremonyResponse(r)
 	var add circlestate.AddPasskey
 	if err == nil {
-		add, err = p.PasskeyAuthenticator.FinishRegistration(party, user.Account, state, body, cmp.Or(sharedspace.TruncateTitle(r.FormValue("name")), "Passkey"))
+		add, err = p.PasskeyAuthenticator.FinishRegistration(party, user.Account, state, body, passkeyName(r.FormValue("name")))
 	}
 	if err == nil {
 		err = p.Store.AddPasskey(r.Context(), add)
@@ -324,6 +324,9 @@ func (p *passkeyHandler) handleFinishRegistration(w http.ResponseWriter, r *http
 	}
 	w.WriteHeader(http.StatusNoContent)
 }
+
+// passkeyName returns a typed name on one line and within the length that every release stores.
+func passkeyName(typed string) string { return cmp.Or(sharedspace.TruncateTitle(typed), "Passkey") }
 
 func (p *passkeyHandler) handleRemovePasskey(w http.ResponseWriter, r *http.Request) {
 	user, ok := p.currentSession(r)

@@ -82,3 +82,14 @@ func TestSafeRedirectPath_RejectsExternalTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestPasskeyName_CountsCharacters(t *testing.T) {
+	for typed, want := range map[string]string{
+		" \u00a0": "Passkey", "Ada’s\nphone ": "Ada’s phone",
+		strings.Repeat("я", 64): strings.Repeat("я", 64), strings.Repeat("🐔", 64): strings.Repeat("🐔", 63),
+	} {
+		if got := passkeyName(typed); got != want {
+			t.Errorf("%q: %q, want %q", typed, got, want)
+		}
+	}
+}

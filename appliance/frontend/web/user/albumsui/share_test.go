@@ -210,6 +210,9 @@ func TestShareSheet_CreatesLinks(t *testing.T) {
 				t.Errorf("the option %v was ignored", option)
 			}
 		}
+		for _, days := range []string{"0", "1.5", "3661", "soon"} {
+			e.ada.PostForm("/share", e.form(onePhoto, "do", "link", "end", days)...).WantText("@links.end.invalid")
+		}
 		if _, again := e.link(onePhoto); again != first {
 			t.Error("the default options led to a link with other options")
 		}

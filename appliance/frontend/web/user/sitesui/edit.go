@@ -186,6 +186,9 @@ func (q *request) handleSave() error {
 		f.Error = q.Translate("sites.unsaved") + " " + q.Translate("sites.unsaved.gone")
 	case err != nil:
 		f.Error = q.Translate("sites.unsaved") + " " + q.errorText(err)
+	case p.hasInvalidDate:
+		f.Error = q.Translate("sites.unsaved") + " " + q.Translate("starter.wrong.date")
+		return siteReq.renderEditForm(f, b)
 	case what == "source" || what == "fields":
 		return siteReq.renderEditForm(f, b)
 	default:

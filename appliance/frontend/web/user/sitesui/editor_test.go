@@ -107,6 +107,8 @@ func checkInvitationIsEditedWithFields(c testEnv) {
 			c.t.Errorf("the form loses unsaved changes: %s", formattedText(p))
 		}
 	}
+	c.ada.postFields(partyEditPath, form, append(changes, "date", "0027-06-12", "what", "publish")...).WantText("@starter.wrong.date").WantHTML("Ada is *40*")
+	c.ada.postFields(partyEditPath, form, "date", "12. 6. 2027", "what", "source").WantHTML(": 2027-06-12")
 	c.ada.Get(partyEditPath).WantNo("Ada is")
 	c.ada.postFields(partyEditPath, form, append(changes, "what", "publish")...).WantText("@sites.published")
 	c.ada.Get("/~party/").WantText("Ada is *40*", "Where 1. Mill Lane", "2*3*4 eggs").WantNo("picture.svg").Matches(`<html[^>]* class="(green)"`)

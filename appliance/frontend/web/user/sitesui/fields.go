@@ -7,10 +7,12 @@ import (
 	"net/url"
 	"path"
 	"strconv"
+	"time"
 
 	"redhen/appliance/files/budget"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/sitehost/markdown"
+	"redhen/appliance/i18n/userinput"
 )
 
 // pageFieldsData is the template data for editing a Markdown page with fields and formatted text.
@@ -103,6 +105,11 @@ func (q *request) readEditForm(file string) (p *streamingForm, text string, err 
 	case hasOriginal && isMarkdown(file) && len(original) <= markdown.MaxEditableBytes:
 		err = q.withEditablePage(file, original, func(opened *markdown.EditablePage) error {
 			fields, err := submittedFields(file, opened, p.fields)
+			if day, ok := userinput.Date(fields.Date); ok {
+				fields.Date = day.Format(time.DateOnly)
+			} else if fields.Date != "" && fields.Date != opened.Date {
+				fields.Date, p.hasInvalidDate = opened.Date, true
+			}
 			text = opened.Source(fields, q.Translator)
 			return err
 		})

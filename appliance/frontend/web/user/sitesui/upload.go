@@ -33,6 +33,7 @@ type streamingForm struct {
 	firstFile *multipart.Part // the first file; nil if there is none or it has been consumed
 	// hasTruncatedField reports that a field was longer than its limit, and is incomplete.
 	hasTruncatedField bool
+	hasInvalidDate    bool // the edit form has a new date that cannot be read
 }
 
 // readFormFields reads the ordinary fields of a multipart form, up to its first file. It reads at
