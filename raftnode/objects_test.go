@@ -318,9 +318,11 @@ func TestObjects_SurviveCircleSplitAndMerge(t *testing.T) {
 			waitUntil(f.T, f.ctx, "the box writes alone", func() bool { return f.put(box, "o"+box.Name, patternBytes(60_000+i)) == nil })
 			f.expect(box, raftnode.Linearizable, "obefore", patternBytes(50_000))
 		}
+		f.must(f.put(b, "obefore", patternBytes(70_000)))
 		m.mergeWithoutFaults()
 		waitUntil(f.T, f.ctx, "the branch is merged", func() bool { return len(branchFilesAt(f.T, b)) == 0 })
 		f.waitUntilReplicated()
+		f.expect(a, raftnode.Linearizable, "obefore", patternBytes(70_000))
 		f.expect(b, raftnode.Linearizable, "oa", patternBytes(60_000))
 		f.expect(a, raftnode.Linearizable, "ob", patternBytes(60_001))
 	})

@@ -231,18 +231,18 @@ func (s *Space) untilPartitioned(ctx context.Context) (context.Context, context.
 	return ctx, func() { cancel(nil) }
 }
 
-// reportSetAsideObject tells the owner of the bucket, and the members who manage it, that a
-// recovered object was set aside under the given name.
-func (s *Space) reportSetAsideObject(name string) {
+// reportToManagers tells the owner of the space, and the members who manage it, what a merge did
+// with the file or object at the given path.
+func (s *Space) reportToManagers(kind circlestate.FileEventKind, name string) {
 	var space circlestate.Space
-	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // the object is listed with its bucket anyway
+	_ = s.core.circleReader.ViewCircleState(func(v circlestate.View) error { // without a circle, nobody can be told
 		space, _ = v.Space(s.id)
 		return nil
 	})
 	owner := circlestate.SpaceMember{Account: space.OwnerID, Permission: circlestate.PermissionManage}
 	for _, m := range append([]circlestate.SpaceMember{owner}, space.Members...) {
 		if m.Account != "" && m.Permission == circlestate.PermissionManage {
-			s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.ObjectsSetAside, m.Account}, path.Clean(space.Name+"/"+name))
+			s.eventLog.pendingFileEvents.add(fileEventKey{kind, m.Account}, path.Clean(cmp.Or(space.Title, space.Name)+"/"+name))
 		}
 	}
 }

@@ -56,7 +56,9 @@ func (s *Space) reportUnexpectedOutcome(p *outbox.PendingWrite, out catalog.Outc
 	w := p.ForProposal(catalog.LatestFormatLevel, false)
 	switch op := w.Op; {
 	case op.Kind == catalog.Objects && out.Status == catalog.ConflictCopy:
-		s.reportSetAsideObject(out.Name)
+		s.reportToManagers(circlestate.ObjectsSetAside, out.Name)
+	case op.ResolvesPropConflict() && op.Name != "" && out.Status == catalog.Done: // the root's properties are preferences
+		s.reportToManagers(circlestate.MergeConflict, s.pathOf(out.Dir, out.Name))
 	case !w.EarlyAck || w.Author == "" || p.IsForDeletedFile.Load() || s.core.circleReader.isSpacePurged(s.id):
 	case out.Status == catalog.ConflictCopy:
 		s.eventLog.pendingFileEvents.add(fileEventKey{circlestate.ConflictCopyCreated, w.Author}, s.pathOf(out.Dir, out.Name))

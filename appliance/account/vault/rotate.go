@@ -76,5 +76,13 @@ func (v *Vault) reencrypt(ctx context.Context, name string, ringNumber uint64, s
 	if err != nil {
 		return err
 	}
-	return v.putIfVersion(ctx, name, value, ringNumber, secret, old.ModifiedAtIndex)
+	var canMark bool
+	err = v.cfg.RaftNode.ViewCircleState(func(view circlestate.View) error {
+		canMark = view.FormatLevel() >= circlestate.ThreeWayMergeMinFormatLevel
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return v.putIfVersion(ctx, name, value, ringNumber, secret, old.ModifiedAtIndex, canMark)
 }

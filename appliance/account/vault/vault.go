@@ -207,7 +207,7 @@ func (v *Vault) putWithNewestRing(ctx context.Context, name string, newValue fun
 	if err != nil {
 		return err
 	}
-	if err := v.putIfVersion(ctx, name, value, ringNumber, secret, old.ModifiedAtIndex); err != nil {
+	if err := v.putIfVersion(ctx, name, value, ringNumber, secret, old.ModifiedAtIndex, false); err != nil {
 		return err
 	}
 	s, err := v.readRingState()
@@ -233,7 +233,7 @@ func retryOnConflict(ctx context.Context, attempt func() error) error {
 
 // putIfVersion encrypts and stores a value, provided that the stored value still has the given
 // version. Version zero means that the value must not exist.
-func (v *Vault) putIfVersion(ctx context.Context, name string, value []byte, ringNumber uint64, secret [32]byte, version uint64) error {
+func (v *Vault) putIfVersion(ctx context.Context, name string, value []byte, ringNumber uint64, secret [32]byte, version uint64, isReencrypted bool) error {
 	aead, err := chacha20poly1305.NewX(secret[:])
 	if err != nil {
 		return fmt.Errorf("vault: %w", err)
@@ -241,7 +241,7 @@ func (v *Vault) putIfVersion(ctx context.Context, name string, value []byte, rin
 	b := encryptedValue{RingNumber: ringNumber, Nonce: make([]byte, aead.NonceSize())}
 	rand.Read(b.Nonce) // never fails (crypto/rand, Go 1.24)
 	b.Ciphertext = aead.Seal(nil, b.Nonce, value, []byte(name))
-	return v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: valueNamePrefix + name, Value: wire.MustMarshal(b), Conditional: true, IfVersion: version}})
+	return v.propose(ctx, circlestate.Command{PutSealedValue: &circlestate.PutSealedValue{Name: valueNamePrefix + name, Value: wire.MustMarshal(b), Conditional: true, IfVersion: version, IsReencrypted: isReencrypted}})
 }
 
 // Delete removes the named value and all values whose names start with name followed by a slash. It

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"time"
@@ -237,16 +236,20 @@ func (r *Coordinator) commitBundle(ctx context.Context, c pair.AuthenticatedBox,
 }
 
 // storeVaultValues stores the secrets of the users of a merged circle in this circle's vault (its
-// store of secrets). It skips the entries that already exist.
+// store of secrets). It skips the entries that this circle has changed or deleted.
 func (r *Coordinator) storeVaultValues(ctx context.Context, d circlestate.MergeBundle, values map[string][]byte) error {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		owner := vaultValueOwner(name)
 		merged := vault.KindOf(name).Merge == datakind.Kept &&
 			(owner == "" || slices.ContainsFunc(d.Accounts, func(a circlestate.Account) bool { return a.ID == owner && !a.IsRemoved }))
-		if _, _, err := r.cfg.Vault.Stat(name); !merged || !errors.Is(err, fs.ErrNotExist) {
+		err := r.readState(func(v circlestate.View) error {
+			merged = merged && v.AcceptsSealedValue(d, owner, name)
+			return nil
+		})
+		if err != nil || !merged {
 			continue
 		}
-		err := r.cfg.Vault.Put(ctx, name, values[name])
+		err = r.cfg.Vault.Put(ctx, name, values[name])
 		if errors.Is(err, raftnode.ErrPartitioned) || errors.Is(err, raftnode.ErrCommitTimeout) || ctx.Err() != nil {
 			return cmp.Or(err, ctx.Err()) // the joining circle will retry and send the values again
 		}

@@ -36,7 +36,7 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 				w.Translate("marry.comes", "people", w.JoinList(sortedFullNames(users))),
 				w.Translate("marry.read", "keepers", w.JoinList(o.InvitingCircleKeepers)),
 			},
-			NameChanges:    append(loginChangeLines(w, v, o.RenamedLogins), describeRenames(w, mine, o)...),
+			NameChanges:    slices.Concat(loginChangeLines(w, v, o.RenamedLogins), describeRenames(w, mine, o), spaceRenameLines(w, v, o)),
 			NotTransferred: r.notTransferredLines(w, v, users),
 		}
 		b.Effects = append(b.Effects, describeMergeAfterSplit(w, o)...)
@@ -56,7 +56,7 @@ func describeMergeAfterSplit(w *i18n.Translator, o circlestate.MergePreview) []s
 	if o.CommonSpaceCount == 0 {
 		return nil
 	}
-	return []string{w.Translate("marry.twins"), w.Translate("marry.twins.removed"), w.Translate("marry.twins.sides")}
+	return []string{w.Translate("marry.twins"), w.Translate("marry.twins.removed"), w.Translate("marry.twins.access"), w.Translate("marry.twins.sides")}
 }
 
 func sortedFullNames(users []circlestate.Account) (names []string) {
@@ -91,6 +91,30 @@ func describeRenames(w *i18n.Translator, mine *roster.State, o circlestate.Merge
 		if planned.Box != "" && planned.Name != b.Name && (planned.Name != planned.HouseName || b.Name != h.Name) {
 			lines = append(lines, w.Translate("marry.box", "was", b.Name, "now", planned.Name))
 		}
+	}
+	return lines
+}
+
+// spaceRenameLines names each bucket, service and site whose name is taken, and says what that means
+// for its programs. Below format level 4 the inviting circle does not tell which ones those are.
+func spaceRenameLines(w *i18n.Translator, v circlestate.View, o circlestate.MergePreview) (lines []string) {
+	var atRisk []string
+	for _, s := range v.Spaces() {
+		i := slices.IndexFunc(o.RenamedSpaces, func(r circlestate.RenamedSpace) bool { return r.ID == s.ID })
+		switch {
+		case s.DeletedAt != 0 || s.Bucket == nil && s.Site == nil:
+		case v.FormatLevel() < circlestate.ThreeWayMergeMinFormatLevel:
+			atRisk = append(atRisk, s.Name)
+		case i >= 0 && s.IsService():
+			lines = append(lines, w.Translate("marry.service", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
+		case i >= 0 && s.Bucket != nil:
+			lines = append(lines, w.Translate("marry.bucket", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
+		case i >= 0:
+			lines = append(lines, w.Translate("marry.site", "was", s.Name, "now", o.RenamedSpaces[i].NewName))
+		}
+	}
+	if len(atRisk) > 0 {
+		lines = append(lines, w.Translate("marry.maybe-renamed", "names", w.JoinList(slices.Sorted(slices.Values(atRisk)))))
 	}
 	return lines
 }

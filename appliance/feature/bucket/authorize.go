@@ -25,7 +25,7 @@ func (k Key) managesBuckets() bool { return k.Bucket == 0 && !k.IsReadOnly }
 // Authorize returns the named bucket if the key may read it or, if write is set, write to it.
 // Otherwise it returns [ErrNoSuchBucket] or [ErrAccessDenied].
 func (b Buckets) Authorize(ctx context.Context, k Key, name string, write bool) (Bucket, error) {
-	found, err := b.Lookup(ctx, k.Account, name, requiredPermission(write))
+	found, err := b.Lookup(ctx, k.Account, b.currentName(k.Account, k.Bucket, name), requiredPermission(write))
 	if err == nil && (!k.isValidFor(found) || write && k.IsReadOnly) {
 		return Bucket{}, ErrAccessDenied
 	}
@@ -43,7 +43,7 @@ func (b Buckets) ListForKey(ctx context.Context, k Key) ([]Bucket, error) {
 // write to a bucket of that name, because some clients try to create the bucket before each upload.
 func (b Buckets) CreateWithKey(ctx context.Context, k Key, name string) (Bucket, error) {
 	if k.managesBuckets() {
-		return b.Create(ctx, k.Account, name, false)
+		return b.Create(ctx, k.Account, b.currentName(k.Account, 0, name), false)
 	}
 	found, err := b.Authorize(ctx, k, name, true)
 	if errors.Is(err, ErrNoSuchBucket) {
@@ -80,6 +80,7 @@ func (b Buckets) DeleteWithKey(ctx context.Context, k Key, name string, checkEmp
 	if err := checkEmpty(ctx); err != nil {
 		return err
 	}
+	name = b.currentName(k.Account, k.Bucket, name)
 	found, err := b.Lookup(ctx, k.Account, name, circlestate.PermissionManage)
 	switch {
 	case err != nil:

@@ -81,6 +81,12 @@ type Site struct {
 	spaceRecord circlestate.Space
 }
 
+// IsKnownAs reports whether the site has the given name, or is a service that had it until a merge
+// renamed it.
+func (s Site) IsKnownAs(name string) bool {
+	return name != "" && (name == s.Name || name == s.spaceRecord.FormerName)
+}
+
 func (s Sites) siteFromRecord(v circlestate.View, sp circlestate.Space) Site {
 	site := Site{
 		ID: sp.ID, Name: sp.Name, Title: cmp.Or(sp.Title, sp.Name), Audience: sp.Site.SiteAudience, CustomDomains: sp.Site.Domains, IsService: sp.IsService(),

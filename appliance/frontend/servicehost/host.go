@@ -135,11 +135,11 @@ func (h *Host) admit(c tunnel.Credentials) (*connectedRunner, error) {
 
 func (h *Host) authenticate(c tunnel.Credentials) (s site.Site, token service.Runner, err error) {
 	registered, token, err := h.cfg.Registry.AuthenticateRunner(c.Token)
-	if errors.Is(err, service.ErrInvalidToken) || err == nil && registered.Name != c.Service {
+	if errors.Is(err, service.ErrInvalidToken) || err == nil && !registered.IsKnownAs(c.Service) {
 		return s, token, tunnel.ErrRefused
 	}
 	if err == nil {
-		s, err = h.cfg.Sites.ByName(c.Service)
+		s, err = h.cfg.Sites.ByName(registered.Name)
 	}
 	if s.IsDisabledOnThisBox {
 		err = errHidden

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
-	"maps"
 	"slices"
+	"sync"
 
 	"redhen/provision/ident"
 )
@@ -24,6 +24,8 @@ type BranchMergeConfig struct {
 	// name may be empty.
 	HouseNameOf func(ident.BoxID) string
 	Now         int64 // Unix milliseconds
+	// IsProtectedBucket makes the objects that the merge replaces or deletes enter the history.
+	IsProtectedBucket bool
 }
 
 // BranchMergeWrites yields the writes that merge a branch (source), which is the state of a
@@ -31,20 +33,27 @@ type BranchMergeConfig struct {
 // common state.
 //
 // The log may have been truncated long ago, so BranchMergeWrites compares the complete states by
-// write ID. It finds new versions, new directories, changed locations and removals. Each write is
-// yielded after the writes that it depends on, and lists them in DependsOn. When the writes are
-// applied to target, they follow the normal conflict rules and each takes effect once. After all of
-// them have been applied, there is nothing left to yield.
+// write ID. It finds new versions, new directories, changed locations, removals, and changes to
+// properties and objects. Each write is yielded after the writes that it depends on, and lists them
+// in DependsOn. When the writes are applied to target, they follow the normal conflict rules and
+// each takes effect once. Some writes are yielded only after others have been applied, so the caller
+// repeats the comparison until nothing is left.
 //
 // If one side moved a file and the other side removed it, the file is restored from the trash,
-// because the two states do not show which happened first. Locks are not merged. Neither are
-// removals that source has purged or has forgotten after 30 days. The writes have the format level
-// of target and are marked as acknowledged before commit.
+// because the two states do not show which happened first. Locks are not merged, and nothing is
+// purged. The writes have the format level of target and are marked as acknowledged before commit.
 func BranchMergeWrites(source, target View, cfg BranchMergeConfig, yield func(Write) bool) {
 	b := &branchDiff{source: source, target: target, cfg: cfg, yield: yield, targetDirs: map[NodeID]targetDirRef{}, locationWritesByNode: map[NodeID][]WriteID{}}
 	b.targetFormatLevel = target.FormatLevel()
-	b.mergeLiveTree(RootNodeID)
+	b.sourceWrites = sync.OnceValue(func() *ownWrites { return source.writesUnknownTo(target) })
+	b.targetWrites = sync.OnceValue(func() *ownWrites { return target.writesUnknownTo(source) })
+	b.sourceVersions, b.targetVersions = sync.OnceValue(source.storedVersions), sync.OnceValue(target.storedVersions)
+	sourceRoot, _ := source.entryByNode(RootNodeID, nodeLocation{IsDir: true})
+	targetRoot, _ := target.entryByNode(RootNodeID, nodeLocation{IsDir: true})
+	b.mergeProps(sourceRoot, targetRoot, nil)
+	b.mergeLiveTree(RootNodeID, false)
 	b.mergeTrash()
+	b.mergePurgedTree(RootNodeID)
 	b.mergeObjects()
 }
 
@@ -59,6 +68,10 @@ type branchDiff struct {
 	isStopped            bool
 	targetDirs           map[NodeID]targetDirRef
 	locationWritesByNode map[NodeID][]WriteID // for each visited node of the catalog being merged into, the generated writes that move or remove it
+
+	// Each of these functions scans a state when it is first called.
+	sourceWrites, targetWrites     func() *ownWrites
+	sourceVersions, targetVersions func() versionSet
 }
 
 // targetDirRef identifies a directory of the diverged state (source) by the node ID that a write to
@@ -84,6 +97,9 @@ func (b *branchDiff) emitWrite(w Write) []WriteID {
 	if b.target.IsCommitted(w.ID) {
 		return nil
 	}
+	if w.Op.Kind == Objects {
+		b.targetFormatLevel = max(b.targetFormatLevel, 2) // a bucket that is still empty has no level yet
+	}
 	if w.Time = max(w.Time, 0); w.Time == 0 {
 		w.Time = b.cfg.Now
 	}
@@ -98,31 +114,63 @@ func (b *branchDiff) emitWrite(w Write) []WriteID {
 }
 
 // mergeLiveTree recursively emits the writes that merge the entries of a directory in the diverged
-// state (source) into the target. It leaves out entries that are in the trash.
-func (b *branchDiff) mergeLiveTree(dir NodeID) {
+// state (source) into the target. It leaves out entries that are in the trash. isRevived says
+// that the target has purged the directory, and that the source has restored or moved it.
+func (b *branchDiff) mergeLiveTree(dir NodeID, isRevived bool) {
 	for e := range b.source.dirEntries(dir) {
 		if b.isStopped {
 			return
 		}
 		n, at, known := b.target.resolveAlias(e.Node)
+		isNew := !b.target.IsCommitted(e.VersionID)
+		revives := !known && !isNew && (isRevived || !b.target.IsCommitted(e.LocationVersion))
 		switch {
 		case known:
-			b.mergeLocation(n)
-			targetEntry, _ := b.target.entryByNode(n, at)
-			b.mergeEdits(e, n, targetEntry)
-			b.mergeProps(e, n, targetEntry)
-			b.restoreRejectedEdit(e)
-		case e.IsDir:
-			if !b.target.IsCommitted(e.VersionID) {
-				b.ensureDir(e.Node)
-			}
-		default:
+			b.mergeKnownNode(e, n, at)
+		case e.IsDir && (isNew || revives):
+			b.ensureDir(e.Node)
+		case revives:
+			b.reviveFile(e)
+		case !e.IsDir:
 			b.mergeNewFile(e)
 		}
 		if e.IsDir {
-			b.mergeLiveTree(e.Node)
+			b.mergeLiveTree(e.Node, revives)
 		}
 	}
+}
+
+// mergeKnownNode merges the source's entry e, which the target has as node n with the location at.
+// It repeats a move and the edits in their original order, so that a rewind finds their dates.
+func (b *branchDiff) mergeKnownNode(e Entry, n NodeID, at nodeLocation) {
+	targetEntry, _ := b.target.entryByNode(n, at)
+	var after []WriteID
+	if !b.target.isLive(n, at) || !b.wasMovedAfterEdit(e) {
+		after = b.mergeLocation(n)
+	}
+	edits := b.mergeEdits(e, n, targetEntry)
+	b.mergeLocation(n)
+	b.mergeProps(e, targetEntry, slices.Concat(after, edits))
+	b.restoreRejectedEdit(e)
+}
+
+func (b *branchDiff) wasMovedAfterEdit(e Entry) bool {
+	if e.IsDir || b.target.IsCommitted(e.LocationVersion) {
+		return false
+	}
+	edits, _ := b.unmergedVersions(e)
+	return len(edits) > 0 && b.source.lastMoveDate(e) > edits[0].AcceptedAt
+}
+
+// lastMoveDate returns when e got its location, or zero if the history does not show that.
+func (v View) lastMoveDate(e Entry) int64 {
+	for k, b := range v.Reader.ScanReverse(nodeHistoryPrefix(e.Node), nil) {
+		var c nodeChange
+		if decode(k, b, &c); c.Before.Dir != e.Dir || c.Before.Name != e.Name || c.Before.RemovedAt != 0 {
+			return c.Date
+		}
+	}
+	return 0
 }
 
 // ensureDir returns a reference by which merge writes can address directory n of the diverged state
@@ -213,7 +261,7 @@ func (b *branchDiff) mergeMove(e Entry, n NodeID, at nodeLocation, targetEntry E
 	if isLive && (targetEntry.Dir == to.node && targetEntry.Name == e.Name || !b.source.IsCommitted(targetEntry.LocationVersion)) {
 		return nil
 	}
-	w := Write{ID: b.locationWriteID(e, n), Author: e.Author, DependsOn: slices.Concat(to.dependsOn, b.vacateName(to.node, e.Name)),
+	w := Write{ID: b.locationWriteID(e, n), Author: e.Author, Time: b.source.lastMoveDate(e), DependsOn: slices.Concat(to.dependsOn, b.vacateName(to.node, e.Name)),
 		Op: Op{Kind: Restore, Node: n, ToDir: to.node, ToName: e.Name}}
 	if isLive {
 		w.Op.Kind, w.Op.Dir, w.Op.Name, w.Op.BaseVersion = Move, targetEntry.Dir, targetEntry.Name, targetEntry.LocationVersion
@@ -241,10 +289,10 @@ func (b *branchDiff) locationWriteID(e Entry, n NodeID) WriteID {
 // ID and location in the source, and known reports whether the source has the node at all. at and
 // targetEntry are its location and entry in the target.
 func (b *branchDiff) mergeRemoval(m NodeID, sourceLoc nodeLocation, known bool, n NodeID, at nodeLocation, targetEntry Entry) []WriteID {
-	if !known || !b.target.isLive(n, at) || b.target.IsCommitted(b.syntheticID("removal", n)) {
+	if !known && !b.isPurgedInSource(targetEntry) || !b.target.isLive(n, at) || b.target.IsCommitted(b.syntheticID("removal", n)) {
 		return nil
 	}
-	if sourceLoc.RemovedAt == 0 { // the node is inside a removed directory, and that directory's removal is merged separately
+	if known && sourceLoc.RemovedAt == 0 { // the node is inside a removed directory, and that directory's removal is merged separately
 		return nil
 	}
 	w := Write{ID: b.syntheticID("removal", n), Op: Op{Kind: Remove, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseVersion: targetEntry.VersionID}}
@@ -305,6 +353,7 @@ func (b *branchDiff) mergeTrash() {
 		default:
 			b.copyContentToTrash(r.Entry)
 		}
+		b.mergeHiddenFlag(r, n)
 	}
 }
 
@@ -365,11 +414,17 @@ func (b *branchDiff) mergeEdits(e Entry, n NodeID, targetEntry Entry, after ...W
 	if b.source.IsCommitted(targetEntry.VersionID) {
 		base = targetEntry.VersionID // the source knows the target's current version, so the target has not changed the file since
 	}
+	if len(list) == 0 {
+		return nil
+	}
 	var last []WriteID
+	changes, props := b.diffProps(e, targetEntry, true), propsForEdit(e, targetEntry)
 	for i, v := range list {
 		w := b.putForVersion(e, v, Op{Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseVersion: base})
 		if w.DependsOn = after; i == len(list)-1 {
-			w.Op.DeadProps, w.Op.ChangedProps = e.DeadProps, slices.Sorted(maps.Keys(e.DeadProps))
+			setPropChanges(&w.Op, props, changesBy(changes, v.ID, WriteID{}))
+		} else if own := changesBy(changes, v.ID); len(own) > 0 {
+			setPropChanges(&w.Op, props, own)
 		}
 		after, base = b.emitWrite(w), v.ID
 		last = after
@@ -406,24 +461,23 @@ func (b *branchDiff) copyContentToTrash(e Entry) {
 	}
 	for _, v := range list {
 		if v.Content.Size > 0 {
-			b.emitWrite(b.putForVersion(e, v, Op{Dir: dir, Name: e.Name, Precondition: Precondition{MatchVersion: &v.ID}}))
+			w := b.putForVersion(e, v, Op{Dir: dir, Name: e.Name, Precondition: Precondition{MatchVersion: &v.ID}})
+			w.Op.FormerPlaces = b.formerPlaces(w, e.Node)
+			b.emitWrite(w)
 		}
 	}
 }
 
-// mergeProps emits a write that copies the WebDAV properties of e, an entry of a diverged state, to
-// node n of the catalog that is being merged into, where its entry is targetEntry. If both entries
-// have a value for a property, that of targetEntry wins.
-func (b *branchDiff) mergeProps(e Entry, n NodeID, targetEntry Entry) {
-	id := b.syntheticID("properties", n)
-	if !b.target.IsCommitted(e.VersionID) || b.target.IsCommitted(id) {
-		return
+// formerPlaces returns where the content of w was current in the source's deleted file n, so that a
+// rewind in the target restores it. It omits files that the target has, and deleted directories that
+// the target lacks.
+func (b *branchDiff) formerPlaces(w Write, n NodeID) []FormerPlace {
+	if known, _ := b.target.NodeState(n); known || w.Op.LastWriterWins {
+		return nil
 	}
-	all := map[string][]byte{}
-	maps.Copy(all, e.DeadProps)
-	maps.Copy(all, targetEntry.DeadProps)
-	missing := slices.DeleteFunc(slices.Sorted(maps.Keys(e.DeadProps)), func(name string) bool { _, has := targetEntry.DeadProps[name]; return has })
-	if len(missing) > 0 && PropsWithinLimits(all) {
-		b.emitWrite(Write{ID: id, Author: e.Author, Op: Op{Kind: SetProps, Dir: targetEntry.Dir, Name: targetEntry.Name, Node: n, BaseVersion: targetEntry.VersionID, DeadProps: all, ChangedProps: missing}})
-	}
+	return slices.DeleteFunc(b.source.FormerPlaces(w, n, b.source.LastWriteClock()), func(p FormerPlace) bool {
+		_, isLive := b.source.NodeState(p.Dir)
+		known, _ := b.target.NodeState(p.Dir)
+		return p.isInvalid() || !isLive && !known
+	})
 }

@@ -71,7 +71,7 @@ var branchMergeExceptions = map[string]struct{ tree, removed string }{
 // The conflict table also holds for a branch merge. Ann's write is applied on one side and bob's on
 // the other, and then bob's side is merged into ann's.
 func TestBranchWrites_FollowConflictTable(t *testing.T) {
-	for _, levels := range [][2]uint64{{1, 1}, {1, 2}, {2, 1}, {2, 2}} {
+	for _, levels := range [][2]uint64{{1, 1}, {1, 2}, {2, 1}, {2, 2}, {4, 4}} {
 		t.Run(fmt.Sprint(levels), func(t *testing.T) { runBranchConflicts(t, levels[0], levels[1]) })
 	}
 }
@@ -134,6 +134,7 @@ func TestBranchWrites_MergeOneSidedChanges(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newTestSpace(t)
+			s.level = LatestFormatLevel
 			s.runScript(tt.setup)
 			other := s.fork()
 			for _, o := range tt.ops {
@@ -253,7 +254,7 @@ func TestBranchWrites_LoseNoContent(t *testing.T) {
 		}
 		other := s.fork()
 		for i, side := range []*testSpace{s, other} {
-			side.level = 1 + seed>>i&1
+			side.level = []uint64{1, 2, 4}[(seed>>i)%3]
 			for range 40 {
 				side.applyRandomOp(rnd, []ident.AccountID{ann, bob}[i])
 			}

@@ -79,6 +79,7 @@ func (t *writeTxn) purgeNodeHistory(n NodeID) {
 	if !t.isLevel4() {
 		return
 	}
+	t.tx.Delete(propVersionsKey(n))
 	for _, key := range t.firstKeys(nodeHistoryPrefix(n), nil, purgeBatchSize) {
 		t.tx.Delete(key)
 		t.tx.Delete(expiryKey(nodeHistoryTime(key)+RetentionPeriod, key))

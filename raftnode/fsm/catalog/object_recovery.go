@@ -23,10 +23,11 @@ const (
 )
 
 // IsEphemeral reports whether the write may be proposed only while its caller is waiting. Such a
-// write must not be journaled or replayed, because it could then overwrite a newer object.
+// write must not be journaled or replayed, because it could then overwrite a newer object. The
+// writes of a branch merge, which alone have EarlyAck, name the object that they replace.
 func (w *Write) IsEphemeral() bool {
 	// mutant: journal an object write and deliver it after a restart
-	return w.Op.Objects != nil && w.Op.Objects.Recovery == 0
+	return w.Op.Objects != nil && w.Op.Objects.Recovery == 0 && !w.EarlyAck
 }
 
 // ForRecovery returns the form in which a write from a log may be proposed again at any later time.
@@ -65,8 +66,7 @@ func (t *writeTxn) recoverObject() Outcome {
 		return Outcome{Status: Done, VersionID: t.w.ID}
 	}
 	if key, ok := strings.CutPrefix(o.Name, ObjectPrefix); ok {
-		house := strings.ReplaceAll(cmp.Or(t.w.HouseName, "unknown"), "/", "-")
-		o.Name = SetAsidePrefix + house + "/" + time.UnixMilli(o.ModTime).UTC().Format(time.DateOnly) + "/" + key
+		o.Name = setAsideFolder(t.w.HouseName, time.UnixMilli(o.ModTime).UTC().Format(time.DateOnly)) + key
 	}
 	if !isFree(o.Name) {
 		o.Name = fmt.Sprintf("%s (%s)", o.Name, NodeIDFor(t.w.ID))
@@ -76,24 +76,9 @@ func (t *writeTxn) recoverObject() Outcome {
 	return Outcome{Status: ConflictCopy, VersionID: t.w.ID, Name: o.Name[len(SetAsidePrefix):]}
 }
 
-// mergeObjects emits a put for each object that only the diverged state has seen. Objects from its
-// history are set aside. Deletions are not merged.
-func (b *branchDiff) mergeObjects() {
-	emitted := map[WriteID]bool{} // a restored object is in the history, too
-	for o, isCurrent := range b.source.allObjects {
-		if b.isStopped {
-			return
-		}
-		if !isRecoverable(o.Name) || emitted[o.Version] || b.target.IsCommitted(o.Version) {
-			continue
-		}
-		mode := RecoverAside
-		if isCurrent {
-			mode = RecoverIfFree
-		}
-		emitted[o.Version] = true
-		b.isStopped = !b.yield(recoveryWrite(o, mode, b.cfg.HouseNameOf(o.Version.Box)))
-	}
+// setAsideFolder returns the prefix of the names of the objects that one house had at a date.
+func setAsideFolder(house, date string) string {
+	return SetAsidePrefix + strings.ReplaceAll(cmp.Or(house, "unknown"), "/", "-") + "/" + date + "/"
 }
 
 // repairObjects rebuilds the index and the expiry rows of the objects, and adds the objects to the

@@ -251,34 +251,29 @@ func TestRestoreObjects_RefusesIncompleteHistory(t *testing.T) {
 	}
 }
 
-func TestBranchMerge_NeverReplacesObjects(t *testing.T) {
+func TestBranchMerge_SetsAsideConflictsAndHistory(t *testing.T) {
 	const aside = "sLake/2026-11-12/"
-	for _, freeName := range []string{"ofree", aside + "free"} {
-		branch, target := newTestBucket(t, "a"), newTestBucket(t, "b")
-		common := branch.newWrite(ObjectOp{PutName: "odeleted", ETag: "0"})
-		branch.apply(common)
-		target.apply(common)
-		if isService := freeName != "ofree"; isService {
-			target.put(LeaseName, "run")
-		}
-		target.do(ObjectOp{PutName: "oboth", ETag: "target", Delete: []string{"odeleted", LeaseName}})
-		older := branch.put("oboth", "older").VersionID
-		for _, name := range []string{"oboth", "ofree", LeaseName, UploadName("k", "1")} {
-			branch.put(name, "branch")
-		}
-		for _, count := range []int{3, 0} {
-			writes := slices.Collect(func(yield func(Write) bool) {
-				BranchMergeWrites(branch.View, target.View, BranchMergeConfig{HouseNameOf: func(ident.BoxID) string { return "Lake" }}, yield)
-			})
-			if len(writes) != count {
-				t.Fatalf("%d writes, want %d", len(writes), count)
-			}
-			for _, w := range writes {
-				target.apply(w)
-			}
-		}
-		target.expect(map[string]string{"oboth": "target", freeName: "branch", aside + "both": "branch", fmt.Sprintf("%sboth (%s)", aside, NodeIDFor(older)): "older"})
+	branch, target := newTestBucket(t, "a"), newTestBucket(t, "b")
+	common := branch.newWrite(ObjectOp{PutName: "odeleted", ETag: "0"})
+	branch.apply(common)
+	target.apply(common)
+	target.do(ObjectOp{PutName: "oboth", ETag: "target", Delete: []string{"odeleted"}})
+	older := branch.put("oboth", "older").VersionID
+	for _, name := range []string{"oboth", "ofree", UploadName("k", "1")} {
+		branch.put(name, "branch")
 	}
+	for _, count := range []int{3, 0} {
+		writes := slices.Collect(func(yield func(Write) bool) {
+			BranchMergeWrites(branch.View, target.View, BranchMergeConfig{HouseNameOf: func(ident.BoxID) string { return "Lake" }}, yield)
+		})
+		if len(writes) != count {
+			t.Fatalf("%d writes, want %d", len(writes), count)
+		}
+		for _, w := range writes {
+			target.apply(w)
+		}
+	}
+	target.expect(map[string]string{"oboth": "target", "ofree": "branch", aside + "both": "branch", fmt.Sprintf("%sboth (%s)", aside, NodeIDFor(older)): "older"})
 }
 
 func TestForRecovery_SetsAsideOnlyUncommittedPuts(t *testing.T) {

@@ -18,8 +18,10 @@ func (t *writeTxn) setProps() Outcome {
 	if !ok {
 		return t.reject(LimitExceeded)
 	}
-	if len(changedProps(e.DeadProps, props)) > 0 {
+	if names := changedProps(e.DeadProps, props); len(names) > 0 {
 		t.recordHistory(e)
+		// mutant: record no version of a property
+		t.recordPropVersions(e, names...)
 	}
 	e.DeadProps = props
 	t.updateEntry(e)

@@ -103,11 +103,16 @@ func (t *writeTxn) createFile(s targetDir, name string) Outcome {
 func (t *writeTxn) updateContent(e Entry, c manifest.Content, modTime int64) Entry {
 	t.recordHistory(e)
 	old := t.contentOf(e)
+	if t.isLevel4() && e.ModTime != modTime && !t.op.LastWriterWins && old.Equal(c) {
+		t.recordPropVersions(e, modTimeProp)
+	}
 	if !t.isLevel4() {
 		e.ModTime = modTime // lower levels archive a version with the time of its successor
 	}
 	if t.op.Kind == Put && len(t.op.DeadProps)+len(t.op.ChangedProps) > 0 {
-		e.DeadProps, _ = t.applyPropChanges(e.DeadProps) // store the content even if the properties do not fit
+		props, _ := t.applyPropChanges(e.DeadProps) // store the content even if the properties do not fit
+		t.recordPropVersions(e, changedProps(e.DeadProps, props)...)
+		e.DeadProps = props
 	}
 	if !old.Equal(c) {
 		if !t.op.LastWriterWins {

@@ -31,6 +31,7 @@ const (
 	tableObjectHistory      = 0x22 // hash of the name, end time, start time, hash of the ending write → Object
 	tableObjectIndex        = 0x23 // object name → the fields of Object that a listing needs
 	tableNodeHistory        = 0x24 // node ID, catalog time, log index, optional number → nodeChange
+	tablePropVersions       = 0x25 // node ID → the propVersion of each property that was ever changed
 )
 
 // catalogMeta holds the clock, the totals and the format state of a catalog.

@@ -181,6 +181,9 @@ func (i *Invite) apply(t *txn) ResultCode {
 		return NotFound
 	}
 	known := t.has(inviteKey(i.SecretHash))
+	if i.ExpiresAt <= t.cmd.Time && !known && len(t.cmd.MergedHistories) > 0 {
+		return Done // the invite expired before its branch was merged
+	}
 	if i.ExpiresAt <= t.cmd.Time {
 		return t.dropInvite(i.SecretHash, known)
 	}

@@ -17,30 +17,31 @@ const maxLoginLen = 32
 // the caller must apply the result and call again until nothing is left. The caller must also fill
 // in the Replicas of new spaces.
 //
-// The commands carry over:
+// A change that only one side made takes effect, and so does a deletion. If both sides changed a
+// setting, the stricter value wins and an event tells the owner. The commands carry over:
 //
 //   - new accounts and spaces, under a different name if the name is taken
-//   - the removal of accounts and app passwords
-//   - passwords that were changed more often in source than in target
-//   - the settings of box, which is the box that performs the merge
-//   - members, owners, sites, share links and soft deletions, if both sides have format level 2
-//   - buckets, services, access keys and runner tokens, if both sides have format level 3
+//   - the removal of accounts, and their names, passwords, credentials and sealed values
+//   - invites, the mail server, and the settings of box, which is the box that performs the merge
+//   - titles, members, owners, sites, share links and soft deletions, from format level 2 on
+//   - buckets, services, access keys and runner tokens, from format level 3 on
 //
 // If source kept committing changes on its own, anything that it lacks was removed there. That is
 // the case after a takeover, in which a minority of the boxes declared that it continues without
 // the others, or if source had a quorum of its own all along, which the caller indicates with
 // autonomous. Otherwise source may simply not have heard of what it lacks.
 //
-// Invites, roster changes that await signatures (petitions), sealed values and the event log are
-// not merged. Boxes that were admitted after a takeover must be invited again.
+// Roster changes that await signatures (petitions), other sealed values and the event log are not
+// merged. Boxes that were admitted after a takeover must be invited again.
 func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) []Command {
 	if _, wasMerged := target.FindCompletedMerge(source.Roster().Circle(), box); wasMerged {
-		return (&branchDiff{source: source, target: target, mergingBox: box}).commandsAfterCircleMerge()
+		return (&branchDiff{source: source, target: target, mergingBox: box, stage: afterReunion}).commandsAfterCircleMerge()
 	}
 	sourceTakeoverAt, sourceTookOver := takeoverTime(source, target)
 	targetTakeoverAt, targetTookOver := takeoverTime(target, source)
 	b := &branchDiff{source: source, target: target, mergingBox: box, divergedAt: min(sourceTakeoverAt, targetTakeoverAt), isSourceAutonomous: autonomous || sourceTookOver}
-	if f, forked := findForkPoint(source, target); forked && !sourceTookOver && !targetTookOver {
+	f, forked := findForkPoint(source, target)
+	if b.commonIndex = f.lastCommonIndex; forked && !sourceTookOver && !targetTookOver {
 		b.forkPoint, b.isSourceAutonomous = &f, true
 	}
 	supportsSharing := min(source.FormatLevel(), target.FormatLevel()) >= 2
@@ -55,6 +56,8 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 	for _, s := range source.Spaces() {
 		b.mergeNewSpace(s, box)
 	}
+	b.mergeInvites()
+	b.mergeSealedValues(mailValuesPrefix, Account{})
 	if supportsSharing {
 		b.deferAccountRemovals()
 	}
@@ -75,11 +78,22 @@ func BranchMergeCommands(source, target View, box ident.BoxID, autonomous bool) 
 type branchDiff struct {
 	source, target     View
 	mergingBox         ident.BoxID
+	stage              mergeStage
+	commonIndex        uint64     // log index of the last command that both sides applied; zero if unknown
 	forkPoint          *forkPoint // where the two histories split; nil unless they diverged without either side forcing a Raft restart (a takeover)
 	divergedAt         int64      // Unix milliseconds
 	isSourceAutonomous bool       // the diverged side kept committing changes without the other side's boxes
 	commands           []Command
 }
+
+// mergeStage says on which occasion two circle states are compared.
+type mergeStage uint8
+
+const (
+	branchMerge   mergeStage = iota // a box has returned, or both sides took over
+	duringReunion                   // MergeCircle is being applied; the source is its bundle
+	afterReunion                    // the source is the old state of a box whose circle has merged
+)
 
 func (b *branchDiff) addCommand(c Command) { b.commands = append(b.commands, c) }
 
@@ -102,7 +116,7 @@ func (b *branchDiff) targetLacksSpace(id ident.ShardID) bool {
 // level1SpaceSpec returns a SpaceSpec for s without the fields that boxes at format level 1 cannot
 // decode.
 func level1SpaceSpec(s Space) *SpaceSpec {
-	s.Members, s.DeletedAt, s.Site, s.IsSharedFolder, s.Selection, s.Bucket = nil, 0, nil, false, nil, nil
+	s.Members, s.DeletedAt, s.Site, s.IsSharedFolder, s.Selection, s.Bucket, s.FormerName = nil, 0, nil, false, nil, nil, ""
 	return &SpaceSpec{Space: s}
 }
 
@@ -133,8 +147,7 @@ func (b *branchDiff) mergeAccount(a Account) {
 			b.addCommand(Command{RemoveAccount: &RemoveAccount{ID: a.ID, IfVersion: t.ModifiedAtIndex}})
 		}
 	default:
-		b.mergePassword(a, t)
-		b.mergeAppPasswords(a, t)
+		b.mergeActiveAccount(a, t)
 	}
 }
 
@@ -149,37 +162,6 @@ func (b *branchDiff) mergeNewAccount(a Account) {
 		put.Account.PersonalSpace = 0
 	}
 	b.addCommand(Command{PutAccount: put})
-}
-
-// mergePassword copies the password from a, an account in the diverged circle state, to t, the same
-// account in the target, if it was changed more often in the diverged state. It does not replace
-// the KeeperKey of a keeper, because the roster (the signed list of the circle's boxes) identifies
-// the keeper by that key.
-func (b *branchDiff) mergePassword(a, t Account) {
-	if a.SessionEpoch <= t.SessionEpoch {
-		return
-	}
-	next := t
-	next.PasswordRecord, next.SessionEpoch, next.FullName = a.PasswordRecord, a.SessionEpoch, a.FullName
-	next.SealedKeeperKey = nil // the existing private key is encrypted with the old password, so the new one could not unlock it
-	if _, isKeeper := b.target.Roster().KeeperKey(a.ID); !isKeeper || a.KeeperKey.Equal(t.KeeperKey) {
-		next.KeeperKey, next.SealedKeeperKey = a.KeeperKey, a.SealedKeeperKey
-	}
-	b.addCommand(Command{PutAccount: &PutAccount{Account: next, IfVersion: t.ModifiedAtIndex}})
-}
-
-func (b *branchDiff) mergeAppPasswords(a, t Account) {
-	createdAfter, removedUntil := b.appPasswordCutoffs(a, t)
-	for _, d := range a.AppPasswords {
-		if t.appPasswordIndex(d.ID) < 0 && d.CreatedAt > createdAfter && d.requiredLevel() <= b.target.FormatLevel() {
-			b.addCommand(Command{AddAppPassword: &AddAppPassword{Account: a.ID, AppPassword: b.source.withExposure(a.ID, d)}})
-		}
-	}
-	for _, d := range t.AppPasswords {
-		if a.appPasswordIndex(d.ID) < 0 && d.CreatedAt <= removedUntil {
-			b.addCommand(Command{RemoveAppPassword: &RemoveAppPassword{Account: a.ID, AppPasswordID: d.ID}})
-		}
-	}
 }
 
 // mergeNewSpace adds the space s of the diverged circle state to the target, if the target lacks
@@ -205,14 +187,17 @@ func (b *branchDiff) mergeNewSpace(s Space, box ident.BoxID) {
 			}
 		}
 	}
-	s.Name = b.uniqueSpaceName(s.Name)
 	spec := level1SpaceSpec(s) // create the space without its sharing settings; a later call of BranchMergeCommands merges them
+	if spec.Space.Name = b.uniqueSpaceName(s.Name); b.target.FormatLevel() >= ThreeWayMergeMinFormatLevel {
+		spec.Space.FormerName = s.formerNameAfterRenaming(spec.Space.Name)
+	}
 	spec.Space.Bucket = s.Bucket
 	spec.Space.IsSharedFolder = s.IsSharedFolder && b.target.FormatLevel() >= 2
 	if b.target.FormatLevel() >= SelectionMinFormatLevel {
 		spec.Space.Selection = s.Selection
 	}
 	b.addCommand(Command{CreateSpace: spec})
+	b.notifyIf(spec.Space.Name != s.Name && (s.Bucket != nil || s.Site != nil), RenamedInMerge, s.OwnerID, s.Name+" → "+spec.Space.Name)
 }
 
 func (b *branchDiff) mergeBoxSettings(box ident.BoxID) {

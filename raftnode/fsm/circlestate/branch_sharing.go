@@ -35,7 +35,10 @@ func (b *branchDiff) mergeSharing(t Space) {
 		return
 	}
 	before := len(b.commands)
-	b.mergeSite(m, t) // must come first, because SetSite fails if an earlier command has changed the space's ModifiedAtIndex
+	if b.mergeSpaceOptions(m, t); len(b.commands) > before {
+		return // UpdateSpace and SetSite each fail if an earlier command has changed the space's ModifiedAtIndex
+	}
+	b.mergeSite(m, t)
 	b.mergeSoftDelete(t, m.DeletedAt != 0)
 	b.mergeBucket(m, t)
 	b.mergeDroppedLinks(t.ID)
@@ -46,7 +49,7 @@ func (b *branchDiff) mergeSharing(t Space) {
 		b.mergeOwner(m, t)
 	}
 	if len(b.commands) == before {
-		b.mergeLinks(t.ID)
+		b.mergeLinks(t)
 	}
 }
 
@@ -55,8 +58,9 @@ func (b *branchDiff) mergeSoftDelete(t Space, deleted bool) {
 	if changes == nil || b.target.IsPersonalSpace(t) && b.target.isActiveAccount(t.OwnerID) {
 		return
 	}
-	deleted = deleted || concurrent && t.DeletedAt != 0
-	b.addCommand(Command{SoftDeleteSpace: &SoftDeleteSpace{Space: t.ID, IsUndo: !deleted, BranchHistory: changes}})
+	staysDeleted := deleted || concurrent && t.DeletedAt != 0
+	b.addCommand(Command{SoftDeleteSpace: &SoftDeleteSpace{Space: t.ID, IsUndo: !staysDeleted, BranchHistory: changes}})
+	b.notifyIf(staysDeleted && deleted != (t.DeletedAt != 0), DeletedInMerge, t.OwnerID, t.displayName())
 }
 
 func (b *branchDiff) mergeMembers(m, t Space) {
@@ -78,6 +82,7 @@ func (b *branchDiff) mergeMembers(m, t Space) {
 		fits := perm == PermissionNone || t.memberIndex(who) >= 0 || len(t.Members) < MaxMembers
 		if changes != nil && fits && who != t.OwnerID && b.target.isActiveAccount(who) {
 			b.addCommand(Command{SetMember: &SetMember{Space: t.ID, Account: who, Permission: perm, BranchHistory: changes}})
+			b.notifyIf(concurrent && m.PermissionOf(who) != t.PermissionOf(who), MergeConflict, t.OwnerID, t.displayName())
 		}
 	}
 }
@@ -104,36 +109,6 @@ func (b *branchDiff) mergeOwner(m, t Space) {
 	}
 }
 
-func (b *branchDiff) mergeSite(m, t Space) {
-	changes, concurrent := b.unmergedChanges(historyKey(t.ID, settingSite, ""))
-	if changes == nil || m.Site == nil || b.target.IsPersonalSpace(t) || CheckSiteName(t.Name) != nil {
-		return
-	}
-	site := Site{SiteAudience: m.Site.SiteAudience, Service: m.Site.Service}
-	for _, d := range m.Site.Domains {
-		switch {
-		case !b.target.isDomainTaken(d, t.ID):
-			site.Domains = append(site.Domains, d)
-		case b.isDomainReleasePossible(d):
-			return
-		}
-	}
-	if concurrent && t.Site != nil {
-		site = Site{SiteAudience: min(site.SiteAudience, t.Site.SiteAudience), Domains: t.Site.Domains, Service: mergeConcurrentServices(site.Service, t.Site.Service)}
-	}
-	b.addCommand(Command{SetSite: &SetSite{Space: t.ID, IfVersion: t.ModifiedAtIndex, Site: site, BranchHistory: changes}})
-}
-
-// isDomainReleasePossible reports whether the site that has the domain in the target is about to be
-// updated with its settings from the diverged circle state. The update may release the domain, so
-// another site that wants the domain should wait for it.
-func (b *branchDiff) isDomainReleasePossible(domain string) bool {
-	t, _ := b.target.SiteByDomain(domain)
-	m, _ := b.source.Space(t.ID)
-	changes, _ := b.unmergedChanges(historyKey(t.ID, settingSite, ""))
-	return changes != nil && m.Site != nil && !slices.ContainsFunc(m.Site.Domains, func(d string) bool { return b.target.isDomainTaken(d, t.ID) })
-}
-
 // mergeDroppedLinks merges the deletion of share links from a diverged circle state. That includes
 // links that the target never knew, because another diverged box may know of such a link but not of
 // its deletion, and would otherwise merge the link back.
@@ -142,25 +117,35 @@ func (b *branchDiff) mergeDroppedLinks(space ident.ShardID) {
 		var hash [32]byte
 		copy(hash[:], key)
 		unknown := !b.target.has(linkHistoryKey(space, hash)) && !b.target.has(linkHashKey(hash))
-		if !b.source.has(linkKey(space, hash)) && (unknown || b.target.has(linkKey(space, hash))) {
+		isDropped := !b.source.has(linkKey(space, hash)) && b.source.changeHistory(linkHistoryKey(space, hash)).lastChangeID() != splitChangeID()
+		if isDropped && (unknown || b.target.has(linkKey(space, hash))) {
 			b.addCommand(Command{DropShareLink: &DropShareLink{Space: space, KeyHash: hash}})
 		}
 	}
 }
 
-func (b *branchDiff) mergeLinks(space ident.ShardID) {
+func (b *branchDiff) mergeLinks(s Space) {
+	space := s.ID
 	for _, l := range b.source.ShareLinks(space) {
 		changes, concurrent := b.unmergedChanges(linkHistoryKey(space, l.KeyHash))
 		t, known := b.target.ShareLink(l.KeyHash)
 		same := known && t.Space == l.Space && t.CatalogNodeID == l.CatalogNodeID && t.CreatedBy == l.CreatedBy
+		isConflict := concurrent && !l.allowsSameAs(t)
 		switch {
 		case changes == nil, !same && b.target.checkNewLink(l) != Done:
+			continue
 		case concurrent && !l.intersect(t):
 			b.addCommand(Command{DropShareLink: &DropShareLink{Space: space, KeyHash: l.KeyHash}})
 		default:
 			b.addCommand(Command{PutShareLink: &PutShareLink{Link: l, IfVersion: t.ModifiedAtIndex, BranchHistory: changes}})
 		}
+		b.notifyIf(isConflict, MergeConflict, s.OwnerID, s.displayName())
 	}
+}
+
+func (l ShareLink) allowsSameAs(o ShareLink) bool {
+	l.CreatedAt, l.ModifiedAtIndex = o.CreatedAt, o.ModifiedAtIndex
+	return bytes.Equal(encode(l), encode(o))
 }
 
 // intersect restricts l to what o also allows, and reports whether the link still allows anything.

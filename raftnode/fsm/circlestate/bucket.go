@@ -106,6 +106,8 @@ func (s *Space) checkBucket() error {
 	switch {
 	case s.IsService() != (s.Bucket != nil && s.Site != nil):
 		return errors.New("a service, and only a service, is both a bucket and a site")
+	case s.FormerName != "" && CheckName(s.FormerName) != nil:
+		return errInvalidName
 	case s.IsService() && s.IsProtectedBucket():
 		return errors.New("the bucket of a service cannot be protected")
 	}
@@ -176,6 +178,7 @@ func (b *branchDiff) mergeBucket(source, target Space) {
 	}
 	settings := Bucket{IsProtected: source.IsProtectedBucket() || concurrent && target.IsProtectedBucket()}
 	b.addCommand(Command{SetBucket: &SetBucket{Space: target.ID, Bucket: settings, BranchHistory: changes}})
+	b.notifyIf(concurrent && source.IsProtectedBucket() != target.IsProtectedBucket(), MergeConflict, target.OwnerID, target.Name)
 }
 
 // BranchNeedsUpgrade reports whether the diverged circle state source has buckets that target cannot
@@ -184,12 +187,11 @@ func BranchNeedsUpgrade(source, target View) bool {
 	return target.FormatLevel() < BucketMinFormatLevel && slices.ContainsFunc(source.Spaces(), func(s Space) bool { return s.Bucket != nil })
 }
 
-// mergeConcurrentServices returns the target's settings of a service that both sides have changed.
-// If the client secrets differ, either one may have been replaced because it leaked, so neither
-// stays valid.
-func mergeConcurrentServices(source, target *Service) *Service {
-	if source == nil || target == nil || source.ClientSecretHash == target.ClientSecretHash {
-		return target
+// formerNameAfterRenaming returns the FormerName that the space has after a merge has given it the
+// given name.
+func (s Space) formerNameAfterRenaming(name string) string {
+	if s.Bucket != nil && s.FormerName == "" && name != s.Name {
+		return s.Name
 	}
-	return &Service{RedirectURIs: target.RedirectURIs}
+	return s.FormerName
 }

@@ -150,12 +150,12 @@ func TestCheckBucketName(t *testing.T) {
 	}
 }
 
-func TestMergeConcurrentServices_RevokesDifferingSecrets(t *testing.T) {
+func TestStricterService_RevokesDifferingSecrets(t *testing.T) {
 	old, replaced := &Service{ClientSecretHash: [32]byte{1}}, &Service{ClientSecretHash: [32]byte{2}}
-	if got := mergeConcurrentServices(replaced, old); got.ClientSecretHash != [32]byte{} {
+	if got := stricterService(replaced, old); got.ClientSecretHash != [32]byte{} {
 		t.Errorf("differing secrets became %x", got.ClientSecretHash)
 	}
-	if got := mergeConcurrentServices(old, old); got.ClientSecretHash != old.ClientSecretHash {
+	if got := stricterService(old, old); got.ClientSecretHash != old.ClientSecretHash {
 		t.Errorf("an unchanged secret became %x", got.ClientSecretHash)
 	}
 }

@@ -76,11 +76,24 @@ func (t *txn) recordChange(key []byte, b *BranchHistory) ResultCode {
 		history = slices.DeleteFunc(history, func(m uint64) bool { return slices.Contains(b.ChangeIDs, m) })
 		history = append(history, b.ChangeIDs...)
 	}
-	sum := sha256.Sum256(t.cmd.ID[:])
-	history = append(history, binary.BigEndian.Uint64(sum[:]))
-	t.put(key, history[max(0, len(history)-maxHistoryLen):])
+	t.appendChange(key, history)
 	return Done
 }
+
+// appendChange stores history under key, followed by the current command.
+func (t *txn) appendChange(key []byte, history ChangeHistory) {
+	history = append(history, changeID(t.cmd.ID))
+	t.put(key, history[max(0, len(history)-maxHistoryLen):])
+}
+
+func changeID(commandID [16]byte) uint64 {
+	sum := sha256.Sum256(commandID[:])
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// splitChangeID returns the ID under which [StateMachine.RefoundAsSeparateCircle] records that it
+// dropped a share link. That operation is not a command, so its command ID is zero.
+func splitChangeID() uint64 { return changeID([16]byte{}) }
 
 // hasSeen reports whether the history h contains the last change in the history o, which means that
 // the circle state with h already knows the changes in o.

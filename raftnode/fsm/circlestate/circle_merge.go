@@ -71,6 +71,14 @@ type MergePreview struct {
 	JoiningBoxes     []JoiningBoxPlan `cbor:"7,keyasint,omitempty"`
 	RenamedLogins    []RenamedLogin   `cbor:"8,keyasint,omitempty"`
 	CommonSpaceCount int              `cbor:"9,keyasint,omitempty"`
+	// RenamedSpaces is set only if the joining circle has ThreeWayMergeMinFormatLevel.
+	RenamedSpaces []RenamedSpace `cbor:"10,keyasint,omitempty"`
+}
+
+// RenamedSpace is a space of the joining circle whose name is taken.
+type RenamedSpace struct {
+	ID      ident.ShardID `cbor:"1,keyasint"`
+	NewName string        `cbor:"2,keyasint"`
 }
 
 // JoiningBoxPlan says how a box will be admitted when its circle merges into another. It holds the
@@ -101,6 +109,9 @@ func (p *MergePreview) Check() error {
 	errs := []error{checkCircleID(p.InvitingCircleID), roster.ValidateName(p.InvitingCircleName), checkRenamedLogins(p.RenamedLogins)}
 	for _, name := range slices.Concat(p.InvitingCircleHouses, p.InvitingCircleKeepers) {
 		errs = append(errs, checkText(name))
+	}
+	for _, s := range p.RenamedSpaces {
+		errs = append(errs, CheckName(s.NewName))
 	}
 	return errors.Join(append(errs, checkJoiningBoxPlans(p.JoiningBoxes))...)
 }
@@ -222,7 +233,7 @@ func (v View) PreviewMerge(d MergeBundle, inviter ident.BoxID, maxUsers int) (Me
 		h, _ := w.roster.House(b.House)
 		o.JoiningBoxes = append(o.JoiningBoxes, JoiningBoxPlan{id, was.StatusRevision, b.Name, h.Name})
 	}
-	o.RenamedLogins, o.CommonSpaceCount = w.completedMerge.RenamedLogins, len(w.completedMerge.CommonSpaces)
+	o.RenamedLogins, o.RenamedSpaces, o.CommonSpaceCount = w.completedMerge.RenamedLogins, w.renamedSpaces, len(w.completedMerge.CommonSpaces)
 	return o, Done
 }
 
@@ -262,8 +273,14 @@ func (m *MergeCircle) apply(t *txn) ResultCode {
 // commandsAfterCircleMerge is the variant of [BranchMergeCommands] for a source that is the old
 // state of a circle that was merged into the target. That merge normally carried over everything.
 // If the old circle kept running for a while in the belief that the merge had failed, the commands
-// add the users and spaces that it created in that time.
+// add the users and spaces that it created in that time. After a reunion they also merge the
+// sharing settings, which MergeCircle does not do below format level 4.
 func (b *branchDiff) commandsAfterCircleMerge() []Command {
+	if roster.CommonPrefixLen(b.source.Roster(), b.target.Roster()) > 0 {
+		for _, s := range b.target.Spaces() {
+			b.mergeSharing(s)
+		}
+	}
 	for _, a := range b.source.Accounts() {
 		if _, known := b.target.Account(a.ID); !known && !a.IsRemoved {
 			b.mergeNewAccount(a)

@@ -1,6 +1,7 @@
 package circlestate
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"slices"
@@ -43,9 +44,13 @@ func (t *circleMergeTxn) mergeSpaces() ResultCode {
 
 func (t *circleMergeTxn) mergeSpace(d MergeBundleSpace, owner Account, isPersonal bool) {
 	s, known := t.Space(d.Space.ID)
-	if known {
+	unchanged := encode(s)
+	switch {
+	case known:
 		s = t.combineSpaces(s, d.Space)
-	} else {
+	case t.isThreeWay:
+		s = t.adoptHistories(t.prepareNewSpace(d.Space, isPersonal), isPersonal)
+	default:
 		s = t.prepareNewSpace(d.Space, isPersonal)
 	}
 	if isPersonal && t.addedAccounts[s.OwnerID] && s.OwnerID == owner.ID && s.Name != owner.LoginName {
@@ -54,10 +59,16 @@ func (t *circleMergeTxn) mergeSpace(d MergeBundleSpace, owner Account, isPersona
 		}
 		s.Name = owner.LoginName
 	}
-	t.putSpace(s)
+	if !t.isThreeWay || !bytes.Equal(encode(s), unchanged) { // guessByIndex needs the old ModifiedAtIndex
+		t.putSpace(s)
+	}
 	t.putRaw(spaceNameKey(s.Name), binary.BigEndian.AppendUint64(nil, uint64(s.ID)))
 	t.mergePlacement(s.ID, d.Placement)
-	t.mergeLinks(s.ID, d.ShareLinks)
+	if t.flush(); t.isThreeWay && known {
+		t.forgetLinksDroppedBySplit(d.ShareLinks)
+	} else {
+		t.mergeLinks(s.ID, d.ShareLinks)
+	}
 	t.flush()
 }
 
@@ -71,10 +82,17 @@ func (t *circleMergeTxn) isSpaceNameTaken(name string, except ident.ShardID) boo
 // are taken.
 func (t *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 	t.meta.SpaceCount++
-	if !isPersonal && slices.ContainsFunc(t.bundle.Accounts, func(a Account) bool { return a.PersonalSpace == s.ID && !a.IsRemoved }) {
+	staysRemoved := t.isThreeWay && !t.isActiveAccount(s.OwnerID)
+	if !isPersonal && !staysRemoved && slices.ContainsFunc(t.bundle.Accounts, func(a Account) bool { return a.PersonalSpace == s.ID && !a.IsRemoved }) {
 		s.Name, s.Title, s.IsSharedFolder = AlbumSpaceName(s.ID), cmp.Or(s.Title, s.Name), true // the owner already has another personal space in this circle, so this one becomes a shared folder
 	}
-	s.Name = t.uniqueName(s.Name, func(name string) bool { return t.has(spaceNameKey(name)) })
+	name := t.uniqueName(s.Name, func(name string) bool { return t.has(spaceNameKey(name)) })
+	if name != s.Name && !isPersonal && t.bundle.FormatLevel >= ThreeWayMergeMinFormatLevel {
+		t.renamedSpaces = append(t.renamedSpaces, RenamedSpace{s.ID, name})
+		s.FormerName = s.formerNameAfterRenaming(name)
+		t.logEvent(*FileEvent{Kind: RenamedInMerge, OwnerID: s.OwnerID, FileNames: []string{s.Name + " → " + name}}.ToEvent())
+	}
+	s.Name = name
 	s.Members = slices.DeleteFunc(slices.Clone(s.Members), func(m SpaceMember) bool { return !t.isActiveAccount(m.Account) })
 	if s.Site != nil {
 		site := Site{SiteAudience: s.Site.SiteAudience, Service: s.Site.Service}
@@ -90,9 +108,16 @@ func (t *circleMergeTxn) prepareNewSpace(s Space, isPersonal bool) Space {
 }
 
 // combineSpaces merges this circle's record s of a space with the joining circle's record incoming.
-// The space is soft-deleted only if it is so in both. Members from the joining circle are added,
-// except for users who were in this circle all along and were removed from the space here.
+// From format level 4 on it leaves most of that to mergeCommonRecords. At lower levels, the space is
+// soft-deleted only if it is so in both, and members from the joining circle are added, except for
+// users who were in this circle all along and were removed from the space here.
 func (t *circleMergeTxn) combineSpaces(s, incoming Space) Space {
+	if t.isThreeWay && t.IsPersonalSpace(s) && !t.isActiveAccount(s.OwnerID) {
+		return s
+	}
+	if t.isThreeWay && !t.IsPersonalSpace(s) {
+		return t.restoreMembers(s, incoming)
+	}
 	if s.DeletedAt != 0 && incoming.DeletedAt == 0 {
 		s.DeletedAt = 0
 		t.recordChange(softDeleteHistoryKey(s.ID), nil)
@@ -147,7 +172,7 @@ func (t *circleMergeTxn) mergePlacement(id ident.ShardID, incoming Placement) {
 func (t *circleMergeTxn) mergeLinks(id ident.ShardID, links []ShareLink) {
 	freeSlots := MaxLinksPerSpace - t.countKeys(numberKey(tableShareLinks, uint64(id)))
 	for _, l := range links {
-		if freeSlots == 0 || l.Space != id || t.has(linkHashKey(l.KeyHash)) || t.has(linkHistoryKey(id, l.KeyHash)) {
+		if freeSlots == 0 || l.Space != id || t.has(linkHashKey(l.KeyHash)) || !t.isThreeWay && t.has(linkHistoryKey(id, l.KeyHash)) {
 			continue
 		}
 		l.ModifiedAtIndex = t.logIndex

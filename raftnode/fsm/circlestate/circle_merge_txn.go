@@ -19,6 +19,11 @@ type circleMergeTxn struct {
 	rosterBefore *roster.State
 	bundle       MergeBundle
 	dryRun       bool // preview only; nothing is signed and nothing is stored
+	// isThreeWay is set if the bundle has change histories. The view joining then shows the bundle,
+	// and before shows this circle as it was before the command.
+	isThreeWay      bool
+	joining, before View
+	renamedSpaces   []RenamedSpace
 
 	writeLayer              *kv.Layer
 	flushedWrites           []pendingWrite
@@ -31,7 +36,7 @@ func newCircleMergeTxn(t *txn, d MergeBundle) *circleMergeTxn {
 	layer, layered := kv.NewLayer(t.r), *t
 	layered.r, layered.writes = layer, nil
 	w := &circleMergeTxn{
-		txn: &layered, rosterBefore: t.roster, bundle: d, writeLayer: layer, joiningCircleNamesInUse: map[string]bool{}, addedAccounts: map[ident.AccountID]bool{},
+		txn: &layered, before: t.View, rosterBefore: t.roster, bundle: d, writeLayer: layer, joiningCircleNamesInUse: map[string]bool{}, addedAccounts: map[ident.AccountID]bool{},
 		completedMerge: CompletedMerge{JoinedCircleID: d.JoiningCircleID, JoinedCircleName: d.JoiningCircleName, MergedAt: t.cmd.Time, ReplicaIDFloors: map[ident.ShardID]ident.ReplicaID{}},
 	}
 	for _, a := range d.Accounts {
@@ -58,13 +63,16 @@ func (t *circleMergeTxn) flush() {
 // mergeAll merges all records of the joining circle into this circle, which may have at most
 // maxUsers users afterwards.
 func (t *circleMergeTxn) mergeAll(maxUsers int) ResultCode {
+	if t.isThreeWay = t.bundle.FormatLevel >= ThreeWayMergeMinFormatLevel && !t.dryRun; t.isThreeWay {
+		t.joining = t.bundle.view()
+	}
 	switch {
 	case t.bundle.JoiningCircleID == t.roster.Circle():
 		return AlreadyExists
 	case t.FormatLevel() < max(t.bundle.FormatLevel, 2):
 		return CircleLevelTooLow
 	}
-	for _, step := range []func() ResultCode{t.admitBoxes, t.mergeAccounts, t.mergeSpaces, t.checkConsistency} {
+	for _, step := range []func() ResultCode{t.admitBoxes, t.mergeAccounts, t.mergeSpaces, t.mergeCommonRecords, t.checkConsistency} {
 		if code := step(); code != Done {
 			return code
 		}
@@ -144,7 +152,10 @@ func (t *circleMergeTxn) mergeAccounts() ResultCode {
 		switch {
 		case a.IsRemoved && !known:
 			t.putAccount(a)
-		case a.IsRemoved: // the account was removed only in the joining circle, because the user chose this one after a split, so keep it
+		case a.IsRemoved: // from format level 4 on, mergeCommonRecords decides; lower levels keep the account
+		case t.isThreeWay && old.IsRemoved && !t.survivesRemoval(old, t.before, t.joining):
+		case t.isThreeWay && known && !old.IsRemoved:
+			t.adoptKeeperKey(a, old)
 		case !known || old.IsRemoved:
 			t.addAccount(a, old)
 		default:
@@ -181,9 +192,10 @@ func (t *circleMergeTxn) copyPendingKeeperKey(id ident.AccountID) {
 }
 
 // combineAccounts combines the two accounts of a user who stayed in both circles after a split: a
-// comes from the joining circle and old from this one. A keeper gets the password from the circle
-// that has their box. Any other user gets the password that was changed more often. An app password
-// is kept if both circles have it or if it was created after the split.
+// comes from the joining circle and old from this one. It applies below format level 4. A keeper
+// gets the password from the circle that has their box. Any other user gets the password that was
+// changed more often. An app password is kept if both circles have it or if it was created after
+// the split.
 func (t *circleMergeTxn) combineAccounts(a, old Account) {
 	_, wasKeeperHere := t.rosterBefore.KeeperKey(a.ID)
 	if !wasKeeperHere && (t.isKeeper(a.ID) || a.SessionEpoch > old.SessionEpoch) {

@@ -71,6 +71,11 @@ type Command struct {
 	// The following commands require the circle to be at format level 3 or higher.
 	ReviewCredential *ReviewCredential `cbor:"80,keyasint,omitempty"`
 	SetBucket        *SetBucket        `cbor:"81,keyasint,omitempty"`
+
+	// MergedHistories marks changes of a diverged circle state as merged. The command fails with
+	// VersionConflict if one of the settings has changed since it was generated. A command with this
+	// field needs no payload, and requires ThreeWayMergeMinFormatLevel.
+	MergedHistories []MergedHistory `cbor:"90,keyasint,omitempty"`
 }
 
 // CreateCircle creates the circle with its first membership change, its first account and that
@@ -287,6 +292,7 @@ func (c *Command) payload() (commandPayload, error) {
 	set(c.MarkEvictionNoticeRead != nil, c.MarkEvictionNoticeRead)
 	set(c.ReviewCredential != nil, c.ReviewCredential)
 	set(c.SetBucket != nil, c.SetBucket)
+	set(n == 0 && len(c.MergedHistories) > 0, historiesOnly{})
 	if n != 1 {
 		return nil, ErrUnknownCommand
 	}
@@ -301,7 +307,7 @@ func (c *Command) check() error {
 	if c.ProposerBox.PublicKey() == nil {
 		return fmt.Errorf("circlestate: command by %.80q: %w", c.ProposerBox, ident.ErrInvalidBoxID)
 	}
-	if err := act.check(); err != nil {
+	if err := errors.Join(act.check(), checkHistories(c.MergedHistories, maxMergedHistories)); err != nil {
 		return fmt.Errorf("circlestate: command %T: %w", act, err)
 	}
 	return nil

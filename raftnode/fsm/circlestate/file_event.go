@@ -33,6 +33,14 @@ const (
 	EditConflict FileEventKind = "edit-conflict"
 	// ObjectsSetAside means that recovered objects of a bucket could not take their keys.
 	ObjectsSetAside FileEventKind = "objects-set-aside"
+	// MergeConflict means that both sides of a merge changed the settings of the named files, spaces
+	// or accounts.
+	MergeConflict FileEventKind = "merge-conflict"
+	// DeletedInMerge means that the named spaces are soft-deleted because one side of a merge
+	// deleted them.
+	DeletedInMerge FileEventKind = "merge-deleted"
+	// RenamedInMerge lists the old and new names of buckets, services and sites whose names were taken.
+	RenamedInMerge FileEventKind = "merge-renamed"
 )
 
 const (
@@ -65,7 +73,7 @@ func (e FileEvent) ToEvent() *Event {
 
 // AsFileEvent decodes e as a FileEvent. It returns false for any other type of event.
 func (e Event) AsFileEvent() (r FileEvent, ok bool) {
-	if r.Kind = FileEventKind(e.Type); !slices.Contains([]FileEventKind{TrashPurgedEarly, ConflictCopyCreated, AckedWriteRejected, UnreplicatedWriteLost, EditConflict, ObjectsSetAside}, r.Kind) {
+	if r.Kind = FileEventKind(e.Type); !slices.Contains([]FileEventKind{TrashPurgedEarly, ConflictCopyCreated, AckedWriteRejected, UnreplicatedWriteLost, EditConflict, ObjectsSetAside, MergeConflict, DeletedInMerge, RenamedInMerge}, r.Kind) {
 		return r, false
 	}
 	r.OwnerID = ident.AccountID(e.Attrs["account"])

@@ -57,20 +57,19 @@ func (v View) IsSuccessorOf(earlier View) bool {
 	return roster.CommonPrefixLen(v.Roster(), earlier.Roster()) == earlier.Roster().ChangeCount() && len(BranchMergeCommands(earlier, v, "", false)) == 0
 }
 
-// appPasswordCutoffs returns the times that determine which app passwords of an account were
-// created or removed in a diverged copy of the circle state (the source) that is being merged into
-// the surviving copy (the target). The account is a in the source and t in the target. An app
-// password that only the source has is new if it was created after createdAfter. An app password
-// that only the target has was removed in the source if it was created at or before removedUntil.
-func (b *branchDiff) appPasswordCutoffs(a, t Account) (createdAfter, removedUntil int64) {
+// credentialCutoffs returns the times that decide about a credential without a change history. One
+// that only the source has is new if it was created after createdAfter. One that only the target has
+// was removed in the source if it was created at or before removedUntil. The arguments are the
+// ModifiedAtIndex of the record that holds the credential on each side.
+func (b *branchDiff) credentialCutoffs(sourceIndex, targetIndex uint64) (createdAfter, removedUntil int64) {
 	switch {
 	case b.forkPoint == nil && b.isSourceAutonomous:
 		return b.divergedAt, b.divergedAt
 	case b.forkPoint == nil:
 		return b.divergedAt, math.MinInt64
-	case a.ModifiedAtIndex <= b.forkPoint.lastCommonIndex:
+	case sourceIndex <= b.forkPoint.lastCommonIndex:
 		return math.MaxInt64, math.MinInt64
-	case t.ModifiedAtIndex <= b.forkPoint.lastCommonIndex:
+	case targetIndex <= b.forkPoint.lastCommonIndex:
 		return math.MinInt64, math.MaxInt64
 	}
 	return b.forkPoint.lastCommonEventTime, b.forkPoint.lastCommonEventTime
@@ -110,12 +109,17 @@ func (b *branchDiff) mergeReplicaIDs() {
 // addIfAccepted adds c to the merge commands if a dry run against the circle state that is being
 // merged into succeeds. It reports whether it added c.
 func (b *branchDiff) addIfAccepted(c Command) bool {
-	t := &txn{View: b.target, cmd: c, meta: b.target.readMeta(), roster: b.target.Roster()}
-	t.cmd.ID, t.cmd.ProposerBox, t.cmd.Time = [16]byte{1}, b.mergingBox, 1
-	act, err := c.payload()
-	if err != nil || t.execute(act) != Done {
+	if !b.accepts(c) {
 		return false
 	}
 	b.addCommand(c)
 	return true
+}
+
+// accepts reports whether a dry run of c against the target succeeds.
+func (b *branchDiff) accepts(c Command) bool {
+	t := &txn{View: b.target, cmd: c, meta: b.target.readMeta(), roster: b.target.Roster()}
+	t.cmd.ID, t.cmd.ProposerBox, t.cmd.Time = [16]byte{1}, b.mergingBox, 1
+	act, err := c.payload()
+	return err == nil && t.execute(act) == Done
 }

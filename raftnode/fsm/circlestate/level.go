@@ -26,6 +26,10 @@ func (v View) BoxesBelowLevel(level uint64) []roster.Box {
 // the command's kind and fields. The command must not reach the log of a circle that has a lower
 // level.
 func (c *Command) RequiredLevel() uint64 {
+	if len(c.MergedHistories) > 0 || c.PutSealedValue != nil && c.PutSealedValue.IsReencrypted ||
+		c.UpdatePendingMerge != nil && c.UpdatePendingMerge.Preview != nil && len(c.UpdatePendingMerge.Preview.RenamedSpaces) > 0 {
+		return ThreeWayMergeMinFormatLevel
+	}
 	act, _ := c.payload()
 	switch a := act.(type) {
 	case *CreateCircle:
@@ -95,6 +99,9 @@ func (a *Account) requiredLevel() uint64 {
 }
 
 func (s *Space) requiredLevel() uint64 {
+	if s != nil && s.FormerName != "" {
+		return ThreeWayMergeMinFormatLevel
+	}
 	if s != nil && (s.Bucket != nil || s.IsService()) {
 		return BucketMinFormatLevel
 	}

@@ -21,8 +21,8 @@ const MaxMergeBundleSize = 2 << 20
 const logoutListNamePrefix = "logout"
 
 // MergeBundle holds the records that a circle brings along when it merges into another circle. It
-// does not include passkeys, invites, pending membership changes, the event log or encrypted
-// SealedValue records.
+// does not include invites, pending membership changes, the event log or encrypted SealedValue
+// records. Its passkeys serve only to find those that a user has removed.
 type MergeBundle struct {
 	JoiningCircleID   ident.CircleID `cbor:"1,keyasint"`
 	JoiningCircleName string         `cbor:"2,keyasint"`
@@ -36,6 +36,12 @@ type MergeBundle struct {
 	PurgedSpaces      []ident.ShardID                      `cbor:"9,keyasint,omitempty"`
 	CompletedMerges   []CompletedMerge                     `cbor:"10,keyasint,omitempty"`
 	LoggedOutSessions map[ident.BoxID][]byte               `cbor:"11,keyasint,omitempty"`
+
+	// The remaining fields require ThreeWayMergeMinFormatLevel.
+
+	Histories      []MergedHistory   `cbor:"12,keyasint,omitempty"`
+	UserValueNames []string          `cbor:"13,keyasint,omitempty"` // of the users' sealed values
+	StayingUsers   []ident.AccountID `cbor:"14,keyasint,omitempty"` // who chose this side after a split
 }
 
 // MergeBundleBox is an active box of the joining circle, with the roster change of kind
@@ -74,7 +80,9 @@ func (v View) MergeBundle() MergeBundle {
 		}
 	}
 	for _, a := range v.Accounts() {
-		a.Passkeys = nil // passkeys are bound to this circle's DNS name, which the merge gives up
+		if d.FormatLevel < ThreeWayMergeMinFormatLevel {
+			a.Passkeys = nil // passkeys are bound to this circle's DNS name, which the merge gives up
+		}
 		for i, p := range a.AppPasswords {
 			a.AppPasswords[i] = v.withExposure(a.ID, p)
 		}
@@ -86,6 +94,9 @@ func (v View) MergeBundle() MergeBundle {
 	for _, s := range v.Spaces() {
 		p, _ := v.Placement(s.ID)
 		d.Spaces = append(d.Spaces, MergeBundleSpace{s, p, v.ShareLinks(s.ID)})
+	}
+	if d.FormatLevel >= ThreeWayMergeMinFormatLevel {
+		d.addHistories(v)
 	}
 	return d
 }
@@ -128,7 +139,16 @@ func (mb *MergeBundle) check() error {
 	if len(mb.Boxes) == 0 || len(mb.Boxes) > roster.MaxActiveBoxes || mb.NextReplicaID > maxBundleReplicaID {
 		return errOutOfBounds
 	}
-	errs := []error{checkCircleID(mb.JoiningCircleID), roster.ValidateName(mb.JoiningCircleName)}
+	errs := []error{checkCircleID(mb.JoiningCircleID), roster.ValidateName(mb.JoiningCircleName), checkHistories(mb.Histories, MaxMergeBundleSize)}
+	if mb.FormatLevel < ThreeWayMergeMinFormatLevel && mb.usesLevel4() {
+		errs = append(errs, errors.New("a field needs a higher format level")) // a box of that level could not decode the bundle
+	}
+	for _, name := range mb.UserValueNames {
+		errs = append(errs, CheckSealedName(name))
+	}
+	for _, id := range mb.StayingUsers {
+		errs = append(errs, checkHexID(string(id)))
+	}
 	for _, b := range mb.Boxes {
 		_, err := b.RosterChange.MergeAdmitBody()
 		errs = append(errs, err, b.Settings.check())
@@ -149,6 +169,10 @@ func (mb *MergeBundle) check() error {
 		errs = append(errs, errors.New("invalid ID of a purged space"))
 	}
 	return errors.Join(errs...)
+}
+
+func (mb *MergeBundle) usesLevel4() bool {
+	return len(mb.Histories)+len(mb.UserValueNames)+len(mb.StayingUsers) > 0 || slices.ContainsFunc(mb.Spaces, func(s MergeBundleSpace) bool { return s.Space.FormerName != "" })
 }
 
 func (s *MergeBundleSpace) check() error {

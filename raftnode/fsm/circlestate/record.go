@@ -116,6 +116,9 @@ type Space struct {
 	// Bucket is nil unless the space was created as a bucket or a service. It requires
 	// BucketMinFormatLevel.
 	Bucket *Bucket `cbor:"14,keyasint,omitempty"`
+	// FormerName is the name that a bucket or a service had until a merge found it taken. Programs
+	// that were set up with that name can still use it. It requires ThreeWayMergeMinFormatLevel.
+	FormerName string `cbor:"15,keyasint,omitempty"`
 }
 
 // SpaceSpec describes a space to create, with its initial replicas. Their IDs count from 1.

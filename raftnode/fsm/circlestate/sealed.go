@@ -45,6 +45,9 @@ type PutSealedValue struct {
 	Value       []byte `cbor:"2,keyasint"`
 	Conditional bool   `cbor:"3,keyasint,omitempty"`
 	IfVersion   uint64 `cbor:"4,keyasint,omitempty"`
+	// IsReencrypted says that only the encryption of the value changes, which a merge does not count
+	// as a change. It requires ThreeWayMergeMinFormatLevel.
+	IsReencrypted bool `cbor:"5,keyasint,omitempty"`
 }
 
 // DropSealedValue deletes the value with the given name and all values below that name. It is not an

@@ -119,7 +119,7 @@ func (t *txn) execute(act commandPayload) ResultCode {
 	if t.isFrozenFor(act) {
 		return FrozenForMerge
 	}
-	return act.apply(t)
+	return t.applyWithHistories(&t.cmd, act)
 }
 
 func (t *txn) isActiveBox(b ident.BoxID) bool { return t.roster != nil && t.roster.IsActive(b) }

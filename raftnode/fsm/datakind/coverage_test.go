@@ -24,14 +24,14 @@ func storage() map[*datakind.Kind]string {
 			redhen:language redhen:checklist redhen:card redhen:dismissed redhen:activity-read redhen:bursts-dismissed redhen:app`,
 		datakind.PhotoDetails: `redhen:taken redhen:caption redhen:albums redhen:location redhen:rotation redhen:visibility
 			redhen:brought redhen:star redhen:imported-visibility redhen:guessed-date redhen:folder redhen:report`,
-		datakind.Versions:  `catalog.Versions catalog.NodeHistory`,
+		datakind.Versions:  `catalog.Versions catalog.NodeHistory catalog.PropVersions`,
 		datakind.Trash:     `catalog.Trash catalog.PurgeQueue`,
 		datakind.Calendars: `redhen:ancestors`,
 		datakind.Albums: `circlestate.Spaces circlestate.SpaceNames circlestate.PurgedSpaces Space.ID Space.Name Space.Title Space.OwnerID
 			Space.CreatedAt Space.DeletedAt Space.Members SpaceMember.Account SpaceMember.Permission Space.IsSharedFolder Space.Selection
 			redhen:shared: redhen:guest redhen:from`,
 		datakind.Sites:         `Space.Site Site.SiteAudience redhen:published redhen:origin redhen:underscore redhen:replaced`,
-		datakind.Buckets:       `catalog.Objects catalog.ObjectIndex Space.Bucket`,
+		datakind.Buckets:       `catalog.Objects catalog.ObjectIndex Space.Bucket Space.FormerName`,
 		datakind.BucketHistory: `catalog.ObjectHistory Bucket.IsProtected`,
 		datakind.Services:      `Site.Service Service.RedirectURIs`,
 		datakind.Accounts: `circlestate.Accounts circlestate.AccountNames Account.ID Account.LoginName Account.FullName Account.InvitedBy

@@ -31,7 +31,7 @@ func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID
 	if err = errors.Join(err, rep.StateStore.Flush()); err != nil || rep.Shard == ident.CircleShard {
 		return err
 	}
-	return b.journalChangesMissingAtPeer(rep, b.newBranchMergeConfig(branch, b.CircleInfo.ViewCircleState))
+	return b.journalChangesMissingAtPeer(rep, b.newBranchMergeConfig(rep.Shard, branch, b.CircleInfo.ViewCircleState))
 }
 
 // journalChangesMissingAtPeer compares replica r with the copy of the space's state that was
@@ -60,7 +60,7 @@ func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer c
 // theirs lacks, and saves them to the journal of pending writes, to be proposed to raft. id is the
 // branch's replica ID. The result is true once all of the branch's changes are committed in theirs.
 func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, branch, theirs *kv.Store) (done bool, _ error) {
-	importer := b.newBranchMergeConfig(id, b.CircleInfo.ViewCircleState)
+	importer := b.newBranchMergeConfig(shard, id, b.CircleInfo.ViewCircleState)
 	ws, err := nextMissingWritesBatch(branch, theirs, importer, b.OutboxForSpace(shard).PendingIDs())
 	if err != nil {
 		return false, err
@@ -99,9 +99,12 @@ func nextMissingWritesBatch(mine, theirs *kv.Store, importer catalog.BranchMerge
 // state (a branch) back. The names of houses come from the circle state that view provides. The IDs
 // of the generated writes use the branch's replica ID as their Incarnation field. They cannot
 // collide with the IDs of ordinary writes, whose Incarnation is never that small.
-func (b Recoverer) newBranchMergeConfig(branch ident.ReplicaID, view func(func(circlestate.View) error) error) catalog.BranchMergeConfig {
+func (b Recoverer) newBranchMergeConfig(shard ident.ShardID, branch ident.ReplicaID, view func(func(circlestate.View) error) error) catalog.BranchMergeConfig {
 	names := map[ident.BoxID]string{}
+	isProtected := true
 	_ = view(func(v circlestate.View) error { // the names are only for display, so continue without them
+		s, known := v.Space(shard)
+		isProtected = !known || s.IsProtectedBucket()
 		r := v.Roster()
 		for _, box := range r.AllBoxes() {
 			h, _ := r.House(box.House)
@@ -109,7 +112,7 @@ func (b Recoverer) newBranchMergeConfig(branch ident.ReplicaID, view func(func(c
 		}
 		return nil
 	})
-	return catalog.BranchMergeConfig{Box: b.Box, Incarnation: uint64(branch), Now: b.Now().UnixMilli(), HouseNameOf: func(box ident.BoxID) string {
+	return catalog.BranchMergeConfig{Box: b.Box, Incarnation: uint64(branch), Now: b.Now().UnixMilli(), IsProtectedBucket: isProtected, HouseNameOf: func(box ident.BoxID) string {
 		return cmp.Or(names[box], names[b.Box])
 	}}
 }

@@ -186,7 +186,7 @@ func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	if !replicadir.FileExists(b.ShardPath(r.Shard, statedir.SuffixPeerState)) {
 		return
 	}
-	importer := b.newBranchMergeConfig(r.ID, func(fn func(circlestate.View) error) error {
+	importer := b.newBranchMergeConfig(r.Shard, r.ID, func(fn func(circlestate.View) error) error {
 		return viewStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState), func(r kv.Reader) error { return fn(b.Applier.CircleStateMachine.View(r)) })
 	})
 	if err := b.journalChangesMissingAtPeer(r, importer); err != nil {

@@ -21,6 +21,10 @@ const (
 	minRandomLen, maxRandomLen = 16, 64 // of a run ID and of a secret
 )
 
+// mergeTakeoverDelay is how long a runner waits for a merge that is replacing the objects of its
+// service. It ends the wait if the merging box is lost.
+const mergeTakeoverDelay = time.Hour
+
 var errInvalidRequest = errors.New("invalid lease request")
 
 // Agent acts on the lease for one connected runner. Calls of Handle must not overlap. The other
@@ -108,7 +112,7 @@ func (a *Agent) acquire(ctx context.Context, etag string) (bool, error) {
 		return a.renew(ctx, etag)
 	}
 	a.yieldUntil = time.Time{}
-	if a.seen.record(current.Version, time.Now()) < TakeoverDelay {
+	if age := a.seen.record(current.Version, time.Now()); age < TakeoverDelay || current.IsMergeLease() && age < mergeTakeoverDelay {
 		return false, nil
 	}
 	return a.putIf(ctx, catalog.ObjectCondition{Version: current.Version}, etag)
