@@ -55,6 +55,8 @@ func TestInherit_CardPasswordLetsAnHeirTakeOver(t *testing.T) {
 				mill.Start()
 				time.Sleep(time.Minute)
 				form, own, password := mill.NewBrowser().Get("/login").Click("@survivor.link"), []string(nil), cardPassword
+				form.WantText("@brief.away")
+				mill.NewBrowser().Get("/forgot").WantText("redhen takeover --inherit")
 				if heir == "robin" {
 					password = appliancetest.PasswordFor(heir)
 					own = []string{"login", " Robin ", "password", password}

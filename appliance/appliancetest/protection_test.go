@@ -317,7 +317,7 @@ func TestStorage_ErasesProtectedContentOnlyWithPassword(t *testing.T) {
 		browser.PostForm("/removed/anna/restore", "node", nodes[0][1], "node", nodes[1][1]).WantStatus(200).WantText("@several.undone|n=2", "edited")
 		browser.Get("/removed/anna/selected").WantStatus(200).WantText("@several.none")
 		e.send("DELETE", "/dav/anna/new", nil).WantStatus(204)
-		confirm("/removed/anna/selected?node="+nodes[1][1]+"&node="+nodes[2][1]).WantStatus(200).WantText("@forgood.hidden|n=2", "@removed.empty")
+		confirm("/removed/anna/selected?node="+nodes[1][1]+"&node="+nodes[2][1]).WantStatus(200).WantText("@forgood.hidden|n=2", "@removed.hidden|n=2").WantNo("@removed.empty")
 		put("last", 507)
 		e.send("GET", "/dav/anna/newer", nil).WantStatus(200)
 	})

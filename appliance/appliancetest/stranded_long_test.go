@@ -25,13 +25,15 @@ func TestStrandedWrites_AreShownUntilTheOwnerDismissesThem(t *testing.T) {
 		}
 		oak.MustWrite("zoe", "/video.bin", video)
 		time.Sleep(20 * time.Second)
-		oak.LoggedInBrowser("zoe").Get("/circle").WantText("@backlog.full|houses=Mill Lane")
+		oak.LoggedInBrowser("zoe").Get("/circle").WantText("@backlog.full|houses=Mill Lane", "@calm.last.some", "@go.disk.ask").WantNo(`href="/box/disk"`)
+		oak.LoggedInBrowser("zoe").Get("/storage").WantText("The other houses")
 
 		oak.Destroy()
 		time.Sleep(time.Minute)
 		mill.Crash()
 		mill.Start()
 		time.Sleep(time.Minute)
+		mill.LoggedInBrowser("zoe").Get("/").Click("@home.do.lost").WantText("@stranded.text")
 		mill.LoggedInBrowser("bert").Get("/circle/takeover").WantText("@backlog.offline.one")
 		if err := mill.Circle().TakeOver(context.Background(), []string{"Oak Street"}, "bert", appliancetest.PasswordFor("bert")); err != nil {
 			t.Error(err)

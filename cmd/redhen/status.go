@@ -33,7 +33,12 @@ func (a *app) statusCommand() *cobra.Command {
 			if err != nil {
 				return a.explainMissingStatusReport(cmd.Context(), err)
 			}
-			err = a.printResult(r, func(w io.Writer) { printStatusReport(w, r) })
+			err = a.printResult(r, func(w io.Writer) {
+				printStatusReport(w, r)
+				if t, err := a.apiClient().Traffic(cmd.Context()); err == nil && t.CapBytes > 0 { // an older box has no cap
+					printSection(w, "Traffic cap:", t.Message)
+				}
+			})
 			if err == nil && check && r.SafetyVerdict != status.VerdictSafe {
 				return &api.Error{Code: "not-safe", Message: r.SummaryText}
 			}

@@ -16,6 +16,11 @@ import (
 const (
 	// NoticeThreshold is the largest number of files that a burst can change without a notice.
 	NoticeThreshold = 500
+	// minNoticeFiles is the smallest burst that can raise a notice; see [Burst.isSuspicious].
+	minNoticeFiles = 20
+	// trashWatchPeriod is how long after a burst a space is checked even if its tree stays the same,
+	// because emptying the trash does not change the tree.
+	trashWatchPeriod = time.Hour
 	// noticePeriod is how long a notice lasts if nobody dismisses it.
 	noticePeriod = 14 * 24 * time.Hour
 	// dismissedProp is a property of a space's root. It holds the date, in Unix milliseconds, up to
@@ -29,10 +34,18 @@ const (
 
 // Burst is a run of overwrites, renames and deletions without a pause of five minutes.
 type Burst struct {
-	Start     time.Time `json:"start"`
-	End       time.Time `json:"end"`
-	FileCount int       `json:"files"`
-	IsRewind  bool      `json:"isRewind"` // an earlier rewind made the changes
+	Start       time.Time `json:"start"`
+	End         time.Time `json:"end"`
+	FileCount   int       `json:"files"`
+	IsRewind    bool      `json:"isRewind"` // an earlier rewind made the changes
+	Folder      string    `json:"-"`        // the deepest folder that has all changes; "" is the root
+	hiddenCount int       // how many of the files were emptied from the trash
+}
+
+// isSuspicious reports whether the burst calls for a notice in a space that now has spaceFiles
+// files: it is large, it hit a third of the space, or its files were also emptied from the trash.
+func (b Burst) isSuspicious(spaceFiles int64) bool {
+	return b.FileCount > NoticeThreshold || b.FileCount >= minNoticeFiles && 3*int64(b.FileCount) >= spaceFiles || b.hiddenCount >= minNoticeFiles
 }
 
 // Before returns the time to which a rewind must go to undo the burst.
@@ -51,12 +64,12 @@ func (sp Space) burstsSince(ctx context.Context, folder string, since time.Time)
 	found, err := sp.store.Bursts(ctx, q)
 	list := []Burst{}
 	for _, b := range found {
-		list = append(list, Burst{time.UnixMilli(b.Start), time.UnixMilli(b.End), b.FileCount, b.IsRewind})
+		list = append(list, Burst{time.UnixMilli(b.Start), time.UnixMilli(b.End), b.FileCount, b.IsRewind, b.Folder, b.HiddenCount})
 	}
 	return list, space.MapStoreError(err)
 }
 
-// Notice reports the earliest burst of more than [NoticeThreshold] files that nobody has dismissed.
+// Notice reports the earliest suspicious burst that nobody has dismissed.
 type Notice struct {
 	Space circlestate.Space
 	Burst
@@ -65,7 +78,7 @@ type Notice struct {
 // burstWatch caches the notice of one space. Service.mu guards it.
 type burstWatch struct {
 	burst     Burst          // zero if there is no notice
-	digest    catalog.Digest // of the root, when burst was found
+	digest    catalog.Digest // of the root, when burst was found; zero forces the next check
 	checkedAt time.Time      // when the last check started
 	pause     time.Duration  // least time from checkedAt to the next check
 }
@@ -143,10 +156,18 @@ func (sp Space) check(ctx context.Context, w *burstWatch) {
 	if err != nil {
 		return
 	}
+	stats, err := sp.store.Stats(ctx)
+	if err != nil {
+		return
+	}
 	w.digest, w.burst = root.SubtreeDigest, Burst{}
 	for _, b := range bursts {
-		if b.FileCount > NoticeThreshold && !b.IsRewind && now.Sub(b.End) < noticePeriod {
+		switch age := now.Sub(b.End); {
+		case b.IsRewind || age >= noticePeriod:
+		case b.isSuspicious(stats.FileCount):
 			w.burst = b
+		case b.FileCount >= minNoticeFiles && age < trashWatchPeriod:
+			w.digest = catalog.Digest{}
 		}
 	}
 }
@@ -159,11 +180,12 @@ func (sp Space) Dismiss(ctx context.Context) error {
 // dismissIfUndone ends the notice about a burst that a rewind has undone. Below format level 4, the
 // writes of the rewind itself look like a burst too.
 func (sp Space) dismissIfUndone(ctx context.Context, r Result) {
-	if r.Request.Path != "/" && r.Restored.Count+r.Reverted.Count+r.Moved.Count+r.Removed.Count <= NoticeThreshold {
+	if r.Request.Path != "/" && r.ChangeCount < minNoticeFiles {
 		return
 	}
 	var w burstWatch
-	if sp.check(ctx, &w); w.burst.End.After(r.Request.To) {
+	sp.check(ctx, &w)
+	if w.burst.End.After(r.Request.To) && (r.Request.Path == "/" || r.ChangeCount >= min(w.burst.FileCount, NoticeThreshold+1)) {
 		_ = sp.dismissUntil(ctx, r.Undo.PreviewedAt) // the rewind has succeeded, and the user can still dismiss the notice
 	}
 }

@@ -38,6 +38,7 @@ type Store interface {
 	space.Store
 	PlanRewind(ctx context.Context, q catalog.RewindRequest, withSteps bool) (catalog.RewindPlan, error)
 	Bursts(ctx context.Context, q catalog.RewindRequest) ([]catalog.Burst, error)
+	Stats(ctx context.Context) (catalog.Stats, error)
 }
 
 // Config holds the dependencies of a [Service]. All fields are required.
@@ -132,6 +133,8 @@ type Result struct {
 	Preview
 	// Undo is the rewind that undoes this one.
 	Undo Request `json:"undo,omitzero"`
+	// ChangeCount is the number of planned changes, less the items whose writes were rejected.
+	ChangeCount int `json:"-"`
 }
 
 // query returns the catalog's request for a folder and a time.
@@ -202,7 +205,9 @@ func (sp Space) Rewind(ctx context.Context, r Request, progress func(done, total
 	}
 	res.Undo = res.Request
 	res.Undo.To = sp.service.endMillisecond()
+	total := res.Restored.Count + res.Reverted.Count + res.Moved.Count + res.Updated.Count + res.Removed.Count + res.Skipped.Count
 	err = sp.applySteps(ctx, steps, &res.Skipped, progress)
+	res.ChangeCount = max(total-res.Skipped.Count, 0)
 	res.Undo.PreviewedAt = sp.service.endMillisecond()
 	if err == nil {
 		sp.dismissIfUndone(ctx, res)

@@ -244,6 +244,7 @@ func (s *Renderer) templateFuncs(w *i18n.Translator) template.FuncMap {
 		"picture": w.PairingPictureName,
 		"field":   func(f *Form, name string, options ...string) (Field, error) { return newField(w, f, name, options...) },
 		"bytes":   w.FormatBytes,
+		"nobreak": JoinSizeUnits,
 		"lead":    remedyLinkFor,
 		"link":    func(url, label string) link { return link{url, label} },
 		"split":   strings.SplitAfter,

@@ -1,5 +1,7 @@
 package page
 
+import "regexp"
+
 // maxPlausibleFreeBytes exceeds the size of any disk.
 const maxPlausibleFreeBytes = 1 << 56
 
@@ -24,3 +26,8 @@ func NewStorageBar(usedBytes, totalBytes int64, text string) StorageBar {
 
 // IsNearlyFull reports whether less than a tenth of the storage is free.
 func (b StorageBar) IsNearlyFull() bool { return b.UsedBytes > b.TotalBytes-b.TotalBytes/10 }
+
+var sizePattern = regexp.MustCompile(`(\d) ([kMGTP]B)\b`)
+
+// JoinSizeUnits puts a no-break space between each size in text and its unit.
+func JoinSizeUnits(text string) string { return sizePattern.ReplaceAllString(text, "$1\u00a0$2") }

@@ -17,7 +17,41 @@ type circleStatusPanel struct {
 	HasIndirectlyReachedHouse bool // some house is not reachable directly
 	ActionCards               []actionCard
 	Backups                   []backupRow
-	ShownFaults               []status.Fault
+	ShownFaults               []faultCard
+}
+
+// faultCard is a fault on the circle page.
+type faultCard struct {
+	status.Fault
+	// NeedsOtherKeeper means that a larger disk would help, but that the user cannot set it up here.
+	NeedsOtherKeeper bool
+}
+
+// needsOtherKeeper reports whether f is about the disk of a box other than this one, or of a box
+// that the user does not keep.
+func needsOtherKeeper(r status.Report, f status.Fault, keepsThisBox bool) bool {
+	switch f.Code {
+	case status.CodeDiskFull, status.CodeDiskNearlyFull, status.CodeBetterDiskAvailable:
+		return !keepsThisBox
+	case status.CodeNoSpaceForSecondCopy, status.CodeNoSpaceForCopy:
+		return !keepsThisBox || !slices.ContainsFunc(r.Spaces, func(s status.Space) bool {
+			return slices.Contains(f.AffectedSpaces, s.Name) && slices.Contains(s.FullHouses, r.House)
+		})
+	}
+	return false
+}
+
+// actionShowMissing is the action of a summary whose button leads straight to /circle/missing.
+const actionShowMissing status.SuggestedAction = "see-missing"
+
+// withDirectAction returns s with actionShowMissing if the user's only loss is stranded writes.
+func (q *request) withDirectAction(r status.Report, s status.Summary) status.Summary {
+	stranded, _ := r.StrandedSpacesOf(q.UserSession.Account)
+	isOtherLoss := func(f status.Fault) bool { return s.LinksToFault(f) && f.Code != status.CodeWritesStranded }
+	if s.Action == status.ActionShowLostFiles && len(stranded) > 0 && !slices.ContainsFunc(r.Faults, isOtherLoss) {
+		s.Action = actionShowMissing
+	}
+	return s
 }
 
 // eventLogDay holds the event log lines of one day.
@@ -46,7 +80,11 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 		return nil
 	}
 	s := &circleStatusPanel{Report: r, Summary: r.SummaryFor(q.Translator, q.UserSession.LoginName, q.IsKeeper()), Diagram: diagram.RenderCircle(r, q.Translator)}
-	s.ActionCards, s.ShownFaults = q.cardsAndFaults(r)
+	cards, faults := q.cardsAndFaults(r)
+	s.Summary, s.ActionCards = q.withDirectAction(r, s.Summary), cards
+	for _, f := range faults {
+		s.ShownFaults = append(s.ShownFaults, faultCard{f, needsOtherKeeper(r, f, q.IsKeeperOfThisBox())})
+	}
 	s.Backups = q.listBackups(r, func(status.Space) bool { return true })
 	s.HasIndirectlyReachedHouse = slices.ContainsFunc(r.Houses, func(h status.House) bool {
 		return h.Connection.Kind == status.ConnRelayed || h.Connection.Kind == status.ConnOffline

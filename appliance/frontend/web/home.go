@@ -99,7 +99,7 @@ func (q *request) loadHomeStatus() homeStatus {
 		}
 		cards = append(cards, d)
 	}
-	return homeStatus{summary, cards, q.lacksRemoteAccess() && !q.isOutOfCircle(), q.IsKeeper()}
+	return homeStatus{q.withDirectAction(r, summary), cards, q.lacksRemoteAccess() && !q.isOutOfCircle(), q.IsKeeper()}
 }
 
 // renderHome renders the home page, which is the Photos tab. If photos is nil, it loads them,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/appliance/system/firstboot"
 )
 
@@ -24,7 +25,8 @@ type Inheritor interface {
 // inheritBody is the template data of the page on which a person inherits the only surviving box.
 type inheritBody struct {
 	KeeperLogin, LostHouses string
-	HasCardPassword         bool // the SD card has a new password, so the box shows no code
+	Previews                []status.RemovalPreview // what would be lost, as in an ordinary takeover
+	HasCardPassword         bool                    // the SD card has a new password, so the box shows no code
 }
 
 func (q *request) canInherit() bool { return q.cfg.Inheritor != nil && q.cfg.Inheritor.CanInherit() }
@@ -47,6 +49,13 @@ func (q *request) renderInherit(f *page.Form) error {
 	body, err := q.newInheritBody()
 	if err != nil {
 		return err
+	}
+	r, err := q.cfg.StatusReporter.Report(q.R.Context())
+	if err != nil {
+		return err
+	}
+	if body.Previews = r.PreviewOfflineHouses(q.Translator); len(body.Previews) == 0 { // the lost boxes are in this house
+		body.Previews = []status.RemovalPreview{{DataLossText: r.DescribeWritesAtRiskInTakeover(q.Translator)}}
 	}
 	return q.Render("survivor", page.Page{Title: q.Translate("survivor.title"), Form: f, Body: body})
 }

@@ -320,7 +320,7 @@ func findLowDiskSpace(full bool) func(*ruleContext) []finding {
 		if d.Total == 0 || full != isFull || !isFull && !isLow {
 			return nil
 		}
-		f := s.boxFinding(s.LocalBoxID, "free", s.Translator.FormatBytes(d.Free), "total", s.Translator.FormatBytes(d.Total), "reserve", s.Translator.FormatBytes(facts.DiskReserveBytes))
+		f := s.boxFinding(s.LocalBoxID, "free", s.Translator.FormatBytes(max(d.Free-facts.DiskReserveBytes, 0)))
 		if slices.ContainsFunc(s.Circle.Boxes, facts.Box.BlocksEarlyPurge) {
 			f.messageVariant = "old"
 		} else if owners := s.describeRetainedData(); owners != "" {

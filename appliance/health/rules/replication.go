@@ -47,6 +47,7 @@ func (fi *factIndex) buildReplication(sp status.Space, houses []status.House, hi
 		k.LostFileCount, k.OnlyPhotosLost = len(paths), len(paths) > 0 && !slices.ContainsFunc(paths, isNotImage)
 	}
 	here := fi.shardStatus(f.LocalBoxID, sp.ID)
+	k.LocalCopyIncomplete = here.HasMissingChunks
 	k.CatalogDamaged = status.IsCatalogLossRecord(here.QuarantinedJournalName) || len(f.Circle.Boxes) == 1 && here.Failure() == raftnode.FailureStateCorrupt
 	return k
 }

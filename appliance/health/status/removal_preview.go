@@ -165,11 +165,21 @@ func (r Report) UpToDateUntil() (until time.Time) {
 }
 
 // DescribeWritesAtRiskInTakeover returns a warning for a user who is about to continue the circle without the
-// offline houses. It gives the time after which writes made at those houses may be missing.
+// offline houses. It gives the time after which writes made at those houses may be missing, and
+// names the spaces whose files this box has only in part.
 func (r Report) DescribeWritesAtRiskInTakeover(tr *i18n.Translator) string {
-	until := r.UpToDateUntil()
-	if until.IsZero() {
-		return tr.Translate("brief.gap.unknown")
+	text := tr.Translate("brief.gap.unknown")
+	if until := r.UpToDateUntil(); !until.IsZero() {
+		text = tr.Translate("brief.gap", "since", tr.FormatRelativeTime(until, r.Time))
 	}
-	return tr.Translate("brief.gap", "since", tr.FormatRelativeTime(until, r.Time))
+	var incomplete []Space
+	for _, k := range r.Replication {
+		if sp, ok := r.SpaceByName(k.Name); ok && k.LocalCopyIncomplete {
+			incomplete = append(incomplete, sp)
+		}
+	}
+	if len(incomplete) > 0 {
+		text = tr.Translate("brief.incomplete", "spaces", ListSpaceTitles(tr, incomplete)) + " " + text
+	}
+	return text
 }

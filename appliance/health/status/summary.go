@@ -105,6 +105,7 @@ type Replication struct {
 	// recently. A reachable house may then lack writes that other houses acknowledged.
 	UnconfirmedByLeader bool
 	LocalDiskFull       bool // this box's disk is full, so it accepts no more files
+	LocalCopyIncomplete bool // this box has a replica that lacks file content
 	// SingleHouse is set if the circle has no other house. ReaderIsKeeper is set if the reader of
 	// the summary is a keeper and can therefore invite a box.
 	SingleHouse, ReaderIsKeeper bool
@@ -229,10 +230,14 @@ func (r Replication) baseSummary(tr *i18n.Translator, subject string) Summary {
 		c.Action = ActionRescueLastCopy
 		return c
 	case r.SoleHolderHouse != "" || r.NoSecondHouseFits && n == 1 && r.WantedCopies > 1:
+		key := "calm.last"
 		if r.SoleHolderHouse == "" {
+			if len(s.formerlyComplete) > 0 { // the full houses may still have the older files
+				key = "calm.last.some"
+			}
 			r.SoleHolderHouse = s.complete[0].House
 		}
-		c := line(LevelCritical, "calm.last", "house", r.SoleHolderHouse)
+		c := line(LevelCritical, key, "house", r.SoleHolderHouse)
 		c.Action = ActionRescueLastCopy
 		return c
 	case r.NoSecondHouseFits && n == 0:

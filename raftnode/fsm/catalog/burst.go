@@ -21,6 +21,9 @@ type Burst struct {
 	End       int64 `cbor:"2,keyasint"`
 	FileCount int   `cbor:"3,keyasint"`
 	IsRewind  bool  `cbor:"4,keyasint,omitempty"` // a rewind made the changes; known from format level 4 on
+	// HiddenCount is how many of the files were deleted and then emptied from the trash.
+	HiddenCount int    `cbor:"5,keyasint,omitempty"`
+	Folder      string `cbor:"6,keyasint,omitempty"` // the deepest folder that has all changes; "" is the root
 }
 
 // burstEvent is one change that counts towards a burst.
@@ -29,6 +32,8 @@ type burstEvent struct {
 	date      int64
 	fileCount int32
 	isRewind  bool
+	isHidden  bool
+	folder    string
 }
 
 // Bursts returns the newest and the largest bursts in the folder q.Path after q.Time, newest first.
@@ -38,9 +43,10 @@ func (v View) Bursts(q RewindRequest, now Clock) ([]Burst, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := burstFinder{View: v, request: q, now: now, isInFolder: map[NodeID]bool{RootNodeID: false}}
+	f := burstFinder{View: v, request: q, now: now, isInFolder: map[NodeID]bool{RootNodeID: false}, paths: map[NodeID]string{RootNodeID: ""}}
 	f.isInFolder[folder.Node] = true
 	f.findRewoundFiles()
+	f.findHiddenNodes()
 	seen := map[NodeID]bool{}
 	for _, table := range []byte{tableNodeHistory, tableVersions, tableTrash} {
 		for k := range v.Reader.Scan([]byte{table}, nil) {
@@ -62,7 +68,9 @@ type burstFinder struct {
 	View
 	request    RewindRequest
 	now        Clock
-	isInFolder map[NodeID]bool // cache of contains
+	isInFolder map[NodeID]bool   // cache of contains
+	paths      map[NodeID]string // cache of folderPath
+	hidden     map[NodeID]bool   // the nodes that were emptied from the trash
 	// rewound holds the files that a rewind has removed, under their names with and without each
 	// extension.
 	rewound map[place]upload
@@ -86,6 +94,33 @@ func (f *burstFinder) findRewoundFiles() {
 			}
 		}
 	}
+}
+
+func (f *burstFinder) findHiddenNodes() {
+	f.hidden = map[NodeID]bool{}
+	for k, b := range f.Reader.Scan([]byte{tableTrash}, nil) {
+		var r TrashEntry
+		if decode(k, b, &r); r.IsHidden {
+			f.hidden[r.Entry.Node] = true
+		}
+	}
+}
+
+// folderPath returns the current path of a directory, or its last path if it was removed.
+func (f *burstFinder) folderPath(dir NodeID) string {
+	if _, known := f.paths[dir]; !known {
+		at, _ := f.locationOf(dir)
+		f.paths[dir] = path.Join(f.folderPath(at.Dir), at.Name)
+	}
+	return f.paths[dir]
+}
+
+// commonFolder returns the deepest folder that is or contains both a and b.
+func commonFolder(a, b string) string {
+	for a != "" && a != b && !strings.HasPrefix(b, a+"/") {
+		a = a[:max(strings.LastIndexByte(a, '/'), 0)]
+	}
+	return a
 }
 
 // contains reports whether a directory is the requested folder or lies below it.
@@ -113,7 +148,7 @@ func (f *burstFinder) addEvents(n NodeID) {
 		if c.Date <= f.request.Time || !f.contains(c.Before.Dir) || !c.IsRewind && !isDestructive(e, c, after) {
 			continue
 		}
-		event := burstEvent{n, c.Date, 1, c.IsRewind}
+		event := burstEvent{n, c.Date, 1, c.IsRewind, f.hidden[n], f.folderPath(c.Before.Dir)}
 		switch isRemoval := after.RemovedAt != 0; {
 		case e.IsDir && (isRemoval || c.Before.RemovedAt != 0):
 			event.fileCount = 0
@@ -169,12 +204,15 @@ func groupBursts(events []burstEvent) (bursts []Burst) {
 	countedIn := map[NodeID]int32{} // the position of the last burst in which a node was counted
 	for _, e := range events {
 		if i := open[e.isRewind]; i == 0 || e.date-bursts[i-1].End > burstGapMillis {
-			bursts = append(bursts, Burst{Start: e.date, End: e.date, IsRewind: e.isRewind})
+			bursts = append(bursts, Burst{Start: e.date, End: e.date, IsRewind: e.isRewind, Folder: e.folder})
 			open[e.isRewind] = len(bursts)
 		}
 		if i := open[e.isRewind]; countedIn[e.node] != int32(i) {
 			b := &bursts[i-1]
 			countedIn[e.node], b.End, b.FileCount = int32(i), e.date, b.FileCount+int(e.fileCount)
+			if b.Folder = commonFolder(b.Folder, e.folder); e.isHidden {
+				b.HiddenCount += int(e.fileCount)
+			}
 		}
 	}
 	return slices.DeleteFunc(bursts, func(b Burst) bool { return b.FileCount == 0 })

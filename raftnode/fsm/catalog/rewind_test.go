@@ -415,13 +415,13 @@ func TestBursts_CountOnlyDestructiveChanges(t *testing.T) {
 	if d := cmp.Diff(want, s.snapshot("")); d != "" {
 		t.Error(d)
 	}
-	rewind := Burst{s.now, s.now, 5, true}
+	rewind := Burst{Start: s.now, End: s.now, FileCount: 5, IsRewind: true}
 	s.now += burstGapMillis + 1
 	s.put("/d/plain", "2")
-	if d := cmp.Diff([]Burst{{s.now, s.now, 1, false}, rewind, attack}, bursts("")); d != "" {
+	if d := cmp.Diff([]Burst{{Start: s.now, End: s.now, FileCount: 1, Folder: "d"}, rewind, attack}, bursts("")); d != "" {
 		t.Error(d)
 	}
-	if d := cmp.Diff([]Burst{{s.now, s.now, 1, false}}, bursts("/d")); d != "" {
+	if d := cmp.Diff([]Burst{{Start: s.now, End: s.now, FileCount: 1, Folder: "d"}}, bursts("/d")); d != "" {
 		t.Error(d)
 	}
 }

@@ -17,8 +17,9 @@ const retainedUsageTimeout = 5 * time.Second
 
 // retainedSpace is the part of the storage page that says what can be freed in one space.
 type retainedSpace struct {
-	Title string
-	Rows  []retainedRow
+	Title     string
+	Rows      []retainedRow
+	RewindURL string // set if only a rewind can restore some of the content
 }
 
 // retainedRow is one kind of retained content. URL is empty if the content cannot be freed yet.
@@ -52,9 +53,23 @@ func (r *pageRequest) listRetained() (list []retainedSpace, notes []string) {
 		add(u.HiddenCount > 0, "retained.hidden", u.HiddenBytes, trashURL+"/hidden")
 		add(u.VersionBytes > 0 && canPurgeVersions, "retained.versions", u.VersionBytes, trashURL+"/versions")
 		add(u.VersionBytes > 0 && !canPurgeVersions, "retained.versions", u.VersionBytes, "")
+		if r.cfg.Rewind != nil && u.HiddenCount > 0 {
+			if _, err := r.cfg.Rewind.Open(r.UserSession.Account, u.Name); err == nil {
+				s.RewindURL = pathRequest{spaceName: u.Name}.urlFor("/rewind", "")
+			}
+		}
 		list = append(list, s)
 	}
 	return append(list, buckets...), notes
+}
+
+// countHiddenItems returns how many items have left the listing of the trash but are still stored.
+// It returns 0 if that cannot be read.
+func (p pathRequest) countHiddenItems() int {
+	ctx, cancel := context.WithTimeout(p.R.Context(), retainedUsageTimeout)
+	defer cancel()
+	usage, _ := p.cfg.TrashPurger.Usage(ctx, p.UserSession.Account, p.spaceName)
+	return usage.HiddenCount
 }
 
 // handlePurgeRetained asks whether to erase the old versions of a space, or the items that have left
@@ -89,7 +104,7 @@ func (p pathRequest) handlePurgeRetained(kind catalog.RetainedKind) error {
 	}
 	body := purgeConfirmBody{
 		Text: p.Translate(textKey), FreedSpaceText: p.Translate("retained.frees", "bytes", p.Translator.FormatBytes(bytes)), Prompt: p.newErasePrompt(optionalHintKey),
-		FormAction: p.R.URL.EscapedPath(), PreviewKey: strconv.FormatInt(usage.CatalogTime, 10), BackURL: "/storage",
+		FormAction: p.R.URL.EscapedPath(), PreviewKey: strconv.FormatInt(usage.CatalogTime, 10), BackURL: "/storage", RewindURL: p.rewindURL("/"),
 	}
 	return p.Render("forgood", page.Page{Title: p.Translate(titleKey, "place", p.rootTitle()), ActiveTab: "files", Form: f, Body: body})
 }

@@ -38,7 +38,7 @@ type rewindBody struct {
 	Devices             []deviceRow
 }
 
-type burstRow struct{ URL, TimeText, Text string }
+type burstRow struct{ URL, TimeText, Text, Folder string }
 
 type deviceRow struct{ ID, Name string }
 
@@ -132,7 +132,7 @@ func (q rewindPage) addBursts(body *rewindBody, now time.Time) error {
 			key = "rewind.burst.rewind"
 		}
 		body.Bursts = append(body.Bursts, burstRow{previewURL(body.URL, b.Before(), false),
-			q.Translator.FormatRelativeDay(start, now) + ", " + start.Format("15:04"), q.Translate(key, "n", b.FileCount, "count", rewind.FormatCount(q.Translator, b.FileCount))})
+			q.Translator.FormatRelativeDay(start, now) + ", " + start.Format("15:04"), q.Translate(key, "n", b.FileCount, "count", rewind.FormatCount(q.Translator, b.FileCount)), b.Folder})
 	}
 	return err
 }

@@ -23,14 +23,14 @@ type rewindProgress struct {
 
 // rewindJobBody is the template data of the page that shows the progress and result of a rewind.
 type rewindJobBody struct {
-	LiveURL, URL, FolderURL string
-	Heading, ErrorText      string
-	IsRunning               bool
-	Done, Total             int
-	Exceptions              []rewind.Line
-	ContinueURL             string // the preview of what is left after a failure or a skipped file
-	UndoTo, UndoPreviewedAt string // empty if there is nothing to undo
-	IncludesCalendars       bool
+	LiveURL, URL, FolderURL       string
+	Heading, CountText, ErrorText string
+	IsRunning                     bool
+	Done, Total                   int
+	Exceptions                    []rewind.Line
+	ContinueURL                   string // the preview of what is left after a failure or a skipped file
+	UndoTo, UndoPreviewedAt       string // empty if there is nothing to undo
+	IncludesCalendars             bool
 }
 
 func (q rewindPage) job() *page.Job[rewindProgress] {
@@ -121,10 +121,13 @@ func (q rewindPage) handleLiveRewindJob() error {
 func (q rewindPage) buildJobBody(state page.JobState[rewindProgress]) rewindJobBody {
 	p, r := state.Progress, state.Progress.request
 	body := rewindJobBody{LiveURL: q.urlFor("/live/rewinding", ""), URL: q.rewindURL(r.Path), FolderURL: q.urlFor("/files", r.Path),
-		IsRunning: state.Running, Done: p.done, Total: max(p.total, 1), IncludesCalendars: r.IncludesCalendars}
+		IsRunning: state.Running, Done: p.done, Total: p.total + 1, IncludesCalendars: r.IncludesCalendars} // one more step ends the notice
 	switch {
 	case state.Running:
 		body.Heading = q.Translate("rewind.running")
+		if p.total > 0 {
+			body.CountText = q.Translate("rewind.running.count", "done", rewind.FormatCount(q.Translator, p.done), "total", rewind.FormatCount(q.Translator, p.total))
+		}
 		return body
 	case state.Err != nil:
 		body.Heading, body.ErrorText = q.Translate("rewind.failed"), q.ErrorMessage(state.Err)
@@ -133,7 +136,8 @@ func (q rewindPage) buildJobBody(state page.JobState[rewindProgress]) rewindJobB
 	default:
 		body.Heading = q.Translate("rewind.done", "time", rewind.FormatTime(q.Translator, r.To.In(p.zone)))
 	}
-	if state.Err == nil {
+	if n := p.result.ChangeCount; state.Err == nil {
+		body.CountText = q.Translate("rewind.done.count", "n", n, "count", rewind.FormatCount(q.Translator, n))
 		body.Exceptions = p.result.Exceptions(q.Translator, p.zone)
 	}
 	if state.Err != nil || p.result.Skipped.Count > 0 {

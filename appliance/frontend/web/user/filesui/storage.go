@@ -78,6 +78,7 @@ func (r *pageRequest) newUserStorageBar(st raftnode.OwnerStorage) page.StorageBa
 type storageBody struct {
 	Bar               page.StorageBar
 	LimitTexts        []string // say what limits the user's storage
+	BackupWarning     string   // set if the other houses have much less free space than Bar shows
 	TrashURL          string
 	Retained          []retainedSpace
 	RetainedNotes     []string
@@ -124,8 +125,12 @@ func (r *pageRequest) handleStoragePage() error {
 	body.LimitTexts = r.describeLimits(st, thisBox, body.IsKeeperOfThisBox)
 	// Disks and their reserves always differ a little, so only a large shortfall is worth a sentence.
 	if free, known := maxFreeBytesForUser(backupBoxes, freeByBox); known && free < st.FreeBytes/2 {
-		body.LimitTexts = append(body.LimitTexts, r.Translate("storage.backup", "free", r.Translator.FormatBytes(free)))
+		body.BackupWarning = r.Translate("storage.backup", "free", r.Translator.FormatBytes(free))
+		if free == 0 {
+			body.BackupWarning = r.Translate("storage.backup.none")
+		}
 	}
+	body.Bar.Text = page.JoinSizeUnits(body.Bar.Text)
 	return r.Render("storage", page.Page{Title: r.Translate("storage.title"), ActiveTab: "files", Body: body})
 }
 

@@ -26,6 +26,7 @@ type trashBody struct {
 	URL, RootTitle, RewindURL       string
 	CanPurge                        bool // permanent deletion is offered
 	IsSelecting                     bool // the rows have checkboxes
+	HiddenCount                     int  // items that were emptied from the trash, and that a rewind can restore
 	SelectURL                       string
 	IsProtected                     bool            // no box of the circle purges recently deleted files
 	PurgeBlockedReason              string          // why nothing can be deleted permanently
@@ -66,7 +67,9 @@ func (r *pageRequest) handleTrashPage() error {
 	if body.PurgeBlockedReason, err = r.describePurgeBlocker(); err != nil {
 		return err
 	}
-	body.RewindURL = p.rewindURL("/")
+	if body.RewindURL = p.rewindURL("/"); body.RewindURL != "" {
+		body.HiddenCount = p.countHiddenItems()
+	}
 	body.RootTitle, body.CanPurge = p.rootTitle(), body.PurgeBlockedReason == "" && p.canManage()
 	body.IsSelecting, body.SelectURL = r.R.URL.Query().Has("pick"), "?pick&from="+url.QueryEscape(cursor)
 	body.IsProtected = r.cfg.TrashPurger.ProtectsRecentContent()
@@ -114,6 +117,7 @@ type purgeConfirmBody struct {
 	EntryNamesText, Text, FreedSpaceText string
 	RemainingReferences                  []remainingReference
 	FormAction, PreviewKey, BackURL      string
+	RewindURL                            string // set if a rewind can still restore what would be erased
 	ChangedSincePreview                  bool
 	Prompt                               erasePrompt
 	CheckedKeys                          []string // the keys of RemainingReferences that the user checked before an error
