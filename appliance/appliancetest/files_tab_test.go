@@ -91,7 +91,9 @@ func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
 		oak, mill := boxes[0], boxes[1] // mill has room for 23 photos
 		check := func(b *appliancetest.Browser, path string, texts ...string) {
 			w.T.Helper()
-			b.Get(path).WantStatus(http.StatusOK).WantHTML(texts...)
+			page := b.Get(path).WantStatus(http.StatusOK)
+			page.Body = strings.ReplaceAll(page.Body, "\u00a0", " ") // a size stays on one line
+			page.WantHTML(texts...)
 		}
 		addPhotos(oak, "zoe", 0, 1)
 		addPhotos(mill, "bert", 1, 3)
@@ -105,7 +107,7 @@ func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
 			w.T.Errorf("the storage page does not have exactly one figure for free space:\n%s", page)
 		}
 		check(zoe, "/storage", "Part of it is reserved for The person bert")
-		check(oak.LoggedInBrowser("zoe"), "/storage", "The other houses have space to back up")
+		check(oak.LoggedInBrowser("zoe"), "/storage", "The other houses only have space to back up")
 
 		account, _ := oak.Circle().Account("zoe")
 		field := "room-" + string(account.ID)

@@ -34,14 +34,14 @@ func TestRewind_NoticeInSmallSpace(t *testing.T) {
 						t.Errorf("%s: the notice is shown: %v, want %v", when, got, want)
 					}
 				}
-				wantNotice("after the upload", false)
+				wantNotice("uploaded", false)
 				for i := range tt.deleted {
 					_, err := files.Remove(t.Context(), path(i), space.WriteOptions{})
 					must(t, err)
 				}
-				wantNotice("after the deletion", tt.isNoticed)
+				wantNotice("removed", tt.isNoticed)
 				trash := browser.Get("/removed/zoe/all").Submit("@forgood.button")
-				wantNotice("after emptying the trash", tt.deleted >= 20)
+				wantNotice("emptied", tt.deleted >= 20)
 
 				browser.Get("/storage").WantText("@retained.rewind").WantHTML(`href="/rewind/zoe`, "\u00a0")
 				browser.Get("/removed/zoe/hidden").WantText("@retained.rewind")
@@ -49,7 +49,7 @@ func TestRewind_NoticeInSmallSpace(t *testing.T) {
 				choice := trash.Click("@rewind.title").WantHTML("· <bdi>Work</bdi>")
 				choice.Click("@rewind.burst").Submit("@rewind.title").WantText(fmt.Sprint("@rewind.done.count|count=", tt.deleted))
 				files.wantSizes("after the rewind", original)
-				wantNotice("after the rewind", false)
+				wantNotice("rewound", false)
 			})
 		})
 	}

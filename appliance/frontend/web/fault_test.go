@@ -38,7 +38,7 @@ func TestFaultTemplate_RendersEveryKnownFault(t *testing.T) {
 
 func renderFault(t *testing.T, w *testEnv, f status.Fault) string {
 	t.Helper()
-	html, err := w.newPageRequest("GET", "/").RenderFragment("home", "fault", f)
+	html, err := w.newPageRequest("GET", "/").RenderFragment("home", "fault", faultCard{Fault: f})
 	if err != nil {
 		t.Fatal(err)
 	}
