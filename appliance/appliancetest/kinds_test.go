@@ -150,6 +150,18 @@ func TestKinds_Split(t *testing.T) {
 			sam.want(stays, k, old)
 			sam.want(leaves, k, left)
 		}
+
+		// A reunion keeps whatever both circles have kept.
+		requestMerge(v.Env, leaves, stays, stays.CreateTicket(), "yes")
+		restartIntoMergedCircle(v.Env, leaves, stays)
+		v.WaitForReplication(2, 3*time.Minute)
+		sam.settle(stays)
+		for _, k := range datakind.All() {
+			if k.Split == datakind.Kept {
+				sam.want(stays, k, k.Split)
+				sam.want(leaves, k, k.Split)
+			}
+		}
 	})
 }
 
