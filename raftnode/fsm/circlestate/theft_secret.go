@@ -124,7 +124,7 @@ func (t *txn) reviewClientSecret(r *ReviewCredential) ResultCode {
 
 // sealedWritersRef returns the common prefix of the origins of a sealed value. There is one origin
 // for every box that has written the value since it was last deleted, because the state machine
-// cannot tell a new value from a re-encrypted one.
+// cannot verify that a write only re-encrypts the value.
 func sealedWritersRef(name string) CredentialRef {
 	return CredentialRef{Kind: CredSealedValue, ID: []byte(name + " ")}
 }
