@@ -91,9 +91,7 @@ func TestStorage_NamesTheLimitThatApplies(t *testing.T) {
 		oak, mill := boxes[0], boxes[1] // mill has room for 23 photos
 		check := func(b *appliancetest.Browser, path string, texts ...string) {
 			w.T.Helper()
-			page := b.Get(path).WantStatus(http.StatusOK)
-			page.Body = strings.ReplaceAll(page.Body, "\u00a0", " ") // a size stays on one line
-			page.WantHTML(texts...)
+			b.Get(path).WantStatus(http.StatusOK).WantHTML(texts...)
 		}
 		addPhotos(oak, "zoe", 0, 1)
 		addPhotos(mill, "bert", 1, 3)

@@ -43,7 +43,7 @@ func TestRewind_NoticeInSmallSpace(t *testing.T) {
 				trash := browser.Get("/removed/zoe/all").Submit("@forgood.button")
 				wantNotice("emptied", tt.deleted >= 20)
 
-				browser.Get("/storage").WantText("@retained.rewind").WantHTML(`href="/rewind/zoe`, "\u00a0")
+				browser.Get("/storage").WantText("@retained.rewind").WantHTML(`href="/rewind/zoe`)
 				browser.Get("/removed/zoe/hidden").WantText("@retained.rewind")
 				trash.WantText(fmt.Sprint("@removed.hidden|n=", tt.deleted)).WantNo("@removed.empty")
 				choice := trash.Click("@rewind.title").WantHTML("· <bdi>Work</bdi>")

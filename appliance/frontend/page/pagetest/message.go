@@ -29,6 +29,7 @@ func Verbatim(text string) string { return "@=" + text }
 
 // Contains reports whether body, which is HTML or plain text, contains want.
 func Contains(body, want string) bool {
+	body = sizeSpaces.Replace(body)
 	if text, ok := literal(want); ok {
 		return strings.Contains(body, text)
 	}
@@ -38,6 +39,9 @@ func Contains(body, want string) bool {
 	}
 	return pattern.MatchString(html.UnescapeString(tagBrackets.Replace(body)))
 }
+
+// sizeSpaces undoes the no-break spaces that pages put between a size and its unit.
+var sizeSpaces = strings.NewReplacer("\u00a0kB", " kB", "\u00a0MB", " MB", "\u00a0GB", " GB", "\u00a0TB", " TB")
 
 // literal returns the text to search for, unless want names a message.
 func literal(want string) (string, bool) {
