@@ -104,3 +104,50 @@ func TestMerge_KeepsFilesOfRemovedUsers(t *testing.T) {
 		}
 	})
 }
+
+// The side that gives way removes a member and then adds a file, which that member must never see.
+func TestMerge_WithdrawsAccessBeforeItMergesFiles(t *testing.T) {
+	const album ident.ShardID = 4711
+	var zoe ident.AccountID
+	before := func(t *testing.T, ctx context.Context, c *raftnodetest.Circle) {
+		if err := c.RaiseFormatLevel(ctx, 2); err != nil {
+			t.Fatal(err)
+		}
+		a := c.Box("a")
+		zoe, _ = createUser(t, ctx, a, "zoe", 1)
+		first, err := a.Node.InitialReplicas(album, a.KeeperAccountID, 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mustCommand(t, ctx, a, circlestate.Command{CreateSpace: &circlestate.SpaceSpec{Space: circlestate.Space{ID: album, Name: "album", OwnerID: a.KeeperAccountID, DesiredCopyCount: 2}, Replicas: first}})
+		waitForVoterCount(t, ctx, c, album, 2)
+		mustCommand(t, ctx, a, circlestate.Command{SetMember: &circlestate.SetMember{Space: album, Account: zoe, Permission: circlestate.PermissionView}})
+		mustPut(t, ctx, c.Box("b"), album, "shared", []byte("for zoe"))
+	}
+	withSplitBrainAfter(t, before, func(t *testing.T, ctx context.Context, c *raftnodetest.Circle, space ident.ShardID) {
+		a, b := c.Box("a"), c.Box("b")
+		waitUntil(t, ctx, "the album goes on at both", func() bool {
+			return shardStatusAt(t, ctx, a, album).IsLeader && shardStatusAt(t, ctx, b, album).IsLeader
+		})
+		removeUser(t, ctx, a, zoe) // a removal is the last step in a merge of the circle state
+		createUser(t, ctx, a, "yan", 2)
+		mustPut(t, ctx, a, album, "secret", []byte("not for zoe"))
+		if err := c.MergeBoxAfterTakeover(ctx, "a"); err != nil {
+			t.Fatal(err)
+		}
+		waitUntil(t, ctx, "the file is merged", func() bool {
+			list, _ := a.Node.Space(album).List(ctx, "", "", 100)
+			return len(list) == 2
+		})
+		if err := a.Node.ViewCircleState(func(v circlestate.View) error {
+			if s, _ := v.Space(album); s.PermissionOf(zoe) != circlestate.PermissionNone {
+				t.Error("zoe can see the file")
+			}
+			return nil
+		}); err != nil {
+			t.Error(err)
+		}
+		waitForMergedBranches(t, ctx, c, space)
+		mustGet(t, ctx, b, album, "secret", []byte("not for zoe"))
+	})
+}

@@ -4,14 +4,17 @@ package appliancetest_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle/circlemerge"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/testtier/testkit"
 	"redhen/raftnode"
@@ -111,4 +114,12 @@ func TestMerge_ReunionKeepsChangesOfBothSides(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestMerge_ReunionBelowLevel4PromisesNoDeletions(t *testing.T) {
+	tr := i18n.English()
+	_, lines := circlemerge.ApplicantCircle{Preview: circlestate.MergePreview{CommonSpaceCount: 1}}.Describe(tr)
+	if !slices.Contains(lines, tr.Translate("marry.twins.outdated")) || slices.Contains(lines, tr.Translate("marry.twins.access")) {
+		t.Errorf("the request says %q", lines)
+	}
 }

@@ -39,7 +39,8 @@ type ApplicantCircle struct {
 	KeeperNames, UserNames []string
 	Preview                circlestate.MergePreview
 
-	lastSeen time.Time
+	formatLevel uint64
+	lastSeen    time.Time
 }
 
 // Applicants returns the circles that are waiting for approval, sorted by name.
@@ -155,7 +156,7 @@ func (r *Coordinator) accountLimit() (int, error) {
 }
 
 func newApplicant(c pair.AuthenticatedBox, d circlestate.MergeBundle, proposer ident.AccountID, o circlestate.MergePreview) ApplicantCircle {
-	s := ApplicantCircle{AuthenticatedBox: c, CircleName: d.JoiningCircleName, Preview: o, lastSeen: time.Now()}
+	s := ApplicantCircle{AuthenticatedBox: c, CircleName: d.JoiningCircleName, Preview: o, formatLevel: d.FormatLevel, lastSeen: time.Now()}
 	isKeeper := map[ident.AccountID]bool{}
 	for _, b := range d.Boxes {
 		body, _ := b.RosterChange.MergeAdmitBody() // the merge bundle has been validated

@@ -39,7 +39,7 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 			NameChanges:    slices.Concat(loginChangeLines(w, v, o.RenamedLogins), describeRenames(w, mine, o), spaceRenameLines(w, v, o)),
 			NotTransferred: r.notTransferredLines(w, v, users),
 		}
-		b.Effects = append(b.Effects, describeMergeAfterSplit(w, o)...)
+		b.Effects = append(b.Effects, describeMergeAfterSplit(w, o, v.FormatLevel())...)
 		e, _ := v.PendingMerge()
 		others := slices.DeleteFunc(e.BoxesWithoutConsent(mine), func(b roster.Box) bool { return b.KeeperID == reader })
 		if len(others) > 0 {
@@ -51,12 +51,17 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 }
 
 // describeMergeAfterSplit returns sentences that explain the consequences of merging two circles
-// that were one circle before a split. It returns nil for any other merge.
-func describeMergeAfterSplit(w *i18n.Translator, o circlestate.MergePreview) []string {
+// that were one circle before a split. It returns nil for any other merge. The format level is that
+// of the joining circle.
+func describeMergeAfterSplit(w *i18n.Translator, o circlestate.MergePreview, level uint64) []string {
 	if o.CommonSpaceCount == 0 {
 		return nil
 	}
-	return []string{w.Translate("marry.twins"), w.Translate("marry.twins.removed"), w.Translate("marry.twins.access"), w.Translate("marry.twins.sides")}
+	access := w.Translate("marry.twins.access")
+	if level < circlestate.ThreeWayMergeMinFormatLevel {
+		access = w.Translate("marry.twins.outdated")
+	}
+	return []string{w.Translate("marry.twins"), w.Translate("marry.twins.removed"), access, w.Translate("marry.twins.sides")}
 }
 
 func sortedFullNames(users []circlestate.Account) (names []string) {
@@ -154,7 +159,7 @@ func (c ApplicantCircle) Describe(w *i18n.Translator) (heading string, lines []s
 	for _, l := range c.Preview.RenamedLogins {
 		lines = append(lines, w.Translate("marry.suitor.login", "was", l.OldName, "now", l.NewName))
 	}
-	return w.Translate("marry.suitor", "theirs", c.CircleName), append(lines, describeMergeAfterSplit(w, c.Preview)...)
+	return w.Translate("marry.suitor", "theirs", c.CircleName), append(lines, describeMergeAfterSplit(w, c.Preview, c.formatLevel)...)
 }
 
 // DescribeStatus describes the status of a merge for the user whose account is reader. It returns a

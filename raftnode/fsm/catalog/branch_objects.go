@@ -120,8 +120,13 @@ func (b *branchDiff) mergeObjects() {
 	}
 	emitted := map[WriteID]bool{} // a restored object is in the history more than once
 	for o, isCurrent := range b.source.allObjects {
-		isKept := isCurrent && strings.HasPrefix(o.Name, SetAsidePrefix)
-		if current, _ := b.source.Object(o.Name); (isKept || !isCurrent && current.Version != o.Version) && !emitted[o.Version] && !b.isStopped {
+		if b.isStopped {
+			return
+		}
+		if isCurrent && !strings.HasPrefix(o.Name, SetAsidePrefix) || emitted[o.Version] || b.target.IsCommitted(o.Version) {
+			continue
+		}
+		if current, _ := b.source.Object(o.Name); isCurrent || current.Version != o.Version {
 			emitted[o.Version] = true
 			b.emitWrite(recoveryWrite(o, RecoverAside, ""))
 		}

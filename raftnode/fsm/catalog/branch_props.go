@@ -120,9 +120,16 @@ func setPropChanges(op *Op, base map[string][]byte, changes []propChange) {
 			op.ChangedProps = append(op.ChangedProps, conflictMarkerProp)
 		}
 	}
-	if !PropsWithinLimits(op.DeadProps) {
-		op.DeadProps, op.ChangedProps = base, []string{unchangedProp, conflictMarkerProp}
+	if PropsWithinLimits(op.DeadProps) {
+		return
 	}
+	access := slices.DeleteFunc(slices.Clone(changes), func(c propChange) bool { _, ok := stricterProp(c.name, nil, nil); return !ok })
+	if len(access) < len(changes) { // the changes to access must not fail because of the others
+		setPropChanges(op, base, access)
+	} else {
+		op.DeadProps, op.ChangedProps = base, []string{unchangedProp}
+	}
+	op.ChangedProps = append(op.ChangedProps, conflictMarkerProp)
 }
 
 // changesBy returns the changes that were recorded under one of the given writes.

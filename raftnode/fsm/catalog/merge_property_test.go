@@ -355,6 +355,15 @@ func TestMerges_ResolvePropertyConflicts(t *testing.T) {
 	}
 }
 
+func TestMerges_HideAPhotoWhoseCaptionsDoNotFit(t *testing.T) {
+	target, source := newMergeBase(t, 4).diverge()
+	target.do(target.props("/photo", captionProp, strings.Repeat("t", MaxPropsSize/2)))
+	source.do(source.props("/photo", captionProp, strings.Repeat("s", MaxPropsSize/2), visibilityProp, "hidden"))
+	if conflicts := target.merge(source); target.facts()["/photo: "+visibilityProp] != "hidden" || len(conflicts) != 1 {
+		t.Errorf("the photo is %q, with conflicts in %q", target.facts()["/photo: "+visibilityProp], conflicts)
+	}
+}
+
 // setAside returns the contents of the objects that were set aside, by their names.
 func (s mergeSide) setAside() map[string]string {
 	all := map[string]string{}

@@ -55,7 +55,8 @@ func (b *branchDiff) mergePasswordAndName(a, t Account) {
 			next.KeeperKey, next.SealedKeeperKey = a.KeeperKey, a.SealedKeeperKey
 		}
 	}
-	if next.SessionEpoch = max(a.SessionEpoch, t.SessionEpoch); d.hasConflict || takesPassword && !isNewer {
+	next.SessionEpoch = max(a.SessionEpoch, t.SessionEpoch)
+	if takesPassword && !isNewer || d.hasConflict || !bytes.Equal(a.PasswordRecord, next.PasswordRecord) && a.SessionEpoch == next.SessionEpoch {
 		next.SessionEpoch++ // ends the sessions of the password that is given up
 	}
 	side = d.changedSide(circleHistoryKey(settingFullName, string(a.ID)), max(sourceSideIf(isNewer), b.guessByIndex(a.ModifiedAtIndex, t.ModifiedAtIndex)))

@@ -57,6 +57,11 @@ func (s side) space(id ident.ShardID) Space {
 	return sp
 }
 
+func (s side) nextReplicaID() ident.ReplicaID {
+	p, _ := s.view().Placement(ident.CircleShard)
+	return p.NextReplicaID
+}
+
 func (s side) createSpace(sp Space) Command {
 	return Command{CreateSpace: &SpaceSpec{sp, s.by.spaceSpec().Replicas}}
 }
@@ -147,7 +152,7 @@ func (s side) split(t *testing.T) (stayed, left side) {
 	r, m := left.view().Roster(), left.by
 	change := roster.NewBreakawayChange(roster.BreakawayBody{FormerCircle: r.Circle(), InitiatingBox: m.boxID(), RosterHeadHash: r.HeadHash(), NewCircleName: "Ours", Time: left.now}, m.box, m.keeper)
 	left.index++
-	if err := left.machine.RefoundAsSeparateCircle(left.state, left.index, change, 99); err != nil {
+	if err := left.machine.RefoundAsSeparateCircle(left.state, left.index, change, max(99, s.nextReplicaID())); err != nil {
 		t.Fatal(err)
 	}
 	return stayed, left

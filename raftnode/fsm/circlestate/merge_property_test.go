@@ -211,9 +211,9 @@ type mergeKind struct {
 
 func takeOver(base side, t *testing.T, isDouble bool) (target, source side) {
 	target, source = base.fork(t)
-	target.do(target.takeoverCommand(target.by, 200, source.by))
+	target.do(target.takeoverCommand(target.by, base.nextReplicaID()+200, source.by))
 	if isDouble {
-		source.do(source.takeoverCommand(source.by, 100, target.by))
+		source.do(source.takeoverCommand(source.by, base.nextReplicaID()+100, target.by))
 	}
 	source.now = target.now
 	return target, source
@@ -519,5 +519,73 @@ func TestThreeWayMerge_FieldsNeedLevelFour(t *testing.T) {
 	}
 	if bundle := s.view().MergeBundle(); bundle.usesLevel4() {
 		t.Error("a bundle of level 3 has newer fields")
+	}
+}
+
+// Someone who knows the old password logs in on the side that has only ended all sessions.
+func TestMerges_EndSessionsOfAReplacedPassword(t *testing.T) {
+	base, a := newFullCircle(t, 4), accountIDOf("a")
+	for _, k := range mergeKinds {
+		target, source := k.diverge(t, base)
+		target.do(target.setPassword(a, "second"))
+		source.do(source.editUser(a, func(a *Account) { a.SessionEpoch++ }))
+		k.merge(target, source)
+		if got := target.account(a); string(got.PasswordRecord) != "second" || got.SessionEpoch <= source.account(a).SessionEpoch {
+			t.Errorf("%s: password %q, session epoch %d", k.name, got.PasswordRecord, got.SessionEpoch)
+		}
+	}
+}
+
+func TestReunion_RestoresTheValuesOfAReturningUser(t *testing.T) {
+	target, source := newFullCircle(t, 4).split(t)
+	a := accountIDOf("a")
+	source.do(Command{ChooseSplitSide: &ChooseSplitSide{SideChoice{Account: a, SplitRosterRev: source.view().CircleSplits()[0].RosterRev, ChosenSide: StayOnThisSide, ChosenAt: 1}}})
+	target.run("leave a")
+	for key := range target.state.Scan(numberKey(tableChangeHistories, uint64(ident.CircleShard)), nil) {
+		if strings.Contains(string(key), string(a)) {
+			t.Errorf("the removed user has the history %q", key)
+		}
+	}
+	if mergeKinds[2].merge(target, source); target.facts()[userValue("address")] != "first" {
+		t.Errorf("the address is %q", target.facts()[userValue("address")])
+	}
+}
+
+func TestBranchWithdrawsAccess_UntilItIsMerged(t *testing.T) {
+	base := newFullCircle(t, 4)
+	for change, want := range map[string]ident.ShardID{"may c 0": albumID, "leave c": albumID, "drop 3": albumID, "link 1 b look *x": albumID, "@site for 0": siteID, "may d 2, link 2 a look": 0} {
+		target, source := takeOver(base, t, true)
+		source.run(change)
+		target.run("may e 1, link 4 a look")
+		for _, want := range []ident.ShardID{want, 0} {
+			for _, id := range []ident.ShardID{albumID, siteID} {
+				if got := BranchWithdrawsAccess(source.view(), target.view(), id); got != (id == want) {
+					t.Errorf("%q: %v for the space %v, want the space %v", change, got, id, want)
+				}
+			}
+			if want != 0 {
+				mergeKinds[1].merge(target, source)
+			}
+		}
+	}
+}
+
+// The circle has split and reunited before, and one side had changed settings and changed them back.
+func TestMerges_KeepOneSidedChangesAfterAnEarlierReunion(t *testing.T) {
+	testtier.LongOnly(t)
+	for _, first := range mergeKinds[2:] {
+		base, source := first.diverge(t, newFullCircle(t, 4))
+		source.run("may c 0, may c 1")
+		for _, audience := range []SiteAudience{AudienceMembers, source.space(siteID).Site.SiteAudience} {
+			source.do(source.editSite(siteID, func(site *Site) { site.SiteAudience = audience }))
+		}
+		first.merge(base, source)
+		base.index += source.index                                                       // the IDs of the tests' commands are derived from the index
+		base.members = slices.Concat([]testMember{base.by, source.by}, base.members[2:]) // the only voter stays
+		base.do(invite(1, 1<<60), invite(2, 1<<60))
+		for _, k := range mergeKinds {
+			k.checkMerge(t, base, commandRows(), nil)
+			k.checkMerge(t, base, nil, commandRows())
+		}
 	}
 }

@@ -160,7 +160,27 @@ func (t *txn) applyWithHistories(c *Command, act commandPayload) ResultCode {
 			}
 		}
 	}
+	for _, row := range slices.Sorted(maps.Keys(rows)) {
+		if a := (Account{}); row[0] == tableAccounts && rows[row] != nil && t.decode([]byte(row), rows[row], &a) && a.IsRemoved {
+			t.deleteAccountHistories(a.ID)
+		}
+	}
 	return Done
+}
+
+// deleteAccountHistories deletes the histories of a removed user, including those that the removal
+// has just written. If the user returns in a reunion, their values count as new ones.
+func (t *txn) deleteAccountHistories(id ident.AccountID) {
+	prefixes := [][]byte{circleHistoryKey(settingSealedValue, AccountSealedPrefix(id))}
+	for _, setting := range []byte{settingAppPassword, settingPasskey, settingFullName, settingPassword} {
+		prefixes = append(prefixes, circleHistoryKey(setting, string(id)))
+	}
+	for _, prefix := range prefixes {
+		t.writes = slices.DeleteFunc(t.writes, func(w pendingWrite) bool { return bytes.HasPrefix(w.key, prefix) })
+		for key := range t.r.Scan(prefix, nil) {
+			t.delete(bytes.Clone(key))
+		}
+	}
 }
 
 // settingsInRow returns the settings in a row before and after the command c stores value there.

@@ -18,6 +18,9 @@ const (
 	maxBranchBatchBytes  = 8 << 20 // total size of the inline file contents
 )
 
+// maxPendingObjectWrites limits the memory that the merge of a bucket needs while nothing commits.
+const maxPendingObjectWrites = 8 * maxBranchBatchWrites
+
 // PrepareBranch prepares a replica's diverged state to be set aside as a branch, a file whose
 // changes are merged back later. It applies the rest of the raft log. It then compares the state
 // with a copy of the space that was fetched from a peer, and saves the changes that the copy lacks
@@ -37,6 +40,7 @@ func (b Recoverer) PrepareBranch(rep *replicadir.Replica, branch ident.ReplicaID
 // journalChangesMissingAtPeer compares replica r with the copy of the space's state that was
 // fetched from a peer. It saves all changes that r has and that copy lacks to the journal of
 // pending writes, to be proposed again. importer configures how the changes are turned into writes.
+// Of the objects of a bucket, which may not fit into memory, it saves only the first batch.
 func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer catalog.BranchMergeConfig) error {
 	known := b.OutboxForSpace(r.Shard).PendingIDs() // the IDs of queued writes, which are skipped; copied because a write may commit and leave the outbox during the comparison
 	return b.WithPeerState(r.Shard, func(theirs *kv.Store) error {
@@ -45,7 +49,7 @@ func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer c
 			if err != nil || len(ws) == 0 {
 				return err
 			}
-			if err := b.JournalWrites(r.Shard, ws); err != nil {
+			if err := b.JournalWrites(r.Shard, ws); err != nil || ws[len(ws)-1].Op.Kind == catalog.Objects { // the objects come last
 				return err
 			}
 			for _, w := range ws {
@@ -61,8 +65,9 @@ func (b Recoverer) journalChangesMissingAtPeer(r *replicadir.Replica, importer c
 // branch's replica ID. The result is true once all of the branch's changes are committed in theirs.
 func (b Recoverer) MergeBranchBatch(shard ident.ShardID, id ident.ReplicaID, branch, theirs *kv.Store) (done bool, _ error) {
 	importer := b.newBranchMergeConfig(shard, id, b.CircleInfo.ViewCircleState)
-	ws, err := nextMissingWritesBatch(branch, theirs, importer, b.OutboxForSpace(shard).PendingIDs())
-	if err != nil {
+	pending := b.OutboxForSpace(shard).PendingIDs()
+	ws, err := nextMissingWritesBatch(branch, theirs, importer, pending)
+	if err != nil || len(ws) > 0 && ws[0].Op.Kind == catalog.Objects && len(pending) >= maxPendingObjectWrites {
 		return false, err
 	}
 	if len(ws) > 0 {
