@@ -31,7 +31,7 @@ func TestProblem_DescribesSampleCards(t *testing.T) {
 		"imager-1-firstrun":    {"firstrun.sh, line 15: " + unused},
 		"imager-2.0-cloudinit": {"user-data, line 23: " + unused},
 		"imager-preseed":       {"rpi-preseed.toml, line 8: " + unused},
-		"notepad":              {"redhen.toml, line 4: clour: unknown setting, ignored"},
+		"notepad":              {"redhen.toml, line 3: time_zone: use a time zone such as Europe/Berlin", "redhen.toml, line 4: clour: unknown setting, ignored"},
 	} {
 		card := t.TempDir()
 		if err := os.CopyFS(card, os.DirFS(filepath.Join("../../../provision/bootconfig/testdata/cards", name))); err != nil {
