@@ -50,6 +50,7 @@ func skipReason(err error) (key string, intentional bool) {
 		{sourcefs.SkipError{Reason: filetype.SkipTrash}, "bring.why.trash", true},
 		{sourcefs.SkipError{Reason: filetype.SkipVersions}, "bring.why.versions", true},
 		{sourcefs.SkipError{Reason: filetype.SkipCache}, "bring.why.cache", true},
+		{sourcefs.SkipError{Reason: filetype.SkipHosted}, "bring.why.hosted", true},
 		{errOtherSidecarExists, "bring.why.other-sidecar", true},
 		{errEmptyFile, "bring.why.empty", false},
 		{sourcefs.ErrUnsupportedArchive, "bring.why.archive", false},

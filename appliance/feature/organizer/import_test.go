@@ -109,6 +109,23 @@ func TestImport_KeepsZipCalendarsSeparate(t *testing.T) {
 	assertEqual(t, d.mustImport(file), want)
 }
 
+func TestImport_TakesOnlyTheCollectionsOfAnExport(t *testing.T) {
+	event, card := makeEvent("a", "Choir"), "BEGIN:VCARD\nVERSION:3.0\nUID:b\nFN:Ben\nEND:VCARD\n"
+	for _, names := range [][]string{
+		{"", "About this export.txt", "Files", "Calendars", "Contacts"},
+		{"anna/", "U\u0308ber diesen Export.txt", "Dateien", "Kalender", "Kontakte"}, // packed again on a Mac
+	} {
+		root, files := names[0], names[0]+names[2]
+		got := newTestEnv(t).mustImport(makeZip(
+			files+"/Calendars/Personal/a.ics", event, files+"/Contacts/Personal/b.vcf", card,
+			root+names[3]+"/Personal.ics", event, root+names[4]+"/Personal.vcf", card,
+			root+"Websites/choir/members.csv", "Name,Email\nEve,eve@example.org\n", root+"Buckets/b/c.ics", makeEvent("c", "Other"),
+			root+names[1], "text"))
+		assertEqual(t, []int{got.EventCount, got.ContactCount, got.AddedCount, got.FailedCount}, []int{1, 1, 2, 0})
+	}
+	assertEqual(t, newTestEnv(t).mustImport(makeZip("Files/a.ics", event, "Websites/b.vcf", card)).AddedCount, 2)
+}
+
 func TestImport_ReportsBadEntriesAndImportsTheRest(t *testing.T) {
 	d := newTestEnv(t)
 	google := readTestdata("google.ics")

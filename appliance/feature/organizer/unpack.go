@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	"redhen/appliance/feature/organizer/contentline"
+	"redhen/appliance/files/exportlayout"
 	"redhen/provision/statedir"
 	"redhen/provision/text/charset"
 )
@@ -102,9 +103,14 @@ func importableZipFiles(file *spoolFile) ([]*zip.File, error) {
 	}
 	var all, tables []*zip.File
 	cause, size := ReasonWrongFormat, uint64(0)
+	layout := exportlayout.Layout{}
 	for _, f := range z.File {
+		layout.Observe(f.Name)
+	}
+	for _, f := range z.File {
+		_, part := layout.Find(f.Name)
 		switch ext := strings.ToLower(path.Ext(f.Name)); {
-		case isHiddenName(path.Base(f.Name)):
+		case isHiddenName(path.Base(f.Name)), part == exportlayout.Files, part == exportlayout.Hosted:
 		case slices.Contains([]string{".ics", ".ical", ".vcs", ".vcf", ".vcard"}, ext):
 			all, size = append(all, f), size+min(f.UncompressedSize64, MaxImportBytes)
 		case ext == ".csv":

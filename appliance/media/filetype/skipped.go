@@ -17,6 +17,7 @@ const (
 	SkipVersions            // earlier versions and snapshots
 	SkipCache               // thumbnails, previews and unfinished uploads
 	SkipProgram             // installed programs and their data
+	SkipHosted              // the websites and buckets in a redhen export
 	SkipSystem              // anything else that [IsSystemFile] matches
 )
 

@@ -4,6 +4,7 @@ import (
 	"path"
 	"strings"
 
+	"redhen/appliance/files/exportlayout"
 	"redhen/appliance/media/filetype"
 )
 
@@ -28,6 +29,7 @@ func (w walker) reportSkip(displayPath string, skip SkipError) error {
 type zipFilter struct {
 	walker
 	zipPath    string
+	layout     exportlayout.Layout
 	reported   map[string]bool
 	checkedDir string // the folder of the previous entry, to which folder and reason apply
 	folder     string
@@ -43,6 +45,9 @@ func (z *zipFilter) skip(name string) (bool, error) {
 	if dir := path.Dir(name); dir != z.checkedDir {
 		z.checkedDir = dir
 		z.folder, z.reason = filetype.SkippedAncestor(name)
+		if folder, part := z.layout.Find(dir); part == exportlayout.Hosted {
+			z.folder, z.reason = folder, filetype.SkipHosted
+		}
 	}
 	if z.reported[z.folder] {
 		return true, nil

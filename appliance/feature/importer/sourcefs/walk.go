@@ -14,6 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"redhen/appliance/files/exportlayout"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/charset"
 )
@@ -161,10 +162,16 @@ func (w walker) walkFolder(ctx context.Context, sourceName, displayPath string) 
 			return err
 		}
 	}
+	layout := exportlayout.Layout{}
+	for _, e := range entries {
+		layout.Observe(e.Name())
+	}
 	for _, e := range entries {
 		childPath := path.Join(displayPath, nameToUTF8(e.Name()))
 		reason := filetype.SkipFile(childPath)
-		if e.IsDir() {
+		if _, part := layout.Find(e.Name()); part == exportlayout.Hosted {
+			reason = filetype.SkipHosted
+		} else if e.IsDir() {
 			reason = filetype.SkipFolder(childPath)
 		}
 		if reason != filetype.NotSkipped {

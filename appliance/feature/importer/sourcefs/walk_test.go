@@ -69,6 +69,25 @@ func TestWalk_ReportsUnreadableItemsWithReason(t *testing.T) {
 	}
 }
 
+func TestWalk_SkipsSitesAndBucketsOfAnExport(t *testing.T) {
+	for about, services := range map[string]string{"About this export.txt": "Services", "Über diesen Export.txt": "Dienste"} {
+		entries, src := map[string][]byte{}, fstest.MapFS{"other/Websites/a.jpg": {}}
+		for _, name := range []string{about, "Files/Websites/a.jpg", "Websites/choir/a.jpg", "Buckets/b/a.jpg", services + "/s/a.jpg"} {
+			entries[name], src["anna/"+name] = []byte{1}, &fstest.MapFile{}
+		}
+		src["anna.zip"] = &fstest.MapFile{Data: importertest.Zip(entries)}
+		files, skipped := readSource(t, src)
+		if len(files) != 5 || len(skipped) != 6 {
+			t.Errorf("read %q and skipped %v", files, skipped)
+		}
+		for _, folder := range []string{"anna/Websites", "anna/" + services, "anna.zip/Buckets", "anna.zip/" + services} {
+			if skipped[folder] != (SkipError{filetype.SkipHosted, true}) {
+				t.Errorf("%s: %v", folder, skipped[folder])
+			}
+		}
+	}
+}
+
 func TestWalk_DecodesLegacyZipNames(t *testing.T) {
 	for name, code := range map[string]encoding.Encoding{
 		"Grüße/Köln, Straße.jpg": charmap.CodePage850, "été à Nîmes.jpg": charmap.CodePage437,

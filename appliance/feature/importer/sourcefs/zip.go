@@ -8,6 +8,8 @@ import (
 	"math"
 	"path"
 	"strings"
+
+	"redhen/appliance/files/exportlayout"
 )
 
 // maxCentralDirectoryBytes limits the size of a zip file's central directory. For comparison, a 50
@@ -33,8 +35,12 @@ func (w walker) walkZip(ctx context.Context, archive File) error {
 	if err != nil {
 		return w.OnSkip(archive.Path, err)
 	}
-	filter := zipFilter{walker: w, zipPath: archive.Path, reported: map[string]bool{}}
-	for i, name := range decodeEntryNames(entries) {
+	filter := zipFilter{walker: w, zipPath: archive.Path, layout: exportlayout.Layout{}, reported: map[string]bool{}}
+	names := decodeEntryNames(entries)
+	for _, name := range names {
+		filter.layout.Observe(name)
+	}
+	for i, name := range names {
 		if strings.HasSuffix(name, "/") {
 			continue
 		}

@@ -60,7 +60,8 @@ func (s Source) Space(files *space.FS, name string) Space {
 func (s Source) Bucket(b bucket.Bucket) Tree { return bucketTree{s.Buckets, b, catalog.ObjectPrefix} }
 
 // Everything returns the tree of all data that a user owns or that others share with the user, with
-// a text file that says what is left out. tr gives the names of the top-level folders.
+// a text file that says what is left out. tr gives the names of the top-level folders, by which
+// package exportlayout recognises them in an import.
 func (s Source) Everything(tr *i18n.Translator, user ident.AccountID) Tree {
 	p := person{s, tr, user}
 	about := func(context.Context) (io.ReadCloser, int64, error) {
