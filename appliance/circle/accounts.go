@@ -31,6 +31,18 @@ func (c *Circle) Account(login string) (circlestate.Account, error) {
 	return c.lookupAccount(login, account.FindByName)
 }
 
+// AccountIncludingRemoved is like [Circle.Account], but also finds a removed account by its login
+// name. That name takes precedence over the similar name of another user.
+func (c *Circle) AccountIncludingRemoved(login string) (circlestate.Account, error) {
+	return c.lookupAccount(login, func(v circlestate.View, login string) (circlestate.Account, bool) {
+		sp, _ := v.SpaceByName(account.NormalizeLoginName(login))
+		if a, _ := v.Account(sp.OwnerID); a.IsRemoved && a.PersonalSpace == sp.ID {
+			return a, true
+		}
+		return account.FindByName(v, login)
+	})
+}
+
 // accountByLogin finds an account by its login name only. It is for operations that must not hit
 // another account by mistake.
 func (c *Circle) accountByLogin(login string) (circlestate.Account, error) {

@@ -38,6 +38,10 @@ func (a *app) exportCommand() *cobra.Command {
 				e.tree = api.AccountTree(e.client, args[0])
 			}
 			if err := e.exportAll(cmd.Context()); err != nil {
+				if apiErr, ok := errors.AsType[*api.Error](err); ok && apiErr.Code == api.CodeBoxNotRunning {
+					apiErr.Message += "\nTo export from a dead box's disk, do not start a box on that disk. Run one on a copy without network access: " +
+						`see "Get files from a dead box" in the manual (/help/operator/export at any box).`
+				}
 				return err
 			}
 			hasStaticSite := !all && e.addStaticSite(cmd.Context())

@@ -18,7 +18,7 @@ import (
 // requestedTree returns the tree that a request names: all data of a user, a bucket or a space.
 func (s *server) requestedTree(r *http.Request) (export.Tree, error) {
 	if login := r.PathValue("login"); login != "" {
-		user, err := s.Circle.Account(login)
+		user, err := s.Circle.AccountIncludingRemoved(login)
 		return s.Export.Everything(i18n.English(), user.ID), err
 	}
 	name := r.PathValue("space")
