@@ -42,6 +42,7 @@ func TestEncryption_KeeperOfBurntHouseOpensLastCopyForGood(t *testing.T) {
 		time.Sleep(time.Minute)
 		must(s.t, s.oak.Circle().Inherit(s.t.Context(), []string{"Mill Lane"}, "bert", appliancetest.PasswordFor("bert")))
 		s.oak.WaitForLockState(disklock.StateAlone)
+		s.oak.LoggedInBrowser("bert").Get("/me/card").WantText("@fridge.locked")
 		s.mustStartWithoutHelp(s.oak)
 		s.mustAccept(s.oak, 1, true, "bert")
 		s.mustAccept(s.oak, 1, false, "ada")

@@ -135,6 +135,10 @@ func TestKinds_Split(t *testing.T) {
 		bela := leaves.LoggedInBrowser("bela")
 		bela.PostWithPassword("/circle/part", "bela", "box", string(leaves.ID()), "anyway", "yes")
 		bela.WaitForText("/box/out", "@out.own")
+		owner := leaves.LoggedInBrowser("sam")
+		owner.Get("/box/out").WantHTML(`href="/me/export"`, `href="/buckets/sam-bucket"`)
+		owner.Get("/buckets/sam-bucket").WantStatus(200)
+		owner.Get("/me/export").WantStatus(200)
 		bela.PostWithPassword("/box/out/own", "bela", "circle", "Ducks").WantText("@own.done|circle=Ducks")
 		sam.settle(leaves)
 		for _, k := range datakind.All() {

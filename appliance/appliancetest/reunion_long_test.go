@@ -100,6 +100,7 @@ func TestMerge_ReunionKeepsChangesOfBothSides(t *testing.T) {
 			return etag(laptop, "okey") == "after" && etag(database, "okey") == "after" && etag(database, catalog.LeaseName) == ""
 		})
 		oak.LoggedInBrowser("zoe").WaitForText("/circle/log", "@diary.merge-conflict|names=“zoe/hens.jpg”")
+		oak.LoggedInBrowser("zoe").Get("/").WantText("@conflicts.head")
 		files, err := oak.OpenUserSpace(ctx, "zoe")
 		testkit.Must(t, err)
 		if info, err := files.Stat(ctx, "/hens.jpg"); !photometa.IsHidden(info.Props) {

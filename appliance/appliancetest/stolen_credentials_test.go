@@ -58,7 +58,7 @@ func TestStolen_RevokesAndQueuesCredentials(t *testing.T) {
 		if _, open := oak.Circle().LookupInvitation(invite.Code); open {
 			t.Error("the thief's invitation is still open")
 		}
-		for _, want := range []string{"One of The person robin’s app passwords was revoked", "The person eve’s account", "The person robin’s password", "Digest"} {
+		for _, want := range []string{"One of The person robin’s app passwords or access keys was revoked", "The person eve’s account", "The person robin’s password", "Digest"} {
 			pagetest.Want(t, eventLogFor(t, oak, "bela"), want)
 		}
 		robin := oak.NewBrowser()

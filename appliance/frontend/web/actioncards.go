@@ -52,13 +52,17 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 	if list = q.circleSplitCards(); q.isOutOfCircle() {
 		return list
 	}
+	for _, c := range q.features.RecoveryPages.TheftCards(q.Request) {
+		list = append(list, actionCard{Key: c.Key, Heading: i18n.Capitalize(c.Heading), Text: c.Text, ButtonPath: c.ButtonPath, ButtonLabel: c.ButtonLabel})
+	}
+	list = append(list, q.exposedAccessKeyCards()...)
 	for _, c := range q.features.EncryptionPages.ActionCards(q.Request) {
 		list = append(list, actionCard{Key: c.Key, Heading: c.Heading, Text: c.Text, ButtonPath: c.ButtonPath, ButtonLabel: c.ButtonLabel, replacedFaultCode: status.CodeUnlockApproval})
 	}
 	for _, c := range q.features.FilePages.BurstCards(q.Request) {
 		list = append(list, actionCard{Key: c.Key, Heading: c.Heading, Text: c.Text, ButtonPath: c.ButtonPath, ButtonLabel: c.ButtonLabel})
 	}
-	if q.IsKeeper() {
+	if list = append(list, q.conflictCards()...); q.IsKeeper() {
 		list = slices.Concat(list, q.joinRequestCards(), q.orphanedAlbumCards(), q.orphanedSiteCards(), q.orphanedBucketCards(), q.unconfirmedQuotaCards(r))
 	}
 	if q.features.MergePages != nil {
@@ -74,13 +78,13 @@ func (q *request) actionCards(r status.Report) (list []actionCard) {
 			list = append(list, q.confirmBoxLossCard(p))
 		}
 	}
-	for _, n := range slices.Concat(q.features.RecoveryPages.ReplacementCards(q.Request, r), q.features.RecoveryPages.TheftCards(q.Request)) {
+	for _, n := range q.features.RecoveryPages.ReplacementCards(q.Request, r) {
 		list = append(list, actionCard{Key: n.Key, Heading: i18n.Capitalize(n.Heading), Text: n.Text, ButtonPath: n.ButtonPath, ButtonLabel: n.ButtonLabel})
 	}
 	if d, ok := q.mailErrorCard(); ok {
 		list = append(list, d)
 	}
-	list = slices.Concat(list, q.handoverCards(), q.formerNameCards(), q.exposedAccessKeyCards())
+	list = slices.Concat(list, q.handoverCards(), q.formerNameCards())
 	if d, ok := q.lostBoxCard(r); ok {
 		list = append(list, d)
 	}

@@ -1,9 +1,12 @@
 package web
 
 import (
+	"strings"
 	"testing"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 // TestActionCards_AfterBoxIsLost checks the cards after a box is lost. The second keeper sees who
@@ -33,6 +36,34 @@ func TestActionCards_AfterBoxIsLost(t *testing.T) {
 	w.newLoggedInBrowser("cleo").Get("/").WantHTML("@deed.burnt|place=Hilda at Hill Farm", "Get a new box")
 	cleo.Get("/circle/new").WantNo("@new.gone.head")
 	ben.Get("/").WantNo("stolen?", "/circle/new")
+
+	// The theft comes before other cards, and the log does not call good news a problem.
+	conflict := circlestate.FileEvent{Kind: circlestate.MergeConflict, OwnerID: w.accountID("ben"), FileNames: []string{"a.jpg"}}
+	w.mustCommit(circlestate.Command{LogEvent: conflict.ToEvent()})
+	w.mustCommit(circlestate.Command{LogEvent: &circlestate.Event{Type: "copies-whole", Attrs: map[string]string{"houses": "2"}}})
+	home := ben.Get("/").WantText("@theft.head", "@conflicts.head").Body
+	if strings.Index(home, i18n.English().Translate("theft.button")) > strings.Index(home, "show=conflicts") {
+		t.Error("the theft is not the first card")
+	}
+	ben.Get("/circle/log").WantText("@diary.copies-whole").WantNo("@lost.not-by-this", "@lost.nothing")
+}
+
+func TestActionCards_LeadOnlyTheOwnerToConflicts(t *testing.T) {
+	w, ada := newSingleBoxEnv(t)
+	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben Carter")
+	logEvent := func(kind circlestate.FileEventKind, name string) {
+		e := circlestate.FileEvent{Kind: kind, OwnerID: w.accountID("ada"), FileNames: []string{name}}
+		w.mustCommit(circlestate.Command{LogEvent: e.ToEvent()})
+	}
+	logEvent(circlestate.TrashPurgedEarly, "purged.txt")
+	ada.Get("/").WantNo("@conflicts.head")
+	logEvent(circlestate.ObjectsSetAside, "both.txt")
+	logEvent(circlestate.ConflictCopyCreated, "NOTES")
+	ada.Get("/").WantHTML("@conflicts.head", `href="/circle/log?show=conflicts"`)
+	ada.Get("/circle/log?show=conflicts").WantText("both.txt", "NOTES").WantNo("purged.txt")
+	ben := w.newLoggedInBrowser("ben")
+	ben.Get("/").WantNo("@conflicts.head")
+	ben.Get("/circle/log?show=conflicts").WantNo("both.txt")
 }
 
 // TestHome_NeverAsksNonKeeperToInviteBox checks that a user who keeps no box is never asked to

@@ -3,6 +3,7 @@ package web
 import (
 	"html/template"
 	"slices"
+	"strings"
 
 	"redhen/appliance/frontend/web/diagram"
 	"redhen/appliance/health/eventlog"
@@ -93,9 +94,12 @@ func (q *request) loadCircleStatus() *circleStatusPanel {
 }
 
 // recentEventsByDay returns the most recent lines of the event log for the current user, grouped by
-// day.
+// day. With the query parameter show=conflicts, it returns only the user's recent conflicts.
 func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
 	lines, err := q.cfg.StatusReporter.EventLogFor(q.UserSession.Account, q.Translator, maxEventLogLines)
+	if q.R.URL.Query().Get("show") == "conflicts" {
+		lines, err = q.cfg.StatusReporter.RecentConflicts(q.UserSession.Account, q.Translator)
+	}
 	if err != nil {
 		q.cfg.Logger.Warn("cannot read the event log", "err", err)
 	}
@@ -103,7 +107,9 @@ func (q *request) recentEventsByDay(r status.Report) (days []eventLogDay) {
 		if n := len(days); n == 0 || days[n-1].DateLabel != l.DayLabel {
 			days = append(days, eventLogDay{DateLabel: l.DayLabel})
 		}
-		l.DataLossText = status.QualifyNoLossClaim(q.Translator, r.Faults, l.DataLossText)
+		if status.QualifyNoLossClaim(q.Translator, r.Faults, l.DataLossText) != l.DataLossText { // most entries are no problems, so omit the claim
+			l.DataLossText = strings.TrimLeft(strings.TrimPrefix(l.DataLossText, q.Translate("lost.nothing")), ". ")
+		}
 		last := &days[len(days)-1]
 		last.Lines = append(last.Lines, l)
 	}

@@ -153,7 +153,7 @@ func TestEmergencyCard_ListsAddressesAndContacts(t *testing.T) {
 	for _, path := range []string{"/me", "/circle/manage"} {
 		b.Get(path).WantHTML(`href="/me/card"`)
 	}
-	b.Get("/me/card").WantHTML("@fridge.alone").WantNo("@fridge.leave.text", "@fridge.head", `class="qr"`)
+	b.Get("/me/card").WantHTML("@fridge.alone").WantNo("@fridge.locked", "@fridge.leave.text", "@fridge.head", `class="qr"`)
 
 	w.admitBox(2, "Oak Street", "Olive", "ben", "Ben <Carter>")
 	w.publicDomain.settings = &domain.Settings{Domain: "hens.example.org"}

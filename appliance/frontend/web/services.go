@@ -112,6 +112,7 @@ type SessionService interface {
 type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
+	RecentConflicts(owner ident.AccountID, in *i18n.Translator) ([]eventlog.Line, error)
 	EarlyPurgeEvents(whose ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 

@@ -123,6 +123,26 @@ func (m *Monitor) EarlyPurgeEvents(owner ident.AccountID, tr *i18n.Translator, l
 	return lines, err
 }
 
+// RecentConflicts returns the events about conflicting changes to a user's data, newest first. It
+// returns those of the last week, and those about set-aside objects until the objects expire.
+func (m *Monitor) RecentConflicts(owner ident.AccountID, tr *i18n.Translator) (lines []eventlog.Line, err error) {
+	const day = 24 * time.Hour
+	now, periods := m.cfg.Now(), map[circlestate.FileEventKind]time.Duration{
+		circlestate.ConflictCopyCreated: 7 * day, circlestate.AckedWriteRejected: 7 * day, circlestate.EditConflict: 7 * day,
+		circlestate.MergeConflict: 7 * day, circlestate.ObjectsSetAside: 30 * day,
+	}
+	err = m.cfg.RaftNode.ViewCircleState(func(v circlestate.View) error {
+		for _, e := range v.Events(circlestate.MaxEvents) {
+			if r, _ := e.AsFileEvent(); r.OwnerID == owner && periods[r.Kind] > 0 && now.Sub(time.UnixMilli(e.Time)) < periods[r.Kind] {
+				line, _ := eventlog.DescribeEvent(tr, e, now)
+				lines = append(lines, line)
+			}
+		}
+		return nil
+	})
+	return lines, err
+}
+
 // maxSkippedIdlePolls is the number of consecutive status polls that [Monitor.Run] skips while the
 // circle is idle. With these skips, it polls once a minute.
 const maxSkippedIdlePolls = 3

@@ -99,6 +99,9 @@ func findUnknownLastWrites(s *ruleContext) (list []finding) {
 		if b := s.Circle.LostBoxes[id]; s.Now.Sub(b.ReportedAt) < lostBoxNoticePeriod {
 			f := newFinding("place", s.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), "since", s.Translator.FormatShortDate(b.ReportedAt.In(s.Now.Location())))
 			f.since = b.ReportedAt
+			if slices.ContainsFunc(s.Circle.StolenBoxes, func(t facts.Theft) bool { return t.Box == id }) {
+				f.messageVariant = "stolen"
+			}
 			list = append(list, f)
 		}
 	}

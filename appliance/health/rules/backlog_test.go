@@ -98,3 +98,17 @@ func TestFaults_LostBoxSuspendsTheClaimThatNothingIsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestFaults_StolenBoxIsNotExpectedToRejoin(t *testing.T) {
+	f := factsWithLostBox(time.Hour)
+	f.Circle.StolenBoxes = []facts.Theft{{Box: healthtest.BoxID(2), DeclaredAt: f.Now}}
+	var got string
+	for _, fault := range rules.BuildReport(f).Faults {
+		if fault.Code == status.CodeLastWritesUnknown {
+			got = fault.SelfHealingText
+		}
+	}
+	if !strings.Contains(got, "can’t rejoin") {
+		t.Errorf("the fault says %q", got)
+	}
+}

@@ -31,7 +31,7 @@ type excludedBody struct {
 
 // spaceRow describes a user's own files or an album. It has a download URL if this box has a
 // replica, and otherwise says which houses have one.
-type spaceRow struct{ Title, DownloadURL, LocationText string }
+type spaceRow struct{ Title, DownloadURL, LocationText, BucketURL string }
 
 func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string {
 	if exclusion.IsDeclaredStolen {
@@ -74,6 +74,7 @@ func (p *Pages) handleExcludedPage(q *page.Request) error {
 				row.DownloadURL, row.LocationText = "", q.Translate("out.not-here", "houses", t.OtherReplicaBoxes.Translate(q.Translator))
 			} else if t.IsBucket {
 				row.DownloadURL, row.LocationText = "", q.Translate("trouble.bucket-files.do")
+				row.BucketURL = "/buckets/" + url.PathEscape(t.Name)
 			}
 			body.Spaces = append(body.Spaces, row)
 		}

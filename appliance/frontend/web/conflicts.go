@@ -1,0 +1,15 @@
+package web
+
+import "fmt"
+
+// conflictCards returns a card that leads the user to the recent conflicts in their own data.
+func (q *request) conflictCards() []actionCard {
+	lines, _ := q.cfg.StatusReporter.RecentConflicts(q.UserSession.Account, q.Translator) // the event log page logs the error
+	if len(lines) == 0 {
+		return nil
+	}
+	return []actionCard{{
+		Key: fmt.Sprint("conflicts ", lines[0].Time.Unix()), Heading: q.Translate("conflicts.head"), Text: q.Translate("conflicts.text"),
+		ButtonPath: "/circle/log?show=conflicts", ButtonLabel: q.Translate("conflicts.button"),
+	}}
+}
