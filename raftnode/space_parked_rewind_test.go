@@ -1,6 +1,7 @@
 package raftnode_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -77,5 +78,89 @@ func TestRewind_RestoresFilesThatWereDeletedWhileParked(t *testing.T) {
 				mustGet(w.T, w.ctx, b, w.space, path, version(n))
 			}
 		}
+	})
+}
+
+// rewindAndGetUndo rewinds at box a like the appliance, and returns the request that undoes it.
+func (f freeSpaceFixture) rewindAndGetUndo(q catalog.RewindRequest) (undo catalog.RewindRequest) {
+	f.Helper()
+	s := f.ownerBox.Node.Space(f.space)
+	plan, err := s.PlanRewind(f.ctx, q, true)
+	if f.must(err); plan.Effects.Skipped.Count > 0 {
+		f.Errorf("the rewind skips %v", plan.Effects.Skipped.Paths)
+	}
+	undo.Time = time.Now().UnixMilli()
+	time.Sleep(time.Millisecond)
+	for _, step := range plan.Steps {
+		f.done(s.Write(f.ctx, f.ownerBox.KeeperAccountID, step.Op(), 0))
+	}
+	undo.SkipChangedAfter = time.Now().UnixMilli()
+	time.Sleep(15 * time.Second) // the writes of deleted files are canceled
+	if plan, err = s.PlanRewind(f.ctx, catalog.RewindRequest{Time: q.Time}, true); err != nil || plan.StepCount > 0 {
+		f.Errorf("a new preview has the effects %+v, %v", plan.Effects, err)
+	}
+	return undo
+}
+
+func TestRewind_AndUndoOfAFolderWithParkedFiles(t *testing.T) {
+	withFreeSpaceFixture(t, "a b", func(w freeSpaceFixture) {
+		w.must(w.circle.RaiseFormatLevel(w.ctx, 4))
+		a, b := w.ownerBox, w.circle.Box("b")
+		name := func(i byte) string { return fmt.Sprint("Photos/", i) }
+		checkPhotos := func(box string) {
+			for i := range byte(4) {
+				mustGet(w.T, w.ctx, w.circle.Box(box), w.space, name(i), randomBytes(i, smallFileSize))
+			}
+		}
+		before := catalog.RewindRequest{Time: time.Now().UnixMilli()}
+		time.Sleep(time.Second)
+		w.done(a.Mkdir(w.ctx, w.space, "Photos"))
+		mustPut(w.T, w.ctx, a, w.space, name(0), randomBytes(0, smallFileSize))
+		w.fillFriends()
+		for i := byte(1); i < 4; i++ {
+			w.park(name(i), randomBytes(i, smallFileSize))
+		}
+		time.Sleep(time.Second)
+		for round := range 3 {
+			undo := w.rewindAndGetUndo(before)
+			w.checkRoot("a", "")
+			w.checkRoot("b", "")
+			w.checkWaiting(0)
+			w.rewindAndGetUndo(undo)
+			if round == 1 {
+				a.CutPower()
+				w.must(a.Start())
+				time.Sleep(15 * time.Second)
+			}
+			checkPhotos("a")
+			w.checkWaiting(3)
+			st, err := a.Node.Status(w.ctx)
+			if w.must(err); len(st.Backlogs) != 1 || st.Backlogs[0].Entries[0].UnsentBytes != 3*smallFileSize {
+				w.Errorf("round %d: the backlog is %+v, want the size of three photos", round, st.Backlogs)
+			}
+		}
+		b.SetFreeSpace(1 << 30)
+		time.Sleep(40 * time.Second)
+		w.checkWaiting(0)
+		checkPhotos("b")
+	})
+}
+
+func TestRewind_KeepsAFolderWithParkedFilesThatChangedAfterThePlan(t *testing.T) {
+	withFreeSpaceFixture(t, "a b", func(w freeSpaceFixture) {
+		w.must(w.circle.RaiseFormatLevel(w.ctx, 4))
+		a, before := w.ownerBox, time.Now().UnixMilli()
+		time.Sleep(time.Second)
+		w.done(a.Mkdir(w.ctx, w.space, "Photos"))
+		w.fillFriends()
+		w.park("Photos/1", randomBytes(1, smallFileSize))
+		plan, err := a.Node.Space(w.space).PlanRewind(w.ctx, catalog.RewindRequest{Time: before}, true)
+		w.must(err)
+		w.park("Photos/2", randomBytes(2, smallFileSize))
+		if out, _, err := a.Node.Space(w.space).Write(w.ctx, a.KeeperAccountID, plan.Steps[0].Op(), 0); err != nil || !out.Status.IsRejected() {
+			w.Errorf("the removal has the outcome %v, %v", out.Status, err)
+		}
+		time.Sleep(15 * time.Second)
+		w.checkRoot("a", "Photos")
 	})
 }

@@ -50,6 +50,22 @@ func (s *Space) PlanRewind(ctx context.Context, q catalog.RewindRequest, withSte
 	return r.Plan, err
 }
 
+// checkRewindDigestLocally drops the digest from a rewind's removal of a directory if this box has
+// uncommitted writes and its readers see that digest. The committed directory may never have it,
+// because parked writes are canceled or reordered. op.SeenSubtreeWriteCount, which must already be
+// set, still protects the writes of other boxes.
+func (s *Space) checkRewindDigestLocally(rep *replica, op *catalog.Op) {
+	if !op.IsRewind || op.SeenSubtreeWriteCount == 0 || len(s.outbox.VisibleWrites()) == 0 {
+		return
+	}
+	_ = s.withView(rep, func(v catalog.View) error { // if the state is unreadable, the digest stays
+		if v.HasDigest(op.Node, op.Precondition.MatchDigest) {
+			op.Precondition.MatchDigest = catalog.Digest{}
+		}
+		return nil
+	})
+}
+
 // Bursts returns the result of [catalog.View.Bursts]. It asks other boxes like [Space.PlanRewind].
 func (s *Space) Bursts(ctx context.Context, q catalog.RewindRequest) ([]catalog.Burst, error) {
 	r, err := s.queryRewind(ctx, rewindQuery{Request: q, WantsBursts: true})

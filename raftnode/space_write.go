@@ -143,6 +143,7 @@ func (s *Space) acceptWrite(author ident.AccountID, op catalog.Op, needsCommit b
 	}
 	if rep := s.servingReplica(); rep != nil {
 		now, op.SeenSubtreeWriteCount = rep.catalogClock().CatalogTime, s.seenSubtreeWriteCount(rep, op)
+		s.checkRewindDigestLocally(rep, &op)
 	}
 	w := catalog.Write{Author: author, HouseName: s.core.circleReader.ownHouseName(), Op: op, AcceptedAt: now}
 	return s.outbox.EnqueueNewWrite(w, level, s.currentEra(), needsCommit)

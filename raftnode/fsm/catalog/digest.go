@@ -40,6 +40,9 @@ func (v View) dirDigest(dir NodeID) Digest {
 	return Digest{}
 }
 
+// HasDigest reports whether the directory dir has the digest d.
+func (v View) HasDigest(dir NodeID, d Digest) bool { return v.dirDigest(dir) == d }
+
 // markDirChanged records that the write changes the directory dir, and mixes the changed data into
 // t.changeDigest, from which the directory's new digest (a hash that identifies its contents) is
 // derived.

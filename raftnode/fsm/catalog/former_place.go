@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 )
 
 // A box cancels the write of a file that is deleted before another box has room for it. A later
@@ -24,7 +25,7 @@ func (f FormerPlace) isInvalid() bool {
 }
 
 // FormerPlaces returns the latest places at which the content of the Put w was current as the
-// deleted file n. If n was deleted with its directory, the last place ends now.
+// deleted file n. If n was deleted with its directory, the last place ends with that deletion.
 func (v View) FormerPlaces(w Write, n NodeID, now Clock) (places []FormerPlace) {
 	e, at, ok := v.retainedEntry(n)
 	if !ok {
@@ -34,7 +35,11 @@ func (v View) FormerPlaces(w Write, n NodeID, now Clock) (places []FormerPlace) 
 	if len(w.Op.FormerPlaces) > 0 {
 		from = w.Op.FormerPlaces[0].From
 	}
-	for _, c := range append(l.changes, nodeChange{Before: l.current, Date: now.WallTime}) {
+	end := now.WallTime
+	if r, ok := v.trashEntryOf(n); ok { // the undo of a rewind would skip a file with a later date
+		end = min(end, cmp.Or(r.StoredRemovalDate, r.RemovedAt))
+	}
+	for _, c := range append(l.changes, nodeChange{Before: l.current, Date: end}) {
 		if c.Date > from && c.Before.RemovedAt == 0 && c.Before.Content == content {
 			places = append(places, FormerPlace{c.Before.Dir, c.Before.Name, from, c.Date})
 		}

@@ -28,6 +28,12 @@ func isTrashOnly(op *catalog.Op) bool {
 	return op.Kind == catalog.Put && op.Node == catalog.RootNodeID && op.Precondition.MatchVersion != nil
 }
 
+// holdsRestoredContent reports whether the write is trash-only and a restore waits for it. The two
+// count as one change, with the size of this write. The caller must hold Outbox.mu.
+func (p *PendingWrite) holdsRestoredContent() bool {
+	return p.IsTrashOnly() && slices.ContainsFunc(p.waiters, func(w *PendingWrite) bool { return w.Op.Kind == catalog.Restore })
+}
+
 // footprintOf returns the footprint of a write. A trash-only write touches no name, so it holds up
 // only the writes that refer to its trash entry.
 func footprintOf(w *catalog.Write) catalog.Footprint {
@@ -75,11 +81,13 @@ func (o *Outbox) Backlog() Backlog {
 	defer o.mu.Unlock()
 	b := Backlog{TotalSentBytes: o.sentBytes}
 	for _, p := range o.writes {
-		if !p.acked || p.committedStatus != 0 || p.IsForDeletedFile.Load() {
+		if !p.acked && !p.holdsRestoredContent() || p.committedStatus != 0 || p.IsForDeletedFile.Load() {
 			continue
 		}
-		if b.WriteCount++; b.WriteCount == 1 || p.Time < b.OldestTime {
-			b.OldestTime = p.Time
+		if p.acked {
+			if b.WriteCount++; b.WriteCount == 1 || p.Time < b.OldestTime {
+				b.OldestTime = p.Time
+			}
 		}
 		b.Bytes, b.UnsentBytes = b.Bytes+p.contentSize(), b.UnsentBytes+p.contentSize()-p.sentBytes
 	}

@@ -278,6 +278,9 @@ func (o *Outbox) Status() Status {
 		if p.IsForDeletedFile.Load() {
 			st.PendingWriteCount--
 			st.DeletedFileWriteCount++
+		} else if p.holdsRestoredContent() {
+			st.PendingWriteCount--
+			st.JournaledFileNames = append(st.JournaledFileNames, p.Op.Name)
 		} else if p.journaled {
 			st.JournaledWriteCount++
 			if p.Op.Kind == catalog.Put {
