@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/health/healthtest"
 	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/network/backlog"
 )
@@ -60,6 +61,18 @@ func TestSummary_DescribesBacklog(t *testing.T) {
 	} {
 		if r := rules.BuildReport(tc.facts); r.SafetyVerdict != tc.want || !strings.Contains(r.SummaryText, tc.wantText) {
 			t.Errorf("%q, %q; want %q, %q", r.SafetyVerdict, r.SummaryText, tc.want, tc.wantText)
+		}
+	}
+}
+
+func TestSpace_WithParkedWritesIsOnlyPartlyBackedUp(t *testing.T) {
+	for _, isParked := range []bool{false, true} {
+		f := factsWithBacklog(healthtest.HealthyFacts(3), 1, func(e *backlog.Entry) { e.IsParked = isParked })
+		s, _ := rules.BuildReport(f).SpaceByName("ada")
+		for _, text := range []string{s.Description, status.DescribeBackup(i18n.English(), s, 3)} {
+			if strings.Contains(text, "partly backed up") != isParked || strings.Contains(text, "in 3 houses") == isParked {
+				t.Errorf("parked %v: %q", isParked, text)
+			}
 		}
 	}
 }

@@ -47,6 +47,16 @@ func (b Backlog) IsStranded() bool { return b.State == BacklogOffline || b.State
 // HasStrandedWrites reports whether some backlog of the space is stranded.
 func (s Space) HasStrandedWrites() bool { return slices.ContainsFunc(s.Backlogs, Backlog.IsStranded) }
 
+// ParkedBytes returns the size of the files that wait for free space or for a traffic limit.
+func (s Space) ParkedBytes() (n int64) {
+	for _, b := range s.Backlogs {
+		if b.State == BacklogNoRoom || b.State == BacklogTrafficCap {
+			n += b.Bytes
+		}
+	}
+	return n
+}
+
 // StrandedSpacesOf returns the spaces of a user that have a stranded backlog, and their IDs.
 func (r Report) StrandedSpacesOf(owner ident.AccountID) (spaces []Space, ids []ident.ShardID) {
 	for _, s := range r.Spaces {

@@ -86,6 +86,8 @@ func DescribeSpace(tr *i18n.Translator, s Space) string {
 		return tr.Translate("space.unknown", "title", title)
 	case len(s.HousesWithCompleteCopy) == 0:
 		return tr.Translate("space.nowhere", "title", title)
+	case len(s.HousesWithCompleteCopy) > 1 && s.ParkedBytes() > 0:
+		return tr.Translate("space.partly", "title", title) + describeBacklog(tr, s)
 	}
 	return tr.Translate("space.complete", "title", title, "n", len(s.HousesWithCompleteCopy), "houses", tr.JoinList(s.HousesWithCompleteCopy)) + describeBacklog(tr, s)
 }
@@ -107,6 +109,8 @@ func DescribeBackup(tr *i18n.Translator, s Space, houseCount int) string {
 		return tr.Translate("backups.nowhere")
 	case n == 1:
 		return tr.Translate("backups.single", "house", s.HousesWithCompleteCopy[0]) + describeBacklog(tr, s)
+	case s.ParkedBytes() > 0:
+		return tr.Translate("backups.partly") + describeBacklog(tr, s)
 	case n < houseCount:
 		return tr.Translate("backups.some", "n", n, "houses", tr.JoinList(s.HousesWithCompleteCopy)) + describeBacklog(tr, s)
 	}

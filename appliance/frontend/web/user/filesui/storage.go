@@ -3,6 +3,7 @@ package filesui
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"redhen/appliance/files/space"
@@ -78,7 +79,7 @@ func (r *pageRequest) newUserStorageBar(st raftnode.OwnerStorage) page.StorageBa
 type storageBody struct {
 	Bar               page.StorageBar
 	LimitTexts        []string // say what limits the user's storage
-	BackupWarning     string   // set if the other houses have much less free space than Bar shows
+	BackupWarning     string   // set if files wait for a backup, or other houses have far less room than Bar shows
 	TrashURL          string
 	Retained          []retainedSpace
 	RetainedNotes     []string
@@ -129,6 +130,15 @@ func (r *pageRequest) handleStoragePage() error {
 		if free == 0 {
 			body.BackupWarning = r.Translate("storage.backup.none")
 		}
+	}
+	var parked int64
+	for _, s := range report.Spaces {
+		if s.OwnerID == user {
+			parked += s.ParkedBytes()
+		}
+	}
+	if parked > 0 {
+		body.BackupWarning = strings.TrimSpace(r.Translate("storage.backup.waiting", "size", r.Translator.FormatBytes(parked)) + " " + body.BackupWarning)
 	}
 	body.Bar.Text = page.JoinSizeUnits(body.Bar.Text)
 	return r.Render("storage", page.Page{Title: r.Translate("storage.title"), ActiveTab: "files", Body: body})
