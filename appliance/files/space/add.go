@@ -74,6 +74,10 @@ func (f *FS) addUnique(ctx context.Context, p string, c manifest.Content, modTim
 	return a, err
 }
 
+// maxRenumberAttempts limits the search for a free name. An attempt fails only if a concurrent
+// writer takes the name first, so this many writers of one name all succeed.
+const maxRenumberAttempts = 64
+
 // renumberConflictCopy renames a newly added file to a numbered name such as "image (2).jpg", and
 // updates the write result a accordingly. The file had been stored as a conflict copy because
 // another file was added at the path s concurrently. If the rename fails, the file keeps its
@@ -83,16 +87,16 @@ func (f *FS) renumberConflictCopy(ctx context.Context, s resolvedPath, a *WriteR
 	if at, _ := Split(a.Info.Path); at != dir {
 		return // the file's folder was moved
 	}
-	for range 8 { // retry, because concurrent writers may take the free name first
+	for range maxRenumberAttempts {
 		_, name, err := f.findDuplicateOrFreeName(ctx, s, manifest.Content{Size: -1})
 		if err != nil {
 			return
 		}
 		moved, err := f.Move(ctx, a.Info.Path, Join(dir, name), MoveOptions{})
-		if err == nil && !moved.IsConflictCopy {
-			a.Info.Path, a.Info.Name, a.IsConflictCopy = moved.Info.Path, moved.Info.Name, false
+		if err == nil {
+			a.Info.Path, a.Info.Name, a.IsConflictCopy = moved.Info.Path, moved.Info.Name, moved.IsConflictCopy
 		}
-		if !errors.Is(err, ErrExists) {
+		if !a.IsConflictCopy || err != nil && !errors.Is(err, ErrExists) {
 			return
 		}
 	}
