@@ -8,7 +8,10 @@ SHELL  := /bin/bash
 MAKEFLAGS   += --no-print-directory
 
 # Everything is compiled with the same flags, the images too, so that all clones share one build cache.
-export GOFLAGS     := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+# Tests and releases are linked without debug information, so compiling it would be wasted. For a
+# debugger, use "go build" or "go test -c".
+BUILD_FLAGS        := -trimpath -gcflags=redhen/...=-dwarf=false
+export GOFLAGS     := $(filter-out $(BUILD_FLAGS),$(shell $(GO) env GOFLAGS)) $(BUILD_FLAGS)
 export CGO_ENABLED := 0
 
 # "make setup" installs the programs that Debian lacks here.
@@ -100,9 +103,8 @@ SIMULATE := GOGC=400 TMPDIR=$(shell [ -w /dev/shm ] && echo /dev/shm || echo /tm
 
 # The race detector of Go 1.26 crashes when two processors run timers of one synctest bubble
 # (golang/go#78156). It finds races by happens-before order, so one processor is enough.
-# By default, it also makes every test program sleep for a second before it exits. Test
-# programs are linked without debug information, so compiling it would be wasted.
-RACE = CGO_ENABLED=1 GOGC=400 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -cpu 1 -gcflags='redhen/...=-dwarf=false'
+# By default, it also makes every test program sleep for a second before it exits.
+RACE = CGO_ENABLED=1 GOGC=400 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -cpu 1
 
 setup: ## Install the Debian packages and tools that these steps need
 	@.ci/setup
