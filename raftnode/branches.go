@@ -151,8 +151,6 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *divergedBranch) (done 
 	switch {
 	case bs.core.circleReader.isSpacePurged(b.shard):
 		return true, nil
-	case bs.awaitsAccessRights(b.shard):
-		return false, nil
 	case rep != nil && rep.failure() == nil && rep.AppliedIndex() > 0:
 		return bs.core.recoverer.MergeBranchBatch(b.shard, b.replicaID, b.stateStore, rep.StateStore)
 	case rep == nil && bs.core.circleReader.isSpaceLost(b.shard):
@@ -171,22 +169,6 @@ func (bs *branchMerger) mergeStep(ctx context.Context, b *divergedBranch) (done 
 		return err
 	})
 	return done, err
-}
-
-// awaitsAccessRights reports whether a branch of the circle state has withdrawn access to the space
-// that the circle still gives.
-func (bs *branchMerger) awaitsAccessRights(space ident.ShardID) (awaits bool) {
-	for _, b := range bs.unmergedBranches() {
-		if b.shard == ident.CircleShard {
-			_ = b.stateStore.View(func(r kv.Reader) error { // an unreadable branch has no settings to wait for
-				return bs.core.circleReader.ViewCircleState(func(v circlestate.View) error {
-					awaits = awaits || circlestate.BranchWithdrawsAccess(bs.core.circleFSM.View(r), v, space)
-					return nil
-				})
-			})
-		}
-	}
-	return awaits
 }
 
 // restartLostSpace recreates a space that the circle has declared lost, but of which this box still

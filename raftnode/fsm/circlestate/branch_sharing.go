@@ -25,25 +25,6 @@ func (b *branchDiff) unmergedChanges(key []byte) (changes *BranchHistory, concur
 	return &BranchHistory{IfLastChangeID: t.lastChangeID(), ChangeIDs: m[max(0, len(m)-maxMergedHistoryEntries):]}, !m.hasSeen(t)
 }
 
-// BranchWithdrawsAccess reports whether the diverged circle state source has restricted a space in a
-// way that target has yet to merge. The files of the source's side must stay out of it until then.
-func BranchWithdrawsAccess(source, target View, id ident.ShardID) bool {
-	m, known := source.Space(id)
-	t, _ := target.Space(id)
-	isUnmerged := func(key []byte) bool { return !target.changeHistory(key).hasSeen(source.changeHistory(key)) }
-	losesAccess := func(u SpaceMember) bool {
-		a, _ := source.Account(u.Account)
-		_, isKeeper := target.Roster().KeeperKey(u.Account)
-		return a.IsRemoved && !isKeeper && target.isActiveAccount(a.ID) || m.PermissionOf(u.Account) < u.Permission && isUnmerged(memberHistoryKey(id, u.Account))
-	}
-	isLinkChanged := func(l ShareLink) bool {
-		key := linkHistoryKey(id, l.KeyHash)
-		return isUnmerged(key) && source.changeHistory(key).lastChangeID() != splitChangeID()
-	}
-	return known && (slices.ContainsFunc(append(t.Members, SpaceMember{t.OwnerID, PermissionManage}), losesAccess) || slices.ContainsFunc(target.ShareLinks(id), isLinkChanged) ||
-		m.Site != nil && t.Site != nil && m.Site.SiteAudience < t.Site.SiteAudience && isUnmerged(historyKey(id, settingSite, "")))
-}
-
 // mergeSharing merges the sharing settings of a space from a diverged circle state into the
 // surviving one, in which the space is t. A change that only one side made takes effect. If both
 // sides changed a setting, the more restrictive value wins.

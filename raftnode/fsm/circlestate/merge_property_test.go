@@ -551,25 +551,6 @@ func TestReunion_RestoresTheValuesOfAReturningUser(t *testing.T) {
 	}
 }
 
-func TestBranchWithdrawsAccess_UntilItIsMerged(t *testing.T) {
-	base := newFullCircle(t, 4)
-	for change, want := range map[string]ident.ShardID{"may c 0": albumID, "leave c": albumID, "drop 3": albumID, "link 1 b look *x": albumID, "@site for 0": siteID, "may d 2, link 2 a look": 0} {
-		target, source := takeOver(base, t, true)
-		source.run(change)
-		target.run("may e 1, link 4 a look")
-		for _, want := range []ident.ShardID{want, 0} {
-			for _, id := range []ident.ShardID{albumID, siteID} {
-				if got := BranchWithdrawsAccess(source.view(), target.view(), id); got != (id == want) {
-					t.Errorf("%q: %v for the space %v, want the space %v", change, got, id, want)
-				}
-			}
-			if want != 0 {
-				mergeKinds[1].merge(target, source)
-			}
-		}
-	}
-}
-
 // The circle has split and reunited before, and one side had changed settings and changed them back.
 func TestMerges_KeepOneSidedChangesAfterAnEarlierReunion(t *testing.T) {
 	testtier.LongOnly(t)

@@ -72,15 +72,14 @@ func (b Recoverer) MergeSteps() (steps []func() error, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	old := b.ReplicaHandle(ident.CircleShard, intent.OldReplicaID)
 	states, err := b.FindReplicas(statedir.SuffixDB)
 	for _, r := range states {
 		if r.Shard != ident.CircleShard && (!intent.KeepSpaceReplicas || slices.Contains(shared, r.Shard)) {
-			steps = append(steps, b.convertToBranchSteps(r, old)...)
+			steps = append(steps, b.convertToBranchSteps(r)...)
 		}
 	}
-	if replicadir.FileExists(old.StatePath) {
-		steps = append(steps, b.convertToBranchSteps(old, old)...)
+	if old := b.ReplicaHandle(ident.CircleShard, intent.OldReplicaID); replicadir.FileExists(old.StatePath) {
+		steps = append(steps, b.convertToBranchSteps(old)...)
 	}
 	return append(append(steps, func() error { return b.installPeerCircleState(intent.NewReplicaID) }), cleanup...), err
 }
@@ -107,10 +106,9 @@ func (b Recoverer) spacesInBothCircles(from ident.CircleID) (shared []ident.Shar
 // state and set the state aside as a branch, a file whose changes are merged back later. Changes
 // that only this state has are first saved to the journal of pending writes. Readers at this box
 // see pending writes, so they still see these changes once another state has replaced this one.
-// oldCircle is the replica with the circle state that the box gives up.
-func (b Recoverer) convertToBranchSteps(r, oldCircle *replicadir.Replica) []func() error {
+func (b Recoverer) convertToBranchSteps(r *replicadir.Replica) []func() error {
 	return []func() error{
-		func() error { return b.catchUpStateForBranch(r, oldCircle) },
+		func() error { return b.catchUpStateForBranch(r) },
 		func() error { return b.DiscardLog(r.Shard) },
 		func() error {
 			for _, p := range []string{b.ShardPath(r.Shard, statedir.SuffixHighestRetiredReplicaID), b.ShardPath(r.Shard, statedir.SuffixPendingEraIntent), r.StatePath + statedir.SuffixLogLost, r.StatePath + statedir.SuffixLogReset, r.StatePath + statedir.SuffixStateBackup} {
@@ -145,7 +143,7 @@ func isEmptyState(path string) bool {
 // damaged, it is left as it is and reported later, and the writes in the log are saved to the
 // journal of pending writes instead. In that case the method fails, and with it startup, only if
 // those writes cannot be saved.
-func (b Recoverer) catchUpStateForBranch(r, oldCircle *replicadir.Replica) error {
+func (b Recoverer) catchUpStateForBranch(r *replicadir.Replica) error {
 	err := loadOrUnquarantineState(r)
 	if errors.Is(err, kv.ErrDamaged) {
 		b.Logger.Error("state file damaged", "shard", r.Shard, "err", err)
@@ -160,7 +158,7 @@ func (b Recoverer) catchUpStateForBranch(r, oldCircle *replicadir.Replica) error
 	}
 	err = errors.Join(err, r.StateStore.Flush())
 	if err == nil && r.Shard != ident.CircleShard {
-		b.journalBranchChanges(r, oldCircle)
+		b.journalBranchChanges(r)
 	}
 	return errors.Join(err, r.StateStore.Close())
 }
@@ -183,27 +181,15 @@ func loadOrUnquarantineState(r *replicadir.Replica) error {
 // and saves the changes that only r has to the journal of pending writes. The names of houses,
 // which are only for display, come from the circle state that the box is adopting. If no state was
 // fetched or the comparison fails, nothing is lost, because r's state is kept and compared again
-// later. The changes also wait if oldCircle has withdrawn access that the adopted state still gives.
-func (b Recoverer) journalBranchChanges(r, oldCircle *replicadir.Replica) {
+// later.
+func (b Recoverer) journalBranchChanges(r *replicadir.Replica) {
 	if !replicadir.FileExists(b.ShardPath(r.Shard, statedir.SuffixPeerState)) {
 		return
 	}
-	viewAdopted := func(fn func(circlestate.View) error) error {
+	importer := b.newBranchMergeConfig(r.Shard, r.ID, func(fn func(circlestate.View) error) error {
 		return viewStateFile(b.ShardPath(ident.CircleShard, statedir.SuffixPeerState), func(r kv.Reader) error { return fn(b.Applier.CircleStateMachine.View(r)) })
-	}
-	if replicadir.FileExists(oldCircle.StatePath) {
-		var mustWait bool
-		_ = viewStateFile(oldCircle.StatePath, func(old kv.Reader) error { // a damaged state has no settings to wait for
-			return viewAdopted(func(v circlestate.View) error {
-				mustWait = circlestate.BranchWithdrawsAccess(b.Applier.CircleStateMachine.View(old), v, r.Shard)
-				return nil
-			})
-		})
-		if mustWait {
-			return
-		}
-	}
-	if err := b.journalChangesMissingAtPeer(r, b.newBranchMergeConfig(r.Shard, r.ID, viewAdopted)); err != nil {
+	})
+	if err := b.journalChangesMissingAtPeer(r, importer); err != nil {
 		b.Logger.Warn("cannot compare with peer state, postponing comparison", "shard", r.Shard, "err", err)
 	}
 }
