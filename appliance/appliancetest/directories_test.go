@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance"
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/system/disklock"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
 	"redhen/provision/testtier"
@@ -35,7 +36,8 @@ func TestDirectories_LatestSettingAppliesEvenWhileLocked(t *testing.T) {
 		}
 		contacts := []string{"a.invalid:1", "b.invalid:2"}
 		s.EnableLocking(s.oak)
-		s.oak.Stop() // so that nobody unlocks the other box
+		must(s.t, s.mill.DiskLock().SetMode(s.t.Context(), disklock.ModeAlways)) // so that it locks again after a password
+		s.oak.Stop()                                                             // so that nobody unlocks the other box
 		s.mill.BootDir = s.t.TempDir()
 		s.mill.WriteSDCardFile("redhen.toml", []byte("ipfs = off\nmainline_bootstrap = a.invalid:1, b.invalid:2"))
 		s.powerCycle(s.mill)
