@@ -122,6 +122,8 @@ func (n *singleNodeFixture) createLeaderShard(id ident.ShardID, others ...ident.
 		n.t.Fatal(err)
 	}
 	time.Sleep(time.Second) // simulated time
+	// The node's timers fire at the same instant. Their work must end before a test changes the node.
+	synctest.Wait()
 	var g *raftGroup
 	n.runOnLoopAndWait(func() { g = n.loop.groups[id] })
 	return g
