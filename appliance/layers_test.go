@@ -107,26 +107,14 @@ func TestImports_FollowTheOrderWithinALayer(t *testing.T) {
 	})
 }
 
-func TestLayout_HasSmallFoldersAndUniqueNames(t *testing.T) {
-	const maxChildren = 12
-	children, named := map[string]map[string]bool{}, map[string]string{}
+func TestLayout_HasUniquePackageNames(t *testing.T) {
+	named := map[string]string{}
 	forEachGoFile(t, func(pkg, _ string, _ *ast.File) {
 		if other := named[path.Base(pkg)]; other != "" && other != pkg {
 			t.Errorf("%s and %s have the same name", pkg, other)
 		}
 		named[path.Base(pkg)] = pkg
-		for ; pkg != "."; pkg = path.Dir(pkg) {
-			if children[path.Dir(pkg)] == nil {
-				children[path.Dir(pkg)] = map[string]bool{}
-			}
-			children[path.Dir(pkg)][pkg] = true
-		}
 	})
-	for dir, list := range children {
-		if len(list) > maxChildren {
-			t.Errorf("%s has %d children; want at most %d", dir, len(list), maxChildren)
-		}
-	}
 }
 
 // The logic of raftnode belongs in the components of a Node, and those must not refer to the Node

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	serviceregistry "redhen/appliance/feature/service"
-	"redhen/appliance/frontend/sitehost/oidc"
+	"redhen/appliance/frontend/oidc"
 	"redhen/appliance/public/peerhttp"
 	"redhen/provision/ident"
 )

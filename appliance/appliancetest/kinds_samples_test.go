@@ -24,7 +24,7 @@ import (
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/sitehost/oidc"
+	"redhen/appliance/frontend/oidc"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/provision/testtier/testkit"

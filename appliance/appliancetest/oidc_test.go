@@ -18,8 +18,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/feature/service"
+	"redhen/appliance/frontend/oidc"
 	"redhen/appliance/frontend/page/pagetest"
-	"redhen/appliance/frontend/sitehost/oidc"
 	"redhen/provision/testtier"
 )
 

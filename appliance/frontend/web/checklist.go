@@ -7,7 +7,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/encryptionui"
+	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/frontend/web/recent"
 	"redhen/appliance/i18n"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/frontend/web/admin/wifiui"
-	"redhen/appliance/frontend/web/encryptionui"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"strings"
 
+	"redhen/appliance/frontend/oidc"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/sitehost/oidc"
 )
 
 // consentPath receives the consent form. It differs from the authorization endpoint, to which other
