@@ -77,6 +77,7 @@ type Appliance struct {
 	*machine
 	storage
 
+	runningSince  time.Time // when Run was called
 	boxIdentity   *identity.Identity
 	p2pHost       *p2p.Host
 	peerTransport *transport.P2PNetwork

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"redhen/appliance/docs"
-	"redhen/appliance/frontend/api/apiserver"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/web"
@@ -79,29 +78,15 @@ func (a *Appliance) runFirstBoot(ctx context.Context) error {
 // log before clients are told that the box is degraded.
 const logReplayGracePeriod = 2 * time.Second
 
-// gateWhenDegraded returns a handler that normally passes requests to open. While the box is
-// degraded, it uses the handler that whenDegraded returns instead.
-func (a *Appliance) gateWhenDegraded(open http.Handler, whenDegraded func(degraded.Reason) http.Handler) http.Handler {
-	replayDeadline := time.Now().Add(logReplayGracePeriod)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if time.Now().Before(replayDeadline) {
-			ctx, cancel := context.WithDeadline(r.Context(), replayDeadline)
-			a.waitForCircleState(ctx)
-			cancel()
-		}
-		// mutant: serve requests normally in degraded mode
-		if why := a.DegradedReason(); !why.IsZero() {
-			whenDegraded(why).ServeHTTP(w, r)
-			return
-		}
-		open.ServeHTTP(w, r)
-	})
-}
-
-// gateLocalAPI wraps open, the normal handler of the local API, so that the restricted
-// [apiserver.DegradedAPI] answers instead while the box is degraded (see DegradedReason).
-func (a *Appliance) gateLocalAPI(open http.Handler) http.Handler {
-	return a.gateWhenDegraded(open, apiserver.DegradedAPI{BoxInfo: a.BoxInfo, Reset: a.ArchiveAndReset, FullAPI: open, Logger: a.log}.Handler)
+// degradedReasonAfterReplay is like DegradedReason, but first gives a box that has just started the
+// time to recover its circle state.
+func (a *Appliance) degradedReasonAfterReplay(ctx context.Context) degraded.Reason {
+	if deadline := a.runningSince.Add(logReplayGracePeriod); time.Now().Before(deadline) {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		a.waitForCircleState(ctx)
+	}
+	return a.DegradedReason()
 }
 
 // gateNetworkHandler wraps open, the normal handler for users and their clients. While the box is
@@ -109,8 +94,9 @@ func (a *Appliance) gateLocalAPI(open http.Handler) http.Handler {
 // still succeed unless the disk has failed. Logins and reads work if the box can read its files.
 func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 	explain := a.degradedPageHandler()
-	return a.gateWhenDegraded(open, func(why degraded.Reason) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// mutant: serve requests normally in degraded mode
+		if why := a.degradedReasonAfterReplay(r.Context()); !why.IsZero() {
 			// mutant: accept writes while the box key is missing
 			switch {
 			case r.URL.Path == "/healthz" && !why.IsDiskFailure():
@@ -120,7 +106,9 @@ func (a *Appliance) gateNetworkHandler(open http.Handler) http.Handler {
 			default:
 				explain(w, r, why)
 			}
-		})
+			return
+		}
+		open.ServeHTTP(w, r)
 	})
 }
 

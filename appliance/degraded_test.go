@@ -96,7 +96,7 @@ func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
 			t.Errorf("GET %s lacks %s: %d %.300s", path, want, resp.StatusCode, text)
 		}
 	}
-	_, err := api.NewClient(dir).Status(t.Context())
+	_, err := api.GetStatus.Get(t.Context(), api.NewClient(dir))
 	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != string(code) {
 		t.Errorf("status: %v, want %s", err, code)
 	}
@@ -177,7 +177,7 @@ func TestDegraded_WithoutKey(t *testing.T) {
 	dir, id := newUsedStateDir(t)
 	removeFiles(t, dir, statedir.KeyFile)
 	b := startBox(t, dir)
-	if now := b.BoxInfo(); now.ID != id || !now.IsClaimed || b.ArchiveAndReset() == nil || api.NewClient(dir).Reset(t.Context()) == nil {
+	if now := b.BoxInfo(); now.ID != id || !now.IsClaimed || b.ArchiveAndReset() == nil || api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
 		t.Fatalf("not healed, or it begins anew all the same: %+v", now)
 	}
 	waitUntil(t, "the diary tells", func() bool {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/update"
 	"redhen/images/disk/datadisk"
@@ -14,7 +14,7 @@ import (
 
 // sdCardWriter returns the writer that makes SD cards for other boxes by copying the system image
 // from which this box has booted. It returns nil if the box does not run from an SD card.
-func (a *Appliance) sdCardWriter() apiserver.SDCardWriter {
+func (a *Appliance) sdCardWriter() ops.SDCardWriter {
 	card, ok := a.cfg.UpdateConfig.SDCardInstallTarget()
 	if !ok {
 		return nil
@@ -30,7 +30,7 @@ type dataDiskManager struct {
 	diskLock *disklock.Manager
 }
 
-var _ apiserver.DataDiskManager = (*dataDiskManager)(nil)
+var _ ops.DataDiskManager = (*dataDiskManager)(nil)
 
 func (a *Appliance) newDataDiskManager() *dataDiskManager {
 	d := &dataDiskManager{updater: a.releaseManager.Updater, diskLock: a.diskLock}
@@ -44,7 +44,7 @@ func (a *Appliance) newDataDiskManager() *dataDiskManager {
 	return d
 }
 
-// FormatAndAssign implements [apiserver.DataDiskManager].
+// FormatAndAssign implements [ops.DataDiskManager].
 func (d *dataDiskManager) FormatAndAssign(ctx context.Context, device, confirmation string) (datadisk.CandidateDisk, error) {
 	if _, err := d.diskLock.KeyForDiskMove(ctx); errors.Is(err, disklock.ErrStillEncrypting) {
 		return datadisk.CandidateDisk{}, &flash.RefusedError{Code: string(datadisk.CodeEncrypting), Message: "This box is still encrypting its files. Nothing was changed. Try again when that has finished."}

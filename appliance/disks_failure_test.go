@@ -47,7 +47,7 @@ func assertDiskFailure(t *testing.T, dir, webAddr string, code degraded.Code) (p
 			t.Errorf("GET %s: %d %s", path, resp.StatusCode, page)
 		}
 	}
-	if api.NewClient(dir).Reset(t.Context()) == nil {
+	if api.ResetBox.Run(t.Context(), api.NewClient(dir), api.None{}) == nil {
 		t.Error("the box accepts a reset")
 	}
 	return page

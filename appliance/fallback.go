@@ -15,8 +15,10 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/screen"
 	"redhen/appliance/health/degraded"
+	"redhen/appliance/health/status"
 	"redhen/appliance/system/firstboot"
 	"redhen/appliance/system/identity"
 	"redhen/images/layout"
@@ -92,10 +94,9 @@ func (f *fallbackServer) services() []service {
 		list = append(list, f.httpService(f.httpListener, f.networkHandler()))
 	}
 	if f.socketListener != nil {
-		local := apiserver.DegradedAPI{BoxInfo: f.BoxInfo, Unlock: f.unlock, KeeperNames: f.keeperNames, Reset: func() error { return f.archiveAndReset(f.DegradedReason()) }, Logger: f.log}
-		list = append(list, f.httpService(f.socketListener, f.withSystemAPI(unknownStatus, allowSocketClient, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			local.Handler(f.DegradedReason()).ServeHTTP(w, r)
-		}))))
+		registry := ops.NewRegistry(ops.Config{Restriction: func(context.Context) (api.Modes, error) { return restrictionFor(f.DegradedReason()) }})
+		registry.Add(f.systemOperations(f.BoxInfo, func(context.Context) status.Report { return status.Report{} })...)
+		list = append(list, f.httpService(f.socketListener, apiserver.Server{Operations: registry, Logger: f.log}.SocketHandler()))
 	}
 	return list
 }

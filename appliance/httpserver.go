@@ -15,7 +15,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/account/langpref"
 	"redhen/appliance/docs"
@@ -26,7 +25,7 @@ import (
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/integrity"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/nextcloud"
 	"redhen/appliance/frontend/oidc"
@@ -70,6 +69,7 @@ type frontends struct {
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
 	nextcloudHandler *nextcloud.Frontend // only served if HTTP is enabled
 	s3Handler        *s3.Handler
+	operations       *ops.Registry
 
 	// The remaining fields are nil if HTTP is disabled.
 	webServer *web.Server
@@ -99,6 +99,7 @@ func (a *Appliance) openFrontends() (err error) {
 	a.nextcloudHandler = a.newNextcloudHandler()
 	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, Logger: a.log})
 	a.serviceHost = a.newServiceHost()
+	a.openOperations()
 	if a.cfg.HTTPAddr == "" {
 		return nil
 	}
@@ -134,7 +135,7 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 	serve := func(l net.Listener, h http.Handler) {
 		group.Go(func() error { return a.serveListener(ctx, l, h) })
 	}
-	serve(a.socketListener, integrity.Handler(a.withSystemAPI(a.statusIfKnown, allowSocketClient, a.gateLocalAPI(a.localAPIHandler()))))
+	serve(a.socketListener, integrity.Handler(a.apiServer().SocketHandler()))
 	if a.httpListener != nil {
 		serve(a.httpListener, a.withCaptivePortal(a.newNetworkHandler(ctx), a.hasOwnKeeper))
 		tlsListener, handler := a.gateway.TLSListener(), a.newNetworkHandler(ctx)
@@ -165,12 +166,11 @@ func cancelRequestsOnDone(ctx context.Context, h http.Handler) http.Handler {
 func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux := http.NewServeMux()
 	davHandler := dav.NewHandler(dav.Config{
-		Auth:          dav.NewPasswordAuthenticator(a.authenticator, account.DigestRealm, nil),
+		Auth:          a.newPasswordAuthenticator(),
 		SpaceProvider: a.spaceProvider, AlbumLister: a.Albums(), SiteLister: a.Sites(), Organizer: a.frontendServices.organizer, LanguagePrefs: a.languagePrefs, Logger: a.log,
 	})
 	mux.Handle("/dav", davHandler)
 	mux.Handle("/dav/", davHandler)
-	a.registerKeeperRoutes(mux)
 	a.oidcProvider.Register(mux)
 	if keys, err := passkey.New(a.passkeyConfig()); err != nil {
 		a.log.Error("cannot set up passkeys", "err", err)
@@ -181,7 +181,7 @@ func (a *Appliance) newNetworkHandler(ctx context.Context) http.Handler {
 	mux.Handle("GET "+tunnel.Path, cancelRequestsOnDone(ctx, http.HandlerFunc(a.serviceHost.ServeRunner)))
 	mux.HandleFunc("GET /healthz", a.handleHealthz)
 	mux.Handle("/live/", cancelRequestsOnDone(ctx, a.webServer)) // these long-lived requests would delay shutdown
-	mux.Handle("/", a.withSystemAPI(a.statusIfKnown, a.newKeeperAuthCheck(keeperWriteAccess), a.webServer))
+	mux.Handle("/", a.withAPI(a.webServer))
 	handler := a.withSiteIsolation(a.nextcloudHandler.Middleware(integrity.Handler(routeDAVDiscovery(davHandler, docs.WithManual(mux)))))
 	return a.gateNetworkHandler(a.delayUntilLogApplied(ctx, a.routeS3(a.gateway.RouteByHost(handler, http.HandlerFunc(a.webServer.ServeComingSoon), a.isAppRequest))))
 }
@@ -242,27 +242,6 @@ func (a *Appliance) delayUntilLogApplied(ctx context.Context, h http.Handler) ht
 		case <-r.Context().Done():
 		}
 	})
-}
-
-// localAPIHandler returns the API for clients on this machine that have permission to open the
-// socket.
-func (a *Appliance) localAPIHandler() http.Handler { return apiserver.NewHandler(a.apiConfig()) }
-
-func (a *Appliance) apiConfig() apiserver.Config {
-	cfg := apiserver.Config{
-		MarkRestoredFromBackup: func(ctx context.Context) error { return a.restoreDetector.MarkRestored(ctx) },
-		SetPublicDHT:           a.SetPublicDHTEnabled, CircleMergeCoordinator: a.mergeCoordinator, DomainManager: a.gateway, CircleSplitManager: a.splitManager, HandoverManager: a.handoverManager,
-		Services: a.serviceConsole(), MoveService: a.serviceHost.Move, DiskLock: a.diskLock, DirectoryHost: a.p2pHost, DirectoryStore: a, Traffic: a.trafficTracker,
-		BoxInfo: a.BoxInfo, Circle: a.circle, RejoinManager: a.rejoinManager, Status: a.statusMonitor, SpaceProvider: a.spaceProvider, Maintenance: a.raftNode, DrillRunner: a.drillRunner, SelfTester: a.selfTester, Logger: a.log,
-		Export: a.ExportSource(), Rewind: a.rewindService, Buckets: a.Buckets(), Sites: a.Sites(), SDCardWriter: a.sdCardWriter(), RequiredVersionHint: a.releaseManager.RequiredReleaseHint, LanguagePrefs: a.languagePrefs,
-	}
-	if a.releaseManager.Updater != nil {
-		cfg.UpdateInstaller = a.releaseManager.Updater
-	}
-	if a.dataDisks != nil {
-		cfg.DataDisks = a.dataDisks
-	}
-	return cfg
 }
 
 // BoxInfo returns the identity, addresses and setup state of this box.

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/raftnode/fsm/catalog"
@@ -105,7 +107,7 @@ func TestRoutes_InvalidInputNeverCauses500(t *testing.T) {
 		t.Errorf("the walk lost its session or its file on the way: %d", code)
 	}
 	routeProber{t, newPasskeyHandler(t, b), token, "https://localhost"}.probePasskeys(invalidValues(b))
-	routeProber{t: t, handler: b.localAPIHandler(), baseURL: public.baseURL}.probeAPI(invalidValues(b))
+	routeProber{t: t, handler: b.apiServer().SocketHandler(), baseURL: public.baseURL}.probeAPI(b.Operations().Operations(), invalidValues(b))
 }
 
 // newPasskeyHandler returns the passkey handler of a box whose public name is localhost.
@@ -189,15 +191,14 @@ func (p routeProber) probeWebDAV(values []string) {
 
 // probeAPI sends invalid values in each field that a route accepts, both alone and together with
 // the route's other fields.
-func (p routeProber) probeAPI(values []string) {
-	fields := findInSource(p.t, "frontend/api", `json:"([a-zA-Z_]+)`)
-	for _, route := range findInSource(p.t, "frontend/api", routePattern) {
-		accepts := func(field string) bool {
-			return !strings.Contains(p.send(route, "x", fmt.Sprintf(`{%q:null}`, field)).Body.String(), "could not read")
-		}
+func (p routeProber) probeAPI(operations []ops.Operation, values []string) {
+	for _, op := range operations {
+		route := op.Route
 		var accepted []string
-		if !accepts("no such field") {
-			accepted = slices.DeleteFunc(slices.Clone(fields), func(f string) bool { return f == "password" || !accepts(f) })
+		for _, f := range reflect.VisibleFields(op.In) {
+			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" && name != "password" {
+				accepted = append(accepted, name)
+			}
 		}
 		for _, v := range values {
 			var all []string

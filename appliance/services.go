@@ -6,11 +6,12 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"redhen/appliance/docs"
-	"redhen/appliance/frontend/api/apiserver"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/web/updateonly"
 )
@@ -105,6 +106,7 @@ func (a *Appliance) servicesInMode(mode restrictedModeSet) []service {
 // the reason.
 func (a *Appliance) Run(ctx context.Context) error {
 	defer a.close()
+	a.runningSince = time.Now()
 	group, ctx := errgroup.WithContext(ctx)
 	requestsCtx, requestsDone := context.WithCancel(context.WithoutCancel(ctx))
 	defer requestsDone()
@@ -126,11 +128,10 @@ func (a *Appliance) Run(ctx context.Context) error {
 
 // updateOnlyFrontends returns the frontends of a box that waits for an update.
 func (a *Appliance) updateOnlyFrontends() []service {
-	list := []service{a.httpService(a.socketListener, a.withSystemAPI(unknownStatus, allowSocketClient, apiserver.UpdateOnlyHandler(a.localAPIHandler())))}
+	list := []service{a.httpService(a.socketListener, a.apiServer().SocketHandler())}
 	if a.httpListener != nil {
-		checkKeeper := a.newKeeperAuthCheck(keeperWriteAccess)
-		forKeeper := func(next http.Handler) http.Handler { return guardKeeperRoute(checkKeeper, next) }
-		pages := a.withSystemAPI(unknownStatus, checkKeeper, docs.WithManual(updateonly.NewHandler(a.releaseManager.Updater, checkKeeper, forKeeper, a.log)))
+		auth := a.newPasswordAuthenticator()
+		pages := a.apiServer().NetworkHandler(auth, docs.WithManual(updateonly.NewHandler(a.releaseManager.Updater, a.apiServer().Guard(auth, api.Declaration(api.InstallUpdate)), a.log)))
 		list = append(list, a.httpService(a.httpListener, gateway.RejectInternetPlaintext(a.withCaptivePortal(pages, a.circle.WasEverClaimed))))
 	}
 	return list

@@ -40,18 +40,18 @@ func TestSystemAPI_WorksOnBoxThatCannotStart(t *testing.T) {
 	t.Cleanup(func() { <-started })
 	box := <-started
 	client := api.NewClient(dir)
-	if log, err := client.SystemLog(t.Context()); err != nil || !strings.Contains(log.Text(), "box cannot start") {
+	if log, err := api.GetSystemLog.Get(t.Context(), client); err != nil || !strings.Contains(log.Text(), "box cannot start") {
 		t.Errorf("%v\n%s", err, log.Text())
 	}
 	remote, err := api.NewRemoteClient(box.WebAddress, "anna", testPassword)
 	must(t, err)
-	if _, err := remote.SystemLog(t.Context()); err == nil || remote.RequestPowerAction(t.Context(), "restart") == nil || len(stopped) > 0 {
+	if _, err := api.GetSystemLog.Get(t.Context(), remote); err == nil || api.Restart.Run(t.Context(), remote, api.None{}) == nil || len(stopped) > 0 {
 		t.Error("a box that cannot check passwords serves the network")
 	}
-	if e, ok := errors.AsType[*api.Error](client.RequestPowerAction(t.Context(), "shutdown")); !ok || e.Code != api.CodePowerRefused {
+	if e, ok := errors.AsType[*api.Error](api.ShutDown.Run(t.Context(), client, api.None{})); !ok || e.Code != api.CodePowerRefused {
 		t.Errorf("shutdown of an installed box: %v", e)
 	}
-	if err := client.RequestPowerAction(t.Context(), "restart"); err != nil || len(stopped) != 1 {
+	if err := api.Restart.Run(t.Context(), client, api.None{}); err != nil || len(stopped) != 1 {
 		t.Errorf("no restart: %v", err)
 	}
 }

@@ -52,6 +52,7 @@ var mutants = []mutant{
 	{name: "let a box that lost its circle state be claimed", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: `return c.IsClaimed()`},
 	{name: "generate a new box key although circle data exists", failingTest: "TestOpen_TreatsBoxAsNewOnlyWithoutCircleData", testPackage: "../appliance", mutation: forceCondition},
 	{name: "serve requests normally in degraded mode", failingTest: "TestDegraded_WithoutCircleState", testPackage: "../appliance", mutation: skipStatement},
+	{name: "run operations in a restricted mode", failingTest: "TestOperations_UnlocksOnlyALockedBox", testPackage: "../appliance", mutation: skipStatement},
 	{name: "accept writes while the box key is missing", failingTest: "TestDegraded_WithoutKey", testPackage: "../appliance",
 		mutation: `if why.CanReadFiles() && r.Method == "PUT" { open.ServeHTTP(w, r); return }`},
 	{name: "mirror a disk key within one house", failingTest: "TestPeerKeys_Mirror", testPackage: "../appliance/system/disklock", mutation: skipStatement},

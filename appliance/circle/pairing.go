@@ -65,6 +65,9 @@ func (c *Circle) Roster() (r *roster.State) {
 	return r
 }
 
+// BoxID returns the ID of this box.
+func (c *Circle) BoxID() ident.BoxID { return c.cfg.BoxKey.BoxID() }
+
 // EncodedRosterChain returns the encoded, signed changes that make up the circle's membership list,
 // or nil if this box is not in a circle. The box presents them to a relay that is rented from
 // outside the circle.

@@ -32,7 +32,7 @@ func (a *app) accountAddCommand() *cobra.Command {
 			if n.Password, err = a.readPassword("Password for " + n.Login); err != nil {
 				return err
 			}
-			created, err := a.apiClient().AddAccount(cmd.Context(), n)
+			created, err := api.AddAccount.Call(cmd.Context(), a.apiClient(), n)
 			if err != nil {
 				return err
 			}
@@ -49,7 +49,7 @@ func (a *app) accountListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the accounts", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := a.apiClient().Accounts(cmd.Context())
+			list, err := api.ListAccounts.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -75,7 +75,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 		Use: "password LOGIN", Short: "Change a password", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the old and the new password, one per line"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			var p api.SetPasswordRequest
+			p := api.SetPasswordRequest{Login: args[0]}
 			if !reset {
 				if p.OldPassword, err = a.readPassword("Old password"); err != nil {
 					return err
@@ -84,7 +84,7 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 			if p.Password, err = a.readPassword("New password"); err != nil {
 				return err
 			}
-			if err := a.apiClient().SetPassword(cmd.Context(), args[0], p); err != nil {
+			if err := api.SetPassword.Run(cmd.Context(), a.apiClient(), p); err != nil {
 				return withInheritHint(err, reset, "needs-house")
 			}
 			return a.printSuccess("Changed the password of %s and ended all its sessions.", args[0])
@@ -98,7 +98,7 @@ func (a *app) accountRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN", Short: "Remove an account and keep its files", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.apiClient().RemoveAccount(cmd.Context(), args[0]); err != nil {
+			if err := api.RemoveAccount.Run(cmd.Context(), a.apiClient(), api.RemoveAccountRequest{Login: args[0]}); err != nil {
 				return err
 			}
 			return a.printSuccess("Removed account %s. Its files, albums and album links are kept. Links to its own files, its access keys and its runner tokens no longer work.\n"+
@@ -111,7 +111,7 @@ func (a *app) appPasswordAddCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "add LOGIN LABEL", Short: "Create an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			d, err := a.apiClient().AddAppPassword(cmd.Context(), args[0], args[1])
+			d, err := api.AddAppPassword.Call(cmd.Context(), a.apiClient(), api.AddAppPasswordRequest{Login: args[0], Label: args[1]})
 			if err != nil {
 				return err
 			}
@@ -126,7 +126,7 @@ func (a *app) appPasswordListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list LOGIN", Short: "List the app passwords of an account", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			list, err := a.apiClient().AppPasswords(cmd.Context(), args[0])
+			list, err := api.ListAppPasswords.Call(cmd.Context(), a.apiClient(), api.AccountRequest{Login: args[0]})
 			if err != nil {
 				return err
 			}
@@ -143,7 +143,7 @@ func (a *app) appPasswordRemoveCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove LOGIN ID", Short: "Revoke an app password", Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.apiClient().RemoveAppPassword(cmd.Context(), args[0], args[1]); err != nil {
+			if err := api.RemoveAppPassword.Run(cmd.Context(), a.apiClient(), api.RemoveAppPasswordRequest{Login: args[0], ID: args[1]}); err != nil {
 				return err
 			}
 			return a.printSuccess("App password revoked.")

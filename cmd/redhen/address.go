@@ -25,7 +25,7 @@ func (a *app) addressCommand() *cobra.Command {
 			if req.Address = strings.TrimSpace(strings.Join(args, "")); remove == (req.Address != "") {
 				return &usageError{errors.New("either HOST:PORT or --remove is required")}
 			}
-			result, err := a.apiClient().SetBoxAddress(cmd.Context(), req)
+			result, err := api.SetAddress.Call(cmd.Context(), a.apiClient(), req)
 			return a.printSuccessIfOK(err, result.Message)
 		},
 	}
@@ -35,7 +35,7 @@ func (a *app) addressCommand() *cobra.Command {
 }
 
 func (a *app) printAddresses(cmd *cobra.Command) error {
-	list, err := a.apiClient().BoxAddresses(cmd.Context())
+	list, err := api.ListAddresses.Get(cmd.Context(), a.apiClient())
 	if err != nil {
 		return err
 	}

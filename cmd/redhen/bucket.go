@@ -33,14 +33,17 @@ func (a *app) bucketCommand() *cobra.Command {
 	return cmd
 }
 
-func (b *bucketCommands) client() api.BucketClient { return b.apiClient().BucketsAs(b.login) }
+// named returns the request for the bucket with the given name.
+func (b *bucketCommands) named(name string) api.BucketRequest {
+	return api.BucketRequest{Bucket: name, As: b.login}
+}
 
 func (b *bucketCommands) create() *cobra.Command {
 	var unprotected bool
 	cmd := &cobra.Command{
 		Use: "create NAME", Short: "Create a bucket", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			created, err := b.client().Create(cmd.Context(), api.CreateBucketRequest{Name: args[0], IsUnprotected: unprotected})
+			created, err := api.CreateBucket.Call(cmd.Context(), b.apiClient(), api.CreateBucketRequest{As: b.login, Name: args[0], IsUnprotected: unprotected})
 			if err != nil {
 				return err
 			}
@@ -69,7 +72,7 @@ func (b *bucketCommands) list() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List all buckets, or those of one user", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := b.client().List(cmd.Context())
+			list, err := api.ListBuckets.Call(cmd.Context(), b.apiClient(), api.UserRequest{As: b.login})
 			if err != nil {
 				return err
 			}
@@ -100,7 +103,8 @@ func (b *bucketCommands) key() *cobra.Command {
 			if request.Bucket = strings.Join(args, ""); all == (request.Bucket != "") {
 				return &usageError{errors.New("specify either a bucket name or --all")}
 			}
-			key, err := b.client().CreateKey(cmd.Context(), request)
+			request.As = b.login
+			key, err := api.CreateAccessKey.Call(cmd.Context(), b.apiClient(), request)
 			if err != nil {
 				return err
 			}
@@ -119,7 +123,7 @@ func (b *bucketCommands) keys() *cobra.Command {
 	return &cobra.Command{
 		Use: "keys", Short: "List the access keys of a user", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := b.client().Keys(cmd.Context())
+			list, err := api.ListAccessKeys.Call(cmd.Context(), b.apiClient(), api.UserRequest{As: b.login})
 			if err != nil {
 				return err
 			}
@@ -156,7 +160,7 @@ func (b *bucketCommands) revoke() *cobra.Command {
 	return &cobra.Command{
 		Use: "revoke KEY-ID", Short: "Revoke an access key", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(b.client().RevokeKey(cmd.Context(), args[0]), "Access key revoked.")
+			return b.report(api.RevokeAccessKey.Run(cmd.Context(), b.apiClient(), api.RevokeAccessKeyRequest{ID: args[0], As: b.login}), "Access key revoked.")
 		},
 	}
 }
@@ -165,7 +169,7 @@ func (b *bucketCommands) member() *cobra.Command {
 	return &cobra.Command{
 		Use: "member NAME LOGIN ROLE", Short: "Set a user's role in a bucket: none, read, write, manage or owner", Args: cobra.ExactArgs(3),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			err := b.client().SetRole(cmd.Context(), args[0], api.BucketMemberRequest{Login: args[1], Role: args[2]})
+			err := api.SetBucketRole.Run(cmd.Context(), b.apiClient(), api.BucketMemberRequest{BucketRequest: b.named(args[0]), Login: args[1], Role: args[2]})
 			return b.report(err, "The role of %s in %s is now %q.", args[1], args[0], args[2])
 		},
 	}
@@ -178,7 +182,7 @@ func (b *bucketCommands) protect() *cobra.Command {
 			if args[1] != "on" && args[1] != "off" {
 				return &usageError{errors.New("specify on or off")}
 			}
-			return b.report(b.client().SetProtected(cmd.Context(), args[0], args[1] == "on"), "Protection of %s is %s.", args[0], args[1])
+			return b.report(api.ProtectBucket.Run(cmd.Context(), b.apiClient(), api.ProtectBucketRequest{BucketRequest: b.named(args[0]), On: args[1] == "on"}), "Protection of %s is %s.", args[0], args[1])
 		},
 	}
 }
@@ -193,7 +197,7 @@ func (b *bucketCommands) rollback() *cobra.Command {
 			if err != nil {
 				return &usageError{err}
 			}
-			result, err := b.client().Rollback(cmd.Context(), args[0], api.RollbackRequest{To: to})
+			result, err := api.RollBackBucket.Call(cmd.Context(), b.apiClient(), api.RollbackRequest{BucketRequest: b.named(args[0]), To: to})
 			if err != nil {
 				return err
 			}
@@ -208,7 +212,7 @@ func (b *bucketCommands) purgeHistory() *cobra.Command {
 	return &cobra.Command{
 		Use: "purge-history NAME", Short: "Permanently delete the replaced and deleted objects of a bucket", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(b.client().PurgeHistory(cmd.Context(), args[0]), "Deleted the history of %s. Its current objects are unchanged.", args[0])
+			return b.report(api.PurgeBucketHistory.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted the history of %s. Its current objects are unchanged.", args[0])
 		},
 	}
 }
@@ -217,7 +221,7 @@ func (b *bucketCommands) remove() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NAME", Short: "Delete a bucket with its objects", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(b.client().Delete(cmd.Context(), args[0]), "Deleted %s. You can undo this for 30 days with: redhen bucket restore %[1]s", args[0])
+			return b.report(api.DeleteBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted %s. You can undo this for 30 days with: redhen bucket restore %[1]s", args[0])
 		},
 	}
 }
@@ -226,7 +230,7 @@ func (b *bucketCommands) restore() *cobra.Command {
 	return &cobra.Command{
 		Use: "restore NAME", Short: "Restore a bucket that was deleted in the last 30 days", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(b.client().Restore(cmd.Context(), args[0]), "Restored %s.", args[0])
+			return b.report(api.RestoreBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Restored %s.", args[0])
 		},
 	}
 }

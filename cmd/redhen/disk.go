@@ -19,13 +19,13 @@ func (a *app) diskCommand() *cobra.Command {
 			"box keeps serving while it copies, and then restarts automatically.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if showsStatus {
-				s, err := a.apiClient().DataDiskStatus(cmd.Context())
+				s, err := api.GetDataDiskStatus.Get(cmd.Context(), a.apiClient())
 				if err != nil {
 					return err
 				}
 				return a.printResult(s, func(w io.Writer) { printDiskStatus(w, s) })
 			}
-			list, err := a.apiClient().CandidateDataDisks(cmd.Context())
+			list, err := api.ListDataDisks.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -35,7 +35,7 @@ func (a *app) diskCommand() *cobra.Command {
 			if confirmedName == "" {
 				confirmedName = a.promptDiskName(args[0], list)
 			}
-			d, err := a.apiClient().ChooseDataDisk(cmd.Context(), api.ChooseDataDiskRequest{Device: args[0], TypedName: confirmedName})
+			d, err := api.ChooseDataDisk.Call(cmd.Context(), a.apiClient(), api.ChooseDataDiskRequest{Device: args[0], TypedName: confirmedName})
 			if err != nil {
 				return err
 			}

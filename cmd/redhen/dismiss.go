@@ -1,6 +1,10 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"redhen/appliance/frontend/api"
+)
 
 // dismissCommand returns the command "redhen dismiss".
 func (a *app) dismissCommand() *cobra.Command {
@@ -10,7 +14,7 @@ func (a *app) dismissCommand() *cobra.Command {
 			"removed. NAME is a username or the name of a space, and the command covers all spaces of that owner.\n" +
 			"Nothing is deleted. If the box returns, its changes are still backed up.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.apiClient().DismissStrandedWrites(cmd.Context(), args[0]); err != nil {
+			if err := api.DismissStrandedWrites.Run(cmd.Context(), a.apiClient(), api.StrandedWritesRequest{Space: args[0]}); err != nil {
 				return err
 			}
 			return a.printSuccess("Dismissed the warning in all houses.")

@@ -44,7 +44,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			case check:
 				return a.checkDirectories(cmd.Context())
 			}
-			box, err := a.apiClient().BoxInfo(cmd.Context())
+			box, err := api.GetBox.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -52,14 +52,14 @@ func (a *app) doctorCommand() *cobra.Command {
 				return api.DegradedError(box.DegradedReason)
 			}
 			f := doctorReport{BoxInfo: box}
-			f.Directories, _ = a.apiClient().Directories(cmd.Context()) // a box of an older release has no such route
+			f.Directories, _ = api.ListDirectories.Get(cmd.Context(), a.apiClient()) // a box of an older release has no such route
 			if box.IsClaimed {
-				r, err := a.apiClient().Status(cmd.Context())
+				r, err := api.GetStatus.Get(cmd.Context(), a.apiClient())
 				if err != nil {
 					return err
 				}
 				f.Houses, f.Faults, f.PublicDHT, f.CircleKey = r.Houses, r.Faults, r.Discovery, r.CircleID
-				if n, err := a.apiClient().DomainStatus(cmd.Context()); err == nil { // the rest of the diagnosis is useful without it
+				if n, err := api.GetDomain.Get(cmd.Context(), a.apiClient()); err == nil { // the rest of the diagnosis is useful without it
 					f.RemoteAccess = &n
 				}
 			}
@@ -81,7 +81,7 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 	if setting != "on" && setting != "off" {
 		return &usageError{fmt.Errorf("--strangers %q: must be on or off", setting)}
 	}
-	if err := a.apiClient().SetPublicDHT(ctx, setting == "on"); err != nil {
+	if err := api.SetPublicDHT.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
 		return err
 	}
 	if setting == "on" {

@@ -14,10 +14,10 @@ import (
 
 // changeDirectories changes the settings of the public directories and prints their new status.
 func (a *app) changeDirectories(ctx context.Context, change api.DirectorySettings) error {
-	if err := a.apiClient().ChangeDirectories(ctx, change); err != nil {
+	if err := api.ChangeDirectories.Run(ctx, a.apiClient(), change); err != nil {
 		return err
 	}
-	all, err := a.apiClient().Directories(ctx)
+	all, err := api.ListDirectories.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (a *app) checkDirectories(ctx context.Context) error {
 	if !a.jsonOutput {
 		fmt.Fprintln(a.stderr, i18n.English().Translate("directories.check.now"))
 	}
-	checks, err := a.apiClient().CheckDirectories(ctx)
+	checks, err := api.CheckDirectories.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}

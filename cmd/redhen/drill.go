@@ -52,11 +52,11 @@ func (a *app) runDrill(ctx context.Context, o api.DrillRequest) (err error) {
 	if o.Password, err = a.readPassword("Password of " + o.KeeperLogin); err != nil {
 		return err
 	}
-	r, err := a.apiClient().RunDrill(ctx, o, func(s api.DrillProgress) { a.printDrillStep(o.HouseName, s) })
+	last, err := api.RunDrill.Call(ctx, a.apiClient(), o, func(s api.DrillProgress) { a.printDrillStep(o.HouseName, s) })
 	if err != nil {
 		return err
 	}
-	return a.printDrillReport(r)
+	return a.printDrillReport(*last.Report)
 }
 
 // printDrillStep prints one progress step of a drill, a test in which the named house goes offline
@@ -93,7 +93,7 @@ func (a *app) printDrillReport(r api.DrillReport) error {
 }
 
 func (a *app) printLastDrill(ctx context.Context) error {
-	r, err := a.apiClient().LastDrillReport(ctx)
+	r, err := api.GetDrillReport.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (a *app) printLastDrill(ctx context.Context) error {
 }
 
 func (a *app) setDrillConsent(ctx context.Context, consents bool) error {
-	if err := a.apiClient().SetDrillConsent(ctx, consents); err != nil {
+	if err := api.SetDrillConsent.Run(ctx, a.apiClient(), api.DrillConsentRequest{Consents: consents}); err != nil {
 		return err
 	}
 	if consents {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"redhen/appliance/frontend/api"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -18,7 +19,7 @@ func (a *app) eventLogCommand() *cobra.Command {
 			if limit < 1 || limit > circlestate.MaxEvents {
 				limit = circlestate.MaxEvents // the log holds no more
 			}
-			events, err := a.apiClient().EventLog(cmd.Context(), limit)
+			events, err := api.ListEvents.Call(cmd.Context(), a.apiClient(), api.EventsRequest{Limit: limit})
 			if err != nil {
 				return err
 			}

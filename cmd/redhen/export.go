@@ -112,7 +112,7 @@ type exportDir struct {
 // be read or written are skipped and recorded for the summary. It fails only if it cannot start or
 // if ctx is done.
 func (e *spaceExporter) exportAll(ctx context.Context) error {
-	if _, err := e.client.BoxInfo(ctx); err != nil {
+	if _, err := api.GetBox.Get(ctx, e.client); err != nil {
 		return err
 	}
 	list, err := e.listWithRetry(ctx, "/")
@@ -134,7 +134,7 @@ func (e *spaceExporter) exportAll(ctx context.Context) error {
 // switchToTitle makes e export the album, shared folder or site whose title the user gave instead of
 // a space name, and lists its top level. It returns notFound if there is none.
 func (e *spaceExporter) switchToTitle(ctx context.Context, notFound error) ([]api.FileEntry, error) {
-	spaces, err := e.client.Spaces(ctx)
+	spaces, err := api.ListSpaces.Get(ctx, e.client)
 	fold := func(title string) string {
 		return norm.NFC.String(strings.ToLower(strings.Join(strings.Fields(title), " ")))
 	}

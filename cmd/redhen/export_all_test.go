@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/feature/importer/importertest"
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/testtier"
 	"redhen/provision/testtier/testkit"
@@ -83,7 +84,7 @@ func TestExport_AllAndByTitleCanBeImported(t *testing.T) {
 		}
 	}
 	var hidden, inAlbum int
-	testkit.Must(t, client.NewImportClient("wren").WalkExisting(ctx, func(f importer.ExistingFile) {
+	testkit.Must(t, api.ImportClient{Client: client, Space: "wren"}.WalkExisting(ctx, func(f importer.ExistingFile) {
 		if f.Visibility == photometa.Hidden {
 			hidden++
 		} else if f.HasCaption && slices.Equal(f.AlbumTitles, []string{"Été 2024"}) {

@@ -28,13 +28,13 @@ func runBoxWithBucket(t *testing.T, dir string) (*appliance.Appliance, *api.Clie
 	go func() { done <- box.Run(t.Context()) }()
 	t.Cleanup(func() { <-done })
 	client, keeper := api.NewClient(dir), api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: "a good enough password"}
-	if err := client.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: keeper}); err != nil {
+	if err := api.CreateCircle.Run(t.Context(), client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: keeper}); err != nil {
 		t.Fatal(err)
 	}
 	for changed := box.RaftNode().CircleChanged(); box.RaftNode().CircleFormatLevel() < catalog.Objects.MinLevel(); changed = box.RaftNode().CircleChanged() {
 		<-changed
 	}
-	if _, err := client.BucketsAs("anna").Create(t.Context(), api.CreateBucketRequest{Name: "backups"}); err != nil {
+	if _, err := api.CreateBucket.Call(t.Context(), client, api.CreateBucketRequest{As: "anna", Name: "backups"}); err != nil {
 		t.Fatal(err)
 	}
 	b, err := box.Buckets().ByName(t.Context(), "backups")

@@ -34,7 +34,7 @@ func (e *spaceExporter) addStaticSite(ctx context.Context) bool {
 	if len(names) == 0 {
 		return false
 	}
-	sites, err := e.client.Sites(ctx) // fails on a box whose release does not support websites
+	sites, err := api.ListSites.Get(ctx, e.client) // fails on a box whose release does not support websites
 	if err != nil || !slices.ContainsFunc(sites, func(s api.Site) bool { return s.Name == e.spaceName }) {
 		return false
 	}

@@ -42,7 +42,7 @@ func (a *app) giftCommand() *cobra.Command {
 			"reader.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if f.ticketToExtend != "" {
-				if err := a.apiClient().ExtendGift(cmd.Context(), f.ticketToExtend); err != nil {
+				if err := api.ExtendGift.Run(cmd.Context(), a.apiClient(), api.TicketRequest{Ticket: f.ticketToExtend}); err != nil {
 					return err
 				}
 				return a.printResult(struct{}{}, func(w io.Writer) { fmt.Fprintln(w, "The gift can join for another 30 days.") })
@@ -85,7 +85,7 @@ func (a *app) giftCommand() *cobra.Command {
 }
 
 func (a *app) printGiftCheck(cmd *cobra.Command, keeperShare int) error {
-	check, err := a.apiClient().CheckGift(cmd.Context(), keeperShare)
+	check, err := api.CheckGift.Call(cmd.Context(), a.apiClient(), api.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)})
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error
 	if lang := f.request.Language; lang != "" && i18n.ForLanguage(lang) == nil {
 		return &usageError{errors.New("--language must be en or de")}
 	}
-	if check, err := a.apiClient().CheckGift(cmd.Context(), keeperShare); err == nil { // a box of an older release knows neither the check nor the name
+	if check, err := api.CheckGift.Call(cmd.Context(), a.apiClient(), api.CheckGiftRequest{KeeperShare: strconv.Itoa(keeperShare)}); err == nil { // a box of an older release knows neither the check nor the name
 		f.request.RecipientName = f.request.RecipientLogin
 		if f.request.TargetDevice != "" {
 			fmt.Fprintln(a.stderr, check.Disk.Message) // before the card is erased
@@ -130,7 +130,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error
 	if err := a.confirmErase(flash.Target{Path: f.request.TargetDevice, IsDevice: f.request.TargetDevice != "", Description: "in this box's reader", HasBoxData: target.HasBoxData}, f.assumeYes); err != nil {
 		return err
 	}
-	g, err := a.apiClient().CreateGift(cmd.Context(), f.request)
+	g, err := api.CreateGift.Call(cmd.Context(), a.apiClient(), f.request)
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (a *app) listSDCardsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "cards", Short: "List the SD cards that redhen gift could write", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := a.apiClient().SDCardTargets(cmd.Context())
+			list, err := api.ListSDCards.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}

@@ -62,7 +62,7 @@ type photoImporter struct {
 
 // selectSpace determines the user whose space receives the photos.
 func (i *photoImporter) selectSpace(ctx context.Context) error {
-	all, err := i.apiClient().Spaces(ctx)
+	all, err := api.ListSpaces.Get(ctx, i.apiClient())
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (i *photoImporter) selectSpace(ctx context.Context) error {
 	if !slices.Contains(names, i.targetSpace) {
 		return &usageError{fmt.Errorf("specify the photos' owner with --for; the accounts are: %s", i.translator.JoinList(names))}
 	}
-	i.photoStore = i.apiClient().NewImportClient(i.targetSpace)
+	i.photoStore = api.ImportClient{Client: i.apiClient(), Space: i.targetSpace}
 	return nil
 }
 
@@ -122,7 +122,7 @@ func (i *photoImporter) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	destination, err := i.photoStore.ImportTargetInfo(ctx)
+	destination, err := api.GetImportTarget.Call(ctx, i.apiClient(), api.SpaceRequest{Space: i.photoStore.Space})
 	if err != nil {
 		return err
 	}
@@ -212,7 +212,7 @@ func (i *photoImporter) explainError(err error, t importer.Stats) error {
 // printSummary prints the result of the import. The files that could not be read come last, as an
 // error.
 func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, report string) error {
-	r, err := i.apiClient().Status(ctx)
+	r, err := api.GetStatus.Get(ctx, i.apiClient())
 	lines := append(plan.ResultMessages(i.translator), "Report: "+report[1:]+".")
 	if plan.ImportedCount > 0 {
 		lines = append(lines, fmt.Sprintf("To undo: redhen import --for %s --undo %s", i.targetSpace, plan.ImportID))
@@ -251,11 +251,11 @@ func (i *photoImporter) describeUnreadable(plan *importer.Plan) string {
 }
 
 func (i *photoImporter) undo(ctx context.Context, id importer.ID) error {
-	known, err := i.photoStore.ListImports(ctx)
+	known, err := api.ListImports.Call(ctx, i.apiClient(), api.SpaceRequest{Space: i.photoStore.Space})
 	if err != nil {
 		return err
 	}
-	result, err := i.photoStore.UndoImport(ctx, id)
+	result, err := api.UndoImport.Call(ctx, i.apiClient(), api.UndoImportRequest{Space: i.photoStore.Space, ID: id})
 	if err != nil {
 		return err
 	}

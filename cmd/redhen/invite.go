@@ -24,17 +24,17 @@ func (a *app) inviteCommand() *cobra.Command {
 			ctx, box := cmd.Context(), a.apiClient()
 			switch {
 			case approve != "":
-				if err := box.ApproveBox(ctx, approve); err != nil {
+				if err := api.ApproveBox.Run(ctx, box, api.PendingBoxRequest{Box: approve}); err != nil {
 					return err
 				}
 				return a.printSuccess("%s has joined the circle.", approve)
 			case reject != "":
-				if err := box.RejectBox(ctx, reject); err != nil {
+				if err := api.RejectBox.Run(ctx, box, api.PendingBoxRequest{Box: reject}); err != nil {
 					return err
 				}
 				return a.printSuccess("Rejected %s. Unless it is a gift, its ticket no longer works. Create a new one with redhen invite box.", reject)
 			case revoke != "":
-				if err := box.RevokeTicket(ctx, revoke); err != nil {
+				if err := api.RevokeTicket.Run(ctx, box, api.TicketRequest{Ticket: revoke}); err != nil {
 					return err
 				}
 				return a.printSuccess("Invitation revoked.")
@@ -60,7 +60,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 		Use: "box", Short: "Create a ticket, which is an invitation for one box", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			request.LifetimeSeconds = int64(math.Ceil(validFor.Seconds())) // rounds up, because zero means ten minutes
-			t, err := a.apiClient().InviteBox(cmd.Context(), request)
+			t, err := api.InviteBox.Call(cmd.Context(), a.apiClient(), request)
 			if err != nil {
 				return err
 			}
@@ -96,11 +96,11 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 		Use: "account NAME", Short: "Invite a person who needs no box", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := api.InviteUserRequest{FullName: args[0]} // no login name is given here; the sign-up page suggests an unused one
-			inv, err := a.apiClient().InviteAccount(cmd.Context(), request)
+			inv, err := api.InviteUser.Call(cmd.Context(), a.apiClient(), request)
 			if err != nil {
 				return err
 			}
-			me, err := a.apiClient().BoxInfo(cmd.Context())
+			me, err := api.GetBox.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -113,11 +113,11 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 }
 
 func (a *app) printPendingInvites(ctx context.Context) error {
-	inv, err := a.apiClient().Invites(ctx)
+	inv, err := api.ListInvites.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}
-	merge, _ := a.apiClient().MergeStatus(ctx) // the error is ignored: a box on an older release does not support circle merges
+	merge, _ := api.GetMergeStatus.Get(ctx, a.apiClient()) // the error is ignored: a box on an older release does not support circle merges
 	return a.printResult(inv, func(w io.Writer) {
 		printMergeApplicants(w, merge.Applicants)
 		if len(inv.PendingBoxes)+len(merge.Applicants) == 0 {

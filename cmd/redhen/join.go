@@ -26,7 +26,7 @@ func (a *app) joinCommand() *cobra.Command {
 				return err
 			}
 			progress := joinProgressPrinter{app: a}
-			if err := a.apiClient().JoinCircle(cmd.Context(), j, progress.printStep); err != nil {
+			if err := api.JoinCircle.Run(cmd.Context(), a.apiClient(), j, progress.printStep); err != nil {
 				return addSameHouseHint(err)
 			}
 			return a.printSuccess("%s at %s has joined the circle. %s can log in at every house.", j.BoxName, j.HouseName, j.KeeperCredentials.Login)

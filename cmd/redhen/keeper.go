@@ -17,11 +17,11 @@ func (a *app) keeperCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "keeper", Short: "List keepers, hand over or inherit a box, or restore a keeper's signing key"}
 	cmd.AddCommand(a.keeperListCommand(), a.keeperCodeCommand())
 	for _, spec := range []signedCommandSpec{
-		{"hand", "hand BOX LOGIN", "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID, s.NewKeeper = args[0], args[1] }},
-		{"inherit", "inherit BOX", "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID = args[0] }},
-		{"regain", "regain", "Request a new signing key at your own box after a password reset", 0, func(*api.HandoverRequest, []string) {}},
-		{"sign", "sign ID", "Approve a pending request; redhen keeper list shows its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
-		{"end", "end ID", "Reject or withdraw a pending request", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{api.OfferBox, "hand BOX LOGIN", "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID, s.NewKeeper = args[0], args[1] }},
+		{api.ClaimInheritance, "inherit BOX", "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID = args[0] }},
+		{api.RequestSigningKey, "regain", "Request a new signing key at your own box after a password reset", 0, func(*api.HandoverRequest, []string) {}},
+		{api.SignHandover, "sign ID", "Approve a pending request; redhen keeper list shows its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{api.CancelHandover, "end ID", "Reject or withdraw a pending request", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
 	} {
 		cmd.AddCommand(a.signedKeeperCommand(spec))
 	}
@@ -31,9 +31,10 @@ func (a *app) keeperCommand() *cobra.Command {
 // signedCommandSpec describes a subcommand of "redhen keeper" that a user signs with their
 // password.
 type signedCommandSpec struct {
-	action, usageLine, shortHelp string
-	numArgs                      int
-	applyArgs                    func(*api.HandoverRequest, []string)
+	op                   api.Op[api.HandoverRequest, api.SignatureResult]
+	usageLine, shortHelp string
+	numArgs              int
+	applyArgs            func(*api.HandoverRequest, []string)
 }
 
 func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
@@ -49,11 +50,11 @@ func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
 			if s.Password, err = a.readPassword("Password of " + s.SignerLogin); err != nil {
 				return err
 			}
-			result, err := a.apiClient().SignHandover(cmd.Context(), spec.action, s)
+			result, err := spec.op.Call(cmd.Context(), a.apiClient(), s)
 			switch {
 			case err != nil:
 				return err
-			case spec.action == "end":
+			case cmd.Name() == "end":
 				return a.printSuccess("Request cancelled. Nothing else was changed.")
 			case result.SignaturesNeeded > 0:
 				return a.printSuccess("Signed. Signatures still needed: %d. See redhen keeper list.", result.SignaturesNeeded)
@@ -69,7 +70,7 @@ func (a *app) keeperListCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List the keepers, whether they can sign, and pending requests", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.apiClient().HandoverState(cmd.Context())
+			s, err := api.ListKeepers.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -101,7 +102,7 @@ func (a *app) keeperCodeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "code", Short: "Show the code that the web pages ask a keeper for after a password reset", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := a.apiClient().PresenceCode(cmd.Context())
+			c, err := api.GetPresenceCode.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}

@@ -27,23 +27,23 @@ import (
 func (a *app) lockCommand() *cobra.Command {
 	tr := i18n.English()
 	keepCode := tr.Translate("lock.code.keep")
-	on := a.lockActionCommand("on", "Turn on disk encryption for all boxes, and print the recovery code", keepCode+"\n\nEncryption is on. To see when each box is protected, run: redhen lock status")
+	on := a.lockActionCommand(api.EnableLock, "on", "Turn on disk encryption for all boxes, and print the recovery code", keepCode+"\n\nEncryption is on. To see when each box is protected, run: redhen lock status")
 	on.Long = on.Short + ".\n\n" + strings.Join(disklock.Warnings(tr), "\n\n")
 	cmd := &cobra.Command{Use: "lock", Short: "Manage disk encryption, which protects the files on a stolen box"}
 	cmd.AddCommand(a.lockStatusCommand(), on, a.lockWipeCommand(),
-		a.lockActionCommand("off", "Turn off disk encryption; each box then stores its key on its own disk", tr.Translate("lock.off")),
-		a.lockActionCommand("code", "Print the recovery code again", keepCode),
-		a.lockActionCommand("new-code", "Replace the recovery code, and print the new one", "Replace all copies of the old code. "+keepCode),
-		a.lockActionCommand("mode friends|always|never", "Lock this box while friends can unlock it (the default), always or never", tr.Translate("lock.saved")),
-		a.lockActionCommand("approve BOX", "Let a locked box start once, for example behind a new router", tr.Translate("lock.approve.done")),
-		a.lockActionCommand("key BOX", "Print the disk key of a box in another house", "Enter this key on the locked box's page, or with redhen unlock."),
+		a.lockActionCommand(api.DisableLock, "off", "Turn off disk encryption; each box then stores its key on its own disk", tr.Translate("lock.off")),
+		a.lockActionCommand(api.GetRecoveryCode, "code", "Print the recovery code again", keepCode),
+		a.lockActionCommand(api.ReplaceRecoveryCode, "new-code", "Replace the recovery code, and print the new one", "Replace all copies of the old code. "+keepCode),
+		a.lockActionCommand(api.SetLockMode, "mode friends|always|never", "Lock this box while friends can unlock it (the default), always or never", tr.Translate("lock.saved")),
+		a.lockActionCommand(api.ApproveUnlock, "approve BOX", "Let a locked box start once, for example behind a new router", tr.Translate("lock.approve.done")),
+		a.lockActionCommand(api.GetDiskKey, "key BOX", "Print the disk key of a box in another house", "Enter this key on the locked box's page, or with redhen unlock."),
 	)
 	return cmd
 }
 
-// lockActionCommand returns a subcommand of "redhen lock" that needs a keeper's password. The first
-// word of use is the action of the API. On success the command prints any secret and then doneText.
-func (a *app) lockActionCommand(use, short, doneText string) *cobra.Command {
+// lockActionCommand returns a subcommand of "redhen lock" that needs a keeper's password. On
+// success the command prints any secret and then doneText.
+func (a *app) lockActionCommand(op api.Op[api.LockRequest, api.LockResult], use, short, doneText string) *cobra.Command {
 	var r api.LockRequest
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " ")), Annotations: stdinHelpAnnotation("the keeper's password")}
 	cmd.Flags().StringVar(&r.KeeperLogin, "keeper", "", "login name of a keeper")
@@ -51,7 +51,7 @@ func (a *app) lockActionCommand(use, short, doneText string) *cobra.Command {
 		if err := a.completeLockRequest(cmd, args, &r); err != nil {
 			return err
 		}
-		result, err := a.apiClient().RunLockAction(cmd.Context(), cmd.Name(), r)
+		result, err := op.Call(cmd.Context(), a.apiClient(), r)
 		if err != nil {
 			return err
 		}
@@ -88,7 +88,7 @@ func (a *app) lockStatusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show which boxes are protected, and which wait for approval", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			s, err := a.apiClient().LockStatus(cmd.Context())
+			s, err := api.GetLockStatus.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -167,7 +167,7 @@ func (a *app) unlockCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := a.apiClient().Unlock(cmd.Context(), api.UnlockRequest{Secret: secret}); err != nil {
+			if err := api.Unlock.Run(cmd.Context(), a.apiClient(), api.UnlockRequest{Secret: secret}); err != nil {
 				return err
 			}
 			a.waitUntilStarted(cmd.Context())
@@ -182,7 +182,7 @@ func (a *app) waitUntilStarted(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for client := a.apiClient(); sleep.For(ctx, 100*time.Millisecond) == nil; {
-		if box, err := client.BoxInfo(ctx); err == nil && box.DegradedReason.Code != degraded.CodeLocked {
+		if box, err := api.GetBox.Get(ctx, client); err == nil && box.DegradedReason.Code != degraded.CodeLocked {
 			return
 		}
 	}

@@ -68,7 +68,7 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 	if g.Password, err = a.readPassword("Password of " + g.KeeperLogin); err != nil {
 		return err
 	}
-	result, err := a.apiClient().DeclareLost(ctx, g)
+	result, err := api.DeclareLost.Call(ctx, a.apiClient(), g)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 // promptLostBoxConfirmation shows what is known about the box and what may be lost with it. It returns the
 // house name that the user typed as confirmation.
 func (a *app) promptLostBoxConfirmation(ctx context.Context, g api.DeclareLostRequest) (string, error) {
-	preview, err := a.apiClient().PreviewLostBox(ctx, g.BoxNameOrID, g.IsStolen)
+	preview, err := api.PreviewLostBox.Call(ctx, a.apiClient(), api.LostBoxRequest{Box: g.BoxNameOrID, IsStolen: g.IsStolen})
 	if err != nil {
 		return "", err
 	}

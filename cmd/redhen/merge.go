@@ -45,11 +45,11 @@ func (a *app) mergeCommand() *cobra.Command {
 				}
 				return a.agreeToMerge(ctx, m)
 			case cancelMerge:
-				return a.printSuccessIfOK(a.apiClient().CancelMerge(ctx), "Merge cancelled. This circle is unchanged.")
+				return a.printSuccessIfOK(api.CancelMerge.Run(ctx, a.apiClient(), api.None{}), "Merge cancelled. This circle is unchanged.")
 			case approve != "":
-				return a.printSuccessIfOK(a.apiClient().DecideMergeApplicant(ctx, approve, true), "Approved. The merge starts when all keepers of that circle have agreed.")
+				return a.printSuccessIfOK(api.ApproveMergeApplicant.Run(ctx, a.apiClient(), api.MergeApplicantRequest{Circle: approve}), "Approved. The merge starts when all keepers of that circle have agreed.")
 			case reject != "":
-				return a.printSuccessIfOK(a.apiClient().DecideMergeApplicant(ctx, reject, false), "Rejected that circle. Its ticket no longer works.")
+				return a.printSuccessIfOK(api.RejectMergeApplicant.Run(ctx, a.apiClient(), api.MergeApplicantRequest{Circle: reject}), "Rejected that circle. Its ticket no longer works.")
 			}
 			return a.printMergeStatus(ctx)
 		},
@@ -74,7 +74,7 @@ func (a *app) printSuccessIfOK(err error, text string) error {
 // proposeMerge prints a preview of the merge. If a keeper is named, it also asks the other circle
 // for the merge.
 func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
-	preview, err := a.apiClient().PreviewMerge(ctx, m.TicketText)
+	preview, err := api.PreviewMerge.Call(ctx, a.apiClient(), api.MergeRequest{TicketText: m.TicketText})
 	if err != nil {
 		return err
 	}
@@ -88,7 +88,7 @@ func (a *app) proposeMerge(ctx context.Context, m api.MergeRequest) error {
 }
 
 func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
-	pending, err := a.apiClient().MergeStatus(ctx)
+	pending, err := api.GetMergeStatus.Get(ctx, a.apiClient())
 	if err != nil || pending.Preview == nil {
 		return a.printSuccessIfOK(err, "No merge is waiting for your agreement. Nothing was changed.")
 	}
@@ -103,7 +103,7 @@ func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m 
 	if m.Password, err = a.readPassword("Password of " + m.KeeperLogin); err != nil {
 		return err
 	}
-	return a.printSuccessIfOK(a.apiClient().SignMerge(ctx, m), doneMessage)
+	return a.printSuccessIfOK(api.SignMerge.Run(ctx, a.apiClient(), m), doneMessage)
 }
 
 func printMergePreview(w io.Writer, b circlemerge.PreviewText) {
@@ -111,7 +111,7 @@ func printMergePreview(w io.Writer, b circlemerge.PreviewText) {
 }
 
 func (a *app) printMergeStatus(ctx context.Context) error {
-	m, err := a.apiClient().MergeStatus(ctx)
+	m, err := api.GetMergeStatus.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}

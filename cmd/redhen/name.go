@@ -17,7 +17,7 @@ func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "name", Short: "Show or set the circle's public domain name", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, err := a.apiClient().DomainStatus(cmd.Context())
+			n, err := api.GetDomain.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -28,7 +28,7 @@ func (a *app) domainCommand() *cobra.Command {
 	cmd.AddCommand(&cobra.Command{
 		Use: "remove", Short: "Remove the public name; its records at the DNS provider stay", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.apiClient().RemoveDomain(cmd.Context()); err != nil {
+			if err := api.RemoveDomain.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
 				return err
 			}
 			return a.printSuccess("Removed the circle's public name. Local access is unaffected. Delete any remaining DNS records at the provider.")
@@ -44,7 +44,7 @@ func (a *app) setServeVisitors(ctx context.Context, setting string) error {
 	if setting != "on" && setting != "off" {
 		return &usageError{fmt.Errorf("visitors %q: must be on or off", setting)}
 	}
-	if err := a.apiClient().SetServeVisitors(ctx, setting == "on"); err != nil {
+	if err := api.SetServeVisitors.Run(ctx, a.apiClient(), api.ToggleRequest{On: setting == "on"}); err != nil {
 		return err
 	}
 	if setting == "on" {
@@ -130,7 +130,7 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := a.apiClient().SetDomain(ctx, f.settings); err != nil {
+	if err := api.SetDomain.Run(ctx, a.apiClient(), f.settings); err != nil {
 		return err
 	}
 	return a.printNewName(ctx)
@@ -138,7 +138,7 @@ func (a *app) setDomain(ctx context.Context, f domainFlags) error {
 
 // printNewName confirms the name that the box has stored, with the port that it has chosen.
 func (a *app) printNewName(ctx context.Context) error {
-	n, err := a.apiClient().DomainStatus(ctx)
+	n, err := api.GetDomain.Get(ctx, a.apiClient())
 	if err != nil {
 		return err
 	}
@@ -151,11 +151,11 @@ func (a *app) routerTestCommand() *cobra.Command {
 		Long: "Test which houses and relays can be reached from the internet. This takes up to 30 seconds.\n" +
 			"Without a public name, each box asks its router to open ports 443 and 8443 for two minutes.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			result, err := a.apiClient().TestRouters(cmd.Context())
+			result, err := api.TestRouters.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
-			n, err := a.apiClient().DomainStatus(cmd.Context())
+			n, err := api.GetDomain.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -193,7 +193,7 @@ func (a *app) acceptRelayInvitation(ctx context.Context, link string, f domainFl
 		return err
 	}
 	s := f.settings
-	err := a.apiClient().AcceptRelayInvitation(ctx, api.RelayInvitationRequest{
+	err := api.AcceptRelayInvitation.Run(ctx, a.apiClient(), api.RelayInvitationRequest{
 		Invitation: link, Label: s.Domain, ACMEDirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, ACMEContactEmail: s.ACMEContactEmail, Resolvers: s.Resolvers,
 	})
 	if err != nil {
@@ -209,7 +209,7 @@ func (a *app) leaveRelayCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "leave RELAY", Short: "Stop using a relay whose invitation the circle accepted", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.apiClient().LeaveRelay(cmd.Context(), args[0]); err != nil {
+			if err := api.LeaveRelay.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]}); err != nil {
 				return err
 			}
 			return a.printSuccess("The circle no longer uses the relay %s.", args[0])
@@ -221,7 +221,7 @@ func (a *app) endFormerNameCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "end NAME", Short: "Stop serving a former name, and log out the apps that still use it", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.apiClient().RemoveFormerName(cmd.Context(), args[0]); err != nil {
+			if err := api.RemoveFormerName.Run(cmd.Context(), a.apiClient(), api.NameRequest{Name: args[0]}); err != nil {
 				return err
 			}
 			return a.printSuccess("Ended the former name %s. Apps that still used it must be connected again.", args[0])
@@ -239,7 +239,7 @@ func (a *app) ctSearchCommand() *cobra.Command {
 			if args[0] == "default" {
 				request.CTSearch = ""
 			}
-			if err := a.apiClient().SetCTSearch(cmd.Context(), request); err != nil {
+			if err := api.SetCTSearch.Run(cmd.Context(), a.apiClient(), request); err != nil {
 				return err
 			}
 			return a.printSuccess("Set the Certificate Transparency search to %s.", args[0])

@@ -51,7 +51,7 @@ func (a *app) setKeeperShare(cmd *cobra.Command, text string, alsoSetsQuota bool
 	}
 	percent, err := parseKeeperShare(text)
 	if err == nil {
-		_, err = a.apiClient().SetKeeperShare(cmd.Context(), percent)
+		_, err = api.SetKeeperShare.Call(cmd.Context(), a.apiClient(), api.SetKeeperShareRequest{Percent: percent})
 	}
 	return err
 }
@@ -63,15 +63,15 @@ func (a *app) getOrSetQuota(cmd *cobra.Command, login string, args []string) (ap
 	case len(args) == 0 && login != "":
 		return api.BoxQuota{}, &usageError{errors.New("--for NAME requires a number of gigabytes, or “all”")}
 	case len(args) == 0:
-		return a.apiClient().Quota(cmd.Context())
+		return api.GetQuota.Get(cmd.Context(), a.apiClient())
 	case userinput.Normalize(args[0]) == "all":
-		return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login})
+		return api.SetQuota.Call(cmd.Context(), a.apiClient(), api.SetQuotaRequest{Login: login})
 	}
 	bytes, err := userinput.SizeArgument(args[0])
 	if err != nil {
 		return api.BoxQuota{}, &usageError{err}
 	}
-	return a.apiClient().SetQuota(cmd.Context(), api.SetQuotaRequest{Login: login, LimitBytes: &bytes})
+	return api.SetQuota.Call(cmd.Context(), a.apiClient(), api.SetQuotaRequest{Login: login, LimitBytes: &bytes})
 }
 
 func printQuota(w io.Writer, quota api.BoxQuota) {

@@ -39,7 +39,6 @@ func TestReference_APITypes(t *testing.T) {
 		reflect.TypeFor[api.ToggleRequest](), reflect.TypeFor[api.DrillConsentRequest](), reflect.TypeFor[api.SetAudienceRequest](), reflect.TypeFor[api.SetKeeperShareRequest](),
 	}
 	bodies = slices.Concat(bodies, signatureStructs(reflect.TypeFor[*api.Client]()), signatureStructs(reflect.TypeFor[api.ImportClient]()))
-	bodies = append(bodies, signatureStructs(reflect.TypeFor[api.BucketClient]())...)
 	var links []string
 	for _, body := range bodies {
 		links = append(links, s.describeType(body))

@@ -24,7 +24,7 @@ func (a *app) renameCommand() *cobra.Command {
 			if messages == nil {
 				return &usageError{fmt.Errorf("--house NAME or --box NAME is required")}
 			}
-			if err := a.apiClient().Rename(cmd.Context(), to); err != nil {
+			if err := api.Rename.Run(cmd.Context(), a.apiClient(), to); err != nil {
 				return err
 			}
 			return a.printSuccess("%s", strings.Join(messages, " "))

@@ -22,7 +22,7 @@ func (a *app) markRestoredCommand() *cobra.Command {
 			"lacks instead of deleting them. The command also works while the box is stopped, which is safest\n" +
 			"because no app can sync first.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			err := a.apiClient().MarkRestoredFromBackup(cmd.Context())
+			err := api.MarkRestored.Run(cmd.Context(), a.apiClient(), api.None{})
 			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeBoxNotRunning {
 				if _, statErr := os.Stat(filepath.Join(a.stateDir, statedir.KeyFile)); statErr == nil || statedir.DataDir(a.stateDir) != a.stateDir {
 					err = restore.MarkRestoredOffline(a.stateDir)

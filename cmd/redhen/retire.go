@@ -21,7 +21,7 @@ func (a *app) retireCommand() *cobra.Command {
 			"stay.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cancel {
-				if err := a.apiClient().CancelRetire(cmd.Context()); err != nil {
+				if err := api.CancelRetire.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
 					return err
 				}
 				return a.printSuccess("Cancelled. This box stays in the circle.")
@@ -29,13 +29,13 @@ func (a *app) retireCommand() *cobra.Command {
 			if request.TypedBoxName == "" {
 				return &usageError{fmt.Errorf("--confirm NAME is required: the name of this box, which will leave the circle permanently")}
 			}
-			if r, err := a.apiClient().Status(cmd.Context()); err == nil && !a.jsonOutput {
+			if r, err := api.GetStatus.Get(cmd.Context(), a.apiClient()); err == nil && !a.jsonOutput {
 				if warning := r.DescribeLeaveRisk(i18n.English()); warning != "" {
 					fmt.Fprintln(a.stdout, warning)
 				}
 			}
 			last := api.RetireProgress{RemainingSpaceCount: -1}
-			err := a.apiClient().Retire(cmd.Context(), request, func(r api.RetireProgress) {
+			err := api.Retire.Run(cmd.Context(), a.apiClient(), request, func(r api.RetireProgress) {
 				if r == last {
 					return
 				}

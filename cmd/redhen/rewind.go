@@ -56,14 +56,14 @@ func (c *rewindCommand) run(ctx context.Context, space string, timeWords []strin
 	case err != nil:
 		return err
 	case c.dismiss:
-		if err := c.apiClient().DismissBursts(ctx, c.space); err != nil {
+		if err := api.DismissBursts.Run(ctx, c.apiClient(), api.SpaceRequest{Space: c.space}); err != nil {
 			return err
 		}
 		return c.printSuccess("Dismissed the notice. No file was changed.")
 	case len(timeWords) == 0:
 		return c.listBursts(ctx)
 	}
-	preview, err := c.apiClient().PreviewRewind(ctx, c.space, c.request)
+	preview, err := api.PreviewRewind.Call(ctx, c.apiClient(), api.RewindRequest{Space: c.space, Request: c.request})
 	if err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (c *rewindCommand) run(ctx context.Context, space string, timeWords []strin
 
 // selectSpace finds the space that has the given name or, failing that, the given title.
 func (c *rewindCommand) selectSpace(ctx context.Context, name string) error {
-	all, err := c.apiClient().Spaces(ctx)
+	all, err := api.ListSpaces.Get(ctx, c.apiClient())
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (c *rewindCommand) selectSpace(ctx context.Context, name string) error {
 }
 
 func (c *rewindCommand) listBursts(ctx context.Context) error {
-	bursts, err := c.apiClient().Bursts(ctx, c.space, c.request.Path)
+	bursts, err := api.ListBursts.Call(ctx, c.apiClient(), api.PathRequest{Space: c.space, Path: c.request.Path})
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (c *rewindCommand) commandFor(r rewind.Request) string {
 
 func (c *rewindCommand) apply(ctx context.Context, r rewind.Request) error {
 	last := time.Now()
-	result, err := c.apiClient().Rewind(ctx, c.space, r, func(p api.RewindProgress) {
+	final, err := api.Rewind.Call(ctx, c.apiClient(), api.RewindRequest{Space: c.space, Request: r}, func(p api.RewindProgress) {
 		if !c.jsonOutput && time.Since(last) >= importProgressInterval {
 			last = time.Now()
 			fmt.Fprintf(c.stderr, "%d of %d changes made.\n", p.DoneCount, p.TotalCount)
@@ -154,6 +154,7 @@ func (c *rewindCommand) apply(ctx context.Context, r rewind.Request) error {
 		}
 		return err
 	}
+	result := *final.Result
 	return c.printResult(result, func(w io.Writer) {
 		fmt.Fprintf(w, "Went back to %s.\n", r.To.Local().Format(time.DateTime))
 		printRewindLines(w, result.Exceptions(i18n.English(), time.Local))

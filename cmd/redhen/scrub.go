@@ -22,7 +22,7 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			"The readable changes are still replicated. The box does not delete unused data until you discard\n" +
 			"the corrupt journals.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			found, err := a.apiClient().CorruptJournals(cmd.Context())
+			found, err := api.GetCorruptJournals.Get(cmd.Context(), a.apiClient())
 			switch {
 			case err != nil:
 				return err
@@ -31,7 +31,7 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			case !discard:
 				return a.printResult(found, func(w io.Writer) { fmt.Fprintf(w, "%s\nThen: redhen unsent --give-up\n", found.Message) })
 			}
-			if err := a.apiClient().DiscardCorruptJournals(cmd.Context()); err != nil {
+			if err := api.DiscardCorruptJournals.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
 				return err
 			}
 			return a.printSuccess("Discarded the corrupt journals. The box will delete unused data again.")
@@ -48,7 +48,7 @@ func (a *app) scrubCommand() *cobra.Command {
 			"month, at a low speed. After Ctrl-C the scrub continues at that speed.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			lastPercent := -1
-			last, err := a.apiClient().Scrub(cmd.Context(), func(s api.ScrubProgress) {
+			last, err := api.Scrub.Call(cmd.Context(), a.apiClient(), api.None{}, func(s api.ScrubProgress) {
 				percent := int(100 * s.ReadBytes / max(s.TotalBytes, 1))
 				if percent == lastPercent {
 					return

@@ -25,7 +25,7 @@ func (a *app) selfTestCommand() *cobra.Command {
 			"if the test finds a problem.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !last {
-				if _, err := a.apiClient().StartSelfTest(cmd.Context(), o); err != nil {
+				if _, err := api.StartSelfTest.Call(cmd.Context(), a.apiClient(), o); err != nil {
 					return err
 				}
 			}
@@ -46,7 +46,7 @@ func (a *app) selfTestCommand() *cobra.Command {
 // awaitSelfTest returns the report once no test is running. It shows the progress on standard error.
 func (a *app) awaitSelfTest(ctx context.Context) (api.SelfTestReport, error) {
 	for shown := ""; ; {
-		r, err := a.apiClient().SelfTestReport(ctx)
+		r, err := api.GetSelfTestReport.Get(ctx, a.apiClient())
 		if err != nil || !r.Running {
 			return r, err
 		}

@@ -54,7 +54,7 @@ func (a *app) serviceListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the services and their runners", Args: cobra.NoArgs}
 	as := cmd.Flags().String("as", "", "list only the services that this user manages")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		list, err := a.apiClient().Services(cmd.Context(), *as)
+		list, err := api.ListServices.Call(cmd.Context(), a.apiClient(), api.UserRequest{As: *as})
 		if err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func addServiceSettingsFlags(cmd *cobra.Command, s *api.ServiceSettings) {
 func (a *app) serviceCreateCommand() *cobra.Command {
 	var settings api.ServiceSettings
 	cmd := managerCommand("create NAME", "Create a service", func(ctx context.Context, as string, args []string) error {
-		return a.printService(a.apiClient().CreateService(ctx, args[0], as, settings))
+		return a.printService(api.CreateService.Call(ctx, a.apiClient(), api.CreateServiceRequest{Service: args[0], As: as, ServiceSettings: settings}))
 	})
 	addServiceSettingsFlags(cmd, &settings)
 	return cmd
@@ -88,7 +88,8 @@ func (a *app) serviceSetCommand() *cobra.Command {
 	var r api.UpdateServiceRequest
 	cmd := managerCommand("set NAME", "Change the settings, domains or managers of a service", func(ctx context.Context, as string, args []string) error {
 		r.RedirectURIs = slices.DeleteFunc(r.RedirectURIs, func(uri string) bool { return uri == "" })
-		return a.printService(a.apiClient().UpdateService(ctx, args[0], as, r))
+		r.Service, r.As = args[0], as
+		return a.printService(api.UpdateService.Call(ctx, a.apiClient(), r))
 	})
 	cmd.Long = "Change the settings, one domain or one manager of a service. The URLs given with --redirect\n" +
 		"replace the previous ones, and an empty URL removes them all."
@@ -104,7 +105,8 @@ func (a *app) serviceSetCommand() *cobra.Command {
 func (a *app) serviceTokenCommand() *cobra.Command {
 	var r api.RunnerTokenRequest
 	cmd := managerCommand("token NAME", "Print a new token with which a runner connects to this box", func(ctx context.Context, as string, args []string) error {
-		token, err := a.apiClient().AddRunnerToken(ctx, args[0], as, r)
+		r.Service, r.As = args[0], as
+		token, err := api.AddRunnerToken.Call(ctx, a.apiClient(), r)
 		if err != nil {
 			return err
 		}
@@ -115,7 +117,7 @@ func (a *app) serviceTokenCommand() *cobra.Command {
 }
 
 func (a *app) resetClientSecret(ctx context.Context, as string, args []string) error {
-	c, err := a.apiClient().ResetClientSecret(ctx, args[0], as)
+	c, err := api.ResetClientSecret.Call(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as})
 	if err != nil {
 		return err
 	}
@@ -126,21 +128,21 @@ func (a *app) resetClientSecret(ctx context.Context, as string, args []string) e
 }
 
 func (a *app) revokeRunnerToken(ctx context.Context, as string, args []string) error {
-	if err := a.apiClient().RevokeRunnerToken(ctx, args[0], as, args[1]); err != nil {
+	if err := api.RevokeRunnerToken.Run(ctx, a.apiClient(), api.RevokeRunnerTokenRequest{Service: args[0], As: as, ID: args[1]}); err != nil {
 		return err
 	}
 	return a.printSuccess("Revoked the token %s.", args[1])
 }
 
 func (a *app) removeService(ctx context.Context, as string, args []string) error {
-	if err := a.apiClient().RemoveService(ctx, args[0], as); err != nil {
+	if err := api.RemoveService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as}); err != nil {
 		return err
 	}
 	return a.printSuccess("Removed %s. You can undo this for 30 days with redhen service restore.", args[0])
 }
 
 func (a *app) restoreService(ctx context.Context, as string, args []string) error {
-	if err := a.apiClient().RestoreService(ctx, args[0], as); err != nil {
+	if err := api.RestoreService.Run(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as}); err != nil {
 		return err
 	}
 	return a.printSuccess("Restored %s. Start its runners again.", args[0])

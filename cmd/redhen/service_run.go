@@ -94,7 +94,7 @@ func readToken(path string) (string, error) {
 func (a *app) runnerBoxURL(ctx context.Context, flag string) (string, error) {
 	if flag == "" {
 		flag = page.SharedLocalHostName
-		if info, err := a.apiClient().BoxInfo(ctx); err == nil && info.WebAddress != "" {
+		if info, err := api.GetBox.Get(ctx, a.apiClient()); err == nil && info.WebAddress != "" {
 			flag = info.WebAddress
 		}
 	}
@@ -121,5 +121,5 @@ func explainRunnerError(err error, cfg runner.Config) error {
 }
 
 func (a *app) moveService(ctx context.Context, as string, args []string) error {
-	return a.printService(a.apiClient().MoveService(ctx, args[0], as))
+	return a.printService(api.MoveService.Call(ctx, a.apiClient(), api.ServiceRequest{Service: args[0], As: as}))
 }

@@ -63,7 +63,7 @@ func (a *siteCommandArgs) run(ctx context.Context) error {
 	case !changesContent && a.audience == "":
 		return a.printSites(ctx)
 	case !changesContent:
-		site, err := a.apiClient().SetSiteAudience(ctx, a.name, a.creatorLogin, a.audience)
+		site, err := api.SetSiteAudience.Call(ctx, a.apiClient(), api.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience})
 		if err != nil {
 			return err
 		}
@@ -86,19 +86,19 @@ func (a *siteCommandArgs) applyChanges(ctx context.Context) (result api.PublishR
 	if a.audience != "" {
 		all, err := a.matchingSites(ctx)
 		if err == nil && len(all) == 1 && slices.Index(api.AudienceNames(), a.audience) < slices.Index(api.AudienceNames(), all[0].Audience) {
-			_, err = a.apiClient().SetSiteAudience(ctx, a.name, a.creatorLogin, a.audience)
+			_, err = api.SetSiteAudience.Call(ctx, a.apiClient(), api.SetAudienceRequest{Site: a.name, As: a.creatorLogin, Audience: a.audience})
 		}
 		if err != nil {
 			return result, err
 		}
 	}
 	if a.undo {
-		result, err = a.apiClient().UndoSitePublish(ctx, a.name, a.creatorLogin)
+		result, err = api.UndoSitePublish.Call(ctx, a.apiClient(), api.SiteRequest{Site: a.name, As: a.creatorLogin})
 	} else {
 		result, err = a.publishOrAsk(ctx)
 	}
 	if err == nil && a.audience != "" {
-		result.Site, err = a.apiClient().SetSiteAudience(ctx, result.Name, a.creatorLogin, a.audience)
+		result.Site, err = api.SetSiteAudience.Call(ctx, a.apiClient(), api.SetAudienceRequest{Site: result.Name, As: a.creatorLogin, Audience: a.audience})
 	}
 	return result, err
 }
@@ -130,7 +130,7 @@ func (a *siteCommandArgs) publish(ctx context.Context, unlinked draft.UnlinkedPo
 	}
 	defer file.Close()
 	if info, err := file.Stat(); err != nil || !info.IsDir() {
-		return a.apiClient().PublishZip(ctx, a.name, a.creatorLogin, unlinked, file)
+		return api.PublishSite.Call(ctx, a.apiClient(), api.PublishRequest{Site: a.name, As: a.creatorLogin, Unlinked: unlinked, Upload: api.Upload{Content: file}})
 	}
 	result, err := a.apiClient().PublishFolder(ctx, a.name, a.creatorLogin, unlinked, os.DirFS(a.sourcePath))
 	if pathErr, ok := errors.AsType[*fs.PathError](err); ok {
@@ -142,7 +142,7 @@ func (a *siteCommandArgs) publish(ctx context.Context, unlinked draft.UnlinkedPo
 // matchingSites returns the sites whose name or title matches the name argument, or all sites if no
 // name was given.
 func (a *siteCommandArgs) matchingSites(ctx context.Context) ([]api.Site, error) {
-	all, err := a.apiClient().Sites(ctx)
+	all, err := api.ListSites.Get(ctx, a.apiClient())
 	return slices.DeleteFunc(all, func(s api.Site) bool { return a.name != "" && s.Name != a.name && !strings.EqualFold(s.Title, a.name) }), err
 }
 
@@ -204,7 +204,7 @@ func describeAudience(audience string) string {
 // webBaseURL returns the URL of the box's web UI as seen from this machine, or "" if the box has no
 // web UI.
 func (a *siteCommandArgs) webBaseURL(ctx context.Context) string {
-	box, err := a.apiClient().BoxInfo(ctx)
+	box, err := api.GetBox.Get(ctx, a.apiClient())
 	if err != nil || box.WebAddress == "" {
 		return ""
 	}

@@ -29,12 +29,12 @@ func (a *app) splitCommand() *cobra.Command {
 			p.LeavingBoxes, p.KeeperLogin = args, account.NormalizeLoginName(p.KeeperLogin)
 			switch ctx := cmd.Context(); {
 			case withdraw:
-				if err := a.apiClient().WithdrawSplit(ctx, p); err != nil {
+				if err := api.WithdrawSplit.Run(ctx, a.apiClient(), p); err != nil {
 					return err
 				}
 				return a.printSuccess("Your signature was withdrawn. The circle stays together.")
 			case copyFirst:
-				if err := a.apiClient().CopyBeforeSplit(ctx, p); err != nil {
+				if err := api.CopyBeforeSplit.Run(ctx, a.apiClient(), p); err != nil {
 					return err
 				}
 				return a.printSuccess("Copying files. Run the same command with --look to check whether both sides have everything.")
@@ -53,7 +53,7 @@ func (a *app) splitCommand() *cobra.Command {
 }
 
 func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly bool) error {
-	preview, err := a.apiClient().PreviewSplit(ctx, p)
+	preview, err := api.PreviewSplit.Call(ctx, a.apiClient(), p)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 	if p.Password, err = a.readPassword("Password of " + p.KeeperLogin); err != nil {
 		return err
 	}
-	result, err := a.apiClient().SignSplit(ctx, p)
+	result, err := api.SignSplit.Call(ctx, a.apiClient(), p)
 	switch {
 	case err != nil:
 		return err
@@ -97,7 +97,7 @@ func (a *app) refoundCommand() *cobra.Command {
 			if request.Password, err = a.readPassword("Password of " + request.KeeperLogin); err != nil {
 				return err
 			}
-			got, err := a.apiClient().RecreateCircle(cmd.Context(), request)
+			got, err := api.RecreateCircle.Call(cmd.Context(), a.apiClient(), request)
 			switch {
 			case err != nil:
 				return err

@@ -29,13 +29,13 @@ func (a *app) statusCommand() *cobra.Command {
 			"problems are listed in \"faults\". Before you switch off a house, check that \"deciding\" is as\n" +
 			"large as \"deciders\" for every space.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			r, err := a.apiClient().Status(cmd.Context())
+			r, err := api.GetStatus.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return a.explainMissingStatusReport(cmd.Context(), err)
 			}
 			err = a.printResult(r, func(w io.Writer) {
 				printStatusReport(w, r)
-				if t, err := a.apiClient().Traffic(cmd.Context()); err == nil && t.CapBytes > 0 { // an older box has no cap
+				if t, err := api.GetTraffic.Get(cmd.Context(), a.apiClient()); err == nil && t.CapBytes > 0 { // an older box has no cap
 					printSection(w, "Traffic cap:", t.Message)
 				}
 			})
@@ -54,7 +54,7 @@ func (a *app) statusCommand() *cobra.Command {
 // setup that is configured on the SD card. With --json the function also prints the box's
 // [api.BoxInfo], including that of a box that is degraded (unable to run normally).
 func (a *app) explainMissingStatusReport(ctx context.Context, statusErr error) error {
-	box, err := a.apiClient().BoxInfo(ctx)
+	box, err := api.GetBox.Get(ctx, a.apiClient())
 	if err != nil || box.FirstBoot.IsZero() && box.DegradedReason.IsZero() {
 		return statusErr
 	}

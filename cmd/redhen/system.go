@@ -12,7 +12,6 @@ import (
 	"golang.org/x/term"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/system/power"
 )
 
 // remoteBoxFlags selects a box on the network. A box that runs from an image has no shell, so its
@@ -51,7 +50,7 @@ func (a *app) systemLogCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			log, err := client.SystemLog(cmd.Context())
+			log, err := api.GetSystemLog.Get(cmd.Context(), client)
 			if err != nil {
 				return err
 			}
@@ -63,25 +62,25 @@ func (a *app) systemLogCommand() *cobra.Command {
 }
 
 func (a *app) restartCommand() *cobra.Command {
-	return a.powerCommand(power.Restart, "Restart a box", "The box is restarting.")
+	return a.powerCommand("restart", api.PreviewRestart, api.Restart, "Restart a box", "The box is restarting.")
 }
 
 func (a *app) shutdownCommand() *cobra.Command {
-	return a.powerCommand(power.ShutDown, "Turn off a box that runs from an image", "The box is shutting down. Wait a minute before you unplug it.")
+	return a.powerCommand("shutdown", api.PreviewShutdown, api.ShutDown, "Turn off a box that runs from an image", "The box is shutting down. Wait a minute before you unplug it.")
 }
 
 // powerCommand returns the command that performs an action after it has shown the consequences.
-func (a *app) powerCommand(action power.Action, short, done string) *cobra.Command {
+func (a *app) powerCommand(use string, describe api.Op[api.None, api.PowerPreview], perform api.Op[api.None, api.None], short, done string) *cobra.Command {
 	var remote remoteBoxFlags
 	var confirmed bool
 	cmd := &cobra.Command{
-		Use: string(action), Short: short, Args: cobra.NoArgs,
+		Use: use, Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			client, err := a.clientFor(remote)
 			if err != nil {
 				return err
 			}
-			preview, err := client.PreviewPowerAction(cmd.Context(), string(action))
+			preview, err := describe.Get(cmd.Context(), client)
 			if err != nil {
 				return err
 			}
@@ -89,7 +88,7 @@ func (a *app) powerCommand(action power.Action, short, done string) *cobra.Comma
 			if !confirmed && !a.askToContinue() {
 				return errors.New("not confirmed, so nothing was changed; add --yes to confirm")
 			}
-			if err := client.RequestPowerAction(cmd.Context(), string(action)); err != nil {
+			if err := perform.Run(cmd.Context(), client, api.None{}); err != nil {
 				return err
 			}
 			return a.printSuccess("%s", done)

@@ -54,12 +54,12 @@ func (a *app) takeoverCommand() *cobra.Command {
 				return err
 			}
 			if houseToKeep != "" {
-				if err := a.apiClient().ChooseSide(cmd.Context(), api.ChooseSideRequest{HouseName: houseToKeep, KeeperLogin: request.KeeperLogin, Password: request.Password}); err != nil {
+				if err := api.ChooseSide.Run(cmd.Context(), a.apiClient(), api.ChooseSideRequest{HouseName: houseToKeep, KeeperLogin: request.KeeperLogin, Password: request.Password}); err != nil {
 					return err
 				}
 				return a.printSuccess("The circle continues from the side of %s. The other side's writes are merged when the two sides connect. Check the progress with redhen status.", houseToKeep)
 			}
-			if err := a.apiClient().TakeOver(cmd.Context(), request); err != nil {
+			if err := api.TakeOver.Run(cmd.Context(), a.apiClient(), request); err != nil {
 				return withInheritHint(err, !request.Inherit, "wrong-password", "not-keeper")
 			}
 			lost := cmp.Or(strings.Join(args, " and "), "the other boxes")
@@ -89,7 +89,7 @@ func (a *app) printTakeoverPreview(ctx context.Context, houses []string) error {
 	if len(houses) == 0 { // with --keep no house is declared lost, so there is nothing to preview
 		return nil
 	}
-	previews, err := a.apiClient().PreviewTakeover(ctx, houses...)
+	previews, err := api.PreviewTakeover.Call(ctx, a.apiClient(), api.TakeoverPreviewRequest{Houses: houses})
 	for _, b := range previews {
 		fmt.Fprintf(a.stderr, "%s\n%s\n", b.KnownFactsMessage, b.LossMessage)
 	}

@@ -33,11 +33,11 @@ func (a *app) getOrSetTrafficCap(cmd *cobra.Command, args []string, resetDay int
 	case len(args) == 0 && resetDay != 0:
 		return api.Traffic{}, &usageError{errors.New("--reset-day requires a number of gigabytes")}
 	case len(args) == 0:
-		return a.apiClient().Traffic(cmd.Context())
+		return api.GetTraffic.Get(cmd.Context(), a.apiClient())
 	}
 	bytes, err := userinput.SizeArgument(args[0])
 	if err != nil && userinput.Normalize(args[0]) != "unlimited" {
 		return api.Traffic{}, &usageError{err}
 	}
-	return a.apiClient().SetTrafficCap(cmd.Context(), api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: resetDay})
+	return api.SetTrafficCap.Call(cmd.Context(), a.apiClient(), api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: resetDay})
 }

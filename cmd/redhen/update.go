@@ -61,9 +61,9 @@ func isHTTPURL(s string) bool {
 // update status.
 func (a *app) requestUpdate(ctx context.Context, o api.UpdateRequest) (api.UpdateStatus, error) {
 	if o == (api.UpdateRequest{}) {
-		return a.apiClient().UpdateStatus(ctx)
+		return api.GetUpdateStatus.Get(ctx, a.apiClient())
 	}
-	return a.apiClient().RequestUpdate(ctx, o)
+	return api.RequestUpdate.Call(ctx, a.apiClient(), o)
 }
 
 func (a *app) uploadUpdateFile(ctx context.Context, path string) error {

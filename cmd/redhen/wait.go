@@ -20,7 +20,7 @@ func (a *app) waitCommand() *cobra.Command {
 			if timeout <= 0 || timeout > api.MaxWaitTimeout {
 				return &usageError{errors.New("--timeout must be more than 0s and at most 24h")}
 			}
-			if err := a.apiClient().WaitUntilSettled(cmd.Context(), api.WaitRequest{TimeoutSeconds: timeout.Seconds()}); err != nil {
+			if err := api.Wait.Run(cmd.Context(), a.apiClient(), api.WaitRequest{TimeoutSeconds: timeout.Seconds()}); err != nil {
 				return err
 			}
 			return a.printSuccess("This box is up to date.")

@@ -1,9 +1,12 @@
 package api
 
-import (
-	"context"
+import "redhen/provision/ident"
 
-	"redhen/provision/ident"
+var (
+	// ListAddresses returns the entered addresses of all boxes, this box first.
+	ListAddresses = Op[None, []BoxAddress]{Route: "GET /v1/addresses", Access: BoxKeeper}
+	// SetAddress enters or removes the address of a box.
+	SetAddress = Op[SetAddressRequest, SetAddressResult]{Route: "PUT /v1/addresses", Access: BoxKeeper, NeedsCircle: true}
 )
 
 // BoxAddress holds the addresses that keepers have entered for one box, as HOST:PORT.
@@ -28,16 +31,4 @@ type SetAddressRequest struct {
 type SetAddressResult struct {
 	// Message also warns if the name does not resolve to a public address.
 	Message string `json:"done"`
-}
-
-// BoxAddresses returns the entered addresses of all boxes, this box first.
-func (c *Client) BoxAddresses(ctx context.Context) (list []BoxAddress, err error) {
-	err = c.call(ctx, "GET", "/v1/addresses", nil, &list)
-	return list, err
-}
-
-// SetBoxAddress enters or removes the address of a box.
-func (c *Client) SetBoxAddress(ctx context.Context, req SetAddressRequest) (r SetAddressResult, err error) {
-	err = c.call(ctx, "PUT", "/v1/addresses", req, &r)
-	return r, err
 }

@@ -25,12 +25,12 @@ func assertAPIError(t *testing.T, what string, err error, code string) {
 
 func TestClient_ReportsBoxNotRunning(t *testing.T) {
 	for _, dir := range []string{t.TempDir(), filepath.Join(t.TempDir(), "missing"), filepath.Join(t.TempDir(), strings.Repeat("long", 40), "missing")} {
-		_, err := api.NewClient(dir).BoxInfo(t.Context())
+		_, err := api.GetBox.Get(t.Context(), api.NewClient(dir))
 		assertAPIError(t, "box", err, api.CodeBoxNotRunning)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := api.NewClient(t.TempDir()).BoxInfo(ctx); !errors.Is(err, context.Canceled) {
+	if _, err := api.GetBox.Get(ctx, api.NewClient(t.TempDir())); !errors.Is(err, context.Canceled) {
 		t.Errorf("broken off: %v", err)
 	}
 }
@@ -48,7 +48,7 @@ func TestListen_LongDirectoryPath(t *testing.T) {
 		}
 		srv := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{"name":"hen"}`) })}
 		go srv.Serve(l)
-		if b, err := api.NewClient(dir).BoxInfo(t.Context()); err != nil || b.Name != "hen" {
+		if b, err := api.GetBox.Get(t.Context(), api.NewClient(dir)); err != nil || b.Name != "hen" {
 			t.Errorf("box below a long path: %+v, %v", b, err)
 		}
 		srv.Close()
@@ -79,14 +79,14 @@ func TestClient_DetectsInterruptedResponse(t *testing.T) {
 	go srv.Serve(l)
 	defer srv.Close()
 	c := api.NewClient(dir)
-	_, err = c.BoxInfo(t.Context())
+	_, err = api.GetBox.Get(t.Context(), c)
 	assertAPIError(t, "box", err, api.CodeInterrupted)
 	var steps int
-	assertAPIError(t, "join", c.JoinCircle(t.Context(), api.JoinRequest{}, func(api.JoinProgress) { steps++ }), api.CodeInterrupted)
+	assertAPIError(t, "join", api.JoinCircle.Run(t.Context(), c, api.JoinRequest{}, func(api.JoinProgress) { steps++ }), api.CodeInterrupted)
 	if steps != 1 {
 		t.Errorf("%d steps before the end, want 1", steps)
 	}
 	assertAPIError(t, "file", c.DownloadFile(t.Context(), "anna", "/x", io.Discard), api.CodeFileError)
-	_, err = c.Status(t.Context())
+	_, err = api.GetStatus.Get(t.Context(), c)
 	assertAPIError(t, "nonsense", err, api.CodeInternal)
 }

@@ -1,9 +1,30 @@
 package api
 
-import (
-	"context"
-	"net/url"
-	"time"
+import "time"
+
+var (
+	// ListBuckets lists the user's buckets, or all buckets if no user is named.
+	ListBuckets = Op[UserRequest, []Bucket]{Route: "GET /v1/buckets", Access: User}
+	// CreateBucket creates a bucket.
+	CreateBucket = Op[CreateBucketRequest, Bucket]{Route: "POST /v1/buckets", Access: User}
+	// DeleteBucket deletes a bucket. It can be restored for 30 days.
+	DeleteBucket = Op[BucketRequest, None]{Route: "DELETE /v1/buckets/{bucket}", Access: User}
+	// RestoreBucket restores a deleted bucket.
+	RestoreBucket = Op[BucketRequest, None]{Route: "POST /v1/buckets/{bucket}/restore", Access: User}
+	// PurgeBucketHistory permanently deletes the replaced and deleted objects of a bucket.
+	PurgeBucketHistory = Op[BucketRequest, None]{Route: "DELETE /v1/buckets/{bucket}/history", Access: User, NeedsPassword: true}
+	// SetBucketRole sets a user's role in a bucket.
+	SetBucketRole = Op[BucketMemberRequest, None]{Route: "POST /v1/buckets/{bucket}/members", Access: User}
+	// ProtectBucket turns the protection of a bucket on or off.
+	ProtectBucket = Op[ProtectBucketRequest, None]{Route: "PUT /v1/buckets/{bucket}/protection", Access: User}
+	// RollBackBucket returns a protected bucket to an earlier state.
+	RollBackBucket = Op[RollbackRequest, RollbackResult]{Route: "POST /v1/buckets/{bucket}/rollback", Access: User}
+	// ListAccessKeys lists the user's access keys without their secrets.
+	ListAccessKeys = Op[UserRequest, []AccessKey]{Route: "GET /v1/access-keys", Access: User}
+	// CreateAccessKey creates an access key.
+	CreateAccessKey = Op[AccessKeyRequest, AccessKey]{Route: "POST /v1/access-keys", Access: User}
+	// RevokeAccessKey revokes an access key.
+	RevokeAccessKey = Op[RevokeAccessKeyRequest, None]{Route: "DELETE /v1/access-keys/{id}", Access: User}
 )
 
 // Bucket describes an S3 bucket.
@@ -18,20 +39,35 @@ type Bucket struct {
 	CreatedAt   time.Time         `json:"created"`
 }
 
+// BucketRequest names a bucket. If no user is named, the owner of the bucket acts.
+type BucketRequest struct {
+	Bucket string `json:"-" path:"bucket"`
+	As     string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+}
+
+// ProtectBucketRequest chooses whether a bucket keeps replaced and deleted objects for 30 days.
+type ProtectBucketRequest struct {
+	BucketRequest
+	On bool `json:"on"`
+}
+
 // CreateBucketRequest creates a bucket.
 type CreateBucketRequest struct {
+	As            string `json:"-" query:"as" self:"true"` // the login name of the user who acts
 	Name          string `json:"name"`
 	IsUnprotected bool   `json:"unprotected,omitempty"` // do not keep replaced and deleted objects
 }
 
 // BucketMemberRequest sets a user's role in a bucket.
 type BucketMemberRequest struct {
+	BucketRequest
 	Login string `json:"login"`
 	Role  string `json:"role"` // none, read, write, manage or owner
 }
 
 // RollbackRequest returns a protected bucket to an earlier state.
 type RollbackRequest struct {
+	BucketRequest
 	To time.Time `json:"to"`
 }
 
@@ -43,7 +79,8 @@ type RollbackResult struct {
 
 // AccessKeyRequest creates an S3 access key.
 type AccessKeyRequest struct {
-	Bucket     string `json:"bucket,omitempty"` // empty for all buckets of the user
+	As         string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	Bucket     string `json:"bucket,omitempty"`         // empty for all buckets of the user
 	Label      string `json:"label,omitempty"`
 	IsReadOnly bool   `json:"read_only,omitempty"`
 }
@@ -59,73 +96,8 @@ type AccessKey struct {
 	CreatedAt  time.Time `json:"created"`
 }
 
-// BucketClient manages buckets and access keys on behalf of one user.
-type BucketClient struct {
-	client *Client
-	query  string
-}
-
-// BucketsAs returns a client that acts as the user with the given login name. If login is empty, it
-// acts as the owner of the bucket concerned, or else as the only user of the circle.
-func (c *Client) BucketsAs(login string) BucketClient {
-	return BucketClient{c, "?as=" + url.QueryEscape(login)}
-}
-
-func (b BucketClient) path(name, suffix string) string {
-	return "/v1/buckets/" + url.PathEscape(name) + suffix + b.query
-}
-
-// List lists the user's buckets, or all buckets if no user was specified.
-func (b BucketClient) List(ctx context.Context) ([]Bucket, error) {
-	return fetchJSON[[]Bucket](ctx, b.client, "GET", "/v1/buckets"+b.query, nil)
-}
-
-// Create creates a bucket.
-func (b BucketClient) Create(ctx context.Context, r CreateBucketRequest) (Bucket, error) {
-	return fetchJSON[Bucket](ctx, b.client, "POST", "/v1/buckets"+b.query, r)
-}
-
-// Delete deletes a bucket. It can be restored for 30 days.
-func (b BucketClient) Delete(ctx context.Context, name string) error {
-	return b.client.call(ctx, "DELETE", b.path(name, ""), nil, nil)
-}
-
-// Restore restores a deleted bucket.
-func (b BucketClient) Restore(ctx context.Context, name string) error {
-	return b.client.call(ctx, "POST", b.path(name, "/restore"), nil, nil)
-}
-
-// SetRole sets a user's role in a bucket.
-func (b BucketClient) SetRole(ctx context.Context, name string, r BucketMemberRequest) error {
-	return b.client.call(ctx, "POST", b.path(name, "/members"), r, nil)
-}
-
-// SetProtected turns the protection of a bucket on or off.
-func (b BucketClient) SetProtected(ctx context.Context, name string, on bool) error {
-	return b.client.call(ctx, "PUT", b.path(name, "/protection"), ToggleRequest{On: on}, nil)
-}
-
-// Rollback returns a protected bucket to an earlier state.
-func (b BucketClient) Rollback(ctx context.Context, name string, r RollbackRequest) (RollbackResult, error) {
-	return fetchJSON[RollbackResult](ctx, b.client, "POST", b.path(name, "/rollback"), r)
-}
-
-// PurgeHistory permanently deletes the replaced and deleted objects of a bucket.
-func (b BucketClient) PurgeHistory(ctx context.Context, name string) error {
-	return b.client.call(ctx, "DELETE", b.path(name, "/history"), nil, nil)
-}
-
-// Keys lists the user's access keys without their secrets.
-func (b BucketClient) Keys(ctx context.Context) ([]AccessKey, error) {
-	return fetchJSON[[]AccessKey](ctx, b.client, "GET", "/v1/access-keys"+b.query, nil)
-}
-
-// CreateKey creates an access key.
-func (b BucketClient) CreateKey(ctx context.Context, r AccessKeyRequest) (AccessKey, error) {
-	return fetchJSON[AccessKey](ctx, b.client, "POST", "/v1/access-keys"+b.query, r)
-}
-
-// RevokeKey revokes an access key.
-func (b BucketClient) RevokeKey(ctx context.Context, id string) error {
-	return b.client.call(ctx, "DELETE", "/v1/access-keys/"+url.PathEscape(id)+b.query, nil, nil)
+// RevokeAccessKeyRequest names an access key. If no user is named, the owner of the key acts.
+type RevokeAccessKeyRequest struct {
+	ID string `json:"-" path:"id"`
+	As string `json:"-" query:"as" self:"true"` // the login name of the user who acts
 }

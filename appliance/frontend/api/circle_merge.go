@@ -1,12 +1,33 @@
 package api
 
 import (
-	"context"
-	"net/http"
-	"net/url"
-
 	"redhen/appliance/circle/circlemerge"
 	"redhen/provision/ident"
+)
+
+var (
+	// GetMergeStatus returns the progress of this circle's merge into another circle, and the
+	// circles that have applied to merge into this one.
+	GetMergeStatus = Op[None, MergeStatus]{
+		Route: "GET /v1/merge", Aliases: []string{"GET /v1/marriage"}, Access: Keeper, NeedsCircle: true,
+	}
+	// PreviewMerge describes what would happen if this circle merged into the circle that issued a
+	// ticket. It changes nothing.
+	PreviewMerge = Op[MergeRequest, circlemerge.PreviewText]{
+		Route: "POST /v1/merge/preview", Aliases: []string{"POST /v1/marriage/look"}, Access: Keeper, NeedsCircle: true,
+	}
+	// SignMerge submits a keeper's signed approval of a merge.
+	SignMerge = Op[MergeRequest, None]{Route: "POST /v1/merge", Aliases: []string{"POST /v1/marriage"}, Access: Keeper}
+	// CancelMerge rejects the pending merge.
+	CancelMerge = Op[None, None]{Route: "DELETE /v1/merge", Aliases: []string{"DELETE /v1/marriage"}, Access: Keeper, NeedsCircle: true}
+	// ApproveMergeApplicant accepts a circle that has applied to merge.
+	ApproveMergeApplicant = Op[MergeApplicantRequest, None]{
+		Route: "POST /v1/merge/applicants/{circle}", Aliases: []string{"POST /v1/marriage/suitors/{circle}"}, Access: Keeper,
+	}
+	// RejectMergeApplicant rejects a circle that has applied to merge.
+	RejectMergeApplicant = Op[MergeApplicantRequest, None]{
+		Route: "DELETE /v1/merge/applicants/{circle}", Aliases: []string{"DELETE /v1/marriage/suitors/{circle}"}, Access: Keeper,
+	}
 )
 
 // MergeRequest is a keeper's signed approval for this circle to merge into another one. TicketText
@@ -15,7 +36,7 @@ import (
 type MergeRequest struct {
 	TicketText   string         `json:"ticket,omitempty"`
 	TargetCircle ident.CircleID `json:"into,omitempty"`
-	KeeperLogin  string         `json:"keeper,omitempty"`
+	KeeperLogin  string         `json:"keeper,omitempty" self:"true"`
 	Password     string         `json:"password,omitempty"`
 }
 
@@ -41,34 +62,7 @@ type MergeApplicant struct {
 	VerificationWords []VerificationWord `json:"words"`
 }
 
-// MergeStatus returns the progress of this circle's merge into another circle, and the circles that
-// have applied to merge into this one.
-func (c *Client) MergeStatus(ctx context.Context) (MergeStatus, error) {
-	return fetchJSON[MergeStatus](ctx, c, "GET", "/v1/marriage", nil)
-}
-
-// PreviewMerge describes what would happen if this circle merged into the circle that issued the
-// invitation ticket. It changes nothing.
-func (c *Client) PreviewMerge(ctx context.Context, ticket string) (circlemerge.PreviewText, error) {
-	return fetchJSON[circlemerge.PreviewText](ctx, c, "POST", "/v1/marriage/look", MergeRequest{TicketText: ticket})
-}
-
-// SignMerge submits a keeper's signed approval of a merge.
-func (c *Client) SignMerge(ctx context.Context, m MergeRequest) error {
-	return c.call(ctx, "POST", "/v1/marriage", m, nil)
-}
-
-// CancelMerge rejects the pending merge on behalf of this box's keeper.
-func (c *Client) CancelMerge(ctx context.Context) error {
-	return c.call(ctx, "DELETE", "/v1/marriage", nil, nil)
-}
-
-// DecideMergeApplicant accepts or rejects a circle that has applied to merge. The circle is identified
-// by its name or by the ID of the box that applies.
-func (c *Client) DecideMergeApplicant(ctx context.Context, circle string, accept bool) error {
-	method := http.MethodDelete
-	if accept {
-		method = http.MethodPost
-	}
-	return c.call(ctx, method, "/v1/marriage/suitors/"+url.PathEscape(circle), nil, nil)
+// MergeApplicantRequest names a circle that has applied to merge.
+type MergeApplicantRequest struct {
+	Circle string `json:"-" path:"circle"` // its name, or the ID of the box that applies
 }

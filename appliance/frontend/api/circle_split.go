@@ -1,16 +1,29 @@
 package api
 
-import (
-	"context"
+import "redhen/appliance/circle/circlesplit"
 
-	"redhen/appliance/circle/circlesplit"
+var (
+	// PreviewSplit describes what would happen if some boxes left the circle to form their own.
+	PreviewSplit = Op[SplitRequest, SplitPreview]{
+		Route: "POST /v1/split/preview", Aliases: []string{"POST /v1/part/look"}, Access: Keeper,
+	}
+	// SignSplit submits a keeper's signature for a circle split.
+	SignSplit = Op[SplitRequest, circlesplit.SignResult]{Route: "POST /v1/split", Aliases: []string{"POST /v1/part"}, Access: Keeper}
+	// CopyBeforeSplit copies files so that both the leaving and the staying boxes have every user's
+	// files.
+	CopyBeforeSplit = Op[SplitRequest, None]{Route: "POST /v1/split/copy", Aliases: []string{"POST /v1/part/copy"}, Access: Keeper}
+	// WithdrawSplit withdraws a keeper's signature for a circle split.
+	WithdrawSplit = Op[SplitRequest, None]{Route: "POST /v1/split/withdraw", Aliases: []string{"POST /v1/part/withdraw"}, Access: Keeper}
+	// RecreateCircle makes a box that is no longer a member of its circle continue as a circle of
+	// its own.
+	RecreateCircle = Op[RecreateCircleRequest, RecreateCircleResult]{Route: "POST /v1/refound", Access: BoxKeeper}
 )
 
 // SplitRequest is a keeper's request concerning a circle split, in which the listed boxes leave to
 // form their own circle.
 type SplitRequest struct {
 	LeavingBoxes []string `json:"boxes"`
-	KeeperLogin  string   `json:"keeper"`
+	KeeperLogin  string   `json:"keeper" self:"true"`
 	Password     string   `json:"password,omitempty"` // the keeper's password; needed only to sign the split
 	// AllowOneSidedFiles allows the circle to split even if some user's files would end up only on
 	// the leaving boxes or only on the staying boxes.
@@ -32,7 +45,7 @@ type SplitPreview struct {
 // of its own.
 type RecreateCircleRequest struct {
 	Name        string `json:"name"`
-	KeeperLogin string `json:"keeper"`
+	KeeperLogin string `json:"keeper" self:"true"`
 	Password    string `json:"password"`
 	// ExcludeOtherBoxes leaves out of the new circle the other boxes that left the old circle
 	// together with this box.
@@ -45,32 +58,4 @@ type RecreateCircleRequest struct {
 type RecreateCircleResult struct {
 	CircleName          string `json:"circle"`
 	JoinsExistingCircle bool   `json:"moves,omitempty"`
-}
-
-// PreviewSplit describes what would happen if the boxes in p.LeavingBoxes left the circle to form
-// their own.
-func (c *Client) PreviewSplit(ctx context.Context, p SplitRequest) (SplitPreview, error) {
-	return fetchJSON[SplitPreview](ctx, c, "POST", "/v1/part/look", p)
-}
-
-// SignSplit submits a keeper's signature for a circle split.
-func (c *Client) SignSplit(ctx context.Context, p SplitRequest) (circlesplit.SignResult, error) {
-	return fetchJSON[circlesplit.SignResult](ctx, c, "POST", "/v1/part", p)
-}
-
-// CopyBeforeSplit prepares for splitting the circle in two. It copies files so that both the
-// leaving and the staying boxes have every user's files.
-func (c *Client) CopyBeforeSplit(ctx context.Context, p SplitRequest) error {
-	return c.call(ctx, "POST", "/v1/part/copy", p, nil)
-}
-
-// WithdrawSplit withdraws a keeper's signature for a circle split.
-func (c *Client) WithdrawSplit(ctx context.Context, p SplitRequest) error {
-	return c.call(ctx, "POST", "/v1/part/withdraw", p, nil)
-}
-
-// RecreateCircle makes a box that is no longer a member of its circle continue as a circle of its
-// own.
-func (c *Client) RecreateCircle(ctx context.Context, req RecreateCircleRequest) (RecreateCircleResult, error) {
-	return fetchJSON[RecreateCircleResult](ctx, c, "POST", "/v1/refound", req)
 }

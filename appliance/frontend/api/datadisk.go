@@ -1,7 +1,13 @@
 package api
 
-import (
-	"context"
+var (
+	// ListDataDisks lists the disks that could hold the box's data.
+	ListDataDisks = Op[None, []DataDisk]{Route: "GET /v1/disks", Access: BoxKeeper}
+	// GetDataDiskStatus returns the progress of a move or an erasure.
+	GetDataDiskStatus = Op[None, DataDiskStatus]{Route: "GET /v1/disks/status", Access: BoxKeeper}
+	// ChooseDataDisk makes the box erase a disk and begin to move its data there. The move ends
+	// with a restart.
+	ChooseDataDisk = Op[ChooseDataDiskRequest, DataDisk]{Route: "POST /v1/disks", Access: BoxKeeper}
 )
 
 // DataDisk describes a disk that could hold the data of a box.
@@ -30,19 +36,3 @@ type ChooseDataDiskRequest struct {
 
 // CodeDataDisk is the error code for problems with the data disk.
 const CodeDataDisk = "disk"
-
-// CandidateDataDisks lists the disks that could hold the box's data.
-func (c *Client) CandidateDataDisks(ctx context.Context) ([]DataDisk, error) {
-	return fetchJSON[[]DataDisk](ctx, c, "GET", "/v1/disks", nil)
-}
-
-// DataDiskStatus returns the progress of a move or an erasure.
-func (c *Client) DataDiskStatus(ctx context.Context) (DataDiskStatus, error) {
-	return fetchJSON[DataDiskStatus](ctx, c, "GET", "/v1/disks/status", nil)
-}
-
-// ChooseDataDisk makes the box erase a disk and begin to move its data there. The move ends with a
-// restart.
-func (c *Client) ChooseDataDisk(ctx context.Context, o ChooseDataDiskRequest) (DataDisk, error) {
-	return fetchJSON[DataDisk](ctx, c, "POST", "/v1/disks", o)
-}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"time"
@@ -31,11 +32,8 @@ func DegradedError(reason degraded.Reason) *Error {
 	if reason.Detail != "" {
 		text += fmt.Sprintf(" %s: %q", w.Translate("home.fault.details"), reason.Detail)
 	}
-	return &Error{string(reason.Code), text}
+	return &Error{Code: string(reason.Code), Message: text, Status: http.StatusServiceUnavailable}
 }
-
-// Reset makes a degraded box (one that cannot operate) set its data aside and start as a new box.
-func (c *Client) Reset(ctx context.Context) error { return c.call(ctx, "POST", "/v1/anew", nil, nil) }
 
 // A box that cannot create its API socket opens a fallback socket instead, which reports why the
 // box is degraded. The fallback socket is an abstract socket (unix(7)) that is named after the

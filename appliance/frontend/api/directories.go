@@ -1,8 +1,16 @@
 package api
 
-import (
-	"context"
-	"time"
+import "time"
+
+var (
+	// ListDirectories returns the status of the public directories without contacting them.
+	ListDirectories = Op[None, []Directory]{Route: "GET /v1/directories", Access: BoxKeeper}
+	// ChangeDirectories changes the settings of the public directories.
+	ChangeDirectories = Op[DirectorySettings, None]{Route: "PUT /v1/directories", Access: BoxKeeper}
+	// CheckDirectories tests each enabled public directory. It takes up to two minutes.
+	CheckDirectories = Op[None, []DirectoryCheck]{Route: "POST /v1/directories/check", Access: BoxKeeper}
+	// SetPublicDHT sets whether boxes may use public DHT peers to find each other.
+	SetPublicDHT = Op[ToggleRequest, None]{Route: "PUT /v1/public-dht", Aliases: []string{"PUT /v1/strangers"}, Access: BoxKeeper}
 )
 
 // DirectorySettings changes the use of the public directories. An empty field changes nothing.
@@ -33,20 +41,4 @@ type DirectoryCheck struct {
 	IsReread    bool          `json:"reread"`  // the directory returned the record
 	Took        time.Duration `json:"took"`    // the duration of the check
 	Description string        `json:"words"`   // the result as a sentence
-}
-
-// Directories returns the status of the public directories without contacting them.
-func (c *Client) Directories(ctx context.Context) ([]Directory, error) {
-	return fetchJSON[[]Directory](ctx, c, "GET", "/v1/directories", nil)
-}
-
-// ChangeDirectories changes the settings of the public directories.
-func (c *Client) ChangeDirectories(ctx context.Context, change DirectorySettings) error {
-	_, err := fetchJSON[struct{}](ctx, c, "PUT", "/v1/directories", change)
-	return err
-}
-
-// CheckDirectories tests each enabled public directory. It takes up to two minutes.
-func (c *Client) CheckDirectories(ctx context.Context) ([]DirectoryCheck, error) {
-	return fetchJSON[[]DirectoryCheck](ctx, c, "POST", "/v1/directories/check", nil)
 }

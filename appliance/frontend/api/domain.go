@@ -2,12 +2,39 @@ package api
 
 import (
 	"context"
-	"net/url"
 	"strings"
 	"time"
 
 	"redhen/appliance/public/certwatch"
 	"redhen/appliance/public/domain"
+)
+
+var (
+	// GetDomain returns the status of the circle's public domain name.
+	GetDomain = Op[None, DomainStatus]{Route: "GET /v1/domain", Aliases: []string{"GET /v1/name"}, Access: Keeper}
+	// SetDomain sets the circle's public domain name.
+	SetDomain = Op[domain.Settings, None]{Route: "PUT /v1/domain", Aliases: []string{"PUT /v1/name"}, Access: Keeper}
+	// RemoveDomain removes the circle's public domain name.
+	RemoveDomain = Op[None, None]{Route: "DELETE /v1/domain", Aliases: []string{"DELETE /v1/name"}, Access: Keeper}
+	// SetServeVisitors sets whether the box serves visitors of the circle's public domain itself or
+	// only forwards their connections.
+	SetServeVisitors = Op[ToggleRequest, None]{Route: "PUT /v1/domain/here", Aliases: []string{"PUT /v1/name/here"}, Access: BoxKeeper}
+	// TestRouters checks which houses and relays can be reached from the internet now.
+	TestRouters = Op[None, domain.Reachability]{Route: "POST /v1/domain/test", Aliases: []string{"POST /v1/name/test"}, Access: Keeper}
+	// AcceptRelayInvitation has a relay admit the circle. It returns before a new name works.
+	AcceptRelayInvitation = Op[RelayInvitationRequest, None]{
+		Route: "POST /v1/domain/relay", Aliases: []string{"POST /v1/name/relay"}, Access: Keeper,
+	}
+	// LeaveRelay stops using the invited relay with the given name or ID.
+	LeaveRelay = Op[NameRequest, None]{Route: "DELETE /v1/domain/relay", Aliases: []string{"DELETE /v1/name/relay"}, Access: Keeper}
+	// RemoveFormerName stops serving a former name, and logs out the apps that still use it.
+	RemoveFormerName = Op[NameRequest, None]{
+		Route: "DELETE /v1/domain/former", Aliases: []string{"DELETE /v1/name/former"}, Access: Keeper,
+	}
+	// SetCTSearch selects the service that is searched for certificates of the circle's name.
+	SetCTSearch = Op[CTSearchRequest, None]{
+		Route: "PUT /v1/domain/ct-search", Aliases: []string{"PUT /v1/name/ct-search"}, Access: Keeper,
+	}
 )
 
 // DomainStatus describes the public domain name of the circle.
@@ -105,48 +132,7 @@ type DomainManager interface {
 	SetCTSearch(ctx context.Context, service string) error
 }
 
-// DomainStatus returns the status of the circle's public domain name.
-func (c *Client) DomainStatus(ctx context.Context) (DomainStatus, error) {
-	return fetchJSON[DomainStatus](ctx, c, "GET", "/v1/name", nil)
-}
-
-// SetDomain sets the circle's public domain name.
-func (c *Client) SetDomain(ctx context.Context, s domain.Settings) error {
-	return c.call(ctx, "PUT", "/v1/name", s, nil)
-}
-
-// RemoveDomain removes the circle's public domain name.
-func (c *Client) RemoveDomain(ctx context.Context) error {
-	return c.call(ctx, "DELETE", "/v1/name", nil, nil)
-}
-
-// SetServeVisitors sets whether the box serves visitors of the circle's public domain itself or
-// only forwards their connections.
-func (c *Client) SetServeVisitors(ctx context.Context, on bool) error {
-	return c.call(ctx, "PUT", "/v1/name/here", ToggleRequest{on}, nil)
-}
-
-// TestRouters checks which houses and relays can be reached from the internet now.
-func (c *Client) TestRouters(ctx context.Context) (domain.Reachability, error) {
-	return fetchJSON[domain.Reachability](ctx, c, "POST", "/v1/name/test", nil)
-}
-
-// AcceptRelayInvitation has a relay admit the circle. It returns before a new name works.
-func (c *Client) AcceptRelayInvitation(ctx context.Context, r RelayInvitationRequest) error {
-	return c.call(ctx, "POST", "/v1/name/relay", r, nil)
-}
-
-// LeaveRelay stops using the invited relay with the given name or ID.
-func (c *Client) LeaveRelay(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE", "/v1/name/relay?name="+url.QueryEscape(name), nil, nil)
-}
-
-// RemoveFormerName stops serving a former name, and logs out the apps that still use it.
-func (c *Client) RemoveFormerName(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE", "/v1/name/former?name="+url.QueryEscape(name), nil, nil)
-}
-
-// SetCTSearch selects the service that is searched for certificates of the circle's name.
-func (c *Client) SetCTSearch(ctx context.Context, r CTSearchRequest) error {
-	return c.call(ctx, "PUT", "/v1/name/ct-search", r, nil)
+// NameRequest names a relay or a former name of the circle.
+type NameRequest struct {
+	Name string `json:"-" query:"name"`
 }

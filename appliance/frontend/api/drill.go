@@ -1,14 +1,21 @@
 package api
 
-import (
-	"context"
-	"time"
+import "time"
+
+var (
+	// RunDrill makes a house simulate an outage for one minute. The house comes back online even if
+	// the client disconnects.
+	RunDrill = StreamOp[DrillRequest, DrillProgress]{Route: "POST /v1/drill", Access: Keeper, NeedsCircle: true}
+	// GetDrillReport returns the report of the most recent drill.
+	GetDrillReport = Op[None, DrillReport]{Route: "GET /v1/drill", Access: Keeper}
+	// SetDrillConsent sets whether the box takes part in drills.
+	SetDrillConsent = Op[DrillConsentRequest, None]{Route: "PUT /v1/drill/consent", Access: BoxKeeper}
 )
 
 // DrillRequest is a keeper's request to make a house simulate an outage.
 type DrillRequest struct {
 	HouseName   string `json:"house"`
-	KeeperLogin string `json:"keeper"`
+	KeeperLogin string `json:"keeper" self:"true"`
 	Password    string `json:"password"`
 }
 
@@ -53,21 +60,4 @@ type DrillConsentRequest struct {
 	Consents bool `json:"consents"`
 }
 
-// RunDrill makes a house simulate an outage for one minute. It calls onProgress with each update.
-func (c *Client) RunDrill(ctx context.Context, o DrillRequest, onProgress func(DrillProgress)) (DrillReport, error) {
-	last, err := callWithProgress(ctx, c, "/v1/drill", o, onProgress)
-	if err != nil {
-		return DrillReport{}, err
-	}
-	return *last.Report, nil
-}
-
-// LastDrillReport returns the report of the most recent drill (a simulated outage of one house).
-func (c *Client) LastDrillReport(ctx context.Context) (DrillReport, error) {
-	return fetchJSON[DrillReport](ctx, c, "GET", "/v1/drill", nil)
-}
-
-// SetDrillConsent sets whether the box takes part in drills (simulated outages of a house).
-func (c *Client) SetDrillConsent(ctx context.Context, consents bool) error {
-	return c.call(ctx, "PUT", "/v1/drill/consent", DrillConsentRequest{consents}, nil)
-}
+func (d DrillProgress) finalStatus() (bool, *Error) { return d.Report != nil, d.Error }

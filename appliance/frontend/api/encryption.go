@@ -1,9 +1,26 @@
 package api
 
-import (
-	"context"
+import "redhen/provision/ident"
 
-	"redhen/provision/ident"
+var (
+	// GetLockStatus returns the state of disk encryption in the circle.
+	GetLockStatus = Op[None, LockStatus]{Route: "GET /v1/lock", Access: BoxKeeper, Monitoring: true, NeedsCircle: true}
+	// EnableLock turns disk encryption on and returns the recovery code.
+	EnableLock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/on", Access: Keeper}
+	// DisableLock turns disk encryption off.
+	DisableLock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/off", Access: Keeper}
+	// GetRecoveryCode returns the recovery code again.
+	GetRecoveryCode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/code", Access: Keeper}
+	// ReplaceRecoveryCode replaces the recovery code and returns the new one.
+	ReplaceRecoveryCode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/new-code", Access: Keeper}
+	// SetLockMode sets when this box is locked.
+	SetLockMode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/mode", Access: BoxKeeper}
+	// ApproveUnlock lets a locked box start once.
+	ApproveUnlock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/approve", Access: Keeper}
+	// GetDiskKey returns the disk key of a box in another house.
+	GetDiskKey = Op[LockRequest, LockResult]{Route: "POST /v1/lock/key", Access: Keeper}
+	// Unlock unlocks a box that is waiting for its disk key.
+	Unlock = Op[UnlockRequest, None]{Route: "POST /v1/unlock", Access: AtMachine, Modes: WhenLocked, Page: "/unlock"}
 )
 
 // LockStatus describes disk encryption in the circle.
@@ -53,19 +70,4 @@ type LockResult struct {
 // UnlockRequest unlocks a locked box.
 type UnlockRequest struct {
 	Secret string `json:"secret"` // a password, the recovery code or the disk key
-}
-
-// LockStatus returns the state of disk encryption in the circle.
-func (c *Client) LockStatus(ctx context.Context) (LockStatus, error) {
-	return fetchJSON[LockStatus](ctx, c, "GET", "/v1/lock", nil)
-}
-
-// RunLockAction performs the action "on", "off", "code", "new-code", "mode", "approve" or "key".
-func (c *Client) RunLockAction(ctx context.Context, action string, r LockRequest) (LockResult, error) {
-	return fetchJSON[LockResult](ctx, c, "POST", "/v1/lock/"+action, r)
-}
-
-// Unlock unlocks a box that is waiting for its disk key.
-func (c *Client) Unlock(ctx context.Context, r UnlockRequest) error {
-	return c.call(ctx, "POST", "/v1/unlock", r, nil)
 }

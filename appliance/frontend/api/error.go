@@ -6,6 +6,8 @@ type Error struct {
 	// Message says what happened, whether anything is lost, and the one thing that the user should
 	// do.
 	Message string `json:"sentence"`
+	// Status is the HTTP status. A box sends zero as 400.
+	Status int `json:"-"`
 }
 
 // Error returns the message.
@@ -17,5 +19,7 @@ const (
 	CodeBoxNotRunning = "no-running-box"
 	CodeFileError     = "files"
 	CodeInterrupted   = "broken-off"
+	CodeAtMachine     = "at-machine" // the operation is not available over the network
+	CodeForbidden     = "forbidden"  // the caller may not do this
 	CodeInternal      = "inside"
 )

@@ -1,10 +1,20 @@
 package api
 
-import (
-	"context"
-	"net/url"
-	"strconv"
-	"time"
+import "time"
+
+var (
+	// CreateGift creates the first boot configuration of a box for a friend, with an invitation
+	// that is valid for 30 days. If the request names a device, it also writes the SD card, which
+	// takes several minutes.
+	CreateGift = Op[GiftRequest, GiftResponse]{Route: "POST /v1/gifts", Access: Keeper, NeedsPassword: true}
+	// CheckGift checks whether a gift could find this box, and which disk it needs. It takes a few
+	// seconds at most.
+	CheckGift = Op[CheckGiftRequest, GiftCheck]{Route: "GET /v1/gifts/check", Access: Keeper}
+	// ExtendGift makes the invitation of a gift that has not joined valid for 30 days from now,
+	// even if it has expired.
+	ExtendGift = Op[TicketRequest, None]{Route: "POST /v1/gifts/{ticket}/extend", Access: Keeper}
+	// ListSDCards lists the disks to which this box could write the image for a friend's box.
+	ListSDCards = Op[None, []SDCardTarget]{Route: "GET /v1/cards", Access: BoxKeeper}
 )
 
 // GiftRequest is a request for the first boot configuration of a box that a keeper prepares as a
@@ -63,33 +73,13 @@ type SDCardTarget struct {
 	LooksLikeSDCard bool   `json:"sure"`  // the disk looks like an SD card
 }
 
-// SDCardTargets lists the disks to which [Client.CreateGift] could write the SD card image for a
-// friend's box.
-func (c *Client) SDCardTargets(ctx context.Context) ([]SDCardTarget, error) {
-	return fetchJSON[[]SDCardTarget](ctx, c, "GET", "/v1/cards", nil)
+// CheckGiftRequest describes a planned gift.
+type CheckGiftRequest struct {
+	KeeperShare string `json:"-" query:"reserve"` // percentage of the disk to reserve for the recipient; 50 by default
 }
 
 // GiftCheck says whether a gift from this box can expect to connect.
 type GiftCheck struct {
-	CanBeFound bool       `json:"findable"`      // this box has a relay or a forwarded port, or a directory answers
-	Disk       DiskAdvice `json:"disk,omitzero"` // for the share in the query parameter "reserve", 50 by default
-}
-
-// CheckGift checks whether a gift could find this box, and which disk it needs if keeperShare
-// percent of that are reserved for the recipient. It takes a few seconds at most.
-func (c *Client) CheckGift(ctx context.Context, keeperShare int) (GiftCheck, error) {
-	return fetchJSON[GiftCheck](ctx, c, "GET", "/v1/gifts/check?reserve="+strconv.Itoa(keeperShare), nil)
-}
-
-// ExtendGift makes the invitation of a gift that has not joined valid for 30 days from now, even if
-// it has expired.
-func (c *Client) ExtendGift(ctx context.Context, ticketID string) error {
-	return c.call(ctx, "POST", "/v1/gifts/"+url.PathEscape(ticketID)+"/extend", nil, nil)
-}
-
-// CreateGift creates the first boot configuration of a box for a friend. It includes an invitation
-// to the circle that is valid for 30 days. If the request names a device, CreateGift also writes
-// the SD card, which takes several minutes.
-func (c *Client) CreateGift(ctx context.Context, o GiftRequest) (GiftResponse, error) {
-	return fetchJSON[GiftResponse](ctx, c, "POST", "/v1/gifts", o)
+	CanBeFound bool       `json:"findable"` // this box has a relay or a forwarded port, or a directory answers
+	Disk       DiskAdvice `json:"disk,omitzero"`
 }

@@ -1,15 +1,33 @@
 package api
 
-import (
-	"context"
+import "redhen/appliance/circle/handover"
 
-	"redhen/appliance/circle/handover"
+var (
+	// ListKeepers returns who keeps which box, and which transfers of a box are pending.
+	ListKeepers = Op[None, handover.State]{Route: "GET /v1/keepers", Access: User}
+	// GetPresenceCode returns the code with which the keeper proves physical presence at the box. A
+	// screen attached to the box shows the same code.
+	GetPresenceCode = Op[None, PresenceCode]{Route: "GET /v1/keepers/code", Access: AtMachine}
+	// OfferBox offers a box to a new keeper.
+	OfferBox = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/hand", Access: AtMachine, Page: "/circle/keepers"}
+	// ClaimInheritance claims the boxes of a keeper who has died.
+	ClaimInheritance = Op[HandoverRequest, SignatureResult]{
+		Route: "POST /v1/keepers/inherit", Access: AtMachine, Page: "/circle/keepers",
+	}
+	// RequestSigningKey requests a new signing key for this box's keeper.
+	RequestSigningKey = Op[HandoverRequest, SignatureResult]{
+		Route: "POST /v1/keepers/regain", Access: AtMachine, Page: "/circle/keepers",
+	}
+	// SignHandover signs a pending transfer.
+	SignHandover = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/sign", Access: AtMachine, Page: "/circle/keepers"}
+	// CancelHandover withdraws or rejects a pending transfer.
+	CancelHandover = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/end", Access: AtMachine, Page: "/circle/keepers"}
 )
 
 // HandoverRequest is a user's signed request to change who keeps a box. Each endpoint reads only
 // the fields that it needs.
 type HandoverRequest struct {
-	SignerLogin string `json:"by"` // login name of the signer
+	SignerLogin string `json:"by" self:"true"` // login name of the signer
 	Password    string `json:"password"`
 	BoxNameOrID string `json:"box,omitempty"`
 	NewKeeper   string `json:"to,omitempty"`     // login name of the new keeper
@@ -22,24 +40,8 @@ type PresenceCode struct {
 	Code string `json:"code"`
 }
 
-// HandoverState returns who keeps which box and which transfers of a box to another keeper are
-// pending.
-func (c *Client) HandoverState(ctx context.Context) (handover.State, error) {
-	return fetchJSON[handover.State](ctx, c, "GET", "/v1/keepers", nil)
-}
-
-// PresenceCode returns the code with which the keeper proves physical presence at the box to get a
-// new signing key. A screen attached to the box shows the same code.
-func (c *Client) PresenceCode(ctx context.Context) (PresenceCode, error) {
-	return fetchJSON[PresenceCode](ctx, c, "GET", "/v1/keepers/code", nil)
-}
-
-// SignHandover performs one step of changing who keeps a box. The action is one of:
-//   - "hand": offer a box to a new keeper.
-//   - "inherit": claim the boxes of a keeper who has died.
-//   - "regain": request a new signing key for this box's keeper.
-//   - "sign": sign a pending transfer.
-//   - "end": withdraw or reject a pending transfer.
-func (c *Client) SignHandover(ctx context.Context, action string, s HandoverRequest) (SignatureResult, error) {
-	return fetchJSON[SignatureResult](ctx, c, "POST", "/v1/keepers/"+action, s)
+// SignatureResult is the result of a request that several keepers may have to sign, such as a
+// [HandoverRequest].
+type SignatureResult struct {
+	SignaturesNeeded int `json:"more"` // keepers who must still sign before it takes effect
 }

@@ -1,10 +1,22 @@
 package api
 
-import (
-	"context"
-	"net/url"
+import "redhen/appliance/health/status"
 
-	"redhen/appliance/health/status"
+var (
+	// Scrub makes the box reread all data that it stores. If the client disconnects, the scrub
+	// continues at its slower background pace.
+	Scrub = StreamOp[None, ScrubProgress]{Route: "POST /v1/scrub", Access: BoxKeeper, NeedsCircle: true}
+	// GetCorruptJournals describes the box's corrupt journals.
+	GetCorruptJournals = Op[None, CorruptJournalsInfo]{Route: "GET /v1/unsent", Access: AtMachine}
+	// DiscardCorruptJournals makes the box delete its corrupt journals.
+	DiscardCorruptJournals = Op[None, None]{Route: "DELETE /v1/unsent", Access: AtMachine}
+	// DismissStrandedWrites dismisses the warning about changes that were waiting at an offline or
+	// removed box, for all spaces of one owner.
+	DismissStrandedWrites = Op[StrandedWritesRequest, None]{
+		Route: "DELETE /v1/stranded/{name}", Access: AtMachine, Page: "/circle/missing",
+	}
+	// MarkRestored tells the box that its data was restored from an old backup.
+	MarkRestored = Op[None, None]{Route: "POST /v1/restored", Access: BoxKeeper}
 )
 
 // ScrubProgress is one line of the progress stream of a scrub, in which the box rereads all stored
@@ -27,31 +39,9 @@ type CorruptJournalsInfo struct {
 	Message string `json:"sentence,omitempty"`
 }
 
-// CorruptJournals describes the box's corrupt journals. A journal is a file that holds writes that
-// no other house has yet.
-func (c *Client) CorruptJournals(ctx context.Context) (CorruptJournalsInfo, error) {
-	return fetchJSON[CorruptJournalsInfo](ctx, c, "GET", "/v1/unsent", nil)
-}
+func (s ScrubProgress) finalStatus() (bool, *Error) { return s.Result != nil, s.Error }
 
-// DiscardCorruptJournals makes the box delete its corrupt journals. A journal is a file that holds
-// writes that no other house has yet.
-func (c *Client) DiscardCorruptJournals(ctx context.Context) error {
-	return c.call(ctx, "DELETE", "/v1/unsent", nil, nil)
-}
-
-// DismissStrandedWrites dismisses the warning about changes that were waiting at an offline or
-// removed box, for all spaces of one owner. name is the name of one of those spaces.
-func (c *Client) DismissStrandedWrites(ctx context.Context, name string) error {
-	return c.call(ctx, "DELETE", "/v1/stranded/"+url.PathEscape(name), nil, nil)
-}
-
-// Scrub makes the box reread all data that it stores, and calls onProgress with each update. It
-// returns the final update.
-func (c *Client) Scrub(ctx context.Context, onProgress func(ScrubProgress)) (ScrubProgress, error) {
-	return callWithProgress(ctx, c, "/v1/scrub", nil, onProgress)
-}
-
-// MarkRestoredFromBackup tells the box that its data was restored from an old backup.
-func (c *Client) MarkRestoredFromBackup(ctx context.Context) error {
-	return c.call(ctx, "POST", "/v1/restored", nil, nil)
+// StrandedWritesRequest names one of the spaces of an owner.
+type StrandedWritesRequest struct {
+	Space string `json:"-" path:"name"`
 }

@@ -1,7 +1,16 @@
 package api
 
-import (
-	"context"
+var (
+	// GetQuota returns the storage quotas of the box.
+	GetQuota = Op[None, BoxQuota]{Route: "GET /v1/quota", Aliases: []string{"GET /v1/room"}, Access: BoxKeeper}
+	// SetQuota changes a storage quota on this box.
+	SetQuota = Op[SetQuotaRequest, BoxQuota]{
+		Route: "PUT /v1/quota", Aliases: []string{"PUT /v1/room"}, Access: BoxKeeper, NeedsCircle: true,
+	}
+	// SetKeeperShare changes the keeper's share of the disk.
+	SetKeeperShare = Op[SetKeeperShareRequest, BoxQuota]{
+		Route: "PUT /v1/quota/reserve", Aliases: []string{"PUT /v1/room/reserve"}, Access: BoxKeeper, NeedsCircle: true,
+	}
 )
 
 // BoxQuota describes the storage that this box provides to users other than its keeper. Sizes are
@@ -42,24 +51,7 @@ type SetQuotaRequest struct {
 	LimitBytes *int64 `json:"bytes,omitempty"`
 }
 
-// Quota returns the storage quotas of the box.
-func (c *Client) Quota(ctx context.Context) (r BoxQuota, err error) {
-	err = c.call(ctx, "GET", "/v1/room", nil, &r)
-	return r, err
-}
-
-// SetQuota changes a quota and returns the resulting quotas.
-func (c *Client) SetQuota(ctx context.Context, g SetQuotaRequest) (r BoxQuota, err error) {
-	err = c.call(ctx, "PUT", "/v1/room", g, &r)
-	return r, err
-}
-
 // SetKeeperShareRequest reserves a part of this box's disk for its keeper.
 type SetKeeperShareRequest struct {
 	Percent int `json:"percent"` // 10 to 90
-}
-
-// SetKeeperShare changes the keeper's share of the disk and returns the resulting quotas.
-func (c *Client) SetKeeperShare(ctx context.Context, percent int) (BoxQuota, error) {
-	return fetchJSON[BoxQuota](ctx, c, "PUT", "/v1/room/reserve", SetKeeperShareRequest{percent})
 }

@@ -36,7 +36,7 @@ func (t keeperTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.SetBasicAuth(t.login, t.password)
 	resp, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(r) // a proxy would see the password
 	if err != nil {
-		return nil, &Error{CodeBoxNotRunning, fmt.Sprintf("No response from %s: %v. Check the address, and that the box is on.", t.box.Host, err)}
+		return nil, &Error{Code: CodeBoxNotRunning, Message: fmt.Sprintf("No response from %s: %v. Check the address, and that the box is on.", t.box.Host, err)}
 	}
 	kind := resp.Header.Get("Content-Type")
 	if kind == "application/json" && resp.StatusCode/100 != 3 {
@@ -47,5 +47,5 @@ func (t keeperTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if text, err := io.ReadAll(io.LimitReader(resp.Body, 2<<10)); err == nil && strings.HasPrefix(kind, "text/plain") {
 		reason = strings.TrimSpace(string(text)) // a box explains a failed login in plain text
 	}
-	return nil, &Error{CodeBadRequest, fmt.Sprintf("%s did not accept the request (status %d). %s", t.box.Host, resp.StatusCode, reason)}
+	return nil, &Error{Code: CodeBadRequest, Message: fmt.Sprintf("%s did not accept the request (status %d). %s", t.box.Host, resp.StatusCode, reason)}
 }

@@ -1,10 +1,17 @@
 package api
 
-import (
-	"context"
-	"net/url"
-	"strconv"
-	"time"
+import "time"
+
+var (
+	// PreviewLostBox returns what is known about a box and what may be lost with it. For a stolen
+	// box, it also describes what the thief can do.
+	PreviewLostBox = Op[LostBoxRequest, LostBoxPreview]{Route: "GET /v1/lost", Aliases: []string{"GET /v1/gone"}, Access: Keeper}
+	// DeclareLost declares that a box is permanently lost, replaced or stolen.
+	DeclareLost = Op[DeclareLostRequest, DeclareLostResult]{Route: "POST /v1/lost", Aliases: []string{"POST /v1/gone"}, Access: Keeper}
+	// Retire makes the box leave its circle.
+	Retire = StreamOp[RetireRequest, RetireProgress]{Route: "POST /v1/retire", Access: BoxKeeper, NeedsPassword: true}
+	// CancelRetire stops the box from leaving its circle, if it has not finished leaving yet.
+	CancelRetire = Op[None, None]{Route: "DELETE /v1/retire", Access: BoxKeeper}
 )
 
 // LostBoxPreview holds what a user should know before declaring a box permanently lost.
@@ -47,20 +54,26 @@ type RetireRequest struct {
 	TypedBoxName string `json:"confirm"`
 }
 
-// PreviewLostBox returns what is known about a box and what may be lost with it. For a stolen box,
-// it also describes what the thief can do.
-func (c *Client) PreviewLostBox(ctx context.Context, box string, stolen bool) (LostBoxPreview, error) {
-	query := url.Values{"box": {box}, "stolen": {strconv.FormatBool(stolen)}}
-	return fetchJSON[LostBoxPreview](ctx, c, "GET", "/v1/gone?"+query.Encode(), nil)
+// DeclareLostRequest is a keeper's declaration that a box is permanently lost or stolen.
+type DeclareLostRequest struct {
+	BoxNameOrID    string `json:"box"`
+	ReplacementBox string `json:"replacement,omitempty"`
+	IsStolen       bool   `json:"stolen,omitempty"` // the box is in the wrong hands and is never readmitted
+	KeeperLogin    string `json:"keeper" self:"true"`
+	Password       string `json:"password"`
+	TypedHouseName string `json:"confirm"` // name of the box's house, as typed by the user
 }
 
-// Retire makes the box leave its circle. It calls onProgress with each update.
-func (c *Client) Retire(ctx context.Context, req RetireRequest, onProgress func(RetireProgress)) error {
-	_, err := callWithProgress(ctx, c, "/v1/retire", req, onProgress)
-	return err
+// DeclareLostResult is the result of a [DeclareLostRequest].
+type DeclareLostResult struct {
+	SignaturesNeeded   int  `json:"more"`                         // keepers who must still sign before it takes effect
+	ReplacementIgnored bool `json:"replacementIgnored,omitempty"` // the box was removed without the requested replacement, because the first keeper to sign named none
 }
 
-// CancelRetire stops the box from leaving its circle, if it has not finished leaving yet.
-func (c *Client) CancelRetire(ctx context.Context) error {
-	return c.call(ctx, "DELETE", "/v1/retire", nil, nil)
+func (r RetireProgress) finalStatus() (bool, *Error) { return r.Done, r.Error }
+
+// LostBoxRequest names a box that may be declared lost.
+type LostBoxRequest struct {
+	Box      string `json:"-" query:"box"` // its name or ID
+	IsStolen bool   `json:"-" query:"stolen,true"`
 }

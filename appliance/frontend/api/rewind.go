@@ -1,10 +1,16 @@
 package api
 
-import (
-	"context"
-	"net/url"
+import "redhen/appliance/files/rewind"
 
-	"redhen/appliance/files/rewind"
+var (
+	// ListBursts lists the bursts of changes in a folder of a space, newest first.
+	ListBursts = Op[PathRequest, []rewind.Burst]{Route: "GET /v1/spaces/{space}/bursts", Access: User, Modes: WhenReadOnly}
+	// DismissBursts ends the notice about a burst of changes in a space.
+	DismissBursts = Op[SpaceRequest, None]{Route: "DELETE /v1/spaces/{space}/bursts", Access: User}
+	// PreviewRewind describes a rewind without changing anything.
+	PreviewRewind = Op[RewindRequest, rewind.Preview]{Route: "POST /v1/spaces/{space}/rewind/preview", Access: User}
+	// Rewind returns a folder of a space to an earlier time. It stops if the client disconnects.
+	Rewind = StreamOp[RewindRequest, RewindProgress]{Route: "POST /v1/spaces/{space}/rewind", Access: User}
 )
 
 // RewindProgress is one line of the response to a rewind.
@@ -17,28 +23,8 @@ type RewindProgress struct {
 
 func (p RewindProgress) finalStatus() (bool, *Error) { return p.Result != nil, p.Error }
 
-func spaceURL(space, rest string) string { return "/v1/spaces/" + url.PathEscape(space) + rest }
-
-// Bursts lists the bursts of changes in a folder of a space, newest first.
-func (c *Client) Bursts(ctx context.Context, space, folder string) ([]rewind.Burst, error) {
-	return fetchJSON[[]rewind.Burst](ctx, c, "GET", spaceURL(space, "/bursts?path="+url.QueryEscape(folder)), nil)
-}
-
-// DismissBursts ends the notice about a burst of changes in a space.
-func (c *Client) DismissBursts(ctx context.Context, space string) error {
-	return c.call(ctx, "DELETE", spaceURL(space, "/bursts"), nil, &struct{}{})
-}
-
-// PreviewRewind describes a rewind without changing anything.
-func (c *Client) PreviewRewind(ctx context.Context, space string, r rewind.Request) (rewind.Preview, error) {
-	return fetchJSON[rewind.Preview](ctx, c, "POST", spaceURL(space, "/rewind/preview"), r)
-}
-
-// Rewind returns a folder of a space to an earlier time. The rewind stops if ctx ends.
-func (c *Client) Rewind(ctx context.Context, space string, r rewind.Request, onProgress func(RewindProgress)) (rewind.Result, error) {
-	last, err := callWithProgress(ctx, c, spaceURL(space, "/rewind"), r, onProgress)
-	if err != nil {
-		return rewind.Result{}, err
-	}
-	return *last.Result, nil
+// RewindRequest describes the rewind of a folder.
+type RewindRequest struct {
+	Space string `json:"-" path:"space"`
+	rewind.Request
 }

@@ -1,8 +1,12 @@
 package api
 
-import (
-	"context"
-	"time"
+import "time"
+
+var (
+	// StartSelfTest starts a self-test, and returns without waiting for its results.
+	StartSelfTest = Op[SelfTestRequest, SelfTestReport]{Route: "POST /v1/selftest", Access: BoxKeeper}
+	// GetSelfTestReport returns the report of the running or the last self-test.
+	GetSelfTestReport = Op[None, SelfTestReport]{Route: "GET /v1/selftest", Access: BoxKeeper}
 )
 
 // SelfTestRequest starts a test of the box's hardware.
@@ -29,14 +33,4 @@ type SelfTestResult struct {
 	Message string   `json:"message"`           // what the check found
 	Advice  string   `json:"advice,omitempty"`  // what to do about a problem
 	Details []string `json:"details,omitempty"` // technical facts
-}
-
-// StartSelfTest starts a self-test, and returns without waiting for its results.
-func (c *Client) StartSelfTest(ctx context.Context, o SelfTestRequest) (SelfTestReport, error) {
-	return fetchJSON[SelfTestReport](ctx, c, "POST", "/v1/selftest", o)
-}
-
-// SelfTestReport returns the report of the running or the last self-test.
-func (c *Client) SelfTestReport(ctx context.Context) (SelfTestReport, error) {
-	return fetchJSON[SelfTestReport](ctx, c, "GET", "/v1/selftest", nil)
 }

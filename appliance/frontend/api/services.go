@@ -1,10 +1,27 @@
 package api
 
-import (
-	"context"
-	"net/url"
+import "redhen/appliance/feature/service"
 
-	"redhen/appliance/feature/service"
+var (
+	// ListServices lists the services that a user manages, or all services if no user is named.
+	ListServices = Op[UserRequest, []service.Overview]{Route: "GET /v1/services", Access: User}
+	// CreateService creates a service.
+	CreateService = Op[CreateServiceRequest, service.Overview]{Route: "POST /v1/services/{service}", Access: User}
+	// UpdateService changes a service.
+	UpdateService = Op[UpdateServiceRequest, service.Overview]{Route: "PUT /v1/services/{service}", Access: User}
+	// MoveService hands a service over to a standby runner, and waits until that runner has the
+	// lease.
+	MoveService = Op[ServiceRequest, service.Overview]{Route: "POST /v1/services/{service}/move", Access: User}
+	// RemoveService turns a service off. It is deleted with its data after 30 days.
+	RemoveService = Op[ServiceRequest, None]{Route: "DELETE /v1/services/{service}", Access: User}
+	// RestoreService undoes the removal of a service.
+	RestoreService = Op[ServiceRequest, None]{Route: "POST /v1/services/{service}/restore", Access: User}
+	// ResetClientSecret gives a service a new OpenID Connect client secret.
+	ResetClientSecret = Op[ServiceRequest, ServiceClient]{Route: "POST /v1/services/{service}/secret", Access: User}
+	// AddRunnerToken creates a token with which a runner connects to this box.
+	AddRunnerToken = Op[RunnerTokenRequest, RunnerToken]{Route: "POST /v1/services/{service}/tokens", Access: User}
+	// RevokeRunnerToken revokes a runner token.
+	RevokeRunnerToken = Op[RevokeRunnerTokenRequest, None]{Route: "DELETE /v1/services/{service}/tokens/{id}", Access: User}
 )
 
 // ServiceSettings holds settings of a service. A missing field leaves its setting as it is.
@@ -16,6 +33,8 @@ type ServiceSettings struct {
 
 // UpdateServiceRequest changes either the settings, one domain or one manager of a service.
 type UpdateServiceRequest struct {
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
 	ServiceSettings
 	RemoveDomain  string `json:"remove_domain,omitempty"`  // a custom domain
 	AddDomain     string `json:"add_domain,omitempty"`     // a custom domain
@@ -32,7 +51,9 @@ type ServiceClient struct {
 
 // RunnerTokenRequest asks for a new runner token.
 type RunnerTokenRequest struct {
-	Label string `json:"label,omitempty"` // names the runner's machine
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	Label   string `json:"label,omitempty"`          // names the runner's machine
 }
 
 // RunnerToken is a new credential for a machine that runs the program of a service.
@@ -41,52 +62,22 @@ type RunnerToken struct {
 	Token string `json:"token"` // returned only once
 }
 
-// serviceURLPath returns the path of a request on behalf of the manager with the login name as.
-func serviceURLPath(name, suffix, as string) string {
-	return "/v1/services/" + url.PathEscape(name) + suffix + "?as=" + url.QueryEscape(as)
+// ServiceRequest names a service and one of its managers.
+type ServiceRequest struct {
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
 }
 
-// Services lists the services that the user as manages, or all services if as is empty.
-func (c *Client) Services(ctx context.Context, as string) ([]service.Overview, error) {
-	return fetchJSON[[]service.Overview](ctx, c, "GET", "/v1/services?as="+url.QueryEscape(as), nil)
+// CreateServiceRequest describes a new service.
+type CreateServiceRequest struct {
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	ServiceSettings
 }
 
-// CreateService creates a service that the user as manages.
-func (c *Client) CreateService(ctx context.Context, name, as string, s ServiceSettings) (service.Overview, error) {
-	return fetchJSON[service.Overview](ctx, c, "POST", serviceURLPath(name, "", as), s)
-}
-
-// UpdateService changes a service.
-func (c *Client) UpdateService(ctx context.Context, name, as string, r UpdateServiceRequest) (service.Overview, error) {
-	return fetchJSON[service.Overview](ctx, c, "PUT", serviceURLPath(name, "", as), r)
-}
-
-// MoveService hands a service over to a standby runner, and waits until that runner has the lease.
-func (c *Client) MoveService(ctx context.Context, name, as string) (service.Overview, error) {
-	return fetchJSON[service.Overview](ctx, c, "POST", serviceURLPath(name, "/move", as), nil)
-}
-
-// RemoveService turns a service off. It is deleted with its data after 30 days.
-func (c *Client) RemoveService(ctx context.Context, name, as string) error {
-	return c.call(ctx, "DELETE", serviceURLPath(name, "", as), nil, nil)
-}
-
-// RestoreService undoes [Client.RemoveService].
-func (c *Client) RestoreService(ctx context.Context, name, as string) error {
-	return c.call(ctx, "POST", serviceURLPath(name, "/restore", as), nil, nil)
-}
-
-// ResetClientSecret gives a service a new OpenID Connect client secret.
-func (c *Client) ResetClientSecret(ctx context.Context, name, as string) (ServiceClient, error) {
-	return fetchJSON[ServiceClient](ctx, c, "POST", serviceURLPath(name, "/secret", as), nil)
-}
-
-// AddRunnerToken creates a token with which a runner connects to this box.
-func (c *Client) AddRunnerToken(ctx context.Context, name, as string, r RunnerTokenRequest) (RunnerToken, error) {
-	return fetchJSON[RunnerToken](ctx, c, "POST", serviceURLPath(name, "/tokens", as), r)
-}
-
-// RevokeRunnerToken revokes the runner token with the given ID.
-func (c *Client) RevokeRunnerToken(ctx context.Context, name, as, id string) error {
-	return c.call(ctx, "DELETE", serviceURLPath(name, "/tokens/"+url.PathEscape(id), as), nil, nil)
+// RevokeRunnerTokenRequest names a runner token.
+type RevokeRunnerTokenRequest struct {
+	Service string `json:"-" path:"service"`
+	As      string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	ID      string `json:"-" path:"id"`
 }

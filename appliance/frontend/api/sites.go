@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,19 @@ import (
 
 	"redhen/appliance/feature/site/draft"
 	"redhen/appliance/frontend/sitehost/staticexport"
+)
+
+var (
+	// ListSites lists the websites that the caller may edit.
+	ListSites = Op[None, []Site]{Route: "GET /v1/sites", Access: User}
+	// PublishSite replaces the pages of a site. It first creates the site if necessary.
+	PublishSite = Op[PublishRequest, PublishResult]{Route: "PUT /v1/sites/{site}", Access: User}
+	// UndoSitePublish restores the previous pages of a site.
+	UndoSitePublish = Op[SiteRequest, PublishResult]{Route: "POST /v1/sites/{site}/undo", Access: User}
+	// SetSiteAudience sets who can see a site.
+	SetSiteAudience = Op[SetAudienceRequest, Site]{Route: "PUT /v1/sites/{site}/audience", Access: User}
+	// GetSitePage returns a page of a site as an authorized visitor would see it.
+	GetSitePage = RawOp[SitePageRequest]{Route: "GET /v1/sites/{site}/pages/{path...}", Access: AtMachine, Page: "/sites"}
 )
 
 // CodeUnlinkedFiles is the error code for a site that was not published because of [draft.UnlinkedAsk].
@@ -32,6 +44,27 @@ type Site struct {
 // [circlestate.SiteAudience] values.
 func AudienceNames() []string { return []string{"makers", "circle", "link", "everybody"} }
 
+// SiteRequest names a site. If no user is named, the site's first editor acts.
+type SiteRequest struct {
+	Site string `json:"-" path:"site"`            // its name or title
+	As   string `json:"-" query:"as" self:"true"` // the login name of the user who acts
+}
+
+// PublishRequest has a ZIP or .xdc file as its body. If no user is named, the site's first editor
+// publishes, or the only user of the circle.
+type PublishRequest struct {
+	Site     string               `json:"-" path:"site"`            // its name or title
+	As       string               `json:"-" query:"as" self:"true"` // the login name of the user who acts
+	Unlinked draft.UnlinkedPolicy `json:"-" query:"unlinked"`
+	Upload
+}
+
+// SitePageRequest names a page of a site.
+type SitePageRequest struct {
+	Site string `json:"-" path:"site"`
+	Path string `json:"-" path:"path"`
+}
+
 // PublishResult describes a site after its pages were changed.
 type PublishResult struct {
 	Site
@@ -51,43 +84,12 @@ type PublishResult struct {
 
 // SetAudienceRequest sets who can see a site. The audience is one of [AudienceNames].
 type SetAudienceRequest struct {
+	Site     string `json:"-" path:"site"`            // its name or title
+	As       string `json:"-" query:"as" self:"true"` // the login name of the user who acts
 	Audience string `json:"for"`
 }
 
-// Sites lists the websites of the circle.
-func (c *Client) Sites(ctx context.Context) ([]Site, error) {
-	return fetchJSON[[]Site](ctx, c, "GET", "/v1/sites", nil)
-}
-
-func siteURLPath(name, suffix, as string) string {
-	return "/v1/sites/" + url.PathEscape(name) + suffix + "?as=" + url.QueryEscape(as)
-}
-
-// PublishZip publishes a ZIP or .xdc file as the site with the given name or title. The site is
-// created if it does not exist.
-//
-// The parameter as is the login name of the editor who publishes. If it is empty, the site's first
-// editor is used, or the only user of the circle.
-func (c *Client) PublishZip(ctx context.Context, name, as string, unlinked draft.UnlinkedPolicy, zip io.Reader) (out PublishResult, err error) {
-	body := &detachableReader{r: zip}
-	defer body.detach()
-	req, err := http.NewRequestWithContext(ctx, "PUT", "http://redhen"+siteURLPath(name, "", as)+"&unlinked="+url.QueryEscape(string(unlinked)), body)
-	if err != nil {
-		return out, fmt.Errorf("send request to the box: %w", err)
-	}
-	req.Header.Set("Expect", "100-continue") // learn of a rejection before sending the pages
-	resp, err := c.sendRequest(req)
-	if err != nil {
-		return out, err
-	}
-	defer resp.Body.Close()
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponseBytes)).Decode(&out); err != nil {
-		return out, c.connectionError(ctx, err)
-	}
-	return out, nil
-}
-
-// PublishFolder is like [Client.PublishZip] for a folder. If something in the folder cannot be
+// PublishFolder is like [PublishSite] for a folder. If something in the folder cannot be
 // read, the error is an *fs.PathError.
 func (c *Client) PublishFolder(ctx context.Context, name, as string, unlinked draft.UnlinkedPolicy, folder fs.FS) (PublishResult, error) {
 	r, w := io.Pipe()
@@ -97,22 +99,12 @@ func (c *Client) PublishFolder(ctx context.Context, name, as string, unlinked dr
 		w.CloseWithError(err)
 		packed <- err
 	}()
-	out, err := c.PublishZip(ctx, name, as, unlinked, r)
+	out, err := PublishSite.Call(ctx, c, PublishRequest{name, as, unlinked, Upload{Content: r}})
 	r.Close()
 	if pathErr, ok := errors.AsType[*fs.PathError](<-packed); ok {
 		return out, pathErr
 	}
 	return out, err
-}
-
-// UndoSitePublish restores the previous pages of a site.
-func (c *Client) UndoSitePublish(ctx context.Context, name, as string) (PublishResult, error) {
-	return fetchJSON[PublishResult](ctx, c, "POST", siteURLPath(name, "/undo", as), nil)
-}
-
-// SetSiteAudience sets who can see a site. The audience is one of [AudienceNames].
-func (c *Client) SetSiteAudience(ctx context.Context, name, as, audience string) (Site, error) {
-	return fetchJSON[Site](ctx, c, "PUT", siteURLPath(name, "/audience", as), SetAudienceRequest{audience})
 }
 
 // SitePagesPath returns the URL path below which the API serves the pages of the named site.

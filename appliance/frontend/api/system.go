@@ -1,9 +1,31 @@
 package api
 
 import (
-	"context"
+	"cmp"
+	"net/netip"
 
+	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/systemlog"
+	"redhen/appliance/i18n"
+	"redhen/appliance/system/firstboot"
+	"redhen/provision/ident"
+)
+
+var (
+	// GetBox returns the box's description of itself.
+	GetBox = Op[None, BoxInfo]{Route: "GET /v1/box", Access: BoxKeeper, Monitoring: true, Modes: WhenDegraded | WhenOutdated}
+	// ResetBox makes a degraded box set its data aside and start as a new box.
+	ResetBox = Op[None, None]{Route: "POST /v1/reset", Aliases: []string{"POST /v1/anew"}, Access: AtMachine, Modes: WhenResettable}
+	// GetSystemLog returns the box's recent log.
+	GetSystemLog = Op[None, systemlog.Snapshot]{Route: "GET /v1/log", Access: BoxKeeper, Modes: AnyMode}
+	// PreviewRestart describes a restart without performing it.
+	PreviewRestart = Op[None, PowerPreview]{Route: "GET /v1/restart", Access: BoxKeeper, Modes: AnyMode}
+	// Restart restarts the box. It returns before the box has stopped.
+	Restart = Op[None, None]{Route: "POST /v1/restart", Access: BoxKeeper, Modes: AnyMode}
+	// PreviewShutdown describes a shutdown without performing it.
+	PreviewShutdown = Op[None, PowerPreview]{Route: "GET /v1/shutdown", Access: BoxKeeper, Modes: AnyMode}
+	// ShutDown turns the box off. It returns before the box has stopped.
+	ShutDown = Op[None, None]{Route: "POST /v1/shutdown", Access: BoxKeeper, NeedsPassword: true, Modes: AnyMode}
 )
 
 // PowerPreview says what a restart or a shutdown would do.
@@ -15,18 +37,57 @@ type PowerPreview struct {
 // CodePowerRefused is the error code for a restart or a shutdown that the box cannot perform.
 const CodePowerRefused = "power-refused"
 
-// SystemLog returns the box's recent log.
-func (c *Client) SystemLog(ctx context.Context) (systemlog.Snapshot, error) {
-	return fetchJSON[systemlog.Snapshot](ctx, c, "GET", "/v1/log", nil)
+// BoxInfo is a box's description of itself.
+type BoxInfo struct {
+	ID            ident.BoxID `json:"id"`
+	IsClaimed     bool        `json:"claimed"`        // the box belongs to a circle
+	HasLeftCircle bool        `json:"left,omitempty"` // the box has left its circle and can be reset
+	CircleName    string      `json:"circle,omitempty"`
+	Name          string      `json:"name,omitempty"`
+	HouseName     string      `json:"house,omitempty"`
+	WebAddress    string      `json:"pages,omitempty"` // host:port of the web interface; empty if none
+	PeerPort      int         `json:"port"`            // port for connections from other boxes
+	// PeerAddresses lists the addresses at which other boxes can connect to this box, as far as it
+	// knows.
+	PeerAddresses []netip.AddrPort `json:"addresses,omitempty"`
+	// ClaimCode is the code that a user types to become the keeper of a new box remotely, to
+	// receive a box that a friend prepared as a gift, or to set a new password after a password
+	// reset was requested through the SD card.
+	ClaimCode string `json:"claimCode,omitempty"`
+	// HasPrintedClaimCode reports that the box is a gift whose recipient must type the code from
+	// the printed card that came with it. No other code is accepted.
+	HasPrintedClaimCode bool `json:"paper,omitempty"`
+	// IsGift reports that the box was prepared as a gift for a friend and has not been received
+	// yet. Until then, the giver is its keeper.
+	IsGift    bool            `json:"gift,omitempty"`
+	FirstBoot FirstBootStatus `json:"start,omitzero"`
+	// DegradedReason is the reason why the box cannot operate. A degraded box reports nothing about
+	// its circle and cannot be claimed.
+	DegradedReason degraded.Reason `json:"stuck,omitzero"`
+	// MaxFormatLevel is the highest format level (version of the data formats) that this redhen
+	// version can read. CircleFormatLevel is the level that the boxes of the circle have agreed to
+	// use.
+	MaxFormatLevel    uint64 `json:"level,omitempty"`
+	CircleFormatLevel uint64 `json:"agreed,omitempty"`
 }
 
-// PreviewPowerAction describes the action, which is "restart" or "shutdown", without performing it.
-func (c *Client) PreviewPowerAction(ctx context.Context, action string) (PowerPreview, error) {
-	return fetchJSON[PowerPreview](ctx, c, "GET", "/v1/"+action, nil)
+// FirstBootStatus describes the progress of the automatic setup that a configuration file on the SD
+// card requests when a box first boots.
+type FirstBootStatus struct {
+	Phase             firstboot.Stage    `json:"doing,omitempty"`
+	Message           string             `json:"sentence,omitempty"`
+	CircleName        string             `json:"circle,omitempty"`
+	VerificationWords []VerificationWord `json:"words,omitempty"`
+	SDCardProblems    []string           `json:"problems,omitempty"` // problems with the SD card
 }
 
-// RequestPowerAction begins the action, which is "restart" or "shutdown". It returns before the box
-// has stopped.
-func (c *Client) RequestPowerAction(ctx context.Context, action string) error {
-	return c.call(ctx, "POST", "/v1/"+action, nil, nil)
+// IsZero reports whether there is no setup activity and no problem to report.
+func (s FirstBootStatus) IsZero() bool {
+	return s.Phase == firstboot.StageIdle && len(s.SDCardProblems) == 0
+}
+
+// NewFirstBootStatus converts a first boot state to its API form, with messages in the language of
+// w.
+func NewFirstBootStatus(w *i18n.Translator, s firstboot.State) FirstBootStatus {
+	return FirstBootStatus{s.Stage, cmp.Or(s.Message.Translate(w), s.EnglishMessage), s.CircleName, NewVerificationWords(s.VerificationWords), s.TranslateProblems(w)}
 }

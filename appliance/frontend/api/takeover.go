@@ -1,9 +1,17 @@
 package api
 
-import (
-	"context"
-	"net/url"
-	"time"
+import "time"
+
+var (
+	// PreviewTakeover returns what is known about offline houses, and what data may be lost if the
+	// circle continues without them.
+	PreviewTakeover = Op[TakeoverPreviewRequest, []TakeoverPreview]{Route: "GET /v1/takeover", Access: BoxKeeper, NeedsCircle: true}
+	// TakeOver restores a circle that has lost its quorum. It declares houses permanently lost and
+	// makes the circle continue from this box without them.
+	TakeOver = Op[TakeoverRequest, None]{Route: "POST /v1/takeover", Access: BoxKeeper}
+	// ChooseSide selects which side's history the whole circle adopts after two parts of the circle
+	// continued independently.
+	ChooseSide = Op[ChooseSideRequest, None]{Route: "POST /v1/keep", Access: Keeper}
 )
 
 // TakeoverRequest declares, on behalf of this box's keeper, that houses are permanently lost, so
@@ -11,7 +19,7 @@ import (
 // have no Raft quorum.
 type TakeoverRequest struct {
 	LostHouses  []string `json:"houses"`
-	KeeperLogin string   `json:"keeper"`
+	KeeperLogin string   `json:"keeper" self:"true"`
 	Password    string   `json:"password"`
 	// Inherit needs no keeper's signature. LostHouses must name all other houses, and the account
 	// KeeperLogin becomes the keeper of this box. If it is the keeper already, Password is its new
@@ -35,14 +43,15 @@ type TakeoverPreview struct {
 	LossMessage       string `json:"lost"`
 }
 
-// PreviewTakeover returns what is known about the given offline houses, and what data may be lost
-// if the circle permanently continues without them.
-func (c *Client) PreviewTakeover(ctx context.Context, houses ...string) ([]TakeoverPreview, error) {
-	return fetchJSON[[]TakeoverPreview](ctx, c, "GET", "/v1/takeover?"+url.Values{"house": houses}.Encode(), nil)
+// ChooseSideRequest selects which side's history the whole circle adopts after two parts of the
+// circle continued independently. The side is identified by one of its houses.
+type ChooseSideRequest struct {
+	HouseName   string `json:"house"`
+	KeeperLogin string `json:"keeper" self:"true"`
+	Password    string `json:"password"`
 }
 
-// TakeOver restores a circle that has lost its quorum. It declares the houses in k permanently lost
-// and makes the circle continue from this box without them.
-func (c *Client) TakeOver(ctx context.Context, k TakeoverRequest) error {
-	return c.call(ctx, "POST", "/v1/takeover", k, nil)
+// TakeoverPreviewRequest names the houses that may be declared lost.
+type TakeoverPreviewRequest struct {
+	Houses []string `json:"-" query:"house"`
 }

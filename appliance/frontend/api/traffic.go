@@ -1,8 +1,12 @@
 package api
 
-import (
-	"context"
-	"time"
+import "time"
+
+var (
+	// GetTraffic returns the box's internet traffic and its monthly cap.
+	GetTraffic = Op[None, Traffic]{Route: "GET /v1/traffic", Access: BoxKeeper}
+	// SetTrafficCap sets the box's monthly traffic cap.
+	SetTrafficCap = Op[SetTrafficCapRequest, Traffic]{Route: "PUT /v1/traffic", Access: BoxKeeper, NeedsCircle: true}
 )
 
 // Traffic describes the internet traffic of this box in the current period, in bytes.
@@ -23,14 +27,4 @@ type SetTrafficCapRequest struct {
 	CapBytes int64 `json:"cap"`
 	// ResetDay is the day of the month, from 1 to 28, on which the count restarts. Zero keeps it.
 	ResetDay int `json:"resetDay,omitempty"`
-}
-
-// Traffic returns the box's internet traffic and its monthly cap.
-func (c *Client) Traffic(ctx context.Context) (Traffic, error) {
-	return fetchJSON[Traffic](ctx, c, "GET", "/v1/traffic", nil)
-}
-
-// SetTrafficCap sets the box's monthly traffic cap.
-func (c *Client) SetTrafficCap(ctx context.Context, r SetTrafficCapRequest) (Traffic, error) {
-	return fetchJSON[Traffic](ctx, c, "PUT", "/v1/traffic", r)
 }

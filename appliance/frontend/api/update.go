@@ -2,11 +2,20 @@ package api
 
 import (
 	"context"
-	"fmt"
+	"encoding/json"
 	"io"
 	"net/http"
 	"strings"
 	"time"
+)
+
+var (
+	// GetUpdateStatus returns the running release and the update settings.
+	GetUpdateStatus = Op[None, UpdateStatus]{Route: "GET /v1/update", Access: BoxKeeper, Monitoring: true, Modes: WhenOutdated}
+	// RequestUpdate installs an update from a URL, pins the release, or postpones updates.
+	RequestUpdate = Op[UpdateRequest, UpdateStatus]{Route: "POST /v1/update", Access: BoxKeeper, Modes: WhenOutdated}
+	// InstallUpdate installs an update file. The response is a sentence in plain text.
+	InstallUpdate = RawOp[UpdateFile]{Route: "PUT /v1/update", Access: BoxKeeper, Modes: WhenOutdated}
 )
 
 // CodeUpdate is the error code for problems with updates.
@@ -29,30 +38,21 @@ type UpdateRequest struct {
 	PostponeHours *int   `json:"hours,omitempty"` // refuse updates from other boxes for this long; 0 cancels
 }
 
-// UpdateStatus returns the running release and the update settings.
-func (c *Client) UpdateStatus(ctx context.Context) (UpdateStatus, error) {
-	return fetchJSON[UpdateStatus](ctx, c, "GET", "/v1/update", nil)
-}
-
-// RequestUpdate installs an update from a URL, pins the release, or postpones updates.
-func (c *Client) RequestUpdate(ctx context.Context, o UpdateRequest) (UpdateStatus, error) {
-	return fetchJSON[UpdateStatus](ctx, c, "POST", "/v1/update", o)
-}
+// UpdateFile has a signed update file as its body.
+type UpdateFile struct{ Upload }
 
 // UploadUpdate uploads and installs an update file. It returns the box's response message.
 func (c *Client) UploadUpdate(ctx context.Context, file io.Reader) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://redhen/v1/update", file)
+	resp, err := InstallUpdate.Open(ctx, c, UpdateFile{Upload{Content: file}})
 	if err != nil {
-		return "", fmt.Errorf("send update: %w", err)
-	}
-	resp, err := c.httpClient.Do(req)
-	if err != nil {
-		return "", c.connectionError(ctx, err)
+		return "", err
 	}
 	defer resp.Body.Close()
 	message, err := io.ReadAll(io.LimitReader(resp.Body, MaxRequestBodyBytes))
 	if err == nil && resp.StatusCode != http.StatusOK {
-		return "", &Error{CodeUpdate, strings.TrimSpace(string(message))}
+		refusal := &Error{Code: CodeUpdate, Message: strings.TrimSpace(string(message))}
+		_ = json.Unmarshal(message, refusal) // only a refusal by the API itself is JSON
+		return "", refusal
 	}
 	return string(message), err
 }

@@ -1,9 +1,10 @@
 package api
 
-import (
-	"context"
-	"time"
-)
+import "time"
+
+// Wait returns when the box has applied and fetched everything that was committed before the call,
+// and has no write, promotion or format upgrade pending.
+var Wait = Op[WaitRequest, None]{Route: "POST /v1/wait", Access: BoxKeeper, NeedsCircle: true}
 
 // CodeWaitTimeout is the error code of a wait that ended before the box was up to date.
 const CodeWaitTimeout = "wait-timeout"
@@ -18,10 +19,4 @@ const MaxWaitTimeout = 24 * time.Hour
 type WaitRequest struct {
 	// TimeoutSeconds is at most 86400. Zero means 15 minutes.
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"`
-}
-
-// WaitUntilSettled returns when the box has applied and fetched everything that was committed before
-// the call, and has no write, promotion or format upgrade pending.
-func (c *Client) WaitUntilSettled(ctx context.Context, r WaitRequest) error {
-	return c.call(ctx, "POST", "/v1/wait", r, nil)
 }

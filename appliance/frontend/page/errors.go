@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 	"redhen/provision/pair/qr"
@@ -34,6 +35,12 @@ var (
 // FormErrorMessage returns the form field that an error refers to, and a user-facing message for
 // the error. It reports false if the user can do nothing about the error.
 func FormErrorMessage(w *i18n.Translator, err error) (field, text string, ok bool) {
+	if e, is := errors.AsType[*i18n.Error](err); is {
+		return e.Field, e.Translate(w), true
+	}
+	if e, is := errors.AsType[*api.Error](err); is {
+		return "", e.Message, true
+	}
 	if slow, is := errors.AsType[*account.ThrottledError](err); is {
 		return "password", w.Translate("error.slow", "wait", w.FormatWaitTime(slow.Wait)), true
 	}

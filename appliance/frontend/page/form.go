@@ -63,6 +63,17 @@ func (request *Request) ParseForm() (*Form, error) {
 	return request.NewFormWithValues(request.RestoreSavedPasswords(values)), nil
 }
 
+// WithForm returns a handler that parses the submitted form and passes it to fn.
+func WithForm(fn func(*Request, *Form) error) Handler {
+	return func(q *Request) error {
+		f, err := q.ParseForm()
+		if err != nil {
+			return err
+		}
+		return fn(q, f)
+	}
+}
+
 // Get returns the value of a field without leading and trailing white space. Passwords are returned
 // unchanged.
 func (f *Form) Get(name string) string {

@@ -24,6 +24,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/filetype"
@@ -44,7 +45,10 @@ type Config struct {
 		IsClaimed() bool
 		Roster() *roster.State
 	}
-	HostNames     func() []string // host names of this box, in order of preference
+	HostNames  func() []string // host names of this box, in order of preference
+	Operations api.Runner
+	// Login checks a password; see [account.Authenticator.Login].
+	Login         func(ctx context.Context, name, password string) (string, account.Session, error)
 	LookupSession func(*Request) (account.Session, bool)
 	PublicDomain  func() string // the circle's public host[:port]; empty until it works
 	Logger        *slog.Logger

@@ -6,6 +6,8 @@ import "io/fs"
 // [http.ServeMux] pattern.
 type Routes struct {
 	Templates     fs.FS              // holds the templates that the handlers render
+	BoxKeeper     map[string]Handler // like Authenticated, and refuse everyone but the keeper of this box
+	Keeper        map[string]Handler // like Authenticated, and refuse users who keep no box
 	Authenticated map[string]Handler // require a login; other clients are sent to the login page
 	LoginOptional map[string]Handler // require no login, but get the session if there is one
 	Sessionless   map[string]Handler // handlers that never get a session, even if a user is logged in

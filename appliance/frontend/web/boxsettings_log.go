@@ -20,9 +20,6 @@ type systemLogBody struct {
 }
 
 func (q *request) handleSystemLogPage() error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	log := q.cfg.SystemLog.Snapshot()
 	return q.Render("system-log", page.Page{Title: q.Translate("syslog.title"), ActiveTab: "more", Body: systemLogBody{
 		Messages: newestFirst(log.Messages), KernelWarnings: newestFirst(log.KernelWarnings),
@@ -40,9 +37,6 @@ func newestFirst(lines []string) string {
 }
 
 func (q *request) handleSystemLogDownload() error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	q.W.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	q.W.Header().Set("Content-Disposition", `attachment; filename="redhen-log-`+q.Now().Format("2006-01-02-1504")+`.txt"`)
 	io.WriteString(q.W, q.cfg.SystemLog.Snapshot().Text()) // fails only if the browser has disconnected

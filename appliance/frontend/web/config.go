@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/sitehost/shaper"
 	"redhen/appliance/frontend/web/admin/wifiui"
@@ -24,6 +25,7 @@ import (
 // required.
 type Config struct {
 	BoxID             ident.BoxID
+	Operations        api.Runner
 	Circle            CircleService
 	AccountService    AccountService
 	InvitationService InvitationService
@@ -104,7 +106,7 @@ type Config struct {
 
 // validate checks that the required fields are set, and fills in defaults for optional ones.
 func (c *Config) validate() error {
-	if c.BoxID == "" || c.Circle == nil || c.AccountService == nil || c.InvitationService == nil || c.SettingsService == nil || c.BoxInviter == nil || c.SessionService == nil || c.StatusReporter == nil || c.SpaceOpener == nil || c.ClaimGuard == nil {
+	if c.BoxID == "" || c.Operations == nil || c.Circle == nil || c.AccountService == nil || c.InvitationService == nil || c.SettingsService == nil || c.BoxInviter == nil || c.SessionService == nil || c.StatusReporter == nil || c.SpaceOpener == nil || c.ClaimGuard == nil {
 		return errors.New("web: incomplete config")
 	}
 	if c.OnSetup == nil {

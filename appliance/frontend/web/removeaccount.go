@@ -1,6 +1,9 @@
 package web
 
-import "redhen/appliance/frontend/page"
+import (
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page"
+)
 
 // handleRemoveAccountPage asks a keeper to confirm the removal of another user's account.
 func (q *request) handleRemoveAccountPage() error { return q.renderRemoveAccount(q.NewForm()) }
@@ -9,25 +12,18 @@ func (q *request) renderRemoveAccount(f *page.Form) error { return q.renderAccou
 
 // handleRemoveAccount removes an account. The keeper must type the account's login name and
 // re-enter their own password.
-func (q *request) handleRemoveAccount() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleRemoveAccount(f *page.Form) error {
 	acc, ok := q.targetAccount()
-	if !q.IsKeeper() || !ok || !f.Require("login-name", "password") {
+	if !ok || !f.Require("login-name", "password") {
 		return q.renderRemoveAccount(f)
 	}
 	if f.Get("login-name") != acc.LoginName {
 		f.AddError("login-name", "end.name", "login", acc.LoginName)
 		return q.renderRemoveAccount(f)
 	}
-	if err := q.confirmPassword(f); err != nil {
-		return q.RenderFormError(f, err, q.renderRemoveAccount, "password")
-	}
 	name := q.displayName(acc)
-	if err := q.cfg.AccountService.RemoveAccount(q.R.Context(), acc.LoginName); err != nil {
-		return q.RenderFormError(f, err, q.renderRemoveAccount, "login-name")
+	if err := page.Run(q.Request, api.RemoveAccount, api.RemoveAccountRequest{Login: acc.LoginName}); err != nil {
+		return q.RenderFormError(f, err, q.renderRemoveAccount, "login-name", "password")
 	}
 	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("end.done", "name", name)})
 	return nil

@@ -68,8 +68,8 @@ func (s *Server) registerRoutes() {
 	s.routeAuthenticated("GET /circle/help", (*request).handleIssueResetLinkPage)
 	s.routeAuthenticated("POST /circle/help", (*request).handleIssueResetLink)
 	s.routeAuthenticated("GET /circle/help/{id}", (*request).handleResetLinkPage)
-	s.routeAuthenticated("GET /circle/end", (*request).handleRemoveAccountPage)
-	s.routeAuthenticated("POST /circle/end", (*request).handleRemoveAccount)
+	s.routeKeeper("GET /circle/end", (*request).handleRemoveAccountPage)
+	s.routeKeeper("POST /circle/end", withForm((*request).handleRemoveAccount))
 	s.routeAuthenticated("POST /circle/uninvite", withCommitTimeout((*request).handleRevokeInvitation))
 	s.routeAuthenticated("GET /invite/box", (*request).handleInviteBoxPage)
 	s.routeAuthenticated("POST /invite/box", (*request).handleInviteBox)
@@ -98,8 +98,8 @@ func (s *Server) registerRoutes() {
 	s.routeAuthenticated("GET /box", (*request).handleBoxSettingsPage)
 	s.routeAuthenticated("POST /box", withCommitTimeout((*request).handleSaveBoxSettings))
 	s.routeAuthenticated("POST /box/names", withCommitTimeout((*request).handleRename))
-	s.routeAuthenticated("GET /box/log", (*request).handleSystemLogPage)
-	s.routeAuthenticated("GET /box/log.txt", (*request).handleSystemLogDownload)
+	s.routeBoxKeeper("GET /box/log", (*request).handleSystemLogPage)
+	s.routeBoxKeeper("GET /box/log.txt", (*request).handleSystemLogDownload)
 	s.routeAuthenticated("GET /box/restart", powerPageHandler(power.Restart))
 	s.routeAuthenticated("POST /box/restart", (*request).handleRestart)
 	s.routeAuthenticated("GET /box/shutdown", powerPageHandler(power.ShutDown))
@@ -132,6 +132,23 @@ func (s *Server) routeAuthenticated(pattern string, fn pageHandler) {
 	s.registerRouteGroup(page.Routes{Authenticated: map[string]page.Handler{pattern: s.toPageHandler(fn)}})
 }
 
+// routeKeeper registers a handler for the keepers of all boxes.
+func (s *Server) routeKeeper(pattern string, fn pageHandler) {
+	s.registerRouteGroup(page.Routes{Keeper: map[string]page.Handler{pattern: s.toPageHandler(fn)}})
+}
+
+// routeBoxKeeper registers a handler for the keeper of this box.
+func (s *Server) routeBoxKeeper(pattern string, fn pageHandler) {
+	s.registerRouteGroup(page.Routes{BoxKeeper: map[string]page.Handler{pattern: s.toPageHandler(fn)}})
+}
+
+// withForm is [page.WithForm] for a handler of this package.
+func withForm(fn func(*request, *page.Form) error) pageHandler {
+	return func(q *request) error {
+		return page.WithForm(func(_ *page.Request, f *page.Form) error { return fn(q, f) })(q.Request)
+	}
+}
+
 // toPageHandler converts a handler of this package to a [page.Handler].
 func (s *Server) toPageHandler(fn pageHandler) page.Handler {
 	return func(q *page.Request) error { return fn(&request{s, q}) }
@@ -139,15 +156,9 @@ func (s *Server) toPageHandler(fn pageHandler) page.Handler {
 
 // registerRouteGroup registers the handlers of routes, each behind the login check that it asks for.
 func (s *Server) registerRouteGroup(routes page.Routes) {
-	for pattern, fn := range routes.Authenticated {
-		s.registerRoute(pattern, func(q *page.Request) {
-			if !s.authenticate(q) {
-				q.RedirectToLogin()
-				return
-			}
-			q.Serve(fn)
-		})
-	}
+	s.registerAuthenticated(routes.BoxKeeper, (*page.Request).IsKeeperOfThisBox, (*page.Request).RenderNotYourBox)
+	s.registerAuthenticated(routes.Keeper, (*page.Request).IsKeeper, (*page.Request).RenderKeepersOnly)
+	s.registerAuthenticated(routes.Authenticated, func(*page.Request) bool { return true }, nil)
 	for pattern, fn := range routes.LoginOptional {
 		s.registerRoute(pattern, func(q *page.Request) {
 			s.authenticate(q)
@@ -156,6 +167,23 @@ func (s *Server) registerRouteGroup(routes page.Routes) {
 	}
 	for pattern, fn := range routes.Sessionless {
 		s.registerRoute(pattern, func(q *page.Request) { q.Serve(fn) })
+	}
+}
+
+// registerAuthenticated registers handlers that require a login. refuse answers the users who are
+// not allowed.
+func (s *Server) registerAuthenticated(handlers map[string]page.Handler, isAllowed func(*page.Request) bool, refuse page.Handler) {
+	for pattern, fn := range handlers {
+		s.registerRoute(pattern, func(q *page.Request) {
+			switch {
+			case !s.authenticate(q):
+				q.RedirectToLogin()
+			case !isAllowed(q):
+				q.Serve(refuse)
+			default:
+				q.Serve(fn)
+			}
+		})
 	}
 }
 

@@ -51,7 +51,6 @@ type AccountService interface {
 	RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error
 	// ResetPasswordWithCode sets a new password with a reset code.
 	ResetPasswordWithCode(ctx context.Context, code, password string) (circlestate.Account, error)
-	RemoveAccount(ctx context.Context, login string) error
 }
 
 // InvitationService manages the invitations with which new users create their accounts.

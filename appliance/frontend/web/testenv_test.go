@@ -234,6 +234,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 	if c.PhotoImport.Jobs != nil {
 		f.OtherRoutes = append(f.OtherRoutes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: te, Status: te.monitor}).Routes())
 	}
+	c.Operations = te.newOperations(c)
 	s, err := New(c.Config, f)
 	if err != nil {
 		te.t.Fatal(err)

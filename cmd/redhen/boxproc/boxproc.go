@@ -99,7 +99,7 @@ func (b *Box) waitUntilReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		if _, err := b.BoxInfo(ctx); err == nil {
+		if _, err := api.GetBox.Get(ctx, b.Client); err == nil {
 			return nil
 		}
 		select {

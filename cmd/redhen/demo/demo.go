@@ -80,7 +80,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		err = d.setUpCircle(ctx)
 	}
 	if err == nil {
-		d.sites, err = d.boxes[0].Sites(ctx)
+		d.sites, err = api.ListSites.Get(ctx, d.boxes[0].Client)
 	}
 	if err != nil {
 		return d.reportFailure(ctx, err)
@@ -172,7 +172,7 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 	first := d.boxes[0]
-	me, err := first.BoxInfo(ctx)
+	me, err := api.GetBox.Get(ctx, first.Client)
 	if err != nil {
 		return err
 	}
@@ -183,23 +183,23 @@ func (d *demoCircle) setUpCircle(ctx context.Context) error {
 	keeper := func(i int) api.KeeperCredentials {
 		return api.KeeperCredentials{Login: keeperLogin(i), FullName: i18n.Capitalize(keeperLogin(i)), Password: demoPassword}
 	}
-	if err := first.CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Demo", HouseName: houseName(0), BoxName: boxName(0), KeeperCredentials: keeper(0)}); err != nil {
+	if err := api.CreateCircle.Run(ctx, first.Client, api.CreateCircleRequest{CircleName: "Demo", HouseName: houseName(0), BoxName: boxName(0), KeeperCredentials: keeper(0)}); err != nil {
 		return err
 	}
 	for i, b := range d.boxes[1:] {
-		t, err := first.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true})
+		t, err := api.InviteBox.Call(ctx, first.Client, api.InviteBoxRequest{AutoApprove: true})
 		if err != nil {
 			return err
 		}
 		join := api.JoinRequest{TicketText: t.Text, HouseName: houseName(i + 1), BoxName: boxName(i + 1), KeeperCredentials: keeper(i + 1)}
-		if err := b.JoinCircle(ctx, join, func(api.JoinProgress) {}); err != nil {
+		if err := api.JoinCircle.Run(ctx, b.Client, join, func(api.JoinProgress) {}); err != nil {
 			return err
 		}
 	}
-	if _, err := first.AddAccount(ctx, api.AddAccountRequest{Login: demoUserLogin, FullName: "Robin", Password: demoPassword}); err != nil {
+	if _, err := api.AddAccount.Call(ctx, first.Client, api.AddAccountRequest{Login: demoUserLogin, FullName: "Robin", Password: demoPassword}); err != nil {
 		return err
 	}
-	device, err := first.AddAppPassword(ctx, demoUserLogin, "file managers")
+	device, err := api.AddAppPassword.Call(ctx, first.Client, api.AddAppPasswordRequest{Login: demoUserLogin, Label: "file managers"})
 	if err != nil {
 		return err
 	}
@@ -237,7 +237,7 @@ func keeperLogin(i int) string {
 func (d *demoCircle) waitForReplication(ctx context.Context) error {
 	var last status.Report
 	for {
-		r, err := d.boxes[0].Status(ctx)
+		r, err := api.GetStatus.Get(ctx, d.boxes[0].Client)
 		if err == nil {
 			last = r
 		}

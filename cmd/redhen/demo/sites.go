@@ -31,7 +31,7 @@ func (d *demoCircle) publishSites(ctx context.Context) error {
 			err = d.publishSite(ctx, choirSiteTitle, pages)
 		}
 		if err == nil {
-			_, err = d.boxes[0].SetSiteAudience(ctx, choirSiteTitle, demoUserLogin, "everybody")
+			_, err = api.SetSiteAudience.Call(ctx, d.boxes[0].Client, api.SetAudienceRequest{Site: choirSiteTitle, As: demoUserLogin, Audience: "everybody"})
 		}
 		return err
 	})

@@ -65,7 +65,7 @@ func (s *scenario) partitionHouses(ctx context.Context) (cancelDrill func(), err
 	ctx, cancelDrill = context.WithCancel(ctx)
 	silent, ended := make(chan struct{}), make(chan error, 1)
 	go func() {
-		_, err := s.boxB.RunDrill(ctx, api.DrillRequest{HouseName: houseA.houseName, KeeperLogin: houseB.keeperLogin, Password: testPassword}, func(step api.DrillProgress) {
+		_, err := api.RunDrill.Call(ctx, s.boxB.Client, api.DrillRequest{HouseName: houseA.houseName, KeeperLogin: houseB.keeperLogin, Password: testPassword}, func(step api.DrillProgress) {
 			if step.Stage == drill.StageOffline {
 				close(silent)
 			}

@@ -1,10 +1,12 @@
 package apiserver
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -14,44 +16,44 @@ import (
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/pair"
 )
 
-// writeResponse writes out as JSON, or writes a user-facing error if err is not nil.
-func (s *server) writeResponse(w http.ResponseWriter, out any, err error) {
-	w.Header().Set("Content-Type", "application/json")
-	if err != nil {
-		s.writeError(w, err)
-		return
-	}
-	if out == nil {
-		out = struct{}{}
-	}
+func (s Server) writeJSON(w http.ResponseWriter, out any) {
 	b, err := json.Marshal(out)
 	if err != nil {
 		s.writeError(w, err)
 		return
 	}
+	w.Header().Set("Content-Type", "application/json")
 	w.Write(append(b, '\n'))
 }
 
-func (s *server) writeError(w http.ResponseWriter, err error) {
-	apiErr, code := toAPIError(err)
-	if apiErr.Code == api.CodeInternal {
-		s.Logger.Error("local API request failed", "err", err)
-	}
+func (s Server) writeError(w http.ResponseWriter, err error) {
+	apiErr := s.explain(err)
 	if account.SetRetryAfter(w.Header(), err) {
-		code = http.StatusTooManyRequests
+		apiErr.Status = http.StatusTooManyRequests
 	}
-	w.WriteHeader(code)
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(apiErr.Status)
 	json.NewEncoder(w).Encode(apiErr)
 }
 
-// decodeRequest decodes the JSON body of a request. It rejects unknown fields and trailing values.
-func decodeRequest(r *http.Request, into any) error {
-	d := json.NewDecoder(r.Body)
+// explain converts err for the caller. It logs internal errors.
+func (s Server) explain(err error) *api.Error {
+	e, status := toAPIError(err)
+	if e.Code == api.CodeInternal {
+		s.Logger.Error("API request failed", "err", err)
+	}
+	return &api.Error{Code: e.Code, Message: e.Message, Status: cmp.Or(status, http.StatusBadRequest)}
+}
+
+// decodeBody decodes the JSON body of a request. It rejects unknown fields and trailing values.
+func decodeBody(body io.Reader, into any) error {
+	d := json.NewDecoder(body)
 	d.DisallowUnknownFields()
 	err := d.Decode(into)
 	if err == nil && d.More() {
@@ -67,7 +69,7 @@ func decodeRequest(r *http.Request, into any) error {
 		return &api.Error{Code: api.CodeBadRequest, Message: "A time in the request is invalid. Nothing was changed. Use RFC 3339, such as 2026-03-01T17:30:00Z."}
 	}
 	if err != nil && !errors.Is(err, context.Canceled) {
-		return &api.Error{Code: api.CodeBadRequest, Message: "This box could not read the request. Nothing was changed. Use the same version of redhen as the box."}
+		return ops.ErrUnreadable
 	}
 	return err
 }
@@ -75,10 +77,10 @@ func decodeRequest(r *http.Request, into any) error {
 // toAPIError converts err to a user-facing Error and returns it with its HTTP status.
 func toAPIError(err error) (*api.Error, int) {
 	if e, ok := errors.AsType[*api.Error](err); ok {
-		if e.Code == api.CodeWaitTimeout {
-			return e, http.StatusConflict
-		}
-		return e, http.StatusBadRequest
+		return e, e.Status
+	}
+	if e, ok := errors.AsType[*i18n.Error](err); ok {
+		return &api.Error{Code: e.Code(), Message: e.TranslateForCommand(i18n.English())}, e.Status
 	}
 	if errors.Is(err, rejoin.ErrNoSuchRequest) {
 		err = pair.ErrNoPendingJoin
@@ -104,24 +106,4 @@ func toAPIError(err error) (*api.Error, int) {
 		code = api.CodeInternal
 	}
 	return &api.Error{Code: code, Message: t.String()}, t.Status
-}
-
-// startProgressStream starts a newline-delimited JSON response and returns a function that sends
-// one line. Write errors are ignored, because a disconnected client cancels the request's context.
-func startProgressStream[S any](w http.ResponseWriter) func(S) {
-	w.Header().Set("Content-Type", "application/x-ndjson")
-	lines, controller := json.NewEncoder(w), http.NewResponseController(w)
-	return func(line S) {
-		lines.Encode(line)
-		controller.Flush()
-	}
-}
-
-// toStreamedAPIError converts err for the last line of a streamed response. It also logs internal errors.
-func (s *server) toStreamedAPIError(operation string, err error) *api.Error {
-	apiErr, _ := toAPIError(err)
-	if apiErr.Code == api.CodeInternal {
-		s.Logger.Error(operation, "err", err)
-	}
-	return apiErr
 }

@@ -47,7 +47,7 @@ func runBox(t *testing.T) (dir string, client *api.Client) {
 func runBoxWithCircle(t *testing.T) (dir string, client *api.Client) {
 	t.Helper()
 	dir, client = runBox(t)
-	err := client.CreateCircle(t.Context(), api.CreateCircleRequest{
+	err := api.CreateCircle.Run(t.Context(), client, api.CreateCircleRequest{
 		CircleName: "Hens", HouseName: "Mill Lane", BoxName: "hen", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: testPassword},
 	})
 	if err != nil {
@@ -68,74 +68,74 @@ func assertAPIError(t *testing.T, what string, err error, code string) {
 
 func TestAPI_NewBoxHasNoCircle(t *testing.T) {
 	_, c := runBox(t)
-	if b, err := c.BoxInfo(t.Context()); err != nil || b.IsClaimed || b.ID.PublicKey() == nil || b.PeerPort == 0 {
+	if b, err := api.GetBox.Get(t.Context(), c); err != nil || b.IsClaimed || b.ID.PublicKey() == nil || b.PeerPort == 0 {
 		t.Errorf("box: %+v, %v", b, err)
 	}
-	_, err := c.Status(t.Context())
+	_, err := api.GetStatus.Get(t.Context(), c)
 	assertAPIError(t, "status", err, "no-circle")
-	_, err = c.Accounts(t.Context())
+	_, err = api.ListAccounts.Get(t.Context(), c)
 	assertAPIError(t, "accounts", err, "no-circle")
-	_, err = c.InviteAccount(t.Context(), api.InviteUserRequest{Login: "mia"})
+	_, err = api.InviteUser.Call(t.Context(), c, api.InviteUserRequest{Login: "mia"})
 	assertAPIError(t, "invite", err, "no-circle")
-	_, err = c.Spaces(t.Context())
+	_, err = api.ListSpaces.Get(t.Context(), c)
 	assertAPIError(t, "spaces", err, "no-circle")
-	err = c.JoinCircle(t.Context(), api.JoinRequest{TicketText: "garbage", HouseName: "x", BoxName: "y", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: testPassword}}, func(api.JoinProgress) {})
+	err = api.JoinCircle.Run(t.Context(), c, api.JoinRequest{TicketText: "garbage", HouseName: "x", BoxName: "y", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: testPassword}}, func(api.JoinProgress) {})
 	assertAPIError(t, "join", err, "no-ticket")
 }
 
 func TestAPI_AccountsAndAppPasswords(t *testing.T) {
 	_, c := runBoxWithCircle(t)
 	ctx := t.Context()
-	mia, err := c.AddAccount(ctx, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: testPassword})
+	mia, err := api.AddAccount.Call(ctx, c, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: testPassword})
 	if err != nil || mia.Login != "mia" || mia.ID == "" {
 		t.Fatalf("add: %+v, %v", mia, err)
 	}
-	list, err := c.Accounts(ctx)
+	list, err := api.ListAccounts.Get(ctx, c)
 	if err != nil || len(list) != 2 || !slices.Equal(list[0].KeptBoxNames, []string{"hen"}) || list[1].SpaceName != "mia" {
 		t.Errorf("accounts: %+v, %v", list, err)
 	}
-	d, err := c.AddAppPassword(ctx, "mia", "laptop")
+	d, err := api.AddAppPassword.Call(ctx, c, api.AddAppPasswordRequest{Login: "mia", Label: "laptop"})
 	if err != nil || d.Password == "" {
 		t.Fatalf("device: %+v, %v", d, err)
 	}
-	devices, err := c.AppPasswords(ctx, "mia")
+	devices, err := api.ListAppPasswords.Call(ctx, c, api.AccountRequest{Login: "mia"})
 	if err != nil || len(devices) != 1 || devices[0].Password != "" || devices[0].Label != "laptop" {
 		t.Errorf("devices: %+v, %v", devices, err)
 	}
-	if err := c.RemoveAppPassword(ctx, "mia", d.ID); err != nil {
+	if err := api.RemoveAppPassword.Run(ctx, c, api.RemoveAppPasswordRequest{Login: "mia", ID: d.ID}); err != nil {
 		t.Error(err)
 	}
-	assertAPIError(t, "wrong password", c.SetPassword(ctx, "mia", api.SetPasswordRequest{OldPassword: "something else", Password: "another good one"}), "wrong-password")
-	if err := c.SetPassword(ctx, "mia", api.SetPasswordRequest{Password: "another good one"}); err != nil {
+	assertAPIError(t, "wrong password", api.SetPassword.Run(ctx, c, api.SetPasswordRequest{Login: "mia", OldPassword: "something else", Password: "another good one"}), "wrong-password")
+	if err := api.SetPassword.Run(ctx, c, api.SetPasswordRequest{Login: "mia", Password: "another good one"}); err != nil {
 		t.Error(err)
 	}
-	if err := c.RemoveAccount(ctx, "mia"); err != nil {
+	if err := api.RemoveAccount.Run(ctx, c, api.RemoveAccountRequest{Login: "mia"}); err != nil {
 		t.Error(err)
 	}
-	assertAPIError(t, "name with a slash", c.RemoveAccount(ctx, "../mia"), "no-account")
+	assertAPIError(t, "name with a slash", api.RemoveAccount.Run(ctx, c, api.RemoveAccountRequest{Login: "../mia"}), "no-account")
 }
 
 func TestAPI_Invites(t *testing.T) {
 	_, c := runBoxWithCircle(t)
 	ctx := t.Context()
-	ticket, err := c.InviteBox(ctx, api.InviteBoxRequest{LifetimeSeconds: 60})
+	ticket, err := api.InviteBox.Call(ctx, c, api.InviteBoxRequest{LifetimeSeconds: 60})
 	if err != nil || !strings.HasSuffix(ticket.Link, ticket.Text) {
 		t.Fatalf("invite: %+v, %v", ticket, err)
 	}
-	_, err = c.InviteBox(ctx, api.InviteBoxRequest{LifetimeSeconds: -1})
+	_, err = api.InviteBox.Call(ctx, c, api.InviteBoxRequest{LifetimeSeconds: -1})
 	assertAPIError(t, "negative life", err, api.CodeBadRequest)
-	_, err = c.InviteBox(ctx, api.InviteBoxRequest{LifetimeSeconds: 1 << 60})
+	_, err = api.InviteBox.Call(ctx, c, api.InviteBoxRequest{LifetimeSeconds: 1 << 60})
 	assertAPIError(t, "endless life", err, api.CodeBadRequest)
-	if err := c.RevokeTicket(ctx, ticket.ID); err != nil {
+	if err := api.RevokeTicket.Run(ctx, c, api.TicketRequest{Ticket: ticket.ID}); err != nil {
 		t.Error(err)
 	}
-	inv, err := c.Invites(ctx)
+	inv, err := api.ListInvites.Get(ctx, c)
 	if err != nil || len(inv.PendingBoxes) != 0 || len(inv.Tickets) != 1 || inv.Tickets[0].State != "revoked" {
 		t.Errorf("invites: %+v, %v", inv, err)
 	}
-	assertAPIError(t, "approve nobody", c.ApproveBox(ctx, "oak"), "not-waiting")
-	assertAPIError(t, "reject nobody", c.RejectBox(ctx, "oak"), "not-waiting")
-	person, err := c.InviteAccount(ctx, api.InviteUserRequest{Login: "clara", FullName: "Clara"})
+	assertAPIError(t, "approve nobody", api.ApproveBox.Run(ctx, c, api.PendingBoxRequest{Box: "oak"}), "not-waiting")
+	assertAPIError(t, "reject nobody", api.RejectBox.Run(ctx, c, api.PendingBoxRequest{Box: "oak"}), "not-waiting")
+	person, err := api.InviteUser.Call(ctx, c, api.InviteUserRequest{Login: "clara", FullName: "Clara"})
 	if err != nil || person.Code == "" {
 		t.Errorf("invite a person: %+v, %v", person, err)
 	}
@@ -143,11 +143,11 @@ func TestAPI_Invites(t *testing.T) {
 
 func TestAPI_StatusAndMetrics(t *testing.T) {
 	dir, c := runBoxWithCircle(t)
-	r, err := c.Status(t.Context())
+	r, err := api.GetStatus.Get(t.Context(), c)
 	if err != nil || r.Circle != "Hens" || r.SafetyVerdict != status.VerdictNotYetSafe || len(r.Houses) != 1 {
 		t.Errorf("status: %+v, %v", r, err)
 	}
-	if _, err := c.EventLog(t.Context(), 5); err != nil {
+	if _, err := api.ListEvents.Call(t.Context(), c, api.EventsRequest{Limit: 5}); err != nil {
 		t.Error(err)
 	}
 	code, body := sendRawRequest(t, dir, "GET", "/metrics", nil)
@@ -158,7 +158,7 @@ func TestAPI_StatusAndMetrics(t *testing.T) {
 
 func TestAPI_MissingSpaceOrFile(t *testing.T) {
 	_, c := runBoxWithCircle(t)
-	if spaces, err := c.Spaces(t.Context()); err != nil || len(spaces) != 1 || spaces[0].Name != "anna" || spaces[0].OwnerLogin != "anna" {
+	if spaces, err := api.ListSpaces.Get(t.Context(), c); err != nil || len(spaces) != 1 || spaces[0].Name != "anna" || spaces[0].OwnerLogin != "anna" {
 		t.Errorf("spaces: %+v, %v", spaces, err)
 	}
 	if list, err := c.ListDir(t.Context(), "anna", "/"); err != nil || len(list) != 0 {

@@ -21,13 +21,19 @@ type pages struct {
 
 // NewHandler returns the web pages of a box that is waiting for an update. The function checkKeeper
 // reports whether a request comes from the keeper, and writes the error response if it does not.
-// The function forKeeper restricts a page to the keeper, and protects it against cross-site requests.
-func NewHandler(updater *update.Updater, checkKeeper func(http.ResponseWriter, *http.Request) bool, forKeeper func(http.Handler) http.Handler, log *slog.Logger) http.Handler {
+func NewHandler(updater *update.Updater, checkKeeper func(http.ResponseWriter, *http.Request) bool, log *slog.Logger) http.Handler {
 	mux, p := http.NewServeMux(), pages{updater, log}
+	forKeeper := func(next http.HandlerFunc) http.Handler {
+		return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if checkKeeper(w, r) {
+				next(w, r)
+			}
+		}))
+	}
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") })
 	mux.Handle("PUT /update", p.updater.UploadHandler(checkKeeper))
-	mux.Handle("GET /update", forKeeper(http.HandlerFunc(p.handleUpdateForm)))
-	mux.Handle("POST /update", forKeeper(http.HandlerFunc(p.handleUpdateUpload)))
+	mux.Handle("GET /update", forKeeper(p.handleUpdateForm))
+	mux.Handle("POST /update", forKeeper(p.handleUpdateUpload))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		tr := i18n.ForRequest(r)
 		link := "<p><a href=/update>" + html.EscapeString(tr.Translate("old.link")) + "</a>"

@@ -65,12 +65,12 @@ func (b *testBox) process() processID { return processID(b.PID()) }
 func (c testCircle) addBox(t *testing.T, b *testBox) {
 	keeper := api.KeeperCredentials{Login: "keeper-" + b.name, Password: testPassword}
 	if b == c.boxes[0] {
-		must(t, b.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}))
+		must(t, api.CreateCircle.Run(t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}))
 		return
 	}
-	ticket, err := c.boxes[0].InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := api.InviteBox.Call(t.Context(), c.boxes[0].Client, api.InviteBoxRequest{AutoApprove: true})
 	must(t, err)
-	must(t, b.JoinCircle(t.Context(), api.JoinRequest{TicketText: ticket.Text, HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
+	must(t, api.JoinCircle.Run(t.Context(), b.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: b.name, BoxName: "box-" + b.name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
 }
 
 // waitUntilReplicated waits until every box reports that all spaces are replicated to all houses
@@ -79,7 +79,7 @@ func (c testCircle) waitUntilReplicated(t *testing.T) {
 	t.Helper()
 	for _, b := range c.boxes {
 		eventually(t, func() error {
-			r, err := b.Status(t.Context())
+			r, err := api.GetStatus.Get(t.Context(), b.Client)
 			if err != nil || c.isReplicated(r) {
 				return err
 			}
@@ -106,9 +106,9 @@ func (c testCircle) isReplicated(r status.Report) bool {
 // addUser creates an account and an app password at a box. It returns when the user's space is in
 // all houses and every box accepts the app password.
 func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
-	_, err := at.AddAccount(t.Context(), api.AddAccountRequest{Login: login, FullName: login, Password: testPassword})
+	_, err := api.AddAccount.Call(t.Context(), at.Client, api.AddAccountRequest{Login: login, FullName: login, Password: testPassword})
 	must(t, err)
-	appPassword, err := at.AddAppPassword(t.Context(), login, "laptop")
+	appPassword, err := api.AddAppPassword.Call(t.Context(), at.Client, api.AddAppPasswordRequest{Login: login, Label: "laptop"})
 	must(t, err)
 	p := testUser{login, appPassword.Password}
 	c.waitUntilReplicated(t)
@@ -123,7 +123,7 @@ func (c testCircle) addUser(t *testing.T, at *testBox, login string) testUser {
 func (c testCircle) shardLeaders(t *testing.T, b *testBox) map[string]*testBox {
 	boxes := map[string]*testBox{}
 	for _, other := range c.boxes {
-		info, err := other.Client.BoxInfo(t.Context())
+		info, err := api.GetBox.Get(t.Context(), other.Client)
 		must(t, err)
 		boxes[info.ID.Short()] = other
 	}

@@ -59,14 +59,14 @@ func TestEncryption_CPUTimePerGB(t *testing.T) {
 
 // encrypt turns on encryption at a box that is alone in its circle, and waits until it is locked.
 func (b *testBox) encrypt(t *testing.T) {
-	for _, action := range []string{"on", "mode"} {
+	for _, op := range []api.Op[api.LockRequest, api.LockResult]{api.EnableLock, api.SetLockMode} {
 		eventually(t, func() error {
-			_, err := b.RunLockAction(t.Context(), action, api.LockRequest{KeeperLogin: "keeper-" + b.name, Password: testPassword, Mode: "always"})
+			_, err := op.Call(t.Context(), b.Client, api.LockRequest{KeeperLogin: "keeper-" + b.name, Password: testPassword, Mode: "always"})
 			return err
 		})
 	}
 	eventually(t, func() error {
-		s, err := b.LockStatus(t.Context())
+		s, err := api.GetLockStatus.Get(t.Context(), b.Client)
 		if err == nil && (len(s.Boxes) != 1 || s.Boxes[0].State != "locked") {
 			err = fmt.Errorf("the status is %+v", s)
 		}

@@ -33,7 +33,7 @@ func TestIdle_ResourceUsage(t *testing.T) {
 	t.Parallel()
 	c, e := newThreeHouseCircle(t), newEtcdCluster(t)
 	for i := len(c.boxes); i < 100; i++ {
-		_, err := c.boxes[i%3].AddAccount(t.Context(), api.AddAccountRequest{Login: fmt.Sprint("person", i), Password: testPassword})
+		_, err := api.AddAccount.Call(t.Context(), c.boxes[i%3].Client, api.AddAccountRequest{Login: fmt.Sprint("person", i), Password: testPassword})
 		must(t, err)
 	}
 	c.waitUntilReplicated(t)

@@ -70,12 +70,12 @@ func (c s3Client) putSmall(key string, header ...string) error {
 
 // newBucket creates a bucket in all houses, and returns a client at each of them.
 func (c testCircle) newBucket(t *testing.T) (clients []s3Client) {
-	buckets := c.boxes[0].BucketsAs("keeper-" + c.boxes[0].name)
+	client, keeper := c.boxes[0].Client, "keeper-"+c.boxes[0].name
 	eventually(t, func() error { // a new circle raises its format level first
-		_, err := buckets.Create(t.Context(), api.CreateBucketRequest{Name: benchBucket})
+		_, err := api.CreateBucket.Call(t.Context(), client, api.CreateBucketRequest{As: keeper, Name: benchBucket})
 		return err
 	})
-	key, err := buckets.CreateKey(t.Context(), api.AccessKeyRequest{Bucket: benchBucket})
+	key, err := api.CreateAccessKey.Call(t.Context(), client, api.AccessKeyRequest{As: keeper, Bucket: benchBucket})
 	must(t, err)
 	c.waitUntilReplicated(t)
 	for _, b := range c.boxes {
@@ -123,9 +123,9 @@ func TestS3_SmallObjects(t *testing.T) {
 func (c testCircle) startService(t *testing.T) s3Client {
 	const script = `echo $AWS_ENDPOINT_URL/$REDHEN_BUCKET $AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY >"$0"; exec sleep 600`
 	b, dir := c.boxes[0], t.TempDir()
-	_, err := b.CreateService(t.Context(), "toots", "keeper-"+b.name, api.ServiceSettings{})
+	_, err := api.CreateService.Call(t.Context(), b.Client, api.CreateServiceRequest{Service: "toots", As: "keeper-" + b.name, ServiceSettings: api.ServiceSettings{}})
 	must(t, err)
-	token, err := b.AddRunnerToken(t.Context(), "toots", "keeper-"+b.name, api.RunnerTokenRequest{})
+	token, err := api.AddRunnerToken.Call(t.Context(), b.Client, api.RunnerTokenRequest{Service: "toots", As: "keeper-" + b.name})
 	must(t, err)
 	c.waitUntilReplicated(t)
 	tokenFile, settingsFile := filepath.Join(dir, "token"), filepath.Join(dir, "settings")

@@ -122,15 +122,15 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 		}
 	}
 	join := func(at *testBox, name string, keeper api.KeeperCredentials) {
-		ticket, err := mill.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true})
+		ticket, err := api.InviteBox.Call(ctx, mill.Client, api.InviteBoxRequest{AutoApprove: true})
 		must(nil, err)
-		must(nil, at.JoinCircle(ctx, api.JoinRequest{TicketText: ticket.Text, HouseName: name, BoxName: name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
+		must(nil, api.JoinCircle.Run(ctx, at.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: name, BoxName: name, KeeperCredentials: keeper}, func(api.JoinProgress) {}))
 	}
-	must(nil, mill.CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: annaPassword}}))
+	must(nil, api.CreateCircle.Run(ctx, mill.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna", Password: annaPassword}}))
 	join(oak, "Oak Street", api.KeeperCredentials{Login: "ben", FullName: "Ben", Password: benPassword})
 	join(hill, "Hill Farm", api.KeeperCredentials{Login: "dora", FullName: "Dora", Password: benPassword})
-	must(mill.AddAccount(ctx, api.AddAccountRequest{Login: "clara", FullName: "Clara", Password: claraPassword}))
-	must(mill.AddAccount(ctx, api.AddAccountRequest{Login: "emil", FullName: "Emil", Password: claraPassword}))
+	must(api.AddAccount.Call(ctx, mill.Client, api.AddAccountRequest{Login: "clara", FullName: "Clara", Password: claraPassword}))
+	must(api.AddAccount.Call(ctx, mill.Client, api.AddAccountRequest{Login: "emil", FullName: "Emil", Password: claraPassword}))
 	mill.waitForSpaceStatus(t, "", func(s status.Space) bool { return s.VotingHouseCount == 3 })
 	return mill, oak, hill
 }
@@ -140,7 +140,7 @@ func setUpCircleWithBoxlessUsers(t testing.TB) (mill, oak, hill *testBox) {
 func (tb *testBox) waitForSpaceStatus(t testing.TB, name string, cond func(status.Space) bool) {
 	t.Helper()
 	testkit.Eventually(t, pageTimeout, 300*time.Millisecond, func() error {
-		r, err := tb.Status(t.Context())
+		r, err := api.GetStatus.Get(t.Context(), tb.Client)
 		if s, found := r.SpaceByName(name); err != nil || !found || !cond(s) {
 			return fmt.Errorf("the space of %q: %+v, %v", name, s, err)
 		}

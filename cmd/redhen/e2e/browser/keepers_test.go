@@ -103,15 +103,15 @@ func setUpThreeKeepers(t testing.TB) (mill, oak, hill *testBox) {
 			t.Fatal(err)
 		}
 	}
-	must(mill.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	must(api.CreateCircle.Run(t.Context(), mill.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
 	for h, j := range map[*testBox]api.JoinRequest{
 		oak:  {HouseName: "Oak Street", KeeperCredentials: api.KeeperCredentials{Login: "ben", FullName: "Ben Carter", Password: benPassword}},
 		hill: {HouseName: "Hill Top", KeeperCredentials: api.KeeperCredentials{Login: "clara", FullName: "Clara Dale", Password: claraPassword}},
 	} {
-		ticket, err := mill.InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
+		ticket, err := api.InviteBox.Call(t.Context(), mill.Client, api.InviteBoxRequest{AutoApprove: true})
 		must(err)
 		j.TicketText, j.BoxName = ticket.Text, j.HouseName
-		must(h.JoinCircle(t.Context(), j, func(api.JoinProgress) {}))
+		must(api.JoinCircle.Run(t.Context(), h.Client, j, func(api.JoinProgress) {}))
 	}
 	return mill, oak, hill
 }

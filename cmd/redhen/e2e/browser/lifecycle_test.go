@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/provision/testtier/testkit"
 )
@@ -127,7 +128,7 @@ func (p *phoneBrowser) waitForPath(path string) {
 func (p *phoneBrowser) waitUntilReplicated(at *testBox) {
 	p.t.Helper()
 	testkit.Eventually(p.t, 2*pageTimeout, 500*time.Millisecond, func() error {
-		if r, err := at.Status(p.t.Context()); err != nil || !r.IsFullyReplicated() {
+		if r, err := api.GetStatus.Get(p.t.Context(), at.Client); err != nil || !r.IsFullyReplicated() {
 			return fmt.Errorf("not settled: %v\n%s", err, boxproc.FormatStatus(r))
 		}
 		return nil

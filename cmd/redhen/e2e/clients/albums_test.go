@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
 	"redhen/provision/testtier"
 )
@@ -109,7 +110,7 @@ func (c *testCircle) checkAlbumSync(t testing.TB, program string) {
 	h := c.newKeeperSession(t)
 	membersPath := h.createSharedAlbum("Fest & " + program)
 	dir := "Fest & " + program + " (anna)"
-	appPassword, err := c.boxes[0].AddAppPassword(c.ctx, "anna", program)
+	appPassword, err := api.AddAppPassword.Call(c.ctx, c.boxes[0].Client, api.AddAppPasswordRequest{Login: "anna", Label: program})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"redhen/appliance/frontend/api"
 )
 
 // TestThunderbird_SyncsThroughRestartAndFire checks Thunderbird's calendar and address book, which
@@ -74,7 +76,7 @@ func TestSharedCalendar_SurvivesFireAtOwnersHouse(t *testing.T) {
 		return
 	}
 	c := newCircle(t, 3)
-	device, err := c.boxes[0].AddAppPassword(c.ctx, "anna", "laptop")
+	device, err := api.AddAppPassword.Call(c.ctx, c.boxes[0].Client, api.AddAppPasswordRequest{Login: "anna", Label: "laptop"})
 	if err != nil {
 		t.Fatal(err)
 	}

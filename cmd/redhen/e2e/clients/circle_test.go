@@ -125,20 +125,20 @@ func (c *testCircle) bootstrap() {
 		return api.KeeperCredentials{Login: keepers[i], Password: testPassword}
 	}
 	first := c.boxes[0]
-	err := first.CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Hens", HouseName: houseNames()[0], BoxName: boxNames()[0], KeeperCredentials: keeper(0)})
+	err := api.CreateCircle.Run(ctx, first.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: houseNames()[0], BoxName: boxNames()[0], KeeperCredentials: keeper(0)})
 	for i := 1; err == nil && i < len(c.boxes); i++ {
 		var ticket api.Ticket
-		if ticket, err = first.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true}); err == nil {
+		if ticket, err = api.InviteBox.Call(ctx, first.Client, api.InviteBoxRequest{AutoApprove: true}); err == nil {
 			join := api.JoinRequest{TicketText: ticket.Text, HouseName: houseNames()[i], BoxName: boxNames()[i], KeeperCredentials: keeper(i)}
-			err = c.boxes[i].JoinCircle(ctx, join, func(api.JoinProgress) {})
+			err = api.JoinCircle.Run(ctx, c.boxes[i].Client, join, func(api.JoinProgress) {})
 		}
 	}
 	if err == nil {
-		_, err = first.AddAccount(ctx, api.AddAccountRequest{Login: testUser, FullName: "Mia", Password: testPassword})
+		_, err = api.AddAccount.Call(ctx, first.Client, api.AddAccountRequest{Login: testUser, FullName: "Mia", Password: testPassword})
 	}
 	var device api.AppPassword
 	if err == nil {
-		device, err = first.AddAppPassword(ctx, testUser, "all her programs")
+		device, err = api.AddAppPassword.Call(ctx, first.Client, api.AddAppPasswordRequest{Login: testUser, Label: "all her programs"})
 	}
 	if err != nil {
 		c.t.Fatal(err)
@@ -159,7 +159,7 @@ func (c *testCircle) restartBox(i int) {
 // statusReport returns the status report of box i.
 func (c *testCircle) statusReport(i int) status.Report {
 	c.t.Helper()
-	r, err := c.boxes[i].Status(c.ctx)
+	r, err := api.GetStatus.Get(c.ctx, c.boxes[i].Client)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -171,7 +171,7 @@ func (c *testCircle) statusReport(i int) status.Report {
 func (c *testCircle) waitUntilSettled(boxes ...int) {
 	c.t.Helper()
 	for _, i := range boxes {
-		if err := c.boxes[i].WaitUntilSettled(c.ctx, api.WaitRequest{TimeoutSeconds: waitTimeout.Seconds()}); err != nil {
+		if err := api.Wait.Run(c.ctx, c.boxes[i].Client, api.WaitRequest{TimeoutSeconds: waitTimeout.Seconds()}); err != nil {
 			c.t.Fatalf("wait for %s: %v", boxNames()[i], err)
 		}
 	}
@@ -199,7 +199,7 @@ func (c *testCircle) waitForStatus(i int, what string, cond func(status.Report) 
 	c.t.Helper()
 	var last status.Report
 	c.eventually(what, func(ctx context.Context) error {
-		r, err := c.boxes[i].Status(ctx)
+		r, err := api.GetStatus.Get(ctx, c.boxes[i].Client)
 		if err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/feature/importer/importertest"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 )
@@ -45,7 +46,7 @@ func (c *testCircle) wantImportOutput(want string, wantCode int, input string, a
 }
 
 func (c *testCircle) countPhotos(ctx context.Context) (n int, err error) {
-	err = c.boxes[0].NewImportClient(testUser).WalkExisting(ctx, func(importer.ExistingFile) { n++ })
+	err = api.ImportClient{Client: c.boxes[0].Client, Space: testUser}.WalkExisting(ctx, func(importer.ExistingFile) { n++ })
 	return n, err
 }
 

@@ -165,13 +165,13 @@ func TestAlertMail_SentOnceForOutageAndOnceForRecovery(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.boxes[2] = fresh
-	ticket, err := c.boxes[0].InviteBox(c.ctx, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := api.InviteBox.Call(c.ctx, c.boxes[0].Client, api.InviteBoxRequest{AutoApprove: true})
 	if err == nil {
-		err = fresh.JoinCircle(c.ctx, api.JoinRequest{TicketText: ticket.Text, HouseName: "Dale Farm", BoxName: "dale", KeeperCredentials: api.KeeperCredentials{Login: "cleo", Password: testPassword}}, func(api.JoinProgress) {})
+		err = api.JoinCircle.Run(c.ctx, fresh.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: "Dale Farm", BoxName: "dale", KeeperCredentials: api.KeeperCredentials{Login: "cleo", Password: testPassword}}, func(api.JoinProgress) {})
 	}
 	for _, keeper := range []string{"anna", "bela"} {
 		if err == nil {
-			_, err = c.boxes[0].DeclareLost(c.ctx, api.DeclareLostRequest{BoxNameOrID: "wren", ReplacementBox: "dale", KeeperLogin: keeper, Password: testPassword, TypedHouseName: "Elm Road"})
+			_, err = api.DeclareLost.Call(c.ctx, c.boxes[0].Client, api.DeclareLostRequest{BoxNameOrID: "wren", ReplacementBox: "dale", KeeperLogin: keeper, Password: testPassword, TypedHouseName: "Elm Road"})
 		}
 	}
 	if err != nil {

@@ -95,7 +95,7 @@ func TestDrill_EndsAfterInitiatorIsKilled(t *testing.T) {
 	t.Parallel()
 	c := newCircle(t, 3)
 	begun := time.Now()
-	_, err := c.boxes[2].RunDrill(c.ctx, api.DrillRequest{HouseName: houseNames()[0], KeeperLogin: "cleo", Password: testPassword}, func(s api.DrillProgress) {
+	_, err := api.RunDrill.Call(c.ctx, c.boxes[2].Client, api.DrillRequest{HouseName: houseNames()[0], KeeperLogin: "cleo", Password: testPassword}, func(s api.DrillProgress) {
 		if s.Stage == "silent" {
 			c.boxes[2].Kill()
 		}

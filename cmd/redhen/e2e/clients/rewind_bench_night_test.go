@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,15 +43,16 @@ func BenchmarkRewind(b *testing.B) {
 			}()
 			ticks, written := c.sumProcessFigures("stat", cpuTicksPattern), c.sumProcessFigures("io", writtenBytesPattern)
 			b.ResetTimer()
-			preview, errPreview := c.boxes[0].PreviewRewind(c.ctx, testUser, rewind.Request{To: before})
+			preview, errPreview := api.PreviewRewind.Call(c.ctx, c.boxes[0].Client, api.RewindRequest{Space: testUser, Request: rewind.Request{To: before}})
 			previewTime := b.Elapsed()
-			result, err := c.boxes[0].Rewind(c.ctx, testUser, preview.Request, func(api.RewindProgress) {})
+			last, err := api.Rewind.Call(c.ctx, c.boxes[0].Client, api.RewindRequest{Space: testUser, Request: preview.Request}, func(api.RewindProgress) {})
 			b.StopTimer()
 			stop()
 			b.ReportMetric(<-peak/1024, "peak-MiB")
 			b.ReportMetric(previewTime.Seconds(), "preview-s")
 			b.ReportMetric((c.sumProcessFigures("stat", cpuTicksPattern)-ticks)/100, "cpu-s")
 			b.ReportMetric((c.sumProcessFigures("io", writtenBytesPattern)-written)/1e6, "written-MB")
+			result := cmp.Or(last.Result, &rewind.Result{})
 			if errPreview != nil || err != nil || result.Skipped.Count > 0 || result.Restored.Count+result.Reverted.Count+result.Moved.Count != count {
 				b.Fatalf("%+v: %v, %v", result, errPreview, err)
 			}

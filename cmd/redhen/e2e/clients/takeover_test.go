@@ -68,7 +68,7 @@ func TestTakeover_LaptopKeepsTheLastCopies(t *testing.T) {
 	c.boxes[1].Kill()
 	c.restartBox(0)
 	c.eventually("the takeover", func(ctx context.Context) error {
-		return c.boxes[0].TakeOver(ctx, api.TakeoverRequest{LostHouses: houseNames()[1:], KeeperLogin: "anna", Password: testPassword})
+		return api.TakeOver.Run(ctx, c.boxes[0].Client, api.TakeoverRequest{LostHouses: houseNames()[1:], KeeperLogin: "anna", Password: testPassword})
 	})
 	l.setTarget(c.boxes[0])
 	l.syncUntilSuccess()

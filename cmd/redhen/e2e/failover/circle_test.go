@@ -59,12 +59,12 @@ func newCircle(t *testing.T, count int) (houses []*house) {
 		houses = append(houses, h)
 		login := api.KeeperCredentials{Login: keeper, Password: password}
 		if i == 0 {
-			must(t, h.box.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}))
+			must(t, api.CreateCircle.Run(t.Context(), h.box.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}))
 			continue
 		}
-		ticket, err := houses[0].box.InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
+		ticket, err := api.InviteBox.Call(t.Context(), houses[0].box.Client, api.InviteBoxRequest{AutoApprove: true})
 		must(t, err)
-		must(t, h.box.JoinCircle(t.Context(), api.JoinRequest{TicketText: ticket.Text, HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}, func(api.JoinProgress) {}))
+		must(t, api.JoinCircle.Run(t.Context(), h.box.Client, api.JoinRequest{TicketText: ticket.Text, HouseName: keeper + "-house", BoxName: keeper + "-box", KeeperCredentials: login}, func(api.JoinProgress) {}))
 	}
 	houses[0].waitUntilReplicated(count)
 	houses[0].serviceCommand("create", "app", "--audience", "public")
@@ -94,8 +94,8 @@ func (h *house) path(name string) string { return filepath.Join(h.dir, name) }
 
 func (h *house) waitUntilReplicated(houses int) {
 	eventually(h.t, func() error {
-		r, err := h.box.Status(h.t.Context())
-		info, _ := h.box.BoxInfo(h.t.Context())
+		r, err := api.GetStatus.Get(h.t.Context(), h.box.Client)
+		info, _ := api.GetBox.Get(h.t.Context(), h.box.Client)
 		done := r.IsFullyReplicated() && info.CircleFormatLevel >= 3
 		for _, s := range r.Spaces {
 			done = done && len(s.HousesWithCompleteCopy) == houses

@@ -92,7 +92,7 @@ func TestInvite_ExplainsMissingNetworkAddress(t *testing.T) {
 	mill.network.mustRun("ip -n mill link set eth0 down", "ip -n mill addr flush dev eth0")
 	box := mill.startBoxOnHost(host)
 	keeper := api.KeeperCredentials{Login: "anna", Password: annaPassword}
-	if err := box.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: keeper}); err != nil {
+	if err := api.CreateCircle.Run(t.Context(), box.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "mill", KeeperCredentials: keeper}); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), pageTimeout) // a successful command would wait for a box to join
@@ -113,5 +113,8 @@ func TestInvite_ExplainsMissingNetworkAddress(t *testing.T) {
 	anna.capturePage("no-address")
 
 	mill.network.mustRun("ip -n mill link set eth0 up", "ip -n mill addr add "+host.Address.String()+"/24 dev eth0")
-	anna.waitUntil("get an invitation", func() bool { _, err := box.InviteBox(t.Context(), api.InviteBoxRequest{}); return err == nil })
+	anna.waitUntil("get an invitation", func() bool {
+		_, err := api.InviteBox.Call(t.Context(), box.Client, api.InviteBoxRequest{})
+		return err == nil
+	})
 }

@@ -52,7 +52,7 @@ func runOnboardingScenario(t *testing.T, k webdriver.BrowserKind, cfg webdriver.
 	// The same account works at another house.
 	guest := oak.addUser(k, "guest", cfg)
 	guest.logIn("anna.brown", annaPassword, "oak-street.local")
-	invitation, err := first.InviteAccount(t.Context(), api.InviteUserRequest{FullName: "Dora Egg"})
+	invitation, err := api.InviteUser.Call(t.Context(), first.Client, api.InviteUserRequest{FullName: "Dora Egg"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func runOnboardingScenario(t *testing.T, k webdriver.BrowserKind, cfg webdriver.
 func (b *testBox) createInviteLink() string {
 	t := b.home.network.t
 	t.Helper()
-	ticket, err := b.InviteBox(t.Context(), api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := api.InviteBox.Call(t.Context(), b.Client, api.InviteBoxRequest{AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func (b *testBox) createInviteLink() string {
 func (h *Home) startGiftBox(from *testBox) string {
 	t := h.network.t
 	t.Helper()
-	g, err := from.CreateGift(t.Context(), api.GiftRequest{HouseName: "Hill Farm", BoxName: "Hill Farm", RecipientLogin: "clara", AutoApprove: true})
+	g, err := api.CreateGift.Call(t.Context(), from.Client, api.GiftRequest{HouseName: "Hill Farm", BoxName: "Hill Farm", RecipientLogin: "clara", AutoApprove: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,8 +70,8 @@ func (b *testBox) publishProbeSites() {
 			t.Fatal(err)
 		}
 	}
-	must(nil, b.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
-	must(b.AddAccount(t.Context(), api.AddAccountRequest{Login: "eve", FullName: "Eve Fox", Password: benPassword}))
+	must(nil, api.CreateCircle.Run(t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Riverside", HouseName: "Mill Lane", BoxName: "Mill Lane", KeeperCredentials: api.KeeperCredentials{Login: "anna", FullName: "Anna Brown", Password: annaPassword}}))
+	must(api.AddAccount.Call(t.Context(), b.Client, api.AddAccountRequest{Login: "eve", FullName: "Eve Fox", Password: benPassword}))
 	for _, name := range []string{"nosy", "choir"} {
 		must(b.PublishFolder(t.Context(), name, "eve", "", sandboxprobe.Files()))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/media/phototest"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -59,7 +60,10 @@ func TestShareLink_OpensByLocalHostName(t *testing.T) {
 		return width > 0
 	}
 	bob.waitUntil("the photo is at the other house", isPhotoShown)
-	bob.waitUntil("both houses have everything", func() bool { r, err := first.Status(t.Context()); return err == nil && r.IsFullyReplicated() })
+	bob.waitUntil("both houses have everything", func() bool {
+		r, err := api.GetStatus.Get(t.Context(), first.Client)
+		return err == nil && r.IsFullyReplicated()
+	})
 	first.Kill()
 	bob.waitUntil("the photo is there after the fire", isPhotoShown)
 }

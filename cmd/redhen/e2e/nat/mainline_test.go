@@ -73,7 +73,7 @@ type pair struct {
 func (p pair) createCircle(t *testing.T) {
 	t.Helper()
 	p.inviter.boot(t, mainlineSettings(p.dht))
-	must(t, p.inviter.CreateCircle(t.Context(), api.CreateCircleRequest{
+	must(t, api.CreateCircle.Run(t.Context(), p.inviter.Client, api.CreateCircleRequest{
 		CircleName: "Hens", HouseName: "Inviter", BoxName: "inviter", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password},
 	}))
 }
@@ -82,7 +82,7 @@ func (p pair) createCircle(t *testing.T) {
 func (p pair) awaitLink(t *testing.T, begun time.Time) time.Duration {
 	t.Helper()
 	for ; ; time.Sleep(time.Second) {
-		r, err := p.inviter.Status(t.Context())
+		r, err := api.GetStatus.Get(t.Context(), p.inviter.Client)
 		if isReachedVia("Joiner", status.ConnDirect)(r) {
 			return time.Since(begun)
 		}
@@ -100,9 +100,9 @@ func (p pair) joinByTicket(t *testing.T) time.Duration {
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), linkTimeout)
 	defer cancel()
-	ticket, err := p.inviter.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := api.InviteBox.Call(ctx, p.inviter.Client, api.InviteBoxRequest{AutoApprove: true})
 	must(t, err)
-	must(t, p.joiner.JoinCircle(ctx, api.JoinRequest{
+	must(t, api.JoinCircle.Run(ctx, p.joiner.Client, api.JoinRequest{
 		TicketText: ticket.Text, HouseName: "Joiner", BoxName: "joiner", KeeperCredentials: api.KeeperCredentials{Login: "ben", Password: password},
 	}, func(api.JoinProgress) {}))
 	return p.awaitLink(t, begun)
@@ -116,13 +116,13 @@ func (p pair) joinAsGift(t *testing.T, dead []netip.AddrPort) time.Duration {
 	p.createCircle(t)
 	// The page and the command make this check first. It collects the nodes that the gift inherits.
 	for begun, isFound := time.Now(), false; !isFound; time.Sleep(time.Second) {
-		check, err := p.inviter.CheckGift(t.Context(), 50)
+		check, err := api.CheckGift.Call(t.Context(), p.inviter.Client, api.CheckGiftRequest{KeeperShare: "50"})
 		must(t, err)
 		if isFound = check.CanBeFound; !isFound && time.Since(begun) > waitTimeout {
 			t.Fatal("no directory answers the giver")
 		}
 	}
-	gift, err := p.inviter.CreateGift(t.Context(), api.GiftRequest{HouseName: "Joiner", BoxName: "joiner", RecipientLogin: "ben", AutoApprove: true})
+	gift, err := api.CreateGift.Call(t.Context(), p.inviter.Client, api.GiftRequest{HouseName: "Joiner", BoxName: "joiner", RecipientLogin: "ben", AutoApprove: true})
 	must(t, err)
 	time.Sleep(20 * time.Second) // the giver publishes the address that is about to become stale
 	p.inviter.Stop()

@@ -130,20 +130,20 @@ func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 	keeper := func(i int) api.KeeperCredentials {
 		return api.KeeperCredentials{Login: fmt.Sprint("keeper", i), Password: password}
 	}
-	err := boxes[0].CreateCircle(ctx, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: keeper(0)})
+	err := api.CreateCircle.Run(ctx, boxes[0].Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: keeper(0)})
 	for i := 1; err == nil && i < len(boxes); i++ {
 		var ticket api.Ticket
-		if ticket, err = boxes[0].InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true}); err == nil {
+		if ticket, err = api.InviteBox.Call(ctx, boxes[0].Client, api.InviteBoxRequest{AutoApprove: true}); err == nil {
 			join := api.JoinRequest{TicketText: ticket.Text, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: keeper(i)}
-			err = boxes[i].JoinCircle(ctx, join, func(api.JoinProgress) {})
+			err = api.JoinCircle.Run(ctx, boxes[i].Client, join, func(api.JoinProgress) {})
 		}
 	}
 	if err == nil {
-		_, err = boxes[0].AddAccount(ctx, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: password})
+		_, err = api.AddAccount.Call(ctx, boxes[0].Client, api.AddAccountRequest{Login: "mia", FullName: "Mia", Password: password})
 	}
 	var d api.AppPassword
 	if err == nil {
-		d, err = boxes[0].AddAppPassword(ctx, "mia", "rclone")
+		d, err = api.AddAppPassword.Call(ctx, boxes[0].Client, api.AddAppPasswordRequest{Login: "mia", Label: "rclone"})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func createCircle(t *testing.T, boxes ...*boxproc.Box) (appPassword string) {
 func waitForStatus(t *testing.T, b *boxproc.Box, what string, cond func(status.Report) bool) time.Duration {
 	t.Helper()
 	return testkit.Eventually(t, waitTimeout, pollInterval, func() error {
-		r, err := b.Status(t.Context())
+		r, err := api.GetStatus.Get(t.Context(), b.Client)
 		if err != nil || !cond(r) {
 			return fmt.Errorf("%s: %v\n%s", what, err, boxproc.FormatStatus(r))
 		}

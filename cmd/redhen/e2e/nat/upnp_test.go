@@ -82,17 +82,17 @@ func TestUPnP_MapsWebPortsOnlyWithPublicName(t *testing.T) {
 	}
 	defer b.Stop()
 	awaitPorts("unclaimed", "4717")
-	if err := b.CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "House", BoxName: "box", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
+	if err := api.CreateCircle.Run(t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House", BoxName: "box", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(15 * time.Second) // longer than the box takes to change its mappings
 	awaitPorts("without a name", "4717")
 	name := domain.Settings{Domain: "hens.example.org", DNSProvider: domain.ProviderManual, ACMEDirectoryURL: "https://127.0.0.1:1/dir", Resolvers: []string{"127.0.0.1:1"}}
-	if err := b.SetDomain(t.Context(), name); err != nil {
+	if err := api.SetDomain.Run(t.Context(), b.Client, name); err != nil {
 		t.Fatal(err)
 	}
 	awaitPorts("with a name but no certificate", "443", "4717")
-	if err := b.RemoveDomain(t.Context()); err != nil {
+	if err := api.RemoveDomain.Run(t.Context(), b.Client, api.None{}); err != nil {
 		t.Fatal(err)
 	}
 	awaitPorts("after the name was removed", "4717")

@@ -59,7 +59,7 @@ func TestOIDC_RealProgramsLogIn(t *testing.T) {
 	v.boxes["oak"].Kill()
 	for _, keeper := range []string{"gina", "mill"} {
 		v.waitFor(keeper+" reports the theft", func() (bool, any) { // a new leader may have to be elected first
-			_, err := v.boxes["gate"].DeclareLost(t.Context(), api.DeclareLostRequest{BoxNameOrID: "oakbox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Oak"})
+			_, err := api.DeclareLost.Call(t.Context(), v.boxes["gate"].Client, api.DeclareLostRequest{BoxNameOrID: "oakbox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Oak"})
 			return err == nil, err
 		})
 	}
@@ -145,9 +145,9 @@ type programEnv struct {
 
 func (te *testEnv) registerProgram(rp relyingParty) *programEnv {
 	p, gate := &programEnv{testEnv: te, relyingParty: rp}, te.boxes["gate"]
-	_, err := gate.CreateService(te.t.Context(), rp.name, "gina", api.ServiceSettings{Audience: "circle", RedirectURIs: []string{p.redirectURI()}})
+	_, err := api.CreateService.Call(te.t.Context(), gate.Client, api.CreateServiceRequest{Service: rp.name, As: "gina", ServiceSettings: api.ServiceSettings{Audience: "circle", RedirectURIs: []string{p.redirectURI()}}})
 	p.must(err)
-	p.client, err = gate.ResetClientSecret(te.t.Context(), rp.name, "gina")
+	p.client, err = api.ResetClientSecret.Call(te.t.Context(), gate.Client, api.ServiceRequest{Service: rp.name, As: "gina"})
 	p.must(err)
 	p.workDir, err = os.MkdirTemp("/tmp", "redhen-oidc-") // Apache's unprivileged workers cannot enter t.TempDir
 	p.must(err)

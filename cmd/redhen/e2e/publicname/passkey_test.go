@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/cdproto/webauthn"
 	"github.com/chromedp/chromedp"
 
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/e2e/chromium"
 	"redhen/cmd/redhen/e2e/webdriver"
 )
@@ -67,7 +68,7 @@ func (b *passkeyBrowser) pageText() string {
 // box.
 func (te *testEnv) checkPasskeyLoginFailover() (served houseConfig) {
 	te.t.Helper()
-	if err := te.boxes["gate"].SetServeVisitors(te.t.Context(), false); err != nil {
+	if err := api.SetServeVisitors.Run(te.t.Context(), te.boxes["gate"].Client, api.ToggleRequest{On: false}); err != nil {
 		te.t.Fatal(err)
 	}
 	b := te.newPasskeyBrowser()

@@ -23,7 +23,7 @@ func newServiceTestEnv(t *testing.T) *testEnv {
 	v.createCircle()
 	v.setPublicName()
 	v.waitFor("format level 3", func() (bool, any) {
-		box, err := v.boxes["gate"].BoxInfo(t.Context())
+		box, err := api.GetBox.Get(t.Context(), v.boxes["gate"].Client)
 		return box.CircleFormatLevel >= 3, err
 	})
 	return v
@@ -48,20 +48,20 @@ func TestService_IsServedAtItsPublicName(t *testing.T) {
 	waitForResponse("a request to log in", origin, func(resp *http.Response, _ string) bool {
 		return strings.HasPrefix(resp.Header.Get("Location"), webUIOrigin)
 	})
-	_, err := v.boxes["gate"].UpdateService(t.Context(), p.name, "gina", api.UpdateServiceRequest{ServiceSettings: api.ServiceSettings{Audience: "public"}})
+	_, err := api.UpdateService.Call(t.Context(), v.boxes["gate"].Client, api.UpdateServiceRequest{Service: p.name, As: "gina", ServiceSettings: api.ServiceSettings{Audience: "public"}})
 	p.must(err)
 	isProgramPage := func(_ *http.Response, body string) bool { return body == origin+" "+webUIOrigin+"\n" }
 	waitForResponse("the program's page", origin, isProgramPage)
 
 	const domain = "notes.eggs.test"
 	p.must(AddDNSRecord(domain + ". 60 CNAME " + CircleDomain + "."))
-	_, err = v.boxes["gate"].UpdateService(t.Context(), p.name, "gina", api.UpdateServiceRequest{AddDomain: domain})
+	_, err = api.UpdateService.Call(t.Context(), v.boxes["gate"].Client, api.UpdateServiceRequest{Service: p.name, As: "gina", AddDomain: domain})
 	p.must(err)
 	waitForResponse("the page at the custom domain", "https://"+domain, isProgramPage)
 
 	waitForRunner := func(isListening bool) {
 		v.waitFor(fmt.Sprint("a runner with listening = ", isListening), func() (bool, any) {
-			list, err := v.boxes["gate"].Services(t.Context(), "")
+			list, err := api.ListServices.Call(t.Context(), v.boxes["gate"].Client, api.UserRequest{})
 			return err == nil && list[0].Runners[0].State == "running" && list[0].IsDown() != isListening, fmt.Sprint(list, err)
 		})
 	}
@@ -76,7 +76,7 @@ func configureRunnerAtOak(p *programEnv) []string {
 	oak := p.boxes["oak"]
 	var tokenFile string
 	p.waitFor("a runner token", func() (bool, any) { // Oak may not have the new service yet
-		created, err := oak.AddRunnerToken(p.t.Context(), p.name, "gina", api.RunnerTokenRequest{})
+		created, err := api.AddRunnerToken.Call(p.t.Context(), oak.Client, api.RunnerTokenRequest{Service: p.name, As: "gina"})
 		tokenFile = p.writeFile("token", "%s", created.Token)
 		return err == nil, err
 	})

@@ -70,7 +70,7 @@ func (te *testEnv) publishSite(name, owner, audience string, files fs.FS) {
 	te.waitFor(name+" is published", func() (bool, any) {
 		_, err := at.PublishFolder(te.t.Context(), name, owner, "", files)
 		if err == nil {
-			_, err = at.SetSiteAudience(te.t.Context(), name, owner, audience)
+			_, err = api.SetSiteAudience.Call(te.t.Context(), at.Client, api.SetAudienceRequest{Site: name, As: owner, Audience: audience})
 		}
 		return err == nil, err
 	})
@@ -211,7 +211,7 @@ func (te *testEnv) checkRevocationAfterTheft(oldCert *x509.Certificate) {
 	te.t.Helper()
 	for i, keeper := range []string{"mill", "oak"} { // two of the four houses must report the theft
 		time.Sleep(2 * time.Second) // let the second box learn of the first report
-		agreed, err := te.boxes[keeper].DeclareLost(te.t.Context(), api.DeclareLostRequest{BoxNameOrID: "gatebox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Gate"})
+		agreed, err := api.DeclareLost.Call(te.t.Context(), te.boxes[keeper].Client, api.DeclareLostRequest{BoxNameOrID: "gatebox", IsStolen: true, KeeperLogin: keeper, Password: password, TypedHouseName: "Gate"})
 		if err != nil || agreed.SignaturesNeeded != 1-i {
 			te.t.Fatalf("%s says that it was stolen: %+v, %v", keeper, agreed, err)
 		}

@@ -101,7 +101,7 @@ func (te *testEnv) createCircleWithSlowHouse() {
 		te.startBox(h, filepath.Join(te.dir, h.name))
 	}
 	mill := te.boxes["mill"]
-	if err := mill.CreateCircle(te.t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill", BoxName: "millbox", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
+	if err := api.CreateCircle.Run(te.t.Context(), mill.Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "Mill", BoxName: "millbox", KeeperCredentials: api.KeeperCredentials{Login: "mia", Password: password}}); err != nil {
 		te.t.Fatal(err)
 	}
 	te.joinCircle("oak", "oak", "mill")

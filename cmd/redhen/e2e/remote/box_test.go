@@ -81,7 +81,7 @@ func (n *internet) createCircle(first *box, others ...*box) {
 	n.Helper()
 	ctx, cancel := context.WithTimeout(n.Context(), waitTimeout)
 	defer cancel()
-	n.must(first.CreateCircle(ctx, api.CreateCircleRequest{CircleName: circleName, HouseName: first.houseName(), BoxName: first.Namespace, KeeperCredentials: first.keeper()}))
+	n.must(api.CreateCircle.Run(ctx, first.Client, api.CreateCircleRequest{CircleName: circleName, HouseName: first.houseName(), BoxName: first.Namespace, KeeperCredentials: first.keeper()}))
 	for _, b := range others {
 		first.home.openPairingRoute()
 		b.home.openPairingRoute()
@@ -93,13 +93,13 @@ func (b *box) join(inviter *box) {
 	b.n.Helper()
 	ctx, cancel := context.WithTimeout(b.n.Context(), waitTimeout)
 	defer cancel()
-	ticket, err := inviter.InviteBox(ctx, api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := api.InviteBox.Call(ctx, inviter.Client, api.InviteBoxRequest{AutoApprove: true})
 	b.n.must(err)
 	request := api.JoinRequest{TicketText: ticket.Text, HouseName: b.houseName(), BoxName: b.Namespace, KeeperCredentials: b.keeper()}
 	if b.home == inviter.home {
 		request.HouseName, request.JoinsExistingHouse = inviter.houseName(), true
 	}
-	b.n.must(b.JoinCircle(ctx, request, func(api.JoinProgress) {}))
+	b.n.must(api.JoinCircle.Run(ctx, b.Client, request, func(api.JoinProgress) {}))
 }
 
 // closePairingRoutes leaves the boxes only the connections that their routers and relays allow, and
@@ -118,7 +118,7 @@ func (n *internet) waitForReplication(boxes ...*box) {
 	n.Helper()
 	for _, b := range boxes {
 		n.waitFor("full replication at "+b.Namespace, func() error {
-			report, err := b.Status(n.Context())
+			report, err := api.GetStatus.Get(n.Context(), b.Client)
 			if err == nil && !report.IsFullyReplicated() {
 				err = errors.New(boxproc.FormatStatus(report))
 			}
@@ -146,7 +146,7 @@ func (b *box) setOwnName(name string) {
 func (b *box) waitForName(what string, holds func(api.DomainStatus) bool) (s api.DomainStatus) {
 	b.n.Helper()
 	b.n.waitFor(what+" at "+b.Namespace, func() (err error) {
-		if s, err = b.DomainStatus(b.n.Context()); err == nil && !holds(s) {
+		if s, err = api.GetDomain.Get(b.n.Context(), b.Client); err == nil && !holds(s) {
 			err = fmt.Errorf("the status is %+v", s)
 		}
 		return err

@@ -82,7 +82,7 @@ func TestCertificateWatch_ReportsOnlyUnknownKeys(t *testing.T) {
 }
 
 func (b *box) statusText() string {
-	report, err := b.Status(b.n.Context())
+	report, err := api.GetStatus.Get(b.n.Context(), b.Client)
 	b.n.must(err)
 	return boxproc.FormatStatus(report)
 }

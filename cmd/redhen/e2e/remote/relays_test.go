@@ -97,7 +97,7 @@ func TestRelayRestart_KeepsNamesAndRefusals(t *testing.T) {
 func (n *internet) declareStolen(stolen *box, others ...*box) {
 	for _, b := range others {
 		n.waitFor("the signature of "+b.keeper().Login, func() error {
-			_, err := b.DeclareLost(n.Context(), api.DeclareLostRequest{
+			_, err := api.DeclareLost.Call(n.Context(), b.Client, api.DeclareLostRequest{
 				BoxNameOrID: stolen.Namespace, IsStolen: true, KeeperLogin: b.keeper().Login, Password: password, TypedHouseName: stolen.houseName(),
 			})
 			return err

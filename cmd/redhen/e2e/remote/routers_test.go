@@ -78,7 +78,7 @@ func TestRouter_MapsNoWebPortWithoutName(t *testing.T) {
 		n.addVisitor("dora").waitForLoginPage(ownURL)
 		mill.waitForURL(ownURL)
 
-		n.must(mill.RemoveDomain(n.Context()))
+		n.must(api.RemoveDomain.Run(n.Context(), mill.Client, api.None{}))
 		mill.home.waitForOpenPorts("4717")
 	})
 }

@@ -22,12 +22,12 @@ import (
 // renameHouse renames the house of box i and waits until all boxes report the new name.
 func (c *testCircle) renameHouse(i int, house string) {
 	c.t.Helper()
-	if err := c.boxes[i].Rename(c.t.Context(), api.RenameRequest{HouseName: house}); err != nil {
+	if err := api.Rename.Run(c.t.Context(), c.boxes[i].Client, api.RenameRequest{HouseName: house}); err != nil {
 		c.t.Fatal(err)
 	}
 	for _, b := range c.boxes {
 		c.waitUntil(b.StateDir+" tells of "+house, func() bool {
-			r, err := b.Status(c.t.Context())
+			r, err := api.GetStatus.Get(c.t.Context(), b.Client)
 			return err == nil && slices.ContainsFunc(r.Houses, func(h status.House) bool { return h.Name == house })
 		})
 	}
@@ -38,7 +38,7 @@ func (c *testCircle) renameHouse(i int, house string) {
 func (c *testCircle) inviteUser(inviter, acceptor int, fullName, login string) string {
 	c.t.Helper()
 	all := c.boxes
-	i, err := all[inviter].InviteAccount(c.t.Context(), api.InviteUserRequest{Login: login, FullName: fullName})
+	i, err := api.InviteUser.Call(c.t.Context(), all[inviter].Client, api.InviteUserRequest{Login: login, FullName: fullName})
 	if err != nil {
 		c.t.Fatal(err)
 	}

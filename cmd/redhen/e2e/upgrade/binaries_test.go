@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/update/selfupdate/updatetest"
 	"redhen/provision/testtier/testkit"
@@ -138,7 +139,7 @@ func (c *testCircle) installUpdate(i int, file []byte) {
 func (c *testCircle) waitForRelease(b *boxproc.Box, number uint64) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint(b.StateDir, " runs release ", number), func() bool {
-		u, err := b.UpdateStatus(c.t.Context())
+		u, err := api.GetUpdateStatus.Get(c.t.Context(), b.Client)
 		return err == nil && !u.IsReleaseOnTrial && u.ReleaseNumber == number
 	})
 }

@@ -44,7 +44,7 @@ func createCircle(t *testing.T, program string, houses int) *testCircle {
 	c := &testCircle{t: t, dir: t.TempDir()}
 	t.Cleanup(c.stopAndCheckLogs)
 	c.startNewBox(program)
-	must(t, c.boxes[0].CreateCircle(t.Context(), api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: api.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
+	must(t, api.CreateCircle.Run(t.Context(), c.boxes[0].Client, api.CreateCircleRequest{CircleName: "Hens", HouseName: "House 0", BoxName: "box0", KeeperCredentials: api.KeeperCredentials{Login: keeperLogin(0), Password: password}}))
 	for range houses - 1 {
 		must(t, c.joinBox(c.startNewBox(program), c.createInvite(0).Text))
 	}
@@ -82,7 +82,7 @@ func (c *testCircle) startNewBox(program string) int {
 
 func (c *testCircle) createInvite(at int) api.Ticket {
 	c.t.Helper()
-	ticket, err := c.boxes[at].InviteBox(c.t.Context(), api.InviteBoxRequest{AutoApprove: true})
+	ticket, err := api.InviteBox.Call(c.t.Context(), c.boxes[at].Client, api.InviteBoxRequest{AutoApprove: true})
 	must(c.t, err)
 	return ticket
 }
@@ -91,7 +91,7 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
 	defer cancel()
 	who := api.KeeperCredentials{Login: keeperLogin(i), Password: password}
-	return c.boxes[i].JoinCircle(ctx, api.JoinRequest{TicketText: ticket, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: who}, func(api.JoinProgress) {})
+	return api.JoinCircle.Run(ctx, c.boxes[i].Client, api.JoinRequest{TicketText: ticket, HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), KeeperCredentials: who}, func(api.JoinProgress) {})
 }
 
 // startGiftBox has box 0 prepare the SD card settings for a gift box, which joins the circle by
@@ -99,7 +99,7 @@ func (c *testCircle) joinBox(i int, ticket string) error {
 func (c *testCircle) startGiftBox(program string, flags ...string) int {
 	c.t.Helper()
 	i, bootDir := c.startNewBox(program), c.t.TempDir()
-	g, err := c.boxes[0].CreateGift(c.t.Context(), api.GiftRequest{HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
+	g, err := api.CreateGift.Call(c.t.Context(), c.boxes[0].Client, api.GiftRequest{HouseName: fmt.Sprint("House ", i), BoxName: fmt.Sprint("box", i), RecipientLogin: keeperLogin(i), AutoApprove: true})
 	must(c.t, err)
 	must(c.t, os.WriteFile(bootDir+"/redhen.toml", []byte(g.SettingsTOML), 0o600))
 	c.restartBox(i, program, append(flags, "--boot", bootDir)...)
@@ -122,7 +122,7 @@ func (c *testCircle) restartBox(i int, program string, flags ...string) {
 func (c *testCircle) waitUntilSafe(houses int) {
 	c.t.Helper()
 	c.retryUntilOK(func() error {
-		r, err := c.boxes[0].Status(c.t.Context())
+		r, err := api.GetStatus.Get(c.t.Context(), c.boxes[0].Client)
 		if err == nil && (!r.IsFullyReplicated() || len(r.Houses) != houses) {
 			err = fmt.Errorf("not safe in %d houses: %+v", houses, r.Spaces)
 		}
@@ -136,7 +136,7 @@ func (c *testCircle) waitForLevel(level uint64, boxes ...*boxproc.Box) {
 	c.t.Helper()
 	for _, b := range boxes {
 		c.waitUntil(fmt.Sprint(b.StateDir, " knows of level ", level), func() bool {
-			about, err := b.BoxInfo(c.t.Context())
+			about, err := api.GetBox.Get(c.t.Context(), b.Client)
 			if about.CircleFormatLevel > level {
 				c.t.Fatalf("%s: level %d, want %d", b.StateDir, about.CircleFormatLevel, level)
 			}
@@ -153,7 +153,7 @@ func (c *testCircle) waitForRejoinRequest(i int, tooOld bool) (at *boxproc.Box) 
 	c.waitUntil(fmt.Sprint("box ", i, " asks to come home; too old: ", tooOld), func() bool {
 		return slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool {
 			at = b
-			list, _ := b.Invites(c.t.Context()) // empty if the box is not running
+			list, _ := api.ListInvites.Get(c.t.Context(), b.Client) // empty if the box is not running
 			return slices.ContainsFunc(list.PendingBoxes, func(w api.PendingBox) bool { return w.IsRejoining && w.NeedsUpdate == tooOld })
 		})
 	})
@@ -166,7 +166,7 @@ func (c *testCircle) takeOver() {
 	c.t.Helper()
 	c.boxes[1].Stop()
 	c.retryUntilOK(func() error {
-		return c.boxes[0].TakeOver(c.t.Context(), api.TakeoverRequest{LostHouses: []string{"House 1"}, KeeperLogin: keeperLogin(0), Password: password})
+		return api.TakeOver.Run(c.t.Context(), c.boxes[0].Client, api.TakeoverRequest{LostHouses: []string{"House 1"}, KeeperLogin: keeperLogin(0), Password: password})
 	})
 }
 

@@ -96,7 +96,7 @@ func (c *testCircle) wipeFreeSpace() error {
 func (c *testCircle) waitForUnwiped(want bool) {
 	c.t.Helper()
 	c.waitUntil(fmt.Sprint("unwiped is ", want), func() bool {
-		s, _ := c.boxes[0].LockStatus(c.t.Context())
+		s, _ := api.GetLockStatus.Get(c.t.Context(), c.boxes[0].Client)
 		return slices.ContainsFunc(s.Boxes, func(b api.BoxLockStatus) bool {
 			return b.Name == "box1" && b.State == "locked" && b.Unwiped == want && strings.Contains(b.Message, "lock wipe") == want
 		})
@@ -161,7 +161,7 @@ func (c *testCircle) checkCannotBeClaimed(cfg boxproc.Config) {
 	must(c.t, err)
 	defer b.Stop()
 	who := api.KeeperCredentials{Login: "fox", Password: password}
-	err = b.CreateCircle(c.t.Context(), api.CreateCircleRequest{CircleName: "Foxes", HouseName: "Den", BoxName: "den", KeeperCredentials: who})
+	err = api.CreateCircle.Run(c.t.Context(), b.Client, api.CreateCircleRequest{CircleName: "Foxes", HouseName: "Den", BoxName: "den", KeeperCredentials: who})
 	if _, statErr := os.Stat(filepath.Join(cfg.StateDir, statedir.KeyFile)); err == nil || statErr == nil {
 		c.t.Errorf("the old release treats the box as new: %v", err)
 	}

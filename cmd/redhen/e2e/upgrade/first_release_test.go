@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/layout"
@@ -29,7 +30,10 @@ func TestFirstRelease_SharesCircleWithCurrent(t *testing.T) {
 	c.addBox(0, old)
 	c.addBox(1, current)
 	c.waitUntil("all five houses know each other", func() bool {
-		return !slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool { r, err := b.Status(t.Context()); return err != nil || len(r.Houses) != 5 })
+		return !slices.ContainsFunc(c.boxes, func(b *boxproc.Box) bool {
+			r, err := api.GetStatus.Get(t.Context(), b.Client)
+			return err != nil || len(r.Houses) != 5
+		})
 	})
 	c.inviteUser(3, 4, "Clara Dean", "clara")
 	c.checkSyncClientSeesWrite(c.newDAVClient(0, 1), c.newDAVClient(1, 1))
@@ -82,7 +86,7 @@ func TestFirstRelease_LetsNewerBoxRejoin(t *testing.T) {
 	c.takeOver()
 	c.restartBox(1, buildCurrent(t, ""))
 	c.writeFiles(c.newDAVClient(1, 1), "Maße")
-	must(t, c.waitForRejoinRequest(1, false).ApproveBox(t.Context(), "box1"))
+	must(t, api.ApproveBox.Run(t.Context(), c.waitForRejoinRequest(1, false).Client, api.PendingBoxRequest{Box: "box1"}))
 	c.retryUntilOK(func() error { return c.newDAVClient(0, 1).checkFiles("", fileContents{"Maße": "Maße"}) })
 	c.waitForLevel(1, c.boxes...)
 }

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"testing"
 
+	"redhen/appliance/frontend/api"
 	"redhen/cmd/redhen/boxproc"
 	"redhen/images/update/selfupdate/updatetest"
 )
@@ -38,7 +39,7 @@ func TestInstalledBox_UpdatesAndRollsBack(t *testing.T) {
 	l.stop()
 	c.boxes[1].Kill()
 	c.waitUntil("the box ends with its starter, and can start again", func() bool {
-		if _, err := c.boxes[1].BoxInfo(t.Context()); err == nil {
+		if _, err := api.GetBox.Get(t.Context(), c.boxes[1].Client); err == nil {
 			return false
 		}
 		b, err := boxproc.Start(t.Context(), c.boxes[1].Config)

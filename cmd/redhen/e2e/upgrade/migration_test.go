@@ -70,7 +70,7 @@ func TestLevel_RisesWhenLastOldBoxRetires(t *testing.T) {
 	l.stopFuncs[2]()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	must(t, c.boxes[2].Retire(ctx, api.RetireRequest{TypedBoxName: "box2"}, func(api.RetireProgress) {}))
+	must(t, api.Retire.Run(ctx, c.boxes[2].Client, api.RetireRequest{TypedBoxName: "box2"}, func(api.RetireProgress) {}))
 	l.checkMigrated(c.boxes[:2]...)
 	l.stopAndVerify(c.boxes[:2]...)
 }
@@ -89,7 +89,7 @@ func TestLevel_RisesWhenLastOldBoxIsDeclaredLost(t *testing.T) {
 	l.stopFuncs[2]()
 	for i, more := 0, 1; more > 0; i++ {
 		c.retryUntilOK(func() error {
-			result, err := c.boxes[0].DeclareLost(t.Context(), api.DeclareLostRequest{BoxNameOrID: "box2", TypedHouseName: "House 2", KeeperLogin: keeperLogin(i), Password: password})
+			result, err := api.DeclareLost.Call(t.Context(), c.boxes[0].Client, api.DeclareLostRequest{BoxNameOrID: "box2", TypedHouseName: "House 2", KeeperLogin: keeperLogin(i), Password: password})
 			more = result.SignaturesNeeded
 			return err
 		})
@@ -182,7 +182,7 @@ func (w *workload) checkRejoinRefusedAsTooOld(i int) {
 	c.t.Helper()
 	c.restartBox(i, c.boxes[i].BinaryPath)
 	at := c.waitForRejoinRequest(i, true)
-	c.checkContains(fmt.Sprint(at.ApproveBox(c.t.Context(), fmt.Sprint("box", i))), "too old for this circle")
+	c.checkContains(fmt.Sprint(api.ApproveBox.Run(c.t.Context(), at.Client, api.PendingBoxRequest{Box: fmt.Sprint("box", i)})), "too old for this circle")
 	c.waitForOutput(at, "It needs an update to rejoin", "status")
 	c.waitForOutput(c.boxes[i], "Call whoever looks after", "status")
 	if !w.runRound(c.newDAVClient(i, i), "apart/", false) {
@@ -200,7 +200,7 @@ func (w *workload) upgradeAndRejoin(i int) {
 	c := w.circle
 	c.t.Helper()
 	c.restartBox(i, buildCurrent(c.t, ""))
-	must(c.t, c.waitForRejoinRequest(i, false).ApproveBox(c.t.Context(), fmt.Sprint("box", i)))
+	must(c.t, api.ApproveBox.Run(c.t.Context(), c.waitForRejoinRequest(i, false).Client, api.PendingBoxRequest{Box: fmt.Sprint("box", i)}))
 	c.waitUntilSafe(len(c.boxes))
 	w.stopAndVerify(c.boxes...)
 	w.checkReplicasIdentical(layout.FormatLevel, c.boxes...)

@@ -82,7 +82,7 @@ func (w *workload) checkReplicasIdentical(level uint64, boxes ...*boxproc.Box) {
 	c.retryUntilOK(func() error {
 		seen, marked, pairs := map[string]stateSummary{}, map[string]bool{}, 0
 		for _, b := range boxes {
-			if _, err := b.Scrub(c.t.Context(), func(api.ScrubProgress) {}); err != nil { // a scrub flushes the state files, which might otherwise stay outdated on disk for minutes
+			if _, err := api.Scrub.Call(c.t.Context(), b.Client, api.None{}, func(api.ScrubProgress) {}); err != nil { // a scrub flushes the state files, which might otherwise stay outdated on disk for minutes
 				return err
 			}
 			for shard, path := range stateFilePaths(b) {

@@ -1,0 +1,99 @@
+package api
+
+import (
+	"time"
+
+	"redhen/provision/ident"
+)
+
+var (
+	// ListAccounts lists the users of the circle.
+	ListAccounts = Op[None, []Account]{Route: "GET /v1/accounts", Access: Keeper, Modes: WhenReadOnly}
+	// AddAccount adds a user and creates a space for that user.
+	AddAccount = Op[AddAccountRequest, Account]{Route: "POST /v1/accounts", Access: AtMachine, NeedsCircle: true, Page: "/invite/person"}
+	// InviteUser creates an invitation with which a user creates an account.
+	InviteUser = Op[InviteUserRequest, UserInvitation]{Route: "POST /v1/invites/account", Access: Keeper, NeedsCircle: true}
+	// RemoveAccount removes a user. The user's space is retained.
+	RemoveAccount = Op[RemoveAccountRequest, None]{Route: "DELETE /v1/accounts/{login}", Access: Keeper, NeedsPassword: true}
+	// SetPassword sets a user's password.
+	SetPassword = Op[SetPasswordRequest, None]{Route: "PUT /v1/accounts/{login}/password", Access: User}
+	// ListAppPasswords lists the app passwords of a user.
+	ListAppPasswords = Op[AccountRequest, []AppPassword]{Route: "GET /v1/accounts/{login}/devices", Access: User}
+	// AddAppPassword generates a random app password for a user.
+	AddAppPassword = Op[AddAppPasswordRequest, AppPassword]{Route: "POST /v1/accounts/{login}/devices", Access: User}
+	// RemoveAppPassword revokes an app password.
+	RemoveAppPassword = Op[RemoveAppPasswordRequest, None]{Route: "DELETE /v1/accounts/{login}/devices/{id}", Access: User}
+)
+
+// Account describes a user of the circle.
+type Account struct {
+	Login            string          `json:"login"`
+	ID               ident.AccountID `json:"id"`
+	FullName         string          `json:"fullName,omitempty"`
+	SpaceName        string          `json:"space,omitempty"`
+	KeptBoxNames     []string        `json:"boxes,omitempty"` // names of the boxes that the user keeps
+	AppPasswordCount int             `json:"devices"`
+	CreatedAt        time.Time       `json:"created"`
+}
+
+// AddAccountRequest is a request to add a user.
+type AddAccountRequest struct {
+	Login    string `json:"login"`
+	FullName string `json:"fullName,omitempty"`
+	Password string `json:"password"`
+}
+
+// InviteUserRequest is a request to invite a user who has no box.
+type InviteUserRequest struct {
+	Login    string `json:"login,omitempty"` // suggested login name
+	FullName string `json:"fullName,omitempty"`
+}
+
+// UserInvitation allows one user to create an account.
+type UserInvitation struct {
+	Code    string    `json:"code"`
+	Expires time.Time `json:"expires"`
+}
+
+// SetPasswordRequest is a request to set a user's password. A keeper's signing key is encrypted
+// with the password, so a keeper must provide the old password to retain that key. Without the old
+// password, the reset is authorized by local access to this box.
+type SetPasswordRequest struct {
+	Login       string `json:"-" path:"login" self:"true"`
+	OldPassword string `json:"old,omitempty"`
+	Password    string `json:"password"`
+}
+
+// AppPassword is a separate password for one client or machine.
+type AppPassword struct {
+	ID        string    `json:"id"`
+	Label     string    `json:"label"`
+	CreatedAt time.Time `json:"created"`
+	Password  string    `json:"password,omitempty"` // returned only once, on creation
+}
+
+// AccountRequest names the user who acts.
+type AccountRequest struct {
+	Login string `json:"-" path:"login" self:"true"`
+}
+
+// RemoveAccountRequest names the user to remove.
+type RemoveAccountRequest struct {
+	Login string `json:"-" path:"login"`
+}
+
+// AddAppPasswordRequest asks for a new app password.
+type AddAppPasswordRequest struct {
+	Login string `json:"-" path:"login" self:"true"`
+	Label string `json:"label"`
+	// ID, CreatedAt and Password are ignored. Earlier clients send them.
+	ID        string    `json:"id,omitempty"`
+	CreatedAt time.Time `json:"created,omitzero"`
+	Password  string    `json:"password,omitempty"`
+}
+
+// RemoveAppPasswordRequest names an app password.
+type RemoveAppPasswordRequest struct {
+	Login string `json:"-" path:"login" self:"true"`
+	ID    string `json:"-" path:"id"`
+}

@@ -1,0 +1,157 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+)
+
+var (
+	// ListSpaces lists the spaces that the caller may open.
+	ListSpaces = Op[None, []Space]{Route: "GET /v1/spaces", Access: User, Modes: WhenReadOnly}
+	// ListSpaceFiles lists a directory of a space or a bucket.
+	ListSpaceFiles = Op[SpaceFileRequest, []FileEntry]{Route: "GET /v1/spaces/{space}/tree", Access: User, Modes: WhenReadOnly}
+	// ReadSpaceFile returns the latest version of a file, or its sidecar. If the transfer fails
+	// midway, the body is shorter than its Content-Length, or lacks its last chunk.
+	ReadSpaceFile = RawOp[SpaceFileRequest]{Route: "GET /v1/spaces/{space}/file", Access: User, Modes: WhenReadOnly}
+	// ListAccountFiles lists a directory of the tree that holds all data of a user.
+	ListAccountFiles = Op[AccountFileRequest, []FileEntry]{Route: "GET /v1/accounts/{login}/tree", Access: User, Modes: WhenReadOnly}
+	// ReadAccountFile returns a file of the tree that holds all data of a user.
+	ReadAccountFile = RawOp[AccountFileRequest]{Route: "GET /v1/accounts/{login}/file", Access: User, Modes: WhenReadOnly}
+)
+
+// Space describes a space of the circle.
+type Space struct {
+	Name       string `json:"name"`
+	Title      string `json:"title,omitempty"`
+	OwnerLogin string `json:"owner"` // login name
+	CopyCount  int    `json:"copies"`
+	IsSite     bool   `json:"site,omitempty"`
+}
+
+// SpaceRequest names a space.
+type SpaceRequest struct {
+	Space string `json:"-" path:"space"`
+}
+
+// PathRequest names a file or a folder of a space.
+type PathRequest struct {
+	Space string `json:"-" path:"space"`
+	Path  string `json:"-" query:"path"`
+}
+
+// FileQuery selects a file or a directory of a tree.
+type FileQuery struct {
+	Path      string `json:"-" query:"path"`
+	After     string `json:"-" query:"after"`   // continue the listing of a bucket after this path
+	IsSidecar bool   `json:"-" query:"sidecar"` // read the file's metadata as XMP
+	FailsFast bool   `json:"-" query:"haste"`   // do not wait for boxes that are offline
+}
+
+// SpaceFileRequest selects a file or a directory of a space or a bucket.
+type SpaceFileRequest struct {
+	Space string `json:"-" path:"space"`
+	FileQuery
+}
+
+// AccountFileRequest selects a file or a directory among all data of a user.
+type AccountFileRequest struct {
+	Login string `json:"-" path:"login" self:"true"`
+	FileQuery
+}
+
+// FileEntry describes a file or directory in a space.
+type FileEntry struct {
+	Path      string    `json:"path"`
+	Name      string    `json:"name"`
+	IsDir     bool      `json:"dir,omitempty"`
+	Size      int64     `json:"size,omitempty"`
+	ModTime   time.Time `json:"modTime"`
+	VersionID string    `json:"version,omitempty"`
+	HasMore   bool      `json:"more,omitempty"` // the listing of a bucket continues after this entry
+	// HasSidecar is true if the file has metadata that an export saves as NAME.xmp.
+	HasSidecar bool `json:"sidecar,omitempty"`
+	// SaveAs is the name for this entry in an export, if the sidecar of another file needs its name.
+	SaveAs string `json:"saveAs,omitempty"`
+}
+
+// ListDir lists a directory of a space.
+func (c *Client) ListDir(ctx context.Context, space, path string) ([]FileEntry, error) {
+	return SpaceTree(c, space).List(ctx, path)
+}
+
+// DownloadFile writes the latest version of a file to w.
+func (c *Client) DownloadFile(ctx context.Context, space, path string, w io.Writer) error {
+	return SpaceTree(c, space).Download(ctx, path, false, w)
+}
+
+// TreeClient reads a tree of files. It does not wait for boxes that are offline.
+type TreeClient struct {
+	client       *Client
+	space, login string // one of them names the tree
+}
+
+// SpaceTree returns the client for the files of a space or the objects of a bucket.
+func SpaceTree(c *Client, space string) TreeClient {
+	return TreeClient{client: c, space: space}
+}
+
+// AccountTree returns the client for all data of a user.
+func AccountTree(c *Client, login string) TreeClient {
+	return TreeClient{client: c, login: login}
+}
+
+// request chooses between the operation for a space and the one for an account.
+func (t TreeClient) request(ofSpace, ofAccount Declaration, q FileQuery) (Declaration, any) {
+	if t.login != "" {
+		return ofAccount, AccountFileRequest{t.login, q}
+	}
+	return ofSpace, SpaceFileRequest{t.space, q}
+}
+
+// List lists a directory.
+func (t TreeClient) List(ctx context.Context, path string) ([]FileEntry, error) {
+	var list []FileEntry
+	for after := ""; ; after = list[len(list)-1].Path {
+		var page []FileEntry
+		op, in := t.request(Declaration(ListSpaceFiles), Declaration(ListAccountFiles), FileQuery{Path: path, After: after, FailsFast: true})
+		err := t.client.call(ctx, op, in, &page)
+		if list = append(list, page...); err != nil || len(page) == 0 || !page[len(page)-1].HasMore {
+			return list, err
+		}
+	}
+}
+
+// Download writes the latest version of a file, or else its sidecar, to w.
+func (t TreeClient) Download(ctx context.Context, path string, sidecar bool, w io.Writer) error {
+	op, in := t.request(Declaration(ReadSpaceFile), Declaration(ReadAccountFile), FileQuery{Path: path, IsSidecar: sidecar, FailsFast: true})
+	resp, err := t.client.open(ctx, op, in)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	from := &errorRecordingReader{r: resp.Body}
+	if _, err := io.Copy(w, from); from.err != nil {
+		return &Error{Code: CodeFileError, Message: "The download is incomplete because the house that stores the file went offline. Nothing is lost there. Try again."}
+	} else if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
+}
+
+// errorRecordingReader records read errors, so that the caller of io.Copy can tell them from write
+// errors.
+type errorRecordingReader struct {
+	r   io.Reader
+	err error
+}
+
+func (r *errorRecordingReader) Read(b []byte) (int, error) {
+	n, err := r.r.Read(b)
+	if err != nil && !errors.Is(err, io.EOF) {
+		r.err = err
+	}
+	return n, err
+}

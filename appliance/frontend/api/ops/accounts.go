@@ -1,0 +1,110 @@
+package ops
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/provision/ident"
+)
+
+// Accounts manages the users of the circle and their passwords.
+type Accounts struct {
+	Circle *circle.Circle
+	Spaces SpaceProvider
+}
+
+// Operations returns the operations of this family.
+func (s Accounts) Operations() []Operation {
+	return []Operation{
+		bind(api.ListAccounts, s.list),
+		bind(api.AddAccount, s.add),
+		bind(api.InviteUser, s.invite),
+		bindAction(api.RemoveAccount, s.remove),
+		bindAction(api.SetPassword, s.setPassword),
+		bind(api.ListAppPasswords, s.listAppPasswords),
+		bind(api.AddAppPassword, s.addAppPassword),
+		bindAction(api.RemoveAppPassword, s.removeAppPassword),
+	}
+}
+
+func (s Accounts) list(context.Context, api.Caller, api.None) ([]api.Account, error) {
+	all, err := s.Circle.Accounts()
+	if err != nil {
+		return nil, err
+	}
+	boxes := map[ident.AccountID][]string{}
+	for _, b := range s.Circle.Roster().ActiveBoxes() {
+		boxes[b.KeeperID] = append(boxes[b.KeeperID], b.Name)
+	}
+	spaces, err := s.Spaces.AllSpaces()
+	if err != nil {
+		return nil, err
+	}
+	list := []api.Account{}
+	for _, a := range all {
+		item := api.Account{
+			Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID],
+			AppPasswordCount: len(a.AppPasswords), CreatedAt: time.UnixMilli(a.CreatedAt),
+		}
+		for _, sp := range spaces {
+			if sp.ID == a.PersonalSpace {
+				item.SpaceName = sp.Name
+			}
+		}
+		list = append(list, item)
+	}
+	return list, nil
+}
+
+// loginNamesByID returns the login names of all accounts, by account ID.
+func loginNamesByID(c *circle.Circle) (map[ident.AccountID]string, error) {
+	all, err := c.Accounts()
+	names := map[ident.AccountID]string{}
+	for _, a := range all {
+		names[a.ID] = a.LoginName
+	}
+	return names, err
+}
+
+func (s Accounts) add(ctx context.Context, by api.Caller, in api.AddAccountRequest) (api.Account, error) {
+	a, err := s.Circle.AddAccount(ctx, by.Account, circle.UserDetails{LoginName: in.Login, FullName: in.FullName, Password: in.Password})
+	return api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, SpaceName: a.LoginName, CreatedAt: time.UnixMilli(a.CreatedAt)}, err
+}
+
+func (s Accounts) invite(ctx context.Context, by api.Caller, in api.InviteUserRequest) (api.UserInvitation, error) {
+	inv, err := s.Circle.InviteUser(ctx, by.Account, in.Login, in.FullName)
+	return api.UserInvitation{Code: inv.Code, Expires: inv.Expires}, err
+}
+
+func (s Accounts) remove(ctx context.Context, _ api.Caller, in api.RemoveAccountRequest) error {
+	return s.Circle.RemoveAccount(ctx, in.Login)
+}
+
+func (s Accounts) setPassword(ctx context.Context, by api.Caller, in api.SetPasswordRequest) error {
+	if in.OldPassword != "" || !by.IsAtMachine() { // a reset bypasses account.CanAuthorizeReset
+		return s.Circle.ChangePassword(ctx, in.Login, in.OldPassword, in.Password)
+	}
+	return s.Circle.ResetPassword(ctx, in.Login, in.Password)
+}
+
+func (s Accounts) listAppPasswords(_ context.Context, _ api.Caller, in api.AccountRequest) ([]api.AppPassword, error) {
+	a, err := s.Circle.Account(in.Login)
+	list := []api.AppPassword{}
+	for _, d := range a.AppPasswords {
+		list = append(list, api.AppPassword{ID: d.ID, Label: d.Name, CreatedAt: time.UnixMilli(d.CreatedAt)})
+	}
+	slices.SortFunc(list, func(a, b api.AppPassword) int { return a.CreatedAt.Compare(b.CreatedAt) })
+	return list, err
+}
+
+func (s Accounts) addAppPassword(ctx context.Context, _ api.Caller, in api.AddAppPasswordRequest) (api.AppPassword, error) {
+	id, password, err := s.Circle.AddAppPassword(ctx, in.Login, in.Label)
+	return api.AppPassword{ID: id, Label: in.Label, CreatedAt: time.Now(), Password: password}, err
+}
+
+func (s Accounts) removeAppPassword(ctx context.Context, _ api.Caller, in api.RemoveAppPasswordRequest) error {
+	return s.Circle.RemoveAppPassword(ctx, in.Login, in.ID)
+}

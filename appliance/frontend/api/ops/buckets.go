@@ -1,0 +1,207 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/frontend/api"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Buckets manages S3 buckets and their access keys.
+type Buckets struct {
+	Circle  *circle.Circle
+	Buckets bucket.Buckets
+}
+
+// Operations returns the operations of this family.
+func (s Buckets) Operations() []Operation {
+	return convertErrors(explainBucketError,
+		bind(api.ListBuckets, s.list),
+		bind(api.CreateBucket, s.create),
+		bindAction(api.DeleteBucket, s.remove),
+		bindAction(api.RestoreBucket, s.restore),
+		bindAction(api.PurgeBucketHistory, s.purgeHistory),
+		bindAction(api.SetBucketRole, s.setRole),
+		bindAction(api.ProtectBucket, s.protect),
+		bind(api.RollBackBucket, s.rollBack),
+		bind(api.ListAccessKeys, s.listKeys),
+		bind(api.CreateAccessKey, s.createKey),
+		bindAction(api.RevokeAccessKey, s.revokeKey),
+	)
+}
+
+func explainBucketError(err error) error {
+	if message := bucket.Explain(err); message != nil {
+		return message
+	}
+	return err
+}
+
+// user returns the user for whom a request acts. That is the one with the given login name,
+// or else fallback, or else the only user of the circle.
+func (s Buckets) user(login string, fallback ident.AccountID) (ident.AccountID, error) {
+	if login != "" {
+		acc, err := s.Circle.Account(login)
+		return acc.ID, err
+	}
+	if fallback != "" {
+		return fallback, nil
+	}
+	all, err := s.Circle.Accounts()
+	if err != nil || len(all) != 1 {
+		return "", cmp.Or[error](err, &api.Error{Code: api.CodeBadRequest, Message: "The circle has several accounts. Nothing was changed. Specify one with --as LOGIN."})
+	}
+	return all[0].ID, nil
+}
+
+func (s Buckets) list(_ context.Context, _ api.Caller, in api.UserRequest) ([]api.Bucket, error) {
+	logins, err := loginNamesByID(s.Circle)
+	if err != nil {
+		return nil, err
+	}
+	var user ident.AccountID
+	if in.As != "" {
+		if user, err = s.user(in.As, ""); err != nil {
+			return nil, err
+		}
+	}
+	all, err := s.Buckets.All()
+	list := []api.Bucket{}
+	for _, b := range all {
+		if user == "" || b.PermissionOf(user) != circlestate.PermissionNone {
+			list = append(list, toAPIBucket(b, logins))
+		}
+	}
+	return list, err
+}
+
+func toAPIBucket(b bucket.Bucket, logins map[ident.AccountID]string) api.Bucket {
+	out := api.Bucket{
+		Name: b.Name, OwnerLogin: logins[b.OwnerID], Members: map[string]string{}, CreatedAt: b.CreatedAt,
+		IsProtected: b.IsProtected, IsService: b.IsService, IsDeleted: !b.DeletedAt.IsZero(),
+	}
+	for _, m := range b.Members {
+		out.Members[logins[m.Account]] = bucket.RoleName(m.Permission)
+	}
+	return out
+}
+
+func (s Buckets) create(ctx context.Context, _ api.Caller, in api.CreateBucketRequest) (api.Bucket, error) {
+	user, err := s.user(in.As, "")
+	if err != nil {
+		return api.Bucket{}, err
+	}
+	created, err := s.Buckets.Create(ctx, user, in.Name, !in.IsUnprotected)
+	if err != nil {
+		return api.Bucket{}, err
+	}
+	logins, err := loginNamesByID(s.Circle)
+	return toAPIBucket(created, logins), err
+}
+
+// manage calls change with the user who acts and the name of the bucket, if that user manages it.
+func (s Buckets) manage(ctx context.Context, in api.BucketRequest, change func(context.Context, ident.AccountID, string) error) error {
+	found, err := s.Buckets.ByName(ctx, in.Bucket)
+	if err != nil {
+		return err
+	}
+	switch user, err := s.user(in.As, found.OwnerID); {
+	case err != nil:
+		return err
+	case found.IsService:
+		return &api.Error{Code: api.CodeBadRequest, Message: "This bucket belongs to a service. Nothing was changed. Manage it with redhen service."}
+	case found.PermissionOf(user) < circlestate.PermissionManage:
+		return bucket.ErrAccessDenied
+	default:
+		return change(ctx, user, found.Name)
+	}
+}
+
+func (s Buckets) remove(ctx context.Context, _ api.Caller, in api.BucketRequest) error {
+	return s.manage(ctx, in, s.Buckets.SoftDelete)
+}
+
+func (s Buckets) restore(ctx context.Context, _ api.Caller, in api.BucketRequest) error {
+	return s.manage(ctx, in, s.Buckets.Undelete)
+}
+
+func (s Buckets) purgeHistory(ctx context.Context, _ api.Caller, in api.BucketRequest) error {
+	return s.manage(ctx, in, s.Buckets.PurgeHistory)
+}
+
+func (s Buckets) setRole(ctx context.Context, _ api.Caller, in api.BucketMemberRequest) error {
+	return s.manage(ctx, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+		member, err := s.Circle.Account(in.Login)
+		if err != nil {
+			return err
+		}
+		return s.Buckets.SetRole(ctx, user, name, member.ID, in.Role)
+	})
+}
+
+func (s Buckets) protect(ctx context.Context, _ api.Caller, in api.ProtectBucketRequest) error {
+	return s.manage(ctx, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+		return s.Buckets.SetProtected(ctx, user, name, in.On)
+	})
+}
+
+func (s Buckets) rollBack(ctx context.Context, _ api.Caller, in api.RollbackRequest) (api.RollbackResult, error) {
+	var out api.RollbackResult
+	err := s.manage(ctx, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+		result, err := s.Buckets.Rollback(ctx, user, name, in.To)
+		out = api.RollbackResult(result)
+		return err
+	})
+	return out, err
+}
+
+func toAPIAccessKey(k bucket.Key) api.AccessKey {
+	return api.AccessKey{ID: k.ID, Bucket: k.BucketName, Label: k.Label, IsReadOnly: k.IsReadOnly, IsExposed: k.IsExposed, CreatedAt: k.CreatedAt}
+}
+
+func (s Buckets) listKeys(_ context.Context, _ api.Caller, in api.UserRequest) ([]api.AccessKey, error) {
+	user, err := s.user(in.As, "")
+	if err != nil {
+		return nil, err
+	}
+	keys, err := s.Buckets.Keys(user)
+	list := []api.AccessKey{}
+	for _, k := range keys {
+		list = append(list, toAPIAccessKey(k))
+	}
+	return list, err
+}
+
+func (s Buckets) createKey(ctx context.Context, _ api.Caller, in api.AccessKeyRequest) (api.AccessKey, error) {
+	var found bucket.Bucket
+	var err error
+	if in.Bucket != "" {
+		if found, err = s.Buckets.ByName(ctx, in.Bucket); err != nil {
+			return api.AccessKey{}, err
+		}
+	}
+	user, err := s.user(in.As, found.OwnerID)
+	if err != nil {
+		return api.AccessKey{}, err
+	}
+	key, err := s.Buckets.CreateKey(ctx, user, bucket.KeyOptions{Bucket: in.Bucket, Label: in.Label, IsReadOnly: in.IsReadOnly})
+	out := toAPIAccessKey(key)
+	out.Secret = key.Secret
+	return out, err
+}
+
+func (s Buckets) revokeKey(ctx context.Context, _ api.Caller, in api.RevokeAccessKeyRequest) error {
+	key, err := s.Buckets.LookupKey(ctx, in.ID)
+	if err != nil {
+		return err
+	}
+	user, err := s.user(in.As, key.Account)
+	if err != nil {
+		return err
+	}
+	return s.Buckets.RevokeKey(ctx, user, key.ID)
+}

@@ -1,0 +1,94 @@
+package ops
+
+import (
+	"context"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/api"
+	"redhen/provision/ident"
+)
+
+// Splits splits a circle in two.
+type Splits struct {
+	Circle  *circle.Circle
+	Manager *circlesplit.Manager
+}
+
+// Operations returns the operations of this family.
+func (s Splits) Operations() []Operation {
+	return []Operation{
+		bind(api.PreviewSplit, s.preview),
+		bind(api.SignSplit, s.sign),
+		bindAction(api.CopyBeforeSplit, s.copyData),
+		bindAction(api.WithdrawSplit, s.withdraw),
+		bind(api.RecreateCircle, s.recreate),
+	}
+}
+
+func (s Splits) preview(ctx context.Context, by api.Caller, in api.SplitRequest) (api.SplitPreview, error) {
+	w := by.Translator
+	keeper, err := s.Circle.Account(in.KeeperLogin)
+	if err != nil {
+		return api.SplitPreview{}, err
+	}
+	o, err := s.Manager.Preview(ctx, in.LeavingBoxes, keeper.ID)
+	if err != nil {
+		return api.SplitPreview{}, err
+	}
+	return api.SplitPreview{
+		LeavingBoxesText:       o.LeavingBoxes.Translate(w),
+		StayingBoxesText:       o.StayingBoxes.Translate(w),
+		OneSidedDataMessages:   o.DescribeOneSidedData(w),
+		HasOneSidedFiles:       o.HasOneSidedData(),
+		RequiredSignersMessage: o.DescribeSigners(w),
+	}, o.CheckCanSign(w)
+}
+
+func (s Splits) sign(ctx context.Context, _ api.Caller, in api.SplitRequest) (circlesplit.SignResult, error) {
+	keeper, err := s.Circle.Account(in.KeeperLogin)
+	if err != nil {
+		return circlesplit.SignResult{}, err
+	}
+	o, err := s.Manager.Preview(ctx, in.LeavingBoxes, keeper.ID)
+	if err != nil {
+		return circlesplit.SignResult{}, err
+	}
+	if o.HasOneSidedData() && !in.AllowOneSidedFiles {
+		return circlesplit.SignResult{}, &api.Error{Code: "lopsided", Message: "Some files would be on one side only. Nothing was changed. Copy them first with --copy, or split without them with --anyway."}
+	}
+	return s.Manager.Sign(ctx, in.LeavingBoxes, in.KeeperLogin, in.Password)
+}
+
+func (s Splits) recreate(ctx context.Context, _ api.Caller, in api.RecreateCircleRequest) (api.RecreateCircleResult, error) {
+	var with []ident.BoxID
+	if out := s.Manager.Exclusion(); out != nil && !in.ExcludeOtherBoxes {
+		for _, b := range out.CoDepartedBoxes {
+			with = append(with, b.ID)
+		}
+	}
+	existing, err := s.Manager.ContinueAsNewCircle(ctx, in.Name, with, in.KeeperLogin, in.Password)
+	switch {
+	case err != nil:
+		return api.RecreateCircleResult{}, err
+	case existing != nil:
+		return api.RecreateCircleResult{CircleName: existing.Name, JoinsExistingCircle: true}, nil
+	}
+	return api.RecreateCircleResult{CircleName: s.Circle.Roster().Name()}, nil
+}
+
+func (s Splits) copyData(ctx context.Context, _ api.Caller, in api.SplitRequest) error {
+	keeper, err := s.Circle.Account(in.KeeperLogin)
+	if err != nil {
+		return err
+	}
+	return s.Manager.CopyOneSidedData(ctx, in.LeavingBoxes, keeper.ID, nil)
+}
+
+func (s Splits) withdraw(ctx context.Context, _ api.Caller, in api.SplitRequest) error {
+	keeper, err := s.Circle.Account(in.KeeperLogin)
+	if err != nil {
+		return err
+	}
+	return s.Manager.Withdraw(ctx, in.LeavingBoxes, keeper.ID)
+}

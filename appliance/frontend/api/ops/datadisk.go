@@ -1,0 +1,72 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"redhen/appliance/frontend/api"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
+)
+
+// DataDisks moves the box's data to another disk.
+type DataDisks struct {
+	Manager DataDiskManager // nil if the box does not run from an SD card
+	Logger  *slog.Logger
+}
+
+// Operations returns the operations of this family.
+func (s DataDisks) Operations() []Operation {
+	return []Operation{
+		bind(api.ListDataDisks, s.list),
+		bind(api.GetDataDiskStatus, s.status),
+		bind(api.ChooseDataDisk, s.choose),
+	}
+}
+
+// DataDiskManager moves the data of a box to another disk. FormatAndAssign erases the chosen disk,
+// provided that the user has confirmed by typing its name, and begins the move.
+type DataDiskManager interface {
+	CandidateDisks() []datadisk.CandidateDisk
+	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)
+	Status() datadisk.Status
+}
+
+func (s DataDisks) list(context.Context, api.Caller, api.None) ([]api.DataDisk, error) {
+	list := []api.DataDisk{}
+	if s.Manager == nil {
+		return list, nil
+	}
+	for _, t := range s.Manager.CandidateDisks() {
+		list = append(list, toAPIDataDisk(t))
+	}
+	return list, nil
+}
+
+func (s DataDisks) status(context.Context, api.Caller, api.None) (api.DataDiskStatus, error) {
+	if s.Manager == nil {
+		return api.DataDiskStatus{}, nil
+	}
+	st := s.Manager.Status()
+	return api.DataDiskStatus{Activity: string(st.Activity), DiskName: st.DiskName, Percent: st.Percent, SecondsLeft: int64(st.Remaining.Seconds()), Error: st.Detail}, nil
+}
+
+func (s DataDisks) choose(ctx context.Context, _ api.Caller, in api.ChooseDataDiskRequest) (api.DataDisk, error) {
+	if s.Manager == nil {
+		return api.DataDisk{}, &api.Error{Code: api.CodeDataDisk, Message: "This box does not run from an SD card, so there is nothing to move. Nothing was changed. Run redhen with a state directory on the disk."}
+	}
+	t, err := s.Manager.FormatAndAssign(ctx, in.Device, in.TypedName)
+	if r, ok := errors.AsType[*flash.RefusedError](err); ok {
+		return api.DataDisk{}, &api.Error{Code: api.CodeDataDisk, Message: r.Message}
+	}
+	if err != nil {
+		s.Logger.Warn("data disk request failed", "device", in.Device, "err", err)
+		return api.DataDisk{}, &api.Error{Code: api.CodeDataDisk, Message: "The disk could not be prepared, and its previous contents may be lost. This box's data is still where it was. Try another disk."}
+	}
+	return toAPIDataDisk(t), nil
+}
+
+func toAPIDataDisk(t datadisk.CandidateDisk) api.DataDisk {
+	return api.DataDisk{Device: t.DevicePath, Name: t.Name, Description: t.Description, MayHoldBoxData: t.HasDataPartition, MayHoldFiles: t.IsInitialized}
+}

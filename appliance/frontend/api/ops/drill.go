@@ -1,0 +1,86 @@
+package ops
+
+import (
+	"context"
+	"encoding/base64"
+	"time"
+
+	"redhen/appliance/circle/drill"
+	"redhen/appliance/frontend/api"
+	"redhen/provision/wire"
+)
+
+// Drills runs fire drills.
+type Drills struct {
+	Runner DrillRunner
+}
+
+// Operations returns the operations of this family.
+func (s Drills) Operations() []Operation {
+	return []Operation{
+		bindStream(api.RunDrill, s.run),
+		bind(api.GetDrillReport, s.lastReport),
+		bindAction(api.SetDrillConsent, s.setConsent),
+	}
+}
+
+// DrillRunner runs drills, in which one house simulates an outage to test that the circle works
+// without it. [drill.Runner] implements it.
+type DrillRunner interface {
+	Run(ctx context.Context, house, keeper, password string, onProgress func(drill.Progress)) (drill.Report, error)
+	LastReport() (drill.Report, bool)
+	SetOutageConsent(ctx context.Context, consents bool) error
+}
+
+var _ DrillRunner = (*drill.Runner)(nil)
+
+func newDrillBoxResult(p drill.ProbeResult) api.DrillBoxResult {
+	return api.DrillBoxResult{
+		BoxName:         p.BoxName,
+		LoginOK:         p.LoginOK,
+		ReadOK:          p.ReadOK,
+		WriteOK:         p.WriteOK,
+		TestWriteCopies: p.HousesWithCopyCount,
+		DurationSeconds: float64(p.DurationMillis) / 1000,
+		FailureReason:   p.FailureMessage,
+	}
+}
+
+func newDrillReport(r drill.Report) *api.DrillReport {
+	out := &api.DrillReport{
+		HouseName: r.HouseName, KeeperName: r.KeeperName, StartedAt: time.UnixMilli(r.StartedAt), EndedAt: time.UnixMilli(r.EndedAt), HouseWasSilent: r.HouseWentOffline, HouseCameBack: r.CameBackOnline,
+		Passed: r.Passed(), BoxResults: []api.DrillBoxResult{}, Message: r.Summary(nil), SignedReport: base64.StdEncoding.EncodeToString(wire.MustMarshal(r)),
+	}
+	for _, p := range r.ProbeResults {
+		out.BoxResults = append(out.BoxResults, newDrillBoxResult(p))
+	}
+	return out
+}
+
+func (s Drills) lastReport(context.Context, api.Caller, api.None) (api.DrillReport, error) {
+	r, ok := s.Runner.LastReport()
+	if !ok {
+		return api.DrillReport{}, &api.Error{Code: "no-drill", Message: "This box has no fire drill report. Nothing was changed. Start a drill with redhen drill HOUSE."}
+	}
+	return *newDrillReport(r), nil
+}
+
+func (s Drills) setConsent(ctx context.Context, _ api.Caller, in api.DrillConsentRequest) error {
+	return s.Runner.SetOutageConsent(ctx, in.Consents)
+}
+
+func (s Drills) run(_ context.Context, _ api.Caller, in api.DrillRequest) (api.Job[api.DrillProgress], error) {
+	return func(ctx context.Context, send func(api.DrillProgress)) (api.DrillProgress, error) {
+		report, err := s.Runner.Run(ctx, in.HouseName, in.KeeperLogin, in.Password, func(step drill.Progress) {
+			line := api.DrillProgress{Stage: step.Stage}
+			if step.ProbeResult != nil {
+				line.BoxResult = new(newDrillBoxResult(*step.ProbeResult))
+			}
+			send(line)
+		})
+		if err != nil {
+			return api.DrillProgress{}, err
+		}
+		return api.DrillProgress{Report: newDrillReport(report)}, nil
+	}, nil
+}

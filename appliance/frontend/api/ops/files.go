@@ -1,0 +1,170 @@
+package ops
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"strconv"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/download"
+	"redhen/appliance/frontend/download/export"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Files lists spaces and exports their files.
+type Files struct {
+	Circle  *circle.Circle
+	Spaces  SpaceProvider
+	Buckets bucket.Buckets
+	Export  export.Source
+	Logger  *slog.Logger
+}
+
+// Operations returns the operations of this family.
+func (s Files) Operations() []Operation {
+	return []Operation{
+		bind(api.ListSpaces, s.listSpaces),
+		bind(api.ListSpaceFiles, s.listSpaceFiles),
+		bindRaw(api.ReadSpaceFile, s.readSpaceFile),
+		bind(api.ListAccountFiles, s.listAccountFiles),
+		bindRaw(api.ReadAccountFile, s.readAccountFile),
+	}
+}
+
+// SpaceProvider gives access to spaces. Its methods return [space.ErrNotFound] for an unknown name.
+type SpaceProvider interface {
+	// AllSpaces returns all spaces, sorted by name.
+	AllSpaces() ([]circlestate.Space, error)
+	// OwnerView returns the owner's view of a space.
+	OwnerView(name string) (*space.FS, error)
+	// Space returns an account's view of a space to which it has access.
+	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
+}
+
+// openSpace returns the caller's view of a space. At the machine, that is the owner's view.
+func openSpace(ctx context.Context, p SpaceProvider, by api.Caller, name string) (*space.FS, error) {
+	if by.IsAtMachine() {
+		return p.OwnerView(name)
+	}
+	return p.Space(ctx, by.Account, name)
+}
+
+func (s Files) listSpaces(_ context.Context, by api.Caller, _ api.None) ([]api.Space, error) {
+	all, err := s.Spaces.AllSpaces()
+	if err != nil {
+		return nil, err
+	}
+	owners, err := loginNamesByID(s.Circle)
+	list := []api.Space{}
+	for _, sp := range all {
+		if sp.Bucket == nil && (by.IsAtMachine() || sp.DeletedAt == 0 && sp.PermissionOf(by.Account) != circlestate.PermissionNone) {
+			list = append(list, api.Space{Name: sp.Name, Title: sp.Title, OwnerLogin: owners[sp.OwnerID], CopyCount: sp.WantedCopies(), IsSite: sp.Site != nil})
+		}
+	}
+	return list, err
+}
+
+// spaceTree returns the tree of a bucket or a space.
+func (s Files) spaceTree(ctx context.Context, by api.Caller, name string) (export.Tree, error) {
+	buckets, _ := s.Buckets.All() // reading the space as files reports the same error
+	for _, b := range buckets {
+		if b.Name == name && (by.IsAtMachine() || b.DeletedAt.IsZero() && b.PermissionOf(by.Account) != circlestate.PermissionNone) {
+			return s.Export.Bucket(b), nil
+		}
+	}
+	fs, err := openSpace(ctx, s.Spaces, by, name)
+	if err != nil {
+		return nil, err
+	}
+	return s.Export.Space(fs, name), nil
+}
+
+// accountTree returns the tree of all data of a user.
+func (s Files) accountTree(by api.Caller, login string) (export.Tree, error) {
+	user, err := s.Circle.AccountIncludingRemoved(login)
+	return s.Export.Everything(by.Translator, user.ID), err
+}
+
+func (s Files) listSpaceFiles(ctx context.Context, by api.Caller, in api.SpaceFileRequest) ([]api.FileEntry, error) {
+	tree, err := s.spaceTree(ctx, by, in.Space)
+	if err != nil {
+		return nil, err
+	}
+	return listFiles(ctx, tree, in.FileQuery)
+}
+
+func (s Files) readSpaceFile(ctx context.Context, by api.Caller, in api.SpaceFileRequest) (http.Handler, error) {
+	tree, err := s.spaceTree(ctx, by, in.Space)
+	if err != nil {
+		return nil, err
+	}
+	return s.readFile(ctx, tree, in.FileQuery)
+}
+
+func (s Files) listAccountFiles(ctx context.Context, by api.Caller, in api.AccountFileRequest) ([]api.FileEntry, error) {
+	tree, err := s.accountTree(by, in.Login)
+	if err != nil {
+		return nil, err
+	}
+	return listFiles(ctx, tree, in.FileQuery)
+}
+
+func (s Files) readAccountFile(ctx context.Context, by api.Caller, in api.AccountFileRequest) (http.Handler, error) {
+	tree, err := s.accountTree(by, in.Login)
+	if err != nil {
+		return nil, err
+	}
+	return s.readFile(ctx, tree, in.FileQuery)
+}
+
+func listFiles(ctx context.Context, tree export.Tree, q api.FileQuery) ([]api.FileEntry, error) {
+	entries, err := tree.List(contextForFileReads(ctx, q), cmp.Or(q.Path, "/"), q.After)
+	list := []api.FileEntry{}
+	for _, e := range entries {
+		list = append(list, api.FileEntry(e))
+	}
+	return list, err
+}
+
+// readFile opens a file, and returns the handler that sends and closes it.
+func (s Files) readFile(ctx context.Context, tree export.Tree, q api.FileQuery) (http.Handler, error) {
+	f, size, err := tree.Open(contextForFileReads(ctx, q), q.Path, q.IsSidecar)
+	if err != nil {
+		return nil, err
+	}
+	body := bufio.NewReader(f)
+	if _, err := body.Peek(1); err != nil && err != io.EOF { // fail early, while an error response is still possible
+		f.Close()
+		return nil, err
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		defer f.Close()
+		w.Header().Set("Content-Type", "application/octet-stream")
+		if size < 0 {
+			if _, err := io.Copy(w, body); err != nil {
+				panic(http.ErrAbortHandler)
+			}
+			return
+		}
+		w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+		if _, err := download.Copy(w, body, size); err != nil && ctx.Err() == nil {
+			s.Logger.Warn("API download interrupted", "err", err)
+		}
+	}), nil
+}
+
+func contextForFileReads(ctx context.Context, q api.FileQuery) context.Context {
+	if q.FailsFast {
+		return raftnode.WithFailFast(ctx)
+	}
+	return ctx
+}

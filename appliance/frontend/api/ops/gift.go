@@ -1,0 +1,123 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/giftcard"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+	"redhen/images/disk/flash"
+	"redhen/provision/bootconfig"
+)
+
+// Gifts prepares boxes for friends.
+type Gifts struct {
+	Circle       *circle.Circle
+	SDCardWriter SDCardWriter // nil if the box does not run from an SD card
+	// RequiredVersionHint says which version of redhen a new box needs, or returns "" if any will do.
+	RequiredVersionHint func(*i18n.Translator) string
+	Logger              *slog.Logger
+}
+
+// Operations returns the operations of this family.
+func (s Gifts) Operations() []Operation {
+	return []Operation{
+		bind(api.CreateGift, s.create),
+		bind(api.CheckGift, s.check),
+		bindAction(api.ExtendGift, s.extend),
+		bind(api.ListSDCards, s.listSDCards),
+	}
+}
+
+func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (api.GiftResponse, error) {
+	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName}, RecipientLogin: in.RecipientLogin, RecipientName: in.RecipientName, IsPreApproved: in.AutoApprove, KeeperShare: in.KeeperShare}
+	for _, w := range in.WifiNetworks {
+		n, problem := bootconfig.NewWifiNetwork(w.SSID, w.Password, w.Country)
+		if problem != "" || len(order.WifiNetworks) == bootconfig.MaxWifiNetworks {
+			return api.GiftResponse{}, &api.Error{Code: api.CodeBadRequest, Message: by.Translator.Translate("wifi.wrong." + cmp.Or(string(problem), "many"))}
+		}
+		n.Hidden = w.Hidden
+		order.WifiNetworks = append(order.WifiNetworks, n)
+	}
+	target, err := s.checkTargetDevice(by, in)
+	if err != nil {
+		return api.GiftResponse{}, err
+	}
+	p, err := s.Circle.PrepareGift(order)
+	if err != nil {
+		return api.GiftResponse{}, err
+	}
+	if in.TargetDevice != "" {
+		if err := s.SDCardWriter.WriteCard(ctx, target, p.FirstBootSettings); err != nil {
+			s.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
+			return api.GiftResponse{}, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().RevokeTicket(p.TicketID)))} // the SD card was not written, so revoke the circle invitation that it would have carried
+		}
+	}
+	giver, _ := accountByID(s.Circle, by.Account) // on error, the card names nobody
+	card := giftcard.New(p.FirstBootSettings, p.ClaimCode)
+	card.CircleName, card.GiverName, card.PlugInDeadline, card.IsPreApproved = s.Circle.Roster().Name(), account.FullName(giver), p.Expires, in.AutoApprove
+	page, err := giftcard.RenderHTML(card, i18n.ForLanguage(in.Language))
+	g := api.GiftResponse{WrittenCardDescription: target.Description, ClaimCode: p.ClaimCode, TicketID: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
+	g.Disk = adviseDisk(s.Circle, by, p.FirstBootSettings.GiftHints.KeeperShare)
+	if in.TargetDevice == "" {
+		g.SettingsTOML, g.RequiredVersionHint = string(bootconfig.EncodeTOML(p.FirstBootSettings)), s.RequiredVersionHint(by.Translator)
+	}
+	return g, err
+}
+
+func (s Gifts) check(ctx context.Context, by api.Caller, in api.CheckGiftRequest) (api.GiftCheck, error) {
+	share, err := circle.ParseKeeperShare(cmp.Or(in.KeeperShare, strconv.Itoa(circle.DefaultGiftShare)))
+	if err != nil {
+		return api.GiftCheck{}, err
+	}
+	return api.GiftCheck{CanBeFound: s.Circle.CanGiftFindThisBox(ctx), Disk: adviseDisk(s.Circle, by, share)}, nil
+}
+
+func (s Gifts) extend(ctx context.Context, _ api.Caller, in api.TicketRequest) error {
+	return s.Circle.Inviter().ExtendGiftTicket(in.Ticket)
+}
+
+// SDCardWriter writes SD cards on this box. [flash.CardWriter] implements it.
+type SDCardWriter interface {
+	ListCards() []flash.Target
+	CheckTarget(path string, anyDisk bool) (flash.Target, error)
+	WriteCard(ctx context.Context, onto flash.Target, s bootconfig.Settings) error
+}
+
+var _ SDCardWriter = flash.CardWriter{}
+
+// checkTargetDevice checks that the device named in o may be overwritten with the SD card image for
+// a friend's box. It runs before anything is changed.
+func (s Gifts) checkTargetDevice(by api.Caller, o api.GiftRequest) (flash.Target, error) {
+	if o.TargetDevice == "" {
+		return flash.Target{}, nil
+	}
+	if !keepsThisBox(s.Circle, by) {
+		return flash.Target{}, ErrNotBoxKeeper
+	}
+	if s.SDCardWriter == nil {
+		return flash.Target{}, &api.Error{Code: api.CodeSDCard, Message: "This box does not run from an SD card, so it has no system to copy. Nothing was changed. Use redhen flash with an image."}
+	}
+	t, err := s.SDCardWriter.CheckTarget(o.TargetDevice, o.AllowAnyDisk)
+	if err != nil {
+		return t, &api.Error{Code: api.CodeSDCard, Message: err.Error()}
+	}
+	return t, nil
+}
+
+func (s Gifts) listSDCards(context.Context, api.Caller, api.None) ([]api.SDCardTarget, error) {
+	list := []api.SDCardTarget{}
+	if s.SDCardWriter == nil {
+		return list, nil
+	}
+	for _, t := range s.SDCardWriter.ListCards() {
+		list = append(list, api.SDCardTarget{Device: t.Path, Description: t.Description, LooksLikeSDCard: t.LooksLikeSDCard})
+	}
+	return list, nil
+}

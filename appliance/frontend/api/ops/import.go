@@ -1,0 +1,184 @@
+package ops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"sync"
+
+	"redhen/appliance/account/langpref"
+	"redhen/appliance/circle"
+	"redhen/appliance/feature/importer"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
+	"redhen/raftnode/storage/manifest"
+)
+
+// maxImportReportBytes is the maximum size of an import report, in bytes.
+const maxImportReportBytes = 64 << 20
+
+// Imports imports photos that a client has read.
+type Imports struct {
+	Circle        *circle.Circle
+	Spaces        SpaceProvider
+	LanguagePrefs *langpref.Store
+
+	// stores maps an importStoreKey to its *importer.SpaceStore. Concurrent requests share the store,
+	// so that they count their bytes against the same amount of free storage.
+	stores *sync.Map
+}
+
+type importStoreKey struct {
+	spaceName string
+	user      ident.AccountID
+}
+
+// Operations returns the operations of this family.
+func (s Imports) Operations() []Operation {
+	s.stores = new(sync.Map)
+	return convertErrors(explainImportError,
+		bind(api.GetImportTarget, s.target),
+		bind(api.ListPhotos, s.listPhotos),
+		bindAction(api.PutPhoto, s.putPhoto),
+		bindAction(api.AddPhotoMetadata, s.addMetadata),
+		bind(api.GetFingerprint, s.fingerprint),
+		bind(api.ListImports, s.list),
+		bind(api.WriteImportReport, s.writeReport),
+		bind(api.UndoImport, s.undo),
+	)
+}
+
+func explainImportError(err error) error {
+	if errors.Is(err, space.ErrFull) {
+		return &api.Error{Code: api.CodeDiskFull, Message: space.ExplainError(err).String()}
+	}
+	return err
+}
+
+// store returns the caller's import store for a space, and the user for whom it acts.
+func (s Imports) store(ctx context.Context, by api.Caller, name string) (*importer.SpaceStore, ident.AccountID, error) {
+	fs, err := openSpace(ctx, s.Spaces, by, name)
+	if err != nil {
+		return nil, "", err
+	}
+	store := importer.NewSpaceStore(fs)
+	if by.IsAtMachine() || s.isPersonalSpace(by, name) { // the rights to any other space can change
+		shared, _ := s.stores.LoadOrStore(importStoreKey{name, fs.Account()}, store)
+		store = shared.(*importer.SpaceStore)
+	}
+	return store, fs.Account(), nil
+}
+
+func (s Imports) isPersonalSpace(by api.Caller, name string) bool {
+	user, err := s.Circle.Account(name)
+	return err == nil && user.ID == by.Account
+}
+
+func (s Imports) target(ctx context.Context, by api.Caller, in api.SpaceRequest) (api.ImportTargetInfo, error) {
+	store, user, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return api.ImportTargetInfo{}, err
+	}
+	info := api.ImportTargetInfo{CanHide: s.checkVisibility(photometa.Hidden) == nil}
+	if tr := s.LanguagePrefs.PreferredTranslator(ctx, user); tr != nil {
+		info.Language = tr.Lang()
+	}
+	info.FreeBytes, err = store.FreeSpace(ctx)
+	return info, err
+}
+
+func (s Imports) listPhotos(ctx context.Context, by api.Caller, in api.SpaceRequest) ([]importer.ExistingFile, error) {
+	store, _, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return nil, err
+	}
+	list := []importer.ExistingFile{}
+	err = store.WalkExisting(ctx, func(f importer.ExistingFile) { list = append(list, f) })
+	return list, err
+}
+
+func (s Imports) putPhoto(ctx context.Context, by api.Caller, in api.PutPhotoRequest) error {
+	store, _, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return err
+	}
+	f := in.File
+	if f.Size != in.Size || f.Size <= 0 || !f.ModTime.IsZero() && !space.IsValidFileTime(f.ModTime) {
+		return ErrUnreadable
+	}
+	if err := s.checkVisibility(f.Visibility); err != nil {
+		return err
+	}
+	return store.Put(ctx, f, in.Content)
+}
+
+func (s Imports) addMetadata(ctx context.Context, by api.Caller, in api.PhotoMetadataRequest) error {
+	store, _, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return err
+	}
+	var f importer.IncomingFile
+	if json.NewDecoder(io.LimitReader(in.Content, api.MaxRequestBodyBytes)).Decode(&f) != nil {
+		return ErrUnreadable
+	}
+	if err := s.checkVisibility(f.Visibility); err != nil {
+		return err
+	}
+	return store.AddMissingMetadata(ctx, f)
+}
+
+// checkVisibility returns an error if v is invalid, or if a box would show a hidden photo.
+func (s Imports) checkVisibility(v photometa.Visibility) error {
+	switch level, _, _ := s.Circle.FormatLevels(); { // zero if unknown
+	case v > photometa.Hidden:
+		return ErrUnreadable
+	case v == photometa.Hidden && level < photometa.VisibilityMinFormatLevel:
+		return space.ErrBoxOutdated
+	}
+	return nil
+}
+
+func (s Imports) fingerprint(ctx context.Context, by api.Caller, in api.PathRequest) (manifest.Fingerprint, error) {
+	store, _, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return manifest.Fingerprint{}, err
+	}
+	return store.Fingerprint(ctx, in.Path)
+}
+
+func (s Imports) list(ctx context.Context, by api.Caller, in api.SpaceRequest) ([]api.PastImport, error) {
+	store, _, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return nil, err
+	}
+	all, err := store.ListImports(ctx)
+	list := []api.PastImport{}
+	for _, i := range all {
+		list = append(list, api.PastImport{ID: i.ID, ReportPath: i.ReportFile.Path})
+	}
+	return list, err
+}
+
+func (s Imports) writeReport(ctx context.Context, by api.Caller, in api.ImportReportRequest) (api.PastImport, error) {
+	store, _, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return api.PastImport{}, err
+	}
+	text, err := io.ReadAll(io.LimitReader(in.Content, maxImportReportBytes+1))
+	if err != nil || len(text) > maxImportReportBytes {
+		return api.PastImport{}, space.ErrUploadTruncated
+	}
+	reportPath, err := store.WriteReport(ctx, in.ID, in.Name, string(text))
+	return api.PastImport{ID: in.ID, ReportPath: reportPath}, err
+}
+
+func (s Imports) undo(ctx context.Context, by api.Caller, in api.UndoImportRequest) (importer.UndoResult, error) {
+	store, _, err := s.store(ctx, by, in.Space)
+	if err != nil {
+		return importer.UndoResult{}, err
+	}
+	return store.UndoImport(ctx, in.ID, nil)
+}

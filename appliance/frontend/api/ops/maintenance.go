@@ -1,0 +1,120 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/status"
+	"redhen/images/layout"
+	"redhen/provision/ident"
+	"redhen/raftnode"
+	"redhen/raftnode/maintenance/scrub"
+)
+
+// Maintenance checks and repairs the data that this box stores.
+type Maintenance struct {
+	Node   MaintenanceNode
+	Status StatusSource
+	// MarkRestored records that the box's data was restored from an old backup.
+	MarkRestored func(context.Context) error
+}
+
+// Operations returns the operations of this family.
+func (s Maintenance) Operations() []Operation {
+	return []Operation{
+		bindStream(api.Scrub, s.scrub),
+		bindAction(api.Wait, s.wait),
+		bind(api.GetCorruptJournals, s.describeCorruptJournals),
+		bindAction(api.DiscardCorruptJournals, s.discardCorruptJournals),
+		bindAction(api.DismissStrandedWrites, s.dismissStrandedWrites),
+		bindAction(api.MarkRestored, s.markRestored),
+	}
+}
+
+// MaintenanceNode maintains the data that this box stores. [raftnode.Node] implements it.
+type MaintenanceNode interface {
+	// Scrub rereads all stored data immediately. It calls onProgress once per second.
+	Scrub(ctx context.Context, onProgress func(scrub.Status)) (scrub.PassStats, error)
+	// QuarantinedJournals lists the journal files that were set aside because they are corrupt. A
+	// journal holds writes that no other house has yet. [raftnode.Node.DiscardQuarantinedJournals]
+	// deletes those files.
+	QuarantinedJournals() []raftnode.QuarantinedJournal
+	DiscardQuarantinedJournals() error
+	// DismissLostBacklogs ends the warning about the waiting writes of offline or removed boxes.
+	DismissLostBacklogs(spaces []ident.ShardID) error
+	// WaitSettled waits until the box is up to date; see [raftnode.Node.WaitSettled].
+	WaitSettled(ctx context.Context, supportedLevel uint64) error
+}
+
+var _ MaintenanceNode = (*raftnode.Node)(nil)
+
+func (s Maintenance) describeCorruptJournals(_ context.Context, by api.Caller, _ api.None) (api.CorruptJournalsInfo, error) {
+	quarantined := s.Node.QuarantinedJournals()
+	if len(quarantined) == 0 {
+		return api.CorruptJournalsInfo{}, nil
+	}
+	anyShard := func(ident.ShardID) bool { return true } // show details for every space: whoever can open the API socket can read the disk anyway
+	return api.CorruptJournalsInfo{Count: len(quarantined), Message: status.DescribeQuarantined(by.Translator, quarantined, anyShard)}, nil
+}
+
+func (s Maintenance) discardCorruptJournals(context.Context, api.Caller, api.None) error {
+	return s.Node.DiscardQuarantinedJournals()
+}
+
+func (s Maintenance) dismissStrandedWrites(ctx context.Context, _ api.Caller, in api.StrandedWritesRequest) error {
+	report, err := s.Status.FreshReport(ctx)
+	if err != nil {
+		return err
+	}
+	name := strings.ToLower(strings.TrimSpace(in.Space))
+	named, found := report.SpaceByName(name)
+	_, ids := report.StrandedSpacesOf(named.OwnerID)
+	if !found || len(ids) == 0 {
+		return &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("No changes of a user or space named %q are missing. Nothing was changed. See redhen status.", name)}
+	}
+	return s.Node.DismissLostBacklogs(ids)
+}
+
+// waitReasons explains the errors of [raftnode.Node.WaitSettled].
+var waitReasons = map[error]string{
+	raftnode.ErrCatchingUp:       "It could not confirm that it has the latest changes. Other boxes may be offline.",
+	raftnode.ErrChunksPending:    "It still lacks the contents of some files.",
+	raftnode.ErrWritesPending:    "Other houses have not confirmed some of its changes yet.",
+	raftnode.ErrPlacementPending: "A new copy is still being set up, here or at another box.",
+	raftnode.ErrUpgradePending:   "The move to a new format level is not finished.",
+}
+
+func (s Maintenance) wait(ctx context.Context, _ api.Caller, in api.WaitRequest) error {
+	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > api.MaxWaitTimeout.Seconds() {
+		return &api.Error{Code: api.CodeBadRequest, Message: "The timeout must be between 0 and 24 hours."}
+	}
+	timeout := time.Duration(in.TimeoutSeconds * float64(time.Second))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(timeout, api.DefaultWaitTimeout))
+	defer cancel()
+	if err := s.Node.WaitSettled(ctx, layout.FormatLevel); err != nil {
+		return &api.Error{Code: api.CodeWaitTimeout, Status: http.StatusConflict, Message: "This box is not up to date yet. " + waitReasons[err]}
+	}
+	return nil
+}
+
+func (s Maintenance) scrub(_ context.Context, by api.Caller, _ api.None) (api.Job[api.ScrubProgress], error) {
+	return func(ctx context.Context, send func(api.ScrubProgress)) (api.ScrubProgress, error) {
+		last, err := s.Node.Scrub(ctx, func(st scrub.Status) {
+			send(api.ScrubProgress{ReadBytes: st.CurrentPass.BytesRead, TotalBytes: st.TotalBytes})
+		})
+		if err != nil {
+			return api.ScrubProgress{}, err
+		}
+		result := status.NewScrubResult(by.Translator, scrub.Status{LastPass: last}, time.Now())
+		return api.ScrubProgress{ReadBytes: last.BytesRead, TotalBytes: last.BytesRead, Result: &result, Message: result.FullDescription(by.Translator)}, nil
+	}, nil
+}
+
+func (s Maintenance) markRestored(ctx context.Context, _ api.Caller, _ api.None) error {
+	return s.MarkRestored(ctx)
+}

@@ -1,0 +1,226 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/rules"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/pair"
+	"redhen/provision/pair/ticket"
+)
+
+// Pairing creates and joins circles, and admits boxes.
+type Pairing struct {
+	Circle        *circle.Circle
+	Inviter       Inviter
+	RejoinManager RejoinManager
+	Diagnoser     status.Diagnoser
+	// RequiredVersionHint says which version of redhen a new box needs, or returns "" if any will do.
+	RequiredVersionHint func(*i18n.Translator) string
+}
+
+// Operations returns the operations of this family.
+func (s Pairing) Operations() []Operation {
+	return []Operation{
+		bindAction(api.CreateCircle, s.createCircle),
+		bindStream(api.JoinCircle, s.join),
+		bind(api.InviteBox, s.inviteBox),
+		bind(api.ListInvites, s.listInvites),
+		bindAction(api.RevokeTicket, s.revokeTicket),
+		bindAction(api.ApproveBox, s.approveBox),
+		bindAction(api.RejectBox, s.rejectBox),
+	}
+}
+
+// Inviter manages the tickets that invite boxes to the circle, and the boxes that are waiting for
+// approval to join. [pair.Inviter] implements it.
+type Inviter interface {
+	PendingJoins() []pair.PendingJoin
+	Tickets() []pair.IssuedTicket
+	Approve(ctx context.Context, box ident.BoxID) error
+	Reject(box ident.BoxID) error
+	RevokeTicket(ticket string) error
+}
+
+// RejoinManager manages the boxes that were removed from the circle and are waiting to rejoin.
+// [rejoin.Manager] implements it.
+type RejoinManager interface {
+	PendingRequests() []rejoin.Request
+	Approve(ctx context.Context, box ident.BoxID) error
+	Reject(box ident.BoxID) error
+	ChooseSide(house string, key ident.Key) error
+}
+
+func toUserDetails(k api.KeeperCredentials) circle.UserDetails {
+	return circle.UserDetails{LoginName: k.Login, FullName: k.FullName, Password: k.Password}
+}
+
+func (s Pairing) createCircle(ctx context.Context, _ api.Caller, in api.CreateCircleRequest) error {
+	return s.Circle.Create(ctx, in.CircleName, circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName}, toUserDetails(in.KeeperCredentials))
+}
+
+func (s Pairing) join(_ context.Context, by api.Caller, in api.JoinRequest) (api.Job[api.JoinProgress], error) {
+	return func(ctx context.Context, send func(api.JoinProgress)) (api.JoinProgress, error) {
+		invitation, _ := ticket.Parse(in.TicketText) // Join reports a malformed ticket
+		place := circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName, IsExistingHouse: in.JoinsExistingHouse}
+		err := s.Circle.Join(ctx, in.TicketText, place, toUserDetails(in.KeeperCredentials), func(p pair.JoinProgress) {
+			send(s.newJoinProgress(by.Translator, p, invitation.InviterID))
+		})
+		return api.JoinProgress{Done: err == nil}, err
+	}, nil
+}
+
+func (s Pairing) newJoinProgress(tr *i18n.Translator, p pair.JoinProgress, inviter ident.BoxID) api.JoinProgress {
+	step := api.JoinProgress{Stage: api.StageConnecting, CircleName: p.CircleName, InvitingBoxName: p.InviterBoxName, VerificationWords: api.NewVerificationWords(p.VerificationWords)}
+	switch p.JoinStage {
+	case pair.StageAwaitingApproval:
+		step.Stage, step.CircleKeepers, step.KeeperHasAccount = api.StageWaiting, p.CircleInfo.KeeperLogins, p.CircleInfo.RequestedAccount != nil
+		for _, h := range p.CircleInfo.Houses {
+			step.CircleHouses = append(step.CircleHouses, h.Name)
+		}
+	case pair.StageAdmitted:
+		step.Stage = api.StageAdmitted
+	}
+	if p.LastAttemptErr != nil {
+		step.LastConnectError = p.LastAttemptErr.Error()
+		step.Diagnosis = status.Explain(tr, s.Diagnoser.Diagnose(inviter), status.PartnerInviter, "")
+	}
+	return step
+}
+
+// findableTimeout is how long a new invitation waits for the first answer of a public directory.
+const findableTimeout = 10 * time.Second
+
+func (s Pairing) inviteBox(ctx context.Context, by api.Caller, in api.InviteBoxRequest) (api.Ticket, error) {
+	ttl := time.Duration(in.LifetimeSeconds) * time.Second
+	if in.LifetimeSeconds < 0 || in.LifetimeSeconds > int64(pair.GiftTicketTTL/time.Second) {
+		return api.Ticket{}, &api.Error{Code: api.CodeBadRequest, Message: "An invitation can be valid for at most 30 days. Nothing was changed. Choose a time from 1 second to 30 days."}
+	}
+	if ttl == 0 {
+		ttl = pair.ScreenTicketTTL
+	}
+	t, err := s.Circle.IssueTicket(pair.TicketOptions{TTL: ttl, AutoApprove: in.AutoApprove})
+	if err != nil {
+		return api.Ticket{}, err
+	}
+	return api.Ticket{
+		ID:                  t.ID(),
+		Text:                t.Text(),
+		Link:                t.Link(),
+		Expires:             time.Now().Add(ttl),
+		RequiredVersionHint: s.RequiredVersionHint(by.Translator),
+		Disk:                adviseDisk(s.Circle, by, circle.MinKeeperShare),
+		Warning:             status.WarnIfNotFindable(ctx, by.Translator, s.Diagnoser, findableTimeout),
+	}, nil
+}
+
+func (s Pairing) listInvites(ctx context.Context, by api.Caller, _ api.None) (api.InviteList, error) {
+	list := api.InviteList{PendingBoxes: []api.PendingBox{}, Tickets: []api.IssuedTicket{}, OutdatedBoxes: rules.OutdatedJoinerFaults(by.Translator, s.Inviter.Tickets())}
+	for _, p := range s.Inviter.PendingJoins() {
+		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{
+			BoxName: p.Application.BoxName, ID: p.Box, HouseName: p.Application.HouseName, KeeperName: p.Application.KeeperName,
+			TicketID: p.TicketID, IsGift: p.Application.IsGift, VerificationWords: api.NewVerificationWords(p.VerificationWords), WaitingSince: p.WaitingSince, KeeperHasAccount: p.HasExistingAccount, JoinsExistingHouse: p.JoinsExistingHouse,
+		})
+	}
+	for _, r := range s.RejoinManager.PendingRequests() {
+		list.PendingBoxes = append(list.PendingBoxes, api.PendingBox{BoxName: r.BoxName, ID: r.Box, HouseName: r.HouseName, WaitingSince: r.FirstRequestedAt, VerificationWords: []api.VerificationWord{}, IsRejoining: true, NeedsUpdate: r.IsReleaseTooOld})
+	}
+	for _, t := range s.Inviter.Tickets() {
+		house, person := t.GiftNames()
+		var diagnosis status.ConnectivityDiagnosis
+		if ticketStateName(t) == "open" && !slices.ContainsFunc(list.PendingBoxes, func(b api.PendingBox) bool { return b.TicketID == t.ID }) {
+			diagnosis = status.ExplainTicket(ctx, by.Translator, s.Diagnoser, t.ID, house)
+		}
+		list.Tickets = append(list.Tickets, api.IssuedTicket{
+			Diagnosis:      diagnosis,
+			ID:             t.ID,
+			State:          ticketStateName(t),
+			CreatedAt:      t.IssuedAt,
+			Expires:        t.ExpiresAt,
+			AutoApprove:    t.AutoApprove,
+			FailedAttempts: t.WrongProofCount,
+			GiftHouse:      house,
+			GiftPerson:     person,
+		})
+	}
+	return list, nil
+}
+
+func ticketStateName(t pair.IssuedTicket) string {
+	switch t.State {
+	case pair.TicketUsed:
+		return "used"
+	case pair.TicketRevoked:
+		return "revoked"
+	case pair.TicketLocked:
+		return "burnt"
+	}
+	if !time.Now().Before(t.ExpiresAt) {
+		return "expired"
+	}
+	return "open"
+}
+
+func (s Pairing) revokeTicket(_ context.Context, _ api.Caller, in api.TicketRequest) error {
+	return s.Inviter.RevokeTicket(in.Ticket)
+}
+
+func (s Pairing) approveBox(ctx context.Context, _ api.Caller, in api.PendingBoxRequest) error {
+	id, rejoining, err := s.findPendingBox(in.Box)
+	switch {
+	case err != nil:
+		return err
+	case rejoining:
+		return s.RejoinManager.Approve(ctx, id)
+	}
+	return s.Inviter.Approve(ctx, id)
+}
+
+func (s Pairing) rejectBox(_ context.Context, _ api.Caller, in api.PendingBoxRequest) error {
+	id, rejoining, err := s.findPendingBox(in.Box)
+	switch {
+	case err != nil:
+		return err
+	case rejoining:
+		return s.RejoinManager.Reject(id)
+	}
+	return s.Inviter.Reject(id)
+}
+
+// findPendingBox finds the single box with the given name or ID among those that are waiting to
+// join the circle. rejoining reports that the box used to be a member.
+func (s Pairing) findPendingBox(name string) (found ident.BoxID, rejoining bool, err error) {
+	type candidate struct {
+		box       ident.BoxID
+		name      string
+		rejoining bool
+	}
+	var all []candidate
+	for _, p := range s.Inviter.PendingJoins() {
+		all = append(all, candidate{p.Box, p.Application.BoxName, false})
+	}
+	for _, r := range s.RejoinManager.PendingRequests() {
+		all = append(all, candidate{r.Box, r.BoxName, true})
+	}
+	for _, p := range all {
+		if name != string(p.box) && name != p.box.Short() && name != p.name {
+			continue
+		}
+		if found != "" {
+			return "", false, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("Two boxes named %q are waiting. Neither was approved. Specify the correct one by its ID.", name)}
+		}
+		found, rejoining = p.box, p.rejoining
+	}
+	if found == "" {
+		return "", false, pair.ErrNoPendingJoin
+	}
+	return found, rejoining, nil
+}

@@ -1,0 +1,228 @@
+package ops
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/feature/sharedspace"
+	"redhen/appliance/feature/site"
+	"redhen/appliance/feature/site/draft"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/frontend/sitehost/render"
+	"redhen/appliance/frontend/sitehost/sitecheck"
+	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/catalog"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Sites publishes websites.
+type Sites struct {
+	Circle *circle.Circle
+	Sites  site.Sites
+}
+
+// Operations returns the operations of this family.
+func (s Sites) Operations() []Operation {
+	return []Operation{
+		bind(api.ListSites, s.list),
+		bind(api.PublishSite, s.publish),
+		bind(api.UndoSitePublish, s.undoPublish),
+		bind(api.SetSiteAudience, s.setAudience),
+		bindRaw(api.GetSitePage, s.pageReader()),
+	}
+}
+
+func (s Sites) list(_ context.Context, by api.Caller, _ api.None) ([]api.Site, error) {
+	all, err := s.Sites.List()
+	list := []api.Site{}
+	for _, st := range all {
+		if st.DeletedAt.IsZero() && (by.IsAtMachine() || st.HasEditor(by.Account)) {
+			list = append(list, s.toAPISite(st))
+		}
+	}
+	return list, err
+}
+
+func (s Sites) toAPISite(st site.Site) api.Site {
+	logins, _ := loginNamesByID(s.Circle) // unlikely to fail: the site's record was just read from the same replicated state
+	out := api.Site{Name: st.Name, Title: st.Title, Audience: api.AudienceNames()[min(st.Audience, circlestate.AudiencePublic)], EditorLogins: []string{}, Path: access.SitePath(st.Name)}
+	for _, id := range st.EditorIDs {
+		if logins[id] != "" {
+			out.EditorLogins = append(out.EditorLogins, logins[id])
+		}
+	}
+	return out
+}
+
+func siteNotFoundError(nameOrTitle string) error {
+	return &api.Error{Code: "no-site", Message: fmt.Sprintf("The circle has no site %q. Nothing was changed. List the sites with redhen site.", nameOrTitle)}
+}
+
+// findSite returns the site that a request refers to by name or title, and the user on whose behalf
+// the request acts. That user is the one with the login name as, or otherwise the site's first
+// editor. If there is no such site, the returned site's ID is zero.
+func (s Sites) findSite(nameOrTitle, as string) (found site.Site, user ident.AccountID, err error) {
+	if as != "" {
+		acc, err := s.Circle.Account(as)
+		if user = acc.ID; err != nil {
+			return found, "", err
+		}
+	}
+	all, err := s.Sites.List()
+	all = slices.DeleteFunc(all, func(st site.Site) bool { return !st.DeletedAt.IsZero() })
+	i := slices.IndexFunc(all, func(st site.Site) bool { return st.Name == nameOrTitle })
+	if i < 0 {
+		i = slices.IndexFunc(all, func(st site.Site) bool {
+			return strings.EqualFold(st.Title, nameOrTitle) && (user == "" || st.HasEditor(user))
+		})
+	}
+	if i < 0 {
+		return found, user, err
+	}
+	if found, user = all[i], cmp.Or(user, all[i].EditorIDs[0]); !found.HasEditor(user) {
+		err = &api.Error{Code: "no-maker", Message: fmt.Sprintf("Only its editors can change the site %s. Nothing was changed. Specify an editor with --as, or choose another name for a new site.", found.Name)}
+	}
+	return found, user, err
+}
+
+// findExistingSite is like findSite but returns an error if the site does not exist.
+func (s Sites) findExistingSite(nameOrTitle, as string) (site.Site, ident.AccountID, error) {
+	found, user, err := s.findSite(nameOrTitle, as)
+	if err == nil && found.ID == 0 {
+		err = siteNotFoundError(nameOrTitle)
+	}
+	return found, user, err
+}
+
+// publish replaces the pages of a site with the ZIP archive in the request body. It first
+// creates the site if necessary.
+func (s Sites) publish(ctx context.Context, by api.Caller, in api.PublishRequest) (api.PublishResult, error) {
+	found, user, err := s.findSite(in.Site, in.As)
+	if err != nil {
+		return api.PublishResult{}, err
+	}
+	if !slices.Contains([]draft.UnlinkedPolicy{"", draft.UnlinkedPrivate, draft.UnlinkedPublic, draft.UnlinkedAsk}, in.Unlinked) {
+		return api.PublishResult{}, &api.Error{Code: api.CodeBadRequest, Message: "The value of unlinked is invalid. Nothing was changed. Choose private, public or ask."}
+	}
+	body := bufio.NewReader(in.Content)
+	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // do not create an empty site for a file that is not a ZIP
+		return api.PublishResult{}, &space.CodedError{Cause: catalog.ErrInvalidWrite, Code: "site-no-zip"}
+	}
+	if found.ID == 0 {
+		if found, err = s.createSite(ctx, user, in.Site); err == nil {
+			user = found.EditorIDs[0]
+		}
+	}
+	if err != nil {
+		return api.PublishResult{}, err
+	}
+	return s.applySiteChange(ctx, by.Translator, found, user, func(d draft.Publisher) (draft.Result, error) {
+		src := draft.FromZip(space.WithSizeHint(body, in.Size))
+		src.Unlinked = in.Unlinked
+		return d.PublishSource(ctx, src)
+	})
+}
+
+func (s Sites) createSite(ctx context.Context, user ident.AccountID, title string) (site.Site, error) {
+	if _, err := sharedspace.CleanTitle(title); err != nil {
+		return site.Site{}, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("A site name must have 1 to %d characters. Nothing was changed. Choose another name.", sharedspace.MaxTitleLength)}
+	}
+	if user == "" {
+		all, err := s.Circle.Accounts()
+		if err != nil || len(all) != 1 {
+			return site.Site{}, cmp.Or[error](err, &api.Error{Code: api.CodeBadRequest, Message: "A new site needs an editor. Nothing was changed. Specify one with --as LOGIN."})
+		}
+		user = all[0].ID
+	}
+	return s.Sites.Create(ctx, user, site.CreateOptions{Title: title})
+}
+
+func (s Sites) undoPublish(ctx context.Context, by api.Caller, in api.SiteRequest) (api.PublishResult, error) {
+	found, user, err := s.findExistingSite(in.Site, in.As)
+	if err != nil {
+		return api.PublishResult{}, err
+	}
+	return s.applySiteChange(ctx, by.Translator, found, user, func(d draft.Publisher) (draft.Result, error) { return d.UndoPublish(ctx, "") })
+}
+
+func (s Sites) applySiteChange(ctx context.Context, tr *i18n.Translator, found site.Site, user ident.AccountID, change func(draft.Publisher) (draft.Result, error)) (api.PublishResult, error) {
+	files, err := s.Sites.EditorView(user, found.Name)
+	if err != nil {
+		return api.PublishResult{}, err
+	}
+	r, err := change(draft.NewPublisher(files))
+	if e, ok := errors.AsType[*draft.UnlinkedError](err); ok {
+		shown := min(len(e.Names), sitecheck.MaxUnlinkedNames)
+		names := tr.FormatFileNames(e.Names[:shown], len(e.Names)-shown)
+		return api.PublishResult{}, &api.Error{Code: api.CodeUnlinkedFiles, Message: "These files would become public, although their names start with _ and no link to them was found: " + names + "."}
+	} else if err != nil {
+		return api.PublishResult{}, err
+	}
+	warnings, unlinked := s.siteWarnings(ctx, tr, found)
+	return api.PublishResult{
+		Site:                       s.toAPISite(found),
+		Unchanged:                  r.Unchanged,
+		DurableCopyCount:           r.HousesWithCopyCount,
+		FileCount:                  r.FileCount,
+		Bytes:                      r.Bytes,
+		HasFrontPage:               r.HasIndexPage,
+		RestoredVisitorRecordCount: r.RestoredVisitorRecordCount,
+		SkippedFiles:               r.SkippedHidden,
+		Warnings:                   warnings,
+		UnlinkedFiles:              unlinked,
+	}, nil
+}
+
+// siteWarnings explains which parts of a published site visitors cannot see or use. It also returns
+// the unlinked files.
+func (s Sites) siteWarnings(ctx context.Context, tr *i18n.Translator, st site.Site) (texts, unlinked []string) {
+	report, err := render.New(s.Sites).Check(ctx, st)
+	if err != nil {
+		return []string{tr.Translate("sites.check.failed")}, nil
+	}
+	for _, w := range report.Warnings(tr, st.CustomDomains) {
+		if w.Kind == sitecheck.UnlinkedFiles {
+			w.Text += " To keep them private, publish the site again with --unlinked private."
+		}
+		texts = append(texts, w.Text)
+	}
+	if sandbox := report.SandboxWarnings(tr); len(sandbox) > 0 {
+		texts = append(texts, tr.Translate("sites.check.sandbox", "path", access.SitePath(st.Name)))
+		texts = append(append(texts, sandbox...), tr.Translate("sites.check.sandbox.remedy"))
+	}
+	return texts, report[sitecheck.UnlinkedFiles]
+}
+
+func (s Sites) setAudience(ctx context.Context, _ api.Caller, in api.SetAudienceRequest) (api.Site, error) {
+	audience := slices.Index(api.AudienceNames(), in.Audience)
+	if audience < 0 {
+		return api.Site{}, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("%q is not a valid audience for a site. Nothing was changed. Choose one of: %s.", in.Audience, strings.Join(api.AudienceNames(), ", "))}
+	}
+	found, user, err := s.findExistingSite(in.Site, in.As)
+	if err != nil {
+		return api.Site{}, err
+	}
+	found.Audience = circlestate.SiteAudience(audience)
+	return s.toAPISite(found), s.Sites.SetAudience(ctx, user, found.Name, found.Audience)
+}
+
+// pageReader returns the operation that serves pages. All its calls share one renderer.
+func (s Sites) pageReader() func(context.Context, api.Caller, api.SitePageRequest) (http.Handler, error) {
+	pages := render.New(s.Sites)
+	return func(_ context.Context, _ api.Caller, in api.SitePageRequest) (http.Handler, error) {
+		found, err := s.Sites.ByName(in.Site)
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			pages.ServeSite(w, r, site.Visit{Site: found, Path: "/" + in.Path, BasePath: api.SitePagesPath(found.Name)})
+		}), err
+	}
+}

@@ -1,0 +1,58 @@
+package ops
+
+import (
+	"context"
+	"net/http"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/metrics"
+	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Status reports on the circle, and renames this box.
+type Status struct {
+	Circle *circle.Circle
+	Source StatusSource
+}
+
+// Operations returns the operations of this family.
+func (s Status) Operations() []Operation {
+	return []Operation{
+		bind(api.GetStatus, s.report),
+		bind(api.ListEvents, s.listEvents),
+		bindRaw(api.GetMetrics, s.metrics()),
+		bindAction(api.Rename, s.rename),
+	}
+}
+
+// StatusSource reports the status and the event log of the circle. monitor.Monitor implements it.
+type StatusSource interface {
+	status.Reporter
+	FreshReport(ctx context.Context) (status.Report, error)
+	EventLog(in *i18n.Translator, limit int) ([]eventlog.Line, error)
+}
+
+func (s Status) report(ctx context.Context, _ api.Caller, _ api.None) (status.Report, error) {
+	return s.Source.FreshReport(ctx)
+}
+
+func (s Status) listEvents(_ context.Context, by api.Caller, in api.EventsRequest) ([]eventlog.Line, error) {
+	if in.Limit < 1 || in.Limit > circlestate.MaxEvents {
+		in.Limit = 100
+	}
+	lines, err := s.Source.EventLog(by.Translator, in.Limit)
+	return append([]eventlog.Line{}, lines...), err
+}
+
+func (s Status) metrics() func(context.Context, api.Caller, api.None) (http.Handler, error) {
+	handler := metrics.Handler(s.Source)
+	return func(context.Context, api.Caller, api.None) (http.Handler, error) { return handler, nil }
+}
+
+func (s Status) rename(ctx context.Context, by api.Caller, in api.RenameRequest) error {
+	return s.Circle.RenameBoxAndHouse(ctx, by.Account, in.HouseName, in.BoxName)
+}

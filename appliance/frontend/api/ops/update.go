@@ -1,0 +1,104 @@
+package ops
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/system/update"
+	"redhen/images/layout"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// Updates installs releases on this box.
+type Updates struct {
+	Circle    *circle.Circle
+	Installer UpdateInstaller // nil if the box takes no updates
+	Logger    *slog.Logger
+}
+
+// Operations returns the operations of this family.
+func (s Updates) Operations() []Operation {
+	return []Operation{
+		bind(api.GetUpdateStatus, s.status),
+		bind(api.RequestUpdate, s.request),
+		bindRaw(api.InstallUpdate, s.install),
+	}
+}
+
+// UpdateInstaller installs releases on this box. [update.Updater] implements it.
+type UpdateInstaller interface {
+	RunningRelease() layout.ReleaseInfo
+	OnTrial() (bool, error)
+	InstallFromURL(ctx context.Context, address string) (layout.ReleaseInfo, error)
+	PostponeAutoUpdates(until time.Time) error
+	PostponedUntil() time.Time
+	UploadHandler(allowed func(http.ResponseWriter, *http.Request) bool) http.Handler
+}
+
+var _ UpdateInstaller = (*update.Updater)(nil)
+
+// maxPostponeHours is the longest time for which updates can be postponed, in hours.
+const maxPostponeHours = 90 * 24
+
+var errUpdatesDisabled = &api.Error{Code: api.CodeUpdate, Message: "This box cannot install updates: it is not running a signed release, or was started without --updates. Nothing was changed. Install a release package or binary on this machine manually, once."}
+
+func (s Updates) status(context.Context, api.Caller, api.None) (api.UpdateStatus, error) {
+	if s.Installer == nil {
+		return api.UpdateStatus{}, errUpdatesDisabled
+	}
+	u := api.UpdateStatus{Release: s.Installer.RunningRelease().ReleaseName, ReleaseNumber: s.Installer.RunningRelease().ReleaseNumber, PostponedUntil: s.Installer.PostponedUntil()}
+	var err error
+	if u.IsReleaseOnTrial, err = s.Installer.OnTrial(); err != nil {
+		return api.UpdateStatus{}, err
+	}
+	if s.Circle.IsClaimed() {
+		settings, err := s.Circle.BoxSettings()
+		if err != nil {
+			return api.UpdateStatus{}, err
+		}
+		u.IsReleasePinned = settings.NoAutoUpdate
+	}
+	return u, nil
+}
+
+func (s Updates) request(ctx context.Context, by api.Caller, in api.UpdateRequest) (api.UpdateStatus, error) {
+	if s.Installer == nil {
+		return api.UpdateStatus{}, errUpdatesDisabled
+	}
+	if in.PostponeHours != nil {
+		if *in.PostponeHours < 0 || *in.PostponeHours > maxPostponeHours {
+			return api.UpdateStatus{}, &api.Error{Code: api.CodeBadRequest, Message: "Updates can be postponed by at most 90 days. Nothing was changed. Choose a shorter time, or pin the release."}
+		}
+		if err := s.Installer.PostponeAutoUpdates(time.Now().Add(time.Duration(*in.PostponeHours) * time.Hour)); err != nil {
+			return api.UpdateStatus{}, err
+		}
+	}
+	if in.PinRelease != nil {
+		if !s.Circle.IsClaimed() {
+			return api.UpdateStatus{}, circle.ErrNoCircle
+		}
+		if err := s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) { w.NoAutoUpdate = *in.PinRelease }); err != nil {
+			return api.UpdateStatus{}, err
+		}
+	}
+	if in.FromURL != "" {
+		if _, err := s.Installer.InstallFromURL(ctx, in.FromURL); err != nil {
+			s.Logger.Warn("update refused", "err", err)
+			return api.UpdateStatus{}, &api.Error{Code: api.CodeUpdate, Message: update.DescribeError(by.Translator, err)}
+		}
+	}
+	return s.status(ctx, by, api.None{})
+}
+
+func (s Updates) install(context.Context, api.Caller, api.UpdateFile) (http.Handler, error) {
+	if s.Installer == nil {
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, errUpdatesDisabled.Message, http.StatusUnprocessableEntity)
+		}), nil
+	}
+	return s.Installer.UploadHandler(func(http.ResponseWriter, *http.Request) bool { return true }), nil
+}

@@ -1,0 +1,30 @@
+package api
+
+import (
+	"redhen/appliance/health/eventlog"
+	"redhen/appliance/health/status"
+)
+
+var (
+	// GetStatus returns the status of the circle.
+	GetStatus = Op[None, status.Report]{Route: "GET /v1/status", Access: BoxKeeper, Monitoring: true, NeedsCircle: true}
+	// ListEvents returns the most recent events in the event log.
+	ListEvents = Op[EventsRequest, []eventlog.Line]{
+		Route: "GET /v1/events", Aliases: []string{"GET /v1/diary"}, Access: BoxKeeper, Monitoring: true,
+	}
+	// GetMetrics returns the status in the text format of Prometheus.
+	GetMetrics = RawOp[None]{Route: "GET /metrics", Access: BoxKeeper, Monitoring: true}
+	// Rename renames the box and its house.
+	Rename = Op[RenameRequest, None]{Route: "PUT /v1/names", Access: BoxKeeper, NeedsCircle: true}
+)
+
+// RenameRequest holds new names for this box and for its house. An empty name is left unchanged.
+type RenameRequest struct {
+	HouseName string `json:"house,omitempty"`
+	BoxName   string `json:"box,omitempty"`
+}
+
+// EventsRequest limits the length of the event log.
+type EventsRequest struct {
+	Limit int `json:"-" query:"limit"` // 100 by default
+}
