@@ -230,7 +230,7 @@ night-vm: ## Install the Debian package; boot, update and damage the images in v
 	$(NIGHT) -parallel 2 -skip '^TestEncryption_' ./images/vmtest
 
 night-homes: ## Give a Raspberry Pi to a second home behind NAT, burn the first home, and find all photos
-	$(NIGHT) -v ./cmd/redhen/e2e/homenet/pihomes
+	$(NIGHT) -v ./cmd/redhen/e2e/pihomes
 
 night-encryption: ## Lock and unlock each image in a virtual machine; needs a quiet machine
 	$(NIGHT) -parallel 2 -run '^TestEncryption_' ./images/vmtest

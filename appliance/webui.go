@@ -3,7 +3,7 @@ package appliance
 import (
 	"time"
 
-	"redhen/appliance/frontend/download/export"
+	"redhen/appliance/frontend/export"
 	"redhen/appliance/frontend/sitehost/render"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/frontend/web/admin/alertui"
@@ -16,7 +16,6 @@ import (
 	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/frontend/web/admin/quotaui"
 	"redhen/appliance/frontend/web/admin/recoveryui"
-	"redhen/appliance/frontend/web/admin/servicesui"
 	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/appliance/frontend/web/user/albumsui"
 	"redhen/appliance/frontend/web/user/bucketsui"
@@ -27,6 +26,7 @@ import (
 	"redhen/appliance/frontend/web/user/importui"
 	"redhen/appliance/frontend/web/user/linksui"
 	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/frontend/web/user/servicesui"
 	"redhen/appliance/frontend/web/user/sharedui"
 	"redhen/appliance/frontend/web/user/siteloginui"
 	"redhen/appliance/frontend/web/user/sitesui"

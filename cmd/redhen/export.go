@@ -18,7 +18,7 @@ import (
 	"redhen/appliance/feature/site/draft"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/web/zipstream"
+	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/text/collation"

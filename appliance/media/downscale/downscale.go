@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"redhen/appliance/media/downscale/raster"
+	"redhen/appliance/media/raster"
 	"redhen/appliance/media/resample"
 	"redhen/appliance/media/srgb"
 	"redhen/provision/safeimage"

@@ -13,7 +13,7 @@ import (
 	"os"
 	"testing"
 
-	"redhen/appliance/media/downscale/raster"
+	"redhen/appliance/media/raster"
 	"redhen/appliance/media/resample"
 )
 

@@ -3,8 +3,8 @@ package downscale
 import (
 	"io"
 
-	"redhen/appliance/media/downscale/raster"
 	"redhen/appliance/media/heif"
+	"redhen/appliance/media/raster"
 	"redhen/appliance/media/srgb"
 )
 

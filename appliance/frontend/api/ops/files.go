@@ -14,7 +14,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/download"
-	"redhen/appliance/frontend/download/export"
+	"redhen/appliance/frontend/export"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"

@@ -20,7 +20,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/trash"
 	"redhen/appliance/files/upload"
-	"redhen/appliance/frontend/download/export"
+	"redhen/appliance/frontend/export"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"

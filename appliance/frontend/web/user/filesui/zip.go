@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/download/export"
-	"redhen/appliance/frontend/web/zipstream"
+	"redhen/appliance/frontend/download/zipstream"
+	"redhen/appliance/frontend/export"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 	"redhen/raftnode"

@@ -15,7 +15,7 @@ import (
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/feature/importer/importertest"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/download/export"
+	"redhen/appliance/frontend/export"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/web/webtest"

@@ -9,7 +9,7 @@ import (
 
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/zipstream"
+	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/media/filetype"
 )
 

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	moduleDir = "../../../../.."
+	moduleDir = "../../../.."
 	// logDir holds the logs and screenshots of the last run.
 	logDir = moduleDir + "/out/pihomes"
 	// builtImagePath is where the image that the test has built stays for later runs.

@@ -13,7 +13,7 @@ import (
 	"redhen/appliance/feature/organizer"
 	"redhen/appliance/feature/spaceprovider"
 	"redhen/appliance/files/space"
-	"redhen/appliance/frontend/web/zipstream"
+	"redhen/appliance/frontend/download/zipstream"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
