@@ -69,7 +69,7 @@ func dropRedundantResumeEvents(eventLog []circlestate.Event) (list []circlestate
 func withFullNames(v circlestate.View, e circlestate.Event) circlestate.Event {
 	var userAttrs []string
 	switch e.Type {
-	case "account-added", "password-reset", "passkey-added", "app-password-revoked", "review-needed":
+	case "account-added", "password-reset", "passkey-added", "app-password-revoked", "review-needed", "home-password-on", "home-password-off", "home-password-restored":
 		userAttrs = []string{"name"}
 	case eventSpaceResumed:
 		userAttrs = []string{"space"}

@@ -98,6 +98,7 @@ func (t *txn) updateAccount(old, a Account) ResultCode {
 	if !old.KeeperKey.Equal(a.KeeperKey) || len(a.SealedKeeperKey) == 0 && !bytes.Equal(old.PasswordRecord, a.PasswordRecord) {
 		t.dropBoxTransferPetitionsTo(a)
 	}
+	t.trackPasswordOnlyAtHome(old, a)
 	t.putAccount(a)
 	return Done
 }
@@ -114,6 +115,7 @@ func (r *RemoveAccount) apply(t *txn) ResultCode {
 	}
 	t.delete(accountNameKey(a.LoginName))
 	t.delete(pendingKeeperKeyRowKey(a.ID))
+	t.deleteOrigin(a.internetPasswordRef())
 	t.dropBoxTransferPetitionsTo(a)
 	t.meta.AccountCount--
 	if t.FormatLevel() >= 2 {

@@ -153,6 +153,7 @@ func (b *branchDiff) mergeAccount(a Account) {
 
 func (b *branchDiff) mergeNewAccount(a Account) {
 	a.AppPasswords = nil // a later call merges those that the target's format level allows
+	a.PasswordOnlyAtHome = a.PasswordOnlyAtHome && b.target.FormatLevel() >= PasswordOnlyAtHomeMinFormatLevel
 	put := &PutAccount{Account: a}
 	put.Account.LoginName = b.uniqueName(a.LoginName, func(name string) bool { _, taken := b.target.AccountByName(name); return taken })
 	if s, ok := b.source.Space(a.PersonalSpace); ok && s.OwnerID == a.ID && b.targetLacksSpace(s.ID) {

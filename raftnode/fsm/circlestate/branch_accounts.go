@@ -42,6 +42,7 @@ func (b *branchDiff) mergeActiveAccount(a, t Account) {
 // mergePasswordAndName merges the password, the sessions and the full name of an account. If both
 // sides changed the password, a revocation wins, and otherwise the side that changed it more often.
 // The KeeperKey of a keeper is never replaced, because the roster identifies the keeper by it.
+// PasswordOnlyAtHome is merged too, and is on if the sides disagree and both have changed it.
 func (b *branchDiff) mergePasswordAndName(a, t Account) {
 	d, next := &settingsDiff{b: b, source: accountSettings(a), target: accountSettings(t)}, t
 	_, isKeeper := b.target.Roster().KeeperKey(a.ID)
@@ -61,6 +62,10 @@ func (b *branchDiff) mergePasswordAndName(a, t Account) {
 	}
 	side = d.changedSide(circleHistoryKey(settingFullName, string(a.ID)), max(sourceSideIf(isNewer), b.guessByIndex(a.ModifiedAtIndex, t.ModifiedAtIndex)))
 	next.FullName = pick(side, a.FullName, t.FullName, t.FullName)
+	if min(b.source.FormatLevel(), b.target.FormatLevel()) >= PasswordOnlyAtHomeMinFormatLevel {
+		side = d.changedSide(circleHistoryKey(settingOnlyAtHome, string(a.ID)), sourceSideIf(a.PasswordOnlyAtHome && !t.PasswordOnlyAtHome))
+		next.PasswordOnlyAtHome = pick(side, a.PasswordOnlyAtHome, t.PasswordOnlyAtHome, a.PasswordOnlyAtHome || t.PasswordOnlyAtHome)
+	}
 	d.addCommand(Command{PutAccount: &PutAccount{Account: next, IfVersion: t.ModifiedAtIndex}}, !bytes.Equal(encode(next), encode(t)), t.ID, t.LoginName)
 }
 

@@ -92,6 +92,9 @@ func (p AppPassword) requiredLevel() uint64 {
 }
 
 func (a *Account) requiredLevel() uint64 {
+	if a != nil && a.PasswordOnlyAtHome {
+		return PasswordOnlyAtHomeMinFormatLevel
+	}
 	if a != nil && slices.ContainsFunc(a.AppPasswords, func(p AppPassword) bool { return !p.IsPassword() }) {
 		return BucketMinFormatLevel
 	}

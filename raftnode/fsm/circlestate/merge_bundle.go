@@ -172,7 +172,8 @@ func (mb *MergeBundle) check() error {
 }
 
 func (mb *MergeBundle) usesLevel4() bool {
-	return len(mb.Histories)+len(mb.UserValueNames)+len(mb.StayingUsers) > 0 || slices.ContainsFunc(mb.Spaces, func(s MergeBundleSpace) bool { return s.Space.FormerName != "" })
+	return len(mb.Histories)+len(mb.UserValueNames)+len(mb.StayingUsers) > 0 || slices.ContainsFunc(mb.Spaces, func(s MergeBundleSpace) bool { return s.Space.FormerName != "" }) ||
+		slices.ContainsFunc(mb.Accounts, func(a Account) bool { return a.PasswordOnlyAtHome })
 }
 
 func (s *MergeBundleSpace) check() error {

@@ -53,6 +53,12 @@ func commandRows() []commandRow {
 		{kind: "PutAccount", name: "password", command: func(s side) Command { return s.setPassword(a, "second") }},
 		{kind: "PutAccount", name: "a keeper's password", command: func(s side) Command { return s.setPassword(s.members[1].account, "second") }},
 		{kind: "PutAccount", name: "full name", command: func(s side) Command { return s.editUser(a, func(a *Account) { a.FullName = "Ada" }) }},
+		{kind: "PutAccount", name: "password only at home", command: func(s side) Command {
+			if s.view().FormatLevel() < PasswordOnlyAtHomeMinFormatLevel {
+				return Command{}
+			}
+			return s.editUser(a, func(a *Account) { a.PasswordOnlyAtHome = true })
+		}},
 		{kind: "PutAccount", name: "logout", command: func(s side) Command { return s.editUser(b, func(a *Account) { a.SessionEpoch++ }) }},
 		{kind: "ResetKeeperPassword", command: func(s side) Command {
 			if _, isKeeper := s.view().Roster().KeeperKey(s.members[0].account); !isKeeper {

@@ -30,6 +30,9 @@ const (
 	// The following kinds require SecretOriginMinFormatLevel.
 	CredClientSecret CredentialKind = 8 // ID is Service.ClientSecretHash; Account is empty while the secret is valid
 	CredSealedValue  CredentialKind = 9 // ID is the value's name, a space and a box that wrote it; Account is empty
+	// CredInternetPassword stands for turning off [Account.PasswordOnlyAtHome]. ID is the account's
+	// ID, and Account is empty.
+	CredInternetPassword CredentialKind = 10
 )
 
 // CredentialOrigin records the box at which a credential was created, so that the credential can be

@@ -60,6 +60,9 @@ type Account struct {
 	// ModifiedAtIndex is the log index of the last change. Apply sets it, and the next change must pass it
 	// as IfVersion.
 	ModifiedAtIndex uint64 `cbor:"13,keyasint,omitempty"`
+	// PasswordOnlyAtHome means that the password does not log in from the internet. It requires
+	// PasswordOnlyAtHomeMinFormatLevel.
+	PasswordOnlyAtHome bool `cbor:"14,keyasint,omitempty"`
 	// Passkeys change only through AddPasskey and RemovePasskey.
 	Passkeys []Passkey `cbor:"41,keyasint,omitempty"`
 }

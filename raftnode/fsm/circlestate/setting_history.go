@@ -35,6 +35,7 @@ const (
 // The settings that belong to no space. Their histories are stored under the circle shard.
 const (
 	settingAppPassword = 'A' // followed by the account ID and the app password's ID
+	settingOnlyAtHome  = 'H' // followed by the account ID
 	settingInvite      = 'I' // followed by the hash
 	settingPasskey     = 'K' // followed by the account ID and the passkey's ID
 	settingFullName    = 'N' // followed by the account ID
@@ -117,6 +118,7 @@ func accountSettings(a Account) settings {
 	all, id := settings{}, string(a.ID)
 	all.set(circleHistoryKey(settingFullName, id), a.FullName)
 	all.set(circleHistoryKey(settingPassword, id), a.PasswordRecord)
+	all.set(circleHistoryKey(settingOnlyAtHome, id), a.PasswordOnlyAtHome)
 	for _, p := range a.AppPasswords {
 		all.set(circleHistoryKey(settingAppPassword, id, p.ID), true)
 	}
@@ -172,7 +174,7 @@ func (t *txn) applyWithHistories(c *Command, act commandPayload) ResultCode {
 // has just written. If the user returns in a reunion, their values count as new ones.
 func (t *txn) deleteAccountHistories(id ident.AccountID) {
 	prefixes := [][]byte{circleHistoryKey(settingSealedValue, AccountSealedPrefix(id))}
-	for _, setting := range []byte{settingAppPassword, settingPasskey, settingFullName, settingPassword} {
+	for _, setting := range []byte{settingAppPassword, settingPasskey, settingFullName, settingPassword, settingOnlyAtHome} {
 		prefixes = append(prefixes, circleHistoryKey(setting, string(id)))
 	}
 	for _, prefix := range prefixes {

@@ -18,7 +18,7 @@ func (t *txn) revokeAfterTheft(stolen roster.Box) {
 	house, _ := t.roster.House(stolen.House)
 	t.logEvent(Event{Type: "digest-revoked", Attrs: map[string]string{"box": stolen.Name, "house": house.Name}})
 	for _, a := range t.Accounts() {
-		t.revokeAppPasswords(a, stolen, house.Name)
+		t.revokeAppPasswords(t.restorePasswordOnlyAtHome(a, stolen, house.Name), stolen, house.Name)
 	}
 	if t.FormatLevel() >= SecretOriginMinFormatLevel {
 		t.revokeClientSecrets(stolen, house.Name)

@@ -36,7 +36,7 @@ func storage() map[*datakind.Kind]string {
 		datakind.Services:      `Site.Service Service.RedirectURIs`,
 		datakind.Accounts: `circlestate.Accounts circlestate.AccountNames Account.ID Account.LoginName Account.FullName Account.InvitedBy
 			Account.CreatedAt Account.IsRemoved`,
-		datakind.Passwords:     `Account.PasswordRecord Account.KeeperKey Account.SealedKeeperKey circlestate.PendingKeeperKeys`,
+		datakind.Passwords:     `Account.PasswordRecord Account.PasswordOnlyAtHome Account.KeeperKey Account.SealedKeeperKey circlestate.PendingKeeperKeys`,
 		datakind.Passkeys:      `Account.Passkeys`,
 		datakind.Sessions:      `Account.SessionEpoch`,
 		datakind.AppPasswords:  `Account.AppPasswords AppPassword.ID AppPassword.Name AppPassword.PasswordRecord AppPassword.CreatedAt`,
