@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/release"
@@ -182,7 +183,7 @@ func TestGiftAPI_AvailableToKeeperOverNetwork(t *testing.T) {
 	if status, _, text := b.doRequest(t, "POST", "/v1/gifts", testPassword, request("")); status != 200 || !strings.Contains(text, "ticket = ") {
 		t.Errorf("a gift: %d %s", status, text)
 	}
-	if status, _, text := b.doRequest(t, "POST", "/v1/found", testPassword, strings.NewReader("{}")); status == 200 || strings.Contains(text, "sentence") {
+	if status, _, text := b.doRequest(t, "POST", "/v1/found", testPassword, strings.NewReader("{}")); status != 403 || !strings.Contains(text, api.CodeAtMachine) {
 		t.Errorf("what is for this machine alone: %d %s", status, text)
 	}
 	req, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+b.Addr()+"/v1/gifts", request(""))
