@@ -2,13 +2,15 @@ package page
 
 import "redhen/appliance/frontend/api"
 
-// Do runs an operation for the logged-in user. If the operation needs the password, Do checks the
-// form field "password" first.
+// Do runs an operation for the logged-in user. If the operation needs the password, Do calls
+// [Request.Confirm] first.
 func Do[In, Out any](q *Request, op api.Op[In, Out], in In) (out Out, err error) {
-	by, err := q.caller(op.NeedsPassword)
-	if err != nil {
-		return out, err
+	if op.NeedsPassword {
+		if err := q.Confirm(); err != nil {
+			return out, err
+		}
 	}
+	by := api.Caller{Account: q.UserSession.Account, Credential: api.BySession, IsConfirmed: q.isConfirmed, Translator: q.Translator}
 	return op.Do(q.R.Context(), q.Operations, by, in)
 }
 
@@ -20,12 +22,3 @@ func Run[In, Out any](q *Request, op api.Op[In, Out], in In) error {
 
 // Get is like [Do] with an empty request.
 func Get[In, Out any](q *Request, op api.Op[In, Out]) (Out, error) { return Do(q, op, *new(In)) }
-
-func (request *Request) caller(needsPassword bool) (by api.Caller, err error) {
-	by = api.Caller{Account: request.UserSession.Account, Credential: api.BySession, Translator: request.Translator}
-	if password := request.R.PostForm.Get("password"); needsPassword && password != "" {
-		err = request.UserSession.ConfirmPassword(request.R.Context(), request.Login, password)
-		by.IsConfirmed = err == nil
-	}
-	return by, err
-}

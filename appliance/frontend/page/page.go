@@ -48,7 +48,12 @@ type Config struct {
 	HostNames  func() []string // host names of this box, in order of preference
 	Operations api.Runner
 	// Login checks a password; see [account.Authenticator.Login].
-	Login         func(ctx context.Context, name, password string) (string, account.Session, error)
+	Login func(ctx context.Context, name, password string) (string, account.Session, error)
+	// HasPasskey and UseConfirmation let a passkey stand in for the password; see
+	// [account.Authenticator.UseConfirmation]. Both may be nil.
+	HasPasskey      func(ident.AccountID) bool
+	UseConfirmation func(code string, id ident.AccountID) bool
+
 	LookupSession func(*Request) (account.Session, bool)
 	PublicDomain  func() string // the circle's public host[:port]; empty until it works
 	Logger        *slog.Logger
@@ -106,6 +111,7 @@ type Page struct {
 	IsUnclaimed       bool // the box does not belong to a circle yet
 	IsUnencrypted     bool // the connection is unencrypted, and the page may warn about it
 	PublicDomain      func() string
+	CanUsePasskey     func() bool // the user can confirm with a passkey
 	// OtherLanguages are the languages that a user who is not logged in can switch to.
 	OtherLanguages []*i18n.Translator
 }
@@ -286,7 +292,7 @@ func (s *Renderer) AssetURLs() (list []string) {
 // Render responds with the named page. If the page's form has errors, the status is 422, or 429 if
 // the user must wait.
 func (request *Request) Render(name string, p Page) error {
-	p.Lang, p.IsFormResponse = request.Translator.Lang(), request.R.Method == http.MethodPost
+	p.Lang, p.IsFormResponse, p.CanUsePasskey = request.Translator.Lang(), request.R.Method == http.MethodPost, request.canUsePasskey
 	if r := request.Circle.Roster(); r != nil {
 		p.Circle = r.Name()
 	} else {

@@ -28,6 +28,9 @@ type Request struct {
 	// Translator translates into the language that the user chose, or else the browser's preferred
 	// language.
 	Translator *i18n.Translator
+
+	isConfirmed bool  // Confirm has succeeded
+	confirmErr  error // why Confirm has failed
 }
 
 // Handler serves a request. If it returns an error, the user sees an error page.

@@ -14,7 +14,7 @@ func (q *request) renderRemoveAccount(f *page.Form) error { return q.renderAccou
 // re-enter their own password.
 func (q *request) handleRemoveAccount(f *page.Form) error {
 	acc, ok := q.targetAccount()
-	if !ok || !f.Require("login-name", "password") {
+	if !ok || !f.Require("login-name") {
 		return q.renderRemoveAccount(f)
 	}
 	if f.Get("login-name") != acc.LoginName {

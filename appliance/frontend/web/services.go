@@ -104,6 +104,8 @@ type SessionService interface {
 	// IssueSession creates a session for a user who has authenticated in some other way than by
 	// password.
 	IssueSession(id ident.AccountID) (token string, s account.Session, err error)
+	// UseConfirmation redeems the proof that a user has just used a passkey.
+	UseConfirmation(code string, id ident.AccountID) bool
 	LoginCodeService
 }
 

@@ -2,12 +2,15 @@ package web
 
 import (
 	"net/http"
+	"slices"
 
 	"redhen/appliance/account"
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/system/firstboot"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
 )
 
 const sessionCookieName = page.SessionCookie
@@ -45,6 +48,12 @@ func (s *Server) setSessionCookie(q *page.Request, token string) {
 		return
 	}
 	page.SetSessionCookies(q.W, q.R, bound, who)
+}
+
+// hasPasskey reports whether an account has a passkey.
+func (s *Server) hasPasskey(id ident.AccountID) bool {
+	accounts, _ := s.cfg.AccountService.Accounts() // on error, only the password is offered
+	return slices.ContainsFunc(accounts, func(a circlestate.Account) bool { return a.ID == id && len(a.Passkeys) > 0 })
 }
 
 func (q *request) handleLoginPage() error {

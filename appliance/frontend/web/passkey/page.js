@@ -57,6 +57,24 @@ onSubmit(login, async () => {
   location.assign(login.dataset.to);
 });
 
+// On other pages, a button confirms its form with a passkey instead of the password.
+for (const button of window.PublicKeyCredential ? document.querySelectorAll("button[data-passkey]") : []) {
+  const { form } = button;
+  const failure = form.querySelector("[data-failed]");
+  button.hidden = false;
+  button.addEventListener("click", async () => {
+    try {
+      await post("/passkey/confirm", encodeCredential(await navigator.credentials.get(await fetchOptions("/passkey/ask"))));
+      form.elements.passkey.value = "yes";
+      form.querySelector(".act button").click();
+      form.elements.passkey.value = ""; // a confirmation is valid only once
+    } catch (e) {
+      failure.hidden = false;
+      failure.textContent = e.name === "Error" ? e.message : failure.dataset.failed;
+    }
+  });
+}
+
 onSubmit(document.getElementById("register"), async () => {
   const credential = await navigator.credentials.create(await fetchOptions("/passkey/register"));
   const name = document.getElementById("name").value;

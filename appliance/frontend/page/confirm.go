@@ -1,0 +1,67 @@
+package page
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net/http"
+
+	"redhen/appliance/account/cookie"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
+)
+
+var (
+	errUnconfirmed  = &i18n.Error{Key: "need.password", StableCode: api.CodeForbidden, Status: http.StatusForbidden, Field: "password"}
+	errStalePasskey = &i18n.Error{Key: "passkey.misfit", StableCode: api.CodeForbidden, Status: http.StatusForbidden, Field: "password"}
+)
+
+// Confirm checks the password or passkey with which the user answered the template "confirm". After
+// it has succeeded, the operations of this request count as confirmed. A refusal refers to the form
+// field "password".
+func (request *Request) Confirm() (err error) {
+	switch password := request.R.PostFormValue("password"); {
+	case request.isConfirmed:
+	case request.R.PostFormValue("passkey") != "":
+		c, _ := request.R.Cookie(cookie.ConfirmationName)
+		if c == nil || request.UseConfirmation == nil || !request.UseConfirmation(c.Value, request.UserSession.Account) {
+			err = errStalePasskey
+		}
+	case password == "":
+		err = errUnconfirmed
+	default:
+		err = request.UserSession.ConfirmPassword(request.R.Context(), request.Login, password)
+	}
+	request.isConfirmed, request.confirmErr = err == nil, err
+	return err
+}
+
+// IsUnconfirmed reports whether err is the refusal of [Request.Confirm].
+func (request *Request) IsUnconfirmed(err error) bool {
+	return err != nil && errors.Is(err, request.confirmErr)
+}
+
+// canUsePasskey reports whether the user can confirm with a passkey, which needs TLS.
+func (request *Request) canUsePasskey() bool {
+	return request.R.TLS != nil && request.HasPasskey != nil && request.HasPasskey(request.UserSession.Account)
+}
+
+// Confirmation describes the page that [Request.RenderConfirmation] renders.
+type Confirmation struct{ Title, Text, Button, CancelURL string }
+
+// RenderConfirmation renders a page that asks for the password or a passkey, and then submits the
+// values of f again. It serves a button that has no room for these fields. Call it after
+// [Request.Confirm] has refused the request.
+func (request *Request) RenderConfirmation(f *Form, c Confirmation) error {
+	err := cmp.Or[error](request.confirmErr, errUnconfirmed)
+	if _, wasAsked := f.Values["password"]; (wasAsked || err != errUnconfirmed) && !f.SetError(err, "password") {
+		return err
+	}
+	values := maps.Clone(f.Values)
+	maps.DeleteFunc(values, func(name, value string) bool { return name == "passkey" || f.DisplayValue(name) == "" })
+	return request.Render("confirmation", Page{Title: c.Title, ActiveTab: "more", Form: f, Body: struct {
+		Confirmation
+		Action string
+		Values map[string]string
+	}{c, request.R.URL.Path, values}})
+}
