@@ -3,10 +3,7 @@ package appliance
 import (
 	"net/http"
 
-	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/frontend/dav"
-	"redhen/appliance/frontend/web/passkey"
 	"redhen/appliance/health/metrics"
 )
 
@@ -28,19 +25,4 @@ func (a *Appliance) withAPI(next http.Handler) http.Handler {
 			operations.ServeHTTP(w, r)
 		}
 	})
-}
-
-func (a *Appliance) newPasswordAuthenticator() *dav.PasswordAuthenticator {
-	return dav.NewPasswordAuthenticator(a.authenticator, account.DigestRealm, nil)
-}
-
-// PageRoutes returns the sorted route patterns of the web UI.
-func (a *Appliance) PageRoutes() []string { return a.webServer.RoutePatterns() }
-
-// passkeyConfig returns the configuration for passkey logins at the public name.
-func (a *Appliance) passkeyConfig() passkey.Config {
-	return passkey.Config{
-		Store: a.circle, SessionVerifier: a.authenticator, PasskeyAuthenticator: a.authenticator.NewPasskeyAuthenticator(), LanguagePrefs: a.languagePrefs, Logger: a.log,
-		RelyingParty: a.gateway.RelyingParty,
-	}
 }

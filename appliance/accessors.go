@@ -5,15 +5,28 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/circle/drill"
+	"redhen/appliance/circle/handover"
 	"redhen/appliance/circle/rejoin"
 	"redhen/appliance/feature/album"
+	"redhen/appliance/feature/bucket"
+	"redhen/appliance/feature/organizer"
+	"redhen/appliance/feature/photos"
 	serviceregistry "redhen/appliance/feature/service"
+	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/gateway"
+	"redhen/appliance/frontend/nextcloud"
+	"redhen/appliance/frontend/servicehost"
+	"redhen/appliance/frontend/sitehost/access"
+	"redhen/appliance/health/alert"
 	"redhen/appliance/health/monitor"
 	"redhen/appliance/public/trafficcap"
+	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
@@ -71,3 +84,45 @@ func (a *Appliance) Albums() album.Albums { return a.spaceProvider.Albums() }
 
 // Sites returns the websites of the circle.
 func (a *Appliance) Sites() site.Sites { return a.spaceProvider.Sites() }
+
+// Operations returns the operations through which commands and pages administer the box.
+func (a *Appliance) Operations() *ops.Registry { return a.operations }
+
+// AlertNotifier returns the component that alerts users who do not look at the web UI.
+func (a *Appliance) AlertNotifier() *alert.Notifier { return a.alertNotifier }
+
+// Buckets returns the S3 buckets of the circle.
+func (a *Appliance) Buckets() bucket.Buckets { return bucket.New(a.raftNode) }
+
+// HandoverManager returns the component that transfers a box to a new keeper.
+func (a *Appliance) HandoverManager() *handover.Manager { return a.handoverManager }
+
+// MergeCoordinator returns the component that handles circle merges on this box.
+func (a *Appliance) MergeCoordinator() *circlemerge.Coordinator { return a.mergeCoordinator }
+
+// SplitManager returns the component that handles circle splits on this box.
+func (a *Appliance) SplitManager() *circlesplit.Manager { return a.splitManager }
+
+// NextcloudHandler returns the frontend for Nextcloud apps.
+func (a *Appliance) NextcloudHandler() *nextcloud.Frontend { return a.nextcloudHandler }
+
+// Organizer returns the calendars and address books of the circle, or nil if HTTP is disabled.
+func (a *Appliance) Organizer() *organizer.Organizer { return a.frontendServices.organizer }
+
+// PhotoLibrary returns the photo library of all spaces, which the web UI uses.
+func (a *Appliance) PhotoLibrary() *photos.Library { return a.frontendServices.photoLibrary }
+
+// ShareLinks returns the share links of the circle, or nil if HTTP is disabled.
+func (a *Appliance) ShareLinks() *sharelink.Manager { return a.shareLinks }
+
+// DiskLock returns the manager of the box's disk key.
+func (a *Appliance) DiskLock() *disklock.Manager { return a.diskLock }
+
+// PageRoutes returns the sorted route patterns of the web UI.
+func (a *Appliance) PageRoutes() []string { return a.webServer.RoutePatterns() }
+
+// ServiceHost returns the component that hosts services at this box.
+func (a *Appliance) ServiceHost() *servicehost.Host { return a.serviceHost }
+
+// SiteGate returns the access control gate of the hosted sites, or nil if HTTP is disabled.
+func (a *Appliance) SiteGate() *access.Gate { return a.siteGate }

@@ -4,15 +4,26 @@ import (
 	"context"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"time"
 
+	"redhen/appliance/frontend/web/admin/alertui"
 	"redhen/appliance/health/alert"
+	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/raftnode/fsm/circlestate"
 )
+
+// alertsFeature tells users about faults by email and in their apps.
+func (a *Appliance) alertsFeature() feature {
+	return feature{
+		pages:    pagesOf(&alertui.Pages{Notifier: a.alertNotifier, AccountLister: a.circle}),
+		services: []service{{name: "alerts", run: a.alertNotifier.Run}},
+	}
+}
 
 func (a *Appliance) newAlerter() *alert.Notifier {
 	return alert.New(alert.Config{
@@ -34,9 +45,6 @@ func (a *Appliance) newAlerter() *alert.Notifier {
 	})
 }
 
-// AlertNotifier returns the component that alerts users who do not look at the web UI.
-func (a *Appliance) AlertNotifier() *alert.Notifier { return a.alertNotifier }
-
 // userNotifications returns the notifications that a user's apps display.
 func (a *Appliance) userNotifications(r *http.Request, who ident.AccountID, login string) ([]status.Notification, error) {
 	list, err := a.webServer.AppNotifications(r, who, login)
@@ -47,4 +55,21 @@ func (a *Appliance) userNotifications(r *http.Request, who ident.AccountID, logi
 		}
 	}
 	return append(list, a.alertNotifier.ResolvedNotices(who, i18n.FromContext(r.Context()))...), err
+}
+
+// burstFacts returns the bursts of changes that call for an alert.
+func (a *Appliance) burstFacts(ctx context.Context, maxAge time.Duration) (list []facts.Burst) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for _, n := range a.rewindService.Notices(ctx, "", maxAge) {
+		b := facts.Burst{SpaceName: n.Space.Name, Start: n.Start, FileCount: n.FileCount}
+		accounts, _ := a.circle.Accounts() // Notices has just read the same state
+		for _, acc := range accounts {
+			if slices.Contains(n.Managers(), acc.ID) {
+				b.ManagerLogins = append(b.ManagerLogins, acc.LoginName)
+			}
+		}
+		list = append(list, b)
+	}
+	return list
 }

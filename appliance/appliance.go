@@ -57,7 +57,6 @@ import (
 	"redhen/appliance/system/restore"
 	"redhen/appliance/system/selftest"
 	"redhen/appliance/system/wifisetup"
-	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/lan"
@@ -364,30 +363,6 @@ func (a *Appliance) networkProblem() firstboot.NetworkProblem {
 	return wifisetup.Diagnose(a.wifiController, a.cfg.MachineFS, a.isOffline(), a.cfg.OverrideP2PConfig != nil)
 }
 
-// openRestoreDetector opens the component that detects whether this box's data was restored from a
-// backup. A keeper can also report a restore by putting a flag file on the SD card. That file is
-// read here, so that the restore is known before any sync client gets a response.
-func (a *Appliance) openRestoreDetector() {
-	if a.cfg.BootDir != "" {
-		reported, err := bootconfig.ConsumeRestoredFlagFile(bootconfig.DirVolume(a.cfg.BootDir))
-		if reported {
-			err = errors.Join(err, restore.MarkRestoredOffline(a.cfg.StateDir))
-		}
-		if reported && err != nil {
-			a.log.Warn("cannot process the restore marker on the card", "err", err)
-		}
-	}
-	a.restoreDetector = restore.Open(restore.Config{Box: a.boxIdentity.ID, StateDir: a.cfg.StateDir, RaftNode: a.raftNode, Logger: a.log})
-}
-
-// sdCardProblems returns the problems with the SD card, for the status report.
-func (a *Appliance) sdCardProblems() (all []facts.Translatable) {
-	for _, p := range a.firstBoot.State().CardProblems {
-		all = append(all, p)
-	}
-	return all
-}
-
 // canonicalPath returns dir as an absolute path without symbolic links, the form that the kernel's
 // mount table uses. A step that fails is skipped.
 func canonicalPath(dir string) string {
@@ -434,19 +409,4 @@ func (a *Appliance) close() {
 		}
 	}
 	a.unlockStateDir()
-}
-
-// rejoinStatus tells the status monitor whether this box was removed from the circle, which removed
-// boxes want to rejoin, and whether the circle's history has diverged.
-func (a *Appliance) rejoinStatus() (removed *facts.Expulsion, rejoining []facts.RejoinRequest, diverged *facts.SplitBrain) {
-	if o := a.rejoinManager.OwnRemoval(); o != nil {
-		removed = &facts.Expulsion{Since: o.RemovedAt, ReadmitAtBoxName: o.ReportingBoxName, ReadmitAtHouseName: o.ReportingHouseName, NeedsUpdate: o.IsReleaseTooOld}
-	}
-	for _, r := range a.rejoinManager.PendingRequests() {
-		rejoining = append(rejoining, facts.RejoinRequest{BoxName: r.BoxName, HouseName: r.HouseName, Since: r.FirstRequestedAt, NeedsUpdate: r.IsReleaseTooOld})
-	}
-	if p := a.rejoinManager.Fork(); p != nil {
-		diverged = &facts.SplitBrain{Since: p.Since, ThisSideHouses: p.ThisSideHouseNames, OtherSideHouses: p.OtherSideHouseNames, ChosenHouse: p.ChosenSideHouseName}
-	}
-	return removed, rejoining, diverged
 }

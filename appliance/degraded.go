@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"redhen/appliance/docs"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/gateway"
 	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/web"
 	"redhen/appliance/health/degraded"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/sleep"
 	"redhen/raftnode"
@@ -162,4 +164,31 @@ func (a *Appliance) waitForKeyFileChange(ctx context.Context) error {
 		}
 	}
 	return raftnode.ErrRestartRequired
+}
+
+// restriction implements [ops.Config.Restriction].
+func (a *Appliance) restriction(ctx context.Context) (api.Modes, error) {
+	if a.releaseManager.IsReleaseTooOld {
+		return api.WhenOutdated, &i18n.Error{Key: "ops.outdated", StableCode: "too-old"}
+	}
+	return restrictionFor(a.degradedReasonAfterReplay(ctx))
+}
+
+// restrictionFor returns the restricted modes of a box that may be degraded, and the error for the
+// operations that do not work in them.
+func restrictionFor(reason degraded.Reason) (api.Modes, error) {
+	if reason.IsZero() {
+		return 0, nil
+	}
+	modes := api.WhenDegraded
+	if reason.CanReadFiles() {
+		modes |= api.WhenReadOnly
+	}
+	if reason.Code == degraded.CodeLocked {
+		modes |= api.WhenLocked
+	}
+	if reason.IsFixedByReset() {
+		modes |= api.WhenResettable
+	}
+	return modes, api.DegradedError(reason)
 }

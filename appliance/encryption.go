@@ -7,6 +7,8 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/disklock/datadir"
@@ -14,11 +16,17 @@ import (
 	"redhen/images/update/selfupdate"
 )
 
+// encryptionFeature encrypts the disks of the circle's boxes.
+func (a *Appliance) encryptionFeature() feature {
+	return feature{
+		operations: ops.Encryption{Circle: a.circle, Manager: a.diskLock}.Operations(),
+		pages:      a.pagesWithKey(&encryptionui.Pages{Manager: a.diskLock, Login: a.authenticator.Login}),
+		services:   []service{{name: "disk lock", run: a.diskLock.Run, restrictedModes: modeAny}},
+	}
+}
+
 // restartTurnTTL is how long other boxes wait for a box that restarts to encrypt its data.
 const restartTurnTTL = 30 * time.Minute
-
-// DiskLock returns the manager of the box's disk key.
-func (a *Appliance) DiskLock() *disklock.Manager { return a.diskLock }
 
 func diskLockMachine(cfg Config, dir *datadir.Dir) disklock.Machine {
 	return disklock.Machine{StateDir: cfg.StateDir, DataDir: dir, Hasher: account.NewHasher(cfg.PasswordHashCost), RouterAddr: cfg.RouterAddr, Logger: cfg.Logger}

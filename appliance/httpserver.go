@@ -2,9 +2,6 @@ package appliance
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/subtle"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +17,6 @@ import (
 	"redhen/appliance/docs"
 	"redhen/appliance/feature/activity"
 	"redhen/appliance/feature/activity/dailymail"
-	"redhen/appliance/feature/importer/jobs"
 	"redhen/appliance/feature/service/tunnel"
 	"redhen/appliance/feature/sharelink"
 	"redhen/appliance/files/integrity"
@@ -32,8 +28,8 @@ import (
 	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/servicehost"
 	"redhen/appliance/frontend/sitehost/access"
-	"redhen/appliance/frontend/sitehost/render"
 	"redhen/appliance/frontend/web"
+	"redhen/appliance/frontend/web/admin/maintenanceui"
 	"redhen/appliance/frontend/web/passkey"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/i18n"
@@ -69,15 +65,19 @@ type frontends struct {
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
 	nextcloudHandler *nextcloud.Frontend // only served if HTTP is enabled
 	s3Handler        *s3.Handler
+	claimGuard       web.ClaimGuard // decides who may become the keeper of a new box
+
+	// openFeatures collects these fields from the features.
 	operations       *ops.Registry
+	pages            web.Features
+	featureServices  []service
+	featureJobs      []func(context.Context) error
+	maintenancePages *maintenanceui.Pages
 
 	// The remaining fields are nil if HTTP is disabled.
-	webServer *web.Server
-	siteGate  *access.Gate
-	// siteRenderer serves the visitors of sites and the preview in the site editor.
-	siteRenderer *render.Renderer
-	importJobs   *jobs.Manager
-	shareLinks   *sharelink.Manager
+	webServer  *web.Server
+	siteGate   *access.Gate
+	shareLinks *sharelink.Manager
 }
 
 // openFrontends opens the local API socket and creates the HTTP frontends. No request is answered
@@ -99,33 +99,15 @@ func (a *Appliance) openFrontends() (err error) {
 	a.nextcloudHandler = a.newNextcloudHandler()
 	a.s3Handler = s3.NewHandler(s3.Config{Node: a.raftNode, Buckets: a.Buckets(), IsOwnHost: a.isOwnHost, Logger: a.log})
 	a.serviceHost = a.newServiceHost()
-	a.openOperations()
-	if a.cfg.HTTPAddr == "" {
+	a.claimGuard = web.NewClaimPolicy("", a.codelessClaimWindow(), nil).WithAltCode(a.isValidClaimCode)
+	a.openFeatures()
+	if !a.servesHTTP() {
 		return nil
 	}
-	cfg := a.webConfig()
-	if a.webServer, err = web.New(cfg, a.openWebFeatures(cfg.ClaimGuard)); err != nil {
+	if a.webServer, err = web.New(a.webConfig(), a.pages); err != nil {
 		return fmt.Errorf("listen for the web UI: %w", err)
 	}
 	return nil
-}
-
-// isValidClaimCode reports whether code proves ownership of the box. A gift (a box that a keeper
-// has prepared for a friend) accepts only the code that was printed for it. Any other box accepts
-// the code that it displays.
-func (a *Appliance) isValidClaimCode(code string) bool {
-	if a.firstBoot.IsGift() {
-		return a.firstBoot.MatchesClaimCode(code)
-	}
-	return subtle.ConstantTimeCompare([]byte(code), []byte(a.claimCode)) == 1
-}
-
-// newClaimCode generates the random eight-digit code that someone outside the local network must
-// enter to become the keeper of a new box.
-func newClaimCode() string {
-	var b [8]byte
-	rand.Read(b[:]) // never fails (crypto/rand, Go 1.24)
-	return fmt.Sprintf("%08d", binary.BigEndian.Uint64(b[:])%100_000_000)
 }
 
 // serveFrontends serves the local API and the network frontends until ctx is done. It then lets the
@@ -142,11 +124,8 @@ func (a *Appliance) serveFrontends(ctx context.Context) error {
 		group.Go(func() error { return a.serveWithHeaderLimit(ctx, tlsListener, handler, cookie.ServerMaxHeaderBytes) })
 		group.Go(func() error { return a.webServer.Run(ctx) })
 	}
-	if a.shareLinks != nil {
-		group.Go(func() error { return a.shareLinks.Run(ctx) })
-	}
-	if a.importJobs != nil {
-		group.Go(func() error { return a.importJobs.Run(ctx) })
+	for _, run := range a.featureJobs {
+		group.Go(func() error { return run(ctx) })
 	}
 	return group.Wait()
 }

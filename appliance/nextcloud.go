@@ -57,14 +57,8 @@ func (a *Appliance) newNextcloudHandler() *nextcloud.Frontend {
 	})
 }
 
-// NextcloudHandler returns the frontend for Nextcloud apps.
-func (a *Appliance) NextcloudHandler() *nextcloud.Frontend { return a.nextcloudHandler }
-
 // purgeFromTrash deletes an entry of a user's trash for an app. Whichever password the app has, it
 // cannot erase what was deleted within the last 14 days.
 func (a *Appliance) purgeFromTrash(ctx context.Context, who nextcloud.User, node catalog.NodeID) error {
 	return a.spaceProvider.TrashPurger(a.localTime).Discard(ctx, who.ID, who.Login, node)
 }
-
-// Organizer returns the calendars and address books of the circle, or nil if HTTP is disabled.
-func (a *Appliance) Organizer() *organizer.Organizer { return a.frontendServices.organizer }

@@ -2,12 +2,29 @@ package appliance
 
 import (
 	"context"
+	"io/fs"
 	"path/filepath"
 
+	"redhen/appliance/feature/importer/jobs"
 	"redhen/appliance/feature/photos"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/web/user/importui"
+	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/board/disk"
+	"redhen/board/removable"
+	"redhen/board/usbwatch"
+	"redhen/images/disk/datadisk"
+	"redhen/images/disk/flash"
 	"redhen/provision/statedir"
 )
+
+// photosFeature shows the photos and videos of users.
+func (a *Appliance) photosFeature() feature {
+	shared := a.frontendServices
+	a.pages.PhotoPages = &photosui.Pages{Library: shared.photoLibrary, SpaceOpener: a.spaceProvider, FilePages: a.pages.FilePages, Albums: new(a.Albums()), Reactions: shared.reactions}
+	return feature{services: []service{{name: "photos", run: shared.photoLibrary.Run}}}
+}
 
 // minFreeSpaceForThumbnails is the free space, in bytes, that thumbnails must leave for users'
 // files.
@@ -28,5 +45,36 @@ func (a *Appliance) newPhotoLibrary() *photos.Library {
 	return photos.New(cfg)
 }
 
-// PhotoLibrary returns the photo library of all spaces, which the web UI uses.
-func (a *Appliance) PhotoLibrary() *photos.Library { return a.frontendServices.photoLibrary }
+// importMountDir is where a box mounts a removable disk to import photos from it.
+const importMountDir = "/run/redhen/guest"
+
+// importFeature imports photos. Only a box that runs from its SD card offers disks to import from.
+// On any other machine the disks belong to the administrator.
+func (a *Appliance) importFeature() feature {
+	f := feature{operations: ops.Imports{Circle: a.circle, Spaces: a.spaceProvider, LanguagePrefs: a.languagePrefs}.Operations()}
+	if !a.servesHTTP() || a.boxIdentity.IsKeyless {
+		return f
+	}
+	pages := &importui.Pages{Spaces: a.spaceProvider, Users: a.circle, Status: a.statusMonitor}
+	open := func(string) (jobs.RemovableDisk, error) { return nil, fs.ErrNotExist }
+	if a.dataDisks != nil {
+		removableDisks := &removable.Disks{RootFS: a.cfg.MachineFS, DeviceDir: "/dev", MountDir: importMountDir, IsDiskInUse: a.isExcludedFromImport}
+		pages.ListVolumes = removableDisks.ListVolumes
+		open = func(id string) (jobs.RemovableDisk, error) { return removableDisks.Open(id) }
+	}
+	manager := jobs.Open(jobs.Config{
+		StateFile: filepath.Join(a.dataPath, statedir.PhotoImportJobsFile), OpenSpace: a.spaceProvider.Space, OpenDisk: open, Now: a.localTime, Logger: a.log,
+		FormatLevel: a.raftNode.CircleFormatLevel,
+	})
+	pages.Jobs = manager
+	f.pages, f.jobs = pagesOf(pages), append(f.jobs, manager.Run)
+	return f
+}
+
+// isExcludedFromImport reports whether photos must not be imported from disk d, because it is in
+// use or is the data disk of a box, which contains other users' photos. The box briefly mounts
+// every new USB stick to look for settings, and that mount does not count as use.
+func (a *Appliance) isExcludedFromImport(d disk.Disk) bool {
+	mountPoint, used := flash.FindDiskUse(a.cfg.MachineFS, d)
+	return used && mountPoint != usbwatch.MountDir || datadisk.HasDataPartition("/dev", d)
+}

@@ -1,11 +1,35 @@
 package appliance
 
 import (
+	"cmp"
+	"context"
+	"net/http"
+
+	serviceregistry "redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/lease"
 	"redhen/appliance/feature/site"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/oidc"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/servicehost"
+	"redhen/appliance/frontend/web/user/servicesui"
+	"redhen/appliance/frontend/web/user/siteloginui"
+	"redhen/appliance/public/peerhttp"
 	"redhen/provision/ident"
 )
+
+// servicesFeature connects external programs to the circle, and lets users log in to them.
+func (a *Appliance) servicesFeature() feature {
+	f := feature{
+		operations: ops.Services{Circle: a.circle, Console: a.serviceConsole(), Move: a.serviceHost.Move}.Operations(),
+		services:   []service{{name: "OpenID Connect key", run: a.oidcProvider.Run}},
+	}
+	if !a.boxIdentity.IsKeyless {
+		pages := &servicesui.Pages{Services: a.serviceConsole(), FindAccount: a.circle.Account, MoveService: a.serviceHost.Move}
+		f.pages = []page.Routes{pages.Routes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}
+	}
+	return f
+}
 
 // newServiceHost creates the component that connects the runners of services to their visitors and
 // buckets.
@@ -38,5 +62,34 @@ func (a *Appliance) serviceOrigin(s site.Site) string {
 	return a.gateway.OriginForHost(s.Name + "." + domain)
 }
 
-// ServiceHost returns the component that hosts services at this box.
-func (a *Appliance) ServiceHost() *servicehost.Host { return a.serviceHost }
+// oidcPeerEndpoint is the endpoint at which a box receives forwarded token requests.
+const oidcPeerEndpoint = "oidc"
+
+// openOIDCProvider creates the OpenID Connect provider, with which users log in to services.
+func (a *Appliance) openOIDCProvider() {
+	a.oidcProvider = oidc.New(oidc.Config{
+		Box: a.boxIdentity.ID, Issuer: a.oidcIssuer, Services: a.Services(), Authenticator: a.authenticator, Vault: a.gateway.Vault,
+		ViewCircleState: a.raftNode.ViewCircleState, Now: a.raftNode.AgreedTime, Logger: a.log,
+		IsLeader:      func(ctx context.Context) bool { return a.gateway.CircleLeader(ctx) == a.boxIdentity.ID },
+		PeerTransport: func(box ident.BoxID) http.RoundTripper { return peerhttp.Transport(a.p2pHost, box, oidcPeerEndpoint) },
+	})
+	peerhttp.Handle(a.p2pHost, oidcPeerEndpoint, http.HandlerFunc(a.oidcProvider.ServeForwardedToken))
+}
+
+// oidcIssuer returns the origin of the circle's public name, or "" if it has none. After a change of
+// name, the former name remains the issuer until the new one works.
+func (a *Appliance) oidcIssuer() string {
+	name, ok, err := a.gateway.DomainManager.Settings()
+	if err != nil || !ok {
+		return a.cfg.FallbackIssuer
+	}
+	return cmp.Or(a.gateway.PublicURL(), name.URL())
+}
+
+// serviceConsole returns what the Services page and the API need to administer services.
+func (a *Appliance) serviceConsole() serviceregistry.Console {
+	return serviceregistry.Console{
+		Registry: a.Services(), Hostnames: a.gateway.SiteHosts, OriginForHost: a.gateway.OriginForHost,
+		Issuer: a.oidcIssuer, ConnectedRunners: a.serviceHost.Runners, Bucket: a.leaseBucket,
+	}
+}

@@ -37,63 +37,38 @@ const (
 	// modeUpdateOnly is the mode of a box whose release is too old for its circle. The Raft node does
 	// not run, because it would misread the stored data.
 	modeUpdateOnly
+
+	modeAny = modeKeyless | modeUpdateOnly
 )
 
-// services lists the services of a box, apart from its frontends.
+// services lists the services on which the whole box depends, followed by those of its features.
 func (a *Appliance) services() []service {
-	const always = modeKeyless | modeUpdateOnly
 	list := []service{
 		{name: "Raft node", run: a.raftNode.Run, restrictedModes: modeKeyless, outlivesRequests: true},
-		{name: "disk", run: a.stateDisk.watch, restrictedModes: always},
-		{name: "disk lock", run: a.diskLock.Run, restrictedModes: always},
+		{name: "disk", run: a.stateDisk.watch, restrictedModes: modeAny},
 		{name: "peer list", run: a.circle.SyncHostMembers, restrictedModes: modeUpdateOnly, outlivesRequests: true},
 		{name: "first boot", run: a.runFirstBoot, outlivesRequests: true},
-		{name: "Wi-Fi", run: a.wifiController.Run, restrictedModes: always, outlivesRequests: true},
+		{name: "Wi-Fi", run: a.wifiController.Run, restrictedModes: modeAny, outlivesRequests: true},
 		{name: "Wi-Fi settings from USB", run: a.wifiController.ImportFromUSB, restrictedModes: modeKeyless, outlivesRequests: true},
-		{name: "session revocation", run: a.sessionRevocations.Run, outlivesRequests: true},
-		{name: "handover", run: a.handoverManager.Run, outlivesRequests: true},
-		{name: "rejoin", run: a.rejoinManager.Run, outlivesRequests: true},
-		{name: "roster sync", run: a.staleRosterSyncer.Run, outlivesRequests: true},
 		{name: "format level", run: a.releaseManager.WatchFormatLevel, outlivesRequests: true},
-		{name: "retirement", run: a.circle.ResumeRetire},
-		{name: "invitations", run: a.circle.Inviter().Run},
-		{name: "circle split", run: a.splitManager.Run},
-		{name: "circle merge", run: a.mergeCoordinator.Run},
-		{name: "restore detection", run: a.restoreDetector.Run},
-		{name: "status", run: a.statusMonitor.Run},
-		{name: "supply voltage", run: a.voltageWatcher.Run, restrictedModes: always},
-		{name: "traffic cap", run: a.trafficTracker.Run},
-		{name: "alerts", run: a.alertNotifier.Run},
-		{name: "activity", run: a.activityService.Run, restrictedModes: modeKeyless},
-		{name: "daily email", run: a.dailyMail.Run},
-		{name: "photos", run: a.frontendServices.photoLibrary.Run},
-		{name: "site drafts", run: a.frontendServices.draftPreparer.Run, restrictedModes: modeKeyless, outlivesRequests: true},
-		{name: "public name", run: a.gateway.Run},
-		{name: "OpenID Connect key", run: a.oidcProvider.Run},
-		{name: "update", run: a.runUpdates, restrictedModes: modeUpdateOnly},
-		{name: "updates from peers", run: a.releaseManager.RunAutoUpdateFromPeers, restrictedModes: modeUpdateOnly},
-		{name: "self-test", run: a.selfTester.Run},
 		{name: "identity record", run: a.maintainIdentityRecord},
 		{name: "key repair report", run: a.reportKeyRepair},
 		{name: "hang report", run: a.reportPreviousHang},
-		{name: "screen", run: a.newScreenPresenter(a.screenState, a.raftNode.CircleChanged).Run, restrictedModes: always},
+		{name: "screen", run: a.newScreenPresenter(a.screenState, a.raftNode.CircleChanged).Run, restrictedModes: modeAny},
 		{name: "reset", run: a.waitForReset, restrictedModes: modeKeyless},
 		{name: "reset by SD card", restrictedModes: modeKeyless, run: func(ctx context.Context) error {
 			return a.handleSDCardResetRequest(ctx, a.DegradedReason)
 		}},
-		{name: "mDNS", restrictedModes: always, run: func(ctx context.Context) error {
+		{name: "mDNS", restrictedModes: modeAny, run: func(ctx context.Context) error {
 			return a.runMDNSResponder(ctx, a.advertisedMDNSLabels, a.raftNode.CircleChanged)
 		}},
-	}
-	if a.dataDisks != nil {
-		list = append(list, service{name: "disk move", run: a.dataDisks.Run})
 	}
 	if a.cfg.ClockSync != nil {
 		list = append(list, service{name: "clock", run: func(ctx context.Context) error {
 			return a.cfg.ClockSync.Run(ctx, a.raftNode, a.circle.IsClaimed, a.log)
 		}})
 	}
-	return list
+	return append(list, a.featureServices...)
 }
 
 // servicesInMode returns the services that run in a restricted mode.

@@ -68,8 +68,8 @@ func TestUpdate_InstalledBoxFetchesFromCardBox(t *testing.T) {
 		c.UpdateConfig.InstallTarget = selfupdate.NewReleaseDir(c.StateDir, c.UpdateConfig.RunningRelease.ReleaseNumber)
 	}
 	oak := startBoxFromSlot(t, t.TempDir(), "", "", 10, installed)
-	if c := oak.newMaintenancePages(nil); c.Updater == nil || c.DataDiskSelector != nil || oak.sdCardWriter() != nil {
-		t.Errorf("its keeper is offered %+v", c)
+	if oak.releaseManager.Updater == nil || oak.dataDisks != nil || oak.sdCardWriter() != nil {
+		t.Error("its keeper must be offered updates, but neither data disks nor SD cards")
 	}
 	if err := oak.releaseManager.Updater.PostponeAutoUpdates(time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)

@@ -1,6 +1,11 @@
 package page
 
-import "io/fs"
+import (
+	"io/fs"
+
+	"redhen/appliance/health/status"
+	"redhen/provision/ident"
+)
 
 // Routes is what a package of pages adds to the web UI. The handlers are keyed by their
 // [http.ServeMux] pattern.
@@ -11,4 +16,66 @@ type Routes struct {
 	Authenticated map[string]Handler // require a login; other clients are sent to the login page
 	LoginOptional map[string]Handler // require no login, but get the session if there is one
 	Sessionless   map[string]Handler // handlers that never get a session, even if a user is logged in
+
+	// The remaining fields are optional hooks into the pages of package web.
+
+	// Cards returns the current user's tasks for the home page, by the group to which they belong.
+	Cards Cards
+	// MenuEntry returns a link for the More tab, and whether the current user gets it.
+	MenuEntry func(*Request) (MenuEntry, bool)
+	// Sections return the template data for sections of other pages.
+	Sections Sections
+	// HasUnread reports whether the Shared tab has news for the current user. It must not block.
+	HasUnread func(*Request) bool
+	// OnHomePage is called before the home page shows its cards.
+	OnHomePage func(*Request, status.Report)
+	// RemovalNotice says what the removal of an account does to its things here, or returns "".
+	RemovalNotice func(*Request, ident.AccountID) string
+}
+
+// Section names a part of a page whose template data, of type T, another package provides.
+type Section[T any] string
+
+// Sections maps the name of each [Section] to the function that provides its data.
+type Sections map[string]func(*Request) any
+
+// From returns the Sections in which data provides s.
+func (s Section[T]) From(data func(*Request) T) Sections {
+	return Sections{string(s): func(q *Request) any { return data(q) }}
+}
+
+// ActionCard is a task that needs a user's attention. The home page shows it with one button, and
+// the user's apps show it as a notification.
+type ActionCard struct {
+	// Key identifies the issue that the card is about. It does not depend on the language or the date.
+	Key                                    string
+	Heading, Text, ButtonPath, ButtonLabel string
+	// ReplacedFaultCode is the kind of fault that is hidden while this card is shown, because the
+	// card explains the problem better. If SpaceNames is not nil, only the faults of those spaces are.
+	ReplacedFaultCode status.FaultCode
+	SpaceNames        []string
+}
+
+// Cards holds the functions that return a package's action cards.
+type Cards map[CardGroup]func(*Request, status.Report) []ActionCard
+
+// CardGroup places cards on the home page, which shows the groups in ascending order.
+type CardGroup int
+
+const (
+	CardsSplit    CardGroup = iota // the only group on a box that is out of its circle
+	CardsSecurity                  // credentials and keys at risk
+	CardsFiles                     // changes to the user's files
+	CardsKeeper                    // decisions that only keepers are shown
+	CardsCircle                    // changes to the circle and its copies
+	CardsOther                     // everything else
+	CardsHandover                  // transfers of the user's boxes, which the page "My box" shows too
+)
+
+// MenuEntry is a link on the More tab.
+type MenuEntry struct {
+	Path, Label string
+	Detail      string // a second, smaller line; may be empty
+	Icon        string // a name that the template "icon-nav" knows
+	IsContent   bool   // listed with the calendar and the contacts, not with the settings
 }

@@ -5,6 +5,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/alertui"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
@@ -40,10 +41,10 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	if err != nil {
 		return err
 	}
-	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.features.AlertPages != nil, PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
+	body := accountBody{Name: page.FullName(acc), Login: acc.LoginName, FailedForm: failedForm, AlertsAvailable: q.hasPage(alertui.Path), PasskeyCount: len(acc.Passkeys), ConnectedClients: connectui.ListConnectedClients(q.Request, acc)}
 	body.Keepers = q.AllKeepers()
-	body.PasswordUnlocksBox = q.IsKeeper() && q.features.EncryptionPages.Status().Enabled
-	body.OffersDailyEmail = q.features.SharedPages != nil && q.features.SharedPages.DailyMail != nil
+	body.PasswordUnlocksBox = q.IsKeeper() && q.encryptionStatus().Enabled
+	body.OffersDailyEmail = q.hasPage("/shared/email")
 	if body.WantedCopies, err = q.cfg.SettingsService.WantedCopies(acc.LoginName); err != nil {
 		return err
 	}

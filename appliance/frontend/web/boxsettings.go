@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/alertui"
 	"redhen/appliance/frontend/web/admin/evictionui"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
@@ -20,10 +21,10 @@ import (
 type boxSettingsBody struct {
 	page.BoxNames
 	HasEncryptionPage                bool
-	HasMetricsPage                   bool         // the box has the page for the Prometheus password
-	ActionCards                      []actionCard // home page cards about transferring the box to another keeper
-	UsedBytesText, QuotaGB           string       // bytes in use, and the storage quota in gigabytes (empty for no limit)
-	KeeperShare                      int          // percentage of the disk that is reserved for the keeper
+	HasMetricsPage                   bool              // the box has the page for the Prometheus password
+	ActionCards                      []page.ActionCard // home page cards about transferring the box to another keeper
+	UsedBytesText, QuotaGB           string            // bytes in use, and the storage quota in gigabytes (empty for no limit)
+	KeeperShare                      int               // percentage of the disk that is reserved for the keeper
 	IsUsageKnown                     bool
 	QuotaUsageText                   string // describes how the storage quota is used
 	QuotaNeedsConfirm                bool   // the quota was exceeded before quotas were enforced, so the keeper must confirm it
@@ -59,10 +60,10 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 	if err != nil {
 		return err
 	}
-	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.handoverCards(), HasWifi: q.cfg.WifiController != nil, WasRenameFormSubmitted: q.R.URL.Path == "/box/names"}
+	body := boxSettingsBody{BoxNames: q.LocalBoxNames(), ActionCards: q.featureCards(page.CardsHandover, status.Report{}), HasWifi: q.cfg.WifiController != nil, WasRenameFormSubmitted: q.R.URL.Path == "/box/names"}
 	body.KeeperShare = q.cfg.SettingsService.KeeperShare()
-	body.HasEncryptionPage = q.features.EncryptionPages != nil
-	body.HasMetricsPage = q.features.AlertPages != nil
+	body.HasEncryptionPage = q.cfg.DiskLock != nil
+	body.HasMetricsPage = q.hasPage(alertui.Path)
 	body.CanRestart, body.CanShutDown = q.cfg.Power.Supports(power.Restart), q.cfg.Power.Supports(power.ShutDown)
 	if body.Box != body.House {
 		body.CustomBoxName = body.Box

@@ -81,7 +81,7 @@ func (q *request) loadSetupProgress(content homeContent, files recent.Files) set
 		IsKeeper:              q.IsKeeper(), HasSecondHouse: len(q.cfg.Circle.Roster().ActiveHouses()) > 1,
 		CanHaveDomain: q.cfg.DomainManager != nil, HasDomain: q.workingHost() != "",
 	}
-	encryption := q.features.EncryptionPages.Status()
+	encryption := q.encryptionStatus()
 	p.CanEncrypt, p.AreBoxesProtected = encryption.CanEnable, encryption.ProtectsAllBoxes()
 	if r, ok := q.statusReport(); ok {
 		own, _ := r.SpaceByName(q.UserSession.LoginName)

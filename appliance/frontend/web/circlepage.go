@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/frontend/web/admin/splitui"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -56,8 +57,8 @@ func (q *request) handleLiveCircle() error {
 }
 
 func (q *request) loadCircleBody() (body circleBody, err error) {
-	body = circleBody{StatusPanel: q.loadCircleStatus(), IsKeeper: q.IsKeeper(), KeepersToAsk: q.KeepersToAsk(), HasEncryptionPage: q.features.EncryptionPages != nil}
-	body.IsEncryptionOn = q.features.EncryptionPages.Status().Enabled
+	body = circleBody{StatusPanel: q.loadCircleStatus(), IsKeeper: q.IsKeeper(), KeepersToAsk: q.KeepersToAsk(), HasEncryptionPage: q.cfg.DiskLock != nil}
+	body.IsEncryptionOn = q.encryptionStatus().Enabled
 	var report status.Report
 	if body.StatusPanel != nil {
 		report = body.StatusPanel.Report
@@ -135,7 +136,7 @@ func (q *request) handleManageCirclePage() error {
 	report, _ := q.statusReport() // without a report, the page only omits the result of the last drill (a simulated outage of one house)
 	return q.renderCircleSubpage("circle-manage", q.Translate("circle.manage"), manageCircleBody{
 		Report: report, IsKeeper: q.IsKeeper(), KeepsThisBox: q.IsKeeperOfThisBox(), HasSeveralBoxes: len(q.cfg.Circle.Roster().ActiveBoxes()) > 1,
-		CanMerge: q.features.MergePages != nil, CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.workingHost(),
+		CanMerge: q.hasPage(mergeui.FormPath), CanChooseSplitSide: q.canChooseSplitSide(), CanHaveDomain: q.cfg.DomainManager != nil, Domain: q.workingHost(),
 		UserCount: len(q.userDisplayNames()), InvitedCount: len(invitations), MaxUsers: circle.MaxUsers,
 	})
 }
@@ -162,4 +163,14 @@ func (s *Server) userDisplayNames() map[ident.AccountID]string {
 		return nil // callers can still show their lists without names
 	}
 	return page.DisplayNames(accounts)
+}
+
+// canChooseSplitSide reports whether the circle has split in two and the user can choose which of
+// the two parts to belong to.
+func (q *request) canChooseSplitSide() bool {
+	if q.cfg.Splits == nil {
+		return false
+	}
+	s, ok := q.cfg.Splits.SplitForUser(q.UserSession.Account)
+	return ok && len(s.OtherSideBoxes) > 0
 }

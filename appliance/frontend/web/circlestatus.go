@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/diagram"
 	"redhen/appliance/health/eventlog"
 	"redhen/appliance/health/status"
@@ -16,7 +17,7 @@ type circleStatusPanel struct {
 	Summary                   status.Summary // status summary of the current user's files
 	Diagram                   template.HTML
 	HasIndirectlyReachedHouse bool // some house is not reachable directly
-	ActionCards               []actionCard
+	ActionCards               []page.ActionCard
 	Backups                   []backupRow
 	ShownFaults               []faultCard
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"redhen/appliance/account/langpref"
+	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/circle/handover"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/sitehost/shaper"
@@ -16,6 +18,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/health/systemlog"
 	"redhen/appliance/i18n"
+	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/power"
 	"redhen/images/notices"
 	"redhen/provision/ident"
@@ -35,6 +38,11 @@ type Config struct {
 	StatusReporter    StatusReporter
 	SpaceOpener       SpaceOpener
 	ClaimGuard        ClaimGuard
+
+	// The pages show the state of these components, each of which may be nil.
+	DiskLock *disklock.Manager
+	Handover *handover.Manager
+	Splits   *circlesplit.Manager
 
 	// Diagnoser finds out why boxes do not connect. If it is nil, the pages give no reason.
 	Diagnoser status.Diagnoser

@@ -33,7 +33,7 @@ func (q *request) handleEmergencyCardPage() error {
 	names, r := q.userDisplayNames(), q.cfg.Circle.Roster()
 	card := emergencyCard{Name: names[q.UserSession.Account], Login: q.UserSession.LoginName, CircleName: r.Name(), PrintDate: q.Translator.FormatLongDate(q.cfg.Now()),
 		LocalHostName: page.SharedLocalHostName, PublicDomain: q.workingHost(), HasSingleHouse: len(r.ActiveHouses()) < 2, IsKeeper: q.IsKeeper(),
-		IsEncrypted: q.features.EncryptionPages.Status().Enabled}
+		IsEncrypted: q.encryptionStatus().Enabled}
 	if card.PublicDomain != "" { // link to the circle's domain rather than this house, which may be the one that is lost
 		code, err := qr.Encode("https://" + card.PublicDomain + "/")
 		if err != nil {

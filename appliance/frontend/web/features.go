@@ -5,47 +5,22 @@ import (
 	"slices"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/alertui"
-	"redhen/appliance/frontend/web/admin/encryptionui"
-	"redhen/appliance/frontend/web/admin/evictionui"
-	"redhen/appliance/frontend/web/admin/handoverui"
-	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/frontend/web/admin/recoveryui"
-	"redhen/appliance/frontend/web/admin/splitui"
-	"redhen/appliance/frontend/web/user/albumsui"
-	"redhen/appliance/frontend/web/user/bucketsui"
 	"redhen/appliance/frontend/web/user/connectui"
 	"redhen/appliance/frontend/web/user/filesui"
 	"redhen/appliance/frontend/web/user/photosui"
-	"redhen/appliance/frontend/web/user/servicesui"
-	"redhen/appliance/frontend/web/user/sharedui"
-	"redhen/appliance/frontend/web/user/sitesui"
+	"redhen/appliance/system/disklock"
+	"redhen/provision/ident"
 )
 
-// Features holds the pages that other packages serve. The named fields are those that also
-// contribute to this package's pages, such as a card on the home page. FilePages, PhotoPages,
-// ConnectPages and RecoveryPages are required. Any other field may be nil, which disables its
-// pages.
+// Features holds the pages that other packages serve. This package builds on the four that it names,
+// which are required. The others contribute to its pages through the hooks of [page.Routes].
 type Features struct {
 	FilePages     *filesui.Pages // closed when [Server.Run] returns
 	PhotoPages    *photosui.Pages
 	ConnectPages  *connectui.Pages
 	RecoveryPages *recoveryui.Pages
-
-	AlbumPages      *albumsui.Pages
-	SharedPages     *sharedui.Pages
-	SitePages       *sitesui.Pages
-	BucketPages     *bucketsui.Pages
-	AlertPages      *alertui.Pages
-	EncryptionPages *encryptionui.Pages
-	EvictionPages   *evictionui.Pages
-	HandoverPages   *handoverui.Pages
-	MergePages      *mergeui.Pages
-	ServicePages    *servicesui.Pages
-	SplitPages      *splitui.Pages
-
-	// OtherRoutes are the pages that the Server only routes requests to.
-	OtherRoutes []page.Routes
+	Routes        []page.Routes
 }
 
 // validate checks that the required fields are set.
@@ -57,25 +32,40 @@ func (f Features) validate() error {
 }
 
 // hasUnread reports whether the Shared tab has news for the current user.
-func (f Features) hasUnread(q *page.Request) bool {
-	return f.SharedPages != nil && f.SharedPages.HasUnread(q)
+func (s *Server) hasUnread(q *page.Request) bool {
+	return slices.ContainsFunc(s.featureRoutes, func(r page.Routes) bool { return r.HasUnread != nil && r.HasUnread(q) })
 }
 
-// routes returns the routes of all enabled features.
-func (f Features) routes() []page.Routes {
-	return slices.Concat(
-		routesOf(f.FilePages), routesOf(f.PhotoPages), routesOf(f.ConnectPages), routesOf(f.RecoveryPages), routesOf(f.AlbumPages), routesOf(f.SharedPages), routesOf(f.SitePages),
-		routesOf(f.BucketPages), routesOf(f.AlertPages), routesOf(f.EncryptionPages), routesOf(f.EvictionPages), routesOf(f.HandoverPages), routesOf(f.MergePages), routesOf(f.ServicePages), routesOf(f.SplitPages), f.OtherRoutes,
-	)
-}
+// hasPage reports whether this box offers the page at path.
+func (s *Server) hasPage(path string) bool { return slices.Contains(s.routePatterns, "GET "+path) }
 
-// routesOf returns the routes of pages, or nothing if pages is nil.
-func routesOf[P interface {
-	comparable
-	Routes() page.Routes
-}](pages P) []page.Routes {
-	if pages == *new(P) {
-		return nil
+// section returns the template data that a feature provides for s. It is zero without the feature.
+func section[T any](q *request, s page.Section[T]) (data T) {
+	for _, r := range q.featureRoutes {
+		if provide := r.Sections[string(s)]; provide != nil {
+			return provide(q.Request).(T)
+		}
 	}
-	return []page.Routes{pages.Routes()}
+	return data
 }
+
+// removalNotices says what the removal of an account does to the things that it owns.
+func (q *request) removalNotices(who ident.AccountID) (list []string) {
+	for _, r := range q.featureRoutes {
+		if r.RemovalNotice != nil {
+			list = append(list, r.RemovalNotice(q.Request, who))
+		}
+	}
+	return list
+}
+
+// encryptionStatus returns the state of disk encryption in the circle.
+func (s *Server) encryptionStatus() disklock.Status {
+	if s.cfg.DiskLock == nil {
+		return disklock.Status{}
+	}
+	return s.cfg.DiskLock.Status()
+}
+
+// isOutOfCircle reports whether this box has split from its circle, or has been declared stolen.
+func (s *Server) isOutOfCircle() bool { return s.cfg.Splits != nil && s.cfg.Splits.Exclusion() != nil }

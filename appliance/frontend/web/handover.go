@@ -9,25 +9,13 @@ import (
 	"redhen/provision/ident"
 )
 
-// handoverCards returns the home page cards that tell the current user what to do or know about the
-// transfer of a box to another keeper.
-func (q *request) handoverCards() (list []actionCard) {
-	if q.features.HandoverPages == nil {
-		return nil
-	}
-	for _, c := range q.features.HandoverPages.ActionCards(q.Request) {
-		list = append(list, actionCard{Key: c.Key, Heading: c.Heading, Text: c.Text, ButtonPath: c.ButtonPath, ButtonLabel: c.ButtonLabel})
-	}
-	return list
-}
-
 // recordUserActivity records that the user is alive when they open a page, which cancels any
 // request by others to inherit the user's boxes. Background requests that a page makes by itself do
 // not count.
 func (s *Server) recordUserActivity(q *page.Request) {
 	opened := strings.Contains(q.R.Header.Get("Accept"), "text/html") && q.R.Method != http.MethodHead
-	if s.features.HandoverPages != nil && opened {
-		s.features.HandoverPages.HandoverManager.RecordSignOfLife(q.UserSession.Account)
+	if s.cfg.Handover != nil && opened {
+		s.cfg.Handover.RecordSignOfLife(q.UserSession.Account)
 	}
 }
 
@@ -42,15 +30,15 @@ func (q *request) lacksSigningKey() bool {
 // boolean reports whether a keeper who has lost their signing key can get a new one in this circle.
 // It is false if some box must be updated first, or if the state is unavailable.
 func (q *request) handoverState() (handover.State, bool) {
-	if q.features.HandoverPages == nil {
+	if q.cfg.Handover == nil {
 		return handover.State{}, false
 	}
-	s, err := q.features.HandoverPages.HandoverManager.State()
+	s, err := q.cfg.Handover.State()
 	return s, err == nil && len(s.OutdatedBoxes) == 0
 }
 
 // canIssueResetLink reports whether a reset link from the current user would let target set a new
 // password.
 func (q *request) canIssueResetLink(target ident.AccountID) bool {
-	return q.features.HandoverPages == nil || q.features.HandoverPages.HandoverManager.CanIssueResetLink(q.UserSession.Account, target)
+	return q.cfg.Handover == nil || q.cfg.Handover.CanIssueResetLink(q.UserSession.Account, target)
 }

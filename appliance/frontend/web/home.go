@@ -70,7 +70,7 @@ type homeBody struct {
 // cards for the tasks that need the user's attention.
 type homeStatus struct {
 	Summary     status.Summary
-	ActionCards []actionCard
+	ActionCards []page.ActionCard
 	// IsHomeOnly means that the circle cannot be used away from home. IsKeeper means that the user
 	// can change that.
 	IsHomeOnly, IsKeeper bool
@@ -86,14 +86,14 @@ func (q *request) loadHomeStatus() homeStatus {
 		summary = status.Summary{Safety: status.LevelUncertain, Text: r.Summary.Text}
 	}
 	cards, faults := q.cardsAndFaults(r)
-	if slices.ContainsFunc(cards, func(d actionCard) bool {
-		return slices.Contains(d.replacedFaultSpaces, q.UserSession.LoginName) && summary.LinksToFault(status.Fault{Code: d.replacedFaultCode})
+	if slices.ContainsFunc(cards, func(d page.ActionCard) bool {
+		return slices.Contains(d.SpaceNames, q.UserSession.LoginName) && summary.LinksToFault(status.Fault{Code: d.ReplacedFaultCode})
 	}) {
 		summary.Action = status.ActionNone // omit the button of the status summary, because a card below the summary has a button for the same problem
 	}
 	severe := r.UrgentFaults(slices.DeleteFunc(faults, summary.LinksToFault))
 	if len(severe) > 0 { // one card stands for all urgent faults; the circle page lists each with its help text
-		d := actionCard{Key: "faults", Heading: severe[0].Description, Text: severe[0].DataLossText, ButtonPath: status.FaultsPath, ButtonLabel: q.Translate("home.do.help")}
+		d := page.ActionCard{Key: "faults", Heading: severe[0].Description, Text: severe[0].DataLossText, ButtonPath: status.FaultsPath, ButtonLabel: q.Translate("home.do.help")}
 		if len(severe) > 1 {
 			d.Text += " " + q.Translate("home.more", "n", len(severe)-1)
 		}
@@ -105,8 +105,12 @@ func (q *request) loadHomeStatus() homeStatus {
 // renderHome renders the home page, which is the Photos tab. If photos is nil, it loads them,
 // waiting at most homePageContentTimeout.
 func (q *request) renderHome(photos *photosui.PhotoSummary) error {
-	if r, ok := q.statusReport(); ok && q.features.EvictionPages != nil && !q.isOutOfCircle() {
-		q.features.EvictionPages.MarkEvictionNoticesRead(q.Request, r)
+	if r, ok := q.statusReport(); ok && !q.isOutOfCircle() {
+		for _, routes := range q.featureRoutes {
+			if routes.OnHomePage != nil {
+				routes.OnHomePage(q.Request, r)
+			}
+		}
 	}
 	body := homeBody{q.features.PhotoPages.EmptyGrid(q.Request), q.loadHomeStatus(), q.loadHomeContent(photos, homePageContentTimeout)}
 	return q.Render("home", page.Page{Title: q.Translate("photos.title"), ActiveTab: "photos", Body: body, AutoUpdates: true, IsWide: true, ExtraStylesheet: "gallery.css"})

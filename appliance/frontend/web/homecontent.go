@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/frontend/web/user/albumsui"
 	"redhen/appliance/frontend/web/user/filesui"
 	"redhen/appliance/frontend/web/user/photosui"
+	"redhen/appliance/frontend/web/user/sitesui"
 	"redhen/appliance/media/filetype"
 	"redhen/provision/text/collation"
 )
@@ -43,27 +44,13 @@ type recentFileRow struct{ Name, URL, Kind, FolderName, ModifiedAt string }
 // waits at most timeout for the user's space.
 func (q *request) loadHomeContent(photos *photosui.PhotoSummary, timeout time.Duration) homeContent {
 	t, files := q.loadOwnContent(photos, timeout)
-	if t.Grid.PhotoCount == 0 && q.features.AlbumPages != nil {
-		t.SharedAlbums = q.features.AlbumPages.SharedWithUser(q.Request)
-	}
-	if t.Grid.PhotoCount == 0 && q.features.SitePages != nil {
-		t.Sites = q.features.SitePages.HomePageSites(q.Request)
+	if t.Grid.PhotoCount == 0 {
+		t.SharedAlbums, t.Sites = section(q, albumsui.HomeSection), section(q, sitesui.HomeSection)
 	}
 	if files != nil {
 		t.Checklist = q.loadSetupProgress(t, *files).checklist(q.Translator)
 	}
 	return t
-}
-
-// orphanedAlbumCards returns a card that asks a keeper about albums that have no members left.
-func (q *request) orphanedAlbumCards() []actionCard {
-	if q.features.AlbumPages == nil {
-		return nil
-	}
-	if ask, ok := q.features.AlbumPages.PromptForOrphanedAlbums(q.Request); ok {
-		return []actionCard{{Key: "orphans", Heading: ask.Heading, Text: ask.Text, ButtonPath: ask.Path, ButtonLabel: q.Translate("deed.answer")}}
-	}
-	return nil
 }
 
 // loadOwnContent loads the user's own photos and recent files. files is nil if the latter are not

@@ -42,14 +42,14 @@ type boxRow struct {
 // listHouses returns the houses of the circle, sorted by name. The report may be empty.
 func (q *request) listHouses(report status.Report) (list []houseRow) {
 	r, names, free := q.cfg.Circle.Roster(), q.userDisplayNames(), q.freeBytesByBox()
-	encryption := q.features.EncryptionPages.Status()
+	encryption := q.encryptionStatus()
 	for _, h := range r.ActiveHouses() {
 		row := houseRow{ID: h.ID, Name: h.Name}
 		for _, id := range h.ActiveBoxIDs {
 			b, _ := r.Box(id)
 			box := q.newBoxRow(b, names[b.KeeperID], report.BoxByID(id), free)
 			if encryption.Enabled {
-				box.EncryptionText = q.features.EncryptionPages.Manager.BoxStatus(id).Describe(q.Translator)
+				box.EncryptionText = q.cfg.DiskLock.BoxStatus(id).Describe(q.Translator)
 			}
 			row.Boxes = append(row.Boxes, box)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/frontend/web/admin/mergeui"
 	"redhen/appliance/health/status"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
@@ -136,7 +137,7 @@ func (q *request) renderAlreadyJoined() error {
 		return nil
 	}
 	body := alreadyJoinedBody{BoxNames: q.LocalBoxNames(), LoginURL: q.BaseURL() + "/login", UnclaimedBoxURLs: q.unclaimedBoxURLs()}
-	if q.features.MergePages != nil {
+	if q.hasPage(mergeui.FormPath) {
 		body.MergeURL = q.BaseURL() + "/circle/join"
 	}
 	return q.Render("taken", page.Page{Title: q.Translate("taken.title"), AutoUpdates: true, Body: body})

@@ -33,7 +33,7 @@ func (q *request) listJoinRequests() (list []joinRequest, err error) {
 	for _, f := range rules.OutdatedJoinerFaults(q.Translator, q.cfg.BoxInviter.Tickets()) {
 		list = append(list, joinRequest{ReleaseTooOldFault: &f})
 	}
-	for _, s := range q.features.MergePages.Applicants(q.Request) {
+	for _, s := range section(q, mergeui.ApplicantsSection) {
 		list = append(list, joinRequest{MergeApplicant: &s})
 	}
 	waiting := q.cfg.BoxInviter.PendingJoins()

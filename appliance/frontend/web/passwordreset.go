@@ -38,14 +38,13 @@ func (q *request) handleForgotPasswordPage() error {
 // password.
 type accountAdminBody struct {
 	Name, Login          string
-	DisambiguatedName    string // the name, disambiguated from other users with the same name
-	TargetIsKeeper       bool   // the target user keeps a box
-	OtherKeeperCanSign   bool   // another keeper can still declare boxes lost
-	CanRestoreSigningKey bool   // a keeper who loses their signing key can get a new one in this circle
-	HasTwoKeepers        bool   // the circle has exactly two keepers
-	CannotIssueReset     bool   // the current user may not issue a reset link for the target user
-	SiteRemovalText      string // explains what happens to the target user's sites when the account is removed
-	BucketRemovalText    string // the same for the target user's buckets and access keys
+	DisambiguatedName    string   // the name, disambiguated from other users with the same name
+	TargetIsKeeper       bool     // the target user keeps a box
+	OtherKeeperCanSign   bool     // another keeper can still declare boxes lost
+	CanRestoreSigningKey bool     // a keeper who loses their signing key can get a new one in this circle
+	HasTwoKeepers        bool     // the circle has exactly two keepers
+	CannotIssueReset     bool     // the current user may not issue a reset link for the target user
+	RemovalNotices       []string // what removing the account does to its sites, buckets and the like
 }
 
 // targetAccount returns the account named by the "who" parameter. It returns false if the account
@@ -70,7 +69,7 @@ func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 		return nil
 	}
 	keeperState, restorable := q.handoverState()
-	body := accountAdminBody{page.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.siteRemovalNotice(acc.ID), q.bucketRemovalNotice(acc.ID)}
+	body := accountAdminBody{page.FullName(acc), acc.LoginName, q.displayName(acc), q.keepsBox(acc.ID), q.otherKeeperCanSign(acc.ID), restorable, len(keeperState.Keepers) == 2, !q.canIssueResetLink(acc.ID), q.removalNotices(acc.ID)}
 	return q.Render(name, page.Page{Title: q.Translate(name+".title", "name", body.DisambiguatedName), ActiveTab: "more", Form: f, Body: body})
 }
 

@@ -84,7 +84,7 @@ func (q *request) newPasskeyOffer() (offer page.Flash, ok bool) {
 
 // formerNameCards returns a card for each former name that the user's apps still use, once the new
 // name works.
-func (q *request) formerNameCards() (cards []actionCard) {
+func (q *request) formerNameCards() (cards []page.ActionCard) {
 	n := q.domainStatus()
 	if !n.Works {
 		return nil
@@ -97,7 +97,7 @@ func (q *request) formerNameCards() (cards []actionCard) {
 			}
 		}
 		if len(apps) > 0 {
-			cards = append(cards, actionCard{
+			cards = append(cards, page.ActionCard{
 				Key: "former-name " + former.Name, Heading: q.Translate("name.set", "name", n.WorkingHost()),
 				Text:       q.Translate("remote.former.card", "name", former.Name, "apps", q.Translator.JoinList(apps)),
 				ButtonPath: "/me#connected", ButtonLabel: q.Translate("remote.former.card.button"),

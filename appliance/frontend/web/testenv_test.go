@@ -29,6 +29,7 @@ import (
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/frontend/sitehost/access"
 	"redhen/appliance/frontend/web/admin/domainui"
+	"redhen/appliance/frontend/web/admin/evictionui"
 	"redhen/appliance/frontend/web/admin/giftui"
 	"redhen/appliance/frontend/web/admin/handoverui"
 	"redhen/appliance/frontend/web/admin/maintenanceui"
@@ -206,7 +207,8 @@ func (te *testEnv) newServer(c testConfig) *Server {
 		PhotoPages:    &photosui.Pages{Library: photos.New(photos.Config{Now: c.Now}), SpaceOpener: c.SpaceOpener, FilePages: files, Albums: c.Albums},
 		ConnectPages:  &connectui.Pages{AppPasswords: te, AccountFinder: te, LoginFlows: c.SessionService.(connectui.LoginFlowService), Status: te.monitor, PublicDomain: workingDomain},
 		RecoveryPages: &recoveryui.Pages{LossManager: te, RejoinManager: m, StatusReporter: te.monitor},
-		OtherRoutes: []page.Routes{
+		Routes: []page.Routes{
+			(&evictionui.Pages{StatusReporter: te.monitor, FilePages: files}).Routes(),
 			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
 			(&giftui.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, TicketExtender: te.inviter, Flasher: c.CardWriter, Login: c.SessionService.Login, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
 			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
@@ -219,20 +221,21 @@ func (te *testEnv) newServer(c testConfig) *Server {
 	}
 	if c.Albums != nil {
 		f.PhotoPages.Reactions = album.NewReactionStore(*c.Albums, c.Now)
-		f.AlbumPages = albumsui.New(f.PhotoPages, c.Now)
+		f.Routes = append(f.Routes, albumsui.New(f.PhotoPages, c.Now).Routes())
 	}
 	if c.Sites != nil {
 		gate := access.New(access.Config{Sites: *c.Sites})
-		f.SitePages = sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: te, WorkingDomain: workingDomain})
+		f.Routes = append(f.Routes, sitesui.New(sitesui.Config{Sites: c.Sites}, sitesui.FrontendDeps{SiteAccessGate: gate, FilePages: files, SpaceOpener: c.SpaceOpener, BoxSettings: te, WorkingDomain: workingDomain}).Routes())
 	}
 	if c.Links != nil {
-		f.OtherRoutes = append(f.OtherRoutes, (&linksui.Pages{LinkManager: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain}).Routes())
+		f.Routes = append(f.Routes, (&linksui.Pages{LinkManager: c.Links, Albums: *c.Albums, OutdatedBoxes: files.DescribeOutdatedBoxes, WorkingPublicDomain: workingDomain}).Routes())
 	}
 	if c.Handover != nil {
-		f.HandoverPages = &handoverui.Pages{HandoverManager: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}
+		c.Config.Handover = c.Handover
+		f.Routes = append(f.Routes, (&handoverui.Pages{HandoverManager: c.Handover, CodeChecker: NewClaimPolicy("", 0, nil).WithAltCode(c.Handover.CheckPresenceCode)}).Routes())
 	}
 	if c.PhotoImport.Jobs != nil {
-		f.OtherRoutes = append(f.OtherRoutes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: te, Status: te.monitor}).Routes())
+		f.Routes = append(f.Routes, (&importui.Pages{Config: c.PhotoImport, Spaces: c.SpaceOpener, Users: te, Status: te.monitor}).Routes())
 	}
 	c.Operations = te.newOperations(c)
 	s, err := New(c.Config, f)

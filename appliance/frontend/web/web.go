@@ -42,6 +42,7 @@ var templates embed.FS
 type Server struct {
 	cfg           Config
 	features      Features
+	featureRoutes []page.Routes // of all features, including the named ones
 	renderer      *page.Renderer
 	mux           *http.ServeMux
 	routePatterns []string // the patterns of all routes
@@ -66,7 +67,8 @@ func New(cfg Config, features Features) (*Server, error) {
 	s := &Server{cfg: cfg, features: features, mux: http.NewServeMux(), joinTracker: newJoinTracker(), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
 	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // the photo cache has a maximum age of 0, because the photo library knows when it has to reload
 	folders := []fs.FS{templates, wifiui.Templates}
-	for _, r := range features.routes() {
+	s.featureRoutes = append([]page.Routes{features.FilePages.Routes(), features.PhotoPages.Routes(), features.ConnectPages.Routes(), features.RecoveryPages.Routes()}, features.Routes...)
+	for _, r := range s.featureRoutes {
 		s.registerRouteGroup(r)
 		if r.Templates != nil {
 			folders = append(folders, r.Templates)
@@ -76,7 +78,7 @@ func New(cfg Config, features Features) (*Server, error) {
 	s.renderer, err = page.New(page.Config{
 		BoxID: cfg.BoxID, Circle: cfg.Circle, HostNames: cfg.HostNames, LookupSession: s.sessionFromCookie, PublicDomain: s.workingHost, Logger: cfg.Logger, Now: cfg.Now, MonotonicNow: cfg.MonotonicNow, Languages: i18n.Languages(),
 		HasPasskey: s.hasPasskey, UseConfirmation: cfg.SessionService.UseConfirmation,
-		Operations: cfg.Operations, Login: cfg.SessionService.Login, DegradedReason: cfg.ReadOnlyReason, HasUnreadActivity: features.hasUnread, UserNames: s.userDisplayNames,
+		Operations: cfg.Operations, Login: cfg.SessionService.Login, DegradedReason: cfg.ReadOnlyReason, HasUnreadActivity: s.hasUnread, UserNames: s.userDisplayNames,
 	}, folders...)
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/alert"
 	"redhen/appliance/health/mail"
+	"redhen/appliance/health/status"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -38,7 +39,7 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsOther: p.mailCards}, Authenticated: map[string]page.Handler{
 		"GET " + Path:               func(q *page.Request) error { return p.renderSettings(q, q.NewForm(), settingsBody{}) },
 		"POST " + Path:              page.WithCommitTimeout(p.handleSetEmailAddress),
 		"POST " + Path + "/try":     p.handleSendTestMail,
@@ -88,27 +89,13 @@ func (p *Pages) renderSettings(q *page.Request, f *page.Form, b settingsBody) er
 		}
 	}
 	b.IsKeeper, b.EmailAddress, b.SenderAddress, b.ConfiguredBy = q.IsKeeper(), to.EmailAddress, server.FromAddress, page.DisplayNames(accounts)[server.ConfiguredBy]
-	if _, text, ok := DescribeMailProblem(q, p.Notifier); ok {
-		b.MailProblem = text
+	if cards := p.mailCards(q, status.Report{}); cards != nil {
+		b.MailProblem = cards[0].Text
 	}
 	if b.IsKeeper && server.FromAddress != "" {
 		b.MailServerAddress, b.MailServerLogin, b.RootCAs = server.HostPort(), server.Login, server.RootCertsPEM
 	}
 	return q.Render("tell", page.Page{Title: q.Translate("tell.title"), ActiveTab: "more", Form: f, Body: b})
-}
-
-// DescribeMailProblem returns the heading and text of a mail problem that the current user has to
-// fix. The result ok is false if there is no such problem.
-func DescribeMailProblem(q *page.Request, a *alert.Notifier) (head, text string, ok bool) {
-	server, err := a.MailSettings()
-	switch {
-	case err != nil || server.Host == "":
-		return "", "", false
-	case q.IsKeeper() && a.IsPasswordExposed(server):
-		return q.Translate("tell.exposed"), q.Translate("tell.exposed.text", "address", server.FromAddress), true
-	}
-	failure := a.DeliveryFailure(q.UserSession.Account)
-	return q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text") + " " + describeMailFailure(q, failure), failure.Reason != ""
 }
 
 // describeMailFailure returns the translated explanation of a mail delivery failure, followed by
@@ -215,4 +202,20 @@ func (p *Pages) handleRemoveMailServer(q *page.Request) error {
 	}
 	q.RedirectFlash(Path, page.Flash{Text: q.Translate("tell.server.stopped")})
 	return nil
+}
+
+// mailCards returns a card if alert emails cannot be sent, or if the password of the sending mailbox
+// is known outside the circle.
+func (p *Pages) mailCards(q *page.Request, _ status.Report) []page.ActionCard {
+	card := page.ActionCard{Key: "mail", ButtonPath: Path, ButtonLabel: q.Translate("tell.mend")}
+	if server, err := p.Notifier.MailSettings(); err != nil || server.Host == "" {
+		return nil
+	} else if q.IsKeeper() && p.Notifier.IsPasswordExposed(server) {
+		card.Heading, card.Text = q.Translate("tell.exposed"), q.Translate("tell.exposed.text", "address", server.FromAddress)
+	} else if failure := p.Notifier.DeliveryFailure(q.UserSession.Account); failure.Reason != "" {
+		card.Heading, card.Text = q.Translate("tell.undelivered"), q.Translate("tell.undelivered.text")+" "+describeMailFailure(q, failure)
+	} else {
+		return nil
+	}
+	return []page.ActionCard{card}
 }

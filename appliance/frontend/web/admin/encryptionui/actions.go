@@ -106,7 +106,7 @@ type actionBody struct {
 }
 
 func (p *Pages) renderAction(q *page.Request, a action, f *page.Form) error {
-	body, s := actionBody{action: a}, p.Status()
+	body, s := actionBody{action: a}, p.Manager.Status()
 	switch a.Name {
 	case "on":
 		if body.Paragraphs = disklock.Warnings(q.Translator); s.Houses < 2 {
@@ -166,7 +166,7 @@ func (p *Pages) handleSheet(q *page.Request) error {
 		q.RedirectFlash(Path, page.Flash{Text: q.Translate("lock.code.expired"), IsError: true})
 		return nil
 	}
-	if body.Status = p.Status(); q.R.Method == http.MethodPost {
+	if body.Status = p.Manager.Status(); q.R.Method == http.MethodPost {
 		switch err := p.Manager.Enable(q.R.Context(), q.UserSession.Account, f.Get("group")); {
 		case err == nil:
 			q.FlashStore.Delete(q.R.PathValue("id"))

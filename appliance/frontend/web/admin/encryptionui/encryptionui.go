@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
 )
@@ -41,32 +42,19 @@ func (p *Pages) Routes() page.Routes {
 		handle := func(q *page.Request) error { return p.handleAction(q, a) }
 		handlers["GET "+Path+"/"+a.Name], handlers["POST "+Path+"/"+a.Name] = handle, page.WithCommitTimeout(handle)
 	}
-	return page.Routes{Templates: templates, Authenticated: handlers}
+	return page.Routes{Templates: templates, Cards: page.Cards{page.CardsSecurity: p.actionCards}, Authenticated: handlers}
 }
 
-// Status returns the state of encryption in the circle, or the zero value if p is nil.
-func (p *Pages) Status() disklock.Status {
-	if p == nil {
-		return disklock.Status{}
-	}
-	return p.Manager.Status()
-}
-
-// ActionCard is a task that needs a keeper's attention. Key does not depend on the language.
-type ActionCard struct {
-	Key, Heading, Text, ButtonPath, ButtonLabel string
-}
-
-// ActionCards returns the current user's tasks: boxes to approve, a new recovery code to save, and
-// the yearly check. It returns none if p is nil.
-func (p *Pages) ActionCards(q *page.Request) (cards []ActionCard) {
+// actionCards returns the current user's tasks: boxes to approve, a new recovery code to save, and
+// the yearly check.
+func (p *Pages) actionCards(q *page.Request, _ status.Report) (cards []page.ActionCard) {
 	if !q.IsKeeper() {
 		return nil
 	}
 	add := func(action, heading, text string) {
-		cards = append(cards, ActionCard{"encryption " + action, heading, text, Path + "/" + action, q.Translate("home.waiting.link")})
+		cards = append(cards, page.ActionCard{Key: "encryption " + action, Heading: heading, Text: text, ButtonPath: Path + "/" + action, ButtonLabel: q.Translate("home.waiting.link"), ReplacedFaultCode: status.CodeUnlockApproval})
 	}
-	s := p.Status()
+	s := p.Manager.Status()
 	for _, r := range s.Requests {
 		add("approve?box="+string(r.Box), r.Describe(q.Translator), approvalAdvice(q, r))
 	}
@@ -89,7 +77,7 @@ func isCheckDue(s disklock.Status, box ident.BoxID, now time.Time) bool {
 type statusBody struct {
 	disklock.Status
 	Rows         []boxRow
-	Cards        []ActionCard
+	Cards        []page.ActionCard
 	ThisBox      disklock.BoxStatus
 	KeepersToAsk string // empty if the user is a keeper
 	KeepsThisBox bool
@@ -103,7 +91,7 @@ type boxRow struct {
 }
 
 func (p *Pages) loadStatus(q *page.Request) statusBody {
-	body := statusBody{Status: p.Status(), Cards: p.ActionCards(q), ThisBox: p.Manager.BoxStatus(q.BoxID), KeepersToAsk: q.KeepersToAsk(), KeepsThisBox: q.IsKeeperOfThisBox()}
+	body := statusBody{Status: p.Manager.Status(), Cards: p.actionCards(q, status.Report{}), ThisBox: p.Manager.BoxStatus(q.BoxID), KeepersToAsk: q.KeepersToAsk(), KeepsThisBox: q.IsKeeperOfThisBox()}
 	for _, b := range body.Boxes {
 		advice, command := p.Manager.Advice(q.Translator, b)
 		body.Rows = append(body.Rows, boxRow{b, q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), b.Describe(q.Translator), advice, command, p.Manager.Percent(b)})

@@ -10,22 +10,10 @@ import (
 	"redhen/provision/ident"
 )
 
-// ActionCard is a message on a user's home page, with one button for the action to take.
-type ActionCard struct {
-	// IssueKey identifies the issue that the card is about. It does not depend on the language or the
-	// date.
-	IssueKey, Heading, Text, ButtonPath, ButtonLabel string
-	// ReplacedFaultCode is the kind of fault in the status report that is hidden while this card is
-	// shown, because the card covers the same problem. The fault is hidden only for the spaces in
-	// SpaceNames.
-	ReplacedFaultCode status.FaultCode
-	SpaceNames        []string
-}
-
-// ActionCards returns the home page cards for the current user. They cover the user's spaces of
+// actionCards returns the home page cards for the current user. They cover the user's spaces of
 // which no box has a copy, or whose copy a box is about to delete (evict). They also warn a keeper
 // whose box is about to delete the last copy of someone else's space.
-func ActionCards(q *page.Request, r status.Report) (list []ActionCard) {
+func actionCards(q *page.Request, r status.Report) (list []page.ActionCard) {
 	for _, s := range slices.Concat(r.Spaces, r.SplitOffSpaces) {
 		if s.Lost && s.OwnerID == q.UserSession.Account {
 			list = append(list, lostSpaceCard(q, s))
@@ -47,10 +35,10 @@ func ActionCards(q *page.Request, r status.Report) (list []ActionCard) {
 
 // addOrMergeCard adds space s to the card in list that has the same heading and text as c. If there
 // is no such card, it appends c for s.
-func addOrMergeCard(list []ActionCard, s status.Space, c ActionCard) []ActionCard {
-	i := slices.IndexFunc(list, func(o ActionCard) bool { return o.Heading == c.Heading && o.Text == c.Text })
+func addOrMergeCard(list []page.ActionCard, s status.Space, c page.ActionCard) []page.ActionCard {
+	i := slices.IndexFunc(list, func(o page.ActionCard) bool { return o.Heading == c.Heading && o.Text == c.Text })
 	if i < 0 {
-		c.IssueKey = c.Heading + " " + s.Name
+		c.Key = c.Heading + " " + s.Name
 		i, list = len(list), append(list, c)
 	}
 	list[i].SpaceNames = append(list[i].SpaceNames, s.Name)
@@ -80,8 +68,8 @@ func formatSpaceNames(q *page.Request, r status.Report, spaces []string) string 
 	return q.Translator.JoinList(list)
 }
 
-func lostSpaceCard(q *page.Request, s status.Space) ActionCard {
-	return ActionCard{IssueKey: "lost " + s.Name, Heading: lostSpaceHeadingKey(s), Text: describeLossCause(q, s), ButtonPath: lostSpacePath(s), ButtonLabel: q.Translate("going.lost.look"),
+func lostSpaceCard(q *page.Request, s status.Space) page.ActionCard {
+	return page.ActionCard{Key: "lost " + s.Name, Heading: lostSpaceHeadingKey(s), Text: describeLossCause(q, s), ButtonPath: lostSpacePath(s), ButtonLabel: q.Translate("going.lost.look"),
 		ReplacedFaultCode: status.CodeNoCopyLeft, SpaceNames: []string{s.Name}}
 }
 
@@ -106,8 +94,8 @@ func describeLossCause(q *page.Request, s status.Space) string {
 	return q.Translate("going.lost.gone")
 }
 
-func evictionCard(q *page.Request, r status.Report, s status.Space) ActionCard {
-	c := ActionCard{Heading: "going.head", ButtonPath: downloadAllPath, ButtonLabel: q.Translate("going.download"), ReplacedFaultCode: status.CodeEvictionPending}
+func evictionCard(q *page.Request, r status.Report, s status.Space) page.ActionCard {
+	c := page.ActionCard{Heading: "going.head", ButtonPath: downloadAllPath, ButtonLabel: q.Translate("going.download"), ReplacedFaultCode: status.CodeEvictionPending}
 	after := q.Translate("going.then", "n", len(s.StayingHouses), "houses", q.Translator.JoinList(s.StayingHouses))
 	if s.AllEvicted {
 		c.Heading, c.ReplacedFaultCode, after = "going.head.last", status.CodeLastCopyEvictionPending, q.Translate("going.then.nothing")
@@ -151,12 +139,12 @@ func isKeeperOfBox(q *page.Request, box ident.BoxID) bool {
 
 // lastCopyCard returns the home page card that warns a keeper that their box is about to delete one
 // of the last copies of s, which is someone else's space. g is the scheduled deletion.
-func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) ActionCard {
+func lastCopyCard(q *page.Request, s status.Space, g status.PendingEviction) page.ActionCard {
 	head, text := "going.keeper.head", "going.keeper"
 	if len(s.PendingEvictions) > 1 {
 		head, text = "going.keeper.among.head", "going.keeper.among"
 	}
-	c := ActionCard{Heading: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), ButtonPath: "/box", ButtonLabel: q.Translate("box.title"), ReplacedFaultCode: status.CodeLastCopyEvictionPending}
+	c := page.ActionCard{Heading: head, Text: q.Translate(text, "when", g.DescribeDeadline(q.Translator)), ButtonPath: "/box", ButtonLabel: q.Translate("box.title"), ReplacedFaultCode: status.CodeLastCopyEvictionPending}
 	if g.Box != q.BoxID { // another box is deleting the copy, and the keeper can prevent that only on that box's settings page
 		c.ButtonPath, c.ButtonLabel, c.ReplacedFaultCode = status.FaultsPath, q.Translate("home.do.help"), ""
 	}

@@ -56,7 +56,7 @@ const downloadAllPath = "/going/zip"
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsCircle: actionCards}, OnHomePage: p.markEvictionNoticesRead, Authenticated: map[string]page.Handler{
 		"GET " + downloadAllPath: p.handleDownloadAll,
 		"GET /lost/{space}":      p.handleLostSpacePage,
 		"POST /lost/{space}":     page.WithCommitTimeout(p.handleResetSpace),
@@ -77,11 +77,11 @@ func spacesPendingEviction(r status.Report, login string) []status.Space {
 // read the warning that a box will delete its copy of their files.
 const markNoticeReadTimeout = 2 * time.Second
 
-// MarkEvictionNoticesRead records that the current user has read the warnings that boxes will delete their
+// markEvictionNoticesRead records that the current user has read the warnings that boxes will delete their
 // copies of the user's spaces, because the home page is about to show those warnings. That starts
 // the notice period after which each copy is deleted. A warning stays unread if the page is only
 // prefetched, or if the circle cannot commit the change.
-func (p *Pages) MarkEvictionNoticesRead(q *page.Request, r status.Report) {
+func (p *Pages) markEvictionNoticesRead(q *page.Request, r status.Report) {
 	if q.R.Method != http.MethodGet || q.R.Header.Get("Sec-Purpose") != "" {
 		return
 	}

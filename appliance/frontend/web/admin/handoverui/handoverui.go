@@ -11,6 +11,7 @@ import (
 
 	"redhen/appliance/circle/handover"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 )
 
@@ -36,7 +37,7 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsHandover: p.actionCards}, Authenticated: map[string]page.Handler{
 		"GET /keepers":          p.handleKeeperList,
 		"GET /keepers/hand":     withEmptyForm(p.renderOfferForm),
 		"POST /keepers/hand":    p.withSubmittedForm(p.handleOfferBox),
@@ -85,12 +86,9 @@ func renderFormError(q *page.Request, f *page.Form, err error, fn formRenderer) 
 	return q.RenderFormError(f, err, func(f *page.Form) error { return fn(q, f) }, "code", "password")
 }
 
-// ActionCard is a message on a user's home page about something that the user must do or know.
-type ActionCard struct{ Key, Heading, Text, ButtonPath, ButtonLabel string }
-
-// ActionCards returns the cards that the current user's home page shows about transfers of boxes
+// actionCards returns the cards that the current user's home page shows about transfers of boxes
 // between keepers and about replacing signing keys.
-func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
+func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
 	s, err := p.HandoverManager.State()
 	if err != nil {
 		return nil // show no cards; the home page itself reports that the circle state is unavailable
@@ -107,7 +105,7 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	}
 	for _, o := range s.RecentInheritanceOutcomes {
 		if (isKeeper || o.To.ID == me || o.From.ID == me) && (o.By.ID != me || o.By == o.From) {
-			c := ActionCard{Key: "inheritance " + string(o.From.ID) + " " + o.At.UTC().String(), ButtonPath: "/keepers", ButtonLabel: q.Translate("torch.look")}
+			c := page.ActionCard{Key: "inheritance " + string(o.From.ID) + " " + o.At.UTC().String(), ButtonPath: "/keepers", ButtonLabel: q.Translate("torch.look")}
 			c.Heading, c.Text = o.Describe(q.Translator, me)
 			list = append(list, c)
 		}
@@ -115,9 +113,9 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	return list
 }
 
-func transferCard(q *page.Request, m handover.PendingTransfer) ActionCard {
+func transferCard(q *page.Request, m handover.PendingTransfer) page.ActionCard {
 	me := q.UserSession.Account
-	c := ActionCard{Key: "keeper " + m.ID, Heading: m.Heading(q.Translator, me), Text: m.DescribeProgress(q.Translator, me, q.Now()), ButtonPath: transferPath(m), ButtonLabel: q.Translate("torch.look")}
+	c := page.ActionCard{Key: "keeper " + m.ID, Heading: m.Heading(q.Translator, me), Text: m.DescribeProgress(q.Translator, me, q.Now()), ButtonPath: transferPath(m), ButtonLabel: q.Translate("torch.look")}
 	if m.NeedsSignatureFrom(me) {
 		c.ButtonLabel = q.Translate("deed.answer")
 	}
@@ -132,7 +130,7 @@ func transferPath(m handover.PendingTransfer) string { return "/keepers/matter?w
 // keeperListBody is the template data of the page that lists who keeps which boxes.
 type keeperListBody struct {
 	OutdatedBoxesText string // says whose boxes must be updated first
-	ActionCards       []ActionCard
+	ActionCards       []page.ActionCard
 	Keepers           []keeperRow
 }
 

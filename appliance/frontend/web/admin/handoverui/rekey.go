@@ -52,8 +52,8 @@ func isKeeperOfThisBox(q *page.Request, s handover.State) bool {
 	return ok && here.Keeper.ID == q.UserSession.Account
 }
 
-func rekeyCard(q *page.Request, s handover.State, k handover.Keeper) ActionCard {
-	c := ActionCard{Key: "word " + string(k.KeyStatus.Step), Heading: q.Translate("torch.word.head"), Text: describeNextRekeyStep(q, s, k), ButtonPath: "/keepers/word", ButtonLabel: q.Translate("torch.word")}
+func rekeyCard(q *page.Request, s handover.State, k handover.Keeper) page.ActionCard {
+	c := page.ActionCard{Key: "word " + string(k.KeyStatus.Step), Heading: q.Translate("torch.word.head"), Text: describeNextRekeyStep(q, s, k), ButtonPath: "/keepers/word", ButtonLabel: q.Translate("torch.word")}
 	if k.KeyStatus.Step == handover.StepAwaitConfirmation || k.KeyStatus.Step == handover.StepUpdateBoxes {
 		c.ButtonLabel = q.Translate("torch.look")
 	}

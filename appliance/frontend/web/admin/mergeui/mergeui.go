@@ -60,16 +60,16 @@ type Pages struct{ Coordinator MergeCoordinator }
 
 // These are the URL paths of the pages for a circle that merges into another circle.
 const (
-	mergeFormPath     = "/circle/join"
+	FormPath          = "/circle/join"
 	mergeProgressPath = "/circle/joining"
 )
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
-		"GET " + mergeFormPath:               requireKeeper(p.handleMergeForm),
-		"POST " + mergeFormPath:              requireKeeper(p.handlePreview),
-		"POST " + mergeFormPath + "/ask":     requireKeeper(p.handleProposeMerge),
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsCircle: p.actionCards}, Sections: ApplicantsSection.From(p.applicants), Authenticated: map[string]page.Handler{
+		"GET " + FormPath:                    requireKeeper(p.handleMergeForm),
+		"POST " + FormPath:                   requireKeeper(p.handlePreview),
+		"POST " + FormPath + "/ask":          requireKeeper(p.handleProposeMerge),
 		"GET " + mergeProgressPath:           p.handleProgressPage,
 		"GET /live" + mergeProgressPath:      p.handleLiveProgress,
 		"POST " + mergeProgressPath + "/yes": requireKeeper(p.handleConsent),
@@ -159,12 +159,12 @@ type Applicant struct {
 	DescriptionLines []string
 }
 
-// Applicants returns the circles that have asked to merge into this circle and are waiting for a
-// keeper's answer. It returns nil if p is nil.
-func (p *Pages) Applicants(q *page.Request) (list []Applicant) {
-	if p == nil {
-		return nil
-	}
+// ApplicantsSection names the section of the invitation page that lists each [Applicant].
+const ApplicantsSection page.Section[[]Applicant] = "merge-applicants"
+
+// applicants returns the circles that have asked to merge into this circle and are waiting for a
+// keeper's answer.
+func (p *Pages) applicants(q *page.Request) (list []Applicant) {
 	for _, s := range p.Coordinator.Applicants() {
 		head, lines := s.Describe(q.Translator)
 		list = append(list, Applicant{s.AuthenticatedBox, head, lines})

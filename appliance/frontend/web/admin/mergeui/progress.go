@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/circle/circlemerge"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -118,39 +119,36 @@ func (p *Pages) handleCancelMerge(q *page.Request) error {
 	return nil
 }
 
-// ActionCard is a message on a user's home page, with one button.
-type ActionCard struct{ Key, Heading, Text, ButtonPath, ButtonLabel string }
-
-// ActionCards returns the cards for what the current user must decide or know about a circle merge.
-func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
+// actionCards returns the cards for what the current user must decide or know about a circle merge.
+func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
 	viewLabel := q.Translate("home.waiting.link")
 	if q.IsKeeper() {
-		for _, s := range p.Applicants(q) {
-			list = append(list, ActionCard{"suitor " + string(s.Box), s.Heading, s.DescriptionLines[0], "/invite/box", viewLabel})
+		for _, s := range p.applicants(q) {
+			list = append(list, page.ActionCard{Key: "suitor " + string(s.Box), Heading: s.Heading, Text: s.DescriptionLines[0], ButtonPath: "/invite/box", ButtonLabel: viewLabel})
 		}
 	}
 	if s := p.Coordinator.Status(); s.PendingMerge.IsActive() || s.PendingRejoin != nil {
 		head, lines := p.Coordinator.DescribeStatus(q.Translator, s, q.UserSession.Account)
-		card := ActionCard{fmt.Sprint("engaged ", s.PendingMerge.StartedAt, s.PendingRejoin != nil), head, lines[0], mergeProgressPath, viewLabel}
+		card := page.ActionCard{Key: fmt.Sprint("engaged ", s.PendingMerge.StartedAt, s.PendingRejoin != nil), Heading: head, Text: lines[0], ButtonPath: mergeProgressPath, ButtonLabel: viewLabel}
 		if needsConsentFrom(s, q.UserSession.Account) && s.PendingRejoin == nil {
 			card.Text, card.ButtonLabel = q.Translate("marry.call"), q.Translate("deed.answer")
 		}
 		list = append(list, card)
 	}
 	if l, ok := p.Coordinator.RecentLoginChange(q.UserSession.Account); ok {
-		list = append(list, ActionCard{"login " + l.NewName, q.Translate("marry.yours", "now", l.NewName), q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName), "/me", q.Translate("marry.yours.link")})
+		list = append(list, page.ActionCard{Key: "login " + l.NewName, Heading: q.Translate("marry.yours", "now", l.NewName), Text: q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName), ButtonPath: "/me", ButtonLabel: q.Translate("marry.yours.link")})
 	}
 	return append(list, postMergeCards(q, p.Coordinator.NoticeFor(q.UserSession.Account))...)
 }
 
 // postMergeCards returns the cards that tell a user about the effects of a completed merge.
-func postMergeCards(q *page.Request, n circlemerge.UserNotice) (list []ActionCard) {
+func postMergeCards(q *page.Request, n circlemerge.UserNotice) (list []page.ActionCard) {
 	for _, o := range n.LoginConflicts {
 		names := []any{"was", o.OldName, "now", o.NewName, "theirs", o.CircleName}
-		list = append(list, ActionCard{"namesake " + o.NewName, q.Translate("marry.namesake", names...), q.Translate("marry.namesake.text", names...), "/me#password", q.Translate("me.password")})
+		list = append(list, page.ActionCard{Key: "namesake " + o.NewName, Heading: q.Translate("marry.namesake", names...), Text: q.Translate("marry.namesake.text", names...), ButtonPath: "/me#password", ButtonLabel: q.Translate("me.password")})
 	}
 	if n.FilesReunited {
-		list = append(list, ActionCard{"one again", q.Translate("marry.again"), q.Translate("marry.again.text"), "/removed/" + url.PathEscape(q.UserSession.LoginName), q.Translate("removed.title")})
+		list = append(list, page.ActionCard{Key: "one again", Heading: q.Translate("marry.again"), Text: q.Translate("marry.again.text"), ButtonPath: "/removed/" + url.PathEscape(q.UserSession.LoginName), ButtonLabel: q.Translate("removed.title")})
 	}
 	return list
 }

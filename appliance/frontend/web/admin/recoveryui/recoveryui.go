@@ -90,7 +90,7 @@ type Pages struct {
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsSecurity: p.theftCards, page.CardsOther: p.replacementCards}, Authenticated: map[string]page.Handler{
 		"GET /circle/gone":            p.handleDeclareLostPage,
 		"POST /circle/gone":           page.WithCommitTimeout(p.handleDeclareLost),
 		"GET " + TheftReviewPath:      func(q *page.Request) error { return p.renderTheftReview(q, q.NewForm()) },

@@ -91,9 +91,9 @@ func (p *Pages) lossConfirmationProgressOf(q *page.Request, r status.Report, old
 	}, true
 }
 
-// ReplacementCards returns a home page card for each offline box whose keeper has set up a new box.
+// replacementCards returns a home page card for each offline box whose keeper has set up a new box.
 // That keeper sees who still has to confirm the loss, and the other keepers are asked to confirm.
-func (p *Pages) ReplacementCards(q *page.Request, r status.Report) (list []ActionCard) {
+func (p *Pages) replacementCards(q *page.Request, r status.Report) (list []page.ActionCard) {
 	members := q.Circle.Roster()
 	for _, old := range members.ActiveBoxes() {
 		if _, ok := findReplacement(members, r, old); !ok {
@@ -104,9 +104,9 @@ func (p *Pages) ReplacementCards(q *page.Request, r status.Report) (list []Actio
 		case !ok:
 		case progress.UserCanSign && !progress.HasStarted: // once a keeper has signed, the home page shows a separate card that asks for the other signatures
 			head := i18n.Capitalize(q.Translate("deed.gone", "place", describeBox(q, old)))
-			list = append(list, ActionCard{key, head, q.Translate("replace.card.friend", "keeper", r.BoxByID(old.ID).KeeperName), declareLostPath(old), q.Translate("deed.answer")})
+			list = append(list, page.ActionCard{Key: key, Heading: head, Text: q.Translate("replace.card.friend", "keeper", r.BoxByID(old.ID).KeeperName), ButtonPath: declareLostPath(old), ButtonLabel: q.Translate("deed.answer")})
 		case old.KeeperID == q.UserSession.Account:
-			list = append(list, ActionCard{key, q.Translate("replace.card"), progress.ConfirmationCountText + ". " + progress.WaitingText, ReplacementPath, q.Translate("replace.card.button")})
+			list = append(list, page.ActionCard{Key: key, Heading: q.Translate("replace.card"), Text: progress.ConfirmationCountText + ". " + progress.WaitingText, ButtonPath: ReplacementPath, ButtonLabel: q.Translate("replace.card.button")})
 		}
 	}
 	return list

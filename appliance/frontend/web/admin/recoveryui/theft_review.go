@@ -11,6 +11,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -96,13 +97,10 @@ func (p *Pages) handleTheftReview(q *page.Request) error {
 	return nil
 }
 
-// ActionCard is a message on a user's home page, with one button.
-type ActionCard struct{ Key, Heading, Text, ButtonPath, ButtonLabel string }
-
-// TheftCards returns the home page cards about the most recent theft of a box. They tell a keeper
+// theftCards returns the home page cards about the most recent theft of a box. They tell a keeper
 // that there are credentials to review, and tell every user what a recent theft means for their own
 // account.
-func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
+func (p *Pages) theftCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
 	r := q.Circle.Roster()
 	var last roster.Box
 	for _, b := range r.AllBoxes() {
@@ -114,7 +112,7 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 		return nil
 	}
 	if n := len(p.reviewItems(q)); n > 0 && q.IsKeeper() {
-		list = append(list, ActionCard{"review " + string(last.ID), q.Translate("review.title"), q.Translate("review.call", "n", n), TheftReviewPath, q.Translate("review.button")})
+		list = append(list, page.ActionCard{Key: "review " + string(last.ID), Heading: q.Translate("review.title"), Text: q.Translate("review.call", "n", n), ButtonPath: TheftReviewPath, ButtonLabel: q.Translate("review.button")})
 	}
 	if q.Now().Sub(time.UnixMilli(last.LeftAt)) >= status.TheftDisplayPeriod {
 		return list
@@ -122,11 +120,11 @@ func (p *Pages) TheftCards(q *page.Request) (list []ActionCard) {
 	house, _ := r.House(last.House)
 	risk := p.LossManager.CredentialsAtRisk(q.UserSession.Account, last)
 	if text := p.describeOwnExposure(q, risk); text != "" {
-		head := q.Translate("theft.head", "place", q.Translator.FormatBoxAndHouse(last.Name, house.Name))
-		list = append(list, ActionCard{"theft " + string(last.ID), head, text, "/me", q.Translate("theft.button")})
+		head := i18n.Capitalize(q.Translate("theft.head", "place", q.Translator.FormatBoxAndHouse(last.Name, house.Name)))
+		list = append(list, page.ActionCard{Key: "theft " + string(last.ID), Heading: head, Text: text, ButtonPath: "/me", ButtonLabel: q.Translate("theft.button")})
 	}
 	if risk.ExposedShareLinkCount > 0 {
-		list = append(list, ActionCard{"links " + string(last.ID), q.Translate("theft.links.head"), q.Translate("theft.links", "n", risk.ExposedShareLinkCount), "/links", q.Translate("theft.links.button")})
+		list = append(list, page.ActionCard{Key: "links " + string(last.ID), Heading: q.Translate("theft.links.head"), Text: q.Translate("theft.links", "n", risk.ExposedShareLinkCount), ButtonPath: "/links", ButtonLabel: q.Translate("theft.links.button")})
 	}
 	return list
 }

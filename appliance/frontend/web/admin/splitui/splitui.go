@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -42,7 +43,7 @@ const sideChoicePath = "/me/side"
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsSplit: p.actionCards}, Authenticated: map[string]page.Handler{
 		"GET /circle/part":           p.handleSplitPage,
 		"POST /circle/part":          p.handleSignSplit,
 		"GET /live/part":             p.handleLiveOneSidedData,
@@ -58,20 +59,17 @@ func (p *Pages) Routes() page.Routes {
 	}}
 }
 
-// ActionCard is a message on a user's home page about something that needs their attention.
-type ActionCard struct{ Key, Heading, Text, ButtonPath, ButtonLabel string }
-
 // sideReminderPeriod is how long after a circle split a user is reminded to choose which group of
 // houses to stay with, if they have not chosen yet.
 const sideReminderPeriod = 30 * 24 * time.Hour
 
-// ActionCards returns the cards about circle splits for the current user.
-func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
+// actionCards returns the cards about circle splits for the current user.
+func (p *Pages) actionCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
 	if exclusion := p.SplitManager.Exclusion(); exclusion != nil {
-		return []ActionCard{{"out", exclusionHeading(q, exclusion), q.Translate("out.call.text"), ExcludedPagePath, q.Translate("out.call")}}
+		return []page.ActionCard{{Key: "out", Heading: exclusionHeading(q, exclusion), Text: q.Translate("out.call.text"), ButtonPath: ExcludedPagePath, ButtonLabel: q.Translate("out.call"), ReplacedFaultCode: status.CodeThisBoxDeparted}}
 	}
 	for _, o := range p.SplitManager.PendingSplits() {
-		c := ActionCard{Key: "part " + splitPreviewPath(o), Heading: q.Translate("part.call", "houses", o.LeavingBoxes.Translate(q.Translator)), ButtonPath: splitPreviewPath(o)}
+		c := page.ActionCard{Key: "part " + splitPreviewPath(o), Heading: q.Translate("part.call", "houses", o.LeavingBoxes.Translate(q.Translator)), ButtonPath: splitPreviewPath(o)}
 		c.Text, c.ButtonLabel = q.Translate("part.signed", "names", circlesplit.FormatUserNames(q.Translator, o.SignedBy))+" "+o.DescribeSigners(q.Translator), q.Translate("part.call.look")
 		if o.NeedsSignatureFrom(q.UserSession.Account) {
 			c.ButtonLabel = q.Translate("deed.answer")
@@ -86,22 +84,22 @@ func (p *Pages) ActionCards(q *page.Request) (list []ActionCard) {
 	return list
 }
 
-func (p *Pages) sideChoiceCard(q *page.Request) (c ActionCard, ok bool) {
+func (p *Pages) sideChoiceCard(q *page.Request) (c page.ActionCard, ok bool) {
 	s, ok := p.SplitManager.SplitForUser(q.UserSession.Account)
 	otherSide := s.OtherSideBoxes.Translate(q.Translator)
 	switch {
 	case !ok || len(s.OtherSideBoxes) == 0:
 		return c, false
 	case s.ChosenSide == circlestate.StayOnOtherSide:
-		return ActionCard{"leaves", q.Translate("side.leaves", "n", daysUntilRemoval(s)), q.Translate("side.leaves.text", "there", otherSide), sideChoicePath, q.Translate("side.call.undo")}, true
+		return page.ActionCard{Key: "leaves", Heading: q.Translate("side.leaves", "n", daysUntilRemoval(s)), Text: q.Translate("side.leaves.text", "there", otherSide), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.undo")}, true
 	case s.ChosenSide != 0 || q.Now().Sub(s.Since) > sideReminderPeriod:
 		return c, false
 	case s.FilesOnlyOnOtherSide:
-		return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.only-there", "there", otherSide), sideChoicePath, q.Translate("side.call.choose")}, true
+		return page.ActionCard{Key: "side", Heading: q.Translate("side.call", "there", otherSide), Text: q.Translate("side.only-there", "there", otherSide), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.choose")}, true
 	case s.FilesOnlyOnThisSide:
-		return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.only-here", "there", otherSide), sideChoicePath, q.Translate("side.call.choose")}, true
+		return page.ActionCard{Key: "side", Heading: q.Translate("side.call", "there", otherSide), Text: q.Translate("side.only-here", "there", otherSide), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.choose")}, true
 	}
-	return ActionCard{"side", q.Translate("side.call", "there", otherSide), q.Translate("side.call.text"), sideChoicePath, q.Translate("side.call.choose")}, true
+	return page.ActionCard{Key: "side", Heading: q.Translate("side.call", "there", otherSide), Text: q.Translate("side.call.text"), ButtonPath: sideChoicePath, ButtonLabel: q.Translate("side.call.choose")}, true
 }
 
 func daysUntilRemoval(s circlesplit.UserSplit) int {

@@ -74,8 +74,11 @@ func (pr *pageRequest) loadCover(ctx context.Context, a album.Album) albumCover 
 	return c
 }
 
-// SharedWithUser returns the newest albums that others share with the current user.
-func (p *Pages) SharedWithUser(q *page.Request) []AlbumTile {
+// HomeSection lists albums on the home page of a user who has no photos.
+const HomeSection page.Section[[]AlbumTile] = "albums-shown"
+
+// sharedWithUser returns the newest albums that others share with the current user.
+func (p *Pages) sharedWithUser(q *page.Request) []AlbumTile {
 	list, _ := p.albums.ListForUser(q.UserSession.Account) // ignore the error, because the home page already reports when the circle state is unreadable
 	list = slices.DeleteFunc(list, func(a album.Album) bool { return a.OwnerID == q.UserSession.Account })
 	return (&pageRequest{p, q}).buildTiles(list[:min(len(list), maxHomePageAlbums)])

@@ -7,21 +7,17 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 )
 
-// OrphanedAlbumPrompt is the message on the home page that asks a keeper what to do with albums that have
-// no members left.
-type OrphanedAlbumPrompt struct{ Heading, Text, Path string }
-
-// PromptForOrphanedAlbums returns the home page message that asks a keeper what to do with albums
-// that have no members left. It returns false if there are no such albums.
-func (p *Pages) PromptForOrphanedAlbums(q *page.Request) (OrphanedAlbumPrompt, bool) {
-	list, _ := p.albums.Orphans() // on error, the prompt is left to a later request
+// orphanCards asks a keeper about the albums that have no members left.
+func (p *Pages) orphanCards(q *page.Request, _ status.Report) []page.ActionCard {
+	list, _ := p.albums.Orphans() // after an error, the next page load asks again
 	if len(list) == 0 {
-		return OrphanedAlbumPrompt{}, false
+		return nil
 	}
-	return OrphanedAlbumPrompt{q.Translate("orphan.head", "n", len(list)), q.Translate("orphan.text"), "/albums/left"}, true
+	return []page.ActionCard{{Key: "orphans", Heading: q.Translate("orphan.head", "n", len(list)), Text: q.Translate("orphan.text"), ButtonPath: "/albums/left", ButtonLabel: q.Translate("deed.answer")}}
 }
 
 // orphanedAlbumsBody is the template data of the page that asks what to do with albums that have no members

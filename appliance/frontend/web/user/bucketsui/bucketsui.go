@@ -40,7 +40,7 @@ type Pages struct {
 
 // Routes returns the routes of the bucket pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: templates, Cards: page.Cards{page.CardsSecurity: p.exposedKeyCards, page.CardsKeeper: p.orphanCards}, MenuEntry: p.menuEntry, RemovalNotice: p.AccountClosureNotice, Authenticated: map[string]page.Handler{
 		"GET /buckets":                 func(q *page.Request) error { return p.renderList(q, q.NewForm()) },
 		"POST /buckets":                formHandler(p.applyListForm, p.renderList),
 		"GET /buckets/{bucket}":        func(q *page.Request) error { return p.renderBucket(q, q.NewForm()) },
@@ -49,17 +49,20 @@ func (p *Pages) Routes() page.Routes {
 	}}
 }
 
-// IsListedFor reports whether the More tab links to the buckets. It does so only for keepers and for
-// users who have a bucket, because most users never need one.
-func (p *Pages) IsListedFor(q *page.Request) bool {
+// menuEntry links to the buckets only for keepers and for users who have one, because most users
+// never need a bucket.
+func (p *Pages) menuEntry(q *page.Request) (page.MenuEntry, bool) {
 	list, _ := p.Buckets.List(q.UserSession.Account) // after an error, only keepers get the link
-	return q.IsKeeper() || len(list) > 0
+	return page.MenuEntry{Path: Path, Label: q.Translate("bucket.title"), Detail: q.Translate("bucket.more"), Icon: "bucket"}, q.IsKeeper() || len(list) > 0
 }
 
-// HasExposedKeys reports whether the user has access keys to replace after a theft or a split.
-func (p *Pages) HasExposedKeys(user ident.AccountID) bool {
-	keys, _ := p.Buckets.Keys(user) // after an error, the next page load asks again
-	return slices.ContainsFunc(keys, func(k bucket.Key) bool { return k.IsExposed })
+// exposedKeyCards asks the user to replace the access keys that a box outside the circle knows.
+func (p *Pages) exposedKeyCards(q *page.Request, _ status.Report) []page.ActionCard {
+	keys, _ := p.Buckets.Keys(q.UserSession.Account) // after an error, the next page load asks again
+	if !slices.ContainsFunc(keys, func(k bucket.Key) bool { return k.IsExposed }) {
+		return nil
+	}
+	return []page.ActionCard{{Key: "exposed-access-keys", Heading: q.Translate("bucket.exposed"), Text: q.Translate("bucket.exposed.text"), ButtonPath: Path, ButtonLabel: q.Translate("bucket.keys")}}
 }
 
 // formHandler returns a handler that calls apply, which redirects if it succeeds. After an error

@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -20,10 +21,13 @@ type orphanList struct {
 
 type orphanRow struct{ Name, FormerOwner string }
 
-// OrphanCount returns the number of buckets that have no owner.
-func (p *Pages) OrphanCount() int {
+// orphanCards asks a keeper about the buckets that have no owner.
+func (p *Pages) orphanCards(q *page.Request, _ status.Report) []page.ActionCard {
 	list, _ := p.Buckets.OrphanedSpaces() // after an error, the next page load asks again
-	return len(list)
+	if len(list) == 0 {
+		return nil
+	}
+	return []page.ActionCard{{Key: "buckets-left", Heading: q.Translate("bucket.orphan.head", "n", len(list)), Text: q.Translate("bucket.orphan.text"), ButtonPath: Path, ButtonLabel: q.Translate("deed.answer")}}
 }
 
 // listOrphans returns the buckets that have no owner. The list is empty unless the user is a keeper.

@@ -13,6 +13,7 @@ import (
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/text/collation"
 )
 
@@ -187,18 +188,15 @@ func (p *Pages) notices(q *page.Request) []rewind.Notice {
 	return p.cfg.Rewind.Notices(ctx, q.UserSession.Account, noticeMaxAge)
 }
 
-// BurstCard is a notice about a burst of changes, for the home page and the user's apps.
-type BurstCard struct{ Key, Heading, Text, ButtonPath, ButtonLabel string }
-
-// BurstCards returns a card for each space of the current user in which many files have changed.
-func (p *Pages) BurstCards(q *page.Request) (list []BurstCard) {
+// burstCards returns a card for each space of the current user in which many files have changed.
+func (p *Pages) burstCards(q *page.Request, _ status.Report) (list []page.ActionCard) {
 	for _, n := range p.notices(q) {
 		to, count := formatExactTime(n.Before()), rewind.FormatCount(q.Translator, n.FileCount)
 		heading := q.Translate("rewind.notice", "count", count)
 		if n.Space.Title != "" {
 			heading = q.Translate("rewind.notice.album", "count", count, "title", n.Space.Title)
 		}
-		list = append(list, BurstCard{Key: strings.Join([]string{"burst", n.Space.Name, to}, " "), Heading: heading, Text: q.Translate("rewind.notice.text"),
+		list = append(list, page.ActionCard{Key: strings.Join([]string{"burst", n.Space.Name, to}, " "), Heading: heading, Text: q.Translate("rewind.notice.text"),
 			ButtonPath: previewURL("/rewind/"+url.PathEscape(n.Space.Name), n.Before(), false), ButtonLabel: q.Translate("rewind.notice.button")})
 	}
 	return list

@@ -42,7 +42,7 @@ type Pages struct {
 
 // Routes returns the handlers and the template of the page.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: templates, MenuEntry: menuEntry, Authenticated: map[string]page.Handler{
 		"GET " + pagePath:                 func(q *page.Request) error { return p.render(q, q.NewForm()) },
 		"POST " + pagePath:                p.handleAction,
 		"GET " + pagePath + "/{service}":  func(q *page.Request) error { return p.render(q, q.NewForm()) },
@@ -199,4 +199,8 @@ func (p *Pages) changeManager(q *page.Request, f *page.Form, name string) error 
 		return p.Services.AddManager(q.R.Context(), q.UserSession.Account, name, manager.ID)
 	}
 	return p.Services.RemoveManager(q.R.Context(), q.UserSession.Account, name, manager.ID)
+}
+
+func menuEntry(q *page.Request) (page.MenuEntry, bool) {
+	return page.MenuEntry{Path: "/services", Label: q.Translate("services.title"), Detail: q.Translate("services.more"), Icon: "services"}, true
 }

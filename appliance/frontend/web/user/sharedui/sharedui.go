@@ -45,11 +45,11 @@ func (p *Pages) Routes() page.Routes {
 		handlers["GET /shared/email"] = p.handleEmailPage
 		handlers["POST /shared/email"] = page.WithCommitTimeout(p.handleEmailChange)
 	}
-	return page.Routes{Templates: templates, Authenticated: handlers}
+	return page.Routes{Templates: templates, HasUnread: p.hasUnread, Authenticated: handlers}
 }
 
-// HasUnread reports whether the current user has unread activity. It never waits for a space.
-func (p *Pages) HasUnread(q *page.Request) bool { return p.Activity.HasUnread(q.UserSession.Account) }
+// hasUnread reports whether the current user has unread activity. It never waits for a space.
+func (p *Pages) hasUnread(q *page.Request) bool { return p.Activity.HasUnread(q.UserSession.Account) }
 
 // overviewBody is the template data of the Shared tab's first page.
 type overviewBody struct {

@@ -7,6 +7,7 @@ import (
 	"redhen/appliance/feature/site"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -98,11 +99,13 @@ func (s *siteRequest) disabledNotice() string {
 	return s.Translate("sites.off", "places", s.Translator.JoinList(places))
 }
 
-// OrphanedSiteCount returns the number of sites that have no editor left. Keepers decide about these
-// sites at [OrphansPath].
-func (p *Pages) OrphanedSiteCount() int {
-	list, _ := p.Sites.WithServices().OrphanedSpaces() // on error, the sites remain and are counted next time
-	return len(list)
+// orphanCards asks a keeper about the sites that have no editor left.
+func (p *Pages) orphanCards(q *page.Request, _ status.Report) []page.ActionCard {
+	list, _ := p.Sites.WithServices().OrphanedSpaces() // after an error, the next page load asks again
+	if len(list) == 0 {
+		return nil
+	}
+	return []page.ActionCard{{Key: "sites-left", Heading: q.Translate("sites.left.head", "n", len(list)), Text: q.Translate("sites.left.text"), ButtonPath: OrphansPath, ButtonLabel: q.Translate("deed.answer")}}
 }
 
 // orphanedSitesPageData is the template data for the page that asks who takes over the sites that have no

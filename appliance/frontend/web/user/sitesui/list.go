@@ -92,9 +92,12 @@ func (q *request) handleLiveList() error {
 	})
 }
 
-// HomePageSites returns the newest sites that the requesting user can view at this box, for the
+// HomeSection lists sites on the home page of a user who has no photos.
+const HomeSection page.Section[[]filesui.SiteLink] = "sites-shown"
+
+// homePageSites returns the newest sites that the requesting user can view at this box, for the
 // home page.
-func (p *Pages) HomePageSites(r *page.Request) (entries []filesui.SiteLink) {
+func (p *Pages) homePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	q := &request{p, r}
 	list, _ := p.Sites.List() // ignore the error, because the home page already reports when the circle state is unreadable
 	list = slices.DeleteFunc(list, func(s site.Site) bool {
@@ -121,4 +124,8 @@ func (q *request) handleRestoreSite() error {
 	}
 	s, err := q.Sites.ByName(f.Get("site"))
 	return q.redirectWithResult(err, "/sites", filesui.NewSiteLink(s).URL, page.Flash{Text: q.Translate("album.back.done", "title", s.Title)})
+}
+
+func menuEntry(q *page.Request) (page.MenuEntry, bool) {
+	return page.MenuEntry{Path: "/sites", Label: q.Translate("sites.title"), Icon: "sites", IsContent: true}, true
 }

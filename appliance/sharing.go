@@ -2,15 +2,57 @@ package appliance
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/feature/activity"
 	"redhen/appliance/feature/activity/dailymail"
+	"redhen/appliance/feature/sharelink"
+	"redhen/appliance/frontend/web/user/albumsui"
+	"redhen/appliance/frontend/web/user/calendarui"
+	"redhen/appliance/frontend/web/user/guestui"
+	"redhen/appliance/frontend/web/user/linksui"
+	"redhen/appliance/frontend/web/user/sharedui"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/statedir"
 )
+
+// sharingFeature lets users share albums and calendars, within the circle and through links, and
+// tells them what others have done there. A box without its key offers no links and no email.
+func (a *Appliance) sharingFeature() feature {
+	f := feature{services: []service{
+		{name: "activity", run: a.activityService.Run, restrictedModes: modeKeyless},
+		{name: "daily email", run: a.dailyMail.Run},
+	}}
+	if !a.servesHTTP() {
+		return f
+	}
+	shared, albums := a.frontendServices, albumsui.New(a.pages.PhotoPages, time.Now)
+	calendars := &calendarui.Pages{SpaceOpener: a.spaceProvider, Organizer: shared.organizer, WorkingPublicDomain: a.workingDomain}
+	overview := &sharedui.Pages{Activity: a.activityService, AlbumPages: albums, CalendarPages: calendars}
+	if !a.boxIdentity.IsKeyless {
+		a.shareLinks = a.newShareLinks()
+		links := &linksui.Pages{LinkManager: a.shareLinks, Albums: a.Albums(), OutdatedBoxes: a.pages.FilePages.DescribeOutdatedBoxes, WorkingPublicDomain: a.workingDomain, CalendarLinks: calendars.CalendarLinks}
+		calendars.LinkManager, albums.ShareLinkPages, overview.LinkPages, overview.DailyMail = a.shareLinks, links, links, a.dailyMail
+		f.pages = pagesOf(links, guestui.New(a.shareLinks, shared.photoLibrary, shared.organizer, a.gateway.VisitorBandwidthShaper))
+		f.jobs = append(f.jobs, a.shareLinks.Run)
+	}
+	f.pages = append(f.pages, pagesOf(albums, calendars, overview)...)
+	return f
+}
+
+// newShareLinks creates the manager of the share links for people outside the circle.
+func (a *Appliance) newShareLinks() *sharelink.Manager {
+	return sharelink.New(sharelink.Config{
+		CircleState: a.raftNode, SpaceOpener: a.spaceProvider, SecretStore: a.gateway.Vault, PasswordHasher: account.NewHasher(a.cfg.PasswordHashCost),
+		KnownPastTime: a.p2pHost.TimeLowerBound, RevocationsFile: filepath.Join(a.dataPath, statedir.RevokedLinksFile), Logger: a.log,
+		UploadManager: a.uploads.guests,
+	})
+}
 
 // openActivityFeed creates the activity feed and its daily email. a.alertNotifier and
 // a.frontendServices must be set.

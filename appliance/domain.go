@@ -8,10 +8,31 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/web/admin/domainui"
 	"redhen/provision/atomicfile"
 	"redhen/provision/p2p/addrbook"
 	"redhen/provision/statedir"
 )
+
+// domainFeature makes the box reachable from the internet under the circle's public name.
+func (a *Appliance) domainFeature() feature {
+	pages := &domainui.Pages{DomainManager: a.gateway, KeeperKeys: a.circle}
+	if a.cfg.EnableMDNSAndPortMapping {
+		pages.Registrar = a.gateway.DomainManager
+	}
+	return feature{
+		operations: ops.Domains{Manager: a.gateway}.Operations(),
+		pages:      pagesOf(pages),
+		services:   []service{{name: "public name", run: a.gateway.Run}},
+	}
+}
+
+// workingDomain returns the public name of the circle, or "" unless that name works.
+func (a *Appliance) workingDomain() string {
+	n, _ := a.gateway.PublicName() // on error there is no working name
+	return n.WorkingHost()
+}
 
 // loadRentedRelays reads the stored list of rented relays. It skips malformed lines and treats an
 // unreadable file as empty.

@@ -1,0 +1,30 @@
+package appliance
+
+import (
+	"redhen/appliance/account"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/dav"
+	"redhen/appliance/frontend/web/passkey"
+	"redhen/appliance/frontend/web/user/connectui"
+)
+
+// accountsFeature manages the accounts of the circle and connects their apps.
+func (a *Appliance) accountsFeature() feature {
+	a.pages.ConnectPages = &connectui.Pages{AppPasswords: a.circle, AccountFinder: a.circle, LoginFlows: a.authenticator, Status: a.statusMonitor, PublicDomain: a.workingDomain}
+	return feature{
+		operations: ops.Accounts{Circle: a.circle, Spaces: a.spaceProvider}.Operations(),
+		services:   []service{{name: "session revocation", run: a.sessionRevocations.Run, outlivesRequests: true}},
+	}
+}
+
+func (a *Appliance) newPasswordAuthenticator() *dav.PasswordAuthenticator {
+	return dav.NewPasswordAuthenticator(a.authenticator, account.DigestRealm, nil)
+}
+
+// passkeyConfig returns the configuration for passkey logins at the public name.
+func (a *Appliance) passkeyConfig() passkey.Config {
+	return passkey.Config{
+		Store: a.circle, SessionVerifier: a.authenticator, PasskeyAuthenticator: a.authenticator.NewPasskeyAuthenticator(), LanguagePrefs: a.languagePrefs, Logger: a.log,
+		RelyingParty: a.gateway.RelyingParty,
+	}
+}

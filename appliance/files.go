@@ -1,0 +1,67 @@
+package appliance
+
+import (
+	"path/filepath"
+	"slices"
+	"time"
+
+	"redhen/appliance/files/upload"
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/frontend/export"
+	"redhen/appliance/frontend/web/admin/evictionui"
+	"redhen/appliance/frontend/web/admin/quotaui"
+	"redhen/appliance/frontend/web/user/filesui"
+	"redhen/provision/statedir"
+	"redhen/raftnode/storage/chunk"
+)
+
+// filesFeature lists, exports and rewinds the files of users.
+func (a *Appliance) filesFeature() feature {
+	shared, source := a.frontendServices, export.Source{Spaces: &a.spaceProvider, Buckets: a.Buckets(), Organizer: a.frontendServices.organizer}
+	if a.servesHTTP() {
+		a.pages.FilePages = filesui.New(filesui.Config{
+			SpaceOpener: a.spaceProvider, AccountLister: a.circle, Status: a.statusMonitor, TrashPurger: a.spaceProvider.TrashPurger(a.localTime), Authenticator: a.authenticator, Albums: new(a.Albums()), Sites: new(a.Sites()),
+			MonotonicNow: time.Now, ThumbnailGenerator: shared.thumbnailGenerator, UploadManager: shared.uploadManager, Organizer: shared.organizer, PhotoLibrary: shared.photoLibrary, Storage: a.spaceProvider,
+			Rewind: a.rewindService, RemoveAppPassword: a.circle.RemoveAppPassword, Export: source, Buckets: new(a.Buckets()),
+		})
+	}
+	return feature{operations: slices.Concat(
+		ops.Files{Circle: a.circle, Spaces: a.spaceProvider, Buckets: a.Buckets(), Export: source, Logger: a.log}.Operations(),
+		ops.Rewinds{Service: a.rewindService}.Operations(),
+	)}
+}
+
+// quotaFeature limits the storage and the internet traffic that the box provides.
+func (a *Appliance) quotaFeature() feature {
+	return feature{
+		operations: slices.Concat(
+			ops.Quotas{Circle: a.circle, Status: a.statusMonitor}.Operations(),
+			ops.Traffic{Tracker: a.trafficTracker}.Operations(),
+		),
+		pages:    pagesOf(&quotaui.Pages{QuotaStore: a.circle, Traffic: a.trafficTracker, StatusReporter: a.statusMonitor}),
+		services: []service{{name: "traffic cap", run: a.trafficTracker.Run}},
+	}
+}
+
+// evictionFeature warns users whose files a box is about to delete.
+func (a *Appliance) evictionFeature() feature {
+	return feature{pages: pagesOf(&evictionui.Pages{Node: a.raftNode, StatusReporter: a.statusMonitor, FilePages: a.pages.FilePages})}
+}
+
+// uploadManagers tracks the resumable uploads of a box. Guests have their own manager, so that
+// they cannot use up the limits of the users.
+type uploadManagers struct{ users, guests *upload.Manager }
+
+// openUploadManagers restores the unfinished uploads. It must run before garbage collection starts.
+func openUploadManagers(stateDir string) uploadManagers {
+	dir := filepath.Join(stateDir, statedir.UploadsDir)
+	return uploadManagers{
+		users:  upload.OpenManager(dir, statedir.UserUploadPrefix, nil),
+		guests: upload.OpenManager(dir, statedir.GuestUploadPrefix, nil),
+	}
+}
+
+func (m uploadManagers) visitChunks(visit func(chunk.Hash)) {
+	m.users.VisitChunks(visit)
+	m.guests.VisitChunks(visit)
+}
