@@ -27,6 +27,7 @@ import (
 
 	"redhen/appliance/account/revocation"
 	"redhen/appliance/account/throttle"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/text/translit"
 	"redhen/raftnode/fsm/circlestate"
@@ -36,16 +37,16 @@ import (
 var (
 	// ErrWrongCredentials means that the name and the password do not match. It never reveals which
 	// of the two is wrong.
-	ErrWrongCredentials = errors.New("account: wrong name or password")
+	ErrWrongCredentials = i18n.InField("password", i18n.Conflict("wrong-password", "error.old-password"))
 	// ErrInvalidSession means that a session is invalid or has ended. The user must log in again.
 	ErrInvalidSession = errors.New("account: no valid session")
 	// ErrHasherBusy means that too many passwords are being checked at the moment.
-	ErrHasherBusy = errors.New("account: too many passwords are being checked")
+	ErrHasherBusy = error(&i18n.Error{Key: "error.busy", StableCode: "busy", Status: http.StatusTooManyRequests, Field: "password"})
 	// ErrUnknownAccount means that the account does not exist.
-	ErrUnknownAccount = errors.New("account: no such account")
+	ErrUnknownAccount = i18n.Conflict("no-account", "error.no-account")
 	// ErrNoKeeperKey means that the account has no keeper key (the key with which a keeper signs
 	// membership changes), or lost the key when a forgotten password was reset.
-	ErrNoKeeperKey = errors.New("account: no keeper key")
+	ErrNoKeeperKey = i18n.Conflict("not-keeper", "error.no-word")
 )
 
 // ThrottledError means that a password was not checked because of too many wrong guesses. Wait is
@@ -55,6 +56,12 @@ type ThrottledError struct{ Wait time.Duration }
 // Error returns a message that includes the remaining wait.
 func (e *ThrottledError) Error() string {
 	return fmt.Sprintf("account: too many wrong passwords, wait %s", e.Wait.Round(time.Second))
+}
+
+// Unwrap returns the message for the user.
+func (e *ThrottledError) Unwrap() error {
+	wait := func(tr *i18n.Translator) string { return tr.FormatWaitTime(e.Wait) }
+	return &i18n.Error{Key: "error.slow", Args: []any{"wait", wait}, StableCode: "slow", Status: http.StatusTooManyRequests, Field: "password"}
 }
 
 // RetryDelay reports whether err means that a password was not checked. If so, it also returns how

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/text/translit"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -23,11 +24,11 @@ const (
 // Errors for names and passwords that break the rules.
 var (
 	// ErrInvalidLoginName means that the text is not a valid login name.
-	ErrInvalidLoginName = errors.New("account: a login name has 1 to 32 of a–z, 0–9, dot, dash and underscore, and begins and ends with a letter or digit")
+	ErrInvalidLoginName = i18n.InField("login", i18n.Conflict("bad-login", "said.bad-login"))
 	// ErrReservedLoginName means that the name has another meaning in URLs.
-	ErrReservedLoginName = errors.New("account: that name is reserved")
+	ErrReservedLoginName = i18n.InField("login", i18n.Conflict("bad-login", "error.reserved"))
 	// ErrWeakPassword means that a password is too short or too well known.
-	ErrWeakPassword = errors.New("account: a password must have at least 8 characters and must not be a common password")
+	ErrWeakPassword = i18n.InField("password", i18n.Conflict("weak-password", "error.weak"))
 )
 
 // CheckLoginName returns an error if name cannot be a login name. It applies the rules of the

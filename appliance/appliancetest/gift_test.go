@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/i18n/usererror"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p/p2ptest"
@@ -167,7 +168,7 @@ func TestGift_RejectsDuplicateOrInvalidNames(t *testing.T) {
 		} {
 			if _, err := c.oak.Circle().PrepareGift(g); err == nil {
 				t.Errorf("%+v made", g)
-			} else if _, ok := circle.Explain(err); !ok {
+			} else if usererror.From(err) == nil {
 				t.Errorf("%+v: no words for %v", g, err)
 			}
 		}

@@ -14,6 +14,8 @@ import (
 
 	"redhen/appliance/appliancetest"
 	"redhen/appliance/circle"
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/p2p/p2ptest"
@@ -39,7 +41,7 @@ type joinRefusalCase struct {
 	password         string // "" means the keeper's correct password
 	makeTicket       func(s joinRefusalEnv) string
 	afterStart       func(t *testing.T, s joinRefusalEnv, a *appliancetest.JoinAttempt)
-	wantCode         string   // the code that [circle.Explain] must return
+	wantCode         string   // the code that [usererror.From] must return
 	refusedByInviter bool     // false if the joining box itself refuses
 	allowedChanges   []string // name prefixes of the files that may change on the inviter
 }
@@ -252,11 +254,11 @@ func runJoinRefusalCase(t *testing.T, s joinRefusalEnv, c joinRefusalCase) (prob
 		c.afterStart(t, s, a)
 	}
 	err := a.WaitForResult()
-	explanation, ok := circle.Explain(err)
-	if !ok || explanation.Code != c.wantCode || !strings.HasSuffix(explanation.EnglishText, ".") {
-		problems = append(problems, fmt.Sprintf("got %v, explained as %q (%s); want %s", err, explanation.EnglishText, explanation.Code, c.wantCode))
+	explanation := cmp.Or(usererror.From(err), &i18n.Error{})
+	if explanation.Code() != c.wantCode || !strings.HasSuffix(explanation.Error(), ".") {
+		problems = append(problems, fmt.Sprintf("got %v, explained as %q (%s); want %s", err, explanation.Error(), explanation.Code(), c.wantCode))
 	}
-	t.Logf("%s: %s", c.name, explanation.EnglishText)
+	t.Logf("%s: %s", c.name, explanation.Error())
 	time.Sleep(10 * time.Second)
 
 	if lines := joinerLog("level=INFO"); len(lines) != 1 || !strings.Contains(lines[0], "cannot join circle") {

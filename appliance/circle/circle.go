@@ -23,11 +23,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/i18n"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
@@ -39,18 +41,18 @@ import (
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// Errors that the frontends explain to the user; see [Explain].
+// Errors that the frontends show to the user.
 var (
-	ErrNoCircle        = errors.New("this box is in no circle yet")
-	ErrAlreadyInCircle = errors.New("this box is in a circle already")
-	ErrAccountNotFound = errors.New("no account of that name")
-	ErrBoxNotFound     = errors.New("no box of that name")
-	ErrHouseNotFound   = errors.New("no house of that name")
-	ErrNotKeeper       = errors.New("that account is not the keeper of a box in this circle")
-	ErrOwnHouse        = errors.New("that is the house of this box")
+	ErrNoCircle        = i18n.Conflict("no-circle", "error.no-circle")
+	ErrAlreadyInCircle = i18n.Conflict("in-circle", "error.in-circle")
+	ErrAccountNotFound = i18n.InField("login", i18n.Conflict("no-account", "error.no-account"))
+	ErrBoxNotFound     = i18n.Conflict("no-box", "said.no-box")
+	ErrHouseNotFound   = i18n.Conflict("no-house", "said.no-house")
+	ErrNotKeeper       = i18n.Conflict("not-keeper", "said.not-keeper")
+	ErrOwnHouse        = i18n.Conflict("own-house", "said.own-house")
 
 	// ErrNoQuorum means that too few houses are online to commit a command. Nothing was proposed.
-	ErrNoQuorum = errors.New("needs one more house")
+	ErrNoQuorum = i18n.Conflict("needs-house", "said.needs-house")
 )
 
 // RefusedError means that the circle state rejected a command. Code gives the reason.
@@ -58,6 +60,18 @@ type RefusedError struct{ Code circlestate.ResultCode }
 
 // Error returns a message that contains the rejection code.
 func (e *RefusedError) Error() string { return "the circle refused: " + string(e.Code) }
+
+// Unwrap returns the message for the user.
+func (e *RefusedError) Unwrap() error {
+	message := &i18n.Error{Key: "said.refused." + string(e.Code), StableCode: string(e.Code), Status: http.StatusConflict}
+	if !i18n.English().HasMessage(message.Key) {
+		message.Key = "said.refused.other"
+	}
+	if e.Code == circlestate.NameTaken {
+		message.Field = "login"
+	}
+	return message
+}
 
 // RaftNode is the part of the box's Raft node that this package uses. [*raftnode.Node] implements it.
 type RaftNode interface {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/ident"
 	"redhen/provision/p2p"
 	"redhen/provision/roster"
@@ -109,10 +110,10 @@ func (e *testEnv) admitBox(house, box, keeper string) ident.BoxID {
 	return key.BoxID()
 }
 
-// wantErrorCode checks that [Explain] returns the given code for err.
+// wantErrorCode checks that err has the given code.
 func (e *testEnv) wantErrorCode(what string, err error, code string) {
 	e.t.Helper()
-	if explanation, ok := Explain(err); !ok || explanation.Code != code {
+	if explanation := usererror.From(err); explanation == nil || explanation.Code() != code {
 		e.t.Errorf("%s: %v (%+v), want code %s", what, err, explanation, code)
 	}
 }

@@ -1,16 +1,16 @@
 package circle
 
 import (
-	"errors"
 	"slices"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 )
 
 // ErrExcluded means that this box has split off from its circle or was declared stolen, so it
 // cannot change the circle state.
-var ErrExcluded = errors.New("this box is excluded from its circle")
+var ErrExcluded = i18n.Conflict("out", "said.out")
 
 // LatestRoster returns the circle's membership list, including changes that other boxes have
 // reported but Raft has not delivered, or nil if this box is not in a circle. A box that was

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"redhen/appliance/account"
+	"redhen/appliance/i18n"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/netaddr"
@@ -22,7 +23,7 @@ import (
 
 // ErrNotUnclaimedGift means that this box is not a gift (a box that a keeper has prepared for a
 // friend), or that the friend has already become its keeper.
-var ErrNotUnclaimedGift = errors.New("this box is not an unclaimed gift")
+var ErrNotUnclaimedGift = i18n.Conflict("no-gift", "said.no-gift")
 
 // GiftOptions describes a box that is prepared for a recipient who only has to plug it in.
 type GiftOptions struct {

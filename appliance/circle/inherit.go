@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"redhen/appliance/account"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
@@ -14,12 +15,12 @@ import (
 // Errors of [Circle.Inherit].
 var (
 	// ErrNotLoneSurvivor means that the user has not named all other houses as lost.
-	ErrNotLoneSurvivor = errors.New("not all other houses were named as lost")
+	ErrNotLoneSurvivor = i18n.Conflict("not-alone", "said.not-alone")
 	// ErrOnlyBox means that the circle has no other box, so an ordinary password reset works.
-	ErrOnlyBox = errors.New("the circle has no other box")
+	ErrOnlyBox = i18n.Conflict("only-box", "said.only-box")
 	// ErrReleaseUnconfirmed means that this box may still go back to a release that could not read
 	// the result.
-	ErrReleaseUnconfirmed = errors.New("the running release is not confirmed")
+	ErrReleaseUnconfirmed = i18n.Conflict("on-trial", "said.on-trial")
 )
 
 // IsCutOff reports whether this box is a member that cannot reach a majority of its circle.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/language"
 
 	"redhen/appliance/account"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
 	"redhen/provision/text/translit"
@@ -38,41 +39,20 @@ type JoinError struct {
 // Error returns a message that contains the reason.
 func (e *JoinError) Error() string { return fmt.Sprintf("join: %s: %q", e.Reason, e.HouseOrLoginName) }
 
-// explanation returns the explanation that is shown to the user.
-func (e *JoinError) explanation() Explanation {
-	explain := func(problem, advice string) Explanation {
-		return Explanation{Code: e.Reason, EnglishText: problem + nothingChangedText + advice, MessageKey: "join." + e.Reason, Args: []any{"name", e.HouseOrLoginName, "houses", englishList(e.existingHouseNames())}}
+// Unwrap returns the message for the user.
+func (e *JoinError) Unwrap() error {
+	houses := func(tr *i18n.Translator) string {
+		var names []string
+		for _, h := range e.CircleInfo.Houses {
+			names = append(names, h.Name)
+		}
+		return tr.JoinList(names)
 	}
-	switch e.Reason {
-	case ReasonHouseExists:
-		return explain(fmt.Sprintf("The circle already has a house called %s.", e.HouseOrLoginName),
-			"If this box is in that house, join it as the same house. Otherwise, choose another house name.")
-	case ReasonNoSuchHouse:
-		return explain(fmt.Sprintf("The circle has no house called %s with a box in it.", e.HouseOrLoginName),
-			"Its houses are "+englishList(e.existingHouseNames())+". Choose one of them, or join as a new house.")
-	case ReasonNoSuchLogin:
-		return explain(fmt.Sprintf("The circle has no account called %s.", e.HouseOrLoginName), "Enter the username that you log in with.")
-	case ReasonNoKeeperKey:
-		return explain(fmt.Sprintf("The account %s already exists in the circle, but cannot be a keeper yet.", e.HouseOrLoginName),
-			"If it is yours, change your password once on any box in the circle and try again. Otherwise, choose another username.")
+	field := "login"
+	if e.Reason == ReasonHouseExists || e.Reason == ReasonNoSuchHouse {
+		field = "house"
 	}
-	return explain(fmt.Sprintf("The account %s already exists in the circle and has a different password.", e.HouseOrLoginName),
-		"If it is yours, enter that account's password. Otherwise, choose another username.")
-}
-
-func (e *JoinError) existingHouseNames() (names []string) {
-	for _, h := range e.CircleInfo.Houses {
-		names = append(names, h.Name)
-	}
-	return names
-}
-
-// englishList joins names into an English list such as "Mill Lane, Oak Street and Elm Road".
-func englishList(names []string) string {
-	if n := len(names) - 1; n > 0 {
-		return strings.Join(names[:n], ", ") + " and " + names[n]
-	}
-	return strings.Join(names, "")
+	return i18n.InField(field, i18n.Conflict(e.Reason, "said.join."+e.Reason, "name", e.HouseOrLoginName, "houses", houses))
 }
 
 // circleInfoForJoiner describes the circle to a joining box that has proved that it holds a ticket.

@@ -1,15 +1,14 @@
 package circle
 
 import (
-	"fmt"
-
+	"redhen/appliance/i18n"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
 
 // ErrWrongHouseNameConfirmation means that the name that the user typed as confirmation is not the name of
 // the house.
-var ErrWrongHouseNameConfirmation = fmt.Errorf("not the name of the house")
+var ErrWrongHouseNameConfirmation = i18n.InField("confirm", i18n.Conflict("confirm", "error.confirm"))
 
 // DeclareLostPreview describes a box that a keeper wants to declare lost, and the signatures that this
 // takes.

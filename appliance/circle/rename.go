@@ -5,27 +5,15 @@ import (
 	"errors"
 	"fmt"
 
+	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
 
 // ErrPartialRename means that the house was renamed but the box was not.
-var ErrPartialRename = errors.New("the house was renamed, but the box was not")
-
-// NameError means that a new name for this box or its house is invalid or taken.
-type NameError struct {
-	IsHouseName bool  // the error concerns the name of the house
-	Err         error // [roster.ErrNameTooLong], [roster.ErrInvalidName] or [roster.ErrNameTaken]
-}
-
-// Error says which name is wrong, and why.
-func (e *NameError) Error() string {
-	return fmt.Sprintf("name of the %s: %v", map[bool]string{true: "house", false: "box"}[e.IsHouseName], e.Err)
-}
-
-// Unwrap returns the underlying error.
-func (e *NameError) Unwrap() error { return e.Err }
+var ErrPartialRename = i18n.Conflict("half-named", "said.half-named")
 
 // RenameBoxAndHouse renames this box and its house. An empty name keeps the current one. The account by must
 // be the keeper of this box.
@@ -76,8 +64,10 @@ func (c *Circle) buildRenameChanges(house, box string) (changes []roster.Change,
 			change := roster.NewRenameChange(b, c.cfg.BoxKey)
 			_, err := r.Apply(change)
 			for _, reason := range []error{roster.ErrNameTooLong, roster.ErrInvalidName, roster.ErrNameTaken} {
-				if errors.Is(err, reason) {
-					return &NameError{b.House != "", reason}
+				if errors.Is(err, reason) && b.House != "" {
+					return i18n.InField("house", usererror.From(reason))
+				} else if errors.Is(err, reason) {
+					return reason
 				}
 			}
 			changes = append(changes, change) // any other error is reported when the change is proposed

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
@@ -77,7 +78,7 @@ func TestRename_InvalidNameChangesNothing(t *testing.T) {
 		{"new", "a\nb", false, roster.ErrInvalidName},
 	} {
 		err := w.RenameBoxAndHouse(t.Context(), w.accountID("anna"), c.house, c.box)
-		if e, ok := errors.AsType[*NameError](err); !ok || e.IsHouseName != c.ofHouse || !errors.Is(err, c.want) {
+		if e := usererror.From(err); e == nil || (e.Field == "house") != c.ofHouse || !errors.Is(err, c.want) {
 			t.Errorf("%+v: %v", c, err)
 		}
 		if got := w.houseAndBoxNames(); got != [2]string{"Mill Lane", "hen"} {

@@ -21,7 +21,7 @@ const (
 const gigabyte = userinput.Gigabyte
 
 // ErrInvalidKeeperShare means that a keeper's share is not a percentage within the allowed range.
-var ErrInvalidKeeperShare = errors.New("the keeper's share must be a whole number from 10 to 90")
+var ErrInvalidKeeperShare = i18n.Conflict("bad-reserve", "said.bad-reserve")
 
 // Storage stores the keeper's share of this box's disk, and knows how much the circle stores.
 // [*raftnode.Node] implements it.

@@ -6,38 +6,12 @@ import (
 	"fmt"
 	"slices"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
 )
-
-// TakeoverBlockedError means that [Circle.TakeOver], which continues the circle without its
-// permanently lost houses, cannot start on this box because of another surviving box. If
-// BlockingBoxHasLongerLog is true, that box has more of the committed Raft log than this one. Otherwise it is
-// offline, so its log cannot be compared.
-type TakeoverBlockedError struct {
-	BlockingBoxName, BlockingHouseName string
-	BlockingBoxHasLongerLog            bool
-}
-
-// Error returns a message that names the other box.
-func (e *TakeoverBlockedError) Error() string {
-	if e.BlockingBoxHasLongerLog {
-		return fmt.Sprintf("box %s at %s has newer changes than this one", e.BlockingBoxName, e.BlockingHouseName)
-	}
-	return fmt.Sprintf("box %s at %s is offline", e.BlockingBoxName, e.BlockingHouseName)
-}
-
-// explanation tells the user what to do about the surviving box that blocks the operation: repeat
-// the operation on that box, or wait until it is online.
-func (e *TakeoverBlockedError) explanation() Explanation {
-	about := []any{"box", e.BlockingBoxName, "house", e.BlockingHouseName}
-	if e.BlockingBoxHasLongerLog {
-		return Explanation{Code: "other-box-first", Args: about, EnglishText: fmt.Sprintf("The box %s at %s has newer changes than this one.%sRun the same command on that box.", e.BlockingBoxName, e.BlockingHouseName, nothingChangedText)}
-	}
-	return Explanation{Code: "other-box-away", Args: about, EnglishText: fmt.Sprintf("The box %s at %s is offline and may have changes that this box lacks.%sWait until it is online, or report that house as lost too.", e.BlockingBoxName, e.BlockingHouseName, nothingChangedText)}
-}
 
 // TakeOver makes the circle continue from this box without houses that are permanently lost. It is
 // for the case in which so many houses are lost that the circle cannot commit anything. The keeper
@@ -135,17 +109,15 @@ func (c *Circle) signTakeover(r *roster.State, lost []ident.BoxID, keeper ident.
 	return change, err
 }
 
-// takeoverBlockedError converts e into a [*TakeoverBlockedError] that has the names of the box and
-// its house.
+// takeoverBlockedError names the surviving box that prevents a takeover. Either that box has more
+// of the committed Raft log than this one, or it is offline, so that its log cannot be compared.
 func (c *Circle) takeoverBlockedError(e *raftnode.TakeoverBlockedError) error {
-	other := &TakeoverBlockedError{BlockingBoxHasLongerLog: e.IsAhead}
-	if err := c.readState(func(v circlestate.View) error {
+	return c.readState(func(v circlestate.View) error {
 		b, _ := v.Roster().Box(e.Box)
 		h, _ := v.Roster().House(b.House)
-		other.BlockingBoxName, other.BlockingHouseName = b.Name, h.Name
-		return nil
-	}); err != nil {
-		return err
-	}
-	return other
+		if e.IsAhead {
+			return i18n.Conflict("other-box-first", "said.other-box-first", "box", b.Name, "house", h.Name)
+		}
+		return i18n.Conflict("other-box-away", "said.other-box-away", "box", b.Name, "house", h.Name)
+	})
 }

@@ -1,6 +1,7 @@
 package circle
 
 import (
+	"strings"
 	"testing"
 
 	"redhen/provision/ident"
@@ -24,7 +25,7 @@ func TestTakeOver_RequiresKeeperOfThisBox(t *testing.T) {
 	w.node.TakeoverErr = &raftnode.TakeoverBlockedError{Box: ash}
 	err := w.TakeOver(ctx, []string{"Oak Street"}, "anna", pw)
 	w.wantErrorCode("another house is away", err, "other-box-away")
-	if want := "box ash at Ash Way is offline"; err == nil || err.Error() != want {
+	if want := "ash at Ash Way is offline"; err == nil || !strings.HasPrefix(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 	w.node.TakeoverErr = &raftnode.TakeoverBlockedError{Box: ash, IsAhead: true}

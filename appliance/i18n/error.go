@@ -2,17 +2,18 @@ package i18n
 
 import (
 	"cmp"
-	"strings"
+	"net/http"
 )
 
 // Error is an error whose text is a translatable message. It reports a problem that a user can
-// understand and act on, such as invalid input or a refused operation.
+// understand and act on, such as invalid input or a refused operation. An error of another type can
+// supply its message by returning an Error from its Unwrap method.
 type Error struct {
 	// Key and Args specify the message, in the form that [Translator.Translate] accepts. If there is
 	// also a message KEY.command, the API appends it. That message is for advice that names a command.
 	Key  string
 	Args []any
-	// StableCode identifies the problem for programs, and never changes.
+	// StableCode identifies the problem for programs, and never changes. Empty means "bad-request".
 	StableCode string
 	// Status is the HTTP status of an API response. Zero means 400.
 	Status int
@@ -22,8 +23,28 @@ type Error struct {
 	Cause error
 }
 
-// NewError returns an [*Error] with the given message key and name and value pairs.
+// NewError returns an [*Error] for invalid input, with the given message key and name and value
+// pairs. Its code is "bad-request".
 func NewError(key string, args ...any) error { return &Error{Key: key, Args: args} }
+
+// Refusal is like [NewError], but the error has a code of its own.
+func Refusal(code, key string, args ...any) error {
+	return &Error{Key: key, Args: args, StableCode: code}
+}
+
+// Conflict is like [Refusal] for a request that the state of the circle does not allow. Its status
+// is 409.
+func Conflict(code, key string, args ...any) error {
+	return &Error{Key: key, Args: args, StableCode: code, Status: http.StatusConflict}
+}
+
+// InField returns an error that wraps err, and has its message for the named form field. err must
+// be an [*Error].
+func InField(field string, err error) error {
+	e := *err.(*Error)
+	e.Field, e.Cause = field, err
+	return &e
+}
 
 // Error returns the message in English.
 func (e *Error) Error() string { return e.Translate(English()) }
@@ -42,7 +63,5 @@ func (e *Error) TranslateForCommand(tr *Translator) string {
 	return e.Translate(tr) + " " + tr.Translate(e.Key+".command", e.Args...)
 }
 
-// Code returns StableCode, or else the part of the key after its last dot.
-func (e *Error) Code() string {
-	return cmp.Or(e.StableCode, e.Key[strings.LastIndexByte(e.Key, '.')+1:])
-}
+// Code returns the code that programs receive.
+func (e *Error) Code() string { return cmp.Or(e.StableCode, "bad-request") }

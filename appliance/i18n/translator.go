@@ -158,11 +158,12 @@ func (tr *Translator) pluralSuffix(n int) string {
 // A pair named n selects the plural form: "key.one" for 1 and "key" for all other numbers. The
 // suffixes .zero, .two, .few and .many work the same way in languages that have those forms. The
 // placeholder {place} stands for the box and house values, formatted by [Translator.FormatBoxAndHouse].
+// A value that depends on the language can be a func(*Translator) string.
 func (tr *Translator) Translate(key string, pairs ...any) string {
 	args := make([]string, 0, 8)
 	count := noPluralCount
 	for i := 0; i+1 < len(pairs); i += 2 {
-		name, value := toString(pairs[i]), collation.IsolateBidi(toString(pairs[i+1]))
+		name, value := tr.toString(pairs[i]), collation.IsolateBidi(tr.toString(pairs[i+1]))
 		if name == "n" {
 			if n, err := strconv.Atoi(value); err == nil {
 				count = n
@@ -182,9 +183,12 @@ func (tr *Translator) Translate(key string, pairs ...any) string {
 	return expandPlaceholders(text, args)
 }
 
-func toString(value any) string {
-	if s, ok := value.(string); ok {
-		return s
+func (tr *Translator) toString(value any) string {
+	switch v := value.(type) {
+	case string:
+		return v
+	case func(*Translator) string:
+		return v(tr)
 	}
 	return fmt.Sprint(value)
 }

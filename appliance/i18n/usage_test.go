@@ -15,7 +15,7 @@ import (
 )
 
 // dynamicKeyPrefixes lists the prefixes of the message keys that callers build at run time.
-var dynamicKeyPrefixes = []string{"fault.", "backlog.", "way.", "diary.", "error.refused.", "domain.", "hosts.is.", "count.", "number.", "weekday.", "month.", "said.", "trouble.", "start.", "stuck.", "card.wrong.", "disk.wrong.", "disk.job.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "bake.", "update.said.", "need.", "field.", "hint.", "code.", "pictures.", "marry.no.", "review.item.", "review.revoke.", "theft.own.", "credential.", "selftest.part.", "selftest.verdict.", "lock.state.", "lock.waits.", "lock.mode.", "lock.request.", "lock.error."}
+var dynamicKeyPrefixes = []string{"fault.", "backlog.", "way.", "diary.", "domain.", "hosts.is.", "count.", "number.", "weekday.", "month.", "said.invite.", "said.join.", "said.refused.", "said.drill-refused.", "trouble.", "start.", "stuck.", "card.wrong.", "disk.wrong.", "disk.job.", "system.", "wifi.trouble.", "wifi.wrong.", "install.", "bake.", "update.said.", "need.", "field.", "hint.", "code.", "pictures.", "marry.no.", "review.item.", "review.revoke.", "theft.own.", "credential.", "selftest.part.", "selftest.verdict.", "lock.state.", "lock.waits.", "lock.mode.", "lock.request."}
 
 // TestMessages_MatchUsage checks that every key that the code requests has a message, and that
 // every message is used.
@@ -28,7 +28,7 @@ func TestMessages_MatchUsage(t *testing.T) {
 		}
 	}
 	for key := range tr.Keys() {
-		base := strings.TrimSuffix(key, ".one")
+		base := strings.TrimSuffix(strings.TrimSuffix(key, ".one"), ".command")
 		known := mentioned[base] || mentioned[key]
 		for _, prefix := range dynamicKeyPrefixes {
 			known = known || strings.HasPrefix(key, prefix)
@@ -44,7 +44,7 @@ func TestMessages_MatchUsage(t *testing.T) {
 func scanMessageKeys(t *testing.T) (requested, mentioned map[string]bool) {
 	t.Helper()
 	requested, mentioned = map[string]bool{}, map[string]bool{}
-	requestPattern := regexp.MustCompile(`(?:[Ss]ay|[Tt]ranslate|result)\("([a-z][a-z.-]*[a-z])"|AddError\("[a-z-]+", "([a-z.-]+)"|PlainError\(http\.[A-Za-z]+, "([a-z.]+)"|"(error\.[a-z.-]+)"|say "([a-z.-]+)"|(?:label|hint)=([a-z.-]+)`)
+	requestPattern := regexp.MustCompile(`(?:[Ss]ay|[Tt]ranslate|result)\("([a-z][a-z.-]*[a-z])"|i18n\.(?:Refusal|Conflict)\([^,]+, "([a-z.-]+)"|AddError\("[a-z-]+", "([a-z.-]+)"|PlainError\(http\.[A-Za-z]+, "([a-z.]+)"|"(error\.[a-z.-]+)"|say "([a-z.-]+)"|(?:label|hint)=([a-z.-]+)`)
 	quoted := regexp.MustCompile(`["=]([a-z0-9][a-z0-9.-]*)`)
 	err := filepath.WalkDir("..", func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(path, "_test.go") || filepath.Ext(path) != ".go" && filepath.Ext(path) != ".html" {

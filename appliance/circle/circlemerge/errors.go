@@ -49,20 +49,24 @@ const (
 // Error returns a message that contains the reason code.
 func (e *RefusedError) Error() string { return "the circles do not join: " + e.ReasonCode }
 
-// Translate tells a user what happened and what to do next.
-func (e *RefusedError) Translate(w *i18n.Translator) string {
+// Unwrap returns the message for the user.
+func (e *RefusedError) Unwrap() error {
 	key := "marry.no." + e.ReasonCode
 	if e.ReasonCode == ReasonRemoteOutdated && len(e.OutdatedBoxes) == 0 {
 		key += ".unnamed"
 	}
-	if !w.HasMessage(key) {
+	if !i18n.English().HasMessage(key) {
 		key = "marry.no.other"
 	}
+	return i18n.Refusal(e.ReasonCode, key, "places", e.formatOutdatedBoxes, "most", circle.MaxUsers)
+}
+
+func (e *RefusedError) formatOutdatedBoxes(tr *i18n.Translator) string {
 	var places []string
 	for _, p := range e.OutdatedBoxes {
-		places = append(places, w.FormatBoxAndHouse(p.BoxName, p.HouseName))
+		places = append(places, tr.FormatBoxAndHouse(p.BoxName, p.HouseName))
 	}
-	return w.Translate(key, "places", w.JoinList(places), "most", circle.MaxUsers)
+	return tr.JoinList(places)
 }
 
 // outdatedBoxes returns the boxes whose software does not support the given format level (version

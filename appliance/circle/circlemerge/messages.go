@@ -5,6 +5,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/i18n"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
@@ -192,7 +193,7 @@ func (r *Coordinator) describeStage(w *i18n.Translator, v circlestate.View, s St
 	case StageTransferring:
 		return w.Translate("marry.moving", names...), []string{w.Translate("marry.moving.text")}
 	case StageCancelled:
-		line := s.CancellationReason.Translate(w)
+		line := usererror.From(s.CancellationReason).Translate(w)
 		if by, ok := v.Account(e.StartedOrCancelledBy); ok {
 			line = w.Translate("marry.off.by", "name", account.FullName(by))
 		}

@@ -154,11 +154,11 @@ func (preview Preview) CheckCanSign(w *i18n.Translator) error {
 	}
 	switch {
 	case len(old) > 0:
-		return i18n.NewError("part.no.old-box", "boxes", w.JoinList(old))
+		return i18n.Refusal("old-box", "part.no.old-box", "boxes", w.JoinList(old))
 	case preview.TooFewHousesOnline:
-		return i18n.NewError("part.no.apart")
+		return i18n.Refusal("apart", "part.no.apart")
 	case preview.SignaturesNeeded > len(preview.PendingSigners):
-		return i18n.NewError("part.no.too-few")
+		return i18n.Refusal("too-few", "part.no.too-few")
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (m *Manager) Preview(ctx context.Context, boxes []string, keeper ident.Acco
 			return circle.ErrNotKeeper
 		}
 		if len(o.StayingBoxes) == 0 {
-			return i18n.NewError("part.no.all")
+			return i18n.Refusal("all", "part.no.all")
 		}
 		o.OutdatedBoxes, o.TooFewHousesOnline = newBoxList(r, v.BoxesBelowLevel(roster.KindSplit.RequiredFormatLevel())), partitioned
 		o.OwnersOnlyOnLeavingSide, o.OwnersOnlyOnStayingSide = ownersOnlyOnSide(v, report, o.LeavingBoxes, o.StayingBoxes), ownersOnlyOnSide(v, report, o.StayingBoxes, o.LeavingBoxes)
@@ -202,12 +202,12 @@ func (m *Manager) resolveBoxes(names []string) (boxes []ident.BoxID, _ error) {
 			return nil, err
 		}
 		if b.Status != roster.StatusActive && b.Status != roster.StatusLost {
-			return nil, i18n.NewError("part.no.left", "box", b.Name)
+			return nil, i18n.Refusal("left", "part.no.left", "box", b.Name)
 		}
 		boxes = append(boxes, b.ID)
 	}
 	if len(boxes) == 0 || len(boxes) > roster.MaxSplitBoxes {
-		return nil, i18n.NewError("part.no.which", "n", roster.MaxSplitBoxes)
+		return nil, i18n.Refusal("which", "part.no.which", "n", roster.MaxSplitBoxes)
 	}
 	return boxes, nil
 }

@@ -20,6 +20,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/files/space"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
@@ -32,11 +33,11 @@ import (
 
 // Errors that prevent a drill (a simulated outage of one house) from starting.
 var (
-	ErrOnlyOneHouse   = errors.New("the circle has one house only")
-	ErrOwnHouse       = errors.New("a house cannot order a drill outage of its own boxes")
-	ErrHouseNotFound  = errors.New("no house of that name")
-	ErrCircleDegraded = errors.New("the circle is degraded")
-	ErrAlreadyRunning = errors.New("a drill is under way")
+	ErrOnlyOneHouse   = i18n.Conflict("one-house", "said.one-house")
+	ErrOwnHouse       = i18n.Conflict("own-house", "said.own-house")
+	ErrHouseNotFound  = i18n.Conflict("no-house", "said.no-house")
+	ErrCircleDegraded = i18n.Conflict("not-whole", "said.not-whole")
+	ErrAlreadyRunning = i18n.Conflict("drill-runs", "said.drill-runs")
 )
 
 // RefusedError means that a box of the target house did not agree to simulate an outage.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/roster"
@@ -91,19 +92,14 @@ func TestReport_Summary(t *testing.T) {
 	}
 }
 
-// The explanation of every refusal says what happened, that nothing was changed, and what to do.
-func TestExplain_CoversEveryRefusal(t *testing.T) {
-	for _, err := range []error{
-		ErrOnlyOneHouse, ErrOwnHouse, ErrHouseNotFound, ErrCircleDegraded, ErrAlreadyRunning,
-		&RefusedError{"Mabel", refusedByKeeper}, &RefusedError{"Mabel", refusedTooSoon}, &RefusedError{"Mabel", refusedInvalidOrder}, &RefusedError{"Mabel", refusedNoResponse},
-	} {
-		w, ok := Explain(err)
-		if !ok || w.Code == "" || !strings.Contains(w.EnglishText, ". Nothing was changed. ") || !strings.HasSuffix(w.EnglishText, ".") {
-			t.Errorf("%v: %+v", err, w)
+func TestRefusedError_HasAMessageForEachReason(t *testing.T) {
+	seen := map[string]bool{}
+	for _, reason := range []refusalReason{refusedByKeeper, refusedTooSoon, refusedInvalidOrder, refusedNoResponse} {
+		e, ok := errors.AsType[*i18n.Error](&RefusedError{"Mabel", reason})
+		if !ok || seen[e.Key] || !strings.Contains(e.Error(), "Mabel") || !strings.Contains(e.TranslateForCommand(nil), "Nothing was changed.") {
+			t.Fatalf("%v: %v", reason, e)
 		}
-	}
-	if _, ok := Explain(errStaleOrder); ok {
-		t.Error("an error of the inside is shown to people")
+		seen[e.Key] = true
 	}
 }
 

@@ -11,12 +11,10 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"strings"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -65,24 +63,6 @@ func New(cfg Config) *Manager {
 	}
 	cfg.InheritanceDelay = cmp.Or(cfg.InheritanceDelay, circlestate.InheritanceDelay*time.Millisecond)
 	return &Manager{cfg: cfg, store: openStateStore(cfg.StateFile, cfg.Logger), wakeup: make(chan struct{}, 1)}
-}
-
-// RefusedError says why a request was refused before it was proposed to the circle.
-type RefusedError struct {
-	messageKey    string // selects the translated message
-	userName      string // the user that the message is about
-	outdatedBoxes []Box  // the boxes that must be updated first
-}
-
-// Code returns a stable code for the reason.
-func (r *RefusedError) Code() string { return strings.TrimPrefix(r.messageKey, "torch.no.") }
-
-// Error returns a message that contains the code.
-func (r *RefusedError) Error() string { return "torch: " + r.Code() }
-
-// Translate tells a user what prevents the request and what to do next.
-func (r *RefusedError) Translate(w *i18n.Translator) string {
-	return w.Translate(r.messageKey, "name", r.userName, "boxes", formatOutdatedBoxes(w, r.outdatedBoxes))
 }
 
 // readState calls fn with a view of the circle state. It returns [circle.ErrNoCircle] if this box

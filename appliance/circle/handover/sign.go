@@ -6,17 +6,25 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
+
+// ErrNeedsRekey means that a keeper cannot sign until they have a new key.
+var ErrNeedsRekey = i18n.Refusal("word", "torch.no.word")
+
+func (s State) outdatedBoxesError() error {
+	return i18n.Refusal("old-box", "torch.no.old-box", "boxes", func(tr *i18n.Translator) string { return formatOutdatedBoxes(tr, s.OutdatedBoxes) })
+}
 
 // stateIfBoxesUpToDate is like [Manager.State] for a caller that wants to change something. It returns an
 // error if boxes must be updated first.
 func (manager *Manager) stateIfBoxesUpToDate() (State, error) {
 	s, err := manager.State()
 	if err == nil && len(s.OutdatedBoxes) > 0 {
-		err = &RefusedError{messageKey: "torch.no.old-box", outdatedBoxes: s.OutdatedBoxes}
+		err = s.outdatedBoxesError()
 	}
 	return s, err
 }
@@ -33,13 +41,13 @@ func (manager *Manager) OfferBox(ctx context.Context, by ident.AccountID, box id
 	pending, offered := findFirst(s.PendingTransfers, func(m PendingTransfer) bool { return m.Kind == KindHandover && m.keeperChangeBody.Box == box })
 	switch {
 	case !ok || b.Keeper.ID != by:
-		return 0, &RefusedError{messageKey: "torch.no.not-yours"}
+		return 0, i18n.Refusal("not-yours", "torch.no.not-yours")
 	case to == by:
-		return 0, &RefusedError{messageKey: "torch.no.yours"}
+		return 0, i18n.Refusal("yours", "torch.no.yours")
 	case offered && pending.NewKeeper.ID == to: // the request was sent twice
 		return pending.SignaturesNeeded, nil
 	case offered:
-		return 0, &RefusedError{messageKey: "torch.no.offered", userName: pending.NewKeeper.Name}
+		return 0, i18n.Refusal("offered", "torch.no.offered", "name", pending.NewKeeper.Name)
 	}
 	return manager.startTransfer(ctx, s, PendingTransfer{Kind: KindHandover, OldKeeper: b.Keeper}, box, to, by, password)
 }
@@ -57,11 +65,11 @@ func (manager *Manager) ClaimInheritance(ctx context.Context, heir ident.Account
 	case !ok:
 		return 0, circle.ErrBoxNotFound
 	case b.Keeper.ID == heir:
-		return 0, &RefusedError{messageKey: "torch.no.yours"}
+		return 0, i18n.Refusal("yours", "torch.no.yours")
 	case claimed && pending.OldKeeper == b.Keeper: // the request was sent twice
 		return pending.SignaturesNeeded, nil
 	case claimed: // allow one inheritance claim per heir; otherwise one user could use up the limit on pending membership changes
-		return 0, &RefusedError{messageKey: "torch.no.claimed", userName: pending.OldKeeper.Name}
+		return 0, i18n.Refusal("claimed", "torch.no.claimed", "name", pending.OldKeeper.Name)
 	}
 	return manager.startTransfer(ctx, s, PendingTransfer{Kind: KindInheritance, OldKeeper: b.Keeper}, box, heir, heir, password)
 }
@@ -77,9 +85,9 @@ func (manager *Manager) startTransfer(ctx context.Context, s State, m PendingTra
 		case !ok:
 			return circle.ErrAccountNotFound
 		case isKeeper && !v.HasKeeperKey(to):
-			return &RefusedError{messageKey: "torch.no.wordless", userName: p.Name}
+			return i18n.Refusal("wordless", "torch.no.wordless", "name", p.Name)
 		case len(a.SealedKeeperKey) == 0:
-			return &RefusedError{messageKey: "torch.no.bare", userName: p.Name}
+			return i18n.Refusal("bare", "torch.no.bare", "name", p.Name)
 		}
 		b, _ := v.Roster().Box(box)
 		m.keeperChangeBody = roster.KeeperChangeBody{
@@ -103,11 +111,11 @@ func (manager *Manager) Sign(ctx context.Context, user ident.AccountID, transfer
 	m, ok := s.FindTransfer(transferID)
 	switch {
 	case !ok:
-		return 0, &RefusedError{messageKey: "torch.no.over"}
+		return 0, i18n.Refusal("over", "torch.no.over")
 	case user == m.PasswordResetHelper.ID && m.Kind == KindRekey:
-		return 0, &RefusedError{messageKey: "torch.no.helper", userName: m.NewKeeper.Name}
+		return 0, i18n.Refusal("helper", "torch.no.helper", "name", m.NewKeeper.Name)
 	case !m.NeedsSignatureFrom(user):
-		return 0, &RefusedError{messageKey: "torch.no.not-asked"}
+		return 0, i18n.Refusal("not-asked", "torch.no.not-asked")
 	}
 	return manager.submitSignature(ctx, s, m, user, password)
 }
@@ -129,17 +137,17 @@ func (manager *Manager) submitSignature(ctx context.Context, s State, m PendingT
 
 // CheckCanSign returns the reason why a user cannot sign a transfer of the given kind on this box,
 // or nil if they can.
-func (manager *Manager) CheckCanSign(s State, kind TransferKind, user ident.AccountID) *RefusedError {
+func (manager *Manager) CheckCanSign(s State, kind TransferKind, user ident.AccountID) error {
 	k, isKeeper := s.FindKeeper(user)
 	switch {
 	case len(s.OutdatedBoxes) > 0:
-		return &RefusedError{messageKey: "torch.no.old-box", outdatedBoxes: s.OutdatedBoxes}
+		return s.outdatedBoxesError()
 	case !isKeeper || k.KeyStatus.Step == StepKeyValid:
 		return nil
 	case kind != KindRekey:
-		return &RefusedError{messageKey: "torch.no.word"}
+		return ErrNeedsRekey
 	case !manager.isKeeperOfThisBox(s, user):
-		return &RefusedError{messageKey: "torch.no.own-box"}
+		return i18n.Refusal("own-box", "torch.no.own-box")
 	}
 	return nil
 }
@@ -171,7 +179,7 @@ func (manager *Manager) Cancel(ctx context.Context, user ident.AccountID, transf
 	case err != nil || !ok:
 		return err
 	case !s.IsInvolved(m, user):
-		return &RefusedError{messageKey: "torch.no.not-asked"}
+		return i18n.Refusal("not-asked", "torch.no.not-asked")
 	}
 	return manager.cfg.Circle.CancelPetition(ctx, m.petitionID, user)
 }

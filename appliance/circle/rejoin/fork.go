@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/atomicfile"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -22,35 +23,16 @@ import (
 var (
 	// ErrNotForked means that this box knows of no other group of boxes that has continued the
 	// circle separately.
-	ErrNotForked = errors.New("the circle has not forked")
+	ErrNotForked = i18n.Conflict("not-parted", "said.not-parted")
 	// ErrHouseOnNeitherSide means that the named house belongs to neither of the two groups that
 	// have continued the circle separately.
-	ErrHouseOnNeitherSide = errors.New("that house is on neither side")
+	ErrHouseOnNeitherSide = i18n.Conflict("no-side", "said.no-side")
 	// ErrNotKeeperBeforeFork means that the key does not belong to a user who was a keeper before
 	// the circle forked into two groups.
-	ErrNotKeeperBeforeFork = errors.New("not a keeper of the circle before the fork")
+	ErrNotKeeperBeforeFork = i18n.Conflict("not-keeper", "said.not-keeper-before")
 	// ErrTakeOverFirst means that the chosen side has not continued the circle yet.
-	ErrTakeOverFirst = errors.New("this side has not taken over")
+	ErrTakeOverFirst = i18n.Conflict("take-over-first", "said.take-over-first")
 )
-
-// Explanation explains to a user why an operation failed. It has a stable code and an English text.
-type Explanation struct{ Code, EnglishText string }
-
-// Explain returns the explanation for an error of [Manager.ChooseSide]. It returns false for any
-// other error.
-func Explain(err error) (Explanation, bool) {
-	switch {
-	case errors.Is(err, ErrNotForked):
-		return Explanation{"not-parted", "This box knows of no other side that took over. Nothing was changed. If a house has just come back online, wait a minute for the boxes to connect."}, true
-	case errors.Is(err, ErrHouseOnNeitherSide):
-		return Explanation{"no-side", "That house is on neither side. Nothing was changed. Specify a house from one of the sides that redhen status shows."}, true
-	case errors.Is(err, ErrNotKeeperBeforeFork):
-		return Explanation{"not-keeper", "That account was not a keeper before the two sides separated, so it cannot choose a side. Nothing was changed. Ask someone who was."}, true
-	case errors.Is(err, ErrTakeOverFirst):
-		return Explanation{"take-over-first", "This side has too few houses to continue. Nothing was changed. Take over with redhen takeover first, then choose this side."}, true
-	}
-	return Explanation{}, false
-}
 
 // Fork means that two groups of boxes (sides) have each done a takeover, that is, declared the
 // other boxes lost and continued the circle without them. A keeper has to choose the side that

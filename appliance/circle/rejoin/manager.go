@@ -21,12 +21,12 @@ package rejoin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/p2papi"
 	"redhen/provision/roster"
@@ -35,7 +35,7 @@ import (
 )
 
 // ErrNoSuchRequest means that the box has not asked to rejoin.
-var ErrNoSuchRequest = errors.New("no rejoin request from that box")
+var ErrNoSuchRequest = i18n.Conflict("not-waiting", "said.not-waiting")
 
 // Host is the part of the box's network host that this package uses. [*p2p.Host] implements it.
 type Host interface {

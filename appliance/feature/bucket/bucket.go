@@ -14,6 +14,7 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/feature/sharedspace"
 	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
@@ -25,18 +26,18 @@ const MaxBucketsPerUser = 100
 
 // Errors that the methods of [Buckets] return, in addition to those of [sharedspace.Spaces].
 var (
-	ErrNoSuchKey      = errors.New("no such access key")
-	ErrNoSuchBucket   = errors.New("no such bucket")
+	ErrNoSuchKey      = i18n.Refusal("no-access-key", "bucket.error.no-access-key")
+	ErrNoSuchBucket   = i18n.Refusal("no-bucket", "bucket.error.no-bucket")
 	ErrBeingDeleted   = errors.New("the bucket is being deleted")
-	ErrAccessDenied   = errors.New("access to the bucket is denied")
-	ErrInvalidName    = errors.New("invalid bucket name")
-	ErrNameTaken      = errors.New("the bucket name is taken")
-	ErrAlreadyOwned   = errors.New("the user already has this bucket")
-	ErrInvalidLabel   = errors.New("invalid access key label")
-	ErrInvalidRole    = errors.New("invalid role")
-	ErrNotProtected   = errors.New("the bucket is not protected")
-	ErrTooManyKeys    = fmt.Errorf("too many access keys: %w", space.ErrLimitExceeded)
-	ErrTooManyBuckets = fmt.Errorf("too many buckets: %w", space.ErrLimitExceeded)
+	ErrAccessDenied   = i18n.Refusal("access-denied", "bucket.error.access-denied")
+	ErrInvalidName    = i18n.Refusal("invalid-name", "bucket.error.invalid-name")
+	ErrNameTaken      = i18n.Refusal("name-taken", "bucket.error.name-taken")
+	ErrAlreadyOwned   = i18n.Refusal("bucket-exists", "bucket.error.bucket-exists")
+	ErrInvalidLabel   = i18n.Refusal("invalid-label", "bucket.error.invalid-label", "n", sharedspace.MaxTitleLength)
+	ErrInvalidRole    = i18n.Refusal("invalid-role", "bucket.error.invalid-role")
+	ErrNotProtected   = i18n.Refusal("not-protected", "bucket.error.not-protected")
+	ErrTooManyKeys    = fmt.Errorf("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-keys", "bucket.error.too-many-keys", "n", circlestate.MaxAppPasswords))
+	ErrTooManyBuckets = fmt.Errorf("%w: %w", space.ErrLimitExceeded, i18n.Refusal("too-many-buckets", "bucket.error.too-many-buckets", "n", MaxBucketsPerUser))
 	ErrProtected      = fmt.Errorf("%w: the bucket is protected", ErrAccessDenied)
 )
 

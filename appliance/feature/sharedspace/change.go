@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -20,7 +21,7 @@ var (
 	ErrNoSuccessor = errors.New("no other member can take over the space")
 	// ErrOwnerPermissionImmutable indicates an attempt to change the permission of a space's owner.
 	// The owner always has the right to manage the space while they are a member.
-	ErrOwnerPermissionImmutable = errors.New("the owner's permission cannot be changed")
+	ErrOwnerPermissionImmutable = i18n.Refusal("is-owner", "bucket.error.is-owner")
 )
 
 // NewSpaceID returns the ID for a new space of the given kind. key is an idempotency key that is

@@ -48,7 +48,7 @@ func (g *Gateway) RemoveFormerName(ctx context.Context, name string) error {
 			return g.EndFormerName(ctx, former)
 		}
 	}
-	return i18n.NewError("remote.former.unknown", "name", name)
+	return i18n.Refusal("name", "remote.former.unknown", "name", name)
 }
 
 // TestRouters checks which houses and relays can be reached from the internet now.
@@ -98,7 +98,7 @@ func (g *Gateway) LeaveRelay(ctx context.Context, name string) error {
 			return g.DomainManager.RemoveRelay(ctx, r.Relay)
 		}
 	}
-	return i18n.NewError("remote.relay.unknown", "name", name)
+	return i18n.Refusal("name", "remote.relay.unknown", "name", name)
 }
 
 // SetCTSearch selects the service that is searched for certificates of the circle's name.

@@ -130,8 +130,8 @@ func (f *Form) SetError(err error, fields ...string) bool {
 		return false
 	}
 	f.lastErr = err
-	if _, hasLogin := f.Values["login"]; !hasLogin && errors.Is(err, account.ErrWrongCredentials) {
-		text = f.translator.Translate("error.old-password") // the form did not ask for a login name
+	if _, hasLogin := f.Values["login"]; hasLogin && errors.Is(err, account.ErrWrongCredentials) {
+		text = f.translator.Translate("error.wrong") // the name may be wrong, too
 	}
 	if slices.Contains(fields, field) {
 		f.FieldErrors[field] = text

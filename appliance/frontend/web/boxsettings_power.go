@@ -27,7 +27,7 @@ func (q *request) renderPowerPage(a power.Action, f *page.Form) error {
 		title = q.Translate("power.shutdown.title")
 	}
 	if err := q.cfg.Power.Check(a); err != nil {
-		body.RefusalText = power.Explain(q.Translator, err)
+		body.RefusalText = q.ErrorMessage(err)
 	} else {
 		var r status.Report
 		if q.cfg.ReadOnlyReason == nil { // a box that has lost its key has no contact with other boxes

@@ -32,7 +32,7 @@ func TestInviteUser_CreatesAccount(t *testing.T) {
 	granny := w.newBrowser()
 	path := link[strings.Index(link, "/welcome"):]
 	granny.Get(path).WantHTML("Ada Brown invited you.", `value="granny.mo"`, "@welcome.privacy")
-	granny.PostForm(path, "person", "Granny Mo", "login", "ada", "password", testPassword).WantHTML("@error.refused.name-taken")
+	granny.PostForm(path, "person", "Granny Mo", "login", "ada", "password", testPassword).WantHTML("@said.refused.name-taken")
 	granny.PostForm(path, "person", "Granny Mo", "login", "granny", "password", testPassword).WantHTML("@welcome.done|login=granny")
 	w.newBrowser().Get(path).WantHTML("@code.invite-over")
 	b.Get("/circle").WantHTML("Granny Mo", "Mill Lane")

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/frontend/web/admin/encryptionui"
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
@@ -98,7 +97,7 @@ func (s *DegradedServer) handleUnlock(q *page.Request, reason degraded.Reason) e
 		return s.renderReason(q, reason, f)
 	}
 	if err := s.cfg.Unlock(q.R.Context(), f.Get("password")); err != nil {
-		if !encryptionui.SetFormError(q, f, err) {
+		if !f.SetError(err, "password") {
 			return err
 		}
 		return s.renderReason(q, reason, f)

@@ -113,7 +113,9 @@ func (s Settings) AllNames() []Settings {
 
 // newSettingError returns an [*i18n.Error] that describes a problem with the settings. Its message
 // has the key "domain." + code.
-func newSettingError(code string, args ...any) error { return i18n.NewError("domain."+code, args...) }
+func newSettingError(code string, args ...any) error {
+	return i18n.Refusal("name", "domain."+code, args...)
+}
 
 const (
 	settingsVaultEntry     = "domain/settings"

@@ -142,11 +142,11 @@ func (t *Tracker) SetCap(ctx context.Context, by ident.AccountID, monthlyBytes i
 	case err != nil:
 		return err
 	case monthlyBytes != 0 && monthlyBytes < MinMonthlyBytes:
-		return i18n.NewError("traffic.no.too-small")
+		return i18n.Refusal("too-small", "traffic.no.too-small")
 	case resetDay < 0 || resetDay > circlestate.MaxTrafficResetDay:
-		return i18n.NewError("traffic.no.bad-day")
+		return i18n.Refusal("bad-day", "traffic.no.bad-day")
 	case monthlyBytes != 0 && level < circlestate.TrafficCapMinFormatLevel:
-		return i18n.NewError("traffic.no.update-first")
+		return i18n.Refusal("update-first", "traffic.no.update-first")
 	}
 	return t.cfg.Settings.UpdateBoxSettings(ctx, by, func(s *circlestate.BoxSettings) {
 		if resetDay == 0 {

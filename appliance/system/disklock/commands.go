@@ -5,9 +5,9 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 
 	"redhen/appliance/account"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/provision/statedir"
 	"redhen/provision/wire"
@@ -18,18 +18,18 @@ import (
 
 // Errors that a keeper can cause.
 var (
-	ErrFormatLevel = errors.New("all boxes must be updated before they can be locked")
-	ErrWrongSecret = errors.New("wrong password or recovery code")
-	ErrNoCode      = errors.New("circle has no recovery code")
-	ErrNoRequest   = errors.New("box has not asked for approval")
-	ErrNoKey       = errors.New("disk key is unknown")
-	ErrInvalidMode = errors.New("invalid lock mode")
+	ErrFormatLevel = i18n.Conflict("needs-update", "lock.error.needs-update")
+	ErrWrongSecret = newWrongSecret(nil, "lock.error.wrong-secret")
+	ErrNoCode      = i18n.Conflict("no-recovery-code", "lock.error.no-recovery-code")
+	ErrNoRequest   = i18n.Conflict("no-unlock-request", "lock.error.no-unlock-request")
+	ErrNoKey       = i18n.Conflict("no-disk-key", "lock.error.no-disk-key")
+	ErrInvalidMode = i18n.Conflict("invalid-mode", "lock.error.invalid-mode")
 )
 
 // These errors say why something that looks like a recovery code is wrong.
 var (
-	errMistypedCode = fmt.Errorf("%w: the checksum does not match", ErrWrongSecret)
-	errOtherCode    = fmt.Errorf("%w: the code has no key slot", ErrWrongSecret)
+	errMistypedCode = newWrongSecret(ErrWrongSecret, "lock.code.mistyped")
+	errOtherCode    = newWrongSecret(ErrWrongSecret, "lock.code.other")
 )
 
 // ThrottledError means that a password was not tried, because too many were wrong.

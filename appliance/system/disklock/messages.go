@@ -2,6 +2,7 @@ package disklock
 
 import (
 	"errors"
+	"net/http"
 	"os"
 	"path/filepath"
 
@@ -9,37 +10,14 @@ import (
 	"redhen/board/disk"
 )
 
-// WrongSecretError adds the [KeeperNames] to an [ErrWrongSecret], for clients without a form.
-type WrongSecretError struct {
-	Err     error
-	Keepers []string
+func newWrongSecret(cause error, key string, args ...any) error {
+	return &i18n.Error{Key: key, Args: args, StableCode: "wrong-secret", Status: http.StatusConflict, Field: "password", Cause: cause}
 }
 
-func (e *WrongSecretError) Error() string { return e.Err.Error() }
-func (e *WrongSecretError) Unwrap() error { return e.Err }
-
-// ExplainError returns the stable code and the user-facing message of an error of this package. It
-// returns empty strings for any other error.
-func ExplainError(tr *i18n.Translator, err error) (code, message string) {
-	if wrong, ok := errors.AsType[*WrongSecretError](err); ok {
-		code, message = ExplainError(tr, wrong.Err)
-		return code, message + " " + PasswordHint(tr, wrong.Keepers)
-	}
-	switch {
-	case errors.Is(err, errMistypedCode):
-		return "wrong-secret", tr.Translate("lock.code.mistyped")
-	case errors.Is(err, errOtherCode):
-		return "wrong-secret", tr.Translate("lock.code.other")
-	}
-	for known, code := range map[error]string{
-		ErrWrongSecret: "wrong-secret", ErrFormatLevel: "needs-update", ErrNoCode: "no-recovery-code",
-		ErrNoRequest: "no-unlock-request", ErrNoKey: "no-disk-key", ErrInvalidMode: "invalid-mode",
-	} {
-		if errors.Is(err, known) {
-			return code, tr.Translate("lock.error." + code)
-		}
-	}
-	return "", ""
+// WithPasswordHint adds the [PasswordHint] to an [ErrWrongSecret], for clients without a form.
+func WithPasswordHint(err error, keepers []string) error {
+	problem, _ := errors.AsType[*i18n.Error](err)
+	return newWrongSecret(err, "lock.error.with-hint", "problem", problem.Translate, "hint", func(tr *i18n.Translator) string { return PasswordHint(tr, keepers) })
 }
 
 // Warnings returns the paragraphs that a keeper must see before turning encryption on.

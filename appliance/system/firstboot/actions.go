@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/i18n/usererror"
 	"redhen/provision/bootconfig"
 	"redhen/provision/pair"
 	"redhen/provision/pair/ticket"
@@ -45,12 +46,11 @@ func (s *Setup) joinCircle(ctx context.Context, sd bootconfig.Settings) {
 			sleep.For(ctx, expiredRetryDelay) // if ctx is done, the next attempt ends the loop
 			continue
 		case isRefusal:
-			why, _ := circle.Explain(refusal)
-			s.setStage(StageFailedPermanently, Message{translationKey: "refused", reason: &why})
+			s.setStage(StageFailedPermanently, Message{translationKey: "refused", reason: usererror.From(refusal)})
 			return
 		}
-		if why, known := circle.Explain(err); known {
-			s.setStage(StageFailedPermanently, Message{translationKey: "not-joined", reason: &why})
+		if why := usererror.From(err); why != nil {
+			s.setStage(StageFailedPermanently, Message{translationKey: "not-joined", reason: why})
 			return
 		}
 		s.cfg.Logger.Warn("cannot join circle from card settings", "err", err)
@@ -101,9 +101,8 @@ func (s *Setup) createCircle(ctx context.Context, sd bootconfig.Settings) {
 		if err == nil || errors.Is(err, circle.ErrAlreadyInCircle) || ctx.Err() != nil {
 			return
 		}
-		why, known := circle.Explain(err)
-		if known && !errors.Is(err, account.ErrHasherBusy) {
-			s.setStage(StageFailedPermanently, Message{translationKey: "not-founded", reason: &why})
+		if why := usererror.From(err); why != nil && !errors.Is(err, account.ErrHasherBusy) {
+			s.setStage(StageFailedPermanently, Message{translationKey: "not-founded", reason: why})
 			return
 		}
 		s.cfg.Logger.Warn("cannot found circle from card settings", "err", err)

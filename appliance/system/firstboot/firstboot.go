@@ -200,8 +200,8 @@ func (st *State) setMessage(t Message) {
 type Message struct {
 	translationKey string // selects the translation "start." + key in the message catalog
 	args           []any
-	reason         *circle.Explanation // if set, its translation fills the message's {why} placeholder
-	networkProblem NetworkProblem      // if set, it is shown instead of this message
+	reason         *i18n.Error    // if set, its translation fills the message's {why} placeholder
+	networkProblem NetworkProblem // if set, it is shown instead of this message
 }
 
 // IsSearching reports whether the message says only that the inviting box has not answered yet.

@@ -3,7 +3,6 @@
 package power
 
 import (
-	"errors"
 	"slices"
 	"sync"
 
@@ -22,8 +21,8 @@ const (
 
 // Errors that [Controller.Check] returns.
 var (
-	ErrUnsupported    = errors.New("this box does not support the action")
-	ErrReleaseOnTrial = errors.New("the running release is still on trial")
+	ErrUnsupported    = i18n.Refusal("power-refused", "power.unsupported")
+	ErrReleaseOnTrial = i18n.Refusal("power-refused", "power.on-trial")
 )
 
 // Controller accepts requests to stop a box. It is safe for concurrent use. A nil Controller
@@ -62,14 +61,6 @@ func (c *Controller) Request(a Action) error {
 	}
 	c.once.Do(func() { c.Stop(a) })
 	return nil
-}
-
-// Explain returns the user-facing message for an error from [Controller.Check].
-func Explain(tr *i18n.Translator, err error) string {
-	if errors.Is(err, ErrReleaseOnTrial) {
-		return tr.Translate("power.on-trial")
-	}
-	return tr.Translate("power.unsupported")
 }
 
 // Describe tells a keeper what a supported action does, and how the box comes back.

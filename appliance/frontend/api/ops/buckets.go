@@ -19,7 +19,7 @@ type Buckets struct {
 
 // Operations returns the operations of this family.
 func (s Buckets) Operations() []Operation {
-	return convertErrors(explainBucketError,
+	return []Operation{
 		bind(api.ListBuckets, s.list),
 		bind(api.CreateBucket, s.create),
 		bindAction(api.DeleteBucket, s.remove),
@@ -31,14 +31,7 @@ func (s Buckets) Operations() []Operation {
 		bind(api.ListAccessKeys, s.listKeys),
 		bind(api.CreateAccessKey, s.createKey),
 		bindAction(api.RevokeAccessKey, s.revokeKey),
-	)
-}
-
-func explainBucketError(err error) error {
-	if message := bucket.Explain(err); message != nil {
-		return message
 	}
-	return err
 }
 
 // user returns the user for whom a request acts. That is the one with the given login name,

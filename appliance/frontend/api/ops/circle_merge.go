@@ -7,7 +7,6 @@ import (
 
 	"redhen/appliance/circle/circlemerge"
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 )
 
@@ -18,14 +17,14 @@ type Merges struct {
 
 // Operations returns the operations of this family.
 func (s Merges) Operations() []Operation {
-	return convertErrors(explainMergeError,
+	return []Operation{
 		bind(api.GetMergeStatus, s.status),
 		bind(api.PreviewMerge, s.preview),
 		bindAction(api.SignMerge, s.sign),
 		bindAction(api.CancelMerge, s.cancel),
 		bindAction(api.ApproveMergeApplicant, s.approve),
 		bindAction(api.RejectMergeApplicant, s.reject),
-	)
+	}
 }
 
 func (s Merges) status(_ context.Context, by api.Caller, _ api.None) (api.MergeStatus, error) {
@@ -96,11 +95,4 @@ func (s Merges) approve(_ context.Context, _ api.Caller, in api.MergeApplicantRe
 
 func (s Merges) reject(_ context.Context, _ api.Caller, in api.MergeApplicantRequest) error {
 	return s.decide(in.Circle, false)
-}
-
-func explainMergeError(err error) error {
-	if h, ok := errors.AsType[*circlemerge.RefusedError](err); ok {
-		return &api.Error{Code: h.ReasonCode, Message: h.Translate(i18n.English())}
-	}
-	return err
 }

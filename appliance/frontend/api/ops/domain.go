@@ -2,10 +2,8 @@ package ops
 
 import (
 	"context"
-	"errors"
 
 	"redhen/appliance/frontend/api"
-	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 )
 
@@ -16,7 +14,7 @@ type Domains struct {
 
 // Operations returns the operations of this family.
 func (s Domains) Operations() []Operation {
-	return convertErrors(toNameError,
+	return []Operation{
 		bind(api.GetDomain, s.status),
 		bindAction(api.SetDomain, s.set),
 		bindAction(api.RemoveDomain, s.remove),
@@ -26,7 +24,7 @@ func (s Domains) Operations() []Operation {
 		bindAction(api.LeaveRelay, s.leaveRelay),
 		bindAction(api.RemoveFormerName, s.removeFormerName),
 		bindAction(api.SetCTSearch, s.setCTSearch),
-	)
+	}
 }
 
 func (s Domains) status(context.Context, api.Caller, api.None) (api.DomainStatus, error) {
@@ -63,13 +61,4 @@ func (s Domains) removeFormerName(ctx context.Context, _ api.Caller, in api.Name
 
 func (s Domains) setCTSearch(ctx context.Context, _ api.Caller, in api.CTSearchRequest) error {
 	return s.Manager.SetCTSearch(ctx, in.CTSearch)
-}
-
-// toNameError gives the code "name" to an error that a keeper can correct. It returns other errors
-// unchanged.
-func toNameError(err error) error {
-	if e, ok := errors.AsType[*i18n.Error](err); ok {
-		return &i18n.Error{Key: e.Key, Args: e.Args, StableCode: "name", Field: e.Field, Cause: err}
-	}
-	return err
 }

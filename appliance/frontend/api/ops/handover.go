@@ -43,9 +43,6 @@ func (s Handovers) signed(step handoverStep) func(context.Context, api.Caller, a
 			return api.SignatureResult{}, err
 		}
 		signaturesNeeded, err := step(ctx, signer.ID, in)
-		if refusal, ok := errors.AsType[*handover.RefusedError](err); ok {
-			err = &api.Error{Code: refusal.Code(), Message: refusal.Translate(by.Translator)}
-		}
 		return api.SignatureResult{SignaturesNeeded: signaturesNeeded}, err
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"redhen/appliance/feature/service"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/servicehost"
-	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )
 
@@ -77,9 +76,6 @@ func (s Services) update(ctx context.Context, _ api.Caller, in api.UpdateService
 		return service.Overview{}, err
 	}
 	err = s.updateService(ctx, user, in.Service, in)
-	if invalid, ok := errors.AsType[*i18n.Error](err); ok {
-		err = &api.Error{Code: api.CodeBadRequest, Message: invalid.Error()}
-	}
 	if err != nil {
 		return service.Overview{}, err
 	}

@@ -59,7 +59,7 @@ func (s System) unlock(ctx context.Context, _ api.Caller, in api.UnlockRequest) 
 	}
 	err := s.Unlock(ctx, in.Secret)
 	if errors.Is(err, disklock.ErrWrongSecret) {
-		return &disklock.WrongSecretError{Err: err, Keepers: s.KeeperNames()}
+		return disklock.WithPasswordHint(err, s.KeeperNames())
 	}
 	return err
 }
@@ -71,22 +71,12 @@ func (s System) log(context.Context, api.Caller, api.None) (systemlog.Snapshot, 
 func (s System) preview(action power.Action) func(context.Context, api.Caller, api.None) (api.PowerPreview, error) {
 	return func(ctx context.Context, by api.Caller, _ api.None) (api.PowerPreview, error) {
 		if err := s.Power.Check(action); err != nil {
-			return api.PowerPreview{}, toPowerError(by, err)
+			return api.PowerPreview{}, err
 		}
 		return api.PowerPreview{Description: s.Power.Describe(by.Translator, action), OutageText: power.DescribeOutage(by.Translator, s.Status(ctx))}, nil
 	}
 }
 
 func (s System) request(action power.Action) func(context.Context, api.Caller, api.None) error {
-	return func(_ context.Context, by api.Caller, _ api.None) error {
-		return toPowerError(by, s.Power.Request(action))
-	}
-}
-
-// toPowerError converts an error of [power.Controller] for the caller. It returns nil for nil.
-func toPowerError(by api.Caller, err error) error {
-	if err == nil {
-		return nil
-	}
-	return &api.Error{Code: api.CodePowerRefused, Message: power.Explain(by.Translator, err)}
+	return func(context.Context, api.Caller, api.None) error { return s.Power.Request(action) }
 }

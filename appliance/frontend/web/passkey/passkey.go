@@ -206,6 +206,8 @@ func (p *passkeyHandler) writeError(w http.ResponseWriter, r *http.Request, err 
 		code, key = http.StatusForbidden, "passkey.too-new"
 	case errors.Is(err, account.ErrInvalidSession):
 		code, key = http.StatusForbidden, "passkey.logged-out"
+	case errors.Is(err, account.ErrWrongCredentials):
+		code, key = http.StatusConflict, "error.wrong"
 	default:
 		if _, text, ok := page.FormErrorMessage(p.translator(r), err); ok { // for example, a passkey that does not exist
 			http.Error(w, text, http.StatusConflict)

@@ -55,20 +55,6 @@ func finish(q *page.Request, messageKey string, err error) error {
 	return err
 }
 
-// SetFormError adds the message for err to a form that has the field "password". Like
-// [page.Form.SetError], it reports false if err is not the user's fault.
-func SetFormError(q *page.Request, f *page.Form, err error) bool {
-	switch _, message := disklock.ExplainError(q.Translator, err); {
-	case errors.Is(err, disklock.ErrWrongSecret):
-		f.FieldErrors["password"] = message
-	case message != "":
-		f.Error = message
-	default:
-		return f.SetError(err, "password")
-	}
-	return true
-}
-
 // handleAction shows the form of an action, or performs the action if the form was submitted.
 func (p *Pages) handleAction(q *page.Request, a action) error {
 	f, err := q.ParseForm()
@@ -88,7 +74,7 @@ func (p *Pages) handleAction(q *page.Request, a action) error {
 	if err == nil {
 		err = a.run(q, f)
 	}
-	if err == nil || !SetFormError(q, f, err) {
+	if err == nil || !f.SetError(err, "password") {
 		return err
 	}
 	return p.renderAction(q, a, f)
@@ -176,7 +162,7 @@ func (p *Pages) handleSheet(q *page.Request) error {
 			return finish(q, "lock.enable.done", nil)
 		case errors.Is(err, disklock.ErrWrongSecret):
 			f.AddError("group", "lock.code.group.wrong")
-		case !SetFormError(q, f, err):
+		case !f.SetError(err, "password"):
 			return err
 		}
 	}

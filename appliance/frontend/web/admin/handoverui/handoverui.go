@@ -79,10 +79,6 @@ func (p *Pages) withSubmittedForm(fn func(*page.Request, *page.Form, handover.St
 // renderFormError shows the form again with an explanation of err. It returns err if the error
 // cannot be shown in the form.
 func renderFormError(q *page.Request, f *page.Form, err error, fn formRenderer) error {
-	if refusal, ok := errors.AsType[*handover.RefusedError](err); ok {
-		f.Error = refusal.Translate(q.Translator)
-		return fn(q, f)
-	}
 	return q.RenderFormError(f, err, func(f *page.Form) error { return fn(q, f) }, "code", "password")
 }
 
@@ -196,7 +192,7 @@ type signingBlocker struct {
 
 func (p *Pages) findSigningBlocker(q *page.Request, s handover.State, kind handover.TransferKind) signingBlocker {
 	if refusal := p.HandoverManager.CheckCanSign(s, kind, q.UserSession.Account); refusal != nil {
-		return signingBlocker{refusal.Translate(q.Translator), refusal.Code() == "word"}
+		return signingBlocker{q.ErrorMessage(refusal), errors.Is(refusal, handover.ErrNeedsRekey)}
 	}
 	return signingBlocker{}
 }

@@ -88,16 +88,6 @@ func requireKeeper(fn page.Handler) page.Handler {
 	}
 }
 
-// renderFormError is like [page.Request.RenderFormError], but also explains a
-// [circlemerge.RefusedError].
-func renderFormError(q *page.Request, f *page.Form, err error, show func(*page.Form) error, fields ...string) error {
-	if h, ok := errors.AsType[*circlemerge.RefusedError](err); ok {
-		f.Error = h.Translate(q.Translator)
-		return show(f)
-	}
-	return q.RenderFormError(f, err, show, fields...)
-}
-
 func (p *Pages) handleMergeForm(q *page.Request) error {
 	if p.Coordinator.Status().PendingMerge.IsActive() {
 		q.Redirect(mergeProgressPath)
@@ -127,7 +117,7 @@ func (p *Pages) renderPreview(q *page.Request, f *page.Form) error {
 	preview, err := p.Coordinator.Preview(q.R.Context(), f.Get("ticket"))
 	if err != nil {
 		ticketForm := q.NewFormWithValues(map[string]string{"ticket": f.Get("ticket")})
-		return renderFormError(q, ticketForm, err, func(f *page.Form) error { return renderMergeForm(q, f) }, "ticket")
+		return q.RenderFormError(ticketForm, err, func(f *page.Form) error { return renderMergeForm(q, f) }, "ticket")
 	}
 	previewText, err := p.Coordinator.DescribePreview(q.Translator, preview, q.UserSession.Account)
 	if err != nil {
@@ -149,7 +139,7 @@ func (p *Pages) handleProposeMerge(q *page.Request) error {
 		q.Redirect(mergeProgressPath)
 		return nil
 	}
-	return renderFormError(q, f, err, func(f *page.Form) error { return p.renderPreview(q, f) }, "password")
+	return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderPreview(q, f) }, "password")
 }
 
 // Applicant is a circle that asks to join this one. It is the data of the template "suitor".

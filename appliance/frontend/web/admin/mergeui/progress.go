@@ -1,7 +1,6 @@
 package mergeui
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -100,7 +99,7 @@ func (p *Pages) handleConsent(q *page.Request) error {
 		return rerender(f)
 	}
 	if err := p.Coordinator.Agree(q.R.Context(), ident.CircleID(f.Get("into")), q.UserSession.LoginName, f.Get("password")); err != nil {
-		return renderFormError(q, f, err, rerender, "password")
+		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.Translate("marry.agreed")})
 	return nil
@@ -108,9 +107,7 @@ func (p *Pages) handleConsent(q *page.Request) error {
 
 func (p *Pages) handleCancelMerge(q *page.Request) error {
 	err := p.Coordinator.Cancel(q.R.Context(), q.UserSession.Account)
-	switch h, refused := errors.AsType[*circlemerge.RefusedError](err); {
-	case refused:
-		q.RedirectFlash(mergeProgressPath, page.Flash{Text: h.Translate(q.Translator), IsError: true})
+	switch {
 	case err != nil:
 		q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.ErrorMessage(err), IsError: true})
 	default:

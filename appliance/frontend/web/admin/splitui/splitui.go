@@ -117,7 +117,7 @@ func splitPreviewPath(o circlesplit.Preview) string {
 // renderFormError is like [page.Request.RenderFormError], but also explains a refusal of package
 // circlesplit, which is an [i18n.Error].
 func renderFormError(q *page.Request, f *page.Form, err error, show func(*page.Form) error, fields ...string) error {
-	if refusal, ok := errors.AsType[*i18n.Error](err); ok {
+	if refusal, ok := errors.AsType[*i18n.Error](err); ok && refusal.Field == "" {
 		f.Error = i18n.Capitalize(refusal.Translate(q.Translator))
 		return show(f)
 	}

@@ -1,6 +1,7 @@
 package bucketsui
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/catalog"
 	"redhen/raftnode/fsm/circlestate"
@@ -42,7 +44,7 @@ var roleKeys = map[circlestate.Permission]string{
 // lookup returns the bucket in the request's path, if the user may read it.
 func (p *Pages) lookup(q *page.Request) (bucket.Bucket, error) {
 	b, err := p.Buckets.Lookup(q.R.Context(), q.UserSession.Account, q.R.PathValue("bucket"), circlestate.PermissionView)
-	if bucket.Explain(err) != nil {
+	if errors.Is(err, bucket.ErrNoSuchBucket) || errors.Is(err, bucket.ErrAccessDenied) {
 		err = space.ErrNotFound
 	}
 	return b, err
@@ -130,7 +132,7 @@ func (p *Pages) setRole(q *page.Request, name string, member ident.AccountID, ro
 func (p *Pages) rollback(q *page.Request, name, value string) error {
 	to, err := rewind.ParseTime(value, q.Now())
 	if err != nil {
-		return err
+		return i18n.NewError("rewind.time.invalid")
 	}
 	result, err := p.Buckets.Rollback(q.R.Context(), q.UserSession.Account, name, to)
 	if err != nil {

@@ -73,10 +73,7 @@ func formHandler(apply, render func(*page.Request, *page.Form) error) page.Handl
 		if err != nil {
 			return err
 		}
-		err = apply(q, f)
-		if message := bucket.Explain(err); message != nil {
-			f.Error = message.Translate(q.Translator)
-		} else if err == nil || !f.SetError(err, "password") {
+		if err = apply(q, f); err == nil || !f.SetError(err, "password") {
 			return err
 		}
 		return render(q, f)
