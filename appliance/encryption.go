@@ -20,7 +20,7 @@ import (
 func (a *Appliance) encryptionFeature() feature {
 	return feature{
 		operations: ops.Encryption{Circle: a.circle, Manager: a.diskLock}.Operations(),
-		pages:      a.pagesWithKey(&encryptionui.Pages{Manager: a.diskLock, Login: a.authenticator.Login}),
+		pages:      a.pagesWithKey(&encryptionui.Pages{Manager: a.diskLock}),
 		services:   []service{{name: "disk lock", run: a.diskLock.Run, restrictedModes: modeAny}},
 	}
 }

@@ -29,7 +29,7 @@ func (a *Appliance) pairingFeature() feature {
 			ops.Pairing{Circle: c, Inviter: c.Inviter(), RejoinManager: a.rejoinManager, Diagnoser: a.p2pHost, RequiredVersionHint: hint}.Operations(),
 			ops.Gifts{Circle: c, SDCardWriter: a.sdCardWriter(), RequiredVersionHint: hint, Logger: a.log}.Operations(),
 		),
-		pages:    pagesOf(&giftui.Pages{Preparer: c, TicketExtender: c.Inviter(), Flasher: a.sdCardWriter(), Login: a.authenticator.Login, DescribeRequiredImage: hint}),
+		pages:    pagesOf(&giftui.Pages{Preparer: c, Flasher: a.sdCardWriter()}),
 		services: []service{{name: "invitations", run: c.Inviter().Run}},
 	}
 }
@@ -88,7 +88,7 @@ func (a *Appliance) newSplitManager() *circlesplit.Manager {
 func (a *Appliance) splitFeature() feature {
 	return feature{
 		operations: ops.Splits{Circle: a.circle, Manager: a.splitManager}.Operations(),
-		pages:      pagesOf(&splitui.Pages{SplitManager: a.splitManager, Authenticator: a.authenticator, FactoryReset: a.maintenancePages.FactoryReset}),
+		pages:      pagesOf(&splitui.Pages{SplitManager: a.splitManager, FactoryReset: a.maintenancePages.FactoryReset}),
 		services:   []service{{name: "circle split", run: a.splitManager.Run}},
 	}
 }
@@ -107,7 +107,7 @@ func (a *Appliance) openMergeCoordinator() {
 // mergeFeature merges two circles.
 func (a *Appliance) mergeFeature() feature {
 	return feature{
-		operations: ops.Merges{Coordinator: a.mergeCoordinator}.Operations(),
+		operations: ops.Merges{Circle: a.circle, Coordinator: a.mergeCoordinator}.Operations(),
 		pages:      a.pagesWithKey(&mergeui.Pages{Coordinator: a.mergeCoordinator}),
 		services:   []service{{name: "circle merge", run: a.mergeCoordinator.Run}},
 	}

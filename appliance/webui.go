@@ -21,7 +21,7 @@ func (a *Appliance) webConfig() web.Config {
 		Operations: a.operations, SessionService: a.authenticator, StatusReporter: a.statusMonitor, SpaceOpener: a.spaceProvider, LanguagePrefs: a.languagePrefs, DomainManager: a.gateway, Diagnoser: a.p2pHost,
 		ClaimGuard: a.claimGuard, Handover: a.handoverManager, Splits: a.splitManager,
 		SetupCodeGuard: web.NewClaimPolicy("", 0, nil).WithAltCode(func(code string) bool { return a.isValidClaimCode(code) || a.firstBoot.MatchesResetPassword(code) }),
-		FirstBoot:      a.firstBoot, Inheritor: a.firstBoot, GiverLink: a.p2pHost, HostNames: a.allowedHostNames, RequiredImageText: a.releaseManager.RequiredReleaseHint,
+		FirstBoot:      a.firstBoot, Inheritor: a.firstBoot, GiverLink: a.p2pHost, HostNames: a.allowedHostNames,
 		ListNearbyBoxes: func() []ident.BoxID { return lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()) },
 		Now:             a.localTime, MonotonicNow: time.Now, Logger: a.log,
 		SystemLog: a.cfg.SystemLog, Power: a.cfg.Power, OnSetup: a.setupLanguage.save, OnPasswordLogin: siteloginui.RecordAuthTime(a.oidcProvider),

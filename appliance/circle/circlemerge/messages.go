@@ -20,6 +20,7 @@ type PreviewText struct {
 	NameChanges             []string `json:"names,omitempty"`  // the names that change
 	NotTransferred          []string `json:"behind,omitempty"` // what cannot be transferred
 	OtherApproversSentence  string   `json:"asked,omitempty"`  // the other keepers who have to agree
+	TargetCircleName        string   `json:"-"`
 }
 
 // DescribePreview returns text that explains what the merge previewed in o would mean for this
@@ -30,6 +31,7 @@ func (r *Coordinator) DescribePreview(w *i18n.Translator, o circlestate.MergePre
 		mine := v.Roster()
 		users := slices.DeleteFunc(v.Accounts(), func(a circlestate.Account) bool { return a.IsRemoved })
 		b = PreviewText{
+			TargetCircleName:        o.InvitingCircleName,
 			Heading:                 w.Translate("marry.head", "ours", mine.Name(), "theirs", o.InvitingCircleName),
 			TargetCircleDescription: w.Translate("marry.there", "theirs", o.InvitingCircleName, "n", o.InvitingCircleUserCount, "houses", w.JoinList(o.InvitingCircleHouses)),
 			Effects: []string{

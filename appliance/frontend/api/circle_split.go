@@ -1,6 +1,9 @@
 package api
 
-import "redhen/appliance/circle/circlesplit"
+import (
+	"redhen/appliance/circle/circlesplit"
+	"redhen/provision/ident"
+)
 
 var (
 	// PreviewSplit describes what would happen if some boxes left the circle to form their own.
@@ -28,6 +31,8 @@ type SplitRequest struct {
 	// AllowOneSidedFiles allows the circle to split even if some user's files would end up only on
 	// the leaving boxes or only on the staying boxes.
 	AllowOneSidedFiles bool `json:"anyway,omitempty"`
+	// Owners limits [CopyBeforeSplit] to the files of these users, unless it is nil.
+	Owners []ident.AccountID `json:"-"`
 }
 
 // SplitPreview holds, as sentences, what a keeper should know before signing a circle split.
@@ -50,6 +55,8 @@ type RecreateCircleRequest struct {
 	// ExcludeOtherBoxes leaves out of the new circle the other boxes that left the old circle
 	// together with this box.
 	ExcludeOtherBoxes bool `json:"alone,omitempty"`
+	// KeptBoxes are the exceptions to ExcludeOtherBoxes.
+	KeptBoxes []ident.BoxID `json:"-"`
 }
 
 // RecreateCircleResult names the new circle in which a box continues after leaving its old one.

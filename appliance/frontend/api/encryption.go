@@ -3,22 +3,23 @@ package api
 import "redhen/provision/ident"
 
 var (
-	// GetLockStatus returns the state of disk encryption in the circle.
-	GetLockStatus = Op[None, LockStatus]{Route: "GET /v1/lock", Access: BoxKeeper, Monitoring: true, NeedsCircle: true}
+	// GetLockStatus returns the state of disk encryption in the circle. A user who keeps no box learns
+	// only which boxes it protects.
+	GetLockStatus = Op[None, LockStatus]{Route: "GET /v1/lock", Access: User, Monitoring: true, NeedsCircle: true}
 	// EnableLock turns disk encryption on and returns the recovery code.
-	EnableLock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/on", Access: Keeper}
+	EnableLock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/on", Access: Keeper, NeedsPassword: true}
 	// DisableLock turns disk encryption off.
-	DisableLock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/off", Access: Keeper}
+	DisableLock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/off", Access: Keeper, NeedsPassword: true}
 	// GetRecoveryCode returns the recovery code again.
-	GetRecoveryCode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/code", Access: Keeper}
+	GetRecoveryCode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/code", Access: Keeper, NeedsPassword: true}
 	// ReplaceRecoveryCode replaces the recovery code and returns the new one.
-	ReplaceRecoveryCode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/new-code", Access: Keeper}
+	ReplaceRecoveryCode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/new-code", Access: Keeper, NeedsPassword: true}
 	// SetLockMode sets when this box is locked.
-	SetLockMode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/mode", Access: BoxKeeper}
+	SetLockMode = Op[LockRequest, LockResult]{Route: "POST /v1/lock/mode", Access: BoxKeeper, NeedsPassword: true}
 	// ApproveUnlock lets a locked box start once.
-	ApproveUnlock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/approve", Access: Keeper}
+	ApproveUnlock = Op[LockRequest, LockResult]{Route: "POST /v1/lock/approve", Access: Keeper, NeedsPassword: true}
 	// GetDiskKey returns the disk key of a box in another house.
-	GetDiskKey = Op[LockRequest, LockResult]{Route: "POST /v1/lock/key", Access: Keeper}
+	GetDiskKey = Op[LockRequest, LockResult]{Route: "POST /v1/lock/key", Access: BoxKeeper, NeedsPassword: true}
 	// Unlock unlocks a box that is waiting for its disk key.
 	Unlock = Op[UnlockRequest, None]{Route: "POST /v1/unlock", Access: AtMachine, Modes: WhenLocked, Page: "/unlock"}
 )
@@ -53,7 +54,7 @@ type PendingUnlock struct {
 }
 
 // LockRequest is a keeper's request concerning disk encryption. Each endpoint reads only the fields
-// that it needs.
+// that it needs. Over the network, only the keeper of this box may name another keeper.
 type LockRequest struct {
 	KeeperLogin string `json:"keeper"`
 	Password    string `json:"password"`

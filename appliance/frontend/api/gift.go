@@ -1,12 +1,16 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"redhen/provision/bootconfig"
+)
 
 var (
 	// CreateGift creates the first boot configuration of a box for a friend, with an invitation
 	// that is valid for 30 days. If the request names a device, it also writes the SD card, which
 	// takes several minutes.
-	CreateGift = Op[GiftRequest, GiftResponse]{Route: "POST /v1/gifts", Access: Keeper, NeedsPassword: true}
+	CreateGift = Op[GiftRequest, GiftResponse]{Route: "POST /v1/gifts", Access: Keeper}
 	// CheckGift checks whether a gift could find this box, and which disk it needs. It takes a few
 	// seconds at most.
 	CheckGift = Op[CheckGiftRequest, GiftCheck]{Route: "GET /v1/gifts/check", Access: Keeper}
@@ -33,6 +37,8 @@ type GiftRequest struct {
 	// AllowAnyDisk permits a device that does not look like an SD card.
 	TargetDevice string `json:"onto,omitempty"`
 	AllowAnyDisk bool   `json:"any-disk,omitempty"`
+
+	TimeZone string `json:"-"` // the zone of the giver's browser, for a box that has none itself
 }
 
 // WifiNetwork is a Wi-Fi network at the house of the friend for whom a box is being prepared.
@@ -54,6 +60,8 @@ type GiftResponse struct {
 	GiftCardHTML           string     `json:"card"`            // printable page for the recipient; omits the invitation ticket
 	RequiredVersionHint    string     `json:"image,omitempty"` // names the redhen version that the box needs; set only with SettingsTOML
 	Disk                   DiskAdvice `json:"disk,omitzero"`
+
+	Settings bootconfig.Settings `json:"-"` // for a page that writes the SD card later
 }
 
 // DiskAdvice says how large a disk a new box needs. Sizes are in bytes.

@@ -9,19 +9,19 @@ var (
 	// screen attached to the box shows the same code.
 	GetPresenceCode = Op[None, PresenceCode]{Route: "GET /v1/keepers/code", Access: AtMachine}
 	// OfferBox offers a box to a new keeper.
-	OfferBox = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/hand", Access: AtMachine, Page: "/circle/keepers"}
+	OfferBox = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/hand", Access: AtMachine, Page: "/keepers"}
 	// ClaimInheritance claims the boxes of a keeper who has died.
 	ClaimInheritance = Op[HandoverRequest, SignatureResult]{
-		Route: "POST /v1/keepers/inherit", Access: AtMachine, Page: "/circle/keepers",
+		Route: "POST /v1/keepers/inherit", Access: AtMachine, Page: "/keepers",
 	}
 	// RequestSigningKey requests a new signing key for this box's keeper.
 	RequestSigningKey = Op[HandoverRequest, SignatureResult]{
-		Route: "POST /v1/keepers/regain", Access: AtMachine, Page: "/circle/keepers",
+		Route: "POST /v1/keepers/regain", Access: AtMachine, Page: "/keepers",
 	}
 	// SignHandover signs a pending transfer.
-	SignHandover = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/sign", Access: AtMachine, Page: "/circle/keepers"}
+	SignHandover = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/sign", Access: AtMachine, Page: "/keepers"}
 	// CancelHandover withdraws or rejects a pending transfer.
-	CancelHandover = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/end", Access: AtMachine, Page: "/circle/keepers"}
+	CancelHandover = Op[HandoverRequest, SignatureResult]{Route: "POST /v1/keepers/end", Access: AtMachine, Page: "/keepers"}
 )
 
 // HandoverRequest is a user's signed request to change who keeps a box. Each endpoint reads only

@@ -5,13 +5,15 @@ import "time"
 var (
 	// PreviewTakeover returns what is known about offline houses, and what data may be lost if the
 	// circle continues without them.
-	PreviewTakeover = Op[TakeoverPreviewRequest, []TakeoverPreview]{Route: "GET /v1/takeover", Access: BoxKeeper, NeedsCircle: true}
+	PreviewTakeover = Op[TakeoverPreviewRequest, []TakeoverPreview]{Route: "GET /v1/takeover", Access: Keeper, NeedsCircle: true}
 	// TakeOver restores a circle that has lost its quorum. It declares houses permanently lost and
-	// makes the circle continue from this box without them.
-	TakeOver = Op[TakeoverRequest, None]{Route: "POST /v1/takeover", Access: BoxKeeper}
+	// makes the circle continue from this box without them. Another keeper than that of this box
+	// may call it, and PreviewTakeover, only if this box's keeper has lost their signing key.
+	TakeOver = Op[TakeoverRequest, None]{Route: "POST /v1/takeover", Access: Keeper}
 	// ChooseSide selects which side's history the whole circle adopts after two parts of the circle
-	// continued independently.
-	ChooseSide = Op[ChooseSideRequest, None]{Route: "POST /v1/keep", Access: Keeper}
+	// continued independently. The user must have been a keeper before, but may keep no box on this
+	// side.
+	ChooseSide = Op[ChooseSideRequest, None]{Route: "POST /v1/keep", Access: User}
 )
 
 // TakeoverRequest declares, on behalf of this box's keeper, that houses are permanently lost, so

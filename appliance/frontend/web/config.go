@@ -87,9 +87,6 @@ type Config struct {
 	// HostNames returns the host names of this box, such as "mill-lane.local", with the preferred
 	// name first. In addition, every box answers to redhen.local, localhost and any IP address.
 	HostNames func() []string
-	// RequiredImageText returns the text, shown with an invitation, that says which redhen image
-	// the new box needs. If it is nil or returns "", any image will do.
-	RequiredImageText func(*i18n.Translator) string
 	// DiskAdopter finds the disks with an earlier box's data that a box without a keeper may take
 	// over. It is nil if there can be no such disks.
 	DiskAdopter DiskAdopter
@@ -125,9 +122,6 @@ func (c *Config) validate() error {
 	}
 	if c.HostNames == nil {
 		c.HostNames = func() []string { return nil }
-	}
-	if c.RequiredImageText == nil {
-		c.RequiredImageText = func(*i18n.Translator) string { return "" }
 	}
 	if c.LoadNotices == nil {
 		c.LoadNotices = notices.Load

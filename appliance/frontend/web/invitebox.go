@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -17,52 +18,50 @@ import (
 	"redhen/provision/pair/ticket"
 )
 
-// inviteBoxBody is the template data of the page from which a keeper invites a friend's box.
+// inviteBoxBody is the template data of the page from which a keeper invites a friend's box, and
+// of the part of an invitation's page that updates itself.
 type inviteBoxBody struct {
 	ValidTickets []validTicketRow
 	JoinRequests []joinRequest
-	DiskText     string // says how large a disk the new box needs
+	// Diagnosis says why no box has connected with the ticket on the page, if there is one.
+	Diagnosis       status.ConnectivityDiagnosis
+	MayEnterAddress bool
+	DiskText        string // says how large a disk the new box needs
 }
 
 // validTicketRow is the template data for a ticket (an invitation for a box to join the circle)
 // that is unused and has not expired.
 type validTicketRow struct {
-	ID, ExpiresAt string
-	House, Person string // whom a gift is for; empty for other tickets
-	Diagnosis     status.ConnectivityDiagnosis
+	api.IssuedTicket
+	ExpiresAt string
+}
+
+// loadInvites returns the open tickets and the waiting boxes. ticketID may be empty.
+func (q *request) loadInvites(ticketID string) (body inviteBoxBody, err error) {
+	list, err := page.Get(q.Request, api.ListInvites)
+	if err != nil {
+		return body, err
+	}
+	for _, t := range list.Tickets {
+		if t.State == "open" {
+			body.ValidTickets = append(body.ValidTickets, validTicketRow{t, q.FormatTime(t.Expires)})
+		}
+		if t.ID == ticketID {
+			body.Diagnosis = t.Diagnosis
+		}
+	}
+	body.MayEnterAddress = q.IsKeeperOfThisBox()
+	body.JoinRequests, err = q.listJoinRequests(list.OutdatedBoxes)
+	return body, err
 }
 
 func (q *request) handleInviteBoxPage() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	waiting, err := q.listJoinRequests()
+	body, err := q.loadInvites("")
 	if err != nil {
 		return err
 	}
-	body := inviteBoxBody{JoinRequests: waiting, DiskText: q.cfg.Circle.AdviseDisk(circle.MinKeeperShare).Describe(q.Translator)}
-	for _, t := range q.cfg.BoxInviter.Tickets() {
-		if t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
-			house, person := t.GiftNames()
-			body.ValidTickets = append(body.ValidTickets, validTicketRow{t.ID, q.FormatTime(t.ExpiresAt), house, person, q.explainTicket(t.ID)})
-		}
-	}
+	body.DiskText = q.cfg.Circle.AdviseDisk(circle.MinKeeperShare).Describe(q.Translator)
 	return q.Render("invite-box", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: body, AutoUpdates: true})
-}
-
-// explainTicket says why no box has connected with a ticket. The result is zero if the ticket is
-// not open, or if a box that has presented it is waiting for approval.
-func (q *request) explainTicket(id string) (none status.ConnectivityDiagnosis) {
-	if q.cfg.Diagnoser == nil || slices.ContainsFunc(q.cfg.BoxInviter.PendingJoins(), func(p pair.PendingJoin) bool { return p.TicketID == id }) {
-		return none
-	}
-	for _, t := range q.cfg.BoxInviter.Tickets() {
-		if t.ID == id && t.State == pair.TicketOpen && t.ExpiresAt.After(q.cfg.Now()) {
-			house, _ := t.GiftNames()
-			return status.ExplainTicket(q.R.Context(), q.Translator, q.cfg.Diagnoser, id, house)
-		}
-	}
-	return none
 }
 
 // ticketView is the template data for a ticket that the current user has created, which invites a
@@ -83,20 +82,17 @@ const ticketLinkTTL = 24 * time.Hour
 // handleInviteBox creates a ticket with which a friend's box can join, and redirects to the page
 // that shows it.
 func (q *request) handleInviteBox() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	ttl, sendAsLink := pair.ScreenTicketTTL, q.R.FormValue("friend") == "home"
 	if sendAsLink {
 		ttl = ticketLinkTTL
 	}
-	t, err := q.cfg.Circle.InviteBox(ttl)
+	t, err := page.Do(q.Request, api.InviteBox, api.InviteBoxRequest{LifetimeSeconds: int64(ttl.Seconds())})
 	if err != nil {
 		return err
 	}
-	view := ticketView{ID: t.ID(), Link: t.Link(), TicketText: t.Text(), ExpiresAt: q.FormatTime(q.cfg.Now().Add(ttl)), RequiredImageText: q.cfg.RequiredImageText(q.Translator)}
+	view := ticketView{ID: t.ID, Link: t.Link, TicketText: t.Text, ExpiresAt: q.FormatTime(q.cfg.Now().Add(ttl)), RequiredImageText: t.RequiredVersionHint}
 	if sendAsLink {
-		err = q.addInviteMessage(t, &view)
+		err = q.addInviteMessage(&view)
 	} else {
 		err = view.addQRCode()
 	}
@@ -131,10 +127,14 @@ func (v *ticketView) addQRCode() error {
 	return err
 }
 
-// addInviteMessage fills in s with the link and the message that send the invitation t to a friend.
+// addInviteMessage fills in s with the link and the message that send the invitation to a friend.
 // They say who is inviting, to which circle, and in which house.
-func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
+func (q *request) addInviteMessage(s *ticketView) error {
 	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
+	if err != nil {
+		return err
+	}
+	t, err := ticket.Parse(s.TicketText)
 	if err != nil {
 		return err
 	}
@@ -149,15 +149,8 @@ func (q *request) addInviteMessage(t ticket.Ticket, s *ticketView) error {
 // that are waiting for approval to join.
 type ticketBody struct {
 	ticketView
-	Waiting          ticketWaiting
+	Waiting          inviteBoxBody
 	UnclaimedBoxURLs []string // base URLs of the boxes on this network that have no keeper yet
-}
-
-// ticketWaiting is the template data of the part of the invitation's page that updates itself.
-type ticketWaiting struct {
-	JoinRequests    []joinRequest
-	Diagnosis       status.ConnectivityDiagnosis
-	MayEnterAddress bool
 }
 
 func (q *request) handleTicketPage() error {
@@ -166,81 +159,52 @@ func (q *request) handleTicketPage() error {
 		q.Redirect("/invite/box")
 		return nil
 	}
-	waiting, err := q.listJoinRequests()
+	waiting, err := q.loadInvites(t.ID)
 	if err != nil {
 		return err
 	}
-	return q.Render("ticket", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: ticketBody{t, ticketWaiting{waiting, q.explainTicket(t.ID), q.IsKeeperOfThisBox()}, q.unclaimedBoxURLs()}, AutoUpdates: true})
+	return q.Render("ticket", page.Page{Title: q.Translate("invite.box.title"), ActiveTab: "more", Body: ticketBody{t, waiting, q.unclaimedBoxURLs()}, AutoUpdates: true})
 }
 
 // handleLiveJoinRequests serves live updates of the list of boxes that are waiting for approval.
 func (q *request) handleLiveJoinRequests() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
-		waiting, err := q.listJoinRequests()
+		waiting, err := q.loadInvites(q.R.FormValue("ticket"))
 		if err != nil {
 			return "", nil, err
 		}
-		html, err := q.RenderFragment("ticket", "waiting", ticketWaiting{waiting, q.explainTicket(q.R.FormValue("ticket")), q.IsKeeperOfThisBox()})
+		html, err := q.RenderFragment("ticket", "waiting", waiting)
 		return html, nil, err
 	})
 }
 
 // handleJoinDecision approves or rejects a box that is waiting to join.
-func (q *request) handleJoinDecision() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	box := ident.BoxID(f.Get("which"))
-	name, declinedKey := string(box), "answer.no"
-	for _, p := range q.cfg.BoxInviter.PendingJoins() {
-		if p.Box == box {
-			if name = p.Application.BoxName; p.Application.IsGift {
-				declinedKey = "answer.no.gift"
-			}
-		}
-	}
-	if f.Get("say") == "yes" {
-		err = q.cfg.BoxInviter.Approve(q.R.Context(), box)
-	} else {
-		err = q.cfg.BoxInviter.Reject(box)
-	}
-	if errors.Is(err, pair.ErrNoPendingJoin) {
+func (q *request) handleJoinDecision(f *page.Form) error {
+	box, waiting := ident.BoxID(f.Get("which")), q.cfg.BoxInviter.PendingJoins()
+	i := slices.IndexFunc(waiting, func(p pair.PendingJoin) bool { return p.Box == box })
+	if i < 0 {
 		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
 		return nil
 	}
-	if err != nil {
-		_, text, ok := page.FormErrorMessage(q.Translator, err)
-		if !ok {
-			q.cfg.Logger.Error("cannot answer a box's join request", "box", box.Short(), "err", err)
-			text = q.Translate("answer.failed")
-		}
-		q.RedirectFlash("/invite/box", page.Flash{Text: text, IsError: true})
-		return nil
-	}
+	name, op, next, key := waiting[i].Application.BoxName, api.RejectBox, "/invite/box", "answer.no"
 	if f.Get("say") == "yes" {
-		q.RedirectFlash("/", page.Flash{Text: q.Translate("answer.yes", "box", name)})
-		return nil
+		op, next, key = api.ApproveBox, "/", "answer.yes"
+	} else if waiting[i].Application.IsGift {
+		key = "answer.no.gift"
 	}
-	q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate(declinedKey, "box", name)})
+	switch err := page.Run(q.Request, op, api.PendingBoxRequest{Box: string(box)}); {
+	case errors.Is(err, pair.ErrNoPendingJoin):
+		q.RedirectFlash("/invite/box", q.JoinNoLongerPendingFlash(box))
+	case err != nil:
+		q.RedirectFlash("/invite/box", page.Flash{Text: q.ErrorMessage(err), IsError: true})
+	default:
+		q.RedirectFlash(next, page.Flash{Text: q.Translate(key, "box", name)})
+	}
 	return nil
 }
 
-func (q *request) handleRevokeTicket() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	if err := q.cfg.BoxInviter.RevokeTicket(f.Get("ticket")); err != nil && !errors.Is(err, pair.ErrNoOpenTicket) {
+func (q *request) handleRevokeTicket(f *page.Form) error {
+	if err := page.Run(q.Request, api.RevokeTicket, api.TicketRequest{Ticket: f.Get("ticket")}); err != nil && !errors.Is(err, pair.ErrNoOpenTicket) {
 		return err
 	}
 	q.RedirectFlash("/invite/box", page.Flash{Text: q.Translate("invite.revoked")})

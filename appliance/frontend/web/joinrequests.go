@@ -4,7 +4,6 @@ import (
 	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/mergeui"
-	"redhen/appliance/health/rules"
 	"redhen/appliance/health/status"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
@@ -29,8 +28,8 @@ type joinRequest struct {
 
 // listJoinRequests returns the boxes that were too old to join, the circles that ask to merge, and
 // the boxes that are waiting for approval.
-func (q *request) listJoinRequests() (list []joinRequest, err error) {
-	for _, f := range rules.OutdatedJoinerFaults(q.Translator, q.cfg.BoxInviter.Tickets()) {
+func (q *request) listJoinRequests(tooOld []status.Fault) (list []joinRequest, err error) {
+	for _, f := range tooOld {
 		list = append(list, joinRequest{ReleaseTooOldFault: &f})
 	}
 	for _, s := range section(q, mergeui.ApplicantsSection) {

@@ -1,6 +1,9 @@
 package web
 
-import "redhen/appliance/frontend/api/ops"
+import (
+	"redhen/appliance/frontend/api/ops"
+	"redhen/appliance/i18n"
+)
 
 // newOperations returns the operations that the pages call, on top of the test's fakes.
 func (te *testEnv) newOperations(c testConfig) *ops.Registry {
@@ -12,6 +15,10 @@ func (te *testEnv) newOperations(c testConfig) *ops.Registry {
 
 	r.Add(ops.Drills{Runner: te.maintenance}.Operations()...)
 
+	anyVersion := func(*i18n.Translator) string { return "" }
+	r.Add(ops.Pairing{Circle: te.Circle, Inviter: te.inviter, RejoinManager: te.maintenance, Diagnoser: silentDiagnoser{}, RequiredVersionHint: anyVersion}.Operations()...)
+	r.Add(ops.Gifts{Circle: te.Circle, RequiredVersionHint: anyVersion}.Operations()...)
+	r.Add(ops.Removals{Circle: te.Circle, Status: te.monitor}.Operations()...)
 	r.Add(ops.Takeovers{Circle: te.Circle, Status: te.monitor, RejoinManager: te.maintenance}.Operations()...)
 
 	r.Add(ops.System{Log: c.SystemLog, Power: c.Power}.Operations()...)

@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"net/netip"
-	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
@@ -16,14 +15,12 @@ import (
 	"redhen/images/disk/datadisk"
 	"redhen/provision/ident"
 	"redhen/provision/pair"
-	"redhen/provision/pair/ticket"
 	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
 
-// CircleService brings a box that has no keeper yet into a circle, and invites other boxes to that
-// circle. [circle.Circle] implements it, as well as AccountService, InvitationService and
-// SettingsService.
+// CircleService brings a box that has no keeper yet into a circle. [circle.Circle] implements it,
+// as well as AccountService, InvitationService and SettingsService.
 type CircleService interface {
 	IsClaimed() bool
 	HasRetired() bool
@@ -33,7 +30,6 @@ type CircleService interface {
 	// PreviewTicket reports which circle a ticket (an invitation for a box) leads to, without
 	// asking to join it.
 	PreviewTicket(ctx context.Context, ticket string) (pair.TicketPreview, error)
-	InviteBox(ttl time.Duration) (ticket.Ticket, error)
 	AdviseDisk(keeperShare int) circle.DiskAdvice
 	// IsUnclaimedGift reports whether the box was preconfigured for a friend who has not yet become
 	// its keeper. [CircleService.ClaimGift] makes that friend the keeper.
@@ -80,14 +76,11 @@ type SettingsService interface {
 	SetWantedCopies(ctx context.Context, login string, n int) error
 }
 
-// BoxInviter manages the tickets that invite boxes to the circle, and the boxes that are waiting
+// BoxInviter lists the tickets that invite boxes to the circle, and the boxes that are waiting
 // for approval to join. [pair.Inviter] implements it.
 type BoxInviter interface {
 	PendingJoins() []pair.PendingJoin
 	Tickets() []pair.IssuedTicket
-	Approve(ctx context.Context, box ident.BoxID) error
-	Reject(box ident.BoxID) error
-	RevokeTicket(ticket string) error
 }
 
 // SessionService authenticates users and manages their sessions. [account.Authenticator] implements

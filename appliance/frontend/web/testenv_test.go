@@ -44,10 +44,11 @@ import (
 	"redhen/appliance/frontend/web/user/photosui"
 	"redhen/appliance/frontend/web/user/sitesui"
 	"redhen/appliance/health/monitor"
-	"redhen/appliance/i18n"
+	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/ident/identtest"
 	"redhen/provision/p2p"
+	"redhen/provision/p2p/p2papi"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
 	"redhen/raftnode"
@@ -210,7 +211,7 @@ func (te *testEnv) newServer(c testConfig) *Server {
 		Routes: []page.Routes{
 			(&evictionui.Pages{StatusReporter: te.monitor, FilePages: files}).Routes(),
 			(&calendarui.Pages{SpaceOpener: c.SpaceOpener, Organizer: organizer.New()}).Routes(),
-			(&giftui.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, TicketExtender: te.inviter, Flasher: c.CardWriter, Login: c.SessionService.Login, DescribeRequiredImage: func(*i18n.Translator) string { return "" }}).Routes(),
+			(&giftui.Pages{Preparer: giftPreparer{te, c.IsHardToFind}, Flasher: c.CardWriter}).Routes(),
 			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
 			(&quotaui.Pages{QuotaStore: te, StatusReporter: te.monitor}).Routes(),
 			(&maintenanceui.Pages{
@@ -378,3 +379,10 @@ func newSingleBoxEnv(t *testing.T) (*testEnv, *testBrowser) {
 	w.createCircle()
 	return w, w.newLoggedInBrowser("ada")
 }
+
+// silentDiagnoser finds no problem with any connection.
+type silentDiagnoser struct{ status.Diagnoser }
+
+func (silentDiagnoser) DiagnoseTicket(string) (none p2papi.Diagnosis) { return none }
+func (silentDiagnoser) DirectoryStatuses() []p2papi.DirectoryStatus   { return nil }
+func (silentDiagnoser) CanBeFound(context.Context) bool               { return true }

@@ -5,13 +5,16 @@ import (
 	"errors"
 	"slices"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlemerge"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/provision/pair"
 )
 
 // Merges merges two circles.
 type Merges struct {
+	Circle      *circle.Circle
 	Coordinator *circlemerge.Coordinator
 }
 
@@ -33,17 +36,16 @@ func (s Merges) status(_ context.Context, by api.Caller, _ api.None) (api.MergeS
 	if head, lines := s.Coordinator.DescribeStatus(w, state, by.Account); head != "" {
 		m.Messages = append([]string{head}, lines...)
 	}
-	if state.Stage == circlemerge.StageAwaitingInviterApproval {
-		m.VerificationWords = api.NewVerificationWords(state.VerificationWords)
-	}
-	for _, applicant := range s.Coordinator.Applicants() {
-		head, lines := applicant.Describe(w)
-		m.Applicants = append(m.Applicants, api.MergeApplicant{
-			CircleName:        applicant.CircleName,
-			Box:               applicant.Box,
-			Messages:          append([]string{head}, lines...),
-			VerificationWords: api.NewVerificationWords(applicant.VerificationWords),
-		})
+	if by.IsAtMachine() || isActiveKeeper(s.Circle, by.Account) {
+		if state.Stage == circlemerge.StageAwaitingInviterApproval {
+			m.VerificationWords = api.NewVerificationWords(state.VerificationWords)
+		}
+		for _, a := range s.Coordinator.Applicants() {
+			head, lines := a.Describe(w)
+			m.Applicants = append(m.Applicants, api.MergeApplicant{
+				CircleName: a.CircleName, Box: a.Box, Messages: append([]string{head}, lines...), VerificationWords: api.NewVerificationWords(a.VerificationWords),
+			})
+		}
 	}
 	if len(state.BoxesAwaitingConsent) > 0 {
 		preview, err := s.Coordinator.DescribePreview(w, state.PendingMerge.Preview, by.Account)
@@ -76,15 +78,15 @@ func (s Merges) cancel(ctx context.Context, by api.Caller, _ api.None) error {
 // name is that of the circle, or the ID of the box that sent the application.
 func (s Merges) decide(name string, approve bool) error {
 	matches := slices.DeleteFunc(s.Coordinator.Applicants(), func(c circlemerge.ApplicantCircle) bool { return c.CircleName != name && string(c.Box) != name })
+	err := pair.ErrNoPendingJoin
 	switch {
-	case len(matches) == 0:
-		return &api.Error{Code: "not-waiting", Message: "No such circle is waiting for approval. Nothing was changed. List the waiting circles with redhen merge."}
 	case len(matches) > 1:
-		return &api.Error{Code: "not-waiting", Message: "Two circles with that name are waiting. Nothing was changed. Specify the ID of the one whose words match."}
+		return i18n.Refusal("not-waiting", "marry.answer.ambiguous")
+	case len(matches) == 1:
+		err = s.Coordinator.ApproveOrRejectApplicant(matches[0].Box, approve)
 	}
-	err := s.Coordinator.ApproveOrRejectApplicant(matches[0].Box, approve)
 	if errors.Is(err, pair.ErrNoPendingJoin) {
-		return &api.Error{Code: "not-waiting", Message: "That circle is no longer waiting. Nothing was changed. List the waiting circles with redhen merge."}
+		return &i18n.Error{Key: "marry.answer.gone", StableCode: "not-waiting", Cause: err}
 	}
 	return err
 }

@@ -2,11 +2,12 @@ package ops
 
 import (
 	"context"
+	"slices"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/frontend/api"
-	"redhen/provision/ident"
+	"redhen/appliance/i18n"
 )
 
 // Splits splits a circle in two.
@@ -26,13 +27,18 @@ func (s Splits) Operations() []Operation {
 	}
 }
 
-func (s Splits) preview(ctx context.Context, by api.Caller, in api.SplitRequest) (api.SplitPreview, error) {
-	w := by.Translator
+// load returns the split that a request describes.
+func (s Splits) load(ctx context.Context, in api.SplitRequest) (circlesplit.Preview, error) {
 	keeper, err := s.Circle.Account(in.KeeperLogin)
 	if err != nil {
-		return api.SplitPreview{}, err
+		return circlesplit.Preview{}, err
 	}
-	o, err := s.Manager.Preview(ctx, in.LeavingBoxes, keeper.ID)
+	return s.Manager.Preview(ctx, in.LeavingBoxes, keeper.ID)
+}
+
+func (s Splits) preview(ctx context.Context, by api.Caller, in api.SplitRequest) (api.SplitPreview, error) {
+	w := by.Translator
+	o, err := s.load(ctx, in)
 	if err != nil {
 		return api.SplitPreview{}, err
 	}
@@ -46,22 +52,18 @@ func (s Splits) preview(ctx context.Context, by api.Caller, in api.SplitRequest)
 }
 
 func (s Splits) sign(ctx context.Context, _ api.Caller, in api.SplitRequest) (circlesplit.SignResult, error) {
-	keeper, err := s.Circle.Account(in.KeeperLogin)
-	if err != nil {
-		return circlesplit.SignResult{}, err
-	}
-	o, err := s.Manager.Preview(ctx, in.LeavingBoxes, keeper.ID)
+	o, err := s.load(ctx, in)
 	if err != nil {
 		return circlesplit.SignResult{}, err
 	}
 	if o.HasOneSidedData() && !in.AllowOneSidedFiles {
-		return circlesplit.SignResult{}, &api.Error{Code: "lopsided", Message: "Some files would be on one side only. Nothing was changed. Copy them first with --copy, or split without them with --anyway."}
+		return circlesplit.SignResult{}, i18n.Refusal("lopsided", "part.anyway.need")
 	}
 	return s.Manager.Sign(ctx, in.LeavingBoxes, in.KeeperLogin, in.Password)
 }
 
 func (s Splits) recreate(ctx context.Context, _ api.Caller, in api.RecreateCircleRequest) (api.RecreateCircleResult, error) {
-	var with []ident.BoxID
+	with := slices.Clone(in.KeptBoxes)
 	if out := s.Manager.Exclusion(); out != nil && !in.ExcludeOtherBoxes {
 		for _, b := range out.CoDepartedBoxes {
 			with = append(with, b.ID)
@@ -82,7 +84,7 @@ func (s Splits) copyData(ctx context.Context, _ api.Caller, in api.SplitRequest)
 	if err != nil {
 		return err
 	}
-	return s.Manager.CopyOneSidedData(ctx, in.LeavingBoxes, keeper.ID, nil)
+	return s.Manager.CopyOneSidedData(ctx, in.LeavingBoxes, keeper.ID, in.Owners)
 }
 
 func (s Splits) withdraw(ctx context.Context, _ api.Caller, in api.SplitRequest) error {

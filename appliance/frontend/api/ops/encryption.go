@@ -42,9 +42,18 @@ type lockCall struct {
 
 func (s Encryption) status(_ context.Context, by api.Caller, _ api.None) (api.LockStatus, error) {
 	status, tr := s.Manager.Status(), by.Translator
-	out := api.LockStatus{Enabled: status.Enabled, Boxes: []api.BoxLockStatus{}, Requests: []api.PendingUnlock{}, UnlockedBy: s.Manager.KeeperNames()}
+	out := api.LockStatus{Enabled: status.Enabled, Boxes: []api.BoxLockStatus{}, Requests: []api.PendingUnlock{}}
+	isKeeper := keepsThisBox(s.Circle, by) || isActiveKeeper(s.Circle, by.Account)
+	if isKeeper {
+		out.UnlockedBy = s.Manager.KeeperNames()
+	} else if status.Requests = nil; !status.Enabled {
+		return out, nil
+	}
 	for _, b := range status.Boxes {
-		advice, command := s.Manager.Advice(tr, b)
+		var advice, command string
+		if isKeeper {
+			advice, command = s.Manager.Advice(tr, b)
+		}
 		message := strings.TrimSpace(b.Describe(tr) + " " + advice + " " + command)
 		out.Boxes = append(out.Boxes, api.BoxLockStatus{
 			ID: b.Box, Name: b.BoxName, Mode: string(b.Mode), State: string(b.State), WaitsFor: b.WaitsFor(),
@@ -57,22 +66,41 @@ func (s Encryption) status(_ context.Context, by api.Caller, _ api.None) (api.Lo
 	return out, nil
 }
 
-// signed returns an operation that calls do if the request has the login name and password of the
-// keeper of an active box. That keeper needs no signing key.
+// signed returns an operation that calls do if the keeper of an active box has confirmed the request.
 func (s Encryption) signed(do func(context.Context, lockCall) (api.LockResult, error)) func(context.Context, api.Caller, api.LockRequest) (api.LockResult, error) {
-	return func(ctx context.Context, _ api.Caller, in api.LockRequest) (api.LockResult, error) {
-		user, err := s.Circle.Account(in.KeeperLogin)
+	return func(ctx context.Context, by api.Caller, in api.LockRequest) (api.LockResult, error) {
+		keeper, err := s.authenticate(ctx, by, in)
 		if err != nil {
 			return api.LockResult{}, err
 		}
-		if _, err := s.Circle.KeeperKey(ctx, in.KeeperLogin, in.Password); err != nil && !errors.Is(err, account.ErrNoKeeperKey) {
-			return api.LockResult{}, err
-		}
-		if !slices.ContainsFunc(s.Circle.Roster().ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == user.ID }) {
+		if !isActiveKeeper(s.Circle, keeper) {
 			return api.LockResult{}, circle.ErrNotKeeper
 		}
-		return do(ctx, lockCall{in, user.ID})
+		return do(ctx, lockCall{in, keeper})
 	}
+}
+
+// authenticate returns the user who has confirmed a request. That user needs no signing key.
+func (s Encryption) authenticate(ctx context.Context, by api.Caller, in api.LockRequest) (ident.AccountID, error) {
+	if by.IsConfirmed {
+		return by.Account, nil
+	}
+	user, err := s.Circle.Account(in.KeeperLogin)
+	if user.ID != by.Account && !keepsThisBox(s.Circle, by) {
+		return "", ErrOtherUser
+	}
+	if err == nil {
+		_, err = s.Circle.KeeperKey(ctx, in.KeeperLogin, in.Password)
+	}
+	if errors.Is(err, account.ErrNoKeeperKey) {
+		err = nil
+	}
+	return user.ID, err
+}
+
+// isActiveKeeper reports whether an account is the keeper of an active box.
+func isActiveKeeper(c *circle.Circle, id ident.AccountID) bool {
+	return slices.ContainsFunc(c.Roster().ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == id })
 }
 
 func (s Encryption) enable(ctx context.Context, c lockCall) (api.LockResult, error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"strconv"
+	"strings"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
@@ -36,11 +37,12 @@ func (s Gifts) Operations() []Operation {
 }
 
 func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (api.GiftResponse, error) {
-	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName}, RecipientLogin: in.RecipientLogin, RecipientName: in.RecipientName, IsPreApproved: in.AutoApprove, KeeperShare: in.KeeperShare}
+	order := circle.GiftOptions{Location: circle.BoxLocation{HouseName: in.HouseName, BoxName: in.BoxName}, RecipientLogin: in.RecipientLogin, RecipientName: in.RecipientName, IsPreApproved: in.AutoApprove, KeeperShare: in.KeeperShare, TimeZone: in.TimeZone}
 	for _, w := range in.WifiNetworks {
-		n, problem := bootconfig.NewWifiNetwork(w.SSID, w.Password, w.Country)
+		n, problem := bootconfig.NewWifiNetwork(w.SSID, w.Password, strings.ToUpper(w.Country))
 		if problem != "" || len(order.WifiNetworks) == bootconfig.MaxWifiNetworks {
-			return api.GiftResponse{}, &api.Error{Code: api.CodeBadRequest, Message: by.Translator.Translate("wifi.wrong." + cmp.Or(string(problem), "many"))}
+			why := by.Translator.Translate("wifi.wrong." + cmp.Or(string(problem), "many"))
+			return api.GiftResponse{}, &i18n.Error{Key: "gift.wifi.wrong", Args: []any{"why", why}, StableCode: api.CodeBadRequest, Field: "wifi"}
 		}
 		n.Hidden = w.Hidden
 		order.WifiNetworks = append(order.WifiNetworks, n)
@@ -56,14 +58,15 @@ func (s Gifts) create(ctx context.Context, by api.Caller, in api.GiftRequest) (a
 	if in.TargetDevice != "" {
 		if err := s.SDCardWriter.WriteCard(ctx, target, p.FirstBootSettings); err != nil {
 			s.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
-			return api.GiftResponse{}, &api.Error{Code: api.CodeSDCard, Message: flash.ExplainWriteError(errors.Join(err, s.Circle.Inviter().RevokeTicket(p.TicketID)))} // the SD card was not written, so revoke the circle invitation that it would have carried
+			err = errors.Join(err, s.Circle.Inviter().RevokeTicket(p.TicketID)) // no card carries the invitation
+			return api.GiftResponse{}, sdCardError(flash.ExplainWriteError(err))
 		}
 	}
 	giver, _ := accountByID(s.Circle, by.Account) // on error, the card names nobody
 	card := giftcard.New(p.FirstBootSettings, p.ClaimCode)
 	card.CircleName, card.GiverName, card.PlugInDeadline, card.IsPreApproved = s.Circle.Roster().Name(), account.FullName(giver), p.Expires, in.AutoApprove
 	page, err := giftcard.RenderHTML(card, i18n.ForLanguage(in.Language))
-	g := api.GiftResponse{WrittenCardDescription: target.Description, ClaimCode: p.ClaimCode, TicketID: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page)}
+	g := api.GiftResponse{WrittenCardDescription: target.Description, ClaimCode: p.ClaimCode, TicketID: p.TicketID, Expires: p.Expires, GiftCardHTML: string(page), Settings: p.FirstBootSettings}
 	g.Disk = adviseDisk(s.Circle, by, p.FirstBootSettings.GiftHints.KeeperShare)
 	if in.TargetDevice == "" {
 		g.SettingsTOML, g.RequiredVersionHint = string(bootconfig.EncodeTOML(p.FirstBootSettings)), s.RequiredVersionHint(by.Translator)
@@ -102,13 +105,18 @@ func (s Gifts) checkTargetDevice(by api.Caller, o api.GiftRequest) (flash.Target
 		return flash.Target{}, ErrNotBoxKeeper
 	}
 	if s.SDCardWriter == nil {
-		return flash.Target{}, &api.Error{Code: api.CodeSDCard, Message: "This box does not run from an SD card, so it has no system to copy. Nothing was changed. Use redhen flash with an image."}
+		return flash.Target{}, i18n.Refusal(api.CodeSDCard, "bake.no-system")
 	}
 	t, err := s.SDCardWriter.CheckTarget(o.TargetDevice, o.AllowAnyDisk)
 	if err != nil {
-		return t, &api.Error{Code: api.CodeSDCard, Message: err.Error()}
+		return t, sdCardError(err.Error())
 	}
 	return t, nil
+}
+
+// sdCardError wraps an explanation of package flash, which is in English.
+func sdCardError(text string) error {
+	return i18n.Refusal(api.CodeSDCard, "bake.refused", "why", text)
 }
 
 func (s Gifts) listSDCards(context.Context, api.Caller, api.None) ([]api.SDCardTarget, error) {

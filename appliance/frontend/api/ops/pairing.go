@@ -1,8 +1,8 @@
 package ops
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -40,13 +40,18 @@ func (s Pairing) Operations() []Operation {
 	}
 }
 
+// approvalQueue answers the boxes that are waiting for a keeper's approval.
+type approvalQueue interface {
+	Approve(ctx context.Context, box ident.BoxID) error
+	Reject(box ident.BoxID) error
+}
+
 // Inviter manages the tickets that invite boxes to the circle, and the boxes that are waiting for
 // approval to join. [pair.Inviter] implements it.
 type Inviter interface {
 	PendingJoins() []pair.PendingJoin
 	Tickets() []pair.IssuedTicket
-	Approve(ctx context.Context, box ident.BoxID) error
-	Reject(box ident.BoxID) error
+	approvalQueue
 	RevokeTicket(ticket string) error
 }
 
@@ -54,8 +59,7 @@ type Inviter interface {
 // [rejoin.Manager] implements it.
 type RejoinManager interface {
 	PendingRequests() []rejoin.Request
-	Approve(ctx context.Context, box ident.BoxID) error
-	Reject(box ident.BoxID) error
+	approvalQueue
 	ChooseSide(house string, key ident.Key) error
 }
 
@@ -100,26 +104,20 @@ func (s Pairing) newJoinProgress(tr *i18n.Translator, p pair.JoinProgress, invit
 const findableTimeout = 10 * time.Second
 
 func (s Pairing) inviteBox(ctx context.Context, by api.Caller, in api.InviteBoxRequest) (api.Ticket, error) {
-	ttl := time.Duration(in.LifetimeSeconds) * time.Second
 	if in.LifetimeSeconds < 0 || in.LifetimeSeconds > int64(pair.GiftTicketTTL/time.Second) {
-		return api.Ticket{}, &api.Error{Code: api.CodeBadRequest, Message: "An invitation can be valid for at most 30 days. Nothing was changed. Choose a time from 1 second to 30 days."}
+		return api.Ticket{}, i18n.Refusal(api.CodeBadRequest, "invite.box.lifetime")
 	}
-	if ttl == 0 {
-		ttl = pair.ScreenTicketTTL
-	}
+	ttl := cmp.Or(time.Duration(in.LifetimeSeconds)*time.Second, pair.ScreenTicketTTL)
 	t, err := s.Circle.IssueTicket(pair.TicketOptions{TTL: ttl, AutoApprove: in.AutoApprove})
 	if err != nil {
 		return api.Ticket{}, err
 	}
-	return api.Ticket{
-		ID:                  t.ID(),
-		Text:                t.Text(),
-		Link:                t.Link(),
-		Expires:             time.Now().Add(ttl),
-		RequiredVersionHint: s.RequiredVersionHint(by.Translator),
-		Disk:                adviseDisk(s.Circle, by, circle.MinKeeperShare),
-		Warning:             status.WarnIfNotFindable(ctx, by.Translator, s.Diagnoser, findableTimeout),
-	}, nil
+	out := api.Ticket{ID: t.ID(), Text: t.Text(), Link: t.Link(), Expires: time.Now().Add(ttl), RequiredVersionHint: s.RequiredVersionHint(by.Translator)}
+	out.Disk = adviseDisk(s.Circle, by, circle.MinKeeperShare)
+	if by.Credential != api.BySession { // a page need not wait, because it updates itself
+		out.Warning = status.WarnIfNotFindable(ctx, by.Translator, s.Diagnoser, findableTimeout)
+	}
+	return out, nil
 }
 
 func (s Pairing) listInvites(ctx context.Context, by api.Caller, _ api.None) (api.InviteList, error) {
@@ -140,15 +138,8 @@ func (s Pairing) listInvites(ctx context.Context, by api.Caller, _ api.None) (ap
 			diagnosis = status.ExplainTicket(ctx, by.Translator, s.Diagnoser, t.ID, house)
 		}
 		list.Tickets = append(list.Tickets, api.IssuedTicket{
-			Diagnosis:      diagnosis,
-			ID:             t.ID,
-			State:          ticketStateName(t),
-			CreatedAt:      t.IssuedAt,
-			Expires:        t.ExpiresAt,
-			AutoApprove:    t.AutoApprove,
-			FailedAttempts: t.WrongProofCount,
-			GiftHouse:      house,
-			GiftPerson:     person,
+			ID: t.ID, State: ticketStateName(t), CreatedAt: t.IssuedAt, Expires: t.ExpiresAt, AutoApprove: t.AutoApprove,
+			FailedAttempts: t.WrongProofCount, GiftHouse: house, GiftPerson: person, Diagnosis: diagnosis,
 		})
 	}
 	return list, nil
@@ -174,53 +165,39 @@ func (s Pairing) revokeTicket(_ context.Context, _ api.Caller, in api.TicketRequ
 }
 
 func (s Pairing) approveBox(ctx context.Context, _ api.Caller, in api.PendingBoxRequest) error {
-	id, rejoining, err := s.findPendingBox(in.Box)
-	switch {
-	case err != nil:
+	id, queue, err := s.findPendingBox(in.Box)
+	if err != nil {
 		return err
-	case rejoining:
-		return s.RejoinManager.Approve(ctx, id)
 	}
-	return s.Inviter.Approve(ctx, id)
+	return queue.Approve(ctx, id)
 }
 
 func (s Pairing) rejectBox(_ context.Context, _ api.Caller, in api.PendingBoxRequest) error {
-	id, rejoining, err := s.findPendingBox(in.Box)
-	switch {
-	case err != nil:
+	id, queue, err := s.findPendingBox(in.Box)
+	if err != nil {
 		return err
-	case rejoining:
-		return s.RejoinManager.Reject(id)
 	}
-	return s.Inviter.Reject(id)
+	return queue.Reject(id)
 }
 
 // findPendingBox finds the single box with the given name or ID among those that are waiting to
-// join the circle. rejoining reports that the box used to be a member.
-func (s Pairing) findPendingBox(name string) (found ident.BoxID, rejoining bool, err error) {
-	type candidate struct {
-		box       ident.BoxID
-		name      string
-		rejoining bool
+// join or rejoin the circle.
+func (s Pairing) findPendingBox(name string) (found ident.BoxID, queue approvalQueue, err error) {
+	err = pair.ErrNoPendingJoin
+	match := func(box ident.BoxID, boxName string, in approvalQueue) {
+		switch {
+		case name != string(box) && name != box.Short() && name != boxName:
+		case found != "":
+			err = i18n.Refusal(api.CodeBadRequest, "answer.ambiguous", "box", name)
+		default:
+			found, queue, err = box, in, nil
+		}
 	}
-	var all []candidate
 	for _, p := range s.Inviter.PendingJoins() {
-		all = append(all, candidate{p.Box, p.Application.BoxName, false})
+		match(p.Box, p.Application.BoxName, s.Inviter)
 	}
 	for _, r := range s.RejoinManager.PendingRequests() {
-		all = append(all, candidate{r.Box, r.BoxName, true})
+		match(r.Box, r.BoxName, s.RejoinManager)
 	}
-	for _, p := range all {
-		if name != string(p.box) && name != p.box.Short() && name != p.name {
-			continue
-		}
-		if found != "" {
-			return "", false, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("Two boxes named %q are waiting. Neither was approved. Specify the correct one by its ID.", name)}
-		}
-		found, rejoining = p.box, p.rejoining
-	}
-	if found == "" {
-		return "", false, pair.ErrNoPendingJoin
-	}
-	return found, rejoining, nil
+	return found, queue, err
 }

@@ -6,6 +6,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/provision/text/translit"
 )
 
 // Removals removes boxes that are lost, stolen or retired.
@@ -54,12 +55,15 @@ func (s Removals) previewLost(ctx context.Context, by api.Caller, in api.LostBox
 
 // declareLost declares a box lost or stolen, provided that the user has typed the name of its
 // house.
-func (s Removals) declareLost(ctx context.Context, _ api.Caller, in api.DeclareLostRequest) (api.DeclareLostResult, error) {
+func (s Removals) declareLost(ctx context.Context, by api.Caller, in api.DeclareLostRequest) (api.DeclareLostResult, error) {
 	lost, err := s.Circle.PreviewDeclareLost(in.BoxNameOrID, in.IsStolen)
 	if err != nil {
 		return api.DeclareLostResult{}, err
 	}
-	if in.TypedHouseName != lost.HouseName {
+	if lost.Box.ID == s.Circle.BoxID() && !by.IsAtMachine() { // no page offers this
+		return api.DeclareLostResult{}, ErrAtMachine
+	}
+	if !translit.NamesMatch(in.TypedHouseName, lost.HouseName) {
 		return api.DeclareLostResult{}, circle.ErrWrongHouseNameConfirmation
 	}
 	signaturesNeeded := 0

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/disklock"
 	"redhen/provision/ident"
@@ -30,20 +31,21 @@ func (p *Pages) actions() []action {
 		{"on", "lock.offer", "lock.lead", "lock.continue", openSheet(p.Manager.EnsureRecoveryCode)},
 		{"code", "lock.code.show", "lock.code.show.text", "lock.continue", openSheet(func(context.Context) (string, error) { return p.Manager.RecoveryCode() })},
 		{"new-code", "lock.code.new", "lock.code.new.text", "lock.continue", openSheet(p.Manager.NewRecoveryCode)},
-		{"off", "lock.disable", "lock.disable.text", "lock.disable", func(q *page.Request, _ *page.Form) error {
-			return finish(q, "lock.saved", p.Manager.Disable(q.R.Context(), q.UserSession.Account))
-		}},
-		{"mode", "lock.mode", "", "box.button", func(q *page.Request, f *page.Form) error {
-			return finish(q, "lock.saved", p.Manager.SetMode(q.R.Context(), disklock.Mode(f.Get("mode"))))
-		}},
-		{"approve", "lock.approve", "", "lock.approve", func(q *page.Request, f *page.Form) error {
-			return finish(q, "lock.approve.done", p.Manager.Approve(q.UserSession.Account, ident.BoxID(f.Get("box"))))
-		}},
+		{"off", "lock.disable", "lock.disable.text", "lock.disable", callOperation(api.DisableLock, "lock.saved")},
+		{"mode", "lock.mode", "", "box.button", callOperation(api.SetLockMode, "lock.saved")},
+		{"approve", "lock.approve", "", "lock.approve", callOperation(api.ApproveUnlock, "lock.approve.done")},
 		{"check", "lock.check", "lock.check.text", "lock.continue", func(q *page.Request, f *page.Form) error {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), 3*time.Minute) // on a small board, the key slots outlast the commit timeout
 			defer cancel()
 			return finish(q, "lock.check.done", p.Manager.CheckSecret(ctx, f.Get("password")))
 		}},
+	}
+}
+
+// callOperation returns an action's run function that calls op.
+func callOperation(op api.Op[api.LockRequest, api.LockResult], doneKey string) func(*page.Request, *page.Form) error {
+	return func(q *page.Request, f *page.Form) error {
+		return finish(q, doneKey, page.Run(q, op, api.LockRequest{BoxNameOrID: f.Get("box"), Mode: f.Get("mode")}))
 	}
 }
 
@@ -56,20 +58,12 @@ func finish(q *page.Request, messageKey string, err error) error {
 }
 
 // handleAction shows the form of an action, or performs the action if the form was submitted.
-func (p *Pages) handleAction(q *page.Request, a action) error {
-	f, err := q.ParseForm()
-	switch {
-	case err != nil:
-		return err
-	case !q.IsKeeper():
-		return q.RenderKeepersOnly()
-	case a.Name == "mode" && !q.IsKeeperOfThisBox():
-		return q.RenderNotYourBox()
-	case q.R.Method != http.MethodPost || !f.Require("password"):
+func (p *Pages) handleAction(q *page.Request, a action, f *page.Form) (err error) {
+	if q.R.Method != http.MethodPost || a.Name == "check" && !f.Require("password") {
 		return p.renderAction(q, a, f)
 	}
 	if a.Name != "check" { // the check verifies the field itself, which may hold the recovery code
-		err = q.UserSession.ConfirmPassword(q.R.Context(), p.Login, f.Get("password"))
+		err = q.Confirm()
 	}
 	if err == nil {
 		err = a.run(q, f)
@@ -142,13 +136,9 @@ func openSheet(getCode func(context.Context) (string, error)) func(*page.Request
 
 // handleSheet shows the recovery code. When the keeper types its last group back, handleSheet
 // confirms the code and turns encryption on.
-func (p *Pages) handleSheet(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSheet(q *page.Request, f *page.Form) error {
 	body, ok := page.GetFlash[sheet](q.FlashStore, q.UserSession.Account, q.R.PathValue("id"))
-	if current, _ := p.Manager.RecoveryCode(); !ok || !q.IsKeeper() || current != body.Code {
+	if current, _ := p.Manager.RecoveryCode(); !ok || current != body.Code {
 		q.RedirectFlash(Path, page.Flash{Text: q.Translate("lock.code.expired"), IsError: true})
 		return nil
 	}

@@ -3,12 +3,10 @@
 package encryptionui
 
 import (
-	"context"
 	"embed"
 	"slices"
 	"time"
 
-	"redhen/appliance/account"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/disklock"
@@ -24,25 +22,28 @@ const Path = "/circle/encryption"
 // secretCheckInterval is how often a keeper is asked to prove that they can still unlock a box.
 const secretCheckInterval = 365 * 24 * time.Hour
 
-// Pages serves the pages for disk encryption. All fields are required.
+// Pages serves the pages for disk encryption.
 type Pages struct {
 	Manager *disklock.Manager
-	Login   func(ctx context.Context, name, password string) (string, account.Session, error)
 }
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	handlers := map[string]page.Handler{
-		"GET " + Path:                  p.handleStatusPage,
-		"GET /live/encryption":         p.handleLiveStatus,
-		"GET " + Path + "/sheet/{id}":  p.handleSheet,
-		"POST " + Path + "/sheet/{id}": page.WithCommitTimeout(p.handleSheet),
-	}
+	r := page.Routes{Templates: templates, Cards: page.Cards{page.CardsSecurity: p.actionCards}, BoxKeeper: map[string]page.Handler{}, Authenticated: map[string]page.Handler{
+		"GET " + Path:          p.handleStatusPage,
+		"GET /live/encryption": p.handleLiveStatus,
+	}, Keeper: map[string]page.Handler{
+		"GET " + Path + "/sheet/{id}":  page.WithForm(p.handleSheet),
+		"POST " + Path + "/sheet/{id}": page.WithCommitTimeout(page.WithForm(p.handleSheet)),
+	}}
 	for _, a := range p.actions() {
-		handle := func(q *page.Request) error { return p.handleAction(q, a) }
+		handlers, handle := r.Keeper, page.WithForm(func(q *page.Request, f *page.Form) error { return p.handleAction(q, a, f) })
+		if a.Name == "mode" {
+			handlers = r.BoxKeeper
+		}
 		handlers["GET "+Path+"/"+a.Name], handlers["POST "+Path+"/"+a.Name] = handle, page.WithCommitTimeout(handle)
 	}
-	return page.Routes{Templates: templates, Cards: page.Cards{page.CardsSecurity: p.actionCards}, Authenticated: handlers}
+	return r
 }
 
 // actionCards returns the current user's tasks: boxes to approve, a new recovery code to save, and

@@ -53,17 +53,13 @@ func sdFlashErrorMessageKeySuffix(err error) string {
 // handleStartFlash starts flashing the SD card of a box that a keeper is preparing for a friend. It
 // accepts only a device that looks like an SD card, and only after the user has confirmed that its
 // contents may be erased and has entered their password.
-func (p *Pages) handleStartFlash(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.Flasher == nil {
+func (p *Pages) handleStartFlash(q *page.Request, f *page.Form) error {
+	if p.Flasher == nil {
 		return q.RenderNotYourBox()
 	}
 	g, ok := loadGift(q)
 	if !ok {
 		return nil
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
 	}
 	rerender := func(key string) error {
 		return q.Render("present", p.buildGiftDownloadPage(q, giftDownloadBody{giftPackage: g, ID: q.R.PathValue("id"), SDCardError: q.Translate(key)}))
@@ -81,14 +77,11 @@ func (p *Pages) handleStartFlash(q *page.Request) error {
 		giftPage.Form = f
 		return q.Render("present", giftPage)
 	}
-	if !f.Require("password") {
-		return rerenderForm(f)
-	}
-	if err := q.UserSession.ConfirmPassword(q.R.Context(), p.Login, f.Get("password")); err != nil {
+	if err := q.Confirm(); err != nil {
 		return q.RenderFormError(f, err, rerenderForm, "password")
 	}
 	started := p.flashJob.Start(q, cardFlashState{q.R.PathValue("id"), g.HouseName, target.Description}, func(ctx context.Context, _ func(func(*cardFlashState))) error {
-		err := p.Flasher.WriteCard(ctx, target, g.BootConfig)
+		err := p.Flasher.WriteCard(ctx, target, g.Settings)
 		if err != nil {
 			q.Logger.Warn("cannot write gift image to card", "onto", target.Path, "err", err)
 		}
@@ -102,9 +95,6 @@ func (p *Pages) handleStartFlash(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveSDFlashProgress(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		progress, changed := p.currentFlashProgress(q)
 		html, err := q.RenderFragment("present", "bake", progress)

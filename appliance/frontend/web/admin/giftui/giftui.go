@@ -5,27 +5,25 @@ package giftui
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
-	"redhen/appliance/circle/giftcard"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
 	"redhen/images/disk/flash"
-	"redhen/provision/bootconfig"
 	"redhen/provision/bootconfig/imager"
 	"redhen/provision/pair"
 	"redhen/provision/roster"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 // Templates holds the HTML templates of this package.
@@ -33,48 +31,37 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// GiftPreparer prepares gifts, which are boxes preconfigured for a friend, and lists the accounts
-// of the circle. [circle.Circle] implements it.
+// GiftPreparer describes the gifts of this box, which are boxes preconfigured for a friend.
+// [circle.Circle] implements it.
 type GiftPreparer interface {
-	PrepareGift(circle.GiftOptions) (circle.PreparedGift, error)
 	CanGiftFindThisBox(context.Context) bool
 	PendingGifts() []circle.PendingGift
 	AdviseDisk(keeperShare int) circle.DiskAdvice
-	Accounts() ([]circlestate.Account, error)
 }
 
 var _ GiftPreparer = (*circle.Circle)(nil)
 
-// TicketExtender extends the ticket with which a gift joins the circle. [pair.Inviter] implements
-// it.
-type TicketExtender interface {
-	ExtendGiftTicket(id string) error
-}
-
 // Pages serves the pages on which a keeper preconfigures a box for a friend.
 type Pages struct {
-	Preparer              GiftPreparer
-	TicketExtender        TicketExtender
-	Flasher               CardFlasher                   // nil if this box cannot flash SD cards
-	DescribeRequiredImage func(*i18n.Translator) string // describes the system image that the new box needs; returns "" if any will do
-	// Login checks a password. It is required if Flasher is set.
-	Login func(ctx context.Context, name, password string) (token string, s account.Session, err error)
+	Preparer GiftPreparer
+	Flasher  CardFlasher // nil if this box cannot flash SD cards
 
 	flashJob page.Job[cardFlashState]
 }
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, Keeper: map[string]page.Handler{
 		"GET /invite/gift":                  p.handleGiftForm,
-		"POST /invite/gift":                 p.handleCreateGift,
-		"POST /invite/gift/extend":          p.handleExtendGift,
+		"POST /invite/gift":                 page.WithForm(p.handleCreateGift),
+		"POST /invite/gift/extend":          page.WithForm(handleExtendGift),
 		"GET /invite/gift/{id}":             p.handleGiftDownloadPage,
 		"GET /invite/gift/{id}/redhen.toml": p.handleSettingsFile,
 		"GET /invite/gift/{id}/card":        p.handleGiftCard,
 		"POST /invite/gift/{id}/imager":     p.handleImagerManifest,
-		"POST /invite/gift/{id}/bake":       p.handleStartFlash,
-		"GET /live/bake":                    p.handleLiveSDFlashProgress,
+	}, BoxKeeper: map[string]page.Handler{
+		"POST /invite/gift/{id}/bake": page.WithForm(p.handleStartFlash),
+		"GET /live/bake":              p.handleLiveSDFlashProgress,
 	}}
 }
 
@@ -107,11 +94,8 @@ type pendingGift struct {
 func (p *Pages) handleGiftForm(q *page.Request) error { return p.renderGiftForm(q, q.NewForm()) }
 
 func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	body := giftFormBody{IsHardToFind: !p.Preparer.CanGiftFindThisBox(q.R.Context())}
-	selected := stringOrDefault(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))
+	selected := cmp.Or(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))
 	for _, percent := range []int{circle.MinKeeperShare, 25, circle.DefaultGiftShare, 75} {
 		body.Shares = append(body.Shares, shareChoice{percent, p.Preparer.AdviseDisk(percent).FormatDisk(), strconv.Itoa(percent) == selected})
 	}
@@ -125,15 +109,8 @@ func (p *Pages) renderGiftForm(q *page.Request, f *page.Form) error {
 }
 
 // handleExtendGift gives a gift that has not joined another 30 days.
-func (p *Pages) handleExtendGift(q *page.Request) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	switch err := p.TicketExtender.ExtendGiftTicket(f.Get("ticket")); {
+func handleExtendGift(q *page.Request, f *page.Form) error {
+	switch err := page.Run(q, api.ExtendGift, api.TicketRequest{Ticket: f.Get("ticket")}); {
 	case errors.Is(err, pair.ErrNoOpenTicket): // the gift has joined or was cancelled, as the list shows
 		q.Redirect("/invite/gift")
 	case err != nil:
@@ -147,40 +124,30 @@ func (p *Pages) handleExtendGift(q *page.Request) error {
 // giftPackage holds everything that a keeper needs to give a preconfigured box to a friend,
 // including the settings for its SD card and a printable card for the friend.
 type giftPackage struct {
-	HouseName, Recipient, ClaimCode, Expires, TicketID string
-	PreApproved                                        bool
-	SettingsFile, GiftCardHTML                         []byte
-	BootConfig                                         bootconfig.Settings
+	api.GiftResponse
+	HouseName, Recipient, ExpiryDate string
+	PreApproved                      bool
 }
 
 // handleCreateGift creates the settings of a box that is preconfigured for a friend, and redirects
 // to the page from which they are downloaded.
-func (p *Pages) handleCreateGift(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleCreateGift(q *page.Request, f *page.Form) (err error) {
 	rerender := func(f *page.Form) error { return p.renderGiftForm(q, f) }
-	if !q.IsKeeper() || !f.Require("invitee", "house") {
+	if !f.Require("invitee", "house") {
 		return rerender(f)
 	}
-	opts := circle.GiftOptions{
-		Location:       circle.BoxLocation{HouseName: f.Get("house"), BoxName: stringOrDefault(f.Get("box"), f.Get("house"))},
-		RecipientLogin: recipientLogin(f.Get("invitee")), RecipientName: f.Get("invitee"), TimeZone: f.Get("zone"), IsPreApproved: f.Get("waived") != "",
+	in := api.GiftRequest{
+		HouseName: f.Get("house"), BoxName: cmp.Or(f.Get("box"), f.Get("house")), RecipientLogin: recipientLogin(f.Get("invitee")), RecipientName: f.Get("invitee"),
+		Language: q.Translator.Lang(), TimeZone: f.Get("zone"), AutoApprove: f.Get("waived") != "",
 	}
-	if opts.KeeperShare, err = circle.ParseKeeperShare(stringOrDefault(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))); err != nil {
+	if in.KeeperShare, err = circle.ParseKeeperShare(cmp.Or(f.Get("reserve"), strconv.Itoa(circle.DefaultGiftShare))); err != nil {
 		f.Error = q.Translate("need.reserve")
 		return rerender(f)
 	}
 	if f.Get("wifi") != "" {
-		n, invalidPart := bootconfig.NewWifiNetwork(f.Get("wifi"), f.Get("wifi-password"), strings.ToUpper(f.Get("country")))
-		if invalidPart != "" {
-			f.FieldErrors["wifi"] = q.Translate("gift.wifi.wrong", "why", q.Translate("wifi.wrong."+string(invalidPart)))
-			return rerender(f)
-		}
-		opts.WifiNetworks = []bootconfig.WifiNetwork{n}
+		in.WifiNetworks = []api.WifiNetwork{{SSID: f.Get("wifi"), Password: f.Get("wifi-password"), Country: f.Get("country")}}
 	}
-	prepared, err := p.Preparer.PrepareGift(opts)
+	prepared, err := page.Do(q, api.CreateGift, in)
 	switch {
 	case errors.Is(err, roster.ErrInvalidName), errors.Is(err, roster.ErrNameTaken):
 		_, f.FieldErrors["house"], _ = page.FormErrorMessage(q.Translator, err)
@@ -189,13 +156,9 @@ func (p *Pages) handleCreateGift(q *page.Request) error {
 		_, f.FieldErrors["invitee"], _ = page.FormErrorMessage(q.Translator, err)
 		return rerender(f)
 	case err != nil:
-		return q.RenderFormError(f, err, rerender)
+		return q.RenderFormError(f, err, rerender, "wifi")
 	}
-	gift, err := p.buildGiftPackage(q, opts, prepared)
-	if err != nil {
-		return err
-	}
-	gift.Recipient = f.Get("invitee")
+	gift := giftPackage{prepared, in.HouseName, in.RecipientName, q.Translator.FormatDate(prepared.Expires), in.AutoApprove}
 	q.Redirect("/invite/gift/" + q.FlashStore.Put(q.UserSession.Account, gift, giftDownloadTTL))
 	return nil
 }
@@ -207,34 +170,6 @@ func recipientLogin(input string) string {
 		return login
 	}
 	return account.SuggestLoginName(input)
-}
-
-// buildGiftPackage renders the SD card settings file of a box that is preconfigured for a friend,
-// and the printable card that goes with the box.
-func (p *Pages) buildGiftPackage(q *page.Request, opts circle.GiftOptions, prepared circle.PreparedGift) (giftPackage, error) {
-	card := giftcard.New(prepared.FirstBootSettings, prepared.ClaimCode)
-	card.CircleName, card.GiverName, card.PlugInDeadline, card.IsPreApproved = q.LocalBoxNames().Circle, p.giverName(q), prepared.Expires, opts.IsPreApproved
-	cardHTML, err := giftcard.RenderHTML(card, q.Translator)
-	return giftPackage{
-		HouseName: opts.Location.HouseName, ClaimCode: prepared.ClaimCode, Expires: q.Translator.FormatDate(prepared.Expires), TicketID: prepared.TicketID, PreApproved: opts.IsPreApproved,
-		SettingsFile: bootconfig.EncodeTOML(prepared.FirstBootSettings), GiftCardHTML: cardHTML, BootConfig: prepared.FirstBootSettings,
-	}, err
-}
-
-// giverName returns the display name of the current user, who is preparing a box for a friend.
-func (p *Pages) giverName(q *page.Request) string {
-	accounts, err := p.Preparer.Accounts()
-	if err != nil {
-		return q.UserSession.LoginName
-	}
-	return stringOrDefault(page.DisplayNames(accounts)[q.UserSession.Account], q.UserSession.LoginName)
-}
-
-func stringOrDefault(s, fallback string) string {
-	if s == "" {
-		return fallback
-	}
-	return s
 }
 
 // loadGift returns the files and details of the preconfigured box whose ID is in the URL. If they
@@ -253,8 +188,6 @@ type giftDownloadBody struct {
 	giftPackage
 	ID                  string
 	ImagerManifestError string // error in the uploaded Raspberry Pi Imager manifest
-	RequiredImageText   string
-	DiskText            string
 	SDCards             []flash.Target
 	FlashProgress       cardFlashProgress
 	SDCardError         string // error concerning the selected SD card
@@ -271,11 +204,8 @@ func (p *Pages) renderGiftDownloadPage(q *page.Request, manifestErr string) erro
 }
 
 // buildGiftDownloadPage returns the page from which the files for a preconfigured box are
-// downloaded. It adds to b which system image the new box needs and, if this box can flash SD
-// cards, the available cards and the progress of flashing.
+// downloaded. If this box can flash SD cards, it adds the cards and the progress to b.
 func (p *Pages) buildGiftDownloadPage(q *page.Request, b giftDownloadBody) page.Page {
-	b.DiskText = p.Preparer.AdviseDisk(b.BootConfig.GiftHints.KeeperShare).Describe(q.Translator)
-	b.RequiredImageText = p.DescribeRequiredImage(q.Translator)
 	if p.Flasher != nil && q.IsKeeperOfThisBox() {
 		for _, c := range p.Flasher.ListCards() {
 			if c.LooksLikeSDCard {
@@ -293,7 +223,7 @@ func (p *Pages) handleSettingsFile(q *page.Request) error {
 	if !ok {
 		return nil
 	}
-	sendAttachment(q, "redhen.toml", g.SettingsFile)
+	sendAttachment(q, "redhen.toml", []byte(g.SettingsTOML))
 	return nil
 }
 
@@ -306,7 +236,7 @@ func (p *Pages) handleGiftCard(q *page.Request) error {
 	}
 	q.W.Header().Set("Content-Type", "text/html; charset=utf-8")
 	q.W.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'; form-action 'none'; sandbox allow-modals")
-	q.W.Write(g.GiftCardHTML) // fails only if the client has disconnected
+	io.WriteString(q.W, g.GiftCardHTML) // fails only if the client has disconnected
 	return nil
 }
 

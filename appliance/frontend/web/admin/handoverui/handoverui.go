@@ -39,13 +39,13 @@ type Pages struct {
 func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsHandover: p.actionCards}, Authenticated: map[string]page.Handler{
 		"GET /keepers":          p.handleKeeperList,
-		"GET /keepers/hand":     withEmptyForm(p.renderOfferForm),
+		"GET /keepers/hand":     page.WithForm(p.renderOfferForm),
 		"POST /keepers/hand":    p.withSubmittedForm(p.handleOfferBox),
-		"GET /keepers/inherit":  withEmptyForm(p.renderInheritForm),
-		"POST /keepers/inherit": page.WithCommitTimeout(p.handleClaimInheritance),
-		"GET /keepers/word":     withEmptyForm(p.renderRekeyPage),
+		"GET /keepers/inherit":  page.WithForm(p.renderInheritForm),
+		"POST /keepers/inherit": page.WithCommitTimeout(page.WithForm(p.handleClaimInheritance)),
+		"GET /keepers/word":     page.WithForm(p.renderRekeyPage),
 		"POST /keepers/word":    p.withSubmittedForm(p.handleRequestRekey),
-		"GET /keepers/matter":   withEmptyForm(p.renderTransfer),
+		"GET /keepers/matter":   page.WithForm(p.renderTransfer),
 		"POST /keepers/matter":  p.withSubmittedForm(p.handleSignTransfer),
 		"POST /keepers/end":     p.withSubmittedForm(p.handleCancelTransfer),
 	}}
@@ -54,26 +54,17 @@ func (p *Pages) Routes() page.Routes {
 // formRenderer responds with a page that contains the given form.
 type formRenderer func(*page.Request, *page.Form) error
 
-// withEmptyForm returns a handler that calls fn with an empty form.
-func withEmptyForm(fn formRenderer) page.Handler {
-	return func(q *page.Request) error { return fn(q, q.NewForm()) }
-}
-
 // withSubmittedForm returns a handler that calls fn with the submitted form and the circle's
 // current keepers and pending transfers. The handler limits how long fn waits for the circle to
 // commit a change.
 func (p *Pages) withSubmittedForm(fn func(*page.Request, *page.Form, handover.State) error) page.Handler {
-	return page.WithCommitTimeout(func(q *page.Request) error {
-		f, err := q.ParseForm()
-		if err != nil {
-			return err
-		}
+	return page.WithCommitTimeout(page.WithForm(func(q *page.Request, f *page.Form) error {
 		s, err := p.HandoverManager.State()
 		if err != nil {
 			return err
 		}
 		return fn(q, f, s)
-	})
+	}))
 }
 
 // renderFormError shows the form again with an explanation of err. It returns err if the error

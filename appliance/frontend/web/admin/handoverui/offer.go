@@ -89,11 +89,7 @@ func (p *Pages) renderInheritForm(q *page.Request, f *page.Form) error {
 	return q.Render("keepers-inherit", page.Page{Title: q.Translate("torch.inherit"), ActiveTab: "more", Form: f, Body: body})
 }
 
-func (p *Pages) handleClaimInheritance(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleClaimInheritance(q *page.Request, f *page.Form) error {
 	if !f.Require("password") {
 		return p.renderInheritForm(q, f)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"redhen/appliance/circle/circlemerge"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -89,28 +90,22 @@ func (p *Pages) handleLiveProgress(q *page.Request) error {
 	})
 }
 
-func (p *Pages) handleConsent(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleConsent(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderProgressPage(q, f) }
 	if !f.Require("password") {
 		return rerender(f)
 	}
-	if err := p.Coordinator.Agree(q.R.Context(), ident.CircleID(f.Get("into")), q.UserSession.LoginName, f.Get("password")); err != nil {
+	if err := page.Run(q, api.SignMerge, api.MergeRequest{TargetCircle: ident.CircleID(f.Get("into")), Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.Translate("marry.agreed")})
 	return nil
 }
 
-func (p *Pages) handleCancelMerge(q *page.Request) error {
-	err := p.Coordinator.Cancel(q.R.Context(), q.UserSession.Account)
-	switch {
-	case err != nil:
+func handleCancelMerge(q *page.Request) error {
+	if _, err := page.Get(q, api.CancelMerge); err != nil {
 		q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.ErrorMessage(err), IsError: true})
-	default:
+	} else {
 		q.Redirect(mergeProgressPath)
 	}
 	return nil

@@ -3,12 +3,11 @@ package recoveryui
 import (
 	"slices"
 
-	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
-	"redhen/provision/text/translit"
 )
 
 // declareLostBody is the template data of the page on which a keeper declares a box permanently
@@ -118,9 +117,6 @@ func (p *Pages) handleDeclareLostPage(q *page.Request) error {
 }
 
 func (p *Pages) renderDeclareLost(q *page.Request, f *page.Form) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	body, r, ok, err := p.buildDeclareLostBody(q)
 	switch {
 	case err != nil:
@@ -136,29 +132,24 @@ func (p *Pages) renderDeclareLost(q *page.Request, f *page.Form) error {
 }
 
 // handleDeclareLost records a keeper's signature that a box is permanently lost.
-func (p *Pages) handleDeclareLost(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleDeclareLost(q *page.Request, f *page.Form) error {
 	body, _, ok, err := p.buildDeclareLostBody(q)
 	if err != nil {
 		return err
 	}
 	rerender := func(f *page.Form) error { return p.renderDeclareLost(q, f) }
-	if !q.IsKeeper() || !ok || !f.Require("confirm", "password") {
+	if !ok || !f.Require("confirm", "password") {
 		return rerender(f)
 	}
-	if !translit.NamesMatch(f.Get("confirm"), body.HouseName) {
-		return q.RenderFormError(f, circle.ErrWrongHouseNameConfirmation, rerender, "confirm")
-	}
 	stolen := body.IsFormerMember || f.Get("fate") == "stolen" // a box that was not stolen is lost in another way, such as by fire or a defect
-	remaining, err := p.signRemoval(q, f, body.LostBoxID, stolen)
+	result, err := page.Do(q, api.DeclareLost, api.DeclareLostRequest{
+		BoxNameOrID: body.LostBoxID, ReplacementBox: f.Get("replacement"), IsStolen: stolen, Password: f.Get("password"), TypedHouseName: f.Get("confirm"),
+	})
 	if err != nil {
-		return q.RenderFormError(f, err, rerender, "password")
+		return q.RenderFormError(f, err, rerender, "confirm", "password")
 	}
 	n := page.Flash{Text: q.Translate("gone.done", "box", body.BoxName)}
-	switch {
+	switch remaining := result.SignaturesNeeded; {
 	case remaining > 0:
 		n.Text = q.Translate("replace.count", "done", body.TotalSignaturesRequired-remaining, "all", body.TotalSignaturesRequired)
 		n.Details = []string{q.Translate("gone.remaining", "n", remaining)}
@@ -167,17 +158,4 @@ func (p *Pages) handleDeclareLost(q *page.Request) error {
 	}
 	q.RedirectFlash("/circle", n)
 	return nil
-}
-
-// signRemoval submits the keeper's signature that the box was stolen, replaced or lost. It returns
-// the number of signatures that are still needed.
-func (p *Pages) signRemoval(q *page.Request, f *page.Form, box string, stolen bool) (remaining int, err error) {
-	ctx, by, password, replacement := q.R.Context(), q.UserSession.LoginName, f.Get("password"), f.Get("replacement")
-	switch {
-	case stolen:
-		return p.LossManager.DeclareStolen(ctx, box, replacement, by, password)
-	case replacement != "":
-		return p.LossManager.ReplaceBox(ctx, box, replacement, by, password)
-	}
-	return p.LossManager.DeclareLost(ctx, box, by, password)
 }

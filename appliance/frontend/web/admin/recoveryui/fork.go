@@ -3,6 +3,7 @@ package recoveryui
 import (
 	"strings"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 )
 
@@ -22,8 +23,6 @@ type forkSide struct {
 	FormValue, HouseNames string
 	IsLocal, Selected     bool
 }
-
-func (p *Pages) handleForkPage(q *page.Request) error { return p.renderForkPage(q, q.NewForm()) }
 
 // renderForkPage renders the page for resolving a fork, in which two groups of houses have each
 // continued the circle without the other. Any user may see the page, because a keeper from the
@@ -47,11 +46,7 @@ func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
 // handleChooseSide resolves a fork, in which two groups of houses have each continued the circle
 // without the other. It records a keeper's signed choice of the group to continue from, and
 // requires the keeper's password.
-func (p *Pages) handleChooseSide(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleChooseSide(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderForkPage(q, f) }
 	if f.Get("house") == "" {
 		f.AddError("house", "sides.which")
@@ -59,11 +54,7 @@ func (p *Pages) handleChooseSide(q *page.Request) error {
 	if !f.Require("password") || len(f.FieldErrors) > 0 {
 		return rerender(f)
 	}
-	key, err := p.LossManager.KeeperKey(q.R.Context(), q.UserSession.LoginName, f.Get("password"))
-	if err == nil {
-		err = p.RejoinManager.ChooseSide(f.Get("house"), key)
-	}
-	if err != nil {
+	if err := page.Run(q, api.ChooseSide, api.ChooseSideRequest{HouseName: f.Get("house"), Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("sides.done", "house", f.Get("house")), Details: []string{q.Translate("sides.next")}})

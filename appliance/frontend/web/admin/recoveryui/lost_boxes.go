@@ -31,9 +31,6 @@ type lostBoxRow struct {
 }
 
 func (p *Pages) handleLostBoxesPage(q *page.Request) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	var body lostBoxesBody
 	members := q.Circle.Roster()
 	boxes := slices.SortedStableFunc(slices.Values(members.AllBoxes()), func(a, b roster.Box) int { return cmp.Compare(b.StatusRevision, a.StatusRevision) })

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/text/translit"
@@ -29,10 +30,6 @@ type offlineHouse struct {
 	status.RemovalPreview
 	FieldName string
 	TypedName string // what the user typed
-}
-
-func (p *Pages) handleTakeoverPage(q *page.Request) error {
-	return p.renderTakeoverPage(q, q.NewForm())
 }
 
 // listOfflineHouses returns the unreachable houses. Each entry includes the name that the user
@@ -82,11 +79,7 @@ func (p *Pages) renderTakeoverPage(q *page.Request, f *page.Form) error {
 }
 
 // handleTakeover makes the circle continue without the houses whose names the user typed.
-func (p *Pages) handleTakeover(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleTakeover(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderTakeoverPage(q, f) }
 	if _, ok := p.canTakeOver(q); !ok {
 		return rerender(f)
@@ -114,11 +107,12 @@ func (p *Pages) handleTakeover(q *page.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), takeoverTimeout)
 	defer cancel()
+	q.R = q.R.WithContext(ctx)
 	before, err := p.StatusReporter.Report(ctx)
 	if err != nil {
 		return err
 	}
-	if err := p.LossManager.TakeOver(ctx, houses, q.UserSession.LoginName, f.Get("password")); err != nil {
+	if err := page.Run(q, api.TakeOver, api.TakeoverRequest{LostHouses: houses, Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.WaitUntilVisible(func(ctx context.Context) bool { // wait until the users' spaces have a quorum again, which happens a moment after the circle state has one

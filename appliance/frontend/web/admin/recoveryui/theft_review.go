@@ -62,22 +62,12 @@ func (p *Pages) reviewItems(q *page.Request) (items []credentialReviewItem) {
 }
 
 func (p *Pages) renderTheftReview(q *page.Request, f *page.Form) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	return q.Render("review", page.Page{Title: q.Translate("review.title"), ActiveTab: "more", Form: f, Body: p.reviewItems(q)})
 }
 
 // handleTheftReview commits a keeper's choices to keep or revoke the credentials that a stolen box
 // exposed. A credential without a choice stays on the list to review.
-func (p *Pages) handleTheftReview(q *page.Request) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleTheftReview(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderTheftReview(q, f) }
 	if !f.Require("password") {
 		return rerender(f)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/ident"
 	"redhen/provision/roster"
@@ -40,46 +41,41 @@ func exclusionHeading(q *page.Request, exclusion *circlesplit.Exclusion) string 
 	return q.Translate("out.head", "circle", exclusion.CircleName)
 }
 
-// withExclusion calls show if this box has split off from its circle or was declared stolen, and
-// otherwise redirects to the home page. If keeperOnly is true, only the box's keeper may see the
-// page.
-func (p *Pages) withExclusion(q *page.Request, keeperOnly bool, show func(*circlesplit.Exclusion) error) error {
-	switch exclusion := p.SplitManager.Exclusion(); {
-	case exclusion == nil:
+// withExclusion returns a handler that calls fn if this box has split off from its circle or was
+// declared stolen, and otherwise redirects to the home page.
+func (p *Pages) withExclusion(fn func(*page.Request, *page.Form, *circlesplit.Exclusion) error) page.Handler {
+	return page.WithForm(func(q *page.Request, f *page.Form) error {
+		if exclusion := p.SplitManager.Exclusion(); exclusion != nil {
+			return fn(q, f, exclusion)
+		}
 		q.Redirect("/")
 		return nil
-	case keeperOnly && !q.IsKeeperOfThisBox():
-		return q.RenderNotYourBox()
-	default:
-		return show(exclusion)
-	}
+	})
 }
 
-func (p *Pages) handleExcludedPage(q *page.Request) error {
-	return p.withExclusion(q, false, func(exclusion *circlesplit.Exclusion) error {
-		spaces, err := p.SplitManager.UserSpaces(q.R.Context(), q.UserSession.Account)
-		if err != nil {
-			return err
+func (p *Pages) handleExcludedPage(q *page.Request, _ *page.Form, exclusion *circlesplit.Exclusion) error {
+	spaces, err := p.SplitManager.UserSpaces(q.R.Context(), q.UserSession.Account)
+	if err != nil {
+		return err
+	}
+	body := excludedBody{Exclusion: exclusion, Heading: exclusionHeading(q, exclusion), RemainingHousesText: exclusion.RemainingBoxes.Translate(q.Translator), IsBoxKeeper: q.IsKeeperOfThisBox()}
+	if body.ExclusionText = q.Translate("out.since", "since", q.FormatTime(exclusion.Since)); len(exclusion.SignedBy) > 0 {
+		body.ExclusionText = q.Translate("out.by", "names", circlesplit.FormatUserNames(q.Translator, exclusion.SignedBy), "since", q.FormatTime(exclusion.Since))
+	}
+	for _, t := range spaces {
+		row := spaceRow{Title: cmp.Or(t.Title, q.Translate("out.own-files")), DownloadURL: "/zip/" + url.PathEscape(t.Name) + "/"}
+		if len(t.OtherReplicaBoxes) == 0 {
+			t.OtherReplicaBoxes = exclusion.RemainingBoxes
 		}
-		body := excludedBody{Exclusion: exclusion, Heading: exclusionHeading(q, exclusion), RemainingHousesText: exclusion.RemainingBoxes.Translate(q.Translator), IsBoxKeeper: q.IsKeeperOfThisBox()}
-		if body.ExclusionText = q.Translate("out.since", "since", q.FormatTime(exclusion.Since)); len(exclusion.SignedBy) > 0 {
-			body.ExclusionText = q.Translate("out.by", "names", circlesplit.FormatUserNames(q.Translator, exclusion.SignedBy), "since", q.FormatTime(exclusion.Since))
+		if !t.HasLocalReplica {
+			row.DownloadURL, row.LocationText = "", q.Translate("out.not-here", "houses", t.OtherReplicaBoxes.Translate(q.Translator))
+		} else if t.IsBucket {
+			row.DownloadURL, row.LocationText = "", q.Translate("trouble.bucket-files.do")
+			row.BucketURL = "/buckets/" + url.PathEscape(t.Name)
 		}
-		for _, t := range spaces {
-			row := spaceRow{Title: cmp.Or(t.Title, q.Translate("out.own-files")), DownloadURL: "/zip/" + url.PathEscape(t.Name) + "/"}
-			if len(t.OtherReplicaBoxes) == 0 {
-				t.OtherReplicaBoxes = exclusion.RemainingBoxes
-			}
-			if !t.HasLocalReplica {
-				row.DownloadURL, row.LocationText = "", q.Translate("out.not-here", "houses", t.OtherReplicaBoxes.Translate(q.Translator))
-			} else if t.IsBucket {
-				row.DownloadURL, row.LocationText = "", q.Translate("trouble.bucket-files.do")
-				row.BucketURL = "/buckets/" + url.PathEscape(t.Name)
-			}
-			body.Spaces = append(body.Spaces, row)
-		}
-		return q.Render("out", page.Page{Title: q.Translate("out.title"), ActiveTab: "more", Body: body})
-	})
+		body.Spaces = append(body.Spaces, row)
+	}
+	return q.Render("out", page.Page{Title: q.Translate("out.title"), ActiveTab: "more", Body: body})
 }
 
 // newCircleBody is the template data of the form with which a box that has been excluded from its
@@ -91,38 +87,28 @@ type newCircleBody struct {
 	SuggestedName   string
 }
 
-func (p *Pages) handleNewCirclePage(q *page.Request) error {
-	return p.renderNewCirclePage(q, q.NewForm())
-}
-
-func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form) error {
-	return p.withExclusion(q, true, func(exclusion *circlesplit.Exclusion) error {
-		missing, _, err := p.SplitManager.MissingAndSoleCopyOwners(q.R.Context())
-		if err != nil {
-			return err
-		}
-		body := newCircleBody{SuccessorCircle: exclusion.SuccessorCircle, SuggestedName: q.LocalBoxNames().House}
-		if len(missing) > 0 {
-			body.MissingDataText = q.Translate("own.lacks", "names", circlesplit.FormatUserNames(q.Translator, missing), "houses", exclusion.RemainingBoxes.Translate(q.Translator))
-		}
-		for _, b := range exclusion.CoDepartedBoxes {
-			on := q.R.Method == "GET" || slices.Contains(q.R.Form["with"], string(b.ID))
-			body.CoDepartedBoxes = append(body.CoDepartedBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), Checked: on})
-		}
-		return q.Render("own", page.Page{Title: q.Translate("out.own"), ActiveTab: "more", Form: f, Body: body})
-	})
+func (p *Pages) renderNewCirclePage(q *page.Request, f *page.Form, exclusion *circlesplit.Exclusion) error {
+	missing, _, err := p.SplitManager.MissingAndSoleCopyOwners(q.R.Context())
+	if err != nil {
+		return err
+	}
+	body := newCircleBody{SuccessorCircle: exclusion.SuccessorCircle, SuggestedName: q.LocalBoxNames().House}
+	if len(missing) > 0 {
+		body.MissingDataText = q.Translate("own.lacks", "names", circlesplit.FormatUserNames(q.Translator, missing), "houses", exclusion.RemainingBoxes.Translate(q.Translator))
+	}
+	for _, b := range exclusion.CoDepartedBoxes {
+		on := q.R.Method == "GET" || slices.Contains(q.R.Form["with"], string(b.ID))
+		body.CoDepartedBoxes = append(body.CoDepartedBoxes, boxCheckbox{ID: b.ID, Location: q.Translator.FormatBoxAndHouse(b.BoxName, b.HouseName), Checked: on})
+	}
+	return q.Render("own", page.Page{Title: q.Translate("out.own"), ActiveTab: "more", Form: f, Body: body})
 }
 
 // handleCreateCircle makes this box, which has been excluded from its circle, continue as a new
 // circle. If a box that left together with this one has already created a new circle, this box
 // joins that circle instead.
-func (p *Pages) handleCreateCircle(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	rerender := func(f *page.Form) error { return p.renderNewCirclePage(q, f) }
-	if !q.IsKeeperOfThisBox() || !f.Require("circle", "password") {
+func (p *Pages) handleCreateCircle(q *page.Request, f *page.Form, exclusion *circlesplit.Exclusion) error {
+	rerender := func(f *page.Form) error { return p.renderNewCirclePage(q, f, exclusion) }
+	if !f.Require("circle", "password") {
 		return rerender(f)
 	}
 	var companions []ident.BoxID
@@ -131,53 +117,44 @@ func (p *Pages) handleCreateCircle(q *page.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(q.R.Context(), newCircleTimeout)
 	defer cancel()
-	successor, err := p.SplitManager.ContinueAsNewCircle(ctx, f.Get("circle"), companions, q.UserSession.LoginName, f.Get("password"))
+	q.R = q.R.WithContext(ctx)
+	result, err := page.Do(q, api.RecreateCircle, api.RecreateCircleRequest{Name: f.Get("circle"), Password: f.Get("password"), ExcludeOtherBoxes: true, KeptBoxes: companions})
 	switch {
 	case errors.Is(err, roster.ErrInvalidName):
 		_, f.FieldErrors["circle"], _ = page.FormErrorMessage(q.Translator, err)
 		return rerender(f)
 	case err != nil:
-		return renderFormError(q, f, err, rerender, "password")
-	case successor != nil:
+		return q.RenderFormError(f, err, rerender, "password")
+	case result.JoinsExistingCircle:
 		return q.Render("message", page.Page{Title: q.Translate("out.own"), Body: page.Message{
-			Title: q.Translate("own.moves", "circle", successor.Name), Text: q.Translate("own.moves.text"), Link: "/", LinkText: q.Translate("nav.home")}})
+			Title: q.Translate("own.moves", "circle", result.CircleName), Text: q.Translate("own.moves.text"), Link: "/", LinkText: q.Translate("nav.home")}})
 	}
 	q.RedirectFlash("/", page.Flash{Text: q.Translate("own.done", "circle", q.LocalBoxNames().Circle), Details: []string{q.Translate("own.done.next")}})
 	return nil
 }
 
-func (p *Pages) handleFactoryResetPage(q *page.Request) error {
-	return p.renderFactoryResetPage(q, q.NewForm())
-}
-
-func (p *Pages) renderFactoryResetPage(q *page.Request, f *page.Form) error {
-	return p.withExclusion(q, true, func(*circlesplit.Exclusion) error {
-		_, onlyHere, err := p.SplitManager.MissingAndSoleCopyOwners(q.R.Context())
-		if err != nil {
-			return err
-		}
-		var names string
-		if len(onlyHere) > 0 {
-			names = circlesplit.FormatUserNames(q.Translator, onlyHere)
-		}
-		return q.Render("out-anew", page.Page{Title: q.Translate("out.anew"), ActiveTab: "more", Form: f, Body: names})
-	})
-}
-
-func (p *Pages) handleFactoryReset(q *page.Request) error {
-	f, err := q.ParseForm()
+func (p *Pages) renderFactoryResetPage(q *page.Request, f *page.Form, _ *circlesplit.Exclusion) error {
+	_, onlyHere, err := p.SplitManager.MissingAndSoleCopyOwners(q.R.Context())
 	if err != nil {
 		return err
 	}
-	rerender := func(f *page.Form) error { return p.renderFactoryResetPage(q, f) }
-	if p.SplitManager.Exclusion() == nil || !q.IsKeeperOfThisBox() || !f.Require("box-name", "password") {
+	var names string
+	if len(onlyHere) > 0 {
+		names = circlesplit.FormatUserNames(q.Translator, onlyHere)
+	}
+	return q.Render("out-anew", page.Page{Title: q.Translate("out.anew"), ActiveTab: "more", Form: f, Body: names})
+}
+
+func (p *Pages) handleFactoryReset(q *page.Request, f *page.Form, exclusion *circlesplit.Exclusion) error {
+	rerender := func(f *page.Form) error { return p.renderFactoryResetPage(q, f, exclusion) }
+	if !f.Require("box-name") {
 		return rerender(f)
 	}
 	if !translit.NamesMatch(f.Get("box-name"), q.LocalBoxNames().Box) {
 		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
 		return rerender(f)
 	}
-	if err := q.UserSession.ConfirmPassword(q.R.Context(), p.Authenticator.Login, f.Get("password")); err != nil {
+	if err := q.Confirm(); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
 	return p.FactoryReset(q)

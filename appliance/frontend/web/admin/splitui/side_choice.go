@@ -56,18 +56,14 @@ func sideChoiceFromForm(f *page.Form) circlestate.SplitSideOption {
 	return circlestate.SplitSideOption(n)
 }
 
-func (p *Pages) handleChooseSide(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleChooseSide(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderSideChoicePage(q, f) }
 	choice := sideChoiceFromForm(f)
 	if choice != circlestate.StayOnBothSides && !f.Require("password") {
 		return rerender(f)
 	}
 	if err := p.SplitManager.ChooseSide(q.R.Context(), q.UserSession.LoginName, choice, f.Get("password")); err != nil {
-		return renderFormError(q, f, err, rerender, "password")
+		return q.RenderFormError(f, err, rerender, "password")
 	}
 	s, _ := p.SplitManager.SplitForUser(q.UserSession.Account)
 	n := page.Flash{Text: q.Translate("side.done.both"), Link: sideChoicePath, LinkText: q.Translate("side.change")}

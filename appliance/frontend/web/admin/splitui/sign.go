@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"redhen/appliance/circle/circlesplit"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
@@ -47,14 +48,11 @@ type uncopiedOwner struct {
 	Description string
 }
 
-func (p *Pages) handleSplitPage(q *page.Request) error {
-	if err := q.R.ParseForm(); err != nil {
-		return page.ErrFormTooLarge
-	}
+func (p *Pages) handleSplitPage(q *page.Request, f *page.Form) error {
 	if len(q.R.Form["box"]) == 0 {
-		return p.renderBoxSelection(q, q.NewForm())
+		return p.renderBoxSelection(q, f)
 	}
-	return p.renderSplitPreview(q, q.NewForm())
+	return p.renderSplitPreview(q, f)
 }
 
 // renderBoxSelection renders the form that asks which boxes leave the circle in a split.
@@ -83,7 +81,7 @@ func (p *Pages) previewSplit(q *page.Request) (circlesplit.Preview, error) {
 func (p *Pages) renderSplitPreview(q *page.Request, f *page.Form) error {
 	o, err := p.previewSplit(q)
 	if err != nil {
-		return renderFormError(q, f, err, func(f *page.Form) error { return p.renderBoxSelection(q, f) })
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderBoxSelection(q, f) })
 	}
 	body := splitBody{
 		Preview: o, LeavingBoxesText: o.LeavingBoxes.Translate(q.Translator), StayingBoxesText: o.StayingBoxes.Translate(q.Translator), SignersText: o.DescribeSigners(q.Translator),
@@ -108,10 +106,7 @@ func newFilesOnOneSideOnly(q *page.Request, o circlesplit.Preview) filesOnOneSid
 	return c
 }
 
-func (p *Pages) handleLiveOneSidedData(q *page.Request) error {
-	if err := q.R.ParseForm(); err != nil {
-		return page.ErrFormTooLarge
-	}
+func (p *Pages) handleLiveOneSidedData(q *page.Request, _ *page.Form) error {
 	if _, err := p.previewSplit(q); err != nil { // no split is being prepared, or it has finished
 		q.W.WriteHeader(http.StatusNoContent)
 		return nil
@@ -126,70 +121,59 @@ func (p *Pages) handleLiveOneSidedData(q *page.Request) error {
 	})
 }
 
-// withSplitPreview parses a form about a split and calls action with the form and the split's
-// preview. It shows an error from action in the form.
-func (p *Pages) withSplitPreview(q *page.Request, action func(*page.Form, circlesplit.Preview) error) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	o, err := p.previewSplit(q)
-	if err == nil {
-		err = action(f, o)
-	}
-	if err != nil {
-		return renderFormError(q, f, err, func(f *page.Form) error { return p.renderSplitPreview(q, f) }, "password")
-	}
-	return nil
-}
-
-func (p *Pages) handleSignSplit(q *page.Request) error {
-	return p.withSplitPreview(q, func(f *page.Form, o circlesplit.Preview) error {
-		if o.HasOneSidedData() && f.Get("anyway") == "" {
-			f.Error = q.Translate("part.anyway.need")
+// withSplitPreview returns a handler that calls action with a form about a split and with the
+// split's preview. It shows an error from action in the form.
+func (p *Pages) withSplitPreview(action func(*page.Request, *page.Form, circlesplit.Preview) error) page.Handler {
+	return page.WithForm(func(q *page.Request, f *page.Form) error {
+		o, err := p.previewSplit(q)
+		if err == nil {
+			err = action(q, f, o)
 		}
-		if !f.Require("password") || f.Failed() {
-			return p.renderSplitPreview(q, f)
-		}
-		result, err := p.SplitManager.Sign(q.R.Context(), q.R.Form["box"], q.UserSession.LoginName, f.Get("password"))
-		switch {
-		case err != nil:
-			return err
-		case result.SignaturesStillNeeded > 0:
-			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("gone.more", "n", result.SignaturesStillNeeded)})
-		case !result.IsSplitCompleted:
-			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.signed.all", "houses", o.StayingBoxes.Translate(q.Translator))})
-		case o.LeavingBoxes.Contains(q.BoxID):
-			q.Redirect(ExcludedPagePath)
-		default:
-			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.done", "houses", o.LeavingBoxes.Translate(q.Translator)), Details: []string{q.Translate("part.done.next")}})
+		if err != nil {
+			return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderSplitPreview(q, f) }, "password")
 		}
 		return nil
 	})
 }
 
-// handleCopyOneSidedData prepares a circle split. It starts copying the files of the selected users
-// to the group of boxes that would otherwise lack them after the split.
-func (p *Pages) handleCopyOneSidedData(q *page.Request) error {
-	return p.withSplitPreview(q, func(_ *page.Form, o circlesplit.Preview) error {
-		users := []ident.AccountID{}
-		for _, id := range q.R.Form["person"] {
-			users = append(users, ident.AccountID(id))
-		}
-		err := p.SplitManager.CopyOneSidedData(q.R.Context(), q.R.Form["box"], q.UserSession.Account, users)
-		if err == nil {
-			q.Redirect(splitPreviewPath(o))
-		}
+func (p *Pages) handleSignSplit(q *page.Request, f *page.Form, o circlesplit.Preview) error {
+	if !f.Require("password") {
+		return p.renderSplitPreview(q, f)
+	}
+	result, err := page.Do(q, api.SignSplit, api.SplitRequest{LeavingBoxes: q.R.Form["box"], Password: f.Get("password"), AllowOneSidedFiles: f.Get("anyway") != ""})
+	switch {
+	case err != nil:
 		return err
-	})
+	case result.SignaturesStillNeeded > 0:
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("gone.more", "n", result.SignaturesStillNeeded)})
+	case !result.IsSplitCompleted:
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.signed.all", "houses", o.StayingBoxes.Translate(q.Translator))})
+	case o.LeavingBoxes.Contains(q.BoxID):
+		q.Redirect(ExcludedPagePath)
+	default:
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.done", "houses", o.LeavingBoxes.Translate(q.Translator)), Details: []string{q.Translate("part.done.next")}})
+	}
+	return nil
 }
 
-func (p *Pages) handleWithdrawSignature(q *page.Request) error {
-	return p.withSplitPreview(q, func(*page.Form, circlesplit.Preview) error {
-		err := p.SplitManager.Withdraw(q.R.Context(), q.R.Form["box"], q.UserSession.Account)
-		if err == nil {
-			q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.withdrawn")})
-		}
-		return err
-	})
+// handleCopyOneSidedData prepares a circle split. It starts copying the files of the selected users
+// to the group of boxes that would otherwise lack them after the split.
+func handleCopyOneSidedData(q *page.Request, _ *page.Form, o circlesplit.Preview) error {
+	users := []ident.AccountID{}
+	for _, id := range q.R.Form["person"] {
+		users = append(users, ident.AccountID(id))
+	}
+	err := page.Run(q, api.CopyBeforeSplit, api.SplitRequest{LeavingBoxes: q.R.Form["box"], Owners: users})
+	if err == nil {
+		q.Redirect(splitPreviewPath(o))
+	}
+	return err
+}
+
+func handleWithdrawSignature(q *page.Request, _ *page.Form, _ circlesplit.Preview) error {
+	err := page.Run(q, api.WithdrawSplit, api.SplitRequest{LeavingBoxes: q.R.Form["box"]})
+	if err == nil {
+		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("part.withdrawn")})
+	}
+	return err
 }

@@ -4,17 +4,13 @@
 package splitui
 
 import (
-	"context"
 	"embed"
-	"errors"
 	"net/url"
 	"time"
 
-	"redhen/appliance/account"
 	"redhen/appliance/circle/circlesplit"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -23,15 +19,9 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// Authenticator checks a user's password. [account.Authenticator] implements it.
-type Authenticator interface {
-	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
-}
-
 // Pages serves the circle split pages. All fields are required.
 type Pages struct {
-	SplitManager  *circlesplit.Manager
-	Authenticator Authenticator
+	SplitManager *circlesplit.Manager
 	// FactoryReset erases the box and responds to the request.
 	FactoryReset page.Handler
 }
@@ -44,18 +34,20 @@ const sideChoicePath = "/me/side"
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsSplit: p.actionCards}, Authenticated: map[string]page.Handler{
-		"GET /circle/part":           p.handleSplitPage,
-		"POST /circle/part":          p.handleSignSplit,
-		"GET /live/part":             p.handleLiveOneSidedData,
-		"POST /circle/part/copy":     p.handleCopyOneSidedData,
-		"POST /circle/part/withdraw": p.handleWithdrawSignature,
-		"GET " + ExcludedPagePath:    p.handleExcludedPage,
-		"GET /box/out/own":           p.handleNewCirclePage,
-		"POST /box/out/own":          p.handleCreateCircle,
-		"GET /box/out/anew":          p.handleFactoryResetPage,
-		"POST /box/out/anew":         p.handleFactoryReset,
-		"GET " + sideChoicePath:      p.handleSideChoicePage,
-		"POST " + sideChoicePath:     p.handleChooseSide,
+		"GET " + ExcludedPagePath: p.withExclusion(p.handleExcludedPage),
+		"GET " + sideChoicePath:   p.handleSideChoicePage,
+		"POST " + sideChoicePath:  page.WithForm(p.handleChooseSide),
+		"GET /circle/part":        page.WithForm(p.handleSplitPage), // a box that has split off has no keepers
+		"GET /live/part":          page.WithForm(p.handleLiveOneSidedData),
+	}, Keeper: map[string]page.Handler{
+		"POST /circle/part":          p.withSplitPreview(p.handleSignSplit),
+		"POST /circle/part/copy":     p.withSplitPreview(handleCopyOneSidedData),
+		"POST /circle/part/withdraw": p.withSplitPreview(handleWithdrawSignature),
+	}, BoxKeeper: map[string]page.Handler{
+		"GET /box/out/own":   p.withExclusion(p.renderNewCirclePage),
+		"POST /box/out/own":  p.withExclusion(p.handleCreateCircle),
+		"GET /box/out/anew":  p.withExclusion(p.renderFactoryResetPage),
+		"POST /box/out/anew": p.withExclusion(p.handleFactoryReset),
 	}}
 }
 
@@ -112,14 +104,4 @@ func splitPreviewPath(o circlesplit.Preview) string {
 		boxes.Add("box", string(b.ID))
 	}
 	return "/circle/part?" + boxes.Encode()
-}
-
-// renderFormError is like [page.Request.RenderFormError], but also explains a refusal of package
-// circlesplit, which is an [i18n.Error].
-func renderFormError(q *page.Request, f *page.Form, err error, show func(*page.Form) error, fields ...string) error {
-	if refusal, ok := errors.AsType[*i18n.Error](err); ok && refusal.Field == "" {
-		f.Error = i18n.Capitalize(refusal.Translate(q.Translator))
-		return show(f)
-	}
-	return q.RenderFormError(f, err, show, fields...)
 }
