@@ -63,9 +63,10 @@ func (request *Request) ParseForm() (*Form, error) {
 	return request.NewFormWithValues(request.RestoreSavedPasswords(values)), nil
 }
 
-// WithForm returns a handler that parses the submitted form and passes it to fn.
-func WithForm(fn func(*Request, *Form) error) Handler {
-	return func(q *Request) error {
+// WithForm returns a handler that parses the submitted form and passes it to fn. R is *[Request] or
+// a type that embeds it.
+func WithForm[R interface{ ParseForm() (*Form, error) }](fn func(R, *Form) error) func(R) error {
+	return func(q R) error {
 		f, err := q.ParseForm()
 		if err != nil {
 			return err

@@ -56,16 +56,12 @@ func (q *request) renderAdoptDisk(f *page.Form) error {
 
 // handleAdoptDisk makes this box continue as the box whose data is on the chosen disk. It is
 // allowed for anyone who may set this box up as its first keeper.
-func (q *request) handleAdoptDisk() error {
+func (q *request) handleAdoptDisk(f *page.Form) error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.renderAlreadyClaimed()
 	}
 	if q.cfg.DiskAdopter == nil {
 		return q.renderNotFound()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
 	}
 	if err := q.cfg.ClaimGuard.Check(q.ClientAddr(), f.Get("code")); err != nil {
 		return q.RenderFormError(f, err, q.renderAdoptDisk, "code")

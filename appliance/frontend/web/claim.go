@@ -113,11 +113,7 @@ func (q *request) renderAlreadyClaimed() error {
 
 // handleClaim handles the form that creates a new circle with this box, and makes the sender its
 // keeper.
-func (q *request) handleClaim() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleClaim(f *page.Form) error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.respondAlreadyClaimed(f)
 	}

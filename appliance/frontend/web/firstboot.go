@@ -133,11 +133,7 @@ func (q *request) renderReceiveGift(f *page.Form) error {
 // handleReceiveGift handles the form with which a friend takes over a box that was preconfigured
 // for them. The user who enters the code from the accompanying printed card becomes the keeper of
 // the box.
-func (q *request) handleReceiveGift() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleReceiveGift(f *page.Form) error {
 	if !q.cfg.Circle.IsUnclaimedGift() {
 		return q.respondAlreadyClaimed(f)
 	}
@@ -188,13 +184,9 @@ func (q *request) renderKeeperPasswordReset(f *page.Form) error {
 // handleKeeperPasswordReset sets a new password for this box's keeper. The settings on the box's SD
 // card must have requested a password reset, and the client must know the code that the box
 // displays.
-func (q *request) handleKeeperPasswordReset() error {
+func (q *request) handleKeeperPasswordReset(f *page.Form) error {
 	if q.firstBootState().Stage != firstboot.StageAwaitingNewPassword {
 		return q.renderNotFound()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
 	}
 	if !f.Require("code", "new-password") {
 		return q.renderKeeperPasswordReset(f)

@@ -25,15 +25,11 @@ func (q *request) explainGiftWait(st firstboot.State) string {
 
 // handleSetGiverAddress stores the address of the giver's box, which the recipient of a waiting
 // gift has typed together with the setup code.
-func (q *request) handleSetGiverAddress() error {
+func (q *request) handleSetGiverAddress(f *page.Form) error {
 	st := q.firstBootState()
 	if q.cfg.Circle.IsClaimed() || !st.IsGiftJoining() || q.cfg.GiverLink == nil {
 		q.Redirect("/")
 		return nil
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
 	}
 	if !f.Require("giver-address", "code") {
 		return q.renderSetupWithForm(f)

@@ -62,11 +62,7 @@ func (q *request) renderInherit(f *page.Form) error {
 
 // handleInherit continues the circle with only this box. The user proves physical access with the
 // password that they wrote on the SD card, or with the code that the box displays.
-func (q *request) handleInherit() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleInherit(f *page.Form) error {
 	if !q.canInherit() {
 		return q.renderInherit(f)
 	}

@@ -154,11 +154,7 @@ func (q *request) unclaimedBoxURLs() (list []string) {
 }
 
 // handleStartJoin validates the join form and starts an attempt to join.
-func (q *request) handleStartJoin() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleStartJoin(f *page.Form) error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.respondAlreadyClaimed(f)
 	}

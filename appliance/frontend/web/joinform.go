@@ -85,11 +85,7 @@ type invitePreviewBody struct{ CircleName, HouseNames, ErrorText string }
 // handleInvitePreview asks the inviting box which circle an invitation leads to, and responds with
 // an HTML fragment for the join form. It responds with 204, and contacts no box, if the client
 // would need the setup code to set up this box.
-func (q *request) handleInvitePreview() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleInvitePreview(f *page.Form) error {
 	if q.cfg.Circle.IsClaimed() || q.cfg.ClaimGuard.NeedsCode(q.ClientAddr()) {
 		q.W.WriteHeader(http.StatusNoContent)
 		return nil

@@ -7,11 +7,7 @@ import (
 
 // handleSetUserLanguage stores the language that a user has chosen. It applies wherever the user
 // logs in. Without a choice, each browser's preference applies.
-func (q *request) handleSetUserLanguage() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleSetUserLanguage(f *page.Form) error {
 	chosen := i18n.ForLanguage(f.Get("language"))
 	if err := q.cfg.LanguagePrefs.SetPreferred(q.R.Context(), q.UserSession.Account, chosen); err != nil {
 		return err
@@ -25,11 +21,7 @@ func (q *request) handleSetUserLanguage() error {
 }
 
 // handleSetBrowserLanguage sets the language of this browser for the time when nobody is logged in.
-func (q *request) handleSetBrowserLanguage() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleSetBrowserLanguage(f *page.Form) error {
 	if chosen := i18n.ForLanguage(f.Get("language")); chosen != nil {
 		q.SetLanguageCookie(chosen)
 	}

@@ -8,13 +8,9 @@ import (
 
 // handleReplaceBoxPage shows the variant of the join form for a user who replaces their lost box.
 // The ordinary join form posts to this page to switch over without losing the invitation.
-func (q *request) handleReplaceBoxPage() error {
+func (q *request) handleReplaceBoxPage(f *page.Form) error {
 	if q.cfg.Circle.IsClaimed() {
 		return q.renderAlreadyJoined()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
 	}
 	f.Values["replace"] = "yes"
 	return q.renderJoin(f)

@@ -20,23 +20,23 @@ func (s *Server) registerRoutes() {
 	// forgotten password.
 	s.routePublic("GET /live/start", (*request).handleLiveSetup)
 	s.routePublic("GET /receive", (*request).handleReceiveGiftPage)
-	s.routePublic("POST /receive", (*request).handleReceiveGift)
-	s.routePublic("POST /receive/address", (*request).handleSetGiverAddress)
+	s.routePublic("POST /receive", withForm((*request).handleReceiveGift))
+	s.routePublic("POST /receive/address", withForm((*request).handleSetGiverAddress))
 	s.routePublic("GET /reset", (*request).handleKeeperPasswordResetPage)
-	s.routePublic("POST /reset", (*request).handleKeeperPasswordReset)
+	s.routePublic("POST /reset", withForm((*request).handleKeeperPasswordReset))
 	s.routePublic("GET /inherit", (*request).handleInheritPage)
-	s.routePublic("POST /inherit", (*request).handleInherit)
+	s.routePublic("POST /inherit", withForm((*request).handleInherit))
 	s.routePublic("/unlock", func(q *request) error { q.Redirect("/"); return nil }) // the box was unlocked while its form was open
 	s.routePublic("GET /claim", (*request).handleClaimPage)
-	s.routePublic("POST /claim", (*request).handleClaim)
+	s.routePublic("POST /claim", withForm((*request).handleClaim))
 	s.routePublic("GET /found", (*request).handleAdoptDiskPage)
-	s.routePublic("POST /found", (*request).handleAdoptDisk)
+	s.routePublic("POST /found", withForm((*request).handleAdoptDisk))
 	s.routePublic("GET /p", (*request).handleJoinPage)
-	s.routePublic("GET /p/replace", (*request).handleReplaceBoxPage)
-	s.routePublic("POST /p/replace", (*request).handleReplaceBoxPage)
+	s.routePublic("GET /p/replace", withForm((*request).handleReplaceBoxPage))
+	s.routePublic("POST /p/replace", withForm((*request).handleReplaceBoxPage))
 	s.routePublic("POST /p/photo", (*request).handleTicketPhoto)
-	s.routePublic("POST /p/look", (*request).handleInvitePreview)
-	s.routePublic("POST /join", (*request).handleStartJoin)
+	s.routePublic("POST /p/look", withForm((*request).handleInvitePreview))
+	s.routePublic("POST /join", withForm((*request).handleStartJoin))
 	s.routePublic("POST /join/stop", (*request).handleCancelJoin)
 	s.routePublic("GET /joining", (*request).handleJoinProgressPage)
 	s.routePublic("GET /live/joining", (*request).handleLiveJoinProgress)
@@ -92,8 +92,8 @@ func (s *Server) registerRoutes() {
 	s.routeAuthenticated("POST /me/elsewhere", withCommitTimeout((*request).handleLogoutElsewhere))
 	s.routeAuthenticated("POST /me/another", (*request).handleIssueDeviceCode)
 	s.routeAuthenticated("GET /me/another/{id}", (*request).handleDeviceCodePage)
-	s.routePublic("POST /language", (*request).handleSetBrowserLanguage)
-	s.routeAuthenticated("POST /me/language", withCommitTimeout((*request).handleSetUserLanguage))
+	s.routePublic("POST /language", withForm((*request).handleSetBrowserLanguage))
+	s.routeAuthenticated("POST /me/language", withCommitTimeout(withForm((*request).handleSetUserLanguage)))
 	s.routeAuthenticated("POST /me/copies", withCommitTimeout((*request).handleSetWantedCopyCount))
 	s.routeAuthenticated("GET /box", (*request).handleBoxSettingsPage)
 	s.routeAuthenticated("POST /box", withCommitTimeout((*request).handleSaveBoxSettings))
@@ -143,11 +143,7 @@ func (s *Server) routeBoxKeeper(pattern string, fn pageHandler) {
 }
 
 // withForm is [page.WithForm] for a handler of this package.
-func withForm(fn func(*request, *page.Form) error) pageHandler {
-	return func(q *request) error {
-		return page.WithForm(func(_ *page.Request, f *page.Form) error { return fn(q, f) })(q.Request)
-	}
-}
+func withForm(fn func(*request, *page.Form) error) pageHandler { return page.WithForm(fn) }
 
 // toPageHandler converts a handler of this package to a [page.Handler].
 func (s *Server) toPageHandler(fn pageHandler) page.Handler {

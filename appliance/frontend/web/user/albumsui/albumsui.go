@@ -64,14 +64,12 @@ func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsKeeper: p.orphanCards}, Sections: HomeSection.From(p.sharedWithUser), Authenticated: map[string]page.Handler{
 		"GET /albums":          p.wrapHandler((*pageRequest).handleAlbumList),
 		"GET /live/albums":     p.wrapHandler((*pageRequest).handleLiveAlbumList),
-		"POST /albums/back":    p.wrapHandler((*pageRequest).handleRestoreAlbum),
+		"POST /albums/back":    p.wrapHandler(page.WithForm((*pageRequest).handleRestoreAlbum)),
 		"GET /albums/show":     p.wrapHandler((*pageRequest).handleNewAlbum),
 		"POST /albums/show":    p.wrapHandler((*pageRequest).handleNewAlbum),
 		"POST /albums/keep":    p.wrapHandler((*pageRequest).handleCopyToOwnFiles),
 		"GET /albums/brought":  p.wrapHandler((*pageRequest).handleImportedAlbumsPage),
-		"POST /albums/brought": p.wrapHandler((*pageRequest).handleCreateImportedAlbums),
-		"GET /albums/left":     p.wrapHandler((*pageRequest).handleOrphansPage),
-		"POST /albums/left":    p.wrapHandler((*pageRequest).handleResolveOrphan),
+		"POST /albums/brought": p.wrapHandler(page.WithForm((*pageRequest).handleCreateImportedAlbums)),
 
 		"GET /share":                 p.wrapHandler((*pageRequest).handleShare),
 		"POST /share":                p.wrapHandler((*pageRequest).handleShare),
@@ -85,13 +83,16 @@ func (p *Pages) Routes() page.Routes {
 		"GET /albums/{space}/mine":    p.withAlbum((*albumRequest).handlePhotoPickerPage),
 		"POST /albums/{space}/mine":   p.withAlbum((*albumRequest).handleAddOwnPhotos),
 		"GET /albums/{space}/people":  p.withAlbum((*albumRequest).handleMembersPage),
-		"POST /albums/{space}/people": p.withAlbum((*albumRequest).handleAlbumSettings),
+		"POST /albums/{space}/people": p.withAlbum(page.WithForm((*albumRequest).handleAlbumSettings)),
 
 		"POST /albums/{space}/add": p.withAlbum(func(a *albumRequest) error {
 			return p.photoPages.FilePages.ReceiveFormUpload(a.Request, a.uploadTarget())
 		}),
 		"POST /albums/{space}/add/{path...}": p.withAlbum(func(a *albumRequest) error { return p.photoPages.FilePages.BeginUpload(a.Request, a.uploadTarget()) }),
 		"POST /albums/{space}/added":         p.withAlbum(func(a *albumRequest) error { return p.photoPages.FilePages.FinishUploads(a.Request, a.uploadTarget()) }),
+	}, Keeper: map[string]page.Handler{
+		"GET /albums/left":  p.wrapHandler((*pageRequest).handleOrphansPage),
+		"POST /albums/left": p.wrapHandler(page.WithForm((*pageRequest).handleResolveOrphan)),
 	}}
 }
 

@@ -92,11 +92,8 @@ func (pr *pageRequest) handleImportedAlbumsPage() error {
 
 // handleCreateImportedAlbums recreates the selected albums to which the user's imported photos
 // belonged at their source. The albums are private until the user shares them.
-func (pr *pageRequest) handleCreateImportedAlbums() error {
+func (pr *pageRequest) handleCreateImportedAlbums(_ *page.Form) error {
 	const here = "/albums/brought"
-	if _, err := pr.ParseForm(); err != nil {
-		return err
-	}
 	if err := pr.albums.CheckCanCommit(); err != nil {
 		return pr.redirectWithResult(err, here, "", page.Flash{})
 	}

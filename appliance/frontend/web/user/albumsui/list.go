@@ -135,11 +135,7 @@ func (pr *pageRequest) handleLiveAlbumList() error {
 	})
 }
 
-func (pr *pageRequest) handleRestoreAlbum() error {
-	f, err := pr.ParseForm()
-	if err != nil {
-		return err
-	}
+func (pr *pageRequest) handleRestoreAlbum(f *page.Form) error {
 	if err := pr.albums.Undelete(pr.R.Context(), pr.UserSession.Account, f.Get("album")); err != nil {
 		return pr.redirectWithResult(err, "/albums", "", page.Flash{})
 	}

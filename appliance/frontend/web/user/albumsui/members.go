@@ -126,11 +126,7 @@ func (a *albumRequest) renderMembersPage(f *page.Form) error {
 
 // handleAlbumSettings handles the forms on the members page: change the members, rename the album,
 // leave it, or delete it.
-func (a *albumRequest) handleAlbumSettings() error {
-	f, err := a.ParseForm()
-	if err != nil {
-		return err
-	}
+func (a *albumRequest) handleAlbumSettings(f *page.Form) error {
 	ctx, user, here, albumURL := a.R.Context(), a.UserSession.Account, a.albumPath()+"/people", filesui.NewAlbumLink(a.Album).URL
 	switch f.Get("what") {
 	case "people":

@@ -30,9 +30,6 @@ type orphanedAlbumsBody struct {
 type orphanedAlbum struct{ SpaceName, Title, FormerOwner string }
 
 func (pr *pageRequest) handleOrphansPage() error {
-	if !pr.IsKeeper() {
-		return pr.RenderKeepersOnly()
-	}
 	list, err := pr.albums.Orphans()
 	if err != nil {
 		return err
@@ -54,14 +51,7 @@ func (pr *pageRequest) handleOrphansPage() error {
 // handleResolveOrphan assigns an album that has no members left to a user, or deletes it. An album
 // that is to be deleted is first assigned to the requesting keeper, so that the keeper can restore
 // it.
-func (pr *pageRequest) handleResolveOrphan() error {
-	if !pr.IsKeeper() {
-		return pr.RenderKeepersOnly()
-	}
-	f, err := pr.ParseForm()
-	if err != nil {
-		return err
-	}
+func (pr *pageRequest) handleResolveOrphan(f *page.Form) error {
 	const here = "/albums/left"
 	a, err := pr.albums.FindOrphan(f.Get("album"))
 	if errors.Is(err, space.ErrNotFound) {

@@ -49,11 +49,11 @@ func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /calendar":          p.wrapHandler((*organizerRequest).handleCalendarPage),
 		"GET /calendar/new":      p.wrapHandler((*organizerRequest).handleNewEventPage),
-		"POST /calendar/new":     p.wrapHandler((*organizerRequest).handleCreateEvent),
+		"POST /calendar/new":     p.wrapHandler(page.WithForm((*organizerRequest).handleCreateEvent)),
 		"GET /calendar/event":    p.wrapHandler((*organizerRequest).handleEventPage),
-		"POST /calendar/event":   p.wrapHandler((*organizerRequest).handleSaveEvent),
-		"POST /calendar/delete":  p.wrapHandler((*organizerRequest).handleDeleteEvent),
-		"POST /calendar/restore": p.wrapHandler((*organizerRequest).handleRestoreEvent),
+		"POST /calendar/event":   p.wrapHandler(page.WithForm((*organizerRequest).handleSaveEvent)),
+		"POST /calendar/delete":  p.wrapHandler(page.WithForm((*organizerRequest).handleDeleteEvent)),
+		"POST /calendar/restore": p.wrapHandler(page.WithForm((*organizerRequest).handleRestoreEvent)),
 		"GET /contacts":          p.wrapHandler((*organizerRequest).handleContactsPage),
 		"GET /import":            p.wrapHandler((*organizerRequest).handleImportPage),
 		"POST /import/undo":      p.wrapHandler((*organizerRequest).handleUndoImport),
@@ -64,14 +64,14 @@ func (p *Pages) Routes() page.Routes {
 		"POST /calendar/create":   p.sectionHandler(calendarSection, (*organizerRequest).handleCreateCollection),
 		"POST /calendar/undelete": p.sectionHandler(calendarSection, (*organizerRequest).handleRestoreCollection),
 		"GET /calendar/settings":  p.collectionHandler(calendarSection, (*collectionRequest).handleSettingsPage),
-		"POST /calendar/settings": p.collectionHandler(calendarSection, (*collectionRequest).handleSettingsChange),
+		"POST /calendar/settings": p.collectionHandler(calendarSection, page.WithForm((*collectionRequest).handleSettingsChange)),
 		"GET /calendar/export":    p.collectionHandler(calendarSection, (*collectionRequest).handleExport),
 
 		"GET /contacts/create":    p.sectionHandler(contactsSection, (*organizerRequest).handleNewCollectionPage),
 		"POST /contacts/create":   p.sectionHandler(contactsSection, (*organizerRequest).handleCreateCollection),
 		"POST /contacts/undelete": p.sectionHandler(contactsSection, (*organizerRequest).handleRestoreCollection),
 		"GET /contacts/settings":  p.collectionHandler(contactsSection, (*collectionRequest).handleSettingsPage),
-		"POST /contacts/settings": p.collectionHandler(contactsSection, (*collectionRequest).handleSettingsChange),
+		"POST /contacts/settings": p.collectionHandler(contactsSection, page.WithForm((*collectionRequest).handleSettingsChange)),
 		"GET /contacts/export":    p.collectionHandler(contactsSection, (*collectionRequest).handleExport),
 	}}
 }

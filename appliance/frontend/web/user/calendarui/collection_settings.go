@@ -145,11 +145,7 @@ func (cr *collectionRequest) renderSettings(form *page.Form) (err error) {
 }
 
 // handleSettingsChange handles the forms of the settings page. The field "what" names the form.
-func (cr *collectionRequest) handleSettingsChange() error {
-	form, err := cr.ParseForm()
-	if err != nil {
-		return err
-	}
+func (cr *collectionRequest) handleSettingsChange(form *page.Form) error {
 	switch form.Get("what") {
 	case "people", "link": // "Create link" submits the list of people too, so that unsaved choices are not lost
 		if err := cr.saveMembers(); err != nil || !slices.Contains(cr.R.PostForm["what"], "link") {

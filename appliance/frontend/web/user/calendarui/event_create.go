@@ -25,11 +25,7 @@ func (or *organizerRequest) handleNewEventPage() error {
 	return or.renderEventForm(or.NewFormWithValues(v), nil)
 }
 
-func (or *organizerRequest) handleCreateEvent() error {
-	form, err := or.ParseForm()
-	if err != nil {
-		return err
-	}
+func (or *organizerRequest) handleCreateEvent(form *page.Form) error {
 	opt := or.editOptions()
 	f := readEventForm(form, ical.EventFields{}, eventValues{}, opt.ViewerZone)
 	if f.Title == "" {

@@ -9,11 +9,7 @@ import (
 
 // handleDeleteEvent deletes an event or occurrence, unless it has changed since the form was shown.
 // An event that is already gone counts as deleted, so that a repeated request can be undone too.
-func (or *organizerRequest) handleDeleteEvent() error {
-	form, err := or.ParseForm()
-	if err != nil {
-		return err
-	}
+func (or *organizerRequest) handleDeleteEvent(form *page.Form) error {
 	ref := or.requestedEvent()
 	switch err := or.deleteEvent(form); {
 	case errors.Is(err, space.ErrPrecondition):
@@ -54,11 +50,7 @@ func (or *organizerRequest) deleteEvent(form *page.Form) error {
 	return nil
 }
 
-func (or *organizerRequest) handleRestoreEvent() error {
-	form, err := or.ParseForm()
-	if err != nil {
-		return err
-	}
+func (or *organizerRequest) handleRestoreEvent(form *page.Form) (err error) {
 	result := page.Flash{Text: or.Translate("event.restored")}
 	err = or.Organizer.RestoreEvent(or.R.Context(), or.userFiles, or.requestedEvent(), form.Get("etag"), or.editOptions())
 	if errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrPrecondition) {

@@ -58,11 +58,7 @@ func (or *organizerRequest) handleEventPage() error {
 	return or.renderEventForm(form, e)
 }
 
-func (or *organizerRequest) handleSaveEvent() error {
-	form, err := or.ParseForm()
-	if err != nil {
-		return err
-	}
+func (or *organizerRequest) handleSaveEvent(form *page.Form) error {
 	e, err := or.openEvent(or.requestedEvent())
 	if errors.Is(err, space.ErrNotFound) || err == nil && e.ETag != form.Get("etag") {
 		return or.handleOutdatedForm(form)

@@ -70,7 +70,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET /me/devices/{id}":                  p.handleNewPasswordPage,
 		"POST /me/devices/remove":               page.WithCommitTimeout(p.handleRevokeAppPassword),
 		"GET " + approvalPathPrefix + "{link}":  p.handleApprovalPage,
-		"POST " + approvalPathPrefix + "{link}": page.WithCommitTimeout(p.handleApproveClient),
+		"POST " + approvalPathPrefix + "{link}": page.WithCommitTimeout(page.WithForm(p.handleApproveClient)),
 	}
 	for _, kind := range []clientKind{kindPhone, kindComputer, kindCalendar, kindNetworkFolder} {
 		routes["GET "+kind.pagePath()] = func(q *page.Request) error { return p.renderConnectPage(q, kind, q.NewForm()) }

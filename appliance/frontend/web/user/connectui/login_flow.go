@@ -115,14 +115,10 @@ func (p *Pages) renderApprovalPage(q *page.Request, flow account.LoginFlow, f *p
 	return q.Render("app", page.Page{Title: q.Translate("app.title"), ExtraStylesheet: stylesheet, Form: f, Body: b})
 }
 
-func (p *Pages) handleApproveClient(q *page.Request) error {
+func (p *Pages) handleApproveClient(q *page.Request, f *page.Form) error {
 	flow, err := p.LoginFlows.ParseLoginFlow(q.R.PathValue("link"))
 	if err != nil {
 		return renderInvalidLink(q, err)
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
 	}
 	// If the account has too many app passwords, the next page asks which one to replace.
 	switch err := p.AppPasswords.ApproveLoginFlow(q.R.Context(), q.UserSession.LoginName, flow, f.Get("instead")); {

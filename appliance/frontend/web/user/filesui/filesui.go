@@ -139,8 +139,8 @@ func (p *Pages) Routes() page.Routes {
 
 		"GET /rewind/{space}":            p.wrapRewindHandler(rewindPage.handleRewindPage),
 		"GET /rewind/{space}/{path...}":  p.wrapRewindHandler(rewindPage.handleRewindPage),
-		"POST /rewind/{space}":           p.wrapRewindHandler(rewindPage.handleRewindAction),
-		"POST /rewind/{space}/{path...}": p.wrapRewindHandler(rewindPage.handleRewindAction),
+		"POST /rewind/{space}":           p.wrapRewindHandler(page.WithForm(rewindPage.handleRewindAction)),
+		"POST /rewind/{space}/{path...}": p.wrapRewindHandler(page.WithForm(rewindPage.handleRewindAction)),
 		"GET /rewinding/{space}":         p.wrapRewindHandler(rewindPage.handleRewindJobPage),
 		"GET /live/rewinding/{space}":    p.wrapRewindHandler(rewindPage.handleLiveRewindJob),
 

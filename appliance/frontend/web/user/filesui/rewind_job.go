@@ -39,11 +39,7 @@ func (q rewindPage) job() *page.Job[rewindProgress] {
 }
 
 // handleRewindAction starts a rewind or its undo, or dismisses the notice about a burst.
-func (q rewindPage) handleRewindAction() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 	if f.Get("what") == "dismiss" {
 		if err := q.target.Dismiss(q.R.Context()); err != nil {
 			return err

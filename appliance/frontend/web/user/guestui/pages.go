@@ -48,18 +48,18 @@ func New(links *sharelink.Manager, library *photos.Library, o *organizer.Organiz
 func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Sessionless: map[string]page.Handler{
 		"GET /s/{key}":                p.pageHandler((*guestRequest).handleLandingPage),
-		"POST /s/{key}/password":      p.linkHandler((*guestRequest).handlePassword, (*guestRequest).renderError),
+		"POST /s/{key}/password":      p.linkHandler(page.WithForm((*guestRequest).handlePassword), (*guestRequest).renderError),
 		"GET /s/{key}/folder/{token}": p.pageHandler((*guestRequest).handleFolder),
 		"GET /s/{key}/photo/{token}":  p.pageHandler((*guestRequest).handlePhoto),
 		"GET /s/{key}/print/{token}":  p.pageHandler((*guestRequest).handleThumbnail),
 		"GET /s/{key}/screen/{token}": p.pageHandler((*guestRequest).handleFullScreenImage),
 		"GET /s/{key}/get/{token}":    p.pageHandler((*guestRequest).handleDownload),
 		"GET /s/{key}/zip/{token}":    p.pageHandler((*guestRequest).handleZipAll),
-		"POST /s/{key}/zip":           p.pageHandler((*guestRequest).handleZipSelected),
+		"POST /s/{key}/zip":           p.pageHandler(page.WithForm((*guestRequest).handleZipSelected)),
 		"GET /s/{key}/calendar.ics":   p.handleCalendar,
 
 		"POST /s/{key}/add":                   p.pageHandler((*guestRequest).handleFormUpload),
-		"POST /s/{key}/added":                 p.pageHandler((*guestRequest).handleUploadReport),
+		"POST /s/{key}/added":                 p.pageHandler(page.WithForm((*guestRequest).handleUploadReport)),
 		"POST /s/{key}/add/{guest}/{name...}": p.uploadHandler((*guestRequest).handleBeginUpload),
 		"GET /s/{key}/uploads/{id}":           p.uploadHandler((*guestRequest).handleUploadProgress),
 		"PUT /s/{key}/uploads/{id}":           p.uploadHandler((*guestRequest).handleUploadPart),
@@ -209,11 +209,7 @@ func (gr *guestRequest) saveGuestCookie(rawName string) {
 
 // handlePassword checks the submitted password of a share link. If it is correct, it stores a token
 // in a cookie that proves this on later requests.
-func (gr *guestRequest) handlePassword() error {
-	f, err := gr.ParseForm()
-	if err != nil {
-		return err
-	}
+func (gr *guestRequest) handlePassword(f *page.Form) (err error) {
 	proof := ""
 	if len(gr.linkVisit.PasswordRecord) > 0 {
 		err = gr.limits.cpuSlots.Do(gr.R.Context(), func() (err error) {

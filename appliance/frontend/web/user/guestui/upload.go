@@ -179,12 +179,9 @@ func (gr *guestRequest) handleFormUpload() error {
 }
 
 // handleUploadReport shows the result of the uploads that the browser's upload script has made.
-func (gr *guestRequest) handleUploadReport() error {
+func (gr *guestRequest) handleUploadReport(_ *page.Form) error {
 	if !gr.linkVisit.AllowUpload {
 		return space.ErrReadOnly
-	}
-	if _, err := gr.ParseForm(); err != nil {
-		return err
 	}
 	var lines []string
 	names, reasons := gr.R.Form["failed"], gr.R.Form["why"]

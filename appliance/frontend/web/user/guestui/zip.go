@@ -10,6 +10,7 @@ import (
 	"redhen/appliance/feature/album"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/download/zipstream"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/media/filetype"
 )
 
@@ -35,10 +36,7 @@ func (gr *guestRequest) handleZipAll() error {
 
 // handleZipSelected sends a zip archive of the selected photos. The form identifies each photo by
 // the URL of its page.
-func (gr *guestRequest) handleZipSelected() error {
-	if _, err := gr.ParseForm(); err != nil {
-		return err
-	}
+func (gr *guestRequest) handleZipSelected(_ *page.Form) error {
 	var paths []string
 	for _, pick := range gr.R.Form["pick"][:min(len(gr.R.Form["pick"]), pageSize)] {
 		filePath, err := gr.linkVisit.ResolveToken(gr.R.Context(), path.Base(pick))

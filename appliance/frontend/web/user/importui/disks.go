@@ -126,14 +126,7 @@ func (p *Pages) handleLiveDisks(q *page.Request) error {
 }
 
 // handleLendDisk lets another user read a disk. An empty user ID ends the loan.
-func (p *Pages) handleLendDisk(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleLendDisk(q *page.Request, f *page.Form) error {
 	v, ok := p.findReadableVolume(q, f.Get("disk"))
 	if !ok {
 		return redirectToImportPage(q, false, "bring.disk.gone")

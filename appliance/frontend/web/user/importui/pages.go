@@ -55,13 +55,14 @@ func (p *Pages) Routes() page.Routes {
 		"GET " + basePath:                 p.handleImportPage,
 		"GET /live/bring":                 p.handleLiveJob,
 		"GET /live/bring/disks":           p.handleLiveDisks,
-		"POST " + basePath + "/look":      p.handleScan,
-		"POST " + basePath + "/lend":      p.handleLendDisk,
-		"POST " + basePath + "/yes":       p.handleConfirm,
+		"POST " + basePath + "/look":      page.WithForm(p.handleScan),
+		"POST " + basePath + "/yes":       page.WithForm(p.handleConfirm),
 		"POST " + basePath + "/stop":      p.handleStop,
 		"POST " + basePath + "/zips":      p.handleRemoveZips,
 		"GET " + basePath + "/undo/{id}":  p.handleUndoPage,
 		"POST " + basePath + "/undo/{id}": p.handleUndo,
+	}, BoxKeeper: map[string]page.Handler{
+		"POST " + basePath + "/lend": page.WithForm(p.handleLendDisk),
 	}}
 }
 
@@ -112,11 +113,7 @@ func redirectToImportPage(q *page.Request, started bool, errorKey string) error 
 }
 
 // handleScan starts a job that scans the disk, folder or archive that the form names.
-func (p *Pages) handleScan(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleScan(q *page.Request, f *page.Form) error {
 	if id := f.Get("disk"); id != "" {
 		v, ok := p.findReadableVolume(q, id)
 		if !ok {
@@ -140,11 +137,7 @@ func (p *Pages) handleScan(q *page.Request) error {
 }
 
 // handleConfirm starts or resumes copying after the user has confirmed the import.
-func (p *Pages) handleConfirm(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleConfirm(q *page.Request, f *page.Form) error {
 	job, _ := p.Jobs.JobForUser(q.UserSession.Account)
 	if job.Stage.IsActive() { // the button was pressed twice
 		return redirectToImportPage(q, true, "")

@@ -151,11 +151,7 @@ func (r *request) renderCreateForm(f *page.Form) error {
 	return r.renderPage("link-new", r.Translate("links.make"), f, b)
 }
 
-func (r *request) handleCreate() error {
-	f, err := r.ParseForm()
-	if err != nil {
-		return err
-	}
+func (r *request) handleCreate(f *page.Form) error {
 	return r.createLink(f, r.renderCreateForm, func() (string, error) { return f.Get("space"), nil })
 }
 
@@ -202,11 +198,7 @@ func (r *request) renderPhotoRequestForm(f *page.Form) error {
 
 // handleCreatePhotoRequest creates a link that accepts photo uploads. It also creates an album for
 // the photos, unless the form names an existing one.
-func (r *request) handleCreatePhotoRequest() error {
-	f, err := r.ParseForm()
-	if err != nil {
-		return err
-	}
+func (r *request) handleCreatePhotoRequest(f *page.Form) error {
 	f.Values["send"], f.Values["path"] = "on", ""
 	return r.createLink(f, r.renderPhotoRequestForm, func() (string, error) {
 		if name := f.Get("space"); name != "" {
@@ -217,11 +209,7 @@ func (r *request) handleCreatePhotoRequest() error {
 	})
 }
 
-func (r *request) handleUpdate() error {
-	f, err := r.ParseForm()
-	if err != nil {
-		return err
-	}
+func (r *request) handleUpdate(f *page.Form) (err error) {
 	if t := parseSettings(f); !f.Failed() {
 		err = r.LinkManager.Update(r.R.Context(), r.UserSession.Account, r.linkHash(), t, f.Get("unlock") != "")
 		if err == nil {

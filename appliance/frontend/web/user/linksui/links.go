@@ -56,11 +56,11 @@ func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /links":            p.handler((*request).handleList),
 		"GET /links/new":        p.handler((*request).handleCreatePage),
-		"POST /links/new":       p.handler((*request).handleCreate),
+		"POST /links/new":       p.handler(page.WithForm((*request).handleCreate)),
 		"GET /links/ask":        p.handler((*request).handlePhotoRequestPage),
-		"POST /links/ask":       p.handler((*request).handleCreatePhotoRequest),
+		"POST /links/ask":       p.handler(page.WithForm((*request).handleCreatePhotoRequest)),
 		"GET /links/{id}":       p.handler((*request).handleDetail),
-		"POST /links/{id}":      p.handler((*request).handleUpdate),
+		"POST /links/{id}":      p.handler(page.WithForm((*request).handleUpdate)),
 		"POST /links/{id}/end":  p.handler((*request).handleRevoke),
 		"GET /links/{id}/cards": p.handler((*request).handlePrintCards),
 	}}

@@ -19,11 +19,7 @@ const (
 )
 
 // handleBulkAction applies one action to all selected photos.
-func (v *request) handleBulkAction() error {
-	f, err := v.ParseForm()
-	if err != nil {
-		return err
-	}
+func (v *request) handleBulkAction(f *page.Form) (err error) {
 	back, paths := page.SafeRedirectPath(f.Get("back")), v.R.PostForm["pick"]
 	if f.Get("what") == "undo" {
 		return v.undoRemoval(f, back)

@@ -55,7 +55,7 @@ func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
 		"GET /photos":            p.handler((*request).handleGrid),
 		"GET /photos/search":     p.handler((*request).handleSearchPage),
-		"POST /photos/several":   p.handler((*request).handleBulkAction),
+		"POST /photos/several":   p.handler(page.WithForm((*request).handleBulkAction)),
 		"GET /photos/duplicates": p.handler((*request).handleDuplicates),
 
 		"GET /photos/archive":        p.sectionHandler(photometa.Archived, (*request).renderSection),
@@ -64,7 +64,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET /photos/hidden/select":  p.sectionHandler(photometa.Hidden, (*request).renderSectionPicker),
 
 		"GET /photo/{space}/{path...}":      p.handler((*request).handlePhoto),
-		"POST /photo/{space}/{path...}":     p.handler((*request).handlePhotoAction),
+		"POST /photo/{space}/{path...}":     p.handler(page.WithForm((*request).handlePhotoAction)),
 		"GET /live/photo/{space}/{path...}": p.handler((*request).handleLiveDiscussion),
 		"GET /print/{space}/{path...}":      p.handler((*request).handleThumbnail),
 		"POST /print/{space}/{path...}":     p.handler((*request).handleThumbnailUpload),

@@ -178,11 +178,7 @@ func (v *request) metadataText(ph photos.Photo) string {
 
 // handlePhotoAction handles the forms of the photo viewer: like, comment, set the date or the
 // caption, rotate, archive, hide, and remove.
-func (v *request) handlePhotoAction() error {
-	f, err := v.ParseForm()
-	if err != nil {
-		return err
-	}
+func (v *request) handlePhotoAction(f *page.Form) error {
 	o, i, err := v.findPhoto()
 	if err != nil {
 		return err

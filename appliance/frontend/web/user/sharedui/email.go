@@ -27,11 +27,7 @@ func (p *Pages) renderEmailPage(q *page.Request, f *page.Form) error {
 
 // handleEmailChange turns the daily email off if the form has the field "off", and otherwise turns
 // it on for the address in the field "mail".
-func (p *Pages) handleEmailChange(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleEmailChange(q *page.Request, f *page.Form) (err error) {
 	ctx, done := q.R.Context(), q.Translate("activity.email.saved")
 	if f.Get("off") != "" {
 		done, err = q.Translate("activity.email.stopped"), p.DailyMail.Unsubscribe(ctx, q.UserSession.Account)

@@ -43,7 +43,7 @@ func (p *Pages) Routes() page.Routes {
 	}
 	if p.DailyMail != nil {
 		handlers["GET /shared/email"] = p.handleEmailPage
-		handlers["POST /shared/email"] = page.WithCommitTimeout(p.handleEmailChange)
+		handlers["POST /shared/email"] = page.WithCommitTimeout(page.WithForm(p.handleEmailChange))
 	}
 	return page.Routes{Templates: templates, HasUnread: p.hasUnread, Authenticated: handlers}
 }

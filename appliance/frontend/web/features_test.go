@@ -1,0 +1,44 @@
+package web
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/page"
+	"redhen/appliance/health/status"
+)
+
+func TestFeatures_AddCardsAndMenuEntries(t *testing.T) {
+	w, keeper := newSingleBoxEnv(t)
+	if _, err := w.Circle.AddAccount(t.Context(), w.accountID("ada"), circle.UserDetails{LoginName: "robin", FullName: "Robin", Password: testPassword}); err != nil {
+		t.Fatal(err)
+	}
+	member := w.newLoggedInBrowser("robin")
+	card := func(key string) func(*page.Request, status.Report) []page.ActionCard {
+		return func(*page.Request, status.Report) []page.ActionCard { return []page.ActionCard{{Key: "hook " + key}} }
+	}
+	w.server.featureRoutes = append(w.server.featureRoutes,
+		page.Routes{Cards: page.Cards{page.CardsHandover: card("e"), page.CardsKeeper: card("c"), page.CardsSecurity: card("a")}},
+		page.Routes{Cards: page.Cards{page.CardsOther: card("d"), page.CardsSecurity: card("b")}},
+		page.Routes{MenuEntry: func(q *page.Request) (page.MenuEntry, bool) {
+			return page.MenuEntry{Path: "/hook", Label: "Hook", Icon: "box"}, q.IsKeeper()
+		}},
+	)
+	for _, c := range []struct{ name, body, want string }{
+		{"the keeper's home page", keeper.Get("/").Body, "abcde"},
+		{"the member's home page", member.Get("/").Body, "abde"},
+		{"the box's page", keeper.Get("/box").Body, "e"},
+	} {
+		var got strings.Builder
+		for _, m := range regexp.MustCompile(`data-key="hook (.)"`).FindAllStringSubmatch(c.body, -1) {
+			got.WriteString(m[1])
+		}
+		if got.String() != c.want {
+			t.Errorf("%s has the cards %q; want %q", c.name, got.String(), c.want)
+		}
+	}
+	keeper.Get("/more").WantHTML(`href="/hook"`)
+	member.Get("/more").WantNo(`href="/hook"`)
+}
