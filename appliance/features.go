@@ -22,7 +22,7 @@ type feature struct {
 // share have been opened. The order of the list is also that of the cards and menu entries of the
 // same group; see [page.Routes].
 func (a *Appliance) openFeatures() {
-	a.operations = ops.NewRegistry(ops.Config{Circle: a.circle, Restriction: a.restriction})
+	a.operations = ops.NewRegistry(ops.Config{Circle: a.circle, BoxID: a.boxIdentity.ID, Restriction: a.restriction})
 	for _, open := range []func() feature{
 		a.statusFeature,
 		a.accountsFeature,

@@ -19,9 +19,8 @@ import (
 func (a *Appliance) maintenanceFeature() feature {
 	c := a.circle
 	pages := &maintenanceui.Pages{
-		DrillRunner: a.drillRunner, Scrubber: a.raftNode, Retirer: c, ExternalPeerConfig: a, NearbyBoxLister: a.statusMonitor, BoxSettingsStore: c, StatusReporter: a.statusMonitor,
-		CheckDirectories: a.p2pHost.CheckDirectories,
-		SelfTester:       a.selfTester, AddressStore: c, FactoryResetter: a, RecordBackupRestore: a.restoreDetector.MarkRestored, ClaimGuard: a.claimGuard, Authenticator: a.authenticator,
+		Membership: c, ExternalPeerConfig: a, NearbyBoxLister: a.statusMonitor, BoxSettingsStore: c, StatusReporter: a.statusMonitor,
+		SelfTester: a.selfTester, PeerPort: c.PeerPort, FactoryResetter: a, ClaimGuard: a.claimGuard,
 	}
 	services := []service{
 		{name: "retirement", run: c.ResumeRetire},
@@ -42,7 +41,7 @@ func (a *Appliance) maintenanceFeature() feature {
 	return feature{pages: pagesOf(pages), services: services, operations: slices.Concat(
 		ops.Addresses{Circle: c}.Operations(),
 		ops.Directories{Host: a.p2pHost, Store: a}.Operations(),
-		ops.Maintenance{Node: a.raftNode, Status: a.statusMonitor, MarkRestored: a.restoreDetector.MarkRestored}.Operations(),
+		ops.Maintenance{Circle: c, Node: a.raftNode, Status: a.statusMonitor, MarkRestored: a.restoreDetector.MarkRestored}.Operations(),
 		ops.Drills{Runner: a.drillRunner}.Operations(),
 		ops.SelfTests{Tester: a.selfTester}.Operations(),
 		updates.Operations(),

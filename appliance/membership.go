@@ -65,10 +65,10 @@ func (m *machine) timeZoneName() string {
 
 // recoveryFeature continues a circle without the boxes that it has lost, and lets them return.
 func (a *Appliance) recoveryFeature() feature {
-	a.pages.RecoveryPages = &recoveryui.Pages{LossManager: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor, DismissLostBacklogs: a.raftNode.DismissLostBacklogs}
+	a.pages.RecoveryPages = &recoveryui.Pages{LossManager: a.circle, RejoinManager: a.rejoinManager, StatusReporter: a.statusMonitor}
 	return feature{
 		operations: slices.Concat(
-			ops.Removals{Circle: a.circle, Status: a.statusMonitor}.Operations(),
+			ops.Removals{Circle: a.circle, Retirer: a.circle, Status: a.statusMonitor}.Operations(),
 			ops.Takeovers{Circle: a.circle, Status: a.statusMonitor, RejoinManager: a.rejoinManager}.Operations(),
 		),
 		services: []service{

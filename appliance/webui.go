@@ -24,7 +24,7 @@ func (a *Appliance) webConfig() web.Config {
 		FirstBoot:      a.firstBoot, Inheritor: a.firstBoot, GiverLink: a.p2pHost, HostNames: a.allowedHostNames,
 		ListNearbyBoxes: func() []ident.BoxID { return lanPeers(a.p2pHost.LinkStatuses(), lan.CurrentInterfaces()) },
 		Now:             a.localTime, MonotonicNow: time.Now, Logger: a.log,
-		SystemLog: a.cfg.SystemLog, Power: a.cfg.Power, OnSetup: a.setupLanguage.save, OnPasswordLogin: siteloginui.RecordAuthTime(a.oidcProvider),
+		Power: a.cfg.Power, OnSetup: a.setupLanguage.save, OnPasswordLogin: siteloginui.RecordAuthTime(a.oidcProvider),
 	}
 	if a.boxIdentity.IsKeyless {
 		cfg.ReadOnlyReason = a.DegradedReason

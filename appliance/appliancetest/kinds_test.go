@@ -232,7 +232,9 @@ func TestKinds_Quota(t *testing.T) {
 	withDatedCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
 		t, box := v.t, boxes[0]
 		free, limited := newSampleOwner(t, box, "sam").createSamples(), newSampleOwner(t, box, "kim")
-		must(t, box.Circle().SetUserQuota(t.Context(), mustAccountID(t, box, "anna"), limited.id, sampleBytes))
+		must(t, box.Circle().UpdateBoxSettings(t.Context(), mustAccountID(t, box, "anna"), func(s *circlestate.BoxSettings) {
+			s.AccountQuotas = map[ident.AccountID]int64{limited.id: sampleBytes}
+		}))
 		limited.createSamples()
 		for _, k := range datakind.All() {
 			used, err := free.samples[k].usedBytes, limited.samples[k].writeErr

@@ -8,12 +8,12 @@ import (
 
 var (
 	// ListAccounts lists the users of the circle.
-	ListAccounts = Op[None, []Account]{Route: "GET /v1/accounts", Access: Keeper, Modes: WhenReadOnly}
+	ListAccounts = Op[None, []Account]{Route: "GET /v1/accounts", Access: User, Modes: WhenReadOnly}
 	// AddAccount adds a user and creates a space for that user.
 	AddAccount = Op[AddAccountRequest, Account]{Route: "POST /v1/accounts", Access: AtMachine, NeedsCircle: true, Page: "/invite/person"}
 	// InviteUser creates an invitation with which a user creates an account.
 	InviteUser = Op[InviteUserRequest, UserInvitation]{Route: "POST /v1/invites/account", Access: Keeper, NeedsCircle: true}
-	// RemoveAccount removes a user. The user's space is retained.
+	// RemoveAccount removes a user who keeps no box. The user's space is retained.
 	RemoveAccount = Op[RemoveAccountRequest, None]{Route: "DELETE /v1/accounts/{login}", Access: Keeper, NeedsPassword: true}
 	// SetPassword sets a user's password.
 	SetPassword = Op[SetPasswordRequest, None]{Route: "PUT /v1/accounts/{login}/password", Access: User}
@@ -27,13 +27,15 @@ var (
 
 // Account describes a user of the circle.
 type Account struct {
-	Login            string          `json:"login"`
-	ID               ident.AccountID `json:"id"`
-	FullName         string          `json:"fullName,omitempty"`
-	SpaceName        string          `json:"space,omitempty"`
-	KeptBoxNames     []string        `json:"boxes,omitempty"` // names of the boxes that the user keeps
-	AppPasswordCount int             `json:"devices"`
-	CreatedAt        time.Time       `json:"created"`
+	Login        string          `json:"login"`
+	ID           ident.AccountID `json:"id"`
+	FullName     string          `json:"fullName,omitempty"`
+	SpaceName    string          `json:"space,omitempty"`
+	KeptBoxNames []string        `json:"boxes,omitempty"` // names of the boxes that the user keeps
+	// AppPasswordCount is given over the network only for the caller's own account.
+	AppPasswordCount *int `json:"devices,omitempty"`
+	// CreatedAt is given over the network only to keepers and for the caller's own account.
+	CreatedAt time.Time `json:"created,omitzero"`
 }
 
 // AddAccountRequest is a request to add a user.
@@ -57,7 +59,7 @@ type UserInvitation struct {
 
 // SetPasswordRequest is a request to set a user's password. A keeper's signing key is encrypted
 // with the password, so a keeper must provide the old password to retain that key. Without the old
-// password, the reset is authorized by local access to this box.
+// password, the reset is authorized by local access to this box, so it fails over the network.
 type SetPasswordRequest struct {
 	Login       string `json:"-" path:"login" self:"true"`
 	OldPassword string `json:"old,omitempty"`

@@ -7,7 +7,7 @@ var (
 	GetDataDiskStatus = Op[None, DataDiskStatus]{Route: "GET /v1/disks/status", Access: BoxKeeper}
 	// ChooseDataDisk makes the box erase a disk and begin to move its data there. The move ends
 	// with a restart.
-	ChooseDataDisk = Op[ChooseDataDiskRequest, DataDisk]{Route: "POST /v1/disks", Access: BoxKeeper}
+	ChooseDataDisk = Op[ChooseDataDiskRequest, DataDisk]{Route: "POST /v1/disks", Access: BoxKeeper, NeedsPassword: true}
 )
 
 // DataDisk describes a disk that could hold the data of a box.

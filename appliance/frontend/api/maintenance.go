@@ -6,15 +6,14 @@ var (
 	// Scrub makes the box reread all data that it stores. If the client disconnects, the scrub
 	// continues at its slower background pace.
 	Scrub = StreamOp[None, ScrubProgress]{Route: "POST /v1/scrub", Access: BoxKeeper, NeedsCircle: true}
-	// GetCorruptJournals describes the box's corrupt journals.
-	GetCorruptJournals = Op[None, CorruptJournalsInfo]{Route: "GET /v1/unsent", Access: AtMachine}
+	// GetCorruptJournals describes the box's corrupt journals. Over the network, it names only the
+	// caller's own files.
+	GetCorruptJournals = Op[None, CorruptJournalsInfo]{Route: "GET /v1/unsent", Access: BoxKeeper}
 	// DiscardCorruptJournals makes the box delete its corrupt journals.
-	DiscardCorruptJournals = Op[None, None]{Route: "DELETE /v1/unsent", Access: AtMachine}
+	DiscardCorruptJournals = Op[None, None]{Route: "DELETE /v1/unsent", Access: BoxKeeper, NeedsPassword: true}
 	// DismissStrandedWrites dismisses the warning about changes that were waiting at an offline or
-	// removed box, for all spaces of one owner.
-	DismissStrandedWrites = Op[StrandedWritesRequest, None]{
-		Route: "DELETE /v1/stranded/{name}", Access: AtMachine, Page: "/circle/missing",
-	}
+	// removed box, for all spaces of one owner. Over the network, the owner must be the caller.
+	DismissStrandedWrites = Op[StrandedWritesRequest, None]{Route: "DELETE /v1/stranded/{name}", Access: User}
 	// MarkRestored tells the box that its data was restored from an old backup.
 	MarkRestored = Op[None, None]{Route: "POST /v1/restored", Access: BoxKeeper}
 )

@@ -49,6 +49,9 @@ type SetQuotaRequest struct {
 	// LimitBytes is the storage limit. Nil means unlimited. If Login is empty, so that the limit applies
 	// to all non-keepers together, zero also means unlimited.
 	LimitBytes *int64 `json:"bytes,omitempty"`
+	// UserLimits replaces the limits of all individual users, by login name. It cannot be combined
+	// with the other fields.
+	UserLimits map[string]int64 `json:"limits,omitzero"`
 }
 
 // SetKeeperShareRequest reserves a part of this box's disk for its keeper.

@@ -6,11 +6,13 @@ import (
 )
 
 var (
-	// GetStatus returns the status of the circle.
-	GetStatus = Op[None, status.Report]{Route: "GET /v1/status", Access: BoxKeeper, Monitoring: true, NeedsCircle: true}
-	// ListEvents returns the most recent events in the event log.
+	// GetStatus returns the status of the circle. Everyone but the keeper of this box gets only what
+	// the circle page shows them, with a verdict on their own files.
+	GetStatus = Op[None, status.Report]{Route: "GET /v1/status", Access: User, Monitoring: true, NeedsCircle: true}
+	// ListEvents returns the most recent events in the event log. A caller who logs in with their
+	// account's password also gets their own private events.
 	ListEvents = Op[EventsRequest, []eventlog.Line]{
-		Route: "GET /v1/events", Aliases: []string{"GET /v1/diary"}, Access: BoxKeeper, Monitoring: true,
+		Route: "GET /v1/events", Aliases: []string{"GET /v1/diary"}, Access: User, Monitoring: true,
 	}
 	// GetMetrics returns the status in the text format of Prometheus.
 	GetMetrics = RawOp[None]{Route: "GET /metrics", Access: BoxKeeper, Monitoring: true}

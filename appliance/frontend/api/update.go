@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"redhen/images/layout"
 )
 
 var (
@@ -28,6 +30,8 @@ type UpdateStatus struct {
 	IsReleaseOnTrial bool      `json:"trial,omitempty"`    // the release is newly installed, is not confirmed yet, and may still be rolled back
 	IsReleasePinned  bool      `json:"pinned,omitempty"`   // this box installs no updates that other boxes offer
 	PostponedUntil   time.Time `json:"postponed,omitzero"` // until then, this box installs no updates that other boxes offer
+	// Installed is the release that the request has installed, for a page that follows the restart.
+	Installed layout.ReleaseInfo `json:"-"`
 }
 
 // UpdateRequest installs an update or changes the update settings. Fields that are nil or empty

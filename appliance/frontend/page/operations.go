@@ -10,8 +10,7 @@ func Do[In, Out any](q *Request, op api.Op[In, Out], in In) (out Out, err error)
 			return out, err
 		}
 	}
-	by := api.Caller{Account: q.UserSession.Account, Credential: api.BySession, IsConfirmed: q.isConfirmed, Translator: q.Translator}
-	return op.Do(q.R.Context(), q.Operations, by, in)
+	return op.Do(q.R.Context(), q.Operations, q.Caller(), in)
 }
 
 // Run is like [Do], but discards the response.
@@ -22,3 +21,8 @@ func Run[In, Out any](q *Request, op api.Op[In, Out], in In) error {
 
 // Get is like [Do] with an empty request.
 func Get[In, Out any](q *Request, op api.Op[In, Out]) (Out, error) { return Do(q, op, *new(In)) }
+
+// Caller returns the logged-in user as the caller of an operation that outlasts the request.
+func (request *Request) Caller() api.Caller {
+	return api.Caller{Account: request.UserSession.Account, Credential: api.BySession, IsConfirmed: request.isConfirmed, Translator: request.Translator}
+}

@@ -132,8 +132,13 @@ func (request *Request) RenderKeepersOnly() error {
 		Title: request.Translate("keepers.title"), Text: request.Translate("keepers.text", "keepers", request.KeepersToAsk()), Link: "/circle", LinkText: request.Translate("back.circle")}})
 }
 
-// RenderNotYourBox renders a page that tells the user that this box belongs to another keeper.
+// RenderNotYourBox renders a page that tells the user that this box belongs to another keeper. It
+// sends a client that is not logged in to the login page.
 func (request *Request) RenderNotYourBox() error {
+	if request.UserSession.Account == "" {
+		request.RedirectToLogin()
+		return nil
+	}
 	return request.Render("message", Page{Title: request.Translate("box.title"), ActiveTab: "more", Body: Message{
 		Title: request.Translate("box.not-yours"), Text: request.Translate("box.not-yours.text", "box", request.LocalBoxNames().Box), Link: "/me", LinkText: request.Translate("back.me")}})
 }

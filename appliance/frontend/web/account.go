@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"redhen/appliance/account"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/alertui"
 	"redhen/appliance/frontend/web/user/connectui"
@@ -67,16 +68,12 @@ func (q *request) renderAccount(f *page.Form, failedForm string) error {
 	return q.Render("me", page.Page{Title: q.Translate("me.title"), ActiveTab: "more", Form: f, Body: body})
 }
 
-func (q *request) handleChangePassword() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleChangePassword(f *page.Form) error {
 	rerender := func(f *page.Form) error { return q.renderAccount(f, "password") }
 	if !f.Require("old-password", "password") {
 		return rerender(f)
 	}
-	switch err := q.cfg.AccountService.ChangePassword(q.R.Context(), q.UserSession.LoginName, f.Get("old-password"), f.Get("password")); {
+	switch err := page.Run(q.Request, api.SetPassword, api.SetPasswordRequest{OldPassword: f.Get("old-password"), Password: f.Get("password")}); {
 	case errors.Is(err, account.ErrWrongCredentials):
 		f.AddError("old-password", "error.old-password")
 		return rerender(f)
@@ -93,11 +90,7 @@ func (q *request) handleChangePassword() error {
 }
 
 // handleLogoutElsewhere ends all sessions of the user, and gives this browser a new one.
-func (q *request) handleLogoutElsewhere() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleLogoutElsewhere(f *page.Form) error {
 	acc, err := q.cfg.AccountService.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err

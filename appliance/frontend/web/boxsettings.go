@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/alertui"
 	"redhen/appliance/frontend/web/admin/evictionui"
@@ -49,9 +50,6 @@ type hostedUserRow struct {
 func (q *request) handleBoxSettingsPage() error { return q.renderBoxSettings(q.NewForm()) }
 
 func (q *request) renderBoxSettings(f *page.Form) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	settings, err := q.cfg.SettingsService.BoxSettings()
 	if err != nil {
 		return err
@@ -97,14 +95,7 @@ func (q *request) renderBoxSettings(f *page.Form) error {
 
 // handleSaveBoxSettings stores the keeper's settings: the storage quota, the upload limit, and the
 // users whose files the box refuses to store.
-func (q *request) handleSaveBoxSettings() error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleSaveBoxSettings(f *page.Form) error {
 	quotaBytes, uploadBits := f.ParseField("given", userinput.Size), f.ParseField("upload", userinput.Speed)
 	if uploadBits != 0 && uploadBits < minUploadBits {
 		f.AddError("upload", "need.upload")
@@ -126,13 +117,16 @@ func (q *request) handleSaveBoxSettings() error {
 	if err != nil {
 		return err
 	}
+	var oldQuotaBytes int64
 	err = q.cfg.SettingsService.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) {
-		s.CircleQuota, s.RefusedAccounts = quotaBytes, refuses
-		s.IsQuotaConfirmed = s.IsQuotaConfirmed || f.Get("confirm") != ""
+		oldQuotaBytes, s.RefusedAccounts = s.CircleQuota, refuses
 		s.UploadLimitKBps, s.UploadLimitStartMinute, s.UploadLimitEndMinute = uploadBits/bitsPerKilobyte, from, to
 	})
-	if err == nil {
-		err = q.cfg.SettingsService.SetKeeperShare(q.UserSession.Account, share)
+	if err == nil && (quotaBytes != oldQuotaBytes || f.Get("confirm") != "") { // setting a quota also confirms it
+		err = page.Run(q.Request, api.SetQuota, api.SetQuotaRequest{LimitBytes: &quotaBytes})
+	}
+	if err == nil && share != q.cfg.SettingsService.KeeperShare() {
+		err = page.Run(q.Request, api.SetKeeperShare, api.SetKeeperShareRequest{Percent: share})
 	}
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings)
@@ -206,11 +200,7 @@ func parseTimeRange(from, to string) (a, b int, ok bool) {
 func formatTimeOfDay(minutes int) string { return fmt.Sprintf("%02d:%02d", minutes/60, minutes%60) }
 
 // handleSetWantedCopyCount sets the number of houses in which the user wants their files to be stored.
-func (q *request) handleSetWantedCopyCount() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleSetWantedCopyCount(f *page.Form) error {
 	rerender := func(f *page.Form) error { return q.renderAccount(f, "copies") }
 	n, ok := userinput.IntegerInRange(f.Get("copies"), 1, circlestate.MaxCopies)
 	if !ok {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/power"
 )
@@ -20,7 +21,10 @@ type systemLogBody struct {
 }
 
 func (q *request) handleSystemLogPage() error {
-	log := q.cfg.SystemLog.Snapshot()
+	log, err := page.Get(q.Request, api.GetSystemLog)
+	if err != nil {
+		return err
+	}
 	return q.Render("system-log", page.Page{Title: q.Translate("syslog.title"), ActiveTab: "more", Body: systemLogBody{
 		Messages: newestFirst(log.Messages), KernelWarnings: newestFirst(log.KernelWarnings),
 		PreviousOutput: strings.Join(log.PreviousOutput, "\n"), StartReport: log.StartReport,
@@ -37,8 +41,12 @@ func newestFirst(lines []string) string {
 }
 
 func (q *request) handleSystemLogDownload() error {
+	log, err := page.Get(q.Request, api.GetSystemLog)
+	if err != nil {
+		return err
+	}
 	q.W.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	q.W.Header().Set("Content-Disposition", `attachment; filename="redhen-log-`+q.Now().Format("2006-01-02-1504")+`.txt"`)
-	io.WriteString(q.W, q.cfg.SystemLog.Snapshot().Text()) // fails only if the browser has disconnected
+	io.WriteString(q.W, log.Text()) // fails only if the browser has disconnected
 	return nil
 }

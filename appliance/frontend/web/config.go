@@ -16,7 +16,6 @@ import (
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/degraded"
 	"redhen/appliance/health/status"
-	"redhen/appliance/health/systemlog"
 	"redhen/appliance/i18n"
 	"redhen/appliance/system/disklock"
 	"redhen/appliance/system/power"
@@ -79,9 +78,7 @@ type Config struct {
 	// instructions are shown to a keeper who has forgotten their password.
 	BootsFromSDCard bool
 
-	// SystemLog is the log that the keeper can read. If it is nil, the log is empty.
-	SystemLog *systemlog.Recorder
-	// Power restarts or shuts down the box. If it is nil, the pages offer neither.
+	// Power says whether the box can restart or shut down. If it is nil, the pages offer neither.
 	Power *power.Controller
 
 	// HostNames returns the host names of this box, such as "mill-lane.local", with the preferred

@@ -56,12 +56,8 @@ func (q *request) handleEmergencyCardPage() error {
 
 // handleEmergencyCardOfferAnswer records that the user has accepted or declined the checklist's
 // step of printing an emergency card. If the answer cannot be stored, the step stays open.
-func (q *request) handleEmergencyCardOfferAnswer() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	err = q.recordChecklistAnswer(emergencyCardDoneProp)
+func (q *request) handleEmergencyCardOfferAnswer(f *page.Form) error {
+	err := q.recordChecklistAnswer(emergencyCardDoneProp)
 	switch {
 	case f.Get("answer") == "show":
 		q.Redirect("/me/card")

@@ -6,16 +6,12 @@ import (
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/raftnode/fsm/circlestate"
 )
 
-func (q *request) handleInviteUserPage() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	return q.renderInviteUser(q.NewForm())
-}
+func (q *request) handleInviteUserPage() error { return q.renderInviteUser(q.NewForm()) }
 
 func (q *request) renderInviteUser(f *page.Form) error {
 	return q.renderInviteUserWithMatches(f, inviteUserBody{})
@@ -28,14 +24,7 @@ func (q *request) renderInviteUserWithMatches(f *page.Form, b inviteUserBody) er
 
 // handleInviteUser creates an invitation for a new user. If the name matches an account or a
 // pending invitation, it first asks the keeper whether this is the same person.
-func (q *request) handleInviteUser() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleInviteUser(f *page.Form) error {
 	if !f.Require("person") {
 		return q.renderInviteUser(f)
 	}
@@ -53,7 +42,7 @@ func (q *request) handleInviteUser() error {
 			return q.renderInviteUserWithMatches(f, b)
 		}
 	}
-	inv, err := q.cfg.InvitationService.InviteUser(q.R.Context(), q.UserSession.Account, "", name) // the invited user chooses the login name
+	inv, err := page.Do(q.Request, api.InviteUser, api.InviteUserRequest{FullName: name}) // the invited user chooses the login name
 	if err != nil {
 		return q.RenderFormError(f, err, q.renderInviteUser, "person")
 	}
@@ -135,11 +124,7 @@ func (q *request) renderInvalidInvitation(status int, key string) error {
 }
 
 // handleAcceptInvitation creates the account of an invited user, and logs the user in.
-func (q *request) handleAcceptInvitation() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleAcceptInvitation(f *page.Form) error {
 	if _, valid := q.cfg.InvitationService.LookupInvitation(q.R.PathValue("code")); !valid && q.handleResubmittedSetup(f) {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/circle/rejoin"
+	"redhen/appliance/frontend/api/ops"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
@@ -32,6 +33,8 @@ import (
 // fakeMaintenance fakes drills (simulated outages of a house), scrubs (checks of all stored data),
 // software updates, and the other boxes that ask to rejoin the circle.
 type fakeMaintenance struct {
+	ops.MaintenanceNode // the pages call only the methods below
+	ops.UpdateInstaller
 	env *testEnv
 
 	mu               sync.Mutex // guards the fields below
@@ -371,7 +374,7 @@ func TestUpdate_CanBePostponedOrPinned(t *testing.T) {
 		t.Errorf("until %v", w.maintenance.postponedUntil)
 	}
 	b.PostForm("/box/update/when", "when", "never")
-	if settings, err := w.BoxSettings(); err != nil || !settings.NoAutoUpdate || !w.maintenance.postponedUntil.IsZero() {
+	if settings, err := w.BoxSettings(); err != nil || !settings.NoAutoUpdate || w.maintenance.postponedUntil.After(time.Now()) {
 		t.Errorf("%+v, %v", settings, err)
 	}
 	w.newLoggedInBrowser("ben").PostForm("/box/update/when", "when", "now").WantHTML("@box.not-yours")
@@ -418,7 +421,7 @@ func TestRetire_BoxLeavesCircle(t *testing.T) {
 	w, b := newTwoHouseEnv(t)
 	w.runInBackground()
 	w.maintenance.blocker = make(chan struct{})
-	b.PostForm("/box/retire", "box-name", "Olive").WantHTML("The name doesn’t match “Mabel”.")
+	b.PostForm("/box/retire", "box-name", "Olive", "password", testPassword).WantHTML("The name doesn’t match “Mabel”.")
 	assertNeedsPassword(t, b, "/box/retire", "password", "box-name", "Mabel")
 	b.Get("/box/retire").WantHTML("@retire.button")
 	b.PostForm("/box/retire", "box-name", "Mabel", "password", testPassword)

@@ -13,6 +13,13 @@ func (te *testEnv) newOperations(c testConfig) *ops.Registry {
 
 	r.Add(ops.Quotas{Circle: te.Circle, Status: te.monitor}.Operations()...)
 
+	r.Add(ops.Status{Circle: te.Circle, Source: te.monitor}.Operations()...)
+	r.Add(ops.Addresses{Circle: te.Circle}.Operations()...)
+	r.Add(ops.Directories{Store: te.maintenance}.Operations()...)
+	r.Add(ops.Maintenance{Circle: te.Circle, Node: te.maintenance, Status: te.monitor}.Operations()...)
+	r.Add(ops.Updates{Circle: te.Circle, Installer: te.maintenance, Logger: c.Logger}.Operations()...)
+	r.Add(ops.DataDisks{Manager: &te.maintenance.disks, Logger: c.Logger}.Operations()...)
+	r.Add(ops.Removals{Circle: te.Circle, Status: te.monitor, Retirer: te}.Operations()...)
 	r.Add(ops.Drills{Runner: te.maintenance}.Operations()...)
 
 	anyVersion := func(*i18n.Translator) string { return "" }
@@ -21,7 +28,7 @@ func (te *testEnv) newOperations(c testConfig) *ops.Registry {
 	r.Add(ops.Removals{Circle: te.Circle, Status: te.monitor}.Operations()...)
 	r.Add(ops.Takeovers{Circle: te.Circle, Status: te.monitor, RejoinManager: te.maintenance}.Operations()...)
 
-	r.Add(ops.System{Log: c.SystemLog, Power: c.Power}.Operations()...)
+	r.Add(ops.System{Power: c.Power}.Operations()...)
 
 	return r
 }

@@ -58,13 +58,10 @@ func (q *request) handleIssueResetLinkPage() error { return q.renderIssueResetLi
 
 func (q *request) renderIssueResetLink(f *page.Form) error { return q.renderAccountAdmin("help", f) }
 
-// renderAccountAdmin renders the named page about another user's account. Only keepers may see it.
+// renderAccountAdmin renders the named page about another user's account.
 func (q *request) renderAccountAdmin(name string, f *page.Form) error {
 	acc, ok := q.targetAccount()
-	switch {
-	case !q.IsKeeper():
-		return q.RenderKeepersOnly()
-	case !ok:
+	if !ok {
 		q.Redirect("/circle")
 		return nil
 	}
@@ -93,24 +90,14 @@ func (q *request) otherKeeperCanSign(except ident.AccountID) bool {
 	})
 }
 
-// confirmPassword checks the password in the form, to confirm that the logged-in user is the one at
-// the screen.
-func (q *request) confirmPassword(f *page.Form) error {
-	return q.UserSession.ConfirmPassword(q.R.Context(), q.cfg.SessionService.Login, f.Get("password"))
-}
-
 // handleIssueResetLink issues a password reset link for another user, after the keeper has
 // re-entered their own password.
-func (q *request) handleIssueResetLink() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleIssueResetLink(f *page.Form) error {
 	acc, ok := q.targetAccount()
-	if !q.IsKeeper() || !ok || !q.canIssueResetLink(acc.ID) || !f.Require("password") {
+	if !ok || !q.canIssueResetLink(acc.ID) {
 		return q.renderIssueResetLink(f)
 	}
-	if err := q.confirmPassword(f); err != nil {
+	if err := q.Confirm(); err != nil {
 		return q.RenderFormError(f, err, q.renderIssueResetLink, "password")
 	}
 	code, err := q.cfg.SessionService.IssueCode(account.PurposePasswordReset, acc.ID, q.UserSession.Account, resetLinkTTL)
@@ -159,11 +146,7 @@ func (q *request) renderResetPassword(f *page.Form) error {
 }
 
 // handleResetPassword sets a new password with a reset code, and logs the user in.
-func (q *request) handleResetPassword() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleResetPassword(f *page.Form) error {
 	if !f.Require("password") {
 		return q.renderResetPassword(f)
 	}

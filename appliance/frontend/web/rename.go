@@ -5,24 +5,18 @@ import (
 	"crypto/rand"
 	"strings"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 )
 
 // handleRename renames this box and its house as the keeper has requested.
-func (q *request) handleRename() error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleRename(f *page.Form) error {
 	to, ok := q.parseBoxLocation(f)
 	if !ok {
 		return q.renderBoxSettings(f)
 	}
 	old := q.BoxHostName()
-	if err := q.cfg.SettingsService.RenameBoxAndHouse(q.R.Context(), q.UserSession.Account, to.HouseName, to.BoxName); err != nil {
+	if err := page.Run(q.Request, api.Rename, api.RenameRequest{HouseName: to.HouseName, BoxName: to.BoxName}); err != nil {
 		return q.RenderFormError(f, err, q.renderBoxSettings, "house", "box")
 	}
 	q.WaitUntilVisible(func(context.Context) bool {

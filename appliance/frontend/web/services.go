@@ -41,7 +41,6 @@ type CircleService interface {
 type AccountService interface {
 	Accounts() ([]circlestate.Account, error)
 	Account(login string) (circlestate.Account, error)
-	ChangePassword(ctx context.Context, login, old, password string) error
 	// EndSessions logs a user out of every browser.
 	EndSessions(ctx context.Context, login string) error
 	RemovePasskey(ctx context.Context, id ident.AccountID, key []byte) error
@@ -51,7 +50,6 @@ type AccountService interface {
 
 // InvitationService manages the invitations with which new users create their accounts.
 type InvitationService interface {
-	InviteUser(ctx context.Context, by ident.AccountID, login, fullName string) (circle.Invitation, error)
 	// LookupInvitation returns the invitation with the given code. The boolean is false if the
 	// invitation is not valid, and the invitation is zero if this box does not know it.
 	LookupInvitation(code string) (circlestate.Invite, bool)
@@ -69,9 +67,6 @@ type SettingsService interface {
 	BoxSettings() (circlestate.BoxSettings, error)
 	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 	KeeperShare() int
-	SetKeeperShare(by ident.AccountID, percent int) error
-	// RenameBoxAndHouse changes the names of this box and its house. See [circle.Circle].
-	RenameBoxAndHouse(ctx context.Context, by ident.AccountID, house, box string) error
 	WantedCopies(login string) (int, error)
 	SetWantedCopies(ctx context.Context, login string, n int) error
 }

@@ -215,8 +215,8 @@ func (te *testEnv) newServer(c testConfig) *Server {
 			(&domainui.Pages{DomainManager: te.publicDomain, Registrar: te.freeDomain, KeeperKeys: te}).Routes(),
 			(&quotaui.Pages{QuotaStore: te, StatusReporter: te.monitor}).Routes(),
 			(&maintenanceui.Pages{
-				DrillRunner: m, Scrubber: m, Retirer: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, NearbyBoxLister: te.monitor, BoxSettingsStore: te, StatusReporter: te.monitor,
-				AddressStore: te, FactoryResetter: m, ClaimGuard: c.ClaimGuard, Authenticator: c.SessionService,
+				Membership: te, Updater: m, DataDiskSelector: &m.disks, ExternalPeerConfig: m, NearbyBoxLister: te.monitor, BoxSettingsStore: te, StatusReporter: te.monitor,
+				PeerPort: te.PeerPort, FactoryResetter: m, ClaimGuard: c.ClaimGuard,
 			}).Routes(),
 		},
 	}

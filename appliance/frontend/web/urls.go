@@ -62,14 +62,7 @@ func (q *request) listPendingInvitations() (list []pendingInvitation, err error)
 }
 
 // handleRevokeInvitation revokes an invitation to a user.
-func (q *request) handleRevokeInvitation() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleRevokeInvitation(f *page.Form) error {
 	if err := q.revokeInvitation(f.Get("which")); err != nil {
 		return err
 	}

@@ -2,8 +2,10 @@ package status
 
 import (
 	"slices"
+	"strings"
 	"time"
 
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 )
 
@@ -77,4 +79,33 @@ const isolationFaultDelay = time.Minute
 // hasJustStarted reports whether this box has just started and has not yet heard from another box.
 func (r Report) hasJustStarted() bool {
 	return slices.ContainsFunc(r.Replication, func(k SpaceReplication) bool { return k.BoxJustStarted })
+}
+
+// VisibleTo returns the part of the report that the circle page shows to a user who does not keep
+// the reporting box. The verdict and the summary concern the user's own files. The result names no
+// album, site or bucket of which the user is not a member, and does not describe the machine.
+func (r Report) VisibleTo(tr *i18n.Translator, login string, keeper bool) Report {
+	summary := r.SummaryFor(tr, login, keeper)
+	v := Report{
+		Circle: r.Circle, BoxName: r.BoxName, House: r.House, Time: r.Time, LastDrill: r.LastDrill, Quotas: r.Quotas,
+		Summary: summary, SafetyVerdict: summary.Safety.Verdict(), SummaryText: strings.TrimSpace(summary.Text + " " + summary.Note),
+		Houses: slices.Clone(r.Houses), Faults: append([]Fault{}, r.VisibleFaultsFor(login, keeper)...),
+	}
+	v.Spaces = slices.DeleteFunc(slices.Clone(r.Spaces), func(s Space) bool {
+		return s.Name != "" && !s.HasMember(login) && !s.HasMember(s.Name) // a personal space has its owner's name
+	})
+	if keeper {
+		v.RemovalPetitions = r.RemovalPetitions
+	}
+	isHidden := func(name string) bool { _, found := v.SpaceByName(name); return !found }
+	for i, f := range v.Faults {
+		v.Faults[i].AffectedSpaces = slices.DeleteFunc(slices.Clone(f.AffectedSpaces), isHidden)
+	}
+	for i, h := range v.Houses {
+		v.Houses[i].Boxes = slices.Clone(h.Boxes)
+		for j := range h.Boxes {
+			v.Houses[i].Boxes[j].ScrubResult, v.Houses[i].Boxes[j].OthersBytes = nil, 0
+		}
+	}
+	return v
 }

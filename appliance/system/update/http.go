@@ -18,7 +18,10 @@ const MaxUpdateFileSize = 300 << 20
 
 // DescribeError returns a translated message for an error from [Updater.Install]. The message says
 // what happened, whether anything is lost, and what the user should do.
-func DescribeError(w *i18n.Translator, err error) string {
+func DescribeError(w *i18n.Translator, err error) string { return w.Translate(MessageKey(err)) }
+
+// MessageKey returns the key of the message that [DescribeError] returns.
+func MessageKey(err error) string {
 	for _, row := range []struct {
 		err  error
 		code string // selects the translated message with the key "install." + code
@@ -43,10 +46,10 @@ func DescribeError(w *i18n.Translator, err error) string {
 		{context.Canceled, "stopped"},
 	} {
 		if errors.Is(err, row.err) {
-			return w.Translate("install." + row.code)
+			return "install." + row.code
 		}
 	}
-	return w.Translate("install.failed")
+	return "install.failed"
 }
 
 // UploadHandler returns a handler that installs an update from the body of a PUT request, if

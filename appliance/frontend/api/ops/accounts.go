@@ -30,7 +30,7 @@ func (s Accounts) Operations() []Operation {
 	}
 }
 
-func (s Accounts) list(context.Context, api.Caller, api.None) ([]api.Account, error) {
+func (s Accounts) list(_ context.Context, by api.Caller, _ api.None) ([]api.Account, error) {
 	all, err := s.Circle.Accounts()
 	if err != nil {
 		return nil, err
@@ -45,9 +45,13 @@ func (s Accounts) list(context.Context, api.Caller, api.None) ([]api.Account, er
 	}
 	list := []api.Account{}
 	for _, a := range all {
-		item := api.Account{
-			Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID],
-			AppPasswordCount: len(a.AppPasswords), CreatedAt: time.UnixMilli(a.CreatedAt),
+		item := api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, KeptBoxNames: boxes[a.ID]}
+		seesAll := by.IsAtMachine() || a.ID == by.Account
+		if seesAll {
+			item.AppPasswordCount = new(len(a.AppPasswords))
+		}
+		if seesAll || len(boxes[by.Account]) > 0 {
+			item.CreatedAt = time.UnixMilli(a.CreatedAt)
 		}
 		for _, sp := range spaces {
 			if sp.ID == a.PersonalSpace {
@@ -71,7 +75,7 @@ func loginNamesByID(c *circle.Circle) (map[ident.AccountID]string, error) {
 
 func (s Accounts) add(ctx context.Context, by api.Caller, in api.AddAccountRequest) (api.Account, error) {
 	a, err := s.Circle.AddAccount(ctx, by.Account, circle.UserDetails{LoginName: in.Login, FullName: in.FullName, Password: in.Password})
-	return api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, SpaceName: a.LoginName, CreatedAt: time.UnixMilli(a.CreatedAt)}, err
+	return api.Account{Login: a.LoginName, ID: a.ID, FullName: a.FullName, SpaceName: a.LoginName, AppPasswordCount: new(0), CreatedAt: time.UnixMilli(a.CreatedAt)}, err
 }
 
 func (s Accounts) invite(ctx context.Context, by api.Caller, in api.InviteUserRequest) (api.UserInvitation, error) {

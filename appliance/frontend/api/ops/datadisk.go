@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
 )
@@ -54,15 +55,15 @@ func (s DataDisks) status(context.Context, api.Caller, api.None) (api.DataDiskSt
 
 func (s DataDisks) choose(ctx context.Context, _ api.Caller, in api.ChooseDataDiskRequest) (api.DataDisk, error) {
 	if s.Manager == nil {
-		return api.DataDisk{}, &api.Error{Code: api.CodeDataDisk, Message: "This box does not run from an SD card, so there is nothing to move. Nothing was changed. Run redhen with a state directory on the disk."}
+		return api.DataDisk{}, i18n.Refusal(api.CodeDataDisk, "disk.no-card")
 	}
 	t, err := s.Manager.FormatAndAssign(ctx, in.Device, in.TypedName)
-	if r, ok := errors.AsType[*flash.RefusedError](err); ok {
-		return api.DataDisk{}, &api.Error{Code: api.CodeDataDisk, Message: r.Message}
+	if r, ok := errors.AsType[*flash.RefusedError](err); ok && r.Code != "" {
+		return api.DataDisk{}, &i18n.Error{StableCode: api.CodeDataDisk, Key: "disk.wrong." + r.Code, Args: r.Details, Cause: err}
 	}
 	if err != nil {
 		s.Logger.Warn("data disk request failed", "device", in.Device, "err", err)
-		return api.DataDisk{}, &api.Error{Code: api.CodeDataDisk, Message: "The disk could not be prepared, and its previous contents may be lost. This box's data is still where it was. Try another disk."}
+		return api.DataDisk{}, i18n.Refusal(api.CodeDataDisk, "disk.failed")
 	}
 	return toAPIDataDisk(t), nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/appliance/system/firstboot"
 	"redhen/provision/bootconfig"
 	"redhen/provision/p2p"
@@ -54,7 +55,7 @@ func (s Directories) list(context.Context, api.Caller, api.None) ([]api.Director
 
 func (s Directories) change(_ context.Context, by api.Caller, in api.DirectorySettings) error {
 	invalid := func(reason string) error {
-		return &api.Error{Code: api.CodeBadRequest, Message: "A setting is invalid (" + reason + "). Nothing was changed."}
+		return i18n.Refusal(api.CodeBadRequest, "directories.invalid", "reason", reason)
 	}
 	change, problem := bootconfig.Directories(in).Normalize()
 	if problem.Code != "" {

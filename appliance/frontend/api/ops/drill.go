@@ -7,6 +7,7 @@ import (
 
 	"redhen/appliance/circle/drill"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/provision/wire"
 )
 
@@ -46,10 +47,10 @@ func newDrillBoxResult(p drill.ProbeResult) api.DrillBoxResult {
 	}
 }
 
-func newDrillReport(r drill.Report) *api.DrillReport {
+func newDrillReport(tr *i18n.Translator, r drill.Report) *api.DrillReport {
 	out := &api.DrillReport{
 		HouseName: r.HouseName, KeeperName: r.KeeperName, StartedAt: time.UnixMilli(r.StartedAt), EndedAt: time.UnixMilli(r.EndedAt), HouseWasSilent: r.HouseWentOffline, HouseCameBack: r.CameBackOnline,
-		Passed: r.Passed(), BoxResults: []api.DrillBoxResult{}, Message: r.Summary(nil), SignedReport: base64.StdEncoding.EncodeToString(wire.MustMarshal(r)),
+		Passed: r.Passed(), BoxResults: []api.DrillBoxResult{}, Message: r.Summary(tr), SignedReport: base64.StdEncoding.EncodeToString(wire.MustMarshal(r)),
 	}
 	for _, p := range r.ProbeResults {
 		out.BoxResults = append(out.BoxResults, newDrillBoxResult(p))
@@ -57,19 +58,19 @@ func newDrillReport(r drill.Report) *api.DrillReport {
 	return out
 }
 
-func (s Drills) lastReport(context.Context, api.Caller, api.None) (api.DrillReport, error) {
+func (s Drills) lastReport(_ context.Context, by api.Caller, _ api.None) (api.DrillReport, error) {
 	r, ok := s.Runner.LastReport()
 	if !ok {
-		return api.DrillReport{}, &api.Error{Code: "no-drill", Message: "This box has no fire drill report. Nothing was changed. Start a drill with redhen drill HOUSE."}
+		return api.DrillReport{}, i18n.Refusal("no-drill", "drill.no-report")
 	}
-	return *newDrillReport(r), nil
+	return *newDrillReport(by.Translator, r), nil
 }
 
 func (s Drills) setConsent(ctx context.Context, _ api.Caller, in api.DrillConsentRequest) error {
 	return s.Runner.SetOutageConsent(ctx, in.Consents)
 }
 
-func (s Drills) run(_ context.Context, _ api.Caller, in api.DrillRequest) (api.Job[api.DrillProgress], error) {
+func (s Drills) run(_ context.Context, by api.Caller, in api.DrillRequest) (api.Job[api.DrillProgress], error) {
 	return func(ctx context.Context, send func(api.DrillProgress)) (api.DrillProgress, error) {
 		report, err := s.Runner.Run(ctx, in.HouseName, in.KeeperLogin, in.Password, func(step drill.Progress) {
 			line := api.DrillProgress{Stage: step.Stage}
@@ -81,6 +82,6 @@ func (s Drills) run(_ context.Context, _ api.Caller, in api.DrillRequest) (api.J
 		if err != nil {
 			return api.DrillProgress{}, err
 		}
-		return api.DrillProgress{Report: newDrillReport(report)}, nil
+		return api.DrillProgress{Report: newDrillReport(by.Translator, report)}, nil
 	}, nil
 }

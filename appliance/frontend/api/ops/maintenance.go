@@ -3,13 +3,13 @@ package ops
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/images/layout"
 	"redhen/provision/ident"
 	"redhen/raftnode"
@@ -18,6 +18,7 @@ import (
 
 // Maintenance checks and repairs the data that this box stores.
 type Maintenance struct {
+	Circle *circle.Circle
 	Node   MaintenanceNode
 	Status StatusSource
 	// MarkRestored records that the box's data was restored from an old backup.
@@ -58,15 +59,16 @@ func (s Maintenance) describeCorruptJournals(_ context.Context, by api.Caller, _
 	if len(quarantined) == 0 {
 		return api.CorruptJournalsInfo{}, nil
 	}
-	anyShard := func(ident.ShardID) bool { return true } // show details for every space: whoever can open the API socket can read the disk anyway
-	return api.CorruptJournalsInfo{Count: len(quarantined), Message: status.DescribeQuarantined(by.Translator, quarantined, anyShard)}, nil
+	keeper, _ := accountByID(s.Circle, by.Account) // without an account, no space is the caller's own
+	mayName := func(id ident.ShardID) bool { return by.IsAtMachine() || keeper.ID != "" && id == keeper.PersonalSpace }
+	return api.CorruptJournalsInfo{Count: len(quarantined), Message: status.DescribeQuarantined(by.Translator, quarantined, mayName)}, nil
 }
 
 func (s Maintenance) discardCorruptJournals(context.Context, api.Caller, api.None) error {
 	return s.Node.DiscardQuarantinedJournals()
 }
 
-func (s Maintenance) dismissStrandedWrites(ctx context.Context, _ api.Caller, in api.StrandedWritesRequest) error {
+func (s Maintenance) dismissStrandedWrites(ctx context.Context, by api.Caller, in api.StrandedWritesRequest) error {
 	report, err := s.Status.FreshReport(ctx)
 	if err != nil {
 		return err
@@ -74,30 +76,30 @@ func (s Maintenance) dismissStrandedWrites(ctx context.Context, _ api.Caller, in
 	name := strings.ToLower(strings.TrimSpace(in.Space))
 	named, found := report.SpaceByName(name)
 	_, ids := report.StrandedSpacesOf(named.OwnerID)
-	if !found || len(ids) == 0 {
-		return &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("No changes of a user or space named %q are missing. Nothing was changed. See redhen status.", name)}
+	if !found || len(ids) == 0 || !by.IsAtMachine() && named.OwnerID != by.Account {
+		return i18n.Refusal(api.CodeBadRequest, "stranded.unknown", "name", name)
 	}
 	return s.Node.DismissLostBacklogs(ids)
 }
 
-// waitReasons explains the errors of [raftnode.Node.WaitSettled].
+// waitReasons holds the message keys for the errors of [raftnode.Node.WaitSettled].
 var waitReasons = map[error]string{
-	raftnode.ErrCatchingUp:       "It could not confirm that it has the latest changes. Other boxes may be offline.",
-	raftnode.ErrChunksPending:    "It still lacks the contents of some files.",
-	raftnode.ErrWritesPending:    "Other houses have not confirmed some of its changes yet.",
-	raftnode.ErrPlacementPending: "A new copy is still being set up, here or at another box.",
-	raftnode.ErrUpgradePending:   "The move to a new format level is not finished.",
+	raftnode.ErrCatchingUp:       "wait.catching-up",
+	raftnode.ErrChunksPending:    "wait.chunks",
+	raftnode.ErrWritesPending:    "wait.writes",
+	raftnode.ErrPlacementPending: "wait.placement",
+	raftnode.ErrUpgradePending:   "wait.upgrade",
 }
 
 func (s Maintenance) wait(ctx context.Context, _ api.Caller, in api.WaitRequest) error {
 	if in.TimeoutSeconds < 0 || in.TimeoutSeconds > api.MaxWaitTimeout.Seconds() {
-		return &api.Error{Code: api.CodeBadRequest, Message: "The timeout must be between 0 and 24 hours."}
+		return i18n.Refusal(api.CodeBadRequest, "wait.bad-timeout")
 	}
 	timeout := time.Duration(in.TimeoutSeconds * float64(time.Second))
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(timeout, api.DefaultWaitTimeout))
 	defer cancel()
 	if err := s.Node.WaitSettled(ctx, layout.FormatLevel); err != nil {
-		return &api.Error{Code: api.CodeWaitTimeout, Status: http.StatusConflict, Message: "This box is not up to date yet. " + waitReasons[err]}
+		return i18n.Conflict(api.CodeWaitTimeout, cmp.Or(waitReasons[err], "wait.pending"))
 	}
 	return nil
 }

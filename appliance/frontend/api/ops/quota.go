@@ -3,7 +3,8 @@ package ops
 import (
 	"cmp"
 	"context"
-	"errors"
+	"maps"
+	"slices"
 	"strings"
 
 	"redhen/appliance/account"
@@ -58,18 +59,19 @@ func (s Quotas) get(ctx context.Context, by api.Caller, _ api.None) (api.BoxQuot
 	return quota, err
 }
 
-func (s Quotas) set(ctx context.Context, by api.Caller, in api.SetQuotaRequest) (api.BoxQuota, error) {
-	bytes := int64(-1)
-	if in.LimitBytes != nil {
-		if bytes = *in.LimitBytes; bytes < 0 {
-			return api.BoxQuota{}, &api.Error{Code: api.CodeBadRequest, Message: "A storage limit cannot be negative. Nothing was changed. Specify 0 or more."}
-		}
-	}
-	var err error
-	if in.Login == "" {
-		err = s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) { w.CircleQuota, w.IsQuotaConfirmed = max(0, bytes), true })
-	} else {
-		err = s.setUserQuota(ctx, by.Account, in.Login, bytes)
+func (s Quotas) set(ctx context.Context, by api.Caller, in api.SetQuotaRequest) (_ api.BoxQuota, err error) {
+	bytes := *cmp.Or(in.LimitBytes, new(int64))
+	switch {
+	case slices.Min(slices.AppendSeq([]int64{bytes}, maps.Values(in.UserLimits))) < 0:
+		err = i18n.Refusal(api.CodeBadRequest, "room.no.negative")
+	case in.UserLimits != nil && (in.Login != "" || in.LimitBytes != nil):
+		err = i18n.Refusal(api.CodeBadRequest, "room.no.both")
+	case in.UserLimits != nil:
+		err = s.setUserQuotas(ctx, by, in.UserLimits, true)
+	case in.Login != "":
+		err = s.setUserQuotas(ctx, by, map[string]int64{in.Login: *cmp.Or(in.LimitBytes, new(noLimit))}, false)
+	default:
+		err = s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) { w.CircleQuota, w.IsQuotaConfirmed = bytes, true })
 	}
 	if err != nil {
 		return api.BoxQuota{}, err
@@ -90,20 +92,35 @@ func adviseDisk(c *circle.Circle, by api.Caller, keeperShare int) api.DiskAdvice
 	return api.DiskAdvice{DiskBytes: a.DiskBytes, BackupBytes: a.BackupBytes, Message: a.Describe(by.Translator)}
 }
 
-func (s Quotas) setUserQuota(ctx context.Context, by ident.AccountID, login string, bytes int64) error {
-	user, err := s.Circle.Account(login)
-	if err != nil {
-		return err
+// noLimit makes [Quotas.setUserQuotas] remove a user's limit.
+const noLimit int64 = -1
+
+// setUserQuotas stores limits, by login name, in one commit. If replaceAll is set, it removes the
+// limits of all other users.
+func (s Quotas) setUserQuotas(ctx context.Context, by api.Caller, limits map[string]int64, replaceAll bool) error {
+	quotas := map[ident.AccountID]int64{}
+	for login, bytes := range limits {
+		user, err := s.Circle.Account(login)
+		if err != nil {
+			return err
+		}
+		quotas[user.ID] = bytes
 	}
 	report, err := s.Status.FreshReport(ctx)
 	if err != nil {
 		return err
 	}
-	if waiting := report.Quotas.DescribePendingUpdates(i18n.English()); waiting != "" {
-		return &api.Error{Code: api.CodeBadRequest, Message: "Nothing was changed. " + waiting}
+	if waiting := report.Quotas.DescribePendingUpdates(by.Translator); waiting != "" {
+		return i18n.Refusal(api.CodeBadRequest, "room.no.update-first", "reason", waiting)
 	}
-	if err = s.Circle.SetUserQuota(ctx, by, user.ID, bytes); errors.Is(err, circle.ErrKeeperHasNoQuota) {
-		return &api.Error{Code: api.CodeBadRequest, Message: "A keeper’s files have no limit on their own box. Nothing was changed. Specify another account."}
+	if _, named := quotas[by.Account]; named {
+		return i18n.Refusal(api.CodeBadRequest, "room.no.keeper")
 	}
-	return err
+	return s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) {
+		if replaceAll || w.AccountQuotas == nil {
+			w.AccountQuotas = map[ident.AccountID]int64{}
+		}
+		maps.Copy(w.AccountQuotas, quotas)
+		maps.DeleteFunc(w.AccountQuotas, func(_ ident.AccountID, bytes int64) bool { return bytes == noLimit })
+	})
 }

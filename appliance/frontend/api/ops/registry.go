@@ -39,6 +39,8 @@ func refusal(key, code string) *i18n.Error {
 type Config struct {
 	// Circle is nil if the box cannot read its circle. Only the socket has access then.
 	Circle *circle.Circle
+	// BoxID identifies this box, even if it has lost its key. Empty means the ID that Circle reports.
+	BoxID ident.BoxID
 	// Restriction returns the restricted modes that apply to the box, and the error for operations
 	// that work in none of them. The error is nil during normal operation. The function may be nil.
 	Restriction func(context.Context) (api.Modes, error)
@@ -115,7 +117,7 @@ func (r *Registry) checkAccount(by api.Caller, op api.Declaration) error {
 	if op.Access == api.AtMachine || by.Credential == 0 || by.Account == "" || members == nil {
 		return ErrAtMachine
 	}
-	isBoxKeeper := keepsThisBox(r.cfg.Circle, by)
+	isBoxKeeper := r.boxKeeper(members) == by.Account
 	isKeeper := slices.ContainsFunc(members.ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == by.Account })
 	// mutant: let an app password administer the box
 	if by.Credential == api.ByAppPassword && !(op.Monitoring && isBoxKeeper) {
@@ -169,7 +171,7 @@ func (r *Registry) boxKeeper(members *roster.State) ident.AccountID {
 	if members == nil {
 		return ""
 	}
-	box, _ := members.Box(r.cfg.Circle.BoxID())
+	box, _ := members.Box(cmp.Or(r.cfg.BoxID, r.cfg.Circle.BoxID()))
 	return box.KeeperID
 }
 

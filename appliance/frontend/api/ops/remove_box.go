@@ -6,13 +6,21 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/health/status"
+	"redhen/appliance/i18n"
 	"redhen/provision/text/translit"
 )
 
 // Removals removes boxes that are lost, stolen or retired.
 type Removals struct {
-	Circle *circle.Circle
-	Status StatusSource
+	Circle  *circle.Circle
+	Status  StatusSource
+	Retirer Retirer
+}
+
+// Retirer takes this box out of its circle. [circle.Circle] implements it.
+type Retirer interface {
+	RetireThisBox(ctx context.Context, report func(circle.RetireProgress)) error
+	CancelRetire(ctx context.Context) error
 }
 
 // Operations returns the operations of this family.
@@ -84,17 +92,17 @@ func (s Removals) declareLost(ctx context.Context, by api.Caller, in api.Declare
 }
 
 func (s Removals) cancelRetire(ctx context.Context, _ api.Caller, _ api.None) error {
-	return s.Circle.CancelRetire(ctx)
+	return s.Retirer.CancelRetire(ctx)
 }
 
 func (s Removals) retire(_ context.Context, _ api.Caller, in api.RetireRequest) (api.Job[api.RetireProgress], error) {
 	if members := s.Circle.Roster(); members != nil {
 		if box, _ := members.Box(s.Circle.BoxID()); box.Name != "" && in.TypedBoxName != box.Name {
-			return nil, &api.Error{Code: "confirm", Message: "That is not the name of this box. Nothing was changed. Type the name of the box to retire, as redhen houses shows it."}
+			return nil, i18n.InField("box-name", i18n.Refusal("confirm", "retire.name", "box", box.Name))
 		}
 	}
 	return func(ctx context.Context, send func(api.RetireProgress)) (api.RetireProgress, error) {
-		err := s.Circle.RetireThisBox(ctx, func(p circle.RetireProgress) {
+		err := s.Retirer.RetireThisBox(ctx, func(p circle.RetireProgress) {
 			send(api.RetireProgress{UnreplicatedChangeCount: p.PendingChangeCount, RemainingSpaceCount: p.RemainingSpaceCount, NeededForQuorum: p.IsStillVoter})
 		})
 		return api.RetireProgress{Done: err == nil}, err

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/appliance/system/selftest"
 )
 
@@ -29,7 +30,7 @@ type SelfTester interface {
 
 func (s SelfTests) start(ctx context.Context, by api.Caller, in api.SelfTestRequest) (api.SelfTestReport, error) {
 	if err := s.Tester.Start(in.Full); errors.Is(err, selftest.ErrRunning) {
-		return api.SelfTestReport{}, &api.Error{Code: "selftest-running", Message: "A self-test is already running. Nothing was changed. Follow it with redhen selftest --last."}
+		return api.SelfTestReport{}, &i18n.Error{StableCode: "selftest-running", Key: "selftest.busy", Cause: err}
 	} else if err != nil {
 		return api.SelfTestReport{}, err
 	}
@@ -39,7 +40,7 @@ func (s SelfTests) start(ctx context.Context, by api.Caller, in api.SelfTestRequ
 func (s SelfTests) report(_ context.Context, by api.Caller, _ api.None) (api.SelfTestReport, error) {
 	r, ok := s.Tester.Report()
 	if !ok {
-		return api.SelfTestReport{}, &api.Error{Code: "no-selftest", Message: "This box has not been tested yet. Nothing was changed. Start a test with redhen selftest."}
+		return api.SelfTestReport{}, i18n.Refusal("no-selftest", "selftest.no-report")
 	}
 	tr := by.Translator
 	out := api.SelfTestReport{

@@ -3,6 +3,7 @@ package ops
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
@@ -10,6 +11,8 @@ import (
 	"redhen/appliance/health/metrics"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
+	"redhen/provision/ident"
+	"redhen/provision/roster"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -33,18 +36,30 @@ func (s Status) Operations() []Operation {
 type StatusSource interface {
 	status.Reporter
 	FreshReport(ctx context.Context) (status.Report, error)
-	EventLog(in *i18n.Translator, limit int) ([]eventlog.Line, error)
+	EventLogFor(reader ident.AccountID, in *i18n.Translator, limit int) ([]eventlog.Line, error)
 }
 
-func (s Status) report(ctx context.Context, _ api.Caller, _ api.None) (status.Report, error) {
-	return s.Source.FreshReport(ctx)
+func (s Status) report(ctx context.Context, by api.Caller, _ api.None) (status.Report, error) {
+	if keepsThisBox(s.Circle, by) {
+		return s.Source.FreshReport(ctx)
+	}
+	user, err := accountByID(s.Circle, by.Account)
+	if err != nil {
+		return status.Report{}, err
+	}
+	r, err := s.Source.FreshReport(ctx)
+	isKeeper := slices.ContainsFunc(s.Circle.Roster().ActiveBoxes(), func(b roster.Box) bool { return b.KeeperID == by.Account })
+	return r.VisibleTo(by.Translator, user.LoginName, isKeeper), err
 }
 
 func (s Status) listEvents(_ context.Context, by api.Caller, in api.EventsRequest) ([]eventlog.Line, error) {
 	if in.Limit < 1 || in.Limit > circlestate.MaxEvents {
 		in.Limit = 100
 	}
-	lines, err := s.Source.EventLog(by.Translator, in.Limit)
+	if by.IsAtMachine() || by.Credential == api.ByAppPassword {
+		by.Account = "" // monitoring gets no private events
+	}
+	lines, err := s.Source.EventLogFor(by.Account, by.Translator, in.Limit)
 	return append([]eventlog.Line{}, lines...), err
 }
 

@@ -48,14 +48,14 @@ func (s System) describe(_ context.Context, by api.Caller, _ api.None) (api.BoxI
 
 func (s System) reset(context.Context, api.Caller, api.None) error {
 	if s.BoxInfo().DegradedReason.IsZero() {
-		return &i18n.Error{Key: "stuck.command.not", StableCode: "not-stuck"}
+		return i18n.Refusal("not-stuck", "stuck.command.not")
 	}
 	return s.Reset()
 }
 
 func (s System) unlock(ctx context.Context, _ api.Caller, in api.UnlockRequest) error {
 	if s.BoxInfo().DegradedReason.IsZero() {
-		return &api.Error{Code: "not-locked", Message: "This box is already unlocked. Nothing was changed."}
+		return i18n.Refusal("not-locked", "ops.not-locked")
 	}
 	err := s.Unlock(ctx, in.Secret)
 	if errors.Is(err, disklock.ErrWrongSecret) {

@@ -8,6 +8,7 @@ import (
 
 	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/appliance/system/update"
 	"redhen/images/layout"
 	"redhen/raftnode/fsm/circlestate"
@@ -44,7 +45,7 @@ var _ UpdateInstaller = (*update.Updater)(nil)
 // maxPostponeHours is the longest time for which updates can be postponed, in hours.
 const maxPostponeHours = 90 * 24
 
-var errUpdatesDisabled = &api.Error{Code: api.CodeUpdate, Message: "This box cannot install updates: it is not running a signed release, or was started without --updates. Nothing was changed. Install a release package or binary on this machine manually, once."}
+var errUpdatesDisabled = i18n.Refusal(api.CodeUpdate, "install.disabled")
 
 func (s Updates) status(context.Context, api.Caller, api.None) (api.UpdateStatus, error) {
 	if s.Installer == nil {
@@ -65,39 +66,39 @@ func (s Updates) status(context.Context, api.Caller, api.None) (api.UpdateStatus
 	return u, nil
 }
 
-func (s Updates) request(ctx context.Context, by api.Caller, in api.UpdateRequest) (api.UpdateStatus, error) {
-	if s.Installer == nil {
-		return api.UpdateStatus{}, errUpdatesDisabled
+func (s Updates) request(ctx context.Context, by api.Caller, in api.UpdateRequest) (u api.UpdateStatus, err error) {
+	switch {
+	case s.Installer == nil:
+		return u, errUpdatesDisabled
+	case in.PostponeHours != nil && (*in.PostponeHours < 0 || *in.PostponeHours > maxPostponeHours):
+		return u, i18n.Refusal(api.CodeBadRequest, "install.postpone-limit")
+	case in.PinRelease != nil && !s.Circle.IsClaimed():
+		return u, circle.ErrNoCircle
+	case in.PinRelease != nil:
+		err = s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) { w.NoAutoUpdate = *in.PinRelease })
 	}
-	if in.PostponeHours != nil {
-		if *in.PostponeHours < 0 || *in.PostponeHours > maxPostponeHours {
-			return api.UpdateStatus{}, &api.Error{Code: api.CodeBadRequest, Message: "Updates can be postponed by at most 90 days. Nothing was changed. Choose a shorter time, or pin the release."}
-		}
-		if err := s.Installer.PostponeAutoUpdates(time.Now().Add(time.Duration(*in.PostponeHours) * time.Hour)); err != nil {
-			return api.UpdateStatus{}, err
-		}
+	if err == nil && in.PostponeHours != nil {
+		err = s.Installer.PostponeAutoUpdates(time.Now().Add(time.Duration(*in.PostponeHours) * time.Hour))
 	}
-	if in.PinRelease != nil {
-		if !s.Circle.IsClaimed() {
-			return api.UpdateStatus{}, circle.ErrNoCircle
-		}
-		if err := s.Circle.UpdateBoxSettings(ctx, by.Account, func(w *circlestate.BoxSettings) { w.NoAutoUpdate = *in.PinRelease }); err != nil {
-			return api.UpdateStatus{}, err
-		}
+	if err != nil {
+		return u, err
 	}
+	var installed layout.ReleaseInfo
 	if in.FromURL != "" {
-		if _, err := s.Installer.InstallFromURL(ctx, in.FromURL); err != nil {
+		if installed, err = s.Installer.InstallFromURL(ctx, in.FromURL); err != nil {
 			s.Logger.Warn("update refused", "err", err)
-			return api.UpdateStatus{}, &api.Error{Code: api.CodeUpdate, Message: update.DescribeError(by.Translator, err)}
+			return u, i18n.Refusal(api.CodeUpdate, update.MessageKey(err))
 		}
 	}
-	return s.status(ctx, by, api.None{})
+	u, err = s.status(ctx, by, api.None{})
+	u.Installed = installed
+	return u, err
 }
 
 func (s Updates) install(context.Context, api.Caller, api.UpdateFile) (http.Handler, error) {
 	if s.Installer == nil {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, errUpdatesDisabled.Message, http.StatusUnprocessableEntity)
+			http.Error(w, errUpdatesDisabled.Error(), http.StatusUnprocessableEntity)
 		}), nil
 	}
 	return s.Installer.UploadHandler(func(http.ResponseWriter, *http.Request) bool { return true }), nil

@@ -40,24 +40,15 @@ type Pages struct {
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: Templates, Cards: page.Cards{page.CardsOther: p.mailCards}, Authenticated: map[string]page.Handler{
-		"GET " + Path:               func(q *page.Request) error { return p.renderSettings(q, q.NewForm(), settingsBody{}) },
-		"POST " + Path:              page.WithCommitTimeout(p.handleSetEmailAddress),
-		"POST " + Path + "/try":     p.handleSendTestMail,
-		"POST " + Path + "/server":  requireKeeper(p.handleSetMailServer),
-		"POST " + Path + "/stop":    requireKeeper(page.WithCommitTimeout(p.handleRemoveMailServer)),
-		"GET " + metricsPath:        requireKeeper(func(q *page.Request) error { return p.renderMetrics(q, "") }),
-		"POST " + Path + "/figures": requireKeeper(page.WithCommitTimeout(p.handleMetricsPassword)),
+		"GET " + Path:           func(q *page.Request) error { return p.renderSettings(q, q.NewForm(), settingsBody{}) },
+		"POST " + Path:          page.WithCommitTimeout(page.WithForm(p.handleSetEmailAddress)),
+		"POST " + Path + "/try": p.handleSendTestMail,
+	}, Keeper: map[string]page.Handler{
+		"POST " + Path + "/server":  page.WithForm(p.handleSetMailServer),
+		"POST " + Path + "/stop":    page.WithCommitTimeout(p.handleRemoveMailServer),
+		"GET " + metricsPath:        func(q *page.Request) error { return p.renderMetrics(q, "") },
+		"POST " + Path + "/figures": page.WithCommitTimeout(page.WithForm(p.handleMetricsPassword)),
 	}}
-}
-
-// requireKeeper wraps fn so that only keepers can call it.
-func requireKeeper(fn page.Handler) page.Handler {
-	return func(q *page.Request) error {
-		if !q.IsKeeper() {
-			return q.RenderKeepersOnly()
-		}
-		return fn(q)
-	}
 }
 
 // settingsBody is the template data of the alert settings page.
@@ -127,11 +118,7 @@ func describeTestMailError(q *page.Request, err error) (text string, ok bool) {
 	return "", false
 }
 
-func (p *Pages) handleSetEmailAddress(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSetEmailAddress(q *page.Request, f *page.Form) error {
 	switch err := p.Notifier.SetEmailAddress(q.R.Context(), q.UserSession.Account, f.Get("mail")); {
 	case errors.Is(err, mail.ErrInvalidAddress):
 		f.AddError("mail", "tell.wrong.address")
@@ -169,11 +156,7 @@ func (p *Pages) handleSendTestMail(q *page.Request) error {
 // handleSetMailServer configures the circle's mail server. The mail password must be entered again
 // each time. Otherwise a keeper could have the stored password of another keeper sent to a server
 // under their own control.
-func (p *Pages) handleSetMailServer(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSetMailServer(q *page.Request, f *page.Form) error {
 	s, err := mail.NewServer(f.Get("mail-server"), f.Get("mail-from"), f.Get("mail-login"), f.Get("mail-password"), f.Get("mail-roots"))
 	if err == nil {
 		err = p.Notifier.SetMailServer(q.R.Context(), q.UserSession.Account, s)

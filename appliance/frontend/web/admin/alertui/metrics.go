@@ -22,11 +22,7 @@ func (p *Pages) renderMetrics(q *page.Request, newPassword string) error {
 
 // handleMetricsPassword creates a new password for the metrics endpoint, or revokes the current
 // one.
-func (p *Pages) handleMetricsPassword(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleMetricsPassword(q *page.Request, f *page.Form) error {
 	if f.Get("end") != "" {
 		if err := p.Notifier.RevokeMetricsKey(q.R.Context(), q.UserSession.Account); err != nil {
 			return err

@@ -10,16 +10,14 @@ import (
 	"strings"
 	"time"
 
-	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
 	"redhen/appliance/system/update"
 	"redhen/provision/bootconfig"
-	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/maintenance/scrub"
 )
 
 // maintenanceBody is the template data of the page on which a keeper maintains a box.
@@ -35,7 +33,7 @@ type maintenanceBody struct {
 	OutdatedBoxFaults       []status.Fault // the boxes that keep the circle from using new features
 	DiscoveryStatus         status.DiscoveryStatus
 	Directories             bootconfig.Directories
-	DirectoryCheck          directoryCheck
+	DirectoryCheck          page.JobState[[]api.DirectoryCheck]
 	CircleID                string // the circle's ID, which the keeper passes to "redhen relay --allow" on a rented server
 	RentedRelaysText        string // the relay servers outside the circle that are in use, one per line
 	IsRetiring              bool   // the box is leaving the circle
@@ -47,7 +45,7 @@ type maintenanceBody struct {
 // scrubProgress is the template data of the page section about scrubbing, in which the box reads
 // and verifies all its data.
 type scrubProgress struct {
-	page.JobState[scrub.Status]
+	page.JobState[api.ScrubProgress]
 	LastResult string // result of the last scrub; empty if there was none
 	Percent    int
 	ErrorText  string // why the scrub failed
@@ -58,23 +56,20 @@ func (p *Pages) handleMaintenancePage(q *page.Request) error {
 }
 
 func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm string) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	r, err := p.StatusReporter.Report(q.R.Context())
 	if err != nil {
 		return err
 	}
 	body := maintenanceBody{BoxNames: q.LocalBoxNames(), FailedForm: failedForm, RetireWarning: r.DescribeLeaveRisk(q.Translator), DiscoveryStatus: r.Discovery, CircleID: r.CircleID, RentedRelaysText: formatRentedRelays(p.ExternalPeerConfig.RentedRelays())}
 	body.Directories = p.ExternalPeerConfig.DirectorySettings()
-	body.DirectoryCheck, _ = p.currentDirectoryCheck(q)
-	if corrupt := p.Scrubber.QuarantinedJournals(); len(corrupt) > 0 {
-		body.CorruptJournalsText = status.DescribeQuarantined(q.Translator, corrupt, func(id ident.ShardID) bool {
-			return slices.ContainsFunc(r.Spaces, func(s status.Space) bool { return s.ID == id && s.Name == q.UserSession.LoginName })
-		})
+	body.DirectoryCheck, _ = p.directoryJob.Snapshot()
+	corrupt, err := page.Get(q, api.GetCorruptJournals)
+	if err != nil {
+		return err
 	}
+	body.CorruptJournalsText = corrupt.Message
 	body.ScrubProgress, _ = p.currentScrubProgress(q)
-	if c := lastScrubResult(r, q); c != nil && body.ScrubProgress.LastResult == "" {
+	if c := r.BoxByID(q.BoxID).ScrubResult; c != nil && body.ScrubProgress.LastResult == "" {
 		body.ScrubProgress.LastResult = c.Description
 	}
 	for _, fault := range r.Faults {
@@ -83,21 +78,20 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 		}
 	}
 	if p.Updater != nil {
-		body.RunningRelease, body.UpdateFileName = p.Updater.RunningRelease().ReleaseName, p.Updater.RunningRelease().Board.ReleaseFileName(".update")
-		if until := p.Updater.PostponedUntil(); until.After(q.Now()) {
-			body.UpdatesPostponedUntil = q.Translator.FormatDate(until.In(q.Now().Location()))
-		}
-		settings, err := p.BoxSettingsStore.BoxSettings()
+		u, err := page.Get(q, api.GetUpdateStatus)
 		if err != nil {
 			return err
 		}
-		body.ReleasePinned = settings.NoAutoUpdate
+		body.RunningRelease, body.ReleasePinned, body.UpdateFileName = u.Release, u.IsReleasePinned, p.Updater.RunningRelease().Board.ReleaseFileName(".update")
+		if u.PostponedUntil.After(q.Now()) {
+			body.UpdatesPostponedUntil = q.Translator.FormatDate(u.PostponedUntil.In(q.Now().Location()))
+		}
 	}
 	if body.SuspectedSameHouseBoxes, err = p.NearbyBoxLister.SuspectedSameHouseBoxes(q.R.Context()); err != nil {
 		return err
 	}
 	progress, _ := p.retireJob.Snapshot()
-	body.IsRetiring, body.IsOnlyBox = progress.Running, p.Retirer.IsOnlyMember()
+	body.IsRetiring, body.IsOnlyBox = progress.Running, p.Membership.IsOnlyMember()
 	return q.Render("care", page.Page{Title: q.Translate("care.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.ScrubProgress.Running || body.DirectoryCheck.Running})
 }
 
@@ -105,32 +99,21 @@ func (p *Pages) renderMaintenancePage(q *page.Request, f *page.Form, failedForm 
 // change.
 func (p *Pages) currentScrubProgress(q *page.Request) (progress scrubProgress, changed <-chan struct{}) {
 	progress.JobState, changed = p.scrubJob.Snapshot()
-	progress.Percent = int(100 * min(progress.Progress.CurrentPass.BytesRead, progress.Progress.TotalBytes) / max(progress.Progress.TotalBytes, 1))
-	switch {
-	case progress.Running || !progress.Started:
-	case progress.Err != nil:
+	progress.Percent = int(100 * min(progress.Progress.ReadBytes, progress.Progress.TotalBytes) / max(progress.Progress.TotalBytes, 1))
+	if progress.LastResult = progress.Progress.Message; progress.Err != nil {
 		progress.ErrorText = q.ErrorMessage(progress.Err)
-	default:
-		progress.LastResult = status.NewScrubResult(q.Translator, progress.Progress, q.Now()).FullDescription(q.Translator)
 	}
 	return progress, changed
 }
 
 // handleDiscardCorruptJournals deletes the box's corrupt journals. A journal is a local log of
 // writes that no other house has yet. The keeper must confirm with their password.
-func (p *Pages) handleDiscardCorruptJournals(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleDiscardCorruptJournals(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderMaintenancePage(q, f, "unsent") }
-	if ok, err := p.confirmPassword(q, f, "unsent-password", rerender); !ok {
+	if ok, err := confirmPassword(q, f, "unsent-password", rerender); !ok {
 		return err
 	}
-	if err := p.Scrubber.DiscardQuarantinedJournals(); err != nil {
+	if err := page.Run(q, api.DiscardCorruptJournals, api.None{}); err != nil {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("unsent.done", "box", q.LocalBoxNames().Box)})
@@ -139,24 +122,15 @@ func (p *Pages) handleDiscardCorruptJournals(q *page.Request) error {
 
 // handleStartScrub starts a scrub, which reads and verifies all data that the box stores.
 func (p *Pages) handleStartScrub(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	p.scrubJob.Start(q, scrub.Status{}, func(ctx context.Context, report func(func(*scrub.Status))) error {
-		last, err := p.Scrubber.Scrub(ctx, func(progress scrub.Status) { report(func(s *scrub.Status) { *s = progress }) })
-		if err == nil {
-			report(func(s *scrub.Status) { *s = scrub.Status{LastPass: last} })
-		}
+	keepLast := func(last *api.ScrubProgress, line api.ScrubProgress) { *last = line }
+	if err := page.StartStream(q, api.Scrub, api.None{}, &p.scrubJob, api.ScrubProgress{}, keepLast); err != nil {
 		return err
-	})
+	}
 	q.Redirect("/box/care#check")
 	return nil
 }
 
 func (p *Pages) handleLiveScrub(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		progress, changed := p.currentScrubProgress(q)
 		html, err := q.RenderFragment("care", "scrub", progress)
@@ -165,19 +139,12 @@ func (p *Pages) handleLiveScrub(q *page.Request) error {
 }
 
 // handleSetPublicDHT enables or disables the use of public DHT peers.
-func (p *Pages) handleSetPublicDHT(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSetPublicDHT(q *page.Request, f *page.Form) error {
 	on, messageKey := f.Get("may") == "yes", "strangers.off"
 	if on {
 		messageKey = "strangers.on"
 	}
-	if err := p.ExternalPeerConfig.SetPublicDHTEnabled(on); err != nil {
+	if err := page.Run(q, api.SetPublicDHT, api.ToggleRequest{On: on}); err != nil {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate(messageKey)})
@@ -187,14 +154,7 @@ func (p *Pages) handleSetPublicDHT(q *page.Request) error {
 // handleSetRentedRelays sets the rented relays, which are servers outside the circle through which
 // its boxes can be reached. The user may paste the whole command line that a relay printed, and the
 // addresses are picked out of it.
-func (p *Pages) handleSetRentedRelays(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSetRentedRelays(q *page.Request, f *page.Form) error {
 	var relays []addrbook.RentedRelay
 	for word := range strings.FieldsSeq(f.Get("relays")) {
 		if !strings.Contains(word, "@") {
@@ -232,14 +192,7 @@ func formatRentedRelays(relays []addrbook.RentedRelay) string {
 
 // handleConfirmNearbyBoxIsElsewhere records that a box which appears to be in this house is actually in
 // another one.
-func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request, f *page.Form) error {
 	near, err := p.NearbyBoxLister.SuspectedSameHouseBoxes(q.R.Context())
 	if err != nil {
 		return err
@@ -266,9 +219,6 @@ const updateInstallTimeout = 30 * time.Minute
 
 // handleUploadUpdate installs an uploaded update. The box restarts once the update is in place.
 func (p *Pages) handleUploadUpdate(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.Updater == nil {
-		return q.RenderNotYourBox()
-	}
 	rerender := func(text string) error {
 		f := q.NewForm()
 		f.FieldErrors["update"] = text
@@ -291,56 +241,33 @@ func (p *Pages) handleUploadUpdate(q *page.Request) error {
 
 // handleFetchUpdate downloads and installs an update from a URL. It continues if the client
 // disconnects, for example because the phone goes to sleep.
-func (p *Pages) handleFetchUpdate(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.Updater == nil {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleFetchUpdate(q *page.Request, f *page.Form) error {
 	if !f.Require("update-from") {
 		return p.renderMaintenancePage(q, f, "update-from")
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), updateInstallTimeout)
 	defer cancel()
-	release, err := p.Updater.InstallFromURL(ctx, f.Get("update-from"))
+	u, err := api.RequestUpdate.Do(ctx, q.Operations, q.Caller(), api.UpdateRequest{FromURL: f.Get("update-from")})
 	if err != nil {
-		q.Logger.Warn("update refused", "err", err)
-		f.FieldErrors["update-from"] = update.DescribeError(q.Translator, err)
+		f.FieldErrors["update-from"] = q.ErrorMessage(err)
 		return p.renderMaintenancePage(q, f, "update-from")
 	}
-	return p.renderUpdateInstalled(q, release)
+	return p.renderUpdateInstalled(q, u.Installed)
 }
 
-// updatePostponeDuration is how long the "later" choice postpones updates.
-const updatePostponeDuration = 7 * 24 * time.Hour
+// updatePostponeHours is how long the "later" choice postpones updates.
+const updatePostponeHours = 7 * 24
 
 // handleSetUpdatePolicy sets whether the box installs the releases that other boxes have, postpones
 // them, or stays on its current release.
-func (p *Pages) handleSetUpdatePolicy(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.Updater == nil {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	choice := f.Get("when")
-	until, pinned := time.Time{}, false
-	switch choice {
-	case "later":
-		until = q.Now().Add(updatePostponeDuration)
-	case "never":
-		pinned = true
-	default:
+func (p *Pages) handleSetUpdatePolicy(q *page.Request, f *page.Form) error {
+	choice, hours := f.Get("when"), 0
+	if choice == "later" {
+		hours = updatePostponeHours
+	} else if choice != "never" {
 		choice = "now"
 	}
-	err = p.BoxSettingsStore.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) { s.NoAutoUpdate = pinned })
-	if err == nil {
-		err = p.Updater.PostponeAutoUpdates(until)
-	}
-	if err != nil {
+	if err := page.Run(q, api.RequestUpdate, api.UpdateRequest{PinRelease: new(choice == "never"), PostponeHours: &hours}); err != nil {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("update.said."+choice, "box", q.LocalBoxNames().Box)})
@@ -367,7 +294,7 @@ func updateFilePart(q *page.Request) (*multipart.Part, error) {
 
 // retireState is the state of the background job that takes the box out of its circle.
 type retireState struct {
-	circle.RetireProgress
+	api.RetireProgress
 	HasProgress bool // the job has reported progress at least once
 }
 
@@ -396,14 +323,11 @@ func (p *Pages) currentRetireBody(q *page.Request) (b retireBody, changed <-chan
 // handleRetirePage shows the progress of the box in leaving its circle. Once the box has left, the
 // page needs no login, because the box then has no accounts.
 func (p *Pages) handleRetirePage(q *page.Request) error {
-	if p.Retirer.HasRetired() {
+	if p.Membership.HasRetired() {
 		return p.renderRetiredPage(q, q.NewForm())
 	}
 	b, _ := p.currentRetireBody(q)
 	switch {
-	case q.UserSession.Account == "":
-		q.RedirectToLogin()
-		return nil
 	case !q.IsKeeperOfThisBox():
 		return q.RenderNotYourBox()
 	case !b.Started:
@@ -414,9 +338,6 @@ func (p *Pages) handleRetirePage(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveRetire(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		b, changed := p.currentRetireBody(q)
 		html, err := q.RenderFragment("retire", "now", b)
@@ -426,41 +347,23 @@ func (p *Pages) handleLiveRetire(q *page.Request) error {
 
 // handleStartRetire starts taking the box out of its circle. The user must be the box's keeper and
 // must confirm with the box's name and their password.
-func (p *Pages) handleStartRetire(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleStartRetire(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderMaintenancePage(q, f, "retire") }
 	if !f.Require("box-name") {
 		return rerender(f)
 	}
-	if f.Get("box-name") != q.LocalBoxNames().Box {
-		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
-		return rerender(f)
+	keepLast := func(s *retireState, line api.RetireProgress) { *s = retireState{line, true} }
+	if err := page.StartStream(q, api.Retire, api.RetireRequest{TypedBoxName: f.Get("box-name")}, &p.retireJob, retireState{}, keepLast); err != nil {
+		return q.RenderFormError(f, err, rerender, "box-name", "password")
 	}
-	if ok, err := p.confirmPassword(q, f, "password", rerender); !ok {
-		return err
-	}
-	p.retireJob.Start(q, retireState{}, func(ctx context.Context, report func(func(*retireState))) error {
-		return p.Retirer.RetireThisBox(ctx, func(progress circle.RetireProgress) {
-			report(func(l *retireState) { *l = retireState{progress, true} })
-		})
-	})
 	q.Redirect("/box/retire")
 	return nil
 }
 
 // handleCancelRetire cancels retiring, so that the box stays in the circle.
 func (p *Pages) handleCancelRetire(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	p.retireJob.Stop()
-	if err := p.Retirer.CancelRetire(q.R.Context()); err != nil {
+	if err := page.Run(q, api.CancelRetire, api.None{}); err != nil {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("retire.stays", "box", q.LocalBoxNames().Box)})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/images/disk/datadisk"
 	"redhen/images/disk/flash"
@@ -61,9 +62,6 @@ func describeDiskError(q *page.Request, err error) string {
 }
 
 func (p *Pages) renderDiskPage(q *page.Request, f *page.Form, failedForm string) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	body := diskBody{BoxNames: q.LocalBoxNames(), IsSupported: p.DataDiskSelector != nil, FailedForm: failedForm}
 	if body.IsSupported {
 		body.Job, _ = p.currentDiskJob(q)
@@ -83,35 +81,28 @@ func (p *Pages) renderDiskPage(q *page.Request, f *page.Form, failedForm string)
 }
 
 // handleStartDiskMove erases the disk whose name the user typed, and moves the box's data there.
-func (p *Pages) handleStartDiskMove(q *page.Request) error {
-	return p.withConfirmedDisk(q, "disk", DataDiskSelector.CandidateDisks, func(ctx context.Context, device, typed string) error {
-		_, err := p.DataDiskSelector.FormatAndAssign(ctx, device, typed)
+func (p *Pages) handleStartDiskMove(q *page.Request, f *page.Form) error {
+	return p.withConfirmedDisk(q, f, "disk", p.DataDiskSelector.CandidateDisks(), func(ctx context.Context, by api.Caller, device, typed string) error {
+		_, err := api.ChooseDataDisk.Do(ctx, q.Operations, by, api.ChooseDataDiskRequest{Device: device, TypedName: typed})
 		return err
 	})
 }
 
-func (p *Pages) handleEraseOldDisk(q *page.Request) error {
-	return p.withConfirmedDisk(q, "old-disk", DataDiskSelector.OldDisks, func(_ context.Context, device, typed string) error {
+func (p *Pages) handleEraseOldDisk(q *page.Request, f *page.Form) error {
+	return p.withConfirmedDisk(q, f, "old-disk", p.DataDiskSelector.OldDisks(), func(_ context.Context, _ api.Caller, device, typed string) error {
 		return p.DataDiskSelector.EraseOldDisk(device, typed)
 	})
 }
 
 // withConfirmedDisk runs erase in the background for the listed disk whose name the keeper typed in a
 // form. The keeper must confirm with their password.
-func (p *Pages) withConfirmedDisk(q *page.Request, form string, list func(DataDiskSelector) []datadisk.CandidateDisk, erase func(ctx context.Context, device, typed string) error) error {
-	if !q.IsKeeperOfThisBox() || p.DataDiskSelector == nil {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) withConfirmedDisk(q *page.Request, f *page.Form, form string, list []datadisk.CandidateDisk, erase func(ctx context.Context, by api.Caller, device, typed string) error) error {
 	nameField, rerender := form+"-name", func(f *page.Form) error { return p.renderDiskPage(q, f, form) }
 	if !f.Require(nameField) {
 		return rerender(f)
 	}
 	typed := f.Get(nameField)
-	matches := slices.DeleteFunc(slices.Clone(list(p.DataDiskSelector)), func(t datadisk.CandidateDisk) bool { return !t.MatchesTypedName(typed) })
+	matches := slices.DeleteFunc(slices.Clone(list), func(t datadisk.CandidateDisk) bool { return !t.MatchesTypedName(typed) })
 	switch len(matches) {
 	case 0:
 		f.AddError(nameField, "disk.name")
@@ -121,20 +112,18 @@ func (p *Pages) withConfirmedDisk(q *page.Request, form string, list func(DataDi
 		f.AddError(nameField, "disk.alike")
 		return rerender(f)
 	}
-	if ok, err := p.confirmPassword(q, f, form+"-password", rerender); !ok {
+	if ok, err := confirmPassword(q, f, form+"-password", rerender); !ok {
 		return err
 	}
+	by := q.Caller()
 	p.diskFormatJob.Start(q, matches[0].Name, func(ctx context.Context, _ func(func(*string))) error {
-		return erase(ctx, matches[0].DevicePath, typed)
+		return erase(ctx, by, matches[0].DevicePath, typed)
 	})
 	q.Redirect("/box/disk")
 	return nil
 }
 
 func (p *Pages) handleStopDiskJob(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.DataDiskSelector == nil {
-		return q.RenderNotYourBox()
-	}
 	if err := p.DataDiskSelector.Cancel(); err != nil {
 		return err
 	}
@@ -143,9 +132,6 @@ func (p *Pages) handleStopDiskJob(q *page.Request) error {
 }
 
 func (p *Pages) handleLiveDiskJob(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.DataDiskSelector == nil {
-		return q.RenderNotYourBox()
-	}
 	if j, _ := p.currentDiskJob(q); !j.IsRunning && q.RedirectScriptPoll("/box/disk") {
 		return nil
 	}

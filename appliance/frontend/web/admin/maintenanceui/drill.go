@@ -1,10 +1,10 @@
 package maintenanceui
 
 import (
-	"context"
-	"time"
+	"slices"
 
 	"redhen/appliance/circle/drill"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 )
@@ -12,10 +12,10 @@ import (
 // drillState is the state of a running or finished drill, a test in which one house simulates an
 // outage.
 type drillState struct {
-	HouseName    string
-	Stage        string
-	ProbeResults []drill.ProbeResult
-	Report       *drill.Report
+	HouseName  string
+	Stage      string
+	BoxResults []api.DrillBoxResult
+	Report     *api.DrillReport
 }
 
 // StepIndex returns the step that the drill has reached: 0 while the selected house is being asked
@@ -34,7 +34,8 @@ func (d drillState) StepIndex() int {
 // simulates an outage.
 type drillBody struct {
 	CandidateHouses     []string // houses that can simulate an outage: all but this one
-	LastDrill           *drillSummary
+	LastDrill           *api.DrillReport
+	LastDrillTime       string
 	IsBoxKeeper         bool // the user is the keeper of this box
 	BoxConsentsToDrills bool
 	BoxName             string
@@ -49,26 +50,17 @@ type drillProgress struct {
 	Passed     bool
 }
 
-type drillSummary struct {
-	EndedAt, ResultText string
-	Passed              bool
-	ProbeResults        []drill.ProbeResult
-}
-
 func (p *Pages) handleDrillPage(q *page.Request) error { return p.renderDrillPage(q, q.NewForm()) }
 
 func (p *Pages) renderDrillPage(q *page.Request, f *page.Form) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	r, err := p.StatusReporter.Report(q.R.Context())
 	if err != nil {
 		return err
 	}
 	body := drillBody{CandidateHouses: drillCandidates(r), IsBoxKeeper: q.IsKeeperOfThisBox(), BoxConsentsToDrills: p.consentsToDrills(), BoxName: q.LocalBoxNames().Box}
 	body.Progress, _ = p.currentDrillProgress(q)
-	if last, ok := p.DrillRunner.LastReport(); ok && !body.Progress.Started {
-		body.LastDrill = &drillSummary{q.FormatTime(time.UnixMilli(last.EndedAt)), last.Summary(q.Translator), last.Passed(), last.ProbeResults}
+	if last, err := page.Get(q, api.GetDrillReport); err == nil && !body.Progress.Started {
+		body.LastDrill, body.LastDrillTime = &last, q.FormatTime(last.EndedAt)
 	}
 	return q.Render("drill", page.Page{Title: q.Translate("drill.title"), ActiveTab: "more", Form: f, Body: body, AutoUpdates: body.Progress.Running})
 }
@@ -97,43 +89,34 @@ func (p *Pages) currentDrillProgress(q *page.Request) (progress drillProgress, c
 	case progress.Err != nil:
 		progress.ResultText = q.ErrorMessage(progress.Err)
 	default:
-		progress.ResultText, progress.Passed = progress.Progress.Report.Summary(q.Translator), progress.Progress.Report.Passed()
+		report := progress.Progress.Report
+		if stored, _ := page.Get(q, api.GetDrillReport); stored.SignedReport == report.SignedReport {
+			report = &stored // in the language of this user, who may not have started the drill
+		}
+		progress.ResultText, progress.Passed = report.Message, report.Passed
 	}
 	return progress, changed
 }
 
 // handleStartDrill starts a drill in which the selected house simulates an outage.
-func (p *Pages) handleStartDrill(q *page.Request) error {
-	f, err := q.ParseForm()
+func (p *Pages) handleStartDrill(q *page.Request, f *page.Form) error {
+	if !f.Require("house", "password") {
+		return p.renderDrillPage(q, f)
+	}
+	in := api.DrillRequest{HouseName: f.Get("house"), Password: f.Get("password")}
+	err := page.StartStream(q, api.RunDrill, in, &p.drillJob, drillState{HouseName: in.HouseName}, func(d *drillState, line api.DrillProgress) {
+		if d.Stage, d.Report = line.Stage, line.Report; line.BoxResult != nil {
+			d.BoxResults = append(slices.Clip(d.BoxResults), *line.BoxResult)
+		}
+	})
 	if err != nil {
 		return err
 	}
-	if !q.IsKeeper() || !f.Require("house", "password") {
-		return p.renderDrillPage(q, f)
-	}
-	house, keeper, password := f.Get("house"), q.UserSession.LoginName, f.Get("password")
-	p.drillJob.Start(q, drillState{HouseName: house}, func(ctx context.Context, report func(func(*drillState))) error {
-		result, err := p.DrillRunner.Run(ctx, house, keeper, password, func(s drill.Progress) {
-			report(func(d *drillState) {
-				d.Stage = s.Stage
-				if s.ProbeResult != nil {
-					d.ProbeResults = append(d.ProbeResults[:len(d.ProbeResults):len(d.ProbeResults)], *s.ProbeResult)
-				}
-			})
-		})
-		if err == nil {
-			report(func(d *drillState) { d.Report = &result })
-		}
-		return err
-	})
 	q.Redirect("/circle/drill")
 	return nil
 }
 
 func (p *Pages) handleLiveDrill(q *page.Request) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		progress, changed := p.currentDrillProgress(q)
 		html, err := q.RenderFragment("drill", "now", progress)
@@ -143,36 +126,16 @@ func (p *Pages) handleLiveDrill(q *page.Request) error {
 
 // handleSetDrillConsent sets whether this box takes part in drills, in which one house simulates an
 // outage.
-func (p *Pages) handleSetDrillConsent(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSetDrillConsent(q *page.Request, f *page.Form) error {
 	consents, messageKey := f.Get("part") == "yes", "drill.consent.no"
 	if consents {
 		messageKey = "drill.consent.yes"
 	}
-	if err := p.DrillRunner.SetOutageConsent(q.R.Context(), consents); err != nil {
+	if err := page.Run(q, api.SetDrillConsent, api.DrillConsentRequest{Consents: consents}); err != nil {
 		return err
 	}
 	q.RedirectFlash("/circle/drill", page.Flash{Text: q.Translate(messageKey, "box", q.LocalBoxNames().Box)})
 	return nil
-}
-
-// lastScrubResult returns the result of this box's last scrub from the status report, or nil if
-// there is none.
-func lastScrubResult(r status.Report, q *page.Request) (c *status.ScrubResult) {
-	for _, h := range r.Houses {
-		for _, b := range h.Boxes {
-			if b.ID == q.BoxID {
-				c = b.ScrubResult
-			}
-		}
-	}
-	return c
 }
 
 // consentsToDrills reports whether this box takes part in drills, in which one house simulates

@@ -16,12 +16,8 @@ func (p *Pages) renderRetiredPage(q *page.Request, f *page.Form) error {
 // handleFactoryReset returns the box to its state after the first boot. If the box has left its
 // circle, anyone who would be allowed to set it up as a new box may reset it. If it is the only box
 // of its circle, only its keeper may.
-func (p *Pages) handleFactoryReset(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	if !p.Retirer.HasRetired() {
+func (p *Pages) handleFactoryReset(q *page.Request, f *page.Form) error {
+	if !p.Membership.HasRetired() {
 		return p.resetOnlyBox(q, f)
 	}
 	if err := p.ClaimGuard.Check(q.ClientAddr(), f.Get("code")); err != nil {
@@ -33,23 +29,19 @@ func (p *Pages) handleFactoryReset(q *page.Request) error {
 // resetOnlyBox handles a factory reset of a box whose files no other box has. The keeper must
 // confirm with the box's name and their password.
 func (p *Pages) resetOnlyBox(q *page.Request, f *page.Form) error {
-	if q.UserSession.Account == "" {
-		q.RedirectToLogin()
-		return nil
-	}
 	if !q.IsKeeperOfThisBox() {
 		return q.RenderNotYourBox()
 	}
 	rerender := func(f *page.Form) error { return p.renderMaintenancePage(q, f, "anew") }
-	if !f.Require("box-name", "password") {
+	if !f.Require("box-name") {
 		return rerender(f)
 	}
 	if f.Get("box-name") != q.LocalBoxNames().Box {
 		f.AddError("box-name", "retire.name", "box", q.LocalBoxNames().Box)
 		return rerender(f)
 	}
-	if ok, err := p.confirmPassword(q, f, "password", rerender); !ok {
-		return err
+	if err := q.Confirm(); err != nil {
+		return q.RenderFormError(f, err, rerender, "password")
 	}
 	return p.FactoryReset(q)
 }

@@ -10,25 +10,18 @@ import (
 	"io"
 	"net/netip"
 	"sync/atomic"
-	"time"
 
-	"redhen/appliance/account"
-	"redhen/appliance/circle"
-	"redhen/appliance/circle/drill"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/facts"
 	"redhen/appliance/health/status"
-	"redhen/appliance/i18n"
 	"redhen/images/disk/datadisk"
 	"redhen/images/layout"
 	"redhen/provision/bootconfig"
 	"redhen/provision/ident"
 	"redhen/provision/p2p/addrbook"
-	"redhen/provision/p2p/p2papi"
-	"redhen/provision/roster"
-	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
-	"redhen/raftnode/maintenance/scrub"
 )
 
 // Templates holds the HTML templates of this package.
@@ -36,31 +29,8 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// DrillRunner runs drills, which are tests in which one house of the circle simulates an outage.
-// [drill.Runner] implements it.
-type DrillRunner interface {
-	Run(ctx context.Context, house, keeper, password string, report func(drill.Progress)) (drill.Report, error)
-	LastReport() (drill.Report, bool)
-	SetOutageConsent(ctx context.Context, consents bool) error
-}
-
-// Scrubber verifies the data that the box stores and manages its corrupt journals. A journal is a
-// local log of writes that no other house has yet. [raftnode.Node] implements the interface.
-type Scrubber interface {
-	// Scrub reads and verifies all data of the box.
-	Scrub(ctx context.Context, report func(scrub.Status)) (scrub.PassStats, error)
-	// QuarantinedJournals lists the journals that were set aside because they are corrupt. A
-	// journal is a local log of writes that no other house has yet.
-	QuarantinedJournals() []raftnode.QuarantinedJournal
-	// DiscardQuarantinedJournals deletes the journals (local logs of unreplicated writes) that were
-	// set aside because they are corrupt.
-	DiscardQuarantinedJournals() error
-}
-
-// Retirer takes this box out of its circle. [circle.Circle] implements it.
-type Retirer interface {
-	RetireThisBox(ctx context.Context, report func(circle.RetireProgress)) error
-	CancelRetire(ctx context.Context) error
+// Membership says whether this box still belongs to its circle. [circle.Circle] implements it.
+type Membership interface {
 	// HasRetired reports whether the box has left its circle.
 	HasRetired() bool
 	// IsOnlyMember reports whether this is the only box of its circle.
@@ -78,11 +48,6 @@ type FactoryResetter interface {
 type ClaimGuard interface {
 	NeedsCode(from netip.Addr) bool
 	Check(from netip.Addr, code string) error
-}
-
-// Authenticator checks a user's password. [account.Authenticator] implements it.
-type Authenticator interface {
-	Login(ctx context.Context, name, password string) (token string, s account.Session, err error)
 }
 
 // NearbyBoxLister finds boxes that appear to be in the same house as this box.
@@ -105,20 +70,14 @@ type Updater interface {
 	RunningRelease() layout.ReleaseInfo
 	OnTrial() (bool, error)
 	Install(ctx context.Context, r io.Reader) (layout.ReleaseInfo, error)
-	InstallFromURL(ctx context.Context, address string) (layout.ReleaseInfo, error)
-	// PostponeAutoUpdates stops the box from installing updates from other boxes until the given time.
-	PostponeAutoUpdates(until time.Time) error
-	// PostponedUntil returns the time until which updates are postponed.
-	PostponedUntil() time.Time
 }
 
-// DataDiskSelector moves the data of this box to another disk, and erases the disks that the data
-// has left. [datadisk.Manager] implements it.
+// DataDiskSelector lists the disks to which the data of this box can move, and erases the disks that
+// the data has left. [datadisk.Manager] implements it.
 type DataDiskSelector interface {
 	CandidateDisks() []datadisk.CandidateDisk
 	UnsuitableDisks() []error
 	OldDisks() []datadisk.CandidateDisk
-	FormatAndAssign(ctx context.Context, device, typed string) (datadisk.CandidateDisk, error)
 	EraseOldDisk(device, typed string) error
 	Status() datadisk.Status
 	Cancel() error
@@ -127,21 +86,11 @@ type DataDiskSelector interface {
 // ExternalPeerConfig configures the use of peers outside the circle: public DHT peers and rented
 // relays.
 type ExternalPeerConfig interface {
-	SetPublicDHTEnabled(on bool) error
 	DirectorySettings() bootconfig.Directories
-	ChangeDirectorySettings(bootconfig.Directories) error
 	// RentedRelays returns the relays that the keeper has configured.
 	RentedRelays() []addrbook.RentedRelay
 	// SetRentedRelays replaces the configured relays.
 	SetRentedRelays(relays []addrbook.RentedRelay) error
-}
-
-// AddressStore holds the addresses that the keeper enters for boxes. [circle.Circle] implements it.
-type AddressStore interface {
-	BoxAddresses() ([]circle.BoxAddress, error)
-	SetBoxAddress(ctx context.Context, tr *i18n.Translator, by ident.AccountID, box roster.Box, text string) (message string, err error)
-	FindBox(name string) (roster.Box, error)
-	PeerPort() int
 }
 
 // StatusReporter reports the status of the circle. monitor.Monitor implements it.
@@ -149,88 +98,83 @@ type StatusReporter interface {
 	Report(ctx context.Context) (status.Report, error)
 }
 
-var (
-	_ DrillRunner = (*drill.Runner)(nil)
-	_ Scrubber    = (*raftnode.Node)(nil)
-	_ Retirer     = (*circle.Circle)(nil)
-)
-
 // Pages serves the maintenance pages.
 type Pages struct {
-	DrillRunner         DrillRunner
-	Scrubber            Scrubber
-	SelfTester          SelfTester
-	Retirer             Retirer
-	Updater             Updater          // nil if the box does not install updates
-	DataDiskSelector    DataDiskSelector // nil if the host computer decides where the data is stored
-	ExternalPeerConfig  ExternalPeerConfig
-	AddressStore        AddressStore
-	NearbyBoxLister     NearbyBoxLister
-	BoxSettingsStore    BoxSettingsStore
-	StatusReporter      StatusReporter
-	FactoryResetter     FactoryResetter
-	RecordBackupRestore func(context.Context) error // records that the box was restored from an old backup
-	CheckDirectories    func(context.Context) []p2papi.DirectoryCheck
-	ClaimGuard          ClaimGuard
-	Authenticator       Authenticator
+	SelfTester         SelfTester
+	Membership         Membership
+	Updater            Updater          // nil if the box does not install updates
+	DataDiskSelector   DataDiskSelector // nil if the host computer decides where the data is stored
+	ExternalPeerConfig ExternalPeerConfig
+	PeerPort           func() int // the port to forward to this box
+	NearbyBoxLister    NearbyBoxLister
+	BoxSettingsStore   BoxSettingsStore
+	StatusReporter     StatusReporter
+	FactoryResetter    FactoryResetter
+	ClaimGuard         ClaimGuard
 
 	drillJob      page.Job[drillState]
-	scrubJob      page.Job[scrub.Status]
+	scrubJob      page.Job[api.ScrubProgress]
 	retireJob     page.Job[retireState]
 	diskFormatJob page.Job[string] // the job's progress value is the name of the disk
 
 	pendingRelease atomic.Pointer[layout.ReleaseInfo] // the release that the box is about to boot, or nil
-	directoryJob   page.Job[[]p2papi.DirectoryCheck]
+	directoryJob   page.Job[[]api.DirectoryCheck]
 }
 
 // Routes returns the handlers and templates of the pages. Two of them need no login, because a box
 // that has left its circle has no accounts to log in with.
 func (p *Pages) Routes() page.Routes {
-	public := map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": p.handleFactoryReset}
-	return page.Routes{Templates: Templates, LoginOptional: public, Authenticated: map[string]page.Handler{
+	public := map[string]page.Handler{"GET /box/retire": p.handleRetirePage, "POST /box/anew": page.WithForm(p.handleFactoryReset)}
+	return page.Routes{Templates: Templates, LoginOptional: public, Keeper: map[string]page.Handler{
+		"GET /circle/drill":  p.handleDrillPage,
+		"POST /circle/drill": page.WithForm(p.handleStartDrill),
+		"GET /live/drill":    p.handleLiveDrill,
+	}, BoxKeeper: map[string]page.Handler{
 		"GET /circle/addresses":      func(q *page.Request) error { return p.renderAddressesPage(q, q.NewForm()) },
-		"POST /circle/addresses":     p.handleSetAddress,
-		"GET /circle/drill":          p.handleDrillPage,
-		"POST /circle/drill":         p.handleStartDrill,
-		"POST /circle/drill/consent": page.WithCommitTimeout(p.handleSetDrillConsent),
-		"GET /live/drill":            p.handleLiveDrill,
-		"POST /box/unsent":           page.WithCommitTimeout(p.handleDiscardCorruptJournals),
+		"POST /circle/addresses":     page.WithForm(p.handleSetAddress),
+		"POST /circle/drill/consent": page.WithCommitTimeout(page.WithForm(p.handleSetDrillConsent)),
+		"POST /box/unsent":           page.WithCommitTimeout(page.WithForm(p.handleDiscardCorruptJournals)),
 		"POST /box/restored":         page.WithCommitTimeout(p.handleRecordBackupRestore),
 		"POST /box/scrub":            p.handleStartScrub,
 		"GET /live/scrub":            p.handleLiveScrub,
-		"POST /box/update":           p.handleUploadUpdate,
-		"GET /live/update":           p.handleLiveUpdateStatus,
-		"POST /box/update/from":      p.handleFetchUpdate,
-		"POST /box/update/when":      page.WithCommitTimeout(p.handleSetUpdatePolicy),
-		"POST /box/strangers":        p.handleSetPublicDHT,
-		"POST /box/directories":      p.handleSetDirectories,
+		"POST /box/update":           ifSupported(p.Updater != nil, p.handleUploadUpdate),
+		"GET /live/update":           ifSupported(p.Updater != nil, p.handleLiveUpdateStatus),
+		"POST /box/update/from":      page.WithForm(p.handleFetchUpdate),
+		"POST /box/update/when":      page.WithCommitTimeout(page.WithForm(p.handleSetUpdatePolicy)),
+		"POST /box/strangers":        page.WithForm(p.handleSetPublicDHT),
+		"POST /box/directories":      page.WithForm(p.handleSetDirectories),
 		"POST /box/directories/test": p.handleCheckDirectories,
 		"GET /live/directories":      p.handleLiveDirectoryCheck,
-		"POST /box/relays":           page.WithCommitTimeout(p.handleSetRentedRelays),
-		"POST /box/elsewhere":        page.WithCommitTimeout(p.handleConfirmNearbyBoxIsElsewhere),
+		"POST /box/relays":           page.WithCommitTimeout(page.WithForm(p.handleSetRentedRelays)),
+		"POST /box/elsewhere":        page.WithCommitTimeout(page.WithForm(p.handleConfirmNearbyBoxIsElsewhere)),
 		"GET /box/disk":              func(q *page.Request) error { return p.renderDiskPage(q, q.NewForm(), "") },
-		"POST /box/disk/erase":       p.handleEraseOldDisk,
-		"POST /box/disk/stop":        p.handleStopDiskJob,
-		"POST /box/disk":             p.handleStartDiskMove,
-		"GET /live/disk":             p.handleLiveDiskJob,
-		"POST /box/retire":           p.handleStartRetire,
+		"POST /box/disk/erase":       ifSupported(p.DataDiskSelector != nil, page.WithForm(p.handleEraseOldDisk)),
+		"POST /box/disk/stop":        ifSupported(p.DataDiskSelector != nil, p.handleStopDiskJob),
+		"POST /box/disk":             ifSupported(p.DataDiskSelector != nil, page.WithForm(p.handleStartDiskMove)),
+		"GET /live/disk":             ifSupported(p.DataDiskSelector != nil, p.handleLiveDiskJob),
+		"POST /box/retire":           page.WithForm(p.handleStartRetire),
 		"POST /box/stay":             page.WithCommitTimeout(p.handleCancelRetire),
 		"GET /live/retire":           p.handleLiveRetire,
 		"GET /box/selftest":          p.handleSelfTestPage,
-		"POST /box/selftest":         p.handleStartSelfTest,
+		"POST /box/selftest":         page.WithForm(p.handleStartSelfTest),
 		"GET /box/selftest/report":   p.handleSelfTestReport,
 		"GET /live/selftest":         p.handleLiveSelfTest,
 		"GET /box/care":              p.handleMaintenancePage,
 	}}
 }
 
+// ifSupported returns fn, or a handler that responds with 404 if this kind of box lacks the feature.
+func ifSupported(isSupported bool, fn page.Handler) page.Handler {
+	if !isSupported {
+		return func(*page.Request) error { return space.ErrNotFound }
+	}
+	return fn
+}
+
 // handleRecordBackupRestore records the keeper's statement that this box was restored from an old
 // backup.
 func (p *Pages) handleRecordBackupRestore(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	if err := p.RecordBackupRestore(q.R.Context()); err != nil {
+	if err := page.Run(q, api.MarkRestored, api.None{}); err != nil {
 		return err
 	}
 	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("restored.done")})

@@ -1,15 +1,16 @@
 package maintenanceui
 
 import (
+	"errors"
 	"io"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/system/selftest"
 )
 
-// SelfTester checks the hardware of this box. [selftest.Tester] implements it.
+// SelfTester reports on the test of this box's hardware. [selftest.Tester] implements it.
 type SelfTester interface {
-	Start(full bool) error
 	Report() (selftest.Report, bool)
 	// CanRestart reports whether the box has the full test, which restarts it.
 	CanRestart() bool
@@ -43,17 +44,11 @@ func (p *Pages) selfTestBody(q *page.Request) selfTestBody {
 }
 
 func (p *Pages) handleSelfTestPage(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	body := p.selfTestBody(q)
 	return q.Render("selftest", page.Page{Title: q.Translate("selftest.title"), ActiveTab: "more", Body: body, AutoUpdates: body.Running, ExtraStylesheet: "selftest.css"})
 }
 
 func (p *Pages) handleLiveSelfTest(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	if r, _ := p.SelfTester.Report(); !r.Running && q.RedirectScriptPoll("/box/selftest") {
 		return nil
 	}
@@ -63,24 +58,17 @@ func (p *Pages) handleLiveSelfTest(q *page.Request) error {
 	})
 }
 
-func (p *Pages) handleStartSelfTest(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
+func (p *Pages) handleStartSelfTest(q *page.Request, f *page.Form) error {
+	err := page.Run(q, api.StartSelfTest, api.SelfTestRequest{Full: f.Get("kind") == "full"})
+	if err != nil && !errors.Is(err, selftest.ErrRunning) { // the page shows a test that is already running
 		return err
 	}
-	_ = p.SelfTester.Start(f.Get("kind") == "full") // if a test is already running, the page shows that one
 	q.Redirect("/box/selftest")
 	return nil
 }
 
 // handleSelfTestReport sends the whole report as a text file.
 func (p *Pages) handleSelfTestReport(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	r, ok := p.SelfTester.Report()
 	if !ok {
 		q.Redirect("/box/selftest")

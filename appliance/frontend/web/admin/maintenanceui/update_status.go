@@ -29,9 +29,6 @@ func (p *Pages) renderUpdateInstalled(q *page.Request, release layout.ReleaseInf
 // while the box restarts into the new release, so this route is also requested by a page that the
 // previous release rendered.
 func (p *Pages) handleLiveUpdateStatus(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() || p.Updater == nil {
-		return q.RenderNotYourBox()
-	}
 	number, _ := strconv.ParseUint(q.R.FormValue("number"), 10, 64) // without a number, report on the running release
 	return q.ServeLiveFragment(func() (string, <-chan struct{}, error) {
 		body, err := p.updateStatus(q, number)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"embed"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n/userinput"
@@ -19,12 +20,11 @@ import (
 //go:embed templates
 var Templates embed.FS
 
-// QuotaStore lists the accounts of the circle, and reads and changes the keeper's settings for this
-// box. [circle.Circle] implements it.
+// QuotaStore lists the accounts of the circle, and reads the keeper's settings for this box.
+// [circle.Circle] implements it.
 type QuotaStore interface {
 	Accounts() ([]circlestate.Account, error)
 	BoxSettings() (circlestate.BoxSettings, error)
-	UpdateBoxSettings(ctx context.Context, by ident.AccountID, change func(*circlestate.BoxSettings)) error
 }
 
 // StatusReporter reports the status of the circle. monitor.Monitor implements it.
@@ -36,18 +36,17 @@ type StatusReporter interface {
 type Pages struct {
 	QuotaStore     QuotaStore
 	StatusReporter StatusReporter
-	Traffic        TrafficTracker
 }
 
 const quotaPagePath = "/box/room"
 
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
-	return page.Routes{Templates: Templates, Authenticated: map[string]page.Handler{
+	return page.Routes{Templates: Templates, BoxKeeper: map[string]page.Handler{
 		"GET " + trafficPagePath:  func(q *page.Request) error { return p.renderTrafficPage(q, q.NewForm()) },
-		"POST " + trafficPagePath: page.WithCommitTimeout(p.handleSaveTrafficCap),
+		"POST " + trafficPagePath: page.WithCommitTimeout(page.WithForm(p.handleSaveTrafficCap)),
 		"GET " + quotaPagePath:    func(q *page.Request) error { return p.renderQuotaPage(q, q.NewForm()) },
-		"POST " + quotaPagePath:   page.WithCommitTimeout(p.handleSaveQuotas),
+		"POST " + quotaPagePath:   page.WithCommitTimeout(page.WithForm(p.handleSaveQuotas)),
 	}}
 }
 
@@ -68,9 +67,6 @@ type userQuotaRow struct {
 func quotaFieldName(user ident.AccountID) string { return "room-" + string(user) }
 
 func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	settings, err := p.QuotaStore.BoxSettings()
 	if err != nil {
 		return err
@@ -98,38 +94,23 @@ func (p *Pages) renderQuotaPage(q *page.Request, f *page.Form) error {
 	return q.Render("room", page.Page{Title: q.Translate("room.title"), ActiveTab: "more", Form: f, Body: b})
 }
 
-func (p *Pages) handleSaveQuotas(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSaveQuotas(q *page.Request, f *page.Form) error {
 	accounts, err := p.QuotaStore.Accounts()
 	if err != nil {
 		return err
 	}
-	quotas := parseQuotas(f, accounts, q.UserSession.Account)
-	if r, err := p.StatusReporter.Report(q.R.Context()); err != nil || f.Failed() || r.Quotas.DescribePendingUpdates(q.Translator) != "" {
+	limits := map[string]int64{}
+	for _, a := range accounts {
+		if field := quotaFieldName(a.ID); f.Get(field) != "" && a.ID != q.UserSession.Account {
+			limits[a.LoginName] = f.ParseField(field, userinput.Size)
+		}
+	}
+	if f.Failed() {
 		return p.renderQuotaPage(q, f)
 	}
-	if err := p.QuotaStore.UpdateBoxSettings(q.R.Context(), q.UserSession.Account, func(s *circlestate.BoxSettings) { s.AccountQuotas = quotas }); err != nil {
+	if err := page.Run(q, api.SetQuota, api.SetQuotaRequest{UserLimits: limits}); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderQuotaPage(q, f) })
 	}
 	q.RedirectFlash(quotaPagePath, page.Flash{Text: q.Translate("box.done")})
 	return nil
-}
-
-// parseQuotas returns the storage quotas, in bytes, that the form f sets for accounts. It skips
-// empty fields and the keeper's own account. It adds a form error for each value that is not a
-// valid quota.
-func parseQuotas(f *page.Form, accounts []circlestate.Account, keeper ident.AccountID) map[ident.AccountID]int64 {
-	quotas := map[ident.AccountID]int64{}
-	for _, a := range accounts {
-		if field := quotaFieldName(a.ID); f.Get(field) != "" && a.ID != keeper {
-			quotas[a.ID] = f.ParseField(field, userinput.Size)
-		}
-	}
-	return quotas
 }

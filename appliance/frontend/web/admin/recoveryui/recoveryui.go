@@ -65,8 +65,6 @@ type Pages struct {
 	LossManager    LossManager
 	RejoinManager  RejoinManager
 	StatusReporter StatusReporter
-	// DismissLostBacklogs ends the warning about the waiting writes of offline or removed boxes.
-	DismissLostBacklogs func(spaces []ident.ShardID) error
 }
 
 // Routes returns the handlers and templates of the pages.

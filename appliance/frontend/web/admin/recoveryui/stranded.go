@@ -1,6 +1,7 @@
 package recoveryui
 
 import (
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -29,11 +30,11 @@ func (p *Pages) handleDismissStranded(q *page.Request) error {
 	if err != nil {
 		return err
 	}
-	_, ids := r.StrandedSpacesOf(q.UserSession.Account)
-	if len(ids) == 0 {
+	spaces, _ := r.StrandedSpacesOf(q.UserSession.Account)
+	if len(spaces) == 0 {
 		return p.handleStrandedPage(q)
 	}
-	if err := p.DismissLostBacklogs(ids); err != nil {
+	if err := page.Run(q, api.DismissStrandedWrites, api.StrandedWritesRequest{Space: spaces[0].Name}); err != nil {
 		return err
 	}
 	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("stranded.done")})

@@ -77,7 +77,7 @@ func (p *Pages) HandlePage(q *page.Request) error { return p.renderWifiPage(q, q
 
 func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 	if !p.canConfigure(q) {
-		return p.denyAccess(q)
+		return q.RenderNotYourBox()
 	}
 	s, ok := p.WifiController.State()
 	b := wifiBody{State: s, ProblemText: describeWifiProblem(q, s), NoRadio: !ok, SavedNetworks: p.WifiController.KnownNetworks(), Country: p.WifiController.Country(), NeedsSetupCode: p.needsClaimCode(q), IsUnclaimed: !q.Circle.IsClaimed()}
@@ -105,18 +105,10 @@ func (p *Pages) needsClaimCode(q *page.Request) bool {
 	return !p.WifiController.IsHotspotRequest(q.R) && !q.Circle.IsClaimed() && p.ClaimGuard.NeedsCode(q.ClientAddr())
 }
 
-func (p *Pages) denyAccess(q *page.Request) error {
-	if q.UserSession.Account == "" {
-		q.RedirectToLogin()
-		return nil
-	}
-	return q.RenderNotYourBox()
-}
-
 // HandleChange joins a network, forgets a network, or sets the country, depending on the form.
 func (p *Pages) HandleChange(q *page.Request) error {
 	if !p.canConfigure(q) {
-		return p.denyAccess(q)
+		return q.RenderNotYourBox()
 	}
 	f, err := q.ParseForm()
 	if err != nil {

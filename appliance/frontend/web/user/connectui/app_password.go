@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/provision/pair/qr"
 	"redhen/raftnode/fsm/circlestate"
@@ -40,11 +41,7 @@ type newAppPassword struct {
 	kind clientKind
 }
 
-func (p *Pages) handleCreateAppPassword(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleCreateAppPassword(q *page.Request, f *page.Form) error {
 	kind := clientKind(f.Get("way"))
 	if kind != kindPhone && kind != kindComputer && kind != kindCalendar {
 		kind = kindNetworkFolder
@@ -53,7 +50,7 @@ func (p *Pages) handleCreateAppPassword(q *page.Request) error {
 	if !f.Require("device") {
 		return rerender(f)
 	}
-	_, password, err := p.AppPasswords.AddAppPassword(q.R.Context(), q.UserSession.LoginName, f.Get("device"))
+	added, err := page.Do(q, api.AddAppPassword, api.AddAppPasswordRequest{Label: f.Get("device")})
 	switch {
 	case isRefusedWith(err, circlestate.LimitReached):
 		f.Error = q.Translate("device.full", "n", circlestate.MaxAppPasswords)
@@ -61,7 +58,7 @@ func (p *Pages) handleCreateAppPassword(q *page.Request) error {
 	case err != nil:
 		return q.RenderFormError(f, err, rerender, "device")
 	}
-	s := newAppPassword{Label: f.Get("device"), Login: q.UserSession.LoginName, Password: password, IsForThisPhone: f.Get("here") != "", kind: kind}
+	s := newAppPassword{Label: f.Get("device"), Login: q.UserSession.LoginName, Password: added.Password, IsForThisPhone: f.Get("here") != "", kind: kind}
 	q.Redirect("/me/devices/" + q.FlashStore.Put(q.UserSession.Account, s, newPasswordTTL))
 	return nil
 }
@@ -104,11 +101,7 @@ func nextcloudLoginURL(server, login, password string) string {
 }
 
 // handleRevokeAppPassword revokes an app password. Submitting the form a second time has no effect.
-func (p *Pages) handleRevokeAppPassword(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleRevokeAppPassword(q *page.Request, f *page.Form) error {
 	acc, err := p.AccountFinder.Account(q.UserSession.LoginName)
 	if err != nil {
 		return err
@@ -118,7 +111,7 @@ func (p *Pages) handleRevokeAppPassword(q *page.Request) error {
 		q.Redirect("/me")
 		return nil
 	}
-	if err := p.AppPasswords.RemoveAppPassword(q.R.Context(), acc.LoginName, acc.AppPasswords[i].ID); err != nil && !isRefusedWith(err, circlestate.NotFound) {
+	if err := page.Run(q, api.RemoveAppPassword, api.RemoveAppPasswordRequest{ID: f.Get("which")}); err != nil && !isRefusedWith(err, circlestate.NotFound) {
 		return err
 	}
 	q.RedirectFlash("/me", page.Flash{

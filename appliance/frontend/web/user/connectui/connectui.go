@@ -24,11 +24,9 @@ var Templates embed.FS
 
 const stylesheet = "connect.css"
 
-// AppPasswordStore manages the app passwords with which clients log in to an account.
+// AppPasswordStore gives an app password to a client that asks for one in a login flow.
 // [circle.Circle] implements it.
 type AppPasswordStore interface {
-	AddAppPassword(ctx context.Context, login, label string) (id, password string, err error)
-	RemoveAppPassword(ctx context.Context, login, id string) error
 	ApproveLoginFlow(ctx context.Context, login string, k account.LoginFlow, replaceID string) error
 	LoginFlowStatus(login string, k account.LoginFlow) (answered, mine bool, err error)
 }
@@ -66,9 +64,9 @@ type Pages struct {
 // Routes returns the handlers and templates of the pages. See also [Pages.ServeLoginFlow].
 func (p *Pages) Routes() page.Routes {
 	routes := map[string]page.Handler{
-		"POST /me/devices":                      page.WithCommitTimeout(p.handleCreateAppPassword),
+		"POST /me/devices":                      page.WithCommitTimeout(page.WithForm(p.handleCreateAppPassword)),
 		"GET /me/devices/{id}":                  p.handleNewPasswordPage,
-		"POST /me/devices/remove":               page.WithCommitTimeout(p.handleRevokeAppPassword),
+		"POST /me/devices/remove":               page.WithCommitTimeout(page.WithForm(p.handleRevokeAppPassword)),
 		"GET " + approvalPathPrefix + "{link}":  p.handleApprovalPage,
 		"POST " + approvalPathPrefix + "{link}": page.WithCommitTimeout(page.WithForm(p.handleApproveClient)),
 	}
