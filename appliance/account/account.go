@@ -29,6 +29,7 @@ import (
 	"redhen/appliance/account/throttle"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 	"redhen/provision/text/translit"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -129,7 +130,7 @@ type Authenticator struct {
 	usedCodesAndTickets     *replayGuard // one-time login codes and single-use tickets that were already redeemed on this box
 	collectedLoginFlows     *replayGuard // app logins (see LoginFlow) whose app has already fetched its password from this box
 	inflightHashes          singleflight.Group
-	nameSpellingCache       spellingCache
+	nameSpellingCache       *lru.Cache[string, nameSpellings]
 	guessCacheHMACKey       [32]byte // HMAC key for the guess cache; generated at startup
 	dummyPasswordRecord     []byte   // a password record that no password matches
 }
@@ -156,7 +157,8 @@ func New(cfg Config) (*Authenticator, error) {
 	}
 	a := &Authenticator{
 		cfg: cfg, throttler: throttle.New(throttle.Config{KnownAddrsFile: cfg.KnownLoginAddrsFile, Now: cfg.Now, Logger: cfg.Logger}), untrustedHashQueueSlots: make(chan struct{}, maxQueuedHashes/2),
-		guessResults: newPasswordGuessCache(cfg.Now), usedCodesAndTickets: newReplayGuard(cfg.CircleTime), collectedLoginFlows: newReplayGuard(cfg.CircleTime), dummyPasswordRecord: cfg.PasswordHasher.newDummyRecord(),
+		nameSpellingCache: lru.New[string, nameSpellings](maxCachedSpellings),
+		guessResults:      newPasswordGuessCache(cfg.Now), usedCodesAndTickets: newReplayGuard(cfg.CircleTime), collectedLoginFlows: newReplayGuard(cfg.CircleTime), dummyPasswordRecord: cfg.PasswordHasher.newDummyRecord(),
 	}
 	rand.Read(a.guessCacheHMACKey[:]) // never fails (crypto/rand, Go 1.24)
 	return a, nil
@@ -184,7 +186,7 @@ func (a *Authenticator) CheckPassword(ctx context.Context, name, password string
 		err := a.readCircleState(func(v circlestate.View) {
 			var known bool
 			if user, known = v.AccountByName(NormalizeLoginName(name)); !known {
-				user, _ = fuzzyFindAccount(v, name, a.nameSpellingCache.get)
+				user, _ = fuzzyFindAccount(v, name, a.cachedSpellings)
 			}
 		})
 		if err != nil {
@@ -316,7 +318,7 @@ func (a *Authenticator) accountByLogin(name string) (user circlestate.Account, o
 }
 
 func (a *Authenticator) searchByName(typed string) (user circlestate.Account, ok bool, err error) {
-	err = a.readCircleState(func(v circlestate.View) { user, ok = fuzzyFindAccount(v, typed, a.nameSpellingCache.get) })
+	err = a.readCircleState(func(v circlestate.View) { user, ok = fuzzyFindAccount(v, typed, a.cachedSpellings) })
 	return user, ok, err
 }
 

@@ -3,7 +3,6 @@ package account
 import (
 	"slices"
 	"strings"
-	"sync"
 	"unicode/utf8"
 
 	"redhen/provision/text/translit"
@@ -158,26 +157,16 @@ func isConcatenationOf(w string, name []string) bool {
 	return false
 }
 
-// spellingCache avoids recomputing the spellings of the same names at every login.
-type spellingCache struct {
-	mu      sync.Mutex // guards entries
-	entries map[string]nameSpellings
-}
-
-// maxCachedSpellings bounds a spellingCache. It allows for two names per account, and for some
+// maxCachedSpellings bounds the cache of spellings. It allows for two names per account, and for some
 // names that have since changed.
 const maxCachedSpellings = 3 * circlestate.MaxAccounts
 
-func (c *spellingCache) get(name string) nameSpellings {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	s, ok := c.entries[name]
+// cachedSpellings avoids recomputing the spellings of the same names at every login.
+func (a *Authenticator) cachedSpellings(name string) nameSpellings {
+	s, ok := a.nameSpellingCache.Get(name)
 	if !ok {
-		if c.entries == nil || len(c.entries) >= maxCachedSpellings {
-			c.entries = map[string]nameSpellings{}
-		}
 		s = spellingsOf(name)
-		c.entries[name] = s
+		a.nameSpellingCache.Put(name, s, 1)
 	}
 	return s
 }

@@ -7,12 +7,12 @@ package langpref
 import (
 	"context"
 	"net/http"
-	"sync"
 	"time"
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 )
 
 const (
@@ -32,9 +32,7 @@ type SpaceProvider interface {
 type Store struct {
 	spaces SpaceProvider
 	now    func() time.Time
-
-	mu    sync.Mutex // guards cache
-	cache map[ident.AccountID]cachedPreference
+	cache  *lru.Cache[ident.AccountID, cachedPreference]
 }
 
 type cachedPreference struct {
@@ -45,7 +43,7 @@ type cachedPreference struct {
 // New returns a Store for the users who own the given spaces. The function now returns the current
 // time.
 func New(spaces SpaceProvider, now func() time.Time) *Store {
-	return &Store{spaces: spaces, now: now, cache: map[ident.AccountID]cachedPreference{}}
+	return &Store{spaces: spaces, now: now, cache: lru.New[ident.AccountID, cachedPreference](maxCachedUsers)}
 }
 
 // PreferredTranslator returns the translator for the language that a user chose. It returns nil if the user
@@ -55,16 +53,14 @@ func (s *Store) PreferredTranslator(ctx context.Context, user ident.AccountID) *
 	if user == "" {
 		return nil
 	}
-	s.mu.Lock()
-	c, ok := s.cache[user]
-	s.mu.Unlock()
+	c, ok := s.cache.Get(user)
 	if !ok || s.now().Sub(c.fetchedAt) >= cacheTTL {
 		ctx, cancel := context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 		if lang, err := s.readPreference(ctx, user); err == nil {
 			c.lang = lang
 		}
-		s.updateCache(user, c.lang)
+		s.cache.Put(user, cachedPreference{c.lang, s.now()}, 1)
 	}
 	return i18n.ForLanguage(c.lang)
 }
@@ -79,15 +75,6 @@ func (s *Store) ForRequest(r *http.Request, user ident.AccountID) *i18n.Translat
 		}
 	}
 	return i18n.ForRequest(r)
-}
-
-func (s *Store) updateCache(user ident.AccountID, lang string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.cache) >= maxCachedUsers {
-		clear(s.cache)
-	}
-	s.cache[user] = cachedPreference{lang, s.now()}
 }
 
 func (s *Store) readPreference(ctx context.Context, user ident.AccountID) (string, error) {
@@ -127,6 +114,6 @@ func (s *Store) SetPreferred(ctx context.Context, user ident.AccountID, translat
 	if _, err := fs.SetProps(ctx, "/", props, space.WriteOptions{}); err != nil {
 		return err
 	}
-	s.updateCache(user, lang)
+	s.cache.Put(user, cachedPreference{lang, s.now()}, 1)
 	return nil
 }

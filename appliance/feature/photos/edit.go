@@ -91,7 +91,7 @@ func (l *Library) rotate(ctx context.Context, j fileVersion, jpeg []byte, fullSc
 	if key.quarterTurns = j.Rotation.QuarterTurns(); key.quarterTurns == 0 {
 		return jpeg, nil
 	}
-	if rotated, ok := l.imageCache.get(key); ok {
+	if rotated, ok := l.imageCache.Get(key); ok {
 		return rotated, nil
 	}
 	if err := acquireSem(ctx, l.decodeSem); err != nil {
@@ -100,7 +100,7 @@ func (l *Library) rotate(ctx context.Context, j fileVersion, jpeg []byte, fullSc
 	defer releaseSem(l.decodeSem)
 	rotated, err := RotateJPEG(jpeg, j.Rotation)
 	if err == nil && isFinal {
-		l.imageCache.put(key, rotated)
+		l.cacheImage(key, rotated)
 	}
 	return rotated, err
 }

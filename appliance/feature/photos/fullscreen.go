@@ -28,7 +28,7 @@ func (l *Library) CachedFullScreenImage(ctx context.Context, fs *space.FS, path 
 func (l *Library) cachedRotatedImage(j fileVersion) []byte {
 	key := j.cacheKey(true)
 	key.quarterTurns = j.Rotation.QuarterTurns()
-	jpeg, _ := l.imageCache.get(key)
+	jpeg, _ := l.imageCache.Get(key)
 	return jpeg
 }
 
@@ -83,7 +83,7 @@ type scheduleFunc func(context.Context, imageKey, func(context.Context) error) e
 // the other boxes that store the space, because the image is about a twentieth of the size of the
 // original file. The work runs through schedule, which determines its priority.
 func (l *Library) obtainFullScreenImage(ctx context.Context, j fileVersion, schedule scheduleFunc, askHolders bool) (jpeg []byte, err error) {
-	if jpeg, ok := l.imageCache.get(j.cacheKey(true)); ok {
+	if jpeg, ok := l.imageCache.Get(j.cacheKey(true)); ok {
 		return jpeg, nil
 	}
 	work := func(ctx context.Context) error {
@@ -106,7 +106,7 @@ func (l *Library) obtainFullScreenImage(ctx context.Context, j fileVersion, sche
 	if err := schedule(ctx, j.cacheKey(true), work); err != nil {
 		return nil, err
 	}
-	l.imageCache.put(j.cacheKey(true), jpeg)
+	l.cacheImage(j.cacheKey(true), jpeg)
 	return jpeg, nil
 }
 

@@ -24,6 +24,7 @@ import (
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 )
 
 var (
@@ -85,7 +86,7 @@ type Config struct {
 type Library struct {
 	cfg                     Config
 	scheduler               *priorityScheduler
-	imageCache              *lruImageCache
+	imageCache              *lru.Cache[imageKey, []byte]
 	requestedThumbnailQueue chan viewRequest // thumbnails that a user has requested
 	prefetchQueue           chan viewRequest // photos that users are about to view full screen
 
@@ -111,7 +112,7 @@ func New(cfg Config) *Library {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	l := &Library{
-		cfg: cfg, scheduler: newPriorityScheduler(), imageCache: &lruImageCache{}, requestedThumbnailQueue: make(chan viewRequest, requestedThumbnailQueueSize), prefetchQueue: make(chan viewRequest, prefetchQueueSize),
+		cfg: cfg, scheduler: newPriorityScheduler(), imageCache: lru.New[imageKey, []byte](maxImageCacheBytes), requestedThumbnailQueue: make(chan viewRequest, requestedThumbnailQueueSize), prefetchQueue: make(chan viewRequest, prefetchQueueSize),
 		scanSem: make(chan struct{}, 1), decodeSem: make(chan struct{}, 1), spaces: map[space.Identity]*spaceState{},
 	}
 	if cfg.Net != nil {

@@ -3,7 +3,6 @@ package photos
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 
 	"redhen/appliance/feature/photos/thumbstore"
@@ -120,48 +119,8 @@ const (
 	maxImageCacheEntries = 1024
 )
 
-// lruImageCache is an LRU cache for images that are not in a thumbnail store: full-screen images,
-// and the thumbnails of spaces that this box does not hold.
-type lruImageCache struct {
-	mu         sync.Mutex
-	entries    []cachedImage // most recently used last
-	totalBytes int
-}
-
-type cachedImage struct {
-	imageKey
-	jpeg []byte
-}
-
-func (c *lruImageCache) get(p imageKey) (jpeg []byte, ok bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if jpeg, ok = c.removeEntry(p); ok {
-		c.appendEntry(p, jpeg)
-	}
-	return jpeg, ok
-}
-
-func (c *lruImageCache) put(p imageKey, jpeg []byte) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.removeEntry(p)
-	c.appendEntry(p, jpeg)
-	for c.totalBytes > maxImageCacheBytes || len(c.entries) > maxImageCacheEntries {
-		c.removeEntry(c.entries[0].imageKey)
-	}
-}
-
-func (c *lruImageCache) appendEntry(p imageKey, jpeg []byte) {
-	c.entries, c.totalBytes = append(c.entries, cachedImage{p, jpeg}), c.totalBytes+len(jpeg)
-}
-
-func (c *lruImageCache) removeEntry(p imageKey) ([]byte, bool) {
-	i := slices.IndexFunc(c.entries, func(k cachedImage) bool { return k.key == p.key && k.imageKey == p })
-	if i < 0 {
-		return nil, false
-	}
-	jpeg := c.entries[i].jpeg
-	c.entries, c.totalBytes = slices.Delete(c.entries, i, i+1), c.totalBytes-len(jpeg)
-	return jpeg, true
+// cacheImage caches an image that is not in a thumbnail store: a full-screen image, or a thumbnail
+// of a space that this box does not hold.
+func (l *Library) cacheImage(key imageKey, jpeg []byte) {
+	l.imageCache.Put(key, jpeg, max(len(jpeg), maxImageCacheBytes/maxImageCacheEntries))
 }

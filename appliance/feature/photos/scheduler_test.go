@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"redhen/appliance/feature/photos/thumbstore"
+	"redhen/provision/lru"
 	"redhen/provision/sleep"
 )
 
@@ -35,15 +36,14 @@ func TestScheduler_ForegroundPreemptsBackground(t *testing.T) {
 	})
 }
 
-func TestImageCache_EvictsLeastRecentlyUsed(t *testing.T) {
-	var r lruImageCache
-	for key := range 20 {
-		r.put(imageKey{key: thumbstore.Key(key)}, make([]byte, 1<<20))
-		r.get(imageKey{key: 0})
-	}
-	_, used := r.get(imageKey{key: 0})
-	_, old := r.get(imageKey{key: 1})
-	if !used || old || len(r.entries) != maxImageCacheBytes>>20 {
-		t.Errorf("%d are kept: the used one %v, an old one %v", len(r.entries), used, old)
+func TestImageCache_LimitsBytesAndEntries(t *testing.T) {
+	for size, want := range map[int]int{1 << 20: maxImageCacheBytes >> 20, 1: maxImageCacheEntries} {
+		l, jpeg := &Library{imageCache: lru.New[imageKey, []byte](maxImageCacheBytes)}, make([]byte, size)
+		for key := range 2 * maxImageCacheEntries {
+			l.cacheImage(imageKey{key: thumbstore.Key(key)}, jpeg)
+		}
+		if got := l.imageCache.Len(); got != want {
+			t.Errorf("%d images of %d bytes are kept, want %d", got, size, want)
+		}
 	}
 }

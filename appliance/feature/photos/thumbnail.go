@@ -151,7 +151,7 @@ func (l *Library) cachedThumbnail(j fileVersion) []byte {
 	if jpeg := j.thumbStore().Thumbnail(j.Key); jpeg != nil {
 		return jpeg
 	}
-	jpeg, _ := l.imageCache.get(j.cacheKey(false))
+	jpeg, _ := l.imageCache.Get(j.cacheKey(false))
 	return jpeg
 }
 
@@ -170,7 +170,7 @@ func (l *Library) storeEntry(c *spaceState, item thumbsync.ResponseItem) {
 		}
 	}
 	if item.JPEG != nil {
-		l.imageCache.put(imageKey{space: c.id, key: item.Key}, item.JPEG)
+		l.cacheImage(imageKey{space: c.id, key: item.Key}, item.JPEG)
 	}
 }
 

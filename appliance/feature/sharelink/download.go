@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync"
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/media/filetype"
 	"redhen/appliance/media/photometa"
 	"redhen/appliance/media/redact"
+	"redhen/provision/lru"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -104,11 +104,8 @@ const maxRedactionCacheBytes = 16 << 20
 // redactionCache caches, by file version, the plans for removing the location metadata from
 // recently served files.
 type redactionCache struct {
-	parseSem chan struct{} // semaphore; a slot is held while a file is parsed
-
-	mu        sync.Mutex // guards the fields below
-	byVersion map[fileVersion]*redact.Plan
-	sizeBytes int
+	parseSem  chan struct{} // semaphore; a slot is held while a file is parsed
+	byVersion *lru.Cache[fileVersion, *redact.Plan]
 }
 
 // fileVersion identifies the content of a file. The write ID alone is not enough, because one write
@@ -118,16 +115,15 @@ type fileVersion struct {
 	writeID catalog.WriteID
 }
 
-func newRedactionCache() *redactionCache { return &redactionCache{parseSem: make(chan struct{}, 2)} }
+func newRedactionCache() *redactionCache {
+	return &redactionCache{make(chan struct{}, 2), lru.New[fileVersion, *redact.Plan](maxRedactionCacheBytes)}
+}
 
 // getOrCompute returns the plan for removing the location metadata from a file, and computes the
 // plan if it is not cached.
 func (c *redactionCache) getOrCompute(ctx context.Context, file *space.File) (*redact.Plan, error) {
 	name := fileVersion{file.Info().NodeID, file.Info().VersionID}
-	c.mu.Lock()
-	v := c.byVersion[name]
-	c.mu.Unlock()
-	if v != nil {
+	if v, ok := c.byVersion.Get(name); ok {
 		return v, nil
 	}
 	select {
@@ -140,11 +136,6 @@ func (c *redactionCache) getOrCompute(ctx context.Context, file *space.File) (*r
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.sizeBytes += v.MemorySize(); c.byVersion == nil || c.sizeBytes > maxRedactionCacheBytes {
-		c.byVersion, c.sizeBytes = map[fileVersion]*redact.Plan{}, v.MemorySize()
-	}
-	c.byVersion[name] = v
+	c.byVersion.Put(name, v, min(v.MemorySize(), maxRedactionCacheBytes)) // keep even the largest plan
 	return v, nil
 }

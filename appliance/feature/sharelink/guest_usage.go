@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/files/space"
 	"redhen/appliance/files/upload"
+	"redhen/provision/lru"
 	"redhen/raftnode/fsm/catalog"
 )
 
@@ -17,9 +18,9 @@ import (
 type guestUploadState struct {
 	uploadManager  *upload.Manager
 	addToAlbumLock chan struct{} // held while an uploaded file is added to its album
+	filesByLink    *lru.Cache[KeyHash, *guestFolder]
 
-	mu            sync.Mutex // guards the fields below
-	filesByLink   map[KeyHash]*guestFolder
+	mu            sync.Mutex // guards trafficByLink
 	trafficByLink map[KeyHash]*uploadTrafficCounter
 }
 
@@ -27,7 +28,10 @@ func newGuestUploadState(uploads *upload.Manager) *guestUploadState {
 	if uploads == nil {
 		uploads = upload.NewManager(nil)
 	}
-	return &guestUploadState{uploadManager: uploads, addToAlbumLock: make(chan struct{}, 1), filesByLink: map[KeyHash]*guestFolder{}, trafficByLink: map[KeyHash]*uploadTrafficCounter{}}
+	return &guestUploadState{
+		uploadManager: uploads, addToAlbumLock: make(chan struct{}, 1),
+		filesByLink: lru.New[KeyHash, *guestFolder](maxLinksWithCachedGuestFiles), trafficByLink: map[KeyHash]*uploadTrafficCounter{},
+	}
 }
 
 // lockAddToAlbum acquires addToAlbumLock and returns a function that releases it.
@@ -74,19 +78,12 @@ func (v *Visit) guestFiles(ctx context.Context) (*guestFolder, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.mu.Lock()
-	old := g.filesByLink[v.KeyHash]
-	g.mu.Unlock()
+	old, _ := g.filesByLink.Get(v.KeyHash)
 	f, err := v.scanGuestFolder(ctx, top, old)
 	if err != nil {
 		return nil, err
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if old == nil && len(g.filesByLink) >= maxLinksWithCachedGuestFiles {
-		clear(g.filesByLink)
-	}
-	g.filesByLink[v.KeyHash] = f
+	g.filesByLink.Put(v.KeyHash, f, 1)
 	return f, nil
 }
 

@@ -1,9 +1,6 @@
 package thumbnail
 
-import (
-	"container/list"
-	"sync"
-)
+import "redhen/provision/lru"
 
 // entryOverheadBytes is the approximate memory that a cache entry uses in addition to its image, in
 // bytes.
@@ -27,33 +24,21 @@ func (k cacheKey) failureKey() cacheKey {
 	return cacheKey{fileVersion: k.fileVersion}
 }
 
-type cacheEntry struct {
-	key  cacheKey
-	jpeg []byte
-}
-
 // lruCache is a least-recently-used cache of thumbnails.
 type lruCache struct {
 	maxBytes int // total capacity
-
-	mu        sync.Mutex // guards the fields below
-	usedBytes int
-	byKey     map[cacheKey]*list.Element
-	lruList   list.List // of cacheEntry, most recently used first
+	entries  *lru.Cache[cacheKey, []byte]
 }
 
 func newLRUCache(maxBytes int) *lruCache {
-	return &lruCache{maxBytes: maxBytes, byKey: map[cacheKey]*list.Element{}}
+	return &lruCache{maxBytes, lru.New[cacheKey, []byte](maxBytes)}
 }
 
 // get returns a cached thumbnail. A nil thumbnail with known set means that none can be generated.
 func (c *lruCache) get(k cacheKey) (jpeg []byte, known bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	for _, k := range []cacheKey{k, k.failureKey(), {fileVersion: k.fileVersion}} {
-		if e, ok := c.byKey[k]; ok {
-			c.lruList.MoveToFront(e)
-			return e.Value.(cacheEntry).jpeg, true
+		if jpeg, ok := c.entries.Get(k); ok {
+			return jpeg, true
 		}
 	}
 	return nil, false
@@ -66,15 +51,7 @@ func (c *lruCache) put(k cacheKey, jpeg []byte) {
 	if jpeg == nil {
 		k = k.failureKey()
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, exists := c.byKey[k]; exists || len(jpeg) > c.maxBytes/4 {
-		return
-	}
-	c.byKey[k] = c.lruList.PushFront(cacheEntry{k, jpeg})
-	for c.usedBytes += entryOverheadBytes + len(jpeg); c.usedBytes > c.maxBytes; {
-		old := c.lruList.Remove(c.lruList.Back()).(cacheEntry)
-		delete(c.byKey, old.key)
-		c.usedBytes -= entryOverheadBytes + len(old.jpeg)
+	if len(jpeg) <= c.maxBytes/4 {
+		c.entries.Put(k, jpeg, entryOverheadBytes+len(jpeg))
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/lru"
+	"redhen/provision/slots"
 )
 
 // FloodReport reports that a proxy has refused many connections.
@@ -26,12 +28,12 @@ type connLimiter struct {
 	limits            Limits
 	now               func() time.Time
 	onConnectionFlood func(FloodReport)
+	boxConns          slots.Counter[ident.BoxID]
 
 	mu                 sync.Mutex // guards the fields below
 	openConnCount      int
 	siteConnCount      int // open connections that are for sites
 	stateByPrefix      map[netip.Prefix]*sourceState
-	connCountByBox     map[ident.BoxID]int
 	refusalWindowStart time.Time // when counting of recentRefusalCount began
 	recentRefusalCount int
 	lastFloodReportAt  time.Time // when a flood was last reported
@@ -50,7 +52,7 @@ func newConnLimiter(cfg Config) *connLimiter {
 	if onFlood == nil {
 		onFlood = func(FloodReport) {}
 	}
-	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, stateByPrefix: map[netip.Prefix]*sourceState{}, connCountByBox: map[ident.BoxID]int{}}
+	return &connLimiter{limits: cfg.Limits, now: cfg.Now, onConnectionFlood: onFlood, stateByPrefix: map[netip.Prefix]*sourceState{}}
 }
 
 // sourcePrefix returns the prefix that identifies a client. That is the full address for IPv4, and
@@ -165,28 +167,17 @@ func (c *connLimiter) acquireSiteConn() (release func(), ok bool) {
 // acquireBoxConn reserves a slot for a connection that is forwarded to a box, until release is
 // called.
 func (c *connLimiter) acquireBoxConn(to ident.BoxID, isSite bool) (release func(), ok bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.connCountByBox[to] >= c.limits.MaxConnsPerBox || isSite && c.connCountByBox[to] >= siteConnLimit(c.limits.MaxConnsPerBox) {
-		return nil, false
+	if isSite {
+		return c.boxConns.Acquire(to, siteConnLimit(c.limits.MaxConnsPerBox))
 	}
-	c.connCountByBox[to]++
-	return func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.connCountByBox[to]--; c.connCountByBox[to] == 0 {
-			delete(c.connCountByBox, to)
-		}
-	}, true
+	return c.boxConns.Acquire(to, c.limits.MaxConnsPerBox)
 }
 
 // affinityTable remembers which box last served each client address, so that a user's later
 // connections go to the same house.
 type affinityTable struct {
-	now func() time.Time
-
-	mu                    sync.Mutex // guards entriesByClientPrefix
-	entriesByClientPrefix map[netip.Prefix]affinityEntry
+	now      func() time.Time
+	byClient *lru.Cache[netip.Prefix, affinityEntry]
 }
 
 type affinityEntry struct {
@@ -200,13 +191,11 @@ const (
 )
 
 func newAffinityTable(now func() time.Time) *affinityTable {
-	return &affinityTable{now: now, entriesByClientPrefix: map[netip.Prefix]affinityEntry{}}
+	return &affinityTable{now, lru.New[netip.Prefix, affinityEntry](maxAffinityEntries)}
 }
 
 func (t *affinityTable) lookup(from netip.Addr) ident.BoxID {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	entry := t.entriesByClientPrefix[sourcePrefix(from)]
+	entry, _ := t.byClient.Get(sourcePrefix(from))
 	if t.now().Sub(entry.lastUsed) > affinityTTL {
 		return ""
 	}
@@ -214,17 +203,5 @@ func (t *affinityTable) lookup(from netip.Addr) ident.BoxID {
 }
 
 func (t *affinityTable) record(from netip.Addr, box ident.BoxID) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.entriesByClientPrefix) >= maxAffinityEntries {
-		for p, entry := range t.entriesByClientPrefix { // evict expired entries; if none has expired, all are cleared below
-			if t.now().Sub(entry.lastUsed) > affinityTTL || len(t.entriesByClientPrefix) > maxAffinityEntries {
-				delete(t.entriesByClientPrefix, p)
-			}
-		}
-		if len(t.entriesByClientPrefix) >= maxAffinityEntries {
-			clear(t.entriesByClientPrefix)
-		}
-	}
-	t.entriesByClientPrefix[sourcePrefix(from)] = affinityEntry{box, t.now()}
+	t.byClient.Put(sourcePrefix(from), affinityEntry{box, t.now()}, 1)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"redhen/provision/ident"
+	"redhen/provision/slots"
 )
 
 // DefaultInvitedDailyByteLimit is the traffic that an invited circle may cause in 24 hours.
@@ -25,46 +26,18 @@ const (
 
 // circleLimits keeps one circle from using up the relay.
 type circleLimits struct {
-	visitors, requests, chainReads *concurrencyLimiter
+	maxVisitors                    int
+	visitors, requests, chainReads slots.Counter[ident.CircleID]
 	changes, ownerChecks, probes   *rateLimiter
 }
 
 func newCircleLimits() circleLimits {
 	return circleLimits{
-		visitors:    newConcurrencyLimiter(maxVisitorConnsPerCircle),
-		requests:    newConcurrencyLimiter(maxConcurrentRequests),
-		chainReads:  newConcurrencyLimiter(maxConcurrentChainReads),
+		maxVisitors: maxVisitorConnsPerCircle,
 		changes:     &rateLimiter{perMinute: maxChangesPerMinute},
 		ownerChecks: &rateLimiter{perMinute: maxOwnerChecksPerMinute},
 		probes:      &rateLimiter{perMinute: maxProbesPerMinute},
 	}
-}
-
-// concurrencyLimiter limits the number of slots that each circle holds at a time.
-type concurrencyLimiter struct {
-	limit int
-
-	mu     sync.Mutex
-	counts map[ident.CircleID]int
-}
-
-func newConcurrencyLimiter(limit int) *concurrencyLimiter {
-	return &concurrencyLimiter{limit: limit, counts: map[ident.CircleID]int{}}
-}
-
-// acquire takes a slot if one is free. Only the first call of release has an effect.
-func (l *concurrencyLimiter) acquire(circle ident.CircleID) (release func(), ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.counts[circle] >= l.limit {
-		return nil, false
-	}
-	l.counts[circle]++
-	return sync.OnceFunc(func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.counts[circle]--
-	}), true
 }
 
 // rateLimiter limits the events of each circle in fixed windows of one minute.

@@ -27,7 +27,7 @@ type request struct {
 // handleRequest serves one stream of [relayapi.Protocol]. Any peer can open such a stream.
 func (r *Relay) handleRequest(ctx context.Context, from ident.BoxID, stream p2p.Stream) {
 	circle, _ := r.tenants.CircleOf(from)
-	release, ok := r.limits.requests.acquire(circle)
+	release, ok := r.limits.requests.Acquire(circle, maxConcurrentRequests)
 	if !ok {
 		stream.Reset()
 		return
@@ -136,7 +136,7 @@ func (r *Relay) admit(q request, record func(*state, *roster.State) error) error
 }
 
 func (r *Relay) requestRosterChain(q request) (chain [][]byte, members *roster.State, err error) {
-	release, ok := r.limits.chainReads.acquire(q.Grant.Circle)
+	release, ok := r.limits.chainReads.Acquire(q.Grant.Circle, maxConcurrentChainReads)
 	if !ok {
 		return nil, nil, relayapi.ErrBusy
 	}

@@ -227,7 +227,7 @@ func TestRelay_LimitsTrafficOfInvitedCirclesOnly(t *testing.T) {
 
 func TestRelay_LimitsVisitorsPerCircle(t *testing.T) {
 	relay := must(Open(zoneConfig(t)))
-	relay.limits.visitors.limit = 1
+	relay.limits.maxVisitors = 1
 	r := runRelay(t, relay)
 	for range 2 { // the first circle's open stream does not count for the second
 		box := newTestCircle(1).newClient(t, 0)

@@ -68,7 +68,7 @@ var errTooManyVisitors = errors.New("the circle has too many connections from vi
 // limit until it is closed or reset.
 func (r *Relay) openVisitorStream(ctx context.Context, box ident.BoxID, protocol string) (p2p.Stream, error) {
 	circle, _ := r.tenants.CircleOf(box)
-	release, ok := r.limits.visitors.acquire(circle)
+	release, ok := r.limits.visitors.Acquire(circle, r.limits.maxVisitors)
 	if !ok {
 		return nil, errTooManyVisitors
 	}

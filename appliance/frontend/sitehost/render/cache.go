@@ -1,10 +1,8 @@
 package render
 
 import (
-	"container/list"
-	"sync"
-
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 )
 
 // cacheKey identifies a value that was computed from a site. It includes all inputs of the
@@ -24,52 +22,22 @@ type cacheable interface {
 	Size() int
 }
 
-type cacheEntry struct {
-	key   cacheKey
-	value cacheable
-	size  int
-}
-
 // cacheEntryOverhead is the approximate size of a cache entry without its value.
 const cacheEntryOverhead = 400
 
 // lruCache is a least-recently-used cache with a size limit.
 type lruCache struct {
-	maxBytes int // maximum total size
-
-	mu        sync.Mutex // guards the fields below
-	usedBytes int
-	byKey     map[cacheKey]*list.Element
-	order     list.List // of cacheEntry, most recently used first
+	entries *lru.Cache[cacheKey, cacheable]
 }
 
-func newLRUCache(maxBytes int) *lruCache {
-	return &lruCache{maxBytes: maxBytes, byKey: map[cacheKey]*list.Element{}}
-}
+func newLRUCache(maxBytes int) lruCache { return lruCache{lru.New[cacheKey, cacheable](maxBytes)} }
 
 // get returns the cached value for k, or nil if there is none.
-func (c *lruCache) get(k cacheKey) cacheable {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	e := c.byKey[k]
-	if e == nil {
-		return nil
-	}
-	c.order.MoveToFront(e)
-	return e.Value.(cacheEntry).value
+func (c lruCache) get(k cacheKey) cacheable {
+	value, _ := c.entries.Get(k)
+	return value
 }
 
-func (c *lruCache) put(k cacheKey, value cacheable) {
-	entry := cacheEntry{k, value, cacheEntryOverhead + len(k.path) + value.Size()}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.byKey[k] != nil {
-		return
-	}
-	c.byKey[k] = c.order.PushFront(entry)
-	for c.usedBytes += entry.size; c.usedBytes > c.maxBytes; {
-		last := c.order.Remove(c.order.Back()).(cacheEntry)
-		delete(c.byKey, last.key)
-		c.usedBytes -= last.size
-	}
+func (c lruCache) put(k cacheKey, value cacheable) {
+	c.entries.Put(k, value, cacheEntryOverhead+len(k.path)+value.Size())
 }

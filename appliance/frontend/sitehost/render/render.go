@@ -24,7 +24,7 @@ type SiteFiles interface {
 // use.
 type Renderer struct {
 	files            SiteFiles
-	cache            *lruCache
+	cache            lruCache
 	markdownRenderer *markdown.Renderer
 	layout           *template.Template
 	defaultStyle     *responseBody

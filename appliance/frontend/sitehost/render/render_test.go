@@ -256,7 +256,7 @@ func TestLRUCache_EvictsLeastRecentlyUsed(t *testing.T) {
 		c.put(cacheKey{version: fmt.Sprint(i)}, &responseBody{uncompressed: make([]byte, 1000)})
 		c.get(cacheKey{version: "0"})
 	}
-	if len(c.byKey) > 10 || c.get(cacheKey{version: "0"}) == nil || c.get(cacheKey{version: "99"}) == nil || c.get(cacheKey{version: "1"}) != nil {
-		t.Errorf("%d are kept, or the wrong ones", len(c.byKey))
+	if c.entries.Len() > 10 || c.get(cacheKey{version: "0"}) == nil || c.get(cacheKey{version: "99"}) == nil || c.get(cacheKey{version: "1"}) != nil {
+		t.Errorf("%d are kept, or the wrong ones", c.entries.Len())
 	}
 }

@@ -59,7 +59,6 @@ type indexSnapshot struct {
 // site. All visitors of the site share it.
 type updateIndex struct {
 	now           func() time.Time
-	lastUsed      time.Time // guarded by Server.mu
 	appCheckCache appCheckCache
 
 	scanLock        chan struct{} // holds a value during a scan; guards the next four fields

@@ -10,6 +10,7 @@ import (
 
 	"redhen/appliance/feature/site"
 	"redhen/provision/ident"
+	"redhen/provision/slots"
 	"redhen/raftnode/storage/manifest"
 )
 
@@ -176,40 +177,38 @@ func (l *rateLimiter) nextAllowance(k limitKey, now time.Time, n, window time.Du
 
 // longPollLimiter counts and limits the requests that are waiting for new updates.
 type longPollLimiter struct {
-	mu               sync.Mutex
-	activePollCounts map[limitKey]int
-	shutdownChans    map[*http.Server]chan struct{}
+	polls slots.Counter[limitKey]
+
+	mu            sync.Mutex
+	shutdownChans map[*http.Server]chan struct{}
 }
 
 func newLongPollLimiter() *longPollLimiter {
-	return &longPollLimiter{activePollCounts: map[limitKey]int{}, shutdownChans: map[*http.Server]chan struct{}{}}
+	return &longPollLimiter{shutdownChans: map[*http.Server]chan struct{}{}}
 }
 
 // acquire counts a request as waiting until release is called. It returns a nil release if too many
 // requests are waiting. The shutdown channel is closed when the request's HTTP server shuts down.
 func (l *longPollLimiter) acquire(r *http.Request, v site.Visit) (shutdown <-chan struct{}, release func()) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	all, one := limitKey{isAnonymous: v.UserID == ""}, visitorLimitKey(r, v)
 	one.site = v.Site.ID
-	if l.activePollCounts[all] >= maxLongPolls || l.activePollCounts[one] >= maxLongPollsPerVisitor {
+	releaseOne, ok := l.polls.Acquire(one, maxLongPollsPerVisitor)
+	if !ok {
 		return nil, nil
 	}
-	l.activePollCounts[all]++
-	l.activePollCounts[one]++
-	return l.shutdownChan(r), func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.activePollCounts[all]--
-		if l.activePollCounts[one]--; l.activePollCounts[one] == 0 {
-			delete(l.activePollCounts, one)
-		}
+	releaseAll, ok := l.polls.Acquire(all, maxLongPolls)
+	if !ok {
+		releaseOne()
+		return nil, nil
 	}
+	return l.shutdownChan(r), func() { releaseOne(); releaseAll() }
 }
 
 // shutdownChan returns a channel that is closed when the HTTP server of r shuts down, or nil if r
-// has no server. The caller must hold l.mu.
+// has no server.
 func (l *longPollLimiter) shutdownChan(r *http.Request) <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	srv, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
 	if srv != nil && l.shutdownChans[srv] == nil {
 		shutdown := make(chan struct{})

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -131,7 +130,7 @@ func (s *Server) readUpdates(ctx context.Context, l *updateIndex, files *space.F
 			if groupCtx.Err() != nil {
 				return nil
 			}
-			update, err := s.updateCache.load(ctx, files, p.indexEntry)
+			update, err := s.loadUpdate(ctx, files, p.indexEntry)
 			if err == nil {
 				updates[i] = deliveredUpdate{p.id, p.author, update}
 			} else if ctx.Err() == nil && isUpdateUnavailable(p.indexEntry, err) {
@@ -160,26 +159,17 @@ func isUpdateUnavailable(e *indexEntry, err error) bool {
 	return errors.Is(err, space.ErrNotFound) || errors.Is(err, space.ErrContentUnavailable) || e.size > maxInlineUpdateBytes && errors.Is(err, context.DeadlineExceeded)
 }
 
-// updateCache holds the most recently read updates of all sites, so that a new update is read once
-// however many requests are waiting for it.
-type updateCache struct {
-	mu        sync.Mutex
-	updates   map[updateCacheKey]json.RawMessage
-	sizeBytes int
-}
-
-// updateCacheKey identifies one version of an update in an updateCache.
+// updateCacheKey identifies one version of an update.
 type updateCacheKey struct {
 	updateKey
 	version catalog.WriteID
 }
 
-// load returns the JSON of an update, reading its file on a cache miss.
-func (c *updateCache) load(ctx context.Context, files *space.FS, e *indexEntry) (json.RawMessage, error) {
-	c.mu.Lock()
-	update, ok := c.updates[updateCacheKey{e.updateKey, e.version}]
-	c.mu.Unlock()
-	if ok {
+// loadUpdate returns the JSON of an update. It caches the updates of all sites, so that a new update
+// is read once however many requests are waiting for it.
+func (s *Server) loadUpdate(ctx context.Context, files *space.FS, e *indexEntry) (json.RawMessage, error) {
+	key := updateCacheKey{e.updateKey, e.version}
+	if update, ok := s.updateCache.Get(key); ok {
 		return update, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordReadTimeout)
@@ -188,12 +178,6 @@ func (c *updateCache) load(ctx context.Context, files *space.FS, e *indexEntry) 
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.updates == nil || c.sizeBytes > maxUpdateCacheBytes {
-		c.updates, c.sizeBytes = map[updateCacheKey]json.RawMessage{}, 0
-	}
-	c.updates[updateCacheKey{e.updateKey, e.version}] = rec.Update
-	c.sizeBytes += len(rec.Update) + 128 // plus the overhead of the map entry
+	s.updateCache.Put(key, rec.Update, len(rec.Update)+256) // plus the overhead of the entry
 	return rec.Update, nil
 }

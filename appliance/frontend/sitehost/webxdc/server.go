@@ -18,6 +18,7 @@ import (
 	"redhen/appliance/feature/thumbnail"
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 )
 
 // SiteOpener opens the file trees of sites. [site.Sites] implements it.
@@ -47,10 +48,10 @@ type Server struct {
 	next              site.Server
 	longPollLimiter   *longPollLimiter
 	updateRateLimiter *rateLimiter
-	updateCache       *updateCache
+	updateCache       *lru.Cache[updateCacheKey, json.RawMessage]
 
-	mu      sync.Mutex
-	indexes map[ident.ShardID]*updateIndex
+	mu      sync.Mutex // held while an index is looked up or created
+	indexes *lru.Cache[ident.ShardID, *updateIndex]
 }
 
 var _ site.Server = (*Server)(nil)
@@ -67,7 +68,10 @@ func New(cfg Config, next site.Server) *Server {
 	if cfg.ThumbnailGenerator == nil {
 		cfg.ThumbnailGenerator = thumbnail.New(thumbnail.Config{})
 	}
-	return &Server{cfg: cfg, next: next, longPollLimiter: newLongPollLimiter(), updateRateLimiter: newRateLimiter(), updateCache: &updateCache{}, indexes: map[ident.ShardID]*updateIndex{}}
+	return &Server{
+		cfg: cfg, next: next, longPollLimiter: newLongPollLimiter(), updateRateLimiter: newRateLimiter(),
+		updateCache: lru.New[updateCacheKey, json.RawMessage](maxUpdateCacheBytes), indexes: lru.New[ident.ShardID, *updateIndex](maxCachedIndexes),
+	}
 }
 
 // ServeSite serves webxdc.js in any folder, /_updates and /_file.
@@ -95,26 +99,12 @@ const maxCachedIndexes = 32
 func (s *Server) indexFor(id ident.ShardID) *updateIndex {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.indexes[id] == nil {
-		if len(s.indexes) >= maxCachedIndexes {
-			delete(s.indexes, s.leastRecentlyUsedSite())
-		}
-		s.indexes[id] = newUpdateIndex(s.cfg.Now)
+	index, ok := s.indexes.Get(id)
+	if !ok {
+		index = newUpdateIndex(s.cfg.Now)
+		s.indexes.Put(id, index, 1)
 	}
-	s.indexes[id].lastUsed = s.cfg.Now()
-	return s.indexes[id]
-}
-
-// leastRecentlyUsedSite returns the site whose index was used least recently. The caller must hold
-// s.mu.
-func (s *Server) leastRecentlyUsedSite() (id ident.ShardID) {
-	var oldest *updateIndex
-	for other, l := range s.indexes {
-		if oldest == nil || l.lastUsed.Before(oldest.lastUsed) {
-			id, oldest = other, l
-		}
-	}
-	return id
+	return index
 }
 
 // errorResponse is the JSON error response that tells webxdc.js why a request failed.

@@ -26,6 +26,7 @@ import (
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 	"redhen/raftnode/fsm/circlestate"
 )
 
@@ -108,7 +109,7 @@ func New(cfg Config) *Pages {
 	if cfg.UploadManager == nil {
 		cfg.UploadManager = upload.NewManager(cfg.MonotonicNow)
 	}
-	return &Pages{cfg: cfg, uploadManager: cfg.UploadManager, listingCache: &listingCache{now: cfg.MonotonicNow}}
+	return &Pages{cfg: cfg, uploadManager: cfg.UploadManager, listingCache: &listingCache{cfg.MonotonicNow, lru.New[listingKey, cachedListing](maxCachedEntries)}}
 }
 
 // Close aborts the uploads that are in progress.

@@ -84,13 +84,13 @@ func TestListingCache_RefreshesAfterChange(t *testing.T) {
 	}
 	w.writeFiles(t, files)
 	b.Get("/files/ada")
-	if len(w.pages.listingCache.listings) != 1 {
-		t.Fatalf("%d lists are kept", len(w.pages.listingCache.listings))
+	if w.pages.listingCache.listings.Len() != 1 {
+		t.Fatalf("%d lists are kept", w.pages.listingCache.listings.Len())
 	}
 	w.writeFiles(t, map[string]string{"A new one.txt": ""})
 	res := b.Get("/files/ada")
-	if got := listedNames(res.Body); got[0] != "A new one.txt" || len(w.pages.listingCache.listings) != 1 {
-		t.Errorf("%s is first; %d lists", got[0], len(w.pages.listingCache.listings))
+	if got := listedNames(res.Body); got[0] != "A new one.txt" || w.pages.listingCache.listings.Len() != 1 {
+		t.Errorf("%s is first; %d lists", got[0], w.pages.listingCache.listings.Len())
 	}
 }
 

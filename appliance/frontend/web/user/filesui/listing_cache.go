@@ -1,12 +1,11 @@
 package filesui
 
 import (
-	"slices"
-	"sync"
 	"time"
 
 	"redhen/appliance/files/space"
 	"redhen/provision/ident"
+	"redhen/provision/lru"
 )
 
 const (
@@ -21,14 +20,11 @@ const (
 // A change in the space makes get read the folder again. Callers that only need the subfolders use
 // getStale, which ignores changes.
 type listingCache struct {
-	now func() time.Time
-
-	mu       sync.Mutex      // guards listings
-	listings []cachedListing // the most recently used listing is last
+	now      func() time.Time
+	listings *lru.Cache[listingKey, cachedListing]
 }
 
 type cachedListing struct {
-	key          listingKey
 	entries      []space.Info
 	spaceChanged <-chan struct{}
 	readAt       time.Time
@@ -61,7 +57,8 @@ func (l *listingCache) getStale(p pathRequest) ([]space.Info, error) {
 
 func (l *listingCache) getOrLoad(p pathRequest, by sortOrder, isUsable func(cachedListing, time.Time) bool) ([]space.Info, error) {
 	key := listingKey{p.UserSession.Account, p.spaceName, p.path, by}
-	if k, ok := l.find(key); ok && isUsable(k, l.now()) {
+	l.listings.DeleteFunc(func(k cachedListing) bool { return l.now().Sub(k.readAt) > staleListingMaxAge })
+	if k, ok := l.listings.Get(key); ok && isUsable(k, l.now()) {
 		return k.entries, nil
 	}
 	changed := p.fs.Changed() // subscribe before reading, so that no change is missed
@@ -71,43 +68,10 @@ func (l *listingCache) getOrLoad(p pathRequest, by sortOrder, isUsable func(cach
 	}
 	sortListing(list, by)
 	if len(list) >= minEntriesToCacheListing {
-		l.put(cachedListing{key, list, changed, l.now()})
+		l.listings.Put(key, cachedListing{list, changed, l.now()}, len(list))
 	}
 	return list, nil
 }
 
-func (l *listingCache) find(key listingKey) (cachedListing, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.listings = slices.DeleteFunc(l.listings, func(k cachedListing) bool { return l.now().Sub(k.readAt) > staleListingMaxAge })
-	i := slices.IndexFunc(l.listings, func(k cachedListing) bool { return k.key == key })
-	if i < 0 {
-		return cachedListing{}, false
-	}
-	k := l.listings[i]
-	l.listings = append(slices.Delete(l.listings, i, i+1), k)
-	return k, true
-}
-
-func (l *listingCache) put(k cachedListing) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.listings = append(slices.DeleteFunc(l.listings, func(old cachedListing) bool { return old.key == k.key }), k)
-	for n := l.entryCount(); n > maxCachedEntries; n = l.entryCount() {
-		l.listings = slices.Delete(l.listings, 0, 1)
-	}
-}
-
-func (l *listingCache) entryCount() (n int) {
-	for _, k := range l.listings {
-		n += len(k.entries)
-	}
-	return n
-}
-
 // clear empties the cache. Call it after a user has made a change that they expect to see.
-func (l *listingCache) clear() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.listings = nil
-}
+func (l *listingCache) clear() { l.listings.DeleteFunc(func(cachedListing) bool { return true }) }
