@@ -13,6 +13,7 @@ import (
 	"redhen/provision/testtier"
 	"redhen/raftnode"
 	"redhen/raftnode/fsm/circlestate"
+	"redhen/raftnode/fsm/placement"
 	"redhen/raftnode/raftnodetest"
 )
 
@@ -358,6 +359,7 @@ func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
 		late.Stop()
 		restoreDisk := s.imageDisk(old)
 		setCopyCount(s.T, s.ctx, s.boxA, s.space, 3)
+		s.placeReplica(late) // the planner would wait until the box is online
 		time.Sleep(20 * time.Second)
 		s.boxA.Crash()
 		restoreDisk()
@@ -377,6 +379,20 @@ func TestDivergence_ResolvesDuplicateReplicaID(t *testing.T) {
 		waitUntilOK(s.T, s.ctx, "three copies", func() (bool, error) { return s.HasReplicasExactlyOn(s.ctx, s.space, s.boxA.Name, old.Name, d.Name) })
 		s.waitForConvergence()
 	})
+}
+
+// placeReplica adds a replica on a box to the placement of the fixture's space.
+func (f *rollbackFixture) placeReplica(on *raftnodetest.Box) {
+	var p circlestate.Placement
+	requireNoErrors(f.T, f.boxA.Node.ViewCircleState(func(v circlestate.View) error {
+		p, _ = v.Placement(f.space)
+		return nil
+	}))
+	replicas := append(slices.Clone(p.Replicas), placement.Replica{ID: p.NextReplicaID, Box: on.BoxKey.BoxID(), Role: placement.Learner})
+	set := circlestate.SetPlacement{Shard: f.space, IfVersion: p.ModifiedAtIndex, Replicas: replicas, NextReplicaID: p.NextReplicaID + 1}
+	if out, err := f.boxA.Node.ProposeCommand(f.ctx, circlestate.Command{SetPlacement: &set}); err != nil || out.Code != circlestate.Done {
+		f.Fatalf("place a replica on %s: %v %v", on.Name, out.Code, err)
+	}
 }
 
 func TestRollback_RecoversFromObsoleteReplicaID(t *testing.T) {
