@@ -85,8 +85,9 @@ JOBS = $$(($$(getconf _NPROCESSORS_ONLN) + 2))
 # The compiler and the tests are faster if they collect garbage less often.
 test lint macos: export GOGC := 400
 
+# Go's default limit of ten minutes for a package is too short on a slow or very busy machine.
 test: ## Run the unit tests and a simulated circle for each feature (4 to 5 minutes on two cores)
-	$(GO) test -vet=off -p $(JOBS) $(if $(filter darwin,$(shell $(GO) env GOOS)),$(MACOS_PKGS),./...)
+	$(GO) test -vet=off -timeout 30m -p $(JOBS) $(if $(filter darwin,$(shell $(GO) env GOOS)),$(MACOS_PKGS),./...)
 
 ##@ The steps that .ci/run adds: most need root and "make setup"
 
