@@ -363,6 +363,13 @@ func (request *Request) RedirectFlash(to string, n Flash) {
 	request.Redirect(to + sep + "m=" + request.FlashStore.Put(request.UserSession.Account, n, time.Hour))
 }
 
+// RedirectWithMessage ends a handler that has succeeded: it redirects to a page that shows text. It
+// always returns nil.
+func (request *Request) RedirectWithMessage(to, text string) error {
+	request.RedirectFlash(to, Flash{Text: text})
+	return nil
+}
+
 // RenderError responds with an error page, for an error that no form displays. The user never sees
 // the Go error itself.
 func (request *Request) RenderError(err error) {

@@ -112,8 +112,7 @@ func (q *request) logInNewUser(p circle.UserDetails) error {
 		return nil
 	}
 	q.waitForOwnSpace()
-	q.RedirectFlash("/", page.Flash{Text: q.Translate("welcome.done", "name", p.FullName, "login", p.LoginName)})
-	return nil
+	return q.RedirectWithMessage("/", q.Translate("welcome.done", "name", p.FullName, "login", p.LoginName))
 }
 
 // withAccountNames replaces the login and the full name in p with those of the account, which may

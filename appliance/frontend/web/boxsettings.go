@@ -210,8 +210,7 @@ func (q *request) handleSetWantedCopyCount(f *page.Form) error {
 	if err := q.cfg.SettingsService.SetWantedCopies(q.R.Context(), q.UserSession.LoginName, n); err != nil {
 		return q.RenderFormError(f, err, rerender)
 	}
-	q.RedirectFlash("/me", page.Flash{Text: q.Translate("me.copies.done", "n", n)})
-	return nil
+	return q.RedirectWithMessage("/me", q.Translate("me.copies.done", "n", n))
 }
 
 // visitorBandwidthText describes for a keeper how much of the monthly traffic quota the visitors of

@@ -70,13 +70,10 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	})
 	handle("/wifi", func(q *page.Request) error {
 		wifiPages := &wifiui.Pages{WifiController: s.cfg.WifiController}
-		switch {
-		case wifiPages.WifiController == nil || !wifiPages.WifiController.IsHotspotRequest(q.R):
+		if wifiPages.WifiController == nil || !wifiPages.WifiController.IsHotspotRequest(q.R) {
 			return explain(q)
-		case q.R.Method == http.MethodPost && isSameOrigin(q.R):
-			return wifiPages.HandleChange(q)
 		}
-		return wifiPages.HandlePage(q)
+		return wifiPages.Handle(q, q.R.Method == http.MethodPost && isSameOrigin(q.R))
 	})
 	handle("POST /unlock", func(q *page.Request) error { return s.handleUnlock(q, reason) })
 	handle("GET /live/encrypting", func(q *page.Request) error {

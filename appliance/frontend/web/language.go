@@ -16,8 +16,7 @@ func (q *request) handleSetUserLanguage(f *page.Form) error {
 	if q.SetLanguage(chosen); chosen == nil {
 		q.SetLanguage(i18n.MatchAcceptLanguage(q.R.Header.Get("Accept-Language"), q.Languages))
 	}
-	q.RedirectFlash("/me", page.Flash{Text: q.Translate("me.language.done")})
-	return nil
+	return q.RedirectWithMessage("/me", q.Translate("me.language.done"))
 }
 
 // handleSetBrowserLanguage sets the language of this browser for the time when nobody is logged in.

@@ -25,6 +25,5 @@ func (q *request) handleRemoveAccount(f *page.Form) error {
 	if err := page.Run(q.Request, api.RemoveAccount, api.RemoveAccountRequest{Login: acc.LoginName}); err != nil {
 		return q.RenderFormError(f, err, q.renderRemoveAccount, "login-name", "password")
 	}
-	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("end.done", "name", name)})
-	return nil
+	return q.RedirectWithMessage("/circle", q.Translate("end.done", "name", name))
 }

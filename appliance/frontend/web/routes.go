@@ -11,8 +11,8 @@ import (
 
 // registerRoutes registers the pages of this package.
 func (s *Server) registerRoutes() {
-	s.routePublic("GET /wifi", wifiHandler((*wifiui.Pages).HandlePage))
-	s.routePublic("POST /wifi", wifiHandler((*wifiui.Pages).HandleChange))
+	s.routePublic("GET /wifi", (*request).handleWifi)
+	s.routePublic("POST /wifi", (*request).handleWifi)
 	s.routePublic("GET /manifest.webmanifest", func(q *request) error { return q.ServeWebAppManifest() })
 	s.mux.Handle("GET /static/{hash}/{name}", http.HandlerFunc(s.renderer.ServeStatic))
 
@@ -107,15 +107,12 @@ func (s *Server) registerRoutes() {
 	s.routePublic("/", (*request).renderNotFound)
 }
 
-// wifiHandler wraps a handler of the Wi-Fi pages. The result responds with 404 if the box does not
-// manage a Wi-Fi adapter.
-func wifiHandler(fn func(*wifiui.Pages, *page.Request) error) pageHandler {
-	return func(q *request) error {
-		if q.cfg.WifiController == nil {
-			return q.renderNotFound()
-		}
-		return fn(&wifiui.Pages{WifiController: q.cfg.WifiController, ClaimGuard: q.cfg.ClaimGuard}, q.Request)
+// handleWifi serves the Wi-Fi page, or 404 if the box does not manage a Wi-Fi adapter.
+func (q *request) handleWifi() error {
+	if q.cfg.WifiController == nil {
+		return q.renderNotFound()
 	}
+	return (&wifiui.Pages{WifiController: q.cfg.WifiController, ClaimGuard: q.cfg.ClaimGuard}).Handle(q.Request, q.R.Method == http.MethodPost)
 }
 
 // RoutePatterns returns the sorted patterns of all page routes.

@@ -66,8 +66,7 @@ func (q *request) handleRevokeInvitation(f *page.Form) error {
 	if err := q.revokeInvitation(f.Get("which")); err != nil {
 		return err
 	}
-	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("invite.revoked")})
-	return nil
+	return q.RedirectWithMessage("/circle", q.Translate("invite.revoked"))
 }
 
 // invitationID returns the ID by which forms refer to an invitation: the first 8 bytes of its hash,

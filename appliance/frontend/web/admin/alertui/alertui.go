@@ -183,8 +183,7 @@ func (p *Pages) handleRemoveMailServer(q *page.Request) error {
 	if err := p.Notifier.RemoveMailServer(q.R.Context()); err != nil {
 		return err
 	}
-	q.RedirectFlash(Path, page.Flash{Text: q.Translate("tell.server.stopped")})
-	return nil
+	return q.RedirectWithMessage(Path, q.Translate("tell.server.stopped"))
 }
 
 // mailCards returns a card if alert emails cannot be sent, or if the password of the sending mailbox

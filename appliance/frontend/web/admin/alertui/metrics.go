@@ -27,8 +27,7 @@ func (p *Pages) handleMetricsPassword(q *page.Request, f *page.Form) error {
 		if err := p.Notifier.RevokeMetricsKey(q.R.Context(), q.UserSession.Account); err != nil {
 			return err
 		}
-		q.RedirectFlash(metricsPath, page.Flash{Text: q.Translate("tell.figures.ended")})
-		return nil
+		return q.RedirectWithMessage(metricsPath, q.Translate("tell.figures.ended"))
 	}
 	key, err := p.Notifier.CreateMetricsKey(q.R.Context(), q.UserSession.Account)
 	if err != nil {

@@ -40,8 +40,7 @@ func (p *Pages) renderLostSpace(q *page.Request, blocker string) error {
 	case err != nil:
 		return err
 	case !s.Lost:
-		q.RedirectFlash("/", page.Flash{Text: q.Translate("going.anew.not-lost")})
-		return nil
+		return q.RedirectWithMessage("/", q.Translate("going.anew.not-lost"))
 	case blocker == "":
 		blocker = describeResetBlocker(q, r, s)
 	}
@@ -83,6 +82,5 @@ func (p *Pages) handleResetSpace(q *page.Request) error {
 		current, _ := r.SpaceByName(s.Name)
 		return current.ReplicationKnown
 	})
-	q.RedirectFlash("/", page.Flash{Text: q.Translate("going.anew.done")})
-	return nil
+	return q.RedirectWithMessage("/", q.Translate("going.anew.done"))
 }

@@ -52,8 +52,7 @@ func (p *Pages) handleOfferBox(q *page.Request, f *page.Form, s handover.State) 
 	if _, err := p.HandoverManager.OfferBox(q.R.Context(), q.UserSession.Account, ident.BoxID(f.Get("box")), s.Users[i].ID, f.Get("password")); err != nil {
 		return renderFormError(q, f, err, p.renderOfferForm)
 	}
-	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.hand.done", "to", s.Users[i].Name)})
-	return nil
+	return q.RedirectWithMessage("/keepers", q.Translate("torch.hand.done", "to", s.Users[i].Name))
 }
 
 // inheritBody is the template data of the page on which a user claims a box as the heir of its
@@ -96,6 +95,5 @@ func (p *Pages) handleClaimInheritance(q *page.Request, f *page.Form) error {
 	if _, err := p.HandoverManager.ClaimInheritance(q.R.Context(), q.UserSession.Account, ident.BoxID(f.Get("box")), f.Get("password")); err != nil {
 		return renderFormError(q, f, err, p.renderInheritForm)
 	}
-	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.signed")})
-	return nil
+	return q.RedirectWithMessage("/keepers", q.Translate("torch.signed"))
 }

@@ -21,8 +21,7 @@ func (p *Pages) renderTransfer(q *page.Request, f *page.Form) error {
 	}
 	m, ok := s.FindTransfer(q.R.FormValue("which"))
 	if !ok {
-		q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.no.over")})
-		return nil
+		return q.RedirectWithMessage("/keepers", q.Translate("torch.no.over"))
 	}
 	me := q.UserSession.Account
 	body := transferBody{ID: m.ID, Heading: m.Heading(q.Translator, me), ProgressText: m.DescribeProgress(q.Translator, me, q.Now()), SignedBy: handover.FormatUserNames(q.Translator, m.SignedBy)}
@@ -89,6 +88,5 @@ func (p *Pages) handleCancelTransfer(q *page.Request, f *page.Form, s handover.S
 	if err := p.HandoverManager.Cancel(q.R.Context(), q.UserSession.Account, f.Get("which")); err != nil {
 		return renderFormError(q, f, err, p.renderTransfer)
 	}
-	q.RedirectFlash("/keepers", page.Flash{Text: q.Translate("torch.done.end")})
-	return nil
+	return q.RedirectWithMessage("/keepers", q.Translate("torch.done.end"))
 }

@@ -27,6 +27,5 @@ func (p *Pages) handleSetAddress(q *page.Request, f *page.Form) error {
 		f.FieldErrors[field] = q.ErrorMessage(err)
 		return p.renderAddressesPage(q, f)
 	}
-	q.RedirectFlash("/circle/addresses", page.Flash{Text: done.Message})
-	return nil
+	return q.RedirectWithMessage("/circle/addresses", done.Message)
 }

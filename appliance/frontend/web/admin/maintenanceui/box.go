@@ -116,8 +116,7 @@ func (p *Pages) handleDiscardCorruptJournals(q *page.Request, f *page.Form) erro
 	if err := page.Run(q, api.DiscardCorruptJournals, api.None{}); err != nil {
 		return err
 	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("unsent.done", "box", q.LocalBoxNames().Box)})
-	return nil
+	return q.RedirectWithMessage("/box/care", q.Translate("unsent.done", "box", q.LocalBoxNames().Box))
 }
 
 // handleStartScrub starts a scrub, which reads and verifies all data that the box stores.
@@ -147,8 +146,7 @@ func (p *Pages) handleSetPublicDHT(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.SetPublicDHT, api.ToggleRequest{On: on}); err != nil {
 		return err
 	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate(messageKey)})
-	return nil
+	return q.RedirectWithMessage("/box/care", q.Translate(messageKey))
 }
 
 // handleSetRentedRelays sets the rented relays, which are servers outside the circle through which
@@ -178,8 +176,7 @@ func (p *Pages) handleSetRentedRelays(q *page.Request, f *page.Form) error {
 	if len(relays) == 0 {
 		messageKey = "rented.none"
 	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate(messageKey)})
-	return nil
+	return q.RedirectWithMessage("/box/care", q.Translate(messageKey))
 }
 
 func formatRentedRelays(relays []addrbook.RentedRelay) string {
@@ -207,8 +204,7 @@ func (p *Pages) handleConfirmNearbyBoxIsElsewhere(q *page.Request, f *page.Form)
 		if err != nil {
 			return err
 		}
-		q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("same.done", "box", b.Name)})
-		return nil
+		return q.RedirectWithMessage("/box/care", q.Translate("same.done", "box", b.Name))
 	}
 	q.Redirect("/box/care")
 	return nil
@@ -270,8 +266,7 @@ func (p *Pages) handleSetUpdatePolicy(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.RequestUpdate, api.UpdateRequest{PinRelease: new(choice == "never"), PostponeHours: &hours}); err != nil {
 		return err
 	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("update.said."+choice, "box", q.LocalBoxNames().Box)})
-	return nil
+	return q.RedirectWithMessage("/box/care", q.Translate("update.said."+choice, "box", q.LocalBoxNames().Box))
 }
 
 // updateFilePart returns the first file in the "update" field of a multipart request.
@@ -366,6 +361,5 @@ func (p *Pages) handleCancelRetire(q *page.Request) error {
 	if err := page.Run(q, api.CancelRetire, api.None{}); err != nil {
 		return err
 	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("retire.stays", "box", q.LocalBoxNames().Box)})
-	return nil
+	return q.RedirectWithMessage("/box/care", q.Translate("retire.stays", "box", q.LocalBoxNames().Box))
 }

@@ -15,8 +15,7 @@ func (p *Pages) handleSetDirectories(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.ChangeDirectories, change); err != nil {
 		return err
 	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("directories.saved")})
-	return nil
+	return q.RedirectWithMessage("/box/care", q.Translate("directories.saved"))
 }
 
 // handleCheckDirectories starts to store a test record in each directory and to read it back.

@@ -134,8 +134,7 @@ func (p *Pages) handleSetDrillConsent(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.SetDrillConsent, api.DrillConsentRequest{Consents: consents}); err != nil {
 		return err
 	}
-	q.RedirectFlash("/circle/drill", page.Flash{Text: q.Translate(messageKey, "box", q.LocalBoxNames().Box)})
-	return nil
+	return q.RedirectWithMessage("/circle/drill", q.Translate(messageKey, "box", q.LocalBoxNames().Box))
 }
 
 // consentsToDrills reports whether this box takes part in drills, in which one house simulates

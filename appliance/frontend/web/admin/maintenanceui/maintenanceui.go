@@ -177,6 +177,5 @@ func (p *Pages) handleRecordBackupRestore(q *page.Request) error {
 	if err := page.Run(q, api.MarkRestored, api.None{}); err != nil {
 		return err
 	}
-	q.RedirectFlash("/box/care", page.Flash{Text: q.Translate("restored.done")})
-	return nil
+	return q.RedirectWithMessage("/box/care", q.Translate("restored.done"))
 }

@@ -63,8 +63,7 @@ func (p *Pages) renderProgressPage(q *page.Request, f *page.Form) error {
 	b, s := p.buildProgressBody(q)
 	if b.Heading == "" {
 		if l, ok := p.Coordinator.RecentLoginChange(q.UserSession.Account); ok { // a merge renamed the user's login, and this box was already in the target circle
-			q.RedirectFlash("/me", page.Flash{Text: q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName)})
-			return nil
+			return q.RedirectWithMessage("/me", q.Translate("marry.yours.text", "was", l.OldName, "now", l.NewName))
 		}
 		q.Redirect("/circle")
 		return nil
@@ -98,8 +97,7 @@ func (p *Pages) handleConsent(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.SignMerge, api.MergeRequest{TargetCircle: ident.CircleID(f.Get("into")), Password: f.Get("password")}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	q.RedirectFlash(mergeProgressPath, page.Flash{Text: q.Translate("marry.agreed")})
-	return nil
+	return q.RedirectWithMessage(mergeProgressPath, q.Translate("marry.agreed"))
 }
 
 func handleCancelMerge(q *page.Request) error {

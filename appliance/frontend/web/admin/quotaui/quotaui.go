@@ -111,6 +111,5 @@ func (p *Pages) handleSaveQuotas(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.SetQuota, api.SetQuotaRequest{UserLimits: limits}); err != nil {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderQuotaPage(q, f) })
 	}
-	q.RedirectFlash(quotaPagePath, page.Flash{Text: q.Translate("box.done")})
-	return nil
+	return q.RedirectWithMessage(quotaPagePath, q.Translate("box.done"))
 }

@@ -44,6 +44,5 @@ func (p *Pages) handleSaveTrafficCap(q *page.Request, f *page.Form) error {
 	if err := page.Run(q, api.SetTrafficCap, api.SetTrafficCapRequest{CapBytes: bytes, ResetDay: day}); err != nil {
 		return q.RenderFormError(f, err, rerender)
 	}
-	q.RedirectFlash(trafficPagePath, page.Flash{Text: q.Translate("traffic.done")})
-	return nil
+	return q.RedirectWithMessage(trafficPagePath, q.Translate("traffic.done"))
 }

@@ -31,8 +31,7 @@ type forkSide struct {
 func (p *Pages) renderForkPage(q *page.Request, f *page.Form) error {
 	fork := p.RejoinManager.Fork()
 	if fork == nil {
-		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("sides.none")})
-		return nil
+		return q.RedirectWithMessage("/circle", q.Translate("sides.none"))
 	}
 	body := forkBody{BoxNames: q.LocalBoxNames(), ForkedAt: q.FormatTime(fork.Since.In(q.Now().Location())), ChosenHouse: fork.ChosenSideHouseName}
 	for i, houses := range [][]string{fork.ThisSideHouseNames, fork.OtherSideHouseNames} {

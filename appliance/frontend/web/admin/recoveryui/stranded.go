@@ -37,6 +37,5 @@ func (p *Pages) handleDismissStranded(q *page.Request) error {
 	if err := page.Run(q, api.DismissStrandedWrites, api.StrandedWritesRequest{Space: spaces[0].Name}); err != nil {
 		return err
 	}
-	q.RedirectFlash("/circle", page.Flash{Text: q.Translate("stranded.done")})
-	return nil
+	return q.RedirectWithMessage("/circle", q.Translate("stranded.done"))
 }

@@ -72,8 +72,7 @@ func (p *Pages) renderTakeoverPage(q *page.Request, f *page.Form) error {
 		return err
 	}
 	if len(offline) == 0 {
-		q.RedirectFlash("/circle", page.Flash{Text: q.Translate("takeover.none")})
-		return nil
+		return q.RedirectWithMessage("/circle", q.Translate("takeover.none"))
 	}
 	return q.Render("takeover", page.Page{Title: q.Translate("takeover.title"), ActiveTab: "more", Form: f, Body: takeoverBody{q.LocalBoxNames(), offline, !q.IsKeeperOfThisBox()}})
 }

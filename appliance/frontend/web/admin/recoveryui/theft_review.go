@@ -83,8 +83,7 @@ func (p *Pages) handleTheftReview(q *page.Request, f *page.Form) error {
 	if err := p.LossManager.ReviewExposedCredentials(q.R.Context(), q.UserSession.LoginName, f.Get("password"), decisions); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	q.RedirectFlash(TheftReviewPath, page.Flash{Text: q.Translate("review.done")})
-	return nil
+	return q.RedirectWithMessage(TheftReviewPath, q.Translate("review.done"))
 }
 
 // theftCards returns the home page cards about the most recent theft of a box. They tell a keeper

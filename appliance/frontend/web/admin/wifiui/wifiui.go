@@ -72,13 +72,18 @@ type nearbyNetwork struct {
 	NeedsPassword, Selected bool
 }
 
-// HandlePage responds with the Wi-Fi page.
-func (p *Pages) HandlePage(q *page.Request) error { return p.renderWifiPage(q, q.NewForm()) }
-
-func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
+// Handle responds with the Wi-Fi page, or applies its form if isChange is set.
+func (p *Pages) Handle(q *page.Request, isChange bool) error {
 	if !p.canConfigure(q) {
 		return q.RenderNotYourBox()
 	}
+	if isChange {
+		return page.WithForm(p.handleChange)(q)
+	}
+	return p.renderWifiPage(q, q.NewForm())
+}
+
+func (p *Pages) renderWifiPage(q *page.Request, f *page.Form) error {
 	s, ok := p.WifiController.State()
 	b := wifiBody{State: s, ProblemText: describeWifiProblem(q, s), NoRadio: !ok, SavedNetworks: p.WifiController.KnownNetworks(), Country: p.WifiController.Country(), NeedsSetupCode: p.needsClaimCode(q), IsUnclaimed: !q.Circle.IsClaimed()}
 	b.HomeAddress = HomeAddressFor(p.WifiController, q.R)
@@ -105,15 +110,8 @@ func (p *Pages) needsClaimCode(q *page.Request) bool {
 	return !p.WifiController.IsHotspotRequest(q.R) && !q.Circle.IsClaimed() && p.ClaimGuard.NeedsCode(q.ClientAddr())
 }
 
-// HandleChange joins a network, forgets a network, or sets the country, depending on the form.
-func (p *Pages) HandleChange(q *page.Request) error {
-	if !p.canConfigure(q) {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+// handleChange joins a network, forgets a network, or sets the country, depending on the form.
+func (p *Pages) handleChange(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderWifiPage(q, f) }
 	if p.needsClaimCode(q) {
 		if err := p.ClaimGuard.Check(q.ClientAddr(), f.Get("code")); err != nil {
@@ -122,16 +120,14 @@ func (p *Pages) HandleChange(q *page.Request) error {
 	}
 	if name := f.Get("forget"); name != "" {
 		p.WifiController.ForgetNetwork(name)
-		q.RedirectFlash("/wifi", page.Flash{Text: q.Translate("wifi.forgotten", "name", name)})
-		return nil
+		return q.RedirectWithMessage("/wifi", q.Translate("wifi.forgotten", "name", name))
 	}
 	if country, sent := f.Values["country"]; sent {
 		if p.WifiController.SetCountry(country) != "" {
 			f.AddError("country", "wifi.wrong.country")
 			return rerender(f)
 		}
-		q.RedirectFlash("/wifi", page.Flash{Text: q.Translate("wifi.country.done")})
-		return nil
+		return q.RedirectWithMessage("/wifi", q.Translate("wifi.country.done"))
 	}
 	name := f.Values["ssid"]
 	if f.Get("other") != "" {

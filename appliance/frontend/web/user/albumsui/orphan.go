@@ -55,8 +55,7 @@ func (pr *pageRequest) handleResolveOrphan(f *page.Form) error {
 	const here = "/albums/left"
 	a, err := pr.albums.FindOrphan(f.Get("album"))
 	if errors.Is(err, space.ErrNotFound) {
-		pr.RedirectFlash(here, page.Flash{Text: pr.Translate("orphan.answered")})
-		return nil
+		return pr.RedirectWithMessage(here, pr.Translate("orphan.answered"))
 	}
 	if err != nil {
 		return err

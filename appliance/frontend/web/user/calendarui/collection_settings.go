@@ -82,8 +82,7 @@ func (or *organizerRequest) handleCreateCollection(s section) error {
 		or.addCollectionError(form, err)
 		return or.renderNewCollection(s, form)
 	}
-	or.RedirectFlash(s.collectionURL("settings", c), page.Flash{Text: or.Translate("collection.created", "title", c.Title)})
-	return nil
+	return or.RedirectWithMessage(s.collectionURL("settings", c), or.Translate("collection.created", "title", c.Title))
 }
 
 func (or *organizerRequest) addCollectionError(form *page.Form, err error) {
@@ -217,6 +216,5 @@ func (or *organizerRequest) handleRestoreCollection(s section) error {
 	if _, err := or.userFiles.RestoreFromTrash(or.R.Context(), catalog.NodeID(node), space.WriteOptions{}); err != nil {
 		return err
 	}
-	or.RedirectFlash(s.Path, page.Flash{Text: or.Translate("collection.restored")})
-	return nil
+	return or.RedirectWithMessage(s.Path, or.Translate("collection.restored"))
 }

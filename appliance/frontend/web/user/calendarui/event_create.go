@@ -45,8 +45,7 @@ func (or *organizerRequest) handleCreateEvent(form *page.Form) error {
 		form.Error = or.ErrorMessage(err)
 		return or.renderEventForm(form, nil)
 	}
-	or.RedirectFlash(or.calendarURL(f.Start), page.Flash{Text: or.Translate("event.added")})
-	return nil
+	return or.RedirectWithMessage(or.calendarURL(f.Start), or.Translate("event.added"))
 }
 
 // newEventUID derives a UID from the form's random ID and its values. Submitting the form again

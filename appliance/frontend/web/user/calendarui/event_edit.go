@@ -111,8 +111,7 @@ func (or *organizerRequest) redirectSaved(form *page.Form) error {
 	if day, ok := parseDay(form.Get("start-date"), or.userTimeZone()); ok {
 		to = or.calendarURL(day)
 	}
-	or.RedirectFlash(to, page.Flash{Text: or.Translate("event.saved")})
-	return nil
+	return or.RedirectWithMessage(to, or.Translate("event.saved"))
 }
 
 // handleOutdatedForm answers a form whose event has changed since the form was shown. It writes

@@ -117,6 +117,5 @@ func (p pathRequest) purgeRetained(kind catalog.RetainedKind, seenAt int64, mode
 	if mode == trash.KeepProtected {
 		done = "retained.done.older"
 	}
-	p.RedirectFlash("/storage", page.Flash{Text: p.Translate(done)})
-	return nil
+	return p.RedirectWithMessage("/storage", p.Translate(done))
 }

@@ -168,8 +168,7 @@ func (r *request) createLink(f *page.Form, rerender func(*page.Form) error, reso
 		link, err = r.LinkManager.Create(r.R.Context(), r.UserSession.Account, opts)
 	}
 	if err == nil {
-		r.RedirectFlash(linkPageURL(link.KeyHash), page.Flash{Text: r.Translate("links.made")})
-		return nil
+		return r.RedirectWithMessage(linkPageURL(link.KeyHash), r.Translate("links.made"))
 	}
 	if err := r.recordFormError(f, err); err != nil {
 		return err
@@ -213,8 +212,7 @@ func (r *request) handleUpdate(f *page.Form) (err error) {
 	if t := parseSettings(f); !f.Failed() {
 		err = r.LinkManager.Update(r.R.Context(), r.UserSession.Account, r.linkHash(), t, f.Get("unlock") != "")
 		if err == nil {
-			r.RedirectFlash(linkPageURL(r.linkHash()), page.Flash{Text: r.Translate("links.changed")})
-			return nil
+			return r.RedirectWithMessage(linkPageURL(r.linkHash()), r.Translate("links.changed"))
 		}
 	}
 	if err != nil && r.recordFormError(f, err) != nil {

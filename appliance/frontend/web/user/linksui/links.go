@@ -76,8 +76,7 @@ func (p *Pages) handler(fn func(*request) error) page.Handler {
 	return func(q *page.Request) error {
 		err := fn(&request{p, q})
 		if errors.Is(err, sharelink.ErrLinkGone) {
-			q.RedirectFlash("/links", page.Flash{Text: q.Translate("links.gone")})
-			return nil
+			return q.RedirectWithMessage("/links", q.Translate("links.gone"))
 		}
 		return err
 	}

@@ -83,8 +83,7 @@ func (v *request) toggleFavourites(list []photos.Photo, back string) error {
 	if on {
 		text = v.Translate("photos.liked", "n", len(list))
 	}
-	v.RedirectFlash(back, page.Flash{Text: text})
-	return nil
+	return v.RedirectWithMessage(back, text)
 }
 
 // sendZip sends the photos with their unedited originals, live videos and raw files. Files that
@@ -231,6 +230,5 @@ func (v *request) undoRemoval(f *page.Form, back string) error {
 	if count, err := strconv.Atoi(f.Get("count")); err == nil && restored > 0 {
 		text = v.Translate("photos.undone", "n", min(max(count, 1), restored))
 	}
-	v.RedirectFlash(back, page.Flash{Text: text})
-	return nil
+	return v.RedirectWithMessage(back, text)
 }

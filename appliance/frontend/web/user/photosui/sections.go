@@ -108,8 +108,7 @@ func (v *request) findMove(action string) (sectionMove, bool) {
 // outdated page cannot reveal a photo that has since been hidden.
 func (v *request) movePhotos(list []photos.Photo, m sectionMove, next, back string) error {
 	if !slices.Contains(sections[v.visibility].Moves, m) {
-		v.RedirectFlash(back, page.Flash{Text: v.Translate("did.nothing")})
-		return nil
+		return v.RedirectWithMessage(back, v.Translate("did.nothing"))
 	}
 	paths := pathsOf(list)
 	if err := v.setVisibility(paths, m.target); err != nil {
@@ -144,8 +143,7 @@ func (v *request) undoMove(o *photos.Timeline, f *page.Form, back string) error 
 		}
 		text = v.Translate("photos.moved.back", "n", len(paths))
 	}
-	v.RedirectFlash(back, page.Flash{Text: text})
-	return nil
+	return v.RedirectWithMessage(back, text)
 }
 
 func (v *request) setVisibility(paths []string, target photometa.Visibility) error {

@@ -231,6 +231,5 @@ func (v *request) setCaptureDate(ph photos.Photo, f *page.Form, photoURL string)
 	if err := v.Library.SetDateTaken(v.R.Context(), v.spaceFS, ph.Path, when); err != nil {
 		return err
 	}
-	v.RedirectFlash(photoURL, page.Flash{Text: v.Translate("photo.date.done", "day", v.Translator.FormatLongDate(when))})
-	return nil
+	return v.RedirectWithMessage(photoURL, v.Translate("photo.date.done", "day", v.Translator.FormatLongDate(when)))
 }

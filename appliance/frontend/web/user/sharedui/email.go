@@ -36,8 +36,7 @@ func (p *Pages) handleEmailChange(q *page.Request, f *page.Form) (err error) {
 	}
 	switch {
 	case err == nil:
-		q.RedirectFlash("/shared/email", page.Flash{Text: done})
-		return nil
+		return q.RedirectWithMessage("/shared/email", done)
 	case errors.Is(err, mail.ErrInvalidAddress):
 		f.AddError("mail", "tell.wrong.address")
 	case errors.Is(err, space.ErrBoxOutdated):
