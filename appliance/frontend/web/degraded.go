@@ -2,11 +2,13 @@ package web
 
 import (
 	"context"
+	"encoding/json"
 	"log/slog"
 	"net/http"
 	"strings"
 	"time"
 
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/wifiui"
 	"redhen/appliance/health/degraded"
@@ -53,7 +55,7 @@ func NewDegradedServer(cfg DegradedConfig) (*DegradedServer, error) {
 }
 
 // Handler returns a handler that answers requests with the reason why the box is degraded. Browsers
-// get a page, and other clients get one sentence of plain text.
+// get a page, API clients get JSON, and other clients get one sentence of plain text.
 func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 	mux := http.NewServeMux()
 	explain := func(q *page.Request) error { return s.renderReason(q, reason, q.NewForm()) }
@@ -82,8 +84,22 @@ func (s *DegradedServer) Handler(reason degraded.Reason) http.Handler {
 			return html, nil, err
 		})
 	})
+	handle("/v1/", func(q *page.Request) error { return writeAPIError(q, reason) })
 	handle("/", explain)
 	return mux
+}
+
+// writeAPIError answers an API request with the reason. Like the page, it reveals the technical
+// details only on the home network.
+func writeAPIError(q *page.Request, reason degraded.Reason) error {
+	e := api.Error{Code: string(reason.Code), Message: reason.FullText(q.Translator)}
+	if reason.Detail != "" && isHomeRequest(q) {
+		e.Message += " " + q.Translate("home.fault.details") + ": " + reason.Detail
+	}
+	q.W.Header().Set("Retry-After", "30")
+	q.W.Header().Set("Content-Type", "application/json")
+	q.W.WriteHeader(http.StatusServiceUnavailable)
+	return json.NewEncoder(q.W).Encode(e)
 }
 
 // handleUnlock unlocks a locked box with the submitted password or recovery code.
@@ -148,5 +164,5 @@ func (s *DegradedServer) renderReason(q *page.Request, reason degraded.Reason, f
 func wantsHTML(r *http.Request) bool {
 	top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
 	return strings.Contains(r.Header.Get("Accept"), "text/html") ||
-		r.Method == http.MethodGet && top != "dav" && top != "v1" && top != "healthz"
+		r.Method == http.MethodGet && top != "dav" && top != "healthz"
 }

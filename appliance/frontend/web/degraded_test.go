@@ -73,3 +73,15 @@ func TestEncryptingPage_ShowsProgressAndOffersNoReset(t *testing.T) {
 		pagetest.WantNo(t, body, "@stuck.anew.line~redhen reset", "/unlock")
 	}
 }
+
+func TestDegradedServer_AnswersAPIWithDetailsOnlyAtHome(t *testing.T) {
+	for from, isHome := range map[string]bool{"192.168.1.7:1234": true, "198.51.100.9:1234": false} {
+		r := httptest.NewRequest("POST", "/v1/unlock", strings.NewReader(`{"secret":"sesame"}`))
+		r.RemoteAddr = from
+		w := serveDegraded(t, degraded.Reason{Code: degraded.CodeLocked, Detail: "/dev/sdz"}, r, nil)
+		body := w.Body.String()
+		if w.Code != 503 || !strings.HasPrefix(body, `{"code":"locked"`) || strings.Contains(body, "/dev/sdz") != isHome {
+			t.Errorf("from %s: %d %s", from, w.Code, body)
+		}
+	}
+}
