@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/docs"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/gateway"
@@ -146,6 +147,9 @@ func isReadOrLoginRequest(r *http.Request) bool {
 		return true
 	}
 	top, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	if _, _, hasPassword := r.BasicAuth(); top == "v1" && hasPassword && !s3.IsRequest(r) {
+		return true // each operation declares whether it works in this mode
+	}
 	switch r.Method {
 	case http.MethodOptions, "PROPFIND":
 		return true
@@ -171,7 +175,11 @@ func (a *Appliance) restriction(ctx context.Context) (api.Modes, error) {
 	if a.releaseManager.IsReleaseTooOld {
 		return api.WhenOutdated, &i18n.Error{Key: "ops.outdated", StableCode: "too-old"}
 	}
-	return restrictionFor(a.degradedReasonAfterReplay(ctx))
+	reason := a.degradedReasonAfterReplay(ctx)
+	if account.ThrottleAttempt(ctx, "").ClientAddr.IsValid() {
+		reason.Detail = "" // a caller on the network may be outside the home network
+	}
+	return restrictionFor(reason)
 }
 
 // restrictionFor returns the restricted modes of a box that may be degraded, and the error for the

@@ -96,9 +96,11 @@ func assertDegraded(t *testing.T, dir, webAddr string, code degraded.Code) {
 			t.Errorf("GET %s lacks %s: %d %.300s", path, want, resp.StatusCode, text)
 		}
 	}
-	_, err := api.GetStatus.Get(t.Context(), api.NewClient(dir))
-	if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != string(code) {
-		t.Errorf("status: %v, want %s", err, code)
+	for _, client := range []*api.Client{api.NewClient(dir), newRemoteClient(webAddr)} {
+		_, err := api.GetStatus.Get(t.Context(), client)
+		if e, ok := errors.AsType[*api.Error](err); !ok || e.Code != string(code) {
+			t.Errorf("status: %v, want %s", err, code)
+		}
 	}
 }
 

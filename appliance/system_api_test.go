@@ -3,6 +3,7 @@ package appliance
 import (
 	"errors"
 	"log/slog"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,6 +25,11 @@ func withLogAndPower(stopped chan power.Action) func(*Config) {
 	}
 }
 
+// newRemoteClient returns a client that logs in as Anna.
+func newRemoteClient(webAddr string) *api.Client {
+	return api.NewRemoteClient(url.URL{Scheme: "http", Host: webAddr}, func() (string, string, error) { return "anna", testPassword, nil })
+}
+
 func TestSystemAPI_WorksOnBoxThatCannotStart(t *testing.T) {
 	t.Parallel()
 	dir, stopped := t.TempDir(), make(chan power.Action, 1)
@@ -43,8 +49,7 @@ func TestSystemAPI_WorksOnBoxThatCannotStart(t *testing.T) {
 	if log, err := api.GetSystemLog.Get(t.Context(), client); err != nil || !strings.Contains(log.Text(), "box cannot start") {
 		t.Errorf("%v\n%s", err, log.Text())
 	}
-	remote, err := api.NewRemoteClient(box.WebAddress, "anna", testPassword)
-	must(t, err)
+	remote := newRemoteClient(box.WebAddress)
 	if _, err := api.GetSystemLog.Get(t.Context(), remote); err == nil || api.Restart.Run(t.Context(), remote, api.None{}) == nil || len(stopped) > 0 {
 		t.Error("a box that cannot check passwords serves the network")
 	}
@@ -64,6 +69,13 @@ func TestSystemPages_WorkOnBoxWithoutKey(t *testing.T) {
 	b := startBox(t, dir, withLogAndPower(stopped))
 	if _, _, text := b.doRequest(t, "GET", "/box/log.txt", "", nil); strings.Contains(text, "box key is lost") { // not a message
 		t.Error("the log needs no login")
+	}
+	remote := newRemoteClient(b.Addr())
+	if log, err := api.GetSystemLog.Get(t.Context(), remote); err != nil || !strings.Contains(log.Text(), "box key is lost") {
+		t.Errorf("the log over the network: %v", err)
+	}
+	if _, err := api.SpaceTree(remote, "anna").List(t.Context(), "/"); err != nil {
+		t.Errorf("files over the network: %v", err)
 	}
 	pages := crawlWebUI(t, b, "/login", "/box/log")
 	if !strings.Contains(pages["/box/log.txt"], "box key is lost") || !strings.Contains(pages["/box/restart"], "can’t tell whether other boxes are online") { // not a message

@@ -11,11 +11,10 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// accountCommand returns "redhen account", which manages users and their app passwords. The
-// subcommand for app passwords is "device".
+// accountCommand returns "redhen account", which manages users and their app passwords.
 func (a *app) accountCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "account", Short: "Manage accounts and their app passwords"}
-	device := &cobra.Command{Use: "device", Short: "Manage app passwords, each of which is for one program or device"}
+	device := &cobra.Command{Use: "app-password", Aliases: []string{"device"}, Short: "Manage app passwords, each of which is for one program or device"}
 	device.AddCommand(a.appPasswordAddCommand(), a.appPasswordListCommand(), a.appPasswordRemoveCommand())
 	cmd.AddCommand(a.accountAddCommand(), a.accountListCommand(), a.accountPasswordCommand(), a.accountRemoveCommand(), device)
 	return cmd
@@ -27,6 +26,9 @@ func (a *app) accountAddCommand() *cobra.Command {
 		Use: "add LOGIN", Short: "Add an account", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.apiClient().Check(api.Declaration(api.AddAccount)); err != nil {
+				return err
+			}
 			n := api.AddAccountRequest{Login: account.NormalizeLoginName(args[0]), FullName: fullName}
 			var err error
 			if n.Password, err = a.readPassword("Password for " + n.Login); err != nil {
@@ -76,10 +78,13 @@ func (a *app) accountPasswordCommand() *cobra.Command {
 		Annotations: stdinHelpAnnotation("the old and the new password, one per line"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			p := api.SetPasswordRequest{Login: args[0]}
-			if !reset {
-				if p.OldPassword, err = a.readPassword("Old password"); err != nil {
-					return err
-				}
+			if reset {
+				err = a.apiClient().Check(api.Declaration{Access: api.AtMachine, Page: "/forgot"})
+			} else {
+				p.OldPassword, err = a.readPasswordOf(p.Login)
+			}
+			if err != nil {
+				return err
 			}
 			if p.Password, err = a.readPassword("New password"); err != nil {
 				return err

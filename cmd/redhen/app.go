@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,9 +23,11 @@ type app struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 
-	stateDir       string
-	jsonOutput     bool
-	commandStarted bool // the command line was parsed and a command began to run
+	stateDir              string
+	address, passwordFile string
+	remote                *remoteBox // nil if the command uses the box on this machine
+	jsonOutput            bool
+	commandStarted        bool // the command line was parsed and a command began to run
 }
 
 func (a *app) rootCommand() *cobra.Command {
@@ -36,6 +37,8 @@ func (a *app) rootCommand() *cobra.Command {
 		SilenceErrors: true, SilenceUsage: true,
 	}
 	root.PersistentFlags().StringVar(&a.stateDir, "state", defaultStateDir(), "state directory of the box (or set REDHEN_STATE)")
+	root.PersistentFlags().StringVar(&a.address, "address", "", "use the box on the network at `LOGIN@HOST`, such as anna@mill.local (or set REDHEN_ADDRESS)")
+	root.PersistentFlags().StringVar(&a.passwordFile, "password-file", "", "read the password for --address from this `FILE` instead of standard input (or set REDHEN_PASSWORD_FILE)")
 	root.PersistentFlags().BoolVar(&a.jsonOutput, "json", false, "print the result as JSON")
 	for _, g := range a.commandGroups() {
 		root.AddGroup(&cobra.Group{ID: g.id, Title: g.title})
@@ -76,11 +79,12 @@ func (a *app) commandGroups() []commandGroup {
 	}
 }
 
-// addRunAndUsageHooks wraps cmd and its subcommands. Each command then sets commandStarted when it runs,
-// parses its numbers and durations with package userinput, and reports its usage line if it is
-// given too many or too few arguments.
+// addRunAndUsageHooks wraps cmd and its subcommands. Each command then selects its box, sets
+// commandStarted when it runs, parses its numbers and durations with package userinput, and reports
+// its usage line if it is given too many or too few arguments.
 func (a *app) addRunAndUsageHooks(cmd *cobra.Command) {
 	if run := cmd.RunE; run != nil {
+		cmd.PreRunE = a.selectBox
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			a.commandStarted = true
 			return run(cmd, args)
@@ -114,8 +118,27 @@ func defaultStateDir() string {
 	return filepath.Join(home, ".redhen")
 }
 
-// apiClient returns an API client for the box that uses the state directory.
-func (a *app) apiClient() *api.Client { return api.NewClient(a.stateDir) }
+// apiClient returns an API client for the box at the address, or else for the box that uses the state
+// directory.
+func (a *app) apiClient() *api.Client {
+	if a.remote != nil {
+		return a.remote.client
+	}
+	return api.NewClient(a.stateDir)
+}
+
+// webBaseURL returns the URL of the box's web UI as seen from this machine, or "" if the box has no
+// web UI.
+func (a *app) webBaseURL(ctx context.Context) string {
+	if a.remote != nil {
+		return a.remote.Origin.String()
+	}
+	box, err := api.GetBox.Get(ctx, a.apiClient())
+	if err != nil || box.WebAddress == "" {
+		return ""
+	}
+	return strings.TrimSuffix(localWebURL(box.WebAddress), "/")
+}
 
 // printResult prints v as JSON if --json was given. Otherwise it prints what writeText writes.
 func (a *app) printResult(v any, writeText func(w io.Writer)) error {
@@ -140,10 +163,19 @@ func (a *app) printSuccess(format string, args ...any) error {
 // maxPasswordBytes limits the length of an input line that contains a password.
 const maxPasswordBytes = 1 << 10
 
-// readPassword reads one line from standard input. On a terminal it shows the prompt and does not
-// echo the input.
+// readPassword reads a secret from standard input. The password for a box on the network comes first.
 func (a *app) readPassword(prompt string) (string, error) {
-	if f, ok := a.stdin.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+	if a.remote != nil {
+		if _, _, err := a.remote.credentials(); err != nil {
+			return "", err
+		}
+	}
+	return a.readSecret(a.stdin, prompt)
+}
+
+// readSecret reads one line. On a terminal it shows the prompt and does not echo the input.
+func (a *app) readSecret(from io.Reader, prompt string) (string, error) {
+	if f, ok := from.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
 		fmt.Fprint(a.stderr, prompt+": ")
 		b, err := term.ReadPassword(int(f.Fd()))
 		fmt.Fprintln(a.stderr)
@@ -152,15 +184,23 @@ func (a *app) readPassword(prompt string) (string, error) {
 		}
 		return string(b), nil
 	}
-	if _, ok := a.stdin.(*bufio.Reader); !ok {
-		a.stdin = bufio.NewReaderSize(a.stdin, maxPasswordBytes) // keep the buffered reader, which may already hold the next password
+	line, err := readLine(from)
+	if err != nil && !errors.Is(err, io.EOF) || line == "" {
+		return "", &usageError{fmt.Errorf("no password given: pass it as one line on standard input (%s)", prompt)}
 	}
-	line, err := a.stdin.(*bufio.Reader).ReadSlice('\n')
-	text := strings.TrimRight(string(line), "\r\n")
-	if err != nil && !errors.Is(err, io.EOF) || text == "" {
-		return "", &usageError{fmt.Errorf("no password given: pass it as one line on standard input")}
+	return line, nil
+}
+
+// readLine reads one line and drops its ending. It does not read past the line, because data may
+// follow it.
+func readLine(r io.Reader) (string, error) {
+	var line []byte
+	for b := make([]byte, 1); len(line) < maxPasswordBytes; line = append(line, b[0]) {
+		if _, err := io.ReadFull(r, b); err != nil || b[0] == '\n' {
+			return strings.TrimRight(string(line), "\r"), err
+		}
 	}
-	return text, nil
+	return "", errors.New("the line is too long")
 }
 
 // usageError means that the command line is invalid.
@@ -169,10 +209,15 @@ type usageError struct{ err error }
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// requireFlags returns a usage error if any of the named flags is empty.
+// requireFlags returns a usage error if any of the named flags is empty, unless the address of a box
+// on the network implies its value.
 func requireFlags(cmd *cobra.Command, names ...string) error {
 	for _, n := range names {
-		if f := cmd.Flags().Lookup(n); f == nil || f.Value.String() == "" {
+		switch f := cmd.Flags().Lookup(n); {
+		case f.Value.String() != "":
+		case f.Annotations[remoteDefault] != nil:
+			f.Value.Set(f.Annotations[remoteDefault][0]) // a string flag accepts every value
+		default:
 			return &usageError{fmt.Errorf("--%s is required", n)}
 		}
 	}

@@ -48,7 +48,7 @@ func (b *bucketCommands) create() *cobra.Command {
 				return err
 			}
 			return b.printResult(created, func(w io.Writer) {
-				fmt.Fprintf(w, "Created the %s bucket %s. To get an access key, run:\n\n    redhen bucket key %[2]s --as %s\n", bucketState(created), created.Name, created.OwnerLogin)
+				fmt.Fprintf(w, "Created the %s bucket %s. To get an access key, run:\n\n    %s bucket key %[2]s --as %[4]s\n", bucketState(created), created.Name, b.program(), created.OwnerLogin)
 			})
 		},
 	}
@@ -202,7 +202,7 @@ func (b *bucketCommands) rollback() *cobra.Command {
 				return err
 			}
 			return b.printResult(result, func(w io.Writer) {
-				fmt.Fprintf(w, "Objects changed: %d. To undo this, run:\n\n    redhen bucket rollback %s %s\n", result.ChangedCount, args[0], result.UndoTime.Format(time.RFC3339Nano))
+				fmt.Fprintf(w, "Objects changed: %d. To undo this, run:\n\n    %s bucket rollback %s %s\n", result.ChangedCount, b.program(), args[0], result.UndoTime.Format(time.RFC3339Nano))
 			})
 		},
 	}
@@ -221,7 +221,7 @@ func (b *bucketCommands) remove() *cobra.Command {
 	return &cobra.Command{
 		Use: "remove NAME", Short: "Delete a bucket with its objects", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.report(api.DeleteBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted %s. You can undo this for 30 days with: redhen bucket restore %[1]s", args[0])
+			return b.report(api.DeleteBucket.Run(cmd.Context(), b.apiClient(), b.named(args[0])), "Deleted %s. You can undo this for 30 days with: %s bucket restore %[1]s", args[0], b.program())
 		},
 	}
 }

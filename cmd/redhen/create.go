@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -15,7 +16,7 @@ func (a *app) createCommand() *cobra.Command {
 		Use: "create", Aliases: []string{"found"}, Short: "Create a circle on a new box", Args: cobra.NoArgs,
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if err := requireFlags(cmd, "circle", "house", "box", "keeper"); err != nil {
+			if err := cmp.Or(a.apiClient().Check(api.Declaration(api.CreateCircle)), requireFlags(cmd, "circle", "house", "box", "keeper")); err != nil {
 				return err
 			}
 			if f.KeeperCredentials, err = a.promptKeeper(f.KeeperCredentials.Login); err != nil {

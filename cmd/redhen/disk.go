@@ -39,7 +39,7 @@ func (a *app) diskCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printSuccess("%s is ready. The box now copies its data to the disk, and restarts when it has finished. To see the progress, run: redhen disk --status", d.Description)
+			return a.printSuccess("%s is ready. The box now copies its data to the disk, and restarts when it has finished. To see the progress, run: %s disk --status", d.Description, a.program())
 		},
 	}
 	cmd.Flags().StringVar(&confirmedName, "erase", "", "name of the disk as shown by redhen disk, to confirm erasing it (default: ask)")

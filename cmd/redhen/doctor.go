@@ -25,6 +25,8 @@ type doctorReport struct {
 	CircleKey   string                 `json:"key,omitempty"` // the circle's ID, to pass to "redhen relay --allow" on a rented server
 
 	RemoteAccess *api.DomainStatus `json:"remoteAccess,omitempty"` // nil if the box cannot read the settings
+
+	webURL string
 }
 
 func (a *app) doctorCommand() *cobra.Command {
@@ -51,7 +53,7 @@ func (a *app) doctorCommand() *cobra.Command {
 			if !box.DegradedReason.IsZero() {
 				return api.DegradedError(box.DegradedReason)
 			}
-			f := doctorReport{BoxInfo: box}
+			f := doctorReport{BoxInfo: box, webURL: a.webBaseURL(cmd.Context())}
 			f.Directories, _ = api.ListDirectories.Get(cmd.Context(), a.apiClient()) // a box of an older release has no such route
 			if box.IsClaimed {
 				r, err := api.GetStatus.Get(cmd.Context(), a.apiClient())
@@ -93,7 +95,7 @@ func (a *app) setPublicDHT(ctx context.Context, setting string) error {
 // writeText prints where this box can be reached, how it reaches the other houses, and any faults.
 func (r doctorReport) writeText(w io.Writer) {
 	if r.BoxInfo.WebAddress != "" {
-		fmt.Fprintf(w, "Web interface: %s\n", localWebURL(r.BoxInfo.WebAddress))
+		fmt.Fprintf(w, "Web interface: %s/\n", r.webURL)
 	} else {
 		fmt.Fprintln(w, "The web interface is off: the box was started with --http \"\".")
 	}

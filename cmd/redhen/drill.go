@@ -49,7 +49,7 @@ func (a *app) drillCommand() *cobra.Command {
 
 func (a *app) runDrill(ctx context.Context, o api.DrillRequest) (err error) {
 	o.KeeperLogin = account.NormalizeLoginName(o.KeeperLogin)
-	if o.Password, err = a.readPassword("Password of " + o.KeeperLogin); err != nil {
+	if o.Password, err = a.readPasswordOf(o.KeeperLogin); err != nil {
 		return err
 	}
 	last, err := api.RunDrill.Call(ctx, a.apiClient(), o, func(s api.DrillProgress) { a.printDrillStep(o.HouseName, s) })

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
@@ -38,7 +39,7 @@ func (a *app) exportCommand() *cobra.Command {
 				e.tree = api.AccountTree(e.client, args[0])
 			}
 			if err := e.exportAll(cmd.Context()); err != nil {
-				if apiErr, ok := errors.AsType[*api.Error](err); ok && apiErr.Code == api.CodeBoxNotRunning {
+				if apiErr, ok := errors.AsType[*api.Error](err); ok && a.remote == nil && apiErr.Code == api.CodeBoxNotRunning {
 					apiErr.Message += "\nTo export from a dead box's disk, do not start a box on that disk. Run one on a copy without network access: " +
 						`see "Get files from a dead box" in the manual (/help/operator/export at any box).`
 				}
@@ -112,7 +113,7 @@ type exportDir struct {
 // be read or written are skipped and recorded for the summary. It fails only if it cannot start or
 // if ctx is done.
 func (e *spaceExporter) exportAll(ctx context.Context) error {
-	if _, err := api.GetBox.Get(ctx, e.client); err != nil {
+	if err := api.ListSpaces.Run(ctx, e.client, api.None{}); err != nil { // fails without retries
 		return err
 	}
 	list, err := e.listWithRetry(ctx, "/")
@@ -262,7 +263,7 @@ func (e *spaceExporter) createWithUsableName(f api.FileEntry, into *exportDir, c
 // isRetryable reports whether repeating the request may succeed.
 func isRetryable(err error) bool {
 	apiErr, ok := errors.AsType[*api.Error](err)
-	return ok && !isNotFound(err) && apiErr.Message != space.ExplainError(space.ErrContentLost).String()
+	return ok && apiErr.Status != http.StatusUnauthorized && apiErr.Status != http.StatusForbidden && !isNotFound(err) && apiErr.Message != space.ExplainError(space.ErrContentLost).String()
 }
 
 func isNotFound(err error) bool {

@@ -126,7 +126,10 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error
 			return &usageError{fmt.Errorf("%s already exists: choose another file name", name)}
 		}
 	}
-	target, _ := flash.CheckTarget(os.DirFS("/"), f.request.TargetDevice) // the box itself rejects a target that cannot be written
+	var target flash.Target
+	if a.remote == nil {
+		target, _ = flash.CheckTarget(os.DirFS("/"), f.request.TargetDevice) // the box itself rejects a target that cannot be written
+	}
 	if err := a.confirmErase(flash.Target{Path: f.request.TargetDevice, IsDevice: f.request.TargetDevice != "", Description: "in this box's reader", HasBoxData: target.HasBoxData}, f.assumeYes); err != nil {
 		return err
 	}
@@ -143,7 +146,7 @@ func (a *app) createGift(cmd *cobra.Command, f giftFlags, keeperShare int) error
 		}
 	}
 	g.SettingsTOML, g.GiftCardHTML = f.settingsPath, f.giftCardPath // replace the contents with the file names, so that the output does not reveal their secrets
-	return a.printResult(g, func(w io.Writer) { printGift(w, f, g) })
+	return a.printResult(g, func(w io.Writer) { a.printGift(w, f, g) })
 }
 
 func (a *app) listSDCardsCommand() *cobra.Command {
@@ -180,7 +183,7 @@ func writeNewPrivateFile(name, content string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-func printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
+func (a *app) printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
 	if g.WrittenCardDescription != "" {
 		fmt.Fprintf(w, "The SD card for %s was written and verified: %s. Insert it into the box.\n", f.request.BoxName, g.WrittenCardDescription)
 	} else {
@@ -199,7 +202,7 @@ func printGift(w io.Writer, f giftFlags, g api.GiftResponse) {
 	if f.request.AutoApprove {
 		fmt.Fprintln(w, "The box will join without approval. Anyone who has the file can use it to join.")
 	} else {
-		fmt.Fprintf(w, "After the box is plugged in, approve it with: redhen invite --approve %s\n", f.request.BoxName)
+		fmt.Fprintf(w, "After the box is plugged in, approve it with: %s invite --approve %s\n", a.program(), f.request.BoxName)
 	}
-	fmt.Fprintf(w, "To cancel the gift: redhen invite --revoke %s\n", g.TicketID)
+	fmt.Fprintf(w, "To cancel the gift: %s invite --revoke %s\n", a.program(), g.TicketID)
 }

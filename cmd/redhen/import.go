@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -44,7 +43,7 @@ func (a *app) importCommand() *cobra.Command {
 			return i.run(cmd.Context(), args)
 		},
 	}
-	cmd.Flags().StringVar(&i.targetSpace, "for", "", "login name of the photos' owner; required if the circle has several accounts")
+	cmd.Flags().StringVar(&i.targetSpace, "for", "", "login name of the photos' owner; required at the box if the circle has several accounts")
 	cmd.Flags().BoolVar(&i.assumeYes, "yes", false, "start without asking")
 	cmd.Flags().StringVar(&undo, "undo", "", "remove the files that the import with this name added")
 	return cmd
@@ -71,6 +70,9 @@ func (i *photoImporter) selectSpace(ctx context.Context) error {
 		if !sp.IsSite {
 			names = append(names, sp.Name)
 		}
+	}
+	if i.targetSpace == "" && i.remote != nil {
+		i.targetSpace = i.remote.Login
 	}
 	if i.targetSpace = strings.ToLower(i.targetSpace); i.targetSpace == "" && len(names) == 1 {
 		i.targetSpace = names[0]
@@ -160,7 +162,7 @@ func (i *photoImporter) confirmPlan(plan *importer.Plan) error {
 		return nil
 	}
 	fmt.Fprintf(sanitizingWriter{i.stderr}, "Import them for %s? Type yes to continue: ", i.targetSpace)
-	line, _ := bufio.NewReader(io.LimitReader(i.stdin, maxPasswordBytes)).ReadString('\n') // a read error counts as no
+	line, _ := readLine(i.stdin) // a read error counts as no
 	if !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line))) {
 		return &api.Error{Code: "import", Message: "Nothing was imported. Type yes at the prompt, or add --yes."}
 	}
@@ -215,7 +217,7 @@ func (i *photoImporter) printSummary(ctx context.Context, plan *importer.Plan, r
 	r, err := api.GetStatus.Get(ctx, i.apiClient())
 	lines := append(plan.ResultMessages(i.translator), "Report: "+report[1:]+".")
 	if plan.ImportedCount > 0 {
-		lines = append(lines, fmt.Sprintf("To undo: redhen import --for %s --undo %s", i.targetSpace, plan.ImportID))
+		lines = append(lines, fmt.Sprintf("To undo: %s import --for %s --undo %s", i.program(), i.targetSpace, plan.ImportID))
 	}
 	safe := err == nil && importer.IsSpaceReplicated(r, i.targetSpace)
 	text := strings.Join(append(lines, plan.SourceEraseAdvice(i.translator, safe)), "\n")

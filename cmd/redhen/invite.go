@@ -64,7 +64,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.printResult(t, func(w io.Writer) { printTicket(w, t, request.AutoApprove) })
+			return a.printResult(t, func(w io.Writer) { a.printTicket(w, t, request.AutoApprove) })
 		},
 	}
 	cmd.Flags().BoolVar(&request.AutoApprove, "waived", false, "admit the box without approval, for scripts and gifts")
@@ -72,7 +72,7 @@ func (a *app) inviteBoxCommand() *cobra.Command {
 	return cmd
 }
 
-func printTicket(w io.Writer, t api.Ticket, waived bool) {
+func (a *app) printTicket(w io.Writer, t api.Ticket, waived bool) {
 	if code, err := qr.Encode(t.Link); err == nil {
 		fmt.Fprintln(w, code.TerminalText())
 	}
@@ -88,7 +88,7 @@ func printTicket(w io.Writer, t api.Ticket, waived bool) {
 		fmt.Fprintln(w, "Anyone who has this ticket can join without approval. Share it only with the intended person.")
 		return
 	}
-	fmt.Fprintln(w, "On the new box: redhen join TICKET --house … --box … --keeper …\nThen here:      redhen invite --pending, and redhen invite --approve BOX if the words match.")
+	fmt.Fprintf(w, "On the new box: redhen join TICKET --house … --box … --keeper …\nThen here:      %s invite --pending, and %[1]s invite --approve BOX if the words match.\n", a.program())
 }
 
 func (a *app) inviteAccountCommand() *cobra.Command {
@@ -100,13 +100,9 @@ func (a *app) inviteAccountCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			me, err := api.GetBox.Get(cmd.Context(), a.apiClient())
-			if err != nil {
-				return err
-			}
 			return a.printResult(inv, func(w io.Writer) {
-				fmt.Fprintf(w, "%s can create an account at this link, or at the same path on any other box in the circle:\n\n    %swelcome/%s\n\nValid for one person until %s.\n",
-					args[0], localWebURL(me.WebAddress), inv.Code, inv.Expires.Format("15:04 on 2 January"))
+				fmt.Fprintf(w, "%s can create an account at this link, or at the same path on any other box in the circle:\n\n    %s/welcome/%s\n\nValid for one person until %s.\n",
+					args[0], a.webBaseURL(cmd.Context()), inv.Code, inv.Expires.Format("15:04 on 2 January"))
 			})
 		},
 	}
@@ -119,7 +115,7 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 	}
 	merge, _ := api.GetMergeStatus.Get(ctx, a.apiClient()) // the error is ignored: a box on an older release does not support circle merges
 	return a.printResult(inv, func(w io.Writer) {
-		printMergeApplicants(w, merge.Applicants)
+		a.printMergeApplicants(w, merge.Applicants)
 		if len(inv.PendingBoxes)+len(merge.Applicants) == 0 {
 			fmt.Fprintln(w, "No boxes are waiting for approval.")
 		}
@@ -129,7 +125,7 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 				continue
 			}
 			if b.IsRejoining {
-				fmt.Fprintf(w, "%s at %s was reported as lost and has been back with its data since %s. Let it rejoin with redhen invite --approve %s.\n\n", b.BoxName, b.HouseName, b.WaitingSince.Format("15:04"), b.BoxName)
+				fmt.Fprintf(w, "%s at %s was reported as lost and has been back with its data since %s. Let it rejoin with %s invite --approve %s.\n\n", b.BoxName, b.HouseName, b.WaitingSince.Format("15:04"), a.program(), b.BoxName)
 				continue
 			}
 			whose := "kept by "
@@ -153,7 +149,7 @@ func (a *app) printPendingInvites(ctx context.Context) error {
 				fmt.Fprintf(w, "%s is valid until %s (ID %s).\n", what, t.Expires.Format("15:04 on 2 January"), t.ID)
 				printDiagnosis(w, t.Diagnosis)
 			} else if t.State == "expired" && t.GiftHouse != "" {
-				fmt.Fprintf(w, "%s has expired. To let it join, run: redhen gift --extend %s\n", what, t.ID)
+				fmt.Fprintf(w, "%s has expired. To let it join, run: %s gift --extend %s\n", what, a.program(), t.ID)
 			}
 		}
 		printFaults(w, inv.OutdatedBoxes)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ func (a *app) joinCommand() *cobra.Command {
 		Use: "join TICKET", Short: "Join an existing circle with a new box", Args: cobra.MinimumNArgs(1),
 		Annotations: stdinHelpAnnotation("the password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := requireFlags(cmd, "house", "box", "keeper"); err != nil {
+			if err := cmp.Or(a.apiClient().Check(api.Declaration(api.JoinCircle)), requireFlags(cmd, "house", "box", "keeper")); err != nil {
 				return err
 			}
 			j.TicketText = strings.Join(args, " ")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -17,11 +18,11 @@ func (a *app) keeperCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "keeper", Short: "List keepers, hand over or inherit a box, or restore a keeper's signing key"}
 	cmd.AddCommand(a.keeperListCommand(), a.keeperCodeCommand())
 	for _, spec := range []signedCommandSpec{
-		{api.OfferBox, "hand BOX LOGIN", "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID, s.NewKeeper = args[0], args[1] }},
-		{api.ClaimInheritance, "inherit BOX", "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID = args[0] }},
-		{api.RequestSigningKey, "regain", "Request a new signing key at your own box after a password reset", 0, func(*api.HandoverRequest, []string) {}},
-		{api.SignHandover, "sign ID", "Approve a pending request; redhen keeper list shows its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
-		{api.CancelHandover, "end ID", "Reject or withdraw a pending request", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{api.OfferBox, "transfer BOX LOGIN", []string{"hand"}, "Offer a box to another account, which must then accept", 2, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID, s.NewKeeper = args[0], args[1] }},
+		{api.ClaimInheritance, "inherit BOX", nil, "Ask to inherit the boxes of a keeper who died; needs the other keepers' approval and 30 days", 1, func(s *api.HandoverRequest, args []string) { s.BoxNameOrID = args[0] }},
+		{api.RequestSigningKey, "rekey", []string{"regain"}, "Request a new signing key at your own box after a password reset", 0, func(*api.HandoverRequest, []string) {}},
+		{api.SignHandover, "sign ID", nil, "Approve a pending request; redhen keeper list shows its ID", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
+		{api.CancelHandover, "cancel ID", []string{"end"}, "Reject or withdraw a pending request", 1, func(s *api.HandoverRequest, args []string) { s.TransferID = args[0] }},
 	} {
 		cmd.AddCommand(a.signedKeeperCommand(spec))
 	}
@@ -31,30 +32,32 @@ func (a *app) keeperCommand() *cobra.Command {
 // signedCommandSpec describes a subcommand of "redhen keeper" that a user signs with their
 // password.
 type signedCommandSpec struct {
-	op                   api.Op[api.HandoverRequest, api.SignatureResult]
-	usageLine, shortHelp string
-	numArgs              int
-	applyArgs            func(*api.HandoverRequest, []string)
+	op        api.Op[api.HandoverRequest, api.SignatureResult]
+	usageLine string
+	aliases   []string
+	shortHelp string
+	numArgs   int
+	applyArgs func(*api.HandoverRequest, []string)
 }
 
 func (a *app) signedKeeperCommand(spec signedCommandSpec) *cobra.Command {
 	var s api.HandoverRequest
 	cmd := &cobra.Command{
-		Use: spec.usageLine, Short: spec.shortHelp, Args: cobra.ExactArgs(spec.numArgs), Annotations: stdinHelpAnnotation("the signer's password"),
+		Use: spec.usageLine, Aliases: spec.aliases, Short: spec.shortHelp, Args: cobra.ExactArgs(spec.numArgs), Annotations: stdinHelpAnnotation("the signer's password"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if err := requireFlags(cmd, "keeper"); err != nil {
+			if err := cmp.Or(a.apiClient().Check(api.Declaration(spec.op)), requireFlags(cmd, "keeper")); err != nil {
 				return err
 			}
 			spec.applyArgs(&s, args)
 			s.SignerLogin = account.NormalizeLoginName(s.SignerLogin)
-			if s.Password, err = a.readPassword("Password of " + s.SignerLogin); err != nil {
+			if s.Password, err = a.readPasswordOf(s.SignerLogin); err != nil {
 				return err
 			}
 			result, err := spec.op.Call(cmd.Context(), a.apiClient(), s)
 			switch {
 			case err != nil:
 				return err
-			case cmd.Name() == "end":
+			case cmd.Name() == "cancel":
 				return a.printSuccess("Request cancelled. Nothing else was changed.")
 			case result.SignaturesNeeded > 0:
 				return a.printSuccess("Signed. Signatures still needed: %d. See redhen keeper list.", result.SignaturesNeeded)
@@ -85,7 +88,7 @@ func printKeepers(out io.Writer, s handover.State) {
 		fmt.Fprintf(out, "%s keeps %s, and %s.\n", k.LoginName, handover.FormatBoxes(tr, k.Boxes), k.DescribeKeyStatus(tr))
 		switch k.KeyStatus.Step {
 		case handover.StepProvePresenceAtBox, handover.StepRequestRekey:
-			fmt.Fprintf(out, "  At their own box: redhen keeper regain --keeper %s\n", k.LoginName)
+			fmt.Fprintf(out, "  At their own box: redhen keeper rekey --keeper %s\n", k.LoginName)
 		case handover.StepResetPasswordAgain:
 			fmt.Fprintf(out, "  At their own box: redhen account password %s --reset\n", k.LoginName)
 		}

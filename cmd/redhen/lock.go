@@ -80,7 +80,7 @@ func (a *app) completeLockRequest(cmd *cobra.Command, args []string, r *api.Lock
 		r.BoxNameOrID = args[0]
 	}
 	r.KeeperLogin = account.NormalizeLoginName(r.KeeperLogin)
-	r.Password, err = a.readPassword("Password of " + r.KeeperLogin)
+	r.Password, err = a.readPasswordOf(r.KeeperLogin)
 	return err
 }
 
@@ -103,7 +103,7 @@ func (a *app) lockStatusCommand() *cobra.Command {
 					fmt.Fprintf(w, "\n%s\n", disklock.PasswordHint(i18n.English(), s.UnlockedBy))
 				}
 				for _, r := range s.Requests {
-					fmt.Fprintf(w, "\n%s\n  If its keeper still has it: redhen lock approve %s --keeper LOGIN\n", r.Message, r.ID)
+					fmt.Fprintf(w, "\n%s\n  If its keeper still has it: %s lock approve %s --keeper LOGIN\n", r.Message, a.program(), r.ID)
 				}
 			})
 		},
@@ -163,6 +163,9 @@ func (a *app) unlockCommand() *cobra.Command {
 		Use: "unlock", Short: "Unlock this encrypted box without waiting for a friend's box", Args: cobra.NoArgs,
 		Annotations: stdinHelpAnnotation("a keeper's password, the recovery code or the disk key"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := a.apiClient().Check(api.Declaration(api.Unlock)); err != nil {
+				return err
+			}
 			secret, err := a.readPassword("Password or recovery code")
 			if err != nil {
 				return err

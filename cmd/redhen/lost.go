@@ -13,12 +13,12 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// declareLostCommand returns "redhen gone", which declares a box permanently lost and removes it
+// declareLostCommand returns "redhen report-lost", which declares a box permanently lost and removes it
 // from the circle.
 func (a *app) declareLostCommand() *cobra.Command {
 	var g api.DeclareLostRequest
 	cmd := &cobra.Command{
-		Use: "gone BOX", Short: "Declare a box permanently lost or stolen", Args: cobra.ExactArgs(1),
+		Use: "report-lost BOX", Aliases: []string{"gone"}, Short: "Declare a box permanently lost or stolen", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("a keeper's password"),
 		Long: "Declare a box permanently lost. The circle then recreates its copies in other houses. Writes\n" +
 			"that only this box had are lost with it.\n\n" +
@@ -65,7 +65,7 @@ func (a *app) declareLost(ctx context.Context, g api.DeclareLostRequest) (err er
 	if g.TypedHouseName, err = a.promptLostBoxConfirmation(ctx, g); err != nil {
 		return err
 	}
-	if g.Password, err = a.readPassword("Password of " + g.KeeperLogin); err != nil {
+	if g.Password, err = a.readPasswordOf(g.KeeperLogin); err != nil {
 		return err
 	}
 	result, err := api.DeclareLost.Call(ctx, a.apiClient(), g)
@@ -107,20 +107,5 @@ func (a *app) promptLostBoxConfirmation(ctx context.Context, g api.DeclareLostRe
 	if err != nil {
 		return "", fmt.Errorf("read the name: %w", err)
 	}
-	return line, nil
-}
-
-// readLine reads one line of at most 255 bytes. It does not read past the end of the line.
-func readLine(f *os.File) (string, error) {
-	var line []byte
-	for b := make([]byte, 1); len(line) < 255; {
-		if _, err := f.Read(b); err != nil {
-			return "", err
-		}
-		if b[0] == '\n' {
-			break
-		}
-		line = append(line, b[0])
-	}
-	return strings.TrimSpace(string(line)), nil
+	return strings.TrimSpace(line), nil
 }

@@ -100,7 +100,7 @@ func (a *app) agreeToMerge(ctx context.Context, m api.MergeRequest) error {
 // the merge.
 func (a *app) signMerge(ctx context.Context, preview circlemerge.PreviewText, m api.MergeRequest, doneMessage string) (err error) {
 	printMergePreview(a.stderr, preview)
-	if m.Password, err = a.readPassword("Password of " + m.KeeperLogin); err != nil {
+	if m.Password, err = a.readPasswordOf(m.KeeperLogin); err != nil {
 		return err
 	}
 	return a.printSuccessIfOK(api.SignMerge.Run(ctx, a.apiClient(), m), doneMessage)
@@ -125,12 +125,12 @@ func (a *app) printMergeStatus(ctx context.Context) error {
 		if len(m.VerificationWords) > 0 {
 			fmt.Fprintf(w, "Both of you should see:\n\n    %s\n\n", formatVerificationWords(m.VerificationWords))
 		}
-		printMergeApplicants(w, m.Applicants)
+		a.printMergeApplicants(w, m.Applicants)
 	})
 }
 
-func printMergeApplicants(w io.Writer, list []api.MergeApplicant) {
+func (a *app) printMergeApplicants(w io.Writer, list []api.MergeApplicant) {
 	for _, s := range list {
-		fmt.Fprintf(w, "%s\nBoth of you should see:\n\n    %s\n\nIf the words match: redhen merge --approve %s\n", strings.Join(s.Messages, "\n"), formatVerificationWords(s.VerificationWords), s.Box)
+		fmt.Fprintf(w, "%s\nBoth of you should see:\n\n    %s\n\nIf the words match: %s merge --approve %s\n", strings.Join(s.Messages, "\n"), formatVerificationWords(s.VerificationWords), a.program(), s.Box)
 	}
 }

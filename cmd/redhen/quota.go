@@ -13,12 +13,12 @@ import (
 	"redhen/appliance/i18n/userinput"
 )
 
-// quotaCommand returns "redhen room", which shows or sets the storage quota that this box gives to
+// quotaCommand returns "redhen quota", which shows or sets the storage quota that this box gives to
 // others.
 func (a *app) quotaCommand() *cobra.Command {
 	var login, keeperShare string
 	cmd := &cobra.Command{
-		Use: "room [GIGABYTES | all]", Short: "Show or set the storage quota for other people on this box", Args: cobra.MaximumNArgs(1),
+		Use: "quota [GIGABYTES | all]", Aliases: []string{"room"}, Short: "Show or set the storage quota for other people on this box", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("reserve") {
 				if err := a.setKeeperShare(cmd, keeperShare, login != "" || len(args) > 0); err != nil {

@@ -23,7 +23,7 @@ func (a *app) markRestoredCommand() *cobra.Command {
 			"because no app can sync first.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			err := api.MarkRestored.Run(cmd.Context(), a.apiClient(), api.None{})
-			if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeBoxNotRunning {
+			if e, ok := errors.AsType[*api.Error](err); ok && a.remote == nil && e.Code == api.CodeBoxNotRunning {
 				if _, statErr := os.Stat(filepath.Join(a.stateDir, statedir.KeyFile)); statErr == nil || statedir.DataDir(a.stateDir) != a.stateDir {
 					err = restore.MarkRestoredOffline(a.stateDir)
 				}

@@ -130,9 +130,9 @@ func (c *rewindCommand) listBursts(ctx context.Context) error {
 
 // commandFor returns the command line that makes a request.
 func (c *rewindCommand) commandFor(r rewind.Request) string {
-	line := "redhen rewind " + c.space + " " + r.To.Local().Format(time.RFC3339Nano)
+	line := c.program() + " rewind " + c.space + " " + r.To.Local().Format(time.RFC3339Nano)
 	if strings.Trim(r.Path, "/") != "" {
-		line += " --folder '" + strings.ReplaceAll(r.Path, "'", `'\''`) + "'"
+		line += " --folder " + shellQuote(r.Path)
 	}
 	if r.IncludesCalendars {
 		line += " --calendars"

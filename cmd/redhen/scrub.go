@@ -29,7 +29,7 @@ func (a *app) unsentWritesCommand() *cobra.Command {
 			case found.Count == 0:
 				return a.printResult(found, func(w io.Writer) { fmt.Fprintln(w, "No corrupt journals.") })
 			case !discard:
-				return a.printResult(found, func(w io.Writer) { fmt.Fprintf(w, "%s\nThen: redhen unsent --give-up\n", found.Message) })
+				return a.printResult(found, func(w io.Writer) { fmt.Fprintf(w, "%s\nThen: %s unsent --give-up\n", found.Message, a.program()) })
 			}
 			if err := api.DiscardCorruptJournals.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
 				return err

@@ -16,7 +16,7 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-const noIssuerText = "none, because the circle has no public name (see redhen name)"
+const noIssuerText = "none, because the circle has no public name (see redhen domain)"
 
 func (a *app) serviceCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -37,7 +37,7 @@ func (a *app) serviceCommand() *cobra.Command {
 // managerCommand returns a command that requires --as and the arguments that use names.
 func managerCommand(use, short string, run func(ctx context.Context, as string, args []string) error) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(strings.Count(use, " "))}
-	as := cmd.Flags().String("as", "", "login name of a manager of the service (required)")
+	as := cmd.Flags().String("as", "", "login name of a manager of the service (required without --address)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if slices.ContainsFunc(args, func(arg string) bool { return strings.Trim(arg, "./") == "" }) { // these would change the request's path
 			return &usageError{fmt.Errorf("usage: %s", cmd.UseLine())}

@@ -117,7 +117,7 @@ func (a *siteCommandArgs) publishOrAsk(ctx context.Context) (api.PublishResult, 
 		return result, err
 	}
 	fmt.Fprintf(sanitizingWriter{a.stderr}, "%s\nKeep them private? [Y/n] ", question.Message)
-	if answer, _ := readLine(stdin); strings.EqualFold(answer, "n") || strings.EqualFold(answer, "no") { // a read error counts as yes
+	if answer, _ := readLine(stdin); slices.Contains([]string{"n", "no"}, strings.ToLower(strings.TrimSpace(answer))) { // a read error counts as yes
 		return a.publish(ctx, "")
 	}
 	return a.publish(ctx, draft.UnlinkedPrivate)
@@ -199,14 +199,4 @@ func (a *siteCommandArgs) printAudienceAndURL(ctx context.Context, w io.Writer, 
 
 func describeAudience(audience string) string {
 	return map[string]string{"makers": "its editors", "circle": "the circle", "link": "anyone with the link", "everybody": "everyone"}[audience]
-}
-
-// webBaseURL returns the URL of the box's web UI as seen from this machine, or "" if the box has no
-// web UI.
-func (a *siteCommandArgs) webBaseURL(ctx context.Context) string {
-	box, err := api.GetBox.Get(ctx, a.apiClient())
-	if err != nil || box.WebAddress == "" {
-		return ""
-	}
-	return strings.TrimSuffix(localWebURL(box.WebAddress), "/")
 }

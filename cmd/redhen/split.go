@@ -21,7 +21,7 @@ func (a *app) splitCommand() *cobra.Command {
 		Annotations: stdinHelpAnnotation("a keeper's password"),
 		Long: "Split boxes off from the circle, without erasing anything. Either all leaving keepers sign, or\n" +
 			"the staying keepers do. The boxes are excluded at once, and the secrets that they knew are\n" +
-			"changed. They keep their data; see redhen refound.",
+			"changed. They keep their data; see redhen recreate.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
@@ -62,7 +62,7 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 		return a.printSuccess("%s", previewText)
 	}
 	fmt.Fprintln(a.stderr, previewText)
-	if p.Password, err = a.readPassword("Password of " + p.KeeperLogin); err != nil {
+	if p.Password, err = a.readPasswordOf(p.KeeperLogin); err != nil {
 		return err
 	}
 	result, err := api.SignSplit.Call(ctx, a.apiClient(), p)
@@ -76,15 +76,15 @@ func (a *app) splitCircle(ctx context.Context, p api.SplitRequest, previewOnly b
 	case !result.IsSplitCompleted:
 		return a.printSuccess("Everyone has signed. The split takes effect automatically when enough of the remaining boxes are online.")
 	}
-	return a.printSuccess("Split %s off from the circle. To create a new circle, run redhen refound on a box that left.", preview.LeavingBoxesText)
+	return a.printSuccess("Split %s off from the circle. To create a new circle, run redhen recreate on a box that left.", preview.LeavingBoxesText)
 }
 
-// refoundCommand returns "redhen refound", which starts a new circle with the data of a box that
+// refoundCommand returns "redhen recreate", which starts a new circle with the data of a box that
 // has left its old one.
 func (a *app) refoundCommand() *cobra.Command {
 	var request api.RecreateCircleRequest
 	cmd := &cobra.Command{
-		Use: "refound NAME", Short: "Create a new circle from the data of a box that was split off or declared stolen", Args: cobra.ExactArgs(1),
+		Use: "recreate NAME", Aliases: []string{"refound"}, Short: "Create a new circle from the data of a box that was split off or declared stolen", Args: cobra.ExactArgs(1),
 		Annotations: stdinHelpAnnotation("the keeper's password"),
 		Long: "Create a circle called NAME from the data of a box that was split off or declared stolen.\n" +
 			"Accounts, passwords and files are kept. The public name and links stay with the old circle.\n" +
@@ -94,7 +94,7 @@ func (a *app) refoundCommand() *cobra.Command {
 				return err
 			}
 			request.Name, request.KeeperLogin = args[0], account.NormalizeLoginName(request.KeeperLogin)
-			if request.Password, err = a.readPassword("Password of " + request.KeeperLogin); err != nil {
+			if request.Password, err = a.readPasswordOf(request.KeeperLogin); err != nil {
 				return err
 			}
 			got, err := api.RecreateCircle.Call(cmd.Context(), a.apiClient(), request)

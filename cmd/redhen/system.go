@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -14,51 +13,30 @@ import (
 	"redhen/appliance/frontend/api"
 )
 
-// remoteBoxFlags selects a box on the network. A box that runs from an image has no shell, so its
-// keeper runs the command on another computer.
-type remoteBoxFlags struct{ address, keeper string }
-
-func (f *remoteBoxFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.address, "address", "", "address of a box on the network, such as mill.local (default: the box on this machine)")
-	cmd.Flags().StringVar(&f.keeper, "keeper", "", "login name of that box's keeper")
-	cmd.MarkFlagsRequiredTogether("address", "keeper")
-	cmd.Annotations = stdinHelpAnnotation("the keeper's password, if --address is given")
-}
-
-// clientFor returns a client for the box that the flags select.
-func (a *app) clientFor(f remoteBoxFlags) (*api.Client, error) {
-	if f.address == "" {
-		return a.apiClient(), nil
+// withLoginFlag adds --keeper to a command that signs nothing, as an older way to log in.
+func (a *app) withLoginFlag(cmd *cobra.Command) *cobra.Command {
+	login, run := cmd.Flags().String("keeper", "", "login name for an --address that has none"), cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *login != "" && a.remote == nil {
+			return &usageError{errors.New("--keeper needs --address")}
+		}
+		return run(cmd, args)
 	}
-	password, err := a.readPassword("Password of " + f.keeper)
-	if err != nil {
-		return nil, err
-	}
-	client, err := api.NewRemoteClient(f.address, f.keeper, password)
-	if err != nil {
-		return nil, &usageError{fmt.Errorf("--address: %w", err)}
-	}
-	return client, nil
+	return cmd
 }
 
 func (a *app) systemLogCommand() *cobra.Command {
-	var remote remoteBoxFlags
 	cmd := &cobra.Command{
 		Use: "syslog", Short: "Show a box's recent technical messages and kernel warnings", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := a.clientFor(remote)
-			if err != nil {
-				return err
-			}
-			log, err := api.GetSystemLog.Get(cmd.Context(), client)
+			log, err := api.GetSystemLog.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
 			return a.printResult(log, func(w io.Writer) { io.WriteString(w, log.Text()) })
 		},
 	}
-	remote.addTo(cmd)
-	return cmd
+	return a.withLoginFlag(cmd)
 }
 
 func (a *app) restartCommand() *cobra.Command {
@@ -71,16 +49,11 @@ func (a *app) shutdownCommand() *cobra.Command {
 
 // powerCommand returns the command that performs an action after it has shown the consequences.
 func (a *app) powerCommand(use string, describe api.Op[api.None, api.PowerPreview], perform api.Op[api.None, api.None], short, done string) *cobra.Command {
-	var remote remoteBoxFlags
 	var confirmed bool
 	cmd := &cobra.Command{
 		Use: use, Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := a.clientFor(remote)
-			if err != nil {
-				return err
-			}
-			preview, err := describe.Get(cmd.Context(), client)
+			preview, err := describe.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
@@ -88,15 +61,14 @@ func (a *app) powerCommand(use string, describe api.Op[api.None, api.PowerPrevie
 			if !confirmed && !a.askToContinue() {
 				return errors.New("not confirmed, so nothing was changed; add --yes to confirm")
 			}
-			if err := perform.Run(cmd.Context(), client, api.None{}); err != nil {
+			if err := perform.Run(cmd.Context(), a.apiClient(), api.None{}); err != nil {
 				return err
 			}
 			return a.printSuccess("%s", done)
 		},
 	}
-	remote.addTo(cmd)
 	cmd.Flags().BoolVar(&confirmed, "yes", false, "do not ask for confirmation")
-	return cmd
+	return a.withLoginFlag(cmd)
 }
 
 // askToContinue reports whether the user agrees. Without a terminal it returns false.
@@ -106,7 +78,7 @@ func (a *app) askToContinue() bool {
 		return false
 	}
 	fmt.Fprint(a.stderr, "Continue? [y/N] ")
-	answer, _ := bufio.NewReader(f).ReadString('\n') // no answer means no
+	answer, _ := readLine(f) // no answer means no
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes"
 }

@@ -38,6 +38,9 @@ func (a *app) takeoverCommand() *cobra.Command {
 			return cobra.MinimumNArgs(1)(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if request.Inherit && a.remote != nil {
+				return a.apiClient().Check(api.Declaration{Access: api.AtMachine, Page: "/inherit"})
+			}
 			if err := requireFlags(cmd, "keeper"); err != nil {
 				return err
 			}
@@ -46,11 +49,12 @@ func (a *app) takeoverCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			prompt := "Password of " + request.KeeperLogin
 			if request.Inherit {
-				prompt += " (a new one, if this is the box's keeper)"
+				request.Password, err = a.readPassword("Password of " + request.KeeperLogin + " (a new one, if this is the box's keeper)")
+			} else {
+				request.Password, err = a.readPasswordOf(request.KeeperLogin)
 			}
-			if request.Password, err = a.readPassword(prompt); err != nil {
+			if err != nil {
 				return err
 			}
 			if houseToKeep != "" {

@@ -28,7 +28,7 @@ func TestKeeper_ReadsLogRestartsAndShutsDown(t *testing.T) {
 	requireContains(t, "the log", anna.openPage("/box/log.txt"), "circle founded", "== Kernel warnings", "this is the first start")
 	requireContains(t, "the log page", anna.openPage("/box/log"), "circle founded", "Warnings from Linux")
 
-	if out, err := runKeeperCommand(t, m, "a wrong password", "restart", "--yes"); err == nil || !strings.Contains(out, "status 401") {
+	if out, err := runKeeperCommand(t, m, "a wrong password", "restart", "--yes"); err == nil || !strings.Contains(out, "did not accept the password") {
 		t.Fatalf("restart with a wrong password: %v\n%s", err, out)
 	}
 	out, err := runKeeperCommand(t, m, testPassword, "restart", "--yes")

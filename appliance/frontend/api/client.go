@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,10 +21,11 @@ const MaxRequestBodyBytes = 64 << 10
 // maxResponseBytes is the maximum size in bytes of a response that is not a file.
 const maxResponseBytes = 64 << 20
 
-// Client is a client for the box that runs on a state directory. Its errors are of type [*Error] or
+// Client is a client for a box on this machine or on the network. Its errors are of type [*Error] or
 // come from the context. It is safe for concurrent use.
 type Client struct {
 	stateDir   string
+	remote     *remoteTransport // nil for the box that runs on stateDir
 	httpClient *http.Client
 }
 
@@ -43,6 +45,9 @@ func NewClient(dir string) *Client {
 // send sends a request and returns the response, whatever its status. The caller must close the
 // response body.
 func (c *Client) send(ctx context.Context, op Declaration, in any) (*http.Response, error) {
+	if err := c.Check(op); err != nil {
+		return nil, err
+	}
 	req, release, err := newHTTPRequest(ctx, op, in)
 	if err != nil {
 		return nil, fmt.Errorf("send request to the box: %w", err)
@@ -77,9 +82,10 @@ func (c *Client) call(ctx context.Context, op Declaration, in, out any) error {
 	}
 	defer resp.Body.Close()
 	if out == nil {
-		return nil
+		out = new(any) // a response that is not JSON does not come from a box
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponseBytes)).Decode(out); err != nil {
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // to the end, so that the connection is reused
+	if err = cmp.Or(err, json.Unmarshal(body, out)); err != nil {
 		return c.connectionError(ctx, err)
 	}
 	return nil
@@ -94,11 +100,14 @@ func (c *Client) connectionError(ctx context.Context, err error) error {
 	if remoteErr, ok := errors.AsType[*Error](err); ok {
 		return remoteErr
 	}
+	if c.remote != nil {
+		return c.remote.explainBrokenResponse(err)
+	}
 	if reason, ok := readDegradedReason(c.stateDir); ok {
 		return DegradedError(reason)
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" || errors.Is(err, fs.ErrNotExist) {
-		return &Error{Code: CodeBoxNotRunning, Message: fmt.Sprintf("No box is running in %s. Nothing was changed. Start one with: redhen run --state %s (or, if yours uses another directory, specify it with --state)", c.stateDir, c.stateDir)}
+		return &Error{Code: CodeBoxNotRunning, Message: fmt.Sprintf("No box is running in %s. Nothing was changed. Start one with: redhen run --state %s (or, if yours uses another directory, specify it with --state; for a box on the network, add --address LOGIN@HOST)", c.stateDir, c.stateDir)}
 	}
 	return &Error{Code: CodeInterrupted, Message: "The box stopped before it responded. The request may or may not have taken effect. Restart the box, check redhen status, then try again."}
 }

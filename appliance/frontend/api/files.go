@@ -134,7 +134,7 @@ func (t TreeClient) Download(ctx context.Context, path string, sidecar bool, w i
 	defer resp.Body.Close()
 	from := &errorRecordingReader{r: resp.Body}
 	if _, err := io.Copy(w, from); from.err != nil {
-		return &Error{Code: CodeFileError, Message: "The download is incomplete because the house that stores the file went offline. Nothing is lost there. Try again."}
+		return &Error{Code: CodeFileError, Message: "The download is incomplete because the connection broke or the house that stores the file went offline. Nothing is lost there. Try again."}
 	} else if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}

@@ -160,7 +160,7 @@ func (b *box) waitForURL(url string) {
 	b.waitForName(url, func(s api.DomainStatus) bool { return s.Works && s.URL == url })
 }
 
-// waitForAnswer waits until "redhen name" prints all of the given sentences.
+// waitForAnswer waits until "redhen domain" prints all of the given sentences.
 func (b *box) waitForAnswer(sentences ...string) {
 	b.n.Helper()
 	b.n.waitFor("the reachability check", func() error {

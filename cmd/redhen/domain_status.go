@@ -14,9 +14,9 @@ import (
 )
 
 // printDomainStatus prints the status of the circle's public domain name and its certificate.
-func printDomainStatus(w io.Writer, n api.DomainStatus) {
+func (a *app) printDomainStatus(w io.Writer, n api.DomainStatus) {
 	if n.Domain == "" {
-		fmt.Fprintln(w, "The circle has no public name, so it works at home only. To find the easiest way to get one, run redhen name test")
+		fmt.Fprintln(w, "The circle has no public name, so it works at home only. To find the easiest way to get one, run redhen domain test")
 		printRelayUsage(w, n.Relays)
 		return
 	}
@@ -41,7 +41,7 @@ func printDomainStatus(w io.Writer, n api.DomainStatus) {
 	if n.ProblemCode != "" {
 		fmt.Fprintln(w, "There is a problem with remote access. Run redhen doctor for details.")
 	}
-	printFormerNames(w, n.FormerNames)
+	a.printFormerNames(w, n.FormerNames)
 	printRemoteAccess(w, n)
 }
 
@@ -64,9 +64,9 @@ func printAddresses(w io.Writer, n api.DomainStatus) {
 	}
 }
 
-func printFormerNames(w io.Writer, names []api.FormerName) {
+func (a *app) printFormerNames(w io.Writer, names []api.FormerName) {
 	for _, former := range names {
-		fmt.Fprintf(w, "\nFormer name: %s. To end it, run redhen name end %[1]s\n", former.Name)
+		fmt.Fprintf(w, "\nFormer name: %s. To end it, run %s domain end %[1]s\n", former.Name, a.program())
 		for _, app := range former.Apps {
 			fmt.Fprintf(w, "    Still used by %s (%s)\n", app.Name, app.LoginName)
 		}
@@ -77,7 +77,7 @@ func printFormerNames(w io.Writer, names []api.FormerName) {
 func printRemoteAccess(w io.Writer, n api.DomainStatus) {
 	tr := i18n.English()
 	if n.Domain == "" {
-		fmt.Fprintf(w, "\n%s No. Without a public name, the circle works at home only. Start with redhen name test\n", tr.Translate("reach.title"))
+		fmt.Fprintf(w, "\n%s No. Without a public name, the circle works at home only. Start with redhen domain test\n", tr.Translate("reach.title"))
 	} else {
 		fmt.Fprintf(w, "\n%s %s\n", tr.Translate("reach.title"), reachability.Summary(tr, n.Reachability, n.Works))
 		printReachabilityRows(w, n.Reachability)
@@ -103,9 +103,9 @@ func printRouterTest(w io.Writer, r domain.Reachability) {
 	fmt.Fprintf(w, "%s. %s\n", heading, text)
 	printReachabilityRows(w, r)
 	if r.Advice == domain.AdviceName || r.Advice == domain.AdviceTryName {
-		fmt.Fprintln(w, "To get a name, see redhen name set --help")
+		fmt.Fprintln(w, "To get a name, see redhen domain set --help")
 	} else {
-		fmt.Fprintln(w, "To accept a relay's invitation, see redhen name relay --help")
+		fmt.Fprintln(w, "To accept a relay's invitation, see redhen domain relay --help")
 	}
 }
 

@@ -12,16 +12,16 @@ import (
 	"redhen/appliance/public/domain"
 )
 
-// domainCommand returns "redhen name", which manages the circle's public domain name.
+// domainCommand returns "redhen domain", which manages the circle's public domain name.
 func (a *app) domainCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "name", Short: "Show or set the circle's public domain name", Args: cobra.NoArgs,
+		Use: "domain", Aliases: []string{"name"}, Short: "Show or set the circle's public domain name", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			n, err := api.GetDomain.Get(cmd.Context(), a.apiClient())
 			if err != nil {
 				return err
 			}
-			return a.printResult(n, func(w io.Writer) { printDomainStatus(w, n) })
+			return a.printResult(n, func(w io.Writer) { a.printDomainStatus(w, n) })
 		},
 	}
 	cmd.AddCommand(a.routerTestCommand(), a.domainSetCommand(), a.acceptRelayCommand(), a.leaveRelayCommand(), a.endFormerNameCommand(), a.ctSearchCommand())
@@ -87,9 +87,9 @@ func (a *app) domainSetCommand() *cobra.Command {
 		Long: "Set the circle's public domain name, such as hens.dedyn.io. The easiest way to get a free name\n" +
 			"is the web page “Remote access”, which registers one at desec.io.\n\n" +
 			"With a desec.io token that may create domains, pass the token on standard input:\n\n" +
-			"  redhen name set hens.dedyn.io\n\n" +
+			"  redhen domain set hens.dedyn.io\n\n" +
 			"With your own DNS server, pass its TSIG key in base64 on standard input:\n\n" +
-			"  redhen name set hens.example.org --server ns.example.org --key-name redhen\n\n" +
+			"  redhen domain set hens.example.org --server ns.example.org --key-name redhen\n\n" +
 			"With --by-hand, redhen writes no DNS records, and you point the name at a house yourself.\n" +
 			"Otherwise it also writes a CAA record. Other servers that get certificates for NAME or its\n" +
 			"subdomains then need a CAA record of their own.",
@@ -142,7 +142,7 @@ func (a *app) printNewName(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.printSuccess("Set the circle's public name to %s. https://%s/ will work in a few minutes if a house or relay is reachable from the internet. Check with redhen name.", n.Domain, n.WithPort(n.Domain))
+	return a.printSuccess("Set the circle's public name to %s. https://%s/ will work in a few minutes if a house or relay is reachable from the internet. Check with redhen domain.", n.Domain, n.WithPort(n.Domain))
 }
 
 func (a *app) routerTestCommand() *cobra.Command {
@@ -200,7 +200,7 @@ func (a *app) acceptRelayInvitation(ctx context.Context, link string, f domainFl
 		return err
 	}
 	if s.Domain == "" {
-		return a.printSuccess("The circle now uses the relay. If it has no public name yet, get one with redhen name set.")
+		return a.printSuccess("The circle now uses the relay. If it has no public name yet, get one with redhen domain set.")
 	}
 	return a.printNewName(ctx)
 }
