@@ -41,8 +41,13 @@ type hostCircleUser struct {
 // image.
 func startHostCircle(t *testing.T) hostCircleUser {
 	t.Helper()
+	return startHostCircleOf(t, 2)
+}
+
+func startHostCircleOf(t *testing.T, houses int) hostCircleUser {
+	t.Helper()
 	dir := t.TempDir()
-	demo := exec.Command(filepath.Join(rootTreePath(t, layout.AMD64), "user/redhen"), "demo", "--boxes", "2", "--dir", dir)
+	demo := exec.Command(filepath.Join(rootTreePath(t, layout.AMD64), "user/redhen"), "demo", "--boxes", fmt.Sprint(houses), "--dir", dir)
 	out, err := demo.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -67,8 +72,8 @@ func startHostCircle(t *testing.T) hostCircleUser {
 	if err == nil {
 		err = json.Unmarshal(b, &plan)
 	}
-	if err != nil || len(plan.HTTP) < 2 {
-		t.Fatalf("no circle of two: %v\n%s", err, output)
+	if err != nil || len(plan.HTTP) < houses {
+		t.Fatalf("no circle: %v\n%s", err, output)
 	}
 	httpAddr, err := netip.ParseAddrPort(plan.HTTP[0])
 	if err != nil {

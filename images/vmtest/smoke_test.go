@@ -245,8 +245,8 @@ func checkFile(t *testing.T, m *Machine, name, body string) {
 
 // TestSmoke checks the minimum that an image must do. The web page of a box in a circle of two
 // prepares the settings for a new box (a gift), which is booted on a machine whose clock was never
-// set. The new box joins by itself, and a user becomes its keeper by entering the printed code. A
-// first photo survives a power cut.
+// set. The new box joins by itself, and a user becomes its keeper by entering the printed code. The
+// keeper manages the box by command. A first photo survives a power cut.
 func TestSmoke(t *testing.T) {
 	requireEmulator(t, layout.AMD64)
 	anna := startHostCircle(t)
@@ -263,6 +263,7 @@ func TestSmoke(t *testing.T) {
 		t.Error("the first start made no data partition")
 	}
 	checkGokrazyUIHidden(t, m)
+	clara.checkCommands("Oak Wood")
 	photo := bytes.Repeat([]byte("what the hens look like\n"), 20_000)
 	clara.davRequest(http.MethodPut, "hens.jpg", photo)
 	m.CutPower()
