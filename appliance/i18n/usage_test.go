@@ -94,6 +94,26 @@ func TestMessages_CoverErrorCodes(t *testing.T) {
 	}
 }
 
+// TestRefusals_KeepReleasedCodes pins the codes of the errors that no variable holds. The tests of
+// package apiserver pin the others.
+func TestRefusals_KeepReleasedCodes(t *testing.T) {
+	for dir, released := range map[string]string{
+		"circle":             "other-box-first other-box-away",
+		"circle/circlesplit": "not-out away without same-moment on-trial old-box apart too-few all left which no-choice not-signed nobody-takes",
+		"circle/handover":    "old-box not-yours yours offered claimed wordless bare over helper not-asked word own-box counts set-again",
+		"frontend/gateway":   "name",
+		"public/domain":      "name",
+		"public/trafficcap":  "too-small bad-day update-first",
+	} {
+		codes := grepConstants(t, "../"+dir+"/*.go", `i18n\.(?:Refusal|Conflict)\("([a-z-]+)"`)
+		for code := range strings.FieldsSeq(released) {
+			if !codes[code] {
+				t.Errorf("%s no longer returns the code %q", dir, code)
+			}
+		}
+	}
+}
+
 // grepConstants returns the first submatch of every match of pattern in the source files that match
 // the glob files.
 func grepConstants(t *testing.T, files, pattern string) map[string]bool {
