@@ -63,9 +63,12 @@ func newHTTPRequest(ctx context.Context, op Declaration, in any) (_ *http.Reques
 	query := url.Values{}
 	for _, f := range fields {
 		switch v := reflect.ValueOf(in).FieldByIndex(f.Index); {
+		case strings.Contains(path, "{"+f.PathName+"}") && (v.String() == "" || v.String() == "/"): // the rest of the path could be another route
+			return nil, nil, &Error{Code: CodeBadRequest, Message: "The " + f.PathName + " is missing. Nothing was changed. Specify it and try again."}
 		case f.PathName != "":
 			rest := (&url.URL{Path: v.String()}).EscapedPath()
-			path = strings.NewReplacer("{"+f.PathName+"}", url.PathEscape(v.String()), "{"+f.PathName+"...}", rest).Replace(path)
+			segment := strings.ReplaceAll(url.PathEscape(v.String()), ".", "%2E") // a box redirects "..", also to another route
+			path = strings.NewReplacer("{"+f.PathName+"}", segment, "{"+f.PathName+"...}", rest).Replace(path)
 		case f.QueryName != "" && !v.IsZero():
 			if query[f.QueryName], err = f.format(v); err != nil {
 				return nil, nil, err
