@@ -28,6 +28,7 @@ type System struct {
 func (s System) Operations() []Operation {
 	return []Operation{
 		bind(api.GetBox, s.describe),
+		bindRaw(api.GetOpenAPI, getOpenAPI),
 		bindAction(api.ResetBox, s.reset),
 		bindAction(api.Unlock, s.unlock),
 		bind(api.GetSystemLog, s.log),
