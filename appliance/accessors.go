@@ -118,8 +118,8 @@ func (a *Appliance) ShareLinks() *sharelink.Manager { return a.shareLinks }
 // DiskLock returns the manager of the box's disk key.
 func (a *Appliance) DiskLock() *disklock.Manager { return a.diskLock }
 
-// PageRoutes returns the sorted route patterns of the web UI.
-func (a *Appliance) PageRoutes() []string { return a.webServer.RoutePatterns() }
+// PageAccess returns the declared access of each route of the web UI.
+func (a *Appliance) PageAccess() map[string]string { return a.webServer.RouteAccess() }
 
 // ServiceHost returns the component that hosts services at this box.
 func (a *Appliance) ServiceHost() *servicehost.Host { return a.serviceHost }

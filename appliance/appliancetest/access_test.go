@@ -1,6 +1,7 @@
 package appliancetest_test
 
 import (
+	"maps"
 	"net/http"
 	"net/netip"
 	"os"
@@ -11,7 +12,10 @@ import (
 	"testing"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
+	"redhen/provision/ident"
+	"redhen/provision/testtier"
 )
 
 // accessRow is one row of the table in docs/reference/access.md.
@@ -39,23 +43,20 @@ func (r accessRow) matches(method, path string) bool {
 	})
 }
 
-// allRoutes returns the routes of a box's web UI, the routes found in the source code of the API
-// and of the passkey handlers, and one request of each kind for the frontends that do their own
-// routing.
+// allRoutes returns the routes of a box's web UI, the routes found in the source code of the passkey
+// handlers, and one request of each kind for the frontends that do their own routing.
 func allRoutes(t *testing.T, b *appliancetest.Box) []string {
-	routes := append(b.PageRoutes(), "GET /healthz", "GET /help/", "PROPFIND /dav/", "PUT /dav/robin/a", "GET /status.php", "GET /index.php/204",
+	routes := append(slices.Collect(maps.Keys(b.PageAccess())), "GET /healthz", "GET /help/", "PROPFIND /dav/", "PUT /dav/robin/a", "GET /status.php", "GET /index.php/204",
 		"PROPFIND /remote.php/dav/", "GET /remote.php/webdav/a", "GET /index.php/core/preview", "GET /ocs/v2.php/cloud/capabilities",
 		"GET /ocs/v2.php/cloud/user", "GET /ocs/v2.php/search/providers", "GET /ocs/v2.php/apps/notifications/api/v2/notifications",
 		"GET /.well-known/openid-configuration", "GET /oidc/keys", "POST /oidc/token", "GET /oidc/userinfo",
-		"GET /ocs/v2.php/core/getapppassword", "GET /v1/runner")
-	for _, pattern := range []string{"../*.go", "../frontend/api/apiserver/*.go", "../frontend/web/passkey/*.go"} {
-		files, _ := filepath.Glob(pattern) // fails only for an invalid pattern
-		for _, name := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
-			source, err := os.ReadFile(name)
-			must(t, err)
-			for _, m := range regexp.MustCompile(`"((?:GET|POST|PUT|DELETE) /[^" ]*)"`).FindAllSubmatch(source, -1) {
-				routes = append(routes, string(m[1]))
-			}
+		"GET /ocs/v2.php/core/getapppassword", "GET /v1/runner", "GET /metrics", "PUT /update")
+	files, _ := filepath.Glob("../frontend/web/passkey/*.go") // fails only for an invalid pattern
+	for _, name := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+		source, err := os.ReadFile(name)
+		must(t, err)
+		for _, m := range regexp.MustCompile(`"((?:GET|POST|PUT|DELETE) /[^" ]*)"`).FindAllSubmatch(source, -1) {
+			routes = append(routes, string(m[1]))
 		}
 	}
 	slices.Sort(routes)
@@ -63,53 +64,132 @@ func allRoutes(t *testing.T, b *appliancetest.Box) []string {
 	return append(routes, "DELETE /ocs/v2.php/core/apppassword") // last, because it revokes the app passwords
 }
 
-func TestAccess_TableCoversAllRoutes(t *testing.T) {
-	columns, rows := readAccessTable(t)
-	withWebCircle(t, []string{"anna"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
-		t, box := v.t, boxes[0]
-		appPassword := func(login string) string {
-			_, password, err := box.Circle().AddAppPassword(t.Context(), login, "Phone")
-			must(t, err)
-			return basicAuth(login, password)
-		}
-		metrics, err := box.AlertNotifier().CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
+var wildcardPattern = regexp.MustCompile(`\{[^}]*\}`)
+
+// exampleRequest returns the method and the path of a request that matches a route.
+func exampleRequest(route string) (method, path string) {
+	method, path, hasMethod := strings.Cut(route, " ")
+	if !hasMethod {
+		method, path = "GET", route
+	}
+	return method, wildcardPattern.ReplaceAllString(strings.ReplaceAll(path, "{$}", ""), "x")
+}
+
+// accessClient is a person, or nobody, with one credential.
+type accessClient struct {
+	login         string
+	account       ident.AccountID
+	rank          string // a name in accessRanks
+	column        string // the credential's column in access.md
+	credential    api.Credential
+	authorization string
+	browser       *appliancetest.Browser
+}
+
+func (c accessClient) String() string { return c.login + " with " + c.column }
+
+// send sends a request from a new address, because failed logins throttle an address. A redirect to
+// the login page counts as that page.
+func (c accessClient) send(method, path, body string) pagetest.Response {
+	c.browser.ClientAddr = c.browser.ClientAddr.Next()
+	got := c.browser.Do(method, path, strings.NewReader(body), "Authorization", c.authorization, "Accept", "text/html", "Depth", "0", "Origin", appliancetest.BrowserOrigin)
+	if strings.HasPrefix(got.Header.Get("Location"), "/login") {
+		got.FinalPath = "/login"
+	}
+	return got
+}
+
+// newAccessClients returns a client for nobody, which comes first, and for each credential of robin,
+// who keeps no box, of bert, who keeps another box, and of anna, who keeps this one.
+func newAccessClients(t *testing.T, box *appliancetest.Box) []accessClient {
+	metrics, err := box.AlertNotifier().CreateMetricsKey(t.Context(), mustAccountID(t, box, "anna"))
+	must(t, err)
+	clients := []accessClient{
+		{rank: "public", column: "nobody", browser: box.NewBrowser()},
+		{rank: "public", column: "metrics password", authorization: basicAuth("prometheus", metrics), browser: box.NewBrowser()},
+	}
+	for _, person := range [][3]string{{"robin", "user", ""}, {"bert", "keeper", ""}, {"anna", "box-keeper", "box keeper's "}} {
+		login, id, rank, prefix := person[0], mustAccountID(t, box, person[0]), person[1], person[2]
+		_, appPassword, err := box.Circle().AddAppPassword(t.Context(), login, "Phone")
 		must(t, err)
-		authorization := map[string]string{
-			"app password": appPassword("robin"), "account password": basicAuth("robin", appliancetest.PasswordFor("robin")),
-			"keeper's app password": appPassword("anna"), "keeper's password": basicAuth("anna", appliancetest.PasswordFor("anna")),
-			"metrics password": basicAuth("prometheus", metrics),
-		}
-		session := box.LoggedInBrowser("anna")
-		routes := allRoutes(t, box)
-		if len(routes) < 250 {
-			t.Fatalf("only %d routes were found", len(routes))
-		}
-		for n, route := range routes {
-			method, path, hasMethod := strings.Cut(route, " ")
-			if !hasMethod {
-				method, path = "GET", route
+		clients = append(clients,
+			accessClient{login, id, rank, prefix + "app password", api.ByAppPassword, basicAuth(login, appPassword), box.NewBrowser()},
+			accessClient{login, id, rank, prefix + "account password", api.ByPassword, basicAuth(login, appliancetest.PasswordFor(login)), box.NewBrowser()},
+			accessClient{login, id, rank, "browser session", api.BySession, "", box.LoggedInBrowser(login)})
+	}
+	for i, c := range clients {
+		c.browser.ClientAddr = netip.AddrFrom4([4]byte{10, byte(i), 0, 0})
+		c.browser.Client.CheckRedirect = func(r *http.Request, via []*http.Request) error {
+			if r.URL.Path == "/login" || len(via) > 5 { // rendering that page would take most of the time
+				return http.ErrUseLastResponse
 			}
-			path = regexp.MustCompile(`\{[^}]*\}`).ReplaceAllString(strings.ReplaceAll(path, "{$}", ""), "x")
-			row := rows[slices.IndexFunc(rows, func(r accessRow) bool { return r.matches(method, path) })]
-			var anonymous pagetest.Response
-			for i, column := range columns {
-				browser := box.NewBrowser()
-				browser.ClientAddr = netip.AddrFrom4([4]byte{10, 0, byte(n >> 8), byte(n)}) // failures throttle an address
-				if column == "browser session" {
-					if browser = session; method != "GET" && row.cells[i] != "no" {
-						continue // the request would change the circle state
-					}
-				}
-				got := browser.Do(method, path, nil, "Authorization", authorization[column], "Accept", "text/html", "Depth", "0")
-				if i == 0 {
-					anonymous = got
-				}
-				if violation := describeAccessViolation(row.cells[i], column, got, anonymous); violation != "" {
-					t.Errorf("%s with %s: %d at %s: %s", route, column, got.StatusCode, got.FinalPath, violation)
-				}
-			}
+			return nil
 		}
+	}
+	return clients
+}
+
+// TestAccess_TableCoversAllRoutes compares a box with the hand-written rights in access.md and
+// testdata/access.txt.
+func TestAccess_TableCoversAllRoutes(t *testing.T) {
+	withWebCircle(t, []string{"anna", "bert"}, func(v webCircleEnv, boxes []*appliancetest.Box) {
+		t, box := v.t, boxes[0]
+		rights, clients := readAccessRights(t), newAccessClients(t, box)
+		checkDeclaredOperations(t, box, rights, clients)
+		checkDeclaredPages(t, box.PageAccess(), rights)
+		forOperations, forOthers := clients, clients
+		if !testtier.Long { // each client takes a few tenths of a second
+			forOperations = selectClients(clients, " with nobody", "robin with account password", "anna with box keeper's account password")
+			forOthers = selectClients(clients, " with nobody", "robin with app password", "robin with browser session", "bert with browser session")
+		}
+		checkOperationRequests(t, box, rights, forOperations)
+		checkOtherRequests(t, box, rights, forOthers)
 	})
+}
+
+func selectClients(clients []accessClient, names ...string) []accessClient {
+	return slices.DeleteFunc(slices.Clone(clients), func(c accessClient) bool { return !slices.Contains(names, c.String()) })
+}
+
+// checkOtherRequests requests the pages and the other routes that are not operations.
+func checkOtherRequests(t *testing.T, box *appliancetest.Box, rights accessRights, clients []accessClient) {
+	columns, rows := readAccessTable(t)
+	routes, pages := allRoutes(t, box), box.PageAccess()
+	if len(routes) < 250 {
+		t.Fatalf("only %d routes were found", len(routes))
+	}
+	for _, route := range routes {
+		method, path := exampleRequest(route)
+		row := rows[slices.IndexFunc(rows, func(r accessRow) bool { return r.matches(method, path) })]
+		isPage, needed := pages[route] != "", rights.ofPage(route).rank
+		var anonymous pagetest.Response
+		for i, c := range clients {
+			cell := row.cells[slices.Index(columns, c.column)]
+			isSession, isAllowed := c.credential == api.BySession, !isPage || isAtLeast(c.rank, needed)
+			if isSession && isAllowed && method != "GET" && cell != "no" {
+				continue // the request would change the circle state
+			}
+			got := c.send(method, path, "")
+			if i == 0 {
+				anonymous = got
+			}
+			violation := describeAccessViolation(cell, c.column, got, anonymous)
+			if isSession && isPage && !isAllowed && !isKeeperRefusal(got) {
+				violation = "want it refused, because it is for the " + needed
+			} else if isSession && isPage && isAllowed && c.login != "anna" && isKeeperRefusal(got) {
+				violation = "want it let in, because it is for every " + needed
+			}
+			if violation != "" {
+				t.Errorf("%s by %v: %d at %s: %s", route, c, got.StatusCode, got.FinalPath, violation)
+			}
+		}
+	}
+}
+
+// isKeeperRefusal reports whether a page says that it is for keepers, or for this box's keeper.
+func isKeeperRefusal(p pagetest.Response) bool {
+	return strings.HasPrefix(p.Header.Get("Content-Type"), "text/html") &&
+		(p.Has("heading", "@keepers.title") && p.Has("link", "@back.circle") || p.Has("heading", "@box.not-yours"))
 }
 
 // describeAccessViolation describes how a response violates a cell of the access table. It returns

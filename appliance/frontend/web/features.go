@@ -37,7 +37,7 @@ func (s *Server) hasUnread(q *page.Request) bool {
 }
 
 // hasPage reports whether this box offers the page at path.
-func (s *Server) hasPage(path string) bool { return slices.Contains(s.routePatterns, "GET "+path) }
+func (s *Server) hasPage(path string) bool { return s.routeAccess["GET "+path] != "" }
 
 // section returns the template data that a feature provides for s. It is zero without the feature.
 func section[T any](q *request, s page.Section[T]) (data T) {

@@ -1,8 +1,8 @@
 package web
 
 import (
+	"maps"
 	"net/http"
-	"slices"
 
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/admin/wifiui"
@@ -115,8 +115,9 @@ func (q *request) handleWifi() error {
 	return (&wifiui.Pages{WifiController: q.cfg.WifiController, ClaimGuard: q.cfg.ClaimGuard}).Handle(q.Request, q.R.Method == http.MethodPost)
 }
 
-// RoutePatterns returns the sorted patterns of all page routes.
-func (s *Server) RoutePatterns() []string { return slices.Sorted(slices.Values(s.routePatterns)) }
+// RouteAccess returns the declared access of all page routes by their pattern: "public", "user",
+// "keeper" or "box-keeper".
+func (s *Server) RouteAccess() map[string]string { return maps.Clone(s.routeAccess) }
 
 // routePublic registers a handler that does not require a login.
 func (s *Server) routePublic(pattern string, fn pageHandler) {
@@ -149,25 +150,25 @@ func (s *Server) toPageHandler(fn pageHandler) page.Handler {
 
 // registerRouteGroup registers the handlers of routes, each behind the login check that it asks for.
 func (s *Server) registerRouteGroup(routes page.Routes) {
-	s.registerAuthenticated(routes.BoxKeeper, (*page.Request).IsKeeperOfThisBox, (*page.Request).RenderNotYourBox)
-	s.registerAuthenticated(routes.Keeper, (*page.Request).IsKeeper, (*page.Request).RenderKeepersOnly)
-	s.registerAuthenticated(routes.Authenticated, func(*page.Request) bool { return true }, nil)
+	s.registerAuthenticated(routes.BoxKeeper, "box-keeper", (*page.Request).IsKeeperOfThisBox, (*page.Request).RenderNotYourBox)
+	s.registerAuthenticated(routes.Keeper, "keeper", (*page.Request).IsKeeper, (*page.Request).RenderKeepersOnly)
+	s.registerAuthenticated(routes.Authenticated, "user", func(*page.Request) bool { return true }, nil)
 	for pattern, fn := range routes.LoginOptional {
-		s.registerRoute(pattern, func(q *page.Request) {
+		s.registerRoute(pattern, "public", func(q *page.Request) {
 			s.authenticate(q)
 			q.Serve(fn)
 		})
 	}
 	for pattern, fn := range routes.Sessionless {
-		s.registerRoute(pattern, func(q *page.Request) { q.Serve(fn) })
+		s.registerRoute(pattern, "public", func(q *page.Request) { q.Serve(fn) })
 	}
 }
 
 // registerAuthenticated registers handlers that require a login. refuse answers the users who are
 // not allowed.
-func (s *Server) registerAuthenticated(handlers map[string]page.Handler, isAllowed func(*page.Request) bool, refuse page.Handler) {
+func (s *Server) registerAuthenticated(handlers map[string]page.Handler, access string, isAllowed func(*page.Request) bool, refuse page.Handler) {
 	for pattern, fn := range handlers {
-		s.registerRoute(pattern, func(q *page.Request) {
+		s.registerRoute(pattern, access, func(q *page.Request) {
 			switch {
 			case !s.authenticate(q):
 				q.RedirectToLogin()
@@ -180,8 +181,8 @@ func (s *Server) registerAuthenticated(handlers map[string]page.Handler, isAllow
 	}
 }
 
-// registerRoute registers fn with the mux, and records the pattern for [Server.RoutePatterns].
-func (s *Server) registerRoute(pattern string, fn func(*page.Request)) {
-	s.routePatterns = append(s.routePatterns, pattern)
+// registerRoute registers fn with the mux, and records its access for [Server.RouteAccess].
+func (s *Server) registerRoute(pattern, access string, fn func(*page.Request)) {
+	s.routeAccess[pattern] = access
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { fn(s.renderer.NewRequest(w, r)) })
 }

@@ -45,7 +45,7 @@ type Server struct {
 	featureRoutes []page.Routes // of all features, including the named ones
 	renderer      *page.Renderer
 	mux           *http.ServeMux
-	routePatterns []string // the patterns of all routes
+	routeAccess   map[string]string // by pattern
 	joinTracker   *joinTracker
 
 	shortLinks   *shortLinkStore
@@ -66,6 +66,7 @@ func New(cfg Config, features Features) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, features: features, mux: http.NewServeMux(), joinTracker: newJoinTracker(), shortLinks: newShortLinkStore(cfg.MonotonicNow), failedLogins: newFailedLoginTracker(cfg.Now), pendingLogins: newPendingLoginStore(cfg.MonotonicNow)}
 	s.recentFiles, s.recentPhotos = recent.NewFilesCache(cfg.MonotonicNow), recent.NewCache[photosui.PhotoSummary](cfg.MonotonicNow, 0, 4) // the photo cache has a maximum age of 0, because the photo library knows when it has to reload
+	s.routeAccess = map[string]string{}
 	folders := []fs.FS{templates, wifiui.Templates}
 	s.featureRoutes = append([]page.Routes{features.FilePages.Routes(), features.PhotoPages.Routes(), features.ConnectPages.Routes(), features.RecoveryPages.Routes()}, features.Routes...)
 	for _, r := range s.featureRoutes {
