@@ -120,6 +120,7 @@ type Box struct {
 	isLocked       atomic.Bool
 	shutdown       func() // nil while the box is stopped
 	webListener    *pipeListener
+	socketListener *pipeListener
 	requestCtx     context.Context // canceled before the box itself stops
 	logReplayed    <-chan struct{} // requests wait until it is closed
 	activeRequests sync.WaitGroup  // calls of RunAsRequest that are in progress
@@ -151,13 +152,13 @@ const logReplayTimeout = 10 * time.Second
 func (b *Box) Start() {
 	b.env.T.Helper()
 	b.Machine.SetUnplugged(false)
-	b.webListener = newPipeListener()
+	b.webListener, b.socketListener = newPipeListener(), newPipeListener()
 	cfg := appliance.Config{
 		HTTPAddr: map[bool]string{true: "localhost:80"}[b.env.cfg.EnableWebUI], ListenHTTP: func(_, _ string) (net.Listener, error) { return b.webListener, nil },
 		StateDir: b.StateDir, BootDir: b.BootDir, SecondVoterDelay: b.env.cfg.SecondVoterDelay, OverrideP2PConfig: b.Machine.HostConfig, SendMail: b.env.cfg.SendMail, AlertHour: b.env.cfg.AlertHour,
 		FreeSpace: b.FreeSpace, EvictionNoticeHour: b.env.cfg.EvictionNoticeHour, FallbackIssuer: OIDCIssuer,
 		MachineFS:       fstest.MapFS{}, // keeps the host's real temperature from affecting tests
-		ListenAPISocket: func(string) (net.Listener, error) { return newIdleListener(), nil },
+		ListenAPISocket: func(string) (net.Listener, error) { return b.socketListener.reopen(), nil },
 		Logger:          slog.New(slog.NewTextHandler(b.Log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	}
 	cfg.RouterAddr, cfg.Fscrypt = b.routerAddr, fscrypttest.Fake{Unsupported: fscrypt.ErrUnsupportedFileSystem}
@@ -165,9 +166,7 @@ func (b *Box) Start() {
 	cfg.RaftLogSegmentBytes = 512 << 10                              // a new box fills two segments with zeros
 	if b.env.cfg.Encryption {
 		cfg.Fscrypt = fscrypttest.Fake{}
-		cfg.ListenHTTP = func(_, _ string) (net.Listener, error) { // Serve listens again after each restart
-			return &pipeListener{conns: b.webListener.conns, closed: make(chan struct{})}, nil
-		}
+		cfg.ListenHTTP = func(_, _ string) (net.Listener, error) { return b.webListener.reopen(), nil }
 	}
 	if b.env.cfg.ModifyConfig != nil {
 		b.env.cfg.ModifyConfig(b, &cfg)
@@ -203,6 +202,7 @@ func (b *Box) Start() {
 			b.env.T.Errorf("box %s: %v", b.Name, err)
 		}
 		b.webListener.Close()
+		b.socketListener.Close()
 		if strays := slices.DeleteFunc(statedir.UnknownFiles(os.DirFS(b.StateDir)), fscrypttest.IsFakeFile); len(strays) > 0 {
 			b.env.T.Errorf("box %s has files of no kind that package statedir lists: %q", b.Name, strays)
 		}

@@ -76,8 +76,8 @@ func (br *Browser) WaitForText(path, text string) (page pagetest.Response) {
 	return page
 }
 
-// pipeListener is the in-memory listener for the web UI of a box. Its connections are pipes and not
-// sockets.
+// pipeListener is the in-memory listener for the web UI or the API of a box. Its connections are
+// pipes and not sockets.
 type pipeListener struct {
 	conns     chan net.Conn
 	closed    chan struct{}
@@ -86,6 +86,21 @@ type pipeListener struct {
 
 func newPipeListener() *pipeListener {
 	return &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+}
+
+// reopen returns a listener for the same connections that can be closed separately. A box listens
+// again after each restart.
+func (l *pipeListener) reopen() *pipeListener {
+	return &pipeListener{conns: l.conns, closed: make(chan struct{})}
+}
+
+// Dial connects to the API socket of the box, or to its web UI from the home network.
+func (b *Box) Dial(ctx context.Context, overNetwork bool) (net.Conn, error) {
+	l := b.socketListener
+	if overNetwork {
+		l = b.webListener
+	}
+	return l.dial(ctx, b.NewBrowser().ClientAddr, false)
 }
 
 func (l *pipeListener) dial(ctx context.Context, from netip.Addr, encrypted bool) (net.Conn, error) {

@@ -23,7 +23,7 @@ func (b *Box) serve(ctx context.Context, cfg appliance.Config, done chan<- error
 	started, markStarted := context.WithCancel(ctx)
 	defer markStarted()
 	cfg.OnRunning = b.running.Store
-	cfg.ListenReason = func(string) (net.Listener, error) { return newIdleListener(), nil }
+	cfg.ListenReason = func(string) (net.Listener, error) { return newPipeListener(), nil }
 	go func() {
 		defer markStarted()
 		done <- appliance.Serve(ctx, cfg, func(info api.BoxInfo) error {

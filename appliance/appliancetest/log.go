@@ -1,7 +1,6 @@
 package appliancetest
 
 import (
-	"net"
 	"strings"
 	"sync"
 )
@@ -54,32 +53,3 @@ func (l *LogBuffer) tail(n int) string {
 	lines := l.LinesContaining()
 	return strings.Join(lines[max(0, len(lines)-n):], "\n")
 }
-
-// idleListener is a listener that never receives a connection.
-type idleListener struct {
-	done      chan struct{}
-	closeOnce func()
-}
-
-var _ net.Listener = (*idleListener)(nil)
-
-func newIdleListener() *idleListener {
-	s := &idleListener{done: make(chan struct{})}
-	s.closeOnce = sync.OnceFunc(func() { close(s.done) })
-	return s
-}
-
-// Accept blocks until Close is called, and then returns net.ErrClosed.
-func (l *idleListener) Accept() (net.Conn, error) {
-	<-l.done
-	return nil, net.ErrClosed
-}
-
-// Close unblocks Accept.
-func (l *idleListener) Close() error {
-	l.closeOnce()
-	return nil
-}
-
-// Addr returns a placeholder address.
-func (l *idleListener) Addr() net.Addr { return &net.UnixAddr{Name: "nowhere", Net: "unix"} }
