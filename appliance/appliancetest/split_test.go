@@ -3,6 +3,7 @@ package appliancetest_test
 import (
 	"archive/zip"
 	"encoding/base64"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"redhen/appliance/appliancetest"
+	"redhen/appliance/circle"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
 	"redhen/provision/p2p/p2ptest"
@@ -103,6 +106,10 @@ func TestStolen_RemovedKeeperKeepsBoxAndFiles(t *testing.T) {
 		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("cleo:"+appliancetest.PasswordFor("cleo")))
 		if got := elm.NewBrowser().Do(http.MethodGet, "/dav/cleo/hen.txt", nil, "Authorization", basic); got.Body != "hers" {
 			v.t.Errorf("her file by WebDAV: %d %s", got.StatusCode, got.Body)
+		}
+		member := api.Caller{Account: mustAccountID(v.t, elm, "robin"), Credential: api.ByPassword}
+		if _, err := api.ListEvents.Do(v.t.Context(), elm.Operations(), member, api.EventsRequest{}); !errors.Is(err, circle.ErrExcluded) {
+			v.t.Errorf("a member asks for the event log, which no page shows here: %v", err)
 		}
 		robin := elm.LoggedInBrowser("robin")
 		robin.Get("/box/out").WantText("@out.keeper")

@@ -53,6 +53,9 @@ func (s Status) report(ctx context.Context, by api.Caller, _ api.None) (status.R
 }
 
 func (s Status) listEvents(_ context.Context, by api.Caller, in api.EventsRequest) ([]eventlog.Line, error) {
+	if !keepsThisBox(s.Circle, by) && s.Circle.IsBoxExcluded() { // such a box shows no event log page
+		return nil, circle.ErrExcluded
+	}
 	if in.Limit < 1 || in.Limit > circlestate.MaxEvents {
 		in.Limit = 100
 	}
