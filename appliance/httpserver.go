@@ -25,6 +25,7 @@ import (
 	"redhen/appliance/frontend/dav"
 	"redhen/appliance/frontend/nextcloud"
 	"redhen/appliance/frontend/oidc"
+	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/s3"
 	"redhen/appliance/frontend/servicehost"
 	"redhen/appliance/frontend/sitehost/access"
@@ -65,7 +66,7 @@ type frontends struct {
 	frontendServices sharedServices      // used by both the web UI and the Nextcloud frontend
 	nextcloudHandler *nextcloud.Frontend // only served if HTTP is enabled
 	s3Handler        *s3.Handler
-	claimGuard       web.ClaimGuard // decides who may become the keeper of a new box
+	claimGuard       page.ClaimGuard // decides who may become the keeper of a new box
 
 	// openFeatures collects these fields from the features.
 	operations       *ops.Registry

@@ -101,6 +101,15 @@ func (request *Request) RenderFormError(f *Form, err error, render func(*Form) e
 	return render(f)
 }
 
+// ClaimGuard decides who may claim a box that has no keeper yet. web.ClaimPolicy implements it.
+type ClaimGuard interface {
+	// NeedsCode reports whether a client at this address must supply the setup code.
+	NeedsCode(from netip.Addr) bool
+	// Check returns nil if the box may be claimed from this address with this code. Otherwise it
+	// returns [ErrWrongClaimCode], [ErrClaimWindowClosed] or a *[account.ThrottledError].
+	Check(from netip.Addr, code string) error
+}
+
 // IsKeeper reports whether the user is the keeper of any box in the circle.
 func (request *Request) IsKeeper() bool {
 	r := request.Circle.Roster()

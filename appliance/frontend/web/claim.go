@@ -26,7 +26,7 @@ type ClaimPolicy struct {
 	throttler         *throttle.Throttler
 }
 
-var _ ClaimGuard = (*ClaimPolicy)(nil)
+var _ page.ClaimGuard = (*ClaimPolicy)(nil)
 
 // NewClaimPolicy returns a ClaimPolicy that accepts code. An empty code never matches. Clients on
 // this machine's network need no code for gracePeriod from now. If now is nil, time.Now is used.

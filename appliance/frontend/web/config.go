@@ -36,7 +36,7 @@ type Config struct {
 	SessionService    SessionService
 	StatusReporter    StatusReporter
 	SpaceOpener       SpaceOpener
-	ClaimGuard        ClaimGuard
+	ClaimGuard        page.ClaimGuard
 
 	// The pages show the state of these components, each of which may be nil.
 	DiskLock *disklock.Manager
@@ -62,7 +62,7 @@ type Config struct {
 	// SetupCodeGuard guards the actions that always need the box's setup code: becoming the keeper
 	// of a box that was preconfigured for the user, and resetting the keeper's password. If it is
 	// nil, nobody may perform them.
-	SetupCodeGuard ClaimGuard
+	SetupCodeGuard page.ClaimGuard
 	// Inheritor may be nil. If it is set, FirstBoot and SetupCodeGuard are required.
 	Inheritor Inheritor
 	// ReadOnlyReason returns the reason why the box only shows its files and does nothing else. It

@@ -2,7 +2,6 @@ package web
 
 import (
 	"context"
-	"net/netip"
 
 	"redhen/appliance/account"
 	"redhen/appliance/circle"
@@ -113,15 +112,6 @@ type SpaceOpener interface {
 	// Space returns the account's view of a space. It returns [space.ErrNotFound] if the account
 	// has no space of that name.
 	Space(ctx context.Context, account ident.AccountID, name string) (*space.FS, error)
-}
-
-// ClaimGuard decides who may claim a box that has no keeper yet. ClaimPolicy implements it.
-type ClaimGuard interface {
-	// NeedsCode reports whether a client at this address must supply the setup code.
-	NeedsCode(from netip.Addr) bool
-	// Check returns nil if the box may be claimed from this address with this code. Otherwise it
-	// returns [page.ErrWrongClaimCode], [page.ErrClaimWindowClosed] or a *[account.ThrottledError].
-	Check(from netip.Addr, code string) error
 }
 
 // DiskAdopter finds disks that hold the data of a box that ran from another SD card, and lets this

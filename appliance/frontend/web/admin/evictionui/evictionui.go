@@ -35,18 +35,13 @@ type RaftNode interface {
 	ResetLostSpace(ctx context.Context, space ident.ShardID) error
 }
 
-// StatusReporter reports where the copies of each space are. monitor.Monitor implements it.
-type StatusReporter interface {
-	Report(ctx context.Context) (status.Report, error)
-}
-
 var _ RaftNode = (*raftnode.Node)(nil)
 
 // Pages serves the download of the spaces whose copy a box is about to delete, and the page for a
 // space of which no box has a copy.
 type Pages struct {
 	Node           RaftNode
-	StatusReporter StatusReporter
+	StatusReporter status.Reporter
 	FilePages      *filesui.Pages
 }
 

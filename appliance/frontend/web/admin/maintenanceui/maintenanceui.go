@@ -8,7 +8,6 @@ import (
 	"context"
 	"embed"
 	"io"
-	"net/netip"
 	"sync/atomic"
 
 	"redhen/appliance/files/space"
@@ -41,13 +40,6 @@ type Membership interface {
 // starts again without any data. For any other box, the reset returns an error and changes nothing.
 type FactoryResetter interface {
 	FactoryReset() error
-}
-
-// ClaimGuard decides who may become the keeper of a new box. It mirrors the interface of the same
-// name in package web.
-type ClaimGuard interface {
-	NeedsCode(from netip.Addr) bool
-	Check(from netip.Addr, code string) error
 }
 
 // NearbyBoxLister finds boxes that appear to be in the same house as this box.
@@ -93,11 +85,6 @@ type ExternalPeerConfig interface {
 	SetRentedRelays(relays []addrbook.RentedRelay) error
 }
 
-// StatusReporter reports the status of the circle. monitor.Monitor implements it.
-type StatusReporter interface {
-	Report(ctx context.Context) (status.Report, error)
-}
-
 // Pages serves the maintenance pages.
 type Pages struct {
 	SelfTester         SelfTester
@@ -108,9 +95,9 @@ type Pages struct {
 	PeerPort           func() int // the port to forward to this box
 	NearbyBoxLister    NearbyBoxLister
 	BoxSettingsStore   BoxSettingsStore
-	StatusReporter     StatusReporter
+	StatusReporter     status.Reporter
 	FactoryResetter    FactoryResetter
-	ClaimGuard         ClaimGuard
+	ClaimGuard         page.ClaimGuard
 
 	drillJob      page.Job[drillState]
 	scrubJob      page.Job[api.ScrubProgress]

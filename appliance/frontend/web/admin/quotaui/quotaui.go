@@ -3,7 +3,6 @@
 package quotaui
 
 import (
-	"context"
 	"embed"
 
 	"redhen/appliance/frontend/api"
@@ -27,15 +26,10 @@ type QuotaStore interface {
 	BoxSettings() (circlestate.BoxSettings, error)
 }
 
-// StatusReporter reports the status of the circle. monitor.Monitor implements it.
-type StatusReporter interface {
-	Report(ctx context.Context) (status.Report, error)
-}
-
 // Pages serves the quota page.
 type Pages struct {
 	QuotaStore     QuotaStore
-	StatusReporter StatusReporter
+	StatusReporter status.Reporter
 }
 
 const quotaPagePath = "/box/room"

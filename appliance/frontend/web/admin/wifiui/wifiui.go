@@ -5,7 +5,6 @@ package wifiui
 import (
 	"embed"
 	"net/http"
-	"net/netip"
 
 	"redhen/appliance/frontend/page"
 	"redhen/board/wifi"
@@ -40,17 +39,10 @@ type WifiController interface {
 	HomeURL() (url string, isWifiPaused bool)
 }
 
-// ClaimGuard decides who may claim a new box, that is, become its first keeper. It mirrors the
-// interface of the same name in package web.
-type ClaimGuard interface {
-	NeedsCode(from netip.Addr) bool
-	Check(from netip.Addr, code string) error
-}
-
 // Pages serves the Wi-Fi page. All fields are required.
 type Pages struct {
 	WifiController WifiController
-	ClaimGuard     ClaimGuard
+	ClaimGuard     page.ClaimGuard
 }
 
 // wifiBody is the template data of the Wi-Fi page.
