@@ -13,7 +13,7 @@ import (
 func (a *Appliance) bucketsFeature() feature {
 	return feature{
 		operations: ops.Buckets{Circle: a.circle, Buckets: a.Buckets()}.Operations(),
-		pages:      a.pagesWithKey(&bucketsui.Pages{Buckets: a.Buckets(), StatusReport: a.statusMonitor.Report, Login: a.authenticator.Login}),
+		pages:      a.pagesWithKey(&bucketsui.Pages{Buckets: a.Buckets(), StatusReport: a.statusMonitor.Report}),
 	}
 }
 

@@ -22,7 +22,7 @@ func (a *Appliance) domainFeature() feature {
 		pages.Registrar = a.gateway.DomainManager
 	}
 	return feature{
-		operations: ops.Domains{Manager: a.gateway}.Operations(),
+		operations: ops.Domains{Circle: a.circle, Manager: a.gateway}.Operations(),
 		pages:      pagesOf(pages),
 		services:   []service{{name: "public name", run: a.gateway.Run}},
 	}

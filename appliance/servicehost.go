@@ -25,7 +25,7 @@ func (a *Appliance) servicesFeature() feature {
 		services:   []service{{name: "OpenID Connect key", run: a.oidcProvider.Run}},
 	}
 	if !a.boxIdentity.IsKeyless {
-		pages := &servicesui.Pages{Services: a.serviceConsole(), FindAccount: a.circle.Account, MoveService: a.serviceHost.Move}
+		pages := &servicesui.Pages{Services: a.serviceConsole()}
 		f.pages = []page.Routes{pages.Routes(), siteloginui.AuthorizeRoutes(a.oidcProvider)}
 	}
 	return f

@@ -201,7 +201,7 @@ func TestKinds_Removal(t *testing.T) {
 		// Keepers are asked about every space that nobody inherits.
 		anna.Get("/").WantText("@bucket.orphan.head|n=2", "@sites.left.head|n=2")
 		robin.Get("/buckets").WantNo("@bucket.orphan")
-		robin.PostForm("/buckets", "what", "give", "bucket", "sam-bucket", "heir", string(viewer.Account))
+		robin.PostForm("/buckets-left", "what", "give", "bucket", "sam-bucket", "heir", string(viewer.Account))
 		asked := anna.Get("/buckets").WantText("@bucket.orphan|name=sam-bucket").Body + anna.Get("/sites/left").Body
 		for _, k := range datakind.All() {
 			heirs, passes := map[datakind.Effect][2]ident.AccountID{
@@ -218,11 +218,11 @@ func TestKinds_Removal(t *testing.T) {
 				}
 			}
 		}
-		anna.PostForm("/buckets", "what", "give", "bucket", "sam-bucket", "heir", string(shared.id)).WantStatus(404)
-		anna.PostForm("/buckets", "what", "give", "bucket", "sam-bucket", "heir", string(viewer.Account)).WantText("@bucket.orphan.given")
-		anna.PostForm("/buckets", "what", "end", "bucket", "sam-bucket").WantText("@orphan.answered")
+		anna.PostForm("/buckets-left", "what", "give", "bucket", "sam-bucket", "heir", string(shared.id)).WantStatus(404)
+		anna.PostForm("/buckets-left", "what", "give", "bucket", "sam-bucket", "heir", string(viewer.Account)).WantText("@bucket.orphan.given")
+		anna.PostForm("/buckets-left", "what", "end", "bucket", "sam-bucket").WantText("@orphan.answered")
 		robin.Get("/buckets/sam-bucket").WantText("@bucket.delete")
-		anna.PostForm("/buckets", "what", "end", "bucket", "sam-protected").WantText("@bucket.deleted")
+		anna.PostForm("/buckets-left", "what", "end", "bucket", "sam-protected").WantText("@bucket.deleted")
 		anna.Get("/").WantNo("@bucket.orphan.head")
 		anna.PostForm("/buckets", "what", "restore", "bucket", "sam-protected").WantText("@bucket.restored")
 	})

@@ -27,7 +27,7 @@ func TestServicesPage_ManagesSettingsAndCredentials(t *testing.T) {
 		oldSecret := anna.PostForm(path, "do", "secret").Matches(`"Client secret"[^>]*>([^<]+)`)[0]
 		secret := anna.PostForm(path, "do", "secret").Matches(`"Client secret"[^>]*>([^<]+)`)[0]
 		for _, action := range []string{"save", "audience", "secret", "token", "revoke", "add-manager", "remove-manager", "remove-domain", "remove", "restore"} {
-			robin.PostForm("/services", "service", "wiki", "do", action, "manager", "robin").WantText("@trouble.service-unknown.what")
+			robin.PostForm("/services", "service", "wiki", "do", action, "manager", "robin", "audience", "public", "id", "wiki.example.org").WantText("@trouble.service-unknown.what")
 		}
 		s, err := box.Services().ByName("wiki")
 		if err != nil || s.AudienceName() != "circle" || len(s.RedirectURIs) != 2 || !s.MatchesClientSecret(secret) || s.MatchesClientSecret(oldSecret) {

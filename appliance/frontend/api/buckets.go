@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"redhen/provision/ident"
+)
 
 var (
 	// ListBuckets lists the user's buckets, or all buckets if no user is named.
@@ -15,7 +19,8 @@ var (
 	PurgeBucketHistory = Op[BucketRequest, None]{Route: "DELETE /v1/buckets/{bucket}/history", Access: User, NeedsPassword: true}
 	// SetBucketRole sets a user's role in a bucket.
 	SetBucketRole = Op[BucketMemberRequest, None]{Route: "POST /v1/buckets/{bucket}/members", Access: User}
-	// ProtectBucket turns the protection of a bucket on or off.
+	// ProtectBucket turns the protection of a bucket on or off. A browser session needs its password
+	// to turn it off.
 	ProtectBucket = Op[ProtectBucketRequest, None]{Route: "PUT /v1/buckets/{bucket}/protection", Access: User}
 	// RollBackBucket returns a protected bucket to an earlier state.
 	RollBackBucket = Op[RollbackRequest, RollbackResult]{Route: "POST /v1/buckets/{bucket}/rollback", Access: User}
@@ -63,6 +68,8 @@ type BucketMemberRequest struct {
 	BucketRequest
 	Login string `json:"login"`
 	Role  string `json:"role"` // none, read, write, manage or owner
+	// MemberID names the user instead of Login. Only pages can set it.
+	MemberID ident.AccountID `json:"-"`
 }
 
 // RollbackRequest returns a protected bucket to an earlier state.

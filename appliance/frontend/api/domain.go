@@ -10,12 +10,17 @@ import (
 )
 
 var (
-	// GetDomain returns the status of the circle's public domain name.
+	// GetDomain returns the status of the circle's public domain name. Over the network it omits the
+	// zone, the DNS server, the key name, the email address and the certificate authority.
 	GetDomain = Op[None, DomainStatus]{Route: "GET /v1/domain", Aliases: []string{"GET /v1/name"}, Access: Keeper}
 	// SetDomain sets the circle's public domain name.
-	SetDomain = Op[domain.Settings, None]{Route: "PUT /v1/domain", Aliases: []string{"PUT /v1/name"}, Access: Keeper}
+	SetDomain = Op[domain.Settings, None]{
+		Route: "PUT /v1/domain", Aliases: []string{"PUT /v1/name"}, Access: Keeper, NeedsPassword: true,
+	}
 	// RemoveDomain removes the circle's public domain name.
-	RemoveDomain = Op[None, None]{Route: "DELETE /v1/domain", Aliases: []string{"DELETE /v1/name"}, Access: Keeper}
+	RemoveDomain = Op[None, None]{
+		Route: "DELETE /v1/domain", Aliases: []string{"DELETE /v1/name"}, Access: Keeper, NeedsPassword: true,
+	}
 	// SetServeVisitors sets whether the box serves visitors of the circle's public domain itself or
 	// only forwards their connections.
 	SetServeVisitors = Op[ToggleRequest, None]{Route: "PUT /v1/domain/here", Aliases: []string{"PUT /v1/name/here"}, Access: BoxKeeper}
@@ -23,17 +28,19 @@ var (
 	TestRouters = Op[None, domain.Reachability]{Route: "POST /v1/domain/test", Aliases: []string{"POST /v1/name/test"}, Access: Keeper}
 	// AcceptRelayInvitation has a relay admit the circle. It returns before a new name works.
 	AcceptRelayInvitation = Op[RelayInvitationRequest, None]{
-		Route: "POST /v1/domain/relay", Aliases: []string{"POST /v1/name/relay"}, Access: Keeper,
+		Route: "POST /v1/domain/relay", Aliases: []string{"POST /v1/name/relay"}, Access: Keeper, NeedsPassword: true,
 	}
 	// LeaveRelay stops using the invited relay with the given name or ID.
-	LeaveRelay = Op[NameRequest, None]{Route: "DELETE /v1/domain/relay", Aliases: []string{"DELETE /v1/name/relay"}, Access: Keeper}
+	LeaveRelay = Op[NameRequest, None]{
+		Route: "DELETE /v1/domain/relay", Aliases: []string{"DELETE /v1/name/relay"}, Access: Keeper, NeedsPassword: true,
+	}
 	// RemoveFormerName stops serving a former name, and logs out the apps that still use it.
 	RemoveFormerName = Op[NameRequest, None]{
-		Route: "DELETE /v1/domain/former", Aliases: []string{"DELETE /v1/name/former"}, Access: Keeper,
+		Route: "DELETE /v1/domain/former", Aliases: []string{"DELETE /v1/name/former"}, Access: Keeper, NeedsPassword: true,
 	}
 	// SetCTSearch selects the service that is searched for certificates of the circle's name.
 	SetCTSearch = Op[CTSearchRequest, None]{
-		Route: "PUT /v1/domain/ct-search", Aliases: []string{"PUT /v1/name/ct-search"}, Access: Keeper,
+		Route: "PUT /v1/domain/ct-search", Aliases: []string{"PUT /v1/name/ct-search"}, Access: Keeper, NeedsPassword: true,
 	}
 )
 

@@ -19,6 +19,8 @@ type RewindProgress struct {
 	TotalCount int            `json:"total"`            // writes that the rewind needs
 	Result     *rewind.Result `json:"result,omitempty"` // set in the last line after a success
 	Error      *Error         `json:"error,omitempty"`  // set in the last line after a failure
+	// Undo undoes what was applied, also after a failure. Only pages get it.
+	Undo rewind.Request `json:"-"`
 }
 
 func (p RewindProgress) finalStatus() (bool, *Error) { return p.Result != nil, p.Error }

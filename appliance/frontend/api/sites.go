@@ -22,8 +22,9 @@ var (
 	UndoSitePublish = Op[SiteRequest, PublishResult]{Route: "POST /v1/sites/{site}/undo", Access: User}
 	// SetSiteAudience sets who can see a site.
 	SetSiteAudience = Op[SetAudienceRequest, Site]{Route: "PUT /v1/sites/{site}/audience", Access: User}
-	// GetSitePage returns a page of a site as an authorized visitor would see it.
-	GetSitePage = RawOp[SitePageRequest]{Route: "GET /v1/sites/{site}/pages/{path...}", Access: AtMachine, Page: "/sites"}
+	// GetSitePage returns a page of a site as an authorized visitor would see it. Its headers keep a
+	// browser from displaying or running the page.
+	GetSitePage = RawOp[SitePageRequest]{Route: "GET /v1/sites/{site}/pages/{path...}", Access: User}
 )
 
 // CodeUnlinkedFiles is the error code for a site that was not published because of [draft.UnlinkedAsk].

@@ -103,7 +103,7 @@ func (p person) spacePart(title, name string) part {
 			return nil, err
 		}
 		tree := p.Space(files, name)
-		tree.OmitsHidden, tree.HiddenOwner = tree.Album != nil && !tree.Album.IsSharedFolder, p.user
+		tree.OmitOthersHidden(p.user)
 		return tree, nil
 	}}
 }

@@ -68,9 +68,16 @@ func (s Space) List(ctx context.Context, dir, _ string) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Entries(ctx, slices.DeleteFunc(infos, func(i space.Info) bool {
-		return s.OmitsHidden && photometa.IsHidden(i.Props) && (s.HiddenOwner == "" || i.Author != s.HiddenOwner)
-	}))
+	return s.Entries(ctx, slices.DeleteFunc(infos, s.omits))
+}
+
+// OmitOthersHidden makes the photos that anyone other than user has hidden in an album unreadable.
+func (s *Space) OmitOthersHidden(user ident.AccountID) {
+	s.OmitsHidden, s.HiddenOwner = s.Album != nil && !s.Album.IsSharedFolder, user
+}
+
+func (s Space) omits(i space.Info) bool {
+	return s.OmitsHidden && photometa.IsHidden(i.Props) && (s.HiddenOwner == "" || i.Author != s.HiddenOwner)
 }
 
 // Entries describes files and folders that are to be saved in one folder. After an error, the entries
@@ -121,6 +128,9 @@ func (s Space) Open(ctx context.Context, p string, sidecar bool) (io.ReadCloser,
 	file, err := s.FS.Open(ctx, p)
 	if err != nil {
 		return nil, 0, err
+	} else if s.HiddenOwner != "" && s.omits(file.Info()) {
+		file.Close()
+		return nil, 0, space.ErrNotFound
 	} else if !sidecar {
 		return file, file.Size(), nil
 	}

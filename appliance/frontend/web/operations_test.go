@@ -20,6 +20,8 @@ func (te *testEnv) newOperations(c testConfig) *ops.Registry {
 	r.Add(ops.Updates{Circle: te.Circle, Installer: te.maintenance, Logger: c.Logger}.Operations()...)
 	r.Add(ops.DataDisks{Manager: &te.maintenance.disks, Logger: c.Logger}.Operations()...)
 	r.Add(ops.Removals{Circle: te.Circle, Status: te.monitor, Retirer: te}.Operations()...)
+	r.Add(ops.Domains{Circle: te.Circle, Manager: te.publicDomain}.Operations()...)
+
 	r.Add(ops.Drills{Runner: te.maintenance}.Operations()...)
 
 	anyVersion := func(*i18n.Translator) string { return "" }

@@ -142,3 +142,29 @@ func TestLogin_OffersPasskeysOnlyOverHTTPS(t *testing.T) {
 		}
 	}
 }
+
+func TestPublicDomain_OperationsAllowNoMoreThanThePage(t *testing.T) {
+	w, _ := newTwoHouseEnv(t)
+	w.publicDomain.status = api.DomainStatus{DNSZone: "zone", DNSServer: "server", TSIGKeyName: "key", ACMEContactEmail: "email", CertAuthority: "ca"}
+	keeper, err := w.Circle.Account("ben")
+	if err != nil {
+		t.Fatal(err)
+	}
+	registry, by := w.newOperations(testConfig{}), api.Caller{Account: keeper.ID, Credential: api.ByPassword}
+	if got, err := api.GetDomain.Do(t.Context(), registry, by, api.None{}); err != nil || !reflect.DeepEqual(got, api.DomainStatus{}) {
+		t.Errorf("status over the network: %+v, %v", got, err)
+	}
+	for _, s := range []domain.Settings{{ACMEDirectoryURL: "https://ca.test"}, {RootCAs: "PEM"}, {Resolvers: []string{"dns.test:53"}}} {
+		_, err := api.SetDomain.Do(t.Context(), registry, by, s)
+		_, relayErr := api.AcceptRelayInvitation.Do(t.Context(), registry, by, api.RelayInvitationRequest{ACMEDirectoryURL: s.ACMEDirectoryURL, RootCAs: s.RootCAs, Resolvers: s.Resolvers})
+		if e, ok := errors.AsType[*i18n.Error](err); !ok || e.StableCode != api.CodeAtMachine || !errors.Is(relayErr, err) {
+			t.Errorf("%+v: %v, %v", s, err, relayErr)
+		}
+	}
+	if err := w.Circle.ResetPassword(t.Context(), "ben", testPassword); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := api.SetDomain.Do(t.Context(), registry, by, domain.Settings{Domain: "hens.test"}); !errors.Is(err, account.ErrNoKeeperKey) {
+		t.Errorf("after a password reset: %v", err)
+	}
+}

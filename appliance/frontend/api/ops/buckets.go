@@ -7,6 +7,7 @@ import (
 	"redhen/appliance/circle"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/provision/ident"
 	"redhen/raftnode/fsm/circlestate"
 )
@@ -34,42 +35,62 @@ func (s Buckets) Operations() []Operation {
 	}
 }
 
-// user returns the user for whom a request acts. That is the one with the given login name,
+var errNoUserNamed = i18n.Refusal(api.CodeBadRequest, "ops.no-user")
+
+// actingUser returns the user for whom a request acts. That is the one with the given login name,
 // or else fallback, or else the only user of the circle.
-func (s Buckets) user(login string, fallback ident.AccountID) (ident.AccountID, error) {
+func actingUser(c *circle.Circle, login string, fallback ident.AccountID) (ident.AccountID, error) {
 	if login != "" {
-		acc, err := s.Circle.Account(login)
+		acc, err := c.Account(login)
 		return acc.ID, err
 	}
 	if fallback != "" {
 		return fallback, nil
 	}
-	all, err := s.Circle.Accounts()
+	all, err := c.Accounts()
 	if err != nil || len(all) != 1 {
-		return "", cmp.Or[error](err, &api.Error{Code: api.CodeBadRequest, Message: "The circle has several accounts. Nothing was changed. Specify one with --as LOGIN."})
+		return "", cmp.Or[error](err, errNoUserNamed)
 	}
 	return all[0].ID, nil
 }
 
-func (s Buckets) list(_ context.Context, _ api.Caller, in api.UserRequest) ([]api.Bucket, error) {
+func (s Buckets) list(_ context.Context, by api.Caller, in api.UserRequest) ([]api.Bucket, error) {
 	logins, err := loginNamesByID(s.Circle)
 	if err != nil {
 		return nil, err
 	}
 	var user ident.AccountID
 	if in.As != "" {
-		if user, err = s.user(in.As, ""); err != nil {
+		if user, err = actingUser(s.Circle, in.As, ""); err != nil {
 			return nil, err
 		}
 	}
 	all, err := s.Buckets.All()
 	list := []api.Bucket{}
 	for _, b := range all {
-		if user == "" || b.PermissionOf(user) != circlestate.PermissionNone {
+		if user == "" || isBucketVisible(by, user, b) {
 			list = append(list, toAPIBucket(b, logins))
 		}
 	}
 	return list, err
+}
+
+// isBucketVisible reports whether a caller who acts for user may know of a bucket. Over the network,
+// only its managers know of a deleted bucket.
+func isBucketVisible(by api.Caller, user ident.AccountID, b bucket.Bucket) bool {
+	right := b.PermissionOf(user)
+	return right == circlestate.PermissionManage || right > circlestate.PermissionNone && (by.IsAtMachine() || b.DeletedAt.IsZero())
+}
+
+// find returns a bucket and the user who acts. A caller on the network cannot tell another person's
+// bucket from a missing one.
+func (s Buckets) find(ctx context.Context, by api.Caller, in api.BucketRequest) (bucket.Bucket, ident.AccountID, error) {
+	found, err := s.Buckets.ByName(ctx, in.Bucket)
+	if err != nil || !by.IsAtMachine() && !isBucketVisible(by, by.Account, found) {
+		return bucket.Bucket{}, "", cmp.Or[error](err, bucket.ErrNoSuchBucket)
+	}
+	user, err := actingUser(s.Circle, in.As, found.OwnerID)
+	return found, user, err
 }
 
 func toAPIBucket(b bucket.Bucket, logins map[ident.AccountID]string) api.Bucket {
@@ -84,7 +105,7 @@ func toAPIBucket(b bucket.Bucket, logins map[ident.AccountID]string) api.Bucket 
 }
 
 func (s Buckets) create(ctx context.Context, _ api.Caller, in api.CreateBucketRequest) (api.Bucket, error) {
-	user, err := s.user(in.As, "")
+	user, err := actingUser(s.Circle, in.As, "")
 	if err != nil {
 		return api.Bucket{}, err
 	}
@@ -97,16 +118,12 @@ func (s Buckets) create(ctx context.Context, _ api.Caller, in api.CreateBucketRe
 }
 
 // manage calls change with the user who acts and the name of the bucket, if that user manages it.
-func (s Buckets) manage(ctx context.Context, in api.BucketRequest, change func(context.Context, ident.AccountID, string) error) error {
-	found, err := s.Buckets.ByName(ctx, in.Bucket)
-	if err != nil {
-		return err
-	}
-	switch user, err := s.user(in.As, found.OwnerID); {
+func (s Buckets) manage(ctx context.Context, by api.Caller, in api.BucketRequest, change func(context.Context, ident.AccountID, string) error) error {
+	switch found, user, err := s.find(ctx, by, in); {
 	case err != nil:
 		return err
 	case found.IsService:
-		return &api.Error{Code: api.CodeBadRequest, Message: "This bucket belongs to a service. Nothing was changed. Manage it with redhen service."}
+		return i18n.Refusal(api.CodeBadRequest, "bucket.error.of-service")
 	case found.PermissionOf(user) < circlestate.PermissionManage:
 		return bucket.ErrAccessDenied
 	default:
@@ -114,21 +131,24 @@ func (s Buckets) manage(ctx context.Context, in api.BucketRequest, change func(c
 	}
 }
 
-func (s Buckets) remove(ctx context.Context, _ api.Caller, in api.BucketRequest) error {
-	return s.manage(ctx, in, s.Buckets.SoftDelete)
+func (s Buckets) remove(ctx context.Context, by api.Caller, in api.BucketRequest) error {
+	return s.manage(ctx, by, in, s.Buckets.SoftDelete)
 }
 
-func (s Buckets) restore(ctx context.Context, _ api.Caller, in api.BucketRequest) error {
-	return s.manage(ctx, in, s.Buckets.Undelete)
+func (s Buckets) restore(ctx context.Context, by api.Caller, in api.BucketRequest) error {
+	return s.manage(ctx, by, in, s.Buckets.Undelete)
 }
 
-func (s Buckets) purgeHistory(ctx context.Context, _ api.Caller, in api.BucketRequest) error {
-	return s.manage(ctx, in, s.Buckets.PurgeHistory)
+func (s Buckets) purgeHistory(ctx context.Context, by api.Caller, in api.BucketRequest) error {
+	return s.manage(ctx, by, in, s.Buckets.PurgeHistory)
 }
 
-func (s Buckets) setRole(ctx context.Context, _ api.Caller, in api.BucketMemberRequest) error {
-	return s.manage(ctx, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
-		member, err := s.Circle.Account(in.Login)
+func (s Buckets) setRole(ctx context.Context, by api.Caller, in api.BucketMemberRequest) error {
+	return s.manage(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+		member, err := accountByID(s.Circle, in.MemberID)
+		if in.MemberID == "" {
+			member, err = s.Circle.Account(in.Login)
+		}
 		if err != nil {
 			return err
 		}
@@ -136,15 +156,18 @@ func (s Buckets) setRole(ctx context.Context, _ api.Caller, in api.BucketMemberR
 	})
 }
 
-func (s Buckets) protect(ctx context.Context, _ api.Caller, in api.ProtectBucketRequest) error {
-	return s.manage(ctx, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+func (s Buckets) protect(ctx context.Context, by api.Caller, in api.ProtectBucketRequest) error {
+	if !in.On && by.Credential == api.BySession && !by.IsConfirmed { // a stolen session must not destroy the history
+		return ErrUnconfirmed
+	}
+	return s.manage(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
 		return s.Buckets.SetProtected(ctx, user, name, in.On)
 	})
 }
 
-func (s Buckets) rollBack(ctx context.Context, _ api.Caller, in api.RollbackRequest) (api.RollbackResult, error) {
+func (s Buckets) rollBack(ctx context.Context, by api.Caller, in api.RollbackRequest) (api.RollbackResult, error) {
 	var out api.RollbackResult
-	err := s.manage(ctx, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
+	err := s.manage(ctx, by, in.BucketRequest, func(ctx context.Context, user ident.AccountID, name string) error {
 		result, err := s.Buckets.Rollback(ctx, user, name, in.To)
 		out = api.RollbackResult(result)
 		return err
@@ -157,7 +180,7 @@ func toAPIAccessKey(k bucket.Key) api.AccessKey {
 }
 
 func (s Buckets) listKeys(_ context.Context, _ api.Caller, in api.UserRequest) ([]api.AccessKey, error) {
-	user, err := s.user(in.As, "")
+	user, err := actingUser(s.Circle, in.As, "")
 	if err != nil {
 		return nil, err
 	}
@@ -169,15 +192,11 @@ func (s Buckets) listKeys(_ context.Context, _ api.Caller, in api.UserRequest) (
 	return list, err
 }
 
-func (s Buckets) createKey(ctx context.Context, _ api.Caller, in api.AccessKeyRequest) (api.AccessKey, error) {
-	var found bucket.Bucket
-	var err error
+func (s Buckets) createKey(ctx context.Context, by api.Caller, in api.AccessKeyRequest) (api.AccessKey, error) {
+	user, err := actingUser(s.Circle, in.As, "")
 	if in.Bucket != "" {
-		if found, err = s.Buckets.ByName(ctx, in.Bucket); err != nil {
-			return api.AccessKey{}, err
-		}
+		_, user, err = s.find(ctx, by, api.BucketRequest{Bucket: in.Bucket, As: in.As})
 	}
-	user, err := s.user(in.As, found.OwnerID)
 	if err != nil {
 		return api.AccessKey{}, err
 	}
@@ -192,7 +211,7 @@ func (s Buckets) revokeKey(ctx context.Context, _ api.Caller, in api.RevokeAcces
 	if err != nil {
 		return err
 	}
-	user, err := s.user(in.As, key.Account)
+	user, err := actingUser(s.Circle, in.As, key.Account)
 	if err != nil {
 		return err
 	}

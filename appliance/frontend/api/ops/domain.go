@@ -1,14 +1,18 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 
+	"redhen/appliance/account"
+	"redhen/appliance/circle"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/public/domain"
 )
 
 // Domains manages the circle's public domain name.
 type Domains struct {
+	Circle  *circle.Circle
 	Manager api.DomainManager
 }
 
@@ -16,22 +20,44 @@ type Domains struct {
 func (s Domains) Operations() []Operation {
 	return []Operation{
 		bind(api.GetDomain, s.status),
-		bindAction(api.SetDomain, s.set),
-		bindAction(api.RemoveDomain, s.remove),
+		bindAction(api.SetDomain, withSigningKey(s.Circle, s.set)),
+		bindAction(api.RemoveDomain, withSigningKey(s.Circle, s.remove)),
 		bindAction(api.SetServeVisitors, s.setServeVisitors),
 		bind(api.TestRouters, s.testRouters),
-		bindAction(api.AcceptRelayInvitation, s.acceptRelayInvitation),
-		bindAction(api.LeaveRelay, s.leaveRelay),
-		bindAction(api.RemoveFormerName, s.removeFormerName),
-		bindAction(api.SetCTSearch, s.setCTSearch),
+		bindAction(api.AcceptRelayInvitation, withSigningKey(s.Circle, s.acceptRelayInvitation)),
+		bindAction(api.LeaveRelay, withSigningKey(s.Circle, s.leaveRelay)),
+		bindAction(api.RemoveFormerName, withSigningKey(s.Circle, s.removeFormerName)),
+		bindAction(api.SetCTSearch, withSigningKey(s.Circle, s.setCTSearch)),
 	}
 }
 
-func (s Domains) status(context.Context, api.Caller, api.None) (api.DomainStatus, error) {
-	return s.Manager.PublicName()
+// withSigningKey refuses a keeper on the network whose password was reset, until the circle has
+// accepted their new key. Whoever controls the name can show users pages that imitate the circle's,
+// and whoever reset the password may know it.
+func withSigningKey[In any](c *circle.Circle, fn func(context.Context, api.Caller, In) error) func(context.Context, api.Caller, In) error {
+	return func(ctx context.Context, by api.Caller, in In) error {
+		if keeper, err := accountByID(c, by.Account); !by.IsAtMachine() && len(keeper.SealedKeeperKey) == 0 {
+			return cmp.Or[error](err, account.ErrNoKeeperKey)
+		}
+		return fn(ctx, by, in)
+	}
 }
 
-func (s Domains) set(ctx context.Context, _ api.Caller, in domain.Settings) error {
+// errPrivateAuthority refuses the settings that no page offers.
+var errPrivateAuthority = refusal("domain.authority-at-machine", api.CodeAtMachine)
+
+func (s Domains) status(_ context.Context, by api.Caller, _ api.None) (api.DomainStatus, error) {
+	n, err := s.Manager.PublicName()
+	if !by.IsAtMachine() {
+		n.DNSZone, n.DNSServer, n.TSIGKeyName, n.ACMEContactEmail, n.CertAuthority = "", "", "", "", ""
+	}
+	return n, err
+}
+
+func (s Domains) set(ctx context.Context, by api.Caller, in domain.Settings) error {
+	if !by.IsAtMachine() && (in.ACMEDirectoryURL+in.RootCAs != "" || len(in.Resolvers) > 0) {
+		return errPrivateAuthority
+	}
 	return s.Manager.SetPublicName(ctx, in)
 }
 
@@ -47,7 +73,10 @@ func (s Domains) testRouters(ctx context.Context, _ api.Caller, _ api.None) (dom
 	return s.Manager.TestRouters(ctx)
 }
 
-func (s Domains) acceptRelayInvitation(ctx context.Context, _ api.Caller, in api.RelayInvitationRequest) error {
+func (s Domains) acceptRelayInvitation(ctx context.Context, by api.Caller, in api.RelayInvitationRequest) error {
+	if !by.IsAtMachine() && (in.ACMEDirectoryURL+in.RootCAs != "" || len(in.Resolvers) > 0) {
+		return errPrivateAuthority
+	}
 	return s.Manager.AcceptRelayInvitation(ctx, in)
 }
 

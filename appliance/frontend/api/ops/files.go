@@ -66,7 +66,9 @@ func (s Files) listSpaces(_ context.Context, by api.Caller, _ api.None) ([]api.S
 	owners, err := loginNamesByID(s.Circle)
 	list := []api.Space{}
 	for _, sp := range all {
-		if sp.Bucket == nil && (by.IsAtMachine() || sp.DeletedAt == 0 && sp.PermissionOf(by.Account) != circlestate.PermissionNone) {
+		right := sp.PermissionOf(by.Account)
+		canOpen := sp.DeletedAt == 0 && (right == circlestate.PermissionManage || right > circlestate.PermissionNone && sp.Site == nil)
+		if sp.Bucket == nil && (by.IsAtMachine() || canOpen) {
 			list = append(list, api.Space{Name: sp.Name, Title: sp.Title, OwnerLogin: owners[sp.OwnerID], CopyCount: sp.WantedCopies(), IsSite: sp.Site != nil})
 		}
 	}
@@ -85,11 +87,18 @@ func (s Files) spaceTree(ctx context.Context, by api.Caller, name string) (expor
 	if err != nil {
 		return nil, err
 	}
-	return s.Export.Space(fs, name), nil
+	tree := s.Export.Space(fs, name)
+	if !by.IsAtMachine() {
+		tree.OmitOthersHidden(by.Account)
+	}
+	return tree, nil
 }
 
 // accountTree returns the tree of all data of a user.
 func (s Files) accountTree(by api.Caller, login string) (export.Tree, error) {
+	if !by.IsAtMachine() { // a removed account may have had the caller's login name
+		return s.Export.Everything(by.Translator, by.Account), nil
+	}
 	user, err := s.Circle.AccountIncludingRemoved(login)
 	return s.Export.Everything(by.Translator, user.ID), err
 }
@@ -148,6 +157,7 @@ func (s Files) readFile(ctx context.Context, tree export.Tree, q api.FileQuery) 
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		defer f.Close()
+		preventDisplay(w.Header())
 		w.Header().Set("Content-Type", "application/octet-stream")
 		if size < 0 {
 			if _, err := io.Copy(w, body); err != nil {
@@ -160,6 +170,14 @@ func (s Files) readFile(ctx context.Context, tree export.Tree, q api.FileQuery) 
 			s.Logger.Warn("API download interrupted", "err", err)
 		}
 	}), nil
+}
+
+// preventDisplay keeps a browser from displaying or running content that a user has uploaded, which
+// would otherwise share the origin of the box's pages.
+func preventDisplay(h http.Header) {
+	h.Set("Content-Disposition", "attachment")
+	h.Set("Content-Security-Policy", "default-src 'none'; sandbox")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 }
 
 func contextForFileReads(ctx context.Context, q api.FileQuery) context.Context {

@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/feature/importer"
 	"redhen/appliance/files/space"
 	"redhen/appliance/frontend/api"
+	"redhen/appliance/i18n"
 	"redhen/appliance/media/photometa"
 	"redhen/provision/ident"
 	"redhen/raftnode/storage/manifest"
@@ -53,28 +54,23 @@ func (s Imports) Operations() []Operation {
 
 func explainImportError(err error) error {
 	if errors.Is(err, space.ErrFull) {
-		return &api.Error{Code: api.CodeDiskFull, Message: space.ExplainError(err).String()}
+		return i18n.Refusal(api.CodeDiskFull, "import.error.full", "reason", func(tr *i18n.Translator) string { return space.ExplainErrorIn(tr, err).String() })
 	}
 	return err
 }
 
-// store returns the caller's import store for a space, and the user for whom it acts.
+// store returns the import store for a space, and the user for whom it acts. Like the import page,
+// a caller on the network can import only into their own files.
 func (s Imports) store(ctx context.Context, by api.Caller, name string) (*importer.SpaceStore, ident.AccountID, error) {
 	fs, err := openSpace(ctx, s.Spaces, by, name)
 	if err != nil {
 		return nil, "", err
 	}
-	store := importer.NewSpaceStore(fs)
-	if by.IsAtMachine() || s.isPersonalSpace(by, name) { // the rights to any other space can change
-		shared, _ := s.stores.LoadOrStore(importStoreKey{name, fs.Account()}, store)
-		store = shared.(*importer.SpaceStore)
+	if owner, _ := s.Circle.Account(name); !by.IsAtMachine() && owner.ID != by.Account {
+		return nil, "", refusal("import.error.not-own", api.CodeForbidden)
 	}
-	return store, fs.Account(), nil
-}
-
-func (s Imports) isPersonalSpace(by api.Caller, name string) bool {
-	user, err := s.Circle.Account(name)
-	return err == nil && user.ID == by.Account
+	store, _ := s.stores.LoadOrStore(importStoreKey{name, fs.Account()}, importer.NewSpaceStore(fs))
+	return store.(*importer.SpaceStore), fs.Account(), nil
 }
 
 func (s Imports) target(ctx context.Context, by api.Caller, in api.SpaceRequest) (api.ImportTargetInfo, error) {

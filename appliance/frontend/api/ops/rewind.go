@@ -65,7 +65,7 @@ func (s Rewinds) rewind(_ context.Context, by api.Caller, in api.RewindRequest) 
 			line.DoneCount, line.TotalCount = done, total
 			send(line)
 		})
-		if err == nil {
+		if line.Undo = result.Undo; err == nil {
 			line.Result = &result
 		}
 		return line, err

@@ -36,7 +36,7 @@ func (s Services) Operations() []Operation {
 // manager returns the user who acts.
 func (s Services) manager(login string) (ident.AccountID, error) {
 	if login == "" {
-		return "", &api.Error{Code: api.CodeBadRequest, Message: "This request needs a manager of the service. Nothing was changed. Specify one with --as LOGIN."}
+		return "", i18n.Refusal(api.CodeBadRequest, "services.error.no-manager")
 	}
 	return s.optionalAccountID(login)
 }
@@ -98,7 +98,7 @@ func (s Services) updateService(ctx context.Context, user ident.AccountID, name 
 	manager, err := s.optionalAccountID(in.AddManager + in.RemoveManager)
 	switch {
 	case changes != 1:
-		return &api.Error{Code: api.CodeBadRequest, Message: "A request must change the settings, one domain or one manager. Nothing was changed. Make one change at a time."}
+		return i18n.Refusal(api.CodeBadRequest, "services.error.one-change")
 	case err != nil:
 		return err
 	case in.AddDomain != "":
@@ -133,11 +133,11 @@ func (s Services) move(ctx context.Context, _ api.Caller, in api.ServiceRequest)
 	}
 	switch err := s.Move(ctx, found.ID); {
 	case errors.Is(err, servicehost.ErrNotRunning):
-		return service.Overview{}, &api.Error{Code: "service-not-running", Message: "The service is not running at any box that is online. Nothing was changed. Start it with redhen service run."}
+		return service.Overview{}, i18n.Refusal("service-not-running", "services.error.not-running")
 	case errors.Is(err, servicehost.ErrNoStandby):
-		return service.Overview{}, &api.Error{Code: "no-standby", Message: "No other runner is standing by. Nothing was changed. Start redhen service run on a second machine, with a token of its own."}
+		return service.Overview{}, i18n.Refusal("no-standby", "services.error.no-standby")
 	case err != nil:
-		return service.Overview{}, &api.Error{Code: "service-not-moved", Message: "No other runner has taken over yet. See redhen service list and the output of the runners."}
+		return service.Overview{}, i18n.Refusal("service-not-moved", "services.error.not-moved")
 	}
 	return s.Console.Overview(ctx, found)
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -43,14 +42,19 @@ func (s Sites) Operations() []Operation {
 }
 
 func (s Sites) list(_ context.Context, by api.Caller, _ api.None) ([]api.Site, error) {
-	all, err := s.Sites.List()
+	all, err := s.editableSites(by)
 	list := []api.Site{}
 	for _, st := range all {
-		if st.DeletedAt.IsZero() && (by.IsAtMachine() || st.HasEditor(by.Account)) {
-			list = append(list, s.toAPISite(st))
-		}
+		list = append(list, s.toAPISite(st))
 	}
 	return list, err
+}
+
+func (s Sites) editableSites(by api.Caller) ([]site.Site, error) {
+	all, err := s.Sites.List()
+	return slices.DeleteFunc(all, func(st site.Site) bool {
+		return !st.DeletedAt.IsZero() || !by.IsAtMachine() && !st.HasEditor(by.Account)
+	}), err
 }
 
 func (s Sites) toAPISite(st site.Site) api.Site {
@@ -64,22 +68,18 @@ func (s Sites) toAPISite(st site.Site) api.Site {
 	return out
 }
 
-func siteNotFoundError(nameOrTitle string) error {
-	return &api.Error{Code: "no-site", Message: fmt.Sprintf("The circle has no site %q. Nothing was changed. List the sites with redhen site.", nameOrTitle)}
-}
-
 // findSite returns the site that a request refers to by name or title, and the user on whose behalf
 // the request acts. That user is the one with the login name as, or otherwise the site's first
-// editor. If there is no such site, the returned site's ID is zero.
-func (s Sites) findSite(nameOrTitle, as string) (found site.Site, user ident.AccountID, err error) {
+// editor. If there is no such site, the returned site's ID is zero. For a caller on the network,
+// the sites of other people do not exist.
+func (s Sites) findSite(by api.Caller, nameOrTitle, as string) (found site.Site, user ident.AccountID, err error) {
 	if as != "" {
 		acc, err := s.Circle.Account(as)
 		if user = acc.ID; err != nil {
 			return found, "", err
 		}
 	}
-	all, err := s.Sites.List()
-	all = slices.DeleteFunc(all, func(st site.Site) bool { return !st.DeletedAt.IsZero() })
+	all, err := s.editableSites(by)
 	i := slices.IndexFunc(all, func(st site.Site) bool { return st.Name == nameOrTitle })
 	if i < 0 {
 		i = slices.IndexFunc(all, func(st site.Site) bool {
@@ -90,16 +90,16 @@ func (s Sites) findSite(nameOrTitle, as string) (found site.Site, user ident.Acc
 		return found, user, err
 	}
 	if found, user = all[i], cmp.Or(user, all[i].EditorIDs[0]); !found.HasEditor(user) {
-		err = &api.Error{Code: "no-maker", Message: fmt.Sprintf("Only its editors can change the site %s. Nothing was changed. Specify an editor with --as, or choose another name for a new site.", found.Name)}
+		err = i18n.Refusal("no-maker", "sites.error.not-editor", "name", found.Name)
 	}
 	return found, user, err
 }
 
 // findExistingSite is like findSite but returns an error if the site does not exist.
-func (s Sites) findExistingSite(nameOrTitle, as string) (site.Site, ident.AccountID, error) {
-	found, user, err := s.findSite(nameOrTitle, as)
+func (s Sites) findExistingSite(by api.Caller, nameOrTitle, as string) (site.Site, ident.AccountID, error) {
+	found, user, err := s.findSite(by, nameOrTitle, as)
 	if err == nil && found.ID == 0 {
-		err = siteNotFoundError(nameOrTitle)
+		err = i18n.Refusal("no-site", "sites.error.unknown", "name", nameOrTitle)
 	}
 	return found, user, err
 }
@@ -107,24 +107,22 @@ func (s Sites) findExistingSite(nameOrTitle, as string) (site.Site, ident.Accoun
 // publish replaces the pages of a site with the ZIP archive in the request body. It first
 // creates the site if necessary.
 func (s Sites) publish(ctx context.Context, by api.Caller, in api.PublishRequest) (api.PublishResult, error) {
-	found, user, err := s.findSite(in.Site, in.As)
+	found, user, err := s.findSite(by, in.Site, in.As)
 	if err != nil {
 		return api.PublishResult{}, err
 	}
 	if !slices.Contains([]draft.UnlinkedPolicy{"", draft.UnlinkedPrivate, draft.UnlinkedPublic, draft.UnlinkedAsk}, in.Unlinked) {
-		return api.PublishResult{}, &api.Error{Code: api.CodeBadRequest, Message: "The value of unlinked is invalid. Nothing was changed. Choose private, public or ask."}
+		return api.PublishResult{}, i18n.Refusal(api.CodeBadRequest, "sites.error.unlinked-policy")
 	}
 	body := bufio.NewReader(in.Content)
 	if head, _ := body.Peek(2); string(head) != "PK" && found.ID == 0 { // do not create an empty site for a file that is not a ZIP
 		return api.PublishResult{}, &space.CodedError{Cause: catalog.ErrInvalidWrite, Code: "site-no-zip"}
 	}
 	if found.ID == 0 {
-		if found, err = s.createSite(ctx, user, in.Site); err == nil {
-			user = found.EditorIDs[0]
+		if found, err = s.createSite(ctx, in.As, in.Site); err != nil {
+			return api.PublishResult{}, err
 		}
-	}
-	if err != nil {
-		return api.PublishResult{}, err
+		user = found.EditorIDs[0]
 	}
 	return s.applySiteChange(ctx, by.Translator, found, user, func(d draft.Publisher) (draft.Result, error) {
 		src := draft.FromZip(space.WithSizeHint(body, in.Size))
@@ -133,22 +131,19 @@ func (s Sites) publish(ctx context.Context, by api.Caller, in api.PublishRequest
 	})
 }
 
-func (s Sites) createSite(ctx context.Context, user ident.AccountID, title string) (site.Site, error) {
+func (s Sites) createSite(ctx context.Context, as, title string) (site.Site, error) {
 	if _, err := sharedspace.CleanTitle(title); err != nil {
-		return site.Site{}, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("A site name must have 1 to %d characters. Nothing was changed. Choose another name.", sharedspace.MaxTitleLength)}
+		return site.Site{}, i18n.Refusal(api.CodeBadRequest, "sites.error.name", "most", sharedspace.MaxTitleLength)
 	}
-	if user == "" {
-		all, err := s.Circle.Accounts()
-		if err != nil || len(all) != 1 {
-			return site.Site{}, cmp.Or[error](err, &api.Error{Code: api.CodeBadRequest, Message: "A new site needs an editor. Nothing was changed. Specify one with --as LOGIN."})
-		}
-		user = all[0].ID
+	user, err := actingUser(s.Circle, as, "")
+	if err != nil {
+		return site.Site{}, err
 	}
 	return s.Sites.Create(ctx, user, site.CreateOptions{Title: title})
 }
 
 func (s Sites) undoPublish(ctx context.Context, by api.Caller, in api.SiteRequest) (api.PublishResult, error) {
-	found, user, err := s.findExistingSite(in.Site, in.As)
+	found, user, err := s.findExistingSite(by, in.Site, in.As)
 	if err != nil {
 		return api.PublishResult{}, err
 	}
@@ -164,7 +159,7 @@ func (s Sites) applySiteChange(ctx context.Context, tr *i18n.Translator, found s
 	if e, ok := errors.AsType[*draft.UnlinkedError](err); ok {
 		shown := min(len(e.Names), sitecheck.MaxUnlinkedNames)
 		names := tr.FormatFileNames(e.Names[:shown], len(e.Names)-shown)
-		return api.PublishResult{}, &api.Error{Code: api.CodeUnlinkedFiles, Message: "These files would become public, although their names start with _ and no link to them was found: " + names + "."}
+		return api.PublishResult{}, i18n.Refusal(api.CodeUnlinkedFiles, "sites.error.unlinked", "names", names)
 	} else if err != nil {
 		return api.PublishResult{}, err
 	}
@@ -192,7 +187,7 @@ func (s Sites) siteWarnings(ctx context.Context, tr *i18n.Translator, st site.Si
 	}
 	for _, w := range report.Warnings(tr, st.CustomDomains) {
 		if w.Kind == sitecheck.UnlinkedFiles {
-			w.Text += " To keep them private, publish the site again with --unlinked private."
+			w.Text += " " + tr.Translate("sites.check.unlinked.flag")
 		}
 		texts = append(texts, w.Text)
 	}
@@ -203,12 +198,12 @@ func (s Sites) siteWarnings(ctx context.Context, tr *i18n.Translator, st site.Si
 	return texts, report[sitecheck.UnlinkedFiles]
 }
 
-func (s Sites) setAudience(ctx context.Context, _ api.Caller, in api.SetAudienceRequest) (api.Site, error) {
+func (s Sites) setAudience(ctx context.Context, by api.Caller, in api.SetAudienceRequest) (api.Site, error) {
 	audience := slices.Index(api.AudienceNames(), in.Audience)
 	if audience < 0 {
-		return api.Site{}, &api.Error{Code: api.CodeBadRequest, Message: fmt.Sprintf("%q is not a valid audience for a site. Nothing was changed. Choose one of: %s.", in.Audience, strings.Join(api.AudienceNames(), ", "))}
+		return api.Site{}, i18n.Refusal(api.CodeBadRequest, "sites.error.audience", "name", in.Audience, "names", strings.Join(api.AudienceNames(), ", "))
 	}
-	found, user, err := s.findExistingSite(in.Site, in.As)
+	found, user, err := s.findExistingSite(by, in.Site, in.As)
 	if err != nil {
 		return api.Site{}, err
 	}
@@ -219,10 +214,14 @@ func (s Sites) setAudience(ctx context.Context, _ api.Caller, in api.SetAudience
 // pageReader returns the operation that serves pages. All its calls share one renderer.
 func (s Sites) pageReader() func(context.Context, api.Caller, api.SitePageRequest) (http.Handler, error) {
 	pages := render.New(s.Sites)
-	return func(_ context.Context, _ api.Caller, in api.SitePageRequest) (http.Handler, error) {
+	return func(_ context.Context, by api.Caller, in api.SitePageRequest) (http.Handler, error) {
 		found, err := s.Sites.ByName(in.Site)
+		if err != nil || !by.IsAtMachine() && !found.HasEditor(by.Account) {
+			return nil, cmp.Or(err, space.ErrNotFound)
+		}
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			pages.ServeSite(w, r, site.Visit{Site: found, Path: "/" + in.Path, BasePath: api.SitePagesPath(found.Name)})
-		}), err
+			preventDisplay(w.Header())
+			pages.ServeSite(w, r, site.Visit{Site: found, Path: "/" + in.Path, BasePath: api.SitePagesPath(found.Name), Translator: by.Translator})
+		}), nil
 	}
 }

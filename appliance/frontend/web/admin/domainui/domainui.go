@@ -6,14 +6,12 @@ package domainui
 import (
 	"context"
 	"embed"
-	"errors"
 	"maps"
 	"slices"
 	"time"
 
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/i18n"
 	"redhen/appliance/public/domain"
 	"redhen/appliance/public/relay/relayapi"
 	"redhen/appliance/public/relay/relaycheck"
@@ -31,9 +29,8 @@ type KeeperKeyOpener interface {
 	KeeperKey(ctx context.Context, keeper, password string) (ident.Key, error)
 }
 
-// DomainManager manages the circle's public domain name and its relays. The gateway implements it.
+// DomainManager does the tasks of these pages that have no operation. The gateway implements it.
 type DomainManager interface {
-	api.DomainManager
 	// InspectRelay asks the relay what an invitation offers, and tests the relay's setup. It does
 	// not use up the invitation.
 	InspectRelay(context.Context, relayapi.Invitation) (relayapi.Offer, relaycheck.Report, error)
@@ -45,7 +42,7 @@ type DomainManager interface {
 type Pages struct {
 	DomainManager DomainManager
 	Registrar     FreeDomainRegistrar // if nil, a free name requires an API token
-	KeeperKeys    KeeperKeyOpener
+	KeeperKeys    KeeperKeyOpener     // confirms the registration of a free name
 
 	routerTest page.Job[struct{}]
 }
@@ -53,47 +50,36 @@ type Pages struct {
 // Routes returns the handlers and templates of the pages.
 func (p *Pages) Routes() page.Routes {
 	routes := map[string]page.Handler{
-		"GET /circle/name":           p.handleDomainPage,
-		"POST /circle/name":          p.handleSetDomain,
-		"POST /circle/name/forget":   p.handleRemoveDomain,
-		"POST /circle/name/visitors": p.handleSetServesVisitors,
+		"GET /circle/name":         p.handleDomainPage,
+		"GET /live/name":           p.handleLiveDomainStatus,
+		"POST /circle/name":        withProviderTimeout(p.handleSetDomain),
+		"POST /circle/name/forget": page.WithForm(p.handleRemoveDomain),
+		"POST /circle/name/test":   p.handleTestRouters,
 
-		"GET /live/name":                keepersOnly(p.handleLiveDomainStatus),
-		"POST /circle/name/test":        keepersOnly(p.handleTestRouters),
-		"GET /circle/name/former/end":   keepersOnly(p.handleEndFormerName),
-		"POST /circle/name/former/end":  keepersOnly(p.handleEndFormerName),
-		"GET /circle/name/relay/leave":  keepersOnly(p.handleLeaveRelay),
-		"POST /circle/name/relay/leave": keepersOnly(p.handleLeaveRelay),
+		"GET /circle/name/former/end":   page.WithForm(handleEndFormerName),
+		"POST /circle/name/former/end":  withProviderTimeout(handleEndFormerName),
+		"GET /circle/name/relay/leave":  page.WithForm(handleLeaveRelay),
+		"POST /circle/name/relay/leave": withProviderTimeout(handleLeaveRelay),
 
-		"GET /n":        keepersOnly(p.handleInvitationPage),
-		"POST /n/look":  keepersOnly(p.handlePastedInvitation),
-		"POST /n/photo": keepersOnly(p.handleInvitationPhoto),
-		"POST /n":       keepersOnly(p.handleAcceptInvitation),
+		"GET /n":        p.handleInvitationPage,
+		"POST /n/look":  page.WithForm(p.renderInvitation),
+		"POST /n/photo": p.handleInvitationPhoto,
+		"POST /n":       withProviderTimeout(p.handleAcceptInvitation),
 	}
 	if p.Registrar != nil {
 		maps.Copy(routes, p.freeDomainRoutes())
 	}
-	return page.Routes{Templates: Templates, Authenticated: routes}
+	return page.Routes{Templates: Templates, Keeper: routes, BoxKeeper: map[string]page.Handler{"POST /circle/name/visitors": page.WithForm(handleSetServesVisitors)}}
 }
 
-// keepersOnly wraps a handler so that other users are told to ask a keeper.
-func keepersOnly(handle page.Handler) page.Handler {
-	return func(q *page.Request) error {
-		if !q.IsKeeper() {
-			return q.RenderKeepersOnly()
-		}
-		return handle(q)
-	}
-}
-
-// renderSettingError shows a form again with the message for err. It returns err instead if the
-// keeper cannot correct it.
-func renderSettingError(q *page.Request, f *page.Form, err error, render func(*page.Form) error) error {
-	if settingErr, ok := errors.AsType[*i18n.Error](err); ok {
-		f.Error = settingErr.Translate(q.Translator)
-		return render(f)
-	}
-	return q.RenderFormError(f, err, render)
+// withProviderTimeout is like [page.WithForm], and ends the request after dnsProviderTimeout.
+func withProviderTimeout(fn func(*page.Request, *page.Form) error) page.Handler {
+	return page.WithForm(func(q *page.Request, f *page.Form) error {
+		ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
+		defer cancel()
+		q.R = q.R.WithContext(ctx)
+		return fn(q, f)
+	})
 }
 
 const stylesheet = "remote-access.css"
@@ -125,9 +111,6 @@ func (p *Pages) handleDomainPage(q *page.Request) error {
 }
 
 func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	b, err := p.buildDomainBody(q, method)
 	if err != nil {
 		return err
@@ -146,7 +129,7 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 // method is treated as no method.
 func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, error) {
 	test, _ := p.routerTest.Snapshot() // read first, so that a finished test is shown with its own result
-	n, err := p.DomainManager.PublicName()
+	n, err := page.Get(q, api.GetDomain)
 	if err != nil {
 		return domainBody{}, err
 	}
@@ -194,58 +177,28 @@ func settingsFromForm(f *page.Form) domain.Settings {
 func requiredFields(method string) []string {
 	switch method {
 	case domain.ProviderDeSEC:
-		return []string{"domain", "token", "password"}
+		return []string{"domain", "token"}
 	case domain.ProviderRFC2136:
-		return []string{"domain", "server", "key-name", "key", "password"}
+		return []string{"domain", "server", "key-name", "key"}
 	}
-	return []string{"domain", "password"}
+	return []string{"domain"}
 }
 
-// handleSetDomain sets the circle's domain name. It requires the keeper's password, because whoever
-// controls the name can show users pages that imitate the circle's web UI.
-func (p *Pages) handleSetDomain(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleSetDomain(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, f.Get("way")) }
-	if !q.IsKeeper() || !f.Require(requiredFields(f.Get("way"))...) {
+	if !f.Require(requiredFields(f.Get("way"))...) {
 		return rerender(f)
 	}
-	if err := p.verifyKeeperPassword(q, f); err != nil {
+	if err := page.Run(q, api.SetDomain, settingsFromForm(f)); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
-	defer cancel()
-	s := settingsFromForm(f)
-	if err := p.DomainManager.SetPublicName(ctx, s); err != nil {
-		return renderSettingError(q, f, err, rerender)
-	}
-	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.set", "name", s.Domain)})
+	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.set", "name", f.Get("domain"))})
 	return nil
 }
 
-func (p *Pages) verifyKeeperPassword(q *page.Request, f *page.Form) error {
-	_, err := p.KeeperKeys.KeeperKey(q.R.Context(), q.UserSession.LoginName, f.Get("password"))
-	return err
-}
-
-// handleRemoveDomain removes the circle's domain name.
-func (p *Pages) handleRemoveDomain(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, "forget") }
-	if !q.IsKeeper() || !f.Require("password") {
-		return rerender(f)
-	}
-	err = p.verifyKeeperPassword(q, f)
-	if err == nil {
-		err = p.DomainManager.RemovePublicName(q.R.Context())
-	}
-	if err != nil {
-		return q.RenderFormError(f, err, rerender, "password")
+func (p *Pages) handleRemoveDomain(q *page.Request, f *page.Form) error {
+	if err := page.Run(q, api.RemoveDomain, api.None{}); err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderDomainPage(q, f, "forget") }, "password")
 	}
 	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.forgotten"), Details: []string{q.Translate("name.forgotten.there")}})
 	return nil
@@ -253,16 +206,9 @@ func (p *Pages) handleRemoveDomain(q *page.Request) error {
 
 // handleSetServesVisitors sets whether this box serves visitors of the domain name itself or only
 // forwards them to another box.
-func (p *Pages) handleSetServesVisitors(q *page.Request) error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func handleSetServesVisitors(q *page.Request, f *page.Form) error {
 	on := f.Get("serve") == "yes"
-	if err := p.DomainManager.SetServeVisitors(on); err != nil {
+	if err := page.Run(q, api.SetServeVisitors, api.ToggleRequest{On: on}); err != nil {
 		return err
 	}
 	messageKey := map[bool]string{true: "name.serves.on", false: "name.serves.off"}[on]

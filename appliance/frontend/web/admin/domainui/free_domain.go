@@ -46,8 +46,8 @@ const captchaTimeout = 8 * time.Second
 // freeDomainRoutes returns the handlers for registering a free domain name.
 func (p *Pages) freeDomainRoutes() map[string]page.Handler {
 	return map[string]page.Handler{
-		"POST /circle/name/free":        p.handleRegisterWithNewAccount,
-		"POST /circle/name/account":     p.handleRegisterWithExistingAccount,
+		"POST /circle/name/free":        withProviderTimeout(p.handleRegisterWithNewAccount),
+		"POST /circle/name/account":     withProviderTimeout(p.handleRegisterWithExistingAccount),
 		"POST /circle/name/free/end":    p.handleCancelRegistration,
 		"GET /circle/name/letters/{id}": p.handleCaptchaImage,
 	}
@@ -68,7 +68,7 @@ func (p *Pages) handleCaptchaImage(q *page.Request) error {
 // fetchCaptcha fetches a new CAPTCHA, stores it for the current user, and returns the ID under
 // which it is stored. It returns an empty string if no CAPTCHA is available.
 func (p *Pages) fetchCaptcha(q *page.Request) string {
-	ctx, cancel := context.WithTimeout(q.R.Context(), captchaTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(q.R.Context()), captchaTimeout) // the form may be shown again after a timeout
 	defer cancel()
 	captcha, err := p.Registrar.NewCaptcha(ctx)
 	if err != nil {
@@ -78,9 +78,8 @@ func (p *Pages) fetchCaptcha(q *page.Request) string {
 }
 
 // handleRegisterWithNewAccount requests a free domain name together with a new desec.io account.
-func (p *Pages) handleRegisterWithNewAccount(q *page.Request) error {
-	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, methodNewAccount) }
-	return p.submitFreeDomainForm(q, rerender, []string{"domain", "email", "letters", "password"}, func(ctx context.Context, f *page.Form) error {
+func (p *Pages) handleRegisterWithNewAccount(q *page.Request, f *page.Form) error {
+	return p.submitFreeDomainForm(q, f, methodNewAccount, []string{"domain", "email", "letters", "password"}, func(ctx context.Context) error {
 		captcha, _ := page.GetFlash[domain.Captcha](q.FlashStore, q.UserSession.Account, f.Get("picture")) // if it has expired, desec.io rejects the solution
 		return p.Registrar.StartSignup(ctx, domain.SignupRequest{Domain: f.Get("domain"), Email: f.Get("email"), CaptchaID: captcha.ID, CaptchaSolution: f.Get("letters")})
 	})
@@ -88,40 +87,32 @@ func (p *Pages) handleRegisterWithNewAccount(q *page.Request) error {
 
 // handleRegisterWithExistingAccount registers a free domain name with a desec.io account that the
 // user already has.
-func (p *Pages) handleRegisterWithExistingAccount(q *page.Request) error {
-	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, methodExistingAccount) }
-	return p.submitFreeDomainForm(q, rerender, []string{"domain", "email", "desec-password", "password"}, func(ctx context.Context, f *page.Form) error {
+func (p *Pages) handleRegisterWithExistingAccount(q *page.Request, f *page.Form) error {
+	return p.submitFreeDomainForm(q, f, methodExistingAccount, []string{"domain", "email", "desec-password", "password"}, func(ctx context.Context) error {
 		return p.Registrar.UseExistingAccount(ctx, f.Get("domain"), f.Get("email"), f.Get("desec-password"))
 	})
 }
 
 // submitFreeDomainForm checks the required fields and the keeper's password, and then calls action.
-// It calls rerender to show the form again if there is an error that the user can correct.
-func (p *Pages) submitFreeDomainForm(q *page.Request, rerender func(*page.Form) error, required []string, action func(context.Context, *page.Form) error) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	if !q.IsKeeper() || !f.Require(required...) {
+// It shows the form of the setup method again if there is an error that the user can correct.
+func (p *Pages) submitFreeDomainForm(q *page.Request, f *page.Form, method string, required []string, action func(context.Context) error) error {
+	rerender := func(f *page.Form) error { return p.renderDomainPage(q, f, method) }
+	if !f.Require(required...) {
 		return rerender(f)
 	}
-	if err := p.verifyKeeperPassword(q, f); err != nil {
-		return q.RenderFormError(f, err, rerender, "password")
+	_, err := p.KeeperKeys.KeeperKey(q.R.Context(), q.UserSession.LoginName, f.Get("password"))
+	if err == nil {
+		p.DomainManager.TestRoutersBeforeFirstName(q.R.Context())
+		err = action(q.R.Context())
 	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
-	defer cancel()
-	p.DomainManager.TestRoutersBeforeFirstName(ctx)
-	if err := action(ctx, f); err != nil {
-		return renderSettingError(q, f, err, rerender)
+	if err != nil {
+		return q.RenderFormError(f, err, rerender, "password")
 	}
 	q.Redirect("/circle/name")
 	return nil
 }
 
 func (p *Pages) handleCancelRegistration(q *page.Request) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	if err := p.Registrar.ClearSignup(); err != nil {
 		return err
 	}

@@ -41,14 +41,6 @@ func renderInvitationPrompt(q *page.Request, f *page.Form) error {
 	return q.Render("relay-invitation-prompt", page.Page{Title: q.Translate("remote.invitation"), ActiveTab: "more", Form: f})
 }
 
-func (p *Pages) handlePastedInvitation(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	return p.renderInvitation(q, f)
-}
-
 func (p *Pages) handleInvitationPhoto(q *page.Request) error {
 	f, text := q.ParseQRPhotoForm()
 	if f.Failed() {
@@ -67,9 +59,9 @@ func (p *Pages) renderInvitation(q *page.Request, f *page.Form) error {
 	}
 	preview, previewID, err := p.previewInvitation(q, f)
 	if err != nil {
-		return renderSettingError(q, prompt, err, func(f *page.Form) error { return renderInvitationPrompt(q, f) })
+		return q.RenderFormError(prompt, err, func(f *page.Form) error { return renderInvitationPrompt(q, f) })
 	}
-	status, err := p.DomainManager.PublicName()
+	status, err := page.Get(q, api.GetDomain)
 	if err != nil {
 		return err
 	}
@@ -112,29 +104,20 @@ func relayName(r relayapi.Relay) string {
 
 // handleAcceptInvitation has the relay admit the circle, and takes a name in the relay's zone
 // unless the keeper has declined that.
-func (p *Pages) handleAcceptInvitation(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleAcceptInvitation(q *page.Request, f *page.Form) error {
 	rerender := func(f *page.Form) error { return p.renderInvitation(q, f) }
-	required, label := []string{"invitation", "password"}, ""
+	required, label := []string{"invitation"}, ""
 	if f.Get("only") != "relay" {
 		required, label = append(required, "label"), f.Get("label")
 	}
 	if !f.Require(required...) {
 		return rerender(f)
 	}
-	if err := p.verifyKeeperPassword(q, f); err != nil {
+	if err := page.Run(q, api.AcceptRelayInvitation, api.RelayInvitationRequest{Invitation: f.Get("invitation"), Label: label}); err != nil {
 		return q.RenderFormError(f, err, rerender, "password")
 	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
-	defer cancel()
-	if err := p.DomainManager.AcceptRelayInvitation(ctx, api.RelayInvitationRequest{Invitation: f.Get("invitation"), Label: label}); err != nil {
-		return renderSettingError(q, f, err, rerender)
-	}
 	next := "/circle/name"
-	if status, err := p.DomainManager.PublicName(); err == nil && status.Domain == "" && label == "" {
+	if status, err := page.Get(q, api.GetDomain); err == nil && status.Domain == "" && label == "" {
 		next += "?way=" + p.freeNameMethod()
 	}
 	q.RedirectFlash(next, page.Flash{Text: q.Translate("remote.invitation.accepted")})

@@ -1,7 +1,6 @@
 package domainui
 
 import (
-	"context"
 	"net/http"
 	"slices"
 
@@ -20,8 +19,8 @@ type removalBody struct {
 }
 
 // handleEndFormerName shows and submits the form that ends a former name.
-func (p *Pages) handleEndFormerName(q *page.Request) error {
-	status, err := p.DomainManager.PublicName()
+func handleEndFormerName(q *page.Request, f *page.Form) error {
+	status, err := page.Get(q, api.GetDomain)
 	if err != nil {
 		return err
 	}
@@ -31,15 +30,15 @@ func (p *Pages) handleEndFormerName(q *page.Request) error {
 		q.Redirect("/circle/name")
 		return nil
 	}
-	return p.confirmRemoval(q, p.DomainManager.RemoveFormerName, removalBody{
+	return confirmRemoval(q, f, api.RemoveFormerName, removalBody{
 		Name: name, Heading: q.Translate("remote.former.end"), Text: q.Translate("remote.former.end.text", "name", name),
 		FormPath: "/circle/name/former/end", Apps: status.FormerNames[i].Apps,
 	})
 }
 
 // handleLeaveRelay shows and submits the form with which the circle stops using a relay.
-func (p *Pages) handleLeaveRelay(q *page.Request) error {
-	status, err := p.DomainManager.PublicName()
+func handleLeaveRelay(q *page.Request, f *page.Form) error {
+	status, err := page.Get(q, api.GetDomain)
 	if err != nil {
 		return err
 	}
@@ -48,32 +47,23 @@ func (p *Pages) handleLeaveRelay(q *page.Request) error {
 		q.Redirect("/circle/name")
 		return nil
 	}
-	return p.confirmRemoval(q, p.DomainManager.LeaveRelay, removalBody{
+	return confirmRemoval(q, f, api.LeaveRelay, removalBody{
 		Name: name, Heading: q.Translate("remote.relay.leave"), Text: q.Translate("remote.relay.leave.text", "name", name),
 		FormPath: "/circle/name/relay/leave",
 	})
 }
 
-// confirmRemoval asks for the keeper's password, and calls remove with b.Name once it has been
+// confirmRemoval asks for the keeper's password, and runs remove for b.Name once it has been
 // submitted.
-func (p *Pages) confirmRemoval(q *page.Request, remove func(ctx context.Context, name string) error, b removalBody) error {
+func confirmRemoval(q *page.Request, f *page.Form, remove api.Op[api.NameRequest, api.None], b removalBody) error {
 	render := func(f *page.Form) error {
 		return q.Render("name-removal", page.Page{Title: b.Heading, ActiveTab: "more", Form: f, Body: b})
 	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
-	if q.R.Method != http.MethodPost || !f.Require("password") {
+	if q.R.Method != http.MethodPost {
 		return render(f)
 	}
-	if err := p.verifyKeeperPassword(q, f); err != nil {
+	if err := page.Run(q, remove, api.NameRequest{Name: b.Name}); err != nil {
 		return q.RenderFormError(f, err, render, "password")
-	}
-	ctx, cancel := context.WithTimeout(q.R.Context(), dnsProviderTimeout)
-	defer cancel()
-	if err := remove(ctx, b.Name); err != nil {
-		return renderSettingError(q, f, err, render)
 	}
 	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("remote.removed", "name", b.Name)})
 	return nil

@@ -60,9 +60,10 @@ func buildRelayViews(q *page.Request, n api.DomainStatus) (views []relayView) {
 // handleTestRouters starts the router test, unless it is already running. The page shows the result
 // when it arrives.
 func (p *Pages) handleTestRouters(q *page.Request) error {
+	background := *q
 	p.routerTest.Start(q, struct{}{}, func(ctx context.Context, _ func(func(*struct{}))) error {
-		_, err := p.DomainManager.TestRouters(ctx)
-		return err
+		background.R = background.R.WithContext(ctx)
+		return page.Run(&background, api.TestRouters, api.None{})
 	})
 	q.Redirect("/circle/name")
 	return nil

@@ -2,12 +2,12 @@ package bucketsui
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/appliance/i18n"
@@ -90,51 +90,38 @@ func (p *Pages) describeBackup(q *page.Request, b bucket.Bucket) string {
 	return q.Translate("backups.unknown")
 }
 
-func (p *Pages) applyBucketForm(q *page.Request, f *page.Form) error {
-	ctx, user, name, action := q.R.Context(), q.UserSession.Account, q.R.PathValue("bucket"), f.Get("what")
-	if action == "unprotect" || action == "purge" { // malware that has stolen a browser session must not be able to destroy the history
-		if _, _, err := p.Login(ctx, q.UserSession.LoginName, f.Get("password")); err != nil {
-			return err
-		}
-	}
-	switch action {
+func applyBucketForm(q *page.Request, f *page.Form) error {
+	in := api.BucketRequest{Bucket: q.R.PathValue("bucket")}
+	next := Path + "/" + in.Bucket
+	switch action := f.Get("what"); action {
 	case "protect", "unprotect":
-		return redirectIfDone(q, p.Buckets.SetProtected(ctx, user, name, action == "protect"), Path+"/"+name, "bucket.saved")
+		op := api.ProtectBucket
+		op.NeedsPassword = action == "unprotect"
+		return redirectIfDone(q, page.Run(q, op, api.ProtectBucketRequest{BucketRequest: in, On: action == "protect"}), next, "bucket.saved")
 	case "purge":
-		return redirectIfDone(q, p.Buckets.PurgeHistory(ctx, user, name), Path+"/"+name, "bucket.purged")
+		return redirectIfDone(q, page.Run(q, api.PurgeBucketHistory, in), next, "bucket.purged")
 	case "delete":
-		return redirectIfDone(q, p.Buckets.SoftDelete(ctx, user, name), Path, "bucket.deleted")
+		return redirectIfDone(q, page.Run(q, api.DeleteBucket, in), Path, "bucket.deleted")
 	case "member":
-		return p.setRole(q, name, ident.AccountID(f.Get("who")), f.Get("role"))
+		role := api.BucketMemberRequest{BucketRequest: in, MemberID: ident.AccountID(f.Get("who")), Role: f.Get("role")}
+		if role.MemberID == q.UserSession.Account {
+			next = Path // the user may be giving up access to the bucket's page
+		}
+		return redirectIfDone(q, page.Run(q, api.SetBucketRole, role), next, "bucket.saved")
 	case "rollback":
-		return p.rollback(q, name, f.Get("time"))
+		return rollback(q, in.Bucket, f.Get("time"))
 	}
 	return space.ErrNotFound
 }
 
-func (p *Pages) setRole(q *page.Request, name string, member ident.AccountID, role string) error {
-	users, err := p.Buckets.Users()
-	if err != nil {
-		return err
-	}
-	if !slices.Contains(users.ActiveIDs, member) {
-		return space.ErrNotFound
-	}
-	next := Path + "/" + name
-	if member == q.UserSession.Account {
-		next = Path // the user may be giving up access to the bucket's page
-	}
-	return redirectIfDone(q, p.Buckets.SetRole(q.R.Context(), q.UserSession.Account, name, member, role), next, "bucket.saved")
-}
-
 // rollback accepts the value of a datetime-local input, or the exact time that the undo button
 // submits.
-func (p *Pages) rollback(q *page.Request, name, value string) error {
+func rollback(q *page.Request, name, value string) error {
 	to, err := rewind.ParseTime(value, q.Now())
 	if err != nil {
 		return i18n.NewError("rewind.time.invalid")
 	}
-	result, err := p.Buckets.Rollback(q.R.Context(), q.UserSession.Account, name, to)
+	result, err := page.Do(q, api.RollBackBucket, api.RollbackRequest{BucketRequest: api.BucketRequest{Bucket: name}, To: to})
 	if err != nil {
 		return err
 	}

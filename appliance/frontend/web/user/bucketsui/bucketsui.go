@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"redhen/appliance/account"
 	"redhen/appliance/feature/bucket"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/ident"
@@ -34,8 +34,6 @@ const (
 type Pages struct {
 	Buckets      bucket.Buckets
 	StatusReport func(context.Context) (status.Report, error)
-	// Login checks an account password. It must not accept app passwords.
-	Login func(ctx context.Context, name, password string) (string, account.Session, error)
 }
 
 // Routes returns the routes of the bucket pages.
@@ -44,9 +42,9 @@ func (p *Pages) Routes() page.Routes {
 		"GET /buckets":                 func(q *page.Request) error { return p.renderList(q, q.NewForm()) },
 		"POST /buckets":                formHandler(p.applyListForm, p.renderList),
 		"GET /buckets/{bucket}":        func(q *page.Request) error { return p.renderBucket(q, q.NewForm()) },
-		"POST /buckets/{bucket}":       formHandler(p.applyBucketForm, p.renderBucket),
+		"POST /buckets/{bucket}":       formHandler(applyBucketForm, p.renderBucket),
 		"GET /buckets/{bucket}/object": p.handleDownload,
-	}}
+	}, Keeper: map[string]page.Handler{"POST /buckets-left": formHandler(p.resolveOrphan, p.renderList)}}
 }
 
 // menuEntry links to the buckets only for keepers and for users who have one, because most users
@@ -68,16 +66,12 @@ func (p *Pages) exposedKeyCards(q *page.Request, _ status.Report) []page.ActionC
 // formHandler returns a handler that calls apply, which redirects if it succeeds. After an error
 // that the user can correct, the handler calls render to show the form again.
 func formHandler(apply, render func(*page.Request, *page.Form) error) page.Handler {
-	return func(q *page.Request) error {
-		f, err := q.ParseForm()
-		if err != nil {
-			return err
-		}
-		if err = apply(q, f); err == nil || !f.SetError(err, "password") {
+	return page.WithForm(func(q *page.Request, f *page.Form) error {
+		if err := apply(q, f); err == nil || !f.SetError(err, "password") {
 			return err
 		}
 		return render(q, f)
-	}
+	})
 }
 
 // redirectIfDone returns err, or redirects to a page with a confirmation if err is nil.
@@ -124,7 +118,7 @@ func canManage(b bucket.Bucket, user ident.AccountID) bool {
 // if there is no such key, or if a page has already shown it.
 func takeNewKey(q *page.Request) *page.CopyableText {
 	id := q.R.URL.Query().Get("new")
-	key, ok := page.GetFlash[bucket.Key](q.FlashStore, q.UserSession.Account, id)
+	key, ok := page.GetFlash[api.AccessKey](q.FlashStore, q.UserSession.Account, id)
 	if !ok || q.R.Method != http.MethodGet {
 		return nil
 	}
@@ -137,21 +131,18 @@ func takeNewKey(q *page.Request) *page.CopyableText {
 }
 
 func (p *Pages) applyListForm(q *page.Request, f *page.Form) error {
-	ctx, user := q.R.Context(), q.UserSession.Account
 	switch f.Get("what") {
 	case "create":
-		_, err := p.Buckets.Create(ctx, user, f.Get("name"), f.Get("protected") != "")
+		err := page.Run(q, api.CreateBucket, api.CreateBucketRequest{Name: f.Get("name"), IsUnprotected: f.Get("protected") == ""})
 		return redirectIfDone(q, err, Path, "bucket.created")
 	case "restore":
-		return redirectIfDone(q, p.Buckets.Undelete(ctx, user, f.Get("bucket")), Path, "bucket.restored")
-	case "give", "end":
-		return p.resolveOrphan(q, f)
+		return redirectIfDone(q, page.Run(q, api.RestoreBucket, api.BucketRequest{Bucket: f.Get("bucket")}), Path, "bucket.restored")
 	case "revoke":
-		return redirectIfDone(q, p.Buckets.RevokeKey(ctx, user, f.Get("key")), Path, "bucket.key.revoked")
+		return redirectIfDone(q, page.Run(q, api.RevokeAccessKey, api.RevokeAccessKeyRequest{ID: f.Get("key")}), Path, "bucket.key.revoked")
 	case "key":
-		key, err := p.Buckets.CreateKey(ctx, user, bucket.KeyOptions{Bucket: f.Get("bucket"), Label: f.Get("label"), IsReadOnly: f.Get("read-only") != ""})
+		key, err := page.Do(q, api.CreateAccessKey, api.AccessKeyRequest{Bucket: f.Get("bucket"), Label: f.Get("label"), IsReadOnly: f.Get("read-only") != ""})
 		if err == nil {
-			q.Redirect(Path + "?new=" + q.FlashStore.Put(user, key, newKeyTTL))
+			q.Redirect(Path + "?new=" + q.FlashStore.Put(q.UserSession.Account, key, newKeyTTL))
 		}
 		return err
 	}

@@ -49,9 +49,6 @@ func (p *Pages) listOrphans(q *page.Request) (l orphanList, _ error) {
 
 // resolveOrphan deletes a bucket that has no owner, or gives it to a user.
 func (p *Pages) resolveOrphan(q *page.Request, f *page.Form) error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	ctx, name, heir := q.R.Context(), f.Get("bucket"), ident.AccountID(f.Get("heir"))
 	if _, err := p.Buckets.LookupOrphan(name); errors.Is(err, space.ErrNotFound) {
 		return redirectIfDone(q, nil, Path, "orphan.answered")

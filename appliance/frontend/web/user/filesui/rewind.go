@@ -12,6 +12,7 @@ import (
 	"redhen/appliance/account/cookie"
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/health/status"
 	"redhen/provision/text/collation"
@@ -126,7 +127,7 @@ func (p pathRequest) folderName(dir string) string {
 }
 
 func (q rewindPage) addBursts(body *rewindBody, now time.Time) error {
-	bursts, err := q.target.Bursts(q.R.Context(), q.path)
+	bursts, err := page.Do(q.Request, api.ListBursts, api.PathRequest{Space: q.spaceName, Path: q.path})
 	for _, b := range bursts {
 		key, start := "rewind.burst", b.Start.In(q.zone)
 		if b.IsRewind {
@@ -143,7 +144,7 @@ func (q rewindPage) addPreview(body *rewindBody, params url.Values) error {
 	if err != nil {
 		return err
 	}
-	preview, err := q.target.Preview(q.R.Context(), rewind.Request{Path: q.path, To: to, IncludesCalendars: params.Has("calendars")})
+	preview, err := page.Do(q.Request, api.PreviewRewind, api.RewindRequest{Space: q.spaceName, Request: rewind.Request{Path: q.path, To: to, IncludesCalendars: params.Has("calendars")}})
 	if err != nil {
 		return err
 	}

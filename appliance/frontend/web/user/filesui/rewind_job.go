@@ -6,6 +6,7 @@ import (
 
 	"redhen/appliance/files/rewind"
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 )
 
@@ -14,11 +15,10 @@ const rewindWaitTime = 2 * time.Second
 
 // rewindProgress is the state of the last rewind of a space that this box's pages have started.
 type rewindProgress struct {
-	request     rewind.Request
-	zone        *time.Location // of the user who started the rewind
-	isUndo      bool
-	done, total int
-	result      rewind.Result
+	request rewind.Request
+	zone    *time.Location // of the user who started the rewind
+	isUndo  bool
+	api.RewindProgress
 }
 
 // rewindJobBody is the template data of the page that shows the progress and result of a rewind.
@@ -41,7 +41,7 @@ func (q rewindPage) job() *page.Job[rewindProgress] {
 // handleRewindAction starts a rewind or its undo, or dismisses the notice about a burst.
 func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 	if f.Get("what") == "dismiss" {
-		if err := q.target.Dismiss(q.R.Context()); err != nil {
+		if err := page.Run(q.Request, api.DismissBursts, api.SpaceRequest{Space: q.spaceName}); err != nil {
 			return err
 		}
 		q.RedirectFlash(q.urlFor("/files", "/"), page.Flash{Text: q.Translate("rewind.dismissed")})
@@ -61,7 +61,11 @@ func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 			return err
 		}
 	}
-	if !q.startJob(r, f.Get("what") == "undo") {
+	work, err := page.Do(q.Request, api.Rewind.Job(), api.RewindRequest{Space: q.spaceName, Request: r})
+	if err != nil {
+		return err
+	}
+	if !q.startJob(work, r, f.Get("what") == "undo") {
 		return rewind.ErrRunning
 	}
 	q.Redirect(q.urlFor("/rewinding", ""))
@@ -69,14 +73,15 @@ func (q rewindPage) handleRewindAction(f *page.Form) (err error) {
 }
 
 // startJob starts a rewind and waits briefly for its end. It returns false if another is running.
-func (q rewindPage) startJob(r rewind.Request, isUndo bool) bool {
-	job, target := q.job(), q.target
+func (q rewindPage) startJob(work api.Job[api.RewindProgress], r rewind.Request, isUndo bool) bool {
+	job := q.job()
 	if last, _ := job.Snapshot(); last.Started && last.Err == nil && last.Progress.request == r {
 		return true // a second tap must not replace the result, which holds the undo
 	}
 	isStarted := job.Start(q.Request, rewindProgress{request: r, zone: q.zone, isUndo: isUndo}, func(ctx context.Context, report func(func(*rewindProgress))) error {
-		result, err := target.Rewind(ctx, r, func(done, total int) { report(func(p *rewindProgress) { p.done, p.total = done, total }) })
-		report(func(p *rewindProgress) { p.result = result })
+		show := func(line api.RewindProgress) { report(func(p *rewindProgress) { p.RewindProgress = line }) }
+		last, err := work(ctx, show)
+		show(last)
 		return err
 	})
 	timeout := time.NewTimer(rewindWaitTime)
@@ -117,12 +122,12 @@ func (q rewindPage) handleLiveRewindJob() error {
 func (q rewindPage) buildJobBody(state page.JobState[rewindProgress]) rewindJobBody {
 	p, r := state.Progress, state.Progress.request
 	body := rewindJobBody{LiveURL: q.urlFor("/live/rewinding", ""), URL: q.rewindURL(r.Path), FolderURL: q.urlFor("/files", r.Path),
-		IsRunning: state.Running, Done: p.done, Total: p.total + 1, IncludesCalendars: r.IncludesCalendars} // one more step ends the notice
+		IsRunning: state.Running, Done: p.DoneCount, Total: p.TotalCount + 1, IncludesCalendars: r.IncludesCalendars} // one more step ends the notice
 	switch {
 	case state.Running:
 		body.Heading = q.Translate("rewind.running")
-		if p.total > 0 {
-			body.CountText = q.Translate("rewind.running.count", "done", rewind.FormatCount(q.Translator, p.done), "total", rewind.FormatCount(q.Translator, p.total))
+		if p.TotalCount > 0 {
+			body.CountText = q.Translate("rewind.running.count", "done", rewind.FormatCount(q.Translator, p.DoneCount), "total", rewind.FormatCount(q.Translator, p.TotalCount))
 		}
 		return body
 	case state.Err != nil:
@@ -132,14 +137,15 @@ func (q rewindPage) buildJobBody(state page.JobState[rewindProgress]) rewindJobB
 	default:
 		body.Heading = q.Translate("rewind.done", "time", rewind.FormatTime(q.Translator, r.To.In(p.zone)))
 	}
-	if n := p.result.ChangeCount; state.Err == nil {
+	if state.Err == nil {
+		n := p.Result.ChangeCount
 		body.CountText = q.Translate("rewind.done.count", "n", n, "count", rewind.FormatCount(q.Translator, n))
-		body.Exceptions = p.result.Exceptions(q.Translator, p.zone)
+		body.Exceptions = p.Result.Exceptions(q.Translator, p.zone)
 	}
-	if state.Err != nil || p.result.Skipped.Count > 0 {
+	if state.Err != nil || p.Result.Skipped.Count > 0 {
 		body.ContinueURL = previewURL(body.URL, r.To, r.IncludesCalendars)
 	}
-	if undo := p.result.Undo; !undo.To.IsZero() && !p.isUndo {
+	if undo := p.Undo; !undo.To.IsZero() && !p.isUndo {
 		body.UndoTo, body.UndoPreviewedAt = formatExactTime(undo.To), formatExactTime(undo.PreviewedAt)
 	}
 	if _, err := q.fs.Stat(q.R.Context(), r.Path); err != nil { // the folder did not exist at that time

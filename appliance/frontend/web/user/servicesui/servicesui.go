@@ -4,9 +4,7 @@ package servicesui
 
 import (
 	"cmp"
-	"context"
 	"embed"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,11 +12,8 @@ import (
 
 	"redhen/appliance/feature/service"
 	"redhen/appliance/feature/service/lease"
-	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
-	"redhen/appliance/i18n"
-	"redhen/provision/ident"
-	"redhen/raftnode/fsm/circlestate"
 )
 
 //go:embed templates
@@ -32,21 +27,16 @@ const (
 	minHousesForFailover = 3
 )
 
-// Pages serves the Services page. All fields are required.
-type Pages struct {
-	Services    service.Console
-	FindAccount func(login string) (circlestate.Account, error)
-	// MoveService hands a service over to a standby runner, and waits until that runner has it.
-	MoveService func(context.Context, ident.ShardID) error
-}
+// Pages serves the Services page.
+type Pages struct{ Services service.Console }
 
 // Routes returns the handlers and the template of the page.
 func (p *Pages) Routes() page.Routes {
 	return page.Routes{Templates: templates, MenuEntry: menuEntry, Authenticated: map[string]page.Handler{
 		"GET " + pagePath:                 func(q *page.Request) error { return p.render(q, q.NewForm()) },
-		"POST " + pagePath:                p.handleAction,
+		"POST " + pagePath:                page.WithForm(p.handleAction),
 		"GET " + pagePath + "/{service}":  func(q *page.Request) error { return p.render(q, q.NewForm()) },
-		"POST " + pagePath + "/{service}": p.handleAction,
+		"POST " + pagePath + "/{service}": page.WithForm(p.handleAction),
 	}}
 }
 
@@ -74,7 +64,7 @@ func (p *Pages) render(q *page.Request, f *page.Form) error {
 	if name := q.R.PathValue("service"); name != "" {
 		return p.renderService(q, f, name)
 	}
-	list, err := p.Services.Overviews(q.R.Context(), q.UserSession.Account)
+	list, err := page.Get(q, api.ListServices)
 	if err != nil {
 		return err
 	}
@@ -105,21 +95,14 @@ func (p *Pages) renderService(q *page.Request, f *page.Form, name string) error 
 	return q.Render("service", page.Page{Title: name, ActiveTab: "more", Form: f, Body: body})
 }
 
-func (p *Pages) handleAction(q *page.Request) error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (p *Pages) handleAction(q *page.Request, f *page.Form) error {
 	name := q.R.PathValue("service")
 	if name == "" {
 		name = strings.ToLower(f.Get("service"))
 	}
-	created, err := p.apply(q, f, name)
+	created, err := apply(q, f, name)
 	_, lookupErr := p.Services.Lookup(q.UserSession.Account, name)
-	switch invalid, isInvalid := errors.AsType[*i18n.Error](err); {
-	case isInvalid:
-		f.Error = invalid.Translate(q.Translator)
-		return p.render(q, f)
+	switch {
 	case err != nil:
 		f.Error = q.ErrorMessage(err)
 		return p.render(q, f)
@@ -135,40 +118,40 @@ func (p *Pages) handleAction(q *page.Request) error {
 }
 
 // apply carries out the action that a form asks for.
-func (p *Pages) apply(q *page.Request, f *page.Form, name string) (c credential, err error) {
-	ctx, user, services := q.R.Context(), q.UserSession.Account, p.Services
+func apply(q *page.Request, f *page.Form, name string) (c credential, err error) {
+	in, update := api.ServiceRequest{Service: name}, api.UpdateServiceRequest{Service: name}
 	switch f.Get("do") {
 	case "create":
-		_, err = services.Create(ctx, user, name, service.Change{})
-	case "audience":
-		err = services.Update(ctx, user, name, service.Change{Audience: f.Get("audience")})
-	case "save":
-		err = services.Update(ctx, user, name, service.Change{RedirectURIs: append([]string{}, strings.Fields(f.Get("redirects"))...)})
+		return c, page.Run(q, api.CreateService, api.CreateServiceRequest{Service: name})
 	case "secret":
-		c.Secret.Label = q.Translate("services.secret")
-		c.Secret.Text, err = services.ResetClientSecret(ctx, user, name)
+		client, err := page.Do(q, api.ResetClientSecret, in)
+		return credential{Secret: page.CopyableText{Label: q.Translate("services.secret"), Text: client.ClientSecret}}, err
 	case "token":
-		c.Secret.Label, c.Command.Label = q.Translate("services.token"), q.Translate("services.command")
-		c.Command.Text = "redhen service run " + name + " --token-file token --box " + boxURL(q) + " --port 8080 -- ./start.sh"
-		_, c.Secret.Text, err = services.AddRunner(ctx, user, name, f.Get("label"))
+		runner, err := page.Do(q, api.AddRunnerToken, api.RunnerTokenRequest{Service: name, Label: f.Get("label")})
+		command := "redhen service run " + name + " --token-file token --box " + boxURL(q) + " --port 8080 -- ./start.sh"
+		return credential{page.CopyableText{Label: q.Translate("services.token"), Text: runner.Token}, page.CopyableText{Label: q.Translate("services.command"), Text: command}}, err
 	case "revoke":
-		err = services.RevokeRunner(ctx, user, name, f.Get("id"))
+		return c, page.Run(q, api.RevokeRunnerToken, api.RevokeRunnerTokenRequest{Service: name, ID: f.Get("id")})
 	case "move":
-		err = p.move(ctx, user, name)
-	case "add-domain":
-		err = services.AddDomain(ctx, user, name, f.Get("domain"))
-	case "remove-domain":
-		err = services.RemoveDomain(ctx, user, name, f.Get("id"))
-	case "add-manager", "remove-manager":
-		err = p.changeManager(q, f, name)
+		return c, page.Run(q, api.MoveService, in)
 	case "remove":
-		err = services.Remove(ctx, user, name)
+		return c, page.Run(q, api.RemoveService, in)
 	case "restore":
-		err = services.Restore(ctx, user, name)
-	default:
-		err = space.ErrNotFound
+		return c, page.Run(q, api.RestoreService, in)
+	case "audience":
+		update.Audience = f.Get("audience")
+	case "save":
+		update.RedirectURIs = append([]string{}, strings.Fields(f.Get("redirects"))...)
+	case "add-domain":
+		update.AddDomain = f.Get("domain")
+	case "remove-domain":
+		update.RemoveDomain = f.Get("id")
+	case "add-manager":
+		update.AddManager = f.Get("manager")
+	case "remove-manager":
+		update.RemoveManager = f.Get("manager")
 	}
-	return c, err
+	return c, page.Run(q, api.UpdateService, update)
 }
 
 // boxURL returns the address at which a runner probably reaches this box.
@@ -180,25 +163,6 @@ func boxURL(q *page.Request) string {
 		return cmp.Or(q.IPBaseURL(q.R), q.BaseURL())
 	}
 	return q.BaseURL()
-}
-
-func (p *Pages) move(ctx context.Context, user ident.AccountID, name string) error {
-	s, err := p.Services.Lookup(user, name)
-	if err != nil {
-		return err
-	}
-	return p.MoveService(ctx, s.ID)
-}
-
-func (p *Pages) changeManager(q *page.Request, f *page.Form, name string) error {
-	manager, err := p.FindAccount(f.Get("manager"))
-	if err != nil {
-		return err
-	}
-	if f.Get("do") == "add-manager" {
-		return p.Services.AddManager(q.R.Context(), q.UserSession.Account, name, manager.ID)
-	}
-	return p.Services.RemoveManager(q.R.Context(), q.UserSession.Account, name, manager.ID)
 }
 
 func menuEntry(q *page.Request) (page.MenuEntry, bool) {

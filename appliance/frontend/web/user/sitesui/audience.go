@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page"
 	"redhen/appliance/frontend/web/user/linksui"
 	"redhen/provision/pair/qr"
@@ -114,23 +115,20 @@ func (s *siteRequest) handleAudiencePage() error {
 func fingerprint(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))) }
 
 // handleSetAudience sets who may view the site.
-func (s *siteRequest) handleSetAudience() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleSetAudience(f *page.Form) error {
 	i := slices.IndexFunc(audienceInfos(), func(a audienceInfo) bool { return a.formValue == f.Get("for") })
 	if i < 0 {
 		return space.ErrNotFound
 	}
 	ctx, pageURL, next := s.R.Context(), s.overviewURL()+"/who", s.overviewURL()
 	to, n := circlestate.SiteAudience(i), page.Flash{Text: s.Translate(audienceInfos()[i].statusKey)}
-	if err = s.Sites.CheckCanCommit(); err == nil && to == circlestate.AudienceLinkHolders {
+	err := s.Sites.CheckCanCommit()
+	if err == nil && to == circlestate.AudienceLinkHolders {
 		_, err = s.SiteAccessGate.EnsureLinkKey(ctx, s.UserSession.Account, s.site)
 		next = pageURL
 	}
 	if err == nil {
-		err = s.Sites.SetAudience(ctx, s.UserSession.Account, s.site.Name, to)
+		err = page.Run(s.Request, api.SetSiteAudience, api.SetAudienceRequest{Site: s.site.Name, Audience: api.AudienceNames()[to]})
 	}
 	if to == circlestate.AudiencePublic && to != s.site.Audience {
 		n.SetUndo(pageURL, s.Translate("undo"), "for", audienceInfos()[s.site.Audience].formValue)
@@ -140,13 +138,10 @@ func (s *siteRequest) handleSetAudience() error {
 
 // handleRotateSecretLink revokes the site's secret link and creates a new one. It revokes the link
 // only if it is the one that the page showed, so a form that is submitted twice takes effect once.
-func (s *siteRequest) handleRotateSecretLink() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleRotateSecretLink(f *page.Form) error {
 	ctx, pageURL := s.R.Context(), s.overviewURL()+"/who"
-	if err = s.Sites.CheckCanCommit(); err == nil && f.Get("seen") == fingerprint(s.linkKey()) {
+	err := s.Sites.CheckCanCommit()
+	if err == nil && f.Get("seen") == fingerprint(s.linkKey()) {
 		_, err = s.SiteAccessGate.RevokeLinkKey(ctx, s.UserSession.Account, s.site)
 	}
 	if err == nil {

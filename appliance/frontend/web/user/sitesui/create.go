@@ -131,11 +131,7 @@ func (q *request) sitesCopiedFrom(userFS *space.FS, dir space.Info) (list []file
 }
 
 // handleCreate creates a site from a starter template or a folder, and publishes it.
-func (q *request) handleCreate() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleCreate(f *page.Form) error {
 	title, err := sharedspace.CleanTitle(f.Get("title"))
 	if err != nil {
 		f.AddError("title", "album.title.wrong", "most", sharedspace.MaxTitleLength)
@@ -209,11 +205,7 @@ func (s *siteRequest) renderEmptySite(f *page.Form) error {
 }
 
 // handleInitializeSite fills an existing empty site with the content that the form selects.
-func (s *siteRequest) handleInitializeSite() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleInitializeSite(f *page.Form) error {
 	answers := readAnswers(f)
 	if f.Failed() {
 		return s.renderEmptySite(f)

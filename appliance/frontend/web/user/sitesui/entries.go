@@ -53,11 +53,7 @@ func (s *siteRequest) handleAppEntriesPage() error {
 
 // handleRemoveAppEntries removes the data that one guest, all guests, or everyone has entered in a
 // site that is a webxdc app.
-func (s *siteRequest) handleRemoveAppEntries() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleRemoveAppEntries(f *page.Form) (err error) {
 	switch author := webxdc.VisitorAddress(f.Get("who")); {
 	case f.Get("what") == "anew":
 		err = webxdc.ResetUpdates(s.R.Context(), s.spaceFS)

@@ -133,11 +133,7 @@ func (s *siteRequest) editURL(file string) string {
 
 // handleRemoveFile removes a file from the draft. The confirmation message has a button that
 // restores the file.
-func (s *siteRequest) handleRemoveFile() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleRemoveFile(f *page.Form) error {
 	file, err := cleanSitePath(f.Values["file"])
 	if err != nil {
 		return err
@@ -161,11 +157,7 @@ func (s *siteRequest) handleRemoveFile() error {
 
 // handleRestoreFile restores a file to the draft from which it was removed, unless that draft has
 // since been published or discarded.
-func (s *siteRequest) handleRestoreFile() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleRestoreFile(f *page.Form) error {
 	ctx, pageURL := s.R.Context(), s.overviewURL()+"/pages"
 	node, err := hex.DecodeString(f.Get("node"))
 	if err != nil || len(node) != len(catalog.NodeID{}) {

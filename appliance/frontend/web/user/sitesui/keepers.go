@@ -28,9 +28,6 @@ func (q *request) visibleTitle(s site.Site) string {
 }
 
 func (q *request) handleBoxSitesPage() error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
 	all, err := q.Sites.WithServices().List()
 	if err != nil {
 		return err
@@ -46,14 +43,7 @@ func (q *request) handleBoxSitesPage() error {
 }
 
 // handleSetSiteDisabled disables or enables serving a site from this box.
-func (q *request) handleSetSiteDisabled() error {
-	if !q.IsKeeperOfThisBox() {
-		return q.RenderNotYourBox()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleSetSiteDisabled(f *page.Form) error {
 	s, err := q.Sites.WithServices().ByName(f.Get("site"))
 	if err != nil {
 		return err
@@ -117,9 +107,6 @@ type orphanedSitesPageData struct {
 }
 
 func (q *request) handleOrphansPage() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
 	list, err := q.Sites.WithServices().OrphanedSpaces()
 	if err != nil {
 		return err
@@ -141,14 +128,7 @@ func (q *request) handleOrphansPage() error {
 // handleResolveOrphan transfers a site that has no editor left to a user, or deletes it. A site
 // that is to be deleted is first transferred to the requesting keeper, so that the keeper can
 // restore it.
-func (q *request) handleResolveOrphan() error {
-	if !q.IsKeeper() {
-		return q.RenderKeepersOnly()
-	}
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleResolveOrphan(f *page.Form) error {
 	sp, err := q.Sites.WithServices().LookupOrphan(f.Get("site"))
 	if errors.Is(err, space.ErrNotFound) {
 		q.RedirectFlash(OrphansPath, page.Flash{Text: q.Translate("orphan.answered")})

@@ -114,11 +114,7 @@ func (p *Pages) homePageSites(r *page.Request) (entries []filesui.SiteLink) {
 	return entries
 }
 
-func (q *request) handleRestoreSite() error {
-	f, err := q.ParseForm()
-	if err != nil {
-		return err
-	}
+func (q *request) handleRestoreSite(f *page.Form) error {
 	if err := q.Sites.Undelete(q.R.Context(), q.UserSession.Account, f.Get("site")); err != nil {
 		return q.redirectWithResult(err, "/sites", "", page.Flash{})
 	}

@@ -124,11 +124,7 @@ func (s *siteRequest) sourceFolder(ctx context.Context, state draft.State) (user
 }
 
 // handleOverviewAction handles the buttons of the overview page.
-func (s *siteRequest) handleOverviewAction() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleOverviewAction(f *page.Form) error {
 	ctx, overviewURL := s.R.Context(), s.overviewURL()
 	switch f.Get("what") {
 	case "publish":

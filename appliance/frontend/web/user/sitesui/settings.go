@@ -57,11 +57,7 @@ func (s *siteRequest) renderSettings(f *page.Form) error {
 }
 
 // handleSettingsAction handles the forms of the settings page.
-func (s *siteRequest) handleSettingsAction() error {
-	f, err := s.ParseForm()
-	if err != nil {
-		return err
-	}
+func (s *siteRequest) handleSettingsAction(f *page.Form) error {
 	ctx, user, name, pageURL := s.R.Context(), s.UserSession.Account, s.site.Name, s.overviewURL()+"/more"
 	switch f.Get("what") {
 	case "add":

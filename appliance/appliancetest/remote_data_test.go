@@ -1,0 +1,153 @@
+package appliancetest_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/base64"
+	"io"
+	"net/url"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"redhen/appliance/appliancetest"
+	"redhen/appliance/feature/album"
+	"redhen/appliance/files/space"
+	"redhen/appliance/frontend/api"
+	"redhen/appliance/frontend/page/pagetest"
+	"redhen/appliance/i18n"
+	"redhen/appliance/media/photometa"
+	"redhen/provision/ident"
+	"redhen/raftnode/fsm/circlestate"
+)
+
+// dataUser calls the API over the network with an account password.
+type dataUser struct {
+	*appliancetest.Browser
+	id ident.AccountID
+}
+
+func newDataUser(t *testing.T, b *appliancetest.Box, login string) dataUser {
+	user, err := b.Circle().Account(login)
+	must(t, err)
+	browser := b.NewBrowser()
+	browser.Header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(login+":"+appliancetest.PasswordFor(login))))
+	return dataUser{browser, user.ID}
+}
+
+// call sends a request such as "GET /v1/spaces".
+func (u dataUser) call(request, body string) pagetest.Response {
+	u.T.Helper()
+	method, target, _ := strings.Cut(request, " ")
+	return u.Do(method, target, strings.NewReader(body))
+}
+
+// atSocket runs an operation as a command at the machine does.
+func atSocket[In, Out any](t *testing.T, b *appliancetest.Box, op api.Op[In, Out], in In) Out {
+	t.Helper()
+	out, err := op.Do(t.Context(), b.Operations(), api.Caller{Credential: api.BySocket, Translator: i18n.English()}, in)
+	must(t, err)
+	return out
+}
+
+func oneFileSite(html string) string {
+	var archive bytes.Buffer
+	z := zip.NewWriter(&archive)
+	w, _ := z.Create("index.html") // writing to a buffer never fails
+	io.WriteString(w, html)
+	z.Close()
+	return archive.String()
+}
+
+func TestNetwork_UsersReachOnlyTheirOwnData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		env := appliancetest.New(t, appliancetest.Config{EnableWebUI: true})
+		b := env.StartBox("oak", "Oak Street", env.Net.AddMachine())
+		b.CreateCircle("Henhouse", "ada")
+		b.AddAccount("ben")
+		b.WaitSettled()
+		keeper, member := newDataUser(t, b, "ada"), newDataUser(t, b, "ben")
+		checkOthersDataIsRefused(t, b, keeper, member)
+		checkOthersThingsLookMissing(keeper, member)
+		checkViewerOfAlbum(t, b, keeper, member)
+	})
+}
+
+func checkOthersDataIsRefused(t *testing.T, b *appliancetest.Box, keeper, member dataUser) {
+	b.MustWrite("ben", "/diary.txt", []byte("dear diary"))
+	member.call("GET /v1/spaces/ben/file?path=/diary.txt", "").WantHTML("dear diary").WantHeader("Content-Disposition", "attachment")
+	member.call("GET /v1/accounts/ben/file?path=/Files/diary.txt", "").WantHTML("dear diary")
+	member.call("GET /v1/spaces/ben/photos", "").WantStatus(200)
+	for _, path := range []string{"file?path=/diary.txt", "tree", "photos", "imports", "quota", "fingerprint?path=/diary.txt", "bursts"} {
+		keeper.call("GET /v1/spaces/ben/"+path, "").WantStatus(404)
+	}
+	keeper.call("GET /v1/accounts/ben/file?path=/Files/diary.txt", "").WantStatus(403)
+	keeper.call("GET /v1/accounts/ben/tree", "").WantStatus(403)
+	for _, request := range []string{"GET /v1/buckets", "POST /v1/buckets", "POST /v1/access-keys", "GET /v1/services", "POST /v1/services/wiki/tokens", "PUT /v1/sites/eggs"} {
+		member.call(request+"?as=ada", "{}").WantStatus(403)
+		keeper.call(request+"?as=ben", "{}").WantStatus(403)
+	}
+}
+
+// checkOthersThingsLookMissing compares the answers about the member's things with those about
+// things that do not exist.
+func checkOthersThingsLookMissing(keeper, member dataUser) {
+	member.call("POST /v1/buckets", `{"name":"bens-bucket"}`).WantStatus(200)
+	member.call("POST /v1/services/bens-wiki", "{}").WantStatus(200)
+	member.call("PUT /v1/sites/bens-site", oneFileSite("<script>crow()</script>")).WantStatus(200)
+	for list, name := range map[string]string{"buckets": "bens-bucket", "services": "bens-wiki", "sites": "bens-site", "spaces": "bens-site"} {
+		member.call("GET /v1/"+list, "").WantHTML(name)
+		keeper.call("GET /v1/"+list, "").WantStatus(200).WantNo(`"ben`)
+	}
+	member.call("GET /v1/sites/bens-site/pages/", "").WantHTML("crow()").
+		WantHeader("Content-Security-Policy", "default-src 'none'; sandbox").WantHeader("Content-Disposition", "attachment")
+	for _, c := range [][2]string{
+		{"DELETE /v1/buckets/NAME"}, {"DELETE /v1/buckets/NAME/history"}, {"POST /v1/buckets/NAME/members", `{"login":"ada","role":"read"}`},
+		{"POST /v1/access-keys", `{"bucket":"NAME"}`}, {"GET /v1/spaces/NAME/tree"}, {"GET /v1/spaces/NAME/bursts"},
+		{"POST /v1/sites/NAME/undo"}, {"PUT /v1/sites/NAME/audience", `{"for":"everybody"}`}, {"GET /v1/sites/NAME/pages/"},
+		{"POST /v1/services/NAME/secret"}, {"POST /v1/services/NAME/tokens", "{}"}, {"PUT /v1/services/NAME", `{"add_manager":"ada"}`},
+	} {
+		ask := func(name string) pagetest.Response {
+			return keeper.call(strings.ReplaceAll(c[0], "NAME", name), strings.ReplaceAll(c[1], "NAME", name))
+		}
+		missing := ask("nothing")
+		for _, name := range []string{"bens-bucket", "bens-wiki", "bens-site"} {
+			if got := ask(name); got.StatusCode < 400 || got.StatusCode != missing.StatusCode || got.Body != strings.ReplaceAll(missing.Body, "nothing", name) {
+				keeper.T.Errorf("%s for %s: got %d %s, want %d %s", c[0], name, got.StatusCode, got.Body, missing.StatusCode, missing.Body)
+			}
+		}
+	}
+	member.call("POST /v1/buckets/bens-bucket/members", `{"login":"ada","role":"read"}`).WantStatus(200)
+	keeper.call("GET /v1/spaces/bens-bucket/tree", "").WantStatus(200)
+	keeper.call("POST /v1/access-keys", `{"bucket":"bens-bucket"}`).WantStatus(400)
+	keeper.call("DELETE /v1/buckets/bens-bucket", "").WantStatus(400)
+	member.call("DELETE /v1/buckets/bens-bucket", "").WantStatus(200)
+	keeper.call("GET /v1/buckets", "").WantNo("bens-bucket")
+}
+
+func checkViewerOfAlbum(t *testing.T, b *appliancetest.Box, owner, viewer dataUser) {
+	shared, err := b.Albums().CreateAlbum(t.Context(), owner.id, album.CreateOptions{Title: "Hens"})
+	must(t, err)
+	must(t, b.Albums().SetMemberPermission(t.Context(), owner.id, shared.SpaceName, circlestate.SpaceMember{Account: viewer.id, Permission: circlestate.PermissionView}))
+	files, err := b.Space(t.Context(), owner.id, shared.SpaceName)
+	must(t, err)
+	for name, props := range map[string]map[string][]byte{"/shown.jpg": nil, "/deleted.jpg": nil, "/hidden.jpg": {photometa.VisibilityProp: photometa.FormatVisibility(photometa.Hidden)}} {
+		_, err := files.Put(t.Context(), name, strings.NewReader(name), space.PutOptions{Props: props})
+		must(t, err)
+	}
+	_, err = files.Remove(t.Context(), "/deleted.jpg", space.WriteOptions{})
+	must(t, err)
+	at := " /v1/spaces/" + shared.SpaceName
+	owner.call("GET"+at+"/file?path=/hidden.jpg", "").WantStatus(200)
+	viewer.call("GET"+at+"/tree", "").WantHTML("shown.jpg").WantNo("hidden.jpg", "deleted.jpg")
+	for _, path := range []string{"/hidden.jpg", "/hidden.jpg&sidecar=1", "/deleted.jpg"} {
+		viewer.call("GET"+at+"/file?path="+path, "").WantStatus(404)
+	}
+	for _, c := range [][2]string{
+		{"GET" + at + "/photos"}, {"PUT" + at + "/photos?arrival=" + url.QueryEscape(`{"path":"/new.jpg","size":3}`), "new"}, {"PUT" + at + "/notes", "{}"},
+		{"PUT" + at + "/imports/1?name=report", "text"}, {"DELETE" + at + "/imports/1"},
+		{"DELETE" + at + "/bursts"}, {"POST" + at + "/rewind/preview", "{}"}, {"POST" + at + "/rewind", "{}"},
+	} {
+		viewer.call(c[0], c[1]).WantStatus(403)
+	}
+}
