@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -12,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"redhen/appliance/account"
 	"redhen/appliance/frontend/api"
 	"redhen/appliance/frontend/page/pagetest"
 	"redhen/appliance/i18n"
@@ -167,4 +169,21 @@ func TestPublicDomain_OperationsAllowNoMoreThanThePage(t *testing.T) {
 	if _, err := api.SetDomain.Do(t.Context(), registry, by, domain.Settings{Domain: "hens.test"}); !errors.Is(err, account.ErrNoKeeperKey) {
 		t.Errorf("after a password reset: %v", err)
 	}
+}
+
+func TestPublicDomain_CertificateSearch(t *testing.T) {
+	w, b := newTwoHouseEnv(t)
+	w.publicDomain.settings = &domain.Settings{Domain: "hens.dedyn.io"}
+	open := func() pagetest.Response { return b.Get("/circle/name").Click("@name.search") }
+	open().WantHTML(`value="yes" checked`)
+	b.PostForm("/circle/name/search", "password", "wrong horse").WantStatus(422)
+	if w.publicDomain.status.CTSearch != "" {
+		t.Error("turned off without the password")
+	}
+	b.PostForm("/circle/name/search", "password", testPassword).WantText("@name.search.off.done")
+	if open().WantNo(`value="yes" checked`); w.publicDomain.status.CTSearch != domain.CTSearchOff {
+		t.Error("still on")
+	}
+	b.PostForm("/circle/name/search", "search", "yes", "service", " https://ct.test ", "password", testPassword).WantText("@name.search.on.done")
+	open().WantHTML(`value="yes" checked`, `value="https://ct.test"`)
 }

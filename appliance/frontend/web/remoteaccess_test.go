@@ -52,7 +52,10 @@ func (d *fakePublicDomain) RemoveFormerName(context.Context, string) error {
 }
 
 func (d *fakePublicDomain) TestRoutersBeforeFirstName(context.Context) {}
-func (d *fakePublicDomain) SetCTSearch(context.Context, string) error  { return nil }
+func (d *fakePublicDomain) SetCTSearch(_ context.Context, service string) error {
+	d.status.CTSearch = service
+	return nil
+}
 func (d *fakePublicDomain) HomeURLForVisitor(client netip.Addr) string { return d.homeURLs[client] }
 func (d *fakePublicDomain) NeedsNewPasskey(a circlestate.Account) bool {
 	return a.LoginName == d.hasOldPasskey

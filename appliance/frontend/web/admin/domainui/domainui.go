@@ -8,6 +8,7 @@ import (
 	"embed"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"redhen/appliance/frontend/api"
@@ -54,6 +55,7 @@ func (p *Pages) Routes() page.Routes {
 		"GET /live/name":           p.handleLiveDomainStatus,
 		"POST /circle/name":        withProviderTimeout(p.handleSetDomain),
 		"POST /circle/name/forget": page.WithForm(p.handleRemoveDomain),
+		"POST /circle/name/search": page.WithForm(p.handleSetCTSearch),
 		"POST /circle/name/test":   p.handleTestRouters,
 
 		"GET /circle/name/former/end":   page.WithForm(handleEndFormerName),
@@ -95,7 +97,7 @@ type domainBody struct {
 	HouseSubdomains  []string // the houses' subdomains of the circle's domain
 	CertExpiryText   string   // expiry date of this box's certificate; empty if it has none
 	IsBoxKeeper      bool     // the user is the keeper of this box
-	SetupMethod      string   // selects the form: a DNS provider, methodNewAccount, methodExistingAccount, "forget" (removal), or empty
+	SetupMethod      string   // selects the form: a DNS provider, methodNewAccount, methodExistingAccount, "forget" (removal), "search", or empty
 	FreeNameMethod   string   // the simplest setup method for a name at desec.io
 	Check            reachabilityView
 	RelayViews       []relayView
@@ -121,6 +123,9 @@ func (p *Pages) renderDomainPage(q *page.Request, f *page.Form, method string) e
 	}
 	if b.Domain != "" && b.DNSProvider != domain.ProviderRelay && f.Values["domain"] == "" {
 		f.Values["domain"] = b.Domain
+	}
+	if b.SetupMethod == "search" && !f.Failed() && b.CTSearch != domain.CTSearchOff {
+		f.Values["search"], f.Values["service"] = "yes", b.CTSearch
 	}
 	return q.Render("name", page.Page{Title: q.Translate("name.title"), ActiveTab: "more", Form: f, Body: b, AutoUpdates: b.SetupMethod == "", ExtraStylesheet: stylesheet})
 }
@@ -150,7 +155,7 @@ func (p *Pages) buildDomainBody(q *page.Request, method string) (domainBody, err
 		known = append(known, methodNewAccount, methodExistingAccount)
 	}
 	if n.Domain != "" {
-		known = append(known, "forget")
+		known = append(known, "forget", "search")
 	}
 	if !slices.Contains(known, method) {
 		b.SetupMethod = ""
@@ -201,6 +206,19 @@ func (p *Pages) handleRemoveDomain(q *page.Request, f *page.Form) error {
 		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderDomainPage(q, f, "forget") }, "password")
 	}
 	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate("name.forgotten"), Details: []string{q.Translate("name.forgotten.there")}})
+	return nil
+}
+
+// handleSetCTSearch turns the daily search for unknown certificates on or off, or selects its service.
+func (p *Pages) handleSetCTSearch(q *page.Request, f *page.Form) error {
+	in, doneKey := api.CTSearchRequest{CTSearch: f.Get("service")}, "name.search.on.done"
+	if f.Get("search") == "" || strings.EqualFold(in.CTSearch, domain.CTSearchOff) {
+		in.CTSearch, doneKey = domain.CTSearchOff, "name.search.off.done"
+	}
+	if err := page.Run(q, api.SetCTSearch, in); err != nil {
+		return q.RenderFormError(f, err, func(f *page.Form) error { return p.renderDomainPage(q, f, "search") }, "password")
+	}
+	q.RedirectFlash("/circle/name", page.Flash{Text: q.Translate(doneKey)})
 	return nil
 }
 
